@@ -79,6 +79,7 @@ type Decoder struct {
 	index   Index
 	wipe    Wipe
 	txnStep TxnStep
+	edit    Edit
 
 	duplicate Duplicate
 }
@@ -99,6 +100,8 @@ func (d *Decoder) Decode(b []byte) (Write, error) {
 		return &d.add, nil
 	case KindTxn:
 		return &d.txn, nil
+	case KindEdit:
+		return &d.edit, nil
 	case KindOperate:
 		return &d.operate, nil
 	case KindUpdate:
@@ -143,6 +146,9 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 		valid = d.readMutate(&f, keep)
 	case KindTxn:
 		valid = d.readTxn(&f, keep)
+	case KindEdit:
+		d.edit = Edit{MaxValue: f.u32(), HashKey: f.block(), Ops: f.all()}
+		valid = d.edit.Valid()
 	case KindOperate:
 		d.operate, valid = f.operate()
 	case KindUpdate:

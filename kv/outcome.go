@@ -31,6 +31,8 @@ type Outcome struct {
 	Next []byte
 	// Steps are those of an Update.
 	Steps []StepOutcome
+	// Results are those of the operations of an Edit; see object.Results.
+	Results []byte
 }
 
 // Shown is the record of a Condition as it was before the write.

@@ -14,8 +14,8 @@ type Record struct {
 	WriteTimeMS uint64
 }
 
-// Query is a read of any number of records of one shard: a *Lookup, a *Range, a *Find, a *TxnGet or
-// a Resume. It may alias the request buffer and is not used after it has been answered. A front
+// Query is a read of any number of records of one shard: a *Lookup, a *Range, a *Find, a *TxnGet,
+// an *Inspect or a Resume. It may alias the request buffer and is not used after it has been answered. A front
 // returns a nil Query for a request that is to be answered with the status Invalid.
 type Query interface{ query() }
 
@@ -54,6 +54,10 @@ type Range struct {
 	// Open keeps the rest of the range for a Resume when a limit ends the read. What
 	// follows examines no more than MaxRows at a time.
 	Open bool
+	// Firsts returns only the first record of each hash key, and steps over the others. Such a read
+	// goes forward and knows no filters. Its limits end it only between slots, so the first bytes of
+	// Rows.Next are enough to go on.
+	Firsts bool
 	Want
 }
 

@@ -39,6 +39,7 @@ const (
 	KindWipe   Kind = 9
 	// KindDuplicate is of tables of the models records and bins.
 	KindDuplicate Kind = 11
+	KindEdit      Kind = 12 // of tables of model records
 	KindOperate   Kind = 16 // of tables of model bins, as the next three
 	KindDrop      Kind = 17
 	KindIndex     Kind = 18
@@ -52,7 +53,7 @@ const (
 	KindExpire Kind = 10
 )
 
-var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step"}
+var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {
@@ -114,6 +115,8 @@ func HashKeyOf(w Write) []byte {
 	case *Mutate:
 		return w.HashKey
 	case *Txn:
+		return w.HashKey
+	case *Edit:
 		return w.HashKey
 	case *TxnStep:
 		return w.Key[min(key.SlotLen, len(w.Key)):]

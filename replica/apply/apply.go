@@ -70,9 +70,11 @@ type Applier struct {
 	ended   bool // AppendState was called for the batch of the last Apply
 	decoder kv.Decoder
 	buf     []byte // stored bytes of the last lookup
+	probe   []byte // key of a lookup that is not kept
 	changes changes
 	facts   knowledge
 	locks   lockCount
+	edited  edited
 }
 
 // New makes an Applier that continues from st, the state as Load found it.
@@ -90,9 +92,12 @@ func (a *Applier) AppendState(batch *engine.Batch) {
 	a.state.AppendTo(batch)
 	a.ended = true
 	a.run.reset()
-	a.decoder = kv.Decoder{}
+	a.decoder, a.edited = kv.Decoder{}, edited{}
 	if cap(a.buf) > maxIdleRecord {
 		a.buf = nil
+	}
+	if cap(a.probe) > maxIdleRecord {
+		a.probe = nil
 	}
 	a.changes.rest()
 }
@@ -202,8 +207,12 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 }
 
 // store writes a record that expires at expire, 0 meaning the table's default.
-// key must stay unchanged until the run ends.
-func (o *op) store(key, value []byte, expire uint32) { o.put(key, value, o.expiry(expire)) }
+// key must stay unchanged until the run ends. If its hash key has an expiry, the record inherits it.
+func (o *op) store(key, value []byte, expire uint32) {
+	if o.stampMS >= o.state.KeysExpireMS || !o.storeInheriting(key, value, expire) {
+		o.put(key, value, o.expiry(expire))
+	}
+}
 
 // put writes a record and adds it to the change feed. expire is final here: 0 means never. key and
 // value must stay unchanged until the run ends.
@@ -328,10 +337,13 @@ func (o *op) live(p *pending) bool { return !p.gone && o.visible(p.key, &p.found
 //
 // With a non-empty hash key it uses o.slot, which owns has computed for the current write.
 func (o *op) keyOf(hashKey, sortKey []byte) []byte {
-	return o.run.keep(func(b []byte) []byte {
-		if len(hashKey) == 0 {
-			return key.AppendStored(b, nil, sortKey)
-		}
-		return key.Append(binary.BigEndian.AppendUint16(b, o.slot), hashKey, sortKey)
-	})
+	return o.run.keep(func(b []byte) []byte { return o.appendKey(b, hashKey, sortKey) })
+}
+
+// appendKey appends the key that keyOf returns.
+func (o *op) appendKey(dst, hashKey, sortKey []byte) []byte {
+	if len(hashKey) == 0 {
+		return key.AppendStored(dst, nil, sortKey)
+	}
+	return key.Append(binary.BigEndian.AppendUint16(dst, o.slot), hashKey, sortKey)
 }

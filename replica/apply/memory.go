@@ -28,7 +28,7 @@ const (
 // records. Only such writes are ever postponed.
 func amplifies(w kv.Write) bool {
 	switch w := w.(type) {
-	case *kv.Operate, *kv.TxnStep, *kv.Txn:
+	case *kv.Operate, *kv.TxnStep, *kv.Txn, *kv.Edit:
 		return true
 	case *kv.Mutate:
 		return w.If.Show
@@ -40,7 +40,7 @@ func amplifies(w kv.Write) bool {
 
 // returned is about the memory of an outcome.
 func returned(out *kv.Outcome) int {
-	n := len(out.Shown.Value)
+	n := len(out.Shown.Value) + len(out.Results)
 	for i := range out.Got {
 		n += overhead + len(out.Got[i].Value)
 	}

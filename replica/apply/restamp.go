@@ -30,7 +30,7 @@ func (o *op) correctTimes(body []byte) error {
 		h := record.Header{Expire: o.nowSec, Index: o.version, WriteTimeMS: r.ToMS, Origin: record.Origin{Table: o.Number, Version: o.version}}
 		var value []byte
 		if stored && o.visible(key, &rec) && !o.dropped(key, &rec) {
-			value, h.Expire = o.run.clone(rec.value), rec.Expire
+			value, h.Expire, h.Exact = o.run.clone(rec.value), rec.Expire, rec.Exact
 		}
 		if err := o.reindexStored(key, value, h.Expire); err != nil {
 			return err

@@ -75,7 +75,7 @@ func (o *op) split(body []byte) error {
 // enough for w to be refused.
 //
 // The gate has checked this before, but a split may have entered the log ahead of the write since.
-// For a Txn, or a Mutate with a hash key, owns also sets o.slot for keyOf.
+// For a Txn, an Edit, or a Mutate with a hash key, owns also sets o.slot for keyOf.
 func (o *op) owns(w kv.Write) bool {
 	slots := o.state.Slots
 	switch w := w.(type) {
@@ -88,6 +88,9 @@ func (o *op) owns(w kv.Write) bool {
 	case *kv.Mutate:
 		return o.ownsAll(w)
 	case *kv.Txn:
+		o.slot = key.SlotOf(key.Hash(w.HashKey, nil))
+		return slots.Has(o.slot)
+	case *kv.Edit:
 		o.slot = key.SlotOf(key.Hash(w.HashKey, nil))
 		return slots.Has(o.slot)
 	case *kv.Operate:

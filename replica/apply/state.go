@@ -62,6 +62,9 @@ type State struct {
 	Indexes *kv.Indexes
 	// Loads are the bulk loads, written like Drops.
 	Loads *Loads
+	// KeysExpireMS is a time, in Unix milliseconds, by which all hash keys that were given an expiry
+	// have expired; 0 if none ever was. Until then writes look for one to inherit. It is written like Drops.
+	KeysExpireMS uint64
 }
 
 // internalKey names a row of bookkeeping. These sort behind the keys of all records, so no scan of a
@@ -104,6 +107,9 @@ func Load(r Reader, made key.Slots) (State, error) {
 	}
 	if err == nil {
 		st.Loads, err = loadRow(r, loadsKey, decodeLoads)
+	}
+	if err == nil {
+		st.KeysExpireMS, err = loadRow(r, keysExpireKey, decodeTime)
 	}
 	return st, err
 }

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
 )
 
 // write carries out one operation on records.
@@ -45,6 +46,8 @@ func (o *op) dispatch(w kv.Write, out *kv.Outcome) (err error) {
 		err = o.mutate(w, out)
 	case *kv.Txn:
 		err = o.txn(w, out)
+	case *kv.Edit:
+		err = o.edit(w, out)
 	case *kv.Operate:
 		err = o.operate(w, out)
 	case *kv.TxnStep:
@@ -75,12 +78,15 @@ func (o *op) add(w *kv.Add, out *kv.Outcome) error {
 	if out.Sum, out.Status = add(rec.value, w.Delta); out.Status != kv.OK {
 		return nil
 	}
-	expire := w.Expire
-	if exists && w.KeepExpire {
-		expire = rec.Expire
-	}
 	text := o.run.keep(func(b []byte) []byte { return strconv.AppendInt(b, out.Sum, 10) })
-	o.store(w.Key, text, expire)
+	switch {
+	case !exists || !w.KeepExpire:
+		o.store(w.Key, text, w.Expire)
+	case rec.Exact != object.Expiry{} && !rec.Exact.Over(o.stampMS):
+		o.putExact(w.Key, text, rec.Exact)
+	default:
+		o.store(w.Key, text, rec.Expire)
+	}
 	return nil
 }
 

@@ -12,6 +12,8 @@ func (r *Reader) Query(v View, q kv.Query) (kv.Rows, error) {
 		return r.lookup(v, q)
 	case *kv.Range:
 		return r.readRange(v, q)
+	case *kv.Inspect:
+		return r.inspect(v, q)
 	case *kv.Find:
 		return r.find(v, q)
 	case *kv.TxnGet:
@@ -29,6 +31,9 @@ func (r *Reader) readRange(v View, q *kv.Range) (kv.Rows, error) {
 	}
 	if !v.ownsSpan(q.Span) {
 		return kv.Rows{}, kv.ErrForeign
+	}
+	if q.Firsts {
+		return r.firsts(v, q)
 	}
 	if q.Open {
 		return r.scan(v, newScan(q))

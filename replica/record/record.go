@@ -12,6 +12,12 @@
 //	│ table u64 BE │ version u64 BE │
 //	┴──────────────┴────────────────┴
 //
+// Where the bit 0x40 is set, the Exact expiry follows, behind the Origin if there is one:
+//
+//	┬────────────┬────────────┬
+//	│ own u64 BE │ key u64 BE │
+//	┴────────────┴────────────┴
+//
 // The compaction filter in replica/engine/rocks/filter.cc reads fmt and expire
 // at these offsets: change both or neither, and only under a new Format.
 package record
@@ -21,6 +27,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+
+	"github.com/arionkv/arion/kv/object"
 )
 
 const (
@@ -31,6 +39,11 @@ const (
 	// foreign is added to Format where there is an Origin.
 	foreign   = 0x80
 	originLen = 16
+	// exact is added where there is an Exact expiry. It is written from release level 2 on.
+	exact    = 0x40
+	exactLen = 16
+	// MaxHeaderLen is the length of a header with all its optional parts.
+	MaxHeaderLen = HeaderLen + originLen + exactLen
 	// EpochUnix is second 0 of expiry times, 2016-01-01 00:00:00 UTC. Pegasus
 	// clients compute TTLs against the same epoch.
 	EpochUnix = 1451606400
@@ -57,6 +70,8 @@ type Header struct {
 	// Origin is that of a record written in another cluster, by whose clock WriteTimeMS
 	// is then. The zero Origin is the shard itself.
 	Origin Origin
+	// Exact is zero unless there is more to say of the expiry than Expire does; see SetExpiry.
+	Exact object.Expiry
 }
 
 // Origin says where a duplicated record was first written. The table is never 0, so the zero Origin
@@ -68,10 +83,14 @@ type Origin struct {
 
 // Len is the length of the header in bytes.
 func (h Header) Len() int {
-	if h.Origin == (Origin{}) {
-		return HeaderLen
+	n := HeaderLen
+	if h.Origin != (Origin{}) {
+		n += originLen
 	}
-	return HeaderLen + originLen
+	if h.Exact != (object.Expiry{}) {
+		n += exactLen
+	}
+	return n
 }
 
 // Append appends the header and value to dst and returns the extended slice.
@@ -85,26 +104,32 @@ func AppendHeader(dst []byte, h Header) []byte {
 	if h.Origin != (Origin{}) {
 		format |= foreign
 	}
+	if h.Exact != (object.Expiry{}) {
+		format |= exact
+	}
 	dst = append(dst, format)
 	dst = binary.BigEndian.AppendUint32(dst, h.Expire)
 	dst = binary.BigEndian.AppendUint64(dst, h.Index)
 	t := min(h.WriteTimeMS, maxWriteTime)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(t>>32))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(t))
-	if format == Format {
-		return dst
+	if format&foreign != 0 {
+		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, h.Origin.Table), h.Origin.Version)
 	}
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, h.Origin.Table), h.Origin.Version)
+	if format&exact != 0 {
+		dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, h.Exact.OwnMS), h.Exact.KeyMS)
+	}
+	return dst
 }
 
 // Decode splits stored bytes into header and user value; value aliases b. If b
 // holds exactly the first HeaderLen bytes of a record (a page fetched with
-// ValuePrefix), value is empty, and so is Origin. The error is ErrMalformed.
+// ValuePrefix), value is empty, and so are Origin and Exact. The error is ErrMalformed.
 func Decode(b []byte) (h Header, value []byte, err error) {
 	if len(b) < HeaderLen {
 		return Header{}, nil, fmt.Errorf("%w: %d bytes, header has %d", ErrMalformed, len(b), HeaderLen)
 	}
-	if b[0]&^foreign != Format {
+	if b[0]&^(foreign|exact) != Format {
 		return Header{}, nil, fmt.Errorf("%w: format %d", ErrMalformed, b[0])
 	}
 	h.Expire = binary.BigEndian.Uint32(b[expireOffset:])
@@ -115,11 +140,21 @@ func Decode(b []byte) (h Header, value []byte, err error) {
 	if b[0] == Format || len(value) == 0 {
 		return h, value, nil
 	}
-	if len(value) < originLen {
-		return Header{}, nil, fmt.Errorf("%w: %d bytes, with an origin", ErrMalformed, len(b))
+	if b[0]&foreign != 0 {
+		if len(value) < originLen {
+			return Header{}, nil, fmt.Errorf("%w: %d bytes, with an origin", ErrMalformed, len(b))
+		}
+		h.Origin = Origin{Table: binary.BigEndian.Uint64(value), Version: binary.BigEndian.Uint64(value[8:])}
+		value = value[originLen:]
 	}
-	h.Origin = Origin{Table: binary.BigEndian.Uint64(value), Version: binary.BigEndian.Uint64(value[8:])}
-	return h, value[originLen:], nil
+	if b[0]&exact != 0 {
+		if len(value) < exactLen {
+			return Header{}, nil, fmt.Errorf("%w: %d bytes, with an exact expiry", ErrMalformed, len(b))
+		}
+		h.Exact = object.Expiry{OwnMS: binary.BigEndian.Uint64(value), KeyMS: binary.BigEndian.Uint64(value[8:])}
+		value = value[exactLen:]
+	}
+	return h, value, nil
 }
 
 // IndexOf is Header.Index of stored bytes, at least HeaderLen of them.
@@ -145,7 +180,7 @@ func (h Header) ExpiredAt(nowSec uint32) bool {
 // before clock as absent whether or not it was dropped. Bytes of an unknown
 // format are kept. It is the Go twin of the filter in C++.
 func Droppable(stored []byte, clock uint32) bool {
-	if len(stored) < HeaderLen || stored[0]&^foreign != Format {
+	if len(stored) < HeaderLen || stored[0]&^(foreign|exact) != Format {
 		return false
 	}
 	expire := binary.BigEndian.Uint32(stored[expireOffset:])

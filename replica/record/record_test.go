@@ -94,8 +94,8 @@ func FuzzDecode(f *testing.F) {
 			}
 			return
 		}
-		if b[0] != Format && h.Origin.Table == 0 {
-			return // a header that was read without its value, or an origin that nobody writes
+		if b[0]&foreign != 0 && h.Origin.Table == 0 || b[0]&exact != 0 && h.Exact.LastMS() == 0 {
+			return // a header that was read without its value, or an origin or expiry that nobody writes
 		}
 		if again := Append(nil, h, v); !bytes.Equal(again, b) {
 			t.Fatalf("round trip: %x became %x", b, again)

@@ -1,0 +1,75 @@
+package kv
+
+import (
+	"encoding/binary"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+)
+
+// Edit carries out operations on the records of one hash key, taken as a string or as a set of
+// fields; see package object. Its Outcome has the Results. It is for tables of model records.
+//
+//	┌─────────┬───────────────┬─────────────────┬────────────┐
+//	│ 12 edit │ max value u32 │ hash key, block │ operations │
+//	└─────────┴───────────────┴─────────────────┴────────────┘
+type Edit struct {
+	HashKey []byte
+	// Ops are one or more operations, as object.AppendOp makes them.
+	Ops []byte
+	// MaxValue is the length of the longest value that they may store. The gate sets it.
+	MaxValue uint32
+}
+
+// ReleaseLevel implements version.Gated.
+func (*Edit) ReleaseLevel() int32 { return 2 }
+
+// LimitValues sets MaxValue. The entry has to carry it, since apply knows no table settings.
+func (e *Edit) LimitValues(maxBytes int) { e.MaxValue = uint32(maxBytes) }
+
+// FreesSpace reports whether the operations store no new value.
+func (e *Edit) FreesSpace() bool {
+	traits, _ := object.Check(e.Ops)
+	return !traits.Grows
+}
+
+// Valid implements Write.
+func (e *Edit) Valid() bool {
+	_, ok := object.Check(e.Ops)
+	return ok && len(e.HashKey) <= key.MaxHashKeyLen
+}
+
+// Size implements Write.
+func (e *Edit) Size() int { return 1 + 4 + blockLen + len(e.HashKey) + len(e.Ops) }
+
+// AppendTo implements Write.
+func (e *Edit) AppendTo(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(append(dst, byte(KindEdit)), e.MaxValue)
+	return append(appendBlock(dst, e.HashKey), e.Ops...)
+}
+
+// Inspect is an Edit whose operations only read, and which therefore needs no log entry. They all see
+// the same moment. The answer is one row, whose value is the results.
+type Inspect struct {
+	Ops []byte
+	Want
+}
+
+func (*Inspect) query() {}
+
+// Brief reports whether the query costs about as much as reading one record.
+func (q *Inspect) Brief() bool {
+	traits, _ := object.Check(q.Ops)
+	return traits.Brief
+}
+
+// ObjectSpan is the records that an Edit or an Inspect sees of a hash key, from a sort key on. Of the
+// empty hash key that is only the record with the empty sort key.
+func ObjectSpan(hashKey, from []byte) Span {
+	if len(hashKey) == 0 {
+		first := key.AppendStored(nil, nil, nil)
+		return Span{Lower: append(first[:len(first):len(first)], from...), Upper: append(first, 0)}
+	}
+	lower := key.AppendStored(make([]byte, 0, key.SlotLen+2+len(hashKey)+len(from)), hashKey, from)
+	return Span{Lower: lower, Upper: key.Successor(lower[:len(lower)-len(from)])}
+}

@@ -1,0 +1,110 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// edit carries out the operations of w on the records of its hash key.
+func (o *op) edit(w *kv.Edit, out *kv.Outcome) error {
+	o.edited = edited{o: *o, hashKey: w.HashKey}
+	env := object.Env{NowMS: o.stampMS, KeyLen: len(w.HashKey), MaxValue: int(w.MaxValue), DefaultTTL: o.defaultTTL}
+	results, work, err := object.Run(nil, &o.edited, w.Ops, env)
+	out.Results = results
+	o.made = max(o.edited.o.made, o.made+work)
+	return err
+}
+
+// edited is the object.Store of an Edit. It has a copy of the op, which could not stay on the stack
+// of Apply if an interface pointed to it. Only op.made changes in the copy.
+type edited struct {
+	o       op
+	hashKey []byte
+}
+
+func objectRecord(rec *found) object.Record {
+	return object.Record{Value: rec.value, Expiry: rec.Expiry(), Version: rec.Index}
+}
+
+func (e *edited) Get(name []byte) (object.Record, bool, error) {
+	e.o.probe = e.o.appendKey(e.o.probe[:0], e.hashKey, name)
+	rec, ok, err := e.o.lookup(e.o.probe)
+	return objectRecord(&rec), ok, err
+}
+
+func (*edited) Fetch(object.List) error { return nil }
+
+func (e *edited) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
+	span := kv.ObjectSpan(e.hashKey, from)
+	nameAt := len(span.Lower) - len(from)
+	return e.o.walk(span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
+		if !values {
+			rec.value = nil
+		}
+		return visit(k[nameAt:], objectRecord(&rec)), nil
+	})
+}
+
+func (e *edited) Put(name, value []byte, expiry object.Expiry) {
+	e.o.putExact(e.o.keyOf(e.hashKey, name), value, expiry)
+}
+
+func (e *edited) Delete(name []byte) { e.o.erase(e.o.keyOf(e.hashKey, name)) }
+
+// putExact is put for an expiry in milliseconds, which must not be over.
+func (o *op) putExact(key, value []byte, e object.Expiry) {
+	h := o.header(0)
+	h.SetExpiry(e)
+	o.noteKeyExpiry(e.KeyMS)
+	o.notePut(key, value, h.Expire)
+	o.putQuietly(key, value, h)
+}
+
+// keysExpireKey holds State.KeysExpireMS.
+var keysExpireKey = internalKey("keys expire")
+
+// noteKeyExpiry raises State.KeysExpireMS to at least ms. It adds an hour, so that a steady flow of
+// expiries seldom rewrites the row.
+func (o *op) noteKeyExpiry(ms uint64) {
+	const hourMS = 60 * 60 * 1000
+	if st := &o.state; ms > st.KeysExpireMS {
+		st.KeysExpireMS = ms + hourMS
+		o.batch.PutHeader(keysExpireKey, record.Header{}, binary.BigEndian.AppendUint64(nil, st.KeysExpireMS))
+	}
+}
+
+func decodeTime(b []byte) (uint64, error) {
+	if len(b) != 8 {
+		return 0, errors.New("a time must have 8 bytes")
+	}
+	return binary.BigEndian.Uint64(b), nil
+}
+
+// storeInheriting stores a field of a hash key that has an expiry. It does nothing and returns false
+// for any other record. A failed read is saved for endChanges.
+func (o *op) storeInheriting(stored, value []byte, expire uint32) bool {
+	_, hashKey, sortKey, err := key.DecodeStored(stored)
+	if err != nil || len(hashKey) == 0 || len(sortKey) == 0 || expire != 0 && expire <= o.nowSec {
+		return false
+	}
+	prefix := stored[:len(stored)-len(sortKey)]
+	var keyMS uint64
+	err = o.walk(append(bytes.Clone(prefix), 0), key.Successor(prefix), false, func(_ []byte, rec found) (bool, error) {
+		if rec.Exact.Over(o.stampMS) {
+			return true, nil
+		}
+		keyMS = rec.Exact.KeyMS
+		return false, nil
+	})
+	o.changes.err = errors.Join(o.changes.err, err)
+	if keyMS != 0 {
+		o.putExact(stored, value, object.Expiry{OwnMS: record.LastMS(expire), KeyMS: keyMS})
+	}
+	return keyMS != 0
+}

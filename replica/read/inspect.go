@@ -1,0 +1,175 @@
+package read
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// inspect answers a kv.Inspect.
+func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
+	traits, ok := object.Check(q.Ops)
+	if !ok || traits.Writes || len(q.HashKey) > key.MaxHashKeyLen {
+		return kv.Rows{Status: kv.Invalid}, nil
+	}
+	in := inspections.Get().(*inspected)
+	defer in.release()
+	in.v, in.hashKey, in.prefix = v, q.HashKey, key.AppendStored(in.prefix[:0], q.HashKey, nil)
+	if !v.Slots.Owns(in.prefix) {
+		return kv.Rows{}, kv.ErrForeign
+	}
+	if !traits.Brief {
+		in.timer = r.timer(v.Time)
+	}
+	var src object.Source = in
+	var err error
+	if traits.Ops > 1 {
+		src, err = object.Snapshot(in)
+	}
+	if err == nil {
+		in.results, _, err = object.Run(in.results[:0], src, q.Ops, object.Env{NowMS: v.NowMS, KeyLen: len(q.HashKey)})
+	}
+	out := newRows(&q.Want, false, v.Afford)
+	if err == nil && !out.room.covers(len(in.results)) {
+		return out.answer(true, nil)
+	}
+	out.rec = kv.Record{Value: in.results}
+	out.add(nil)
+	return out.answer(false, err)
+}
+
+// inspected is the object.Source of an Inspect.
+type inspected struct {
+	v       View
+	timer   timer
+	hashKey []byte
+	prefix  []byte // the stored key of the empty sort key
+	key     []byte
+	stored  []byte // what the last Get has read
+	results []byte
+	fetched map[string][]byte // stored bytes by name, nil for none; see Fetch
+}
+
+var inspections = sync.Pool{New: func() any { return new(inspected) }}
+
+func (in *inspected) release() {
+	if cap(in.key)+cap(in.stored)+cap(in.results) <= maxIdleScratch {
+		*in = inspected{prefix: in.prefix, key: in.key, stored: in.stored, results: in.results}
+		inspections.Put(in)
+	}
+}
+
+func (in *inspected) Get(name []byte) (object.Record, bool, error) {
+	in.key = append(append(in.key[:0], in.prefix...), name...)
+	if stored, ok := in.fetched[string(name)]; ok {
+		if stored == nil {
+			return object.Record{}, false, nil
+		}
+		return in.v.objectRecord(in.key, stored)
+	}
+	stored, found, err := in.v.Engine.Get(in.key, in.stored[:0])
+	if err != nil {
+		return object.Record{}, false, fmt.Errorf("get %x: %w", in.key, err)
+	}
+	if !found {
+		return object.Record{}, false, nil
+	}
+	in.stored = stored
+	return in.v.objectRecord(in.key, stored)
+}
+
+// Fetch reads the names with one call of the engine.
+func (in *inspected) Fetch(names object.List) error {
+	n := 0
+	for range names.All() {
+		n++
+	}
+	if n < 2 {
+		return nil
+	}
+	if n*len(in.prefix) > object.MaxWork {
+		return object.ErrTooMuch
+	}
+	keys := make([][]byte, 0, n)
+	for name := range names.All() {
+		keys = append(keys, append(in.prefix[:len(in.prefix):len(in.prefix)], name...))
+	}
+	var page engine.Page
+	if err := in.v.Engine.MultiGet(keys, &page); errors.Is(err, engine.ErrTooMuch) {
+		return object.ErrTooMuch
+	} else if err != nil {
+		return fmt.Errorf("get %d keys: %w", n, err)
+	}
+	in.fetched = make(map[string][]byte, n)
+	for i, k := range keys {
+		var stored []byte
+		if page.Found(i) {
+			stored = page.Value(i)
+		}
+		in.fetched[string(k[len(in.prefix):])] = stored
+	}
+	return nil
+}
+
+func (in *inspected) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
+	late := false
+	err := in.v.walkRows(kv.ObjectSpan(in.hashKey, from), values, func(k, stored []byte) (bool, error) {
+		rec, live, err := in.v.objectRecord(k, stored)
+		if err != nil || live && !visit(k[len(in.prefix):], rec) {
+			return false, err
+		}
+		late = in.timer.late()
+		return !late, nil
+	})
+	if late {
+		return object.ErrTooMuch
+	}
+	return err
+}
+
+// objectRecord decodes a row, and reports whether it is alive in this millisecond.
+func (v *View) objectRecord(k, stored []byte) (rec object.Record, live bool, err error) {
+	h, value, err := decodeRecord(k, stored)
+	if err != nil || h.ExpiredAt(v.NowSec) || h.Exact.Over(v.NowMS) || v.Drops.Wiped(k, h.Index, h.WriteTimeMS) {
+		return rec, false, err
+	}
+	return object.Record{Value: value, Expiry: h.Expiry(), Version: h.Index}, true, nil
+}
+
+// walkRows visits the rows of a span until visit returns false. Most such walks end at once, so the
+// pages begin small. Unless values is set, only the headers are whole.
+func (v *View) walkRows(span kv.Span, values bool, visit func(k, stored []byte) (more bool, err error)) error {
+	if span.Empty() {
+		return nil
+	}
+	o := engine.IterOptions{Lower: span.Lower, Upper: span.Upper, Label: "read"}
+	if !values {
+		o.ValuePrefix = record.MaxHeaderLen
+	}
+	it, err := v.Engine.NewIter(o)
+	if err != nil {
+		return fmt.Errorf("iterate: %w", err)
+	}
+	defer it.Close()
+	s := getScratch()
+	defer putScratch(s)
+	for rows := 2; ; rows = min(8*rows, pageRows) {
+		if err := it.Next(rows, pageBytes, &s.page); err != nil {
+			return fmt.Errorf("iterate: %w", err)
+		}
+		if s.filled(); s.page.Len() == 0 {
+			return nil
+		}
+		for i := range s.page.Len() {
+			if more, err := visit(s.page.Key(i), s.page.Value(i)); err != nil || !more {
+				return err
+			}
+		}
+	}
+}
