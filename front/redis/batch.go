@@ -1,0 +1,271 @@
+package redis
+
+import (
+	"bytes"
+	"slices"
+	"sync/atomic"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+)
+
+const (
+	// maxInFlight bounds the calls that a connection has at the gate, and the commands in a batch.
+	maxInFlight = 256
+	// maxJoined bounds the operations of commands that share a log entry, in bytes. It is below the
+	// size of a request that every table takes.
+	maxJoined = 64 << 10
+	// maxIdle is the number of requests and units that a connection keeps for reuse.
+	maxIdle = 32
+	// unitCost is about the memory that a key of a command takes until the command is answered.
+	unitCost = 1 << 10
+)
+
+// batch is the commands that run at the same time, grouped by key. Calls at the gate have no order, so a
+// command joins a batch only if that cannot be noticed, or if the table allows it; see admits.
+type batch struct {
+	s        *session
+	requests []*request
+	units    []*unit
+	byKey    map[string]*unit // all units, if there are several
+
+	spareRequests []*request
+	spareUnits    []*unit
+	calls         []*gate.Call
+	running       atomic.Int32
+	finished      chan struct{}
+	replyBytes    atomic.Int64 // taken from the session's memory until the replies are sent
+
+	// Bound once, since a method value would allocate for each call.
+	onDone   func(*gate.Call)
+	onAfford func(int) bool
+	nowMS    func() int64
+}
+
+// unit is the operations of a batch on one key. They are applied atomically.
+type unit struct {
+	call    gate.Call
+	edit    kv.Edit
+	inspect kv.Inspect
+
+	key     []byte
+	ops     []byte
+	joins   bool // further writes of the same kind may be added
+	results object.Results
+	err     string // the reply if there are no results
+	unknown bool   // they may have been applied nevertheless
+}
+
+func (b *batch) init(s *session) {
+	b.s, b.finished = s, make(chan struct{}, 1)
+	b.onDone = func(*gate.Call) {
+		if b.running.Add(-1) == 0 {
+			b.finished <- struct{}{}
+		}
+	}
+	b.onAfford = func(n int) bool {
+		ok := s.memory.take(n)
+		if ok {
+			b.replyBytes.Add(int64(n))
+		}
+		return ok
+	}
+	b.nowMS = func() int64 { return s.front.o.Now().UnixMilli() }
+}
+
+func (b *batch) releaseReplies() { b.s.memory.release(int(b.replyBytes.Swap(0))) }
+
+// plan translates a command.
+func (b *batch) plan(c *command, args [][]byte) *request {
+	q := reuse(&b.spareRequests)
+	*q = request{cmd: c, op: c.op, steps: q.steps[:0], ops: q.ops[:0], nowMS: b.nowMS, reply: replyPlain, cursors: &b.s.front.cursors}
+	q.err = c.plan(q, args)
+	switch {
+	case q.err != "":
+	case slices.ContainsFunc(q.steps, func(s step) bool { return len(s.key) > key.MaxHashKeyLen }):
+		q.err = errLongKey
+	case len(q.steps) > 1 && !b.onAfford(len(q.steps)*unitCost):
+		q.err = "OOM " + errNoMemory.Error()
+	}
+	if q.err != "" {
+		q.steps = q.steps[:0]
+	}
+	return q
+}
+
+func reuse[T any](spare *[]*T) *T {
+	n := len(*spare)
+	if n == 0 {
+		return new(T)
+	}
+	v := (*spare)[n-1]
+	*spare = (*spare)[:n-1]
+	return v
+}
+
+// submit adds a command outside a transaction. Its arguments must stay unchanged until finish.
+func (b *batch) submit(c *command, args [][]byte, pipelined bool) {
+	q := b.plan(c, args)
+	if !b.admits(q) {
+		b.finish()
+	}
+	if b.add(q); !pipelined {
+		b.finish()
+	}
+}
+
+// admits reports whether q may run together with the commands before it. It may if it follows writes
+// of its kind to the same key, since they are then applied in order as one.
+func (b *batch) admits(q *request) bool {
+	if len(b.requests) >= maxInFlight {
+		return false
+	}
+	if len(b.units) == 0 || len(q.steps) == 0 {
+		return true
+	}
+	for i := range q.steps {
+		u := b.unitOf(q.steps[i].key)
+		if u != nil && (!u.joins || !q.joins() || u.call.Op != q.op || len(u.ops)+len(q.ops) > maxJoined) {
+			return false
+		}
+		if u == nil || len(b.units) > 1 {
+			if settings, _ := b.s.tableSettings(); settings.Pipelines != setting.KeyByKey { // the call will report an error
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// joins reports whether q is a write whose work and result are small, so that many fit into the limits
+// of one object.Run.
+func (q *request) joins() bool { return q.cmd.is(light) && q.op == q.cmd.op }
+
+func (b *batch) unitOf(key []byte) *unit {
+	if len(b.units) == 1 && bytes.Equal(b.units[0].key, key) {
+		return b.units[0]
+	}
+	return b.byKey[string(key)]
+}
+
+// add appends the steps of q to the units of their keys.
+func (b *batch) add(q *request) {
+	b.requests = append(b.requests, q)
+	for i := range q.steps {
+		s := &q.steps[i]
+		u := b.unitOf(s.key)
+		switch {
+		case u == nil:
+			u = b.newUnit(s.key, q)
+		case u.call.Op != q.op && (u.call.Op.Write() || q.op.Write()):
+			u.call.Op = load.Txn
+		}
+		u.ops = append(u.ops, q.ops[s.from:s.to]...)
+		u.call.Needs |= q.rights()
+		s.unit = u
+	}
+}
+
+func (b *batch) newUnit(key []byte, q *request) *unit {
+	u := reuse(&b.spareUnits)
+	u.key, u.ops, u.joins, u.err, u.unknown = key, u.ops[:0], q.joins(), "", false
+	u.call.Op, u.call.Needs = q.op, 0
+	b.units = append(b.units, u)
+	switch len(b.units) {
+	case 1:
+	case 2:
+		b.byKey = map[string]*unit{string(b.units[0].key): b.units[0], string(key): u}
+	default:
+		b.byKey[string(key)] = u
+	}
+	return u
+}
+
+// finish runs the batch, writes its replies and leaves it empty.
+func (b *batch) finish() {
+	if len(b.requests) == 0 {
+		return
+	}
+	b.run()
+	for _, q := range b.requests {
+		q.answer(&b.s.out)
+	}
+	b.clear()
+}
+
+// run sends all units to the gate, and waits for them.
+func (b *batch) run() {
+	for units := range slices.Chunk(b.units, maxInFlight) {
+		b.calls = b.calls[:0]
+		for _, u := range units {
+			b.calls = append(b.calls, b.prepare(u))
+		}
+		b.running.Store(int32(len(units)))
+		b.s.front.o.Gate.Start(b.calls...)
+		<-b.finished
+		for _, u := range units {
+			b.conclude(u)
+		}
+	}
+}
+
+func (b *batch) prepare(u *unit) *gate.Call {
+	c, s := &u.call, b.s
+	c.Who, c.Peer, c.Table, c.Done, c.Afford = s.who, s.peer, s.table(), b.onDone, b.onAfford
+	if c.Op.Write() {
+		u.edit = kv.Edit{HashKey: u.key, Ops: u.ops}
+		c.Write, c.Query = &u.edit, nil
+	} else {
+		u.inspect = kv.Inspect{Ops: u.ops, Want: kv.Want{HashKey: u.key}}
+		c.Write, c.Query = nil, &u.inspect
+	}
+	return c
+}
+
+func (b *batch) conclude(u *unit) {
+	switch c := &u.call; {
+	case c.Err != nil || c.Status != kv.OK:
+		u.err, u.unknown = b.s.callError(c), kv.Class(c.Err) == kv.ErrTimeout
+	case c.Op.Write():
+		u.results = c.Outcome.Results
+	case len(c.Rows) == 1:
+		u.results = c.Rows[0].Value
+	default:
+		u.results = nil // which reads as object.Malformed
+	}
+}
+
+// clear empties the batch. It keeps a few small requests and units for the next one.
+func (b *batch) clear() {
+	for _, q := range b.requests {
+		if len(b.spareRequests) < maxIdle && cap(q.ops) <= idleBuffer && cap(q.steps) <= maxIdle {
+			clear(q.steps)
+			q.pattern = nil
+			b.spareRequests = append(b.spareRequests, q)
+		}
+	}
+	for _, u := range b.units {
+		if len(b.spareUnits) < maxIdle && cap(u.ops) <= idleBuffer && u.small() {
+			u.key, u.results, u.edit, u.inspect = nil, nil, kv.Edit{}, kv.Inspect{}
+			b.spareUnits = append(b.spareUnits, u)
+		}
+	}
+	clear(b.calls)
+	b.requests, b.units, b.byKey = emptied(b.requests), emptied(b.units), nil
+}
+
+// small reports whether the call holds little memory.
+func (u *unit) small() bool {
+	return len(u.call.Outcome.Results) <= idleBuffer && (len(u.call.Rows) == 0 || len(u.call.Rows[0].Value) <= idleBuffer)
+}
+
+func emptied[T any](s []*T) []*T {
+	if clear(s); cap(s) > maxInFlight {
+		return nil
+	}
+	return s[:0]
+}

@@ -1,0 +1,196 @@
+package redis
+
+import (
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// command is one of Redis's commands that Arion serves. It has either plan or serve.
+type command struct {
+	name  string // in lower case
+	arity int    // number of arguments with the name; if negative, the least number
+	// The keys are every step-th argument from the first to last, which is -1 for the last of all.
+	// Both are 0 without keys.
+	last, step int
+	op         load.Op // under which it is counted; 0 for a command that reads no records
+	traits     traits
+
+	plan   planner
+	serve  func(s *session, args [][]byte)
+	faults map[object.Fault]string // errors that are worded differently for this command
+	index  int                     // in commands
+}
+
+type traits uint8
+
+const (
+	noAuth    traits = 1 << iota // may be sent before a login
+	immediate                    // is not queued by MULTI
+	noMulti                      // may not be
+	light                        // see request.joins
+)
+
+func (c *command) is(t traits) bool    { return c.traits&t != 0 }
+func (c *command) takes(args int) bool { return fitsArity(c.arity, args) }
+
+func fitsArity(arity, args int) bool { return args == arity || arity < 0 && args >= -arity }
+
+var (
+	commands []*command
+	byName   = map[string]*command{}
+
+	// fingerprintCommand is the read behind WATCH.
+	fingerprintCommand = command{name: "watch", last: 1, step: 1, op: load.MultiGet, plan: simple(object.Fingerprint, 0, nil)}
+)
+
+func findCommand(name []byte) *command {
+	c, _ := option(byName, name)
+	return c
+}
+
+// init fills the table, to which COMMAND refers.
+func init() {
+	for _, group := range [][]*command{stringCommands(), hashCommands(), keyCommands(), sessionCommands()} {
+		for _, c := range group {
+			c.index, byName[c.name] = len(commands), c
+			commands = append(commands, c)
+		}
+	}
+}
+
+// onKey describes a command whose first argument is its only key.
+func onKey(name string, arity int, op load.Op, plan planner) *command {
+	return &command{name: name, arity: arity, last: 1, step: 1, op: op, plan: plan}
+}
+
+// onKeys describes a command with any number of keys.
+func onKeys(name string, step int, op load.Op, plan planner) *command {
+	return &command{name: name, arity: -1 - step, last: -1, step: step, op: op, plan: plan}
+}
+
+func (c *command) with(t traits) *command {
+	c.traits |= t
+	return c
+}
+
+func (c *command) wording(f object.Fault, text string) *command {
+	if c.faults == nil {
+		c.faults = map[object.Fault]string{}
+	}
+	c.faults[f] = text
+	return c
+}
+
+// The classes of commands on keys.
+const (
+	reads   = load.MultiGet
+	swaps   = load.CheckAndSet // a write that reveals a value
+	expires = load.MultiPut
+)
+
+const errInfinite = "ERR increment would produce NaN or Infinity"
+
+func stringCommands() []*command {
+	return []*command{
+		onKey("get", 2, reads, simple(object.GetString, 0, nil)),
+		onKey("strlen", 2, reads, simple(object.GetString, object.Lengths, replyLength)),
+		onKey("getrange", 4, reads, planGetRange),
+		onKey("substr", 4, reads, planGetRange),
+		onKeys("mget", 1, reads, planEach(object.GetString)),
+		onKey("set", -3, load.Put, planSet).with(light),
+		onKey("setnx", 3, load.Put, simple(object.SetString, object.IfAbsent, nil)).with(light),
+		onKey("setex", 4, load.Put, planSetEx(seconds)).with(light),
+		onKey("psetex", 4, load.Put, planSetEx(millis)).with(light),
+		onKeys("mset", 2, load.Put, planMSet),
+		onKeys("msetnx", 2, load.Put, planMSetNX),
+		onKey("getset", 3, swaps, simple(object.SetString, object.Return, nil)),
+		onKey("getdel", 2, swaps, simple(object.TakeString, object.Remove, nil)),
+		onKey("getex", -2, swaps, planGetEx),
+		onKey("delex", -2, swaps, planDelEx).wording(object.WrongType, "ERR Key should be of string type if conditions are specified"),
+		onKey("append", 3, load.Put, planAppend),
+		onKey("setrange", 4, load.Put, planSetRange),
+		onKey("incr", 2, load.Incr, planIncr(1)).with(light),
+		onKey("decr", 2, load.Incr, planIncr(-1)).with(light),
+		onKey("incrby", 3, load.Incr, planIncr(1)).with(light),
+		onKey("decrby", 3, load.Incr, planIncr(-1)).with(light),
+		onKey("incrbyfloat", 3, load.Incr, planIncrByFloat).wording(object.Overflow, errInfinite),
+	}
+}
+
+func hashCommands() []*command {
+	return []*command{
+		onKey("hget", 3, reads, simple(object.GetFields, 0, replyOnly)),
+		onKey("hmget", -3, reads, simple(object.GetFields, 0, nil)),
+		onKey("hexists", 3, reads, simple(object.GetFields, object.Lengths, replyFound)),
+		onKey("hstrlen", 3, reads, simple(object.GetFields, object.Lengths, replyLength)),
+		onKey("hgetall", 2, reads, simple(object.AllFields, 0, replyMap)),
+		onKey("hkeys", 2, reads, simple(object.AllFields, object.NoValues, nil)),
+		onKey("hvals", 2, reads, simple(object.AllFields, object.NoNames, nil)),
+		onKey("hlen", 2, load.SortKeyCount, simple(object.CountFields, 0, nil)),
+		onKey("hrandfield", -2, reads, planHRandField),
+		onKey("hscan", -3, load.Scan, planHScan),
+		onKey("hset", -4, load.MultiPut, planHSet(nil)).with(light),
+		onKey("hmset", -4, load.MultiPut, planHSet(replyOK)).with(light),
+		onKey("hsetnx", 4, load.MultiPut, simple(object.SetFields, object.IfAbsent, replyMet)).with(light),
+		onKey("hdel", -3, load.MultiRemove, simple(object.TakeFields, object.Remove|object.Lengths, replyFound)),
+		onKey("hincrby", 4, load.Incr, planHIncrBy).with(light).wording(object.NotInteger, "ERR hash value is not an integer"),
+		onKey("hincrbyfloat", 4, load.Incr, planHIncrByFloat).wording(object.NotFloat, "ERR hash value is not a float").wording(object.Overflow, errInfinite),
+		onKey("hexpire", -6, expires, planHExpire(seconds)),
+		onKey("hpexpire", -6, expires, planHExpire(millis)),
+		onKey("hexpireat", -6, expires, planHExpire(unixSeconds)),
+		onKey("hpexpireat", -6, expires, planHExpire(unixMillis)),
+		onKey("hpersist", -5, expires, planHPersist),
+		onKey("httl", -5, reads, planHTTL(seconds)),
+		onKey("hpttl", -5, reads, planHTTL(millis)),
+		onKey("hexpiretime", -5, reads, planHTTL(unixSeconds)),
+		onKey("hpexpiretime", -5, reads, planHTTL(unixMillis)),
+		onKey("hgetdel", -5, swaps, planHGetDel),
+		onKey("hgetex", -5, swaps, planHGetEx),
+		onKey("hsetex", -6, load.MultiPut, planHSetEx),
+	}
+}
+
+func keyCommands() []*command {
+	return []*command{
+		onKeys("del", 1, load.Remove, planEach(object.Delete)),
+		onKeys("unlink", 1, load.Remove, planEach(object.Delete)),
+		onKeys("exists", 1, reads, planEach(object.TypeOf)),
+		onKeys("touch", 1, reads, planEach(object.TypeOf)),
+		onKey("type", 2, reads, simple(object.TypeOf, 0, replyType)),
+		onKey("expire", -3, expires, planExpire(seconds)),
+		onKey("pexpire", -3, expires, planExpire(millis)),
+		onKey("expireat", -3, expires, planExpire(unixSeconds)),
+		onKey("pexpireat", -3, expires, planExpire(unixMillis)),
+		onKey("persist", 2, expires, simple(object.Expire, object.Persist, nil)),
+		onKey("ttl", 2, reads, planTTL(seconds)),
+		onKey("pttl", 2, reads, planTTL(millis)),
+		onKey("expiretime", 2, reads, planTTL(unixSeconds)),
+		onKey("pexpiretime", 2, reads, planTTL(unixMillis)),
+		{name: "scan", arity: -2, op: load.Scan, traits: noMulti, serve: serveScan},
+		{name: "keys", arity: 2, op: load.Scan, traits: noMulti, serve: serveKeys},
+		{name: "dbsize", arity: 1, op: load.Scan, traits: noMulti, serve: serveDBSize},
+		{name: "flushdb", arity: -1, op: load.MultiRemove, traits: noMulti, serve: serveFlushDB},
+	}
+}
+
+func sessionCommands() []*command {
+	return []*command{
+		{name: "multi", arity: 1, traits: immediate, serve: serveMulti},
+		{name: "exec", arity: 1, traits: immediate, serve: serveExec},
+		{name: "discard", arity: 1, traits: immediate, serve: serveDiscard},
+		{name: "watch", arity: -2, last: -1, step: 1, traits: immediate, serve: serveWatch},
+		{name: "unwatch", arity: 1, serve: serveUnwatch},
+		{name: "hello", arity: -1, traits: noAuth | noMulti, serve: serveHello},
+		{name: "auth", arity: -2, traits: noAuth | noMulti, serve: serveAuth},
+		{name: "quit", arity: -1, traits: noAuth | immediate, serve: serveQuit},
+		{name: "reset", arity: 1, traits: noAuth | immediate, serve: serveReset},
+		{name: "select", arity: 2, traits: noMulti, serve: serveSelect},
+		{name: "ping", arity: -1, serve: servePing},
+		{name: "echo", arity: 2, serve: serveEcho},
+		{name: "time", arity: 1, serve: serveTime},
+		{name: "client", arity: -2, serve: serveClient},
+		{name: "info", arity: -1, serve: serveInfo},
+		{name: "config", arity: -2, serve: serveConfig},
+		{name: "command", arity: -1, serve: serveCommand},
+	}
+}

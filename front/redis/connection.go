@@ -1,0 +1,267 @@
+package redis
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// compatibleVersion is what clients are told. They decide by it which commands they may send.
+const compatibleVersion = "8.0.0"
+
+const (
+	// defaultUser is the name that clients send with a password alone, which is a token here.
+	defaultUser  = "default"
+	errWrongPass = "WRONGPASS invalid username-password pair or user is disabled."
+	errName      = "ERR Client names cannot contain spaces, newlines or special characters."
+	// maxLabel bounds what a client says about itself.
+	maxLabel = 1 << 10
+)
+
+func servePing(s *session, args [][]byte) {
+	switch len(args) {
+	case 1:
+		s.out.Status("PONG")
+	case 2:
+		s.out.Bytes(args[1])
+	default:
+		s.out.Error(errArity("ping"))
+	}
+}
+
+func serveEcho(s *session, args [][]byte) { s.out.Bytes(args[1]) }
+
+func serveQuit(s *session, _ [][]byte) {
+	s.quit = true
+	s.out.OK()
+}
+
+func serveReset(s *session, _ [][]byte) {
+	s.endTransaction()
+	s.who, s.database, s.settings, s.client.name, s.out.V3 = s.front.o.Gate.Who(s.nc), "0", nil, "", false
+	s.out.Status("RESET")
+}
+
+func serveSelect(s *session, args [][]byte) {
+	const errRange = "ERR DB index is out of range"
+	n, ok := object.ParseInteger(args[1])
+	switch {
+	case !ok:
+		s.out.Error(errInteger)
+		return
+	case n < math.MinInt32 || n > math.MaxInt32:
+		s.out.Error("ERR value is out of range, value must between -2147483648 and 2147483647")
+		return
+	case n < 0 || n > setting.MaxRedisDatabase:
+		s.out.Error(errRange)
+		return
+	}
+	switch _, err := s.findTable(string(args[1])); {
+	case errors.Is(err, gate.ErrNoTable):
+		s.out.Error(errRange)
+	case err != nil:
+		s.out.Error(s.errorText(err))
+	default:
+		s.database, s.settings = string(args[1]), nil
+		s.out.OK()
+	}
+}
+
+func serveAuth(s *session, args [][]byte) {
+	var err string
+	switch {
+	case len(args) > 3:
+		err = errSyntax
+	case len(args) == 3:
+		err = s.login(string(args[1]), string(args[2]))
+	case !s.guard.On():
+		err = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
+	default:
+		err = s.login(defaultUser, string(args[1]))
+	}
+	if err != "" {
+		s.out.Error(err)
+	} else {
+		s.out.OK()
+	}
+}
+
+// login changes the identity of the connection. After a failure it stays what it was.
+func (s *session) login(user, secret string) (failure string) {
+	switch {
+	case !s.guard.On() && user == defaultUser:
+		return ""
+	case !s.guard.On():
+		return errWrongPass
+	case s.guard.Starting():
+		return errStarting
+	}
+	// Authorize remembers successes, so a pool of connections pays for one check of the password.
+	who, err := (*auth.Caller)(nil), auth.ErrUnproven
+	if user == defaultUser || user == "" {
+		who, err = s.guard.Authorize(auth.Bearer(secret), s.nc.RemoteAddr())
+	}
+	if err != nil {
+		who, err = s.guard.Authorize(auth.Basic(user, secret), s.nc.RemoteAddr())
+	}
+	if err != nil {
+		s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: "login", Err: err})
+		return errWrongPass
+	}
+	if s.guard.Fenced(who) {
+		s.guard.Audit(who, auth.Event{Remote: s.peer, Call: "login", Err: auth.ErrRefused})
+		return "NOPERM this user has no rights from this address"
+	}
+	s.who, s.settings = who, nil
+	return ""
+}
+
+func serveHello(s *session, args [][]byte) {
+	if err := s.hello(args[1:]); err != "" {
+		s.out.Error(err)
+		return
+	}
+	w := &s.out
+	w.Map(7)
+	for _, word := range [...]string{"server", "redis", "version", compatibleVersion, "proto"} {
+		w.String(word)
+	}
+	w.Int(s.protocol())
+	w.String("id")
+	w.Int(s.id)
+	for _, word := range [...]string{"mode", "standalone", "role", "master", "modules"} {
+		w.String(word)
+	}
+	w.Array(0)
+}
+
+// hello carries out the arguments of HELLO.
+func (s *session) hello(args [][]byte) (err string) {
+	protocol := s.protocol()
+	if len(args) > 0 {
+		var ok bool
+		if protocol, ok = object.ParseInteger(args[0]); !ok {
+			return "ERR Protocol version is not an integer or out of range"
+		}
+		if args = args[1:]; protocol != 2 && protocol != 3 {
+			return "NOPROTO unsupported protocol version"
+		}
+	}
+	var login [][]byte
+	name := s.client.name
+	for len(args) > 0 {
+		switch {
+		case is(args[0], "auth") && len(args) >= 3:
+			login, args = args[1:3], args[3:]
+		case is(args[0], "setname") && len(args) >= 2 && !isLabel(args[1]):
+			return errName
+		case is(args[0], "setname") && len(args) >= 2:
+			name, args = string(args[1]), args[2:]
+		default:
+			return fmt.Sprintf("ERR Syntax error in HELLO option '%s'", quoted(args[0]))
+		}
+	}
+	if login != nil {
+		if err := s.login(string(login[0]), string(login[1])); err != "" {
+			return err
+		}
+	}
+	if s.unproven() {
+		return "NOAUTH HELLO must be called with the client already authenticated, or with its option AUTH"
+	}
+	s.client.name, s.out.V3 = name, protocol == 3
+	return ""
+}
+
+func (s *session) protocol() int64 {
+	if s.out.V3 {
+		return 3
+	}
+	return 2
+}
+
+func isLabel(arg []byte) bool {
+	return len(arg) <= maxLabel && !bytes.ContainsFunc(arg, func(r rune) bool { return r < '!' || r > '~' })
+}
+
+// subcommand is a command that is selected by its second word.
+type subcommand struct {
+	arity int // see command.arity
+	serve func(*session, [][]byte)
+}
+
+// subcommands serves a command that has several.
+func subcommands(name string, table map[string]subcommand) func(*session, [][]byte) {
+	return func(s *session, args [][]byte) {
+		switch sub, ok := option(table, args[1]); {
+		case !ok:
+			s.out.Error(fmt.Sprintf("ERR unknown subcommand '%s' of '%s': not supported by Arion", quoted(args[1]), name))
+		case !fitsArity(sub.arity, len(args)):
+			s.out.Error(errArity(name + "|" + string(bytes.ToLower(args[1]))))
+		default:
+			sub.serve(s, args)
+		}
+	}
+}
+
+var serveClient = subcommands("client", map[string]subcommand{
+	"id":      {2, func(s *session, _ [][]byte) { s.out.Int(s.id) }},
+	"getname": {2, serveGetName},
+	"setname": {3, serveSetName},
+	"setinfo": {4, serveSetInfo},
+	"info":    {2, serveClientInfo},
+})
+
+func serveGetName(s *session, _ [][]byte) {
+	if s.client.name == "" {
+		s.out.Null()
+	} else {
+		s.out.String(s.client.name)
+	}
+}
+
+func serveSetName(s *session, args [][]byte) {
+	if !isLabel(args[2]) {
+		s.out.Error(errName)
+		return
+	}
+	s.client.name = string(args[2])
+	s.out.OK()
+}
+
+func serveSetInfo(s *session, args [][]byte) {
+	label, ok := option(map[string]*string{"lib-name": &s.client.library, "lib-ver": &s.client.version}, args[2])
+	switch {
+	case !ok:
+		s.out.Error(fmt.Sprintf("ERR Unrecognized option '%s'", quoted(args[2])))
+	case !isLabel(args[3]):
+		s.out.Error(fmt.Sprintf("ERR %s cannot contain spaces, newlines or special characters.", args[2]))
+	default:
+		*label = string(args[3])
+		s.out.OK()
+	}
+}
+
+func serveClientInfo(s *session, _ [][]byte) {
+	user := defaultUser
+	if s.guard.On() {
+		user = s.guard.Name(s.who)
+	}
+	s.out.Text(fmt.Sprintf("id=%d addr=%s laddr=%s name=%s age=%d db=%s user=%s resp=%d lib-name=%s lib-ver=%s\n",
+		s.id, s.peer, s.nc.LocalAddr(), s.client.name, time.Since(s.opened)/time.Second, s.database, user, s.protocol(), s.client.library, s.client.version))
+}
+
+func serveTime(s *session, _ [][]byte) {
+	now := s.front.o.Now()
+	s.out.Array(2)
+	s.out.String(strconv.FormatInt(now.Unix(), 10))
+	s.out.String(strconv.Itoa(now.Nanosecond() / 1000))
+}

@@ -1,0 +1,90 @@
+package redis
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// Clients match the texts of errors, so those that Redis has too are worded as there.
+const (
+	errSyntax    = "ERR syntax error"
+	errInteger   = "ERR value is not an integer or out of range"
+	errFloat     = "ERR value is not a valid float"
+	errWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
+	errCursor    = "ERR invalid cursor"
+	errStarting  = "ERR the server is starting and does not know the access rules yet; try again"
+	errUnknown   = "UNKNOWN the write may or may not have been applied"
+)
+
+var errLongKey = fmt.Sprintf("ERR a key may have %d bytes", key.MaxHashKeyLen)
+
+func errArity(name string) string { return "ERR wrong number of arguments for '" + name + "' command" }
+
+func errExpireTime(c *command) string { return "ERR invalid expire time in '" + c.name + "' command" }
+
+// quoted cuts what an error repeats of a command.
+func quoted(arg []byte) []byte { return arg[:min(len(arg), 128)] }
+
+// faultText is the error for an operation of c that has failed.
+func (c *command) faultText(f object.Fault) string {
+	if text, ok := c.faults[f]; ok {
+		return text
+	}
+	switch f {
+	case object.WrongType:
+		return errWrongType
+	case object.NotInteger:
+		return errInteger
+	case object.NotFloat:
+		return errFloat
+	case object.Overflow:
+		return "ERR increment or decrement would overflow"
+	case object.TooLarge:
+		return "ERR string exceeds maximum allowed size (" + setting.MaxValueSize + ")"
+	case object.TooMuch:
+		return "ERR the key is too large for one command, and is unchanged; work on parts of it with HSCAN and HDEL"
+	case object.Unnamed:
+		return "ERR a hash with an empty key or field name is not supported by Arion"
+	}
+	return "ERR the leader's answer is malformed"
+}
+
+// callError is the reply for a call that has no result.
+func (s *session) callError(c *gate.Call) string {
+	switch {
+	case c.Err != nil:
+		return s.errorText(c.Err)
+	case c.Status == kv.Incomplete:
+		return "OOM the server has no memory for the reply now"
+	}
+	return "ERR the records cannot be read: " + c.Status.String()
+}
+
+// errorText is the reply for an error of the gate. Only UNKNOWN leaves open what has happened.
+//
+// The codes TRYAGAIN, LOADING and READONLY are not used. Clients answer them by sending a whole
+// pipeline again, including the increments in it that have succeeded.
+func (s *session) errorText(err error) string {
+	if errors.Is(err, gate.ErrNoTable) {
+		return fmt.Sprintf("ERR no table has the setting %s=%s", setting.RedisDatabase, s.database)
+	}
+	switch kv.Class(err) {
+	case kv.ErrTimeout:
+		return errUnknown + ": " + err.Error()
+	case kv.ErrForbidden:
+		return "NOPERM " + err.Error()
+	case kv.ErrNoSpace:
+		return "OOM " + err.Error()
+	case kv.ErrTooLarge:
+		return "ERR the command is larger than the table's " + setting.MaxValueSize + " allows"
+	case kv.ErrNotLeader:
+		return "ERR the key's shard has no leader that can be reached; nothing was applied"
+	}
+	return "ERR " + err.Error()
+}

@@ -1,0 +1,119 @@
+package redis
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/arionkv/arion/idl/redis/resp"
+	"github.com/arionkv/arion/kv/object"
+)
+
+// planEach plans a command that does the same to each of its keys.
+func planEach(code object.Code) planner {
+	return func(q *request, args [][]byte) string {
+		for _, key := range args[1:] {
+			q.do(key, code, 0, 0)
+		}
+		return ""
+	}
+}
+
+// answerMany is answer for a command on any number of keys. If it has failed for some of them, the
+// error says how far it got.
+func (q *request) answerMany(w *resp.Writer) {
+	begin := len(w.Buf)
+	if q.cmd.name == "mget" {
+		w.Array(len(q.steps))
+	}
+	var found, done, unknown int64
+	failure := ""
+	for i := range q.steps {
+		s := &q.steps[i]
+		if s.unit.err != "" {
+			if s.unit.unknown {
+				unknown++
+			}
+			if failure == "" || s.unit.unknown {
+				failure = s.unit.err
+			}
+			continue
+		}
+		switch r := s.next(); {
+		case r.Kind == object.Failure && r.Fault != object.WrongType: // a hash is a nil to MGET
+			if failure == "" {
+				failure = q.cmd.faultText(r.Fault)
+			}
+		case q.cmd.name == "mget":
+			writeResult(w, r.Result)
+		default:
+			done, found = done+1, found+min(r.Int, 1)
+		}
+	}
+	switch {
+	case failure != "":
+		w.Buf = w.Buf[:begin]
+		w.Error(q.partly(failure, done, unknown))
+	case q.cmd.name == "mset":
+		w.OK()
+	case q.cmd.name != "mget":
+		w.Int(found)
+	}
+}
+
+// partly words the error of a command that has succeeded for some of its keys.
+func (q *request) partly(failure string, done, unknown int64) string {
+	if !q.op.Write() || done == 0 {
+		return failure
+	}
+	_, cause, _ := strings.Cut(failure, " ")
+	return fmt.Sprintf("PARTIAL the command was applied to %d of %d keys, and perhaps to %d more; of the others: %s", done, len(q.steps), unknown, cause)
+}
+
+var typeNames = [...]string{object.Absent: "none", object.String: "string", object.Fields: "hash"}
+
+func replyType(w *resp.Writer, _ *request, r result) {
+	w.Status(typeNames[uint64(r.Int)%uint64(len(typeNames))])
+}
+
+func planExpire(unit timeUnit) planner {
+	return func(q *request, args [][]byte) string {
+		var flags object.Flags
+		for _, arg := range args[3:] {
+			flag, ok := option(conditions, arg)
+			if !ok {
+				return fmt.Sprintf("ERR Unsupported option %s", quoted(arg))
+			}
+			flags |= flag
+		}
+		n, isInteger := object.ParseInteger(args[2])
+		ms, fits := unit.toMS(q, n, math.MaxInt64)
+		switch {
+		case flags&object.IfAbsent != 0 && flags != object.IfAbsent:
+			return "ERR NX and XX, GT or LT options at the same time are not compatible"
+		case flags&object.IfLater != 0 && flags&object.IfEarlier != 0:
+			return "ERR GT and LT options at the same time are not compatible"
+		case !isInteger:
+			return errInteger
+		case !fits:
+			return errExpireTime(q.cmd)
+		}
+		q.do(args[1], object.Expire, flags|unit.flags, ms)
+		return ""
+	}
+}
+
+// planTTL plans a command that asks for the expiry of a key, which is rounded to the nearest unit.
+func planTTL(unit timeUnit) planner {
+	return simple(object.ExpiryOf, unit.flags&object.Absolute, func(w *resp.Writer, _ *request, r result) {
+		w.Int(unit.fromMS(r.Int, unit.ms/2))
+	})
+}
+
+// fromMS converts an expiry, after adding rounding to it. What stands for none is unchanged.
+func (u timeUnit) fromMS(ms, rounding int64) int64 {
+	if ms < 0 {
+		return ms
+	}
+	return int64((uint64(ms) + uint64(rounding)) / uint64(u.ms))
+}

@@ -1,0 +1,134 @@
+package redis
+
+import (
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/internal/socket"
+)
+
+const (
+	// stalledAfter is how long a write may block before the link begins to read ahead.
+	stalledAfter = 20 * time.Millisecond
+	// maxBacklog bounds what is read ahead.
+	maxBacklog = 256 << 20
+	readAhead  = 64 << 10
+	// writeTimeout is how long a client may take to read writeStep bytes of its replies.
+	writeTimeout = time.Minute
+	writeStep    = 1 << 20
+)
+
+var errBacklog = errors.New("the client sends commands without reading their replies, and there is no memory for more")
+
+// link is a connection that goes on receiving while a write is blocked. Many clients send a whole
+// pipeline before they read the first reply, so both sides would otherwise wait for each other.
+// Read and Write are for one goroutine.
+type link struct {
+	nc     net.Conn
+	direct *socket.Direct
+	memory *memory
+	stall  *time.Timer
+
+	mu       sync.Mutex
+	arrived  sync.Cond
+	writing  bool
+	draining bool     // drain reads nc, so Read must not
+	backlog  [][]byte // what it has read
+	bytes    int      // in the backlog
+	err      error    // what has ended it
+}
+
+func newLink(nc net.Conn, m *memory) *link {
+	l := &link{nc: nc, direct: socket.NewWriter(nc), memory: m}
+	l.arrived.L = &l.mu
+	l.stall = time.AfterFunc(time.Hour, l.drain)
+	l.stall.Stop()
+	return l
+}
+
+func (l *link) Read(b []byte) (int, error) {
+	l.mu.Lock()
+	for l.draining && len(l.backlog) == 0 {
+		l.arrived.Wait()
+	}
+	if len(l.backlog) == 0 && l.err == nil {
+		l.mu.Unlock()
+		return l.nc.Read(b)
+	}
+	defer l.mu.Unlock()
+	if len(l.backlog) == 0 {
+		return 0, l.err
+	}
+	n := copy(b, l.backlog[0])
+	if l.backlog[0] = l.backlog[0][n:]; len(l.backlog[0]) == 0 {
+		l.backlog[0], l.backlog = nil, l.backlog[1:]
+	}
+	l.bytes -= n
+	l.memory.release(n)
+	return n, nil
+}
+
+// send writes all of b.
+func (l *link) send(b []byte) (err error) {
+	if l.direct.Usable() { // most replies fit into the socket's buffer
+		if b = b[l.direct.Do(b):]; len(b) == 0 {
+			return nil
+		}
+	}
+	l.setWriting(true)
+	l.stall.Reset(stalledAfter)
+	for n := 0; len(b) > 0 && err == nil; b = b[n:] {
+		_ = l.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // fails on a closed connection only
+		n, err = l.nc.Write(b[:min(len(b), writeStep)])
+	}
+	_ = l.nc.SetWriteDeadline(time.Time{})
+	l.stall.Stop()
+	if failed := l.setWriting(false); errors.Is(failed, errBacklog) {
+		return failed
+	}
+	return err
+}
+
+func (l *link) setWriting(writing bool) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writing = writing
+	return l.err
+}
+
+// drain reads into the backlog for as long as a write is blocked.
+func (l *link) drain() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.draining {
+		return
+	}
+	l.draining = true
+	buf := make([]byte, readAhead)
+	for l.writing && l.err == nil {
+		l.mu.Unlock()
+		n, err := l.nc.Read(buf)
+		l.mu.Lock()
+		if l.err = err; l.bytes+n > maxBacklog || !l.memory.take(n) {
+			l.err = errBacklog
+			_ = socket.Raw(l.nc).Close() // which ends the write
+		} else if n > 0 {
+			l.backlog, l.bytes = append(l.backlog, append([]byte(nil), buf[:n]...)), l.bytes+n
+		}
+		l.arrived.Broadcast()
+	}
+	l.draining = false
+	l.arrived.Broadcast()
+}
+
+// close closes the connection and waits for drain to end.
+func (l *link) close() {
+	_ = l.nc.Close()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.draining {
+		l.arrived.Wait()
+	}
+}

@@ -1,0 +1,89 @@
+package redis
+
+import (
+	"strconv"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+func TestTransactionsOverSeveralKeys(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{})
+	c := s.dial()
+	const twoKeys = "MULTI -> +OK\nINCR a -> +QUEUED\nPING -> +QUEUED\nINCR b -> +QUEUED\nINCR a -> +QUEUED\n"
+	c.script(twoKeys + `EXEC -> -` + errAcrossKeys + `
+		MULTI -> +OK
+		MSET a 1 b 2 -> +QUEUED
+		EXEC -> -EXECABORT ...
+		MSETNX a 1 b 2 -> -ERR MSETNX of several keys is not supported...
+		EXISTS a b -> :0`)
+	s.Set(setting.RedisTransactions, "key_by_key")
+	c.script(twoKeys + `EXEC -> *[:1 +PONG :1 :2]
+		WATCH a -> +OK
+		MULTI -> +OK
+		DEL b -> +QUEUED
+		EXEC -> -` + errWatchedKeys + `
+		WATCH a b -> +OK
+		MULTI -> +OK
+		DEL a -> +QUEUED
+		EXEC -> -` + errWatchedKeys + `
+		MULTI -> +OK
+		DEL a -> +QUEUED
+		FLUSHDB -> -ERR Command not allowed inside a transaction
+		EXEC -> -EXECABORT Transaction discarded because of previous errors.
+		EXISTS a b -> :2`)
+}
+
+func TestWatchNoticesEveryKindOfChange(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{})
+	c, other := s.dial(), s.dial()
+	for name, change := range map[string]func(){
+		"the same value": func() { other.do("HSET", "h", "a", "1") },
+		"a new field":    func() { other.do("HSET", "h", "c", "1") },
+		"a field gone":   func() { other.do("HDEL", "h", "b") },
+		"an expiry":      func() { other.do("EXPIRE", "h", "100000") },
+		"a flush":        func() { other.do("FLUSHDB") },
+		"another client": func() { s.put("h", "a", "2") },
+	} {
+		c.do("HSET", "h", "a", "1", "b", "2")
+		c.script("WATCH h -> +OK")
+		change()
+		c.script("MULTI -> +OK\nHSET h done 1 -> +QUEUED")
+		require.Equal(t, "*-1", c.do("EXEC").String(), name)
+		c.script("HEXISTS h done -> :0")
+	}
+}
+
+func TestConcurrentTransactionsAreAtomic(t *testing.T) {
+	t.Parallel()
+	s := startRemote(t, gatetest.Options{})
+	const clients, each = 4, 20
+	s.dial().script("HSET h a 0 b 0 -> :2")
+	var wg sync.WaitGroup
+	for range clients {
+		c := s.dial()
+		wg.Go(func() {
+			for done := 0; done < each; {
+				c.do("WATCH", "h")
+				seen := c.do("HMGET", "h", "a", "b").items
+				assert.Equal(t, seen[0], seen[1])
+				n, _ := strconv.Atoi(seen[0].text)
+				c.do("MULTI")
+				c.do("HSET", "h", "a", strconv.Itoa(n+1))
+				c.do("HINCRBY", "h", "b", "1")
+				if c.do("EXEC").items != nil {
+					done++
+				}
+			}
+		})
+	}
+	wg.Wait()
+	s.dial().script("HGETALL h -> *[$a $80 $b $80]")
+}

@@ -1,0 +1,243 @@
+package redis
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"strconv"
+
+	"github.com/arionkv/arion/idl/redis/resp"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+)
+
+const (
+	// maxPageKeys bounds the COUNT of a scan.
+	maxPageKeys = 10_000
+	// minPageFields lets HSCAN return a small hash at once, as Redis does.
+	minPageFields = 512
+	// maxPages bounds the shards that one SCAN asks.
+	maxPages = 16
+)
+
+// scanOptions are those of SCAN and HSCAN.
+type scanOptions struct {
+	pattern  []byte // nil matches all
+	count    int64
+	typeName []byte // nil for any
+	noValues bool
+}
+
+func (o *scanOptions) parse(args [][]byte, ofFields bool) (err string) {
+	o.count = 10
+	for ; len(args) > 0; args = args[min(2, len(args)):] {
+		for len(args) > 0 && is(args[0], "novalues") {
+			if !ofFields {
+				return "ERR NOVALUES option can only be used in HSCAN"
+			}
+			o.noValues, args = true, args[1:]
+		}
+		var ok bool
+		switch {
+		case len(args) == 0:
+		case len(args) == 1:
+			return errSyntax
+		case is(args[0], "match"):
+			o.pattern = args[1]
+		case is(args[0], "type") && !ofFields:
+			o.typeName = args[1]
+		case !is(args[0], "count"):
+			return errSyntax
+		default:
+			if o.count, ok = object.ParseInteger(args[1]); !ok {
+				return errInteger
+			}
+			if o.count < 1 {
+				return errSyntax
+			}
+		}
+	}
+	o.count = min(o.count, maxPageKeys)
+	return ""
+}
+
+func parseCursor(arg []byte) (uint64, bool) {
+	cursor, err := strconv.ParseUint(string(arg), 10, 64)
+	return cursor, err == nil
+}
+
+// serveScan serves SCAN. Its cursor is a slot, so it is valid on every server and for ever, also
+// across splits, and no key is returned twice.
+func serveScan(s *session, args [][]byte) {
+	slot, ok := parseCursor(args[1])
+	if !ok {
+		s.out.Error(errCursor)
+		return
+	}
+	var o scanOptions
+	var keys [][]byte
+	err := o.parse(args[2:], false)
+	for seen, pages := int64(0), 0; err == "" && slot < key.SlotCount && seen < o.count && pages < maxPages; pages++ {
+		slot, err = s.page(slot, int(o.count-seen), func(name []byte, t object.Type) {
+			if seen++; (o.pattern == nil || matches(o.pattern, name)) && (o.typeName == nil || is(o.typeName, typeNames[t])) {
+				keys = append(keys, bytes.Clone(name))
+			}
+		})
+	}
+	if err != "" {
+		s.out.Error(err)
+		return
+	}
+	if slot >= key.SlotCount {
+		slot = 0
+	}
+	s.out.Array(2)
+	s.out.String(strconv.FormatUint(slot, 10))
+	writeStrings(&s.out, keys)
+}
+
+func writeStrings(w *resp.Writer, all [][]byte) {
+	w.Array(len(all))
+	for _, s := range all {
+		w.Bytes(s)
+	}
+}
+
+// page visits about count keys from a slot on, and returns the slot with which to go on.
+func (s *session) page(slot uint64, count int, visit func(name []byte, t object.Type)) (next uint64, err string) {
+	c := gate.Call{
+		Who: s.who, Peer: s.peer, Table: s.table(), Op: load.Scan,
+		Query: &kv.Range{
+			Span:   kv.Span{Lower: binary.BigEndian.AppendUint16(nil, uint16(slot)), Upper: key.StoredEnd},
+			Firsts: true, MaxExamined: maxPageKeys, Want: kv.Want{NoValues: true, MaxRows: count, MaxBytes: 1 << 20},
+		},
+	}
+	if s.front.o.Gate.Do(context.Background(), &c) != nil || c.Status != kv.OK && len(c.Next) < key.SlotLen {
+		return 0, s.callError(&c)
+	}
+	for i := range c.Rows {
+		if _, name, field, err := key.DecodeStored(c.Rows[i].Key); err == nil && len(field) == 0 {
+			visit(name, object.String)
+		} else if err == nil {
+			visit(name, object.Fields)
+		}
+	}
+	if c.Status == kv.OK {
+		return key.SlotCount, ""
+	}
+	return uint64(binary.BigEndian.Uint16(c.Next)), ""
+}
+
+// eachKey visits all keys of the table, until visit returns an error.
+func (s *session) eachKey(visit func(name []byte) (err string)) (err string) {
+	for slot := uint64(0); slot < key.SlotCount && err == ""; {
+		if s.stopped.Load() {
+			return "ERR the server is stopping"
+		}
+		var failed string
+		slot, failed = s.page(slot, maxPageKeys, func(name []byte, _ object.Type) {
+			if err == "" {
+				err = visit(name)
+			}
+		})
+		if failed != "" {
+			return failed
+		}
+	}
+	return err
+}
+
+func serveKeys(s *session, args [][]byte) {
+	var found resp.Writer
+	count := 0
+	err := s.eachKey(func(name []byte) string {
+		if matches(args[1], name) {
+			count++
+			found.Bytes(name)
+		}
+		if len(found.Buf) > object.MaxResults {
+			return "ERR too many keys match for one reply; use SCAN"
+		}
+		return ""
+	})
+	if err != "" {
+		s.out.Error(err)
+		return
+	}
+	s.out.Array(count)
+	s.out.Buf = append(s.out.Buf, found.Buf...)
+}
+
+func serveDBSize(s *session, _ [][]byte) {
+	count := int64(0)
+	if err := s.eachKey(func([]byte) string { count++; return "" }); err != "" {
+		s.out.Error(err)
+	} else {
+		s.out.Int(count)
+	}
+}
+
+func serveFlushDB(s *session, args [][]byte) {
+	if len(args) > 2 || len(args) == 2 && !is(args[1], "sync") && !is(args[1], "async") {
+		s.out.Error(errSyntax)
+		return
+	}
+	c := gate.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.MultiRemove, Write: &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}}
+	switch err := s.front.o.Gate.Do(context.Background(), &c); {
+	case err != nil:
+		s.out.Error(s.errorText(err))
+	case c.Status != kv.OK:
+		s.out.Error(fmt.Sprintf("PARTIAL a shard could not be emptied: %v", c.Status))
+	default:
+		s.out.OK()
+	}
+}
+
+func planHScan(q *request, args [][]byte) string {
+	cursor, ok := parseCursor(args[2])
+	if !ok {
+		return errCursor
+	}
+	var o scanOptions
+	if err := o.parse(args[3:], true); err != "" {
+		q.failAfterLookup(args[1], object.CountFields, err)
+		q.reply = func(w *resp.Writer, q *request, r result) {
+			if r.Int > 0 {
+				w.Error(string(q.pattern))
+				return
+			}
+			w.Array(2)
+			w.String("0")
+			w.Array(0)
+		}
+		return ""
+	}
+	if q.pattern, q.reply = o.pattern, replyFieldPage; o.noValues {
+		q.flags = object.NoValues
+	}
+	q.do(args[1], object.ScanFields, q.flags, max(o.count, minPageFields), q.cursors.find(args[1], cursor))
+	return ""
+}
+
+func replyFieldPage(w *resp.Writer, q *request, r result) {
+	var page [][]byte
+	for _, pair := range r.fields(r.Int-1, q.flags) {
+		if q.pattern != nil && !matches(q.pattern, pair[0]) {
+			continue
+		}
+		if page = append(page, pair[0]); q.flags&object.NoValues == 0 {
+			page = append(page, pair[1])
+		}
+	}
+	cursor := uint64(0)
+	if next := r.items.Next(); next.Kind == object.Text {
+		cursor = q.cursors.add(q.steps[0].key, next.Text)
+	}
+	w.Array(2)
+	w.String(strconv.FormatUint(cursor, 10))
+	writeStrings(w, page)
+}
