@@ -29,6 +29,7 @@ import (
 	arionfront "github.com/arionkv/arion/front/arion"
 	"github.com/arionkv/arion/front/oxia"
 	"github.com/arionkv/arion/front/pegasus"
+	"github.com/arionkv/arion/front/redis"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/gossip"
@@ -260,7 +261,11 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
 	})
 	s.ordered.Register(mux)
-	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), s.ordered)
+	redisFront := redis.New(redis.Options{
+		Gate: s.gate, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Now: s.clock.Now,
+		Log: deps.Log.WithField("component", "redis"), Registerer: deps.Registry,
+	})
+	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), s.ordered, redisFront)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()
 	if deps.Also != nil {
 		go func() { // ends when s.rpc closes
