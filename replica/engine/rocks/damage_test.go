@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 	"time"
 
@@ -121,11 +120,7 @@ func TestFullDiskHeals(t *testing.T) {
 	if testing.Short() {
 		t.Skip("RocksDB looks for free space every five seconds")
 	}
-	dir := t.TempDir()
-	if err := syscall.Mount("none", dir, "tmpfs", 0, "size=12m"); err != nil {
-		t.Skipf("mounting a small file system: %v", err)
-	}
-	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, 0)) })
+	dir := smallDisk(t, "12m")
 	s := open(t, newOpener(t, DefaultConfig()), filepath.Join(dir, "db"))
 	incompressible(t, s, 6<<20)
 	require.NoError(t, s.Flush())
@@ -138,7 +133,7 @@ func TestFullDiskHeals(t *testing.T) {
 	require.True(t, found, "reads go on")
 
 	// RocksDB resumes only with room for a full memtable and more.
-	require.NoError(t, syscall.Mount("none", dir, "tmpfs", syscall.MS_REMOUNT, "size=300m"))
+	resizeDisk(t, dir, "300m")
 	require.Eventually(t, func() bool { return s.Apply(numbered(1)) == nil }, 60*time.Second, 100*time.Millisecond)
 	require.NoError(t, s.Flush())
 	require.NoError(t, s.Stats().BackgroundError)

@@ -73,7 +73,7 @@ static uint64_t IntProperty(DB* db, const std::string& name) {
 
 // Waits where RocksDB does not, see ErrorKeeper::EverFailed. A memtable counts until its table is in the manifest.
 static Status AwaitFlushes(arion_db* d) {
-  while (IntProperty(d->db, DB::Properties::kNumImmutableMemTable) > 0) {
+  while (IntProperty(d->db.get(), DB::Properties::kNumImmutableMemTable) > 0) {
     if (Status s = d->errors->Get(); !s.ok()) return s;
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
@@ -98,12 +98,26 @@ static rocksdb::ReadOptions Verifying() {
   return o;
 }
 
-arion_result arion_verify(arion_db* d) { return Result(d->db->VerifyChecksum(Verifying())); }
-
-arion_result arion_verify_table(const char* path, size_t len) {
-  const rocksdb::Options o;
-  return Result(rocksdb::VerifySstFileChecksum(o, rocksdb::EnvOptions(o), Verifying(), std::string(path, len)));
+// RocksDB's check leaves out the partitions of the filter. They are read when a table is opened to pin them.
+static Status VerifyTable(const std::string& path) {
+  rocksdb::BlockBasedTableOptions t = arion::TableFormat();
+  t.block_cache = rocksdb::NewLRUCache(1 << 20, 0);
+  t.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll;
+  rocksdb::Options o;
+  o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(t));
+  return rocksdb::VerifySstFileChecksum(o, rocksdb::EnvOptions(o), Verifying(), path);
 }
+
+arion_result arion_verify(arion_db* d) {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  d->db->GetLiveFilesMetaData(&tables);
+  for (const auto& t : tables) {
+    if (const Status s = VerifyTable(t.db_path + t.name); !s.ok()) return Result(s);
+  }
+  return Ok();
+}
+
+arion_result arion_verify_table(const char* path, size_t len) { return Result(VerifyTable(std::string(path, len))); }
 
 arion_flag* arion_flag_new(void) { return new arion_flag; }
 void arion_flag_set(arion_flag* f) { f->set.store(true); }
@@ -146,14 +160,14 @@ static uint64_t FilesAt(DB* db, int level) {
 }
 
 uint64_t arion_active_memtable_bytes(arion_db* d) {
-  return IntProperty(d->db, DB::Properties::kCurSizeActiveMemTable);
+  return IntProperty(d->db.get(), DB::Properties::kCurSizeActiveMemTable);
 }
 
 uint64_t arion_active_memtable_deletes(arion_db* d) {
-  return IntProperty(d->db, DB::Properties::kNumDeletesActiveMemTable);
+  return IntProperty(d->db.get(), DB::Properties::kNumDeletesActiveMemTable);
 }
 
-uint64_t arion_running_compactions(arion_db* d) { return IntProperty(d->db, DB::Properties::kNumRunningCompactions); }
+uint64_t arion_running_compactions(arion_db* d) { return IntProperty(d->db.get(), DB::Properties::kNumRunningCompactions); }
 
 uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len) {
   const rocksdb::Range range(View(from, from_len), View(to, to_len));
@@ -161,11 +175,11 @@ uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const cha
   return range.start.compare(range.limit) < 0 && d->db->GetApproximateSizes(&range, 1, &size).ok() ? size : 0;
 }
 
-int arion_has_tables(arion_db* d) { return IntProperty(d->db, DB::Properties::kLiveSstFilesSize) > 0; }
+int arion_has_tables(arion_db* d) { return IntProperty(d->db.get(), DB::Properties::kLiveSstFilesSize) > 0; }
 
 void arion_get_stats(arion_db* d, arion_stats* out) {
   using P = DB::Properties;
-  DB* db = d->db;
+  DB* db = d->db.get();
   out->size_bytes = IntProperty(db, P::kLiveSstFilesSize);
   out->estimated_keys = IntProperty(db, P::kEstimateNumKeys);
   out->memtable_bytes = IntProperty(db, P::kCurSizeAllMemTables);

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "filter.h"
+#include "library.h"
 #include "shim.h"
 
 // Remembers the error that stopped background work until RocksDB recovers.
@@ -44,9 +45,9 @@ class FlushHook final : public rocksdb::EventListener {
 std::shared_ptr<rocksdb::Logger> NewInfoLog(const std::string& dir);
 
 struct arion_db {
-  ~arion_db() { delete db; }
+  ~arion_db() { db.reset(); }  // first: its threads use the other members
 
-  rocksdb::DB* db = nullptr;
+  std::unique_ptr<rocksdb::DB> db;
   std::shared_ptr<arion::FilterState> filter = std::make_shared<arion::FilterState>();
   std::shared_ptr<ErrorKeeper> errors = std::make_shared<ErrorKeeper>();
   std::shared_ptr<rocksdb::WriteBufferManager> budget;

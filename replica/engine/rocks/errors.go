@@ -30,12 +30,12 @@ var marks = map[int32]error{
 	C.ARION_CLOSED:     engine.ErrClosed,
 }
 
-// overQuota is libc's message for EDQUOT. RocksDB has a status code for a full disk but none for an
-// exceeded quota, which must be recognized by its text.
-const overQuota = "Disk quota exceeded"
+// overQuota is in every libc's message for EDQUOT. RocksDB has a status code for a full disk but none
+// for an exceeded quota, which must be recognized by its text.
+const overQuota = "quota exceeded"
 
 func markOf(code int32, text string) error {
-	if code == C.ARION_ERROR && strings.Contains(text, overQuota) {
+	if code == C.ARION_ERROR && strings.Contains(strings.ToLower(text), overQuota) {
 		return engine.ErrNoSpace
 	}
 	return marks[code]

@@ -1,5 +1,4 @@
 // Table files that are written beside a database, and taken into it at once.
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
@@ -11,14 +10,9 @@
 using rocksdb::Slice;
 using rocksdb::Status;
 
-// Such a file may have gigabytes, so its index and filter are cut into pieces that fit the cache.
 static rocksdb::Options TableOptions() {
-  rocksdb::BlockBasedTableOptions t;
+  rocksdb::BlockBasedTableOptions t = arion::TableFormat();
   t.no_block_cache = true;
-  t.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  t.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
-  t.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
-  t.partition_filters = true;
   rocksdb::Options o;
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(t));
   o.prefix_extractor = arion::HashKeyPrefix();

@@ -1,13 +1,11 @@
 package rocks
 
-// RocksDB and what it is built on are linked statically, so that the binary
-// needs only libc and libm of the machine it runs on. Debian compiles its RocksDB
-// with assertions, so NDEBUG stays undefined here too. readwatch.cc explains
-// the two wrapped functions.
+// The C++ is built for any RocksDB from 7.8 on. The headers of version 10 need C++20. Some builds of
+// the library lack type information, so our classes, which derive from its own, have none either.
 
-// #cgo CXXFLAGS: -std=c++17 -O2 -Wall -Wextra
-// #cgo LDFLAGS: -l:librocksdb.a -l:libsnappy.a -l:liblz4.a -l:libzstd.a -l:libbz2.a -l:libz.a
-// #cgo LDFLAGS: -Wl,--wrap=_ZN7rocksdb12BlockFetcher17ReadBlockContentsEv
-// #cgo LDFLAGS: -Wl,--wrap=_ZN7rocksdb24NewErrorInternalIteratorINS_5SliceEEEPNS_20InternalIteratorBaseIT_EERKNS_6StatusEPNS_5ArenaE
-// #cgo LDFLAGS: -static-libstdc++ -static-libgcc -lm -ldl -lpthread
+// #cgo CXXFLAGS: -std=c++20 -fno-rtti -O2 -Wall -Wextra
+// #cgo darwin,arm64 CPPFLAGS: -I/opt/homebrew/include
+// #cgo darwin,arm64 LDFLAGS: -L/opt/homebrew/lib
+// #cgo darwin,amd64 freebsd CPPFLAGS: -I/usr/local/include
+// #cgo darwin,amd64 freebsd LDFLAGS: -L/usr/local/lib
 import "C"

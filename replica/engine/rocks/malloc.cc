@@ -4,6 +4,8 @@
 
 #ifdef __GLIBC__
 #include <malloc.h>
+#include <sched.h>
+#include <stdio.h>
 
 // glibc spreads the threads of a process over up to eight arenas per processor. A
 // block is allocated in the arena of the reader that missed it and freed by whoever
@@ -14,9 +16,21 @@
 // hence a constructor; whoever knows better sets MALLOC_ARENA_MAX.
 static constexpr long kProcessorsPerArena = 4;
 
+// Those that the process may use, by its affinity and the quota of its container. Go is not running yet.
+static long Processors() {
+  cpu_set_t set;
+  long n = sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : sysconf(_SC_NPROCESSORS_ONLN);
+  if (FILE* limit = fopen("/sys/fs/cgroup/cpu.max", "re")) {
+    long quota, period;
+    if (fscanf(limit, "%ld %ld", &quota, &period) == 2 && period > 0 && quota / period < n) n = quota / period;
+    fclose(limit);
+  }
+  return n;
+}
+
 __attribute__((constructor)) static void LimitArenas() {
   if (getenv("MALLOC_ARENA_MAX") != nullptr) return;
-  const long processors = sysconf(_SC_NPROCESSORS_ONLN);
+  const long processors = Processors();
   mallopt(M_ARENA_MAX, processors > kProcessorsPerArena ? static_cast<int>(processors / kProcessorsPerArena) : 1);
 }
 #endif

@@ -10,15 +10,12 @@
 // linked in is complete by then, and nothing is freed before the memtable.
 #include "memtable.h"
 
-#include <rocksdb/version.h>
-
 #include <algorithm>
 #include <atomic>
 #include <cstring>
 #include <new>
 #include <random>
-
-static_assert(ROCKSDB_MAJOR >= 7 && ROCKSDB_MAJOR <= 9, "see whether Key and Get still fit this RocksDB");
+#include <utility>
 
 namespace arion {
 namespace {
@@ -104,6 +101,29 @@ constexpr int kAhead = 16;  // searches side by side: about the cache misses tha
 // Of the batch that this thread is writing, if any.
 thread_local Lookahead* lookahead = nullptr;
 
+// The installed headers only name LookupKey. RocksDB's own Get takes it apart, and seeks the key with
+// an iterator that it never frees. It is given this one, which lives on the stack and only notes the key.
+class KeyCatcher final : public MemTableRep::Iterator {
+ public:
+  explicit KeyCatcher(const char** entry) : entry_(entry) {}
+  static void operator delete(void*) {}  // in case a later version does free it
+
+  void Seek(const Slice&, const char* entry) override { *entry_ = entry; }
+  bool Valid() const override { return false; }
+  const char* key() const override { return nullptr; }
+  void Next() override {}
+  void Prev() override {}
+  void SeekForPrev(const Slice&, const char*) override {}
+  void SeekToFirst() override {}
+  void SeekToLast() override {}
+
+ private:
+  const char** const entry_;
+};
+
+// What GetIterator returns next on this thread, if set.
+thread_local KeyCatcher* catcher = nullptr;
+
 class SlotTable final : public MemTableRep {
  public:
   using MemTableRep::MemTableRep;
@@ -134,9 +154,11 @@ class SlotTable final : public MemTableRep {
   }
 
   void Get(const rocksdb::LookupKey& lookup, void* arg, bool (*more)(void*, const char*)) override {
-    // The installed headers only name LookupKey. Its first member points to the key, laid out as an entry.
-    const Key key = Key::Of(*reinterpret_cast<const char* const*>(&lookup));
-    for (Node n = SeekInList(key); n != nullptr && more(arg, n);) n = NextOf(n, 0);
+    alignas(KeyCatcher) char room[sizeof(KeyCatcher)];
+    const char* sought = nullptr;
+    catcher = new (room) KeyCatcher(&sought);
+    MemTableRep::Get(lookup, arg, more);
+    for (Node n = SeekInList(Key::Of(sought)); n != nullptr && more(arg, n);) n = NextOf(n, 0);
   }
 
   size_t ApproximateMemoryUsage() override { return 0; }  // beyond the arena, which RocksDB counts
@@ -281,7 +303,10 @@ class SlotIterator final : public MemTableRep::Iterator {
   Node at_ = nullptr;
 };
 
-MemTableRep::Iterator* SlotTable::GetIterator(rocksdb::Arena* arena) { return new SlotIterator(this, arena != nullptr); }
+MemTableRep::Iterator* SlotTable::GetIterator(rocksdb::Arena* arena) {
+  if (catcher != nullptr) return std::exchange(catcher, nullptr);
+  return new SlotIterator(this, arena != nullptr);
+}
 
 class Factory final : public rocksdb::MemTableRepFactory {
  public:

@@ -209,7 +209,7 @@ arion_result arion_multi_get(arion_db* d, const char* packed, const uint32_t* le
   if (walked) return walk.Finish(held);
 
   auto v = std::make_unique<arion_values>();
-  const Status s = v->Load(d->db, d->Reads(), keys);
+  const Status s = v->Load(d->db.get(), d->Reads(), keys);
   if (memory.Missed()) return NotInMemory();
   if (s.IsAborted()) return {0, strdup(s.ToString().c_str()), ARION_TOO_MUCH};
   if (!s.ok()) return Result(s);

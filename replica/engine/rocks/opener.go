@@ -104,6 +104,9 @@ func NewOpener(cfg Config) (*Opener, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("rocks: %w", err)
 	}
+	if err := checkLibrary(); err != nil {
+		return nil, err
+	}
 	o := &Opener{cfg: cfg, open: make(map[*store]struct{}), c: C.arion_opener_new(&C.arion_config{
 		block_cache_bytes: C.uint64_t(cfg.BlockCacheBytes), memtables_bytes: C.uint64_t(cfg.MemtablesBytes),
 		memtable_bytes: C.uint64_t(cfg.MemtableBytes), table_bytes: C.uint64_t(cfg.TableBytes), level_bytes: C.uint64_t(cfg.LevelBytes),

@@ -120,6 +120,9 @@ func TestOpenInParallel(t *testing.T) {
 
 func residentBytes(t *testing.T) int {
 	data, err := os.ReadFile("/proc/self/statm")
+	if os.IsNotExist(err) || sanitized {
+		t.Skip("the resident size is not known, or is mostly the sanitizer's")
+	}
 	require.NoError(t, err)
 	var total, resident int
 	_, err = fmt.Sscan(string(data), &total, &resident)

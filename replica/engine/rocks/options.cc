@@ -1,6 +1,5 @@
 // Opening databases, and what they share.
 #include <rocksdb/cache.h>
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 #include <rocksdb/rate_limiter.h>
@@ -46,14 +45,10 @@ Status ErrorKeeper::Get() {
 
 // Indexes and filters are in the cache, so that its size bounds all memory of reads.
 static rocksdb::TableFactory* NewTables(const std::shared_ptr<rocksdb::Cache>& cache) {
-  rocksdb::BlockBasedTableOptions t;
+  rocksdb::BlockBasedTableOptions t = arion::TableFormat();
   t.block_cache = cache;
-  t.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // bits per key: about 1 % false positives
   t.cache_index_and_filter_blocks = true;
-  t.pin_l0_filter_and_index_blocks_in_cache = true;
-  // A point lookup finds its place in a block by hash instead of by binary search,
-  // about a tenth of the time of a cached get, for less than two bytes per record.
-  t.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
+  t.pin_top_level_index_and_filter = true;
   return rocksdb::NewBlockBasedTableFactory(t);
 }
 
@@ -98,9 +93,9 @@ static void SetFrugal(Options& o) {
   o.max_file_opening_threads = 1;  // the default starts 15 threads, twice, for each database; several open at once anyway
 }
 
-// The filter of a table file is one entry of the cache, of a megabyte or more where records
-// are small. One that does not fit into its shard of the cache is read again for each lookup.
-// RocksDB would make shards as small as 512 KB.
+// The filter of a table file from an earlier release is one entry of the cache, of a megabyte or more
+// where records are small. One that does not fit into its shard of the cache is read again for each
+// lookup. RocksDB would make shards as small as 512 KB.
 static int CacheShardBits(uint64_t cache_bytes) {
   constexpr uint64_t kMinShardBytes = 24 << 20;
   constexpr int kMaxBits = 6;  // as RocksDB
@@ -150,7 +145,7 @@ arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int c
   if (hook != 0) o.listeners.push_back(std::make_shared<FlushHook>(hook));
   o.info_log = NewInfoLog(name);
   d->budget = o.write_buffer_manager;
-  const Status s = rocksdb::DB::Open(o, name, &d->db);
+  const Status s = arion::OpenInto(&d->db, [&](auto db) { return rocksdb::DB::Open(o, name, db); });
   if (s.ok()) *out = d.release();
   return Result(s);
 }
@@ -170,7 +165,8 @@ arion_result arion_open_read_only(const char* dir, size_t len, arion_db** out) {
   auto d = std::make_unique<arion_db>();
   Options o;
   o.info_log = std::make_shared<NoLog>();
-  const Status s = rocksdb::DB::OpenForReadOnly(o, std::string(dir, len), &d->db);
+  const std::string name(dir, len);
+  const Status s = arion::OpenInto(&d->db, [&](auto db) { return rocksdb::DB::OpenForReadOnly(o, name, db); });
   if (s.ok()) *out = d.release();
   return Result(s);
 }
@@ -185,13 +181,13 @@ arion_result arion_get_of_family(const char* dir, size_t len, const char* family
   if (!s.ok()) return Result(s);
   if (std::find(families.begin(), families.end(), wanted) == families.end()) return {0, nullptr, ARION_NOT_FOUND};
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* db = nullptr;
-  s = rocksdb::DB::OpenForReadOnly(o, name, {{rocksdb::kDefaultColumnFamilyName, o}, {wanted, o}}, &handles, &db);
+  const std::vector<rocksdb::ColumnFamilyDescriptor> both = {{rocksdb::kDefaultColumnFamilyName, o}, {wanted, o}};
+  std::unique_ptr<rocksdb::DB> db;
+  s = arion::OpenInto(&db, [&](auto to) { return rocksdb::DB::OpenForReadOnly(o, name, both, &handles, to); });
   if (!s.ok()) return Result(s);
   std::string value;
   s = db->Get(rocksdb::ReadOptions(), handles[1], std::string(key, key_len), &value);
   for (auto* h : handles) db->DestroyColumnFamilyHandle(h);
-  delete db;
   if (s.IsNotFound()) return {0, nullptr, ARION_NOT_FOUND};
   if (!s.ok()) return Result(s);
   if (value.size() > cap) return {value.size(), nullptr, ARION_TOO_SMALL};
@@ -205,7 +201,7 @@ arion_result arion_checkpoint(arion_db* d, const char* dir, size_t len) {
   // There is no log, and the checkpoint's own flush may not wait, see ErrorKeeper::EverFailed.
   if (const arion_result r = arion_flush(d, 1); r.code != ARION_OK) return r;
   rocksdb::Checkpoint* c = nullptr;
-  Status s = rocksdb::Checkpoint::Create(d->db, &c);
+  Status s = rocksdb::Checkpoint::Create(d->db.get(), &c);
   const std::unique_ptr<rocksdb::Checkpoint> owned(c);
   if (s.ok()) s = c->CreateCheckpoint(std::string(dir, len));
   return Result(s);

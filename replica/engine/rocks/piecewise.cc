@@ -88,7 +88,7 @@ class Piecewise {
 }  // namespace
 
 arion_result arion_compact_piecewise(arion_db* d, uint64_t piece_bytes, arion_flag* cancel) {
-  Piecewise compaction(d->db, piece_bytes);
+  Piecewise compaction(d->db.get(), piece_bytes);
   Status s;
   while (compaction.Step(&s) && s.ok()) {
     if (cancel->set.load()) return Result(Status::Incomplete(Status::SubCode::kManualCompactionPaused));

@@ -3,15 +3,31 @@
 // succeeds with records missing, or with older versions in their place.
 //
 // ReadOptions::ignore_range_deletions avoids that code, but the change feed, the indexes and the
-// locks are deleted by ranges. So the errors are taken where they arise. RocksDB is linked
-// statically, and link.go has the linker route two of its functions through this file. If a
-// release changes either of them, the link fails. TestDamageIsRightOrLoud shows that they suffice.
+// locks are deleted by ranges. So the errors are taken where they arise, in two functions of RocksDB.
+// If it is linked statically, link_static.go has the linker route them through this file. A shared
+// library finds the definitions here before its own, unless it was linked to prefer these, which Works
+// detects. TestDamageIsRightOrLoud shows that the two suffice.
 #include "readwatch.h"
 
+#include "library.h"
+
+using rocksdb::Status;
+
+#if ARION_ROCKSDB_FROM(8, 7)
+
+arion::ReadWatch::ReadWatch(Status*) {}
+arion::ReadWatch::~ReadWatch() {}
+bool arion::ReadWatch::Works() { return true; }
+
+#else
+
+#include <dlfcn.h>
+#include <rocksdb/env.h>
 #include <rocksdb/io_status.h>
+#include <rocksdb/sst_file_reader.h>
+#include <rocksdb/sst_file_writer.h>
 
 using rocksdb::IOStatus;
-using rocksdb::Status;
 
 namespace {
 
@@ -26,10 +42,52 @@ void Note(const Status& s) {
 arion::ReadWatch::ReadWatch(Status* failed) { watched = failed; }
 arion::ReadWatch::~ReadWatch() { watched = nullptr; }
 
+// Reads a table in memory whose first block is damaged.
+bool arion::ReadWatch::Works() {
+  const std::unique_ptr<rocksdb::Env> env(rocksdb::NewMemEnv(rocksdb::Env::Default()));
+  rocksdb::Options o;
+  o.env = env.get();
+  const std::string path = "/table";
+  rocksdb::SstFileWriter writer(rocksdb::EnvOptions(o), o);
+  std::string content;
+  if (!writer.Open(path).ok() || !writer.Put("key", "value").ok() || !writer.Finish().ok() ||
+      !rocksdb::ReadFileToString(env.get(), path, &content).ok()) {
+    return false;
+  }
+  content[0] ^= 1;
+  rocksdb::SstFileReader reader(o);
+  if (!rocksdb::WriteStringToFile(env.get(), content, path).ok() || !reader.Open(path).ok()) return false;
+  Status failed;
+  const ReadWatch watch(&failed);
+  std::unique_ptr<rocksdb::Iterator>(reader.NewIterator(rocksdb::ReadOptions()))->SeekToFirst();
+  return failed.IsCorruption();
+}
+
 // IOStatus BlockFetcher::ReadBlockContents() reads every block, checks it and decompresses it.
 #define READ_BLOCK "_ZN7rocksdb12BlockFetcher17ReadBlockContentsEv"
+// NewErrorInternalIterator<Slice>(const Status&, Arena*) stands in for a table that does not open.
+#define ERROR_ITERATOR \
+  "_ZN7rocksdb24NewErrorInternalIteratorINS_5SliceEEEPNS_20InternalIteratorBaseIT_EERKNS_6StatusEPNS_5ArenaE"
+
+#ifdef ARION_STATIC
 IOStatus RealReadBlock(void* fetcher) asm("__real_" READ_BLOCK);
 IOStatus WatchedReadBlock(void* fetcher) asm("__wrap_" READ_BLOCK);
+void* RealErrorIterator(const Status& s, void* arena) asm("__real_" ERROR_ITERATOR);
+void* WatchedErrorIterator(const Status& s, void* arena) asm("__wrap_" ERROR_ITERATOR);
+#else
+IOStatus WatchedReadBlock(void* fetcher) asm(READ_BLOCK);
+void* WatchedErrorIterator(const Status& s, void* arena) asm(ERROR_ITERATOR);
+
+static IOStatus RealReadBlock(void* fetcher) {
+  static const auto real = reinterpret_cast<decltype(&RealReadBlock)>(dlsym(RTLD_NEXT, READ_BLOCK));
+  return real(fetcher);
+}
+
+static void* RealErrorIterator(const Status& s, void* arena) {
+  static const auto real = reinterpret_cast<decltype(&RealErrorIterator)>(dlsym(RTLD_NEXT, ERROR_ITERATOR));
+  return real(s, arena);
+}
+#endif
 
 IOStatus WatchedReadBlock(void* fetcher) {
   IOStatus s = RealReadBlock(fetcher);
@@ -37,13 +95,9 @@ IOStatus WatchedReadBlock(void* fetcher) {
   return s;
 }
 
-// NewErrorInternalIterator<Slice>(const Status&, Arena*) stands in for a table that does not open.
-#define ERROR_ITERATOR \
-  "_ZN7rocksdb24NewErrorInternalIteratorINS_5SliceEEEPNS_20InternalIteratorBaseIT_EERKNS_6StatusEPNS_5ArenaE"
-void* RealErrorIterator(const Status& s, void* arena) asm("__real_" ERROR_ITERATOR);
-void* WatchedErrorIterator(const Status& s, void* arena) asm("__wrap_" ERROR_ITERATOR);
-
 void* WatchedErrorIterator(const Status& s, void* arena) {
   Note(s);
   return RealErrorIterator(s, arena);
 }
+
+#endif

@@ -15,6 +15,9 @@ class ReadWatch {
   ~ReadWatch();
   ReadWatch(const ReadWatch&) = delete;
   ReadWatch& operator=(const ReadWatch&) = delete;
+
+  // Whether failures are seen with the library as it is linked.
+  static bool Works();
 };
 
 }  // namespace arion

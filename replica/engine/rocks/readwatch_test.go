@@ -212,6 +212,9 @@ func breakReads(t *testing.T, path string) (mend func()) {
 	path, err := filepath.EvalSymlinks(path)
 	require.NoError(t, err)
 	links := durable.Glob("/proc/self/fd", "*")
+	if len(links) == 0 {
+		t.Skip("this system has no /proc")
+	}
 	at := slices.IndexFunc(links, func(link string) bool {
 		target, _ := os.Readlink(link)
 		return target == path
@@ -222,7 +225,7 @@ func breakReads(t *testing.T, path string) (mend func()) {
 	replace := func(by string) {
 		f, err := os.Open(by)
 		require.NoError(t, err)
-		require.NoError(t, unix.Dup3(int(f.Fd()), fd, unix.O_CLOEXEC))
+		require.NoError(t, unix.Dup2(int(f.Fd()), fd))
 		require.NoError(t, f.Close())
 	}
 	replace(filepath.Dir(path))

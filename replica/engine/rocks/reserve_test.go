@@ -20,11 +20,7 @@ type crowded struct {
 }
 
 func newCrowded(t *testing.T, deleted func(row int) bool) *crowded {
-	dir := t.TempDir()
-	if err := syscall.Mount("none", dir, "tmpfs", 0, "size=64m"); err != nil {
-		t.Skipf("mounting a small file system: %v", err)
-	}
-	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, 0)) })
+	dir := smallDisk(t, "64m")
 	cfg := DefaultConfig()
 	cfg.TableBytes = 1 << 20
 	c := &crowded{open(t, newOpener(t, cfg), filepath.Join(dir, "db")), map[string]string{}}
@@ -62,7 +58,7 @@ func newCrowded(t *testing.T, deleted func(row int) bool) *crowded {
 func (c *crowded) leave(t *testing.T, room int64) {
 	var st syscall.Statfs_t
 	require.NoError(t, syscall.Statfs(c.dir, &st))
-	c.opener.KeepFree(int64(st.Bavail)*st.Bsize - room)
+	c.opener.KeepFree(int64(st.Bavail)*int64(st.Bsize) - room)
 }
 
 func (c *crowded) requireWhole(t *testing.T) {

@@ -76,6 +76,9 @@ typedef struct {
   uint64_t block_cache_bytes, pinned_bytes, memtable_bytes;
 } arion_usage;
 
+char* arion_library_version(void);  // freed by the caller
+arion_result arion_check_library(void);
+
 arion_opener* arion_opener_new(const arion_config* c);
 void arion_opener_free(arion_opener* o);
 uint64_t arion_active_bytes(arion_opener* o);  // in memtables still written to

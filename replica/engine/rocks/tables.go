@@ -34,6 +34,9 @@ func tablesIn(dir string) []string { return durable.Glob(dir, "*.sst") }
 
 // checkFiles is checkTables for single ones.
 func checkFiles(names ...string) error {
+	if err := checkLibrary(); err != nil {
+		return err
+	}
 	for _, name := range names {
 		hashed, err := propertiesHashed(name)
 		switch {

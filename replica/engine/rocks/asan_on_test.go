@@ -1,0 +1,5 @@
+//go:build asan
+
+package rocks
+
+const sanitized = true
