@@ -16,8 +16,9 @@ var ErrWire = errors.New("malformed message")
 
 // The first byte of an encoded query.
 const (
-	wireLookup = 1
-	wireRange  = 2
+	wireLookup  = 1
+	wireRange   = 2
+	wireInspect = 3
 )
 
 // WantOf returns the options of a query that embeds a Want, and nil for any other.
@@ -41,6 +42,8 @@ func AppendQuery(dst []byte, q Query) ([]byte, error) {
 			dst = appendText(dst, k)
 		}
 		return dst, nil
+	case *Inspect:
+		return appendText(q.Want.appendTo(append(dst, wireInspect)), q.Ops), nil
 	case *Range:
 		if q.Where == nil && !q.Open {
 			return q.appendTo(append(dst, wireRange)), nil
@@ -52,7 +55,7 @@ func AppendQuery(dst []byte, q Query) ([]byte, error) {
 func (q *Range) appendTo(dst []byte) []byte {
 	dst = appendText(appendText(q.Want.appendTo(dst), q.Lower), q.Upper)
 	dst = q.SortKeys.appendTo(q.HashKeys.appendTo(dst))
-	dst = appendCount(appendCount(appendBool(dst, q.Reverse), q.MaxExamined), q.KeyFrom)
+	dst = appendCount(appendCount(appendBool(appendBool(dst, q.Reverse), q.Firsts), q.MaxExamined), q.KeyFrom)
 	if dst = appendBool(dst, q.Unhashed != nil); q.Unhashed != nil {
 		dst = appendBool(appendText(appendText(dst, q.Unhashed.From), q.Unhashed.To), q.Unhashed.To == nil)
 	}
@@ -75,6 +78,7 @@ type QueryDecoder struct {
 	lookup   Lookup
 	scan     Range
 	unhashed SortKeys
+	inspect  Inspect
 }
 
 // Decode reads what AppendQuery wrote. The result aliases b and the decoder, and is valid until the
@@ -86,6 +90,9 @@ func (d *QueryDecoder) Decode(b []byte) (q Query, err error) {
 		q = d.readLookup(&f)
 	case wireRange:
 		q = d.readRange(&f)
+	case wireInspect:
+		d.inspect = Inspect{Want: f.want(), Ops: f.text()}
+		q = &d.inspect
 	}
 	if q == nil || f.bad || len(f.rest) > 0 {
 		return nil, fmt.Errorf("%w: query of %d bytes", ErrWire, len(b))
@@ -108,7 +115,7 @@ func (d *QueryDecoder) readRange(f *fields) *Range {
 	q := &d.scan
 	*q = Range{
 		Want: f.want(), Span: Span{Lower: f.text(), Upper: f.text()}, HashKeys: f.filter(), SortKeys: f.filter(),
-		Reverse: f.flag(), MaxExamined: f.limit(), KeyFrom: f.limit(),
+		Reverse: f.flag(), Firsts: f.flag(), MaxExamined: f.limit(), KeyFrom: f.limit(),
 	}
 	if f.flag() {
 		d.unhashed, q.Unhashed = SortKeys{From: f.text(), To: f.text()}, &d.unhashed
@@ -175,7 +182,7 @@ func DecodeRows(dst []Row, b []byte) ([]Row, error) {
 func AppendOutcome(dst []byte, o *Outcome) []byte {
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, o.Version), uint64(o.Sum))
 	dst = appendText(appendBool(appendBool(dst, o.Shown.Asked), o.Shown.Exists), o.Shown.Value)
-	dst = appendCount(dst, len(o.Got))
+	dst = appendCount(appendText(dst, o.Results), len(o.Got))
 	for i := range o.Got {
 		dst = appendRecord(appendBool(dst, o.Got[i].Exists), &o.Got[i].Record)
 	}
@@ -188,7 +195,7 @@ func DecodeOutcome(o *Outcome, b []byte) error {
 	f := fields{rest: b}
 	*o = Outcome{
 		Version: f.uvarint(), Sum: int64(f.uvarint()), Shown: Shown{Asked: f.flag(), Exists: f.flag(), Value: f.text()},
-		Got: o.Got[:0],
+		Results: f.text(), Got: o.Got[:0],
 	}
 	for n := f.limit(); n > 0 && !f.bad; n-- {
 		o.Got = append(o.Got, Got{Exists: f.flag(), Record: f.record()})

@@ -36,7 +36,9 @@ func filledQueries() []Query {
 	lookup, scan := &Lookup{KeyFrom: 1}, new(Range)
 	fillFields(reflect.ValueOf(lookup).Elem(), new(int), "As", "KeyFrom")
 	fillFields(reflect.ValueOf(scan).Elem(), new(int), "As", "Where", "Open")
-	return []Query{lookup, scan}
+	inspect := new(Inspect)
+	fillFields(reflect.ValueOf(inspect).Elem(), new(int), "As")
+	return []Query{lookup, scan, inspect}
 }
 
 func TestEveryFieldOfAQueryIsSent(t *testing.T) {
