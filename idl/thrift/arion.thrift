@@ -100,6 +100,7 @@ struct replica_report {
   25: i32 first_slot            // of the shard
   26: i32 writes_per_sec        // in the last seconds, of the leader
   27: i32 busy_slot             // that halves these writes, 0 = not known
+  28: optional i64 estimated_records = 0  // that a read would find; 0 also if the node does not tell
   24: i64 stuck_index           // log entry in front of which it has stopped, since it cannot read it; 0 = none
 }
 
