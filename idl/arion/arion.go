@@ -1314,6 +1314,7 @@ func (p *ReplicaMember) String() string {
 //   - FirstSlot
 //   - WritesPerSec
 //   - BusySlot
+//   - EstimatedRecords
 //   - StuckIndex
 type ReplicaReport struct {
 	TableID          int32            `thrift:"table_id,1" db:"table_id" json:"table_id"`
@@ -1343,6 +1344,7 @@ type ReplicaReport struct {
 	FirstSlot        int32            `thrift:"first_slot,25" db:"first_slot" json:"first_slot"`
 	WritesPerSec     int32            `thrift:"writes_per_sec,26" db:"writes_per_sec" json:"writes_per_sec"`
 	BusySlot         int32            `thrift:"busy_slot,27" db:"busy_slot" json:"busy_slot"`
+	EstimatedRecords int64            `thrift:"estimated_records,28" db:"estimated_records" json:"estimated_records"`
 }
 
 func NewReplicaReport() *ReplicaReport {
@@ -1364,6 +1366,10 @@ func (p *ReplicaReport) IsSetCompactionState() bool {
 }
 
 func (p *ReplicaReport) IsSetCompactedUnixSec() bool {
+	return true
+}
+
+func (p *ReplicaReport) IsSetEstimatedRecords() bool {
 	return true
 }
 
@@ -1634,6 +1640,16 @@ func (p *ReplicaReport) Read(ctx context.Context, iprot thrift.TProtocol) error 
 		case 27:
 			if fieldTypeId == thrift.I32 {
 				if err := p.ReadField27(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 28:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField28(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -1913,6 +1929,15 @@ func (p *ReplicaReport) ReadField27(ctx context.Context, iprot thrift.TProtocol)
 	return nil
 }
 
+func (p *ReplicaReport) ReadField28(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 28: ", err)
+	} else {
+		p.EstimatedRecords = v
+	}
+	return nil
+}
+
 func (p *ReplicaReport) ReadField24(ctx context.Context, iprot thrift.TProtocol) error {
 	if v, err := iprot.ReadI64(ctx); err != nil {
 		return thrift.PrependError("error reading field 24: ", err)
@@ -2006,6 +2031,9 @@ func (p *ReplicaReport) Write(ctx context.Context, oprot thrift.TProtocol) error
 			return err
 		}
 		if err := p.writeField27(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField28(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -2377,6 +2405,21 @@ func (p *ReplicaReport) writeField27(ctx context.Context, oprot thrift.TProtocol
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 27:busy_slot: ", p), err)
+	}
+	return err
+}
+
+func (p *ReplicaReport) writeField28(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetEstimatedRecords() {
+		if err := oprot.WriteFieldBegin(ctx, "estimated_records", thrift.I64, 28); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 28:estimated_records: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(p.EstimatedRecords)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.estimated_records (28) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 28:estimated_records: ", p), err)
+		}
 	}
 	return err
 }
@@ -13191,6 +13234,7 @@ func (p *DuplicateRequest) String() string {
 //   - NowMs
 //   - Tracks
 //   - Notes
+//   - ExactExpiry
 type DuplicateResponse struct {
 	Err       *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
 	Hint      string          `thrift:"hint,2" db:"hint" json:"hint"`
@@ -13201,10 +13245,11 @@ type DuplicateResponse struct {
 	Known     int64           `thrift:"known,7" db:"known" json:"known"`
 	CopyNext  []byte          `thrift:"copy_next,8" db:"copy_next" json:"copy_next"`
 	// unused field # 9
-	Restored *bool  `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
-	NowMs    *int64 `thrift:"now_ms,11" db:"now_ms" json:"now_ms,omitempty"`
-	Tracks   *bool  `thrift:"tracks,12" db:"tracks" json:"tracks,omitempty"`
-	Notes    []byte `thrift:"notes,13" db:"notes" json:"notes,omitempty"`
+	Restored    *bool  `thrift:"restored,10" db:"restored" json:"restored,omitempty"`
+	NowMs       *int64 `thrift:"now_ms,11" db:"now_ms" json:"now_ms,omitempty"`
+	Tracks      *bool  `thrift:"tracks,12" db:"tracks" json:"tracks,omitempty"`
+	Notes       []byte `thrift:"notes,13" db:"notes" json:"notes,omitempty"`
+	ExactExpiry *bool  `thrift:"exact_expiry,14" db:"exact_expiry" json:"exact_expiry,omitempty"`
 }
 
 func NewDuplicateResponse() *DuplicateResponse {
@@ -13250,6 +13295,10 @@ func (p *DuplicateResponse) IsSetTracks() bool {
 
 func (p *DuplicateResponse) IsSetNotes() bool {
 	return p.Notes != nil
+}
+
+func (p *DuplicateResponse) IsSetExactExpiry() bool {
+	return p.ExactExpiry != nil
 }
 
 func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -13386,6 +13435,16 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 					return err
 				}
 			}
+		case 14:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField14(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -13508,6 +13567,15 @@ func (p *DuplicateResponse) ReadField13(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
+func (p *DuplicateResponse) ReadField14(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 14: ", err)
+	} else {
+		p.ExactExpiry = &v
+	}
+	return nil
+}
+
 func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "duplicate_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -13547,6 +13615,9 @@ func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) e
 			return err
 		}
 		if err := p.writeField13(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField14(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -13718,6 +13789,21 @@ func (p *DuplicateResponse) writeField13(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 13:notes: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField14(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetExactExpiry() {
+		if err := oprot.WriteFieldBegin(ctx, "exact_expiry", thrift.BOOL, 14); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 14:exact_expiry: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.ExactExpiry)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.exact_expiry (14) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 14:exact_expiry: ", p), err)
 		}
 	}
 	return err
