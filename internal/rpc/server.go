@@ -58,10 +58,11 @@ func NewPort(o Options) *listen.Server {
 
 func (s *Server) listen() *listen.Server {
 	o := s.opts
-	fronts := append([]listen.Front{s}, o.Fronts...)
-	if o.HTTP != nil {
+	fronts := []listen.Front{s}
+	if o.HTTP != nil { // before Redis's front, which would take GET and DELETE for its inline commands
 		fronts = append(fronts, listen.NewHTTP(o.HTTP))
 	}
+	fronts = append(fronts, o.Fronts...)
 	return listen.New(listen.Options{
 		Fronts: fronts, TLS: o.TLS, RefusePlain: o.RefusePlain, PlainPort: o.AnonymousPort,
 		MaxConns: o.MaxConns, Nodes: o.Nodes, Log: o.Log, Registerer: o.Registerer,
