@@ -41,6 +41,14 @@ test-package: package ## install, upgrade under load and remove the .deb in a fr
 	@scripts/bootstrap.sh mmdebstrap systemd-container
 	test/deploy/package.sh
 
+.PHONY: test-rocksdb
+test-rocksdb: setup ## test the engine with this RocksDB and the newest of conda-forge, shared and static, and exchange their files
+	scripts/test-rocksdb.sh $(ROCKSDB)
+
+.PHONY: test-asan
+test-asan: setup ## run the C++ of the engine under the address sanitizer
+	go test -asan -tags $(TEST_TAGS) -count=1 ./replica/engine/rocks
+
 .PHONY: test-clients
 test-clients: build ## test a secured cluster with Aerospike's clients for Go and Node, which it downloads
 	@command -v npm >/dev/null || scripts/bootstrap.sh npm
@@ -67,7 +75,7 @@ run: build ## start a onebox with table `temp` and open the shell on it
 
 .PHONY: test
 test: build lint purego ## run everything that CI runs; skipped tests are listed at the end, with their reasons
-	@scripts/bootstrap.sh krb5-kdc krb5-admin-server redis-server curl
+	@scripts/bootstrap.sh krb5-kdc krb5-admin-server redis-server python3-redis curl $$(command -v node >/dev/null || echo nodejs)
 	@# lint has vetted; and each test program would sleep for a second before it exits.
 	GORACE=atexit_sleep_ms=0 scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- \
 	  -race -vet=off -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
@@ -147,6 +155,11 @@ SCALE ?=
 .PHONY: bench-scale
 bench-scale: setup ## measure the cost of growing, write docs/scale.md (15 minutes)
 	@scripts/bench-scale.sh $(SCALE)
+
+.PHONY: bench-disk
+bench-disk: setup ## measure a table larger than memory beside fio and db_bench (DISK=-quick: 3 minutes)
+	@scripts/bootstrap.sh fio rocksdb-tools
+	@scripts/bench-disk.sh $(DISK)
 
 .PHONY: bench-guard
 bench-guard: setup ## compare throughput with the last release
