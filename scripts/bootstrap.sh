@@ -1,24 +1,21 @@
 #!/usr/bin/env bash
-# Installs what a Debian 12 machine lacks for building Arion, and says what is
-# missing on any other. Quick and silent when nothing is. Arguments are further packages.
+# Installs what this machine lacks for building Arion: a C++ compiler, RocksDB, Lua and Go. It uses
+# apt, dnf or Homebrew, and elsewhere lists what is missing. Quick and silent when nothing is.
+# Arguments are further packages, by Debian's names; only apt installs those.
+#
+# This runs under the bash 3.2 of macOS too, so it has no associative arrays and no mapfile.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 go_wanted=1.26
-# What is fetched where there is none, and the sums of these modules.
+# What is fetched where the system's Go is too old.
 go_fetched=1.26.8
-declare -A go_sums=(
-  [amd64]='h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM='
-  [arm64]='h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc='
-)
-# What replica/engine/rocks is written for and tested with.
+# The oldest that replica/engine/rocks is written for.
 rocksdb_wanted=7.8
 
-# librocksdb-dev depends on the compression libraries, but a static link needs
-# their archives by name, so they are listed. Python is for clients/python-ikv.
-packages=(ca-certificates g++ gcc git libbz2-dev liblua5.4-dev liblz4-dev librocksdb-dev
-  libsnappy-dev libzstd-dev make python3 python3-setuptools python3-wheel zlib1g-dev)
-packages+=("$@")
+# As in the Makefile.
+PATH=$PWD/.build/go/bin:$PATH:/usr/local/go/bin
+export LIBRARY_PATH=$PWD/.build/lib${LIBRARY_PATH:+:$LIBRARY_PATH}
 
 fail() {
   printf 'error: %s\n' "$1" >&2
@@ -27,70 +24,106 @@ fail() {
   exit 1
 }
 
-is_debian12() {
-  [[ -r /etc/os-release ]] && (. /etc/os-release && [[ ${ID:-} == debian && ${VERSION_ID:-} == 12 ]])
+have() { command -v "$1" >/dev/null; }
+
+# at_least WANTED FOUND compares versions.
+at_least() { printf '%s\n%s\n' "$1" "$2" | sort -V -C; }
+
+# For each package manager: the packages of each part, and where the #cgo lines look for them.
+manager=none paths=-I/usr/include/lua5.4 cc=gcc cxx=g++
+if [[ $(uname -s) == Darwin ]]; then
+  cc=clang cxx=clang++ prefix=/usr/local
+  [[ $(uname -m) != arm64 ]] || prefix=/opt/homebrew
+  lua=$prefix/opt/lua@5.4
+  paths="-I$prefix/include -L$prefix/lib -I$lua/include/lua5.4 -I$lua/include/lua -L$lua/lib"
+  if have brew; then
+    manager=brew packages_tools='' packages_rocksdb=rocksdb packages_lua=lua@5.4 packages_go=go
+  fi
+elif have dnf && ! have dpkg-query; then
+  manager=dnf packages_tools='gcc gcc-c++ git make' packages_rocksdb=rocksdb-devel packages_lua=lua-devel packages_go=golang
+elif have apt-get; then
+  manager=apt packages_tools='ca-certificates g++ gcc git make' packages_rocksdb=librocksdb-dev packages_lua=liblua5.4-dev
+  packages_go='ca-certificates golang-go'
+fi
+
+# compile runs the C++ compiler on standard input, with the flags that the Go tool would add.
+compile() {
+  # shellcheck disable=SC2086 # each is a list of words
+  ${CXX:-$cxx} $paths ${CGO_CPPFLAGS:-} ${CGO_CFLAGS:-} ${CGO_CXXFLAGS:-} -x c++ - -x none "$@" 2>/dev/null
 }
 
-missing_packages() {
-  local name
-  for name in "${packages[@]}"; do
-    [[ $(dpkg-query -W -f='${Status}' "$name" 2>/dev/null) == 'install ok installed' ]] || echo "$name"
+# links LIBRARY succeeds if the linker finds it.
+links() {
+  # shellcheck disable=SC2086
+  compile -o /dev/null ${CGO_LDFLAGS:-} "-l$1" <<<'int main() {}'
+}
+
+# macro HEADER TEXT prints what the preprocessor makes of TEXT, or "none".
+macro() {
+  local value
+  value=$(printf '#include <%s>\nVALUE %s\n' "$1" "$2" | compile -E -P | sed -n 's/^VALUE //p' | tr -d ' ') || value=
+  echo "${value:-none}"
+}
+
+rocksdb_version() { macro rocksdb/version.h 'ROCKSDB_MAJOR . ROCKSDB_MINOR'; }
+
+have_tools() { have git && have make && have "${CC:-$cc}" && compile -std=c++20 -fsyntax-only <<<''; }
+
+have_rocksdb() {
+  local found
+  found=$(rocksdb_version)
+  [[ $found != none ]] && at_least "$rocksdb_wanted" "$found" && links rocksdb
+}
+
+# have_lua also makes up for a library that is not called lua5.4, as on Fedora, with a link in .build/lib.
+have_lua() {
+  local name file
+  [[ $(macro lua.h LUA_VERSION_NUM) == 504 ]] || return 1
+  links lua5.4 && return
+  for name in liblua-5.4.so liblua.so liblua.a; do
+    file=$(compile "-print-file-name=$name" </dev/null) && [[ $file == /* ]] || continue
+    mkdir -p .build/lib && ln -sf "$file" ".build/lib/liblua5.4.${name##*.}" && links lua5.4
+    return
   done
-}
-
-install_packages() {
-  local sudo=()
-  if ((EUID != 0)); then
-    command -v sudo >/dev/null || fail "packages are missing and this is not root: $*" \
-      "run as root: apt-get install $*"
-    sudo=(sudo)
-  fi
-  echo "installing: $*"
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get update -q
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@"
-}
-
-# On a system other than Debian 12 nothing is installed; the parts are looked
-# for and all that is missing is named at once.
-check_other_system() {
-  local lacks=() tool version
-  for tool in gcc g++ make; do
-    command -v "$tool" >/dev/null || lacks+=("$tool")
-  done
-  if command -v gcc >/dev/null; then
-    version=$(printf '#include <rocksdb/version.h>\nV ROCKSDB_MAJOR.ROCKSDB_MINOR\n' |
-      gcc -E -P - 2>/dev/null | sed -n 's/^V //p' | tr -d ' ') || version=
-    [[ $version == "$rocksdb_wanted" ]] ||
-      lacks+=("RocksDB $rocksdb_wanted headers and static library (found: ${version:-none})")
-    for lib in snappy lz4 zstd bz2 z lua5.4; do
-      [[ $(gcc -print-file-name="lib$lib.a") == /* ]] || lacks+=("static library lib$lib.a")
-    done
-  fi
-  if ((${#lacks[@]})); then
-    fail 'this is not Debian 12, so nothing was installed; missing here:' "${lacks[@]}"
-  fi
+  return 1
 }
 
 # have_go: there is one that builds this module. Asked inside of it, so that a Go
 # that fetches newer ones has done so.
 have_go() {
   local found
-  command -v go >/dev/null && found=$(go env GOVERSION 2>/dev/null) &&
-    printf '%s\n%s\n' "$go_wanted" "${found#go}" | sort -V -C
+  have go && found=$(go env GOVERSION 2>/dev/null) && at_least "$go_wanted" "${found#go}"
+}
+
+# install PACKAGE... returns 1 if the package manager fails.
+install() {
+  local sudo=env
+  if [[ $manager != brew ]] && ((EUID != 0)); then
+    have sudo || fail "packages are missing and this is not root: $*" "run as root: $manager install $*"
+    sudo='sudo env'
+  fi
+  echo "installing: $*"
+  case $manager in
+    apt) $sudo apt-get update -q && $sudo DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" ;;
+    dnf) $sudo dnf install -y "$@" ;;
+    brew) brew install "$@" ;;
+  esac
 }
 
 # fetch_go puts the official Go into .build/go, where the Makefile looks first. The
 # distribution's own is too old to build with and good enough to fetch a module,
 # which is how toolchains are published.
 fetch_go() {
-  local arch sum json dir
-  arch=$(dpkg --print-architecture)
-  sum=${go_sums[$arch]:-}
-  [[ -n $sum ]] || fail "Go $go_wanted or newer is needed" 'install it from https://go.dev/dl/ (unpack to /usr/local/go)'
-  command -v go >/dev/null || install_packages golang-go
+  local platform sum json dir
+  platform=$(cd / && go env GOHOSTOS)-$(cd / && go env GOHOSTARCH)
+  case $platform in
+    linux-amd64) sum='h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM=' ;;
+    linux-arm64) sum='h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc=' ;;
+    *) return 0 ;; # it is then listed as missing
+  esac
   echo "fetching Go $go_fetched"
   json=$(cd / && GO111MODULE=on GOFLAGS='' GOTOOLCHAIN=local \
-    go mod download -json "golang.org/toolchain@v0.0.1-go$go_fetched.linux-$arch") || fail "Go $go_fetched cannot be fetched: $json"
+    go mod download -json "golang.org/toolchain@v0.0.1-go$go_fetched.$platform") || fail "Go $go_fetched cannot be fetched: $json"
   [[ $json == *"\"Sum\": \"$sum\""* ]] || fail "what was fetched is not Go $go_fetched: its sum is another one" "$json"
   dir=$(sed -n 's/.*"Dir": "\(.*\)".*/\1/p' <<<"$json")
   rm -rf .build/go.tmp .build/go
@@ -99,16 +132,46 @@ fetch_go() {
   chmod -R u+w .build/go.tmp
   chmod +x .build/go.tmp/bin/* .build/go.tmp/pkg/tool/*/* # a module has no programs
   mv .build/go.tmp .build/go
+  hash -r
 }
 
-if is_debian12; then
-  mapfile -t missing < <(missing_packages)
-  if ((${#missing[@]})); then install_packages "${missing[@]}"; fi
-else
-  check_other_system
+# need PART says in words what is needed, for whoever has to install it.
+need() {
+  case $1 in
+    tools) echo 'git, make, and compilers for C and C++20 (GCC 10 or newer; on macOS: xcode-select --install)' ;;
+    rocksdb) echo "RocksDB $rocksdb_wanted or newer, headers and library (headers found: $(rocksdb_version))" ;;
+    lua) echo 'Lua 5.4, headers and library' ;;
+    go) echo "Go $go_wanted or newer: install it from https://go.dev/dl/ (unpack to /usr/local/go)" ;;
+  esac
+}
+
+# What works is accepted, wherever it came from.
+missing='' wanted=''
+for part in tools rocksdb lua go; do
+  if "have_$part"; then continue; fi
+  missing+=" $part" packages=packages_$part
+  [[ -z ${!packages:-} ]] || wanted+=" ${!packages}"
+done
+if [[ $manager == apt ]]; then
+  for name; do
+    [[ $(dpkg-query -W -f='${Status}' "$name" 2>/dev/null) == 'install ok installed' ]] || wanted+=" $name"
+  done
+elif (($#)); then
+  echo "note: this step also uses what Debian calls $*; install whatever of it is missing" >&2
 fi
-PATH=$PWD/.build/go/bin:$PATH:/usr/local/go/bin
-if ! have_go; then
-  is_debian12 || fail "Go $go_wanted or newer is needed" 'install it from https://go.dev/dl/ (unpack to /usr/local/go)'
-  fetch_go
+
+# shellcheck disable=SC2086
+if [[ -n $wanted ]] && ! install $wanted; then
+  fail "$manager could not install:$wanted" 'Ubuntu has RocksDB in universe, and RHEL in EPEL; see docs/install.md'
+fi
+if [[ $missing == *go ]] && have go && ! GOTOOLCHAIN=local have_go; then fetch_go; fi
+
+lacks=()
+for part in $missing; do
+  "have_$part" || lacks+=("$(need "$part")")
+done
+if ((${#lacks[@]})); then
+  why="$manager does not provide all that the build needs"
+  [[ $manager != none ]] || why='this system has none of apt, dnf and Homebrew, so nothing was installed'
+  fail "$why; missing:" "${lacks[@]}" 'docs/install.md tells how to use libraries in other directories.'
 fi

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# Does what docs/install.md tells a new user to. Only install.sh runs this, inside its tree.
+set -Eeuo pipefail
+cd /root
+[[ -d arion.git ]]
+trap 'echo "FAIL: line $LINENO: $BASH_COMMAND"; tail -n 40 /root/log' ERR
+
+# The tree shares the machine's network, so these are ports that no other Arion is likely to have.
+port=31601
+export ARION_META=127.0.0.1:$port
+git config --global url.file:///root/arion.git.insteadOf https://github.com/arionkv/arion
+commit=$(git -C arion.git rev-parse HEAD)
+
+# serves PROGRAM COMMAND... starts a onebox with the command, and uses it with the program.
+serves() {
+  local arion=$1
+  shift
+  : >/root/log
+  setsid "$@" </dev/null >/root/log 2>&1 &
+  until grep -q ^READY /root/log; do
+    kill -0 $!
+    sleep 1
+  done
+  grep -E '^(installing|fetching)' /root/log || true
+  "$arion" version | grep -F "(${commit:0:12})"
+  "$arion" table create t
+  "$arion" --table t set user1 name Ada
+  [[ $("$arion" --table t get user1 name) == '"Ada"' ]]
+  kill -- -$!
+  wait $! || true # make reports the signal
+}
+
+echo "--- make run on Debian $(cat /etc/debian_version)"
+git clone -q https://github.com/arionkv/arion
+cd arion
+serves bin/arion make run PORT=$port
+dpkg-query -W g++ librocksdb-dev liblua5.4-dev
+PATH=$PWD/.build/go/bin:$PATH
+
+echo "--- the engine's tests"
+go test -trimpath -vet=off -count=1 ./replica/engine/rocks ./internal/lua
+
+echo '--- go install'
+cd /root
+port=31611 ARION_META=127.0.0.1:31611
+GOPRIVATE=github.com/arionkv go install -trimpath github.com/arionkv/arion/cmd/arion@latest
+serves go/bin/arion go/bin/arion onebox --dir data --meta-port $port --replica-port $((port + 200))
+echo PASS
