@@ -11,7 +11,9 @@ cyclonedx=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.9.0
 
 VERSION=$(sed -n 's/^const Release = "\(.*\)"/\1/p' internal/version/version.go)
 ARCH=$(go env GOARCH)
-export VERSION ARCH
+# Whoever publishes packages answers for them.
+MAINTAINER=${MAINTAINER:-'The Arion project <https://github.com/arionkv/arion/issues>'}
+export VERSION ARCH MAINTAINER
 out=bin/packages
 rm -rf "$out"
 mkdir -p "$out"
@@ -25,7 +27,19 @@ done
 # The image holds the program, and the authorities by which it knows an S3 server.
 authorities=/etc/ssl/certs/ca-certificates.crt
 GOFLAGS= go run -C deploy/image . --name "arion:$VERSION" --out "$PWD/$out/arion_${VERSION}_$ARCH.image.tar" "/usr/bin/arion=$PWD/bin/static/arion" "$authorities=$authorities"
-tar -czf "$out/arion_${VERSION}_linux_$ARCH.tar.gz" LICENSE -C bin/static arion
+# The archive has one top directory. Its settings keep the data below the current directory.
+top=arion_${VERSION}_linux_$ARCH
+mkdir -p "$out/$top/config"
+cp -r bin/static/arion LICENSE README.md CHANGELOG.md docs "$out/$top"
+cp /usr/share/doc/liblua5.4-dev/copyright "$out/$top/LICENSE.lua"
+cp config/samples/arion.toml "$out/$top/config"
+for role in meta replica; do
+  sed 's|/var/lib/arion/|data/|; s|/usr/share/doc/arion/||' "deploy/package/$role.toml" >"$out/$top/config/$role.toml"
+done
+mkdir "$out/$top/deploy"
+cp -r deploy/{grafana,helm,prometheus,systemd} "$out/$top/deploy"
+tar -czf "$out/$top.tar.gz" --owner=0 --group=0 --sort=name -C "$out" "$top"
+rm -r "${out:?}/$top"
 # What the program is made of, for those who watch over it.
 CGO_ENABLED=0 GOFLAGS= go run "$cyclonedx" bin -version "v$VERSION" -json -output "$out/arion.cdx.json" bin/static/arion
 scripts/sbom-native.py "$out/arion.cdx.json"

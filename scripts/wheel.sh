@@ -6,10 +6,12 @@ out=$(realpath -m "${1:-bin/packages}")
 
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
+scripts/bootstrap.sh python3 python3-setuptools python3-wheel
+scripts/build-static.sh
 make -s -C clients/c libarion_embedded.so
 cp -r clients/python-ikv/. "$stage"
 mkdir "$stage/ikvpy/lib"
-install -m 755 -s bin/arion "$stage/ikvpy/lib/arion"
+install -m 755 -s bin/static/arion "$stage/ikvpy/lib/arion"
 install -m 755 clients/c/libarion_embedded.so "$stage/ikvpy/lib/"
 cd "$stage"
 # The wheel is for any Python 3 of this kind of machine.

@@ -3,9 +3,9 @@
 #   docker compose -f deploy/docker/compose.yml up --build
 #   docker compose -f deploy/docker/compose.yml exec meta1 arion shell --meta 172.30.34.11:34601
 #
-# The console is at http://localhost:34601/console/. Servers know each other, and tell
-# clients, by IP address; on Linux these lead into the cluster, elsewhere clients run in a
-# container of the same network.
+# The console is at http://localhost:34601/console/, and read-only: make changes with the shell.
+# Servers know each other, and tell clients, by IP address; on Linux these lead into the cluster,
+# elsewhere clients run in a container of the same network.
 name: arion
 
 x-server: &server

@@ -5,7 +5,7 @@ platform: linux
 version: ${VERSION}
 section: database
 priority: optional
-maintainer: Arion <arion@localhost>
+maintainer: ${MAINTAINER}
 description: |
   Replicated key-value store
   Arion keeps records on several servers, answers while one of them is down, and
@@ -30,8 +30,13 @@ contents:
     type: config|noreplace
   - src: config/samples/arion.toml
     dst: /usr/share/doc/arion/arion.toml
-  - src: docs/operations.md
-    dst: /usr/share/doc/arion/operations.md
+  - src: docs
+    dst: /usr/share/doc/arion/docs
+    type: tree
+  - src: README.md
+    dst: /usr/share/doc/arion/README.md
+  - src: CHANGELOG.md
+    dst: /usr/share/doc/arion/CHANGELOG.md
   - src: bin/manual/*.1.gz
     dst: /usr/share/man/man1/
   - src: LICENSE

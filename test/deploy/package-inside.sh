@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs, starts, upgrades under load and removes the package. Only package.sh runs this,
-# inside its container.
+# Runs the tar file; then installs, starts, upgrades under load and removes the package. Only
+# package.sh runs this, inside its container.
 set -Eeuo pipefail
 cd /root
 [[ -f old.deb && -f new.deb ]]
@@ -33,11 +33,30 @@ nothing_lost() {
   echo "all $(wc -l <acknowledged) acknowledged writes are there"
 }
 
+echo '--- the tar file'
+mkdir unpacked
+(
+  cd unpacked
+  tar -xzf ../arion.tar.gz
+  cd ./* # fails unless there is one directory
+  ./arion version | grep -F "($(cat /root/commit))"
+  ./arion meta --config config/meta.toml 2>meta.log &
+  ./arion replica --config config/replica.toml 2>replica.log &
+  ./arion table create t
+  ./arion --table t set user1 name Ada
+  [[ $(./arion --table t get user1 name) == '"Ada"' && -d data/replica ]]
+  kill %1 %2
+  wait
+)
+
 echo '--- install'
 dpkg -i old.deb
 [[ -f /usr/share/man/man1/arion.1.gz && $(pid replica) == 0 ]]
 systemctl enable --now arion-meta arion-replica
-eventually arion table create t -r 1
+arion table create t
+arion table create t # a script that sets up can run again
+[[ -f /usr/share/doc/arion/docs/operations.md ]]
+runuser -u arion -- arion replica --config /etc/arion/replica.toml --check
 [[ $(stat -c %U "/proc/$(pid replica)") == arion ]]
 grep -q '^Seccomp:.2' "/proc/$(pid replica)/status"
 
@@ -59,6 +78,45 @@ touch stop
 wait
 arion cluster finalize --yes
 nothing_lost
+
+echo '--- a start returns when the server is ready'
+status() { systemctl show --value -p "$1" arion-replica; }
+waits_for_meta() { [[ $(status StatusText) == 'not ready: '* ]]; }
+systemctl stop arion-replica arion-meta
+systemctl start arion-replica &
+eventually waits_for_meta
+status StatusText
+[[ $(status ActiveState) == activating ]]
+systemctl start arion-meta
+wait $!
+[[ $(status StatusText) == serving ]]
+arion --table t set user1 name Ada
+
+echo '--- other directories'
+mkdir -p /srv/backups /srv/arion
+chown arion /srv/backups /srv/arion
+printf '[backup]\ndir = "/srv/backups"\n' | tee -a /etc/arion/meta.toml >>/etc/arion/replica.toml
+systemctl restart arion-meta arion-replica
+backup_names_drop_in() { { arion backup create file:before --name before || true; arion backup plans; } 2>&1 | grep ReadWritePaths; }
+eventually backup_names_drop_in
+cat last
+systemctl stop arion-replica
+mv /var/lib/arion/replica /srv/arion/
+sed -i 's|/var/lib/arion/replica|/srv/arion/replica|' /etc/arion/replica.toml
+if systemctl start arion-replica; then false; fi
+logs_drop_in() { journalctl -u arion-replica | grep 'error: .*/srv/arion/replica.*ReadWritePaths'; }
+eventually logs_drop_in
+cat last
+bash -e drop-in.sh
+systemctl reset-failed arion-replica
+systemctl restart arion-meta arion-replica
+nothing_lost
+arion backup create file:after --name after
+eventually arion backup verify file:///srv/backups/after
+systemctl stop arion-replica
+mv /srv/arion/replica /var/lib/arion/
+sed -i 's|/srv/arion/replica|/var/lib/arion/replica|' /etc/arion/replica.toml
+systemctl start arion-replica
 
 echo '--- purge, and install again'
 before=$(pid replica)

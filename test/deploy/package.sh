@@ -3,18 +3,15 @@
 # there on the .deb of bin/packages. Needs root; `make test-package` installs the tools.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+. test/deploy/containers.sh
 
-debian=.build/debian.tar
-if [[ ! -f $debian ]]; then
-  mkdir -p .build
-  mmdebstrap --variant=minbase --include=systemd,passwd bookworm .build/new.tar
-  mv .build/new.tar "$debian"
-fi
-tree=$(mktemp -d)
-trap 'rm -rf --one-file-system "$tree"' EXIT
-tar -xf "$debian" -C "$tree"
+tree=$work/tree
+unpack_debian "$tree"
 cp test/deploy/package-inside.sh "$tree/root"
 cp bin/packages/arion_*.deb "$tree/root/old.deb"
+cp bin/packages/arion_*.tar.gz "$tree/root/arion.tar.gz"
+scripts/commit.sh >"$tree/root/commit"
+commands_of docs/install.md >"$tree/root/drop-in.sh"
 
 # Until there is a former release, the upgrade is to the same program under a higher version.
 dpkg-deb -R "$tree/root/old.deb" "$tree/root/new"
@@ -30,9 +27,7 @@ FailureAction=exit
 ExecStart=/bin/bash /root/package-inside.sh
 StandardOutput=file:/root/log
 UNIT
-nested=()
-[[ -d /run/systemd/system ]] || nested=(--keep-unit)
-timeout 600 systemd-nspawn --quiet --boot --register=no "${nested[@]}" --private-network --console=passive --machine arion-test \
-  --directory "$tree" systemd.unit=check.service || true # the log decides
+boot "$tree" --private-network systemd.unit=check.service
+wait $! || true # the log decides
 cat "$tree/root/log"
 grep -qx PASS "$tree/root/log"
