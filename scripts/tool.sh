@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Runs a development tool in its pinned version, installing it into .build/tools first if need be.
 #
-#   tool.sh golangci-lint|gotestsum|ruff|mypy [ARGUMENT...]
+#   tool.sh golangci-lint|gotestsum|helm|ruff|mypy [ARGUMENT...]
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 
-declare -A versions=([golangci-lint]=v2.15.0 [gotestsum]=v1.13.0 [ruff]=0.16.9 [mypy]=2.3.0)
+declare -A versions=([golangci-lint]=v2.15.0 [gotestsum]=v1.13.0 [helm]=4.2.0 [ruff]=0.16.9 [mypy]=2.3.0)
 declare -A go_packages=(
   [golangci-lint]=github.com/golangci/golangci-lint/v2/cmd/golangci-lint
   [gotestsum]=gotest.tools/gotestsum
@@ -21,7 +21,9 @@ install() {
   if [[ -n ${go_packages[$name]:-} ]]; then
     GOBIN=$dir/bin go install "${go_packages[$name]}@$version"
   elif command -v micromamba >/dev/null; then
-    micromamba create --yes --quiet --prefix "$dir" --channel conda-forge "$name=$version"
+    micromamba create --yes --quiet --prefix "$dir" --channel conda-forge "${name/#helm/kubernetes-helm}=$version"
+  elif [[ $name == helm ]]; then # takes minutes
+    GOBIN=$dir/bin go install "helm.sh/helm/v4/cmd/helm@v$version"
   else
     "$root/scripts/bootstrap.sh" python3-venv && python3 -m venv "$dir" && "$dir/bin/pip" install --quiet "$name==$version"
   fi
@@ -30,7 +32,7 @@ install() {
 if [[ ! -e $dir/installed ]]; then
   echo "installing $name $version" >&2
   rm -rf "$dir"
-  install >&2 || { echo "error: $name $version could not be installed, and make test needs it" >&2; exit 1; }
+  install >&2 || { echo "error: $name $version could not be installed, and the tests need it" >&2; exit 1; }
   touch "$dir/installed"
 fi
 exec "$dir/bin/$name" "$@"

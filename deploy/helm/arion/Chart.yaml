@@ -1,0 +1,7 @@
+apiVersion: v2
+name: arion
+description: A replicated hash-key/sort-key store
+home: https://github.com/arionkv/arion
+type: application
+version: 0.1.0
+appVersion: 0.1.0

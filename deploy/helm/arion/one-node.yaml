@@ -1,0 +1,19 @@
+# For kind, minikube and other clusters of one node: helm install arion . -f one-node.yaml
+# There are three replica servers, so that tables with the usual three replicas can be made.
+image: {repository: arion, pullPolicy: Never}
+meta:
+  replicas: 1
+  storage: 1Gi
+  resources:
+    requests: {cpu: 50m, memory: 128Mi}
+    limits: {memory: 512Mi}
+replica:
+  storage: 5Gi
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 1Gi}
+antiAffinity: preferred
+zone: {from: none}
+minReadySeconds: 5
+# Evicted pods would have nowhere to go, and a drain of the node would never end.
+disruptionBudget: false

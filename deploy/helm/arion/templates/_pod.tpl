@@ -1,0 +1,119 @@
+{{/* Parts of a server's pod. Unless noted, each takes (list $ ROLE). */}}
+
+{{/* What the server and the init container share. Takes $. */}}
+{{- define "arion.container" -}}
+image: {{ required "image.repository is required: see docs/kubernetes.md" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* The environment of a server, which holds its settings. */}}
+{{- define "arion.env" -}}
+{{- $ := index . 0 }}{{ $role := index . 1 }}{{ $port := include "arion.port" $role -}}
+{{- /* Gossip resolves its address once, when a restarted pod's name may still lead to its former IP address. */ -}}
+{{- $own := dict
+  "node.dir" "/data"
+  "node.name" "$(POD)"
+  "meta.servers" (include "arion.metas" $)
+  "rpc.listen" (printf "0.0.0.0:%s" $port)
+  "rpc.advertise" (printf "$(POD).%s:%s" (include "arion.domain" .) $port)
+  "gossip.advertise" (printf "$(POD_IP):%d" (sub $port 20000)) -}}
+{{- if $.Values.tls.secret }}{{ $_ := set $own "tls.certs" "/certs/$(POD)" }}{{ end -}}
+{{- if $.Values.backup.claim }}{{ $_ := set $own "backup.dir" "/backups" }}{{ end -}}
+{{- if $.Values.backup.keySecret }}{{ $_ := set $own "backup.key_file" "/backup-key/key" }}{{ end -}}
+{{- if eq $.Values.zone.from "pod" }}{{ $_ := set $own "node.zone" "$(POD_ZONE)" }}{{ end -}}
+{{- $given := dict -}}
+{{- range $settings := list $.Values.settings (index $.Values $role).settings }}
+{{- range $section, $keys := $settings }}
+{{- range $key, $value := $keys }}
+{{- $name := printf "%s.%s" $section $key }}
+{{- if hasKey $own $name }}{{ fail (printf "settings: the chart sets %s itself" $name) }}{{ end }}
+{{- $_ := set $given $name (ternary (toString $value) (toJson $value) (kindIs "string" $value)) }}
+{{- end }}
+{{- end }}
+{{- end -}}
+- {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+- {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+{{- if eq $.Values.zone.from "pod" }}
+- {name: POD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ $.Values.zone.label }}']"}}}
+{{- end }}
+{{- range $name, $value := merge $own $given }}
+- {name: ARION_{{ $name | replace "." "_" | upper }}, value: {{ $value | quote }}}
+{{- end }}
+{{- /* For the shell under kubectl exec. */}}
+- {name: ARION_META, value: {{ include "arion.metas" $ | quote }}}
+{{- if $.Values.tls.secret }}
+- {name: ARION_CERT, value: "/certs/$(POD)"}
+{{- end }}
+{{- with $.Values.env }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{/* Takes (list $ PATH). Under tls.mode "only", a server refuses probes without TLS. */}}
+{{- define "arion.probe" -}}
+httpGet: {path: {{ index . 1 }}, port: arion, scheme: {{ if (index . 0).Values.tls.secret }}HTTPS{{ else }}HTTP{{ end }}}
+periodSeconds: 5
+timeoutSeconds: 5
+{{- end }}
+
+{{- define "arion.placement" -}}
+{{- $ := index . 0 }}{{ $selector := include "arion.roleSelector" . | fromYaml -}}
+{{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $selector) -}}
+affinity:
+  podAntiAffinity:
+    {{- if eq $.Values.antiAffinity "required" }}
+    requiredDuringSchedulingIgnoredDuringExecution: {{- list $apart | toYaml | nindent 6 }}
+    {{- else }}
+    preferredDuringSchedulingIgnoredDuringExecution: {{- list (dict "weight" 100 "podAffinityTerm" $apart) | toYaml | nindent 6 }}
+    {{- end }}
+topologySpreadConstraints:
+  - maxSkew: 1
+    topologyKey: {{ $.Values.zone.label | quote }}
+    whenUnsatisfiable: ScheduleAnyway
+    labelSelector:
+      matchLabels: {{- toYaml $selector | nindent 8 }}
+{{- with (index $.Values (index . 1)).nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with (index $.Values (index . 1)).tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "arion.volumes" -}}
+{{- $ := index . 0 }}{{ $role := index . 1 }}{{ $set := include "arion.set" . -}}
+- {name: tmp, emptyDir: {}}
+{{- if and (eq $role "replica") (eq $.Values.zone.from "node") }}
+- {name: zone, emptyDir: {}}
+- name: account
+  projected:
+    sources:
+      - serviceAccountToken: {path: token}
+      - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+{{- end }}
+{{- with $.Values.tls.secret }}
+{{- /* All pods of a set have the same volumes, so each picks its directory. A subPath would not see renewals. */}}
+- name: certs
+  secret:
+    secretName: {{ . | quote }}
+    defaultMode: 288 # 0440
+    items:
+      {{- range $i := until (int (index $.Values $role).replicas) }}
+      {{- $pod := printf "%s-%d" $set $i }}
+      - {key: ca.crt, path: {{ $pod }}/ca.crt}
+      - {key: gossip.key, path: {{ $pod }}/gossip.key}
+      - {key: {{ $pod }}.crt, path: {{ $pod }}/tls.crt}
+      - {key: {{ $pod }}.key, path: {{ $pod }}/tls.key}
+      {{- end }}
+{{- end }}
+{{- with $.Values.backup.claim }}
+- {name: backups, persistentVolumeClaim: {claimName: {{ . | quote }}}}
+{{- end }}
+{{- with $.Values.backup.keySecret }}
+- {name: backup-key, secret: {secretName: {{ . | quote }}, defaultMode: 288}}
+{{- end }}
+{{- end }}

@@ -1,0 +1,128 @@
+{{- range $role := list "meta" "replica" }}
+{{- $this := list $ $role }}
+{{- $values := index $.Values $role }}
+{{- $readsZone := and (eq $role "replica") (eq $.Values.zone.from "node") }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "arion.set" $this }}
+  labels: {{- include "arion.labels" $ | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # they become ready by finding each other
+  selector: {{- include "arion.roleSelector" $this | nindent 4 }}
+  ports: [{name: arion, port: {{ include "arion.port" $role }}}]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "arion.set" $this }}
+  labels: {{- include "arion.labels" $ | nindent 4 }}
+spec:
+  serviceName: {{ include "arion.set" $this }}
+  replicas: {{ $values.replicas }}
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ $.Values.minReadySeconds }}
+  selector:
+    matchLabels: {{- include "arion.roleSelector" $this | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "arion.roleSelector" $this | nindent 8 }}
+      {{- with $.Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      serviceAccountName: {{ include "arion.name" $ }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false # their variables would be taken for misspelt settings
+      terminationGracePeriodSeconds: 100 # up to 40 for the drain, the rest for the stop
+      {{- with $.Values.priorityClassName }}
+      priorityClassName: {{ . | quote }}
+      {{- end }}
+      {{- with $.Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . | quote }}
+        {{- end }}
+      {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
+        fsGroupChangePolicy: OnRootMismatch
+        {{- with $.Values.runAsUser }}
+        runAsUser: {{ int64 . }}
+        fsGroup: {{ int64 . }}
+        {{- end }}
+      {{- include "arion.placement" $this | nindent 6 }}
+      {{- if $readsZone }}
+      initContainers:
+        - name: zone
+          {{- include "arion.container" $ | nindent 10 }}
+          args: [kubernetes-zone, $(NODE), /zone/zone.json, --label, {{ $.Values.zone.label | quote }}, --account, /account]
+          env: [{name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]
+          resources: {{- toYaml $values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: zone, mountPath: /zone}
+            - {name: account, mountPath: /account, readOnly: true}
+      {{- end }}
+      containers:
+        - name: arion
+          {{- include "arion.container" $ | nindent 10 }}
+          args: [{{ $role }}{{ if $readsZone }}, --config, /zone/zone.json{{ end }}]
+          {{- if eq $role "replica" }}
+          # Leaders move away while the server still serves. Should that fail, SIGTERM hands them over.
+          lifecycle: {preStop: {exec: {command: [/usr/bin/arion, replica, drain]}}}
+          {{- end }}
+          env: {{- include "arion.env" $this | nindent 12 }}
+          {{- with $.Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
+          resources: {{- toYaml $values.resources | nindent 12 }}
+          ports: [{name: arion, containerPort: {{ include "arion.port" $role }}}]
+          startupProbe:
+            {{- include "arion.probe" (list $ "/healthz") | nindent 12 }}
+            failureThreshold: {{ div $.Values.startupSeconds 5 }}
+          livenessProbe:
+            {{- include "arion.probe" (list $ "/healthz") | nindent 12 }}
+            failureThreshold: 20
+          readinessProbe:
+            {{- include "arion.probe" (list $ "/readyz") | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+            {{- if $readsZone }}
+            - {name: zone, mountPath: /zone, readOnly: true}
+            {{- end }}
+            {{- if $.Values.tls.secret }}
+            - {name: certs, mountPath: /certs, readOnly: true}
+            {{- end }}
+            {{- if $.Values.backup.claim }}
+            - {name: backups, mountPath: /backups}
+            {{- end }}
+            {{- if $.Values.backup.keySecret }}
+            - {name: backup-key, mountPath: /backup-key, readOnly: true}
+            {{- end }}
+      volumes: {{- include "arion.volumes" $this | nindent 8 }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ $values.storage | quote }}}}
+        {{- with $values.storageClass }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+{{- if $.Values.disruptionBudget }}
+---
+# One at a time may be evicted, so that every raft group keeps its majority.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "arion.set" $this }}
+  labels: {{- include "arion.labels" $ | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "arion.roleSelector" $this | nindent 6 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,134 @@
+package helm
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/version"
+)
+
+const image = "--set=image.repository=example.com/arion"
+
+var (
+	oneNode    = []string{"--values", chart + "/one-node.yaml"}
+	everything = []string{
+		image, "--set=tls.secret=arion-tls,backup.claim=share,backup.keySecret=key,zone.from=pod,meta.replicas=5",
+		"--set=settings.tls.anonymous_port_offset=1000,settings.log.format=json,replica.settings.log.format=text",
+		"--set-json=settings.rpc.max_conns=2000000", // a float, as in a file of values
+		"--set=monitoring.podMonitor=true,monitoring.tokenSecret=token",
+		"--set-file=monitoring.rules=" + root + "deploy/prometheus/alerts.yml,monitoring.dashboard=" + root + "deploy/grafana/arion.json",
+	}
+)
+
+// settings loads what the first pod of a StatefulSet is given.
+func settings(t *testing.T, set object) (cfg *config.Config) {
+	c := set.Spec.Template.Spec.Containers[0]
+	require.True(t, t.Run(set.Metadata.Name, func(t *testing.T) { // which ends the environment
+		for name, value := range c.environment(t, map[string]string{
+			"metadata.name": set.Metadata.Name + "-0", "status.podIP": "10.1.2.3", "metadata.labels['topology.kubernetes.io/zone']": "eu-1a",
+		}) {
+			t.Setenv(name, value)
+		}
+		var err error
+		cfg, err = config.Load("", nil)
+		require.NoError(t, err)
+		if c.Args[0] == "meta" {
+			require.NoError(t, cfg.ValidateMeta())
+		}
+	}))
+	return cfg
+}
+
+func TestChartPassesLintAndMountsOnlyVolumesThatExist(t *testing.T) {
+	for _, values := range [][]string{{image}, oneNode, everything} {
+		_, err := helm(t, append([]string{"lint", "--strict", chart}, values...)...)
+		require.NoError(t, err)
+		objects := render(t, values...)
+		for _, name := range []string{"arion-meta", "arion-replica"} {
+			set := objects["StatefulSet/"+name]
+			settings(t, set)
+			require.Contains(t, objects, "Service/"+set.Spec.ServiceName)
+			pod := set.Spec.Template.Spec
+			volumes := []string{set.Spec.Claims[0].Metadata.Name}
+			for _, v := range pod.Volumes {
+				volumes = append(volumes, v.Name)
+			}
+			for _, c := range slices.Concat(pod.Init, pod.Containers) {
+				for _, m := range c.Mounts {
+					require.Contains(t, volumes, m.Name)
+				}
+			}
+		}
+	}
+}
+
+func TestDefaults(t *testing.T) {
+	objects := render(t, image)
+	require.ElementsMatch(t, []string{
+		"ServiceAccount/arion", "ClusterRole/db:arion:zone", "ClusterRoleBinding/db:arion:zone", "NetworkPolicy/arion",
+		"Service/arion-meta", "StatefulSet/arion-meta", "PodDisruptionBudget/arion-meta",
+		"Service/arion-replica", "StatefulSet/arion-replica", "PodDisruptionBudget/arion-replica",
+	}, slices.Collect(maps.Keys(objects)))
+	set := objects["StatefulSet/arion-replica"]
+	require.Equal(t, "example.com/arion:"+version.Release, set.Spec.Template.Spec.Containers[0].Image, "appVersion in Chart.yaml")
+	require.Contains(t, set.Spec.Template.Spec.Affinity.Anti, "requiredDuringSchedulingIgnoredDuringExecution")
+	cfg := settings(t, set)
+	require.Equal(t, "arion-replica-0.arion-replica.db.svc.cluster.local:34801", cfg.RPCAddress())
+	require.Equal(t, "10.1.2.3:14801", cfg.GossipAddress())
+	require.Len(t, cfg.Meta.Servers, 3)
+}
+
+func TestOneNodeLeavesNoPodPending(t *testing.T) {
+	objects := render(t, oneNode...)
+	for _, name := range []string{"arion-meta", "arion-replica"} {
+		require.NotContains(t, objects["StatefulSet/"+name].Spec.Template.Spec.Affinity.Anti, "requiredDuringSchedulingIgnoredDuringExecution")
+		require.NotContains(t, objects, "PodDisruptionBudget/"+name)
+	}
+}
+
+func TestEveryOptionArrives(t *testing.T) {
+	objects := render(t, everything...)
+	meta, replica := settings(t, objects["StatefulSet/arion-meta"]), settings(t, objects["StatefulSet/arion-replica"])
+	require.Equal(t, []string{"json", "text"}, []string{meta.Log.Format, replica.Log.Format})
+	require.Len(t, replica.Meta.Servers, 5)
+	require.Equal(t, 2000000, replica.RPC.MaxConns)
+	require.Equal(t, "eu-1a", replica.Node.Zone)
+	require.Equal(t, "/certs/arion-replica-0", replica.TLS.Certs)
+	require.Equal(t, []string{"/backups", "/backup-key/key"}, []string{meta.Backup.Dir, meta.Backup.KeyFile})
+	require.NotContains(t, objects, "ClusterRole/db:arion:zone")
+	require.Equal(t, []struct{ Port int }{{34601}, {35601}, {34801}, {35801}}, objects["NetworkPolicy/arion"].Spec.Ingress[1].Ports)
+	require.Equal(t, "ArionServerDown", objects["PrometheusRule/arion"].Spec.Groups[0].Rules[0].Alert)
+	dashboard, err := os.ReadFile(root + "deploy/grafana/arion.json")
+	require.NoError(t, err)
+	require.True(t, json.Valid(dashboard))
+	require.JSONEq(t, string(dashboard), objects["ConfigMap/arion-dashboard"].Data["arion.json"])
+}
+
+// The manifest of earlier releases had these addresses and claims, and the data belongs to them.
+func TestShortNamesAreThoseOfTheFormerManifest(t *testing.T) {
+	objects := render(t, image, "--set=shortNames=true")
+	require.Equal(t, []string{"meta-0.meta:34601", "meta-1.meta:34601", "meta-2.meta:34601"}, settings(t, objects["StatefulSet/meta"]).Meta.Servers)
+	replica := settings(t, objects["StatefulSet/replica"])
+	require.Equal(t, []string{"replica-0.replica:34801", "/data"}, []string{replica.RPCAddress(), replica.Node.Dir})
+	require.Equal(t, "data", objects["StatefulSet/replica"].Spec.Claims[0].Metadata.Name)
+}
+
+func TestMistakenValuesAreNamed(t *testing.T) {
+	for values, want := range map[string]string{
+		"image.repository=":                       "image.repository is required",
+		"meta.replicas=2":                         "/meta/replicas",
+		"replica.storgae=1Gi":                     "storgae",
+		"settings.rpc.listen=0.0.0.0:1":           "the chart sets rpc.listen itself",
+		"tls.secret=s,monitoring.podMonitor=true": "monitoring.tokenSecret is required",
+		"monitoring.rules=alerts.yml":             "use --set-file",
+	} {
+		_, err := helm(t, "template", "arion", chart, image, "--set", values)
+		require.ErrorContains(t, err, want, values)
+	}
+}
