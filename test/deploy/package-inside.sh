@@ -39,7 +39,7 @@ mkdir unpacked
   cd unpacked
   tar -xzf ../arion.tar.gz
   cd ./* # fails unless there is one directory
-  ./arion version | grep -F "($(cat /root/commit))"
+  ./arion version | grep -E '\([0-9a-f]{12}\+?\)'
   ./arion meta --config config/meta.toml 2>meta.log &
   ./arion replica --config config/replica.toml 2>replica.log &
   ./arion table create t

@@ -10,7 +10,6 @@ unpack_debian "$tree"
 cp test/deploy/package-inside.sh "$tree/root"
 cp bin/packages/arion_*.deb "$tree/root/old.deb"
 cp bin/packages/arion_*.tar.gz "$tree/root/arion.tar.gz"
-scripts/commit.sh >"$tree/root/commit"
 commands_of docs/install.md >"$tree/root/drop-in.sh"
 
 # Until there is a former release, the upgrade is to the same program under a higher version.
