@@ -7,6 +7,10 @@ SHELL       := /bin/bash
 # A Go that the set-up fetched comes first; one unpacked to the usual place is found
 # even when PATH lacks it.
 export PATH := $(CURDIR)/.build/go/bin:$(PATH):/usr/local/go/bin
+# Where the set-up links a library that this system calls by another name.
+export LIBRARY_PATH := $(CURDIR)/.build/lib$(if $(LIBRARY_PATH),:$(LIBRARY_PATH))
+# Tells the program its commit, also where Go is set not to.
+STAMP = -ldflags "-X github.com/arionkv/arion/internal/version.linked=$$(scripts/commit.sh)"
 
 # Tests also check the costly invariants.
 TEST_TAGS := invariants
@@ -14,7 +18,7 @@ TEST_TAGS := invariants
 TEST_TIMEOUT ?= 10m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
 # the machine idle; many more starve their elections.
-TEST_JOBS    ?= $(shell echo $$(($$(nproc) + 1)))
+TEST_JOBS    ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
 FUZZ_TIME    ?= 20s
 # Where `make run` keeps its data, and its first port; empty = 34601, or that of the data.
 DIR  ?= data/onebox
@@ -30,16 +34,34 @@ setup: ## install what this machine lacks for building
 
 .PHONY: build
 build: setup ## build bin/arion
-	go build -trimpath -o bin/arion ./cmd/arion
+	go build -trimpath $(STAMP) -o bin/arion ./cmd/arion
+
+.PHONY: cross
+cross: ## build the shell and the client tools, without the servers, for macOS and Windows into bin/cross
+	for target in darwin/arm64 darwin/amd64 windows/amd64; do \
+	  CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build -trimpath $(STAMP) -o bin/cross/$$target/ ./cmd/arion; \
+	done
 
 .PHONY: package
-package: setup ## make a static program, a .deb, an .rpm and a container image in bin/packages
+package: setup ## make a static program, a tar file, a .deb, an .rpm and a container image in bin/packages
 	@scripts/package.sh
 
 .PHONY: test-package
-test-package: package ## install, upgrade under load and remove the .deb in a fresh Debian tree (as root)
-	@scripts/bootstrap.sh mmdebstrap systemd-container
+test-package: package ## try the tar file, the .deb and docs/three-machines.md in fresh Debian trees under systemd (as root)
+	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps prometheus systemd-container
 	test/deploy/package.sh
+	test/deploy/machines.sh
+
+.PHONY: test-install
+test-install: setup ## try make run, the engine's tests and go install of the last commit in a fresh Debian 13 tree (as root)
+	@scripts/bootstrap.sh mmdebstrap
+	test/deploy/install.sh
+
+.PHONY: test-helm
+test-helm: setup ## lint and render the Helm chart, and start its pods as processes in network namespaces (as root)
+	@scripts/bootstrap.sh iproute2
+	@scripts/tool.sh helm version --short
+	go test -trimpath -tags $(TEST_TAGS) -count=1 -exec 'unshare --net' ./test/helm -helm.pods
 
 .PHONY: test-rocksdb
 test-rocksdb: setup ## test the engine with this RocksDB and the newest of conda-forge, shared and static, and exchange their files
@@ -66,7 +88,7 @@ reference: setup ## generate docs/reference from the code
 	go test -tags $(TEST_TAGS) ./test/docs -run TestReference -rewrite
 
 .PHONY: wheel
-wheel: build ## make the Python package for IKV's programs in bin/packages
+wheel: setup ## make the Python package for IKV's programs in bin/packages
 	@scripts/wheel.sh
 
 .PHONY: run
@@ -76,6 +98,8 @@ run: build ## start a onebox with table `temp` and open the shell on it
 .PHONY: test
 test: build lint purego ## run everything that CI runs; skipped tests are listed at the end, with their reasons
 	@scripts/bootstrap.sh krb5-kdc krb5-admin-server redis-server python3-redis curl $$(command -v node >/dev/null || echo nodejs)
+	@scripts/bootstrap.sh python3 python3-setuptools python3-wheel
+	@scripts/tool.sh helm version --short
 	@# lint has vetted; and each test program would sleep for a second before it exits.
 	GORACE=atexit_sleep_ms=0 scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- \
 	  -race -vet=off -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
@@ -99,8 +123,9 @@ test-migration: build ## build commit 849759f, and copy a stopped and a killed c
 	go test -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
 
 .PHONY: purego
-purego: ## check that contract, client and shell need no C compiler
+purego: ## check that contract, client and shell need no C compiler, and that nothing needs Linux
 	CGO_ENABLED=0 go build -trimpath ./config ./idl/... ./kv/... ./client/... ./shell/... ./meta/...
+	go run -trimpath ./test/portable
 
 .PHONY: fuzz
 fuzz: setup ## run each fuzz target for FUZZ_TIME (20s)
