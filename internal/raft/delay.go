@@ -6,6 +6,8 @@ import (
 
 	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
+
+	"github.com/arionkv/arion/internal/invariant"
 )
 
 // delayMemory is how long a slow save counts. A host that was slow for a moment is
@@ -91,6 +93,9 @@ type timedLog struct {
 }
 
 func (l timedLog) SaveRaftState(updates []raftpb.Update, worker uint64) error {
+	if invariant.On {
+		l.checkUpdates(updates)
+	}
 	l.stepped(worker)
 	l.delays.begin(worker)
 	defer l.delays.end(worker)
