@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/wait"
 	metaraft "github.com/arionkv/arion/meta/raft"
@@ -47,7 +47,7 @@ const (
 // readMemberFile reads meta.json from dir. Only an error that matches fs.ErrNotExist means a first
 // start; a damaged file must not be treated as one.
 func readMemberFile(dir string) (memberFile, error) {
-	raw, err := os.ReadFile(filepath.Join(dir, memberFileName))
+	raw, err := fsys.ReadFile(filepath.Join(dir, memberFileName))
 	if err != nil {
 		return memberFile{}, err
 	}

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"time"
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/version"
@@ -192,7 +192,7 @@ func reform(ctx context.Context, cfg *config.Config, deps Deps, p memberFile, id
 		next.ReplicaID = unheardOf
 	}
 	next.Raft = fmt.Sprintf("%s-%d", usualRaft, next.ReplicaID)
-	if err := os.RemoveAll(next.raftDir(cfg.Node.Dir)); err != nil { // of an attempt that did not get to the end
+	if err := fsys.RemoveAll(next.raftDir(cfg.Node.Dir)); err != nil { // of an attempt that did not get to the end
 		return err
 	}
 	if err := firstCommand(ctx, cfg, deps, next, &catalog.ReformMetas{

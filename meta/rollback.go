@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/wait"
@@ -70,7 +70,7 @@ type heardOf struct {
 func openRollbackCheck(dir string) (*rollbackCheck, error) {
 	w := &rollbackCheck{dir: dir, told: map[string]uint64{}, heard: map[int64]heardOf{}}
 	path := filepath.Join(dir, rollbackFile)
-	raw, err := os.ReadFile(path)
+	raw, err := fsys.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return w, nil
 	}

@@ -3,7 +3,6 @@ package aerospike
 import (
 	"cmp"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -130,7 +130,7 @@ func (j *job) replaces(old *job) bool {
 func (a *jobs) resume(restore func([]byte) (*job, error)) {
 	var all []*job
 	for _, path := range durable.Glob(a.dir, "*"+savedSuffix) {
-		text, err := os.ReadFile(path)
+		text, err := fsys.ReadFile(path)
 		var j *job
 		if err == nil {
 			j, err = restore(text)
@@ -163,7 +163,7 @@ func (a *jobs) end(j *job, err error) {
 	case isFailure(state):
 		a.log.WithError(err).WithFields(j.logFields()).Warn("background job has not reached all records")
 	case j.deputyOf == 0 && state != shareSuspended:
-		_ = os.Remove(a.markOf(j.id.query)) // one that stays errs on the safe side
+		_ = fsys.Remove(a.markOf(j.id.query)) // one that stays errs on the safe side
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -193,7 +193,7 @@ func (a *jobs) save(saved *savedJob) error {
 // forget removes the savedJob of j, if it has one.
 func (a *jobs) forget(j *job) {
 	if j.step != nil {
-		_ = os.Remove(a.fileOf(j.step)) // or else removeOldMarks will
+		_ = fsys.Remove(a.fileOf(j.step)) // or else removeOldMarks will
 	}
 }
 
@@ -243,22 +243,22 @@ func (a *jobs) close() {
 func (a *jobs) markOf(id uint64) string { return filepath.Join(a.dir, strconv.FormatUint(id, 10)) }
 
 func (a *jobs) marked(id uint64) bool {
-	_, err := os.Stat(a.markOf(id))
+	_, err := fsys.Stat(a.markOf(id))
 	return err == nil
 }
 
 // mark durably creates a job's marker. The parent directory is synced too, because a.dir may be
 // new.
 func (a *jobs) mark(id uint64) error {
-	return errors.Join(os.MkdirAll(a.dir, 0o700), os.WriteFile(a.markOf(id), nil, 0o600), durable.SyncDir(a.dir), durable.SyncDir(filepath.Dir(a.dir)))
+	return errors.Join(fsys.MkdirAll(a.dir, 0o700), fsys.WriteFile(a.markOf(id), nil, 0o600), durable.SyncDir(a.dir), durable.SyncDir(filepath.Dir(a.dir)))
 }
 
 // removeOldMarks deletes files older than markLife at startup. Errors are ignored.
 func (a *jobs) removeOldMarks() {
-	marks, _ := os.ReadDir(a.dir)
+	marks, _ := fsys.ReadDir(a.dir)
 	for _, m := range marks {
 		if info, err := m.Info(); err == nil && time.Since(info.ModTime()) > markLife {
-			_ = os.Remove(filepath.Join(a.dir, m.Name()))
+			_ = fsys.Remove(filepath.Join(a.dir, m.Name()))
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // TmpSuffix ends the name of a replacement that is not finished. A crash may
@@ -19,7 +21,7 @@ const TmpSuffix = ".tmp"
 // may have either the old or the new content.
 func ReplaceFile(path string, content []byte) error {
 	tmp := path + TmpSuffix
-	f, err := os.OpenFile(tmp, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	f, err := fsys.OpenFile(tmp, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -27,7 +29,7 @@ func ReplaceFile(path string, content []byte) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(tmp, path); err != nil {
+	if err := fsys.Rename(tmp, path); err != nil {
 		return err
 	}
 	return SyncDir(filepath.Dir(path))
@@ -35,7 +37,7 @@ func ReplaceFile(path string, content []byte) error {
 
 // SyncDir makes the names in dir durable: those made, renamed and removed.
 func SyncDir(dir string) error {
-	d, err := os.Open(dir)
+	d, err := fsys.Open(dir)
 	if err != nil {
 		return err
 	}
@@ -49,12 +51,12 @@ func MkdirAll(dir string, perm os.FileMode) error { return mkdirAll(dir, perm, S
 func mkdirAll(dir string, perm os.FileMode, syncDir func(string) error) error {
 	var parents []string // of the directories that are missing
 	for d := filepath.Clean(dir); d != filepath.Dir(d); d = filepath.Dir(d) {
-		if _, err := os.Stat(d); err == nil {
+		if _, err := fsys.Stat(d); err == nil {
 			break
 		}
 		parents = append(parents, filepath.Dir(d))
 	}
-	err := os.MkdirAll(dir, perm)
+	err := fsys.MkdirAll(dir, perm)
 	for i := 0; err == nil && i < len(parents); i++ {
 		err = syncDir(parents[i])
 	}

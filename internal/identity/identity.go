@@ -12,13 +12,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // FileName is the identity file inside a node's directory.
@@ -114,7 +114,7 @@ func (id Identity) Accepted(dir string) error {
 }
 
 func read(path string) (Identity, error) {
-	raw, err := os.ReadFile(path)
+	raw, err := fsys.ReadFile(path)
 	if err != nil {
 		return Identity{}, err
 	}
@@ -153,7 +153,7 @@ const (
 // two different members, so it is refused.
 func fresh(e env.Env, dir, role, cluster string) (Identity, error) {
 	for _, sub := range []string{RaftDir, ShardsDir} {
-		if entries, err := os.ReadDir(filepath.Join(dir, sub)); err == nil && len(entries) > 0 {
+		if entries, err := fsys.ReadDir(filepath.Join(dir, sub)); err == nil && len(entries) > 0 {
 			return Identity{}, fmt.Errorf("%s holds data in %s but no %s: restore that file, or move the data away to join as a new node", dir, sub, FileName)
 		}
 	}

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 const (
@@ -41,7 +41,7 @@ type bookContent struct {
 // its content comes again from the meta servers.
 func OpenAddressBook(dir string) (*AddressBook, error) {
 	b := &AddressBook{path: filepath.Join(dir, bookFile), addrs: map[Target]string{}}
-	raw, err := os.ReadFile(b.path)
+	raw, err := fsys.ReadFile(b.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil
 	}

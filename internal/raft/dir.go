@@ -12,6 +12,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // A raft directory:
@@ -51,7 +52,7 @@ type settings struct {
 // default settings, a lost log would be taken for a first start.
 func readSettings(dir string) (s settings, found bool, err error) {
 	path := filepath.Join(dir, settingsFile)
-	raw, err := os.ReadFile(path)
+	raw, err := fsys.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return settings{}, false, nil
 	}
@@ -93,7 +94,7 @@ func prepareDir(dir string, workers int) (started bool, err error) {
 		return false, err
 	}
 	if !found {
-		if _, err := os.Stat(filepath.Join(dir, flagFile)); err == nil {
+		if _, err := fsys.Stat(filepath.Join(dir, flagFile)); err == nil {
 			return false, fmt.Errorf("%s holds a raft log but no %s: restore that file, or move the node's directory away and start it empty", dir, settingsFile)
 		}
 		if err := writeSettings(dir, s); err != nil {
@@ -130,7 +131,7 @@ func dropTornFiles(dir string) error {
 		path := filepath.Join(dir, name)
 		_, err := readFlag(path)
 		if errors.Is(err, errTornFlag) {
-			err = os.Remove(path)
+			err = fsys.Remove(path)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -143,7 +144,7 @@ var errTornFlag = errors.New("damaged flag file")
 
 // readFlag returns the body of a flag file, which follows 8 bytes of its MD5.
 func readFlag(path string) ([]byte, error) {
-	raw, err := os.ReadFile(path)
+	raw, err := fsys.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -191,17 +192,17 @@ func linkHostDir(dir string) error {
 	if err != nil {
 		return fmt.Errorf("host name: %w", err)
 	}
-	if err := os.MkdirAll(filepath.Join(dir, stableHostDir), 0o755); err != nil {
+	if err := fsys.MkdirAll(filepath.Join(dir, stableHostDir), 0o755); err != nil {
 		return err
 	}
 	if name == stableHostDir {
 		return nil
 	}
 	link := filepath.Join(dir, name)
-	if to, err := os.Readlink(link); err == nil && to == stableHostDir {
+	if to, err := fsys.Readlink(link); err == nil && to == stableHostDir {
 		return nil
 	}
-	if err := os.Symlink(stableHostDir, link); err != nil {
+	if err := fsys.Symlink(stableHostDir, link); err != nil {
 		return err
 	}
 	return durable.SyncDir(dir)
@@ -215,7 +216,7 @@ var strayFiles = []string{"dragonboat-hard-settings.json", "dragonboat-soft-sett
 // the log and timings this package relies on, from a place nobody looks at.
 func checkWorkingDir() error {
 	for _, name := range strayFiles {
-		if _, err := os.Stat(name); err == nil {
+		if _, err := fsys.Stat(name); err == nil {
 			wd, _ := os.Getwd()
 			return fmt.Errorf("%s in the working directory %s changes how raft stores data: remove it", name, wd)
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/raftpb"
-	"github.com/lni/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
@@ -177,7 +176,7 @@ func Open(o Options) (*Host, error) {
 func (o Options) checked() (Options, error) {
 	o.Listen = cmp.Or(o.Listen, o.Address)
 	if o.files == nil {
-		o.files = vfs.Default
+		o.files = filesAt(o.Dir)
 	}
 	switch {
 	case !validAddress(o.Address):

@@ -2,12 +2,12 @@ package whereabouts
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 const (
@@ -41,7 +41,7 @@ type List struct {
 func Open(dir string, configured []string) *List {
 	l := &List{dir: dir, configured: configured}
 	var s stored
-	raw, err := os.ReadFile(filepath.Join(dir, listFile))
+	raw, err := fsys.ReadFile(filepath.Join(dir, listFile))
 	if err != nil || json.Unmarshal(raw, &s) != nil || s.Format != listFormat {
 		return l
 	}

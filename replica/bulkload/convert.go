@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/pegasus"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -38,11 +38,11 @@ func (j *job) convert(ctx context.Context, dir string) (command.Load, error) {
 	if err != nil {
 		return command.Load{}, err
 	}
-	scratch, err := os.Create(filepath.Join(dir, "runs"))
+	scratch, err := fsys.Create(filepath.Join(dir, "runs"))
 	if err != nil {
 		return command.Load{}, err
 	}
-	defer os.Remove(scratch.Name())
+	defer fsys.Remove(scratch.Name())
 	defer scratch.Close()
 	out := j.newOutput(ctx, dir)
 	defer out.records.close()
@@ -93,7 +93,7 @@ func (j *job) goOn(ctx context.Context) error {
 // guardedFile calls goOn before each WriteAt. Checking between files would not do, as one source
 // file may exceed the free space.
 type guardedFile struct {
-	*os.File
+	fsys.File
 	goOn func() error
 }
 
@@ -137,11 +137,11 @@ func (j *job) list(ctx context.Context) (all []partition, err error) {
 // the sorter relies on their order, and one that lies in the wrong partition would otherwise be
 // left out in silence. Errors for such defects are fatal for the load.
 func (j *job) read(ctx context.Context, dir string, p partition, f pegasus.File, visit visitor) error {
-	local, err := os.Create(filepath.Join(dir, "fetched"))
+	local, err := fsys.Create(filepath.Join(dir, "fetched"))
 	if err != nil {
 		return err
 	}
-	defer os.Remove(local.Name())
+	defer fsys.Remove(local.Name())
 	to := io.NewOffsetWriter(guardedFile{local, func() error { return j.goOn(ctx) }}, 0)
 	if err := errors.Join(p.Fetch(ctx, f, to), local.Close()); err != nil {
 		return err

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // recordFile lies in the directory of a replica:
@@ -35,7 +35,7 @@ type recordJSON struct {
 
 // Load reads the record of the replica in dir. A missing file gives the zero Record and no error.
 func Load(dir string) (Record, error) {
-	raw, err := os.ReadFile(filepath.Join(dir, recordFile))
+	raw, err := fsys.ReadFile(filepath.Join(dir, recordFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return Record{}, nil
 	}

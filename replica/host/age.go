@@ -4,11 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"time"
+
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // trashHours is how long discarded replicas stay on disk. It counts hours of uptime, so that a jump
@@ -43,7 +44,7 @@ func (h *Host) keepTrash() {
 // a file that would hold it.
 func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
 	trash := filepath.Join(dir, trashDir)
-	entries, err := os.ReadDir(trash)
+	entries, err := fsys.ReadDir(trash)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -55,7 +56,7 @@ func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
 			continue // somebody else has put it there
 		}
 		if hours, _ := strconv.Atoi(parts[2]); hours+1 < trashHours { // no age is 0
-			errs = append(errs, os.Rename(path, filepath.Join(trash, fmt.Sprintf("%s.%dh", parts[1], hours+1))))
+			errs = append(errs, fsys.Rename(path, filepath.Join(trash, fmt.Sprintf("%s.%dh", parts[1], hours+1))))
 		} else {
 			errs = append(errs, deleteReplica(path, removeLog))
 		}

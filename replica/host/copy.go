@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // Some nodes keep a copy of the whole catalog for the day when all metas are lost.
@@ -55,7 +55,7 @@ func CheckCopy(dir string) error {
 // readCopy returns the copy of the catalog in a node's directory and its index; none if there is none.
 func readCopy(dir string) (catalog []byte, index int64, err error) {
 	path := filepath.Join(dir, copyFile)
-	raw, err := os.ReadFile(path)
+	raw, err := fsys.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, 0, nil

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -21,7 +21,7 @@ const shardsDir = identity.ShardsDir
 // A directory that is unreadable, or has another name than its replica.json implies, gets no slot
 // here. An operator's copy of a replica is therefore never discarded together with the original.
 func (h *Host) find() error {
-	entries, err := os.ReadDir(filepath.Join(h.o.Dir, shardsDir))
+	entries, err := fsys.ReadDir(filepath.Join(h.o.Dir, shardsDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

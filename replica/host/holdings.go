@@ -3,12 +3,12 @@ package host
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -35,7 +35,7 @@ func (h *Host) Holdings() (*arion.HoldingsResponse, error) {
 // read is left out, so that it does not keep the others from being used for the rebuild.
 func (h *Host) held() ([]*arion.HeldReplica, error) {
 	dir := filepath.Join(h.o.Dir, shardsDir)
-	entries, err := os.ReadDir(dir)
+	entries, err := fsys.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

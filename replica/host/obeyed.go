@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"syscall"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 const (
@@ -38,7 +38,7 @@ type Obeyed struct {
 // on any has a zero one.
 func ReadObeyed(dir string) (Obeyed, error) {
 	path := filepath.Join(dir, obeyedFile)
-	raw, err := os.ReadFile(path)
+	raw, err := fsys.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Obeyed{}, nil
 	}
@@ -65,11 +65,11 @@ func (o Obeyed) write(dir string) error {
 	}
 	path, reserve := filepath.Join(dir, obeyedFile), filepath.Join(dir, reserveFile)
 	err = durable.ReplaceFile(path, append(raw, '\n'))
-	if errors.Is(err, syscall.ENOSPC) && os.Remove(reserve) == nil {
+	if errors.Is(err, syscall.ENOSPC) && fsys.Remove(reserve) == nil {
 		return durable.ReplaceFile(path, append(raw, '\n'))
 	}
-	if st, missing := os.Stat(reserve); err == nil && (missing != nil || st.Size() < int64(len(raw))) {
-		_ = os.WriteFile(reserve, make([]byte, 2*len(raw)+minReserve), 0o600) // if there is room; it is tried again with the next answer
+	if st, missing := fsys.Stat(reserve); err == nil && (missing != nil || st.Size() < int64(len(raw))) {
+		_ = fsys.WriteFile(reserve, make([]byte, 2*len(raw)+minReserve), 0o600) // if there is room; it is tried again with the next answer
 	}
 	return err
 }

@@ -3,12 +3,12 @@ package host
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/pegasus"
 	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
@@ -37,7 +37,7 @@ func (h *Host) convert(s *slot, from setting.Source, dir string) error {
 	}
 	c := &conversion{h: h, slots: slotsOf(s.assignment), fetched: filepath.Join(dir, "fetched")}
 	tmp := filepath.Join(dir, restoringDir)
-	if err := errors.Join(os.RemoveAll(tmp), os.MkdirAll(dir, 0o700)); err != nil { // half of it is none
+	if err := errors.Join(fsys.RemoveAll(tmp), fsys.MkdirAll(dir, 0o700)); err != nil { // half of it is none
 		return err
 	}
 	if c.to, err = h.o.Engines.Open(tmp, engine.Options{}); err != nil {
@@ -61,7 +61,7 @@ func (h *Host) convert(s *slot, from setting.Source, dir string) error {
 	if err == nil {
 		err = c.to.Flush()
 	}
-	if err = errors.Join(err, c.to.Close(), os.RemoveAll(c.fetched)); err != nil {
+	if err = errors.Join(err, c.to.Close(), fsys.RemoveAll(c.fetched)); err != nil {
 		return err
 	}
 	h.log.WithField("shard", s.id.String()).WithField("records", c.records).Info("records of the backup are here")
@@ -98,11 +98,11 @@ func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, 
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.RemoveAll(c.fetched), os.MkdirAll(c.fetched, 0o700)); err != nil {
+	if err := errors.Join(fsys.RemoveAll(c.fetched), fsys.MkdirAll(c.fetched, 0o700)); err != nil {
 		return nil, err
 	}
 	for _, f := range point.Files {
-		out, err := os.Create(filepath.Join(c.fetched, f.Name))
+		out, err := fsys.Create(filepath.Join(c.fetched, f.Name))
 		if err != nil {
 			return nil, err
 		}

@@ -3,10 +3,10 @@ package host
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -56,7 +56,7 @@ func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
 }
 
 func exists(path string) bool {
-	_, err := os.Stat(path)
+	_, err := fsys.Stat(path)
 	return !errors.Is(err, fs.ErrNotExist)
 }
 

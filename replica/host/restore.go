@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"github.com/arionkv/arion/backup"
@@ -12,6 +11,7 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -79,7 +79,7 @@ func (h *Host) copyFiles(s *slot, from setting.Source, dir string) error {
 	log := h.log.WithField("shard", s.id.String()).WithField("backup", from.Backup)
 	log.WithField("files", len(src.Files)).Info("replica begins with a backup")
 	tmp := filepath.Join(dir, restoringDir)
-	if err := os.MkdirAll(tmp, 0o700); err != nil {
+	if err := durable.MkdirAll(tmp, 0o700); err != nil {
 		return err
 	}
 	total := int64(0)
@@ -103,7 +103,7 @@ func whole(tmp, dir string) error {
 	if err := durable.SyncDir(tmp); err != nil {
 		return err
 	}
-	if err := os.Rename(tmp, shard.RestoreDir(dir)); err != nil {
+	if err := fsys.Rename(tmp, shard.RestoreDir(dir)); err != nil {
 		return err
 	}
 	return durable.SyncDir(dir)
@@ -183,7 +183,7 @@ func slotsOf(a *arion.ReplicaAssignment) key.Slots {
 // fetch downloads a file unless path exists with the right size. A file gets its final name only
 // after it was verified and synced, so an existing one need not be checked again.
 func (h *Host) fetch(f backup.File, from store.Store, path string) error {
-	if st, err := os.Stat(path); err == nil && st.Size() == f.Size {
+	if st, err := fsys.Stat(path); err == nil && st.Size() == f.Size {
 		return nil
 	}
 	if f.Name != filepath.Base(f.Name) {
@@ -194,15 +194,15 @@ func (h *Host) fetch(f backup.File, from store.Store, path string) error {
 		return err
 	}
 	defer r.Close()
-	out, err := os.Create(path + durable.TmpSuffix)
+	out, err := fsys.Create(path + durable.TmpSuffix)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(store.Steady(out), store.Stoppable(h.ctx, r))
+	_, err = io.Copy(store.SteadyFile(out), store.Stoppable(h.ctx, r))
 	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}
-	return os.Rename(out.Name(), path)
+	return fsys.Rename(out.Name(), path)
 }
 
 // restoring adds the progress of a restore to the report of a replica that is still opening. The

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -60,12 +61,12 @@ func (h *Host) neededLocked(s *slot) bool {
 // emptied: if the process was killed, it is where the last records are.
 func (h *Host) toTrash(a *arion.ReplicaAssignment) error {
 	trash := filepath.Join(h.o.Dir, trashDir)
-	if err := os.MkdirAll(trash, 0o755); err != nil {
+	if err := fsys.MkdirAll(trash, 0o755); err != nil {
 		return err
 	}
 	from := h.dirOf(a)
 	to := filepath.Join(trash, filepath.Base(from)+"."+strconv.FormatInt(time.Now().Unix(), 10))
-	err := os.Rename(from, to)
+	err := fsys.Rename(from, to)
 	if errors.Is(err, os.ErrNotExist) {
 		return h.o.RemoveLog(a.Group, a.ReplicaID) // nothing is left that would tell of it later
 	}
@@ -108,12 +109,12 @@ func (h *Host) TrashBytes() int64 { return DirBytes(filepath.Join(h.o.Dir, trash
 // is a write, and the disk may be full. The rest goes last, because it says which log is the replica's.
 func deleteReplica(dir string, removeLog func(group, replicaID int64) error) error {
 	if i, err := shard.Inspect(dir); err == nil && i.Group != 0 {
-		if err := os.RemoveAll(i.Engine); err != nil {
+		if err := fsys.RemoveAll(i.Engine); err != nil {
 			return err
 		}
 		if err := removeLog(i.Group, int64(i.ReplicaID)); err != nil {
 			return err
 		}
 	}
-	return os.RemoveAll(dir)
+	return fsys.RemoveAll(dir)
 }

@@ -17,7 +17,6 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -28,6 +27,7 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -232,7 +232,7 @@ func (t *task) send(ctx context.Context, to store.Store, dir string, f backup.Fi
 		return err
 	}
 	if !there {
-		in, err := os.Open(filepath.Join(dir, f.Name))
+		in, err := fsys.Open(filepath.Join(dir, f.Name))
 		if err != nil {
 			return err
 		}
@@ -289,7 +289,7 @@ func withCRC(line []byte) []byte {
 // A file is verified when it is first hashed, and after the hash, so that no damage falls between
 // this check and that of the upload.
 func (t *task) files(ctx context.Context, db *shard.Copy) ([]backup.File, error) {
-	entries, err := os.ReadDir(db.Dir)
+	entries, err := fsys.ReadDir(db.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -337,7 +337,7 @@ func markOf(info fs.FileInfo) string {
 // again.
 func (t *task) sums() map[string]string {
 	known := map[string]string{}
-	text, _ := os.ReadFile(filepath.Join(t.dir, sumsFile))
+	text, _ := fsys.ReadFile(filepath.Join(t.dir, sumsFile))
 	line, _, _ := bytes.Cut(text, []byte("\n"))
 	if !bytes.Equal(text, withCRC(line)) || json.Unmarshal(line, &known) != nil {
 		return nil
@@ -346,7 +346,7 @@ func (t *task) sums() map[string]string {
 }
 
 func hashOf(ctx context.Context, path string) (string, error) {
-	f, err := os.Open(path)
+	f, err := fsys.Open(path)
 	if err != nil {
 		return "", err
 	}

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
@@ -115,7 +115,7 @@ func (m *machine) write(h *Handle) error {
 		return h.Apply(m.batch)
 	}
 	state := staging.path(l.Plan, stagedState)
-	if err := os.RemoveAll(state); err != nil { // the engine may have a link to that of a failed attempt
+	if err := fsys.RemoveAll(state); err != nil { // the engine may have a link to that of a failed attempt
 		return err
 	}
 	if err := engine.WriteTable(h, state, m.batch); err != nil {

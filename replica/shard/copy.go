@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
@@ -85,7 +85,7 @@ func RestoreDir(dir string) string { return filepath.Join(dir, adoptedDir) }
 // applied on top of it first. The restored shard starts a new history with an
 // empty change feed, and its versions continue above those of the backup.
 func (m *machine) adoptRestored(replay Replay) error {
-	if _, err := os.Stat(m.dataDir.path(adoptedDir)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := fsys.Stat(m.dataDir.path(adoptedDir)); errors.Is(err, fs.ErrNotExist) {
 		return ErrBaseLost
 	}
 	if replay == nil {

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -66,7 +66,7 @@ func (p *dataDir) markDamaged(err error) error {
 
 // damaged is the error of a replica that was marked, or nil.
 func (p *dataDir) damaged() error {
-	text, err := os.ReadFile(p.path(damagedFile))
+	text, err := fsys.ReadFile(p.path(damagedFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -82,7 +83,7 @@ type dataDir struct {
 // openDataDir prepares dir for the replica. A directory of another replica is
 // refused.
 func openDataDir(dir string, want identity) (*dataDir, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := fsys.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
 	p := &dataDir{dir: dir}
@@ -104,7 +105,7 @@ func openDataDir(dir string, want identity) (*dataDir, error) {
 }
 
 func readIdentity(dir string) (identity, error) {
-	raw, err := os.ReadFile(filepath.Join(dir, identityFile))
+	raw, err := fsys.ReadFile(filepath.Join(dir, identityFile))
 	if err != nil {
 		return identity{}, err
 	}
@@ -147,7 +148,7 @@ func (p *dataDir) path(name string) string { return filepath.Join(p.dir, name) }
 
 // sweep removes what a crash left behind and finds the next free number.
 func (p *dataDir) sweep() error {
-	entries, err := os.ReadDir(p.dir)
+	entries, err := fsys.ReadDir(p.dir)
 	if err != nil {
 		return err
 	}
@@ -165,7 +166,7 @@ func (p *dataDir) sweep() error {
 		case p.live == "" && p.id.Rooted && name == adoptedDir:
 			continue // a base that was moved here, see adopt
 		case strings.HasPrefix(name, dbPrefix), strings.HasPrefix(name, pinPrefix), strings.HasSuffix(name, tmpSuffix):
-			if err := os.RemoveAll(p.path(name)); err != nil {
+			if err := fsys.RemoveAll(p.path(name)); err != nil {
 				return err
 			}
 		}
@@ -184,7 +185,7 @@ func (p *dataDir) lostTrack(entries []os.DirEntry) bool {
 
 // readCurrent returns the name of the live engine in dir, or "" if there is none yet.
 func readCurrent(dir string) (string, error) {
-	raw, err := os.ReadFile(filepath.Join(dir, currentFile))
+	raw, err := fsys.ReadFile(filepath.Join(dir, currentFile))
 	live := strings.TrimSpace(string(raw))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -232,7 +233,7 @@ func (p *dataDir) setLive(name string) error {
 // complete durably renames a directory that was written under name with tmpSuffix. Until then a
 // crash leaves something that sweep removes.
 func (p *dataDir) complete(name string) error {
-	if err := os.Rename(p.path(name+tmpSuffix), p.path(name)); err != nil {
+	if err := fsys.Rename(p.path(name+tmpSuffix), p.path(name)); err != nil {
 		return err
 	}
 	return durable.SyncDir(p.dir)

@@ -2,13 +2,13 @@ package shard
 
 import (
 	"errors"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -121,7 +121,7 @@ func (s *engines) retire(h *Handle) {
 			s.log.WithError(err).Error("engine closed with an error")
 		}
 		if h.trash {
-			if err := os.RemoveAll(h.dir); err != nil {
+			if err := fsys.RemoveAll(h.dir); err != nil {
 				s.log.WithError(err).Warn("replaced engine directory stays until the next start")
 			}
 		}

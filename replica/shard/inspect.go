@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -42,6 +43,6 @@ func LoggedCommand(b []byte) ([]byte, error) {
 // HasData reports whether a replica's directory has a live database. If that cannot be determined
 // it returns true, so that callers do not create one in its place.
 func HasData(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, currentFile))
+	_, err := fsys.Stat(filepath.Join(dir, currentFile))
 	return !errors.Is(err, os.ErrNotExist)
 }

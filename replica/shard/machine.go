@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -488,7 +488,7 @@ func (c *countingWriter) Write(b []byte) (int, error) {
 }
 
 func (m *machine) removePin(dir string) {
-	if err := os.RemoveAll(dir); err != nil {
+	if err := fsys.RemoveAll(dir); err != nil {
 		m.log.WithError(err).Warn("checkpoint directory stays until the next start")
 	}
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -20,7 +20,7 @@ import (
 // crash at any point is repeated from where it got to.
 func (m *machine) adoptFrom(dir string) error {
 	to := m.dataDir.path(adoptedDir)
-	if _, err := os.Stat(to); errors.Is(err, fs.ErrNotExist) {
+	if _, err := fsys.Stat(to); errors.Is(err, fs.ErrNotExist) {
 		live, err := readCurrent(dir)
 		if live == "" {
 			return cmp.Or(err, ErrBaseLost)

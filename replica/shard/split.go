@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
@@ -158,7 +158,7 @@ func (m *machine) repurge(e engine.Engine) {
 // PurgePending reports whether records in slots from end on may be left: nobody has noted
 // that they were compacted away.
 func (p *Shard) PurgePending(end uint32) bool {
-	raw, err := os.ReadFile(p.machine.dataDir.path(purgedFile))
+	raw, err := fsys.ReadFile(p.machine.dataDir.path(purgedFile))
 	return err != nil || strings.TrimSpace(string(raw)) != strconv.Itoa(int(end))
 }
 
@@ -209,7 +209,7 @@ func (m *machine) makeBase(h *Handle, s command.Split) error {
 		return nil
 	}
 	tmp := m.dataDir.path(name + tmpSuffix)
-	if err := os.RemoveAll(tmp); err != nil {
+	if err := fsys.RemoveAll(tmp); err != nil {
 		return err
 	}
 	err := h.Checkpoint(tmp)
@@ -217,19 +217,19 @@ func (m *machine) makeBase(h *Handle, s command.Split) error {
 		err = m.dataDir.complete(name)
 	}
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(tmp))
+		return errors.Join(err, fsys.RemoveAll(tmp))
 	}
 	return nil
 }
 
 func (m *machine) hasBase(s command.Split) bool {
-	st, err := os.Stat(m.dataDir.path(baseName(s)))
+	st, err := fsys.Stat(m.dataDir.path(baseName(s)))
 	return err == nil && st.IsDir()
 }
 
 // dropBases removes bases, whole or not, by the slot of their split and their name.
 func (m *machine) dropBases(drop func(at uint32, name string) bool) error {
-	entries, err := os.ReadDir(m.dataDir.dir)
+	entries, err := fsys.ReadDir(m.dataDir.dir)
 	if err != nil {
 		return err
 	}
@@ -238,7 +238,7 @@ func (m *machine) dropBases(drop func(at uint32, name string) bool) error {
 		var at uint32
 		var attempt int32
 		if n, _ := fmt.Sscanf(e.Name(), basePrefix+"%x-%d", &at, &attempt); n == 2 && drop(at, e.Name()) {
-			errs = append(errs, os.RemoveAll(m.dataDir.path(e.Name())))
+			errs = append(errs, fsys.RemoveAll(m.dataDir.path(e.Name())))
 		}
 	}
 	return errors.Join(errs...)
@@ -274,7 +274,7 @@ func (m *machine) publishOwned(st apply.State) {
 // before it has its own bookkeeping.
 func (m *machine) adopt(parentDir string, s command.Split) error {
 	dir := m.dataDir.path(adoptedDir)
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+	if _, err := fsys.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		if err := moveBase(filepath.Join(parentDir, baseName(s)), dir); err != nil {
 			return err
 		}
@@ -321,7 +321,7 @@ func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State,
 
 // moveBase durably renames a database directory. It returns ErrBaseLost if there is none.
 func moveBase(from, to string) error {
-	err := os.Rename(from, to)
+	err := fsys.Rename(from, to)
 	if errors.Is(err, fs.ErrNotExist) {
 		return ErrBaseLost
 	}

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 )
@@ -35,11 +35,11 @@ func (s Staging) path(p command.LoadPlan, name string) string {
 // the directory into place, so that a load is staged completely or not at all. If the same plan is
 // staged already, the existing files are kept and the new ones discarded.
 func (s Staging) Stage(write func(dir string) (command.Load, error)) error {
-	tmp, err := os.MkdirTemp(string(s), "staging-*"+tmpSuffix)
+	tmp, err := fsys.MkdirTemp(string(s), "staging-*"+tmpSuffix)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(tmp)
+	defer fsys.RemoveAll(tmp)
 	l, err := write(tmp)
 	if err != nil {
 		return err
@@ -48,16 +48,16 @@ func (s Staging) Stage(write func(dir string) (command.Load, error)) error {
 		return err // nil: an entry may count on what is there
 	}
 	dir := s.path(l.Plan, "")
-	if err := errors.Join(durable.ReplaceFile(filepath.Join(tmp, stagedEntry), l.AppendTo(nil)), os.RemoveAll(dir)); err != nil {
+	if err := errors.Join(durable.ReplaceFile(filepath.Join(tmp, stagedEntry), l.AppendTo(nil)), fsys.RemoveAll(dir)); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(tmp, dir), durable.SyncDir(string(s)))
+	return errors.Join(fsys.Rename(tmp, dir), durable.SyncDir(string(s)))
 }
 
 // Staged is the entry that ingests what was staged for a plan. The error wraps fs.ErrNotExist if that
 // is not all there.
 func (s Staging) Staged(p command.LoadPlan) (command.Load, error) {
-	b, err := os.ReadFile(s.path(p, stagedEntry))
+	b, err := fsys.ReadFile(s.path(p, stagedEntry))
 	if err != nil {
 		return command.Load{}, err
 	}
@@ -66,7 +66,7 @@ func (s Staging) Staged(p command.LoadPlan) (command.Load, error) {
 		return command.Load{}, fmt.Errorf("%w: %s is damaged", fs.ErrNotExist, s.path(p, stagedEntry))
 	}
 	for _, path := range s.Tables(l) {
-		if _, err := os.Stat(path); err != nil {
+		if _, err := fsys.Stat(path); err != nil {
 			return command.Load{}, err
 		}
 	}
@@ -88,12 +88,12 @@ func (s Staging) Tables(l command.Load) (paths []string) {
 // shard has split. The table's setting cannot decide this: a lagging replica still needs the files
 // of a load that has finished elsewhere.
 func (s Staging) Prune(st apply.State) error {
-	entries, err := os.ReadDir(string(s))
+	entries, err := fsys.ReadDir(string(s))
 	for _, e := range entries {
 		var id uint64
 		var end uint32
 		if n, _ := fmt.Sscanf(e.Name(), stagedPrefix+"%x-%x-", &id, &end); n == 2 && (st.LoadEnded(id) || end > st.Slots.To) {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(string(s), e.Name())))
+			err = errors.Join(err, fsys.RemoveAll(filepath.Join(string(s), e.Name())))
 		}
 	}
 	return err

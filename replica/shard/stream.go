@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // A snapshot on its way from one replica to another: the files of an engine
@@ -55,7 +56,7 @@ type throttle func(bytes int) bool
 // must not change meanwhile. It returns errStopped if more aborts the transfer.
 // check sees each file before it is sent, and ends the stream with its error.
 func writeStream(w io.Writer, dir string, more throttle, check func(path string) error) error {
-	files, err := os.ReadDir(dir)
+	files, err := fsys.ReadDir(dir)
 	if err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func writeStream(w io.Writer, dir string, more throttle, check func(path string)
 // writeFile encodes one file and returns the size of its content. The CRC protects only the
 // transfer.
 func writeFile(w io.Writer, path, name string, buf []byte, more throttle) (uint64, error) {
-	f, err := os.Open(path)
+	f, err := fsys.Open(path)
 	if err != nil {
 		return 0, err
 	}
@@ -142,7 +143,7 @@ func readStream(r io.Reader, dir string, stopped func() bool) error {
 	if head[4] > streamVersion {
 		return fmt.Errorf("%w: version %d, this build knows up to %d: start the node with the newer release", errStream, head[4], streamVersion)
 	}
-	if err := os.Mkdir(dir, 0o755); err != nil {
+	if err := fsys.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
 	in := &streamReader{r: r, dir: dir, stopped: stopped, buf: make([]byte, copyBuffer)}
@@ -211,7 +212,7 @@ func (s *streamReader) file() error {
 	if !validName(name) {
 		return fmt.Errorf("%w: file name %q", errStream, name)
 	}
-	f, err := os.OpenFile(filepath.Join(s.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	f, err := fsys.OpenFile(filepath.Join(s.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
@@ -232,7 +233,7 @@ func (s *streamReader) file() error {
 
 // content copies size bytes to f and returns the CRC, continued from sum. size has not been
 // verified yet, so nothing is allocated by it.
-func (s *streamReader) content(f *os.File, size uint64, sum uint32) (uint32, error) {
+func (s *streamReader) content(f fsys.File, size uint64, sum uint32) (uint32, error) {
 	for left := size; left > 0; {
 		piece := s.buf[:min(left, uint64(len(s.buf)))]
 		if s.stopped() {
@@ -253,7 +254,7 @@ func (s *streamReader) content(f *os.File, size uint64, sum uint32) (uint32, err
 
 // write writes all of b. If the disk is full, it retries until there is space or the transfer is
 // stopped.
-func (s *streamReader) write(f *os.File, b []byte) error {
+func (s *streamReader) write(f fsys.File, b []byte) error {
 	for {
 		n, err := f.Write(b)
 		if b = b[n:]; !errors.Is(err, syscall.ENOSPC) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -72,7 +73,7 @@ func (i Inspection) StagedTables() []string { return durable.Glob(i.Dir, stagedP
 
 // Nameless reports whether dir holds a database and lacks the file that says whose it is.
 func Nameless(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, currentFile))
-	_, missing := os.Stat(filepath.Join(dir, identityFile))
+	_, err := fsys.Stat(filepath.Join(dir, currentFile))
+	_, missing := fsys.Stat(filepath.Join(dir, identityFile))
 	return err == nil && errors.Is(missing, os.ErrNotExist)
 }

@@ -9,6 +9,7 @@ import (
 
 	pb "github.com/lni/dragonboat/v4/raftpb"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
@@ -26,7 +27,7 @@ var errCompressed = errors.New("the entry is compressed")
 // stores finds the logs below the raft directory of a node.
 func stores(raftDir string) ([]string, error) {
 	var found []string
-	err := filepath.WalkDir(raftDir, func(path string, d os.DirEntry, err error) error {
+	err := fsys.WalkDir(raftDir, func(path string, d os.DirEntry, err error) error {
 		if err == nil && d.IsDir() && wal.Holds(path) {
 			found = append(found, path)
 			return filepath.SkipDir

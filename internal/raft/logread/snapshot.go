@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // A snapshot file, as the raft library writes it (internal/rsm/rwv.go):
@@ -30,7 +31,7 @@ var snapshotDir = regexp.MustCompile(`^snapshot-[0-9A-F]+$`)
 // server hold the catalog as it was before the first entry of the log.
 func CheckSnapshots(raftDir string) error {
 	var damaged []error
-	err := filepath.WalkDir(raftDir, func(path string, _ fs.DirEntry, err error) error {
+	err := fsys.WalkDir(raftDir, func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && filepath.Ext(path) == ".gbsnap" && snapshotDir.MatchString(filepath.Base(filepath.Dir(path))) {
 			damaged = append(damaged, checkSnapshot(path))
 		}
@@ -40,7 +41,7 @@ func CheckSnapshots(raftDir string) error {
 }
 
 func checkSnapshot(path string) error {
-	raw, err := os.ReadFile(path)
+	raw, err := fsys.ReadFile(path)
 	if err != nil {
 		return err
 	}

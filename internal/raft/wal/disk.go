@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // disk abstracts the log's directory, so that tests can simulate crashes. Creating, renaming or
@@ -41,7 +42,7 @@ type dirDisk struct {
 }
 
 func (d dirDisk) Create(name string) (file, error) {
-	f, err := os.OpenFile(filepath.Join(d.dir, name), os.O_CREATE|os.O_RDWR|os.O_TRUNC, 0o644)
+	f, err := fsys.OpenFile(filepath.Join(d.dir, name), os.O_CREATE|os.O_RDWR|os.O_TRUNC, 0o644)
 	return osFile{f}, err
 }
 
@@ -50,18 +51,18 @@ func (d dirDisk) Open(name string) (file, error) {
 	if d.readOnly {
 		mode = os.O_RDONLY
 	}
-	f, err := os.OpenFile(filepath.Join(d.dir, name), mode, 0)
+	f, err := fsys.OpenFile(filepath.Join(d.dir, name), mode, 0)
 	return osFile{f}, err
 }
 
 func (d dirDisk) Rename(from, to string) error {
-	return os.Rename(filepath.Join(d.dir, from), filepath.Join(d.dir, to))
+	return fsys.Rename(filepath.Join(d.dir, from), filepath.Join(d.dir, to))
 }
 
-func (d dirDisk) Remove(name string) error { return os.Remove(filepath.Join(d.dir, name)) }
+func (d dirDisk) Remove(name string) error { return fsys.Remove(filepath.Join(d.dir, name)) }
 
 func (d dirDisk) List() ([]string, error) {
-	entries, err := os.ReadDir(d.dir)
+	entries, err := fsys.ReadDir(d.dir)
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
 		names = append(names, e.Name())
@@ -72,14 +73,14 @@ func (d dirDisk) List() ([]string, error) {
 func (d dirDisk) SyncDir() error { return durable.SyncDir(d.dir) }
 
 func (d dirDisk) ReadFile(name string) ([]byte, error) {
-	return os.ReadFile(filepath.Join(d.dir, name))
+	return fsys.ReadFile(filepath.Join(d.dir, name))
 }
 
 func (d dirDisk) ReplaceFile(name string, content []byte) error {
 	return durable.ReplaceFile(filepath.Join(d.dir, name), content)
 }
 
-type osFile struct{ *os.File }
+type osFile struct{ fsys.File }
 
 func (f osFile) Size() (int64, error) {
 	st, err := f.Stat()
@@ -91,10 +92,20 @@ func (f osFile) Size() (int64, error) {
 
 // Sync makes the content durable, but not necessarily the timestamps. A segment's length never
 // changes once it is in use.
-func (f osFile) Sync() error { return syncData(f.File) }
+func (f osFile) Sync() error {
+	if native, ok := f.File.(*os.File); ok {
+		return syncData(native)
+	}
+	return f.File.Sync()
+}
 
 // Reserve implements file.
-func (f osFile) Reserve(size int64) error { return reserve(f.File, size) }
+func (f osFile) Reserve(size int64) error {
+	if native, ok := f.File.(*os.File); ok {
+		return reserve(native, size)
+	}
+	return f.Truncate(size) // a simulated file has no holes
+}
 
 // fill zeroes [from, to), syncing after every megabyte. Syncing 64 MB at once stalled the log's own
 // syncs, and thus all writes, for 50 to 300 ms.

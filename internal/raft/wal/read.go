@@ -10,6 +10,8 @@ import (
 
 	"github.com/lni/dragonboat/v4/raftio"
 	pb "github.com/lni/dragonboat/v4/raftpb"
+
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // A read has two phases. lookUp consults the index under the mutex and pins the segments involved,
@@ -260,7 +262,7 @@ func damagedItem(seg *segment, off int64) error {
 
 // Holds reports whether dir contains a segment or a manifest. The log need not be intact.
 func Holds(dir string) bool {
-	entries, err := os.ReadDir(dir)
+	entries, err := fsys.ReadDir(dir)
 	return err == nil && slices.ContainsFunc(entries, func(e os.DirEntry) bool {
 		_, ok := parseName(e.Name())
 		return ok || e.Name() == manifestFile

@@ -3,12 +3,12 @@ package mem
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"syscall"
 
 	"github.com/google/btree"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -26,8 +26,8 @@ func (e *Engine) saveView(dir string) error {
 	return e.save(dir, view)
 }
 
-// save writes view to dir as one batch and renames it into place. Nothing is synced, since this
-// engine only has to survive simulated crashes.
+// save writes view to dir as one batch and renames it into place. Like RocksDB it syncs the file
+// and dir, but not the parent of dir.
 func (e *Engine) save(dir string, view *btree.BTreeG[item]) error {
 	var b engine.Batch
 	view.Ascend(func(it item) bool {
@@ -35,14 +35,37 @@ func (e *Engine) save(dir string, view *btree.BTreeG[item]) error {
 		return true
 	})
 	path := filepath.Join(dir, dataFile)
-	err := os.WriteFile(path+".tmp", b.Repr(), 0o644)
+	err := writeFile(path+".tmp", b.Repr())
 	if err == nil {
-		err = os.Rename(path+".tmp", path)
+		err = fsys.Rename(path+".tmp", path)
+	}
+	if err == nil {
+		err = syncPath(dir)
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		return fmt.Errorf("save: %w: %w", engine.ErrNoSpace, err)
 	}
 	return err
+}
+
+func writeFile(path string, content []byte) error {
+	if err := fsys.WriteFile(path, content, 0o644); err != nil {
+		return err
+	}
+	return syncPath(path)
+}
+
+// syncPath syncs a file or directory on a simulated disk. On a real one that would only slow tests
+// down, as they never cut its power.
+func syncPath(path string) error {
+	if !fsys.Simulated(path) {
+		return nil
+	}
+	f, err := fsys.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
 }
 
 func (e *Engine) load() error {
@@ -54,7 +77,7 @@ func (e *Engine) load() error {
 }
 
 func readBatch(path string) (*engine.Batch, error) {
-	repr, err := os.ReadFile(path)
+	repr, err := fsys.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

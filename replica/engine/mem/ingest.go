@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -36,7 +35,7 @@ func (w *tableWriter) Finish() error {
 	if w.all.Len() == 0 {
 		return errors.New("a table cannot be empty")
 	}
-	return os.WriteFile(w.path, w.all.Repr(), 0o644)
+	return writeFile(w.path, w.all.Repr())
 }
 
 func (*tableWriter) Close() {}

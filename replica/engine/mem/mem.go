@@ -9,12 +9,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 
 	"github.com/google/btree"
 
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -62,7 +62,7 @@ func (Opener) Open(dir string, o engine.Options) (engine.Engine, error) {
 		if o.MustExist {
 			return nil, fmt.Errorf("open %s: %w", dir, engine.ErrNotExist)
 		}
-		if err = os.MkdirAll(dir, 0o755); err == nil {
+		if err = fsys.MkdirAll(dir, 0o755); err == nil {
 			err = e.save(dir, e.tree)
 		}
 	}
@@ -155,7 +155,7 @@ func (e *Engine) Checkpoint(dir string) error {
 	if err := e.check(); err != nil {
 		return err
 	}
-	if err := os.Mkdir(dir, 0o755); err != nil {
+	if err := fsys.Mkdir(dir, 0o755); err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}
 	return e.saveView(dir)
@@ -203,7 +203,7 @@ func (e *Engine) Stats() engine.Stats {
 		return engine.Stats{}
 	}
 	s := engine.Stats{EstimatedKeys: uint64(e.tree.Len()), FilterDropped: e.dropped, OpenIters: e.iters.Len()}
-	if st, err := os.Stat(filepath.Join(e.dir, dataFile)); err == nil {
+	if st, err := fsys.Stat(filepath.Join(e.dir, dataFile)); err == nil {
 		s.SizeBytes, s.TableFiles = uint64(st.Size()), 1
 	}
 	return s

@@ -1,0 +1,17 @@
+//go:build linux || darwin || freebsd
+
+package fsys
+
+import (
+	"io/fs"
+	"syscall"
+)
+
+func realSpace(path string) (capacity, available int64, _ error) {
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(path, &st); err != nil {
+		return 0, 0, &fs.PathError{Op: "statfs", Path: path, Err: err}
+	}
+	block := int64(st.Bsize) // the types differ between systems
+	return int64(st.Blocks) * block, int64(st.Bavail) * block, nil
+}
