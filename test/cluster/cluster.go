@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/test/memdisk"
 	"github.com/arionkv/arion/test/ports"
 )
 
@@ -131,6 +132,11 @@ func (c *Cluster) add(role string) string {
 	if c.world != nil {
 		n.machine = c.world.newMachine(c.o.Name + "/" + name)
 		n.addr = netip.AddrPortFrom(n.machine.host.Addr(), simulatedPort).String()
+		if !c.o.RealFiles {
+			n.machine.disk = memdisk.New(cfg.Node.Dir, n.machine.random.Uint64())
+			n.machine.disk.Watch(n.watchDisk)
+			c.world.mount(cfg.Node.Dir, n.machine.disk)
+		}
 	} else {
 		n.addr = address(ports.Reserve(c.t, 1))
 	}

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/internal/env"
+	"github.com/arionkv/arion/test/memdisk"
 	"github.com/arionkv/arion/test/memnet"
 )
 
@@ -13,6 +15,9 @@ type machine struct {
 	host   *memnet.Host
 	clock  driftingClock
 	random *source
+	disk   *memdisk.Disk // nil with Options.RealFiles
+
+	powerFuse, killFuse atomic.Int64 // see PowerOffAfter
 }
 
 func (w *World) newMachine(name string) *machine {

@@ -30,22 +30,16 @@ type node struct {
 
 	changing wait.Mutex // held while the server starts or ends
 
-	mu  sync.Mutex
-	srv server.Server // nil while it does not run
+	mu      sync.Mutex
+	srv     server.Server // nil while it does not run
+	ghost   server.Server // has crashed and is not closed yet
+	crashed bool          // until the next start
 }
 
 func (n *node) server() server.Server {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.srv
-}
-
-// swap replaces the running server and returns the former one.
-func (n *node) swap(srv server.Server) server.Server {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.srv, srv = srv, n.srv
-	return srv
 }
 
 // Running reports whether a server runs.
@@ -79,12 +73,20 @@ func (c *Cluster) TryRestart(name string) error {
 	n := c.node(name)
 	n.changing.Lock()
 	defer n.changing.Unlock()
-	if n.server() != nil {
+	if !n.boot() {
 		return fmt.Errorf("%s is running", name)
 	}
 	srv, err := c.open(context.Background(), name, n)
-	if err == nil {
-		n.swap(srv)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case n.crashed && err == nil:
+		n.ghost = srv
+		return ErrCrashed
+	case n.crashed:
+		return ErrCrashed
+	case err == nil:
+		n.srv = srv
 	}
 	return err
 }
@@ -131,13 +133,23 @@ func (c *Cluster) TryStop(name string) error {
 	n := c.node(name)
 	n.changing.Lock()
 	defer n.changing.Unlock()
-	srv := n.swap(nil)
+	n.mu.Lock()
+	n.closeGhostAndRelock()
+	srv := n.srv
+	n.srv = nil
+	n.mu.Unlock()
 	if srv == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
 	defer cancel()
-	return srv.Close(ctx)
+	err := srv.Close(ctx)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.crashed {
+		return nil
+	}
+	return err
 }
 
 func (c *Cluster) stopAll() {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -37,8 +38,9 @@ type World struct {
 	seed    uint64
 	backups string
 
-	mu    sync.Mutex
-	hosts map[string]*memnet.Host
+	mu       sync.Mutex
+	hosts    map[string]*memnet.Host
+	unmounts []func()
 }
 
 // Simulate runs test in virtual time, which begins in 2030. The seed determines the ids of nodes
@@ -47,11 +49,26 @@ type World struct {
 func Simulate(t *testing.T, seed uint64, test func(*testing.T, *World)) {
 	t.Helper()
 	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
-		t.Cleanup(func() { time.Sleep(drainTime) })
+		w := &World{Net: n, t: t, seed: seed, backups: t.TempDir(), hosts: map[string]*memnet.Host{}}
+		t.Cleanup(w.end)
 		n.Seed(seed)
 		n.SetLatency(latency)
-		test(t, &World{Net: n, t: t, seed: seed, backups: t.TempDir(), hosts: map[string]*memnet.Host{}})
+		test(t, w)
 	})
+}
+
+// end follows the stop of all clusters.
+func (w *World) end() {
+	time.Sleep(drainTime)
+	for _, unmount := range w.unmounts {
+		unmount()
+	}
+}
+
+func (w *World) mount(dir string, disk fsys.FS) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.unmounts = append(w.unmounts, fsys.Mount(dir, disk))
 }
 
 // Start runs a cluster and waits until every server is ready. Each server has a machine of its
