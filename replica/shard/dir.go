@@ -83,7 +83,7 @@ type dataDir struct {
 // openDataDir prepares dir for the replica. A directory of another replica is
 // refused.
 func openDataDir(dir string, want identity) (*dataDir, error) {
-	if err := fsys.MkdirAll(dir, 0o755); err != nil {
+	if err := durable.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
 	p := &dataDir{dir: dir}
@@ -99,6 +99,11 @@ func openDataDir(dir string, want identity) (*dataDir, error) {
 		return nil, fmt.Errorf("%s belongs to replica %d of %d.%d, group %x", dir, p.id.ReplicaID, p.id.TableID, p.id.Shard, p.id.Group)
 	}
 	if p.live, err = readCurrent(dir); err != nil {
+		return nil, err
+	}
+	// A process that was killed may have left names that are visible and not yet durable. Nothing
+	// may be deleted or acknowledged on the strength of them.
+	if err := errors.Join(durable.SyncDir(dir), durable.SyncDir(filepath.Dir(dir))); err != nil {
 		return nil, err
 	}
 	return p, p.sweep()
