@@ -24,6 +24,9 @@ type Group struct {
 	// Rooted: the group began with data that is not in its log. A replica with an
 	// empty log is then not given the log from its start, only a snapshot.
 	Rooted bool
+	// SyncsBeside: the Sync of the state machine may run beside Update, and is called only before
+	// snapshots. What RecoverFromSnapshot and Open leave must be durable without it.
+	SyncsBeside bool
 	// Check validates the commands that peers send before they enter the log, where an unreadable
 	// one would fail again at every restart. The leader resends what is refused, so this replica
 	// stays behind until it can read it. Check is called concurrently; nil accepts everything.
@@ -57,7 +60,11 @@ func (h *Host) Config(g Group) config.Config {
 // waits, bounded by ctx, for a former replica of the shard to be unloaded.
 func (h *Host) StartOnDisk(ctx context.Context, g Group, create statemachine.CreateOnDiskStateMachineFunc) error {
 	watched := func(shardID, replicaID uint64) statemachine.IOnDiskStateMachine {
-		return watchedMachine{create(shardID, replicaID), h.workers, shardID}
+		m := create(shardID, replicaID)
+		if g.SyncsBeside {
+			m = h.syncs.add(shardID, replicaID, m)
+		}
+		return watchedMachine{m, h.workers, shardID}
 	}
 	return h.startReplica(ctx, g, func(members map[uint64]string, join bool) error {
 		return h.NodeHost().StartOnDiskReplica(members, join, watched, h.Config(g))

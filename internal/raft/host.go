@@ -115,6 +115,7 @@ type Host struct {
 	// refusals are noted in one place, whoever refuses.
 	refusals *refusals
 	failed   failed
+	syncs    syncs
 	delays   *delays
 	nh       *dragonboat.NodeHost
 	wal      atomic.Pointer[wal.Store] // nil until dragonboat has opened it
@@ -285,7 +286,7 @@ func (h *Host) nodeHostConfig(started bool, t *transport, m *metrics) config.Nod
 				ExecShards: uint64(h.o.Workers), CommitShards: commitWorkers, ApplyShards: applyWorkers,
 				SnapshotShards: snapshotWorkers, CloseShards: closeWorkers,
 			},
-			FS:                  snapshotFS{h.o.files, h.log, &h.failed},
+			FS:                  syncingFS{snapshotFS{h.o.files, h.log, &h.failed}, &h.syncs},
 			TransportFactory:    transportFactory{t},
 			NodeRegistryFactory: h.registry,
 		},

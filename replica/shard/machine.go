@@ -47,8 +47,8 @@ const maxIdleOutcomes = 1 << 10
 
 var largeBatches = sync.Pool{New: func() any { return &engine.Batch{} }}
 
-// machine is the state machine dragonboat drives. It serialises Update, Sync,
-// PrepareSnapshot, RecoverFromSnapshot and Close; SaveSnapshot runs beside.
+// machine is the state machine dragonboat drives. It serialises Update,
+// PrepareSnapshot, RecoverFromSnapshot and Close; SaveSnapshot and Sync run beside Update.
 //
 // Any error from Update, Sync or RecoverFromSnapshot stops the process, with all its
 // shards. So they return none: where going on would damage this replica, fail
@@ -71,7 +71,8 @@ type machine struct {
 	// halt makes raft stop the replica for a reason, before it returns.
 	halt func(error)
 	// halted is set by fail. Update and Sync do nothing from then on.
-	halted bool
+	halted atomic.Bool
+	failMu sync.Mutex
 	skip   atomic.Pointer[[]int64] // see Shard.Skip
 
 	// The state of the current run, used only by the calls that raft serialises.
@@ -223,7 +224,7 @@ func (m *machine) Open(stop <-chan struct{}) (uint64, error) {
 // Update applies committed entries. It always reports success to raft: a failure halts this
 // replica, and outcomes go to the proposer through m.answer.
 func (m *machine) Update(entries []statemachine.Entry) ([]statemachine.Entry, error) {
-	if !m.halted {
+	if !m.halted.Load() {
 		if err := m.update(entries); err != nil {
 			m.fail(err)
 		}
@@ -329,7 +330,9 @@ func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
 // fail halts the replica. Corruption is also recorded on disk, so that the replica is not reopened
 // only to fail on the same entry.
 func (m *machine) fail(reason error) {
-	m.halted = true
+	m.failMu.Lock() // a second failure must not return before raft knows of the first
+	defer m.failMu.Unlock()
+	m.halted.Store(true)
 	if errors.Is(reason, engine.ErrCorruption) {
 		if err := m.dataDir.markDamaged(reason); err != nil {
 			m.log.WithError(err).Error("damage of the replica is not recorded")
@@ -412,7 +415,10 @@ func (m *machine) Lookup(any) (any, error) { return nil, errors.ErrUnsupported }
 // Sync makes everything applied durable. raft truncates its log on the strength
 // of it, but not that of a replica that has failed.
 func (m *machine) Sync() error {
-	if !m.halted {
+	m.failMu.Lock() // the flush may be left out only once raft knows of the failure
+	halted := m.halted.Load()
+	m.failMu.Unlock()
+	if !halted {
 		if err := m.flush(); err != nil {
 			m.fail(fmt.Errorf("flush: %w", err))
 		}

@@ -328,6 +328,7 @@ func (p *Shard) startRaft(ctx context.Context) error {
 	return p.o.Raft.StartOnDisk(ctx, raft.Group{
 		ShardID: p.shardID, ReplicaID: p.replicaID, Members: members, Join: p.machine.dataDir.id.Join, Rooted: p.machine.dataDir.id.Rooted,
 		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, CompactionOverhead: p.o.SnapshotEntries / overheadShare,
+		SyncsBeside: true,
 	}, func(uint64, uint64) statemachine.IOnDiskStateMachine { return p.machine })
 }
 
