@@ -3,11 +3,11 @@ package host
 import (
 	"fmt"
 	"io/fs"
-	"path/filepath"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/internal/env/fsys"
 )
 
 // Disk watches the free space under a node's directory. Writes are refused
@@ -73,14 +73,12 @@ func (d *Disk) Space() (capacity, available int64) {
 // Blocks that are reserved for root do not count as available. If the call fails, the last
 // measurement stays in force.
 func (d *Disk) Measure() {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(d.dir, &st); err != nil {
+	capacity, available, err := fsys.Space(d.dir)
+	if err != nil {
 		d.log.WithError(err).Warn("free disk space is unknown")
 		return
 	}
-	block := uint64(st.Bsize) // its type differs between systems
-	available := int64(st.Bavail * block)
-	d.capacity.Store(int64(st.Blocks * block))
+	d.capacity.Store(capacity)
 	d.available.Store(available)
 	d.judge(available)
 }
@@ -107,7 +105,7 @@ func (d *Disk) Dir() string { return d.dir }
 
 // DirBytes is the size of the files below dir. Those that cannot be read, or go meanwhile, count as empty.
 func DirBytes(dir string) (bytes int64) {
-	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
+	_ = fsys.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && e.Type().IsRegular() {
 			if info, err := e.Info(); err == nil {
 				bytes += info.Size()
