@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // EnvOp is what UpdateEnvs does. The numbers are those of app_env_operation.
@@ -43,6 +44,9 @@ func (c *UpdateEnvs) apply(s *State) Result {
 	}
 	t = s.editTable(t.ID)
 	r := c.change(t)
+	if r.Code == code.OK && c.Op == EnvSet && slices.Contains(c.Keys, setting.RedisDatabase) {
+		r = s.checkRedisDatabase(t.Envs, t.ID)
+	}
 	r.TableID = t.ID
 	s.changed(t)
 	return r

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // The status of a table changes as follows. TableReady, AbandonTable and PurgeTables are proposed
@@ -61,6 +62,7 @@ func (c *CreateTable) apply(s *State) Result {
 	if t.Envs == nil {
 		t.Envs = map[string]string{}
 	}
+	s.yieldRedisDatabase(t)
 	for i, nodes := range c.Placement {
 		t.Shards = append(t.Shards, newShard(groupOf(t.Number, int32(i)), c.slots(i), nodes))
 	}
@@ -130,6 +132,9 @@ func (c *CreateTable) Check(s *State) Result {
 	}
 	if len(s.tables) >= MaxTables || s.Settings.NextTableID < 1 {
 		return refuse(code.CapacityExceeded, "the cluster holds %d tables, dropped ones included: that is the limit", len(s.tables))
+	}
+	if c.Envs[setting.RestoredFrom] == "" { // a restored table does without the number
+		return s.checkRedisDatabase(c.Envs, 0)
 	}
 	return Result{}
 }
@@ -314,6 +319,7 @@ func (c *RecallTable) apply(s *State) Result {
 	}
 	t = s.editTable(t.ID)
 	t.Name, t.Status = name, StatusRecalling
+	s.yieldRedisDatabase(t)
 	s.editNames()[name] = t.ID
 	s.changed(t)
 	return Result{TableID: t.ID}

@@ -28,6 +28,9 @@ func (s *Service) updateEnvs(ctx context.Context, q *admin.ConfigurationUpdateAp
 		if hint == "" && cmd.Keys[i] == setting.DuplicateTo {
 			hint = checkDuplications(t.Envs[setting.ModelName], value)
 		}
+		if hint == "" && cmd.Keys[i] == setting.RedisDatabase {
+			hint = checkRedisDatabase(state, t.Envs[setting.ModelName])
+		}
 	}
 	if hint != "" {
 		return envReply(code.InvalidParameters, hint), nil

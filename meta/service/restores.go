@@ -223,6 +223,9 @@ func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name stri
 	}
 	delete(c.Envs, setting.DuplicateTo) // other clusters follow the old one
 	delete(c.Envs, setting.BulkLoadName)
+	if s.o.Group.State().Settings.ReleaseLevel < catalog.RedisLevel {
+		delete(c.Envs, setting.RedisDatabase)
+	}
 	c.Envs[setting.RestoredFrom] = from.String()
 	for i := range t.Shards {
 		c.FirstSlots = append(c.FirstSlots, t.Shards[i].Slots.From)

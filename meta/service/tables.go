@@ -35,6 +35,9 @@ func (s *Service) createTable(ctx context.Context, q *admin.ConfigurationCreateA
 	if err != nil {
 		return nil, err
 	}
+	if hint := checkRedisDatabase(state, cmd.Envs[setting.ModelName]); hint != "" && cmd.Envs[setting.RedisDatabase] != "" {
+		return createFailure(code.InvalidParameters, hint), nil
+	}
 	if r := cmd.Check(state); r.Code != code.OK || r.TableID != 0 {
 		return s.created(ctx, r)
 	}
