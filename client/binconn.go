@@ -69,6 +69,9 @@ func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 	if err != nil {
 		return c.Table(b.table).routingError("connect", err)
 	}
+	if routing.Model != nil {
+		b.wrongModel = wrongModel(*routing.Model, "bins")
+	}
 	err = &Error{Op: "connect", Table: b.table, Partition: -1, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable, Cause: errNoLeader}
 	tried := map[string]bool{}
 	for _, i := range rand.Perm(len(routing.Partitions)) {

@@ -3,18 +3,29 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"syscall"
 	"time"
 )
 
 // clockTimeout bounds how long an error waits for its explanation.
 const clockTimeout = 3 * time.Second
 
-// explainRefusal adds both dates to the error of a connection if the certificate is not valid by the
-// server's clock. A TLS alert has no room for them.
+// explainRefusal adds the cause to the error of a connection if client and server disagree about TLS.
+// If the certificate is not valid by the server's clock it adds both dates, for which a TLS alert has no room.
 func (c *config) explainRefusal(ctx context.Context, addr string, failure error) error {
-	if c.certs == nil {
+	switch {
+	case errors.As(failure, new(tls.RecordHeaderError)):
+		return fmt.Errorf("the server does not use TLS: connect without a certificate or authority (%w)", failure)
+	case errors.As(failure, new(x509.UnknownAuthorityError)):
+		return fmt.Errorf("the server's certificate is of another authority than the ca.crt given (%w)", failure)
+	case c.tls == nil && (errors.Is(failure, io.EOF) || errors.Is(failure, syscall.ECONNRESET)):
+		return fmt.Errorf("the connection was closed without an answer: this is no RPC port, or it requires TLS (%w)", failure)
+	case c.certs == nil:
 		return failure
 	}
 	now, err := c.serverClock(ctx, addr)

@@ -259,6 +259,9 @@ func (c *pendingCall) errorLocked(err error) *Error {
 		if refused.Hint != "" {
 			e.Cause = errors.New(refused.Hint)
 		}
+		if refused.Code == code.InvalidParameters && e.Cause == nil {
+			e.Cause = c.wrongModel()
+		}
 		if e.Kind == ErrTooLarge {
 			e.Cause = fmt.Errorf("the request has %d bytes, and the table's %s is smaller", len(c.frame), setting.MaxValueSize)
 		}

@@ -94,4 +94,5 @@ func readReply(r io.Reader) ([]byte, error) {
 	return b, nil
 }
 
-var errPlain = errors.New("a token or password would be read by anybody on the way: add WithAuthority or WithTLS")
+// ErrNeedsTLS is the failure of Open with a token or password, but without TLS.
+var ErrNeedsTLS = errors.New("a token or password is sent over TLS only: add WithAuthority or WithTLS")

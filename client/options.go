@@ -221,7 +221,7 @@ func (c *config) validate() error {
 	if c.certErr != nil {
 		errs = append(errs, c.certErr)
 	} else if c.prove != nil && c.tls == nil {
-		errs = append(errs, errPlain)
+		errs = append(errs, ErrNeedsTLS)
 	}
 	if len(errs) > 0 {
 		return fmt.Errorf("client options: %w", errors.Join(errs...))

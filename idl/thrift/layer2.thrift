@@ -47,6 +47,7 @@ struct query_cfg_response {
   4: bool is_stateful  // true when answered, false when forwarded
   5: list<partition_configuration> partitions
   100: optional i64 table_number  // Arion's own: random, and unlike app_id never that of another table
+  101: optional string model      // Arion's own, sent with table_number: records, ordered or bins
 }
 
 // A table as the tools see it.

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
 )
@@ -62,7 +64,7 @@ func (s *Service) config(state *catalog.State, t *catalog.Table, q *admin.QueryC
 		Partitions: []*admin.PartitionConfiguration{},
 	}
 	if q.WantsNumber != nil && *q.WantsNumber {
-		r.TableNumber = new(t.Number)
+		r.TableNumber, r.Model = new(t.Number), new(cmp.Or(t.Envs[setting.ModelName], "records"))
 	}
 	shards, known := t.ByPartition(), make([]*admin.PartitionConfiguration, len(t.Shards))
 	for _, i := range wanted(q.PartitionIndices, t.PartitionCount) {

@@ -32,6 +32,8 @@ type Snapshot struct {
 	// requests once it has another name. Both are 0 if the meta server does not tell the number.
 	Number  int64
 	NameTag uint32
+	// Model is that of the table; empty if the meta server does not tell it.
+	Model string
 }
 
 // Pick places a partition hash.
@@ -147,6 +149,9 @@ func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 	s := &Snapshot{TableID: q.AppID, Count: q.PartitionCount, Partitions: make([]Partition, q.PartitionCount)}
 	if q.TableNumber != nil {
 		s.Number, s.NameTag = *q.TableNumber, frame.TagOf(t.name)
+	}
+	if q.Model != nil {
+		s.Model = *q.Model
 	}
 	for _, p := range q.Partitions {
 		if p.Pid == nil || p.Pid.PartitionIndex < 0 || p.Pid.PartitionIndex >= s.Count {

@@ -864,6 +864,7 @@ func (p *QueryCfgRequest) String() string {
 //   - IsStateful
 //   - Partitions
 //   - TableNumber
+//   - Model
 type QueryCfgResponse struct {
 	Err            *base.ErrorCode           `thrift:"err,1" db:"err" json:"err"`
 	AppID          int32                     `thrift:"app_id,2" db:"app_id" json:"app_id"`
@@ -871,7 +872,8 @@ type QueryCfgResponse struct {
 	IsStateful     bool                      `thrift:"is_stateful,4" db:"is_stateful" json:"is_stateful"`
 	Partitions     []*PartitionConfiguration `thrift:"partitions,5" db:"partitions" json:"partitions"`
 	// unused fields # 6 to 99
-	TableNumber *int64 `thrift:"table_number,100" db:"table_number" json:"table_number,omitempty"`
+	TableNumber *int64  `thrift:"table_number,100" db:"table_number" json:"table_number,omitempty"`
+	Model       *string `thrift:"model,101" db:"model" json:"model,omitempty"`
 }
 
 func NewQueryCfgResponse() *QueryCfgResponse {
@@ -893,6 +895,10 @@ func (p *QueryCfgResponse) IsSetErr() bool {
 
 func (p *QueryCfgResponse) IsSetTableNumber() bool {
 	return p.TableNumber != nil
+}
+
+func (p *QueryCfgResponse) IsSetModel() bool {
+	return p.Model != nil
 }
 
 func (p *QueryCfgResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -962,6 +968,16 @@ func (p *QueryCfgResponse) Read(ctx context.Context, iprot thrift.TProtocol) err
 		case 100:
 			if fieldTypeId == thrift.I64 {
 				if err := p.ReadField100(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 101:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField101(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -1048,6 +1064,15 @@ func (p *QueryCfgResponse) ReadField100(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
+func (p *QueryCfgResponse) ReadField101(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 101: ", err)
+	} else {
+		p.Model = &v
+	}
+	return nil
+}
+
 func (p *QueryCfgResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "query_cfg_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -1069,6 +1094,9 @@ func (p *QueryCfgResponse) Write(ctx context.Context, oprot thrift.TProtocol) er
 			return err
 		}
 		if err := p.writeField100(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField101(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -1164,6 +1192,21 @@ func (p *QueryCfgResponse) writeField100(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 100:table_number: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *QueryCfgResponse) writeField101(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetModel() {
+		if err := oprot.WriteFieldBegin(ctx, "model", thrift.STRING, 101); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 101:model: ", p), err)
+		}
+		if err := oprot.WriteString(ctx, string(*p.Model)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.model (101) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 101:model: ", p), err)
 		}
 	}
 	return err
