@@ -39,6 +39,8 @@ func (c *conn) run() {
 	if why != "" {
 		c.srv.refuse(c.nc, why)
 	} else if f := c.frontOf(first); f == nil {
+		advice, answer := misdirected(first)
+		c.turnAway(nc, advice, answer)
 		c.srv.refuse(c.nc, unknownProtocol)
 	} else {
 		c.handOver(f, nc, first)
@@ -92,14 +94,14 @@ func (c *conn) frontOf(first []byte) Front {
 func (c *conn) greet() (net.Conn, []byte, Reason) {
 	first, why := firstBytes(c.nc)
 	if why == "" && !IsTLS(first) && c.needsTLS() {
+		c.turnAway(c.nc, "a client began without TLS, which tls.mode \"only\" requires", nil)
 		return nil, nil, plain
 	}
 	if why != "" || !IsTLS(first) {
 		return c.nc, first, why
 	}
 	if c.srv.opts.TLS == nil {
-		log := c.srv.opts.Log.WithField("remote", c.nc.RemoteAddr())
-		c.srv.throttle.Log(log, logrus.InfoLevel, "tls", "a client began with TLS, which this port does not speak")
+		c.turnAway(c.nc, "a client began with TLS, which this port does not speak", []byte(noTLSAnswer))
 		return nil, nil, noTLS
 	}
 	secure := tls.Server(&Peeked{Conn: c.nc, First: first}, c.srv.opts.TLS)

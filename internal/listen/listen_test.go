@@ -100,10 +100,8 @@ func TestFirstBytesChooseTheFront(t *testing.T) {
 	require.Equal(t, "TWO hello", talk(t, dial(t, addr), "TWO hello"))
 	require.Equal(t, "HTTP/1.1 404", talk(t, dial(t, addr), "GET / HTTP/1.1\r\nHost: x\r\n\r\n")[:12])
 	require.Equal(t, "HTTP/1.1 404", talk(t, dial(t, addr), "HEAD /healthz HTTP/1.1\r\nHost: x\r\n\r\n")[:12], "load balancers ask so")
-	for reason, words := range map[Reason]string{unknownProtocol: "SSH-2.0-OpenSSH_9.2", noTLS: "\x16\x03\x01\x02\x00\x01"} {
-		require.Empty(t, talk(t, dial(t, addr), words))
-		require.Equal(t, 1.0, s.refusals(t, reason), reason)
-	}
+	require.Empty(t, talk(t, dial(t, addr), "SSH-2.0-OpenSSH_9.2"))
+	require.Equal(t, 1.0, s.refusals(t, unknownProtocol))
 	require.NoError(t, dial(t, addr).Close())
 	require.Eventually(t, func() bool { return s.refusals(t, gone) == 1 }, patience, time.Millisecond)
 }

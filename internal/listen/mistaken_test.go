@@ -1,0 +1,47 @@
+package listen
+
+import (
+	"bufio"
+	"crypto/tls"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/net/http2"
+)
+
+func TestTLSClientLearnsThatThePortHasNone(t *testing.T) {
+	s, addr := serve(t, Options{Fronts: []Front{echo{"ONE "}}})
+	nc := tls.Client(dial(t, addr), &tls.Config{ServerName: "x", MinVersion: tls.VersionTLS13})
+	require.ErrorAs(t, nc.HandshakeContext(t.Context()), new(tls.RecordHeaderError))
+	require.NoError(t, nc.Close())
+	require.Eventually(t, func() bool { return s.refusals(t, noTLS) == 1 }, patience, time.Millisecond)
+}
+
+func TestClientsOfOtherPortsAreSentThere(t *testing.T) {
+	_, addr := serve(t, Options{Fronts: []Front{echo{"ONE "}}})
+	ask := func(request string) io.Reader {
+		nc := dial(t, addr)
+		t.Cleanup(func() { _ = nc.Close() })
+		_, err := io.WriteString(nc, request)
+		require.NoError(t, err)
+		return nc
+	}
+	line, err := bufio.NewReader(ask("*1\r\n$4\r\nPING\r\n")).ReadString('\n')
+	require.NoError(t, err)
+	require.Regexp(t, "^-ERR .* Redis .* replica server", line)
+
+	frames := http2.NewFramer(io.Discard, ask(http2.ClientPreface))
+	settings, err := frames.ReadFrame()
+	require.NoError(t, err)
+	require.Equal(t, http2.FrameSettings, settings.Header().Type)
+	next, err := frames.ReadFrame()
+	require.NoError(t, err)
+	away, ok := next.(*http2.GoAwayFrame)
+	require.True(t, ok)
+	require.Contains(t, string(away.DebugData()), "replica server")
+
+	advice, _ := misdirected([]byte{2, 1, 0, 0})
+	require.Contains(t, advice, "Aerospike")
+}
