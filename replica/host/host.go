@@ -27,7 +27,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -40,6 +39,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/machine"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/archive"
@@ -168,6 +168,7 @@ type Host struct {
 	lastSync time.Time
 	// silent is set when the metas have not answered for several rounds.
 	silent    bool
+	failure   error     // of the last SYNC that got no answer
 	lastSplit time.Time // when a replica here was last prepared for a split
 
 	openQueue  chan struct{} // semaphore of maxOpening
@@ -288,7 +289,7 @@ func (h *Host) Ready() error {
 		return h.refusalLocked()
 	}
 	if !h.synced {
-		return errors.New("no meta server has answered yet, replicas stay closed until one does. If all are lost with their disks: `arion meta rebuild --config FILE`")
+		return unanswered(h.failure)
 	}
 	if h.notice != "" {
 		return errors.New(h.notice)
@@ -405,7 +406,7 @@ func (h *Host) round() {
 
 // complain handles a round without a usable answer. A refusal makes the node unready. Silence does
 // not, since the shards serve without the metas; it is logged once, after more than three
-// intervals.
+// intervals. Before the first answer, each mistake in the settings is logged.
 func (h *Host) complain(err error) {
 	if refused, ok := errors.AsType[*refusal](err); ok {
 		h.refuse(refused)
@@ -414,7 +415,11 @@ func (h *Host) complain(err error) {
 	h.mu.Lock()
 	first := h.synced && time.Since(h.lastSync) > 3*syncInterval && !h.silent
 	h.silent = h.silent || first
+	news := h.noteFailureLocked(err)
 	h.mu.Unlock()
+	if news {
+		h.log.Warn(unanswered(err))
+	}
 	if first {
 		h.log.WithError(err).Warn("meta servers do not answer, serving goes on with the last known assignments and rights; do not restart this server until one does")
 	}
@@ -431,7 +436,7 @@ func (h *Host) request(reports []*arion.ReplicaReport) *arion.SyncRequest {
 		Node:         h.o.Endpoint,
 		KnownVersion: h.version,
 		Replicas:     reports,
-		Disk:         &arion.DiskStat{CapacityBytes: capacity, AvailableBytes: available, Processors: int32(runtime.NumCPU())},
+		Disk:         &arion.DiskStat{CapacityBytes: capacity, AvailableBytes: available, Processors: int32(machine.Processors())},
 		Obeyed:       new(h.obeyed),
 		ClusterName:  h.o.Cluster,
 		Lives:        h.o.Life.reported(),

@@ -1,0 +1,78 @@
+package host
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/mux"
+	"github.com/arionkv/arion/internal/rpc"
+)
+
+// unanswered explains why a node that has just started is not ready. failure is that of its last SYNC, or
+// nil if the first is still under way.
+func unanswered(failure error) error {
+	const state = "no meta server has answered yet, replicas stay closed until one does"
+	if failure == nil {
+		return errors.New(state)
+	}
+	advice := mistake(failure)
+	switch {
+	case advice != "":
+	case errors.Is(failure, rpc.ErrUnreachable):
+		advice = "check meta.servers, the firewall, and that they run; only if all are lost with their disks, see `arion meta rebuild`"
+	default:
+		advice = "a majority of them must run and elect a leader"
+	}
+	return fmt.Errorf("%s: %s (%w)", state, advice, failure)
+}
+
+// noteFailureLocked keeps the failure of a SYNC for Ready, and reports whether it is the first to show
+// a certain mistake. A call that the pool has held back says less than the one before it.
+func (h *Host) noteFailureLocked(err error) (news bool) {
+	found, known := mistake(err), mistake(h.failure)
+	if found != "" || known == "" || !errors.Is(err, mux.ErrOpen) {
+		h.failure = err
+	}
+	return !h.synced && found != "" && found != known
+}
+
+// mistake names the error in the settings that makes a SYNC fail in this way, or returns "". One meta
+// server that turns the node away is enough, even if the others are down.
+func mistake(failure error) string {
+	var remote *net.OpError
+	switch {
+	case hasCode(failure, code.ACLDeny), hasCode(failure, code.Unauthenticated):
+		return "the meta servers require a server's certificate: set tls.certs to a directory made by `arion cert node`, with a tls.mode other than accept"
+	case errors.As(failure, new(tls.RecordHeaderError)):
+		return "the meta servers do not use TLS: give them certificates too, or clear tls.certs here"
+	case errors.As(failure, new(x509.UnknownAuthorityError)):
+		return "the meta servers have certificates of another authority: make the one in tls.certs with theirs"
+	case errors.As(failure, new(x509.CertificateInvalidError)), errors.As(failure, &remote) && remote.Op == "remote error":
+		return "a certificate was rejected: check the dates with `arion cert show`, and the clocks"
+	case hasCode(failure, code.HandlerNotFound):
+		return "meta.servers names a server that is no meta server"
+	case errors.Is(failure, rpc.ErrConnectionLost):
+		return "the connection is closed without an answer: meta.servers must name RPC ports, and tls.certs must be set if the cluster uses TLS"
+	}
+	return ""
+}
+
+// hasCode reports whether any of the failures that err joins is a server's answer with this code.
+func hasCode(err error, c code.Code) bool {
+	var several interface{ Unwrap() []error }
+	if code.Of(err) == c {
+		return true
+	}
+	if errors.As(err, &several) {
+		for _, one := range several.Unwrap() {
+			if hasCode(one, c) {
+				return true
+			}
+		}
+	}
+	return false
+}
