@@ -42,11 +42,23 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 			err, status = n.Guard.May(who, want, ""), http.StatusForbidden
 		}
 		if n.Guard.Audit(who, auth.Event{Remote: r.RemoteAddr, Call: r.URL.Path, Want: want, Err: err}); err != nil {
-			http.Error(w, err.Error(), status)
+			http.Error(w, err.Error()+n.howToGetIn(r, who), status)
 			return
 		}
 		pages.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), userKey{}, n.Guard.Name(who))))
 	})
+}
+
+// howToGetIn is the advice for a refused scrape of the metrics, whose sender has no shell to try things in.
+func (n *Node) howToGetIn(r *http.Request, who *auth.Caller) string {
+	if r.URL.Path != "/metrics" || who == nil {
+		return ""
+	}
+	if name := n.Guard.Name(who); name != auth.Anonymous {
+		return "\nFor monitoring: arion grant " + name + " viewer"
+	}
+	return "\nFor Prometheus: arion grant prometheus viewer; arion token create prometheus; " +
+		"then scrape with scheme https, the token as authorization, and ca.crt as tls_config.ca_file"
 }
 
 func (n *Node) caller(r *http.Request) (*auth.Caller, error) {

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -41,7 +42,7 @@ func userVerbs() []verb {
 			example: "user list\nuser list -o json",
 			run:     runUsers, related: []string{"grant", "role list"},
 		}, {
-			use: "user passwd <user>", short: "set a password; it is asked for, or taken from ARION_NEW_PASSWORD",
+			use: "user passwd <user>", short: "set a password; it is asked for, piped in, or taken from ARION_NEW_PASSWORD",
 			example: "user passwd ada --dry-run\nuser passwd ada --dry-run -o json",
 			min:     1, max: 1, run: runPassword, changes: true, related: []string{"token create"},
 		}, {
@@ -116,25 +117,28 @@ func roleVerbs() []verb {
 }
 
 // changeAccess applies a change to the access rules. made builds the change only after the plan is
-// approved, so a dry run neither asks for a password nor generates a token. then ends the result
+// approved, so a dry run neither asks for a password nor generates a token. summary ends the result
 // after a success.
-func (c *verbRun) changeAccess(ctx context.Context, p plan, made func() (auth.Change, error), then func() error) error {
-	return c.change(ctx, p.fixed, func(context.Context, *admin.Admin) error {
+func (c *verbRun) changeAccess(ctx context.Context, p plan, made func() (auth.Change, error), summary func() render.Summary) error {
+	return c.change(ctx, p.fixed, func(_ context.Context, a *admin.Admin) error {
 		// The context of this step is not used: it would expire while a password is typed.
 		change, err := made()
 		if err != nil {
 			return usagef(err.Error())
 		}
+		warnings := c.doubts(ctx, a, change)
 		if _, err := c.meta(ctx, "access.change", change.Text()); err != nil {
 			return err
 		}
-		return then()
+		return c.doneWithWarnings(summary(), warnings)
 	})
 }
 
+func summaryOK() render.Summary { return render.Summary{Text: "OK", Local: true} }
+
 // changeRules is changeAccess for a change that involves no secret. act describes it in the plan.
 func (c *verbRun) changeRules(ctx context.Context, act string, change auth.Change) error {
-	return c.changeAccess(ctx, plan{act: act}, func() (auth.Change, error) { return change, nil }, c.ok)
+	return c.changeAccess(ctx, plan{act: act}, func() (auth.Change, error) { return change, nil }, summaryOK)
 }
 
 func partFlag(f *pflag.FlagSet) {
@@ -199,13 +203,18 @@ func runPassword(ctx context.Context, c *verbRun) error {
 				return auth.Change{}, err
 			}
 		}
+		if password == "" && c.session.Secret == nil && c.session.Stdin != nil {
+			line := bufio.NewScanner(c.session.Stdin)
+			line.Scan()
+			password = line.Text()
+		}
 		if password == "" {
-			return auth.Change{}, errors.New("no password is given; set " + passwordEnv)
+			return auth.Change{}, errors.New("no password is given; pipe it in, or set " + passwordEnv)
 		}
 		hash, err := auth.HashPassword(password)
 		return auth.Change{Do: auth.DoPassword, User: c.text(0), Hash: hash}, err
 	}
-	return c.changeAccess(ctx, plan{act: "set the password of " + c.text(0)}, made, c.ok)
+	return c.changeAccess(ctx, plan{act: "set the password of " + c.text(0)}, made, summaryOK)
 }
 
 // runToken generates a token locally and sends only its hash, which is why the token can be shown
@@ -217,8 +226,8 @@ func runToken(ctx context.Context, c *verbRun) error {
 		token = secret
 		return auth.Change{Do: auth.DoAddToken, User: c.text(0), Hash: hash}, err
 	}
-	return c.changeAccess(ctx, plan{act: "make a token for " + c.text(0)}, made, func() error {
-		return c.done(render.Summary{Text: token, Fields: []render.Field{{Name: "token", Value: token}}})
+	return c.changeAccess(ctx, plan{act: "make a token for " + c.text(0)}, made, func() render.Summary {
+		return render.Summary{Text: token, Fields: []render.Field{{Name: "token", Value: token}}}
 	})
 }
 

@@ -3,6 +3,8 @@ package command
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"slices"
 	"strings"
@@ -254,6 +256,10 @@ func other(err error, verb string) render.Failure {
 	f := render.Failure{What: verb + " failed", Code: "FAILED", Cause: err.Error()}
 	f.Exit, f.Try = remedy(err)
 	switch {
+	case errors.Is(err, client.ErrNeedsTLS):
+		f.Cause, f.Try = "a token or password is sent over TLS only, and no authority is given to verify the servers", "add --cert ca.crt, or set ARION_CERT"
+	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(x509.UnknownAuthorityError)):
+		f.Code, f.Try = "UNREACHABLE", "check --cert and ARION_CERT: they must belong to the cluster at --meta"
 	case errors.Is(err, context.DeadlineExceeded):
 		f.Code, f.Exit, f.Try = "TIMED_OUT", ExitUnreachable, "check --meta; nodes shows who is alive"
 	case errors.Is(err, client.ErrUnavailable):
