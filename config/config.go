@@ -110,6 +110,9 @@ type Replica struct {
 	ReadConsistency string `mapstructure:"read_consistency"` // lease or read_index
 	DiskLowWater    Size   `mapstructure:"disk_low_water"`   // writes are refused while less disk is free
 
+	DataDirs []string `mapstructure:"data_dirs"` // directories for replicas, one for each disk; empty = Node.Dir holds them
+	LogDir   string   `mapstructure:"log_dir"`   // directory for the raft log; empty = Node.Dir
+
 	// Deprecated: it has no effect. The limit is fixed.
 	MaxScanners int `mapstructure:"max_scanners" retired:"the limit of open scans is fixed"`
 	// Deprecated: it has no effect. The lifetime is fixed.

@@ -56,6 +56,9 @@ func LoadFor(r Resources, path string, overrides map[string]any) (*Config, error
 	if err := v.UnmarshalExact(c, viper.DecodeHook(decodeHook())); err != nil {
 		return nil, fmt.Errorf("config %s: %w", cmp.Or(path, "(no file)"), mistyped(err, path, overrides))
 	}
+	if len(c.Replica.DataDirs) == 0 {
+		c.Replica.DataDirs = nil // as in Default, however it was written
+	}
 	c.DivideMemory()
 	c.fit(r, func(key string) bool {
 		_, overridden := overrides[key]

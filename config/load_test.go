@@ -40,8 +40,8 @@ func TestRoleSamplesLoad(t *testing.T) {
 	require.Error(t, replica.ValidateMeta())
 }
 
-func TestAtMostFortySettings(t *testing.T) {
-	require.LessOrEqual(t, len(Default().Settings()), 40)
+func TestAtMostFortyTwoSettings(t *testing.T) {
+	require.LessOrEqual(t, len(Default().Settings()), 42)
 }
 
 // Each bad file has one mistake, and expect.txt says how it is reported.

@@ -44,14 +44,16 @@ func (c *Config) DivideMemory() {
 }
 
 // HeapLimit is the soft limit of the Go heap, 0 without a budget.
-func (c *Config) HeapLimit() Size { return c.Node.Memory / 100 * heapShare }
+func (c *Config) HeapLimit() Size { return c.Node.Memory / 100 * heapShare / MB * MB }
 
 // LimitHeap applies HeapLimit to the process, unless the environment variable
 // GOMEMLIMIT has set another. It returns the limit in force, 0 for none.
 func (c *Config) LimitHeap() Size { return limitHeap(c.HeapLimit()) }
 
 // LimitMetaHeap is LimitHeap for a meta server, whose heap gets nearly all of node.memory.
-func (c *Config) LimitMetaHeap() Size { return limitHeap(c.Node.Memory / 100 * metaHeapShare) }
+func (c *Config) LimitMetaHeap() Size {
+	return limitHeap(c.Node.Memory / 100 * metaHeapShare / MB * MB)
+}
 
 func limitHeap(limit Size) Size {
 	const ask = -1

@@ -143,6 +143,12 @@ func (c *Config) validateReplica(p *Problems) {
 		"%d is not between 1 and 64", c.Replica.BackgroundJobs)
 	p.oneOf("replica.read_consistency", c.Replica.ReadConsistency, ReadLease, ReadIndex)
 	p.sizeAtLeast("replica.disk_low_water", c.Replica.DiskLowWater, 0)
+	seen := map[string]bool{}
+	for _, dir := range c.Replica.DataDirs {
+		p.check(dir != "", "replica.data_dirs", "has an empty entry")
+		p.check(dir == "" || !seen[filepath.Clean(dir)], "replica.data_dirs", "names %s twice", dir)
+		seen[filepath.Clean(dir)] = true
+	}
 }
 
 func (c *Config) validateBackup(p *Problems) {

@@ -128,3 +128,16 @@ func TestMetaServerHasNoRaftAddressOfItsOwn(t *testing.T) {
 		require.ErrorContains(t, c.ValidateMeta(), name+" must stay empty")
 	}
 }
+
+func TestDataDirectoriesAreDistinct(t *testing.T) {
+	for list, want := range map[string]string{"/a,/b": "", "/a,,/b": "empty entry", "/a,/b/../a/": "twice"} {
+		t.Setenv("ARION_REPLICA_DATA_DIRS", list)
+		c, err := Load("", nil)
+		if want != "" {
+			require.ErrorContains(t, err, want)
+			continue
+		}
+		require.NoError(t, err)
+		require.Equal(t, []string{"/a", "/b"}, c.Replica.DataDirs)
+	}
+}
