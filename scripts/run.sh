@@ -36,4 +36,5 @@ until meta=$(sed -n 's/^READY //p' "$ready") && [[ -n $meta ]]; do
   sleep 0.1
 done
 echo "onebox on $meta, data in $dir, log in $log; it stops with the shell"
+sed 1d "$ready"
 bin/arion shell --meta "$meta" --table temp

@@ -41,7 +41,8 @@ func Run(ctx context.Context, o *Options, cfg *config.Config, log *logrus.Logger
 	}
 	err = b.start(ctx)
 	if err == nil {
-		fmt.Fprintf(out, "READY %s\n", strings.Join(o.MetaList(), ","))
+		// One write: a program that reads the first line may close its pipe at once.
+		fmt.Fprintf(out, "READY %s\n%s", strings.Join(o.MetaList(), ","), b.guide)
 		<-ctx.Done()
 		log.Info("stopping")
 	}
@@ -62,6 +63,7 @@ type box struct {
 	storage *rowcache.Opener
 
 	metas, replicas []server.Server
+	guide           string // for clients; see Options.guide
 }
 
 // start brings the servers up, metas first: replica servers register with them.
@@ -81,6 +83,9 @@ func (b *box) start(ctx context.Context) error {
 		return err
 	}
 	if err := b.makeTables(ctx); err != nil {
+		return err
+	}
+	if err := b.welcomeClients(ctx); err != nil {
 		return err
 	}
 	b.log.WithField("took", time.Since(begin).Round(time.Millisecond)).Info("onebox ready")
@@ -128,6 +133,13 @@ func (b *box) config(n node) *config.Config {
 	c := *b.shared
 	c.Node.Dir = filepath.Join(b.options.Dir, n.name)
 	c.Node.Name = n.name
+	c.Replica.DataDirs = nil
+	for _, dir := range b.shared.Replica.DataDirs { // each server has its own directory on every disk
+		c.Replica.DataDirs = append(c.Replica.DataDirs, filepath.Join(dir, n.name))
+	}
+	if c.Replica.LogDir != "" {
+		c.Replica.LogDir = filepath.Join(c.Replica.LogDir, n.name)
+	}
 	c.RPC.Listen, c.RPC.Advertise = n.addr, ""
 	c.Raft.Listen, c.Raft.Advertise = "", ""
 	c.Gossip.Listen, c.Gossip.Advertise = "", ""

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/ports"
 )
 
@@ -89,6 +90,18 @@ func TestDataSurvivesARestart(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, i+1, made.ID, "ids follow the order of the flags")
 	}
+	temp, err := admin.New(c).GetTable(ctx, "temp")
+	require.NoError(t, err)
+	require.Equal(t, "0", temp.Envs[setting.RedisDatabase])
+	_, err = admin.New(c).DelEnvs(ctx, "temp", setting.RedisDatabase)
+	require.NoError(t, err)
+	_, err = c.Table("test").Get(ctx, []byte("h"), nil)
+	require.ErrorContains(t, err, "the table has the model bins")
+	records, err := c.Table("temp").Bins(ctx)
+	require.NoError(t, err)
+	_, err = records.Get(ctx, "s", client.BinName("s", "k").Digest)
+	require.ErrorContains(t, err, "the table has the model records")
+	require.NoError(t, records.Close())
 	c.Close()
 	first.end(t)
 
@@ -98,6 +111,9 @@ func TestDataSurvivesARestart(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, name, string(value))
 	}
+	temp, err = admin.New(second.table(t, "temp").Client()).GetTable(ctx, "temp")
+	require.NoError(t, err)
+	require.NotContains(t, temp.Envs, setting.RedisDatabase, "what a user has removed stays away")
 	second.end(t)
 
 	other := *o

@@ -1,0 +1,109 @@
+package onebox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+const (
+	// redisTable becomes database 0 of Redis's clients.
+	redisTable = "temp"
+	// redisMark names a file which says that this has been done, so that a user can undo it for good.
+	redisMark = "redis-database"
+)
+
+// welcomeClients completes the tables for clients, and writes the guide.
+func (b *box) welcomeClients(ctx context.Context) error {
+	c, err := client.Open(ctx, b.options.MetaList())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	a := admin.New(c)
+	if err := b.offerRedis(ctx, a); err != nil {
+		return fmt.Errorf("database 0 for Redis's clients: %w", err)
+	}
+	tables, err := a.ListTables(ctx, admin.StatusAvailable)
+	b.guide = b.options.guide(tables)
+	return err
+}
+
+// offerRedis makes redisTable database 0, unless the directory has had a database before.
+func (b *box) offerRedis(ctx context.Context, a *admin.Admin) error {
+	mark := filepath.Join(b.options.Dir, redisMark)
+	if _, err := os.Stat(mark); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	tables, err := a.ListTables(ctx, admin.StatusAvailable)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(tables, func(t admin.Table) bool { return t.Envs[setting.RedisDatabase] != "" }) {
+		err := a.SetEnvs(ctx, redisTable, map[string]string{setting.RedisDatabase: "0"})
+		if errors.Is(err, client.ErrTableNotFound) || errors.Is(err, client.ErrInvalidArgument) {
+			// There is no such table, or the upgrade of an older directory is not finalized yet.
+			b.log.WithError(err).Info("table " + redisTable + " is not served to Redis's clients")
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return os.WriteFile(mark, nil, 0o600)
+}
+
+// guide says where each kind of client connects, and which of the tables it can use.
+func (o *Options) guide(tables []admin.Table) string {
+	byModel := map[string][]string{}
+	var databases []string
+	for _, t := range tables {
+		model := cmp.Or(t.Envs[setting.ModelName], "records")
+		byModel[model] = append(byModel[model], t.Name)
+		if number := t.Envs[setting.RedisDatabase]; number != "" {
+			databases = append(databases, number+" (table "+t.Name+")")
+		}
+	}
+	metas, replica := strings.Join(o.MetaList(), ","), o.replicas()[0].addr
+	rows := [][3]string{
+		{"Go, Pegasus, arion shell", metas, named("table", byModel["records"], "create NAME")},
+		{"Redis", replica, named("database", databases, "envs set "+setting.RedisDatabase+" 0")},
+		{"Aerospike", replica, named("namespace", byModel["bins"], "create NAME --model bins")},
+		{"Oxia", replica, named("namespace", byModel["ordered"], "create NAME --model ordered")},
+		{"HTTP", "http://" + replica + "/api/v1/", named("table", byModel["records"], "create NAME")},
+		{"browser", "http://" + o.metas()[0].addr + "/console/", "all tables"},
+	}
+	var text strings.Builder
+	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	for _, r := range rows {
+		_, _ = fmt.Fprintf(w, "  %s\t%s\t%s\n", r[0], r[1], r[2]) // a Builder does not fail
+	}
+	_ = w.Flush()
+	return text.String()
+}
+
+// mostNamed keeps each kind of client on one line.
+const mostNamed = 4
+
+// named lists names after their noun. Without any, it gives the shell's command that makes one.
+func named(noun string, names []string, command string) string {
+	switch {
+	case len(names) == 0:
+		return "no " + noun + " yet: " + command
+	case len(names) == 1:
+		return noun + " " + names[0]
+	case len(names) > mostNamed:
+		return fmt.Sprintf("%ss %s and %d more", noun, strings.Join(names[:mostNamed], ", "), len(names)-mostNamed)
+	}
+	return noun + "s " + strings.Join(names, ", ")
+}
