@@ -3,12 +3,12 @@
 #
 #   cluster.sh start --dir DIR [--metas 3] [--replicas 3]
 #                    [--meta-port 34601] [--replica-port 34801] [--secure]
-#   cluster.sh --dir DIR launch | stop | status
+#   cluster.sh --dir DIR launch | add | stop | status
 #   cluster.sh --dir DIR kill NAME | pause NAME | resume NAME | restart NAME
 #
 # NAME is meta1.. or replica1... start prints READY and the meta list, then
 # returns; on a cluster that was started before it starts what does not run.
-# launch does only that, and waits for nothing.
+# launch does only that, and waits for nothing. add starts one more replica server.
 # --secure makes certificates first, in DIR/certs: connect with --cert DIR/certs/clients/root.
 # status prints `NAME PID ADDRESS STATE` per server; STATE is running, paused
 # or dead. kill is kill -9; stop asks politely first. Both return once the
@@ -143,12 +143,14 @@ launch() {
   done
 }
 
+make_cert() { "$arion" cert node "$1" 127.0.0.1 localhost --dir "$dir/certs" >/dev/null; }
+
 # Certificates of all servers, and of somebody who may do everything.
 make_certs() {
   local certs=$dir/certs name
   if [[ -e $certs ]]; then return; fi
   "$arion" cert init --dir "$certs" >/dev/null
-  for name in $(names); do "$arion" cert node "$name" 127.0.0.1 localhost --dir "$certs" >/dev/null; done
+  for name in $(names); do make_cert "$name"; done
   "$arion" cert client root --dir "$certs" >/dev/null
 }
 
@@ -223,6 +225,16 @@ cmd_start() {
 cmd_launch() {
   local name
   for name in $(names); do launch "$name"; done
+}
+
+cmd_add() {
+  replicas=$((replicas + 1))
+  local name=replica$replicas
+  if [[ -e $dir/certs ]]; then make_cert "$name"; fi
+  launch "$name"
+  save_layout
+  wait_ready "$name"
+  echo "$name $(address_of "$name")"
 }
 
 cmd_stop() {
@@ -310,6 +322,7 @@ dir=$(cd "$dir" && pwd)
 load_layout
 case $command in
   launch) cmd_launch ;;
+  add) cmd_add ;;
   stop) cmd_stop ;;
   status) cmd_status ;;
   kill | pause | resume | restart)

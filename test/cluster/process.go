@@ -35,6 +35,8 @@ type Processes struct {
 // ProcessOptions of a cluster. Zero values: one meta, three replica servers.
 type ProcessOptions struct {
 	Metas, Replicas int
+	// Spare is how many replica servers AddReplica may add.
+	Spare int
 	// Binary is the program, "" = built from this tree.
 	Binary string
 	// Env are settings for all servers, ARION_SECTION_KEY=value.
@@ -105,7 +107,7 @@ func StartProcesses(t testing.TB, o ProcessOptions) *Processes {
 	if o.Binary == "" {
 		o.Binary = Binary(t)
 	}
-	first := ports.Reserve(t, o.Metas+o.Replicas)
+	first := ports.Reserve(t, o.Metas+o.Replicas+o.Spare)
 	p := &Processes{t: t, Dir: t.TempDir(), arion: o.Binary, addrs: map[string]string{}}
 	p.env = append(append(os.Environ(), "ARION="+o.Binary, smallDisk), o.Env...)
 	for i := range o.Metas {
@@ -159,6 +161,18 @@ func (p *Processes) must(args ...string) {
 	if _, err := p.script(args...); err != nil {
 		p.t.Fatal(err)
 	}
+}
+
+// AddReplica starts one more replica server, and returns its name once it is ready.
+func (p *Processes) AddReplica() string {
+	p.t.Helper()
+	out, err := p.script("add")
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	name, addr, _ := strings.Cut(strings.TrimSpace(out), " ")
+	p.replicas, p.addrs[name] = append(p.replicas, name), addr
+	return name
 }
 
 // Metas are the addresses of the meta servers.
