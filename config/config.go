@@ -113,6 +113,8 @@ type Replica struct {
 	DataDirs []string `mapstructure:"data_dirs"` // directories for replicas, one for each disk; empty = Node.Dir holds them
 	LogDir   string   `mapstructure:"log_dir"`   // directory for the raft log; empty = Node.Dir
 
+	CompactionRate Size `mapstructure:"compaction_rate"` // bytes per second that all compactions may write; 0 = follows the load
+
 	// Deprecated: it has no effect. The limit is fixed.
 	MaxScanners int `mapstructure:"max_scanners" retired:"the limit of open scans is fixed"`
 	// Deprecated: it has no effect. The lifetime is fixed.

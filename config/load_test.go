@@ -40,8 +40,8 @@ func TestRoleSamplesLoad(t *testing.T) {
 	require.Error(t, replica.ValidateMeta())
 }
 
-func TestAtMostFortyTwoSettings(t *testing.T) {
-	require.LessOrEqual(t, len(Default().Settings()), 42)
+func TestAtMostFortyThreeSettings(t *testing.T) {
+	require.LessOrEqual(t, len(Default().Settings()), 43)
 }
 
 // Each bad file has one mistake, and expect.txt says how it is reported.

@@ -143,6 +143,8 @@ func (c *Config) validateReplica(p *Problems) {
 		"%d is not between 1 and 64", c.Replica.BackgroundJobs)
 	p.oneOf("replica.read_consistency", c.Replica.ReadConsistency, ReadLease, ReadIndex)
 	p.sizeAtLeast("replica.disk_low_water", c.Replica.DiskLowWater, 0)
+	p.check(c.Replica.CompactionRate == 0 || c.Replica.CompactionRate >= MB, "replica.compaction_rate",
+		"%s is neither 0 nor at least 1MB", c.Replica.CompactionRate)
 	seen := map[string]bool{}
 	for _, dir := range c.Replica.DataDirs {
 		p.check(dir != "", "replica.data_dirs", "has an empty entry")
