@@ -70,7 +70,9 @@ func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 		return c.Table(b.table).routingError("connect", err)
 	}
 	if routing.Model != nil {
-		b.wrongModel = wrongModel(*routing.Model, "bins")
+		if err := wrongModel(*routing.Model, "bins"); err != nil {
+			return invalid("connect", b.table, "%w", err)
+		}
 	}
 	err = &Error{Op: "connect", Table: b.table, Partition: -1, Class: code.ClassRetryElsewhere, Kind: ErrUnavailable, Cause: errNoLeader}
 	tried := map[string]bool{}

@@ -30,8 +30,6 @@ type Bins struct {
 	timeouts Timeouts
 	connect  func(context.Context) error // sets the fields below; nil once closed
 
-	wrongModel error // nil unless the table has another model
-
 	addr string
 	nc   net.Conn // nil: none
 	in   *bufio.Reader
@@ -392,9 +390,6 @@ func (b *Bins) refusal(op string, result uint8, write bool) error {
 	kind := binKinds[result]
 	if kind == nil {
 		kind = ErrInvalidArgument
-	}
-	if result == aerospike.UnknownNamespace && b.wrongModel != nil {
-		return b.failure(op, kind, b.wrongModel, false)
 	}
 	return b.failure(op, kind, fmt.Errorf("result %d", result), write && result == aerospike.Timeout)
 }

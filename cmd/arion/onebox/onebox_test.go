@@ -97,11 +97,8 @@ func TestDataSurvivesARestart(t *testing.T) {
 	require.NoError(t, err)
 	_, err = c.Table("test").Get(ctx, []byte("h"), nil)
 	require.ErrorContains(t, err, "the table has the model bins")
-	records, err := c.Table("temp").Bins(ctx)
-	require.NoError(t, err)
-	_, err = records.Get(ctx, "s", client.BinName("s", "k").Digest)
+	_, err = c.Table("temp").Bins(ctx)
 	require.ErrorContains(t, err, "the table has the model records")
-	require.NoError(t, records.Close())
 	c.Close()
 	first.end(t)
 
