@@ -15,6 +15,8 @@ var errModel = fmt.Errorf("%w: the table is for clients of another protocol, see
 // with an error even if they leave other denied requests unanswered.
 var ErrStandby = fmt.Errorf("%w: it stands by for another cluster, see its "+setting.DenyClients, kv.ErrDenied)
 
+var errDenied = fmt.Errorf("%w: see its "+setting.DenyClients, kv.ErrDenied)
+
 // needs returns the rights that an operation requires. Writes whose result can reveal stored data
 // require the right to read as well.
 func needs(op load.Op) auth.Rights {
@@ -40,7 +42,9 @@ func (p *Pass) forbidden() error {
 		return kv.ErrUnknown // the other server asks for the table anew
 	case p.Model != p.table.Settings.Model:
 		return errModel
-	case denied && deny.Reconfigure:
+	case denied && p.Routed && !deny.Standby: // its client has no routes to look up again
+		return errDenied
+	case denied && deny.Reconfigure && !p.Routed:
 		return kv.ErrNotLeader
 	case denied && deny.Standby:
 		return ErrStandby

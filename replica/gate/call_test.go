@@ -268,8 +268,12 @@ func TestCallsAreCheckedAndAuditedOnce(t *testing.T) {
 			require.Equal(t, []string{tc.line}, append(p.origin.AuditLines(), p.leader.AuditLines()...))
 		}
 		require.EqualValues(t, 2, sum(t, p.leader, "requests_total", "put"))
-		p.leader.Set(setting.DenyClients, "timeout*write")
-		require.ErrorIs(t, p.do(putCall("root", "a", "v")).Err, kv.ErrDenied)
+		for _, denial := range []string{"timeout*write", "reconfig*all"} {
+			p.leader.Set(setting.DenyClients, denial)
+			err := p.do(putCall("root", "a", "v")).Err
+			require.ErrorIs(t, err, kv.ErrDenied)
+			require.ErrorContains(t, err, setting.DenyClients)
+		}
 	})
 }
 
