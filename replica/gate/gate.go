@@ -11,10 +11,10 @@
 // runs it here or at another server (call.go, catalog.go, remote.go). A front whose clients route
 // their own requests uses a Pass, and can send what is rejected to the leader with Forward.
 //
-// Point reads run on the goroutine that brought them: under a valid lease they touch
-// memory or a cached block. Reads of several records may take as long as their time
-// limit, so they run on a bounded set of workers. Writes wait for raft and are answered
-// from its goroutines.
+// Point reads run on the goroutine that brought them, if the record is in memory. Reads of
+// several records may take as long as their time limit, so they run on a bounded set of
+// workers. Reads that need the disk move to workers of their own (disk.go). Writes wait for
+// raft and are answered from its goroutines.
 //
 // Such a front implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
 // drives the request from there. allow.go holds the checks of the table, rights.go and parts.go
@@ -25,6 +25,7 @@ package gate
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -62,7 +63,9 @@ type Gate struct {
 	guard     *auth.Guard
 	tracer    *tracing.Tracer
 	log       *logrus.Entry
-	ranges    *workers
+	lookups   lane
+	scans     lane
+	coldBytes atomic.Int64 // see maxColdBytes
 	parked    parked
 	directory directory
 	peers     Peers
@@ -80,7 +83,8 @@ type Gate struct {
 // New makes a gate. Close it after the fronts.
 func New(o Options) *Gate {
 	return &Gate{
-		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, ranges: newWorkers(), metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
+		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
+		lookups: newLane(diskLookups), scans: newLane(diskScans),
 		strangers: obs.NewThrottle(strangerInterval),
 		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
 		peers:     o.Peers, tables: newCatalog(o.Peers, o.Address), closing: make(chan struct{}),
@@ -91,7 +95,8 @@ func New(o Options) *Gate {
 func (g *Gate) Close() {
 	g.closeOnce.Do(func() { close(g.closing) })
 	g.parked.close()
-	g.ranges.close()
+	g.lookups.close()
+	g.scans.close()
 }
 
 // Outdated reports whether a table id belongs to an earlier partition count. A table gets a further

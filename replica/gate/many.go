@@ -20,6 +20,7 @@ type Burst struct {
 	group  []*Pass   // of one replica
 	keys   [][]byte
 	view   read.View
+	memory read.Memory
 	ended  time.Time // when the group was looked up, zero before
 	record kv.Record
 
@@ -86,7 +87,7 @@ func (b *Burst) Answer() {
 	}
 	clear(b.group)
 	clear(b.keys)
-	b.passes, b.view, b.record = b.passes[:0], read.View{}, kv.Record{}
+	b.passes, b.view, b.memory, b.record = b.passes[:0], read.View{}, read.Memory{}, kv.Record{}
 	bursts.Put(b)
 }
 
@@ -105,7 +106,8 @@ func (b *Burst) read(r *host.Replica) {
 		return
 	}
 	defer eng.Release()
-	b.view.Engine = eng
+	b.memory = read.Memory{Engine: eng.Engine, Repeatable: true}
+	b.view.Engine = &b.memory
 	r.Reads.GetMany(b.view, b.keys, &b.record, b.onAnswer, b.onLarge)
 }
 

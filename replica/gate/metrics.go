@@ -16,12 +16,16 @@ import (
 // kept by the replicas, where they need no lookup by label; see loads.
 type metrics struct {
 	forwarded prometheus.Counter
+	diskReads prometheus.Counter
 }
 
 func newMetrics(o Options) *metrics {
 	m := &metrics{
 		forwarded: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "arion_replica_forwarded_total", Help: "Attempts to have another server carry out a request, of all protocols.",
+		}),
+		diskReads: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "arion_replica_disk_reads_total", Help: "Read requests whose records were not in memory, and that waited for the disk.",
 		}),
 	}
 	full := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -38,7 +42,7 @@ func newMetrics(o Options) *metrics {
 	finalized := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "arion_cluster_release_level", Help: "The release level that the cluster was finalized at.",
 	}, func() float64 { return float64(o.Host.ReleaseLevel()) })
-	o.Registerer.MustRegister(m.forwarded, full, build, finalized, newLoads(o.Host))
+	o.Registerer.MustRegister(m.forwarded, m.diskReads, full, build, finalized, newLoads(o.Host))
 	return m
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/hotkey"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/replica/throttle"
@@ -57,6 +58,12 @@ type Pass struct {
 	barrier  time.Time // known to be linearizable
 	started  time.Time // taken from a queue
 	trace    shard.Trace
+
+	cold      bool // the read needs the disk
+	coldBytes int  // its share of maxColdBytes
+	afforded  bool // the memory for a large record is reserved
+	memory    read.Memory
+	disk      read.Disk
 
 	readSec uint32 // the time by which a query has judged expiry
 	buf     []byte // stored bytes of a get
@@ -296,7 +303,7 @@ func (p *Pass) dispatch(inline bool) {
 		p.caller.Queue(p.onTask)
 	case point && inline:
 		p.read()
-	case !p.gate.ranges.run(p.onTask):
+	case !p.workers().run(p.onTask):
 		p.busy()
 	}
 }
@@ -372,6 +379,9 @@ func (p *Pass) conclude(slow *ops.SlowRequest) {
 // end resets the Pass for reuse and returns it to the front. p must not be touched afterwards.
 func (p *Pass) end() {
 	c := p.caller
+	if p.coldBytes > 0 {
+		p.gate.coldBytes.Add(-int64(p.coldBytes))
+	}
 	*p = Pass{
 		gate: p.gate, caller: c, buf: p.buf[:0], onAccept: p.onAccept, onRefuse: p.onRefuse, onTask: p.onTask,
 		onBarrier: p.onBarrier, onWritten: p.onWritten,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -32,10 +33,11 @@ func (p *Pass) read() {
 		return
 	}
 	defer eng.Release()
-	if v.Engine = eng; p.Op.Point() {
+	if p.Op.Point() {
+		v.Engine = p.source(eng.Engine)
 		p.get(v)
 	} else {
-		p.runQuery(v)
+		p.runQuery(v, eng.Engine)
 	}
 }
 
@@ -46,8 +48,11 @@ func (p *Pass) affords() bool {
 	if p.caller.Overdrawn() {
 		return false
 	}
-	size, large := p.replica.Reads.Large()
-	return !p.Op.Point() || !large || p.caller.Afford(size)
+	if size, large := p.replica.Reads.Large(); large && p.Op.Point() && !p.afforded {
+		p.afforded = true
+		return p.caller.Afford(size)
+	}
+	return true
 }
 
 // view captures the replica's state for a read. The caller must acquire the engine afterwards and
@@ -82,7 +87,7 @@ func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
 // The caller's parts of the table restrict it twice: keys that the query names must lie inside
 // them, and rows that it comes across are filtered. For a query that another server has forwarded,
 // the parts are those in Request.Within.
-func (p *Pass) runQuery(v read.View) {
+func (p *Pass) runQuery(v read.View, e engine.Engine) {
 	if p.query == nil {
 		q, err := p.caller.Query(p.slots)
 		if err != nil {
@@ -95,7 +100,7 @@ func (p *Pass) runQuery(v read.View) {
 	if p.parts.Whole() {
 		p.parts = auth.ReadableParts(p.Within)
 	}
-	p.readSec = v.NowSec
+	v.Engine, p.readSec = p.source(e), v.NowSec
 	rows, allowed, err := p.queryWithin(v)
 	if !allowed {
 		rows.Release()
@@ -132,13 +137,16 @@ func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) 
 // unreadable handles the error of a read and reports whether it has disposed of the request, in
 // which case the Pass must not be used any more.
 //
-// A read that lost its slots to a split is parked or refused. After corruption the client is sent
-// elsewhere if another replica can take over. For other storage errors unreadable logs and returns
-// false, and the status of the result tells the client.
+// A read that needs the disk starts again. One that lost its slots to a split is parked or refused.
+// After corruption the client is sent elsewhere if another replica can take over. For other storage
+// errors unreadable logs and returns false, and the status of the result tells the client.
 func (p *Pass) unreadable(err error) bool {
 	switch {
 	case err == nil:
 		return false
+	case errors.Is(err, engine.ErrNotInMemory):
+		p.readFromDisk()
+		return true
 	case errors.Is(err, kv.ErrForeign):
 		p.failed(err)
 		return true

@@ -54,6 +54,8 @@ type Request struct {
 	Deadline time.Time
 	// Brief marks a query that costs no more than a get, and is run like one.
 	Brief bool
+	// Repeatable marks a query whose encoder and filter have no side effects, so that it can be run again.
+	Repeatable bool
 	// Routed marks the execution of a Call. Attempts that it retries are not audited, and its ranges
 	// are continued by kv.Rows.Next.
 	Routed bool

@@ -6,14 +6,34 @@ import (
 )
 
 const (
-	// workersPerProc is the number of workers per GOMAXPROCS. More than one keeps the CPUs busy
-	// while some wait for the disk, but each occupies an OS thread inside cgo.
+	// workersPerProc is the number of workers per GOMAXPROCS for reads from memory. More than one keeps
+	// the CPUs busy while a long scan waits for the disk, but each occupies an OS thread inside cgo.
 	workersPerProc = 2
-	// maxQueued limits the reads waiting for a worker. Further ones are refused as busy.
+	// maxQueued limits the reads waiting for such a worker. Further ones are refused as busy.
 	maxQueued = 1024
+
+	// diskLookups and diskScans are how many reads may wait for the disk at once, each in a thread. The
+	// first fills the queue of an SSD. Scans also need the CPU, and the system reads ahead for them.
+	diskLookups, diskScans = 128, 16
+	// maxQueuedForDisk is about a second's work for a slow SSD.
+	maxQueuedForDisk = 16 << 10
 )
 
-// workers runs range reads, a bounded number at a time.
+// lane is the workers for one class of reads. See disk.go.
+type lane struct{ memory, disk *workers }
+
+func newLane(onDisk int) lane {
+	memory := workersPerProc * runtime.GOMAXPROCS(0)
+	return lane{newWorkers(memory, maxQueued), newWorkers(max(onDisk, memory), maxQueuedForDisk)}
+}
+
+// close lets queued reads finish, also those that turn out to need the disk.
+func (l lane) close() {
+	l.memory.close()
+	l.disk.close()
+}
+
+// workers runs reads, a bounded number at a time.
 type workers struct {
 	tasks chan func()
 	wg    sync.WaitGroup
@@ -22,9 +42,9 @@ type workers struct {
 	closed bool
 }
 
-func newWorkers() *workers {
-	w := &workers{tasks: make(chan func(), maxQueued)}
-	for range workersPerProc * runtime.GOMAXPROCS(0) {
+func newWorkers(count, queue int) *workers {
+	w := &workers{tasks: make(chan func(), queue)}
+	for range count {
 		w.wg.Go(func() {
 			for task := range w.tasks {
 				task()

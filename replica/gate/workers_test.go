@@ -8,7 +8,7 @@ import (
 )
 
 func TestWorkersRefuseWhenFullAndFinishWhatTheyTook(t *testing.T) {
-	w, release := newWorkers(), make(chan struct{})
+	w, release := newWorkers(workersPerProc, maxQueued), make(chan struct{})
 	var open atomic.Int64
 	for w.run(func() { <-release; open.Add(-1) }) {
 		require.Less(t, open.Add(1), int64(2*maxQueued))

@@ -25,47 +25,60 @@ func (r *Reader) GetMany(v View, keys [][]byte, rec *kv.Record, answer func(i in
 		s.picks = append(s.picks, i)
 	}
 	left, chunk := s.picks, r.pace.first()
-	for len(left) > 0 && !r.pace.large() {
+	for len(left) > 0 && !r.pace.large() && !r.cold.Load() {
 		n := min(chunk, len(left))
-		if !r.getChunk(v, s, keys, left[:n], rec, answer) {
-			r.pace.next(n, engine.MaxLookup)
+		if err := r.getChunk(v, s, keys, left[:n], rec, answer); err != nil {
+			if errors.Is(err, engine.ErrTooMuch) {
+				r.pace.next(n, engine.MaxLookup)
+			}
 			break
 		}
 		left = left[n:]
 		chunk = r.pace.next(n, s.page.Bytes())
 	}
-	for _, i := range left {
-		large(i)
+	if len(left) > 0 {
+		r.getEach(v, s, keys, left, rec, answer, large)
 	}
 }
 
-// getChunk answers the picked keys with one MultiGet. If the values are too large for that, it
-// answers none and returns false. After any other error it reads the keys one by one, so that a
-// damaged record fails only its own get.
-func (r *Reader) getChunk(v View, s *scratch, keys [][]byte, picked []int, rec *kv.Record, answer func(i int, s kv.Status, err error)) bool {
+// getEach reads the picked keys one by one, so that a record that is damaged or not in memory fails only
+// its own get. While some keys need the disk, later calls of GetMany come here without trying a MultiGet.
+func (r *Reader) getEach(v View, s *scratch, keys [][]byte, picked []int, rec *kv.Record, answer func(i int, s kv.Status, err error), large func(i int)) {
+	cold := false
+	for _, i := range picked {
+		if r.pace.large() {
+			large(i)
+			continue
+		}
+		var status kv.Status
+		var err error
+		s.buf, status, err = r.Get(v, keys[i], s.buf[:0], rec)
+		cold = cold || errors.Is(err, engine.ErrNotInMemory)
+		answer(i, status, err)
+	}
+	if r.cold.Load() != cold {
+		r.cold.Store(cold)
+	}
+}
+
+// getChunk answers the picked keys with one MultiGet. If that fails it answers none.
+func (r *Reader) getChunk(v View, s *scratch, keys [][]byte, picked []int, rec *kv.Record, answer func(i int, s kv.Status, err error)) error {
 	s.keys = s.keys[:0]
 	for _, i := range picked {
 		s.keys = append(s.keys, keys[i])
 	}
-	err := v.Engine.MultiGet(s.keys, &s.page)
-	if errors.Is(err, engine.ErrTooMuch) {
-		return false
+	if err := v.Engine.MultiGet(s.keys, &s.page); err != nil {
+		return err
 	}
 	s.filled()
 	for row, i := range picked {
 		*rec = kv.Record{}
-		switch {
-		case err != nil:
-			var status kv.Status
-			var failure error
-			s.buf, status, failure = r.get(v, keys[i], s.buf[:0], rec)
-			answer(i, status, failure)
-		case !s.page.Found(row):
+		if !s.page.Found(row) {
 			answer(i, kv.NotFound, nil)
-		default:
-			status, damage := decodeLive(keys[i], s.page.Value(row), v.moment(), rec)
-			answer(i, status, damage)
+			continue
 		}
+		status, damage := decodeLive(keys[i], s.page.Value(row), v.moment(), rec)
+		answer(i, status, damage)
 	}
-	return true
+	return nil
 }

@@ -8,7 +8,8 @@
 // An error beside a status means that the engine failed. The status tells the
 // client; the error is for the log and the metrics.
 //
-// The exception is kv.ErrForeign, which says that the keys belong to another shard.
+// The exceptions are kv.ErrForeign, which says that the keys belong to another shard, and
+// engine.ErrNotInMemory from a read that was confined to Memory.
 //
 // Package gate is the caller. It has established beforehand that the replica may answer, and passes
 // a View with each request; nothing here knows about raft. Reader.Get and Reader.GetMany serve
@@ -21,6 +22,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/kv"
@@ -85,6 +87,8 @@ type Reader struct {
 	Clock func() time.Time
 
 	pace pace
+	// cold says that the last GetMany has met a key that needs the disk.
+	cold atomic.Bool
 }
 
 // Get reads a record into rec, whose value is valid if the status is OK. The stored
@@ -94,7 +98,7 @@ func (r *Reader) Get(v View, stored, dst []byte, rec *kv.Record) ([]byte, kv.Sta
 	entered := r.pace.enter()
 	defer r.pace.leave(entered)
 	found, status, err := r.get(v, stored, dst, rec)
-	if n := len(found) - len(dst); entered || n >= largeRecord {
+	if n := len(found) - len(dst); entered && err == nil || n >= largeRecord {
 		r.pace.next(1, n)
 	}
 	return found, status, err
@@ -106,6 +110,9 @@ func (r *Reader) get(v View, encoded, dst []byte, rec *kv.Record) ([]byte, kv.St
 		return dst, status, err
 	}
 	stored, found, err := v.Engine.Get(encoded, dst)
+	if errors.Is(err, engine.ErrNotInMemory) { // too frequent to be described
+		return dst, kv.Unreadable, err
+	}
 	if err != nil {
 		return dst, statusOf(err), fmt.Errorf("get %x: %w", encoded, err)
 	}

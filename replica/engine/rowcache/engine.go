@@ -36,8 +36,18 @@ func (e *cached) newID() { e.id.Store(e.cache.ids.Add(1)) }
 
 // Get implements engine.Engine.
 func (e *cached) Get(key, dst []byte) ([]byte, bool, error) {
+	return e.get(engine.Engine.Get, key, dst)
+}
+
+// GetFromMemory implements engine.MemoryReader.
+func (e *cached) GetFromMemory(key, dst []byte) ([]byte, bool, error) {
+	return e.get(engine.GetFromMemory, key, dst)
+}
+
+// get asks the cache, and then the engine by way of read.
+func (e *cached) get(read func(e engine.Engine, key, dst []byte) ([]byte, bool, error), key, dst []byte) ([]byte, bool, error) {
 	if e.bypass.Load() || e.closed.Load() {
-		return e.Engine.Get(key, dst)
+		return read(e.Engine, key, dst)
 	}
 	state, id := e.state.Load(), e.id.Load() // in this order: a new id then shows as a new state
 	h := hash(id, key)
@@ -46,7 +56,7 @@ func (e *cached) Get(key, dst []byte) ([]byte, bool, error) {
 		return value, true, nil
 	}
 	at := len(dst)
-	value, found, err := e.Engine.Get(key, dst)
+	value, found, err := read(e.Engine, key, dst)
 	if found && err == nil {
 		e.keep(s, h, id, key, value[at:], state)
 	}
@@ -99,31 +109,41 @@ func (l *lookup) end() {
 }
 
 // MultiGet implements engine.Engine.
+func (e *cached) MultiGet(keys [][]byte, p *engine.Page) error {
+	return e.multiGet(engine.Engine.MultiGet, keys, p)
+}
+
+// MultiGetFromMemory implements engine.MemoryReader.
+func (e *cached) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
+	return e.multiGet(engine.MultiGetFromMemory, keys, p)
+}
+
+// multiGet asks the cache, and then the engine by way of read.
 //
 // All rows must come from one state of the engine. If a write began while cached and stored rows
 // were being combined, the whole lookup is repeated in the engine.
-func (e *cached) MultiGet(keys [][]byte, p *engine.Page) error {
+func (e *cached) multiGet(read func(engine.Engine, [][]byte, *engine.Page) error, keys [][]byte, p *engine.Page) error {
 	state, id := e.state.Load(), e.id.Load() // in this order: a new id then shows as a new state
 	if len(keys) > mostKeys || state&writers != 0 || e.bypass.Load() || e.closed.Load() {
-		return e.Engine.MultiGet(keys, p)
+		return read(e.Engine, keys, p)
 	}
 	l := lookups.Get().(*lookup)
 	defer l.end()
 	l.find(e.cache, id, keys)
 	if len(l.missed) == len(keys) {
-		err := e.Engine.MultiGet(keys, p)
+		err := read(e.Engine, keys, p)
 		if err == nil {
 			e.keepMissed(l, id, keys, p, state)
 		}
 		return err
 	}
 	if len(l.missed) > 0 {
-		if err := e.Engine.MultiGet(l.missed, &l.page); err != nil {
+		if err := read(e.Engine, l.missed, &l.page); err != nil {
 			return err
 		}
 	}
 	if e.state.Load() != state {
-		return e.Engine.MultiGet(keys, p) // a write may stand between two of the rows
+		return read(e.Engine, keys, p) // a write may stand between two of the rows
 	}
 	l.fill(p)
 	e.keepMissed(l, id, keys, &l.page, state)

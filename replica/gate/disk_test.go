@@ -1,0 +1,204 @@
+package gate_test
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// stalledDisk opens engines in which keys that contain "cold" are not in memory. Once it is stalled, reads
+// of them wait until it is released.
+type stalledDisk struct {
+	mem.Opener
+	stalled  atomic.Bool
+	waiting  atomic.Int32
+	released chan struct{}
+	release  func()
+}
+
+func newStalledDisk(t *testing.T) (*stalledDisk, pair) {
+	d := &stalledDisk{released: make(chan struct{})}
+	d.release = sync.OnceFunc(func() { close(d.released) })
+	p := pair{origin: node(t, gatetest.Options{Engines: d})}
+	t.Cleanup(d.release)
+	return d, p
+}
+
+func (d *stalledDisk) Open(dir string, o engine.Options) (engine.Engine, error) {
+	e, err := d.Opener.Open(dir, o)
+	return &stalledEngine{e, d}, err
+}
+
+func (d *stalledDisk) access(memoryOnly bool, keys ...[]byte) error {
+	switch {
+	case !d.stalled.Load() || !bytes.Contains(bytes.Join(keys, nil), []byte("cold")):
+	case memoryOnly:
+		return engine.ErrNotInMemory
+	default:
+		d.waiting.Add(1)
+		<-d.released
+	}
+	return nil
+}
+
+type stalledEngine struct {
+	engine.Engine
+	disk *stalledDisk
+}
+
+func (e *stalledEngine) get(memoryOnly bool, k, dst []byte) ([]byte, bool, error) {
+	if err := e.disk.access(memoryOnly, k); err != nil {
+		return dst, false, err
+	}
+	return e.Engine.Get(k, dst)
+}
+
+func (e *stalledEngine) multiGet(memoryOnly bool, keys [][]byte, p *engine.Page) error {
+	if err := e.disk.access(memoryOnly, keys...); err != nil {
+		return err
+	}
+	return e.Engine.MultiGet(keys, p)
+}
+
+func (e *stalledEngine) Get(k, dst []byte) ([]byte, bool, error) { return e.get(false, k, dst) }
+
+func (e *stalledEngine) GetFromMemory(k, dst []byte) ([]byte, bool, error) {
+	return e.get(true, k, dst)
+}
+
+func (e *stalledEngine) MultiGet(keys [][]byte, p *engine.Page) error {
+	return e.multiGet(false, keys, p)
+}
+
+func (e *stalledEngine) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
+	return e.multiGet(true, keys, p)
+}
+
+func (e *stalledEngine) NewIter(o engine.IterOptions) (engine.Iter, error) {
+	it, err := e.Engine.NewIter(o)
+	return &stalledIter{it, e.disk, o.MemoryOnly}, err
+}
+
+// stalledIter returns one row at a time, so that a range can meet the disk after its first page.
+type stalledIter struct {
+	engine.Iter
+	disk       *stalledDisk
+	memoryOnly bool
+}
+
+func (it *stalledIter) Next(_, maxBytes int, p *engine.Page) error {
+	if err := it.Iter.Next(1, maxBytes, p); err != nil || p.Len() == 0 {
+		return err
+	}
+	return it.disk.access(it.memoryOnly, p.Key(0))
+}
+
+func TestColdReadsWaitTogetherAndHoldUpNobody(t *testing.T) {
+	const depth = 64
+	for name, read := range map[string]func(hashKey string) *gate.Call{
+		"get": func(hashKey string) *gate.Call { return getCall("bob", hashKey) },
+		"lookup": func(hashKey string) *gate.Call {
+			c := newCall("bob", load.MultiGet)
+			c.Query = &kv.Lookup{Keys: [][]byte{stored(hashKey), key.AppendStored(nil, []byte(hashKey), []byte("none"))}}
+			return c
+		},
+		"range": func(hashKey string) *gate.Call {
+			c := newCall("bob", load.MultiGet)
+			c.Query = &kv.Range{Span: kv.SpanOf([]byte(hashKey), nil)}
+			return c
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk, p := newStalledDisk(t)
+			var hot, cold sync.WaitGroup
+			var calls []*gate.Call
+			var want []string
+			for i := range depth {
+				for prefix, group := range map[string]*sync.WaitGroup{"hot": &hot, "cold": &cold} {
+					hashKey := fmt.Sprint(prefix, i)
+					p.must(t, putCall("root", hashKey, hashKey))
+					c := read(hashKey)
+					c.Done = func(*gate.Call) { group.Done() }
+					group.Add(1)
+					calls, want = append(calls, c), append(want, hashKey)
+				}
+			}
+			disk.stalled.Store(true)
+			p.origin.Gate.Start(calls...)
+			hot.Wait()
+			p.origin.Await("all cold reads at the disk", func() bool { return disk.waiting.Load() == depth })
+			p.must(t, read("hot0"))
+			disk.release()
+			cold.Wait()
+			for i, c := range calls {
+				require.NoError(t, c.Err)
+				if !c.Op.Point() {
+					require.Len(t, c.Rows, 1)
+					c.Record = c.Rows[0].Record
+				}
+				require.Equal(t, want[i], string(c.Record.Value))
+			}
+		})
+	}
+}
+
+// valueLog is an Encoder with a side effect.
+type valueLog struct{ values []string }
+
+func (c *valueLog) AppendRecord(dst, _ []byte, r *kv.Record) []byte {
+	c.values = append(c.values, string(r.Value))
+	return dst
+}
+
+func (*valueLog) Overhead() int { return 0 }
+
+func TestReadThatMeetsTheDiskDeliversEachRecordOnce(t *testing.T) {
+	disk, p := newStalledDisk(t)
+	sortKeys := []string{"a", "cold", "z"}
+	for _, sortKey := range sortKeys {
+		p.must(t, writeCall("root", load.Put, &kv.Put{Key: key.AppendStored(nil, []byte("h"), []byte(sortKey)), Value: []byte(sortKey)}))
+	}
+	disk.stalled.Store(true)
+	disk.release()
+	span := kv.SpanOf([]byte("h"), nil)
+	require.Len(t, p.must(t, queryCall("bob", &kv.Range{Span: span})).Rows, len(sortKeys))
+	for i, from := range sortKeys {
+		seen := new(valueLog)
+		q := &kv.Range{Span: kv.Span{Lower: key.AppendStored(nil, []byte("h"), []byte(from)), Upper: span.Upper}, Want: kv.Want{As: seen}}
+		require.NoError(t, count("bob").but(func(p *probe) { p.query = q }).at(t, p.origin).err)
+		require.Equal(t, sortKeys[i:], seen.values)
+	}
+}
+
+func TestColdLargeRecords(t *testing.T) {
+	disk, p := newStalledDisk(t)
+	value := strings.Repeat("v", 900<<10)
+	p.must(t, putCall("root", "cold", value))
+	p.must(t, getCall("bob", "cold")) // the shard learns that its records are large
+	disk.stalled.Store(true)
+	disk.release()
+	var waits []func() *gate.Call
+	for range 20 {
+		c, reserved := getCall("bob", "cold"), 0
+		c.Afford = func(bytes int) bool { reserved += bytes; return reserved < 2*len(value) }
+		waits = append(waits, p.start(c))
+	}
+	for _, wait := range waits {
+		c := wait()
+		require.NoError(t, c.Err, "memory is reserved once")
+		require.Len(t, c.Record.Value, len(value))
+	}
+}
