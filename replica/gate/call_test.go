@@ -56,7 +56,7 @@ func (m *metas) Tables() ([]*gate.Description, error) {
 func (m *metas) Routes(string) (gate.Routes, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return gate.Routes{Leaders: []string{m.leader}}, nil
+	return gate.Routes{RouteID: gatetest.Table, Leaders: []string{m.leader}}, nil
 }
 
 func (m *metas) change(f func()) {

@@ -1,9 +1,12 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -134,48 +137,61 @@ func (g *Gate) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef) (
 	return g.visible(who, ref, t)
 }
 
-const (
-	// listLife is the age at which the use of the list of tables starts another fetch.
-	listLife = 5 * time.Second
-	// doubtLife replaces it, and applies to routes, while calls fail to reach their leader.
-	doubtLife = 250 * time.Millisecond
-)
+// listLife is the age at which the use of the list of tables starts another fetch.
+const listLife = 5 * time.Second
+
+// metaSource is the part of Peers that asks the meta servers.
+type metaSource interface {
+	Tables() ([]*Description, error)
+	Routes(table string) (Routes, error)
+}
+
+// noMetas is the metaSource of a gate without Peers, which knows only the tables of its host.
+type noMetas struct{ host *host.Host }
+
+func (n noMetas) Tables() ([]*Description, error) {
+	return slices.DeleteFunc(slices.Collect(maps.Values(n.host.Tables())), func(t *Description) bool { return t.Dropped }), nil
+}
+
+func (noMetas) Routes(string) (Routes, error) { return Routes{}, errors.New("no meta server is known") }
 
 // catalog caches what the meta servers know of tables. Their last answer stays in use while they are down.
 type catalog struct {
-	peers  Peers
-	self   string // address
+	peers metaSource
+	self  string // address
+	// named and replicated return a table with a replica on this node, or nil.
+	named      func(name string) *Description
+	replicated func(id int32) *Description
+
 	all    cached.Value[*tableList]
 	last   atomic.Pointer[tableList] // the value of all, for readers that take no lock
-	routes sync.Map                  // *cached.Value[Routes] by tableKey
-}
-
-type tableKey struct {
-	id   int32
-	name string
+	routes sync.Map                  // *cached.Value[Routes] by table id
 }
 
 // tableList is all tables at one moment. It is immutable.
 type tableList struct {
 	fetched time.Time
+	byID    []*Description
 	tables  map[TableRef]*Description // nil where several match
 }
 
-func newCatalog(peers Peers, self string) *catalog {
-	c := &catalog{peers: peers, self: self}
+func (g *Gate) newCatalog(self string) *catalog {
+	c := &catalog{peers: noMetas{g.host}, self: self, replicated: g.Replicated}
+	if g.peers != nil {
+		c.peers = g.peers
+	}
+	c.named = func(name string) *Description { return g.host.Named([]byte(name)) }
 	c.all.Fetch = c.fetch
 	return c
 }
 
 func (c *catalog) fetch() (*tableList, error) {
 	list := &tableList{fetched: time.Now(), tables: map[TableRef]*Description{}}
-	var tables []*Description
-	if c.peers != nil {
-		var err error
-		if tables, err = c.peers.Tables(); err != nil {
-			return nil, err
-		}
+	tables, err := c.peers.Tables()
+	if err != nil {
+		return nil, err
 	}
+	list.byID = slices.SortedFunc(slices.Values(tables), func(a, b *Description) int { return cmp.Compare(a.ID, b.ID) })
 	for _, t := range tables {
 		list.tables[Named(t.Name)] = t
 		for name, value := range t.Envs {
@@ -187,9 +203,9 @@ func (c *catalog) fetch() (*tableList, error) {
 		}
 	}
 	c.last.Store(list)
-	c.routes.Range(func(k, _ any) bool {
-		if t := list.tables[Named(k.(tableKey).name)]; t == nil || t.ID != k.(tableKey).id {
-			c.routes.Delete(k)
+	c.routes.Range(func(id, _ any) bool {
+		if list.withID(id.(int32)) == nil {
+			c.routes.Delete(id)
 		}
 		return true
 	})
@@ -206,7 +222,7 @@ func (c *catalog) list(now time.Time) *tableList {
 }
 
 // refresh has the list replaced in the background, unless it is very recent.
-func (c *catalog) refresh() { c.all.Peek(doubtLife) }
+func (c *catalog) refresh() { c.all.Peek(RouteLife) }
 
 func (l *tableList) find(ref TableRef) (*Description, error) {
 	if l == nil {
@@ -217,27 +233,4 @@ func (l *tableList) find(ref TableRef) (*Description, error) {
 		return nil, fmt.Errorf("%w: there are several tables %v", kv.ErrInvalid, ref)
 	}
 	return t, nil
-}
-
-// leader returns the other server that leads a slot according to the meta servers, or "". It does not wait
-// for them. They know a new table sooner than gossip does.
-func (c *catalog) leader(t *Description, slot uint16) string {
-	if c.peers == nil {
-		return ""
-	}
-	entry, ok := c.routes.Load(tableKey{t.ID, t.Name})
-	if !ok {
-		entry, _ = c.routes.LoadOrStore(tableKey{t.ID, t.Name}, &cached.Value[Routes]{Fetch: func() (Routes, error) {
-			r, err := c.peers.Routes(t.Name)
-			if errors.Is(err, ErrNoTable) {
-				err = nil
-			}
-			return r, err
-		}})
-	}
-	routes, _ := entry.(*cached.Value[Routes]).Peek(doubtLife)
-	if address := routes.at(slot); address != c.self {
-		return address
-	}
-	return ""
 }

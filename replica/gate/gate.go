@@ -82,13 +82,15 @@ type Gate struct {
 
 // New makes a gate. Close it after the fronts.
 func New(o Options) *Gate {
-	return &Gate{
+	g := &Gate{
 		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
 		lookups: newLane(diskLookups), scans: newLane(diskScans),
 		strangers: obs.NewThrottle(strangerInterval),
 		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
-		peers:     o.Peers, tables: newCatalog(o.Peers, o.Address), closing: make(chan struct{}),
+		peers:     o.Peers, closing: make(chan struct{}),
 	}
+	g.tables = g.newCatalog(o.Address)
+	return g
 }
 
 // Close waits for reads that run, and for requests that wait for a split. Calls are not retried any more.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 )
 
 // Peers is the gate's way to the other servers. Package peer implements it.
@@ -15,7 +14,8 @@ type Peers interface {
 	NewLink(r Receiver) Link
 	// Tables asks the meta servers for all tables that clients can use.
 	Tables() ([]*Description, error)
-	// Routes asks the meta servers for the servers of a table. The error is ErrNoTable if there is none.
+	// Routes asks the meta servers for the servers of a table, and leaves Routes.Table nil. The error is
+	// ErrNoTable if there is none.
 	Routes(table string) (Routes, error)
 }
 
@@ -40,7 +40,7 @@ func (c *Call) forward(now time.Time) {
 	g := s.gate
 	s.known = g.ShardAt(s.table.ID, s.slot).Leader
 	if s.leader = s.known; s.leader == "" {
-		s.leader = g.tables.leader(s.table, s.slot)
+		s.leader = g.tables.leader(s.table.ID, s.slot)
 	}
 	if s.leader == "" || g.peers == nil {
 		c.failed(kv.ErrNotLeader, false)
@@ -191,17 +191,3 @@ func (r *remote) overdrawn() bool { return r.from.Overdrawn() }
 func (r *remote) afford(bytes int) bool { return r.from.Afford(bytes) }
 
 func (r *remote) queue(task func()) { r.from.Queue(task) }
-
-// Routes are the servers of a table as the meta servers know them.
-type Routes struct {
-	// Leaders has the address of each partition's leader, or "" if none is known.
-	Leaders []string
-}
-
-// at returns the leader of a slot, or "".
-func (r Routes) at(slot uint16) string {
-	if len(r.Leaders) == 0 {
-		return ""
-	}
-	return r.Leaders[key.PartitionAt(slot, int32(len(r.Leaders)))]
-}

@@ -44,13 +44,26 @@ func (p *Peers) Routes(table string) (gate.Routes, error) {
 	if err != nil {
 		return gate.Routes{}, err
 	}
-	routes := gate.Routes{Leaders: make([]string, len(resp.Partitions))}
-	for _, partition := range resp.Partitions {
-		if id := partition.Pid; id != nil && id.PartitionIndex >= 0 && int(id.PartitionIndex) < len(routes.Leaders) {
-			routes.Leaders[id.PartitionIndex] = addressOf(partition.HpPrimary, partition.Primary)
+	return routesOf(resp), nil
+}
+
+func routesOf(resp *admin.QueryCfgResponse) gate.Routes {
+	r := gate.Routes{RouteID: resp.AppID, Leaders: make([]string, resp.PartitionCount), Followers: make([][]string, resp.PartitionCount)}
+	for _, p := range resp.Partitions {
+		if p.Pid == nil || p.Pid.PartitionIndex < 0 || p.Pid.PartitionIndex >= resp.PartitionCount {
+			continue
+		}
+		i := p.Pid.PartitionIndex
+		r.Leaders[i] = addressOf(p.HpPrimary, p.Primary)
+		for at, a := range p.Secondaries {
+			var host *base.HostPort
+			if at < len(p.HpSecondaries) {
+				host = p.HpSecondaries[at]
+			}
+			r.Followers[i] = append(r.Followers[i], addressOf(host, a))
 		}
 	}
-	return routes, nil
+	return r
 }
 
 // addressOf prefers a server's host name to its IP address. It returns "" if both are unset.
@@ -77,7 +90,7 @@ func askMetas[R metaReply](p *Peers, name string, arg frame.Message, newReply fu
 	for i := range metas {
 		at, reply := (first+i)%len(metas), newReply()
 		ctx, cancel := context.WithTimeout(context.Background(), metaTimeout)
-		err := p.pool.Call(ctx, metas[at], name, arg, reply)
+		err := p.call(ctx, metas[at], name, arg, reply)
 		if cancel(); err == nil {
 			switch c := reply.GetErr().Code(); c {
 			case code.OK:

@@ -3,6 +3,7 @@
 package peer
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -21,12 +22,15 @@ import (
 // Peers implements gate.Peers. It is safe for concurrent use.
 type Peers struct {
 	pool      *rpc.Pool
+	call      func(ctx context.Context, addr, name string, arg, result frame.Message) error // pool.Call, but in tests
 	metas     func() []string
 	answering atomic.Int32 // the index of the meta server that answered last
 }
 
 // New returns Peers that use a pool. metas returns the addresses of the meta servers.
-func New(pool *rpc.Pool, metas func() []string) *Peers { return &Peers{pool: pool, metas: metas} }
+func New(pool *rpc.Pool, metas func() []string) *Peers {
+	return &Peers{pool: pool, call: pool.Call, metas: metas}
+}
 
 // NewLink implements gate.Peers.
 func (p *Peers) NewLink(r gate.Receiver) gate.Link {
