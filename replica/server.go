@@ -256,7 +256,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.node.Stores,
 	}).Register(mux)
 	s.ordered = oxia.New(oxia.Options{
-		Gate: s.gate, Pool: s.forwards, Env: deps.Env, Clock: s.clock, KnownMetas: s.host.Metas, Self: endpoint.RPCAddress,
+		Gate: s.gate, Pool: s.forwards, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
 		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
 	})

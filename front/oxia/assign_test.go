@@ -10,8 +10,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	wire "github.com/arionkv/arion/idl/oxia"
-	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -52,9 +51,9 @@ func TestWhoIsReassigned(t *testing.T) {
 		"Python has no server left":      {python, servers{"a", "b"}, servers{"d"}, map[string]condition{"a": gone, "b": gone}, ""},
 		"Python's only server is ending": {python, servers{"a"}, servers{"b"}, map[string]condition{"a": gone}, ""},
 	} {
-		s := &service{probes: &probes{last: map[string]*cached[condition]{}}}
+		s := &service{probes: &probes{last: map[string]*cached.Value[condition]{}}}
 		for _, address := range all {
-			s.probes.last[address] = &cached[condition]{fetch: func() (condition, error) { return tc.conditions[address], nil }}
+			s.probes.last[address] = &cached.Value[condition]{Fetch: func() (condition, error) { return tc.conditions[address], nil }}
 		}
 		told := assignment{servers: []servers{tc.told}, inUse: []string{"a"}}
 		outdated := s.outdated(t.Context(), tc.to, told, assignment{servers: []servers{tc.next}})
@@ -146,9 +145,7 @@ func TestClientsAreToldApartByTheirAgents(t *testing.T) {
 func TestNamespaceIsNotDeniedWhileNoMetaAnswers(t *testing.T) {
 	t.Parallel()
 	n := serve(t, gatetest.Options{})
-	front := New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, KnownMetas: func() []string { return nil }, MaxBytes: 64 << 20, Log: obs.Discard()})
-	port := n.Port(rpc.NewMux(), front)
-	n.listen = func(user string) string { return n.Listen(port, user) }
+	n.metasDown.Store(true)
 	c := n.dial("root")
 	for _, name := range []string{"t", "nosuch"} {
 		require.Equal(t, notInitialized, infoOf(errorOf(c.assignments(name).Recv())).GetReason(), name)

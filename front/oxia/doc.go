@@ -15,7 +15,7 @@
 // and handled by a method of service:
 //
 //	assign.go, audience.go      shard assignments, and what each client is told
-//	routes.go                   tables and their servers, cached from the meta servers
+//	routes.go                   namespaces and their servers, as the gate finds them
 //	leave.go                    moving clients off a server that stops or has ceased to lead
 //	write.go, stream.go         single writes and write streams
 //	read.go, scan.go, index.go  gets, lists and range scans

@@ -23,6 +23,11 @@ import (
 // goes on when that dies: the client hears nothing of it. A write has an id for it
 // (kv.Once), so that it can be repeated without being done twice.
 
+// Caller reaches other servers. rpc.Pool is one.
+type Caller interface {
+	CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error
+}
+
 const (
 	// pollTime is how long a leader delays an empty result when another server long-polls for
 	// changes.

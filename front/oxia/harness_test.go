@@ -2,9 +2,12 @@ package oxia
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"path"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -15,13 +18,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
-	"github.com/arionkv/arion/idl/pegasus/admin"
-	"github.com/arionkv/arion/idl/pegasus/base"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -40,8 +41,9 @@ type node struct {
 	listen  func(user string) string
 	address string // for other servers
 
-	assigned atomic.Uint32 // port of the leader that the meta servers name; 0: none
-	dropped  atomic.Bool
+	assigned  atomic.Uint32 // port of the leader that the meta servers name; 0: none
+	dropped   atomic.Bool
+	metasDown atomic.Bool
 	// intercept, if set, stands between the front and the server that it forwards to.
 	intercept atomic.Pointer[func(send func() error) error]
 }
@@ -49,9 +51,11 @@ type node struct {
 func serve(t *testing.T, o gatetest.Options) *node {
 	o.Rules, o.Shards, o.Envs = testRules, max(o.Shards, 1), maps.Collect(maps.All(o.Envs))
 	o.Envs[setting.ModelName] = "ordered"
-	n := &node{Node: gatetest.Start(t, o), t: t, o: o, pool: rpc.NewPool(rpc.PoolOptions{})}
+	n := &node{t: t, o: o, pool: rpc.NewPool(rpc.PoolOptions{})}
+	o.Peers = metas{n: n}
+	n.Node = gatetest.Start(t, o)
 	t.Cleanup(n.pool.Close)
-	n.Server = New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, KnownMetas: func() []string { return []string{"meta"} }, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
+	n.Server = New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
 	mux := rpc.NewMux()
 	n.Register(mux)
 	port := n.Port(mux, n.Server)
@@ -76,24 +80,38 @@ func pair(t *testing.T, o gatetest.Options) (leader, other *node) {
 	return leader, other
 }
 
-// Call plays the meta servers.
-func (n *node) Call(_ context.Context, _, _ string, _, result frame.Message) error {
-	switch resp := result.(type) {
-	case *admin.ConfigurationListAppsResponse:
-		if resp.Err = base.ErrorCodeOf(code.OK); !n.dropped.Load() {
-			resp.Infos = []*admin.AppInfo{{AppID: gatetest.Table, AppName: gatetest.TableName, Envs: n.o.Envs}}
-		}
-	case *admin.QueryCfgResponse:
-		if resp.Err, resp.AppID, resp.PartitionCount = base.ErrorCodeOf(code.OK), gatetest.Table, n.o.Shards; n.dropped.Load() {
-			resp.Err = base.ErrorCodeOf(code.ObjectNotFound)
-		}
-		for p, port := int32(0), n.assigned.Load(); p < n.o.Shards && port != 0; p++ {
-			resp.Partitions = append(resp.Partitions, &admin.PartitionConfiguration{
-				Pid: &base.Gpid{PartitionIndex: p}, HpPrimary: &base.HostPort{Host: "127.0.0.1", Port: uint16(port), Kind: 1},
-			})
-		}
+// metas plays the meta servers of a node.
+type metas struct {
+	gate.Peers
+	n *node
+}
+
+var errNoMeta = errors.New("no meta server answers")
+
+func (m metas) Tables() ([]*gate.Description, error) {
+	switch {
+	case m.n.metasDown.Load():
+		return nil, errNoMeta
+	case m.n.dropped.Load():
+		return nil, nil
 	}
-	return nil
+	settings, err := setting.Parse(m.n.o.Envs)
+	return []*gate.Description{{ID: gatetest.Table, Name: gatetest.TableName, Settings: settings}}, err
+}
+
+func (m metas) Routes(string) (gate.Routes, error) {
+	switch {
+	case m.n.metasDown.Load():
+		return gate.Routes{}, errNoMeta
+	case m.n.dropped.Load():
+		return gate.Routes{}, gate.ErrNoTable
+	}
+	var leader string
+	if port := m.n.assigned.Load(); port != 0 {
+		leader = fmt.Sprint("127.0.0.1:", port)
+	}
+	shards := int(m.n.o.Shards)
+	return gate.Routes{RouteID: gatetest.Table, Leaders: slices.Repeat([]string{leader}, shards), Followers: make([][]string, shards)}, nil
 }
 
 func (n *node) CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/wait"
 )
@@ -52,7 +53,7 @@ type probes struct {
 	env  env.Env
 
 	mu   sync.Mutex
-	last map[string]*cached[condition] // by address
+	last map[string]*cached.Value[condition] // by address
 }
 
 // of returns the condition of a server; serving if ctx ends first.
@@ -60,11 +61,11 @@ func (p *probes) of(ctx context.Context, address string) condition {
 	p.mu.Lock()
 	last := p.last[address]
 	if last == nil {
-		last = &cached[condition]{fetch: func() (condition, error) { return p.probe(address), nil }}
+		last = &cached.Value[condition]{Fetch: func() (condition, error) { return p.probe(address), nil }}
 		p.last[address] = last
 	}
 	p.mu.Unlock()
-	c, _ := last.fresh(ctx, assignmentsPause)
+	c, _ := last.Fresh(ctx, assignmentsPause)
 	return c
 }
 

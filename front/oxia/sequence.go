@@ -3,7 +3,6 @@ package oxia
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // searchPause caps the backoff between searches for the namespace that holds a sequence.
@@ -182,15 +182,18 @@ func (s *service) candidates(ctx context.Context, shard shardID) (parts, error) 
 // readable returns the partitions of all namespaces on which the caller has a right. A namespace
 // whose routes cannot be fetched is left out, since findSequence asks again.
 func (s *service) readable(ctx context.Context) (all parts, err error) {
-	names, err := s.routes.names.fresh(ctx, 0)
+	tables, err := s.gate.AllTables(ctx)
 	if err != nil {
 		return nil, s.refusal(ctx, 0, kv.ErrBusy)
 	}
 	var forbidden error
-	for _, table := range slices.Sorted(maps.Keys(names)) {
-		if s.gate.Knows(callerOf(ctx), names[table].Name) != nil {
+	for _, t := range tables {
+		if t.Settings.Model != setting.ModelOrdered {
+			continue
+		}
+		if s.gate.Knows(callerOf(ctx), t.Name) != nil {
 			forbidden = kv.ErrForbidden // without the name, which is none of the caller's business
-		} else if p, err := s.parts(ctx, shardOf(table, wholePartition)); err == nil {
+		} else if p, err := s.parts(ctx, shardOf(t.ID, wholePartition)); err == nil {
 			all = append(all, p...)
 		}
 	}

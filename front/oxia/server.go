@@ -51,12 +51,11 @@ const (
 
 // Options of a Server. All fields are needed but Upgraded.
 type Options struct {
-	Gate       *gate.Gate
-	Pool       Caller          // reaches other servers
-	Env        env.Env         // supplies the network; the zero value is the real one
-	Clock      Clock           // that of the cluster
-	KnownMetas func() []string // addresses of the meta servers, which may change
-	Self       string          // address of this server, as clients are told
+	Gate  *gate.Gate
+	Pool  Caller  // reaches other servers
+	Env   env.Env // supplies the network; the zero value is the real one
+	Clock Clock   // that of the cluster
+	Self  string  // address of this server, as clients are told
 	// MaxBytes bounds the memory of requests and answers.
 	MaxBytes int64
 	Log      *logrus.Entry

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -17,7 +18,7 @@ import (
 type service struct {
 	wire.UnimplementedOxiaClientServer
 	gate    *gate.Gate
-	routes  *routes
+	routes  routes
 	pool    Caller
 	clock   Clock
 	calls   sync.Pool
@@ -34,14 +35,14 @@ type service struct {
 }
 
 func newService(o Options) *service {
-	s := &service{gate: o.Gate, routes: newRoutes(o), pool: o.Pool, clock: o.Clock, closing: make(chan struct{})}
+	s := &service{gate: o.Gate, routes: routes{o.Gate, o.Self}, pool: o.Pool, clock: o.Clock, closing: make(chan struct{})}
 	s.calls.New = func() any {
 		c := &shardRequest{done: make(chan struct{}, 1)}
 		c.pass.Bind(o.Gate, c)
 		return c
 	}
 	s.waiting = semaphore.NewWeighted(maxWaiting)
-	s.probes = &probes{pool: o.Pool, env: o.Env, last: map[string]*cached[condition]{}}
+	s.probes = &probes{pool: o.Pool, env: o.Env, last: map[string]*cached.Value[condition]{}}
 	s.upgraded = func() bool { return o.Upgraded == nil || o.Upgraded() }
 	s.sessions = newSessions(s)
 	return s
