@@ -26,6 +26,7 @@ type service struct {
 
 	sessions *sessions
 	probes   *probes
+	lookouts lookouts
 	turns    turns       // of the keys that are put through whole shards
 	upgraded func() bool // see Options.Upgraded
 
