@@ -6,10 +6,12 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/key"
@@ -40,6 +42,9 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 		return ctx.Err()
 	}
 	var told assignment
+	way := detour{service: s, followers: s.gate.OtherHolders}
+	defer way.end()
+	bound := namesOneServer(strings.Join(metadata.ValueFromIncomingContext(ctx, ":authority"), ""), s.routes.self)
 	for maxAge := time.Duration(0); ; maxAge = routeLife {
 		n, err := s.present(ctx, name, told.table, maxAge)
 		switch {
@@ -50,6 +55,9 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 		case err == nil && !slices.Contains(n.leaders, ""):
 			connectionOf(ctx).uses(n.table)
 			next := s.assign(n, to)
+			if bound {
+				way.apply(ctx, n, &next)
+			}
 			if next.table == told.table && !s.outdated(ctx, to, told, next) {
 				break
 			}
@@ -58,13 +66,19 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 			}
 			told = next
 		}
-		if !s.pause(ctx, assignmentsPause) {
+		select {
+		case <-time.After(assignmentsPause):
+		case <-way.lost():
+			way.abandon()
+		case <-ctx.Done():
+			return s.ended(ctx)
+		case <-s.closing:
 			return s.endAssignments(stream, to, told)
 		}
 	}
 }
 
-// endAssignments ends the stream of a client that has gone, or of a server that stops.
+// endAssignments ends the stream of a server that stops.
 //
 // Oxia's client for Python would ask again, and the first answer after the restart would be the second
 // message that keeps it from closing. One that has other servers to turn to is better off if it stops asking,

@@ -49,6 +49,8 @@ type live struct {
 	loaded   bool                // those that were there when this node began to lead are known
 	expiry   map[int64]time.Time // the zero time: expired, but not closed yet
 	earliest time.Time           // none expires before
+	// prolonged are the sessions whose present deadline has been postponed; see sessions.prolong.
+	prolonged map[int64]bool
 }
 
 // renew sets the deadline of a session. It returns false if the session is already marked as
@@ -57,6 +59,7 @@ func (l *live) renew(id int64, until time.Time) bool {
 	if at, known := l.expiry[id]; known && at.IsZero() {
 		return false
 	}
+	delete(l.prolonged, id)
 	if l.expiry[id] = until; until.Before(l.earliest) {
 		l.earliest = until
 	}
@@ -119,7 +122,7 @@ func (x *sessions) follow(led []gate.Led) (unknown []shardID) {
 		shard := shardOf(l.Table, l.Partition)
 		known := x.led[shard]
 		if known == nil || known.term != l.Term {
-			known = &live{term: l.Term, expiry: map[int64]time.Time{}}
+			known = &live{term: l.Term, expiry: map[int64]time.Time{}, prolonged: map[int64]bool{}}
 		}
 		if next[shard] = known; !known.loaded {
 			unknown = append(unknown, shard)
@@ -197,11 +200,26 @@ func (x *sessions) renew(shard shardID, id int64, timeout time.Duration) bool {
 	return l == nil || l.renew(id, time.Now().Add(timeout)) // without l it will be loaded
 }
 
+// prolong postpones the expiry of all sessions that are still alive. The postponements of a session do not
+// add up, and its next heartbeat ends them.
+func (x *sessions) prolong(by time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, l := range x.led {
+		for id, at := range l.expiry {
+			if !at.IsZero() && !l.prolonged[id] {
+				l.expiry[id], l.prolonged[id] = at.Add(by), true
+			}
+		}
+	}
+}
+
 func (x *sessions) forget(shard shardID, id int64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if l := x.led[shard]; l != nil {
 		delete(l.expiry, id)
+		delete(l.prolonged, id)
 	}
 }
 

@@ -35,6 +35,21 @@ func TestExpiry(t *testing.T) {
 	require.ElementsMatch(t, []int64{2, 3}, l.expired(at(21)))
 }
 
+func TestSessionsAreProlongedOnceForEachHeartbeat(t *testing.T) {
+	x, shard, now := &sessions{}, shardOf(1, 0), time.Now()
+	x.follow([]gate.Led{{Table: 1}})
+	l := x.led[shard]
+	l.renew(1, now)
+	l.renew(2, now)
+	x.prolong(time.Minute)
+	l.renew(2, now.Add(time.Second))
+	x.prolong(time.Minute)
+	require.Empty(t, l.expired(now.Add(time.Minute)))
+	require.Equal(t, []int64{1}, l.expired(now.Add(time.Minute+time.Second)))
+	x.prolong(time.Minute)
+	require.False(t, l.renew(1, now.Add(time.Hour)), "an expired one stays so")
+}
+
 func TestSessionsBelongToTheirTerm(t *testing.T) {
 	x, shard, later := &sessions{}, shardOf(1, 0), time.Now().Add(time.Hour)
 	first := gate.Led{Table: 1, Term: 4}
