@@ -62,7 +62,7 @@ func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (
 		return s, err
 	}
 	s.Own = s.State.Index
-	trust, err := node.OpenTrust(cfg.TLS)
+	trust, err := openTrust(cfg, deps)
 	if err != nil {
 		return s, err
 	}
@@ -86,7 +86,7 @@ func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, 
 		return s, fmt.Errorf("%s is the directory of a meta server: start it, or use `arion meta recover`, if it holds the catalog; "+
 			"if it was made after the loss, move it away first", cfg.Node.Dir)
 	}
-	trust, err := node.OpenTrust(cfg.TLS)
+	trust, err := openTrust(cfg, deps)
 	if err != nil {
 		return s, err
 	}
@@ -237,4 +237,9 @@ func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p memberFi
 			return ctx.Err()
 		}
 	}
+}
+
+func openTrust(cfg *config.Config, deps Deps) (node.Trust, error) {
+	trust, err := node.OpenTrust(cfg.TLS)
+	return trust.In(deps.Env), err
 }

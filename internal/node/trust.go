@@ -38,6 +38,12 @@ func OpenTrust(c config.TLS) (Trust, error) {
 	return Trust{Certs: store, Mode: c.Mode}, nil
 }
 
+// In returns t with Pool dialling in e.
+func (t Trust) In(e env.Env) Trust {
+	t.env = e
+	return t
+}
+
 // Required says that nodes believe nobody who does not prove himself.
 func (t Trust) Required() bool {
 	return t.Certs != nil && (t.Mode == config.TLSRequire || t.Mode == config.TLSOnly)
