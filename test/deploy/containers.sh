@@ -46,7 +46,8 @@ boot() {
   fi
   (
     for hierarchy in "${own[@]}"; do echo 0 >"$hierarchy/cgroup.procs"; done
-    exec timeout --foreground 600 systemd-nspawn --quiet --boot --register=no "${nested[@]}" --console=passive --machine "$name" --directory "$tree" "$@"
+    exec timeout --foreground 600 systemd-nspawn --quiet --boot --register=no "${nested[@]}" --console=passive --machine "$name" --directory "$tree" \
+      "$@" systemd.show_status=no
   ) &
   containers+=($!)
 }

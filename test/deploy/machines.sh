@@ -24,7 +24,7 @@ eventually() {
 first_process() { pgrep -x systemd -P "$(pgrep -P "${containers[$1 - 1]}")"; }
 
 # The stand-ins know the machines by the last digit of root@10.0.0.N.
-ssh() { nsenter --all --target "$(first_process "${1: -1}")" env -i PATH=/usr/sbin:/usr/bin bash -c "$2"; }
+ssh() { nsenter --all --target "$(first_process "${1: -1}")" env -i PATH=/usr/sbin:/usr/bin bash -c "cd /root; $2"; }
 scp() { cp "${@/#root@10.0.0.?:/$work/machine$(grep -oP 'root@10.0.0.\K.' <<<"$*")}"; }
 
 ip link set lo up

@@ -42,6 +42,7 @@ mkdir unpacked
   ./arion version | grep -E '\([0-9a-f]{12}\+?\)'
   ./arion meta --config config/meta.toml 2>meta.log &
   ./arion replica --config config/replica.toml 2>replica.log &
+  eventually ./arion node list
   ./arion table create t
   ./arion --table t set user1 name Ada
   [[ $(./arion --table t get user1 name) == '"Ada"' && -d data/replica ]]
@@ -56,7 +57,7 @@ systemctl enable --now arion-meta arion-replica
 arion table create t
 arion table create t # a script that sets up can run again
 [[ -f /usr/share/doc/arion/docs/operations.md ]]
-runuser -u arion -- arion replica --config /etc/arion/replica.toml --check
+runuser -u arion -- arion replica --config /etc/arion/replica.toml --check # in /root, which that user may not enter
 [[ $(stat -c %U "/proc/$(pid replica)") == arion ]]
 grep -q '^Seccomp:.2' "/proc/$(pid replica)/status"
 
