@@ -5,12 +5,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
@@ -39,8 +36,8 @@ const (
 
 // hear discovers replica servers when no catalog is left to list them. It listens on the meta
 // server's port, notes the address in every SYNC request, and answers as a non-leader would.
-func hear(ctx context.Context, cfg *config.Config, trust node.Trust, log *logrus.Entry) ([]string, error) {
-	l, err := net.Listen("tcp", cfg.RPC.Listen)
+func hear(ctx context.Context, cfg *config.Config, trust node.Trust, deps Deps) ([]string, error) {
+	l, err := deps.Env.Listen(cfg.RPC.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("listen for replica servers in the place of this meta server: %w", err)
 	}
@@ -61,7 +58,7 @@ func hear(ctx context.Context, cfg *config.Config, trust node.Trust, log *logrus
 		r.Err = base.ErrorCodeOf(code.ForwardToOthers)
 		req.Reply(r)
 	})
-	s := rpc.NewPort(rpc.Options{Mux: mux, TLS: trust.Listener(), Log: log})
+	s := rpc.NewPort(rpc.Options{Mux: mux, TLS: trust.Listener(), Log: deps.Log})
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
 	found := gather(ctx, heard)

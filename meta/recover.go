@@ -94,7 +94,7 @@ func Rebuild(ctx context.Context, cfg *config.Config, deps Deps, from []string, 
 		return s, err
 	}
 	if len(from) == 0 {
-		if from, err = hear(ctx, cfg, trust, deps.Log); err != nil {
+		if from, err = hear(ctx, cfg, trust, deps); err != nil {
 			return s, err
 		}
 	}
