@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
@@ -51,7 +51,7 @@ type mapped struct {
 type views struct {
 	node string
 
-	mu  sync.Mutex
+	mu  wait.Mutex // held while a new watch waits for its connection
 	now view
 }
 
