@@ -36,6 +36,8 @@ func step(s Row, in Input, out Output) (bool, Row) {
 		s[in.Cell] = in.Value
 	case Remove:
 		s[in.Cell] = ""
+	case Clear:
+		s = Row{}
 	case Incr:
 		n, _ := strconv.ParseInt(s[in.Cell], 10, 64) // absent counts as 0
 		n += in.By

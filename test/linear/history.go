@@ -31,9 +31,10 @@ const (
 	CheckAndSet
 	MultiPut
 	MultiGet
+	Clear // of all cells
 )
 
-var kindNames = [...]string{"get", "put", "remove", "incr", "check_and_set", "multi_put", "multi_get"}
+var kindNames = [...]string{"get", "put", "remove", "incr", "check_and_set", "multi_put", "multi_get", "clear"}
 
 func (k Kind) String() string { return kindNames[k] }
 
@@ -170,6 +171,8 @@ func operation(in Input, out Output) string {
 		ask, answer = "multi_put "+row(in.Row), "ok"
 	case MultiGet:
 		ask, answer = "multi_get", row(out.Row)
+	case Clear:
+		ask, answer = "clear", "ok"
 	}
 	if out.Unknown {
 		answer = "unknown"
