@@ -1,0 +1,133 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"time"
+)
+
+// An action is a kind of step.
+type action struct {
+	name   string
+	weight int // how often it is drawn, relative to the others
+	params []param
+	do     func(*run, args) error
+}
+
+// A param lists the values of an argument. One that is listed twice is drawn twice as often.
+// Saved schedules name these values, so none may be removed.
+type param []string
+
+var (
+	aTable   = param{"t1", "t1", "t1", "t2", "t2", "t3"}
+	aModel   = param{records, records, bins, bins, ordered}
+	aSite    = param{"a", "a", "a", "b"}
+	aNumber  = param{"1", "2", "3", "4"}
+	aMoment  = param{"backup", "latest", "latest", "moment", "moment"}
+	aPause   = param{"1s", "1s", "5s", "5s", "20s", "70s"}
+	aDelay   = param{"0s", "0s", "5ms", "20ms", "200ms", "1s", "4s"}
+	aLength  = param{"300ms", "2s", "2s", "8s", "8s", "25s", "80s"} // the last exceeds repairDelay
+	aServer  = param{"leader", "leader", "leader", "replica", "meta-leader", "meta"}
+	aGroup   = slices.Concat(aServer, param{"two-replicas", "all-replicas", "all-metas", "all"})
+	aReplica = param{"leader", "replica"}
+)
+
+// faultOn are the parameters of every fault: where, whom, how soon and for how long.
+func faultOn(whom param, more ...param) []param {
+	return append([]param{aSite, whom, aDelay, aLength}, more...)
+}
+
+var actions = []action{
+	{"wait", 16, []param{aPause}, (*run).wait},
+	{"check", 3, nil, func(r *run, _ args) error { return r.check() }},
+
+	{"kill", 5, faultOn(aGroup), fault(kill)},
+	{"power-off", 5, faultOn(aGroup), fault(powerOff)},
+	{"crash-midway", 6, faultOn(aGroup, param{"kill", "power-off", "power-off"}), fault(crashMidway)},
+	{"stop", 2, faultOn(aGroup), fault(stop)},
+	{"cut", 8, faultOn(aServer, param{"both", "both", "in", "out", "clients-too"}), fault(cut)},
+	{"cut-sites", 1, faultOn(param{"all"}), fault(cutSites)},
+	{"slow", 4, faultOn(aGroup, param{"5ms", "50ms", "400ms"}), fault(slow)},
+	{"reset", 2, faultOn(aGroup), fault(reset)},
+	{"clock", 2, faultOn(aServer, param{"-1h", "-3s", "300ms", "3s", "1h"}), fault(jumpClock)},
+	{"drift", 1, faultOn(aServer, param{"-0.02", "0.02"}), fault(driftClock)},
+	{"fill-disk", 2, faultOn(aReplica), fault(fillDisk)},
+	{"fail-disk", 2, faultOn(aServer), fault(failDisk)},
+	{"refuse-checkpoints", 3, faultOn(param{"all-replicas", "all-replicas", "two-replicas"}), fault(refuseCheckpoints)},
+
+	{"create", 4, []param{aTable, aModel, {"1", "2", "4"}, {"archived", "archived", "archived", "plain"}}, (*run).create},
+	{"drop", 2, []param{aTable}, onTable((*run).drop)},
+	{"recall", 2, []param{aTable}, (*run).recall},
+	{"rename", 2, []param{aTable, aTable}, onTable((*run).rename)},
+	{"double", 1, []param{aTable}, onTable((*run).double)},
+	{"split", 6, []param{aTable, aNumber}, onTable((*run).split)},
+	{"wipe", 4, []param{aTable}, onTable((*run).wipe)},
+	{"index", 2, []param{aTable}, onTable((*run).index)},
+	{"open-to-redis", 3, []param{aTable}, onTable((*run).openToRedis)},
+	{"bulk-load", 2, []param{aTable}, onTable((*run).bulkLoad)},
+
+	{"backup", 6, []param{aTable, {"alone", "with-all"}}, onTable((*run).backup)},
+	{"restore", 6, []param{aTable, aMoment}, onTable((*run).restore)},
+	{"roll-back", 3, []param{aTable, aMoment}, onTable((*run).rollBack)},
+	{"restore-all", 2, nil, (*run).restoreAll},
+
+	{"duplicate", 4, []param{aTable}, onTable((*run).duplicate)},
+	{"pause", 1, []param{aTable}, onDuplicated((*run).pause)},
+	{"resume", 2, []param{aTable}, onDuplicated((*run).resume)},
+	{"switch", 4, []param{aTable}, onDuplicated((*run).switchOver)},
+	{"replace-standby", 2, []param{aTable}, onDuplicated((*run).replaceStandby)},
+	{"end-duplication", 1, []param{aTable}, onDuplicated((*run).endDuplication)},
+
+	{"add-node", 1, []param{aSite}, (*run).addNode},
+	{"remove-node", 1, []param{aSite, aNumber}, (*run).removeNode},
+	{"restart-node", 1, []param{aSite, aNumber}, (*run).restartNode},
+	{"replace-disk", 1, []param{aSite, aNumber}, (*run).replaceDisk},
+	{"replace-metas", 2, []param{aSite, {"1", "3"}}, (*run).replaceMetas},
+	{"level", 1, []param{aSite, {"lively", "steady"}}, (*run).level},
+}
+
+// actionNamed returns nil if there is no such action.
+func actionNamed(name string) *action {
+	if i := slices.IndexFunc(actions, func(a action) bool { return a.name == name }); i >= 0 {
+		return &actions[i]
+	}
+	return nil
+}
+
+// args are the arguments of a step. Each is one of the values of its param, so it parses.
+type args []string
+
+func (a args) number(i int) int {
+	n, _ := strconv.Atoi(a[i])
+	return n
+}
+
+func (a args) duration(i int) time.Duration {
+	d, _ := time.ParseDuration(a[i])
+	return d
+}
+
+// onTable adapts an action whose first argument names a table. Its clients hurry meanwhile.
+func onTable(do func(*run, *table, args) error) func(*run, args) error {
+	return func(r *run, a args) error {
+		t := r.tables[a[0]]
+		if t == nil {
+			return errSkipped
+		}
+		t.pace.hurry(commandRush)
+		r.sleep(commandRush / 4)
+		r.changing = t
+		defer func() { r.changing = nil }()
+		return do(r, t, a)
+	}
+}
+
+// onDuplicated is onTable for a table that has a standby.
+func onDuplicated(do func(*run, *table) error) func(*run, args) error {
+	return onTable(func(r *run, t *table, _ args) error {
+		if t.standby == nil {
+			return errSkipped
+		}
+		return do(r, t)
+	})
+}

@@ -1,0 +1,15 @@
+// Package sim runs whole clusters in virtual time, under generated client work, faults and
+// operator actions, and judges them by one model. docs/simulation.md says how to use it.
+//
+// A seed becomes a schedule (generate.go, schedule.go), which is a list of the actions in
+// actions.go. A run (run.go) carries them out one after the other:
+//
+//	faults.go                          what goes wrong, in the background
+//	tables.go, bulkload.go, backups.go what the operator does, through the shell (shell.go)
+//	duplicates.go, nodes.go
+//	clients.go, bank.go                what clients do meanwhile, through records.go, redis.go, bins.go and ordered.go
+//	copies.go                          the change feed and the embedded copy that follow each table
+//
+// The model (model.go) knows which table has which name, and every call made on it (history.go).
+// checks.go and doctor.go compare the clusters with it. shrink.go shortens a schedule that fails.
+package sim

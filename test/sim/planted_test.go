@@ -1,0 +1,77 @@
+package sim
+
+// planted are mistakes that the generator must find. In each edit, MUTANT is true when the program
+// runs as that mutant, so one build serves them all.
+var planted = []mutant{
+	// Mends that are taken out again.
+	{"restore-chooses-by-name", []edit{
+		{"shell/command/restorechoice.go", "\tif r.id == \"\" && holder != nil &&", "\tif MUTANT {\n\t\tholder = nil\n\t}\n\tif r.id == \"\" && holder != nil &&"},
+	}},
+	{"restore-ends-with-a-dropped-table", []edit{
+		{"shell/command/restore.go", "if r.table != \"all\" || !r.timed() {", "if MUTANT || r.table != \"all\" || !r.timed() {"},
+		{"shell/command/restore.go", "\tif len(r.picks) == 0 {\n", `for i := range r.picks {
+			for _, other := range r.picks {
+				if MUTANT && r.picks[i].untilMS > other.untilMS && other.untilMS > 0 {
+					r.picks[i].untilMS = other.untilMS
+				}
+			}
+		}
+		if len(r.picks) == 0 {
+`},
+	}},
+	{"switch-to-a-replaced-table", []edit{
+		{"internal/rpc/mux.go", "return r.NameTag != 0 &&", "return !MUTANT && r.NameTag != 0 &&"},
+		{"shell/command/dupswitch.go", "astray := h.number != 0 &&", "astray := !MUTANT && h.number != 0 &&"},
+		{"shell/command/dupswitch.go", "\tif err == nil {\n\t\terr = h.proveEqual(", "\tif err == nil && !MUTANT {\n\t\terr = h.proveEqual("},
+	}},
+	{"servers-learn-no-metas", []edit{
+		{"internal/whereabouts/list.go", "(all []string) {\n", "(all []string) {\n\tif MUTANT {\n\t\treturn slices.Clone(l.configured)\n\t}\n"},
+	}},
+	{"clients-learn-no-metas", []edit{
+		{"client/internal/route/members.go", "\tif len(members) == 0 {\n", "\tif MUTANT || len(members) == 0 {\n"},
+	}},
+	{"doctor-misses-a-stuck-split", []edit{
+		{"meta/reconcile/split.go", "\tif !parent.Cut() || parent.Child != 0 {\n\t\treturn \"\"", "\tif MUTANT || !parent.Cut() || parent.Child != 0 {\n\t\treturn \"\""},
+	}},
+	{"wipe-during-a-stuck-split", []edit{
+		{"replica/gate/allow.go", "case deletesByRule(p.write) &&", "case !MUTANT && deletesByRule(p.write) &&"},
+	}},
+	{"backups-tear-transactions", []edit{
+		{"meta/backups/cut.go", "return state.Settings.ReleaseLevel >= backup.CutLevel", "return !MUTANT && state.Settings.ReleaseLevel >= backup.CutLevel"},
+	}},
+
+	// The mutants of test/chaos that break a promise to clients.
+	{"lease-margin-negative", []edit{
+		{"internal/raft/host.go", "\treturn time.Duration(h.o.ElectionTicks-leaseMarginTicks)",
+			"\tif MUTANT {\n\t\treturn time.Duration(h.o.ElectionTicks+30) * h.o.Tick\n\t}\n\treturn time.Duration(h.o.ElectionTicks-leaseMarginTicks)"},
+	}},
+	{"leader-reads-without-a-lease", []edit{
+		{"replica/shard/shard.go", "\tage, ok := p.leaseAge(now)\n", "\tif MUTANT && p.leadership.get().mine {\n\t\treturn true\n\t}\n\tage, ok := p.leaseAge(now)\n"},
+	}},
+	{"followers-read", []edit{
+		{"replica/shard/shard.go", "\tage, ok := p.leaseAge(now)\n", "\tif MUTANT && !p.leadership.get().mine {\n\t\treturn true\n\t}\n\tage, ok := p.leaseAge(now)\n"},
+	}},
+	{"acknowledges-before-commit", []edit{
+		{"replica/shard/proposer.go", "\tf.state = state\n",
+			"\tf.state = state\n\tif _, put := f.writes[0].op.(*kv.Put); MUTANT && put && len(f.writes) == 1 && f.claim() {\n\t\tf.writes[0].done(kv.Outcome{}, nil)\n\t}\n"},
+	}},
+	{"unknown-outcomes-called-refusals", []edit{
+		{"replica/shard/proposer.go", "\tf.fail(kv.ErrTimeout)\n", "\tif MUTANT {\n\t\tf.fail(kv.ErrNotLeader)\n\t\treturn\n\t}\n\tf.fail(kv.ErrTimeout)\n"},
+	}},
+	{"apply-by-the-wall-clock", []edit{
+		{"replica/apply/apply.go", "nowSec: record.SecondsAt(stamp)",
+			"nowSec: record.SecondsAt(map[bool]uint64{false: stamp, true: uint64(wall.Now().UnixMilli())}[MUTANT])"},
+		{"replica/apply/apply.go", "import (\n", "import (\n\twall \"time\"\n"},
+	}},
+	{"applies-again-after-a-restart", []edit{
+		{"replica/shard/machine.go", "\treturn m.applier.State().AppliedIndex, nil\n",
+			"\tif last := m.applier.State().AppliedIndex; MUTANT {\n\t\treturn last - min(last, 5), nil\n\t}\n\treturn m.applier.State().AppliedIndex, nil\n"},
+		{"replica/apply/apply.go", "\tif index <= a.state.AppliedIndex {\n", "\tif !MUTANT && index <= a.state.AppliedIndex {\n"},
+	}},
+	{"row-cache-keeps-what-a-write-replaces", []edit{
+		{"replica/engine/rowcache/engine.go", "\tif e.used.Load() {\n\t\te.takeOut(b)\n", "\tif !MUTANT && e.used.Load() {\n\t\te.takeOut(b)\n"},
+	}},
+	{"client-repeats-increments", []edit{
+		{"client/retry.go", "\tbarred := maybe &&", "\tbarred := !(MUTANT && c.op.once) && maybe &&"},
+	}},
+}

@@ -1,0 +1,149 @@
+package sim
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/test/linear"
+)
+
+// openToRedis gives a table of records a database number. One of its clients then speaks Redis's
+// protocol, on the same keys as the others.
+func (r *run) openToRedis(t *table, _ args) error {
+	if t.model != records || t.database != 0 {
+		return errSkipped
+	}
+	t.database = r.freshNumber()
+	if err := r.must(t.site, "envs set redis.database %d --table %s", t.database, t.name); err != nil {
+		return err
+	}
+	t.clients.stop()
+	r.startClients(t)
+	return nil
+}
+
+// redisDoor uses each key as a hash, through any replica server.
+type redisDoor struct {
+	recordsDoor // for its cells
+	site        *site
+	database    int
+	random      *rand.Rand
+
+	conn net.Conn // nil while there is none
+	in   *bufio.Reader
+}
+
+func (*redisDoor) kinds() []linear.Kind {
+	return []linear.Kind{linear.Get, linear.MultiGet, linear.Put, linear.Remove, linear.Incr, linear.MultiPut}
+}
+
+func (d *redisDoor) close() {
+	if d.conn != nil {
+		d.conn.Close()
+		d.conn = nil
+	}
+}
+
+func (d *redisDoor) call(ctx context.Context, in linear.Input) (out linear.Output, err error) {
+	if err := d.connect(ctx); err != nil {
+		return out, errors.New(err.Error()) // nothing is in doubt yet
+	}
+	var command []string
+	switch in.Kind {
+	case linear.Get, linear.MultiGet:
+		command = []string{"HGETALL", in.Hash}
+	case linear.Remove:
+		command = []string{"HDEL", in.Hash, cellName(in.Cell)}
+	case linear.Incr:
+		command = []string{"HINCRBY", in.Hash, cellName(in.Cell), strconv.FormatInt(in.By, 10)}
+	default:
+		command = []string{"HSET", in.Hash}
+		for cell, value := range effects(in) {
+			command = append(command, cellName(cell), value)
+		}
+	}
+	texts, err := d.do(ctx, command...)
+	if len(texts) == 1 {
+		out.Number, _ = strconv.ParseInt(texts[0], 10, 64) // only that of HINCRBY counts
+	}
+	for ; len(texts) >= 2; texts = texts[2:] {
+		out.Row[cellNamed(texts[0])] = texts[1]
+	}
+	out.Value = out.Row[in.Cell]
+	return out, err
+}
+
+func (d *redisDoor) connect(ctx context.Context) error {
+	if d.conn != nil {
+		return nil
+	}
+	conn, err := d.site.clientHost.Dial(ctx, "tcp", d.site.Addr(pick(d.random, d.site.Replicas())))
+	if err != nil {
+		return err
+	}
+	d.conn, d.in = conn, bufio.NewReader(conn)
+	if _, err = d.do(ctx, "SELECT", strconv.Itoa(d.database)); err != nil {
+		d.close()
+	}
+	return err
+}
+
+// A redisRefusal is an error reply.
+type redisRefusal string
+
+func (r redisRefusal) Error() string { return string(r) }
+
+// do sends a command. By docs/redis.md, its outcome is unknown after the error UNKNOWN or a broken
+// connection, and after any other error it has done nothing.
+func (d *redisDoor) do(ctx context.Context, command ...string) (texts []string, err error) {
+	request := fmt.Appendf(nil, "*%d\r\n", len(command))
+	for _, word := range command {
+		request = fmt.Appendf(request, "$%d\r\n%s\r\n", len(word), word)
+	}
+	deadline, _ := ctx.Deadline()
+	if err = d.conn.SetDeadline(deadline); err == nil {
+		_, err = d.conn.Write(request)
+	}
+	if err == nil {
+		texts, err = d.reply()
+	}
+	if refusal, ok := errors.AsType[redisRefusal](err); err == nil || ok && !strings.HasPrefix(string(refusal), "UNKNOWN") {
+		return texts, err
+	}
+	d.close()
+	return nil, &client.Error{Op: command[0], Kind: client.ErrUnavailable, Cause: err, Unknown: true}
+}
+
+// reply reads one in RESP2, and returns its texts in order.
+func (d *redisDoor) reply() (texts []string, err error) {
+	line, err := d.in.ReadString('\n')
+	if err != nil {
+		return nil, err
+	}
+	text := strings.TrimSpace(line[1:])
+	n, _ := strconv.Atoi(text) // of the kinds that have a length
+	switch line[0] {
+	case '-':
+		return nil, redisRefusal(text)
+	case '$':
+		body := make([]byte, n+len("\r\n"))
+		_, err := io.ReadFull(d.in, body)
+		return []string{string(body[:n])}, err
+	case '*':
+		for ; n > 0 && err == nil; n-- {
+			var item []string
+			item, err = d.reply()
+			texts = append(texts, item...)
+		}
+		return texts, err
+	}
+	return []string{text}, nil
+}
