@@ -155,6 +155,20 @@ simulate: setup ## drive the meta server's planner over 1,000 nodes and 100,000 
 mutants: build ## check that chaos catches deliberately broken builds
 	go test -count=1 -timeout 90m -v -run TestMutantsAreCaught ./test/chaos -chaos.mutants
 
+# Length of `make sim`, its first seed (0 = by the time), and how many seeds run at once.
+SIM_TIME ?= 10m
+SIM_SEED ?= 0
+SIM_JOBS ?= $(shell nproc)
+
+.PHONY: sim
+sim: setup ## run clusters in virtual time under generated faults and operator actions, for SIM_TIME (10m)
+	cd test/sim && go test -tags $(TEST_TAGS) -timeout 0 -v -run TestSearch \
+	  -sim.time=$(SIM_TIME) -sim.seed=$(SIM_SEED) -sim.jobs=$(SIM_JOBS)
+
+.PHONY: sim-mutants
+sim-mutants: setup ## check that the simulation finds mistakes that were put in on purpose
+	cd test/sim && go test -tags $(TEST_TAGS) -timeout 0 -v -run TestMutantsAreFound -sim.mutant-seeds=300
+
 # Faults measured of each kind.
 FAILOVERS ?= 20
 
