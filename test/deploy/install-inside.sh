@@ -37,12 +37,12 @@ serves bin/arion make run PORT=$port
 dpkg-query -W g++ librocksdb-dev liblua5.4-dev
 PATH=$PWD/.build/go/bin:$PATH
 
-echo "--- the engine's tests"
-go test -trimpath -vet=off -count=1 ./replica/engine/rocks ./internal/lua
-
 echo '--- go install'
 cd /root
 port=31611 ARION_META=127.0.0.1:31611
 GOPRIVATE=github.com/arionkv go install -trimpath github.com/arionkv/arion/cmd/arion@latest
 serves go/bin/arion go/bin/arion onebox --dir data --meta-port $port --replica-port $((port + 200))
+
+echo "--- the engine's tests"
+go test -C arion -trimpath -vet=off -count=1 ./replica/engine/rocks ./internal/lua
 echo PASS
