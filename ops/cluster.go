@@ -31,8 +31,11 @@ type Cluster struct {
 	Tables  []Table   // the available ones
 	Shards  []Shard   // of all tables, as the meta servers see them; nil = not known
 
-	DroppedTables map[int32]string // names by id
-	NoRepair      string           // the meta level, if it forbids repair
+	DroppedTables map[int32]string  // names by id
+	NoRepair      string            // the meta level, if it forbids repair
+	Repair        string            // what is done about the first shard that lacks a replica
+	Zones         map[string]string // of the nodes that have one, by address
+	MetaLeader    string
 	Imbalance     Imbalance
 	Unreported    string // why the meta servers do not know yet how nodes and shards are
 	Refusals      []Refusal
@@ -106,6 +109,8 @@ type Table struct {
 	PausedTo []string // meta servers of each cluster to which its duplication is paused
 	// IdleArchive is its changes.archive if nothing goes there, because it keeps no changes.
 	IdleArchive string
+	Archive     string    // its changes.archive, if changes do go there
+	Created     time.Time // zero if it is not known
 }
 
 // Placement is where a shard lives, or a partition as clients see it.

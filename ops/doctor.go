@@ -197,13 +197,13 @@ func (d *doctor) nodes() {
 		switch {
 		case d.refused[n.Addr]:
 		case !n.Alive:
-			d.find(Critical, "node "+n.Addr, "it is not alive", "the meta servers do not hear from it", "look at its log; node list -d")
+			d.deadNode(n)
 		case n.Err != nil:
 			d.find(Warning, "node "+n.Addr, "it does not tell about itself", n.Err.Error(), "remote_command -l "+n.Addr+" server-stat")
 		}
 	}
 	if len(d.now.Nodes) < 3 {
-		d.find(Warning, "cluster", "too few nodes to bear the loss of one", fmt.Sprintf("%d replica servers", len(d.now.Nodes)), "node list")
+		d.find(Warning, "cluster", "too few nodes to bear the loss of one", plural(len(d.now.Nodes), "replica server"), "node list")
 	}
 }
 
@@ -353,7 +353,7 @@ func (d *doctor) versions() {
 	}
 	var parts []string
 	for _, v := range slices.Sorted(maps.Keys(nodes)) {
-		parts = append(parts, fmt.Sprintf("%s on %d nodes", v, nodes[v]))
+		parts = append(parts, v+" on "+plural(nodes[v], "node"))
 	}
 	d.find(Note, "cluster", "the nodes run different versions", strings.Join(parts, ", "), "server_info")
 }
@@ -437,7 +437,7 @@ func (d *doctor) shards() {
 			switch {
 			case p.Leader == "":
 				leaderless = append(leaderless, fmt.Sprint(p.Index))
-			case !p.Whole():
+			case !p.Whole() && !d.explainedByDeadNodes(p):
 				missing = append(missing, fmt.Sprint(p.Index))
 			}
 		}
@@ -453,7 +453,7 @@ func (d *doctor) shards() {
 			d.find(Note, subject, "its shards cannot be split: each holds a single partition", fmt.Sprintf("%d shards, %d partitions", n, t.Partitions), "table double "+t.Name)
 		}
 		if t.Replicas < 3 {
-			d.find(Note, subject, "it does not bear the loss of a node", fmt.Sprintf("%d replicas", t.Replicas), fmt.Sprintf("table replicas %s 3", t.Name))
+			d.find(Note, subject, "it does not bear the loss of a node", plural(t.Replicas, "replica"), fmt.Sprintf("table replicas %s 3", t.Name))
 		}
 	}
 }

@@ -113,7 +113,7 @@ func TestFindings(t *testing.T) {
 		{"one slow sync in a hundred", func(c *Cluster) { tell(c, 3, syncs(396, 400)) }, nil},
 		{"disk not measured", func(c *Cluster) { c.Nodes[1].Metrics = measured(t, end, "process_open_fds 1\n", 0) }, []string{
 			"note|cluster|the latency of disk syncs is not measured|arion_raft_log_sync_seconds: n2"}},
-		{"versions", func(c *Cluster) { c.Nodes[1].Version = "1.1" }, []string{"note|cluster|the nodes run different versions|1.0 on 2 nodes, 1.1 on 1 nodes"}},
+		{"versions", func(c *Cluster) { c.Nodes[1].Version = "1.1" }, []string{"note|cluster|the nodes run different versions|1.0 on 2 nodes, 1.1 on 1 node"}},
 		{"stuck shard", func(c *Cluster) {
 			c.Stuck = []Stuck{{1, 2, "nobody is left"}}
 			c.Nodes[0].Replicas[2].State = arion.ReplicaState_FAILED // a part of the same
@@ -139,7 +139,7 @@ func TestFindings(t *testing.T) {
 				c.Tables[0].Places[i].Followers = c.Tables[0].Places[i].Followers[:1]
 			}
 		}, []string{"warning|table temp|shards miss replicas|2 of 4: shard 0, 1"}},
-		{"few replicas", func(c *Cluster) { c.Tables[0].Replicas = 1 }, []string{"note|table temp|it does not bear the loss of a node|1 replicas"}},
+		{"few replicas", func(c *Cluster) { c.Tables[0].Replicas = 1 }, []string{"note|table temp|it does not bear the loss of a node|1 replica"}},
 		{"failed replicas", func(c *Cluster) {
 			c.Nodes[1].Replicas[0].Error, c.Nodes[1].Replicas[3].Error = "block 7 is damaged", "block 7 is damaged"
 			c.Nodes[1].Replicas[2].State = arion.ReplicaState_LOST

@@ -105,7 +105,7 @@ func (d *describer) leaders(elections []catalog.LeaderEvent) {
 		}
 		if from, to := d.holder(e.TableID, e.Shard, p.Leader), d.holder(e.TableID, e.Shard, e.ReplicaID); from != 0 && to != 0 && from != to {
 			pair := [2]string{d.address(to), d.address(from)}
-			moved[pair] = append(moved[pair], fmt.Sprintf("%d.%d", e.TableID, e.Shard))
+			moved[pair] = append(moved[pair], fmt.Sprintf("%s.%d", d.table(e.TableID), e.Shard))
 		}
 	}
 	for pair, shards := range moved {

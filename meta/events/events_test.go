@@ -45,7 +45,7 @@ func TestTimeline(t *testing.T) {
 		{&catalog.NoteAway{NodeID: 1, UnixSec: 700}, "a stopped answering"},
 		{&catalog.AddReplica{TableID: 1, NodeID: 2, Replaces: 1, Why: catalog.ForRepair}, "users shard 1.0: copying a replica to b (repair: a has been away for 5m0s)"},
 		{&catalog.PromoteReplica{TableID: 1, ReplicaID: 2}, "users shard 1.0: the replica on b has caught up"},
-		{leads(2, 2), "b took over from a as leader of 1.0"},
+		{leads(2, 2), "b took over from a as leader of users.0"},
 		{&catalog.RemoveReplica{TableID: 1, ReplicaID: 1}, "users shard 1.0: removed the replica on a"},
 		{&catalog.NoteAway{NodeID: 1}, "a is back after 5m0s"},
 		{&catalog.SetOption{Name: "replica_repair_delay", Value: int64(time.Minute)}, "cluster replica_repair_delay set to 1m0s"},

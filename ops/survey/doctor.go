@@ -98,7 +98,10 @@ func (c Cluster) askLeader(ctx context.Context, now *ops.Cluster) {
 	}
 	// A leader refuses repair.status while it waits for the first reports of the nodes. A refusal
 	// with advice is another matter: Understood makes that one for an unknown command.
-	_, err := c.MetaCommand(ctx, "repair.status")
+	repairs, err := c.MetaCommand(ctx, "repair.status")
+	if err == nil {
+		now.Repair = ops.RepairOf(repairs)
+	}
 	var notYet *Refusal
 	if errors.As(err, &notYet) && notYet.Try == "" {
 		now.Unreported = notYet.Text
