@@ -122,8 +122,11 @@ func readRun(w http.ResponseWriter, r *http.Request) (req runRequest, words []pa
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&req); err != nil {
 		return req, nil, fmt.Errorf("the request is not the JSON expected: %w", err)
 	}
-	for _, text := range req.Words {
-		words = append(words, parse.Word{Text: text})
+	marker := slices.Index(req.Words, "--literal") // as on the command line, the words after it are only bytes
+	for i, text := range req.Words {
+		if i != marker {
+			words = append(words, parse.Word{Text: text, Literal: marker >= 0 && i > marker})
+		}
 	}
 	if len(words) > 0 {
 		return req, words, nil

@@ -134,7 +134,7 @@ func TestWordsAreTakenLiterally(t *testing.T) {
 
 func TestLiteralWordIsStoredAsItIs(t *testing.T) {
 	s := newSite(t, fakekv.Options{}, unsecured)
-	for _, value := range []string{"--help", "-", "-x", "hex:41", "i64:1"} {
+	for _, value := range []string{"--help", "-", "-x", "hex:41", "i64:1", "--literal"} {
 		a := fetch[runAnswer](s, "run", `{"table": "temp", "words": ["set", "k", "s", "--literal", "`+value+`"]}`)
 		require.Equal(t, command.ExitOK, a.Exit, value)
 		require.Contains(t, string(s.run("get k s", nil).Result), `"`+value+`"`)
