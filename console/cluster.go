@@ -44,6 +44,7 @@ type stepView struct {
 type metaView struct {
 	Address string `json:"address"`
 	Error   string `json:"error"`
+	Leads   bool   `json:"leads"`
 }
 
 type loadView struct {
@@ -57,6 +58,9 @@ type nodeView struct {
 	State   string `json:"state"` // alive, silent or dead
 	Error   string `json:"error"`
 	Version string `json:"version"`
+	Zone    string `json:"zone"`
+	// Started is the Unix second at which its process began, and with it its counts of requests.
+	Started int64 `json:"started"`
 	loadView
 	Failed        *float64 `json:"failed_per_sec"`
 	ReadP99       *float64 `json:"read_p99_ms"`
@@ -79,11 +83,27 @@ type tableView struct {
 	Writable   int    `json:"writable"` // shards with a leader and a majority
 	Replicas   int    `json:"replicas"`
 	Bytes      int64  `json:"bytes"` // of one replica each
+	Records    int64  `json:"estimated_records"`
 	loadView
-	ReadP99  *float64 `json:"read_p99_ms"`
-	WriteP99 *float64 `json:"write_p99_ms"`
-	Delayed  *float64 `json:"delayed_per_sec"` // by throttling
-	Rejected *float64 `json:"rejected_per_sec"`
+	ReadP99  *float64    `json:"read_p99_ms"`
+	WriteP99 *float64    `json:"write_p99_ms"`
+	Delayed  *float64    `json:"delayed_per_sec"` // by throttling
+	Rejected *float64    `json:"rejected_per_sec"`
+	Backup   *backupView `json:"backup,omitempty"`
+}
+
+// backupView is the most recent state of a table that a backup could restore.
+type backupView struct {
+	Plan     string  `json:"plan"`
+	Archived bool    `json:"archived"`
+	Age      float64 `json:"age_seconds"`
+}
+
+func viewOfBackup(b ops.Backed) *backupView {
+	if b.Plan == "" {
+		return nil
+	}
+	return &backupView{Plan: b.Plan, Archived: b.Archived, Age: b.Age.Seconds()}
 }
 
 type jobView struct {
@@ -135,7 +155,7 @@ func viewOf(before, now *ops.Cluster) clusterView {
 		v.State = "limited"
 	}
 	for _, m := range now.Metas {
-		v.Metas = append(v.Metas, metaView{m.Addr, textOf(m.Err)})
+		v.Metas = append(v.Metas, metaView{Address: m.Addr, Error: textOf(m.Err), Leads: m.Addr == now.MetaLeader})
 	}
 	for _, j := range now.Drains {
 		v.Drains = append(v.Drains, jobView{Name: j.Name(), State: j.State, Left: j.Left})
@@ -168,7 +188,8 @@ func nodeViews(before, now *ops.Cluster) []nodeView {
 	for i, n := range now.Nodes {
 		l := loads[i]
 		all = append(all, nodeView{
-			Address: n.Addr, State: n.State(), Error: textOf(n.Err), Version: n.Version, loadView: viewOfLoad(l.Load),
+			Address: n.Addr, State: n.State(), Error: textOf(n.Err), Version: n.Version,
+			Zone: now.Zones[n.Addr], Started: int64(n.Metrics.Sum("process_start_time_seconds")), loadView: viewOfLoad(l.Load),
 			Failed: known(l.Failed), ReadP99: known(1000 * l.ReadP99), WriteP99: known(1000 * l.WriteP99),
 			CPU: known(l.CPU), MemoryBytes: known(l.Memory), FreeBytes: n.Free, CapacityBytes: n.Capacity,
 			Leaders: ops.Leaders(n.Replicas), Replicas: len(n.Replicas),
@@ -184,10 +205,12 @@ func tableViews(before, now *ops.Cluster) []tableView {
 	for _, t := range now.Tables {
 		s := services[t.Name]
 		whole, writable, _ := ops.Health(t.Places)
+		size := sizes[t.ID].Total()
 		all = append(all, tableView{
 			ID: t.ID, Name: t.Name, Partitions: t.Partitions, Shards: len(t.Places), Whole: whole, Writable: writable, Replicas: t.Replicas,
-			Bytes: sizes[t.ID].Total().Bytes, loadView: viewOfLoad(loads[t.Name]), Model: t.Model,
+			Bytes: size.Bytes, Records: size.Records, loadView: viewOfLoad(loads[t.Name]), Model: t.Model,
 			ReadP99: known(1000 * s.ReadP99), WriteP99: known(1000 * s.WriteP99), Delayed: known(s.Delayed), Rejected: known(s.Rejected),
+			Backup: viewOfBackup(ops.BackupOf(now, &t)),
 		})
 	}
 	return all

@@ -83,5 +83,8 @@ func look(ctx context.Context, c survey.Cluster) *ops.Cluster {
 			return limited
 		}
 	}
+	if now.Nodes != nil {
+		c.FindLayout(ctx, now)
+	}
 	return now
 }

@@ -73,7 +73,7 @@ var (
 		cluster events, cluster versions, hot_clients,
 		table list, table show, table partitions, table stat, table rates, hot_keys, slow_log, envs get, envs list,
 		shard list, compact status, cluster info, cluster plan, cluster status, cluster metas, node list, node drain_status, node disk,
-		job list, job show, doctor, ddd_diagnose, server_info, server_stat, help, use, hash, version, key encode, key decode`)
+		backup plans, dup ls, job list, job show, doctor, ddd_diagnose, server_info, server_stat, help, use, hash, version, key encode, key decode`)
 	changing = commands(writeVerbs + `,
 		table create, table drop, table recall, table rename, table double, table replicas, table idempotent, envs set, envs del, envs clear,
 		shard split, shard lead, shard add, shard remove, shard recover, balance, compact start, cluster level, cluster settings,

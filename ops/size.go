@@ -12,6 +12,7 @@ type ShardSize struct {
 	Replicas int
 	Bytes    int64     // of the leader
 	AllBytes int64     // of all replicas
+	Records  int64     // estimated, by the replica that counts most
 	Applied  int64     // index in the raft log that the leader has applied
 	lowest   int64     // the same of the last replica
 	term     int64     // of the leader: a former one may not know yet that it is
@@ -33,6 +34,7 @@ func (p ShardSize) with(n *Node, r *arion.ReplicaReport) ShardSize {
 		p.lowest = r.AppliedIndex
 	}
 	p.Replicas++
+	p.Records = max(p.Records, r.EstimatedRecords)
 	p.AllBytes += r.SizeBytes
 	if leads(r) && r.Term >= p.term {
 		p.Leader, p.Bytes, p.Applied, p.term, p.at = n.Addr, r.SizeBytes, r.AppliedIndex, r.Term, n.At
@@ -48,6 +50,7 @@ type TableSize map[int]ShardSize
 type Total struct {
 	Led, Replicas   int   // shards with a leader; replicas of all
 	Bytes, AllBytes int64 // of the leaders; of all replicas
+	Records         int64 // estimated
 	Lag             int64 // that of the shard that has the most
 }
 
@@ -59,6 +62,7 @@ func (t TableSize) Total() (sum Total) {
 		}
 		sum.Replicas += p.Replicas
 		sum.Bytes += p.Bytes
+		sum.Records += p.Records
 		sum.AllBytes += p.AllBytes
 		sum.Lag = max(sum.Lag, p.Lag())
 	}

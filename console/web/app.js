@@ -11,6 +11,8 @@ import {Table, Create} from './table.js';
 import {Data} from './data.js';
 import {Slow} from './slow.js';
 import {Shell} from './shell.js';
+import {Node} from './node.js';
+import {Copies} from './copies.js';
 
 const pages = {
   '': {title: 'Cluster', page: Cluster},
@@ -19,8 +21,10 @@ const pages = {
   data: {title: 'Data', page: Data},
   changes: {title: 'Changes', page: Changes},
   slow: {title: 'Slow requests', page: Slow},
+  backups: {title: 'Backups', page: Copies},
   shell: {title: 'Shell', page: Shell},
   table: {title: 'Table', page: Table, of: ''},
+  node: {title: 'Node', page: Node, of: ''},
   create: {title: 'New table', page: Create, of: ''},
 };
 

@@ -4,7 +4,7 @@ import {run, usePoll} from './api.js';
 import {Facts, Grid, Meter, change} from './parts.js';
 import {Latest} from './events.js';
 import {Traffic} from './traffic.js';
-import {bytes, clock, count, milliseconds, plural} from './format.js';
+import {bytes, clock, count, estimate, milliseconds, plural} from './format.js';
 
 const signs = {well: '✓', warning: '!', critical: '✕', note: 'i'};
 
@@ -18,7 +18,7 @@ export function Cluster({cluster}) {
       <p class="quiet">As of ${clock(cluster.at)}</p>
     </section>
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
-    ${cluster.known && html`<${Totals} nodes=${nodes} tables=${tables} /><div class="pair"><${Traffic} /><${Latest} /></div>`}
+    ${cluster.known && html`<${Totals} nodes=${nodes} tables=${tables} /><div class="pair"><${Traffic} nodes=${nodes} /><${Latest} /></div>`}
     ${nodes.length > 0 && html`<section><h2>Nodes</h2><${Nodes} nodes=${nodes} findings=${findings} /></section>`}
     ${cluster.known && html`<section><div class="heading"><h2>Tables</h2><p><a href="#/create">Dropped tables</a> <a class="button" href="#/create">New table</a></p></div>
       <${Grid} caption="Tables" search="name" fixed order="whole" empty="There is no table yet." rows=${tables} columns=${[
@@ -28,13 +28,14 @@ export function Cluster({cluster}) {
         {name: 'writes_per_sec', label: 'Writes/s', number: true, show: t => count(t.writes_per_sec)},
         {name: 'scans_per_sec', label: 'Scans/s', number: true, show: t => count(t.scans_per_sec)},
         ...latencies,
-        {name: 'bytes', label: 'Size', number: true, show: t => bytes(t.bytes)},
+        {name: 'estimated_records', label: 'Records', number: true, show: t => estimate(t.estimated_records)},
+        {name: 'bytes', label: 'On disk', number: true, show: t => bytes(t.bytes)},
         {name: 'whole', label: 'Replicas', width: '18%', wide: true, sort: t => t.whole / t.shards, show: health},
       ]} />
     </section>
     <section><h2>Jobs</h2><${Jobs} /></section>`}
     ${metas.length > 0 && html`<section><h2>Meta servers</h2><ul class="plain">${metas.map(m => html`<li key=${m.address}>
-      <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} <span class="quiet">${m.error}</span></li>`)}</ul></section>`}`;
+      <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} ${m.leads && html`<strong>leader</strong>`} <span class="quiet">${m.error}</span></li>`)}</ul></section>`}`;
 }
 
 // OwnTables is the first page of a user with rights on single tables.
@@ -55,19 +56,19 @@ function Totals({nodes, tables}) {
   return html`<${Facts} of=${{
     'Nodes alive': `${nodes.filter(n => n.state !== 'dead').length} of ${nodes.length}`,
     'Reads/s': count(sum(tables, 'reads_per_sec')), 'Writes/s': count(sum(tables, 'writes_per_sec')), 'Errors/s': count(sum(nodes, 'failed_per_sec')),
-    'Worst write p99': milliseconds(over(nodes, 'write_p99_ms', Math.max)), 'Data': bytes(sum(tables, 'bytes')),
+    'Worst write p99': milliseconds(over(nodes, 'write_p99_ms', Math.max)), 'Records': estimate(sum(tables, 'estimated_records')),
   }} />`;
 }
 
-// Findings shows the worst few: one dead node makes a finding for each of its tables.
-function Findings({findings}) {
+// Findings shows the worst few.
+export function Findings({findings}) {
   const [most, setMost] = useState(3);
   return html`<section class="close"><h2 class="unseen">Findings</h2><ol class="findings">${findings.slice(0, most).map(f => html`
     <li key=${f.subject + f.what} class=${f.severity}><${Finding} ...${f} /></li>`)}</ol>
     ${findings.length > most && html`<button class="link" onClick=${() => setMost(Infinity)}>Show all ${findings.length} findings</button>`}</section>`;
 }
 
-const health = t => (t.whole === t.shards ? `all ${t.replicas}` :
+export const health = t => (t.whole === t.shards ? `all ${t.replicas}` :
   html`<strong class=${t.writable < t.shards ? 'critical' : 'warning'}>${t.writable < t.shards ?
     `${t.shards - t.writable} of ${plural(t.shards, 'shard')} take no writes` : `missing in ${t.shards - t.whole} of ${plural(t.shards, 'shard')}`}</strong>`);
 
@@ -87,7 +88,7 @@ function Nodes({nodes, findings}) {
   const markOf = n => (n.state !== 'alive' ? n.state : named.has('node ' + n.address) ? 'troubled' : '');
   const rows = nodes.map(n => ({...n, mark: markOf(n), used: n.capacity_bytes - n.free_bytes})).sort((a, b) => !a.mark - !b.mark);
   return html`<${Grid} caption="Nodes" fixed search="address" rows=${rows} columns=${[
-    {name: 'address', label: 'Node', width: '15%', show: n => html`<a href=${'#/events/' + encodeURIComponent(n.address)}>${n.address}</a><span class="quiet block">${n.version}</span>`},
+    {name: 'address', label: 'Node', width: '15%', show: n => html`<a href=${'#/node/' + encodeURIComponent(n.address)}>${n.address}</a><span class="quiet block">${[n.zone && 'zone ' + n.zone, n.version].filter(Boolean).join(' · ')}</span>`},
     {name: 'state', label: 'State', show: n => html`<span title=${n.error}><${State} state=${n.state} /></span>`},
     {name: 'used', label: 'Disk', width: '11%', sort: n => n.used / n.capacity_bytes, show: n => (n.capacity_bytes ?
       html`<${Meter} used=${n.used} of=${n.capacity_bytes} text=${bytes(n.free_bytes) + ' free'} />` : '–')},

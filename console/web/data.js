@@ -2,7 +2,7 @@
 import {html, useEffect, useState} from './lib/preact.js';
 import {runLine} from './api.js';
 import {agree, Loading, Problem, TableChoice, Tabs} from './parts.js';
-import {bytesOf, clock, day, hex, parseExactly, plural, rawOf, readable, textOf} from './format.js';
+import {bytesOf, clock, day, duration, hex, parseExactly, plural, rawOf, readable, textOf} from './format.js';
 import {models} from './models.js';
 
 const page = 50;
@@ -53,7 +53,8 @@ function Records({table, model, cluster}) {
     <${Problem} text=${problem} />
     ${!found ? !problem && html`<${Loading} />` : html`<div class="split">
       <div>
-        <ul class="records" aria-label="Records">${found.rows.map(r => html`<li><button aria-pressed=${chosen === r} onClick=${() => choose(r)}>
+        <ul class="records" aria-label="Records">${found.rows.map((r, i) => html`<li class=${model.grouped && found.rows[i - 1]?.name[0] === r.name[0] ? 'further' : ''}>
+          <button aria-pressed=${chosen === r} onClick=${() => choose(r)}>${r.expires && html`<span class="life">${duration(Math.max(1, (new Date(r.expires) - Date.now()) / 1000))} left</span>`}
           <b>${r.name[0] || '(empty)'}</b> <span>${r.name[1]}</span><small>${r.value ? readable(r.value).slice(0, 200) : ''}</small></button></li>`)}</ul>
         ${found.more && html`<button onClick=${() => search(found)}>More</button> `}
         <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No record was found.'}</span>

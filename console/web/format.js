@@ -23,6 +23,14 @@ export function count(n) {
   return whole.format(n);
 }
 
+export const estimate = n => (n ? '≈ ' + compact(n) : '–');
+
+// duration gives seconds in their largest whole unit.
+export function duration(seconds) {
+  const [size, unit] = [[86400, 'day'], [3600, 'hour'], [60, 'minute']].find(([size]) => seconds >= 2 * size) ?? [1, 'second'];
+  return plural(Math.ceil(seconds / size), unit);
+}
+
 export const milliseconds = n => (n === null || n === undefined ? '–' : (n < 10 ? n.toFixed(1) : count(n)) + ' ms');
 
 export const clock = t => times.format(new Date(t));

@@ -5,7 +5,7 @@ import {get, run, usePoll} from './api.js';
 import {Grid, Loading, Problem, TableChoice, Tabs} from './parts.js';
 import {bytes, count, plural} from './format.js';
 import {Requests} from './slow.js';
-import {spans} from './traffic.js';
+import {Gap, gapOf, spans} from './traffic.js';
 
 export function Heat({cluster, place: [table = '', shard = '']}) {
   const [span, setSpan] = useState('15 min');
@@ -18,7 +18,7 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
   const rows = data && rowsOf(data.maps, table, kind, zoomed);
   const choose = row => { location.hash = table ? linkTo(table, data.shards.find(s => overlap(s.slots, row.name))?.shard) : linkTo(row.name); };
   return html`
-    <h1>${table ? html`<a href="#/heat">Heat map</a> › ${shard ? html`<a href=${linkTo(table)}>${table}</a> › shard ${shard}` : table}` : 'Heat map'}</h1>
+    <h1>${table ? html`<a href="#/heat">Heat map</a> › ${shard ? html`<a href=${linkTo(table)}>${table}</a> › shard ${nameOf(table, shard)}` : table}` : 'Heat map'}</h1>
     <div class="choices">
       <${TableChoice} page="heat" tables=${cluster.tables} name=${table}><option value="">all tables</option><//>
       <${Tabs} label="Time shown" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} />
@@ -27,7 +27,7 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
     <${Problem} text=${data && error} />
     ${!rows ? html`<${Loading} error=${error} />` : html`
       <div class="card">${rows.list.length === 0 ? html`<p class="quiet">No requests in this time.</p>` :
-        html`<p>${skewOf(rows, table)}</p><${Map} ...${rows} choose=${!shard && choose} />`}</div>
+        html`<p>${skewOf(rows, table)}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} ...${gapOf(cluster.nodes, spans[span])} /></div>
       <${Parts} table=${table} shard=${shard} shards=${zoomed ? [zoomed] : data.shards} />`}`;
 }
 
@@ -164,8 +164,16 @@ function Parts({table, shard, shards}) {
       <section><h2>Slow requests</h2><${Requests} rows=${slow} /></section>`}`;
 }
 
-export const Shards = ({table, shards, more = []}) => html`<${Grid} caption="Shards" rows=${shards} columns=${[
-  {name: 'shard', label: 'Shard', show: s => html`<a href=${linkTo(table, s.shard)}>${s.shard}</a>`}, {name: 'slots', label: 'Slots', show: s => html`<code>${s.slots}</code>`},
+// nameOf gives a shard's name as people type it: users.0 for 4.0.
+export const nameOf = (table, shard) => table + shard.slice(shard.lastIndexOf('.'));
+
+// Shards marks those with fewer than the wanted number of replicas.
+export const Shards = ({table, shards, wanted = 0, more = []}) => html`<${Grid} caption="Shards" rows=${shards.map(s => {
+  const missing = Math.max(0, wanted - s.followers.length - (s.leader ? 1 : 0));
+  return {...s, missing, mark: !s.leader ? 'dead' : missing ? 'troubled' : ''};
+})} columns=${[
+  {name: 'shard', label: 'Shard', show: s => html`<a href=${linkTo(table, s.shard)}>${nameOf(table, s.shard)}</a>`}, {name: 'slots', label: 'Slots', show: s => html`<code>${s.slots}</code>`},
   {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)},
   {name: 'leader', label: 'Leader', wide: true, show: s => s.leader || html`<strong class="critical">none</strong>`},
-  {name: 'followers', label: 'Followers', wide: true, show: s => s.followers.join(', ')}, {name: 'state', label: 'State'}, ...more]} />`;
+  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} missing</strong>`}`},
+  {name: 'state', label: 'State'}, ...more]} />`;

@@ -19,9 +19,9 @@ const openInGo = (table, metas) => `c, err := client.Open(ctx, []string{${metas}
 const records = {
   keys: ['Hash key', 'Sort key'],
   filters: ['Hash key is', 'Hash key contains', 'Sort key begins', 'Value contains'],
-  forms: ['text', 'json', 'hex'], version: 'Version', expires: true,
+  forms: ['text', 'json', 'hex'], version: 'Version', expires: true, grouped: true,
   scan: ([is, contains, prefix, value]) =>
-    'scan' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value),
+    'scan --detailed' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value),
   record: r => ({...r, key: [r.hash_key, r.sort_key].map(rawOf), name: [r.hash_key, r.sort_key].map(readable)}),
   open: (table, metas) => ({Go: openInGo(table, metas), Python: `client = Pegasus([${metas}], ${table})\nyield client.init()`}),
   get: key => ({

@@ -264,6 +264,7 @@ paths:
                       properties:
                         address: {type: string}
                         error: {type: string, description: "empty if it answers"}
+                        leads: {type: boolean}
                   known: {type: boolean, description: the meta servers told of nodes and tables}
                   nodes:
                     type: array
@@ -274,6 +275,8 @@ paths:
                         state: {type: string, description: "alive, silent or dead"}
                         error: {type: string}
                         version: {type: string}
+                        zone: {type: string}
+                        started: {type: integer, description: "Unix second at which its process began; 0 if it is not known"}
                         reads_per_sec: {type: [number, "null"]}
                         writes_per_sec: {type: [number, "null"]}
                         scans_per_sec: {type: [number, "null"]}
@@ -300,6 +303,14 @@ paths:
                         writable: {type: integer, description: "shards with a leader and a majority"}
                         replicas: {type: integer}
                         bytes: {type: integer, description: "of one replica"}
+                        estimated_records: {type: integer}
+                        backup:
+                          type: object
+                          description: The most recent state that a backup plan could restore; absent if there is none.
+                          properties:
+                            plan: {type: string}
+                            archived: {type: boolean, description: the archive of changes continues the backup}
+                            age_seconds: {type: number}
                         reads_per_sec: {type: [number, "null"]}
                         writes_per_sec: {type: [number, "null"]}
                         scans_per_sec: {type: [number, "null"]}
@@ -383,8 +394,8 @@ paths:
         carried out when the same request comes with confirm. Events, slow requests, hot keys, jobs and
         records are all had this way; docs/reference/commands.md lists the commands. A command that fails
         still has the status 200, so look at exit. Words are read as the shell reads them: --help is a
-        flag, - is an empty input, and hex:41 is one byte. Put the word --literal before each word that
-        comes from elsewhere. Programs that work with records are better served by /tables.
+        flag, - is an empty input, and hex:41 is one byte. The words after the word --literal are taken
+        as they are. Programs that work with records are better served by /tables.
       requestBody:
         content:
           application/json:

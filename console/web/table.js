@@ -2,10 +2,11 @@
 import {html, useState} from './lib/preact.js';
 import {get, run, usePoll} from './api.js';
 import {change, Facts, Grid, Loading, Problem} from './parts.js';
-import {bytes, count, milliseconds, plural} from './format.js';
+import {bytes, count, estimate, milliseconds, plural} from './format.js';
 import {Latest} from './events.js';
 import {Traffic} from './traffic.js';
 import {Shards} from './heat.js';
+import {Findings, health} from './cluster.js';
 
 export function Table({cluster, place: [name]}) {
   const table = cluster.tables.find(t => t.name === name);
@@ -15,20 +16,23 @@ export function Table({cluster, place: [name]}) {
   }, 10);
   if (!table) return html`<h1>${name}</h1><p>There is no such table. <a href="#/">All tables</a></p>`;
   const path = encodeURIComponent(name), refusal = cluster.may_change;
+  const findings = cluster.findings.filter(f => f.subject === 'table ' + name || table.whole < table.shards && f.severity === 'critical');
   const drop = () => change(['table', 'drop', name]).then(done => { if (done) location.hash = '#/'; });
   return html`
     <div class="heading"><h1>${name} <small>${table.model} · ${plural(table.replicas, 'replica')} · ${plural(table.partitions, 'partition')}</small></h1>
       <p><a class="button" href=${'#/data/' + path}>Records</a> <a class="button" href=${'#/changes/' + path}>Changes</a> <a class="button" href=${'#/heat/' + path}>Heat map</a></p></div>
+    ${table.whole < table.shards && html`<p class="problem" role="alert">Replicas: ${health(table)}</p>`}
+    ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
     <${Facts} of=${{
       'Reads/s': count(table.reads_per_sec), 'Writes/s': count(table.writes_per_sec), 'Read p99': milliseconds(table.read_p99_ms), 'Write p99': milliseconds(table.write_p99_ms),
       'Throttled/s': html`<span title=${`${count(table.delayed_per_sec)} delayed, ${count(table.rejected_per_sec)} rejected`}>${count(table.delayed_per_sec === null ? null : table.delayed_per_sec + table.rejected_per_sec)}</span>`,
-      'Data': bytes(table.bytes),
+      'Records': html`<span title=${bytes(table.bytes) + ' on disk for each replica'}>${estimate(table.estimated_records)}</span>`,
     }} />
-    <div class="pair"><${Traffic} table=${name} /><${Latest} subject=${name} /></div>
+    <div class="pair"><${Traffic} table=${name} nodes=${cluster.nodes} /><${Latest} subject=${name} /></div>
     <${Problem} text=${data && error} />
     ${!data ? html`<${Loading} error=${error} />` : html`
-      <section><h2>Shards</h2><p class="quiet">What is stored together, and moves and splits as one.</p>
-        <${Shards} table=${name} shards=${data.shards} more=${refusal ? [] : [{name: 'act', label: '', show: s => html`<button onClick=${() => change(['shard', 'split', s.shard]).then(refresh)}>Split</button>`}]} /></section>
+      <section><h2>Shards</h2><p class="quiet">A shard holds a share of the table's hash keys, and is replicated, moved and split as one.</p>
+        <${Shards} table=${name} shards=${data.shards} wanted=${table.replicas} more=${refusal ? [] : [{name: 'act', label: '', show: s => html`<button onClick=${() => change(['shard', 'split', s.shard]).then(refresh)}>Split</button>`}]} /></section>
       <section><h2>Settings</h2><${Settings} ...${data} name=${name} refusal=${refusal} refresh=${refresh} /></section>
       <section><h2>Drop the table</h2>${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p><button class="danger" onClick=${drop}>Drop …</button></p>`}</section>`}`;
 }
@@ -55,7 +59,7 @@ function Value({name, value, form, table, refresh, ...rest}) {
     }
   };
   return html`<form class="value" onSubmit=${save}><input aria-label=${name} title=${form} placeholder=${rest.default || 'not set'} value=${edited ?? value ?? ''} onInput=${e => setEdited(e.target.value)} />
-    ${edited !== null && edited !== (value ?? '') && html`<button class="main">Save …</button><span class="quiet block">${form}</span>`}</form>`;
+    ${edited !== null && edited !== (value ?? '') && html`<button class="main">Save …</button>`}<span class="quiet block form">${form}</span></form>`;
 }
 
 export function Create({cluster}) {
@@ -70,8 +74,8 @@ export function Create({cluster}) {
   return html`<h1>New table</h1>
     ${cluster.may_change ? html`<p>${cluster.may_change}</p>` : html`<form class="fields" onSubmit=${make}>
       <label>Name <input required autofocus autocomplete="off" value=${name} onInput=${e => setName(e.target.value)} /></label>
-      <label>Model <select value=${model} onChange=${e => setModel(e.target.value)}><option value="records">records, for Pegasus clients</option><option value="ordered">ordered, for Oxia clients</option><option value="bins">bins, for Aerospike clients</option></select></label>
-      <label>Replicas <input type="number" min="1" max="5" value=${replicas} onInput=${e => setReplicas(e.target.value)} /><small>With three the table bears the loss of a node.</small></label>
+      <label>Model <select value=${model} onChange=${e => setModel(e.target.value)}><option value="records">records: bytes under a hash key and a sort key</option><option value="ordered">ordered: keys in order, locks and sessions</option><option value="bins">bins: records of named, typed fields</option></select></label>
+      <label>Replicas <input type="number" min="1" max="5" value=${replicas} onInput=${e => setReplicas(e.target.value)} /><small>With three the table survives the loss of a node.</small></label>
       <p><button class="main">Create …</button></p></form>`}
     ${dropped.data && html`<section><h2>Dropped tables</h2><${Grid} caption="Dropped tables" empty="No table can be recalled." rows=${dropped.data.rows.map(t => ({...t, key: t.table_id}))} columns=${[
       {name: 'table', label: 'Table', show: t => t.table}, {name: 'table_id', label: 'Number'},

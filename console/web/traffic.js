@@ -6,14 +6,48 @@ import {clock, compact, count} from './format.js';
 
 export const spans = {'15 min': 15, '1 h': 60, '6 h': 360, '24 h': 1440};
 
-export function Traffic({table = ''}) {
+export function Traffic({table = '', nodes}) {
   const [span, setSpan] = useState('15 min');
   const {data, error} = usePoll(async () => seriesOf(await get(`heat?minutes=${spans[span]}&table=${encodeURIComponent(table)}`)), 20, [span]);
+  const gap = gapOf(nodes, spans[span]);
   return html`<section class="card">
     <div class="heading"><h2>Requests per second</h2><${Tabs} label="Time shown" names=${Object.keys(spans)} chosen=${span} choose=${setSpan} /></div>
     <div class="window chart">${!data ? html`<${Loading} error=${error} />` :
-      data.length ? html`<${Chart} series=${data} />` : html`<p class="quiet">No requests in this time.</p>`}</div>
+      data.length ? html`<${Chart} series=${data} gap=${gap.until} />` : html`<p class="quiet">${gap.until ? 'No requests are on record.' : 'No requests in this time.'}</p>`}</div>
+    <${Gap} ...${gap} />
   </section>`;
+}
+
+// gapOf tells up to which second the history is incomplete, and why. Each node counts the requests
+// that it serves in its own memory, so the counts of a node that is away or has restarted are missing.
+export function gapOf(nodes, minutes) {
+  const away = nodes.filter(n => n.state !== 'alive');
+  if (away.length) return {until: Infinity, why: `Incomplete: the requests that ${away.map(n => n.address).join(', ')} served are missing.`};
+  const newest = nodes.reduce((a, b) => (b.started > a.started ? b : a), {started: 0});
+  if (newest.started < Date.now() / 1000 - 60 * minutes) return {};
+  return {until: newest.started, why: `Incomplete before ${clock(newest.started * 1000)}, when ${newest.address} started counting.`};
+}
+
+export const Gap = ({why}) => why && html`<p class="gap">${why}</p>`;
+
+// shade hatches a chart up to a second.
+function shade(plot, until) {
+  const {ctx, bbox: {left, top, width, height}} = plot;
+  const end = until >= plot.scales.x.max ? left + width : plot.valToPos(until, 'x', true);
+  if (!(end > left)) return;
+  ctx.save();
+  ctx.beginPath();
+  ctx.rect(left, top, end - left, height);
+  ctx.clip();
+  ctx.beginPath();
+  for (let x = left - height; x < end; x += 12 * devicePixelRatio) {
+    ctx.moveTo(x, top + height);
+    ctx.lineTo(x + height, top);
+  }
+  Object.assign(ctx, {strokeStyle: '#8885', lineWidth: 1});
+  ctx.setLineDash([]);
+  ctx.stroke();
+  ctx.restore();
 }
 
 // seriesOf gives times, reads and writes. The last column is still being counted.
@@ -30,7 +64,7 @@ function seriesOf({maps, now}) {
 const lines = [{label: 'Reads', stroke: '#17998b', fill: '#17998b22'}, {label: 'Writes', stroke: '#c9741a', dash: [6, 3]}];
 const legendHeight = 32;
 
-function Chart({series}) {
+function Chart({series, gap}) {
   const box = useRef();
   useEffect(() => {
     const parent = box.current;
@@ -40,6 +74,7 @@ function Chart({series}) {
     const minute = t => clock(t * 1000).slice(0, 5);
     const plot = new uPlot({
       ...size(),
+      hooks: {draw: [drawn => shade(drawn, gap)]},
       scales: {y: {range: (_, least, most) => [0, Math.max(1, most * 1.1)]}},
       axes: [{...axis, size: 26, space: 70, values: (_, all) => all.map(minute)}, {...axis, size: 44, values: (_, all) => all.map(compact)}],
       series: [{value: (_, t) => minute(t ?? series[0].at(-1))},
@@ -50,6 +85,6 @@ function Chart({series}) {
     const theme = matchMedia('(prefers-color-scheme: dark)');
     theme.onchange = () => plot.redraw();
     return () => { theme.onchange = null; resized.disconnect(); plot.destroy(); };
-  }, [series]);
+  }, [series, gap]);
   return html`<div ref=${box} role="img" aria-label=${`At most ${count(Math.max(...series[1]))} reads and ${count(Math.max(...series[2]))} writes per second`}></div>`;
 }

@@ -59,7 +59,10 @@ func tableOf(t *admin.Table) ops.Table {
 	out := ops.Table{ID: t.ID, Name: t.Name, Model: cmp.Or(t.Envs[setting.ModelName], "records"), Partitions: t.Partitions, Replicas: t.Replicas}
 	if v, _ := setting.Parse(t.Envs); v.Changes.Keep == 0 { // what does not parse is not in force
 		out.IdleArchive = v.Changes.Archive
+	} else {
+		out.Archive = v.Changes.Archive
 	}
+	out.Created = t.Created
 	all, _ := setting.ParseDuplications(t.Envs[setting.DuplicateTo]) // most tables have none
 	for _, d := range all {
 		if d.Paused {

@@ -181,7 +181,7 @@ func TestPages(t *testing.T) {
 	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), []byte("name"), []byte(`{"first":"Ada"}`)))
 	for _, page := range []struct{ at, shows string }{
 		{"", "created with"}, {"events", "joined"}, {"heat", "Hottest keys"}, {"heat/users/1.0", "Busiest clients"}, {"table/users", "default_ttl"}, {"create", "Replicas"},
-		{"data/users", "ada"}, {"changes/users", "keeps no changes"}, {"slow", "The last requests"}, {"shell/doctor", "Tab completes"},
+		{"data/users", "ada"}, {"changes/users", "keeps no changes"}, {"backups", "everything"}, {"node/" + s.cluster.Addr(s.cluster.Replicas()[0]), "users.0"}, {"slow", "The last requests"}, {"shell/doctor", "Tab completes"},
 	} {
 		s.open(page.at)
 		s.shows(page.shows)
@@ -191,7 +191,7 @@ func TestPages(t *testing.T) {
 		}{{390, "light"}, {800, "dark"}, {1400, "light"}} {
 			s.do(chromedp.EmulateViewport(look.width, 900), prefer(look.theme))
 			s.do(chromedp.Poll[chromedp.Void]("document.getAnimations().length === 0"))
-			name := fmt.Sprintf("%s-%d", strings.ReplaceAll("page/"+page.at, "/", "-"), look.width)
+			name := fmt.Sprintf("%s-%d", strings.NewReplacer("/", "-", ":", "-").Replace("page/"+page.at), look.width)
 			require.Empty(t, evaluate[string](s, tooWide), "%s is wider than its window", name)
 			s.accessible()
 			s.keep(name)
@@ -234,13 +234,25 @@ func TestHotKey(t *testing.T) {
 func TestDeadNode(t *testing.T) {
 	s := newStage(t)
 	s.table("users")
+	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), nil, nil))
 	dead := s.cluster.Replicas()[0]
 	s.cluster.Stop(dead)
 	s.open("")
 	s.shows("Act now: node " + s.cluster.Addr(dead) + " is not alive")
 	s.shows(s.cluster.Addr(dead) + " stopped answering")
+	s.shows("All data can be read and written without it. Replicas are missing in users")
+	s.shows("Incomplete: the requests that " + s.cluster.Addr(dead) + " served are missing")
 	s.accessible()
 	s.keep("dead-node")
+	for _, page := range []struct{ name, at, shows string }{
+		{"table", "table/users", "1 replica missing"}, {"node", "node/" + s.cluster.Addr(dead), "it is not alive"}, {"heat", "heat", "Incomplete"},
+	} {
+		s.open(page.at)
+		s.shows(page.shows)
+		s.accessible()
+		s.keep("dead-node-" + page.name)
+	}
+	s.open("")
 	s.do(chromedp.Click(`//a[normalize-space()="node list -d"]`))
 	s.do(chromedp.SendKeys(`//input[@aria-label="Command"]`, "\r"))
 	s.shows("3 nodes, 2 alive")

@@ -1,0 +1,47 @@
+// Backups and duplications: how much of each table would be lost if this cluster were lost now?
+import {html} from './lib/preact.js';
+import {run, usePoll} from './api.js';
+import {Grid, Loading, Problem} from './parts.js';
+import {bytes, clock, day, duration} from './format.js';
+
+export function Copies({cluster: {tables}}) {
+  const {data, error} = usePoll(async () => {
+    const [plans, duplications] = await Promise.all([run(['backup', 'plans']).catch(refused), run(['dup', 'ls']).catch(refused)]);
+    return {plans, duplications};
+  }, 10);
+  if (!data) return html`<h1>Backups and duplications</h1><${Loading} error=${error} />`;
+  const {plans, duplications} = data;
+  return html`<h1>Backups and duplications</h1>
+    <${Problem} text=${error} />
+    <section><h2>If this cluster were lost now</h2>
+      <${Grid} caption="What would be lost" search="name" empty="There is no table yet." rows=${tables.map(t => lossOf(t, duplications.rows))} columns=${[
+        {name: 'name', label: 'Table', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
+        {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : html`<strong class="critical">everything</strong>`)},
+        {name: 'by', label: 'The rest is in', wide: true, show: t => t.by || 'no backup plan and no duplication'},
+      ]} />
+      <p class="quiet">This counts the last complete backup of each plan, archives of changes, and duplications that follow. It assumes that they are kept outside the cluster.</p></section>
+    <section><h2>Backup plans</h2><${Problem} text=${plans.refused} />
+      <${Grid} caption="Backup plans" empty="There is no plan. The shell's backup create makes one." rows=${plans.rows} columns=${[
+        {name: 'plan', label: 'Plan'}, {name: 'to', label: 'Place', wide: true}, {name: 'tables', label: 'Tables'}, {name: 'every', label: 'Every', show: p => p.every ?? 'once'},
+        {name: 'ended', label: 'Last run', wide: true, show: p => (p.ended ? `${day(p.ended)}, ${clock(p.ended)}` : 'never')},
+        {name: 'bytes', label: 'Size', number: true, show: p => bytes(p.bytes)}, {name: 'state', label: 'State', wide: true},
+      ]} /></section>
+    <section><h2>Duplications</h2><${Problem} text=${duplications.refused} />
+      <${Grid} caption="Duplications" empty="No table is duplicated. The shell's dup add starts that." rows=${duplications.rows.map(d => ({...d, key: d.table + d.to + d.as}))} columns=${[
+        {name: 'table', label: 'Table'}, {name: 'to', label: 'To', wide: true}, {name: 'as', label: 'Name there'}, {name: 'state', label: 'State'},
+        {name: 'behind_seconds', label: 'Behind', number: true, show: d => (d.behind_seconds === null ? '–' : duration(d.behind_seconds))},
+        {name: 'trouble', label: 'Trouble', wide: true},
+      ]} /></section>`;
+}
+
+const refused = error => ({rows: [], refused: error.message});
+
+// lossOf gives the most recent copy of a table: its age in seconds, and where it is.
+function lossOf(table, duplications) {
+  const copies = duplications.filter(d => d.table === table.name && d.state === 'follows' && !d.trouble && d.behind_seconds !== null)
+    .map(d => ({seconds: Math.max(1, d.behind_seconds), by: 'the cluster at ' + d.to}));
+  const {backup} = table;
+  if (backup) copies.push({seconds: backup.age_seconds, by: `the backups of plan ${backup.plan}${backup.archived ? ', and the archive of changes' : ''}`});
+  const best = copies.sort((a, b) => a.seconds - b.seconds)[0] ?? {seconds: Infinity, mark: 'troubled'};
+  return {name: table.name, ...best};
+}

@@ -1,0 +1,50 @@
+package ops
+
+import (
+	"slices"
+	"time"
+)
+
+// Backed says how recent a state of a table its backups could restore. The zero value means none.
+type Backed struct {
+	Plan     string // whose last complete backup has the table
+	Archived bool   // the archive of its changes continues that backup
+	Age      time.Duration
+}
+
+// BackupOf returns the most recent backup of a table, judging by the plans and by its present name.
+func BackupOf(now *Cluster, t *Table) (best Backed) {
+	archiveLag, lagKnown := archiveLag(now.Nodes)
+	unprotected := false
+	for _, u := range now.Unprotected {
+		unprotected = unprotected || u.Table == t.Name
+	}
+	for _, p := range now.Backups {
+		began := time.Unix(p.Last.Whole, 0)
+		covers := len(p.Tables) == 0 || slices.Contains(p.Tables, t.Name) && !slices.Contains(p.Last.Missing, t.Name)
+		if p.Last.Whole == 0 || !covers || began.Before(t.Created) {
+			continue
+		}
+		b := Backed{Plan: p.Name, Age: max(now.At.Sub(began), time.Second)}
+		if t.Archive == p.To && lagKnown && !unprotected {
+			b.Archived, b.Age = true, min(b.Age, archiveLag)
+		}
+		if best.Plan == "" || b.Age < best.Age {
+			best = b
+		}
+	}
+	return best
+}
+
+// archiveLag returns the age of the oldest change that is not archived, and at least a second. It is
+// known only if every living node has reported.
+func archiveLag(nodes []*Node) (lag time.Duration, known bool) {
+	lag = time.Second
+	for _, n := range nodes {
+		if n.Alive && n.Metrics.At.IsZero() {
+			return 0, false
+		}
+		lag = max(lag, time.Duration(n.Metrics.Sum("arion_replica_archive_behind_seconds")*float64(time.Second)))
+	}
+	return lag, true
+}
