@@ -275,6 +275,14 @@ type Stats struct {
 	SizeBytes uint64
 	// EstimatedKeys may be far off after many overwrites and deletions.
 	EstimatedKeys uint64
+	// LiveBytes estimates the part of SizeBytes that is not expired, deleted, overwritten or foreign.
+	LiveBytes uint64
+	// EstimatedRecords leaves out such records, and internal keys. An overwrite counts as a new
+	// record until it is flushed.
+	EstimatedRecords uint64
+	// ExpiresIn is how many seconds the clock must advance until enough records have expired to be
+	// compacted away, or 0. Only SetClock moves it, so the owner of an idle engine must see to that.
+	ExpiresIn uint32
 	// MemtableBytes is memory of writes not yet flushed, MemtableKeys their count.
 	MemtableBytes uint64
 	MemtableKeys  uint64
@@ -292,6 +300,8 @@ type Stats struct {
 	// WriteDelayed and WriteStopped tell that Apply is throttled or blocked.
 	WriteDelayed bool
 	WriteStopped bool
+	// WriteBytesPerSec, unless 0, asks writers to keep below that rate until compactions catch up.
+	WriteBytesPerSec uint64
 	// OpenIters counts iterators not yet closed.
 	OpenIters int
 	// BackgroundError is the error that stopped background work, or nil. Writes

@@ -4,34 +4,33 @@ package rocks
 import "C"
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 )
 
-// Compact implements engine.Engine. The call into C may last for minutes, and Close has to wait for
-// it. RocksDB polls a flag meanwhile, which is set when either ctx ends or Close begins.
+// Compact implements engine.Engine. It may last for minutes, and Close has to wait for it, so it is
+// cancelled when either ctx ends or Close begins.
 func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
-	if err := ctx.Err(); err != nil { // the flag below is set by another goroutine, perhaps too late
+	if err := ctx.Err(); err != nil { // the work is cancelled by another goroutine, perhaps too late
 		return err
 	}
 	if err := s.enter(); err != nil {
 		return err
 	}
 	defer s.leave()
-	f := &cancelFlag{c: C.arion_flag_new()}
-	defer f.free()
-	defer context.AfterFunc(ctx, f.set)()
-	defer context.AfterFunc(s.life, f.set)()
-
-	compact := s.compactRange
-	if o.Gradual {
-		compact = s.compactGradually
+	if o.To == nil {
+		o.To = engine.InternalPrefix
 	}
-	err := compact(o, f)
+	both, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.life, cancel)()
+	err := s.compactInTurn(both, o)
 	switch {
 	case !errors.Is(err, errCancelled):
 		return err
@@ -42,12 +41,33 @@ func (s *store) Compact(ctx context.Context, o engine.CompactOptions) error {
 	}
 }
 
-func (s *store) compactRange(o engine.CompactOptions, f *cancelFlag) error {
-	to := o.To
-	if to == nil {
-		to = engine.InternalPrefix
+// compactInTurn waits for an earlier call of Compact to end, and then does the work.
+func (s *store) compactInTurn(ctx context.Context, o engine.CompactOptions) error {
+	select {
+	case s.compacting <- struct{}{}:
+		defer func() { <-s.compacting }()
+	case <-ctx.Done():
+		return errCancelled
 	}
-	err := s.take("compact", C.arion_compact(s.c, ptr(o.From), C.size_t(len(o.From)), ptr(to), C.size_t(len(to)),
+	if o.Gradual {
+		defer s.compactor.pause()()
+		f := &cancelFlag{c: C.arion_flag_new()}
+		defer f.free()
+		defer context.AfterFunc(ctx, f.set)()
+		return s.compactGradually(o, f)
+	}
+	if err := s.take("flush", C.arion_flush(s.c, 1)); err != nil {
+		return err
+	}
+	if bytes.Compare(o.From, o.To) >= 0 {
+		return nil
+	}
+	return s.compactor.order(ctx, o.From, o.To, o.Bottom != setting.BottomSkip)
+}
+
+// compactRange leaves the work to RocksDB, which merges one level after the other into the next.
+func (s *store) compactRange(o engine.CompactOptions, f *cancelFlag) error {
+	err := s.take("compact", C.arion_compact(s.c, ptr(o.From), C.size_t(len(o.From)), ptr(o.To), C.size_t(len(o.To)),
 		C.int(o.Bottom), f.c))
 	if errors.Is(err, engine.ErrNoSpace) {
 		s.awaitCleanup()
@@ -71,7 +91,7 @@ const (
 	piecesPerTable = 8
 )
 
-// compactGradually first tries the usual way in the smallest steps that it has, which is all that is
+// compactGradually first tries RocksDB's way in the smallest steps that it has, which is all that is
 // needed if few records survive. If that lacks room, the levels are merged piece by piece.
 func (s *store) compactGradually(o engine.CompactOptions, f *cancelFlag) error {
 	tableBytes := s.opener.cfg.TableBytes
@@ -80,7 +100,6 @@ func (s *store) compactGradually(o engine.CompactOptions, f *cancelFlag) error {
 	}
 	defer func() { _ = s.limitCompactions(usualCompactionTables * tableBytes) }() // the lower limit only costs time
 
-	s.awaitCleanup() // one that RocksDB has begun may have taken the room
 	err := s.compactRange(o, f)
 	if !errors.Is(err, engine.ErrNoSpace) {
 		return err

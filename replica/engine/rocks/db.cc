@@ -43,10 +43,16 @@ void arion_set_clock(arion_db* d, uint32_t sec) {
   d->filter->clock.store(sec, std::memory_order_release);
 }
 
+arion_state arion_get_state(arion_db* d) {
+  const uint64_t owned = d->filter->owned.load();
+  return {d->reads.load(), d->filter->clock.load(), static_cast<uint32_t>(owned), static_cast<uint32_t>(owned >> 32)};
+}
+
 arion_result arion_background_error(arion_db* d) { return Result(d->errors->Get()); }
 
 arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only) {
   const arion::MemoryOnly memory(memory_only != 0);
+  d->CountReads(1);
   PinnableSlice value;
   const Status s = d->db->Get(d->Reads(), d->db->DefaultColumnFamily(), View(key, key_len), &value);
   if (memory.Missed()) return NotInMemory();
@@ -141,10 +147,6 @@ arion_result arion_limit_compactions(arion_db* d, uint64_t input_bytes) {
   return Result(d->db->SetOptions({{"max_compaction_bytes", std::to_string(input_bytes)}}));
 }
 
-arion_result arion_reconsider(arion_db* d, uint64_t periodic_compaction_sec) {
-  return Result(d->db->SetOptions({{"periodic_compaction_seconds", std::to_string(periodic_compaction_sec)}}));
-}
-
 arion_result arion_tune(arion_db* d, const char* options, size_t len, int fill_cache) {
   std::unordered_map<std::string, std::string> map;
   Status s = rocksdb::StringToMap(std::string(options, len), &map);
@@ -163,6 +165,10 @@ uint64_t arion_active_memtable_bytes(arion_db* d) {
   return IntProperty(d->db.get(), DB::Properties::kCurSizeActiveMemTable);
 }
 
+uint64_t arion_active_memtable_entries(arion_db* d) {
+  return IntProperty(d->db.get(), DB::Properties::kNumEntriesActiveMemTable);
+}
+
 uint64_t arion_active_memtable_deletes(arion_db* d) {
   return IntProperty(d->db.get(), DB::Properties::kNumDeletesActiveMemTable);
 }
@@ -175,8 +181,6 @@ uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const cha
   return range.start.compare(range.limit) < 0 && d->db->GetApproximateSizes(&range, 1, &size).ok() ? size : 0;
 }
 
-int arion_has_tables(arion_db* d) { return IntProperty(d->db.get(), DB::Properties::kLiveSstFilesSize) > 0; }
-
 void arion_get_stats(arion_db* d, arion_stats* out) {
   using P = DB::Properties;
   DB* db = d->db.get();
@@ -188,7 +192,7 @@ void arion_get_stats(arion_db* d, arion_stats* out) {
   out->table_files = 0;
   for (int level = 0; level < db->NumberLevels(); level++) out->table_files += FilesAt(db, level);
   out->table_reader_bytes = IntProperty(db, P::kEstimateTableReadersMem);
-  out->pending_compaction_bytes = IntProperty(db, P::kEstimatePendingCompactionBytes);
+  out->unflushed_records = d->unflushed_records->load();
   out->running_compactions = IntProperty(db, P::kNumRunningCompactions);
   out->running_flushes = IntProperty(db, P::kNumRunningFlushes);
   out->filter_dropped = d->filter->dropped.load(std::memory_order_relaxed);

@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 
 #include "filter.h"
 #include "library.h"
@@ -31,12 +32,13 @@ class ErrorKeeper final : public rocksdb::EventListener {
   rocksdb::Status status_;
 };
 
-// Tells Go that memtables are about to become durable.
+// Tells Go that memtables are about to become durable, and that they have.
 class FlushHook final : public rocksdb::EventListener {
  public:
   explicit FlushHook(uintptr_t hook) : hook_(hook) {}
   const char* Name() const override { return "arion.FlushHook"; }
   void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override { arion_before_flush(hook_); }
+  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override { arion_after_flush(hook_); }
 
  private:
   const uintptr_t hook_;
@@ -51,7 +53,15 @@ struct arion_db {
   std::shared_ptr<arion::FilterState> filter = std::make_shared<arion::FilterState>();
   std::shared_ptr<ErrorKeeper> errors = std::make_shared<ErrorKeeper>();
   std::shared_ptr<rocksdb::WriteBufferManager> budget;
+  std::shared_ptr<std::atomic<int64_t>> unflushed_records = std::make_shared<std::atomic<int64_t>>(0);
   std::atomic<bool> fill_cache{true};
+  alignas(64) std::atomic<uint64_t> reads{0};
+
+  // Threads add their lookups in lots, to whichever database they read last. That is right on average.
+  void CountReads(size_t n) {
+    thread_local size_t uncounted = 0;
+    if ((uncounted += n) >= 64) reads.fetch_add(std::exchange(uncounted, 0), std::memory_order_relaxed);
+  }
 
   rocksdb::ReadOptions Reads() const {
     // By default each thread counts its comparisons and steps for a profile that nobody reads.

@@ -29,7 +29,7 @@ func testManyDeletes(t *testing.T, flushed bool) {
 		b.Delete(fillKey(i))
 	}
 	require.NoError(t, s.Apply(&b))
-	s.flushDeletes()
+	s.flushIfDue(new(unflushed), time.Now())
 	require.Eventually(t, func() bool {
 		stats := s.Stats()
 		return stats.MemtableKeys == 0 && stats.SizeBytes < 4<<10
@@ -37,6 +37,6 @@ func testManyDeletes(t *testing.T, flushed bool) {
 	require.Len(t, keysIn(t, s, engine.IterOptions{Upper: bytes.Clone(engine.InternalPrefix)}), 1)
 
 	require.NoError(t, s.Apply(putsOf("few")))
-	s.flushDeletes()
+	s.flushIfDue(new(unflushed), time.Now())
 	require.EqualValues(t, 1, s.Stats().MemtableKeys)
 }

@@ -4,6 +4,8 @@
 // per page of rows, batch or multi-get. The compaction filter and the prefix extractor
 // are C++, too. Nothing there calls back into Go, except for hook.go.
 //
+// RocksDB starts no compaction by itself. Package lsm plans them, and compactor.go runs them.
+//
 // Why what survives a crash is a prefix of the Apply order: a database has one
 // column family and no write-ahead log, writes go into one memtable at a time,
 // and RocksDB commits flushed memtables to its manifest in the order they were

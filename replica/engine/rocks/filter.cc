@@ -15,11 +15,6 @@ constexpr char kForeign = '\x80';
 constexpr char kExact = '\x40';
 constexpr size_t kExpireOffset = 1;
 
-// engine.InternalPrefix.
-bool IsInternal(const Slice& key) {
-  return key.starts_with(Slice("\xff\xff\xff\xff", 4));
-}
-
 // engine.IndexPrefix, engine.TxnPrefix and engine.IndexedLen.
 constexpr size_t kIndexPrefixLen = 5;
 constexpr size_t kIndexedLen = 22;
@@ -141,18 +136,27 @@ class LogPartitioners final : public rocksdb::SstPartitionerFactory {
 
 }  // namespace
 
+bool IsInternal(const Slice& key) { return key.starts_with(Slice("\xff\xff\xff\xff", 4)); }
+
+uint32_t ExpiryOf(const Slice& key, const Slice& value) {
+  if ((IsInternal(key) && !IsAttached(key)) || value.size() < kHeaderLen || (value[0] & ~(kForeign | kExact)) != kFormat) return 0;
+  return BigEndian32(value.data() + kExpireOffset);
+}
+
+uint32_t SlotOf(const Slice& full) {
+  Slice key = full;
+  if (IsAttached(key) && key.size() > kIndexPrefixLen + kIndexedLen) key.remove_prefix(key.size() - kIndexedLen);
+  return key.size() < 2 || IsInternal(key) ? kNoSlot : BigEndian16(key.data());
+}
+
 bool FilterDrops(const Slice& key, const Slice& value, uint32_t clock) {
-  if ((IsInternal(key) && !IsAttached(key)) || value.size() < kHeaderLen || (value[0] & ~(kForeign | kExact)) != kFormat) return false;
-  const uint32_t expire = BigEndian32(value.data() + kExpireOffset);
+  const uint32_t expire = ExpiryOf(key, value);
   return expire > 0 && expire < clock;
 }
 
-bool FilterForeign(const Slice& full, uint32_t from, uint32_t to) {
-  Slice key = full;
-  if (IsAttached(key) && key.size() > kIndexPrefixLen + kIndexedLen) key.remove_prefix(key.size() - kIndexedLen);
-  if (to == 0 || key.size() < 2 || IsInternal(key)) return false;
-  const uint32_t slot = BigEndian16(key.data());
-  return slot < from || slot >= to;
+bool FilterForeign(const Slice& key, uint32_t from, uint32_t to) {
+  const uint32_t slot = SlotOf(key);
+  return to != 0 && slot != kNoSlot && (slot < from || slot >= to);
 }
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> NewFilterFactory(std::shared_ptr<FilterState> state) {

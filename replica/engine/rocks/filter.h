@@ -22,6 +22,16 @@ struct FilterState {
   std::atomic<uint64_t> dropped{0};
 };
 
+// Whether a key begins with engine.InternalPrefix.
+bool IsInternal(const rocksdb::Slice& key);
+
+// The second after which a row may be discarded, or 0 if never.
+uint32_t ExpiryOf(const rocksdb::Slice& key, const rocksdb::Slice& value);
+
+// The slot whose shard keeps a row, or kNoSlot if every shard does.
+constexpr uint32_t kNoSlot = 1 << 16;  // lsm.NoSlot
+uint32_t SlotOf(const rocksdb::Slice& key);
+
 // Whether a record may be discarded under clock. Twin of engine.FilterDrop.
 bool FilterDrops(const rocksdb::Slice& key, const rocksdb::Slice& value, uint32_t clock);
 

@@ -83,10 +83,8 @@ func TestExpiredSpaceComesBackByCompact(t *testing.T) {
 // TestExpiredSpaceComesBackAlone: an idle database gives expired space back
 // without an operator.
 func TestExpiredSpaceComesBackAlone(t *testing.T) {
-	cfg := DefaultConfig()
-	cfg.PeriodicCompaction = time.Second
-	s := open(t, newOpener(t, cfg), t.TempDir())
-	fill(t, s, 1000, 100)
+	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	fill(t, s, 20_000, 100)
 	require.NoError(t, s.Flush())
 	s.SetClock(101)
 	require.Eventually(t, func() bool { return s.Stats().SizeBytes == 0 }, 30*time.Second, 50*time.Millisecond)

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "db.h"
+#include "summary.h"
 
 using rocksdb::Slice;
 using rocksdb::Status;
@@ -16,6 +17,7 @@ static rocksdb::Options TableOptions() {
   rocksdb::Options o;
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(t));
   o.prefix_extractor = arion::HashKeyPrefix();
+  o.table_properties_collector_factories = {arion::Summaries()};
   o.compression = rocksdb::kLZ4Compression;
   o.bytes_per_sync = 1 << 20;  // one burst at the end would hold up the syncs of the raft log
   return o;

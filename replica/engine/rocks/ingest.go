@@ -51,9 +51,10 @@ func (s *store) Ingest(paths []string) error {
 	if err := s.take("flush", C.arion_flush(s.c, 1)); err != nil {
 		return err
 	}
-	if s.hook != 0 { // an empty memtable was not flushed
-		arion_before_flush(C.uintptr_t(s.hook))
+	if s.beforeFlush != nil { // an empty memtable was not flushed
+		s.beforeFlush()
 	}
+	defer s.compactor.pause()() // RocksDB chooses the levels of the files, perhaps one that a job is about to fill
 	list := []byte(strings.Join(paths, "\x00") + "\x00")
 	return s.take("ingest", C.arion_ingest(s.c, ptr(list), C.size_t(len(list))))
 }

@@ -15,6 +15,9 @@ using rocksdb::Slice;
 // gaining and well below what a block cache shard would notice.
 static constexpr size_t kBulkReadahead = 1 << 20;
 
+// An iterator spends about so many times a lookup on each run of tables.
+static constexpr size_t kLookupsPerSeek = 4;
+
 struct arion_iter {
   std::string lower, upper;
   Slice lower_slice, upper_slice;  // RocksDB keeps pointers to these
@@ -75,6 +78,7 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
   i->value_prefix = value_prefix;
   i->memory_only = memory_only != 0;
 
+  d->CountReads(kLookupsPerSeek);
   rocksdb::ReadOptions o = d->Reads();
   if (!i->lower.empty()) o.iterate_lower_bound = &i->lower_slice;
   if (i->has_upper) o.iterate_upper_bound = &i->upper_slice;

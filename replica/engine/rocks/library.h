@@ -23,6 +23,17 @@ namespace arion {
 // The format of all tables that Arion writes, whatever the defaults of the library. RocksDB 7.8 reads it.
 rocksdb::BlockBasedTableOptions TableFormat();
 
+// For CompactFiles on the calling thread, with the compression that the level has.
+inline rocksdb::CompactionOptions MergeOptions(uint64_t table_bytes) {
+  rocksdb::CompactionOptions o;
+#if !ARION_ROCKSDB_FROM(10, 0)  // the default since
+  o.compression = rocksdb::kDisableCompressionOption;
+#endif
+  o.output_file_size_limit = table_bytes;
+  o.max_subcompactions = 1;
+  return o;
+}
+
 // Calls open with the kind of pointer that this version's DB::Open fills.
 template <typename Open>
 rocksdb::Status OpenInto(std::unique_ptr<rocksdb::DB>* db, Open open) {

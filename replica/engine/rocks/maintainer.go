@@ -8,7 +8,7 @@ import (
 	"runtime/pprof"
 	"time"
 
-	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
 // maintainer is the Opener's goroutine for what RocksDB leaves undone across
@@ -19,17 +19,19 @@ import (
 // databases hold the memory; many shards then write thousands of tiny
 // files. maintainer flushes the largest memtable before that limit is reached.
 //
-// Expiry: RocksDB 7.8 looks for files due for periodic compaction only after a
-// flush or compaction of the same database, so an idle one would keep expired
-// records for ever. maintainer makes it look.
+// Garbage: deleted and expired records are found by the summaries of tables, and a
+// memtable has none. maintainer flushes one with many deletes, which slow range reads,
+// and one that is left alone or old. It also wakes the compactors whose time has come.
 //
-// Deletes: a table with many of them is compacted at once, but in a memtable they
-// slow range reads until it is full. maintainer flushes it.
+// Pace: it sets the rate of merges by that of writes.
 type maintainer struct {
 	pressure chan struct{}
 	stop     context.CancelFunc
 	done     chan struct{}
 	limit    uint64
+
+	applied     uint64  // Opener.applied at the last tick
+	appliedRate float64 // bytes per second
 }
 
 const (
@@ -37,10 +39,12 @@ const (
 	pressureNum, pressureDen = 3, 4
 	// minFlushBytes ends the search: flushing less frees nothing worth a file.
 	minFlushBytes = 2 * C.ARION_ARENA_BLOCK_BYTES
-	// looksPerPeriod bounds how late a due compaction may start.
-	looksPerPeriod = 8
+	// tick bounds how late a due compaction may start.
+	tick = time.Second
 	// deletesInterval is the least time between two flushes of a database for its deletes.
 	deletesInterval = 10 * time.Second
+	// A memtable is flushed after idleFlush without a write, or oldFlush after its first.
+	idleFlush, oldFlush = 3 * time.Minute, 30 * time.Minute
 )
 
 func (k *maintainer) start(o *Opener) {
@@ -72,8 +76,8 @@ func (k *maintainer) noteActive(bytes uint64) {
 }
 
 func (k *maintainer) run(ctx context.Context, o *Opener) {
-	tick := time.NewTicker(o.cfg.PeriodicCompaction / looksPerPeriod)
-	defer tick.Stop()
+	ticks := time.NewTicker(tick)
+	defer ticks.Stop()
 	deletes := time.NewTicker(deletesInterval)
 	defer deletes.Stop()
 	for {
@@ -82,18 +86,30 @@ func (k *maintainer) run(ctx context.Context, o *Opener) {
 			return
 		case <-k.pressure:
 			k.relieve(ctx, o)
-		case <-deletes.C:
+		case now := <-deletes.C:
 			for _, s := range o.stores() {
-				s.flushDeletes()
+				s.flushIfDue(&s.unflushed, now)
 			}
-		case <-tick.C:
-			for _, s := range o.stores() {
-				if ctx.Err() == nil {
-					s.reconsider(o.cfg.PeriodicCompaction)
-				}
-			}
+		case now := <-ticks.C:
+			k.look(o, now)
 		}
 	}
+}
+
+// look wakes the compactors that are due, and adapts the rate of merges.
+func (k *maintainer) look(o *Opener, now time.Time) {
+	behind := false
+	for _, s := range o.stores() {
+		if s.enter() == nil {
+			s.compactor.wakeIfDue(now)
+			behind = behind || s.compactor.level0.Load() >= hurryLevel0
+			s.leave()
+		}
+	}
+	applied := o.applied.Load()
+	k.appliedRate = max(appliedDecay*k.appliedRate, float64(applied-k.applied)/tick.Seconds())
+	k.applied = applied
+	o.setMergeRate(mergeRate(o.cfg, k.appliedRate, behind))
 }
 
 // relieve flushes largest memtables until the pressure is gone. A database that
@@ -127,36 +143,29 @@ func (s *store) activeBytes() uint64 {
 	return uint64(C.arion_active_memtable_bytes(s.c))
 }
 
-// flushDeletes begins a flush if the memtable holds many deletes; a database that has nothing else is
-// compacted. Errors are left to the database's writes.
-func (s *store) flushDeletes() {
-	if s.enter() != nil {
-		return
-	}
-	defer s.leave()
-	switch {
-	case C.arion_active_memtable_deletes(s.c) < C.ARION_MANY_DELETES:
-	case C.arion_has_tables(s.c) != 0:
-		_ = s.take("flush", C.arion_flush(s.c, 0))
-	default: // RocksDB would only move the first table to the last level, where its deletes would stay
-		f := &cancelFlag{c: C.arion_flag_new()}
-		defer f.free()
-		defer context.AfterFunc(s.life, f.set)()
-		for range 2 { // that move may overtake the first compaction
-			_ = s.compactRange(engine.CompactOptions{}, f)
-		}
-	}
+// unflushed is what the maintainer remembers of a store's memtable.
+type unflushed struct {
+	entries      uint64
+	begun, grown time.Time
 }
 
-// reconsider makes RocksDB check for files that are due for periodic compaction. That writes a
-// small file, so databases without table files are skipped. Errors are left to the next round.
-func (s *store) reconsider(period time.Duration) {
+// flushIfDue begins a flush if the memtable holds many deletes, or is idle or old. Errors are left to the
+// database's writes.
+func (s *store) flushIfDue(u *unflushed, now time.Time) {
 	if s.enter() != nil {
 		return
 	}
 	defer s.leave()
-	if C.arion_has_tables(s.c) == 0 {
-		return
+	entries := uint64(C.arion_active_memtable_entries(s.c))
+	if entries < u.entries || u.entries == 0 { // another memtable
+		u.begun = now
 	}
-	_ = s.take("set options", C.arion_reconsider(s.c, C.uint64_t(period/time.Second)))
+	if entries != u.entries {
+		u.entries, u.grown = entries, now
+	}
+	stale := entries > 0 && (now.Sub(u.grown) >= idleFlush || now.Sub(u.begun) >= oldFlush)
+	if stale || C.arion_active_memtable_deletes(s.c) >= lsm.ManyDeletes {
+		_ = s.take("flush", C.arion_flush(s.c, 0))
+		u.entries = 0
+	}
 }

@@ -17,6 +17,8 @@
 #include <random>
 #include <utility>
 
+#include "filter.h"
+
 namespace arion {
 namespace {
 
@@ -53,6 +55,8 @@ struct Key {
     const int order = user.compare(other.user);
     return order != 0 ? order < 0 : sequence > other.sequence;
   }
+
+  bool Put() const { return (sequence & 0xff) == 1; }  // engine.KindPut
 
   int List() const {
     const auto byte = [this](size_t i) { return i < user.size() ? static_cast<uint8_t>(user[i]) : 0; };
@@ -126,7 +130,11 @@ thread_local KeyCatcher* catcher = nullptr;
 
 class SlotTable final : public MemTableRep {
  public:
-  using MemTableRep::MemTableRep;
+  SlotTable(rocksdb::Allocator* arena, std::shared_ptr<std::atomic<int64_t>> records)
+      : MemTableRep(arena), all_records_(std::move(records)) {}
+  ~SlotTable() override { MarkFlushed(); }
+
+  void MarkFlushed() override { all_records_->fetch_sub(std::exchange(records_, 0), std::memory_order_relaxed); }
 
   // RocksDB fills the entry and inserts it before it asks for another.
   rocksdb::KeyHandle Allocate(const size_t len, char** buf) override {
@@ -142,6 +150,7 @@ class SlotTable final : public MemTableRep {
     const auto node = static_cast<Node>(handle);
     const Key key = Key::Of(node);
     const Gap gap(MakeHead(key.List()), &key);
+    Count(key, gap.after[0]);
     for (int level = 0; level < height_; level++) {  // from below: a reader may go down anywhere
       LinkOf(node, level).store(gap.after[level], std::memory_order_relaxed);
       LinkOf(gap.before[level], level).store(node, std::memory_order_release);
@@ -196,6 +205,15 @@ class SlotTable final : public MemTableRep {
   }
 
  private:
+  // next is the node behind the key, and so its former version if it has one here.
+  void Count(const Key& key, Node next) {
+    if (IsInternal(key.user)) return;
+    const bool again = next != nullptr && Key::Of(next).user == key.user;
+    const int change = again ? key.Put() - Key::Of(next).Put() : key.Put() ? 1 : -1;
+    records_ += change;
+    all_records_->fetch_add(change, std::memory_order_relaxed);
+  }
+
   // Brings the nodes on the way to some keys into the cache, and changes nothing. A search
   // waits for memory at each step; these take their steps in turn, and wait together.
   void Warm(const Slice* keys, int n) const {
@@ -253,6 +271,8 @@ class SlotTable final : public MemTableRep {
   std::atomic<Link*> pages_[kFanout] = {};
   int height_ = 0;  // of the node that was allocated last
   std::minstd_rand random_;
+  int64_t records_ = 0;
+  const std::shared_ptr<std::atomic<int64_t>> all_records_;
 };
 
 class SlotIterator final : public MemTableRep::Iterator {
@@ -310,13 +330,18 @@ MemTableRep::Iterator* SlotTable::GetIterator(rocksdb::Arena* arena) {
 
 class Factory final : public rocksdb::MemTableRepFactory {
  public:
+  explicit Factory(std::shared_ptr<std::atomic<int64_t>> records) : records_(std::move(records)) {}
+
   const char* Name() const override { return "arion.Slots"; }
 
   using MemTableRepFactory::CreateMemTableRep;
   MemTableRep* CreateMemTableRep(const MemTableRep::KeyComparator&, rocksdb::Allocator* arena,
                                  const rocksdb::SliceTransform*, rocksdb::Logger*) override {
-    return new SlotTable(arena);
+    return new SlotTable(arena, records_);
   }
+
+ private:
+  const std::shared_ptr<std::atomic<int64_t>> records_;
 };
 
 }  // namespace
@@ -330,6 +355,8 @@ Lookahead::Lookahead(const rocksdb::WriteBatch& batch) {
 
 Lookahead::~Lookahead() { lookahead = nullptr; }
 
-std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables() { return std::make_shared<Factory>(); }
+std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<std::atomic<int64_t>> records) {
+  return std::make_shared<Factory>(std::move(records));
+}
 
 }  // namespace arion

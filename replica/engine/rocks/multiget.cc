@@ -200,6 +200,7 @@ class Walk {
 arion_result arion_multi_get(arion_db* d, const char* packed, const uint32_t* lens, size_t n, char* buf, size_t cap,
                              arion_row* rows, int memory_only, arion_values** held) {
   const arion::MemoryOnly memory(memory_only != 0);
+  d->CountReads(n);
   std::vector<Slice> keys;
   keys.reserve(n);
   for (size_t i = 0; i < n; packed += lens[i], i++) keys.push_back(View(packed, lens[i]));

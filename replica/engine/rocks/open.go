@@ -40,7 +40,8 @@ func (o *Opener) Open(dir string, opts engine.Options) (engine.Engine, error) {
 }
 
 func (s *store) open(opts engine.Options) error {
-	s.hook = newHook(opts.BeforeFlush)
+	s.beforeFlush, s.hook, s.compacting = opts.BeforeFlush, newHook(s), make(chan struct{}, 1)
+	s.compactor.init(s)
 	var c *C.arion_db
 	r := C.arion_open(s.opener.c, ptr([]byte(s.dir)), C.size_t(len(s.dir)), flag(!opts.MustExist), C.uintptr_t(s.hook), &c)
 	if err := s.take("open", r); err != nil {
@@ -50,6 +51,7 @@ func (s *store) open(opts engine.Options) error {
 	s.c = c
 	s.life, s.end = context.WithCancel(context.Background())
 	s.closed.Store(false)
+	s.compactor.wake()
 	return nil
 }
 

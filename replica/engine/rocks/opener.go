@@ -9,10 +9,12 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
 // Config holds what the databases of one Opener share, and the sizes each of
@@ -27,21 +29,17 @@ type Config struct {
 	MemtablesBytes uint64
 	// MemtableBytes bounds the memtable of one database.
 	MemtableBytes uint64
-	// TableBytes is the target size of a file, LevelBytes of the first level.
+	// TableBytes is the target size of a file. LevelBytes is that of the first level in a gradual compaction.
 	TableBytes, LevelBytes uint64
 	// OpenFiles bounds file descriptors of one database; below about 64 reads
 	// keep reopening files.
 	OpenFiles int
-	// Threads bounds compactions at once in the process; flushes get half as
-	// many threads more. The thread pool is RocksDB's one per process: the
-	// largest Threads of any Opener counts.
+	// Threads bounds compactions at once; flushes get half as many threads more. Their
+	// thread pool is RocksDB's one per process: the largest Threads of any Opener counts.
 	Threads int
-	// WriteBytesPerSec limits flushes and compactions together; 0 is no limit.
-	WriteBytesPerSec int64
-	// PeriodicCompaction is the age at which a file is rewritten even if nothing
-	// changes: after a record expires its space comes back within about this
-	// time. Less reclaims sooner and rewrites everything that often.
-	PeriodicCompaction time.Duration
+	// CompactionBytesPerSec limits the writes of all compactions. With 0 the limit follows the
+	// load; see mergeRate.
+	CompactionBytesPerSec uint64
 }
 
 // DefaultConfig suits tens of shards on a small machine. What operators can set has its default in
@@ -49,14 +47,13 @@ type Config struct {
 func DefaultConfig() Config {
 	c := config.Default().Replica
 	return Config{
-		BlockCacheBytes:    uint64(c.BlockCache),
-		MemtablesBytes:     uint64(c.WriteBuffer),
-		MemtableBytes:      64 << 20,
-		TableBytes:         64 << 20,
-		LevelBytes:         256 << 20,
-		OpenFiles:          256,
-		Threads:            c.BackgroundJobs,
-		PeriodicCompaction: 24 * time.Hour,
+		BlockCacheBytes: uint64(c.BlockCache),
+		MemtablesBytes:  uint64(c.WriteBuffer),
+		MemtableBytes:   64 << 20,
+		TableBytes:      64 << 20,
+		LevelBytes:      256 << 20,
+		OpenFiles:       1024,
+		Threads:         c.BackgroundJobs,
 	}
 }
 
@@ -73,8 +70,6 @@ func (c Config) Validate() error {
 	check(c.MemtableBytes > 0 && c.TableBytes > 0 && c.LevelBytes > 0, "MemtableBytes, TableBytes and LevelBytes must be positive")
 	check(c.OpenFiles >= minOpenFiles, fmt.Sprintf("OpenFiles must be at least %d", minOpenFiles))
 	check(c.Threads > 0, "Threads must be positive")
-	check(c.WriteBytesPerSec >= 0, "WriteBytesPerSec must not be negative")
-	check(c.PeriodicCompaction >= time.Second, "PeriodicCompaction must be at least a second")
 	return errors.Join(errs...)
 }
 
@@ -91,6 +86,12 @@ type Opener struct {
 	cfg        Config
 	c          *C.arion_opener
 	maintainer maintainer
+	workers    workers
+
+	// For metrics and the rate of merges.
+	applied, failedJobs, mergeRate atomic.Uint64
+	heldBack                       atomic.Int64 // nanoseconds
+	compacted                      map[lsm.Reason]*atomic.Uint64
 
 	mu     sync.Mutex
 	open   map[*store]struct{}
@@ -110,21 +111,35 @@ func NewOpener(cfg Config) (*Opener, error) {
 	o := &Opener{cfg: cfg, open: make(map[*store]struct{}), c: C.arion_opener_new(&C.arion_config{
 		block_cache_bytes: C.uint64_t(cfg.BlockCacheBytes), memtables_bytes: C.uint64_t(cfg.MemtablesBytes),
 		memtable_bytes: C.uint64_t(cfg.MemtableBytes), table_bytes: C.uint64_t(cfg.TableBytes), level_bytes: C.uint64_t(cfg.LevelBytes),
-		write_bytes_per_sec:     C.int64_t(cfg.WriteBytesPerSec),
-		periodic_compaction_sec: C.uint64_t(cfg.PeriodicCompaction / time.Second),
-		open_files:              C.int32_t(cfg.OpenFiles), threads: C.int32_t(cfg.Threads),
+		open_files: C.int32_t(cfg.OpenFiles), threads: C.int32_t(cfg.Threads),
 	})}
+	o.compacted = map[lsm.Reason]*atomic.Uint64{}
+	for _, reason := range lsm.Reasons {
+		o.compacted[reason] = new(atomic.Uint64)
+	}
+	o.setMergeRate(cfg.CompactionBytesPerSec)
+	o.workers.start(cfg.Threads)
 	o.maintainer.start(o)
 	return o, nil
 }
 
-// Usage is memory shared by the databases of an Opener, in bytes.
+func (o *Opener) setMergeRate(bytesPerSec uint64) {
+	o.mergeRate.Store(bytesPerSec)
+	C.arion_set_merge_rate(o.c, C.uint64_t(bytesPerSec))
+}
+
+// Usage is memory shared by the databases of an Opener, in bytes, and counts of what they have done.
 type Usage struct {
 	// BlockCacheBytes includes the charge of memtables; of it, PinnedBytes are in
 	// use by readers right now and cannot be evicted.
 	BlockCacheBytes, PinnedBytes uint64
 	MemtableBytes                uint64
 	Databases                    int
+	// CacheHits and CacheMisses count the blocks that reads have asked for.
+	CacheHits, CacheMisses uint64
+	FlushedBytes           uint64
+	// Stalled is how long writes have waited for flushes.
+	Stalled time.Duration
 }
 
 // Usage returns the present memory; after Close it is zero.
@@ -138,6 +153,8 @@ func (o *Opener) Usage() Usage {
 	return Usage{
 		BlockCacheBytes: uint64(u.block_cache_bytes), PinnedBytes: uint64(u.pinned_bytes),
 		MemtableBytes: uint64(u.memtable_bytes), Databases: len(o.open),
+		CacheHits: uint64(u.cache_hits), CacheMisses: uint64(u.cache_misses), FlushedBytes: uint64(u.flushed_bytes),
+		Stalled: time.Duration(u.stall_micros) * time.Microsecond,
 	}
 }
 
@@ -157,6 +174,7 @@ func (o *Opener) Close() error {
 		return err
 	}
 	o.maintainer.halt()
+	o.workers.halt()
 	C.arion_opener_free(o.c)
 	return nil
 }

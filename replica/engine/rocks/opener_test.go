@@ -17,7 +17,7 @@ import (
 func TestConfigValidate(t *testing.T) {
 	require.NoError(t, DefaultConfig().Validate())
 	err := Config{}.Validate()
-	for _, field := range []string{"BlockCacheBytes", "MemtablesBytes", "MemtableBytes", "OpenFiles", "Threads", "PeriodicCompaction"} {
+	for _, field := range []string{"BlockCacheBytes", "MemtablesBytes", "MemtableBytes", "OpenFiles", "Threads"} {
 		require.ErrorContains(t, err, field)
 	}
 	_, err = NewOpener(Config{})
@@ -63,7 +63,7 @@ func TestMemtablesStayInBudget(t *testing.T) {
 
 func TestCompactCancelledMidway(t *testing.T) {
 	cfg := DefaultConfig()
-	cfg.WriteBytesPerSec = 4 << 20 // flush and compaction take about a second each
+	cfg.CompactionBytesPerSec = 16 << 10 // the compaction would take minutes
 	o := newOpener(t, cfg)
 	s := open(t, o, t.TempDir())
 	incompressible(t, s, 4<<20)

@@ -2,19 +2,19 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
-#include <rocksdb/rate_limiter.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
-#include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_buffer_manager.h>
 
 #include <algorithm>
 #include <cstring>
 #include <vector>
 
+#include "counters.h"
 #include "db.h"
 #include "memtable.h"
 #include "reserve.h"
+#include "summary.h"
 
 using rocksdb::Env;
 using rocksdb::Options;
@@ -23,6 +23,7 @@ using rocksdb::Status;
 struct arion_opener {
   arion::Reserve reserve;
   std::shared_ptr<rocksdb::Cache> cache;
+  std::shared_ptr<arion::Counters> counters = std::make_shared<arion::Counters>();
   Options options;  // of each database
 };
 
@@ -66,9 +67,18 @@ static void SetSizes(Options& o, const arion_config& c) {
   o.level_compaction_dynamic_level_bytes = true;
   o.compression = rocksdb::kLZ4Compression;
   o.bottommost_compression = rocksdb::kZSTD;
-  o.bytes_per_sync = 1 << 20;  // spreads write-back of tables instead of one burst at their sync
-  o.periodic_compaction_seconds = c.periodic_compaction_sec;
-  if (c.write_bytes_per_sec > 0) o.rate_limiter.reset(rocksdb::NewGenericRateLimiter(c.write_bytes_per_sec));
+  // Tables go to the disk as they are written, with no more than two megabytes under way. A burst at
+  // their sync would hold up those of the raft log.
+  o.bytes_per_sync = 1 << 20;
+  o.strict_bytes_per_sync = true;
+}
+
+// Package lsm chooses the compactions, and pressure.go slows writers. RocksDB does neither.
+static void SetCompactions(Options& o) {
+  o.disable_auto_compactions = true;
+  o.periodic_compaction_seconds = 0;
+  o.ttl = 0;
+  o.compaction_readahead_size = 512 << 10;  // for each input, of which a job may have forty
 }
 
 // One writer per database and no log: the write path is kept in its plainest
@@ -78,7 +88,6 @@ static void SetWritePath(Options& o) {
   o.enable_pipelined_write = false;
   o.unordered_write = false;
   o.two_write_queues = false;
-  o.memtable_factory = arion::SlotMemtables();
 }
 
 // A process holds up to a thousand databases, most of them idle: no periodic work per
@@ -113,12 +122,13 @@ arion_opener* arion_opener_new(const arion_config* c) {
   o.table_factory.reset(NewTables(opener->cache));
   o.prefix_extractor = arion::HashKeyPrefix();
   o.sst_partitioner_factory = arion::LogApart();
-  o.table_properties_collector_factories = {
-      rocksdb::NewCompactOnDeletionCollectorFactory(/*window=*/2 * ARION_MANY_DELETES, ARION_MANY_DELETES)};
+  o.table_properties_collector_factories = {arion::Summaries()};
+  o.statistics = opener->counters;
   SetSizes(o, *c);
+  SetCompactions(o);
   SetWritePath(o);
   SetFrugal(o);
-  Env::Default()->IncBackgroundThreadsIfNeeded(c->threads, Env::LOW);             // compactions
+  Env::Default()->IncBackgroundThreadsIfNeeded(c->threads, Env::LOW);             // gradual compactions
   Env::Default()->IncBackgroundThreadsIfNeeded((c->threads + 1) / 2, Env::HIGH);  // flushes
   return opener;
 }
@@ -131,8 +141,14 @@ uint64_t arion_active_bytes(arion_opener* o) {
 
 void arion_set_reserve(arion_opener* o, uint64_t bytes) { o->reserve.bytes.store(bytes); }
 
+void arion_set_merge_rate(arion_opener* o, uint64_t bytes_per_sec) { o->reserve.pace.bytes_per_sec.store(bytes_per_sec); }
+
 arion_usage arion_get_usage(arion_opener* o) {
-  return {o->cache->GetUsage(), o->cache->GetPinnedUsage(), o->options.write_buffer_manager->memory_usage()};
+  using arion::Counters;
+  const Counters& c = *o->counters;
+  return {o->cache->GetUsage(),         o->cache->GetPinnedUsage(),     o->options.write_buffer_manager->memory_usage(),
+          c.Sum(Counters::kCacheHits),  c.Sum(Counters::kCacheMisses), c.Sum(Counters::kFlushedBytes),
+          c.Sum(Counters::kStallMicros)};
 }
 
 arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int create, uintptr_t hook, arion_db** out) {
@@ -141,8 +157,8 @@ arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int c
   Options o = opener->options;
   o.create_if_missing = create != 0;
   o.compaction_filter_factory = arion::NewFilterFactory(d->filter);
-  o.listeners = {opener->reserve.listener, d->errors};
-  if (hook != 0) o.listeners.push_back(std::make_shared<FlushHook>(hook));
+  o.listeners = {opener->reserve.listener, d->errors, std::make_shared<FlushHook>(hook)};
+  o.memtable_factory = arion::SlotMemtables(d->unflushed_records);
   o.info_log = NewInfoLog(name);
   d->budget = o.write_buffer_manager;
   const Status s = arion::OpenInto(&d->db, [&](auto db) { return rocksdb::DB::Open(o, name, db); });

@@ -71,11 +71,7 @@ class Piecewise {
       for (const auto& below : Files(Below(to))) starts.push_back(below.smallestkey);
     }
     const arion::CutsAt cuts(&starts);
-    rocksdb::CompactionOptions o;
-    o.compression = rocksdb::kDisableCompressionOption;  // as the level has it
-    o.output_file_size_limit = piece_bytes_;
-    o.max_subcompactions = 1;
-    return db_->CompactFiles(o, {f.name}, to);
+    return db_->CompactFiles(arion::MergeOptions(piece_bytes_), {f.name}, to);
   }
 
   rocksdb::DB* const db_;

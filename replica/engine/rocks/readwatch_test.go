@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -32,6 +33,7 @@ func newLayered(t *testing.T) *layered {
 	c.TableBytes, c.LevelBytes = 8<<10, 1<<20
 	l := &layered{opener: newOpener(t, c), dir: filepath.Join(t.TempDir(), "sound"), rows: map[string]string{}}
 	s, noise := open(t, l.opener, l.dir), rand.NewChaCha8([32]byte{})
+	require.NoError(t, s.Tune(setting.Tuning{Scenario: setting.ScenarioBulkLoad}))
 	var b engine.Batch
 	put := func(k []byte) {
 		value := make([]byte, 400)
@@ -63,6 +65,8 @@ func newLayered(t *testing.T) *layered {
 	flush()
 	require.GreaterOrEqual(t, int(s.Stats().TableFiles-s.Stats().Level0Files), 3)
 	require.NoError(t, s.Close())
+	c.TableBytes = 1 << 30 // beside which its garbage is not worth a compaction
+	l.opener = newOpener(t, c)
 	return l
 }
 

@@ -5,6 +5,8 @@
 #include <rocksdb/file_system.h>
 #include <sys/statvfs.h>
 
+#include <algorithm>
+#include <thread>
 #include <utility>
 
 #include "tablefile.h"
@@ -19,6 +21,8 @@ using rocksdb::Slice;
 
 // A file system is not told what a file is for. The listener is, on the same thread and just before.
 thread_local bool compaction_creates = false;
+
+thread_local Merging* merging = nullptr;
 
 class Listener final : public rocksdb::EventListener {
  public:
@@ -38,33 +42,49 @@ class Listener final : public rocksdb::EventListener {
 // The output of a compaction. RocksDB appends a megabyte at a time.
 class Output final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  Output(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path, const std::atomic<uint64_t>& reserve)
+  Output(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path, Reserve& reserve)
       : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)), reserve_(reserve) {}
 
   IOStatus Append(const Slice& data, const IOOptions& o, IODebugContext* dbg) override {
-    return Fits(data) ? target()->Append(data, o, dbg) : Refusal();
+    return Admit(data) ? target()->Append(data, o, dbg) : Refusal();
   }
 
   IOStatus Append(const Slice& data, const IOOptions& o, const rocksdb::DataVerificationInfo& info,
                   IODebugContext* dbg) override {
-    return Fits(data) ? target()->Append(data, o, info, dbg) : Refusal();
+    return Admit(data) ? target()->Append(data, o, info, dbg) : Refusal();
   }
 
  private:
-  bool Fits(const Slice& data) const {
-    struct statvfs st;
-    return statvfs(path_.c_str(), &st) != 0 || uint64_t{st.f_bavail} * st.f_frsize >= reserve_.load() + data.size();
+  // A cancelled merge fails like one without room, which leaves the database at work.
+  bool Admit(const Slice& data) const {
+    if (merging == nullptr) return Fits(data);
+    constexpr auto kPoll = std::chrono::milliseconds(20);
+    const auto due = reserve_.pace.Book(data.size());
+    for (auto now = Pace::Clock::now(); now < due && !merging->cancel->load(); now = Pace::Clock::now()) {
+      std::this_thread::sleep_until(std::min(due, now + kPoll));
+    }
+    if (merging->cancel->load() || !Fits(data)) return false;
+    merging->written += data.size();
+    return true;
   }
 
-  static IOStatus Refusal() { return IOStatus::NoSpace("the compaction would take the reserve of the disk"); }
+  bool Fits(const Slice& data) const {
+    struct statvfs st;
+    return statvfs(path_.c_str(), &st) != 0 || uint64_t{st.f_bavail} * st.f_frsize >= reserve_.bytes.load() + data.size();
+  }
+
+  static IOStatus Refusal() {
+    const bool cancelled = merging != nullptr && merging->cancel->load();
+    return IOStatus::NoSpace(cancelled ? "the compaction is cancelled" : "the compaction would take the reserve of the disk");
+  }
 
   const std::string path_;
-  const std::atomic<uint64_t>& reserve_;
+  Reserve& reserve_;
 };
 
 class Files final : public rocksdb::FileSystemWrapper {
  public:
-  explicit Files(const std::atomic<uint64_t>& reserve) : FileSystemWrapper(TableFiles()), reserve_(reserve) {}
+  explicit Files(Reserve& reserve) : FileSystemWrapper(TableFiles()), reserve_(reserve) {}
 
   const char* Name() const override { return "arion.Reserve"; }
 
@@ -77,11 +97,24 @@ class Files final : public rocksdb::FileSystemWrapper {
   }
 
  private:
-  const std::atomic<uint64_t>& reserve_;
+  Reserve& reserve_;
 };
 
 }  // namespace
 
-Reserve::Reserve() : env(rocksdb::NewCompositeEnv(std::make_shared<Files>(bytes))), listener(std::make_shared<Listener>()) {}
+Pace::Clock::time_point Pace::Book(size_t bytes) {
+  const uint64_t rate = bytes_per_sec.load();
+  if (rate == 0) return {};
+  const std::lock_guard<std::mutex> lock(mu_);
+  const auto due = std::max(free_, Clock::now());
+  free_ = due + std::chrono::microseconds(bytes * 1'000'000 / rate);
+  return due;
+}
+
+Merging::Merging(const std::atomic<bool>* cancel) : cancel(cancel) { merging = this; }
+Merging::~Merging() { merging = nullptr; }
+Merging* Merging::Current() { return merging; }
+
+Reserve::Reserve() : env(rocksdb::NewCompositeEnv(std::make_shared<Files>(*this))), listener(std::make_shared<Listener>()) {}
 
 }  // namespace arion

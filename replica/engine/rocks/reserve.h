@@ -1,4 +1,4 @@
-// Keeps compactions from filling the disk.
+// Keeps compactions from filling the disk, and from taking all of its time.
 #ifndef ARION_ROCKS_RESERVE_H
 #define ARION_ROCKS_RESERVE_H
 
@@ -6,9 +6,37 @@
 #include <rocksdb/listener.h>
 
 #include <atomic>
+#include <chrono>
 #include <memory>
+#include <mutex>
 
 namespace arion {
+
+// Spaces the writes of all merges.
+class Pace {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  // Returns when so many bytes may be written.
+  Clock::time_point Book(size_t bytes);
+
+  std::atomic<uint64_t> bytes_per_sec{0};  // 0: any
+
+ private:
+  std::mutex mu_;
+  Clock::time_point free_;
+};
+
+// While one lives, the compaction that its thread runs keeps the pace, and fails once *cancel is set.
+// CompactFiles has no way to cancel before RocksDB 10.
+struct Merging {
+  explicit Merging(const std::atomic<bool>* cancel);
+  ~Merging();
+  static Merging* Current();
+
+  const std::atomic<bool>* const cancel;
+  uint64_t written = 0;
+};
 
 // Makes the writes of compactions fail as on a full disk once they would leave less than bytes free.
 // Flushes may use the reserve. A database needs both env and listener.
@@ -16,6 +44,7 @@ struct Reserve {
   Reserve();
 
   std::atomic<uint64_t> bytes{0};
+  Pace pace;
   const std::unique_ptr<rocksdb::Env> env;
   const std::shared_ptr<rocksdb::EventListener> listener;
 };

@@ -3,7 +3,7 @@
 //   - (ptr, len) arguments are borrowed for the call; nothing keeps Go memory.
 //   - an arion_result whose code is ARION_ERROR or behind it owns err, freed by the
 //     caller with free(); its text is RocksDB's Status::ToString.
-//   - nothing here calls back into Go, except arion_before_flush.
+//   - nothing here calls back into Go, except arion_before_flush and arion_after_flush.
 #ifndef ARION_ROCKS_SHIM_H
 #define ARION_ROCKS_SHIM_H
 
@@ -39,10 +39,6 @@ enum {
 // 1 MB, is too much for a thousand idle ones.
 enum { ARION_ARENA_BLOCK_BYTES = 32 << 10 };
 
-// So many deletes close together slow the range reads that step over them by milliseconds, and
-// are compacted away without waiting for further writes.
-enum { ARION_MANY_DELETES = 16 << 10 };
-
 typedef struct {
   uint64_t n;  // meaning depends on the call
   char* err;
@@ -58,23 +54,29 @@ typedef struct {
   uint64_t size_bytes, estimated_keys;
   uint64_t memtable_bytes, memtable_keys;
   uint64_t table_files, level0_files, table_reader_bytes;
-  uint64_t pending_compaction_bytes, running_compactions, running_flushes;
+  uint64_t running_compactions, running_flushes;
   uint64_t filter_dropped;
+  int64_t unflushed_records;
   uint64_t write_delayed, write_stopped;
 } arion_stats;
 
 // See rocks.Config.
 typedef struct {
   uint64_t block_cache_bytes, memtables_bytes, memtable_bytes, table_bytes, level_bytes;
-  int64_t write_bytes_per_sec;
-  uint64_t periodic_compaction_sec;
   int32_t open_files, threads;
 } arion_config;
 
 // See rocks.Usage.
 typedef struct {
   uint64_t block_cache_bytes, pinned_bytes, memtable_bytes;
+  uint64_t cache_hits, cache_misses, flushed_bytes, stall_micros;
 } arion_usage;
+
+// See lsm.View.
+typedef struct {
+  uint64_t reads;
+  uint32_t clock, from_slot, to_slot;
+} arion_state;
 
 char* arion_library_version(void);  // freed by the caller
 arion_result arion_check_library(void);
@@ -83,9 +85,10 @@ arion_opener* arion_opener_new(const arion_config* c);
 void arion_opener_free(arion_opener* o);
 uint64_t arion_active_bytes(arion_opener* o);  // in memtables still written to
 void arion_set_reserve(arion_opener* o, uint64_t bytes);  // of the disk, see reserve.h
+void arion_set_merge_rate(arion_opener* o, uint64_t bytes_per_sec);  // 0: any
 arion_usage arion_get_usage(arion_opener* o);
 
-// hook, if not 0, is what arion_before_flush is called with. arion_close waits for
+// hook is what arion_before_flush and arion_after_flush are called with. arion_close waits for
 // background work; iterators must be gone.
 arion_result arion_open(arion_opener* o, const char* dir, size_t len, int create, uintptr_t hook, arion_db** db);
 arion_result arion_open_read_only(const char* dir, size_t len, arion_db** db);  // for iterators only
@@ -98,15 +101,17 @@ arion_result arion_checkpoint(arion_db* d, const char* dir, size_t len);
 // Implemented in Go. Called by a thread of RocksDB once the memtables of a flush
 // are chosen, before they are written.
 extern void arion_before_flush(uintptr_t hook);
+extern void arion_after_flush(uintptr_t hook);  // once its table is in level 0
 
 void arion_set_clock(arion_db* d, uint32_t sec);
 void arion_set_owned(arion_db* d, uint32_t from, uint32_t to);  // slots; to 0: all
 arion_result arion_background_error(arion_db* d);  // ARION_ERROR if one stands
 void arion_get_stats(arion_db* d, arion_stats* out);
 uint64_t arion_active_memtable_bytes(arion_db* d);
+uint64_t arion_active_memtable_entries(arion_db* d);
 uint64_t arion_active_memtable_deletes(arion_db* d);
 uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len);
-int arion_has_tables(arion_db* d);
+arion_state arion_get_state(arion_db* d);
 
 // n = length of the value, copied to buf if it fits in cap. With memory_only, here and below,
 // ARION_NOT_IN_MEMORY takes the place of a wait for the disk.
@@ -145,9 +150,14 @@ arion_result arion_compact(arion_db* d, const char* from, size_t from_len, const
 arion_result arion_compact_piecewise(arion_db* d, uint64_t piece_bytes, arion_flag* cancel);
 uint64_t arion_running_compactions(arion_db* d);
 arion_result arion_limit_compactions(arion_db* d, uint64_t input_bytes);
-// Lets RocksDB look again for files due for periodic compaction, which it does
-// by itself only after a flush or a compaction.
-arion_result arion_reconsider(arion_db* d, uint64_t periodic_compaction_sec);
+
+// These two hand over n bytes in *out, which the caller frees; see encode.h. The first has number, level,
+// size and bounds of each table, the second number, puts, time of creation and summary.
+arion_result arion_list_tables(arion_db* d, char** out);
+arion_result arion_table_properties(arion_db* d, uint64_t least_number, char** out);
+// Runs an lsm.Job on the calling thread; cuts lie back to back. n = bytes written.
+arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int level, const char* cuts,
+                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, arion_flag* cancel);
 
 // Changes options of an open database, "name=value;…", and whether reads fill
 // the block cache.

@@ -27,6 +27,11 @@ type store struct {
 	hook   hook
 	iters  engine.IterSet
 
+	beforeFlush func()
+	compactor   compactor
+	compacting  chan struct{} // holds a token during Compact
+	unflushed   unflushed
+
 	// life ends when Close begins; it cancels compactions.
 	life context.Context
 	end  context.CancelFunc
@@ -105,6 +110,8 @@ func (s *store) Apply(b *engine.Batch) error {
 		return nil
 	}
 	repr := b.Repr()
+	s.holdBack(len(repr))
+	s.opener.applied.Add(uint64(len(repr)))
 	r := C.arion_apply(s.c, ptr(repr), C.size_t(len(repr)))
 	if err := s.take("apply", r); err != nil {
 		return err
@@ -141,6 +148,7 @@ func (s *store) Purge(owned key.Slots) {
 	}
 	defer s.leave()
 	C.arion_set_owned(s.c, C.uint32_t(owned.From), C.uint32_t(owned.To))
+	s.compactor.wake()
 }
 
 // SizeOf implements engine.Sizer.
@@ -160,20 +168,25 @@ func (s *store) Stats() engine.Stats {
 	defer s.leave()
 	var c C.arion_stats
 	C.arion_get_stats(s.c, &c)
+	figures, level0 := s.compactor.figures.Load(), s.compactor.level0.Load()
 	return engine.Stats{
 		SizeBytes:              uint64(c.size_bytes),
 		EstimatedKeys:          uint64(c.estimated_keys),
+		LiveBytes:              min(figures.LiveBytes, uint64(c.size_bytes)),
+		EstimatedRecords:       uint64(max(0, int64(figures.Records)+int64(c.unflushed_records))),
+		ExpiresIn:              figures.ExpiresAt - min(figures.ExpiresAt, uint32(C.arion_get_state(s.c).clock)),
 		MemtableBytes:          uint64(c.memtable_bytes),
 		MemtableKeys:           uint64(c.memtable_keys),
 		TableFiles:             uint64(c.table_files),
 		Level0Files:            uint64(c.level0_files),
 		TableReaderBytes:       uint64(c.table_reader_bytes),
-		PendingCompactionBytes: uint64(c.pending_compaction_bytes),
-		RunningCompactions:     uint64(c.running_compactions),
+		PendingCompactionBytes: figures.DebtBytes,
+		RunningCompactions:     uint64(c.running_compactions) + uint64(s.compactor.running.Load()),
 		RunningFlushes:         uint64(c.running_flushes),
 		FilterDropped:          uint64(c.filter_dropped),
-		WriteDelayed:           c.write_delayed != 0,
-		WriteStopped:           c.write_stopped != 0,
+		WriteDelayed:           c.write_delayed != 0 || writeRate(level0) > 0,
+		WriteStopped:           c.write_stopped != 0 || level0 >= overwhelmedLevel0,
+		WriteBytesPerSec:       writeRate(level0),
 		OpenIters:              s.iters.Len(),
 		BackgroundError:        s.take("background", C.arion_background_error(s.c)),
 	}

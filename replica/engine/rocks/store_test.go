@@ -90,7 +90,8 @@ func TestClosedDatabaseIsNotTouched(t *testing.T) {
 	require.NoError(t, s.Close())
 	s.c = nil // so that a call into C crashes for certain
 	s.Purge(key.AllSlots)
-	s.reconsider(time.Hour)
+	s.flushIfDue(new(unflushed), time.Now())
+	s.compactor.work()
 	require.Zero(t, s.SizeOf(nil, engine.InternalPrefix))
 	require.Zero(t, s.activeBytes())
 	require.ErrorIs(t, s.Ingest([]string{tableOf(t, "a")}), engine.ErrClosed)

@@ -95,11 +95,9 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     return IOStatus::OK();
   }
 
+  // Gets share the descriptor with compactions, which have a buffer of their own to read ahead.
   void Hint(AccessPattern pattern) override {
-    const int advice = pattern == kRandom       ? POSIX_FADV_RANDOM
-                       : pattern == kSequential ? POSIX_FADV_SEQUENTIAL
-                                                : POSIX_FADV_NORMAL;
-    posix_fadvise(fd_, 0, 0, advice);
+    if (pattern == kRandom) posix_fadvise(fd_, 0, 0, POSIX_FADV_RANDOM);
   }
 #endif
 
@@ -132,6 +130,7 @@ class Files final : public rocksdb::FileSystemWrapper {
 std::shared_ptr<rocksdb::FileSystem> TableFiles() { return std::make_shared<Files>(); }
 
 MemoryOnly::MemoryOnly(bool on) { missed = on ? &missed_ : nullptr; }
+bool MemoryOnly::Refusing() { return missed != nullptr && *missed; }
 MemoryOnly::~MemoryOnly() { missed = nullptr; }
 
 }  // namespace arion

@@ -21,6 +21,7 @@ class MemoryOnly {
   MemoryOnly& operator=(const MemoryOnly&) = delete;
 
   bool Missed() const { return missed_; }
+  static bool Refusing();  // this thread has one that has missed
 
  private:
   bool missed_ = false;

@@ -73,8 +73,11 @@ var (
 	bytesDesc   = prometheus.NewDesc("arion_row_cache_bytes", "Memory of the row cache in use.", nil, nil)
 )
 
-// Describe implements prometheus.Collector.
+// Describe implements prometheus.Collector, for the base too if that is one.
 func (o *Opener) Describe(ch chan<- *prometheus.Desc) {
+	if base, ok := o.base.(prometheus.Collector); ok {
+		base.Describe(ch)
+	}
 	for _, d := range []*prometheus.Desc{hitsDesc, missesDesc, recordsDesc, bytesDesc} {
 		ch <- d
 	}
@@ -82,6 +85,9 @@ func (o *Opener) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (o *Opener) Collect(ch chan<- prometheus.Metric) {
+	if base, ok := o.base.(prometheus.Collector); ok {
+		base.Collect(ch)
+	}
 	s := o.Stats()
 	ch <- prometheus.MustNewConstMetric(hitsDesc, prometheus.CounterValue, float64(s.Hits))
 	ch <- prometheus.MustNewConstMetric(missesDesc, prometheus.CounterValue, float64(s.Misses))

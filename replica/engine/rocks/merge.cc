@@ -1,0 +1,65 @@
+// Describes the tables of a database to package lsm, and carries out its jobs.
+#include <rocksdb/metadata.h>
+
+#include <cinttypes>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <vector>
+
+#include "db.h"
+#include "encode.h"
+#include "reserve.h"
+#include "summary.h"
+
+using rocksdb::Status;
+
+static arion_result Hand(const arion::Encoder& e, char** out) {
+  *out = static_cast<char*>(malloc(e.out.size() + 1));
+  memcpy(*out, e.out.data(), e.out.size());
+  return Ok(e.out.size());
+}
+
+arion_result arion_list_tables(arion_db* d, char** out) {
+  rocksdb::ColumnFamilyMetaData meta;
+  d->db->GetColumnFamilyMetaData(&meta);
+  arion::Encoder e;
+  for (const auto& level : meta.levels) {
+    for (const auto& f : level.files) {
+      for (const uint64_t n : {f.file_number, static_cast<uint64_t>(level.level), uint64_t{f.size}}) e.Number(n);
+      e.Text(f.smallestkey);
+      e.Text(f.largestkey);
+    }
+  }
+  return Hand(e, out);
+}
+
+arion_result arion_table_properties(arion_db* d, uint64_t least_number, char** out) {
+  rocksdb::TablePropertiesCollection all;
+  if (const Status s = d->db->GetPropertiesOfAllTables(&all); !s.ok()) return Result(s);
+  arion::Encoder e;
+  for (const auto& [path, p] : all) {
+    const uint64_t number = strtoull(path.c_str() + path.rfind('/') + 1, nullptr, 10);
+    if (number < least_number) continue;
+    for (const uint64_t n : {number, p->num_entries - p->num_deletions, p->file_creation_time}) e.Number(n);
+    const auto summary = p->user_collected_properties.find(arion::kSummaryProperty);
+    e.Text(summary == p->user_collected_properties.end() ? rocksdb::Slice() : summary->second);
+  }
+  return Hand(e, out);
+}
+
+arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int level, const char* cuts,
+                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, arion_flag* cancel) {
+  std::vector<std::string> names, keys;
+  for (size_t i = 0; i < n; i++) {
+    char name[32];
+    snprintf(name, sizeof name, "/%06" PRIu64 ".sst", numbers[i]);
+    names.emplace_back(name);
+  }
+  for (size_t i = 0; i < n_cuts; cuts += cut_lens[i], i++) keys.push_back(View(cuts, cut_lens[i]).ToString());
+  const arion::CutsAt cut(&keys);
+  arion::Merging merging(&cancel->set);
+  const Status s = d->db->CompactFiles(arion::MergeOptions(table_bytes), names, level);
+  if (!s.ok() && cancel->set.load()) return Result(Status::Incomplete(Status::SubCode::kManualCompactionPaused));
+  return Result(s, merging.written);
+}

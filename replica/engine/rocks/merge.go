@@ -1,0 +1,96 @@
+package rocks
+
+// #include <stdlib.h>
+// #include "shim.h"
+import "C"
+
+import (
+	"context"
+	"math"
+	"time"
+	"unsafe"
+
+	"github.com/arionkv/arion/replica/engine/lsm"
+)
+
+// upgradeAge is the age at which a table without a summary is rewritten. The releases that wrote such
+// tables rewrote them at that age too, so an upgrade adds no load.
+const upgradeAge = 24 * time.Hour
+
+// listTables returns the live tables, those of level 0 newest first. Entries of known are reused, so that
+// an unchanged database gives an equal list. The store must be entered.
+func (s *store) listTables(known []*lsm.Table, reads uint64) []*lsm.Table {
+	byNumber := make(map[uint64]*lsm.Table, len(known))
+	for _, t := range known {
+		byNumber[t.Number] = t
+	}
+	var text *C.char
+	r := C.arion_list_tables(s.c, &text)
+	var all []*lsm.Table
+	fresh := map[uint64]*lsm.Table{}
+	for d := takeEncoded(text, r); len(d.Rest) > 0; {
+		t := &lsm.Table{Number: d.Number(), Level: int(d.Number()), Bytes: d.Number(), Smallest: d.Text(), Largest: d.Text(), ReadsBefore: reads}
+		old := byNumber[t.Number]
+		if old != nil && old.Level == t.Level && (old.Summary != nil || !old.RewriteAt.IsZero()) {
+			t = old
+		} else {
+			fresh[t.Number] = t
+		}
+		all = append(all, t)
+	}
+	if len(fresh) > 0 {
+		s.describe(fresh)
+	}
+	return all
+}
+
+// describe fills in what the properties of the tables tell. If these cannot be read, the tables stay
+// without, and are asked about again. Reads and merges report the cause.
+func (s *store) describe(tables map[uint64]*lsm.Table) {
+	least := uint64(math.MaxUint64)
+	for number := range tables {
+		least = min(least, number)
+	}
+	var text *C.char
+	r := C.arion_table_properties(s.c, C.uint64_t(least), &text)
+	if s.take("properties", r) != nil {
+		return
+	}
+	for d := takeEncoded(text, r); len(d.Rest) > 0; {
+		t, puts, made, summary := tables[d.Number()], d.Number(), d.Number(), d.Text()
+		if t == nil {
+			continue
+		}
+		var err error
+		t.Puts = puts
+		if t.Summary, err = lsm.ParseSummary([]byte(summary)); err != nil {
+			t.RewriteAt = time.Unix(int64(made), 0).Add(upgradeAge)
+		}
+	}
+}
+
+// takeEncoded frees what C has handed over, and returns a decoder of its copy.
+func takeEncoded(text *C.char, r C.arion_result) *lsm.Decoder {
+	defer C.free(unsafe.Pointer(text))
+	return &lsm.Decoder{Rest: C.GoBytes(unsafe.Pointer(text), C.int(r.n))}
+}
+
+// merge carries out a job on the calling goroutine, and returns the bytes written. It fails with
+// errCancelled soon after ctx is done. The store must be entered.
+func (s *store) merge(ctx context.Context, j *lsm.Job) (uint64, error) {
+	f := &cancelFlag{c: C.arion_flag_new()}
+	defer f.free()
+	defer context.AfterFunc(ctx, f.set)()
+	numbers := make([]C.uint64_t, len(j.Inputs))
+	for i, t := range j.Inputs {
+		numbers[i] = C.uint64_t(t.Number)
+	}
+	var cuts []byte
+	lens := make([]C.uint32_t, len(j.Cuts))
+	for i, cut := range j.Cuts {
+		cuts, lens[i] = append(cuts, cut...), C.uint32_t(len(cut))
+	}
+	r := C.arion_merge(s.c, unsafe.SliceData(numbers), C.size_t(len(numbers)), C.int(j.Level),
+		ptr(cuts), unsafe.SliceData(lens), C.size_t(len(lens)), C.uint64_t(s.opener.cfg.TableBytes), f.c)
+	return uint64(r.n), s.take("compact", r)
+}

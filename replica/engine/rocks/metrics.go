@@ -1,0 +1,60 @@
+package rocks
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/arionkv/arion/replica/engine/lsm"
+)
+
+func desc(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc("arion_engine_"+name, help, labels, nil)
+}
+
+var (
+	infoDesc      = desc("info", "Always 1; the label has the version of RocksDB.", "rocksdb")
+	hitsDesc      = desc("block_cache_hits_total", "Blocks of data, indexes and filters that reads found in the block cache.")
+	missesDesc    = desc("block_cache_misses_total", "Blocks that reads took from the page cache or the disk.")
+	cacheDesc     = desc("block_cache_bytes", "Memory of the block cache in use, including memtables.")
+	memtablesDesc = desc("memtable_bytes", "Memory of writes that are not flushed yet.")
+	appliedDesc   = desc("applied_bytes_total", "Bytes of the writes given to the storage engine.")
+	flushedDesc   = desc("flushed_bytes_total", "Bytes written to level 0 by flushes.")
+	compactedDesc = desc("compacted_bytes_total", "Bytes written by compactions, by their reason.", "reason")
+	failedDesc    = desc("compactions_failed_total", "Compactions that ended with an error, such as a full disk.")
+	limitDesc     = desc("compaction_limit_bytes_per_second", "Present limit on the writes of all compactions; 0 is none.")
+	stalledDesc   = desc("write_stall_seconds_total", "Time that committed writes waited for flushes or compactions.")
+)
+
+// Describe implements prometheus.Collector.
+func (*Opener) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{
+		infoDesc, hitsDesc, missesDesc, cacheDesc, memtablesDesc, appliedDesc, flushedDesc, compactedDesc, failedDesc, limitDesc, stalledDesc,
+	} {
+		ch <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (o *Opener) Collect(ch chan<- prometheus.Metric) {
+	counter := func(d *prometheus.Desc, n float64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, n, labels...)
+	}
+	gauge := func(d *prometheus.Desc, n uint64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(n), labels...)
+	}
+	u := o.Usage()
+	gauge(infoDesc, 1, Version())
+	counter(hitsDesc, float64(u.CacheHits))
+	counter(missesDesc, float64(u.CacheMisses))
+	gauge(cacheDesc, u.BlockCacheBytes)
+	gauge(memtablesDesc, u.MemtableBytes)
+	counter(appliedDesc, float64(o.applied.Load()))
+	counter(flushedDesc, float64(u.FlushedBytes))
+	for _, reason := range lsm.Reasons {
+		counter(compactedDesc, float64(o.compacted[reason].Load()), string(reason))
+	}
+	counter(failedDesc, float64(o.failedJobs.Load()))
+	gauge(limitDesc, o.mergeRate.Load())
+	counter(stalledDesc, (u.Stalled + time.Duration(o.heldBack.Load())).Seconds())
+}
