@@ -83,6 +83,7 @@ func (h *Host) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	if t.Dropped {
 		return
 	}
+	r.PushClockForExpiry()
 	// A duplication that is behind extends the time for which changes are kept, and an archive does
 	// not. The size limit holds in any case.
 	if n := len(t.Settings.Duplicates); n > 0 {

@@ -50,6 +50,13 @@ func (f *figures) size(p *Shard, slots key.Slots) int64 {
 	return int64(f.own + f.stats.MemtableBytes)
 }
 
+// Storage returns the engine's statistics as of the last report. It does not call the engine.
+func (p *Shard) Storage() engine.Stats {
+	p.figures.mu.Lock()
+	defer p.figures.mu.Unlock()
+	return p.figures.stats
+}
+
 // ownBytes is the size on disk without kept changes and the records of other slots. Both halves of a split
 // begin with all files: if these counted, they would be too large again, and split down to single partitions.
 func ownBytes(e engine.Engine, total uint64, slots key.Slots) uint64 {

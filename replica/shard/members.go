@@ -120,6 +120,7 @@ func (p *Shard) Report() *arion.ReplicaReport {
 		FirstSlot: int32(owned.slots.From), EndSlot: int32(owned.slots.To), SplitAttempt: owned.attempt, BaseReady: owned.base,
 	}
 	r.SizeBytes = p.figures.size(p, owned.slots)
+	r.EstimatedRecords = int64(p.Storage().EstimatedRecords)
 	p.reportComparison(r)
 	if m := p.members.known.Load(); mine && m != nil && !p.members.stale.Load() {
 		r.Members, r.ConfigIndex = m.members, int64(m.configIndex)

@@ -20,6 +20,7 @@ type Metrics struct {
 	snapshotSent prometheus.Counter
 	stalls       prometheus.Counter
 	stalled      prometheus.Gauge
+	slowed       prometheus.Gauge
 }
 
 // NewMetrics registers the metrics with r, which may be nil.
@@ -47,13 +48,17 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 			Name: "arion_shard_write_stalled",
 			Help: "Replicas of this node whose storage engine has stopped writes now.",
 		}),
+		slowed: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "arion_shard_write_slowed",
+			Help: "Replicas of this node whose storage engine asks for slower writes until its compactions catch up.",
+		}),
 	}
 	if r == nil {
 		return m, nil
 	}
 	var errs []error
 	for _, c := range []prometheus.Collector{
-		m.entries, m.entryOps, m.refused, m.unknown, m.readIndexes, m.leases, m.snapshotSent, m.stalls, m.stalled,
+		m.entries, m.entryOps, m.refused, m.unknown, m.readIndexes, m.leases, m.snapshotSent, m.stalls, m.stalled, m.slowed,
 	} {
 		errs = append(errs, r.Register(c))
 	}

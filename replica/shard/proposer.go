@@ -204,7 +204,7 @@ func (r *proposer) enterTerm() {
 
 // propose sends entries until the queue is empty or the window full.
 func (r *proposer) propose() {
-	for r.ledTerm != 0 && r.room() && r.gathered() {
+	for r.ledTerm != 0 && r.room() && r.paced() && r.gathered() {
 		f := r.flight()
 		f.writes = r.queue.take(f.writes, r.p.o.entryOps, entryBytes)
 		if len(f.writes) == 0 {
@@ -213,6 +213,16 @@ func (r *proposer) propose() {
 		}
 		r.send(f)
 	}
+}
+
+// paced reports whether the engine's back pressure allows the next entry. If not, it arranges for run to be woken.
+func (r *proposer) paced() bool {
+	pause := r.p.stall.pause(r.now)
+	if pause > 0 {
+		r.queue.want(math.MaxInt)
+		r.linger.Reset(pause)
+	}
+	return pause == 0
 }
 
 // gathered reports whether the next entry should be proposed now. If not, it arranges for run to be
@@ -320,6 +330,7 @@ func (r *proposer) send(f *flight) {
 		return
 	}
 	f.state = state
+	r.p.stall.proposed(len(cmd), now)
 	r.window = append(r.window, f)
 	r.p.metrics.entries.Inc()
 	r.p.metrics.entryOps.Observe(float64(len(f.writes)))

@@ -64,3 +64,36 @@ func TestStalledEnginePushesBack(t *testing.T) {
 	}
 	c.put(0, "a", "3")
 }
+
+func TestEntriesAreSpacedByTheRateOfTheEngine(t *testing.T) {
+	var s stall
+	now := time.Unix(1000, 0)
+	clock := func() time.Time { return now }
+	s.proposed(1<<20, now)
+	require.Zero(t, s.pause(clock))
+
+	s.rate.Store(1 << 20)
+	began := now
+	for range 100 {
+		s.proposed(1<<20/10, now)
+		now = now.Add(s.pause(clock) + time.Millisecond) // timers fire late
+	}
+	require.InDelta(t, 10, now.Sub(began).Seconds(), 0.01)
+
+	s.rate.Store(0)
+	s.proposed(1<<20, now)
+	require.Zero(t, s.pause(clock))
+}
+
+func TestSlowedShardTakesEveryWrite(t *testing.T) {
+	c := newCluster(t, mem.Opener{}, 1)
+	c.openAll(0)
+	_, p := c.leader(0)
+	p.stall.look(p, engine.Stats{WriteBytesPerSec: 10_000})
+	for range 20 {
+		c.put(0, "a", "1")
+	}
+	value, err := get(p, "a")
+	require.NoError(t, err)
+	require.Equal(t, "1", value)
+}
