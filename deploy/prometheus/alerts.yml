@@ -91,6 +91,30 @@ groups:
         annotations:
           summary: "RocksDB has stopped the writes of {{ $value }} replicas on {{ $labels.instance }}"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#rocksdb-has-stopped-writes
+      - alert: ArionCompactionBehind
+        expr: >-
+          avg_over_time(arion_shard_write_slowed[10m]) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} slows writes because its compactions are behind"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#rocksdb-has-stopped-writes
+      - alert: ArionCompactionsFail
+        expr: >-
+          increase(arion_engine_compactions_failed_total[10m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Compactions on {{ $labels.instance }} keep failing"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#space-does-not-come-back
+      - alert: ArionSpaceNotReclaimed
+        expr: >-
+          arion_replica_stored_bytes - 2 * arion_replica_live_bytes > 1e9
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Most of table {{ $labels.table }} on {{ $labels.instance }} is expired, deleted or overwritten"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#space-does-not-come-back
       - alert: ArionClockWrong
         expr: >-
           abs(arion_clock_ahead_seconds) > 0.5

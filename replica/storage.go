@@ -1,0 +1,60 @@
+package replica
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/host"
+)
+
+// storageGauge is a figure of the engines of a table's replicas on this node.
+type storageGauge struct {
+	desc   *prometheus.Desc
+	figure func(*engine.Stats) uint64
+	worst  bool // of the replicas, instead of their sum
+}
+
+func tableDesc(name, help string) *prometheus.Desc {
+	return prometheus.NewDesc("arion_replica_"+name, help, []string{"table"}, nil)
+}
+
+var storageGauges = []storageGauge{
+	{tableDesc("stored_bytes", "Disk space of the table's files on this node."), func(s *engine.Stats) uint64 { return s.SizeBytes }, false},
+	{tableDesc("live_bytes", "Estimated part of the stored bytes that is not expired, deleted or overwritten."), func(s *engine.Stats) uint64 { return s.LiveBytes }, false},
+	{tableDesc("estimated_records", "Estimated records of the table on this node, of leaders and followers."), func(s *engine.Stats) uint64 { return s.EstimatedRecords }, false},
+	{tableDesc("compaction_debt_bytes", "Input of the table's compactions that are due or under way."), func(s *engine.Stats) uint64 { return s.PendingCompactionBytes }, false},
+	{tableDesc("level0_files", "Most files in level 0 of a replica of the table. Writes are slowed above 36."), func(s *engine.Stats) uint64 { return s.Level0Files }, true},
+}
+
+// storageCollector reports storageGauges from the figures that replicas keep for their reports.
+type storageCollector struct{ s *Server }
+
+// Describe implements prometheus.Collector.
+func (storageCollector) Describe(ch chan<- *prometheus.Desc) {
+	for _, g := range storageGauges {
+		ch <- g.desc
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c storageCollector) Collect(ch chan<- prometheus.Metric) {
+	tables := map[string][]engine.Stats{}
+	c.s.host.Each(func(_, _ int32, r *host.Replica) {
+		if t := r.Table(); t != nil {
+			tables[t.Name] = append(tables[t.Name], r.Storage())
+		}
+	})
+	for name, replicas := range tables {
+		for _, g := range storageGauges {
+			var value uint64
+			for i := range replicas {
+				if n := g.figure(&replicas[i]); g.worst {
+					value = max(value, n)
+				} else {
+					value += n
+				}
+			}
+			ch <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, float64(value), name)
+		}
+	}
+}
