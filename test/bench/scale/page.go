@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/arionkv/arion/test/bench/chart"
 )
 
 // section is how a step is shown.
@@ -18,8 +20,8 @@ type section struct {
 // picture is a chart of one figure of every point of a step.
 type picture struct {
 	file, title string
-	x, y        axis
-	lines       func(*stepResult) []line
+	x, y        chart.Axis
+	lines       func(*stepResult) []chart.Line
 	course      bool // x is time
 }
 
@@ -35,19 +37,19 @@ func perCall(r *runResult) float64 {
 }
 
 // runLines has a line for each run of the names in each series.
-func runLines(figure func(*runResult) float64, names ...string) func(*stepResult) []line {
-	return func(s *stepResult) []line {
-		var lines []line
+func runLines(figure func(*runResult) float64, names ...string) func(*stepResult) []chart.Line {
+	return func(s *stepResult) []chart.Line {
+		var lines []chart.Line
 		for _, series := range s.series() {
 			for _, name := range names {
-				l := line{name: name}
+				l := chart.Line{Name: name}
 				if series != "" {
-					l.name += ", " + series
+					l.Name += ", " + series
 				}
 				for i := range s.Points {
 					p := &s.Points[i]
 					if r := p.run(name); r != nil && p.Series == series && figure(r) > 0 {
-						l.points = append(l.points, [2]float64{p.X, figure(r)})
+						l.Points = append(l.Points, [2]float64{p.X, figure(r)})
 					}
 				}
 				lines = append(lines, l)
@@ -69,14 +71,14 @@ func (s *stepResult) series() []string {
 }
 
 // pointLines has a line for each series of a figure of the point.
-func pointLines(name string, figure func(*pointResult) float64) func(*stepResult) []line {
-	return func(s *stepResult) []line {
-		var lines []line
+func pointLines(name string, figure func(*pointResult) float64) func(*stepResult) []chart.Line {
+	return func(s *stepResult) []chart.Line {
+		var lines []chart.Line
 		for _, series := range s.series() {
-			l := line{name: strings.TrimSuffix(name+", "+series, ", ")}
+			l := chart.Line{Name: strings.TrimSuffix(name+", "+series, ", ")}
 			for i := range s.Points {
 				if p := &s.Points[i]; p.Series == series && figure(p) > 0 {
-					l.points = append(l.points, [2]float64{p.X, figure(p)})
+					l.Points = append(l.Points, [2]float64{p.X, figure(p)})
 				}
 			}
 			lines = append(lines, l)
@@ -89,30 +91,30 @@ func peak(p *pointResult) float64   { return float64(p.PeakMemory) }
 func budget(p *pointResult) float64 { return float64(p.Budget) }
 
 // memoryLines shows the most memory beside the budget.
-func memoryLines(s *stepResult) []line {
+func memoryLines(s *stepResult) []chart.Line {
 	used := pointLines("resident", peak)(s)
 	one := stepResult{Points: slices.Clone(s.Points)}
 	for i := range one.Points {
 		one.Points[i].Series = ""
 	}
 	lines := pointLines("budget", budget)(&one)
-	lines[0].bare = true
-	slices.SortFunc(lines[0].points, func(a, b [2]float64) int { return int(a[0] - b[0]) })
+	lines[0].Bare = true
+	slices.SortFunc(lines[0].Points, func(a, b [2]float64) int { return int(a[0] - b[0]) })
 	return append(used, lines...)
 }
 
 // courses has a line for each load that took long.
-func courses(s *stepResult) []line {
-	var lines []line
+func courses(s *stepResult) []chart.Line {
+	var lines []chart.Line
 	for i := range s.Points {
 		p := &s.Points[i]
 		r := p.run("load")
 		if r == nil || len(r.Course) == 0 {
 			continue
 		}
-		l := line{name: p.Label + " records", bare: true}
+		l := chart.Line{Name: p.Label + " records", Bare: true}
 		for at, n := range r.Course {
-			l.points = append(l.points, [2]float64{float64(at + 1), float64(n)})
+			l.Points = append(l.Points, [2]float64{float64(at + 1), float64(n)})
 		}
 		lines = append(lines, l)
 	}
@@ -120,13 +122,13 @@ func courses(s *stepResult) []line {
 }
 
 // bandwidth is bytes of values in a second.
-func bandwidth(s *stepResult) []line {
-	var lines []line
+func bandwidth(s *stepResult) []chart.Line {
+	var lines []chart.Line
 	for _, name := range []string{"get", "put"} {
-		l := line{name: name}
+		l := chart.Line{Name: name}
 		for i := range s.Points {
 			if r := s.Points[i].run(name); r != nil && r.PerSecond > 0 {
-				l.points = append(l.points, [2]float64{s.Points[i].X, r.PerSecond * float64(s.Points[i].ValueSize)})
+				l.Points = append(l.Points, [2]float64{s.Points[i].X, r.PerSecond * float64(s.Points[i].ValueSize)})
 			}
 		}
 		lines = append(lines, l)
@@ -135,15 +137,15 @@ func bandwidth(s *stepResult) []line {
 }
 
 var (
-	callAxis    = axis{title: "calls per second", format: count}
-	callLogAxis = axis{title: "calls per second (log)", format: count, log: true}
-	p99Axis     = axis{title: "p99 (log)", format: milliseconds, log: true}
-	memoryAxis  = axis{title: "memory of a replica server", format: bytesText, binary: true}
-	costAxis    = axis{title: "servers' CPU per call", format: func(us float64) string { return count(us) + " us" }}
+	callAxis    = chart.Axis{Title: "calls per second", Format: chart.Count}
+	callLogAxis = chart.Axis{Title: "calls per second (log)", Format: chart.Count, Log: true}
+	p99Axis     = chart.Axis{Title: "p99 (log)", Format: chart.Milliseconds, Log: true}
+	memoryAxis  = chart.Axis{Title: "memory of a replica server", Format: chart.Bytes, Binary: true}
+	costAxis    = chart.Axis{Title: "servers' CPU per call", Format: func(us float64) string { return chart.Count(us) + " us" }}
 )
 
-func logX(title string, format func(float64) string) axis {
-	return axis{title: title + " (log)", format: format, log: true}
+func logX(title string, format func(float64) string) chart.Axis {
+	return chart.Axis{Title: title + " (log)", Format: format, Log: true}
 }
 
 var sections = []section{
@@ -155,9 +157,9 @@ fewer for each shard to share a log entry and a sync. 300 shards are a
 loaded table of 256 and three tables of 44 together that nobody uses. "Idle" is what
 all of them cost when nobody asks anything.`,
 		pictures: []picture{
-			{file: "shards", title: "Throughput and shards", x: logX("shards", count), y: callAxis, lines: runLines(perSecond, "get", "put")},
-			{file: "shards-cpu", title: "Cost and shards", x: logX("shards", count), y: costAxis, lines: runLines(perCall, "get", "put")},
-			{file: "shards-memory", title: "Memory and shards", x: logX("shards", count), y: memoryAxis, lines: memoryLines},
+			{file: "shards", title: "Throughput and shards", x: logX("shards", chart.Count), y: callAxis, lines: runLines(perSecond, "get", "put")},
+			{file: "shards-cpu", title: "Cost and shards", x: logX("shards", chart.Count), y: costAxis, lines: runLines(perCall, "get", "put")},
+			{file: "shards-memory", title: "Memory and shards", x: logX("shards", chart.Count), y: memoryAxis, lines: memoryLines},
 		},
 	}, {
 		step: "records", title: "Records",
@@ -166,25 +168,25 @@ The longest call bounds the longest stall: with 512 calls in flight a stall is
 seen by all of them. A load that is not done after five minutes is cut off, and the
 records it wrote are given.`,
 		pictures: []picture{
-			{file: "records-load", title: "Records written in each second of a load", x: axis{title: "time", format: seconds}, y: axis{title: "records per second", format: count}, lines: courses, course: true},
-			{file: "records", title: "Throughput and records", x: logX("records", count), y: callAxis, lines: runLines(perSecond, "load", "get", "put")},
-			{file: "records-memory", title: "Memory and records", x: logX("records", count), y: memoryAxis, lines: memoryLines},
+			{file: "records-load", title: "Records written in each second of a load", x: chart.Axis{Title: "time", Format: chart.Seconds}, y: chart.Axis{Title: "records per second", Format: chart.Count}, lines: courses, course: true},
+			{file: "records", title: "Throughput and records", x: logX("records", chart.Count), y: callAxis, lines: runLines(perSecond, "load", "get", "put")},
+			{file: "records-memory", title: "Memory and records", x: logX("records", chart.Count), y: memoryAxis, lines: memoryLines},
 		},
 	}, {
 		step: "values", title: "Value size",
 		text: `Calls in flight are fewer for large values, so that at most 32 MB are under way.`,
 		pictures: []picture{
-			{file: "values", title: "Throughput and value size", x: logX("value", bytesText), y: callLogAxis, lines: runLines(perSecond, "get", "put")},
-			{file: "values-bytes", title: "Bytes of values and value size", x: logX("value", bytesText), y: axis{title: "bytes per second (log)", format: bytesText, log: true}, lines: bandwidth},
+			{file: "values", title: "Throughput and value size", x: logX("value", chart.Bytes), y: callLogAxis, lines: runLines(perSecond, "get", "put")},
+			{file: "values-bytes", title: "Bytes of values and value size", x: logX("value", chart.Bytes), y: chart.Axis{Title: "bytes per second (log)", Format: chart.Bytes, Log: true}, lines: bandwidth},
 		},
 	}, {
 		step: "connections", title: "Connections",
 		text: `The same 2,000 calls in flight, spread over more connections. On 2,000 each
 has one call: nothing is shared by neighbours in a burst any more.`,
 		pictures: []picture{
-			{file: "connections", title: "Throughput and connections", x: logX("connections", count), y: callAxis, lines: runLines(perSecond, "get", "put")},
-			{file: "connections-p99", title: "Latency and connections", x: logX("connections", count), y: p99Axis, lines: runLines(p99, "get", "put")},
-			{file: "connections-memory", title: "Memory and connections", x: logX("connections", count), y: memoryAxis, lines: memoryLines},
+			{file: "connections", title: "Throughput and connections", x: logX("connections", chart.Count), y: callAxis, lines: runLines(perSecond, "get", "put")},
+			{file: "connections-p99", title: "Latency and connections", x: logX("connections", chart.Count), y: p99Axis, lines: runLines(p99, "get", "put")},
+			{file: "connections-memory", title: "Memory and connections", x: logX("connections", chart.Count), y: memoryAxis, lines: memoryLines},
 		},
 	}, {
 		step: "cache", title: "A table larger than the cache",
@@ -193,8 +195,8 @@ What is not in the block cache comes from the operating system's: the machine ha
 more memory than the table, so this is the cost of reading, checking and unpacking
 blocks, not of a disk.`,
 		pictures: []picture{
-			{file: "cache", title: "Throughput and table size", x: logX("bytes of values", bytesText), y: callAxis, lines: runLines(perSecond, "get", "get, Zipfian", "put")},
-			{file: "cache-memory", title: "Memory and table size", x: logX("bytes of values", bytesText), y: memoryAxis, lines: memoryLines},
+			{file: "cache", title: "Throughput and table size", x: logX("bytes of values", chart.Bytes), y: callAxis, lines: runLines(perSecond, "get", "get, Zipfian", "put")},
+			{file: "cache-memory", title: "Memory and table size", x: logX("bytes of values", chart.Bytes), y: memoryAxis, lines: memoryLines},
 		},
 	}, {
 		step: "hotkey", title: "A hot key",
@@ -218,7 +220,7 @@ func draw(res *results, out string) error {
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n\n", sec.title, sec.text, s.when())
 		for _, p := range sec.pictures {
-			if err := os.WriteFile(filepath.Join(dir, p.file+".svg"), []byte(p.chart(s).svg()), 0o644); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, p.file+".svg"), []byte(p.chart(s).SVG()), 0o644); err != nil {
 				return err
 			}
 			fmt.Fprintf(&b, "![%s](scale/%s.svg)\n", p.title, p.file)
@@ -231,10 +233,10 @@ func draw(res *results, out string) error {
 	return os.WriteFile(filepath.Join(out, "scale.md"), []byte(b.String()), 0o644)
 }
 
-func (p *picture) chart(s *stepResult) chart {
-	c := chart{title: p.title, x: p.x, y: p.y, lines: p.lines(s)}
+func (p *picture) chart(s *stepResult) chart.Chart {
+	c := chart.Chart{Title: p.title, X: p.x, Y: p.y, Lines: p.lines(s)}
 	if !p.course {
-		c.x.ticks = distinct(c.lines)
+		c.X.Ticks = chart.Distinct(c.Lines)
 	}
 	return c
 }
@@ -289,7 +291,7 @@ func writeTable(b *strings.Builder, s *stepResult) {
 			}
 			fmt.Fprintf(b, " %s |", text)
 		}
-		fmt.Fprintf(b, " %s | %s |%s |\n", p.memory(), bytesText(float64(p.Disk)), trouble(p))
+		fmt.Fprintf(b, " %s | %s |%s |\n", p.memory(), chart.Bytes(float64(p.Disk)), trouble(p))
 	}
 }
 
@@ -309,7 +311,7 @@ func (r *runResult) text() string {
 	if r.Operations == 0 && r.Failed == 0 {
 		return fmt.Sprintf("%.2f processors", r.ServerCPU)
 	}
-	text := fmt.Sprintf("%s/s, p99 %s, longest %s, CPU %.1f us", count(r.PerSecond), milliseconds(r.P99), milliseconds(r.Max), perCall(r))
+	text := fmt.Sprintf("%s/s, p99 %s, longest %s, CPU %.1f us", chart.Count(r.PerSecond), chart.Milliseconds(r.P99), chart.Milliseconds(r.Max), perCall(r))
 	if r.Failed > 0 {
 		text += fmt.Sprintf(", **%d failed**", r.Failed)
 	}
@@ -317,7 +319,7 @@ func (r *runResult) text() string {
 }
 
 func (p *pointResult) memory() string {
-	return fmt.Sprintf("%s, %.0f %%", bytesText(float64(p.PeakMemory)), 100*float64(p.PeakMemory)/float64(max(1, p.Budget)))
+	return fmt.Sprintf("%s, %.0f %%", chart.Bytes(float64(p.PeakMemory)), 100*float64(p.PeakMemory)/float64(max(1, p.Budget)))
 }
 
 // trouble is what a reader must know of a point.
@@ -327,7 +329,7 @@ func trouble(p *pointResult) string {
 		notes = append(notes, "**"+strings.Join(strings.Fields(p.Error), " ")+"**")
 	}
 	if r := p.run("load"); r != nil && r.Operations < int64(p.Records) {
-		notes = append(notes, fmt.Sprintf("%s records written", count(float64(r.Operations))))
+		notes = append(notes, fmt.Sprintf("%s records written", chart.Count(float64(r.Operations))))
 	}
 	if len(notes) == 0 {
 		return ""

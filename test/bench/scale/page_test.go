@@ -47,8 +47,8 @@ func TestDrawAgain(t *testing.T) {
 			require.Contains(t, string(page), "(scale/"+p.file+".svg)")
 			svg, err := os.ReadFile(filepath.Join(out, "scale", p.file+".svg"))
 			require.NoError(t, err)
-			counts, text := elements(t, string(svg))
-			require.Positive(t, counts["polyline"], p.file)
+			text := string(svg)
+			require.Contains(t, text, "<polyline", p.file)
 			require.NotContains(t, text, "nothing was measured", p.file)
 		}
 	}

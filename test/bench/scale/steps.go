@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"time"
+
+	"github.com/arionkv/arion/test/bench/chart"
 )
 
 // step is one thing that grows.
@@ -132,7 +134,7 @@ func recordPoints(s size) []point {
 	var ps []point
 	for _, n := range s.records {
 		p := usual(s)
-		p.x, p.label, p.records, p.valueSize = float64(n), count(float64(n)), n, 100
+		p.x, p.label, p.records, p.valueSize = float64(n), chart.Count(float64(n)), n, 100
 		ps = append(ps, p)
 	}
 	return ps
@@ -144,7 +146,7 @@ func valuePoints(s size) []point {
 	var ps []point
 	for _, v := range s.values {
 		p := usual(s)
-		p.x, p.label, p.valueSize = float64(v), bytesText(float64(v)), v
+		p.x, p.label, p.valueSize = float64(v), chart.Bytes(float64(v)), v
 		p.records = min(s.table, max(64, s.volume/v))
 		p.inFlight = min(usualCalls, mostInFlight/v)
 		ps = append(ps, p)
@@ -157,7 +159,7 @@ func connectionPoints(s size) []point {
 	var ps []point
 	for _, n := range s.clients {
 		p := usual(s)
-		p.x, p.label, p.inFlight = float64(n), count(float64(n)), s.calls
+		p.x, p.label, p.inFlight = float64(n), chart.Count(float64(n)), s.calls
 		for i := range p.runs {
 			p.runs[i].args = []string{"--connections", fmt.Sprint(n)}
 		}
@@ -171,7 +173,7 @@ func cachePoints(s size) []point {
 	for _, n := range s.cached {
 		p := usual(s)
 		p.records, p.valueSize, p.memory = n, kb, smallMemory
-		p.x, p.label = float64(n)*kb, bytesText(float64(n)*kb)
+		p.x, p.label = float64(n)*kb, chart.Bytes(float64(n)*kb)
 		p.runs = append(p.runs, load{name: "get, Zipfian", workload: "get", args: []string{"--distribution", "zipfian"}})
 		ps = append(ps, p)
 	}

@@ -1,4 +1,5 @@
-package main
+// Package chart draws the pictures of benchmarks as SVG.
+package chart
 
 import (
 	"fmt"
@@ -7,19 +8,19 @@ import (
 	"strings"
 )
 
-// chart is a picture of lines.
-type chart struct {
-	title string
-	x, y  axis
-	lines []line
+// Chart is a picture of lines.
+type Chart struct {
+	Title string
+	X, Y  Axis
+	Lines []Line
 }
 
-// line has points in the order of x. Points that cannot be on a logarithmic axis
+// Line has points in the order of x. Points that cannot be on a logarithmic axis
 // must not be in it.
-type line struct {
-	name   string
-	points [][2]float64
-	bare   bool // without a mark at each point
+type Line struct {
+	Name   string
+	Points [][2]float64
+	Bare   bool // without a mark at each point
 }
 
 // Sizes in the picture's units.
@@ -46,26 +47,26 @@ text{font:13px system-ui,sans-serif;stroke:none}.title{font-size:16px;font-weigh
 
 var dashes = []string{"", "7 4", "2 3", "9 3 2 3"}
 
-// svg draws the chart.
-func (c chart) svg() string {
+// SVG draws the chart.
+func (c Chart) SVG() string {
 	var xs, ys []float64
-	for _, l := range c.lines {
-		for _, p := range l.points {
+	for _, l := range c.Lines {
+		for _, p := range l.Points {
 			xs, ys = append(xs, p[0]), append(ys, p[1])
 		}
 	}
 	d := drawing{c: c}
 	fmt.Fprintf(&d.b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %g %g" width="%g" height="%g" role="img" aria-label="%s">`,
-		width, height, width, height, html.EscapeString(c.title))
-	fmt.Fprintf(&d.b, "\n<title>%s</title>\n<style>%s</style>\n", html.EscapeString(c.title), style)
+		width, height, width, height, html.EscapeString(c.Title))
+	fmt.Fprintf(&d.b, "\n<title>%s</title>\n<style>%s</style>\n", html.EscapeString(c.Title), style)
 	fmt.Fprintf(&d.b, `<rect class="bg" width="%g" height="%g"/>`+"\n", width, height)
-	d.text(left, 26, "title ink", "start", c.title)
+	d.text(left, 26, "title ink", "start", c.Title)
 	if len(xs) == 0 {
 		d.text(width/2, height/2, "soft", "middle", "nothing was measured")
 	} else {
-		d.xs, d.ys = c.x.fit(xs), c.y.fit(ys)
+		d.xs, d.ys = c.X.fit(xs), c.Y.fit(ys)
 		d.axes()
-		for i, l := range c.lines {
+		for i, l := range c.Lines {
 			d.line(i, l)
 		}
 		d.legend()
@@ -75,7 +76,7 @@ func (c chart) svg() string {
 }
 
 type drawing struct {
-	c      chart
+	c      Chart
 	b      strings.Builder
 	xs, ys scale
 }
@@ -96,13 +97,13 @@ func (d *drawing) axes() {
 	for _, v := range d.ys.ticks {
 		y := d.py(v)
 		d.stroke("grid", left, y, left+plotWidth, y)
-		d.text(left-labelOffset, y+4, "soft", "end", d.c.y.format(v))
+		d.text(left-labelOffset, y+4, "soft", "end", d.c.Y.Format(v))
 	}
 	end := 0.0 // of the last label
 	for _, v := range d.xs.ticks {
 		x := d.px(v)
 		d.stroke("axis", x, floor, x, floor+tickLength)
-		label := d.c.x.format(v)
+		label := d.c.X.Format(v)
 		half := float64(len(label)) * letter / 2
 		if x-half < end {
 			continue // it would stand on its neighbour
@@ -111,22 +112,22 @@ func (d *drawing) axes() {
 		d.text(x, floor+20, "soft", "middle", label)
 	}
 	d.stroke("axis", left, floor, left+plotWidth, floor)
-	d.text(left+plotWidth/2, height-14, "ink", "middle", d.c.x.title)
+	d.text(left+plotWidth/2, height-14, "ink", "middle", d.c.X.Title)
 	fmt.Fprintf(&d.b, `<text class="ink" transform="translate(18 %.1f) rotate(-90)" text-anchor="middle">%s</text>`+"\n",
-		top+plotHeight/2, html.EscapeString(d.c.y.title))
+		top+plotHeight/2, html.EscapeString(d.c.Y.Title))
 }
 
-func (d *drawing) line(i int, l line) {
+func (d *drawing) line(i int, l Line) {
 	var path []string
-	for _, p := range l.points {
+	for _, p := range l.Points {
 		path = append(path, fmt.Sprintf("%.1f,%.1f", d.px(p[0]), d.py(p[1])))
 	}
 	fmt.Fprintf(&d.b, `<polyline class="line l%d" fill="none" stroke-dasharray="%s" points="%s"/>`+"\n",
 		i%len(dashes), dashes[i%len(dashes)], strings.Join(path, " "))
-	if l.bare {
+	if l.Bare {
 		return
 	}
-	for _, p := range l.points {
+	for _, p := range l.Points {
 		d.mark(i, d.px(p[0]), d.py(p[1]))
 	}
 }
@@ -150,22 +151,22 @@ func (d *drawing) mark(i int, x, y float64) {
 func (d *drawing) legend() {
 	const y = 50.0
 	x := left
-	for i, l := range d.c.lines {
+	for i, l := range d.c.Lines {
 		fmt.Fprintf(&d.b, `<line class="line l%d" x1="%.1f" y1="%g" x2="%.1f" y2="%g" stroke-dasharray="%s"/>`+"\n",
 			i%len(dashes), x, y, x+28, y, dashes[i%len(dashes)])
-		if !l.bare {
+		if !l.Bare {
 			d.mark(i, x+14, y)
 		}
-		d.text(x+34, y+4, "ink", "start", l.name)
-		x += legendGap + float64(len(l.name))*letter
+		d.text(x+34, y+4, "ink", "start", l.Name)
+		x += legendGap + float64(len(l.Name))*letter
 	}
 }
 
-// distinct are the values of x that occur, for ticks at the points.
-func distinct(lines []line) []float64 {
+// Distinct are the values of x that occur, for ticks at the points.
+func Distinct(lines []Line) []float64 {
 	var xs []float64
 	for _, l := range lines {
-		for _, p := range l.points {
+		for _, p := range l.Points {
 			xs = append(xs, p[0])
 		}
 	}

@@ -1,4 +1,4 @@
-package main
+package chart
 
 import (
 	"fmt"
@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// axis places values of one dimension.
-type axis struct {
-	title  string
-	log    bool
-	format func(float64) string
-	binary bool      // bytes: round numbers are those of 1024
-	ticks  []float64 // empty = chosen from the values
+// Axis places values of one dimension.
+type Axis struct {
+	Title  string
+	Log    bool
+	Format func(float64) string
+	Binary bool      // bytes: round numbers are those of 1024
+	Ticks  []float64 // empty = chosen from the values
 }
 
 // scale is an axis fitted to values: at maps a value to 0..1.
@@ -23,15 +23,15 @@ type scale struct {
 	ticks     []float64
 }
 
-func (a axis) fit(values []float64) scale {
-	s := scale{log: a.log, low: math.Inf(1), high: math.Inf(-1)}
-	for _, v := range append(values, a.ticks...) {
+func (a Axis) fit(values []float64) scale {
+	s := scale{log: a.Log, low: math.Inf(1), high: math.Inf(-1)}
+	for _, v := range append(values, a.Ticks...) {
 		s.low, s.high = min(s.low, v), max(s.high, v)
 	}
 	switch {
-	case len(a.ticks) > 0:
-		s.ticks = a.ticks
-	case a.log:
+	case len(a.Ticks) > 0:
+		s.ticks = a.Ticks
+	case a.Log:
 		s.low = math.Pow(10, math.Floor(math.Log10(s.low)))
 		s.high = math.Pow(10, math.Ceil(math.Log10(s.high)))
 		for v := s.low; v <= s.high*1.001; v *= 10 {
@@ -50,20 +50,20 @@ func (a axis) fit(values []float64) scale {
 
 // roundStep is the next 1, 2 or 5 times a power of ten, below 1024 of a unit if the
 // axis counts bytes.
-func (a axis) roundStep(v float64) float64 {
+func (a Axis) roundStep(v float64) float64 {
 	const close = 0.999 // a fifth of 250 is 50 and a little
 	if v <= 0 {
 		return 1
 	}
 	unit, p := 1.0, math.Pow(10, math.Floor(math.Log10(v)))
-	if a.binary {
+	if a.Binary {
 		for v >= 1024*unit {
 			unit *= 1024
 		}
 		p = unit * math.Pow(10, math.Floor(math.Log10(v/unit)))
 	}
 	for _, m := range []float64{1, 2, 5, 10} {
-		if step := m * p; v*close <= step && (!a.binary || step < 1000*unit) {
+		if step := m * p; v*close <= step && (!a.Binary || step < 1000*unit) {
 			return step
 		}
 	}
@@ -81,15 +81,17 @@ func (s scale) at(v float64) float64 {
 	return (v - low) / (high - low)
 }
 
-// count writes 1500 as 1.5k.
-func count(v float64) string { return prefixed(v, 1000, []string{"", "k", "M", "G"}) }
+// Count writes 1500 as 1.5k.
+func Count(v float64) string { return prefixed(v, 1000, []string{"", "k", "M", "G"}) }
 
-// bytesText writes 1536 as 1.5 KB.
-func bytesText(v float64) string { return prefixed(v, 1024, []string{" B", " KB", " MB", " GB"}) }
+// Bytes writes 1536 as 1.5 KB.
+func Bytes(v float64) string { return prefixed(v, 1024, []string{" B", " KB", " MB", " GB"}) }
 
-func seconds(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) + " s" }
+// Seconds writes 1.5 as 1.5 s.
+func Seconds(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) + " s" }
 
-func milliseconds(us float64) string {
+// Milliseconds writes 1500 microseconds as 1.5 ms.
+func Milliseconds(us float64) string {
 	if us >= 1e6 {
 		return fmt.Sprintf("%.3g s", us/1e6)
 	}

@@ -1,0 +1,138 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/arionkv/arion/test/bench/rig"
+)
+
+// sample is the server's use of the disk, some seconds after its start. All are bytes.
+type sample struct {
+	At      float64 `json:"at"`
+	Read    int64   `json:"read"`
+	Written int64   `json:"written"`
+	Used    int64   `json:"used"`
+	// MostUsed is the greatest Used so far, also between the samples that are kept.
+	MostUsed int64 `json:"most_used"`
+	own      int64 // read and written, as the process counts it
+}
+
+// watch samples the server's use of the disk, and keeps its tables out of the page cache.
+type watch struct {
+	began  time.Time
+	cancel context.CancelFunc
+	done   sync.WaitGroup
+
+	mu     sync.Mutex
+	last   sample
+	course []sample // one for each second
+}
+
+const (
+	// watchInterval lets the page cache hold what a tenth of a second reads.
+	watchInterval = 100 * time.Millisecond
+	// The server rests once it has read and written less than restBytes in restSeconds.
+	restBytes, restSeconds = 1 << 20, 3
+)
+
+func startWatch(c *rig.Cluster, dir string) *watch {
+	ctx, cancel := context.WithCancel(context.Background())
+	w := &watch{began: time.Now(), cancel: cancel}
+	atStart, counted := deviceWritten(dir)
+	w.done.Go(func() {
+		for ticks := time.Tick(watchInterval); ctx.Err() == nil; <-ticks {
+			evictTables(dir)
+			used, errUsed := c.DiskBytes()
+			read, written, errIO := c.DiskTraffic()
+			own := written
+			if now, ok := deviceWritten(dir); ok && counted {
+				written = now - atStart
+			}
+			if errUsed == nil && errIO == nil { // else the server has ended, which the workload reports
+				w.add(sample{At: time.Since(w.began).Seconds(), Read: read, Written: written, Used: used, own: own + read})
+			}
+		}
+	})
+	return w
+}
+
+// deviceWritten returns the bytes written to the device of dir, by anybody, if Linux tells. The count of the
+// process is only a substitute: it has a whole page of the cache for each small write, and that may be megabytes.
+func deviceWritten(dir string) (bytes int64, ok bool) {
+	const sectorsWritten, sector = 6, 512
+	var st unix.Stat_t
+	if unix.Stat(dir, &st) != nil {
+		return 0, false
+	}
+	text, err := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(st.Dev), unix.Minor(st.Dev)))
+	fields := strings.Fields(string(text))
+	if err != nil || len(fields) <= sectorsWritten {
+		return 0, false
+	}
+	sectors, err := strconv.ParseInt(fields[sectorsWritten], 10, 64)
+	return sectors * sector, err == nil
+}
+
+func (w *watch) add(s sample) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s.MostUsed = max(w.last.MostUsed, s.Used)
+	if w.last = s; len(w.course) == 0 || int(s.At) > int(w.course[len(w.course)-1].At) {
+		w.course = append(w.course, s)
+	}
+}
+
+func (w *watch) latest() sample {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.last
+}
+
+func (w *watch) stop() []sample {
+	w.cancel()
+	w.done.Wait()
+	return w.course
+}
+
+func (w *watch) awaitRest(ctx context.Context) error {
+	for {
+		before := w.latest().own
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(restSeconds * time.Second):
+		}
+		if w.latest().own-before < restBytes {
+			return nil
+		}
+	}
+}
+
+// evictTables drops the tables below dir from the page cache. Files come and go meanwhile, so errors are ignored.
+func evictTables(dir string) {
+	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+		if filepath.Ext(path) == ".sst" {
+			evict(path)
+		}
+		return nil
+	})
+}
+
+func evict(path string) {
+	if f, err := os.Open(path); err == nil {
+		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+		_ = f.Close()
+	}
+}
