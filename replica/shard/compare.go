@@ -23,6 +23,9 @@ const (
 	// compareAgain is the least time between two comparisons: a replica that comes
 	// and goes must not have everything read all the time.
 	compareAgain = 10 * time.Minute
+	// compareLater is how long a comparison waits for heavy writing to end. It holds on to all files of
+	// its moment while compactions replace them, which can double the space of the shard.
+	compareLater = time.Hour
 )
 
 // comparison is what a replica knows of the last marker.
@@ -54,6 +57,9 @@ func (p *Shard) CompareDue(now time.Time) bool {
 	}
 	last := p.machine.compared.Load()
 	age := now.Sub(last.at)
+	if p.figures.churning(now) {
+		age -= compareLater
+	}
 	switch {
 	case last.index == 0:
 		return age >= compareSoon

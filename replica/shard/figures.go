@@ -21,10 +21,25 @@ type figures struct {
 	stats   engine.Stats
 	slots   key.Slots
 	own     uint64 // see ownBytes
+	// churned is when the files of a large shard last changed much.
+	churned time.Time
 }
 
 // restInterval is how old figures of an engine at rest may be.
 const restInterval = 10 * time.Second
+
+// A shard of largeBytes counts as being rewritten for churnTime after its size has changed by churnBytes.
+const (
+	largeBytes, churnBytes = 256 << 20, 8 << 20
+	churnTime              = 10 * time.Second
+)
+
+// churning reports whether a large shard is written to so fast that its files are replaced.
+func (f *figures) churning(now time.Time) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !f.churned.IsZero() && now.Sub(f.churned) < churnTime
+}
 
 // size returns the shard's own bytes on disk plus its memtables, or 0 if the engine is closed.
 // Whenever it refreshes the statistics, it also checks them for write stalls.
@@ -44,6 +59,9 @@ func (f *figures) size(p *Shard, slots key.Slots) int64 {
 	stats := h.Stats()
 	if !same || stats.SizeBytes != f.stats.SizeBytes {
 		f.own = ownBytes(h.Engine, stats.SizeBytes, slots)
+	}
+	if was, is := f.stats.SizeBytes, stats.SizeBytes; same && is >= largeBytes && max(was, is)-min(was, is) >= churnBytes {
+		f.churned = now
 	}
 	f.handle, f.slots, f.applied, f.asked, f.stats = h, slots, applied, now, stats
 	p.stall.look(p, f.stats)

@@ -49,3 +49,24 @@ func TestOnlyAnEngineAtWorkIsAskedForEachReport(t *testing.T) {
 		})
 	}
 }
+
+func TestComparisonWaitsForHeavyWritingToEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSolo(t)
+		s.follows(s.replicaID, 1)
+		s.o.CompareRate = NewLimiter(0)
+		e := &polled{Engine: s.live().Engine, stats: engine.Stats{SizeBytes: largeBytes, RunningFlushes: 1}}
+		s.live().Engine = e
+		dueAfter := func(d time.Duration, grown uint64) bool {
+			time.Sleep(d)
+			e.stats.SizeBytes += grown
+			s.figures.size(s.Shard, key.AllSlots)
+			return s.CompareDue(time.Now())
+		}
+		require.False(t, dueAfter(0, 0))
+		require.True(t, dueAfter(compareSoon, churnBytes/2))
+		require.False(t, dueAfter(time.Second, churnBytes))
+		require.True(t, dueAfter(churnTime, 0))
+		require.True(t, dueAfter(compareLater, churnBytes), "but not for ever")
+	})
+}
