@@ -91,7 +91,7 @@ func measureArion(ctx context.Context, o *options, dir string, r *caseResult) er
 	if err != nil {
 		return err
 	}
-	if err := t.watch.awaitRest(ctx); err != nil {
+	if err := t.watch.awaitRest(ctx, o.duration); err != nil {
 		return err
 	}
 	r.LoadedBytes, r.AfterLoad = load.BytesWritten, t.watch.latest()

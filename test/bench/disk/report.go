@@ -58,7 +58,8 @@ func (res *results) write(dir string) error {
 
 func (res *results) report() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Larger than memory\n\nOne replica server with `node.memory` %s. Its tables are kept out of the page cache.\n", res.Memory)
+	fmt.Fprintf(&b, "# Larger than memory\n\nOne replica server with `node.memory` %s. Its tables are kept out of the page cache.\n"+
+		"From a minute after its start it also reads the table once, at 16 MB/s, to compare replicas.\n", res.Memory)
 	for _, c := range res.Cases {
 		c.report(&b)
 	}

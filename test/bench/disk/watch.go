@@ -26,7 +26,7 @@ type sample struct {
 	Used    int64   `json:"used"`
 	// MostUsed is the greatest Used so far, also between the samples that are kept.
 	MostUsed int64 `json:"most_used"`
-	own      int64 // read and written, as the process counts it
+	own      int64 // Written as the process counts it
 }
 
 // watch samples the server's use of the disk, and keeps its tables out of the page cache.
@@ -43,8 +43,8 @@ type watch struct {
 const (
 	// watchInterval lets the page cache hold what a tenth of a second reads.
 	watchInterval = 100 * time.Millisecond
-	// The server rests once it has read and written less than restBytes in restSeconds.
-	restBytes, restSeconds = 1 << 20, 3
+	// restBytes is what a server at rest writes at most.
+	restBytes = 1 << 20
 )
 
 func startWatch(c *rig.Cluster, dir string) *watch {
@@ -61,7 +61,7 @@ func startWatch(c *rig.Cluster, dir string) *watch {
 				written = now - atStart
 			}
 			if errUsed == nil && errIO == nil { // else the server has ended, which the workload reports
-				w.add(sample{At: time.Since(w.began).Seconds(), Read: read, Written: written, Used: used, own: own + read})
+				w.add(sample{At: time.Since(w.began).Seconds(), Read: read, Written: written, Used: used, own: own})
 			}
 		}
 	})
@@ -106,13 +106,14 @@ func (w *watch) stop() []sample {
 	return w.course
 }
 
-func (w *watch) awaitRest(ctx context.Context) error {
+// awaitRest waits until the server has written nothing for so long.
+func (w *watch) awaitRest(ctx context.Context, quiet time.Duration) error {
 	for {
 		before := w.latest().own
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(restSeconds * time.Second):
+		case <-time.After(quiet):
 		}
 		if w.latest().own-before < restBytes {
 			return nil
