@@ -1,0 +1,31 @@
+package ops
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// engines notes a mix of RocksDB's versions, and nodes whose compactions are behind.
+func (d *doctor) engines() {
+	nodes := map[string][]string{}
+	for _, n := range d.now.Nodes {
+		for _, s := range n.Metrics.Samples["arion_engine_info"] {
+			nodes[s.Labels["rocksdb"]] = append(nodes[s.Labels["rocksdb"]], n.Addr)
+		}
+		if slowed := n.Metrics.Sum("arion_shard_write_slowed"); slowed > 0 {
+			d.find(Warning, "node "+n.Addr, "its compactions are behind, so writes are slowed", fmt.Sprintf("%.0f replicas", slowed),
+				"table rates; if it lasts, raise replica.background_jobs or add a node")
+		}
+	}
+	if len(nodes) < 2 {
+		return
+	}
+	var parts []string
+	for _, version := range slices.Sorted(maps.Keys(nodes)) {
+		parts = append(parts, version+" on "+some(nodes[version]))
+	}
+	d.find(Note, "cluster", "the nodes use different versions of RocksDB", strings.Join(parts, "; "),
+		"they read each other's files; give all the same one when you can")
+}
