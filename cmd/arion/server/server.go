@@ -146,6 +146,7 @@ func OpenStorage(c config.Replica) (*rowcache.Opener, error) {
 	e.BlockCacheBytes = uint64(max(c.BlockCache-rows, c.WriteBuffer+1))
 	e.MemtablesBytes = uint64(c.WriteBuffer)
 	e.Threads = c.BackgroundJobs
+	e.CompactionBytesPerSec = uint64(c.CompactionRate)
 	base, err := rocks.NewOpener(e)
 	if err != nil {
 		return nil, err
