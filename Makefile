@@ -72,8 +72,9 @@ test-asan: setup ## run the C++ of the engine under the address sanitizer
 	go test -asan -tags $(TEST_TAGS) -count=1 ./replica/engine/rocks
 
 .PHONY: test-clients
-test-clients: build ## test a secured cluster with Aerospike's clients for Go and Node, which it downloads
+test-clients: build ## test a secured cluster with the real clients of Aerospike and Redis, which it downloads
 	@command -v npm >/dev/null || scripts/bootstrap.sh npm
+	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-requests
 	scripts/test-clients.sh
 
 .PHONY: test-console
@@ -179,6 +180,11 @@ bench-failover: build ## measure how long writes fail when a leader's server goe
 .PHONY: bench-compare
 bench-compare: setup ## run Arion beside redis-server and etcd, print a table
 	@scripts/bench-compare.sh
+
+.PHONY: bench-redis
+bench-redis: build ## run redis-benchmark on Arion and on redis-server (2 minutes)
+	@scripts/bootstrap.sh redis-server redis-tools
+	@scripts/bench-redis.sh
 
 .PHONY: bench-targets
 bench-targets: setup ## measure the promises of docs/performance.md
