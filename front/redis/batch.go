@@ -38,7 +38,7 @@ type batch struct {
 	calls         []*gate.Call
 	running       atomic.Int32
 	finished      chan struct{}
-	replyBytes    atomic.Int64 // taken from the session's memory until the replies are sent
+	replyBytes    atomic.Int64 // taken from the session's memory until the batch is answered
 
 	// Bound once, since a method value would allocate for each call.
 	onDone   func(*gate.Call)
@@ -76,8 +76,6 @@ func (b *batch) init(s *session) {
 	}
 	b.nowMS = func() int64 { return s.front.o.Now().UnixMilli() }
 }
-
-func (b *batch) releaseReplies() { b.s.memory.release(int(b.replyBytes.Swap(0))) }
 
 // plan translates a command.
 func (b *batch) plan(c *command, args [][]byte) *request {
@@ -193,24 +191,39 @@ func (b *batch) finish() {
 	b.run()
 	for _, q := range b.requests {
 		q.answer(&b.s.out)
+		b.s.flushIfLong()
 	}
 	b.clear()
 }
 
-// run sends all units to the gate, and waits for them.
+// run sends all units to the gate, and waits for them. It sends no more once their results have used up
+// the connection's memory.
 func (b *batch) run() {
+	resultBytes, exhausted := 0, false
 	for units := range slices.Chunk(b.units, maxInFlight) {
-		b.calls = b.calls[:0]
-		for _, u := range units {
-			b.calls = append(b.calls, b.prepare(u))
+		if exhausted = exhausted || resultBytes > 0 && !b.onAfford(resultBytes); !exhausted {
+			resultBytes = b.runAtOnce(units)
+			continue
 		}
-		b.running.Store(int32(len(units)))
-		b.s.front.o.Gate.Start(b.calls...)
-		<-b.finished
 		for _, u := range units {
-			b.conclude(u)
+			u.err = errReplyMemory
 		}
 	}
+}
+
+func (b *batch) runAtOnce(units []*unit) (resultBytes int) {
+	b.calls = b.calls[:0]
+	for _, u := range units {
+		b.calls = append(b.calls, b.prepare(u))
+	}
+	b.running.Store(int32(len(units)))
+	b.s.front.o.Gate.Start(b.calls...)
+	<-b.finished
+	for _, u := range units {
+		b.conclude(u)
+		resultBytes += len(u.results)
+	}
+	return resultBytes
 }
 
 func (b *batch) prepare(u *unit) *gate.Call {
@@ -255,6 +268,9 @@ func (b *batch) clear() {
 		}
 	}
 	clear(b.calls)
+	if b.replyBytes.Load() != 0 {
+		b.s.memory.release(int(b.replyBytes.Swap(0)))
+	}
 	b.requests, b.units, b.byKey = emptied(b.requests), emptied(b.units), nil
 }
 

@@ -13,13 +13,14 @@ import (
 
 // Clients match the texts of errors, so those that Redis has too are worded as there.
 const (
-	errSyntax    = "ERR syntax error"
-	errInteger   = "ERR value is not an integer or out of range"
-	errFloat     = "ERR value is not a valid float"
-	errWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value"
-	errCursor    = "ERR invalid cursor"
-	errStarting  = "ERR the server is starting and does not know the access rules yet; try again"
-	errUnknown   = "UNKNOWN the write may or may not have been applied"
+	errSyntax      = "ERR syntax error"
+	errInteger     = "ERR value is not an integer or out of range"
+	errFloat       = "ERR value is not a valid float"
+	errWrongType   = "WRONGTYPE Operation against a key holding the wrong kind of value"
+	errCursor      = "ERR invalid cursor"
+	errStarting    = "ERR the server is starting and does not know the access rules yet; try again"
+	errReplyMemory = "OOM the server has no memory for the reply now"
+	errUnknown     = "UNKNOWN the write may or may not have been applied"
 )
 
 var errLongKey = fmt.Sprintf("ERR a key may have %d bytes", key.MaxHashKeyLen)
@@ -61,7 +62,7 @@ func (s *session) callError(c *gate.Call) string {
 	case c.Err != nil:
 		return s.errorText(c.Err)
 	case c.Status == kv.Incomplete:
-		return "OOM the server has no memory for the reply now"
+		return errReplyMemory
 	}
 	return "ERR the records cannot be read: " + c.Status.String()
 }

@@ -181,6 +181,7 @@ func serveExec(s *session, _ [][]byte) {
 		} else {
 			txn.queue[i].cmd.serve(s, txn.queue[i].args)
 		}
+		s.flushIfLong()
 	}
 }
 

@@ -22,6 +22,9 @@ const (
 	minPageFields = 512
 	// maxPages bounds the shards that one SCAN asks.
 	maxPages = 16
+	// maxPattern bounds the time that matching takes for each byte of a name.
+	maxPattern     = 1024
+	errLongPattern = "ERR a pattern may have 1024 bytes"
 )
 
 // scanOptions are those of SCAN and HSCAN.
@@ -46,6 +49,8 @@ func (o *scanOptions) parse(args [][]byte, ofFields bool) (err string) {
 		case len(args) == 0:
 		case len(args) == 1:
 			return errSyntax
+		case is(args[0], "match") && len(args[1]) > maxPattern:
+			return errLongPattern
 		case is(args[0], "match"):
 			o.pattern = args[1]
 		case is(args[0], "type") && !ofFields:
@@ -152,6 +157,10 @@ func (s *session) eachKey(visit func(name []byte) (err string)) (err string) {
 }
 
 func serveKeys(s *session, args [][]byte) {
+	if len(args[1]) > maxPattern {
+		s.out.Error(errLongPattern)
+		return
+	}
 	var found resp.Writer
 	count := 0
 	err := s.eachKey(func(name []byte) string {

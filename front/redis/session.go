@@ -52,6 +52,7 @@ type session struct {
 	args     [][]byte
 	out      resp.Writer
 	quit     bool // the connection ends once out is sent
+	sendErr  error
 
 	who      *auth.Caller
 	slot     auth.Slot
@@ -139,11 +140,7 @@ func (s *session) executeAll() (err error) {
 		if len(s.args) > 0 {
 			s.execute(s.args, len(rest) > n)
 		}
-		if len(s.out.Buf) >= flushAt {
-			if err := s.flush(); err != nil {
-				return err
-			}
-		}
+		s.flushIfLong()
 	}
 	s.batch.finish()
 	s.keep(rest)
@@ -165,16 +162,23 @@ func (s *session) keep(rest []byte) {
 	}
 }
 
-func (s *session) flush() error {
-	if len(s.out.Buf) == 0 {
-		return nil
+// flushIfLong keeps replies from piling up. An error shows at the next flush.
+func (s *session) flushIfLong() {
+	if len(s.out.Buf) >= flushAt {
+		_ = s.flush()
 	}
-	err := s.link.send(s.out.Buf)
+}
+
+// flush sends the replies so far. After an error it discards them, and the session ends.
+func (s *session) flush() error {
+	if len(s.out.Buf) > 0 && s.sendErr == nil {
+		s.sendErr = s.link.send(s.out.Buf)
+		s.quit = s.quit || s.sendErr != nil
+	}
 	if s.out.Buf = s.out.Buf[:0]; cap(s.out.Buf) > 2*flushAt {
 		s.out.Buf = nil
 	}
-	s.batch.releaseReplies()
-	return err
+	return s.sendErr
 }
 
 // receive waits for more bytes.

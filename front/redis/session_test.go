@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -195,4 +196,25 @@ func benchmark(b *testing.B, reply string, args ...string) {
 		_, err := c.r.Discard(depth * len(reply))
 		require.NoError(b, err)
 	}
+}
+
+func TestRepliesAreBoundedByTheMemory(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{})
+	s.front.budget = admission.NewBudget(2 << 20)
+	c := s.dial()
+	for _, size := range []struct{ keys, bytes int }{{600, 8 << 10}, {20, 200 << 10}} {
+		mget := []string{"MGET"}
+		for i := range size.keys {
+			mget = append(mget, strconv.Itoa(i))
+			c.send(encode("SETRANGE", strconv.Itoa(i), strconv.Itoa(size.bytes), "x"))
+		}
+		for range size.keys {
+			c.read()
+		}
+		require.Equal(t, "-"+errReplyMemory, c.do(mget...).String())
+		require.Len(t, c.do(mget[:3]...).items, 2)
+	}
+	c.send("*2\r\n$4\r\nECHO\r\n$4000000\r\n" + strings.Repeat("x", 2<<20+1))
+	require.Contains(t, c.rest(), "-OOM ")
 }

@@ -12,6 +12,10 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
+// affordFrom is the size from which the results of an Inspect are charged to the client's memory. A
+// client may have many of them at once.
+const affordFrom = 32 << 10
+
 // inspect answers a kv.Inspect.
 func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	traits, ok := object.Check(q.Ops)
@@ -36,7 +40,7 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 		in.results, _, err = object.Run(in.results[:0], src, q.Ops, object.Env{NowMS: v.NowMS, KeyLen: len(q.HashKey)})
 	}
 	out := newRows(&q.Want, false, v.Afford)
-	if err == nil && !out.room.covers(len(in.results)) {
+	if n := len(in.results); err == nil && n >= affordFrom && v.Afford != nil && !v.Afford(replyCopies*n) {
 		return out.answer(true, nil)
 	}
 	out.rec = kv.Record{Value: in.results}
