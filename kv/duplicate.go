@@ -108,6 +108,8 @@ const binsKeyLen = key.SlotLen + DigestLen
 // come from another cluster, and must not reach the shard's own state from key.StoredEnd upwards.
 func (d *Duplicate) allows(c *feed.Change) bool {
 	switch {
+	case c.Exact.LastMS() != 0 && d.Sender != SenderRecords:
+		return false
 	case c.Kind == feed.Wipe:
 		_, err := DecodeWipeRule(c.Key)
 		return d.Sender == SenderRecords && err == nil && d.Slots.Holds(c.Slots)

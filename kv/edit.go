@@ -7,6 +7,9 @@ import (
 	"github.com/arionkv/arion/kv/object"
 )
 
+// EditLevel is the release level from which there are edits, and records with an exact expiry.
+const EditLevel = 2
+
 // Edit carries out operations on the records of one hash key, taken as a string or as a set of
 // fields; see package object. Its Outcome has the Results. It is for tables of model records.
 //
@@ -22,7 +25,7 @@ type Edit struct {
 }
 
 // ReleaseLevel implements version.Gated.
-func (*Edit) ReleaseLevel() int32 { return 2 }
+func (*Edit) ReleaseLevel() int32 { return EditLevel }
 
 // LimitValues sets MaxValue. The entry has to carry it, since apply knows no table settings.
 func (e *Edit) LimitValues(maxBytes int) { e.MaxValue = uint32(maxBytes) }

@@ -33,7 +33,15 @@ const (
 
 // ReleaseLevel implements version.Gated.
 func (d *Duplicate) ReleaseLevel() int32 {
-	if d.Track.On {
+	exact := false
+	_ = d.Each(func(_ uint64, c *feed.Change) error { // a malformed page is not Valid
+		exact = exact || c.Exact.LastMS() != 0
+		return nil
+	})
+	switch {
+	case exact:
+		return EditLevel
+	case d.Track.On:
 		return TrackLevel
 	}
 	return 0

@@ -17,6 +17,8 @@
 //	flags:  kind in the lower four bits, 0x10 = there was a record, 0x20 = a step ends here,
 //	        0x40 = an origin follows the flags: time, table and version, each u64 BE,
 //	        0x80 = a cluster of Apache Pegasus has sent it
+//
+// A put with an exact expiry has a kind of its own; see exact.go.
 package feed
 
 import (
@@ -25,6 +27,7 @@ import (
 	"fmt"
 
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
 )
 
 // Kind says what became of a record.
@@ -66,6 +69,8 @@ type Change struct {
 	Key    []byte // as it is stored
 	Value  []byte
 	Expire uint32 // seconds since key.EpochUnix, 0 = never
+	// Exact, unless it is zero, is the expiry in milliseconds that Expire is rounded from.
+	Exact object.Expiry
 	// TimeMS is when the record was written, by the clock of the shard, in Unix
 	// milliseconds. For a Drop it is the time before which records are gone.
 	TimeMS uint64
@@ -299,6 +304,8 @@ func (c *Change) read(b []byte) (rest []byte, ok bool) {
 		c.Expire = binary.BigEndian.Uint32(b)
 		c.Value, rest, ok = cut(b[4:])
 		return rest, ok
+	case exactPut:
+		return c.readExact(b)
 	case Remove:
 		return b, true
 	case Wipe:

@@ -3,6 +3,8 @@ package feed
 import (
 	"encoding/binary"
 	"errors"
+
+	"github.com/arionkv/arion/kv/object"
 )
 
 // Marks record the steps of transactions over several records, so that a restore can tell which of
@@ -75,14 +77,20 @@ func HasMarks(batch []byte) bool {
 	return errors.Is(Marks(batch, func([]byte, Txn) error { return errFound }), errFound)
 }
 
-// Unmarked returns a batch without its marks: the same bytes if it has none, and nil if it has
-// nothing else. Errors wrap ErrMalformed.
+// Unmarked returns a batch without its marks and exact expiries: the same bytes if it has none, and nil if
+// it has nothing else. Errors wrap ErrMalformed.
 func Unmarked(batch []byte) ([]byte, error) {
-	if !HasMarks(batch) {
+	beyondPlain := func(c *Change) error {
+		if c.Kind == Mark || c.Exact != (object.Expiry{}) {
+			return errFound
+		}
+		return nil
+	}
+	if !errors.Is(readItems(batch, true, beyondPlain), errFound) {
 		return batch, nil
 	}
 	return FilterBatch(batch, func(c *Change) bool {
-		c.Txn = Txn{}
+		c.Txn, c.Exact = Txn{}, object.Expiry{}
 		return true
 	})
 }

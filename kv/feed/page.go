@@ -41,7 +41,7 @@ func (w *Writer) add(c *Change) {
 	w.From(c.Origin, c.TimeMS)
 	switch c.Kind {
 	case Put:
-		w.Put(c.Key, c.Value, c.Expire, c.Existed)
+		w.PutExact(c.Key, c.Value, c.Expire, c.Exact, c.Existed)
 	case Remove:
 		w.Remove(c.Key)
 	case Drop:

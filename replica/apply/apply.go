@@ -32,6 +32,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -220,7 +221,7 @@ func (o *op) put(key, value []byte, expire uint32) {
 	if expire > 0 && o.state.DeletesFrom > 0 {
 		expire = max(expire, o.nowSec) // one that has expired already is remembered as long as a delete
 	}
-	o.notePut(key, value, expire)
+	o.notePut(key, value, expire, object.Expiry{})
 	o.putQuietly(key, value, o.header(expire))
 }
 

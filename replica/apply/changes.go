@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -69,12 +70,12 @@ func (o *op) beginChanges() { o.changes.feed.Reset(o.stampMS) }
 
 // notePut adds a put to the feed. It must run before the put enters the overlay, where it would be
 // mistaken for the previous record.
-func (o *op) notePut(key, value []byte, expire uint32) {
+func (o *op) notePut(key, value []byte, expire uint32, exact object.Expiry) {
 	if !o.follow {
 		return
 	}
 	existed, known := o.known(key, false, expire)
-	place := o.changes.feed.Put(key, value, expire, existed)
+	place := o.changes.feed.PutExact(key, value, expire, exact, existed)
 	if !known {
 		o.changes.sought, o.changes.places = append(o.changes.sought, key), append(o.changes.places, place)
 	}

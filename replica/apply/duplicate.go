@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -150,6 +151,9 @@ func (o *op) takeOver(c *feed.Change) error {
 		return o.takeDrop(c)
 	}
 	h := record.Header{Expire: c.Expire, Index: o.version, WriteTimeMS: c.TimeMS, Origin: record.Origin(c.Origin)}
+	if c.Exact != (object.Expiry{}) {
+		h.SetExpiry(c.Exact)
+	}
 	// Tombstones and expired records count only until a compaction could have removed them, or
 	// replicas would decide differently.
 	before, stored, err := o.written(c.Key)
@@ -160,8 +164,9 @@ func (o *op) takeOver(c *feed.Change) error {
 	o.advance(c.TimeMS + 1)
 	value := c.Value
 	if c.Kind == feed.Remove || h.ExpiredAt(o.nowSec) { // it is remembered from now on, however long it was on its way
-		value, h.Expire = nil, o.nowSec
+		value, h.Expire, h.Exact = nil, o.nowSec, object.Expiry{}
 	}
+	o.state.NoteKeyExpiry(o.batch, h.Exact.KeyMS)
 	if err := o.reindexStored(c.Key, value, h.Expire); err != nil {
 		return err
 	}
@@ -182,7 +187,7 @@ func (o *op) putForeign(key, value []byte, h record.Header, existed bool) {
 	switch {
 	case !gone:
 		o.changes.feed.From(feed.Origin(h.Origin), h.WriteTimeMS)
-		o.changes.feed.Put(key, value, h.Expire, existed)
+		o.changes.feed.PutExact(key, value, h.Expire, h.Exact, existed)
 	case existed:
 		o.changes.feed.From(feed.Origin(h.Origin), h.WriteTimeMS)
 		o.changes.feed.Remove(key)
@@ -230,7 +235,7 @@ func (o *op) compare(a, b *record.Header) int {
 // AppendCopied appends the last write of a stored record to a page of changes, also if the record
 // is deleted or has expired.
 func AppendCopied(page, key, value []byte, h record.Header) []byte {
-	c := feed.Change{Kind: feed.Put, Key: key, Value: value, Expire: h.Expire, TimeMS: h.WriteTimeMS, Origin: feed.Origin(h.Origin)}
+	c := feed.Change{Kind: feed.Put, Key: key, Value: value, Expire: h.Expire, Exact: h.Exact, TimeMS: h.WriteTimeMS, Origin: feed.Origin(h.Origin)}
 	return c.AppendTo(page, h.Index)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -61,21 +62,21 @@ func (e *edited) Delete(name []byte) { e.o.erase(e.o.keyOf(e.hashKey, name)) }
 func (o *op) putExact(key, value []byte, e object.Expiry) {
 	h := o.header(0)
 	h.SetExpiry(e)
-	o.noteKeyExpiry(e.KeyMS)
-	o.notePut(key, value, h.Expire)
+	o.state.NoteKeyExpiry(o.batch, e.KeyMS)
+	o.notePut(key, value, h.Expire, h.Exact)
 	o.putQuietly(key, value, h)
 }
 
 // keysExpireKey holds State.KeysExpireMS.
 var keysExpireKey = internalKey("keys expire")
 
-// noteKeyExpiry raises State.KeysExpireMS to at least ms. It adds an hour, so that a steady flow of
+// NoteKeyExpiry raises KeysExpireMS to at least ms, also in b. It adds an hour, so that a steady flow of
 // expiries seldom rewrites the row.
-func (o *op) noteKeyExpiry(ms uint64) {
+func (s *State) NoteKeyExpiry(b *engine.Batch, ms uint64) {
 	const hourMS = 60 * 60 * 1000
-	if st := &o.state; ms > st.KeysExpireMS {
-		st.KeysExpireMS = ms + hourMS
-		o.batch.PutHeader(keysExpireKey, record.Header{}, binary.BigEndian.AppendUint64(nil, st.KeysExpireMS))
+	if ms > s.KeysExpireMS {
+		s.KeysExpireMS = ms + hourMS
+		b.PutHeader(keysExpireKey, record.Header{}, binary.BigEndian.AppendUint64(nil, s.KeysExpireMS))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/command"
@@ -131,4 +132,22 @@ func FuzzEdit(f *testing.F) {
 			require.NotEqual(t, object.Malformed, results.Next().Fault)
 		}
 	})
+}
+
+func TestADuplicateKeepsTheExpiryOfAKey(t *testing.T) {
+	from, to := newReplica(t), newReplica(t)
+	from.run(entry(command.Header{StampMS: stampAt(now), Follow: true}, edit("h", object.SetFields, 0, 0, "a", "1")))
+	from.run(entry(command.Header{StampMS: stampAt(now), Follow: true}, edit("h", object.Expire, object.Timed, 10_500)))
+	batch, _, err := from.engine.Get(ChangesKey(from.State().Version()), nil)
+	require.NoError(t, err)
+	h, value, _ := from.stored("h", "a")
+	for _, page := range [][]byte{feed.AppendBatch(nil, 2, batch), AppendCopied(nil, enc("h", "a"), []byte(value), h)} {
+		w := &kv.Duplicate{Table: 9, Slots: key.AllSlots, Page: page}
+		require.EqualValues(t, kv.EditLevel, w.ReleaseLevel())
+		to.do(w)
+		require.EqualValues(t, 10_000, to.editAt(500, edit("h", object.ExpiryOf, 0, 0)).Int)
+		to.do(put("h", "b", "2", 0))
+		to.requireStored("h", "b", "2", now+11)
+		to = newReplica(t)
+	}
 }

@@ -73,6 +73,10 @@ func (p *tapped) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, er
 	return p.world.ChangesAfter(at, maxBytes)
 }
 
+func (p *tapped) MarkedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
+	return p.ChangesAfter(at, maxBytes)
+}
+
 func (p *tapped) CopyPart(from []byte, maxBytes int) (shard.Part, error) {
 	if err := p.at("part"); err != nil {
 		return shard.Part{}, err

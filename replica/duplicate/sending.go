@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/shard"
@@ -504,7 +505,11 @@ func (r *request) add(own key.Slots, version uint64, c *feed.Change) {
 		}
 	case feed.Put, feed.Remove:
 		if own.Owns(c.Key) && r.Slots.Owns(c.Key) {
-			r.Page = c.AppendTo(r.Page, version)
+			sent := *c
+			if !r.to.ExactExpiry {
+				sent.Exact = object.Expiry{}
+			}
+			r.Page = sent.AppendTo(r.Page, version)
 		}
 	}
 }
@@ -521,7 +526,7 @@ func (s *sending) deliver(ctx context.Context, requests []request) error {
 	}
 	all.Wait()
 	err := errors.Join(errs...)
-	if errors.Is(err, client.ErrShardSplit) || err != nil && s.tracks() {
+	if errors.Is(err, client.ErrShardSplit) || err != nil && (s.tracks() || requests[0].to.ExactExpiry) {
 		s.places = nil
 	}
 	return err

@@ -24,6 +24,7 @@ func (s *sending) tracks() bool { return s.cursor.MarkedMS > 0 }
 // beginTracking turns tracking on once both clusters are at its release level. It then stays on until
 // the next full copy.
 func (s *sending) beginTracking(ctx context.Context) error {
+	s.askAgainForExact()
 	if s.tracks() || s.Model != setting.ModelBins || s.To.ToPegasus() || s.runner.level.Load() < kv.TrackLevel {
 		return nil
 	}
@@ -43,9 +44,23 @@ func (s *sending) beginTracking(ctx context.Context) error {
 	return nil
 }
 
+// askAgainForExact lets a busy sender learn that the other cluster has come to take exact expiries.
+func (s *sending) askAgainForExact() {
+	if s.Model != setting.ModelRecords || s.runner.level.Load() < kv.EditLevel || len(s.places) == 0 || s.places[0].ExactExpiry {
+		return
+	}
+	if now := s.runner.now(); now.Sub(s.settledAt) >= settleEvery {
+		s.places, s.settledAt = nil, now
+	}
+}
+
 // read returns the next page of the feed, and the kv.Track.SettledMS that goes with it, or 0. nowMS was
 // taken before the read barrier. The locks are read first, so the page has the end of all the others.
 func (s *sending) read(nowMS uint64) (out shard.Changes, settledMS uint64, err error) {
+	if s.Model == setting.ModelRecords { // for the exact expiries; such a table has no marks
+		out, err = s.Source.MarkedChangesAfter(s.cursor.At, pageBytes)
+		return out, 0, err
+	}
 	if !s.tracks() {
 		out, err = s.Source.ChangesAfter(s.cursor.At, pageBytes)
 		return out, 0, err

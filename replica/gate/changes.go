@@ -115,7 +115,7 @@ func (g *Gate) followed(f *Follow) (*host.Replica, auth.Parts, error) {
 // that is held back too long loses its position and must copy everything.
 func (f *Follow) readThrottled(r *host.Replica, within fence) (shard.Changes, error) {
 	switch {
-	case !f.Copy && f.Marked:
+	case !f.Copy && f.Marked && within.model == setting.ModelBins: // records would come with exact expiries
 		return f.read(marked{r}, within)
 	case !f.Copy:
 		return f.read(r, within)

@@ -31,6 +31,8 @@ type Duplicated struct {
 	NowMS    uint64 // by which times are judged, see maxAhead
 	Tracks   bool   // the cluster takes a kv.Track
 	Notes    []byte // see DuplicateNotes
+	// ExactExpiry says that the cluster takes puts with a feed.Change.Exact.
+	ExactExpiry bool
 }
 
 // Duplicate applies changes of another cluster. It ignores the table's denial of writes, so that a
@@ -60,6 +62,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	}
 	out := Duplicated{Destination: r.Destination(), Known: g.host.Known(r, sender), Restored: r.Table().Settings.Source != setting.Source{}}
 	out.NowMS, out.Tracks = r.NowMS(), g.host.ReleaseLevel() >= kv.TrackLevel
+	out.ExactExpiry = g.host.ReleaseLevel() >= kv.EditLevel
 	switch now := out.NowMS; {
 	case w == nil:
 		done(out, nil)
