@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# Tests a secured cluster of three replica servers with Aerospike's clients for Go and Node, which
-# are downloaded from their package registries.
+# Tests a secured cluster of three replica servers with real clients. Those for Go and Node are
+# downloaded from their package registries.
 #
-#   test-clients.sh [go | node]...
+#   test-clients.sh [go | node | redis]...
+#
+# go and node are Aerospike's clients. redis is all of Redis's, and also needs redis-cli, redis-benchmark,
+# and a Python ($PYTHON, by default the system's) with redis-py, requests, Django and, before Django 4, django-redis.
 #
 # It needs bin/arion (or $ARION), Go, and Node 20 or later with npm. PORT is the first of the ports
 # that it takes; the default is 35601. After a failure the logs of the servers are kept.
@@ -11,10 +14,11 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 port=${PORT:-35601}
 work=$(mktemp -d)
-(($#)) || set -- go node
+(($#)) || set -- go node redis
 
 # The tests find the cluster by these.
 export ARION=${ARION:-$root/bin/arion} CLUSTER_SCRIPT=$root/scripts/cluster.sh CLUSTER_DIR=$work/cluster
+export CLUSTER_META=127.0.0.1:$port
 
 finish() {
   local status=$?
@@ -23,7 +27,7 @@ finish() {
 }
 trap finish EXIT
 
-test_go() { (cd "$root/test/clients" && go test -count=1 ./...); }
+test_go() { (cd "$root/test/clients" && go test -count=1 .); }
 
 # The packages are installed outside the checkout. The client comes with its library built.
 test_node() {
@@ -32,9 +36,24 @@ test_node() {
   (cd "$work/node" && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline && npm test)
 }
 
+as_root() { "$ARION" --meta "$CLUSTER_META" --cert "$CLUSTER_DIR/certs/clients/root" "$@"; }
+
+test_redis() {
+  local tests=$root/test/clients/redis
+  export REDIS_PORT=$((port + 200)) REDIS_USER=app REDIS_PASSWORD=a-password-for-tests REDIS_NODE_DIR=$work/redis PYTHON=${PYTHON:-/usr/bin/python3}
+  as_root grant app writer '*'
+  ARION_NEW_PASSWORD=$REDIS_PASSWORD as_root user passwd app
+  as_root table create cache --envs redis.database=0,redis.transactions=key_by_key
+  as_root table create counters --envs redis.database=2,storage.shards=1
+  mkdir "$REDIS_NODE_DIR"
+  cp "$tests"/{package.json,package-lock.json,*.js} "$REDIS_NODE_DIR"
+  (cd "$REDIS_NODE_DIR" && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline && npm test)
+  (cd "$tests" && "$PYTHON" -B -m unittest test_python && go test -count=1 -v .)
+}
+
 for client in "$@"; do
-  [[ $client == go || $client == node ]] || { echo "error: there are no tests for '$client', only for go and node" >&2 && exit 2; }
+  [[ $client == go || $client == node || $client == redis ]] || { echo "error: there are no tests for '$client', only for go, node and redis" >&2 && exit 2; }
 done
 "$CLUSTER_SCRIPT" start --dir "$CLUSTER_DIR" --metas 1 --secure --meta-port "$port" --replica-port "$((port + 200))"
-"$ARION" --meta "127.0.0.1:$port" --cert "$CLUSTER_DIR/certs/clients/root" table create test --model bins
+as_root table create test --model bins
 for client in "$@"; do "test_$client"; done
