@@ -39,6 +39,9 @@ func (s *site) contents(c *client.Client) contents {
 		require.NoError(s.t, err)
 		all["jobs by state"] = append(all["jobs by state"], r.Key)
 	}
+	if s.hasCache {
+		all[cachePart] = s.cache(1)
+	}
 	return all
 }
 

@@ -33,6 +33,8 @@ type site struct {
 	dir     string
 	program string
 	env     []string
+	// hasCache says that the fixture has the table for Redis's clients.
+	hasCache bool
 }
 
 func newSite(t *testing.T, dir, program string) *site {

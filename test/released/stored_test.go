@@ -52,15 +52,18 @@ func (s *site) checkFixture(want expected) {
 
 	end := s.start("onebox", "--dir", "onebox") // as make run does
 	c := s.connect()
+	s.hasCache = want.AtEnd[cachePart] != nil
 	got := s.contents(c)
 	for part, lines := range want.AtEnd {
 		require.Equal(s.t, lines, got[part], part)
 	}
 	s.checkClientFiles(c, want)
 	s.checkRestores(c, want)
+	s.checkCacheRestores(want)
 	s.shell("recall gone")
 	require.Equal(s.t, want.Dropped, s.records(c, "gone"))
 	s.shell("cluster finalize")
+	s.checkOldRecordsAreKeys()
 	s.checkWorkGoesOn(c)
 	users := s.records(c, "users")
 	end(syscall.SIGTERM)

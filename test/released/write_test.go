@@ -86,7 +86,11 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	s.leaveWorkOpen(c)
 	want.AtEnd = s.settled(c)
 	want.Archived = time.Now().Add(time.Second).UTC().Format(time.RFC3339)
-	for _, table := range []string{"users", "shop", "jobs"} {
+	archived := []string{"users", "shop", "jobs"}
+	if s.hasCache {
+		archived = append(archived, "cache")
+	}
+	for _, table := range archived {
 		s.eventually("the archive to catch up", func() error {
 			_, err := s.try("--meta", metaAddr, "backup", "restore", "file:nightly", table, "--as", "probe", "--until", want.Archived, "--dry-run")
 			return err
@@ -104,9 +108,11 @@ func (s *site) writeFixture(ending syscall.Signal) {
 }
 
 func (s *site) createTables() {
-	archived := fmt.Sprintf("-e changes.keep=%.0f,changes.archive=file:nightly", forever.Seconds())
+	envs := fmt.Sprintf("changes.keep=%.0f,changes.archive=file:nightly", forever.Seconds())
+	archived := "-e " + envs
 	s.shell("create users -p 4 " + archived + ",storage.shards=1,business.info=fixture; create shop --model bins " + archived +
 		"; create jobs --model ordered " + archived + "; create gone -p 2 -r 1; dup add users --to " + metaAddr + " --as mirror")
+	s.hasCache = s.createCache(envs)
 }
 
 // createUsers also makes the certificates with which the servers can be secured, and a profile. It returns a token.
@@ -162,6 +168,9 @@ func (s *site) writeRound(c *client.Client, round int) (changed []string) {
 	done(nil, jobs.Delete(ctx, "/jobs/"+string(key(0))))
 	done(nil, jobs.DeleteRange(ctx, "/jobs/"+string(key(20)), "/jobs/"+string(key(25))))
 	done(jobs.Append(ctx, "/jobs/event", []byte("began"), nil))
+	if s.hasCache {
+		s.writeCache(round)
+	}
 	if round == 0 {
 		done(nil, users.Set(ctx, nil, []byte("no hash key"), nil))
 		done(nil, c.Table("gone").SetTTL(ctx, key(0), nil, []byte("recalled"), forever))
