@@ -12,6 +12,7 @@ package object
 import (
 	"bytes"
 	"errors"
+	"sync"
 )
 
 // Expiry says when a record ends. Both times are the last Unix millisecond in which it is alive, or
@@ -93,9 +94,18 @@ type run struct {
 	Env
 	src   Source
 	store Store // nil if src is only read
+	op    Op    // the one at hand
 	out   results
 	work  int
 	err   error // the first of src; all later reads find nothing
+}
+
+// runs saves an allocation: a run cannot be on the stack, since the visitors of walks point to it.
+var runs = sync.Pool{New: func() any { return new(run) }}
+
+func (r *run) release() {
+	*r = run{}
+	runs.Put(r)
 }
 
 // Run carries out ops in order and appends one result for each to dst. They must have passed Check,
@@ -104,13 +114,14 @@ type run struct {
 //
 // work is about the memory that the changes take. An error is one of src.
 func Run(dst []byte, src Source, ops []byte, env Env) (encoded []byte, work int, err error) {
-	r := run{Env: env, src: src, out: results{b: dst, limit: len(dst) + MaxResults}}
+	r := runs.Get().(*run)
+	defer r.release()
+	*r = run{Env: env, src: src, out: results{b: dst, limit: len(dst) + MaxResults}}
 	r.store, _ = src.(Store)
 	for len(ops) > 0 {
-		var op Op
-		op, ops, _ = cutOp(ops)
+		r.op, ops, _ = cutOp(ops)
 		begin := len(r.out.b)
-		fault := r.do(&op)
+		fault := r.do(&r.op)
 		if errors.Is(r.err, ErrTooMuch) {
 			fault, r.err = TooMuch, nil
 		}
@@ -120,7 +131,7 @@ func Run(dst []byte, src Source, ops []byte, env Env) (encoded []byte, work int,
 		if fault != None {
 			r.out.b = r.out.b[:begin]
 			r.out.fault(fault)
-			if op.Code == Guard {
+			if r.op.Code == Guard {
 				break
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"math"
+	"slices"
 )
 
 // Op is an operation on an object.
@@ -130,7 +131,7 @@ func AppendOp(dst []byte, code Code, flags Flags, number int64, args ...[]byte) 
 	for _, a := range args {
 		size += binary.PutUvarint(length[:], uint64(len(a))) + len(a)
 	}
-	dst = binary.AppendUvarint(dst, uint64(size))
+	dst = binary.AppendUvarint(slices.Grow(dst, binary.MaxVarintLen32+size), uint64(size))
 	for _, a := range args {
 		dst = appendString(dst, a)
 	}

@@ -3,11 +3,15 @@ package object
 import "bytes"
 
 // str returns the string. If there are only fields, it returns the first of them instead.
-func (r *run) str() (first Record, t Type) {
+func (r *run) str() (Record, Type) {
 	if rec, found := r.get(nil); found {
 		return rec, String
 	}
-	// The walk begins with the string again, which may have replaced the fields since.
+	return r.first()
+}
+
+// first is the rest of str. It begins with the string again, which may have replaced the fields since.
+func (r *run) first() (first Record, t Type) {
 	r.walk(nil, true, func(name []byte, rec Record) bool {
 		if first, t = rec, Fields; len(name) == 0 {
 			first.Value, t = bytes.Clone(rec.Value), String
