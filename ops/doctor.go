@@ -82,6 +82,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.slowNodes("write")
 		d.lateNodes()
 		d.versions()
+		d.engines()
 		d.upgrade()
 	}
 	// While nodes are refused or have yet to report, the meta servers' view of the shards is
