@@ -2,7 +2,8 @@ package meta
 
 import (
 	"context"
-	"net"
+	"net/http"
+	"net/netip"
 	"os"
 	"slices"
 	"sync"
@@ -18,11 +19,13 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 const patience = 30 * time.Second
@@ -39,22 +42,51 @@ func testLog(t *testing.T) *logrus.Entry {
 	return obs.NewLogger("debug", "text", os.Stderr).WithField("test", t.Name())
 }
 
-// cluster is some meta servers and fake replica servers in this process.
+// cluster is some meta servers and fake replica servers on one simulated host.
 type cluster struct {
 	t     *testing.T
+	host  *memnet.Host
+	ports int // given out so far
 	confs []*config.Config
 	metas []*Server
 	nodes []*fakeNode
 	pool  *rpc.Pool
 }
 
-func newCluster(t *testing.T, metas, nodes int) *cluster {
+// withCluster runs a test in virtual time.
+func withCluster(t *testing.T, metas, nodes int, test func(*testing.T, *cluster)) {
 	t.Helper()
-	c := &cluster{t: t, pool: rpc.NewPool(rpc.PoolOptions{})}
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // for goroutines that outlive their servers, such as gossip's probes
+		test(t, newCluster(t, n.Host(netip.MustParseAddr("127.1.0.1")), metas, nodes))
+	})
+}
+
+// address returns a new RPC address.
+func (c *cluster) address() string {
+	c.ports++
+	return netip.AddrPortFrom(c.host.Addr(), uint16(config.DefaultMetaPort+c.ports)).String()
+}
+
+func (c *cluster) deps() Deps { return Deps{Log: testLog(c.t), Env: env.Env{Network: c.host}} }
+
+func (c *cluster) trust() node.Trust { return node.Trust{}.In(c.deps().Env) }
+
+// browser follows no redirection.
+func (c *cluster) browser() *http.Client {
+	return &http.Client{
+		Transport:     &http.Transport{DialContext: c.host.Dial, DisableKeepAlives: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+func newCluster(t *testing.T, host *memnet.Host, metas, nodes int) *cluster {
+	t.Helper()
+	c := &cluster{t: t, host: host, pool: rpc.NewPool(rpc.PoolOptions{Dial: host.Dial})}
 	t.Cleanup(c.pool.Close)
 	var servers []string
 	for range metas {
-		servers = append(servers, ports.Address(t))
+		servers = append(servers, c.address())
 	}
 	for i := range metas {
 		conf := config.Default()
@@ -66,14 +98,16 @@ func newCluster(t *testing.T, metas, nodes int) *cluster {
 		c.start(i)
 	}
 	for i := range nodes {
-		c.nodes = append(c.nodes, newFakeNode(t, int64(i)+1, servers))
+		c.nodes = append(c.nodes, c.newFakeNode(int64(i)+1, servers))
 	}
 	return c
 }
 
 func (c *cluster) start(i int) {
 	c.t.Helper()
-	s, err := Open(context.Background(), c.confs[i], Deps{Log: testLog(c.t), Registry: prometheus.NewRegistry()})
+	deps := c.deps()
+	deps.Registry = prometheus.NewRegistry()
+	s, err := Open(context.Background(), c.confs[i], deps)
 	require.NoError(c.t, err)
 	c.metas[i] = s
 	c.t.Cleanup(func() { c.stop(i, s) })
@@ -146,14 +180,15 @@ type fakeNode struct {
 	claim   func(*arion.CatalogPosition) // changes what it says to have obeyed
 }
 
-func newFakeNode(t *testing.T, id int64, metas []string) *fakeNode {
+func (c *cluster) newFakeNode(id int64, metas []string) *fakeNode {
+	t := c.t
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := c.host.Listen("tcp", c.address())
 	require.NoError(t, err)
 	n := &fakeNode{
 		endpoint: &arion.NodeEndpoint{NodeID: id, Role: arion.NodeRole_REPLICA, Boot: 1, Life: 10*id + 1, RPCAddress: l.Addr().String(),
 			RaftAddress: "127.0.0.1:1", GossipAddress: "127.0.0.1:2", Version: "test", ReleaseLevel: version.Level},
-		metas: metas, pool: rpc.NewPool(rpc.PoolOptions{}), poke: make(chan struct{}, 1), term: 2, cluster: "test",
+		metas: metas, pool: rpc.NewPool(rpc.PoolOptions{Dial: c.host.Dial}), poke: make(chan struct{}, 1), term: 2, cluster: "test",
 	}
 	mux := rpc.NewMux()
 	mux.Handle("RPC_ARION_POKE", func(req *rpc.Request) {
@@ -205,6 +240,7 @@ func (n *fakeNode) run(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		n.sync(ctx)
+		time.Sleep(time.Millisecond) // a node that gets news at every SYNC would keep time from passing
 		select {
 		case <-ctx.Done():
 			return

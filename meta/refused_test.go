@@ -37,28 +37,28 @@ func TestRefused(t *testing.T) {
 		"unknown era, nothing to do": {claim: func(p *arion.CatalogPosition) { p.Era++ }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel() // each mostly waits for its servers
-			c := newCluster(t, 1, 3)
-			c.leader()
-			if tc.tables {
-				c.create(0, "t", 1, 1, true)
-			}
-			n := c.nodes[0]
-			require.Eventually(t, func() bool { return n.lookup(func() bool { return n.obeyed != nil }) }, patience, time.Millisecond)
-			n.set(func() {
-				n.extra, n.claim, n.lastErr = tc.data, tc.claim, code.Unknown
-				if tc.cluster != "" {
-					n.cluster = tc.cluster
+			withCluster(t, 1, 3, func(t *testing.T, c *cluster) {
+				c.leader()
+				if tc.tables {
+					c.create(0, "t", 1, 1, true)
 				}
+				n := c.nodes[0]
+				require.Eventually(t, func() bool { return n.lookup(func() bool { return n.obeyed != nil }) }, patience, time.Millisecond)
+				n.set(func() {
+					n.extra, n.claim, n.lastErr = tc.data, tc.claim, code.Unknown
+					if tc.cluster != "" {
+						n.cluster = tc.cluster
+					}
+				})
+				want := code.OK
+				if tc.hint != "" {
+					want = code.InconsistentState
+				}
+				require.Eventually(t, func() bool { return n.lookup(func() bool { return n.lastErr == want }) }, patience, time.Millisecond)
+				require.True(t, n.lookup(func() bool { return strings.Contains(n.hint, tc.hint) && len(n.gone) == 0 }), "%q, nothing goes", tc.hint)
+				got, _ := c.create(0, "new", 1, 1, true)
+				require.Equal(t, tc.blocks, got == code.InconsistentState, got)
 			})
-			want := code.OK
-			if tc.hint != "" {
-				want = code.InconsistentState
-			}
-			require.Eventually(t, func() bool { return n.lookup(func() bool { return n.lastErr == want }) }, patience, time.Millisecond)
-			require.True(t, n.lookup(func() bool { return strings.Contains(n.hint, tc.hint) && len(n.gone) == 0 }), "%q, nothing goes", tc.hint)
-			got, _ := c.create(0, "new", 1, 1, true)
-			require.Equal(t, tc.blocks, got == code.InconsistentState, got)
 		})
 	}
 }

@@ -42,71 +42,73 @@ func (c *cluster) copyMeta(i int) (copied string) {
 
 // TestOlderMeta: the directory of a meta server is put back from a copy, while the others run.
 func TestOlderMeta(t *testing.T) {
-	c := newCluster(t, 3, 1)
-	copied := c.copyMeta(2)
-	c.stop(2, c.metas[2])
-	c.metas[2] = nil
-	latest := filepath.Join(t.TempDir(), "latest")
-	require.NoError(t, os.CopyFS(latest, os.DirFS(c.confs[2].Node.Dir)))
-	c.putBack(2, copied)
-	for range 2 {
-		_, err := Open(context.Background(), c.confs[2], Deps{Log: testLog(t)})
-		require.ErrorContains(t, err, "older copy")
-		require.ErrorContains(t, err, "remove_meta")
-	}
-	c.putBack(2, latest)
-	c.start(2)
-	require.Eventually(t, func() bool { return c.metas[2].Ready() == nil }, patience, 10*time.Millisecond)
+	withCluster(t, 3, 1, func(t *testing.T, c *cluster) {
+		copied := c.copyMeta(2)
+		c.stop(2, c.metas[2])
+		c.metas[2] = nil
+		latest := filepath.Join(t.TempDir(), "latest")
+		require.NoError(t, os.CopyFS(latest, os.DirFS(c.confs[2].Node.Dir)))
+		c.putBack(2, copied)
+		for range 2 {
+			_, err := Open(context.Background(), c.confs[2], c.deps())
+			require.ErrorContains(t, err, "older copy")
+			require.ErrorContains(t, err, "remove_meta")
+		}
+		c.putBack(2, latest)
+		c.start(2)
+		require.Eventually(t, func() bool { return c.metas[2].Ready() == nil }, patience, 10*time.Millisecond)
+	})
 }
 
 // TestEmptyMajority: two of three directories are lost, and those servers start first. They must not form a group of their own
 // and give the third one an empty catalog.
 func TestEmptyMajority(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 3, 1)
-	c.leader()
-	created, _ := c.create(0, "kept", 1, 1, true)
-	require.Equal(t, code.OK, created)
-	require.Eventually(t, func() bool { return c.metas[2].group.State().TableNamed("kept") != nil }, patience, 10*time.Millisecond)
-	for i, s := range c.metas {
-		c.stop(i, s)
-	}
-	for i := range 2 {
-		require.NoError(t, os.RemoveAll(c.confs[i].Node.Dir))
-		c.start(i)
-	}
-	require.Never(t, func() bool { return c.metas[0].Leading() || c.metas[1].Leading() }, 3*time.Second, 10*time.Millisecond)
-	require.ErrorContains(t, c.metas[0].Ready(), "all of meta.servers")
-	c.start(2)
-	for i := range 2 {
-		require.Eventually(t, func() bool { return c.metas[i].refusal.Load() != nil }, patience, 10*time.Millisecond)
-	}
-	require.Eventually(t, func() bool { return c.metas[2].group.State().TableNamed("kept") != nil }, patience, 10*time.Millisecond, "its log is replayed")
+	withCluster(t, 3, 1, func(t *testing.T, c *cluster) {
+		c.leader()
+		created, _ := c.create(0, "kept", 1, 1, true)
+		require.Equal(t, code.OK, created)
+		require.Eventually(t, func() bool { return c.metas[2].group.State().TableNamed("kept") != nil }, patience, 10*time.Millisecond)
+		for i, s := range c.metas {
+			c.stop(i, s)
+		}
+		for i := range 2 {
+			require.NoError(t, os.RemoveAll(c.confs[i].Node.Dir))
+			c.start(i)
+		}
+		require.Never(t, func() bool { return c.metas[0].Leading() || c.metas[1].Leading() }, 3*time.Second, 10*time.Millisecond)
+		require.ErrorContains(t, c.metas[0].Ready(), "all of meta.servers")
+		c.start(2)
+		for i := range 2 {
+			require.Eventually(t, func() bool { return c.metas[i].refusal.Load() != nil }, patience, 10*time.Millisecond)
+		}
+		require.Eventually(t, func() bool { return c.metas[2].group.State().TableNamed("kept") != nil }, patience, 10*time.Millisecond, "its log is replayed")
+	})
 }
 
 // TestOlderMetaAtAColdStart: nobody can warn the one that starts first. It waits with its vote, and leaves when they can.
 func TestOlderMetaAtAColdStart(t *testing.T) {
-	c := newCluster(t, 3, 1)
-	copied := c.copyMeta(0)
-	for i, s := range c.metas {
-		c.stop(i, s)
-	}
-	c.putBack(0, copied)
-	c.start(0)
-	for i := 1; i < 3; i++ {
-		c.start(i)
-	}
-	require.Eventually(t, func() bool {
-		err := c.metas[0].Ready()
-		return err != nil && c.metas[0].refusal.Load() != nil
-	}, patience, 10*time.Millisecond)
-	require.ErrorContains(t, c.metas[0].Ready(), "older copy")
-	require.Eventually(t, func() bool { return c.metas[1].Leading() || c.metas[2].Leading() }, patience, 10*time.Millisecond)
-	require.NotNil(t, c.metas[1].group.State().TableNamed("later"))
-	require.NoError(t, noneAnswers(context.Background(), dialer{}, []string{c.confs[0].RPC.Listen}), "it does not count")
-	r := admin.NewConfigurationListAppsResponse()
-	require.NoError(t, c.call(0, "RPC_CM_LIST_APPS", admin.NewConfigurationListAppsRequest(), r))
-	require.Contains(t, r.GetHintMessage(), "no part in the group", "clients ask the others at once")
+	withCluster(t, 3, 1, func(t *testing.T, c *cluster) {
+		copied := c.copyMeta(0)
+		for i, s := range c.metas {
+			c.stop(i, s)
+		}
+		c.putBack(0, copied)
+		c.start(0)
+		for i := 1; i < 3; i++ {
+			c.start(i)
+		}
+		require.Eventually(t, func() bool {
+			err := c.metas[0].Ready()
+			return err != nil && c.metas[0].refusal.Load() != nil
+		}, patience, 10*time.Millisecond)
+		require.ErrorContains(t, c.metas[0].Ready(), "older copy")
+		require.Eventually(t, func() bool { return c.metas[1].Leading() || c.metas[2].Leading() }, patience, 10*time.Millisecond)
+		require.NotNil(t, c.metas[1].group.State().TableNamed("later"))
+		require.NoError(t, noneAnswers(context.Background(), dialer{c.trust()}, []string{c.confs[0].RPC.Listen}), "it does not count")
+		r := admin.NewConfigurationListAppsResponse()
+		require.NoError(t, c.call(0, "RPC_CM_LIST_APPS", admin.NewConfigurationListAppsRequest(), r))
+		require.Contains(t, r.GetHintMessage(), "no part in the group", "clients ask the others at once")
+	})
 }
 
 // lifeOf is what meta server 2 says of itself; life i began at position 100*i of its log.
