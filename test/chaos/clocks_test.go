@@ -49,79 +49,81 @@ func (l *lasting) check(when string) {
 
 // No clock that leaps costs a record, or a table that was dropped.
 func TestClocksLeap(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{})
-	conn := cluster.Connect(t, c.Metas(), Options()...)
-	ctx, a := context.Background(), admin.New(conn)
-	makeTable(t, conn, "dropped", 2)
-	l := &lasting{t: t, table: makeTable(t, conn, "clocks", clockPartitions)}
-	for i := range int32(clockPartitions) {
-		require.NoError(t, l.table.SetTTL(ctx, hashIn(i), []byte("s"), []byte("v"), lastingTTL))
-		_, err := l.table.IncrTTL(ctx, hashIn(i), []byte("n"), 0, lastingTTL)
-		require.NoError(t, err)
-	}
-	require.NoError(t, a.DropTable(ctx, "dropped", admin.DropOptions{}))
-	for _, by := range []time.Duration{time.Hour, 8 * 24 * time.Hour, 10 * 365 * 24 * time.Hour} {
-		for _, by := range []time.Duration{by, -by} {
-			for _, names := range [][]string{c.Replicas()[:1], c.MetaNames(), c.Names()} {
-				for _, name := range names {
-					require.NoError(t, c.SetClock(name, by))
+	cluster.Virtual(t, cluster.Options{}, func(t *testing.T, c *cluster.Cluster) {
+		conn := c.Connect(Options()...)
+		ctx, a := context.Background(), admin.New(conn)
+		makeTable(t, conn, "dropped", 2)
+		l := &lasting{t: t, table: makeTable(t, conn, "clocks", clockPartitions)}
+		for i := range int32(clockPartitions) {
+			require.NoError(t, l.table.SetTTL(ctx, hashIn(i), []byte("s"), []byte("v"), lastingTTL))
+			_, err := l.table.IncrTTL(ctx, hashIn(i), []byte("n"), 0, lastingTTL)
+			require.NoError(t, err)
+		}
+		require.NoError(t, a.DropTable(ctx, "dropped", admin.DropOptions{}))
+		for _, by := range []time.Duration{time.Hour, 8 * 24 * time.Hour, 10 * 365 * 24 * time.Hour} {
+			for _, by := range []time.Duration{by, -by} {
+				for _, names := range [][]string{c.Replicas()[:1], c.MetaNames(), c.Names()} {
+					for _, name := range names {
+						require.NoError(t, c.SetClock(name, by))
+					}
+					l.check(fmt.Sprintf("%v by %v", names, by))
+					for _, name := range names {
+						require.NoError(t, c.SetClock(name, 0))
+					}
 				}
-				l.check(fmt.Sprintf("%v by %v", names, by))
-				for _, name := range names {
-					require.NoError(t, c.SetClock(name, 0))
-				}
+				l.check("right again")
 			}
-			l.check("right again")
 		}
-	}
-	tables, err := a.ListTables(ctx, admin.StatusDropped)
-	require.NoError(t, err)
-	require.Len(t, tables, 1, "a leap is no week")
-	_, err = a.RecallTable(ctx, tables[0].ID, "")
-	require.NoError(t, err)
-	require.NoError(t, a.DropTable(ctx, "dropped", admin.DropOptions{Reserve: time.Second}))
-	cluster.Eventually(t, patience, "the purge of a table that has nothing left", func() error {
-		if tables, err := a.ListTables(ctx, admin.StatusDropped); err != nil || len(tables) > 0 {
-			return fmt.Errorf("%v %w", tables, err)
-		}
-		return nil
-	})
+		tables, err := a.ListTables(ctx, admin.StatusDropped)
+		require.NoError(t, err)
+		require.Len(t, tables, 1, "a leap is no week")
+		_, err = a.RecallTable(ctx, tables[0].ID, "")
+		require.NoError(t, err)
+		require.NoError(t, a.DropTable(ctx, "dropped", admin.DropOptions{Reserve: time.Second}))
+		cluster.Eventually(t, patience, "the purge of a table that has nothing left", func() error {
+			if tables, err := a.ListTables(ctx, admin.StatusDropped); err != nil || len(tables) > 0 {
+				return fmt.Errorf("%v %w", tables, err)
+			}
+			return nil
+		})
 
-	// A server that starts with a wrong clock knows better before it leads.
-	name := c.Replicas()[1]
-	c.Stop(name)
-	require.NoError(t, c.SetClock(name, 10*365*24*time.Hour))
-	c.Restart(name)
-	c.WaitReady()
-	for _, other := range c.Replicas() {
-		if other != name {
-			c.Stop(other)
-			l.check("led by others than " + other)
-			c.Restart(other)
-			c.WaitReady()
+		// A server that starts with a wrong clock knows better before it leads.
+		name := c.Replicas()[1]
+		c.Stop(name)
+		require.NoError(t, c.SetClock(name, 10*365*24*time.Hour))
+		c.Restart(name)
+		c.WaitReady()
+		for _, other := range c.Replicas() {
+			if other != name {
+				c.Stop(other)
+				l.check("led by others than " + other)
+				c.Restart(other)
+				c.WaitReady()
+			}
 		}
-	}
+	})
 }
 
 // A meta server whose clock leaps does not think that nodes have been away for a week.
 func TestMetaClockLeapsWhileANodeIsAway(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{})
-	conn := cluster.Connect(t, c.Metas(), Options()...)
-	makeTable(t, conn, "clocks", clockPartitions)
-	c.Stop(c.Replicas()[0])
-	says := func(command, want string) {
-		cluster.Eventually(t, patience, command+" to say "+want, func() error {
-			text, err := admin.New(conn).RemoteCommand(context.Background(), c.Metas()[0], command)
-			if err == nil && !strings.Contains(text, want) {
-				err = errors.New(text)
-			}
-			return err
-		})
-	}
-	says("repair.status", "to go)")
-	require.NoError(t, c.SetClock(c.MetaNames()[0], 8*24*time.Hour))
-	says("clock.list", "192h")
-	text, err := admin.New(conn).RemoteCommand(context.Background(), c.Metas()[0], "repair.status")
-	require.NoError(t, err)
-	require.Contains(t, text, "to go)")
+	cluster.Virtual(t, cluster.Options{}, func(t *testing.T, c *cluster.Cluster) {
+		conn := c.Connect(Options()...)
+		makeTable(t, conn, "clocks", clockPartitions)
+		c.Stop(c.Replicas()[0])
+		says := func(command, want string) {
+			cluster.Eventually(t, patience, command+" to say "+want, func() error {
+				text, err := admin.New(conn).RemoteCommand(context.Background(), c.Metas()[0], command)
+				if err == nil && !strings.Contains(text, want) {
+					err = errors.New(text)
+				}
+				return err
+			})
+		}
+		says("repair.status", "to go)")
+		require.NoError(t, c.SetClock(c.MetaNames()[0], 8*24*time.Hour))
+		says("clock.list", "192h")
+		text, err := admin.New(conn).RemoteCommand(context.Background(), c.Metas()[0], "repair.status")
+		require.NoError(t, err)
+		require.Contains(t, text, "to go)")
+	})
 }

@@ -41,8 +41,18 @@ func start(t *testing.T, replicas, shards int) *side {
 }
 
 func startModel(t *testing.T, model string, replicas, shards int) *side {
-	s := &side{Cluster: cluster.Start(t, cluster.Options{Replicas: replicas}), t: t}
-	c := cluster.Connect(t, s.Metas())
+	return newSide(t, cluster.Start(t, cluster.Options{Replicas: replicas}), model, shards)
+}
+
+// startIn is start in virtual time.
+func startIn(t *testing.T, w *cluster.World, name string, replicas, shards int) *side {
+	return newSide(t, w.Start(cluster.Options{Name: name, Replicas: replicas}), "records", shards)
+}
+
+// newSide creates the table, with a replica on every server.
+func newSide(t *testing.T, servers *cluster.Cluster, model string, shards int) *side {
+	s, replicas := &side{Cluster: servers, t: t}, len(servers.Replicas())
+	c := s.Connect()
 	s.admin, s.table = admin.New(c), c.Table(table)
 	_, err := s.admin.CreateTable(t.Context(), table, admin.CreateOptions{
 		Partitions: 16, Replicas: replicas, Envs: map[string]string{setting.Shards: fmt.Sprint(shards), setting.ModelName: model},
@@ -128,26 +138,29 @@ func (s *side) set(hashKey, sortKey, value string, ttl time.Duration) {
 }
 
 func TestOneWay(t *testing.T) {
-	a, b := start(t, 1, 2), start(t, 1, 1)
-	for i := range 300 {
-		a.set("before", fmt.Sprint(i), "old", time.Duration(i%2)*time.Hour)
-	}
-	a.sendTo(1, b)
-	require.Len(t, equal(t, a, b), 300)
-	for i := range 100 {
-		a.set("before", fmt.Sprint(i), "new", 0)
-		a.set(fmt.Sprint("later", i), "", "new", time.Hour)
-		require.NoError(t, a.table.Del(t.Context(), []byte("before"), fmt.Append(nil, 100+i)))
-	}
-	_, err := a.table.Incr(t.Context(), []byte("n"), nil, 5)
-	require.NoError(t, err)
-	require.Len(t, equal(t, a, b), 301)
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		a, b := startIn(t, w, "a", 1, 2), startIn(t, w, "b", 1, 1)
+		for i := range 300 {
+			a.set("before", fmt.Sprint(i), "old", time.Duration(i%2)*time.Hour)
+		}
+		a.sendTo(1, b)
+		require.Len(t, equal(t, a, b), 300)
+		for i := range 100 {
+			a.set("before", fmt.Sprint(i), "new", 0)
+			a.set(fmt.Sprint("later", i), "", "new", time.Hour)
+			require.NoError(t, a.table.Del(t.Context(), []byte("before"), fmt.Append(nil, 100+i)))
+		}
+		_, err := a.table.Incr(t.Context(), []byte("n"), nil, 5)
+		require.NoError(t, err)
+		require.Len(t, equal(t, a, b), 301)
+	})
 }
 
 // write changes few records again and again until ctx ends, so that both sides often write the same.
 // What is refused while servers come and go does not matter: the sides are compared with each other.
 func (s *side) write(ctx context.Context, who string) (written int) {
 	for i := 0; ctx.Err() == nil; i++ {
+		time.Sleep(2 * time.Millisecond)
 		hashKey, sortKey, value := fmt.Appendf(nil, "h%d", rand.IntN(30)), fmt.Append(nil, rand.IntN(10)), fmt.Append(nil, who, i)
 		var err error
 		switch rand.IntN(8) {
@@ -198,27 +211,29 @@ func (s *side) split() {
 
 // TestBothWays: two sides that write the same records end equal, whatever happens meanwhile.
 func TestBothWays(t *testing.T) {
-	a, b := start(t, 3, 1), start(t, 1, 2)
-	a.sendTo(1, b)
-	b.sendTo(1, a)
-	ctx, stop := context.WithCancel(t.Context())
-	var writers sync.WaitGroup
-	written := make([]int, 2)
-	writers.Go(func() { written[0] = a.write(ctx, "a") })
-	writers.Go(func() { written[1] = b.write(ctx, "b") })
-	a.split()
-	for _, name := range a.Replicas() { // each leader is lost once
-		a.Stop(name)
-		a.Restart(name)
-	}
-	b.split()
-	b.Stop(b.Replicas()[0])
-	b.Restart(b.Replicas()[0])
-	stop()
-	writers.Wait()
-	require.Greater(t, min(written[0], written[1]), 100)
-	cluster.Eventually(t, patience, "everything is sent", func() error { return errors.Join(a.sent(), b.sent()) })
-	require.NotEmpty(t, equal(t, a, b))
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		a, b := startIn(t, w, "a", 3, 1), startIn(t, w, "b", 1, 2)
+		a.sendTo(1, b)
+		b.sendTo(1, a)
+		ctx, stop := context.WithCancel(t.Context())
+		var writers sync.WaitGroup
+		written := make([]int, 2)
+		writers.Go(func() { written[0] = a.write(ctx, "a") })
+		writers.Go(func() { written[1] = b.write(ctx, "b") })
+		a.split()
+		for _, name := range a.Replicas() { // each leader is lost once
+			a.Stop(name)
+			a.Restart(name)
+		}
+		b.split()
+		b.Stop(b.Replicas()[0])
+		b.Restart(b.Replicas()[0])
+		stop()
+		writers.Wait()
+		require.Greater(t, min(written[0], written[1]), 100)
+		cluster.Eventually(t, patience, "everything is sent", func() error { return errors.Join(a.sent(), b.sent()) })
+		require.NotEmpty(t, equal(t, a, b))
+	})
 }
 
 // sent is nil once all shards have sent what was written before the call.
@@ -243,32 +258,34 @@ func (s *side) sent() error {
 // TestAwayForLong: who was away for longer than changes are kept has the same records afterwards, also
 // where they were deleted meanwhile.
 func TestAwayForLong(t *testing.T) {
-	a, b := start(t, 1, 1), start(t, 1, 1)
-	require.NoError(t, a.admin.SetEnvs(t.Context(), table, map[string]string{"changes.max_bytes": "1048576"}))
-	a.sendTo(1, b)
-	for i := range 20 {
-		a.set("gone", fmt.Sprint(i), "1", 0)
-		a.set("stays", fmt.Sprint(i), "1", 0)
-	}
-	require.Len(t, equal(t, a, b), 40)
-	b.Stop(b.Replicas()[0])
-	require.NoError(t, a.table.Wipe(t.Context(), client.Wipe{SortKey: []byte("0")}))
-	for i := range 20 {
-		require.NoError(t, a.table.Del(t.Context(), []byte("gone"), fmt.Append(nil, i)))
-	}
-	large := strings.Repeat("x", 100<<10)
-	for i := range 60 {
-		a.set("large", fmt.Sprint(i%3), large, 0)
-	}
-	cluster.Eventually(t, patience, "changes are forgotten", func() error {
-		text, err := a.metric("arion_replica_changes_cut_short")
-		if err == nil && text != "1" {
-			err = errors.New(text + " shards have forgotten changes")
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		a, b := startIn(t, w, "a", 1, 1), startIn(t, w, "b", 1, 1)
+		require.NoError(t, a.admin.SetEnvs(t.Context(), table, map[string]string{"changes.max_bytes": "1048576"}))
+		a.sendTo(1, b)
+		for i := range 20 {
+			a.set("gone", fmt.Sprint(i), "1", 0)
+			a.set("stays", fmt.Sprint(i), "1", 0)
 		}
-		return err
+		require.Len(t, equal(t, a, b), 40)
+		b.Stop(b.Replicas()[0])
+		require.NoError(t, a.table.Wipe(t.Context(), client.Wipe{SortKey: []byte("0")}))
+		for i := range 20 {
+			require.NoError(t, a.table.Del(t.Context(), []byte("gone"), fmt.Append(nil, i)))
+		}
+		large := strings.Repeat("x", 100<<10)
+		for i := range 60 {
+			a.set("large", fmt.Sprint(i%3), large, 0)
+		}
+		cluster.Eventually(t, patience, "changes are forgotten", func() error {
+			text, err := a.metric("arion_replica_changes_cut_short")
+			if err == nil && text != "1" {
+				err = errors.New(text + " shards have forgotten changes")
+			}
+			return err
+		})
+		b.Restart(b.Replicas()[0])
+		require.Len(t, equal(t, a, b), 22)
 	})
-	b.Restart(b.Replicas()[0])
-	require.Len(t, equal(t, a, b), 22)
 }
 
 func (s *side) metric(name string) (string, error) {

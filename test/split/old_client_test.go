@@ -1,6 +1,7 @@
 package split
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"io"
@@ -26,7 +27,7 @@ import (
 // oldClient does what the oldest clients do and nothing more: it asks for routing
 // once, and again only when a server's error tells that it is stale.
 type oldClient struct {
-	meta    string
+	cluster *cluster.Cluster
 	routing *admin.QueryCfgResponse
 	conns   map[string]net.Conn
 	queries int
@@ -36,7 +37,7 @@ func (c *oldClient) call(addr string, h frame.Header, arg, result frame.Message)
 	conn := c.conns[addr]
 	if conn == nil {
 		var err error
-		if conn, err = net.DialTimeout("tcp", addr, 5*time.Second); err != nil {
+		if conn, err = c.cluster.Dial(context.Background(), addr); err != nil {
 			return "", err
 		}
 		c.conns[addr] = conn
@@ -84,7 +85,7 @@ func exchange(conn net.Conn, h frame.Header, arg, result frame.Message) (string,
 func (c *oldClient) query() error {
 	c.queries++
 	r := admin.NewQueryCfgResponse()
-	name, err := c.call(c.meta, frame.Header{Proto: frame.ProtoTHFT0, Name: "RPC_CM_QUERY_PARTITION_CONFIG_BY_INDEX", Seq: 1},
+	name, err := c.call(c.cluster.Metas()[0], frame.Header{Proto: frame.ProtoTHFT0, Name: "RPC_CM_QUERY_PARTITION_CONFIG_BY_INDEX", Seq: 1},
 		&admin.QueryCfgRequest{AppName: "t", PartitionIndices: []int32{}}, r)
 	if err != nil || r.Err.Code() != code.OK {
 		return fmt.Errorf("query: %s %v %w", name, r.Err, err)
@@ -137,7 +138,7 @@ func TestOldClients(t *testing.T) {
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
-			old := &oldClient{meta: c.Metas()[0], conns: map[string]net.Conn{}}
+			old := &oldClient{cluster: c, conns: map[string]net.Conn{}}
 			for old.query() != nil {
 			}
 			for i := w; !stop.Load(); i += 5 {
@@ -191,7 +192,7 @@ func atLeast(n *atomic.Int64, want int64) error {
 func TestSplitGoesUnnoticed(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{})
 	f := setUpCopies(t, c, 1, 1) // no other replica can be elected on a busy machine
-	old := &oldClient{meta: c.Metas()[0], conns: map[string]net.Conn{}}
+	old := &oldClient{cluster: c, conns: map[string]net.Conn{}}
 	require.NoError(t, old.query())
 	const last = partitions - 1 // has the highest slots
 	moving := slices.DeleteFunc(names("k", 400), func(n string) bool { return key.PartitionIndex(key.Hash([]byte(n), nil), partitions) != last })

@@ -57,6 +57,9 @@ func setUpTable(t *testing.T, s chaos.System, copies int, envs map[string]string
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	t.Cleanup(cancel)
+	if c, inProcess := s.(*cluster.Cluster); inProcess {
+		o = append(c.ClientOptions(), o...)
+	}
 	f := &fixture{t: t, ctx: ctx, c: cluster.Connect(t, s.Metas(), o...)}
 	f.admin = admin.New(f.c)
 	_, err := f.admin.CreateTable(ctx, "t", admin.CreateOptions{
@@ -370,43 +373,44 @@ func TestScansDuringSplit(t *testing.T) {
 // TestOrders: a split can be called off until it is cut, and shards are never divided
 // within a partition.
 func TestOrders(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{})
-	f := setUp(t, c, 1)
-	all := names("k", 200)
-	f.put(all...)
-	for _, wrong := range [][]string{{"t.7"}, {"t"}, {"x.0"}, {"t.0", "z"}, {"t.0", "0"}, {"t.0", "0001"}, {"t.0", "cancel"}} {
-		_, err := f.command("shard.split", wrong...)
-		require.Error(t, err, wrong)
-	}
-
-	// Frozen, nothing is cut, so that the order stands.
-	require.NoError(t, f.level(admin.LevelFrozen))
-	_, err := f.command("shard.split", "t.0", "4000")
-	require.NoError(t, err)
-	f.eventually("the order is seen", func() error {
-		shards, err := f.shards()
-		if err == nil && (len(shards) != 1 || !shards[0].Splitting()) {
-			err = fmt.Errorf("%+v", shards)
+	cluster.Virtual(t, cluster.Options{}, func(t *testing.T, c *cluster.Cluster) {
+		f := setUp(t, c, 1)
+		all := names("k", 200)
+		f.put(all...)
+		for _, wrong := range [][]string{{"t.7"}, {"t"}, {"x.0"}, {"t.0", "z"}, {"t.0", "0"}, {"t.0", "0001"}, {"t.0", "cancel"}} {
+			_, err := f.command("shard.split", wrong...)
+			require.Error(t, err, wrong)
 		}
-		return err
-	})
-	f.put(all...)
-	_, err = f.command("shard.split", "t.0", "cancel")
-	require.NoError(t, err)
-	f.done(1)
 
-	require.NoError(t, f.level(admin.LevelSteady))
-	_, err = f.command("shard.split", "t.0", "4000")
-	require.NoError(t, err)
-	f.done(2)
-	shards, err := f.shards()
-	require.NoError(t, err)
-	require.Equal(t, []string{"0000-3fff", "4000-ffff"}, []string{shards[0].Slots(), shards[1].Slots()})
-	f.reads(all)
-	f.put(all...)
-	seen, err := scanned(f.ctx, f.table, 2)
-	require.NoError(t, err)
-	requireOnce(t, all, seen)
+		// Frozen, nothing is cut, so that the order stands.
+		require.NoError(t, f.level(admin.LevelFrozen))
+		_, err := f.command("shard.split", "t.0", "4000")
+		require.NoError(t, err)
+		f.eventually("the order is seen", func() error {
+			shards, err := f.shards()
+			if err == nil && (len(shards) != 1 || !shards[0].Splitting()) {
+				err = fmt.Errorf("%+v", shards)
+			}
+			return err
+		})
+		f.put(all...)
+		_, err = f.command("shard.split", "t.0", "cancel")
+		require.NoError(t, err)
+		f.done(1)
+
+		require.NoError(t, f.level(admin.LevelSteady))
+		_, err = f.command("shard.split", "t.0", "4000")
+		require.NoError(t, err)
+		f.done(2)
+		shards, err := f.shards()
+		require.NoError(t, err)
+		require.Equal(t, []string{"0000-3fff", "4000-ffff"}, []string{shards[0].Slots(), shards[1].Slots()})
+		f.reads(all)
+		f.put(all...)
+		seen, err := scanned(f.ctx, f.table, 2)
+		require.NoError(t, err)
+		requireOnce(t, all, seen)
+	})
 }
 
 func (f *fixture) level(l admin.Level) error {

@@ -103,41 +103,43 @@ func TestRaftPort(t *testing.T) {
 
 // A running cluster goes over to certificates node by node, and writes go on.
 func TestSwitchOn(t *testing.T) {
-	s := &secured{}
-	s.certs, s.authority = authority(t)
-	configs := map[string]*config.Config{}
-	s.Cluster = cluster.Start(t, cluster.Options{Metas: 3, Replicas: 3, Change: func(name string, c *config.Config) { configs[name] = c }})
-	ctx := context.Background()
-	plain := cluster.Connect(t, s.Metas())
-	_, err := admin.New(plain).CreateTable(ctx, "temp", admin.CreateOptions{Partitions: 4})
-	require.NoError(t, err)
-
-	n := 0
-	write := func(c *client.Client) {
-		n++
-		key := []byte(fmt.Sprint(n))
-		require.NoError(t, c.Table("temp").Set(ctx, key, nil, key))
-		got, err := c.Table("temp").Get(ctx, []byte("1"), nil)
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		s := &secured{}
+		s.certs, s.authority = authority(t)
+		configs := map[string]*config.Config{}
+		s.Cluster = w.Start(cluster.Options{Metas: 3, Replicas: 3, Change: func(name string, c *config.Config) { configs[name] = c }})
+		ctx := context.Background()
+		plain := s.Connect()
+		_, err := admin.New(plain).CreateTable(ctx, "temp", admin.CreateOptions{Partitions: 4})
 		require.NoError(t, err)
-		require.Equal(t, "1", string(got))
-	}
-	write(plain)
-	for _, mode := range []string{config.TLSAccept, config.TLSSend, config.TLSRequire} {
-		if mode == config.TLSRequire { // before anybody is asked for rights
-			change(t, plain, s.Metas()[0], auth.Change{Do: auth.DoGrant, User: auth.Anonymous, Role: "writer", Tables: "temp"})
+
+		n := 0
+		write := func(c *client.Client) {
+			n++
+			key := []byte(fmt.Sprint(n))
+			require.NoError(t, c.Table("temp").Set(ctx, key, nil, key))
+			got, err := c.Table("temp").Get(ctx, []byte("1"), nil)
+			require.NoError(t, err)
+			require.Equal(t, "1", string(got))
 		}
-		for _, name := range s.Names() {
-			configs[name].TLS = config.TLS{Certs: s.issue(t, name, true), Mode: mode}
-			s.Stop(name)
-			s.Restart(name)
-			s.WaitReady()
-			write(plain)
+		write(plain)
+		for _, mode := range []string{config.TLSAccept, config.TLSSend, config.TLSRequire} {
+			if mode == config.TLSRequire { // before anybody is asked for rights
+				change(t, plain, s.Metas()[0], auth.Change{Do: auth.DoGrant, User: auth.Anonymous, Role: "writer", Tables: "temp"})
+			}
+			for _, name := range s.Names() {
+				configs[name].TLS = config.TLS{Certs: s.issue(t, name, true), Mode: mode}
+				s.Stop(name)
+				s.Restart(name)
+				s.WaitReady()
+				write(plain)
+			}
 		}
-	}
-	write(s.as(t, cert.Root))
-	_, err = admin.New(plain).RemoteCommand(ctx, s.Metas()[0], "access.show")
-	require.NoError(t, err)
-	require.ErrorIs(t, admin.New(plain).DropTable(ctx, "temp", admin.DropOptions{}), client.ErrDenied)
+		write(s.as(t, cert.Root))
+		_, err = admin.New(plain).RemoteCommand(ctx, s.Metas()[0], "access.show")
+		require.NoError(t, err)
+		require.ErrorIs(t, admin.New(plain).DropTable(ctx, "temp", admin.DropOptions{}), client.ErrDenied)
+	})
 }
 
 // A certificate that is renewed serves without a restart, and one that nobody knows never.

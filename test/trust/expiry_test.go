@@ -18,36 +18,38 @@ import (
 
 // Servers that were started with expired certificates recover by new files alone.
 func TestAllCertificatesExpired(t *testing.T) {
-	s, ctx, k := start(t, cluster.Options{Metas: 3, Replicas: 3}), t.Context(), []byte("k")
-	root := s.as(t, cert.Root)
-	_, err := admin.New(root).CreateTable(ctx, "temp", admin.CreateOptions{Partitions: 2})
-	require.NoError(t, err)
-	s.Eventually("a write", func() error { return root.Table("temp").Set(ctx, k, nil, k) })
+	virtual(t, cluster.Options{Metas: 3, Replicas: 3}, func(t *testing.T, s *secured) {
+		ctx, k := t.Context(), []byte("k")
+		root := s.as(t, cert.Root)
+		_, err := admin.New(root).CreateTable(ctx, "temp", admin.CreateOptions{Partitions: 2})
+		require.NoError(t, err)
+		s.Eventually("a write", func() error { return root.Table("temp").Set(ctx, k, nil, k) })
 
-	var end time.Time
-	for _, name := range slices.Concat(s.Names(), []string{cert.Root}) {
-		end = time.Now().Add(time.Second)
-		require.NoError(t, s.authority.Issue(filepath.Join(s.certs, name), cert.Request{Name: name, Node: name != cert.Root, End: end}))
-	}
-	s.until("all have expired", func() bool { return time.Now().After(end.Add(time.Second)) }) // Date has whole seconds
-	for _, name := range s.Names() {                                                           // open connections would go on
-		s.Stop(name)
-		s.Restart(name)
-	}
-	_, err = client.Open(ctx, s.Metas(), client.WithCertificate(filepath.Join(s.certs, cert.Root)))
-	require.ErrorContains(t, err, "ended at "+end.UTC().Format(time.RFC3339)+", and the server's clock says")
-	_, err = client.Open(ctx, s.Metas(), client.WithCertificate(s.issue(t, cert.Root, false)))
-	require.ErrorContains(t, err, "the server's certificate: x509: certificate has expired")
+		var end time.Time
+		for _, name := range slices.Concat(s.Names(), []string{cert.Root}) {
+			end = time.Now().Add(time.Second)
+			require.NoError(t, s.authority.Issue(filepath.Join(s.certs, name), cert.Request{Name: name, Node: name != cert.Root, End: end}))
+		}
+		s.until("all have expired", func() bool { return time.Now().After(end.Add(time.Second)) }) // Date has whole seconds
+		for _, name := range s.Names() {                                                           // open connections would go on
+			s.Stop(name)
+			s.Restart(name)
+		}
+		_, err = client.Open(ctx, s.Metas(), append(s.ClientOptions(), client.WithCertificate(filepath.Join(s.certs, cert.Root)))...)
+		require.ErrorContains(t, err, "ended at "+end.UTC().Format(time.RFC3339)+", and the server's clock says")
+		_, err = client.Open(ctx, s.Metas(), append(s.ClientOptions(), client.WithCertificate(s.issue(t, cert.Root, false)))...)
+		require.ErrorContains(t, err, "the server's certificate: x509: certificate has expired")
 
-	for _, name := range s.Names() {
-		s.issue(t, name, true)
-	}
-	s.WaitReady()
-	table := s.as(t, cert.Root).Table("temp")
-	s.Eventually("a write", func() error { return table.Set(ctx, k, k, k) })
-	got, err := table.Get(ctx, k, nil)
-	require.NoError(t, err)
-	require.Equal(t, k, got)
+		for _, name := range s.Names() {
+			s.issue(t, name, true)
+		}
+		s.WaitReady()
+		table := s.as(t, cert.Root).Table("temp")
+		s.Eventually("a write", func() error { return table.Set(ctx, k, k, k) })
+		got, err := table.Get(ctx, k, nil)
+		require.NoError(t, err)
+		require.Equal(t, k, got)
+	})
 }
 
 // The certificate is valid by the client's clock, so only the server's explains the refusal.

@@ -54,10 +54,19 @@ func authority(t testing.TB) (dir string, a *cert.Authority) {
 }
 
 func start(t testing.TB, o cluster.Options) *secured {
+	return startBy(t, o, func(o cluster.Options) *cluster.Cluster { return cluster.Start(t, o) })
+}
+
+// virtual is start for a test in virtual time.
+func virtual(t *testing.T, o cluster.Options, test func(*testing.T, *secured)) {
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) { test(t, startBy(t, o, w.Start)) })
+}
+
+func startBy(t testing.TB, o cluster.Options, run func(cluster.Options) *cluster.Cluster) *secured {
 	s := &secured{}
 	s.certs, s.authority = authority(t)
 	o.Change = func(name string, c *config.Config) { c.TLS.Certs = s.issue(t, name, true) }
-	s.Cluster = cluster.Start(t, o)
+	s.Cluster = run(o)
 	return s
 }
 
@@ -70,7 +79,7 @@ func (s *secured) issue(t testing.TB, name string, node bool) string {
 
 // as connects as somebody.
 func (s *secured) as(t *testing.T, name string) *client.Client {
-	return cluster.Connect(t, s.Metas(), client.WithCertificate(s.issue(t, name, false)))
+	return cluster.Connect(t, s.Metas(), append(s.ClientOptions(), client.WithCertificate(s.issue(t, name, false)))...)
 }
 
 // change changes the rules, as root.
