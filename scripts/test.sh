@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# Runs the tests for `make test` (all) and `make test-quick` (quick).
+#
+#   test.sh all|quick [FLAG]...      the flags go to go test
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# These mostly wait for real servers. They start first, so that packages which only compute run
+# beside them; at the end of the list they would leave the processors idle.
+waiting=(./test/chaos ./test/split)
+
+# Neither the code nor the tests of these packages start a goroutine, or they only drive other
+# processes. The race detector would find nothing in them, and make them up to ten times slower.
+# It still watches their code in the cluster tests, where servers run it concurrently.
+sequential=(./kv/bins/txn ./meta/rebuild ./replica/apply ./test/linear ./test/lint ./test/released)
+
+# Password hashes are slow by design, and touch only their own memory. Instrumented, each login takes seconds.
+uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)
+
+# What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets.
+slow='/arion/(test/|cmd/|replica/(engine/rocks|gate|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|oxia|redis)$|shell$)'
+
+run() { scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- -vet=off "$@"; }
+
+mode=${1:-}
+shift || true
+case $mode in
+  all)
+    status=0
+    # -trimpath: as the tests build the program, so that its packages are compiled only once.
+    run "$@" -trimpath "${sequential[@]}" || status=$?
+    others=$(go list ./... | grep -vxF "$(go list "${waiting[@]}" "${sequential[@]}")")
+    # Without atexit_sleep_ms, each test program would sleep for a second before it exits.
+    # shellcheck disable=SC2086 # one word for each package
+    GORACE=atexit_sleep_ms=0 run "$@" -race "${uninstrumented[@]}" "${waiting[@]}" $others || status=$?
+    exit "$status"
+    ;;
+  quick)
+    # shellcheck disable=SC2046 # one word for each package
+    run "$@" -trimpath -short $(go list ./... | grep -vE "$slow")
+    ;;
+  *)
+    echo "usage: test.sh all|quick [FLAG]..." >&2
+    exit 2
+    ;;
+esac
