@@ -101,9 +101,11 @@ test: build lint purego ## run everything that CI runs; skipped tests are listed
 	@scripts/bootstrap.sh krb5-kdc krb5-admin-server redis-server python3-redis curl $$(command -v node >/dev/null || echo nodejs)
 	@scripts/bootstrap.sh python3 python3-setuptools python3-wheel
 	@scripts/tool.sh helm version --short
-	@# lint has vetted; and each test program would sleep for a second before it exits.
-	GORACE=atexit_sleep_ms=0 scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- \
-	  -race -vet=off -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT) ./...
+	scripts/test.sh all -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
+
+.PHONY: test-quick
+test-quick: setup ## run the tests that need no cluster, without the race detector and the linters
+	scripts/test.sh quick -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
 
 .PHONY: lint
 lint: setup ## formatting, vet, a tidy go.mod, and the linters on code added after the first release
