@@ -16,7 +16,7 @@ import (
 // this server or another. Rights, quota, throttling and the audit log apply once, at the leader and
 // in the client's name. See docs/design/0038-forwarding.md.
 //
-// A Call can be started again once it is done, and then costs no allocation. It must not be copied,
+// A Call can be started again once it is done, and then reuses its memory. It must not be copied,
 // and neither it nor its operand may be modified in between. Calls that are in flight together have no
 // order, since any of them may have to be retried.
 type Call struct {
@@ -319,7 +319,7 @@ func (c *Call) failed(err error, byLeader bool) {
 			return
 		}
 		if Elsewhere(err) {
-			err = fmt.Errorf("%w: %v", errNoLeader, err) //nolint:errorlint // an error has one class
+			err = fmt.Errorf("%w (last attempt: %v)", errNoLeader, err) //nolint:errorlint // an error has one class
 		}
 		c.audit(err)
 		c.finish(s.retry.Outcome(err))

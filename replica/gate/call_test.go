@@ -440,7 +440,7 @@ func TestOlderLeaderGivesAClearError(t *testing.T) {
 	older, _ := p.serveWith(nil)
 	p.origin.SetLeader(older)
 	err := p.do(putCall("root", "a", "v")).Err
-	require.ErrorIs(t, err, kv.ErrInvalid)
+	require.ErrorIs(t, err, kv.ErrBusy, "the request itself is fine")
 	require.ErrorContains(t, err, older+" runs an older release")
 }
 
@@ -476,6 +476,55 @@ func (d *direct) Overdrawn() bool             { return false }
 func (d *direct) Afford(int) bool             { return true }
 func (d *direct) Queue(task func())           { go task() }
 
+// through returns a server that forwards to a gate in this process, and shows each request to sent first.
+func through(t testing.TB, to *gate.Gate, sent func(request []byte)) pair {
+	p := pair{origin: gatetest.Start(t, gatetest.Options{Follows: true, Peers: direct{metas: newMetas(t), to: to, sent: sent}})}
+	p.origin.SetLeader("leader")
+	return p
+}
+
+func TestWipeThatFailsHalfWaySaysSo(t *testing.T) {
+	t.Parallel()
+	leader, requests := gatetest.Start(t, gatetest.Options{Shards: 2}), 0
+	p := through(t, leader.Gate, func([]byte) {
+		if requests++; requests == 2 {
+			leader.Set(setting.DenyClients, "timeout*write")
+		}
+	})
+	err := p.do(writeCall("root", load.MultiRemove, &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}})).Err
+	require.Equal(t, kv.ErrTimeout, kv.Class(err))
+	require.ErrorContains(t, err, "the slots below 8000")
+}
+
+func TestForwardedCallKeepsItsTrace(t *testing.T) {
+	c := putCall("root", "a", "v")
+	c.Trace = &[24]byte{0: 1, 16: 2}
+	span := spansOf(t, gatetest.Start(t, gatetest.Options{}), func(g *gate.Gate) { through(t, g, func([]byte) {}).must(t, c) })["gate put"]
+	require.Equal(t, c.Trace[:], slices.Concat(span.TraceId, span.ParentSpanId))
+}
+
+func TestCallsGoOnThroughASplit(t *testing.T) {
+	bothWays(t, gatetest.Options{}, func(t *testing.T, p pair) {
+		hashKeys := make([]string, 20)
+		for i := range hashKeys {
+			hashKeys[i] = strconv.Itoa(i)
+		}
+		p.leader.Split()
+		var waits []func() *gate.Call
+		for _, k := range hashKeys {
+			waits = append(waits, p.start(writeCall("root", load.Incr, &kv.Add{Key: stored(k), Delta: 1})))
+		}
+		p.leader.OpenChild()
+		for _, wait := range waits {
+			c := wait()
+			require.NoError(t, c.Err)
+			require.EqualValues(t, 1, c.Outcome.Sum)
+		}
+		found, _ := p.scan(t, "bob", kv.Range{})
+		require.ElementsMatch(t, hashKeys, found)
+	})
+}
+
 // replies is a Receiver that passes replies on.
 type replies chan []byte
 
@@ -485,9 +534,7 @@ func (r replies) Abandon() bool                 { return false }
 // FuzzServe sends any bytes to a leader, which must answer once and stay alive.
 func FuzzServe(f *testing.F) {
 	leader := gatetest.Start(f, gatetest.Options{Shards: 2})
-	link := direct{metas: newMetas(f), to: leader.Gate, sent: func(request []byte) { f.Add(request) }}
-	p := pair{origin: gatetest.Start(f, gatetest.Options{Follows: true, Peers: link})}
-	p.origin.SetLeader("leader")
+	p := through(f, leader.Gate, func(request []byte) { f.Add(request) })
 	for _, c := range []*gate.Call{
 		writeCall("root", load.MultiRemove, &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}),
 		putCall("ada", "a", "v"), getCall("bob", "a"),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -85,7 +86,7 @@ type metaReply interface {
 
 // askMetas tries each meta server once, starting with the one that last succeeded.
 func askMetas[R metaReply](p *Peers, name string, arg frame.Message, newReply func() R) (none R, err error) {
-	failures := []error{errors.New("no meta server answers")}
+	failures := []string{"no meta server answers"}
 	first, metas := int(p.answering.Load()), p.metas()
 	for i := range metas {
 		at, reply := (first+i)%len(metas), newReply()
@@ -102,7 +103,7 @@ func askMetas[R metaReply](p *Peers, name string, arg frame.Message, newReply fu
 				err = &code.Error{Code: c}
 			}
 		}
-		failures = append(failures, fmt.Errorf("meta server %s: %w", metas[at], err))
+		failures = append(failures, fmt.Sprintf("%s: %v", metas[at], err))
 	}
-	return none, errors.Join(failures...)
+	return none, errors.New(strings.Join(failures, "; ")) // one line, since clients are shown it
 }

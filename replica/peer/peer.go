@@ -66,7 +66,7 @@ func (l *link) Receive(payload []byte, err error) {
 // request alone becomes kv.ErrTimeout.
 func classify(address string, err error) error {
 	if rejection, ok := errors.AsType[*code.Error](err); ok && rejection.Code == code.HandlerNotFound {
-		return fmt.Errorf("%w: the shard's leader %s runs an older release, which takes no forwarded requests: upgrade all servers", kv.ErrInvalid, address)
+		return fmt.Errorf("%w: the shard's leader %s runs an older release, which takes no forwarded requests: upgrade all servers", kv.ErrBusy, address)
 	}
 	if err = kvcode.ErrorOfCall(err); kv.Class(err) == nil {
 		return fmt.Errorf("%w: %s: %w", kv.ErrTimeout, address, err)

@@ -64,9 +64,9 @@ func (m *Memory) probe(o engine.IterOptions) error {
 // Disk is the Source of a read that a Memory has rejected.
 type Disk struct{ engine.Engine }
 
-// MultiGet implements Source. The engine would fetch the blocks of the keys one after the other. A get from
-// memory that fails has the system begin to fetch its block, so trying each key first lets the disk work on
-// all of them at once.
+// MultiGet implements Source. The engine would fetch the blocks of the keys one after the other. On recent
+// versions of Linux a get from memory that fails begins to fetch its block, so trying each key first lets
+// the disk work on all of them at once.
 func (d *Disk) MultiGet(keys [][]byte, p *engine.Page) error {
 	if m, ok := d.Engine.(engine.MemoryReader); ok && len(keys) > 1 {
 		var value []byte
