@@ -96,14 +96,6 @@ arion_result arion_flush(arion_db* d, int wait) {
   return Result(s.ok() && o.wait && d->errors->EverFailed() ? AwaitFlushes(d) : s);
 }
 
-// Verification reads a file once, from front to back.
-static rocksdb::ReadOptions Verifying() {
-  rocksdb::ReadOptions o;
-  o.fill_cache = false;
-  o.readahead_size = 1 << 20;
-  return o;
-}
-
 // RocksDB's check leaves out the partitions of the filter. They are read when a table is opened to pin them.
 static Status VerifyTable(const std::string& path) {
   rocksdb::BlockBasedTableOptions t = arion::TableFormat();
@@ -111,7 +103,9 @@ static Status VerifyTable(const std::string& path) {
   t.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll;
   rocksdb::Options o;
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(t));
-  return rocksdb::VerifySstFileChecksum(o, rocksdb::EnvOptions(o), Verifying(), path);
+  rocksdb::ReadOptions reads;  // with fill_cache, without which version 9 would not read the partitions
+  reads.readahead_size = 1 << 20;
+  return rocksdb::VerifySstFileChecksum(o, rocksdb::EnvOptions(o), reads, path);
 }
 
 arion_result arion_verify(arion_db* d) {
