@@ -179,7 +179,8 @@ func (r *replayed) take(version uint64, batch []byte) error {
 			return r.clear(c)
 		case !r.slots.Owns(c.Key):
 		case c.Kind == feed.Put:
-			r.batch.PutHeader(c.Key, record.Header{Expire: c.Expire, Index: version, WriteTimeMS: c.TimeMS}, c.Value)
+			r.batch.PutHeader(c.Key, record.Header{Expire: c.Expire, Exact: c.Exact, Index: version, WriteTimeMS: c.TimeMS}, c.Value)
+			st.NoteKeyExpiry(&r.batch, c.Exact.KeyMS)
 		case c.Kind == feed.Remove:
 			r.batch.Delete(c.Key)
 		}
