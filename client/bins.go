@@ -325,6 +325,8 @@ func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error
 		return err
 	case strings.HasPrefix(answer, fmt.Sprintf("ERROR:%d:", aerospike.Timeout)): // some shards may be done
 		return b.failure("truncate", ErrTimeout, errors.New(answer), true)
+	case strings.HasPrefix(answer, fmt.Sprintf("ERROR:%d:", aerospike.OutOfSpace)): // on one server, and the others went ahead
+		return b.failure("truncate", ErrServer, errors.New(answer), true)
 	}
 	return b.failure("truncate", ErrServer, errors.New(answer), false)
 }
