@@ -8,7 +8,7 @@
 #   redis     redis-server with appendfsync always, and one copy
 #   spread    Arion with three replicas; a third of the clients at each server
 #   leader    a table of one shard; all clients at its leader
-#   own       the same table and load through `arion bench`, with Arion's own protocol
+#   own       the same load on a table of one shard through `arion bench`, with Arion's own protocol
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -51,7 +51,7 @@ run() { # contestant test requests
     redis) benchmark "$2" "$3" 0 "$PORT" ;;
     spread) benchmark "$2" "$3" 0 "$first" $((first + 1)) $((first + 2)) ;;
     leader) benchmark "$2" "$3" 1 "$("$ARION" --meta "$meta" shard list single -o json | sed -n 's/.*"leader": *"[^"]*:\([0-9]*\)".*/\1/p')" ;;
-    own) "$ARION" bench --meta "$meta" --table single --workload "$2" --value-size "$SIZE" --connections 50 --in-flight 50 \
+    own) "$ARION" bench --meta "$meta" --table own --workload "$2" --value-size "$SIZE" --connections 50 --in-flight 50 \
       --records "$RECORDS" --duration 3s --distribution uniform --sort-keys 1 --quiet --output json ;;
   esac
 }
@@ -59,6 +59,7 @@ run() { # contestant test requests
 scripts/cluster.sh start --dir "$work/cluster" --metas 1 --meta-port $((PORT + 10)) --replica-port "$first" >&2
 "$ARION" --meta "$meta" table create spread --envs redis.database=0,redis.pipelines=key_by_key >&2
 "$ARION" --meta "$meta" table create single --envs redis.database=1,redis.pipelines=key_by_key,storage.shards=1 >&2
+"$ARION" --meta "$meta" table create own --envs storage.shards=1 >&2
 go build -o "$work/table" ./test/bench/table
 
 # Three random writes for each record leave one read in twenty without one.

@@ -62,6 +62,8 @@ type Store interface {
 	// Put keeps value, but not name.
 	Put(name, value []byte, e Expiry)
 	Delete(name []byte)
+	// Fieldless may report that there are certainly no fields, which saves reads.
+	Fieldless() bool
 }
 
 // ErrTooMuch may be returned by a Source that gives up. The operation then fails with TooMuch.

@@ -7,6 +7,9 @@ func (r *run) str() (Record, Type) {
 	if rec, found := r.get(nil); found {
 		return rec, String
 	}
+	if r.store != nil && r.store.Fieldless() {
+		return Record{}, Absent
+	}
 	return r.first()
 }
 
@@ -50,7 +53,10 @@ func (r *run) alter(op *Op, name []byte, rec Record) {
 
 func (r *run) setString(op *Op) Fault {
 	value, with, _ := op.Args.two()
-	old, t := r.str()
+	old, t := Record{}, Absent
+	if op.has(IfAbsent|IfPresent|IfEqual|IfNotEqual|Return|KeepExpiry) || !r.store.Fieldless() {
+		old, t = r.str()
+	}
 	switch {
 	case t == Fields && op.has(Return|IfEqual|IfNotEqual):
 		return WrongType

@@ -76,6 +76,7 @@ type Applier struct {
 	facts   knowledge
 	locks   lockCount
 	edited  edited
+	fields  fieldSlots
 }
 
 // New makes an Applier that continues from st, the state as Load found it.
@@ -203,6 +204,7 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 		err = o.correctTimes(e.Body)
 	case command.KindLoad:
 		o.bulkLoad(e)
+		o.fields = fieldSlots{} // its records do not pass putQuietly
 	}
 	return append(outcomes, kv.Outcome{Version: o.version}), err
 }
@@ -234,6 +236,7 @@ func (o *op) header(expire uint32) record.Header {
 // keeps key and value without copying, so both must stay unchanged until the run ends.
 func (o *op) putQuietly(key, value []byte, h record.Header) {
 	o.made += len(value)
+	o.fields.note(key)
 	o.batch.PutHeader(key, h, value)
 	o.run.add(pending{key: key, found: found{h, value}})
 }

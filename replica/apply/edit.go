@@ -56,6 +56,8 @@ func (e *edited) Put(name, value []byte, expiry object.Expiry) {
 	e.o.putExact(e.o.keyOf(e.hashKey, name), value, expiry)
 }
 
+func (e *edited) Fieldless() bool { return e.o.fieldless() }
+
 func (e *edited) Delete(name []byte) { e.o.erase(e.o.keyOf(e.hashKey, name)) }
 
 // putExact is put for an expiry in milliseconds, which must not be over.

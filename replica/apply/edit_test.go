@@ -81,7 +81,8 @@ func randomEdit(rnd *rand.Rand) kv.Write {
 	}[rnd.IntN(14)]
 }
 
-// One replica applies all entries as one run. The other ends a run after each, and drops what has expired.
+// One replica applies all entries as one run. The other ends a run after each, drops what has expired
+// and forgets which slots have fields.
 func TestEditsDoNotDependOnRunsOrCompactions(t *testing.T) {
 	rnd, stamp := rand.New(rand.NewPCG(1, 2)), stampAt(now)
 	whole, single := newReplica(t), newReplica(t)
@@ -92,6 +93,7 @@ func TestEditsDoNotDependOnRunsOrCompactions(t *testing.T) {
 		entries = append(entries, entry(command.Header{StampMS: stamp, Follow: true}, randomEdit(rnd), randomEdit(rnd)))
 		want = append(want, single.run(entries[len(entries)-1])...)
 		single.dropExpired()
+		single.fields = fieldSlots{}
 	}
 	require.Equal(t, want, whole.run(entries...))
 	whole.dropExpired()
@@ -149,5 +151,26 @@ func TestADuplicateKeepsTheExpiryOfAKey(t *testing.T) {
 		to.do(put("h", "b", "2", 0))
 		to.requireStored("h", "b", "2", now+11)
 		to = newReplica(t)
+	}
+}
+
+func TestSettingAStringReplacesFieldsHoweverTheyCame(t *testing.T) {
+	set := edit("k", object.SetString, 0, 0, "v")
+	sent := (&feed.Change{Kind: feed.Put, Key: enc("k", "f"), Value: []byte("v"), TimeMS: stampAt(now + 1)}).AppendTo(nil, 1)
+	for _, field := range []kv.Write{
+		put("k", "f", "v", 0), edit("k", object.SetFields, 0, 0, "f", "v"), &kv.Duplicate{Table: 9, Slots: key.AllSlots, Page: sent},
+	} {
+		known, sameRun, restarted := newReplica(t), newReplica(t), newReplica(t)
+		known.at(now, set, remove("k", ""))
+		known.do(field)
+		known.do(set)
+		sameRun.at(now, field, set)
+		restarted.do(field)
+		restarted.Applier = New(restarted.Identity, restarted.State())
+		restarted.do(set)
+		for _, r := range []*replica{known, sameRun, restarted} {
+			r.do(remove("k", ""))
+			require.EqualValues(t, object.Absent, r.editAt(2000, edit("k", object.TypeOf, 0, 0)).Int)
+		}
 	}
 }
