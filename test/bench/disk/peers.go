@@ -79,7 +79,7 @@ func measureRocksDB(ctx context.Context, o *options, dir string, r *caseResult) 
 	return nil
 }
 
-var rateLine = regexp.MustCompile(`(\d+) ops/sec`)
+var rateLine = regexp.MustCompile(`micros/op (\d+) ops/sec`)
 
 func operationsPerSecond(out []byte) (float64, error) {
 	found := rateLine.FindSubmatch(out)

@@ -43,7 +43,7 @@ func TestReport(t *testing.T) {
 }
 
 func TestRateOfDBBench(t *testing.T) {
-	rate, err := operationsPerSecond([]byte("readrandom   :      31.2 micros/op 32051 ops/sec 3.0 seconds"))
+	rate, err := operationsPerSecond([]byte("Read rate: 0 ops/second\nreadrandom   :      31.2 micros/op 32051 ops/sec 3.0 seconds"))
 	require.NoError(t, err)
 	require.InDelta(t, 32051, rate, 0)
 	_, err = operationsPerSecond([]byte("open error"))
