@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/arionkv/arion/client/internal/wire"
@@ -56,7 +58,7 @@ var opWipe = opSpec{name: "wipe", class: classWrite, write: true}
 // Wipe deletes the matching records of all hash keys, in a time that does not depend on their
 // number. Later writes are not affected.
 //
-// It goes shard by shard and is not atomic: after an error some shards may be done. A repetition,
+// It goes shard by shard and is not atomic: after IsUnknownOutcome some shards may be done. A repetition,
 // by the caller or by the client after a lost reply, also deletes what was written in between,
 // unless Wipe.Before is set. ErrBusy means that a shard has a thousand wipes whose space is not yet
 // reclaimed. Servers of Apache Pegasus answer ErrNotSupported.
@@ -68,12 +70,27 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 	arg, same := &arion.WipeRequest{Rule: rule.AppendTo(nil)}, new(pin)
 	for slot := uint32(0); slot < key.SlotCount; {
 		end, err := prepare(t, &opWipe, key.HashIn(uint16(slot)), frame.RPCArionWipe, arg, decodeWipe).pinned(same).wait(ctx)
+		if e, ok := errors.AsType[*Error](err); ok && slot > 0 {
+			return partlyWiped(*e)
+		}
 		if err != nil {
 			return err
 		}
 		slot = end
 	}
 	return nil
+}
+
+// partlyWiped marks the failure at one shard after others were wiped, so that nobody takes it for
+// a refusal that has changed nothing.
+func partlyWiped(e Error) error {
+	const done = "the shards before this one are wiped"
+	if e.Unknown = true; e.Cause == nil {
+		e.Cause = errors.New(done)
+	} else {
+		e.Cause = fmt.Errorf("%w; %s", e.Cause, done)
+	}
+	return &e
 }
 
 // decodeWipe gives the slot to go on with.
