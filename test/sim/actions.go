@@ -46,6 +46,7 @@ var actions = []action{
 	{"crash-midway", 6, faultOn(aGroup, param{"kill", "power-off", "power-off"}), fault(crashMidway)},
 	{"stop", 2, faultOn(aGroup), fault(stop)},
 	{"cut", 8, faultOn(aServer, param{"both", "both", "in", "out", "clients-too"}), fault(cut)},
+	{"storm", 5, []param{aTable}, onTable((*run).storm)},
 	{"cut-sites", 1, faultOn(param{"all"}), fault(cutSites)},
 	{"slow", 4, faultOn(aGroup, param{"5ms", "50ms", "400ms"}), fault(slow)},
 	{"reset", 2, faultOn(aGroup), fault(reset)},
@@ -53,7 +54,7 @@ var actions = []action{
 	{"drift", 1, faultOn(aServer, param{"-0.02", "0.02"}), fault(driftClock)},
 	{"fill-disk", 2, faultOn(aReplica), fault(fillDisk)},
 	{"fail-disk", 2, faultOn(aServer), fault(failDisk)},
-	{"refuse-checkpoints", 3, faultOn(param{"all-replicas", "all-replicas", "two-replicas"}), fault(refuseCheckpoints)},
+	{"refuse-checkpoints", 4, faultOn(param{"all-replicas", "all-replicas", "two-replicas"}), fault(refuseCheckpoints)},
 
 	{"create", 4, []param{aTable, aModel, {"1", "2", "4"}, {"archived", "archived", "archived", "plain"}}, (*run).create},
 	{"drop", 2, []param{aTable}, onTable((*run).drop)},
@@ -71,12 +72,12 @@ var actions = []action{
 	{"roll-back", 3, []param{aTable, aMoment}, onTable((*run).rollBack)},
 	{"restore-all", 2, nil, (*run).restoreAll},
 
-	{"duplicate", 4, []param{aTable}, onTable((*run).duplicate)},
+	{"duplicate", 2, []param{aTable}, onTable((*run).duplicate)},
 	{"pause", 1, []param{aTable}, onDuplicated((*run).pause)},
-	{"resume", 2, []param{aTable}, onDuplicated((*run).resume)},
-	{"switch", 4, []param{aTable}, onDuplicated((*run).switchOver)},
+	{"resume", 2, []param{aTable}, onTable((*run).resume)},
+	{"switch", 3, []param{aTable}, onDuplicated((*run).switchOver)},
 	{"replace-standby", 2, []param{aTable}, onDuplicated((*run).replaceStandby)},
-	{"end-duplication", 1, []param{aTable}, onDuplicated((*run).endDuplication)},
+	{"end-duplication", 1, []param{aTable}, onTable((*run).endDuplication)},
 
 	{"add-node", 1, []param{aSite}, (*run).addNode},
 	{"remove-node", 1, []param{aSite, aNumber}, (*run).removeNode},
@@ -122,11 +123,13 @@ func onTable(do func(*run, *table, args) error) func(*run, args) error {
 	}
 }
 
-// onDuplicated is onTable for a table that has a standby.
+// onDuplicated is onTable for a table that has a standby, which it makes if need be.
 func onDuplicated(do func(*run, *table) error) func(*run, args) error {
 	return onTable(func(r *run, t *table, _ args) error {
 		if t.standby == nil {
-			return errSkipped
+			if err := r.duplicate(t, nil); err != nil {
+				return err
+			}
 		}
 		return do(r, t)
 	})

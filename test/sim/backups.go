@@ -63,16 +63,16 @@ func (r *run) rollBack(t *table, a args) error {
 
 // restoreBeside restores the table of a name under a new one: from its backup, to the latest moment,
 // or to a random one. It returns the new table's place and what it holds.
-//
-// For the latest moment it asks even if the table has no backup. That may be refused, but must not
-// bring back another table that once had the name.
 func (r *run) restoreBeside(t *table, when string) (to place, held content, err error) {
 	if !t.archived {
 		when = "backup"
 	}
-	unsaved := t.saved == span{}
-	if unsaved && when != "latest" {
-		return to, nil, errSkipped
+	// The latest moment is asked for even without a backup. That may be refused, but must not bring
+	// back another table that once had the name.
+	if when != "latest" {
+		if err := r.ensureBackup(t); err != nil {
+			return to, nil, err
+		}
 	}
 	until := ""
 	switch when {
@@ -81,15 +81,14 @@ func (r *run) restoreBeside(t *table, when string) (to place, held content, err 
 	case "moment":
 		until = "--until " + r.pastMoment(t).UTC().Format(time.RFC3339Nano)
 	}
-	to = place{t.site, r.freshName("restored")}
 	const line = "backup restore %s %s --as %s %s --wait"
-	due := r.archivedBy()
+	to, due := place{t.site, r.freshName("restored")}, r.archivedBy()
 	said := r.shell(t.site, line, t.site.backups(), t.name, to.name, until)
-	if !said.ok() && unsaved {
-		return to, nil, errSkipped
-	}
 	if !said.ok() {
-		if err := r.calm(); err != nil {
+		if _, err := r.judge(said, r.exists(to, true)); err != nil {
+			return to, nil, err
+		}
+		if err := r.ensureBackup(t); err != nil {
 			return to, nil, err
 		}
 		r.sleep(archiveLag)
@@ -103,6 +102,13 @@ func (r *run) restoreBeside(t *table, when string) (to place, held content, err 
 	}
 	held, err = r.judgeRestore(t, to, said.Tables[0].Until, due)
 	return to, held, err
+}
+
+func (r *run) ensureBackup(t *table) error {
+	if t.saved != (span{}) {
+		return nil
+	}
+	return r.backup(t, args{t.name, "alone"})
 }
 
 // pastMoment draws a moment since the table's backup and its last change of name, and waits until

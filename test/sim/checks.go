@@ -52,16 +52,16 @@ func (r *run) onSites(check string, look func(*site) error) error {
 	return nil
 }
 
-// allServe reads and writes every key of the tables. It leaves out one that the operator is changing.
+// allServe reads and writes every busy key of the tables. It leaves out one that the operator is changing.
 func (r *run) allServe() error {
 	for _, t := range r.inUse() {
 		if t == r.changing {
 			continue
 		}
-		c := &caller{number: operator, history: t.history, door: t.door(t.model, operator), seen: content{}}
+		c := t.operatorCaller()
 		var err error
-		for i := 0; err == nil && i < len(keys); i++ {
-			err = errors.Join(c.call(linear.Input{Kind: linear.MultiGet, Hash: keys[i]}), c.call(linear.Input{Kind: linear.Put, Hash: keys[i], Value: t.newValue()}))
+		for i := 0; err == nil && i < len(busyKeys); i++ {
+			err = errors.Join(c.call(linear.Input{Kind: linear.MultiGet, Hash: busyKeys[i]}), c.call(linear.Input{Kind: linear.Put, Hash: busyKeys[i], Value: t.newValue()}))
 		}
 		if c.door.close(); err != nil {
 			return fmt.Errorf("table %v: %w", t.place, err)
@@ -88,6 +88,7 @@ func (r *run) check() error {
 		func() error { return r.onSites("doctor is content", r.doctorIsContent) },
 	)
 	for _, t := range r.inUse() {
+		t.fillQuietKeys()
 		r.startClients(t)
 	}
 	return err
@@ -112,10 +113,10 @@ func (r *run) checkTable(t *table) error {
 	for _, c := range all {
 		err := r.within(settleBound, c.check, func() error {
 			held, err := r.readAll(t)
-			if err == nil {
-				err = c.holds(held)
-			}
 			if err != nil {
+				return err
+			}
+			if err := c.holds(held); err != nil {
 				return fmt.Errorf("table %v: %w", t.place, err)
 			}
 			return nil
@@ -163,7 +164,7 @@ func (r *run) hasItsShards(t *table) error {
 
 // replicasAgree compares the checksums of all replicas, once they have applied the same entries.
 func (r *run) replicasAgree(s *site) error {
-	if said := s.ask(r.ctx, "shard list"); said.ok() && len(said.Rows) == 0 {
+	if said := s.ask(r.ctx, "ls"); said.ok() && len(said.Rows) == 0 {
 		return nil
 	}
 	const replicas = 3

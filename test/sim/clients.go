@@ -33,8 +33,12 @@ func (p place) door(model string, connection int) door {
 	}
 }
 
-// callTimeout bounds a client's call. It is short, so that faults leave outcomes unknown.
-const callTimeout = 2 * time.Second
+const (
+	// callTimeout bounds a client's call. It is short, so that faults leave outcomes unknown.
+	callTimeout = 2 * time.Second
+	// hastyTimeout is that of one client, which so gets to a new leader while the old one still answers.
+	hastyTimeout = 150 * time.Millisecond
+)
 
 // read scans the table at a place.
 func (p place) read(ctx context.Context, model string) (content, error) {
@@ -61,6 +65,9 @@ func (t *table) leave() {
 // reader is the connection whose clients never write. No write of theirs times out at a leader
 // that is cut off, so they stay with it for as long as it answers.
 const reader = 1
+
+// hasty is the connection whose clients have the hastyTimeout.
+const hasty = 2
 
 func (r *run) startClients(t *table) {
 	t.clients = newCrew(r.ctx)
@@ -96,7 +103,10 @@ type caller struct {
 }
 
 func (c *caller) next() linear.Input {
-	in := linear.Input{Kind: pick(c.random, c.door.kinds()), Hash: pick(c.random, keys), Cell: c.random.IntN(min(c.door.cells(), linear.Counter))}
+	in := linear.Input{Kind: pick(c.random, c.door.kinds()), Hash: pick(c.random, busyKeys), Cell: c.random.IntN(min(c.door.cells(), linear.Counter))}
+	if c.random.IntN(50) == 0 {
+		in.Hash = pick(c.random, quietKeys)
+	}
 	if c.number == reader {
 		in.Kind = pick(c.random, []linear.Kind{linear.Get, linear.MultiGet})
 	}
@@ -116,7 +126,11 @@ func (c *caller) next() linear.Input {
 // call makes a call and records it. It is not interrupted when the client is told to stop, since
 // every unknown outcome weakens the history.
 func (c *caller) call(in linear.Input) error {
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+	timeout := callTimeout
+	if c.number == hasty {
+		timeout = hastyTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	call := c.history.begin(c.number, in)
 	out, err := c.door.call(ctx, in)
@@ -132,6 +146,22 @@ func (c *caller) call(in linear.Input) error {
 		c.seen[in.Hash] = out.Row
 	}
 	return err
+}
+
+// operatorCaller returns a client for the operator's own calls. Its door has to be closed.
+func (t *table) operatorCaller() *caller {
+	return &caller{number: operator, history: t.history, door: t.door(t.model, operator), seen: content{}}
+}
+
+// fillQuietKeys gives up at the first failure.
+func (t *table) fillQuietKeys() {
+	c := t.operatorCaller()
+	defer c.door.close()
+	for _, key := range quietKeys {
+		if c.call(linear.Input{Kind: linear.Put, Hash: key, Value: t.newValue()}) != nil {
+			return
+		}
+	}
 }
 
 // absentIsFine is for calls to which a missing record is an answer.

@@ -43,7 +43,7 @@ func (r *run) pause(t *table) error {
 	return nil
 }
 
-func (r *run) resume(t *table) error {
+func (r *run) resume(t *table, _ args) error {
 	if !t.paused {
 		return errSkipped
 	}
@@ -57,8 +57,18 @@ func (r *run) switchOver(t *table) error {
 	if t.paused {
 		return errSkipped
 	}
-	if err := r.must(t.site, "dup switch %s", t.name); err != nil {
+	denies := func() (bool, error) {
+		info, err := t.describe(r.ctx)
+		return info.Envs[setting.DenyClients] != "", err
+	}
+	said := r.shell(t.site, "dup switch %s", t.name)
+	if _, err := r.judge(said, denies); err != nil {
 		return err
+	}
+	if !said.ok() { // and may be half done
+		if err := r.must(t.site, "dup switch %s", t.name); err != nil {
+			return err
+		}
 	}
 	t.pace.hurry(commandRush)
 	r.sleep(commandRush / 2) // the former side must refuse these writes
@@ -80,7 +90,10 @@ func (r *run) replaceStandby(t *table) error {
 	)
 }
 
-func (r *run) endDuplication(t *table) error {
+func (r *run) endDuplication(t *table, _ args) error {
+	if t.standby == nil {
+		return errSkipped
+	}
 	err := inOrder(
 		func() error { return r.endWayBack(t) },
 		func() error { return r.change(t.site, r.sends(t.place, false), "dup rm %s", t.name) },

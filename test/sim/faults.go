@@ -170,8 +170,17 @@ func refuseCheckpoints(s strike) func() error {
 	}
 }
 
-// links sets the links from some hosts to others, and the other way if both is set.
+// links is setLinks as a fault.
 func (s strike) links(from, to []*memnet.Host, both bool, l memnet.Link) func() error {
+	undo := s.setLinks(from, to, both, l)
+	return func() error {
+		undo()
+		return nil
+	}
+}
+
+// setLinks sets the links from some hosts to others, and the other way if both is set.
+func (s strike) setLinks(from, to []*memnet.Host, both bool, l memnet.Link) (undo func()) {
 	set := func(l memnet.Link) {
 		for _, a := range from {
 			for _, b := range to {
@@ -185,10 +194,7 @@ func (s strike) links(from, to []*memnet.Host, both bool, l memnet.Link) func() 
 		}
 	}
 	set(l)
-	return func() error {
-		set(memnet.Link{})
-		return nil
-	}
+	return func() { set(memnet.Link{}) }
 }
 
 // cut cuts a server off from the others. Unless told otherwise clients still reach it, which is the

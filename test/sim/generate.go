@@ -1,10 +1,13 @@
 package sim
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+	"slices"
+)
 
 // generate draws a schedule: two tables, and then the given number of steps.
 //
-// Each seed leaves out about half of the kinds of action. The others then meet each other far more
+// Each seed leaves out two in five kinds of action. The others then meet each other far more
 // often than they would in an even mix, and that is where faults lie (Groce et al., "Swarm
 // Testing", 2012).
 func generate(seed uint64, steps int) schedule {
@@ -23,8 +26,16 @@ func generate(seed uint64, steps int) schedule {
 		create[1] = name
 		s.steps = append(s.steps, create)
 	}
+	focus := "t1"
 	for range steps {
-		s.steps = append(s.steps, draw(random, pick(random, urn)))
+		next := draw(random, pick(random, urn))
+		if len(next) > 1 && slices.Contains(aTable, next[1]) { // most go on with the table of the last
+			if random.IntN(4) == 0 {
+				focus = next[1]
+			}
+			next[1] = focus
+		}
+		s.steps = append(s.steps, next)
 	}
 	return s
 }

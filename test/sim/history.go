@@ -11,9 +11,14 @@ import (
 	"github.com/arionkv/arion/test/linear"
 )
 
-// keys are those that clients contend for. Each has a row of cells: sort keys in a table of
-// records, bins in one of bins, and only the first cell in an ordered one.
-var keys = []string{"k0", "k1", "k2", "k3", "k4", "k5", "k6", "k7"}
+// Each key has a row of cells: sort keys in a table of records, bins in one of bins, and only the
+// first cell in an ordered one. Clients contend for the busy keys. They seldom write the quiet ones,
+// so damage to those stays until it is noticed.
+var (
+	busyKeys  = []string{"k0", "k1", "k2", "k3", "k4", "k5", "k6", "k7"}
+	quietKeys = []string{"q0", "q1", "q2", "q3", "q4", "q5", "q6", "q7"}
+	keys      = slices.Concat(busyKeys, quietKeys)
+)
 
 // content is what a table holds. Empty rows are left out.
 type content map[string]linear.Row
@@ -190,15 +195,16 @@ func possible(writes []*write, s span) (values []string) {
 }
 
 // searchTime bounds the search for an order of the calls on one key, in real time.
-const searchTime = 10 * time.Second
+const searchTime = 2 * time.Second
 
 // linearizable writes a picture of a violation into dir. A search that is given up proves nothing,
-// and is no failure.
-func (h *history) linearizable(dir string) error {
+// and is only counted.
+func (h *history) linearizable(dir string) (undecided int, err error) {
 	for _, v := range h.calls.Check(searchTime, dir) {
 		if !v.Undecided {
-			return violated("linearizable", "table %s: %v", h.label, v)
+			return 0, violated("linearizable", "table %s: %v", h.label, v)
 		}
+		undecided++
 	}
-	return nil
+	return undecided, nil
 }

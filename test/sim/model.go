@@ -45,6 +45,7 @@ type table struct {
 	indexed  bool
 	database int // for Redis's clients; 0 = none
 	// A split that was accepted raises both bounds of the number of shards, one in doubt the upper.
+	// Both are 0 if the number is not known.
 	minShards, maxShards int
 
 	archived bool

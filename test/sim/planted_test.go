@@ -36,6 +36,9 @@ var planted = []mutant{
 	{"wipe-during-a-stuck-split", []edit{
 		{"replica/gate/allow.go", "case deletesByRule(p.write) &&", "case !MUTANT && deletesByRule(p.write) &&"},
 	}},
+	{"half-a-wipe-called-a-refusal", []edit{
+		{"client/wipe.go", "ok && slot > 0 {", "!MUTANT && ok && slot > 0 {"},
+	}},
 	{"backups-tear-transactions", []edit{
 		{"meta/backups/cut.go", "return state.Settings.ReleaseLevel >= backup.CutLevel", "return !MUTANT && state.Settings.ReleaseLevel >= backup.CutLevel"},
 	}},

@@ -52,6 +52,7 @@ type outcome struct {
 	steps       int           // how many were begun
 	clusterTime time.Duration // summed over the clusters
 	calls       int           // that the histories hold
+	undecided   int           // keys for which the search for a linear order was given up
 }
 
 // simulate runs a schedule, and checks everything at its end.
@@ -86,7 +87,8 @@ func simulate(t *testing.T, s schedule, journal io.Writer) (o outcome) {
 	// The search for an order takes real time, and no virtual time would pass to bound it.
 	for _, h := range r.histories {
 		if o.calls += h.calls.Len(); o.err == nil {
-			o.err = h.linearizable(t.ArtifactDir())
+			undecided, err := h.linearizable(t.ArtifactDir())
+			o.undecided, o.err = o.undecided+undecided, err
 		}
 	}
 	return o

@@ -33,7 +33,7 @@ const (
 )
 
 var (
-	ranLine       = regexp.MustCompile(`(?m)^` + ranPrefix + `(\S+) in (\d+) steps`)
+	ranLine       = regexp.MustCompile(`(?m)^` + ranPrefix + `(\S+) in (\d+) steps, (\d+) keys`)
 	violationLine = regexp.MustCompile(`(?m)^` + violationPrefix + `(([^:\n]*).*)`)
 	crashLine     = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
 )
@@ -43,6 +43,7 @@ type trial struct {
 	check, summary   string // of its failure; "" if it has passed
 	output           string
 	steps            int // that were begun
+	undecided        int
 	cluster, process time.Duration
 }
 
@@ -71,6 +72,7 @@ func (p program) try(s schedule) (trial, error) {
 	if m := ranLine.FindStringSubmatch(t.output); m != nil {
 		t.cluster, _ = time.ParseDuration(m[1])
 		t.steps, _ = strconv.Atoi(m[2])
+		t.undecided, _ = strconv.Atoi(m[3])
 	}
 	switch m := violationLine.FindStringSubmatch(t.output); {
 	case m != nil:
@@ -83,20 +85,21 @@ func (p program) try(s schedule) (trial, error) {
 
 // A tally sums up trials.
 type tally struct {
-	runs, failures   int
-	cluster, process time.Duration
+	runs, failures, undecided int
+	cluster, process          time.Duration
 }
 
 func (t *tally) add(one trial) {
 	t.runs, t.cluster, t.process = t.runs+1, t.cluster+one.cluster, t.process+one.process
+	t.undecided += one.undecided
 	if one.check != "" {
 		t.failures++
 	}
 }
 
 func (t tally) String() string {
-	return fmt.Sprintf("%d runs, %d failed; %.2f cluster hours in %v of processor time, or %.0f cluster hours per processor hour",
-		t.runs, t.failures, t.cluster.Hours(), t.process.Round(time.Second), float64(t.cluster)/float64(max(t.process, 1)))
+	return fmt.Sprintf("%d runs, %d failed, %d keys undecided; %.2f cluster hours in %v of processor time, or %.0f cluster hours per processor hour",
+		t.runs, t.failures, t.undecided, t.cluster.Hours(), t.process.Round(time.Second), float64(t.cluster)/float64(max(t.process, 1)))
 }
 
 // TestSearch tries one seed after the other. It shrinks and saves the schedule of each that fails.

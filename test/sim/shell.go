@@ -95,32 +95,35 @@ func (r *run) must(s *site, format string, args ...any) error {
 	return err
 }
 
-// change runs a command whose effect can be observed, and judges what it says: after a success the
-// effect is there, and after a failure it is not, unless the command admits doubt. Without an error
-// the effect is there in the end, since the command is repeated when the faults are over.
+// change runs a command whose effect can be observed, and judges what it says. Without an error the
+// effect is there in the end, since the command is repeated when the faults are over.
 func (r *run) change(s *site, done func() (bool, error), format string, args ...any) error {
-	a := r.shell(s, format, args...)
-	if !a.ok() {
-		if err := r.calm(); err != nil {
-			return err
-		}
-	}
-	happened := false
-	observe := func() (err error) {
-		happened, err = done()
+	if happened, err := r.judge(r.shell(s, format, args...), done); err != nil || happened {
 		return err
-	}
-	switch err := r.within(patience, "serves", observe); {
-	case err != nil:
-		return err
-	case a.ok() && !happened:
-		return violated("success is true", "this had no effect: %v", a)
-	case !a.ok() && happened && !a.inDoubt():
-		return violated("failure is true", "this had its effect: %v", a)
-	case happened:
-		return nil
 	}
 	return r.must(s, format, args...)
+}
+
+// judge checks that a command's effect is there after a success, and that it is not after a failure,
+// unless the command admits doubt. After a failure it first waits for the end of all faults.
+func (r *run) judge(a *reply, done func() (bool, error)) (happened bool, err error) {
+	if !a.ok() {
+		if err := r.calm(); err != nil {
+			return false, err
+		}
+	}
+	err = r.within(patience, "serves", func() (err error) {
+		happened, err = done()
+		return err
+	})
+	switch {
+	case err != nil:
+	case a.ok() && !happened:
+		err = violated("success is true", "this had no effect: %v", a)
+	case !a.ok() && happened && !a.inDoubt():
+		err = violated("failure is true", "this had its effect: %v", a)
+	}
+	return happened, err
 }
 
 // mentions reports whether the output has any of the texts.

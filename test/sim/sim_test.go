@@ -57,7 +57,7 @@ func TestOne(t *testing.T) {
 		t.Skip("needs -sim.seed or -sim.schedule")
 	}
 	o := simulate(t, s, os.Stdout)
-	fmt.Printf("%s%v in %d steps, %d calls\n", ranPrefix, o.clusterTime, o.steps, o.calls)
+	fmt.Printf("%s%v in %d steps, %d keys undecided, %d calls\n", ranPrefix, o.clusterTime, o.steps, o.undecided, o.calls)
 	if o.err != nil {
 		fmt.Printf("%s%v\n", violationPrefix, o.err)
 		t.Fail()

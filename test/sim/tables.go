@@ -48,7 +48,11 @@ func (r *run) create(a args) error {
 	}
 	t := r.newTable(at, a[1], nil)
 	t.archived, t.minShards, t.maxShards = a[3] == "archived", a.number(2), a.number(2)
-	return r.adopt(a[0], t, at)
+	if err := r.adopt(a[0], t, at); err != nil {
+		return err
+	}
+	t.fillQuietKeys()
+	return nil
 }
 
 func (r *run) createAt(at place, model, envs string) error {
@@ -147,6 +151,7 @@ func (r *run) split(t *table, a args) error {
 		return errSkipped
 	}
 	switch said := r.shell(t.site, "shard split %v", shards[a.number(1)%len(shards)]["shard"]); {
+	case t.maxShards == 0:
 	case said.ok():
 		t.minShards++
 		t.maxShards++

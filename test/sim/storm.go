@@ -1,0 +1,89 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/test/chaos"
+	"github.com/arionkv/arion/test/linear"
+	"github.com/arionkv/arion/test/memnet"
+)
+
+// A storm has so many rounds, each a little longer than an election.
+const (
+	stormRounds = 6
+	stormRound  = 1500 * time.Millisecond
+)
+
+// storm deposes a table's leaders again and again. A stale read or a lost answer needs a call in
+// the few milliseconds around a change of leader, which single faults bring too seldom.
+func (r *run) storm(t *table, _ args) error {
+	defer r.disturb()()
+	info, err := t.describe(r.ctx)
+	view := chaos.View{System: t.site, Admin: t.site.admin}
+	for round := 0; err == nil && round < stormRounds; round++ {
+		leaders := slices.DeleteFunc(view.Leaders(r.ctx), func(l chaos.Leader) bool { return l.Table != info.ID || len(l.Others) == 0 })
+		if len(leaders) > 0 {
+			r.depose(t, info, view, pick(r.random, leaders))
+		}
+		r.sleep(stormRound / 3)
+	}
+	return nil
+}
+
+func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader) {
+	s := strike{site: t.site, run: r, victims: []string{l.Server}}
+	leader, peers, clients := s.hosts(s.victims), s.hosts(s.Replicas()), []*memnet.Host{s.clientHost}
+	t.pace.hurry(stormRound)
+	probe := newCrew(r.ctx)
+	defer probe.stop()
+	if t.model == records {
+		probe.Go(func() { t.probe(probe.ctx, info, s.Addr(l.Server)) })
+	}
+	var end func()
+	way := pick(r.random, []string{"cut off", "hears late", "hears late", "loses answers"})
+	r.note("  leader %s of shard %d: %s", l.Server, l.Shard, way)
+	switch way {
+	case "cut off":
+		end = s.setLinks(leader, peers, true, memnet.Link{Cut: true})
+	case "hears late": // of its successor, and of acknowledgements
+		end = s.setLinks(peers, leader, false, memnet.Link{Delay: 300 * time.Millisecond})
+		r.note("  transfer: %v", view.Transfer(r.ctx, l, pick(r.random, l.Others)))
+	default:
+		end = s.setLinks(leader, clients, false, memnet.Link{Delay: 100 * time.Millisecond})
+		r.sleep(stormRound / 5)
+		r.world.Net.Reset(leader[0], s.clientHost)
+	}
+	r.sleep(stormRound)
+	end()
+}
+
+// probe reads from one server whatever happens, as a client would that never hears of another
+// leader. The server may refuse. What it answers belongs to the history.
+func (t *table) probe(ctx context.Context, info admin.Table, addr string) {
+	pool := rpc.NewPool(rpc.PoolOptions{Dial: t.site.clientHost.Dial})
+	defer pool.Close()
+	for i := 0; sleep(ctx, 5*time.Millisecond); i++ {
+		in := linear.Input{Kind: linear.Get, Hash: busyKeys[i%len(busyKeys)], Cell: i % (linear.Cells - 1)}
+		hash := key.Hash([]byte(in.Hash), nil)
+		header := frame.Header{Name: frame.RPCGet, AppID: info.ID, PartitionIndex: key.PartitionIndex(hash, int32(info.Partitions)), PartitionHash: hash}
+		var answer rrdb.ReadResponse
+		call := t.begin(connections, in)
+		bounded, cancel := context.WithTimeout(ctx, hastyTimeout)
+		err := pool.CallPartition(bounded, addr, header, &base.Blob{Data: key.Append(nil, []byte(in.Hash), []byte(cellName(in.Cell)))}, &answer)
+		cancel()
+		if status := code.Status(answer.Error); err == nil && status == code.StatusOK {
+			call.end(linear.Output{Value: string(answer.Value.Data)})
+		} else if err == nil && status == code.StatusNotFound {
+			call.end(linear.Output{})
+		}
+	}
+}
