@@ -36,14 +36,14 @@ func (w *Want) want() *Want { return w }
 func AppendQuery(dst []byte, q Query) ([]byte, error) {
 	switch q := q.(type) {
 	case *Lookup:
-		dst = appendCount(appendText(q.Want.appendTo(append(dst, wireLookup)), q.Prefix), q.KeyFrom)
+		dst = appendCount(appendText(q.appendTo(append(dst, wireLookup)), q.Prefix), q.KeyFrom)
 		dst = appendCount(dst, len(q.Keys))
 		for _, k := range q.Keys {
 			dst = appendText(dst, k)
 		}
 		return dst, nil
 	case *Inspect:
-		return appendText(q.Want.appendTo(append(dst, wireInspect)), q.Ops), nil
+		return appendText(q.appendTo(append(dst, wireInspect)), q.Ops), nil
 	case *Range:
 		if q.Where == nil && !q.Open {
 			return q.appendTo(append(dst, wireRange)), nil

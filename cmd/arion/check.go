@@ -33,17 +33,17 @@ func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 		return usageError{err}
 	}
 	for _, p := range cfg.Warnings() {
-		fmt.Fprintln(out, "warning:", p.Key, p.Text)
+		_, _ = fmt.Fprintln(out, "warning:", p.Key, p.Text)
 	}
 	if certs := n.Trust.Certs; certs != nil && certs.Trouble() != nil {
-		fmt.Fprintln(out, "warning:", certs.Trouble())
+		_, _ = fmt.Fprintln(out, "warning:", certs.Trouble())
 	}
 	if cfg.Backup.Dir != "" { // a server starts without it, and may only restore from it
 		if err := checkDir("backup.dir", cfg.Backup.Dir); err != nil {
-			fmt.Fprintln(out, "warning:", err)
+			_, _ = fmt.Fprintln(out, "warning:", err)
 		}
 	}
-	fmt.Fprintf(out, "the settings are valid for a %s server at %s\n", role, cfg.RPCAddress())
+	_, _ = fmt.Fprintf(out, "the settings are valid for a %s server at %s\n", role, cfg.RPCAddress())
 	return nil
 }
 

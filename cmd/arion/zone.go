@@ -35,9 +35,9 @@ func newKubernetesZone() *cobra.Command {
 				return err
 			}
 			if zone == "" {
-				fmt.Fprintf(cmd.OutOrStdout(), "node %s has no label %s, so this server is a zone of its own\n", node, label)
+				_, _ = fmt.Fprintf(cmd.OutOrStdout(), "node %s has no label %s, so this server is a zone of its own\n", node, label)
 			} else {
-				fmt.Fprintf(cmd.OutOrStdout(), "node %s is in zone %s\n", node, zone)
+				_, _ = fmt.Fprintf(cmd.OutOrStdout(), "node %s is in zone %s\n", node, zone)
 			}
 			return os.WriteFile(file, settings, 0o644)
 		},

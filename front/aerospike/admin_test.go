@@ -233,7 +233,7 @@ func TestChangeOfRightsIsAcknowledgedWhenAllServersHaveIt(t *testing.T) {
 	node, c := alone(t)
 	latest := c.ask(askRules)
 	require.Contains(t, node.dial("bob").ask(askRules), "ERROR:81")
-	for stale, want := range map[string]time.Duration{hashOf("old"): 5 * lookAgain, "ERROR:4:unrecognized command": 0} {
+	for stale, want := range map[string]time.Duration{hashOf("old"): 5 * lookAgain, "ERROR:4:unrecognized command": 0} { //nolint:misspell // the protocol's text
 		withPeers(t, func(t *testing.T, p *fakePeers) {
 			p.o.Gate, p.o.Guard, p.o.Rules, p.o.Refresh = node.Gate, node.Guard, node.o.Rules, func() {}
 			began := time.Now()

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"sync/atomic"
 
@@ -242,7 +243,7 @@ func (b *batch) prepare(u *unit) *gate.Call {
 func (b *batch) conclude(u *unit) {
 	switch c := &u.call; {
 	case c.Err != nil || c.Status != kv.OK:
-		u.err, u.unknown = b.s.callError(c), kv.Class(c.Err) == kv.ErrTimeout
+		u.err, u.unknown = b.s.callError(c), errors.Is(kv.Class(c.Err), kv.ErrTimeout)
 	case c.Op.Write():
 		u.results = c.Outcome.Results
 	case len(c.Rows) == 1:

@@ -241,7 +241,7 @@ func serveSetInfo(s *session, args [][]byte) {
 	label, ok := option(map[string]*string{"lib-name": &s.client.library, "lib-ver": &s.client.version}, args[2])
 	switch {
 	case !ok:
-		s.out.Error(fmt.Sprintf("ERR Unrecognized option '%s'", quoted(args[2])))
+		s.out.Error(fmt.Sprintf("ERR Unrecognized option '%s'", quoted(args[2]))) //nolint:misspell // the protocol's text
 	case !isLabel(args[3]):
 		s.out.Error(fmt.Sprintf("ERR %s cannot contain spaces, newlines or special characters.", args[2]))
 	default:

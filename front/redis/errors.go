@@ -75,7 +75,7 @@ func (s *session) errorText(err error) string {
 	if errors.Is(err, gate.ErrNoTable) {
 		return fmt.Sprintf("ERR no table has the setting %s=%s", setting.RedisDatabase, s.database)
 	}
-	switch kv.Class(err) {
+	switch kv.Class(err) { //nolint:errorlint // Class returns the sentinel
 	case kv.ErrTimeout:
 		return errUnknown + ": " + err.Error()
 	case kv.ErrForbidden:

@@ -77,7 +77,7 @@ func (l *link) send(b []byte) (err error) {
 			return nil
 		}
 	}
-	l.setWriting(true)
+	_ = l.setWriting(true) // a failure stays, and is looked at below
 	l.stall.Reset(stalledAfter)
 	for n := 0; len(b) > 0 && err == nil; b = b[n:] {
 		_ = l.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // fails on a closed connection only

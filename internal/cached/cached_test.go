@@ -51,7 +51,7 @@ func requireAnswer(t *testing.T, ask func(context.Context, time.Duration) (int32
 // Or a client would be told that the namespace which it has just made does not exist.
 func TestFreshDistrustsAFetchThatBeganEarlier(t *testing.T) {
 	withCached(t, func(t *testing.T, c *counting) {
-		go c.Fresh(t.Context(), 0)
+		go func() { _, _ = c.Fresh(t.Context(), 0) }()
 		time.Sleep(time.Second / 2)
 		requireAnswer(t, c.Fresh, 0, 2, 1500*time.Millisecond)
 		requireAnswer(t, c.Fresh, time.Second, 2, 0)

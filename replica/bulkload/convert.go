@@ -42,7 +42,7 @@ func (j *job) convert(ctx context.Context, dir string) (command.Load, error) {
 	if err != nil {
 		return command.Load{}, err
 	}
-	defer fsys.Remove(scratch.Name())
+	defer func() { _ = fsys.Remove(scratch.Name()) }()
 	defer scratch.Close()
 	out := j.newOutput(ctx, dir)
 	defer out.records.close()
@@ -141,7 +141,7 @@ func (j *job) read(ctx context.Context, dir string, p partition, f pegasus.File,
 	if err != nil {
 		return err
 	}
-	defer fsys.Remove(local.Name())
+	defer func() { _ = fsys.Remove(local.Name()) }()
 	to := io.NewOffsetWriter(guardedFile{local, func() error { return j.goOn(ctx) }}, 0)
 	if err := errors.Join(p.Fetch(ctx, f, to), local.Close()); err != nil {
 		return err

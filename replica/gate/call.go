@@ -277,7 +277,7 @@ func (c *Call) executed() {
 // answered decodes a reply, which must stay valid, and ends the call unless a wipe has to go on.
 func (c *Call) answered(reply []byte) {
 	s := &c.state
-	end, err := c.Result.decode(c.Op, reply)
+	end, err := c.decode(c.Op, reply)
 	switch {
 	case err != nil:
 		c.failed(err, true)

@@ -159,7 +159,7 @@ func (r *remote) decode(now time.Time) (request Request, slot uint16, size int, 
 	}
 	request.Op, request.Table, request.Needs, request.Deadline = h.op, h.table, h.needs, now.Add(h.timeout)
 	r.countOnly, r.trace = h.countOnly, h.trace
-	slot, err = r.operands.slot(h.op)
+	slot, err = r.slot(h.op)
 	return request, slot, len(operand), err
 }
 

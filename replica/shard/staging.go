@@ -39,7 +39,7 @@ func (s Staging) Stage(write func(dir string) (command.Load, error)) error {
 	if err != nil {
 		return err
 	}
-	defer fsys.RemoveAll(tmp)
+	defer func() { _ = fsys.RemoveAll(tmp) }()
 	l, err := write(tmp)
 	if err != nil {
 		return err

@@ -29,7 +29,7 @@ func (c *verbRun) createToFit(ctx context.Context, name string, o admin.CreateOp
 	}
 	o.Replicas = 1
 	if id, whole, err = c.create(ctx, name, o); err == nil {
-		fmt.Fprintln(c.session.Printer.Err, "the table has one replica, because this cluster has one replica server: its records are lost with that disk")
+		_, _ = fmt.Fprintln(c.session.Printer.Err, "the table has one replica, because this cluster has one replica server: its records are lost with that disk")
 	}
 	return id, whole, err
 }

@@ -296,7 +296,7 @@ func runCreate(ctx context.Context, c *verbRun) error {
 		return err
 	}
 	if !whole {
-		fmt.Fprintln(c.session.Printer.Err, "some of its replicas have not started yet; they will by themselves, and doctor tells what they wait for")
+		_, _ = fmt.Fprintln(c.session.Printer.Err, "some of its replicas have not started yet; they will by themselves, and doctor tells what they wait for")
 	}
 	return c.done(render.Summary{
 		Text:   c.wording("table "+quoted(name)+" is ready", fmt.Sprintf("create table %s succeed", quoted(name))),

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dustin/go-humanize/english"
+	"github.com/dustin/go-humanize/english" //nolint:misspell // the module's name
 )
 
 // counted returns a number with its noun, as in "1 record" and "2 records".

@@ -42,7 +42,7 @@ func Run(ctx context.Context, o *Options, cfg *config.Config, log *logrus.Logger
 	err = b.start(ctx)
 	if err == nil {
 		// One write: a program that reads the first line may close its pipe at once.
-		fmt.Fprintf(out, "READY %s\n%s", strings.Join(o.MetaList(), ","), b.guide)
+		_, _ = fmt.Fprintf(out, "READY %s\n%s", strings.Join(o.MetaList(), ","), b.guide)
 		<-ctx.Done()
 		log.Info("stopping")
 	}

@@ -58,7 +58,7 @@ func TestMessagesReachTheSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	manager, err := net.ListenPacket("unixgram", path)
 	require.NoError(t, err)
-	defer manager.Close()
+	defer func() { require.NoError(t, manager.Close()) }()
 	t.Setenv("NOTIFY_SOCKET", path)
 	ctx, stop := context.WithCancel(t.Context())
 	Report(ctx, func() error { stop(); return nil }, false, logrus.New())

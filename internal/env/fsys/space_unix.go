@@ -12,6 +12,6 @@ func realSpace(path string) (capacity, available int64, _ error) {
 	if err := syscall.Statfs(path, &st); err != nil {
 		return 0, 0, &fs.PathError{Op: "statfs", Path: path, Err: err}
 	}
-	block := int64(st.Bsize) // the types differ between systems
+	block := int64(st.Bsize) //nolint:unconvert // the types differ between systems
 	return int64(st.Blocks) * block, int64(st.Bavail) * block, nil
 }

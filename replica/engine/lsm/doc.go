@@ -1,7 +1,7 @@
 // Package lsm decides which files of a database are merged, and when. It does no I/O: package rocks
 // describes the tables to it, and has RocksDB carry out the jobs that it returns.
 //
-// Keys are spread by their hash, so new records overlap all old ones, and leveled compaction rewrites
+// Keys are spread by their hash, so new records overlap all old ones, and levelled compaction rewrites
 // each some six times during a load. Here the levels are used as a stack of sorted runs instead:
 //
 //	level 0   one table for each flush, all overlapping

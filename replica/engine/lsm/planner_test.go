@@ -148,7 +148,7 @@ func TestBulkLoadMergesOnlyByOrder(t *testing.T) {
 	require.Equal(t, m.bytes(), m.compact(), "each table once")
 }
 
-// Leveled compaction, by which earlier releases have written, cuts each level at other keys.
+// Levelled compaction, by which earlier releases have written, cuts each level at other keys.
 func TestTablesOfAnEarlierReleaseAreMergedInPieces(t *testing.T) {
 	m := newModel(t)
 	first := 0

@@ -2,4 +2,4 @@
 
 package rocks
 
-const sanitized = false
+const sanitised = false

@@ -2,4 +2,4 @@
 
 package rocks
 
-const sanitized = true
+const sanitised = true

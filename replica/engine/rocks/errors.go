@@ -31,7 +31,7 @@ var marks = map[int32]error{
 }
 
 // overQuota is in every libc's message for EDQUOT. RocksDB has a status code for a full disk but none
-// for an exceeded quota, which must be recognized by its text.
+// for an exceeded quota, which must be recognised by its text.
 const overQuota = "quota exceeded"
 
 func markOf(code int32, text string) error {

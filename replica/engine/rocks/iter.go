@@ -125,7 +125,7 @@ func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
 	// If the buffer is too small, C keeps the values in held, and the lookup is not repeated.
 	var held *C.arion_values
 	r := C.arion_multi_get(s.c, ptr(packed), (*C.uint32_t)(unsafe.SliceData(lens)), C.size_t(len(keys)),
-		ptr(buf), C.size_t(len(buf)), rowPtr(rows), flag(memoryOnly), &held)
+		ptr(buf), C.size_t(len(buf)), rowPtr(rows), flag(memoryOnly), &held) //nolint:gocritic // about the code that cgo generates
 	if r.code == C.ARION_NOT_IN_MEMORY {
 		return engine.ErrNotInMemory
 	}

@@ -25,7 +25,7 @@ func (s *store) listTables(known []*lsm.Table, reads uint64) []*lsm.Table {
 		byNumber[t.Number] = t
 	}
 	var text *C.char
-	r := C.arion_list_tables(s.c, &text)
+	r := C.arion_list_tables(s.c, &text) //nolint:gocritic // about the code that cgo generates
 	var all []*lsm.Table
 	fresh := map[uint64]*lsm.Table{}
 	for d := takeEncoded(text, r); len(d.Rest) > 0; {
@@ -52,7 +52,7 @@ func (s *store) describe(tables map[uint64]*lsm.Table) {
 		least = min(least, number)
 	}
 	var text *C.char
-	r := C.arion_table_properties(s.c, C.uint64_t(least), &text)
+	r := C.arion_table_properties(s.c, C.uint64_t(least), &text) //nolint:gocritic // about the code that cgo generates
 	if s.take("properties", r) != nil {
 		return
 	}

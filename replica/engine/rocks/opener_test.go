@@ -120,7 +120,7 @@ func TestOpenInParallel(t *testing.T) {
 
 func residentBytes(t *testing.T) int {
 	data, err := os.ReadFile("/proc/self/statm")
-	if os.IsNotExist(err) || sanitized {
+	if os.IsNotExist(err) || sanitised {
 		t.Skip("the resident size is not known, or is mostly the sanitizer's")
 	}
 	require.NoError(t, err)

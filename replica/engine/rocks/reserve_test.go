@@ -58,7 +58,7 @@ func newCrowded(t *testing.T, deleted func(row int) bool) *crowded {
 func (c *crowded) leave(t *testing.T, room int64) {
 	var st syscall.Statfs_t
 	require.NoError(t, syscall.Statfs(c.dir, &st))
-	c.opener.KeepFree(int64(st.Bavail)*int64(st.Bsize) - room)
+	c.opener.KeepFree(int64(st.Bavail)*int64(st.Bsize) - room) //nolint:unconvert // the types differ between systems
 }
 
 func (c *crowded) requireWhole(t *testing.T) {

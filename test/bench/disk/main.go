@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -79,7 +80,7 @@ func parseFlags(args []string) (*options, error) {
 	}
 	o.only = strings.FieldsFunc(*only, func(r rune) bool { return r == ',' })
 	for _, part := range o.only {
-		if !strings.Contains(","+allParts+",", ","+part+",") {
+		if !slices.Contains(strings.Split(allParts, ","), part) {
 			return nil, fmt.Errorf("-only %s: the parts are %s", part, allParts)
 		}
 	}

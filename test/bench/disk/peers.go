@@ -41,7 +41,7 @@ func measureFio(ctx context.Context, o *options, dir string, r *caseResult) erro
 	return nil
 }
 
-// rocksResult is RocksDB alone: leveled compaction, no log, and a cache of Arion's share of the memory.
+// rocksResult is RocksDB alone: levelled compaction, no log, and a cache of Arion's share of the memory.
 type rocksResult struct {
 	LoadPerSecond float64         `json:"load_per_second"`
 	Written       int64           `json:"written"`
