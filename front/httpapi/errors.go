@@ -7,6 +7,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -35,7 +36,7 @@ var (
 	errNoTable         = failure{Status: http.StatusNotFound, Code: "no_table"}
 	errNoRecord        = failure{Status: http.StatusNotFound, Code: "no_record", Message: "there is no such record"}
 	errMethod          = failure{Status: http.StatusMethodNotAllowed, Code: "wrong_method"}
-	errNotANumber      = failure{Status: http.StatusConflict, Code: "not_a_number", Message: "the value is not a decimal integer, or the sum does not fit in 64 bits"}
+	errNotANumber      = failure{Status: http.StatusConflict, Code: "not_a_number", Message: "the value is not an integer, or the sum does not fit in 64 bits"}
 	errPrecondition    = failure{Status: http.StatusPreconditionFailed, Code: "precondition_failed", Message: "a condition on a record's version does not hold"}
 	errTooLarge        = failure{Status: http.StatusRequestEntityTooLarge, Code: "too_large"}
 	errEncoding        = failure{Status: http.StatusUnsupportedMediaType, Code: "unsupported_encoding"}
@@ -62,6 +63,8 @@ func fromGate(err error) error {
 		f = errNoTable
 	case errors.Is(err, auth.ErrQuota):
 		f = errThrottled
+	case errors.Is(err, kv.ErrTooLarge):
+		return f.because("the write is too large; the table's %s limits its values, to 1 MiB by default", setting.MaxValueSize)
 	case !known:
 		f = errInternal
 	}

@@ -106,7 +106,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{want: errInvalid, line: "PUT " + inQuery("", "b"), headers: []string{"If-Match", "*"}, says: "not empty"},
 		{want: errInvalid, line: "PUT records/a/b", body: "x", headers: []string{"Content-Range", "bytes 0-0/4"}, says: "whole"},
 		{want: errEncoding, line: "PUT records/a/b", body: "x", headers: []string{"Content-Encoding", "gzip"}, says: "gzip"},
-		{want: errTooLarge, line: "PUT records/a/b", body: strings.Repeat("x", 1<<20+1), says: "large"},
+		{want: errTooLarge, line: "PUT records/a/b", body: strings.Repeat("x", 1<<20+1), says: "replica.max_value_size"},
 	} {
 		assert.Contains(t, s.fails(tc.want, tc.line, tc.body, tc.headers...), tc.says, tc.line)
 	}

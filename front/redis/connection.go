@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
@@ -103,6 +104,8 @@ func (s *session) login(user, secret string) (failure string) {
 		return errWrongPass
 	case s.guard.Starting():
 		return errStarting
+	case !cert.Encrypted(s.nc):
+		return "ERR passwords and tokens are accepted only over TLS"
 	}
 	// Authorize remembers successes, so a pool of connections pays for one check of the password.
 	who, err := (*auth.Caller)(nil), auth.ErrUnproven

@@ -73,6 +73,9 @@ func (s *session) callError(c *gate.Call) string {
 // pipeline again, including the increments in it that have succeeded.
 func (s *session) errorText(err error) string {
 	if errors.Is(err, gate.ErrNoTable) {
+		if s.guard.On() { // the gate does not reveal tables on which the user has no right
+			return fmt.Sprintf("ERR no table that this user may use has the setting %s=%s", setting.RedisDatabase, s.database)
+		}
 		return fmt.Sprintf("ERR no table has the setting %s=%s", setting.RedisDatabase, s.database)
 	}
 	switch kv.Class(err) { //nolint:errorlint // Class returns the sentinel

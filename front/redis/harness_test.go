@@ -2,10 +2,13 @@ package redis
 
 import (
 	"bufio"
+	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"maps"
 	"net"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -85,6 +88,16 @@ func (s *server) dial() *conn { return s.dialAs("") }
 
 // dialAs connects as a user who has a certificate.
 func (s *server) dialAs(user string) *conn { return dial(s.t, "tcp", s.Listen(s.port, user)) }
+
+// dialTLS connects without a certificate to a port of its own that has TLS.
+func (s *server) dialTLS() *conn {
+	donor := httptest.NewTLSServer(nil)
+	donor.Close()
+	port := rpc.NewPort(rpc.Options{Mux: rpc.NewMux(), Guard: s.Guard, Fronts: []listen.Front{s.front}, TLS: &tls.Config{Certificates: donor.TLS.Certificates}})
+	s.t.Cleanup(func() { require.NoError(s.t, port.Close(context.Background())) })
+	secure := tls.Client(dial(s.t, "tcp", s.Listen(port, "")).Conn, &tls.Config{InsecureSkipVerify: true})
+	return &conn{s.t, secure, bufio.NewReader(secure)}
+}
 
 // conn is a client.
 type conn struct {

@@ -62,7 +62,11 @@ func TestLoginsAndRights(t *testing.T) {
 	t.Parallel()
 	o, token := secured(t)
 	for name, s := range map[string]*server{"local": start(t, o), "forwarded": startRemote(t, o)} {
-		c := s.dial()
+		s.dial().script(`
+			AUTH ` + token + ` -> -ERR passwords and tokens are accepted only over TLS
+			HELLO 3 AUTH default ` + token + ` -> -ERR passwords and tokens are accepted only over TLS
+			GET k -> -NOAUTH ...`)
+		c := s.dialTLS()
 		c.script(`
 			GET k -> -NOAUTH Authentication required.
 			PING -> -NOAUTH Authentication required.
