@@ -53,6 +53,9 @@ func (c *Config) Warnings() []Problem {
 			all = append(all, Problem{Key: r.key, Text: "has no effect and can be removed: " + r.reason})
 		}
 	}
+	if c.TLS.Mode == TLSOnly && c.TLS.Certs == "" {
+		all = append(all, Problem{Key: "tls.mode", Text: "has no effect without tls.certs: this server encrypts nothing and checks no rights"})
+	}
 	return all
 }
 

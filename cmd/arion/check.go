@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/obs"
 )
@@ -27,7 +28,7 @@ func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 	n, err := node.New(cfg, node.Deps{Log: obs.Discard()})
 	err = errors.Join(err, checkDir("node.dir", cfg.Node.Dir))
 	if err == nil {
-		err = dirformat.Check(cfg.Node.Dir)
+		err = errors.Join(dirformat.Check(cfg.Node.Dir), identity.Check(cfg.Node.Dir, role, cfg.Node.Cluster), checkPorts(cfg))
 	}
 	if err != nil {
 		return usageError{err}
@@ -44,6 +45,19 @@ func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 		}
 	}
 	_, _ = fmt.Fprintf(out, "the settings are valid for a %s server at %s\n", role, cfg.RPCAddress())
+	return nil
+}
+
+// checkPorts fails if the server would listen twice on one address.
+func checkPorts(cfg *config.Config) error {
+	keys := map[string]string{}
+	for _, l := range [][2]string{{"rpc.listen", cfg.RPC.Listen}, {"raft.listen", cfg.RaftListen()}, {"gossip.listen", cfg.GossipListen()}} {
+		key, address := l[0], l[1]
+		if other, taken := keys[address]; taken {
+			return fmt.Errorf("%s and %s are both %s", other, key, address)
+		}
+		keys[address] = key
+	}
 	return nil
 }
 

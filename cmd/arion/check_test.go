@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/cmd/arion/dirlock"
+	"github.com/arionkv/arion/internal/identity"
 )
 
 // checkFile runs --check on a file whose node.dir is dir, followed by more.
@@ -36,15 +37,21 @@ func TestCheckChangesNothingAndRunsBesideTheServer(t *testing.T) {
 	require.NoError(t, err)
 	defer lock.Release()
 	require.False(t, neverUsed(dir))
-	out, err = checkFile(t, "replica", dir, "[raft]\nlog_shards = 4\n[backup]\ndir = '/dev/null'")
+	out, err = checkFile(t, "replica", dir, "[raft]\nlog_shards = 4\n[tls]\nmode = 'only'\n[backup]\ndir = '/dev/null'")
 	require.NoError(t, err)
 	require.Contains(t, out, "warning: raft.log_shards")
+	require.Contains(t, out, "warning: tls.mode has no effect without tls.certs")
 	require.Contains(t, out, "warning: backup.dir: /dev/null is not a directory")
 }
 
 func TestCheckNamesWhatWouldStopTheServer(t *testing.T) {
-	dir := t.TempDir()
+	dir, used := t.TempDir(), t.TempDir()
+	_, err := identity.Open(used, identity.RoleMeta, "arion")
+	require.NoError(t, err)
 	for _, tc := range []struct{ role, dir, more, want string }{
+		{"replica", used, "", "belongs to a meta server"},
+		{"meta", used, "cluster = 'other'\n[rpc]\nlisten = '127.0.0.1:34601'", `belongs to cluster "arion"`},
+		{"replica", dir, "[raft]\nlisten = '127.0.0.1:34801'", "rpc.listen and raft.listen are both"},
 		{"replica", dir, "zome = 'a'", "node.zome"},
 		{"meta", dir, "", "this server's own address"},
 		{"replica", dir, "[tls]\ncerts = '" + dir + "'", "tls.certs"},

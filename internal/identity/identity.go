@@ -99,6 +99,20 @@ func OpenIn(e env.Env, dir, role, cluster string) (Identity, error) {
 	return id, nil
 }
 
+// Check returns the error with which Open would refuse the identity in dir, if there is one. It
+// writes nothing.
+func Check(dir, role, cluster string) error {
+	path := filepath.Join(dir, FileName)
+	id, err := read(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return id.check(path, role, cluster)
+}
+
 // Begin records a new life of the node; log is the position of the end of its raft
 // log.
 func (id Identity) Begin(dir string, log uint64) (Identity, error) {

@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-var errModel = fmt.Errorf("%w: the table is for clients of another protocol, see its "+setting.ModelName, kv.ErrInvalid)
+var errModel = fmt.Errorf("%w: the table is for clients of another protocol: `table list` in the shell shows its model ("+setting.ModelName+")", kv.ErrInvalid)
 
 // ErrStandby denies a request because the table is a standby for another cluster. Fronts answer it
 // with an error even if they leave other denied requests unanswered.

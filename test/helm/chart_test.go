@@ -123,6 +123,9 @@ func TestMistakenValuesAreNamed(t *testing.T) {
 	for values, want := range map[string]string{
 		"image.repository=":                       "image.repository is required",
 		"meta.replicas=2":                         "/meta/replicas",
+		"replica.storage=100GB":                   "/replica/storage",
+		"replica.resources.limts.memory=8Gi":      "limts",
+		"image.repository=r/arion:0.2.0":          "/image/repository",
 		"replica.storgae=1Gi":                     "storgae",
 		"settings.rpc.listen=0.0.0.0:1":           "the chart sets rpc.listen itself",
 		"tls.secret=s,monitoring.podMonitor=true": "monitoring.tokenSecret is required",
