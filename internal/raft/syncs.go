@@ -7,6 +7,7 @@ import (
 
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/statemachine"
+	"github.com/lni/vfs"
 )
 
 // syncs moves the Sync of state machines out of the way of their entries; see Group.SyncsBeside.
@@ -46,10 +47,32 @@ type syncingFS struct {
 }
 
 func (s syncingFS) MkdirAll(dir string, perm os.FileMode) error {
-	if m, found := s.syncs.machines.Load(s.PathBase(s.PathDir(dir))); found && strings.HasSuffix(dir, savedSuffix) {
-		if err := m.(*besideMachine).IOnDiskStateMachine.Sync(); err != nil {
+	if strings.HasSuffix(dir, savedSuffix) {
+		if err := s.sync(s.PathDir(dir)); err != nil {
 			return err
 		}
 	}
 	return s.IFS.MkdirAll(dir, perm)
+}
+
+// Create syncs before a received snapshot is emptied. Dragonboat does not install one that adds no
+// command to what has been applied, so the state may not be durable yet, and the log no longer has it.
+func (s syncingFS) Create(name string) (vfs.File, error) {
+	if strings.HasSuffix(name, shrunkSuffix) {
+		if err := s.sync(s.PathDir(s.PathDir(name))); err != nil {
+			return nil, err
+		}
+	}
+	return s.IFS.Create(name)
+}
+
+// shrunkSuffix ends the name of the empty file that replaces a received snapshot.
+const shrunkSuffix = ".shrunk"
+
+// sync syncs the machine whose snapshots lie in dir.
+func (s syncingFS) sync(dir string) error {
+	if m, found := s.syncs.machines.Load(s.PathBase(dir)); found {
+		return m.(*besideMachine).IOnDiskStateMachine.Sync()
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lni/dragonboat/v4/statemachine"
+	"github.com/lni/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/test/ports"
@@ -63,4 +64,19 @@ func TestEntriesAreAppliedDuringASyncAndTheSnapshotWaitsForIt(t *testing.T) {
 	require.Zero(t, h.DataNeeded(1, 1), "a snapshot is recorded before its state is durable")
 	release()
 	require.Eventually(t, func() bool { return h.DataNeeded(1, 1) > 0 }, 30*time.Second, time.Millisecond)
+}
+
+func TestStateIsSyncedBeforeAReceivedSnapshotIsEmptied(t *testing.T) {
+	synced := false
+	m := &slowSyncer{began: func() { synced = true }, release: make(chan struct{})}
+	close(m.release)
+	files := syncingFS{vfs.NewMem(), new(syncs)}
+	files.syncs.add(1, 2, m)
+	dir := snapshotDir(1, 2) + "/snapshot-0000000000000009"
+	require.NoError(t, files.MkdirAll(dir, 0o755))
+	require.False(t, synced)
+	f, err := files.Create(dir + "/snapshot-0000000000000009.shrunk")
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
+	require.True(t, synced)
 }
