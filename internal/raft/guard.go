@@ -71,6 +71,8 @@ type guard struct {
 	now  func() time.Time // monotonic
 	// unfit: this host cannot write, or hardly.
 	unfit atomic.Bool
+	// unfitGroups has the shard ids for which only the replica here cannot write.
+	unfitGroups sync.Map
 
 	short shortLogs
 	// withheld: no vote leaves, see Host.WithholdVotes.
@@ -119,7 +121,7 @@ func (g *guard) outgoing(m *raftpb.Message) bool {
 	case raftpb.Propose, raftpb.ReadIndex, raftpb.ReadIndexResp, raftpb.LeaderTransfer, raftpb.Quiesce:
 		return false
 	case raftpb.HeartbeatResp:
-		m.Reject = g.unfit.Load()
+		m.Reject = g.isUnfit(m.ShardID)
 		return g.acknowledge(m)
 	case raftpb.Heartbeat:
 		// With a hint it asks for acknowledgements, and the leader counts itself.
@@ -154,7 +156,7 @@ func (g *guard) incoming(m *raftpb.Message) bool {
 	case raftpb.Heartbeat:
 		return g.short.accept(m)
 	case raftpb.TimeoutNow:
-		return !g.unfit.Load()
+		return !g.isUnfit(m.ShardID)
 	case raftpb.Replicate:
 		return m.LogIndex > 0 || !g.isRooted(m.ShardID, m.To)
 	case raftpb.NoOP, raftpb.ReplicateResp, raftpb.RequestVoteResp,
@@ -229,7 +231,7 @@ func (g *guard) mayAsk(shardID uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	from := g.shardLocked(shardID).until
-	if g.unfit.Load() {
+	if g.isUnfit(shardID) {
 		from = from.Add(standBack * g.hold)
 	}
 	return !g.now().Before(from)
@@ -242,6 +244,11 @@ func (g *guard) allowTransfer(m *raftpb.Message) {
 	defer g.mu.Unlock()
 	p := g.shardLocked(m.ShardID)
 	p.transferTo, p.transferTerm = m.From, m.Term
+}
+
+func (g *guard) isUnfit(shardID uint64) bool {
+	_, alone := g.unfitGroups.Load(shardID)
+	return alone || g.unfit.Load()
 }
 
 func (g *guard) hear(shardID, from uint64, unfit bool) {

@@ -344,6 +344,18 @@ func (h *Host) SetUnfit(on bool) { h.guard.unfit.Store(on) }
 // Unfit reports what SetUnfit was told.
 func (h *Host) Unfit() bool { return h.guard.unfit.Load() }
 
+// SetGroupUnfit is SetUnfit for this host's replica of one group.
+func (h *Host) SetGroupUnfit(shardID uint64, on bool) {
+	if on {
+		h.guard.unfitGroups.Store(shardID, nil)
+	} else {
+		h.guard.unfitGroups.Delete(shardID)
+	}
+}
+
+// GroupUnfit reports whether the host, or its replica of a group, is marked as unable to write.
+func (h *Host) GroupUnfit(shardID uint64) bool { return h.guard.isUnfit(shardID) }
+
 // healthy reports whether this host may send pulses on behalf of its sleeping replicas. It may not
 // if the log or the step workers are stalled, since the replicas could not send heartbeats either.
 // Nor may an unfit host, since only real heartbeat responses carry that flag.

@@ -45,10 +45,22 @@ func (p *Shard) Yields() bool {
 // Reconsider makes the replica ask itself again whether it should lead.
 func (p *Shard) Reconsider() { notify(p.members.wake) }
 
+// SetUnfit marks the replica as hardly able to write, or clears the mark. It then leads only where no
+// other one can.
+func (p *Shard) SetUnfit(on bool) {
+	if p.o.Raft.SetGroupUnfit(p.shardID, on); on {
+		p.Reconsider()
+	}
+}
+
+// StopWithoutSpace decides whether the replica fails when its disk has no room for a committed
+// entry. Otherwise it waits for room, and so do the replicas that share its apply worker.
+func (p *Shard) StopWithoutSpace(on bool) { p.machine.impatient.Store(on) }
+
 // yield hands over what a replica leads that is damaged, or whose node cannot write.
 // It returns when to try again, or nil.
 func (p *Shard) yield() <-chan time.Time {
-	if p.Damage() == nil && !p.o.Raft.Unfit() || !p.leadership.get().mine {
+	if p.Damage() == nil && !p.o.Raft.GroupUnfit(p.shardID) || !p.leadership.get().mine {
 		return nil
 	}
 	if time.Since(p.yielded) >= damageRetry {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
@@ -45,4 +46,10 @@ func LoggedCommand(b []byte) ([]byte, error) {
 func HasData(dir string) bool {
 	_, err := fsys.Stat(filepath.Join(dir, currentFile))
 	return !errors.Is(err, os.ErrNotExist)
+}
+
+// Temporary reports whether a name in the directory of a replica is one that the next start deletes
+// anyway.
+func Temporary(name string) bool {
+	return filepath.Dir(name) == "." && (strings.HasPrefix(name, pinPrefix) || strings.HasSuffix(name, tmpSuffix))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/invariant"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -57,7 +58,8 @@ type machine struct {
 	dataDir *dataDir
 	engines *engines
 	opener  engine.Opener
-	syncLog func() // before the engine makes writes durable
+	syncLog func()                            // before the engine makes writes durable
+	logEnd  func() (index uint64, known bool) // for checkUpdate; nil until raft runs the machine
 	id      apply.Identity
 	known   *apply.Known
 	limiter *Limiter
@@ -71,9 +73,10 @@ type machine struct {
 	// halt makes raft stop the replica for a reason, before it returns.
 	halt func(error)
 	// halted is set by fail. Update and Sync do nothing from then on.
-	halted atomic.Bool
-	failMu sync.Mutex
-	skip   atomic.Pointer[[]int64] // see Shard.Skip
+	halted    atomic.Bool
+	failMu    sync.Mutex
+	impatient atomic.Bool             // see Shard.StopWithoutSpace
+	skip      atomic.Pointer[[]int64] // see Shard.Skip
 
 	// The state of the current run, used only by the calls that raft serialises.
 	applier  *apply.Applier
@@ -224,10 +227,17 @@ func (m *machine) Open(stop <-chan struct{}) (uint64, error) {
 // Update applies committed entries. It always reports success to raft: a failure halts this
 // replica, and outcomes go to the proposer through m.answer.
 func (m *machine) Update(entries []statemachine.Entry) ([]statemachine.Entry, error) {
-	if !m.halted.Load() {
-		if err := m.update(entries); err != nil {
-			m.fail(err)
-		}
+	if m.halted.Load() {
+		return entries, nil
+	}
+	var before apply.State
+	if invariant.On {
+		before = m.applier.State()
+	}
+	if err := m.update(entries); err != nil {
+		m.fail(err)
+	} else if invariant.On {
+		m.checkUpdate(before, entries)
 	}
 	return entries, nil
 }
@@ -397,7 +407,7 @@ func (m *machine) store(h *Handle) error {
 func (m *machine) withSpace(write func() error) error {
 	for {
 		err := write()
-		if !errors.Is(err, engine.ErrNoSpace) {
+		if !errors.Is(err, engine.ErrNoSpace) || m.impatient.Load() {
 			return err
 		}
 		m.log.WithError(err).Error("disk is full, shard waits for space")

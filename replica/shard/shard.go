@@ -260,6 +260,8 @@ func (p *Shard) start(ctx context.Context) error {
 	if err := p.openData(); err != nil {
 		return err
 	}
+	p.machine.logEnd = func() (uint64, bool) { return p.o.Raft.LogEnd(p.shardID, p.replicaID) }
+	p.o.Raft.SetGroupUnfit(p.shardID, false)
 	if err := p.startRaft(ctx); err != nil {
 		p.o.Raft.Unsubscribe(p.shardID, p.replicaID)
 		return errors.Join(p.Failure(), err, p.machine.Close())
