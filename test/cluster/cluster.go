@@ -27,7 +27,6 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/test/memdisk"
 	"github.com/arionkv/arion/test/ports"
 )
 
@@ -133,9 +132,7 @@ func (c *Cluster) add(role string) string {
 		n.machine = c.world.newMachine(c.o.Name + "/" + name)
 		n.addr = netip.AddrPortFrom(n.machine.host.Addr(), simulatedPort).String()
 		if !c.o.RealFiles {
-			n.machine.disk = memdisk.New(cfg.Node.Dir, n.machine.random.Uint64())
-			n.machine.disk.Watch(n.watchDisk)
-			c.world.mount(cfg.Node.Dir, n.machine.disk)
+			c.addDisk(n, cfg.Node.Dir)
 		}
 	} else {
 		n.addr = address(ports.Reserve(c.t, 1))

@@ -21,10 +21,29 @@ var ErrCrashed = errors.New("the server has crashed while starting")
 // Disk is the disk of a server in a World. When a change of the raft directory fails by Disk.Fail,
 // the server is killed, as a real one ends itself.
 func (c *Cluster) Disk(name string) *memdisk.Disk {
-	d := c.machine(name).disk
-	if d == nil {
+	n, m := c.node(name), c.machine(name)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(m.disks) == 0 {
 		panic("cluster: " + name + " has no simulated disk, because of Options.RealFiles")
 	}
+	return m.disks[0]
+}
+
+// AddDisk mounts a further, empty disk on the machine of a server in a World, and returns its
+// directory. The server uses it once it is told to.
+func (c *Cluster) AddDisk(name, tag string) (dir string, _ *memdisk.Disk) {
+	dir = filepath.Join(c.dir, name+"-"+tag)
+	return dir, c.addDisk(c.node(name), dir)
+}
+
+func (c *Cluster) addDisk(n *node, dir string) *memdisk.Disk {
+	d := memdisk.New(dir, n.machine.random.Uint64())
+	d.Watch(n.watchDisk)
+	c.world.mount(dir, d)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.machine.disks = append(n.machine.disks, d)
 	return d
 }
 
@@ -52,17 +71,21 @@ func (c *Cluster) PowerOffAfter(name string, n int) { c.machine(name).powerFuse.
 // KillAfter is PowerOffAfter for Kill.
 func (c *Cluster) KillAfter(name string, n int) { c.machine(name).killFuse.Store(int64(n)) }
 
-// Wipe empties the directory of a server that does not run.
+// Wipe empties the disks of a server that does not run.
 func (c *Cluster) Wipe(name string) {
 	c.t.Helper()
 	n := c.node(name)
 	n.changing.Lock()
 	defer n.changing.Unlock()
 	n.closeGhost()
-	if n.server() != nil {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.srv != nil {
 		c.t.Errorf("wipe %s: it is running", name)
-	} else if n.machine != nil && n.machine.disk != nil {
-		n.machine.disk.Wipe()
+	} else if n.machine != nil && len(n.machine.disks) > 0 {
+		for _, d := range n.machine.disks {
+			d.Wipe()
+		}
 	} else if err := os.RemoveAll(n.cfg.Node.Dir); err != nil {
 		c.t.Errorf("wipe %s: %v", name, err)
 	}
@@ -89,12 +112,11 @@ func (n *node) crash(m *machine, power bool) {
 	} else {
 		m.host.Crash()
 	}
-	switch {
-	case m.disk == nil:
-	case power:
-		m.disk.PowerOff()
-	default:
-		m.disk.Crash()
+	memdisk.Crash(m.disks...)
+	for _, d := range m.disks {
+		if power {
+			d.PowerOff()
+		}
 	}
 	if n.crashed = true; n.srv != nil {
 		n.ghost, n.srv = n.srv, nil
@@ -122,8 +144,10 @@ func (n *node) closeGhostAndRelock() {
 		_ = ghost.Close(ctx) // complains about the network
 		n.mu.Lock()
 	}
-	if n.crashed && n.machine.disk != nil {
-		n.machine.disk.Resume()
+	if n.crashed {
+		for _, d := range n.machine.disks {
+			d.Resume()
+		}
 	}
 }
 

@@ -15,7 +15,8 @@ type machine struct {
 	host   *memnet.Host
 	clock  driftingClock
 	random *source
-	disk   *memdisk.Disk // nil with Options.RealFiles
+	// disks has that of the node's directory first, and none with Options.RealFiles. node.mu guards it.
+	disks []*memdisk.Disk
 
 	powerFuse, killFuse atomic.Int64 // see PowerOffAfter
 }

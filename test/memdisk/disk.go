@@ -76,11 +76,18 @@ func (d *Disk) Watch(f func(path string, failure error)) {
 
 // Crash sets the present state aside, as the end of a process would leave it. Goroutines cannot be
 // killed, so those of the process may go on using the disk, free of faults, until Resume.
-func (d *Disk) Crash() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.survivor == nil {
-		d.survivor = d.tree.clone()
+func (d *Disk) Crash() { Crash(d) }
+
+// Crash is Disk.Crash for all the disks of a machine at one instant.
+func Crash(disks ...*Disk) {
+	for _, d := range disks {
+		d.mu.Lock()
+	}
+	for _, d := range disks {
+		if d.survivor == nil {
+			d.survivor = d.tree.clone()
+		}
+		d.mu.Unlock()
 	}
 }
 
