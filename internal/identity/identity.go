@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/internal/durable"
@@ -27,6 +28,13 @@ const FileName = "node.json"
 // Format is the version of the node directory that this build reads and writes.
 // 1: node.json, raft/, shards/.
 const Format = 1
+
+// DisksFormat is that of a directory whose node has further disks, which are listed in DisksFile.
+// A build that does not know it would take the replicas on them for lost.
+const DisksFormat = 2
+
+// DisksFile is described in package disks.
+const DisksFile = "disks.json"
 
 // Node roles as they stand in the file.
 const (
@@ -142,8 +150,8 @@ func read(path string) (Identity, error) {
 // check refuses a directory that belongs to somebody else or to a newer build.
 func (id Identity) check(path, role, cluster string) error {
 	switch {
-	case id.Format > Format:
-		return fmt.Errorf("%s has format %d, this build knows up to %d: start it with the newer release", path, id.Format, Format)
+	case id.Format > DisksFormat:
+		return fmt.Errorf("%s has format %d, this build knows up to %d: start it with the newer release", path, id.Format, DisksFormat)
 	case id.Format < 1:
 		return fmt.Errorf("%s has format %d, the first one is 1", path, id.Format)
 	case id.NodeID <= 0:
@@ -184,7 +192,33 @@ func newID(e env.Env) (id ID) {
 	return id
 }
 
+// writing orders the changes of identity files.
+var writing sync.Mutex
+
+// RequireDisks raises the format of a node's directory to DisksFormat, for good.
+func RequireDisks(dir string) error {
+	writing.Lock()
+	defer writing.Unlock()
+	path := filepath.Join(dir, FileName)
+	id, err := read(path)
+	if err != nil {
+		return err
+	}
+	id.Format = DisksFormat
+	return writeLocked(path, id)
+}
+
+// write replaces the identity file, but never lowers its format.
 func write(path string, id Identity) error {
+	writing.Lock()
+	defer writing.Unlock()
+	if stored, err := read(path); err == nil {
+		id.Format = max(id.Format, stored.Format)
+	}
+	return writeLocked(path, id)
+}
+
+func writeLocked(path string, id Identity) error {
 	raw, err := json.MarshalIndent(id, "", "  ")
 	if err != nil {
 		return err

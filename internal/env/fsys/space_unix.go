@@ -15,3 +15,11 @@ func realSpace(path string) (capacity, available int64, _ error) {
 	block := int64(st.Bsize) //nolint:unconvert // the types differ between systems
 	return int64(st.Blocks) * block, int64(st.Bavail) * block, nil
 }
+
+func realDevice(path string) any {
+	var st syscall.Stat_t
+	if syscall.Stat(path, &st) != nil {
+		return nil
+	}
+	return st.Dev
+}

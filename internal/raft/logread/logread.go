@@ -24,10 +24,13 @@ type Entry struct {
 
 var errCompressed = errors.New("the entry is compressed")
 
+// followed makes a walk enter dir even if that is a symbolic link, as it is with replica.log_dir.
+func followed(dir string) string { return dir + string(filepath.Separator) }
+
 // stores finds the logs below the raft directory of a node.
 func stores(raftDir string) ([]string, error) {
 	var found []string
-	err := fsys.WalkDir(raftDir, func(path string, d os.DirEntry, err error) error {
+	err := fsys.WalkDir(followed(raftDir), func(path string, d os.DirEntry, err error) error {
 		if err == nil && d.IsDir() && wal.Holds(path) {
 			found = append(found, path)
 			return filepath.SkipDir

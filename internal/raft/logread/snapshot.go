@@ -31,7 +31,7 @@ var snapshotDir = regexp.MustCompile(`^snapshot-[0-9A-F]+$`)
 // server hold the catalog as it was before the first entry of the log.
 func CheckSnapshots(raftDir string) error {
 	var damaged []error
-	err := fsys.WalkDir(raftDir, func(path string, _ fs.DirEntry, err error) error {
+	err := fsys.WalkDir(followed(raftDir), func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && filepath.Ext(path) == ".gbsnap" && snapshotDir.MatchString(filepath.Base(filepath.Dir(path))) {
 			damaged = append(damaged, checkSnapshot(path))
 		}

@@ -1,0 +1,70 @@
+package disks
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/identity"
+)
+
+// PlaceLog makes the raft directory of a node a symbolic link to that in logDir, unless logDir is
+// empty. All paths, including those that the log itself records, thus stay the same wherever it lies.
+//
+// used says that the node has run before. Its log must then exist, and is never moved.
+func PlaceLog(home, logDir string, used bool) error {
+	link := filepath.Join(home, identity.RaftDir)
+	linked, notLink := fsys.Readlink(link)
+	if logDir == "" || fsys.SameFile(home, logDir) {
+		if notLink == nil && used && !holdsFiles(link) {
+			return fmt.Errorf("%s is a link to %s, where there is no raft log: mount that disk, or set replica.log_dir to where the log is", link, linked)
+		}
+		return nil
+	}
+	logDir, err := filepath.Abs(logDir)
+	if err != nil {
+		return err
+	}
+	target := filepath.Join(logDir, identity.RaftDir)
+	switch _, missing := fsys.Stat(logDir); {
+	case holdsFiles(link) && fsys.SameFile(link, target):
+		return nil
+	case holdsFiles(link) && notLink == nil:
+		link = linked
+		fallthrough
+	case holdsFiles(link):
+		return fmt.Errorf("replica.log_dir is %s, but the raft log is in %s: while the server is stopped, move that directory to %s", logDir, link, target)
+	case used && !holdsFiles(target):
+		return fmt.Errorf("replica.log_dir: there is no raft log in %s. Mount the disk; if it is lost, empty all directories of this server and start it as a new node", target)
+	case !used && holdsFiles(target):
+		return fmt.Errorf("replica.log_dir: %s holds a raft log, but the node in %s is new: check that node.dir is right and mounted, or remove that log", target, home)
+	case errors.Is(missing, fs.ErrNotExist):
+		return fmt.Errorf("replica.log_dir: %s does not exist: mount the disk and create the directory", logDir)
+	}
+	if err := durable.MkdirAll(target, 0o755); err != nil {
+		return err
+	}
+	if err := fsys.Remove(link); err != nil && !errors.Is(err, fs.ErrNotExist) { // an old link, or an empty directory
+		return err
+	}
+	if err := fsys.Symlink(target, link); err != nil {
+		return err
+	}
+	return durable.SyncDir(home)
+}
+
+// LogHome returns the directory that holds the raft directory of a node.
+func LogHome(home string) string {
+	if target, err := fsys.Readlink(filepath.Join(home, identity.RaftDir)); err == nil && filepath.IsAbs(target) && filepath.Base(target) == identity.RaftDir {
+		return filepath.Dir(target)
+	}
+	return home
+}
+
+func holdsFiles(dir string) bool {
+	entries, _ := fsys.ReadDir(dir) // what cannot be read is of no use either
+	return len(entries) > 0
+}

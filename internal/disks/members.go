@@ -1,0 +1,222 @@
+package disks
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/identity"
+)
+
+const (
+	labelFile = "disk.json"
+	probeFile = "PROBE"
+)
+
+// label is the content of disk.json.
+type label struct {
+	Format int         `json:"format"`
+	NodeID identity.ID `json:"node_id"`
+	DiskID identity.ID `json:"disk_id"`
+}
+
+func readLabel(dir string) (b label, err error) {
+	path := filepath.Join(dir, labelFile)
+	raw, err := fsys.ReadFile(path)
+	if err != nil {
+		return b, err
+	}
+	if err := json.Unmarshal(raw, &b); err != nil {
+		return b, fmt.Errorf("%s is damaged: %w", path, err)
+	}
+	if b.Format != format {
+		return b, fmt.Errorf("%s has format %d, this build knows %d", path, b.Format, format)
+	}
+	return b, nil
+}
+
+// Present returns nil if d is where the record says, and otherwise why not.
+func (l *Layout) Present(d Disk) error {
+	if d.Tag == HomeTag {
+		return nil
+	}
+	b, err := readLabel(d.Dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%s has no %s: the disk is not mounted, or has been replaced", d.Dir, labelFile)
+	case err == nil && b.DiskID != d.ID:
+		return fmt.Errorf("%s holds another disk, of node %v", d.Dir, b.NodeID)
+	}
+	return err
+}
+
+// Probe is Present, and also writes to the disk. A disk that is merely full passes.
+func (l *Layout) Probe(d Disk) error {
+	if err := l.Present(d); err != nil || d.Tag == HomeTag {
+		return err
+	}
+	err := durable.ReplaceFile(filepath.Join(d.Dir, probeFile), []byte("The server writes this file to find out whether the disk works.\n"))
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return nil
+	}
+	return err
+}
+
+var validTag = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
+
+// parse reads "DIR" or "TAG:DIR".
+func parse(text string) (d Disk, err error) {
+	if tag, dir, found := strings.Cut(text, ":"); found && !strings.ContainsRune(tag, filepath.Separator) {
+		if !validTag.MatchString(tag) {
+			return d, fmt.Errorf("%q is no tag for a disk: use up to 64 letters, digits, dots, dashes and underscores", tag)
+		}
+		d.Tag, text = tag, dir
+	}
+	if text == "" {
+		return d, errors.New("the directory of a disk is empty")
+	}
+	d.Dir, err = filepath.Abs(text)
+	return d, err
+}
+
+func (l *Layout) isHome(dir string) bool { return fsys.SameFile(l.home, dir) }
+
+// index returns which of the recorded disks is at dir, or -1.
+func (l *Layout) index(r *record, dir string) int {
+	if l.isHome(dir) {
+		return 0
+	}
+	return slices.IndexFunc(r.Disks, func(d Disk) bool { return d.Dir == dir })
+}
+
+// follow notes the new place of a recorded disk that is now mounted at dir.
+func (l *Layout) follow(r *record, dir string) {
+	b, err := readLabel(dir)
+	i := slices.IndexFunc(r.Disks, func(d Disk) bool { return d.ID == b.DiskID })
+	if err == nil && i > 0 && l.Present(r.Disks[i]) != nil {
+		r.Disks[i].Dir = dir
+	}
+}
+
+// Add takes a directory, written "DIR" or "TAG:DIR", into use. It must be empty or a disk that this
+// node has used before.
+func (l *Layout) Add(text string) (added Disk, err error) {
+	d, err := parse(text)
+	if err != nil {
+		return d, err
+	}
+	if !strings.HasSuffix(strings.TrimRight(text, "/"), d.Dir) {
+		return d, fmt.Errorf("%q is no plain absolute path", text)
+	}
+	err = l.edit(func(r *record) error {
+		l.follow(r, d.Dir)
+		i := l.index(r, d.Dir)
+		if i < 0 {
+			return l.add(r, d)
+		}
+		switch old, missing := &r.Disks[i], l.Present(r.Disks[i]); {
+		case missing == nil && d.Tag != "" && d.Tag != old.Tag:
+			return fmt.Errorf("%s is the disk %s already", d.Dir, old.Tag)
+		case missing == nil:
+			old.Removed = false
+			return nil
+		case !old.Removed:
+			return fmt.Errorf("%w. Mount it, or give its replicas up with `node remove_disk NODE %s` and add it again", missing, old.Tag)
+		}
+		return l.add(r, d)
+	})
+	if err != nil {
+		return d, err
+	}
+	return l.Disks()[l.index(l.now.Load(), d.Dir)], nil
+}
+
+// add labels a new disk and enters it into r. The label comes first, so a crash in between leaves a
+// disk that can be added again.
+func (l *Layout) add(r *record, d Disk) error {
+	// A removed disk that is empty gives up its directory and its tag.
+	r.Disks = slices.DeleteFunc(r.Disks, func(o Disk) bool {
+		return o.Removed && o.Tag != HomeTag && (o.Dir == d.Dir || o.Tag == d.Tag) && !r.uses(o.Tag)
+	})
+	taken := func(tag string) bool { return slices.ContainsFunc(r.Disks, func(o Disk) bool { return o.Tag == tag }) }
+	if taken(d.Tag) {
+		return fmt.Errorf("the tag %s is that of another disk", d.Tag)
+	}
+	if d.Tag == "" {
+		d.Tag = filepath.Base(d.Dir)
+		for n := len(r.Disks); taken(d.Tag) || !validTag.MatchString(d.Tag); n++ {
+			d.Tag = fmt.Sprint("disk", n)
+		}
+	}
+	for _, o := range r.Disks {
+		if o.Dir == d.Dir {
+			return fmt.Errorf("%s is the place of the disk %s, which still has replicas", d.Dir, o.Tag)
+		}
+	}
+	b, err := l.labelled(d.Dir)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(r.Disks, func(o Disk) bool { return o.ID == b.DiskID }); i >= 0 {
+		return fmt.Errorf("%s is the disk %s at %s, or a copy of it", d.Dir, r.Disks[i].Tag, r.Disks[i].Dir)
+	}
+	d.ID = b.DiskID
+	r.Disks = append(r.Disks, d)
+	return nil
+}
+
+func (r *record) uses(tag string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.Replicas)), func(p Place) bool { return p.Disk == tag })
+}
+
+// labelled returns the label of a directory that belongs to this node, and gives an empty one its label.
+func (l *Layout) labelled(dir string) (label, error) {
+	b, err := readLabel(dir)
+	switch {
+	case err == nil && b.NodeID != l.node:
+		return b, fmt.Errorf("%s belongs to node %v, and %s is node %v: check that node.dir is right and mounted, or empty %s to use it here",
+			dir, b.NodeID, l.home, l.node, dir)
+	case !errors.Is(err, fs.ErrNotExist):
+		return b, err
+	}
+	entries, err := fsys.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return b, fmt.Errorf("%s does not exist: mount the disk and create the directory", dir)
+	}
+	if err != nil {
+		return b, err
+	}
+	for _, e := range entries {
+		// The raft log may share a disk with replicas.
+		if !slices.Contains([]string{"lost+found", identity.RaftDir, labelFile + durable.TmpSuffix}, e.Name()) {
+			return b, fmt.Errorf("%s is not empty (it holds %s): a new disk needs a directory of its own", dir, e.Name())
+		}
+	}
+	b = label{Format: format, NodeID: l.node, DiskID: identity.ID(1 + rand.Int64N(1<<62))}
+	return b, errors.Join(writeJSON(filepath.Join(dir, labelFile), b), durable.SyncDir(filepath.Dir(dir)))
+}
+
+// Remove marks a disk as removed. If lost is set, the record also forgets the replicas on it.
+func (l *Layout) Remove(tag string, lost bool) error {
+	return l.edit(func(r *record) error {
+		i := slices.IndexFunc(r.Disks, func(d Disk) bool { return d.Tag == tag })
+		if i < 0 {
+			return fmt.Errorf("the node has no disk %q", tag)
+		}
+		if r.Disks[i].Removed = true; !slices.ContainsFunc(r.Disks, func(d Disk) bool { return !d.Removed }) {
+			return fmt.Errorf("%s is the last disk of the node: add another one first", tag)
+		}
+		maps.DeleteFunc(r.Replicas, func(_ string, p Place) bool { return lost && p.Disk == tag })
+		return nil
+	})
+}
