@@ -66,6 +66,7 @@ type Node struct {
 	Replicas []*arion.ReplicaReport
 	// The room on its disks, in bytes.
 	Capacity, Free int64
+	Disks          []Disk
 }
 
 // State returns "dead" if the meta servers consider the node dead, "silent" if they do not but a

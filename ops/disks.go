@@ -7,11 +7,57 @@ import (
 	"strings"
 )
 
+// The remote commands of replica servers that change their disks.
+const (
+	AddDiskCommand    = "replica.add-disk"
+	RemoveDiskCommand = "replica.remove-disk"
+	MoveToDiskCommand = "replica.move-to-disk"
+)
+
+// The states of a Disk.
+const (
+	DiskOK       = "ok"
+	DiskFull     = "full"     // its replicas take only deletes
+	DiskFailed   = "failed"   // or not mounted
+	DiskRemoving = "removing" // its replicas are being moved to the other disks
+)
+
+// LogDisk stands for the tag of a disk that holds only the raft log. No other disk can have it.
+const LogDisk = "(log)"
+
+// Disk is one disk of a node. Sizes are in bytes.
+type Disk struct {
+	Tag      string `json:"tag"`
+	Dir      string `json:"directory"`
+	State    string `json:"state"`
+	Trouble  string `json:"trouble"` // why it has failed
+	Capacity int64  `json:"capacity_bytes"`
+	Free     int64  `json:"free_bytes"`
+}
+
+// eachDisk reports what the sum of a node's disks would hide.
+func (d *doctor) eachDisk(n *Node) {
+	for _, disk := range n.Disks {
+		subject, percent := "node "+n.Addr, 100*disk.Free/max(disk.Capacity, 1)
+		evidence := fmt.Sprintf("%s has %.1f of %.1f GB free, %d %%", disk.Dir, float64(disk.Free)/(1<<30), float64(disk.Capacity)/(1<<30), percent)
+		switch {
+		case disk.State == DiskFailed:
+			d.find(Critical, subject, "disk "+disk.Tag+" has failed or is not mounted", disk.Trouble,
+				"mount it again, or node remove_disk "+n.Addr+" "+disk.Tag+" --give-up")
+		case len(n.Disks) == 1 || disk.Capacity == 0:
+		case disk.State == DiskFull:
+			d.find(Critical, subject, "disk "+disk.Tag+" is full", evidence, "node disk; node add_disk")
+		case percent < diskWarning:
+			d.find(Warning, subject, "disk "+disk.Tag+" is filling up", evidence, "node disk; node add_disk")
+		}
+	}
+}
+
 // disks reports little free space, and what takes the rest. A node refuses writes at a threshold of
 // its own, which is critical whatever the percentage. A capacity of zero means that the disks were not reported.
 func (d *doctor) disks() {
 	for _, n := range d.now.Nodes {
-		if n.Capacity == 0 {
+		if d.eachDisk(n); n.Capacity == 0 {
 			continue
 		}
 		subject, percent := "node "+n.Addr, 100*n.Free/n.Capacity

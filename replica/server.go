@@ -32,6 +32,7 @@ import (
 	"github.com/arionkv/arion/front/redis"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/listen"
@@ -133,6 +134,10 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	if err != nil {
 		return nil, err
 	}
+	layout, err := s.openDisks(id)
+	if err != nil {
+		return nil, err
+	}
 	if s.clock, err = clock.OpenIn(deps.Env, cfg.Node.Dir, s.log, deps.Registry); err != nil {
 		return nil, err
 	}
@@ -153,7 +158,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 		return nil, err
 	}
 	s.pool = s.node.Pool()
-	if err := s.openHost(deps, endpoint, id); err != nil {
+	if err := s.openHost(deps, endpoint, id, layout); err != nil {
 		return nil, err
 	}
 	if err := s.registerGauges(deps.Registry); err != nil {
@@ -185,14 +190,14 @@ func (s *Server) learn(clusterID int64, nodes []*arion.NodeEndpoint) {
 
 // openHost creates the runners of background work and starts the host, which owns them from then
 // on.
-func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.Identity) error {
+func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.Identity, layout *disks.Layout) error {
 	open, err := s.opener(deps)
 	if err != nil {
 		return err
 	}
 	log := deps.Log.WithField("component", "host")
 	s.throttle = throttle.NewRegistry()
-	disk := host.NewDisk(s.cfg.Node.Dir, int64(s.cfg.Replica.DiskLowWater), log)
+	disk := host.NewDisk(disks.LogHome(s.cfg.Node.Dir), int64(s.cfg.Replica.DiskLowWater), log)
 	loads := bulkload.New(bulkload.Options{
 		Open:      store.Options{Dir: s.node.Stores.Dir}.Open, // Pegasus does not encrypt
 		ReadTable: deps.ReadTable, DiskLow: disk.Low, Log: deps.Log.WithField("component", "bulk_load"),
@@ -212,6 +217,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Life: host.Life{
 			Lives: id.Lives, Log: s.raft.LogPosition, Accepted: func() error { return id.Accepted(s.cfg.Node.Dir) },
 		},
+		Layout: layout, MoveRate: shard.NewLimiter(int64(s.cfg.Raft.SnapshotRate)),
 		Disk: disk, Troubles: []func() error{disk.Trouble, host.SlowLog(s.raft.LogDelay), s.raft.SlowDisk}, SetUnfit: s.raft.SetUnfit,
 		Throttles:   s.throttle,
 		Stores:      s.node.Stores,

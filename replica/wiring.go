@@ -121,6 +121,7 @@ func (s *Server) dataVersion(w http.ResponseWriter, r *http.Request) {
 func (s *Server) commands() *remotecmd.Registry {
 	r := s.node.Commands("replica")
 	s.console.Register(r)
+	s.addDiskCommands(r)
 	r.Add(remotecmd.Command{Name: "server-stat", Help: "replicas held and led", Run: s.stat})
 	r.Add(remotecmd.Command{
 		Name: "replica.checksum", Args: "[table.shard]", Run: s.checksum,
@@ -157,7 +158,7 @@ func (s *Server) stat([]string) (string, error) {
 			led++
 		}
 	})
-	capacity, available := s.host.Disk().Space()
+	capacity, available := s.host.Space()
 	return fmt.Sprintf("replicas: %d, leaders: %d, disk: %d of %d MB free", held, led, available>>20, capacity>>20), nil
 }
 

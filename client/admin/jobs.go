@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -72,6 +73,9 @@ type Disk struct {
 	Tag, Dir           string
 	CapacityMB, FreeMB int64
 	Leaders, Followers int // partitions
+	// State is "ok", "full", "failed" or "removing", or empty from a server that does not tell.
+	// Trouble says why a disk has failed.
+	State, Trouble string
 }
 
 // QueryDisks asks a node about its disks; an empty table means all tables.
@@ -84,6 +88,7 @@ func (a *Admin) QueryDisks(ctx context.Context, addr, table string) ([]Disk, err
 	disks := make([]Disk, 0, len(reply.DiskInfos))
 	for _, d := range reply.DiskInfos {
 		disk := Disk{Tag: d.Tag, Dir: d.FullDir, CapacityMB: d.DiskCapacityMb, FreeMB: d.DiskAvailableMb}
+		disk.State, disk.Trouble = *cmp.Or(d.State, new(string)), *cmp.Or(d.Trouble, new(string))
 		for _, held := range d.HoldingPrimaryReplicas {
 			disk.Leaders += len(held)
 		}

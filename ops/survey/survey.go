@@ -129,8 +129,11 @@ func look(ctx context.Context, a *admin.Admin, n *ops.Node, want Detail) {
 	if want.Disks {
 		disks, err := a.QueryDisks(ctx, n.Addr, "")
 		for _, d := range disks {
-			n.Capacity += d.CapacityMB << 20
-			n.Free += d.FreeMB << 20
+			n.Disks = append(n.Disks, ops.Disk{Tag: d.Tag, Dir: d.Dir, State: d.State, Trouble: d.Trouble, Capacity: d.CapacityMB << 20, Free: d.FreeMB << 20})
+			if d.Tag != ops.LogDisk {
+				n.Capacity += d.CapacityMB << 20
+				n.Free += d.FreeMB << 20
+			}
 		}
 		n.Err = cmp.Or(n.Err, err)
 	}

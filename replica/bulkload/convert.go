@@ -84,7 +84,7 @@ var errDiskLow = fmt.Errorf("%w: a load leaves twice replica.disk_low_water free
 // goOn returns an error if the conversion must stop, because it was cancelled or is using up disk
 // space that client writes need.
 func (j *job) goOn(ctx context.Context) error {
-	if j.runner.o.DiskLow() {
+	if j.runner.o.DiskLow() || j.Disk != nil && j.Disk.Low() {
 		return errDiskLow
 	}
 	return ctx.Err()

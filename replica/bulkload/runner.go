@@ -35,6 +35,8 @@ type Target struct {
 	Load           setting.BulkLoad
 	MaxValueSize   int
 	Shard          Shard
+	// Disk, if set, is the disk of the replica; Options.DiskLow is asked as well.
+	Disk interface{ Low() bool }
 }
 
 // task holds the parameters of a job and is its map key. If any of them changes, the job is

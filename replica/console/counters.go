@@ -53,7 +53,7 @@ func (c *Console) allCounters(now time.Time) []counter {
 }
 
 func (c *Console) nodeCounters() []counter {
-	capacity, available := c.o.Host.Disk().Space()
+	capacity, available := c.o.Host.Space()
 	ratio := float64(100 * available / max(capacity, 1))
 	virtual, resident := processMemory()
 	cache, memtables := c.shared()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -103,7 +104,10 @@ func (c *Console) entities(w http.ResponseWriter, r *http.Request) {
 func value(name string, v any) map[string]any { return map[string]any{"name": name, "value": v} }
 
 func (c *Console) allEntities() []entity {
-	out := []entity{c.serverEntity(), c.diskEntity()}
+	out := []entity{c.serverEntity()}
+	for _, d := range c.o.Host.DisksInUse() {
+		out = append(out, diskEntity(d))
+	}
 	out = append(out, c.profilerEntities()...)
 	replicas, _ := c.replicas(nil)
 	counted := map[int32]bool{}
@@ -141,9 +145,9 @@ func (c *Console) serverEntity() entity {
 	}}
 }
 
-func (c *Console) diskEntity() entity {
-	capacity, available := c.o.Host.Disk().Space()
-	return entity{"disk", "data", map[string]string{"data_dir": c.o.Host.Disk().Dir()}, []map[string]any{
+func diskEntity(d *host.Disk) entity {
+	capacity, available := d.Space()
+	return entity{"disk", d.Tag(), map[string]string{"data_dir": d.Dir()}, []map[string]any{
 		value("disk_capacity_total_mb", capacity/megabyte), value("disk_capacity_avail_mb", available/megabyte),
 	}}
 }

@@ -65,10 +65,10 @@ var errSplitting = fmt.Errorf("%w: the shard is being split, and takes no wipe o
 // unfit makes the checks that need the decoded write: the size of its values, free disk space, and
 // whether a split forbids it. A full disk still takes deletes, which are the way to free it.
 func (p *Pass) unfit() error {
-	switch disk, limit := p.gate.host.Disk(), p.table.Settings.MaxValueSize; {
+	switch limit := p.table.Settings.MaxValueSize; {
 	case p.write.Size() > limit && valueBytes(p.write) > limit: // the first is cheaper
 		return kv.ErrTooLarge
-	case disk.Full() && (disk.Exhausted() || !freesSpace(p.write)):
+	case p.replica.DiskFull() && (p.replica.DiskExhausted() || !freesSpace(p.write)):
 		return kv.ErrNoSpace
 	case deletesByRule(p.write) && p.replica.HoldsChild():
 		return errSplitting

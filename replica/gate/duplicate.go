@@ -71,7 +71,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 		err = errOtherModel
 	case w.Sender == kv.SenderBins && w.Each(checkRow) != nil:
 		err = fmt.Errorf("%w: %w", kv.ErrInvalid, row.ErrMalformed)
-	case g.host.Disk().Full():
+	case r.DiskFull():
 		err = kv.ErrNoSpace
 	case w.LatestMS() > now+uint64(maxAhead.Milliseconds()):
 		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; it goes on by itself once the clocks agree, or see docs/duplication.md", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)

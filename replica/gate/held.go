@@ -37,5 +37,5 @@ func (g *Gate) Held(m setting.Model) (all []Held) {
 // denies them.
 func (g *Gate) StopsWrites(table int32) bool {
 	r := g.host.Route(table)
-	return g.host.Disk().Full() || r != nil && r.Table.Settings.Deny.Writes
+	return g.host.DiskFull() || r != nil && r.Table.Settings.Deny.Writes
 }

@@ -32,7 +32,7 @@ func newMetrics(o Options) *metrics {
 		Name: "arion_replica_disk_full",
 		Help: "1 while writes are refused because less than replica.disk_low_water is free.",
 	}, func() float64 {
-		if o.Host.Disk().Full() {
+		if o.Host.DiskFull() {
 			return 1
 		}
 		return 0

@@ -28,10 +28,16 @@ func (h *Host) keepTrash() {
 			return
 		case <-hourly.C:
 			h.trashMu.Lock()
-			err = ageTrash(h.o.Dir, h.o.RemoveLog)
+			for _, d := range h.workingDisks() {
+				err = errors.Join(err, ageTrash(d.dir, h.o.RemoveLog))
+			}
 			h.trashMu.Unlock()
 		case <-h.diskLow:
-			_, err = h.emptyTrash(h.o.Disk.Low)
+			for _, d := range h.workingDisks() {
+				// The raft log of a replica stays as long as its files.
+				_, failed := h.emptyTrashOf(d.dir, func() bool { return d.Low() || h.o.Disk.Low() })
+				err = errors.Join(err, failed)
+			}
 		}
 		if err != nil {
 			h.log.WithError(err).Warn("trash is not emptied")

@@ -60,6 +60,7 @@ func TestHoldings(t *testing.T) {
 	require.NoError(t, told.write(dir))
 
 	h := &Host{o: Options{Dir: dir, Cluster: "c", Endpoint: &arion.NodeEndpoint{NodeID: 8}}, log: obs.Discard()}
+	onOneDisk(h)
 	h.o.Members = func(group, replicaID uint64) (raft.Members, error) {
 		require.EqualValues(t, 4, group)
 		require.EqualValues(t, 3, replicaID)

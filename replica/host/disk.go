@@ -4,13 +4,16 @@ import (
 	"fmt"
 	"io/fs"
 	"sync/atomic"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/identity"
 )
 
-// Disk watches the free space under a node's directory. Writes are refused
+// Disk watches the free space under one of a node's directories. Writes are refused
 // before the file system is full: raft and RocksDB wait for space when they
 // cannot write, and a full disk needs room to be compacted.
 //
@@ -23,11 +26,20 @@ type Disk struct {
 
 	capacity, available atomic.Int64
 	full                atomic.Bool
+	device              atomic.Pointer[any] // see fsys.Device
+
+	// The rest concerns the disks of replicas; see disks.go.
+	tag     string
+	id      identity.ID
+	removed atomic.Bool
+	failure atomic.Pointer[error]
+	stuck   atomic.Pointer[error]     // why a removed disk does not get empty
+	probing atomic.Pointer[time.Time] // since when a check is under way
 }
 
 // NewDisk measures dir once. dir must exist.
 func NewDisk(dir string, lowWater int64, log *logrus.Entry) *Disk {
-	d := &Disk{dir: dir, log: log}
+	d := &Disk{dir: dir, tag: disks.HomeTag, log: log}
 	d.lowWater.Store(lowWater)
 	d.Measure()
 	return d
@@ -73,6 +85,16 @@ func (d *Disk) Space() (capacity, available int64) {
 // Blocks that are reserved for root do not count as available. If the call fails, the last
 // measurement stays in force.
 func (d *Disk) Measure() {
+	if d.Failure() != nil { // the path may lead to another file system now
+		d.capacity.Store(0)
+		d.available.Store(0)
+		d.full.Store(false)
+		d.device.Store(nil)
+		return
+	}
+	if d.device.Load() == nil {
+		d.device.Store(new(fsys.Device(d.dir)))
+	}
 	capacity, available, err := fsys.Space(d.dir)
 	if err != nil {
 		d.log.WithError(err).Warn("free disk space is unknown")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
@@ -37,6 +38,7 @@ func returned(t *testing.T) (*Host, map[string]*arion.ReplicaAssignment) {
 		return nil, errors.New("not here")
 	}
 	h.serving.Store(&serving{})
+	onOneDisk(h)
 	for name, a := range all {
 		require.NoError(t, os.MkdirAll(h.dirOf(a), 0o755))
 		identity := `{"format":1,"table_id":` + strconv.FormatInt(int64(a.TableID), 10) + `,"shard":` + strconv.FormatInt(int64(a.Shard), 10) + `,"replica_id":` + strconv.FormatInt(a.ReplicaID, 10) + `,"group":` + strconv.FormatInt(a.Group, 10) + `}`
@@ -149,4 +151,10 @@ func TestTrashGoesWithItsLog(t *testing.T) {
 	trash, err := os.ReadDir(filepath.Join(h.o.Dir, "trash"))
 	require.NoError(t, err)
 	require.Empty(t, trash)
+}
+
+// onOneDisk gives a host that was not opened its directory as its disk.
+func onOneDisk(h *Host) {
+	h.o.Layout, h.o.Disk = disks.Single(h.o.Dir), NewDisk(h.o.Dir, 0, h.log)
+	h.followLayout()
 }

@@ -33,20 +33,24 @@ func (h *Host) Holdings() (*arion.HoldingsResponse, error) {
 
 // held describes the replicas on the disk, whether or not they are assigned. One that cannot be
 // read is left out, so that it does not keep the others from being used for the rebuild.
-func (h *Host) held() ([]*arion.HeldReplica, error) {
-	dir := filepath.Join(h.o.Dir, shardsDir)
-	entries, err := fsys.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	var out []*arion.HeldReplica
-	for _, e := range entries {
-		i, err := shard.Inspect(filepath.Join(dir, e.Name()))
-		if err != nil {
-			h.log.WithError(err).WithField("dir", e.Name()).Warn("replica cannot be described")
-			continue
+func (h *Host) held() (out []*arion.HeldReplica, err error) {
+	for _, d := range h.workingDisks() {
+		dir := filepath.Join(d.dir, shardsDir)
+		entries, unread := fsys.ReadDir(dir)
+		if !errors.Is(unread, fs.ErrNotExist) {
+			err = errors.Join(err, unread)
 		}
-		out = append(out, h.describeHeld(i))
+		for _, e := range entries {
+			if p, recorded := h.o.Layout.Place(e.Name()); recorded && p.Disk != d.tag {
+				continue // a second copy
+			}
+			i, err := shard.Inspect(filepath.Join(dir, e.Name()))
+			if err != nil {
+				h.log.WithError(err).WithField("dir", e.Name()).Warn("replica cannot be described")
+				continue
+			}
+			out = append(out, h.describeHeld(i))
+		}
 	}
 	return out, err
 }

@@ -39,6 +39,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/machine"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv/key"
@@ -76,7 +77,7 @@ type OpenFunc func(a *arion.ReplicaAssignment, dir string, replay shard.Replay, 
 
 // Options of a Host. All fields are needed.
 type Options struct {
-	Dir      string // shards/ and trash/ live here
+	Dir      string // of the node
 	Endpoint *arion.NodeEndpoint
 	Metas    []string // rpc addresses of the meta servers
 	Pool     caller
@@ -101,7 +102,12 @@ type Options struct {
 	Publish func([]*arion.ReplicaReport)
 	// Scans holds the open scans of all shards of the node.
 	Scans *read.ContextTable
-	Disk  *Disk
+	// Disk is the disk of the raft log. While it is full, all writes are refused.
+	Disk *Disk
+	// Layout has the disks for replicas; nil = only Dir. MoveRate, which may be nil, limits the moves
+	// between them.
+	Layout   *disks.Layout
+	MoveRate *shard.Limiter
 	// Troubles are checked in every round. Each returns a reason why the node should not lead, or
 	// nil. SetUnfit is called with true when the first reason appears, and with false when the last
 	// has gone.
@@ -176,10 +182,14 @@ type Host struct {
 	reclaiming chan struct{} // semaphore of one compaction after a split
 	tight      chan struct{} // semaphore of one compaction that is short of space
 
-	relieving atomic.Bool                    // a compaction for a full disk is under way
-	reliefDue atomic.Pointer[map[int32]bool] // tables with a replica that awaits one
-	trashMu   sync.Mutex                     // held while the trash is aged or emptied
+	relieving atomic.Bool                          // a compaction for a full disk is under way
+	reliefDue atomic.Pointer[map[tableOnDisk]bool] // tables with a replica that awaits one
+	trashMu   sync.Mutex                           // held while the trash is aged or emptied
 	diskLow   chan struct{}
+
+	disks  atomic.Pointer[[]*Disk] // replaced as a whole, under diskMu
+	diskMu sync.Mutex
+	moves  chan struct{} // wakes runMoves
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -202,11 +212,12 @@ type Replica struct {
 	Load      *load.Load
 	TableLoad *load.Table
 	// Throttle is the account of its table on this node.
-	Throttle *throttle.Table
-	id       shardID
-	made     key.Slots // that the shard was made with
-	dir      string
-	table    atomic.Pointer[table.Table]
+	Throttle      *throttle.Table
+	id            shardID
+	made          key.Slots // that the shard was made with
+	dir           string
+	disk, logDisk *Disk
+	table         atomic.Pointer[table.Table]
 	// handedOver is the slot from which on the metas have seen other shards take over; 0 = none.
 	handedOver atomic.Uint32
 	relief     relief
@@ -214,6 +225,9 @@ type Replica struct {
 
 // Name is that of the shard: 2.7, the id of the table and its number.
 func (r *Replica) Name() string { return r.id.String() }
+
+// ID returns the id of the table and the number of the shard.
+func (r *Replica) ID() (table, shard int32) { return r.id.table, r.id.shard }
 
 // Dir is where its data lies.
 func (r *Replica) Dir() string { return r.dir }
@@ -242,6 +256,9 @@ func Open(o Options) (*Host, error) {
 	if err != nil {
 		o.Log.WithError(err).Warn("copy of the catalog is lost")
 	}
+	if o.Layout == nil {
+		o.Layout = disks.Single(o.Dir)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &Host{
 		o: o, log: o.Log, ctx: ctx, cancel: cancel,
@@ -256,9 +273,11 @@ func Open(o Options) (*Host, error) {
 		reclaiming: make(chan struct{}, 1),
 		tight:      make(chan struct{}, 1),
 		diskLow:    make(chan struct{}, 1),
+		moves:      make(chan struct{}, 1),
 	}
 	h.serving.Store(&serving{})
-	if err := h.find(); err != nil {
+	h.followLayout()
+	if err := errors.Join(h.forgetUnrecognised(), h.find()); err != nil {
 		return nil, err
 	}
 	if len(h.slots) > 0 {
@@ -268,6 +287,8 @@ func Open(o Options) (*Host, error) {
 	h.wg.Go(h.keepInTouch)
 	h.wg.Go(h.run)
 	h.wg.Go(h.keepTrash)
+	h.wg.Go(h.runMoves)
+	h.watchDisks(h.Disks())
 	return h, nil
 }
 
@@ -315,7 +336,7 @@ func (h *Host) Ready() error {
 func (h *Host) Failed() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var failed []string
+	failed := h.diskNotes()
 	if h.silent {
 		failed = append(failed, "the meta servers do not answer: do not restart this server, it opens nothing without them")
 	}
@@ -338,7 +359,7 @@ func (h *Host) Failed() []string {
 	return failed
 }
 
-// Disk is the watch over the node's disk.
+// Disk is the watch over the disk of the raft log, which is the node's only one by default.
 func (h *Host) Disk() *Disk { return h.o.Disk }
 
 // Tables returns the tables the node has heard of, by id.
@@ -386,8 +407,9 @@ func (h *Host) rest() time.Duration {
 // If the metas do not answer, the round still works towards the last known assignments, so that a
 // replica which has failed is reopened.
 func (h *Host) round() {
-	h.o.Disk.Measure()
+	h.measureDisks()
 	h.judge()
+	h.judgeReplicas()
 	reports := h.Reports()
 	h.o.Publish(slices.DeleteFunc(slices.Clone(reports), func(r *arion.ReplicaReport) bool { return r.State == arion.ReplicaState_KEPT }))
 	resp, err := h.link.sync(h.ctx, h.request(reports))
@@ -431,7 +453,7 @@ func (h *Host) complain(err error) {
 func (h *Host) request(reports []*arion.ReplicaReport) *arion.SyncRequest {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	capacity, available := h.o.Disk.Space()
+	capacity, available := h.room()
 	return &arion.SyncRequest{
 		Node:         h.o.Endpoint,
 		KnownVersion: h.version,

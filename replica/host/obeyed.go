@@ -138,7 +138,7 @@ func (h *Host) refusalLocked() error {
 	if h.expelled {
 		return errors.New(h.refused)
 	}
-	return fmt.Errorf("refused by the metas, everything is kept: %s. One of four things helps: correct meta.servers, if they are those of another cluster; "+
+	return fmt.Errorf("refused by the metas, everything is kept: %s. One of four things helps: correct meta.servers or node.cluster, if they are those of another cluster; "+
 		"bring the right meta servers back, with their directories; if those are lost for good, `arion meta rebuild --config FILE`; "+
 		"or give up what this node holds: stop it, move %s away, and start it as a new node", h.refused, h.o.Dir)
 }

@@ -29,6 +29,7 @@ func TestReadyWithFailedReplicas(t *testing.T) {
 		slots:  map[ref]*slot{},
 		tables: map[int32]*table.Table{1: {}},
 	}
+	onOneDisk(h)
 	require.Error(t, h.Ready(), "no meta server has answered")
 	h.synced = true
 	require.NoError(t, h.Ready(), "nothing is wanted of it")

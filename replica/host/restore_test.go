@@ -41,6 +41,7 @@ func newRestorer(t *testing.T, id string, secret []byte) *restorer {
 		log: obs.Discard(), tables: map[int32]*table.Table{1: {}},
 		openQueue: make(chan struct{}, 1), longQueue: make(chan struct{}, maxRestoring),
 	}}
+	onOneDisk(r.Host)
 	r.ctx, r.cancel = context.WithCancel(t.Context())
 	r.openQueue <- struct{}{}
 	r.slot.wanted, r.slot.assignment.Restored, r.slot.assignment.FirstSlot = true, true, middle

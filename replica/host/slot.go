@@ -3,7 +3,6 @@ package host
 import (
 	"cmp"
 	"errors"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 // A slot here is the host's record of one replica; it is unrelated to the hash slots of keys. Each
 // round, converge compares every idle slot with the desired state and starts at most one task for
 // it (see stepLocked):
+//   - on a disk that has failed: close it, and leave it so;
 //   - wanted and closed: open it, unless it is outdated or another replica of the same shard is
 //     still active on this node;
 //   - wanted and open, but outdated: close it;
@@ -60,6 +60,11 @@ type slot struct {
 	retryAt  time.Time              // no task starts before then
 	end      *shard.LogEnd          // cached by reportOutdated
 	progress atomic.Pointer[string] // of a restore, which writes it without the lock
+
+	// A move to another disk, see move.go.
+	moving  bool                  // it is what the slot is busy with
+	moveTo  atomic.Pointer[Disk]  // as an operator has asked
+	moveErr atomic.Pointer[error] // of that move, until somebody has been told
 }
 
 func newSlot(a *arion.ReplicaAssignment) *slot {
@@ -140,11 +145,15 @@ func (h *Host) converge() {
 
 // stepLocked is what has to be done with a slot next, or nil.
 func (h *Host) stepLocked(s *slot) func(*slot) {
-	switch open := s.replica != nil; {
+	switch open, failure := s.replica != nil, h.diskFailure(s); {
+	case failure != nil:
+		if s.err = failure; open {
+			return h.close
+		}
 	case !s.wanted && s.gone && (open || !h.neededLocked(s)):
 		return h.discard
 	case !s.wanted:
-	case !open && !s.order.Outdated && !h.occupiedLocked(s):
+	case !open && !s.order.Outdated && !h.occupiedLocked(s) && !h.sourceMovesLocked(s):
 		return h.open
 	case open && s.order.Outdated:
 		return h.close
@@ -210,10 +219,6 @@ func (h *Host) nextTask() task {
 	return next
 }
 
-func (h *Host) dirOf(a *arion.ReplicaAssignment) string {
-	return shard.DirOf(filepath.Join(h.o.Dir, shardsDir), a.TableID, a.Shard, a.ReplicaID, a.Group)
-}
-
 // openShard provides the replica's initial data, if it needs any, and opens it. A first opening that
 // has to replay archived changes can take long, and goes through aside.
 func (h *Host) openShard(s *slot) (p *shard.Shard, err error) {
@@ -243,7 +248,11 @@ func (h *Host) openShard(s *slot) (p *shard.Shard, err error) {
 // is kept in s.err for the next report, and converge retries after reopenDelay. h.mu must not be
 // held.
 func (h *Host) open(s *slot) {
-	p, err := h.openShard(s)
+	var p *shard.Shard
+	disk, err := h.place(s.assignment)
+	if err == nil {
+		p, err = h.openShard(s)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if s.err = err; err != nil {
@@ -254,6 +263,7 @@ func (h *Host) open(s *slot) {
 		return
 	}
 	s.replica = h.newReplicaLocked(s.id, p, h.dirOf(s.assignment))
+	s.replica.disk, s.replica.logDisk = disk, h.o.Disk
 	if t := h.tables[s.id.table]; t != nil {
 		s.replica.use(t)
 	}

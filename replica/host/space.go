@@ -59,18 +59,23 @@ func (h *Host) CompactionWaits(r *Replica) (requested bool, why error) {
 
 // tuning returns the engine settings of a table. From a full disk until its replicas are compacted they
 // are those of a bulk load, under which the engine starts no compaction by itself.
-func (h *Host) tuning(t *table.Table) setting.Tuning {
+func (h *Host) tuning(r *Replica, t *table.Table) setting.Tuning {
 	tuning := t.Settings.Tuning
-	if h.o.Disk.Full() || h.relieves(t) {
+	if r.disk.Full() || h.relieves(tableOnDisk{t.ID, r.disk}) {
 		tuning.Scenario = setting.ScenarioBulkLoad
 	}
 	return tuning
 }
 
+type tableOnDisk struct {
+	table int32
+	disk  *Disk
+}
+
 // relieves reports whether a replica of t is still to be compacted for a disk that was full.
-func (h *Host) relieves(t *table.Table) bool {
+func (h *Host) relieves(t tableOnDisk) bool {
 	due := h.reliefDue.Load()
-	return due != nil && (*due)[t.ID]
+	return due != nil && (*due)[t]
 }
 
 // compactor returns r.Compact, adapted to the free space.
@@ -82,7 +87,7 @@ func (h *Host) compactor(r *Replica) compactFunc {
 // need nothing. If a copy of the whole replica would not fit, it goes in small steps and beside no other
 // such compaction.
 func (h *Host) compactWithin(ctx context.Context, r *Replica, run compactFunc, o engine.CompactOptions) error {
-	_, available := h.o.Disk.Space()
+	_, available := r.disk.Space()
 	if o.Gradual = r.storedBytes() > available-h.o.Disk.LowWater(); o.Gradual {
 		select {
 		case h.tight <- struct{}{}:
@@ -93,8 +98,8 @@ func (h *Host) compactWithin(ctx context.Context, r *Replica, run compactFunc, o
 	}
 	err := run(ctx, o)
 	if errors.Is(err, engine.ErrNoSpace) {
-		h.o.Disk.Measure()
-		_, available = h.o.Disk.Space()
+		r.disk.Measure()
+		_, available = r.disk.Space()
 		return fmt.Errorf("%w: %d MB are free, and compactions leave %d MB of them alone", engine.ErrNoSpace, available>>20, h.o.Disk.Reserve()>>20)
 	}
 	return err
@@ -116,7 +121,7 @@ func (h *Host) relieve(now time.Time) {
 	if engines, ok := h.o.Engines.(engine.Reserver); ok {
 		engines.KeepFree(h.o.Disk.Reserve())
 	}
-	if h.o.Disk.Low() {
+	if h.o.Disk.Low() || slices.ContainsFunc(h.workingDisks(), func(d *Disk) bool { return !d.fits(0) }) {
 		select {
 		case h.diskLow <- struct{}{}:
 		default: // the trash is being emptied
@@ -138,10 +143,10 @@ func (h *Host) relieve(now time.Time) {
 // full, and again whenever it has been written to. Those come first, since their writes are deletes.
 func (h *Host) nextToRelieve(now time.Time) *Replica {
 	var written, others []*Replica
-	full, low := h.o.Disk.Full(), h.o.Disk.Low()
-	due := map[int32]bool{}
+	due := map[tableOnDisk]bool{}
 	h.Each(func(id, _ int32, r *Replica) {
 		t, f := r.Table(), &r.relief
+		full, low := r.disk.Full(), !r.disk.fits(0)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		switch applied := r.AppliedIndex(); {
@@ -156,7 +161,7 @@ func (h *Host) nextToRelieve(now time.Time) *Replica {
 			others = append(others, r)
 		}
 		if f.dueLocked() {
-			due[id] = true
+			due[tableOnDisk{id, r.disk}] = true
 		}
 	})
 	h.reliefDue.Store(&due)

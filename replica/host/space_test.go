@@ -58,11 +58,11 @@ func TestFullDiskHasEachReplicaCompactedOnceAndAfterWrites(t *testing.T) {
 	n.halt()
 	later := func() *Replica { return n.nextToRelieve(time.Now().Add(time.Hour)) }
 	require.Nil(t, later())
-	require.Equal(t, setting.ScenarioNormal, n.tuning(r.Table()).Scenario)
+	require.Equal(t, setting.ScenarioNormal, n.tuning(r, r.Table()).Scenario)
 
 	n.Disk().SetLowWater(alwaysFull)
 	n.Disk().Measure()
-	require.Equal(t, setting.ScenarioBulkLoad, n.tuning(r.Table()).Scenario, "the engine's own compactions need much room")
+	require.Equal(t, setting.ScenarioBulkLoad, n.tuning(r, r.Table()).Scenario, "the engine's own compactions need much room")
 	require.Nil(t, later(), "it is only noted")
 	for key := range byte(2) {
 		require.Same(t, r, later())
@@ -107,10 +107,10 @@ func TestEngineStaysPausedUntilTheReplicaIsCompacted(t *testing.T) {
 		n.Disk().SetLowWater(lowWater)
 		n.Disk().Measure()
 		n.nextToRelieve(time.Now())
-		require.Equal(t, setting.ScenarioBulkLoad, n.tuning(r.Table()).Scenario)
+		require.Equal(t, setting.ScenarioBulkLoad, n.tuning(r, r.Table()).Scenario)
 	}
 	require.Same(t, r, n.nextToRelieve(time.Now()))
 	n.compactForRelief(r)
 	require.Nil(t, n.nextToRelieve(time.Now()))
-	require.Equal(t, setting.ScenarioNormal, n.tuning(r.Table()).Scenario)
+	require.Equal(t, setting.ScenarioNormal, n.tuning(r, r.Table()).Scenario)
 }

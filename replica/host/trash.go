@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/replica/shard"
 )
 
-// trashDir, in the node's directory, holds the replicas that were given up.
+// trashDir, on each disk, holds the replicas that were given up.
 const trashDir = "trash"
 
 // discard closes a replica that the catalog has given up, and moves its data aside
@@ -60,7 +60,12 @@ func (h *Host) neededLocked(s *slot) bool {
 // toTrash moves the data of a closed replica aside. Its log stays until the trash is
 // emptied: if the process was killed, it is where the last records are.
 func (h *Host) toTrash(a *arion.ReplicaAssignment) error {
-	trash := filepath.Join(h.o.Dir, trashDir)
+	if d := h.diskOf(a); d != nil {
+		if err := h.check(d); err != nil {
+			return err
+		}
+	}
+	trash := filepath.Join(h.rootOf(a), trashDir)
 	if err := fsys.MkdirAll(trash, 0o755); err != nil {
 		return err
 	}
@@ -68,9 +73,12 @@ func (h *Host) toTrash(a *arion.ReplicaAssignment) error {
 	to := filepath.Join(trash, filepath.Base(from)+"."+strconv.FormatInt(time.Now().Unix(), 10))
 	err := fsys.Rename(from, to)
 	if errors.Is(err, os.ErrNotExist) {
-		return h.o.RemoveLog(a.Group, a.ReplicaID) // nothing is left that would tell of it later
+		err = h.o.RemoveLog(a.Group, a.ReplicaID) // nothing is left that would tell of it later
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return h.forgetPlace(a)
 }
 
 // EmptyTrash deletes all replicas in the trash now, and returns how many there were.
@@ -78,9 +86,18 @@ func (h *Host) EmptyTrash() (int, error) { return h.emptyTrash(func() bool { ret
 
 // emptyTrash deletes replicas from the trash, the oldest first, as long as needed says so.
 func (h *Host) emptyTrash(needed func() bool) (deleted int, err error) {
+	for _, d := range h.workingDisks() {
+		n, failed := h.emptyTrashOf(d.dir, needed)
+		deleted, err = deleted+n, errors.Join(err, failed)
+	}
+	return deleted, err
+}
+
+// emptyTrashOf is emptyTrash for the disk at root.
+func (h *Host) emptyTrashOf(root string, needed func() bool) (deleted int, err error) {
 	h.trashMu.Lock()
 	defer h.trashMu.Unlock()
-	for _, dir := range trashed(h.o.Dir) {
+	for _, dir := range trashed(root) {
 		if h.ctx.Err() != nil || !needed() {
 			break
 		}
@@ -103,7 +120,12 @@ func trashed(dir string) []string {
 }
 
 // TrashBytes is the size of the files in the trash.
-func (h *Host) TrashBytes() int64 { return DirBytes(filepath.Join(h.o.Dir, trashDir)) }
+func (h *Host) TrashBytes() (bytes int64) {
+	for _, d := range h.workingDisks() {
+		bytes += DirBytes(filepath.Join(d.dir, trashDir))
+	}
+	return bytes
+}
 
 // deleteReplica permanently deletes a replica. Its database goes first, since removing the raft log
 // is a write, and the disk may be full. The rest goes last, because it says which log is the replica's.

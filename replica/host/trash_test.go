@@ -52,6 +52,7 @@ func TestUnrecognisedDirectoriesAreNeverDiscarded(t *testing.T) {
 	require.NoError(t, os.Rename(h.dirOf(all["former"]), aside))
 	require.NoError(t, os.Truncate(filepath.Join(h.dirOf(all["parent"]), "replica.json"), 5))
 	clear(h.slots)
+	require.NoError(t, h.forgetUnrecognised())
 	require.NoError(t, h.find())
 	require.Len(t, h.slots, len(all)-2)
 	h.accept(&arion.SyncResponse{Unchanged: true, Gone: refs(all["former"], all["parent"])})

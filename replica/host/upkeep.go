@@ -62,11 +62,11 @@ func (h *Host) maintain(now time.Time) {
 
 // maintainReplica is the work that each replica does on its own files.
 func (h *Host) maintainReplica(r *Replica, t *table.Table, all *targets) {
-	if err := r.Tune(h.tuning(t)); err != nil {
+	if err := r.Tune(h.tuning(r, t)); err != nil {
 		h.log.WithError(err).WithField("shard", r.Name()).Warn("storage settings of the table are not in force")
 	}
 	if l := t.Settings.BulkLoad; l.ID != 0 {
-		all.loads = append(all.loads, bulkload.Target{Group: r.Group(), Replica: r.ReplicaID(), Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r})
+		all.loads = append(all.loads, bulkload.Target{Group: r.Group(), Replica: r.ReplicaID(), Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r, Disk: r.disk})
 	}
 	all.compactions = append(all.compactions, compact.Target{
 		ID: compact.ID{Table: r.id.table, Shard: r.id.shard}, Dir: r.dir, Schedule: compactionOf(r, &t.Settings), Compact: h.compactor(r),

@@ -3,7 +3,6 @@ package service
 import (
 	"cmp"
 	"context"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -18,7 +17,6 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/whereabouts"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/host"
 )
 
 // memberTimeout bounds a membership change: the meta leader asks again.
@@ -123,60 +121,6 @@ func (s *Service) negotiate(req *rpc.Request) {
 	req.Reply(&admin.NegotiationResponse{Status: admin.NegotiationStatus_SASL_AUTH_DISABLE, Msg: &base.Blob{}})
 }
 
-const megabyte = 1 << 20
-
-// diskTag names the only disk of a node in the admin tools.
-const diskTag = "data"
-
-// diskInfo presents the data directory as a single disk to Pegasus's admin tools. Each shard is
-// listed under its first partition.
-func (s *Service) diskInfo(req *rpc.Request) {
-	arg := admin.NewQueryDiskInfoRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
-	leaders, followers := map[int32][]*base.Gpid{}, map[int32][]*base.Gpid{}
-	s.o.Host.Each(func(table, index int32, r *host.Replica) {
-		if t := r.Table(); arg.AppName != "" && (t == nil || t.Name != arg.AppName) {
-			return
-		}
-		held := followers
-		if r.Leading() {
-			held = leaders
-		}
-		table = s.idFor(req, table)
-		held[table] = append(held[table], &base.Gpid{AppID: table, PartitionIndex: r.FirstPartition()})
-	})
-	if arg.AppName != "" && len(leaders)+len(followers) == 0 {
-		req.Reply(&admin.QueryDiskInfoResponse{Err: base.ErrorCodeOf(code.ObjectNotFound)})
-		return
-	}
-	capacity, available := s.o.Host.Disk().Space()
-	req.Reply(&admin.QueryDiskInfoResponse{
-		Err:             base.ErrorCodeOf(code.OK),
-		TotalCapacityMb: capacity / megabyte, TotalAvailableMb: available / megabyte,
-		DiskInfos: []*admin.DiskInfo{{
-			Tag: diskTag, FullDir: filepath.Clean(s.o.Host.Disk().Dir()),
-			DiskCapacityMb: capacity / megabyte, DiskAvailableMb: available / megabyte,
-			HoldingPrimaryReplicas: leaders, HoldingSecondaryReplicas: followers,
-		}},
-	})
-}
-
-// A node has one data directory; more disks are put under it by the volume
-// manager, so the two disk operations of the admin tools are refused.
-const oneDisk = "an Arion node has one data directory: grow the volume under it, or add a node"
-
-func (s *Service) diskMigrate(req *rpc.Request) {
-	hint := oneDisk
-	req.Reply(&admin.ReplicaDiskMigrateResponse{Err: base.ErrorCodeOf(code.InvalidParameters), Hint: &hint})
-}
-
-func (s *Service) addDisk(req *rpc.Request) {
-	hint := oneDisk
-	req.Reply(&admin.AddNewDiskResponse{Err: base.ErrorCodeOf(code.InvalidParameters), ErrHint: &hint})
-}
-
 // replicaInfo lists the local replicas in Pegasus's terms. The ballot is the raft term, and the
 // applied index stands in for all three decrees.
 func (s *Service) replicaInfo(req *rpc.Request) {
@@ -196,7 +140,7 @@ func (s *Service) replicaInfo(req *rpc.Request) {
 		}
 		resp.Replicas = append(resp.Replicas, &admin.ReplicaInfo{
 			Pid:    &base.Gpid{AppID: s.idFor(req, r.TableID), PartitionIndex: first},
-			Ballot: r.Term, Status: status, AppType: "pegasus", DiskTag: diskTag,
+			Ballot: r.Term, Status: status, AppType: "pegasus", DiskTag: s.o.Host.DiskTag(r),
 			LastCommittedDecree: r.AppliedIndex, LastPreparedDecree: r.AppliedIndex, LastDurableDecree: r.AppliedIndex,
 		})
 	}

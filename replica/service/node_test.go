@@ -147,11 +147,6 @@ func TestDroppedTableIsNotShown(t *testing.T) {
 
 func TestWhatPegasusHasAndArionHasNot(t *testing.T) {
 	s := serve(t, gatetest.Options{Follows: true})
-	added := ask(s, frame.RPCAddNewDisk, admin.NewAddNewDiskRequest(), admin.NewAddNewDiskResponse())
-	require.Equal(t, code.InvalidParameters, added.Err.Code())
-	require.Contains(t, added.GetErrHint(), "grow the volume")
-	moved := ask(s, frame.RPCReplicaDiskMigrate, admin.NewReplicaDiskMigrateRequest(), admin.NewReplicaDiskMigrateResponse())
-	require.Equal(t, code.InvalidParameters, moved.Err.Code())
 	kerberos := ask(s, frame.RPCNegotiation, admin.NewNegotiationRequest(), admin.NewNegotiationResponse())
 	require.Equal(t, admin.NegotiationStatus_SASL_AUTH_DISABLE, kerberos.Status, "the client goes on without it")
 }

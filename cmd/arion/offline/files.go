@@ -48,7 +48,12 @@ func (r *Report) replicaFiles(i shard.Inspection) {
 
 // node checks the files that belong to no replica.
 func (r *Report) node(n *Node) {
-	for _, dir := range durable.Glob(n.Dir, identity.ShardsDir+"/*") {
+	for _, d := range n.layout.Disks() {
+		if n.layout.Holds(d.Tag) {
+			r.check("disk "+d.Tag, n.layout.Present(d))
+		}
+	}
+	for _, dir := range n.glob(identity.ShardsDir + "/*") {
 		if shard.Nameless(dir) {
 			r.problem("%s holds a database and no replica.json", dir)
 		}

@@ -17,6 +17,7 @@ import (
 	"syscall"
 
 	"github.com/arionkv/arion/cmd/arion/dirlock"
+	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/raft/logread"
@@ -32,6 +33,7 @@ import (
 // Node is the directory of a stopped node.
 type Node struct {
 	Dir    string
+	layout *disks.Layout
 	locks  []*os.File
 	models map[int32]setting.Model // of the tables, by id
 }
@@ -45,7 +47,11 @@ func Open(dir string) (*Node, error) {
 		}
 		return nil, fmt.Errorf("%s is no data directory of a node: %w", dir, err)
 	}
-	n := &Node{Dir: dir}
+	layout, err := disks.Read(dir)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{Dir: dir, layout: layout}
 	// A node of a onebox is locked by the lock of the onebox. If dir is a symbolic link, the onebox
 	// may be above the link, where Join leads, or above its target, where the kernel does.
 	for _, path := range []string{filepath.Join(dir, dirlock.FileName), filepath.Join(dir, "..", dirlock.FileName), filepath.Clean(dir) + "/../" + dirlock.FileName} {
@@ -56,6 +62,17 @@ func Open(dir string) (*Node, error) {
 	}
 	n.learnModels()
 	return n, nil
+}
+
+// glob returns the paths on all disks of the node that match pattern, without the leftovers of moves.
+func (n *Node) glob(pattern string) (paths []string) {
+	for _, d := range n.layout.Disks() {
+		paths = append(paths, slices.DeleteFunc(durable.Glob(d.Dir, pattern), func(path string) bool {
+			p, _ := n.layout.Place(filepath.Base(filepath.Dir(path)))
+			return p.Leftover == d.Tag
+		})...)
+	}
+	return paths
 }
 
 // learnModels reads the tables' models, which are needed to decode keys, from the last state that
@@ -99,7 +116,7 @@ func (n *Node) Close() {
 // table_id.shard.
 func (n *Node) replicas(only string) ([]shard.Inspection, error) {
 	var found []shard.Inspection
-	for _, file := range durable.Glob(n.Dir, identity.ShardsDir+"/*/replica.json") {
+	for _, file := range n.glob(identity.ShardsDir + "/*/replica.json") {
 		i, err := shard.Inspect(filepath.Dir(file))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", filepath.Dir(file), err)
@@ -134,7 +151,7 @@ func (n *Node) groups(only string) ([]uint64, error) {
 // whose entries may still be in the log that all groups of the node share.
 func (n *Node) groupNames() map[uint64]string {
 	names := map[uint64]string{metaraft.ShardID: "meta"}
-	for _, file := range durable.Glob(n.Dir, "*/*/replica.json") {
+	for _, file := range n.glob("*/*/replica.json") {
 		if i, err := shard.Inspect(filepath.Dir(file)); err == nil {
 			names[uint64(i.Group)] = fmt.Sprintf("%d.%d", i.TableID, i.Shard)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/raft/logread"
 	"github.com/arionkv/arion/internal/raft/logtest"
@@ -86,7 +87,7 @@ func TestUnreadableDescriptionOfAReplicaFailsEveryCommand(t *testing.T) {
 	replica := filepath.Join(dir, "shards", "2.7.1-4000000000001007")
 	require.NoError(t, os.MkdirAll(replica, 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(replica, "replica.json"), []byte(`{"form`), 0o600))
-	n := &Node{Dir: dir}
+	n := &Node{Dir: dir, layout: disks.Single(dir)}
 	_, err := n.Verify("")
 	require.ErrorContains(t, err, replica)
 	require.ErrorContains(t, n.Records(Options{}), replica)

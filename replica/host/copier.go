@@ -1,0 +1,139 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// copyPiece is how much is copied between two looks at the rate and the free space.
+const copyPiece = 1 << 20
+
+// copier copies the directory of a replica to another disk, in two passes.
+type copier struct {
+	ctx      context.Context
+	from, to string
+	disk     *Disk
+	// copied has the files of the first pass, by relative path, as they were before it read them.
+	copied map[string]fs.FileInfo
+	buf    []byte
+}
+
+func newCopier(ctx context.Context, from, to string, disk *Disk) *copier {
+	return &copier{ctx: ctx, from: from, to: to, disk: disk, copied: map[string]fs.FileInfo{}, buf: make([]byte, copyPiece)}
+}
+
+// walk visits what belongs to the replica, leaving out its temporary files.
+func (c *copier) walk(visit func(name string, info fs.FileInfo, err error) error) error {
+	return fs.WalkDir(fsys.DirFS(c.from), ".", func(name string, e fs.DirEntry, err error) error {
+		if shard.Temporary(name) {
+			if e.IsDir() {
+				return fs.SkipDir
+			}
+			return nil
+		}
+		var info fs.FileInfo
+		if err == nil {
+			info, err = e.Info()
+		}
+		return visit(name, info, err)
+	})
+}
+
+// copyTables copies the engine's table files, which are the bulk and do not change once they are
+// complete. The replica may be running, so files may come and go. rate may be nil.
+func (c *copier) copyTables(rate *shard.Limiter) error {
+	return c.walk(func(name string, info fs.FileInfo, err error) error {
+		if ext := filepath.Ext(name); err == nil && (ext == ".sst" || ext == ".blob") {
+			if err = c.copyFile(name, rate); err == nil {
+				c.copied[name] = info
+			}
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		return err
+	})
+}
+
+// finish makes the copy equal to the directory of the replica, which is closed, and durable.
+func (c *copier) finish() error {
+	var dirs []string
+	err := c.walk(func(name string, info fs.FileInfo, err error) error {
+		old := c.copied[name]
+		delete(c.copied, name)
+		switch {
+		case err != nil:
+			return err
+		case info.IsDir():
+			dirs = append(dirs, filepath.Join(c.to, name))
+			return fsys.MkdirAll(filepath.Join(c.to, name), info.Mode().Perm())
+		case old != nil && old.Size() == info.Size() && old.ModTime().Equal(info.ModTime()):
+			return nil
+		}
+		return c.copyFile(name, nil)
+	})
+	for name := range c.copied { // compacted away meanwhile
+		err = errors.Join(err, fsys.Remove(filepath.Join(c.to, name)))
+	}
+	for _, dir := range dirs {
+		err = errors.Join(err, durable.SyncDir(dir))
+	}
+	return err
+}
+
+func (c *copier) copyFile(name string, rate *shard.Limiter) (err error) {
+	in, err := fsys.Open(filepath.Join(c.from, name))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, in.Close()) }()
+	path := filepath.Join(c.to, name)
+	if err := fsys.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	out, err := fsys.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.copyContent(store.SteadyFile(out), in, rate), out.Sync(), out.Close())
+}
+
+func (c *copier) copyContent(out io.Writer, in io.Reader, rate *shard.Limiter) error {
+	for {
+		n, err := in.Read(c.buf)
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case rate != nil && !rate.Wait(n, c.ctx.Done()), c.ctx.Err() != nil:
+			return c.ctx.Err()
+		case c.disk.Low():
+			return fmt.Errorf("%w: a move leaves twice replica.disk_low_water free", engine.ErrNoSpace)
+		}
+		if _, err := out.Write(c.buf[:n]); err != nil {
+			return err
+		}
+	}
+}
+
+// removeDurably deletes a directory tree, if it exists, so that no power failure brings it back.
+func removeDurably(dir string) error {
+	if err := fsys.RemoveAll(dir); err != nil {
+		return err
+	}
+	if err := durable.SyncDir(filepath.Dir(dir)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

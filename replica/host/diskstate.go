@@ -1,0 +1,94 @@
+package host
+
+import (
+	"fmt"
+
+	"github.com/arionkv/arion/internal/disks"
+	"github.com/arionkv/arion/ops"
+)
+
+// Tag is the name of the disk within its node.
+func (d *Disk) Tag() string { return d.tag }
+
+func (d *Disk) recorded() disks.Disk { return disks.Disk{Tag: d.tag, ID: d.id, Dir: d.dir} }
+
+// State is one of the states of ops.Disk.
+func (d *Disk) State() string {
+	switch {
+	case d.Failure() != nil:
+		return ops.DiskFailed
+	case d.removed.Load():
+		return ops.DiskRemoving
+	case d.Full():
+		return ops.DiskFull
+	}
+	return ops.DiskOK
+}
+
+// Failure returns why the disk cannot be used, or nil.
+func (d *Disk) Failure() error {
+	if err := d.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// setFailure takes the result of a check, and reports whether the disk has thus come back.
+func (d *Disk) setFailure(cause error) (back bool) {
+	if cause == nil {
+		if back = d.failure.Swap(nil) != nil; back {
+			d.log.Warn("disk works again")
+			d.Measure()
+		}
+		return back
+	}
+	if d.failure.Swap(new(fmt.Errorf("disk %s has failed: %w", d.tag, cause))) == nil && !d.removed.Load() {
+		d.log.WithError(cause).Error("disk has failed: its replicas stay closed until it returns or they are replaced")
+	}
+	d.Measure()
+	return false
+}
+
+func (d *Disk) takesReplicas() bool { return d.Failure() == nil && !d.removed.Load() }
+
+// fits reports whether the disk would not be Low with so many more bytes on it.
+func (d *Disk) fits(bytes int64) bool { return (d.available.Load()-bytes)/2 >= d.LowWater() }
+
+// freeShare is the part of the disk that would be free with so many bytes less on it.
+func (d *Disk) freeShare(bytes int64) float64 {
+	capacity, available := d.Space()
+	return float64(available+bytes) / float64(max(capacity, 1))
+}
+
+// sharesSpace reports whether two disks are directories of one file system.
+func (d *Disk) sharesSpace(other *Disk) bool {
+	a, b := d.device.Load(), other.device.Load()
+	return d == other || a != nil && b != nil && *a != nil && *a == *b
+}
+
+// Disk is the disk that the replica lies on.
+func (r *Replica) Disk() *Disk { return r.disk }
+
+// DiskFull reports whether the replica's disk, or that of the raft log, is so full that only deletes
+// are to be taken.
+func (r *Replica) DiskFull() bool { return r.disk.Full() || r.logDisk.Full() }
+
+// DiskExhausted reports whether even deletes are to be refused.
+func (r *Replica) DiskExhausted() bool { return r.disk.Exhausted() || r.logDisk.Exhausted() }
+
+// judgeReplicas has the replicas on a full disk leave the lead to others. If another disk has room,
+// they also stop rather than wait when they cannot write: that would hold up the replicas there,
+// with which they share raft's workers.
+func (h *Host) judgeReplicas() {
+	if len(h.Disks()) < 2 {
+		return
+	}
+	room := false
+	for _, d := range h.Disks() {
+		room = room || d.takesReplicas() && !d.Full()
+	}
+	for _, r := range h.serving.Load().replicas {
+		r.SetUnfit(r.disk.Full())
+		r.StopWithoutSpace(room)
+	}
+}
