@@ -62,15 +62,16 @@ type nodeView struct {
 	// Started is the Unix second at which its process began, and with it its counts of requests.
 	Started int64 `json:"started"`
 	loadView
-	Failed        *float64 `json:"failed_per_sec"`
-	ReadP99       *float64 `json:"read_p99_ms"`
-	WriteP99      *float64 `json:"write_p99_ms"`
-	CPU           *float64 `json:"cpus"`
-	MemoryBytes   *float64 `json:"memory_bytes"`
-	FreeBytes     int64    `json:"free_bytes"`
-	CapacityBytes int64    `json:"capacity_bytes"`
-	Leaders       int      `json:"leaders"`
-	Replicas      int      `json:"replicas"`
+	Failed        *float64   `json:"failed_per_sec"`
+	ReadP99       *float64   `json:"read_p99_ms"`
+	WriteP99      *float64   `json:"write_p99_ms"`
+	CPU           *float64   `json:"cpus"`
+	MemoryBytes   *float64   `json:"memory_bytes"`
+	FreeBytes     int64      `json:"free_bytes"`
+	CapacityBytes int64      `json:"capacity_bytes"`
+	Disks         []ops.Disk `json:"disks,omitempty"`
+	Leaders       int        `json:"leaders"`
+	Replicas      int        `json:"replicas"`
 }
 
 type tableView struct {
@@ -191,7 +192,7 @@ func nodeViews(before, now *ops.Cluster) []nodeView {
 			Address: n.Addr, State: n.State(), Error: textOf(n.Err), Version: n.Version,
 			Zone: now.Zones[n.Addr], Started: int64(n.Metrics.Sum("process_start_time_seconds")), loadView: viewOfLoad(l.Load),
 			Failed: known(l.Failed), ReadP99: known(1000 * l.ReadP99), WriteP99: known(1000 * l.WriteP99),
-			CPU: known(l.CPU), MemoryBytes: known(l.Memory), FreeBytes: n.Free, CapacityBytes: n.Capacity,
+			CPU: known(l.CPU), MemoryBytes: known(l.Memory), FreeBytes: n.Free, CapacityBytes: n.Capacity, Disks: n.Disks,
 			Leaders: ops.Leaders(n.Replicas), Replicas: len(n.Replicas),
 		})
 	}

@@ -82,6 +82,10 @@ function Finding({severity, subject, what, evidence, next}) {
 
 export const State = ({state}) => html`<span class=${'state ' + state}>${state}</span>`;
 
+// diskMeter shows one of the several disks of a node.
+const diskMeter = d => (d.state === 'failed' ? html`<span class="block" title=${d.trouble}>${d.tag}: failed</span>` :
+  html`<span class="block" title=${d.directory}><${Meter} used=${d.capacity_bytes - d.free_bytes} of=${d.capacity_bytes} text=${d.tag + ': ' + bytes(d.free_bytes) + ' free'} /></span>`);
+
 // Nodes lists those in trouble first.
 function Nodes({nodes, findings}) {
   const named = new Set(findings.filter(f => f.severity !== 'note').map(f => f.subject));
@@ -90,7 +94,7 @@ function Nodes({nodes, findings}) {
   return html`<${Grid} caption="Nodes" fixed search="address" rows=${rows} columns=${[
     {name: 'address', label: 'Node', width: '15%', show: n => html`<a href=${'#/node/' + encodeURIComponent(n.address)}>${n.address}</a><span class="quiet block">${[n.zone && 'zone ' + n.zone, n.version].filter(Boolean).join(' · ')}</span>`},
     {name: 'state', label: 'State', show: n => html`<span title=${n.error}><${State} state=${n.state} /></span>`},
-    {name: 'used', label: 'Disk', width: '11%', sort: n => n.used / n.capacity_bytes, show: n => (n.capacity_bytes ?
+    {name: 'used', label: 'Disk', width: '11%', sort: n => n.used / n.capacity_bytes, show: n => (n.disks?.length > 1 ? n.disks.map(diskMeter) : n.capacity_bytes ?
       html`<${Meter} used=${n.used} of=${n.capacity_bytes} text=${bytes(n.free_bytes) + ' free'} />` : '–')},
     {name: 'cpus', label: 'CPUs', number: true, show: n => (n.cpus === null ? '–' : n.cpus.toFixed(1))},
     {name: 'memory_bytes', label: 'Memory', number: true, show: n => bytes(n.memory_bytes)},

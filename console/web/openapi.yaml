@@ -287,6 +287,17 @@ paths:
                         memory_bytes: {type: [number, "null"]}
                         free_bytes: {type: integer}
                         capacity_bytes: {type: integer}
+                        disks:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              tag: {type: string}
+                              directory: {type: string}
+                              state: {type: string, description: "ok, full, failed or removing."}
+                              trouble: {type: string}
+                              capacity_bytes: {type: integer}
+                              free_bytes: {type: integer}
                         leaders: {type: integer}
                         replicas: {type: integer}
                   tables:

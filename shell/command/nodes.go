@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -23,7 +24,7 @@ import (
 //	active    it is in service
 
 func nodeVerbs() []verb {
-	return []verb{
+	return append([]verb{
 		{
 			use: "node list", short: "list the replica servers; -d with what they hold, their disk and latency",
 			example: "node list -d\nnodes -s unalive\nnode list -d --sort -leaders",
@@ -53,7 +54,7 @@ func nodeVerbs() []verb {
 			example: "node disk\nnode disk 127.0.0.1:34801 --bytes",
 			aliases: []string{"disk_capacity", "disk_replica"}, max: 1, flags: diskFlags, run: runDisks,
 		},
-	}
+	}, diskVerbs()...)
 }
 
 func nodesFlags(f *pflag.FlagSet) {
@@ -303,11 +304,11 @@ func runDisks(ctx context.Context, c *verbRun) error {
 		case asked[0].err != nil:
 			return asked[0].err
 		}
-		c.columns("node", "disk", "directory", "capacity", "free", "free_percent", "leaders", "followers")
+		c.columns("node", "disk", "directory", "capacity", "free", "free_percent", "leaders", "followers", "state")
 		for _, n := range asked {
 			for _, d := range n.disks {
 				percent := 100 * d.FreeMB / max(1, d.CapacityMB)
-				c.row(n.addr, d.Tag, d.Dir, render.Size(d.CapacityMB<<20), render.Size(d.FreeMB<<20), percent, d.Leaders, d.Followers)
+				c.row(n.addr, d.Tag, d.Dir, render.Size(d.CapacityMB<<20), render.Size(d.FreeMB<<20), percent, d.Leaders, d.Followers, cmp.Or(d.State, ops.DiskOK))
 			}
 		}
 		return c.done(render.Summary{})

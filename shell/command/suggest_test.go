@@ -24,5 +24,5 @@ func TestWordsOfOtherStoresLeadToVerbs(t *testing.T) {
 		require.True(t, v != nil || e.reason != "", "%s leads to %s", e.words, e.here)
 	}
 	require.Equal(t, "here it is import", suggestion([]string{"LOAD", "x.csv"}))
-	require.Contains(t, suggestion([]string{"add-disk"}), "one data directory")
+	require.Contains(t, suggestion([]string{"disk-balance"}), "by itself")
 }
