@@ -54,7 +54,7 @@ var actions = []action{
 	{"drift", 1, faultOn(aServer, param{"-0.02", "0.02"}), fault(driftClock)},
 	{"fill-disk", 2, faultOn(aReplica), fault(fillDisk)},
 	{"fail-disk", 2, faultOn(aServer), fault(failDisk)},
-	{"refuse-checkpoints", 4, faultOn(param{"all-replicas", "all-replicas", "two-replicas"}), fault(refuseCheckpoints)},
+	{"refuse-checkpoints", 2, faultOn(param{"all-replicas", "all-replicas", "two-replicas"}), fault(refuseCheckpoints)},
 
 	{"create", 4, []param{aTable, aModel, {"1", "2", "4"}, {"archived", "archived", "archived", "plain"}}, (*run).create},
 	{"drop", 2, []param{aTable}, onTable((*run).drop)},
@@ -62,6 +62,7 @@ var actions = []action{
 	{"rename", 2, []param{aTable, aTable}, onTable((*run).rename)},
 	{"double", 1, []param{aTable}, onTable((*run).double)},
 	{"split", 6, []param{aTable, aNumber}, onTable((*run).split)},
+	{"stuck-split", 4, []param{aTable, aNumber, {"8s", "25s", "80s"}}, onTable((*run).stuckSplit)},
 	{"wipe", 4, []param{aTable}, onTable((*run).wipe)},
 	{"index", 2, []param{aTable}, onTable((*run).index)},
 	{"open-to-redis", 3, []param{aTable}, onTable((*run).openToRedis)},

@@ -48,22 +48,29 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 	if t.model == records {
 		probe.Go(func() { t.probe(probe.ctx, info, s.Addr(l.Server)) })
 	}
-	var end func()
-	way := pick(r.random, []string{"cut off", "hears late", "hears late", "loses answers"})
-	r.note("  leader %s of shard %d: %s", l.Server, l.Shard, way)
+	cut, late := memnet.Link{Cut: true}, memnet.Link{Delay: 300 * time.Millisecond}
+	way := pick(r.random, []string{"is deaf", "is mute", "hands over", "loses answers"})
+	r.note("  leader %s of shard %d %s", l.Server, l.Shard, way)
 	switch way {
-	case "cut off":
-		end = s.setLinks(leader, peers, true, memnet.Link{Cut: true})
-	case "hears late": // of its successor, and of acknowledgements
-		end = s.setLinks(peers, leader, false, memnet.Link{Delay: 300 * time.Millisecond})
+	case "is deaf": // its entries commit without it
+		defer s.setLinks(peers, leader, false, cut)()
+	case "is mute": // late acknowledgements keep it in office while another is elected
+		defer s.setLinks(peers, leader, false, late)()
+		r.sleep(stormRound / 3)
+		defer s.setLinks(leader, peers, false, cut)()
+	case "hands over": // and hears late of its successor
+		defer s.setLinks(peers, leader, false, late)()
 		r.note("  transfer: %v", view.Transfer(r.ctx, l, pick(r.random, l.Others)))
 	default:
-		end = s.setLinks(leader, clients, false, memnet.Link{Delay: 100 * time.Millisecond})
-		r.sleep(stormRound / 5)
-		r.world.Net.Reset(leader[0], s.clientHost)
+		defer s.setLinks(leader, clients, false, late)()
+		for range 5 {
+			r.sleep(stormRound / 8)
+			r.world.Net.Reset(leader[0], s.clientHost)
+		}
+		return
 	}
+	t.pace.hurry(stormRound)
 	r.sleep(stormRound)
-	end()
 }
 
 // probe reads from one server whatever happens, as a client would that never hears of another

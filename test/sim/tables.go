@@ -161,6 +161,18 @@ func (r *run) split(t *table, a args) error {
 	return nil
 }
 
+// stuckSplit splits a shard while no replica can make a checkpoint, and waits until the shard has
+// given up its slots. The next steps meet a table of which nobody serves a part.
+func (r *run) stuckSplit(t *table, a args) error {
+	const cutTime = 4 * time.Second
+	return inOrder(
+		func() error { return fault(refuseCheckpoints)(r, args{t.site.name, "all-replicas", "0s", a[2]}) },
+		func() error { return r.wait(args{"1s"}) },
+		func() error { return r.split(t, a) },
+		func() error { return r.wait(args{cutTime.String()}) },
+	)
+}
+
 // wipe is not repeated after a failure: the history shows whether it did what it said.
 func (r *run) wipe(t *table, _ args) error {
 	if t.model == ordered {
