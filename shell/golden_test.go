@@ -103,6 +103,9 @@ func (g *golden) run(t *testing.T, d *datadriven.TestData) string {
 		source.DropTable("gone")
 		g.source = source.Metas()[0]
 		return ""
+	case "ordered": // creates a table that takes writes
+		g.cluster.OrderedSteps(d.CmdArgs[0].Key)
+		return ""
 	case "notes":
 		g.notes(t, d)
 		return ""

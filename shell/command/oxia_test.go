@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/arionkv/arion/idl/oxia"
+	"github.com/arionkv/arion/kv"
 )
 
 func TestForeignFileIsNoCursor(t *testing.T) {
@@ -64,7 +65,11 @@ func TestOxiaCopyFromTheShell(t *testing.T) {
 
 	require.EqualValues(t, 1, s.object(line + " --table o --cursor_file c")["copied"])
 	require.EqualValues(t, 0, s.object(line + " --table o --cursor_file c")["copied"])
-	require.Len(t, table.Sent(), 1)
+	var acts []kv.Act
+	for _, step := range table.Sent() {
+		acts = append(acts, step.Act)
+	}
+	require.Equal(t, []kv.Act{kv.ActSkipVersions, kv.ActPut, kv.ActSkipVersions}, acts, "the second run writes no record")
 
 	s.ok("create natural -p 1 --model ordered --envs storage.key_order=natural")
 	require.Contains(t, s.ends(ExitFailed, line+" --table natural"), "hierarchical order")

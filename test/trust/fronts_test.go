@@ -32,7 +32,7 @@ var frontCalls = map[auth.Need]map[string]string{
 	onTable(auth.Write):                          {"Oxia": "CloseSession CreateSession Write WriteStream", "Aerospike": "delete put", "Aerospike info": "truncate truncate-namespace"},
 	onTable(auth.Read | auth.Write):              {"Aerospike": "background function operate"},
 	onTable(auth.Metadata):                       {"Aerospike info": "config-set set-config sindex-create sindex-delete"},
-	{Scope: auth.OnCluster, Want: auth.Grant}:    {"Aerospike": "admin"},
+	{Scope: auth.OnCluster, Want: auth.Grant}:    {"Aerospike": "admin", "Aerospike info": "arion-rules"},
 	{Scope: auth.OnCluster, Want: auth.Metadata}: {"Aerospike info": "udf-put udf-remove"},
 	{Scope: auth.ForNodes}:                       {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-replicas arion-truncate"},
 	{Scope: auth.ForAll}:                         {"Aerospike info": "build status"},

@@ -76,7 +76,7 @@ func TestLogin(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrDenied)
 	}
 	_, err := client.Open(t.Context(), s.Metas(), client.WithPassword("ada", "secret"))
-	require.ErrorContains(t, err, "read by anybody")
+	require.ErrorContains(t, err, "over TLS only")
 }
 
 // TestPlainLogin: what everybody on the way has read proves nothing.
