@@ -110,8 +110,8 @@ type Replica struct {
 	ReadConsistency string `mapstructure:"read_consistency"` // lease or read_index
 	DiskLowWater    Size   `mapstructure:"disk_low_water"`   // writes are refused while less disk is free
 
-	DataDirs []string `mapstructure:"data_dirs"` // directories for replicas, one for each disk; empty = Node.Dir holds them
-	LogDir   string   `mapstructure:"log_dir"`   // directory for the raft log; empty = Node.Dir
+	DataDirs Paths  `mapstructure:"data_dirs"` // directories for replicas, one for each disk; empty = Node.Dir holds them
+	LogDir   string `mapstructure:"log_dir"`   // directory for the raft log; empty = Node.Dir
 
 	CompactionRate Size `mapstructure:"compaction_rate"` // bytes per second that all compactions may write; 0 = follows the load
 

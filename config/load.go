@@ -56,9 +56,6 @@ func LoadFor(r Resources, path string, overrides map[string]any) (*Config, error
 	if err := v.UnmarshalExact(c, viper.DecodeHook(decodeHook())); err != nil {
 		return nil, fmt.Errorf("config %s: %w", cmp.Or(path, "(no file)"), mistyped(err, path, overrides))
 	}
-	if len(c.Replica.DataDirs) == 0 {
-		c.Replica.DataDirs = nil // as in Default, however it was written
-	}
 	c.DivideMemory()
 	c.fit(r, func(key string) bool {
 		_, overridden := overrides[key]
@@ -110,6 +107,8 @@ func plain(value any) any {
 		return v.String()
 	case Size:
 		return v.String()
+	case Paths:
+		return v.List()
 	}
 	return value
 }
@@ -120,6 +119,7 @@ func plain(value any) any {
 func decodeHook() mapstructure.DecodeHookFunc {
 	return mapstructure.ComposeDecodeHookFunc(
 		requireUnit,
+		decodePaths,
 		mapstructure.StringToTimeDurationHookFunc(),
 		mapstructure.TextUnmarshallerHookFunc(),
 		mapstructure.StringToSliceHookFunc(","),

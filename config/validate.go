@@ -146,7 +146,7 @@ func (c *Config) validateReplica(p *Problems) {
 	p.check(c.Replica.CompactionRate == 0 || c.Replica.CompactionRate >= MB, "replica.compaction_rate",
 		"%s is neither 0 nor at least 1MB", c.Replica.CompactionRate)
 	seen := map[string]bool{}
-	for _, dir := range c.Replica.DataDirs {
+	for _, dir := range c.Replica.DataDirs.List() {
 		p.check(dir != "", "replica.data_dirs", "has an empty entry")
 		p.check(dir == "" || !seen[filepath.Clean(dir)], "replica.data_dirs", "names %s twice", dir)
 		seen[filepath.Clean(dir)] = true

@@ -138,6 +138,17 @@ func TestDataDirectoriesAreDistinct(t *testing.T) {
 			continue
 		}
 		require.NoError(t, err)
-		require.Equal(t, []string{"/a", "/b"}, c.Replica.DataDirs)
+		require.Equal(t, []string{"/a", "/b"}, c.Replica.DataDirs.List())
+	}
+}
+
+func TestDataDirectoriesAsAFileListsThem(t *testing.T) {
+	c, err := Load("", map[string]any{"replica.data_dirs": []any{"/a,b", "/c"}})
+	require.NoError(t, err)
+	require.Equal(t, []string{"/a,b", "/c"}, c.Replica.DataDirs.List())
+	require.Empty(t, Default().Replica.DataDirs.List())
+	for _, wrong := range []any{7, []any{"/a", 7}} {
+		_, err = Load("", map[string]any{"replica.data_dirs": wrong})
+		require.ErrorContains(t, err, "a list of texts")
 	}
 }

@@ -133,10 +133,11 @@ func (b *box) config(n node) *config.Config {
 	c := *b.shared
 	c.Node.Dir = filepath.Join(b.options.Dir, n.name)
 	c.Node.Name = n.name
-	c.Replica.DataDirs = nil
-	for _, dir := range b.shared.Replica.DataDirs { // each server has its own directory on every disk
-		c.Replica.DataDirs = append(c.Replica.DataDirs, filepath.Join(dir, n.name))
+	dirs := c.Replica.DataDirs.List()
+	for i, dir := range dirs { // each server has its own directory on every disk
+		dirs[i] = filepath.Join(dir, n.name)
 	}
+	c.Replica.DataDirs = config.PathsOf(dirs...)
 	if c.Replica.LogDir != "" {
 		c.Replica.LogDir = filepath.Join(c.Replica.LogDir, n.name)
 	}

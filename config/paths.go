@@ -1,0 +1,60 @@
+package config
+
+import (
+	"errors"
+	"reflect"
+	"strings"
+)
+
+// Paths is a list of paths. Unlike a slice it is comparable, and so is a section that holds it. The
+// zero value is the empty list.
+type Paths struct {
+	joined string // each path is followed by pathEnd
+}
+
+// pathEnd is the one byte that no path has.
+const pathEnd = "\x00"
+
+// PathsOf makes a list.
+func PathsOf(paths ...string) Paths {
+	if len(paths) == 0 {
+		return Paths{}
+	}
+	return Paths{strings.Join(paths, pathEnd) + pathEnd}
+}
+
+// List returns the paths in a new slice.
+func (p Paths) List() []string {
+	list := strings.Split(p.joined, pathEnd)
+	return list[:len(list)-1]
+}
+
+var errNoPaths = errors.New("takes a list of texts")
+
+// decodePaths makes Paths of a list, or of a text with commas as the environment gives it.
+func decodePaths(_, to reflect.Type, data any) (any, error) {
+	if to != reflect.TypeFor[Paths]() {
+		return data, nil
+	}
+	switch v := data.(type) {
+	case Paths:
+		return v, nil
+	case []string:
+		return PathsOf(v...), nil
+	case string:
+		if v == "" {
+			return Paths{}, nil
+		}
+		return PathsOf(strings.Split(v, ",")...), nil
+	case []any:
+		list := make([]string, len(v))
+		for i, entry := range v {
+			var isText bool
+			if list[i], isText = entry.(string); !isText {
+				return nil, errNoPaths
+			}
+		}
+		return PathsOf(list...), nil
+	}
+	return nil, errNoPaths
+}
