@@ -17,7 +17,7 @@ func (s *Server) openDisks(id identity.Identity) (*disks.Layout, error) {
 	if err := disks.PlaceLog(s.cfg.Node.Dir, s.cfg.Replica.LogDir, len(id.Lives) > 0); err != nil {
 		return nil, err
 	}
-	return disks.Open(s.cfg.Node.Dir, id.NodeID, s.cfg.Replica.DataDirs)
+	return disks.Open(s.cfg.Node.Dir, id.NodeID, s.cfg.Replica.DataDirs.List())
 }
 
 func (s *Server) addDiskCommands(r *remotecmd.Registry) {

@@ -60,7 +60,7 @@ func simulated(t *testing.T, w *cluster.World, replicas int) (_ *rig, dirs [2]st
 	c.Stop(server)
 	for i, tag := range []string{"a", "b"} {
 		dirs[i], disks[i] = c.AddDisk(server, tag)
-		c.Config(server).Replica.DataDirs = append(c.Config(server).Replica.DataDirs, tag+":"+dirs[i])
+		c.Config(server).Replica.DataDirs = config.PathsOf(append(c.Config(server).Replica.DataDirs.List(), tag+":"+dirs[i])...)
 	}
 	c.Restart(server)
 	c.WaitReady()

@@ -42,7 +42,7 @@ func TestRealVolumes(t *testing.T) {
 	a, b, log := volume(t, "a"), volume(t, "b"), volume(t, "log")
 	r := newRig(t, cluster.Start(t, cluster.Options{Replicas: 1, Log: quiet(), Change: func(name string, cfg *config.Config) {
 		if name == server {
-			cfg.Replica.DataDirs, cfg.Replica.LogDir, cfg.Replica.DiskLowWater = []string{a}, log, 8*config.MB
+			cfg.Replica.DataDirs, cfg.Replica.LogDir, cfg.Replica.DiskLowWater = config.PathsOf(a), log, 8*config.MB
 		}
 	}}))
 	r.write(100, 20<<10)
