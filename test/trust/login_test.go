@@ -76,11 +76,7 @@ func TestLogin(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrDenied)
 	}
 	_, err := client.Open(t.Context(), s.Metas(), client.WithPassword("ada", "secret"))
-<<<<<<< HEAD
-	require.ErrorContains(t, err, "over TLS only")
-=======
 	require.ErrorIs(t, err, client.ErrNeedsTLS)
->>>>>>> 5b81d6bb (replica: take the data directories as config.Paths)
 }
 
 // TestPlainLogin: what everybody on the way has read proves nothing.
