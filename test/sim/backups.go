@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/arionkv/arion/test/memnet"
 )
 
 // archiveLag is how far an archive may be behind while all is well. docs/backup.md promises five
@@ -16,6 +18,11 @@ func (r *run) backup(t *table, a args) error {
 	if a[1] == "with-all" {
 		saved, which = r.at(t.site), "all"
 	}
+	// Copying takes no time here, so without a slow link all shards would be saved at one instant.
+	links := strike{site: t.site, run: r}
+	late := t.site.hosts([]string{pick(r.random, t.site.Replicas())})
+	defer links.setLinks(t.site.hosts(t.site.MetaNames()), late, false, memnet.Link{Delay: 150 * time.Millisecond})()
+	t.pace.hurry(faultRush)
 	began := time.Now()
 	if err := r.must(t.site, "backup create %s --to %s --wait", which, t.site.backups()); err != nil {
 		return err

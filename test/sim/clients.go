@@ -116,12 +116,15 @@ func (c *caller) next() linear.Input {
 	case linear.CheckAndSet:
 		in.Value, in.Expect = c.history.newValue(), c.seen[in.Hash][in.Cell]
 	case linear.Incr:
-		in.Cell, in.By = linear.Counter, 1+c.random.Int64N(9)
+		in.Cell, in.By = linear.Counter, c.amount()
 	case linear.MultiPut:
 		in.Row[in.Cell], in.Row[(in.Cell+1)%linear.Counter] = c.history.newValue(), c.history.newValue()
 	}
 	return in
 }
+
+// amount draws from so many that increments with unknown outcomes cannot explain a wrong sum.
+func (c *caller) amount() int64 { return 1 + c.random.Int64N(1e9) }
 
 // call makes a call and records it. It is not interrupted when the client is told to stop, since
 // every unknown outcome weakens the history.

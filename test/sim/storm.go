@@ -43,10 +43,10 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 	s := strike{site: t.site, run: r, victims: []string{l.Server}}
 	leader, peers, clients := s.hosts(s.victims), s.hosts(s.Replicas()), []*memnet.Host{s.clientHost}
 	t.pace.hurry(stormRound)
-	probe := newCrew(r.ctx)
-	defer probe.stop()
+	extra := newCrew(r.ctx)
+	defer extra.stop()
 	if t.model == records {
-		probe.Go(func() { t.probe(probe.ctx, info, s.Addr(l.Server)) })
+		extra.Go(func() { t.probe(extra.ctx, info, s.Addr(l.Server)) })
 	}
 	cut, late := memnet.Link{Cut: true}, memnet.Link{Delay: 300 * time.Millisecond}
 	way := pick(r.random, []string{"is deaf", "is mute", "hands over", "loses answers"})
@@ -54,6 +54,7 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 	switch way {
 	case "is deaf": // its entries commit without it
 		defer s.setLinks(peers, leader, false, cut)()
+		r.volley(t, extra)
 	case "is mute": // late acknowledgements keep it in office while another is elected
 		defer s.setLinks(peers, leader, false, late)()
 		r.sleep(stormRound / 3)
@@ -63,14 +64,28 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 		r.note("  transfer: %v", view.Transfer(r.ctx, l, pick(r.random, l.Others)))
 	default:
 		defer s.setLinks(leader, clients, false, late)()
-		for range 5 {
-			r.sleep(stormRound / 8)
-			r.world.Net.Reset(leader[0], s.clientHost)
-		}
+		r.volley(t, extra)
+		r.sleep(late.Delay / 2)
+		r.world.Net.Reset(leader[0], s.clientHost)
 		return
 	}
 	t.pace.hurry(stormRound)
 	r.sleep(stormRound)
+}
+
+// volley begins an increment of several keys at once. Nothing shows better that a call was applied twice.
+func (r *run) volley(t *table, calls *crew) {
+	if t.model == ordered {
+		return
+	}
+	for _, i := range r.random.Perm(len(busyKeys))[:3] {
+		c := t.operatorCaller()
+		c.random = r.newRandom()
+		calls.Go(func() {
+			defer c.door.close()
+			_ = c.call(linear.Input{Kind: linear.Incr, Hash: busyKeys[i], Cell: linear.Counter, By: c.amount()}) // the history has the outcome
+		})
+	}
 }
 
 // probe reads from one server whatever happens, as a client would that never hears of another
