@@ -284,7 +284,7 @@ func TestEnvs(t *testing.T) {
 	withCluster(t, 1, 1, func(t *testing.T, c *cluster) {
 		c.leader()
 		_, id := c.create(0, "t", 2, 1, true)
-		clear, none := "manual_compact", ""
+		prefix, none := "manual_compact", ""
 		for _, step := range []struct {
 			q         admin.ConfigurationUpdateAppEnvRequest
 			err, hint string
@@ -297,7 +297,7 @@ func TestEnvs(t *testing.T) {
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 0}, "ERR_INVALID_PARAMETERS", "unknown operation"},
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 2, Keys: []string{"default_ttl"}}, "ERR_OK", "deleted keys:\n    default_ttl"},
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 2, Keys: []string{"default_ttl"}}, "ERR_OK", "no key needs to be deleted"},
-			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 3, ClearPrefix: &clear}, "ERR_OK", "no key needs to be deleted"},
+			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 3, ClearPrefix: &prefix}, "ERR_OK", "no key needs to be deleted"},
 			{admin.ConfigurationUpdateAppEnvRequest{AppName: "t", Op: 3}, "ERR_INVALID_PARAMETERS", "no prefix given"},
 		} {
 			r := admin.NewConfigurationUpdateAppEnvResponse()
@@ -500,7 +500,7 @@ func TestLeaderClosedInCreate(t *testing.T) {
 		require.Eventually(t, func() bool { return c.query(other, "t").Err.Errno == "ERR_BUSY_CREATING" }, patience, 10*time.Millisecond)
 		require.NoError(t, c.metas[at].Close(context.Background()))
 		c.metas[at] = nil
-		<-answered // whatever it says: the outcome is in the catalog
+		_ = <-answered // whatever it says: the outcome is in the catalog
 		for _, n := range c.nodes {
 			n.set(func() { n.mute = false })
 		}

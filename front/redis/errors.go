@@ -78,7 +78,8 @@ func (s *session) errorText(err error) string {
 		}
 		return fmt.Sprintf("ERR no table has the setting %s=%s", setting.RedisDatabase, s.database)
 	}
-	switch kv.Class(err) { //nolint:errorlint // Class returns the sentinel
+	//nolint:errorlint // Class returns the sentinel
+	switch kv.Class(err) {
 	case kv.ErrTimeout:
 		return errUnknown + ": " + err.Error()
 	case kv.ErrForbidden:

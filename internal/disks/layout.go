@@ -136,7 +136,7 @@ func (l *Layout) edit(change func(*record) error) error {
 	if err := change(r); err != nil {
 		return err
 	}
-	if len(r.Disks) > 1 && !(slices.Equal(r.Disks, old.Disks) && maps.Equal(r.Replicas, old.Replicas)) {
+	if len(r.Disks) > 1 && (!slices.Equal(r.Disks, old.Disks) || !maps.Equal(r.Replicas, old.Replicas)) {
 		if len(old.Disks) == 1 {
 			if err := identity.RequireDisks(l.home); err != nil {
 				return err

@@ -37,7 +37,7 @@ func TestTokensOfOxiasClients(t *testing.T) {
 		for _, server := range s.Replicas() {
 			cc, err := grpc.NewClient("passthrough:///"+s.Addr(server), grpc.WithContextDialer(s.Dial), grpc.WithTransportCredentials(credentials.NewTLS(encrypted)))
 			require.NoError(t, err)
-			defer cc.Close()
+			defer func() { _ = cc.Close() }()
 			k := oxia.NewOxiaClientClient(cc)
 			shards := func(header string) (*oxia.ShardAssignments, error) {
 				a, err := k.GetShardAssignments(as(t, header), &oxia.ShardAssignmentsRequest{})

@@ -142,7 +142,7 @@ func (c *churn) order() {
 // check accepts the latest value, or none if that has expired.
 func (c *churn) check(k, got []byte, found bool) {
 	want, there := c.want[string(k)]
-	if found && !(there && bytes.Equal(got, want)) || !found && there && !engine.FilterDrop(k, want, c.clock) {
+	if found && (!there || !bytes.Equal(got, want)) || !found && there && !engine.FilterDrop(k, want, c.clock) {
 		require.FailNow(c.t, "wrong value", "key %x is %x (%v), want %x (%v)", k, got, found, want, there)
 	}
 }
