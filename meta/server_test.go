@@ -500,7 +500,7 @@ func TestLeaderClosedInCreate(t *testing.T) {
 		require.Eventually(t, func() bool { return c.query(other, "t").Err.Errno == "ERR_BUSY_CREATING" }, patience, 10*time.Millisecond)
 		require.NoError(t, c.metas[at].Close(context.Background()))
 		c.metas[at] = nil
-		_ = <-answered // whatever it says: the outcome is in the catalog
+		t.Log(<-answered) // whatever it says: the outcome is in the catalog
 		for _, n := range c.nodes {
 			n.set(func() { n.mute = false })
 		}
