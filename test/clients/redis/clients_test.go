@@ -38,10 +38,7 @@ func TestGoRedis(t *testing.T) {
 
 		_, err := c.TxPipelined(ctx, func(p goredis.Pipeliner) error { return errors.Join(p.Incr(ctx, "a").Err(), p.Incr(ctx, "b").Err()) })
 		require.ErrorContains(t, err, "redis.transactions=key_by_key")
-		var keys []string
-		for it := c.Scan(ctx, 0, "*", 1).Iterator(); it.Next(ctx); {
-			keys = append(keys, it.Val())
-		}
+		keys := slices.Collect(c.Scan(ctx, 0, "*", 1).Iterator().Vals(ctx))
 		require.ElementsMatch(t, []string{"lock", "user"}, keys)
 		require.EqualValues(t, 2, c.Command(ctx).Val()["get"].Arity)
 	}
