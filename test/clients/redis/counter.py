@@ -3,10 +3,9 @@
 import asyncio
 import sys
 
-import redis
-import redis.asyncio
-
 import cluster
+import redis  # type: ignore[import-not-found, import-untyped, unused-ignore]
+import redis.asyncio  # type: ignore[import-not-found, import-untyped, unused-ignore]
 
 
 def code(error: redis.ResponseError) -> str:

@@ -3,6 +3,7 @@
 import asyncio
 import unittest
 
+import cluster
 import django
 import redis
 import redis.asyncio
@@ -11,8 +12,6 @@ from django.core.cache import cache
 from django.http import HttpRequest, HttpResponse
 from django.test import Client
 from django.urls import path
-
-import cluster
 
 
 def visit(request: HttpRequest) -> HttpResponse:
