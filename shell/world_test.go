@@ -90,6 +90,9 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"replica.duplications": `[{"table":"temp","shard":0,"id":7,"to":"10.0.1.1:34601","as":"temp","state":"follows","until_ms":1797500000250,"behind_ms":300,"drained":true,"slots":{"from":0,"to":65536}}]`,
 		"replica.slow-log":     `[{"unix_ms":1797500000250,"shard":"1.0","partition":6,"request":"put","hash_key":"user1","took_ms":640.5,"stages":"queue 1.2, raft 630, apply 9.3","client":"127.0.0.1:5000"}]`,
 		"server-info":          "Arion replica 0.1.0 (unknown), go1.26.8, started at 2026-11-21 16:35:01",
+		"replica.add-disk":     "ssd2",
+		"replica.remove-disk":  "0",
+		"replica.move-to-disk": "0",
 		"server-stat":          "replicas: 8, leaders: 3, disk: 60000 of 258019 MB free",
 		"setting":              "copies  16  replicas copied at once in the whole cluster",
 	}

@@ -109,7 +109,7 @@ func (c client) assignments(name string) grpc.ServerStreamingClient[wire.ShardAs
 func TestAssignmentsFollowTheMetas(t *testing.T) {
 	t.Parallel()
 	n := serve(t, gatetest.Options{Shards: 4, Follows: true})
-	require.ErrorContains(t, errorOf(n.dial("root").assignments("").Recv()), "table create default")
+	require.ErrorContains(t, errorOf(n.dial("root").assignments("").Recv()), "no ordered table default")
 	streams := map[int]grpc.ServerStreamingClient[wire.ShardAssignments]{
 		4: n.dial("bob").assignments("t"), 1: n.dial("bob", grpc.WithUserAgent("grpc-python/1")).assignments("t"),
 	}
