@@ -29,9 +29,10 @@ build() {
 }
 
 # conda-forge's archives need a newer C++ library than the system may have, so its own comes first.
+# Without --no-relax, GNU ld 2.40 misdirects calls within those archives, and the program crashes.
 libraries() {
   echo "-L$1/lib -Wl,-rpath,$1/lib"
-  [[ $2 == shared ]] || echo "-Wl,--push-state,--no-as-needed $1/lib/libstdc++.so.6 -Wl,--pop-state"
+  [[ $2 == shared ]] || echo "-Wl,--no-relax -Wl,--push-state,--no-as-needed $1/lib/libstdc++.so.6 -Wl,--pop-state"
 }
 
 build system ""

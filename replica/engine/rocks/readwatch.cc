@@ -9,9 +9,25 @@
 // detects. TestDamageIsRightOrLoud shows that the two suffice.
 #include "readwatch.h"
 
+#include <rocksdb/io_status.h>
+
 #include "library.h"
 
+using rocksdb::IOStatus;
 using rocksdb::Status;
+
+// IOStatus BlockFetcher::ReadBlockContents() reads every block, checks it and decompresses it.
+#define READ_BLOCK "_ZN7rocksdb12BlockFetcher17ReadBlockContentsEv"
+// NewErrorInternalIterator<Slice>(const Status&, Arena*) stands in for a table that does not open.
+#define ERROR_ITERATOR \
+  "_ZN7rocksdb24NewErrorInternalIteratorINS_5SliceEEEPNS_20InternalIteratorBaseIT_EERKNS_6StatusEPNS_5ArenaE"
+
+#ifdef ARION_STATIC
+IOStatus RealReadBlock(void* fetcher) asm("__real_" READ_BLOCK);
+IOStatus WatchedReadBlock(void* fetcher) asm("__wrap_" READ_BLOCK);
+void* RealErrorIterator(const Status& s, void* arena) asm("__real_" ERROR_ITERATOR);
+void* WatchedErrorIterator(const Status& s, void* arena) asm("__wrap_" ERROR_ITERATOR);
+#endif
 
 #if ARION_ROCKSDB_FROM(8, 7)
 
@@ -19,15 +35,18 @@ arion::ReadWatch::ReadWatch(Status*) {}
 arion::ReadWatch::~ReadWatch() {}
 bool arion::ReadWatch::Works() { return true; }
 
+#ifdef ARION_STATIC
+// The linker's flags cannot depend on the version, so the two functions are wrapped here too.
+IOStatus WatchedReadBlock(void* fetcher) { return RealReadBlock(fetcher); }
+void* WatchedErrorIterator(const Status& s, void* arena) { return RealErrorIterator(s, arena); }
+#endif
+
 #else
 
 #include <dlfcn.h>
 #include <rocksdb/env.h>
-#include <rocksdb/io_status.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/sst_file_writer.h>
-
-using rocksdb::IOStatus;
 
 namespace {
 
@@ -63,18 +82,7 @@ bool arion::ReadWatch::Works() {
   return failed.IsCorruption();
 }
 
-// IOStatus BlockFetcher::ReadBlockContents() reads every block, checks it and decompresses it.
-#define READ_BLOCK "_ZN7rocksdb12BlockFetcher17ReadBlockContentsEv"
-// NewErrorInternalIterator<Slice>(const Status&, Arena*) stands in for a table that does not open.
-#define ERROR_ITERATOR \
-  "_ZN7rocksdb24NewErrorInternalIteratorINS_5SliceEEEPNS_20InternalIteratorBaseIT_EERKNS_6StatusEPNS_5ArenaE"
-
-#ifdef ARION_STATIC
-IOStatus RealReadBlock(void* fetcher) asm("__real_" READ_BLOCK);
-IOStatus WatchedReadBlock(void* fetcher) asm("__wrap_" READ_BLOCK);
-void* RealErrorIterator(const Status& s, void* arena) asm("__real_" ERROR_ITERATOR);
-void* WatchedErrorIterator(const Status& s, void* arena) asm("__wrap_" ERROR_ITERATOR);
-#else
+#ifndef ARION_STATIC
 IOStatus WatchedReadBlock(void* fetcher) asm(READ_BLOCK);
 void* WatchedErrorIterator(const Status& s, void* arena) asm(ERROR_ITERATOR);
 
