@@ -54,6 +54,7 @@ func TestWebPagesAreRefusedAndProgramsAreNot(t *testing.T) {
 		{"Sec-Fetch-Site", "cross-site", "Sec-Fetch-Mode", "no-cors"},
 		{"Host", name, "Origin", "http://" + name},
 		{"Host", name, "User-Agent", "Mozilla/5.0"},
+		{"Host", name, "User-Agent", "Mozilla/5.0", "Authorization", "Bearer made-up"},
 		{"Host", name, "User-Agent", "curl/8", "Accept-Language", ""}, // a script that hides its browser as well as it can
 	} {
 		for _, line := range []string{"GET records/a/b", "DELETE records/a/b", "OPTIONS batch"} {

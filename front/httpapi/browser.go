@@ -13,11 +13,14 @@ import (
 // Sec-Fetch-Site. That leaves reads over plain HTTP. A page of another origin cannot see their
 // answers, unless it has pointed its own domain at this server (DNS rebinding). So a request that
 // may come from a browser must name the server by its address, while programs may use any name.
-func refuseWebPages(r *http.Request) error {
+//
+// A login lifts that rule only if logins are checked, since a page can send any Authorization header.
+func refuseWebPages(r *http.Request, loginsChecked bool) error {
 	if site := r.Header.Get("Sec-Fetch-Site"); has(r, "Origin") || site != "" && site != "none" {
 		return errForbidden.because("records are not served to web pages: call them from a program, or use the console")
 	}
-	if mayBeBrowser(r) && !isAddress(r.Host) && !has(r, "Authorization") {
+	logsIn := loginsChecked && r.Header.Get("Authorization") != ""
+	if mayBeBrowser(r) && !isAddress(r.Host) && !logsIn {
 		return errForbidden.because("this request looks like a browser's by its User-Agent, Referer or Accept-Language, " +
 			"and browsers must name the server by its IP address or as localhost")
 	}

@@ -74,7 +74,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // serve checks a request in the order of cost. The body is read last, by the endpoint, so that a
 // caller who may not use the server cannot make it hold any.
 func (r *request) serve(ctx context.Context) error {
-	if err := refuseWebPages(r.http); err != nil {
+	if err := refuseWebPages(r.http, r.gate.Guard().On()); err != nil {
 		return err
 	}
 	if err := r.authenticate(); err != nil {
