@@ -1,10 +1,10 @@
 package httpapi
 
 import (
-	"net"
 	"net/http"
-	"net/netip"
 	"strings"
+
+	"github.com/arionkv/arion/internal/hostname"
 )
 
 // refuseWebPages keeps web pages from using a visitor's browser to reach records.
@@ -20,7 +20,7 @@ func refuseWebPages(r *http.Request, loginsChecked bool) error {
 		return errForbidden.because("records are not served to web pages: call them from a program, or use the console")
 	}
 	logsIn := loginsChecked && r.Header.Get("Authorization") != ""
-	if mayBeBrowser(r) && !isAddress(r.Host) && !logsIn {
+	if mayBeBrowser(r) && !hostname.IsAddress(r.Host) && !logsIn {
 		return errForbidden.because("this request looks like a browser's by its User-Agent, Referer or Accept-Language, " +
 			"and browsers must name the server by its IP address or as localhost")
 	}
@@ -39,14 +39,6 @@ func mayBeBrowser(r *http.Request) bool {
 
 // has also counts a header that is empty.
 func has(r *http.Request, header string) bool { return len(r.Header.Values(header)) > 0 }
-
-func isAddress(host string) bool {
-	if name, _, err := net.SplitHostPort(host); err == nil {
-		host = name
-	}
-	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
-	return err == nil || host == "localhost"
-}
 
 // forbidInterpretation tells browsers and proxies not to run, embed or keep an answer. A stored value
 // may be anybody's HTML or script, and is served from the same origin as the console.
