@@ -101,11 +101,14 @@ func (c *recordRequest) Written(out kv.Outcome) { c.ReplyWritten(c.write.Reply(c
 
 // Found implements gate.Caller.
 func (c *recordRequest) Found(s kv.Status, r *kv.Record, now uint32) {
-	if c.kind.op == load.TTL {
+	switch {
+	case c.kind.op == load.TTL:
 		c.Reply(TTLReply(c.origin(), s, r, now))
-		return
+	case len(r.Value) >= rpc.LargeReply:
+		c.Reply(largeGetReply{c.reply.Set(c.origin(), s, r)})
+	default:
+		c.Reply(c.reply.Set(c.origin(), s, r))
 	}
-	c.Reply(c.reply.Set(c.origin(), s, r))
 }
 
 // Rows implements gate.Caller.

@@ -24,6 +24,12 @@ func (p *GetReply) Set(o Origin, s kv.Status, rec *kv.Record) *rrdb.ReadResponse
 	return &p.response
 }
 
+// largeGetReply is the reply to a get that tells its size. A small one is faster without.
+type largeGetReply struct{ *rrdb.ReadResponse }
+
+// EncodedSize implements frame.Sized.
+func (r largeGetReply) EncodedSize() int { return r.Value.Len() }
+
 // TTLReply answers a ttl: seconds to live, or -1 without expiry. A record that
 // expires later than int32 can say shows the wrapped number, as Pegasus does.
 func TTLReply(o Origin, s kv.Status, rec *kv.Record, nowSec uint32) *rrdb.TTLResponse {

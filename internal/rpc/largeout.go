@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/idl/pegasus/rrdb"
 )
 
 const (
@@ -61,17 +60,14 @@ func putLargeOut(b []byte) {
 	largeOuts[class].Put(&b)
 }
 
-// sizeOut is about the room that a reply takes, and not less; 0 if m does not know, or
-// is a single small record.
+// sizeOut is about the room that a reply takes, and not less; 0 if m does not know.
 func sizeOut(m frame.Message) int {
 	const around = 512 // the frame, and what frames add to be sure
-	switch m := m.(type) {
-	case *rrdb.ReadResponse:
-		if n := m.Value.Len(); n >= largeOut {
-			return n + around
-		}
-	case frame.Sized:
+	if m, ok := m.(frame.Sized); ok {
 		return m.EncodedSize() + around
 	}
 	return 0
 }
+
+// LargeReply is the size from which a reply should implement frame.Sized, so that it is copied only once.
+const LargeReply = largeOut
