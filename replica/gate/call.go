@@ -329,9 +329,10 @@ func (c *Call) failed(err error, byLeader bool) {
 // errNoLeader has the class kv.ErrNotLeader, whose own text would mislead a client that chose no replica.
 var errNoLeader = &leaderError{"no leader of the shard was reached in time, and nothing was changed", kv.ErrNotLeader}
 
-// audit logs a call that has ended without a verdict of its leader.
+// audit counts and logs a call that has ended without a verdict of its leader.
 func (c *Call) audit(err error) {
 	s := &c.state
+	s.gate.metrics.failures.Add(1)
 	h := Hop{Request: Request{Op: c.Op, Who: c.Who}, Peer: c.Peer}
 	if s.table != nil {
 		h.Table = s.table.ID

@@ -576,3 +576,13 @@ func BenchmarkCall(b *testing.B) {
 		})
 	}
 }
+
+func TestFailureIsCountedOnce(t *testing.T) {
+	bothWays(t, gatetest.Options{}, func(t *testing.T, p pair) {
+		p.must(t, getCall("bob", "a"))
+		require.Zero(t, p.leader.Gate.Failures())
+		require.ErrorIs(t, p.do(putCall("bob", "a", "v")).Err, kv.ErrForbidden)
+		require.EqualValues(t, 1, p.leader.Gate.Failures())
+		require.True(t, p.origin == p.leader || p.origin.Gate.Failures() == 0)
+	})
+}

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,7 +18,12 @@ import (
 type metrics struct {
 	forwarded prometheus.Counter
 	diskReads prometheus.Counter
+	failures  atomic.Uint64
 }
+
+// Failures counts the requests of all protocols that have ended with an error. Those that were only
+// redirected or retried are left out.
+func (g *Gate) Failures() uint64 { return g.metrics.failures.Load() }
 
 func newMetrics(o Options) *metrics {
 	m := &metrics{
@@ -28,6 +34,9 @@ func newMetrics(o Options) *metrics {
 			Name: "arion_replica_disk_reads_total", Help: "Read requests whose records were not in memory, and that waited for the disk.",
 		}),
 	}
+	failures := prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",
+	}, func() float64 { return float64(m.failures.Load()) })
 	full := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "arion_replica_disk_full",
 		Help: "1 while writes are refused because less than replica.disk_low_water is free.",
@@ -42,7 +51,7 @@ func newMetrics(o Options) *metrics {
 	finalized := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "arion_cluster_release_level", Help: "The release level that the cluster was finalized at.",
 	}, func() float64 { return float64(o.Host.ReleaseLevel()) })
-	o.Registerer.MustRegister(m.forwarded, m.diskReads, full, build, finalized, newLoads(o.Host))
+	o.Registerer.MustRegister(m.forwarded, m.diskReads, failures, full, build, finalized, newLoads(o.Host))
 	return m
 }
 

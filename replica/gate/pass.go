@@ -252,6 +252,9 @@ func (p *Pass) refuse(err error) {
 	if errors.Is(err, kv.ErrBusy) {
 		p.held.Refund()
 	}
+	if !Elsewhere(err) && !(p.Routed && retried(p.Op, err)) {
+		p.gate.metrics.failures.Add(1)
+	}
 	p.audit(err)
 	if p.gate.tracer != nil {
 		p.export(time.Now(), false, err)
