@@ -2,7 +2,9 @@ package auth
 
 import (
 	"errors"
-	"strings"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 // Event is a line of the audit log. It never holds a secret or a value.
@@ -10,8 +12,8 @@ type Event struct {
 	Remote string
 	Call   string
 	Table  string
-	Want   Rights // what the call needs
-	Err    error  // why it was refused or has failed
+	Want   acl.Rights // what the call needs
+	Err    error      // why it was refused or has failed
 
 	User     string // set by Audit, as is the next
 	Stranger bool
@@ -21,7 +23,7 @@ type Event struct {
 // between servers are left out, because they were recorded where they entered the cluster. Requests
 // for records are audited by the gate instead, if their table asks for it.
 func (g *Guard) Audit(c *Caller, e Event) {
-	if g == nil || g.Record == nil || c.Node() || e.Want&^(Read|List) == 0 && !e.Refused() {
+	if g == nil || g.Record == nil || c.Node() || e.Want&^(acl.Read|acl.List) == 0 && !e.Refused() {
 		return
 	}
 	e.User, e.Stranger = g.Name(c), g.Stranger(c)
@@ -29,17 +31,6 @@ func (g *Guard) Audit(c *Caller, e Event) {
 }
 
 // Refused reports that the caller lacked a right or a proof.
-func (e Event) Refused() bool { return errors.Is(e.Err, ErrRefused) || errors.Is(e.Err, ErrUnproven) }
-
-// Redacted is the text of a change without hashes and certificates.
-func (c Change) Redacted() string {
-	var steps []string
-	for _, step := range c.Steps {
-		steps = append(steps, step.Redacted())
-	}
-	if len(steps) > 0 {
-		return strings.Join(steps, " ")
-	}
-	c.Hash, c.Rules, c.OIDC.Authority = "", c.Rules.Shown(), ""
-	return c.Text()
+func (e Event) Refused() bool {
+	return errors.Is(e.Err, acl.ErrRefused) || errors.Is(e.Err, secrets.ErrUnproven)
 }

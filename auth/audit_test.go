@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 func TestWhatIsAudited(t *testing.T) {
@@ -15,16 +18,16 @@ func TestWhatIsAudited(t *testing.T) {
 		event Event
 		user  string // empty: no line
 	}{
-		"a look":            {ada, Event{Want: Read | List}, ""},
-		"a look that fails": {ada, Event{Want: List, Err: io.EOF}, ""},
-		"a refused look":    {ada, Event{Want: List, Err: fmt.Errorf("wrapped: %w", &Refusal{})}, "ada"},
-		"a backup":          {ada, Event{Want: Read | Control}, "ada"},
-		"root":              {&Caller{name: "root"}, Event{Want: Drop}, "root"},
-		"a server":          {Server, Event{Want: Drop}, ""},
-		"a wrong password":  {nil, Event{Err: ErrUnproven, User: "claimed"}, Anonymous},
+		"a look":            {ada, Event{Want: acl.Read | acl.List}, ""},
+		"a look that fails": {ada, Event{Want: acl.List, Err: io.EOF}, ""},
+		"a refused look":    {ada, Event{Want: acl.List, Err: fmt.Errorf("wrapped: %w", &acl.Refusal{})}, "ada"},
+		"a backup":          {ada, Event{Want: acl.Read | acl.Control}, "ada"},
+		"root":              {&Caller{name: "root"}, Event{Want: acl.Drop}, "root"},
+		"a server":          {Server, Event{Want: acl.Drop}, ""},
+		"a wrong password":  {nil, Event{Err: secrets.ErrUnproven, User: "claimed"}, acl.Anonymous},
 	} {
 		var got Event
-		g := guardOf(new(&Rules{}))
+		g := guardOf(new(&acl.Rules{}))
 		g.Record = func(e Event) { got = e }
 		g.Audit(c.who, c.event)
 		require.Equal(t, c.user, got.User, name)
@@ -33,10 +36,10 @@ func TestWhatIsAudited(t *testing.T) {
 }
 
 func TestNoSecretReachesTheAuditLog(t *testing.T) {
-	c := Change{Do: DoAll, Steps: []Change{
-		{Do: DoAll, Steps: []Change{{Do: DoPassword, User: "ada", Hash: "SECRET"}}},
-		{Do: DoAdd, Rules: &Rules{Users: map[string]User{"bob": {Password: "SECRET", Tokens: []string{"SECRET"}}}}},
-		{Do: DoProvider, OIDC: Provider{Issuer: "https://id", Authority: "SECRET"}},
+	c := acl.Change{Do: acl.DoAll, Steps: []acl.Change{
+		{Do: acl.DoAll, Steps: []acl.Change{{Do: acl.DoPassword, User: "ada", Hash: "SECRET"}}},
+		{Do: acl.DoAdd, Rules: &acl.Rules{Users: map[string]acl.User{"bob": {Password: "SECRET", Tokens: []string{"SECRET"}}}}},
+		{Do: acl.DoProvider, OIDC: acl.Provider{Issuer: "https://id", Authority: "SECRET"}},
 	}}
 	before, line := c.Text(), c.Redacted()
 	require.NotContains(t, line, "SECRET")

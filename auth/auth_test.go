@@ -3,17 +3,23 @@ package auth
 import (
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
+// all has every right.
+const all = acl.Grant<<1 - 1
+
 // with applies changes that must succeed.
-func with(t testing.TB, changes ...Change) *Rules {
-	var r *Rules
+func with(t testing.TB, changes ...Change) *acl.Rules {
+	var r *acl.Rules
 	for _, c := range changes {
 		next, err := r.With(c)
 		require.NoError(t, err)
@@ -24,99 +30,99 @@ func with(t testing.TB, changes ...Change) *Rules {
 
 func TestGrants(t *testing.T) {
 	r := with(t,
-		Change{Do: DoSetRole, Role: "auditor", Rights: List},
-		Change{Do: DoGrant, User: "ada", Role: "writer", Tables: "shop"},
-		Change{Do: DoGrant, User: "ada", Role: "reader", Tables: "temp*"},
-		Change{Do: DoGrant, User: "olga", Role: "operator", Tables: "*"},
-		Change{Do: DoGrant, User: "bob", Role: "auditor", Tables: "*"},
-		Change{Do: DoGrant, User: "eve", Role: "admin", Tables: "shop"},
-		Change{Do: DoRevoke, User: "eve", Role: "admin", Tables: "shop"})
+		acl.Change{Do: acl.DoSetRole, Role: "auditor", Rights: acl.List},
+		acl.Change{Do: acl.DoGrant, User: "ada", Role: "writer", Tables: "shop"},
+		acl.Change{Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "temp*"},
+		acl.Change{Do: acl.DoGrant, User: "olga", Role: "operator", Tables: "*"},
+		acl.Change{Do: acl.DoGrant, User: "bob", Role: "auditor", Tables: "*"},
+		acl.Change{Do: acl.DoGrant, User: "eve", Role: "admin", Tables: "shop"},
+		acl.Change{Do: acl.DoRevoke, User: "eve", Role: "admin", Tables: "shop"})
 	for _, tc := range []struct {
 		user, table string
-		want        Rights
+		want        acl.Rights
 		may         bool
 	}{
-		{"ada", "shop", Read | Write, true},
-		{"ada", "shop", Drop, false},
-		{"ada", "shopping", Read, false},
-		{"ada", "temp", Read, true},
-		{"ada", "temp.2", Read, true},
-		{"ada", "temp.2", Write, false},
-		{"ada", "tem", Read, false},
-		{"ada", "", List, false},
-		{"olga", "", Control, true},
-		{"olga", "shop", Metadata, true},
-		{"olga", "shop", Read, false},
-		{"bob", "shop", List, true},
-		{"bob", "shop", List | Read, false},
-		{"eve", "shop", List, false},
-		{"nobody", "shop", List, false},
+		{"ada", "shop", acl.Read | acl.Write, true},
+		{"ada", "shop", acl.Drop, false},
+		{"ada", "shopping", acl.Read, false},
+		{"ada", "temp", acl.Read, true},
+		{"ada", "temp.2", acl.Read, true},
+		{"ada", "temp.2", acl.Write, false},
+		{"ada", "tem", acl.Read, false},
+		{"ada", "", acl.List, false},
+		{"olga", "", acl.Control, true},
+		{"olga", "shop", acl.Metadata, true},
+		{"olga", "shop", acl.Read, false},
+		{"bob", "shop", acl.List, true},
+		{"bob", "shop", acl.List | acl.Read, false},
+		{"eve", "shop", acl.List, false},
+		{"nobody", "shop", acl.List, false},
 		{"root", "", all, true},
 	} {
 		require.Equal(t, tc.may, r.May(tc.user, tc.want, tc.table, ""), "%+v", tc)
-		g := NewGuard(true, func() *Rules { return r })
+		g := NewGuard(true, func() *acl.Rules { return r })
 		err := g.May(&Caller{name: tc.user}, tc.want, tc.table)
 		require.Equal(t, tc.may, err == nil, "%+v: %v", tc, err)
 		if err != nil {
-			require.ErrorIs(t, err, ErrRefused)
+			require.ErrorIs(t, err, acl.ErrRefused)
 			require.ErrorContains(t, err, tc.user)
 		}
 	}
-	again, err := ParseRules(r.Text())
+	again, err := acl.ParseRules(r.Text())
 	require.NoError(t, err)
 	require.Equal(t, r.Text(), again.Text())
 }
 
 func TestRefusedChanges(t *testing.T) {
-	r := with(t, Change{Do: DoSetRole, Role: "auditor", Rights: List}, Change{Do: DoGrant, User: "ada", Role: "auditor", Tables: "*"})
+	r := with(t, acl.Change{Do: acl.DoSetRole, Role: "auditor", Rights: acl.List}, acl.Change{Do: acl.DoGrant, User: "ada", Role: "auditor", Tables: "*"})
 	before := r.Text()
-	for text, c := range map[string]Change{
-		"there is no role":          {Do: DoGrant, User: "ada", Role: "boss", Tables: "*"},
-		"is neither a table":        {Do: DoGrant, User: "ada", Role: "reader", Tables: "a*b"},
-		"is no name of a user":      {Do: DoGrant, User: "a b", Role: "reader", Tables: "*"},
-		"root may do everything":    {Do: DoPassword, User: "root", Hash: "x"},
-		"there is no user":          {Do: DoDropUser, User: "bob"},
-		"is not granted":            {Do: DoRevoke, User: "ada", Role: "reader", Tables: "*"},
-		"is built in":               {Do: DoSetRole, Role: "reader", Rights: Write},
-		"revoke it first":           {Do: DoDropRole, Role: "auditor"},
-		"at least one right":        {Do: DoSetRole, Role: "x"},
-		"no hash":                   {Do: DoAddToken, User: "ada"},
+	for text, c := range map[string]acl.Change{
+		"there is no role":          {Do: acl.DoGrant, User: "ada", Role: "boss", Tables: "*"},
+		"is neither a table":        {Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "a*b"},
+		"is no name of a user":      {Do: acl.DoGrant, User: "a b", Role: "reader", Tables: "*"},
+		"root may do everything":    {Do: acl.DoPassword, User: "root", Hash: "x"},
+		"there is no user":          {Do: acl.DoDropUser, User: "bob"},
+		"is not granted":            {Do: acl.DoRevoke, User: "ada", Role: "reader", Tables: "*"},
+		"is built in":               {Do: acl.DoSetRole, Role: "reader", Rights: acl.Write},
+		"revoke it first":           {Do: acl.DoDropRole, Role: "auditor"},
+		"at least one right":        {Do: acl.DoSetRole, Role: "x"},
+		"no hash":                   {Do: acl.DoAddToken, User: "ada"},
 		"is no change of the rules": {Do: "deny", User: "ada"},
 	} {
 		_, err := r.With(c)
 		require.ErrorContains(t, err, text)
 	}
 	require.Equal(t, before, r.Text(), "rules are never changed in place")
-	_, err := ParseChange(`{"do":"grant","user":"ada","until":"friday"}`)
+	_, err := acl.ParseChange(`{"do":"grant","user":"ada","until":"friday"}`)
 	require.ErrorContains(t, err, "until", "half a change is none")
-	_, err = ParseRights("read,fly")
+	_, err = acl.ParseRights("read,fly")
 	require.ErrorContains(t, err, `"fly" is no right`)
 }
 
 // Users and roles of a backup come back, and never change those that are there.
 func TestAdd(t *testing.T) {
-	saved := with(t, Change{Do: DoSetRole, Role: "auditor", Rights: List}, Change{Do: DoSetRole, Role: "clerk", Rights: Read},
-		Change{Do: DoGrant, User: "ada", Role: "auditor", Tables: "*"}, Change{Do: DoPassword, User: "ada", Hash: "old"},
-		Change{Do: DoGrant, User: "bob", Role: "clerk", Tables: "a*"}, Change{Do: DoAddToken, User: "bob", Hash: "t"},
-		Change{Do: DoFrom, User: "eve", From: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}})
-	var none *Rules
-	all, err := none.With(Change{Do: DoAdd, Rules: saved})
+	saved := with(t, acl.Change{Do: acl.DoSetRole, Role: "auditor", Rights: acl.List}, acl.Change{Do: acl.DoSetRole, Role: "clerk", Rights: acl.Read},
+		acl.Change{Do: acl.DoGrant, User: "ada", Role: "auditor", Tables: "*"}, acl.Change{Do: acl.DoPassword, User: "ada", Hash: "old"},
+		acl.Change{Do: acl.DoGrant, User: "bob", Role: "clerk", Tables: "a*"}, acl.Change{Do: acl.DoAddToken, User: "bob", Hash: "t"},
+		acl.Change{Do: acl.DoFrom, User: "eve", From: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}})
+	var none *acl.Rules
+	all, err := none.With(acl.Change{Do: acl.DoAdd, Rules: saved})
 	require.NoError(t, err)
 	require.Equal(t, saved.Text(), all.Text())
 
-	now := with(t, Change{Do: DoSetRole, Role: "clerk", Rights: Write}, Change{Do: DoPassword, User: "ada", Hash: "new"})
+	now := with(t, acl.Change{Do: acl.DoSetRole, Role: "clerk", Rights: acl.Write}, acl.Change{Do: acl.DoPassword, User: "ada", Hash: "new"})
 	free, taken := now.Free(saved)
 	require.Equal(t, []string{"role auditor", "user bob", "user eve"}, free.Names())
 	require.Equal(t, []string{"role clerk", "user ada"}, taken)
-	next, err := now.With(Change{Do: DoAdd, Rules: saved})
+	next, err := now.With(acl.Change{Do: acl.DoAdd, Rules: saved})
 	require.NoError(t, err)
 	require.Equal(t, now.Users["ada"], next.Users["ada"])
-	require.Equal(t, Write, next.Roles["clerk"].Rights)
+	require.Equal(t, acl.Write, next.Roles["clerk"].Rights)
 	require.Equal(t, saved.Users["bob"], next.Users["bob"])
 
-	_, err = now.With(Change{Do: DoAdd, Rules: &Rules{Users: map[string]User{"root": {}}}})
+	_, err = now.With(acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Users: map[string]acl.User{"root": {}}}})
 	require.ErrorContains(t, err, "root may do everything", "a backup is not believed more than a person")
-	_, err = now.With(Change{Do: DoAdd, Rules: &Rules{Users: map[string]User{"x": {Grants: []Granted{{"boss", "*", ""}}}}}})
+	_, err = now.With(acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Users: map[string]acl.User{"x": {Grants: []acl.Granted{{"boss", "*", ""}}}}}})
 	require.ErrorContains(t, err, "there is no role")
 }
 
@@ -129,32 +135,32 @@ func TestAddresses(t *testing.T) {
 		return out
 	}
 	rules := with(t,
-		Change{Do: DoFrom, User: "office", From: nets("10.0.0.0/8")},
-		Change{Do: DoFrom, User: "shop", From: nets("10.1.0.0/16", "fd00::/8")})
-	g := NewGuard(true, func() *Rules { return rules })
-	for from, want := range map[string]string{"10.1.2.3": "shop", "::ffff:10.1.2.3": "shop", "10.2.0.1": "office", "fd00::1": "shop", "192.0.2.1": Anonymous} {
+		acl.Change{Do: acl.DoFrom, User: "office", From: nets("10.0.0.0/8")},
+		acl.Change{Do: acl.DoFrom, User: "shop", From: nets("10.1.0.0/16", "fd00::/8")})
+	g := NewGuard(true, func() *acl.Rules { return rules })
+	for from, want := range map[string]string{"10.1.2.3": "shop", "::ffff:10.1.2.3": "shop", "10.2.0.1": "office", "fd00::1": "shop", "192.0.2.1": acl.Anonymous} {
 		c := &Caller{from: addressOf(&net.TCPAddr{IP: net.ParseIP(from), Port: 1})}
 		require.Equal(t, want, g.Name(c), from)
 	}
 	c := &Caller{from: netip.MustParseAddr("10.1.2.3")}
-	require.Error(t, g.May(c, Read, "t"))
-	rules = with(t, Change{Do: DoFrom, User: "shop", From: nets("10.1.0.0/16")}, Change{Do: DoGrant, User: "shop", Role: "reader", Tables: "t"})
-	require.NoError(t, g.May(c, Read, "t"), "new rules are in force at once")
+	require.Error(t, g.May(c, acl.Read, "t"))
+	rules = with(t, acl.Change{Do: acl.DoFrom, User: "shop", From: nets("10.1.0.0/16")}, acl.Change{Do: acl.DoGrant, User: "shop", Role: "reader", Tables: "t"})
+	require.NoError(t, g.May(c, acl.Read, "t"), "new rules are in force at once")
 }
 
 func TestSecrets(t *testing.T) {
-	credential, err := Credential("correct horse")
+	credential, err := secrets.Credential("correct horse")
 	require.NoError(t, err)
 	require.Len(t, credential, 60)
 	require.True(t, strings.HasPrefix(credential, "$2a$10$7EqJtq98hPqEX7fNZaFWoO"))
 	require.NoError(t, bcrypt.CompareHashAndPassword([]byte(credential), []byte("correct horse")), "it is bcrypt")
 
-	hash, err := HashPassword("correct horse")
+	hash, err := secrets.HashPassword("correct horse")
 	require.NoError(t, err)
-	token, tokenHash, err := NewToken()
+	token, tokenHash, err := secrets.NewToken()
 	require.NoError(t, err)
-	rules := with(t, Change{Do: DoPassword, User: "ada", Hash: hash}, Change{Do: DoAddToken, User: "shop", Hash: tokenHash})
-	g := NewGuard(true, func() *Rules { return rules })
+	rules := with(t, acl.Change{Do: acl.DoPassword, User: "ada", Hash: hash}, acl.Change{Do: acl.DoAddToken, User: "shop", Hash: tokenHash})
+	g := NewGuard(true, func() *acl.Rules { return rules })
 
 	c, err := g.Password("ada", "correct horse", nil)
 	require.NoError(t, err)
@@ -173,7 +179,7 @@ func TestSecrets(t *testing.T) {
 		func() (*Caller, error) { return g.Token(token+"x", nil) },
 	} {
 		_, err := wrong()
-		require.ErrorIs(t, err, ErrUnproven)
+		require.ErrorIs(t, err, secrets.ErrUnproven)
 	}
 	require.NotContains(t, rules.Shown().Text(), hash)
 	require.NotContains(t, rules.Shown().Text(), tokenHash)
@@ -182,36 +188,30 @@ func TestSecrets(t *testing.T) {
 // A Guard that is off, or missing, asks nobody; one that knows no rules yet lets nodes and
 // root in.
 func TestOffAndEmpty(t *testing.T) {
-	none := func() *Rules { return nil }
+	none := func() *acl.Rules { return nil }
 	require.NoError(t, (*Guard)(nil).May(nil, all, ""))
 	require.NoError(t, NewGuard(false, none).May(nil, all, ""))
 	g := NewGuard(true, none)
 	require.Error(t, g.May(nil, 0, "t"))
-	require.Error(t, g.May(&Caller{name: "ada"}, Read, "t"))
+	require.Error(t, g.May(&Caller{name: "ada"}, acl.Read, "t"))
 	require.NoError(t, g.May(&Caller{name: "root"}, all, ""))
 	require.NoError(t, g.May(&Caller{name: "n1", node: true}, all, ""))
-	for _, n := range []Need{{}, {OnServer, List}} {
+	for _, n := range []needs.Need{{}, {needs.OnServer, acl.List}} {
 		require.Error(t, g.Enter(&Caller{name: "ada"}, n))
 		require.NoError(t, g.Enter(&Caller{name: "n1", node: true}, n))
 	}
 }
 
-// The names of the rights are stored.
-func TestRightNames(t *testing.T) {
-	require.Equal(t, "read,write,create,drop,list,metadata,control,grant", all.String())
-	require.True(t, slices.IsSorted([]Rights{Read, Write, Create, Drop, List, Metadata, Control, Grant}))
-}
-
 func FuzzRules(f *testing.F) {
 	f.Add(`{"users":{"ada":{"grants":[{"role":"reader","tables":"*"}],"from":["10.0.0.0/8"]}}}`, `{"do":"grant","user":"b","role":"reader","tables":"t*"}`)
 	f.Fuzz(func(t *testing.T, rules, change string) {
-		r, err := ParseRules(rules)
-		c, err2 := ParseChange(change)
+		r, err := acl.ParseRules(rules)
+		c, err2 := acl.ParseChange(change)
 		if err != nil || err2 != nil {
 			return
 		}
 		if next, err := r.With(c); err == nil {
-			again, err := ParseRules(next.Text())
+			again, err := acl.ParseRules(next.Text())
 			require.NoError(t, err)
 			require.Equal(t, next.Text(), again.Text())
 		}
@@ -219,12 +219,12 @@ func FuzzRules(f *testing.F) {
 }
 
 func BenchmarkMay(b *testing.B) {
-	r := with(b, Change{Do: DoGrant, User: "ada", Role: "reader", Tables: "temp*"}, Change{Do: DoGrant, User: "ada", Role: "writer", Tables: "shop"})
-	g := NewGuard(true, func() *Rules { return r })
+	r := with(b, acl.Change{Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "temp*"}, acl.Change{Do: acl.DoGrant, User: "ada", Role: "writer", Tables: "shop"})
+	g := NewGuard(true, func() *acl.Rules { return r })
 	c := &Caller{name: "ada"}
 	b.ReportAllocs()
 	for b.Loop() {
-		if g.May(c, Read|Write, "shop") != nil {
+		if g.May(c, acl.Read|acl.Write, "shop") != nil {
 			b.Fatal("refused")
 		}
 	}

@@ -6,22 +6,24 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 // A front proves a caller once, and asks the guard for each request.
 func Example() {
-	token, hash, _ := auth.NewToken()
-	rules, _ := new(auth.Rules).With(auth.Change{Do: auth.DoAll, Steps: []auth.Change{
-		{Do: auth.DoAddToken, User: "shop", Hash: hash},
-		{Do: auth.DoGrant, User: "shop", Role: "writer", Tables: "orders", Part: "eu:*"},
+	token, hash, _ := secrets.NewToken()
+	rules, _ := new(acl.Rules).With(acl.Change{Do: acl.DoAll, Steps: []acl.Change{
+		{Do: acl.DoAddToken, User: "shop", Hash: hash},
+		{Do: acl.DoGrant, User: "shop", Role: "writer", Tables: "orders", Part: "eu:*"},
 	}})
-	guard := auth.NewGuard(true, func() *auth.Rules { return rules })
+	guard := auth.NewGuard(true, func() *acl.Rules { return rules })
 
-	shop, _ := guard.Authorize(auth.Bearer(token), nil)
-	if parts, err := guard.Parts(shop, auth.Write, "orders"); err == nil {
+	shop, _ := guard.Authorize(secrets.Bearer(token), nil)
+	if parts, err := guard.Parts(shop, acl.Write, "orders"); err == nil {
 		fmt.Println(parts.Has([]byte("eu:7")), parts.Has([]byte("us:7")))
 	}
-	fmt.Println(guard.May(shop, auth.Drop, "orders"))
+	fmt.Println(guard.May(shop, acl.Drop, "orders"))
 	// Output:
 	// true false
 	// the user shop lacks the right drop on table orders; `grant` gives it
@@ -29,10 +31,10 @@ func Example() {
 
 // Clients that cannot log in are known by their network, and a role limits how fast they may go.
 func ExampleGuard_Meter() {
-	rules, _ := auth.ParseRules(`{
+	rules, _ := acl.ParseRules(`{
 		"roles": {"slow": {"rights": "read", "quota": {"reads": 2}}},
 		"users": {"reports": {"from": ["10.0.0.0/8"], "grants": [{"role": "slow", "tables": "*"}]}}}`)
-	guard := auth.NewGuard(true, func() *auth.Rules { return rules })
+	guard := auth.NewGuard(true, func() *acl.Rules { return rules })
 
 	now := time.Now()
 	for range 3 { // connections, which share the quota

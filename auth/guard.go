@@ -2,15 +2,15 @@ package auth
 
 import (
 	"crypto/rand"
-	"errors"
-	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/needs"
+	"github.com/arionkv/arion/auth/quota"
 )
 
 // Guard authenticates callers and decides what they may do. It is safe for concurrent use. The
@@ -18,14 +18,14 @@ import (
 // or report usage need a Guard made by NewGuard.
 type Guard struct {
 	// These may be set before the first use.
-	Peer   func(net.Conn) cert.Peer                         // who a certificate names
-	Verify func(p Provider, token string) (Identity, error) // nil: a provider's tokens prove nothing
-	Record func(Event)                                      // nil: there is no audit log
+	Peer   func(net.Conn) cert.Peer                             // who a certificate names
+	Verify func(p acl.Provider, token string) (Identity, error) // nil: a provider's tokens prove nothing
+	Record func(Event)                                          // nil: there is no audit log
 	// AnonymousPort, unless it is 0, is the only local port on which callers without proof have rights.
 	AnonymousPort int
 
 	on    bool
-	rules func() *Rules
+	rules func() *acl.Rules
 	// turns is taken while a password is checked, slowTurns by those who were wrong before.
 	turns, slowTurns chan struct{}
 	wrong            failedLogins
@@ -39,9 +39,9 @@ type Guard struct {
 // NewGuard returns a Guard that enforces rights if on is set. rules is called for every check and
 // must be cheap. It returns nil until the server has received the rules. It must return the same
 // pointer for as long as they are unchanged, because cached rights are validated by comparing it.
-func NewGuard(on bool, rules func() *Rules) *Guard {
+func NewGuard(on bool, rules func() *acl.Rules) *Guard {
 	g := &Guard{Peer: cert.PeerOf, on: on, rules: rules, turns: make(chan struct{}, 1), slowTurns: make(chan struct{}, 1)}
-	g.usage = usage{meters: map[meterKey]*Meter{}, connections: map[string]int{}, unproven: map[Origin]*visits{}}
+	g.usage = usage{meters: map[meterKey]*quota.Meter{}, connections: map[string]int{}, unproven: map[Origin]*visits{}}
 	_, _ = rand.Read(g.secret[:]) // never fails, see there
 	return g
 }
@@ -50,7 +50,7 @@ func NewGuard(on bool, rules func() *Rules) *Guard {
 func (g *Guard) On() bool { return g != nil && g.on }
 
 // Rules are those in force; nil: not known yet, or the guard is not on.
-func (g *Guard) Rules() *Rules {
+func (g *Guard) Rules() *acl.Rules {
 	if !g.On() {
 		return nil
 	}
@@ -65,9 +65,9 @@ type Caller struct {
 	from   netip.Addr
 	barred bool // has proven nothing, on a port that is not for such callers
 
-	token    string    // hash of the token that proved the name, if one did
-	password string    // hash of the password that did
-	provider *Provider // that vouches for name and groups, if one does
+	token    string        // hash of the token that proved the name, if one did
+	password string        // hash of the password that did
+	provider *acl.Provider // that vouches for name and groups, if one does
 	groups   []string
 	expired  atomic.Bool // the provider's token
 
@@ -132,9 +132,9 @@ func (g *Guard) Name(c *Caller) string {
 	case c != nil && c.name != "":
 		return c.name
 	case c == nil || g == nil:
-		return Anonymous
+		return acl.Anonymous
 	}
-	return g.standingOf(c).name
+	return g.standingOf(c).User
 }
 
 func (c *Caller) mayAll() bool { return c != nil && (c.node || c.name == cert.Root) }
@@ -142,7 +142,7 @@ func (c *Caller) mayAll() bool { return c != nil && (c.node || c.name == cert.Ro
 // May returns nil if the caller has all the wanted rights on the whole table, and otherwise a
 // *Refusal. The table "" stands for the cluster. With want 0 it asks whether the caller has any
 // right on any part of the table, which decides whether the caller may learn that the table exists.
-func (g *Guard) May(c *Caller, want Rights, table string) error {
+func (g *Guard) May(c *Caller, want acl.Rights, table string) error {
 	parts, err := g.Parts(c, want, table)
 	if err == nil && !parts.Whole() {
 		return parts.Refusal()
@@ -153,16 +153,16 @@ func (g *Guard) May(c *Caller, want Rights, table string) error {
 // Parts says where in a table the caller has these rights. If nowhere, the error is a *Refusal.
 //
 // Check the error first: the zero Parts that comes with it stands for the whole table.
-func (g *Guard) Parts(c *Caller, want Rights, table string) (Parts, error) {
+func (g *Guard) Parts(c *Caller, want acl.Rights, table string) (acl.Parts, error) {
 	if !g.On() || c.mayAll() {
-		return Parts{}, nil
+		return acl.Parts{}, nil
 	}
 	if c != nil {
-		if parts, ok := g.standingOf(c).parts(want, table); ok {
+		if parts, ok := g.standingOf(c).Parts(want, table); ok {
 			return parts, nil
 		}
 	}
-	return Parts{}, &Refusal{User: g.Name(c), Want: want, Table: table}
+	return acl.Parts{}, &acl.Refusal{User: g.Name(c), Want: want, Table: table}
 }
 
 // Limits for a Stranger. They leave room for a login with a provider's token.
@@ -187,64 +187,28 @@ func (c *Caller) byToken() bool { return c != nil && (c.token != "" || c.provide
 
 // Fenced reports that the address lists of the caller's roles leave no right at all.
 func (g *Guard) Fenced(c *Caller) bool {
-	return c != nil && !g.MayAnywhere(c, 0) && g.standingOf(c).fenced
+	return c != nil && !g.MayAnywhere(c, 0) && g.standingOf(c).Fenced
 }
 
 // Enter makes the checks that are possible before a call is decoded, those of the scopes OnServer
 // and ForNodes. For other scopes it returns nil, and the call's handler must check the rights.
-func (g *Guard) Enter(c *Caller, n Need) error {
+func (g *Guard) Enter(c *Caller, n needs.Need) error {
 	switch {
 	case !g.On() || c.mayAll():
 		return nil
-	case n.Scope == OnServer:
+	case n.Scope == needs.OnServer:
 		return g.May(c, n.Want, "")
-	case n.Scope == ForNodes:
-		return &Refusal{User: g.Name(c), Node: true}
+	case n.Scope == needs.ForNodes:
+		return &acl.Refusal{User: g.Name(c), Node: true}
 	}
 	return nil
 }
 
 // MayAnywhere reports whether one of the caller's grants includes all the wanted rights, whichever
 // tables it covers and whether or not they exist. With want 0 any grant will do.
-func (g *Guard) MayAnywhere(c *Caller, want Rights) bool {
+func (g *Guard) MayAnywhere(c *Caller, want acl.Rights) bool {
 	if !g.On() || c.mayAll() {
 		return true
 	}
-	return c != nil && slices.ContainsFunc(g.standingOf(c).grants, func(held grant) bool { return held.rights&want == want })
+	return c != nil && g.standingOf(c).Anywhere(want)
 }
-
-// ErrRefused is what every *Refusal is.
-var ErrRefused = errors.New("not allowed")
-
-// Refusal says what somebody may not do.
-type Refusal struct {
-	User  string
-	Want  Rights // 0: anything
-	Table string // "": the cluster
-	Part  bool   // the user has the rights on other parts of the table
-	Node  bool   // only nodes may
-}
-
-func (r *Refusal) Error() string {
-	if r.Node {
-		return fmt.Sprintf("only servers of the cluster may do that, and %s is none", r.User)
-	}
-	on, what := "the cluster", r.Want.String()
-	if r.Table != "" {
-		on = "table " + r.Table
-	}
-	if r.Part {
-		on = "this part of " + on
-	}
-	if r.Want == 0 {
-		what = "any"
-	}
-	text := fmt.Sprintf("the user %s lacks the right %s on %s; `grant` gives it", r.User, what, on)
-	if r.User == Anonymous {
-		text += ", and --cert shows who you are"
-	}
-	return text
-}
-
-// Is makes it ErrRefused.
-func (r *Refusal) Is(target error) bool { return target == ErrRefused }

@@ -8,15 +8,10 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 )
-
-// Bearer returns the Authorization header for a token; see Guard.Authorize.
-func Bearer(token string) string { return "Bearer " + token }
-
-// Basic returns the Authorization header for a user name and password; see Guard.Authorize.
-func Basic(user, password string) string {
-	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
-}
 
 // Authorize authenticates a caller by an Authorization header: Bearer with a token, or Basic with a
 // name and password. Every failure is ErrUnproven.
@@ -46,7 +41,7 @@ func (g *Guard) authorize(header string, from net.Addr) (*Caller, error) {
 		user, password, _ := strings.Cut(string(text), ":")
 		return g.Password(user, password, from)
 	}
-	return nil, ErrUnproven
+	return nil, secrets.ErrUnproven
 }
 
 // A successful login is cached for loginCacheLife. When the cache is full it is emptied, which only
@@ -60,7 +55,7 @@ const (
 // cost 30 ms for each. They end with the rules under which they were checked.
 type loginCache struct {
 	mu    sync.Mutex
-	rules *Rules
+	rules *acl.Rules
 	known map[loginKey]cachedLogin
 }
 
@@ -74,7 +69,7 @@ type cachedLogin struct {
 	until time.Time
 }
 
-func (b *loginCache) find(key loginKey, rules *Rules) *Caller {
+func (b *loginCache) find(key loginKey, rules *acl.Rules) *Caller {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if k := b.known[key]; b.rules == rules && time.Now().Before(k.until) {
@@ -83,7 +78,7 @@ func (b *loginCache) find(key loginKey, rules *Rules) *Caller {
 	return nil
 }
 
-func (b *loginCache) add(key loginKey, rules *Rules, who *Caller) {
+func (b *loginCache) add(key loginKey, rules *acl.Rules, who *Caller) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.known == nil || b.rules != rules || len(b.known) >= maxCachedLogins {

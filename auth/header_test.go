@@ -9,23 +9,26 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
-var provider = Change{Do: DoProvider, OIDC: Provider{Issuer: "https://id", Audience: "arion", UserClaim: "sub"}}
+var provider = acl.Change{Do: acl.DoProvider, OIDC: acl.Provider{Issuer: "https://id", Audience: "arion", UserClaim: "sub"}}
 
 func TestWhenALoginIsCheckedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, life, meanwhile := with(t, provider), time.Hour, func() {}
 		g := guardOf(&r)
 		checked := func(token, from string) (asked bool) {
-			g.Verify = func(Provider, string) (Identity, error) {
+			g.Verify = func(acl.Provider, string) (Identity, error) {
 				asked = true
 				meanwhile()
 				return Identity{User: token, Expiry: time.Now().Add(life)}, nil
 			}
-			who, err := g.Authorize(Bearer(token), at(from))
+			who, err := g.Authorize(secrets.Bearer(token), at(from))
 			require.NoError(t, err)
-			require.Equal(t, []string{ExternalUser + token, from}, []string{who.name, who.from.String()})
+			require.Equal(t, []string{acl.ExternalUser + token, from}, []string{who.name, who.from.String()})
 			return asked
 		}
 		require.True(t, checked("ada", "10.0.0.1"))
@@ -48,10 +51,10 @@ func TestWhenALoginIsCheckedAgain(t *testing.T) {
 }
 
 func TestManyAddressesTakeBoundedMemory(t *testing.T) {
-	g := guardOf(new(with(t, Change{Do: DoAddToken, User: "ada", Hash: HashToken("arion_1")}, grantOf(Anonymous, "reader", "*"))))
+	g := guardOf(new(with(t, acl.Change{Do: acl.DoAddToken, User: "ada", Hash: secrets.HashToken("arion_1")}, grantOf(acl.Anonymous, "reader", "*"))))
 	for i := range maxWrong + 1 {
 		from := &net.TCPAddr{IP: net.IP{10, 0, byte(i >> 8), byte(i)}}
-		_, err := g.Authorize(Bearer("arion_1"), from)
+		_, err := g.Authorize(secrets.Bearer("arion_1"), from)
 		require.NoError(t, errors.Join(err, g.Occupy(new(Slot), g.Connected(conn{remote: from}))))
 		g.wrong.note(addressOf(from))
 	}
@@ -63,9 +66,9 @@ func TestManyAddressesTakeBoundedMemory(t *testing.T) {
 // They end up in logs and terminals.
 func TestNamesOfAProviderAreChecked(t *testing.T) {
 	g := guardOf(new(with(t, provider)))
-	g.Verify = func(_ Provider, token string) (Identity, error) { return Identity{User: token}, nil }
+	g.Verify = func(_ acl.Provider, token string) (Identity, error) { return Identity{User: token}, nil }
 	for _, name := range []string{"", "ada\n", "ada\x1b[2J", "a\u202eda", strings.Repeat("a", 201)} {
 		_, err := g.Token(name, nil)
-		require.ErrorIs(t, err, ErrUnproven, "%q", name)
+		require.ErrorIs(t, err, secrets.ErrUnproven, "%q", name)
 	}
 }

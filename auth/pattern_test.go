@@ -2,10 +2,11 @@ package auth
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/acl"
 )
 
 // spellings are all texts of the letters a and b up to a length.
@@ -38,12 +39,12 @@ func globs(pattern, name string) bool {
 
 func TestPrivilegeHoldsWhereItOverlapsItsGrant(t *testing.T) {
 	eachTwoPatterns(func(p, q string) {
-		r := with(t, Change{Do: DoCreateRole, Role: "tables", Privileges: []Privilege{{"read", p, ""}}}, grantOf("ada", "tables", q),
-			Change{Do: DoCreateRole, Role: "parts", Privileges: []Privilege{{"read", "t", p}}}, Change{Do: DoGrant, User: "bob", Role: "parts", Tables: "t", Part: q})
+		r := with(t, acl.Change{Do: acl.DoCreateRole, Role: "tables", Privileges: []acl.Privilege{{"read", p, ""}}}, grantOf("ada", "tables", q),
+			acl.Change{Do: acl.DoCreateRole, Role: "parts", Privileges: []acl.Privilege{{"read", "t", p}}}, acl.Change{Do: acl.DoGrant, User: "bob", Role: "parts", Tables: "t", Part: q})
 		for _, name := range spellings(3) {
 			want := globs(p, name) && globs(q, name)
-			require.Equal(t, want, r.May("ada", Read, name, ""), "table %q of %s and %s", name, p, q)
-			require.Equal(t, want, r.May("bob", Read, "t", name), "part %q of %s and %s", name, p, q)
+			require.Equal(t, want, r.May("ada", acl.Read, name, ""), "table %q of %s and %s", name, p, q)
+			require.Equal(t, want, r.May("bob", acl.Read, "t", name), "part %q of %s and %s", name, p, q)
 		}
 	})
 }
@@ -52,10 +53,10 @@ func TestPrivilegeHoldsWhereItOverlapsItsGrant(t *testing.T) {
 func TestReadablePartsMeanTheSameAtAnotherServer(t *testing.T) {
 	eachTwoPatterns(func(p, q string) {
 		r := with(t, grantOf("ada", "write", "t"), grantOf("ada", "admin", "other"),
-			Change{Do: DoGrant, User: "ada", Role: "read", Tables: "t", Part: p}, Change{Do: DoGrant, User: "ada", Role: "read", Tables: "*", Part: q})
-		here, err := guardOf(&r).Parts(&Caller{name: "ada"}, Read, "t")
+			acl.Change{Do: acl.DoGrant, User: "ada", Role: "read", Tables: "t", Part: p}, acl.Change{Do: acl.DoGrant, User: "ada", Role: "read", Tables: "*", Part: q})
+		here, err := guardOf(&r).Parts(&Caller{name: "ada"}, acl.Read, "t")
 		require.NoError(t, err)
-		there := ReadableParts(here.Readable())
+		there := acl.ReadableParts(here.Readable())
 		for _, prefix := range spellings(2) {
 			every, some := true, false
 			for _, rest := range append(spellings(2), "z") {
@@ -67,19 +68,4 @@ func TestReadablePartsMeanTheSameAtAnotherServer(t *testing.T) {
 			require.Equal(t, want, []bool{there.Has(name), there.HasAll(name), there.HasSome(name)}, "%q in %s and %s", prefix, p, q)
 		}
 	})
-}
-
-func TestStarEndsAPattern(t *testing.T) {
-	longest := strings.Repeat("a", patternLength)
-	for text, want := range map[string]bool{"a*": true, "**": false, "*a": false, "a*b*": false, longest: true, longest + "*": false} {
-		for _, c := range []Change{
-			grantOf("ada", "read", text),
-			{Do: DoGrant, User: "ada", Role: "read", Tables: "t", Part: text},
-			{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"read", text, ""}}},
-			{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"read", "t", text}}},
-		} {
-			_, err := new(Rules).With(c)
-			require.Equal(t, want, err == nil, c.Text())
-		}
-	}
 }

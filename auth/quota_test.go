@@ -9,19 +9,22 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/quota"
 )
 
-func limited(t testing.TB, q QuotaChange) *Rules {
-	return with(t, Change{Do: DoCreateRole, Role: "app", Rights: Read, Quota: q},
-		Change{Do: DoGrant, User: "ada", Role: "app", Tables: "shop", Part: "eu:*"},
-		Change{Do: DoGrant, User: "ada", Role: "reader", Tables: "temp*"},
-		Change{Do: DoGrant, User: Anonymous, Role: "app", Tables: "*"})
+func limited(t testing.TB, q acl.QuotaChange) *acl.Rules {
+	return with(t, acl.Change{Do: acl.DoCreateRole, Role: "app", Rights: acl.Read, Quota: q},
+		acl.Change{Do: acl.DoGrant, User: "ada", Role: "app", Tables: "shop", Part: "eu:*"},
+		acl.Change{Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "temp*"},
+		acl.Change{Do: acl.DoGrant, User: acl.Anonymous, Role: "app", Tables: "*"})
 }
 
 func TestRates(t *testing.T) {
-	r := limited(t, QuotaChange{Reads: new(uint32(100)), Writes: new(uint32(10)), Bytes: new(uint32(1000))})
+	r := limited(t, acl.QuotaChange{Reads: new(uint32(100)), Writes: new(uint32(10)), Bytes: new(uint32(1000))})
 	g, now := guardOf(&r), time.Now()
-	meter := func() *Meter { return g.Meter(&Caller{name: "ada"}) } // of a new connection each time
+	meter := func() *quota.Meter { return g.Meter(&Caller{name: "ada"}) } // of a new connection each time
 	passing := func(write bool) (n int) {
 		for n < 1000 && meter().Take(write, 0, now) {
 			n++
@@ -31,7 +34,7 @@ func TestRates(t *testing.T) {
 	require.Equal(t, 100, passing(false))
 	require.Equal(t, 10, passing(true))
 	require.True(t, g.Meter(&Caller{}).Take(false, 0, now), "another user of the role")
-	changed(t, &r, Change{Do: DoCreateUser, User: "bob"})
+	changed(t, &r, acl.Change{Do: acl.DoCreateUser, User: "bob"})
 	meter().Refund(false, 0)
 	require.Equal(t, 1, passing(false), "new rules fill no bucket")
 	now = now.Add(time.Second / 2)
@@ -44,14 +47,14 @@ func TestRates(t *testing.T) {
 }
 
 func TestConnectionQuota(t *testing.T) {
-	r := limited(t, QuotaChange{Connections: new(uint32(1))})
+	r := limited(t, acl.QuotaChange{Connections: new(uint32(1))})
 	g, ada := guardOf(&r), &Caller{name: "ada"}
 	var first, second Slot
 	require.NoError(t, g.Occupy(&first, &Caller{}))
-	require.Equal(t, map[Origin]int{{User: Anonymous}: 1}, g.Unproven())
+	require.Equal(t, map[Origin]int{{User: acl.Anonymous}: 1}, g.Unproven())
 	require.NoError(t, g.Occupy(&first, ada))
-	require.Zero(t, g.Connections(Anonymous), "a login moves the connection")
-	changed(t, &r, Change{Do: DoCreateUser, User: "bob"})
+	require.Zero(t, g.Connections(acl.Anonymous), "a login moves the connection")
+	changed(t, &r, acl.Change{Do: acl.DoCreateUser, User: "bob"})
 	require.ErrorIs(t, g.Occupy(&second, ada), ErrQuota)
 	require.NoError(t, g.Occupy(&first, ada))
 	g.Vacate(&first)
@@ -60,18 +63,18 @@ func TestConnectionQuota(t *testing.T) {
 }
 
 // checkOfGet is all that a get asks of the guard, in the connection and in the gate.
-func checkOfGet(t testing.TB, q QuotaChange, table string) func() {
+func checkOfGet(t testing.TB, q acl.QuotaChange, table string) func() {
 	r := limited(t, q)
 	g, c, slot, now, hashKey := guardOf(&r), &Caller{name: "ada"}, new(Slot), time.Now(), []byte("eu:7")
 	return func() {
-		parts, err := g.Parts(c, Read, table)
+		parts, err := g.Parts(c, acl.Read, table)
 		if err != nil || g.Lapsed(c) || g.Occupy(slot, c) != nil || !parts.Has(hashKey) || !g.Meter(c).Take(false, 32, now) {
 			t.Fatal("refused")
 		}
 	}
 }
 
-var ample = QuotaChange{Reads: new(uint32(1e9))}
+var ample = acl.QuotaChange{Reads: new(uint32(1e9))}
 
 func TestCheckDoesNotAllocate(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(100, checkOfGet(t, ample, "temp")))
@@ -79,7 +82,7 @@ func TestCheckDoesNotAllocate(t *testing.T) {
 }
 
 func BenchmarkCheckOfGet(b *testing.B) {
-	run := func(name string, q QuotaChange, table string) {
+	run := func(name string, q acl.QuotaChange, table string) {
 		b.Run(name, func(b *testing.B) {
 			check := checkOfGet(b, q, table)
 			b.ReportAllocs()
@@ -88,13 +91,13 @@ func BenchmarkCheckOfGet(b *testing.B) {
 			}
 		})
 	}
-	run("table", QuotaChange{}, "temp")
-	run("part", QuotaChange{}, "shop")
+	run("table", acl.QuotaChange{}, "temp")
+	run("part", acl.QuotaChange{}, "shop")
 	run("quota", ample, "temp")
 }
 
 func TestQuotaHoldsUnderConcurrentRequests(t *testing.T) {
-	g, now := guardOf(new(limited(t, QuotaChange{Reads: new(uint32(100)), Connections: new(uint32(3))}))), time.Now()
+	g, now := guardOf(new(limited(t, acl.QuotaChange{Reads: new(uint32(100)), Connections: new(uint32(3))}))), time.Now()
 	var connections sync.WaitGroup
 	for range 8 {
 		connections.Go(func() {
@@ -111,20 +114,20 @@ func TestQuotaHoldsUnderConcurrentRequests(t *testing.T) {
 }
 
 func TestRequestLargerThanTheQuota(t *testing.T) {
-	r := limited(t, QuotaChange{Writes: new(uint32(1)), Bytes: new(uint32(1000))})
+	r := limited(t, acl.QuotaChange{Writes: new(uint32(1)), Bytes: new(uint32(1000))})
 	g, ada, began := guardOf(&r), &Caller{name: "ada"}, time.Now()
 	passes := func(after time.Duration) bool { return g.Meter(ada).Take(true, 10_000, began.Add(after)) }
 	require.True(t, passes(0), "or it never would")
 	require.False(t, passes(9*time.Second))
 	require.True(t, passes(9*time.Second+1))
-	changed(t, &r, Change{Do: DoQuota, Role: "app", Quota: QuotaChange{Bytes: new(uint32(2000))}})
+	changed(t, &r, acl.Change{Do: acl.DoQuota, Role: "app", Quota: acl.QuotaChange{Bytes: new(uint32(2000))}})
 	require.True(t, passes(9*time.Second+1), "raising the quota clears the debt")
 }
 
 // `doctor` tells by these whether anonymous access can be taken away.
 func TestUnprovenClientsAreRememberedForAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := guardOf(new(with(t, Change{Do: DoFrom, User: "office", From: network("10.0.0.0/8")}, grantOf("office", "reader", "*"))))
+		g := guardOf(new(with(t, acl.Change{Do: acl.DoFrom, User: "office", From: network("10.0.0.0/8")}, grantOf("office", "reader", "*"))))
 		var slot Slot
 		require.NoError(t, g.Occupy(new(Slot), g.Connected(conn{remote: at("192.0.2.1")})), "gets nothing, and is not listed")
 		require.NoError(t, g.Occupy(&slot, g.Connected(conn{remote: at("10.0.0.1")})))
@@ -143,7 +146,7 @@ func TestUnprovenClientsAreRememberedForAnHour(t *testing.T) {
 // The model is the bucket of the textbooks, in thousandths: it holds a second's worth, and admits while it is not empty.
 func TestMeterAgainstTokenBucket(t *testing.T) {
 	const requestRate, byteRate = 20, 1000
-	m := guardOf(new(limited(t, QuotaChange{Reads: new(uint32(requestRate)), Bytes: new(uint32(byteRate))}))).Meter(&Caller{name: "ada"})
+	m := guardOf(new(limited(t, acl.QuotaChange{Reads: new(uint32(requestRate)), Bytes: new(uint32(byteRate))}))).Meter(&Caller{name: "ada"})
 	random, now := rand.New(rand.NewPCG(5, 5)), time.Now()
 	requests, volume := requestRate*1000, byteRate*1000
 	for i := range 3000 {

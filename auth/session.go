@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"net"
 	"time"
+
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 // SessionLife is how long a session lasts that begins with a password.
@@ -37,9 +39,9 @@ func (g *Guard) seal(end []byte, c *Caller) []byte {
 // Session proves a user by a session that began with a password. A certificate has to be shown on each
 // connection, see Own.
 func (g *Guard) Session(user string, session []byte, from net.Addr) (*Caller, error) {
-	c := &Caller{name: user, from: addressOf(from), password: g.rules().passwordOf(user)}
+	c := &Caller{name: user, from: addressOf(from), password: g.rules().PasswordOf(user)}
 	if c.password == "" || !g.Own(c, session) {
-		return nil, ErrUnproven
+		return nil, secrets.ErrUnproven
 	}
 	return c, nil
 }

@@ -12,16 +12,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/crypto/argon2"
+
+	"github.com/arionkv/arion/auth/acl"
 )
 
 // cheapHash is a valid hash of a credential that takes no time to check.
 func cheapHash(credential string) string {
 	salt, b64 := []byte("sixteen of salt."), base64.RawStdEncoding.EncodeToString
-	return "$argon2id$v=19$m=8,t=1,p=1$" + b64(salt) + "$" + b64(argon2.IDKey([]byte(credential), salt, 1, 8, 1, argonKeyLen))
+	return "$argon2id$v=19$m=8,t=1,p=1$" + b64(salt) + "$" + b64(argon2.IDKey([]byte(credential), salt, 1, 8, 1, 32))
 }
 
-func password(user, credential string) Change {
-	return Change{Do: DoPassword, User: user, Hash: cheapHash(credential)}
+func password(user, credential string) acl.Change {
+	return acl.Change{Do: acl.DoPassword, User: user, Hash: cheapHash(credential)}
 }
 
 func at(ip string) net.Addr { return &net.TCPAddr{IP: net.ParseIP(ip), Port: 4711} }
@@ -59,7 +61,7 @@ func TestSessionIsForOneUserServerAndHour(t *testing.T) {
 
 // A new password leaves connections open. They must not be a way to further ones.
 func TestSessionsEndWithTheirPassword(t *testing.T) {
-	for _, c := range []Change{password("ada", "new"), {Do: DoPassword, User: "ada"}, {Do: DoDropUser, User: "ada"}} {
+	for _, c := range []acl.Change{password("ada", "new"), {Do: acl.DoPassword, User: "ada"}, {Do: acl.DoDropUser, User: "ada"}} {
 		r := with(t, password("ada", "stolen"))
 		g := guardOf(&r)
 		thief := login(t, g, "ada", "stolen")
@@ -76,7 +78,7 @@ func TestSessionsEndWithTheirPassword(t *testing.T) {
 
 // Or it could be renewed for ever, without the key and beyond the certificate's end.
 func TestSessionDoesNotReplaceACertificate(t *testing.T) {
-	r := with(t, password("ada", "secret"), Change{Do: DoCreateUser, User: "app"})
+	r := with(t, password("ada", "secret"), acl.Change{Do: acl.DoCreateUser, User: "app"})
 	g := guardOf(&r)
 	for _, name := range []string{"app", "ada", "root", ""} {
 		session := g.NewSession(&Caller{name: name})
@@ -88,15 +90,15 @@ func TestSessionDoesNotReplaceACertificate(t *testing.T) {
 
 func TestSessionKeepsToAddressLists(t *testing.T) {
 	r := with(t, password("ada", "secret"),
-		Change{Do: DoCreateRole, Role: "office", Rights: Read, From: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}},
-		Change{Do: DoGrant, User: "ada", Role: "office", Tables: "*"})
+		acl.Change{Do: acl.DoCreateRole, Role: "office", Rights: acl.Read, From: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}},
+		acl.Change{Do: acl.DoGrant, User: "ada", Role: "office", Tables: "*"})
 	g := guardOf(&r)
 	inside, err := g.Credential("ada", "secret", at("10.0.0.1"))
 	require.NoError(t, err)
-	require.NoError(t, g.May(inside, Read, "t"))
+	require.NoError(t, g.May(inside, acl.Read, "t"))
 	outside, err := g.Session("ada", g.NewSession(inside), at("192.0.2.1"))
 	require.NoError(t, err)
-	require.ErrorIs(t, g.May(outside, Read, "t"), ErrRefused)
+	require.ErrorIs(t, g.May(outside, acl.Read, "t"), acl.ErrRefused)
 }
 
 // Guesses that are sent all at once are in the quick queue before the first is found wrong.

@@ -3,10 +3,15 @@ package auth
 import (
 	"sync"
 	"time"
+
+	"github.com/arionkv/arion/auth/quota"
 )
 
 // sweepEvery is the least time between two sweeps, and how long a meter must have been idle.
 const sweepEvery = time.Minute
+
+// epoch is the zero of Guard.swept.
+var epoch = time.Now()
 
 // sweep frees what the guard keeps about users and addresses that have gone. It runs when the
 // rights of a caller are worked out, as for each new connection, so the guard needs no goroutine.
@@ -15,7 +20,7 @@ func (g *Guard) sweep(now time.Time) {
 	if at-last < int64(sweepEvery) || !g.swept.CompareAndSwap(last, at) {
 		return
 	}
-	prune(&g.usage.mu, &g.usage.meters, func(m *Meter) bool { return m.retireIfIdle(at - int64(sweepEvery)) })
+	prune(&g.usage.mu, &g.usage.meters, func(m *quota.Meter) bool { return m.RetireIfIdle(now.Add(-sweepEvery)) })
 	prune(&g.wrong.mu, &g.wrong.last, func(failed time.Time) bool { return now.Sub(failed) >= wrongLife })
 	prune(&g.logins.mu, &g.logins.known, func(l cachedLogin) bool { return !now.Before(l.until) })
 }
@@ -33,13 +38,3 @@ func prune[K comparable, V any](mu *sync.Mutex, m *map[K]V, stale func(V) bool) 
 	}
 	*m = kept
 }
-
-// retireIfIdle retires a meter that has had no debt since a time, in nanoseconds since epoch. A new
-// meter allows exactly as much as such a one.
-func (m *Meter) retireIfIdle(since int64) bool {
-	idle := max(m.reads.paidAt.Load(), m.writes.paidAt.Load(), m.bytes.paidAt.Load()) <= since
-	m.retired.Store(idle)
-	return idle
-}
-
-func (m *Meter) isRetired() bool { return m != nil && m.retired.Load() }

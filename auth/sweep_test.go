@@ -6,13 +6,16 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 func TestSweepForgetsWhoHasGone(t *testing.T) {
 	r := limited(t, ample)
-	changed(t, &r, Change{Do: DoAddToken, User: "ada", Hash: HashToken("arion_1")})
+	changed(t, &r, acl.Change{Do: acl.DoAddToken, User: "ada", Hash: secrets.HashToken("arion_1")})
 	g := guardOf(&r)
-	ada, err := g.Authorize(Bearer("arion_1"), at("10.0.0.1"))
+	ada, err := g.Authorize(secrets.Bearer("arion_1"), at("10.0.0.1"))
 	require.NoError(t, err)
 	now := time.Now().Add(time.Hour)
 	g.Meter(ada).Take(false, 0, now)
@@ -27,7 +30,7 @@ func TestSweepForgetsWhoHasGone(t *testing.T) {
 }
 
 func TestNewConnectionStartsASweep(t *testing.T) {
-	g := guardOf(new(&Rules{}))
+	g := guardOf(new(&acl.Rules{}))
 	g.wrong.last = map[netip.Addr]time.Time{{}: time.Now().Add(-time.Hour)}
 	g.swept.Store(-int64(sweepEvery))
 	g.Stranger(&Caller{})
@@ -35,7 +38,7 @@ func TestNewConnectionStartsASweep(t *testing.T) {
 }
 
 func TestSweepGivesNobodyMoreQuota(t *testing.T) {
-	g := guardOf(new(limited(t, QuotaChange{Bytes: new(uint32(1)), Connections: new(uint32(1))})))
+	g := guardOf(new(limited(t, acl.QuotaChange{Bytes: new(uint32(1)), Connections: new(uint32(1))})))
 	old, slot, now := &Caller{name: "ada"}, new(Slot), time.Now()
 	require.NoError(t, g.Occupy(slot, old))
 	g.Meter(old).Answered(2*3600, now)

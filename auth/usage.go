@@ -1,11 +1,15 @@
 package auth
 
 import (
+	"errors"
 	"maps"
 	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/quota"
 )
 
 const (
@@ -21,7 +25,7 @@ type usage struct {
 	refused atomic.Uint64
 
 	mu          sync.Mutex
-	meters      map[meterKey]*Meter
+	meters      map[meterKey]*quota.Meter
 	connections map[string]int // by user
 	unproven    map[Origin]*visits
 }
@@ -29,7 +33,7 @@ type usage struct {
 // meterKey has the quota in it, so that raising a quota clears the debt under the old one.
 type meterKey struct {
 	user  string
-	quota Quota
+	quota acl.Quota
 }
 
 // Origin is the address of an unauthenticated caller and the user that it is treated as.
@@ -45,15 +49,15 @@ type visits struct {
 }
 
 // meter returns the shared Meter of a user, or nil if q limits no rate.
-func (u *usage) meter(user string, q Quota) *Meter {
-	if q.Connections = 0; q == (Quota{}) {
+func (u *usage) meter(user string, q acl.Quota) *quota.Meter {
+	if q.Connections = 0; q == (acl.Quota{}) {
 		return nil
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	key := meterKey{user, q}
 	if u.meters[key] == nil {
-		u.meters[key] = &Meter{quota: q, refused: &u.refused}
+		u.meters[key] = quota.NewMeter(q, &u.refused)
 	}
 	return u.meters[key]
 }
@@ -82,16 +86,16 @@ func (g *Guard) Occupy(slot *Slot, c *Caller) error {
 	if slot.closed {
 		return nil
 	}
-	old, limit := slot.holder.Load(), int(s.quota.Connections)
-	if (old == nil || old.name != s.name) && limit > 0 && u.connections[s.name] >= limit {
+	old, limit := slot.holder.Load(), int(s.Quota.Connections)
+	if (old == nil || old.User != s.User) && limit > 0 && u.connections[s.User] >= limit {
 		u.refused.Add(1)
 		return ErrQuota
 	}
 	u.vacateLocked(slot)
-	u.connections[s.name]++
+	u.connections[s.User]++
 	slot.holder.Store(s)
-	if c.name == "" && len(s.grants) > 0 {
-		slot.visits = u.visitLocked(Origin{c.from, s.name})
+	if c.name == "" && s.Anywhere(0) {
+		slot.visits = u.visitLocked(Origin{c.from, s.User})
 	}
 	return nil
 }
@@ -110,8 +114,8 @@ func (g *Guard) Vacate(slot *Slot) {
 
 func (u *usage) vacateLocked(slot *Slot) {
 	if s := slot.holder.Swap(nil); s != nil {
-		if u.connections[s.name]--; u.connections[s.name] == 0 {
-			delete(u.connections, s.name)
+		if u.connections[s.User]--; u.connections[s.User] == 0 {
+			delete(u.connections, s.User)
 		}
 	}
 	if v := slot.visits; v != nil {
@@ -157,3 +161,15 @@ func (g *Guard) Unproven() map[Origin]int {
 
 // OverQuota counts the requests that quotas have refused.
 func (g *Guard) OverQuota() uint64 { return g.usage.refused.Load() }
+
+// ErrQuota refuses a request that may succeed later.
+var ErrQuota = errors.New("the user's quota is used up, see `role list`")
+
+// Meter returns the meter that all connections of the caller's user share on this server, or nil if
+// no rate limit applies.
+func (g *Guard) Meter(c *Caller) *quota.Meter {
+	if !g.On() || c == nil || c.mayAll() {
+		return nil
+	}
+	return g.standingOf(c).meter
+}

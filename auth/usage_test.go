@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/acl"
 )
 
 // Connections log in, change their user and close while the quota changes. A lowered quota ends none.
 func TestConnectionsAgainstModel(t *testing.T) {
-	r := with(t, Change{Do: DoCreateRole, Role: "app", Rights: Read}, grantOf("ada", "app", "*"), grantOf("bob", "app", "*"))
+	r := with(t, acl.Change{Do: acl.DoCreateRole, Role: "app", Rights: acl.Read}, grantOf("ada", "app", "*"), grantOf("bob", "app", "*"))
 	g, random, limit := guardOf(&r), rand.New(rand.NewPCG(4, 4)), 0
 	callers := []*Caller{{name: "ada"}, {name: "bob"}}
 	var slots [6]Slot
@@ -22,7 +24,7 @@ func TestConnectionsAgainstModel(t *testing.T) {
 		switch random.IntN(6) {
 		case 0:
 			limit = random.IntN(4)
-			changed(t, &r, Change{Do: DoQuota, Role: "app", Quota: QuotaChange{Connections: new(uint32(limit))}})
+			changed(t, &r, acl.Change{Do: acl.DoQuota, Role: "app", Quota: acl.QuotaChange{Connections: new(uint32(limit))}})
 		case 1:
 			g.Vacate(&slots[i])
 			slots[i], users[i] = Slot{}, ""

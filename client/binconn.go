@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
@@ -52,7 +52,7 @@ func (n AerospikeNode) Bins(ctx context.Context) (*Bins, error) {
 		if err := b.dial(ctx, n.Address, n.Dial); err != nil || n.User == "" {
 			return err
 		}
-		credential, err := auth.Credential(n.Password)
+		credential, err := secrets.Credential(n.Password)
 		if err != nil {
 			return b.failure("login", ErrDenied, err, false)
 		}
@@ -107,7 +107,7 @@ func (b *Bins) login(ctx context.Context, proof aerospike.Fields) error {
 	return b.exchange(ctx, "login", m.AppendTo(aerospike.AppendFrameHeader(nil, aerospike.TypeAdmin)), false, b.timeouts.Meta, func(body []byte) (bool, error) {
 		answer, _, err := aerospike.CutAdmin(body)
 		if err == nil && answer.Result != aerospike.OK && answer.Result != securityOff {
-			err = fmt.Errorf("%w (result %d)", auth.ErrUnproven, answer.Result)
+			err = fmt.Errorf("%w (result %d)", secrets.ErrUnproven, answer.Result)
 		}
 		if err != nil {
 			return false, b.failure("login", ErrDenied, err, false)

@@ -8,8 +8,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -31,7 +31,7 @@ func WithToken(token func(context.Context) (string, error)) Option {
 	return func(c *config) {
 		c.prove = func(ctx context.Context) (string, error) {
 			t, err := token(ctx)
-			return auth.Bearer(t), err
+			return secrets.Bearer(t), err
 		}
 	}
 }
@@ -39,7 +39,7 @@ func WithToken(token func(context.Context) (string, error)) Option {
 // WithPassword authenticates with a user name and a password. TLS is required.
 func WithPassword(user, password string) Option {
 	return func(c *config) {
-		c.prove = func(context.Context) (string, error) { return auth.Basic(user, password), nil }
+		c.prove = func(context.Context) (string, error) { return secrets.Basic(user, password), nil }
 	}
 }
 
@@ -68,7 +68,7 @@ func (c *config) login(ctx context.Context, nc net.Conn) error {
 	switch said, known := code.Parse(h.Error); {
 	case known && said == code.OK:
 	case known && said == code.Unauthenticated:
-		return code.Errorf(said, "%v", auth.ErrUnproven)
+		return code.Errorf(said, "%v", secrets.ErrUnproven)
 	default:
 		return fmt.Errorf("login: the server answers %s", h.Error)
 	}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 )
 
 const (
@@ -31,7 +32,7 @@ const (
 // Verifier keeps the keys of the provider that was asked about last. The zero Verifier is ready.
 type Verifier struct {
 	mu       sync.Mutex
-	provider auth.Provider
+	provider acl.Provider
 	client   *http.Client
 	keys     *lastKeys
 	tokens   *oidc.IDTokenVerifier
@@ -40,7 +41,7 @@ type Verifier struct {
 }
 
 // Verify checks signature, issuer, audience and times of a token. It may wait for the provider.
-func (v *Verifier) Verify(p auth.Provider, token string) (auth.Identity, error) {
+func (v *Verifier) Verify(p acl.Provider, token string) (auth.Identity, error) {
 	tokens, err := v.discover(p)
 	if err != nil {
 		return auth.Identity{}, fmt.Errorf("ask %s: %w", p.Issuer, err)
@@ -79,7 +80,7 @@ func names(claim any) (all []string) {
 // discover returns the token verifier for p, and builds a new one every keysLife. If that fails the
 // old one stays in use, and if only the keys cannot be fetched, the new one gets the last ones. The
 // lock is held during the request, so concurrent logins wait for a single discovery.
-func (v *Verifier) discover(p auth.Provider) (*oidc.IDTokenVerifier, error) {
+func (v *Verifier) discover(p acl.Provider) (*oidc.IDTokenVerifier, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if p != v.provider {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/oidc/oidctest"
 )
 
@@ -73,7 +74,7 @@ func TestKnownKeysOutlastAnOutageButNotAWithdrawal(t *testing.T) {
 
 func TestLoginsDoNotFloodAProviderThatIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, down := auth.Provider{Issuer: "https://id"}, new(counted)
+		p, down := acl.Provider{Issuer: "https://id"}, new(counted)
 		v := &Verifier{provider: p, client: &http.Client{Transport: down}}
 		for range 100 {
 			_, err := v.Verify(p, "token")
@@ -134,7 +135,7 @@ func (d *describing) RoundTrip(*http.Request) (*http.Response, error) {
 // Each verifier caches keys, so a withdrawn key is trusted for as long as one is kept.
 func TestKeysAreKeptForTheirLifeAndNoLonger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, up := auth.Provider{Issuer: "https://id"}, new(describing)
+		p, up := acl.Provider{Issuer: "https://id"}, new(describing)
 		v := &Verifier{provider: p, client: &http.Client{Transport: up}}
 		after := func(d time.Duration) any {
 			time.Sleep(d)

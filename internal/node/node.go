@@ -12,7 +12,6 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/kerberos"
-	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/admission"
@@ -62,8 +61,6 @@ type Node struct {
 	Config *config.Config
 	Deps
 	Trust Trust
-	// Stores opens the places of backups.
-	Stores store.Options
 	// Guard says who may do what. The role calls OpenGuard before it opens its port.
 	Guard *auth.Guard
 	// Peers are the nodes of the cluster, by address: some connections are kept for them.
@@ -79,10 +76,6 @@ func New(c *config.Config, d Deps) (*Node, error) {
 		return nil, err
 	}
 	trust.env = d.Env
-	key, err := backupKey(c.Backup.KeyFile)
-	if err != nil {
-		return nil, err
-	}
 	tickets, err := openKerberos(c.Kerberos)
 	if err != nil {
 		return nil, err
@@ -94,7 +87,7 @@ func New(c *config.Config, d Deps) (*Node, error) {
 			d.Log.WithError(err).Warn("certificate")
 		}
 	}
-	return &Node{Config: c, Deps: d, Trust: trust, Stores: store.Options{Dir: c.Backup.Dir, Key: key}, kerberos: tickets}, nil
+	return &Node{Config: c, Deps: d, Trust: trust, kerberos: tickets}, nil
 }
 
 func (n *Node) log(component string) *logrus.Entry { return n.Log.WithField("component", component) }

@@ -34,7 +34,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
@@ -152,7 +152,7 @@ type Host struct {
 
 	// serving is replaced as a whole; requests read it without a lock.
 	serving atomic.Pointer[serving]
-	rules   atomic.Pointer[auth.Rules]
+	rules   atomic.Pointer[acl.Rules]
 	modules atomic.Pointer[map[string]string]
 	audited atomic.Pointer[auditedTables]
 
@@ -510,7 +510,7 @@ func (h *Host) acceptRules(text string) {
 	if old := h.rules.Load(); old != nil && text == old.Text() {
 		return // callers keep what the same ones say
 	}
-	rules, err := auth.ParseRules(text)
+	rules, err := acl.ParseRules(text)
 	if err != nil {
 		h.log.WithError(err).Error("rules of who may do what are not understood, the ones before stay in force")
 		return
@@ -520,7 +520,7 @@ func (h *Host) acceptRules(text string) {
 
 // Rules returns the access rules, or nil until a meta server has answered. The pointer stays the
 // same as long as their text does.
-func (h *Host) Rules() *auth.Rules { return h.rules.Load() }
+func (h *Host) Rules() *acl.Rules { return h.rules.Load() }
 
 // Modules are the sources of user-defined functions, by file name. Do not change them.
 func (h *Host) Modules() map[string]string {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -102,7 +103,7 @@ func (s *Service) remoteCommand(req *rpc.Request) {
 	if !req.DecodeOrFail(cmd) {
 		return
 	}
-	e := auth.Event{Remote: req.Remote, Call: cmd.Cmd, Want: auth.Command(cmd.Cmd)}
+	e := auth.Event{Remote: req.Remote, Call: cmd.Cmd, Want: needs.Command(cmd.Cmd)}
 	if e.Err = s.o.Guard.May(req.Who(), e.Want, ""); e.Err != nil {
 		s.o.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: "error: " + e.Err.Error()})

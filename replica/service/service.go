@@ -2,7 +2,7 @@
 // of meta servers. Records are served by fronts, through replica/gate.
 //
 // Handlers are called on the goroutine that reads the connection, so those that wait for raft, the
-// disk or a backup store start their own. The RPC server has checked the caller against auth.Calls
+// disk or a backup store start their own. The RPC server has checked the caller against needs.Calls
 // by then. Only remote commands are authorized here, because their rights depend on the command's
 // name.
 package service

@@ -23,9 +23,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/test/ports"
 )

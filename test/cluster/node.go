@@ -6,13 +6,13 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta"
-	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
 

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -26,7 +27,6 @@ import (
 	"github.com/arionkv/arion/meta"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
-	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 )
 
 // Provider serves discovery and one key until the test ends.
 type Provider struct {
-	auth.Provider
+	acl.Provider
 	key atomic.Pointer[ed25519.PrivateKey]
 }
 
@@ -37,7 +37,7 @@ func Start(t testing.TB) *Provider {
 		fmt.Fprintf(w, `{"issuer":"https://%s","jwks_uri":"https://%[1]s/keys","id_token_signing_alg_values_supported":["EdDSA"]}`, r.Host)
 	}))
 	t.Cleanup(server.Close)
-	p.Provider = auth.Provider{
+	p.Provider = acl.Provider{
 		Issuer: server.URL, Audience: "arion", UserClaim: "email", GroupsClaim: "groups",
 		Authority: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
 	}

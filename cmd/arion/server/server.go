@@ -15,12 +15,12 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/console"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/meta"
-	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/engine/rowcache"

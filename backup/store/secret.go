@@ -1,4 +1,4 @@
-package node
+package store
 
 import (
 	"context"
@@ -7,19 +7,23 @@ import (
 	"os/exec"
 	"strings"
 	"time"
-
-	"github.com/arionkv/arion/backup/store"
 )
 
 // secretTimeout bounds a command that fetches a secret.
 const secretTimeout = 30 * time.Second
+
+// Configured returns the Options of a server with the settings backup.dir and backup.key_file.
+func Configured(dir, keyFile string) (Options, error) {
+	key, err := backupKey(keyFile)
+	return Options{Dir: dir, Key: key}, err
+}
 
 // backupKey follows a reference in the server's own settings: a path, file:PATH, or cmd:COMMAND, whose
 // output is the key. It must never be given anything that came from the network.
 func backupKey(reference string) ([]byte, error) {
 	command, runs := strings.CutPrefix(reference, "cmd:")
 	if !runs {
-		return store.ReadKey(strings.TrimPrefix(reference, "file:"))
+		return ReadKey(strings.TrimPrefix(reference, "file:"))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), secretTimeout)
 	defer cancel()
@@ -29,5 +33,5 @@ func backupKey(reference string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("backup.key_file: the command has failed: %w", err)
 	}
-	return store.ParseKey(text, "the output of the command")
+	return ParseKey(text, "the output of the command")
 }

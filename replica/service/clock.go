@@ -1,4 +1,4 @@
-package replica
+package service
 
 import (
 	"errors"
@@ -20,7 +20,7 @@ const (
 )
 
 // showClocks answers replica.clock.
-func (s *Server) showClocks(args []string) (string, error) {
+func (s *Service) showClocks(args []string) (string, error) {
 	if len(args) > 0 {
 		return "", errors.New("want no arguments; replica.set-clock-back changes clocks")
 	}
@@ -30,7 +30,7 @@ func (s *Server) showClocks(args []string) (string, error) {
 }
 
 // setClocksBack answers replica.set-clock-back. It wants a confirmation because it deletes records.
-func (s *Server) setClocksBack(args []string) (string, error) {
+func (s *Service) setClocksBack(args []string) (string, error) {
 	if len(args) != 2 || args[1] != "yes" {
 		return "", errors.New("want `all yes`, or a shard such as `2.0 yes`")
 	}
@@ -47,7 +47,7 @@ func (s *Server) setClocksBack(args []string) (string, error) {
 
 // eachClockAhead calls visit for the selected shards that are led here and whose clock is ahead,
 // and joins the lines that it returns.
-func (s *Server) eachClockAhead(args []string, visit func(*host.Replica, time.Duration) string) (string, error) {
+func (s *Service) eachClockAhead(args []string, visit func(*host.Replica, time.Duration) string) (string, error) {
 	replicas, err := s.selected(args)
 	if err != nil {
 		return "", err

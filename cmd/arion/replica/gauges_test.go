@@ -60,3 +60,10 @@ func TestGaugeCountsShardsWhoseChangesGoEarly(t *testing.T) {
 		return gauge("changes_cut_short") == 1
 	})
 }
+
+func write(t *testing.T, n *gatetest.Node, shard int32, w kv.Write) {
+	r, _ := n.Host.Lookup(gatetest.Table, shard)
+	done := make(chan error, 1)
+	r.Write(w, func(_ kv.Outcome, err error) { done <- err })
+	require.NoError(t, <-done)
+}

@@ -1,4 +1,4 @@
-package auth
+package acl
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 // Limits of the rules, which every node holds in memory and gets anew with each change.
@@ -37,8 +38,8 @@ type User struct {
 	Grants []Granted `json:"grants,omitempty"`
 	// From are networks whose callers are this user when they prove nothing else.
 	From     []netip.Prefix `json:"from,omitempty"`
-	Password string         `json:"password,omitempty"` // see HashPassword
-	Tokens   []string       `json:"tokens,omitempty"`   // see HashToken
+	Password string         `json:"password,omitempty"` // see secrets.HashPassword
+	Tokens   []string       `json:"tokens,omitempty"`   // see secrets.HashToken
 }
 
 // Granted gives a role on the tables that match a pattern: an exact name, or a prefix followed by
@@ -69,7 +70,7 @@ type Change struct {
 	Rules  *Rules         `json:"rules,omitempty"`
 
 	Part       string      `json:"part,omitempty"`
-	Token      string      `json:"token,omitempty"` // see TokenID
+	Token      string      `json:"token,omitempty"` // see secrets.TokenID
 	Privileges []Privilege `json:"privileges,omitempty"`
 	Quota      QuotaChange `json:"quota,omitzero"`
 	OIDC       Provider    `json:"oidc,omitzero"`
@@ -159,7 +160,7 @@ func (r *Rules) Shown() *Rules {
 		}
 		u.Tokens = slices.Clone(u.Tokens)
 		for i, hash := range u.Tokens {
-			u.Tokens[i] = TokenID(hash)
+			u.Tokens[i] = secrets.TokenID(hash)
 		}
 		shown.Users[name] = u
 	}
@@ -334,7 +335,7 @@ func (r *Rules) change(u *User, c Change) error {
 	case DoAddToken:
 		u.Tokens = including(u.Tokens, c.Hash)
 	case DoDropTokens:
-		dropped := func(hash string) bool { return c.Token == "" || c.Token == TokenID(hash) }
+		dropped := func(hash string) bool { return c.Token == "" || c.Token == secrets.TokenID(hash) }
 		if c.Token != "" && !slices.ContainsFunc(u.Tokens, dropped) {
 			return fmt.Errorf("%s has no token of that id; `token list` shows them", c.User)
 		}
@@ -373,9 +374,9 @@ func including[T comparable](list []T, x T) []T {
 	return append(slices.Clip(list), x)
 }
 
-// owner returns the user that an unauthenticated caller from this address counts as. The longest
+// Owner returns the user that an unauthenticated caller from this address counts as. The longest
 // matching prefix wins, and then the first name in sort order. Without a match it is Anonymous.
-func (r *Rules) owner(from netip.Addr) string {
+func (r *Rules) Owner(from netip.Addr) string {
 	owner, bits := Anonymous, -1
 	for name, u := range r.Users {
 		for _, p := range u.From {
@@ -385,4 +386,25 @@ func (r *Rules) owner(from netip.Addr) string {
 		}
 	}
 	return owner
+}
+
+// PasswordOf is the hash of a user's password; empty if there is none.
+func (r *Rules) PasswordOf(user string) string {
+	if r == nil {
+		return ""
+	}
+	return r.Users[user].Password
+}
+
+// Redacted is the text of a change without hashes and certificates.
+func (c Change) Redacted() string {
+	var steps []string
+	for _, step := range c.Steps {
+		steps = append(steps, step.Redacted())
+	}
+	if len(steps) > 0 {
+		return strings.Join(steps, " ")
+	}
+	c.Hash, c.Rules, c.OIDC.Authority = "", c.Rules.Shown(), ""
+	return c.Text()
 }

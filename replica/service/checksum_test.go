@@ -1,9 +1,8 @@
-package replica
+package service
 
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -16,7 +15,7 @@ import (
 )
 
 func TestCommandsAboutShards(t *testing.T) {
-	s := &Server{host: gatetest.Start(t, gatetest.Options{Shards: 2}).Host}
+	s := New(Options{Host: gatetest.Start(t, gatetest.Options{Shards: 2}).Host})
 	for args, want := range map[string]string{"": `^\[{"shard":"1.0"[^{]*{"shard":"1.1"[^{]*$`, "1.1": `^\[{"shard":"1.1"[^{]*$`} {
 		text, err := s.checksum(strings.Fields(args))
 		require.NoError(t, err)
@@ -30,15 +29,12 @@ func TestCommandsAboutShards(t *testing.T) {
 		_, err := s.setClocksBack(strings.Fields(unconfirmed))
 		require.ErrorContains(t, err, "`all yes`")
 	}
-	for id, want := range map[string]int{"1": http.StatusOK, "2": http.StatusNotFound, "t": http.StatusBadRequest} {
-		require.HTTPStatusCode(t, s.dataVersion, "GET", "/", map[string][]string{"app_id": {id}}, want)
-	}
 }
 
 func TestChecksumOfAnUnreadableReplicaIsAnError(t *testing.T) {
 	faults := new(faulty.Plan)
 	n := gatetest.Start(t, gatetest.Options{Shards: 2, Faults: faults})
-	s := &Server{host: n.Host}
+	s := New(Options{Host: n.Host})
 	write(t, n, 1, &kv.Put{Key: key.AppendStored(nil, []byte("abc"), nil)})
 	good := sums(t, s)
 	require.NotEqual(t, good[0].Sum, good[1].Sum)
@@ -51,9 +47,16 @@ func TestChecksumOfAnUnreadableReplicaIsAnError(t *testing.T) {
 
 func TestFollowersBeginNoComparison(t *testing.T) {
 	for follows, led := range map[bool]int{false: 2, true: 0} {
-		s := &Server{host: gatetest.Start(t, gatetest.Options{Shards: 2, Follows: follows}).Host}
+		s := New(Options{Host: gatetest.Start(t, gatetest.Options{Shards: 2, Follows: follows}).Host})
 		text, err := s.compare(nil)
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprint(led, " shards are being compared"), text)
 	}
+}
+
+func TestServerStat(t *testing.T) {
+	s := New(Options{Host: gatetest.Start(t, gatetest.Options{Shards: 2, Follows: true}).Host})
+	text, err := s.stat(nil)
+	require.NoError(t, err)
+	require.Regexp(t, `^replicas: 2, leaders: 0, disk: \d+ of \d+ MB free$`, text)
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/front/aerospike"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
@@ -46,7 +46,7 @@ const changeTimeout = 3 * time.Second
 
 // changeAccess asks the metas to change the access rules. The caller must have checked that its
 // client may do so: the metas see only this server, which is allowed everything.
-func (s *Server) changeAccess(c auth.Change) error { return s.commandMeta("access.change", c.Text()) }
+func (s *Server) changeAccess(c acl.Change) error { return s.commandMeta("access.change", c.Text()) }
 
 // commandMeta runs a remote command on the meta servers. The command must print nothing on success,
 // because any output is returned as an error.
@@ -61,10 +61,10 @@ func (s *Server) commandMeta(name string, args ...string) error {
 
 // latestRules fetches the access rules from the meta servers. Unlike this node's copy, they include
 // every acknowledged change.
-func (s *Server) latestRules() (rules *auth.Rules, err error) {
+func (s *Server) latestRules() (rules *acl.Rules, err error) {
 	var text base.String
 	err = s.callMeta(frame.RPCCLICall, &admin.Command{Cmd: "access.show"}, &text, func() (err error) {
-		rules, err = auth.ParseRules(text.V)
+		rules, err = acl.ParseRules(text.V)
 		return err
 	})
 	return rules, err

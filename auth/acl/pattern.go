@@ -1,4 +1,4 @@
-package auth
+package acl
 
 import (
 	"strings"
@@ -52,7 +52,7 @@ func (p pattern) intersect(q pattern) (_ pattern, overlap bool) {
 // Parts are the parts of one table on which a caller has some rights. What names a part depends on
 // the table's model: the hash key, the set, or the key. The zero Parts is the whole table.
 type Parts struct {
-	of    *standing
+	of    *Effective
 	table string
 	want  Rights
 }
@@ -109,7 +109,7 @@ func ReadableParts(patterns []string) Parts {
 	if len(patterns) == 0 {
 		return Parts{}
 	}
-	s := &standing{}
+	s := &Effective{}
 	for _, text := range patterns {
 		s.grants = append(s.grants, grant{anything, patternOf(text), Read})
 	}
@@ -118,5 +118,5 @@ func ReadableParts(patterns []string) Parts {
 
 // Refusal is the error for a request outside the parts, which must not be the whole table.
 func (p Parts) Refusal() error {
-	return &Refusal{User: p.of.name, Want: p.want, Table: p.table, Part: true}
+	return &Refusal{User: p.of.User, Want: p.want, Table: p.table, Part: true}
 }

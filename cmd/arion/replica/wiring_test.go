@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -24,8 +25,7 @@ func TestWhatAFollowerTellsTheAdminTools(t *testing.T) {
 	s := &Server{host: gatetest.Start(t, gatetest.Options{Shards: 2, Follows: true}).Host}
 	versions := assert.HTTPBody(s.dataVersion, "GET", "/", map[string][]string{"app_id": {"1"}})
 	require.JSONEq(t, `{"0":{"data_version":"1"},"1":{"data_version":"1"}}`, versions)
-
-	text, err := s.stat(nil)
-	require.NoError(t, err)
-	require.Regexp(t, `^replicas: 2, leaders: 0, disk: \d+ of \d+ MB free$`, text)
+	for id, want := range map[string]int{"1": http.StatusOK, "2": http.StatusNotFound, "t": http.StatusBadRequest} {
+		require.HTTPStatusCode(t, s.dataVersion, "GET", "/", map[string][]string{"app_id": {id}}, want)
+	}
 }

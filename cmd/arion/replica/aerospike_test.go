@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -89,7 +89,7 @@ func TestWhatTheMetasRefuse(t *testing.T) {
 	for _, name := range []string{"none", "plain"} {
 		require.ErrorContains(t, s.editIndexes(name, adding("x")), "no namespace")
 	}
-	require.ErrorContains(t, s.changeAccess(auth.Change{}), "no majority")
+	require.ErrorContains(t, s.changeAccess(acl.Change{}), "no majority")
 	_, err := s.latestRules()
 	require.Error(t, err, "a refusal is not taken for rules without users")
 }

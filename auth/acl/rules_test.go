@@ -1,12 +1,16 @@
-package auth
+package acl
 
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 // Meta servers apply changes from the log, some to rules that came by a snapshot, while requests are
@@ -18,7 +22,7 @@ func TestRandomChangesLeaveOlderRulesAlone(t *testing.T) {
 	for range 800 {
 		c := Change{
 			Do:   of(DoGrant, DoGrant, DoGrant, DoRevoke, DoAddToken, DoAddToken, DoDropTokens, DoDropUser, DoCreateRole, DoDropRole, DoAddPrivileges, DoDropPrivileges, DoRoleFrom),
-			User: of("ada", "bob"), Role: of("x", "y", "reader"), Tables: of("a", "b", "*"), Hash: of("1", "2", "3", "4"), Token: TokenID(of("1", "2")),
+			User: of("ada", "bob"), Role: of("x", "y", "reader"), Tables: of("a", "b", "*"), Hash: of("1", "2", "3", "4"), Token: secrets.TokenID(of("1", "2")),
 			Privileges: []Privilege{{of("read", "write"), of("a", "b"), ""}}, From: network(of("10.0.0.0/8", "fd00::/8")), Force: rnd.IntN(2) == 0,
 		}
 		from := max(0, len(versions)-1-rnd.IntN(2))
@@ -127,3 +131,54 @@ func TestNetworkMayBeWrittenAsMappedIPv4(t *testing.T) {
 		require.Equal(t, want, got.String())
 	}
 }
+
+func TestStarEndsAPattern(t *testing.T) {
+	longest := strings.Repeat("a", patternLength)
+	for text, want := range map[string]bool{"a*": true, "**": false, "*a": false, "a*b*": false, longest: true, longest + "*": false} {
+		for _, c := range []Change{
+			grantOf("ada", "read", text),
+			{Do: DoGrant, User: "ada", Role: "read", Tables: "t", Part: text},
+			{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"read", text, ""}}},
+			{Do: DoCreateRole, Role: "app", Privileges: []Privilege{{"read", "t", text}}},
+		} {
+			_, err := new(Rules).With(c)
+			require.Equal(t, want, err == nil, c.Text())
+		}
+	}
+}
+
+func TestSettingsOfAProviderAreBounded(t *testing.T) {
+	c := provider
+	for size, fits := range map[int]bool{maxProvider - 200: true, maxProvider: false} {
+		c.OIDC.Authority = strings.Repeat("x", size)
+		_, err := new(Rules).With(c)
+		require.Equal(t, fits, err == nil, size)
+	}
+}
+
+// The names of the rights are stored.
+func TestRightNames(t *testing.T) {
+	require.Equal(t, "read,write,create,drop,list,metadata,control,grant", all.String())
+	require.True(t, slices.IsSorted([]Rights{Read, Write, Create, Drop, List, Metadata, Control, Grant}))
+}
+
+// with applies changes that must succeed.
+func with(t testing.TB, changes ...Change) *Rules {
+	var r *Rules
+	for _, c := range changes {
+		next, err := r.With(c)
+		require.NoError(t, err)
+		r = next
+	}
+	return r
+}
+
+func grantOf(user, role, tables string) Change {
+	return Change{Do: DoGrant, User: user, Role: role, Tables: tables}
+}
+
+func network(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
+
+var provider = Change{Do: DoProvider, OIDC: Provider{Issuer: "https://id", Audience: "arion", UserClaim: "sub"}}
+
+func password(user, hash string) Change { return Change{Do: DoPassword, User: user, Hash: hash} }

@@ -1,15 +1,6 @@
-// Package replica is the role that keeps records: it wires identity, raft,
-// gossip, storage, the host of shards and the rpc server together.
-//
-// This package only assembles a Server. The work is done in the packages below it:
-//   - gate admits the requests of all protocols, with throttle for rate limits and load and hotkey
-//     for statistics. peer carries those that it forwards to other servers.
-//   - host opens and closes replicas as the meta servers direct.
-//   - shard runs one replica: raft, leases, snapshots and splits.
-//   - command encodes log entries, apply executes them, and read answers reads.
-//   - engine is the interface to storage, and record the format of stored values.
-//   - compact, sweep, index, bulkload, duplicate, archive and saver work in the background.
-//   - service and console answer meta servers and operators.
+// Package replica assembles a replica server: it wires identity, raft, gossip, storage, the host of
+// shards, the gate and the fronts together. It is the only package that knows both the fronts and
+// the packages below replica.
 package replica
 
 import (
@@ -79,6 +70,7 @@ type Server struct {
 	node     *node.Node
 	cfg      *config.Config
 	log      *logrus.Entry
+	stores   store.Options
 	clock    *clock.Clock
 	listener net.Listener
 	raft     *raft.Host
@@ -116,6 +108,9 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 		return nil, err
 	}
 	s := &Server{node: n, cfg: cfg, log: deps.Log.WithField("component", "replica"), served: make(chan error, 1)}
+	if s.stores, err = store.Configured(cfg.Backup.Dir, cfg.Backup.KeyFile); err != nil {
+		return nil, err
+	}
 	s.addresses.Store(&map[int64]string{})
 	defer func() {
 		if err != nil {
@@ -199,7 +194,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	s.throttle = throttle.NewRegistry()
 	disk := host.NewDisk(disks.LogHome(s.cfg.Node.Dir), int64(s.cfg.Replica.DiskLowWater), log)
 	loads := bulkload.New(bulkload.Options{
-		Open:      store.Options{Dir: s.node.Stores.Dir}.Open, // Pegasus does not encrypt
+		Open:      store.Options{Dir: s.stores.Dir}.Open, // Pegasus does not encrypt
 		ReadTable: deps.ReadTable, DiskLow: disk.Low, Log: deps.Log.WithField("component", "bulk_load"),
 	})
 	duplicates := duplicate.New(s.clock.Now, filepath.Join(s.cfg.Node.Dir, "certs"), deps.Log.WithField("component", "duplicate"))
@@ -220,10 +215,10 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Layout: layout, MoveRate: shard.NewLimiter(int64(s.cfg.Raft.SnapshotRate)),
 		Disk: disk, Troubles: []func() error{disk.Trouble, host.SlowLog(s.raft.LogDelay), s.raft.SlowDisk}, SetUnfit: s.raft.SetUnfit,
 		Throttles:   s.throttle,
-		Stores:      s.node.Stores,
+		Stores:      s.stores,
 		Engines:     deps.Opener,
 		OpenForeign: deps.OpenForeign,
-		Archives:    archive.New(s.node.Stores.Open, deps.Log.WithField("component", "archive")),
+		Archives:    archive.New(s.stores.Open, deps.Log.WithField("component", "archive")),
 		Duplicates:  duplicates,
 		BulkLoads:   loads,
 		Compactions: compact.NewRunner(deps.Log.WithField("component", "compact"), s.clock.Now),
@@ -238,7 +233,8 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 // host must be open.
 func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.openConsole(deps)
-	commands := s.commands()
+	commands := s.node.Commands("replica")
+	s.console.Register(commands)
 	s.node.OpenGuard(s.host.Rules)
 	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
 	s.gate = gate.New(gate.Options{
@@ -255,12 +251,14 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.records.Register(mux)
 	arionfront.New(s.gate).Register(mux)
 	s.saver = saver.New(saver.Options{
-		Open: s.node.Stores.Open, Key: s.node.Stores.Key, Node: endpoint.RPCAddress,
+		Open: s.stores.Open, Key: s.stores.Key, Node: endpoint.RPCAddress,
 		Wait: shard.NewLimiter(int64(s.cfg.Raft.SnapshotRate)).Wait, Log: deps.Log.WithField("component", "backup"),
 	})
-	service.New(service.Options{
-		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.node.Stores,
-	}).Register(mux)
+	calls := service.New(service.Options{
+		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.stores,
+	})
+	calls.AddCommands()
+	calls.Register(mux)
 	s.ordered = oxia.New(oxia.Options{
 		Gate: s.gate, Pool: s.forwards, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),

@@ -11,11 +11,11 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/front/httpapi"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/disks"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/console"
 	"github.com/arionkv/arion/replica/host"
@@ -117,54 +117,18 @@ func (s *Server) dataVersion(w http.ResponseWriter, r *http.Request) {
 	obs.WriteJSON(w, http.StatusOK, versions)
 }
 
-// commands are the remote commands of the replica role.
-func (s *Server) commands() *remotecmd.Registry {
-	r := s.node.Commands("replica")
-	s.console.Register(r)
-	s.addDiskCommands(r)
-	r.Add(remotecmd.Command{Name: "server-stat", Help: "replicas held and led", Run: s.stat})
-	r.Add(remotecmd.Command{
-		Name: "replica.checksum", Args: "[table.shard]", Run: s.checksum,
-		Help: "digest of the live records of one replica, or of all: equal on all replicas of a shard at the same applied index",
-	})
-	r.Add(remotecmd.Command{
-		Name: "replica.clock", Run: s.showClocks,
-		Help: "shards led here whose clock is ahead, so that records with a TTL end early",
-	})
-	r.Add(remotecmd.Command{
-		Name: "replica.set-clock-back", Args: "all|TABLE.SHARD yes", Run: s.setClocksBack,
-		Help: "set the clock of such shards back; what had expired by it is deleted for good",
-	})
-	r.Add(remotecmd.Command{
-		Name: "replica.compare", Args: "[table.shard]", Run: s.compare,
-		Help: "have the shards that this server leads compared now; those that differ are in repair.status of the metas",
-	})
-	r.Add(remotecmd.Command{
-		Name: "replica.empty-trash", Args: "yes", Run: s.emptyTrash,
-		Help: "delete the replicas in trash/ for good, without waiting for their day to end",
-	})
-	r.Add(remotecmd.Command{
-		Name: ops.WaitingCompactionsCommand, Run: s.waitingCompactions,
-		Help: "replicas whose requested compaction lacks disk space",
-	})
-	return r
-}
-
-func (s *Server) stat([]string) (string, error) {
-	held, led := 0, 0
-	s.host.Each(func(_, _ int32, r *host.Replica) {
-		held++
-		if r.Leading() {
-			led++
-		}
-	})
-	capacity, available := s.host.Space()
-	return fmt.Sprintf("replicas: %d, leaders: %d, disk: %d of %d MB free", held, led, available>>20, capacity>>20), nil
-}
-
 // removeLog frees the raft log of a replica that was assigned to other nodes.
 func (s *Server) removeLog(group, replicaID int64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
 	defer cancel()
 	return shard.RemoveLog(ctx, s.raft, group, replicaID)
+}
+
+// openDisks finds the disks of the node and puts its raft directory in place. It must precede the
+// opening of the raft log, which would begin anew on a disk that is not mounted.
+func (s *Server) openDisks(id identity.Identity) (*disks.Layout, error) {
+	if err := disks.PlaceLog(s.cfg.Node.Dir, s.cfg.Replica.LogDir, len(id.Lives) > 0); err != nil {
+		return nil, err
+	}
+	return disks.Open(s.cfg.Node.Dir, id.NodeID, s.cfg.Replica.DataDirs.List())
 }

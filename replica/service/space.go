@@ -1,4 +1,4 @@
-package replica
+package service
 
 import (
 	"errors"
@@ -10,11 +10,11 @@ import (
 )
 
 // emptyTrash serves replica.empty-trash.
-func (s *Server) emptyTrash(args []string) (string, error) {
+func (s *Service) emptyTrash(args []string) (string, error) {
 	if !slices.Equal(args, []string{"yes"}) {
 		return "", errors.New("this deletes the replicas in trash/ for good; to do so, run replica.empty-trash yes")
 	}
-	deleted, err := s.host.EmptyTrash()
+	deleted, err := s.o.Host.EmptyTrash()
 	if err != nil {
 		return "", fmt.Errorf("%d replicas deleted, and others not: %w", deleted, err)
 	}
@@ -22,10 +22,10 @@ func (s *Server) emptyTrash(args []string) (string, error) {
 }
 
 // waitingCompactions serves ops.WaitingCompactionsCommand.
-func (s *Server) waitingCompactions([]string) (string, error) {
+func (s *Service) waitingCompactions([]string) (string, error) {
 	var lines []string
-	s.host.Each(func(_, _ int32, r *host.Replica) {
-		if requested, why := s.host.CompactionWaits(r); requested {
+	s.o.Host.Each(func(_, _ int32, r *host.Replica) {
+		if requested, why := s.o.Host.CompactionWaits(r); requested {
 			lines = append(lines, r.Name()+": "+why.Error())
 		}
 	})
@@ -34,13 +34,4 @@ func (s *Server) waitingCompactions([]string) (string, error) {
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "\n"), nil
-}
-
-func (s *Server) compactionsWithoutSpace() (n float64) {
-	s.host.Each(func(_, _ int32, r *host.Replica) {
-		if _, why := s.host.CompactionWaits(r); why != nil {
-			n++
-		}
-	})
-	return n
 }

@@ -1,4 +1,4 @@
-package replica
+package service
 
 import (
 	"encoding/json"
@@ -23,7 +23,7 @@ func write(t *testing.T, n *gatetest.Node, shard int32, w kv.Write) {
 }
 
 // sums are the lines of replica.checksum.
-func sums(t *testing.T, s *Server) (lines []checksumLine) {
+func sums(t *testing.T, s *Service) (lines []checksumLine) {
 	text, err := s.checksum(nil)
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal([]byte(text), &lines))
@@ -38,7 +38,7 @@ func TestClocksAreSetBackOnlyWhereAsked(t *testing.T) {
 		}
 		return 48 * time.Hour
 	}})
-	s := &Server{host: n.Host}
+	s := New(Options{Host: n.Host})
 	say := func(command remotecmd.Func, args ...string) string {
 		text, err := command(args)
 		require.NoError(t, err)

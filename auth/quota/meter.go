@@ -1,52 +1,12 @@
-package auth
+// Package quota holds a user to the rates of an acl.Quota.
+package quota
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/arionkv/arion/auth/acl"
 )
-
-// Quota limits each user of a role on each server. 0 is no limit.
-type Quota struct {
-	Reads       uint32 `json:"reads,omitempty"`  // requests a second
-	Writes      uint32 `json:"writes,omitempty"` // requests a second
-	Bytes       uint32 `json:"bytes,omitempty"`  // read and written, a second
-	Connections uint32 `json:"connections,omitempty"`
-}
-
-// join takes the larger of two limits. A role that sets none does not lift that of another role.
-func (q Quota) join(o Quota) Quota {
-	return Quota{max(q.Reads, o.Reads), max(q.Writes, o.Writes), max(q.Bytes, o.Bytes), max(q.Connections, o.Connections)}
-}
-
-func (q Quota) String() string {
-	var limits []string
-	units := []string{"reads/s", "writes/s", "bytes/s", "connections"}
-	for i, n := range []uint32{q.Reads, q.Writes, q.Bytes, q.Connections} {
-		if n > 0 {
-			limits = append(limits, fmt.Sprintf("%d %s", n, units[i]))
-		}
-	}
-	return strings.Join(limits, ", ")
-}
-
-// QuotaChange sets the limits of a Quota that are not nil.
-type QuotaChange struct {
-	Reads       *uint32 `json:"reads,omitempty"`
-	Writes      *uint32 `json:"writes,omitempty"`
-	Bytes       *uint32 `json:"bytes,omitempty"`
-	Connections *uint32 `json:"connections,omitempty"`
-}
-
-func (c QuotaChange) applyTo(q Quota) Quota {
-	return Quota{*cmp.Or(c.Reads, &q.Reads), *cmp.Or(c.Writes, &q.Writes), *cmp.Or(c.Bytes, &q.Bytes), *cmp.Or(c.Connections, &q.Connections)}
-}
-
-// ErrQuota refuses a request that may succeed later.
-var ErrQuota = errors.New("the user's quota is used up, see `role list`")
 
 // burst is how much of a rate may be spent at once.
 const burst = time.Second
@@ -88,7 +48,7 @@ func (b *bucket) refund(n int, perSecond uint32) {
 
 // Meter holds all connections of a user to the rates of a Quota. A nil Meter limits nothing.
 type Meter struct {
-	quota                Quota
+	quota                acl.Quota
 	refused              *atomic.Uint64
 	reads, writes, bytes bucket
 	// retired is set once the guard has forgotten the meter. Callers then look up their user's next
@@ -96,13 +56,9 @@ type Meter struct {
 	retired atomic.Bool
 }
 
-// Meter returns the meter that all connections of the caller's user share on this server, or nil if
-// no rate limit applies.
-func (g *Guard) Meter(c *Caller) *Meter {
-	if !g.On() || c == nil || c.mayAll() {
-		return nil
-	}
-	return g.standingOf(c).meter
+// NewMeter returns a Meter with full buckets, which counts the requests that it rejects in refused.
+func NewMeter(q acl.Quota, refused *atomic.Uint64) *Meter {
+	return &Meter{quota: q, refused: refused}
 }
 
 func (m *Meter) requests(write bool) (*bucket, uint32) {
@@ -144,3 +100,14 @@ func (m *Meter) Answered(bytes int, now time.Time) {
 		m.bytes.take(bytes, m.quota.Bytes, int64(now.Sub(epoch)), true)
 	}
 }
+
+// RetireIfIdle retires a meter that has had no debt since a time, and reports whether it did. A new
+// meter allows exactly as much as such a one.
+func (m *Meter) RetireIfIdle(since time.Time) bool {
+	idle := max(m.reads.paidAt.Load(), m.writes.paidAt.Load(), m.bytes.paidAt.Load()) <= int64(since.Sub(epoch))
+	m.retired.Store(idle)
+	return idle
+}
+
+// Retired reports whether the meter must be replaced.
+func (m *Meter) Retired() bool { return m != nil && m.retired.Load() }

@@ -47,3 +47,11 @@ func TestCloseMayBeRepeated(t *testing.T) {
 	require.ErrorIs(t, l.Close(), net.ErrClosed)
 	require.NoError(t, s.Close(t.Context()), "no part is closed twice")
 }
+
+// A server that went on would write backups that are not encrypted.
+func TestMissingKeyOfBackupsStopsTheStart(t *testing.T) {
+	cfg := config.Default()
+	cfg.Backup.KeyFile = filepath.Join(t.TempDir(), "missing")
+	_, err := Open(t.Context(), cfg, Deps{Deps: node.Deps{Log: obs.Discard()}})
+	require.ErrorContains(t, err, cfg.Backup.KeyFile)
+}

@@ -54,3 +54,12 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 		}),
 	)
 }
+
+func (s *Server) compactionsWithoutSpace() (n float64) {
+	s.host.Each(func(_, _ int32, r *host.Replica) {
+		if _, why := s.host.CompactionWaits(r); why != nil {
+			n++
+		}
+	})
+	return n
+}

@@ -1,19 +1,14 @@
-package auth
+// Package secrets encodes, hashes and checks passwords and tokens, for clients and servers alike.
+package secrets
 
 import (
-	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"net"
-	"net/netip"
-	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/crypto/blowfish"
@@ -92,10 +87,10 @@ func encodeHash(salt, key []byte) string {
 	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=1$%s$%s", argon2.Version, argonMemoryKB, argonPasses, b64.EncodeToString(salt), b64.EncodeToString(key))
 }
 
-// matches reports whether hash is that of the credential. The cost parameters come from the hash.
+// Matches reports whether hash is that of the credential. The cost parameters come from the hash.
 // If one is more than four times the current setting the hash is rejected unchecked, which bounds
 // the time and memory of a login.
-func matches(hash, credential string) bool {
+func Matches(hash, credential string) bool {
 	var version, memory, passes uint32
 	parts := strings.Split(hash, "$")
 	if len(parts) != 6 || parts[1] != "argon2id" {
@@ -114,95 +109,21 @@ func matches(hash, credential string) bool {
 	return subtle.ConstantTimeCompare(got, want) == 1
 }
 
-// nobodysHash is checked in place of a missing password hash, so that the duration of a login does
+// NobodysHash is checked in place of a missing password hash, so that the duration of a login does
 // not reveal whether the user exists.
-var nobodysHash = encodeHash(make([]byte, saltLen), make([]byte, argonKeyLen))
-
-// Password authenticates a user by password. It takes some 80 ms and queues behind other logins, so
-// keep the Caller for the life of the connection or session.
-func (g *Guard) Password(user, password string, from net.Addr) (*Caller, error) {
-	return g.checkInTurn(user, from, func() string {
-		credential, _ := Credential(password) // empty if it cannot be right
-		return credential
-	})
-}
-
-// Credential is Password for what Credential makes of one, which Aerospike's clients send.
-func (g *Guard) Credential(user, credential string, from net.Addr) (*Caller, error) {
-	return g.checkInTurn(user, from, func() string { return credential })
-}
-
-// checkInTurn checks a credential. Hashing is expensive and anybody can trigger it, so checks run one at
-// a time. Addresses with a recent failure use a second queue, in which each further failure adds a
-// pause; guessing therefore does not lock out users at other addresses. credential is a function so
-// that its bcrypt step is also done in turn.
-func (g *Guard) checkInTurn(user string, from net.Addr, credential func() string) (*Caller, error) {
-	address, turns := addressOf(from), g.turns
-	turns <- struct{}{}
-	slow := g.wrong.recent(address) // only now: of guesses that came at once, the first has failed meanwhile
-	if slow {
-		<-turns
-		turns = g.slowTurns
-		turns <- struct{}{}
-	}
-	defer func() { <-turns }()
-	if hash := cmp.Or(g.rules().passwordOf(user), nobodysHash); matches(hash, credential()) {
-		return &Caller{name: user, from: address, password: hash}, nil
-	}
-	g.wrong.note(address)
-	if slow {
-		time.Sleep(wrongPause)
-	}
-	return nil, ErrUnproven
-}
-
-// passwordOf is the hash of a user's password; empty if there is none.
-func (r *Rules) passwordOf(user string) string {
-	if r == nil {
-		return ""
-	}
-	return r.Users[user].Password
-}
-
-// An address uses the slow queue for wrongLife after a failure, and each failure there holds that
-// queue for wrongPause. Once maxWrong addresses are recorded, all are forgotten.
-const (
-	wrongLife  = time.Minute
-	wrongPause = 250 * time.Millisecond
-	maxWrong   = 4096
-)
-
-// failedLogins has the addresses from which wrong passwords came.
-type failedLogins struct {
-	mu   sync.Mutex
-	last map[netip.Addr]time.Time
-}
-
-func (w *failedLogins) recent(a netip.Addr) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return time.Since(w.last[a]) < wrongLife
-}
-
-func (w *failedLogins) note(a netip.Addr) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.last == nil || len(w.last) >= maxWrong {
-		w.last = map[netip.Addr]time.Time{}
-	}
-	w.last[a] = time.Now()
-}
+var NobodysHash = encodeHash(make([]byte, saltLen), make([]byte, argonKeyLen))
 
 const (
-	tokenMark = "arion_" // lets scanners find tokens that were published by mistake
-	tokenLen  = 32
+	// TokenPrefix lets scanners find tokens that were published by mistake.
+	TokenPrefix = "arion_"
+	tokenLen    = 32
 )
 
 // NewToken draws a token, and gives what the rules keep of it.
 func NewToken() (token, hash string, err error) {
 	secret := make([]byte, tokenLen)
 	rand.Read(secret) // never fails
-	token = tokenMark + base64.RawURLEncoding.EncodeToString(secret)
+	token = TokenPrefix + base64.RawURLEncoding.EncodeToString(secret)
 	return token, HashToken(token), nil
 }
 
@@ -213,27 +134,16 @@ func HashToken(token string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// Token authenticates a caller by a token. One with the prefix tokenMark is looked up by scanning
-// all users; any other is verified as an OIDC token.
-func (g *Guard) Token(token string, from net.Addr) (*Caller, error) {
-	rules := g.rules()
-	if rules == nil {
-		return nil, ErrUnproven
-	}
-	if !strings.HasPrefix(token, tokenMark) {
-		return g.external(rules.OIDC, token, from)
-	}
-	hash := HashToken(token) // what is compared tells nothing of the token
-	for name, u := range rules.Users {
-		if slices.Contains(u.Tokens, hash) {
-			return &Caller{name: name, from: addressOf(from), token: hash}, nil
-		}
-	}
-	return nil, ErrUnproven
-}
-
 // TokenID names a token by its hash, in lists and to drop it.
 func TokenID(hash string) string {
 	sum := sha256.Sum256([]byte(hash))
 	return fmt.Sprintf("%x", sum[:4])
+}
+
+// Bearer returns the Authorization header for a token.
+func Bearer(token string) string { return "Bearer " + token }
+
+// Basic returns the Authorization header for a user name and password.
+func Basic(user, password string) string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
 }

@@ -1,0 +1,46 @@
+package acl
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+)
+
+// Provider is an OpenID Connect provider whose tokens prove users. The zero Provider is none.
+type Provider struct {
+	Issuer      string `json:"issuer"`
+	Audience    string `json:"audience"`
+	UserClaim   string `json:"user_claim"`
+	GroupsClaim string `json:"groups_claim,omitempty"`
+	// Authority has the PEM certificates to trust for the issuer's address; empty: the system's.
+	Authority string `json:"authority,omitempty"`
+}
+
+// Users and groups of the provider get grants under these prefixes. No other name has a colon, so
+// the provider cannot speak for root or for a local user.
+const (
+	ExternalUser  = "oidc:"
+	ExternalGroup = "group:"
+)
+
+var externalForm = regexp.MustCompile(`^(oidc|group):[^\pC]{1,200}$`)
+
+// maxProvider bounds its settings in bytes: room for a chain of certificates.
+const maxProvider = 16 << 10
+
+func (p Provider) validate() error {
+	switch u, err := url.Parse(p.Issuer); {
+	case p == Provider{}:
+	case err != nil || u.Scheme != "https" || u.Host == "":
+		return fmt.Errorf("the issuer %q is no https address", p.Issuer)
+	case p.Audience == "" || p.UserClaim == "":
+		return errors.New("a provider needs an audience and the claim that names the user")
+	case len(mustText(p)) > maxProvider:
+		return fmt.Errorf("the settings of a provider have at most %d bytes; give only its own authority", maxProvider)
+	}
+	return nil
+}
+
+// ValidExternal reports whether name is that of a provider's user or group, with its prefix.
+func ValidExternal(name string) bool { return externalForm.MatchString(name) }
