@@ -33,6 +33,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -64,6 +65,7 @@ type Deps = node.Deps
 // Server is a running meta server.
 type Server struct {
 	node     *node.Node
+	stores   store.Options
 	cfg      *config.Config
 	log      *logrus.Entry
 	id       identity.Identity
@@ -134,6 +136,9 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 		return nil, err
 	}
 	s := &Server{node: n, cfg: cfg, log: deps.Log.WithField("component", "meta"), served: make(chan error, 1)}
+	if s.stores, err = store.Configured(cfg.Backup.Dir, cfg.Backup.KeyFile); err != nil {
+		return nil, err
+	}
 	defer func() {
 		if err != nil {
 			_ = s.Close(context.Background())
@@ -282,7 +287,7 @@ func (s *Server) startLoop(deps Deps) {
 	s.loop.Go(func() { s.compareClocks(ctx) })
 	s.loop.Go(func() { s.announce(ctx) })
 	s.backups = backups.New(backups.Options{
-		Group: s.group, Tracker: s.tracker, Caller: s.pool, Stores: s.node.Stores, Cluster: s.cfg.Node.Cluster,
+		Group: s.group, Tracker: s.tracker, Caller: s.pool, Stores: s.stores, Cluster: s.cfg.Node.Cluster,
 		Log: deps.Log.WithField("component", "backup"), Now: s.clock.Now,
 	})
 	s.loop.Go(func() { s.backups.Run(ctx) })
@@ -298,7 +303,7 @@ func (s *Server) serve(deps Deps) {
 		TLS: s.node.Trust.Dialer(), Env: deps.Env,
 		Group: s.group, Guard: s.node.Guard, Tracker: s.tracker, Clocks: s.clocks, Now: s.clock.Now, Caller: s.pool, Address: s.metaAddress, Self: s.self, Cluster: s.cfg.Node.Cluster,
 		Reserve: s.cfg.Meta.DropReserve, Commands: s.node.Commands("meta"), Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter), Log: deps.Log.WithField("component", "service"),
-		Backups: s.backups, Stores: s.node.Stores,
+		Backups: s.backups, Stores: s.stores,
 	})
 	if deps.Registry != nil {
 		deps.Registry.MustRegister(s.service.Collector())

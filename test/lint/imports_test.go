@@ -45,6 +45,9 @@ var rules = []rule{
 		in: []string{"auth"}, forbids: []string{ours}, allows: []string{"auth", "idl"},
 		instead: "auth says who may do what, for servers and clients alike; hand in what is needed as plain values",
 	}, {
+		in: []string{"auth/acl", "auth/cert", "auth/secrets"}, forbids: []string{ours}, allows: []string{"auth/cert", "auth/secrets"},
+		instead: "clients compile these parts of auth; what only servers need belongs in auth itself",
+	}, {
 		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv", "internal/durable"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
@@ -57,8 +60,8 @@ var rules = []rule{
 		in: []string{"replica/command", "replica/apply", "replica/shard"}, forbids: []string{"idl", "front"}, allows: []string{"idl/arion"}, tests: true,
 		instead: "what is stored and replicated knows no protocol: use kv, and translate in front",
 	}, {
-		in: []string{"client"}, forbids: []string{ours}, allows: []string{"auth", "client", "idl", "kv", "internal/mux", "internal/socket"},
-		instead: "client may use auth, idl, kv, internal/mux and internal/socket only, so that users can import it without the servers",
+		in: []string{"client"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv", "internal/mux", "internal/socket"},
+		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/mux and internal/socket only, so that users can import it without the servers",
 	}, {
 		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
@@ -72,7 +75,7 @@ var rules = []rule{
 		in: []string{"console"}, forbids: []string{ours}, allows: []string{"console", "client", "idl", "kv", "ops", "shell"},
 		instead: "the console speaks to servers through client only",
 	}, {
-		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "backup/store", "config", "idl", "kv"},
+		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},
 		instead: "internal packages serve both roles; hand in what is needed as an interface",
 	}, {
 		in: []string{"meta"}, forbids: []string{"replica", "client", "console", "ops/survey", "shell", "cmd"},
@@ -81,6 +84,9 @@ var rules = []rule{
 		// replica/duplicate is a client of another cluster.
 		in: []string{"replica"}, except: []string{"replica/duplicate"}, forbids: []string{"meta", "client", "console", "ops/survey", "shell", "cmd"},
 		instead: "replica reaches meta servers by RPC (internal/rpc, idl/arion)",
+	}, {
+		in: []string{"replica"}, forbids: []string{"front", "cmd"},
+		instead: "fronts stand on replica/gate; cmd/arion/replica wires them together",
 	}, {
 		in: []string{"replica/gate", "replica/read", "replica/engine", "replica/record"}, forbids: []string{"idl", "front", "github.com/apache/thrift"},
 		instead: "the gate, storage and reads know no protocol: use kv, and translate in front",
@@ -91,6 +97,9 @@ var rules = []rule{
 		except:  []string{"internal/lua", "replica/engine/rocks"},
 		forbids: []string{"C"}, tests: true,
 		instead: "cgo lives in replica/engine/rocks and internal/lua; use the replica/engine contract, and engine/mem in tests",
+	}, {
+		in: []string{"cmd/arion/replica"}, forbids: []string{"meta", "client", "console", "ops/survey", "shell", "replica/engine/rocks"},
+		instead: "the replica server gets its engine and its console through Deps, and reaches meta servers by RPC",
 	}, {
 		except:  []string{"cmd", "replica/engine/rocks", "test"},
 		forbids: []string{"replica/engine/rocks"},
@@ -168,7 +177,15 @@ func TestRulesFire(t *testing.T) {
 		{"replica/read/get_test.go", module + "front/pegasus", false},
 		{"replica/read/get_test.go", "C", true},
 		{"replica/engine/rocks/db.go", "C", false},
-		{"replica/server.go", module + "replica/engine/rocks", true},
+		{"replica/host/host.go", module + "replica/engine/rocks", true},
+		{"replica/service/node.go", module + "front/pegasus", true},
+		{"cmd/arion/replica/server.go", module + "front/pegasus", false},
+		{"cmd/arion/replica/server.go", module + "replica/engine/rocks", true},
+		{"cmd/arion/replica/server.go", module + "meta", true},
+		{"internal/node/node.go", module + "backup/store", true},
+		{"client/login.go", module + "auth", true},
+		{"client/login.go", module + "auth/secrets", false},
+		{"auth/acl/rules.go", module + "auth/quota", true},
 		{"cmd/arion/main.go", module + "replica/engine/rocks", false},
 		{"internal/rpc/server.go", module + "meta", true},
 		{"internal/rpc/server.go", "github.com/hashicorp/memberlist", true},

@@ -9,8 +9,8 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/config"
-	"github.com/arionkv/arion/replica"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memnet"

@@ -4,7 +4,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/arionkv/arion/replica"
+	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/rowcache"
