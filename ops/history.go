@@ -1,0 +1,186 @@
+package ops
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// The remote commands of replica servers that return history.
+const (
+	// HistoryCommand takes a number of minutes and perhaps a table. It returns a History with at most
+	// one sample for each column of a chart.
+	HistoryCommand = "replica.history"
+	// HistoryCopyCommand takes the address of a node and a minute. It returns the samples of that node
+	// from that minute on, unabridged, for the server that keeps a copy.
+	HistoryCopyCommand = "replica.history-copy"
+)
+
+// HistoryMinutes is how long samples are kept: one day.
+const HistoryMinutes = 24 * 60
+
+// Activity counts the requests that a node has answered, of one table or of all.
+type Activity struct {
+	Reads  float64 `json:"reads,omitempty"`
+	Writes float64 `json:"writes,omitempty"`
+	// The 99th percentiles in milliseconds, or 0 without requests. Over several minutes or nodes they
+	// are the highest, since percentiles cannot be added.
+	ReadP99  float64 `json:"read_p99_ms,omitempty"`
+	WriteP99 float64 `json:"write_p99_ms,omitempty"`
+}
+
+func (a *Activity) add(b Activity) {
+	a.Reads, a.Writes = a.Reads+b.Reads, a.Writes+b.Writes
+	a.ReadP99, a.WriteP99 = max(a.ReadP99, b.ReadP99), max(a.WriteP99, b.WriteP99)
+}
+
+// TableActivity is the Activity of one table.
+type TableActivity struct {
+	Table string `json:"table"`
+	Activity
+}
+
+// Sample is what one node did in one minute, or in one column of a chart.
+type Sample struct {
+	Minute  int64   `json:"minute"`  // since the Unix epoch
+	Seconds float64 `json:"seconds"` // how much of that time the node has observed
+	Activity
+	Failed       float64 `json:"failed,omitempty"` // requests that ended in an error
+	CPUSeconds   float64 `json:"cpu_seconds"`
+	DiskUsed     int64   `json:"disk_used_bytes"` // at the end of the time
+	DiskCapacity int64   `json:"disk_capacity_bytes"`
+	// Tables has the busiest tables. Partial means that others had requests too. In the sample of a
+	// single table it means that some of the table's requests may be missing.
+	Tables  []TableActivity `json:"tables,omitempty"`
+	Partial bool            `json:"partial,omitempty"`
+}
+
+// of returns the sample with the activity of one table, or of all if the name is empty.
+func (s Sample) of(table string) Sample {
+	tables := s.Tables
+	s.Tables = nil
+	if table == "" {
+		s.Partial = false
+		return s
+	}
+	s.Activity = Activity{}
+	if i := slices.IndexFunc(tables, func(t TableActivity) bool { return t.Table == table }); i >= 0 {
+		s.Activity, s.Partial = tables[i].Activity, false
+	}
+	return s
+}
+
+// History holds samples by the address of their node, oldest first.
+type History map[string][]Sample
+
+// Put adds samples of a node. A minute is reported again and again while it fills, and by each server
+// that has a copy, so of two samples for one minute the one that covers more time is kept.
+func (h History) Put(node string, samples ...Sample) {
+	for _, s := range samples {
+		i, found := slices.BinarySearchFunc(h[node], s.Minute, byMinute)
+		if !found {
+			h[node] = slices.Insert(h[node], i, s)
+		} else if s.Seconds >= h[node][i].Seconds {
+			h[node][i] = s
+		}
+	}
+}
+
+func byMinute(s Sample, minute int64) int { return cmp.Compare(s.Minute, minute) }
+
+// Since returns the samples of a node from a minute on. They share memory with h.
+func (h History) Since(node string, minute int64) []Sample {
+	i, _ := slices.BinarySearchFunc(h[node], minute, byMinute)
+	return h[node][i:]
+}
+
+// Columns is the time axis of a chart. Columns begin at multiples of their length, so that those of
+// all servers agree. The last one contains the present, and is still filling.
+type Columns struct {
+	First, Step int64 // in minutes
+	Count       int
+}
+
+// ColumnsOf divides the given number of minutes up to now, as NewHeat does.
+func ColumnsOf(now, minutes int64) Columns {
+	h := NewHeat("", now, minutes, 1)
+	return Columns{First: h.First, Step: h.Step, Count: len(h.Reads[0])}
+}
+
+// Condensed returns the history with one sample for each column, of one table or, if the name is
+// empty, of all.
+func (h History) Condensed(c Columns, table string) History {
+	out := History{}
+	for node := range h {
+		for _, s := range h.Since(node, c.First) {
+			s = s.of(table)
+			s.Minute -= s.Minute % c.Step
+			last := len(out[node]) - 1
+			if last < 0 || out[node][last].Minute != s.Minute {
+				out[node] = append(out[node], s)
+				continue
+			}
+			sum := &out[node][last]
+			sum.add(s.Activity)
+			sum.Seconds, sum.Failed, sum.CPUSeconds = sum.Seconds+s.Seconds, sum.Failed+s.Failed, sum.CPUSeconds+s.CPUSeconds
+			sum.DiskUsed, sum.DiskCapacity, sum.Partial = s.DiskUsed, s.DiskCapacity, sum.Partial || s.Partial
+		}
+	}
+	return out
+}
+
+// Point is one column of the charts of a cluster, a table or a node.
+type Point struct {
+	Time     int64   `json:"time"` // Unix second at which the column begins
+	Reads    float64 `json:"reads_per_sec"`
+	Writes   float64 `json:"writes_per_sec"`
+	Failed   float64 `json:"failed_per_sec"`
+	ReadP99  float64 `json:"read_p99_ms"`
+	WriteP99 float64 `json:"write_p99_ms"`
+	CPU      float64 `json:"cpus"`         // of the busiest node
+	Disk     float64 `json:"disk_percent"` // of the fullest node
+	// Missing names the nodes whose figures the column lacks, wholly or in part.
+	Missing []string `json:"missing"`
+}
+
+// Points adds up a condensed history. Columns for which no node has a sample are left out. expected
+// has the nodes that should have a sample in each column, and whether each is alive: a living node
+// may just not have reached the last column yet.
+func (h History) Points(c Columns, expected map[string]bool) []Point {
+	points := []Point{}
+	nodes := slices.Concat(slices.Collect(maps.Keys(h)), slices.Collect(maps.Keys(expected)))
+	slices.Sort(nodes)
+	nodes = slices.Compact(nodes)
+	for column := range c.Count {
+		minute := c.First + int64(column)*c.Step
+		p, seconds := Point{Time: 60 * minute, Missing: []string{}}, 0.0
+		var sum Activity
+		for _, node := range nodes {
+			rest := h.Since(node, minute)
+			if len(rest) == 0 || rest[0].Minute != minute || rest[0].Seconds <= 0 {
+				if alive, wanted := expected[node]; wanted && (!alive || column < c.Count-1) {
+					p.Missing = append(p.Missing, node)
+				}
+				continue
+			}
+			s := rest[0]
+			if s.Partial {
+				p.Missing = append(p.Missing, node)
+			}
+			sum.add(s.Activity)
+			p.Failed += s.Failed
+			p.CPU = max(p.CPU, s.CPUSeconds/s.Seconds)
+			p.Disk = max(p.Disk, 100*float64(s.DiskUsed)/float64(max(s.DiskCapacity, 1)))
+			seconds = max(seconds, s.Seconds)
+		}
+		if seconds == 0 {
+			continue
+		}
+		// The counts are divided by the longest time, not each by its own: the load of a node that
+		// died in this column has moved to the others, and would otherwise count twice.
+		p.Reads, p.Writes, p.Failed = sum.Reads/seconds, sum.Writes/seconds, p.Failed/seconds
+		p.ReadP99, p.WriteP99 = sum.ReadP99, sum.WriteP99
+		points = append(points, p)
+	}
+	return points
+}
