@@ -23,12 +23,29 @@ func (d *doctor) certs() {
 		if left >= renewWithin {
 			continue
 		}
-		severity, what := Warning, "its certificate ends soon, and nobody will speak to it then"
+		severity, what := Warning, "its certificate expires soon, after which all connections to it fail"
 		if left <= 0 {
 			severity, what = Critical, "its certificate has expired"
 		}
 		d.find(severity, subject, what,
 			"it ends at "+end.UTC().Format(time.RFC3339), "arion cert node NAME, and copy the directory over the old one")
+	}
+}
+
+// uncertified reports the machines whose replica servers the meta servers refuse for lack of a server's
+// certificate. Such a server cannot say on which port it listens, and is in no list of nodes unless it
+// once had a certificate.
+func (d *doctor) uncertified() {
+	machines := map[string]bool{}
+	for _, m := range d.now.Metas {
+		for _, x := range m.Metrics.Samples["arion_refused_servers"] {
+			machines[x.Labels["address"]] = true
+		}
+	}
+	for _, machine := range slices.Sorted(maps.Keys(machines)) {
+		d.find(Warning, "machine "+machine, "its replica server is refused, because it shows no server's certificate",
+			"it has tried to report to the meta servers in the last minute",
+			"make a certificate with arion cert node NAME; on that machine set tls.certs to it, with a tls.mode other than accept, and restart the server")
 	}
 }
 
@@ -41,7 +58,7 @@ func (d *doctor) unproven() {
 		}
 	}
 	if len(clients) > 0 {
-		d.find(Note, "cluster", "clients are served that do not prove who they are",
+		d.find(Note, "cluster", "some clients are served without authentication",
 			"in the last hour: "+strings.Join(slices.Sorted(maps.Keys(clients)), ", "), "give them certificates or tokens, then revoke; user list")
 	}
 }

@@ -18,7 +18,7 @@ func TestCertificatesAreJudgedServerByServer(t *testing.T) {
 	told(t, now.Metas[2], endsIn(-1))
 	requireFindings(t, []string{
 		"critical|meta m3|has expired|2024-04-30T12:00:02Z",
-		"warning|node n2|ends soon|2024-05-03T12:00:02Z",
+		"warning|node n2|expires soon|2024-05-03T12:00:02Z",
 	}, Findings(now, now))
 }
 

@@ -33,7 +33,7 @@ type Cluster struct {
 
 	DroppedTables map[int32]string  // names by id
 	NoRepair      string            // the meta level, if it forbids repair
-	Repair        string            // what is done about the first shard that lacks a replica
+	Troubles      map[string]string // what each unhealthy shard lacks and waits for, by its name
 	Zones         map[string]string // of the nodes that have one, by address
 	MetaLeader    string
 	Imbalance     Imbalance
@@ -102,6 +102,7 @@ type Table struct {
 	ID         int32
 	Name       string
 	Model      string // records, ordered or bins
+	KeyOrder   string // of an ordered table: hierarchical or natural
 	Partitions int    // by which clients address it
 	Replicas   int    // wanted of each shard
 	Places     []Placement

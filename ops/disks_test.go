@@ -20,7 +20,7 @@ func TestDoctorSaysWhatTakesTheSpace(t *testing.T) {
 	require.Len(t, found, 2)
 	require.Contains(t, found[0].Evidence,
 		"used by the dropped table old 400 MB, the trash 200 MB, kept changes and other files 150 MB, table temp 100 MB, the raft log 50 MB")
-	require.Contains(t, found[1].What, "compactions lack the room")
+	require.Contains(t, found[1].What, "compactions lack disk space")
 }
 
 func TestDoctorReportsSlotsThatNobodyServes(t *testing.T) {
@@ -28,7 +28,7 @@ func TestDoctorReportsSlotsThatNobodyServes(t *testing.T) {
 	c.Shards = Shards("header\n1.0 0000-7fff 4 0 n1 n2,n3 splits\n1.1 8000-ffff 4 0 n1 n2,n3 splits, but nobody serves slots c000-ffff: why\n")
 	found := Findings(c, c)
 	require.Len(t, found, 1)
-	require.Equal(t, []any{Critical, "shard 1.1", "nobody serves slots c000-ffff: why"}, []any{found[0].Severity, found[0].Subject, found[0].Evidence})
+	require.Equal(t, []any{Critical, "shard temp.1", "nobody serves slots c000-ffff: why"}, []any{found[0].Severity, found[0].Subject, found[0].Evidence})
 	require.Len(t, Splits(c.Shards), 2)
 }
 

@@ -60,10 +60,11 @@ func Findings(before, now *Cluster) []Finding {
 	d := &doctor{before: before, now: now}
 	d.metas()
 	if now.Err != nil && !now.QuorumLost() {
-		d.find(Critical, "cluster", "the meta servers do not tell of nodes and tables", now.Err.Error(), "cluster metas; look at their logs")
+		d.find(Critical, "cluster", "the meta servers do not list the nodes and tables", now.Err.Error(), "cluster metas; look at their logs")
 	}
 	if now.Nodes != nil {
 		d.refusals()
+		d.uncertified()
 		d.nodes()
 		d.drains()
 		d.backups()
@@ -129,7 +130,7 @@ func (d *doctor) metas() {
 			d.find(Warning, "meta "+m.Addr, "it does not answer", m.Err.Error(), fmt.Sprintf("start it; if it refuses or its directory is lost: "+
 				"cluster remove_meta %s, delete the directory, cluster add_meta %[1]s, and start it with meta.join = true", m.Addr))
 		case m.Idle != "":
-			d.find(Warning, "meta "+m.Addr, "it runs and takes no part", m.Idle, "do what it says; cluster metas")
+			d.find(Warning, "meta "+m.Addr, "it runs, but takes no part in the group", m.Idle, "follow the advice in its message; cluster metas")
 		default:
 			continue
 		}
@@ -200,11 +201,11 @@ func (d *doctor) nodes() {
 		case !n.Alive:
 			d.deadNode(n)
 		case n.Err != nil:
-			d.find(Warning, "node "+n.Addr, "it does not tell about itself", n.Err.Error(), "remote_command -l "+n.Addr+" server-stat")
+			d.find(Warning, "node "+n.Addr, "it does not answer status requests", n.Err.Error(), "remote_command -l "+n.Addr+" server-stat")
 		}
 	}
 	if len(d.now.Nodes) < 3 {
-		d.find(Warning, "cluster", "too few nodes to bear the loss of one", plural(len(d.now.Nodes), "replica server"), "node list")
+		d.find(Warning, "cluster", "there are too few nodes to survive the loss of one", plural(len(d.now.Nodes), "replica server"), "node list")
 	}
 }
 
@@ -231,11 +232,11 @@ func (d *doctor) backups() {
 		}
 		switch {
 		case p.Overdue(d.now.At):
-			d.find(Critical, "backups "+p.Name, "there is no backup as new as planned", evidence, "backup plans; job list")
+			d.find(Critical, "backups "+p.Name, "the planned backup is overdue", evidence, "backup plans; job list")
 		case p.Failed():
-			d.find(Warning, "backups "+p.Name, "the last backup failed", evidence, "backup plans; it is tried again by itself if it is to be made again and again")
+			d.find(Warning, "backups "+p.Name, "the last backup failed", evidence, "backup plans; a recurring plan tries again by itself")
 		case len(p.Last.Missing) > 0:
-			d.find(Note, "backups "+p.Name, "tables of the plan are gone", strings.Join(p.Last.Missing, ", "), "backup create with the tables that there are, and the same --name")
+			d.find(Note, "backups "+p.Name, "tables of the plan are gone", strings.Join(p.Last.Missing, ", "), "backup create with the remaining tables, and the same --name")
 		}
 	}
 }
@@ -248,15 +249,15 @@ const lateArchive = time.Minute
 func (d *doctor) changes() {
 	for _, n := range d.now.Nodes {
 		if behind := n.Metrics.Sum("arion_replica_archive_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(Warning, "node "+n.Addr, "changes are not archived: a restore cannot go on to now", fmt.Sprintf("the oldest waits for %.0f s", behind),
-				"look at the node's log, and whether the store of changes.archive takes anything")
+			d.find(Warning, "node "+n.Addr, "changes are not archived, so a restore would lack the latest writes", fmt.Sprintf("the oldest waits for %.0f s", behind),
+				"look at the node's log, and whether the store named in changes.archive accepts writes")
 		}
 		if behind := n.Metrics.Sum("arion_replica_duplication_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(Warning, "node "+n.Addr, "another cluster is behind: it has not taken over what was written here", fmt.Sprintf("the oldest change waits for %.0f s", behind),
+			d.find(Warning, "node "+n.Addr, "a duplication is behind: the other cluster lacks recent writes", fmt.Sprintf("the oldest change waits for %.0f s", behind),
 				"dup ls says why: the other cluster is away, or waits for the time of a write by a clock that was ahead")
 		}
 		if cut := n.Metrics.Sum("arion_replica_changes_cut_short"); cut > 0 {
-			d.find(Warning, "node "+n.Addr, "changes are deleted before their time: whoever follows and is behind has to copy anew", fmt.Sprintf("%.0f shards", cut),
+			d.find(Warning, "node "+n.Addr, "changes are deleted before their time, so a consumer that is behind has to copy the table again", fmt.Sprintf("%.0f shards", cut),
 				"raise changes.max_bytes of the tables, or lower changes.keep")
 		}
 	}
@@ -337,7 +338,7 @@ func (d *doctor) logSyncs() {
 	}
 	if len(silent) > 0 {
 		d.find(Note, "cluster", "the latency of disk syncs is not measured",
-			"these servers do not tell "+syncMetric+": "+some(silent), "server_info")
+			"these servers do not report "+syncMetric+": "+some(silent), "server_info")
 	}
 }
 
@@ -368,7 +369,7 @@ func (d *doctor) stuck() {
 	}
 	const shown = 5
 	for _, p := range d.now.Stuck[:min(shown, len(d.now.Stuck))] {
-		name := shardName(p.Table, p.Shard)
+		name := d.shardName(p.Table, p.Shard)
 		what := "it has no leader: it neither reads nor writes"
 		if table, dropped := d.now.DroppedTables[p.Table]; dropped {
 			what = fmt.Sprintf("it has no leader: the dropped table %q cannot be recalled before it has one", table)
@@ -389,8 +390,8 @@ func (d *doctor) stuck() {
 func (d *doctor) unserved() {
 	for _, s := range d.now.Shards {
 		if why := s.Unserved(); why != "" {
-			d.find(Critical, "shard "+s.Name, "its split is stuck: a part of its records can be neither read nor written", why,
-				"look for \"no base\" in the logs of its nodes, and mend their disks; the split then goes on by itself")
+			d.find(Critical, "shard "+d.nameOf(&s), "its split is stuck: a part of its records can be neither read nor written", why,
+				"look for \"no base\" in the logs of its nodes, and repair their disks; the split then continues by itself")
 		}
 	}
 }
@@ -436,25 +437,30 @@ func (d *doctor) shards() {
 		var leaderless, missing []string
 		for _, p := range t.Places {
 			switch {
+			case p.Leader == "" && slices.ContainsFunc(d.now.Stuck, func(s Stuck) bool { return s.Table == t.ID && int(s.Shard) == p.Index }):
+				// stuck has reported it, with the reason.
 			case p.Leader == "":
-				leaderless = append(leaderless, fmt.Sprint(p.Index))
+				leaderless = append(leaderless, d.shardName(t.ID, int32(p.Index)))
 			case !p.Whole() && !d.explainedByDeadNodes(p):
-				missing = append(missing, fmt.Sprint(p.Index))
+				missing = append(missing, d.shardName(t.ID, int32(p.Index)))
 			}
 		}
 		if len(leaderless) > 0 {
 			d.find(Critical, subject, "shards have no leader: they neither read nor write",
-				fmt.Sprintf("%d of %d: shard %s", len(leaderless), len(t.Places), some(leaderless)), "cluster status; ddd_diagnose")
+				fmt.Sprintf("%d of %d: %s", len(leaderless), len(t.Places), some(leaderless)), "cluster status; ddd_diagnose")
 		}
 		if len(missing) > 0 {
-			d.find(Warning, subject, "shards miss replicas",
-				fmt.Sprintf("%d of %d: shard %s", len(missing), len(t.Places), some(missing)), "cluster status")
+			evidence := fmt.Sprintf("%d of %d: %s", len(missing), len(t.Places), some(missing))
+			if _, writable, _ := Health(t.Places); writable == len(t.Places) {
+				evidence += ". All its records can be read and written"
+			}
+			d.find(Warning, subject, "shards are missing replicas", evidence+d.repairOf(&t, ""), "cluster status")
 		}
 		if n := len(t.Places); d.now.Shards != nil && n > 1 && n >= t.Partitions {
 			d.find(Note, subject, "its shards cannot be split: each holds a single partition", fmt.Sprintf("%d shards, %d partitions", n, t.Partitions), "table double "+t.Name)
 		}
 		if t.Replicas < 3 {
-			d.find(Note, subject, "it does not bear the loss of a node", plural(t.Replicas, "replica"), fmt.Sprintf("table replicas %s 3", t.Name))
+			d.find(Note, subject, "it would not survive the loss of a node", plural(t.Replicas, "replica"), fmt.Sprintf("table replicas %s 3", t.Name))
 		}
 	}
 }
@@ -473,10 +479,10 @@ func (d *doctor) failed() {
 			if broken && !d.isStuck(r) {
 				why := cmp.Or(r.Error, strings.ToLower(r.State.String()))
 				if single[r.TableID] {
-					alone[why] = append(alone[why], shardName(r.TableID, r.Shard))
+					alone[why] = append(alone[why], d.shardName(r.TableID, r.Shard))
 					continue
 				}
-				failed[why] = append(failed[why], shardName(r.TableID, r.Shard))
+				failed[why] = append(failed[why], d.shardName(r.TableID, r.Shard))
 			}
 		}
 		for _, why := range slices.Sorted(maps.Keys(alone)) {
@@ -500,7 +506,7 @@ func (d *doctor) lags() {
 	for _, t := range d.now.Tables {
 		for _, index := range slices.Sorted(maps.Keys(sizes[t.ID])) {
 			if lag := sizes[t.ID][index].Lag(); lag > lagEntries {
-				d.find(Warning, "shard "+shardName(t.ID, int32(index)), "a follower is far behind its leader", fmt.Sprintf("%d log entries", lag), "table stat "+t.Name)
+				d.find(Warning, "shard "+d.shardName(t.ID, int32(index)), "a follower is far behind its leader", fmt.Sprintf("%d log entries", lag), "table stat "+t.Name)
 			}
 		}
 	}
@@ -510,14 +516,12 @@ func (d *doctor) lags() {
 // cannot spread the load of a single hash key.
 func (d *doctor) hot() {
 	for _, h := range HotShards(d.before, d.now) {
-		d.find(Warning, "shard "+shardName(h.Table.ID, int32(h.Shard)),
+		d.find(Warning, "shard "+d.shardName(h.Table.ID, int32(h.Shard)),
 			fmt.Sprintf("it is hot: it takes far more %ss than the others of table %s", h.Kind, h.Table.Name),
 			fmt.Sprintf("%.0f %ss/s, the others %.0f on average", h.Rate, h.Kind, h.Others),
 			fmt.Sprintf("hot_keys %s.%d; if there are many, shard split %[1]s.%[2]d", h.Table.Name, h.Shard))
 	}
 }
-
-func shardName(table, index int32) string { return fmt.Sprintf("%d.%d", table, index) }
 
 // some shortens a list.
 func some(list []string) string {

@@ -55,7 +55,7 @@ func TestFindings(t *testing.T) {
 		{"two meta servers of three", func(c *Cluster) { c.Metas[1].Err, c.Metas[2].Err = silent, silent }, []string{
 			"critical|cluster|the meta servers have no majority|1 of 3", "warning|meta m2|it does not answer", "warning|meta m3|it does not answer"}},
 		{"a meta server that is out", func(c *Cluster) { c.Metas[1].Idle = "an older copy" }, []string{
-			"warning|meta m2|it runs and takes no part|an older copy", "warning|cluster|the loss of one more meta server|2 of 3 meta servers are at work"}},
+			"warning|meta m2|it runs, but takes no part in the group|an older copy", "warning|cluster|the loss of one more meta server|2 of 3 meta servers are at work"}},
 		{"replicas differ", func(c *Cluster) { tell(c, 3, "arion_meta_shards_differing 2\n") }, []string{
 			"critical|cluster|replicas of the same shard do not hold the same records|2 shards"}},
 		{"backups", func(c *Cluster) {
@@ -65,7 +65,7 @@ func TestFindings(t *testing.T) {
 			failed.Name, failed.Last = "failed", plan.Result{Whole: c.At.Unix() - 90000, ID: "x", Error: "no space"}
 			overdue.Name = "overdue"
 			c.Backups = []plan.Status{{Plan: good}, {Plan: failed}, {Plan: overdue}}
-		}, []string{"critical|backups overdue|there is no backup as new as planned|none was ever made", "warning|backups failed|the last backup failed|no space",
+		}, []string{"critical|backups overdue|the planned backup is overdue|none was ever made", "warning|backups failed|the last backup failed|no space",
 			"note|backups good|tables of the plan are gone|old"}},
 		{"changes", func(c *Cluster) {
 			tell(c, 0, "arion_replica_archive_behind_seconds 90\n")
@@ -82,8 +82,8 @@ func TestFindings(t *testing.T) {
 		{"unreported", func(c *Cluster) { c.Unreported = "just begun"; c.Nodes[1].Alive = false }, []string{
 			"warning|cluster|it is not known yet how nodes and shards are|just begun"}},
 		{"dead node", func(c *Cluster) { c.Nodes[1].Alive = false }, []string{"critical|node n2|it is not alive"}},
-		{"silent node", func(c *Cluster) { c.Nodes[1].Err = silent }, []string{"warning|node n2|it does not tell about itself|no answer"}},
-		{"two nodes", func(c *Cluster) { c.Nodes = c.Nodes[:2] }, []string{"warning|cluster|too few nodes to bear the loss of one|2 replica servers"}},
+		{"silent node", func(c *Cluster) { c.Nodes[1].Err = silent }, []string{"warning|node n2|it does not answer status requests|no answer"}},
+		{"two nodes", func(c *Cluster) { c.Nodes = c.Nodes[:2] }, []string{"warning|cluster|there are too few nodes to survive the loss of one|2 replica servers"}},
 		{"drain", func(c *Cluster) { c.Drains = Drains("n2 relieved leaders=0 replicas=8 relieved") }, []string{
 			"note|node n2|it is out of service|drain:n2: relieved, left: 8 replicas"}},
 		{"stuck drain", func(c *Cluster) { c.Drains = Drains("n2 draining leaders=0 stuck=8 stuck") }, []string{"warning|node n2|it is out of service"}},
@@ -94,10 +94,15 @@ func TestFindings(t *testing.T) {
 		{"limit of open files", func(c *Cluster) { tell(c, 1, "process_max_fds -18976\n") }, []string{"note|node n2|the limit of open files is low|1024"}},
 		{"certificate", func(c *Cluster) {
 			tell(c, 1, fmt.Sprintf("arion_certificate_end_timestamp_seconds %d\n", end.Add(48*time.Hour).Unix()))
-		}, []string{"warning|node n2|its certificate ends soon, and nobody will speak to it then|it ends at"}},
+		}, []string{"warning|node n2|its certificate expires soon, after which all connections to it fail|it ends at"}},
+		{"server without a certificate", func(c *Cluster) {
+			for meta := 3; meta < 5; meta++ {
+				tell(c, meta, `arion_refused_servers{address="10.1.2.3"} 1`+"\n")
+			}
+		}, []string{"warning|machine 10.1.2.3|its replica server is refused, because it shows no server's certificate"}},
 		{"unproven clients", func(c *Cluster) {
 			tell(c, 1, `arion_unproven_connections{address="10.1.2.3",user="anonymous"} 2`+"\n")
-		}, []string{"note|cluster|clients are served that do not prove who they are|in the last hour: 10.1.2.3 as anonymous"}},
+		}, []string{"note|cluster|some clients are served without authentication|in the last hour: 10.1.2.3 as anonymous"}},
 		{"clock", clocks(0, 0, -3600), []string{"warning|node n3|its clock is off|59m59.999s behind"}},
 		{"clock of a meta server", clocks(0, 0, 0, 0, 60), []string{"warning|meta m2|its clock is off|1m0.001s ahead"}},
 		{"most clocks", clocks(60, 60, 60, 60), []string{"warning|cluster|most clocks differ|4 of 6 clocks, node n1: 1m0.001s ahead"}},
@@ -117,7 +122,7 @@ func TestFindings(t *testing.T) {
 		{"stuck shard", func(c *Cluster) {
 			c.Stuck = []Stuck{{1, 2, "nobody is left"}}
 			c.Nodes[0].Replicas[2].State = arion.ReplicaState_FAILED // a part of the same
-		}, []string{"critical|shard 1.2|it has no leader: it neither reads nor writes|nobody is left"}},
+		}, []string{"critical|shard temp.2|it has no leader: it neither reads nor writes|nobody is left"}},
 		{"table with another name", func(c *Cluster) {
 			other := c.Tables[0]
 			other.ID, other.Name = 9, c.Tables[0].Name+"-9"
@@ -133,25 +138,25 @@ func TestFindings(t *testing.T) {
 		{"places not known", func(c *Cluster) { c.Tables[0].Places, c.Tables[0].PlacesErr = nil, silent }, []string{
 			"critical|table temp|its shards cannot be found|no answer"}},
 		{"as many shards as partitions", func(c *Cluster) { c.Shards, c.Tables[0].Partitions = make([]Shard, 4), 4 }, []string{"note|table temp|its shards cannot be split|4 shards, 4 partitions"}},
-		{"no leader", func(c *Cluster) { c.Tables[0].Places[3].Leader = "" }, []string{"critical|table temp|shards have no leader|1 of 4: shard 3"}},
+		{"no leader", func(c *Cluster) { c.Tables[0].Places[3].Leader = "" }, []string{"critical|table temp|shards have no leader|1 of 4: temp.3"}},
 		{"missing replicas", func(c *Cluster) {
 			for i := range 2 {
 				c.Tables[0].Places[i].Followers = c.Tables[0].Places[i].Followers[:1]
 			}
-		}, []string{"warning|table temp|shards miss replicas|2 of 4: shard 0, 1"}},
-		{"few replicas", func(c *Cluster) { c.Tables[0].Replicas = 1 }, []string{"note|table temp|it does not bear the loss of a node|1 replica"}},
+		}, []string{"warning|table temp|shards are missing replicas|2 of 4: temp.0, temp.1. All its records can be read and written"}},
+		{"few replicas", func(c *Cluster) { c.Tables[0].Replicas = 1 }, []string{"note|table temp|it would not survive the loss of a node|1 replica"}},
 		{"failed replicas", func(c *Cluster) {
 			c.Nodes[1].Replicas[0].Error, c.Nodes[1].Replicas[3].Error = "block 7 is damaged", "block 7 is damaged"
 			c.Nodes[1].Replicas[2].State = arion.ReplicaState_LOST
-		}, []string{"warning|node n2|replicas on it do not work: 1.0, 1.3; the others serve|block 7 is damaged", "warning|node n2|replicas on it do not work: 1.2|lost"}},
+		}, []string{"warning|node n2|replicas on it do not work: temp.0, temp.3; the others serve|block 7 is damaged", "warning|node n2|replicas on it do not work: temp.2|lost"}},
 		{"the only replica is damaged", func(c *Cluster) {
 			c.Tables[0].Replicas, c.Nodes[1].Replicas[0].Error = 1, "block 7 is damaged"
-		}, []string{"critical|node n2|the only replicas of shards do not work: 1.0|block 7 is damaged", "note|table temp|it does not bear the loss of a node"}},
+		}, []string{"critical|node n2|the only replicas of shards do not work: temp.0|block 7 is damaged", "note|table temp|it would not survive the loss of a node"}},
 		{"follower behind", func(c *Cluster) {
 			for _, n := range c.Nodes[:2] { // n3 follows
 				n.Replicas[1].AppliedIndex = 50000
 			}
-		}, []string{"warning|shard 1.1|a follower is far behind its leader|49900 log entries"}},
+		}, []string{"warning|shard temp.1|a follower is far behind its leader|49900 log entries"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			now := healthy(t, end)
@@ -196,7 +201,7 @@ func TestOldCopies(t *testing.T) {
 	now.Stuck = []Stuck{{1, 2, "closed"}}
 	require.Contains(t, Findings(before, now)[0].Next, "bring the nodes back;")
 	now.Nodes[1].Replicas[2].State, now.Nodes[1].Replicas[2].AppliedIndex = arion.ReplicaState_LOST, 7
-	require.Contains(t, Findings(before, now)[0].Next, "latest directories back first, if there are any; then: shard recover 1.2")
+	require.Contains(t, Findings(before, now)[0].Next, "latest directories back first, if there are any; then: shard recover temp.2")
 }
 
 func TestHotShardIsFound(t *testing.T) {
@@ -205,7 +210,7 @@ func TestHotShardIsFound(t *testing.T) {
 		text := quiet + `arion_replica_shard_requests_total{kind="` + kind + `",shard="3",table="temp"} %d` + "\n"
 		before.Nodes[0].Metrics, now.Nodes[0].Metrics = measured(t, begin, text, 0), measured(t, end, text, 600)
 		found := Findings(before, now)
-		requireFindings(t, []string{"warning|shard 1.3|it takes far more " + kind + "s than the others of table temp|300 " + kind + "s/s, the others 0 on average"}, found)
+		requireFindings(t, []string{"warning|shard temp.3|it takes far more " + kind + "s than the others of table temp|300 " + kind + "s/s, the others 0 on average"}, found)
 		require.Equal(t, "hot_keys temp.3; if there are many, shard split temp.3", found[0].Next)
 	}
 }
@@ -303,7 +308,7 @@ func TestOneCauseIsOneFinding(t *testing.T) {
 				last := plan.Result{ID: "b9", Error: "no space", Whole: end.Unix() - 86400, Missing: []string{"old"}}
 				c.Backups = []plan.Status{{Plan: plan.Plan{Name: "hourly", Every: 3600, Last: last}}}
 			},
-			[]string{"critical|backups hourly|no backup as new|2024-04-30T12:00:02Z; backup b9: no space"},
+			[]string{"critical|backups hourly|backup is overdue|2024-04-30T12:00:02Z; backup b9: no space"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -332,7 +337,7 @@ func TestOneFaultDoesNotHideAnother(t *testing.T) {
 		now := healthy(t, end)
 		now.Stuck = []Stuck{{Table: 1, Shard: 3}, {Table: 2, Shard: 0}}
 		now.Nodes[1].Replicas[0].State = arion.ReplicaState_FAILED
-		requireFindings(t, []string{"critical|shard 1.3", "critical|shard 2.0", "warning|node n2|do not work: 1.0|failed"}, Findings(now, now))
+		requireFindings(t, []string{"critical|shard temp.3", "critical|shard 2.0", "warning|node n2|do not work: temp.0|failed"}, Findings(now, now))
 	})
 }
 
@@ -388,8 +393,8 @@ func TestWhenDoublingIsAdvised(t *testing.T) {
 // An outage of a large cluster must fit on a screen, and still state its size.
 func TestLongListsAreCutAndCounted(t *testing.T) {
 	for count, evidence := range map[int]string{
-		8: "8 of 8: shard 0, 1, 2, 3, 4, 5, 6, 7",
-		9: "9 of 9: shard 0, 1, 2, 3, 4, 5, 6, 7, …",
+		8: "8 of 8: temp.0, temp.1, temp.2, temp.3, temp.4, temp.5, temp.6, temp.7",
+		9: "9 of 9: temp.0, temp.1, temp.2, temp.3, temp.4, temp.5, temp.6, temp.7, …",
 	} {
 		now := healthy(t, end)
 		now.Tables[0].Places = nil

@@ -21,5 +21,5 @@ func ExampleFindings() {
 	// Output:
 	// critical: node c:34801: it is not alive
 	// warning: node a:34801: the disk is filling up
-	// Act now: node c:34801 is not alive.
+	// Act now: node c:34801 is not alive. All data can still be read and written.
 }

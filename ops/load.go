@@ -51,10 +51,10 @@ func NodeLoads(before, now *Cluster) []NodeLoad {
 	return all
 }
 
-// nodeLoad compares two scrapes of one node. Rates and latencies cover all protocols, but Failed
-// comes from the RPC layer, so it omits Oxia and Aerospike clients.
+// nodeLoad compares two scrapes of one node. A server of an earlier release does not count the failed
+// requests of all protocols, so its Failed comes from the RPC layer alone.
 func nodeLoad(before, now metrics.Set) NodeLoad {
-	const calls = "arion_rpc_requests_total"
+	const calls, failures = "arion_rpc_requests_total", "arion_replica_failed_requests_total"
 	l := NodeLoad{
 		Load: loadOf(func(op string) float64 { return metrics.Rate(before, now, requests, "operation", op) }),
 		// Calls with an unknown name are clients' liveness probes and do not count as failures.
@@ -63,6 +63,9 @@ func nodeLoad(before, now metrics.Set) NodeLoad {
 		ReadP99: quantileOf(0.99, before, now, "read"), WriteP99: quantileOf(0.99, before, now, "write"),
 		CPU:    metrics.Rate(before, now, "process_cpu_seconds_total"),
 		Memory: math.NaN(),
+	}
+	if now.Has(failures) {
+		l.Failed = metrics.Rate(before, now, failures)
 	}
 	if !now.At.IsZero() {
 		l.Memory = now.Sum("process_resident_memory_bytes")

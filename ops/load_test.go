@@ -104,7 +104,7 @@ func TestSizes(t *testing.T) {
 	c.Nodes[2].Replicas[0].AppliedIndex = 60 // follows
 	c.Nodes[1].Replicas[1].LeaderReplicaID = 0
 	size := Sizes(c.Nodes)[1]
-	require.Equal(t, ShardSize{Leader: "n1", Replicas: 3, Bytes: 1 << 20, AllBytes: 3 << 20, Applied: 100, lowest: 60, at: end}, size[0])
+	require.Equal(t, ShardSize{Leader: "n1", Replicas: 3, Bytes: 1 << 20, AllBytes: 3 << 20, largest: 1 << 20, Applied: 100, lowest: 60, at: end}, size[0])
 	require.EqualValues(t, 40, size[0].Lag())
 	require.Equal(t, Total{Led: 3, Replicas: 12, Bytes: 3 << 20, AllBytes: 12 << 20, Lag: 40}, size.Total())
 	require.Zero(t, Sizes(nil)[1].Total())

@@ -1,7 +1,9 @@
 package ops
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -10,55 +12,123 @@ import (
 func (d *doctor) deadNode(n *Node) {
 	evidence := "the meta servers do not hear from it"
 	if len(d.refused) == 0 {
-		evidence += d.consequences()
+		evidence += d.consequences(n)
 	}
-	d.find(Critical, "node "+n.Addr, "it is not alive", evidence, "start it again, and look at its log if it stops; node list -d")
+	d.find(Critical, "node "+n.Addr, notAlive, evidence, "start it again on its machine, where its log says why it stopped; node list -d")
 }
 
-// consequences says whether the tables serve, and what the repair of their shards waits for.
-func (d *doctor) consequences() string {
-	var stopped, degraded []string
-	for _, t := range d.now.Tables {
-		stuck := slices.ContainsFunc(d.now.Stuck, func(s Stuck) bool { return s.Table == t.ID })
+const notAlive = "it is not alive"
+
+// damage returns the names of the tables that cannot serve all their records, and the tables that
+// serve them with too few replicas.
+func (c *Cluster) damage() (stopped []string, degraded []*Table) {
+	for i := range c.Tables {
+		t := &c.Tables[i]
+		stuck := slices.ContainsFunc(c.Stuck, func(s Stuck) bool { return s.Table == t.ID })
 		switch whole, writable, _ := Health(t.Places); {
 		case stuck || t.PlacesErr != nil || writable < len(t.Places):
 			stopped = append(stopped, t.Name)
 		case whole < len(t.Places):
-			degraded = append(degraded, t.Name)
+			degraded = append(degraded, t)
 		}
 	}
+	return stopped, degraded
+}
+
+// consequences says whether the tables serve without a node, and what the repair of their shards waits for.
+func (d *doctor) consequences(n *Node) string {
+	stopped, degraded := d.now.damage()
 	text := ". All data can be read and written without it"
 	if len(stopped) > 0 {
 		text = ". Some records can be neither read nor written, in " + some(stopped)
 	}
-	if len(degraded) > 0 {
-		text += ". Replicas are missing in " + some(degraded)
+	var names []string
+	repair := ""
+	for _, t := range degraded {
+		if names = append(names, t.Name); repair == "" {
+			repair = d.repairOf(t, " "+n.Addr+" ")
+		}
 	}
-	if d.now.Repair != "" {
-		text += ". Repair: " + d.now.Repair
+	if len(names) > 0 {
+		text += ". Replicas are missing in " + some(names)
 	}
-	return text
+	return text + repair
+}
+
+// repairOf returns a sentence, with a leading full stop, on what the repair of a table waits for, or "".
+// Of the reasons that the meta servers give for its shards, it takes the first that contains about.
+func (d *doctor) repairOf(t *Table, about string) string {
+	switch alive := len(d.now.Nodes) - d.now.deadNodes(); {
+	case d.now.NoRepair != "":
+		return ". Repair waits for the meta level, which is " + d.now.NoRepair
+	case alive < t.Replicas:
+		return fmt.Sprintf(". Repair waits for a node to return or join: %d replicas need %[1]d nodes, and the cluster has %d alive", t.Replicas, alive)
+	}
+	for _, p := range t.Places {
+		if text := d.now.TroubleOf(t, p.Index); text != "" && strings.Contains(text, about) {
+			return fmt.Sprintf(". Repair of %s: %s", d.shardName(t.ID, int32(p.Index)), text)
+		}
+	}
+	return ""
+}
+
+func (c *Cluster) deadNodes() (count int) {
+	for _, n := range c.Nodes {
+		if !n.Alive {
+			count++
+		}
+	}
+	return count
 }
 
 // explainedByDeadNodes reports whether the dead nodes can account for all that a shard lacks.
 func (d *doctor) explainedByDeadNodes(p Placement) bool {
-	dead := 0
-	for _, n := range d.now.Nodes {
-		if !n.Alive {
-			dead++
-		}
-	}
-	return p.Writable() && p.Replicas-len(p.Followers)-1 <= dead
+	return p.Writable() && p.Replicas-len(p.Followers)-1 <= d.now.deadNodes()
 }
 
-// RepairOf returns what the output of repair.status says of the first shard in trouble, or "".
-func RepairOf(status string) string {
+// TroublesOf returns what the output of repair.status says of each shard, by the shard's name there.
+func TroublesOf(status string) map[string]string {
 	_, rows, _ := strings.Cut(status, "\n")
-	first, _, _ := strings.Cut(rows, "\n")
-	if words := strings.Fields(first); len(words) > 1 {
-		return strings.Join(words[1:], " ")
+	troubles := map[string]string{}
+	for row := range strings.Lines(rows) {
+		if words := strings.Fields(row); len(words) > 1 {
+			troubles[words[0]] = strings.Join(words[1:], " ")
+		}
 	}
-	return ""
+	return troubles
+}
+
+// TroubleOf returns what a shard lacks and what its repair waits for. It is empty for a healthy shard,
+// and for those that the meta servers have left out of a long list.
+func (c *Cluster) TroubleOf(t *Table, shard int) string {
+	if text, found := c.Troubles[fmt.Sprintf("%d.%d", t.ID, shard)]; found {
+		return text
+	}
+	return c.Troubles[fmt.Sprintf("%s.%d", t.Name, shard)]
+}
+
+// shardName returns the name that users type, such as users.3. It has the table's id instead if the
+// table is dropped, or if its name could be taken for an id.
+func (d *doctor) shardName(table, index int32) string {
+	for _, t := range d.now.Tables {
+		if t.ID != table {
+			continue
+		}
+		if _, err := strconv.Atoi(t.Name); err != nil {
+			return fmt.Sprintf("%s.%d", t.Name, index)
+		}
+	}
+	return fmt.Sprintf("%d.%d", table, index)
+}
+
+// nameOf is shardName for a shard of the list that the meta servers give.
+func (d *doctor) nameOf(s *Shard) string {
+	for _, t := range d.now.Tables {
+		if s.Of(t.ID) {
+			return d.shardName(t.ID, int32(s.Number()))
+		}
+	}
+	return s.Name
 }
 
 // ZonesOf returns the zones in the output of node.list, by address. Nodes without one are left out.

@@ -10,22 +10,32 @@ func TestDeadNodeIsOneFindingWithItsConsequences(t *testing.T) {
 	degraded := []Placement{{Leader: "a", Followers: []string{"b"}, Replicas: 3}}
 	now := &Cluster{
 		Nodes:  []*Node{{Server: Server{Addr: "a"}, Alive: true}, {Server: Server{Addr: "b"}, Alive: true}, {Server: Server{Addr: "c"}}},
-		Tables: []Table{{Name: "users", Replicas: 3, Places: degraded}, {Name: "orders", Replicas: 3, Places: degraded}},
-		Repair: RepairOf("2 shards are not as they should be\n1.0  it waits for c\n2.0  it waits for c"),
+		Tables: []Table{{ID: 1, Name: "users", Replicas: 3, Places: degraded}, {ID: 2, Name: "orders", Replicas: 3, Places: degraded}},
 	}
 	found := Findings(now, now)
 	require.Len(t, found, 1)
-	require.Equal(t, "the meta servers do not hear from it. All data can be read and written without it. Replicas are missing in users, orders. Repair: it waits for c", found[0].Evidence)
+	require.Equal(t, "the meta servers do not hear from it. All data can be read and written without it. Replicas are missing in users, orders. "+
+		"Repair waits for a node to return or join: 3 replicas need 3 nodes, and the cluster has 2 alive", found[0].Evidence)
+
+	now.Nodes = append(now.Nodes, &Node{Server: Server{Addr: "d"}, Alive: true})
+	now.Troubles = TroublesOf("2 shards are not as they should be\n1.0  replica 4 on d is catching up\n2.0  replica 3 on c is away")
+	require.Contains(t, Findings(now, now)[0].Evidence, ". Repair of orders.0: replica 3 on c is away", "the reason that is about this node")
 
 	now.Tables[0].Places = []Placement{{Replicas: 3}}
 	now.Tables[1].Places = []Placement{{Leader: "a", Followers: []string{"b", "d"}, Replicas: 5}}
 	found = Findings(now, now)
 	require.Contains(t, found[0].Evidence, "Some records can be neither read nor written, in users")
+	require.Contains(t, Summary(now, found), "Some records are unavailable.")
 	require.Len(t, found, 3, "one dead node does not explain two missing replicas")
 }
 
-func TestRepairOfAHealthyCluster(t *testing.T) {
-	require.Empty(t, RepairOf("every shard has all of its replicas at work"))
+func TestTroublesOfAHealthyCluster(t *testing.T) {
+	require.Empty(t, TroublesOf("every shard has all of its replicas at work"))
+}
+
+func TestShardsAreNamedAsUsersTypeThem(t *testing.T) {
+	d := &doctor{now: &Cluster{Tables: []Table{{ID: 1, Name: "users"}, {ID: 2, Name: "7"}}}}
+	require.Equal(t, []string{"users.3", "2.3", "9.3"}, []string{d.shardName(1, 3), d.shardName(2, 3), d.shardName(9, 3)})
 }
 
 func TestZonesOf(t *testing.T) {

@@ -12,6 +12,7 @@ type ShardSize struct {
 	Replicas int
 	Bytes    int64     // of the leader
 	AllBytes int64     // of all replicas
+	largest  int64     // the bytes of the largest replica
 	Records  int64     // estimated, by the replica that counts most
 	Applied  int64     // index in the raft log that the leader has applied
 	lowest   int64     // the same of the last replica
@@ -36,6 +37,7 @@ func (p ShardSize) with(n *Node, r *arion.ReplicaReport) ShardSize {
 	p.Replicas++
 	p.Records = max(p.Records, r.EstimatedRecords)
 	p.AllBytes += r.SizeBytes
+	p.largest = max(p.largest, r.SizeBytes)
 	if leads(r) && r.Term >= p.term {
 		p.Leader, p.Bytes, p.Applied, p.term, p.at = n.Addr, r.SizeBytes, r.AppliedIndex, r.Term, n.At
 	}
@@ -67,6 +69,15 @@ func (t TableSize) Total() (sum Total) {
 		sum.Lag = max(sum.Lag, p.Lag())
 	}
 	return sum
+}
+
+// Largest adds up the largest replica of each shard. Unlike Total.Bytes it does not change when a leader
+// moves, and does not fall to zero during an election.
+func (t TableSize) Largest() (bytes int64) {
+	for _, p := range t {
+		bytes += p.largest
+	}
+	return bytes
 }
 
 // Sizes groups the nodes' replica reports by table id and shard. Replicas on silent nodes are

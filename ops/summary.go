@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Summary says in one sentence how a cluster is, from what was found wrong with it.
+// Summary says in a sentence or two how a cluster is, from what was found wrong with it.
 //
 // found must be sorted by severity, as Findings returns it. Notes are ignored.
 func Summary(now *Cluster, found []Finding) string {
@@ -28,9 +28,28 @@ func Summary(now *Cluster, found []Finding) string {
 		text += fmt.Sprintf(", and %s more", plural(more, "finding"))
 	}
 	if worst[0].Severity == Critical {
-		return "Act now: " + text + "."
+		return "Act now: " + text + "." + availability(now, worst)
 	}
 	return "Requests are served, but look at this: " + text + "."
+}
+
+// availability returns a sentence, with a leading blank, on whether the data can be used. It is empty
+// unless nodes are dead, and all is said to be well only if nothing else is critical.
+func availability(now *Cluster, critical []Finding) string {
+	dead := 0
+	for _, f := range critical {
+		if f.What == notAlive {
+			dead++
+		}
+	}
+	switch stopped, _ := now.damage(); {
+	case dead == 0:
+	case len(stopped) > 0:
+		return " Some records are unavailable."
+	case dead == len(critical):
+		return " All data can still be read and written."
+	}
+	return ""
 }
 
 func plural(n int, noun string) string {

@@ -29,7 +29,9 @@ func (n *Node) OpenGuard(rules func() *auth.Rules) {
 		}
 		return id, err
 	}
+	refused := obs.Registered(n.Registerer(), &refusedServers{last: map[string]time.Time{}})
 	n.Guard.Record = func(e auth.Event) {
+		refused.observe(e)
 		if line := log.WithFields(auditFields(e)); e.Stranger {
 			throttle.Log(line, logrus.InfoLevel, "stranger", "administration")
 		} else {

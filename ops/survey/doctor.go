@@ -100,7 +100,7 @@ func (c Cluster) askLeader(ctx context.Context, now *ops.Cluster) {
 	// with advice is another matter: Understood makes that one for an unknown command.
 	repairs, err := c.MetaCommand(ctx, "repair.status")
 	if err == nil {
-		now.Repair = ops.RepairOf(repairs)
+		now.Troubles = ops.TroublesOf(repairs)
 	}
 	var notYet *Refusal
 	if errors.As(err, &notYet) && notYet.Try == "" {

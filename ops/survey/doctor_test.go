@@ -221,8 +221,8 @@ func TestGapsOfASnapshotAreFindings(t *testing.T) {
 	for call, finding := range map[string]string{
 		frame.RPCDDDDiagnose:              "do not say which shards are stuck",
 		"QUERY_PARTITION_CONFIG_BY_INDEX": "its shards cannot be found",
-		frame.RPCQueryDiskInfo:            "does not tell about itself",
-		frame.RPCListApps:                 "do not tell of nodes and tables",
+		frame.RPCQueryDiskInfo:            "does not answer status requests",
+		frame.RPCListApps:                 "do not list the nodes and tables",
 	} {
 		onFake(t, call, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
 			ok := base.ErrorCodeOf(code.OK)

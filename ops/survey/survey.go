@@ -62,6 +62,9 @@ func tableOf(t *admin.Table) ops.Table {
 	} else {
 		out.Archive = v.Changes.Archive
 	}
+	if out.Model == "ordered" {
+		out.KeyOrder = cmp.Or(t.Envs[setting.KeyOrderName], "hierarchical")
+	}
 	out.Created = t.Created
 	all, _ := setting.ParseDuplications(t.Envs[setting.DuplicateTo]) // most tables have none
 	for _, d := range all {
