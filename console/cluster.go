@@ -83,7 +83,7 @@ type tableView struct {
 	Whole      int    `json:"whole"`    // shards with all replicas
 	Writable   int    `json:"writable"` // shards with a leader and a majority
 	Replicas   int    `json:"replicas"`
-	Bytes      int64  `json:"bytes"` // of one replica each
+	Bytes      int64  `json:"bytes"` // of the largest replica of each shard
 	Records    int64  `json:"estimated_records"`
 	loadView
 	ReadP99  *float64    `json:"read_p99_ms"`
@@ -91,6 +91,24 @@ type tableView struct {
 	Delayed  *float64    `json:"delayed_per_sec"` // by throttling
 	Rejected *float64    `json:"rejected_per_sec"`
 	Backup   *backupView `json:"backup,omitempty"`
+
+	KeyOrder string        `json:"key_order,omitempty"`
+	Troubles []troubleView `json:"troubles,omitempty"`
+}
+
+// troubleView says what a shard lacks, and what its repair waits for.
+type troubleView struct {
+	Shard int    `json:"shard"`
+	Text  string `json:"text"`
+}
+
+func troubleViews(now *ops.Cluster, t *ops.Table) (all []troubleView) {
+	for _, p := range t.Places {
+		if text := now.TroubleOf(t, p.Index); text != "" {
+			all = append(all, troubleView{p.Index, text})
+		}
+	}
+	return all
 }
 
 // backupView is the most recent state of a table that a backup could restore.
@@ -209,9 +227,9 @@ func tableViews(before, now *ops.Cluster) []tableView {
 		size := sizes[t.ID].Total()
 		all = append(all, tableView{
 			ID: t.ID, Name: t.Name, Partitions: t.Partitions, Shards: len(t.Places), Whole: whole, Writable: writable, Replicas: t.Replicas,
-			Bytes: size.Bytes, Records: size.Records, loadView: viewOfLoad(loads[t.Name]), Model: t.Model,
+			Bytes: sizes[t.ID].Largest(), Records: size.Records, loadView: viewOfLoad(loads[t.Name]), Model: t.Model,
 			ReadP99: known(1000 * s.ReadP99), WriteP99: known(1000 * s.WriteP99), Delayed: known(s.Delayed), Rejected: known(s.Rejected),
-			Backup: viewOfBackup(ops.BackupOf(now, &t)),
+			Backup: viewOfBackup(ops.BackupOf(now, &t)), KeyOrder: t.KeyOrder, Troubles: troubleViews(now, &t),
 		})
 	}
 	return all

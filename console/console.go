@@ -13,8 +13,8 @@
 //
 // A request first passes the cross-site checks in right.go. Calls that need the cluster are then
 // mapped to a visitor, which holds one login's connections (visitor.go). The overview (cluster.go)
-// is computed from cached surveys (look.go), heat.go and changes.go serve the heat map and the
-// change feed, and run.go executes shell commands from an allowlist.
+// is computed from cached surveys (look.go), history.go, heat.go and changes.go serve the charts,
+// the heat map and the change feed, and run.go executes shell commands from an allowlist.
 package console
 
 import (
@@ -83,6 +83,7 @@ func (c *Console) routes() []route {
 		{"POST", "logout", c.logins.logout},
 		{"GET", "cluster", c.asVisitor((*visitor).cluster)},
 		{"GET", "heat", c.asVisitor((*visitor).heat)},
+		{"GET", "history", c.asVisitor((*visitor).history)},
 		{"GET", "changes", c.asVisitor((*visitor).changes)},
 		{"POST", "run", c.asVisitor((*visitor).run)},
 		{"POST", "complete", c.asVisitor((*visitor).complete)},

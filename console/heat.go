@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -27,19 +26,4 @@ func (v *visitor) heat(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	refuse(w, http.StatusBadGateway, err)
-}
-
-// settings answers with what can be set for a table.
-func settings(w http.ResponseWriter, _ *http.Request) {
-	type view struct {
-		Name    string `json:"name"`
-		Form    string `json:"form"`
-		Default string `json:"default"`
-		Meaning string `json:"meaning"`
-	}
-	var all []view
-	for _, s := range setting.All {
-		all = append(all, view{s.Name, s.Form, s.Default, s.Meaning})
-	}
-	answer(w, http.StatusOK, all)
 }

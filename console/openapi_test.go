@@ -39,6 +39,7 @@ func TestOpenAPI(t *testing.T) {
 	}
 	for value, described := range map[any]body{
 		&clusterView{}: api.Paths["/cluster"]["get"].Responses["200"],
+		&historyView{}: api.Paths["/history"]["get"].Responses["200"],
 		&changesView{}: api.Paths["/changes"]["get"].Responses["200"],
 		&runAnswer{}:   api.Paths["/run"]["post"].Responses["200"],
 		&runRequest{}:  api.Paths["/run"]["post"].RequestBody,

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/arionkv/arion/internal/hostname"
 	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/command"
 )
@@ -18,9 +19,9 @@ import (
 // itself may change things. Elsewhere the servers decide it by the login.
 
 var (
-	errName   = errors.New("open the console by the server's IP address or as localhost: another site may stand behind any other name")
+	errName   = errors.New("open the console by the server's IP address or as localhost: a cluster without logins refuses host names, which another site could point at it")
 	errSite   = errors.New("this call comes from another site")
-	errRemote = errors.New("the console changes things only for a browser on the server's own machine, as this cluster asks nobody who he is: use ssh -L, or the shell")
+	errRemote = errors.New("this cluster has no logins, so the console accepts changes only from a browser on the server's own machine: use ssh -L, or the shell")
 	crossing  = http.NewCrossOriginProtection()
 )
 
@@ -31,11 +32,7 @@ var (
 // and localhost are therefore accepted. With logins any name is safe, because the browser sends the
 // cookie only to the name that set it.
 func (c *Console) mayRead(r *http.Request) error {
-	host := r.Host
-	if name, _, err := net.SplitHostPort(host); err == nil {
-		host = name
-	}
-	if _, err := netip.ParseAddr(strings.Trim(host, "[]")); err != nil && host != "localhost" && c.logins.authority == "" {
+	if !hostname.IsAddress(r.Host) && c.logins.authority == "" {
 		return errName
 	}
 	if crossing.Check(r) != nil || strings.Contains(r.URL.Path, "/api/") && r.Header.Get("Sec-Fetch-Site") == "cross-site" {
@@ -73,11 +70,12 @@ var (
 		cluster events, cluster versions, hot_clients,
 		table list, table show, table partitions, table stat, table rates, hot_keys, slow_log, envs get, envs list,
 		shard list, compact status, cluster info, cluster plan, cluster status, cluster metas, node list, node drain_status, node disk,
-		backup plans, dup ls, job list, job show, doctor, ddd_diagnose, server_info, server_stat, help, use, hash, version, key encode, key decode`)
+		backup plans, bulk_load status, dup ls, job list, job show, doctor, ddd_diagnose, server_info, server_stat, help, use, hash, version, key encode, key decode`)
 	changing = commands(writeVerbs + `,
 		table create, table drop, table recall, table rename, table double, table replicas, table idempotent, envs set, envs del, envs clear,
 		shard split, shard lead, shard add, shard remove, shard recover, balance, compact start, cluster level, cluster settings,
-		node drain, node resume, node replace, node forget, cluster add_meta, cluster remove_meta, cluster finalize, job cancel, detect_hotkey`)
+		node drain, node resume, node replace, node forget, node add_disk, node remove_disk, node move_to_disk,
+		cluster add_meta, cluster remove_meta, cluster finalize, job cancel, detect_hotkey`)
 	// onRecords are refused while contents are hidden. Writes too: their conditions and answers tell values.
 	onRecords = commands(readVerbs + "," + writeVerbs + ", detect_hotkey")
 	// namingKeys still run then, without the keys: these are often names or tokens.

@@ -122,13 +122,11 @@ func readRun(w http.ResponseWriter, r *http.Request) (req runRequest, words []pa
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(&req); err != nil {
 		return req, nil, fmt.Errorf("the request is not the JSON expected: %w", err)
 	}
-	marker := slices.Index(req.Words, "--literal") // as on the command line, the words after it are only bytes
-	for i, text := range req.Words {
-		if i != marker {
-			words = append(words, parse.Word{Text: text, Literal: marker >= 0 && i > marker})
-		}
+	before, after, _ := parse.CutLiteral(req.Words)
+	for _, text := range before {
+		words = append(words, parse.Word{Text: text})
 	}
-	if len(words) > 0 {
+	if words = append(words, after...); len(words) > 0 {
 		return req, words, nil
 	}
 	commands, err := parse.Line(req.Line)

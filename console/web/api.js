@@ -1,4 +1,4 @@
-// The calls of the server. Everything but the state of the cluster and heat maps is a
+// The calls of the server. Everything but the state of the cluster, charts and heat maps is a
 // command of the shell, so that what a page does can be done there, too.
 import {useEffect, useState, useCallback, useRef} from './lib/preact.js';
 import {parseExactly} from './format.js';

@@ -3,7 +3,7 @@ import {html, useState} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Facts, Grid, Meter, change} from './parts.js';
 import {Latest} from './events.js';
-import {Traffic} from './traffic.js';
+import {History} from './history.js';
 import {bytes, clock, count, estimate, milliseconds, plural} from './format.js';
 
 const signs = {well: '✓', warning: '!', critical: '✕', note: 'i'};
@@ -18,7 +18,7 @@ export function Cluster({cluster}) {
       <p class="quiet">As of ${clock(cluster.at)}</p>
     </section>
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
-    ${cluster.known && html`<${Totals} nodes=${nodes} tables=${tables} /><div class="pair"><${Traffic} nodes=${nodes} /><${Latest} /></div>`}
+    ${cluster.known && html`<${Totals} nodes=${nodes} tables=${tables} /><${History}><${Latest} /><//>`}
     ${nodes.length > 0 && html`<section><h2>Nodes</h2><${Nodes} nodes=${nodes} findings=${findings} /></section>`}
     ${cluster.known && html`<section><div class="heading"><h2>Tables</h2><p><a href="#/create">Dropped tables</a> <a class="button" href="#/create">New table</a></p></div>
       <${Grid} caption="Tables" search="name" fixed order="whole" empty="There is no table yet." rows=${tables} columns=${[
@@ -28,14 +28,14 @@ export function Cluster({cluster}) {
         {name: 'writes_per_sec', label: 'Writes/s', number: true, show: t => count(t.writes_per_sec)},
         {name: 'scans_per_sec', label: 'Scans/s', number: true, show: t => count(t.scans_per_sec)},
         ...latencies,
-        {name: 'estimated_records', label: 'Records', number: true, show: t => estimate(t.estimated_records)},
-        {name: 'bytes', label: 'On disk', number: true, show: t => bytes(t.bytes)},
+        {name: 'estimated_records', label: 'Records', number: true, show: t => estimate(t.estimated_records, t.model)},
+        {name: 'bytes', label: 'Size', number: true, show: t => bytes(t.bytes)},
         {name: 'whole', label: 'Replicas', width: '18%', wide: true, sort: t => t.whole / t.shards, show: health},
       ]} />
     </section>
     <section><h2>Jobs</h2><${Jobs} /></section>`}
     ${metas.length > 0 && html`<section><h2>Meta servers</h2><ul class="plain">${metas.map(m => html`<li key=${m.address}>
-      <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} ${m.leads && html`<strong>leader</strong>`} <span class="quiet">${m.error}</span></li>`)}</ul></section>`}`;
+      <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} ${m.leads && html`<strong>(leader)</strong>`} <span class="quiet">${m.error}</span></li>`)}</ul></section>`}`;
 }
 
 // OwnTables is the first page of a user with rights on single tables.
@@ -109,7 +109,7 @@ function Nodes({nodes, findings}) {
 function Jobs() {
   const {data, error, refresh} = usePoll(() => run(['job', 'list']), 10);
   if (!data) return html`<p class="quiet">${error || ' '}</p>`;
-  if (data.rows.length === 0) return html`<p class="quiet">Nothing runs: no shard splits, no table is compacted, every node is in service.</p>`;
+  if (data.rows.length === 0) return html`<p class="quiet">No job is running. Splits, compactions, backups and drains appear here.</p>`;
   return html`<ul class="jobs">${data.rows.map(j => html`<li key=${j.job}>
     <strong>${j.job}</strong> ${j.state} ${j.percent !== null && html`<progress max="100" value=${j.percent}></progress> ${j.percent} %`}
     ${j.left && html`<span class="quiet">left: ${j.left}</span>`}

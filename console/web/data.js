@@ -2,14 +2,15 @@
 import {html, useEffect, useState} from './lib/preact.js';
 import {runLine} from './api.js';
 import {agree, Loading, Problem, TableChoice, Tabs} from './parts.js';
-import {bytesOf, clock, day, duration, hex, parseExactly, plural, rawOf, readable, textOf} from './format.js';
+import {bytesOf, clock, day, estimate, hex, parseExactly, plural, rawOf, textOf} from './format.js';
+import {Groups, Tree} from './listing.js';
 import {models} from './models.js';
 
 const page = 50;
 
 export function Data({cluster, place: [name]}) {
   const table = cluster.tables.find(t => !name || t.name === name);
-  return html`<h1>Data</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} cluster=${cluster} />` :
+  return html`<h1>Data ${table?.estimated_records > 0 && html`<small>${estimate(table.estimated_records, table.model)} records in ${table.name}</small>`}</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} keyOrder=${table.key_order} cluster=${cluster} />` :
     html`<p>There is no such table. <a href="#/create">Create one</a></p>`}`;
 }
 
@@ -29,7 +30,7 @@ async function find(table, model, before) {
 const Fields = ({labels, values, set, placeholder}) => labels.map((label, i) => html`
   <label>${label} <input placeholder=${placeholder} spellcheck="false" value=${values[i]} onInput=${e => set(values.with(i, e.target.value))} /></label>`);
 
-function Records({table, model, cluster}) {
+function Records({table, model, keyOrder, cluster}) {
   const [filter, setFilter] = useState(model.filters.map(() => ''));
   const [found, setFound] = useState(null);
   const [problem, setProblem] = useState('');
@@ -41,6 +42,7 @@ function Records({table, model, cluster}) {
   };
   useEffect(() => search({filter}), []);
   const choose = r => { setChosen(r); setDone(r?.key && model.get(r.key)); };
+  const narrow = narrower => { setFilter(narrower); choose(null); search({filter: narrower}); };
   const written = action => { setChosen(null); setDone(action); search({filter}); };
 
   return html`
@@ -53,11 +55,9 @@ function Records({table, model, cluster}) {
     <${Problem} text=${problem} />
     ${!found ? !problem && html`<${Loading} />` : html`<div class="split">
       <div>
-        <ul class="records" aria-label="Records">${found.rows.map((r, i) => html`<li class=${model.grouped && found.rows[i - 1]?.name[0] === r.name[0] ? 'further' : ''}>
-          <button aria-pressed=${chosen === r} onClick=${() => choose(r)}>${r.expires && html`<span class="life">${duration(Math.max(1, (new Date(r.expires) - Date.now()) / 1000))} left</span>`}
-          <b>${r.name[0] || '(empty)'}</b> <span>${r.name[1]}</span><small>${r.value ? readable(r.value).slice(0, 200) : ''}</small></button></li>`)}</ul>
+        <${model.group ? Groups : Tree} rows=${found.rows} model=${model} keyOrder=${keyOrder} chosen=${chosen} choose=${choose} narrow=${narrow} />
         ${found.more && html`<button onClick=${() => search(found)}>More</button> `}
-        <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No record was found.'}</span>
+        <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No record was found.'}${found.more && (keyOrder === 'hierarchical' ? ' so far; keys with more slashes come later' : ' so far')}</span>
       </div>
       <div class="side">
         ${chosen && html`<${Record} key=${chosen} table=${table} model=${model} chosen=${chosen} refusal=${cluster.may_change} written=${written} />`}

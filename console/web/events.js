@@ -23,10 +23,10 @@ export function Events({place: [subject = '']}) {
 // Latest is a card of fixed height, so that new events move nothing below it.
 export function Latest({subject = ''}) {
   const {data, error} = usePoll(() => run(['cluster', 'events', subject, '-n', 12]), 3);
-  return html`<section class="card">
-    <div class="heading"><h2>Latest events</h2><a href=${'#/events/' + encodeURIComponent(subject)}>All events</a></div>
+  return html`<div class="card">
+    <div class="heading"><h3>Latest events</h3><a href=${'#/events/' + encodeURIComponent(subject)}>All events</a></div>
     <div class="window" tabindex="0" role="group" aria-label="Latest events">${data ? html`<${Timeline} events=${data.rows} />` : html`<${Loading} error=${error} />`}</div>
-  </section>`;
+  </div>`;
 }
 
 function Timeline({events}) {

@@ -23,7 +23,8 @@ export function count(n) {
   return whole.format(n);
 }
 
-export const estimate = n => (n ? '≈ ' + compact(n) : '–');
+// The estimate of an ordered table also counts its index entries, sessions and recent notifications.
+export const estimate = (n, model) => (n ? (model === 'ordered' ? '≤ ' : '≈ ') + compact(n) : '–');
 
 // duration gives seconds in their largest whole unit.
 export function duration(seconds) {
@@ -37,6 +38,9 @@ export const clock = t => times.format(new Date(t));
 export const day = t => days.format(new Date(t));
 
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
+
+// shardName gives a shard's name as people type it: users.0 for 4.0. That of a dropped table keeps the id.
+export const shardName = (tables, shard) => shard.replace(/^\d+(?=\.\d+$)/, id => tables.find(t => t.id === Number(id))?.name ?? id);
 
 // The shell gives bytes as {utf8}, with b64 beside it where that is not all of them.
 export const rawOf = b => (b.b64 !== undefined ? Uint8Array.from(atob(b.b64), c => c.charCodeAt(0)) : new TextEncoder().encode(b.utf8));

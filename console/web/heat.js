@@ -3,9 +3,9 @@
 import {html, useEffect, useRef, useState} from './lib/preact.js';
 import {get, run, usePoll} from './api.js';
 import {Grid, Loading, Problem, TableChoice, Tabs} from './parts.js';
-import {bytes, count, plural} from './format.js';
+import {bytes, clock, count, plural, shardName} from './format.js';
 import {Requests} from './slow.js';
-import {Gap, gapOf, spans} from './traffic.js';
+import {Gap, spans} from './history.js';
 
 export function Heat({cluster, place: [table = '', shard = '']}) {
   const [span, setSpan] = useState('15 min');
@@ -27,8 +27,17 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
     <${Problem} text=${data && error} />
     ${!rows ? html`<${Loading} error=${error} />` : html`
       <div class="card">${rows.list.length === 0 ? html`<p class="quiet">No requests in this time.</p>` :
-        html`<p>${skewOf(rows, table)}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} ...${gapOf(cluster.nodes, spans[span])} /></div>
-      <${Parts} table=${table} shard=${shard} shards=${zoomed ? [zoomed] : data.shards} />`}`;
+        html`<p>${skewOf(rows, table)}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} why=${gapOf(cluster.nodes, spans[span])} /></div>
+      <${Parts} tables=${cluster.tables} table=${table} shard=${shard} shards=${zoomed ? [zoomed] : data.shards} />`}`;
+}
+
+// gapOf says why the map is incomplete, if it is. Each node counts the requests that it serves in its
+// own memory, so the counts of a node that is away or has restarted are missing.
+function gapOf(nodes, minutes) {
+  const away = nodes.filter(n => n.state !== 'alive');
+  if (away.length) return `Incomplete: the requests that ${away.map(n => n.address).join(', ')} served are missing. The charts on the first page include them.`;
+  const newest = nodes.reduce((a, b) => (b.started > a.started ? b : a), {started: 0});
+  return newest.started >= Date.now() / 1000 - 60 * minutes && `Incomplete before ${clock(newest.started * 1000)}, when ${newest.address} started counting.`;
 }
 
 const linkTo = (table, shard = '') => `#/heat/${encodeURIComponent(table)}/${shard}`;
@@ -147,12 +156,13 @@ function draw(canvas, list, first, step, most, height, at) {
 }
 
 // Parts tells what is behind the heat: keys, clients, slow requests and shards.
-function Parts({table, shard, shards}) {
+function Parts({tables, table, shard, shards}) {
   const {data, error} = usePoll(() => Promise.all(['hot_keys', 'hot_clients', 'slow_log'].map(async verb =>
     (await run(table ? [verb, table] : [verb])).rows.filter(r => !shard || r.shard === shard).map((r, i) => ({...r, key: i + 1})))), 5);
   if (!data) return html`<${Loading} error=${error} />`;
   const [keys, clients, slow] = data;
-  const load = [{name: 'shard', label: 'Shard'}, {name: 'share_percent', label: 'Share', number: true, show: k => k.share_percent + ' %'},
+  const {replicas, troubles} = tables.find(t => t.name === table) ?? {};
+  const load = [{name: 'shard', label: 'Shard', show: k => shardName(tables, k.shard)}, {name: 'share_percent', label: 'Share', number: true, show: k => k.share_percent + ' %'},
     {name: 'requests', label: 'Requests', number: true, show: k => count(k.requests)}];
   return html`<div class="pair">
       <section><h2>Hottest keys right now</h2><${Grid} caption="Hot keys" order="-requests" empty="No requests in the last seconds." rows=${keys.slice(0, 8)}
@@ -160,20 +170,22 @@ function Parts({table, shard, shards}) {
       <section><h2>Busiest clients right now</h2><${Grid} caption="Clients" order="-requests" empty="Too few requests in the last seconds." rows=${clients.slice(0, 8)}
         columns=${[{name: 'client', label: 'Client'}, ...load]} /></section>
     </div>
-    ${table && html`<section><h2>Shards</h2><${Shards} table=${table} shards=${shards} /></section>
-      <section><h2>Slow requests</h2><${Requests} rows=${slow} /></section>`}`;
+    ${table && html`<section><h2>Shards</h2><${Shards} table=${table} shards=${shards} wanted=${replicas} troubles=${troubles} /></section>
+      <section><h2>Slow requests</h2><${Requests} rows=${slow} tables=${tables} /></section>`}`;
 }
 
 // nameOf gives a shard's name as people type it: users.0 for 4.0.
-export const nameOf = (table, shard) => table + shard.slice(shard.lastIndexOf('.'));
+const nameOf = (table, shard) => table + shard.slice(shard.lastIndexOf('.'));
 
-// Shards marks those with fewer than the wanted number of replicas.
-export const Shards = ({table, shards, wanted = 0, more = []}) => html`<${Grid} caption="Shards" rows=${shards.map(s => {
+// Shards marks those with fewer than the wanted number of replicas. troubles says which replica is missing, and why.
+export const Shards = ({table, shards, wanted = 0, troubles = [], more = []}) => html`<${Grid} caption="Shards" rows=${shards.map(s => {
   const missing = Math.max(0, wanted - s.followers.length - (s.leader ? 1 : 0));
-  return {...s, missing, mark: !s.leader ? 'dead' : missing ? 'troubled' : ''};
+  const trouble = troubles.find(t => s.shard.endsWith('.' + t.shard))?.text;
+  return {...s, missing, trouble, mark: !s.leader ? 'dead' : missing ? 'troubled' : ''};
 })} columns=${[
   {name: 'shard', label: 'Shard', show: s => html`<a href=${linkTo(table, s.shard)}>${nameOf(table, s.shard)}</a>`}, {name: 'slots', label: 'Slots', show: s => html`<code>${s.slots}</code>`},
   {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)},
   {name: 'leader', label: 'Leader', wide: true, show: s => s.leader || html`<strong class="critical">none</strong>`},
-  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} missing</strong>`}`},
+  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} missing</strong>`}
+    ${s.trouble && html`<span class="block trouble">${s.trouble}</span>`}`},
   {name: 'state', label: 'State'}, ...more]} />`;

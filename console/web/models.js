@@ -3,8 +3,10 @@
 // A key is a list of byte arrays, one for each of a model's keys. get, put and del give what
 // to do in each language; the page itself runs the one of the shell. old is the record as it
 // was read, null for a new one: every write is on the condition that it is still that.
+// group gives the filters that find a record's hash key or set, if a field can hold it; a model without it is listed as a tree.
 // open gives the code that comes before these, from the quoted table, the quoted meta servers and one node.
 import * as aerospike from './aerospike.js';
+import * as http from './http.js';
 import {bytesOf, parseExactly, quote, rawOf, readable, textOf} from './format.js';
 
 const word = text => quote(bytesOf(text));
@@ -19,25 +21,29 @@ const openInGo = (table, metas) => `c, err := client.Open(ctx, []string{${metas}
 const records = {
   keys: ['Hash key', 'Sort key'],
   filters: ['Hash key is', 'Hash key contains', 'Sort key begins', 'Value contains'],
-  forms: ['text', 'json', 'hex'], version: 'Version', expires: true, grouped: true,
+  forms: ['text', 'json', 'hex'], version: 'Version', expires: true,
+  group: ({hash_key: key}) => key.b64 === undefined && /^[^\r\n]+$/.test(key.utf8) && [key.utf8, '', '', ''],
   scan: ([is, contains, prefix, value]) =>
     'scan --detailed' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value),
   record: r => ({...r, key: [r.hash_key, r.sort_key].map(rawOf), name: [r.hash_key, r.sort_key].map(readable)}),
-  open: (table, metas) => ({Go: openInGo(table, metas), Python: `client = Pegasus([${metas}], ${table})\nyield client.init()`}),
+  open: (table, metas, node) => ({Go: openInGo(table, metas), Python: `client = Pegasus([${metas}], ${table})\nyield client.init()`, ...http.open(table, node)}),
   get: key => ({
     Shell: `get ${each(key, quote, ' ')} --detailed`,
     Go: `record, err := table.GetRecord(ctx, ${each(key, go)})`,
     Python: `code, value = yield client.get(${each(key, python)})`,
+    ...http.get(key),
   }),
   put: (key, old, value, ttl) => ({
     Shell: `set ${each([...key, value], quote, ' ')}${ttl ? ' ' + ttl : ''} --if_version ${versionOf(old)}`,
     Go: txn(key, old, `PutMutation(${go(key[1])}, ${go(value)}, ${ttl}*time.Second)`),
     Python: `# This client has no condition on the version.\nyield client.set(${each([...key, value], python)}, ${ttl})`,
+    ...http.put(key, versionOf(old), value, ttl),
   }),
   del: (key, old) => ({
     Shell: `del ${each(key, quote, ' ')} --if_version ${versionOf(old)}`,
     Go: txn(key, old, `DeleteMutation(${go(key[1])})`),
     Python: `# This client has no condition on the version.\nyield client.remove(${each(key, python)})`,
+    ...http.del(key, versionOf(old)),
   }),
 };
 
@@ -48,7 +54,7 @@ const ordered = {
   keys: ['Key'],
   filters: ['From key', 'Below key', 'By index'],
   forms: ['text', 'json', 'hex'], version: 'Version',
-  caution: 'Like any write that names none, it takes the record out of its indexes and its session.',
+  caution: 'This write names no index and no session, so the record leaves those that it is in.',
   scan: ([from, to, index]) => `scan ${word(from)} ${word(to)}` + flag('--index', index),
   record: r => ({...r, key: [bytesOf(r.key)], name: [r.key]}),
   open: (table, metas, node) => ({Go: openInGo(table, metas), Python: `client = oxia.Client("${node}", namespace=${table})`}),
@@ -73,10 +79,11 @@ const bins = {
   keys: ['Set', 'Key'],
   filters: ['Set', 'Key is'],
   forms: ['json'], version: 'Generation', expires: true,
+  group: r => r.set && [r.set, ''],
   scan: ([set]) => `bins scan ${word(set)}`,
   lookup: ([set, key]) => key && `bins get ${word(set)} ${word(key)}`,
   record: r => ({
-    key: [r.set, 'digest:' + r.digest].map(bytesOf), name: [r.set, r.key === null ? r.digest : JSON.stringify(r.key)],
+    set: r.set, key: [r.set, 'digest:' + r.digest].map(bytesOf), name: [r.set, r.key === null ? r.digest : JSON.stringify(r.key)],
     value: {utf8: JSON.stringify(r.bins)}, version: r.generation, expires: r.expires,
   }),
   open: (table, _, node) => aerospike.open(table, node),

@@ -2,10 +2,10 @@
 import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Facts, Grid, Loading, Meter} from './parts.js';
-import {bytes, count, duration, milliseconds} from './format.js';
+import {bytes, count, duration, milliseconds, shardName} from './format.js';
 import {Findings, State} from './cluster.js';
 import {Latest} from './events.js';
-import {nameOf} from './heat.js';
+import {History} from './history.js';
 
 export function Node({cluster, place: [address]}) {
   const node = cluster.nodes.find(n => n.address === address);
@@ -19,13 +19,14 @@ export function Node({cluster, place: [address]}) {
       'Reads/s': count(node.reads_per_sec), 'Writes/s': count(node.writes_per_sec), 'Errors/s': count(node.failed_per_sec),
       'Write p99': milliseconds(node.write_p99_ms), 'CPUs': node.cpus === null ? '–' : node.cpus.toFixed(1), 'Memory': bytes(node.memory_bytes),
     }} />
-    <div class="pair"><${Disks} node=${node} /><${Latest} subject=${address} /></div>
+    <${History} node=${address}><${Latest} subject=${address} /><//>
+    <${Disks} node=${node} />
     ${node.state !== 'dead' && html`<section><h2>Replicas</h2><${Replicas} address=${address} tables=${cluster.tables} /></section>`}`;
 }
 
 function Disks({node}) {
   const disks = node.disks?.length ? node.disks : node.capacity_bytes ? [node] : [];
-  return html`<section class="card"><div class="heading"><h2>Disks</h2></div>
+  return html`<section class="disks"><h2>Disks</h2>
     ${disks.length === 0 && html`<p class="quiet">Not known while the node does not answer.</p>`}
     ${disks.map(d => html`<p><code>${d.directory}</code> ${d.trouble && html`<strong class="critical">failed: ${d.trouble}</strong>`}
       <${Meter} used=${d.capacity_bytes - d.free_bytes} of=${d.capacity_bytes} text=${`${bytes(d.free_bytes)} free of ${bytes(d.capacity_bytes)}`} /></p>`)}
@@ -39,7 +40,7 @@ function Replicas({address, tables}) {
   const rows = data.rows.filter(s => s.leader === address || s.followers.includes(address))
     .map(s => ({...s, key: s.shard, table: names.get(parseInt(s.shard)), role: s.leader === address ? 'leader' : 'follower'}));
   return html`<${Grid} caption="Replicas" search="table" order="table" empty="It holds no replica." rows=${rows} columns=${[
-    {name: 'table', label: 'Shard', show: s => (s.table ? html`<a href=${'#/table/' + encodeURIComponent(s.table)}>${nameOf(s.table, s.shard)}</a>` : `${s.shard}, of a dropped table`)},
-    {name: 'role', label: 'Role'}, {name: 'bytes', label: 'On disk', number: true, show: s => bytes(s.bytes)}, {name: 'state', label: 'State'},
+    {name: 'table', label: 'Shard', show: s => (s.table ? html`<a href=${'#/table/' + encodeURIComponent(s.table)}>${shardName(tables, s.shard)}</a>` : `${s.shard}, of a dropped table`)},
+    {name: 'role', label: 'Role'}, {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)}, {name: 'state', label: 'State'},
   ]} />`;
 }

@@ -313,7 +313,12 @@ paths:
                         whole: {type: integer, description: "shards with all replicas"}
                         writable: {type: integer, description: "shards with a leader and a majority"}
                         replicas: {type: integer}
-                        bytes: {type: integer, description: "of one replica"}
+                        key_order: {type: string, description: "of an ordered table: hierarchical or natural"}
+                        troubles:
+                          type: array
+                          description: The shards that lack a leader or a replica, and what their repair waits for.
+                          items: {type: object, properties: {shard: {type: integer}, text: {type: string}}}
+                        bytes: {type: integer, description: "of the largest replica of each shard"}
                         estimated_records: {type: integer}
                         backup:
                           type: object
@@ -340,6 +345,38 @@ paths:
                         left: {type: string}
                   user: {type: string, description: "who has logged in; empty where nobody is asked to"}
                   may_change: {type: string, description: "empty, or why the caller may only look"}
+  /history:
+    get:
+      summary: Requests, latency, errors, processor and disk over time, of the last day at most.
+      parameters:
+        - {name: minutes, in: query, required: true, schema: {type: integer, minimum: 1, maximum: 1440}}
+        - {name: table, in: query, schema: {type: string}, description: "Only the requests and latency of this table. The other figures remain those of the nodes."}
+        - {name: node, in: query, schema: {type: string}, description: Only the figures of the replica server with this address.}
+      responses:
+        "200":
+          description: At most 120 columns. Those for which no node has figures are left out.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  first: {type: integer, description: Unix second at which the first column begins}
+                  last: {type: integer, description: "Unix second at which the last column begins, which is still filling"}
+                  step: {type: integer, description: seconds of a column}
+                  points:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        time: {type: integer, description: Unix second at which the column begins}
+                        reads_per_sec: {type: number}
+                        writes_per_sec: {type: number}
+                        failed_per_sec: {type: number}
+                        read_p99_ms: {type: number, description: "the highest of any node and minute; 0 without requests"}
+                        write_p99_ms: {type: number}
+                        cpus: {type: number, description: processors in use on the busiest node}
+                        disk_percent: {type: number, description: disk space in use on the fullest node}
+                        missing: {type: array, items: {type: string}, description: nodes whose figures the column lacks}
   /heat:
     get:
       summary: Requests by time and place, of the last day at most.
@@ -396,7 +433,7 @@ paths:
     get:
       summary: What can be set for a table.
       responses:
-        "200": {description: "Name, form, default and meaning of each."}
+        "200": {description: "Name, form, default and meaning of each, and the input with which the console edits it."}
   /run:
     post:
       summary: Run a command of the shell.

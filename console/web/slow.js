@@ -2,19 +2,19 @@
 import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Grid, Loading, Problem} from './parts.js';
-import {clock, milliseconds} from './format.js';
+import {clock, milliseconds, shardName} from './format.js';
 
-export function Slow() {
+export function Slow({cluster}) {
   const {data, error} = usePoll(() => run(['slow_log']), 3);
   return html`<h1>Slow requests</h1>
     <p class="quiet">The last requests that took longer than their table allows. The setting <code>replica.slow_query_threshold</code> of a table says how long that is.</p>
     <${Problem} text=${data && error} />
-    ${data ? html`<${Requests} rows=${data.rows} />` : html`<${Loading} error=${error} />`}`;
+    ${data ? html`<${Requests} rows=${data.rows} tables=${cluster.tables} />` : html`<${Loading} error=${error} />`}`;
 }
 
-export const Requests = ({rows}) => html`<${Grid} caption="Slow requests" search="hash_key" order="-time" empty="No request was slow."
+export const Requests = ({rows, tables}) => html`<${Grid} caption="Slow requests" search="hash_key" order="-time" empty="No request was slow."
   rows=${rows.map((r, i) => ({...r, key: i + 1}))} columns=${[
     {name: 'time', label: 'Time', show: r => clock(r.time)}, {name: 'took_ms', label: 'Took', number: true, show: r => milliseconds(r.took_ms)},
     {name: 'request', label: 'Request'}, {name: 'hash_key', label: 'Hash key', show: r => html`<code>${r.hash_key}</code>`},
     {name: 'stages_ms', label: 'Where the time went (ms)', wide: true}, {name: 'client', label: 'Client', wide: true},
-    {name: 'shard', label: 'Shard'}, {name: 'node', label: 'Node', wide: true}]} />`;
+    {name: 'shard', label: 'Shard', show: r => shardName(tables, r.shard)}, {name: 'node', label: 'Node', wide: true}]} />`;

@@ -4,7 +4,8 @@ import {get, run, usePoll} from './api.js';
 import {change, Facts, Grid, Loading, Problem} from './parts.js';
 import {bytes, count, estimate, milliseconds, plural} from './format.js';
 import {Latest} from './events.js';
-import {Traffic} from './traffic.js';
+import {History} from './history.js';
+import {Settings} from './settings.js';
 import {Shards} from './heat.js';
 import {Findings, health} from './cluster.js';
 
@@ -16,50 +17,26 @@ export function Table({cluster, place: [name]}) {
   }, 10);
   if (!table) return html`<h1>${name}</h1><p>There is no such table. <a href="#/">All tables</a></p>`;
   const path = encodeURIComponent(name), refusal = cluster.may_change;
-  const findings = cluster.findings.filter(f => f.subject === 'table ' + name || table.whole < table.shards && f.severity === 'critical');
+  const findings = cluster.findings.filter(f => f.subject === 'table ' + name || f.subject.replace(/\.\d+$/, '') === 'shard ' + name ||
+    table.whole < table.shards && f.severity === 'critical');
   const drop = () => change(['table', 'drop', name]).then(done => { if (done) location.hash = '#/'; });
   return html`
     <div class="heading"><h1>${name} <small>${table.model} · ${plural(table.replicas, 'replica')} · ${plural(table.partitions, 'partition')}</small></h1>
       <p><a class="button" href=${'#/data/' + path}>Records</a> <a class="button" href=${'#/changes/' + path}>Changes</a> <a class="button" href=${'#/heat/' + path}>Heat map</a></p></div>
-    ${table.whole < table.shards && html`<p class="problem" role="alert">Replicas: ${health(table)}</p>`}
+    ${table.whole < table.shards && html`<p class="problem" role="alert">${table.writable < table.shards ? '' : 'Replicas are '}${health(table)}.</p>`}
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
     <${Facts} of=${{
       'Reads/s': count(table.reads_per_sec), 'Writes/s': count(table.writes_per_sec), 'Read p99': milliseconds(table.read_p99_ms), 'Write p99': milliseconds(table.write_p99_ms),
       'Throttled/s': html`<span title=${`${count(table.delayed_per_sec)} delayed, ${count(table.rejected_per_sec)} rejected`}>${count(table.delayed_per_sec === null ? null : table.delayed_per_sec + table.rejected_per_sec)}</span>`,
-      'Records': html`<span title=${bytes(table.bytes) + ' on disk for each replica'}>${estimate(table.estimated_records)}</span>`,
+      'Records': html`<span title=${bytes(table.bytes) + ' for each replica'}>${estimate(table.estimated_records, table.model)}</span>`,
     }} />
-    <div class="pair"><${Traffic} table=${name} nodes=${cluster.nodes} /><${Latest} subject=${name} /></div>
+    <${History} table=${name}><${Latest} subject=${name} /><//>
     <${Problem} text=${data && error} />
     ${!data ? html`<${Loading} error=${error} />` : html`
       <section><h2>Shards</h2><p class="quiet">A shard holds a share of the table's hash keys, and is replicated, moved and split as one.</p>
-        <${Shards} table=${name} shards=${data.shards} wanted=${table.replicas} more=${refusal ? [] : [{name: 'act', label: '', show: s => html`<button onClick=${() => change(['shard', 'split', s.shard]).then(refresh)}>Split</button>`}]} /></section>
+        <${Shards} table=${name} shards=${data.shards} wanted=${table.replicas} troubles=${table.troubles} more=${refusal ? [] : [{name: 'act', label: '', show: s => html`<button onClick=${() => change(['shard', 'split', s.shard]).then(refresh)}>Split</button>`}]} /></section>
       <section><h2>Settings</h2><${Settings} ...${data} name=${name} refusal=${refusal} refresh=${refresh} /></section>
       <section><h2>Drop the table</h2>${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p><button class="danger" onClick=${drop}>Drop …</button></p>`}</section>`}`;
-}
-
-const common = ['default_ttl', 'changes.keep', 'replica.read_throttling', 'replica.write_throttling', 'replica.slow_query_threshold', 'replica.max_value_size'];
-
-// Settings lists those that are set first, then those that are most often wanted.
-function Settings({known, set, name, refusal, refresh}) {
-  const rows = known.map(s => ({...s, value: set[s.name], order: (s.name in set ? '0' : common.includes(s.name) ? '1' : '2') + s.name}));
-  return html`<${Grid} caption="Settings" search="name" order="name" first=${rows.filter(s => s.order < '2').length} rows=${rows} columns=${[
-    {name: 'name', label: 'Setting', sort: s => s.order, show: s => html`<code>${s.name}</code><span class="quiet block">${s.meaning}</span>`},
-    {name: 'value', label: 'Value', wide: true, show: s => (refusal ? s.value ?? html`<span class="quiet">${s.default || 'not set'}</span>` : html`<${Value} ...${s} table=${name} refresh=${refresh} />`)},
-  ]} />`;
-}
-
-function Value({name, value, form, table, refresh, ...rest}) {
-  const [edited, setEdited] = useState(null);
-  const save = async e => {
-    e.preventDefault();
-    const words = edited === '' ? ['envs', 'del', name] : ['envs', 'set', name, edited];
-    if (await change(words, table)) {
-      setEdited(null);
-      refresh();
-    }
-  };
-  return html`<form class="value" onSubmit=${save}><input aria-label=${name} title=${form} placeholder=${rest.default || 'not set'} value=${edited ?? value ?? ''} onInput=${e => setEdited(e.target.value)} />
-    ${edited !== null && edited !== (value ?? '') && html`<button class="main">Save …</button>`}<span class="quiet block form">${form}</span></form>`;
 }
 
 export function Create({cluster}) {

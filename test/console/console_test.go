@@ -238,14 +238,15 @@ func TestDeadNode(t *testing.T) {
 	dead := s.cluster.Replicas()[0]
 	s.cluster.Stop(dead)
 	s.open("")
-	s.shows("Act now: node " + s.cluster.Addr(dead) + " is not alive")
+	s.shows("Act now: node " + s.cluster.Addr(dead) + " is not alive. All data can still be read and written.")
 	s.shows(s.cluster.Addr(dead) + " stopped answering")
 	s.shows("All data can be read and written without it. Replicas are missing in users")
-	s.shows("Incomplete: the requests that " + s.cluster.Addr(dead) + " served are missing")
+	s.shows("Repair waits for a node to return or join")
+	s.shows("CPUs in use, busiest node")
 	s.accessible()
 	s.keep("dead-node")
 	for _, page := range []struct{ name, at, shows string }{
-		{"table", "table/users", "1 replica missing"}, {"node", "node/" + s.cluster.Addr(dead), "it is not alive"}, {"heat", "heat", "Incomplete"},
+		{"table", "table/users", " on " + s.cluster.Addr(dead) + " is away"}, {"node", "node/" + s.cluster.Addr(dead), "it is not alive"}, {"heat", "heat", "Incomplete"},
 	} {
 		s.open(page.at)
 		s.shows(page.shows)

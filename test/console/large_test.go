@@ -20,7 +20,7 @@ func TestLargeCluster(t *testing.T) {
 	s.table("users")
 	var view map[string]any
 	require.NoError(t, json.Unmarshal([]byte(s.call("GET", "cluster", "")), &view))
-	view["findings"] = []any{map[string]any{"severity": "warning", "what": "shards miss replicas", "next": []any{}}}
+	view["findings"] = []any{map[string]any{"severity": "warning", "what": "shards are missing replicas", "next": []any{}}}
 	multiply := func(list, field, format string, n int) (rows []map[string]any) {
 		for i := range n {
 			rows = append(rows, maps.Clone(view[list].([]any)[0].(map[string]any)))

@@ -72,10 +72,68 @@ func TestEditRecord(t *testing.T) {
 	}
 }
 
+// Records are listed under their hash key with their TTLs, and ordered keys as a tree. Each heading narrows the search.
+func TestBrowseRecords(t *testing.T) {
+	s := newStage(t)
+	s.table("users")
+	for _, line := range []string{"set ada name Lovelace", "set ada session 1f3a 7200", "set alan name Turing"} {
+		s.run("users", line)
+	}
+	s.open("data/users")
+	s.shows("ada 2 records listed")
+	s.shows("minutes left")
+	s.shows("no TTL")
+	s.do(chromedp.Click(`//button[@aria-label="Only this: alan"]`))
+	s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("Lovelace")`))
+	s.do(chromedp.Click(`//button[@aria-pressed][contains(., "Turing")]`))
+	s.press("curl")
+	s.shows("?hash_key=alan&sort_key=name")
+	s.keep("hash-key")
+
+	for _, order := range []string{"hierarchical", "natural"} {
+		s.run("", "table create "+order+" --model ordered --envs storage.key_order="+order)
+		for _, key := range []string{"top", "/jobs/7", "/jobs/8", "/jobs/done/1", "/locks/a"} {
+			s.run(order, "set "+key+" x")
+		}
+		s.open("data/" + order)
+		s.shows("/jobs/ 3 records listed")
+		s.shows("done/ 1 record listed")
+		s.accessible()
+		s.keep("tree-" + order)
+		s.do(chromedp.Click(`//button[@aria-label="List its keys: /jobs/"]`))
+		s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("/locks/")`))
+		s.shows(map[string]string{"hierarchical": "/jobs/ 2 records listed", "natural": "/jobs/ 3 records listed"}[order])
+	}
+}
+
+// Settings are entered with units and in forms, and stored as the servers want them.
+func TestSettingForms(t *testing.T) {
+	s := newStage(t)
+	s.table("users")
+	s.open("table/users")
+	s.shows("default: 1 MB")
+	enter := func(label, keys string) { s.do(chromedp.SendKeys(`//*[@aria-label="`+label+`"]`, keys)) }
+	save := func(stored string) {
+		s.press("Save …")
+		s.press("Confirm")
+		s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("Save …")`))
+		require.Contains(t, s.run("", "envs get users"), stored)
+	}
+	enter("default_ttl", "36")
+	enter("Unit of default_ttl", "hours")
+	save(`"129600"`)
+	enter("replica.write_throttling: rate to delay", "1000")
+	enter("replica.write_throttling: rate to reject", "2000")
+	save(`"1000*delay*100,2000*reject*0"`)
+	s.open("table/users")
+	s.shows("default: 1 MB")
+	require.Equal(t, "36 hours", evaluate[string](s, `[...document.querySelectorAll('[aria-label$=default_ttl]')].map(e => e.value).join(' ')`))
+}
+
 func (s *stage) openRecord(table string) {
 	s.Helper()
 	s.open("data/" + table)
-	s.do(chromedp.Click(`//ul[@aria-label="Records"]//button`))
+	s.do(chromedp.Click(`//ul[@aria-label="Records"]//button[@aria-pressed]`))
 	s.shows(" bytes")
 }
 

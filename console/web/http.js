@@ -1,0 +1,42 @@
+// Code that reaches a record over plain HTTP, with curl and with Node's fetch. A key is a hash key and a sort key.
+import {hex, textOf} from './format.js';
+
+const plain = c => /[\w.~-]/.test(String.fromCharCode(c));
+const escaped = raw => Array.from(raw, c => (plain(c) ? String.fromCharCode(c) : '%' + hex([c]))).join('');
+const query = ([hash, sort], ttl) => `?hash_key=${escaped(hash)}&sort_key=${escaped(sort)}${ttl ? '&ttl=' + ttl : ''}`;
+
+// The version is that of the record as it was read, or "0" for a new one.
+const condition = version => (version === '0' ? ['If-None-Match', '*'] : ['If-Match', `"${version}"`]);
+
+// forPrintf writes any bytes as a format between single quotes.
+const forPrintf = raw => Array.from(raw, (c, i) => {
+  const char = String.fromCharCode(c);
+  return c >= 0x20 && c < 0x7f && !`'%\\`.includes(char) && (i > 0 || char !== '-') ? char : '\\' + c.toString(8).padStart(3, '0');
+}).join('');
+
+function forNode(raw) {
+  try {
+    return JSON.stringify(textOf(raw));
+  } catch {
+    return `Buffer.from("${hex(raw, '')}", "hex")`;
+  }
+}
+
+export function open(quotedTable, node) {
+  const url = `${location.protocol}//${node}/api/v1/tables/${encodeURIComponent(JSON.parse(quotedTable))}/record`;
+  const secured = mark => (location.protocol === 'https:' ? `${mark} Add the cluster's CA certificate, and the header "Authorization: Bearer TOKEN".\n` : '');
+  return {curl: `${secured('#')}url=${url}`, Node: `${secured('//')}const url = "${url}";`};
+}
+
+export const get = key => ({curl: `curl "$url${query(key)}"`, Node: `const value = await (await fetch(url + "${query(key)}")).text();`});
+
+function write(method, target, version, value) {
+  const [header, text] = condition(version);
+  return {
+    curl: `${value ? `printf '${forPrintf(value)}' | ` : ''}curl -X ${method} -H '${header}: ${text}' ${value ? '--data-binary @- ' : ''}"$url${target}"`,
+    Node: `const response = await fetch(url + "${target}", {method: "${method}", headers: {"${header}": '${text}'}${value ? ', body: ' + forNode(value) : ''}});`,
+  };
+}
+
+export const put = (key, version, value, ttl) => write('PUT', query(key, ttl), version, value);
+export const del = (key, version) => write('DELETE', query(key), version);

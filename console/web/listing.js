@@ -1,0 +1,49 @@
+// The list of the records that a search has found: grouped by hash key or set, or as a tree of keys.
+// narrow starts a search with other filters.
+import {html} from './lib/preact.js';
+import {duration, plural, readable} from './format.js';
+
+const lifeOf = r => (r.expires ? `${duration(Math.max(1, (new Date(r.expires) - Date.now()) / 1000))} left` : 'no TTL');
+
+const Row = ({record, name, life, chosen, choose}) => html`<li><button aria-pressed=${chosen === record} onClick=${() => choose(record)}>
+  ${life && html`<span class="life">${life}</span>`}<b>${name || '(empty)'}</b><small>${record.value ? readable(record.value).slice(0, 200) : ''}</small></button></li>`;
+
+// Folder is a heading that can be folded away. With only, it offers a search for its contents.
+const Folder = ({name, count, only, label, children}) => html`<li><details open>
+  <summary><b>${name}</b> <span class="quiet">${plural(count, 'record')} listed</span></summary>
+  <ul>${children}</ul></details>${only && html`<button class="link only" aria-label=${`${label}: ${name}`} onClick=${only}>${label}</button>`}</li>`;
+
+// Groups lists records under the first part of their key.
+export function Groups({rows, model, narrow, ...rest}) {
+  const groups = new Map();
+  for (const r of rows) groups.set(r.name[0], [...groups.get(r.name[0]) ?? [], r]);
+  return html`<ul class="records" aria-label="Records">${[...groups].map(([name, members]) => {
+    const filter = model.group(members[0]);
+    return html`<${Folder} key=${name} name=${name || '(empty)'} count=${members.length} label="Only this" only=${filter && (() => narrow(filter))}>
+      ${members.map(r => html`<${Row} record=${r} name=${r.name[1]} life=${lifeOf(r)} ...${rest} />`)}<//>`;
+  })}</ul>`;
+}
+
+// maxDepth bounds the nesting. The rest of a deeper key is shown as one name.
+const maxDepth = 8;
+
+// Tree lists the keys of an ordered table as paths, split at their slashes.
+export const Tree = props => html`<ul class="records" aria-label="Records"><${Branch} ...${props} prefix="" depth=${0} /></ul>`;
+
+function Branch({rows, prefix, depth, ...rest}) {
+  const {keyOrder, narrow, chosen, choose} = rest;
+  const leaves = [], folders = new Map();
+  for (const r of rows) {
+    const [key] = r.name, slash = key.indexOf('/', prefix.length || 1); // a leading slash opens no folder of its own
+    if (slash < 0 || depth === maxDepth) leaves.push(r);
+    else folders.set(key.slice(0, slash + 1), [...folders.get(key.slice(0, slash + 1)) ?? [], r]);
+  }
+  // In the hierarchical order a range holds the keys directly in a folder; in the natural one, all below it.
+  const rangeOf = path => [path, keyOrder === 'natural' ? path.slice(0, -1) + '0' : path + '/', ''];
+  const nameOf = path => readable({utf8: path.slice(prefix.length)});
+  return [
+    ...[...folders].map(([path, members]) => html`<${Folder} key=${path} name=${nameOf(path)} count=${members.length} label="List its keys" only=${() => narrow(rangeOf(path))}>
+      <${Branch} ...${rest} rows=${members} prefix=${path} depth=${depth + 1} /><//>`),
+    ...leaves.map(r => html`<${Row} record=${r} name=${nameOf(r.name[0])} life=${r.ephemeral && 'ends with its session'} chosen=${chosen} choose=${choose} />`),
+  ];
+}
