@@ -59,9 +59,9 @@ func TestDoctorFinds(t *testing.T) {
 				st.cluster.Node(1).Addr() + "  waits: it started with an empty directory"
 		}, []string{"critical: node 127.0.0.1:9: it is refused, keeps 8 replicas", "evidence: this catalog is an older copy: it ends earlier", "bring the right meta servers back",
 			"warning: node <2>: it started empty and is given nothing yet", "node replace <2>"}, command.ExitFailed},
-		{"missing replicas", func(st *stage, _ *world) { st.run(t, "table replicas temp 5") }, []string{"warning: table temp: shards miss replicas", "8 of 8: shard 0, 1, 2, 3, 4, 5, 6, 7", "cluster status"}, 0},
-		{"leaderless shard", func(st *stage, _ *world) { st.cluster.SetLeader("temp", 5, -1) }, []string{"critical: table temp: shards have no leader", "1 of 8: shard 5", "ddd_diagnose"}, command.ExitFailed},
-		{"hot for reads", at(0, hot("read")), []string{"warning: shard 1.3: it is hot: it takes far more reads", "reads/s, the others", "hot_keys temp.3; if there are many, shard split temp.3"}, 0},
+		{"missing replicas", func(st *stage, _ *world) { st.run(t, "table replicas temp 5") }, []string{"warning: table temp: shards are missing replicas", "8 of 8: temp.0, temp.1, temp.2, temp.3, temp.4, temp.5, temp.6, temp.7", "cluster status"}, 0},
+		{"leaderless shard", func(st *stage, _ *world) { st.cluster.SetLeader("temp", 5, -1) }, []string{"critical: table temp: shards have no leader", "1 of 8: temp.5", "ddd_diagnose"}, command.ExitFailed},
+		{"hot for reads", at(0, hot("read")), []string{"warning: shard temp.3: it is hot: it takes far more reads", "reads/s, the others", "hot_keys temp.3; if there are many, shard split temp.3"}, 0},
 		{"hot for writes", at(0, hot("write")), []string{"far more writes", "hot_keys temp.3"}, 0},
 		{"failed replica", func(_ *stage, w *world) {
 			w.status = func(r *arion.ReplicaReport) {
@@ -69,7 +69,7 @@ func TestDoctorFinds(t *testing.T) {
 					r.State, r.Error = arion.ReplicaState_FAILED, "block 7 is damaged"
 				}
 			}
-		}, []string{"warning: node <2>: replicas on it do not work: 1.4", "block 7 is damaged", "cluster status"}, 0},
+		}, []string{"warning: node <2>: replicas on it do not work: temp.4", "block 7 is damaged", "cluster status"}, 0},
 		{"follower behind", func(_ *stage, w *world) {
 			w.status = func(r *arion.ReplicaReport) {
 				if r.Shard == 6 && r.ReplicaID != r.LeaderReplicaID {
@@ -78,17 +78,17 @@ func TestDoctorFinds(t *testing.T) {
 					r.AppliedIndex = 50000
 				}
 			}
-		}, []string{"warning: shard 1.6: a follower is far behind", "49999 log entries", "table stat temp"}, 0},
+		}, []string{"warning: shard temp.6: a follower is far behind", "49999 log entries", "table stat temp"}, 0},
 		{"level", func(st *stage, _ *world) { st.run(t, "cluster level freezed") }, []string{"the meta level forbids repair", "cluster level steady"}, 0},
 		{"forgotten drain", func(st *stage, w *world) {
 			w.commands["node.drain-status"] = st.cluster.Node(1).Addr() + "  relieved  leaders=0  replicas=8  copies=0  stuck=0  relieved"
 		}, []string{"note: node <2>: it is out of service", "relieved, left: 8 replicas", "node resume <2>"}, 0},
 		{"replicas that differ", func(st *stage, w *world) { w.metrics[st.cluster.Metas()[0]] = "arion_meta_shards_differing 2\n" },
 			[]string{"critical: cluster: replicas of the same shard do not hold the same records", "2 shards", "cluster status"}, command.ExitFailed},
-		{"stuck shard", func(_ *stage, w *world) { w.stuck = "no replica is alive" }, []string{"critical: shard 1.3: it has no leader", "no replica is alive", "shard recover 1.3 --dry-run"}, command.ExitFailed},
+		{"stuck shard", func(_ *stage, w *world) { w.stuck = "no replica is alive" }, []string{"critical: shard temp.3: it has no leader", "no replica is alive", "shard recover temp.3 --dry-run"}, command.ExitFailed},
 		{"silent node", func(st *stage, _ *world) {
 			st.cluster.Script(fakekv.Match{RPC: "RPC_ARION_STATUS", Node: st.cluster.Node(1)}, 0, fakekv.Action{Error: "ERR_BUSY"})
-		}, []string{"warning: node <2>: it does not tell about itself", "remote_command -l <2> server-stat"}, 0},
+		}, []string{"warning: node <2>: it does not answer status requests", "remote_command -l <2> server-stat"}, 0},
 	} {
 		t.Run(tc.name, simulated(func(t *testing.T, st *stage) {
 			w := newWorld(st.cluster)        // not locked: nothing is asked yet, and a case may run a command

@@ -14,7 +14,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -149,26 +148,21 @@ func RunWords(ctx context.Context, o Options, words []string) int {
 // Literal is the command-line marker for untrusted input. It disables the forms hex:, file: and so
 // on for the whole command, and no word after it is parsed as a flag. It is needed because the
 // system shell removes the quotes that have this effect at the prompt.
-const Literal = "--literal"
+const Literal = parse.LiteralMarker
 
 // wordsOf converts command-line arguments to words and applies the Literal marker. A --flag=value
 // whose value looks like a form is split in two, because only a whole word can be literal.
 func wordsOf(args []string) []parse.Word {
+	before, after, marked := parse.CutLiteral(args)
 	var line []parse.Word
-	at := slices.Index(args, Literal)
-	for i, arg := range args {
-		flag, value, valued := strings.Cut(arg, "=")
-		switch {
-		case i == at:
-		case at >= 0 && i > at:
-			line = append(line, parse.Word{Text: arg, Literal: true})
-		case at >= 0 && valued && strings.HasPrefix(flag, "--") && parse.HasForm(value):
+	for _, arg := range before {
+		if flag, value, valued := strings.Cut(arg, "="); marked && valued && strings.HasPrefix(flag, "--") && parse.HasForm(value) {
 			line = append(line, parse.Word{Text: flag}, parse.Word{Text: value, Literal: true})
-		default:
-			line = append(line, parse.Word{Text: arg, Literal: at >= 0 && parse.HasForm(arg)})
+		} else {
+			line = append(line, parse.Word{Text: arg, Literal: marked && parse.HasForm(arg)})
 		}
 	}
-	return line
+	return append(line, after...)
 }
 
 // CompleteWords gives what may follow words, for the completion of the system's

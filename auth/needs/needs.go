@@ -129,7 +129,7 @@ var commands = map[string]acl.Rights{
 	"help": acl.List, "server-info": acl.List, "server-stat": acl.List, "config-dump": acl.List, "meta.live_percentage": acl.List,
 	"perf-counters": acl.List, "perf-counters-by-substr": acl.List, "perf-counters-by-prefix": acl.List, "perf-counters-by-postfix": acl.List,
 	"replica.query-compact": acl.List, "replica.query-app-envs": acl.List, "replica.rates": acl.List, "replica.duplications": acl.List, "replica.clock": acl.List,
-	"event.list": acl.List, "upgrade.status": acl.List, "console.hides-contents": acl.List, "replica.heat": acl.List,
+	"event.list": acl.List, "upgrade.status": acl.List, "console.hides-contents": acl.List, "replica.heat": acl.List, "replica.history": acl.List, "replica.history-copy": acl.List,
 	"replica.compactions-waiting": acl.List,
 	"node.list":                   acl.List, "node.drain-status": acl.List, "node.refused": acl.List, "repair.status": acl.List, "balance.plan": acl.List,
 	"meta.list": acl.List, "clock.list": acl.List, "shard.list": acl.List,

@@ -72,7 +72,7 @@ var rules = []rule{
 		in: []string{"ops/survey"}, forbids: []string{ours}, allows: []string{"ops", "backup/plan", "client", "idl", "kv"},
 		instead: "ops/survey asks servers through client only, for the shell and the console",
 	}, {
-		in: []string{"console"}, forbids: []string{ours}, allows: []string{"console", "client", "idl", "kv", "ops", "shell"},
+		in: []string{"console"}, forbids: []string{ours}, allows: []string{"console", "client", "idl", "kv", "ops", "shell", "internal/hostname"},
 		instead: "the console speaks to servers through client only",
 	}, {
 		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},

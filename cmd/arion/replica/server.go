@@ -36,6 +36,7 @@ import (
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/console"
+	"github.com/arionkv/arion/replica/console/history"
 	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/gate"
@@ -81,6 +82,7 @@ type Server struct {
 	saver    *saver.Saver
 	throttle *throttle.Registry
 	console  *console.Console
+	history  *history.Recorder
 	gate     *gate.Gate
 	records  *pegasus.Records
 	ordered  *oxia.Server
@@ -243,6 +245,8 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry,
 	})
 	commands.Add(s.gate.SlowLog())
+	s.history = s.startHistory()
+	s.history.Register(commands)
 	mux := rpc.NewMux()
 	mux.CheckNames(func(r *rpc.Request) bool { return s.gate.Renamed(r.Who(), r.AppID, r.NameTag) })
 	peer.Register(mux, s.gate)
@@ -322,6 +326,7 @@ func (s *Server) close(ctx context.Context) error {
 	} else if s.listener != nil {
 		errs = append(errs, s.listener.Close())
 	}
+	s.history.Close()
 	if s.gate != nil {
 		s.gate.Close()
 	}

@@ -1,0 +1,45 @@
+package replica
+
+import (
+	"context"
+	"syscall"
+	"time"
+
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/replica/console/history"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// startHistory begins to record the figures for the console's charts. The gate must be open.
+func (s *Server) startHistory() *history.Recorder {
+	return history.Start(history.Options{
+		Self: s.Addr(), Read: s.reading, Peers: s.peers,
+		Ask: func(ctx context.Context, addr, command string, args ...string) (string, error) {
+			var text base.String
+			err := s.pool.Call(ctx, addr, frame.RPCCLICall, &admin.Command{Cmd: command, Arguments: args}, &text)
+			return text.V, err
+		},
+	})
+}
+
+// reading returns the present state of the server's counters.
+func (s *Server) reading() history.Reading {
+	tables := map[string]*load.Table{}
+	s.host.Each(func(_, _ int32, r *host.Replica) {
+		if t := r.Table(); t != nil && !t.Dropped {
+			tables[t.Name] = r.TableLoad
+		}
+	})
+	capacity, available := s.host.Space()
+	reading := history.Reading{Tables: map[string]load.Sums{}, Failed: s.gate.Failures(), DiskUsed: capacity - available, DiskCapacity: capacity}
+	for name, t := range tables {
+		reading.Tables[name] = t.Sums()
+	}
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for invalid arguments
+	reading.CPU = time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	return reading
+}

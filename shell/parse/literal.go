@@ -1,0 +1,20 @@
+package parse
+
+import "slices"
+
+// LiteralMarker is the argument after which all others are plain bytes: neither flags nor forms such
+// as hex:41. It stands in for the quotes of the prompt where the words arrive already separated.
+const LiteralMarker = "--literal"
+
+// CutLiteral splits arguments at the first LiteralMarker. It returns those before it unchanged, and
+// those after it as literal words. found is false if there is no marker.
+func CutLiteral(args []string) (before []string, after []Word, found bool) {
+	at := slices.Index(args, LiteralMarker)
+	if at < 0 {
+		return args, nil, false
+	}
+	for _, arg := range args[at+1:] {
+		after = append(after, Word{Text: arg, Literal: true})
+	}
+	return args[:at], after, true
+}
