@@ -101,6 +101,19 @@ type Encoder interface {
 	Overhead() int
 }
 
+// Collector is an Encoder that hands each record to a function and encodes nothing. The arguments are
+// valid during the call only.
+type Collector func(key []byte, r *Record)
+
+// AppendRecord implements Encoder.
+func (f Collector) AppendRecord(dst, key []byte, r *Record) []byte {
+	f(key, r)
+	return dst
+}
+
+// Overhead implements Encoder.
+func (Collector) Overhead() int { return 0 }
+
 // Rows is the answer to a Query and does not alias it. The receiver must call Release.
 type Rows struct {
 	// Status is OK if all was read that was asked for, or what is left can be resumed;

@@ -1,14 +1,17 @@
 package kv
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+
+	"github.com/arionkv/arion/kv/bins"
 )
 
 // Queries, records and outcomes are encoded when one server runs an operation for another. These
-// encodings are never stored, but servers of two releases exchange them during an upgrade. Numbers
+// encodings are never stored, but servers of two releases may exchange them during an upgrade. Numbers
 // are unsigned varints, and a byte string is preceded by its length. Writes travel as they are logged.
 
 // ErrWire marks bytes that are not the encoding of a query, of rows or of an outcome.
@@ -19,6 +22,8 @@ const (
 	wireLookup  = 1
 	wireRange   = 2
 	wireInspect = 3
+	wireFind    = 4
+	wireTxnGet  = 5
 )
 
 // WantOf returns the options of a query that embeds a Want, and nil for any other.
@@ -44,6 +49,13 @@ func AppendQuery(dst []byte, q Query) ([]byte, error) {
 		return dst, nil
 	case *Inspect:
 		return appendText(q.appendTo(append(dst, wireInspect)), q.Ops), nil
+	case *TxnGet:
+		return binary.AppendUvarint(appendText(append(dst, wireTxnGet), q.Key), q.ID), nil
+	case *Find:
+		if q.Where == nil && q.Wants == nil {
+			dst = binary.AppendUvarint(appendSlots(q.appendTo(append(dst, wireFind)), q.Slots), q.Index)
+			return appendCount(appendText(append(append(dst, q.Lower[:]...), q.Upper[:]...), q.At), q.KeyFrom), nil
+		}
 	case *Range:
 		if q.Where == nil && !q.Open {
 			return q.appendTo(append(dst, wireRange)), nil
@@ -73,7 +85,7 @@ func appendCount(dst []byte, n int) []byte {
 	return binary.AppendUvarint(dst, uint64(min(max(n, 0), math.MaxInt32)))
 }
 
-// QueryDecoder decodes queries into memory of its own, so that it costs no allocation.
+// QueryDecoder decodes queries into memory of its own, so that the frequent kinds cost no allocation.
 type QueryDecoder struct {
 	lookup   Lookup
 	scan     Range
@@ -93,6 +105,10 @@ func (d *QueryDecoder) Decode(b []byte) (q Query, err error) {
 	case wireInspect:
 		d.inspect = Inspect{Want: f.want(), Ops: f.text()}
 		q = &d.inspect
+	case wireFind:
+		q = f.find()
+	case wireTxnGet:
+		q = &TxnGet{Key: f.text(), ID: f.uvarint()}
 	}
 	if q == nil || f.bad || len(f.rest) > 0 {
 		return nil, fmt.Errorf("%w: query of %d bytes", ErrWire, len(b))
@@ -123,6 +139,15 @@ func (d *QueryDecoder) readRange(f *fields) *Range {
 			d.unhashed.To = nil
 		}
 	}
+	return q
+}
+
+// find reads a Find, whose Where the caller has to set. At is copied, because the read overwrites it.
+func (f *fields) find() *Find {
+	q := &Find{Want: f.want(), Slots: f.slots(), Index: f.uvarint()}
+	copy(q.Lower[:], f.take(bins.IndexValueLen))
+	copy(q.Upper[:], f.take(bins.IndexValueLen))
+	q.At, q.KeyFrom = bytes.Clone(f.text()), f.limit()
 	return q
 }
 
@@ -177,8 +202,8 @@ func DecodeRows(dst []Row, b []byte) ([]Row, error) {
 	return dst, nil
 }
 
-// AppendOutcome appends the outcome of a write to a table of records, without its Status. Fields that
-// belong to other models, or that never leave the shard, are left out.
+// AppendOutcome appends the outcome of a client's write, without its Status. Fields that never leave
+// the shard are left out.
 func AppendOutcome(dst []byte, o *Outcome) []byte {
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, o.Version), uint64(o.Sum))
 	dst = appendText(appendBool(appendBool(dst, o.Shown.Asked), o.Shown.Exists), o.Shown.Value)
@@ -186,12 +211,33 @@ func AppendOutcome(dst []byte, o *Outcome) []byte {
 	for i := range o.Got {
 		dst = appendRecord(appendBool(dst, o.Got[i].Exists), &o.Got[i].Record)
 	}
+	dst = appendText(binary.AppendUvarint(dst, o.Seen), AppendStepOutcomes(nil, o.Steps))
+	if dst = appendBool(dst, o.Operated != nil); o.Operated != nil {
+		dst = o.Operated.appendTo(dst)
+	}
 	return dst
 }
 
-// DecodeOutcome reads what AppendOutcome wrote into o, which then aliases b. It reuses the memory of
-// o.Got. Errors wrap ErrWire.
-func DecodeOutcome(o *Outcome, b []byte) error {
+func (o *Operated) appendTo(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(append(dst, o.Code), o.Generation), o.Expire)
+	dst = appendCount(dst, len(o.Results))
+	for _, r := range o.Results {
+		dst = appendText(appendText(append(appendCount(dst, r.Op), r.Particle), []byte(r.Name)), r.Value)
+	}
+	return dst
+}
+
+func (f *fields) operated() *Operated {
+	o := &Operated{Code: f.u8(), Generation: f.u16(), Expire: f.u32()}
+	for n := f.limit(); n > 0 && !f.bad; n-- {
+		o.Results = append(o.Results, bins.Result{Op: f.limit(), Particle: f.u8(), Name: string(f.text()), Value: f.text()})
+	}
+	return o
+}
+
+// DecodeOutcome reads what AppendOutcome wrote into o, which then aliases b, except for its Steps. It
+// reuses the memory of o.Got. Errors wrap ErrWire.
+func DecodeOutcome(o *Outcome, b []byte) (err error) {
 	f := fields{rest: b}
 	*o = Outcome{
 		Version: f.uvarint(), Sum: int64(f.uvarint()), Shown: Shown{Asked: f.flag(), Exists: f.flag(), Value: f.text()},
@@ -200,7 +246,11 @@ func DecodeOutcome(o *Outcome, b []byte) error {
 	for n := f.limit(); n > 0 && !f.bad; n-- {
 		o.Got = append(o.Got, Got{Exists: f.flag(), Record: f.record()})
 	}
-	if f.bad || len(f.rest) > 0 {
+	o.Seen = f.uvarint()
+	if o.Steps, err = CutStepOutcomes(bytes.Clone(f.text())); f.flag() {
+		o.Operated = f.operated()
+	}
+	if err != nil || f.bad || len(f.rest) > 0 {
 		return fmt.Errorf("%w: outcome of %d bytes", ErrWire, len(b))
 	}
 	return nil

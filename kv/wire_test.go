@@ -25,6 +25,8 @@ func fillFields(v reflect.Value, next *int, skip ...string) {
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
 		fillFields(v.Index(0), next, skip...)
 		fillFields(v.Index(1), next, skip...)
+	case reflect.Array:
+		fillFields(v.Index(0), next, skip...)
 	case reflect.Bool:
 		v.SetBool(true)
 	default:
@@ -38,7 +40,9 @@ func filledQueries() []Query {
 	fillFields(reflect.ValueOf(scan).Elem(), new(int), "As", "Where", "Open")
 	inspect := new(Inspect)
 	fillFields(reflect.ValueOf(inspect).Elem(), new(int), "As")
-	return []Query{lookup, scan, inspect}
+	find := new(Find)
+	fillFields(reflect.ValueOf(find).Elem(), new(int), "As", "Wants", "Where")
+	return []Query{lookup, scan, inspect, find, &TxnGet{Key: []byte("key"), ID: 7}}
 }
 
 func TestEveryFieldOfAQueryIsSent(t *testing.T) {
@@ -57,7 +61,8 @@ func TestEveryFieldOfAQueryIsSent(t *testing.T) {
 
 func TestEveryFieldOfAnOutcomeIsSent(t *testing.T) {
 	var sent, got Outcome
-	fillFields(reflect.ValueOf(&sent).Elem(), new(int), "Status", "Foreign", "Postponed", "Operated", "Seen", "Next", "Steps")
+	fillFields(reflect.ValueOf(&sent).Elem(), new(int), "Status", "Foreign", "Postponed", "Next", "Steps")
+	sent.Steps = []StepOutcome{{Status: Unmet, Key: []byte("k"), Session: 7, Stamps: Stamps{Version: 3, Identity: []byte("id")}}}
 	b := AppendOutcome(nil, &sent)
 	require.NoError(t, DecodeOutcome(&got, b))
 	require.Equal(t, sent, got)

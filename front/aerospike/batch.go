@@ -3,6 +3,7 @@ package aerospike
 import (
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
@@ -56,7 +57,7 @@ func (s *session) batch(m *aerospike.Message) error {
 		}
 		for rest := commands; len(rest) > 0; {
 			n := independent(rest)
-			s.run(rest[:n], r.filter, m.Timeout)
+			s.run(rest[:n], time.Now(), patience(m.Timeout))
 			rest = rest[n:]
 		}
 		if err := s.sendRows(commands); err != nil {
@@ -108,9 +109,7 @@ func (s *session) sendRows(commands []*command) error {
 	begin := s.beginFrame()
 	for _, c := range commands {
 		s.out = append(s.out, c.answer...)
-		if t := s.tally(c); !s.forwarded {
-			t.countRow(c)
-		}
+		s.tally(c).countRow(c)
 		s.front.release(c)
 		if len(s.out) >= frameBytes { // with what earlier groups have left there
 			s.endFrame(begin)

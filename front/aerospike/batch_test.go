@@ -18,6 +18,7 @@ import (
 func TestBatchAgainstModel(t *testing.T) {
 	leader, follower := pair(t)
 	leader.register()
+	follower.register()
 	random, model := rand.New(rand.NewPCG(1, 2)), map[int]int{}
 	for _, s := range []*server{leader, follower} {
 		var rows []request

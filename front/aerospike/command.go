@@ -26,10 +26,9 @@ import (
 // may modify the command from other goroutines.
 type command struct {
 	anyCaller
-	pass     gate.Pass
-	attempts gate.Attempts
-	request  aerospike.Message // aliases what the client sent
-	index    uint32            // of a row; answers carry it
+	pass    gate.Pass
+	request aerospike.Message // aliases what the client sent
+	index   uint32            // of a row; answers carry it
 
 	digest  []byte
 	set     []byte
@@ -68,7 +67,7 @@ func (f *Front) release(c *command) {
 	// Not the whole structure: the pass is bound to it.
 	c.session, c.request, c.index, c.digest, c.set, c.userKey, c.filter = nil, aerospike.Message{}, 0, nil, nil, nil, nil
 	c.ops, c.write, c.refusal, c.answer = c.ops[:0], kv.Operate{}, nil, answer
-	c.txn, c.attempts = nil, gate.Attempts{}
+	c.txn = nil
 	f.commands.Put(c)
 }
 
@@ -78,7 +77,6 @@ func (s *session) message(body []byte) error {
 	if err != nil {
 		return err
 	}
-	s.forwarded = m.Info4&aerospike.Info4Forwarded != 0
 	s.compress = m.Info1&aerospike.Info1Compress != 0
 	switch {
 	case m.Info1&aerospike.Info1Batch != 0:
@@ -111,7 +109,7 @@ func (s *session) single(m *aerospike.Message) {
 	}
 	s.one[0] = c
 	began := time.Now()
-	s.run(s.one[:], nil, m.Timeout)
+	s.run(s.one[:], began, patience(m.Timeout))
 	s.tally(c).countSingle(c, time.Since(began))
 	begin := s.beginFrame()
 	s.out = append(s.out, c.answer...)
@@ -176,33 +174,28 @@ func patience(timeoutMS uint32) time.Duration {
 	return min(gate.Patience, time.Duration(timeoutMS)*time.Millisecond*9/10)
 }
 
-// run executes commands and returns when each has an answer. filter applies to forwarded commands
-// that have none in their own fields.
-//
-// Each round tries the local gate and then forwards the commands that are led elsewhere. Only those
-// that are known not to have been executed go into the next round. A request that was itself
-// forwarded gets a single, local round.
-func (s *session) run(commands []*command, filter []byte, timeoutMS uint32) {
-	began, left := time.Now(), commands
-	retry := gate.Retry{Until: began.Add(patience(timeoutMS))}
-	for now := began; ; now = time.Now() {
-		s.enter(left, now)
-		s.running.Wait()
-		s.renew(left)
-		if left = unanswered(left); len(left) > 0 && !s.forwarded {
-			s.forward(left, filter, began.Add(gate.AnswerTimeout))
-			left = unanswered(left)
-		}
-		if len(left) == 0 || !s.again(&retry) {
-			break
+// run executes commands and returns when each has an answer. Those that are led elsewhere are forwarded,
+// and wait for a leader until the timeout has passed.
+func (s *session) run(commands []*command, now time.Time, timeout time.Duration) {
+	s.enter(commands, now, timeout)
+	s.running.Wait()
+	if left := unanswered(commands); len(left) > 0 {
+		s.forward(left, now.Add(timeout))
+		for _, c := range left {
+			s.conclude(c)
 		}
 	}
-	for _, c := range left {
-		if s.forwarded || s.ofJob { // they need to know that it was not carried out
-			c.refuse(aerospike.Unavailable)
-		} else {
-			c.refuse(codeOf(c.refusal))
-		}
+	s.renew(commands)
+}
+
+// conclude makes the refusal of a command its answer, unless it has one.
+func (s *session) conclude(c *command) {
+	switch {
+	case len(c.answer) > 0:
+	case s.ofJob && unreached(c.refusal): // a job needs to know that it was not carried out
+		c.refuse(aerospike.Unavailable)
+	default:
+		c.refuse(codeOf(c.refusal))
 	}
 }
 
@@ -254,9 +247,9 @@ var reachedRecord = []uint8{aerospike.OK, aerospike.NotFound, aerospike.Timeout}
 
 // enter submits the unanswered commands to the local gate; the caller must then wait on s.running.
 // Plain reads share a gate.Burst, and function calls are diverted to enterCalls.
-func (s *session) enter(commands []*command, now time.Time) {
+func (s *session) enter(commands []*command, now time.Time, timeout time.Duration) {
 	if slices.ContainsFunc(commands, func(c *command) bool { return c.calls }) {
-		commands = s.enterCalls(commands, now)
+		commands = s.enterCalls(commands, now, timeout)
 	}
 	var burst *gate.Burst
 	for _, c := range commands {
@@ -287,7 +280,7 @@ func (c *command) gateRequest() gate.Request {
 	partition, namespace := aerospike.PartitionOf(c.digest), c.request.Fields.Get(aerospike.FieldNamespace)
 	r := gate.Request{
 		Op: load.Get, Table: c.session.front.table(namespace), Partition: int32(partition), Model: setting.ModelBins, Slots: slotsOf(partition),
-		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set, Named: namespace, Attempts: &c.attempts,
+		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set, Named: namespace,
 	}
 	switch {
 	case c.write.Mode&kv.RemoveRecord != 0:

@@ -135,7 +135,13 @@ func (f *find) sendShard() (all bool, err error) {
 	for spans := f.search.Spans; len(spans) > 0 && f.left > 0; {
 		f.from.Lower, f.from.Upper = spans[0].Lower, spans[0].Upper
 		if !f.page() {
-			return f.interrupted(f.left != left)
+			// Records that were sent have not advanced f.cursors, so another attempt would repeat them.
+			// The client resumes from its own cursors instead.
+			begun := f.left != left && f.code == aerospike.OK
+			if begun {
+				f.tellUnavailable()
+			}
+			return begun, nil
 		}
 		if f.rows.Status == kv.OK {
 			spans, f.from.At = spans[1:], nil
@@ -203,44 +209,6 @@ func (f *find) AppendRecord(dst, digest []byte, rec *kv.Record) []byte {
 	}
 	f.resume = binary.LittleEndian.AppendUint64(f.resume[:0], binary.BigEndian.Uint64(f.value)^1<<63)
 	return f.query.AppendRecord(dst, digest, rec)
-}
-
-// interrupted goes on after a page that could not be read; its results are those of sendShard. Records
-// sent from the local replica have not advanced f.cursors, so once the shard is begun, another attempt
-// would duplicate them. Its partitions are then reported as unavailable, and the client resumes from its
-// own cursors.
-func (f *find) interrupted(begun bool) (all bool, err error) {
-	switch {
-	case begun && f.code == aerospike.OK:
-		f.tellUnavailable()
-		return true, nil
-	case f.forwards():
-		return f.forwardRequest(f.rest(), f.passed)
-	}
-	return false, nil
-}
-
-// rest builds the request that asks the leader for the remainder of the current shard. Partitions
-// that have a cursor are named by digest and index value, and the others by number.
-func (f *find) rest() []byte {
-	var partitions, digests, values []byte
-	for slot := range f.cursors.in(f.part) {
-		switch after, _ := f.cursors.get(slot); {
-		case len(after) == 0:
-			partitions = binary.LittleEndian.AppendUint16(partitions, slot/slotsPerPartition)
-		default:
-			digests = append(digests, after[bins.IndexValueLen+key.SlotLen:]...)
-			values = binary.LittleEndian.AppendUint64(values, binary.BigEndian.Uint64(after)^1<<63)
-		}
-	}
-	return f.narrowed(aerospike.Info4Forwarded, partitions, digests, values)
-}
-
-// passed advances a partition's cursor past a relayed record, so that a retry does not repeat it.
-func (f *find) passed(stored []byte, m *aerospike.Message) {
-	if v := m.Fields.Get(aerospike.FieldResumeValues); len(v) == 8 {
-		f.resumeAfter(stored, v)
-	}
 }
 
 // resumeAfter moves a partition's cursor behind a record. Clients have its value in the index as a

@@ -81,7 +81,6 @@ func TestIndexEntryIsCheckedAgainstItsRecord(t *testing.T) {
 	}
 }
 
-// The leader chooses the index anew, so all that names it must be forwarded.
 func TestEachKindOfIndexThroughAFollower(t *testing.T) {
 	leader, follower := pair(t)
 	c := leader.dial("root")

@@ -8,7 +8,7 @@
 //
 // These clients learn who leads from each node itself, once a second (view.go, info.go),
 // and no answer sends them elsewhere. A request for a partition that another node leads is
-// passed on to that one, or held while nobody leads it (forward.go, relay.go).
+// handed to the gate, which forwards it or holds it while nobody leads (forward.go).
 //
 // A connection has one request at a time. Its goroutine reads it (session.go), lets it or
 // the commands that it is made of through the gate (command.go, batch.go, query.go), and
@@ -18,7 +18,7 @@
 //
 //	one record               command.go, form.go (validation), reply.go
 //	batch                    batch.go, which makes a command of each row
-//	scan, index query        query.go, find.go, forwardquery.go
+//	scan, index query        query.go, find.go
 //	Lua function             function.go, aggregate.go, package udf
 //	background query         job.go, plan.go, jobwrite.go, jobresume.go, jobstatus.go
 //	transaction              txn.go; resolver.go finishes abandoned ones
@@ -26,8 +26,7 @@
 //	statistics               figures.go, sets.go, from census.go and traffic.go
 //	login, users and roles   admin.go, users.go, roles.go
 //
-// Servers use this same protocol among themselves, with the flag Info4Forwarded and the info
-// commands named "arion-...".
+// Servers ask each other the info commands named "arion-...", through the gate (peers.go).
 //
 // Functions that return a uint8 return a result code for the client. An error from a request
 // handler, in contrast, closes the connection.
@@ -103,7 +102,9 @@ type Front struct {
 	throttle *obs.Throttle
 	commands sync.Pool // of *command
 	views    views
-	relay    relay
+	forward  func(context.Context, *gate.Hop, gate.Caller) error // Gate.Forward, but in tests
+	// ask sends an info command to another server and returns its answer. It is askServer, but in tests.
+	ask      func(address, command string, until time.Time) (string, error)
 	watches  watches
 	jobs     jobs
 	resolver *resolver
@@ -121,17 +122,18 @@ type Front struct {
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval), started: time.Now()}
 	f.views.node = nodeName(o.NodeID)
-	f.relay = relay{tls: o.TLS, connect: o.Env.DialTimeout, idle: map[string][]*link{}}
+	f.forward, f.ask = o.Gate.Forward, f.askServer
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
 	f.jobs.removeOldMarks()
 	f.plans.texts = map[planID]string{}
 	f.functions.init()
-	f.watches = watches{relay: &f.relay, known: map[string]*watch{}}
+	f.watches = watches{tls: o.TLS, connect: o.Env.DialTimeout, known: map[string]*watch{}}
 	f.commands.New = func() any {
 		c := new(command)
 		c.pass.Bind(o.Gate, c)
 		return c
 	}
+	o.Gate.Answer(infoTopic, f.answerServer)
 	f.resolver = startResolver(f)
 	f.jobs.resume(f.restoreJob)
 	return f
@@ -147,13 +149,10 @@ func (f *Front) Match(first []byte) bool { return aerospike.Detect(first) }
 func (f *Front) Open(nc net.Conn, first []byte) listen.Session { return newSession(f, nc, first) }
 
 // Close implements listen.Front. Connections of clients end by themselves.
-//
-// The relay is closed last, because the resolver and the jobs forward through it.
 func (f *Front) Close(context.Context) error {
 	f.resolver.close()
 	f.jobs.close()
 	f.censuses.close()
 	f.watches.close()
-	f.relay.close()
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// A function is applied to a record by its leader in three steps: read it, run the function, write
+// A function is applied to a record in three steps: read it, run the function, write
 // what that has changed if the record still has the version that was read; else begin again. See
 // docs/design/0022-lua.md.
 
@@ -93,7 +93,7 @@ const (
 // enterCalls starts the function calls among commands, and returns the commands that the caller
 // still has to submit. All commands on a record that has a call, plain ones included, are put in
 // one queue and run in request order.
-func (s *session) enterCalls(commands []*command, now time.Time) (others []*command) {
+func (s *session) enterCalls(commands []*command, now time.Time, timeout time.Duration) (others []*command) {
 	byRecord := map[string][]*command{}
 	for _, c := range commands {
 		if c.calls {
@@ -115,7 +115,7 @@ func (s *session) enterCalls(commands []*command, now time.Time) (others []*comm
 	for range min(len(byRecord), callsAtOnce) {
 		s.running.Go(func() {
 			for queue := range queues {
-				s.inOrder(queue, now)
+				s.inOrder(queue, now, timeout)
 			}
 		})
 	}
@@ -124,9 +124,10 @@ func (s *session) enterCalls(commands []*command, now time.Time) (others []*comm
 
 // inOrder executes the commands on one record sequentially. It uses a worker session because it
 // runs as a member of s.running and so cannot wait on that group.
-func (s *session) inOrder(queue []*command, began time.Time) {
+func (s *session) inOrder(queue []*command, began time.Time, timeout time.Duration) {
 	defer s.survive()
 	w := s.worker()
+	w.ofJob = s.ofJob
 	defer func() { s.owed.Add(w.owed.Load()) }()
 	for _, c := range queue {
 		c.refusal = nil
@@ -134,12 +135,17 @@ func (s *session) inOrder(queue []*command, began time.Time) {
 		case time.Since(began) > callsTimeout || s.stopping.Load():
 			c.refusal = kv.ErrBusy
 		case c.calls:
-			w.call(c, time.Now().Add(gate.Patience))
+			// The wait for a leader is out here, where it holds up no calls on other records.
+			retry := gate.Retry{Until: began.Add(timeout)}
+			for w.call(c, time.Now().Add(gate.Patience)); unreached(c.refusal) && s.again(&retry); {
+				w.call(c, time.Now().Add(gate.Patience))
+			}
 		default:
 			c.session = w
-			w.runHere(c)
+			w.run([]*command{c}, time.Now(), time.Until(began.Add(timeout)))
 			c.session = s
 		}
+		s.conclude(c)
 	}
 }
 
@@ -147,12 +153,6 @@ func (s *session) inOrder(queue []*command, began time.Time) {
 // caller. It has its own wait group and memory balance. Its user must settle that balance or take
 // it over.
 func (s *session) worker() *session { return &session{front: s.front, who: s.who, remote: s.remote} }
-
-// runHere tries commands once, on this node. Then each has an answer or a refusal.
-func (s *session) runHere(commands ...*command) {
-	s.enter(commands, time.Now())
-	s.running.Wait()
-}
 
 // call applies a function and leaves the command with an answer or a refusal. It needs the rights
 // to read and to write, since a script may do either. If other writes keep changing the record
@@ -194,7 +194,7 @@ func (s *session) tryCall(c *command, until time.Time) {
 	s.step(c, aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins}, func(read *command) {
 		read.filter, read.copyTo = c.filter, &rec
 	})
-	if c.result() == aerospike.Timeout && !gate.Elsewhere(c.refusal) {
+	if c.result() == aerospike.Timeout && !unreached(c.refusal) {
 		c.refuse(aerospike.Overload) // nothing is written yet, so nobody need be in doubt
 	}
 	if code := c.result(); code != aerospike.OK && (code != aerospike.NotFound || modeOf(&c.request)&kv.MustExist != 0) {
@@ -219,7 +219,7 @@ func (s *session) tryCall(c *command, until time.Time) {
 	}
 }
 
-// step executes the plain read or write m on c's record and copies its answer or refusal to c.
+// step makes one attempt at the plain read or write m on c's record and copies its answer or refusal to c.
 // adjust sets options on the parsed command that the wire format cannot express.
 func (s *session) step(c *command, m aerospike.Message, adjust func(*command)) {
 	plain := s.front.newCommand(s)
@@ -230,7 +230,10 @@ func (s *session) step(c *command, m aerospike.Message, adjust func(*command)) {
 		plain.refuse(code)
 	} else {
 		adjust(plain)
-		s.runHere(plain)
+		s.enter([]*command{plain}, time.Now(), 0)
+		if s.running.Wait(); gate.Elsewhere(plain.refusal) {
+			s.forward([]*command{plain}, time.Time{})
+		}
 	}
 	c.answer, c.refusal = append(c.answer[:0], plain.answer...), plain.refusal
 }

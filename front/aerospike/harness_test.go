@@ -19,7 +19,6 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
@@ -37,6 +36,7 @@ const testRules = `{"users": {
 type server struct {
 	*gatetest.Node
 	*Front
+	*gatetest.Links
 	t      *testing.T
 	listen func(user string) string
 	self   Peer
@@ -58,7 +58,9 @@ const testBudget = 16 << 20
 
 func serve(t *testing.T, o gatetest.Options) *server {
 	o.Envs, o.Rules = map[string]string{setting.ModelName: "bins"}, cmp.Or(o.Rules, testRules)
-	s := &server{Node: gatetest.Start(t, o), t: t, sources: map[string]string{}, self: Peer{NodeID: nodeIDs.Add(1)}}
+	links := gatetest.NewLinks(t)
+	o.Peers = links
+	s := &server{Node: gatetest.Start(t, o), Links: links, t: t, sources: map[string]string{}, self: Peer{NodeID: nodeIDs.Add(1)}}
 	s.Front = New(Options{
 		Gate: s.Gate, Guard: s.Guard, NodeID: s.self.NodeID, Address: "10.0.0.1:3000", Cluster: "test", MaxBytes: testBudget,
 		JobsDir: t.TempDir(), Log: obs.Discard(), Refresh: func() {}, EditIndexes: s.editIndexes, Change: s.changeRules,
@@ -73,11 +75,11 @@ func serve(t *testing.T, o gatetest.Options) *server {
 		SetSetting: func(_, name, value string) error { s.Set(name, value); return nil },
 		PutModule:  s.putModule, Rules: func() (*auth.Rules, error) { return s.Rules.Load().Shown(), nil },
 	})
-	s.relay.connect = func(network, address string, _ time.Duration) (net.Conn, error) {
+	s.watches.connect = func(network, address string, _ time.Duration) (net.Conn, error) {
 		return net.Dial(network, address) // a busy machine must not pass for a dead peer
 	}
 	t.Cleanup(func() { require.Zero(t, s.budget.Used(), "bytes held by a closed server") })
-	port := s.Port(rpc.NewMux(), s.Front)
+	port := s.Port(s.Mux(), s.Front)
 	s.listen = func(user string) string { return s.Listen(port, user) }
 	s.self.Address = s.listen(gatetest.Server)
 	return s
@@ -339,8 +341,8 @@ func impostor(t *testing.T, answer func(n int32, body []byte) []byte) (address s
 	return l.Addr().String(), frames
 }
 
-// frozen is a server that reads a frame of each connection, tells the test, and never answers.
-func frozen(t *testing.T, got func(body []byte)) (address string) {
+// frozen is a server that reads a byte of each connection, tells the test, and never answers.
+func frozen(t *testing.T, got func()) (address string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
@@ -348,8 +350,8 @@ func frozen(t *testing.T, got func(body []byte)) (address string) {
 		for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {
 			go func() {
 				defer nc.Close()
-				if body, err := readFrame(nc); err == nil {
-					got(body)
+				if _, err := nc.Read(make([]byte, 1)); err == nil {
+					got()
 				}
 				_, _ = io.Copy(io.Discard, nc)
 			}()
@@ -400,3 +402,10 @@ func offline() *session {
 	s.front.commands.New = func() any { return new(command) }
 	return s
 }
+
+var lastFrame = (&aerospike.Message{Info3: aerospike.Info3Last}).Frame()
+
+// asked encodes an info command as a frame.
+func asked(command string) []byte { return framed(aerospike.TypeInfo, []byte(command+"\n")) }
+
+func (s *session) runOne(c *command) { s.run([]*command{c}, time.Now(), gatetest.Patience) }

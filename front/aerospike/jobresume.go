@@ -236,7 +236,7 @@ func (j *job) endShard(worker *session, partition int, end uint8) aerospike.Mess
 	m.AddField(aerospike.FieldJob, (&kv.JobStep{ID: j.step.ID, Until: j.step.Until, End: end}).AppendTo(nil))
 	c := j.parse(worker, m, digest, []byte(j.set), nil)
 	defer worker.front.release(c)
-	worker.run([]*command{c}, nil, 0)
+	worker.run([]*command{c}, time.Now(), ownTimeout)
 	answer, _, _ := aerospike.ParseMessage(c.answer) // it is this server's own, or was parsed when it arrived
 	return answer
 }

@@ -15,11 +15,10 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 const (
-	// jobPatience is how long a write of a job waits for a shard to have a leader, in milliseconds.
-	jobPatience = uint32(5000)
 	// jobStep is how many records a job writes to at once, so that clients do not wait behind it.
 	jobStep = kv.JobLanes
 	// jobPage is how many records are divided into lanes at a time. It keeps the lanes about even.
@@ -193,7 +192,7 @@ func (j *job) stillFound(step []target, search *bins.Search) (found []target, er
 			m := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1GetAll}
 			reads[i] = j.parse(j.worker, m, step[i].digest(), []byte(step[i].set.Value()), nil)
 		}
-		j.worker.run(reads, nil, jobPatience)
+		j.worker.run(reads, time.Now(), gate.Patience)
 		var again []target
 		for i, c := range reads {
 			switch code := c.result(); {
@@ -216,7 +215,7 @@ func (j *job) stillFound(step []target, search *bins.Search) (found []target, er
 
 // storedBins converts the answer to a get back to the stored form of the bins.
 func storedBins(answer []byte) []byte {
-	m, _, _ := aerospike.ParseMessage(answer) // it is this server's own, or was parsed when it arrived
+	m, _, _ := aerospike.ParseMessage(answer) // it is this server's own
 	var writes []bins.Op
 	for op, rest, ok := kv.CutOp(m.Ops); ok; op, rest, ok = kv.CutOp(rest) {
 		op.Code = bins.OpWrite
@@ -229,7 +228,7 @@ func storedBins(answer []byte) []byte {
 // write carries commands out, counts them, and returns those that are to be tried again.
 func (j *job) write(commands []*command, until time.Time) (again []*command) {
 	defer j.worker.settle()
-	j.worker.run(commands, j.request.Fields.Get(aerospike.FieldFilter), jobPatience)
+	j.worker.run(commands, time.Now(), gate.Patience)
 	for _, c := range commands {
 		if j.repeats(c.result(), j.step != nil, until) {
 			c.answer, again = c.answer[:0], append(again, c)

@@ -73,7 +73,7 @@ func TestForwardedBatchIsCounted(t *testing.T) {
 		follower.budget.Add(testBudget - free)
 		defer follower.budget.Add(free - testBudget)
 		commands := one.parsed(m)
-		one.run(commands, nil, 60_000)
+		one.runOne(commands[0])
 		return commands[0].result()
 	}
 	require.Equal(t, aerospike.Overload, forward(large, 100<<10))

@@ -179,19 +179,6 @@ func (s *session) propose(id planID, text string) (p plan) {
 	return p
 }
 
-// askNode sends an info command to a node that gossip lists as alive. It tries twice, so the
-// command must be idempotent.
-func (f *Front) askNode(node int64, command string) (answer string, ok bool) {
-	for _, p := range f.o.Peers() {
-		for try := 0; p.NodeID == node && try < 2; try++ { // a kept connection may be from before a restart
-			if answer, err := f.relay.ask(p.Address, command, time.Now().Add(watchTimeout)); err == nil {
-				return answer, true
-			}
-		}
-	}
-	return "", false
-}
-
 // takePlan answers offerPlan with the plan in force. The strings are cloned so that the stored plan
 // does not retain the whole command.
 func (s *session) takePlan(_ *view, q *question) string {

@@ -56,6 +56,7 @@ func (s *session) query(m *aerospike.Message) error {
 type query struct {
 	anyCaller
 	pass      gate.Pass
+	caller    gate.Caller // the query, or what embeds it
 	request   *aerospike.Message
 	namespace []byte
 	set       []byte // empty = all
@@ -69,7 +70,7 @@ type query struct {
 	piece   key.Slots // what is left of it
 	part    key.Slots // of the piece, in one shard
 	last    []byte    // stored key of the last record looked at; empty = none
-	next    []byte    // where the next local page of the part begins; nil = behind last
+	next    []byte    // where the next page of the part begins; nil = behind last
 	began   time.Time
 	nowMS   uint64
 	row     row.Row // that Where has seen last
@@ -96,6 +97,7 @@ const pageBytes = 1 << 20
 // bind ties the query to a request. The gate calls caller, which is q or what embeds it.
 func (q *query) bind(s *session, m *aerospike.Message, caller gate.Caller) {
 	q.session, q.request, q.namespace = s, m, m.Fields.Get(aerospike.FieldNamespace)
+	q.caller = caller
 	q.pass.Bind(s.front.o.Gate, caller)
 }
 
@@ -140,7 +142,7 @@ func (q *query) read(m *aerospike.Message) uint8 {
 
 // pieces are the ranges that a client wants, in the order in which they are sent.
 func pieces(f aerospike.Fields) (out []piece) {
-	for d := f.Get(aerospike.FieldDigests); len(d) > 0; d = d[aerospike.DigestLen:] { // first: see query.rest
+	for d := f.Get(aerospike.FieldDigests); len(d) > 0; d = d[aerospike.DigestLen:] {
 		digest := d[:aerospike.DigestLen]
 		out = append(out, piece{slots: slotsOf(aerospike.PartitionOf(digest)), after: appendStored(nil, digest)})
 	}
@@ -180,11 +182,16 @@ func (q *query) send(p piece) error {
 	return nil
 }
 
-// again is session.again, counted from the first failure since the query last made progress.
-func (q *query) again() bool {
+// retryUntil returns the time of the last attempt, counted from the first failure since the query last made progress.
+func (q *query) retryUntil() time.Time {
 	if q.retry.Until.IsZero() {
 		q.retry.Until = time.Now().Add(gate.Patience)
 	}
+	return q.retry.Until
+}
+
+func (q *query) again() bool {
+	q.retry.Until = q.retryUntil()
 	return q.session.again(&q.retry)
 }
 
@@ -206,9 +213,6 @@ func endOfPartition(slot uint32) uint32 {
 func (q *query) sendPart() (all bool, err error) {
 	for q.next = nil; q.left > 0; {
 		if !q.page() {
-			if q.forwards() {
-				return q.forward()
-			}
 			return false, nil
 		}
 		more := q.rows.Status == kv.Incomplete
@@ -226,7 +230,7 @@ func (q *query) page() bool {
 	var buf [key.SlotLen + aerospike.DigestLen]byte
 	from := append(buf[:0], q.last...)
 	switch q.refusal = q.session.withinQuota(q.tryPage); {
-	case gate.Elsewhere(q.refusal), q.rows.Status == kv.Closing:
+	case unreached(q.refusal), q.rows.Status == kv.Closing:
 	case q.refusal != nil:
 		q.code = codeOf(q.refusal)
 	case q.rows.Status == kv.Invalid, q.rows.Status == kv.Unmet:
@@ -242,21 +246,23 @@ func (q *query) page() bool {
 	return false
 }
 
-// forwards reports whether a page that could not be read here is to be asked of the leader.
-func (q *query) forwards() bool {
-	return gate.Elsewhere(q.refusal) && q.code == aerospike.OK && !q.session.forwarded
-}
-
-// tryPage submits one read to the gate and blocks until it has been answered or refused.
+// tryPage reads one page, here or else at the leader, and blocks until it has been answered or refused.
 func (q *query) tryPage() error {
+	s := q.session
 	q.refusal, q.rows, q.began = nil, kv.Rows{}, time.Now()
-	q.session.running.Add(1)
-	q.pass.Enter(gate.Request{
-		Op: load.Scan, Table: q.session.front.table(q.namespace), Partition: int32(q.part.From / slotsPerPartition), Model: setting.ModelBins, Slots: q.part,
-		Who: q.session.who, Set: q.set,
-	}, q.began)
-	q.session.running.Wait()
-	return q.refusal
+	r := gate.Request{
+		Op: load.Scan, Table: s.front.table(q.namespace), Partition: int32(q.part.From / slotsPerPartition), Model: setting.ModelBins, Slots: q.part,
+		Who: s.who, Set: q.set, Named: q.namespace,
+	}
+	last := bytes.Clone(q.last)
+	s.running.Add(1)
+	q.pass.Enter(r, q.began)
+	// After a read that has failed half way, page has to reset the query first.
+	if s.running.Wait(); !gate.Elsewhere(q.refusal) || !bytes.Equal(last, q.last) {
+		return q.refusal
+	}
+	r.Onward = q.caller == gate.Caller(q) // a scan goes on across a split that gossip has not reported yet
+	return s.hop(r, q.retryUntil(), q.caller)
 }
 
 // sendPage sends and releases q.rows, sleeping as needed to keep to the requested rate.

@@ -1,6 +1,8 @@
 package aerospike
 
 import (
+	"time"
+
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -48,12 +50,12 @@ func (s *session) renew(reads []*command) {
 		}
 		t.write.IfVersion = &c.renewal.version
 		t.write.Mode, t.write.Generation = t.write.Mode|kv.SetGeneration, c.renewal.generation
-		touches = append(touches, t)
+		touches, c.renewal.ttl = append(touches, t), 0
 	}
 	if touches == nil {
 		return
 	}
-	s.runHere(touches...)
+	s.run(touches, time.Now(), 0)
 	for _, t := range touches {
 		s.front.release(t)
 	}

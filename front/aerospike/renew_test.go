@@ -26,7 +26,7 @@ func TestRenewalYieldsToAWriteInBetween(t *testing.T) {
 	reads := one.parsed(get("s", 0).with(aerospike.FieldUserKey, "\x03ada"), get("s", 1), get("s", 2))
 	for _, read := range reads {
 		read.copyTo = new(kv.Record)
-		one.runHere(read)
+		one.runOne(read)
 		read.renewal = renewal{1000, read.copyTo.Version, 1}
 	}
 	c.numbers(batch(add("s", 1, 10), remove("s", 2)))
@@ -46,7 +46,7 @@ func TestReadInATransactionRenewsNothing(t *testing.T) {
 	one, _ := s.detached()
 	plain := one.parsed(get("s", 0))[0]
 	plain.copyTo = new(kv.Record)
-	one.runHere(plain)
+	one.runOne(plain)
 	reads := one.parsed(get("s", 0).in(aerospike.Txn{ID: 9}))
 	reads[0].renewal = renewal{1000, plain.copyTo.Version, 1}
 
@@ -62,7 +62,7 @@ func TestRenewalKeepsTheGeneration(t *testing.T) {
 	worker, _ := s.detached()
 	read := worker.parsed(get("s", 1))[0]
 	read.copyTo = new(kv.Record)
-	worker.runHere(read)
+	worker.runOne(read)
 	read.renewal.ttl, read.renewal.version = 5000, read.copyTo.Version
 	before := c.call(get("s", 1))
 	worker.renew([]*command{read})

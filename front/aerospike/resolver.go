@@ -130,7 +130,7 @@ func (r *resolver) send(table string, rolls []roll) (codes []uint8) {
 		for i := range part {
 			commands[i] = r.command(table, part[i])
 		}
-		r.worker.run(commands, nil, 0)
+		r.worker.run(commands, time.Now(), ownTimeout)
 		for _, c := range commands {
 			codes = append(codes, c.answer[resultAt])
 			f.release(c)

@@ -1,7 +1,9 @@
 package aerospike
 
 import (
+	"context"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,22 +15,22 @@ import (
 	"github.com/arionkv/arion/test/gatetest"
 )
 
-// scriptedLeader answers each batch of the resolver with the next result, and reports its rows.
-func scriptedLeader(s *server, results ...uint8) (heard func() []string) {
+// scriptedLeader answers the first kind of step that the resolver sends with a result, and others with OK. It
+// reports the steps.
+func scriptedLeader(s *server, result uint8) (heard func() []string) {
 	rows := make(chan string, 100)
-	address, _ := impostor(s.t, func(n int32, body []byte) (answer []byte) {
-		m, _, _ := aerospike.ParseMessage(body)
-		r := rowReader{rest: m.Fields.Get(aerospike.FieldBatch)[batchHead:]}
-		for one := offline(); len(r.rest) > 0; {
-			c := one.front.newCommand(one)
-			r.next(c)
-			what := map[byte]string{aerospike.Info4RollForward: "forward", aerospike.Info4RollBack: "back"}[c.request.Info4]
-			rows <- strings.TrimSpace(what + " " + string(c.set))
-			answer = append(answer, (&aerospike.Message{Result: results[min(int(n), len(results))-1], Timeout: c.index}).Frame()...)
+	var first atomic.Value
+	s.forward = func(_ context.Context, _ *gate.Hop, caller gate.Caller) error {
+		c := caller.(*command)
+		what := map[byte]string{aerospike.Info4RollForward: "forward", aerospike.Info4RollBack: "back"}[c.request.Info4]
+		step := strings.TrimSpace(what + " " + string(c.set))
+		rows <- step
+		c.refuse(aerospike.OK)
+		if first.CompareAndSwap(nil, step); first.Load() == step {
+			c.refuse(result)
 		}
-		return answer // without an end, so that the link is not kept
-	})
-	s.SetLeader(address)
+		return nil
+	}
 	return func() (all []string) {
 		for len(rows) > 0 {
 			all = append(all, <-rows)
@@ -51,7 +53,7 @@ func TestLocksAreRolledOnlyByADecision(t *testing.T) {
 		aerospike.Overload:    {fence},
 		aerospike.ServerError: {fence},
 	} {
-		heard := scriptedLeader(s, result, aerospike.OK)
+		heard := scriptedLeader(s, result)
 		s.resolver.resolveLocks(o)
 		require.Equal(t, want, heard(), result)
 	}
@@ -67,7 +69,7 @@ func TestMonitorIsRetiredOnlyAfterAllItsLocks(t *testing.T) {
 		aerospike.Timeout:    {"forward", "forward"},
 		aerospike.OutOfSpace: {"forward", "forward"},
 	} {
-		heard := scriptedLeader(s, result, aerospike.OK)
+		heard := scriptedLeader(s, result)
 		s.resolver.resolveMonitors(o)
 		require.Equal(t, want, heard(), result)
 	}

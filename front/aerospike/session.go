@@ -53,9 +53,8 @@ type session struct {
 	agent  string    // what the client has said that it is
 	until  time.Time // write deadline
 
-	forwarded bool // the request is not to be passed on. Anybody may say so: it must never give a right
-	ofJob     bool // the session carries out the writes of a job
-	compress  bool // the request wants its answers compressed
+	ofJob    bool // the session carries out the writes of a job
+	compress bool // the request wants its answers compressed
 	// sink takes the answers of a session without a connection, see walk.
 	sink func(frames []byte) error
 

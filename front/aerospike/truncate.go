@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
@@ -62,24 +61,6 @@ func (s *session) truncate(_ *view, q *question) string {
 		}
 	}
 	return infoError(aerospike.Timeout, "not all partitions have a leader, try again")
-}
-
-// askPeers sends an info command to the other live servers concurrently. It returns the answers
-// that arrived, and whether every server answered.
-func (s *session) askPeers(command string, until time.Time) (out []string, all bool) {
-	peers := s.front.view().peers
-	answers, errs := make([]string, len(peers)), make([]error, len(peers))
-	var asked sync.WaitGroup
-	for i, p := range peers {
-		asked.Go(func() { answers[i], errs[i] = s.front.relay.ask(p.Address, command, until) })
-	}
-	asked.Wait()
-	for i, answer := range answers {
-		if errs[i] == nil {
-			out = append(out, answer)
-		}
-	}
-	return out, len(out) == len(peers)
 }
 
 // beforeMS converts the inclusive last-update time of a truncate command, in Unix nanoseconds, to

@@ -18,6 +18,12 @@ func (e queryError) Error() string {
 
 var errStopped = errors.New("the server is stopping")
 
+// selectionFields are those of a query that say which records are read, and how.
+var selectionFields = []aerospike.FieldType{
+	aerospike.FieldNamespace, aerospike.FieldSet, aerospike.FieldQueryID, aerospike.FieldRecordsPerSec, aerospike.FieldFilter, aerospike.FieldUpdated,
+	aerospike.FieldIndexName, aerospike.FieldIndexRange, aerospike.FieldIndexType, aerospike.FieldIndexContext, aerospike.FieldIndexExpression,
+}
+
 // walk runs a query for this server's own use, with the rights of the session, wherever the shards
 // are led. take gets the records page by page, valid until it returns; its error ends the walk.
 //
@@ -27,11 +33,13 @@ func (s *session) walk(selection *aerospike.Message, partitions []byte, take fun
 	if len(partitions) == 0 { // the node may know nothing of the namespace
 		return nil
 	}
-	q := query{request: selection, left: everyRecord}
-	m, _, err := aerospike.ParseMessage(q.narrowed(0, partitions, nil, nil)[aerospike.FrameHeaderLen:])
-	if err != nil {
-		return err
+	m := aerospike.Message{Info1: selection.Info1, Info2: selection.Info2, Info3: selection.Info3, OpCount: selection.OpCount, Ops: selection.Ops}
+	for _, t := range selectionFields {
+		if value := selection.Fields.Get(t); len(value) > 0 {
+			m.AddField(t, value)
+		}
 	}
+	m.AddField(aerospike.FieldPartitions, partitions)
 	reader := s.worker()
 	defer reader.settle()
 	reader.sink = func(frames []byte) error {

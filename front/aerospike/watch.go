@@ -1,19 +1,25 @@
 package aerospike
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"io"
 	"net"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/arionkv/arion/idl/aerospike"
 )
 
 const (
 	// watchAgain is the pause between two tries to reach a server that does not answer.
 	watchAgain = 100 * time.Millisecond
+	// dialTimeout is short because a live server accepts at once.
+	dialTimeout = 500 * time.Millisecond
 	// watchTimeout bounds one try.
 	watchTimeout = time.Second
 	// watchMoment is how long an answer waits for a server whose connection has just ended: it is
@@ -27,7 +33,8 @@ const (
 // connection to every other server. A server whose connection ends and cannot be reopened is left
 // out at once, whereas gossip takes seconds. See view.peersText for what a dead peer costs clients.
 type watches struct {
-	relay *relay
+	tls     *tls.Config // nil: plain
+	connect func(network, address string, timeout time.Duration) (net.Conn, error)
 
 	mu      sync.Mutex
 	known   map[string]*watch // by address
@@ -40,7 +47,7 @@ type watch struct {
 	asked time.Time // last
 	dead  bool
 	name  string        // see tlsNameOf; that of the last connection
-	link  *link         // nil between two tries
+	conn  net.Conn      // nil between two tries
 	tried chan struct{} // closed after the next try
 }
 
@@ -118,10 +125,10 @@ func tlsNameOf(cert *x509.Certificate, address string) string {
 // run watches a server until the front closes or nobody asks any more.
 func (w *watches) run(address string, one *watch) {
 	for {
-		l, err := w.relay.hello(address)
-		if !w.note(address, one, l) {
-			if l != nil {
-				_ = l.nc.Close()
+		nc, err := w.hello(address)
+		if !w.note(address, one, nc) {
+			if nc != nil {
+				_ = nc.Close()
 			}
 			return
 		}
@@ -129,24 +136,52 @@ func (w *watches) run(address string, one *watch) {
 			time.Sleep(watchAgain)
 			continue
 		}
-		_, _ = l.in.ReadByte() // there is nothing to read: it returns when the connection ends, or in time to look around
-		_ = l.nc.Close()
+		_, _ = nc.Read(make([]byte, 1)) // there is nothing to read: it returns when the connection ends, or in time to look around
+		_ = nc.Close()
 		w.mu.Lock()
 		one.tried = make(chan struct{})
 		w.mu.Unlock()
 	}
 }
 
-// note records the result of a probe, with l nil for a failure, and wakes those waiting for it. It
+// hello connects to a server as a client does, and verifies the connection with an info command. Its deadline
+// is left at watchIdle.
+func (w *watches) hello(address string) (net.Conn, error) {
+	nc, err := w.connect("tcp", address, dialTimeout)
+	if err != nil {
+		return nil, err
+	}
+	if w.tls != nil {
+		nc = tls.Client(nc, w.tls)
+	}
+	frame := append(aerospike.AppendFrameHeader(nil, aerospike.TypeInfo), "node\n"...)
+	aerospike.EndFrame(frame, 0)
+	_ = nc.SetDeadline(time.Now().Add(watchTimeout)) // fails on a closed connection only
+	header, length := make([]byte, aerospike.FrameHeaderLen), 0
+	if _, err = nc.Write(frame); err == nil {
+		_, err = io.ReadFull(nc, header)
+	}
+	if err == nil {
+		_, length, err = aerospike.ParseFrame(header)
+	}
+	if err == nil {
+		_, err = io.CopyN(io.Discard, nc, int64(length))
+	}
+	if err = cmp.Or(err, nc.SetDeadline(time.Now().Add(watchIdle))); err != nil {
+		_ = nc.Close()
+		return nil, err
+	}
+	return nc, nil
+}
+
+// note records the result of a probe, with nc nil for a failure, and wakes those waiting for it. It
 // returns false if the watch should end.
-func (w *watches) note(address string, one *watch, l *link) bool {
+func (w *watches) note(address string, one *watch, nc net.Conn) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	one.dead, one.link = l == nil, l
-	if l != nil {
-		if conn, ok := l.nc.(*tls.Conn); ok {
-			one.name = tlsNameOf(conn.ConnectionState().PeerCertificates[0], address)
-		}
+	one.dead, one.conn = nc == nil, nc
+	if conn, ok := nc.(*tls.Conn); ok {
+		one.name = tlsNameOf(conn.ConnectionState().PeerCertificates[0], address)
 	}
 	if one.tried != always {
 		close(one.tried)
@@ -163,8 +198,8 @@ func (w *watches) close() {
 	w.mu.Lock()
 	w.closed = true
 	for _, one := range w.known {
-		if one.link != nil {
-			_ = one.link.nc.Close()
+		if one.conn != nil {
+			_ = one.conn.Close()
 		}
 	}
 	w.mu.Unlock()

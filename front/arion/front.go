@@ -1,6 +1,6 @@
 // Package arion serves what Arion's own clients can do beyond the protocol of Pegasus, in
-// the same frames: records with their versions, several operations as one step, and the
-// changes of a table.
+// the same frames: records with their versions, several operations as one step, ordered tables
+// (ordered.go), and the changes of a table.
 //
 // Gets, transactions and wipes pass through the gate as a nativeRequest (call.go). Writes arrive in
 // the encoding of package kv and need no translation. The change feed and incoming cross-cluster
@@ -46,6 +46,8 @@ func (f *Front) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCArionGet, f.enter(load.Get))
 	m.Handle(frame.RPCArionTxn, f.enter(load.Txn))
 	m.Handle(frame.RPCArionWipe, f.enter(load.MultiRemove))
+	m.Handle(frame.RPCArionUpdate, f.update)
+	m.Handle(frame.RPCArionRange, f.readRange)
 	m.Handle(frame.RPCArionChanges, f.changes)
 	m.Handle(frame.RPCArionDuplicate, f.duplicate)
 }

@@ -35,9 +35,8 @@ func (s shardID) valid() bool { return s > 0 && s>>16 <= 1<<31-1 }
 // shardRequest is one operation on one partition. It implements gate.Caller and turns the gate's
 // callbacks into a blocking call. request.Op selects which of write, key, query and lookup is used.
 //
-// From enter until done is signalled the request belongs to the gate, which may run found and the
-// query's encoder on another goroutine. After that the handler can read the results, enter again to
-// retry, or free the request.
+// While it runs, the gate may call found and the query's encoder on another goroutine. After that the
+// handler can read the results, run the request again, or free it.
 type shardRequest struct {
 	pass gate.Pass
 	done chan struct{} // has room for one
@@ -49,28 +48,21 @@ type shardRequest struct {
 	query   kv.Range
 	lookup  kv.Lookup
 	wait    bool // if it is forwarded and finds no rows, the leader waits for the next write
-	renew   bool // key is a session, whose time begins anew
 
 	forwarded bool // another server has answered
 	err       error
 	out       kv.Outcome
 	status    kv.Status
 	found     func(*kv.Record)
-	restart   func()        // if set, called before a read is repeated: the last attempt may have given rows
-	timeout   time.Duration // of the session that is renewed
-	more      bool          // of a query: a limit has left records behind
+	restart   func() // if set, called before a read is repeated: the last attempt may have given rows
+	more      bool   // of a query: a limit has left records behind
 }
 
 // newCall returns a pooled request on behalf of the client in ctx. Release it with free.
 func (s *service) newCall(ctx context.Context, shard shardID, op load.Op) *shardRequest {
-	c := s.take(shard.table(), shard.partition(), op)
-	c.peer, c.request.Who = connectionOf(ctx).peer, callerOf(ctx)
-	return c
-}
-
-func (s *service) take(table, partition int32, op load.Op) *shardRequest {
 	c := s.calls.Get().(*shardRequest)
-	c.request = gate.Request{Op: op, Table: table, Partition: partition, Model: setting.ModelOrdered}
+	c.request = gate.Request{Op: op, Table: shard.table(), Partition: shard.partition(), Model: setting.ModelOrdered, Who: callerOf(ctx)}
+	c.peer = connectionOf(ctx).peer
 	return c
 }
 
@@ -80,14 +72,6 @@ func (s *service) free(c *shardRequest) {
 	clear(c.write.Steps)
 	*c = shardRequest{pass: c.pass, done: c.done, write: kv.Update{Steps: c.write.Steps[:0]}}
 	s.calls.Put(c)
-}
-
-// enter resets the result of any earlier attempt and submits c to the local gate. The caller must
-// then receive from c.done exactly once.
-func (c *shardRequest) enter() {
-	c.err, c.status, c.more, c.forwarded = nil, kv.OK, false, false
-	c.request.Heartbeat = c.renew
-	c.pass.Enter(c.request, time.Now())
 }
 
 // update executes c.write and leaves one outcome per step in c.out.Steps. If a step stops at
@@ -125,60 +109,52 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 	return nil
 }
 
-// run executes the request here or at the leader of its partition, and retries for gate.Patience
-// while there is no leader or it is busy. The server does the waiting because the Python and Node
-// clients never retry. A write must have an id (kv.Once), which makes it safe to repeat after a
-// lost answer.
+// onceUntil returns the Unix millisecond until which a write may be repeated under its id. The
+// shard judges it by its own clock, which can be ahead of this node's, so the later of the two is used.
+func (s *service) onceUntil(c *shardRequest) uint64 {
+	return max(s.clock.UnixMS(time.Now()), s.gate.ClockMS(c.request.Table, c.request.Partition)) + gate.OnceMS
+}
+
+// maxForwardedReads limits the concurrent forwarded reads of one client connection. All clients
+// share the connection to a leader, so a higher limit lets one of them delay the others.
+const maxForwardedReads = 32
+
+// run executes the request here, or else has the gate take it to the leader of its partition. The gate
+// also waits while there is no leader or it is busy, because the Python and Node clients never retry.
+// A write must have an id (kv.Once), which makes it safe to repeat after a lost answer.
 //
 // Errors are those of package kv, for refusal to convert. After a read without an error, the caller
 // must still check c.status.
 func (s *service) run(ctx context.Context, c *shardRequest) error {
-	retry := gate.Retry{Until: time.Now().Add(gate.Patience), Stop: s.closing, Write: c.request.Op.Write(), Once: true, Busy: true}
-	c.request.Attempts = new(gate.Attempts)
-	defer func() { c.request.Attempts = nil }() // c may go on with other keys
-	for {
-		err := s.attempt(ctx, c)
-		if errors.Is(err, errNoNamespace) {
-			return retry.Outcome(s.gate.Hidden(c.request.Who))
-		}
-		if !retry.Again(ctx, err) {
-			return retry.Outcome(err)
-		}
+	if c.runHere() == nil {
+		return nil
 	}
-}
-
-// attempt tries the local gate and, if the partition is led elsewhere, forwards the request once. A
-// request served locally therefore never depends on the meta servers.
-func (s *service) attempt(ctx context.Context, c *shardRequest) error {
-	err := s.runHere(c)
-	if err != nil && c.restart != nil {
+	if c.restart != nil {
 		c.restart()
 	}
-	if !gate.Elsewhere(err) {
-		return err
+	hop := gate.Hop{Request: c.request, Rejection: c.err, Until: time.Now().Add(gate.Patience), Stopped: s.isClosing, Once: true, Busy: true}
+	hop.Wait = c.wait
+	if turns := connectionOf(ctx).forwarding; turns != nil && !hop.Op.Write() && !hop.Wait && !hop.Heartbeat {
+		select {
+		case turns <- struct{}{}:
+			defer func() { <-turns }()
+		case <-ctx.Done():
+			return kv.ErrBusy
+		}
 	}
-	switch n, unknown := s.admitTo(ctx, c.shard(), c.hop); {
-	case unknown == nil:
-		return s.forward(ctx, c, n)
-	case errors.Is(unknown, errNoNamespace):
-		return unknown
+	err := s.forward(ctx, &hop, c)
+	if c.forwarded = hop.Leader != ""; errors.Is(err, gate.ErrNoTable) {
+		return s.gate.Hidden(hop.Who)
 	}
-	return err // no meta server answers at present
+	return err
 }
 
-// admitTo returns the namespace of a shard for a request. A caller without any right on it gets
-// errNoNamespace, so that errors do not reveal which tables exist. hop describes the request for the
-// audit log.
-func (s *service) admitTo(ctx context.Context, shard shardID, hop func(namespace) gate.Hop) (namespace, error) {
-	n, err := s.routes.byShard(ctx, shard)
-	if err != nil {
-		return n, err
-	}
-	if err := s.hides(ctx, n); err != nil {
-		s.gate.AuditRefusedHop(new(hop(n)), err)
-		return namespace{}, errNoNamespace
-	}
-	return n, nil
+// runHere makes one attempt on the local gate and waits for it.
+func (c *shardRequest) runHere() error {
+	c.err, c.status, c.more, c.forwarded = nil, kv.OK, false, false
+	c.pass.Enter(c.request, time.Now())
+	<-c.done
+	return c.err
 }
 
 // hides returns the refusal for a caller who must not learn that a namespace exists, or else nil.
@@ -189,105 +165,32 @@ func (s *service) hides(ctx context.Context, n namespace) error {
 	return nil
 }
 
-// runHere makes one attempt on the local gate and waits for it. On success it updates the session
-// deadlines.
-func (s *service) runHere(c *shardRequest) error {
-	c.enter()
-	if <-c.done; c.err == nil {
-		s.sessions.note(c)
-	}
-	return c.err
-}
-
-func (c *shardRequest) shard() shardID { return shardOf(c.request.Table, c.request.Partition) }
-
-// natural reports whether the keys of the request must be flattened. Clients and forwarding
-// servers make them for the hierarchical order: only a replica is sure to know the table's.
-func (c *shardRequest) natural() bool { return c.pass.KeyOrder() == setting.Natural }
-
 // Write implements gate.Caller.
-func (c *shardRequest) Write() (kv.Write, error) {
-	if c.natural() {
-		for i := range c.write.Steps {
-			s := &c.write.Steps[i]
-			key.Flatten(s.Key)
-			key.Flatten(s.End)
-			for _, x := range s.Indexes {
-				key.Flatten(x.Key)
-			}
-		}
-	}
-	return &c.write, nil
-}
+func (c *shardRequest) Write() (kv.Write, error) { return &c.write, nil }
 
 // Key implements gate.Caller.
-func (c *shardRequest) Key() ([]byte, error) {
-	if c.natural() {
-		key.FlattenRow(c.key)
-	}
-	return c.key, nil
-}
+func (c *shardRequest) Key() ([]byte, error) { return c.key, nil }
 
 // Query implements gate.Caller.
 func (c *shardRequest) Query(key.Slots) (kv.Query, error) {
-	if c.natural() {
-		key.FlattenRow(c.query.Lower)
-		key.FlattenRow(c.query.Upper)
-		for _, k := range c.lookup.Keys {
-			key.Flatten(k)
-		}
-	}
 	if c.request.Op == load.BatchGet {
 		return &c.lookup, nil
 	}
 	return &c.query, nil
 }
 
-// Written implements gate.Caller. kv.Late means that the write's id was outside the window in which
-// the shard remembers outcomes. The shard cannot tell whether an earlier attempt was applied, so
-// the outcome is unknown.
-func (c *shardRequest) Written(out kv.Outcome) {
-	switch c.out = out; out.Status {
-	case kv.OK:
-		if !outcomesFit(c.write.Steps, out.Steps) {
-			c.err = kv.ErrInvalid
-		}
-	case kv.Late:
-		c.err = kv.ErrTimeout
-	default:
-		c.err = kv.ErrInvalid
-	}
-}
-
-// outcomesFit reports whether outcomes can be those of steps. They need not be: a client that
-// reuses the id of a write (kv.Once) is given the stored outcomes of the other one.
-func outcomesFit(steps []kv.Step, outcomes []kv.StepOutcome) bool {
-	last := len(outcomes) - 1
-	if last < 0 || last >= len(steps) {
-		return false
-	}
-	for i := range outcomes {
-		if steps[i].Act == kv.ActOpenSession && steps[i].Session > 0 && outcomes[i].Session == 0 {
-			return false // sessions.note would change the timeout of session 0, whoever owns it
-		}
-	}
-	_, stopped := steps[last].Rest(&outcomes[last])
-	invalid := slices.ContainsFunc(outcomes, func(o kv.StepOutcome) bool { return o.Status == kv.Invalid })
-	return stopped || invalid && steps[last].Act == kv.ActBoundary || last == len(steps)-1
-}
+// Written implements gate.Caller.
+func (c *shardRequest) Written(out kv.Outcome) { c.out = out }
 
 // Found implements gate.Caller.
 func (c *shardRequest) Found(status kv.Status, r *kv.Record, _ uint32) {
 	c.status = status
-	if status == kv.OK && c.renew && len(r.Value) >= 4 {
-		c.timeout = timeoutOf(r)
-	}
 	if status == kv.OK && c.found != nil {
 		c.found(r)
 	}
 }
 
-// Rows implements gate.Caller. The records have already gone to the query's collect callback, so
+// Rows implements gate.Caller. The records have already gone to the query's kv.Collector, so
 // only the status is of interest.
 func (c *shardRequest) Rows(rows kv.Rows) {
 	c.status, c.more = rows.Status, rows.Status == kv.Incomplete
@@ -315,16 +218,3 @@ func (c *shardRequest) Afford(int) bool { return true }
 
 // Queue implements gate.Connection.
 func (c *shardRequest) Queue(task func()) { go task() }
-
-// collect adapts a callback to kv.Encoder, without encoding anything. Its arguments are valid only
-// during the call.
-type collect func(k []byte, r *kv.Record)
-
-// AppendRecord implements kv.Encoder.
-func (f collect) AppendRecord(dst, k []byte, r *kv.Record) []byte {
-	f(k, r)
-	return dst
-}
-
-// Overhead implements kv.Encoder.
-func (f collect) Overhead() int { return 0 }

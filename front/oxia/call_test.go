@@ -1,7 +1,7 @@
 package oxia
 
 import (
-	"bytes"
+	"context"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,14 +11,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/arionkv/arion/idl/arion"
 	wire "github.com/arionkv/arion/idl/oxia"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -29,26 +26,29 @@ type scripted struct {
 	got      []*kv.Update
 }
 
-func (s *scripted) update(req *rpc.Request) {
+func (s *scripted) forward(_ context.Context, _ *gate.Hop, c gate.Caller) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	arg := arion.NewUpdateRequest()
-	if req.Decode(arg) != nil || len(s.got) == len(s.outcomes) {
-		req.Fail(code.OperationDisabled)
-		return
+	if len(s.got) == len(s.outcomes) {
+		return kv.ErrDenied
 	}
-	w, _ := new(kv.Decoder).Decode(bytes.Clone(arg.Update))
-	req.Reply(&arion.UpdateResponse{Steps: kv.AppendStepOutcomes([]byte{}, s.outcomes[len(s.got)])})
+	sent, _ := c.Write()
+	w, err := new(kv.Decoder).Decode(sent.AppendTo(nil))
+	c.Written(kv.Outcome{Steps: s.outcomes[len(s.got)]})
 	s.got = append(s.got, w.(*kv.Update))
+	return err
 }
 
-// client is that of a server which forwards to s.
+// follower returns a server that forwards to s.
+func (s *scripted) follower(t *testing.T) *node {
+	n := serve(t, gatetest.Options{Follows: true})
+	n.service.forward = s.forward
+	return n
+}
+
 func (s *scripted) client(t *testing.T) client {
 	t.Parallel()
-	n, mux := serve(t, gatetest.Options{Follows: true}), rpc.NewMux()
-	mux.Handle(frame.RPCArionUpdate, s.update)
-	n.SetLeader(n.Listen(n.Port(mux), gatetest.Server))
-	return n.dial("root")
+	return s.follower(t).dial("root")
 }
 
 func TestLongRangeDeleteGoesOnWhereItStopped(t *testing.T) {
@@ -85,14 +85,6 @@ func TestHalfDoneRangeDeleteIsNotCalledRefused(t *testing.T) {
 	require.Equal(t, codes.PermissionDenied, status.Code(c.try(deletesRange("a", "z"))))
 }
 
-func TestOutcomesThatDoNotFitTheRequestEndNoServer(t *testing.T) {
-	leader := &scripted{outcomes: [][]kv.StepOutcome{{}, {{}, {}, {}}, {{}}, {{}, {Status: kv.Invalid}}}}
-	c := leader.client(t)
-	for i := range leader.outcomes {
-		require.Error(t, c.try(&wire.WriteRequest{Puts: puts("k").Puts, Deletes: deletes("l").Deletes}), i)
-	}
-}
-
 // The shard judges the deadline of a write's id by its own clock, which never goes back.
 func TestWritesGoOnAfterTheClockWasAhead(t *testing.T) {
 	t.Parallel()
@@ -113,22 +105,14 @@ func TestWritesGoOnAfterTheClockWasAhead(t *testing.T) {
 func TestReusedWriteIDEndsNoSessionOfAnother(t *testing.T) {
 	n, root := alone(t)
 	require.Zero(t, root.session())
-	ada := n.listen("ada")
-	update := func(s kv.Step) code.Code {
-		u, h := kv.Update{Once: kv.Once{ID: [2]uint64{1}}, Steps: []kv.Step{s}}, frame.Header{Name: frame.RPCArionUpdate, AppID: gatetest.Table}
-		return code.Of(n.pool.CallPartition(t.Context(), ada, h, &arion.UpdateRequest{Update: u.AppendTo(nil)}, arion.NewUpdateResponse()))
+	update := func(s kv.Step) error {
+		c := n.service.newUpdate(context.WithValue(t.Context(), asker{}, gatetest.User("ada")), shardOf(gatetest.Table, 0))
+		c.write.Once, c.write.Steps = kv.Once{ID: [2]uint64{1}, UntilMS: n.service.onceUntil(c)}, []kv.Step{s}
+		return c.runHere()
 	}
 	n.service.sessions.follow(n.Gate.Led(setting.ModelOrdered))
-	require.Equal(t, code.OK, update(putStep(&wire.PutRequest{Key: "a"})))
+	require.NoError(t, update(putStep(&wire.PutRequest{Key: "a"})))
 	got := update(kv.Step{Act: kv.ActOpenSession, Timeout: 1})
 	require.Empty(t, n.service.sessions.silent(time.Now().Add(time.Second)))
-	require.Equal(t, code.InvalidParameters, got)
-}
-
-func TestUpdateMayEndEarlyOnlyAtABoundaryBehindAnInvalidStep(t *testing.T) {
-	steps := []kv.Step{{Act: kv.ActAppend}, {Act: kv.ActPut}, {Act: kv.ActBoundary}, {Act: kv.ActPut}}
-	for n, want := range []bool{false, false, false, true} {
-		require.Equal(t, want, outcomesFit(steps, []kv.StepOutcome{{Status: kv.Invalid}, {}, {}}[:n]), n)
-		require.False(t, outcomesFit(steps, []kv.StepOutcome{{Status: kv.Unmet}, {}, {}}[:n]), n)
-	}
+	require.ErrorIs(t, got, kv.ErrInvalid)
 }

@@ -140,11 +140,10 @@ func TestUsedUpQuotaEndsNoSession(t *testing.T) {
 	leader, other := pair(t, gatetest.Options{})
 	leader.dial("root").write(only(&wire.PutRequest{Key: "a", Value: make([]byte, 5_000)}))
 	id := leader.dial("ada").session()
+	leader.limit("ada", auth.QuotaChange{Bytes: new(uint32(1))})
+	other.dial("ada").values(gets("a")...)
+	require.False(t, leader.Guard.Meter(gatetest.User("ada")).Take(false, 0, time.Now()), "the leader counts a forwarded answer")
 	for _, n := range []*node{leader, other} {
-		n.limit("ada", auth.QuotaChange{Bytes: new(uint32(1))})
-		c := n.dial("ada")
-		c.values(gets("a")...)
-		require.False(t, n.Guard.Meter(gatetest.User("ada")).Take(false, 0, time.Now()), "the server that was asked counts the answer")
-		require.NoError(t, c.beat(id))
+		require.NoError(t, n.dial("ada").beat(id))
 	}
 }

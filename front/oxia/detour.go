@@ -2,13 +2,8 @@ package oxia
 
 import (
 	"context"
-	"errors"
 	"net"
 	"time"
-
-	"github.com/arionkv/arion/idl/pegasus/base"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
 // A client hears of new leaders only from the address that it was given. If that is this server's own, and
@@ -67,11 +62,11 @@ func (d *detour) apply(ctx context.Context, n namespace, a *assignment) {
 	}
 }
 
-// begin chooses the first follower that is serving. The one that has just been lost is passed over once,
-// since its last probe may be older than the loss.
+// begin chooses the first follower that is serving. A probe may be older than a loss, so a ping confirms it.
+// The follower that has just been lost is passed over once, since it may be frozen.
 func (d *detour) begin(ctx context.Context, followers []string) {
 	for _, address := range followers {
-		if address != d.avoid && d.probes.of(ctx, address) == serving {
+		if address != d.avoid && d.probes.of(ctx, address) == serving && d.ping(ctx, address) == serving {
 			d.via = d.lookouts.join(address, d.awaitLoss)
 			break
 		}
@@ -117,19 +112,9 @@ func (s *service) awaitLoss(ctx context.Context, address string) {
 	}
 }
 
-// ping is a probe that costs less and gives up sooner.
+// ping is a probe that is not cached and gives up sooner.
 func (s *service) ping(ctx context.Context, address string) condition {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	err := s.pool.CallPartition(ctx, address, frame.Header{Name: frame.RPCArionPing}, &base.Blob{}, &base.Blob{})
-	if _, answered := errors.AsType[*code.Error](err); !answered && err != nil {
-		if ctx.Err() == nil && s.probes.refusesConnections(ctx, address) { // without time left, a name would seem unknown
-			return gone
-		}
-		return silent
-	}
-	if c := s.probes.of(ctx, address); ctx.Err() == nil { // only a probe tells that it is about to stop
-		return c
-	}
-	return silent
+	return s.probes.ask(ctx, address)
 }

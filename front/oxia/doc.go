@@ -6,7 +6,7 @@
 //	hash      ─ its upper 16 bits are the slot
 //
 // Clients route by themselves, by the assignments that they are told, and name the shard
-// in each request. Whoever does not lead it passes the operation on, see forward.go.
+// in each request. A server that does not lead it has the gate forward the operation.
 //
 // Note that "shard" has Oxia's meaning in this package: a partition, not a raft group.
 //
@@ -25,7 +25,6 @@
 //	locate.go, wholewrite.go    one record for a key in that shard
 //	side.go                     further shards, which reveal calls without a partition key
 //
-// Handlers reach the store through a shardRequest and service.run (call.go), which tries the local
-// gate, forwards if necessary, and retries. service.refusal (errors.go) converts the resulting kv
-// errors to gRPC statuses.
+// Handlers reach the store through a shardRequest and service.run (call.go), which asks the gate.
+// service.refusal (errors.go) converts the resulting kv errors to gRPC statuses.
 package oxia

@@ -2,7 +2,6 @@ package oxia
 
 import (
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,11 +13,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	wire "github.com/arionkv/arion/idl/oxia"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
-	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -90,87 +85,21 @@ func TestFloodOfForwardedReadsLeavesRoom(t *testing.T) {
 	require.EqualValues(t, maxForwardedReads+3, held.Load())
 }
 
-func TestFramedCallsAreNeitherForwardedNorTrusted(t *testing.T) {
-	leader, other := pair(t, gatetest.Options{})
-	leader.dial("root").write(puts("a", "secret"))
-	h, got := frame.Header{Name: frame.RPCArionRange, AppID: gatetest.Table}, arion.NewRangeResponse()
-	all := &arion.RangeRequest{Lower: key.AppendRow(nil, 0, key.RowRecord), Upper: key.RowEnd(0, key.RowRecord), Within: []string{"*"}}
-	require.Equal(t, code.ObjectNotFound, code.Of(leader.pool.CallPartition(t.Context(), other.address, h, all, got)))
-	require.NoError(t, other.pool.CallPartition(t.Context(), leader.listen("ada"), h, all, got))
-	require.Len(t, got.Rows, 1, "a client cannot widen its part")
-}
-
-func TestPartitionIndexDoesNotChooseTheTable(t *testing.T) {
-	n, c := alone(t)
-	u := kv.Update{Steps: []kv.Step{putStep(&wire.PutRequest{Key: "k"})}}
-	h := frame.Header{Name: frame.RPCArionUpdate, PartitionIndex: gatetest.Table << 16}
-	err := n.pool.CallPartition(t.Context(), n.address, h, &arion.UpdateRequest{Update: u.AppendTo(nil)}, arion.NewUpdateResponse())
-	require.Equal(t, code.ObjectNotFound, code.Of(err))
-	require.Empty(t, c.list(bounds{}))
-}
-
-func TestFramedCallsThatMakeNoSense(t *testing.T) {
-	n, c := alone(t)
-	call := func(name string, arg, result frame.Message) code.Code {
-		return code.Of(n.pool.CallPartition(t.Context(), n.address, frame.Header{Name: name, AppID: gatetest.Table}, arg, result))
-	}
-	records := key.AppendRow(nil, 0, key.RowRecord)
-	for name, w := range map[string]kv.Write{
-		"a raw row": &kv.Put{Key: key.AppendStored(nil, nil, []byte("k"))},
-		"a wipe":    &kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeAll}},
-		"no step":   &kv.Update{},
-		"no text":   &kv.Update{Steps: []kv.Step{putStep(&wire.PutRequest{Key: "\xfe"})}},
-	} {
-		require.Equal(t, code.InvalidParameters, call(frame.RPCArionUpdate, &arion.UpdateRequest{Update: w.AppendTo(nil)}, arion.NewUpdateResponse()), name)
-	}
-	for name, q := range map[string]*arion.RangeRequest{
-		"short start":          {Lower: records[1:]},
-		"short end":            {Lower: records, Upper: records[1:]},
-		"record as heartbeat":  {Lower: key.AppendNumbered(nil, 0, key.RowRecord, 1), Renew: true}, // it would be read without quota
-		"heartbeat without id": {Lower: key.AppendRow(nil, 0, key.RowSession), Renew: true},
-	} {
-		require.Equal(t, code.InvalidParameters, call(frame.RPCArionRange, q, arion.NewRangeResponse()), name)
-	}
-	require.Empty(t, c.list(bounds{}))
-}
-
-// Arion's own client knows neither the slot of a partition nor the time of the cluster.
-func TestServerCompletesFramedCalls(t *testing.T) {
-	t.Parallel()
-	n := serve(t, gatetest.Options{Shards: 2})
-	h := frame.Header{Name: frame.RPCArionUpdate, AppID: gatetest.Table, PartitionIndex: 1}
-	update := func(once kv.Once) code.Code {
-		u := kv.Update{Once: once, Steps: []kv.Step{putStep(nextOf("q").Puts[0])}}
-		return code.Of(n.pool.CallPartition(t.Context(), n.address, h, &arion.UpdateRequest{Update: u.AppendTo(nil)}, arion.NewUpdateResponse()))
-	}
-	for range 2 {
-		require.Equal(t, code.OK, update(kv.Once{ID: [2]uint64{1}}))
-	}
-	require.Equal(t, code.Timeout, update(kv.Once{ID: [2]uint64{2}, UntilMS: 1}), "too late to tell whether it is a repetition")
-
-	h.Name = frame.RPCArionRange
-	all, got := &arion.RangeRequest{Lower: key.AppendRow(nil, 0, key.RowRecord), Upper: key.RowEnd(0, key.RowRecord), MaxRows: -1, MaxBytes: -1}, arion.NewRangeResponse()
-	require.NoError(t, n.pool.CallPartition(t.Context(), n.address, h, all, got))
-	require.Len(t, got.Rows, 1)
-	require.Empty(t, n.dial("root").list(bounds{}), "the other partition")
-}
-
-// The leader sees only the server that forwards, so that one must name the user.
-func TestServerWithoutAReplicaAuditsItsClients(t *testing.T) {
+func TestForwardedRequestsAreAuditedInTheClientsName(t *testing.T) {
 	leader, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "writes"}})
 	require.NoError(t, other.dial("ada").try(puts("a/b")))
 	require.Error(t, other.dial("ada").try(puts("secret")))
 	require.Error(t, other.dial("eve").try(puts("a/b")))
 	require.NoError(t, errorOf(other.dial("bob").tryRead(gets("a/b")...)))
-	require.Equal(t, []string{"ada put a/b: forwarded", "ada put secret: not allowed", "eve put a/b: not allowed"}, slices.Compact(other.AuditLines()))
-	require.Contains(t, leader.AuditLines()[0], "put a/b: done")
+	require.Equal(t, []string{"ada put a/b: done", "ada put secret: not allowed"}, leader.AuditLines())
+	require.Equal(t, []string{"eve put a/b: not allowed"}, other.AuditLines())
 }
 
 func TestForwardedBatchIsAuditedWithItsKeys(t *testing.T) {
-	_, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})
+	leader, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})
 	require.NoError(t, errorOf(other.dial("bob").tryRead(gets("a/b", "secret")...)))
-	require.Equal(t, []string{"secret"}, other.Log.LastEntry().Data["more_keys"])
-	require.Equal(t, []string{"bob batch_get a/b: forwarded"}, other.AuditLines())
+	require.Equal(t, []string{"secret"}, leader.Log.LastEntry().Data["more_keys"])
+	require.Equal(t, []string{"bob batch_get a/b: done"}, leader.AuditLines())
 }
 
 // The server that forwards still has the old name in its cache, and ada has rights on that only.
@@ -193,7 +122,7 @@ func TestRightsOnAFormerNameAreNotForwarded(t *testing.T) {
 }
 
 func TestRepeatedForwardIsAuditedOnce(t *testing.T) {
-	_, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "writes"}})
+	leader, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "writes"}})
 	lost := 0
 	other.intercept.Store(new(func(send func() error) error {
 		if lost++; lost <= 3 {
@@ -204,5 +133,6 @@ func TestRepeatedForwardIsAuditedOnce(t *testing.T) {
 	c := other.dial("ada")
 	require.NoError(t, c.try(puts("a")))
 	require.NoError(t, c.try(puts("a")))
-	require.Equal(t, []string{"ada put a: forwarded", "ada put a: forwarded"}, other.AuditLines())
+	require.Equal(t, []string{"ada put a: done", "ada put a: done"}, leader.AuditLines())
+	require.Empty(t, other.AuditLines())
 }

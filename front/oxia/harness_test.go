@@ -18,9 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
@@ -37,28 +35,24 @@ type node struct {
 	*Server
 	t       *testing.T
 	o       gatetest.Options
-	pool    *rpc.Pool
 	listen  func(user string) string
 	address string // for other servers
 
 	assigned  atomic.Uint32 // port of the leader that the meta servers name; 0: none
 	dropped   atomic.Bool
 	metasDown atomic.Bool
-	// intercept, if set, stands between the front and the server that it forwards to.
-	intercept atomic.Pointer[func(send func() error) error]
+	intercept *atomic.Pointer[func(send func() error) error] // see gatetest.Links
 }
 
 func serve(t *testing.T, o gatetest.Options) *node {
 	o.Rules, o.Shards, o.Envs = testRules, max(o.Shards, 1), maps.Collect(maps.All(o.Envs))
 	o.Envs[setting.ModelName] = "ordered"
-	n := &node{t: t, o: o, pool: rpc.NewPool(rpc.PoolOptions{})}
-	o.Peers = metas{n: n}
+	n := &node{t: t, o: o}
+	links := gatetest.NewLinks(t)
+	o.Peers, n.intercept = metas{links, n}, &links.Intercept
 	n.Node = gatetest.Start(t, o)
-	t.Cleanup(n.pool.Close)
-	n.Server = New(Options{Gate: n.Gate, Pool: n, Clock: n.Clock, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
-	mux := rpc.NewMux()
-	n.Register(mux)
-	port := n.Port(mux, n.Server)
+	n.Server = New(Options{Gate: n.Gate, Clock: n.Clock, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
+	port := n.Port(n.Mux(), n.Server)
 	n.listen = func(user string) string { return n.Listen(port, user) }
 	n.address = n.listen(gatetest.Server)
 	return n
@@ -96,7 +90,7 @@ func (m metas) Tables() ([]*gate.Description, error) {
 		return nil, nil
 	}
 	settings, err := setting.Parse(m.n.o.Envs)
-	return []*gate.Description{{ID: gatetest.Table, Name: gatetest.TableName, Settings: settings}}, err
+	return []*gate.Description{{ID: gatetest.Table, Name: gatetest.TableName, PartitionCount: m.n.o.Shards, Settings: settings}}, err
 }
 
 func (m metas) Routes(string) (gate.Routes, error) {
@@ -112,14 +106,6 @@ func (m metas) Routes(string) (gate.Routes, error) {
 	}
 	shards := int(m.n.o.Shards)
 	return gate.Routes{RouteID: gatetest.Table, Leaders: slices.Repeat([]string{leader}, shards), Followers: make([][]string, shards)}, nil
-}
-
-func (n *node) CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {
-	send := func() error { return n.pool.CallPartition(ctx, addr, h, arg, result) }
-	if f := n.intercept.Load(); f != nil {
-		return (*f)(send)
-	}
-	return send()
 }
 
 // client is a connection whose requests name one shard.

@@ -8,12 +8,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 const (
@@ -22,8 +21,8 @@ const (
 	leaveTime = 1500 * time.Millisecond
 	// probeTimeout is after how long without an answer a server counts as silent.
 	probeTimeout = 3 * time.Second
-	// leavingCode answers a probe, which is a range request without bounds, once a server is about to stop.
-	leavingCode = code.InvalidState
+	// probeTopic is that of the question whether a server is about to stop.
+	probeTopic = "oxia leaving"
 )
 
 // HasClients reports whether any client is connected.
@@ -49,7 +48,7 @@ const (
 
 // probes finds the conditions of other servers without the meta servers, once for all who ask.
 type probes struct {
-	pool Caller
+	gate *gate.Gate
 	env  env.Env
 
 	mu   sync.Mutex
@@ -72,22 +71,37 @@ func (p *probes) of(ctx context.Context, address string) condition {
 func (p *probes) probe(address string) condition {
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
-	question := &arion.RangeRequest{Lower: []byte{}, Upper: []byte{}}
 	for {
-		err := p.pool.CallPartition(ctx, address, frame.Header{Name: frame.RPCArionRange}, question, arion.NewRangeResponse())
-		if refused, answered := errors.AsType[*code.Error](err); answered && refused.Code == leavingCode {
-			return gone
-		} else if answered || err == nil {
-			return serving
-		}
-		// The pool avoids a server after failures of either kind, so only a connection of our own tells them apart.
-		if p.refusesConnections(ctx, address) {
-			return gone
+		if c := p.ask(ctx, address); c != silent {
+			return c
 		}
 		if wait.Sleep(ctx, assignmentsPause); ctx.Err() != nil {
 			return silent
 		}
 	}
+}
+
+// ask makes one attempt at a probe.
+func (p *probes) ask(ctx context.Context, address string) condition {
+	switch leaving, err := p.gate.Ask(ctx, address, probeTopic, nil); {
+	case len(leaving) > 0:
+		return gone
+	case !errors.Is(err, kv.ErrNotLeader) && !errors.Is(err, kv.ErrTimeout):
+		return serving
+	// The gate avoids a server after failures of either kind, so only a connection of our own tells them apart.
+	// Without time left, a name would seem unknown.
+	case ctx.Err() == nil && p.refusesConnections(ctx, address):
+		return gone
+	}
+	return silent
+}
+
+// answerProbe says nothing unless this server is about to stop.
+func (s *service) answerProbe([]byte) []byte {
+	if s.leaving.Load() {
+		return []byte{1}
+	}
+	return nil
 }
 
 func (p *probes) refusesConnections(ctx context.Context, address string) bool {

@@ -165,7 +165,7 @@ func (r *reader) lookup(gets []*wire.GetRequest) (out []*wire.GetResponse, err e
 	out = make([]*wire.GetResponse, 0, len(gets))
 	c.lookup = kv.Lookup{Prefix: key.AppendRow(nil, r.shard.slot(), key.RowRecord), Keys: keys, Want: kv.Want{MaxBytes: pageBytes}}
 	c.restart = func() { out = out[:0] }
-	c.lookup.As = collect(func(k []byte, rec *kv.Record) {
+	c.lookup.As = kv.Collector(func(k []byte, rec *kv.Record) {
 		if !r.memory.admit(len(rec.Value)) {
 			return
 		}
@@ -263,7 +263,7 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 	var last []byte
 	c.query, c.query.KeyFrom = *q, key.RowPrefixLen
 	c.query.MaxBytes = cmp.Or(q.MaxBytes, pageBytes)
-	c.query.As = collect(func(k []byte, rec *kv.Record) {
+	c.query.As = kv.Collector(func(k []byte, rec *kv.Record) {
 		if taken == nil && r.memory.admit(len(k)+len(rec.Value)) {
 			last, taken = append(last[:0], k...), take(k, rec)
 		}

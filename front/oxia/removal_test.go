@@ -5,11 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/test/gatetest"
 )
 
 // An update ends behind the request that reaches kv.MaxRemoved. The later ones follow in another
@@ -18,9 +15,7 @@ func TestRequestsBehindALargeRemoval(t *testing.T) {
 	t.Parallel()
 	for status, rest := range map[kv.Status]int{kv.OK: 2, kv.Invalid: 1} {
 		leader := &scripted{outcomes: [][]kv.StepOutcome{{{Status: status}, {}, {Key: ordered("")}}, make([]kv.StepOutcome, rest)}}
-		n, mux := serve(t, gatetest.Options{Follows: true}), rpc.NewMux()
-		mux.Handle(frame.RPCArionUpdate, leader.update)
-		n.SetLeader(n.Listen(n.Port(mux), gatetest.Server))
+		n := leader.follower(t)
 
 		removal := deletesRange("r", "s")
 		removal.Puts = nextOf("q").Puts

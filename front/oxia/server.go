@@ -52,7 +52,6 @@ const (
 // Options of a Server. All fields are needed but Upgraded.
 type Options struct {
 	Gate  *gate.Gate
-	Pool  Caller  // reaches other servers
 	Env   env.Env // supplies the network; the zero value is the real one
 	Clock Clock   // that of the cluster
 	Self  string  // address of this server, as clients are told

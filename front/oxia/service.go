@@ -19,7 +19,7 @@ type service struct {
 	wire.UnimplementedOxiaClientServer
 	gate    *gate.Gate
 	routes  routes
-	pool    Caller
+	forward func(context.Context, *gate.Hop, gate.Caller) error // gate.Forward, but in tests
 	clock   Clock
 	calls   sync.Pool
 	waiting *semaphore.Weighted // see maxWaiting
@@ -36,14 +36,15 @@ type service struct {
 }
 
 func newService(o Options) *service {
-	s := &service{gate: o.Gate, routes: routes{o.Gate, o.Self}, pool: o.Pool, clock: o.Clock, closing: make(chan struct{})}
+	s := &service{gate: o.Gate, routes: routes{o.Gate, o.Self}, forward: o.Gate.Forward, clock: o.Clock, closing: make(chan struct{})}
 	s.calls.New = func() any {
 		c := &shardRequest{done: make(chan struct{}, 1)}
 		c.pass.Bind(o.Gate, c)
 		return c
 	}
 	s.waiting = semaphore.NewWeighted(maxWaiting)
-	s.probes = &probes{pool: o.Pool, env: o.Env, last: map[string]*cached.Value[condition]{}}
+	s.probes = &probes{gate: o.Gate, env: o.Env, last: map[string]*cached.Value[condition]{}}
+	o.Gate.Answer(probeTopic, s.answerProbe)
 	s.upgraded = func() bool { return o.Upgraded == nil || o.Upgraded() }
 	s.sessions = newSessions(s)
 	return s
@@ -52,6 +53,15 @@ func newService(o Options) *service {
 func (s *service) close() {
 	s.closeOnce.Do(func() { close(s.closing) })
 	s.sessions.close()
+}
+
+func (s *service) isClosing() bool {
+	select {
+	case <-s.closing:
+		return true
+	default:
+		return false
+	}
 }
 
 // pause sleeps for d. It returns false early if the call ends or the server closes.

@@ -34,23 +34,10 @@ func TestWhatEndsAWaitingStream(t *testing.T) {
 	}
 }
 
-func TestLongPollEndsWithAWriteItsTimeOrTheServer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, applied, began := &service{closing: make(chan struct{})}, make(chan struct{}), time.Now()
-		require.False(t, s.await(applied))
-		require.Equal(t, pollTime, time.Since(began))
-		close(applied)
-		require.True(t, s.await(applied))
-		close(s.closing)
-		require.False(t, s.await(nil))
-		require.Equal(t, pollTime, time.Since(began))
-	})
-}
-
 // The next user of a pooled request is another client.
 func TestFreedRequestKeepsNothing(t *testing.T) {
 	steps := []kv.Step{{Value: []byte("secret")}}
-	c := &shardRequest{peer: "ada", request: gate.Request{Who: auth.Server}, write: kv.Update{Steps: steps}, renew: true, wait: true, found: func(*kv.Record) {}}
+	c := &shardRequest{peer: "ada", request: gate.Request{Who: auth.Server}, write: kv.Update{Steps: steps}, wait: true, found: func(*kv.Record) {}}
 	new(service).free(c)
 	require.Equal(t, &shardRequest{write: kv.Update{Steps: []kv.Step{}}}, c)
 	require.Zero(t, steps[0])

@@ -87,6 +87,7 @@ func (l *live) expired(now time.Time) (ids []int64) {
 func newSessions(s *service) *sessions {
 	x := &sessions{service: s, led: map[shardID]*live{}, done: make(chan struct{})}
 	x.ctx, x.cancel = context.WithCancel(context.WithValue(context.Background(), asker{}, auth.Server))
+	s.gate.SetSessions(x)
 	go x.watch()
 	return x
 }
@@ -170,23 +171,20 @@ func timeoutOf(session *kv.Record) time.Duration {
 	return time.Duration(binary.BigEndian.Uint32(session.Value)) * time.Millisecond
 }
 
-// note updates the deadlines after c has succeeded on this node. If c is a heartbeat for a session
-// that has already expired, note changes c.status to NotFound.
-func (x *sessions) note(c *shardRequest) {
-	shard := c.shard()
-	if c.renew && c.status == kv.OK && !x.renew(shard, int64(numberOf(c.key[key.RowPrefixLen:])), c.timeout) {
-		c.status = kv.NotFound
-	}
-	if !c.request.Op.Write() {
-		return
-	}
-	for i := range c.out.Steps {
-		switch s := &c.write.Steps[i]; s.Act {
+// Renew implements gate.Sessions.
+func (x *sessions) Renew(table, partition int32, stored []byte, session *kv.Record) bool {
+	return len(session.Value) >= 4 && x.renew(shardOf(table, partition), int64(numberOf(stored[key.RowPrefixLen:])), timeoutOf(session))
+}
+
+// Updated implements gate.Sessions.
+func (x *sessions) Updated(table, partition int32, steps []kv.Step, outcomes []kv.StepOutcome) {
+	for i := range outcomes {
+		switch s := &steps[i]; s.Act {
 		case kv.ActOpenSession:
-			x.renew(shard, c.out.Steps[i].Session, time.Duration(s.Timeout)*time.Millisecond)
+			x.renew(shardOf(table, partition), outcomes[i].Session, time.Duration(s.Timeout)*time.Millisecond)
 		case kv.ActCloseSession:
-			if _, more := s.Rest(&c.out.Steps[i]); !more {
-				x.forget(shard, s.Session)
+			if _, more := s.Rest(&outcomes[i]); !more {
+				x.forget(shardOf(table, partition), s.Session)
 			}
 		}
 	}
@@ -249,7 +247,7 @@ func (x *sessions) expire(led gate.Led, silent []int64) {
 			// The boundary keeps the end of a session atomic, however much the others own.
 			c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActCloseSession, Session: id}, kv.Step{Act: kv.ActBoundary})
 		}
-		if x.ctx.Err() != nil || !slices.Contains(x.gate.Led(setting.ModelOrdered), led) || x.runHere(c) != nil {
+		if x.ctx.Err() != nil || !slices.Contains(x.gate.Led(setting.ModelOrdered), led) || c.runHere() != nil {
 			return
 		}
 	}
@@ -290,7 +288,7 @@ func (s *service) openSession(ctx context.Context, q *wire.CreateSessionRequest,
 }
 
 // KeepAlive handles a heartbeat. It writes nothing, but reads the session's row, so that a deposed
-// leader cannot acknowledge it. sessions.note then extends the deadline.
+// leader cannot acknowledge it. sessions.Renew then extends the deadline.
 func (s *service) KeepAlive(ctx context.Context, q *wire.SessionHeartbeat) (*wire.KeepAliveResponse, error) {
 	shard := shardID(q.Shard)
 	switch {
@@ -305,7 +303,7 @@ func (s *service) KeepAlive(ctx context.Context, q *wire.SessionHeartbeat) (*wir
 	c := s.newCall(ctx, shard, load.Get)
 	defer s.free(c)
 	c.key = key.AppendNumbered(nil, shard.slot(), key.RowSession, uint64(q.SessionId))
-	c.renew = true
+	c.request.Heartbeat = true
 	if err := s.run(ctx, c); err != nil {
 		return nil, s.refusal(ctx, shard, err)
 	}

@@ -1,6 +1,7 @@
 package oxia
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,7 +19,6 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
-	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -68,18 +68,16 @@ func TestRequestsAreNoted(t *testing.T) {
 	x, later := &sessions{}, time.Now().Add(time.Hour)
 	x.follow([]gate.Led{{Table: 1}})
 	done := func(s kv.Step, out kv.StepOutcome) {
-		x.note(&shardRequest{request: gate.Request{Op: load.Put, Table: 1}, write: kv.Update{Steps: []kv.Step{s}}, out: kv.Outcome{Steps: []kv.StepOutcome{out}}})
+		x.Updated(1, 0, []kv.Step{s}, []kv.StepOutcome{out})
 	}
-	heartbeat := func() kv.Status {
-		c := &shardRequest{request: gate.Request{Op: load.Get, Table: 1}, renew: true, timeout: time.Minute, key: key.AppendNumbered(nil, 0, key.RowSession, 7)}
-		x.note(c)
-		return c.status
+	heartbeat := func() bool {
+		return x.Renew(1, 0, key.AppendNumbered(nil, 0, key.RowSession, 7), &kv.Record{Value: binary.BigEndian.AppendUint32(nil, 60_000)})
 	}
 	done(kv.Step{Act: kv.ActOpenSession, Timeout: 60_000}, kv.StepOutcome{Session: 7})
-	require.Equal(t, kv.OK, heartbeat())
+	require.True(t, heartbeat())
 	done(kv.Step{Act: kv.ActCloseSession, Session: 7}, kv.StepOutcome{Key: ordered("more")})
 	require.Len(t, x.silent(later), 1, "it still owns records")
-	require.Equal(t, kv.NotFound, heartbeat())
+	require.False(t, heartbeat())
 	done(kv.Step{Act: kv.ActCloseSession, Session: 7}, kv.StepOutcome{})
 	require.Empty(t, x.silent(later))
 }

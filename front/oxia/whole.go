@@ -32,9 +32,13 @@ func (s shardID) whole() bool { return s.valid() && s.partition() >= keyedPartit
 type parts []*reader
 
 func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
-	n, err := s.admitTo(ctx, whole, func(n namespace) gate.Hop {
-		return gate.Hop{Request: gate.Request{Who: callerOf(ctx), Op: load.Scan, Table: n.table}, TableName: n.name, Peer: connectionOf(ctx).peer}
-	})
+	n, err := s.routes.byShard(ctx, whole)
+	if err == nil {
+		if hidden := s.hides(ctx, n); hidden != nil { // errors must not reveal which tables exist
+			s.gate.AuditRefusal(gate.Request{Who: callerOf(ctx), Op: load.Scan, Table: n.table}, n.name, hidden)
+			err = errNoNamespace
+		}
+	}
 	switch {
 	case errors.Is(err, errNoNamespace):
 		return nil, s.refusal(ctx, whole, s.gate.Hidden(callerOf(ctx)))

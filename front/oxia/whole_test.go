@@ -11,7 +11,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	wire "github.com/arionkv/arion/idl/oxia"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -68,7 +68,7 @@ func TestWholeNamespaceFailsIfAnyShardDoes(t *testing.T) {
 			var hops atomic.Int32
 			other.intercept.Store(new(func(send func() error) error {
 				if hops.Add(1)-1 == failing {
-					return &code.Error{Code: code.OperationDisabled}
+					return kv.ErrDenied
 				}
 				return send()
 			}))

@@ -12,7 +12,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 // Write executes one request. A failed condition is a status in the response and does not affect
@@ -60,7 +60,7 @@ func (s *service) writeAll(ctx context.Context, shard shardID, writes []write) (
 			c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActBoundary})
 		}
 	}
-	c.request.Op = opOf(c.write.Steps)
+	c.request.Op = gate.OpOfUpdate(c.write.Steps)
 	if err := s.update(ctx, c); err != nil {
 		return false, err
 	}
@@ -136,20 +136,6 @@ func checkWrite(q *wire.WriteRequest) error {
 		}
 	}
 	return nil
-}
-
-// opOf classifies an update as one of the operations that the gate accounts for.
-func opOf(steps []kv.Step) load.Op {
-	removes := !slices.ContainsFunc(steps, func(s kv.Step) bool { return s.Act != kv.ActRemove && s.Act != kv.ActRemoveRange })
-	switch {
-	case len(steps) == 1 && steps[0].Act == kv.ActRemove:
-		return load.Remove
-	case removes:
-		return load.MultiRemove
-	case len(steps) == 1 && steps[0].Act != kv.ActCloseSession:
-		return load.Put
-	}
-	return load.MultiPut
 }
 
 // ordered encodes a client's key in the form in which keys are stored and compared.

@@ -56,13 +56,6 @@ func TestWriteInDoubtIsNotRetried(t *testing.T) {
 	}
 }
 
-func TestOnlyTextIsStored(t *testing.T) {
-	bad := ordered("a/\xfe")
-	for _, s := range []kv.Step{{Key: bad}, {End: bad}, {Identity: bad}, {Indexes: []kv.IndexKey{{Key: bad}}}} {
-		require.False(t, isText(&kv.Update{Steps: []kv.Step{s}}), "%+v", s)
-	}
-}
-
 // Whatever passes checkWrite is an update that the leader takes: else it would fail the other
 // requests that share it.
 func FuzzWrite(f *testing.F) {
@@ -81,7 +74,7 @@ func FuzzWrite(f *testing.F) {
 			return
 		}
 		u := &kv.Update{Steps: append(w.appendSteps(nil), kv.Step{Act: kv.ActBoundary})}
-		require.True(t, u.Valid() && isText(u))
+		require.True(t, u.Valid())
 		_, err := new(kv.Decoder).Decode(u.AppendTo(nil))
 		require.NoError(t, err)
 	})

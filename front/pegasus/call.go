@@ -28,6 +28,7 @@ type recordRequest struct {
 	reply  GetReply
 	multi  *MultiGet // of a multi_get
 	end    int32     // exclusive end slot of a scan that spans partitions
+	hop    *gate.Hop // if the request is forwarded
 }
 
 func (s *Records) newCall(req *rpc.Request, k *kind) *recordRequest {
@@ -42,7 +43,7 @@ func (c *recordRequest) End() {
 		c.multi.Release()
 		c.multi = nil
 	}
-	c.Request, c.kind, c.key.Data, c.end = nil, nil, nil, 0
+	c.Request, c.kind, c.key.Data, c.end, c.hop = nil, nil, nil, 0, nil
 	if cap(c.stored) > maxIdleKey {
 		c.stored = nil
 	}
@@ -62,7 +63,11 @@ func (c *recordRequest) request() gate.Request {
 
 // origin returns the table, partition and server that replies name.
 func (c *recordRequest) origin() Origin {
-	return Origin{TableID: c.AppID, PartitionIndex: c.PartitionIndex, Server: c.records.server}
+	o := Origin{TableID: c.AppID, PartitionIndex: c.PartitionIndex, Server: c.records.server}
+	if c.hop != nil && c.hop.Leader != "" {
+		o.Server = c.hop.Leader
+	}
+	return o
 }
 
 // invalid wraps a decoding error in kv.ErrInvalid. nil and errors that already have a kv class pass

@@ -1,150 +1,91 @@
 package pegasus
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"slices"
 	"time"
 
-	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/idl/pegasus/rrdb"
-	"github.com/arionkv/arion/internal/kvcode"
-	"github.com/arionkv/arion/internal/rpc"
+	"golang.org/x/sync/errgroup"
+
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
-	"github.com/arionkv/arion/replica/load"
 )
 
-// A cursor is an open scan in the form in which servers exchange it. This file has the calls between
-// them; relay.go says when they are made.
-
+// Servers ask each other for open scans, and hand theirs over when they stop. relay.go says why.
+//
+//	cursor: table id u32 │ id u64 │ encoder u8 │ query; see kv.AppendQuery
+//
+// The question for a cursor ends after the id.
 const (
-	// peerTimeout bounds a call that only asks for cursors or hands them over.
+	findCursorTopic = "pegasus find cursor"
+	keepCursorTopic = "pegasus keep cursor"
+	cursorIDLen     = 4 + 8
+
+	// peerTimeout bounds the search for a cursor, and the handover of all.
 	peerTimeout = time.Second
-	// cursorsPerCall keeps a call that hands cursors over within a frame, at 2 MB for the largest.
-	cursorsPerCall = 16
+	// cursorsAtOnce is how many are handed over concurrently.
+	cursorsAtOnce = 16
 )
 
-// cursorOf converts a range that GetScannerQuery or a gathering has made.
-func cursorOf(tableID int32, id kv.Resume, q *kv.Range) *rrdb.ScanCursor {
-	filterType := func(f kv.Filter) rrdb.FilterType { return rrdb.FilterType(slices.Index(matches[:], f.Match)) }
-	return &rrdb.ScanCursor{
-		ContextID: int64(id), TableID: tableID, Lower: q.Lower, Upper: q.Upper, HashKey: q.HashKey, Unhashed: q.Unhashed != nil,
-		HashKeyFilterType: filterType(q.HashKeys), HashKeyFilterPattern: q.HashKeys.Pattern,
-		SortKeyFilterType: filterType(q.SortKeys), SortKeyFilterPattern: q.SortKeys.Pattern,
-		NoValue: q.NoValues, OnlyReturnCount: q.As == nil, ReturnExpireTs: q.As == keyValuesWithExpiry, BatchSize: int32(q.MaxRows),
-	}
+// scanEncoders are those that GetScannerQuery chooses from.
+var scanEncoders = []kv.Encoder{nil, keyValues, keyValuesWithExpiry}
+
+func appendCursorID(tableID int32, id kv.Resume) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(nil, uint32(tableID)), uint64(id))
 }
 
-// rangeOf is the reverse of cursorOf. It returns nil for a cursor that no server makes.
-func rangeOf(c *rrdb.ScanCursor, l Limits) *kv.Range {
-	known := func(t rrdb.FilterType) bool { return t >= 0 && int(t) < len(matches) }
-	if c == nil || len(c.Lower) < key.SlotLen || !known(c.HashKeyFilterType) || !known(c.SortKeyFilterType) {
+// cursorID returns zeros, which no scan has, if b is too short.
+func cursorID(b []byte) (tableID int32, id kv.Resume) {
+	if len(b) < cursorIDLen {
+		return 0, 0
+	}
+	return int32(binary.BigEndian.Uint32(b)), kv.Resume(binary.BigEndian.Uint64(b[4:]))
+}
+
+func encodeCursor(tableID int32, id kv.Resume, q kv.Range) []byte {
+	q.Open = false
+	b, _ := kv.AppendQuery(append(appendCursorID(tableID, id), byte(slices.Index(scanEncoders, q.As))), &q) // scans have no Where
+	return b
+}
+
+// decodeCursor returns nil for what no server sends. The result aliases b.
+func decodeCursor(b []byte) *kv.Range {
+	if len(b) <= cursorIDLen || int(b[cursorIDLen]) >= len(scanEncoders) {
 		return nil
 	}
-	q := &kv.Range{
-		Span:     kv.Span{Lower: c.Lower, Upper: c.Upper},
-		HashKeys: kv.Filter{Match: matches[c.HashKeyFilterType], Pattern: c.HashKeyFilterPattern},
-		SortKeys: kv.Filter{Match: matches[c.SortKeyFilterType], Pattern: c.SortKeyFilterPattern},
-		KeyFrom:  key.SlotLen, MaxExamined: l.ScanRows, Open: true,
-		Want: kv.Want{HashKey: c.HashKey, NoValues: c.NoValue, MaxRows: lower(l.ScanRows, c.BatchSize)},
+	query, _ := new(kv.QueryDecoder).Decode(b[cursorIDLen+1:])
+	q, ok := query.(*kv.Range)
+	if !ok || len(q.Lower) < key.SlotLen {
+		return nil
 	}
-	if c.Unhashed {
-		q.Unhashed, q.MaxExamined = &kv.SortKeys{}, unhashedExamined
-	}
-	if !c.OnlyReturnCount {
-		q.As, q.MaxBytes = keyValues, l.ScanBytes
-		if c.ReturnExpireTs {
-			q.As = keyValuesWithExpiry
-		}
-	}
+	q.Open, q.As = true, scanEncoders[b[cursorIDLen]]
 	return q
 }
 
-// slotOf is the slot at which a cursor stands.
-func slotOf(c *rrdb.ScanCursor) uint16 { return uint16(c.Lower[0])<<8 | uint16(c.Lower[1]) }
-
-// cursorRead serves RPC_ARION_READ_CURSOR: one page, up to the end of the shard at most.
-type cursorRead struct {
-	recordRequest
-	arg  rrdb.ReadCursorRequest
-	rest kv.Span // of the cursor, behind this shard
+// findCursor answers with an open scan, if it is here. It stays here, since the answer may be lost.
+func (s *Records) findCursor(question []byte) []byte {
+	tableID, id := cursorID(question)
+	if q, ok := s.gate.Scans().Peek(tableID, id); ok {
+		return encodeCursor(tableID, id, q)
+	}
+	return nil
 }
 
-func (s *Records) readCursor(req *rpc.Request) {
-	r := &cursorRead{recordRequest: recordRequest{Request: req, records: s}}
-	if r.Decode(&r.arg) != nil || rangeOf(r.arg.Cursor, s.limits) == nil {
-		r.Refuse(kv.ErrInvalid)
-		return
+func (s *Records) keepCursor(cursor []byte) []byte {
+	tableID, id := cursorID(cursor)
+	if q := decodeCursor(cursor); q != nil && id > 0 {
+		s.gate.Scans().Keep(tableID, id, q)
 	}
-	slot := uint32(slotOf(r.arg.Cursor))
-	r.pass.Bind(s.gate, r)
-	r.pass.Enter(gate.Request{
-		Op: load.Scan, Table: r.arg.Cursor.TableID, Partition: req.PartitionIndex, Slots: key.Slots{From: slot, To: slot + 1}, Onward: true,
-		Bytes: len(req.Args), Who: req.Who(), AuthorizedAs: r.arg.TableName, Within: r.arg.Within,
-	}, time.Now())
-}
-
-// Query implements gate.Caller.
-func (r *cursorRead) Query(here key.Slots) (kv.Query, error) {
-	q, shard := rangeOf(r.arg.Cursor, r.records.limits), spanOf(here)
-	r.rest = kv.Span{Lower: shard.Upper, Upper: q.Upper}
-	q.Span = q.And(shard)
-	return q, nil
-}
-
-// Rows implements gate.Caller.
-func (r *cursorRead) Rows(rows kv.Rows) {
-	reply := RowsReply{Rows: rows, Scan: true}
-	switch {
-	case rows.Open != 0: // the server that asked keeps the scan
-		r.records.gate.Scans().Forget(r.arg.Cursor.TableID, rows.Open)
-		reply.Rest = rows.Next
-	case rows.Status == kv.OK && !r.rest.Empty():
-		reply.Rest = r.rest.Lower
-	}
-	r.Reply(&reply)
-	reply.Release()
-}
-
-// Refuse implements gate.Caller.
-func (r *cursorRead) Refuse(err error) { r.Fail(kvcode.CodeOf(err)) }
-
-// End implements gate.Caller. A cursorRead is not pooled.
-func (*cursorRead) End() {}
-
-// findCursor serves RPC_ARION_FIND_CURSOR. The scan stays here, since the answer may be lost.
-func (s *Records) findCursor(req *rpc.Request) {
-	var arg rrdb.FindCursorRequest
-	if !req.DecodeOrFail(&arg) {
-		return
-	}
-	var found rrdb.ScanCursors
-	if q, ok := s.gate.Scans().Peek(arg.TableID, kv.Resume(arg.ContextID)); ok {
-		found.Cursors = append(found.Cursors, cursorOf(arg.TableID, kv.Resume(arg.ContextID), &q))
-	}
-	req.Reply(&found)
-}
-
-// keepCursors serves RPC_ARION_KEEP_CURSORS.
-func (s *Records) keepCursors(req *rpc.Request) {
-	var arg rrdb.ScanCursors
-	if !req.DecodeOrFail(&arg) {
-		return
-	}
-	for _, c := range arg.Cursors {
-		if q := rangeOf(c, s.limits); q != nil && c.ContextID > 0 {
-			s.gate.Scans().Keep(c.TableID, kv.Resume(c.ContextID), q)
-		}
-	}
-	req.Reply(&rrdb.ScanCursors{})
+	return nil
 }
 
 // cursor returns the open scan with an id, from this server or else from the first other one that has
 // it; nil if none does. An id does not tell who holds it, because a server that stops passes its scans on.
-func (s *Records) cursor(tableID int32, id kv.Resume) *rrdb.ScanCursor {
+func (s *Records) cursor(tableID int32, id kv.Resume) *kv.Range {
 	if q, ok := s.gate.Scans().Peek(tableID, id); ok {
-		return cursorOf(tableID, id, &q)
+		return &q
 	}
 	if id <= 0 { // Go's client asks for 0 after every error
 		return nil
@@ -152,21 +93,16 @@ func (s *Records) cursor(tableID int32, id kv.Resume) *rrdb.ScanCursor {
 	ctx, cancel := context.WithTimeout(context.Background(), peerTimeout)
 	defer cancel()
 	peers := s.Peers()
-	answers := make(chan *rrdb.ScanCursor, len(peers))
+	answers := make(chan *kv.Range, len(peers))
 	for _, addr := range peers {
 		go func() {
-			var found rrdb.ScanCursors
-			arg := &rrdb.FindCursorRequest{TableID: tableID, ContextID: int64(id)}
-			if err := s.pool.CallPartition(ctx, addr, between(frame.RPCArionFindCursor), arg, &found); err != nil || len(found.Cursors) == 0 {
-				answers <- nil
-				return
-			}
-			answers <- found.Cursors[0]
+			found, _ := s.gate.Ask(ctx, addr, findCursorTopic, appendCursorID(tableID, id)) // a silent server has none
+			answers <- decodeCursor(found)
 		}()
 	}
 	for range peers {
-		if c := <-answers; rangeOf(c, s.limits) != nil {
-			return c
+		if q := <-answers; q != nil {
+			return q
 		}
 	}
 	return nil
@@ -177,26 +113,21 @@ func (s *Records) cursor(tableID int32, id kv.Resume) *rrdb.ScanCursor {
 func (s *Records) HandOverScans(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	peers, byServer := s.Peers(), map[string][]*rrdb.ScanCursor{}
+	peers := s.Peers()
 	if len(peers) == 0 {
 		return
 	}
+	var group errgroup.Group
+	group.SetLimit(cursorsAtOnce)
 	for _, open := range s.gate.Scans().All() {
-		c := cursorOf(open.TableID, open.ID, &open.Range)
-		to := s.gate.ShardAt(c.TableID, slotOf(c)).Leader
-		if to == "" {
-			to = peers[0]
+		if ctx.Err() != nil {
+			break
 		}
-		byServer[to] = append(byServer[to], c)
+		to := cmp.Or(s.gate.ShardAt(open.TableID, uint16(open.Range.Slots().From)).Leader, peers[0])
+		group.Go(func() error {
+			_, err := s.gate.Ask(ctx, to, keepCursorTopic, encodeCursor(open.TableID, open.ID, open.Range))
+			return err
+		})
 	}
-	for addr, cursors := range byServer {
-		for some := range slices.Chunk(cursors, cursorsPerCall) {
-			if s.pool.CallPartition(ctx, addr, between(frame.RPCArionKeepCursors), &rrdb.ScanCursors{Cursors: some}, new(rrdb.ScanCursors)) != nil {
-				break
-			}
-		}
-	}
+	_ = group.Wait() // the server stops regardless
 }
-
-// between is the header of a call between servers that is about no partition.
-func between(name string) frame.Header { return frame.Header{Name: name, Reroutes: true} }

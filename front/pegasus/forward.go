@@ -1,22 +1,14 @@
 package pegasus
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/apache/thrift/lib/go/thrift"
-
-	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
 )
 
 // When leadership moves, the clients for Go and Python hand the refusals of the former leader to
@@ -36,11 +28,6 @@ const (
 	forwardBytes = 8 << 10
 )
 
-// Pool reaches other servers. rpc.Pool is one.
-type Pool interface {
-	CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error
-}
-
 // followLeader handles a refused request whose client connected before leadership moved away from
 // this server. If it returns true, the request has been answered or is being forwarded; otherwise
 // the caller must answer it. It does not block.
@@ -54,87 +41,53 @@ func (c *recordRequest) followLeader(refusal error) bool {
 		return false
 	case !c.Afford(forwardBytes + len(c.Args)):
 		c.Fail(code.ObjectNotFound)
+	case c.kind.op == load.Scan: // relayScan has not found its cursor
+		c.replyNoCursor()
 	default:
 		c.records.newCall(c.Request, c.kind).startForward(hop) // c itself ends with its pass
 	}
 	return true
 }
 
-// startForward forwards the request in the background, relays the reply and recycles c. Reads run
+// startForward has the gate forward the request in the background, and recycles c. Reads run
 // concurrently. Writes queue in their lane, so that pipelined writes to a hash key stay in order.
 func (c *recordRequest) startForward(hop gate.Hop) {
-	retry := gate.Retry{Until: time.Now().Add(patience), Write: hop.Op.Write()}
+	c.hop, hop.Until = &hop, time.Now().Add(patience)
 	task := func() {
 		defer c.End()
-		switch reply, err := c.forward(&hop, &retry); {
-		case err == nil && retry.Write:
-			c.ReplyWritten(&reply)
-		case err == nil:
-			c.records.gate.Forwarded(hop.Who, len(reply))
-			c.Reply(&reply)
-		case gate.Elsewhere(err) || errors.Is(err, kv.ErrForbidden): // the leader can judge what this server cannot
-			c.Fail(code.ObjectNotFound)
-		default:
-			c.Fail(kvcode.CodeOf(err))
+		if err := c.forward(); err != nil {
+			c.failHop(err)
 		}
 	}
-	if retry.Write {
+	if hop.Op.Write() {
 		c.records.writes.run(lane{c.Remote, c.PartitionHash}, task)
 	} else {
 		go task()
 	}
 }
 
-// forward sends the original argument bytes to the leader, for as long as retry allows. The
-// arguments are decoded only for the gate's checks. Reroutes is set in the header so that the
-// receiver does not forward the request again.
-func (c *recordRequest) forward(hop *gate.Hop, retry *gate.Retry) (reply payload, err error) {
-	switch {
-	case time.Now().After(retry.Until): // in its lane
-		return nil, kv.ErrNotLeader
-	case hop.Op.Write():
-		hop.Write, err = c.Write()
-	case hop.Op.Point():
-		hop.Key, err = c.Key()
-	default:
-		if q, malformed := c.Query(key.AllSlots); malformed == nil { // for the audit log; the leader judges it
-			hop.Query = q
+// forward answers the request, or returns an error.
+func (c *recordRequest) forward() error {
+	if time.Now().After(c.hop.Until) { // in its lane
+		return kv.ErrNotLeader
+	}
+	if c.kind.op == load.MultiGet {
+		if q, _ := c.Query(c.hop.Slots); q != nil && c.asksUnhashed() { // no single shard has its records
+			c.gather()
+			return nil
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	hop.Peer, hop.Fallback = c.Remote, c.records.server // this server may be elected again
-	hop.Attempts = new(gate.Attempts)
-	header := frame.Header{Name: c.Name, AppID: c.AppID, PartitionIndex: c.PartitionIndex, PartitionHash: c.PartitionHash, Reroutes: true}
-	send := func(ctx context.Context, leader string, _ auth.Parts) error {
-		return kvcode.ErrorOfCall(c.records.pool.CallPartition(ctx, leader, header, new(payload(c.Args)), &reply))
-	}
-	for ctx := context.Background(); ; {
-		if err := c.records.gate.Forward(ctx, hop, send); !retry.Again(ctx, err) {
-			return reply, retry.Outcome(err)
-		}
-	}
+	return c.records.gate.Forward(context.Background(), c.hop, c)
 }
 
-// payload is an encoded argument or result that is relayed without being decoded. Read takes the
-// rest of the frame, including the STOP byte that ends it. Write leaves that byte out, because the
-// new frame adds its own.
-type payload []byte
-
-func (p *payload) Read(_ context.Context, from thrift.TProtocol) error {
-	*p = from.(*binproto.Reader).Rest()
-	return nil
+// failHop answers a request that was to be forwarded with its error.
+func (c *recordRequest) failHop(err error) {
+	if gate.Elsewhere(err) {
+		c.Fail(code.ObjectNotFound)
+	} else {
+		c.Refuse(err)
+	}
 }
-
-func (p *payload) Write(_ context.Context, to thrift.TProtocol) error {
-	w := to.(*binproto.Writer)
-	w.Buf = append(w.Buf, bytes.TrimSuffix(*p, []byte{thrift.STOP})...)
-	return nil
-}
-
-// EncodedSize implements frame.Sized.
-func (p *payload) EncodedSize() int { return len(*p) }
 
 // lane is the forwarded writes of one connection to one hash key, which keep their order among
 // themselves. One that is refused, or that this server takes as leader again, does not wait for them.

@@ -16,7 +16,6 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/replica/gate"
-	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -26,10 +25,11 @@ func moved(t *testing.T, users ...string) (former *server, old []*peer, direct *
 	t.Parallel()
 	o := gatetest.Options{Rules: testRules}
 	former, leader := serve(t, "former", o), serve(t, "leader", o)
+	leader.records.server = leader.address
 	for _, user := range users {
 		old = append(old, former.dial(user))
 	}
-	former.SetLeader(leader.listen(gatetest.Server))
+	former.SetLeader(leader.address)
 	former.Drain()
 	return former, old, leader.dial("root")
 }
@@ -77,23 +77,22 @@ func TestWhoIsNotForwarded(t *testing.T) {
 	} {
 		require.Equal(t, code.ObjectNotFound, p.put("h", "s", "v"), who)
 	}
-	require.Zero(t, former.hops.Load())
+	require.Zero(t, former.Sent.Load())
 
 	follower := serve(t, "follower", gatetest.Options{Follows: true})
 	follower.SetLeader("leader")
 	require.Equal(t, code.InvalidState, follower.dial("").put("h", "s", "v"))
-	require.Zero(t, follower.hops.Load())
+	require.Zero(t, follower.Sent.Load())
 }
 
 func TestRightsHoldAcrossTheHop(t *testing.T) {
-	former, old, direct := moved(t, "ada", "bob")
+	_, old, direct := moved(t, "ada", "bob")
 	ada, bob := old[0], old[1]
 	require.Equal(t, code.OK, direct.put("secret", "", "v"))
 	require.NotEqual(t, code.OK, bob.put("apple", "", "v"))
 	require.NotEqual(t, code.OK, ada.put("secret", "", "w"))
 	require.NotEqual(t, code.OK, ada.repeat(frame.RPCGet, recordKey("secret", ""), nil))
 	require.NotEqual(t, code.OK, ada.repeat(frame.RPCMultiGet, &rrdb.MultiGetRequest{HashKey: bytesOf("secret")}, nil))
-	require.Zero(t, former.hops.Load())
 	require.Equal(t, code.OK, ada.put("apple", "", "red"))
 	require.Equal(t, "red", bob.get("apple", ""))
 	require.Equal(t, []string{"apple/"}, ada.scan(everything()))
@@ -113,8 +112,8 @@ func TestForwardedWriteIsNeverRepeatedInDoubt(t *testing.T) {
 		{false, rpc.ErrUnreachable, code.OK, "3"},
 		{false, &code.Error{Code: code.InvalidState}, code.OK, "4"},
 	} {
-		former.intercept.Store(new(func(send func() error) error {
-			if former.intercept.Store(nil); tc.arrives {
+		former.Intercept.Store(new(func(send func() error) error {
+			if former.Intercept.Store(nil); tc.arrives {
 				assert.NoError(t, send())
 			}
 			return tc.err
@@ -143,17 +142,17 @@ func TestLanesKeepTheirOrderAndHoldUpNoOther(t *testing.T) {
 }
 
 func TestForwardedAnswersCountForTheQuota(t *testing.T) {
-	former, old, direct := moved(t, "bob")
+	_, old, direct := moved(t, "bob")
 	rules, err := auth.ParseRules(`{"roles": {"few": {"rights": "read", "quota": {"bytes": 100}}}, "users": {"bob": {"grants": [{"role": "few", "tables": "t"}]}}}`)
 	require.NoError(t, err)
-	former.Rules.Store(rules)
 	direct.put("h", "", strings.Repeat("v", 100_000))
+	direct.server.Rules.Store(rules)
 	require.Len(t, old[0].get("h", ""), 100_000)
 	require.Equal(t, code.Busy, old[0].repeat(frame.RPCGet, recordKey("h", ""), nil))
 }
 
 // Its client has given up by then, and may have written something newer at the leader.
 func TestWriteThatWaitedTooLongInItsLaneIsNotSent(t *testing.T) {
-	_, err := new(recordRequest).forward(&gate.Hop{Request: gate.Request{Op: load.Put}}, &gate.Retry{Until: time.Unix(1, 0)})
+	err := (&recordRequest{hop: &gate.Hop{Until: time.Unix(1, 0)}}).forward()
 	require.True(t, gate.Elsewhere(err), "it is known not to have been done")
 }

@@ -1,23 +1,23 @@
 package pegasus
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"io"
 	"net"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
+	"github.com/apache/thrift/lib/go/thrift"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
-	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -27,23 +27,20 @@ type server struct {
 	*gatetest.Node
 	t      *testing.T
 	listen func(user string) string
-	hops   atomic.Int32
-	// intercept, if set, stands between the front and the server that it forwards to.
-	intercept atomic.Pointer[func(send func() error) error]
-	pool      *rpc.Pool
-	records   *Records
-	// name stands for the server's own address, at which other servers reach it.
-	name, address string
+	*gatetest.Links
+	records *Records
+	address string // at which other servers reach it
 }
 
 func serve(t *testing.T, name string, o gatetest.Options) *server {
-	s := &server{Node: gatetest.Start(t, o), t: t, pool: rpc.NewPool(rpc.PoolOptions{})}
-	t.Cleanup(s.pool.Close)
-	mux := rpc.NewMux()
-	s.name, s.records = name, NewRecords(s.Gate, s, name)
+	s := &server{t: t, Links: gatetest.NewLinks(t)}
+	o.Peers = s.Links
+	s.Node = gatetest.Start(t, o)
+	s.records = NewRecords(s.Gate, name)
 	s.records.Peers = func() []string {
 		return slices.DeleteFunc([]string{s.Address(0)}, func(a string) bool { return a == "" })
 	}
+	mux := s.Mux()
 	s.records.Register(mux)
 	port := s.Port(mux)
 	s.listen = func(user string) string { return s.Listen(port, user) }
@@ -51,24 +48,28 @@ func serve(t *testing.T, name string, o gatetest.Options) *server {
 	return s
 }
 
-func (s *server) CallPartition(ctx context.Context, addr string, h frame.Header, arg, result frame.Message) error {
-	s.hops.Add(1)
-	assert.True(s.t, h.Reroutes, "or it could be forwarded in a circle")
-	if addr == s.name {
-		addr = s.address
-	}
-	send := func() error { return s.pool.CallPartition(ctx, addr, h, arg, result) }
-	if f := s.intercept.Load(); f != nil {
-		return (*f)(send)
-	}
-	return send()
+// payload is an encoded argument or result that is not decoded. Read takes the
+// rest of the frame, including the STOP byte that ends it. Write leaves that byte out, because the
+// new frame adds its own.
+type payload []byte
+
+func (p *payload) Read(_ context.Context, from thrift.TProtocol) error {
+	*p = from.(*binproto.Reader).Rest()
+	return nil
+}
+
+func (p *payload) Write(_ context.Context, to thrift.TProtocol) error {
+	w := to.(*binproto.Writer)
+	w.Buf = append(w.Buf, bytes.TrimSuffix(*p, []byte{thrift.STOP})...)
+	return nil
 }
 
 // peer is a client's connection. Its requests go to the first partition unless it is changed.
 type peer struct {
 	frame.Header
-	t  *testing.T
-	nc net.Conn
+	t      *testing.T
+	nc     net.Conn
+	server *server
 }
 
 func (s *server) dial(user string) *peer {
@@ -76,7 +77,7 @@ func (s *server) dial(user string) *peer {
 	require.NoError(s.t, err)
 	require.NoError(s.t, nc.SetDeadline(time.Now().Add(gatetest.Patience)))
 	s.t.Cleanup(func() { nc.Close() })
-	p := &peer{t: s.t, nc: nc, Header: frame.Header{AppID: gatetest.Table}}
+	p := &peer{t: s.t, nc: nc, server: s, Header: frame.Header{AppID: gatetest.Table}}
 	p.call(frame.RPCArionPing, bytesOf(""), nil)
 	return p
 }

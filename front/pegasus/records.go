@@ -24,7 +24,6 @@ type Records struct {
 	departure departure
 
 	gate   *gate.Gate
-	pool   Pool
 	writes lanes  // keeps forwarded writes in order
 	server string // ip:port, for replies
 	limits Limits
@@ -32,8 +31,8 @@ type Records struct {
 }
 
 // NewRecords returns the handlers. server is the address that replies name.
-func NewRecords(g *gate.Gate, pool Pool, server string) *Records {
-	s := &Records{gate: g, pool: pool, server: server, limits: DefaultLimits(), Peers: func() []string { return nil }}
+func NewRecords(g *gate.Gate, server string) *Records {
+	s := &Records{gate: g, server: server, limits: DefaultLimits(), Peers: func() []string { return nil }}
 	s.calls.New = func() any {
 		c := &recordRequest{records: s}
 		c.pass.Bind(g, c)
@@ -78,9 +77,8 @@ func (s *Records) Register(m *rpc.Mux) {
 	m.HandleBatch(frame.RPCGet, s.gets)
 	m.Handle(frame.RPCClearScanner, s.clearScanner)
 	m.Handle(frame.RPCDuplicate, s.duplicate)
-	m.Handle(frame.RPCArionReadCursor, s.readCursor)
-	m.Handle(frame.RPCArionFindCursor, s.findCursor)
-	m.Handle(frame.RPCArionKeepCursors, s.keepCursors)
+	s.gate.Answer(findCursorTopic, s.findCursor)
+	s.gate.Answer(keepCursorTopic, s.keepCursor)
 }
 
 func (s *Records) serve(req *rpc.Request, k *kind) {

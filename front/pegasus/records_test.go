@@ -166,7 +166,7 @@ func TestPartitionsOfOneShardStayApart(t *testing.T) {
 		q.StartKey, q.StartInclusive = recordKey(foreign, ""), false
 		require.Equal(t, code.ParentPartitionMisused, p.call(frame.RPCGetScanner, q, nil))
 	}
-	require.Zero(t, s.hops.Load())
+	require.Zero(t, s.Sent.Load())
 }
 
 // double gives the table two partitions, and returns the id that goes with them.
@@ -234,7 +234,7 @@ func TestDenialIsNotForwarded(t *testing.T) {
 	s.Set(setting.DenyClients, "timeout*write")
 	p.send(frame.RPCPut, &rrdb.UpdateRequest{Key: recordKey("h", ""), Value: bytesOf("v")})
 	require.Empty(t, p.get("h", ""), "and the put has no answer")
-	require.Zero(t, s.hops.Load())
+	require.Zero(t, s.Sent.Load())
 }
 
 func TestReadsOfNonsense(t *testing.T) {

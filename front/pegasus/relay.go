@@ -5,10 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -59,101 +55,81 @@ var errNoCursor = errors.New("no such scan")
 
 // relay answers with the next page, or returns an error and leaves the scan as it was.
 func (c *recordRequest) relay(t *gate.Addressed) error {
-	cursor := c.cursorAsked(t)
-	if cursor == nil {
+	id, q := c.cursorAsked(t)
+	if q == nil {
 		return errNoCursor
 	}
-	page, err := c.readPage(t, cursor)
+	rows, err := c.readPage(t, q)
 	// Clients that lose their context after an empty page begin again, so a shard's end makes none.
-	for err == nil && len(page.Kvs) == 0 && page.KvCount == nil && len(page.Rest) == key.SlotLen {
-		cursor.Lower = page.Rest
-		page, err = c.readPage(t, cursor)
+	for err == nil && rows.Count == 0 && !rows.CountOnly && len(rows.Next) == key.SlotLen {
+		rows, err = c.readPage(t, q)
 	}
 	if err != nil {
 		return err
 	}
-	reply := rrdb.ScanResponse{
-		Error: page.Error, Kvs: page.Kvs, KvCount: page.KvCount, ContextID: scanFinished,
-		AppID: c.AppID, PartitionIndex: c.PartitionIndex, Server: c.records.server,
-	}
 	scans := c.records.gate.Scans()
-	scans.Forget(t.Table.ID, kv.Resume(cursor.ContextID))
-	switch cursor.Lower = page.Rest; {
-	case page.Error != 0:
-		reply.ContextID = noContext
-	case len(page.Rest) > 0:
-		reply.ContextID = int64(scans.Keep(t.Table.ID, 0, rangeOf(cursor, c.records.limits)))
+	if scans.Forget(t.Table.ID, id); rows.Status == kv.Incomplete {
+		if rows.Status, rows.Open = kv.OK, scans.Keep(t.Table.ID, 0, q); rows.Open == 0 { // it is too large
+			rows = kv.Rows{Status: kv.Invalid}
+		}
 	}
-	c.Reply(&reply)
+	c.Reply(&RowsReply{Origin: c.origin(), Rows: rows, Scan: true})
 	return nil
 }
 
-// cursorAsked returns the cursor that the request opens or continues, or nil.
-func (c *recordRequest) cursorAsked(t *gate.Addressed) *rrdb.ScanCursor {
+// cursorAsked returns the rest of the scan that the request opens or continues, or nil. A new one has no id.
+func (c *recordRequest) cursorAsked(t *gate.Addressed) (kv.Resume, *kv.Range) {
 	partition := t.Slots(c.PartitionIndex)
 	q, err := c.kind.query(c, partition)
 	if err != nil {
-		return nil
+		return 0, nil
 	}
 	switch q := q.(type) {
 	case kv.Resume:
-		return c.records.cursor(t.Table.ID, q)
+		return q, c.records.cursor(t.Table.ID, q)
 	case *kv.Range:
 		if !q.Empty() && partition.Holds(q.Slots()) {
-			return cursorOf(t.Table.ID, 0, q)
+			return 0, q
 		}
 	}
-	return nil
+	return 0, nil
 }
 
-// readPage has the leader of the cursor's position read a page, in the name of the client.
-func (c *recordRequest) readPage(t *gate.Addressed, cursor *rrdb.ScanCursor) (*rrdb.ReadCursorResponse, error) {
-	hop := gate.Hop{
-		Request: c.request(), TableName: t.Table.Name, Slot: slotOf(cursor), Peer: c.Remote, Narrows: true,
-		Query: rangeOf(cursor, c.records.limits), Fallback: c.records.server,
+// readPage has the leader of its first key read a page of an open range, and moves the range behind it.
+func (c *recordRequest) readPage(t *gate.Addressed, q *kv.Range) (kv.Rows, error) {
+	hop, p := gate.Hop{Request: c.request(), Known: t.Table, Until: time.Now().Add(patience)}, page{recordRequest: c, query: q}
+	hop.Op, hop.Table, hop.Onward, hop.Keyed = load.Scan, t.Table.ID, true, false
+	err := c.records.gate.Forward(context.Background(), &hop, &p)
+	if p.rows.Status == kv.Incomplete {
+		q.Lower = p.rows.Next
 	}
-	hop.Table, hop.Attempts = t.Table.ID, new(gate.Attempts)
-	header := between(frame.RPCArionReadCursor)
-	header.AppID, header.PartitionIndex = t.Table.ID, key.PartitionAt(hop.Slot, t.Table.PartitionCount)
-	var page *rrdb.ReadCursorResponse
-	send := func(ctx context.Context, leader string, within auth.Parts) error {
-		page = rrdb.NewReadCursorResponse()
-		arg := &rrdb.ReadCursorRequest{Cursor: cursor, TableName: hop.TableName, Within: within.Readable()}
-		return kvcode.ErrorOfCall(c.records.pool.CallPartition(ctx, leader, header, arg, page))
-	}
-	retry := gate.Retry{Until: time.Now().Add(patience)}
-	for ctx := context.Background(); ; {
-		err := c.records.gate.Forward(ctx, &hop, send)
-		if err == nil {
-			c.records.gate.Forwarded(hop.Who, bytesIn(page.Kvs))
-			return page, nil
-		}
-		if !retry.Again(ctx, err) {
-			return nil, retry.Outcome(err)
-		}
-	}
+	return p.rows, err
 }
 
-func bytesIn(records []*rrdb.KeyValue) (n int) {
-	for _, r := range records {
-		n += r.Key.Len() + r.Value.Len()
-	}
-	return n
+// page is the gate.Caller of readPage.
+type page struct {
+	*recordRequest
+	query *kv.Range
+	rows  kv.Rows
 }
 
-// unrelayed answers a request that relay has given up with err. Without a cursor, or with a leader of a
-// release that reads none, the request gets what it would have got without the attempt.
+func (p *page) Query(key.Slots) (kv.Query, error) { return p.query, nil }
+
+func (p *page) Rows(rows kv.Rows) { p.rows = rows }
+
+// unrelayed answers a request that relay has given up with err. Without a cursor, the request gets what it
+// would have got without the attempt.
 func (c *recordRequest) unrelayed(refusal, err error) {
-	switch asBefore := errors.Is(err, errNoCursor) || code.Of(err) == code.HandlerNotFound; {
-	case asBefore && refusal == nil:
-		c.Reply(&RowsReply{Origin: c.origin(), Rows: kv.Rows{Status: kv.NotFound}, Scan: true})
-	case asBefore:
-		if !c.followLeader(refusal) {
-			c.Fail(kvcode.CodeOf(refusal))
-		}
-	case gate.Elsewhere(err):
-		c.Fail(code.ObjectNotFound)
-	default:
-		c.Fail(kvcode.CodeOf(err))
+	switch {
+	case !errors.Is(err, errNoCursor):
+		c.failHop(err)
+	case refusal == nil:
+		c.replyNoCursor()
+	case !c.followLeader(refusal):
+		c.Fail(kvcode.CodeOf(refusal))
 	}
+}
+
+func (c *recordRequest) replyNoCursor() {
+	c.Reply(&RowsReply{Origin: c.origin(), Rows: kv.Rows{Status: kv.NotFound}, Scan: true})
 }

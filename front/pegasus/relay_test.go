@@ -115,7 +115,7 @@ func TestStoppingServerHandsItsScansOver(t *testing.T) {
 	})
 	require.Equal(t, 1, leader.Gate.Scans().Stats().Open)
 	require.Equal(t, want, s.finish(leader.dial("bob")))
-	require.Zero(t, leader.hops.Load())
+	require.Zero(t, leader.Sent.Load())
 }
 
 func TestScanKeepsItsPlaceWhenAPageFails(t *testing.T) {
@@ -124,8 +124,8 @@ func TestScanKeepsItsPlaceWhenAPageFails(t *testing.T) {
 	s := openScan(p, filtered())
 	former.SetLeader(leader.address)
 	former.Drain()
-	former.intercept.Store(new(func(send func() error) error {
-		former.intercept.Store(nil)
+	former.Intercept.Store(new(func(send func() error) error {
+		former.Intercept.Store(nil)
 		if err := send(); err != nil {
 			return err
 		}
@@ -204,21 +204,21 @@ func TestCursorKeepsAllOptionsOfAScan(t *testing.T) {
 	} {
 		q, err := GetScannerQuery(req, DefaultLimits(), key.AllSlots)
 		require.NoError(t, err)
-		require.Equal(t, q, rangeOf(cursorOf(1, 2, q.(*kv.Range)), DefaultLimits()))
+		sent := encodeCursor(1, 2, *q.(*kv.Range))
+		require.Equal(t, fmt.Sprintf("%+v", q), fmt.Sprintf("%+v", decodeCursor(sent)))
 	}
 }
 
-func TestMalformedCursorsAreRefused(t *testing.T) {
+func TestMalformedCursorsAreIgnored(t *testing.T) {
 	t.Parallel()
 	s := serve(t, "here", gatetest.Options{})
-	p := s.dial("")
-	for _, c := range []*rrdb.ScanCursor{
-		{ContextID: 1, TableID: gatetest.Table, Lower: []byte{1}},
-		{ContextID: 1, TableID: gatetest.Table, Lower: []byte{0, 0}, SortKeyFilterType: 9},
-		{ContextID: 1, TableID: gatetest.Table, Lower: []byte{0, 0}, HashKeyFilterType: -1},
-	} {
-		require.Equal(t, code.InvalidParameters, p.call(frame.RPCArionReadCursor, &rrdb.ReadCursorRequest{Cursor: c}, nil))
-		require.Equal(t, code.OK, p.call(frame.RPCArionKeepCursors, &rrdb.ScanCursors{Cursors: []*rrdb.ScanCursor{c}}, nil))
+	whole := encodeCursor(gatetest.Table, 1, kv.Range{Span: spanOf(key.AllSlots)})
+	for n := range whole {
+		s.records.keepCursor(whole[:n])
+		require.Empty(t, s.records.findCursor(whole[:n]))
 	}
+	s.records.keepCursor(encodeCursor(gatetest.Table, 1, kv.Range{Span: kv.Span{Lower: []byte{1}}}))
 	require.Zero(t, s.Gate.Scans().Stats().Open)
+	s.records.keepCursor(whole)
+	require.Equal(t, whole, s.records.findCursor(whole))
 }

@@ -84,8 +84,6 @@ type RowsReply struct {
 	Scan bool // a scan_response
 	// EndSlot, unless 0, is behind the slots that the scan goes through.
 	EndSlot int32
-	// Rest, unless nil, makes it a read_cursor_response of cursor.thrift that goes on at this stored key.
-	Rest []byte
 }
 
 // contextID returns the cursor for the client's next scan call. A scan that failed or hit the time
@@ -103,7 +101,7 @@ func (p *RowsReply) contextID() int64 {
 // EncodedSize returns an upper bound on the bytes that Write produces.
 func (p *RowsReply) EncodedSize() int {
 	const fields = 64
-	size := fields + len(p.Server) + len(p.Rest)
+	size := fields + len(p.Server)
 	if p.Encoded != nil {
 		size += p.Count*overhead + p.Bytes
 	}
@@ -146,21 +144,12 @@ func (p *RowsReply) Write(ctx context.Context, to thrift.TProtocol) error {
 	if p.EndSlot > 0 {
 		i32(endSlotField, p.EndSlot)
 	}
-	if p.Rest != nil {
-		w.FieldHeader(thrift.STRING, restField)
-		if err := w.WriteBinary(ctx, p.Rest); err != nil {
-			return err
-		}
-	}
 	w.Stop()
 	return nil
 }
 
-// The ids of the fields that Arion adds to scan_response.
-const (
-	endSlotField = 100
-	restField    = 101
-)
+// endSlotField is the id of the field that Arion adds to scan_response.
+const endSlotField = 100
 
 func (p *RowsReply) writeRecords(w *binproto.Writer) {
 	w.FieldHeader(thrift.LIST, 2)

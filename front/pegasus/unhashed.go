@@ -27,9 +27,6 @@ const (
 	gatherTime = 5 * time.Second
 )
 
-// errGatherTime ends a gathering, whose partial result says nothing: the least sort key may come last.
-var errGatherTime = errors.New("the table is too large to gather the records of the empty hash key")
-
 // nothing is the query by which a read of the empty hash key passes the gate before it is gathered.
 func nothing() kv.Query { return &kv.Range{} }
 
@@ -45,10 +42,12 @@ func (c *recordRequest) gather() {
 	}
 	c.detach(func(c *recordRequest) {
 		g := gathering{recordRequest: c, table: &t, until: time.Now().Add(gatherTime)}
+		read := g.multiGet
 		if c.kind.op == load.SortKeyCount {
-			g.count()
-		} else {
-			g.multiGet()
+			read = g.count
+		}
+		if err := read(); err != nil {
+			c.failHop(err)
 		}
 	})
 }
@@ -60,100 +59,67 @@ type gathering struct {
 	until time.Time
 }
 
-// statusError carries the status of a page that could not be read.
-type statusError int32
-
-func (e statusError) Error() string { return "a page of records could not be read" }
-
-// each gives f the pages of a range, from one shard after the other.
-func (g *gathering) each(q kv.Range, f func(*rrdb.ReadCursorResponse) error) error {
-	q.Unhashed = &kv.SortKeys{}
-	for cursor := cursorOf(g.table.Table.ID, 0, &q); len(cursor.Lower) > 0; {
-		if time.Now().After(g.until) {
-			return errGatherTime
-		}
-		page, err := g.readPage(g.table, cursor)
-		if err != nil {
-			return err
-		}
-		if page.Error != 0 {
-			return statusError(page.Error)
-		}
-		if err := f(page); err != nil {
-			return err
-		}
-		cursor.Lower = page.Rest
+// each reads a range from one shard after the other, and calls f after each page. If the table is too large for
+// gatherTime the status is kv.Late, since a partial result says nothing: the least sort key may come last.
+func (g *gathering) each(q kv.Range, f func(count int) error) (kv.Status, error) {
+	q.Unhashed, q.Open, q.KeyFrom, q.MaxExamined = &kv.SortKeys{}, true, key.SlotLen, unhashedExamined
+	if q.MaxRows = g.records.limits.ScanRows; q.As != nil {
+		q.MaxBytes = g.records.limits.ScanBytes
 	}
-	return nil
+	for time.Now().Before(g.until) {
+		rows, err := g.readPage(g.table, &q)
+		if err == nil {
+			err = f(rows.Count)
+		}
+		if err != nil || rows.Status != kv.Incomplete {
+			return rows.Status, err
+		}
+	}
+	return kv.Late, nil
 }
 
-// status converts the error of a gathering. If that is a refusal, it sends it and returns false.
-func (g *gathering) status(err error) (int32, bool) {
-	failed, isStatus := errors.AsType[statusError](err)
-	switch {
-	case err == nil || isStatus:
-		return int32(failed), true
-	case errors.Is(err, errGatherTime):
-		return int32(code.StatusTimedOut), true
-	case gate.Elsewhere(err):
-		g.Fail(code.ObjectNotFound)
-	default:
-		g.Fail(kvcode.CodeOf(err))
-	}
-	return 0, false
-}
-
-func (g *gathering) count() {
+func (g *gathering) count() error {
 	reply := CountReply(g.origin(), kv.Rows{})
-	err := g.each(kv.Range{Span: spanOf(key.AllSlots)}, func(page *rrdb.ReadCursorResponse) error {
-		if page.KvCount != nil {
-			reply.Count += int64(*page.KvCount)
-		}
+	status, err := g.each(kv.Range{Span: spanOf(key.AllSlots)}, func(count int) error {
+		reply.Count += int64(count)
 		return nil
 	})
-	if status, ok := g.status(err); ok {
-		if reply.Error = status; status != 0 {
-			reply.Count = -1
-		}
+	if reply.Error = kvcode.StatusOf(status); status != kv.OK {
+		reply.Count = -1
+	}
+	if err == nil {
 		g.Reply(reply)
 	}
+	return err
 }
 
-func (g *gathering) multiGet() {
-	reply := &rrdb.MultiGetResponse{AppID: g.AppID, PartitionIndex: g.PartitionIndex, Server: g.records.server}
+func (g *gathering) multiGet() error {
 	q, err := multiGetOf(g.recordRequest, key.AllSlots)
-	var found gathered
+	found, status := &gathered{afford: g.Afford}, kv.OK
+	read := func(span kv.Span, sortKeys kv.Filter) (kv.Status, error) {
+		return g.each(kv.Range{Span: span, SortKeys: sortKeys, Want: kv.Want{As: kv.Collector(found.add), NoValues: found.want.NoValues}}, found.trim)
+	}
 	switch q := q.(type) {
 	case *kv.Lookup:
-		found = gathered{want: q.Want, afford: g.Afford}
-		err = g.lookUp(q, &found)
+		found.want = q.Want
+		for i := 0; i < len(q.Keys) && err == nil && status == kv.OK && !found.cut; i++ {
+			status, err = read(kv.Span{Lower: q.Keys[i], Upper: upTo(q.Keys[i], true)}, kv.Filter{})
+		}
 	case *kv.Range:
-		found = gathered{want: q.Want, afford: g.Afford, among: q.Unhashed, reverse: q.Reverse}
-		err = g.each(kv.Range{Span: q.Span, SortKeys: q.SortKeys, Want: kv.Want{As: keyValues, NoValues: q.NoValues}}, found.add)
-		if q.Reverse {
+		found.want, found.among, found.reverse = q.Want, q.Unhashed, q.Reverse
+		if status, err = read(q.Span, q.SortKeys); q.Reverse {
 			slices.Reverse(found.records)
 		}
 	}
-	status, ok := g.status(err)
-	if !ok {
-		return
+	switch {
+	case err != nil:
+		return err
+	case status != kv.OK:
+		found.records = nil
+	case found.cut:
+		status = kv.Incomplete
 	}
-	if reply.Error = status; status == 0 {
-		if reply.Kvs = found.records; found.cut {
-			reply.Error = int32(code.StatusIncomplete)
-		}
-	}
-	g.Reply(reply)
-}
-
-// lookUp reads the records of some keys one by one.
-func (g *gathering) lookUp(q *kv.Lookup, found *gathered) error {
-	for _, stored := range q.Keys {
-		one := kv.Range{Span: kv.Span{Lower: stored, Upper: upTo(stored, true)}, Want: kv.Want{As: keyValues, NoValues: q.NoValues}}
-		if err := g.each(one, found.add); err != nil || found.cut {
-			return err
-		}
-	}
+	g.Reply(&rrdb.MultiGetResponse{Error: kvcode.StatusOf(status), Kvs: found.records, AppID: g.AppID, PartitionIndex: g.PartitionIndex, Server: g.records.server})
 	return nil
 }
 
@@ -169,14 +135,14 @@ type gathered struct {
 	paid    int              // bytes that afford has granted
 }
 
-// add merges a page, and drops the records behind the one that reaches a limit.
-func (s *gathered) add(page *rrdb.ReadCursorResponse) error {
-	for _, r := range page.Kvs {
-		if _, sortKey, err := key.Decode(r.Key.Bytes()); err == nil && (s.among == nil || s.among.Has(sortKey)) {
-			// Copied, or one record would keep its whole page in memory.
-			s.records = append(s.records, &rrdb.KeyValue{Key: base.BlobOf(bytes.Clone(sortKey)), Value: base.BlobOf(bytes.Clone(r.Value.Bytes()))})
-		}
+func (s *gathered) add(encoded []byte, r *kv.Record) {
+	if _, sortKey, err := key.Decode(encoded); err == nil && (s.among == nil || s.among.Has(sortKey)) {
+		s.records = append(s.records, &rrdb.KeyValue{Key: base.BlobOf(bytes.Clone(sortKey)), Value: base.BlobOf(bytes.Clone(r.Value))})
 	}
+}
+
+// trim merges the last page, and drops the records behind the one that reaches a limit.
+func (s *gathered) trim(int) error {
 	if s.among != nil {
 		slices.SortFunc(s.records, func(a, b *rrdb.KeyValue) int {
 			if s.reverse {
@@ -187,7 +153,7 @@ func (s *gathered) add(page *rrdb.ReadCursorResponse) error {
 	}
 	n, size := 0, 0
 	for ; n < len(s.records) && n < s.want.MaxRows && size < s.want.MaxBytes; n++ {
-		size += bytesIn(s.records[n : n+1])
+		size += s.records[n].Key.Len() + s.records[n].Value.Len()
 	}
 	s.cut = s.cut || n < len(s.records)
 	s.records = slices.Delete(s.records, n, len(s.records))
@@ -226,8 +192,8 @@ func (c *recordRequest) placeUnhashed(refusal error) bool {
 		return false
 	}
 	c.PartitionIndex, c.PartitionHash = key.PartitionAt(key.SlotOf(hash), t.Partitions), hash
-	hop := gate.Hop{Request: c.request(), TableName: t.Table.Name, Slot: key.SlotOf(hash)}
-	hop.Table = t.Table.ID
+	hop := gate.Hop{Request: c.request(), Known: t.Table}
+	hop.Table, hop.Slots = t.Table.ID, t.Slots(c.PartitionIndex)
 	c.records.newCall(c.Request, c.kind).startForward(hop)
 	return true
 }

@@ -65,11 +65,6 @@ const (
 	Info3ReplaceOnly     = 0x20
 )
 
-// Info4Forwarded is set by a server that passes a request on to another: whoever gets it
-// carries it out or says that it cannot, and does not pass it on again. Clients leave that bit
-// to servers.
-const Info4Forwarded = 0x08
-
 // FieldType says what a field is.
 type FieldType byte
 

@@ -38,7 +38,7 @@ func TestNumbersInMessages(t *testing.T) {
 		{1: Info1Read, 2: Info1GetAll, 8: Info1Batch, 32: Info1NoBins, 128: Info1Compress},
 		{1: Info2Write, 2: Info2Delete, 4: Info2GenerationEqual, 8: Info2GenerationGreater, 32: Info2CreateOnly, 128: Info2RespondAllOps},
 		{1: Info3Last, 4: Info3PartitionDone, 8: Info3UpdateOnly, 16: Info3CreateOrReplace, 32: Info3ReplaceOnly},
-		{1: Info4Verify, 2: Info4RollForward, 4: Info4RollBack, 8: Info4Forwarded, 16: Info4OnlyIfLocks},
+		{1: Info4Verify, 2: Info4RollForward, 4: Info4RollBack, 16: Info4OnlyIfLocks},
 	} {
 		requireNumbers(t, bits)
 	}

@@ -38,8 +38,6 @@ func needs(op load.Op) auth.Rights {
 func (p *Pass) forbidden() error {
 	write, deny, denied := p.Op.Write(), p.table.Settings.Deny, p.denied()
 	switch {
-	case p.AuthorizedAs != "" && p.AuthorizedAs != p.table.Name && !p.Heartbeat:
-		return kv.ErrUnknown // the other server asks for the table anew
 	case p.Model != p.table.Settings.Model:
 		return errModel
 	case denied && p.Routed && !deny.Standby: // its client has no routes to look up again

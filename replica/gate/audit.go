@@ -13,40 +13,23 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Attempts remembers what the audit log has said of one request, so that hundreds of attempts during
-// an election do not each write all its keys. The zero value is ready. It must not outlive the request.
-type Attempts struct{ outcomes []string }
-
-// repeats notes an outcome and reports whether an earlier attempt had it. a may be nil.
-func (a *Attempts) repeats(outcome string) bool {
-	if a == nil || outcome == outcomeOf(nil) {
-		return false
-	}
-	if slices.Contains(a.outcomes, outcome) {
-		return true
-	}
-	a.outcomes = append(a.outcomes, outcome)
-	return false
-}
-
 // access is what the audit log says of a request. It never has a value.
 type access struct {
 	who                  *auth.Caller
 	peer, request, table string
 	model                setting.Model
-	attempts             *Attempts
 	operands
 	more logrus.Fields // what else tells which records it is about
 }
 
 func (r *Request) access(peer, table string, o operands) access {
-	return access{r.Who, peer, r.Op.String(), table, r.Model, r.Attempts, o, nil}
+	return access{r.Who, peer, r.Op.String(), table, r.Model, o, nil}
 }
 
 // audit must run before the Caller is answered, because the keys alias its request.
 func (p *Pass) audit(refused error) {
 	switch t := p.table; {
-	case p.Routed && refused != nil && retried(p.Op, refused):
+	case p.retries.covers(refused):
 	case t == nil && errors.Is(refused, kv.ErrForbidden): // after other refusals it is forwarded, or sent anew
 		if known := p.gate.host.Audited(p.Table, string(p.Named)); known.Audit.Covers(p.Op.Write()) {
 			p.decodeRefused(refused)
@@ -79,22 +62,18 @@ func (p *Pass) decodeRefused(refused error) {
 	}
 }
 
-// auditHop is Pass.audit for a request that leaves this node. The leader logs it too, but in the
-// name of this server.
-func (g *Gate) auditHop(h *Hop, outcome string) {
-	if t := g.host.Audited(h.Table, h.TableName); t.Audit.Covers(h.Op.Write()) {
-		g.audit(h.access(h.Peer, t.Name, operands{h.Write, h.Key, h.Query}), outcome)
-	}
-}
-
 // AuditRefusal logs a request that a front turns away by the answer of Knows or AllowsSet. These
 // log nothing themselves, since they also filter lists. The name counts if r.Table is 0.
 func (g *Gate) AuditRefusal(r Request, table string, refused error) {
-	g.AuditRefusedHop(&Hop{Request: r, TableName: table, Peer: r.Who.Address()}, refused)
+	g.auditRejection(&r, table, r.Who.Address(), operands{}, refused)
 }
 
-// AuditRefusedHop is AuditRefusal for a request that names keys.
-func (g *Gate) AuditRefusedHop(h *Hop, refused error) { g.auditHop(h, refused.Error()) }
+// auditRejection is Pass.audit for a request that has ended outside of a Pass.
+func (g *Gate) auditRejection(r *Request, table, peer string, o operands, err error) {
+	if t := g.host.Audited(r.Table, table); t.Audit.Covers(r.Op.Write()) {
+		g.audit(r.access(peer, t.Name, o), err.Error())
+	}
+}
 
 // auditDuplicate is Pass.audit for a page of a duplication. Every writer may send one, so its keys are
 // logged like those of a batch.
@@ -130,9 +109,6 @@ const (
 
 // audit logs all keys of a batch, or a client could hide an access behind a harmless one.
 func (g *Gate) audit(a access, outcome string) {
-	if a.attempts.repeats(outcome) {
-		return
-	}
 	log := g.log
 	if g.guard.Stranger(a.who) {
 		suppressed, ok := g.strangers.Allow(a.table)

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -85,18 +84,6 @@ func TestUndecodableWriteIsAuditedWithoutAKey(t *testing.T) {
 	p.pass.Enter(p.Request, time.Now())
 	require.Equal(t, kv.ErrInvalid, p.wait(t).err)
 	require.Equal(t, []string{"dan put : " + kv.ErrInvalid.Error()}, n.AuditLines())
-}
-
-func TestAttemptsWithTheSameOutcomeAreAuditedOnce(t *testing.T) {
-	n := node(t, gatetest.Options{Follows: true, Envs: map[string]string{"audit": "all"}})
-	attempts := new(gate.Attempts)
-	for range 3 {
-		p := put("dan", "a", "v").but(func(p *probe) { p.Attempts = attempts })
-		require.ErrorIs(t, p.at(t, n).err, kv.ErrNotLeader)
-		_, err := n.Gate.Authorize(p.hop())
-		require.NoError(t, err)
-	}
-	require.Equal(t, []string{"dan put a: " + kv.ErrNotLeader.Error(), "dan put a: forwarded"}, n.AuditLines())
 }
 
 func TestStrangersCannotFloodTheAuditLog(t *testing.T) {

@@ -87,6 +87,12 @@ type callState struct {
 	done     chan struct{} // of a blocking call
 	deadline time.Time
 	retry    Retry
+	// doubt is set once an attempt at a write went unanswered. Later rejections do not clear it, because
+	// that attempt may still take effect.
+	doubt bool
+
+	hop     *Hop    // that the call was made of, or nil
+	request Request // for the Pass at the leader
 
 	table  *Description
 	slot   uint16
@@ -135,6 +141,8 @@ func (c *Call) reset(ctx context.Context, g *Gate, blocking bool) {
 		s.done = make(chan struct{}, 1)
 	}
 	s.ctx, s.blocking, s.deadline, s.table, s.slot = ctx, blocking, c.Deadline, nil, 0
+	s.hop, s.doubt = nil, false
+	s.request = Request{Op: c.Op, Who: c.Who, Needs: c.Needs, Onward: true, Paged: true, Routed: true, retries: policyOf(c.Op)}
 	if d, ok := ctx.Deadline(); ok && (s.deadline.IsZero() || d.Before(s.deadline)) {
 		s.deadline = d
 	}
@@ -168,8 +176,19 @@ func (c *Call) begin(now time.Time, b *Burst) {
 
 func (c *Call) renewRetry(now time.Time) {
 	s := &c.state
-	if s.retry = (Retry{Until: s.deadline, Stop: s.gate.closing, Write: c.Op.Write()}); s.deadline.IsZero() {
+	switch s.retry = (Retry{Until: s.deadline, stop: s.gate.closing}); {
+	case s.hop != nil:
+		s.retry.Until = s.hop.Until
+		c.noteDoubt(s.hop.Rejection)
+	case s.deadline.IsZero():
 		s.retry.Until = now.Add(Patience)
+	}
+}
+
+// noteDoubt extends the attempts at a write, once, when one of them has gone unanswered.
+func (c *Call) noteDoubt(err error) {
+	if s := &c.state; c.Op.Write() && !s.doubt && errors.Is(err, kv.ErrTimeout) {
+		s.doubt, s.retry.Until = true, s.retry.Until.Add(DoubtPatience-Patience)
 	}
 }
 
@@ -180,8 +199,21 @@ func (c *Call) prepare() (err error) {
 		s.wipe = kv.Wipe{Slots: key.AllSlots, WipeRule: w.WipeRule}
 	}
 	o := c.operands()
-	if s.slot, err = o.slot(c.Op); err == nil && o.query != nil {
+	switch r := &s.request; {
+	case r.Onward:
+		s.slot, err = o.slot(c.Op)
+	case r.Slots.Valid():
+		s.slot = r.slotIn(r.Slots)
+	default:
+		s.slot = uint16(key.PartitionSlots(r.Partition, 1).From)
+	}
+	if err == nil && o.query != nil {
 		s.query, err = kv.AppendQuery(s.query, o.query)
+	}
+	if err == nil && s.hop == nil {
+		if s.request.Bytes = len(o.key) + len(s.query); o.write != nil {
+			s.request.Bytes = o.write.Size()
+		}
 	}
 	return err
 }
@@ -207,6 +239,9 @@ func (c *Call) wipes() bool {
 func (c *Call) attempt(now time.Time, b *Burst) {
 	s := &c.state
 	t, err := s.gate.knownTable(c.Who, c.Table, now)
+	if t == nil && s.hop != nil {
+		t = s.hop.Known
+	}
 	switch {
 	case err != nil:
 		c.failed(err, false)
@@ -217,9 +252,16 @@ func (c *Call) attempt(now time.Time, b *Burst) {
 	}
 }
 
+// lookupTime is how long a hop waits for the meta servers even if it has no time for a second attempt.
+const lookupTime = time.Second
+
 func (c *Call) awaitTable() {
 	s := &c.state
-	ctx, cancel := context.WithDeadline(s.ctx, s.retry.Until)
+	until := s.retry.Until
+	if s.hop != nil && time.Until(until) < lookupTime {
+		until = time.Now().Add(lookupTime)
+	}
+	ctx, cancel := context.WithDeadline(s.ctx, until)
 	t, err := s.gate.fetchTable(ctx, c.Who, c.Table)
 	if cancel(); err != nil {
 		c.failed(err, false)
@@ -238,6 +280,14 @@ func (c *Call) dispatch(t *Description, now time.Time, b *Burst) {
 		c.failed(errReplaced, false)
 		return
 	}
+	r := &s.request
+	if s.hop != nil && (t.Settings.Model != r.Model || !r.Onward && !r.Slots.Valid() && uint32(r.Partition) >= uint32(t.PartitionCount)) {
+		c.failed(ErrNoTable, false)
+		return
+	}
+	if r.Table, r.Deadline = t.ID, s.deadline; r.Onward {
+		r.Slots = key.Slots{From: uint32(s.slot), To: uint32(s.slot) + 1}
+	}
 	if s.table, s.leader = t, ""; !s.gate.serves(t, c.Table, s.slot) {
 		c.forward(now)
 		return
@@ -251,7 +301,7 @@ func (c *Call) dispatch(t *Description, now time.Time, b *Burst) {
 			return
 		}
 	}
-	x.enter(Request{Op: c.Op, Table: t.ID, Who: c.Who, Needs: c.Needs, Deadline: s.deadline}, s.slot, len(s.query), now, b)
+	x.enter(*r, now, b)
 }
 
 // serves reports whether a call for a slot is to be run on this server. During a split it waits here.
@@ -294,56 +344,49 @@ func (c *Call) answered(reply []byte) {
 
 var errManyWipes = fmt.Errorf("%w: the shard holds too many wipes whose records are not deleted yet", kv.ErrBusy)
 
-// retried reports whether a Call makes another attempt after an error, if there is time.
-func retried(op load.Op, err error) bool {
-	return Elsewhere(err) && !errors.Is(err, ErrNoTable) || !op.Write() && errors.Is(err, kv.ErrTimeout)
-}
-
 // failed handles the error of an attempt. byLeader says that it comes from a Pass, which has written the
 // audit log unless the call is to be retried.
 func (c *Call) failed(err error, byLeader bool) {
 	s := &c.state
-	if !retried(c.Op, err) {
+	if !s.request.retries.covers(err) {
 		if !byLeader {
 			c.audit(err)
 		}
 		c.finish(err)
 		return
 	}
+	c.noteDoubt(err)
 	go func() {
-		if !errors.Is(err, kv.ErrTimeout) {
+		if Elsewhere(err) {
 			s.gate.tables.refresh() // the table may have been dropped or renamed
 		}
-		if s.retry.Wait(s.ctx) {
+		if (s.hop == nil || s.hop.Stopped == nil || !s.hop.Stopped()) && s.retry.Wait(s.ctx) {
 			c.attempt(time.Now(), nil)
 			return
 		}
 		if Elsewhere(err) {
 			err = fmt.Errorf("%w (last attempt: %v)", errNoLeader, err) //nolint:errorlint // an error has one class
 		}
-		c.audit(err)
-		c.finish(s.retry.Outcome(err))
+		if c.audit(err); !c.Op.Write() && errors.Is(err, kv.ErrTimeout) {
+			err = fmt.Errorf("%w (%v)", ErrNoReply, err) //nolint:errorlint // an error has one class
+		}
+		c.finish(err)
 	}()
 }
-
-// errNoLeader has the class kv.ErrNotLeader, whose own text would mislead a client that chose no replica.
-var errNoLeader = &leaderError{"no leader of the shard was reached in time, and nothing was changed", kv.ErrNotLeader}
 
 // audit counts and logs a call that has ended without a verdict of its leader.
 func (c *Call) audit(err error) {
 	s := &c.state
 	s.gate.metrics.failures.Add(1)
-	h := Hop{Request: Request{Op: c.Op, Who: c.Who}, Peer: c.Peer}
+	r, name := s.request, ""
 	if s.table != nil {
-		h.Table = s.table.ID
+		r.Table = s.table.ID
 	} else if t, _ := s.gate.lookUp(c.Table, time.Now()); t != nil {
-		h.Table = t.ID
+		r.Table = t.ID
 	} else if c.Table.Setting == "" {
-		h.TableName = c.Table.Value
+		name = c.Table.Value
 	}
-	o := c.operands()
-	h.Write, h.Key, h.Query = o.write, o.key, o.query
-	s.gate.auditHop(&h, err.Error())
+	s.gate.auditRejection(&r, name, c.Peer, c.operands(), err)
 }
 
 // finish hands the call back to its owner.
@@ -351,6 +394,9 @@ func (c *Call) finish(err error) {
 	s := &c.state
 	if err != nil && c.wipes() && s.slot > 0 {
 		err = fmt.Errorf("%w: only a part of the table is known to be wiped, the slots below %04x; repeat the request (%v)", kv.ErrTimeout, s.slot, err) //nolint:errorlint // an error has one class
+	}
+	if err != nil && s.doubt {
+		err = InDoubt(err)
 	}
 	c.Err, s.ctx = err, nil
 	if s.blocking {

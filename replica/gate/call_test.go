@@ -434,16 +434,6 @@ func TestUnansweredWriteIsNotRepeated(t *testing.T) {
 	require.EqualValues(t, 1, calls.Load())
 }
 
-func TestOlderLeaderGivesAClearError(t *testing.T) {
-	t.Parallel()
-	p := twoNodes(t, gatetest.Options{})
-	older, _ := p.serveWith(nil)
-	p.origin.SetLeader(older)
-	err := p.do(putCall("root", "a", "v")).Err
-	require.ErrorIs(t, err, kv.ErrBusy, "the request itself is fine")
-	require.ErrorContains(t, err, older+" runs an older release")
-}
-
 func TestOnlyServersMayForward(t *testing.T) {
 	t.Parallel()
 	p := twoNodes(t, gatetest.Options{Rules: rules})

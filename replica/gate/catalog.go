@@ -15,29 +15,40 @@ import (
 	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/load"
 )
 
 // TableRef selects a table by its name, or by the value of a setting that no other table has.
 type TableRef struct {
 	Setting string // "" for the name
 	Value   string
+
+	id int32 // unless 0, selects the table instead
 }
 
 // Named selects the table with a name.
 func Named(name string) TableRef { return TableRef{Value: name} }
 
 // WithSetting selects the table in which a setting has a value. Values are compared as text.
-func WithSetting(name, value string) TableRef { return TableRef{name, value} }
+func WithSetting(name, value string) TableRef { return TableRef{Setting: name, Value: value} }
 
 // String describes the table for messages.
 func (r TableRef) String() string {
+	if r.id != 0 {
+		return fmt.Sprint("with the id ", r.id)
+	}
 	if r.Setting == "" {
 		return fmt.Sprintf("%q", r.Value)
 	}
 	return fmt.Sprintf("with %s = %s", r.Setting, r.Value)
 }
 
-func (r TableRef) selects(t *Description) bool { return selects(t, r.Setting, r.Value) }
+func (r TableRef) selects(t *Description) bool {
+	if r.id != 0 {
+		return !t.Dropped && t.ID == r.id
+	}
+	return selects(t, r.Setting, r.Value)
+}
 
 func selects[T string | []byte](t *Description, setting, value T) bool {
 	if len(setting) == 0 {
@@ -60,7 +71,7 @@ func (g *Gate) FindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*
 	if t == nil && err == nil {
 		t, err = g.fetchTable(ctx, who, ref)
 	}
-	if err != nil && retried(0, err) {
+	if policyOf(load.Get).covers(err) {
 		return nil, fmt.Errorf("%w: the server has not heard from a meta server yet", kv.ErrBusy)
 	}
 	return t, err
@@ -86,6 +97,11 @@ func (g *Gate) knownTable(who *auth.Caller, ref TableRef, now time.Time) (*Descr
 
 // visible returns t, unless the caller may not know of it.
 func (g *Gate) visible(who *auth.Caller, ref TableRef, t *Description) (*Description, error) {
+	if t != nil && ref.id != 0 {
+		if err := g.Knows(who, t.Name); errors.Is(err, kv.ErrForbidden) { // the text is for the audit log
+			return nil, &leaderError{err.Error(), ErrNoTable}
+		}
+	}
 	if t == nil || ref.Setting != "" && g.Knows(who, t.Name) != nil {
 		return nil, fmt.Errorf("%w %v", ErrNoTable, ref)
 	}
@@ -95,7 +111,11 @@ func (g *Gate) visible(who *auth.Caller, ref TableRef, t *Description) (*Descrip
 // lookUp finds a table in what this node knows, or returns nil. What the node has been told about its own
 // replicas goes before the list of all tables, because it is kept up to date.
 func (g *Gate) lookUp(ref TableRef, now time.Time) (*Description, error) {
-	if ref.Setting == "" {
+	if ref.id != 0 {
+		if t := g.Replicated(ref.id); t != nil && ref.selects(t) {
+			return t, nil
+		}
+	} else if ref.Setting == "" {
 		if t := g.host.Named([]byte(ref.Value)); t != nil {
 			return t, nil
 		}
@@ -193,7 +213,7 @@ func (c *catalog) fetch() (*tableList, error) {
 	}
 	list.byID = slices.SortedFunc(slices.Values(tables), func(a, b *Description) int { return cmp.Compare(a.ID, b.ID) })
 	for _, t := range tables {
-		list.tables[Named(t.Name)] = t
+		list.tables[Named(t.Name)], list.tables[TableRef{id: t.ID}] = t, t
 		for name, value := range t.Envs {
 			if _, taken := list.tables[WithSetting(name, value)]; taken {
 				list.tables[WithSetting(name, value)] = nil

@@ -51,7 +51,7 @@ func TestChangesOfAPart(t *testing.T) {
 
 func TestRefusedChanges(t *testing.T) {
 	leader, follower := node(t, gatetest.Options{}), gatetest.Start(t, gatetest.Options{Follows: true})
-	leader.Gate.Forwarded(gatetest.User("fay"), len(spree))
+	leader.Guard.Meter(gatetest.User("fay")).Answered(len(spree), time.Now())
 	for user, want := range map[string]error{"dan": kv.ErrForbidden, "eve": kv.ErrUnknown, "fay": auth.ErrQuota, "bob": kv.ErrDenied /* none are kept */} {
 		_, err := leader.Gate.Changes(t.Context(), follow(user, feed.Position{}))
 		require.ErrorIs(t, err, want, user)

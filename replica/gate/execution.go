@@ -45,22 +45,15 @@ func (x *execution) bind(g *Gate, c client, done func()) {
 	x.client, x.done = c, done
 }
 
-// enter runs the operands for which r is the header. queryBytes is the size of an encoded query. b may be nil.
-func (x *execution) enter(r Request, slot uint16, queryBytes int, now time.Time, b *Burst) {
+// enter runs the operands for which r is the header. b may be nil.
+func (x *execution) enter(r Request, now time.Time, b *Burst) {
 	x.reply, x.err, x.shardEnd = reuse(x.reply), nil, nil
-	r.Slots, r.Onward, r.Routed = key.Slots{From: uint32(slot), To: uint32(slot) + 1}, true, true
-	if route := x.pass.gate.host.Route(r.Table); route != nil {
-		r.Partition = key.PartitionAt(slot, route.Partitions)
+	if route := x.pass.gate.host.Route(r.Table); route != nil && r.Onward {
+		r.Partition = key.PartitionAt(uint16(r.Slots.From), route.Partitions)
 	}
-	switch {
-	case x.write != nil:
-		r.Bytes = x.write.Size()
-	case x.query != nil:
-		brief, ok := x.query.(interface{ Brief() bool })
-		r.Bytes, r.Brief = queryBytes, ok && brief.Brief()
-	default:
-		r.Bytes = len(x.key)
-	}
+	brief, ok := x.query.(interface{ Brief() bool })
+	_, movesCursor := x.query.(*kv.Find)
+	r.Brief, r.Repeatable = ok && brief.Brief(), !movesCursor
 	if b != nil && r.Op.Point() {
 		b.Enter(&x.pass, r)
 	} else {
@@ -131,6 +124,8 @@ func slotOfQuery(q kv.Query) (slot uint16, ok bool) {
 	case *kv.Range:
 		slots := q.Slots()
 		return uint16(slots.From), !q.Reverse || slots.To-slots.From <= 1
+	case *kv.Find: // it is of no hash key
+		return 0, false
 	case *kv.Lookup:
 		if len(q.Prefix) > 0 {
 			return slotOfKey(q.Prefix)
@@ -159,15 +154,19 @@ func (x *execution) Key() ([]byte, error) { return x.key, nil }
 // Query implements Caller. It confines a range to the shard.
 func (x *execution) Query(shard key.Slots) (kv.Query, error) {
 	want := kv.WantOf(x.query)
-	if !x.countOnly {
+	if want != nil && !x.countOnly {
 		want.As = kv.RowEncoder{}
 		if want.MaxBytes <= 0 || want.MaxBytes > maxPageBytes {
 			want.MaxBytes = maxPageBytes
 		}
 	}
-	if q, ok := x.query.(*kv.Range); ok && q.Slots().To > shard.To {
+	if q, ok := x.query.(*kv.Range); ok && x.pass.Onward && q.Slots().To > shard.To {
 		_, x.shardEnd = shard.Bounds()
 		q.Upper = x.shardEnd
+	}
+	if q, ok := x.query.(*kv.Find); ok {
+		entries := new(entryEncoder)
+		q.Where, q.As = entries.where, entries
 	}
 	return x.query, nil
 }
@@ -195,9 +194,14 @@ func (x *execution) Rows(rows kv.Rows) {
 	if rows.Status == kv.OK && x.shardEnd != nil {
 		rows.Status, rows.Next = kv.Incomplete, x.shardEnd
 	}
+	if q, ok := x.query.(*kv.Find); ok {
+		rows.Next = q.At
+	}
 	x.reply = appendReplyHead(x.reply, rows.Status, x.pass.readSec)
 	x.reply = appendField(binary.AppendUvarint(x.reply, uint64(rows.Count)), rows.Next)
-	if rows.Encoded != nil {
+	if q, ok := x.query.(*kv.TxnGet); ok {
+		x.reply = appendTxnGet(x.reply, q)
+	} else if rows.Encoded != nil {
 		x.reply = rows.Encoded.AppendTo(x.reply)
 	}
 }

@@ -1,208 +1,117 @@
 package gate
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 )
 
-// A request that this server cannot carry out may go to the leader of its shard. The gate decides
-// where to, whether the caller may, for how long and how often; a front only moves the bytes of
-// its protocol. It marks them as forwarded, and never forwards what is so marked. The mark gives no
-// rights: the leader knows a server by the certificate of its connection.
-
-const (
-	// Patience is for how long a request waits for a leader at most: a few elections.
-	Patience = 5 * time.Second
-	// DoubtPatience is the same for a write with an id once it may have been done: the
-	// server can still find out, its client cannot.
-	DoubtPatience = 15 * time.Second
-	// AnswerTimeout bounds the wait for the answer of a leader.
-	AnswerTimeout = 10 * time.Second
-	// leaderTimeout does so once another server is said to lead: the first may be cut off.
-	leaderTimeout = time.Second
-	// Pauses between two attempts double from the one to the other.
-	minPause, maxPause = 5 * time.Millisecond, 25 * time.Millisecond
-)
-
-// Elsewhere reports whether a request was not carried out, and another server may do so.
-func Elsewhere(err error) bool {
-	return errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrForeign) || errors.Is(err, kv.ErrUnknown)
-}
-
-// Hop is a request that is to go to another server.
+// Hop is a request that a Pass has rejected, on its way to the leader of its shard. Fronts whose clients
+// route their own requests use it when a client's routes are out of date.
 type Hop struct {
+	// Request is run again as it is, except that it is never Stale. If its Table is 0, Named selects the
+	// table. With Onward it is routed by its key, and a range ends its page where that shard ends.
 	Request
-	// TableName decides the rights. A front that sends on only the table's id must send this too,
-	// as Authorize has left it, see Request.AuthorizedAs.
-	TableName string
-	Slot      uint16
-	Peer      string   // address of the client
-	Write     kv.Write // of a write
-	Key       []byte   // of a get, as it is stored
-	Query     kv.Query // of a read of several records, for the audit log; may be nil
-	// Narrows says that the front hands a query's parts to the leader, see Request.Within. Else
-	// a query needs the right to the whole table, or set.
-	Narrows bool
-	// Fallback is the address to try while no other server is known to lead; "" for none.
-	Fallback string
-}
-
-// Authorize does for a hop what a Pass does: it checks the rights, charges the quota and writes
-// the audit log. The leader sees a server of the cluster, which may do everything.
-func (g *Gate) Authorize(h *Hop) (auth.Parts, error) {
-	if r := g.host.Route(h.Table); r != nil {
-		h.TableName = r.Table.Name // what a front has cached may be older
-	}
-	parts, err := g.guard.Parts(h.Who, h.needs(), h.TableName)
-	if err == nil && !parts.Whole() && !g.fence(h.Who, parts, h.Model).admitsHop(h) {
-		err = parts.Refusal()
-	}
-	if err = g.refusal(err); err == nil && !g.meter(&h.Request).Take(h.Op.Write(), h.Bytes, time.Now()) {
-		err = errQuota
-	}
-	if err != nil {
-		g.auditHop(h, err.Error())
-		return parts, err
-	}
-	g.auditHop(h, "forwarded")
-	g.metrics.forwarded.Inc()
-	return parts, nil
-}
-
-// Refund gives back what Authorize has charged, after an attempt that failed.
-func (g *Gate) Refund(r *Request) { g.meter(r).Refund(r.Op.Write(), r.Bytes) }
-
-// Forwarded charges the answer of the other server to the caller's quota.
-func (g *Gate) Forwarded(who *auth.Caller, bytes int) { g.guard.Meter(who).Answered(bytes, time.Now()) }
-
-// Forward makes one attempt at the leader. send must return kv.ErrTimeout if the request may
-// have arrived and there is no answer.
-//
-// Without a known leader or a fallback it returns kv.ErrNotLeader and does not call send. A failed
-// attempt is refunded to the caller's quota, so that retries are not charged twice. Use Retry to
-// pace further attempts.
-func (g *Gate) Forward(ctx context.Context, h *Hop, send func(ctx context.Context, leader string, within auth.Parts) error) error {
-	known := g.ShardAt(h.Table, h.Slot).Leader
-	if known == "" && h.Fallback == "" {
-		return kv.ErrNotLeader
-	}
-	parts, err := g.Authorize(h)
-	if err != nil {
-		return err
-	}
-	leader := cmp.Or(known, h.Fallback)
-	ctx, cancel := g.whileLeading(ctx, h.Table, h.Slot, leader, known)
-	defer cancel()
-	if err = send(ctx, leader, parts); err != nil { // as in a Pass
-		g.Refund(&h.Request)
-	}
-	return err
-}
-
-// whileLeading bounds the wait for the server that was asked, by AnswerTimeout and as UntilDeposed does.
-func (g *Gate) whileLeading(ctx context.Context, table int32, slot uint16, asked, known string) (context.Context, func()) {
-	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
-	return ctx, watchLeader(ctx, cancel, func() bool {
-		now := g.ShardAt(table, slot).Leader
-		return now != known && now != asked
-	})
-}
-
-// UntilDeposed is the rule of Forward for requests that span shards or stream their answers. The context
-// ends once the server that was asked has had leaderTimeout and deposed reports that another leads. One
-// that is only slow is waited for: sent again, a request would queue up behind itself.
-//
-// deposed runs on another goroutine, and may still be running when stop has returned.
-func UntilDeposed(deposed func() bool) (ctx context.Context, stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	return ctx, watchLeader(ctx, cancel, deposed)
-}
-
-// watchLeader calls cancel once leaderTimeout has passed and deposed reports true. Until then it is
-// only a timer, so a request that is answered promptly starts no goroutine. The caller must call
-// stop, which also cancels ctx.
-func watchLeader(ctx context.Context, cancel func(), deposed func() bool) (stop func()) {
-	watch := time.AfterFunc(leaderTimeout, func() {
-		defer cancel()
-		for ; ctx.Err() == nil; time.Sleep(maxPause) {
-			if deposed() {
-				return
-			}
-		}
-	})
-	return func() { watch.Stop(); cancel() }
-}
-
-// Retry paces the attempts of one request, and remembers whether it may have been carried out.
-//
-// Set the exported fields, call Again after each attempt until it returns false, and pass the last
-// error through Outcome. A Retry is not safe for concurrent use.
-type Retry struct {
-	Until time.Time       // no attempt begins later
-	Stop  <-chan struct{} // closed when the server closes; may be nil
-	Write bool
-	// Once says that the write has an id (kv.Once), so that it can be repeated when its outcome
-	// is unknown.
+	// Rejection is the error of the attempt on this server, if there was one.
+	Rejection error
+	// Until is the time of the last attempt. At least one is made.
+	Until time.Time
+	// Stopped, if set, ends the attempts early by returning true.
+	Stopped func() bool
+	// Once says that the write has an id (kv.Once), so that it is repeated when its outcome is unknown.
+	// Until is then extended to DoubtPatience.
 	Once bool
 	// Busy says to wait for room as well as for a leader, for clients that never try again.
 	Busy bool
+	// Known, if set, is the table, which then need not be looked up.
+	Known *Description
 
-	pause time.Duration
-	// doubt is set once an attempt at a write went unanswered. Later refusals do not clear it,
-	// because that attempt may still take effect.
-	doubt bool
+	// Leader is set to the address of the server that has answered, or "" for this one.
+	Leader string
 }
 
-// Again takes the result of an attempt and reports, after a pause, whether to make another.
+// Forward runs a request as a Call, at whichever server leads its shard, and waits for it. The Caller supplies
+// the operand and is given the result as by a Pass, but on this goroutine. Errors are returned instead, as
+// described at Result.Err, and End is not called.
 //
-// A request that reached the wrong server is repeated, and so is an unanswered read. An unanswered
-// write is repeated only if it has an id (Once); its deadline is then extended, once.
-func (r *Retry) Again(ctx context.Context, err error) bool {
-	unanswered := errors.Is(err, kv.ErrTimeout)
-	if unanswered && r.Write && !r.doubt {
-		r.doubt, r.Until = true, r.Until.Add(DoubtPatience-Patience)
+// The functions of a query run here, on the rows that the leader has sent. A range leaves no cursor behind,
+// even if it is Open: it is kv.Incomplete, and continues at Rows.Next.
+func (g *Gate) Forward(ctx context.Context, h *Hop, caller Caller) error {
+	if h.Rejection != nil && !h.policy().covers(h.Rejection) {
+		return h.Rejection
 	}
-	transient := unanswered || Elsewhere(err) || r.Busy && errors.Is(err, kv.ErrBusy)
-	return transient && (r.Once || !r.doubt) && r.Wait(ctx)
-}
-
-// Wait pauses before the next attempt, or reports that there is to be none.
-func (r *Retry) Wait(ctx context.Context) bool {
-	r.pause = min(max(2*r.pause, minPause), maxPause)
-	if time.Until(r.Until) < r.pause {
-		return false
+	c, ok := g.calls.Get().(*Call)
+	if !ok {
+		c = new(Call)
 	}
-	select {
-	case <-time.After(r.pause):
-		return true
-	case <-ctx.Done():
-	case <-r.Stop:
-	}
-	return false
-}
-
-// Outcome converts the result of the last attempt to the error for the client. If any attempt at a
-// write went unanswered, a later refusal proves nothing, and the outcome is reported as unknown
-// (kv.ErrTimeout). An unanswered read has no effect and is reported as kv.ErrBusy.
-func (r *Retry) Outcome(err error) error {
+	defer g.recycle(c)
+	c.reset(ctx, g, true)
+	query, err := c.adopt(h, caller)
 	switch {
-	case err != nil && r.doubt:
-		return InDoubt(err)
-	case errors.Is(err, kv.ErrTimeout):
-		return fmt.Errorf("%w: %v", kv.ErrBusy, err) // a read, which clients may repeat
+	case err != nil:
+		return err
+	case c.Op.Write() && !c.Write.Valid(): // it cannot be encoded, and a Pass answers it like this
+		c.Outcome.Status = kv.Invalid
+	case !c.Op.Write() && !c.Op.Point() && query == nil:
+		c.Status = kv.Invalid
+	default:
+		c.begin(time.Now(), nil)
+		if <-c.state.done; c.Err != nil {
+			return c.Err
+		}
+		h.Leader = c.state.leader
 	}
-	return err
+	return c.deliver(query, caller)
 }
 
-// InDoubt is the error of a write that may have been done, whatever refused its last attempt.
-func InDoubt(last error) error {
-	return fmt.Errorf("%w: the write may have been done (last attempt: %v)", kv.ErrTimeout, last)
+func (h *Hop) policy() retryPolicy {
+	p := policyOf(h.Op)
+	if h.Once {
+		p |= retryUnanswered
+	}
+	if h.Busy {
+		p |= retryBusy
+	}
+	return p
+}
+
+// adopt makes c the Call for a hop. It returns the caller's own query, of which c.Query is the part that can be sent.
+func (c *Call) adopt(h *Hop, caller Caller) (query kv.Query, err error) {
+	s := &c.state
+	s.hop, s.request, s.deadline = h, h.Request, time.Time{}
+	s.request.Stale, s.request.retries = false, h.policy()
+	c.Who, c.Peer, c.Op, c.Table, c.Afford = h.Who, caller.Peer(), h.Op, TableRef{id: h.Table}, caller.Afford
+	if h.Table == 0 {
+		c.Table = Named(string(h.Named))
+	}
+	if t, ok := caller.(traced); ok {
+		c.Trace = t.TraceParent()
+	}
+	switch {
+	case c.Op.Write():
+		c.Write, err = caller.Write()
+	case c.Op.Point():
+		c.Key, err = caller.Key()
+	default:
+		query, err = caller.Query(h.Slots)
+		c.Query, s.request.Paged = withoutLocalParts(query)
+		want := kv.WantOf(query)
+		c.CountOnly = want != nil && want.As == nil
+		if _, ok := query.(*kv.Find); ok { // its slots are those of one shard, so the front must divide it anew
+			s.request.retries &^= retrySplit
+		}
+	}
+	return query, err
+}
+
+// recycle returns the Call of a hop to the pool, without anything that belongs to its request.
+func (g *Gate) recycle(c *Call) {
+	c.reset(context.Background(), g, true)
+	c.Who, c.Key, c.Write, c.Query, c.Trace, c.Afford, c.CountOnly = nil, nil, nil, nil, nil, nil, false
+	c.state.local.reply = reuse(c.state.local.reply)
+	g.calls.Put(c)
 }
 
 // Moved reports whether a request was refused because this server has given up the leadership of
@@ -210,7 +119,7 @@ func InDoubt(last error) error {
 // after the replica has left the node.
 //
 // It is false for refusals that the new leader would repeat, and for callers who may not know of
-// the table. The front must fill in Peer, and Write or Key, before it forwards the hop.
+// the table.
 func (g *Gate) Moved(r Request, refusal error) (h Hop, at time.Time, ok bool) {
 	if !Elsewhere(refusal) {
 		return h, at, false
@@ -222,8 +131,8 @@ func (g *Gate) Moved(r Request, refusal error) (h Hop, at time.Time, ok bool) {
 			continue
 		}
 		meant := led.Table.Settings.Deny.Reconfigure || led.Leading && errors.Is(refusal, kv.ErrForeign) // any leader would say so
-		r.Table = led.Table.ID
-		return Hop{Request: r, TableName: led.Table.Name, Slot: slot}, led.Until, !meant && g.Knows(r.Who, led.Table.Name) == nil
+		r.Table, r.Slots = led.Table.ID, slots
+		return Hop{Request: r, Known: led.Table}, led.Until, !meant && g.Knows(r.Who, led.Table.Name) == nil
 	}
 	return h, at, false
 }

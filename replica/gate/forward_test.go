@@ -1,84 +1,192 @@
-package gate
+package gate_test
 
 import (
+	"bytes"
 	"context"
+	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
-func TestRetry(t *testing.T) {
-	read, write, once := Retry{}, Retry{Write: true}, Retry{Write: true, Once: true}
+// linked starts a leader, and a server without a replica whose calls can be intercepted.
+func linked(t *testing.T, o gatetest.Options) (p pair, links *gatetest.Links) {
+	p.leader, links = node(t, o), gatetest.NewLinks(t)
+	p.address = p.leader.Listen(p.leader.Port(p.leader.Mux()), gatetest.Server)
+	o.Follows, o.Peers, o.Rules = true, links, rules
+	p.origin = gatetest.Start(t, o)
+	p.origin.Drain()
+	p.origin.SetLeader(p.address)
+	return p, links
+}
+
+// via forwards a request as a hop that change may adjust.
+func (p *probe) via(n *gatetest.Node, change ...func(*gate.Hop)) *probe {
+	h := gate.Hop{Request: p.Request, Until: time.Now().Add(gatetest.Patience)}
+	for _, f := range change {
+		f(&h)
+	}
+	p.err = n.Gate.Forward(context.Background(), &h, p)
+	return p
+}
+
+// tryOnce returns the error of a hop that makes one attempt.
+func (p *probe) tryOnce(n *gatetest.Node) error {
+	return n.Gate.Forward(context.Background(), &gate.Hop{Request: p.Request}, p)
+}
+
+// fail makes the next attempts end with these errors, without being sent.
+func fail(links *gatetest.Links, errs ...error) {
+	links.Intercept.Store(new(func(send func() error) (err error) {
+		if len(errs) == 0 {
+			return send()
+		}
+		err, errs = errs[0], errs[1:]
+		return err
+	}))
+}
+
+func TestHopIsJudgedAndAuditedOnceByItsLeader(t *testing.T) {
+	p, links := linked(t, gatetest.Options{Envs: map[string]string{"audit": "all"}})
+	fail(links, kv.ErrNotLeader, kv.ErrForeign, kv.ErrUnknown)
+	require.NoError(t, put("ada", "apple", "red").via(p.origin).err)
+	require.ErrorIs(t, put("ada", "secret", "v").via(p.origin).err, kv.ErrForbidden)
+	require.Equal(t, "red", get("bob", "apple").via(p.origin).value)
+	require.ErrorIs(t, get("eve", "apple").via(p.origin).err, gate.ErrNoTable, "as if there were none")
+	require.Equal(t, []string{"ada put apple: done", "ada put secret: not allowed", "bob get apple: done"}, p.leader.AuditLines())
+	require.Equal(t, []string{"eve get apple: not allowed"}, p.origin.AuditLines())
+
+	put("root", "secret", "v").at(t, p.leader)
+	require.Equal(t, "1", count("ada").via(p.origin).value, "a query is confined to the caller's part")
+}
+
+func TestWhatAHopRetries(t *testing.T) {
+	p, links := linked(t, gatetest.Options{})
+	plain, once := func(*gate.Hop) {}, func(h *gate.Hop) { h.Once = true }
 	for name, tc := range map[string]struct {
-		Retry
-		attempts []error // exactly these are made
+		request  *probe
+		change   func(*gate.Hop)
+		failures []error
+		attempts int32
 		want     error
 	}{
-		"leader is found":             {write, []error{kv.ErrNotLeader, kv.ErrForeign, kv.ErrUnknown, nil}, nil},
-		"refusal is final":            {once, []error{kv.ErrNotLeader, kv.ErrNoSpace}, kv.ErrNoSpace},
-		"busy is for the client":      {read, []error{kv.ErrBusy}, kv.ErrBusy},
-		"busy is waited out":          {Retry{Busy: true}, []error{kv.ErrBusy, nil}, nil},
-		"read is repeated":            {read, []error{kv.ErrTimeout, nil}, nil},
-		"write in doubt is not":       {write, []error{kv.ErrTimeout}, kv.ErrTimeout},
-		"unless it has an id":         {once, []error{kv.ErrTimeout, kv.ErrNotLeader, nil}, nil},
-		"refusal does not end doubt":  {once, []error{kv.ErrTimeout, kv.ErrDenied}, kv.ErrTimeout},
-		"read leaves no doubt behind": {read, []error{kv.ErrTimeout, kv.ErrDenied}, kv.ErrDenied},
+		"rejection is final":          {put("root", "a", "v"), once, []error{kv.ErrNotLeader, kv.ErrNoSpace}, 2, kv.ErrNoSpace},
+		"busy is for the client":      {get("root", "a"), plain, []error{kv.ErrBusy}, 1, kv.ErrBusy},
+		"busy is waited out":          {get("root", "a"), func(h *gate.Hop) { h.Busy = true }, []error{kv.ErrBusy}, 2, nil},
+		"read is repeated":            {get("root", "a"), plain, []error{kv.ErrTimeout}, 2, nil},
+		"write in doubt is not":       {put("root", "a", "v"), plain, []error{kv.ErrTimeout}, 1, kv.ErrTimeout},
+		"unless it has an id":         {put("root", "a", "v"), once, []error{kv.ErrTimeout, kv.ErrNotLeader}, 3, nil},
+		"rejection leaves the doubt":  {put("root", "a", "v"), once, []error{kv.ErrTimeout, kv.ErrDenied}, 2, kv.ErrTimeout},
+		"so it does after a Pass":     {put("root", "a", "v"), func(h *gate.Hop) { h.Once, h.Rejection = true, kv.ErrTimeout }, []error{kv.ErrDenied}, 1, kv.ErrTimeout},
+		"doubt of a Pass is final":    {put("root", "a", "v"), func(h *gate.Hop) { h.Rejection = kv.ErrTimeout }, nil, 0, kv.ErrTimeout},
+		"read leaves no doubt behind": {get("root", "a"), plain, []error{kv.ErrTimeout, kv.ErrDenied}, 2, kv.ErrDenied},
+		"unanswered read is busy":     {get("root", "a"), func(h *gate.Hop) { h.Until = time.Time{} }, []error{kv.ErrTimeout}, 1, kv.ErrBusy},
+		"front stops":                 {get("root", "a"), func(h *gate.Hop) { h.Stopped = func() bool { return true } }, []error{kv.ErrNotLeader}, 1, kv.ErrNotLeader},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			tc.Until = time.Now().Add(Patience)
-			last := len(tc.attempts) - 1
-			for i, err := range tc.attempts {
-				require.Equal(t, i < last, tc.Again(t.Context(), err), "%s: attempt %d", name, i)
-			}
-			require.Equal(t, tc.want, kv.Class(tc.Outcome(tc.attempts[last])), name)
-		})
+		links.Sent.Store(0)
+		fail(links, tc.failures...)
+		require.Equal(t, tc.want, kv.Class(tc.request.via(p.origin, tc.change).err), name)
+		require.Equal(t, tc.attempts, links.Sent.Load(), name)
 	}
 }
 
-func TestRetryEnds(t *testing.T) {
-	for _, tc := range []struct {
-		Retry
-		always, want error
-		after        time.Duration
-	}{
-		{Retry{Write: true}, kv.ErrNotLeader, kv.ErrNotLeader, Patience},
-		{Retry{}, kv.ErrTimeout, kv.ErrBusy, Patience},
-		{Retry{Write: true, Once: true}, kv.ErrTimeout, kv.ErrTimeout, DoubtPatience},
+func TestHopToWhatDoesNotExistEndsAtOnce(t *testing.T) {
+	p, links := linked(t, gatetest.Options{})
+	for name, change := range map[string]func(*gate.Hop){
+		"id":        func(h *gate.Hop) { h.Table = 99 },
+		"name":      func(h *gate.Hop) { h.Table, h.Named = 0, []byte("none") },
+		"partition": func(h *gate.Hop) { h.Slots, h.Partition = key.Slots{}, 1 },
+		"model":     func(h *gate.Hop) { h.Model = setting.ModelBins },
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			begin := time.Now()
-			for tc.Until = begin.Add(Patience); tc.Again(t.Context(), tc.always); {
-			}
-			require.WithinRange(t, time.Now(), begin.Add(tc.after-maxPause), begin.Add(tc.after))
-			require.Equal(t, tc.want, kv.Class(tc.Outcome(tc.always)))
-		})
+		require.ErrorIs(t, get("root", "a").via(p.origin, change).err, gate.ErrNoTable, name)
 	}
-	synctest.Test(t, func(t *testing.T) {
-		ended, cancel := context.WithCancel(t.Context())
-		cancel()
-		r := Retry{Until: time.Now().Add(Patience)}
-		require.False(t, r.Wait(ended), "the client has gone")
-		r.Stop = ended.Done()
-		require.False(t, r.Wait(t.Context()), "the server closes")
+	require.Zero(t, links.Sent.Load())
+}
+
+// rowTaker keeps the rows of a probe.
+type rowTaker struct {
+	*probe
+	rows kv.Rows
+}
+
+func (r *rowTaker) Rows(rows kv.Rows) { r.rows = rows }
+
+func TestForwardedQueryGivesWhatAPassGives(t *testing.T) {
+	p, _ := linked(t, gatetest.Options{})
+	for i := range 9 {
+		put("root", strconv.Itoa(i), strconv.Itoa(i)).at(t, p.leader)
+	}
+	all := kv.Span{Lower: []byte{0, 0}, Upper: key.StoredEnd}
+	even := func(_ []byte, r *kv.Record) bool { return r.Value[0]%2 == 0 }
+	for name, q := range map[string]kv.Range{
+		"all": {}, "reverse": {Reverse: true, Want: kv.Want{MaxRows: 4}}, "keys": {KeyFrom: 2, Want: kv.Want{NoValues: true}},
+		"filtered": {Where: even, KeyFrom: 2}, "filtered page": {Where: even, Want: kv.Want{MaxRows: 2}},
+	} {
+		read := func(run func(*rowTaker)) []any {
+			order := &orderedEncoder{}
+			q.Span, q.As = all, order
+			r := &rowTaker{probe: count("root").but(func(p *probe) { p.query = new(q) })}
+			run(r)
+			return []any{r.rows.Status, r.rows.Count, r.rows.Next, r.rows.Encoded.AppendTo(nil), order.keys}
+		}
+		want := read(func(r *rowTaker) {
+			r.pass.Bind(p.leader.Gate, r)
+			r.pass.Enter(r.Request, time.Now())
+			<-r.ended
+		})
+		require.Equal(t, want, read(func(r *rowTaker) {
+			require.NoError(t, p.origin.Gate.Forward(t.Context(), &gate.Hop{Request: r.Request, Until: time.Now().Add(gatetest.Patience)}, r))
+		}), name)
+	}
+}
+
+// orderedEncoder notes the order in which it is called.
+type orderedEncoder struct {
+	kv.RowEncoder
+	keys []string
+}
+
+func (e *orderedEncoder) AppendRecord(dst, k []byte, r *kv.Record) []byte {
+	e.keys = append(e.keys, string(k))
+	return e.RowEncoder.AppendRecord(dst, k, r)
+}
+
+func TestServersAskEachOther(t *testing.T) {
+	p, _ := linked(t, gatetest.Options{})
+	p.leader.Gate.Answer("upper", bytes.ToUpper)
+	answer, err := p.origin.Gate.Ask(t.Context(), p.address, "upper", []byte("text"))
+	require.NoError(t, err)
+	require.Equal(t, "TEXT", string(answer))
+	_, err = p.origin.Gate.Ask(t.Context(), p.address, "lower", nil)
+	require.ErrorIs(t, err, kv.ErrInvalid)
+	_, err = p.origin.Gate.Ask(t.Context(), p.leader.Listen(p.leader.Port(p.leader.Mux()), "ada"), "upper", nil)
+	require.ErrorIs(t, err, kv.ErrForbidden, "a client may not ask")
+}
+
+func TestMovedKnowsTheTableByEachOfItsIDs(t *testing.T) {
+	n := node(t, gatetest.Options{Shards: 2})
+	n.Change(func(c *arion.TableConfig) {
+		c.PartitionCount, c.Routes = 4, append(c.Routes, &arion.TableRoute{ID: 9, PartitionCount: 4})
 	})
-}
-
-func TestSilentLeaderIsWaitedForUntilItIsDeposed(t *testing.T) {
-	for successor, want := range map[int64]time.Duration{2: AnswerTimeout, 3: leaderTimeout, 1: leaderTimeout} {
-		synctest.Test(t, func(t *testing.T) {
-			h := heard{says(1, 2, 1), says(2, 2, 1), says(3, 2, 1)}
-			g, begin := h.seenBy(10), time.Now()
-			g.ShardAt(0, 0)
-			h[0] = says(1, successor, 2)
-			ctx, cancel := g.whileLeading(t.Context(), 0, 0, "20", "20")
-			defer cancel()
-			<-ctx.Done()
-			require.Equal(t, want, time.Since(begin), successor)
-			time.Sleep(time.Second) // the watch ends
-		})
-	}
+	before := time.Now()
+	n.Drain()
+	r := gate.Request{Table: 9, Partition: 3, Who: gatetest.User("bob")}
+	h, at, ok := n.Gate.Moved(r, kv.ErrUnknown)
+	require.True(t, ok)
+	require.WithinRange(t, at, before, time.Now())
+	require.EqualValues(t, gatetest.Table, h.Table, "as gossip names it")
+	require.EqualValues(t, 0xc000, h.Slots.From)
+	_, _, ok = n.Gate.Moved(r, kv.ErrTimeout)
+	require.False(t, ok, "a write may have been done here")
+	r.Table = gatetest.Table
+	_, _, ok = n.Gate.Moved(r, kv.ErrUnknown)
+	require.False(t, ok, "there were two partitions under this id")
 }

@@ -9,7 +9,7 @@
 //
 // A front whose clients know neither tables nor leaders fills in a Call, and the gate finds both and
 // runs it here or at another server (call.go, catalog.go, remote.go). A front whose clients route
-// their own requests uses a Pass, and can send what is rejected to the leader with Forward.
+// their own requests uses a Pass, and hands what is rejected to Forward, which makes a Call of it.
 //
 // Point reads run on the goroutine that brought them, if the record is in memory. Reads of
 // several records may take as long as their time limit, so they run on a bounded set of
@@ -72,6 +72,9 @@ type Gate struct {
 	tables    *catalog
 	delegates auth.Delegates
 	remotes   sync.Pool // of *remote
+	calls     sync.Pool // of *Call, for hops
+	topics    sync.Map  // see Answer
+	sessions  atomic.Pointer[Sessions]
 	closing   chan struct{}
 	closeOnce sync.Once
 	metrics   *metrics

@@ -56,6 +56,8 @@ const (
 	// directoryRest extends that time to a multiple of what the rebuild took, which bounds its CPU
 	// share in a large cluster.
 	directoryRest = 10
+	// maxDirectoryLife stays well below the time of an election.
+	maxDirectoryLife = 250 * time.Millisecond
 )
 
 // directory finds leaders without the meta servers: by raft for shards with a replica here,
@@ -83,7 +85,7 @@ func (d *directory) of(table int32) []Shard {
 		for _, shards := range d.shards {
 			slices.SortFunc(shards, func(a, b Shard) int { return cmp.Compare(a.Slots.From, b.Slots.From) })
 		}
-		d.expires = now.Add(max(directoryLife, min(directoryRest*time.Since(now), leaderTimeout/4)))
+		d.expires = now.Add(max(directoryLife, min(directoryRest*time.Since(now), maxDirectoryLife)))
 	}
 	return d.shards[table]
 }

@@ -47,14 +47,6 @@ func (f fence) admits(r *Request, w kv.Write, stored []byte) bool {
 	return true // see admitsQuery and shows
 }
 
-// admitsHop checks a request that is about to be forwarded. The leader sees only this server's
-// rights, so a query is refused unless its front passes the restriction on (Hop.Narrows) or it is
-// confined by its set.
-func (f fence) admitsHop(h *Hop) bool {
-	checked := h.Op.Write() || h.Op.Point() || h.Narrows || f.model == setting.ModelBins
-	return checked && f.admits(&h.Request, h.Write, h.Key)
-}
-
 // admitsWrite checks a write to a table of records or an ordered table. One step outside the fence
 // refuses the whole update. A wipe concerns all hash keys and is never admitted.
 func (f fence) admitsWrite(w kv.Write) bool {

@@ -182,6 +182,7 @@ func (p *Pass) takeOperands() (err error) {
 	if err != nil {
 		p.operands = operands{}
 	}
+	p.flatten()
 	return err
 }
 
@@ -252,7 +253,7 @@ func (p *Pass) refuse(err error) {
 	if errors.Is(err, kv.ErrBusy) {
 		p.held.Refund()
 	}
-	if !Elsewhere(err) && !(p.Routed && retried(p.Op, err)) {
+	if !Elsewhere(err) && !p.retries.covers(err) {
 		p.gate.metrics.failures.Add(1)
 	}
 	p.audit(err)
@@ -317,6 +318,12 @@ func (p *Pass) written(out kv.Outcome, err error) {
 	if err != nil {
 		p.failed(err)
 		return
+	}
+	if p.Model == setting.ModelOrdered {
+		if err := p.updated(&out); err != nil {
+			p.refuse(err)
+			return
+		}
 	}
 	slow := p.account(p.Bytes, time.Now())
 	p.caller.Written(out)

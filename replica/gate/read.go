@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/read"
@@ -77,6 +76,9 @@ func (p *Pass) get(v read.View) {
 }
 
 func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
+	if p.Heartbeat && s == kv.OK && !p.renews(r) {
+		s = kv.NotFound
+	}
 	slow := p.account(len(r.Value), now)
 	p.caller.Found(s, r, nowSec)
 	p.conclude(slow)
@@ -85,8 +87,7 @@ func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
 // runQuery decodes and runs a read of several records. It runs on a worker.
 //
 // The caller's parts of the table restrict it twice: keys that the query names must lie inside
-// them, and rows that it comes across are filtered. For a query that another server has forwarded,
-// the parts are those in Request.Within.
+// them, and rows that it comes across are filtered.
 func (p *Pass) runQuery(v read.View, e engine.Engine) {
 	if p.query == nil {
 		q, err := p.caller.Query(p.slots)
@@ -95,10 +96,12 @@ func (p *Pass) runQuery(v read.View, e engine.Engine) {
 			return
 		}
 		p.query = q
+		p.flatten()
 		p.observe()
 	}
-	if p.parts.Whole() {
-		p.parts = auth.ReadableParts(p.Within)
+	var applied <-chan struct{}
+	if p.Wait { // before the read, so that no write falls in between
+		applied = p.replica.Applied()
 	}
 	v.Engine, p.readSec = p.source(e), v.NowSec
 	rows, allowed, err := p.queryWithin(v)
@@ -111,6 +114,10 @@ func (p *Pass) runQuery(v read.View, e engine.Engine) {
 		rows.Release()
 		return
 	}
+	if p.Wait && rows.Status == kv.OK && rows.Count == 0 {
+		go p.poll(applied)
+		return
+	}
 	slow := p.account(rows.Bytes, time.Now())
 	p.caller.Rows(rows)
 	p.conclude(slow)
@@ -119,7 +126,7 @@ func (p *Pass) runQuery(v read.View, e engine.Engine) {
 // queryWithin runs the query within the caller's parts of the table.
 func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) {
 	if p.parts.Whole() {
-		v.Paged = p.Routed
+		v.Paged = p.Paged
 		rows, err = p.replica.Reads.Query(v, p.query)
 		return rows, true, err
 	}
@@ -127,7 +134,7 @@ func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) 
 	if !f.admitsQuery(p.query) {
 		return rows, false, nil
 	}
-	if v.Shows = f.fence.shows; p.Routed {
+	if v.Shows, v.Paged = f.fence.shows, p.Paged && !p.Routed; p.Routed { // conceal needs a row to go on from
 		v.Shows = f.shows
 	}
 	rows, err = p.replica.Reads.Query(v, p.query)

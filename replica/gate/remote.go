@@ -108,7 +108,11 @@ func (g *Gate) Serve(requests ...Forwarded) {
 		defer b.Answer()
 	}
 	for _, from := range requests {
-		g.newRemote(from).serve(now, b)
+		if isQuestion(from.Request()) {
+			go g.answer(from)
+		} else {
+			g.newRemote(from).serve(now, b)
+		}
 	}
 }
 
@@ -132,42 +136,41 @@ func (g *Gate) newRemote(from Forwarded) *remote {
 }
 
 func (r *remote) serve(now time.Time, b *Burst) {
-	request, slot, size, err := r.decode(now)
-	if err != nil {
+	if err := r.decode(now); err != nil {
 		r.err, r.operands = err, operands{}
 		r.executed()
 		return
 	}
-	r.enter(request, slot, size, now, b)
+	r.enter(r.head.Request, now, b)
 }
 
-// decode fills in the execution, and returns the other arguments of its enter.
-func (r *remote) decode(now time.Time) (request Request, slot uint16, size int, err error) {
+// decode fills in the head and the execution.
+func (r *remote) decode(now time.Time) error {
 	g, h := r.pass.gate, &r.head
-	operand, err := h.decode(r.from.Request())
+	operand, err := h.decode(r.from.Request(), now)
 	if err == nil {
-		request.Who, err = g.delegates.Caller(h.identity)
+		h.Who, err = g.delegates.Caller(h.identity)
 	}
 	if err == nil {
 		err = r.decodeOperand(operand)
 	}
 	if err != nil {
-		return request, 0, 0, fmt.Errorf("%w: the leader cannot read the forwarded request, and may run an older release: %w", kv.ErrInvalid, err)
+		return fmt.Errorf("%w: the leader cannot read the forwarded request, and may run another release: %w", kv.ErrInvalid, err)
 	}
-	if route := g.host.Route(h.table); route != nil && !selects(route.Table, h.setting, h.value) {
-		return request, 0, 0, kv.ErrUnknown // the sender looks the table up again
+	if route := g.host.Route(h.Table); route != nil && len(h.value) > 0 && !selects(route.Table, h.setting, h.value) {
+		return kv.ErrUnknown // the sender looks the table up again
 	}
-	request.Op, request.Table, request.Needs, request.Deadline = h.op, h.table, h.needs, now.Add(h.timeout)
-	r.countOnly, r.trace = h.countOnly, h.trace
-	slot, err = r.slot(h.op)
-	return request, slot, len(operand), err
+	if r.countOnly, r.trace = h.countOnly, h.trace; h.Routed {
+		_, err = r.slot(h.Op)
+	}
+	return err
 }
 
 func (r *remote) decodeOperand(b []byte) (err error) {
 	switch r.operands = (operands{}); {
-	case r.head.op.Write():
+	case r.head.Op.Write():
 		r.write, err = r.writes.Decode(b)
-	case r.head.op.Point():
+	case r.head.Op.Point():
 		r.key = b
 	default:
 		r.query, err = r.queries.Decode(b)
@@ -179,7 +182,7 @@ func (r *remote) executed() {
 	if r.err != nil {
 		r.reply = appendError(r.reply[:0], r.err)
 	}
-	r.from.Answer(r.reply, r.head.op.Write() && (r.err == nil || kv.Class(r.err) == kv.ErrTimeout)) //nolint:errorlint // Class returns the sentinel
+	r.from.Answer(r.reply, r.head.Op.Write() && (r.err == nil || kv.Class(r.err) == kv.ErrTimeout)) //nolint:errorlint // Class returns the sentinel
 	r.from, r.head, r.reply = nil, requestHead{}, reuse(r.reply)
 	r.pool.Put(r)
 }

@@ -36,15 +36,8 @@ type Request struct {
 	Set []byte
 	// AnySet marks a write to the monitor of a transaction, which lies in no set: a right on any will do.
 	AnySet bool
-	// Within narrows a scan that another server has forwarded to what its client may read.
-	Within []string
-	// AuthorizedAs, if set, is the Hop.TableName by which another server has checked its client's
-	// rights. If the table has another name here, that check was worthless and the request is refused.
-	AuthorizedAs string
-	// Named is the table's name if the client gave that, for the audit log when Table is not known.
+	// Named is the table's name if the client gave that, for the audit log and for Forward when Table is not known.
 	Named []byte
-	// Attempts is set by a front that may try the request more than once.
-	Attempts *Attempts
 	// Heartbeat marks the read that keeps a session alive. To refuse it would delete the session's
 	// records, so it is exempt from the caller's quota and from the table's throttle and denial.
 	// Rights are checked as usual. The front must make sure that it reads nothing but a session.
@@ -56,9 +49,15 @@ type Request struct {
 	Brief bool
 	// Repeatable marks a query whose encoder and filter have no side effects, so that it can be run again.
 	Repeatable bool
-	// Routed marks the execution of a Call. Attempts that it retries are not audited, and its ranges
-	// are continued by kv.Rows.Next.
+	// Wait makes a query that finds nothing wait briefly for the next write, and run again.
+	Wait bool
+	// Paged says that a range is continued at kv.Rows.Next, so that a page may be empty.
+	Paged bool
+	// Routed marks a Call of a client that has no routes, and that may be shown kv.Rows.Next.
 	Routed bool
+
+	// retries are the failures after which its Call makes another attempt. They are not audited.
+	retries retryPolicy
 }
 
 // slotIn returns the slot by which the request is routed within a partition. The client's hash is

@@ -18,15 +18,14 @@ import (
 
 // The table is that of docs/security.md: what can reveal a record needs the right to read it.
 func TestRightsOfEveryOperation(t *testing.T) {
-	n := node(t, gatetest.Options{Follows: true})
+	both, _ := linked(t, gatetest.Options{Follows: true})
+	n := both.leader
 	for op := range load.Ops {
 		reads := slices.Contains([]load.Op{load.Get, load.TTL, load.MultiGet, load.BatchGet, load.SortKeyCount, load.GetScanner, load.Scan}, op)
 		blind := slices.Contains([]load.Op{load.Put, load.MultiPut, load.Remove, load.MultiRemove}, op)
 		for user, may := range map[string]bool{"bob": reads, "dan": blind, "ada": true} {
 			p := put(user, "a", "v").but(func(p *probe) { p.Op = op })
-			h := p.hop()
-			h.Narrows = true
-			_, forwarded := n.Gate.Authorize(h)
+			forwarded := p.tryOnce(both.origin)
 			for way, err := range map[string]error{"here": p.at(t, n).err, "forwarded": forwarded, "asked": n.Gate.Allows(p.Who, op, gatetest.Table)} {
 				require.Equal(t, !may, errors.Is(err, kv.ErrForbidden), "%v of %s, %s: %v", op, user, way, err)
 			}
@@ -67,8 +66,8 @@ func TestNothingIsForbiddenBeforeTheRulesAreKnown(t *testing.T) {
 	n := node(t, gatetest.Options{Follows: true})
 	p := put("nobody", "a", "v")
 	for _, want := range []error{kv.ErrForbidden, kv.ErrUnknown} {
-		_, forwarded := n.Gate.Authorize(p.hop())
-		for i, err := range []error{forwarded, n.Gate.Knows(p.Who, "t"), n.Gate.Hidden(p.Who), n.Gate.AllowsSet(p.Who, auth.Read, "t", nil)} {
+		require.Equal(t, errors.Is(want, kv.ErrForbidden), errors.Is(p.tryOnce(n), kv.ErrForbidden))
+		for i, err := range []error{n.Gate.Knows(p.Who, "t"), n.Gate.Hidden(p.Who), n.Gate.AllowsSet(p.Who, auth.Read, "t", nil)} {
 			require.Equal(t, want, kv.Class(err), i)
 		}
 		n.Rules.Store(nil)
@@ -76,19 +75,19 @@ func TestNothingIsForbiddenBeforeTheRulesAreKnown(t *testing.T) {
 }
 
 func TestRightsOnSets(t *testing.T) {
-	n := node(t, gatetest.Options{Follows: true, Envs: map[string]string{setting.ModelName: "bins"}})
+	both, _ := linked(t, gatetest.Options{Follows: true, Envs: map[string]string{setting.ModelName: "bins"}})
+	n := both.leader
 	for set, may := range map[string]bool{"apples": true, "secrets": false, "": false} {
 		for _, op := range []load.Op{load.Get, load.Scan, load.Put} {
 			p := put("ada", "secret", "v").but(func(p *probe) { p.Op, p.Model, p.Set = op, setting.ModelBins, []byte(set) })
-			_, forwarded := n.Gate.Authorize(p.hop())
+			forwarded := p.tryOnce(both.origin)
 			for _, err := range []error{p.at(t, n).err, forwarded, n.Gate.AllowsSet(p.Who, auth.Write, "t", p.Set)} {
 				require.Equal(t, !may, errors.Is(err, kv.ErrForbidden), "%v in %q: %v", op, set, err)
 			}
 		}
 	}
-	for user, want := range map[string]error{"ada": nil, "bob": kv.ErrForbidden} {
+	for user, want := range map[string]error{"ada": kv.ErrNotLeader, "bob": kv.ErrForbidden} {
 		monitor := put(user, "", "").but(func(p *probe) { p.Model, p.AnySet = setting.ModelBins, true })
-		_, err := n.Gate.Authorize(monitor.hop())
-		require.ErrorIs(t, err, want, user)
+		require.ErrorIs(t, monitor.tryOnce(both.origin), want, user)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Scans returns the open scans of the node, for a front that continues them at other servers. It
-// checks no rights; Forward does so for each page.
+// checks no rights; the leader does so for each page.
 func (g *Gate) Scans() *read.ContextTable { return g.host.Scans() }
 
 // Addressed is a table of records as a client addresses it.

@@ -54,12 +54,3 @@ func (g *Gate) Tables(m setting.Model) []Table {
 	slices.SortFunc(out, func(a, b Table) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
-
-// KeyOrder is that of the request's table. A Caller may ask in Write, Key and Query. These are
-// also called to audit a refusal where the table has no replica; the order is then the default.
-func (p *Pass) KeyOrder() setting.KeyOrder {
-	if p.table == nil {
-		return setting.Hierarchical
-	}
-	return p.table.Settings.KeyOrder
-}

@@ -10,15 +10,16 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
 )
 
 // A forwarded Call and its reply. Numbers are unsigned varints, and a field is a length and as many
 // bytes. The last part runs to the end.
 //
-//	request: format │ table id │ timeout in ms │ rights │ count only │ name of the op, field │
-//	         setting, field │ value or name, field │ identity, field │ peer, field │ trace, field │
-//	         key, write or query
+//	request: format │ table id │ partition │ first slot │ end slot │ hash │ bytes │ model │ rights │ retries │
+//	         timeout in ms │ flags │ name of the op, field │ set, field │ setting, field │ value or name, field │
+//	         identity, field │ peer, field │ trace, field │ key, write or query
 //	reply:   0 │ status │ the shard's clock │ and then one of
 //	           get:   the row, if it was found
 //	           write: end slot of a wipe │ outcome
@@ -26,7 +27,10 @@ import (
 //	error:   1 + its place in wireErrors │ text
 //
 // Package kv encodes the operations and their results, and auth the identity.
-const requestFormat = 1
+const (
+	requestFormat  = 2
+	questionFormat = 3 // see ask.go
+)
 
 // wireErrors are the errors that keep their identity. The order is on the wire, so only append.
 var wireErrors = [...]error{
@@ -76,17 +80,26 @@ func (c *cursor) field() []byte {
 	return b
 }
 
+// flagsOf lists the flags of a request in the order of their bits, so only append.
+func flagsOf(r *Request, countOnly *bool) [8]*bool {
+	return [...]*bool{countOnly, &r.Onward, &r.Keyed, &r.AnySet, &r.Heartbeat, &r.Wait, &r.Paged, &r.Routed}
+}
+
 func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
 	s := &c.state
-	var countOnly uint64
-	if c.CountOnly {
-		countOnly = 1
+	r, flags := &s.request, uint64(0)
+	for i, set := range flagsOf(r, &c.CountOnly) {
+		if *set {
+			flags |= 1 << i
+		}
 	}
-	ms := min(max(timeout.Milliseconds(), 1), math.MaxInt32)
-	for _, n := range [...]uint64{requestFormat, uint64(s.table.ID), uint64(ms), uint64(c.Needs), countOnly} {
+	for _, n := range [...]uint64{
+		requestFormat, uint64(r.Table), uint64(r.Partition), uint64(r.Slots.From), uint64(r.Slots.To), r.Hash, uint64(r.Bytes), uint64(r.Model),
+		uint64(r.Needs), uint64(r.retries), uint64(min(max(timeout.Milliseconds(), 1), math.MaxInt32)), flags,
+	} {
 		dst = binary.AppendUvarint(dst, n)
 	}
-	dst = appendField(appendField(appendField(dst, c.Op.String()), c.Table.Setting), c.Table.Value)
+	dst = appendField(appendField(appendField(appendField(dst, c.Op.String()), r.Set), c.Table.Setting), c.Table.Value)
 	var identity [256]byte // keeps most of them off the heap
 	dst = appendField(appendField(dst, c.Who.AppendIdentity(identity[:0])), c.Peer)
 	if c.Trace != nil {
@@ -106,30 +119,34 @@ func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
 
 // requestHead is a forwarded request without its operand. It aliases the request.
 type requestHead struct {
-	table          int32
-	timeout        time.Duration
-	needs          auth.Rights
+	Request
 	countOnly      bool
-	op             load.Op
 	setting, value []byte // see TableRef
 	identity, peer []byte
 	trace          *[24]byte
 }
 
-func (h *requestHead) decode(request []byte) (operand []byte, err error) {
+func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err error) {
 	c := cursor{rest: request}
 	if format := c.number(math.MaxUint8); format != requestFormat {
 		return nil, fmt.Errorf("%w: format %d", kv.ErrWire, format)
 	}
-	*h = requestHead{
-		table: int32(c.number(math.MaxInt32)), timeout: time.Duration(c.number(math.MaxInt32)) * time.Millisecond,
-		needs: auth.Rights(c.number(math.MaxUint16)), countOnly: c.number(1) == 1, op: opNamed(c.field()),
-		setting: c.field(), value: c.field(), identity: c.field(), peer: c.field(),
+	*h = requestHead{Request: Request{
+		Table: int32(c.number(math.MaxInt32)), Partition: int32(c.number(math.MaxInt32)),
+		Slots: key.Slots{From: uint32(c.number(key.SlotCount)), To: uint32(c.number(key.SlotCount))},
+		Hash:  c.number(math.MaxUint64), Bytes: int(c.number(math.MaxInt32)), Model: setting.Model(c.number(math.MaxUint8)),
+		Needs: auth.Rights(c.number(math.MaxUint16)), retries: retryPolicy(c.number(math.MaxUint8)),
+		Deadline: now.Add(time.Duration(c.number(math.MaxInt32)) * time.Millisecond),
+	}}
+	flags := c.number(math.MaxUint8)
+	for i, set := range flagsOf(&h.Request, &h.countOnly) {
+		*set = flags&(1<<i) != 0
 	}
+	h.Op, h.Set, h.setting, h.value, h.identity, h.peer = opNamed(c.field()), c.field(), c.field(), c.field(), c.field(), c.field()
 	if trace := c.field(); len(trace) == len(h.trace) {
 		h.trace = (*[24]byte)(trace)
 	}
-	if c.bad || h.op == load.Ops {
+	if c.bad || h.Op == load.Ops {
 		*h = requestHead{}
 		return nil, fmt.Errorf("%w: request of %d bytes", kv.ErrWire, len(request))
 	}
@@ -161,12 +178,23 @@ func appendError(dst []byte, err error) []byte {
 	return append(binary.AppendUvarint(dst, uint64(1+place)), err.Error()...)
 }
 
+// failure reads the beginning of a reply, and returns the error that it carries.
+func (c *cursor) failure() error {
+	switch place := c.number(uint64(len(wireErrors))); {
+	case c.bad:
+		return fmt.Errorf("%w: the reply of the other server cannot be read", kv.ErrTimeout)
+	case place > 0:
+		return &leaderError{string(c.rest), wireErrors[place-1]}
+	}
+	return nil
+}
+
 // decode reads the reply to an operation into r, which then aliases it, or returns the error that it
 // carries. wipedTo is the end slot of a wipe. An unreadable reply leaves the outcome unknown.
 func (r *Result) decode(op load.Op, reply []byte) (wipedTo uint32, err error) {
 	c := cursor{rest: reply}
-	if place := c.number(uint64(len(wireErrors))); place > 0 {
-		return 0, &leaderError{string(c.rest), wireErrors[place-1]}
+	if err := c.failure(); err != nil {
+		return 0, err
 	}
 	r.Status, r.NowSec = kv.Status(c.number(math.MaxUint8)), uint32(c.number(math.MaxUint32))
 	switch {

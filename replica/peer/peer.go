@@ -4,14 +4,12 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/binproto"
-	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
@@ -65,9 +63,6 @@ func (l *link) Receive(payload []byte, err error) {
 // classify gives the error of a call a class of kv. One that does not prove that the server has left the
 // request alone becomes kv.ErrTimeout.
 func classify(address string, err error) error {
-	if rejection, ok := errors.AsType[*code.Error](err); ok && rejection.Code == code.HandlerNotFound {
-		return fmt.Errorf("%w: the shard's leader %s runs an older release, which takes no forwarded requests: upgrade all servers", kv.ErrBusy, address)
-	}
 	if err = kvcode.ErrorOfCall(err); kv.Class(err) == nil {
 		return fmt.Errorf("%w: %s: %w", kv.ErrTimeout, address, err)
 	}

@@ -110,8 +110,8 @@ var All = map[string]Call{
 	frame.RPCArionMetaLife:     make2[arion.MetaLifeRequest, arion.MetaLifeResponse](),
 	frame.RPCArionMetas:        make2[arion.MetasRequest, arion.MetasResponse](),
 	frame.RPCArionClock:        make2[arion.ClockRequest, arion.ClockResponse](),
-	frame.RPCArionReadCursor:   make2[rrdb.ReadCursorRequest, rrdb.ReadCursorResponse](),
-	frame.RPCArionFindCursor:   make2[rrdb.FindCursorRequest, rrdb.ScanCursors](),
-	frame.RPCArionKeepCursors:  make2[rrdb.ScanCursors, rrdb.ScanCursors](),
+	frame.RPCArionReadCursor:   make2[base.Blob, base.Blob](),
+	frame.RPCArionFindCursor:   make2[base.Blob, base.Blob](),
+	frame.RPCArionKeepCursors:  make2[base.Blob, base.Blob](),
 	frame.RPCArionForward:      make2[base.Blob, base.Blob](),
 }

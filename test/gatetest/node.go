@@ -117,6 +117,9 @@ func Start(t testing.TB, o Options) *Node {
 		TableID: Table, Number: 1, Name: TableName, PartitionCount: o.Shards, ReplicaCount: 3, Version: 1, Envs: o.Envs,
 		Routes: []*arion.TableRoute{{ID: Table, PartitionCount: o.Shards}},
 	}}
+	if links, ok := o.Peers.(*Links); ok {
+		links.node = n
+	}
 	rules, err := auth.ParseRules(o.Rules)
 	require.NoError(t, err)
 	n.Rules.Store(rules)

@@ -82,10 +82,12 @@ const (
 	RPCArionMetas        = "RPC_ARION_METAS"
 	RPCArionClock        = "RPC_ARION_CLOCK"
 	RPCArionBackup       = "RPC_ARION_BACKUP"
-	RPCArionReadCursor   = "RPC_ARION_READ_CURSOR"
-	RPCArionFindCursor   = "RPC_ARION_FIND_CURSOR"
-	RPCArionKeepCursors  = "RPC_ARION_KEEP_CURSORS"
 	RPCArionForward      = "RPC_ARION_FORWARD"
+
+	// Reserved: servers of earlier releases made these calls to each other.
+	RPCArionReadCursor  = "RPC_ARION_READ_CURSOR"
+	RPCArionFindCursor  = "RPC_ARION_FIND_CURSOR"
+	RPCArionKeepCursors = "RPC_ARION_KEEP_CURSORS"
 
 	// Calls of Arion's own clients.
 	RPCArionGet       = "RPC_ARION_GET"

@@ -1,0 +1,160 @@
+package arion
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// maxRangeBytes bounds the keys and values of one reply to a range call.
+const maxRangeBytes = 1 << 20
+
+// orderedRequest adapts a call on an ordered table to gate.Caller. Clients need not know the slot of a
+// partition, so it is taken from the frame header and written into the keys.
+type orderedRequest struct {
+	*rpc.Request
+	pass gate.Pass
+
+	update *kv.Update
+	key    []byte
+	query  kv.Query
+	reply  arion.RangeResponse
+}
+
+func (f *Front) enterOrdered(c *orderedRequest, r gate.Request) {
+	r.Table, r.Partition, r.Model, r.Who, r.Bytes = c.AppID, c.PartitionIndex, setting.ModelOrdered, c.Who(), len(c.Args)
+	c.pass.Bind(f.gate, c)
+	c.pass.Enter(r, time.Now())
+}
+
+func slotOf(req *rpc.Request) uint16 { return uint16(key.PartitionSlots(req.PartitionIndex, 1).From) }
+
+// update serves RPC_ARION_UPDATE.
+func (f *Front) update(req *rpc.Request) {
+	arg := arion.NewUpdateRequest()
+	if !req.DecodeOrFail(arg) {
+		return
+	}
+	w, err := new(kv.Decoder).Decode(arg.Update)
+	u, ok := w.(*kv.Update)
+	if err != nil || !ok || !isText(u) {
+		req.Fail(code.InvalidParameters)
+		return
+	}
+	if u.Partition = slotOf(req); u.Once != (kv.Once{}) && u.Once.UntilMS == 0 { // clients need not have the right time
+		u.Once.UntilMS = f.gate.ClockMS(req.AppID, req.PartitionIndex) + gate.OnceMS
+	}
+	f.enterOrdered(&orderedRequest{Request: req, update: u}, gate.Request{Op: gate.OpOfUpdate(u.Steps)})
+}
+
+// isText reports whether all keys that an update stores are UTF-8: a list that met another one
+// could not be sent to clients of Oxia.
+func isText(u *kv.Update) bool {
+	var buf []byte
+	text := func(ordered []byte) bool {
+		buf = key.AppendUnordered(buf[:0], ordered)
+		return utf8.Valid(buf)
+	}
+	for i := range u.Steps {
+		s := &u.Steps[i]
+		if !text(s.Key) || !text(s.End) || !utf8.Valid(s.Identity) ||
+			slices.ContainsFunc(s.Indexes, func(x kv.IndexKey) bool { return !text(x.Key) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// rangeOp infers the kind of read from the fields that are set: a session heartbeat, a lookup of
+// several keys, a get (no upper bound) or a scan. ok is false for a malformed request.
+func rangeOp(arg *arion.RangeRequest) (op load.Op, ok bool) {
+	switch {
+	case len(arg.Lower) < key.RowPrefixLen:
+		return 0, false
+	case arg.Renew:
+		return load.Get, isSession(arg.Lower)
+	case len(arg.Keys) > 0:
+		return load.BatchGet, true
+	case len(arg.Upper) == 0:
+		return load.Get, true
+	}
+	return load.Scan, len(arg.Upper) >= key.RowPrefixLen
+}
+
+func isSession(stored []byte) bool {
+	return len(stored) == key.RowPrefixLen+8 && key.Row(stored[key.RowPrefixLen-1]) == key.RowSession
+}
+
+// readRange serves RPC_ARION_RANGE.
+func (f *Front) readRange(req *rpc.Request) {
+	arg := arion.NewRangeRequest()
+	if !req.DecodeOrFail(arg) {
+		return
+	}
+	op, ok := rangeOp(arg)
+	if !ok {
+		req.Fail(code.InvalidParameters)
+		return
+	}
+	for _, bound := range [][]byte{arg.Lower, arg.Upper} {
+		if len(bound) >= key.RowPrefixLen {
+			binary.BigEndian.PutUint16(bound, slotOf(req))
+		}
+	}
+	c := &orderedRequest{Request: req, key: arg.Lower}
+	want := kv.Want{As: kv.Collector(c.add), NoValues: arg.NoValues, MaxRows: max(int(arg.MaxRows), 0), MaxBytes: maxRangeBytes}
+	if arg.MaxBytes > 0 {
+		want.MaxBytes = min(int(arg.MaxBytes), maxRangeBytes)
+	}
+	if op == load.BatchGet {
+		c.query = &kv.Lookup{Prefix: arg.Lower, Keys: arg.Keys, Want: want}
+	} else {
+		c.query = &kv.Range{Span: kv.Span{Lower: arg.Lower, Upper: arg.Upper}, Reverse: arg.Reverse, KeyFrom: key.RowPrefixLen, Want: want}
+	}
+	f.enterOrdered(c, gate.Request{Op: op, Heartbeat: arg.Renew, Wait: arg.Wait})
+}
+
+func (c *orderedRequest) add(k []byte, r *kv.Record) {
+	c.reply.Rows = append(c.reply.Rows, &arion.RangeRow{Key: bytes.Clone(k), Value: bytes.Clone(r.Value), WriteTimeMs: int64(r.WriteTimeMS)})
+}
+
+func (c *orderedRequest) Write() (kv.Write, error)          { return c.update, nil }
+func (c *orderedRequest) Key() ([]byte, error)              { return c.key, nil }
+func (c *orderedRequest) Query(key.Slots) (kv.Query, error) { return c.query, nil }
+func (c *orderedRequest) Refuse(err error)                  { c.Fail(kvcode.CodeOf(err)) }
+func (c *orderedRequest) Peer() string                      { return c.Remote }
+func (c *orderedRequest) End()                              {}
+
+func (c *orderedRequest) Written(out kv.Outcome) {
+	c.ReplyWritten(&arion.UpdateResponse{Steps: kv.AppendStepOutcomes(nil, out.Steps)})
+}
+
+func (c *orderedRequest) Found(s kv.Status, r *kv.Record, _ uint32) {
+	if s == kv.OK {
+		c.add(nil, r)
+	}
+	c.Rows(kv.Rows{Status: s})
+}
+
+func (c *orderedRequest) Rows(rows kv.Rows) {
+	switch rows.Status {
+	case kv.OK, kv.Incomplete:
+		c.reply.More = rows.Status == kv.Incomplete
+	default:
+		c.reply.Status, c.reply.Rows = int32(rows.Status), nil
+	}
+	rows.Release()
+	c.Reply(&c.reply)
+}

@@ -1,0 +1,72 @@
+package gate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+)
+
+// Some fronts have state of their own that concerns the whole cluster, such as open scans. They exchange
+// questions about it over the connections of forwarded calls. Only servers can ask, and the gate does not
+// read the questions.
+//
+//	question: questionFormat │ topic, field │ text
+//	answer:   0 │ text, or an error as in wire.go
+
+// Answer makes f answer the questions that other servers ask about a topic. It runs on a goroutine of its
+// own and may block. The question is valid until it returns.
+func (g *Gate) Answer(topic string, f func(question []byte) []byte) { g.topics.Store(topic, f) }
+
+// Ask sends a question to another server and waits for the answer, for AnswerTimeout unless ctx has a deadline.
+// The error wraps kv.ErrNotLeader if the question was not sent, and kv.ErrTimeout if no answer came.
+func (g *Gate) Ask(ctx context.Context, address, topic string, question []byte) ([]byte, error) {
+	if g.peers == nil {
+		return nil, kv.ErrNotLeader
+	}
+	timeout := AnswerTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = time.Until(deadline)
+	}
+	a := &asking{ctx: ctx, done: make(chan struct{})}
+	g.peers.NewLink(a).Send(address, append(appendField([]byte{questionFormat}, topic), question...), timeout)
+	select {
+	case <-a.done:
+		return a.answer, a.err
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%w: %w", kv.ErrTimeout, ctx.Err())
+	}
+}
+
+// asking is the Receiver of one answer.
+type asking struct {
+	ctx    context.Context
+	done   chan struct{}
+	answer []byte
+	err    error
+}
+
+func (a *asking) Receive(reply []byte, err error) {
+	defer close(a.done)
+	c := cursor{rest: reply}
+	if a.err = cmp.Or(err, c.failure()); a.err == nil {
+		a.answer = bytes.Clone(c.rest)
+	}
+}
+
+func (a *asking) Abandon() bool { return a.ctx.Err() != nil }
+
+func isQuestion(request []byte) bool { return len(request) > 0 && request[0] == questionFormat }
+
+func (g *Gate) answer(from Forwarded) {
+	c := cursor{rest: from.Request()[1:]}
+	topic := string(c.field())
+	if f, ok := g.topics.Load(topic); ok {
+		from.Answer(append([]byte{0}, f.(func([]byte) []byte)(c.rest)...), true)
+		return
+	}
+	from.Answer(appendError(nil, fmt.Errorf("%w: nobody answers questions about %q", kv.ErrInvalid, topic)), false)
+}

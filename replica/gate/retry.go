@@ -1,0 +1,96 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/load"
+)
+
+const (
+	// Patience is for how long a request waits for a leader at most: a few elections.
+	Patience = 5 * time.Second
+	// DoubtPatience is the same for a write with an id once it may have been done: the
+	// server can still find out, its client cannot.
+	DoubtPatience = 15 * time.Second
+	// OnceMS is for how many milliseconds the id of a write stays valid. It leaves a margin for clock skew.
+	OnceMS = uint64(2 * DoubtPatience / time.Millisecond)
+	// AnswerTimeout bounds the wait for the answer of a leader.
+	AnswerTimeout = 10 * time.Second
+	// Pauses between two attempts double from the one to the other.
+	minPause, maxPause = 5 * time.Millisecond, 25 * time.Millisecond
+)
+
+// Elsewhere reports whether a request was not carried out, and another server may do so.
+func Elsewhere(err error) bool {
+	return errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrForeign) || errors.Is(err, kv.ErrUnknown)
+}
+
+// InDoubt is the error of a write that may have been done, whatever refused its last attempt.
+func InDoubt(last error) error {
+	return fmt.Errorf("%w: the write may have been done (last attempt: %v)", kv.ErrTimeout, last)
+}
+
+// ErrNoReply ends a read whose last attempt got no reply. Its class is kv.ErrBusy, since clients may repeat it.
+var ErrNoReply = fmt.Errorf("%w: the leader of the shard has not replied", kv.ErrBusy)
+
+// errNoLeader has the class kv.ErrNotLeader, whose own text would mislead a client that chose no replica.
+var errNoLeader = &leaderError{"no leader of the shard was reached in time, and nothing was changed", kv.ErrNotLeader}
+
+// retryPolicy is the set of failures after which another attempt is made, if there is time.
+type retryPolicy uint8
+
+const (
+	retryMisrouted retryPolicy = 1 << iota // the server does not lead the shard, or was not reached
+	retrySplit                             // a split has taken the slots away
+	retryUnanswered
+	retryBusy
+)
+
+// policyOf returns the policy that is safe for any request of a kind.
+func policyOf(op load.Op) retryPolicy {
+	if op.Write() {
+		return retryMisrouted | retrySplit
+	}
+	return retryMisrouted | retrySplit | retryUnanswered
+}
+
+func (p retryPolicy) covers(err error) bool {
+	switch {
+	case p == 0 || err == nil || errors.Is(err, ErrNoTable):
+		return false
+	case errors.Is(err, kv.ErrForeign):
+		return p&retrySplit != 0
+	case errors.Is(err, kv.ErrTimeout):
+		return p&retryUnanswered != 0
+	case errors.Is(err, kv.ErrBusy):
+		return p&retryBusy != 0
+	}
+	return Elsewhere(err)
+}
+
+// Retry paces the attempts of one request. It is not safe for concurrent use.
+type Retry struct {
+	Until time.Time // no attempt begins later
+
+	stop  <-chan struct{} // closed when the server closes; may be nil
+	pause time.Duration
+}
+
+// Wait pauses before the next attempt, or reports that there is to be none.
+func (r *Retry) Wait(ctx context.Context) bool {
+	r.pause = min(max(2*r.pause, minPause), maxPause)
+	if time.Until(r.Until) < r.pause {
+		return false
+	}
+	select {
+	case <-time.After(r.pause):
+		return true
+	case <-ctx.Done():
+	case <-r.stop:
+	}
+	return false
+}

@@ -1,0 +1,44 @@
+package gate
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/load"
+)
+
+func TestRetryPolicy(t *testing.T) {
+	read, write := policyOf(load.Get), policyOf(load.Put)
+	once := (&Hop{Request: Request{Op: load.Put}, Once: true, Busy: true}).policy()
+	for err, want := range map[error][3]bool{
+		kv.ErrNotLeader: {true, true, true}, kv.ErrForeign: {true, true, true}, kv.ErrUnknown: {true, true, true},
+		kv.ErrTimeout: {true, false, true}, kv.ErrBusy: {false, false, true}, ErrNoTable: {}, kv.ErrNoSpace: {}, kv.ErrDenied: {},
+	} {
+		require.Equal(t, want, [3]bool{read.covers(err), write.covers(err), once.covers(err)}, err)
+	}
+}
+
+func TestRetryEnds(t *testing.T) {
+	for doubt, after := range map[error]time.Duration{kv.ErrNotLeader: Patience, kv.ErrTimeout: DoubtPatience} {
+		synctest.Test(t, func(t *testing.T) {
+			begin, c := time.Now(), &Call{Op: load.Put}
+			for c.state.retry.Until = begin.Add(Patience); c.state.retry.Wait(t.Context()); {
+				c.noteDoubt(doubt)
+			}
+			require.WithinRange(t, time.Now(), begin.Add(after-maxPause), begin.Add(after))
+		})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		r := Retry{Until: time.Now().Add(Patience)}
+		require.False(t, r.Wait(ended), "the client has gone")
+		r.stop = ended.Done()
+		require.False(t, r.Wait(t.Context()), "the server closes")
+	})
+}

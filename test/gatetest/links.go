@@ -1,0 +1,94 @@
+package gatetest
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/arionkv/arion/internal/kvcode"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/peer"
+	"github.com/arionkv/arion/replica/table"
+)
+
+// Links are the connections of a Node to others, as Options.Peers. As its meta servers they list the node's
+// table, also after a Drain, and know no leaders.
+type Links struct {
+	*peer.Peers
+	// Sent counts the calls and questions.
+	Sent atomic.Int32
+	// Intercept, if set, stands between the gate and the other server. send makes the call and waits for its
+	// reply. An error of Intercept replaces the reply; it is one of package kv or of an rpc.Pool.
+	Intercept atomic.Pointer[func(send func() error) error]
+
+	node *Node
+}
+
+// NewLinks returns links that close with the test.
+func NewLinks(t testing.TB) *Links {
+	pool := rpc.NewPool(rpc.PoolOptions{})
+	t.Cleanup(pool.Close)
+	return &Links{Peers: peer.New(pool, nil)}
+}
+
+// Mux returns the calls by which other nodes forward to this one.
+func (n *Node) Mux() *rpc.Mux {
+	mux := rpc.NewMux()
+	peer.Register(mux, n.Gate)
+	return mux
+}
+
+// Tables implements gate.Peers.
+func (l *Links) Tables() ([]*gate.Description, error) {
+	l.node.mu.Lock()
+	defer l.node.mu.Unlock()
+	t, err := table.New(new(l.node.config))
+	return []*gate.Description{t}, err
+}
+
+// Routes implements gate.Peers.
+func (l *Links) Routes(string) (gate.Routes, error) { return gate.Routes{RouteID: Table}, nil }
+
+// NewLink implements gate.Peers.
+func (l *Links) NewLink(r gate.Receiver) gate.Link { return link{l, r} }
+
+type link struct {
+	links *Links
+	to    gate.Receiver
+}
+
+func (l link) Send(address string, request []byte, timeout time.Duration) {
+	l.links.Sent.Add(1)
+	intercept := l.links.Intercept.Load()
+	if intercept == nil {
+		l.links.Peers.NewLink(l.to).Send(address, request, timeout)
+		return
+	}
+	request = slices.Clone(request)
+	go func() {
+		held := &heldReply{Receiver: l.to, err: make(chan error, 1)}
+		err := (*intercept)(func() error {
+			l.links.Peers.NewLink(held).Send(address, request, timeout)
+			return <-held.err
+		})
+		if kv.Class(err) == nil {
+			err = kvcode.ErrorOfCall(err)
+		}
+		l.to.Receive(held.reply, err)
+	}()
+}
+
+// heldReply keeps a reply from its Receiver.
+type heldReply struct {
+	gate.Receiver
+	reply []byte
+	err   chan error
+}
+
+func (h *heldReply) Receive(reply []byte, err error) {
+	h.reply = slices.Clone(reply)
+	h.err <- err
+}
