@@ -250,7 +250,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	mux := rpc.NewMux()
 	mux.CheckNames(func(r *rpc.Request) bool { return s.gate.Renamed(r.Who(), r.AppID, r.NameTag) })
 	peer.Register(mux, s.gate)
-	s.records, s.linger = pegasus.NewRecords(s.gate, s.forwards, endpoint.RPCAddress), deps.Linger
+	s.records, s.linger = pegasus.NewRecords(s.gate, endpoint.RPCAddress), deps.Linger
 	s.records.Peers = s.peers
 	s.records.Register(mux)
 	arionfront.New(s.gate).Register(mux)
@@ -264,11 +264,10 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	calls.AddCommands()
 	calls.Register(mux)
 	s.ordered = oxia.New(oxia.Options{
-		Gate: s.gate, Pool: s.forwards, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
+		Gate: s.gate, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
 		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
 	})
-	s.ordered.Register(mux)
 	redisFront := redis.New(redis.Options{
 		Gate: s.gate, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Now: s.clock.Now,
 		Log: deps.Log.WithField("component", "redis"), Registerer: deps.Registry,
