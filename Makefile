@@ -208,6 +208,10 @@ bench-disk: setup ## measure a table larger than memory beside fio and db_bench 
 	@scripts/bootstrap.sh fio rocksdb-tools
 	@scripts/bench-disk.sh $(DISK)
 
+.PHONY: bench-backup
+bench-backup: build ## compare the p99 of gets with and without a backup (2 minutes)
+	go run -trimpath ./test/bench/backup
+
 .PHONY: bench-guard
 bench-guard: setup ## compare throughput with the last release
 	@scripts/bench-guard.sh

@@ -6,6 +6,8 @@
 //   - shard runs one replica: raft, leases, snapshots and splits.
 //   - command encodes log entries, apply executes them, and read answers reads.
 //   - engine is the interface to storage, and record the format of stored values.
-//   - compact, sweep, index, bulkload, duplicate, archive and saver work in the background.
+//   - storage manages the disks, and restore fetches the first data of a restored table.
+//   - compact, sweep, index, bulkload, duplicate, archive and saver work in the background. upkeep
+//     tells them what to work on, and jobs when and how fast.
 //   - service and console answer meta servers and operators.
 package replica

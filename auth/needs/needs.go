@@ -130,8 +130,8 @@ var commands = map[string]acl.Rights{
 	"perf-counters": acl.List, "perf-counters-by-substr": acl.List, "perf-counters-by-prefix": acl.List, "perf-counters-by-postfix": acl.List,
 	"replica.query-compact": acl.List, "replica.query-app-envs": acl.List, "replica.rates": acl.List, "replica.duplications": acl.List, "replica.clock": acl.List,
 	"event.list": acl.List, "upgrade.status": acl.List, "console.hides-contents": acl.List, "replica.heat": acl.List, "replica.history": acl.List, "replica.history-copy": acl.List,
-	"replica.compactions-waiting": acl.List,
-	"node.list":                   acl.List, "node.drain-status": acl.List, "node.refused": acl.List, "repair.status": acl.List, "balance.plan": acl.List,
+	"replica.compactions-waiting": acl.List, "replica.jobs": acl.List,
+	"node.list": acl.List, "node.drain-status": acl.List, "node.refused": acl.List, "repair.status": acl.List, "balance.plan": acl.List,
 	"meta.list": acl.List, "clock.list": acl.List, "shard.list": acl.List,
 	// Backups take records to places that the caller names, and bring them back under other names.
 	"backup.create": acl.Control | acl.Read, "backup.restore": acl.Control | acl.Read | acl.Create,

@@ -9,10 +9,12 @@ package archive
 import (
 	"context"
 	"errors"
-	"sync"
+	"fmt"
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	"sync/atomic"
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
@@ -20,6 +22,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -54,82 +57,49 @@ type Target struct {
 	Dropped bool
 }
 
-// Runner archives the shards that a node leads. Create it with New and stop it with Close.
+// Runner archives the shards that a node leads. Its jobs are not paced: they do as much work as the
+// clients' writes make, and changes are lost if they fall behind.
 type Runner struct {
 	open func(url string) (store.Store, error)
 	log  *logrus.Entry
-
-	running map[Target]context.CancelFunc // of one goroutine, that of Tick
-	done    sync.WaitGroup
-
-	mu    sync.Mutex
-	until map[Target]uint64 // see Oldest
+	jobs *jobs.Group[Target, *atomic.Uint64] // the Unix millisecond up to which the shard is archived
 }
 
-// New makes a Runner.
-func New(open func(string) (store.Store, error), log *logrus.Entry) *Runner {
-	return &Runner{open: open, log: log, running: map[Target]context.CancelFunc{}, until: map[Target]uint64{}}
+// New makes a Runner. When s is closed, remaining changes are left to the next leader.
+func New(s *jobs.Scheduler, open func(string) (store.Store, error), log *logrus.Entry) *Runner {
+	return &Runner{open: open, log: log, jobs: jobs.NewGroup[Target, *atomic.Uint64](s, jobs.Archive)}
 }
 
-// Tick sets the shards to archive. It starts a goroutine for each new target, and cancels those of
-// targets that are gone or have changed. Calls of Tick and Close must not overlap.
+// Tick sets the shards to archive. It starts a job for each new target, and cancels those of
+// targets that are gone or have changed.
 func (r *Runner) Tick(targets []Target) {
 	wanted := map[Target]bool{}
 	for _, t := range targets {
 		wanted[t] = true
-		if r.running[t] == nil {
-			ctx, cancel := context.WithCancel(context.Background())
-			r.running[t] = cancel
-			r.note(ctx, t, uint64(time.Now().UnixMilli()))
-			r.done.Go(func() { r.run(ctx, t) })
-		}
+		until := new(atomic.Uint64)
+		until.Store(uint64(time.Now().UnixMilli())) // so that the lag grows even if the store is never reached
+		r.jobs.Start(t, fmt.Sprintf("shard %d of table number %d", t.Shard, t.Table), until, func(ctx context.Context) { r.run(ctx, t, until) })
 	}
-	for t, cancel := range r.running {
-		if !wanted[t] {
-			cancel()
-			delete(r.running, t)
-			r.mu.Lock()
-			delete(r.until, t)
-			r.mu.Unlock()
-		}
-	}
-}
-
-// note records a shard's progress for Oldest. Tick starts it at the present, so that the lag grows
-// even if the store can never be reached.
-func (r *Runner) note(ctx context.Context, t Target, untilMS uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if ctx.Err() == nil && !t.Dropped { // else Tick has forgotten it, or it will stand still
-		r.until[t] = untilMS
-	}
+	r.jobs.Keep(func(t Target, _ *atomic.Uint64, _ bool) bool { return wanted[t] })
 }
 
 // Oldest is the Unix millisecond up to which the changes of all shards led here are archived, 0
-// if none are to be.
+// if none are to be. It leaves out dropped tables, whose archives stand still.
 func (r *Runner) Oldest() (ms uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, until := range r.until {
-		if ms == 0 || until < ms {
-			ms = until
+	for t, until := range r.jobs.All() {
+		if !t.Dropped && (ms == 0 || until.Load() < ms) {
+			ms = until.Load()
 		}
 	}
 	return ms
 }
 
-// Close stops all archiving and waits for it. Remaining changes are left to the next leader.
-func (r *Runner) Close() {
-	r.Tick(nil)
-	r.done.Wait()
-}
-
 // run archives a shard until ctx ends. After an error it starts again from the head in the store,
 // since a put that failed may have taken effect all the same.
-func (r *Runner) run(ctx context.Context, t Target) {
+func (r *Runner) run(ctx context.Context, t Target, until *atomic.Uint64) {
 	log := r.log.WithField("table_number", t.Table).WithField("shard", t.Shard)
 	for ctx.Err() == nil {
-		err := r.archive(ctx, t)
+		err := r.archive(ctx, t, until)
 		if err != nil && ctx.Err() == nil {
 			log.WithError(err).Warn("changes are not archived, restores to a point in time end here until they are")
 			wait.Sleep(ctx, pause)
@@ -138,7 +108,7 @@ func (r *Runner) run(ctx context.Context, t Target) {
 }
 
 // archive extends the series of a shard from its head on, until ctx ends or something fails.
-func (r *Runner) archive(ctx context.Context, t Target) error {
+func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) error {
 	at, err := r.open(t.URL)
 	if err != nil {
 		return err
@@ -174,7 +144,7 @@ func (r *Runner) archive(ctx context.Context, t Target) error {
 		if err := s.SetHead(ctx, at, head); err != nil {
 			return err
 		}
-		if r.note(ctx, t, out.UntilMS); !behind {
+		if until.Store(out.UntilMS); !behind {
 			t.rest(ctx, &head)
 		}
 	}

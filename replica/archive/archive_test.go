@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -103,8 +104,9 @@ func archived(t *testing.T, run func(r *Runner, open func(string) (store.Store, 
 		return store.Options{Dir: dir}.Open(url)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		r := New(open, logrus.NewEntry(log))
-		defer r.Close()
+		s := jobs.New(jobs.Options{})
+		defer s.Close()
+		r := New(s, open, logrus.NewEntry(log))
 		run(r, open)
 	})
 }
@@ -387,8 +389,9 @@ func TestBacklogIsArchivedWithoutAPauseAndBeforeADropIsNoted(t *testing.T) {
 func TestOverlappingLeadersArchiveEachChange(t *testing.T) {
 	for seed := range uint64(3) {
 		archived(t, func(first *Runner, open func(string) (store.Store, error)) {
-			second := New(open, first.log)
-			defer second.Close()
+			other := jobs.New(jobs.Options{})
+			defer other.Close()
+			second := New(other, open, first.log)
 			r, s := rand.New(rand.NewPCG(seed, 0)), &shardOf{slots: whole, from: 1}
 			led := []Target{{Table: 5, URL: "file:x", Source: s}}
 			var want []uint64
@@ -398,7 +401,8 @@ func TestOverlappingLeadersArchiveEachChange(t *testing.T) {
 				[]*Runner{first, second}[r.IntN(2)].Tick(led[:min(r.IntN(3), 1)])
 				pass(time.Duration(1 + r.Int64N(int64(every))))
 			}
-			first.Close()
+			first.Tick(nil)
+			first.jobs.Wait()
 			second.Tick(led)
 			pass(every)
 			at, err := open("file:x")

@@ -27,6 +27,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -76,12 +77,12 @@ func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
 		require.NoError(t, err)
 		f := &fixture{Engine: e, t: t, dir: t.TempDir(), home: t.TempDir(), load: setting.BulkLoad{ID: 5, URL: "file:.", DataVersion: 1}}
 		f.state.Store(&apply.State{Slots: key.AllSlots})
-		f.runner = New(Options{Open: store.Options{Dir: f.dir}.Open, DiskLow: f.full.Load, Log: logrus.NewEntry(log),
+		f.runner = New(Options{Jobs: jobs.New(jobs.Options{}), Open: store.Options{Dir: f.dir}.Open, DiskLow: f.full.Load, Log: logrus.NewEntry(log),
 			ReadTable: func(path string, visit func(k, v []byte) error) error {
 				f.reads.Add(1)
 				return readJSON(path, visit)
 			}})
-		defer f.runner.Close()
+		defer f.runner.o.Jobs.Close()
 		f.write("bulk_load_info", `{"partition_count":4}`)
 		for p := range uint64(4) {
 			f.partition(p, rowsOf(p)...)

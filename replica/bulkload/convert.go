@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"time"
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/pegasus"
@@ -17,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -44,19 +46,23 @@ func (j *job) convert(ctx context.Context, dir string) (command.Load, error) {
 	}
 	defer func() { _ = fsys.Remove(scratch.Name()) }()
 	defer scratch.Close()
+	j.paced = time.Now()
 	out := j.newOutput(ctx, dir)
 	defer out.records.close()
 	defer out.changes.close()
 	s := sorter{scratch: guardedFile{scratch, out.goOn}, limit: sortBytes}
 	for _, p := range partitions {
 		for _, f := range p.Files {
-			if err := cmp.Or(j.goOn(ctx), s.spill()); err != nil {
+			if err := cmp.Or(j.goOn(ctx, 0), s.spill()); err != nil {
 				return command.Load{}, err
 			}
 			if err := j.read(ctx, dir, p, f, s.add); err != nil {
 				return command.Load{}, fmt.Errorf("file %s of partition %d: %w", f.Name, p.index, err)
 			}
-			j.update(func(s *ops.ReplicaLoad) { s.DoneBytes += f.Size })
+			j.update(func(s *ops.ReplicaLoad) {
+				s.DoneBytes += f.Size
+				jobs.Progress(ctx, s.DoneBytes, s.Bytes)
+			})
 		}
 		if err := s.drain(out.add); err != nil {
 			return command.Load{}, err
@@ -75,30 +81,32 @@ func (j *job) newOutput(ctx context.Context, dir string) *output {
 	return &output{
 		records: table{path: filepath.Join(dir, shard.StagedRecords), shard: j.Shard},
 		changes: table{path: filepath.Join(dir, shard.StagedChanges), shard: j.Shard},
-		header:  h, goOn: func() error { return j.goOn(ctx) }, entry: command.Load{Plan: j.plan},
+		header:  h, goOn: func(bytes int) error { return j.goOn(ctx, bytes) }, entry: command.Load{Plan: j.plan},
 	}
 }
 
 var errDiskLow = fmt.Errorf("%w: a load leaves twice replica.disk_low_water free", kv.ErrNoSpace)
 
-// goOn returns an error if the conversion must stop, because it was cancelled or is using up disk
-// space that client writes need.
-func (j *job) goOn(ctx context.Context) error {
+// goOn precedes a write of so many bytes, and paces the conversion. It returns an error if that must
+// stop, because it was cancelled or is using up disk space that client writes need.
+func (j *job) goOn(ctx context.Context, bytes int) error {
 	if j.runner.o.DiskLow() || j.Disk != nil && j.Disk.Low() {
 		return errDiskLow
 	}
-	return ctx.Err()
+	err := jobs.Pace(ctx, bytes, j.paced)
+	j.paced = time.Now()
+	return err
 }
 
 // guardedFile calls goOn before each WriteAt. Checking between files would not do, as one source
 // file may exceed the free space.
 type guardedFile struct {
 	fsys.File
-	goOn func() error
+	goOn func(bytes int) error
 }
 
 func (f guardedFile) WriteAt(b []byte, offset int64) (int, error) {
-	if err := f.goOn(); err != nil {
+	if err := f.goOn(len(b)); err != nil {
 		return 0, err
 	}
 	return f.File.WriteAt(b, offset)
@@ -142,7 +150,10 @@ func (j *job) read(ctx context.Context, dir string, p partition, f pegasus.File,
 		return err
 	}
 	defer func() { _ = fsys.Remove(local.Name()) }()
-	to := io.NewOffsetWriter(guardedFile{local, func() error { return j.goOn(ctx) }}, 0)
+	to := io.NewOffsetWriter(guardedFile{local, func(bytes int) error {
+		j.paced = time.Now() // waiting for the store is no work
+		return j.goOn(ctx, bytes)
+	}}, 0)
 	if err := errors.Join(p.Fetch(ctx, f, to), local.Close()); err != nil {
 		return err
 	}

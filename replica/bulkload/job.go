@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 )
 
 // lookEvery is the polling interval of a waiting job and the first backoff after an error. The
@@ -29,7 +30,7 @@ const (
 type job struct {
 	task
 	runner *Runner
-	cancel context.CancelFunc
+	paced  time.Time          // when the conversion last went on
 	orders chan ops.LoadOrder // unbuffered: one that had waited might be out of date
 
 	mu     sync.Mutex
@@ -103,16 +104,11 @@ func (j *job) giveUp(ctx context.Context) error {
 	return wait.Callback(ctx, func(done func(error)) { j.Shard.GiveUpLoad(j.Load.ID, done) })
 }
 
-// stage converts the source files once it gets one of the runner's turns, which limit the
-// concurrent conversions on a node.
+// stage converts the source files, once the scheduler admits another conversion.
 func (j *job) stage(ctx context.Context) error {
-	select {
-	case j.runner.turns <- struct{}{}:
-		defer func() { <-j.runner.turns }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	return j.Shard.Staging().Stage(func(dir string) (command.Load, error) { return j.convert(ctx, dir) })
+	return j.runner.o.Jobs.Run(ctx, jobs.Stage, j.Name, func(ctx context.Context) error {
+		return j.Shard.Staging().Stage(func(dir string) (command.Load, error) { return j.convert(ctx, dir) })
+	})
 }
 
 func (j *job) prune() {

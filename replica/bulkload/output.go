@@ -24,7 +24,7 @@ type output struct {
 	// header has the version of the batch, the time of the load's start, and the default expiry. Versions
 	// count down, since rows of the feed are stored the newest first.
 	header record.Header
-	goOn   func() error // is asked before each batch is written
+	goOn   func(bytes int) error // is asked before each batch is written
 
 	entry command.Load
 	batch engine.Batch
@@ -58,7 +58,7 @@ func (o *output) add(stored, value []byte, expire uint32) error {
 // flush writes the batch and its feed row, adds them to the totals of the entry, and moves on to
 // the next lower version.
 func (o *output) flush() error {
-	if err := o.goOn(); err != nil || o.batch.Len() == 0 {
+	if err := o.goOn(o.batch.Size()); err != nil || o.batch.Len() == 0 {
 		return err
 	}
 	o.entry.Records += uint64(o.batch.Len())

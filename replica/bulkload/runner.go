@@ -4,10 +4,6 @@
 package bulkload
 
 import (
-	"context"
-	"runtime"
-	"sync"
-
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/backup/store"
@@ -16,6 +12,7 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -31,6 +28,7 @@ type Shard interface {
 
 // Target is a replica with the last load of its table.
 type Target struct {
+	Name           string // of the shard
 	Group, Replica int64
 	Load           setting.BulkLoad
 	MaxValueSize   int
@@ -51,59 +49,41 @@ type ReadTable func(path string, visit func(key, value []byte) error) error
 
 // Options of a Runner. All are needed.
 type Options struct {
+	Jobs      *jobs.Scheduler
 	Open      func(url string) (store.Store, error)
 	ReadTable ReadTable
-	DiskLow   func() bool // is asked before each write, see host.Disk.Low
+	DiskLow   func() bool // is asked before each write, see storage.Disk.Low
 	Log       *logrus.Entry
 }
 
-// processorsPerTurn bounds the replicas that a node stages at once, so that most processors serve. Each
-// takes one, and a few times sortBytes of memory.
-const processorsPerTurn = 4
-
-// Runner runs the bulk load jobs of a node, one per replica. Create it with New and stop it with
-// Close.
+// Runner runs the bulk load jobs of a node, one per replica. When the scheduler is closed, completely
+// staged files are kept for the next start.
 type Runner struct {
-	o     Options
-	turns chan struct{} // a token for each replica that is being staged
-	done  sync.WaitGroup
-
-	mu   sync.Mutex
-	jobs map[task]*job
+	o    Options
+	jobs *jobs.Group[task, *job]
 }
 
 // New makes a Runner.
 func New(o Options) *Runner {
-	return &Runner{o: o, turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/processorsPerTurn)), jobs: map[task]*job{}}
+	return &Runner{o: o, jobs: jobs.NewGroup[task, *job](o.Jobs, jobs.BulkLoad)}
 }
 
 // Tick sets the complete list of replicas that have a load. It starts the missing jobs and cancels
 // the others, without waiting for them.
 func (r *Runner) Tick(targets []Target) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	wanted := map[task]bool{}
 	for _, target := range targets {
-		t := task{target, target.Shard.LoadState().PlanLoad(target.Load.ID)}
-		if wanted[t] = true; r.jobs[t] == nil {
-			ctx, cancel := context.WithCancel(context.Background())
-			j := &job{task: t, runner: r, cancel: cancel, orders: make(chan ops.LoadOrder)}
-			r.jobs[t] = j
-			r.done.Go(func() { j.run(ctx) })
-		}
+		j := &job{task: task{target, target.Shard.LoadState().PlanLoad(target.Load.ID)}, runner: r, orders: make(chan ops.LoadOrder)}
+		wanted[j.task] = true
+		r.jobs.Start(j.task, j.Name, j, j.run)
 	}
-	for t, j := range r.jobs {
-		if !wanted[t] {
-			j.cancel()
-			delete(r.jobs, t)
-		}
-	}
+	r.jobs.Keep(func(t task, _ *job, _ bool) bool { return wanted[t] })
 }
 
 // Order tells the local leaders of the given groups to propose ingestion. It does not block: a busy
 // job misses the order, and the meta servers repeat it.
 func (r *Runner) Order(byGroup map[int64]ops.LoadOrder) {
-	for _, j := range r.running() {
+	for _, j := range r.jobs.All() {
 		if order, ok := byGroup[j.Group]; ok && j.Load.State == setting.LoadIngesting && j.Shard.Leading() {
 			select {
 			case j.orders <- order:
@@ -116,25 +96,10 @@ func (r *Runner) Order(byGroup map[int64]ops.LoadOrder) {
 // Status says how far the replicas are with running loads.
 func (r *Runner) Status() []ops.ReplicaLoad {
 	all := []ops.ReplicaLoad{}
-	for _, j := range r.running() {
-		all = append(all, j.report())
-	}
-	return all
-}
-
-func (r *Runner) running() (all []*job) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, j := range r.jobs {
+	for _, j := range r.jobs.All() {
 		if j.Load.Running() {
-			all = append(all, j)
+			all = append(all, j.report())
 		}
 	}
 	return all
-}
-
-// Close cancels all jobs and waits for them. Completely staged files are kept for the next start.
-func (r *Runner) Close() {
-	r.Tick(nil)
-	r.done.Wait()
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 )
 
 func TestOnlyWhatMayHealIsTriedAgain(t *testing.T) {
@@ -31,7 +32,7 @@ func TestOnlyWhatMayHealIsTriedAgain(t *testing.T) {
 
 func TestReplicasTakeTurnsAndCloseLeavesNothingHalfStaged(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		f.runner.turns = make(chan struct{}, 2)
+		f.runner.o.Jobs.SetLimit(jobs.Stage, 2)
 		f.runner.o.ReadTable = func(path string, visit func(k, v []byte) error) error {
 			f.reads.Add(1)
 			time.Sleep(time.Hour)
@@ -46,7 +47,7 @@ func TestReplicasTakeTurnsAndCloseLeavesNothingHalfStaged(t *testing.T) {
 		synctest.Wait()
 		require.Len(t, f.folders(), 2)
 		require.Len(t, f.runner.Status(), 5, "those that wait are reported too")
-		f.runner.Close()
+		f.runner.o.Jobs.Close()
 		require.EqualValues(t, 2, f.reads.Load())
 		require.Empty(t, f.folders())
 	})

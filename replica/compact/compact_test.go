@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -108,7 +109,7 @@ func TestRunner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reps replicas
 		reps.let = make(chan error)
-		r := NewRunner(obs.Discard(), time.Now)
+		r := newRunner(time.Now)
 		tick := func(s setting.Compaction) {
 			time.Sleep(time.Second)
 			var all []Target
@@ -152,7 +153,7 @@ func TestRunner(t *testing.T) {
 		require.Equal(t, map[State]int{Finished: 4}, count())
 		runs := reps.runs.Load()
 
-		again := NewRunner(obs.Discard(), time.Now) // as after a restart
+		again := newRunner(time.Now) // as after a restart
 		again.Tick([]Target{reps.target(dirs[0], 0, ask)})
 		synctest.Wait()
 		require.Equal(t, Finished, again.Status(ID{1, 0}).State, "the disk remembers")
@@ -174,7 +175,7 @@ func TestRunner(t *testing.T) {
 
 func TestDailyCompactionsOverSeveralDays(t *testing.T) {
 	now, dir, began := time.Date(2030, 5, 5, 12, 0, 0, 0, time.UTC), t.TempDir(), []string{}
-	r := NewRunner(obs.Discard(), func() time.Time { return now })
+	r := newRunner(func() time.Time { return now })
 	defer r.Close()
 	pass := func(hours int, times ...int) {
 		for range hours {
@@ -183,7 +184,7 @@ func TestDailyCompactionsOverSeveralDays(t *testing.T) {
 					began = append(began, now.Format("2 15h"))
 					return nil
 				}}})
-			r.wg.Wait()
+			r.running.Wait()
 			now = now.Add(time.Hour)
 		}
 	}
@@ -198,7 +199,7 @@ func TestDailyCompactionsOverSeveralDays(t *testing.T) {
 func TestReplacedReplicaBeginsAgain(t *testing.T) {
 	old, fresh := t.TempDir(), t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		reps, r := replicas{let: make(chan error)}, NewRunner(obs.Discard(), time.Now)
+		reps, r := replicas{let: make(chan error)}, newRunner(time.Now)
 		defer r.Close()
 		for _, dir := range []string{old, fresh} {
 			r.Tick([]Target{reps.target(dir, 0, setting.Compaction{MaxRunning: 1, Once: setting.Once{AtUnixSec: 1}})})
@@ -212,3 +213,12 @@ func TestReplacedReplicaBeginsAgain(t *testing.T) {
 		require.FileExists(t, filepath.Join(fresh, recordFile))
 	})
 }
+
+// runner is a Runner with a scheduler of its own.
+type runner struct{ *Runner }
+
+func newRunner(now func() time.Time) runner {
+	return runner{NewRunner(jobs.New(jobs.Options{}), obs.Discard(), now)}
+}
+
+func (r runner) Close() { r.scheduler.Close() }

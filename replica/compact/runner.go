@@ -4,15 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 )
 
 // State is the progress of a replica's manual compaction.
@@ -55,13 +56,10 @@ type Status struct {
 //
 // It is safe for concurrent use.
 type Runner struct {
-	log   *logrus.Entry
-	now   func() time.Time
-	limit atomic.Int32 // compactions at once on the node
-
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	log       *logrus.Entry
+	now       func() time.Time
+	scheduler *jobs.Scheduler
+	running   *jobs.Group[*job, struct{}]
 
 	mu   sync.Mutex
 	jobs map[ID]*job
@@ -74,15 +72,10 @@ type job struct {
 	record  Record
 	state   State
 	since   time.Time // when its daily times became known
-	cancel  context.CancelFunc
 	retryAt time.Time
 	waits   error // see Status
 	seen    bool  // by the present Tick
 }
-
-// DefaultLimit is the number of manual compactions that a node runs at once. It equals the default
-// number of RocksDB's compaction threads, for which more of them would only queue.
-const DefaultLimit = 2
 
 // retryDelay is the pause after a compaction that failed.
 const retryDelay = time.Minute
@@ -90,26 +83,17 @@ const retryDelay = time.Minute
 // spaceDelay is the pause after a compaction that ran out of disk space. Somebody is likely to be freeing some.
 const spaceDelay = 10 * time.Second
 
-// NewRunner returns a Runner that starts compactions only from Tick. now supplies the wall-clock
-// time for schedules.
-func NewRunner(log *logrus.Entry, now func() time.Time) *Runner {
-	r := &Runner{log: log, now: now, jobs: map[ID]*job{}}
-	r.limit.Store(DefaultLimit)
-	r.ctx, r.cancel = context.WithCancel(context.Background())
-	return r
+// NewRunner returns a Runner that starts compactions only from Tick, until s is closed. now supplies
+// the wall-clock time for schedules.
+func NewRunner(s *jobs.Scheduler, log *logrus.Entry, now func() time.Time) *Runner {
+	return &Runner{log: log, now: now, scheduler: s, running: jobs.NewGroup[*job, struct{}](s, jobs.Compact), jobs: map[ID]*job{}}
 }
 
 // SetLimit changes the number of compactions at once on the node. Those that run are not cancelled.
-func (r *Runner) SetLimit(n int) { r.limit.Store(int32(n)) }
+func (r *Runner) SetLimit(n int) { r.scheduler.SetLimit(jobs.Compact, n) }
 
 // Limit is the number of compactions at once on the node.
-func (r *Runner) Limit() int { return int(r.limit.Load()) }
-
-// Close cancels what runs and waits for it.
-func (r *Runner) Close() {
-	r.cancel()
-	r.wg.Wait()
-}
+func (r *Runner) Limit() int { return r.scheduler.Limit(jobs.Compact) }
 
 // Tick looks at the open replicas, about once a second: it starts what is due
 // and there is room for, and cancels what must not run any more.
@@ -131,13 +115,16 @@ func (r *Runner) Tick(targets []Target) {
 	for id, j := range r.jobs {
 		switch {
 		case !j.seen:
-			r.dropLocked(id, j)
+			delete(r.jobs, id)
 		case j.state == Running:
 			running[id.Table]++
 			total++
 		}
 		j.seen = false
 	}
+	r.running.Keep(func(j *job, _ struct{}, _ bool) bool {
+		return r.jobs[j.target.ID] == j && j.state == Running && !j.target.Schedule.Disabled
+	})
 	for _, t := range targets {
 		j := r.jobs[t.ID]
 		bottom, due := due(j.target.Schedule, now, j.record.Began, j.since)
@@ -149,8 +136,8 @@ func (r *Runner) Tick(targets []Target) {
 			continue
 		}
 		j.state = Queued
-		if total < r.Limit() && running[t.ID.Table] < t.Schedule.MaxRunning && r.ctx.Err() == nil {
-			r.startLocked(j, bottom, now)
+		if total < r.Limit() && running[t.ID.Table] < t.Schedule.MaxRunning && r.start(j, t, bottom, now) {
+			j.state = Running
 			total++
 			running[t.ID.Table]++
 		}
@@ -162,9 +149,6 @@ func (r *Runner) Tick(targets []Target) {
 func (r *Runner) meetLocked(t Target, now time.Time) {
 	j := r.jobs[t.ID]
 	if j == nil || j.target.Dir != t.Dir {
-		if j != nil {
-			r.dropLocked(t.ID, j)
-		}
 		j = &job{target: t, since: now}
 		var err error
 		if j.record, err = Load(t.Dir); err != nil {
@@ -180,9 +164,6 @@ func (r *Runner) meetLocked(t Target, now time.Time) {
 		j.waits, j.retryAt = nil, time.Time{}
 	}
 	j.target, j.seen = t, true
-	if t.Schedule.Disabled && j.state == Running {
-		j.cancel()
-	}
 }
 
 // rest returns the state of a replica that is neither queued nor running.
@@ -193,25 +174,12 @@ func rest(rec Record) State {
 	return Finished
 }
 
-// dropLocked forgets a replica that is gone.
-func (r *Runner) dropLocked(id ID, j *job) {
-	if j.state == Running {
-		j.cancel()
-	}
-	delete(r.jobs, id)
-}
-
-// startLocked runs a compaction in the background. Its goroutine gets a copy of the target, which
-// each Tick overwrites.
-func (r *Runner) startLocked(j *job, bottom setting.Bottom, now time.Time) {
-	ctx, cancel := context.WithCancel(r.ctx)
-	j.state, j.cancel = Running, cancel
-	target := j.target
-	r.wg.Go(func() {
-		defer cancel()
-		err := target.Compact(ctx, engine.CompactOptions{Bottom: bottom})
-		r.finish(j, target, now, err)
+// start runs a compaction in the background, unless the scheduler is closed.
+func (r *Runner) start(j *job, t Target, bottom setting.Bottom, now time.Time) bool {
+	_, started := r.running.Start(j, fmt.Sprintf("%d.%d", t.ID.Table, t.ID.Shard), struct{}{}, func(ctx context.Context) {
+		r.finish(j, t, now, t.Compact(ctx, engine.CompactOptions{Bottom: bottom}))
 	})
+	return started
 }
 
 // finish records the result of a compaction. A success is saved to disk before Status shows it.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -31,7 +30,7 @@ func TestLowestShardsRunWithinBothLimits(t *testing.T) {
 			}
 			targets = append(targets, target)
 		}
-		r := NewRunner(obs.Discard(), time.Now)
+		r := newRunner(time.Now)
 		defer r.Close()
 		for limit, want := range [][]ID{nil, {{1, 3}}, {{2, 0}, {1, 3}}, {{2, 0}, {1, 3}, {2, 1}}} {
 			r.SetLimit(limit)
@@ -53,7 +52,7 @@ func TestLowestShardsRunWithinBothLimits(t *testing.T) {
 func TestRequestDuringACompactionGetsAnother(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		r, began := NewRunner(obs.Discard(), time.Now), time.Now()
+		r, began := newRunner(time.Now), time.Now()
 		defer r.Close()
 		var got []setting.Bottom
 		target := Target{Dir: dir, Schedule: asked, Compact: func(_ context.Context, o engine.CompactOptions) error {
@@ -63,7 +62,7 @@ func TestRequestDuringACompactionGetsAnother(t *testing.T) {
 		}}
 		for range 3 {
 			r.Tick([]Target{target})
-			r.wg.Wait()
+			r.running.Wait()
 			target.Schedule.Once = setting.Once{AtUnixSec: began.Unix() + 1, Bottom: setting.BottomSkip}
 		}
 		require.Equal(t, []setting.Bottom{setting.BottomForce, setting.BottomSkip}, got)
@@ -86,13 +85,13 @@ func TestUnfinishedCompactionIsTriedAgain(t *testing.T) {
 		"not recorded": {filepath.Join(dir, recordFile, "no directory"), nil, retryDelay},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := NewRunner(obs.Discard(), time.Now)
+			r := newRunner(time.Now)
 			defer r.Close()
 			var tries []time.Time
 			compact := func(context.Context, engine.CompactOptions) error { tries = append(tries, time.Now()); return c.err }
 			for range retryDelay/time.Second + 1 {
 				r.Tick([]Target{{Dir: c.dir, Schedule: asked, Compact: compact}})
-				r.wg.Wait()
+				r.running.Wait()
 				require.Zero(t, r.Status(ID{}), name)
 				time.Sleep(time.Second)
 			}
@@ -103,7 +102,7 @@ func TestUnfinishedCompactionIsTriedAgain(t *testing.T) {
 
 func TestCloseWaitsAndNothingStartsAfterIt(t *testing.T) {
 	var reps replicas
-	r, targets := NewRunner(obs.Discard(), time.Now), []Target{reps.target(t.TempDir(), 0, asked)}
+	r, targets := newRunner(time.Now), []Target{reps.target(t.TempDir(), 0, asked)}
 	for range 2 {
 		r.Tick(targets)
 		r.Close()
@@ -119,7 +118,7 @@ func TestRestartDoesNotMakeUpForAMissedNight(t *testing.T) {
 	lastWeek := night.AddDate(0, 0, -7)
 	require.NoError(t, Record{Began: lastWeek, Finished: lastWeek}.Save(dir))
 	var now time.Time
-	r := NewRunner(obs.Discard(), func() time.Time { return now })
+	r := newRunner(func() time.Time { return now })
 	defer r.Close()
 	target := new(replicas).target(dir, 0, setting.Compaction{MaxRunning: 1, Daily: setting.Daily{Minutes: []int{3 * 60}}})
 
@@ -142,7 +141,7 @@ func TestRestartDoesNotMakeUpForAMissedNight(t *testing.T) {
 func TestOnlyASuccessMovesTheRecord(t *testing.T) {
 	dir, before := t.TempDir(), Record{Began: time.UnixMilli(100), Finished: time.UnixMilli(200)}
 	require.NoError(t, before.Save(dir))
-	reps, r := replicas{let: make(chan error)}, NewRunner(obs.Discard(), time.Now)
+	reps, r := replicas{let: make(chan error)}, newRunner(time.Now)
 	defer r.Close()
 	target := reps.target(dir, 0, asked)
 
@@ -150,7 +149,7 @@ func TestOnlyASuccessMovesTheRecord(t *testing.T) {
 	require.Equal(t, Status{State: Running, Record: before}, r.Status(target.ID))
 
 	reps.let <- engine.ErrNoSpace
-	r.wg.Wait()
+	r.running.Wait()
 	require.Equal(t, before, r.Status(target.ID).Record)
 	stored, err := Load(dir)
 	require.NoError(t, err)
@@ -160,7 +159,7 @@ func TestOnlyASuccessMovesTheRecord(t *testing.T) {
 // Only Disabled throws away the work that a compaction has done so far.
 func TestLowerLimitsLetACompactionFinish(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := NewRunner(obs.Discard(), time.Now)
+		r := newRunner(time.Now)
 		defer r.Close()
 		target := new(replicas).target(t.TempDir(), 0, asked)
 		r.Tick([]Target{target})

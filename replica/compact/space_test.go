@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -15,7 +14,7 @@ func TestCompactionWithoutSpaceSaysSoAndIsRepeated(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		reps := replicas{let: make(chan error)}
-		r, target := NewRunner(obs.Discard(), time.Now), reps.target(dir, 0, asked)
+		r, target := newRunner(time.Now), reps.target(dir, 0, asked)
 		defer r.Close()
 		attempt := func(result error) Status {
 			r.Tick([]Target{target})

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/jobs"
 )
 
 func TestCertificateIsConfined(t *testing.T) {
@@ -29,7 +30,7 @@ func TestCertificateIsConfined(t *testing.T) {
 // A client that is shared carries its certificate along. A table that names another one must neither
 // borrow those rights, nor go on without any if its own is unusable.
 func TestClientIsNotSharedBetweenCertificates(t *testing.T) {
-	r := New(time.Now, t.TempDir(), obs.Discard())
+	r := New(jobs.New(jobs.Options{}), time.Now, t.TempDir(), obs.Discard())
 	to := setting.Duplication{Metas: []string{"other:1"}, Certs: "admin"}
 	r.clients[cluster(&to)] = new(link)
 

@@ -40,6 +40,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -88,7 +89,8 @@ type id struct {
 
 func (t *Target) id() id { return id{t.Source, setting.DuplicationsText([]setting.Duplication{t.To})} }
 
-// Runner duplicates the shards that a node leads. Create it with New and stop it with Close.
+// Runner duplicates the shards that a node leads. Only the initial copy is paced: following the
+// feed is as much work as the clients' writes make.
 type Runner struct {
 	// Env supplies the network. It may be set before the first Tick.
 	Env env.Env
@@ -100,15 +102,16 @@ type Runner struct {
 
 	level atomic.Int32 // see SetReleaseLevel
 
-	done    sync.WaitGroup
+	jobs *jobs.Group[id, *sending]
+	done sync.WaitGroup // the goroutines of links
+
 	mu      sync.Mutex
-	running map[id]*sending
 	clients map[string]*link // by cluster
 }
 
 // New makes a Runner. now is the node's clock, certs the directory with certificates for other clusters.
-func New(now func() time.Time, certs string, log *logrus.Entry) *Runner {
-	r := &Runner{certs: certs, now: now, log: log, running: map[id]*sending{}, clients: map[string]*link{}}
+func New(s *jobs.Scheduler, now func() time.Time, certs string, log *logrus.Entry) *Runner {
+	r := &Runner{certs: certs, now: now, log: log, jobs: jobs.NewGroup[id, *sending](s, jobs.Duplicate), clients: map[string]*link{}}
 	r.connect = r.table
 	return r
 }
@@ -119,30 +122,21 @@ func New(now func() time.Time, certs string, log *logrus.Entry) *Runner {
 // It does not wait for a cancelled sender, whose last request may therefore overlap with the first
 // of its successor.
 func (r *Runner) Tick(targets []Target) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	wanted, clusters := map[id]bool{}, map[string]bool{}
 	for _, t := range targets {
 		i := t.id()
 		wanted[i], clusters[cluster(&t.To)] = true, true
-		if r.running[i] == nil {
-			ctx, cancel := context.WithCancel(context.Background())
-			s := &sending{Target: t, runner: r, cancel: cancel, status: ops.Duplication{
-				Table: t.Table, Shard: t.Shard, ID: t.To.ID, To: strings.Join(t.To.Metas, ","), As: t.To.Table, State: ops.DuplicationStarts,
-				UntilMS: uint64(r.now().UnixMilli()),
-			}}
-			s.ends(t.Ends)
-			r.running[i] = s
-			r.done.Go(func() { s.run(ctx) })
-		}
-		r.running[i].ends(t.Ends)
+		s := &sending{Target: t, runner: r, status: ops.Duplication{
+			Table: t.Table, Shard: t.Shard, ID: t.To.ID, To: strings.Join(t.To.Metas, ","), As: t.To.Table, State: ops.DuplicationStarts,
+			UntilMS: uint64(r.now().UnixMilli()),
+		}}
+		s.ends(t.Ends) // before it can start
+		s, _ = r.jobs.Start(i, fmt.Sprintf("shard %d of %s to %s", t.Shard, t.Table, s.status.To), s, s.run)
+		s.ends(t.Ends)
 	}
-	for i, s := range r.running {
-		if !wanted[i] {
-			s.cancel()
-			delete(r.running, i)
-		}
-	}
+	r.jobs.Keep(func(i id, _ *sending, _ bool) bool { return wanted[i] })
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	for name, c := range r.clients {
 		if !clusters[name] {
 			delete(r.clients, name)
@@ -154,19 +148,18 @@ func (r *Runner) Tick(targets []Target) {
 // SetReleaseLevel tells the release level of the cluster, which is taken for 0 until then.
 func (r *Runner) SetReleaseLevel(level int32) { r.level.Store(level) }
 
-// Close stops all senders and waits for them. The next leader resumes from the stored cursors.
+// Close stops all senders and closes their connections. The next leader resumes from the stored cursors.
 func (r *Runner) Close() {
 	r.Tick(nil)
+	r.jobs.Wait()
 	r.done.Wait()
 }
 
 // Status returns the progress of each sender, in no particular order. The lag is computed at the
 // time of the call, so it keeps growing while a sender hangs.
 func (r *Runner) Status() []ops.Duplication {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	all := make([]ops.Duplication, 0, len(r.running))
-	for _, s := range r.running {
+	all := []ops.Duplication{}
+	for _, s := range r.jobs.All() {
 		all = append(all, s.told(r.now()))
 	}
 	return all
@@ -179,9 +172,7 @@ func (r *Runner) Status() []ops.Duplication {
 // that the copy lacks may have been deleted there, or may never have arrived. This version tells
 // the two apart; see kv.Copied.
 func (r *Runner) Known(of Source, table uint64) uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i, s := range r.running {
+	for i, s := range r.jobs.All() {
 		if i.of == of && table != 0 {
 			if known := s.known(table); known > 0 {
 				return known
@@ -195,10 +186,8 @@ func (r *Runner) Known(of Source, table uint64) uint64 {
 // clusters. That is the age of the oldest cursor stored in the log plus a margin, and at most
 // maxBehind. It is maxBehind as long as some sender has not started.
 func (r *Runner) Needs(of Source, clusters int) time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	oldest := uint64(math.MaxUint64)
-	for i, s := range r.running {
+	for i, s := range r.jobs.All() {
 		if i.of == of {
 			s.mu.Lock()
 			oldest = min(oldest, s.noted)

@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -59,7 +60,7 @@ func inWorld(t *testing.T, to setting.Duplication, test func(*testing.T, *world)
 	synctest.Test(t, func(t *testing.T) {
 		log := logrus.New()
 		log.SetOutput(io.Discard)
-		w := &world{runner: New(time.Now, "", logrus.NewEntry(log)), records: map[string]string{}, there: map[string]string{}, number: 2, shards: 2}
+		w := &world{runner: New(jobs.New(jobs.Options{}), time.Now, "", logrus.NewEntry(log)), records: map[string]string{}, there: map[string]string{}, number: 2, shards: 2}
 		w.slots = key.AllSlots
 		w.target = Target{Number: 7, To: to, Source: w}
 		w.runner.connect = func(context.Context, *setting.Duplication, []string) (remote, error) { return w, nil }

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -24,7 +25,6 @@ import (
 type sending struct {
 	Target
 	runner   *Runner
-	cancel   context.CancelFunc
 	to       remote
 	cursor   cursor
 	loaded   bool
@@ -267,8 +267,12 @@ func (s *sending) begin(ctx context.Context) error {
 // copy sends the next part of the initial copy. Progress is stored only every noteEvery and at the
 // end, so a new leader may send some parts again.
 func (s *sending) copy(ctx context.Context) error {
+	began := time.Now()
 	part, err := s.Source.CopyPart(s.cursor.From, pageBytes)
 	if err != nil {
+		return err
+	}
+	if err := jobs.Pace(ctx, len(part.Page), began); err != nil {
 		return err
 	}
 	if err := s.send(ctx, part.Page, &part, 0); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica/shard"
@@ -50,12 +51,12 @@ func TestCopyOfTheCatalog(t *testing.T) {
 // TestHoldings: what a node tells while there are no metas is on its disk alone.
 func TestHoldings(t *testing.T) {
 	dir := t.TempDir()
-	held := shard.DirOf(filepath.Join(dir, shardsDir), 1, 2, 3, 4)
+	held := shard.DirOf(filepath.Join(dir, identity.ShardsDir), 1, 2, 3, 4)
 	require.NoError(t, os.MkdirAll(held, 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(held, "replica.json"),
 		[]byte(`{"format":1,"table_id":1,"table_number":9,"shard":2,"group":4,"replica_id":3}`), 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(held, "CURRENT"), []byte("db-000001\n"), 0o644))
-	require.NoError(t, os.MkdirAll(filepath.Join(dir, shardsDir, "left over"), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, identity.ShardsDir, "left over"), 0o755))
 	told := Obeyed{ClusterName: "c", Position: arion.CatalogPosition{ClusterID: 5, Era: 6, Version: 7}, Tables: []*arion.TableConfig{{TableID: 1, Name: "t"}}}
 	require.NoError(t, told.write(dir))
 
@@ -99,7 +100,7 @@ func TestHoldingsOfADamagedDirectory(t *testing.T) {
 		return raft.Members{NonVoting: map[uint64]raft.Target{9: raft.NodeTarget(8)}}, nil
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(h.o.Dir, copyFile), []byte("damaged"), 0o600))
-	require.NoError(t, os.Remove(filepath.Join(h.dirOf(all["parent"]), "CURRENT")))
+	require.NoError(t, os.Remove(filepath.Join(h.DirOf(all["parent"]), "CURRENT")))
 
 	r, err := h.Holdings()
 	require.NoError(t, err)

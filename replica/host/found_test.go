@@ -12,8 +12,10 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/disks"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/replica/shard"
+	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/replica/throttle"
 )
@@ -40,12 +42,12 @@ func returned(t *testing.T) (*Host, map[string]*arion.ReplicaAssignment) {
 	h.serving.Store(&serving{})
 	onOneDisk(h)
 	for name, a := range all {
-		require.NoError(t, os.MkdirAll(h.dirOf(a), 0o755))
+		require.NoError(t, os.MkdirAll(h.DirOf(a), 0o755))
 		identity := `{"format":1,"table_id":` + strconv.FormatInt(int64(a.TableID), 10) + `,"shard":` + strconv.FormatInt(int64(a.Shard), 10) + `,"replica_id":` + strconv.FormatInt(a.ReplicaID, 10) + `,"group":` + strconv.FormatInt(a.Group, 10) + `}`
-		require.NoError(t, os.WriteFile(filepath.Join(h.dirOf(a), "replica.json"), []byte(identity), 0o644), name)
-		require.NoError(t, os.WriteFile(filepath.Join(h.dirOf(a), "CURRENT"), []byte("db-000001\n"), 0o644), name)
+		require.NoError(t, os.WriteFile(filepath.Join(h.DirOf(a), "replica.json"), []byte(identity), 0o644), name)
+		require.NoError(t, os.WriteFile(filepath.Join(h.DirOf(a), "CURRENT"), []byte("db-000001\n"), 0o644), name)
 	}
-	require.NoError(t, os.MkdirAll(filepath.Join(h.o.Dir, shardsDir, "lost+found"), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Join(h.o.Dir, identity.ShardsDir, "lost+found"), 0o755))
 	require.NoError(t, h.find())
 	require.Len(t, h.slots, len(all))
 	return h, all
@@ -58,7 +60,7 @@ func settled(t *testing.T, h *Host, all map[string]*arion.ReplicaAssignment) (le
 		h.wg.Wait()
 	}
 	for name, a := range all {
-		if exists(h.dirOf(a)) {
+		if exists(h.DirOf(a)) {
 			left = append(left, name)
 		}
 	}
@@ -98,8 +100,8 @@ func TestOnlyWhatIsGivenUpGoes(t *testing.T) {
 	require.Len(t, trash, 1)
 
 	for _, a := range []*arion.ReplicaAssignment{formed, child} {
-		require.NoError(t, os.MkdirAll(h.dirOf(a), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(h.dirOf(a), "CURRENT"), []byte("db-000001\n"), 0o644))
+		require.NoError(t, os.MkdirAll(h.DirOf(a), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(h.DirOf(a), "CURRENT"), []byte("db-000001\n"), 0o644))
 	}
 	require.ElementsMatch(t, []string{"present", "lost table's"}, settled(t, h, all), "they have begun")
 }
@@ -136,25 +138,9 @@ func TestObey(t *testing.T) {
 	require.Equal(t, *place(7, 3), stored())
 }
 
-// TestTrashGoesWithItsLog: after a kill the log is where the last records are.
-func TestTrashGoesWithItsLog(t *testing.T) {
-	h, all := returned(t)
-	require.NoError(t, h.toTrash(all["survivor"]))
-	var freed []int64
-	removeLog := func(group, replica int64) error { freed = append(freed, group, replica); return nil }
-	for range trashHours - 1 {
-		require.NoError(t, ageTrash(h.o.Dir, removeLog))
-	}
-	require.Empty(t, freed)
-	require.NoError(t, ageTrash(h.o.Dir, removeLog))
-	require.Equal(t, []int64{203, 2}, freed)
-	trash, err := os.ReadDir(filepath.Join(h.o.Dir, "trash"))
-	require.NoError(t, err)
-	require.Empty(t, trash)
-}
-
 // onOneDisk gives a host that was not opened its directory as its disk.
 func onOneDisk(h *Host) {
-	h.o.Layout, h.o.Disk = disks.Single(h.o.Dir), NewDisk(h.o.Dir, 0, h.log)
-	h.followLayout()
+	h.o.Layout, h.o.Disk = disks.Single(h.o.Dir), storage.NewDisk(h.o.Dir, 0, h.log)
+	h.Set = storage.Set{Dir: h.o.Dir, Layout: h.o.Layout, LogDisk: h.o.Disk, RemoveLog: h.o.RemoveLog, Log: h.log}
+	h.Set.Open(context.Background())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica/shard"
 )
@@ -34,14 +35,14 @@ func (h *Host) Holdings() (*arion.HoldingsResponse, error) {
 // held describes the replicas on the disk, whether or not they are assigned. One that cannot be
 // read is left out, so that it does not keep the others from being used for the rebuild.
 func (h *Host) held() (out []*arion.HeldReplica, err error) {
-	for _, d := range h.workingDisks() {
-		dir := filepath.Join(d.dir, shardsDir)
+	for _, d := range h.WorkingDisks() {
+		dir := filepath.Join(d.Dir(), identity.ShardsDir)
 		entries, unread := fsys.ReadDir(dir)
 		if !errors.Is(unread, fs.ErrNotExist) {
 			err = errors.Join(err, unread)
 		}
 		for _, e := range entries {
-			if p, recorded := h.o.Layout.Place(e.Name()); recorded && p.Disk != d.tag {
+			if p, recorded := h.Layout.Place(e.Name()); recorded && p.Disk != d.Tag() {
 				continue // a second copy
 			}
 			i, err := shard.Inspect(filepath.Join(dir, e.Name()))

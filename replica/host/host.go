@@ -10,8 +10,7 @@
 //  2. It gives the reports to gossip and to the meta leader (metalink.go).
 //  3. It saves the answer to disk before acting on it (obeyed.go).
 //  4. It starts workers that open, close or discard replicas (slot.go).
-//  5. It advances splits (split.go) and tells the background runners, such as compaction and
-//     duplication, which replicas they are to work on (upkeep.go).
+//  5. It advances splits (split.go) and tells package upkeep which replicas to work on.
 //
 // Requests do not wait for any of this. Package gate finds replicas in an immutable routing table
 // (route.go), which is replaced whenever a replica or a table changes.
@@ -19,7 +18,7 @@
 // The host is conservative with data. After a start it opens nothing until a meta leader has
 // answered. A replica that is merely missing from the assignments is kept. Only one that the
 // catalog explicitly declares gone is moved to the trash, and deleted a day later or when the disk
-// runs low (trash.go, space.go).
+// runs low (package storage).
 package host
 
 import (
@@ -40,21 +39,21 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/disks"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/machine"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/archive"
 	"github.com/arionkv/arion/replica/bulkload"
-	"github.com/arionkv/arion/replica/compact"
-	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/index"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/read"
+	"github.com/arionkv/arion/replica/restore"
 	"github.com/arionkv/arion/replica/shard"
-	"github.com/arionkv/arion/replica/sweep"
+	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/replica/throttle"
+	"github.com/arionkv/arion/replica/upkeep"
 )
 
 const (
@@ -103,11 +102,9 @@ type Options struct {
 	// Scans holds the open scans of all shards of the node.
 	Scans *read.ContextTable
 	// Disk is the disk of the raft log. While it is full, all writes are refused.
-	Disk *Disk
-	// Layout has the disks for replicas; nil = only Dir. MoveRate, which may be nil, limits the moves
-	// between them.
-	Layout   *disks.Layout
-	MoveRate *shard.Limiter
+	Disk *storage.Disk
+	// Layout has the disks for replicas; nil = only Dir.
+	Layout *disks.Layout
 	// Troubles are checked in every round. Each returns a reason why the node should not lead, or
 	// nil. SetUnfit is called with true when the first reason appears, and with false when the last
 	// has gone.
@@ -116,31 +113,26 @@ type Options struct {
 	// Throttles is given the rate limits of the tables. Close leaves it open: the server must
 	// release the requests that it holds back before it closes the host.
 	Throttles *throttle.Registry
-	// Compactions does the manual compactions; Close closes it.
-	Compactions *compact.Runner
-	// Stores opens the places of backups.
-	Stores store.Options
-	// Indexes makes secondary indexes; Close closes it.
-	Indexes *index.Runner
-	// Duplicates sends changes to other clusters; Close closes it.
-	Duplicates *duplicate.Runner
-	// BulkLoads loads files into shards; Close closes it.
-	BulkLoads *bulkload.Runner
-	// Archives writes changes into stores; Close closes it.
-	Archives *archive.Runner
-	// Engines and OpenForeign serve restores from Apache Pegasus, whose records are read with the
-	// latter and written into a new database of the former.
+	// Jobs schedules the background work, and Close closes it; nil = one without limits on rates.
+	Jobs *jobs.Scheduler
+	// The rest is passed on; see upkeep.Options and restore.Restorer.
+	Env         env.Env
+	Stores      store.Options
 	Engines     engine.Opener
 	OpenForeign func(dir string) (engine.Foreign, error)
-	// Sweeps applies the tables' compaction rules; Close closes it.
-	Sweeps *sweep.Runner
-	Log    *logrus.Entry
+	ReadTable   bulkload.ReadTable
+	Log         *logrus.Entry
 }
 
 // Host owns the replicas of a node.
 //
 // Its methods are safe for concurrent use.
 type Host struct {
+	// Set has the disks for replicas.
+	storage.Set
+	work     *upkeep.Work
+	restorer *restore.Restorer
+
 	releaseLevel atomic.Int32
 
 	o    Options
@@ -177,19 +169,8 @@ type Host struct {
 	failure   error     // of the last SYNC that got no answer
 	lastSplit time.Time // when a replica here was last prepared for a split
 
-	openQueue  chan struct{} // semaphore of maxOpening
-	longQueue  chan struct{} // semaphore of maxRestoring, see aside
-	reclaiming chan struct{} // semaphore of one compaction after a split
-	tight      chan struct{} // semaphore of one compaction that is short of space
-
-	relieving atomic.Bool                          // a compaction for a full disk is under way
-	reliefDue atomic.Pointer[map[tableOnDisk]bool] // tables with a replica that awaits one
-	trashMu   sync.Mutex                           // held while the trash is aged or emptied
-	diskLow   chan struct{}
-
-	disks  atomic.Pointer[[]*Disk] // replaced as a whole, under diskMu
-	diskMu sync.Mutex
-	moves  chan struct{} // wakes runMoves
+	openQueue chan struct{} // semaphore of maxOpening
+	moves     chan struct{} // wakes runMoves
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -216,11 +197,11 @@ type Replica struct {
 	id            shardID
 	made          key.Slots // that the shard was made with
 	dir           string
-	disk, logDisk *Disk
+	disk, logDisk *storage.Disk
 	table         atomic.Pointer[table.Table]
 	// handedOver is the slot from which on the metas have seen other shards take over; 0 = none.
 	handedOver atomic.Uint32
-	relief     relief
+	upkeep     *upkeep.Replica
 }
 
 // Name is that of the shard: 2.7, the id of the table and its number.
@@ -259,25 +240,29 @@ func Open(o Options) (*Host, error) {
 	if o.Layout == nil {
 		o.Layout = disks.Single(o.Dir)
 	}
+	if o.Jobs == nil {
+		o.Jobs = jobs.New(jobs.Options{})
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &Host{
 		o: o, log: o.Log, ctx: ctx, cancel: cancel,
-		link:       newMetaLink(o),
-		poke:       make(chan struct{}, 1),
-		slots:      map[ref]*slot{},
-		obeyed:     before.Position,
-		copied:     copied,
-		tables:     map[int32]*table.Table{},
-		openQueue:  make(chan struct{}, maxOpening),
-		longQueue:  make(chan struct{}, maxRestoring),
-		reclaiming: make(chan struct{}, 1),
-		tight:      make(chan struct{}, 1),
-		diskLow:    make(chan struct{}, 1),
-		moves:      make(chan struct{}, 1),
+		link:      newMetaLink(o),
+		poke:      make(chan struct{}, 1),
+		slots:     map[ref]*slot{},
+		obeyed:    before.Position,
+		copied:    copied,
+		tables:    map[int32]*table.Table{},
+		openQueue: make(chan struct{}, maxOpening),
+		moves:     make(chan struct{}, 1),
 	}
 	h.serving.Store(&serving{})
-	h.followLayout()
-	if err := errors.Join(h.forgetUnrecognised(), h.find()); err != nil {
+	h.Set = storage.Set{Dir: o.Dir, Layout: o.Layout, LogDisk: o.Disk, RemoveLog: o.RemoveLog, Changed: h.rescan, Active: h.activeOn, Log: o.Log}
+	h.Set.Open(ctx)
+	h.restorer = &restore.Restorer{Stores: o.Stores, Engines: o.Engines, OpenForeign: o.OpenForeign, Log: o.Log}
+	h.work = upkeep.New(upkeep.Options{
+		Jobs: o.Jobs, Env: o.Env, Dir: o.Dir, Now: o.Clock.Now, LogDisk: o.Disk, Engines: o.Engines, Stores: o.Stores, ReadTable: o.ReadTable, Log: o.Log,
+	})
+	if err := errors.Join(h.ForgetUnrecognised(), h.find()); err != nil {
 		return nil, err
 	}
 	if len(h.slots) > 0 {
@@ -286,9 +271,8 @@ func Open(o Options) (*Host, error) {
 	h.learnPeers(before.Nodes)
 	h.wg.Go(h.keepInTouch)
 	h.wg.Go(h.run)
-	h.wg.Go(h.keepTrash)
+	h.wg.Go(h.Watch)
 	h.wg.Go(h.runMoves)
-	h.watchDisks(h.Disks())
 	return h, nil
 }
 
@@ -336,7 +320,7 @@ func (h *Host) Ready() error {
 func (h *Host) Failed() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	failed := h.diskNotes()
+	failed := h.DiskNotes()
 	if h.silent {
 		failed = append(failed, "the meta servers do not answer: do not restart this server, it opens nothing without them")
 	}
@@ -360,7 +344,7 @@ func (h *Host) Failed() []string {
 }
 
 // Disk is the watch over the disk of the raft log, which is the node's only one by default.
-func (h *Host) Disk() *Disk { return h.o.Disk }
+func (h *Host) Disk() *storage.Disk { return h.o.Disk }
 
 // Tables returns the tables the node has heard of, by id.
 func (h *Host) Tables() map[int32]*table.Table {
@@ -407,7 +391,7 @@ func (h *Host) rest() time.Duration {
 // If the metas do not answer, the round still works towards the last known assignments, so that a
 // replica which has failed is reopened.
 func (h *Host) round() {
-	h.measureDisks()
+	h.MeasureDisks()
 	h.judge()
 	h.judgeReplicas()
 	reports := h.Reports()
@@ -422,7 +406,6 @@ func (h *Host) round() {
 	}
 	h.noteLife()
 	h.split()
-	h.relieve(time.Now())
 	h.maintain(time.Now())
 }
 
@@ -453,7 +436,7 @@ func (h *Host) complain(err error) {
 func (h *Host) request(reports []*arion.ReplicaReport) *arion.SyncRequest {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	capacity, available := h.room()
+	capacity, available := h.Room()
 	return &arion.SyncRequest{
 		Node:         h.o.Endpoint,
 		KnownVersion: h.version,
@@ -578,17 +561,15 @@ func (h *Host) Reports() []*arion.ReplicaReport {
 // Close stops the loop and closes every replica: leaders are handed over first
 // so that clients wait for an election as rarely as possible.
 //
-// The background runners stop before the replicas, which they read from and propose to. Tasks that
+// The background jobs stop before the replicas, which they read from and propose to. Tasks that
 // are still queued are abandoned; the next start derives them again from the assignments.
 func (h *Host) Close() error {
 	h.cancel()
 	h.wg.Wait()
-	h.o.Sweeps.Close()
-	h.o.Duplicates.Close()
-	h.o.BulkLoads.Close()
-	h.o.Archives.Close()
-	h.o.Indexes.Close()
-	h.o.Compactions.Close()
+	h.work.Close()
 	h.serving.Store(&serving{})
 	return h.closeAll()
 }
+
+// Scans returns the open scans of all shards of the node, also of those that have left it.
+func (h *Host) Scans() *read.ContextTable { return h.o.Scans }

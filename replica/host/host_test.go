@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/table"
 )
 
@@ -174,7 +175,7 @@ func TestReadinessFollowsTheLastWordOfTheMetas(t *testing.T) {
 	h.accept(&arion.SyncResponse{Unchanged: true})
 	require.NoError(t, h.Ready())
 
-	h.o.Disk = NewDisk(t.TempDir(), math.MaxInt64/2, h.log)
+	h.o.Disk = storage.NewDisk(t.TempDir(), math.MaxInt64/2, h.log)
 	require.NoError(t, h.Ready(), "reads go on")
 	require.Regexp(t, "writes are refused.*replica.disk_low_water", h.Failed()[0])
 }

@@ -68,7 +68,7 @@ func (h *Host) reportOutdated(s *slot, r *arion.ReplicaReport) {
 	}
 	r.State, r.Error = arion.ReplicaState_LOST, errOutdated.Error()
 	r.Term, r.AppliedIndex, r.WrittenUnixMs = int64(s.end.Term), int64(s.end.Index), int64(s.end.WrittenMS)
-	if s.end.Index == 0 && shard.HasData(h.dirOf(s.assignment)) {
+	if s.end.Index == 0 && shard.HasData(h.DirOf(s.assignment)) {
 		r.AppliedIndex = withoutLog
 	}
 }

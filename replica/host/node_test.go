@@ -21,15 +21,10 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/archive"
-	"github.com/arionkv/arion/replica/bulkload"
-	"github.com/arionkv/arion/replica/compact"
-	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/engine/mem"
-	"github.com/arionkv/arion/replica/index"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/shard"
-	"github.com/arionkv/arion/replica/sweep"
+	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/throttle"
 	"github.com/arionkv/arion/test/ports"
 )
@@ -69,7 +64,7 @@ func startNode(t *testing.T) *node {
 	throttles := throttle.NewRegistry()
 	t.Cleanup(func() { throttles.Close() })
 	n.Host, err = Open(Options{
-		Dir: dir, Metas: []string{"meta:1"}, Pool: n, Clock: clock.New(clock.Options{}), Log: log, Disk: NewDisk(dir, 0, log), Throttles: throttles,
+		Dir: dir, Metas: []string{"meta:1"}, Pool: n, Clock: clock.New(clock.Options{}), Log: log, Disk: storage.NewDisk(dir, 0, log), Throttles: throttles,
 		Open: func(a *arion.ReplicaAssignment, dir string, _ shard.Replay, changed func()) (*shard.Shard, error) {
 			return shard.Open(context.Background(), shard.Options{
 				Assignment: a, Dir: dir, ParentDir: shard.DirOf(filepath.Dir(dir), 1, 0, 1, assigned(0).Group),
@@ -78,9 +73,7 @@ func startNode(t *testing.T) *node {
 		},
 		Life:  Life{Log: n.raft.LogPosition, Accepted: func() error { return nil }},
 		Learn: func(int64, []*arion.NodeEndpoint) {}, Publish: func([]*arion.ReplicaReport) {},
-		Scans: read.NewContextTable(read.DefaultContextOptions()), Archives: archive.New(nil, log), Duplicates: duplicate.New(time.Now, dir, log),
-		BulkLoads: bulkload.New(bulkload.Options{Log: log}), Compactions: compact.NewRunner(log, time.Now),
-		Sweeps: sweep.NewRunner(log), Indexes: index.NewRunner(log),
+		Scans: read.NewContextTable(read.DefaultContextOptions()),
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Close()) })

@@ -56,9 +56,9 @@ func TestReadyWithFailedReplicas(t *testing.T) {
 	s.gone = true
 	require.Empty(t, h.Failed(), "it is somebody else's now")
 
-	h.o.Disk = &Disk{dir: "/data", log: h.log}
-	h.o.Disk.SetLowWater(512 << 20)
-	h.o.Disk.judge(100 << 20)
+	h.o.Disk.SetLowWater(1 << 60)
+	h.o.Disk.Measure()
 	require.NoError(t, h.Ready(), "reads are served")
-	require.Equal(t, []string{"writes are refused: disk of /data nearly full, 0 bytes available; replica.disk_low_water is 512MB"}, h.Failed())
+	require.Len(t, h.Failed(), 1)
+	require.Regexp(t, `^writes are refused: disk of `+h.o.Dir+` nearly full, \d+ bytes available; replica.disk_low_water is \d+.B$`, h.Failed()[0])
 }

@@ -29,12 +29,12 @@ const (
 // Failures are only logged: the majority is lost, and the engine as it is may be the best that is
 // left. If there is no survivor here, opening the new replica reports that.
 func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
-	if a.FormedFrom == 0 || a.Join || shard.HasData(h.dirOf(a)) {
+	if a.FormedFrom == 0 || a.Join || shard.HasData(h.DirOf(a)) {
 		return
 	}
 	old := &arion.ReplicaAssignment{TableID: a.TableID, TableNumber: a.TableNumber, Shard: a.Shard,
 		Group: a.FormedFromGroup, ReplicaID: a.FormedFrom, InitialMembers: a.InitialMembers}
-	dir := h.dirOf(old)
+	dir := h.DirOf(old)
 	if !shard.HasData(dir) {
 		return
 	}

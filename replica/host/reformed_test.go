@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/shard"
+	"github.com/arionkv/arion/replica/storage"
 )
 
 const (
@@ -39,7 +40,7 @@ func TestSurvivorAppliesItsLog(t *testing.T) {
 	metrics, err := shard.NewMetrics(nil)
 	require.NoError(t, err)
 	opened := 0
-	h := &Host{log: logrus.NewEntry(logrus.New()), o: Options{Dir: dir}, ctx: context.Background()}
+	h := &Host{log: logrus.NewEntry(logrus.New()), Set: storage.Set{Dir: dir}, ctx: context.Background()}
 	h.o.CommitAll = func(group, replica int64) error { return nodeHost.CommitAll(uint64(group), uint64(replica)) }
 	h.o.LogEnd = func(group, replica int64) (shard.LogEnd, error) { return shard.EndOfLog(nodeHost, group, replica) }
 	h.log.Logger.SetOutput(obs.Discard().Logger.Out)
@@ -50,19 +51,19 @@ func TestSurvivorAppliesItsLog(t *testing.T) {
 	}
 	member := []*arion.ReplicaMember{{ReplicaID: 3, NodeID: testNode, Voting: true}}
 	old := &arion.ReplicaAssignment{TableID: 1, Group: 1<<62 | 1<<12, ReplicaID: 3, MadeEnd: key.SlotCount, InitialMembers: member}
-	p, err := h.o.Open(old, h.dirOf(old), nil, func() {})
+	p, err := h.o.Open(old, h.DirOf(old), nil, func() {})
 	require.NoError(t, err)
 	for i := range testWrites {
 		require.Eventually(t, func() bool { return put(p, byte(i)) == nil }, testPatience, time.Millisecond)
 	}
 	// What is on the disk now is what a kill would leave.
 	killed := filepath.Join(t.TempDir(), "killed")
-	require.NoError(t, os.CopyFS(killed, os.DirFS(h.dirOf(old))))
+	require.NoError(t, os.CopyFS(killed, os.DirFS(h.DirOf(old))))
 	applied := p.AppliedIndex()
 	require.NoError(t, p.Close())
-	require.NoError(t, os.RemoveAll(h.dirOf(old)))
-	require.NoError(t, os.CopyFS(h.dirOf(old), os.DirFS(killed)))
-	require.Less(t, engineIndex(t, opener, h.dirOf(old)), applied, "the engine must lack something, or this shows nothing")
+	require.NoError(t, os.RemoveAll(h.DirOf(old)))
+	require.NoError(t, os.CopyFS(h.DirOf(old), os.DirFS(killed)))
+	require.Less(t, engineIndex(t, opener, h.DirOf(old)), applied, "the engine must lack something, or this shows nothing")
 	end, err := h.o.LogEnd(old.Group, old.ReplicaID)
 	require.NoError(t, err)
 	require.Equal(t, applied, end.CommandIndex)
@@ -80,11 +81,11 @@ func TestSurvivorAppliesItsLog(t *testing.T) {
 	}
 	h.prepareSource(&formed)
 	require.Equal(t, 1, opened)
-	require.GreaterOrEqual(t, engineIndex(t, opener, h.dirOf(old)), applied)
+	require.GreaterOrEqual(t, engineIndex(t, opener, h.DirOf(old)), applied)
 
 	// One that has begun is not touched again.
-	require.NoError(t, os.MkdirAll(h.dirOf(&formed), 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(h.dirOf(&formed), "CURRENT"), []byte("db-000001\n"), 0o644))
+	require.NoError(t, os.MkdirAll(h.DirOf(&formed), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(h.DirOf(&formed), "CURRENT"), []byte("db-000001\n"), 0o644))
 	h.prepareSource(&formed)
 	require.Equal(t, 1, opened)
 }

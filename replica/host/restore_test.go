@@ -22,6 +22,8 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/jobs"
+	"github.com/arionkv/arion/replica/restore"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
 )
@@ -39,9 +41,10 @@ func newRestorer(t *testing.T, id string, secret []byte) *restorer {
 	r := &restorer{t: t, slot: newSlot(assigned(0)), Host: &Host{
 		o:   Options{Dir: t.TempDir(), Stores: store.Options{Dir: t.TempDir(), Key: secret}},
 		log: obs.Discard(), tables: map[int32]*table.Table{1: {}},
-		openQueue: make(chan struct{}, 1), longQueue: make(chan struct{}, maxRestoring),
+		openQueue: make(chan struct{}, 1),
 	}}
 	onOneDisk(r.Host)
+	r.o.Jobs, r.Host.restorer = jobs.New(jobs.Options{}), &restore.Restorer{Stores: r.o.Stores, Log: r.log}
 	r.ctx, r.cancel = context.WithCancel(t.Context())
 	r.openQueue <- struct{}{}
 	r.slot.wanted, r.slot.assignment.Restored, r.slot.assignment.FirstSlot = true, true, middle
@@ -57,14 +60,22 @@ func (r *restorer) put(name, content string) {
 	require.NoError(r.t, r.at.Put(r.ctx, name, int64(len(content)), strings.NewReader(content)))
 }
 
-func (r *restorer) restoreDir() string { return shard.RestoreDir(r.dirOf(r.slot.assignment)) }
+// restoring counts the jobs that run or wait.
+func (r *restorer) restoring() (n int) {
+	for _, kind := range r.o.Jobs.Status() {
+		n += len(kind.Jobs)
+	}
+	return n
+}
+
+func (r *restorer) restoreDir() string { return shard.RestoreDir(r.DirOf(r.slot.assignment)) }
 
 // try restores. The replica begins with whatever is in its restore directory, so a failure must leave none.
 func (r *restorer) try() error {
 	err := r.restore(r.slot)
 	require.Equal(r.t, err == nil, exists(r.restoreDir()), err)
 	require.Len(r.t, r.openQueue, 1)
-	require.Empty(r.t, r.longQueue)
+	require.Zero(r.t, r.restoring())
 	return err
 }
 
@@ -141,7 +152,7 @@ func TestOnlyNewFoundingMembersFetchTheBackup(t *testing.T) {
 		"has begun":   func(_ *arion.ReplicaAssignment, dir string) { _ = os.MkdirAll(filepath.Join(dir, "CURRENT"), 0o755) },
 	} {
 		r := newRestorer(t, "gone", nil)
-		change(r.slot.assignment, r.dirOf(r.slot.assignment))
+		change(r.slot.assignment, r.DirOf(r.slot.assignment))
 		require.NoError(t, r.restore(r.slot), name)
 	}
 }
@@ -175,8 +186,8 @@ func TestRestoresTakeTurnsAndHoldUpNoOtherReplica(t *testing.T) {
 			defer r.mu.Unlock()
 			r.startLocked(newSlot(assigned(0)), work)
 		}
-		for range 3 * maxRestoring {
-			start(func(*slot) { _ = r.aside(func() error { time.Sleep(time.Hour); return nil }) })
+		for range 3 * r.o.Jobs.Limit(jobs.Restore) {
+			start(func(s *slot) { _ = r.aside(s, func(context.Context) error { time.Sleep(time.Hour); return nil }) })
 		}
 		synctest.Wait()
 		start(func(*slot) { assert.Zero(t, time.Since(begin)) })
@@ -193,7 +204,7 @@ func TestOnlyTheFirstOpeningTakesATurnOfTheRestores(t *testing.T) {
 	require.NoError(t, os.MkdirAll(r.restoreDir(), 0o700))
 	var turns []int
 	r.o.Open = func(_ *arion.ReplicaAssignment, dir string, _ shard.Replay, _ func()) (*shard.Shard, error) {
-		turns = append(turns, len(r.longQueue))
+		turns = append(turns, r.restoring())
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "CURRENT"), nil, 0o600))
 		return nil, os.ErrClosed
 	}
@@ -207,9 +218,7 @@ func TestOnlyTheFirstOpeningTakesATurnOfTheRestores(t *testing.T) {
 
 func TestWaitingRestoreEndsWithTheHost(t *testing.T) {
 	r := newRestorer(t, "b", nil)
-	for range maxRestoring {
-		r.longQueue <- struct{}{}
-	}
+	r.o.Jobs.SetLimit(jobs.Restore, 0)
 	r.cancel()
 
 	require.ErrorIs(t, r.restore(r.slot), context.Canceled)

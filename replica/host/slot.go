@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 	"sync"
@@ -10,9 +11,12 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/shard"
+	"github.com/arionkv/arion/replica/storage"
+	"github.com/arionkv/arion/replica/upkeep"
 )
 
 // A slot here is the host's record of one replica; it is unrelated to the hash slots of keys. Each
@@ -62,9 +66,9 @@ type slot struct {
 	progress atomic.Pointer[string] // of a restore, which writes it without the lock
 
 	// A move to another disk, see move.go.
-	moving  bool                  // it is what the slot is busy with
-	moveTo  atomic.Pointer[Disk]  // as an operator has asked
-	moveErr atomic.Pointer[error] // of that move, until somebody has been told
+	moving  bool                         // it is what the slot is busy with
+	moveTo  atomic.Pointer[storage.Disk] // as an operator has asked
+	moveErr atomic.Pointer[error]        // of that move, until somebody has been told
 }
 
 func newSlot(a *arion.ReplicaAssignment) *slot {
@@ -145,7 +149,7 @@ func (h *Host) converge() {
 
 // stepLocked is what has to be done with a slot next, or nil.
 func (h *Host) stepLocked(s *slot) func(*slot) {
-	switch open, failure := s.replica != nil, h.diskFailure(s); {
+	switch open, failure := s.replica != nil, h.DiskFailure(s.assignment); {
 	case failure != nil:
 		if s.err = failure; open {
 			return h.close
@@ -233,11 +237,11 @@ func (h *Host) openShard(s *slot) (p *shard.Shard, err error) {
 	a := *s.assignment
 	a.SkipEntries = s.order.SkipEntries
 	h.mu.Unlock()
-	dir, replay := h.dirOf(&a), h.replay(s)
+	dir, replay := h.DirOf(&a), h.replay(s)
 	if replay == nil || shard.HasData(dir) {
 		return h.o.Open(&a, dir, replay, h.Poke)
 	}
-	err = h.aside(func() error {
+	err = h.aside(s, func(context.Context) error {
 		p, err = h.o.Open(&a, dir, replay, h.Poke)
 		return err
 	})
@@ -249,7 +253,7 @@ func (h *Host) openShard(s *slot) (p *shard.Shard, err error) {
 // held.
 func (h *Host) open(s *slot) {
 	var p *shard.Shard
-	disk, err := h.place(s.assignment)
+	disk, err := h.Place(s.assignment)
 	if err == nil {
 		p, err = h.openShard(s)
 	}
@@ -262,8 +266,9 @@ func (h *Host) open(s *slot) {
 		}
 		return
 	}
-	s.replica = h.newReplicaLocked(s.id, p, h.dirOf(s.assignment))
+	s.replica = h.newReplicaLocked(s.id, p, h.DirOf(s.assignment))
 	s.replica.disk, s.replica.logDisk = disk, h.o.Disk
+	s.replica.upkeep = &upkeep.Replica{Shard: p, ID: compact.ID{Table: s.id.table, Shard: s.id.shard}, Dir: s.replica.dir, Disk: disk, Table: s.replica.Table}
 	if t := h.tables[s.id.table]; t != nil {
 		s.replica.use(t)
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/replica/command"
-	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -100,33 +99,5 @@ func (h *Host) purgeLocked(s *slot) {
 	}
 	s.purged = end
 	r := s.replica
-	h.wg.Go(func() { h.reclaim(s.id, r, end) })
-}
-
-// reclaim compacts a replica to free the space of the records that it lost in a split. This is not
-// urgent, so a node does it for one replica at a time.
-//
-// Success is recorded in the replica's directory. After a failure it is tried again at the next
-// start of the server; until then ordinary compactions drop the records that they come across.
-func (h *Host) reclaim(id shardID, r *Replica, end uint32) {
-	log := h.log.WithField("shard", id.String())
-	if err := r.DropBases(end); err != nil {
-		log.WithError(err).Warn("base of a finished split stays")
-	}
-	select {
-	case h.reclaiming <- struct{}{}:
-		defer func() { <-h.reclaiming }()
-	case <-h.ctx.Done():
-		return
-	}
-	if !r.PurgePending(end) {
-		return
-	}
-	err := h.compactor(r)(h.ctx, engine.CompactOptions{})
-	if err == nil {
-		err = r.Purged(end)
-	}
-	if err != nil && h.ctx.Err() == nil {
-		log.WithError(err).Warn("space of records that moved in a split comes back later")
-	}
+	h.wg.Go(func() { h.work.Reclaim(h.ctx, r.upkeep, end) })
 }

@@ -73,16 +73,3 @@ func TestParentKeepsWhatAChildMayStillNeed(t *testing.T) {
 	require.NoDirExists(t, base)
 	require.False(t, n.stores(r, moved))
 }
-
-// A stopping server does not wait for its turn to compact, and its next start finds the work undone.
-func TestReclaimingThatWasCutShortStaysDue(t *testing.T) {
-	n := startNode(t)
-	r := n.leader(0)
-	n.halt()
-	n.cancel()
-
-	n.reclaiming <- struct{}{} // another replica has the turn
-	n.reclaim(r.id, r, middle)
-	require.True(t, r.PurgePending(middle))
-	require.Len(t, n.reclaiming, 1)
-}

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,25 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/replica/shard"
 )
-
-// Only the directory says which log is the replica's.
-func TestTrashStaysUntilItsLogIsGone(t *testing.T) {
-	h, all := returned(t)
-	dir := h.dirOf(all["former"])
-	require.ErrorIs(t, deleteReplica(dir, func(int64, int64) error { return os.ErrPermission }), os.ErrPermission)
-	require.True(t, shard.HasData(dir))
-
-	var removed []ref
-	h.o.RemoveLog = func(group, replica int64) error {
-		removed = append(removed, ref{group, replica})
-		return nil
-	}
-	require.NoError(t, os.RemoveAll(dir))
-	require.NoError(t, errors.Join(h.toTrash(all["former"]), h.toTrash(all["present"])))
-	require.Equal(t, []ref{refOf(all["former"])}, removed, "without a directory the log goes at once")
-}
 
 func TestReplicaThatCannotBeMovedAsideIsNotForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -48,11 +29,11 @@ func TestReplicaThatCannotBeMovedAsideIsNotForgotten(t *testing.T) {
 // An operator's copy of a replica must not be taken for the replica, and go when that is given up.
 func TestUnrecognisedDirectoriesAreNeverDiscarded(t *testing.T) {
 	h, all := returned(t)
-	aside := h.dirOf(all["former"]) + ".saved"
-	require.NoError(t, os.Rename(h.dirOf(all["former"]), aside))
-	require.NoError(t, os.Truncate(filepath.Join(h.dirOf(all["parent"]), "replica.json"), 5))
+	aside := h.DirOf(all["former"]) + ".saved"
+	require.NoError(t, os.Rename(h.DirOf(all["former"]), aside))
+	require.NoError(t, os.Truncate(filepath.Join(h.DirOf(all["parent"]), "replica.json"), 5))
 	clear(h.slots)
-	require.NoError(t, h.forgetUnrecognised())
+	require.NoError(t, h.ForgetUnrecognised())
 	require.NoError(t, h.find())
 	require.Len(t, h.slots, len(all)-2)
 	h.accept(&arion.SyncResponse{Unchanged: true, Gone: refs(all["former"], all["parent"])})

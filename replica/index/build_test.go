@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -28,29 +28,30 @@ func (s slowShard) Write(w kv.Write, done shard.Done) {
 
 func TestBuildLeavesHalfOfTheTimeToClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, r, began := slowShard{newShard(t, stepRows+1)}, NewRunner(obs.Discard()), time.Now()
+		s, r, began := slowShard{newShard(t, stepRows+1)}, newRunner(), time.Now()
 		defer r.Close()
 		r.Tick([]Target{{s, []setting.Index{on("a")}}})
-		r.wg.Wait()
+		r.jobs.Wait()
 		require.Equal(t, (1+3*2)*time.Second, time.Since(began), "one step adds the index, and three build it")
 	})
 }
 
 // An operator who drops an index because its build hurts must not have to wait for the end of that build.
 func TestBuildEndsWhenItIsNotWantedAnyMore(t *testing.T) {
-	for name, end := range map[string]func(*Runner, Shard){
-		"index dropped": func(r *Runner, s Shard) { r.Tick([]Target{{s, nil}}) },
-		"table dropped": func(r *Runner, _ Shard) { r.Tick(nil) },
-		"closed":        func(r *Runner, _ Shard) { r.Close() },
+	for name, end := range map[string]func(runner, Shard){
+		"index dropped": func(r runner, s Shard) { r.Tick([]Target{{s, nil}}) },
+		"table dropped": func(r runner, _ Shard) { r.Tick(nil) },
+		"closed":        func(r runner, _ Shard) { r.Close() },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, r := slowShard{newShard(t, stepRows+1)}, NewRunner(obs.Discard())
+			s, r := slowShard{newShard(t, stepRows+1)}, newRunner()
 			defer r.Close()
 			r.Tick([]Target{{s, []setting.Index{on("a")}}})
 			time.Sleep(2500 * time.Millisecond) // into the pause behind the first page
 			end(r, s)
-			r.wg.Wait()
-			require.Equal(t, 2, len(s.steps), name)
+			r.jobs.Wait()
+			builds := slices.DeleteFunc(s.steps, func(step kv.Index) bool { return step.Do != kv.IndexBuild })
+			require.Len(t, builds, 1, name)
 		})
 	}
 }
@@ -95,7 +96,7 @@ func TestFailedReadIsNotTheEndOfTheShard(t *testing.T) {
 
 func TestSilentShardDoesNotHoldUpOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		silent, s, r := &fakeShard{leadsFor: 100, hangs: true}, newShard(t, 1), NewRunner(obs.Discard())
+		silent, s, r := &fakeShard{leadsFor: 100, hangs: true}, newShard(t, 1), newRunner()
 		defer r.Close()
 		want := []setting.Index{on("a")}
 		r.Tick([]Target{{silent, want}, {s, want}})
@@ -108,12 +109,12 @@ func TestSilentShardDoesNotHoldUpOthers(t *testing.T) {
 // The host repeats its list every second, in new slices. That must not interrupt a build.
 func TestUnchangedListLeavesABuildAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, r := slowShard{newShard(t, 1)}, NewRunner(obs.Discard())
+		s, r := slowShard{newShard(t, 1)}, newRunner()
 		defer r.Close()
 		r.Tick([]Target{{s, []setting.Index{on("a")}}})
 		time.Sleep(1500 * time.Millisecond)
 		r.Tick([]Target{{s, []setting.Index{on("a")}}})
-		r.wg.Wait()
+		r.jobs.Wait()
 		require.True(t, s.indexes.All[0].Ready)
 	})
 }

@@ -13,8 +13,8 @@ package index
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -54,60 +55,29 @@ type Target struct {
 // Runner proposes the steps for the shards that a node leads. Shards are worked on concurrently,
 // and each has one step in flight at most. It is safe for concurrent use.
 type Runner struct {
-	log    *logrus.Entry
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
-
-	mu      sync.Mutex
-	running map[Shard]job
+	log  *logrus.Entry
+	jobs *jobs.Group[Shard, []setting.Index] // the indexes that the job works towards
 }
 
-// job is the work under way on one shard. A cancelled job stays in Runner.running until its
-// goroutine ends, so its successor does not overlap with it.
-type job struct {
-	want   []setting.Index
-	cancel context.CancelFunc
-}
-
-// NewRunner makes a Runner. Close ends it.
-func NewRunner(log *logrus.Entry) *Runner {
-	r := &Runner{log: log, running: map[Shard]job{}}
-	r.ctx, r.cancel = context.WithCancel(context.Background())
-	return r
-}
-
-// Close cancels all work and waits for its goroutines. A step that was proposed may still be
-// applied.
-func (r *Runner) Close() {
-	r.cancel()
-	r.wg.Wait()
+// NewRunner makes a Runner. A step that was proposed may still be applied after s is closed.
+func NewRunner(s *jobs.Scheduler, log *logrus.Entry) *Runner {
+	return &Runner{log: log, jobs: jobs.NewGroup[Shard, []setting.Index](s, jobs.Index)}
 }
 
 // Tick begins the work on shards that lack something. It cancels the work on those that are not listed
-// or want other indexes now; a later Tick goes on from what was stored.
+// or want other indexes now; the next job goes on from what was stored.
 func (r *Runner) Tick(targets []Target) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for s, j := range r.running {
-		if !slices.ContainsFunc(targets, func(t Target) bool { return t.Shard == s && slices.Equal(t.Want, j.want) }) {
-			j.cancel()
-		}
-	}
+	r.jobs.Keep(func(s Shard, want []setting.Index, finished bool) bool {
+		return !finished && slices.ContainsFunc(targets, func(t Target) bool { return t.Shard == s && slices.Equal(t.Want, want) })
+	})
 	for _, t := range targets {
-		if _, busy := r.running[t.Shard]; busy || r.ctx.Err() != nil || t.next() == nil {
+		if t.next() == nil {
 			continue
 		}
-		ctx, cancel := context.WithCancel(r.ctx)
-		r.running[t.Shard] = job{t.Want, cancel}
-		r.wg.Go(func() {
-			defer cancel()
+		r.jobs.Start(t.Shard, fmt.Sprintf("group %d", t.Group()), t.Want, func(ctx context.Context) {
 			if err := t.work(ctx); err != nil {
 				r.log.WithError(err).WithField("group", t.Group()).Info("an index is not finished yet")
 			}
-			r.mu.Lock()
-			delete(r.running, t.Shard)
-			r.mu.Unlock()
 		})
 	}
 }
@@ -118,7 +88,7 @@ func (t *Target) wants(id uint64) bool {
 }
 
 // work proposes steps until the shard's indexes match t.Want or a step fails. After each build step
-// it sleeps as long as the step took.
+// it pauses at least as long as the step took.
 func (t *Target) work(ctx context.Context) error {
 	for step := t.next(); step != nil && ctx.Err() == nil; step = t.next() {
 		began := time.Now()
@@ -132,7 +102,9 @@ func (t *Target) work(ctx context.Context) error {
 			return err
 		}
 		if step.Do == kv.IndexBuild { // writes of clients get half of the time at least
-			wait.Sleep(ctx, time.Since(began))
+			took := time.Since(began)
+			_ = jobs.Pace(ctx, 0, began) // the loop checks ctx
+			wait.Sleep(ctx, 2*took-time.Since(began))
 		}
 	}
 	return ctx.Err()

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -60,10 +61,10 @@ func (s *fakeShard) Write(w kv.Write, done shard.Done) {
 
 // run has a runner do what it can, as on a new leader.
 func (s *fakeShard) run(want ...setting.Index) {
-	r := NewRunner(obs.Discard())
+	r := newRunner()
 	defer r.Close()
 	r.Tick([]Target{{s, want}})
-	r.wg.Wait()
+	r.jobs.Wait()
 }
 
 func on(bin string) setting.Index {
@@ -113,7 +114,7 @@ func TestSplitDuringABuild(t *testing.T) {
 
 func TestOneStepAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, r := &fakeShard{leadsFor: 100, hangs: true}, NewRunner(obs.Discard())
+		s, r := &fakeShard{leadsFor: 100, hangs: true}, newRunner()
 		defer r.Close()
 		for _, steps := range []int{1, 1, 2} {
 			r.Tick([]Target{{s, []setting.Index{on("a")}}})
@@ -122,4 +123,15 @@ func TestOneStepAtATime(t *testing.T) {
 			require.Len(t, s.steps, steps)
 		}
 	})
+}
+
+// runner is a Runner with a scheduler of its own.
+type runner struct {
+	*Runner
+	*jobs.Scheduler
+}
+
+func newRunner() runner {
+	s := jobs.New(jobs.Options{})
+	return runner{NewRunner(s, obs.Discard()), s}
 }

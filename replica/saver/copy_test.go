@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -40,7 +41,7 @@ func onBench(t *testing.T, key []byte, test func(*bench)) {
 		at, err := store.Options{Dir: t.TempDir(), Key: key}.Open("file:.")
 		require.NoError(t, err)
 		b := &bench{database: &database{t, t.TempDir()}, Store: at, home: t.TempDir(), calls: math.MaxInt}
-		b.saver = New(Options{Open: func(string) (store.Store, error) { return b, b.fail() }, Key: key, Wait: unlimited, Log: obs.Discard()})
+		b.saver = New(Options{Open: func(string) (store.Store, error) { return b, b.fail() }, Key: key, Jobs: jobs.New(jobs.Options{}), Log: obs.Discard()})
 		b.write("1.sst", "one")
 		b.write("CURRENT", "two")
 		test(b)
@@ -112,7 +113,7 @@ func TestCopyCanBeRestored(t *testing.T) {
 				b.write(name, content)
 			}
 			var paced int64
-			b.saver.o.Wait = func(n int, _ <-chan struct{}) bool { paced += int64(n); return true }
+			b.saver.wait = func(n int, _ <-chan struct{}) bool { paced += int64(n); return true }
 			s := b.save("a")
 			require.Equal(b, want, b.restored(s))
 			require.Equal(b, []int64{100_009, 100_009, 100_006, 100_006}, []int64{s.Total, s.Done, s.Sent, paced})
@@ -181,7 +182,7 @@ func TestCopyDoesNotNeedToKeepItsHashes(t *testing.T) {
 func TestCloseLeavesNoHalfObject(t *testing.T) {
 	onBench(t, nil, func(b *bench) {
 		b.write("1.sst", strings.Repeat("x", 100_000))
-		b.saver.o.Wait = shard.NewLimiter(1).Wait
+		b.saver.wait = jobs.New(jobs.Options{Rate: 1}).Pacer(jobs.Backup).Wait
 		began := time.Now()
 		require.Nil(b, b.save("a").Shard)
 		b.saver.Close()

@@ -7,6 +7,7 @@ package saver
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -29,15 +30,12 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
-const (
-	// atOnce is how many shards a node copies at a time: enough to keep a disk or a line busy.
-	atOnce = 2
-	// patience is how long a copy, running or finished, is kept without being polled.
-	patience = 20 * time.Second
-)
+// patience is how long a copy, running or finished, is kept without being polled.
+const patience = 20 * time.Second
 
 // Source is a replica.
 type Source interface {
@@ -47,12 +45,10 @@ type Source interface {
 
 // Options of a Saver.
 type Options struct {
+	Jobs *jobs.Scheduler
 	Open func(url string) (store.Store, error)
 	Key  []byte // that names of files are made with, see backup.ObjectOf
 	Node string // address, for the manifest
-	// Wait limits the rate of uploads. It blocks until that many more bytes may be sent, and
-	// returns false if stop is closed first.
-	Wait func(bytes int, stop <-chan struct{}) bool
 	Log  *logrus.Entry
 }
 
@@ -75,12 +71,11 @@ type Status struct {
 // Saver copies shards. The zero value is not ready, see New.
 type Saver struct {
 	o     Options
-	turns chan struct{}
+	tasks *jobs.Group[ID, *task]
+	wait  func(bytes int, stop <-chan struct{}) bool // paces uploads
 
-	mu    sync.Mutex
-	tasks map[ID]*task
-	pins  map[ID]*checkpoint // until a task takes them over
-	done  sync.WaitGroup
+	mu   sync.Mutex
+	pins map[ID]*checkpoint // until a task takes them over
 }
 
 // task is a copy that is queued, running or finished. Saver.mu guards its status.
@@ -94,12 +89,11 @@ type task struct {
 	db      *checkpoint // nil until it is taken; of the task's goroutine
 	status  Status
 	unasked *time.Timer // gives it up
-	cancel  context.CancelFunc
 }
 
 // New makes a Saver. Close it.
 func New(o Options) *Saver {
-	return &Saver{o: o, turns: make(chan struct{}, atOnce), tasks: map[ID]*task{}, pins: map[ID]*checkpoint{}}
+	return &Saver{o: o, tasks: jobs.NewGroup[ID, *task](o.Jobs, jobs.Backup), wait: o.Jobs.Pacer(jobs.Backup).Wait, pins: map[ID]*checkpoint{}}
 }
 
 // Save starts to copy a shard to the store at url, or returns the progress of the copy with this
@@ -111,61 +105,53 @@ func New(o Options) *Saver {
 func (s *Saver) Save(id ID, url string, r Source, dir string, index uint64) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t := s.tasks[id]
+	t := s.tasks.Get(id)
 	if t == nil {
-		db := s.pins[id]
-		if delete(s.pins, id); db == nil && id.Cut != 0 {
+		if s.pins[id] == nil && id.Cut != 0 {
 			return Status{Err: errNoPin}
 		}
-		ctx, cancel := context.WithCancel(context.Background())
-		t = &task{s: s, url: url, r: r, dir: dir, index: index, db: db, cancel: cancel}
-		t.unasked = time.AfterFunc(patience, func() { s.giveUp(id, t) })
-		s.tasks[id] = t
-		s.done.Go(func() { s.run(ctx, id, t) })
+		t = &task{s: s, url: url, r: r, dir: dir, index: index, db: s.pins[id]}
+		subject := fmt.Sprintf("%d.%d into %s", id.Table, id.Shard, id.Backup)
+		if _, ok := s.tasks.Start(id, subject, t, func(ctx context.Context) { s.run(ctx, id, t) }); !ok {
+			return Status{Err: errors.New("the server is stopping")}
+		}
+		delete(s.pins, id)
+		t.unasked = time.AfterFunc(patience, func() { s.giveUp(t) })
 	}
 	t.unasked.Reset(patience)
 	status := t.status
 	if status.Err != nil {
-		delete(s.tasks, id)
+		s.giveUp(t)
 	}
 	return status
 }
 
-// giveUp cancels a task that is no longer polled. A newer task with the same id is left alone.
-func (s *Saver) giveUp(id ID, t *task) {
-	t.cancel()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.tasks[id] == t {
-		delete(s.tasks, id)
-	}
+// giveUp cancels and forgets a task. A newer one with the same id is left alone.
+func (s *Saver) giveUp(t *task) {
+	s.tasks.Keep(func(_ ID, other *task, _ bool) bool { return other != t })
 }
 
 // Close gives up what is under way.
 func (s *Saver) Close() {
 	s.mu.Lock()
-	for _, t := range s.tasks {
+	s.tasks.Keep(func(_ ID, t *task, _ bool) bool {
 		t.unasked.Stop()
-		t.cancel()
-	}
+		return false
+	})
 	pins := s.pins
 	s.pins = map[ID]*checkpoint{}
 	s.mu.Unlock()
 	for _, db := range pins {
 		db.Release()
 	}
-	s.done.Wait()
+	s.tasks.Wait()
 }
 
-// run waits for a turn, makes the copy and leaves the result for the next poll. Unless it is
-// pinned, the checkpoint is taken only after the wait, so queued tasks hold on to no disk space.
+// run makes the copy and leaves the result for the next poll. Unless it is pinned, the checkpoint is
+// taken only now, so queued tasks hold on to no disk space.
 func (s *Saver) run(ctx context.Context, id ID, t *task) {
-	defer t.cancel()
 	defer t.release()
-	select {
-	case s.turns <- struct{}{}:
-		defer func() { <-s.turns }()
-	case <-ctx.Done():
+	if ctx.Err() != nil {
 		return
 	}
 	log := s.o.Log.WithField("backup", id.Backup).WithField("shard", fmt.Sprintf("%d.%d", id.Table, id.Shard))
@@ -237,14 +223,20 @@ func (t *task) send(ctx context.Context, to store.Store, dir string, f backup.Fi
 			return err
 		}
 		defer in.Close()
-		if err := to.Put(ctx, object, f.Size, &paced{ctx: ctx, r: in, wait: t.s.o.Wait, left: f.Size, sum: f.SHA256, hash: sha256.New()}); err != nil {
+		if err := to.Put(ctx, object, f.Size, &paced{ctx: ctx, r: in, wait: t.s.wait, left: f.Size, sum: f.SHA256, hash: sha256.New()}); err != nil {
 			return err
 		}
 		t.note(func(s *Status) { s.Sent += f.Size })
 	}
-	t.note(func(s *Status) { s.Done += f.Size })
+	t.note(func(s *Status) {
+		s.Done += f.Size
+		jobs.Progress(ctx, s.Done, s.Total)
+	})
 	return nil
 }
+
+// piece is how much is read and hashed without a pause. It takes a processor a fraction of a millisecond.
+const piece = 128 << 10
 
 // paced rate-limits an upload and hashes it again on the way. If the content does not match sum,
 // the last read fails, so that the object is not created. Later backups trust any object that
@@ -259,11 +251,12 @@ type paced struct {
 }
 
 func (p *paced) Read(b []byte) (int, error) {
-	n, err := p.r.Read(b)
-	if n > 0 && !p.wait(n, p.ctx.Done()) {
+	began := time.Now()
+	n, err := p.r.Read(b[:min(len(b), piece)])
+	p.hash.Write(b[:n])
+	if jobs.Pace(p.ctx, 0, began) != nil || n > 0 && !p.wait(n, p.ctx.Done()) {
 		return 0, p.ctx.Err()
 	}
-	p.hash.Write(b[:n])
 	// Stores may stop reading at the announced size.
 	if p.left -= int64(n); n > 0 && p.left <= 0 && hex.EncodeToString(p.hash.Sum(nil)) != p.sum {
 		return 0, errors.New("it reads otherwise than before: the disk may be damaged")
@@ -306,7 +299,8 @@ func (t *task) files(ctx context.Context, db *shard.Copy) ([]backup.File, error)
 			if f.SHA256, err = hashOf(ctx, filepath.Join(db.Dir, f.Name)); err != nil {
 				return nil, err
 			}
-			if err := db.Verify(f.Name); err != nil {
+			began := time.Now()
+			if err := cmp.Or(db.Verify(f.Name), jobs.Pace(ctx, 0, began)); err != nil {
 				return nil, err
 			}
 		}
@@ -351,7 +345,14 @@ func hashOf(ctx context.Context, path string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	h := sha256.New()
-	_, err = io.CopyBuffer(h, store.Stoppable(ctx, f), make([]byte, 1<<20))
-	return hex.EncodeToString(h.Sum(nil)), err
+	for h, buf := sha256.New(), make([]byte, piece); ; {
+		began := time.Now()
+		n, err := f.Read(buf)
+		if h.Write(buf[:n]); errors.Is(err, io.EOF) {
+			return hex.EncodeToString(h.Sum(nil)), nil
+		}
+		if err := cmp.Or(err, jobs.Pace(ctx, n, began)); err != nil {
+			return "", err
+		}
+	}
 }

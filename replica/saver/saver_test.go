@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -46,7 +48,7 @@ func TestSave(t *testing.T) {
 	log.SetOutput(io.Discard)
 	stores := store.Options{Dir: t.TempDir()}
 	s := New(Options{
-		Open: stores.Open, Node: "n1", Wait: func(int, <-chan struct{}) bool { return true }, Log: logrus.NewEntry(log),
+		Open: stores.Open, Node: "n1", Jobs: jobs.New(jobs.Options{}), Log: logrus.NewEntry(log),
 	})
 	defer s.Close()
 	d, home := &database{t, t.TempDir()}, t.TempDir()
@@ -76,20 +78,17 @@ func TestCancelledBackupStopsSending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := logrus.New()
 		log.SetOutput(io.Discard)
-		s := New(Options{Open: store.Options{Dir: t.TempDir()}.Open, Log: logrus.NewEntry(log), Wait: func(_ int, stop <-chan struct{}) bool {
-			<-stop
-			return false
-		}})
+		s := New(Options{Open: store.Options{Dir: t.TempDir()}.Open, Log: logrus.NewEntry(log), Jobs: jobs.New(jobs.Options{Rate: 1})})
 		defer s.Close()
 		d := &database{t, t.TempDir()}
-		d.write("1.sst", "one")
+		d.write("1.sst", strings.Repeat("x", 1000))
 		for range 4 {
 			s.Save(ID{}, "file:x", d, t.TempDir(), 7)
 			time.Sleep(patience - time.Second)
-			require.Len(t, s.turns, 1)
+			require.Len(t, s.o.Jobs.Status()[0].Jobs, 1)
 		}
 		time.Sleep(2 * time.Second)
-		require.Empty(t, s.turns)
+		require.Empty(t, s.o.Jobs.Status()[0].Jobs)
 	})
 }
 
@@ -98,7 +97,8 @@ func saving(t *testing.T, wait func(int, <-chan struct{}) bool, test func(d *dat
 	synctest.Test(t, func(t *testing.T) {
 		log := logrus.New()
 		log.SetOutput(io.Discard)
-		s := New(Options{Open: store.Options{Dir: t.TempDir()}.Open, Wait: wait, Log: logrus.NewEntry(log)})
+		s := New(Options{Open: store.Options{Dir: t.TempDir()}.Open, Jobs: jobs.New(jobs.Options{}), Log: logrus.NewEntry(log)})
+		s.wait = wait
 		defer s.Close()
 		d, home := &database{t, t.TempDir()}, t.TempDir()
 		d.write("1.sst", "one")
@@ -134,6 +134,7 @@ func TestReplacedFileIsHashedAgain(t *testing.T) {
 }
 
 func TestCopiesTakeTurns(t *testing.T) {
+	const atOnce = 2
 	stuck := func(_ int, stop <-chan struct{}) bool {
 		<-stop
 		return false

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -14,6 +15,10 @@ import (
 func (s *Service) AddCommands() {
 	r := s.o.Commands
 	s.addDiskCommands(r)
+	r.Add(remotecmd.Command{
+		Name: "replica.jobs", Run: s.jobs,
+		Help: "background work of this server as JSON: running and queued jobs, their progress, and the pauses for clients",
+	})
 	r.Add(remotecmd.Command{Name: "server-stat", Help: "replicas held and led", Run: s.stat})
 	r.Add(remotecmd.Command{
 		Name: "replica.checksum", Args: "[table.shard]", Run: s.checksum,
@@ -96,4 +101,9 @@ func (s *Service) moveToDisk(args []string) (string, error) {
 		return "1", err
 	}
 	return "0", nil
+}
+
+func (s *Service) jobs([]string) (string, error) {
+	text, err := json.Marshal(s.o.Host.Jobs().Status())
+	return string(text), err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/storage"
 )
 
 const megabyte = 1 << 20
@@ -48,7 +49,7 @@ func (s *Service) diskInfo(req *rpc.Request) {
 		return
 	}
 	log := s.o.Host.Disk()
-	if !slices.ContainsFunc(disks, func(d *host.Disk) bool { return d.Dir() == log.Dir() }) {
+	if !slices.ContainsFunc(disks, func(d *storage.Disk) bool { return d.Dir() == log.Dir() }) {
 		info := describeDisk(log)
 		info.Tag, info.State = ops.LogDisk, new(ops.DiskOK)
 		if log.Full() {
@@ -59,7 +60,7 @@ func (s *Service) diskInfo(req *rpc.Request) {
 	req.Reply(resp)
 }
 
-func describeDisk(d *host.Disk) *admin.DiskInfo {
+func describeDisk(d *storage.Disk) *admin.DiskInfo {
 	capacity, available := d.Space()
 	info := &admin.DiskInfo{
 		Tag: d.Tag(), FullDir: filepath.Clean(d.Dir()), DiskCapacityMb: capacity / megabyte, DiskAvailableMb: available / megabyte,
@@ -79,7 +80,7 @@ func (s *Service) diskMigrate(req *rpc.Request) {
 		return
 	}
 	resp := &admin.ReplicaDiskMigrateResponse{Err: base.ErrorCodeOf(code.OK)}
-	if err := s.beginMove(arg); errors.Is(err, host.ErrNoDisk) || errors.Is(err, host.ErrNoReplica) {
+	if err := s.beginMove(arg); errors.Is(err, storage.ErrNoDisk) || errors.Is(err, host.ErrNoReplica) {
 		resp.Err, resp.Hint = base.ErrorCodeOf(code.ObjectNotFound), new(err.Error())
 	} else if err != nil {
 		resp.Err, resp.Hint = base.ErrorCodeOf(code.InvalidParameters), new(err.Error())

@@ -44,7 +44,7 @@ func serve(t *testing.T, o gatetest.Options) *server {
 	n, stores := gatetest.Start(t, o), store.Options{Dir: t.TempDir()}
 	s := &server{Node: n, t: t, pool: rpc.NewPool(rpc.PoolOptions{}), address: map[string]string{}, Options: Options{
 		Host: n.Host, Guard: n.Guard, Endpoint: &arion.NodeEndpoint{NodeID: 1}, Commands: remotecmd.New(), Stores: stores,
-		Saver: saver.New(saver.Options{Open: stores.Open, Node: "here", Wait: func(int, <-chan struct{}) bool { return true }, Log: obs.Discard()}),
+		Saver: saver.New(saver.Options{Open: stores.Open, Node: "here", Jobs: n.Host.Jobs(), Log: obs.Discard()}),
 	}}
 	t.Cleanup(s.Saver.Close)
 	n.Guard.Record = func(e auth.Event) {

@@ -15,8 +15,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -28,6 +26,7 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -39,7 +38,7 @@ const (
 	// wait long behind it.
 	stepChanges = 512
 	stepBytes   = 256 << 10
-	// A page is what is read at once; after it the pass pauses as long as it took.
+	// A page is what is read at once; after it the pass pauses at least as long as it took.
 	pageRows  = 2048
 	pageBytes = 1 << 20
 	// stepTimeout bounds one step; the next Tick goes on from what was stored.
@@ -99,98 +98,50 @@ func (t *Target) decide(stored, hashKey, sortKey []byte, h *record.Header, value
 	return t.Rules.Judge(hashKey, sortKey, h.Expire, now)
 }
 
-type id struct{ table, shard int32 }
+// id names the passes over a shard by one version of its rules.
+type id struct {
+	table, shard int32
+	rules        uint64
+}
 
 // Runner sweeps the shards that this node leads, one at a time.
 type Runner struct {
-	log    *logrus.Entry
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
-
-	mu      sync.Mutex
-	running id     // zero = none
-	rules   uint64 // digest of those that it goes by
-	stop    context.CancelFunc
-	notYet  map[id]pause
+	log  *logrus.Entry
+	jobs *jobs.Group[id, *pass]
 }
 
-// pause holds back the next pass of a shard until a time, unless its digest changes. It only saves
-// work: the stored pass decides what is due, so a restart may forget it.
-type pause struct {
-	rules uint64
-	at    time.Time
+// NewRunner makes a Runner, whose passes end when s is closed.
+func NewRunner(s *jobs.Scheduler, log *logrus.Entry) *Runner {
+	return &Runner{log: log, jobs: jobs.NewGroup[id, *pass](s, jobs.Sweep)}
 }
 
-// NewRunner makes a Runner. Close ends it.
-func NewRunner(log *logrus.Entry) *Runner {
-	r := &Runner{log: log, notYet: map[id]pause{}}
-	r.ctx, r.cancel = context.WithCancel(context.Background())
-	return r
-}
-
-// Close cancels the pass that runs and waits for it.
-func (r *Runner) Close() {
-	r.cancel()
-	r.wg.Wait()
-}
-
-// Tick starts a pass if one is due and none runs. targets are all shards led by this node that have
-// rules or drops.
+// Tick queues the passes that are due. targets are all shards led by this node that have rules or
+// drops.
 //
-// The running pass is cancelled if its shard is not listed or its rules have changed. New drops do
-// not cancel it, or frequent wipes could keep it from ever finishing. They are left to the next
-// pass.
+// A pass is cancelled if its shard is not listed or its rules have changed. New drops do not cancel
+// it, or frequent wipes could keep it from ever finishing. They are left to the next pass.
+//
+// A finished pass holds back the next one until that is due. This only saves work: the stored pass
+// decides, so a restart may forget it.
 func (r *Runner) Tick(targets []Target, now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	known := make(map[id]uint64, len(targets))
+	digests := make(map[id]uint64, len(targets))
 	for _, t := range targets {
-		known[id{t.Table, t.Shard}] = t.digest()
+		digests[id{t.Table, t.Shard, t.rulesDigest()}] = t.digest()
 	}
-	for k, w := range r.notYet {
-		if known[k] != w.rules {
-			delete(r.notYet, k) // led by others, or other rules
-		}
-	}
-	if r.running != (id{}) {
-		if !slices.ContainsFunc(targets, func(t Target) bool { return id{t.Table, t.Shard} == r.running && t.rulesDigest() == r.rules }) {
-			r.stop()
-		}
-		return
-	}
-	for _, t := range targets {
-		k := id{t.Table, t.Shard}
-		if w, ok := r.notYet[k]; ok && now.Before(w.at) {
-			continue
-		}
-		if r.ctx.Err() == nil {
-			r.startLocked(k, t)
-		}
-		return
-	}
-}
-
-// startLocked runs a pass in the background. One that fails is paused too, which gives the other
-// shards their turn.
-func (r *Runner) startLocked(k id, t Target) {
-	ctx, cancel := context.WithCancel(r.ctx)
-	r.running, r.rules, r.stop = k, t.rulesDigest(), cancel
-	r.wg.Go(func() {
-		defer cancel()
-		next, err := (&pass{Target: t, ctx: ctx}).run()
-		log := r.log.WithFields(logrus.Fields{"table": t.Table, "shard": t.Shard})
-		if err != nil {
-			next = time.Now().Add(retryDelay)
-			if ctx.Err() == nil {
-				log.WithError(err).Info("sweep by compaction rules interrupted")
-			}
-		}
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.running = id{}
-		r.notYet[k] = pause{t.digest(), next}
+	r.jobs.Keep(func(k id, p *pass, finished bool) bool {
+		return digests[k] != 0 && (!finished || digests[k] == p.digest() && now.Before(p.next))
 	})
+	for _, t := range targets {
+		p := &pass{Target: t}
+		r.jobs.Start(id{t.Table, t.Shard, t.rulesDigest()}, fmt.Sprintf("%d.%d", t.Table, t.Shard), p, func(ctx context.Context) {
+			var err error
+			p.ctx = ctx
+			if p.next, err = p.run(); err != nil && ctx.Err() == nil {
+				p.next = time.Now().Add(retryDelay)
+				r.log.WithFields(logrus.Fields{"table": t.Table, "shard": t.Shard}).WithError(err).Info("sweep by compaction rules interrupted")
+			}
+		})
+	}
 }
 
 // pass is one leader's attempt to get through a shard. stored is the replicated state as last read
@@ -199,7 +150,8 @@ type pass struct {
 	Target
 	ctx    context.Context
 	stored command.Pass
-	at     []byte // where to read on: at or behind stored.From
+	next   time.Time // when another pass is due, once this one has ended
+	at     []byte    // where to read on: at or behind stored.From
 }
 
 // errOvertaken means that a step had no effect because another leader had advanced the pass.
@@ -238,7 +190,9 @@ func (p *pass) run() (next time.Time, err error) {
 		if err := p.page(); err != nil {
 			return next, err
 		}
-		if wait.Sleep(p.ctx, time.Since(began)); p.ctx.Err() != nil {
+		took := time.Since(began)
+		_ = jobs.Pace(p.ctx, 0, began)
+		if wait.Sleep(p.ctx, 2*took-time.Since(began)); p.ctx.Err() != nil {
 			return next, p.ctx.Err()
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sirupsen/logrus"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -174,30 +174,6 @@ func TestNothingToDoCostsTwoEntries(t *testing.T) {
 	require.Equal(t, 2, p.steps, "the beginning and the end")
 }
 
-func TestRunner(t *testing.T) {
-	p := newShard(t, 1000)
-	r := NewRunner(obs.Discard())
-	target := p.target(longer)
-	idle := func() bool { r.mu.Lock(); defer r.mu.Unlock(); return r.running == id{} }
-	r.Tick([]Target{target}, time.Now())
-	require.Eventually(t, func() bool { return p.stored().Done && idle() }, 20*time.Second, time.Millisecond)
-	r.Tick([]Target{target}, time.Now())
-	require.True(t, idle(), "not due")
-	r.Tick(nil, time.Now())
-	require.Empty(t, r.notYet, "no memory of shards led by others")
-
-	// A pass of a shard that this node leads no more is cancelled.
-	block := make(chan struct{})
-	target.Barrier = func(func(error)) { close(block) }
-	r.Tick([]Target{target}, time.Now())
-	<-block
-	r.Tick(nil, time.Now())
-	require.Eventually(t, idle, 20*time.Second, time.Millisecond)
-	r.Close()
-	r.Tick([]Target{target}, time.Now())
-	require.True(t, idle(), "closed")
-}
-
 // TestDropsAreForgotten once what they hide is deleted. One that came meanwhile stays.
 func TestDropsAreForgotten(t *testing.T) {
 	p := newShard(t, 3000)
@@ -237,14 +213,15 @@ func TestDropsAreForgotten(t *testing.T) {
 func TestChangedRulesEndThePass(t *testing.T) {
 	drops, _ := (*kv.Drops)(nil).With([]byte("set"), 1, 1)
 	for rules, want := range map[string]uint32{longer: now + 600, strings.Replace(longer, "100", "200", 1): now + 500, "": now + 500} {
-		p, r := newShard(t, 1), NewRunner(logrus.NewEntry(logrus.New()))
+		p, r := newShard(t, 1), newRunner()
 		old, next, barrier := p.target(longer), p.target(rules), make(chan func(error), 1)
 		old.Barrier = func(done func(error)) { barrier <- done }
 		next.Drops = drops // which alone ends no pass
+		next.Barrier = func(done func(error)) { done(kv.ErrNotLeader) }
 		r.Tick([]Target{old}, time.Now())
 		r.Tick([]Target{next}, time.Now())
 		(<-barrier)(nil)
-		r.wg.Wait()
+		r.jobs.Wait()
 		r.Close()
 		require.Equal(t, want, p.expiry(0), rules)
 	}
@@ -263,7 +240,7 @@ func TestSweepOfAVeryLongKey(t *testing.T) {
 // Only one pass runs on a node.
 func TestSilentShardDoesNotHoldUpOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, r := newShard(t, 1), NewRunner(obs.Discard())
+		p, r := newShard(t, 1), newRunner()
 		defer r.Close()
 		var asked atomic.Int32
 		silent := p.target(longer)
@@ -301,7 +278,7 @@ func TestPassForgetsOnlyTheWipesItWentBy(t *testing.T) {
 // ticking is a Runner in the time of synctest.
 func ticking(t *testing.T, test func(t *testing.T, tick func(...Target))) {
 	synctest.Test(t, func(t *testing.T) {
-		r := NewRunner(obs.Discard())
+		r := newRunner()
 		defer r.Close()
 		test(t, func(targets ...Target) {
 			r.Tick(targets, time.Now())
@@ -364,5 +341,39 @@ func TestNewLeaderWaitsOnlyForTheRestOfTheDay(t *testing.T) {
 		time.Sleep(4 * time.Hour)
 		tick(target)
 		require.Equal(t, target.NowSec(), p.stored().Began)
+	})
+}
+
+// runner is a Runner with a scheduler of its own.
+type runner struct {
+	*Runner
+	*jobs.Scheduler
+}
+
+func newRunner() runner {
+	s := jobs.New(jobs.Options{})
+	return runner{NewRunner(s, obs.Discard()), s}
+}
+
+func TestRunner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, r := newShard(t, 1000), newRunner()
+		target := p.target(longer)
+		r.Tick([]Target{target}, time.Now())
+		r.jobs.Wait()
+		require.True(t, p.stored().Done)
+
+		target.Barrier = func(func(error)) {}
+		runs := func(targets ...Target) bool {
+			r.Tick(targets, time.Now())
+			synctest.Wait()
+			return len(r.Status()) > 0
+		}
+		require.False(t, runs(target), "not due")
+		require.False(t, runs())
+		require.True(t, runs(target), "no memory of shards led by others")
+		require.False(t, runs(), "a pass over a shard that is led elsewhere is cancelled")
+		r.Close()
+		require.False(t, runs(target), "closed")
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/storage"
 )
 
 // registerGauges registers the metrics that summarize all replicas of the node, for alerts and for
@@ -41,7 +42,7 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 			return behind
 		}),
 		gauge("trash_bytes", "Disk space of the replicas that were given up and are not deleted yet.", func() float64 { return float64(s.host.TrashBytes()) }),
-		gauge("raft_log_bytes", "Disk space of the raft log.", func() float64 { return float64(host.DirBytes(filepath.Join(s.host.Disk().Dir(), identity.RaftDir))) }),
+		gauge("raft_log_bytes", "Disk space of the raft log.", func() float64 { return float64(storage.DirBytes(filepath.Join(s.host.Disk().Dir(), identity.RaftDir))) }),
 		gauge("compactions_without_space", "Replicas whose last compaction was stopped to leave the disk its reserve.", s.compactionsWithoutSpace),
 		gauge("changes_cut_short", "Shards led here whose changes are deleted for lack of room before their time.", func() float64 {
 			cut := 0

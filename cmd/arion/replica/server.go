@@ -27,27 +27,25 @@ import (
 	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/internal/machine"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/replica/archive"
 	"github.com/arionkv/arion/replica/bulkload"
-	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/console"
 	"github.com/arionkv/arion/replica/console/history"
-	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
-	"github.com/arionkv/arion/replica/index"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/peer"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/saver"
 	"github.com/arionkv/arion/replica/service"
 	"github.com/arionkv/arion/replica/shard"
-	"github.com/arionkv/arion/replica/sweep"
+	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/throttle"
 )
 
@@ -185,22 +183,16 @@ func (s *Server) learn(clusterID int64, nodes []*arion.NodeEndpoint) {
 	}
 }
 
-// openHost creates the runners of background work and starts the host, which owns them from then
-// on.
+// openHost creates the scheduler of background work and starts the host, which owns it from then on.
 func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.Identity, layout *disks.Layout) error {
-	open, err := s.opener(deps)
+	scheduler := jobs.New(jobs.Options{Rate: int64(s.cfg.Raft.SnapshotRate), Processors: machine.Processors()})
+	open, err := s.opener(deps, scheduler)
 	if err != nil {
 		return err
 	}
 	log := deps.Log.WithField("component", "host")
 	s.throttle = throttle.NewRegistry()
-	disk := host.NewDisk(disks.LogHome(s.cfg.Node.Dir), int64(s.cfg.Replica.DiskLowWater), log)
-	loads := bulkload.New(bulkload.Options{
-		Open:      store.Options{Dir: s.stores.Dir}.Open, // Pegasus does not encrypt
-		ReadTable: deps.ReadTable, DiskLow: disk.Low, Log: deps.Log.WithField("component", "bulk_load"),
-	})
-	duplicates := duplicate.New(s.clock.Now, filepath.Join(s.cfg.Node.Dir, "certs"), deps.Log.WithField("component", "duplicate"))
-	duplicates.Env = deps.Env
+	disk := storage.NewDisk(disks.LogHome(s.cfg.Node.Dir), int64(s.cfg.Replica.DiskLowWater), log)
 	s.host, err = host.Open(host.Options{
 		Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster, Endpoint: endpoint, Metas: s.cfg.Meta.Servers,
 		Pool: s.pool, Open: open, Clock: s.clock,
@@ -214,18 +206,12 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 		Life: host.Life{
 			Lives: id.Lives, Log: s.raft.LogPosition, Accepted: func() error { return id.Accepted(s.cfg.Node.Dir) },
 		},
-		Layout: layout, MoveRate: shard.NewLimiter(int64(s.cfg.Raft.SnapshotRate)),
+		Layout: layout, Jobs: scheduler, Env: deps.Env, ReadTable: deps.ReadTable,
 		Disk: disk, Troubles: []func() error{disk.Trouble, host.SlowLog(s.raft.LogDelay), s.raft.SlowDisk}, SetUnfit: s.raft.SetUnfit,
 		Throttles:   s.throttle,
 		Stores:      s.stores,
 		Engines:     deps.Opener,
 		OpenForeign: deps.OpenForeign,
-		Archives:    archive.New(s.stores.Open, deps.Log.WithField("component", "archive")),
-		Duplicates:  duplicates,
-		BulkLoads:   loads,
-		Compactions: compact.NewRunner(deps.Log.WithField("component", "compact"), s.clock.Now),
-		Sweeps:      sweep.NewRunner(deps.Log.WithField("component", "sweep")),
-		Indexes:     index.NewRunner(deps.Log.WithField("component", "index")),
 		Log:         log,
 	})
 	return err
@@ -256,7 +242,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	arionfront.New(s.gate).Register(mux)
 	s.saver = saver.New(saver.Options{
 		Open: s.stores.Open, Key: s.stores.Key, Node: endpoint.RPCAddress,
-		Wait: shard.NewLimiter(int64(s.cfg.Raft.SnapshotRate)).Wait, Log: deps.Log.WithField("component", "backup"),
+		Jobs: s.host.Jobs(), Log: deps.Log.WithField("component", "backup"),
 	})
 	calls := service.New(service.Options{
 		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.stores,

@@ -19,12 +19,9 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/console"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
-
-// compareRate limits the bytes per second that a node reads to compare replicas. It covers a little
-// over a terabyte per day.
-const compareRate = 16 << 20
 
 // knownShare sizes the apply.Known cache as a fraction of replica.block_cache. The memory comes on
 // top of the block cache, and is allocated only once a table keeps a change feed. With a block
@@ -37,15 +34,13 @@ const openTimeout = 30 * time.Second
 // replayTimeout replaces openTimeout for a replica that may have to replay archived changes.
 const replayTimeout = 24 * time.Hour
 
-// opener returns the function with which the host opens replicas. The rate limiters and the
-// apply.Known cache are created once here, so their limits apply to the node as a whole.
-func (s *Server) opener(deps Deps) (host.OpenFunc, error) {
+// opener returns the function with which the host opens replicas. The apply.Known cache is
+// created once here, so its limit applies to the node as a whole.
+func (s *Server) opener(deps Deps, scheduler *jobs.Scheduler) (host.OpenFunc, error) {
 	metrics, err := shard.NewMetrics(deps.Registry)
 	if err != nil {
 		return nil, err
 	}
-	limiter := shard.NewLimiter(int64(s.cfg.Raft.SnapshotRate))
-	comparisons := shard.NewLimiter(compareRate)
 	known := apply.NewKnown(int64(s.cfg.Replica.BlockCache) / knownShare)
 	return func(a *arion.ReplicaAssignment, dir string, replay shard.Replay, changed func()) (*shard.Shard, error) {
 		limit := openTimeout
@@ -56,7 +51,7 @@ func (s *Server) opener(deps Deps) (host.OpenFunc, error) {
 		defer cancel()
 		return shard.Open(ctx, shard.Options{
 			Assignment: a, Dir: dir, ParentDir: parentDir(a, dir), Raft: s.raft, Opener: deps.Opener, Clock: s.clock,
-			Metrics: metrics, Limiter: limiter, CompareRate: comparisons, Known: known,
+			Metrics: metrics, Limiter: scheduler.Pacer(jobs.Repair), CompareRate: scheduler.Pacer(jobs.Compare), Known: known,
 			Log:             deps.Log.WithField("component", "shard"),
 			Changed:         func(*shard.Shard) { changed() },
 			Replay:          replay,

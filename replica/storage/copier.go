@@ -1,4 +1,4 @@
-package host
+package storage
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -51,7 +52,7 @@ func (c *copier) walk(visit func(name string, info fs.FileInfo, err error) error
 
 // copyTables copies the engine's table files, which are the bulk and do not change once they are
 // complete. The replica may be running, so files may come and go. rate may be nil.
-func (c *copier) copyTables(rate *shard.Limiter) error {
+func (c *copier) copyTables(rate *jobs.Pacer) error {
 	return c.walk(func(name string, info fs.FileInfo, err error) error {
 		if ext := filepath.Ext(name); err == nil && (ext == ".sst" || ext == ".blob") {
 			if err = c.copyFile(name, rate); err == nil {
@@ -91,7 +92,7 @@ func (c *copier) finish() error {
 	return err
 }
 
-func (c *copier) copyFile(name string, rate *shard.Limiter) (err error) {
+func (c *copier) copyFile(name string, rate *jobs.Pacer) (err error) {
 	in, err := fsys.Open(filepath.Join(c.from, name))
 	if err != nil {
 		return err
@@ -108,7 +109,7 @@ func (c *copier) copyFile(name string, rate *shard.Limiter) (err error) {
 	return errors.Join(c.copyContent(store.SteadyFile(out), in, rate), out.Sync(), out.Close())
 }
 
-func (c *copier) copyContent(out io.Writer, in io.Reader, rate *shard.Limiter) error {
+func (c *copier) copyContent(out io.Writer, in io.Reader, rate *jobs.Pacer) error {
 	for {
 		n, err := in.Read(c.buf)
 		switch {

@@ -1,17 +1,19 @@
-package host
+package restore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/pegasus"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -25,36 +27,37 @@ const convertBytes = 1 << 20
 // convert builds a replica's initial database from an Apache Pegasus backup, prefixing keys with
 // their slot and replacing the value headers. Every replica of the shard does this on its own and
 // gets the same records. An interrupted conversion starts over.
-func (h *Host) convert(s *slot, from setting.Source, dir string) error {
-	plain := store.Options{Dir: h.o.Stores.Dir} // Pegasus does not encrypt
+func (r *Restorer) convert(ctx context.Context, to Target) error {
+	from, dir := to.From, to.Dir
+	plain := store.Options{Dir: r.Stores.Dir} // Pegasus does not encrypt
 	at, err := plain.Open(from.URL)
 	if err != nil {
 		return err
 	}
-	t, err := pegasus.Open(h.ctx, at, from.Backup, from.Table)
+	t, err := pegasus.Open(ctx, at, from.Backup, from.Table)
 	if err != nil {
-		return fmt.Errorf("restore from %s: %w", from, err)
+		return err
 	}
-	c := &conversion{h: h, slots: slotsOf(s.assignment), fetched: filepath.Join(dir, "fetched")}
+	c := &conversion{ctx: ctx, open: r.OpenForeign, slots: to.Slots, fetched: filepath.Join(dir, "fetched")}
 	tmp := filepath.Join(dir, restoringDir)
 	if err := errors.Join(fsys.RemoveAll(tmp), fsys.MkdirAll(dir, 0o700)); err != nil { // half of it is none
 		return err
 	}
-	if c.to, err = h.o.Engines.Open(tmp, engine.Options{}); err != nil {
+	if c.to, err = r.Engines.Open(tmp, engine.Options{}); err != nil {
 		return err
 	}
 	for i := int32(0); i < t.Partitions && err == nil; i++ {
-		s.progress.Store(new(fmt.Sprintf("restores from a backup: %d %% of %d partitions", 100*i/t.Partitions, t.Partitions)))
+		to.progress(ctx, int64(i), int64(t.Partitions), fmt.Sprintf("%d partitions", t.Partitions))
 		if holds(c.slots, i, t.Partitions) {
 			err = c.partition(t, i)
 			if from.SkipBad && errors.Is(err, errUnfit) {
-				if _, gone := pegasus.Open(h.ctx, at, from.Backup, from.Table); gone == nil { // the store itself is there
-					h.log.WithError(err).WithField("shard", s.id.String()).WithField("partition", i).Error("partition of the backup is damaged and begins empty, as was asked for")
+				if _, gone := pegasus.Open(ctx, at, from.Backup, from.Table); gone == nil { // the store itself is there
+					r.Log.WithError(err).WithField("shard", to.Name).WithField("partition", i).Error("partition of the backup is damaged and begins empty, as was asked for")
 					err = nil
 				}
 			}
 			if err != nil {
-				err = fmt.Errorf("restore from %s: partition %d: %w", from, i, err)
+				err = fmt.Errorf("partition %d: %w", i, err)
 			}
 		}
 	}
@@ -64,8 +67,8 @@ func (h *Host) convert(s *slot, from setting.Source, dir string) error {
 	if err = errors.Join(err, c.to.Close(), fsys.RemoveAll(c.fetched)); err != nil {
 		return err
 	}
-	h.log.WithField("shard", s.id.String()).WithField("records", c.records).Info("records of the backup are here")
-	return whole(tmp, dir)
+	r.Log.WithField("shard", to.Name).WithField("records", c.records).Info("records of the backup are here")
+	return nil
 }
 
 // holds reports whether partition index of count may contain records in slots. A partition is a
@@ -84,7 +87,9 @@ var errUnfit = errors.New("partition is not whole")
 // conversion holds the state of convert. Partitions are downloaded and read one at a time, so only
 // one of them takes scratch space.
 type conversion struct {
-	h       *Host
+	ctx     context.Context
+	open    func(dir string) (engine.Foreign, error)
+	began   time.Time // of the work on the batch
 	slots   key.Slots
 	fetched string // directory of the database that is being read
 	to      engine.Engine
@@ -94,7 +99,7 @@ type conversion struct {
 
 // fetch downloads the files of a partition into c.fetched, replacing those of the previous one.
 func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, error) {
-	point, err := t.Partition(c.h.ctx, index)
+	point, err := t.Partition(c.ctx, index)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +111,7 @@ func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, 
 		if err != nil {
 			return nil, err
 		}
-		if err := errors.Join(point.Fetch(c.h.ctx, f, out), out.Close()); err != nil {
+		if err := errors.Join(point.Fetch(c.ctx, f, jobs.Writer(c.ctx, out)), out.Close()); err != nil {
 			return nil, err
 		}
 	}
@@ -123,7 +128,7 @@ func (c *conversion) partition(t *pegasus.Table, index int32) error {
 	if err != nil {
 		return err
 	}
-	db, err := c.h.o.OpenForeign(c.fetched)
+	db, err := c.open(c.fetched)
 	if err != nil {
 		return err
 	}
@@ -136,6 +141,7 @@ func (c *conversion) partition(t *pegasus.Table, index int32) error {
 	if err != nil {
 		return err
 	}
+	c.began = time.Now()
 	if err := db.Each(func(k, v []byte) error { return c.record(form, uint64(point.UnixMS), k, v) }); err != nil {
 		return err
 	}
@@ -146,7 +152,7 @@ func (c *conversion) partition(t *pegasus.Table, index int32) error {
 // without a write time gets madeMS, the time of the checkpoint.
 func (c *conversion) record(form pegasus.Form, madeMS uint64, k, stored []byte) error {
 	if len(k) == 0 {
-		return c.h.ctx.Err() // it marks a write without data
+		return c.ctx.Err() // it marks a write without data
 	}
 	v, err := form.Read(stored)
 	if err != nil || v.Deleted {
@@ -170,7 +176,8 @@ func (c *conversion) record(form pegasus.Form, madeMS uint64, k, stored []byte) 
 }
 
 func (c *conversion) apply() error {
-	err := c.to.Apply(&c.batch)
+	err := errors.Join(c.to.Apply(&c.batch), jobs.Pace(c.ctx, c.batch.Size(), c.began))
 	c.batch.Reset()
-	return errors.Join(err, c.h.ctx.Err())
+	c.began = time.Now()
+	return err
 }

@@ -1,4 +1,4 @@
-package host
+package upkeep
 
 import (
 	"cmp"
@@ -10,15 +10,16 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/compact"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
+	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/table"
 )
 
 // What a node does about a disk that fills up:
 //   - Below twice the low water it empties the trash.
 //   - Below the low water the gate takes only deletes. These free nothing until they are compacted,
-//     and RocksDB's own compactions need much room. So the host pauses those, and compacts one
+//     and RocksDB's own compactions need much room. So it pauses those, and compacts one
 //     replica after another itself, in small steps.
 //   - No compaction takes Disk.Reserve.
 
@@ -47,9 +48,9 @@ type relief struct {
 func (f *relief) dueLocked() bool { return f.seen && !f.done }
 
 // CompactionWaits returns why a compaction of the replica was stopped for lack of space, or nil. requested
-// tells one that the table's settings ask for from one that the host has begun because the disk is full.
-func (h *Host) CompactionWaits(r *Replica) (requested bool, why error) {
-	if why := h.o.Compactions.Status(compact.ID{Table: r.id.table, Shard: r.id.shard}).Waits; why != nil {
+// tells one that the table's settings ask for from one that the node has begun because the disk is full.
+func (w *Work) CompactionWaits(r *Replica) (requested bool, why error) {
+	if why := w.Compactions.Status(r.ID).Waits; why != nil {
 		return true, why
 	}
 	r.relief.mu.Lock()
@@ -59,9 +60,9 @@ func (h *Host) CompactionWaits(r *Replica) (requested bool, why error) {
 
 // tuning returns the engine settings of a table. From a full disk until its replicas are compacted they
 // are those of a bulk load, under which the engine starts no compaction by itself.
-func (h *Host) tuning(r *Replica, t *table.Table) setting.Tuning {
+func (w *Work) tuning(r *Replica, t *table.Table) setting.Tuning {
 	tuning := t.Settings.Tuning
-	if r.disk.Full() || h.relieves(tableOnDisk{t.ID, r.disk}) {
+	if r.Disk.Full() || w.reliefDue[tableOnDisk{t.ID, r.Disk}] {
 		tuning.Scenario = setting.ScenarioBulkLoad
 	}
 	return tuning
@@ -69,38 +70,29 @@ func (h *Host) tuning(r *Replica, t *table.Table) setting.Tuning {
 
 type tableOnDisk struct {
 	table int32
-	disk  *Disk
-}
-
-// relieves reports whether a replica of t is still to be compacted for a disk that was full.
-func (h *Host) relieves(t tableOnDisk) bool {
-	due := h.reliefDue.Load()
-	return due != nil && (*due)[t]
+	disk  *storage.Disk
 }
 
 // compactor returns r.Compact, adapted to the free space.
-func (h *Host) compactor(r *Replica) compactFunc {
-	return func(ctx context.Context, o engine.CompactOptions) error { return h.compactWithin(ctx, r, r.Compact, o) }
+func (w *Work) compactor(r *Replica) compactFunc {
+	return func(ctx context.Context, o engine.CompactOptions) error { return w.compactWithin(ctx, r, r.Compact, o) }
 }
 
 // compactWithin runs a compaction of r. What that will need cannot be told before, since deleted records
 // need nothing. If a copy of the whole replica would not fit, it goes in small steps and beside no other
 // such compaction.
-func (h *Host) compactWithin(ctx context.Context, r *Replica, run compactFunc, o engine.CompactOptions) error {
-	_, available := r.disk.Space()
-	if o.Gradual = r.storedBytes() > available-h.o.Disk.LowWater(); o.Gradual {
-		select {
-		case h.tight <- struct{}{}:
-			defer func() { <-h.tight }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+func (w *Work) compactWithin(ctx context.Context, r *Replica, run compactFunc, o engine.CompactOptions) error {
+	_, available := r.Disk.Space()
+	var err error
+	if o.Gradual = r.storedBytes() > available-w.o.LogDisk.LowWater(); o.Gradual {
+		err = w.o.Jobs.Run(ctx, jobs.Gradual, r.name(), func(ctx context.Context) error { return run(ctx, o) })
+	} else {
+		err = run(ctx, o)
 	}
-	err := run(ctx, o)
 	if errors.Is(err, engine.ErrNoSpace) {
-		r.disk.Measure()
-		_, available = r.disk.Space()
-		return fmt.Errorf("%w: %d MB are free, and compactions leave %d MB of them alone", engine.ErrNoSpace, available>>20, h.o.Disk.Reserve()>>20)
+		r.Disk.Measure()
+		_, available = r.Disk.Space()
+		return fmt.Errorf("%w: %d MB are free, and compactions leave %d MB of them alone", engine.ErrNoSpace, available>>20, w.o.LogDisk.Reserve()>>20)
 	}
 	return err
 }
@@ -117,38 +109,31 @@ func (r *Replica) storedBytes() int64 {
 }
 
 // relieve frees space if the disk is short of it. It runs in every round.
-func (h *Host) relieve(now time.Time) {
-	if engines, ok := h.o.Engines.(engine.Reserver); ok {
-		engines.KeepFree(h.o.Disk.Reserve())
+func (w *Work) relieve(serving []*Replica, now time.Time) {
+	if engines, ok := w.o.Engines.(engine.Reserver); ok {
+		engines.KeepFree(w.o.LogDisk.Reserve())
 	}
-	if h.o.Disk.Low() || slices.ContainsFunc(h.workingDisks(), func(d *Disk) bool { return !d.fits(0) }) {
-		select {
-		case h.diskLow <- struct{}{}:
-		default: // the trash is being emptied
-		}
-	}
-	if h.relieving.Load() {
+	w.relieving.Keep(func(_ *Replica, _ struct{}, finished bool) bool { return !finished })
+	if len(w.relieving.All()) > 0 {
 		return
 	}
-	if r := h.nextToRelieve(now); r != nil {
-		h.relieving.Store(true)
-		h.wg.Go(func() {
-			defer h.relieving.Store(false)
-			h.compactForRelief(r)
-		})
+	if r := w.nextToRelieve(serving, now); r != nil {
+		w.relieving.Start(r, r.name(), struct{}{}, func(ctx context.Context) { w.compactForRelief(ctx, r) })
 	}
 }
 
 // nextToRelieve chooses the replica to compact, or nil. Each is compacted once after the disk has become
 // full, and again whenever it has been written to. Those come first, since their writes are deletes.
-func (h *Host) nextToRelieve(now time.Time) *Replica {
+func (w *Work) nextToRelieve(serving []*Replica, now time.Time) *Replica {
 	var written, others []*Replica
 	due := map[tableOnDisk]bool{}
-	h.Each(func(id, _ int32, r *Replica) {
+	for _, r := range serving {
 		t, f := r.Table(), &r.relief
-		full, low := r.disk.Full(), !r.disk.fits(0)
+		if t != nil && t.Dropped {
+			continue
+		}
+		full, low := r.Disk.Full(), !r.Disk.Fits(0)
 		f.mu.Lock()
-		defer f.mu.Unlock()
 		switch applied := r.AppliedIndex(); {
 		case t == nil, t.Settings.Compaction.Disabled, f.done && !low:
 			f.seen, f.done, f.waits = false, false, nil
@@ -161,10 +146,11 @@ func (h *Host) nextToRelieve(now time.Time) *Replica {
 			others = append(others, r)
 		}
 		if f.dueLocked() {
-			due[tableOnDisk{id, r.disk}] = true
+			due[tableOnDisk{r.ID.Table, r.Disk}] = true
 		}
-	})
-	h.reliefDue.Store(&due)
+		f.mu.Unlock()
+	}
+	w.reliefDue = due
 	if len(written) == 0 {
 		written = others
 	}
@@ -173,23 +159,23 @@ func (h *Host) nextToRelieve(now time.Time) *Replica {
 	}
 	// Only the compaction writes ended, and none runs now.
 	return slices.MinFunc(written, func(a, b *Replica) int {
-		return cmp.Or(a.relief.ended.Compare(b.relief.ended), cmp.Compare(a.dir, b.dir))
+		return cmp.Or(a.relief.ended.Compare(b.relief.ended), cmp.Compare(a.Dir, b.Dir))
 	})
 }
 
 // compactForRelief compacts r's engine directly. Shard.Compact would add an entry to the log, which
 // makes every replica of the shard look written to again.
-func (h *Host) compactForRelief(r *Replica) {
+func (w *Work) compactForRelief(ctx context.Context, r *Replica) {
 	e, err := r.Acquire()
 	if err != nil {
 		return // closed
 	}
 	applied, began := r.AppliedIndex(), time.Now()
-	err = h.compactWithin(h.ctx, r, e.Compact, engine.CompactOptions{})
+	err = w.compactWithin(ctx, r, e.Compact, engine.CompactOptions{})
 	e.Release()
 	r.NoteDamage(err)
-	if err != nil && h.ctx.Err() == nil && !errors.Is(err, engine.ErrClosed) {
-		h.log.WithError(err).WithField("shard", r.Name()).Warn("compaction to free the full disk failed")
+	if err != nil && ctx.Err() == nil && !errors.Is(err, engine.ErrClosed) {
+		w.log.WithError(err).WithField("shard", r.name()).Warn("compaction to free the full disk failed")
 	}
 	f := &r.relief
 	f.mu.Lock()

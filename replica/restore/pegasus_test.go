@@ -1,4 +1,4 @@
-package host
+package restore
 
 import (
 	"context"
@@ -14,11 +14,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/replica/shard"
 )
 
 // jsonDatabase stands in for the RocksDB of a Pegasus partition.
@@ -45,13 +49,48 @@ func (db *jsonDatabase) Each(f func(k, v []byte) error) error {
 func (db *jsonDatabase) OfFamily(string, string) ([]byte, error) { return []byte(db.Version), nil }
 func (*jsonDatabase) Close()                                     {}
 
+var upperHalf = key.Slots{From: key.SlotCount / 2, To: key.SlotCount}
+
+// restorer fetches the upper half of a table.
+type restorer struct {
+	*Restorer
+	t      *testing.T
+	ctx    context.Context
+	cancel context.CancelFunc
+	dir    string
+	source setting.Source
+	at     store.Store
+}
+
+func newRestorer(t *testing.T) *restorer {
+	r := &restorer{
+		Restorer: &Restorer{Stores: store.Options{Dir: t.TempDir()}, Log: obs.Discard()},
+		t:        t, dir: t.TempDir(), source: setting.Source{URL: "file:.", Backup: "c/9", Table: "users"},
+	}
+	r.ctx, r.cancel = context.WithCancel(t.Context())
+	var err error
+	r.at, err = r.Stores.Open(r.source.URL)
+	require.NoError(t, err)
+	return r
+}
+
+func (r *restorer) restoreDir() string { return shard.RestoreDir(r.dir) }
+
+// try restores. The replica begins with whatever is in its restore directory, so a failure must leave none.
+func (r *restorer) try() error {
+	err := r.Fetch(r.ctx, Target{Dir: r.dir, Slots: upperHalf, From: r.source, Progress: func(string) {}})
+	_, missing := os.Stat(r.restoreDir())
+	require.Equal(r.t, err == nil, missing == nil, err)
+	return err
+}
+
 const pegasusTable, checkpointMS = "c/9/users_7/", 9000
 
 // pegasusRestorer has a backup of the records 0 to 63, and returns those that belong to its replica.
 func pegasusRestorer(t *testing.T, partitions int32) (r *restorer, own [][]byte) {
-	r = newRestorer(t, "c/9", nil)
-	r.o.Engines, r.o.OpenForeign = mem.Opener{}, openJSONDatabase
-	r.o.Stores.Key = make([]byte, 32) // is for our own backups only
+	r = newRestorer(t)
+	r.Engines, r.OpenForeign = mem.Opener{}, openJSONDatabase
+	r.Stores.Key = make([]byte, 32) // is for our own backups only
 	r.putPlain("c/9/backup_info", "{}")
 	r.putPlain(pegasusTable+"meta/app_metadata", fmt.Sprintf(`{"app_id":7,"app_name":"users","partition_count":%d,"max_replica_count":3}`, partitions))
 	all := make([]jsonDatabase, partitions)
@@ -61,7 +100,7 @@ func pegasusRestorer(t *testing.T, partitions int32) (r *restorer, own [][]byte)
 		require.NoError(t, err)
 		db := &all[hash%uint64(partitions)]
 		db.Rows = append(db.Rows, [2][]byte{stored[key.SlotLen:], {0, 0, 0, 0, n}})
-		if slotsOf(r.slot.assignment).Owns(stored) {
+		if upperHalf.Owns(stored) {
 			own = append(own, stored)
 		}
 	}
@@ -73,7 +112,7 @@ func pegasusRestorer(t *testing.T, partitions int32) (r *restorer, own [][]byte)
 
 // putPlain is put without encryption, and without the syncs that would take most of a test's time.
 func (r *restorer) putPlain(name, content string) {
-	file := filepath.Join(r.o.Stores.Dir, name)
+	file := filepath.Join(r.Stores.Dir, name)
 	require.NoError(r.t, os.MkdirAll(filepath.Dir(file), 0o700))
 	require.NoError(r.t, os.WriteFile(file, []byte(content), 0o600))
 }
@@ -159,12 +198,12 @@ func TestWhatIsNeverSkipped(t *testing.T) {
 	failing := func(op faulty.Op) func(*restorer) {
 		plan := new(faulty.Plan)
 		plan.Add(faulty.Fault{Op: op, Err: engine.ErrNoSpace})
-		return func(r *restorer) { r.o.Engines = faulty.Opener{Base: mem.Opener{}, Plan: plan} }
+		return func(r *restorer) { r.Engines = faulty.Opener{Base: mem.Opener{}, Plan: plan} }
 	}
 	for name, spoil := range map[string]func(*restorer){
 		"store unmounted meanwhile": func(r *restorer) {
-			r.o.OpenForeign = func(dir string) (engine.Foreign, error) {
-				require.NoError(t, os.RemoveAll(r.o.Stores.Dir))
+			r.OpenForeign = func(dir string) (engine.Foreign, error) {
+				require.NoError(t, os.RemoveAll(r.Stores.Dir))
 				return openJSONDatabase(dir)
 			}
 		},
@@ -183,11 +222,11 @@ func TestWhatIsNeverSkipped(t *testing.T) {
 
 // A partition may be larger than memory, and a stopping server does not wait for its end.
 func TestConversionWritesAndStopsBatchByBatch(t *testing.T) {
-	r := newRestorer(t, "c/9", nil)
+	r := newRestorer(t)
 	e, err := mem.Opener{}.Open(t.TempDir(), engine.Options{})
 	require.NoError(t, err)
 	defer e.Close()
-	c := &conversion{h: r.Host, slots: key.AllSlots, to: e}
+	c := &conversion{ctx: r.ctx, slots: key.AllSlots, to: e}
 	convertHalfABatch := func() error { return c.record(0, 1, key.Append(nil, []byte("k"), nil), make([]byte, convertBytes/2)) }
 
 	require.NoError(t, convertHalfABatch())

@@ -1,4 +1,4 @@
-package host
+package storage
 
 import (
 	"errors"
@@ -18,29 +18,29 @@ const trashHours = 24
 
 // keepTrash ages the trash once an hour until the host closes, and empties it while the disk is low.
 // A begun hour is lost at a restart, so the trash may be kept for longer than trashHours.
-func (h *Host) keepTrash() {
+func (s *Set) keepTrash() {
 	hourly := time.NewTicker(time.Hour)
 	defer hourly.Stop()
 	for {
 		var err error
 		select {
-		case <-h.ctx.Done():
+		case <-s.ctx.Done():
 			return
 		case <-hourly.C:
-			h.trashMu.Lock()
-			for _, d := range h.workingDisks() {
-				err = errors.Join(err, ageTrash(d.dir, h.o.RemoveLog))
+			s.trashMu.Lock()
+			for _, d := range s.WorkingDisks() {
+				err = errors.Join(err, ageTrash(d.dir, s.RemoveLog))
 			}
-			h.trashMu.Unlock()
-		case <-h.diskLow:
-			for _, d := range h.workingDisks() {
+			s.trashMu.Unlock()
+		case <-s.diskLow:
+			for _, d := range s.WorkingDisks() {
 				// The raft log of a replica stays as long as its files.
-				_, failed := h.emptyTrashOf(d.dir, func() bool { return d.Low() || h.o.Disk.Low() })
+				_, failed := s.emptyTrashOf(d.dir, func() bool { return d.Low() || s.LogDisk.Low() })
 				err = errors.Join(err, failed)
 			}
 		}
 		if err != nil {
-			h.log.WithError(err).Warn("trash is not emptied")
+			s.Log.WithError(err).Warn("trash is not emptied")
 		}
 	}
 }
@@ -70,5 +70,5 @@ func ageTrash(dir string, removeLog func(group, replicaID int64) error) error {
 	return errors.Join(errs...)
 }
 
-// trashName matches the name that toTrash gave, and the age in hours behind it if there is one.
+// trashName matches the name that ToTrash gave, and the age in hours behind it if there is one.
 var trashName = regexp.MustCompile(`^(\d+\.\d+\.\d+-[0-9a-f]+\.\d+)(?:\.(\d{1,9})h)?$`)

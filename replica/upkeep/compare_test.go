@@ -1,4 +1,4 @@
-package host
+package upkeep
 
 import (
 	"context"
@@ -8,32 +8,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/engine/faulty"
-	"github.com/arionkv/arion/replica/engine/mem"
-	"github.com/arionkv/arion/replica/shard"
 )
 
 // After a restart all shards are due at the same moment. They take turns, since each comparison
 // reads a whole shard on three nodes.
 func TestShardsAreComparedOneAtATime(t *testing.T) {
-	metrics, err := shard.NewMetrics(nil)
-	require.NoError(t, err)
-	raftHost, faults := openRaft(t, t.TempDir()), new(faulty.Plan)
-	all := map[shardID]*Replica{}
-	for i := range int32(2) {
-		p, err := shard.Open(t.Context(), shard.Options{
-			Assignment: assigned(i), Dir: t.TempDir(), Raft: raftHost, Opener: faulty.Opener{Base: mem.Opener{}, Plan: faults},
-			CompareRate: shard.NewLimiter(0), Metrics: metrics, Log: obs.Discard(),
-		})
-		require.NoError(t, err)
-		defer p.Close()
-		require.Eventually(t, func() bool { return put(p, 0) == nil }, testPatience, time.Millisecond)
-		all[shardID{1, i}] = &Replica{Shard: p}
-	}
+	faults := new(faulty.Plan)
+	all := leaders(t, 2, faults)
 	round := func(now time.Time) (marked int) {
-		new(Host).compare(all, now)
+		compare(all, now)
 		for _, r := range all {
 			assert.NoError(t, wait.Callback(t.Context(), r.PushClock)) // behind the marker, if any
 			if r.Report().MarkerIndex > 0 {
@@ -51,5 +36,5 @@ func TestShardsAreComparedOneAtATime(t *testing.T) {
 	require.Equal(t, 1, round(later))
 	require.Equal(t, 1, round(later), "the first digest is not finished")
 	release()
-	require.Eventually(t, func() bool { return round(later) == 2 }, testPatience, time.Millisecond)
+	require.Eventually(t, func() bool { return round(later) == 2 }, time.Minute, time.Millisecond)
 }

@@ -1,13 +1,15 @@
-package host
+package upkeep
 
-import "time"
+import (
+	"time"
+)
 
 // compare starts the comparison of at most one shard led here. It starts none while any replica of
 // the node is computing a digest, as all digests share one limit on the rate of reading.
 //
 // CompareDue is called for every replica all the same, because that is how a leader notices that a
 // voter has been away.
-func (h *Host) compare(serving map[shardID]*Replica, now time.Time) {
+func compare(serving []*Replica, now time.Time) {
 	var next *Replica
 	busy := false
 	for _, r := range serving {

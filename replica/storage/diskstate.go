@@ -1,8 +1,10 @@
-package host
+package storage
 
 import (
 	"fmt"
+	"path/filepath"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/ops"
 )
@@ -49,10 +51,22 @@ func (d *Disk) setFailure(cause error) (back bool) {
 	return false
 }
 
-func (d *Disk) takesReplicas() bool { return d.Failure() == nil && !d.removed.Load() }
+// Removed reports whether an operator has removed the disk.
+func (d *Disk) Removed() bool { return d.removed.Load() }
 
-// fits reports whether the disk would not be Low with so many more bytes on it.
-func (d *Disk) fits(bytes int64) bool { return (d.available.Load()-bytes)/2 >= d.LowWater() }
+// SetStuck records why a removed disk does not get empty, for the next call of RemoveDisk.
+func (d *Disk) SetStuck(err error) { d.stuck.Store(&err) }
+
+// DirOf returns the directory that a replica has, or would have, on the disk.
+func (d *Disk) DirOf(a *arion.ReplicaAssignment) string {
+	return filepath.Join(d.dir, shardsDir, nameOf(a))
+}
+
+// TakesReplicas reports whether the disk works and has not been removed.
+func (d *Disk) TakesReplicas() bool { return d.Failure() == nil && !d.removed.Load() }
+
+// Fits reports whether the disk would not be Low with so many more bytes on it.
+func (d *Disk) Fits(bytes int64) bool { return (d.available.Load()-bytes)/2 >= d.LowWater() }
 
 // freeShare is the part of the disk that would be free with so many bytes less on it.
 func (d *Disk) freeShare(bytes int64) float64 {
@@ -64,31 +78,4 @@ func (d *Disk) freeShare(bytes int64) float64 {
 func (d *Disk) sharesSpace(other *Disk) bool {
 	a, b := d.device.Load(), other.device.Load()
 	return d == other || a != nil && b != nil && *a != nil && *a == *b
-}
-
-// Disk is the disk that the replica lies on.
-func (r *Replica) Disk() *Disk { return r.disk }
-
-// DiskFull reports whether the replica's disk, or that of the raft log, is so full that only deletes
-// are to be taken.
-func (r *Replica) DiskFull() bool { return r.disk.Full() || r.logDisk.Full() }
-
-// DiskExhausted reports whether even deletes are to be refused.
-func (r *Replica) DiskExhausted() bool { return r.disk.Exhausted() || r.logDisk.Exhausted() }
-
-// judgeReplicas has the replicas on a full disk leave the lead to others. If another disk has room,
-// they also stop rather than wait when they cannot write: that would hold up the replicas there,
-// with which they share raft's workers.
-func (h *Host) judgeReplicas() {
-	if len(h.Disks()) < 2 {
-		return
-	}
-	room := false
-	for _, d := range h.Disks() {
-		room = room || d.takesReplicas() && !d.Full()
-	}
-	for _, r := range h.serving.Load().replicas {
-		r.SetUnfit(r.disk.Full())
-		r.StopWithoutSpace(room)
-	}
 }

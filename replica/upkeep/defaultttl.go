@@ -1,4 +1,4 @@
-package host
+package upkeep
 
 import (
 	"github.com/arionkv/arion/kv/setting"

@@ -1,0 +1,201 @@
+// Package restore gives the replicas of a restored table their first data.
+//
+// Each founding replica of a restored table fetches the backup by itself, so the data passes
+// through neither raft nor the meta servers. Within the replica's directory it goes through three
+// stages, and a restart continues from the one that it finds:
+//  1. restored/ is being filled, by copyFiles or, for a backup of Apache Pegasus, by convert.
+//  2. shard.RestoreDir holds the complete database. Only archived changes are still to be read.
+//  3. The shard has replayed those, if any, and made the database its live engine (shard.HasData).
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"sync"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/pegasus"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/jobs"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// restoringDir is the directory of the first stage.
+const restoringDir = "restored"
+
+// Restorer serves the restores of a node. It is safe for concurrent use.
+type Restorer struct {
+	Stores store.Options
+	// Engines and OpenForeign serve restores from Apache Pegasus, whose records are read with the
+	// latter and written into a new database of the former.
+	Engines     engine.Opener
+	OpenForeign func(dir string) (engine.Foreign, error)
+	Log         *logrus.Entry
+
+	// searches has a func() (txn.Incomplete, error) for each setting.Source. A search reads the archive
+	// of the whole table, so the replicas share it.
+	searches sync.Map
+}
+
+// Target is a replica that begins with a backup.
+type Target struct {
+	Name  string // of the shard
+	Dir   string // of the replica
+	Slots key.Slots
+	From  setting.Source
+	// Progress is given a text for operators from time to time.
+	Progress func(string)
+}
+
+func (t Target) progress(ctx context.Context, done, total int64, of string) {
+	jobs.Progress(ctx, done, total)
+	t.Progress(fmt.Sprintf("restores from a backup: %d %% of %s", 100*done/max(total, 1), of))
+}
+
+// Fetch does the first stage.
+func (r *Restorer) Fetch(ctx context.Context, to Target) error {
+	fetch := r.copyFiles
+	if pegasus.Is(to.From.Backup) {
+		fetch = r.convert
+	}
+	if err := fetch(ctx, to); err != nil {
+		return fmt.Errorf("restore from %s: %w", to.From, err)
+	}
+	return whole(filepath.Join(to.Dir, restoringDir), to.Dir)
+}
+
+// Replay returns what a replica applies to its files in the third stage: the decisions about
+// transactions, and for a point-in-time restore the archived changes.
+func (r *Restorer) Replay(ctx context.Context, from setting.Source, slots key.Slots, model setting.Model) shard.Replay {
+	steps := &shard.ReplaySteps{OwnVersions: from.Whole}
+	if from.Whole && model == setting.ModelBins {
+		steps.Committed = func() ([]uint64, bool, error) {
+			src, err := r.sourceOf(ctx, from, slots)
+			if err != nil || src.table.Cut == nil {
+				return nil, false, err
+			}
+			return src.table.Cut.Committed, true, nil
+		}
+	}
+	if from.UntilMS == 0 {
+		return steps
+	}
+	steps.Changes = func(after feed.Position, visit func(uint64, []byte) error) error {
+		src, err := r.sourceOf(ctx, from, slots)
+		if err != nil {
+			return err
+		}
+		left, err := r.incomplete(ctx, from, src)
+		if err != nil {
+			return err
+		}
+		return src.Changes(ctx, src.store, src.table.Number, after, from.UntilMS, backup.Without(left, visit))
+	}
+	return steps
+}
+
+// copyFiles downloads the replica's shard of an Arion backup. The temporary directory survives a
+// failure, so the next attempt fetches only the missing files.
+func (r *Restorer) copyFiles(ctx context.Context, to Target) error {
+	from, dir := to.From, to.Dir
+	src, err := r.sourceOf(ctx, from, to.Slots)
+	if err != nil {
+		return err
+	}
+	log := r.Log.WithField("shard", to.Name).WithField("backup", from.Backup)
+	log.WithField("files", len(src.Files)).Info("replica begins with a backup")
+	tmp := filepath.Join(dir, restoringDir)
+	if err := durable.MkdirAll(tmp, 0o700); err != nil {
+		return err
+	}
+	total := int64(0)
+	for _, f := range src.Files {
+		total += f.Size
+	}
+	done := int64(0)
+	for _, f := range src.Files {
+		if err := r.fetch(ctx, f, src.store, filepath.Join(tmp, f.Name)); err != nil {
+			return err
+		}
+		done += f.Size
+		to.progress(ctx, done, total, fmt.Sprintf("%d MB", total>>20))
+	}
+	log.WithField("bytes", total).Info("files of the backup are here")
+	return nil
+}
+
+// whole marks a download as complete by durably renaming tmp to the replica's restore directory.
+func whole(tmp, dir string) error {
+	if err := durable.SyncDir(tmp); err != nil {
+		return err
+	}
+	if err := fsys.Rename(tmp, shard.RestoreDir(dir)); err != nil {
+		return err
+	}
+	return durable.SyncDir(dir)
+}
+
+// source is the shard of a backup that a replica begins with.
+type source struct {
+	*backup.Shard
+	table *backup.Table
+	store store.Store
+}
+
+// sourceOf reads the manifest and finds the one shard of the backup that held all of slots. It is
+// matched by slots because shard numbers of the new table need not be those of the old one.
+func (r *Restorer) sourceOf(ctx context.Context, from setting.Source, slots key.Slots) (*source, error) {
+	st, err := r.Stores.Open(from.URL)
+	if err != nil {
+		return nil, err
+	}
+	m, err := backup.Read(ctx, st, from.Backup)
+	if err != nil {
+		return nil, err
+	}
+	t := m.Table(from.Table)
+	if t == nil {
+		return nil, fmt.Errorf("backup %s has no table %q", from.Backup, from.Table)
+	}
+	held := t.Holding(slots)
+	if held == nil {
+		return nil, fmt.Errorf("no shard of table %q had the slots %v", from.Table, slots)
+	}
+	return &source{held, t, st}, nil
+}
+
+// fetch downloads a file unless path exists with the right size. A file gets its final name only
+// after it was verified and synced, so an existing one need not be checked again.
+func (r *Restorer) fetch(ctx context.Context, f backup.File, from store.Store, path string) error {
+	if st, err := fsys.Stat(path); err == nil && st.Size() == f.Size {
+		return nil
+	}
+	if f.Name != filepath.Base(f.Name) {
+		return fmt.Errorf("%w: file name %q", backup.ErrDamaged, f.Name)
+	}
+	in, err := f.Open(ctx, from, r.Stores.Key)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := fsys.Create(path + durable.TmpSuffix)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(jobs.Writer(ctx, store.SteadyFile(out)), in)
+	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
+		return err
+	}
+	return fsys.Rename(out.Name(), path)
+}

@@ -1,0 +1,103 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// trashDir, on each disk, holds the replicas that were given up.
+const trashDir = "trash"
+
+// ToTrash moves the data of a closed replica aside. Its log stays until the trash is
+// emptied: if the process was killed, it is where the last records are.
+func (s *Set) ToTrash(a *arion.ReplicaAssignment) error {
+	if d := s.DiskOf(a); d != nil {
+		if err := s.check(d); err != nil {
+			return err
+		}
+	}
+	trash := filepath.Join(s.rootOf(a), trashDir)
+	if err := fsys.MkdirAll(trash, 0o755); err != nil {
+		return err
+	}
+	from := s.DirOf(a)
+	to := filepath.Join(trash, filepath.Base(from)+"."+strconv.FormatInt(time.Now().Unix(), 10))
+	err := fsys.Rename(from, to)
+	if errors.Is(err, os.ErrNotExist) {
+		err = s.RemoveLog(a.Group, a.ReplicaID) // nothing is left that would tell of it later
+	}
+	if err != nil {
+		return err
+	}
+	return s.forgetPlace(a)
+}
+
+// EmptyTrash deletes all replicas in the trash now, and returns how many there were.
+func (s *Set) EmptyTrash() (int, error) { return s.emptyTrash(func() bool { return true }) }
+
+// emptyTrash deletes replicas from the trash, the oldest first, as long as needed says so.
+func (s *Set) emptyTrash(needed func() bool) (deleted int, err error) {
+	for _, d := range s.WorkingDisks() {
+		n, failed := s.emptyTrashOf(d.dir, needed)
+		deleted, err = deleted+n, errors.Join(err, failed)
+	}
+	return deleted, err
+}
+
+// emptyTrashOf is emptyTrash for the disk at root.
+func (s *Set) emptyTrashOf(root string, needed func() bool) (deleted int, err error) {
+	s.trashMu.Lock()
+	defer s.trashMu.Unlock()
+	for _, dir := range trashed(root) {
+		if s.ctx.Err() != nil || !needed() {
+			break
+		}
+		if failed := deleteReplica(dir, s.RemoveLog); failed != nil {
+			err = errors.Join(err, failed)
+			continue
+		}
+		deleted++
+		s.Log.WithField("dir", dir).Warn("replica is deleted from the trash before its time, to free disk space")
+	}
+	return deleted, err
+}
+
+// trashed lists the replicas in the trash of a node's directory, in the order in which they came there.
+func trashed(dir string) []string {
+	all := slices.DeleteFunc(durable.Glob(dir, trashDir+"/*"), func(path string) bool { return !trashName.MatchString(filepath.Base(path)) })
+	since := func(path string) string { return filepath.Ext(trashName.FindStringSubmatch(filepath.Base(path))[1]) }
+	slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(since(a), since(b)) })
+	return all
+}
+
+// TrashBytes is the size of the files in the trash.
+func (s *Set) TrashBytes() (bytes int64) {
+	for _, d := range s.WorkingDisks() {
+		bytes += DirBytes(filepath.Join(d.dir, trashDir))
+	}
+	return bytes
+}
+
+// deleteReplica permanently deletes a replica. Its database goes first, since removing the raft log
+// is a write, and the disk may be full. The rest goes last, because it says which log is the replica's.
+func deleteReplica(dir string, removeLog func(group, replicaID int64) error) error {
+	if i, err := shard.Inspect(dir); err == nil && i.Group != 0 {
+		if err := fsys.RemoveAll(i.Engine); err != nil {
+			return err
+		}
+		if err := removeLog(i.Group, int64(i.ReplicaID)); err != nil {
+			return err
+		}
+	}
+	return fsys.RemoveAll(dir)
+}

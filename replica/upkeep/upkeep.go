@@ -1,0 +1,230 @@
+// Package upkeep derives the background work of a node from its replicas and the settings of their
+// tables, and hands it to the runner of each kind. Package jobs decides when and how fast it is done.
+package upkeep
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/env"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/archive"
+	"github.com/arionkv/arion/replica/bulkload"
+	"github.com/arionkv/arion/replica/compact"
+	"github.com/arionkv/arion/replica/duplicate"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/index"
+	"github.com/arionkv/arion/replica/jobs"
+	"github.com/arionkv/arion/replica/shard"
+	"github.com/arionkv/arion/replica/storage"
+	"github.com/arionkv/arion/replica/sweep"
+	"github.com/arionkv/arion/replica/table"
+)
+
+// Options of a Work.
+type Options struct {
+	Jobs *jobs.Scheduler
+	Env  env.Env
+	Dir  string // of the node
+	Now  func() time.Time
+	// LogDisk is the disk of the raft log.
+	LogDisk *storage.Disk
+	Engines engine.Opener
+	// Stores opens the places of archives and bulk loads, and ReadTable reads the files of the latter.
+	Stores    store.Options
+	ReadTable bulkload.ReadTable
+	Log       *logrus.Entry
+}
+
+// Replica is an open replica. The same one must be passed for as long as it stays open.
+type Replica struct {
+	*shard.Shard
+	ID   compact.ID
+	Dir  string
+	Disk *storage.Disk
+	// Table returns the newest view of the table, or nil.
+	Table func() *table.Table
+
+	relief relief
+}
+
+func (r *Replica) name() string { return fmt.Sprintf("%d.%d", r.ID.Table, r.ID.Shard) }
+
+// Leading reports whether the replica leads its shard, as far as it knows.
+func (r *Replica) Leading() bool {
+	_, _, leads := r.Leader()
+	return leads
+}
+
+// Work has the runners of a node. Calls of Tick and Close must not overlap.
+type Work struct {
+	Archives    *archive.Runner
+	BulkLoads   *bulkload.Runner
+	Compactions *compact.Runner
+	Duplicates  *duplicate.Runner
+
+	o       Options
+	log     *logrus.Entry
+	indexes *index.Runner
+	sweeps  *sweep.Runner
+
+	relieving *jobs.Group[*Replica, struct{}] // compactions for a full disk
+	reliefDue map[tableOnDisk]bool            // tables with a replica that awaits one
+}
+
+// New makes the runners.
+func New(o Options) *Work {
+	log := func(component string) *logrus.Entry { return o.Log.WithField("component", component) }
+	w := &Work{
+		Archives: archive.New(o.Jobs, o.Stores.Open, log("archive")),
+		BulkLoads: bulkload.New(bulkload.Options{
+			Open: store.Options{Dir: o.Stores.Dir}.Open, // Pegasus does not encrypt
+			Jobs: o.Jobs, ReadTable: o.ReadTable, DiskLow: o.LogDisk.Low, Log: log("bulk_load"),
+		}),
+		Compactions: compact.NewRunner(o.Jobs, log("compact"), o.Now),
+		Duplicates:  duplicate.New(o.Jobs, o.Now, filepath.Join(o.Dir, "certs"), log("duplicate")),
+		indexes:     index.NewRunner(o.Jobs, log("index")),
+		sweeps:      sweep.NewRunner(o.Jobs, log("sweep")),
+		relieving:   jobs.NewGroup[*Replica, struct{}](o.Jobs, jobs.Relieve),
+		o:           o, log: o.Log,
+	}
+	w.Duplicates.Env = o.Env
+	return w
+}
+
+// Close closes the scheduler, which ends all jobs, and the connections to other clusters.
+func (w *Work) Close() {
+	w.o.Jobs.Close()
+	w.Duplicates.Close()
+}
+
+// targets are what the runners of background work are to be busy with. Each is given its
+// whole list in every round, and stops what is not on it any more.
+type targets struct {
+	compactions []compact.Target
+	sweeps      []sweep.Target
+	archives    []archive.Target
+	duplicates  []duplicate.Target
+	loads       []bulkload.Target
+	indexes     []index.Target
+}
+
+// Tick must be called about once a second with all open replicas. It applies their engine settings,
+// starts the work that is due, and cancels what is no longer wanted.
+//
+// Whether a replica leads is only sampled, so a runner may go on
+// until the next round after leadership has moved, at the same time as that of the new leader.
+func (w *Work) Tick(serving []*Replica, now time.Time) {
+	w.relieve(serving, now)
+	all := targets{compactions: make([]compact.Target, 0, len(serving))}
+	for _, r := range serving {
+		t := r.Table()
+		if t == nil {
+			continue // heard of with the next answer
+		}
+		if !t.Dropped { // the records of a dropped table stay as they are
+			w.maintainReplica(r, t, &all)
+		}
+		if r.Leading() {
+			w.maintainLeader(r, t, &all)
+		}
+	}
+	w.Compactions.Tick(all.compactions)
+	w.sweeps.Tick(all.sweeps, now)
+	w.Archives.Tick(all.archives)
+	w.Duplicates.Tick(all.duplicates)
+	w.BulkLoads.Tick(all.loads)
+	w.indexes.Tick(all.indexes)
+	compare(serving, now)
+}
+
+// maintainReplica is the work that each replica does on its own files.
+func (w *Work) maintainReplica(r *Replica, t *table.Table, all *targets) {
+	if err := r.Tune(w.tuning(r, t)); err != nil {
+		w.log.WithError(err).WithField("shard", r.name()).Warn("storage settings of the table are not in force")
+	}
+	if l := t.Settings.BulkLoad; l.ID != 0 {
+		all.loads = append(all.loads, bulkload.Target{Name: r.name(), Group: r.Group(), Replica: r.ReplicaID(), Load: l, MaxValueSize: t.Settings.MaxValueSize, Shard: r, Disk: r.Disk})
+	}
+	all.compactions = append(all.compactions, compact.Target{
+		ID: r.ID, Dir: r.Dir, Schedule: compactionOf(r, &t.Settings), Compact: w.compactor(r),
+	})
+}
+
+// maintainLeader is the work that is done once for a shard: it goes through the log, or
+// out of the cluster.
+func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
+	changes := t.Settings.Changes
+	if changes.Keep > 0 && changes.Archive != "" { // also the last ones of a dropped table
+		all.archives = append(all.archives, archive.Target{Table: t.Number, Shard: r.ID.Shard, URL: changes.Archive, Source: r.Shard, Dropped: t.Dropped})
+	}
+	if t.Dropped {
+		return
+	}
+	r.PushClockForExpiry()
+	// A duplication that is behind extends the time for which changes are kept, and an archive does
+	// not. The size limit holds in any case.
+	if n := len(t.Settings.Duplicates); n > 0 {
+		all.duplicates = append(all.duplicates, duplicateTargets(r, t)...)
+		r.ForgetChanges(max(changes.Keep, w.Duplicates.Needs(r.Shard, n)), changes.MaxBytes)
+	} else if changes.Keep > 0 {
+		r.ForgetChanges(changes.Keep, changes.MaxBytes)
+	}
+	if t.Settings.Model == setting.ModelBins {
+		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: t.Settings.Indexes})
+	}
+	rules := t.Settings.RulesAt(int64(r.NowSec()) + key.EpochUnix)
+	if (!rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {
+		all.sweeps = append(all.sweeps, sweepTarget(r, rules, t.Settings.Model))
+	}
+}
+
+// duplicateTargets returns one target per destination. A running bulk load adds records even though
+// writes are denied, so the duplication must not report itself drained until that is over.
+func duplicateTargets(r *Replica, t *table.Table) (all []duplicate.Target) {
+	for _, d := range t.Settings.Duplicates {
+		all = append(all, duplicate.Target{
+			Number: uint64(t.Number), Table: t.Name, Shard: r.ID.Shard, Model: t.Settings.Model, To: d,
+			Ends: t.Settings.Deny.Writes && !t.Settings.BulkLoad.Running(), Source: r.Shard,
+		})
+	}
+	return all
+}
+
+func sweepTarget(r *Replica, rules *setting.Rules, model setting.Model) sweep.Target {
+	return sweep.Target{
+		Table: r.ID.Table, Shard: r.ID.Shard, Rules: rules, Drops: r.Drops(), Model: model,
+		Acquire: func() (sweep.View, error) { return r.Acquire() },
+		Barrier: r.ReadBarrier, Sweep: r.Sweep, NowSec: r.NowSec,
+	}
+}
+
+// Reclaim compacts a replica to free the space of the records that it lost in a split. This is not
+// urgent, so a node does it for one replica at a time.
+//
+// Success is recorded in the replica's directory. After a failure it is tried again at the next
+// start of the server; until then ordinary compactions drop the records that they come across.
+func (w *Work) Reclaim(ctx context.Context, r *Replica, end uint32) {
+	log := w.log.WithField("shard", r.name())
+	if err := r.DropBases(end); err != nil {
+		log.WithError(err).Warn("base of a finished split stays")
+	}
+	err := w.o.Jobs.Run(ctx, jobs.Reclaim, r.name(), func(ctx context.Context) error {
+		if !r.PurgePending(end) {
+			return nil
+		}
+		if err := w.compactor(r)(ctx, engine.CompactOptions{}); err != nil {
+			return err
+		}
+		return r.Purged(end)
+	})
+	if err != nil && ctx.Err() == nil {
+		log.WithError(err).Warn("space of records that moved in a split comes back later")
+	}
+}
