@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus/hooks/test"
@@ -23,13 +22,8 @@ import (
 	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/remotecmd"
-	"github.com/arionkv/arion/replica/archive"
-	"github.com/arionkv/arion/replica/bulkload"
-	"github.com/arionkv/arion/replica/compact"
-	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/host"
-	"github.com/arionkv/arion/replica/index"
-	"github.com/arionkv/arion/replica/sweep"
+	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/throttle"
 )
 
@@ -53,11 +47,9 @@ func newConsole(t *testing.T) *Console {
 	throttles := throttle.NewRegistry()
 	t.Cleanup(throttles.Close)
 	h, err := host.Open(host.Options{
-		Dir: dir, Endpoint: &arion.NodeEndpoint{NodeID: 1}, Pool: alone{}, Disk: host.NewDisk(dir, 1<<20, log), Log: log,
+		Dir: dir, Endpoint: &arion.NodeEndpoint{NodeID: 1}, Pool: alone{}, Disk: storage.NewDisk(dir, 1<<20, log), Log: log,
 		Clock: clock.New(clock.Options{Log: log}), Publish: func([]*arion.ReplicaReport) {}, Throttles: throttles,
-		Life:        host.Life{Log: func() uint64 { return 0 }},
-		Compactions: compact.NewRunner(log, time.Now), Sweeps: sweep.NewRunner(log), Archives: archive.New(nil, log), Indexes: index.NewRunner(log),
-		Duplicates: duplicate.New(time.Now, "", log), BulkLoads: bulkload.New(bulkload.Options{Log: log}),
+		Life: host.Life{Log: func() uint64 { return 0 }},
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })

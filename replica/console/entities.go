@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/storage"
 )
 
 // entity is a server, disk, replica or RPC with its metrics, in the JSON form that Pegasus's C++
@@ -145,7 +145,7 @@ func (c *Console) serverEntity() entity {
 	}}
 }
 
-func diskEntity(d *host.Disk) entity {
+func diskEntity(d *storage.Disk) entity {
 	capacity, available := d.Space()
 	return entity{"disk", d.Tag(), map[string]string{"data_dir": d.Dir()}, []map[string]any{
 		value("disk_capacity_total_mb", capacity/megabyte), value("disk_capacity_avail_mb", available/megabyte),

@@ -5,6 +5,12 @@ import (
 	"time"
 )
 
+// Pacer limits the rate of a transfer. Wait blocks until so many more bytes may go, and returns false
+// if stop closes first.
+type Pacer interface {
+	Wait(bytes int, stop <-chan struct{}) bool
+}
+
 // Limiter spreads snapshot traffic of a node over time. All shards of a
 // node share one. The zero Limiter and nil do not limit.
 type Limiter struct {

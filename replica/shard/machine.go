@@ -62,7 +62,7 @@ type machine struct {
 	logEnd  func() (index uint64, known bool) // for checkUpdate; nil until raft runs the machine
 	id      apply.Identity
 	known   *apply.Known
-	limiter *Limiter
+	limiter Pacer
 	metrics *Metrics
 	log     *logrus.Entry
 	// answer is proposer.applied. It takes the outcomes of an entry proposed here.
@@ -100,7 +100,7 @@ type machine struct {
 	noteDamage  func(error)
 	yields      func() bool // see Shard.Yields
 	compared    atomic.Pointer[comparison]
-	compareRate *Limiter
+	compareRate Pacer
 	marker      uint64 // of the run, 0 = none
 	// The state as of the last stored run. Any goroutine may read it; see publish.
 	applied   atomic.Uint64

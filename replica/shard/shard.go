@@ -48,9 +48,9 @@ type Options struct {
 	// Known spares reads of records whose changes are followed; nil = all are read.
 	Known *apply.Known
 	// Limiter bounds snapshots sent; nil = unlimited.
-	Limiter *Limiter
+	Limiter Pacer
 	// CompareRate bounds what comparisons read; nil = there are none but those asked for.
-	CompareRate *Limiter
+	CompareRate Pacer
 	// Changed, if set, is told after leadership or membership changed. It runs
 	// on a goroutine of the shard.
 	Changed func(*Shard)
@@ -194,14 +194,14 @@ func newShard(o Options) *Shard {
 	p.members.wake = make(chan struct{}, 1)
 	proposerID := rand.Uint64()
 	p.machine = &machine{
-		engines: newEngines(p.log, enginePatience), opener: o.Opener, syncLog: o.Raft.SyncLog, id: p.id, known: o.Known, limiter: o.Limiter,
+		engines: newEngines(p.log, enginePatience), opener: o.Opener, syncLog: o.Raft.SyncLog, id: p.id, known: o.Known, limiter: cmp.Or(o.Limiter, Pacer(NewLimiter(0))),
 		metrics: o.Metrics, log: p.log, proposer: proposerID,
 		answer:  func(seq uint64, outcomes []kv.Outcome, run runTimes) { p.proposer.applied(seq, outcomes, run) },
 		ended:   func() { p.proposer.ended() },
 		splits:  p.announceCommit,
 		changed: func() { notify(p.members.wake) },
 		halt:    func(err error) { o.Raft.Fail(p.shardID, p.replicaID, err) },
-		long:    newLongLog(), compareRate: o.CompareRate, noteDamage: p.NoteDamage, yields: p.Yields,
+		long:    newLongLog(), compareRate: cmp.Or(o.CompareRate, Pacer(NewLimiter(0))), noteDamage: p.NoteDamage, yields: p.Yields,
 		closed: func() { p.proposer.queue.signal() },
 		done:   make(chan struct{}),
 	}

@@ -34,19 +34,14 @@ import (
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/archive"
-	"github.com/arionkv/arion/replica/bulkload"
-	"github.com/arionkv/arion/replica/compact"
-	"github.com/arionkv/arion/replica/duplicate"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
-	"github.com/arionkv/arion/replica/index"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/shard"
-	"github.com/arionkv/arion/replica/sweep"
+	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/throttle"
 	"github.com/arionkv/arion/test/ports"
 )
@@ -181,10 +176,7 @@ func (n *Node) openHost(dir string) {
 		},
 		Life:  host.Life{Log: groups.LogPosition, Accepted: func() error { return nil }},
 		Learn: func(int64, []*arion.NodeEndpoint) {}, Publish: func([]*arion.ReplicaReport) {}, Members: groups.CommittedMembers,
-		Scans: read.NewContextTable(read.ContextOptions{}), Disk: host.NewDisk(dir, lowWater, log), Throttles: throttles,
-		Compactions: compact.NewRunner(log, time.Now), Sweeps: sweep.NewRunner(log), Indexes: index.NewRunner(log),
-		Archives: archive.New(nil, log), Duplicates: duplicate.New(time.Now, dir, log),
-		BulkLoads: bulkload.New(bulkload.Options{Log: log}),
+		Scans: read.NewContextTable(read.ContextOptions{}), Disk: storage.NewDisk(dir, lowWater, log), Throttles: throttles,
 	})
 	require.NoError(n.t, err)
 	n.t.Cleanup(func() {

@@ -88,6 +88,12 @@ var rules = []rule{
 		in: []string{"replica"}, forbids: []string{"front", "cmd"},
 		instead: "fronts stand on replica/gate; cmd/arion/replica wires them together",
 	}, {
+		in: []string{"replica/jobs"}, forbids: []string{ours},
+		instead: "the scheduler knows no job; the runners import it",
+	}, {
+		in: []string{"replica/restore", "replica/storage", "replica/upkeep"}, forbids: []string{"replica/host", "replica/gate"},
+		instead: "the host drives these; hand in what is needed as a value or a function",
+	}, {
 		in: []string{"replica/gate", "replica/read", "replica/engine", "replica/record"}, forbids: []string{"idl", "front", "github.com/apache/thrift"},
 		instead: "the gate, storage and reads know no protocol: use kv, and translate in front",
 	}, {
@@ -178,6 +184,8 @@ func TestRulesFire(t *testing.T) {
 		{"replica/read/get_test.go", "C", true},
 		{"replica/engine/rocks/db.go", "C", false},
 		{"replica/host/host.go", module + "replica/engine/rocks", true},
+		{"replica/jobs/group.go", module + "replica/shard", true},
+		{"replica/upkeep/upkeep.go", module + "replica/host", true},
 		{"replica/service/node.go", module + "front/pegasus", true},
 		{"cmd/arion/replica/server.go", module + "front/pegasus", false},
 		{"cmd/arion/replica/server.go", module + "replica/engine/rocks", true},
