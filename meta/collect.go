@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/catalog"
-	"github.com/arionkv/arion/meta/service"
+	"github.com/arionkv/arion/meta/peer"
 )
 
 // Recovery (recover.go) runs in a command-line process, not in a server. The functions here find
@@ -119,7 +119,7 @@ func collect(ctx context.Context, trust node.Trust, addrs []string) []*arion.Hol
 }
 
 // askHoldings returns the usable answers of the replica servers at addrs.
-func askHoldings(ctx context.Context, c service.Caller, addrs []string) []*arion.HoldingsResponse {
+func askHoldings(ctx context.Context, c peer.Caller, addrs []string) []*arion.HoldingsResponse {
 	answers := askAll[arion.HoldingsResponse](ctx, c, holdingsTimeout, addrs, frame.RPCArionHoldings, arion.NewHoldingsRequest())
 	return slices.DeleteFunc(answers, func(h *arion.HoldingsResponse) bool {
 		return h == nil || h.Node == nil || h.Obeyed == nil || h.Err.Code() != code.OK
@@ -155,7 +155,7 @@ func Running(ctx context.Context, cfg *config.Config, trust node.Trust) string {
 	return running(ctx, dialer{trust}, cfg.Meta.Servers)
 }
 
-func running(ctx context.Context, c service.Caller, addrs []string) (addr string) {
+func running(ctx context.Context, c peer.Caller, addrs []string) (addr string) {
 	for i, r := range catalogReports(ctx, c, addrs...) {
 		if r.ReplicaID != 0 && r.ReplicaID == r.LeaderReplicaID {
 			return addrs[i]

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/config"
+	pegasus "github.com/arionkv/arion/front/pegasus/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -107,7 +108,7 @@ func (c *cluster) start(i int) {
 	c.t.Helper()
 	deps := c.deps()
 	deps.Registry = prometheus.NewRegistry()
-	s, err := Open(context.Background(), c.confs[i], deps)
+	s, err := Open(context.Background(), c.confs[i], deps, pegasus.Serve)
 	require.NoError(c.t, err)
 	c.metas[i] = s
 	c.t.Cleanup(func() { c.stop(i, s) })

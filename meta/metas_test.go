@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/config"
+	pegasus "github.com/arionkv/arion/front/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -84,12 +85,12 @@ func TestUninvited(t *testing.T) {
 		at, _ := c.joiner()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		_, err := Open(ctx, c.confs[at], c.deps())
+		_, err := Open(ctx, c.confs[at], c.deps(), pegasus.Serve)
 		require.Error(t, err)
 		_, err = os.Stat(c.confs[at].Node.Dir + "/" + memberFileName)
 		require.ErrorIs(t, err, os.ErrNotExist)
 		c.confs[at].Meta.Join = false
-		_, err = Open(context.Background(), c.confs[at], c.deps())
+		_, err = Open(context.Background(), c.confs[at], c.deps(), pegasus.Serve)
 		require.ErrorContains(t, err, "add_meta")
 	})
 }
@@ -140,7 +141,7 @@ func TestRemovedWhileDown(t *testing.T) {
 		require.Contains(t, c.command(leader, "meta.remove", c.confs[gone].RPC.Listen), "is leaving")
 		c.awaitMeta(leader, uint64(gone)+1, catalog.MetaRemoved)
 
-		_, err := Open(context.Background(), c.confs[gone], c.deps())
+		_, err := Open(context.Background(), c.confs[gone], c.deps(), pegasus.Serve)
 		require.ErrorContains(t, err, "was taken out of the group")
 		// A list with nobody to ask at the start; its catalog knows the others.
 		c.confs[gone].Meta.Servers = []string{c.confs[gone].RPC.Listen}
@@ -156,7 +157,7 @@ func TestLogLost(t *testing.T) {
 		c.leader()
 		c.stop(0, c.metas[0])
 		require.NoError(t, os.RemoveAll(filepath.Join(c.confs[0].Node.Dir, "raft")))
-		_, err := Open(context.Background(), c.confs[0], c.deps())
+		_, err := Open(context.Background(), c.confs[0], c.deps(), pegasus.Serve)
 		require.ErrorContains(t, err, "lost its raft log")
 	})
 }
@@ -212,7 +213,7 @@ func TestRecover(t *testing.T) {
 		got, _ := c.create(alone, "u", 2, 3, true)
 		require.Equal(t, code.OK, got)
 
-		_, err = Open(context.Background(), c.confs[returns], c.deps())
+		_, err = Open(context.Background(), c.confs[returns], c.deps(), pegasus.Serve)
 		require.ErrorContains(t, err, "was taken out of the group")
 		for _, at := range []int{destroyed, returns} {
 			addr := c.confs[at].RPC.Listen

@@ -3,13 +3,12 @@ package meta
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/node"
-	"github.com/arionkv/arion/meta/service"
+	"github.com/arionkv/arion/meta/peer"
 )
 
 // Before a meta server may join its raft group, and while the group has no leader, it can learn
@@ -35,25 +34,18 @@ func (d dialer) Call(ctx context.Context, addr, name string, arg, result frame.M
 func askAll[R any, P interface {
 	*R
 	frame.Message
-}](ctx context.Context, c service.Caller, timeout time.Duration, addrs []string, name string, q frame.Message) []*R {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	replies := make([]*R, len(addrs))
-	var asked sync.WaitGroup
-	for i, addr := range addrs {
-		asked.Go(func() {
-			if r := new(R); c.Call(ctx, addr, name, q, P(r)) == nil {
-				replies[i] = r
-			}
-		})
-	}
-	asked.Wait()
-	return replies
+}](ctx context.Context, c peer.Caller, timeout time.Duration, addrs []string, name string, q frame.Message) []*R {
+	return peer.Each(ctx, timeout, addrs, func(ctx context.Context, addr string) *R {
+		if r := new(R); c.Call(ctx, addr, name, q, P(r)) == nil {
+			return r
+		}
+		return nil
+	})
 }
 
 // catalogReports asks meta servers about their replicas of the catalog, which they report as table
 // 0. The report of a server that does not answer is the zero value.
-func catalogReports(ctx context.Context, c service.Caller, addrs ...string) []arion.ReplicaReport {
+func catalogReports(ctx context.Context, c peer.Caller, addrs ...string) []arion.ReplicaReport {
 	reports := make([]arion.ReplicaReport, len(addrs))
 	for i, r := range askAll[arion.StatusResponse](ctx, c, askTimeout, addrs, frame.RPCArionStatus, arion.NewStatusRequest()) {
 		if r != nil && len(r.Replicas) > 0 && r.Replicas[0].TableID == 0 {

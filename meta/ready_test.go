@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/config"
+	pegasus "github.com/arionkv/arion/front/pegasus/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/internal/obs"
@@ -45,7 +46,7 @@ func TestServerStartedByMistakeLeavesTheDiskAlone(t *testing.T) {
 	for listed, want := range map[string]string{taken.Addr().String(): "rpc port", metaAt(1): "does not contain this server"} {
 		cfg := config.Default()
 		cfg.Node.Dir, cfg.RPC.Listen, cfg.Meta.Servers = filepath.Join(t.TempDir(), "data"), taken.Addr().String(), []string{listed}
-		_, err := Open(t.Context(), cfg, Deps{Log: obs.Discard()})
+		_, err := Open(t.Context(), cfg, Deps{Log: obs.Discard()}, pegasus.Serve)
 		require.ErrorContains(t, err, want)
 		require.NoDirExists(t, cfg.Node.Dir)
 	}

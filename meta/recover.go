@@ -16,9 +16,9 @@ import (
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
 	metaraft "github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/meta/rebuild"
-	"github.com/arionkv/arion/meta/service"
 )
 
 // Survivor is the result of Recover or Rebuild: the catalog that the new group starts with, and
@@ -166,7 +166,7 @@ func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p memberFil
 // noneAnswers returns an error if another meta server is serving the catalog: the two might form a
 // majority, or the other might have a longer log. It cannot detect a server behind a network
 // partition.
-func noneAnswers(ctx context.Context, c service.Caller, addrs []string) error {
+func noneAnswers(ctx context.Context, c peer.Caller, addrs []string) error {
 	for i, r := range catalogReports(ctx, c, addrs...) {
 		if r.State == arion.ReplicaState_SERVING {
 			return fmt.Errorf("meta server %s runs (catalog index %d): start this one instead if they are a majority; "+

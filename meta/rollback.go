@@ -19,7 +19,7 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/meta/service"
+	"github.com/arionkv/arion/meta/peer"
 )
 
 // Raft assumes that a member never forgets a vote or an acknowledged entry. A directory restored
@@ -47,7 +47,7 @@ type rollbackCheck struct {
 	self  *arion.NodeEndpoint
 	lives identity.Lives
 	log   func() uint64 // position
-	peers service.Caller
+	peers peer.Caller
 
 	// told is the last log position that each address has accepted. It needs no lock: Open uses it
 	// first, and then only the goroutine of announce.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	pegasus "github.com/arionkv/arion/front/pegasus/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -50,7 +51,7 @@ func TestOlderMeta(t *testing.T) {
 		require.NoError(t, os.CopyFS(latest, os.DirFS(c.confs[2].Node.Dir)))
 		c.putBack(2, copied)
 		for range 2 {
-			_, err := Open(context.Background(), c.confs[2], c.deps())
+			_, err := Open(context.Background(), c.confs[2], c.deps(), pegasus.Serve)
 			require.ErrorContains(t, err, "older copy")
 			require.ErrorContains(t, err, "remove_meta")
 		}
@@ -260,13 +261,13 @@ func TestRemovedServerIsNotAskedThoughTheSettingsNameIt(t *testing.T) {
 
 func TestDirectoryMayMoveButNotRunTwice(t *testing.T) {
 	for name, tc := range map[string]struct {
-		atOldAddress *peer
+		atOldAddress *otherMeta
 		refused      bool
 	}{
-		"the original":                      {&peer{node: arion.NodeEndpoint{NodeID: 2, Life: 1}}, true},
+		"the original":                      {&otherMeta{node: arion.NodeEndpoint{NodeID: 2, Life: 1}}, true},
 		"nobody":                            {},
-		"another node":                      {&peer{node: arion.NodeEndpoint{NodeID: 9, Life: 1}}, false},
-		"the same process, by another name": {&peer{node: arion.NodeEndpoint{NodeID: 2, Life: 2}}, false},
+		"another node":                      {&otherMeta{node: arion.NodeEndpoint{NodeID: 9, Life: 1}}, false},
+		"the same process, by another name": {&otherMeta{node: arion.NodeEndpoint{NodeID: 2, Life: 2}}, false},
 	} {
 		withMetas(t, 1, func(t *testing.T, c *scene) {
 			c.peers["two"], c.s.rollback.heard[2] = tc.atOldAddress, heardOf{Life: 1, Log: 150, Address: "two"}

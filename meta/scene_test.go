@@ -39,8 +39,8 @@ type scene struct {
 	state   *catalog.State
 	members metaraft.Membership
 	leader  uint64
-	peers   map[string]*peer // a missing one refuses connections
-	steps   []string         // what was done to raft and to the catalog, in order
+	peers   map[string]*otherMeta // a missing one refuses connections
+	steps   []string              // what was done to raft and to the catalog, in order
 	known   map[uint64]string
 	cluster int64
 	log     uint64
@@ -52,8 +52,8 @@ type scene struct {
 	takeEffect bool // and whether only its answer is lost
 }
 
-// peer is what another meta server answers.
-type peer struct {
+// otherMeta is what another meta server answers.
+type otherMeta struct {
 	hangs  bool
 	node   arion.NodeEndpoint
 	report arion.ReplicaReport
@@ -72,7 +72,7 @@ func withMetas(t *testing.T, n uint64, test func(*testing.T, *scene)) {
 		cfg := config.Default()
 		cfg.Node.Dir, cfg.RPC.Listen, cfg.Meta.Servers = t.TempDir(), metaAt(1), nil
 		c := &scene{
-			t: t, state: catalog.New(), leader: 1, peers: map[string]*peer{}, known: map[uint64]string{},
+			t: t, state: catalog.New(), leader: 1, peers: map[string]*otherMeta{}, known: map[uint64]string{},
 			members: metaraft.Membership{Index: 1, Voting: map[uint64]bool{}, NonVoting: map[uint64]bool{}},
 		}
 		for id := uint64(1); id <= n; id++ {
@@ -90,10 +90,10 @@ func withMetas(t *testing.T, n uint64, test func(*testing.T, *scene)) {
 }
 
 // start runs a server that has caught up and objects to nothing.
-func (c *scene) start(id uint64) *peer {
+func (c *scene) start(id uint64) *otherMeta {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := &peer{
+	p := &otherMeta{
 		node:   arion.NodeEndpoint{NodeID: int64(100 + id), RPCAddress: metaAt(id), Role: arion.NodeRole_META, Life: 1},
 		report: arion.ReplicaReport{ReplicaID: int64(id), State: arion.ReplicaState_SERVING, AppliedIndex: 1000},
 		life:   arion.MetaLifeResponse{Err: base.ErrorCodeOf(code.OK)},
@@ -102,7 +102,7 @@ func (c *scene) start(id uint64) *peer {
 	return p
 }
 
-func (c *scene) peer(id uint64) *peer { return c.peers[metaAt(id)] }
+func (c *scene) peer(id uint64) *otherMeta { return c.peers[metaAt(id)] }
 
 func (c *scene) stop(ids ...uint64) {
 	for _, id := range ids {
@@ -134,7 +134,7 @@ func (c *scene) pass(d time.Duration) {
 }
 
 func (c *scene) Call(ctx context.Context, addr, _ string, arg, result frame.Message) error {
-	p := locked(c, func() *peer { return c.peers[addr] })
+	p := locked(c, func() *otherMeta { return c.peers[addr] })
 	if p == nil {
 		return rpc.ErrUnreachable
 	}

@@ -9,7 +9,15 @@
 //	track      the observed state: what nodes report; in memory only
 //	reconcile  compares the two on the leader, and takes the next step
 //	placement  chooses nodes for replicas and leaders
-//	service    answers clients, operators and replica servers
+//
+// The others answer requests:
+//
+//	api        what operators can do, as typed calls
+//	dispatch   gets a request to the leader
+//	commands   the text commands, which call api as a Front does
+//	nodesync   the calls of other servers, above all their reports
+//	peer       the calls to other servers
+//	gauges     metrics
 //
 // This package itself looks after the meta servers' own raft group: which replica id a server has
 // (member.go), whether its directory is fit to vote (wiped.go, rollback.go), adding and removing
@@ -22,7 +30,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,12 +54,17 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/settings"
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/backups"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/commands"
+	"github.com/arionkv/arion/meta/dispatch"
 	"github.com/arionkv/arion/meta/events"
+	"github.com/arionkv/arion/meta/gauges"
+	"github.com/arionkv/arion/meta/nodesync"
+	"github.com/arionkv/arion/meta/peer"
 	metaraft "github.com/arionkv/arion/meta/raft"
 	"github.com/arionkv/arion/meta/reconcile"
-	"github.com/arionkv/arion/meta/service"
 	"github.com/arionkv/arion/meta/track"
 )
 
@@ -62,10 +74,12 @@ const leaveTimeout = 500 * time.Millisecond
 // Deps are what a server gets from its process.
 type Deps = node.Deps
 
+// Front adds a protocol for clients to the RPCs and the HTTP pages of a server.
+type Front func(*dispatch.Dispatcher, *rpc.Mux, *obs.HTTP)
+
 // Server is a running meta server.
 type Server struct {
 	node     *node.Node
-	stores   store.Options
 	cfg      *config.Config
 	log      *logrus.Entry
 	id       identity.Identity
@@ -75,6 +89,7 @@ type Server struct {
 	refusal  atomic.Pointer[error] // why this server is out of the group, though nobody removed it
 	listener net.Listener
 	tracker  *track.Tracker
+	stores   store.Options
 	clock    *clock.Clock
 	clocks   *clock.Board // of all servers, while this one leads
 	raft     raftHost
@@ -83,14 +98,14 @@ type Server struct {
 	replicaID uint64
 	// forms is true while this process takes part in bootstrapping a new group: it was not added to
 	// a running one, and its peers have never accepted it. See enough.
-	forms   bool
-	gossip  *gossip.Gossip
-	pool    connections
-	peers   service.Caller // for questions to other meta servers; see peers.go
-	service *service.Service
-	backups *backups.Scheduler
-	rpc     *listen.Server
-	served  chan error
+	forms      bool
+	gossip     *gossip.Gossip
+	pool       connections
+	peers      peer.Caller // for questions to other meta servers; see peers.go
+	dispatcher *dispatch.Dispatcher
+	backups    *backups.Scheduler
+	rpc        *listen.Server
+	served     chan error
 
 	stopLoop context.CancelFunc
 	loop     sync.WaitGroup
@@ -110,7 +125,7 @@ type raftHost interface {
 
 // catalogGroup is implemented, and documented, by *metaraft.Group.
 type catalogGroup interface {
-	service.Group
+	api.Group
 	Membership(ctx context.Context) (metaraft.Membership, error)
 	Know(id uint64, addr string) error
 	AddNonVoting(ctx context.Context, id uint64, addr string, index uint64) error
@@ -125,25 +140,25 @@ type catalogGroup interface {
 
 // connections is implemented by *rpc.Pool.
 type connections interface {
-	service.Caller
+	peer.Caller
 	Close()
 }
 
 // Open starts a meta server and returns once it listens. It need not have found the others by then; Ready tells.
-func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err error) {
+func Open(ctx context.Context, cfg *config.Config, deps Deps, front Front) (_ *Server, err error) {
 	n, err := node.New(cfg, deps)
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{node: n, cfg: cfg, log: deps.Log.WithField("component", "meta"), served: make(chan error, 1)}
-	if s.stores, err = store.Configured(cfg.Backup.Dir, cfg.Backup.KeyFile); err != nil {
-		return nil, err
-	}
 	defer func() {
 		if err != nil {
 			_ = s.Close(context.Background())
 		}
 	}()
+	if s.stores, err = store.Configured(cfg.Backup.Dir, cfg.Backup.KeyFile); err != nil {
+		return nil, err
+	}
 	if !slices.Contains(cfg.Meta.Servers, cfg.RPCAddress()) {
 		return nil, fmt.Errorf("meta.servers %v does not contain this server, %s", cfg.Meta.Servers, cfg.RPCAddress())
 	}
@@ -168,8 +183,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	if s.gossip, err = s.node.OpenGossip(s.self, s.heardMember, s.heardReport); err != nil {
 		return nil, err
 	}
-	s.startLoop(deps)
-	s.serve(deps)
+	s.serve(s.startLoop(deps), deps, front)
 	if err = s.node.ServeAnonymous(s.rpc); err != nil {
 		return nil, err
 	}
@@ -271,9 +285,9 @@ func (s *Server) heardMember(m gossip.Member) {
 	}
 }
 
-// startLoop starts the background goroutines, which run until stopLoop is called. They run on
-// followers too; those that need leadership check for it themselves.
-func (s *Server) startLoop(deps Deps) {
+// startLoop starts the background goroutines, which run until stopLoop ends the context that it
+// returns. They run on followers too; those that need leadership check for it themselves.
+func (s *Server) startLoop(deps Deps) context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stopLoop = cancel
 	loop := reconcile.New(reconcile.Options{
@@ -291,29 +305,32 @@ func (s *Server) startLoop(deps Deps) {
 		Log: deps.Log.WithField("component", "backup"), Now: s.clock.Now,
 	})
 	s.loop.Go(func() { s.backups.Run(ctx) })
+	return ctx
 }
 
 // serve starts answering on the port, which has been bound since the beginning of Open. It must
 // follow startLoop, which makes the backup scheduler. The guard reads the rules from the local
 // catalog, so a follower enforces a change of rights once it has applied it.
-func (s *Server) serve(deps Deps) {
+func (s *Server) serve(loops context.Context, deps Deps, front Front) {
 	none := new(auth.Rules)
 	s.node.OpenGuard(func() *auth.Rules { return cmp.Or(s.group.State().Rules(), none) })
-	s.service = service.New(service.Options{
-		TLS: s.node.Trust.Dialer(), Env: deps.Env,
-		Group: s.group, Guard: s.node.Guard, Tracker: s.tracker, Clocks: s.clocks, Now: s.clock.Now, Caller: s.pool, Address: s.metaAddress, Self: s.self, Cluster: s.cfg.Node.Cluster,
-		Reserve: s.cfg.Meta.DropReserve, Commands: s.node.Commands("meta"), Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter), Log: deps.Log.WithField("component", "service"),
-		Backups: s.backups, Stores: s.stores,
-	})
+	d := dispatch.New(api.New(api.Options{
+		Group: s.group, Tracker: s.tracker, Clocks: s.clocks, Now: s.clock.Now, Caller: s.pool, Address: s.metaAddress, Reserve: s.cfg.Meta.DropReserve,
+		Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter), Backups: s.backups, Stores: s.stores, Log: deps.Log.WithField("component", "service"),
+	}), s.node.Guard)
+	s.dispatcher = d
 	if deps.Registry != nil {
-		deps.Registry.MustRegister(s.service.Collector())
+		deps.Registry.MustRegister(gauges.New(d))
 	}
-	mux := rpc.NewMux()
-	s.service.Register(mux)
-	s.service.DriveBulkLoads()
-	s.service.InviteNodes()
+	mux, pages := rpc.NewMux(), s.http(deps)
+	nodes := nodesync.New(d, nodesync.Options{Self: s.self, Cluster: s.cfg.Node.Cluster, TLS: s.node.Trust.Dialer(), Env: deps.Env})
+	nodes.Register(mux)
+	commands.New(d, s.node.Commands("meta")).Register(mux)
+	front(d, mux, pages)
 	mux.Handle(frame.RPCArionMetaLife, s.rollback.accept)
-	s.rpc = s.node.Port(mux, s.http(deps))
+	s.loop.Go(func() { d.DriveLoads(loops) })
+	s.loop.Go(func() { nodes.InviteNodes(loops) })
+	s.rpc = s.node.Port(mux, pages)
 	go func() { s.served <- s.rpc.Serve(s.listener) }()
 	if s.node.Guard.On() && deps.Env.Network == nil { // a simulated network has no Unix sockets
 		s.serveSocket(deps.Log)
@@ -335,20 +352,19 @@ func (s *Server) serveSocket(log *logrus.Entry) {
 		err = os.Chmod(path, 0o600)
 	}
 	if err != nil {
-		log.WithError(err).Warn("no socket for who has lost his certificate")
+		log.WithError(err).Warn("cannot open the admin socket; recovery without a certificate is unavailable")
 		return
 	}
 	go func() { _ = s.rpc.Serve(l) }() // until the port closes
 }
 
-func (s *Server) http(deps Deps) http.Handler {
+func (s *Server) http(deps Deps) *obs.HTTP {
 	h := obs.NewHTTP(obs.HTTPOptions{
 		Registry: deps.Gatherer(), Ready: s.Ready, Version: version.Release, GitCommit: version.Commit(),
 	})
 	if deps.Console != nil {
 		h.RouteConsole(deps.Console)
 	}
-	s.service.RegisterHTTP(h)
 	settings.New(settings.OfMetas, s.cfg, deps.Log).Register(h)
 	return h
 }
@@ -399,8 +415,8 @@ func (s *Server) close(ctx context.Context) error {
 	if s.gossip != nil { // opened after the group
 		s.group.Resign(ctx, s.successor(s.gossip.Members()))
 	}
-	if s.service != nil {
-		s.service.Close()
+	if s.dispatcher != nil {
+		s.dispatcher.Close()
 	}
 	if s.rpc != nil {
 		errs = append(errs, s.rpc.Close(ctx), <-s.served)

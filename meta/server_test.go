@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	pegasus "github.com/arionkv/arion/front/pegasus/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -525,7 +526,7 @@ func TestWipedMeta(t *testing.T) {
 		}, patience, 10*time.Millisecond, "all metas are recorded everywhere")
 		require.NoError(t, c.metas[2].Close(context.Background()))
 		c.confs[2].Node.Dir = t.TempDir()
-		_, err := Open(context.Background(), c.confs[2], c.deps())
+		_, err := Open(context.Background(), c.confs[2], c.deps(), pegasus.Serve)
 		require.ErrorContains(t, err, "must not vote without its log")
 	})
 }

@@ -89,3 +89,11 @@ func Outcome(answer string) error {
 	}
 	return nil
 }
+
+// Unwrap turns the answer of a command that has failed back into an error.
+func Unwrap(answer string) (string, error) {
+	if problem, failed := strings.CutPrefix(answer, "error: "); failed {
+		return "", errors.New(problem)
+	}
+	return answer, nil
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -67,7 +68,7 @@ func withNodes(t *testing.T, test func(*testing.T, *nodes)) {
 func (n *nodes) must(commands ...catalog.Command) {
 	for _, c := range commands {
 		r, _ := n.Propose(n.t.Context(), c)
-		assert.Equal(n.t, code.OK, r.Code, r.Hint)
+		assert.Equal(n.t, fault.OK, r.Code, r.Hint)
 	}
 	for id := int64(1); id <= 3; id++ {
 		q := &arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: id}}

@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // ChangeAccess edits users, roles or grants. The log carries the edit and not the resulting rules,
@@ -17,7 +17,7 @@ func (c *ChangeAccess) fields(f *codec) {
 func (c *ChangeAccess) apply(s *State) Result {
 	rules, err := s.rules.With(c.Change)
 	if err != nil {
-		return refuse(code.InvalidParameters, "%v", err)
+		return refuse(fault.Invalid, "%v", err)
 	}
 	s.rules = rules
 	s.changedForAll()

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 func TestRulesSurviveLogAndSnapshot(t *testing.T) {
@@ -21,7 +21,7 @@ func TestRulesSurviveLogAndSnapshot(t *testing.T) {
 	second := after(t, first, grant("bob", "reader"))
 	require.Regexp(t, "ann.*bob", second.Rules().Text())
 	require.NotContains(t, first.Rules().Text(), "bob")
-	refused(t, second, grant("eve", "no-such-role"), code.InvalidParameters)
+	refused(t, second, grant("eve", "no-such-role"), fault.Invalid)
 	require.Same(t, second.Rules(), after(t, second, NewEra()).Rules(), "guards cache by this pointer")
 
 	_, err = Restore(bytes.Replace(second.Snapshot(), []byte(`"bob"`), []byte(`"bob?`), 1))

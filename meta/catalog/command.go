@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // ErrMalformed marks a command, result or snapshot that this build cannot read: damaged, or of a newer format.
@@ -127,22 +127,22 @@ func Decode(b []byte) (Command, error) {
 // Result is the outcome of an applied command. The zero value means success. Any other Code means
 // that the command was committed to the log but had no effect.
 type Result struct {
-	Code    code.Code
+	Code    fault.Code
 	TableID int32    // the table concerned, when there is one
 	Value   int64    // a number whose meaning the command states
 	Hint    string   // a sentence for the operator
 	Keys    []string // env keys that were removed
 }
 
-// Err returns a refusal as a *code.Error, and nil for success.
+// Err returns a refusal as a *fault.Error, and nil for success.
 func (r Result) Err() error {
-	if r.Code == code.OK {
+	if r.Code == fault.OK {
 		return nil
 	}
-	return &code.Error{Code: r.Code, Hint: r.Hint}
+	return &fault.Error{Code: r.Code, Hint: r.Hint, ByCatalog: true}
 }
 
-func refuse(c code.Code, format string, args ...any) Result {
+func refuse(c fault.Code, format string, args ...any) Result {
 	return Result{Code: c, Hint: fmt.Sprintf(format, args...)}
 }
 
@@ -156,6 +156,6 @@ func DecodeResult(b []byte) (r Result, err error) {
 }
 
 func (r *Result) fields(f *codec) {
-	unsigned(f, &r.Code, ^code.Code(0))
+	unsigned(f, &r.Code, ^fault.Code(0))
 	f.values(&r.TableID, &r.Value, &r.Hint, &r.Keys)
 }

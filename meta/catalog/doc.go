@@ -8,7 +8,7 @@
 // Time enters only through commands, stamped by the meta leader. What is alive and who leads a shard right now is not
 // here: that is the tracker's business (meta/track). The catalog keeps what must survive: who owns what.
 //
-// The commands are proposed by meta/service, on behalf of clients and nodes, and by meta/reconcile.
+// The commands are proposed by meta/api for clients, by meta/nodesync for nodes, and by meta/reconcile.
 // Package meta/raft commits them and calls Apply. Start with types.go for the data, state.go for
 // Apply and command.go for the list of commands.
 //

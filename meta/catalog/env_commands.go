@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -40,11 +40,11 @@ func (c *UpdateEnvs) fields(f *codec) {
 func (c *UpdateEnvs) apply(s *State) Result {
 	t := s.TableNamed(c.Name)
 	if t == nil {
-		return refuse(code.AppNotExist, "app cannot be found") // the text that upstream sends; scripts match it
+		return refuse(fault.NoTable, "app cannot be found") // the text that upstream sends; scripts match it
 	}
 	t = s.editTable(t.ID)
 	r := c.change(t)
-	if r.Code == code.OK && c.Op == EnvSet && slices.Contains(c.Keys, setting.RedisDatabase) {
+	if r.Code == fault.OK && c.Op == EnvSet && slices.Contains(c.Keys, setting.RedisDatabase) {
 		r = s.checkRedisDatabase(t.Envs, t.ID)
 	}
 	r.TableID = t.ID
@@ -56,11 +56,11 @@ func (c *UpdateEnvs) apply(s *State) Result {
 // then discards the copy.
 func (c *UpdateEnvs) change(t *Table) Result {
 	if len(c.Were) > 0 && len(c.Were) != len(c.Keys) {
-		return refuse(code.InvalidParameters, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
+		return refuse(fault.Invalid, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
 	}
 	for i, was := range c.Were {
 		if t.Envs[c.Keys[i]] != was {
-			return refuse(code.VersionOutdated, "somebody else has changed %s", c.Keys[i])
+			return refuse(fault.SettingChanged, "somebody else has changed %s", c.Keys[i])
 		}
 	}
 	switch c.Op {
@@ -71,12 +71,12 @@ func (c *UpdateEnvs) change(t *Table) Result {
 	case EnvClear:
 		return Result{Keys: removeEnvs(t.Envs, func(k string) bool { return underPrefix(k, c.Prefix) })}
 	}
-	return refuse(code.InvalidParameters, "unknown operation %d on envs", c.Op)
+	return refuse(fault.Invalid, "unknown operation %d on envs", c.Op)
 }
 
 func (c *UpdateEnvs) set(t *Table) Result {
 	if len(c.Keys) == 0 || len(c.Keys) != len(c.Values) {
-		return refuse(code.InvalidParameters, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
+		return refuse(fault.Invalid, "%d keys, %d values and %d former ones", len(c.Keys), len(c.Values), len(c.Were))
 	}
 	for i, k := range c.Keys {
 		t.Envs[k] = c.Values[i]
@@ -87,11 +87,11 @@ func (c *UpdateEnvs) set(t *Table) Result {
 // checkEnvs enforces the limits on the number and size of a table's settings.
 func checkEnvs(envs map[string]string) Result {
 	if len(envs) > MaxEnvs {
-		return refuse(code.InvalidParameters, "a table has at most %d envs", MaxEnvs)
+		return refuse(fault.Invalid, "a table has at most %d envs", MaxEnvs)
 	}
 	for _, k := range slices.Sorted(maps.Keys(envs)) {
 		if k == "" || len(k) > MaxEnvKeyLen || len(envs[k]) > MaxEnvValueLen {
-			return refuse(code.InvalidParameters, "an env has a key of 1 to %d bytes and a value of at most %d", MaxEnvKeyLen, MaxEnvValueLen)
+			return refuse(fault.Invalid, "an env has a key of 1 to %d bytes and a value of at most %d", MaxEnvKeyLen, MaxEnvValueLen)
 		}
 	}
 	return Result{}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 func TestClearTakesWholeWordsOfAName(t *testing.T) {
@@ -24,9 +24,9 @@ func TestClearTakesWholeWordsOfAName(t *testing.T) {
 
 func TestSizeOfASetting(t *testing.T) {
 	s := after(t, withNodes(t, 1), tableOn("t", []int64{1}))
-	for size, want := range map[[2]int]code.Code{
-		{MaxEnvKeyLen, MaxEnvValueLen}: code.OK, {1, 0}: code.OK,
-		{0, 1}: code.InvalidParameters, {MaxEnvKeyLen + 1, 1}: code.InvalidParameters, {1, MaxEnvValueLen + 1}: code.InvalidParameters,
+	for size, want := range map[[2]int]fault.Code{
+		{MaxEnvKeyLen, MaxEnvValueLen}: fault.OK, {1, 0}: fault.OK,
+		{0, 1}: fault.Invalid, {MaxEnvKeyLen + 1, 1}: fault.Invalid, {1, MaxEnvValueLen + 1}: fault.Invalid,
 	} {
 		name, value, create := strings.Repeat("k", size[0]), strings.Repeat("v", size[1]), tableOn("u", []int64{1})
 		create.Envs = map[string]string{name: value}
@@ -40,7 +40,7 @@ func TestSizeOfASetting(t *testing.T) {
 func TestConditionalDeletionOfASetting(t *testing.T) {
 	table := &Table{Envs: map[string]string{"k": "new"}}
 	del := UpdateEnvs{Op: EnvDel, Keys: []string{"k"}, Were: []string{"old"}}
-	require.Equal(t, code.VersionOutdated, del.change(table).Code)
+	require.Equal(t, fault.SettingChanged, del.change(table).Code)
 	require.Len(t, table.Envs, 1)
 	del.Were[0] = "new"
 	del.change(table)

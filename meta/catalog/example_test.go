@@ -16,7 +16,7 @@ func ExampleState_Apply() {
 		fmt.Printf("index %d, version %d, name %q\n", s.Index, s.Version, s.Settings.ClusterName)
 	}
 	// Output:
-	// ERR_INVALID_STATE: the cluster is called "east"
+	// the cluster is called "east"
 	// index 0, version 0, name ""
 	// index 1, version 1, name "east"
 	// index 2, version 1, name "east"

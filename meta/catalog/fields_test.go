@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -114,7 +114,7 @@ func TestNoCommandBreaksTheCatalog(t *testing.T) {
 					continue
 				}
 				var result Result
-				if s, result = s.Apply(s.Index+1, decoded); result.Code == code.OK {
+				if s, result = s.Apply(s.Index+1, decoded); result.Code == fault.OK {
 					taken[kindOf(c)] = true
 				}
 			}
@@ -140,7 +140,7 @@ func inTheMiddleOfASplit(t *testing.T) *State {
 	for _, c := range append(commands, &SplitShard{TableID: 1}, &CutShard{TableID: 1}) {
 		var r Result
 		s, r = s.Apply(s.Index+1, c)
-		require.Equal(t, code.OK, r.Code, r.Hint)
+		require.Equal(t, fault.OK, r.Code, r.Hint)
 	}
 	return s
 }
@@ -152,6 +152,6 @@ func TestPendingSplitsCountTowardsTheLimitOfShards(t *testing.T) {
 		table := s.Table(1)
 		table.Shards = append(table.Shards, make([]Shard, shards-len(table.Shards))...)
 		_, r := s.Apply(s.Index+1, &SplitShard{TableID: 1, Shard: 1})
-		require.Equal(t, want, r.Code == code.OK, r.Hint)
+		require.Equal(t, want, r.Code == fault.OK, r.Hint)
 	}
 }

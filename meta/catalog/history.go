@@ -3,7 +3,7 @@ package catalog
 import (
 	"slices"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // Versions alone cannot reveal a catalog that was restored from an old copy: it goes on applying
@@ -39,7 +39,7 @@ func NewEra() *BeginEra { return &BeginEra{Number: DrawNumber(), ClusterID: Draw
 func (c *BeginEra) fields(f *codec) { f.values(&c.Number, &c.ClusterID) }
 func (c *BeginEra) apply(s *State) Result {
 	if c.Number <= 0 || c.ClusterID <= 0 {
-		return refuse(code.InvalidParameters, "an era needs random numbers above 0")
+		return refuse(fault.Invalid, "an era needs random numbers above 0")
 	}
 	if s.Settings.ClusterID == 0 {
 		s.Settings.ClusterID = c.ClusterID

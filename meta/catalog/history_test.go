@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // TestHistory: a copy that is put back goes on to any version, and never knows what the nodes have seen elsewhere.
@@ -130,6 +130,6 @@ func TestCatalogRecognizesItsAncestorsAndNoOthers(t *testing.T) {
 func TestEraNeedsItsNumbers(t *testing.T) {
 	s := withNodes(t, 1)
 	require.Zero(t, s.Position())
-	refused(t, s, &BeginEra{Number: 0, ClusterID: 1}, code.InvalidParameters)
-	refused(t, s, &BeginEra{Number: 1, ClusterID: 0}, code.InvalidParameters)
+	refused(t, s, &BeginEra{Number: 0, ClusterID: 1}, fault.Invalid)
+	refused(t, s, &BeginEra{Number: 1, ClusterID: 0}, fault.Invalid)
 }

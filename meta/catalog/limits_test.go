@@ -10,12 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/identity"
 )
 
 // refused applies a command that must fail, and leave no trace.
-func refused(t *testing.T, s *State, c Command, want code.Code) {
+func refused(t *testing.T, s *State, c Command, want fault.Code) {
 	t.Helper()
 	image := s.Snapshot()
 	next, r := s.Apply(s.Index, c)
@@ -31,13 +31,13 @@ func TestLimitsAreNoDeadEnd(t *testing.T) {
 	for name, tc := range map[string]struct {
 		limit          int
 		add            func(name string) Command
-		beyond         code.Code
+		beyond         fault.Code
 		change, remove Command // of "0"
 	}{
-		"options": {MaxOptions, func(n string) Command { return &SetOption{n, 1} }, code.InvalidParameters, &SetOption{"0", 2}, &SetOption{"0", -1}},
-		"plans":   {maxPlans, func(n string) Command { return &ChangePlan{n, "", "a"} }, code.CapacityExceeded, &ChangePlan{"0", "a", "b"}, &ChangePlan{"0", "b", ""}},
-		"modules": {maxModules, func(n string) Command { return &PutModule{n, "a", false} }, code.CapacityExceeded, &PutModule{"0", "b", false}, &PutModule{File: "0"}},
-		"envs":    {MaxEnvs, func(n string) Command { return setEnv(n, "a") }, code.InvalidParameters, setEnv("0", "b"), &UpdateEnvs{Name: "t", Op: EnvDel, Keys: []string{"0"}}},
+		"options": {MaxOptions, func(n string) Command { return &SetOption{n, 1} }, fault.Invalid, &SetOption{"0", 2}, &SetOption{"0", -1}},
+		"plans":   {maxPlans, func(n string) Command { return &ChangePlan{n, "", "a"} }, fault.LimitExceeded, &ChangePlan{"0", "a", "b"}, &ChangePlan{"0", "b", ""}},
+		"modules": {maxModules, func(n string) Command { return &PutModule{n, "a", false} }, fault.LimitExceeded, &PutModule{"0", "b", false}, &PutModule{File: "0"}},
+		"envs":    {MaxEnvs, func(n string) Command { return setEnv(n, "a") }, fault.Invalid, setEnv("0", "b"), &UpdateEnvs{Name: "t", Op: EnvDel, Keys: []string{"0"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := after(t, withNodes(t, 1), tableOn("t", []int64{1}))
@@ -56,14 +56,14 @@ func TestKnownNodeRestartsInAFullCluster(t *testing.T) {
 		d.Nodes[id] = &Node{ID: id, RPCAddress: fmt.Sprint(id), State: NodeActive}
 	}
 	s, stranger := d.State(), &RegisterNode{Node: Node{ID: MaxNodes + 1, RPCAddress: "new"}}
-	refused(t, s, stranger, code.CapacityExceeded)
+	refused(t, s, stranger, fault.LimitExceeded)
 	after(t, s, &RegisterNode{Node: Node{ID: 1, Boot: 2, RPCAddress: "1"}}, &ForgetNode{2}, stranger)
 }
 
 func TestPlanChangesOnlyFromWhatWasRead(t *testing.T) {
 	s := after(t, New(), &ChangePlan{Name: "p", Now: "a"}, &ChangePlan{Name: "p", Was: "a", Now: "b"})
 	for _, stale := range []*ChangePlan{{"p", "a", "c"}, {"p", "", "c"}, {"p", "a", ""}, {"cancelled", "a", "c"}} {
-		refused(t, s, stale, code.TryAgain)
+		refused(t, s, stale, fault.TryAgain)
 	}
 	require.Zero(t, s.Version, "plans concern no node")
 }
@@ -80,7 +80,7 @@ func TestDoublingUpToTheLimit(t *testing.T) {
 		require.Equal(t, Route{1, 8}, table.Routes[0])
 		require.Equal(t, slices.Repeat([]int32{0, 1}, int(count/2)), table.ByPartition(), "the lowest bit of the hash still decides")
 	}
-	refused(t, s, &DoublePartitions{"t", 2 * MaxPartitions}, code.InvalidParameters)
+	refused(t, s, &DoublePartitions{"t", 2 * MaxPartitions}, fault.Invalid)
 	require.False(t, seen[after(t, s, tableOn("next", []int64{1})).TableNamed("next").ID])
 }
 
@@ -89,8 +89,8 @@ func TestDoublingUpToTheLimit(t *testing.T) {
 func TestMembershipStandsStillDuringACut(t *testing.T) {
 	s := inTheMiddleOfASplit(t)
 	retire, add := &RetireReplica{TableID: 1, ReplicaID: 2}, &AddReplica{TableID: 1, NodeID: 4}
-	refused(t, s, retire, code.InvalidState)
-	refused(t, s, add, code.InvalidState)
+	refused(t, s, retire, fault.WrongState)
+	refused(t, s, add, fault.WrongState)
 	s = after(t, s, &SpawnChild{TableID: 1, Attempt: 1, Replicas: []int64{1, 2}}, &ChildReady{TableID: 1})
 	after(t, s, retire)
 	after(t, s, add)
@@ -152,19 +152,19 @@ func TestSizesOfCommands(t *testing.T) {
 	for name, tc := range map[string]struct {
 		limit  int
 		of     func(size int) Command
-		beyond code.Code
+		beyond fault.Code
 	}{
-		"name of the cluster":   {MaxNameLen, func(n int) Command { return &NameCluster{x(n)} }, code.InvalidParameters},
-		"name of a plan":        {MaxNameLen, func(n int) Command { return &ChangePlan{Name: x(n), Now: "p"} }, code.InvalidParameters},
-		"name of a module":      {MaxNameLen, func(n int) Command { return &PutModule{File: x(n), Source: "s"} }, code.InvalidParameters},
-		"text of a plan":        {maxPlanLen, func(n int) Command { return &ChangePlan{Name: "p", Now: x(n)} }, code.CapacityExceeded},
-		"text of modules":       {maxModulesBytes, func(n int) Command { return &PutModule{File: "m", Source: x(n)} }, code.CapacityExceeded},
-		"address of a founder":  {MaxAddressLen, func(n int) Command { return &RecordMeta{2, 2, x(n)} }, code.InvalidParameters},
-		"address of a new meta": {MaxAddressLen, func(n int) Command { return &AddMeta{x(n)} }, code.InvalidParameters},
-		"id of a meta":          {maxMetaID, func(n int) Command { return &RecordMeta{uint64(n), 2, "a"} }, code.InvalidParameters},
-		"replica count":         {MaxReplicas, func(n int) Command { return &SetReplicaCount{"t", int32(n)} }, code.InvalidParameters},
-		"leaders":               {maxLeaderEvents, func(n int) Command { return &ConfirmLeaders{make([]LeaderEvent, n)} }, code.InvalidParameters},
-		"places":                {MaxNodes, places, code.InvalidParameters},
+		"name of the cluster":   {MaxNameLen, func(n int) Command { return &NameCluster{x(n)} }, fault.Invalid},
+		"name of a plan":        {MaxNameLen, func(n int) Command { return &ChangePlan{Name: x(n), Now: "p"} }, fault.Invalid},
+		"name of a module":      {MaxNameLen, func(n int) Command { return &PutModule{File: x(n), Source: "s"} }, fault.Invalid},
+		"text of a plan":        {maxPlanLen, func(n int) Command { return &ChangePlan{Name: "p", Now: x(n)} }, fault.LimitExceeded},
+		"text of modules":       {maxModulesBytes, func(n int) Command { return &PutModule{File: "m", Source: x(n)} }, fault.LimitExceeded},
+		"address of a founder":  {MaxAddressLen, func(n int) Command { return &RecordMeta{2, 2, x(n)} }, fault.Invalid},
+		"address of a new meta": {MaxAddressLen, func(n int) Command { return &AddMeta{x(n)} }, fault.Invalid},
+		"id of a meta":          {maxMetaID, func(n int) Command { return &RecordMeta{uint64(n), 2, "a"} }, fault.Invalid},
+		"replica count":         {MaxReplicas, func(n int) Command { return &SetReplicaCount{"t", int32(n)} }, fault.Invalid},
+		"leaders":               {maxLeaderEvents, func(n int) Command { return &ConfirmLeaders{make([]LeaderEvent, n)} }, fault.Invalid},
+		"places":                {MaxNodes, places, fault.Invalid},
 	} {
 		t.Run(name, func(t *testing.T) {
 			after(t, s, tc.of(tc.limit))
@@ -177,7 +177,7 @@ func TestSizesOfCommands(t *testing.T) {
 func TestTableIDsRunOut(t *testing.T) {
 	last := tableOn("last", []int64{1})
 	last.Above = math.MaxInt32 - 1
-	refused(t, after(t, withNodes(t, 1), last), tableOn("more", []int64{1}), code.CapacityExceeded)
+	refused(t, after(t, withNodes(t, 1), last), tableOn("more", []int64{1}), fault.LimitExceeded)
 }
 
 // Up to level freezed the reconciler moves no replicas, so nothing may begin that needs it to.
@@ -188,7 +188,7 @@ func TestWhatEachLevelAllows(t *testing.T) {
 	for _, level := range []Level{LevelStopped, LevelBlind, LevelFreezed} {
 		s := after(t, running, &SetLevel{level}, &UpdateEnvs{Name: "t", Op: EnvClear})
 		for _, c := range work {
-			refused(t, s, c, code.StateFreezed)
+			refused(t, s, c, fault.Frozen)
 			after(t, s, &SetLevel{LevelSteady}, c)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // Meta describes a member of the meta servers' own raft group. It is stored under the member's
@@ -73,13 +73,13 @@ func (c *RecordMeta) apply(s *State) Result {
 	old, known := s.metas[c.ReplicaID]
 	switch {
 	case c.ReplicaID == 0 || c.NodeID <= 0 || len(c.Address) > MaxAddressLen:
-		return refuse(code.InvalidParameters, "a meta server has a replica id, a node id and an address")
+		return refuse(fault.Invalid, "a meta server has a replica id, a node id and an address")
 	case known && old.NodeID != 0 && (old.NodeID != c.NodeID || old.Address != ""):
-		return refuse(code.InvalidState, "place %d of the metas belongs to node %x", c.ReplicaID, old.NodeID)
+		return refuse(fault.WrongState, "place %d of the metas belongs to node %x", c.ReplicaID, old.NodeID)
 	case !known && len(s.LiveMetas()) >= MaxMetas:
-		return refuse(code.CapacityExceeded, "%d meta servers are recorded: that is the limit", MaxMetas)
+		return refuse(fault.LimitExceeded, "%d meta servers are recorded: that is the limit", MaxMetas)
 	case !known && c.ReplicaID > maxMetaID:
-		return refuse(code.InvalidParameters, "replica id %d of a meta server", c.ReplicaID)
+		return refuse(fault.Invalid, "replica id %d of a meta server", c.ReplicaID)
 	}
 	s.editMeta(c.ReplicaID, Meta{NodeID: c.NodeID, Address: c.Address, State: old.State})
 	return Result{}
@@ -100,16 +100,16 @@ func (c *AddMeta) apply(s *State) Result {
 		m := s.metas[id]
 		next = max(next, id+1)
 		if m.State != MetaRemoved && m.Address == c.Address {
-			return refuse(code.InvalidState, "%s is a meta server already (%s)", c.Address, m.State)
+			return refuse(fault.WrongState, "%s is a meta server already (%s)", c.Address, m.State)
 		}
 	}
 	switch {
 	case c.Address == "" || len(c.Address) > MaxAddressLen || next > maxMetaID:
-		return refuse(code.InvalidParameters, "not an address: %q", c.Address)
+		return refuse(fault.Invalid, "not an address: %q", c.Address)
 	case len(s.metas) == 0 || s.MetaChanging():
-		return refuse(code.InvalidState, "the metas are changing already")
+		return refuse(fault.WrongState, "the metas are changing already")
 	case len(s.LiveMetas()) >= MaxMetas:
-		return refuse(code.CapacityExceeded, "%d meta servers are recorded: that is the limit", MaxMetas)
+		return refuse(fault.LimitExceeded, "%d meta servers are recorded: that is the limit", MaxMetas)
 	}
 	s.editMeta(next, Meta{Address: c.Address, State: MetaJoining})
 	return Result{Value: int64(next)}
@@ -127,7 +127,7 @@ func (c *SetMeta) fields(f *codec) { f.values(&c.ReplicaID, (*uint8)(&c.State)) 
 func (c *SetMeta) apply(s *State) Result {
 	m, known := s.metas[c.ReplicaID]
 	if !known {
-		return refuse(code.ObjectNotFound, "no meta server has the replica id %d", c.ReplicaID)
+		return refuse(fault.NotFound, "no meta server has the replica id %d", c.ReplicaID)
 	}
 	from := m.State
 	legal := from == MetaJoining && (c.State == MetaVoting || c.State == MetaLeaving) ||
@@ -141,7 +141,7 @@ func (c *SetMeta) apply(s *State) Result {
 		}
 	}
 	if !legal || voters == 0 {
-		return refuse(code.InvalidState, "meta server %d cannot go from %s to %s now", c.ReplicaID, from, c.State)
+		return refuse(fault.WrongState, "meta server %d cannot go from %s to %s now", c.ReplicaID, from, c.State)
 	}
 	return Result{}
 }

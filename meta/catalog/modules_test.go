@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 func TestModules(t *testing.T) {
@@ -14,7 +14,7 @@ func TestModules(t *testing.T) {
 	s, _ := first.Apply(2, &PutModule{File: "a.lua", Source: "two"})
 	s, _ = s.Apply(3, &PutModule{File: "a.lua", Source: "three", IfAbsent: true})
 	s, r := s.Apply(4, &PutModule{File: "b.lua", Source: strings.Repeat("x", maxModulesBytes)})
-	require.Equal(t, code.CapacityExceeded, r.Code)
+	require.Equal(t, fault.LimitExceeded, r.Code)
 	require.EqualValues(t, 2, s.Version)
 	require.Equal(t, "one", first.Modules()["a.lua"])
 

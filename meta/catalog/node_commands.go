@@ -3,7 +3,7 @@ package catalog
 import (
 	"maps"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // SetLevel changes what the meta server may do by itself. Result.Value is the level before.
@@ -13,7 +13,7 @@ func (c *SetLevel) fields(f *codec) { f.values((*int32)(&c.Level)) }
 func (c *SetLevel) apply(s *State) Result {
 	old := s.Settings.Level
 	if !c.Level.Valid() {
-		return Result{Code: code.InvalidParameters, Value: int64(old), Hint: "unknown level"}
+		return Result{Code: fault.Invalid, Value: int64(old), Hint: "unknown level"}
 	}
 	s.Settings.Level = c.Level
 	return Result{Value: int64(old)}
@@ -26,10 +26,10 @@ type NameCluster struct{ Name string }
 func (c *NameCluster) fields(f *codec) { f.values(&c.Name) }
 func (c *NameCluster) apply(s *State) Result {
 	if s.Settings.ClusterName != "" && s.Settings.ClusterName != c.Name {
-		return refuse(code.InvalidState, "the cluster is called %q", s.Settings.ClusterName)
+		return refuse(fault.WrongState, "the cluster is called %q", s.Settings.ClusterName)
 	}
 	if !validText(c.Name) {
-		return refuse(code.InvalidParameters, "not a cluster name: %q", c.Name)
+		return refuse(fault.Invalid, "not a cluster name: %q", c.Name)
 	}
 	s.Settings.ClusterName = c.Name
 	s.changedForAll()
@@ -58,25 +58,25 @@ func (c *RegisterNode) check(s *State) Result {
 	n, old := c.Node, s.nodes[c.Node.ID]
 	switch {
 	case n.ID == 0 || n.RPCAddress == "" || tooLong(&n):
-		return refuse(code.InvalidParameters, "a node needs an id and addresses of at most %d bytes", MaxAddressLen)
+		return refuse(fault.Invalid, "a node needs an id and addresses of at most %d bytes", MaxAddressLen)
 	case old != nil && old.Position.Life != c.Former:
-		return refuse(code.InvalidState, "node %x has begun another life meanwhile", n.ID)
+		return refuse(fault.WrongState, "node %x has begun another life meanwhile", n.ID)
 	case old != nil && old.Cert != "" && old.Cert != n.Cert:
-		return refuse(code.ACLDeny, "node %x has the certificate of %q, not of %q", n.ID, old.Cert, n.Cert)
+		return refuse(fault.Denied, "node %x has the certificate of %q, not of %q", n.ID, old.Cert, n.Cert)
 	case n.ReleaseLevel < s.Settings.ReleaseLevel:
-		return refuse(code.InconsistentState, "the cluster is at release level %d, and version %s knows only %d: start it with the newer release",
+		return refuse(fault.Inconsistent, "the cluster is at release level %d, and version %s knows only %d: start it with the newer release",
 			s.Settings.ReleaseLevel, n.Version, n.ReleaseLevel)
 	case old == nil && len(s.nodes) >= MaxNodes:
-		return refuse(code.CapacityExceeded, "%d nodes are known: that is the limit", len(s.nodes))
+		return refuse(fault.LimitExceeded, "%d nodes are known: that is the limit", len(s.nodes))
 	}
 	if holder := s.certHolder(&n); old == nil && holder != nil {
-		return refuse(code.InconsistentState, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`, or `node forget` the other", n.Cert, holder.RPCAddress)
+		return refuse(fault.Inconsistent, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`, or `node forget` the other", n.Cert, holder.RPCAddress)
 	}
 	return Result{}
 }
 
 func (c *RegisterNode) apply(s *State) Result {
-	if r := c.check(s); r.Code != code.OK {
+	if r := c.check(s); r.Code != fault.OK {
 		return r
 	}
 	n, old := c.Node, s.nodes[c.Node.ID]
@@ -144,11 +144,11 @@ func (c *SetNodeState) apply(s *State) Result {
 	n := s.nodes[c.NodeID]
 	switch {
 	case n == nil:
-		return refuse(code.ObjectNotFound, "no node %x", c.NodeID)
+		return refuse(fault.NotFound, "no node %x", c.NodeID)
 	case n.State == NodeReplaced:
-		return refuse(code.InvalidState, "node %x is gone: another one has its address", c.NodeID)
+		return refuse(fault.WrongState, "node %x is gone: another one has its address", c.NodeID)
 	case c.State != NodeActive && c.State != NodeDraining && c.State != NodeRelieved:
-		return refuse(code.InvalidParameters, "unknown state %d", c.State)
+		return refuse(fault.Invalid, "unknown state %d", c.State)
 	}
 	changed := *n
 	changed.State = c.State
@@ -164,7 +164,7 @@ func (c *NoteAway) fields(f *codec) { f.values(&c.NodeID, &c.UnixSec) }
 func (c *NoteAway) apply(s *State) Result {
 	n := s.nodes[c.NodeID]
 	if n == nil || c.UnixSec < 0 {
-		return refuse(code.ObjectNotFound, "no node %x", c.NodeID)
+		return refuse(fault.NotFound, "no node %x", c.NodeID)
 	}
 	changed := *n
 	changed.AwaySinceUnixSec = c.UnixSec
@@ -178,10 +178,10 @@ type ForgetNode struct{ NodeID int64 }
 func (c *ForgetNode) fields(f *codec) { f.values(&c.NodeID) }
 func (c *ForgetNode) apply(s *State) Result {
 	if s.nodes[c.NodeID] == nil {
-		return refuse(code.ObjectNotFound, "no node %x", c.NodeID)
+		return refuse(fault.NotFound, "no node %x", c.NodeID)
 	}
 	if t, i, holds := s.holding(c.NodeID); holds {
-		return refuse(code.InvalidState, "node %x holds a replica of %d.%d", c.NodeID, t.ID, i)
+		return refuse(fault.WrongState, "node %x holds a replica of %d.%d", c.NodeID, t.ID, i)
 	}
 	s.deleteNode(c.NodeID)
 	s.changedForAll()
@@ -199,7 +199,7 @@ type SetOption struct {
 func (c *SetOption) fields(f *codec) { f.values(&c.Name, &c.Value) }
 func (c *SetOption) apply(s *State) Result {
 	if !validText(c.Name) {
-		return refuse(code.InvalidParameters, "not the name of a setting: %q", c.Name)
+		return refuse(fault.Invalid, "not the name of a setting: %q", c.Name)
 	}
 	options := maps.Clone(s.Settings.Options)
 	options[c.Name] = c.Value
@@ -207,7 +207,7 @@ func (c *SetOption) apply(s *State) Result {
 		delete(options, c.Name)
 	}
 	if len(options) > MaxOptions {
-		return refuse(code.InvalidParameters, "at most %d settings differ from their defaults", MaxOptions)
+		return refuse(fault.Invalid, "at most %d settings differ from their defaults", MaxOptions)
 	}
 	s.Settings.Options = options
 	return Result{}
@@ -230,7 +230,7 @@ func (c *ConfirmLeaders) fields(f *codec) {
 
 func (c *ConfirmLeaders) apply(s *State) Result {
 	if len(c.Events) > maxLeaderEvents {
-		return refuse(code.InvalidParameters, "more than %d leaders at once", maxLeaderEvents)
+		return refuse(fault.Invalid, "more than %d leaders at once", maxLeaderEvents)
 	}
 	edited := map[int32]*Table{} // a table is copied once per command, however many of its shards moved
 	var taken int64

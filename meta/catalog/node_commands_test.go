@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 func TestDiskThatComesBackTakesItsAddressAgain(t *testing.T) {
@@ -16,7 +16,7 @@ func TestDiskThatComesBackTakesItsAddressAgain(t *testing.T) {
 	}
 	s := after(t, New(), starts(1, 10), tableOn("t", []int64{1}), starts(2, 20), starts(3, 30), starts(3, 40))
 	require.EqualValues(t, 20, s.Node(1).AwaySinceUnixSec, "further empty starts do not prolong the repair delay")
-	refused(t, s, &SetNodeState{1, NodeActive}, code.InvalidState)
+	refused(t, s, &SetNodeState{1, NodeActive}, fault.WrongState)
 
 	s = after(t, s, starts(1, 50))
 	require.Equal(t, []*Node{s.Node(2), s.Node(3)}, s.ReplacedAt("a"))
@@ -39,7 +39,7 @@ func TestRestartKeepsWhatARebuildHasTakenIn(t *testing.T) {
 func TestCertificateOfANodeNeverChanges(t *testing.T) {
 	s := after(t, withNodes(t, 1), &RegisterNode{Node: Node{ID: 1, RPCAddress: "a", Cert: "one"}})
 	for _, cert := range []string{"two", ""} {
-		refused(t, s, &RegisterNode{Node: Node{ID: 1, RPCAddress: "a", Cert: cert}}, code.ACLDeny)
+		refused(t, s, &RegisterNode{Node: Node{ID: 1, RPCAddress: "a", Cert: cert}}, fault.Denied)
 	}
 }
 
@@ -53,13 +53,13 @@ func TestEveryTextOfANodeIsBounded(t *testing.T) {
 		text.SetString(strings.Repeat("x", MaxAddressLen))
 		after(t, New(), c)
 		text.SetString(text.String() + "x")
-		refused(t, New(), c, code.InvalidParameters)
+		refused(t, New(), c, fault.Invalid)
 	}
 }
 
 func TestNodeOfADroppedTableIsNotForgotten(t *testing.T) {
 	s := after(t, withNodes(t, 1), tableOn("t", []int64{1}), &TableReady{1}, &DropTable{Name: "t", ReserveSec: 1})
-	refused(t, s, &ForgetNode{1}, code.InvalidState)
+	refused(t, s, &ForgetNode{1}, fault.WrongState)
 	after(t, s, &PurgeTables{Passed: []Passed{{1, 1}}}, &ForgetNode{1})
 }
 
@@ -101,6 +101,6 @@ func TestCertificateMovesWithItsNodeAndIsFreedWithIt(t *testing.T) {
 		return &RegisterNode{Node: Node{ID: id, RPCAddress: addr, Cert: "one"}}
 	}
 	s := after(t, New(), shows(1, "a"), shows(1, "b"))
-	refused(t, s, shows(2, "a"), code.InconsistentState)
+	refused(t, s, shows(2, "a"), fault.Inconsistent)
 	after(t, s, &ForgetNode{1}, shows(2, "a"))
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // Raft tells groups apart by their numbers alone. Those of two tables must not meet, however many
@@ -31,8 +31,8 @@ func TestNumberThatWasNotDrawnMakesNoGroup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			create := tableOn("u", []int64{1})
 			create.Number = n
-			refused(t, s, create, code.InvalidParameters)
-			refused(t, s, &ReformShard{TableID: 1, ReplicaID: 1, Number: n}, code.InvalidParameters)
+			refused(t, s, create, fault.Invalid)
+			refused(t, s, &ReformShard{TableID: 1, ReplicaID: 1, Number: n}, fault.Invalid)
 		})
 	}
 }

@@ -3,7 +3,7 @@ package catalog
 import (
 	"maps"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // maxPlans bounds the plans of backups, and maxPlanLen the bytes of one.
@@ -25,11 +25,11 @@ func (c *ChangePlan) fields(f *codec) { f.values(&c.Name, &c.Was, &c.Now) }
 func (c *ChangePlan) apply(s *State) Result {
 	switch {
 	case !validText(c.Name):
-		return refuse(code.InvalidParameters, "%q is no name for a plan", c.Name)
+		return refuse(fault.Invalid, "%q is no name for a plan", c.Name)
 	case s.plans[c.Name] != c.Was:
-		return refuse(code.TryAgain, "plan %q has changed meanwhile", c.Name)
+		return refuse(fault.TryAgain, "plan %q has changed meanwhile", c.Name)
 	case len(c.Now) > maxPlanLen || c.Was == "" && len(s.plans) >= maxPlans:
-		return refuse(code.CapacityExceeded, "there are %d plans, or this one is too long", len(s.plans))
+		return refuse(fault.LimitExceeded, "there are %d plans, or this one is too long", len(s.plans))
 	}
 	s.plans = maps.Clone(s.plans)
 	if c.Now == "" {

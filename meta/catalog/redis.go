@@ -1,7 +1,7 @@
 package catalog
 
 import (
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -26,7 +26,7 @@ func (s *State) redisRival(envs map[string]string, self int32) *Table {
 // checkRedisDatabase refuses a database number that another table has.
 func (s *State) checkRedisDatabase(envs map[string]string, self int32) Result {
 	if other := s.redisRival(envs, self); other != nil {
-		return refuse(code.InvalidParameters, "%s %s belongs to the table %q: choose another number, or delete the setting there",
+		return refuse(fault.Invalid, "%s %s belongs to the table %q: choose another number, or delete the setting there",
 			setting.RedisDatabase, envs[setting.RedisDatabase], other.Name)
 	}
 	return Result{}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -30,7 +30,7 @@ func TestRedisDatabaseHasOneTable(t *testing.T) {
 	s := withDatabases(t, RedisLevel)
 	for _, c := range []Command{database("c", "0"), setDatabase("b", "0")} {
 		_, r := s.Apply(s.Index+1, c)
-		require.Equal(t, code.InvalidParameters, r.Code)
+		require.Equal(t, fault.Invalid, r.Code)
 		require.Contains(t, r.Hint, `the table "a"`)
 	}
 	after(t, s, setDatabase("a", "0"), setDatabase("b", "2"), database("c", "1"))

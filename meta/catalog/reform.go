@@ -1,8 +1,6 @@
 package catalog
 
-import (
-	"github.com/arionkv/arion/idl/pegasus/code"
-)
+import "github.com/arionkv/arion/idl/arion/fault"
 
 // ReformShard forms a shard's group anew from one of its replicas, when the majority is lost for good. The new
 // group has one member under a new id, on the node of the survivor; whoever belonged to the old group is a stranger to it.
@@ -24,14 +22,14 @@ func (c *ReformShard) fields(f *codec) {
 func (c *ReformShard) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
 	if p == nil {
-		return refuse(code.ObjectNotFound, "no shard %d.%d", c.TableID, c.Shard)
+		return refuse(fault.NotFound, "no shard %d.%d", c.TableID, c.Shard)
 	}
 	survivor, there := p.Find(c.ReplicaID)
 	if !there || c.Term < 0 {
-		return refuse(code.ObjectNotFound, "shard %d.%d has no replica %d", c.TableID, c.Shard, c.ReplicaID)
+		return refuse(fault.NotFound, "shard %d.%d has no replica %d", c.TableID, c.Shard, c.ReplicaID)
 	}
 	if !validNumber(c.Number) {
-		return refuse(code.InvalidParameters, "a new group needs a random number")
+		return refuse(fault.Invalid, "a new group needs a random number")
 	}
 	t := s.editTable(c.TableID)
 	p = &t.Shards[c.Shard]

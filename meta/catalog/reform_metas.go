@@ -1,8 +1,6 @@
 package catalog
 
-import (
-	"github.com/arionkv/arion/idl/pegasus/code"
-)
+import "github.com/arionkv/arion/idl/arion/fault"
 
 // ReformMetas loads a recovered catalog into a newly bootstrapped meta group. All former members
 // are marked as removed, and the survivor is entered under a new replica id. A catalog that has any
@@ -24,16 +22,16 @@ func (c *ReformMetas) fields(f *codec) { f.values(&c.Catalog, &c.ReplicaID, &c.N
 func (c *ReformMetas) apply(s *State) Result {
 	old, err := Restore([]byte(c.Catalog))
 	if err != nil {
-		return refuse(code.InvalidParameters, "the catalog to begin with: %v", err)
+		return refuse(fault.Invalid, "the catalog to begin with: %v", err)
 	}
 	_, taken := old.metas[c.ReplicaID]
 	switch {
 	case len(s.metas) > 0 || len(s.nodes) > 0 || len(s.tables) > 0:
-		return refuse(code.InvalidState, "a catalog that is in use is not replaced")
+		return refuse(fault.WrongState, "a catalog that is in use is not replaced")
 	case len(s.history) == 0:
-		return refuse(code.InvalidState, "the new group has not begun an era")
+		return refuse(fault.WrongState, "the new group has not begun an era")
 	case taken || c.ReplicaID == 0 || c.ReplicaID > maxMetaID || c.NodeID <= 0 || c.Address == "" || len(c.Address) > MaxAddressLen:
-		return refuse(code.InvalidParameters, "replica id %d at %q on node %d cannot be the survivor", c.ReplicaID, c.Address, c.NodeID)
+		return refuse(fault.Invalid, "replica id %d at %q on node %d cannot be the survivor", c.ReplicaID, c.Address, c.NodeID)
 	}
 	base := old.Index + reformGap
 	index, eras := s.Index+base, s.history
@@ -65,9 +63,9 @@ func (c *ReplaceCatalog) apply(s *State) Result {
 	next, err := Restore([]byte(c.Catalog))
 	switch {
 	case err != nil:
-		return refuse(code.InvalidParameters, "the catalog to go on with: %v", err)
+		return refuse(fault.Invalid, "the catalog to go on with: %v", err)
 	case c.Index != s.before.Index:
-		return refuse(code.InvalidVersion, "the catalog has changed meanwhile")
+		return refuse(fault.CatalogChanged, "the catalog has changed meanwhile")
 	}
 	raise := max(s.Index, next.Index+1) - s.Index // above what nodes have seen
 	index, base := s.Index+raise, s.base+raise

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -29,7 +29,7 @@ func TestReformMetas(t *testing.T) {
 	} {
 		var r Result
 		old, r = apply(old, c)
-		require.Equal(t, code.OK, r.Code, r.Hint)
+		require.Equal(t, fault.OK, r.Code, r.Hint)
 	}
 	fresh := func() *State {
 		s, _ := New().Apply(1, &BeginEra{Number: 7, ClusterID: 8})
@@ -43,14 +43,14 @@ func TestReformMetas(t *testing.T) {
 		bad := good
 		change(&bad)
 		_, r := fresh().Apply(2, &bad)
-		require.Equal(t, code.InvalidParameters, r.Code, name)
+		require.Equal(t, fault.Invalid, r.Code, name)
 	}
 	_, r := apply(old, &good)
-	require.Equal(t, code.InvalidState, r.Code)
+	require.Equal(t, fault.WrongState, r.Code)
 
 	index = 1
 	s, r := apply(fresh(), &good)
-	require.Equal(t, code.OK, r.Code, r.Hint)
+	require.Equal(t, fault.OK, r.Code, r.Hint)
 	require.Equal(t, old.Index+reformGap+2, s.Index)
 	require.Equal(t, s.Index, s.Version)
 	require.NotNil(t, s.TableNamed("t"))
@@ -84,11 +84,11 @@ func TestReplaceCatalog(t *testing.T) {
 	d.Seen = 100
 	next := &ReplaceCatalog{Index: s.Index, Catalog: string(d.State().Snapshot())}
 	require.Nil(t, s.Table(3), "a draft is apart")
-	require.Equal(t, code.InvalidParameters, apply(&ReplaceCatalog{Index: s.Index, Catalog: "?"}).Code)
-	require.Equal(t, code.InvalidVersion, apply(next).Code, "even a refused command came between")
+	require.Equal(t, fault.Invalid, apply(&ReplaceCatalog{Index: s.Index, Catalog: "?"}).Code)
+	require.Equal(t, fault.CatalogChanged, apply(next).Code, "even a refused command came between")
 
 	next.Index = s.Index
-	require.Equal(t, code.OK, apply(next).Code)
+	require.Equal(t, fault.OK, apply(next).Code)
 	require.EqualValues(t, 3, s.TableNamed("back").ID)
 	require.Greater(t, s.Version, d.Seen)
 	version := s.Version
@@ -101,9 +101,9 @@ func TestReplaceCatalog(t *testing.T) {
 // nodes that have seen more of that than it has.
 func TestOnlyAnUnusedGroupWithAnEraTakesACatalog(t *testing.T) {
 	c := &ReformMetas{Catalog: string(after(t, New(), NewEra()).Snapshot()), ReplicaID: 3, NodeID: 1, Address: "m"}
-	refused(t, New(), c, code.InvalidState)
-	refused(t, after(t, withNodes(t, 1), NewEra()), c, code.InvalidState)
-	refused(t, after(t, New(), NewEra(), &RecordMeta{1, 1, "m"}), c, code.InvalidState)
+	refused(t, New(), c, fault.WrongState)
+	refused(t, after(t, withNodes(t, 1), NewEra()), c, fault.WrongState)
+	refused(t, after(t, New(), NewEra(), &RecordMeta{1, 1, "m"}), c, fault.WrongState)
 	after(t, New(), NewEra(), c)
 }
 

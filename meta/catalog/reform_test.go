@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // Whatever was under way in the old group ends with it. The survivor must be able to elect itself,
@@ -37,8 +37,8 @@ func TestAnySurvivorBecomesTheOnlyVoter(t *testing.T) {
 // The reconciler may have commands for the old group in flight.
 func TestLateCommandsOfTheOldGroupMissTheNewOne(t *testing.T) {
 	s := after(t, withNodes(t, 3), tableOn("t", []int64{1, 2}), &ReformShard{1, 0, 2, 9, DrawNumber()})
-	refused(t, s, &RemoveReplica{1, 0, 2}, code.ObjectNotFound)
-	refused(t, s, &AddReplica{TableID: 1, NodeID: 3, Replaces: 1}, code.ObjectNotFound)
-	refused(t, s, &AdoptReplica{1, 0, 1, 1, true}, code.InvalidState)
+	refused(t, s, &RemoveReplica{1, 0, 2}, fault.NotFound)
+	refused(t, s, &AddReplica{TableID: 1, NodeID: 3, Replaces: 1}, fault.NotFound)
+	refused(t, s, &AdoptReplica{1, 0, 1, 1, true}, fault.WrongState)
 	require.Same(t, s.Table(1), after(t, s, &ConfirmLeaders{[]LeaderEvent{{1, 0, 99, 1}}}).Table(1))
 }

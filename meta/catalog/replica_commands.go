@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // The life of a replica that is added to a running shard: AddReplica (it opens and copies, without a vote),
@@ -25,24 +25,24 @@ func (c *AddReplica) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
 	node := s.nodes[c.NodeID]
 	if p == nil || node == nil {
-		return refuse(code.ObjectNotFound, "no such shard or node")
+		return refuse(fault.NotFound, "no such shard or node")
 	}
 	if len(p.Initial) == 0 {
-		return refuse(code.InvalidState, "shard %d.%d has not begun yet", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "shard %d.%d has not begun yet", c.TableID, c.Shard)
 	}
 	if _, taken := p.On(c.NodeID); taken || node.State != NodeActive {
-		return refuse(code.InvalidState, "the node has a replica of the shard already or takes none")
+		return refuse(fault.WrongState, "the node has a replica of the shard already or takes none")
 	}
 	if _, there := p.Find(c.Replaces); c.Replaces != 0 && !there {
-		return refuse(code.ObjectNotFound, "shard %d.%d has no replica %d", c.TableID, c.Shard, c.Replaces)
+		return refuse(fault.NotFound, "shard %d.%d has no replica %d", c.TableID, c.Shard, c.Replaces)
 	}
 	if p.Cut() {
-		return refuse(code.InvalidState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
 	}
 	// A shard may exceed MaxReplicas by one, because a replacement is added before the old replica
 	// leaves.
 	if len(p.Replicas) > MaxReplicas || p.Changing() {
-		return refuse(code.InvalidState, "the membership of shard %d.%d is changing already", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "the membership of shard %d.%d is changing already", c.TableID, c.Shard)
 	}
 	t := s.editTable(c.TableID)
 	p = &t.Shards[c.Shard]
@@ -63,7 +63,7 @@ type PromoteReplica struct {
 func (c *PromoteReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.ReplicaID) }
 func (c *PromoteReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		return r
 	}
 	p.Replicas[at].Voting = true
@@ -81,20 +81,20 @@ type RetireReplica struct {
 func (c *RetireReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.ReplicaID) }
 func (c *RetireReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		return r
 	}
 	if p.Cut() {
-		return refuse(code.InvalidState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "shard %d.%d is splitting: try again when it has", c.TableID, c.Shard)
 	}
 	for i, o := range p.Replicas {
 		if i != at && !o.Settled() {
-			return refuse(code.InvalidState, "the membership of shard %d.%d is changing already", c.TableID, c.Shard)
+			return refuse(fault.WrongState, "the membership of shard %d.%d is changing already", c.TableID, c.Shard)
 		}
 	}
 	p.Replicas[at].Leaving = true
 	if !slices.ContainsFunc(p.Replicas, Replica.Settled) {
-		return refuse(code.NotEnoughMember, "the last voting replica cannot be removed")
+		return refuse(fault.NoMajority, "the last voting replica cannot be removed")
 	}
 	return Result{TableID: t.ID}
 }
@@ -109,7 +109,7 @@ type RestoreReplica struct {
 func (c *RestoreReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.ReplicaID) }
 func (c *RestoreReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		return r
 	}
 	p.Replicas[at].Leaving = false
@@ -126,13 +126,13 @@ type RemoveReplica struct {
 func (c *RemoveReplica) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.ReplicaID) }
 func (c *RemoveReplica) apply(s *State) Result {
 	t, p, at, r := s.editReplica(c.TableID, c.Shard, c.ReplicaID)
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		return r
 	}
 	p.Replicas = slices.Delete(p.Replicas, at, at+1)
 	p.Remove(c.ReplicaID)
 	if !slices.ContainsFunc(p.Replicas, func(r Replica) bool { return r.Voting }) {
-		return refuse(code.NotEnoughMember, "the last voting replica cannot be removed")
+		return refuse(fault.NoMajority, "the last voting replica cannot be removed")
 	}
 	s.changedShard(t, c.Shard)
 	return Result{TableID: t.ID}
@@ -143,11 +143,11 @@ func (c *RemoveReplica) apply(s *State) Result {
 func (s *State) editReplica(tableID, index int32, replicaID int64) (*Table, *Shard, int, Result) {
 	p := s.Shard(tableID, index)
 	if p == nil {
-		return nil, nil, 0, refuse(code.ObjectNotFound, "no shard %d.%d", tableID, index)
+		return nil, nil, 0, refuse(fault.NotFound, "no shard %d.%d", tableID, index)
 	}
 	at := slices.IndexFunc(p.Replicas, func(r Replica) bool { return r.ID == replicaID })
 	if at < 0 {
-		return nil, nil, 0, refuse(code.ObjectNotFound, "shard %d.%d has no replica %d", tableID, index, replicaID)
+		return nil, nil, 0, refuse(fault.NotFound, "shard %d.%d has no replica %d", tableID, index, replicaID)
 	}
 	t := s.editTable(tableID)
 	p = &t.Shards[index]
@@ -171,12 +171,12 @@ func (c *AdoptReplica) fields(f *codec) {
 func (c *AdoptReplica) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
 	if p == nil || s.nodes[c.NodeID] == nil {
-		return refuse(code.ObjectNotFound, "no such shard or node")
+		return refuse(fault.NotFound, "no such shard or node")
 	}
 	_, there := p.Find(c.ReplicaID)
 	_, taken := p.On(c.NodeID)
 	if c.ReplicaID < 1 || there || taken || p.HasRemoved(c.ReplicaID) || len(p.Initial) == 0 || len(p.Replicas) > MaxReplicas || p.Changing() {
-		return refuse(code.InvalidState, "replica %d cannot be a member of %d.%d", c.ReplicaID, c.TableID, c.Shard)
+		return refuse(fault.WrongState, "replica %d cannot be a member of %d.%d", c.ReplicaID, c.TableID, c.Shard)
 	}
 	t := s.editTable(c.TableID)
 	p = &t.Shards[c.Shard]
@@ -201,15 +201,15 @@ func (c *SetReplicaCount) apply(s *State) Result {
 	t := s.TableNamed(c.Name)
 	switch {
 	case t == nil:
-		return refuse(code.AppNotExist, "table %q does not exist", c.Name)
+		return refuse(fault.NoTable, "table %q does not exist", c.Name)
 	case t.Status != StatusAvailable:
-		return refuse(code.InvalidState, "table %q is not available", c.Name)
+		return refuse(fault.WrongState, "table %q is not available", c.Name)
 	case s.Settings.Level <= LevelFreezed:
-		return refuse(code.StateFreezed, "the meta level is %s", s.Settings.Level)
+		return refuse(fault.Frozen, "the meta level is %s", s.Settings.Level)
 	case c.Count < 1 || c.Count > MaxReplicas:
-		return refuse(code.InvalidParameters, "replica count %d is not in 1..%d", c.Count, MaxReplicas)
+		return refuse(fault.Invalid, "replica count %d is not in 1..%d", c.Count, MaxReplicas)
 	case t.Envs[CountEnv] != "":
-		return refuse(code.OperationDisabled, "the replica count of %q is being changed already (%s)", c.Name, t.Envs[CountEnv])
+		return refuse(fault.Disabled, "the replica count of %q is being changed already (%s)", c.Name, t.Envs[CountEnv])
 	}
 	old := int64(t.ReplicaCount)
 	if t.ReplicaCount == c.Count {
@@ -230,7 +230,7 @@ func (c *ReplicaCountDone) fields(f *codec) { f.values(&c.TableID) }
 func (c *ReplicaCountDone) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil || t.Envs[CountEnv] == "" {
-		return refuse(code.InvalidState, "no change of the replica count of table %d is under way", c.TableID)
+		return refuse(fault.WrongState, "no change of the replica count of table %d is under way", c.TableID)
 	}
 	t = s.editTable(t.ID)
 	delete(t.Envs, CountEnv)

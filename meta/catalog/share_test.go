@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // after applies commands that must succeed.
@@ -17,7 +17,7 @@ func after(t *testing.T, s *State, commands ...Command) *State {
 	for _, c := range commands {
 		var r Result
 		s, r = s.Apply(s.Index+1, c)
-		require.Equal(t, code.OK, r.Code, "%T: %s", c, r.Hint)
+		require.Equal(t, fault.OK, r.Code, "%T: %s", c, r.Hint)
 	}
 	return s
 }

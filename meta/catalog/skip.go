@@ -3,7 +3,7 @@ package catalog
 import (
 	"slices"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // SkipEntry orders the replicas of a shard to skip a log entry that they cannot apply. It goes
@@ -22,11 +22,11 @@ func (c *SkipEntry) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
 	switch {
 	case p == nil || c.Index <= 0:
-		return refuse(code.ObjectNotFound, "no entry %d of shard %d.%d", c.Index, c.TableID, c.Shard)
+		return refuse(fault.NotFound, "no entry %d of shard %d.%d", c.Index, c.TableID, c.Shard)
 	case slices.Contains(p.Skip, c.Index):
 		return Result{TableID: c.TableID}
 	case len(p.Skip) >= maxSkips:
-		return refuse(code.InvalidState, "shard %d.%d passes over %d entries already", c.TableID, c.Shard, maxSkips)
+		return refuse(fault.WrongState, "shard %d.%d passes over %d entries already", c.TableID, c.Shard, maxSkips)
 	}
 	t := s.editTable(c.TableID)
 	p = &t.Shards[c.Shard]

@@ -3,7 +3,7 @@ package catalog
 import (
 	"slices"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -62,15 +62,15 @@ func (c *DoublePartitions) apply(s *State) Result {
 	t := s.TableNamed(c.Name)
 	switch {
 	case t == nil:
-		return refuse(code.AppNotExist, "table %q does not exist", c.Name)
+		return refuse(fault.NoTable, "table %q does not exist", c.Name)
 	case t.Status != StatusAvailable:
-		return refuse(code.AppDropped, "table %q is not available", c.Name)
+		return refuse(fault.TableDropped, "table %q is not available", c.Name)
 	case t.Envs[setting.ModelName] != "" && t.Envs[setting.ModelName] != "records":
-		return refuse(code.InvalidParameters, "table %q keeps its %d partitions: they are what clients of its model know", c.Name, t.PartitionCount)
+		return refuse(fault.Invalid, "table %q keeps its %d partitions: they are what clients of its model know", c.Name, t.PartitionCount)
 	case c.Count != 2*t.PartitionCount:
-		return refuse(code.InvalidParameters, "the new partition count must be twice the old one: %d", 2*t.PartitionCount)
+		return refuse(fault.Invalid, "the new partition count must be twice the old one: %d", 2*t.PartitionCount)
 	case c.Count > MaxPartitions:
-		return refuse(code.InvalidParameters, "a table has at most %d partitions", MaxPartitions)
+		return refuse(fault.Invalid, "a table has at most %d partitions", MaxPartitions)
 	}
 	t = s.editTable(t.ID)
 	t.PartitionCount = c.Count
@@ -96,13 +96,13 @@ func (c *SplitShard) apply(s *State) Result {
 	t, p := s.Table(c.TableID), s.Shard(c.TableID, c.Shard)
 	switch {
 	case p == nil:
-		return refuse(code.ObjectNotFound, "no shard %d.%d", c.TableID, c.Shard)
+		return refuse(fault.NotFound, "no shard %d.%d", c.TableID, c.Shard)
 	case t.Status != StatusAvailable:
-		return refuse(code.AppDropped, "table %q is not available", t.Name)
+		return refuse(fault.TableDropped, "table %q is not available", t.Name)
 	case p.SplitAt != 0 || t.Unborn(c.Shard):
-		return refuse(code.Busy, "shard %d.%d is splitting already", t.ID, c.Shard)
+		return refuse(fault.Busy, "shard %d.%d is splitting already", t.ID, c.Shard)
 	case len(t.Shards)+t.pendingChildren() >= MaxShards:
-		return refuse(code.CapacityExceeded, "table %q has had %d shards: that is the limit", t.Name, MaxShards)
+		return refuse(fault.LimitExceeded, "table %q has had %d shards: that is the limit", t.Name, MaxShards)
 	}
 	at, width := uint32(c.At), key.SlotCount/uint32(t.PartitionCount)
 	if at == 0 {
@@ -110,9 +110,9 @@ func (c *SplitShard) apply(s *State) Result {
 	}
 	switch {
 	case p.Slots.To-p.Slots.From <= width:
-		return refuse(code.InvalidParameters, "shard %d.%d holds one partition, which lies in one shard always: give table %q more partitions first", t.ID, c.Shard, t.Name)
+		return refuse(fault.Invalid, "shard %d.%d holds one partition, which lies in one shard always: give table %q more partitions first", t.ID, c.Shard, t.Name)
 	case at <= p.Slots.From || at >= p.Slots.To || at%width != 0:
-		return refuse(code.InvalidParameters, "shard %d.%d cannot be split at slot %04x: it has %v, and each partition %d slots", t.ID, c.Shard, at, p.Slots, width)
+		return refuse(fault.Invalid, "shard %d.%d cannot be split at slot %04x: it has %v, and each partition %d slots", t.ID, c.Shard, at, p.Slots, width)
 	}
 	t = s.editTable(t.ID)
 	t.Shards[c.Shard].SplitAt = at
@@ -125,7 +125,7 @@ type CancelSplit struct{ TableID, Shard int32 }
 func (c *CancelSplit) fields(f *codec) { f.values(&c.TableID, &c.Shard) }
 func (c *CancelSplit) apply(s *State) Result {
 	t, r := s.waiting(c.TableID, c.Shard)
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		return r
 	}
 	t = s.editTable(t.ID)
@@ -140,11 +140,11 @@ type CutShard struct{ TableID, Shard int32 }
 func (c *CutShard) fields(f *codec) { f.values(&c.TableID, &c.Shard) }
 func (c *CutShard) apply(s *State) Result {
 	t, r := s.waiting(c.TableID, c.Shard)
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		return r
 	}
 	if t.Shards[c.Shard].Changing() {
-		return refuse(code.InvalidState, "the membership of shard %d.%d is changing", t.ID, c.Shard)
+		return refuse(fault.WrongState, "the membership of shard %d.%d is changing", t.ID, c.Shard)
 	}
 	t = s.editTable(t.ID)
 	t.Shards[c.Shard].Attempt = 1
@@ -163,7 +163,7 @@ type RetryCut struct {
 func (c *RetryCut) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.Attempt) }
 func (c *RetryCut) apply(s *State) Result {
 	t, r := s.childless(c.TableID, c.Shard, c.Attempt)
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		return r
 	}
 	t = s.editTable(t.ID)
@@ -186,23 +186,23 @@ func (c *SpawnChild) fields(f *codec) { f.values(&c.TableID, &c.Shard, &c.Attemp
 
 func (c *SpawnChild) apply(s *State) Result {
 	t, r := s.childless(c.TableID, c.Shard, c.Attempt)
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		return r
 	}
 	if len(t.Shards) >= MaxShards {
-		return refuse(code.CapacityExceeded, "table %q has had %d shards: that is the limit", t.Name, len(t.Shards))
+		return refuse(fault.LimitExceeded, "table %q has had %d shards: that is the limit", t.Name, len(t.Shards))
 	}
 	parent := &t.Shards[c.Shard]
 	var nodes []int64
 	for i, id := range c.Replicas {
 		rep, ok := parent.Find(id)
 		if !ok || !rep.Settled() || slices.Contains(c.Replicas[:i], id) {
-			return refuse(code.InvalidState, "replica %d of %d.%d cannot have a child", id, t.ID, c.Shard)
+			return refuse(fault.WrongState, "replica %d of %d.%d cannot have a child", id, t.ID, c.Shard)
 		}
 		nodes = append(nodes, rep.NodeID)
 	}
 	if voters := parent.voters(); 2*len(nodes) <= voters {
-		return refuse(code.NotEnoughMember, "%d bases of %d replicas are no majority", len(nodes), voters)
+		return refuse(fault.NoMajority, "%d bases of %d replicas are no majority", len(nodes), voters)
 	}
 	t = s.editTable(t.ID)
 	parent = &t.Shards[c.Shard]
@@ -234,7 +234,7 @@ func (c *ChildReady) fields(f *codec) { f.values(&c.TableID, &c.Shard) }
 func (c *ChildReady) apply(s *State) Result {
 	p := s.Shard(c.TableID, c.Shard)
 	if p == nil || p.Child == 0 {
-		return refuse(code.InvalidState, "shard %d.%d has no child", c.TableID, c.Shard)
+		return refuse(fault.WrongState, "shard %d.%d has no child", c.TableID, c.Shard)
 	}
 	t := s.editTable(c.TableID)
 	p = &t.Shards[c.Shard]
@@ -248,9 +248,9 @@ func (s *State) waiting(tableID, shard int32) (*Table, Result) {
 	p := s.Shard(tableID, shard)
 	switch {
 	case p == nil || p.SplitAt == 0:
-		return nil, refuse(code.InvalidState, "shard %d.%d is not splitting", tableID, shard)
+		return nil, refuse(fault.WrongState, "shard %d.%d is not splitting", tableID, shard)
 	case p.Cut():
-		return nil, refuse(code.ChildRegistered, "shard %d.%d has split or is about to: there is no way back", tableID, shard)
+		return nil, refuse(fault.SplitDecided, "shard %d.%d has split or is about to: there is no way back", tableID, shard)
 	}
 	return s.Table(tableID), Result{}
 }
@@ -260,7 +260,7 @@ func (s *State) waiting(tableID, shard int32) (*Table, Result) {
 func (s *State) childless(tableID, shard, attempt int32) (*Table, Result) {
 	p := s.Shard(tableID, shard)
 	if p == nil || !p.Cut() || p.Attempt != attempt || p.Child != 0 {
-		return nil, refuse(code.InvalidState, "shard %d.%d is not at this point of a split", tableID, shard)
+		return nil, refuse(fault.WrongState, "shard %d.%d is not at this point of a split", tableID, shard)
 	}
 	return s.Table(tableID), Result{}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -25,7 +25,7 @@ func TestPartitionsStayWithTheirRecordsThroughSplitsAndDoublings(t *testing.T) {
 		parent := owner[at]
 		split := &SplitShard{TableID: 1, Shard: parent, At: at << 8}
 		if owner[at-1] != parent {
-			refused(t, s, split, code.InvalidParameters)
+			refused(t, s, split, fault.Invalid)
 			continue
 		}
 		s = after(t, s, split, &CutShard{1, parent}, &SpawnChild{1, parent, 1, []int64{1}}, &ChildReady{1, parent})
@@ -46,19 +46,19 @@ func TestChildNeedsAMajorityOfBases(t *testing.T) {
 	ids := []int64{1, 2, 3, 4, 5}
 	for voters := 1; voters <= len(ids); voters++ {
 		s := after(t, withNodes(t, 5), tableOn("t", ids[:voters]), &TableReady{1}, &SplitShard{TableID: 1}, &CutShard{TableID: 1})
-		refused(t, s, &SpawnChild{1, 0, 1, ids[:voters/2]}, code.NotEnoughMember)
+		refused(t, s, &SpawnChild{1, 0, 1, ids[:voters/2]}, fault.NoMajority)
 		after(t, s, &SpawnChild{1, 0, 1, ids[:voters/2+1]})
 	}
 }
 
 func TestCutWaitsForAChangeOfMembers(t *testing.T) {
 	s := after(t, withNodes(t, 2), tableOn("t", []int64{1}), &TableReady{1}, &SplitShard{TableID: 1}, &AddReplica{TableID: 1, NodeID: 2})
-	refused(t, s, &CutShard{TableID: 1}, code.InvalidState)
+	refused(t, s, &CutShard{TableID: 1}, fault.WrongState)
 	after(t, s, &PromoteReplica{1, 0, 2}, &CutShard{TableID: 1})
 }
 
 func TestOnlyTablesOfRecordsAreDoubled(t *testing.T) {
-	for model, want := range map[string]code.Code{"records": code.OK, "bins": code.InvalidParameters, "ordered": code.InvalidParameters} {
+	for model, want := range map[string]fault.Code{"records": fault.OK, "bins": fault.Invalid, "ordered": fault.Invalid} {
 		create := tableOn("t", []int64{1})
 		create.Envs = map[string]string{setting.ModelName: model}
 		_, r := after(t, withNodes(t, 1), create, &TableReady{1}).Apply(9, &DoublePartitions{"t", 16})
@@ -96,7 +96,7 @@ func TestEachStepOfASplitAllowsOnlyTheNext(t *testing.T) {
 		s = after(t, s, all[step.taken])
 		for name, c := range all {
 			_, r := s.Apply(s.Index+1, c)
-			require.Equal(t, slices.Contains(step.allows, name), r.Code == code.OK, "%s after %s", name, step.taken)
+			require.Equal(t, slices.Contains(step.allows, name), r.Code == fault.OK, "%s after %s", name, step.taken)
 		}
 	}
 }

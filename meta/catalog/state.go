@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // State is the catalog after some command. It is immutable; the zero value is not usable, see New.
@@ -72,7 +72,7 @@ func (s *State) Apply(index uint64, c Command) (*State, Result) {
 	next.Index, next.before = index+s.base, s
 	r := c.apply(next)
 	next.before = nil
-	if r.Code != code.OK {
+	if r.Code != fault.OK {
 		refused := *s
 		refused.Index = index + s.base
 		return &refused, r

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -47,10 +47,10 @@ func (c *CreateTable) fields(f *codec) {
 }
 
 func (c *CreateTable) apply(s *State) Result {
-	if r := c.Check(s); r.Code != code.OK || r.TableID != 0 {
+	if r := c.Check(s); r.Code != fault.OK || r.TableID != 0 {
 		return r
 	}
-	if r := c.checkPlacement(s); r.Code != code.OK {
+	if r := c.checkPlacement(s); r.Code != fault.OK {
 		return r
 	}
 	id := max(s.Settings.NextTableID, c.Above+1)
@@ -116,22 +116,22 @@ func newShard(group int64, slots key.Slots, nodes []int64) Shard {
 func (c *CreateTable) Check(s *State) Result {
 	switch {
 	case s.Settings.Level <= LevelFreezed:
-		return refuse(code.StateFreezed, "the meta level is %s: no table can be created", s.Settings.Level)
+		return refuse(fault.Frozen, "the meta level is %s: no table can be created", s.Settings.Level)
 	case !validText(c.Name):
 		return refuseName(c.Name)
 	case c.PartitionCount < 1 || c.PartitionCount > MaxPartitions || c.PartitionCount&(c.PartitionCount-1) != 0:
-		return refuse(code.InvalidParameters, "partition count %d is not a power of two in 1..%d", c.PartitionCount, MaxPartitions)
+		return refuse(fault.Invalid, "partition count %d is not a power of two in 1..%d", c.PartitionCount, MaxPartitions)
 	case c.ReplicaCount < 1 || c.ReplicaCount > MaxReplicas:
-		return refuse(code.InvalidParameters, "replica count %d is not in 1..%d", c.ReplicaCount, MaxReplicas)
+		return refuse(fault.Invalid, "replica count %d is not in 1..%d", c.ReplicaCount, MaxReplicas)
 	}
-	if r := checkEnvs(c.Envs); r.Code != code.OK {
+	if r := checkEnvs(c.Envs); r.Code != fault.OK {
 		return r
 	}
 	if t := s.TableNamed(c.Name); t != nil {
 		return c.onExisting(t)
 	}
 	if len(s.tables) >= MaxTables || s.Settings.NextTableID < 1 {
-		return refuse(code.CapacityExceeded, "the cluster holds %d tables, dropped ones included: that is the limit", len(s.tables))
+		return refuse(fault.LimitExceeded, "the cluster holds %d tables, dropped ones included: that is the limit", len(s.tables))
 	}
 	if c.Envs[setting.RestoredFrom] == "" { // a restored table does without the number
 		return s.checkRedisDatabase(c.Envs, 0)
@@ -145,14 +145,14 @@ func (c *CreateTable) onExisting(t *Table) Result {
 	if t.Status == StatusCreating && c.describes(t) {
 		return Result{TableID: t.ID} // clients that wait for a second ask the other metas as well: one answer for all
 	}
-	if r := busy(t); r.Code != code.OK {
+	if r := busy(t); r.Code != fault.OK {
 		return r
 	}
 	if !c.SuccessIfExist {
-		return refuse(code.AppExist, "table %q exists", t.Name)
+		return refuse(fault.TableExists, "table %q exists", t.Name)
 	}
 	if !c.describes(t) {
-		return refuse(code.InvalidParameters, "table %q exists with other options", t.Name)
+		return refuse(fault.Invalid, "table %q exists with other options", t.Name)
 	}
 	return Result{TableID: t.ID}
 }
@@ -166,19 +166,19 @@ func (c *CreateTable) describes(t *Table) bool {
 // checkPlacement guards the invariant that no two replicas of a shard share a node, and that nodes exist.
 func (c *CreateTable) checkPlacement(s *State) Result {
 	if !validNumber(c.Number) {
-		return refuse(code.InvalidParameters, "a table needs a random number")
+		return refuse(fault.Invalid, "a table needs a random number")
 	}
 	if n := len(c.Placement); n < 1 || n > MaxShards || !c.wholePartitions() {
-		return refuse(code.InvalidParameters, "%d shards for %d partitions: it takes a power of two of them, and no more than partitions", n, c.PartitionCount)
+		return refuse(fault.Invalid, "%d shards for %d partitions: it takes a power of two of them, and no more than partitions", n, c.PartitionCount)
 	}
 	for i, nodes := range c.Placement {
 		if len(nodes) != int(c.ReplicaCount) {
-			return refuse(code.InvalidParameters, "placement of shard %d has %d replicas", i, len(nodes))
+			return refuse(fault.Invalid, "placement of shard %d has %d replicas", i, len(nodes))
 		}
 		for j, n := range nodes {
 			node := s.nodes[n]
 			if node == nil || node.State != NodeActive || slices.Contains(nodes[:j], n) {
-				return refuse(code.InvalidState, "placement of shard %d names an unusable node", i)
+				return refuse(fault.WrongState, "placement of shard %d names an unusable node", i)
 			}
 		}
 	}
@@ -190,7 +190,7 @@ func refuseName(name string) Result {
 	if len(name) > shown {
 		name = name[:shown] + "…"
 	}
-	return refuse(code.InvalidParameters, "%q is no name for a table: it takes 1 to %d bytes of text without control characters",
+	return refuse(fault.Invalid, "%q is no name for a table: it takes 1 to %d bytes of text without control characters",
 		name, MaxNameLen)
 }
 
@@ -207,7 +207,7 @@ func (c *TableReady) fields(f *codec) { f.values(&c.TableID) }
 func (c *TableReady) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil || (t.Status != StatusCreating && t.Status != StatusRecalling) {
-		return refuse(code.InvalidState, "table %d is not being made ready", c.TableID)
+		return refuse(fault.WrongState, "table %d is not being made ready", c.TableID)
 	}
 	t = s.editTable(t.ID)
 	t.Revive()
@@ -223,7 +223,7 @@ func (c *AbandonTable) fields(f *codec) { f.values(&c.TableID) }
 func (c *AbandonTable) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil || t.Status != StatusCreating {
-		return refuse(code.InvalidState, "table %d is not being created", c.TableID)
+		return refuse(fault.WrongState, "table %d is not being created", c.TableID)
 	}
 	s.purge(t)
 	delete(s.editNames(), t.Name)
@@ -250,13 +250,13 @@ func (c *DropTable) apply(s *State) Result {
 		return Result{}
 	}
 	if t == nil {
-		return refuse(code.AppNotExist, "no table %q", c.Name)
+		return refuse(fault.NoTable, "no table %q", c.Name)
 	}
-	if r := busy(t); r.Code != code.OK {
+	if r := busy(t); r.Code != fault.OK {
 		return r
 	}
 	if t.Splitting() {
-		return refuse(code.Splitting, "table %q is splitting", t.Name)
+		return refuse(fault.Splitting, "table %q is splitting", t.Name)
 	}
 	reserve := min(c.ReserveSec, maxReserve)
 	if reserve <= 0 {
@@ -283,7 +283,7 @@ func (t *Table) Revive() {
 // busy returns a refusal if t is being created or recalled, and otherwise the zero Result.
 func busy(t *Table) Result {
 	if t.Status == StatusCreating || t.Status == StatusRecalling {
-		return refuse(code.BusyCreating, "table %q is being created", t.Name)
+		return refuse(fault.TableCreating, "table %q is being created", t.Name)
 	}
 	return Result{}
 }
@@ -300,22 +300,22 @@ func (c *RecallTable) fields(f *codec) { f.values(&c.TableID, &c.NewName) }
 func (c *RecallTable) apply(s *State) Result {
 	t := s.Table(c.TableID)
 	if t == nil {
-		return refuse(code.AppNotExist, "no dropped table with id %d", c.TableID)
+		return refuse(fault.NoTable, "no dropped table with id %d", c.TableID)
 	}
 	name := cmp.Or(c.NewName, t.Name)
 	if t.Status == StatusRecalling && name == t.Name {
 		return Result{TableID: t.ID} // asked again, as a create may be
 	}
-	if r := busy(t); r.Code != code.OK {
+	if r := busy(t); r.Code != fault.OK {
 		return r
 	}
 	switch {
 	case t.Status == StatusAvailable:
-		return refuse(code.AppExist, "table %d (%q) is not dropped", t.ID, t.Name)
+		return refuse(fault.TableExists, "table %d (%q) is not dropped", t.ID, t.Name)
 	case !validText(name):
 		return refuseName(name)
 	case s.TableNamed(name) != nil:
-		return refuse(code.InvalidParameters, "the name %q is in use", name)
+		return refuse(fault.Invalid, "the name %q is in use", name)
 	}
 	t = s.editTable(t.ID)
 	t.Name, t.Status = name, StatusRecalling
@@ -333,13 +333,13 @@ func (c *RenameTable) fields(f *codec) { f.values(&c.OldName, &c.NewName) }
 func (c *RenameTable) apply(s *State) Result {
 	t := s.TableNamed(c.OldName)
 	if t == nil {
-		return refuse(code.AppNotExist, "table %q does not exist", c.OldName)
+		return refuse(fault.NoTable, "table %q does not exist", c.OldName)
 	}
-	if r := busy(t); r.Code != code.OK {
+	if r := busy(t); r.Code != fault.OK {
 		return r
 	}
 	if s.TableNamed(c.NewName) != nil {
-		return refuse(code.InvalidParameters, "table %q already exists", c.NewName)
+		return refuse(fault.Invalid, "table %q already exists", c.NewName)
 	}
 	if !validText(c.NewName) {
 		return refuseName(c.NewName)

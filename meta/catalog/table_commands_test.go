@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // tableModel is the life of tables as the admin protocol of Pegasus defines it. The table with id i
@@ -32,59 +32,59 @@ func (m tableModel) named(name string) *modelTable {
 	return nil
 }
 
-func (m *tableModel) create(name string) code.Code {
+func (m *tableModel) create(name string) fault.Code {
 	switch t := m.named(name); {
 	case t == nil:
 		*m = append(*m, modelTable{name: name, status: StatusCreating})
 	case t.status == StatusAvailable:
-		return code.AppExist
+		return fault.TableExists
 	case t.status == StatusRecalling:
-		return code.BusyCreating
+		return fault.TableCreating
 	}
-	return code.OK
+	return fault.OK
 }
 
 // change replaces an available table, which is what drop and rename do.
-func (m tableModel) change(name string, to modelTable) code.Code {
+func (m tableModel) change(name string, to modelTable) fault.Code {
 	switch t := m.named(name); {
 	case t == nil:
-		return code.AppNotExist
+		return fault.NoTable
 	case t.busy():
-		return code.BusyCreating
+		return fault.TableCreating
 	case to.status == StatusAvailable && m.named(to.name) != nil:
-		return code.InvalidParameters
+		return fault.Invalid
 	default:
 		*t = to
-		return code.OK
+		return fault.OK
 	}
 }
 
-func (m tableModel) recall(t *modelTable, name string) code.Code {
+func (m tableModel) recall(t *modelTable, name string) fault.Code {
 	switch {
 	case t.status == StatusInvalid:
-		return code.AppNotExist
+		return fault.NoTable
 	case t.status == StatusAvailable:
-		return code.AppExist
+		return fault.TableExists
 	case t.status == StatusRecalling && t.name == name: // the same request again
 	case t.busy():
-		return code.BusyCreating
+		return fault.TableCreating
 	case m.named(name) != nil:
-		return code.InvalidParameters
+		return fault.Invalid
 	}
 	t.name, t.status = name, StatusRecalling
-	return code.OK
+	return fault.OK
 }
 
-func (t *modelTable) becomes(to modelTable, allowed bool) code.Code {
+func (t *modelTable) becomes(to modelTable, allowed bool) fault.Code {
 	if !allowed {
-		return code.InvalidState
+		return fault.WrongState
 	}
 	*t = to
-	return code.OK
+	return fault.OK
 }
 
 // step draws a command, applies it to the model, and returns it with the code that it must get.
-func (m *tableModel) step(r *rand.Rand) (Command, code.Code) {
+func (m *tableModel) step(r *rand.Rand) (Command, fault.Code) {
 	id := int32(max(1, len(*m)-r.IntN(5)))
 	t, name, other, sec := &(*m)[id-1], fmt.Sprint(r.IntN(4)), fmt.Sprint(r.IntN(4)), 1+r.Int64N(200)
 	switch r.IntN(8) {
@@ -103,7 +103,7 @@ func (m *tableModel) step(r *rand.Rand) (Command, code.Code) {
 			t.left -= min(sec, 120)
 			t.becomes(modelTable{}, t.left <= 0)
 		}
-		return &PurgeTables{NowUnixSec: r.Int64N(1 << 40), Passed: []Passed{{id, sec}}}, code.OK
+		return &PurgeTables{NowUnixSec: r.Int64N(1 << 40), Passed: []Passed{{id, sec}}}, fault.OK
 	}
 	return &TableReady{id}, t.becomes(modelTable{t.name, StatusAvailable, 0}, t.busy())
 }
@@ -135,7 +135,7 @@ func TestEveryWayToNameATableChecksTheName(t *testing.T) {
 		after(t, s, c)
 	}
 	for _, c := range append(ways(strings.Repeat("x", 256)), ways("a\x1b[2J")...) {
-		refused(t, s, c, code.InvalidParameters)
+		refused(t, s, c, fault.Invalid)
 	}
 }
 
@@ -143,9 +143,9 @@ func TestEveryWayToNameATableChecksTheName(t *testing.T) {
 func TestPlacementIsCheckedWhenItIsApplied(t *testing.T) {
 	s := after(t, withNodes(t, 5), &SetNodeState{3, NodeDraining}, &SetNodeState{4, NodeRelieved}, &ForgetNode{5})
 	for _, second := range []int64{1, 3, 4, 5} {
-		refused(t, s, tableOn("t", []int64{1, 2}, []int64{1, second}), code.InvalidState)
+		refused(t, s, tableOn("t", []int64{1, 2}, []int64{1, second}), fault.WrongState)
 	}
-	refused(t, s, tableOn("t", []int64{1, 2}, []int64{1}), code.InvalidParameters)
+	refused(t, s, tableOn("t", []int64{1, 2}, []int64{1}), fault.Invalid)
 }
 
 func TestExistingTableMustHaveAllOptionsOfTheRequest(t *testing.T) {
@@ -154,7 +154,7 @@ func TestExistingTableMustHaveAllOptionsOfTheRequest(t *testing.T) {
 	again.SuccessIfExist = true
 	require.Same(t, s.Table(1), after(t, s, again).TableNamed("t"))
 	again.Envs = map[string]string{"default_ttl": "1"}
-	refused(t, s, again, code.InvalidParameters)
+	refused(t, s, again, fault.Invalid)
 }
 
 func TestDroppedTablesCountTowardsTheLimit(t *testing.T) {
@@ -163,7 +163,7 @@ func TestDroppedTablesCountTowardsTheLimit(t *testing.T) {
 		d.Tables[d.Settings.NextTableID] = &Table{ID: d.Settings.NextTableID, Status: StatusDropped, LeftSec: 1}
 	}
 	s, more := after(t, d.State(), tableOn("last", []int64{1})), tableOn("more", []int64{1})
-	require.Equal(t, code.CapacityExceeded, more.Check(s).Code)
+	require.Equal(t, fault.LimitExceeded, more.Check(s).Code)
 	after(t, s, &PurgeTables{Passed: []Passed{{1, 1}}}, more)
 }
 

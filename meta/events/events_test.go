@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -54,7 +54,7 @@ func TestTimeline(t *testing.T) {
 		{&catalog.DropTable{Name: "users"}, "users dropped"},
 	} {
 		next, r := s.Apply(s.Index+1, Attach(WithActor(t.Context(), "ada"), s, step.command, time.Unix(1000, 0)))
-		require.Equal(t, code.OK, r.Code, r.Hint)
+		require.Equal(t, fault.OK, r.Code, r.Hint)
 		got := ""
 		for _, e := range next.Events()[len(s.Events()):] {
 			got += e.Subject + " " + e.Text
@@ -79,14 +79,14 @@ func stateAfter(t *testing.T, commands ...catalog.Command) *catalog.State {
 	for _, c := range append([]catalog.Command{create, &catalog.TableReady{TableID: 1}}, commands...) {
 		var r catalog.Result
 		s, r = s.Apply(s.Index+1, c)
-		require.Equal(t, code.OK, r.Code, r.Hint)
+		require.Equal(t, fault.OK, r.Code, r.Hint)
 	}
 	return s
 }
 
 func eventsOf(t *testing.T, s *catalog.State, c catalog.Command) []catalog.Event {
 	next, r := s.Apply(s.Index+1, Attach(t.Context(), s, c, time.Unix(1000, 0)))
-	require.Equal(t, code.OK, r.Code, r.Hint)
+	require.Equal(t, fault.OK, r.Code, r.Hint)
 	return next.Events()
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -37,5 +37,5 @@ func TestShardThatNobodyKnowsIsNamedAndNotStartedEmpty(t *testing.T) {
 	r := rebuild(w.all(nil)[:1])
 	require.Equal(t, []Kind{Unheld}, kinds(r.Notes))
 	w.s = r.State
-	require.Equal(t, code.InvalidState, w.try(&catalog.AddReplica{TableID: 1, Shard: 1, NodeID: 1}).Code)
+	require.Equal(t, fault.WrongState, w.try(&catalog.AddReplica{TableID: 1, Shard: 1, NodeID: 1}).Code)
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/meta/catalog"
 )
 
@@ -36,7 +36,7 @@ func (w *world) change(r *rand.Rand) {
 		{catalog.NewEra()},
 	}
 	for _, c := range choices[r.IntN(len(choices))] {
-		if w.try(c).Code != code.OK {
+		if w.try(c).Code != fault.OK {
 			return
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
 )
@@ -45,7 +45,7 @@ func (w *world) try(c catalog.Command) catalog.Result {
 func (w *world) do(c catalog.Command) catalog.Result {
 	w.Helper()
 	r := w.try(c)
-	require.Equal(w, code.OK, r.Code, "%T: %s", c, r.Hint)
+	require.Equal(w, fault.OK, r.Code, "%T: %s", c, r.Hint)
 	return r
 }
 

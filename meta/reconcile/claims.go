@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
 )
 
 // Gossip and incoming reports are not trusted to establish who leads a shard. The functions here
@@ -33,9 +33,10 @@ func (l *Loop) reports(ctx context.Context, n *catalog.Node) []*arion.ReplicaRep
 	if n == nil {
 		return nil
 	}
-	r := arion.NewStatusResponse()
-	l.call(ctx, n, frame.RPCArionStatus, askTimeout, arion.NewStatusRequest(), r)
-	if r.Node == nil || r.Node.NodeID != n.ID {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	r := peer.StatusOf(ctx, l.o.Caller, n.RPCAddress, n.ID, false)
+	if r == nil {
 		return nil
 	}
 	return Ours(l.o.Group.State(), r.Replicas)

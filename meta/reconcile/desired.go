@@ -13,7 +13,7 @@
 // state, so a failed call needs no retry logic and a new meta leader continues where the old one
 // stopped. In return, every step must be safe to repeat.
 //
-// Package meta/service uses Desired to answer SYNC requests, and survey.go to explain the state of
+// Package meta/nodesync uses Desired to answer SYNC requests, and survey.go to explain the state of
 // the cluster to operators.
 package reconcile
 

@@ -14,6 +14,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -179,7 +180,7 @@ var (
 	answerBytes  = wireSize(&arion.SyncResponse{Err: base.ErrorCodeOf(code.OK), Position: &arion.CatalogPosition{}, Judged: &arion.CatalogPosition{}})
 )
 
-// sync is a SYNC as the replica server and meta/service have it: partial, unless the node has news to fetch.
+// sync is a SYNC as the replica server and meta/nodesync have it: partial, unless the node has news to fetch.
 func (f *fleet) sync(n *server) {
 	q, s := &n.sync, f.w.s
 	exchange := func(since int64, reports []*arion.ReplicaReport) {
@@ -232,7 +233,7 @@ func (f *fleet) Propose(_ context.Context, c catalog.Command) (catalog.Result, e
 	case *catalog.AddReplica:
 		f.report(shardID{c.TableID, c.Shard})
 	case *catalog.RemoveReplica:
-		if r, _ := before.Shard(c.TableID, c.Shard).Find(c.ReplicaID); result.Code == code.OK {
+		if r, _ := before.Shard(c.TableID, c.Shard).Find(c.ReplicaID); result.Code == fault.OK {
 			delete(f.servers[r.NodeID-1].reports, shardID{c.TableID, c.Shard})
 		}
 	}

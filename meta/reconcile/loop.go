@@ -3,16 +3,17 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
 	"github.com/arionkv/arion/meta/track"
 )
 
@@ -49,16 +50,11 @@ type Group interface {
 	Propose(ctx context.Context, c catalog.Command) (catalog.Result, error)
 }
 
-// Caller calls other servers.
-type Caller interface {
-	Call(ctx context.Context, addr, name string, arg, result frame.Message) error
-}
-
 // Options of New.
 type Options struct {
 	Group   Group
 	Tracker *track.Tracker
-	Caller  Caller
+	Caller  peer.Caller
 	Cluster string
 	Metas   func() map[uint64]catalog.Meta // meta servers that are there now, by replica id
 	Knobs   Knobs                          // where the catalog says nothing
@@ -283,7 +279,7 @@ func (l *Loop) propose(ctx context.Context, c catalog.Command) {
 	switch {
 	case err != nil:
 		l.o.Log.WithError(err).Debug("catalog command not committed, will be planned again")
-	case r.Code != code.OK:
+	case r.Code != fault.OK:
 		l.o.Log.WithFields(logrus.Fields{"code": r.Code.String(), "hint": r.Hint}).Debug("catalog command refused")
 	default:
 		l.tell(c, r)
@@ -338,7 +334,9 @@ func (l *Loop) poke(ctx context.Context, n *catalog.Node, version uint64, now ti
 		l.pokes.forget(n.ID)
 	}
 	l.pokes.start(ctx, n.ID, now, func(ctx context.Context) {
-		l.call(ctx, n, frame.RPCArionPoke, pokeTimeout, &arion.PokeRequest{Version: int64(version)}, arion.NewPokeResponse())
+		ctx, cancel := context.WithTimeout(ctx, pokeTimeout)
+		defer cancel()
+		l.succeeded(n, "poke", peer.Poke(ctx, l.o.Caller, n.RPCAddress, &arion.PokeRequest{Version: int64(version)}))
 	})
 }
 
@@ -349,19 +347,25 @@ func (l *Loop) move(ctx context.Context, m Move, now time.Time) {
 		calls = l.shifts
 	}
 	calls.start(ctx, shardID{m.TableID, m.Shard}, now, func(ctx context.Context) {
-		l.call(ctx, m.From, frame.RPCArionChangeMember, moveTimeout, &arion.ChangeMemberRequest{
+		l.changeMember(ctx, m.From, moveTimeout, &arion.ChangeMemberRequest{
 			TableID: m.TableID, Shard: m.Shard, Op: arion.MemberOp_TRANSFER_LEADER,
 			ReplicaID: m.To.ID, NodeID: m.To.NodeID, Group: m.Group,
-		}, arion.NewChangeMemberResponse())
+		})
 	})
 }
 
-// call makes an RPC to n and only logs a failure. Callers that need the outcome check whether
-// result was filled in.
-func (l *Loop) call(ctx context.Context, n *catalog.Node, name string, timeout time.Duration, arg, result frame.Message) {
+// changeMember sends a change of members or of the leader to n, and reports whether it was made.
+// Without an answer it may have been; the next reports tell.
+func (l *Loop) changeMember(ctx context.Context, n *catalog.Node, timeout time.Duration, q *arion.ChangeMemberRequest) bool {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if err := l.o.Caller.Call(ctx, n.RPCAddress, name, arg, result); err != nil && !errors.Is(err, context.Canceled) {
-		l.o.Log.WithError(err).WithFields(logrus.Fields{"node": n.RPCAddress, "rpc": name}).Debug("call failed, the next round plans again")
+	return l.succeeded(n, fmt.Sprintf("%s in %d.%d", q.Op, q.TableID, q.Shard), peer.ChangeMember(ctx, l.o.Caller, n.RPCAddress, q))
+}
+
+// succeeded logs the error of a call to n, if there is one.
+func (l *Loop) succeeded(n *catalog.Node, call string, err error) bool {
+	if err != nil && !errors.Is(err, context.Canceled) {
+		l.o.Log.WithError(err).WithFields(logrus.Fields{"node": n.RPCAddress, "call": call}).Debug("call failed, the next round plans again")
 	}
+	return err == nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
@@ -48,7 +48,7 @@ func state(t *testing.T, commands ...catalog.Command) *catalog.State {
 	for i, c := range commands {
 		var r catalog.Result
 		s, r = s.Apply(uint64(i+1), c)
-		require.Equal(t, code.OK, r.Code, r.Hint)
+		require.Equal(t, fault.OK, r.Code, r.Hint)
 	}
 	return s
 }

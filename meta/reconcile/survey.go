@@ -138,10 +138,10 @@ func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now
 	text := fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.name(r.NodeID), cluster.condition(r))
 	switch {
 	case n == nil || n.lost || r.NodeUp:
-	case away(n.Node, now) < k.RepairDelay:
-		return text + fmt.Sprintf(", replaced after %s (%s to go)", k.RepairDelay, (k.RepairDelay-away(n.Node, now)).Round(time.Second))
 	case !cluster.hasRoom(q):
 		return text + ", and no other node can take its place"
+	case away(n.Node, now) < k.RepairDelay:
+		return text + fmt.Sprintf(", replaced after %s (%s to go)", k.RepairDelay, (k.RepairDelay-away(n.Node, now)).Round(time.Second))
 	}
 	return text
 }

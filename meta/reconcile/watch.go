@@ -5,12 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
 	"github.com/arionkv/arion/meta/track"
 )
 
@@ -44,17 +41,10 @@ func (l *Loop) tellAway(c *catalog.NoteAway) {
 // lost, later reports show what happened.
 func (l *Loop) change(ctx context.Context, c Change, now time.Time) {
 	l.changes.start(ctx, shardID{c.TableID, c.Shard}, now, func(ctx context.Context) {
-		answer := arion.NewChangeMemberResponse()
-		l.call(ctx, c.On, frame.RPCArionChangeMember, changeTimeout, &arion.ChangeMemberRequest{
+		if l.changeMember(ctx, c.On, changeTimeout, &arion.ChangeMemberRequest{
 			TableID: c.TableID, Shard: c.Shard, Op: c.Op,
 			ReplicaID: c.Replica.ID, NodeID: c.Replica.NodeID, ConfigIndex: c.ConfigIndex, Group: c.Group,
-		}, answer)
-		log := l.o.Log.WithFields(logrus.Fields{"table": c.TableID, "shard": c.Shard, "operation": c.Op.String(), "replica": c.Replica.ID})
-		switch {
-		case answer.Err == nil: // no answer: it may have happened, the next reports tell
-		case answer.Err.Code() != code.OK:
-			log.WithFields(logrus.Fields{"code": answer.Err.Code().String(), "hint": answer.Hint}).Debug("membership change refused, the next round plans again")
-		case c.Done != nil:
+		}) && c.Done != nil {
 			l.propose(ctx, c.Done)
 		}
 	})
@@ -66,11 +56,10 @@ func (l *Loop) ask(ctx context.Context, n *catalog.Node, now time.Time) {
 	l.asks.start(ctx, n.ID, now, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
-		r := arion.NewStatusResponse()
-		err := l.o.Caller.Call(ctx, n.RPCAddress, frame.RPCArionStatus, &arion.StatusRequest{Brief: true}, r)
+		answers := peer.StatusOf(ctx, l.o.Caller, n.RPCAddress, n.ID, true) != nil
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if err == nil && r.Node != nil && r.Node.NodeID == n.ID {
+		if answers {
 			delete(l.dead, n.ID)
 			l.o.Log.WithField("address", n.RPCAddress).Warn("replica server answers but does not report to the metas: nothing is rebuilt")
 			return

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
@@ -71,13 +71,13 @@ func (w *world) apply(c catalog.Command) catalog.Result {
 
 func (w *world) must(c catalog.Command) {
 	w.t.Helper()
-	require.Equal(w.t, code.OK, w.apply(c).Code)
+	require.Equal(w.t, fault.OK, w.apply(c).Code)
 }
 
 // create makes a table and its groups.
 func (w *world) create(name string, placement [][]int64) int32 {
 	r := w.apply(&catalog.CreateTable{Name: name, Number: catalog.DrawNumber(), PartitionCount: int32(len(placement)), ReplicaCount: int32(len(placement[0])), NowUnixSec: 1, Placement: placement})
-	require.Equal(w.t, code.OK, r.Code, r.Hint)
+	require.Equal(w.t, fault.OK, r.Code, r.Hint)
 	w.must(&catalog.TableReady{TableID: r.TableID})
 	for i, p := range w.s.Table(r.TableID).Shards {
 		w.groups[shardID{r.TableID, int32(i)}] = &group{members: members(p.Initial), index: 1, term: 1, leader: 1, barred: map[int64]bool{}}

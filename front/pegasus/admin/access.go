@@ -1,0 +1,101 @@
+package admin
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// audit records an admin RPC with its outcome. It runs before the reply is sent, and only on the
+// server that the client called, so the audit logs of all meta servers have to be read together.
+func (s *front) audit(req *rpc.Request, name string, q any, outcome code.Code) {
+	e := auth.Event{Remote: req.Remote, Call: name, Table: strings.Join(tablesOf(s.Group.State(), q), ","), Want: auth.Calls[name].Want}
+	if outcome == code.ACLDeny {
+		e.Err = auth.ErrRefused
+	} else if outcome != code.OK {
+		e.Err = &code.Error{Code: outcome}
+	}
+	s.Guard.Audit(req.Who(), e)
+}
+
+// denial returns the code for a request that failed the rights check. A server that knows no
+// leader, for example just after it started, may have stale rules. It answers ServiceNotActive so
+// that the client tries another server.
+func (s *front) denial() code.Code {
+	if addr, self := s.LeaderAddress(); addr == "" && !self {
+		return code.ServiceNotActive
+	}
+	return code.ACLDeny
+}
+
+// refusal returns an error if who may not make request q. A request that names several tables, such
+// as a rename, needs the right on each of them.
+func (s *front) refusal(who *auth.Caller, need auth.Need, q any) error {
+	if !s.Guard.On() {
+		return nil
+	}
+	if sendsAway(q) {
+		need.Want |= auth.Read
+	}
+	if _, lists := q.(*admin.ConfigurationListAppsRequest); lists && s.Guard.MayAnywhere(who, need.Want) {
+		return nil // hideTables does the rest
+	}
+	tables := []string{""}
+	if need.Scope == auth.OnTable {
+		tables = tablesOf(s.Group.State(), q)
+	}
+	for _, t := range tables {
+		if err := s.Guard.May(who, need.Want, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendsAway reports whether a request configures archiving or duplication. Both send a table's
+// records to a destination of the caller's choice, so they also require the right to read.
+func sendsAway(q any) bool {
+	sends := func(env string) bool { return env == setting.ArchiveChanges || env == setting.DuplicateTo }
+	switch q := q.(type) {
+	case *admin.ConfigurationUpdateAppEnvRequest:
+		return slices.ContainsFunc(q.Keys, sends)
+	case *admin.ConfigurationCreateAppRequest:
+		return q.Options != nil && slices.ContainsFunc(slices.Collect(maps.Keys(q.Options.Envs)), sends)
+	}
+	return false
+}
+
+// tablesOf returns the names of the tables on which a request needs rights. A request that names no
+// table, or recalls an unknown id, gives "", which requires the right on the whole cluster.
+func tablesOf(state *catalog.State, q any) []string {
+	switch q := q.(type) {
+	case *admin.ConfigurationRenameAppRequest:
+		return []string{q.OldAppName, q.NewAppName_}
+	case *admin.ConfigurationRecallAppRequest:
+		if t := state.Table(q.AppID); t != nil {
+			if q.NewAppName_ == "" {
+				return []string{t.Name}
+			}
+			return []string{t.Name, q.NewAppName_}
+		}
+	case interface{ GetAppName() string }:
+		return []string{q.GetAppName()}
+	}
+	return []string{""}
+}
+
+// hideTables removes the tables that who may not list from a list of tables, and leaves other
+// replies alone. Filtering, instead of refusing, lets a user with rights on a few tables use tools
+// that begin by listing all of them.
+func (s *front) hideTables(who *auth.Caller, r any) {
+	if list, ok := r.(*admin.ConfigurationListAppsResponse); ok && s.Guard.On() {
+		list.Infos = slices.DeleteFunc(list.Infos, func(t *admin.AppInfo) bool { return s.Guard.May(who, auth.List, t.AppName) != nil })
+	}
+}

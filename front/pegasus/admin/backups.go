@@ -1,0 +1,171 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/api"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// The tools of Pegasus know backups of one table, made once, and policies. Both are plans here.
+// A provider is a name of theirs:
+//
+//	local_service, local   a directory below backup.dir, or that itself without a path
+//	s3                     the path is BUCKET/PREFIX
+//	a URL                  as for backup create; policies have no path
+//
+// Their backups are named by when they began, in Unix milliseconds.
+const (
+	localProvider = "local_service"
+	s3Provider    = "s3"
+	localPrefix   = "file:"
+	s3Prefix      = "s3://"
+)
+
+// placeOf translates a Pegasus provider and path into the URL of a backup store.
+func placeOf(provider, path string) (url string, err error) {
+	switch {
+	case (provider == localProvider || provider == "local") && strings.HasPrefix(path, "/"):
+		return localPrefix + "//" + path, nil
+	case provider == localProvider || provider == "local":
+		return localPrefix + "./" + path, nil
+	case provider == s3Provider && path != "":
+		return s3Prefix + strings.TrimPrefix(path, s3Prefix), nil
+	case strings.Contains(provider, ":") && path == "":
+		return provider, nil
+	}
+	return "", invalid("provider %q with path %q: there are %s, %s with BUCKET/PREFIX, and URLs as for backup create", provider, path, localProvider, s3Provider)
+}
+
+// providerOf translates a store URL back into a Pegasus provider and path; see placeOf.
+func providerOf(url string) (provider, path string) {
+	if path, ok := strings.CutPrefix(url, s3Prefix); ok {
+		return s3Provider, path
+	}
+	path = strings.TrimPrefix(strings.TrimPrefix(url, localPrefix), "./")
+	return localProvider, strings.TrimPrefix(path, "//")
+}
+
+// onceName is the name of the plan that stands for a table's one-off backups.
+func onceName(table int32) string { return fmt.Sprintf("table_%d", table) }
+
+// startBackup begins a single backup of one table and returns its id without waiting. All such
+// backups of a table share a plan, so only one can run at a time.
+func (s *front) startBackup(ctx context.Context, state *catalog.State, q *admin.StartBackupAppRequest, r *admin.StartBackupAppResponse) error {
+	t := state.Table(q.AppID)
+	if t == nil || t.Status != catalog.StatusAvailable {
+		return fault.Errorf(fault.WrongState, "there is no table %d", q.AppID)
+	}
+	url, err := placeOf(q.BackupProviderType, q.GetBackupPath())
+	if err != nil {
+		return err
+	}
+	id, err := s.EnterPlan(ctx, state, plan.Plan{Name: onceName(t.ID), To: url, Tables: []string{t.Name}}.Begin(s.Now()))
+	if err == nil {
+		r.HintMessage, r.BackupID = "backup "+id+" begins", new(api.MillisOf(id))
+	}
+	return err
+}
+
+// queryBackup lists the one-off backups of a table. Each startBackup overwrites the table's plan,
+// so only backups in the most recently used store are found.
+func (s *front) queryBackup(ctx context.Context, state *catalog.State, q *admin.QueryBackupStatusRequest, r *admin.QueryBackupStatusResponse) error {
+	if p, err := plan.Parse(state.Plans()[onceName(q.AppID)]); err == nil && len(p.Tables) == 1 {
+		all, err := s.Attempts(ctx, p)
+		if err != nil {
+			return err
+		}
+		provider, dir := providerOf(p.To)
+		for _, b := range all {
+			if q.BackupID == nil || *q.BackupID == b.BeganMS {
+				r.BackupItems = append(r.BackupItems, &admin.BackupItem{
+					BackupID: b.BeganMS, AppName: p.Tables[0], BackupProviderType: provider, BackupPath: dir, StartTimeMs: b.BeganMS, EndTimeMs: b.EndedMS, IsBackupFailed: b.Failed,
+				})
+			}
+		}
+	}
+	if len(r.BackupItems) == 0 {
+		return invalid("there is no such backup")
+	}
+	return nil
+}
+
+// backupMeant returns the id of the Arion backup that a restore request refers to, or "". Requests
+// identify a backup by its start time, which several plans may share. If q names a policy, only
+// that plan's backups match; otherwise the table's one-off plan is preferred.
+func backupMeant(ids []string, q *admin.ConfigurationRestoreRequest) (meant string) {
+	for _, id := range ids {
+		switch {
+		case api.MillisOf(id) != q.TimeStamp:
+		case api.MadeBy(id, cmp.Or(q.PolicyName, onceName(q.AppID))):
+			return id
+		case q.PolicyName == "":
+			meant = id
+		}
+	}
+	return meant
+}
+
+// startRestore creates a table from a backup without waiting for its data. If no Arion backup has
+// the requested start time, it looks for a Pegasus backup under CLUSTER/POLICY/TIMESTAMP.
+func (s *front) startRestore(ctx context.Context, state *catalog.State, q *admin.ConfigurationRestoreRequest, r *admin.ConfigurationCreateAppResponse) error {
+	url, err := placeOf(q.BackupProviderName, q.GetRestorePath())
+	if err != nil {
+		return err
+	}
+	_, ids, err := s.OpenBackups(ctx, url)
+	if err != nil {
+		return err
+	}
+	from := setting.Source{URL: url, Table: q.AppName, Backup: backupMeant(ids, q)}
+	if from.Backup == "" {
+		parts := []string{q.ClusterName, q.PolicyName, strconv.FormatInt(q.TimeStamp, 10)}
+		from.Backup = strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "/")
+		from.SkipBad = q.SkipBadPartition
+	}
+	restore, err := s.PrepareRestore(ctx, state, from, q.NewAppName_)
+	switch {
+	case err != nil:
+		return err
+	case restore.Saved.ID != q.AppID && restore.Saved.ID != api.OwnID(state, q.AppID):
+		return invalid("table %s has the id %d in backup %s, not %d", q.AppName, restore.Saved.ID, from.Backup, q.AppID)
+	case s.Group.State().TableNamed(q.NewAppName_) != nil:
+		return invalid("there is a table %q", q.NewAppName_)
+	}
+	id, err := s.StartRestore(ctx, restore, 0)
+	if err == nil {
+		r.Appid = id
+	}
+	return err
+}
+
+// partDone is how far a partition is that serves, per mille.
+const partDone = 1000
+
+// queryRestore reports no intermediate progress: all partitions are at 0 until the table is
+// available, and at partDone afterwards.
+func (s *front) queryRestore(_ context.Context, state *catalog.State, q *admin.ConfigurationQueryRestoreRequest, r *admin.ConfigurationQueryRestoreResponse) error {
+	t, progress := state.Table(q.RestoreAppID), int32(0)
+	switch {
+	case t == nil:
+		return errNoApp
+	case t.Status == catalog.StatusAvailable:
+		progress = partDone
+	case t.Status != catalog.StatusCreating:
+		return &fault.Error{Code: fault.TableDropped}
+	}
+	r.RestoreStatus = slices.Repeat([]*base.ErrorCode{base.ErrorCodeOf(code.OK)}, int(t.PartitionCount))
+	r.RestoreProgress = slices.Repeat([]int32{progress}, int(t.PartitionCount))
+	return nil
+}

@@ -1,0 +1,203 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"reflect"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/dispatch"
+	"github.com/arionkv/arion/meta/events"
+)
+
+// routeTimeout is how long a routing query waits for the leader before it is answered from local
+// state. It is short because the client keeps using its stale routes meanwhile, and some clients query
+// again only after five more timeouts.
+const routeTimeout = 500 * time.Millisecond
+
+// kind is what the dispatch of an RPC depends on.
+type kind struct {
+	timeout time.Duration
+	writes  bool // must not be sent again when its outcome is unknown
+}
+
+// reply is a pointer to a generated response.
+type reply interface {
+	frame.Message
+	GetErr() *base.ErrorCode
+}
+
+// method is one RPC. serve runs on the leader and fills in r, whose status is OK to begin with.
+type method struct {
+	kind
+	name       string
+	newRequest func() frame.Message
+	newReply   func() reply
+	serve      func(ctx context.Context, state *catalog.State, q frame.Message, r reply) error
+}
+
+func methodOf[Q, R any](name string, k kind, serve func(context.Context, *catalog.State, *Q, *R) error) *method {
+	return &method{
+		kind: k, name: name,
+		newRequest: func() frame.Message { return any(new(Q)).(frame.Message) },
+		newReply:   func() reply { return initReply(any(new(R)).(reply)) },
+		serve: func(ctx context.Context, state *catalog.State, q frame.Message, r reply) error {
+			return serve(ctx, state, any(q).(*Q), any(r).(*R))
+		},
+	}
+}
+
+// register enters an RPC under its name and under the one for requests passed on by other metas.
+func (s *front) register(mux *rpc.Mux, m *method) {
+	mux.Handle(m.name, func(req *rpc.Request) { s.accept(m, req) })
+	mux.Handle(m.name+dispatch.Forwarded, func(req *rpc.Request) {
+		if q, r := m.newRequest(), m.newReply(); req.DecodeOrFail(q) {
+			takeOwnIDs(s.Group.State, q)
+			s.ServeForwarded(req, m.timeout, func(ctx context.Context, state *catalog.State) error { return m.serve(ctx, state, q, r) },
+				func(err error) frame.Message { return s.finish(m, r, err) })
+		}
+	})
+}
+
+// accept admits a client's request and serves it on a new goroutine. It decodes first, on the
+// connection's goroutine, because the request's bytes are only borrowed.
+func (s *front) accept(m *method, req *rpc.Request) {
+	q := m.newRequest()
+	if !req.DecodeOrFail(q) {
+		return
+	}
+	if readsHostPorts(q) {
+		req.KnowsHostPorts()
+	}
+	takeOwnIDs(s.Group.State, q)
+	send := func(r reply) {
+		s.audit(req, m.name, q, r.GetErr().Code())
+		s.hideTables(req.Who(), r)
+		shiftRoutes(r, req.PortOffset())
+		if !req.Reroutes {
+			showRouteIDs(s.Group.State, r)
+		}
+		if !req.HostPorts() {
+			stripHostPorts(r)
+		}
+		req.Reply(r)
+	}
+	if err := s.refusal(req.Who(), auth.Calls[m.name], q); err != nil {
+		send(s.finish(m, m.newReply(), &code.Error{Code: s.denial(), Hint: err.Error()}))
+	} else if !s.Go(func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(events.WithActor(ctx, s.ActorOf(req)), m.timeout)
+		defer cancel()
+		send(s.answer(ctx, m, q))
+	}) {
+		send(s.finish(m, m.newReply(), fault.Errorf(fault.Busy, "the meta server has too much to do")))
+	}
+}
+
+// answer returns the leader's reply. A routing query that gets none within routeTimeout is answered
+// from local state if possible (see localRoutes), and otherwise keeps waiting.
+func (s *front) answer(ctx context.Context, m *method, q frame.Message) reply {
+	if query, ok := q.(*admin.QueryCfgRequest); ok {
+		early, cancel := context.WithTimeout(ctx, routeTimeout)
+		defer cancel()
+		if r := s.askLeader(early, m, q); early.Err() == nil {
+			return r
+		}
+		if r := s.localRoutes(query); r != nil {
+			return r
+		}
+	}
+	return s.askLeader(ctx, m, q)
+}
+
+// askLeader always returns a reply: the leader's, or one that says why there is none.
+func (s *front) askLeader(ctx context.Context, m *method, q frame.Message) reply {
+	var served, forwarded reply
+	_, err := s.OnLeader(ctx, dispatch.Call{
+		Name: m.name, Arg: q, Repeatable: !m.writes,
+		Serve: func(ctx context.Context, state *catalog.State) error {
+			served, forwarded = m.newReply(), nil
+			return m.serve(ctx, state, q, served)
+		},
+		NewReply: func() frame.Message {
+			served, forwarded = nil, m.newReply()
+			return forwarded
+		},
+	})
+	if err == nil && forwarded != nil {
+		return forwarded
+	}
+	return s.finish(m, cmp.Or(served, m.newReply()), err)
+}
+
+// finish puts the error of a handler, if any, into its reply. Anything that may leave the outcome of a
+// write open becomes ERR_TIMEOUT.
+func (s *front) finish(m *method, r reply, err error) reply {
+	e := dispatch.WireError(err)
+	switch {
+	case err == nil:
+		return r
+	case e != nil:
+	case errors.Is(err, dispatch.ErrUnanswered):
+		e = &code.Error{Code: code.Timeout, Hint: err.Error()}
+	case errors.Is(err, context.DeadlineExceeded):
+		e = &code.Error{Code: code.Timeout, Hint: "not finished in time"}
+	case errors.Is(err, context.Canceled) && !m.writes: // clients take this code for "nothing was done"
+		e = &code.Error{Code: code.ServiceNotActive, Hint: "the meta server is stopping"}
+	default:
+		s.Log.WithError(err).WithField("rpc", m.name).Warn("request failed")
+		e = &code.Error{Code: code.Timeout, Hint: "the catalog did not answer: whether this took effect is unknown"}
+	}
+	if routes, ok := r.(*admin.QueryCfgResponse); ok && e.Code == code.ForwardToOthers {
+		s.refer(routes)
+	}
+	setStatus(r, e.Code, e.Hint)
+	return r
+}
+
+// initReply gives a new reply the status OK, and the fields that tools expect even after an error.
+func initReply(r reply) reply {
+	switch r := r.(type) {
+	case *admin.ConfigurationRecallAppResponse:
+		r.Info = admin.NewAppInfo()
+	case *admin.ConfigurationMetaControlResponse:
+		r.OldLevel = admin.MetaFunctionLevel_fl_invalid
+	case *admin.ControlBulkLoadResponse:
+		r.HintMsg = new("")
+	case *admin.QueryBulkLoadResponse:
+		r.HintMsg = new("")
+	case *admin.ConfigurationQueryBackupPolicyResponse:
+		r.HintMsg = new("")
+	case *admin.DuplicationAddResponse:
+		r.Hint = new("")
+	}
+	setStatus(r, code.OK, "")
+	return r
+}
+
+// setStatus stores a code and a hint in any reply. The generated types have no setters. The hint's
+// field has one of three names, is optional in some replies, and is missing in others.
+func setStatus(r reply, c code.Code, hint string) {
+	v := reflect.ValueOf(r).Elem()
+	v.FieldByName("Err").Set(reflect.ValueOf(base.ErrorCodeOf(c)))
+	for _, name := range []string{"HintMessage", "HintMsg", "Hint"} {
+		if hint == "" {
+			return
+		}
+		if field := v.FieldByName(name); field.Kind() == reflect.Pointer {
+			field.Set(reflect.ValueOf(&hint))
+		} else if field.IsValid() {
+			field.SetString(hint)
+		}
+	}
+}
+
+func invalid(format string, args ...any) error { return fault.Errorf(fault.Invalid, format, args...) }

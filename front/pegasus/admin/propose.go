@@ -1,0 +1,110 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/meta/api"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// propose carries out an operator's proposal: a list of steps in the words of Pegasus, which together mean one of
+//
+//	a leader goes elsewhere      downgrade A to secondary, upgrade B to primary (either alone will do)
+//	a replica goes elsewhere     add B, downgrade A to inactive
+//	a leader and its replica go  add B, downgrade A to secondary, upgrade B to primary
+//	a replica comes, or goes     add B; or downgrade A to inactive, or remove A
+//
+// The request names a partition, but the effect is on the whole shard that stores it.
+func (s *front) propose(ctx context.Context, state *catalog.State, q *admin.ConfigurationBalancerRequest, _ *admin.ConfigurationBalancerResponse) error {
+	if q.Gpid == nil || len(q.ActionList) == 0 {
+		return errProposal
+	}
+	t := api.TableKnownAs(state, q.Gpid.AppID)
+	if t == nil || t.Status != catalog.StatusAvailable || q.Gpid.PartitionIndex < 0 || q.Gpid.PartitionIndex >= t.PartitionCount {
+		return errProposal
+	}
+	index := t.ByPartition()[q.Gpid.PartitionIndex]
+	p := &proposal{shard: &t.Shards[index], leader: s.Shard(state, t, index).LeaderReplica}
+	if !q.Force && p.shard.Changing() {
+		return errProposal
+	}
+	for _, a := range q.ActionList {
+		before, node := p.Move, s.nodeAt(state, nodeText(a))
+		if !q.Force && noTarget(a) && p.leader.ID == 0 || node == nil || !p.step(a.Type, node) {
+			return errProposal
+		}
+		if before.To != nil && before.To != p.To || before.From != nil && before.From.ID != p.From.ID {
+			return errProposal // one replica comes and one goes at most
+		}
+	}
+	return s.MoveShard(ctx, state, t, index, p.Move)
+}
+
+// errProposal has no hint, since the reply has no field for one.
+var errProposal = &fault.Error{Code: fault.Invalid}
+
+// proposal is the net effect of a list of Pegasus balancer actions on a shard.
+type proposal struct {
+	api.Move
+	shard  *catalog.Shard
+	leader catalog.Replica
+}
+
+// step folds one action into the proposal, and reports whether it is valid. It is checked against the
+// shard as it is now, not as the earlier actions would leave it, except for making a node primary
+// that has just been added.
+func (p *proposal) step(action admin.ConfigType, node *catalog.Node) bool {
+	r, member := p.shard.On(node.ID)
+	switch action {
+	case admin.ConfigType_CT_ADD_SECONDARY, admin.ConfigType_CT_ADD_SECONDARY_FOR_LB:
+		p.To = node
+		return !member
+	case admin.ConfigType_CT_DOWNGRADE_TO_INACTIVE, admin.ConfigType_CT_REMOVE:
+		p.From = &r
+		return member
+	case admin.ConfigType_CT_DOWNGRADE_TO_SECONDARY:
+		p.Resign = true
+		return member && len(p.shard.Replicas) > 1 && r.ID == p.leader.ID
+	case admin.ConfigType_CT_UPGRADE_TO_PRIMARY, admin.ConfigType_CT_ASSIGN_PRIMARY:
+		if p.To == node { // the new replica leads when it can: it takes the place of the leader
+			p.From = &p.leader
+			return true
+		}
+		p.Lead = &r
+		return member && r.Settled()
+	}
+	return false
+}
+
+// noTarget reports whether an action leaves open which node is to execute it. In Pegasus that means
+// the primary, so the shard must have one. A target that is given is not used.
+func noTarget(a *admin.ConfigurationProposalAction) bool {
+	return a.Target.IsZero() && (a.HpTarget == nil || a.HpTarget.Host == "")
+}
+
+// nodeText prefers the address field, which all clients fill; native peers may fill only the other.
+func nodeText(a *admin.ConfigurationProposalAction) string {
+	if !a.Node.IsZero() {
+		return a.Node.String()
+	}
+	return a.HpNode.String()
+}
+
+// nodeAt finds the node that has the address now.
+func (s *front) nodeAt(state *catalog.State, addr string) *catalog.Node {
+	for _, n := range state.Nodes() {
+		if n.State != catalog.NodeReplaced && s.sameAddress(n.RPCAddress, addr) {
+			return n
+		}
+	}
+	return nil
+}
+
+// sameAddress compares two addresses after resolving names. Nodes may advertise a name, while tools
+// send the IPv4 address that they were given.
+func (s *front) sameAddress(a, b string) bool {
+	packed := s.resolver.address(a)
+	return a == b || !packed.IsZero() && packed.Equals(s.resolver.address(b))
+}

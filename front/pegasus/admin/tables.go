@@ -1,0 +1,167 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/api"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+const tableType = "pegasus" // app_type, the same for every table
+
+// errNoApp has upstream's words, which scripts know.
+var errNoApp = fault.Errorf(fault.NoTable, "app cannot be found")
+
+func (s *front) createTable(ctx context.Context, state *catalog.State, q *admin.ConfigurationCreateAppRequest, r *admin.ConfigurationCreateAppResponse) (err error) {
+	o := q.Options
+	if o == nil || (o.AppType != "" && o.AppType != tableType) || !o.IsStateful || o.AtomicIdempotent {
+		return invalid("only stateful tables of type %s can be made, without atomic_idempotent", tableType)
+	}
+	r.Appid, err = s.CreateTable(ctx, state, api.TableSpec{
+		Name: q.AppName, Partitions: o.PartitionCount, Replicas: o.ReplicaCount, Settings: o.Envs, IfNotExists: o.SuccessIfExist,
+	})
+	if fault.Of(err) == fault.TooFewNodes { // shells recognize it by the missing hint
+		return &fault.Error{Code: fault.TooFewNodes}
+	}
+	return err
+}
+
+// dropTable cannot be asked for an immediate purge: zero seconds mean the default.
+func (s *front) dropTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationDropAppRequest, _ *admin.ConfigurationDropAppResponse) error {
+	o := cmp.Or(q.Options, &admin.DropAppOptions{})
+	return s.DropTable(ctx, q.AppName, o.GetReserveSeconds(), o.SuccessIfNotExist)
+}
+
+func (s *front) recallTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationRecallAppRequest, r *admin.ConfigurationRecallAppResponse) error {
+	t, err := s.RecallTable(ctx, q.AppID, q.NewAppName_)
+	if err == nil {
+		r.Info = appInfo(t)
+		r.Info.Status = admin.AppStatus_AS_AVAILABLE // the times of the drop stay in this one reply, as upstream has it
+	}
+	return err
+}
+
+func (s *front) renameTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationRenameAppRequest, _ *admin.ConfigurationRenameAppResponse) error {
+	return s.RenameTable(ctx, q.OldAppName, q.NewAppName_)
+}
+
+// listTables lists the tables that match, in the order of their ids. Status AS_INVALID selects all,
+// dropped ones included. Those that the caller may not see are removed later, by hideTables.
+func (s *front) listTables(_ context.Context, state *catalog.State, q *admin.ConfigurationListAppsRequest, r *admin.ConfigurationListAppsResponse) error {
+	match, err := matcher(*cmp.Or(q.MatchType, new(admin.PatternMatchType_PMT_MATCH_ALL)))
+	if err != nil {
+		return err
+	}
+	for _, t := range state.Tables() {
+		if (q.Status == admin.AppStatus_AS_INVALID || q.Status == admin.AppStatus(t.Status)) && match(t.Name, q.GetAppNamePattern()) {
+			r.Infos = append(r.Infos, appInfo(t))
+		}
+	}
+	return nil
+}
+
+// matcher returns the test of a table's name that a request asks for.
+func matcher(how admin.PatternMatchType) (func(name, pattern string) bool, error) {
+	unsupported := &code.Error{Code: code.InvalidParameters, Hint: "this kind of pattern is not supported"}
+	switch how {
+	case admin.PatternMatchType_PMT_MATCH_ALL:
+		return func(_, _ string) bool { return true }, nil
+	case admin.PatternMatchType_PMT_MATCH_EXACT:
+		return func(name, pattern string) bool { return name == pattern }, nil
+	case admin.PatternMatchType_PMT_MATCH_ANYWHERE:
+		return strings.Contains, nil
+	case admin.PatternMatchType_PMT_MATCH_PREFIX:
+		return strings.HasPrefix, nil
+	case admin.PatternMatchType_PMT_MATCH_POSTFIX:
+		return strings.HasSuffix, nil
+	case admin.PatternMatchType_PMT_MATCH_REGEX:
+		unsupported.Code = code.NotImplemented
+	}
+	return nil, unsupported
+}
+
+// appInfo describes a table for admin tools. The id is the table's own, which after a doubling of
+// its partitions differs from the one in routing replies. Envs is shared with the catalog.
+func appInfo(t *catalog.Table) *admin.AppInfo {
+	envs := t.Envs
+	if envs == nil {
+		envs = map[string]string{}
+	}
+	info := admin.NewAppInfo()
+	info.Status, info.AppType, info.AppName, info.AppID = admin.AppStatus(t.Status), tableType, t.Name, t.ID
+	info.PartitionCount, info.MaxReplicaCount = t.PartitionCount, t.ReplicaCount
+	// The recorded recall shows that a table never split says its count, not -1.
+	info.InitPartitionCount = t.InitPartitionCount
+	info.Duplicating, info.IsBulkLoading = envs[setting.DuplicateTo] != "", api.LoadOf(t).Running()
+	info.Envs, info.IsStateful = envs, true
+	info.CreateSecond, info.DropSecond, info.ExpireSecond = t.CreateUnixSec, t.DropUnixSec, t.ExpireUnixSec
+	return info
+}
+
+// updateEnvs tells an empty prefix, which clears everything, from a missing one.
+func (s *front) updateEnvs(ctx context.Context, state *catalog.State, q *admin.ConfigurationUpdateAppEnvRequest, r *admin.ConfigurationUpdateAppEnvResponse) error {
+	t, c := state.TableNamed(q.AppName), catalog.UpdateEnvs{Keys: q.Keys}
+	switch {
+	case t == nil:
+		return errNoApp
+	case q.Op == admin.AppEnvOperation_APP_ENV_OP_SET:
+		c.Op, c.Values, c.Were = catalog.EnvSet, q.Values, q.Were
+	case q.Op == admin.AppEnvOperation_APP_ENV_OP_DEL:
+		c.Op, c.Were = catalog.EnvDel, q.Were
+	case q.Op != admin.AppEnvOperation_APP_ENV_OP_CLEAR:
+		return invalid("unknown operation")
+	case q.ClearPrefix == nil:
+		return invalid("no prefix given")
+	default:
+		c.Op, c.Prefix = catalog.EnvClear, *q.ClearPrefix
+	}
+	removed, err := s.UpdateSettings(ctx, state, t, c)
+	if err == nil && c.Op != catalog.EnvSet {
+		r.HintMessage = removedHint(removed)
+	}
+	return err
+}
+
+// removedHint is text that shells print as it comes and scripts read; its form is upstream's.
+func removedHint(keys []string) string {
+	if len(keys) == 0 {
+		return "no key needs to be deleted"
+	}
+	return "deleted keys:\n    " + strings.Join(keys, "\n    ")
+}
+
+func (s *front) startCompaction(ctx context.Context, state *catalog.State, q *admin.StartAppManualCompactRequest, r *admin.StartAppManualCompactResponse) error {
+	t, err := api.Compactable(state, q.AppName)
+	if err != nil {
+		return err
+	}
+	if q.TargetLevel != nil && *q.TargetLevel != -1 {
+		return invalid("target_level must be -1: levels are chosen by the size of the data")
+	}
+	err = s.StartCompaction(ctx, state, t, api.Compaction{TriggerUnixSec: q.TriggerTime, Bottommost: q.GetBottommost(), MaxRunning: q.GetMaxRunningCount()})
+	if err == nil {
+		r.HintMsg = "succeed"
+	}
+	return err
+}
+
+func (s *front) queryCompaction(_ context.Context, state *catalog.State, q *admin.QueryAppManualCompactRequest, r *admin.QueryAppManualCompactResponse) error {
+	t, err := api.Compactable(state, q.AppName)
+	if fault.Of(err) == fault.Disabled {
+		return fault.Wrap(fault.WrongState, err)
+	} else if err != nil {
+		return err
+	}
+	done, all, err := s.CompactionProgress(t)
+	if err == nil {
+		r.HintMsg, r.Progress = fmt.Sprintf("%d of %d replicas", done, all), new(int32(100*done/max(all, 1)))
+	}
+	return err
+}

@@ -1,0 +1,237 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/pegasus"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// No table data passes through the calls for backups and restores. A backup is requested by
+// storing a plan in the catalog, which backups.Scheduler executes. A restore creates a table with the
+// setting RestoredFrom, whose replicas then fetch their own files (see restores.go).
+
+// MostEvery is the longest interval of a plan, in seconds: 68 years, and far from where sums of times wrap.
+const MostEvery = math.MaxInt32
+
+// leastEvery is how often a plan may make a backup: each costs a look at all shards.
+const leastEvery = 60
+
+// CreateBackup enters a plan, and returns the id of its first backup without waiting for it. That
+// backup starts right away, even for a repeating plan.
+func (s *Service) CreateBackup(ctx context.Context, state *catalog.State, p plan.Plan) (id string, err error) {
+	if !plan.ValidName(p.Name) {
+		return "", invalid("%q is no name for a plan: it becomes part of file names, so letters, digits, _ and - will do", p.Name)
+	}
+	if p.Every != 0 && p.Every < leastEvery {
+		return "", invalid("a backup every %d s is too often: %d s is the least", p.Every, leastEvery)
+	}
+	p.First = s.Now().Unix()
+	return s.EnterPlan(ctx, state, p.Begin(s.Now()))
+}
+
+// EnterPlan checks the tables and the store of p and commits it, replacing an idle plan of the same
+// name. The commit fails if that plan has changed since state was read. It returns the id of the
+// backup that starts now, or "" if p is only scheduled.
+func (s *Service) EnterPlan(ctx context.Context, state *catalog.State, p plan.Plan) (id string, err error) {
+	for _, name := range p.Tables {
+		if _, err := AvailableTable(state, name); err != nil {
+			return "", fault.Errorf(fault.NoTable, "plan refused: there is no table %q", name)
+		}
+	}
+	if was := state.Plans()[p.Name]; was != "" {
+		old, err := plan.Parse(was)
+		if err != nil {
+			return "", storeError(err)
+		}
+		if old.Run != "" {
+			return "", fault.Errorf(fault.WrongState, "plan refused: %q is making backup %s now: wait, or cancel it", p.Name, old.Run)
+		}
+		p.Last = old.Last
+	}
+	if p.Run != "" {
+		p = p.Begin(s.unusedSecond(p.Last.ID))
+	}
+	if _, err := s.Backups.Check(ctx, p.To); err != nil {
+		return "", storeError(err)
+	}
+	s.forgetPlans(ctx, state, p.Name)
+	return p.Run, s.ReplacePlan(ctx, state, p)
+}
+
+// ReplacePlan commits p as it is. It fails with fault.TryAgain if the plan of that name has changed
+// since state was read. Clearing Run makes the scheduler stop the running backup.
+func (s *Service) ReplacePlan(ctx context.Context, state *catalog.State, p plan.Plan) error {
+	return s.apply(ctx, &catalog.ChangePlan{Name: p.Name, Was: state.Plans()[p.Name], Now: p.Text()})
+}
+
+// storeError gives a code to an error of a backup store, unless it has one or comes from raft.
+func storeError(err error) error {
+	if fault.Of(err) != fault.Unknown || errors.Is(err, ErrNotLeader) || errors.Is(err, ErrOutcomeUnknown) {
+		return err
+	}
+	return fault.Wrap(fault.StoreFailed, err)
+}
+
+// MillisOf returns the start time of a backup in Unix milliseconds, which Pegasus tools use as its
+// id. It returns 0 for a malformed id.
+func MillisOf(id string) int64 {
+	began, err := plan.Began(id)
+	if err != nil {
+		return 0
+	}
+	return began.UnixMilli()
+}
+
+// maxIDLead is how far the time in a backup's id may be ahead of the clock.
+const maxIDLead = time.Minute
+
+// unusedSecond returns the time for the id of a backup that begins now. Ids count whole seconds, and
+// the scheduler and the replica servers know a backup by its id alone. The time is therefore moved
+// past that of the plan's last backup and of the latest cancelled one, whose plan is gone.
+func (s *Service) unusedSecond(lastID string) time.Time {
+	now := s.Now()
+	next := time.UnixMilli(max(MillisOf(lastID), s.cancelledMS.Load())).Add(time.Second)
+	if next.After(now) && next.Sub(now) <= maxIDLead {
+		return next
+	}
+	return now
+}
+
+// oldPlan is how long a finished one-off plan is kept so that operators can see its result.
+const oldPlan = 7 * 24 * time.Hour
+
+// forgetPlans deletes one-off plans that ended more than oldPlan ago, but not their backups. It
+// skips the plan named except, whose text the caller is about to compare and swap.
+func (s *Service) forgetPlans(ctx context.Context, state *catalog.State, except string) {
+	for name, text := range state.Plans() {
+		if p, err := plan.Parse(text); err == nil && name != except && p.Every == 0 && p.Run == "" && s.Now().Sub(time.Unix(p.Last.UnixSec, 0)) > oldPlan {
+			_ = s.apply(ctx, &catalog.ChangePlan{Name: name, Was: text}) // the next one tries again
+		}
+	}
+}
+
+// Plans lists the plans by name. They come from the catalog, but the progress of a running backup
+// from this leader's memory, so it starts over after an election.
+func (s *Service) Plans(state *catalog.State) ([]plan.Status, error) {
+	out := []plan.Status{}
+	for _, name := range slices.Sorted(maps.Keys(state.Plans())) {
+		p, err := plan.Parse(state.Plans()[name])
+		if err != nil {
+			return nil, fault.Wrap(fault.Corrupt, err)
+		}
+		status := plan.Status{Plan: p}
+		if now, ok := s.Backups.Progress(name); ok && p.Run != "" {
+			status.Now = &now
+		}
+		out = append(out, status)
+	}
+	return out, nil
+}
+
+// CancelPlan deletes a plan. The scheduler notices in its next round and stops a running backup.
+// Nothing is deleted from the store.
+func (s *Service) CancelPlan(ctx context.Context, state *catalog.State, name string) error {
+	was := state.Plans()[name]
+	if was == "" {
+		return fault.Errorf(fault.NotFound, "there is no plan %q", name)
+	}
+	p, _ := plan.Parse(was) // an unreadable plan can be cancelled too
+	if began := MillisOf(cmp.Or(p.Run, p.Last.ID)); began >= s.unusedSecond("").Unix()*1000 {
+		s.cancelledMS.Store(began)
+	}
+	return s.apply(ctx, &catalog.ChangePlan{Name: name, Was: was})
+}
+
+// OpenBackups opens the store at url and lists the ids of Arion's backups there, oldest first. The
+// error is fault.Invalid if url names no store that may be used.
+func (s *Service) OpenBackups(ctx context.Context, url string) (store.Store, []string, error) {
+	at, err := s.Stores.Open(url)
+	if err != nil {
+		return nil, nil, fault.Wrap(fault.Invalid, err)
+	}
+	ids, err := backup.IDs(ctx, at)
+	return at, ids, storeError(err)
+}
+
+// openUnencrypted opens a store without this cluster's key, for files that Pegasus has written.
+func (s *Service) openUnencrypted(url string) (store.Store, error) {
+	at, err := store.Options{Dir: s.Stores.Dir}.Open(url)
+	return at, fault.Wrap(fault.Invalid, err)
+}
+
+// ListBackups describes the backups at url. An unreadable manifest is listed with its error instead
+// of failing the call. Pegasus backups are looked for only if the store has none of Arion's.
+func (s *Service) ListBackups(ctx context.Context, url string) (all []plan.Summary, err error) {
+	at, ids, err := s.OpenBackups(ctx, url)
+	for _, id := range ids {
+		if m, err := backup.Read(ctx, at, id); err != nil {
+			all = append(all, plan.Summary{ID: id, Trouble: err.Error()})
+		} else {
+			all = append(all, m.Summarize())
+		}
+	}
+	if err != nil || len(all) > 0 {
+		return all, err
+	}
+	if at, err = s.openUnencrypted(url); err == nil {
+		all, err = pegasus.List(ctx, at)
+	}
+	return all, storeError(err)
+}
+
+// Attempt is one backup of a plan.
+type Attempt struct {
+	BeganMS, EndedMS int64 // Unix milliseconds; EndedMS is 0 while it runs
+	Failed           bool
+	Tables           []int32
+}
+
+// Attempts lists a plan's completed backups, oldest first, followed by the last attempt if it failed
+// and by the running one. A backup counts as running until the plan says otherwise, even if its
+// manifest exists, because until then the plan can neither be disabled nor start another.
+func (s *Service) Attempts(ctx context.Context, p plan.Plan) (all []Attempt, err error) {
+	at, ids, err := s.OpenBackups(ctx, p.To)
+	if err != nil {
+		return nil, fault.Wrap(fault.StoreFailed, err)
+	}
+	for _, id := range ids {
+		if !MadeBy(id, p.Name) || id == p.Run {
+			continue
+		}
+		m, err := backup.Read(ctx, at, id)
+		if errors.Is(err, store.ErrNotExist) { // deleted a moment ago
+			continue
+		}
+		if err != nil {
+			return nil, storeError(err)
+		}
+		b := Attempt{BeganMS: MillisOf(id), EndedMS: m.Ended.UnixMilli()}
+		for _, t := range m.Tables {
+			b.Tables = append(b.Tables, t.ID)
+		}
+		all = append(all, b)
+	}
+	if p.Last.Error != "" {
+		all = append(all, Attempt{BeganMS: MillisOf(p.Last.ID), EndedMS: p.Last.UnixSec * 1000, Failed: true})
+	}
+	if p.Run != "" {
+		all = append(all, Attempt{BeganMS: MillisOf(p.Run)})
+	}
+	return all, nil
+}
+
+// MadeBy reports whether the backup id belongs to the plan called name.
+func MadeBy(id, name string) bool {
+	return id == plan.Plan{Name: name}.ID(time.UnixMilli(MillisOf(id)))
+}

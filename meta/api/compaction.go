@@ -1,0 +1,73 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// Compaction describes a manual compaction.
+type Compaction struct {
+	TriggerUnixSec *int64 // nil: now
+	Bottommost     bool   // rewrite the last level too
+	MaxRunning     int32  // replicas at a time on each node; 0 keeps the table's limit
+}
+
+// Compactable returns the table of that name if it may be compacted.
+func Compactable(state *catalog.State, name string) (*catalog.Table, error) {
+	t, err := AvailableTable(state, name)
+	if err != nil {
+		return nil, err
+	}
+	if v, _ := setting.Parse(t.Envs); v.Compaction.Disabled {
+		return nil, fault.Errorf(fault.Disabled, "the table's env %s forbids it", setting.CompactDisabled)
+	}
+	return t, nil
+}
+
+// StartCompaction asks every replica of a table that Compactable has returned for a compaction. It
+// writes the settings that the replica servers act on, so that a node which is away now does its
+// part when it comes back. All but the limit are always written, so that nothing is inherited from
+// an earlier compaction.
+func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *catalog.Table, c Compaction) error {
+	trigger := *cmp.Or(c.TriggerUnixSec, new(s.Now().Unix()))
+	if c.MaxRunning < 0 {
+		return invalid("max_running_count must not be negative")
+	}
+	if trigger <= 0 {
+		return invalid("trigger_time must be unix seconds")
+	}
+	cmd := &catalog.UpdateEnvs{Name: t.Name, Op: catalog.EnvSet}
+	set := func(key, value string) { cmd.Keys, cmd.Values = append(cmd.Keys, key), append(cmd.Values, value) }
+	set(setting.CompactOnceLevel, "-1")
+	if c.MaxRunning > 0 {
+		set(setting.CompactMaxRunning, strconv.Itoa(int(c.MaxRunning)))
+	}
+	set(setting.CompactOnceBottom, map[bool]string{false: "skip", true: "force"}[c.Bottommost])
+	set(setting.CompactOnce, strconv.FormatInt(trigger, 10))
+	noteDefaultTTL(state, t, cmd, s.Now().Unix())
+	_, err := s.changeTable(ctx, cmd)
+	return err
+}
+
+// CompactionProgress counts the replicas of t that have been compacted since the latest request. It
+// goes by the reports of the nodes, so a replica on a node that is down is not done.
+func (s *Service) CompactionProgress(t *catalog.Table) (done, all int, err error) {
+	trigger, _ := strconv.ParseInt(t.Envs[setting.CompactOnce], 10, 64)
+	if trigger <= 0 {
+		return 0, 0, fault.Errorf(fault.WrongState, "no manual compaction of the table was started")
+	}
+	for i := range t.Shards {
+		for _, r := range t.Shards[i].Replicas {
+			all++
+			if report := s.Tracker.Report(r.NodeID, t.ID, int32(i), r.ID); report != nil && report.CompactedUnixSec >= trigger {
+				done++
+			}
+		}
+	}
+	return done, all, nil
+}

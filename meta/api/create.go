@@ -1,0 +1,153 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
+	"github.com/arionkv/arion/meta/placement"
+	"github.com/arionkv/arion/meta/reconcile"
+)
+
+// maxLostTables bounds how far a table id reported by a node may push the next id ahead; see
+// catalog.CreateTable.Above.
+const maxLostTables = 1 << 16
+
+// TableSpec describes a new table.
+type TableSpec struct {
+	Name                 string
+	Partitions, Replicas int32
+	Settings             map[string]string // CreateTable takes it over
+	IfNotExists          bool              // an existing table of this shape is a success
+}
+
+// CreateTable creates a table and returns its id once it is available. A timeout does not cancel the
+// creation. The catalog's checks run before placement, so that a repeated or invalid request neither
+// probes the nodes nor fails for lack of them.
+func (s *Service) CreateTable(ctx context.Context, state *catalog.State, spec TableSpec) (id int32, err error) {
+	if err := checkNewSettings(state, spec.Settings); err != nil {
+		return 0, fault.Wrap(fault.Invalid, err)
+	}
+	delete(spec.Settings, setting.BulkLoadName) // tools make tables with all settings of another
+	c := &catalog.CreateTable{
+		Name: spec.Name, Number: catalog.DrawNumber(), PartitionCount: spec.Partitions, ReplicaCount: spec.Replicas,
+		SuccessIfExist: spec.IfNotExists, Envs: spec.Settings, NowUnixSec: s.Now().Unix(),
+	}
+	r := c.Check(state)
+	if id, err = r.TableID, r.Err(); err == nil && id == 0 {
+		id, err = s.make(ctx, c)
+	}
+	if err == nil {
+		err = s.awaitAvailable(ctx, id)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return id, nil
+}
+
+// make chooses the nodes for c and commits it, without waiting for the table to serve. The catalog
+// may still reject it, for example if a chosen node has been drained meanwhile.
+func (s *Service) make(ctx context.Context, c *catalog.CreateTable) (id int32, err error) {
+	if c.Placement, err = s.place(ctx, c); err != nil {
+		return 0, err
+	}
+	// Bounded: a false report must not use the ids up.
+	c.Above = min(s.Tracker.HighestTable(), s.Group.State().Settings.NextTableID+maxLostTables)
+	r, err := s.commit(ctx, c)
+	return r.TableID, err
+}
+
+// place chooses the nodes for each shard of a new table. It prefers nodes that answer a probe, and
+// falls back to all that count as alive. A newly elected leader that finds too few nodes waits for
+// more to report, because clients do not retry after that error.
+func (s *Service) place(ctx context.Context, c *catalog.CreateTable) ([][]int64, error) {
+	for {
+		changed := s.Tracker.Changed()
+		if err := s.awaitFirstSyncs(ctx); err != nil {
+			return nil, err
+		}
+		state := s.Group.State()
+		nodes := s.candidates(state)
+		placed, err := placement.Table(s.present(ctx, state, nodes), s.shardsFor(state, c), int(c.ReplicaCount))
+		if errors.Is(err, placement.ErrNotEnoughNodes) { // a node that restarts is back soon
+			placed, err = placement.Table(nodes, s.shardsFor(state, c), int(c.ReplicaCount))
+		}
+		if !errors.Is(err, placement.ErrNotEnoughNodes) {
+			return placed, err
+		}
+		if !s.Tracker.Young() || !Pause(ctx, changed) {
+			return nil, fault.Wrap(fault.TooFewNodes, err)
+		}
+	}
+}
+
+// presentTimeout bounds the question to nodes whether they are there. One that hangs holds a new table up for so long.
+const presentTimeout = 500 * time.Millisecond
+
+// present returns those of nodes that answer a probe. The tracker takes some seconds to notice a
+// crash, and a table with its only replica on a dead node would never become available.
+func (s *Service) present(ctx context.Context, state *catalog.State, nodes []placement.Node) (there []placement.Node) {
+	for i, r := range peer.Each(ctx, presentTimeout, nodes, func(ctx context.Context, n placement.Node) *arion.StatusResponse {
+		return peer.StatusOf(ctx, s.Caller, state.Node(n.ID).RPCAddress, n.ID, true)
+	}) {
+		if r != nil {
+			there = append(there, nodes[i])
+		}
+	}
+	return there
+}
+
+// shardsFor returns the initial number of shards. A backup's layout or the table's own setting
+// takes precedence. The default is one shard per two processors in the cluster, rounded down to a
+// power of two and limited by the partition count and maxFirstShards.
+func (s *Service) shardsFor(state *catalog.State, c *catalog.CreateTable) int {
+	if len(c.FirstSlots) > 0 {
+		return len(c.FirstSlots)
+	}
+	wanted, _ := setting.Parse(c.Envs)
+	if wanted.Shards > 0 {
+		return wanted.Shards
+	}
+	shards := 1
+	for 2*shards <= min(reconcile.Processors(state, s.Tracker)/2, int(c.PartitionCount), maxFirstShards) {
+		shards *= 2
+	}
+	return shards
+}
+
+// maxFirstShards caps the default number of shards. Each costs a raft group and a database per
+// replica, which is wasted if the table stays small.
+const maxFirstShards = 64
+
+// candidates returns the nodes that may take new replicas, with their load. Leaders are counted by
+// the first replica of each shard, where the leader is wanted, so tables that have not elected
+// theirs yet count too. A node that waits for its old disk is left out.
+func (s *Service) candidates(state *catalog.State) []placement.Node {
+	held, leads := map[int64]int{}, map[int64]int{}
+	for _, t := range state.Tables() {
+		if !t.Live() {
+			continue
+		}
+		for i := range t.Shards {
+			for j, r := range t.Shards[i].Replicas {
+				held[r.NodeID]++
+				if j == 0 {
+					leads[r.NodeID]++
+				}
+			}
+		}
+	}
+	var out []placement.Node
+	for _, n := range state.Nodes() {
+		if n.State == catalog.NodeActive && s.Tracker.Alive(n.ID) && s.Predecessor(state, n) == nil {
+			out = append(out, placement.Node{ID: n.ID, Zone: n.Zone, Replicas: held[n.ID], Leaders: leads[n.ID]})
+		}
+	}
+	return out
+}

@@ -1,0 +1,57 @@
+package api
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"slices"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// Duplications returns the destinations of t, which are kept in its setting duplicate.to.
+func Duplications(t *catalog.Table) ([]setting.Duplication, error) {
+	if t.Envs[setting.DuplicateTo] == "" {
+		return nil, nil
+	}
+	return setting.ParseDuplications(t.Envs[setting.DuplicateTo])
+}
+
+// SetDuplications replaces the destinations of t. All of them share one setting, so the update is a
+// compare-and-swap against the value in t; a concurrent change gives fault.Busy.
+func (s *Service) SetDuplications(ctx context.Context, state *catalog.State, t *catalog.Table, all []setting.Duplication) error {
+	c := catalog.UpdateEnvs{Op: catalog.EnvDel, Keys: []string{setting.DuplicateTo}, Were: []string{t.Envs[setting.DuplicateTo]}}
+	if len(all) > 0 {
+		c.Op, c.Values = catalog.EnvSet, []string{setting.DuplicationsText(all)}
+	}
+	_, err := s.UpdateSettings(ctx, state, t, c)
+	if fault.Of(err) == fault.SettingChanged {
+		return fault.Wrap(fault.Busy, err)
+	}
+	return err
+}
+
+// AddDuplication starts to send t to a table of the cluster with the given meta servers, which are
+// not contacted here. If that destination is configured already, it is returned and added is false.
+func (s *Service) AddDuplication(ctx context.Context, state *catalog.State, t *catalog.Table, metas []string, table string) (d setting.Duplication, added bool, err error) {
+	all, err := Duplications(t)
+	if err != nil {
+		return d, false, err
+	}
+	for _, m := range metas {
+		if _, _, err := net.SplitHostPort(m); err != nil {
+			return d, false, invalid("the remote cluster is named by its meta servers, such as 10.0.1.1:34601,10.0.1.2:34601")
+		}
+	}
+	// Under another spelling of the addresses, only the sending replicas notice this mistake.
+	if table == t.Name && slices.ContainsFunc(s.MetaServers(), func(own string) bool { return slices.Contains(metas, own) }) {
+		return d, false, invalid("that is this very table: name another cluster, or another remote table")
+	}
+	if i := slices.IndexFunc(all, func(o setting.Duplication) bool { return o.Table == table && slices.Equal(o.Metas, metas) }); i >= 0 {
+		return all[i], false, nil
+	}
+	d = setting.Duplication{ID: rand.Uint64() | 1, Metas: metas, Table: table}
+	return d, true, s.SetDuplications(ctx, state, t, append(all, d))
+}

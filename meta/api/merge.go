@@ -1,0 +1,155 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
+	"github.com/arionkv/arion/meta/rebuild"
+)
+
+const foreignAdvice = "If these meta servers were started with empty directories after the others were lost: stop all of them, " +
+	"move their directories away, and run `arion meta rebuild --config FILE`"
+
+const (
+	youngPoll = 100 * time.Millisecond
+	// mergeTimeout bounds a merge: servers read their raft logs for it.
+	mergeTimeout = 2 * time.Minute
+	// mergeTries bounds the attempts to commit a merge. An attempt fails if the catalog changes
+	// meanwhile, which in an idle cluster happens at most every few seconds.
+	mergeTries = 5
+)
+
+// MergeCatalog takes what the replica servers at addrs know into the catalog in use, which has lost
+// it: they were not there when it was rebuilt. Without addresses it takes those that are refused for
+// that reason. Unless really is set it is a dry run.
+//
+// It returns a line for each change, and none only if there is no such server. Reading the servers'
+// logs may take up to mergeTimeout, so ctx should not be that of a request.
+func (s *Service) MergeCatalog(ctx context.Context, state *catalog.State, addrs []string, really bool) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, mergeTimeout)
+	defer cancel()
+	if err := s.awaitWarmUp(ctx); err != nil {
+		return nil, err
+	}
+	if len(addrs) == 0 {
+		addrs = s.forgotten()
+	}
+	if len(addrs) == 0 {
+		return nil, nil
+	}
+	var from []*arion.HoldingsResponse
+	for _, addr := range addrs {
+		h, err := s.holdings(ctx, state, addr)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", addr, err)
+		}
+		from = append(from, h)
+	}
+	for range mergeTries {
+		if report, err := s.mergeOnce(ctx, from, really); fault.Of(err) != fault.CatalogChanged {
+			return report, err
+		}
+	}
+	return nil, fault.Errorf(fault.TryAgain, "the catalog changes all the time: try again")
+}
+
+// awaitWarmUp waits until this leader has had time to hear from the nodes.
+func (s *Service) awaitWarmUp(ctx context.Context) error {
+	for s.Tracker.Young() { // nobody tells of the end of that
+		if wait.Sleep(ctx, youngPoll); ctx.Err() != nil {
+			return ErrYoung
+		}
+	}
+	return nil
+}
+
+// forgotten returns the addresses of the servers that are refused because they know more than the
+// catalog. Those refused for belonging to another cluster have nothing to merge.
+func (s *Service) forgotten() []string {
+	var out []string
+	for _, r := range s.Tracker.Refusals() {
+		if r.Blocks {
+			out = append(out, r.Node.RPCAddress)
+		}
+	}
+	return out
+}
+
+// mergeOnce merges from into the current catalog and, if really is set, commits the result. The error
+// is fault.CatalogChanged if another command got in between.
+func (s *Service) mergeOnce(ctx context.Context, from []*arion.HoldingsResponse, really bool) (report []string, err error) {
+	state, err := s.State(ctx)
+	if err != nil {
+		return nil, err
+	}
+	led := func(t *catalog.Table, index int32) bool { return s.Tracker.Shard(t, index).LeaderUp }
+	r := rebuild.Merge(state, from, rebuild.Options{Led: led, NowUnixSec: s.Now().Unix(), ReserveSec: int64(s.Reserve.Seconds())})
+	report = slices.Concat(tablesBack(state, r.State), replicasBack(state, r.State, from), rebuild.Texts(r.Notes))
+	if really {
+		err = s.apply(ctx, &catalog.ReplaceCatalog{Index: state.Index, Catalog: string(r.State.Snapshot())})
+	}
+	return report, err
+}
+
+// holdings asks the replica server at addr what it has on disk. It fails if the server belongs to
+// another cluster, by name or by id.
+func (s *Service) holdings(ctx context.Context, state *catalog.State, addr string) (*arion.HoldingsResponse, error) {
+	h, err := peer.Holdings(ctx, s.Caller, addr)
+	if err == nil && (h.ClusterName != state.Settings.ClusterName || h.Obeyed.ClusterID != 0 && h.Obeyed.ClusterID != state.Settings.ClusterID) {
+		return nil, fault.Errorf(fault.Inconsistent, "it belongs to cluster %q with id %016x, this is %q with id %016x, %d tables. %s",
+			h.ClusterName, h.Obeyed.ClusterID, state.Settings.ClusterName, state.Settings.ClusterID, len(state.Tables()), foreignAdvice)
+	}
+	return h, fault.Wrap(fault.TryAgain, err)
+}
+
+// replicasBack returns a line for each server, with how many of its replicas the catalog knows
+// before and after the merge.
+func replicasBack(old, merged *catalog.State, from []*arion.HoldingsResponse) []string {
+	var out []string
+	for _, h := range from {
+		before, after := 0, 0
+		for _, r := range h.Held {
+			if knows(old, r) {
+				before++
+			}
+			if knows(merged, r) {
+				after++
+			}
+		}
+		out = append(out, fmt.Sprintf("server %s holds %d replicas: the catalog knew %d of them, now %d", h.Node.RPCAddress, len(h.Held), before, after))
+	}
+	return out
+}
+
+// knows reports whether s has r as a member of the same raft group.
+func knows(s *catalog.State, r *arion.HeldReplica) bool {
+	p := s.Shard(r.TableID, r.Shard)
+	if p == nil || p.Group != r.Group {
+		return false
+	}
+	_, there := p.Find(r.ReplicaID)
+	return there
+}
+
+// tablesBack returns a line for each table that the merge adds, renames, drops, recalls or gives
+// more partitions. Changed settings are not listed.
+func tablesBack(old, merged *catalog.State) []string {
+	var out []string
+	for _, t := range merged.Tables() {
+		before := old.Table(t.ID)
+		switch {
+		case before == nil:
+			out = append(out, fmt.Sprintf("table %d %s comes back, %d partitions, %s", t.ID, t.Name, t.PartitionCount, rebuild.Status(t)))
+		case before.Name != t.Name || before.Live() != t.Live() || before.PartitionCount != t.PartitionCount:
+			out = append(out, fmt.Sprintf("table %d %s becomes %s, %d partitions, %s", t.ID, before.Name, t.Name, t.PartitionCount, rebuild.Status(t)))
+		}
+	}
+	return out
+}

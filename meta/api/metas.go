@@ -1,0 +1,151 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
+)
+
+// The calls that change the meta servers' own group only record the decision in the catalog.
+// The leader then changes raft's membership step by step; see meta/membership.go.
+
+// MetaServers returns the addresses of the members in the order of their replica ids, including
+// founders that raft knows and the catalog has not recorded yet.
+func (s *Service) MetaServers() []string {
+	metas := s.Group.State().LiveMetas()
+	for _, id := range s.Group.Members() {
+		if _, recorded := metas[id]; !recorded && s.Group.State().Meta(id).State != catalog.MetaRemoved {
+			metas[id] = catalog.Meta{}
+		}
+	}
+	var out []string
+	for _, id := range slices.Sorted(maps.Keys(metas)) {
+		if addr := s.Address(id); addr != "" {
+			out = append(out, addr)
+		}
+	}
+	return out
+}
+
+// MetaServer is a present or former member of the meta group.
+type MetaServer struct {
+	ReplicaID uint64
+	NodeID    int64
+	Address   string
+	State     catalog.MetaState // what the catalog says
+	// Role is what a probe has just found: leader, follower, or what keeps it from working. It is
+	// empty for a server that is joining or removed.
+	Role string
+}
+
+// MetaGroup lists the meta servers. Removed ones stay in the list, since operators wait for that.
+func (s *Service) MetaGroup(ctx context.Context, state *catalog.State) (all []MetaServer) {
+	leader, _ := s.Group.Leader()
+	idle := s.idleMetas(ctx, state)
+	for _, id := range slices.Sorted(maps.Keys(state.Metas())) {
+		m, role := state.Meta(id), cmp.Or(idle[id], "follower")
+		if m.State == catalog.MetaRemoved || m.State == catalog.MetaJoining {
+			role = ""
+		} else if id == leader {
+			role = "leader"
+		}
+		all = append(all, MetaServer{id, m.NodeID, s.Address(id), m.State, role})
+	}
+	return all
+}
+
+// idleMetas probes the voting followers in parallel. It maps each replica id to a short description
+// of the problem, or to "" if the server is healthy.
+func (s *Service) idleMetas(ctx context.Context, state *catalog.State) map[uint64]string {
+	leader, _ := s.Group.Leader()
+	ids := slices.DeleteFunc(slices.Collect(maps.Keys(state.LiveMetas())), func(id uint64) bool {
+		return id == leader || state.Meta(id).State != catalog.MetaVoting
+	})
+	idle := map[uint64]string{}
+	for i, r := range s.probeMetas(ctx, presentTimeout, ids) {
+		if r == nil {
+			idle[ids[i]] = "silent"
+		} else if !slices.ContainsFunc(r.Replicas, func(r *arion.ReplicaReport) bool { return r.State == arion.ReplicaState_SERVING }) {
+			idle[ids[i]] = "out (/readyz says why)"
+		}
+	}
+	return idle
+}
+
+// probeMetas returns the status of each meta server, nil for one that does not answer in time.
+func (s *Service) probeMetas(ctx context.Context, timeout time.Duration, ids []uint64) []*arion.StatusResponse {
+	return peer.Each(ctx, timeout, ids, func(ctx context.Context, id uint64) *arion.StatusResponse {
+		return peer.Status(ctx, s.Caller, s.Address(id), false)
+	})
+}
+
+// AddMeta allocates a replica id for a server that need not run yet. Repeating it while that server
+// is joining returns the same id, so it is safe after a lost reply.
+func (s *Service) AddMeta(ctx context.Context, state *catalog.State, addr string) (replicaID uint64, err error) {
+	host, port, _ := net.SplitHostPort(addr) // both are empty for what is no address
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || host == "" {
+		return 0, invalid("%q is not host:port", addr)
+	}
+	for id, m := range state.LiveMetas() {
+		if m.State == catalog.MetaJoining && m.Address == addr {
+			return id, nil
+		}
+	}
+	// The new id is above those in the catalog, which may still lack a founding member.
+	if members := s.Group.Members(); len(members) > 0 && state.Meta(slices.Max(members)) == (catalog.Meta{}) {
+		return 0, fault.Errorf(fault.TryAgain, "meta server %s has not been seen by gossip yet: start it, or open its gossip port, and try again", s.Address(slices.Max(members)))
+	}
+	r, err := s.commit(ctx, &catalog.AddMeta{Address: addr})
+	return uint64(r.Value), err
+}
+
+// RemoveMeta marks the member with this address or replica id as leaving, and returns without
+// waiting. For one that is still joining, this cancels the addition. Repeating it is harmless.
+func (s *Service) RemoveMeta(ctx context.Context, state *catalog.State, name string) (replicaID uint64, err error) {
+	for _, id := range slices.Sorted(maps.Keys(state.LiveMetas())) {
+		if s.Address(id) != name && fmt.Sprint(id) != name {
+			continue
+		}
+		if state.Meta(id).State == catalog.MetaLeaving {
+			return id, nil
+		}
+		if err := s.checkMajorityWithout(ctx, state, id); err != nil {
+			return 0, err
+		}
+		return id, s.apply(ctx, &catalog.SetMeta{ReplicaID: id, State: catalog.MetaLeaving})
+	}
+	return 0, fault.Errorf(fault.NotFound, "no meta server has the address or replica id %q; meta.list shows them", name)
+}
+
+// checkMajorityWithout refuses to remove a healthy meta server if the rest would lack a working
+// majority. Such a removal would stay pending, and since only one change is allowed at a time, it
+// would block the replacement of the dead servers.
+func (s *Service) checkMajorityWithout(ctx context.Context, state *catalog.State, leaving uint64) error {
+	idle := s.idleMetas(ctx, state)
+	if idle[leaving] != "" {
+		return nil // the majority that has elected the leader stays
+	}
+	others, working := 0, 0
+	for id, m := range state.LiveMetas() {
+		if id == leaving || m.State != catalog.MetaVoting {
+			continue
+		}
+		if others++; idle[id] == "" {
+			working++
+		}
+	}
+	if others > 0 && 2*working <= others {
+		return fault.Errorf(fault.NoMajority, "only %d of the other %d meta servers are at work: first bring back or remove those that are not, see meta.list", working, others)
+	}
+	return nil
+}

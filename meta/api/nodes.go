@@ -1,0 +1,161 @@
+package api
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/reconcile"
+)
+
+// Server is a replica server that has not been replaced. Alive is meaningful only on the leader.
+type Server struct {
+	*catalog.Node
+	Alive bool
+}
+
+// Servers lists the replica servers in the order of their addresses.
+func (s *Service) Servers(state *catalog.State) (all []Server) {
+	for _, n := range state.Nodes() {
+		if n.State != catalog.NodeReplaced {
+			all = append(all, Server{n, s.Tracker.Alive(n.ID)})
+		}
+	}
+	return all
+}
+
+// CountServers counts what Servers lists.
+func (s *Service) CountServers(state *catalog.State) (alive, all int) {
+	for _, n := range s.Servers(state) {
+		if all++; n.Alive {
+			alive++
+		}
+	}
+	return alive, all
+}
+
+// Nodes describes every node of the catalog with what it carries. It looks at all shards.
+func (s *Service) Nodes(state *catalog.State) []reconcile.NodeStatus {
+	return reconcile.Nodes(state, s.Tracker)
+}
+
+// Carried counts, by node, the shards that it leads and the replicas that it holds, leaving out
+// dropped tables. A leader counts until its successor is known, even if its node is dead, and
+// shards without any are counted under node 0.
+func (s *Service) Carried(tables []*catalog.Table) (leads, held map[int64]int) {
+	leads, held = map[int64]int{}, map[int64]int{}
+	for _, t := range tables {
+		if t.Live() {
+			for i := range t.Shards {
+				leads[s.Tracker.Shard(t, int32(i)).Leader.NodeID]++
+				for _, r := range t.Shards[i].Replicas {
+					held[r.NodeID]++
+				}
+			}
+		}
+	}
+	return leads, held
+}
+
+// FindNode finds a node by its rpc address or its id in hex.
+//
+// Of several nodes with the same address, it prefers the one that has not been replaced.
+func FindNode(state *catalog.State, name string) (*catalog.Node, error) {
+	var found *catalog.Node
+	for _, n := range state.Nodes() {
+		if fmt.Sprintf("%016x", n.ID) == name {
+			return n, nil
+		}
+		if n.RPCAddress == name && (found == nil || n.State != catalog.NodeReplaced) {
+			found = n
+		}
+	}
+	if found == nil {
+		return nil, fault.Errorf(fault.NotFound, "no node has the address or id %q; node.list shows them", name)
+	}
+	return found, nil
+}
+
+// AddressOf returns the RPC address of a replica or meta server, for messages. If the catalog does
+// not know the server, it returns the id in hexadecimal.
+func AddressOf(state *catalog.State, nodeID int64) string {
+	if n := state.Node(nodeID); n != nil {
+		return n.RPCAddress
+	}
+	for _, m := range state.LiveMetas() {
+		if m.NodeID == nodeID {
+			return m.Address
+		}
+	}
+	return fmt.Sprintf("%016x", nodeID)
+}
+
+// SetNodeState drains, relieves or resumes a node, and does not wait for anything to move. The
+// reconciler does the moving, and DrainProgress reports it.
+func (s *Service) SetNodeState(ctx context.Context, n *catalog.Node, to catalog.NodeState) error {
+	return s.apply(ctx, &catalog.SetNodeState{NodeID: n.ID, State: to})
+}
+
+// Stuck counts what should leave a node but has nowhere to go: the leaders of a relieved node, and
+// otherwise its replicas.
+func Stuck(n reconcile.NodeStatus) int {
+	if n.State == catalog.NodeRelieved {
+		return n.StuckLeaders
+	}
+	return n.Stuck
+}
+
+// DrainProgress sums a drain up in one word. It is "stuck" only when nothing that is left on the node
+// can move, so a script may stop waiting at any word but "moving".
+func DrainProgress(n reconcile.NodeStatus) string {
+	switch {
+	case n.State == catalog.NodeActive:
+		return "active"
+	case n.State == catalog.NodeRelieved && n.Leaders == 0:
+		return "relieved"
+	case n.State == catalog.NodeDraining && n.Leaders == 0 && n.Replicas == 0:
+		return "drained"
+	case n.State == catalog.NodeRelieved && n.Leaders == n.StuckLeaders,
+		n.State == catalog.NodeDraining && n.Leaders <= n.StuckLeaders && n.Stuck == n.Replicas:
+		return "stuck" // no other node can take what is left
+	}
+	return "moving"
+}
+
+// Predecessor is the node whose replicas are expected to come back at n's address, or nil.
+func (s *Service) Predecessor(state *catalog.State, n *catalog.Node) *catalog.Node {
+	return reconcile.Predecessor(state, n, s.Knobs.With(state), s.Now().Unix())
+}
+
+// Unmounted says what is wrong with a server that starts empty where a node with replicas was.
+func (s *Service) Unmounted(addr string, old *catalog.Node) string {
+	return fmt.Sprintf("it started with an empty directory, and the node that was at this address, %016x, holds replicas: is its disk mounted? "+
+		"If the disk is lost, `node replace %s` rebuilds them here now; that happens by itself after the repair delay, %s", old.ID, addr, s.Knobs.With(s.Group.State()).RepairDelay)
+}
+
+// ReplaceNode ends n's wait for a missing disk, and returns the node whose disk is given up. It
+// backdates that node's absence to 1970, so that any repair delay has passed.
+func (s *Service) ReplaceNode(ctx context.Context, state *catalog.State, n *catalog.Node) (*catalog.Node, error) {
+	old := s.Predecessor(state, n)
+	if old == nil {
+		return nil, fault.Errorf(fault.WrongState, "%s does not wait for the disk of another node", n.RPCAddress)
+	}
+	return old, s.apply(ctx, &catalog.NoteAway{NodeID: old.ID, UnixSec: 1})
+}
+
+// ForgetNode removes a refused server from the tracker, or else a dead node from the catalog, and
+// returns its address. The catalog rejects that while the node is still assigned a replica.
+func (s *Service) ForgetNode(ctx context.Context, state *catalog.State, name string) (addr string, err error) {
+	if refused, err := s.Tracker.ForgetRefusal(name); refused {
+		return name, fault.Wrap(fault.WrongState, err)
+	}
+	n, err := FindNode(state, name)
+	if err != nil {
+		return "", err
+	}
+	if s.Tracker.Alive(n.ID) && n.State != catalog.NodeReplaced {
+		return "", fault.Errorf(fault.WrongState, "%s is alive: stop it first; for some seconds after that it still counts as alive", n.RPCAddress)
+	}
+	return n.RPCAddress, s.apply(ctx, &catalog.ForgetNode{NodeID: n.ID})
+}

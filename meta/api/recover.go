@@ -1,0 +1,198 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
+	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/meta/track"
+)
+
+// confirmTimeout bounds the question to a node that is believed dead.
+const confirmTimeout = 2 * time.Second
+
+// Recovery is what RecoverShards has done, or would do, with one shard.
+type Recovery struct {
+	Table *catalog.Table
+	Shard int32
+	Text  string // empty after an error
+	// Err says why the shard was left alone. If Allowed is set, nothing spoke against the recovery,
+	// but the attempt went wrong.
+	Err     error
+	Allowed bool
+}
+
+// RecoverShards restarts each matching shard that has lost its quorum as a new raft group based on
+// one surviving replica. Acknowledged writes that this replica lacks are lost, so unless really is
+// set it is a dry run.
+//
+// It leaves a shard alone if waiting could still save all data: if the shard has a leader or a
+// majority, or if the node of a missing replica answers. Shards with a leader are not listed.
+func (s *Service) RecoverShards(ctx context.Context, state *catalog.State, match func(*catalog.Table, int32) bool, really bool) (all []Recovery, err error) {
+	if s.Tracker.Young() {
+		return nil, ErrYoung
+	}
+	answering := s.answering(ctx, state)
+	for _, t := range state.Tables() {
+		for i := range int32(len(t.Shards)) {
+			v := s.Tracker.Shard(t, i)
+			if !t.Made() || !match(t, i) || v.LeaderUp {
+				continue
+			}
+			r := Recovery{Table: t, Shard: i, Allowed: true}
+			if entry, why := v.Stopped(); entry != 0 {
+				r.Text, r.Err = s.passOver(ctx, t, i, entry, why, really)
+			} else if best, copies, err := s.survivor(state, v, answering); err != nil {
+				r.Err, r.Allowed = fault.Wrap(fault.WrongState, err), false
+			} else {
+				r.Text, r.Err = s.reform(ctx, state, t, i, best, copies, really)
+			}
+			all = append(all, r)
+		}
+	}
+	return all, nil
+}
+
+// answering returns the nodes that the tracker considers dead but that answer a direct call. Their
+// replicas must not be given up.
+func (s *Service) answering(ctx context.Context, state *catalog.State) map[int64]bool {
+	dead := slices.DeleteFunc(s.Servers(state), func(n Server) bool { return n.Alive })
+	out := map[int64]bool{}
+	for i, answers := range peer.Each(ctx, confirmTimeout, dead, func(ctx context.Context, n Server) bool {
+		return peer.StatusOf(ctx, s.Caller, n.RPCAddress, n.ID, false) != nil
+	}) {
+		out[dead[i].ID] = answers
+	}
+	return out
+}
+
+// passOver orders the replicas of a shard to skip a log entry that none of them can read. The raft
+// group and all other entries are kept.
+func (s *Service) passOver(ctx context.Context, t *catalog.Table, index int32, entry int64, why string, really bool) (string, error) {
+	if !really {
+		return fmt.Sprintf("would go on behind entry %d, which then counts for nothing; all others stay: %s", entry, why), nil
+	}
+	if err := s.apply(ctx, &catalog.SkipEntry{TableID: t.ID, Shard: index, Index: entry}); err != nil {
+		return "", err
+	}
+	s.Log.WithFields(logrus.Fields{"table": t.ID, "shard": index, "entry": entry, "reason": why}).
+		Error("log entry is passed over by order of an operator")
+	return fmt.Sprintf("goes on behind entry %d", entry), nil
+}
+
+// termOf asks a replica's node for its current term and adds the shard's TermBase. The terms of the
+// new group continue from this value, so it is fetched directly instead of being trusted from a
+// report.
+func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index int32, replica catalog.Replica) (int64, error) {
+	n := state.Node(replica.NodeID)
+	if n == nil {
+		return 0, errors.New("its node is unknown")
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	if status := peer.StatusOf(ctx, s.Caller, n.RPCAddress, n.ID, false); status != nil {
+		for _, r := range reconcile.Ours(state, status.Replicas) {
+			if r.TableID == table && r.Shard == index && r.ReplicaID == replica.ID {
+				return r.Term + state.Shard(table, index).TermBase, nil
+			}
+		}
+	}
+	return 0, fmt.Errorf("%s does not confirm that it holds replica %d", n.RPCAddress, replica.ID)
+}
+
+// reform makes best the base of a new raft group, or describes that if really is false.
+func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, best track.Replica, copies []string, really bool) (string, error) {
+	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, AddressOf(state, best.NodeID), best.Applied)
+	if !really {
+		text := fmt.Sprintf("would be formed anew from %s; the other %d replicas are given up, and with them every write that is not in the log of this one",
+			from, len(t.Shards[index].Replicas)-1)
+		if len(copies) > 0 {
+			text += "; in older copies of their nodes' directories, as they were put back: " + strings.Join(copies, ", ")
+		}
+		return text, nil
+	}
+	term, err := s.termOf(ctx, state, t.ID, index, best.Replica)
+	if err == nil {
+		err = s.apply(ctx, &catalog.ReformShard{TableID: t.ID, Shard: index, ReplicaID: best.ID, Term: term, Number: catalog.DrawNumber()})
+	}
+	if err != nil {
+		return "", err
+	}
+	s.Log.WithField("table", t.ID).WithField("shard", index).WithField("from", AddressOf(state, best.NodeID)).
+		WithField("index", best.Applied).Error("shard is formed anew by order of an operator, writes may be lost")
+	return "is formed anew from " + from, nil
+}
+
+// survivor chooses the most advanced replica to re-form a shard from. Replicas in directories
+// restored from an old copy are candidates too, but do not count towards a majority; copies
+// describes them for the operator. An error explains why the shard must not be re-formed now.
+func (s *Service) survivor(state *catalog.State, v track.View, answering map[int64]bool) (best track.Replica, copies []string, err error) {
+	there, voters := 0, 0
+	for _, r := range v.Replicas {
+		if r.Voting {
+			voters++
+		}
+		switch {
+		case answering[r.NodeID]:
+			return best, nil, fmt.Errorf("the node of replica %d, %s, answers but does not report to the metas", r.ID, AddressOf(state, r.NodeID))
+		case r.NodeUp && r.Outdated && r.Applied > 0:
+			copies = append(copies, s.describeCopy(state, r))
+		case unusable(r):
+			continue
+		case r.State != arion.ReplicaState_SERVING:
+			return best, nil, fmt.Errorf("replica %d on %s is %s, wait for it", r.ID, AddressOf(state, r.NodeID), strings.ToLower(r.State.String()))
+		case r.Voting:
+			there++
+		}
+		if best.ID == 0 || goesFurther(r, best) {
+			best = r
+		}
+	}
+	switch {
+	case best.ID == 0:
+		return best, nil, errors.New("no replica is at work; bring back one of the nodes that hold it")
+	case 2*there > voters:
+		return best, nil, errors.New("a majority is at work, a leader will be elected")
+	}
+	return best, copies, nil
+}
+
+// unusable reports whether r is out of reach, cannot be opened, or is a new replica that has
+// received nothing yet. Forming a group from that last kind would give an empty shard.
+func unusable(r track.Replica) bool {
+	empty := !r.Voting && r.State == arion.ReplicaState_SERVING && r.Applied == 0
+	return empty || !r.NodeUp || r.Outdated || r.State == arion.ReplicaState_LOST || r.State == arion.ReplicaState_FAILED
+}
+
+// goesFurther reports whether a is a better base for recovery than b. Two outdated copies are
+// compared like logs in a raft election, by last term and then by length. Otherwise the higher
+// index wins, and a tie goes to the replica that is not outdated.
+func goesFurther(a, b track.Replica) bool {
+	if a.Outdated && b.Outdated && a.LogTerm != b.LogTerm {
+		return a.LogTerm > b.LogTerm
+	}
+	return a.Applied > b.Applied || a.Applied == b.Applied && b.Outdated && !a.Outdated
+}
+
+// describeCopy tells how old an older copy of a replica is.
+func (s *Service) describeCopy(state *catalog.State, r track.Replica) string {
+	written := "never written"
+	switch {
+	case r.Applied == 1: // no group has so short a log
+		return fmt.Sprintf("replica %d on %s (its log is lost, so nobody knows how old its data is)", r.ID, AddressOf(state, r.NodeID))
+	case r.WrittenUnixMS > 0:
+		at := time.UnixMilli(r.WrittenUnixMS)
+		written = fmt.Sprintf("written until %s, %s ago", at.UTC().Format(time.DateTime+" UTC"), s.Now().Sub(at).Round(time.Second))
+	}
+	return fmt.Sprintf("replica %d on %s (index %d, %s)", r.ID, AddressOf(state, r.NodeID), r.Applied, written)
+}

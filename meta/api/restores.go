@@ -1,0 +1,262 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/pegasus"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// Restore is a restore whose source has been checked. Nothing has been changed for it yet.
+type Restore struct {
+	Saved *backup.Table
+
+	at   store.Store
+	from setting.Source
+	name string // of the new table
+}
+
+// PrepareRestore checks that the files of a saved table exist, and that the archive reaches the
+// requested moment. A restore that stalls is never abandoned automatically, so whatever can be known
+// is checked before the table is created.
+func (s *Service) PrepareRestore(ctx context.Context, state *catalog.State, from setting.Source, name string) (*Restore, error) {
+	t, at, err := s.saved(ctx, from)
+	if err == nil && len(t.Shards) > 0 {
+		err = (&backup.Manifest{Tables: []backup.Table{*t}}).Whole(ctx, at, s.Stores.Key)
+	}
+	if err == nil && from.UntilMS > 0 {
+		err = restorable(ctx, at, t, from)
+	}
+	if err == nil {
+		from, err = keepWhole(ctx, state, at, t, from, name)
+	}
+	if errors.Is(err, backup.ErrDamaged) {
+		return nil, fault.Wrap(fault.Corrupt, err)
+	}
+	return &Restore{t, at, from, name}, fault.Wrap(fault.Invalid, err)
+}
+
+// StartRestore creates the table and returns its id, without waiting for its replicas to fetch their
+// files. While they do, the same call returns the same id. If replicas is 0, the saved count is used.
+// The Lua modules are restored in a second step, so the table may exist even after an error.
+func (s *Service) StartRestore(ctx context.Context, r *Restore, replicas int32) (id int32, err error) {
+	if id, err = s.make(ctx, s.restoreCommand(r.Saved, r.from, r.name, replicas)); err == nil {
+		err = s.restoreModules(ctx, r)
+	}
+	return id, err
+}
+
+// PreviewRestore is the dry run of StartRestore. It verifies the placement, and tells how far the
+// table's archive goes.
+func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *Restore, replicas int32) (p plan.Preview, err error) {
+	t, from := r.Saved, r.from
+	c, old := s.restoreCommand(t, from, r.name, replicas), state.TableNamed(r.name)
+	if err := c.Check(state).Err(); err != nil && old == nil { // a name that is taken is part of the preview
+		return p, err
+	}
+	if _, err := s.place(ctx, c); err != nil {
+		return p, fmt.Errorf("table %s: %w; --replica_count asks for fewer replicas", r.name, err)
+	}
+	p = plan.Preview{
+		NameTaken: old != nil && old.Status != catalog.StatusCreating, Duplicated: t.Envs[setting.DuplicateTo] != "",
+		Envs: t.Envs, MayTear: t.HasTransactions() && (!from.Whole || t.Cut == nil),
+	}
+	for _, shard := range t.Shards {
+		p.SavedMS = max(p.SavedMS, int64(shard.UntilMS))
+	}
+	if len(t.Shards) > 0 {
+		var gap error
+		if p.Reach, gap = t.Reach(ctx, r.at); gap != nil { // the backup itself is none the worse for it
+			p.Gap, p.Unarchived = gap.Error(), errors.Is(gap, backup.ErrNotArchived) && t.Envs[setting.ArchiveChanges] == ""
+		}
+	}
+	if from.HorizonMS > 0 && p.Transactions {
+		p.Incomplete, err = incomplete(ctx, r.at, t, from)
+	}
+	return p, storeError(err)
+}
+
+// savedByPegasus describes a table of an Apache Pegasus backup, with its partition count rounded up
+// to a power of two. The result has no Shards, which is how callers tell it from an Arion backup.
+func (s *Service) savedByPegasus(ctx context.Context, from setting.Source) (*backup.Table, store.Store, error) {
+	at, err := s.openUnencrypted(from.URL)
+	if err != nil {
+		return nil, nil, err
+	}
+	t, err := pegasus.Open(ctx, at, from.Backup, from.Table)
+	if err != nil {
+		return nil, nil, err
+	}
+	if t.Partitions > catalog.MaxPartitions {
+		return nil, nil, fmt.Errorf("table %s of backup %s has %d partitions; a table can have at most %d", t.Name, from.Backup, t.Partitions, catalog.MaxPartitions)
+	}
+	partitions := int32(2) // the least there is
+	for partitions < t.Partitions {
+		partitions *= 2
+	}
+	return &backup.Table{Name: t.Name, ID: t.ID, Partitions: partitions, Replicas: t.Replicas, Envs: t.Envs}, at, nil
+}
+
+// saved reads the description of a table in a backup of Arion or of Pegasus, which the form of the
+// backup's id tells apart. It also returns the opened store. Data files are not looked at.
+func (s *Service) saved(ctx context.Context, from setting.Source) (*backup.Table, store.Store, error) {
+	if pegasus.Is(from.Backup) {
+		return s.savedByPegasus(ctx, from)
+	}
+	m, at, err := s.manifest(ctx, from.URL, from.Backup)
+	if err != nil {
+		return nil, nil, err
+	}
+	t := m.Table(from.Table)
+	if t == nil {
+		return nil, nil, fmt.Errorf("backup %s has no table %q", from.Backup, from.Table)
+	}
+	return t, at, nil
+}
+
+func (s *Service) manifest(ctx context.Context, url, id string) (*backup.Manifest, store.Store, error) {
+	at, err := s.Stores.Open(url)
+	if err != nil {
+		return nil, nil, fault.Wrap(fault.Invalid, err)
+	}
+	m, err := backup.Read(ctx, at, id)
+	return m, at, storeError(err)
+}
+
+// restorable checks the target time of a point-in-time restore. Changes can only be replayed
+// forwards, so no saved shard may be newer than from.UntilMS, and the archive must reach that far.
+func restorable(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) error {
+	if len(t.Shards) == 0 {
+		return fmt.Errorf("backup %s has no changes to go on with", from.Backup)
+	}
+	for _, s := range t.Shards {
+		if s.UntilMS > from.UntilMS {
+			return fmt.Errorf("backup %s has changes up to %s: choose an older one", from.Backup, moment(s.UntilMS))
+		}
+	}
+	reach, err := t.Reach(ctx, at)
+	if err != nil || reach.UntilMS >= int64(from.UntilMS) {
+		return err
+	}
+	err = fmt.Errorf("changes are archived up to %s, not to %s", moment(uint64(reach.UntilMS)), moment(from.UntilMS))
+	if reach.Gap != "" {
+		err = fmt.Errorf("%w; %s", err, reach.Gap)
+	}
+	return err
+}
+
+func moment(ms uint64) string { return time.UnixMilli(int64(ms)).UTC().Format(time.RFC3339Nano) }
+
+// restoreCommand builds the CreateTable for a restore. The new table gets the shard boundaries of
+// the backup, so that each shard can start from the files of one saved shard.
+func (s *Service) restoreCommand(t *backup.Table, from setting.Source, name string, replicas int32) *catalog.CreateTable {
+	c := &catalog.CreateTable{
+		Name: name, Number: catalog.DrawNumber(), PartitionCount: t.Partitions, ReplicaCount: t.Replicas, Envs: maps.Clone(t.Envs), NowUnixSec: s.Now().Unix(),
+	}
+	if replicas > 0 {
+		c.ReplicaCount = replicas
+	}
+	if c.Envs == nil {
+		c.Envs = map[string]string{}
+	}
+	delete(c.Envs, setting.DuplicateTo) // other clusters follow the old one
+	delete(c.Envs, setting.BulkLoadName)
+	if s.Group.State().Settings.ReleaseLevel < catalog.RedisLevel {
+		delete(c.Envs, setting.RedisDatabase)
+	}
+	c.Envs[setting.RestoredFrom] = from.String()
+	for i := range t.Shards {
+		c.FirstSlots = append(c.FirstSlots, t.Shards[i].Slots.From)
+	}
+	return c
+}
+
+// restoreModules adds the Lua modules of a backup, if the table is of the model that uses them.
+// Modules belong to the whole cluster, so one that exists is never replaced: other tables may depend
+// on it. Each is committed by itself, and after an error some may have been added.
+func (s *Service) restoreModules(ctx context.Context, r *Restore) error {
+	if v, _ := setting.Parse(r.Saved.Envs); v.Model != setting.ModelBins {
+		return nil
+	}
+	m, err := backup.Read(ctx, r.at, r.from.Backup)
+	if err != nil {
+		return err
+	}
+	for file, source := range m.Modules {
+		if err := s.apply(ctx, &catalog.PutModule{File: file, Source: source, IfAbsent: true}); err != nil {
+			return fmt.Errorf("the table is being restored, but not the Lua module %s: %w", file, err)
+		}
+	}
+	return nil
+}
+
+// RestoreUsers divides the users and roles of a backup by whether their names are free, and if add is
+// set creates those that are. Existing ones are never changed, so a right that was taken from one of
+// them does not come back.
+func (s *Service) RestoreUsers(ctx context.Context, state *catalog.State, url, id string, add bool) (plan.Users, error) {
+	m, _, err := s.manifest(ctx, url, id)
+	if err != nil {
+		return plan.Users{}, err
+	}
+	saved, err := auth.ParseRules(m.Rules)
+	if err != nil {
+		return plan.Users{}, fault.Errorf(fault.Corrupt, "users of backup %s: %w", m.ID, err)
+	}
+	free, taken := state.Rules().Free(saved)
+	if add {
+		err = s.ChangeAccess(ctx, auth.Change{Do: auth.DoAdd, Rules: saved})
+	}
+	return plan.Users{Free: free.Names(), Taken: taken}, err
+}
+
+// Restores reports the progress of running restores. There is no separate job record: a restore is
+// a table that has the setting RestoredFrom and is still being created.
+func (s *Service) Restores(state *catalog.State) []plan.Restore {
+	out := []plan.Restore{}
+	for _, t := range state.Tables() {
+		from := t.Envs[setting.RestoredFrom]
+		if t.Status != catalog.StatusCreating || from == "" {
+			continue
+		}
+		r := plan.Restore{Table: t.Name, From: from}
+		for i := range t.Shards {
+			for _, replica := range t.Shards[i].Replicas {
+				r.Replicas++
+				report := s.Tracker.Report(replica.NodeID, t.ID, int32(i), replica.ID)
+				switch {
+				case report == nil:
+				case report.State == arion.ReplicaState_SERVING:
+					r.Opened++
+				case report.Error != "":
+					r.Notes = append(r.Notes, fmt.Sprintf("shard %d on %s: %s", i, AddressOf(state, replica.NodeID), report.Error))
+					if backup.TellsOfDamage(report.Error) {
+						r.Damage = r.Notes[len(r.Notes)-1]
+					}
+				}
+			}
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+// AbandonRestore purges a table whose restore has not finished. No client was ever routed to it, so
+// there is no retention time.
+func (s *Service) AbandonRestore(ctx context.Context, state *catalog.State, name string) error {
+	t := state.TableNamed(name)
+	if t == nil || t.Status != catalog.StatusCreating || t.Envs[setting.RestoredFrom] == "" {
+		return fault.Errorf(fault.NotRunning, "table %q is not being restored", name)
+	}
+	return s.apply(ctx, &catalog.AbandonTable{TableID: t.ID})
+}

@@ -1,0 +1,94 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// Values are validated here and not by the catalog, whose commands must give the same result in
+// every build.
+
+// UpdateSettings sets, deletes or clears settings of t, all or none, and returns the keys that it has
+// removed. It waits briefly for the table's nodes. Only keys that are set are validated, so that an
+// unknown one can still be deleted.
+func (s *Service) UpdateSettings(ctx context.Context, state *catalog.State, t *catalog.Table, c catalog.UpdateEnvs) (removed []string, err error) {
+	if c.Op == catalog.EnvSet {
+		err = checkSettings(state, t, c.Keys, c.Values)
+	} else if c.Op == catalog.EnvDel && len(c.Keys) == 0 {
+		err = errors.New("no keys given")
+	}
+	if err != nil {
+		return nil, fault.Wrap(fault.Invalid, err)
+	}
+	c.Name = t.Name
+	noteDefaultTTL(state, t, &c, s.Now().Unix())
+	r, err := s.changeTable(ctx, &c)
+	return r.Keys, err
+}
+
+// checkSettings returns why a client may not give an existing table these settings.
+func checkSettings(state *catalog.State, t *catalog.Table, keys, values []string) error {
+	if len(keys) == 0 || len(keys) != len(values) {
+		return errors.New("as many values as keys are needed, and at least one")
+	}
+	for i, k := range keys {
+		switch k {
+		case setting.ModelName, setting.KeyOrderName, setting.PythonShardsName, setting.RestoredFrom:
+			return errors.New(k + " counts at the creation of a table only")
+		case setting.BulkLoadName:
+			return errors.New(k + " is set by `bulk_load start`")
+		case setting.Shards:
+			return errors.New(k + " counts at the creation of a table only; `shard.split` makes more shards")
+		}
+		if err := cmp.Or(setting.CheckNew(k, values[i]), checkForModel(state, t.Envs[setting.ModelName], k, values[i])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNewSettings returns why a client may not create a table with these settings.
+func checkNewSettings(state *catalog.State, all map[string]string) error {
+	if all[setting.RestoredFrom] != "" {
+		return errors.New("a backup is restored by `backup restore`, which needs more rights")
+	}
+	if all["duplication.master_cluster"] != "" {
+		return errors.New("checkpoints are not fetched from Apache Pegasus: create the table, add_dup without -s, then copy_data --no_overwrite")
+	}
+	if err := setting.CheckAll(all); err != nil {
+		return err
+	}
+	for _, k := range []string{setting.KeyOrderName, setting.PythonShardsName, setting.DuplicateTo, setting.RedisDatabase} {
+		if err := checkForModel(state, all[setting.ModelName], k, all[k]); all[k] != "" && err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkForModel returns why a table of a model cannot have a setting. The catalog sees to it that the
+// number of a Redis database is free.
+func checkForModel(state *catalog.State, model, k, value string) error {
+	switch {
+	case (k == setting.KeyOrderName || k == setting.PythonShardsName) && model != "ordered":
+		return errors.New(k + " is for tables of the model ordered; add --model ordered")
+	case k == setting.RedisDatabase && model != "" && model != "records":
+		return fmt.Errorf("%s is for tables of the model records, and this one has the model %s", k, model)
+	case k == setting.RedisDatabase && state.Settings.ReleaseLevel < catalog.RedisLevel:
+		return fmt.Errorf("%s needs release level %d: upgrade all servers, and run `cluster finalize`", k, catalog.RedisLevel)
+	case k == setting.DuplicateTo:
+		v, _ := setting.Parse(map[string]string{setting.ModelName: model, k: value}) // an empty one keeps its default
+		for _, d := range v.Duplicates {
+			if err := d.Supports(v.Model); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,32 @@
+package api
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+func TestWhichTablesCanBeRedisDatabases(t *testing.T) {
+	state := catalog.New()
+	check := func(model string) error { return checkForModel(state, model, setting.RedisDatabase, "1") }
+	require.ErrorContains(t, check(""), "cluster finalize")
+	state.Settings.ReleaseLevel = catalog.RedisLevel
+	require.NoError(t, check(""))
+	require.NoError(t, check("records"))
+	require.ErrorContains(t, check("bins"), "has the model bins")
+}
+
+func TestModelsThatAreDuplicated(t *testing.T) {
+	const toArion, toPegasus = `[{"id":1,"metas":["a:1"],"table":"t"}]`, `[{"id":1,"metas":["a:1"],"table":"t","pegasus_id":2}]`
+	check := func(model, value string) error {
+		return checkForModel(catalog.New(), model, setting.DuplicateTo, value)
+	}
+	require.NoError(t, check("", toPegasus))
+	require.NoError(t, check("bins", toArion))
+	require.NoError(t, check("ordered", ""))
+	require.ErrorContains(t, check("bins", toPegasus), "model records")
+	require.ErrorContains(t, check("ordered", toArion), "sessions")
+}

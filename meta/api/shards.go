@@ -1,0 +1,155 @@
+package api
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/meta/track"
+)
+
+// Shard is where a shard is served, as far as this server has heard.
+type Shard struct {
+	// Leader is the address of the leader of the newest known term, even if its node is dead, or "".
+	Leader        string
+	LeaderReplica catalog.Replica
+	Followers     []string // of the replicas that serve
+	Working       int      // replicas at work, the leader included
+	Term, Applied int64
+	SizeBytes     int64
+}
+
+// Shard describes shard index of t.
+func (s *Service) Shard(state *catalog.State, t *catalog.Table, index int32) Shard {
+	v := s.Tracker.Shard(t, index)
+	out := Shard{LeaderReplica: v.Leader, Working: living(v), Term: max(v.Term, t.Shards[index].Term, 1), Applied: v.Applied, SizeBytes: v.SizeBytes}
+	if n := state.Node(v.Leader.NodeID); v.Leader.ID != 0 && n != nil {
+		out.Leader = n.RPCAddress
+	}
+	for _, f := range v.Secondaries() {
+		out.Followers = append(out.Followers, AddressOf(state, f.NodeID))
+	}
+	return out
+}
+
+// living counts the replicas at work.
+func living(v track.View) int {
+	n := len(v.Secondaries())
+	if v.LeaderUp {
+		n++
+	}
+	return n
+}
+
+func PartitionsIn(t *catalog.Table, slots key.Slots) uint32 {
+	return (slots.To - slots.From) / (key.SlotCount / uint32(t.PartitionCount))
+}
+
+// ShardState says what a shard is doing. "is to split" means that a split is requested
+// and can still be cancelled, "splits" that it is decided, and "begins" that the shard is the child
+// of an unfinished split.
+func (s *Service) ShardState(t *catalog.Table, shard int32) string {
+	switch p := &t.Shards[shard]; {
+	case t.Unborn(shard):
+		return "begins"
+	case p.Cut():
+		if why := reconcile.Unserved(p, s.Tracker.Shard(t, shard)); why != "" {
+			return "splits, but " + why
+		}
+		return "splits"
+	case p.SplitAt != 0:
+		if why := reconcile.SplitTrouble(t, shard, s.Tracker); why != "" {
+			return "is to split, but " + why
+		}
+		return "is to split"
+	case !s.Tracker.Shard(t, shard).LeaderUp:
+		return "no leader"
+	}
+	return "serves"
+}
+
+// FindShard returns the shard that an operator calls TABLE.SHARD, where TABLE is as for FindTable and
+// may itself contain dots.
+func FindShard(state *catalog.State, name string) (*catalog.Table, int32, error) {
+	if at := strings.LastIndexByte(name, '.'); at > 0 {
+		t := tableByText(state, name[:at])
+		i, err := strconv.ParseInt(name[at+1:], 10, 32)
+		if t != nil && err == nil && state.Shard(t.ID, int32(i)) != nil {
+			return t, int32(i), nil
+		}
+	}
+	return nil, 0, fault.Errorf(fault.NotFound, "%q is no shard, want TABLE.SHARD as shard.list shows it", name)
+}
+
+// SplitShard records the request to split a shard at a slot, or in the middle if that is 0, and
+// returns the slot. The reconciler performs the split later.
+func (s *Service) SplitShard(ctx context.Context, t *catalog.Table, index int32, at uint16) (uint16, error) {
+	r, err := s.commit(ctx, &catalog.SplitShard{TableID: t.ID, Shard: index, At: int32(at)})
+	return uint16(r.Value), err
+}
+
+// CancelSplit withdraws the request to split a shard, unless the split is decided already.
+func (s *Service) CancelSplit(ctx context.Context, t *catalog.Table, index int32) error {
+	return s.apply(ctx, &catalog.CancelSplit{TableID: t.ID, Shard: index})
+}
+
+// Health counts the shards that have all their replicas (Full), a leader but too few replicas
+// (Partial), or no leader (Dead). Independently of these, Differing counts the shards whose replicas
+// disagree about their data.
+type Health struct{ Full, Partial, Dead, Differing int }
+
+// Health classifies the shards of t or, if byPartition is set, its partitions.
+func (s *Service) Health(t *catalog.Table, byPartition bool) (h Health) {
+	for i := range t.Shards {
+		v, weight := s.Tracker.Shard(t, int32(i)), 1
+		if byPartition {
+			weight = int(PartitionsIn(t, t.Shards[i].Slots))
+		}
+		if ids, _ := v.Differing(); len(ids) > 0 {
+			h.Differing += weight
+		}
+		switch {
+		case !v.LeaderUp:
+			h.Dead += weight
+		case living(v) < int(t.ReplicaCount):
+			h.Partial += weight
+		default:
+			h.Full += weight
+		}
+	}
+	return h
+}
+
+// Troubles lists the unhealthy shards. A new leader returns ErrYoung, because it would list every
+// shard whose nodes have not reported to it yet.
+func (s *Service) Troubles(state *catalog.State) ([]reconcile.Trouble, error) {
+	if s.Tracker.Young() {
+		return nil, ErrYoung
+	}
+	return reconcile.Troubles(state, s.Tracker, s.Knobs.With(state), s.Now().Unix()), nil
+}
+
+// AbsentReplica is a replica on a node that is not alive.
+type AbsentReplica struct {
+	Node          *catalog.Node
+	Reported      bool // to this leader; Term and Applied are -1 otherwise
+	Term, Applied int64
+}
+
+// AbsentReplicas lists the replicas that a shard waits for.
+func (s *Service) AbsentReplicas(state *catalog.State, t *catalog.Table, index int32) (all []AbsentReplica) {
+	for _, r := range t.Shards[index].Replicas {
+		if n := state.Node(r.NodeID); n != nil && !s.Tracker.Alive(n.ID) {
+			absent := AbsentReplica{Node: n, Term: -1, Applied: -1}
+			if report := s.Tracker.Report(n.ID, t.ID, index, r.ID); report != nil {
+				absent = AbsentReplica{n, true, report.Term + t.Shards[index].TermBase, report.AppliedIndex}
+			}
+			all = append(all, absent)
+		}
+	}
+	return all
+}

@@ -1,0 +1,58 @@
+package api
+
+import (
+	"context"
+	"encoding/hex"
+	"time"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// keepWhole returns from with the order to keep transactions whole, if the cluster knows it and the
+// backup is one of Arion.
+// name is that of the new table: if its restore is under way, a repeated request has to come to the
+// same source although the archive has grown.
+func keepWhole(ctx context.Context, state *catalog.State, at store.Store, t *backup.Table, from setting.Source, name string) (setting.Source, error) {
+	if from.Whole = len(t.Shards) > 0 && state.Settings.ReleaseLevel >= backup.CutLevel; !from.Whole || t.Cut == nil || from.UntilMS == 0 {
+		return from, nil
+	}
+	if old := state.TableNamed(name); old != nil && old.Status == catalog.StatusCreating {
+		values, _ := setting.Parse(old.Envs) // they were checked when it was created
+		if from.HorizonMS = values.Source.HorizonMS; from == values.Source {
+			return from, nil
+		}
+	}
+	reach, err := t.Reach(ctx, at)
+	from.HorizonMS = max(from.UntilMS, min(uint64(reach.UntilMS), from.UntilMS+uint64(backup.LookAhead.Milliseconds())))
+	return from, err
+}
+
+const (
+	// incompleteTimeout bounds the search of a preview. The replica servers take what time they need.
+	incompleteTimeout = 2 * time.Second
+	// maxNamedRecords is how many records a preview names.
+	maxNamedRecords = 20
+)
+
+// incomplete tells which transactions a restore would leave out.
+func incomplete(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) (*plan.Incomplete, error) {
+	search, cancel := context.WithTimeout(ctx, incompleteTimeout)
+	defer cancel()
+	left, err := t.Incomplete(search, at, from.UntilMS, from.HorizonMS)
+	switch {
+	case err != nil && search.Err() != nil:
+		return &plan.Incomplete{Unknown: true}, ctx.Err()
+	case err != nil || len(left.IDs) == 0:
+		return nil, err
+	}
+	out := &plan.Incomplete{Transactions: len(left.IDs), Records: len(left.Records), SinceMS: int64(left.SinceMS)}
+	for _, stored := range left.Records[:min(len(left.Records), maxNamedRecords)] {
+		out.Digests = append(out.Digests, hex.EncodeToString([]byte(stored[min(key.SlotLen, len(stored)):])))
+	}
+	return out, nil
+}

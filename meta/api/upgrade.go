@@ -1,0 +1,70 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// buildTimeout bounds the question to a meta server which release it runs.
+const buildTimeout = time.Second
+
+// Build is the release that one server runs. Level is the highest release level that it supports.
+// For a meta server that does not answer, Version and Level are unknown and left zero.
+type Build struct {
+	Address, Role, Version string
+	Level                  int32
+	Answers                bool
+}
+
+// Builds lists every server that an upgrade has to include. Replica servers register their build in
+// the catalog, but meta servers are asked. Their list joins raft's voters with the catalog's
+// members, since a founder may not be recorded yet and a joining server does not vote yet.
+func (s *Service) Builds(ctx context.Context, state *catalog.State) (all []Build) {
+	ids := slices.AppendSeq(s.Group.Members(), maps.Keys(state.LiveMetas()))
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	for i, r := range s.probeMetas(ctx, buildTimeout, ids) {
+		b := Build{Address: s.Address(ids[i]), Role: "meta"}
+		if r != nil && r.Node != nil {
+			b.Version, b.Level, b.Answers = r.Node.Version, r.Node.ReleaseLevel, true
+		}
+		all = append(all, b)
+	}
+	for _, n := range s.Servers(state) {
+		all = append(all, Build{n.RPCAddress, "replica", n.Version, n.ReleaseLevel, n.Alive})
+	}
+	return all
+}
+
+// FinalizeUpgrade raises the cluster's release level to the highest that any server supports, and
+// returns the level in force. Every server must be up and support it. This is irreversible: older
+// builds can no longer register afterwards.
+func (s *Service) FinalizeUpgrade(ctx context.Context, state *catalog.State) (int32, error) {
+	all, level := s.Builds(ctx, state), state.Settings.ReleaseLevel
+	for _, b := range all {
+		level = max(level, b.Level)
+	}
+	if level == state.Settings.ReleaseLevel {
+		return level, nil
+	}
+	var behind []string
+	for _, b := range all {
+		switch {
+		case !b.Answers:
+			behind = append(behind, b.Address+" does not answer")
+		case b.Level < level:
+			behind = append(behind, fmt.Sprintf("%s knows only level %d", b.Address, b.Level))
+		}
+	}
+	if len(behind) > 0 {
+		return 0, fault.Errorf(fault.WrongState, "release level %d must wait: %s; start each with the new release, or remove it from the cluster", level, strings.Join(behind, ", "))
+	}
+	return level, s.apply(ctx, &catalog.RaiseRelease{Level: level})
+}

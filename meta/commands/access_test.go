@@ -1,0 +1,45 @@
+package commands_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/meta/commands"
+)
+
+func TestAuditLogHasNoSecretArguments(t *testing.T) {
+	change := auth.Change{Do: auth.DoGrant, User: "bob", Hash: "SECRET"}.Text()
+	require.Contains(t, commands.Audited(&admin.Command{Cmd: "access.change", Arguments: []string{change}}), "bob")
+	for _, words := range [][]string{
+		{"access.change", change}, {"access.change", change[1:]}, {"access.change", change, change}, {"backup.list", "s3://key:SECRET@bucket"},
+	} {
+		require.NotContains(t, commands.Audited(&admin.Command{Cmd: words[0], Arguments: words[1:]}), "SECRET")
+	}
+}
+
+func TestOnlyWhoMayGrantBacksUpTheUsers(t *testing.T) {
+	for _, tc := range []struct {
+		rights       auth.Rights
+		tables, want string
+	}{
+		{auth.Control | auth.Read, "a", `^\d+-\d+-p$`},
+		{auth.Control | auth.Read, "", `^error: .*name the tables`},
+		{auth.Control | auth.Read | auth.Grant, "", `^\d+-\d+-p$`},
+		{auth.Control | auth.Grant, "", `^error: `},
+	} {
+		l, text := newLeader(t, 1), new(base.String)
+		l.Create("a", 1)
+		rules, err := auth.ParseRules(fmt.Sprintf(`{"roles":{"keeper":{"rights":%q}},"users":{"ann":{"grants":[{"tables":"*","role":"keeper"}],"from":["127.0.0.0/8"]}}}`, tc.rights))
+		require.NoError(t, err)
+		l.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+		l.Client()(frame.RPCCLICall, &admin.Command{Cmd: "backup.create", Arguments: strings.Fields("p file:./ every=- keep=- " + tc.tables)}, text)
+		require.Regexp(t, tc.want, text.V, "%v", tc)
+	}
+}

@@ -1,0 +1,124 @@
+package commands
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/api"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// amount parses an argument of the form name=N, with N from 1 to most. It returns 0 for name=-,
+// which stands for an omitted value.
+func amount(text, name string, most int64) (int64, error) {
+	value, named := strings.CutPrefix(text, name+"=")
+	if named && value == "-" {
+		return 0, nil
+	}
+	n, err := strconv.ParseInt(value, 10, 64)
+	if !named || err != nil || n < 1 || n > most {
+		return 0, fault.Errorf(fault.Invalid, "%q is not %s=N, with N from 1 to %d", text, name, most)
+	}
+	return n, nil
+}
+
+// planArguments is the number of arguments of backup.create that come before the tables.
+const planArguments = 4
+
+func createBackup(ctx context.Context, r request) (string, error) {
+	every, err := amount(r.args[2], "every", api.MostEvery)
+	keep, err2 := amount(r.args[3], "keep", math.MaxInt32)
+	if err := errors.Join(err, err2); err != nil {
+		return "", err
+	}
+	return r.CreateBackup(ctx, r.state, plan.Plan{Name: r.args[0], To: r.args[1], Every: every, Keep: int(keep), Tables: r.args[planArguments:]})
+}
+
+func backupPlans(_ context.Context, r request) (string, error) { return asJSON(r.Plans(r.state)) }
+
+func cancelBackup(ctx context.Context, r request) (string, error) {
+	return fmt.Sprintf("plan %q is ended; what it made stays", r.args[0]), r.CancelPlan(ctx, r.state, r.args[0])
+}
+
+func listBackups(ctx context.Context, r request) (string, error) {
+	return asJSON(r.ListBackups(ctx, r.args[0]))
+}
+
+func describePlace(ctx context.Context, r request) (string, error) {
+	return asJSON(r.Backups.Place(ctx, r.args[0]))
+}
+
+func unprotected(ctx context.Context, r request) (string, error) {
+	return asJSON(r.Backups.Unprotected(ctx), nil)
+}
+
+// prepareRestore reads the arguments of backup.restore and backup.check.
+func prepareRestore(ctx context.Context, r request) (_ *api.Restore, replicas int32, _ error) {
+	until, err := amount(r.args[4], "until", math.MaxInt64)
+	count, err2 := amount(r.args[5], "replicas", catalog.MaxReplicas)
+	if err := errors.Join(err, err2); err != nil {
+		return nil, 0, err
+	}
+	restore, err := r.PrepareRestore(ctx, r.state, setting.Source{URL: r.args[0], Backup: r.args[1], Table: r.args[2], UntilMS: uint64(until)}, r.args[3])
+	return restore, int32(count), err
+}
+
+// restoreTable returns the id of the new table.
+func restoreTable(ctx context.Context, r request) (string, error) {
+	restore, replicas, err := prepareRestore(ctx, r)
+	if err != nil {
+		return "", err
+	}
+	return asJSON(r.StartRestore(ctx, restore, replicas))
+}
+
+func checkRestore(ctx context.Context, r request) (string, error) {
+	restore, replicas, err := prepareRestore(ctx, r)
+	if err != nil {
+		return "", err
+	}
+	return asJSON(r.PreviewRestore(ctx, r.state, restore, replicas))
+}
+
+func restoreUsers(ctx context.Context, r request) (string, error) {
+	if r.args[2] != "look" && r.args[2] != "add" {
+		return "", errArguments
+	}
+	return asJSON(r.RestoreUsers(ctx, r.state, r.args[0], r.args[1], r.args[2] == "add"))
+}
+
+func restores(_ context.Context, r request) (string, error) { return asJSON(r.Restores(r.state), nil) }
+
+func abandonRestore(ctx context.Context, r request) (string, error) {
+	return fmt.Sprintf("table %q is given up", r.args[0]), r.AbandonRestore(ctx, r.state, r.args[0])
+}
+
+// startLoad accepts files generated for a different table id or partition count, as they are in a
+// migration from another cluster. Pegasus's own call does not.
+func startLoad(ctx context.Context, r request) (string, error) {
+	var q setting.BulkLoad
+	if len(r.args) != 2 || json.Unmarshal([]byte(r.args[1]), &q) != nil || q.DataVersion < 0 || q.DataVersion > 1 {
+		return "", fault.Errorf(fault.Invalid, "want a table, and an object with url and a data_version of 0 or 1")
+	}
+	t, err := api.LoadTable(r.state, r.args[0])
+	if err != nil {
+		return "", err
+	}
+	l := setting.BulkLoad{URL: q.URL, DataVersion: q.DataVersion}
+	if _, err := r.OpenLoad(ctx, t, l); err != nil {
+		return "", err
+	}
+	return "OK", r.BeginLoad(ctx, t, l)
+}
+
+func listLoads(ctx context.Context, r request) (string, error) {
+	return asJSON(r.Loads(ctx, r.state), nil)
+}

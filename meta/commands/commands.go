@@ -1,0 +1,189 @@
+// Package commands serves the text commands of a meta server, such as node.drain. Each parses its
+// arguments, calls package api, and formats the result as a sentence, as columns or as JSON.
+//
+// client/admin and released shells read these answers, so their form is an interface. The reply is
+// a plain string, in which the prefix "error: " marks a failure.
+package commands
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/remotecmd"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/dispatch"
+	"github.com/arionkv/arion/meta/events"
+	"github.com/arionkv/arion/ops"
+)
+
+// command is a text command that any meta server takes and the leader carries out. A forwarded one that
+// is not answered is sent again, so that must be harmless unless ops.Repeatable excludes the command.
+type command struct {
+	name, args, help string
+	min, max         int // arguments
+	run              func(context.Context, request) (string, error)
+}
+
+// unlimited is the max of a command that takes, or ignores, any number of arguments.
+const unlimited = math.MaxInt
+
+// request is one run of a command on the leader.
+type request struct {
+	*dispatch.Dispatcher
+	state *catalog.State
+	args  []string
+}
+
+var errArguments = fault.Errorf(fault.Invalid, "wrong arguments, see help")
+
+// Server answers text commands.
+type Server struct {
+	*dispatch.Dispatcher
+	local *remotecmd.Registry // has the commands that concern this process, and help
+}
+
+// New adds the commands of the meta role to a registry that has those of every role.
+func New(d *dispatch.Dispatcher, registry *remotecmd.Registry) *Server {
+	s := &Server{d, registry}
+	registry.Add(remotecmd.Command{Name: "server-stat", Help: "short status of this server", Run: func([]string) (string, error) { return s.status(), nil }})
+	for _, c := range table {
+		registry.Add(remotecmd.Command{Name: c.name, Args: c.args, Help: c.help, Run: func(args []string) (string, error) {
+			return remotecmd.Unwrap(s.call(d.Context(), &admin.Command{Cmd: c.name, Arguments: args}, false))
+		}})
+	}
+	return s
+}
+
+// Register enters the RPC that carries text commands.
+func (s *Server) Register(mux *rpc.Mux) {
+	mux.Handle(frame.RPCCLICall, s.accept)
+	mux.Handle(frame.RPCCLICall+dispatch.Forwarded, s.acceptForwarded)
+}
+
+// accept serves a text command from a client.
+func (s *Server) accept(req *rpc.Request) {
+	q := admin.NewCommand()
+	if !req.DecodeOrFail(q) {
+		return
+	}
+	if q.Cmd == "whoami" { // which everybody may ask
+		req.Reply(&base.String{V: s.whoami(req.Who())})
+		return
+	}
+	e, codes := auth.Event{Remote: req.Remote, Call: audited(q), Want: auth.Command(q.Cmd)}, dispatch.EnvelopeOf(req).Codes
+	if e.Err = s.commandRefusal(req.Who(), q); e.Err != nil {
+		s.Guard.Audit(req.Who(), e)
+		req.Reply(&base.String{V: answerOf("", fault.Wrap(fault.Denied, e.Err), codes)})
+		return
+	}
+	if !s.Go(func(ctx context.Context) {
+		answer := s.call(events.WithActor(ctx, s.ActorOf(req)), q, codes)
+		e.Err = remotecmd.Outcome(answer)
+		s.Guard.Audit(req.Who(), e)
+		req.Reply(&base.String{V: answer})
+	}) {
+		req.Fail(code.Busy)
+	}
+}
+
+// call has the leader carry a command out, and returns the answer for the client. If an attempt got
+// no reply and a later one fails, the error says so, because the earlier one may have taken effect.
+func (s *Server) call(ctx context.Context, q *admin.Command, codes bool) string {
+	c := named(q.Cmd)
+	if c == nil {
+		return s.local.Call(q.Cmd, q.Arguments)
+	}
+	ctx, cancel := context.WithTimeout(ctx, dispatch.WriteTimeout)
+	defer cancel()
+	var answer base.String
+	lost, err := s.OnLeader(ctx, dispatch.Call{
+		Name: frame.RPCCLICall, Arg: &dispatch.Envelope{Request: q, Codes: codes}, Repeatable: ops.Repeatable(c.name),
+		Serve: s.serve(c, q.Arguments, &answer.V), NewReply: func() frame.Message { return &answer },
+	})
+	if lost && fault.Of(err) == fault.Unavailable {
+		return answerOf("", dispatch.ErrUnanswered, codes)
+	}
+	text := answerOf(answer.V, err, codes)
+	if lost && remotecmd.Outcome(text) != nil {
+		text += "; before that, " + dispatch.ErrUnanswered.Error()
+	}
+	return text
+}
+
+// acceptForwarded serves a text command from another meta server, which has checked the client's rights.
+func (s *Server) acceptForwarded(req *rpc.Request) {
+	q, text := admin.NewCommand(), ""
+	if !req.DecodeOrFail(q) {
+		return
+	}
+	c, codes := named(q.Cmd), dispatch.EnvelopeOf(req).Codes
+	if c == nil {
+		req.Fail(code.Busy)
+		return
+	}
+	s.ServeForwarded(req, dispatch.WriteTimeout, s.serve(c, q.Arguments, &text), func(err error) frame.Message {
+		return &base.String{V: answerOf(text, err, codes)}
+	})
+}
+
+// serve returns the function that runs c on this server and stores its result in text.
+func (s *Server) serve(c *command, args []string, text *string) func(context.Context, *catalog.State) error {
+	return func(ctx context.Context, state *catalog.State) (err error) {
+		if len(args) < c.min || len(args) > c.max {
+			return errArguments
+		}
+		*text, err = c.run(ctx, request{s.Dispatcher, state, args})
+		return err
+	}
+}
+
+// answerOf encodes the result of a command as the single string that the RPC returns. A client that
+// reads no codes gets a rejection by the catalog behind its Pegasus status, which scripts may match.
+func answerOf(text string, err error, codes bool) string {
+	e, coded := errors.AsType[*fault.Error](err)
+	switch {
+	case err == nil:
+		return text
+	case codes:
+		return "error: " + fault.Text(err)
+	case coded && e.ByCatalog:
+		return "error: " + strings.Replace(err.Error(), e.Error(), dispatch.WireError(e).Error(), 1)
+	}
+	return "error: " + err.Error()
+}
+
+// lines aligns rows in columns, with at least two blanks between them. Package ops parses several
+// of these texts for the shell and the console, so their columns are an interface.
+func lines(rows [][]string) string {
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for _, r := range rows {
+		fmt.Fprintln(w, strings.Join(r, "\t"))
+	}
+	_ = w.Flush() // a strings.Builder takes everything
+	return b.String()
+}
+
+func orDash(text string) string { return cmp.Or(text, "-") }
+
+// asJSON formats the result of a call.
+func asJSON[T any](v T, err error) (string, error) {
+	if err != nil {
+		return "", err
+	}
+	b, err := json.Marshal(v)
+	return string(b), err
+}

@@ -1,0 +1,117 @@
+// Package gauges has the metrics of the meta role that are computed at each scrape, from the local
+// catalog and tracker. They take no read barrier, so they remain available without a quorum.
+package gauges
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/meta/api"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/dispatch"
+	"github.com/arionkv/arion/meta/reconcile"
+)
+
+type collector struct{ s *dispatch.Dispatcher }
+
+var (
+	leaderDesc    = desc("leader", "1 on the meta server that leads.")
+	indexDesc     = desc("catalog_index", "Raft index of the last applied catalog command.")
+	tablesDesc    = desc("tables", "Tables by status.", "status")
+	nodesDesc     = desc("nodes", "Registered replica servers by liveness, as the leader sees them.", "alive")
+	shardsDesc    = desc("shards", "Shards of available tables by health, as the leader sees them.", "health")
+	differingDesc = desc("shards_differing", "Shards whose replicas do not hold the same records, as the leader sees them.")
+	unservedDesc  = desc("splits_stuck", "Shards that have given up slots in a split which no other shard serves, as the leader sees them.")
+	backupsDesc   = desc("backup_plans", "Plans of backups by state: failed, if the last one has; overdue, if there is no good one as new as planned; else good.", "state")
+	runningDesc   = desc("requests_running", "Requests being worked on.")
+)
+
+func desc(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc("arion_meta_"+name, help, labels, nil)
+}
+
+// New returns the gauges of the meta server of d.
+func New(d *dispatch.Dispatcher) prometheus.Collector { return collector{d} }
+
+// statusLabels are the values of the label of tablesDesc.
+var statusLabels = map[catalog.Status]string{
+	catalog.StatusAvailable: "AVAILABLE", catalog.StatusCreating: "CREATING", catalog.StatusDropped: "DROPPED", catalog.StatusRecalling: "RECALLING",
+}
+
+// Describe names the gauges.
+func (c collector) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{leaderDesc, indexDesc, tablesDesc, nodesDesc, shardsDesc, differingDesc, unservedDesc, backupsDesc, runningDesc} {
+		ch <- d
+	}
+}
+
+// Collect counts. Node and shard gauges appear on the leader only: nodes report to nobody else.
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	state := c.s.Group.State()
+	gauge := func(d *prometheus.Desc, v int, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v), labels...)
+	}
+	gauge(indexDesc, int(state.Index))
+	gauge(runningDesc, c.s.Running())
+	byStatus := map[string]int{}
+	var health api.Health
+	for _, t := range state.Tables() {
+		byStatus[statusLabels[t.Status]]++
+		if !t.Made() {
+			continue
+		}
+		h := c.s.Health(t, false)
+		health.Differing += h.Differing
+		if t.Status == catalog.StatusAvailable {
+			health.Full, health.Partial, health.Dead = health.Full+h.Full, health.Partial+h.Partial, health.Dead+h.Dead
+		}
+	}
+	for status, n := range byStatus {
+		gauge(tablesDesc, n, status)
+	}
+	if !c.s.Group.IsLeader() {
+		gauge(leaderDesc, 0)
+		return
+	}
+	gauge(leaderDesc, 1)
+	alive, all := c.s.CountServers(state)
+	gauge(nodesDesc, alive, "true")
+	gauge(nodesDesc, all-alive, "false")
+	gauge(shardsDesc, health.Full, "full")
+	gauge(shardsDesc, health.Partial, "partial")
+	gauge(shardsDesc, health.Dead, "no_leader")
+	gauge(differingDesc, health.Differing)
+	gauge(unservedDesc, c.stuckSplits(state))
+	for state, n := range c.plans(state) {
+		gauge(backupsDesc, n, state)
+	}
+}
+
+// stuckSplits counts the shards of available tables that reconcile.Unserved describes.
+func (c collector) stuckSplits(state *catalog.State) (n int) {
+	for _, t := range state.Tables() {
+		for i := range t.Shards {
+			if p := &t.Shards[i]; t.Status == catalog.StatusAvailable && p.Cut() && reconcile.Unserved(p, c.s.Tracker.Shard(t, int32(i))) != "" {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// plans counts the backup plans by state. All three states are always present, so that an alert
+// sees 0 and not a missing series. An unreadable plan counts as failed.
+func (c collector) plans(state *catalog.State) map[string]int {
+	count := map[string]int{"good": 0, "failed": 0, "overdue": 0}
+	for _, text := range state.Plans() {
+		switch p, err := plan.Parse(text); {
+		case err == nil && p.Overdue(c.s.Now()):
+			count["overdue"]++
+		case err != nil || p.Failed():
+			count["failed"]++
+		default:
+			count["good"]++
+		}
+	}
+	return count
+}

@@ -1,0 +1,118 @@
+package nodesync
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
+)
+
+// whoTimeout bounds the question who has the address of a node. Whoever it concerns syncs again.
+const whoTimeout = time.Second
+
+// secondLife is the error for a process that uses the node id of another running process, because
+// it was started on a copy of that one's directory.
+type secondLife struct{ error }
+
+func (e secondLife) Unwrap() error { return e.error }
+
+// registered makes sure that the catalog has this life of the node. A directory that has not been where the node was heard of
+// last is an older copy: the node may stay, with its replicas outdated.
+//
+// It returns the state to continue with. In the usual case, a known life whose log has not gone
+// backwards, it makes no call and no proposal.
+func (s *Server) registered(ctx context.Context, state *catalog.State, q *arion.SyncRequest, cert string) (*catalog.State, error) {
+	n, old := s.registration(q), state.Node(q.Node.NodeID)
+	if err := s.bindCert(ctx, state, &n, cert); err != nil {
+		return nil, err
+	}
+	c := &catalog.RegisterNode{Node: n}
+	if old != nil {
+		heard := s.heard(old)
+		known := old.State != catalog.NodeReplaced && old.Same(&n)
+		if known && n.Position.Log >= heard.Log {
+			return state, nil
+		}
+		end, err := s.soleLife(ctx, old, q)
+		if err != nil {
+			return nil, err
+		}
+		c.Former, c.Outdated = old.Position.Life, !livesOf(q).Knows(heard, end)
+		if known && !c.Outdated {
+			return state, nil // the request was on its way for long
+		}
+	}
+	r, err := s.Group.Propose(ctx, c)
+	if err := cmp.Or(err, r.Err()); err != nil {
+		return nil, err
+	}
+	log := s.Log.WithFields(logrus.Fields{"node": fmt.Sprintf("%016x", n.ID), "address": n.RPCAddress, "life": fmt.Sprintf("%016x", n.Position.Life)})
+	log.Info("node registered")
+	if c.Outdated {
+		log.Error("node runs on an older copy of its directory: its replicas stay closed, and are made anew from the others where those are a majority")
+	}
+	if state = s.Group.State(); state.Node(n.ID) == nil {
+		return nil, code.Errorf(code.TryAgain, "the node was forgotten while it registered")
+	}
+	return state, nil
+}
+
+// registration returns what a SYNC says about its sender, as a catalog entry. The certificate is
+// added by bindCert, and the state by the catalog.
+func (s *Server) registration(q *arion.SyncRequest) catalog.Node {
+	e := q.Node
+	return catalog.Node{
+		ID: e.NodeID, Boot: e.Boot, RPCAddress: e.RPCAddress, RaftAddress: e.RaftAddress, GossipAddress: e.GossipAddress,
+		Version: e.Version, ReleaseLevel: e.ReleaseLevel, Zone: e.Zone, RegisteredUnixSec: s.Now().Unix(), Position: identity.Position{Life: e.Life, Log: uint64(q.Log)},
+	}
+}
+
+func livesOf(q *arion.SyncRequest) identity.Lives {
+	lives := make(identity.Lives, 0, len(q.Lives))
+	for _, l := range q.Lives {
+		lives = append(lives, identity.Life{Number: l.Number, Log: uint64(l.Log)})
+	}
+	return lives
+}
+
+// heard returns the latest known log position of a node. The catalog's value lags by a second or
+// two, so the tracker's is used if it is newer and from the same life.
+func (s *Server) heard(n *catalog.Node) identity.Position {
+	if last := s.Tracker.Position(n.ID); last.Life == n.Position.Life && last.Log > n.Position.Log {
+		return last
+	}
+	return n.Position
+}
+
+// soleLife checks for a second process with the same node id by calling the node's registered
+// address. If another life answers there, that one stays and the sender of q gets a secondLife
+// error. Otherwise soleLife returns the sender's log position, taken from the fresh answer where
+// possible, so that a delayed SYNC is not mistaken for a rollback.
+func (s *Server) soleLife(ctx context.Context, old *catalog.Node, q *arion.SyncRequest) (end uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, whoTimeout)
+	defer cancel()
+	r := peer.StatusOf(ctx, s.Caller, old.RPCAddress, q.Node.NodeID, false)
+	there := r != nil
+	switch {
+	case there && r.Node.Life == q.Node.Life:
+		return uint64(max(q.Log, r.Log)), nil
+	case !there && old.Position.Life == q.Node.Life:
+		// Only the node can tell a request that was late from a machine that was put back with its memory.
+		return 0, code.Errorf(code.Timeout, "%s does not answer", old.RPCAddress)
+	case !there:
+		return uint64(q.Log), nil
+	}
+	hint := fmt.Sprintf("node %016x runs at %s already, this process at %s has a copy of its directory: stop one of them, and start it again with an empty directory if it is to be a node of its own",
+		old.ID, old.RPCAddress, q.Node.RPCAddress)
+	s.throttle.Log(s.Log.WithFields(logrus.Fields{"node": fmt.Sprintf("%016x", old.ID), "address": q.Node.RPCAddress, "runs_at": old.RPCAddress}),
+		logrus.ErrorLevel, "second life "+q.Node.RPCAddress, "two processes run with the directory of one node: the second is refused")
+	return 0, secondLife{code.Errorf(code.InconsistentState, "%s", hint)}
+}

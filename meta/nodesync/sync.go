@@ -1,0 +1,122 @@
+package nodesync
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/meta/api"
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/dispatch"
+	"github.com/arionkv/arion/meta/reconcile"
+)
+
+// syncTimeout bounds one SYNC; the node asks again every second.
+const syncTimeout = 3 * time.Second
+
+// acceptSync decodes a SYNC on the connection's goroutine and serves it on another. Unlike admin
+// RPCs it is never forwarded: the leader needs the node's own certificate, and an undelayed clock
+// reading.
+func (s *Server) acceptSync(req *rpc.Request) {
+	came, q := time.Now(), arion.NewSyncRequest()
+	if req.DecodeOrFail(q) && !s.Go(func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, syncTimeout)
+		defer cancel()
+		req.Reply(s.Sync(ctx, q, came, req.Who().Cert()))
+	}) {
+		req.Fail(code.Busy)
+	}
+}
+
+// Sync serves the request that each replica server sends about once a second: it takes the node's
+// reports and answers with what the node should hold. A follower answers with the leader's address.
+// The order of the steps matters:
+//   - The read barrier keeps a deposed leader from handing out old assignments.
+//   - judge checks that the catalog is not older than the node, before the node is registered in
+//     it.
+//   - registered checks that the node is not older than the catalog, before the tracker overwrites
+//     the last log position heard from it.
+//
+// came is the arrival time of the request, for comparing clocks. cert is the name in the caller's
+// certificate, if any.
+func (s *Server) Sync(ctx context.Context, q *arion.SyncRequest, came time.Time, cert string) *arion.SyncResponse {
+	if q.Node == nil || q.Node.NodeID <= 0 || q.Node.Role != arion.NodeRole_REPLICA {
+		return syncRefusal(code.InvalidParameters)
+	}
+	state, err := s.Group.Barrier(ctx)
+	if err != nil {
+		return s.syncFailure(err)
+	}
+	s.Tracker.Holds(q.Replicas)
+	if d := s.judge(state, q); d != nil && partial(q) {
+		return syncRefusal(code.IncompleteData)
+	} else if d != nil {
+		s.endStaleEra(ctx, state, q)
+		s.takeIn(state, q.Node)
+		return s.syncFailure(s.refuse(state, q, d))
+	}
+	if state, err = s.registered(ctx, state, q, cert); err != nil {
+		return s.syncFailure(err)
+	}
+	held := q.Replicas
+	q.Replicas = reconcile.Ours(state, held)
+	// A node with news may have been relieved of a replica that it has left out, and is to hear in the same answer that it is gone.
+	if partial(q) && !reconcile.Current(state, q) || !s.Tracker.Synced(q) {
+		return syncRefusal(code.IncompleteData)
+	}
+	r := desiredState(state, q)
+	r.Clock = s.Clocks.Answer(q.Node.NodeID, q.Clock, came)
+	r.Gone, r.Demanded = gone(state, held), s.Demanded(q.Replicas, came)
+	if old := s.Predecessor(state, state.Node(q.Node.NodeID)); old != nil {
+		r.Hint = s.tellUnmounted(q.Node, old)
+	}
+	r.Metas = s.MetaServers()
+	s.copyFor(state, q, r)
+	return r
+}
+
+// partial reports whether q is an incremental SYNC, which omits unchanged replicas. Answering
+// ERR_INCOMPLETE_DATA makes the node send a full one.
+func partial(q *arion.SyncRequest) bool { return q.SinceReport != 0 }
+
+func syncRefusal(c code.Code) *arion.SyncResponse {
+	return &arion.SyncResponse{Err: base.ErrorCodeOf(c), Tables: []*arion.TableConfig{},
+		Replicas: []*arion.ReplicaAssignment{}, Nodes: []*arion.NodeEndpoint{}}
+}
+
+// syncFailure turns an error into a SYNC reply, which never carries assignments. A follower names
+// the leader. Expelled is set only for a second process with a running node's id.
+func (s *Server) syncFailure(err error) *arion.SyncResponse {
+	r := syncRefusal(code.Timeout)
+	if errors.Is(err, api.ErrNotLeader) {
+		r.Err = base.ErrorCodeOf(code.ForwardToOthers)
+		r.LeaderAddress, _ = s.LeaderAddress()
+	} else if known := dispatch.WireError(err); known != nil {
+		r.Err, r.Hint, r.Expelled = base.ErrorCodeOf(known.Code), known.Hint, errors.As(err, new(secondLife))
+	}
+	return r
+}
+
+// desiredState builds a successful SYNC reply. It is never a delta: it either says Unchanged or
+// carries all of the node's assignments.
+func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncResponse {
+	r := syncRefusal(code.OK)
+	r.Version, r.ClusterName = int64(state.Version), state.Settings.ClusterName
+	r.Position, r.Judged = &arion.CatalogPosition{ClusterID: state.Settings.ClusterID, Era: state.Position().Era, Version: r.Version}, q.Obeyed
+	if reconcile.Current(state, q) {
+		r.Unchanged = true
+		return r
+	}
+	r.Rules = state.Rules().Text()
+	r.Modules = state.Modules()
+	for _, t := range state.Audited() {
+		r.Audited = append(r.Audited, &arion.AuditedTable{TableID: t.ID, Name: t.Name, Audit: t.Audit})
+	}
+	r.ReleaseLevel = state.Settings.ReleaseLevel
+	r.Tables, r.Replicas, r.Nodes = reconcile.Desired(state, q.Node.NodeID)
+	return r
+}
