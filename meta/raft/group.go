@@ -12,7 +12,7 @@ import (
 
 	"github.com/lni/dragonboat/v4"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/meta/catalog"
@@ -292,7 +292,7 @@ func (g *Group) again(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, dragonboat.ErrClosed), errors.Is(err, dragonboat.ErrShardClosed), errors.Is(err, dragonboat.ErrShardNotFound):
-		return code.Errorf(code.ServiceNotActive, "the meta server is stopping")
+		return fault.Errorf(fault.Unavailable, "the meta server is stopping")
 	case errors.Is(err, context.DeadlineExceeded):
 		return err
 	}
@@ -324,7 +324,7 @@ func (g *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result,
 	}
 	state := g.State()
 	if err := version.Check(c, state.Settings.ReleaseLevel); err != nil {
-		return catalog.Result{Code: code.OperationDisabled, Hint: err.Error()}, nil
+		return catalog.Result{Code: fault.Disabled, Hint: err.Error()}, nil
 	}
 	if g.annotate != nil {
 		c = g.annotate(ctx, state, c)
@@ -337,7 +337,7 @@ func (g *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result,
 func (g *Group) propose(ctx context.Context, c catalog.Command) (catalog.Result, error) {
 	cmd := catalog.Encode(c)
 	if err := checkCommand(cmd); err != nil { // no member could apply it
-		return catalog.Result{}, code.Errorf(code.InvalidParameters, "%v", err)
+		return catalog.Result{}, fault.Errorf(fault.Invalid, "%v", err)
 	}
 	nh := g.host.NodeHost()
 	rs, err := nh.Propose(nh.GetNoOPSession(ShardID), cmd, remaining(ctx))
@@ -361,7 +361,7 @@ func (g *Group) propose(ctx context.Context, c catalog.Command) (catalog.Result,
 func (g *Group) refused(err error) error {
 	switch {
 	case errors.Is(err, dragonboat.ErrSystemBusy):
-		return code.Errorf(code.Busy, "too many catalog commands at once")
+		return fault.Errorf(fault.Busy, "too many catalog commands at once")
 	case errors.Is(err, dragonboat.ErrShardNotReady), errors.Is(err, dragonboat.ErrShardNotFound),
 		errors.Is(err, dragonboat.ErrClosed), errors.Is(err, dragonboat.ErrShardClosed):
 		return ErrNotLeader

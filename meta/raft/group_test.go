@@ -13,7 +13,7 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/meta/catalog"
@@ -107,7 +107,7 @@ func TestSuccessorKnowsAllAndBeginsAnEra(t *testing.T) {
 	require.Equal(t, catalog.Followed, after.Judge(before.Position()))
 
 	_, r := commit(t, all, &catalog.NameCluster{Name: "two"})
-	require.Equal(t, code.InvalidState, r.Code, "a refusal is a result")
+	require.Equal(t, fault.WrongState, r.Code, "a refusal is a result")
 }
 
 func TestLeaderWithoutQuorumAnswersNothing(t *testing.T) {
@@ -125,7 +125,7 @@ func TestUnreadableCommandStaysOutOfTheLog(t *testing.T) {
 	all := startMembers(t, 1)
 	m, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
 	_, err := m.Propose(t.Context(), &catalog.AddReplica{Why: 200})
-	require.Equal(t, code.InvalidParameters, code.Of(err))
+	require.Equal(t, fault.Invalid, fault.Of(err))
 	m.stop()
 	m.start()
 	require.Equal(t, "one", current(t, all).Settings.ClusterName)

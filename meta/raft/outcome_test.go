@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/config"
-	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // ErrNotLeader and Busy make callers send a command again, so no other error may become one of them.
@@ -19,7 +19,7 @@ func TestOnlyProposalsThatWereNotTakenMayBeRepeated(t *testing.T) {
 	for _, err := range []error{dragonboat.ErrShardNotReady, dragonboat.ErrShardNotFound, dragonboat.ErrShardClosed, dragonboat.ErrClosed} {
 		require.ErrorIs(t, g.refused(err), ErrNotLeader)
 	}
-	require.Equal(t, code.Busy, code.Of(g.refused(dragonboat.ErrSystemBusy)))
+	require.Equal(t, fault.Busy, fault.Of(g.refused(dragonboat.ErrSystemBusy)))
 	require.Equal(t, dragonboat.ErrPayloadTooBig, g.refused(dragonboat.ErrPayloadTooBig))
 
 	var timedOut dragonboat.RequestResult
@@ -30,7 +30,7 @@ func TestOnlyProposalsThatWereNotTakenMayBeRepeated(t *testing.T) {
 func TestBarrierRetriesOnlyWhatMayPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, began := new(Group), time.Now()
-		require.Equal(t, code.ServiceNotActive, code.Of(g.again(t.Context(), dragonboat.ErrShardClosed)))
+		require.Equal(t, fault.Unavailable, fault.Of(g.again(t.Context(), dragonboat.ErrShardClosed)))
 		require.ErrorIs(t, g.again(t.Context(), context.DeadlineExceeded), context.DeadlineExceeded)
 		require.Zero(t, time.Since(began))
 		require.NoError(t, g.again(t.Context(), dragonboat.ErrSystemBusy))

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"sync"
 
+	wiring "github.com/arionkv/arion/cmd/arion/meta"
 	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/wait"
-	"github.com/arionkv/arion/meta"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
 
@@ -102,7 +102,7 @@ func (c *Cluster) open(ctx context.Context, name string, n *node) (server.Server
 		deps.Log = deps.Log.WithField("cluster", c.o.Name)
 	}
 	if n.role == roleMeta {
-		return meta.Open(ctx, n.cfg, deps.Deps)
+		return wiring.Open(ctx, n.cfg, deps.Deps)
 	}
 	deps.Fault = raft.LinkFault(func(to string) bool { return c.net.pass(name, to) })
 	switch {

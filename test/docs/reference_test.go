@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client/admin"
+	wiring "github.com/arionkv/arion/cmd/arion/meta"
 	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
@@ -183,7 +184,7 @@ func registries(t *testing.T) (metas, replicas *prometheus.Registry) {
 		cluster.Eventually(t, time.Minute, "ready", s.Ready)
 	}
 	metas, replicas = prometheus.NewRegistry(), prometheus.NewRegistry()
-	started(meta.Open(t.Context(), settings(addrs[0]), meta.Deps{Log: obs.Discard(), Registry: metas}))
+	started(wiring.Open(t.Context(), settings(addrs[0]), meta.Deps{Log: obs.Discard(), Registry: metas}))
 	started(server.OpenReplicaWith(t.Context(), settings(addrs[1]), replica.Deps{Deps: meta.Deps{Log: obs.Discard(), Registry: replicas}}))
 	conn := cluster.Connect(t, addrs[:1])
 	_, err := admin.New(conn).CreateTable(t.Context(), "t", admin.CreateOptions{Replicas: 1})

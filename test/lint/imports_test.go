@@ -51,8 +51,14 @@ var rules = []rule{
 		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv", "internal/durable"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
-		in: []string{"front"}, forbids: []string{ours}, allows: []string{"auth", "idl", "internal", "kv", "replica/gate", "replica/load"},
+		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours}, allows: []string{"auth", "idl", "internal", "kv", "replica/gate", "replica/load"},
 		instead: "a front translates between a protocol and kv, and asks replica/gate for the rest; what two fronts share goes there or into internal",
+	}, {
+		in: []string{"front/pegasus/admin"}, forbids: []string{ours}, allows: []string{"auth", "backup/plan", "idl", "internal", "kv", "ops", "meta/api", "meta/catalog", "meta/dispatch", "meta/events"},
+		instead: "this front translates between Pegasus's protocol and meta/api; what decides or changes something goes there",
+	}, {
+		in: []string{"meta/api", "meta/catalog", "meta/placement", "meta/rebuild", "meta/reconcile", "meta/track"}, forbids: []string{"idl/pegasus"},
+		instead: "what decides knows no protocol: use idl/arion/fault for errors, and meta/peer for calls to other servers",
 	}, {
 		in: []string{"front"}, forbids: []string{"idl"}, allows: []string{"idl/arion", "idl/pegasus"},
 		instead: "a front knows its own protocol, and the frames between our servers",
@@ -60,13 +66,16 @@ var rules = []rule{
 		in: []string{"replica/command", "replica/apply", "replica/shard"}, forbids: []string{"idl", "front"}, allows: []string{"idl/arion"}, tests: true,
 		instead: "what is stored and replicated knows no protocol: use kv, and translate in front",
 	}, {
-		in: []string{"client"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv", "internal/mux", "internal/socket"},
+		in: []string{"client/admin"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "internal/plural", "kv", "ops"},
+		instead: "client/admin may use what client does, and the plain data of reports and backups",
+	}, {
+		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv", "internal/mux", "internal/socket"},
 		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/mux and internal/socket only, so that users can import it without the servers",
 	}, {
-		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/textfile"},
+		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
 	}, {
-		in: []string{"ops"}, except: []string{"ops/survey"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "backup/plan", "idl/arion", "idl/pegasus/frame", "kv"},
+		in: []string{"ops"}, except: []string{"ops/survey"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "backup/plan", "idl/arion", "idl/pegasus/frame", "internal/plural", "kv"},
 		instead: "ops judges reports for whoever asked for them; hand in what the servers said as plain values",
 	}, {
 		in: []string{"ops/survey"}, forbids: []string{ours}, allows: []string{"ops", "backup/plan", "client", "idl", "kv"},
@@ -78,7 +87,7 @@ var rules = []rule{
 		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},
 		instead: "internal packages serve both roles; hand in what is needed as an interface",
 	}, {
-		in: []string{"meta"}, forbids: []string{"replica", "client", "console", "ops/survey", "shell", "cmd"},
+		in: []string{"meta"}, forbids: []string{"replica", "front", "client", "console", "ops/survey", "shell", "cmd"},
 		instead: "meta reaches replica servers by RPC (internal/rpc, idl/arion)",
 	}, {
 		// replica/duplicate is a client of another cluster.
@@ -176,6 +185,11 @@ func TestRulesFire(t *testing.T) {
 		{"ops/survey/survey.go", module + "shell", true},
 		{"console/console.go", module + "internal/obs", true},
 		{"meta/server.go", module + "replica/host", true},
+		{"meta/server.go", module + "front/pegasus/admin", true},
+		{"meta/catalog/command.go", module + "idl/pegasus/code", true},
+		{"front/pegasus/admin/tables.go", module + "meta/api", false},
+		{"front/pegasus/admin/tables.go", module + "meta/raft", true},
+		{"front/pegasus/write.go", module + "meta/api", true},
 		{"meta/catalog/catalog.go", "github.com/lni/dragonboat/v4", true},
 		{"meta/raft/group.go", "github.com/lni/dragonboat/v4/statemachine", false},
 		{"meta/raftlike/x.go", "github.com/lni/dragonboat/v4", true},

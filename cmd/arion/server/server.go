@@ -15,6 +15,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth/cert"
+	wiring "github.com/arionkv/arion/cmd/arion/meta"
 	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/console"
@@ -43,7 +44,7 @@ type Open func(ctx context.Context, cfg *config.Config, log *logrus.Logger) (Ser
 // OpenMeta starts a meta server.
 func OpenMeta(ctx context.Context, cfg *config.Config, log *logrus.Logger) (Server, error) {
 	pages := newConsole(cfg)
-	srv, err := meta.Open(ctx, cfg, meta.Deps{Log: entry(log, "meta", cfg), Registry: obs.NewRegistry(), Console: pages})
+	srv, err := wiring.Open(ctx, cfg, meta.Deps{Log: entry(log, "meta", cfg), Registry: obs.NewRegistry(), Console: pages})
 	if err != nil {
 		pages.Close()
 		return nil, err
