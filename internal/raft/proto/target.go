@@ -1,4 +1,4 @@
-package raft
+package proto
 
 import (
 	"crypto/sha256"
@@ -11,8 +11,7 @@ import (
 
 // Target names a member of a raft group inside raft's own membership. It is
 // written into the log and cannot change while the member lives, which is why
-// it must not be an address. dragonboat accepts only the text form of a UUID
-// there, so a target is one:
+// it must not be an address. It has the text form of a UUID:
 //
 //	6e6f6465-0000-8000-hhhh-hhhhhhhhhhhh   node, h = its 64-bit id
 //	61646472-0000-8000-hhhh-hhhhhhhhhhhh   address, h = hash of "host:port"
@@ -53,8 +52,8 @@ func (t Target) value(prefix string) (uint64, bool) {
 	return v, err == nil
 }
 
-// valid reports whether t is a target of either kind.
-func (t Target) valid() bool {
+// Valid reports whether t is a target of either kind.
+func (t Target) Valid() bool {
 	_, node := t.value(nodePrefix)
 	_, address := t.value(addressPrefix)
 	return node || address
@@ -71,14 +70,14 @@ func ParseTarget(s string) (Target, error) {
 			return NodeTarget(int64(v)), nil
 		}
 	}
-	if validAddress(s) {
+	if ValidAddress(s) {
 		return AddressTarget(s), nil
 	}
 	return "", fmt.Errorf("raft member %q is neither n<hex node id> nor host:port", s)
 }
 
-// validAddress accepts host:port with a port that can be dialled.
-func validAddress(s string) bool {
+// ValidAddress accepts host:port with a port that can be dialled.
+func ValidAddress(s string) bool {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil || host == "" {
 		return false
