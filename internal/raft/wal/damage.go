@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lni/dragonboat/v4/raftio"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // ErrDamaged marks every error that says the log is not what was saved.
@@ -35,7 +35,7 @@ type DamageError struct {
 	// readable record may be missing, too; which, nobody can tell.
 	Lost []Loss
 	// Replicas are those of which the log holds anything.
-	Replicas []raftio.NodeInfo
+	Replicas []proto.ID
 }
 
 func (e *DamageError) Error() string {

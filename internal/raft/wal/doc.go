@@ -1,5 +1,4 @@
-// Package wal is the raft log of a node: one append-only log for all replicas,
-// which dragonboat uses as its log store.
+// Package wal is the raft log of a node: one append-only log for all replicas.
 //
 // The log is a row of segments, files of a fixed length that are written to the
 // end before they are used, so that a synced append changes no metadata of the
@@ -22,5 +21,5 @@
 // damage.go    the errors of a damaged log
 // whole.go     commits a whole log, to form a group anew from one replica
 // recover.go   reads the log at open and tells a torn end from damage
-// store.go     dragonboat's interface
+// store.go     saves and describes replicas
 package wal

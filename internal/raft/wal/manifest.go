@@ -10,8 +10,9 @@ import (
 
 const (
 	manifestFile = "MANIFEST"
-	// format is the version of everything in the directory.
-	format = 1
+	// format is the version of everything in the directory. A log of format 1 becomes one of format 2
+	// when it is opened for writing; its items stay as they are, see flagFormat2.
+	format = 2
 )
 
 // manifest lists the segments, oldest first. The last may not be in use yet. A

@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 const (
@@ -72,7 +71,7 @@ func (s *Store) victim() (victim *segment) {
 
 // span is a run of entries that are needed.
 type span struct {
-	id          raftio.NodeInfo
+	id          proto.ID
 	first, next uint64
 }
 
@@ -116,7 +115,7 @@ func (s *Store) empty(victim *segment) error {
 // continue. They are read without the mutex, so only those that the index still locates in victim
 // afterwards are written.
 func (s *Store) move(victim *segment, sp span) (next uint64, err error) {
-	ents, _, err := s.IterateEntries(nil, 0, sp.id.ShardID, sp.id.ReplicaID, sp.first, sp.next, uint64(s.maxSegment()/moveShare))
+	ents, err := s.Entries(sp.id.ShardID, sp.id.ReplicaID, sp.first, sp.next, uint64(s.maxSegment()/moveShare))
 	if err != nil {
 		return 0, err
 	}
@@ -126,7 +125,7 @@ func (s *Store) move(victim *segment, sp span) (next uint64, err error) {
 	next = ents[len(ents)-1].Index + 1
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.roomAndRelock(updateBound(&pb.Update{EntriesToSave: ents}), func() error { s.kick(); return errNotNow }); err != nil {
+	if err := s.roomAndRelock(updateBound(&proto.Update{EntriesToSave: ents}), func() error { s.kick(); return errNotNow }); err != nil {
 		return 0, err
 	}
 	r := s.replicas[sp.id]
@@ -135,7 +134,7 @@ func (s *Store) move(victim *segment, sp span) (next uint64, err error) {
 	}
 	// What was truncated or replaced meanwhile is not in the victim any more, and what
 	// still is there is what was read.
-	ents = slices.DeleteFunc(ents, func(e pb.Entry) bool { return r.holder(e.Index) != victim })
+	ents = slices.DeleteFunc(ents, func(e proto.Entry) bool { return r.holder(e.Index) != victim })
 	if len(ents) == 0 {
 		return next, nil
 	}

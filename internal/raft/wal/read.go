@@ -1,17 +1,17 @@
 package wal
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"os"
 	"slices"
 	"sync"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
-
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // A read has two phases. lookUp consults the index under the mutex and pins the segments involved,
@@ -19,9 +19,11 @@ import (
 // the mutex, so reads do not hold up writers.
 
 const (
-	// firstRead is the minimum size of the read buffer, enough to get a small item and its header
-	// in one read. readAhead is the minimum when several items are wanted.
+	// firstRead is the least that is read at once, enough to get a small item and its header.
 	firstRead = 4 << 10
+	// Items that begin within nearby bytes of each other are read together, up to readAhead bytes.
+	// Between items further apart lie mostly those of other replicas.
+	nearby    = 16 << 10
 	readAhead = 256 << 10
 	// maxRuns bounds the items looked up at once, with the mutex held.
 	maxRuns = 512
@@ -29,6 +31,9 @@ const (
 
 // errUnreadable marks an item that is not what the index says.
 var errUnreadable = errors.New("damaged")
+
+// ErrCompacted means that entries were removed while Scan was on its way to them.
+var ErrCompacted = errors.New("the raft log was truncated while it was read")
 
 // run locates an item that holds requested entries. Only those below next are taken from it.
 type run struct {
@@ -42,9 +47,11 @@ type window struct {
 	seg *segment
 	off int64
 	buf []byte
+	// until is the offset up to which a read should go, because more items are wanted there.
+	until int64
 }
 
-// reader is the pooled scratch state of one call to IterateEntries.
+// reader is the pooled scratch state of one read.
 type reader struct {
 	win  window
 	runs []run
@@ -53,77 +60,81 @@ type reader struct {
 
 var readers = sync.Pool{New: func() any { return new(reader) }}
 
-// IterateEntries implements raftio.ILogDB: entries [low, high) that follow one
-// another, up to and with the one that makes them larger than maxSize. One entry
-// is returned whatever its size.
-//
-// With a maxSize of 0 dragonboat asks for the term of an entry, and for nothing
-// else. It does so at every election, for the last entry; see term.
-func (s *Store) IterateEntries(ents []pb.Entry, size, shard, id, low, high, maxSize uint64) ([]pb.Entry, uint64, error) {
-	if maxSize == 0 && high == low+1 {
-		return s.term(ents, size, shard, id, low)
+// Entries returns consecutive entries from low on and below high: as many as fit into maxBytes, but
+// at least one. If low is compacted or beyond the end of the log, it returns none and no error. The
+// commands belong to the caller.
+func (s *Store) Entries(shard, id, low, high, maxBytes uint64) ([]proto.Entry, error) {
+	var entries []proto.Entry
+	var size uint64
+	err := s.iterate(key(shard, id), low, high, func(e *proto.Entry) bool {
+		size += uint64(fieldsBound + len(e.Cmd))
+		if size <= maxBytes || len(entries) == 0 {
+			entries = append(entries, proto.Entry{Index: e.Index, Term: e.Term, Kind: e.Kind, Cmd: bytes.Clone(e.Cmd)})
+		}
+		return size < maxBytes
+	})
+	if err != nil {
+		return nil, err
 	}
-	return s.iterate(ents, size, shard, id, low, high, maxSize)
+	return entries, nil
 }
 
-// term serves a request for the term of one entry. The last answer is cached per replica, and a hit
-// returns an entry with only Index and Term. Without the cache, a busy server that rereads a 16 MB
-// entry at every election can fall so far behind that no election completes.
-//
-// The read happens without the mutex, so its result is cached only if r.cuts shows that the log was
-// not truncated meanwhile.
-func (s *Store) term(ents []pb.Entry, size, shard, id, index uint64) ([]pb.Entry, uint64, error) {
-	s.mu.Lock()
-	r := s.replicas[key(shard, id)]
-	if r == nil || index <= r.compacted {
-		s.mu.Unlock()
-		return ents, size, nil
+// Scan passes a replica's entries to visit, from an index or the first entry after it up to the end
+// of the log. The entry and its command are valid only during the call. An error of visit ends the
+// scan and is returned.
+func (s *Store) Scan(shard, id, from uint64, visit func(*proto.Entry) error) error {
+	next := max(from, s.compacted(key(shard, id))+1)
+	var stopped error
+	err := s.iterate(key(shard, id), next, math.MaxUint64, func(e *proto.Entry) bool {
+		next++
+		stopped = visit(e)
+		return stopped == nil
+	})
+	switch {
+	case stopped != nil:
+		return stopped
+	case err == nil && next <= s.compacted(key(shard, id)):
+		return ErrCompacted
 	}
-	asked, cuts := r.asked, r.cuts
-	s.mu.Unlock()
-	if asked.index == index && asked.term > 0 {
-		return append(ents, pb.Entry{Index: index, Term: asked.term}), size, nil
-	}
-	ents, size, err := s.iterate(ents, size, shard, id, index, index+1, 0)
+	return err
+}
+
+// compacted returns the index up to which a replica's entries have been removed.
+func (s *Store) compacted(id proto.ID) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err == nil && len(ents) > 0 && r.cuts == cuts {
-		r.asked.index, r.asked.term = index, ents[len(ents)-1].Term
+	if r := s.replicas[id]; r != nil {
+		return r.compacted
 	}
-	return ents, size, err
+	return 0
 }
 
-// iterate appends entries to ents and adds their sizes to size. If low is compacted or beyond the
-// end of the log, it appends nothing and returns no error.
-func (s *Store) iterate(ents []pb.Entry, size, shard, id, low, high, maxSize uint64) ([]pb.Entry, uint64, error) {
+// iterate passes the entries [low, high) to f until that returns false. It ends without an error at
+// the first entry that the log does not have.
+func (s *Store) iterate(id proto.ID, low, high uint64, f func(*proto.Entry) bool) error {
 	rd := readers.Get().(*reader)
 	defer rd.release()
-	for low < high {
-		if err := s.lookUp(rd, key(shard, id), low, high); err != nil || len(rd.runs) == 0 {
-			return ents, size, err
+	for more := true; more && low < high; {
+		if err := s.lookUp(rd, id, low, high); err != nil || len(rd.runs) == 0 {
+			return err
 		}
-		before := low
-		err := rd.read(key(shard, id), low, high, func(e *pb.Entry) bool {
-			ents = append(ents, *e)
-			size += uint64(e.SizeUpperLimit())
-			low = e.Index + 1
-			return size <= maxSize
+		err := rd.read(id, low, high, func(e *proto.Entry) bool {
+			low++
+			more = f(e)
+			return more
 		})
 		s.unpin(rd)
 		if err != nil {
-			return nil, 0, fmt.Errorf("raft log in %s: entries of %s from %d: %w", s.o.Dir, name(key(shard, id)), low, err)
-		}
-		if low == before || size > maxSize {
-			break
+			return fmt.Errorf("raft log in %s: entries of %s from %d: %w", s.o.Dir, name(id), low, err)
 		}
 	}
-	return ents, size, nil
+	return nil
 }
 
 // lookUp fills rd.runs with up to maxRuns items that hold the entries from low on, and pins their
 // segments until unpin. If an item is still in the write buffer, it is written out first, since
 // reads go to the file.
-func (s *Store) lookUp(rd *reader, id raftio.NodeInfo, low, high uint64) error {
+func (s *Store) lookUp(rd *reader, id proto.ID, low, high uint64) error {
 	rd.runs = rd.runs[:0]
 	rd.win.seg = nil // it may hold bytes from before they were written
 	s.mu.Lock()
@@ -183,18 +194,20 @@ func (rd *reader) release() {
 }
 
 // read decodes the entries of the items found, from low on and below high.
-func (rd *reader) read(id raftio.NodeInfo, low, high uint64, f func(*pb.Entry) bool) error {
-	if len(rd.runs) > 1 {
-		rd.win.grow(readAhead)
-	}
-	for _, run := range rd.runs {
-		payload, err := rd.win.item(run.seg, run.off, id, low)
+func (rd *reader) read(id proto.ID, low, high uint64, f func(*proto.Entry) bool) error {
+	last := -1 // of the runs that are read together
+	for i, run := range rd.runs {
+		if i > last {
+			last = rd.lastNearby(i)
+			rd.win.until = rd.runs[last].off + firstRead
+		}
+		it, err := rd.win.item(run.seg, run.off, id, low)
 		if err != nil {
 			return err
 		}
 		more := true
 		end := min(run.next, high)
-		err = eachEntry(payload, func(e *pb.Entry, _ []byte) bool {
+		err = eachEntry(it, func(e *proto.Entry) bool {
 			if e.Index == low && low < end {
 				low++
 				more = f(e)
@@ -211,44 +224,48 @@ func (rd *reader) read(id raftio.NodeInfo, low, high uint64, f func(*pb.Entry) b
 	return nil
 }
 
-func (w *window) grow(n int) {
-	if cap(w.buf) < n {
-		w.buf = make([]byte, 0, n)
-		w.seg = nil
+// lastNearby returns the last run that is worth reading together with run i.
+func (rd *reader) lastNearby(i int) int {
+	first := rd.runs[i]
+	for ; i+1 < len(rd.runs); i++ {
+		next := rd.runs[i+1]
+		if gap := next.off - rd.runs[i].off; next.seg != first.seg || gap < 0 || gap > nearby || next.off-first.off > readAhead {
+			break
+		}
 	}
+	return i
 }
 
-// item returns the payload of the item at off, which holds the entry at index.
-func (w *window) item(seg *segment, off int64, id raftio.NodeInfo, index uint64) ([]byte, error) {
-	w.grow(firstRead)
+// item returns the item at off, which holds the entry at index.
+func (w *window) item(seg *segment, off int64, id proto.ID, index uint64) (item, error) {
 	h, err := w.bytes(seg, off, itemLen)
 	if err != nil {
-		return nil, err
+		return item{}, err
 	}
 	it := itemHeader(h)
 	n := int64(payloadLen(h))
 	if (it.kind != itemEntries && it.kind != itemMoved) || key(it.shard, it.replica) != id ||
 		index < it.index || index-it.index >= uint64(it.count) || n > seg.size-off-itemLen {
-		return nil, damagedItem(seg, off)
+		return item{}, damagedItem(seg, off)
 	}
 	p, err := w.bytes(seg, off, itemLen+int(n))
 	if err != nil {
-		return nil, err
+		return item{}, err
 	}
-	if crc32.Checksum(p[itemLen:], castagnoli) != it.crc {
-		return nil, damagedItem(seg, off)
+	if it.payload = p[itemLen:]; crc32.Checksum(it.payload, castagnoli) != it.crc {
+		return item{}, damagedItem(seg, off)
 	}
-	return p[itemLen:], nil
+	return it, nil
 }
 
-// bytes returns n bytes at off, valid until the next call. It reads ahead as far as its buffer goes.
+// bytes returns n bytes at off, valid until the next call. It reads ahead up to w.until.
 func (w *window) bytes(seg *segment, off int64, n int) ([]byte, error) {
 	if off+int64(n) > seg.size {
 		return nil, damagedItem(seg, off)
 	}
 	if w.seg != seg || off < w.off || off+int64(n) > w.off+int64(len(w.buf)) {
-		w.grow(n)
-		w.seg, w.off, w.buf = seg, off, w.buf[:min(int64(cap(w.buf)), seg.size-off)]
+		size := int(min(max(int64(n), w.until-off), seg.size-off))
+		w.seg, w.off, w.buf = seg, off, slices.Grow(w.buf[:0], size)[:size]
 		if _, err := seg.file.ReadAt(w.buf, off); err != nil {
 			return nil, err
 		}
@@ -267,43 +284,4 @@ func Holds(dir string) bool {
 		_, ok := parseName(e.Name())
 		return ok || e.Name() == manifestFile
 	})
-}
-
-// Each hands the entries of all replicas to f, in order of shard, replica and
-// index, from an index on. shard limits them to one, 0 = all.
-func (s *Store) Each(shard, from uint64, f func(shard, replica uint64, e *pb.Entry) error) error {
-	s.mu.Lock()
-	ids := s.ids()
-	s.mu.Unlock()
-	for _, id := range ids {
-		if shard != 0 && id.ShardID != shard {
-			continue
-		}
-		if err := s.eachOf(id, from, f); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *Store) eachOf(id raftio.NodeInfo, from uint64, f func(shard, replica uint64, e *pb.Entry) error) error {
-	s.mu.Lock()
-	low, high := max(from, s.replicas[id].compacted+1), s.replicas[id].last+1
-	s.mu.Unlock()
-	for low < high {
-		ents, _, err := s.IterateEntries(nil, 0, id.ShardID, id.ReplicaID, low, high, 1<<20)
-		if err != nil {
-			return err
-		}
-		if len(ents) == 0 {
-			return nil
-		}
-		for i := range ents {
-			if err := f(id.ShardID, id.ReplicaID, &ents[i]); err != nil {
-				return err
-			}
-		}
-		low = ents[len(ents)-1].Index + 1
-	}
-	return nil
 }

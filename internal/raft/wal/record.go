@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"slices"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // A record is what one call saved, of one or of many replicas. Integers are
@@ -33,14 +32,20 @@ const (
 	itemEntries    = 1 // entries index…index+count-1; the log of the replica ends behind them
 	itemMoved      = 2 // the same entries again, because their segment is to be freed
 	itemState      = 3 // term, vote, commit, compacted u64
-	itemSnapshot   = 4 // raftpb.Snapshot; with flagReset all entries before are void
-	itemBootstrap  = 5 // raftpb.Bootstrap
+	itemSnapshot   = 4 // proto.Snapshot; with flagReset all entries before are void
+	itemBootstrap  = 5 // proto.Bootstrap
 	itemRemoved    = 6 // nothing of the replica is valid any more
 	itemCheckpoint = 7 // count replicas follow, and there are no others
 	itemRange      = 8 // in a checkpoint: the log ends at index
 )
 
-const flagReset = 1
+// Flags of items.
+const (
+	flagReset = 1 // of a snapshot
+	// flagFormat2 marks entries, snapshots and bootstraps in the present encoding. Without it they
+	// are in that of format 1.
+	flagFormat2 = 2
+)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -109,12 +114,11 @@ func endItem(dst []byte, start int) []byte {
 }
 
 // appendEntry appends length u32 and the entry.
-func appendEntry(dst []byte, e *pb.Entry) []byte {
-	start, size := len(dst), 4+e.Size()
-	dst = slices.Grow(dst, size)[:start+size]
-	n, _ := e.MarshalTo(dst[start+4:]) // it never fails: the room is there
-	binary.LittleEndian.PutUint32(dst[start:], uint32(n))
-	return dst[:start+4+n]
+func appendEntry(dst []byte, e *proto.Entry) []byte {
+	start := len(dst)
+	dst = e.AppendTo(append(dst, 0, 0, 0, 0))
+	binary.LittleEndian.PutUint32(dst[start:], uint32(len(dst)-start-4))
+	return dst
 }
 
 // parseRecord validates the record at the start of data, including all checksums, and returns its
@@ -188,15 +192,16 @@ func eachItem(rec []byte, f func(item) error) error {
 	return nil
 }
 
-// eachEntry decodes the entries of a payload until f returns false. raw is an entry's encoding with
-// its length prefix. The payload has passed its checksum, so an error means that it was written
-// wrongly. A panic of dragonboat's decoder is returned as an error.
-func eachEntry(payload []byte, f func(e *pb.Entry, raw []byte) bool) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("entry cannot be decoded: %v", r)
-		}
-	}()
+// eachEntry decodes the entries of an item until f returns false. The entry and its command are valid
+// only during the call. The payload has passed its checksum, so an error means that it was written
+// wrongly.
+func eachEntry(it item, f func(e *proto.Entry) bool) (err error) {
+	decode := proto.DecodeEntry
+	if it.flags&flagFormat2 == 0 {
+		decode = proto.DecodeFormat1Entry
+	}
+	var e proto.Entry
+	payload := it.payload
 	for len(payload) > 0 {
 		if len(payload) < 4 {
 			return errors.New("entry without length")
@@ -205,11 +210,10 @@ func eachEntry(payload []byte, f func(e *pb.Entry, raw []byte) bool) (err error)
 		if n > uint64(len(payload)-4) {
 			return errors.New("entry longer than its item")
 		}
-		var e pb.Entry
-		if err := e.Unmarshal(payload[4 : 4+n]); err != nil {
-			return fmt.Errorf("entry cannot be decoded: %w", err)
+		if e, err = decode(payload[4 : 4+n]); err != nil {
+			return err
 		}
-		if !f(&e, payload[:4+n]) {
+		if !f(&e) {
 			return nil
 		}
 		payload = payload[4+n:]
@@ -217,12 +221,24 @@ func eachEntry(payload []byte, f func(e *pb.Entry, raw []byte) bool) (err error)
 	return nil
 }
 
+// reencoded validates the payload of a snapshot or a bootstrap, and returns a copy in the present encoding.
+func reencoded[T interface{ AppendTo([]byte) []byte }](it item, decode, decodeFormat1 func([]byte) (T, error)) ([]byte, error) {
+	if it.flags&flagFormat2 == 0 {
+		decode = decodeFormat1
+	}
+	v, err := decode(it.payload)
+	if err != nil {
+		return nil, err
+	}
+	return v.AppendTo(nil), nil
+}
+
 // stateLen is the length of the payload of an itemState.
 const stateLen = 32
 
 // appendState appends an itemState. Besides raft's hard state it carries the index up to which
 // the log is compacted, which tells recovery that entries in freed segments are not lost.
-func appendState(dst []byte, shard, replica uint64, st pb.State, compacted uint64) []byte {
+func appendState(dst []byte, shard, replica uint64, st proto.State, compacted uint64) []byte {
 	start := len(dst)
 	dst = beginItem(dst, itemState, 0, shard, replica, 0, 0)
 	dst = binary.LittleEndian.AppendUint64(dst, st.Term)
@@ -232,7 +248,7 @@ func appendState(dst []byte, shard, replica uint64, st pb.State, compacted uint6
 	return endItem(dst, start)
 }
 
-func parseState(p []byte) (st pb.State, compacted uint64, err error) {
+func parseState(p []byte) (st proto.State, compacted uint64, err error) {
 	if len(p) != stateLen {
 		return st, 0, fmt.Errorf("state of %d bytes", len(p))
 	}

@@ -12,9 +12,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/lni/dragonboat/v4/raftio"
-
 	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // Recovery replays every segment in the manifest, oldest first, to rebuild the replicas' state and
@@ -69,7 +68,7 @@ func OpenReadOnly(dir string) (*Store, error) {
 // nothing and runs no goroutines. Until Open starts those, recovery needs no mutex.
 func newStore(o Options, readOnly bool) (*Store, error) {
 	s := &Store{
-		o: o, disk: o.disk, replicas: map[raftio.NodeInfo]*replica{},
+		o: o, disk: o.disk, replicas: map[proto.ID]*replica{},
 		wake: make(chan struct{}, 1), stop: make(chan struct{}),
 	}
 	s.cond = sync.NewCond(&s.mu)
@@ -153,7 +152,12 @@ func (s *Store) open() error {
 	if err := s.removeUnlisted(); err != nil {
 		return err
 	}
-	s.listLocked()
+	list := s.listLocked()
+	if s.outdated { // an older build must refuse the log before it can meet a new item
+		if err := s.writeManifest(list); err != nil {
+			return err
+		}
+	}
 	s.stats.live.Store(uint64(s.liveLocked()))
 	return s.cleanEnd()
 }
@@ -260,6 +264,7 @@ func (s *Store) recover() error {
 	case err != nil:
 		return s.damage(manifestFile, -1, "the list of segments cannot be read: %v", err)
 	}
+	s.outdated = m.Format < format
 	if err := s.openSegments(m); err != nil {
 		return err
 	}
@@ -460,10 +465,10 @@ func (s *Store) scan(g *segment, data []byte) error {
 // apply replays the record at offset off of g. A checkpoint lists all replicas that existed when it
 // was written, so replicas missing from it are dropped.
 func (s *Store) apply(rec []byte, g *segment, off int) error {
-	var listed map[raftio.NodeInfo]bool // by a checkpoint
+	var listed map[proto.ID]bool // by a checkpoint
 	err := eachItem(rec, func(it item) error {
 		if it.kind == itemCheckpoint {
-			listed = make(map[raftio.NodeInfo]bool, it.count)
+			listed = make(map[proto.ID]bool, it.count)
 			return nil
 		}
 		if listed != nil {
@@ -504,12 +509,20 @@ func (s *Store) applyItem(it item, at location) error {
 		r.state = st
 		r.compact(compacted)
 	case itemSnapshot:
-		r.snapshot, r.snapIndex = append([]byte(nil), it.payload...), it.index
+		blob, err := reencoded(it, proto.DecodeSnapshot, proto.DecodeFormat1Snapshot)
+		if err != nil {
+			return err
+		}
+		r.snapshot, r.snapIndex = blob, it.index
 		if it.flags&flagReset != 0 {
 			r.reset(it.index)
 		}
 	case itemBootstrap:
-		r.bootstrap = append([]byte{}, it.payload...)
+		blob, err := reencoded(it, proto.DecodeBootstrap, proto.DecodeFormat1Bootstrap)
+		if err != nil {
+			return err
+		}
+		r.bootstrap = blob
 	case itemRemoved:
 		r.reset(0)
 		delete(s.replicas, r.id)
@@ -552,8 +565,8 @@ func (s *Store) losses() (losses []Loss) {
 	return losses
 }
 
-func (s *Store) ids() []raftio.NodeInfo {
-	return slices.SortedFunc(maps.Keys(s.replicas), func(a, b raftio.NodeInfo) int {
+func (s *Store) ids() []proto.ID {
+	return slices.SortedFunc(maps.Keys(s.replicas), func(a, b proto.ID) int {
 		return cmp.Or(cmp.Compare(a.ShardID, b.ShardID), cmp.Compare(a.ReplicaID, b.ReplicaID))
 	})
 }

@@ -4,8 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // The index of entries is kept in memory only. Each replica has a sorted list of pages that do not
@@ -18,8 +17,8 @@ import (
 
 // replica is what the log says of one. Guarded by the store's mutex.
 type replica struct {
-	id        raftio.NodeInfo
-	state     pb.State
+	id        proto.ID
+	state     proto.State
 	snapshot  []byte // encoded, nil = none
 	snapIndex uint64
 	bootstrap []byte // encoded, nil = none
@@ -28,11 +27,6 @@ type replica struct {
 	// needs would keep its segment for ever. See prune.
 	compacted, last uint64
 	pages           []page
-	// asked caches the term of the entry last looked up by Store.term; a zero term means empty.
-	// cuts counts truncations and resets, so that a lookup that raced with one does not fill the
-	// cache.
-	asked struct{ index, term uint64 }
-	cuts  uint64
 	// dirty: state or compacted is not in the log yet. See Store.dirty.
 	dirty bool
 }
@@ -121,7 +115,6 @@ func (r *replica) truncate(index uint64) {
 	i := r.splitAt(index)
 	r.drop(i, len(r.pages))
 	r.last = index - 1
-	r.cut()
 	r.compacted = min(r.compacted, r.last)
 }
 
@@ -205,13 +198,6 @@ func (r *replica) prune() { r.drop(0, r.splitAt(r.compacted+1)) }
 func (r *replica) reset(index uint64) {
 	r.drop(0, len(r.pages))
 	r.last, r.compacted = index, index
-	r.cut()
-}
-
-// cut forgets the term of an entry that may be another one now.
-func (r *replica) cut() {
-	r.asked.term = 0
-	r.cuts++
 }
 
 // gap returns the first range of entries, with inclusive bounds, that is missing between compacted

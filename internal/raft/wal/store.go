@@ -3,19 +3,15 @@ package wal
 import (
 	"encoding/binary"
 	"fmt"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/sirupsen/logrus"
-)
 
-// Name is the type of the store in dragonboat's own records.
-const Name = "arion-log"
+	"github.com/arionkv/arion/internal/raft/proto"
+)
 
 // Options of a Store. Dir is needed.
 type Options struct {
@@ -46,7 +42,7 @@ type Store struct {
 
 	mu       sync.Mutex
 	cond     *sync.Cond // synced, written, next, err or flushing changed
-	replicas map[raftio.NodeInfo]*replica
+	replicas map[proto.ID]*replica
 	segs     []*segment // in use, oldest first; the last is cur
 	cur      *segment
 	next     *segment // ready for use, or nil
@@ -58,6 +54,7 @@ type Store struct {
 	end, written, synced uint64
 	flushing             bool
 	torn                 uint64 // behind what a crash left there, at open
+	outdated             bool   // the manifest had an older format, at open
 	// dirty lists the replicas whose commit or compacted index has changed in memory only. Their
 	// state is appended to the next record. Losing it in a crash is harmless: raft learns the
 	// commit index again, and compacted entries merely reappear.
@@ -81,8 +78,6 @@ type Store struct {
 	stats   struct{ written, segments, bytes, live atomic.Uint64 }
 }
 
-var _ raftio.ILogDB = (*Store)(nil)
-
 // Stats are numbers for metrics.
 type Stats struct {
 	WrittenBytes uint64 // to segments, since open
@@ -96,26 +91,19 @@ func (s *Store) Stats() Stats {
 	return Stats{s.stats.written.Load(), s.stats.segments.Load(), s.stats.bytes.Load(), s.stats.live.Load()}
 }
 
-// Name implements raftio.ILogDB.
-func (s *Store) Name() string { return Name }
-
-// BinaryFormat implements raftio.ILogDB. The version of the format is in the
-// files, see format.
-func (s *Store) BinaryFormat() uint32 { return raftio.PlainLogDBBinVersion }
-
 // name is a replica in messages. The directory of a shard's replica ends with
 // the number of its group.
-func name(id raftio.NodeInfo) string {
+func name(id proto.ID) string {
 	return fmt.Sprintf("replica %d of group %x", id.ReplicaID, id.ShardID)
 }
 
-func key(shard, replica uint64) raftio.NodeInfo {
-	return raftio.NodeInfo{ShardID: shard, ReplicaID: replica}
+func key(shard, replica uint64) proto.ID {
+	return proto.ID{ShardID: shard, ReplicaID: replica}
 }
 
 // replicaLocked returns a replica, creating it if necessary. Only paths that write may use it:
 // the next checkpoint would record a replica that was created by a mere lookup.
-func (s *Store) replicaLocked(id raftio.NodeInfo) *replica {
+func (s *Store) replicaLocked(id proto.ID) *replica {
 	r := s.replicas[id]
 	if r == nil {
 		r = &replica{id: id}
@@ -124,30 +112,53 @@ func (s *Store) replicaLocked(id raftio.NodeInfo) *replica {
 	return r
 }
 
-// ListNodeInfo implements raftio.ILogDB.
-func (s *Store) ListNodeInfo() ([]raftio.NodeInfo, error) {
+// Replicas lists the replicas of which the log holds anything, in ascending order.
+func (s *Store) Replicas() []proto.ID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	ids := make([]raftio.NodeInfo, 0, len(s.replicas))
-	for id, r := range s.replicas {
-		if r.bootstrap != nil {
-			ids = append(ids, id)
-		}
+	return s.ids()
+}
+
+// Stored is all that the log holds of a replica, apart from its entries.
+type Stored struct {
+	// State.Commit is at least Snapshot.Index.
+	State     proto.State
+	Snapshot  proto.Snapshot
+	Bootstrap *proto.Bootstrap // nil if none was saved
+	// The log has the entries after Compacted, up to and including Last.
+	Compacted, Last uint64
+}
+
+// Describe returns what the log holds of a replica, and false if that is nothing.
+func (s *Store) Describe(shard, id uint64) (Stored, bool) {
+	s.mu.Lock()
+	r := s.replicas[key(shard, id)]
+	if r == nil {
+		s.mu.Unlock()
+		return Stored{}, false
 	}
-	return ids, nil
+	stored := Stored{State: r.state, Compacted: r.compacted, Last: r.last}
+	snapshot, bootstrap := r.snapshot, r.bootstrap
+	s.mu.Unlock()
+	// Both were encoded by this process, when they were saved or recovered, so decoding cannot fail.
+	if snapshot != nil {
+		stored.Snapshot, _ = proto.DecodeSnapshot(snapshot)
+	}
+	if bootstrap != nil {
+		b, _ := proto.DecodeBootstrap(bootstrap)
+		stored.Bootstrap = &b
+	}
+	stored.State.Commit = max(stored.State.Commit, stored.Snapshot.Index) // it may be older, see dirty
+	return stored, true
 }
 
-// SaveBootstrapInfo implements raftio.ILogDB.
-func (s *Store) SaveBootstrapInfo(shard, id uint64, b pb.Bootstrap) error {
-	blob := pb.MustMarshal(&b)
+// SaveBootstrapInfo durably records how a replica came to be.
+func (s *Store) SaveBootstrapInfo(shard, id uint64, b proto.Bootstrap) error {
+	blob := b.AppendTo(nil)
 	return s.save(itemLen+8+len(blob), func() {
-		s.bootstrapLocked(s.replicaLocked(key(shard, id)), blob)
+		s.replicaLocked(key(shard, id)).bootstrap = blob
+		s.buf = appendBlob(s.buf, itemBootstrap, flagFormat2, shard, id, 0, blob)
 	})
-}
-
-func (s *Store) bootstrapLocked(r *replica, blob []byte) {
-	r.bootstrap = blob
-	s.buf = appendBlob(s.buf, itemBootstrap, 0, r.id.ShardID, r.id.ReplicaID, 0, blob)
 }
 
 // save appends and syncs one record. encode is called with s.mu held and must append at most n
@@ -164,29 +175,12 @@ func (s *Store) save(n int, encode func()) error {
 	return s.syncAndRelock(s.end)
 }
 
-// GetBootstrapInfo implements raftio.ILogDB.
-func (s *Store) GetBootstrapInfo(shard, id uint64) (b pb.Bootstrap, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := s.replicas[key(shard, id)]
-	if r == nil || r.bootstrap == nil {
-		return b, raftio.ErrNoBootstrapInfo
-	}
-	err = b.Unmarshal(r.bootstrap)
-	return b, err
-}
-
-// SaveRaftState implements raftio.ILogDB. It does not wait for the disk when
-// nothing changed but commit indexes.
+// SaveRaftState saves the updates of any number of replicas. It does not wait for the disk when
+// nothing changed but commit indexes, unless an update asks for that.
 //
 // After a crash, each update is present entirely or not at all. That does not hold for the call as
 // a whole, which may be split into several records.
-func (s *Store) SaveRaftState(updates []pb.Update, _ uint64) error {
-	if replicates(updates) {
-		// The goroutines that send the entries are ready, on this processor, which the
-		// sync is about to hold. The followers' syncs are what a write waits for.
-		runtime.Gosched()
-	}
+func (s *Store) SaveRaftState(updates []proto.Update) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	most := inMemory
@@ -216,18 +210,6 @@ func (s *Store) SaveRaftState(updates []pb.Update, _ uint64) error {
 	return s.err
 }
 
-// replicates reports whether entries are on their way to other replicas.
-func replicates(updates []pb.Update) bool {
-	for i := range updates {
-		for j := range updates[i].Messages {
-			if m := &updates[i].Messages[j]; m.Type == pb.Replicate && len(m.Entries) > 0 {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // need is what must have happened to an update before it is acknowledged.
 type need int
 
@@ -239,7 +221,7 @@ const (
 
 // recordLocked encodes updates as one record and returns the strictest durability that any of them
 // needs. If none needs to be written, the record is discarded.
-func (s *Store) recordLocked(updates []pb.Update) (need, error) {
+func (s *Store) recordLocked(updates []proto.Update) (need, error) {
 	s.beginLocked()
 	most := inMemory
 	for i := range updates {
@@ -258,15 +240,18 @@ func (s *Store) recordLocked(updates []pb.Update) (need, error) {
 }
 
 // updateLocked encodes an update and tells what it needs.
-func (s *Store) updateLocked(u *pb.Update) (n need, err error) {
-	fresh := !pb.IsEmptySnapshot(u.Snapshot)
-	if len(u.EntriesToSave) == 0 && !fresh && pb.IsEmptyState(u.State) {
+func (s *Store) updateLocked(u *proto.Update) (n need, err error) {
+	fresh := u.Snapshot.Index != 0
+	if len(u.EntriesToSave) == 0 && !fresh && u.State == (proto.State{}) {
+		if u.Sync {
+			return onDisk, nil
+		}
 		return inMemory, nil
 	}
 	r := s.replicaLocked(key(u.ShardID, u.ReplicaID))
 	fresh = fresh && u.Snapshot.Index > r.snapIndex
 	n = s.needOf(r, u, fresh)
-	if !pb.IsEmptyState(u.State) && u.State != r.state {
+	if u.State != (proto.State{}) && u.State != r.state {
 		r.state = u.State
 		s.markLocked(r)
 	}
@@ -287,10 +272,10 @@ func (s *Store) updateLocked(u *pb.Update) (n need, err error) {
 
 // needOf decides how durable an update must be before it is acknowledged. fresh means that it
 // carries a new snapshot. It compares u with r.state, so call it before updating that.
-func (s *Store) needOf(r *replica, u *pb.Update, fresh bool) need {
-	voted := !pb.IsEmptyState(u.State) && (u.Term != r.state.Term || u.Vote != r.state.Vote)
+func (s *Store) needOf(r *replica, u *proto.Update, fresh bool) need {
+	voted := u.State != (proto.State{}) && (u.Term != r.state.Term || u.Vote != r.state.Vote)
 	switch {
-	case fresh || voted || changesMembers(u.CommittedEntries) || changesMembers(u.EntriesToSave):
+	case fresh || voted || u.Sync || changesMembers(u.EntriesToSave):
 		return onDisk
 	case len(u.EntriesToSave) == 0:
 		return inMemory
@@ -300,12 +285,10 @@ func (s *Store) needOf(r *replica, u *pb.Update, fresh bool) need {
 	return onDisk
 }
 
-// changesMembers reports whether entries include a membership change. The commit of such an entry
-// is synced, unlike other commits: a replica that forgot it in a crash could hold an election among
-// the former members.
-func changesMembers(entries []pb.Entry) bool {
+// changesMembers reports whether entries include a membership change.
+func changesMembers(entries []proto.Entry) bool {
 	for i := range entries {
-		if entries[i].Type == pb.ConfigChangeEntry {
+		if entries[i].Kind == proto.EntryChange {
 			return true
 		}
 	}
@@ -314,25 +297,24 @@ func changesMembers(entries []pb.Entry) bool {
 
 // snapshotLocked encodes a snapshot's record; with flagReset the log begins anew
 // behind it.
-func (s *Store) snapshotLocked(r *replica, ss *pb.Snapshot, flags uint16) {
-	r.snapshot, r.snapIndex = pb.MustMarshal(ss), ss.Index
+func (s *Store) snapshotLocked(r *replica, ss *proto.Snapshot, flags uint16) {
+	r.snapshot, r.snapIndex = ss.AppendTo(nil), ss.Index
 	if flags&flagReset != 0 {
 		r.reset(ss.Index)
 	}
-	s.buf = appendBlob(s.buf, itemSnapshot, flags, r.id.ShardID, r.id.ReplicaID, ss.Index, r.snapshot)
+	s.buf = appendBlob(s.buf, itemSnapshot, flags|flagFormat2, r.id.ShardID, r.id.ReplicaID, ss.Index, r.snapshot)
 }
 
-// SaveSnapshots implements raftio.ILogDB: snapshots made here, of entries that
-// are in the log.
-func (s *Store) SaveSnapshots(updates []pb.Update) error {
+// SaveSnapshots durably records snapshots made here, of entries that are in the log. The entries stay.
+func (s *Store) SaveSnapshots(updates []proto.Update) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range updates {
 		u := &updates[i]
-		if pb.IsEmptySnapshot(u.Snapshot) {
+		if u.Snapshot.Index == 0 {
 			continue
 		}
-		if err := s.reserveAndRelock(2*itemLen + stateLen + 8 + u.Snapshot.Size()); err != nil {
+		if err := s.reserveAndRelock(2*itemLen + stateLen + 8 + len(u.Snapshot.AppendTo(nil))); err != nil {
 			return err
 		}
 		r := s.replicaLocked(key(u.ShardID, u.ReplicaID))
@@ -345,39 +327,6 @@ func (s *Store) SaveSnapshots(updates []pb.Update) error {
 		s.endLocked()
 	}
 	return s.syncAndRelock(s.end)
-}
-
-// GetSnapshot implements raftio.ILogDB.
-func (s *Store) GetSnapshot(shard, id uint64) (ss pb.Snapshot, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := s.replicas[key(shard, id)]
-	if r == nil || r.snapshot == nil {
-		return ss, nil
-	}
-	err = ss.Unmarshal(r.snapshot)
-	return ss, err
-}
-
-// ReadRaftState implements raftio.ILogDB. It returns the hard state and the range of entries after
-// lastIndex, the index of the replica's snapshot. It fails if some of those entries have been
-// compacted.
-func (s *Store) ReadRaftState(shard, id, lastIndex uint64) (raftio.RaftState, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := s.replicas[key(shard, id)]
-	if r == nil || pb.IsEmptyState(r.state) {
-		return raftio.RaftState{}, raftio.ErrNoSavedLog
-	}
-	st := raftio.RaftState{State: r.state, FirstIndex: lastIndex}
-	st.State.Commit = max(st.State.Commit, r.snapIndex) // it may be older, see dirty
-	if r.compacted > lastIndex {
-		return st, fmt.Errorf("log of %s begins behind %d, its snapshot is of %d", name(r.id), r.compacted, lastIndex)
-	}
-	if r.last > lastIndex {
-		st.FirstIndex, st.EntryCount = lastIndex+1, r.last-lastIndex
-	}
-	return st, nil
 }
 
 // LastIndex is the end of a replica's log: of its last entry, or of the snapshot
@@ -400,7 +349,8 @@ func (s *Store) Durable() uint64 {
 	return s.synced
 }
 
-// RemoveEntriesTo implements raftio.ILogDB. Entries may come back after a crash.
+// RemoveEntriesTo drops the entries up to and including index. It does not wait for the disk, so they
+// may come back after a crash.
 func (s *Store) RemoveEntriesTo(shard, id, index uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -411,15 +361,7 @@ func (s *Store) RemoveEntriesTo(shard, id, index uint64) error {
 	return s.err
 }
 
-// CompactEntriesTo implements raftio.ILogDB. Space is freed in the background,
-// by whole segments, so there is nothing to wait for.
-func (s *Store) CompactEntriesTo(uint64, uint64, uint64) (<-chan struct{}, error) {
-	done := make(chan struct{})
-	close(done)
-	return done, nil
-}
-
-// RemoveNodeData implements raftio.ILogDB. The removal is durable on return, and the space is freed
+// RemoveNodeData forgets a replica. The removal is durable on return, and the space is freed
 // later by the keeper.
 func (s *Store) RemoveNodeData(shard, id uint64) error {
 	return s.save(itemLen, func() {
@@ -437,20 +379,6 @@ func (s *Store) removedLocked(r *replica) {
 	r.dirty = false
 	delete(s.replicas, r.id)
 	s.buf = appendBlob(s.buf, itemRemoved, 0, r.id.ShardID, r.id.ReplicaID, 0, nil)
-}
-
-// ImportSnapshot implements raftio.ILogDB: the replica begins anew with ss.
-func (s *Store) ImportSnapshot(ss pb.Snapshot, id uint64) error {
-	boot := pb.MustMarshal(&pb.Bootstrap{Join: true, Type: ss.Type})
-	return s.save(4*(itemLen+8)+stateLen+len(boot)+ss.Size(), func() {
-		r := s.replicaLocked(key(ss.ShardID, id))
-		s.removedLocked(r)
-		r = s.replicaLocked(r.id)
-		s.bootstrapLocked(r, boot)
-		s.snapshotLocked(r, &ss, flagReset)
-		r.state = pb.State{Term: ss.Term, Commit: ss.Index}
-		s.stateLocked(r)
-	})
 }
 
 func putCount(h []byte, count uint32) { binary.LittleEndian.PutUint32(h[32:], count) }

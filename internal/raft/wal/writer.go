@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // Every save follows the same steps, with Store.mu held:
@@ -37,18 +37,17 @@ const (
 	// for as long as there are records that need it.
 	maxIdleBuffer = 4 << 20
 	maxBusyBuffer = maxRecordBytes + maxIdleBuffer
-	// fieldsBound bounds the encoded entry without its command, and its length:
-	// seven integers of ten bytes and framing (raftpb, Entry.Size).
-	fieldsBound = 96
+	// fieldsBound bounds the encoded entry without its command, and its length.
+	fieldsBound = 4 + proto.EntryOverhead
 )
 
 // updateBound is an upper bound on the bytes that an update adds to a record. Space is reserved by
 // it before encoding, so too low a value would let a record run past the end of its segment. Each
 // item costs its header and less than 8 bytes of padding.
-func updateBound(u *pb.Update) int {
+func updateBound(u *proto.Update) int {
 	n := itemLen + stateLen
-	if !pb.IsEmptySnapshot(u.Snapshot) {
-		n += itemLen + 8 + u.Snapshot.Size()
+	if u.Snapshot.Index != 0 {
+		n += itemLen + 8 + len(u.Snapshot.AppendTo(nil))
 	}
 	payload := 0
 	for i := range u.EntriesToSave {
@@ -163,13 +162,13 @@ func (s *Store) markLocked(r *replica) {
 
 // entriesLocked encodes entries as items of the current record and updates r's index. kind is
 // itemEntries for new entries and itemMoved for copies. It refuses entries that would leave a gap.
-func (s *Store) entriesLocked(r *replica, entries []pb.Entry, kind uint16) error {
+func (s *Store) entriesLocked(r *replica, entries []proto.Entry, kind uint16) error {
 	if first := entries[0].Index; first > r.last+1 {
 		return fmt.Errorf("entries of %s begin at %d, the log ends at %d", name(r.id), first, r.last)
 	}
 	for len(entries) > 0 {
 		off, first, n := len(s.buf), entries[0].Index, 0
-		s.buf = beginItem(s.buf, kind, 0, r.id.ShardID, r.id.ReplicaID, first, 0)
+		s.buf = beginItem(s.buf, kind, flagFormat2, r.id.ShardID, r.id.ReplicaID, first, 0)
 		for n < len(entries) && len(s.buf)-off < maxItemBytes && n < maxItemEntries {
 			s.buf = appendEntry(s.buf, &entries[n])
 			n++
@@ -345,10 +344,10 @@ func (s *Store) metaLocked(r *replica) {
 	s.buf = appendBlob(s.buf, itemRange, 0, shard, id, r.last, nil)
 	s.stateLocked(r)
 	if r.snapshot != nil {
-		s.buf = appendBlob(s.buf, itemSnapshot, 0, shard, id, r.snapIndex, r.snapshot)
+		s.buf = appendBlob(s.buf, itemSnapshot, flagFormat2, shard, id, r.snapIndex, r.snapshot)
 	}
 	if r.bootstrap != nil {
-		s.buf = appendBlob(s.buf, itemBootstrap, 0, shard, id, 0, r.bootstrap)
+		s.buf = appendBlob(s.buf, itemBootstrap, flagFormat2, shard, id, 0, r.bootstrap)
 	}
 }
 
