@@ -1,5 +1,5 @@
 // Package raft keeps the catalog in a raft group of the meta servers. It is a thin adapter: what commands mean is the
-// catalog's business, and the library's traps are internal/raft's.
+// catalog's business, and how they are replicated is internal/raft's.
 package raft
 
 import (
@@ -9,8 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/lni/dragonboat/v4"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/raft"
@@ -24,13 +22,15 @@ const (
 	ShardID = 1
 
 	// The state is small and commands are rare: a snapshot every few thousand keeps restarts short.
-	snapshotEntries    = 5000
-	compactionOverhead = 1000
+	snapshotEntries = 5000
+	keepEntries     = 1000
 
 	// openTimeout bounds the wait for a former replica in the same process.
 	openTimeout = 10 * time.Second
 
-	// retryPause spaces repeats of what the library refuses for a moment.
+	// requestTimeout bounds a command or a read whose context has no deadline.
+	requestTimeout = 5 * time.Second
+	// retryPause spaces repeats of what raft refuses for a moment.
 	retryPause = 10 * time.Millisecond
 	// beginTimeout bounds one attempt to begin an era.
 	beginTimeout = time.Second
@@ -61,6 +61,7 @@ type Options struct {
 // earlier leaders committed.
 type Group struct {
 	host    *raft.Host
+	group   *raft.Group
 	self    uint64
 	state   atomic.Pointer[catalog.State]
 	leader  atomic.Pointer[leadership]
@@ -86,20 +87,31 @@ func Open(o Options) (*Group, error) {
 	g := &Group{host: o.Host, self: o.ReplicaID, releaseLevel: o.ReleaseLevel, annotate: o.Annotate}
 	g.state.Store(catalog.New())
 	g.leader.Store(&leadership{})
-	o.Host.Subscribe(ShardID, o.ReplicaID, raft.Events{Leader: g.onLeader, Removed: g.NoteRemoved, Failed: g.onFailed})
-	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
-	defer cancel()
-	err := o.Host.StartInMemory(ctx, raft.Group{
-		ShardID: ShardID, ReplicaID: o.ReplicaID, Members: o.Members, Join: o.Join, Check: checkCommand,
-		SnapshotEntries: snapshotEntries, CompactionOverhead: compactionOverhead,
-	}, g.newMachine)
-	if err != nil {
-		return nil, fmt.Errorf("meta group: %w", errors.Join(g.Failure(), err))
+	if err := g.start(o); err != nil {
+		return nil, fmt.Errorf("meta group: %w", err)
 	}
 	life, end := context.WithCancel(context.Background())
 	g.closing = end
 	g.eras.Go(func() { g.beginEras(life) })
 	return g, nil
+}
+
+func (g *Group) start(o Options) error {
+	m, err := o.Host.InMemory(ShardID, o.ReplicaID, machine{g})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
+	defer cancel()
+	g.group, err = o.Host.Start(ctx, raft.Spec{
+		ShardID: ShardID, ReplicaID: o.ReplicaID, Members: o.Members, Join: o.Join, Check: checkCommand,
+		SnapshotEntries: snapshotEntries, KeepEntries: keepEntries, AwaitReplay: true,
+		Events: raft.Events{Leader: g.onLeader, Removed: g.NoteRemoved, Failed: g.onFailed},
+	}, m)
+	if err != nil {
+		return errors.Join(g.Failure(), err, m.Close())
+	}
+	return nil
 }
 
 // checkCommand returns an error for an entry that could not be applied. It guards both this
@@ -109,7 +121,7 @@ func checkCommand(cmd []byte) error {
 	return err
 }
 
-// onLeader records the result of an election. It runs on the library's event goroutine and must not
+// onLeader records the result of an election. Raft waits for it, so it must not
 // block. If this server has won, no leader is published yet; see beginEras.
 func (g *Group) onLeader(replica, term uint64) {
 	next := &leadership{replica: replica, term: term}
@@ -170,7 +182,7 @@ func (g *Group) beginEra(ctx context.Context, clusterID int64) error {
 	return err
 }
 
-// NoteRemoved marks this server as removed. The library calls it on its event goroutine, so it must
+// NoteRemoved marks this server as removed. Raft calls it and waits for it, so it must
 // not block. The server calls it on the word of its peers, because the entry that removed it may
 // never reach its own log.
 func (g *Group) NoteRemoved() {
@@ -214,6 +226,8 @@ func (g *Group) IsLeader() bool { return g.leader.Load().replica == g.self }
 // ErrNotLeader otherwise, or when leadership was lost meanwhile. A deposed leader that does not know yet waits for a
 // quorum that does not answer, until ctx ends. One that was elected a moment ago waits until it has begun its era.
 func (g *Group) Barrier(ctx context.Context) (*catalog.State, error) {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
 	for {
 		changed := g.changed.Wait()
 		if g.leader.Load().elected {
@@ -225,16 +239,9 @@ func (g *Group) Barrier(ctx context.Context) (*catalog.State, error) {
 		if !g.IsLeader() {
 			return nil, ErrNotLeader
 		}
-		rs, err := g.host.NodeHost().ReadIndex(ShardID, remaining(ctx))
-		if err == nil {
-			err = g.await(ctx, rs, changed)
-			rs.Release()
-		}
+		err := g.group.Barrier(ctx)
 		if err == nil {
 			return g.State(), nil
-		}
-		if errors.Is(err, errMoved) {
-			continue
 		}
 		if err := g.again(ctx, err); err != nil {
 			return nil, err
@@ -251,50 +258,14 @@ func wait(ctx context.Context, changed <-chan struct{}) error {
 	}
 }
 
-// errMoved ends the wait for a ReadIndex request when this server has stopped leading.
-var errMoved = errors.New("changed while waiting")
-
-// await waits for a ReadIndex request. It returns errMoved early if this server stops leading.
-func (g *Group) await(ctx context.Context, rs *dragonboat.RequestState, changed <-chan struct{}) error {
-	for {
-		select {
-		case r := <-rs.ResultC():
-			return outcome(r)
-		case <-changed:
-			if !g.IsLeader() {
-				return errMoved
-			}
-			changed = g.changed.Wait()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-// outcome translates the result of a request. After a timeout or a shutdown, a proposal may still
-// commit. Only one that raft dropped certainly does not, and is reported as ErrNotLeader.
-func outcome(r dragonboat.RequestResult) error {
-	switch {
-	case r.Completed():
-		return nil
-	case r.Timeout():
-		return context.DeadlineExceeded
-	case r.Terminated():
-		return dragonboat.ErrShardClosed
-	}
-	return ErrNotLeader // dropped before it was tried: the leader is changing
-}
-
 // again decides whether a failed ReadIndex is retried. If so, it pauses and returns nil; otherwise
 // it returns the error for the caller.
 func (g *Group) again(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, dragonboat.ErrClosed), errors.Is(err, dragonboat.ErrShardClosed), errors.Is(err, dragonboat.ErrShardNotFound):
+	case errors.Is(err, raft.ErrStopped):
 		return code.Errorf(code.ServiceNotActive, "the meta server is stopping")
-	case errors.Is(err, context.DeadlineExceeded):
-		return err
 	}
 	select {
 	case <-time.After(retryPause):
@@ -304,14 +275,12 @@ func (g *Group) again(ctx context.Context, err error) error {
 	}
 }
 
-// remaining is the time that ctx leaves, for calls that take a duration. Such a call rounds to ticks and must not get zero.
-func remaining(ctx context.Context) time.Duration {
-	const fallback = 5 * time.Second
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		return fallback
+// bounded gives ctx a deadline if it has none, since raft waits for a quorum without one.
+func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, has := ctx.Deadline(); has {
+		return ctx, func() {}
 	}
-	return max(time.Until(deadline), 200*time.Millisecond)
+	return context.WithTimeout(ctx, requestTimeout)
 }
 
 // Propose commits a command and returns its result. ErrNotLeader: nothing was changed. Any other error, but for one of
@@ -339,34 +308,37 @@ func (g *Group) propose(ctx context.Context, c catalog.Command) (catalog.Result,
 	if err := checkCommand(cmd); err != nil { // no member could apply it
 		return catalog.Result{}, code.Errorf(code.InvalidParameters, "%v", err)
 	}
-	nh := g.host.NodeHost()
-	rs, err := nh.Propose(nh.GetNoOPSession(ShardID), cmd, remaining(ctx))
-	if err != nil {
-		return catalog.Result{}, g.refused(err)
+	type answer struct {
+		result any
+		err    error
 	}
-	defer rs.Release()
+	answered := make(chan answer, 1)
+	if err := g.group.Propose(cmd, func(result any, err error) { answered <- answer{result, err} }); err != nil {
+		return catalog.Result{}, proposeError(err)
+	}
+	ctx, cancel := bounded(ctx)
+	defer cancel()
 	select {
-	case r := <-rs.ResultC():
-		if err := outcome(r); err != nil {
-			return catalog.Result{}, fmt.Errorf("catalog command: %w", err)
+	case a := <-answered:
+		if a.err != nil {
+			return catalog.Result{}, proposeError(a.err)
 		}
-		return catalog.DecodeResult(r.GetResult().Data)
+		return a.result.(catalog.Result), nil
 	case <-ctx.Done():
 		return catalog.Result{}, ctx.Err()
 	}
 }
 
-// refused translates an error with which the library declined a proposal. The command is not in the
-// log, so the caller may send it again, here or to another server.
-func (g *Group) refused(err error) error {
+// proposeError translates why a proposal has failed. After all but raft.ErrUnknown the command will
+// never be applied, so the caller may send it again, here or to another server.
+func proposeError(err error) error {
 	switch {
-	case errors.Is(err, dragonboat.ErrSystemBusy):
+	case errors.Is(err, raft.ErrBusy):
 		return code.Errorf(code.Busy, "too many catalog commands at once")
-	case errors.Is(err, dragonboat.ErrShardNotReady), errors.Is(err, dragonboat.ErrShardNotFound),
-		errors.Is(err, dragonboat.ErrClosed), errors.Is(err, dragonboat.ErrShardClosed):
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrStopped):
 		return ErrNotLeader
 	}
-	return err
+	return fmt.Errorf("catalog command: %w", err)
 }
 
 // resignTimeout bounds the wait for a successor: about two elections.
@@ -395,8 +367,9 @@ func (g *Group) Resign(ctx context.Context, to uint64) {
 
 // Close stops the replica; the host stays open.
 func (g *Group) Close() error {
-	g.host.Unsubscribe(ShardID, g.self)
 	g.closing()
 	g.eras.Wait()
-	return g.host.Stop(ShardID, g.self)
+	g.group.Stop()
+	<-g.group.Done()
+	return nil
 }

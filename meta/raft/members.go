@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
-	"github.com/lni/dragonboat/v4/statemachine"
-
 	"github.com/arionkv/arion/internal/raft"
 )
 
@@ -22,18 +19,18 @@ type Membership struct {
 	NonVoting map[uint64]bool
 }
 
-// Membership returns the committed membership. It is a linearizable read and needs a quorum;
+// Membership returns the committed membership. It is a linearizable read and needs the leader and a quorum;
 // Members is the local alternative.
 func (g *Group) Membership(ctx context.Context) (Membership, error) {
-	m, err := g.host.NodeHost().SyncGetShardMembership(ctx, ShardID)
-	if err != nil {
+	if _, err := g.Barrier(ctx); err != nil {
 		return Membership{}, err
 	}
-	out := Membership{Index: m.ConfigChangeID, Voting: map[uint64]bool{}, NonVoting: map[uint64]bool{}}
-	for id := range m.Nodes {
+	m := g.group.Members()
+	out := Membership{Index: m.Index, Voting: map[uint64]bool{}, NonVoting: map[uint64]bool{}}
+	for id := range m.Voting {
 		out.Voting[id] = true
 	}
-	for id := range m.NonVotings {
+	for id := range m.NonVoting {
 		out.NonVoting[id] = true
 	}
 	return out, nil
@@ -42,17 +39,12 @@ func (g *Group) Membership(ctx context.Context) (Membership, error) {
 // Members returns the replica ids of the voters, in no order, as far as this server has applied its
 // log. It is empty once the replica has stopped.
 func (g *Group) Members() []uint64 {
-	var out []uint64
-	info := g.host.NodeHost().GetNodeHostInfo(dragonboat.NodeHostInfoOption{SkipLogInfo: true})
-	if info == nil {
-		return nil // closed
+	select {
+	case <-g.group.Done():
+		return nil
+	default:
+		return slices.Collect(maps.Keys(g.group.Members().Voting))
 	}
-	for _, shard := range info.ShardInfoList {
-		if shard.ShardID == ShardID && shard.StateMachineType == statemachine.RegularStateMachine {
-			out = slices.AppendSeq(out, maps.Keys(shard.Replicas))
-		}
-	}
-	return out
 }
 
 // Know tells the transport where a member listens. It does not change the membership.
@@ -65,45 +57,31 @@ func (g *Group) Know(replicaID uint64, addr string) error {
 // in Promote and Remove, index is the Membership.Index on which the decision was based, and the
 // change is rejected if that is no longer current.
 func (g *Group) AddNonVoting(ctx context.Context, id uint64, addr string, index uint64) error {
-	rs, err := g.host.NodeHost().RequestAddNonVoting(ShardID, id, string(raft.AddressTarget(addr)), index, memberTimeout)
-	return awaitChange(ctx, rs, err)
+	return g.change(ctx, raft.Change{Kind: raft.AddNonVoter, ReplicaID: id, Target: raft.AddressTarget(addr), After: index})
 }
 
 // Promote gives a member a vote.
 func (g *Group) Promote(ctx context.Context, id uint64, addr string, index uint64) error {
-	rs, err := g.host.NodeHost().RequestAddReplica(ShardID, id, string(raft.AddressTarget(addr)), index, memberTimeout)
-	return awaitChange(ctx, rs, err)
+	return g.change(ctx, raft.Change{Kind: raft.Promote, ReplicaID: id, Target: raft.AddressTarget(addr), After: index})
 }
 
 // Remove takes a member out. Raft never admits its replica id again.
 func (g *Group) Remove(ctx context.Context, id, index uint64) error {
-	rs, err := g.host.NodeHost().RequestDeleteReplica(ShardID, id, index, memberTimeout)
-	return awaitChange(ctx, rs, err)
+	return g.change(ctx, raft.Change{Kind: raft.Remove, ReplicaID: id, After: index})
 }
 
 // Transfer asks for a transfer of leadership and does not wait for it. A nil error does not mean
 // that it will happen.
 func (g *Group) Transfer(to uint64) error {
-	return g.host.NodeHost().RequestLeaderTransfer(ShardID, to)
+	return g.group.Transfer(to)
 }
 
 // Removed reports whether this server was taken out of the group.
 func (g *Group) Removed() bool { return g.removed.Load() }
 
-// awaitChange takes what the library returned for a membership change and waits for the result.
-// dragonboat.ErrRejected means that it was not applied. If ctx ends first, it may still take effect.
-func awaitChange(ctx context.Context, rs *dragonboat.RequestState, err error) error {
-	if err != nil {
-		return err
-	}
-	defer rs.Release()
-	select {
-	case r := <-rs.ResultC():
-		if r.Rejected() {
-			return dragonboat.ErrRejected
-		}
-		return outcome(r)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+// change waits for the result of a membership change. After raft.ErrUnknown it may still take effect.
+func (g *Group) change(ctx context.Context, c raft.Change) error {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	return g.group.ChangeMembers(ctx, c)
 }

@@ -135,7 +135,7 @@ func (m *machine) write(h *Handle) error {
 func (m *machine) publishLoads(st apply.State) {
 	if old := m.loadState.Load(); old == nil || old.Loads != st.Loads || old.PlanLoad(0) != st.PlanLoad(0) {
 		m.loadState.Store(new(st))
-		notify(m.long.loaded)
+		notify(m.loaded)
 	}
 }
 
@@ -151,18 +151,15 @@ func (p *Shard) loadedChanges(from uint64) uint64 {
 
 // truncateLoad gets the entry of the last load out of the log, so that whoever lacks it is sent a
 // snapshot. It returns when to look again, or nil.
-func (p *Shard) truncateLoad(again bool) <-chan time.Time {
+func (p *Shard) truncateLoad() <-chan time.Time {
 	st := p.LoadState()
 	if st.Loads == nil || st.Loads.Version <= st.Cut || p.o.keepLog { // below the cut it was in the log of another group
 		return nil
 	}
-	if p.firstIndex() > st.Loads.Index {
+	if isClosed(p.machine.done) || p.group.FirstIndex() > st.Loads.Index {
 		return nil
 	}
-	if again && p.leadership.get().mine {
-		p.PushClock(func(error) {}) // raft takes no second snapshot at one index
-	}
-	p.truncate(0, truncateWait)
+	p.group.Truncate()
 	return time.After(loadTruncateRetry)
 }
 

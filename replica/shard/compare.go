@@ -80,7 +80,7 @@ func (p *Shard) someoneSilent() bool {
 		if !r.Voting || r.ReplicaID == int64(p.replicaID) {
 			continue
 		}
-		if silence, _ := p.o.Raft.Silence(p.shardID, uint64(r.ReplicaID)); silence > 2*p.o.Raft.ElectionTimeout() {
+		if silence, _ := p.group.Silence(uint64(r.ReplicaID)); silence > 2*p.o.Raft.ElectionTimeout() {
 			return true
 		}
 	}
@@ -117,7 +117,7 @@ func (m *machine) compare(index uint64) {
 		defer h.Release()
 		defer it.Close()
 		sum, err := m.digest(it, func(bytes int) bool {
-			return m.compared.Load() == mine && m.compareRate.Wait(bytes, m.engines.closing)
+			return m.compared.Load() == mine && pace(m.compareRate, bytes, m.engines.closing)
 		})
 		m.endComparison(mine, sum, err)
 	})

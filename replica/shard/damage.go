@@ -39,7 +39,7 @@ func (p *Shard) Damage() error {
 // Yields reports whether the replica is damaged and another one can be expected to
 // serve in its place before long. A new leader does not know the others yet.
 func (p *Shard) Yields() bool {
-	return p.Damage() != nil && (!p.leadership.get().mine || p.members.known.Load() == nil || p.successor() != 0)
+	return p.Damage() != nil && (!p.leadership.get().mine || p.members.known.Load() == nil || p.group.Successor() != 0)
 }
 
 // Reconsider makes the replica ask itself again whether it should lead.
@@ -48,19 +48,19 @@ func (p *Shard) Reconsider() { notify(p.members.wake) }
 // SetUnfit marks the replica as hardly able to write, or clears the mark. It then leads only where no
 // other one can.
 func (p *Shard) SetUnfit(on bool) {
-	if p.o.Raft.SetGroupUnfit(p.shardID, on); on {
+	if p.group.SetUnfit(on); on {
 		p.Reconsider()
 	}
 }
 
 // StopWithoutSpace decides whether the replica fails when its disk has no room for a committed
-// entry. Otherwise it waits for room, and so do the replicas that share its apply worker.
+// entry. Otherwise it waits for room.
 func (p *Shard) StopWithoutSpace(on bool) { p.machine.impatient.Store(on) }
 
 // yield hands over what a replica leads that is damaged, or whose node cannot write.
 // It returns when to try again, or nil.
 func (p *Shard) yield() <-chan time.Time {
-	if p.Damage() == nil && !p.o.Raft.GroupUnfit(p.shardID) || !p.leadership.get().mine {
+	if p.Damage() == nil && !p.group.Unfit() || !p.leadership.get().mine {
 		return nil
 	}
 	if time.Since(p.yielded) >= damageRetry {

@@ -27,8 +27,9 @@ func DirOf(parent string, table, shard int32, replica, group int64) string {
 //
 //	replica.json   which replica this is, and that raft has run it, by us
 //	CURRENT        name of the live engine directory
-//	db-000001/     an engine; a snapshot from another replica makes the next one
+//	db-000001/     the first engine
 //	db-000002.tmp/ a snapshot being received
+//	db-at-5000/    a complete snapshot of log index 5000, and once it is installed the engine
 //	pin-000001/    a checkpoint being streamed to another replica
 //	load-…/        staged files of a bulk load, see Staging
 //	DAMAGED        why the replica must not be opened any more
@@ -37,13 +38,15 @@ func DirOf(parent string, table, shard int32, replica, group int64) string {
 //	               attempt 1, until that shard's replica takes it away
 //
 // Everything that is neither named by CURRENT, nor a base, nor staged, nor one of the two
-// files is left over from a crash and swept when the replica opens.
+// files is left over from a crash and swept when the replica opens. Complete snapshots stay until
+// raft has said whether it needs one; see snapshot.go.
 const (
 	identityFile   = "replica.json"
 	identityFormat = 1
 	currentFile    = "CURRENT"
 	damagedFile    = "DAMAGED"
 	dbPrefix       = "db-"
+	snapshotPrefix = dbPrefix + "at-"
 	pinPrefix      = "pin-"
 	tmpSuffix      = durable.TmpSuffix
 )
@@ -166,7 +169,7 @@ func (p *dataDir) sweep() error {
 		name := e.Name()
 		p.next = max(p.next, numberOf(name)+1)
 		switch {
-		case unsure, name == p.live:
+		case unsure, name == p.live, isSnapshot(name):
 			continue
 		case p.live == "" && p.id.Rooted && name == adoptedDir:
 			continue // a base that was moved here, see adopt
@@ -215,6 +218,10 @@ func numberOf(name string) int {
 	}
 	return 0
 }
+
+func snapshotName(index uint64) string { return snapshotPrefix + strconv.FormatUint(index, 10) }
+
+func isSnapshot(name string) bool { return strings.HasPrefix(name, snapshotPrefix) }
 
 // fresh returns an unused name. It creates nothing.
 func (p *dataDir) fresh(prefix string) string {

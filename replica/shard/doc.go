@@ -5,14 +5,12 @@
 //
 // Write puts a request into a bounded queue. One goroutine takes what has
 // gathered, stamps it with the leader's clock and proposes it as one log entry,
-// while a few earlier entries are still in flight; a lone writer never waits for others.
+// while a few earlier entries are still in flight; a lone writer proposes by itself, at once.
 // Every replica applies entries in runs: one engine batch holds the data of a
 // run and the applied index. The replica that proposed an entry recognises it by
 // the envelope around it and answers its writes right after the batch is in the
-// engine. Whatever else happens to an entry (dropped, timed out, replica closed)
-// is learned from dragonboat; whoever comes first answers, once. An entry that
-// was proposed and is not known to be applied has an unknown outcome
-// (kv.ErrTimeout), unless raft says that it never reached the log.
+// engine. An entry that was proposed and is not known to be applied has an unknown
+// outcome (kv.ErrTimeout), unless raft says that another one was committed in its place.
 //
 // # Reads
 //
@@ -26,29 +24,25 @@
 // other; and what former leaders acknowledged lies below the index of the
 // ReadIndex, which completes after it is applied.
 //
-// A lease ends early when the leader, the term or the membership changes. It is
-// given up before leadership is transferred, and in that term there is no other,
-// since the order to take over may arrive at any time. It is measured on the
-// monotonic clock and, since that stands still while a machine sleeps, on the
-// wall clock too: a lease is valid only while both say so.
+// internal/raft grants and ends the lease. Reads renew it once half of it is used up.
 //
 // # Snapshots
 //
 // The log is truncated on the strength of a flushed engine; there are no
 // snapshot files at rest. A replica that is behind the log is streamed a
 // checkpoint of the engine, writes it into a new directory and switches to it
-// by replacing the file CURRENT.
+// by replacing the file CURRENT; snapshot.go has the steps.
 //
 // # Files and goroutines
 //
 // Package host opens and closes shards, and package gate submits the requests of clients. A write
 // passes through queue.go and proposer.go into raft, and comes back through machine.go, which
-// leaves its meaning to package apply. A read passes through lease.go or reader.go and then borrows
-// the engine from handle.go. dir.go describes the files on disk, and stream.go the format of
+// leaves its meaning to package apply. A read without a lease passes through reader.go; every read
+// borrows the engine from handle.go. dir.go describes the files on disk, and stream.go the format of
 // snapshots.
 //
-// Each Shard runs four goroutines: the proposer, the reader (ReadIndex rounds), watch (leadership
-// and membership) and truncateLong (log truncation). The state machine runs on raft's goroutines.
+// Each Shard runs two goroutines, the proposer and watch (leadership and membership), and a third
+// while reads wait for a quorum. The state machine runs on raft's goroutines.
 //
 // # Terms
 //

@@ -64,6 +64,8 @@ type engines struct {
 	live atomic.Pointer[Handle]
 	log  *logrus.Entry
 	wg   sync.WaitGroup // engines being retired
+	// retiring holds the directories of replaced engines until they have been removed.
+	retiring sync.Map
 	// patience is how long an engine waits for its users before it is closed
 	// under them. They then get engine.ErrClosed, which is safe but unfriendly.
 	patience time.Duration
@@ -98,8 +100,15 @@ func (s *engines) replace(e engine.Engine, dir string, loads *apply.Loads) {
 	old := s.live.Swap(newHandle(e, dir, loads))
 	if old != nil {
 		old.trash = true
+		s.retiring.Store(old.dir, nil)
 		s.retire(old)
 	}
+}
+
+// retires reports whether dir holds a replaced engine, which may still have readers.
+func (s *engines) retires(dir string) bool {
+	_, found := s.retiring.Load(dir)
+	return found
 }
 
 // close retires the live engine and waits for all of them.
@@ -124,6 +133,7 @@ func (s *engines) retire(h *Handle) {
 			if err := fsys.RemoveAll(h.dir); err != nil {
 				s.log.WithError(err).Warn("replaced engine directory stays until the next start")
 			}
+			s.retiring.Delete(h.dir)
 		}
 	})
 }

@@ -1,14 +1,13 @@
 package shard
 
 import (
-	"github.com/lni/dragonboat/v4/statemachine"
-
 	"github.com/arionkv/arion/internal/invariant"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica/apply"
 )
 
 // checkUpdate asserts what must hold after entries have been applied to the state before.
-func (m *machine) checkUpdate(before apply.State, entries []statemachine.Entry) {
+func (m *machine) checkUpdate(before apply.State, entries []raft.Command) {
 	after, group := m.applier.State(), m.dataDir.id.Group
 	last := before.AppliedIndex
 	for _, e := range entries {

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 )
@@ -11,9 +10,8 @@ import (
 type leaderState struct {
 	leader   uint64 // replica id, 0 = unknown
 	term     uint64
-	mine     bool          // this replica leads
-	ledUntil time.Time     // when it last stopped leading; zero if it never has
-	over     chan struct{} // closed when a newer state is known
+	mine     bool      // this replica leads
+	ledUntil time.Time // when it last stopped leading; zero if it never has
 }
 
 // leadership holds the newest state.
@@ -25,7 +23,7 @@ type leadership struct {
 
 func newLeadership(self uint64) *leadership {
 	l := &leadership{self: self, changed: make(chan struct{}, 1)}
-	l.current.Store(&leaderState{over: make(chan struct{})})
+	l.current.Store(&leaderState{})
 	return l
 }
 
@@ -37,18 +35,18 @@ func (l *leadership) set(leader, term uint64) (changed bool) {
 	if term < old.term || leader == old.leader && term == old.term {
 		return false
 	}
-	return l.replace(old, &leaderState{leader: leader, term: term, mine: leader == l.self, over: make(chan struct{})})
+	return l.replace(old, &leaderState{leader: leader, term: term, mine: leader == l.self})
 }
 
 // resign permanently clears the leader. It installs the largest possible term, so that set ignores
 // any raft event that is still on its way.
 func (l *leadership) resign() {
-	for !l.replace(l.current.Load(), &leaderState{term: ^uint64(0), over: make(chan struct{})}) {
+	for !l.replace(l.current.Load(), &leaderState{term: ^uint64(0)}) {
 	}
 }
 
-// replace installs next and wakes those who wait for a change. It fails if old is no longer
-// current, which happens when set and resign race. Only the winner closes old.over.
+// replace installs next and wakes the proposer. It fails if old is no longer
+// current, which happens when set and resign race.
 func (l *leadership) replace(old, next *leaderState) bool {
 	if next.ledUntil = old.ledUntil; old.mine {
 		next.ledUntil = time.Now()
@@ -56,7 +54,6 @@ func (l *leadership) replace(old, next *leaderState) bool {
 	if !l.current.CompareAndSwap(old, next) {
 		return false
 	}
-	close(old.over)
 	notify(l.changed)
 	return true
 }
@@ -82,9 +79,3 @@ func notify(c chan struct{}) {
 	default:
 	}
 }
-
-// randomSource satisfies dragonboat's session constructor.
-type randomSource struct{}
-
-func (randomSource) Int() int       { return rand.Int() }
-func (randomSource) Uint64() uint64 { return rand.Uint64() }

@@ -4,16 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/invariant"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -48,12 +46,8 @@ const maxIdleOutcomes = 1 << 10
 
 var largeBatches = sync.Pool{New: func() any { return &engine.Batch{} }}
 
-// machine is the state machine dragonboat drives. It serialises Update,
-// PrepareSnapshot, RecoverFromSnapshot and Close; SaveSnapshot and Sync run beside Update.
-//
-// Any error from Update, Sync or RecoverFromSnapshot stops the process, with all its
-// shards. So they return none: where going on would damage this replica, fail
-// ends it alone.
+// machine is the raft.Machine of a shard; snapshot.go has the half that deals with snapshots. Raft calls
+// Apply, Checkpoint and Install one at a time, and the other methods beside them.
 type machine struct {
 	dataDir *dataDir
 	engines *engines
@@ -62,7 +56,7 @@ type machine struct {
 	logEnd  func() (index uint64, known bool) // for checkUpdate; nil until raft runs the machine
 	id      apply.Identity
 	known   *apply.Known
-	limiter *Limiter
+	limiter Pacer
 	metrics *Metrics
 	log     *logrus.Entry
 	// answer is proposer.applied. It takes the outcomes of an entry proposed here.
@@ -70,11 +64,9 @@ type machine struct {
 	ended  func() // after the answers of a run
 	// proposer is the local proposer's id. Only entries that carry it are answered.
 	proposer uint64
-	// halt makes raft stop the replica for a reason, before it returns.
-	halt func(error)
-	// halted is set by fail. Update and Sync do nothing from then on.
-	halted    atomic.Bool
-	failMu    sync.Mutex
+	// failure is set by fail. Apply and Sync do nothing but return it from then on.
+	failure   atomic.Pointer[error]
+	markOnce  sync.Once               // Apply and Sync may meet corruption at the same time
 	impatient atomic.Bool             // see Shard.StopWithoutSpace
 	skip      atomic.Pointer[[]int64] // see Shard.Skip
 
@@ -88,7 +80,9 @@ type machine struct {
 	// clockSec is what the engine clockOf was last told.
 	clockSec uint32
 	clockOf  engine.Engine
-	long     longLog
+
+	// stagingMu keeps the directories of received snapshots from being removed while they are installed.
+	stagingMu sync.Mutex
 
 	// tuneMu is also held while the live engine is replaced, so that the new engine cannot miss a
 	// concurrent change of settings.
@@ -100,7 +94,7 @@ type machine struct {
 	noteDamage  func(error)
 	yields      func() bool // see Shard.Yields
 	compared    atomic.Pointer[comparison]
-	compareRate *Limiter
+	compareRate Pacer
 	marker      uint64 // of the run, 0 = none
 	// The state as of the last stored run. Any goroutine may read it; see publish.
 	applied   atomic.Uint64
@@ -113,6 +107,7 @@ type machine struct {
 	kept      atomic.Pointer[kept]
 	// splits and changed are told before and after a split is applied. They must not block.
 	splits, changed func()
+	loaded          chan struct{} // see Shard.truncateLoad
 	// pending tells that the run holds entries which the engine does not.
 	pending bool
 	// ingesting is the entry of the run, if that ingests a bulk load.
@@ -132,10 +127,9 @@ type answered struct {
 	outcomes []kv.Outcome
 }
 
-var _ statemachine.IOnDiskStateMachine = (*machine)(nil)
+var _ raft.Machine = (*machine)(nil)
 
-// openEngine opens the live engine before raft starts: an error here concerns
-// one shard, an error from Open would stop the process.
+// openEngine opens the live engine before raft starts.
 func (m *machine) openEngine() error {
 	switch {
 	case m.engines.live.Load() != nil:
@@ -217,35 +211,35 @@ func (m *machine) publish(st apply.State) {
 	m.told.tell()
 }
 
-// Open returns the applied index stored in the engine, after which raft resumes. The engine has no
-// write-ahead log, so after a crash this is the index of its last flush.
-func (m *machine) Open(stop <-chan struct{}) (uint64, error) {
-	m.stop = stop
-	return m.applier.State().AppliedIndex, nil
-}
+// Open implements raft.Machine. The engine is open already.
+func (m *machine) Open(stop <-chan struct{}) { m.stop = stop }
 
-// Update applies committed entries. It always reports success to raft: a failure halts this
-// replica, and outcomes go to the proposer through m.answer.
-func (m *machine) Update(entries []statemachine.Entry) ([]statemachine.Entry, error) {
-	if m.halted.Load() {
-		return entries, nil
+// Applied returns the applied index stored in the engine, after which raft resumes. The engine has no
+// write-ahead log, so after a crash this is the index of its last flush.
+func (m *machine) Applied() uint64 { return m.applied.Load() }
+
+// Apply applies committed entries. Outcomes go to the proposer through m.answer, run by run.
+func (m *machine) Apply(entries []raft.Command) error {
+	if err := m.failed(); err != nil {
+		return err
 	}
 	var before apply.State
 	if invariant.On {
 		before = m.applier.State()
 	}
 	if err := m.update(entries); err != nil {
-		m.fail(err)
-	} else if invariant.On {
+		return m.fail(err)
+	}
+	if invariant.On {
 		m.checkUpdate(before, entries)
 	}
-	return entries, nil
+	return nil
 }
 
 // update applies entries in runs.
 //
 // A panic is turned into an error, so that it stops this replica and not the whole server.
-func (m *machine) update(entries []statemachine.Entry) (err error) {
+func (m *machine) update(entries []raft.Command) (err error) {
 	h, err := m.engines.acquire()
 	if err != nil {
 		return err
@@ -256,9 +250,7 @@ func (m *machine) update(entries []statemachine.Entry) (err error) {
 			err = fmt.Errorf("apply behind entry %d: %v", m.applied.Load(), r)
 		}
 	}()
-	bytes := 0
 	for i := range entries {
-		bytes += len(entries[i].Cmd)
 		if m.batch.Len() == 0 {
 			m.began = time.Now()
 			m.beginRun(len(entries[i].Cmd))
@@ -272,7 +264,6 @@ func (m *machine) update(entries []statemachine.Entry) (err error) {
 			}
 		}
 	}
-	m.long.add(uint64(len(entries)), uint64(bytes))
 	return nil
 }
 
@@ -300,7 +291,7 @@ func (m *machine) endBatch() {
 // applyEntry adds one entry to the run, ending the run before or after it where its kind requires
 // that. Any error is fatal for the replica. A write that is merely rejected, by a failed condition
 // for example, is an outcome and not an error.
-func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
+func (m *machine) applyEntry(h *Handle, e raft.Command) error {
 	env, entry, err := decodeEntry(e.Cmd)
 	if err != nil && m.skips(e.Index) {
 		return m.passOver(h, e.Index)
@@ -337,18 +328,26 @@ func (m *machine) applyEntry(h *Handle, e statemachine.Entry) error {
 	return nil
 }
 
-// fail halts the replica. Corruption is also recorded on disk, so that the replica is not reopened
-// only to fail on the same entry.
-func (m *machine) fail(reason error) {
-	m.failMu.Lock() // a second failure must not return before raft knows of the first
-	defer m.failMu.Unlock()
-	m.halted.Store(true)
+// fail records and returns the reason for which raft is to stop the replica. Corruption is also
+// recorded on disk, so that the replica is not reopened only to fail on the same entry.
+func (m *machine) fail(reason error) error {
+	m.failure.CompareAndSwap(nil, &reason)
 	if errors.Is(reason, engine.ErrCorruption) {
-		if err := m.dataDir.markDamaged(reason); err != nil {
-			m.log.WithError(err).Error("damage of the replica is not recorded")
-		}
+		m.markOnce.Do(func() {
+			if err := m.dataDir.markDamaged(reason); err != nil {
+				m.log.WithError(err).Error("damage of the replica is not recorded")
+			}
+		})
 	}
-	m.halt(reason)
+	return reason
+}
+
+// failed returns the first reason that was given to fail, or nil.
+func (m *machine) failed() error {
+	if err := m.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // endRun gives the batch to the engine, then answers its writes.
@@ -419,19 +418,14 @@ func (m *machine) withSpace(write func() error) error {
 	}
 }
 
-// Lookup is unused: reads go to the engine.
-func (m *machine) Lookup(any) (any, error) { return nil, errors.ErrUnsupported }
-
-// Sync makes everything applied durable. raft truncates its log on the strength
-// of it, but not that of a replica that has failed.
+// Sync makes everything applied durable. Raft truncates its log on the strength of it, so it never
+// succeeds once the replica has failed.
 func (m *machine) Sync() error {
-	m.failMu.Lock() // the flush may be left out only once raft knows of the failure
-	halted := m.halted.Load()
-	m.failMu.Unlock()
-	if !halted {
-		if err := m.flush(); err != nil {
-			m.fail(fmt.Errorf("flush: %w", err))
-		}
+	if err := m.failed(); err != nil {
+		return err
+	}
+	if err := m.flush(); err != nil {
+		return m.fail(fmt.Errorf("flush: %w", err))
 	}
 	return nil
 }
@@ -444,100 +438,6 @@ func (m *machine) flush() error {
 	}
 	defer h.Release()
 	return m.withSpace(h.Flush)
-}
-
-var errNothingApplied = errors.New("no entry has been applied yet")
-
-// pin is a checkpoint being streamed, or why there is none.
-type pin struct {
-	dir string
-	err error
-}
-
-// PrepareSnapshot takes a checkpoint. A failure is kept for SaveSnapshot, since
-// an error from here would leave the stream to the other replica open for ever.
-func (m *machine) PrepareSnapshot() (any, error) {
-	if m.dataDir.id.Rooted && m.applied.Load() == 0 {
-		// raft lets a receiver pass over a snapshot of index 0, and this one holds
-		// the base.
-		return pin{err: errNothingApplied}, nil
-	}
-	dir, err := m.checkpoint()
-	return pin{dir, err}, nil
-}
-
-// SaveSnapshot streams the checkpoint and removes it.
-func (m *machine) SaveSnapshot(ctx any, w io.Writer, stop <-chan struct{}) error {
-	p := ctx.(pin)
-	if p.err != nil {
-		m.log.WithError(p.err).Warn("no checkpoint for a replica that is behind")
-		return statemachine.ErrSnapshotAborted
-	}
-	defer m.removePin(p.dir)
-	start := time.Now()
-	out := &countingWriter{w: w}
-	err := writeStream(out, p.dir, func(n int) bool { return m.limiter.Wait(n, stop) }, m.checkSent)
-	m.metrics.snapshotSent.Add(float64(out.n))
-	log := m.log.WithFields(logrus.Fields{"bytes": out.n, "duration": time.Since(start).String()})
-	switch {
-	case err == nil:
-		log.Info("snapshot sent to a replica that was behind")
-		return nil
-	case errors.Is(err, errStopped):
-		return statemachine.ErrSnapshotStopped
-	case errors.Is(err, statemachine.ErrSnapshotStreaming), errors.Is(err, statemachine.ErrSnapshotStopped):
-		return err
-	}
-	log.WithError(err).Warn("snapshot could not be sent")
-	return statemachine.ErrSnapshotAborted
-}
-
-type countingWriter struct {
-	w io.Writer
-	n int64
-}
-
-func (c *countingWriter) Write(b []byte) (int, error) {
-	n, err := c.w.Write(b)
-	c.n += int64(n)
-	return n, err
-}
-
-func (m *machine) removePin(dir string) {
-	if err := fsys.RemoveAll(dir); err != nil {
-		m.log.WithError(err).Warn("checkpoint directory stays until the next start")
-	}
-}
-
-// RecoverFromSnapshot replaces the engine by the one in the stream. Until
-// CURRENT is switched a crash leaves the old one in place.
-func (m *machine) RecoverFromSnapshot(r io.Reader, stop <-chan struct{}) error {
-	if err := m.receive(r, stop); err != nil {
-		if !errors.Is(err, errStopped) {
-			m.fail(err)
-		}
-		return statemachine.ErrSnapshotStopped
-	}
-	return nil
-}
-
-// receive writes a snapshot into a temporary directory, renames that once it is complete and
-// synced, and switches to it.
-func (m *machine) receive(r io.Reader, stop <-chan struct{}) error {
-	name := m.dataDir.fresh(dbPrefix)
-	err := readStream(r, m.dataDir.path(name+tmpSuffix), func() bool { return isClosed(stop) })
-	if err == nil {
-		err = m.dataDir.complete(name)
-	}
-	if err == nil {
-		err = m.switchTo(name, true)
-	}
-	if err != nil {
-		return fmt.Errorf("receive snapshot: %w", err) // the directory is swept at the next start
-	}
-	m.damage.Store(nil)
-	m.log.WithField("index", m.applied.Load()).Info("replica continues from a snapshot")
-	return nil
 }
 
 // switchTo opens the database of that name and makes it the live engine.

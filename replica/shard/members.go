@@ -9,15 +9,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
-
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/kv"
 )
 
-// memberCache is the membership as the leader last saw it. Asking raft costs a
-// quorum round trip, so it is asked when something changed.
+// memberCache is the membership as the leader last saw it. Making sure that it is current costs a
+// quorum round trip, so that is done when the leader or the members have changed.
 type memberCache struct {
 	// stale is set while known may be out of date. Report then leaves the members out.
 	stale atomic.Bool
@@ -43,17 +42,24 @@ const (
 
 // watch is the goroutine that does the blocking work which raft's event handlers must not do. It
 // refreshes a leader's membership cache, calls Options.Changed, and hands leadership over if the
-// replica is damaged or its node cannot write.
+// replica is damaged or its node cannot write. It also gets bulk loads out of the log.
 func (p *Shard) watch() {
 	var again <-chan time.Time // to lead no more
+	var truncate <-chan time.Time
 	for {
 		select {
 		case <-p.closing:
 			return
 		case <-p.members.wake:
 		case <-again:
+		case <-p.machine.loaded:
+			truncate = p.truncateLoad()
+			continue
+		case <-truncate:
+			truncate = p.truncateLoad()
+			continue
 		}
-		if p.leadership.get().mine {
+		if p.leadership.get().mine && p.members.stale.Load() {
 			p.refreshMembers()
 		}
 		if p.o.Changed != nil {
@@ -80,19 +86,19 @@ func (p *Shard) refreshMembers() {
 
 // askMembers reads the current membership from raft, which takes a round trip to a quorum.
 func (p *Shard) askMembers(ctx context.Context) (*membership, error) {
-	m, err := p.nodeHost.SyncGetShardMembership(ctx, p.shardID)
-	if err != nil {
+	if err := p.group.Barrier(ctx); err != nil {
 		return nil, err
 	}
-	out := &membership{configIndex: m.ConfigChangeID}
-	add := func(ids map[uint64]string, voting bool) {
+	m := p.group.Members()
+	out := &membership{configIndex: m.Index}
+	add := func(ids map[uint64]raft.Target, voting bool) {
 		for id, target := range ids {
-			node, _ := raft.Target(target).NodeID()
+			node, _ := target.NodeID()
 			out.members = append(out.members, &arion.ReplicaMember{ReplicaID: int64(id), NodeID: node, Voting: voting})
 		}
 	}
-	add(m.Nodes, true)
-	add(m.NonVotings, false)
+	add(m.Voting, true)
+	add(m.NonVoting, false)
 	sort.Slice(out.members, func(i, j int) bool { return out.members[i].ReplicaID < out.members[j].ReplicaID })
 	return out, nil
 }
@@ -133,7 +139,7 @@ func (p *Shard) Report() *arion.ReplicaReport {
 	case p.Failure() != nil:
 		r.State, r.Error = arion.ReplicaState_FAILED, p.Failure().Error()
 		r.StuckIndex = StuckIndex(p.Failure())
-	case p.o.Raft.LogShort(p.shardID, p.replicaID):
+	case p.group.LogShort():
 		r.State, r.Error = arion.ReplicaState_LOST, ErrLogLost.Error()+": the leader counts on entries beyond its end"
 	case p.Damage() != nil:
 		r.Error = p.Damage().Error()
@@ -172,14 +178,16 @@ func (p *Shard) ChangeMember(ctx context.Context, op arion.MemberOp, replicaID, 
 	if op == arion.MemberOp_PROMOTE { // raft insists on the node that the member was added with
 		nodeID = cmp.Or(nodeID, now.find(replicaID).NodeID)
 	}
-	// Evidence for a lease counts members as they are now.
-	p.lease.revoke()
-	state, err := p.requestChange(op, uint64(replicaID), nodeID, uint64(configIndex))
-	if err != nil {
-		return changeError(err)
-	}
 	p.log.WithField("operation", op.String()).WithField("member", replicaID).Info("membership change proposed")
-	return p.awaitChange(ctx, state)
+	change := raft.Change{Kind: changeKinds[op], ReplicaID: uint64(replicaID), After: uint64(configIndex)}
+	if op != arion.MemberOp_REMOVE {
+		change.Target = raft.NodeTarget(nodeID)
+	}
+	return p.changeError(p.group.ChangeMembers(ctx, change))
+}
+
+var changeKinds = map[arion.MemberOp]proto.ChangeKind{
+	arion.MemberOp_ADD_NONVOTING: raft.AddNonVoter, arion.MemberOp_PROMOTE: raft.Promote, arion.MemberOp_REMOVE: raft.Remove,
 }
 
 // checkChange validates a change against the current membership. done reports that it is already in
@@ -206,48 +214,19 @@ func checkChange(now *membership, op arion.MemberOp, replicaID, nodeID, self int
 	return false, fmt.Errorf("%w: member operation %d", kv.ErrInvalid, op)
 }
 
-// requestChange proposes a change. Raft has no call for a promotion: adding a non-voting member
-// again as a voter is one.
-func (p *Shard) requestChange(op arion.MemberOp, replicaID uint64, nodeID int64, configIndex uint64) (*dragonboat.RequestState, error) {
-	switch op {
-	case arion.MemberOp_ADD_NONVOTING:
-		return p.nodeHost.RequestAddNonVoting(p.shardID, replicaID, string(raft.NodeTarget(nodeID)), configIndex, memberTimeout)
-	case arion.MemberOp_PROMOTE:
-		return p.nodeHost.RequestAddReplica(p.shardID, replicaID, string(raft.NodeTarget(nodeID)), configIndex, memberTimeout)
-	case arion.MemberOp_REMOVE:
-		return p.nodeHost.RequestDeleteReplica(p.shardID, replicaID, configIndex, memberTimeout)
-	}
-	return nil, fmt.Errorf("member operation %d", op)
-}
-
-// awaitChange waits until raft has applied a proposed change or given it up. Raft compares the
-// configuration index only when it applies the entry, so a rejection arrives here too.
-func (p *Shard) awaitChange(ctx context.Context, state *dragonboat.RequestState) error {
-	select {
-	case res := <-state.AppliedC():
-		switch {
-		case res.Completed():
-			return nil
-		case res.Rejected():
-			return fmt.Errorf("%w: the membership of %v has changed meanwhile", kv.ErrOutdated, p.id)
-		case res.Dropped():
-			return kv.ErrNotLeader
-		}
-	case <-ctx.Done():
-	case <-p.closing:
-		return errClosing
+// changeError translates raft's answer to a change of members.
+func (p *Shard) changeError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, raft.ErrRejected):
+		return fmt.Errorf("%w: the membership of %v has changed meanwhile", kv.ErrOutdated, p.id)
+	case errors.Is(err, raft.ErrBusy):
+		return fmt.Errorf("%w: another membership change is under way", kv.ErrBusy)
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrStopped):
+		return kv.ErrNotLeader
 	}
 	return fmt.Errorf("%w: membership change of %v is not confirmed", kv.ErrTimeout, p.id)
-}
-
-func changeError(err error) error {
-	switch {
-	case errors.Is(err, dragonboat.ErrSystemBusy):
-		return fmt.Errorf("%w: another membership change is under way", kv.ErrBusy)
-	case errors.Is(err, dragonboat.ErrRejected):
-		return fmt.Errorf("%w: no such member", kv.ErrOutdated)
-	}
-	return fmt.Errorf("membership change: %w", err)
 }
 
 // TransferLeader hands leadership to another voting member and waits until it
@@ -257,60 +236,35 @@ func changeError(err error) error {
 // A nil result means that the leader or the term has changed. It does not prove that replicaID won
 // the election.
 func (p *Shard) TransferLeader(ctx context.Context, replicaID int64) error {
-	led := p.leadership.get()
-	if !led.mine {
+	if !p.leadership.get().mine {
 		return kv.ErrNotLeader
 	}
 	if uint64(replicaID) == p.replicaID {
 		return nil
 	}
-	if _, fit := p.o.Raft.Silence(p.shardID, uint64(replicaID)); !fit {
-		// It would not take over, and until that is clear no write goes through.
-		return fmt.Errorf("%w: the node of replica %d cannot write", kv.ErrBusy, replicaID)
-	}
-	p.lease.bar(led.term)
-	if err := p.nodeHost.RequestLeaderTransfer(p.shardID, uint64(replicaID)); err != nil {
-		return changeError(err)
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*p.o.Raft.ElectionTimeout())
-	defer cancel()
-	select {
-	case <-led.over:
+	switch err := p.group.TransferAndWait(ctx, uint64(replicaID)); {
+	case err == nil:
 		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("%w: replica %d did not take over", kv.ErrTimeout, replicaID)
+	case errors.Is(err, raft.ErrBusy):
+		return fmt.Errorf("%w: the node of replica %d cannot write", kv.ErrBusy, replicaID)
+	case errors.Is(err, raft.ErrRejected):
+		return fmt.Errorf("%w: replica %d is no voting member", kv.ErrOutdated, replicaID)
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrStopped):
+		return kv.ErrNotLeader
 	}
+	return fmt.Errorf("%w: replica %d did not take over", kv.ErrTimeout, replicaID)
 }
 
 // handOver transfers leadership before closing. If that fails the others elect a
 // leader by themselves.
 func (p *Shard) handOver() {
-	best := p.successor()
+	best := int64(p.group.Successor())
 	if best == 0 || !p.leadership.get().mine {
 		return
 	}
 	if err := p.TransferLeader(context.Background(), best); err != nil {
 		p.log.WithError(err).Debug("leadership was not handed over")
 	}
-}
-
-// successor picks the voter to hand leadership to: the one heard from most recently, within an
-// election timeout, whose node can write. It returns 0 if there is none.
-func (p *Shard) successor() int64 {
-	m := p.members.known.Load()
-	if m == nil {
-		return 0
-	}
-	best, silence := int64(0), p.o.Raft.ElectionTimeout()
-	for _, r := range m.members {
-		if !r.Voting || r.ReplicaID == int64(p.replicaID) {
-			continue
-		}
-		if s, fit := p.o.Raft.Silence(p.shardID, uint64(r.ReplicaID)); fit && s < silence {
-			best, silence = r.ReplicaID, s
-		}
-	}
-	return best
 }
 
 // RemoveLog deletes the raft log of a replica that has been closed and is no

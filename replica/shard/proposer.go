@@ -9,57 +9,45 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
-	"github.com/lni/dragonboat/v4/client"
-
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
 )
 
-// proposer turns queued writes into log entries and sees to their answers.
+// proposer turns writes into log entries and sees to their answers.
 //
-// An entry costs a sync and a round trip whatever it holds, so one goroutine (run) packs many
-// writes into each, and keeps at most Options.window entries in flight. An entry begins with an
-// envelope, the proposer's id and a sequence number, by which the state machine hands the outcomes
-// to applied, on its own goroutine. run only answers what failed.
+// An entry costs a sync and a round trip whatever it holds, so one goroutine (run) packs many queued
+// writes into each, and keeps at most Options.window entries in flight. A lone writer proposes on its
+// own goroutine instead. An entry begins with an envelope, the proposer's id and a sequence number, by
+// which the state machine hands the outcomes to applied, on its own goroutine. run answers what failed.
 //
-//	queue ─► window ─► applied: each write gets its outcome
-//	            ├────► dropped by raft: kv.ErrNotLeader
-//	            ├────► given up by raft: kv.ErrTimeout
-//	            └────► uncertain, when leadership is lost: the next leader may still commit it. It
-//	                   ends as above, or with kv.ErrTimeout after Options.uncertainTimeout
+//	queue ─► in flight ─► applied: each write gets its outcome
+//	            ├───────► another entry was committed in its place: kv.ErrNotLeader
+//	            ├───────► raft cannot tell, or Options.proposalTimeout passes: kv.ErrTimeout
+//	            └───────► leadership is lost: the next leader may still commit it. It leaves the window
+//	                      and ends as above, but within Options.uncertainTimeout
 //
 // Invariants:
-//   - Each write is answered once. run and the state machine race for a flight; claim decides.
+//   - Each write is answered once, by whoever removes its flight from flights.
 //   - A write is refused only if it has changed nothing and never will, for clients repeat it. In
 //     any doubt the answer is kv.ErrTimeout, and the entry is not proposed again.
-//   - Writes enter the log in the order of the queue; postpone is the one exception.
-//   - A write aliases its request, and must not be read after its answer. A flight is reused only
-//     after raft has reported it applied: until then the state machine may be reading it.
+//   - Writes enter the log in the order of their arrival; postpone is the one exception.
+//   - A write aliases its request, and must not be read after its answer.
 type proposer struct {
-	p       *Shard
-	id      uint64 // in the envelopes
-	queue   *queue
-	session *client.Session
-	now     func() time.Time
+	p     *Shard
+	id    uint64 // in the envelopes
+	queue *queue
 
-	// Used by run only.
-	window     []*flight // proposed in the present term, oldest first
-	uncertain  []*flight // proposed before leadership was lost
-	unreleased []*flight // answered, but raft has not let go of them yet
-	free       []*flight // to be used again
-	sequence   uint64
-	ledTerm    uint64 // term of window
-	buf        []byte
-	raft       dragonboat.INodeUser // nil until first used
-	looks      *time.Timer          // the next look at flights that raft may have failed
-	looking    bool                 // looks will fire, within lookIn of its setting
-	lookIn     time.Duration
+	// turn is held by whoever proposes: run, or a lone writer. It guards this block.
+	turn     sync.Mutex
+	sequence uint64
+	ledTerm  uint64 // 0 = this replica does not lead
+	buf      []byte
+	alarm    *time.Timer // wakes run for the deadlines of flights
+	alarmAt  time.Time   // zero = it is not set
+	linger   *time.Timer // ends the wait for more writes
 
-	linger *time.Timer // ends the wait for more writes
-
-	full  atomic.Bool // run waits for room in the window
-	fired atomic.Bool // looks has fired
+	full atomic.Bool // run waits for room in the window
 
 	// Of the last entry that was applied, for gathered: its writes and those that
 	// waited meanwhile; when it was answered; how long entries take on average.
@@ -69,37 +57,26 @@ type proposer struct {
 
 	mu      sync.Mutex
 	flights []*flight // until answered, oldest first; no more than a few
+	free    []*flight // to be used again
 }
 
-// flight is an entry that was proposed.
+// flight is an entry that was proposed. While it is in proposer.flights, proposer.mu guards it.
 type flight struct {
 	sequence uint64
-	proposed time.Time
 	writes   []write
-	answered atomic.Bool
-	state    *dragonboat.RequestState
-	// giveUp is when a flight in uncertain is answered without knowing.
-	giveUp time.Time
+	proposed time.Time
+	deadline time.Time // when it fails, unless it has been applied
+	former   bool      // it was proposed in an earlier term, and does not count for the window
+	replaced bool      // it is certain never to be applied
 }
 
-// claim returns true for exactly one caller, who must then answer the flight's writes.
-func (f *flight) claim() bool { return f.answered.CompareAndSwap(false, true) }
-
 func (f *flight) fail(err error) {
-	if !f.claim() {
-		return
-	}
 	for _, w := range f.writes {
 		w.done(kv.Outcome{}, err)
 	}
 }
 
 const (
-	// lookAgain is the interval at which run polls for flights that raft has dropped or timed out.
-	// Applied entries and changes of leadership are noticed without polling.
-	lookAgain = 200 * time.Millisecond
-	// uncertainPoll is the same once leadership is lost.
-	uncertainPoll = 50 * time.Millisecond
 	// worthwhile is how many writes make the cost of an entry small beside their own.
 	worthwhile = 64
 	// longWay is the mean entry latency above which followers are assumed to be distant. Small
@@ -113,65 +90,66 @@ const (
 )
 
 func newProposer(p *Shard, id uint64) *proposer {
-	r := &proposer{
-		p: p, id: id, now: time.Now,
-		queue:   newQueue(p.o.queueOps, maxQueueBytes, p.o.queueWait),
-		session: client.NewNoOPSession(p.shardID, randomSource{}),
-	}
+	r := &proposer{p: p, id: id, queue: newQueue(p.o.queueOps, maxQueueBytes, p.o.queueWait)}
 	r.queue.wake = p.leadership.changed // all that concerns run wakes it through this
-	r.looks = time.AfterFunc(time.Hour, func() {
-		r.fired.Store(true)
-		r.queue.signal()
-	})
-	r.looks.Stop()
+	r.alarm = time.AfterFunc(time.Hour, r.queue.signal)
+	r.alarm.Stop()
 	r.linger = time.AfterFunc(time.Hour, r.queue.signal)
 	r.linger.Stop()
 	return r
 }
 
-// run is the proposing goroutine. It ends when the shard closes, after
+// put takes a write. If it returns an error, the caller must answer the write.
+func (r *proposer) put(w write) error {
+	if r.sendAlone(w) {
+		return nil
+	}
+	return r.queue.put(w)
+}
+
+// sendAlone proposes a write at once if there is nothing before it and nothing to wait for, which
+// saves waking run. It reports whether it has done so.
+func (r *proposer) sendAlone(w write) bool {
+	if r.callers.Load() > 1 || !r.turn.TryLock() {
+		return false
+	}
+	defer r.turn.Unlock()
+	if r.inWindow() > 0 || !r.queue.idle() || r.p.leadership.get().term != r.ledTerm || r.p.stall.pause(time.Now) > 0 {
+		return false
+	}
+	f := r.flight()
+	f.writes = append(f.writes, w)
+	r.send(f)
+	return true
+}
+
+// run is the proposing goroutine. It ends when raft has let go of the replica, after
 // everything proposed has been answered.
 //
 // It waits on one channel only: a select of five cost a third of its time.
 func (r *proposer) run() {
-	defer r.looks.Stop()
+	defer r.alarm.Stop()
 	defer r.linger.Stop()
-	for {
-		r.enterTerm()
-		r.reap()
-		r.propose()
-		r.lookLater()
-		switch {
-		case isClosed(r.p.closing):
-			r.queue.close(errClosing)
-			r.drain()
-			return
-		case isClosed(r.p.machine.done): // removed, or the host closes
-			r.queue.close(errRemoved)
-			r.drain()
-			<-r.p.closing
-			return
-		}
+	for r.step() {
 		<-r.queue.wake
 	}
 }
 
-// lookLater arms the polling timer if any flights are outstanding.
-func (r *proposer) lookLater() {
-	if r.fired.Swap(false) {
-		r.looking = false
-	}
-	wait := lookAgain
+// step does all that is due, and reports whether the replica goes on.
+func (r *proposer) step() bool {
+	r.turn.Lock()
+	defer r.turn.Unlock()
+	stopped := isClosed(r.p.machine.done) // it is closed or removed, or the host closes
 	switch {
-	case len(r.uncertain) > 0:
-		wait = uncertainPoll
-	case len(r.window) == 0:
-		return
+	case isClosed(r.p.closing):
+		r.queue.close(errClosing)
+	case stopped:
+		r.queue.close(errRemoved)
 	}
-	if !r.looking || wait < r.lookIn {
-		r.looking, r.lookIn = true, wait
-		r.looks.Reset(wait)
-	}
+	r.enterTerm()
+	r.expire(stopped)
+	r.propose()
+	return !stopped
 }
 
 // enterTerm follows a change of leadership: it opens or closes the queue, and
@@ -181,13 +159,14 @@ func (r *proposer) enterTerm() {
 	if l.mine && l.term == r.ledTerm {
 		return
 	}
-	r.reap() // raft drops first and tells about leaders then
-	giveUp := r.now().Add(r.p.o.uncertainTimeout)
-	for _, f := range r.window {
-		f.giveUp = giveUp
+	giveUp := time.Now().Add(r.p.o.uncertainTimeout)
+	r.mu.Lock()
+	for _, f := range r.flights {
+		if f.former = true; giveUp.Before(f.deadline) {
+			f.deadline = giveUp
+		}
 	}
-	r.uncertain = append(r.uncertain, r.window...)
-	r.window = nil
+	r.mu.Unlock()
 	if !l.mine {
 		r.ledTerm = 0
 		r.queue.close(kv.ErrNotLeader)
@@ -202,13 +181,48 @@ func (r *proposer) enterTerm() {
 	r.queue.open()
 }
 
+// expire fails the flights whose deadline has passed, or all of them, and sets the alarm for the others.
+func (r *proposer) expire(all bool) {
+	now := time.Now()
+	if !now.Before(r.alarmAt) {
+		r.alarmAt = time.Time{}
+	}
+	var over []*flight
+	r.mu.Lock()
+	r.flights = slices.DeleteFunc(r.flights, func(f *flight) bool {
+		if !all && now.Before(f.deadline) {
+			r.wakeBy(f.deadline)
+			return false
+		}
+		over = append(over, f)
+		return true
+	})
+	r.mu.Unlock()
+	for _, f := range over {
+		if f.replaced {
+			r.refuse(f, kv.ErrNotLeader)
+			continue
+		}
+		r.p.metrics.unknown.Add(float64(len(f.writes)))
+		f.fail(kv.ErrTimeout)
+	}
+}
+
+// wakeBy has run woken no later than at deadline. An earlier alarm stays, so most entries set no timer.
+func (r *proposer) wakeBy(deadline time.Time) {
+	if r.alarmAt.IsZero() || deadline.Before(r.alarmAt) {
+		r.alarmAt = deadline
+		r.alarm.Reset(time.Until(deadline))
+	}
+}
+
 // propose sends entries until the queue is empty or the window full.
 func (r *proposer) propose() {
 	for r.ledTerm != 0 && r.room() && r.paced() && r.gathered() {
 		f := r.flight()
 		f.writes = r.queue.take(f.writes, r.p.o.entryOps, entryBytes)
 		if len(f.writes) == 0 {
-			r.free = append(r.free, f)
+			r.recycle(f)
 			return
 		}
 		r.send(f)
@@ -217,7 +231,7 @@ func (r *proposer) propose() {
 
 // paced reports whether the engine's back pressure allows the next entry. If not, it arranges for run to be woken.
 func (r *proposer) paced() bool {
-	pause := r.p.stall.pause(r.now)
+	pause := r.p.stall.pause(time.Now)
 	if pause > 0 {
 		r.queue.want(math.MaxInt)
 		r.linger.Reset(pause)
@@ -233,6 +247,9 @@ func (r *proposer) paced() bool {
 // most will write again immediately. That second wait ends after twice the mean entry latency or
 // maxLinger, whichever is less, and is skipped for a single caller.
 func (r *proposer) gathered() bool {
+	if r.callers.Load() <= 1 && r.queue.want(1) == 0 {
+		return false // the end of a lone writer's entry need not wake run
+	}
 	if r.queue.want(worthwhile) >= worthwhile {
 		return true
 	}
@@ -245,7 +262,7 @@ func (r *proposer) gathered() bool {
 	}
 	callers := min(int(r.callers.Load()), worthwhile)
 	wait := min(2*time.Duration(r.entryTime.Load()), maxLinger)
-	left := wait - r.now().Sub(time.Unix(0, r.answered.Load()))
+	left := wait - time.Since(time.Unix(0, r.answered.Load()))
 	if callers > 1 && left > 0 && r.queue.want(callers) < callers {
 		r.linger.Reset(left)
 		return false
@@ -257,7 +274,7 @@ func (r *proposer) gathered() bool {
 // note updates the estimates that gathered uses. It must run before f's writes are answered, or
 // callers that return at once would be counted twice.
 func (r *proposer) note(f *flight) {
-	now, mean := r.now(), r.entryTime.Load()
+	now, mean := time.Now(), r.entryTime.Load()
 	r.callers.Store(int64(len(f.writes) + r.queue.size()))
 	r.answered.Store(now.UnixNano())
 	r.entryTime.Store(mean + (int64(now.Sub(f.proposed))-mean)/8)
@@ -266,29 +283,40 @@ func (r *proposer) note(f *flight) {
 // room reports whether one more entry may be in flight. If not, run is woken once it
 // may.
 func (r *proposer) room() bool {
-	if len(r.window) >= r.p.o.window {
-		r.queue.want(math.MaxInt) // nobody need wake run until there is room
+	if r.fewerThan(r.p.o.window) {
+		return true
 	}
-	return r.fewerThan(r.p.o.window)
+	r.queue.want(math.MaxInt) // nobody need wake run until there is room
+	return false
 }
 
 // fewerThan reports whether fewer than n entries are in flight. If not, run is woken
 // once entries have been answered.
 func (r *proposer) fewerThan(n int) bool {
-	if len(r.window) < n {
-		return true
+	r.full.Store(true) // first, since an entry may be answered at any moment
+	if r.inWindow() >= n {
+		return false
 	}
-	r.full.Store(true)
-	r.reap() // what was answered before applied could see that it is waited for
-	if len(r.window) < n {
-		r.full.Store(false)
-		return true
+	r.full.Store(false)
+	return true
+}
+
+// inWindow returns the number of unanswered entries of the present term.
+func (r *proposer) inWindow() (n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, f := range r.flights {
+		if !f.former {
+			n++
+		}
 	}
-	return false
+	return n
 }
 
 // flight returns an empty flight, a reused one if possible.
 func (r *proposer) flight() *flight {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	n := len(r.free)
 	if n == 0 {
 		return new(flight)
@@ -298,57 +326,58 @@ func (r *proposer) flight() *flight {
 	return f
 }
 
-// recycle takes a flight back that was applied: the state machine is through with it.
+// recycle takes back a flight that is not in flights.
 func (r *proposer) recycle(f *flight) {
-	if len(r.free) >= r.p.o.window || cap(f.writes) > maxIdleFlight {
-		return
-	}
 	clear(f.writes)
 	*f = flight{writes: f.writes[:0]}
-	r.free = append(r.free, f)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.free) < r.p.o.window && cap(f.writes) <= maxIdleFlight {
+		r.free = append(r.free, f)
+	}
 }
 
 // send proposes the writes of f as one entry, or refuses them all.
 func (r *proposer) send(f *flight) {
 	r.sequence++
-	f.sequence = r.sequence
-	now := r.now()
-	f.proposed = now
+	sequence, writes, now := r.sequence, len(f.writes), time.Now()
+	f.sequence, f.proposed, f.deadline = sequence, now, now.Add(r.p.o.proposalTimeout)
 	traceProposed(f.writes, now)
 	cmd := r.encode(f, now)
 	if err := checkEntry(cmd); err != nil { // nobody could apply it
 		r.refuse(f, fmt.Errorf("%w: it makes no log entry: %v", kv.ErrInvalid, err))
 		return
 	}
+	r.wakeBy(f.deadline)
 	r.mu.Lock()
-	r.flights = append(r.flights, f) // before it can be applied
+	r.flights = append(r.flights, f) // before it can be applied, after which f may be reused at any time
 	r.mu.Unlock()
-	state, err := r.submit(cmd)
-	if err != nil {
-		r.forget(f)
-		r.refuse(f, proposeError(err))
+	if err := r.p.group.Propose(cmd, func(_ any, err error) { r.settle(sequence, err) }); err != nil {
+		r.refuse(r.take(sequence), proposeError(err))
 		return
 	}
-	f.state = state
 	r.p.stall.proposed(len(cmd), now)
-	r.window = append(r.window, f)
 	r.p.metrics.entries.Inc()
-	r.p.metrics.entryOps.Observe(float64(len(f.writes)))
+	r.p.metrics.entryOps.Observe(float64(writes))
 }
 
-// submit hands an entry to raft, without a search for the group each time.
-func (r *proposer) submit(cmd []byte) (*dragonboat.RequestState, error) {
-	if r.raft == nil {
-		user, err := r.p.nodeHost.GetNodeUser(r.p.shardID)
-		if err != nil {
-			return nil, err
-		}
-		r.raft = user
+// settle takes raft's word on an entry. One that was applied has been answered already. Any other is
+// left to run, because the callbacks of writes may call into raft.
+func (r *proposer) settle(sequence uint64, err error) {
+	if err == nil {
+		return
 	}
-	return r.raft.Propose(r.session, cmd, r.p.o.proposalTimeout)
+	r.mu.Lock()
+	for _, f := range r.flights {
+		if f.sequence == sequence {
+			f.deadline, f.replaced = time.Time{}, errors.Is(err, raft.ErrNotLeader)
+		}
+	}
+	r.mu.Unlock()
+	r.queue.signal()
 }
 
-// encode builds the log entry in a buffer that dragonboat copies.
+// encode builds the log entry in a buffer that raft copies.
 func (r *proposer) encode(f *flight, now time.Time) []byte {
 	b := envelope{r.id, f.sequence}.append(r.buf[:0])
 	kind := f.writes[0].kind
@@ -365,7 +394,7 @@ func (r *proposer) encode(f *flight, now time.Time) []byte {
 	return b
 }
 
-// refuse answers writes that never reached the log.
+// refuse answers writes that will never be applied.
 func (r *proposer) refuse(f *flight, err error) {
 	r.p.metrics.refuse(err, len(f.writes))
 	f.fail(err)
@@ -374,12 +403,11 @@ func (r *proposer) refuse(f *flight, err error) {
 // proposeError translates an error of Propose: the entry was not taken.
 func proposeError(err error) error {
 	switch {
-	case errors.Is(err, dragonboat.ErrSystemBusy):
+	case errors.Is(err, raft.ErrBusy):
 		return errBusy
-	case errors.Is(err, dragonboat.ErrPayloadTooBig):
+	case errors.Is(err, raft.ErrTooLarge):
 		return fmt.Errorf("%w for a log entry", kv.ErrTooLarge)
-	case errors.Is(err, dragonboat.ErrShardNotReady), errors.Is(err, dragonboat.ErrShardNotFound),
-		errors.Is(err, dragonboat.ErrShardClosed), errors.Is(err, dragonboat.ErrClosed):
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrStopped):
 		return kv.ErrNotLeader
 	}
 	return fmt.Errorf("propose: %w", err)
@@ -388,7 +416,7 @@ func proposeError(err error) error {
 // applied answers the writes of an entry. Called by the state machine.
 func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes) {
 	f := r.take(sequence)
-	if f == nil || !f.claim() {
+	if f == nil {
 		return // given up meanwhile
 	}
 	r.note(f)
@@ -403,6 +431,7 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 			w.done(outcomes[i], nil)
 		}
 	}
+	r.recycle(f)
 }
 
 // postpone requeues a write that was skipped because its entry exceeded the memory budget. Later
@@ -432,106 +461,4 @@ func (r *proposer) take(sequence uint64) *flight {
 		}
 	}
 	return nil
-}
-
-func (r *proposer) forget(f *flight) { r.take(f.sequence) }
-
-// reap removes finished flights from the front of the window, without blocking. One that is
-// answered but has no result from raft yet moves to unreleased, which frees its place early.
-func (r *proposer) reap() {
-	r.release()
-	for len(r.window) > 0 {
-		f := r.window[0]
-		select {
-		case res := <-f.state.AppliedC():
-			r.settle(f, res)
-		default:
-			if !f.answered.Load() {
-				r.reapUncertain()
-				return
-			}
-			r.unreleased = append(r.unreleased, f)
-		}
-		r.window = r.window[1:]
-	}
-	r.reapUncertain()
-}
-
-// release frees the unreleased flights for which raft has delivered a result by now.
-func (r *proposer) release() {
-	kept := r.unreleased[:0]
-	for _, f := range r.unreleased {
-		select {
-		case res := <-f.state.AppliedC():
-			f.state.Release()
-			if res.Completed() {
-				r.recycle(f)
-			} // else raft gave up while the state machine was at it
-		default:
-			kept = append(kept, f)
-		}
-	}
-	clear(r.unreleased[len(kept):])
-	r.unreleased = kept
-}
-
-// reapUncertain settles the flights of earlier terms that have a result, and fails those past their
-// deadline with kv.ErrTimeout.
-func (r *proposer) reapUncertain() {
-	kept := r.uncertain[:0]
-	for _, f := range r.uncertain {
-		select {
-		case res := <-f.state.AppliedC():
-			r.settle(f, res)
-			continue
-		default:
-		}
-		if r.now().After(f.giveUp) {
-			r.giveUp(f)
-			continue
-		}
-		kept = append(kept, f)
-	}
-	clear(r.uncertain[len(kept):])
-	r.uncertain = kept
-}
-
-// settle ends a flight with raft's result. Only a dropped entry is certain not to commit and may be
-// refused; any other failure leaves the outcome unknown.
-func (r *proposer) settle(f *flight, res dragonboat.RequestResult) {
-	f.state.Release()
-	if res.Completed() && f.answered.Load() {
-		r.recycle(f)
-		return
-	}
-	if res.Dropped() {
-		r.forget(f)
-		r.refuse(f, kv.ErrNotLeader) // it never reached the log
-		return
-	}
-	r.giveUp(f)
-}
-
-// giveUp answers a flight whose fate is unknown, unless it has been answered.
-func (r *proposer) giveUp(f *flight) {
-	r.forget(f)
-	if f.answered.Load() {
-		return
-	}
-	r.p.metrics.unknown.Add(float64(len(f.writes)))
-	f.fail(kv.ErrTimeout)
-}
-
-// drain waits for what was proposed until raft has stopped, which ends every
-// flight.
-func (r *proposer) drain() {
-	for _, f := range append(r.uncertain, r.window...) {
-		select {
-		case res := <-f.state.AppliedC():
-			r.settle(f, res)
-		case <-r.p.machine.done:
-			r.giveUp(f)
-		}
-	}
-	r.uncertain, r.window = nil, nil
 }

@@ -101,6 +101,13 @@ func (q *queue) size() int {
 	return len(q.writes)
 }
 
+// idle reports whether the queue is open and empty.
+func (q *queue) idle() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.refusal == nil && len(q.writes) == 0
+}
+
 func (q *queue) signal() { notify(q.wake) }
 
 // take moves the oldest writes, at most maxOps of them and about maxBytes, to

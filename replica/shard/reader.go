@@ -7,45 +7,34 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
-
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 )
 
-// reader serves the read barriers that no lease covers. Its goroutine runs one ReadIndex round at a
-// time, on behalf of all reads that were waiting when the round began. A successful round also
-// starts or extends the lease.
+// reader serves the read barriers that no lease covers. It runs one ReadIndex round at a time, on
+// behalf of all reads that were waiting when the round began. A successful round also starts or
+// extends the lease. It has a goroutine only while reads wait: their callbacks read the engine, which
+// must not hold up raft.
 type reader struct {
 	p        *Shard
-	wake     chan struct{}
-	renewing atomic.Bool // a renewal has been asked for
+	renewing atomic.Bool // a renewal is under way
 
 	mu      sync.Mutex
 	refusal error
 	waiting []func(error)
+	running bool
 }
-
-const (
-	// readIndexTimeout bounds one ReadIndex. A lost one is not repeated by raft.
-	readIndexTimeout = time.Second
-	// readRetry is the pause when a fresh leader cannot tell the commit index yet.
-	readRetry = 5 * time.Millisecond
-)
 
 var (
 	errReadBusy    = fmt.Errorf("%w: too many reads are waiting", kv.ErrBusy)
 	errReadTimeout = fmt.Errorf("%w: no quorum has confirmed the leader", kv.ErrTimeout)
 )
 
-func newReader(p *Shard) *reader {
-	return &reader{p: p, wake: make(chan struct{}, 1)}
-}
-
 // renew asks for a ReadIndex round in the background. Every read in the second half of a lease
 // calls it, so it loads the flag first, and most calls write no shared memory.
 func (r *reader) renew() {
 	if !r.renewing.Load() && r.renewing.CompareAndSwap(false, true) {
-		notify(r.wake)
+		r.readIndex(func(error) { r.renewing.Store(false) })
 	}
 }
 
@@ -61,8 +50,9 @@ func (r *reader) put(done func(error)) error {
 		return errReadBusy
 	}
 	r.waiting = append(r.waiting, done)
-	if len(r.waiting) == 1 {
-		notify(r.wake)
+	if !r.running {
+		r.running = true
+		r.p.wg.Go(r.run)
 	}
 	return nil
 }
@@ -85,100 +75,55 @@ func answerReads(reads []func(error), err error) {
 	}
 }
 
-// run is the reader's goroutine. It ends when the shard closes, and leaves no read unanswered.
+// run answers reads until none is waiting.
 func (r *reader) run() {
 	for {
-		select {
-		case <-r.p.closing:
-			r.close(errClosing)
-			return
-		case <-r.p.machine.done:
-			r.close(errRemoved)
-			<-r.p.closing
-			return
-		case <-r.wake:
-		}
-		renewing := r.renewing.Swap(false)
 		// Reads that come from here on wait for the next ReadIndex: this one
 		// may have looked at the commit index before they were asked.
 		r.mu.Lock()
 		reads := r.waiting
-		r.waiting = nil
+		r.waiting, r.running = nil, len(reads) > 0
 		r.mu.Unlock()
-		if len(reads) > 0 || renewing {
-			answerReads(reads, r.confirm(len(reads) > 0))
+		if len(reads) == 0 {
+			return
 		}
+		answerReads(reads, r.confirm())
 	}
 }
 
-// confirm runs a ReadIndex round and takes a lease if leadership has not changed meanwhile. With
-// persist, which is set when reads are waiting, it retries for up to readTimeout while the
-// leader is not ready. A background renewal gets a single attempt.
-func (r *reader) confirm(persist bool) error {
-	deadline := time.Now().Add(readTimeout)
-	for {
-		led := r.p.leadership.get()
-		if !led.mine {
-			return kv.ErrNotLeader
-		}
-		begin, epoch := r.p.lease.start()
-		err := r.readIndex(led)
-		if err == nil {
-			if r.p.leadership.get() == led && r.p.lease.grant(begin, epoch, led.term) {
-				r.p.metrics.leases.Inc()
-			}
-			return nil
-		}
-		if !errors.Is(err, errTryAgain) || !persist || time.Now().After(deadline) {
-			return err
-		}
-		select {
-		case <-r.p.closing:
-			return errClosing
-		case <-r.p.machine.done:
-			return errRemoved
-		case <-time.After(readRetry):
-		}
-	}
-}
-
-// errTryAgain is a ReadIndex that may succeed in a moment.
-var errTryAgain = fmt.Errorf("%w: the leader is not ready to confirm reads", kv.ErrBusy)
-
-// readIndex returns nil once a quorum has confirmed this leader after the call
-// and everything committed before the call is applied here.
-func (r *reader) readIndex(led *leaderState) error {
-	state, err := r.p.nodeHost.ReadIndex(r.p.shardID, readIndexTimeout)
-	if err != nil {
-		if errors.Is(err, dragonboat.ErrSystemBusy) || errors.Is(err, dragonboat.ErrShardNotReady) {
-			return errTryAgain
-		}
-		return kv.ErrNotLeader
-	}
-	r.p.metrics.readIndexes.Inc()
+// confirm returns nil once a quorum has confirmed this leader after the call, and everything
+// committed before the call is applied here.
+func (r *reader) confirm() error {
+	result := make(chan error, 1)
+	r.readIndex(func(err error) { result <- err })
 	select {
-	case res := <-state.AppliedC():
-		state.Release()
-		return readOutcome(res)
-	case <-led.over: // raft would let it time out
-		return kv.ErrNotLeader
+	case err := <-result:
+		return readError(err)
+	case <-time.After(readTimeout):
+		return errReadTimeout
 	case <-r.p.closing:
 		return errClosing
-	case <-r.p.machine.done:
-		return errRemoved
 	}
 }
 
-// readOutcome translates raft's result. A leader drops a ReadIndex until it has committed an entry
-// of its own term, because until then its commit index may be too low.
-func readOutcome(res dragonboat.RequestResult) error {
+// readIndex begins a round and counts it.
+func (r *reader) readIndex(done func(error)) {
+	r.p.metrics.readIndexes.Inc()
+	r.p.group.ReadIndex(func(err error) {
+		if err == nil && r.p.LeaseValid() {
+			r.p.metrics.leases.Inc()
+		}
+		done(err)
+	})
+}
+
+// readError translates raft's answer to a ReadIndex.
+func readError(err error) error {
 	switch {
-	case res.Completed():
+	case err == nil:
 		return nil
-	case res.Dropped():
-		return errTryAgain
-	case res.Timeout():
-		return errReadTimeout
+	case errors.Is(err, raft.ErrBusy):
+		return errReadBusy
 	}
 	return kv.ErrNotLeader
 }

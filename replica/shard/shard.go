@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
-	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/config"
@@ -48,9 +46,9 @@ type Options struct {
 	// Known spares reads of records whose changes are followed; nil = all are read.
 	Known *apply.Known
 	// Limiter bounds snapshots sent; nil = unlimited.
-	Limiter *Limiter
+	Limiter Pacer
 	// CompareRate bounds what comparisons read; nil = there are none but those asked for.
-	CompareRate *Limiter
+	CompareRate Pacer
 	// Changed, if set, is told after leadership or membership changed. It runs
 	// on a goroutine of the shard.
 	Changed func(*Shard)
@@ -68,8 +66,8 @@ type Options struct {
 	proposalTimeout  time.Duration // until an entry's outcome counts as unknown
 	uncertainTimeout time.Duration // the same once leadership is lost
 
-	keepLog bool       // for tests: do not root
-	check   raft.Check // for tests; nil = checkEntry
+	keepLog bool                   // for tests: the entry of a bulk load stays in the log
+	check   func(cmd []byte) error // for tests; nil = checkEntry
 }
 
 func (o Options) withDefaults() Options {
@@ -99,7 +97,7 @@ const (
 	maxQueueReads = 1 << 16
 	// entryBytes is the size at which a log entry takes no further write.
 	entryBytes = 1 << 20
-	// readTimeout bounds a read barrier while a new leader gets ready.
+	// readTimeout bounds one ReadIndex round, including the time that a new leader needs to get ready.
 	readTimeout = 2 * time.Second
 	// closeTimeout bounds how long Close waits for raft to let go of the replica.
 	closeTimeout = 15 * time.Second
@@ -124,17 +122,19 @@ var (
 type Shard struct {
 	o  Options
 	id apply.Identity
-	// shardID is dragonboat's name for the number of the raft group. The number of the shard within
+	// shardID is internal/raft's name for the number of the raft group. The number of the shard within
 	// its table is id.Shard.
 	shardID   uint64
 	replicaID uint64
 	log       *logrus.Entry
 	metrics   *Metrics
-	nodeHost  *dragonboat.NodeHost
+	// group is set when raft has started the replica. Raft may call the state machine and the event
+	// handlers before that; they must look at started before they use group.
+	group   group
+	started atomic.Bool
 
 	machine    *machine
 	leadership *leadership
-	lease      *lease
 	proposer   *proposer
 	reader     *reader
 	members    memberCache
@@ -146,6 +146,8 @@ type Shard struct {
 	forgetting atomic.Bool // old ones are being deleted
 	cutShort   atomic.Bool // see ChangesCutShort
 
+	// renewAfter is the age from which reads renew a lease.
+	renewAfter time.Duration
 	// born is when the replica adopted the base of a split, or zero if that was before this Open.
 	born time.Time
 	// yielded is when yield last tried to hand leadership over. The watch goroutine owns it.
@@ -184,13 +186,12 @@ func newShard(o Options) *Shard {
 		shardID:   uint64(a.Group),
 		replicaID: uint64(a.ReplicaID),
 		metrics:   o.Metrics,
-		nodeHost:  o.Raft.NodeHost(),
 		closing:   make(chan struct{}),
+
+		renewAfter: o.Raft.Lease() / 2,
 	}
 	p.log = o.Log.WithFields(logrus.Fields{"table": a.TableID, "shard": a.Shard, "replica": a.ReplicaID})
 	p.leadership = newLeadership(p.replicaID)
-	p.lease = newLease(o.Raft.Lease())
-	p.lease.env = o.Raft.Env()
 	p.members.wake = make(chan struct{}, 1)
 	proposerID := rand.Uint64()
 	p.machine = &machine{
@@ -200,15 +201,14 @@ func newShard(o Options) *Shard {
 		ended:   func() { p.proposer.ended() },
 		splits:  p.announceCommit,
 		changed: func() { notify(p.members.wake) },
-		halt:    func(err error) { o.Raft.Fail(p.shardID, p.replicaID, err) },
-		long:    newLongLog(), compareRate: o.CompareRate, noteDamage: p.NoteDamage, yields: p.Yields,
+		loaded:  make(chan struct{}, 1), compareRate: o.CompareRate, noteDamage: p.NoteDamage, yields: p.Yields,
 		closed: func() { p.proposer.queue.signal() },
 		done:   make(chan struct{}),
 	}
 	p.machine.batch = &p.machine.small
 	p.Skip(a.SkipEntries)
 	p.proposer = newProposer(p, proposerID)
-	p.reader = newReader(p)
+	p.reader = &reader{p: p}
 	return p
 }
 
@@ -261,32 +261,22 @@ func (p *Shard) start(ctx context.Context) error {
 		return err
 	}
 	p.machine.logEnd = func() (uint64, bool) { return p.o.Raft.LogEnd(p.shardID, p.replicaID) }
-	p.o.Raft.SetGroupUnfit(p.shardID, false)
 	if err := p.startRaft(ctx); err != nil {
-		p.o.Raft.Unsubscribe(p.shardID, p.replicaID)
 		return errors.Join(p.Failure(), err, p.machine.Close())
 	}
 	if err := p.machine.dataDir.markStarted(); err != nil {
 		// It may run: only a later loss of the log would go unnoticed.
 		p.log.WithError(err).Warn("start of the replica is not recorded")
 	}
-	if id := p.machine.dataDir.id; id.Rooted && !id.Join && !p.o.keepLog {
-		p.wg.Go(p.root)
-	}
 	p.wg.Go(p.proposer.run)
-	p.wg.Go(p.reader.run)
 	p.wg.Go(p.watch)
-	p.wg.Go(p.truncateLong)
 	return nil
 }
 
-// checkLogEnd verifies that the engine's applied index lies within the raft log. If the log ends
-// earlier, it was cut short or put back from an old copy. If it begins later, the data is an old
-// copy. dragonboat would stop the whole process on meeting either.
+// checkLogEnd verifies that the raft log does not end before the engine's applied index. If it does,
+// it was cut short or put back from an old copy. The opposite case, data that is older than the log,
+// is for raft to find, because a staged snapshot may close that gap.
 func (p *Shard) checkLogEnd() error {
-	if needed, applied := p.o.Raft.DataNeeded(p.shardID, p.replicaID), p.machine.applied.Load(); applied < needed {
-		return fmt.Errorf("%w: the log begins behind entry %d, the data ends with %d", ErrDataLost, needed, applied)
-	}
 	end, known := p.o.Raft.LogEnd(p.shardID, p.replicaID)
 	if applied := p.machine.applied.Load(); known && end < applied {
 		return fmt.Errorf("%w: the log ends with entry %d, the data has all up to %d", ErrLogLost, end, applied)
@@ -315,55 +305,56 @@ func (p *Shard) adopt() error {
 	return p.machine.adopt(p.o.ParentDir, command.Split{At: id.Slots.From, Attempt: base.Attempt})
 }
 
-// startRaft subscribes to raft's events before it starts the replica, so that the first election is
-// not missed.
+// startRaft starts the replica in its group. After an error the state machine is still open.
 func (p *Shard) startRaft(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, openWait)
 	defer cancel()
-	p.o.Raft.Subscribe(p.shardID, p.replicaID, raft.Events{
-		Leader: p.onLeader, Members: p.onMembers, Removed: p.onRemoved, Failed: p.onFailed,
-	})
 	members := make(map[uint64]string, len(p.o.Assignment.InitialMembers))
 	for _, m := range p.o.Assignment.InitialMembers {
 		members[uint64(m.ReplicaID)] = string(raft.NodeTarget(m.NodeID))
 	}
-	return p.o.Raft.StartOnDisk(ctx, raft.Group{
+	g, err := p.o.Raft.Start(ctx, raft.Spec{
 		ShardID: p.shardID, ReplicaID: p.replicaID, Members: members, Join: p.machine.dataDir.id.Join, Rooted: p.machine.dataDir.id.Rooted,
-		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, CompactionOverhead: p.o.SnapshotEntries / overheadShare,
-		SyncsBeside: true,
-	}, func(uint64, uint64) statemachine.IOnDiskStateMachine { return p.machine })
+		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, KeepEntries: p.o.SnapshotEntries / overheadShare,
+		Events: raft.Events{Leader: p.onLeader, Members: p.onMembers, Removed: p.onRemoved, Failed: p.onFailed},
+	}, p.machine)
+	if errors.Is(err, raft.ErrDataLost) {
+		return fmt.Errorf("%w: %w", ErrDataLost, err)
+	}
+	if err != nil {
+		return err
+	}
+	p.group = g
+	p.started.Store(true)
+	return nil
 }
 
-// The event handlers must not block: raft waits for them.
+// The event handlers must not block: raft waits for them. They must not call the group either.
 
-// onLeader revokes the lease before it publishes the change, because reads look only at the lease.
+// onLeader also marks the members as stale, because a new leader may not have applied the last change.
 func (p *Shard) onLeader(leader, term uint64) {
-	if p.leadership.get().leader != leader || p.leadership.get().term != term {
-		p.lease.revoke()
+	if old := p.leadership.get(); old.leader != leader || old.term != term {
+		p.members.stale.Store(true)
 	}
 	if p.leadership.set(leader, term) {
 		notify(p.members.wake)
 	}
 }
 
-// onMembers revokes the lease, which rests on the promises of a majority of the former members.
 func (p *Shard) onMembers() {
-	p.lease.revoke()
 	p.members.stale.Store(true)
 	notify(p.members.wake)
 }
 
 func (p *Shard) onRemoved() {
-	p.lease.close()
 	p.removed.Store(true)
 	p.leadership.resign()
 	notify(p.members.wake)
 }
 
-// onFailed records why raft has stopped the replica, and ends its lease and leadership. Only the
+// onFailed records why raft has stopped the replica, and ends its leadership. Only the
 // first reason is kept.
 func (p *Shard) onFailed(reason error) {
-	p.lease.close()
 	p.failure.CompareAndSwap(nil, &reason)
 	p.leadership.resign()
 	notify(p.members.wake)
@@ -421,7 +412,7 @@ func (p *Shard) propose(kind command.Kind, body []byte, done func(error)) {
 func (p *Shard) PushClock(done func(error)) { p.propose(command.KindNoop, nil, done) }
 
 func (p *Shard) enqueue(w write) {
-	if err := p.proposer.queue.put(w); err != nil {
+	if err := p.proposer.put(w); err != nil {
 		p.refuse(w.done, err)
 	}
 }
@@ -433,7 +424,7 @@ func (p *Shard) refuse(done Done, err error) {
 
 // TryRead reports whether a read of the local engine is linearizable right now,
 // which is so under a lease. If not, ask ReadBarrier.
-func (p *Shard) TryRead() bool { return p.TryReadAt(p.lease.now()) }
+func (p *Shard) TryRead() bool { return p.TryReadAt(time.Now()) }
 
 // TryReadAt is TryRead with a clock reading that several requests can share. now must come from
 // time.Now and be taken after the requests arrived. If the lease was valid then, the engine holds
@@ -443,7 +434,7 @@ func (p *Shard) TryRead() bool { return p.TryReadAt(p.lease.now()) }
 // of reads does not have to wait for a quorum.
 func (p *Shard) TryReadAt(now time.Time) bool {
 	age, ok := p.leaseAge(now)
-	if ok && age > p.lease.length/2 {
+	if ok && age > p.renewAfter {
 		p.reader.renew()
 	}
 	return ok
@@ -470,12 +461,12 @@ func (p *Shard) leaseAge(now time.Time) (time.Duration, bool) {
 	if p.o.ReadIndexOnly {
 		return 0, false
 	}
-	return p.lease.age(now)
+	return p.group.LeaseAge(now)
 }
 
 // LeaseValid reports whether this replica may serve reads by itself now.
 func (p *Shard) LeaseValid() bool {
-	_, ok := p.leaseAge(p.lease.now())
+	_, ok := p.leaseAge(time.Now())
 	return ok
 }
 
@@ -590,17 +581,17 @@ func (p *Shard) close() error {
 	p.endHold(0)
 	p.handOver()
 	// 2. No reads without a quorum from here on.
-	p.lease.close()
+	p.group.GiveUpLease()
 	// 3. Loops refuse new work; the proposer waits for what is in flight.
 	close(p.closing)
 	p.proposer.queue.signal()
 	p.reader.close(errClosing)
 	// 4. raft stops, which ends what is in flight, and closes the engine.
-	err := p.o.Raft.Stop(p.shardID, p.replicaID)
+	p.group.Stop()
 	select {
-	case <-p.machine.done:
+	case <-p.group.Done():
 	case <-time.After(closeTimeout):
-		return errors.Join(err, fmt.Errorf("close shard %v: raft has not let go of it after %v", p.id, closeTimeout))
+		return fmt.Errorf("close shard %v: raft has not let go of it after %v", p.id, closeTimeout)
 	}
 	// 5. Nobody calls anymore.
 	p.leadership.resign()
@@ -608,6 +599,5 @@ func (p *Shard) close() error {
 	p.endHold(0)
 	p.wg.Wait()
 	p.stall.end(p)
-	p.o.Raft.Unsubscribe(p.shardID, p.replicaID)
-	return err
+	return nil
 }

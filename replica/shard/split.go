@@ -34,10 +34,6 @@ const (
 	purgedFile = "PURGED"
 	// adoptedDir is the first engine of a replica that begins with a base.
 	adoptedDir = dbPrefix + "000001"
-	// rootRetry is the pause between attempts to truncate the log of a new child.
-	rootRetry = 100 * time.Millisecond
-	// rootOverhead entries stay when the log is truncated for the first time.
-	rootOverhead = 1
 	// HandoverTime bounds each of the two steps for which requests wait in a split: until
 	// the child is open, and until it leads. Both together usually take a tenth of a second.
 	HandoverTime = 2 * time.Second
@@ -79,11 +75,11 @@ func (p *Shard) Split(s command.Split, done func(error)) {
 	p.propose(command.KindSplit, s.AppendTo(nil), done)
 }
 
-// announceCommit has a leader tell its followers now what is committed, by the heartbeats
-// of a ReadIndex. Otherwise the news waits for the next entry, or 20 ms.
+// announceCommit has a leader tell its followers now what is committed. Otherwise the news waits for
+// the next entry, or 20 ms.
 func (p *Shard) announceCommit() {
-	if p.leadership.get().mine {
-		p.reader.renew()
+	if p.started.Load() && p.leadership.get().mine {
+		p.group.Announce()
 	}
 }
 
@@ -329,37 +325,4 @@ func moveBase(from, to string) error {
 		return err
 	}
 	return errors.Join(durable.SyncDir(filepath.Dir(to)), durable.SyncDir(filepath.Dir(from)))
-}
-
-// root truncates the log of a replica that began with a base, once, so that as a
-// leader it offers a snapshot to replicas that join. Until then they wait.
-func (p *Shard) root() {
-	for !p.truncated() {
-		select {
-		case <-p.closing:
-			return
-		case <-p.machine.done:
-			return
-		case <-time.After(rootRetry):
-		}
-		if p.machine.applied.Load() > 0 {
-			p.truncate(rootOverhead, readTimeout)
-			continue
-		}
-		// A snapshot of a machine that has applied nothing is passed over by the
-		// replica that receives it, so there has to be an entry.
-		if p.leadership.get().mine {
-			p.PushClock(func(error) {})
-		}
-	}
-}
-
-func (p *Shard) truncated() bool { return p.firstIndex() > 1 }
-
-// firstIndex returns the index of the oldest entry in the raft log, or 0 if raft has stopped.
-func (p *Shard) firstIndex() (first uint64) {
-	if log, err := p.nodeHost.GetLogReader(p.shardID); err == nil {
-		first, _ = log.GetRange()
-	}
-	return first
 }

@@ -13,7 +13,7 @@ import (
 type stall struct {
 	stopped atomic.Bool
 	rate    atomic.Uint64 // bytes per second, 0 = any
-	// next is when the next entry may be proposed. Only the proposer uses it.
+	// next is when the next entry may be proposed. proposer.turn guards it.
 	next time.Time
 }
 

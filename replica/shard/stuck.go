@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lni/dragonboat/v4/statemachine"
-
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica/command"
 )
 
@@ -34,7 +33,7 @@ func StuckIndex(err error) int64 {
 }
 
 // stuck stores the writes that precede an undecodable entry and returns the StuckError for it.
-func (m *machine) stuck(h *Handle, e statemachine.Entry, err error) error {
+func (m *machine) stuck(h *Handle, e raft.Command, err error) error {
 	if err := m.endRun(h); err != nil {
 		return err
 	}

@@ -1,0 +1,35 @@
+package shard
+
+import (
+	"context"
+	"time"
+
+	"github.com/arionkv/arion/internal/raft"
+)
+
+// group is what a shard uses of its raft.Group, where the methods are described. Tests put their own
+// in its place in order to decide what becomes of each request.
+type group interface {
+	Propose(cmd []byte, done func(result any, err error)) error
+	Announce()
+
+	ReadIndex(done func(error))
+	Barrier(ctx context.Context) error
+	LeaseAge(now time.Time) (time.Duration, bool)
+	GiveUpLease()
+
+	Members() raft.Members
+	ChangeMembers(ctx context.Context, c raft.Change) error
+	TransferAndWait(ctx context.Context, to uint64) error
+	Successor() uint64
+	Silence(replicaID uint64) (silence time.Duration, fit bool)
+	SetUnfit(on bool)
+	Unfit() bool
+
+	LogShort() bool
+	Truncate()
+	FirstIndex() uint64
+
+	Stop()
+	Done() <-chan struct{}
+}
