@@ -1,51 +1,53 @@
 package raft
 
 import (
-	"crypto/md5"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
-
-	"github.com/lni/dragonboat/v4/raftpb"
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/internal/raft/wal"
 )
 
 // A raft directory:
 //
-//	settings.json    whether the host has been open before, by us
-//	peers.json       the address book, by us
-//	dragonboat.ds    the same by dragonboat, with the host name blanked by us
-//	NODEHOST.ID      our own target
-//	LOCK             held while open
-//	host/<deployment>/…  log and snapshots
-//	<host name>      link to host
-//
-// dragonboat names a directory after the machine and refuses to start on a
-// machine of another name. A container that restarts has a new name and its old
-// volume, so both are undone: see linkHostDir and adaptFlags.
+//	settings.json        the format, the owner, and whether the host has been open before
+//	peers.json           the address book
+//	host/<deployment>/
+//	  log/               see package wal
+//	  snapshots/         see package snapfile
+//	  removed/           an empty file for each replica that must not start here again
 const (
-	settingsFile   = "settings.json"
-	settingsFormat = 1
-	flagFile       = "dragonboat.ds"
-	hostIDFile     = "NODEHOST.ID"
-	stableHostDir  = "host"
+	settingsFile = "settings.json"
+	hostDir      = "host"
+	snapshotsDir = "snapshots"
+	removedDir   = "removed"
+	// LogDir is the directory of the log, below that of the deployment.
+	LogDir = "log"
 )
 
-// partitionsFormat is the format that commit 849759f wrote, which is older than settingsFormat in spite of its
-// number. The next format must therefore be 3.
-const partitionsFormat = 2
+// The formats of a raft directory.
+const (
+	// formerFormat is that of the releases that used dragonboat. Convert reads it.
+	formerFormat = 1
+	// partitionsFormat is the format that commit 849759f wrote, which is the oldest in spite of its number.
+	partitionsFormat = 2
+	settingsFormat   = 3
+)
 
 // settings are what we know of a directory.
 type settings struct {
 	Format int `json:"format"`
-	// Started tells that the host has been open once. Before that, a torn file
-	// of dragonboat is the trace of a crash during the first start, not damage.
+	// Started tells that the host has been open once. From then on a missing log is damage.
 	Started bool `json:"started"`
+	// Owner is the host that the directory belongs to, once it has been started.
+	Owner Target `json:"owner,omitempty"`
+	// Converting tells that files of the former format are still to be moved or deleted.
+	Converting bool `json:"converting,omitempty"`
 }
 
 // readSettings reads settings.json. A missing file is no error, but an unreadable one is: with
@@ -68,7 +70,7 @@ func readSettings(dir string) (s settings, found bool, err error) {
 	case s.Format > settingsFormat:
 		return settings{}, false, fmt.Errorf("%s has format %d, this build knows up to %d: start the node with the newer release",
 			path, s.Format, settingsFormat)
-	case s.Format < 1:
+	case s.Format < 1, s.Format == settingsFormat && s.Started && !s.Owner.Valid():
 		return settings{}, false, fmt.Errorf("%s makes no sense: %s", path, raw)
 	}
 	return s, true, nil
@@ -83,143 +85,171 @@ func writeSettings(dir string, s settings) error {
 	return durable.ReplaceFile(filepath.Join(dir, settingsFile), append(raw, '\n'))
 }
 
-// prepareDir makes dir ready for dragonboat, which will have so many step workers, and
-// reports whether the host has been open before.
-func prepareDir(dir string, workers int) (started bool, err error) {
-	if err := durable.MkdirAll(dir, 0o755); err != nil {
-		return false, err
-	}
-	s, found, err := readSettings(dir)
-	if err != nil {
-		return false, err
-	}
-	if !found {
-		if _, err := fsys.Stat(filepath.Join(dir, flagFile)); err == nil {
-			return false, fmt.Errorf("%s holds a raft log but no %s: restore that file, or move the node's directory away and start it empty", dir, settingsFile)
-		}
-		if err := writeSettings(dir, s); err != nil {
-			return false, err
-		}
-	}
-	if !s.Started {
-		if err := dropTornFiles(dir); err != nil {
-			return false, err
-		}
-	}
-	return s.Started, errors.Join(adaptFlags(dir, uint64(workers)), linkHostDir(dir))
+// deployment is the directory below "host" that holds the data of one cluster's groups.
+type deployment string
+
+func (h *Host) deployment() deployment {
+	return deployment(filepath.Join(h.o.Dir, hostDir, fmt.Sprintf("%020d", h.o.deploymentID())))
 }
 
-// checkOwner returns an error if dir belongs to another host. dragonboat would refuse it too, but
-// without naming the owner's address.
-func checkOwner(dir string, self Target, book *AddressBook) error {
-	id, err := readFlag(filepath.Join(dir, hostIDFile))
-	if err != nil || len(id) != 16 {
-		return nil // there is none yet, or dragonboat says what is wrong with it
+// deploymentsIn returns the deployments of a raft directory that hold a log.
+func deploymentsIn(dir string) (found []deployment) {
+	for _, path := range durable.Glob(dir, hostDir+"/*") {
+		if d := deployment(path); wal.Holds(d.path(LogDir)) {
+			found = append(found, d)
+		}
 	}
-	owner := Target(fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]))
-	if owner == self {
-		return nil
-	}
-	return fmt.Errorf("raft log in %s is that of another server, with the raft address %s, and this is %s: "+
-		"give each server its own directory back, and a meta server the address that it had", dir, book.Lookup(owner), book.Lookup(self))
+	return found
 }
 
-// dropTornFiles removes flag files that a crash during the first start left
-// half written. dragonboat would panic on them for ever.
-func dropTornFiles(dir string) error {
-	for _, name := range []string{flagFile, hostIDFile} {
-		path := filepath.Join(dir, name)
-		_, err := readFlag(path)
-		if errors.Is(err, errTornFlag) {
-			err = fsys.Remove(path)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+func (d deployment) path(name string) string { return filepath.Join(string(d), name) }
+
+// fileStem begins the names of a replica's files.
+func fileStem(id proto.ID) string { return fmt.Sprintf("%x-%d", id.ShardID, id.ReplicaID) }
+
+// snapshotFile is the path of a replica's snapshot file with this ending.
+func (d deployment) snapshotFile(id proto.ID, ending string) string {
+	return filepath.Join(d.path(snapshotsDir), fileStem(id)+ending)
+}
+
+// indexedFile is snapshotFile for a snapshot that is known by its index.
+func (d deployment) indexedFile(id proto.ID, index uint64, ending string) string {
+	return d.snapshotFile(id, fmt.Sprintf(".%d%s", index, ending))
+}
+
+// removeSnapshots deletes a replica's snapshot files whose ending matches a pattern.
+func (d deployment) removeSnapshots(id proto.ID, pattern string) (err error) {
+	for _, path := range durable.Glob(d.path(snapshotsDir), fileStem(id)+pattern) {
+		err = errors.Join(err, removeIfPresent(path))
+	}
+	return err
+}
+
+func (d deployment) marker(id proto.ID) string {
+	return filepath.Join(d.path(removedDir), fileStem(id))
+}
+
+// markRemoved durably notes that replicas must not start here again.
+func (d deployment) markRemoved(ids ...proto.ID) error {
+	for _, id := range ids {
+		if err := fsys.WriteFile(d.marker(id), nil, 0o644); err != nil {
 			return err
 		}
 	}
-	return nil
+	return durable.SyncDir(d.path(removedDir))
 }
 
-var errTornFlag = errors.New("damaged flag file")
-
-// readFlag returns the body of a flag file, which follows 8 bytes of its MD5.
-func readFlag(path string) ([]byte, error) {
-	raw, err := fsys.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	if len(raw) < 8 || string(raw[:8]) != string(flagSum(raw[8:])) {
-		return nil, fmt.Errorf("%s: %w", path, errTornFlag)
-	}
-	return raw[8:], nil
-}
-
-func flagSum(body []byte) []byte {
-	sum := md5.Sum(body)
-	return sum[8:]
-}
-
-// adaptFlags rewrites dragonboat's flag file so that its startup checks pass. It blanks the host
-// name, which disables that check, and stores the new number of step workers, which may change
-// because they share one log. The file is replaced atomically.
-func adaptFlags(dir string, workers uint64) error {
-	path := filepath.Join(dir, flagFile)
-	body, err := readFlag(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	var status raftpb.RaftDataStatus
-	if err := status.Unmarshal(body); err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	if status.Hostname == "" && status.StepWorkerCount == workers {
-		return nil
-	}
-	status.Hostname, status.StepWorkerCount = "", workers
-	body = raftpb.MustMarshal(&status)
-	return durable.ReplaceFile(path, append(flagSum(body), body...))
-}
-
-// linkHostDir makes the directory that dragonboat names after the machine a link
-// to one that always has the same name. Links of former names stay: records in
-// the log name files through them. (A file system of our own that maps the name
-// would be simpler, but dragonboat takes only its own ones.)
-func linkHostDir(dir string) error {
-	name, err := os.Hostname()
-	if err != nil {
-		return fmt.Errorf("host name: %w", err)
-	}
-	if err := fsys.MkdirAll(filepath.Join(dir, stableHostDir), 0o755); err != nil {
-		return err
-	}
-	if name == stableHostDir {
-		return nil
-	}
-	link := filepath.Join(dir, name)
-	if to, err := fsys.Readlink(link); err == nil && to == stableHostDir {
-		return nil
-	}
-	if err := fsys.Symlink(stableHostDir, link); err != nil {
-		return err
-	}
-	return durable.SyncDir(dir)
-}
-
-// strayFiles are dragonboat's tuning files. It reads them from the working
-// directory when the process starts, before any of our code can object.
-var strayFiles = []string{"dragonboat-hard-settings.json", "dragonboat-soft-settings.json"}
-
-// checkWorkingDir refuses to run under tuning files: they change the format of
-// the log and timings this package relies on, from a place nobody looks at.
-func checkWorkingDir() error {
-	for _, name := range strayFiles {
-		if _, err := fsys.Stat(name); err == nil {
-			wd, _ := os.Getwd()
-			return fmt.Errorf("%s in the working directory %s changes how raft stores data: remove it", name, wd)
+// makeDirs durably creates the directories beside the log. They may exist and yet not be durable,
+// if a process was killed while it made them.
+func (d deployment) makeDirs() error {
+	for _, name := range []string{snapshotsDir, removedDir} {
+		if err := durable.MkdirAll(d.path(name), 0o755); err != nil {
+			return err
 		}
 	}
+	return durable.SyncDir(string(d))
+}
+
+func removeIfPresent(path string) error {
+	if err := fsys.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	return nil
+}
+
+// openLog opens the address book and the log, and creates the directory at the first start. It
+// writes nothing to a directory that it refuses for its format or its owner.
+//
+// The directory is marked as started only at the end, so a first start that crashes can be repeated.
+func (h *Host) openLog(o wal.Options) (*wal.Store, error) {
+	s, found, err := readSettings(h.o.Dir)
+	if err != nil {
+		return nil, fmt.Errorf("raft directory: %w", err)
+	}
+	if h.book, err = OpenAddressBook(h.o.Dir); err != nil {
+		return nil, err
+	}
+	if err := h.checkDir(s, found); err != nil {
+		return nil, err
+	}
+	if err := h.prepareDir(s, found); err != nil {
+		return nil, fmt.Errorf("raft directory: %w", err)
+	}
+	o.Dir, o.MustExist = h.deployment().path(LogDir), s.Started
+	log, err := wal.Open(o)
+	if err != nil {
+		return nil, fmt.Errorf("raft log in %s: %w", h.o.Dir, err)
+	}
+	if !s.Started {
+		if err := h.markStarted(); err != nil {
+			return nil, errors.Join(err, log.Close())
+		}
+	}
+	return log, nil
+}
+
+// checkDir returns an error unless this host may use its directory, whose settings are s.
+func (h *Host) checkDir(s settings, found bool) error {
+	dir := h.o.Dir
+	switch logs := deploymentsIn(dir); {
+	case !found && len(logs) > 0:
+		return fmt.Errorf("%s holds a raft log but no %s: restore that file, or move the node's directory away and start it empty", dir, settingsFile)
+	case s.Format == formerFormat:
+		return notConverted(dir)
+	case !s.Started:
+		return nil
+	case s.Owner != h.self:
+		return fmt.Errorf("raft log in %s is that of another server, with the raft address %s, and this is %s: "+
+			"give each server its own directory back, and a meta server the address that it had", dir, h.book.Lookup(s.Owner), h.o.Address)
+	case len(logs) > 0 && !wal.Holds(h.deployment().path(LogDir)):
+		return fmt.Errorf("raft log in %s belongs to a cluster whose name is not %q: give node.cluster the value that it had", dir, h.o.Cluster)
+	}
+	return nil
+}
+
+// prepareDir creates what is missing of the directory, and finishes an interrupted conversion.
+func (h *Host) prepareDir(s settings, found bool) error {
+	if !found {
+		if err := durable.MkdirAll(h.o.Dir, 0o755); err != nil {
+			return err
+		}
+		if err := writeSettings(h.o.Dir, s); err != nil {
+			return err
+		}
+	}
+	// After a crash of the process, the settings just read may not be durable yet.
+	if err := durable.SyncDir(h.o.Dir); err != nil {
+		return err
+	}
+	if s.Converting {
+		if err := resumeConversion(h.o.Dir, s); err != nil {
+			return err
+		}
+	}
+	return h.deployment().makeDirs()
+}
+
+// markStarted records the owner and that there is a log. The path to the log is made durable first.
+func (h *Host) markStarted() error {
+	for _, dir := range []string{string(h.deployment()), filepath.Join(h.o.Dir, hostDir), h.o.Dir} {
+		if err := durable.SyncDir(dir); err != nil {
+			return err
+		}
+	}
+	return writeSettings(h.o.Dir, settings{Started: true, Owner: h.self})
+}
+
+// wasRemoved reports whether removeFiles has been called for a replica, in any life of this host.
+func (h *Host) wasRemoved(id proto.ID) bool {
+	_, err := fsys.Stat(h.deployment().marker(id))
+	return err == nil
+}
+
+// removeFiles durably notes that a replica must never start here again, since its votes are about to
+// be forgotten, and deletes its snapshot files.
+func (h *Host) removeFiles(id proto.ID) error {
+	if err := h.deployment().markRemoved(id); err != nil {
+		return err
+	}
+	return h.deployment().removeSnapshots(id, ".*")
 }

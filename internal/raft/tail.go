@@ -2,10 +2,9 @@ package raft
 
 import (
 	"fmt"
+	"math"
 
-	"github.com/lni/dragonboat/v4/raftpb"
-
-	"github.com/arionkv/arion/internal/raft/logread"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // End describes the last entry of a replica's log. It is used to choose among the survivors of a
@@ -25,35 +24,24 @@ const tailEntries = 16
 
 // End reads the end of the log of a replica, which need not be open.
 func (h *Host) End(shardID, replicaID uint64) (End, error) {
-	last, known := h.LogEnd(shardID, replicaID)
-	if !known || last == 0 {
+	stored, known := h.wal.Describe(shardID, replicaID)
+	if !known {
 		return End{}, nil
 	}
-	end := End{Index: last}
-	from := last - min(last-1, tailEntries-1)
-	for ; from <= last; from++ { // the log may begin later
-		entries, _, err := h.wal.Load().IterateEntries(nil, 0, shardID, replicaID, from, last+1, 1<<62)
-		if err != nil {
-			return End{}, fmt.Errorf("end of a raft log: %w", err)
-		}
-		if len(entries) > 0 {
-			return end.read(shardID, replicaID, entries), nil
+	// If there is no entry, a snapshot has taken the place of all.
+	end := End{Term: stored.Snapshot.Term, Index: max(stored.Last, stored.Snapshot.Index)}
+	from := max(stored.Compacted, stored.Last-min(stored.Last, tailEntries)) + 1
+	entries, err := h.wal.Entries(shardID, replicaID, from, stored.Last+1, math.MaxUint64)
+	if err != nil {
+		return End{}, fmt.Errorf("end of a raft log: %w", err)
+	}
+	for _, e := range entries {
+		end.Term = e.Term
+		if e.Kind == proto.EntryCommand {
+			end.Command, end.CommandIndex = e.Cmd, e.Index
 		}
 	}
-	// A snapshot has taken the place of all entries.
-	snapshot, err := h.wal.Load().GetSnapshot(shardID, replicaID)
-	end.Term = snapshot.Term
-	return end, err
-}
-
-func (e End) read(shardID, replicaID uint64, entries []raftpb.Entry) End {
-	e.Term = entries[len(entries)-1].Term
-	for i := range entries {
-		if d, err := logread.Describe(shardID, replicaID, &entries[i]); err == nil && d.Payload != nil {
-			e.Command, e.CommandIndex = d.Payload, d.Index
-		}
-	}
-	return e
+	return end, nil
 }
 
 // CommitAll makes the whole log of a closed replica count as committed, see
@@ -62,5 +50,5 @@ func (h *Host) CommitAll(shardID, replicaID uint64) error {
 	if !h.HasReplica(shardID, replicaID) {
 		return nil
 	}
-	return h.wal.Load().CommitAll(shardID, replicaID)
+	return h.wal.CommitAll(shardID, replicaID)
 }

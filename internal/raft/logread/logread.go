@@ -2,14 +2,14 @@
 package logread
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
-
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
@@ -21,8 +21,6 @@ type Entry struct {
 	Kind    string
 	Payload []byte // of a command, as proposed
 }
-
-var errCompressed = errors.New("the entry is compressed")
 
 // followed makes a walk enter dir even if that is a symbolic link, as it is with replica.log_dir.
 func followed(dir string) string { return dir + string(filepath.Separator) }
@@ -65,32 +63,26 @@ func eachIn(dir string, want, from uint64, f func(Entry) error) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	return s.Each(want, from, func(shard, replica uint64, raw *pb.Entry) error {
-		e, err := Describe(shard, replica, raw)
-		if err != nil {
-			return fmt.Errorf("%s: %w", dir, err)
+	for _, id := range s.Replicas() {
+		if want != 0 && id.ShardID != want {
+			continue
 		}
-		return f(e)
-	})
+		if err := s.Scan(id.ShardID, id.ReplicaID, from, func(e *proto.Entry) error { return f(describe(id, e)) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// Describe takes an entry of raft apart.
-func Describe(shard, replica uint64, raw *pb.Entry) (Entry, error) {
-	e := Entry{Shard: shard, Replica: replica, Index: raw.Index, Term: raw.Term}
-	switch {
-	case raw.Type == pb.ConfigChangeEntry:
+func describe(id proto.ID, raw *proto.Entry) Entry {
+	e := Entry{Shard: id.ShardID, Replica: id.ReplicaID, Index: raw.Index, Term: raw.Term}
+	switch raw.Kind {
+	case proto.EntryChange:
 		e.Kind = "membership"
-	case len(raw.Cmd) == 0:
+	case proto.EntryEmpty:
 		e.Kind = "empty"
-	case raw.Type == pb.EncodedEntry:
-		// One byte says how the rest is compressed; 0 in the middle bits is not at all.
-		const compression = 0x0e
-		if raw.Cmd[0]&compression != 0 {
-			return e, errCompressed
-		}
-		e.Kind, e.Payload = "command", raw.Cmd[1:]
-	default:
-		e.Kind, e.Payload = "command", raw.Cmd
+	case proto.EntryCommand:
+		e.Kind, e.Payload = "command", bytes.Clone(raw.Cmd)
 	}
-	return e, nil
+	return e
 }

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"os"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
-
 	"github.com/arionkv/arion/internal/raft/logread"
+	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
@@ -21,8 +20,12 @@ func Write(dir string, entries []logread.Entry) error {
 		return err
 	}
 	for _, e := range entries {
-		u := pb.Update{ShardID: e.Shard, ReplicaID: e.Replica, State: pb.State{Term: e.Term}, EntriesToSave: []pb.Entry{{Index: e.Index, Term: e.Term, Cmd: e.Payload}}}
-		err = errors.Join(err, log.SaveRaftState([]pb.Update{u}, 0))
+		entry := proto.Entry{Index: e.Index, Term: e.Term, Cmd: e.Payload}
+		if len(e.Payload) > 0 {
+			entry.Kind = proto.EntryCommand
+		}
+		u := proto.Update{ShardID: e.Shard, ReplicaID: e.Replica, State: proto.State{Term: e.Term}, EntriesToSave: []proto.Entry{entry}}
+		err = errors.Join(err, log.SaveRaftState([]proto.Update{u}))
 	}
 	return errors.Join(err, log.Close())
 }

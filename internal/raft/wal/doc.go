@@ -9,6 +9,7 @@
 // the entries in them. See docs/design/0005-raft-log.md.
 //
 // disk.go      files, as an interface that tests replace by a disk that forgets
+// lock.go      keeps a second writer out
 // record.go    the format of records
 // manifest.go  the list of segments
 // segment.go   one file

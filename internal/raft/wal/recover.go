@@ -37,6 +37,11 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.disk == nil {
+		if s.unlock, err = lockDir(o.Dir); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.closeFiles())
 	}
@@ -127,6 +132,9 @@ func (s *Store) closeFiles() (err error) {
 	}
 	if s.next != nil {
 		err = closeFile(s.next.file, err)
+	}
+	if s.unlock != nil {
+		err = errors.Join(err, s.unlock())
 	}
 	return err
 }

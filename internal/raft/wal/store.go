@@ -37,8 +37,9 @@ type Options struct {
 // update whose save has not returned yet. The first failed write or sync of a record fails all
 // later saves. A disk that has no room for the next segment is no failure: saves wait for space.
 type Store struct {
-	o    Options
-	disk disk
+	o      Options
+	disk   disk
+	unlock func() error // of the directory; nil if it is not locked
 
 	mu       sync.Mutex
 	cond     *sync.Cond // synced, written, next, err or flushing changed

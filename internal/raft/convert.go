@@ -1,0 +1,222 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/internal/raft/snapfile"
+	"github.com/arionkv/arion/internal/raft/wal"
+)
+
+// A directory of the former format is converted in place, and its log is not rewritten:
+//
+//  1. Everything that is still needed is read and verified. A refusal here changes nothing.
+//  2. settings.json is replaced by one of the present format, with Converting set. This is the point
+//     of no return: earlier releases refuse the directory from here on.
+//  3. Snapshot files that hold data and the markers of removed replicas move to their new places,
+//     the other former files are deleted, and Converting is cleared. After a crash this step is
+//     repeated. The log is not opened for writing before it is complete.
+//
+// A moved snapshot file is read when its replica next starts, by installFormer.
+
+// ErrNotConverted means that a raft directory has the format of an earlier release.
+var ErrNotConverted = errors.New("its raft log has the format of an earlier release and must be converted")
+
+func notConverted(dir string) error {
+	return fmt.Errorf("%s: %w. Nothing was changed. Servers of the two releases cannot work together, and the earlier one cannot open a converted directory. "+
+		"To upgrade: (1) stop every server of the cluster, (2) copy each server's directories if you want a way back, "+
+		"(3) start every server of this release once with --convert. To put that off, start the earlier release again. See docs/upgrading.md", dir, ErrNotConverted)
+}
+
+// NeedsConversion reports whether a raft directory has the format of an earlier release. It only
+// reads. A directory that is missing or damaged needs none; opening it reports that.
+func NeedsConversion(dir string) bool {
+	s, _, err := readSettings(dir)
+	return err == nil && s.Format == formerFormat
+}
+
+// CheckConverted returns an ErrNotConverted that names the steps of the upgrade, if dir NeedsConversion.
+func CheckConverted(dir string) error {
+	if NeedsConversion(dir) {
+		return notConverted(dir)
+	}
+	return nil
+}
+
+// Convert brings a raft directory of an earlier release to the present format, and does nothing to
+// any other. No process may be using the directory. A crash at any point is harmless: the directory
+// is either unchanged, or the next Open completes the conversion.
+func Convert(dir string) error {
+	s, _, err := readSettings(dir)
+	if err != nil || s.Format != formerFormat {
+		return err
+	}
+	s, files, err := verifyFormer(dir, s)
+	if err != nil {
+		return fmt.Errorf("%s cannot be converted, and is unchanged: %w", dir, err)
+	}
+	s.Converting = true
+	if err := writeSettings(dir, s); err != nil {
+		return fmt.Errorf("convert %s: %w", dir, err)
+	}
+	return finishConversion(dir, s, files)
+}
+
+// verifyFormer reads all that the conversion depends on. It returns s with its owner, and the
+// snapshot files to keep.
+func verifyFormer(dir string, s settings) (_ settings, files []formerFile, err error) {
+	if !s.Started { // the first start never ended, so there is no replica
+		return s, nil, nil
+	}
+	if s.Owner, err = formerOwner(dir); err != nil {
+		return s, nil, err
+	}
+	if files, err = neededFormerFiles(dir, s); err != nil {
+		return s, nil, err
+	}
+	for _, f := range files {
+		if err := snapfile.CheckFormer(f.from); err != nil {
+			return s, nil, err
+		}
+	}
+	return s, files, nil
+}
+
+// resumeConversion finishes a conversion that was interrupted after its point of no return.
+func resumeConversion(dir string, s settings) error {
+	files, err := neededFormerFiles(dir, s)
+	if err != nil {
+		return err
+	}
+	return finishConversion(dir, s, files)
+}
+
+// formerFile is a snapshot file that holds data, with its former and its new path.
+type formerFile struct{ from, to string }
+
+// neededFormerFiles returns the files that hold the data of the log's snapshots and have not been moved yet.
+func neededFormerFiles(dir string, s settings) (files []formerFile, err error) {
+	if !s.Started {
+		return nil, nil
+	}
+	deployments := deploymentsIn(dir)
+	if len(deployments) == 0 {
+		return nil, &wal.DamageError{Dir: dir, File: hostDir, Offset: -1, Found: "there is no log, although there was one"}
+	}
+	// Only meta servers are named by their address. The catalog is nowhere but in its snapshot,
+	// whereas a shard's data is in its engine unless the file has some.
+	_, hasShards := s.Owner.NodeID()
+	for _, d := range deployments {
+		indexes, err := d.snapshotIndexes()
+		if err != nil {
+			return nil, err
+		}
+		replicaDirs, err := d.formerReplicaDirs()
+		if err != nil {
+			return nil, err
+		}
+		for id, index := range indexes {
+			f := formerFile{to: d.indexedFile(id, index, snapfile.FormerExt)}
+			size := int64(0)
+			if replicaDir, found := replicaDirs[id]; found {
+				f.from = formerSnapshotFile(replicaDir, index)
+				if size, err = sizeOf(f.from); err != nil {
+					return nil, err
+				}
+			}
+			switch {
+			case size > snapfile.EmptyFormerSize:
+				files = append(files, f)
+			case !hasShards && !s.Converting:
+				return nil, fmt.Errorf("the snapshot of the catalog at index %d is missing from %s, or cut short", index, d)
+			}
+		}
+	}
+	return files, nil
+}
+
+// snapshotIndexes returns the index of the snapshot of each replica that has one.
+func (d deployment) snapshotIndexes() (map[proto.ID]uint64, error) {
+	log, err := wal.OpenReadOnly(d.path(LogDir))
+	if err != nil {
+		return nil, err
+	}
+	indexes := map[proto.ID]uint64{}
+	for _, id := range log.Replicas() {
+		if stored, _ := log.Describe(id.ShardID, id.ReplicaID); stored.Snapshot.Index > 0 {
+			indexes[id] = stored.Snapshot.Index
+		}
+	}
+	return indexes, log.Close()
+}
+
+// sizeOf returns the size of a file, 0 if there is none.
+func sizeOf(path string) (int64, error) {
+	info, err := fsys.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return info.Size(), nil
+}
+
+// finishConversion is step 3. All that is kept is durable in its new place before anything is deleted.
+func finishConversion(dir string, s settings, files []formerFile) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("the conversion of %s is not finished, and goes on at the next start: %w", dir, err)
+		}
+	}()
+	deployments := deploymentsIn(dir)
+	for _, d := range deployments {
+		if err := errors.Join(d.makeDirs(), d.carryOverMarkers()); err != nil {
+			return err
+		}
+	}
+	for _, f := range files {
+		if err := errors.Join(fsys.Rename(f.from, f.to), durable.SyncDir(filepath.Dir(f.from))); err != nil {
+			return err
+		}
+	}
+	for _, d := range deployments {
+		if err := durable.SyncDir(d.path(snapshotsDir)); err != nil {
+			return err
+		}
+		if err := d.removeFormerDirs(); err != nil {
+			return err
+		}
+	}
+	if err := removeFormerFiles(dir); err != nil {
+		return err
+	}
+	s.Converting = false
+	return writeSettings(dir, s)
+}
+
+// installFormer gives a starting replica the data of its snapshot s from a file of the former format,
+// if there is one and m lacks that data. The file is then deleted.
+func (h *Host) installFormer(id proto.ID, s proto.Snapshot, m Machine) error {
+	path := h.deployment().indexedFile(id, s.Index, snapfile.FormerExt)
+	if size, err := sizeOf(path); size == 0 {
+		return err
+	}
+	if m.Applied() < s.DataIndex {
+		if err := snapfile.ReadFormer(path, func(r io.Reader) error { return m.Receive(s.Index, r) }); err != nil {
+			return err
+		}
+		if err := m.Install(s.Index); err != nil {
+			return err
+		}
+	} else if err := m.Sync(); err != nil { // after a crash of the process, what m has may not be durable
+		return err
+	}
+	return errors.Join(fsys.Remove(path), durable.SyncDir(filepath.Dir(path)))
+}
