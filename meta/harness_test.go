@@ -30,11 +30,6 @@ import (
 
 const patience = 30 * time.Second
 
-func TestMain(m *testing.M) {
-	obs.InstallRaftLogger(obs.Discard())
-	os.Exit(m.Run())
-}
-
 func testLog(t *testing.T) *logrus.Entry {
 	if os.Getenv("ARION_TEST_LOG") == "" {
 		return obs.Discard()

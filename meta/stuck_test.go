@@ -10,9 +10,8 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/meta/catalog"
-	metaraft "github.com/arionkv/arion/meta/raft"
 )
 
 // Replicas that have stopped in front of an entry go on behind it once an operator says so, who is told what it is.
@@ -42,14 +41,14 @@ func TestStuckPartition(t *testing.T) {
 	})
 }
 
-// A command that no meta server can read stops them all, and ends none. One of them goes on alone with the catalog as it was.
+// A command that no meta server can apply stops them all, and ends none. One of them goes on alone with the catalog as it was.
 func TestStuckMetas(t *testing.T) {
 	withCluster(t, 1, 1, func(t *testing.T, c *cluster) {
 		c.leader()
 		_, id := c.create(0, "t", 1, 1, true)
 		group := c.metas[0].group
-		nh := c.metas[0].raft.(*raft.Host).NodeHost()
-		_, _ = nh.Propose(nh.GetNoOPSession(metaraft.ShardID), []byte("nonsense"), patience)
+		_, err := group.Propose(t.Context(), &catalog.RaiseRelease{Level: version.Level + 1})
+		require.Error(t, err)
 		require.Eventually(t, func() bool { return group.Failure() != nil }, patience, time.Millisecond)
 		require.ErrorContains(t, c.metas[0].Ready(), "meta recover")
 		require.NotNil(t, group.State().Table(id))

@@ -1,28 +1,24 @@
 package raft
 
 import (
-	"bytes"
 	"errors"
+	"fmt"
 	"io"
-	"net"
+	"net/netip"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/test/memnet"
 )
-
-func TestMain(m *testing.M) {
-	obs.InstallRaftLogger(obs.Discard())
-	m.Run()
-}
 
 // member is one meta server's part of the group.
 type member struct {
@@ -31,19 +27,22 @@ type member struct {
 	id    uint64
 	dir   string
 	addrs map[uint64]string
+	env   env.Env
+}
+
+// virtual runs a test on a simulated clock.
+func virtual(t *testing.T, test func(*testing.T)) {
+	memnet.Run(t, func(t *testing.T, _ *memnet.Network) { test(t) })
 }
 
 func startMembers(t *testing.T, n uint64) (all []*member) {
-	addrs := map[uint64]string{}
-	var held []net.Listener
+	addrs, network := map[uint64]string{}, new(memnet.Network)
 	for id := uint64(1); id <= n; id++ {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		addrs[id], held = l.Addr().String(), append(held, l)
-		all = append(all, &member{t: t, id: id, dir: t.TempDir(), addrs: addrs})
+		machine := network.Host(netip.AddrFrom4([4]byte{127, 0, 0, byte(id)}))
+		addrs[id] = netip.AddrPortFrom(machine.Addr(), 7000).String()
+		all = append(all, &member{t: t, id: id, dir: t.TempDir(), addrs: addrs, env: env.Env{Network: machine}})
 	}
-	for i, m := range all {
-		require.NoError(t, held[i].Close())
+	for _, m := range all {
 		m.start()
 		t.Cleanup(m.stop)
 	}
@@ -52,8 +51,8 @@ func startMembers(t *testing.T, n uint64) (all []*member) {
 
 func (m *member) start() {
 	host, err := raft.Open(raft.Options{
-		Dir: m.dir, Cluster: "test", Address: m.addrs[m.id], Log: obs.Discard(),
-		Tick: 20 * time.Millisecond, ElectionTicks: 10, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20,
+		Dir: m.dir, Cluster: "test", Address: m.addrs[m.id], Log: obs.Discard(), Env: m.env,
+		Tick: 20 * time.Millisecond, ElectionTicks: 10, HeartbeatTicks: 1, MaxInMemLogBytes: 64 << 20,
 	})
 	require.NoError(m.t, err)
 	m.Group, err = Open(Options{Host: host, ReplicaID: m.id, Members: m.addrs})
@@ -95,52 +94,90 @@ func current(t *testing.T, all []*member) (s *catalog.State) {
 }
 
 func TestSuccessorKnowsAllAndBeginsAnEra(t *testing.T) {
-	all := startMembers(t, 3)
-	first, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
-	before := first.State()
-	first.stop()
+	virtual(t, func(t *testing.T) {
+		all := startMembers(t, 3)
+		first, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+		before := first.State()
+		first.stop()
 
-	after := current(t, all)
-	require.Equal(t, "one", after.Settings.ClusterName)
-	require.Equal(t, before.Settings.ClusterID, after.Settings.ClusterID)
-	require.NotEqual(t, before.Position().Era, after.Position().Era)
-	require.Equal(t, catalog.Followed, after.Judge(before.Position()))
+		after := current(t, all)
+		require.Equal(t, "one", after.Settings.ClusterName)
+		require.Equal(t, before.Settings.ClusterID, after.Settings.ClusterID)
+		require.NotEqual(t, before.Position().Era, after.Position().Era)
+		require.Equal(t, catalog.Followed, after.Judge(before.Position()))
 
-	_, r := commit(t, all, &catalog.NameCluster{Name: "two"})
-	require.Equal(t, code.InvalidState, r.Code, "a refusal is a result")
+		_, r := commit(t, all, &catalog.NameCluster{Name: "two"})
+		require.Equal(t, code.InvalidState, r.Code, "a refusal is a result")
+	})
 }
 
 func TestLeaderWithoutQuorumAnswersNothing(t *testing.T) {
-	all := startMembers(t, 2)
-	leader, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
-	all[2-leader.id].stop()
-	_, err := leader.Barrier(t.Context())
-	require.Error(t, err)
-	require.Eventually(t, func() bool { return !leader.IsLeader() }, time.Minute, 5*time.Millisecond)
-	_, err = leader.Propose(t.Context(), &catalog.SetLevel{Level: catalog.LevelLively})
-	require.ErrorIs(t, err, ErrNotLeader)
+	virtual(t, func(t *testing.T) {
+		all := startMembers(t, 2)
+		leader, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+		all[2-leader.id].stop()
+		_, err := leader.Barrier(t.Context())
+		require.ErrorIs(t, err, ErrNotLeader, "a read does not outlast the leadership")
+		require.Eventually(t, func() bool { return !leader.IsLeader() }, time.Minute, 5*time.Millisecond)
+		_, err = leader.Propose(t.Context(), &catalog.SetLevel{Level: catalog.LevelLively})
+		require.ErrorIs(t, err, ErrNotLeader)
+	})
 }
 
 func TestUnreadableCommandStaysOutOfTheLog(t *testing.T) {
-	all := startMembers(t, 1)
-	m, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
-	_, err := m.Propose(t.Context(), &catalog.AddReplica{Why: 200})
-	require.Equal(t, code.InvalidParameters, code.Of(err))
-	m.stop()
-	m.start()
-	require.Equal(t, "one", current(t, all).Settings.ClusterName)
+	virtual(t, func(t *testing.T) {
+		all := startMembers(t, 1)
+		m, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+		_, err := m.Propose(t.Context(), &catalog.AddReplica{Why: 200})
+		require.Equal(t, code.InvalidParameters, code.Of(err))
+		m.stop()
+		m.start()
+		require.Equal(t, "one", current(t, all).Settings.ClusterName)
+	})
 }
 
-// An error returned to the library would end the process.
 func TestUnreadableEntryEndsOnlyTheMember(t *testing.T) {
-	all := startMembers(t, 1)
-	m, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
-	_, err := machine{m.Group}.Update(statemachine.Entry{Index: 99, Cmd: []byte{200, 1}})
-	require.NoError(t, err)
-	require.ErrorIs(t, m.Failure(), catalog.ErrMalformed)
-	require.ErrorContains(t, m.Failure(), "entry 99")
-	require.False(t, m.IsLeader())
-	require.Equal(t, "one", m.State().Settings.ClusterName)
+	virtual(t, func(t *testing.T) {
+		all := startMembers(t, 1)
+		m, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+		require.NoError(t, m.group.Propose([]byte{200, 1}, func(any, error) {}))
+		<-m.group.Done()
+		require.ErrorIs(t, m.Failure(), catalog.ErrMalformed)
+		require.ErrorContains(t, m.Failure(), fmt.Sprint("entry ", m.State().Index+1))
+		require.Empty(t, m.Members())
+		require.False(t, m.IsLeader())
+		require.Equal(t, "one", m.State().Settings.ClusterName)
+	})
+}
+
+func TestOpenReturnsWithTheLogReplayed(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		all := startMembers(t, 2)
+		m, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+		for _, each := range all {
+			each.stop()
+		}
+		m.start()
+		require.Equal(t, "one", m.State().Settings.ClusterName)
+		require.ElementsMatch(t, []uint64{1, 2}, m.Members())
+	})
+}
+
+func TestMemberBehindTheLogGetsASnapshotAndKeepsIt(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		all := startMembers(t, 3)
+		all[2].stop()
+		leader, _ := commit(t, all, &catalog.NameCluster{Name: "one"})
+		leader.group.Truncate()
+		require.Eventually(t, func() bool { return leader.group.FirstIndex() > leader.State().Index }, time.Minute, 5*time.Millisecond)
+		all[2].start()
+		require.Eventually(t, func() bool { return all[2].State().Settings.ClusterName == "one" }, time.Minute, 5*time.Millisecond)
+		for _, m := range all {
+			m.stop()
+		}
+		all[2].start()
+		require.Equal(t, "one", all[2].State().Settings.ClusterName)
+	})
 }
 
 func TestSnapshotReplacesTheState(t *testing.T) {
@@ -148,9 +185,7 @@ func TestSnapshotReplacesTheState(t *testing.T) {
 	state, _ := catalog.New().Apply(7, &catalog.NameCluster{Name: "one"})
 	from.state.Store(state)
 	changed := to.Changed()
-	var stream bytes.Buffer
-	require.NoError(t, machine{&from}.SaveSnapshot(&stream, nil, nil))
-	require.NoError(t, machine{&to}.RecoverFromSnapshot(&stream, nil, nil))
+	require.NoError(t, machine{&to}.Restore(machine{&from}.Snapshot()))
 	require.Equal(t, state, to.State())
 	select {
 	case <-changed:

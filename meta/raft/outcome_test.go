@@ -6,63 +6,49 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/raft"
 )
 
 // ErrNotLeader and Busy make callers send a command again, so no other error may become one of them.
 func TestOnlyProposalsThatWereNotTakenMayBeRepeated(t *testing.T) {
-	var g Group
-	for _, err := range []error{dragonboat.ErrShardNotReady, dragonboat.ErrShardNotFound, dragonboat.ErrShardClosed, dragonboat.ErrClosed} {
-		require.ErrorIs(t, g.refused(err), ErrNotLeader)
+	require.ErrorIs(t, proposeError(raft.ErrNotLeader), ErrNotLeader)
+	require.ErrorIs(t, proposeError(raft.ErrStopped), ErrNotLeader)
+	require.Equal(t, code.Busy, code.Of(proposeError(raft.ErrBusy)))
+	for _, err := range []error{raft.ErrTooLarge, raft.ErrUnknown} {
+		require.ErrorIs(t, proposeError(err), err)
+		require.NotErrorIs(t, proposeError(err), ErrNotLeader)
+		require.NotEqual(t, code.Busy, code.Of(proposeError(err)))
 	}
-	require.Equal(t, code.Busy, code.Of(g.refused(dragonboat.ErrSystemBusy)))
-	require.Equal(t, dragonboat.ErrPayloadTooBig, g.refused(dragonboat.ErrPayloadTooBig))
-
-	var timedOut dragonboat.RequestResult
-	require.True(t, timedOut.Timeout())
-	require.Equal(t, context.DeadlineExceeded, outcome(timedOut))
 }
 
 func TestBarrierRetriesOnlyWhatMayPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, began := new(Group), time.Now()
-		require.Equal(t, code.ServiceNotActive, code.Of(g.again(t.Context(), dragonboat.ErrShardClosed)))
-		require.ErrorIs(t, g.again(t.Context(), context.DeadlineExceeded), context.DeadlineExceeded)
+		require.Equal(t, code.ServiceNotActive, code.Of(g.again(t.Context(), raft.ErrStopped)))
 		require.Zero(t, time.Since(began))
-		require.NoError(t, g.again(t.Context(), dragonboat.ErrSystemBusy))
-		require.NoError(t, g.again(t.Context(), ErrNotLeader), "a dropped read: the next round looks who leads")
+		require.NoError(t, g.again(t.Context(), raft.ErrBusy))
+		require.NoError(t, g.again(t.Context(), raft.ErrNotLeader), "a dropped read: the next round looks who leads")
 		require.Equal(t, 2*retryPause, time.Since(began), "it must not spin")
 
 		ctx, cancel := context.WithTimeout(t.Context(), retryPause/2)
 		defer cancel()
-		require.ErrorIs(t, g.again(ctx, dragonboat.ErrSystemBusy), context.DeadlineExceeded)
+		require.ErrorIs(t, g.again(ctx, raft.ErrBusy), context.DeadlineExceeded)
 	})
 }
 
-func TestLibraryNeverGetsATimeoutOfZero(t *testing.T) {
+func TestEveryRequestHasADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		require.Positive(t, remaining(context.Background()))
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		minute, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		require.Equal(t, time.Minute, remaining(ctx))
-		<-ctx.Done()
-		require.GreaterOrEqual(t, remaining(ctx), config.Default().Raft.Tick)
-	})
-}
-
-func TestReadOutlastsOtherChangesButNotTheLeadership(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g, began := &Group{self: 1}, time.Now()
-		g.leader.Store(&leadership{replica: 1, term: 1})
-		time.AfterFunc(time.Second, g.changed.Fire)
-		time.AfterFunc(2*time.Second, func() { g.onLeader(2, 2) })
-		unanswered := &dragonboat.RequestState{CompletedC: make(chan dragonboat.RequestResult)}
-		require.ErrorIs(t, g.await(t.Context(), unanswered, g.Changed()), errMoved)
-		require.Equal(t, 2*time.Second, time.Since(began))
+		for ctx, want := range map[context.Context]time.Duration{t.Context(): requestTimeout, minute: time.Minute} {
+			ctx, cancel := bounded(ctx)
+			deadline, _ := ctx.Deadline()
+			cancel()
+			require.Equal(t, want, time.Until(deadline))
+		}
 	})
 }
 

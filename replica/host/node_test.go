@@ -91,9 +91,8 @@ func startNode(t *testing.T) *node {
 }
 
 func openRaft(t *testing.T, dir string) *raft.Host {
-	obs.InstallRaftLogger(obs.Discard())
 	h, err := raft.Open(raft.Options{Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: testNode, Address: ports.Address(t),
-		Tick: 5 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
+		Tick: 5 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard()})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
 	return h

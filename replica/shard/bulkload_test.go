@@ -75,68 +75,74 @@ func requireCounterTime(t *testing.T, p *Shard, want uint64) {
 }
 
 func TestLoadIsFedAndSurvivesACrash(t *testing.T) {
-	var crash atomic.Bool
-	c := newCluster(t, crashing{&crash}, 1)
-	n := c.nodes[0]
-	p := n.open(0)
-	p.KeepChanges(true)
-	c.put(0, "n", "1")
-	l := stageCounter(t, n)
-	c.put(0, "n", "2")
-	before, err := p.ChangesAfter(feed.Position{}, 0)
-	require.NoError(t, err)
-	c.ingest(l, 1)
-	require.NoError(t, p.Staging().Prune(p.LoadState()))
-	require.NoError(t, wait.Callback(t.Context(), p.PushClock))
-	p.ForgetChanges(time.Hour, 1) // the load's changes have room of their own
-	require.NoError(t, wait.Callback(t.Context(), p.PushClock))
-	fed, err := p.ChangesAfter(before.At, 1)
-	require.NoError(t, err)
-	require.Equal(t, l.Plan.Version, fed.At.Version)
-	require.GreaterOrEqual(t, fed.UntilMS, before.UntilMS)
-	requireCounterTime(t, p, fed.UntilMS)
+	virtual(t, func(t *testing.T) {
+		var crash atomic.Bool
+		c := newCluster(t, crashing{&crash}, 1)
+		n := c.nodes[0]
+		p := n.open(0)
+		p.KeepChanges(true)
+		c.put(0, "n", "1")
+		l := stageCounter(t, n)
+		c.put(0, "n", "2")
+		before, err := p.ChangesAfter(feed.Position{}, 0)
+		require.NoError(t, err)
+		c.ingest(l, 1)
+		require.NoError(t, p.Staging().Prune(p.LoadState()))
+		require.NoError(t, wait.Callback(t.Context(), p.PushClock))
+		p.ForgetChanges(time.Hour, 1) // the load's changes have room of their own
+		require.NoError(t, wait.Callback(t.Context(), p.PushClock))
+		fed, err := p.ChangesAfter(before.At, 1)
+		require.NoError(t, err)
+		require.Equal(t, l.Plan.Version, fed.At.Version)
+		require.GreaterOrEqual(t, fed.UntilMS, before.UntilMS)
+		requireCounterTime(t, p, fed.UntilMS)
 
-	crash.Store(true)
-	n.kill()
-	n.start()
-	requireCounterTime(t, n.open(0), fed.UntilMS)
-	n.awaitCounter("100")
-	c.put(0, "n", "3")
-	c.ingest(l, 1)
-	n.awaitCounter("3")
+		crash.Store(true)
+		n.kill()
+		n.start()
+		requireCounterTime(t, n.open(0), fed.UntilMS)
+		n.awaitCounter("100")
+		c.put(0, "n", "3")
+		c.ingest(l, 1)
+		n.awaitCounter("3")
+	})
 }
 
 func TestReplicaThatMissedALoadGetsASnapshot(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.openAll(0)
-	c.put(0, "n", "1")
-	away := c.nodes[2]
-	away.stop()
-	c.ingest(stageCounter(t, c.nodes[:2]...), 1, 2)
-	for _, n := range c.nodes[:2] {
-		eventually(t, "truncated log", n.shard(0).truncated)
-	}
-	away.start()
-	away.open(0)
-	away.awaitCounter("100")
-	eventually(t, "equal checksums", func() bool {
-		want, _ := c.nodes[0].shard(0).Checksum(t.Context())
-		got, err := away.shard(0).Checksum(t.Context())
-		return err == nil && got == want
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		c.put(0, "n", "1")
+		away := c.nodes[2]
+		away.stop()
+		c.ingest(stageCounter(t, c.nodes[:2]...), 1, 2)
+		for _, n := range c.nodes[:2] {
+			eventually(t, "truncated log", n.shard(0).truncated)
+		}
+		away.start()
+		away.open(0)
+		away.awaitCounter("100")
+		eventually(t, "equal checksums", func() bool {
+			want, _ := c.nodes[0].shard(0).Checksum(t.Context())
+			got, err := away.shard(0).Checksum(t.Context())
+			return err == nil && got == want
+		})
 	})
 }
 
 func TestReplicaWithoutTheFilesStops(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.tune = func(o *Options) { o.keepLog = true }
-	c.openAll(0)
-	c.put(0, "n", "1")
-	leader, p := c.leader(0)
-	others := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n == leader })
-	l := stageCounter(t, leader, others[0])
-	require.ErrorIs(t, wait.Callback(t.Context(), func(done func(error)) { p.Ingest(l, []int64{1, 9}, done) }), kv.ErrOutdated)
-	c.ingest(l, int64(leader.number+1), int64(others[0].number+1))
-	eventually(t, "stop", func() bool { return errors.Is(others[1].shard(0).Failure(), ErrNotStaged) })
-	others[0].awaitCounter("100")
-	c.put(0, "n", "the others serve on")
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.tune = func(o *Options) { o.keepLog = true }
+		c.openAll(0)
+		c.put(0, "n", "1")
+		leader, p := c.leader(0)
+		others := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n == leader })
+		l := stageCounter(t, leader, others[0])
+		require.ErrorIs(t, wait.Callback(t.Context(), func(done func(error)) { p.Ingest(l, []int64{1, 9}, done) }), kv.ErrOutdated)
+		c.ingest(l, int64(leader.number+1), int64(others[0].number+1))
+		eventually(t, "stop", func() bool { return errors.Is(others[1].shard(0).Failure(), ErrNotStaged) })
+		others[0].awaitCounter("100")
+		c.put(0, "n", "the others serve on")
+	})
 }

@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
@@ -102,28 +102,30 @@ func testClockGoesBack(t *testing.T, opener engine.Opener) {
 
 // Monitors of transactions expire too. One that came back would do so only where it was not compacted.
 func TestClockBackRevivesNoMonitor(t *testing.T) {
-	var skew atomic.Int64
-	c := newCluster(t, mem.Opener{}, 1)
-	c.tune = func(o *Options) {
-		o.Clock = clock.New(clock.Options{Skew: func() time.Duration { return time.Duration(skew.Load()) }})
-	}
-	c.openAll(0)
-	c.put(0, "k", "v")
-	_, p := c.leader(0)
-	step := func(a kv.TxnAction) uint8 {
-		out, err := do(p, &kv.TxnStep{Do: a, Key: make([]byte, key.SlotLen+kv.DigestLen), ID: 1})
-		require.NoError(t, err)
-		return out.Operated.Code
-	}
-	step(kv.TxnOpen)
-	require.Equal(t, txn.Aborted, step(kv.TxnFence))
-	skew.Store(int64(24 * time.Hour))
-	require.Equal(t, txn.Expired, step(kv.TxnFence))
-	skew.Store(0)
-	done := make(chan error, 1)
-	p.SetClockBack(func(err error) { done <- err })
-	require.NoError(t, <-done)
-	require.Equal(t, txn.Expired, step(kv.TxnFence))
+	virtual(t, func(t *testing.T) {
+		var skew atomic.Int64
+		c := newCluster(t, mem.Opener{}, 1)
+		c.tune = func(o *Options) {
+			o.Clock = clock.New(clock.Options{Skew: func() time.Duration { return time.Duration(skew.Load()) }})
+		}
+		c.openAll(0)
+		c.put(0, "k", "v")
+		_, p := c.leader(0)
+		step := func(a kv.TxnAction) uint8 {
+			out, err := do(p, &kv.TxnStep{Do: a, Key: make([]byte, key.SlotLen+kv.DigestLen), ID: 1})
+			require.NoError(t, err)
+			return out.Operated.Code
+		}
+		step(kv.TxnOpen)
+		require.Equal(t, txn.Aborted, step(kv.TxnFence))
+		skew.Store(int64(24 * time.Hour))
+		require.Equal(t, txn.Expired, step(kv.TxnFence))
+		skew.Store(0)
+		done := make(chan error, 1)
+		p.SetClockBack(func(err error) { done <- err })
+		require.NoError(t, <-done)
+		require.Equal(t, txn.Expired, step(kv.TxnFence))
+	})
 }
 
 func TestFollowerCompactsOnceItsLeaderHasPushedTheClock(t *testing.T) {
@@ -188,7 +190,7 @@ func TestLeaderPushesTheClockBeforeItCompacts(t *testing.T) {
 			if committed {
 				p.commit(0)
 			} else {
-				p.report(0, (*dragonboat.RequestResult).Timeout)
+				p.report(0, raft.ErrUnknown)
 			}
 			require.NoError(t, <-compacted)
 			require.Equal(t, 1, p.faults.Calls(faulty.Compact))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -12,24 +13,22 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/sirupsen/logrus"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
-	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 func TestMain(m *testing.M) {
-	obs.InstallRaftLogger(quiet())
 	goleak.VerifyTestMain(m)
 }
 
@@ -45,28 +44,31 @@ func quiet() *logrus.Entry {
 
 const (
 	testTick = 40 * time.Millisecond
-	patience = 30 * time.Second
-	table    = 7
+	// testLatency lets virtual time pass while writers keep a cluster busy.
+	testLatency = 100 * time.Microsecond
+	patience    = 30 * time.Second
+	table       = 7
 )
 
-// cluster is some hosts in this process, joined over loopback.
+// cluster is some hosts in this process, joined by a network in memory.
 type cluster struct {
 	t      testing.TB
 	opener engine.Opener
 	nodes  []*node
+	net    *memnet.Network
 	tune   func(*Options)
 
-	mu   sync.Mutex
-	cut  map[[2]int]bool       // messages from, to are lost
-	late map[int]time.Duration // messages from here are held up
+	mu  sync.Mutex
+	cut map[[2]int]bool // messages from, to are lost
 }
 
 type node struct {
-	c      *cluster
-	number int
-	dir    string
-	addr   string
-	host   *raft.Host
+	c       *cluster
+	number  int
+	dir     string
+	addr    string
+	machine *memnet.Host
+	host    *raft.Host
 
 	mu     sync.Mutex
 	shards map[int32]*Shard
@@ -75,7 +77,10 @@ type node struct {
 func (n *node) id() int64 { return int64(1000 + n.number) }
 
 func newCluster(t testing.TB, opener engine.Opener, size int) *cluster {
-	c := &cluster{t: t, opener: opener, cut: map[[2]int]bool{}, late: map[int]time.Duration{}, tune: func(*Options) {}}
+	c := &cluster{t: t, opener: opener, cut: map[[2]int]bool{}, net: new(memnet.Network), tune: func(*Options) {}}
+	if _, test := t.(*testing.T); test {
+		c.net.SetLatency(testLatency)
+	}
 	for i := range size {
 		c.addNode(i)
 	}
@@ -88,7 +93,9 @@ func newCluster(t testing.TB, opener engine.Opener, size int) *cluster {
 }
 
 func (c *cluster) addNode(i int) *node {
-	n := &node{c: c, number: i, dir: filepath.Join(c.t.TempDir(), strconv.Itoa(i)), addr: ports.Address(c.t), shards: map[int32]*Shard{}}
+	n := &node{c: c, number: i, dir: filepath.Join(c.t.TempDir(), strconv.Itoa(i)), shards: map[int32]*Shard{}}
+	n.machine = c.net.Host(netip.AddrFrom4([4]byte{127, 0, 0, byte(1 + i)}))
+	n.addr = netip.AddrPortFrom(n.machine.Addr(), 7000).String()
 	c.mu.Lock()
 	c.nodes = append(c.nodes, n)
 	c.mu.Unlock()
@@ -96,13 +103,21 @@ func (c *cluster) addNode(i int) *node {
 	return n
 }
 
-// fault loses what node from sends over a cut link, and holds up the rest.
+// virtual runs a test on a simulated clock, on which waiting costs nothing. RocksDB needs the real one.
+func virtual(t *testing.T, test func(*testing.T)) {
+	memnet.Run(t, func(t *testing.T, _ *memnet.Network) { test(t) })
+}
+
+// delay makes all that a node sends arrive so much later.
+func (c *cluster) delay(from *node, d time.Duration) {
+	for _, to := range c.nodes {
+		c.net.SetLink(from.machine, to.machine, memnet.Link{Delay: d})
+	}
+}
+
+// fault loses what node from sends over a cut link.
 func (c *cluster) fault(from int) raft.Fault {
-	return func(to string, _ *raftpb.Message) bool {
-		c.mu.Lock()
-		late := c.late[from]
-		c.mu.Unlock()
-		time.Sleep(late)
+	return func(to string) bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		for _, n := range c.nodes {
@@ -127,8 +142,8 @@ func (c *cluster) isolate(n *node, on bool) {
 func (n *node) start() {
 	host, err := raft.Open(raft.Options{
 		Dir: filepath.Join(n.dir, "raft"), Cluster: "test", NodeID: n.id(), Address: n.addr,
-		Tick: testTick, Sleep: true, Log: quiet(), Fault: n.c.fault(n.number),
-		ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20,
+		Tick: testTick, Env: env.Env{Network: n.machine}, Log: quiet(), Fault: n.c.fault(n.number),
+		ElectionTicks: 5, HeartbeatTicks: 1, MaxInMemLogBytes: 64 << 20,
 	})
 	require.NoError(n.c.t, err)
 	n.host = host
@@ -257,6 +272,8 @@ func eventually(t testing.TB, what string, cond func() bool) {
 		time.Sleep(5 * time.Millisecond)
 	}
 }
+
+func (p *Shard) truncated() bool { return p.group.FirstIndex() > 1 }
 
 func recordKey(name string) []byte { return key.AppendStored(nil, []byte(name), nil) }
 

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"testing"
@@ -44,65 +43,69 @@ func compare(t *testing.T, c *cluster) []*arion.ReplicaReport {
 // However many writes go on, replicas digest the same state, and one that differs by
 // a bit says so.
 func TestCompare(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.openAll(0)
-	for i := range 20 {
-		c.put(0, fmt.Sprintf("k%d", i), "v")
-	}
-	writing, stop := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		for i := 0; writing.Err() == nil; i++ {
-			c.put(0, fmt.Sprintf("more%d", i), "v")
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		for i := range 20 {
+			c.put(0, fmt.Sprintf("k%d", i), "v")
 		}
-	}()
-	for range 5 {
-		r := compare(t, c)
-		require.Equal(t, r[0].MarkerSum, r[1].MarkerSum)
-		require.Equal(t, r[1].MarkerSum, r[2].MarkerSum)
-	}
-	stop()
-	<-ended
+		writing, stop := context.WithCancel(context.Background())
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			for i := 0; writing.Err() == nil; i++ {
+				c.put(0, fmt.Sprintf("more%d", i), "v")
+			}
+		}()
+		for range 5 {
+			r := compare(t, c)
+			require.Equal(t, r[0].MarkerSum, r[1].MarkerSum)
+			require.Equal(t, r[1].MarkerSum, r[2].MarkerSum)
+		}
+		stop()
+		<-ended
 
-	h, err := c.nodes[1].shard(0).Acquire()
-	require.NoError(t, err)
-	defer h.Release()
-	name := key.AppendStored(nil, []byte("k7"), nil)
-	stored, _, err := h.Get(name, nil)
-	require.NoError(t, err)
-	stored[len(stored)-1] ^= 1
-	var b engine.Batch
-	b.Put(name, stored)
-	require.NoError(t, h.Apply(&b))
-	r := compare(t, c)
-	require.Equal(t, r[0].MarkerSum, r[2].MarkerSum)
-	require.NotEqual(t, r[0].MarkerSum, r[1].MarkerSum)
+		h, err := c.nodes[1].shard(0).Acquire()
+		require.NoError(t, err)
+		defer h.Release()
+		name := key.AppendStored(nil, []byte("k7"), nil)
+		stored, _, err := h.Get(name, nil)
+		require.NoError(t, err)
+		stored[len(stored)-1] ^= 1
+		var b engine.Batch
+		b.Put(name, stored)
+		require.NoError(t, h.Apply(&b))
+		r := compare(t, c)
+		require.Equal(t, r[0].MarkerSum, r[2].MarkerSum)
+		require.NotEqual(t, r[0].MarkerSum, r[1].MarkerSum)
+	})
 }
 
 func TestCompareDue(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.openAll(0)
-	_, p := c.leader(0)
-	eventually(t, "the members are known", func() bool { return p.members.known.Load() != nil })
-	heard := func() bool { return !p.someoneSilent() }
-	eventually(t, "the others answer", heard)
-	now := time.Now()
-	require.False(t, p.CompareDue(now.Add(compareEvery)), "it is switched off")
-	p.o.CompareRate = NewLimiter(0)
-	require.False(t, p.CompareDue(now))
-	require.True(t, p.CompareDue(now.Add(compareSoon)), "once after the start")
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		_, p := c.leader(0)
+		eventually(t, "the members are known", func() bool { return p.members.known.Load() != nil })
+		heard := func() bool { return !p.someoneSilent() }
+		eventually(t, "the others answer", heard)
+		now := time.Now()
+		require.False(t, p.CompareDue(now.Add(compareEvery)), "it is switched off")
+		p.o.CompareRate = NewLimiter(0)
+		require.False(t, p.CompareDue(now))
+		require.True(t, p.CompareDue(now.Add(compareSoon)), "once after the start")
 
-	compare(t, c)
-	now = time.Now()
-	eventually(t, "the others answer", heard)
-	require.False(t, p.CompareDue(now.Add(compareSoon)))
-	require.True(t, p.CompareDue(now.Add(compareEvery)))
+		compare(t, c)
+		now = time.Now()
+		eventually(t, "the others answer", heard)
+		require.False(t, p.CompareDue(now.Add(compareSoon)))
+		require.True(t, p.CompareDue(now.Add(compareEvery)))
 
-	p.absence = now.Add(time.Second) // somebody was away, and may have come back with anything
-	eventually(t, "the others answer", heard)
-	require.False(t, p.CompareDue(now.Add(compareSoon)))
-	require.True(t, p.CompareDue(now.Add(compareAgain)))
+		p.absence = now.Add(time.Second) // somebody was away, and may have come back with anything
+		eventually(t, "the others answer", heard)
+		require.False(t, p.CompareDue(now.Add(compareSoon)))
+		require.True(t, p.CompareDue(now.Add(compareAgain)))
+	})
 }
 
 // A sum of another state than that at the marker would get a sound replica replaced.
@@ -113,7 +116,7 @@ func TestInterruptedDigestGivesNoWrongSum(t *testing.T) {
 			return 4, s.sum().Sum
 		},
 		"snapshot": func(s *solo) (int64, string) {
-			require.NoError(s.t, s.machine.RecoverFromSnapshot(bytes.NewReader(s.snapshot()), nil))
+			require.NoError(s.t, s.takeSnapshotOf(s))
 			return 0, ""
 		},
 		"failed read": func(s *solo) (int64, string) {

@@ -46,92 +46,98 @@ func noteWhatGetSays(t *testing.T, p *Shard) {
 
 // Whoever finds its data damaged leads no more, and says so to the metas.
 func TestDamagedLeaderYields(t *testing.T) {
-	var rot atomic.Bool
-	c := newCluster(t, rotting{&rot}, 3)
-	c.openAll(0)
-	c.put(0, "k", "v")
-	_, p := c.leader(0)
-	noteWhatGetSays(t, p)
-	require.NoError(t, p.Damage())
-	require.Equal(t, arion.ReplicaState_SERVING, p.Report().State)
+	virtual(t, func(t *testing.T) {
+		var rot atomic.Bool
+		c := newCluster(t, rotting{&rot}, 3)
+		c.openAll(0)
+		c.put(0, "k", "v")
+		_, p := c.leader(0)
+		noteWhatGetSays(t, p)
+		require.NoError(t, p.Damage())
+		require.Equal(t, arion.ReplicaState_SERVING, p.Report().State)
 
-	rot.Store(true)
-	noteWhatGetSays(t, p)
-	rot.Store(false)
-	require.ErrorIs(t, p.Damage(), engine.ErrCorruption)
-	eventually(t, "report of a replica that failed", func() bool {
-		r := p.Report()
-		return r.State == arion.ReplicaState_FAILED && r.Error != ""
-	})
-	_, next := c.leader(0)
-	require.NotSame(t, p, next)
-	require.Equal(t, arion.ReplicaState_SERVING, next.Report().State)
-	require.True(t, p.Yields())
-	require.False(t, next.Yields())
+		rot.Store(true)
+		noteWhatGetSays(t, p)
+		rot.Store(false)
+		require.ErrorIs(t, p.Damage(), engine.ErrCorruption)
+		eventually(t, "report of a replica that failed", func() bool {
+			r := p.Report()
+			return r.State == arion.ReplicaState_FAILED && r.Error != ""
+		})
+		_, next := c.leader(0)
+		require.NotSame(t, p, next)
+		require.Equal(t, arion.ReplicaState_SERVING, next.Report().State)
+		require.True(t, p.Yields())
+		require.False(t, next.Yields())
 
-	// Elected again, it hands over again.
-	eventually(t, "the damaged replica to lead once more", func() bool {
-		_, q := c.leader(0)
-		if q != p {
-			_ = q.TransferLeader(t.Context(), p.ReplicaID()) // or an election came between
-		}
-		return q == p
-	})
-	eventually(t, "another leader", func() bool {
-		_, q := c.leader(0)
-		return q != p
+		// Elected again, it hands over again.
+		eventually(t, "the damaged replica to lead once more", func() bool {
+			_, q := c.leader(0)
+			if q != p {
+				_ = q.TransferLeader(t.Context(), p.ReplicaID()) // or an election came between
+			}
+			return q == p
+		})
+		eventually(t, "another leader", func() bool {
+			_, q := c.leader(0)
+			return q != p
+		})
 	})
 }
 
 // The last replica serves what it can read.
 func TestDamagedLastReplicaServes(t *testing.T) {
-	var rot atomic.Bool
-	c := newCluster(t, rotting{&rot}, 1)
-	c.openAll(0)
-	c.put(0, "k", "v")
-	_, p := c.leader(0)
-	rot.Store(true)
-	noteWhatGetSays(t, p)
-	rot.Store(false)
-	eventually(t, "an answer to who else there is", func() bool { return !p.Yields() })
-	c.put(0, "k", "w")
-	v, err := get(p, "k")
-	require.NoError(t, err)
-	require.Equal(t, "w", v)
-	r := p.Report()
-	require.Equal(t, arion.ReplicaState_SERVING, r.State)
-	require.Contains(t, r.Error, "corruption")
+	virtual(t, func(t *testing.T) {
+		var rot atomic.Bool
+		c := newCluster(t, rotting{&rot}, 1)
+		c.openAll(0)
+		c.put(0, "k", "v")
+		_, p := c.leader(0)
+		rot.Store(true)
+		noteWhatGetSays(t, p)
+		rot.Store(false)
+		eventually(t, "an answer to who else there is", func() bool { return !p.Yields() })
+		c.put(0, "k", "w")
+		v, err := get(p, "k")
+		require.NoError(t, err)
+		require.Equal(t, "w", v)
+		r := p.Report()
+		require.Equal(t, arion.ReplicaState_SERVING, r.State)
+		require.Contains(t, r.Error, "corruption")
+	})
 }
 
 // An entry that damaged data keeps from being applied stops the replica, which then
 // stays shut, and nothing else.
 func TestDamageWhileApplyingKeepsShut(t *testing.T) {
-	var rot atomic.Bool
-	c := newCluster(t, rotting{&rot}, 1)
-	c.openAll(0)
-	c.openAll(1)
-	c.put(0, "k", "v")
-	c.put(1, "k", "v")
-	n, p := c.leader(0)
-	rot.Store(true)
-	_, err := do(p, incrOf("k"))
-	require.Error(t, err)
-	rot.Store(false)
-	require.ErrorIs(t, p.Failure(), engine.ErrCorruption)
-	require.Equal(t, arion.ReplicaState_FAILED, p.Report().State)
-	c.put(1, "k", "w")
-	rot.Store(false)
-	require.NoError(t, p.Close())
-	_, err = n.tryOpen(0, false)
-	require.ErrorIs(t, err, engine.ErrCorruption)
-	require.ErrorContains(t, err, damagedFile)
+	virtual(t, func(t *testing.T) {
+		var rot atomic.Bool
+		c := newCluster(t, rotting{&rot}, 1)
+		c.openAll(0)
+		c.openAll(1)
+		c.put(0, "k", "v")
+		c.put(1, "k", "v")
+		n, p := c.leader(0)
+		rot.Store(true)
+		_, err := do(p, incrOf("k"))
+		require.Error(t, err)
+		rot.Store(false)
+		require.ErrorIs(t, p.Failure(), engine.ErrCorruption)
+		require.Equal(t, arion.ReplicaState_FAILED, p.Report().State)
+		c.put(1, "k", "w")
+		rot.Store(false)
+		require.NoError(t, p.Close())
+		_, err = n.tryOpen(0, false)
+		require.ErrorIs(t, err, engine.ErrCorruption)
+		require.ErrorContains(t, err, damagedFile)
 
-	// Whoever knows better may open it.
-	marks, err := filepath.Glob(filepath.Join(n.dir, "shards", "*", damagedFile))
-	require.NoError(t, err)
-	require.Len(t, marks, 1)
-	require.NoError(t, os.Remove(marks[0]))
-	n.open(0)
+		// Whoever knows better may open it.
+		marks, err := filepath.Glob(filepath.Join(n.dir, "shards", "*", damagedFile))
+		require.NoError(t, err)
+		require.Len(t, marks, 1)
+		require.NoError(t, os.Remove(marks[0]))
+		n.open(0)
+	})
 }
 
 // No walk over the engine takes an error for the end of the data, or keeps its view.

@@ -105,7 +105,7 @@ func TestCursorsOfDuplicationsTravelWithASnapshot(t *testing.T) {
 		s.NoteSent(uint64(1+i%2), []byte(cursor), func(err error) { require.NoError(t, err) })
 	}
 	s.commitQueued()
-	require.NoError(t, next.machine.RecoverFromSnapshot(bytes.NewReader(s.snapshot()), nil))
+	require.NoError(t, next.takeSnapshotOf(s))
 	for id, want := range map[uint64]string{1: "new", 2: "", 3: ""} {
 		got, err := next.Sent(id)
 		require.NoError(t, err)

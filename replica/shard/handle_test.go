@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"bytes"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
@@ -19,7 +18,7 @@ func TestReadersDelayTheEndOfAnEngineOnlySoLong(t *testing.T) {
 		s := newSolo(t)
 		old, err := s.Acquire()
 		require.NoError(t, err)
-		require.NoError(t, s.machine.RecoverFromSnapshot(bytes.NewReader(s.snapshot()), nil))
+		require.NoError(t, s.takeSnapshotOf(s))
 		time.Sleep(enginePatience)
 		_, _, err = old.Get(recordKey("k"), nil)
 		require.NoError(t, err)

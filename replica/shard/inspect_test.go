@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -20,7 +19,7 @@ func TestInspectionFindsTheLiveEngineAndChangesNothing(t *testing.T) {
 
 	require.NoError(t, s.machine.openEngine())
 	s.write(putOf("k", "v"))
-	require.NoError(t, s.machine.RecoverFromSnapshot(bytes.NewReader(s.snapshot()), nil))
+	require.NoError(t, s.takeSnapshotOf(s))
 	leftover, err := s.machine.checkpoint()
 	require.NoError(t, err)
 	want.Engine = s.live().dir

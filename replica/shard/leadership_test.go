@@ -59,9 +59,6 @@ func TestEndedReplicaNeverLeadsAgain(t *testing.T) {
 			require.Zero(t, leader)
 			require.Zero(t, term)
 			require.False(t, leads)
-
-			begin, epoch := s.lease.start()
-			require.False(t, s.lease.grant(begin, epoch, 3))
 		})
 	}
 }

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -13,11 +14,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/command"
@@ -27,7 +28,7 @@ import (
 )
 
 // randomLog makes entries of all kinds that end a run. The model has the counters that they leave.
-func randomLog(s *solo, r *rand.Rand, n int) (log []statemachine.Entry, counters map[string]int) {
+func randomLog(s *solo, r *rand.Rand, n int) (log []raft.Command, counters map[string]int) {
 	counters = map[string]int{}
 	for i := range n {
 		s.stampMS += r.Uint64N(2000)
@@ -71,7 +72,7 @@ func TestCrashesCompactionsAndSnapshotsLeaveNoTrace(t *testing.T) {
 				require.NoError(t, s.machine.Sync())
 				flushed = s.AppliedIndex()
 			case 1:
-				require.NoError(t, s.machine.RecoverFromSnapshot(bytes.NewReader(s.snapshot()), nil))
+				require.NoError(t, s.takeSnapshotOf(s))
 				flushed = s.AppliedIndex()
 			case 2:
 				s.restart()
@@ -90,7 +91,7 @@ func TestCrashesCompactionsAndSnapshotsLeaveNoTrace(t *testing.T) {
 // A failed call ends the replica. What it has stored is still a state from which the log can be replayed.
 func TestEachEngineCallOfAnUpdateMayFail(t *testing.T) {
 	calm := newSolo(t)
-	log := []statemachine.Entry{calm.entryOf(incrOf("n")), calm.entryOf(calm.expiring("brief", 1))}
+	log := []raft.Command{calm.entryOf(incrOf("n")), calm.entryOf(calm.expiring("brief", 1))}
 	calm.stampMS += 5000
 	log = append(log, calm.entryOf(incrOf("n")))
 	calm.stampMS -= 5000
@@ -124,12 +125,12 @@ func TestFailedReplicaAppliesAndFlushesNoMore(t *testing.T) {
 		s := newSolo(t)
 		undo := s.faults.Add(fault)
 		s.update(s.entryOf(putOf("first", "1")))
-		require.NoError(t, s.machine.Sync())
-		require.ErrorContains(t, s.halted, errInjected.Error(), name)
+		require.ErrorContains(t, s.machine.Sync(), errInjected.Error(), name)
 		undo()
 
 		s.update(s.entryOf(putOf("second", "2")))
-		require.NoError(t, s.machine.Sync())
+		require.ErrorContains(t, s.halted, errInjected.Error(), name)
+		require.Error(t, s.machine.Sync(), "%s: raft would truncate its log", name)
 		require.Empty(t, s.value("second"), name)
 		s.restart()
 		require.Zero(t, s.AppliedIndex(), name)
@@ -143,8 +144,7 @@ func TestFullDiskIsWaitedOutUntilTheReplicaCloses(t *testing.T) {
 			s := newSolo(t)
 			count := func() error {
 				s.update(s.entryOf(incrOf("n")))
-				require.NoError(t, s.machine.Sync())
-				return s.halted
+				return s.machine.Sync()
 			}
 			s.faults.Add(faulty.Fault{Op: op, Times: 100, Err: engine.ErrNoSpace})
 			require.NoError(t, count())
@@ -160,7 +160,7 @@ func TestFullDiskIsWaitedOutUntilTheReplicaCloses(t *testing.T) {
 
 func TestRunsAreBoundedAndGiveTheirMemoryBack(t *testing.T) {
 	s := newSolo(t)
-	var log []statemachine.Entry
+	var log []raft.Command
 	for range 9 {
 		log = append(log, s.entryOf(putOf("k", strings.Repeat("v", maxRunBytes/8))))
 	}
@@ -182,7 +182,7 @@ func TestWaitersWakeOnceARunIsPublished(t *testing.T) {
 
 func TestMarkerIsDigestedAtItsOwnIndex(t *testing.T) {
 	s, stopped := newSolo(t), newSolo(t)
-	log := []statemachine.Entry{s.entryOf(incrOf("n")), s.entry(command.KindCompare, nil), s.entryOf(incrOf("n"))}
+	log := []raft.Command{s.entryOf(incrOf("n")), s.entry(command.KindCompare, nil), s.entryOf(incrOf("n"))}
 	stopped.update(log[:2]...)
 	later := make(chan struct{})
 	s.faults.Add(faulty.Fault{Op: faulty.Next, Hook: func() { <-later }})
@@ -212,8 +212,13 @@ func TestUnusableSnapshotLeavesTheOldEngine(t *testing.T) {
 		s.write(putOf("k", "old"))
 		require.NoError(t, s.machine.Sync())
 		spoil(s, in)
-		require.Equal(t, statemachine.ErrSnapshotStopped, s.machine.RecoverFromSnapshot(in, s.stop), "any other ends the process")
-		require.Equal(t, name == "closing", s.halted == nil, name)
+		require.Error(t, s.install(2, in), name)
+		if name == "closing" || name == "cut short" {
+			require.NoError(t, s.machine.failed(), "%s: the leader tries again", name)
+			require.Len(t, s.files("db-*"), 1, name)
+		} else {
+			require.Error(t, s.machine.failed(), name)
+		}
 		require.Equal(t, "old", s.value("k"), name)
 		s.restart()
 		require.Equal(t, "old", s.value("k"), name)
@@ -226,7 +231,7 @@ func TestSnapshotHealsDamage(t *testing.T) {
 	leader.write(putOf("k", "v"))
 	s.NoteDamage(engine.ErrCorruption)
 	require.True(t, s.Yields())
-	require.NoError(t, s.machine.RecoverFromSnapshot(bytes.NewReader(leader.snapshot()), nil))
+	require.NoError(t, s.takeSnapshotOf(leader))
 	require.NoError(t, s.Damage())
 }
 
@@ -234,27 +239,22 @@ type failingWriter struct{ err error }
 
 func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
-// Raft survives only its own errors, and a checkpoint that stayed would hold on to disk space.
+// A checkpoint that stayed would hold on to disk space.
 func TestSnapshotThatCannotBeSent(t *testing.T) {
 	s := newSolo(t)
 	send := func(to io.Writer) error {
-		pinned, err := s.machine.PrepareSnapshot()
-		require.NoError(t, err)
-		err = s.machine.SaveSnapshot(pinned, to, s.stop)
+		err := s.send(to)
 		require.Empty(t, s.files(pinPrefix+"*"))
-		require.NoError(t, s.halted)
+		require.NoError(t, s.machine.failed())
 		return err
 	}
-	s.machine.dataDir.id.Rooted = true
-	require.Equal(t, statemachine.ErrSnapshotAborted, send(io.Discard), "the receiver would pass over index 0")
 	s.write(putOf("k", "v"))
 	require.NoError(t, send(io.Discard))
-	require.Equal(t, statemachine.ErrSnapshotAborted, send(failingWriter{errInjected}))
-	require.Equal(t, statemachine.ErrSnapshotStreaming, send(failingWriter{statemachine.ErrSnapshotStreaming}))
+	require.ErrorIs(t, send(failingWriter{errInjected}), errInjected)
 	s.faults.Add(faulty.Fault{Op: faulty.Checkpoint, Times: 1, AfterCall: true, Err: errInjected})
-	require.Equal(t, statemachine.ErrSnapshotAborted, send(io.Discard))
+	require.ErrorIs(t, send(io.Discard), errInjected)
 	close(s.stop)
-	require.Equal(t, statemachine.ErrSnapshotStopped, send(io.Discard))
+	require.ErrorIs(t, send(io.Discard), errStopped)
 }
 
 // recording opens engines that note their settings.
@@ -277,7 +277,7 @@ func TestEngineOfASnapshotInheritsTheSettings(t *testing.T) {
 	require.NoError(t, s.Tune(setting.Tuning{NoCacheFill: true}))
 	s.Purge(half)
 	s.machine.opener = &recording{}
-	require.NoError(t, s.machine.RecoverFromSnapshot(bytes.NewReader(s.snapshot()), nil))
+	require.NoError(t, s.takeSnapshotOf(s))
 	next := s.live().Engine.(*recording)
 	require.True(t, next.tuning.NoCacheFill)
 	require.Equal(t, key.Slots{To: half}, next.keeps)
@@ -296,7 +296,7 @@ func TestOnlyUnreadableEntriesAreSkipped(t *testing.T) {
 func TestSkippedEntryIsNotReplayed(t *testing.T) {
 	s := newSolo(t)
 	s.Skip([]int64{2})
-	log := []statemachine.Entry{s.entryOf(incrOf("n")), s.entry(99, nil), s.entryOf(incrOf("n"))}
+	log := []raft.Command{s.entryOf(incrOf("n")), s.entry(99, nil), s.entryOf(incrOf("n"))}
 	s.update(log...)
 	s.restart()
 	s.Skip(nil)
@@ -356,7 +356,7 @@ func TestEveryEngineSyncsTheLogBeforeItFlushes(t *testing.T) {
 
 	for name, open := range map[string]func(*machine) error{
 		"new":      (*machine).openEngine,
-		"snapshot": func(m *machine) error { return m.receive(bytes.NewReader(stream), nil) },
+		"snapshot": func(m *machine) error { return errors.Join(m.Receive(1, bytes.NewReader(stream)), m.Install(1)) },
 		"adopted":  func(m *machine) error { return m.adoptFrom(source.dir) },
 	} {
 		m := closedSolo(t, identity{Group: 2, Slots: key.AllSlots}).machine

@@ -1,13 +1,12 @@
 package shard
 
 import (
-	"context"
 	"testing"
 
-	"github.com/lni/dragonboat/v4"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -48,17 +47,12 @@ func TestMemberChangesMayBeRepeated(t *testing.T) {
 }
 
 func TestOutcomesOfAMemberChange(t *testing.T) {
-	type result = dragonboat.RequestResult
-	p, state := new(Shard), &dragonboat.RequestState{CompletedC: make(chan result, 1)}
-	for want, is := range map[error]func(*result) bool{
-		nil: (*result).Completed, kv.ErrOutdated: (*result).Rejected, kv.ErrNotLeader: (*result).Dropped, kv.ErrTimeout: (*result).Terminated,
+	for answer, want := range map[error]error{
+		nil: nil, raft.ErrRejected: kv.ErrOutdated, raft.ErrBusy: kv.ErrBusy,
+		raft.ErrNotLeader: kv.ErrNotLeader, raft.ErrStopped: kv.ErrNotLeader, raft.ErrUnknown: kv.ErrTimeout,
 	} {
-		state.CompletedC <- resultThat(is)
-		require.ErrorIs(t, p.awaitChange(t.Context(), state), want)
+		require.ErrorIs(t, new(Shard).changeError(answer), want)
 	}
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	require.ErrorIs(t, p.awaitChange(ended, state), kv.ErrTimeout)
 }
 
 func TestMajorityCountsEachVoterOnce(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -56,7 +56,7 @@ func TestEachStallIsCountedOnceAndEnds(t *testing.T) {
 func TestWritesAreCountedByTheirFate(t *testing.T) {
 	whileLeading(t, func(t *testing.T, p *proposing) {
 		values := scraped(t, p.Shard)
-		p.refusal = dragonboat.ErrSystemBusy
+		p.refusal = raft.ErrBusy
 		p.count("refused by raft")
 		p.refusal = nil
 		p.count("applied", "in doubt", "in the same entry")

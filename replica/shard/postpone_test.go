@@ -14,40 +14,44 @@ import (
 
 // Their callers do not notice that writes did not fit in the memory of one entry.
 func TestPostponedWritesAreCarriedOut(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 1)
-	c.openAll(0)
-	c.put(0, "large", strings.Repeat("v", 1<<20))
-	_, p := c.leader(0)
-	const writes = 30
-	served := make(chan bool, writes)
-	for range writes {
-		p.WriteTraced(&kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}, nil, func(out kv.Outcome, err error) {
-			served <- len(out.Got) == 1 || kv.Class(err) == kv.ErrBusy // on a slow machine
-		})
-	}
-	for range writes {
-		require.True(t, <-served)
-	}
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 1)
+		c.openAll(0)
+		c.put(0, "large", strings.Repeat("v", 1<<20))
+		_, p := c.leader(0)
+		const writes = 30
+		served := make(chan bool, writes)
+		for range writes {
+			p.WriteTraced(&kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}, nil, func(out kv.Outcome, err error) {
+				served <- len(out.Got) == 1 || kv.Class(err) == kv.ErrBusy // on a slow machine
+			})
+		}
+		for range writes {
+			require.True(t, <-served)
+		}
+	})
 }
 
 // Each of these has about 100 KB, and would be stored as 128 MB.
 func TestWritesThatRepeatALongKeyAreRefused(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 1)
-	c.openAll(0)
-	c.put(0, "k", "v")
-	_, p := c.leader(0)
-	long, many := make([]byte, key.MaxHashKeyLen), slices.Repeat([]kv.Mutation{{Kind: kv.KindRemove}}, 2048)
-	indexes := slices.Repeat([]kv.IndexKey{{Key: []byte{0, 0}}}, 2048)
-	for i, w := range []kv.Write{
-		&kv.Mutate{HashKey: long, Mutations: many},
-		&kv.Txn{HashKey: long, Else: many},
-		&kv.Txn{HashKey: long, If: slices.Repeat([]kv.Condition{{Test: kv.IfAny}}, 2048)},
-		&kv.Update{Steps: []kv.Step{{Act: kv.ActPut, Key: long, Indexes: indexes}}},
-		&kv.Update{Steps: []kv.Step{{Act: kv.ActAppend, Key: long[:2], Deltas: slices.Repeat([]uint64{1}, 3000), Indexes: indexes}}},
-	} {
-		require.True(t, w.Valid(), i)
-		done := make(chan error, 1)
-		p.Write(w, func(_ kv.Outcome, err error) { done <- err })
-		require.ErrorIs(t, <-done, kv.ErrTooLarge, i)
-	}
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 1)
+		c.openAll(0)
+		c.put(0, "k", "v")
+		_, p := c.leader(0)
+		long, many := make([]byte, key.MaxHashKeyLen), slices.Repeat([]kv.Mutation{{Kind: kv.KindRemove}}, 2048)
+		indexes := slices.Repeat([]kv.IndexKey{{Key: []byte{0, 0}}}, 2048)
+		for i, w := range []kv.Write{
+			&kv.Mutate{HashKey: long, Mutations: many},
+			&kv.Txn{HashKey: long, Else: many},
+			&kv.Txn{HashKey: long, If: slices.Repeat([]kv.Condition{{Test: kv.IfAny}}, 2048)},
+			&kv.Update{Steps: []kv.Step{{Act: kv.ActPut, Key: long, Indexes: indexes}}},
+			&kv.Update{Steps: []kv.Step{{Act: kv.ActAppend, Key: long[:2], Deltas: slices.Repeat([]uint64{1}, 3000), Indexes: indexes}}},
+		} {
+			require.True(t, w.Valid(), i)
+			done := make(chan error, 1)
+			p.Write(w, func(_ kv.Outcome, err error) { done <- err })
+			require.ErrorIs(t, <-done, kv.ErrTooLarge, i)
+		}
+	})
 }

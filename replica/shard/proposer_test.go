@@ -3,35 +3,32 @@ package shard
 import (
 	"bytes"
 	"math/rand/v2"
-	"reflect"
 	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
-	"github.com/lni/dragonboat/v4/client"
-	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine/faulty"
+	"github.com/arionkv/arion/replica/engine/mem"
 )
 
 // proposing is a leader whose proposals go to the test.
 type proposing struct {
 	*solo
-	dragonboat.INodeUser
 
 	// The proposer uses these fields under mu. The test uses them after synctest.Wait, while the
 	// proposer is blocked.
 	mu      sync.Mutex
 	refusal error
 	entries [][]byte
-	states  []*dragonboat.RequestState
+	dones   []func(any, error)
 	answers map[string]error // by the name of the counter that was written
 }
 
@@ -40,7 +37,7 @@ func whileLeading(t *testing.T, test func(*testing.T, *proposing)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.UnixMilli(soloStartMS)))
 		p := &proposing{solo: newSolo(t), answers: map[string]error{}}
-		p.proposer.raft = p
+		p.group = proposals{p.raft, p}
 		p.wg.Go(p.proposer.run)
 		defer func() {
 			close(p.closing)
@@ -52,15 +49,20 @@ func whileLeading(t *testing.T, test func(*testing.T, *proposing)) {
 	})
 }
 
-func (p *proposing) Propose(_ *client.Session, cmd []byte, _ time.Duration) (*dragonboat.RequestState, error) {
+// proposals is the group of a proposing replica.
+type proposals struct {
+	*stillGroup
+	to *proposing
+}
+
+func (g proposals) Propose(cmd []byte, done func(any, error)) error {
+	p := g.to
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.refusal != nil {
-		return nil, p.refusal
+	if p.refusal == nil {
+		p.entries, p.dones = append(p.entries, bytes.Clone(cmd)), append(p.dones, done)
 	}
-	state := &dragonboat.RequestState{CompletedC: make(chan dragonboat.RequestResult, 1)}
-	p.entries, p.states = append(p.entries, bytes.Clone(cmd)), append(p.states, state)
-	return state, nil
+	return p.refusal
 }
 
 func (p *proposing) elect(leader, term uint64) {
@@ -96,27 +98,21 @@ func (p *proposing) count(names ...string) {
 // commit applies the ith proposal.
 func (p *proposing) commit(i int) {
 	p.index++
-	p.update(statemachine.Entry{Index: p.index, Cmd: p.entries[i]})
+	p.update(raft.Command{Index: p.index, Cmd: p.entries[i]})
 	synctest.Wait()
-	p.report(i, (*dragonboat.RequestResult).Completed)
+	if p.halted != nil {
+		p.report(i, raft.ErrUnknown)
+	}
+	p.report(i, nil)
 }
 
 // report is raft's word on the ith proposal. Only the first counts.
-func (p *proposing) report(i int, is func(*dragonboat.RequestResult) bool) {
-	if state := p.states[i]; state != nil {
-		p.states[i] = nil
-		state.CompletedC <- resultThat(is)
+func (p *proposing) report(i int, err error) {
+	if done := p.dones[i]; done != nil {
+		p.dones[i] = nil
+		done(nil, err)
 		synctest.Wait()
 	}
-}
-
-// resultThat finds a result of a kind, for which dragonboat has no constructor.
-func resultThat(is func(*dragonboat.RequestResult) bool) (r dragonboat.RequestResult) {
-	kind := (*dragonboat.RequestResultCode)(reflect.ValueOf(&r).Elem().FieldByName("code").Addr().UnsafePointer())
-	for !is(&r) {
-		*kind++
-	}
-	return r
 }
 
 // sizes are the numbers of writes in the proposals.
@@ -149,10 +145,10 @@ func TestAnswersAreTrueWhateverRaftDoes(t *testing.T) {
 					p.pass(time.Duration(r.IntN(1500)) * time.Millisecond)
 				case next == len(p.entries):
 				case choice == 3:
-					p.report(next, (*dragonboat.RequestResult).Dropped)
+					p.report(next, raft.ErrNotLeader)
 					next++
 				case choice == 4:
-					p.report(next, (*dragonboat.RequestResult).Timeout) // it may still be committed
+					p.report(next, raft.ErrUnknown) // it may still be committed
 				case choice < 10:
 					p.commit(next)
 					next++
@@ -225,9 +221,9 @@ func TestNewTermRefusesTheQueueAndWaitsForWhatWasProposed(t *testing.T) {
 		whileLeading(t, func(t *testing.T, p *proposing) {
 			p.count("proposed", "queued")
 			p.elect(leader, 4)
-			p.pass(p.o.uncertainTimeout)
+			p.pass(p.o.uncertainTimeout - 1)
 			require.Equal(t, map[string]error{"queued": kv.ErrNotLeader}, p.answers)
-			p.pass(uncertainPoll)
+			p.pass(1)
 			require.Equal(t, kv.ErrTimeout, p.answers["proposed"])
 		})
 	}
@@ -258,7 +254,6 @@ func TestWriteThatCouldNotBeStoredHasAnUnknownOutcome(t *testing.T) {
 		p.count("n")
 		p.faults.Add(faulty.Fault{Op: faulty.Apply, Err: errInjected})
 		p.commit(0)
-		p.pass(lookAgain)
 		require.Equal(t, kv.ErrTimeout, p.answers["n"], "the other replicas have applied it")
 	})
 }
@@ -266,8 +261,8 @@ func TestWriteThatCouldNotBeStoredHasAnUnknownOutcome(t *testing.T) {
 func TestProposalsThatRaftRefuses(t *testing.T) {
 	whileLeading(t, func(t *testing.T, p *proposing) {
 		for refusal, want := range map[error]error{
-			dragonboat.ErrSystemBusy: kv.ErrBusy, dragonboat.ErrPayloadTooBig: kv.ErrTooLarge,
-			dragonboat.ErrShardNotReady: kv.ErrNotLeader, dragonboat.ErrShardClosed: kv.ErrNotLeader,
+			raft.ErrBusy: kv.ErrBusy, raft.ErrTooLarge: kv.ErrTooLarge,
+			raft.ErrNotLeader: kv.ErrNotLeader, raft.ErrStopped: kv.ErrNotLeader,
 		} {
 			p.refusal = refusal
 			p.count(refusal.Error())
@@ -328,22 +323,70 @@ func TestWriteOvertakenByASplitIsRefused(t *testing.T) {
 	})
 }
 
-// Nothing wakes the proposer when raft gives an entry up. Unless it looks by itself, the writes
-// behind that entry wait for ever.
+// Raft may give an entry up, or never speak of it again. The writes behind it go on all the same.
 func TestLostEntryDoesNotBlockTheQueue(t *testing.T) {
-	type result = dragonboat.RequestResult
-	for want, is := range map[error]func(*result) bool{kv.ErrNotLeader: (*result).Dropped, kv.ErrTimeout: (*result).Timeout} {
+	for name, tc := range map[string]struct {
+		lose func(*proposing)
+		want error
+	}{
+		"replaced": {func(p *proposing) { p.report(0, raft.ErrNotLeader) }, kv.ErrNotLeader},
+		"unknown":  {func(p *proposing) { p.report(0, raft.ErrUnknown) }, kv.ErrTimeout},
+		"silence":  {func(p *proposing) { p.pass(1) }, kv.ErrTimeout},
+	} {
 		whileLeading(t, func(t *testing.T, p *proposing) {
+			p.count("earlier")
+			p.commit(0)
+			p.entries, p.dones = nil, nil
+			p.pass(time.Second) // the alarm is set for an entry that is over
 			p.count("lost", "next")
-			p.pass(3 * lookAgain)
-			p.report(0, is)
-			p.pass(lookAgain)
+			p.pass(p.o.proposalTimeout - 1)
+			require.Len(t, p.answers, 1, name)
+			tc.lose(p)
 
-			require.Equal(t, []int{1, 1}, p.sizes(), "it is not proposed again")
+			require.Equal(t, []int{1, 1}, p.sizes(), "%s: it is not proposed again", name)
 			p.commit(1)
-			require.Equal(t, map[string]error{"lost": want, "next": nil}, p.answers)
+			require.Equal(t, map[string]error{"earlier": nil, "lost": tc.want, "next": nil}, p.answers, name)
 		})
 	}
+}
+
+// Waking a goroutine costs a lone writer more than all else that the proposer does.
+func TestLoneWriterWakesNobody(t *testing.T) {
+	p := &proposing{solo: newSolo(t)} // the proposer's goroutine does not run
+	p.group = proposals{p.raft, p}
+	p.onLeader(1, 2)
+	<-p.proposer.queue.wake
+	p.proposer.step()
+	answered := 0
+	for i := range 3 {
+		p.Write(incrOf("n"), func(kv.Outcome, error) { answered++ })
+		require.Len(t, p.entries, i+1)
+		p.update(raft.Command{Index: uint64(i + 1), Cmd: p.entries[i]})
+		p.dones[i](nil, nil)
+		require.Equal(t, i+1, answered)
+		require.Empty(t, p.proposer.queue.wake)
+	}
+}
+
+// A write must not take the short way past those that wait.
+func TestWritesKeepTheirOrderWhicheverWayTheyGo(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		c.put(0, "warm", "1")
+		_, p := c.leader(0)
+		var all sync.WaitGroup
+		for i := range int64(500) {
+			all.Add(1)
+			p.Write(incrOf("n"), func(out kv.Outcome, err error) {
+				defer all.Done()
+				assert.NoError(t, err)
+				assert.Equal(t, i+1, out.Sum)
+			})
+			time.Sleep(time.Duration(rand.IntN(6)) * testLatency)
+		}
+		all.Wait()
+	})
 }
 
 // A postponed write has changed nothing, so it can be refused if the queue has closed meanwhile.

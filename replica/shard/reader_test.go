@@ -1,50 +1,30 @@
 package shard
 
 import (
+	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 )
 
-// leased makes the replica a leader with a lease of a second, whose clock stands still.
-func (s *solo) leased() (begin time.Time) {
-	s.follows(1, 2)
-	begin, epoch := s.lease.start()
-	s.lease.length, s.lease.now = time.Second, func() time.Time { return begin }
-	require.True(s.t, s.lease.grant(begin, epoch, 2))
-	return begin
-}
-
-func TestWhatEndsALease(t *testing.T) {
-	for name, event := range map[string]func(*Shard){
-		"leader lost":   func(p *Shard) { p.onLeader(0, 2) },
-		"elected again": func(p *Shard) { p.onLeader(1, 3) },
-		"other members": (*Shard).onMembers,
-		"removed":       (*Shard).onRemoved,
-		"failed":        func(p *Shard) { p.onFailed(errInjected) },
-	} {
-		s := closedSolo(t, identity{})
-		s.leased()
-		s.onLeader(1, 2)
-		require.True(t, s.TryRead(), "nothing has changed")
-		begin, epoch := s.lease.start()
-		event(s.Shard)
-		require.False(t, s.TryRead(), name)
-		require.False(t, s.lease.grant(begin, epoch, 2), "%s: a ReadIndex from before proves nothing", name)
-	}
-}
-
 func TestReadsRenewALeaseInItsSecondHalf(t *testing.T) {
-	s := closedSolo(t, identity{})
-	begin := s.leased()
+	s, begin := closedSolo(t, identity{}), time.Now()
+	values := scraped(t, s.Shard)
+	s.raft.leased, s.renewAfter = begin, 500*time.Millisecond
 	require.True(t, s.TryReadAt(begin.Add(500*time.Millisecond)))
-	require.Empty(t, s.reader.wake)
-	require.True(t, s.TryReadAt(begin.Add(501*time.Millisecond)))
-	require.Len(t, s.reader.wake, 1)
+	require.Empty(t, s.raft.rounds)
+	for _, answer := range []error{raft.ErrBusy, nil} {
+		require.True(t, s.TryReadAt(begin.Add(501*time.Millisecond)))
+		require.True(t, s.TryReadAt(begin.Add(502*time.Millisecond)))
+		require.Len(t, s.raft.rounds, 1, "one renewal at a time")
+		(<-s.raft.rounds)(answer)
+	}
+	require.Equal(t, map[string]float64{"read_indexes_total": 2, "leases_total": 1}, values())
 }
 
 func TestWaitingReadsAreBoundedAndAllAnswered(t *testing.T) {
@@ -53,20 +33,50 @@ func TestWaitingReadsAreBoundedAndAllAnswered(t *testing.T) {
 	done := func(err error) { answers[err]++ }
 	s.ReadBarrier(done)
 	s.follows(1, 2)
+	s.ReadBarrier(done)
+	round := <-s.raft.rounds
 	for range maxQueueReads + 1 {
 		s.ReadBarrier(done)
 	}
 	s.reader.close(errRemoved)
 	s.reader.close(errClosing)
 	s.ReadBarrier(done)
-	require.Equal(t, map[error]int{kv.ErrNotLeader: 1, errReadBusy: 1, errRemoved: maxQueueReads + 1}, answers)
+	round(nil)
+	s.wg.Wait()
+	require.Equal(t, map[error]int{nil: 1, kv.ErrNotLeader: 1, errReadBusy: 1, errRemoved: maxQueueReads + 1}, answers)
+}
+
+// A round may have looked at the commit index before a later read arrived.
+func TestReadWaitsForARoundThatBeganAfterIt(t *testing.T) {
+	s, answers := closedSolo(t, identity{}), make(chan error, 3)
+	done := func(err error) { answers <- err }
+	s.follows(1, 2)
+	s.ReadBarrier(done)
+	first := <-s.raft.rounds
+	s.ReadBarrier(done)
+	s.ReadBarrier(done)
+	first(nil)
+	second := <-s.raft.rounds
+	require.Len(t, answers, 1)
+	second(nil)
+	s.wg.Wait()
+	require.Len(t, answers, 3)
+	require.Empty(t, s.raft.rounds)
 }
 
 func TestOnlyACompletedReadIndexAllowsARead(t *testing.T) {
-	type result = dragonboat.RequestResult
-	for want, is := range map[error]func(*result) bool{
-		nil: (*result).Completed, errTryAgain: (*result).Dropped, kv.ErrTimeout: (*result).Timeout, kv.ErrNotLeader: (*result).Terminated,
+	errSilent := errors.New("raft does not answer")
+	for answer, want := range map[error]error{
+		nil: nil, raft.ErrBusy: kv.ErrBusy, raft.ErrNotLeader: kv.ErrNotLeader, raft.ErrStopped: kv.ErrNotLeader, errSilent: kv.ErrTimeout,
 	} {
-		require.ErrorIs(t, readOutcome(resultThat(is)), want)
+		synctest.Test(t, func(t *testing.T) {
+			s, answers := closedSolo(t, identity{}), make(chan error)
+			s.follows(1, 2)
+			s.ReadBarrier(func(err error) { answers <- err })
+			if round := <-s.raft.rounds; !errors.Is(answer, errSilent) {
+				round(answer)
+			}
+			require.ErrorIs(t, <-answers, want)
+		})
 	}
 }

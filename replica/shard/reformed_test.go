@@ -40,43 +40,45 @@ func (c *cluster) reform(survivor int64) {
 func TestReformed(t *testing.T) {
 	for _, crash := range []string{"nowhere", "after the move", "no survivor"} {
 		t.Run(crash, func(t *testing.T) {
-			c := newCluster(t, mem.Opener{}, 3)
-			c.openAll(0)
-			c.put(0, "old", "v")
-			n := c.nodes[0]
-			eventually(t, "the write on the survivor", func() bool { v, _ := peek(n.shard(0), "old"); return v == "v" })
-			c.nodes[1].stop()
-			c.nodes[2].stop()
-			p := n.shard(0)
-			dir, live := p.machine.dataDir.dir, p.machine.dataDir.live
-			require.NoError(t, p.Close())
-			newDir := DirOf(filepath.Dir(dir), table, 0, newID, newGroup)
-			c.reform(1)
-			switch crash {
-			case "after the move":
-				_, err := openDataDir(newDir, identity{TableID: table, Group: newGroup, ReplicaID: newID, Rooted: true})
+			virtual(t, func(t *testing.T) {
+				c := newCluster(t, mem.Opener{}, 3)
+				c.openAll(0)
+				c.put(0, "old", "v")
+				n := c.nodes[0]
+				eventually(t, "the write on the survivor", func() bool { v, _ := peek(n.shard(0), "old"); return v == "v" })
+				c.nodes[1].stop()
+				c.nodes[2].stop()
+				p := n.shard(0)
+				dir, live := p.machine.dataDir.dir, p.machine.dataDir.live
+				require.NoError(t, p.Close())
+				newDir := DirOf(filepath.Dir(dir), table, 0, newID, newGroup)
+				c.reform(1)
+				switch crash {
+				case "after the move":
+					_, err := openDataDir(newDir, identity{TableID: table, Group: newGroup, ReplicaID: newID, Rooted: true})
+					require.NoError(t, err)
+					require.NoError(t, os.Rename(filepath.Join(dir, live), filepath.Join(newDir, adoptedDir)))
+				case "no survivor":
+					require.NoError(t, os.RemoveAll(dir))
+					_, err := n.tryOpen(0, false)
+					require.ErrorIs(t, err, ErrDataLost, "it must not begin empty")
+					return
+				}
+				formed, err := n.tryOpen(0, false)
 				require.NoError(t, err)
-				require.NoError(t, os.Rename(filepath.Join(dir, live), filepath.Join(newDir, adoptedDir)))
-			case "no survivor":
-				require.NoError(t, os.RemoveAll(dir))
-				_, err := n.tryOpen(0, false)
-				require.ErrorIs(t, err, ErrDataLost, "it must not begin empty")
-				return
-			}
-			formed, err := n.tryOpen(0, false)
-			require.NoError(t, err)
-			c.put(0, "new", "w")
-			v, err := get(formed, "old")
-			require.NoError(t, err)
-			require.Equal(t, "v", v)
+				c.put(0, "new", "w")
+				v, err := get(formed, "old")
+				require.NoError(t, err)
+				require.Equal(t, "v", v)
 
-			c.nodes[1].start()
-			require.NoError(t, formed.ChangeMember(t.Context(), arion.MemberOp_ADD_NONVOTING, newID+1, c.nodes[1].id(), 0))
-			joined, err := c.nodes[1].tryOpen(0, true)
-			require.NoError(t, err)
-			for _, name := range []string{"old", "new"} {
-				eventually(t, name+" on the replica that joined", func() bool { v, _ := peek(joined, name); return v != "" })
-			}
+				c.nodes[1].start()
+				require.NoError(t, formed.ChangeMember(t.Context(), arion.MemberOp_ADD_NONVOTING, newID+1, c.nodes[1].id(), 0))
+				joined, err := c.nodes[1].tryOpen(0, true)
+				require.NoError(t, err)
+				for _, name := range []string{"old", "new"} {
+					eventually(t, name+" on the replica that joined", func() bool { v, _ := peek(joined, name); return v != "" })
+				}
+			})
 		})
 	}
 }

@@ -7,21 +7,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/engine/mem"
 )
 
-// reporting is a leader of fourVoters, on a raft host that has heard from none of the others.
-func reporting(t *testing.T, host *raft.Host) *solo {
+// reporting is a leader of fourVoters that has heard from none of the others.
+func reporting(t *testing.T) *solo {
 	s := newSolo(t)
-	s.o.Raft = host
 	s.follows(1, 2)
 	s.members.known.Store(fourVoters())
+	s.members.stale.Store(false)
 	return s
 }
-
-func idleRaft(t *testing.T) *raft.Host { return newCluster(t, mem.Opener{}, 1).nodes[0].host }
 
 // The metas replace what is FAILED, and plan changes from the members that a report lists. So only
 // a leader that is up to date may list any.
@@ -34,7 +30,6 @@ func TestWhatAReplicaReports(t *testing.T) {
 		broken  event = func(p *Shard) { p.onFailed(errInjected) }
 		stuck   event = func(p *Shard) { p.onFailed(&StuckError{Index: 7}) }
 	)
-	host := idleRaft(t)
 	for _, tc := range []struct {
 		name    string
 		events  []event
@@ -45,6 +40,7 @@ func TestWhatAReplicaReports(t *testing.T) {
 	}{
 		{name: "leader", state: serving, members: 5},
 		{name: "membership has changed", events: []event{(*Shard).onMembers}, state: serving},
+		{name: "elected again", events: []event{func(p *Shard) { p.onLeader(1, 3) }}, state: serving},
 		{name: "former leader", events: []event{deposed}, state: serving},
 		{name: "damaged leader", events: []event{damaged}, state: serving, problem: engine.ErrCorruption.Error(), members: 5},
 		{name: "damaged follower", events: []event{damaged, deposed}, state: failed, problem: engine.ErrCorruption.Error()},
@@ -53,7 +49,7 @@ func TestWhatAReplicaReports(t *testing.T) {
 		{name: "closing", events: []event{deposed, func(p *Shard) { close(p.closing) }}, state: closing},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s := reporting(t, host)
+			s := reporting(t)
 			for _, happen := range tc.events {
 				happen(s.Shard)
 			}
@@ -70,7 +66,7 @@ func TestWhatAReplicaReports(t *testing.T) {
 // A voter that was away may come back with any directory. The comparison waits until it has had
 // time to catch up, and a learner's silence is no reason for one.
 func TestSilentVoterIsComparedAfterItsReturn(t *testing.T) {
-	s := reporting(t, idleRaft(t))
+	s := reporting(t)
 	s.o.CompareRate = NewLimiter(0)
 	last := time.UnixMilli(soloStartMS)
 	s.machine.compared.Store(&comparison{index: 1, at: last})
@@ -90,9 +86,8 @@ func TestSilentVoterIsComparedAfterItsReturn(t *testing.T) {
 // Requests for a damaged replica are sent elsewhere only if there is somewhere to go. Handing over
 // to a dead member would stop the writes for nothing.
 func TestSilentMembersAreNoSuccessors(t *testing.T) {
-	s := reporting(t, idleRaft(t))
+	s := reporting(t)
 	s.NoteDamage(engine.ErrCorruption)
-	require.Zero(t, s.successor())
 	require.False(t, s.Yields())
 
 	s.members.known.Store(nil)

@@ -21,7 +21,7 @@ import (
 
 // onEngines runs a test over both engines.
 func onEngines(t *testing.T, test func(*testing.T, engine.Opener)) {
-	t.Run("mem", func(t *testing.T) { test(t, mem.Opener{}) })
+	t.Run("mem", func(t *testing.T) { virtual(t, func(t *testing.T) { test(t, mem.Opener{}) }) })
 	t.Run("rocks", func(t *testing.T) {
 		cfg := rocks.DefaultConfig()
 		cfg.BlockCacheBytes, cfg.MemtablesBytes = 32<<20, 8<<20
@@ -64,46 +64,50 @@ func testWriteReadFailover(t *testing.T, opener engine.Opener) {
 }
 
 func TestOutcomes(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.openAll(0)
-	c.put(0, "x", "1")
-	_, p := c.leader(0)
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		c.put(0, "x", "1")
+		_, p := c.leader(0)
 
-	res, err := do(p, incrOf("n"))
-	require.NoError(t, err)
-	require.EqualValues(t, 1, res.Sum)
-	require.Positive(t, res.Version)
+		res, err := do(p, incrOf("n"))
+		require.NoError(t, err)
+		require.EqualValues(t, 1, res.Sum)
+		require.Positive(t, res.Version)
 
-	clock := p.ClockMS()
-	done := make(chan error, 1)
-	p.PushClock(func(err error) { done <- err })
-	require.NoError(t, <-done)
-	require.GreaterOrEqual(t, p.ClockMS(), clock)
+		clock := p.ClockMS()
+		done := make(chan error, 1)
+		p.PushClock(func(err error) { done <- err })
+		require.NoError(t, <-done)
+		require.GreaterOrEqual(t, p.ClockMS(), clock)
+	})
 }
 
 // What was acknowledged survives engines that lose everything unflushed.
 func TestRestartWithoutFlush(t *testing.T) {
-	var crash atomic.Bool
-	c := newCluster(t, crashing{&crash}, 3)
-	c.openAll(0)
-	for i := range 30 {
-		c.put(0, fmt.Sprintf("k%d", i), "v")
-	}
-	crash.Store(true)
-	for _, n := range c.nodes {
-		n.kill()
-	}
-	crash.Store(false)
-	for _, n := range c.nodes {
-		n.start()
-	}
-	c.openAll(0)
-	_, p := c.leader(0)
-	for i := range 30 {
-		_, err := get(p, fmt.Sprintf("k%d", i))
-		require.NoError(t, err, i)
-	}
-	c.put(0, "after", "v")
+	virtual(t, func(t *testing.T) {
+		var crash atomic.Bool
+		c := newCluster(t, crashing{&crash}, 3)
+		c.openAll(0)
+		for i := range 30 {
+			c.put(0, fmt.Sprintf("k%d", i), "v")
+		}
+		crash.Store(true)
+		for _, n := range c.nodes {
+			n.kill()
+		}
+		crash.Store(false)
+		for _, n := range c.nodes {
+			n.start()
+		}
+		c.openAll(0)
+		_, p := c.leader(0)
+		for i := range 30 {
+			_, err := get(p, fmt.Sprintf("k%d", i))
+			require.NoError(t, err, i)
+		}
+		c.put(0, "after", "v")
+	})
 }
 
 func TestRestartInOrder(t *testing.T) { onEngines(t, testRestartInOrder) }
@@ -160,140 +164,164 @@ func testSnapshotToLaggingReplica(t *testing.T, opener engine.Opener) {
 }
 
 func TestEightPartitions(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	for i := range int32(8) {
-		c.openAll(i)
-	}
-	for i := range int32(8) {
-		c.put(i, "k", fmt.Sprint(i))
-	}
-	for i := range int32(8) {
-		_, p := c.leader(i)
-		v, err := get(p, "k")
-		require.NoError(t, err)
-		require.Equal(t, fmt.Sprint(i), v)
-	}
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		for i := range int32(8) {
+			c.openAll(i)
+		}
+		for i := range int32(8) {
+			c.put(i, "k", fmt.Sprint(i))
+		}
+		for i := range int32(8) {
+			_, p := c.leader(i)
+			v, err := get(p, "k")
+			require.NoError(t, err)
+			require.Equal(t, fmt.Sprint(i), v)
+		}
+	})
 }
 
 func TestMembership(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.tune = func(o *Options) { o.SnapshotEntries = 20 }
-	c.openAll(0)
-	for i := range 60 {
-		c.put(0, fmt.Sprintf("k%d", i), "v")
-	}
-	ctx := context.Background()
-	n := c.addNode(3)
-	change := func(op arion.MemberOp, replica, node int64) {
-		eventually(t, op.String(), func() bool {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.tune = func(o *Options) { o.SnapshotEntries = 20 }
+		c.openAll(0)
+		for i := range 60 {
+			c.put(0, fmt.Sprintf("k%d", i), "v")
+		}
+		ctx := context.Background()
+		n := c.addNode(3)
+		change := func(op arion.MemberOp, replica, node int64) {
+			eventually(t, op.String(), func() bool {
+				_, p := c.leader(0)
+				return p.ChangeMember(ctx, op, replica, node, 0) == nil
+			})
+		}
+		change(arion.MemberOp_ADD_NONVOTING, 4, n.id())
+		p, err := n.tryOpen(0, true)
+		require.NoError(t, err)
+		eventually(t, "new replica to catch up", func() bool { v, _ := peek(p, "k59"); return v == "v" })
+		change(arion.MemberOp_PROMOTE, 4, n.id())
+
+		leader, lp := c.leader(0)
+		require.ErrorIs(t, lp.ChangeMember(ctx, arion.MemberOp_REMOVE, int64((leader.number+1)%3+1), 0, 1), kv.ErrOutdated)
+		require.ErrorIs(t, lp.ChangeMember(ctx, arion.MemberOp_REMOVE, lp.ReplicaID(), 0, 0), kv.ErrInvalid)
+
+		gone := c.nodes[(leader.number+1)%3]
+		change(arion.MemberOp_REMOVE, int64(gone.number+1), 0)
+		eventually(t, "report of the members", func() bool {
 			_, p := c.leader(0)
-			return p.ChangeMember(ctx, op, replica, node, 0) == nil
+			r := p.Report()
+			return len(r.Members) == 3 && r.Members[2].ReplicaID == 4 && r.Members[2].Voting && r.Members[2].NodeID == n.id()
 		})
-	}
-	change(arion.MemberOp_ADD_NONVOTING, 4, n.id())
-	p, err := n.tryOpen(0, true)
-	require.NoError(t, err)
-	eventually(t, "new replica to catch up", func() bool { v, _ := peek(p, "k59"); return v == "v" })
-	change(arion.MemberOp_PROMOTE, 4, n.id())
+		// The removed replica may never hear of it; it is the host that closes it.
+		gone.stop()
 
-	leader, lp := c.leader(0)
-	require.ErrorIs(t, lp.ChangeMember(ctx, arion.MemberOp_REMOVE, int64((leader.number+1)%3+1), 0, 1), kv.ErrOutdated)
-	require.ErrorIs(t, lp.ChangeMember(ctx, arion.MemberOp_REMOVE, lp.ReplicaID(), 0, 0), kv.ErrInvalid)
-
-	gone := c.nodes[(leader.number+1)%3]
-	change(arion.MemberOp_REMOVE, int64(gone.number+1), 0)
-	eventually(t, "report of the members", func() bool {
-		_, p := c.leader(0)
-		r := p.Report()
-		return len(r.Members) == 3 && r.Members[2].ReplicaID == 4 && r.Members[2].Voting && r.Members[2].NodeID == n.id()
+		// The promoted replica restarts as a voter and can lead.
+		n.stop()
+		n.start()
+		_, err = n.tryOpen(0, true)
+		require.NoError(t, err)
+		change(arion.MemberOp_TRANSFER_LEADER, 4, 0)
+		eventually(t, "new member to lead", func() bool {
+			_, _, leads := n.shard(0).Leader()
+			return leads
+		})
+		c.put(0, "after", "v")
 	})
-	// The removed replica may never hear of it; it is the host that closes it.
-	gone.stop()
-
-	// The promoted replica restarts as a voter and can lead.
-	n.stop()
-	n.start()
-	_, err = n.tryOpen(0, true)
-	require.NoError(t, err)
-	change(arion.MemberOp_TRANSFER_LEADER, 4, 0)
-	eventually(t, "new member to lead", func() bool {
-		_, _, leads := n.shard(0).Leader()
-		return leads
-	})
-	c.put(0, "after", "v")
 }
 
 func TestLostDirectories(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.openAll(0)
-	c.put(0, "k", "v")
-	n := c.nodes[0]
-	eventually(t, "replication", func() bool { v, _ := peek(n.shard(0), "k"); return v == "v" })
-	dir := n.shard(0).o.Dir
-	n.stop()
-	require.NoError(t, os.Rename(dir, dir+".lost"))
-	n.start()
-	_, err := n.tryOpen(0, false)
-	require.ErrorIs(t, err, ErrDataLost)
-	n.stop()
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		c.put(0, "k", "v")
+		n := c.nodes[0]
+		eventually(t, "replication", func() bool { v, _ := peek(n.shard(0), "k"); return v == "v" })
+		dir := n.shard(0).o.Dir
+		n.stop()
+		require.NoError(t, os.Rename(dir, dir+".lost"))
+		n.start()
+		_, err := n.tryOpen(0, false)
+		require.ErrorIs(t, err, ErrDataLost)
+		n.stop()
 
-	require.NoError(t, os.RemoveAll(dir))
-	require.NoError(t, os.Rename(dir+".lost", dir))
-	require.NoError(t, os.RemoveAll(filepath.Join(n.dir, "raft")))
-	n.start()
-	_, err = n.tryOpen(0, false)
-	require.ErrorIs(t, err, ErrLogLost)
-
-	require.NoError(t, os.Remove(filepath.Join(dir, currentFile)))
-	for range 2 {
+		require.NoError(t, os.RemoveAll(dir))
+		require.NoError(t, os.Rename(dir+".lost", dir))
+		require.NoError(t, os.RemoveAll(filepath.Join(n.dir, "raft")))
+		n.start()
 		_, err = n.tryOpen(0, false)
 		require.ErrorIs(t, err, ErrLogLost)
-	}
-	require.DirExists(t, filepath.Join(dir, "db-000001"), "it may be the last copy")
+
+		require.NoError(t, os.Remove(filepath.Join(dir, currentFile)))
+		for range 2 {
+			_, err = n.tryOpen(0, false)
+			require.ErrorIs(t, err, ErrLogLost)
+		}
+		require.DirExists(t, filepath.Join(dir, "db-000001"), "it may be the last copy")
+	})
 }
 
 // A table may have one replica: no messages, same rules.
 func TestSingleReplica(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 1)
-	c.openAll(0)
-	c.put(0, "k", "v")
-	_, p := c.leader(0)
-	eventually(t, "lease", func() bool { _, _ = get(p, "k"); return p.LeaseValid() })
-	c.nodes[0].stop()
-	c.nodes[0].start()
-	c.openAll(0)
-	_, p = c.leader(0)
-	v, err := get(p, "k")
-	require.NoError(t, err)
-	require.Equal(t, "v", v)
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 1)
+		c.openAll(0)
+		c.put(0, "k", "v")
+		_, p := c.leader(0)
+		eventually(t, "lease", func() bool { _, _ = get(p, "k"); return p.LeaseValid() })
+		c.nodes[0].stop()
+		c.nodes[0].start()
+		c.openAll(0)
+		_, p = c.leader(0)
+		v, err := get(p, "k")
+		require.NoError(t, err)
+		require.Equal(t, "v", v)
+	})
 }
 
 // A replica whose log was removed stays out, whatever happens to its directory.
 func TestRemovedLogIsFinal(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.openAll(0)
-	c.put(0, "k", "v")
-	ctx := context.Background()
-	leader, lp := c.leader(0)
-	n := c.nodes[(leader.number+1)%3]
-	p := n.shard(0)
-	require.NoError(t, lp.ChangeMember(ctx, arion.MemberOp_REMOVE, p.ReplicaID(), 0, 0))
-	require.NoError(t, p.Close())
-	require.NoError(t, RemoveLog(ctx, n.host, p.Group(), p.ReplicaID()))
-	require.NoError(t, os.RemoveAll(p.o.Dir))
-	_, err := n.tryOpen(0, false)
-	require.Error(t, err)
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		c.put(0, "k", "v")
+		ctx := context.Background()
+		leader, lp := c.leader(0)
+		n := c.nodes[(leader.number+1)%3]
+		p := n.shard(0)
+		require.NoError(t, lp.ChangeMember(ctx, arion.MemberOp_REMOVE, p.ReplicaID(), 0, 0))
+		require.NoError(t, p.Close())
+		require.NoError(t, RemoveLog(ctx, n.host, p.Group(), p.ReplicaID()))
+		require.NoError(t, os.RemoveAll(p.o.Dir))
+		_, err := n.tryOpen(0, false)
+		require.Error(t, err)
 
-	// A new replica of the same shard may come to the same node.
-	eventually(t, "the new member", func() bool {
-		_, lp := c.leader(0)
-		return lp.ChangeMember(ctx, arion.MemberOp_ADD_NONVOTING, 9, n.id(), 0) == nil
+		// A new replica of the same shard may come to the same node.
+		eventually(t, "the new member", func() bool {
+			_, lp := c.leader(0)
+			return lp.ChangeMember(ctx, arion.MemberOp_ADD_NONVOTING, 9, n.id(), 0) == nil
+		})
+		o := p.o
+		o.Assignment = &arion.ReplicaAssignment{TableID: table, Group: p.Group(), ReplicaID: 9, Join: true, MadeEnd: key.SlotCount}
+		o.Dir += ".new"
+		again, err := Open(ctx, o)
+		require.NoError(t, err)
+		defer again.Close()
+		eventually(t, "data of the new replica", func() bool { v, _ := peek(again, "k"); return v == "v" })
 	})
-	o := p.o
-	o.Assignment = &arion.ReplicaAssignment{TableID: table, Group: p.Group(), ReplicaID: 9, Join: true, MadeEnd: key.SlotCount}
-	o.Dir += ".new"
-	again, err := Open(ctx, o)
-	require.NoError(t, err)
-	defer again.Close()
-	eventually(t, "data of the new replica", func() bool { v, _ := peek(again, "k"); return v == "v" })
+}
+
+// Few large entries truncate the log as many small ones do.
+func TestLargeEntriesTruncateLog(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 1)
+		c.openAll(0)
+		value := strings.Repeat("v", 900<<10)
+		for range 64<<20/len(value) + 1 {
+			c.put(0, "k", value)
+		}
+		_, p := c.leader(0)
+		eventually(t, "truncation", p.truncated)
+	})
 }

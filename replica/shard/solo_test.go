@@ -3,12 +3,14 @@ package shard
 import (
 	"bytes"
 	"errors"
+	"io"
 	"io/fs"
+	"math"
 	"os"
 	"sync/atomic"
 	"testing"
+	"time"
 
-	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -31,11 +33,29 @@ type solo struct {
 	faults  faulty.Plan
 	crashed atomic.Bool
 	stop    chan struct{}
+	raft    *stillGroup
 
-	stampMS uint64 // of the next entries
-	index   uint64 // of the last entry that was made
-	halted  error  // why the state machine has ended the replica
+	stampMS   uint64 // of the next entries
+	index     uint64 // of the last entry that was made
+	snapshots uint64 // index of the last snapshot that was taken
+	halted    error  // why the state machine has ended the replica
 }
+
+// stillGroup is the group of a replica that has heard from no other member. Its ReadIndex rounds
+// end when the test says so.
+type stillGroup struct {
+	group
+	leased time.Time // when the lease began; zero = there is none
+	rounds chan func(error)
+}
+
+func (g *stillGroup) ReadIndex(done func(error)) { g.rounds <- done }
+func (g *stillGroup) LeaseAge(now time.Time) (time.Duration, bool) {
+	return now.Sub(g.leased), !g.leased.IsZero()
+}
+func (*stillGroup) Silence(uint64) (time.Duration, bool) { return math.MaxInt64, true }
+func (*stillGroup) Successor() uint64                    { return 0 }
+func (*stillGroup) LogShort() bool                       { return false }
 
 // soloStartMS is a whole second in 2027.
 const soloStartMS = 1_800_000_000_000
@@ -66,7 +86,9 @@ func (s *solo) begin() {
 		Opener: faulty.Opener{Base: crashing{&s.crashed}, Plan: &s.faults}, Metrics: metrics, Log: quiet(),
 	}.withDefaults())
 	s.halted, s.stop = nil, make(chan struct{})
-	s.machine.halt, s.machine.stop = func(err error) { s.halted = err }, s.stop
+	s.raft = &stillGroup{rounds: make(chan func(error), 16)}
+	s.group = s.raft
+	s.machine.Open(s.stop)
 	s.machine.dataDir, err = openDataDir(s.dir, s.id)
 	require.NoError(s.t, err)
 }
@@ -82,23 +104,21 @@ func (s *solo) restart() {
 	s.kill()
 	s.begin()
 	require.NoError(s.t, s.machine.openEngine())
+	s.machine.Discard()
 }
 
 // entry makes the next entry of the log, as if another replica had proposed it.
-func (s *solo) entry(kind command.Kind, body []byte) statemachine.Entry {
+func (s *solo) entry(kind command.Kind, body []byte) raft.Command {
 	s.index++
 	cmd := command.AppendHeader(envelope{}.append(nil), command.Header{Kind: kind, StampMS: s.stampMS, Follow: s.follow.Load()})
-	return statemachine.Entry{Index: s.index, Cmd: append(cmd, body...)}
+	return raft.Command{Index: s.index, Cmd: append(cmd, body...)}
 }
 
-func (s *solo) entryOf(w kv.Write) statemachine.Entry {
+func (s *solo) entryOf(w kv.Write) raft.Command {
 	return s.entry(command.KindWrites, command.AppendWrite(nil, w))
 }
 
-func (s *solo) update(entries ...statemachine.Entry) {
-	_, err := s.machine.Update(entries)
-	require.NoError(s.t, err, "an error would end the process")
-}
+func (s *solo) update(entries ...raft.Command) { s.halted = s.machine.Apply(entries) }
 
 // write applies each write as an entry of its own.
 func (s *solo) write(writes ...kv.Write) {
@@ -128,12 +148,34 @@ func (s *solo) sum() Checksum {
 	return sum
 }
 
+// send streams a checkpoint.
+func (s *solo) send(to io.Writer) error {
+	pinned, err := s.machine.Checkpoint()
+	if err != nil {
+		return err
+	}
+	defer pinned.Release()
+	return pinned.Send(to, s.stop)
+}
+
 func (s *solo) snapshot() []byte {
-	pinned, err := s.machine.PrepareSnapshot()
-	require.NoError(s.t, err)
 	var stream bytes.Buffer
-	require.NoError(s.t, s.machine.SaveSnapshot(pinned, &stream, nil))
+	require.NoError(s.t, s.send(&stream))
 	return stream.Bytes()
+}
+
+// takeSnapshotOf receives and installs the state of a replica. As in raft, the snapshot's index is
+// above that of any earlier one.
+func (s *solo) takeSnapshotOf(leader *solo) error {
+	s.snapshots = max(s.snapshots+1, s.AppliedIndex(), leader.AppliedIndex())
+	return s.install(s.snapshots, bytes.NewReader(leader.snapshot()))
+}
+
+func (s *solo) install(index uint64, stream io.Reader) error {
+	if err := s.machine.Receive(index, stream); err != nil {
+		return err
+	}
+	return s.machine.Install(index)
 }
 
 // files lists what matches a pattern in the replica's directory.
@@ -146,6 +188,7 @@ func (s *solo) files(pattern string) []string {
 func (s *solo) follows(leader, term uint64) {
 	s.onLeader(leader, term)
 	s.proposer.enterTerm()
+	s.proposer.callers.Store(2) // what the replica wants to propose stays in the queue
 }
 
 // commitQueued applies the commands that the replica wants to propose.

@@ -187,63 +187,80 @@ func testSplit(t *testing.T, opener engine.Opener) {
 // TestAdoptedReplicaTakesASnapshot: a replica that began with a base can fall
 // behind and be sent another engine, at once and after a restart.
 func TestAdoptedReplicaTakesASnapshot(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.openAll(0)
-	c.put(0, nameOf(1, 1), "v")
-	c.childOf(firstSplit)
-	c.split(firstSplit)
-	c.basesReady(3)
-	asChild := c.tune
-	c.tune = func(o *Options) { asChild(o); o.SnapshotEntries = 20 }
-	c.openAll(1)
-	for round := range 2 {
-		leader, _ := c.leader(1)
-		behind := c.nodes[(leader.number+1)%3]
-		c.isolate(behind, true)
-		want := fmt.Sprint("round", round)
-		for range 100 {
-			c.put(1, nameOf(1, 2), want)
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		c.put(0, nameOf(1, 1), "v")
+		c.childOf(firstSplit)
+		c.split(firstSplit)
+		c.basesReady(3)
+		asChild := c.tune
+		c.tune = func(o *Options) { asChild(o); o.SnapshotEntries = 20 }
+		c.openAll(1)
+		for round := range 2 {
+			leader, _ := c.leader(1)
+			behind := c.nodes[(leader.number+1)%3]
+			c.isolate(behind, true)
+			want := fmt.Sprint("round", round)
+			for range 100 {
+				c.put(1, nameOf(1, 2), want)
+			}
+			c.isolate(behind, false)
+			p := behind.shard(1)
+			eventually(t, "snapshot", func() bool { v, _ := peek(p, nameOf(1, 2)); return v == want })
+			v, err := peek(p, nameOf(1, 1))
+			require.NoError(t, err)
+			require.Equal(t, "v", v)
 		}
-		c.isolate(behind, false)
-		p := behind.shard(1)
-		eventually(t, "snapshot", func() bool { v, _ := peek(p, nameOf(1, 2)); return v == want })
-		v, err := peek(p, nameOf(1, 1))
-		require.NoError(t, err)
-		require.Equal(t, "v", v)
-	}
+	})
 }
 
 // TestJoinerIsNotGivenTheLog: the log of a child from its start is not its data,
-// and a joining replica must not take it for that, however long it waits.
+// and a joining replica must not take it for that, even while all of it is there.
 func TestJoinerIsNotGivenTheLog(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.openAll(0)
-	based := nameOf(1, 1)
-	c.put(0, based, "base")
-	c.childOf(firstSplit)
-	c.split(firstSplit)
-	c.basesReady(3)
-	asChild := c.tune
-	c.tune = func(o *Options) { asChild(o); o.keepLog = true }
-	c.openAll(1)
-	c.put(1, nameOf(1, 2), "log")
-	_, p := c.leader(1)
-	require.False(t, p.truncated())
-	fourth := c.addNode(3)
-	require.NoError(t, p.ChangeMember(context.Background(), arion.MemberOp_ADD_NONVOTING, 4, fourth.id(), 0))
-	joined, err := fourth.tryOpen(1, true)
-	require.NoError(t, err)
-	for range 20 { // further entries give it every opportunity
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		based := nameOf(1, 1)
+		c.put(0, based, "base")
+		c.childOf(firstSplit)
+		c.split(firstSplit)
+		c.basesReady(3)
+		c.openAll(1)
 		c.put(1, nameOf(1, 2), "log")
-		require.Zero(t, joined.AppliedIndex())
-	}
-	eventually(t, "truncation", func() bool {
 		_, p := c.leader(1)
-		p.truncate(rootOverhead, readTimeout)
-		return p.truncated()
+		require.False(t, p.truncated())
+		fourth := c.addNode(3)
+		require.NoError(t, p.ChangeMember(context.Background(), arion.MemberOp_ADD_NONVOTING, 4, fourth.id(), 0))
+		joined, err := fourth.tryOpen(1, true)
+		require.NoError(t, err)
+		eventually(t, "the first data", func() bool { return joined.AppliedIndex() > 0 })
+		v, err := peek(joined, based)
+		require.NoError(t, err)
+		require.Equal(t, "base", v)
+		eventually(t, "log", func() bool { v, _ := peek(joined, nameOf(1, 2)); return v == "log" })
 	})
-	eventually(t, "snapshot", func() bool { v, _ := peek(joined, based); return v == "base" })
-	eventually(t, "log", func() bool { v, _ := peek(joined, nameOf(1, 2)); return v == "log" })
+}
+
+// A child to which nothing was ever written has data all the same.
+func TestJoinerOfAnUntouchedChildGetsItsBase(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		based := nameOf(1, 1)
+		c.put(0, based, "base")
+		c.childOf(firstSplit)
+		c.split(firstSplit)
+		c.basesReady(3)
+		c.openAll(1)
+		_, p := c.leader(1)
+		fourth := c.addNode(3)
+		require.NoError(t, p.ChangeMember(t.Context(), arion.MemberOp_ADD_NONVOTING, 4, fourth.id(), 0))
+		joined, err := fourth.tryOpen(1, true)
+		require.NoError(t, err)
+		eventually(t, "snapshot", func() bool { v, _ := peek(joined, based); return v == "base" })
+		require.Zero(t, joined.AppliedIndex())
+	})
 }
 
 // TestAdoptionGoesOn: a crash at any point of the adoption of a base is followed
@@ -251,55 +268,57 @@ func TestJoinerIsNotGivenTheLog(t *testing.T) {
 func TestAdoptionGoesOn(t *testing.T) {
 	for _, crash := range []string{"nowhere", "after the move", "after the reset", "base gone", "base gone after the start"} {
 		t.Run(crash, func(t *testing.T) {
-			c := newCluster(t, mem.Opener{}, 3)
-			c.openAll(0)
-			name := nameOf(1, 1)
-			c.put(0, name, "v")
-			c.childOf(firstSplit)
-			c.split(firstSplit)
-			c.basesReady(3)
-			n := c.nodes[0]
-			parent := n.shard(0).machine.dataDir.dir
-			dir := DirOf(filepath.Dir(parent), table, 1, 1, groupOf(1))
-			from, to := filepath.Join(parent, baseName(firstSplit)), filepath.Join(dir, adoptedDir)
-			move := func() {
-				_, err := openDataDir(dir, identity{TableID: table, Shard: 1, Group: groupOf(1), ReplicaID: 1, Rooted: true, Slots: key.Slots{From: half, To: key.SlotCount}})
+			virtual(t, func(t *testing.T) {
+				c := newCluster(t, mem.Opener{}, 3)
+				c.openAll(0)
+				name := nameOf(1, 1)
+				c.put(0, name, "v")
+				c.childOf(firstSplit)
+				c.split(firstSplit)
+				c.basesReady(3)
+				n := c.nodes[0]
+				parent := n.shard(0).machine.dataDir.dir
+				dir := DirOf(filepath.Dir(parent), table, 1, 1, groupOf(1))
+				from, to := filepath.Join(parent, baseName(firstSplit)), filepath.Join(dir, adoptedDir)
+				move := func() {
+					_, err := openDataDir(dir, identity{TableID: table, Shard: 1, Group: groupOf(1), ReplicaID: 1, Rooted: true, Slots: key.Slots{From: half, To: key.SlotCount}})
+					require.NoError(t, err)
+					require.NoError(t, os.Rename(from, to))
+				}
+				switch crash {
+				case "after the move":
+					move()
+				case "after the reset":
+					move()
+					e, err := mem.Opener{}.Open(to, engine.Options{MustExist: true})
+					require.NoError(t, err)
+					st, err := apply.Load(e, key.AllSlots)
+					require.NoError(t, err)
+					var b engine.Batch
+					st.Child(key.Slots{From: half, To: key.SlotCount}).AppendTo(&b)
+					require.NoError(t, e.Apply(&b))
+					require.NoError(t, e.Close())
+				case "base gone":
+					require.NoError(t, os.RemoveAll(from))
+					_, err := n.tryOpen(1, false)
+					require.ErrorIs(t, err, ErrBaseLost)
+					require.ErrorIs(t, err, ErrDataLost)
+					return
+				}
+				c.openAll(1)
+				c.put(1, nameOf(1, 2), "w")
+				v, err := peek(n.shard(1), name)
 				require.NoError(t, err)
-				require.NoError(t, os.Rename(from, to))
-			}
-			switch crash {
-			case "after the move":
-				move()
-			case "after the reset":
-				move()
-				e, err := mem.Opener{}.Open(to, engine.Options{MustExist: true})
-				require.NoError(t, err)
-				st, err := apply.Load(e, key.AllSlots)
-				require.NoError(t, err)
-				var b engine.Batch
-				st.Child(key.Slots{From: half, To: key.SlotCount}).AppendTo(&b)
-				require.NoError(t, e.Apply(&b))
-				require.NoError(t, e.Close())
-			case "base gone":
-				require.NoError(t, os.RemoveAll(from))
-				_, err := n.tryOpen(1, false)
-				require.ErrorIs(t, err, ErrBaseLost)
-				require.ErrorIs(t, err, ErrDataLost)
-				return
-			}
-			c.openAll(1)
-			c.put(1, nameOf(1, 2), "w")
-			v, err := peek(n.shard(1), name)
-			require.NoError(t, err)
-			require.Equal(t, "v", v)
-			if crash == "base gone after the start" {
-				n.stop()
-				require.NoError(t, os.RemoveAll(dir))
-				require.NoError(t, os.MkdirAll(from, 0o755)) // made again by a replay
-				n.start()
-				_, err := n.tryOpen(1, false)
-				require.ErrorIs(t, err, ErrDataLost)
-			}
+				require.Equal(t, "v", v)
+				if crash == "base gone after the start" {
+					n.stop()
+					require.NoError(t, os.RemoveAll(dir))
+					require.NoError(t, os.MkdirAll(from, 0o755)) // made again by a replay
+					n.start()
+					_, err := n.tryOpen(1, false)
+					require.ErrorIs(t, err, ErrDataLost)
+				}
+			})
 		})
 	}
 }
@@ -307,80 +326,79 @@ func TestAdoptionGoesOn(t *testing.T) {
 // TestSplitIsReplayed: a replica that forgets that it has applied the entry makes
 // the same base again.
 func TestSplitIsReplayed(t *testing.T) {
-	var crash atomic.Bool
-	c := newCluster(t, crashing{&crash}, 3)
-	c.openAll(0)
-	before, after := nameOf(1, 1), nameOf(0, 2)
-	c.put(0, before, "v")
-	c.split(firstSplit)
-	c.put(0, after, "w")
-	c.basesReady(3)
-	n := c.nodes[0]
-	base := filepath.Join(n.shard(0).machine.dataDir.dir, baseName(firstSplit))
-	crash.Store(true)
-	n.kill()
-	crash.Store(false)
-	require.NoError(t, os.RemoveAll(base)) // as if the child had taken it
-	n.start()
-	p := n.open(0)
-	eventually(t, "replay", func() bool { v, _ := peek(p, after); return v == "w" })
-	require.Equal(t, key.Slots{To: half}, p.Slots())
-	require.True(t, p.Report().BaseReady)
-	e, err := mem.Opener{}.Open(base, engine.Options{MustExist: true})
-	require.NoError(t, err)
-	defer e.Close()
-	_, found, err := e.Get(key.AppendStored(nil, []byte(before), nil), nil)
-	require.NoError(t, err)
-	require.True(t, found)
-	_, found, err = e.Get(key.AppendStored(nil, []byte(after), nil), nil)
-	require.NoError(t, err)
-	require.False(t, found, "the base ends below the split entry")
-	later := filepath.Join(filepath.Dir(base), baseName(command.Split{At: half / 2, Attempt: 1}))
-	require.NoError(t, os.MkdirAll(later+tmpSuffix, 0o755))
-	require.NoError(t, os.MkdirAll(later, 0o755))
-	require.NoError(t, p.DropBases(half))
-	require.NoDirExists(t, base)
-	require.DirExists(t, later, "the next split is under way already")
-	require.DirExists(t, later+tmpSuffix)
+	virtual(t, func(t *testing.T) {
+		var crash atomic.Bool
+		c := newCluster(t, crashing{&crash}, 3)
+		c.openAll(0)
+		before, after := nameOf(1, 1), nameOf(0, 2)
+		c.put(0, before, "v")
+		c.split(firstSplit)
+		c.put(0, after, "w")
+		c.basesReady(3)
+		n := c.nodes[0]
+		base := filepath.Join(n.shard(0).machine.dataDir.dir, baseName(firstSplit))
+		crash.Store(true)
+		n.kill()
+		crash.Store(false)
+		require.NoError(t, os.RemoveAll(base)) // as if the child had taken it
+		n.start()
+		p := n.open(0)
+		eventually(t, "replay", func() bool { v, _ := peek(p, after); return v == "w" })
+		require.Equal(t, key.Slots{To: half}, p.Slots())
+		require.True(t, p.Report().BaseReady)
+		e, err := mem.Opener{}.Open(base, engine.Options{MustExist: true})
+		require.NoError(t, err)
+		defer e.Close()
+		_, found, err := e.Get(key.AppendStored(nil, []byte(before), nil), nil)
+		require.NoError(t, err)
+		require.True(t, found)
+		_, found, err = e.Get(key.AppendStored(nil, []byte(after), nil), nil)
+		require.NoError(t, err)
+		require.False(t, found, "the base ends below the split entry")
+		later := filepath.Join(filepath.Dir(base), baseName(command.Split{At: half / 2, Attempt: 1}))
+		require.NoError(t, os.MkdirAll(later+tmpSuffix, 0o755))
+		require.NoError(t, os.MkdirAll(later, 0o755))
+		require.NoError(t, p.DropBases(half))
+		require.NoDirExists(t, base)
+		require.DirExists(t, later, "the next split is under way already")
+		require.DirExists(t, later+tmpSuffix)
+	})
 }
 
 // TestSplitSkippedBySnapshot: such a replica knows what it owns and has no base,
 // until a later attempt gives it one.
 func TestSplitSkippedBySnapshot(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 3)
-	c.tune = func(o *Options) { o.SnapshotEntries = 20 }
-	c.openAll(0)
-	c.put(0, nameOf(0, 0), "1")
-	leader, _ := c.leader(0)
-	behind := c.nodes[(leader.number+1)%3]
-	behind.stop()
-	c.split(firstSplit)
-	lp := leader.shard(0)
-	split := lp.AppliedIndex()
-	for range 60 {
-		c.put(0, nameOf(0, 0), "2")
-	}
-	eventually(t, "a log without the split", func() bool {
-		log, err := lp.nodeHost.GetLogReader(lp.shardID)
-		require.NoError(t, err)
-		first, _ := log.GetRange()
-		return first > split
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.tune = func(o *Options) { o.SnapshotEntries = 20 }
+		c.openAll(0)
+		c.put(0, nameOf(0, 0), "1")
+		leader, _ := c.leader(0)
+		behind := c.nodes[(leader.number+1)%3]
+		behind.stop()
+		c.split(firstSplit)
+		lp := leader.shard(0)
+		split := lp.AppliedIndex()
+		for range 60 {
+			c.put(0, nameOf(0, 0), "2")
+		}
+		eventually(t, "a log without the split", func() bool { return lp.group.FirstIndex() > split })
+		behind.start()
+		p := behind.open(0)
+		eventually(t, "snapshot", func() bool { return p.Slots().To == half })
+		require.False(t, p.Report().BaseReady)
+		c.basesReady(2)
+		again := firstSplit
+		again.Attempt = 2
+		c.split(again)
+		for _, n := range c.nodes {
+			eventually(t, "the base of the second attempt", func() bool {
+				r := n.shard(0).Report()
+				return r.SplitAttempt == 2 && r.BaseReady
+			})
+			require.NoDirExists(t, filepath.Join(n.shard(0).machine.dataDir.dir, baseName(firstSplit)))
+		}
 	})
-	behind.start()
-	p := behind.open(0)
-	eventually(t, "snapshot", func() bool { return p.Slots().To == half })
-	require.False(t, p.Report().BaseReady)
-	c.basesReady(2)
-	again := firstSplit
-	again.Attempt = 2
-	c.split(again)
-	for _, n := range c.nodes {
-		eventually(t, "the base of the second attempt", func() bool {
-			r := n.shard(0).Report()
-			return r.SplitAttempt == 2 && r.BaseReady
-		})
-		require.NoDirExists(t, filepath.Join(n.shard(0).machine.dataDir.dir, baseName(firstSplit)))
-	}
 }
 
 func TestSplitGoesAlone(t *testing.T) {

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -134,7 +133,7 @@ func TestTimeOfALoadTravelsWithASnapshot(t *testing.T) {
 	require.NoError(t, leader.stage(l, "100", nil))
 	leader.update(leader.entry(command.KindLoad, l.AppendTo(nil)))
 
-	require.NoError(t, s.machine.RecoverFromSnapshot(bytes.NewReader(leader.snapshot()), nil))
+	require.NoError(t, s.takeSnapshotOf(leader))
 	requireCounterTime(t, s.Shard, leader.ClockMS())
 	require.True(t, s.LoadState().LoadEnded(5))
 }

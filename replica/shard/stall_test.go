@@ -1,7 +1,9 @@
 package shard
 
 import (
+	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/engine/mem"
 )
 
@@ -65,6 +68,53 @@ func TestStalledEnginePushesBack(t *testing.T) {
 	c.put(0, "a", "3")
 }
 
+// One shard's engine stands still on all nodes, in each call that raft makes of it.
+func TestStalledEngineDelaysNoOtherShard(t *testing.T) {
+	const shards = 16
+	for _, op := range []faulty.Op{faulty.Apply, faulty.Flush} {
+		virtual(t, func(t *testing.T) {
+			var faults faulty.Plan
+			c := newCluster(t, mem.Opener{}, 3)
+			c.tune = func(o *Options) {
+				if o.SnapshotEntries = 5; o.Assignment.Shard == 0 {
+					o.Opener = faulty.Opener{Base: o.Opener, Plan: &faults}
+				}
+			}
+			for i := range int32(shards) {
+				c.openAll(i)
+				c.put(i, "k", "before")
+			}
+			var stalled atomic.Int32
+			ctx, resume := context.WithCancel(t.Context())
+			defer resume()
+			faults.Add(faulty.Fault{Op: op, Hook: func() { stalled.Add(1); <-ctx.Done() }})
+			_, held := c.leader(0)
+			eventually(t, "stall on all nodes", func() bool {
+				held.Write(putOf("k", "held"), func(kv.Outcome, error) {})
+				return stalled.Load() >= 3
+			})
+			for range 12 { // enough for truncations
+				for i := int32(1); i < shards; i++ {
+					_, p := c.leader(i)
+					began := time.Now()
+					_, err := do(p, putOf("k", "during"))
+					require.NoError(t, err)
+					_, err = get(p, "k")
+					require.NoError(t, err)
+					require.Less(t, time.Since(began), 10*testLatency)
+				}
+			}
+			for _, n := range c.nodes {
+				for i := int32(1); i < shards; i++ {
+					eventually(t, "truncation beside the stalled shard", n.shard(i).truncated)
+				}
+			}
+			resume()
+			c.put(0, "k", "after")
+		})
+	}
+}
+
 func TestEntriesAreSpacedByTheRateOfTheEngine(t *testing.T) {
 	var s stall
 	now := time.Unix(1000, 0)
@@ -86,14 +136,16 @@ func TestEntriesAreSpacedByTheRateOfTheEngine(t *testing.T) {
 }
 
 func TestSlowedShardTakesEveryWrite(t *testing.T) {
-	c := newCluster(t, mem.Opener{}, 1)
-	c.openAll(0)
-	_, p := c.leader(0)
-	p.stall.look(p, engine.Stats{WriteBytesPerSec: 10_000})
-	for range 20 {
-		c.put(0, "a", "1")
-	}
-	value, err := get(p, "a")
-	require.NoError(t, err)
-	require.Equal(t, "1", value)
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 1)
+		c.openAll(0)
+		_, p := c.leader(0)
+		p.stall.look(p, engine.Stats{WriteBytesPerSec: 10_000})
+		for range 20 {
+			c.put(0, "a", "1")
+		}
+		value, err := get(p, "a")
+		require.NoError(t, err)
+		require.Equal(t, "1", value)
+	})
 }

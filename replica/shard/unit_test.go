@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
@@ -180,57 +179,6 @@ func TestQueueRefusesWhenItsWritesAreOld(t *testing.T) {
 	require.NoError(t, q.put(w), "nothing waits")
 }
 
-func TestLease(t *testing.T) {
-	now := time.Now()
-	l := newLease(200 * time.Millisecond)
-	l.now = func() time.Time { return now }
-	valid := func() bool { _, ok := l.age(l.now()); return ok }
-	require.False(t, valid())
-
-	begin, epoch := l.start()
-	now = now.Add(50 * time.Millisecond)
-	require.True(t, l.grant(begin, epoch, 1))
-	age, ok := l.age(l.now())
-	require.True(t, ok)
-	require.Equal(t, 50*time.Millisecond, age, "it counts from the begin of the ReadIndex")
-	now = now.Add(150*time.Millisecond - 1)
-	require.True(t, valid())
-	now = now.Add(1)
-	require.False(t, valid())
-
-	begin, epoch = l.start()
-	l.revoke()
-	require.False(t, l.grant(begin, epoch, 1), "evidence from before a revocation")
-	begin, epoch = l.start()
-	require.True(t, l.grant(begin, epoch, 1))
-	l.revoke()
-	require.False(t, valid())
-
-	l.bar(5)
-	begin, epoch = l.start()
-	require.False(t, l.grant(begin, epoch, 5), "leadership may still be transferred")
-	require.True(t, l.grant(begin, epoch, 6))
-	l.close()
-	require.False(t, valid())
-	begin, epoch = l.start()
-	require.False(t, l.grant(begin, epoch, 7))
-}
-
-// While a machine sleeps the monotonic clock may stand still.
-func TestLeaseEndsWhenTheMachineSlept(t *testing.T) {
-	l := newLease(200 * time.Millisecond)
-	begin, epoch := l.start()
-	require.True(t, l.grant(begin, epoch, 1))
-	later := begin.Add(10 * time.Millisecond)
-	l.now = func() time.Time { return later }
-	_, ok := l.age(l.now())
-	require.True(t, ok)
-	// Round(0) drops the monotonic reading, so Sub goes by the wall clock.
-	later = begin.Round(0).Add(time.Hour)
-	_, ok = l.age(l.now())
-	require.False(t, ok)
-}
-
 func TestLimiter(t *testing.T) {
 	l := NewLimiter(1000)
 	now := time.Now()
@@ -324,25 +272,24 @@ func TestLeadership(t *testing.T) {
 	require.True(t, led.mine)
 	require.False(t, l.set(1, 3), "nothing new")
 	require.False(t, l.set(2, 2), "an older term")
-	require.False(t, isClosed(led.over))
+	require.Same(t, led, l.get())
 	require.True(t, l.set(0, 3), "the leader is lost within its term")
-	require.True(t, isClosed(led.over))
+	require.False(t, l.get().mine)
 	l.resign()
 	require.False(t, l.set(1, 9))
 	require.False(t, l.get().mine)
 }
 
-// A run that answers an entry of a full window wakes the proposer, and raft, which
-// speaks later, is still listened to.
+// A run that answers an entry of a full window wakes the proposer.
 func TestFullWindow(t *testing.T) {
 	p := &Shard{o: Options{window: 1}.withDefaults(), leadership: newLeadership(1)}
 	r := newProposer(p, 1)
 	var answers []error
 	f := &flight{
-		sequence: 7, state: &dragonboat.RequestState{CompletedC: make(chan dragonboat.RequestResult, 1)},
-		writes: []write{{done: func(_ kv.Outcome, err error) { answers = append(answers, err) }}},
+		sequence: 7,
+		writes:   []write{{done: func(_ kv.Outcome, err error) { answers = append(answers, err) }}},
 	}
-	r.flights, r.window = []*flight{f}, []*flight{f}
+	r.flights = []*flight{f}
 	require.False(t, r.room())
 
 	r.applied(8, []kv.Outcome{{}}, runTimes{})
@@ -353,13 +300,6 @@ func TestFullWindow(t *testing.T) {
 	r.ended()
 	require.Len(t, r.queue.wake, 1)
 	require.True(t, r.room())
-	require.Equal(t, []*flight{f}, r.unreleased)
-	r.release()
-	require.Len(t, r.unreleased, 1, "raft has not spoken")
-	f.state.CompletedC <- dragonboat.RequestResult{} // it timed out
-	r.release()
-	require.Empty(t, r.unreleased)
-	require.Empty(t, r.free, "the state machine may be at work on it")
 	require.Empty(t, r.flights)
 
 	r.applied(7, []kv.Outcome{{}}, runTimes{})
