@@ -2,7 +2,7 @@
 # A local cluster of separate processes on 127.0.0.1, to be killed at will.
 #
 #   cluster.sh start --dir DIR [--metas 3] [--replicas 3]
-#                    [--meta-port 34601] [--replica-port 34801] [--secure]
+#                    [--meta-port 34601] [--replica-port 34801] [--secure] [--convert]
 #   cluster.sh --dir DIR launch | add | stop | status
 #   cluster.sh --dir DIR kill NAME | pause NAME | resume NAME | restart NAME
 #
@@ -10,6 +10,7 @@
 # returns; on a cluster that was started before it starts what does not run.
 # launch does only that, and waits for nothing. add starts one more replica server.
 # --secure makes certificates first, in DIR/certs: connect with --cert DIR/certs/clients/root.
+# --convert is passed to the servers that are started, see docs/upgrading.md.
 # status prints `NAME PID ADDRESS STATE` per server; STATE is running, paused
 # or dead. kill is kill -9; stop asks politely first. Both return once the
 # ports and the directories are free.
@@ -132,7 +133,7 @@ launch() {
   write_settings "$name"
   # A session of its own and no inherited descriptors: the server outlives this
   # script and keeps no pipe of its caller open.
-  ARION_SERVERS_PER_MACHINE=$((metas + replicas)) setsid "$arion" "$(role_of "$name")" --config "$dir/$name.toml" \
+  ARION_SERVERS_PER_MACHINE=$((metas + replicas)) setsid "$arion" "$(role_of "$name")" --config "$dir/$name.toml" ${convert:+--convert} \
     </dev/null >>"$dir/$name.log" 2>&1 &
   echo $! >"$dir/$name.pid"
   # Until the new program is in place, its command line is still this script's.
@@ -284,7 +285,7 @@ cmd_restart() {
 
 # --- arguments --------------------------------------------------------------
 
-dir='' command='' name='' secure=''
+dir='' command='' name='' secure='' convert=''
 metas=3 replicas=3 meta_port=34601 replica_port=34801
 
 number() {
@@ -300,6 +301,7 @@ while (($#)); do
     --meta-port) meta_port=$(number "$1" "${2:-}") && shift 2 ;;
     --replica-port) replica_port=$(number "$1" "${2:-}") && shift 2 ;;
     --secure) secure=yes && shift ;;
+    --convert) convert=yes && shift ;;
     -h | --help) usage ;;
     -*) fail "unknown flag $1" 2 ;;
     *)

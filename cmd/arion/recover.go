@@ -13,7 +13,9 @@ import (
 
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/meta"
 	"github.com/arionkv/arion/meta/rebuild"
 )
@@ -74,6 +76,11 @@ func newRescue(cmd *cobra.Command, run func(ctx context.Context, out io.Writer, 
 // warnings about it. The lock proves that the server is stopped and keeps a supervisor from
 // starting it meanwhile. A dry run needs it too, since recovery opens the raft log to read it.
 func rescue(out io.Writer, cfg *config.Config, f func(deps meta.Deps) (meta.Survivor, error)) (meta.Survivor, error) {
+	if checkFormat(cfg, identity.RoleMeta, false) != nil {
+		return meta.Survivor{}, usageError{fmt.Errorf("%w. Nothing was changed. Either recover with the earlier release and upgrade afterwards, "+
+			"or stop every server, start this one and the replica servers with --convert, stop this one again, and run `arion meta recover`. "+
+			"`arion meta rebuild` needs an empty directory. See docs/upgrading.md", raft.ErrNotConverted)}
+	}
 	lock, err := takeDir(cfg.Node.Dir)
 	if err != nil {
 		return meta.Survivor{}, err
@@ -147,8 +154,9 @@ func printNextSteps(out io.Writer, cfg *config.Config) {
 	self := cfg.RPCAddress()
 	fmt.Fprintf(out, "%s is the only meta server now. Next:\n"+
 		"1. Start it as usual, then look at everything: arion --meta %s doctor\n"+
-		"   Running replica servers find it within about ten seconds. One that was not running, or is of an earlier release,\n"+
-		"   needs this address in its meta.servers and a restart if it does not.\n", self, self)
+		"   Running replica servers find it within about ten seconds. One that was not running\n"+
+		"   needs this address in its meta.servers and a restart if it does not. If they are of an earlier release,\n"+
+		"   first stop them all and start them with this one and --convert: see docs/upgrading.md.\n", self, self)
 	others := slices.DeleteFunc(slices.Clone(cfg.Meta.Servers), func(a string) bool { return a == self })
 	if len(others) > 0 {
 		fmt.Fprintln(out, "2. Add the others one by one. Each starts with an empty directory and meta.join = true, after:")

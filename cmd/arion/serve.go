@@ -50,7 +50,7 @@ func serving() context.Context {
 // the settings for that role before anything is created on disk.
 func newServe(role, short string, check func(*config.Config) error, open server.Open) *cobra.Command {
 	var file string
-	var checkOnly bool
+	var checkOnly, convert bool
 	cmd := &cobra.Command{
 		Use:   role + " --config FILE",
 		Short: short,
@@ -60,15 +60,44 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 			if err != nil {
 				return err
 			}
+			if err := checkFormat(cfg, role, convert); err != nil {
+				return err
+			}
 			if checkOnly {
 				return checkSettings(cmd.OutOrStdout(), cfg, role)
 			}
-			return serve(serving(), cfg, role, open)
+			return serve(serving(), cfg, role, converting(role, convert, open))
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "settings, see config/samples; the environment (ARION_SECTION_KEY) wins over the file")
 	cmd.Flags().BoolVar(&checkOnly, "check", false, "only check the settings and the files that they name; start nothing")
+	cmd.Flags().BoolVar(&convert, "convert", false, "convert a raft log of an earlier release, which cannot be undone; see docs/upgrading.md")
 	return cmd
+}
+
+// checkFormat refuses a directory that has to be converted, unless that is allowed. It only reads. The
+// error is a usageError, so that a supervisor does not try again.
+func checkFormat(cfg *config.Config, role string, convert bool) error {
+	if convert || dirformat.Check(cfg.Node.Dir) != nil { // a still older format gets advice of its own
+		return nil
+	}
+	if err := dirformat.CheckConverted(cfg, role); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// converting returns open, preceded by the conversion of the server's directory if convert is set.
+func converting(role string, convert bool, open server.Open) server.Open {
+	if !convert {
+		return open
+	}
+	return func(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
+		if err := dirformat.Convert(log, dirformat.Server{Config: cfg, Role: role}); err != nil {
+			return nil, err
+		}
+		return open(ctx, cfg, log)
+	}
 }
 
 // serve runs one server until ctx ends, then closes it.

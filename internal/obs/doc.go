@@ -1,6 +1,6 @@
 // Package obs provides logging, metrics and the HTTP pages for health checks and profiles. It also
-// routes the logs of dragonboat and memberlist into ours.
+// routes the log of memberlist into ours.
 //
 // Loggers and registries are passed in and not global, so that several servers can run in one
-// process. The exception is InstallRaftLogger.
+// process.
 package obs

@@ -37,6 +37,6 @@ func formatter(name string) logrus.Formatter {
 func Discard() *logrus.Entry { return logrus.NewEntry(NewLogger("panic", "text", io.Discard)) }
 
 // libraryInterval is how often one repeated line of a library may appear. A
-// dead peer makes dragonboat and memberlist repeat themselves several times a
+// dead peer makes memberlist repeat itself several times a
 // second; ten seconds keep the line visible and the log readable.
 const libraryInterval = 10 * time.Second

@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"log"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/lni/dragonboat/v4/logger"
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
@@ -96,38 +94,6 @@ func TestMemberlistLogWriter(t *testing.T) {
 	require.Len(t, hook.AllEntries(), 1, "repeated errors are throttled, debug is off")
 }
 
-func TestRaftLogger(t *testing.T) {
-	l, hook := test.NewNullLogger()
-	l.SetLevel(logrus.InfoLevel)
-	r := newRaftLogger(logrus.NewEntry(l), NewThrottle(time.Minute), warnLevel("dragonboat"))
-	r.Infof("group %d steps", 1)
-	r.Debugf("detail")
-	require.Empty(t, hook.AllEntries())
-	for i := range 10 {
-		r.Warningf("cannot reach %d", i)
-	}
-	require.Len(t, hook.AllEntries(), 1)
-	r.SetLevel(logger.ERROR)
-	r.Warningf("other")
-	require.Len(t, hook.AllEntries(), 1)
-	require.PanicsWithValue(t, "bad 7", func() { r.Panicf("bad %d", 7) })
-	require.Equal(t, "bad 7", hook.LastEntry().Message)
-}
-
-// installed makes the one installation of the process.
-var installed = sync.OnceValue(func() *test.Hook {
-	l, hook := test.NewNullLogger()
-	InstallRaftLogger(logrus.NewEntry(l))
-	return hook
-})
-
-func TestInstallRaftLoggerTwice(t *testing.T) {
-	hook := installed()
-	InstallRaftLogger(Discard())
-	logger.GetLogger("obs-test").Errorf("seen")
-	require.Equal(t, "obs-test", hook.LastEntry().Data["raft_package"])
-}
-
 func FuzzMemberlistLine(f *testing.F) {
 	f.Add("[INFO] memberlist: x: y")
 	f.Add("][")
@@ -137,22 +103,6 @@ func FuzzMemberlistLine(f *testing.F) {
 			t.Fatal(errors.New("key is not the start of its line"))
 		}
 	})
-}
-
-func TestRaftLevelsAreLowered(t *testing.T) {
-	for pkg, warning := range map[string]string{"raft": "debug", "config": "debug", "transport": "warning"} {
-		log, lines := test.NewNullLogger()
-		log.SetLevel(logrus.TraceLevel)
-		r := newRaftLogger(logrus.NewEntry(log), NewThrottle(0), warnLevel(pkg))
-		r.SetLevel(logger.DEBUG)
-		var got []string
-		for _, say := range []func(string, ...any){r.Debugf, r.Infof, r.Warningf, r.Errorf} {
-			say("%d%% full", 99)
-			require.Equal(t, "99% full", lines.LastEntry().Message)
-			got = append(got, lines.LastEntry().Level.String())
-		}
-		require.Equal(t, []string{"trace", "debug", warning, "error"}, got, pkg)
-	}
 }
 
 func TestGossipLinesAreThrottledByKindAndNotByPeer(t *testing.T) {

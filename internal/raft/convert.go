@@ -49,23 +49,40 @@ func CheckConverted(dir string) error {
 	return nil
 }
 
-// Convert brings a raft directory of an earlier release to the present format, and does nothing to
-// any other. No process may be using the directory. A crash at any point is harmless: the directory
-// is either unchanged, or the next Open completes the conversion.
-func Convert(dir string) error {
-	s, _, err := readSettings(dir)
-	if err != nil || s.Format != formerFormat {
-		return err
+// Convert brings raft directories of an earlier release to the present format, and does nothing to
+// others. It verifies all before it changes any. No process may be using them. A crash at any point is
+// harmless: each directory is either unchanged, or its next Open completes the conversion.
+func Convert(dirs ...string) error {
+	type verified struct {
+		dir      string
+		settings settings
+		files    []formerFile
 	}
-	s, files, err := verifyFormer(dir, s)
-	if err != nil {
-		return fmt.Errorf("%s cannot be converted, and is unchanged: %w", dir, err)
+	var todo []verified
+	for _, dir := range dirs {
+		s, _, err := readSettings(dir)
+		if err != nil {
+			return err
+		}
+		if s.Format != formerFormat {
+			continue
+		}
+		s, files, err := verifyFormer(dir, s)
+		if err != nil {
+			return fmt.Errorf("%s cannot be converted, and is unchanged: %w", dir, err)
+		}
+		s.Converting = true
+		todo = append(todo, verified{dir, s, files})
 	}
-	s.Converting = true
-	if err := writeSettings(dir, s); err != nil {
-		return fmt.Errorf("convert %s: %w", dir, err)
+	for _, v := range todo {
+		if err := writeSettings(v.dir, v.settings); err != nil {
+			return fmt.Errorf("convert %s: %w", v.dir, err)
+		}
+		if err := finishConversion(v.dir, v.settings, v.files); err != nil {
+			return err
+		}
 	}
-	return finishConversion(dir, s, files)
+	return nil
 }
 
 // verifyFormer reads all that the conversion depends on. It returns s with its owner, and the

@@ -1,4 +1,5 @@
-// Package dirformat recognises data directories that this build cannot open, before anything in them is touched.
+// Package dirformat recognises data directories that this build cannot open, before anything in them is touched,
+// and converts those that can be converted.
 package dirformat
 
 import (

@@ -13,8 +13,10 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/replica/engine/rowcache"
 )
 
@@ -35,7 +37,10 @@ func Run(ctx context.Context, o *Options, cfg *config.Config, log *logrus.Logger
 		return err
 	}
 	b := &box{options: o, shared: cfg, log: log}
-	var err error
+	err := b.convert()
+	if err != nil {
+		return err
+	}
 	if b.storage, err = server.OpenStorage(b.pooled()); err != nil {
 		return fmt.Errorf("storage engine: %w", err)
 	}
@@ -64,6 +69,19 @@ type box struct {
 
 	metas, replicas []server.Server
 	guide           string // for clients; see Options.guide
+}
+
+// convert converts the directories of an earlier release. That needs no consent, since all servers of a onebox are
+// upgraded together.
+func (b *box) convert() error {
+	var servers []dirformat.Server
+	for _, n := range b.options.metas() {
+		servers = append(servers, dirformat.Server{Config: b.config(n), Role: identity.RoleMeta})
+	}
+	for _, n := range b.options.replicas() {
+		servers = append(servers, dirformat.Server{Config: b.config(n), Role: identity.RoleReplica})
+	}
+	return dirformat.Convert(b.log, servers...)
 }
 
 // start brings the servers up, metas first: replica servers register with them.

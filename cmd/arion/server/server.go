@@ -175,9 +175,5 @@ func entry(log *logrus.Logger, role string, cfg *config.Config) *logrus.Entry {
 
 // NewLogger makes the log of the process, on standard error.
 func NewLogger(cfg config.Log) *logrus.Logger {
-	log := obs.NewLogger(cfg.Level, cfg.Format, os.Stderr)
-	// dragonboat takes one logger for the whole process, so it is given before
-	// the first server starts and carries no node.
-	obs.InstallRaftLogger(log.WithField("component", "raft"))
-	return log
+	return obs.NewLogger(cfg.Level, cfg.Format, os.Stderr)
 }

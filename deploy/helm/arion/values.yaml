@@ -9,6 +9,10 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
+# Lets servers convert the raft log of an earlier release, which cannot be undone. Set it only after
+# stopping the whole cluster: see docs/upgrading.md.
+convert: false
+
 meta:
   # 1, 3 or 5. Do not change it after installing: pods know the group by this number.
   replicas: 3

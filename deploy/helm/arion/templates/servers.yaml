@@ -69,7 +69,7 @@ spec:
       containers:
         - name: arion
           {{- include "arion.container" $ | nindent 10 }}
-          args: [{{ $role }}{{ if $readsZone }}, --config, /zone/zone.json{{ end }}]
+          args: [{{ $role }}{{ if $readsZone }}, --config, /zone/zone.json{{ end }}{{ if $.Values.convert }}, --convert{{ end }}]
           {{- if eq $role "replica" }}
           # Leaders move away while the server still serves. Should that fail, SIGTERM hands them over.
           lifecycle: {preStop: {exec: {command: [/usr/bin/arion, replica, drain]}}}

@@ -1,0 +1,64 @@
+package dirformat
+
+import (
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/identity"
+	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/meta"
+)
+
+// raftDir returns the raft directory that a server is going to use, or "" if that cannot be told; its
+// start then says why. Directories that `meta recover` has left behind are never opened again.
+func raftDir(cfg *config.Config, role string) string {
+	dir, err := meta.RaftDir(cfg.Node.Dir)
+	if err != nil {
+		return ""
+	}
+	// A log that has just been moved to replica.log_dir is not linked yet.
+	if entries, _ := os.ReadDir(dir); len(entries) == 0 && role == identity.RoleReplica && cfg.Replica.LogDir != "" {
+		return filepath.Join(cfg.Replica.LogDir, identity.RaftDir)
+	}
+	return dir
+}
+
+// CheckConverted returns an error that wraps raft.ErrNotConverted if a server's raft directory has to
+// be converted before it can start. It only reads.
+func CheckConverted(cfg *config.Config, role string) error {
+	if dir := raftDir(cfg, role); dir != "" {
+		return raft.CheckConverted(dir)
+	}
+	return nil
+}
+
+// Server is a server by its settings and its role.
+type Server struct {
+	Config *config.Config
+	Role   string
+}
+
+// Convert converts the raft directories of those servers that need it. If one of them is damaged, or
+// is not that of its server, it changes none. The caller must have locked the data directories.
+func Convert(log logrus.FieldLogger, servers ...Server) error {
+	var dirs []string
+	for _, s := range servers {
+		if dir := raftDir(s.Config, s.Role); dir != "" && raft.NeedsConversion(dir) {
+			if err := identity.Check(s.Config.Node.Dir, s.Role, s.Config.Node.Cluster); err != nil {
+				return err
+			}
+			dirs = append(dirs, dir)
+		}
+	}
+	began := time.Now()
+	if err := raft.Convert(dirs...); err != nil || len(dirs) == 0 {
+		return err
+	}
+	log.WithFields(logrus.Fields{"dirs": dirs, "took": time.Since(began).Round(time.Millisecond)}).
+		Warn("converted the raft log to the format of this release; earlier releases can no longer open it")
+	return nil
+}
