@@ -1,0 +1,158 @@
+package core
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/arionkv/arion/internal/raft/proto"
+)
+
+// The library would start elections by its own ticks, after a time that it draws from the system's
+// random source. It gets no ticks unless it leads. The timeouts are kept here instead, where they follow
+// from a seed, and where the promise behind the lease can hold them back.
+
+const (
+	// standBack is how many election timeouts an unfit replica leaves to the others before it campaigns.
+	standBack = 6
+	// foundingTerm is that of the entries which name the founding members.
+	foundingTerm = 1
+)
+
+type elections struct {
+	random *rand.Rand
+	// silence counts the ticks since a leader was last heard, and timeout those until the next campaign.
+	silence, timeout int
+	// eager is set on the first member of a new group until it has seen an election.
+	eager bool
+}
+
+// beginElections starts the timeouts. A new group has no leader that could be alive, so its first member
+// campaigns at once, and again whenever another one says that it has started.
+func (c *Core) beginElections(isNew bool) {
+	c.resetTimeout()
+	if !isNew {
+		c.promise() // whatever the former process may have promised
+		return
+	}
+	if _, founder := c.members.Voting[c.cfg.ReplicaID]; !founder {
+		return
+	}
+	first := slices.Min(slices.Collect(maps.Keys(c.members.Voting)))
+	if c.eager = first == c.cfg.ReplicaID; c.eager {
+		c.campaignEarly()
+	} else {
+		c.send(proto.Message{Kind: proto.MsgStarted, To: first, Term: foundingTerm})
+	}
+}
+
+func (c *Core) campaignEarly() {
+	if c.eager = c.eager && c.state.Term == foundingTerm; c.eager && c.mayVote() && !c.now.Unfit {
+		_ = c.node.Campaign() // it never fails
+	}
+}
+
+func (c *Core) resetTimeout() { c.timeout = c.cfg.ElectionTicks + c.random.IntN(c.cfg.ElectionTicks) }
+
+// tickFollower is the tick of a replica that does not lead.
+func (c *Core) tickFollower() {
+	c.silence++
+	c.timeout--
+	c.asleep = c.asleep && c.silence < c.cfg.ElectionTicks
+	switch {
+	case c.eager:
+		c.campaignEarly()
+		c.eager = c.eager && c.silence < c.cfg.ElectionTicks
+	case c.timeout > 0:
+		return
+	default:
+		c.resetTimeout()
+		_ = c.node.ForgetLeader() // it never fails
+		if c.mayVote() && !c.now.Stalled && (!c.now.Unfit || c.silence >= standBack*c.cfg.ElectionTicks) {
+			_ = c.node.Campaign()
+		}
+	}
+	c.advance()
+}
+
+// admits reports whether the replica may take part in the election that m belongs to, if any.
+func (c *Core) admits(m *proto.Message) bool {
+	switch m.Kind {
+	case proto.MsgTakeOver:
+		return !c.now.Unfit && !c.now.NoVotes
+	case proto.MsgPreVote, proto.MsgVote:
+		// A leader gives up its lease before it hands over, which releases everybody from the promise.
+		released := m.Kind == proto.MsgVote && m.Transfer
+		if c.now.NoVotes || !released && !c.mayVote() {
+			c.out.Withheld++
+			return false
+		}
+		// The library ignores candidates for as long as it knows a leader. The candidate's clock may
+		// be up to a tick ahead.
+		if c.silence >= c.cfg.ElectionTicks-1 {
+			_ = c.node.ForgetLeader()
+		}
+	}
+	return true
+}
+
+// followed restarts the timeout after a message of the leader, or a vote for another replica.
+func (c *Core) followed(m *proto.Message) {
+	switch {
+	case m.Term < c.state.Term:
+	case m.Kind == proto.MsgHeartbeat:
+		c.promise()
+		fallthrough
+	case m.Kind == proto.MsgAppend, m.Kind == proto.MsgSnapshot:
+		c.heardLeader()
+	case m.Kind == proto.MsgVote && c.node.BasicStatus().GetVote() == m.From:
+		c.resetTimeout()
+	}
+}
+
+func (c *Core) heardLeader() {
+	if c.silence > 0 {
+		c.resetTimeout()
+	}
+	c.silence = 0
+}
+
+// Transfer begins to hand leadership to another voter. There is no lease in this term afterwards,
+// because the order to take over may arrive at any time.
+func (c *Core) Transfer(to uint64) error {
+	_, votes := c.members.Voting[to]
+	switch {
+	case !c.leads():
+		return ErrNotLeader
+	case to == c.cfg.ReplicaID:
+		return nil
+	case !votes:
+		return ErrRejected
+	case c.peer(to).unfit:
+		return ErrBusy // it would not take over, and no write goes through until that is clear
+	}
+	c.barred = max(c.barred, c.state.Term)
+	c.revokeLease()
+	c.wake()
+	c.node.TransferLeader(to)
+	c.advance()
+	return nil
+}
+
+// Successor returns the voter that can write and was heard most recently, within an election
+// timeout, or 0 if there is none.
+func (c *Core) Successor(now time.Time) (best uint64) {
+	shortest := c.ticks(c.cfg.ElectionTicks)
+	for _, p := range c.peers {
+		_, votes := c.members.Voting[p.id]
+		if silence, fit := c.Silence(now, p.id); votes && fit && silence < shortest {
+			best, shortest = p.id, silence
+		}
+	}
+	return best
+}
+
+func (c *Core) transfers() bool { return c.node.BasicStatus().LeadTransferee != raft.None }

@@ -1,0 +1,224 @@
+package core
+
+import (
+	"math"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/arionkv/arion/internal/invariant"
+	"github.com/arionkv/arion/internal/raft/proto"
+)
+
+// pendingSave is a Save that has been given out, with what waits for it.
+type pendingSave struct {
+	first    uint64 // the index of its first entry, or 0
+	messages []*raftpb.Message
+}
+
+// advance turns all that the library has to say into effects.
+func (c *Core) advance() {
+	for c.node.HasReady() {
+		ready := c.node.Ready()
+		c.observe(&ready)
+		// Saves come first, since messages may have to wait for them, and changes of members last,
+		// so that a member which is removed still hears of it.
+		for _, m := range ready.Messages {
+			if m.GetTo() == raft.LocalAppendThread {
+				c.store(m)
+			}
+		}
+		for _, m := range ready.Messages {
+			switch {
+			case raft.IsLocalMsgTarget(m.GetTo()):
+			case m.GetType() == raftpb.MsgVote:
+				// A candidate that forgot its term in a crash could win the same term twice.
+				c.afterSaves(m)
+			default:
+				c.deliver(m)
+			}
+		}
+		for _, m := range ready.Messages {
+			if m.GetTo() == raft.LocalApplyThread {
+				c.commit(m)
+			}
+		}
+		c.confirmReads(ready.ReadStates)
+		c.askForReads()
+	}
+	c.acknowledged = false
+}
+
+// observe follows a change of the leader or the term. It leaves c.state to store.
+func (c *Core) observe(ready *raft.Ready) {
+	newTerm := ready.HardState != nil && ready.GetTerm() != c.state.Term
+	newLeader := ready.SoftState != nil && ready.Lead != c.leader
+	if !newTerm && !newLeader {
+		return
+	}
+	if newLeader {
+		c.leader = ready.Lead
+	}
+	c.out.LeaderChanged = true
+	c.revokeLease()
+	c.failReads(ErrNotLeader)
+	c.wake()
+	c.resetTimeout()
+	c.termStart, c.asked = math.MaxUint64, 0
+	for i := range c.peers {
+		p := &c.peers[i]
+		p.told, p.held, p.needs = 0, nil, 0
+	}
+	if c.leads() {
+		c.silence = 0
+		c.termStart = ready.Entries[len(ready.Entries)-1].GetIndex()
+		c.lastChange = c.termStart
+	}
+}
+
+// store turns the library's request to append into a Save. A commit index alone is not worth a
+// write: it goes with the next Save, or with the next tick.
+func (c *Core) store(m *raftpb.Message) {
+	before := c.state
+	if m.Term != nil {
+		c.state = proto.State{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}
+	}
+	s := Save{Update: proto.Update{EntriesToSave: fromLibraryEntries(m.Entries)}}
+	if invariant.On {
+		checkSave(c.cfg, before, c.state, s.EntriesToSave)
+	}
+	if m.Snapshot != nil {
+		s.Snapshot = c.accept()
+	}
+	if len(m.Entries) > 0 {
+		c.log.append(m.Entries)
+		c.noteChanges(s.EntriesToSave)
+	}
+	if len(m.Entries) > 0 || m.Snapshot != nil || c.state.Term != before.Term || c.state.Vote != before.Vote {
+		c.save(s)
+	}
+	c.afterSaves(m.Responses...)
+}
+
+// checkSave asserts raft's promises about what a replica saves on top of its former state.
+func checkSave(cfg Config, before, now proto.State, entries []proto.Entry) {
+	check := func(holds bool, what string) {
+		if !holds {
+			invariant.Check(false, "replica %d of group %x %s: saved %+v, then %+v", cfg.ReplicaID, cfg.ShardID, what, before, now)
+		}
+	}
+	check(now.Term >= before.Term, "goes back to an earlier term")
+	check(now.Term > before.Term || before.Vote == 0 || now.Vote == before.Vote, "changes its vote within a term")
+	check(now.Commit >= before.Commit, "takes back a commit")
+	for i, e := range entries {
+		check(e.Index > before.Commit, "overwrites a committed entry")
+		check(e.Term <= now.Term, "saves an entry of a future term")
+		check(i == 0 || e.Index == entries[i-1].Index+1 && e.Term >= entries[i-1].Term, "saves entries out of order")
+	}
+}
+
+// save gives out s with the present state.
+func (c *Core) save(s Save) {
+	s.ShardID, s.ReplicaID, s.State = c.cfg.ShardID, c.cfg.ReplicaID, c.state
+	var pending pendingSave
+	if len(s.EntriesToSave) > 0 {
+		pending.first = s.EntriesToSave[0].Index
+	}
+	c.saves, c.savedCommit = append(c.saves, pending), c.state.Commit
+	c.out.Saves = append(c.out.Saves, s)
+}
+
+// afterSaves delivers messages once all Saves so far are done.
+func (c *Core) afterSaves(messages ...*raftpb.Message) {
+	if len(c.saves) == 0 {
+		for _, m := range messages {
+			c.deliver(m)
+		}
+		return
+	}
+	last := &c.saves[len(c.saves)-1]
+	last.messages = append(last.messages, messages...)
+}
+
+// Saved tells that the oldest outstanding Save is in the log.
+func (c *Core) Saved() {
+	messages := c.saves[0].messages
+	c.saves = popped(c.saves)
+	c.saveCount++
+	c.now.Stalled, c.acknowledged = false, true
+	for _, m := range messages {
+		c.deliver(m)
+	}
+	c.releaseApplies()
+	c.evict()
+	c.advance()
+}
+
+// popped removes the first element of a queue. The last one leaves its memory for the next.
+func popped[T any](queue []T) []T {
+	clear(queue[:1])
+	if len(queue) == 1 {
+		return queue[:0]
+	}
+	return queue[1:]
+}
+
+// evict bounds the entries in memory.
+func (c *Core) evict() {
+	unsaved := uint64(math.MaxUint64)
+	for _, s := range c.saves {
+		if s.first != 0 {
+			unsaved = min(unsaved, s.first)
+		}
+	}
+	c.log.evict(c.applied.Index, unsaved, c.cfg.MaxUnapplied)
+}
+
+// deliver passes a message of the library on, to a peer or back to the library.
+func (c *Core) deliver(m *raftpb.Message) {
+	if m.GetTo() == c.cfg.ReplicaID {
+		_ = c.node.Step(m) // it refuses only the own replies of a replica that has been removed
+		return
+	}
+	switch out := fromLibrary(m); {
+	case out.Kind == proto.MsgSnapshot:
+		c.offerSnapshot(out, m.Snapshot.Metadata.GetIndex())
+	case out.Kind == proto.MsgAppend && c.holdCommit(&out):
+	case out.Kind == proto.MsgHeartbeatReply && !c.follows():
+	default:
+		c.send(out)
+	}
+}
+
+// holdCommit reports whether it has kept back an append that only tells of a commit. While there are
+// writes, the next entry tells of it too, and a lone put takes half as many messages. Raft loses
+// nothing, since heartbeats repeat the commit index.
+func (c *Core) holdCommit(m *proto.Message) bool {
+	p := c.peer(m.To)
+	if p == nil {
+		return false
+	}
+	awaited := p.told < c.announced && m.Commit >= c.announced
+	if len(m.Entries) > 0 || !c.acknowledged || awaited {
+		p.told, p.held = m.Commit, nil
+		return false
+	}
+	p.held, c.out.HoldsCommit = new(*m), true
+	return true
+}
+
+// ReleaseCommits sends the appends that holdCommit has kept back.
+func (c *Core) ReleaseCommits() {
+	for i := range c.peers {
+		if p := &c.peers[i]; p.held != nil {
+			c.send(*p.held)
+			p.told, p.held = p.held.Commit, nil
+		}
+	}
+}
+
+// Announce makes followers hear without delay of all that is committed now.
+func (c *Core) Announce() {
+	c.announced = max(c.announced, c.state.Commit)
+	c.ReleaseCommits()
+}

@@ -1,0 +1,103 @@
+package core
+
+import (
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/arionkv/arion/internal/raft/proto"
+)
+
+// A leader with nothing to do sleeps: the library gets no ticks, and pulses take the place of its
+// heartbeats. A pulse names a term and a commit index, and a follower only compares them with its own.
+// It changes nothing but the follower's timeout, so neither raft's safety nor the lease depends on it.
+//
+// Nobody is told to sleep or to wake. A follower that hears no pulse campaigns as it would without
+// heartbeats. A leader wakes when it has work, when a follower disagrees, and when no majority replies.
+
+// idleElections is for how many election timeouts a leader stays awake after its last work.
+const idleElections = 4
+
+type sleep struct {
+	asleep bool
+	quiet  int // ticks since the last work
+}
+
+// Asleep reports whether the replica sends or follows pulses.
+func (c *Core) Asleep() bool { return c.asleep }
+
+func (c *Core) wake() { c.asleep, c.quiet = false, 0 }
+
+// wakeFor ends the sleep, unless m is part of a group's idle routine.
+func (c *Core) wakeFor(m *proto.Message) {
+	if m.Kind != proto.MsgHeartbeatReply && m.Kind != proto.MsgPreVote {
+		c.wake()
+	}
+}
+
+func (c *Core) tickLeader(pulse bool) {
+	switch {
+	case !c.asleep:
+		c.node.Tick()
+		c.advance()
+		if c.quiet++; c.quiet >= idleElections*c.cfg.ElectionTicks && c.quiet%c.cfg.ElectionTicks == 0 && c.settled() {
+			c.asleep = true
+			c.sendPulses()
+		}
+	case !pulse:
+	case c.majorityReplies():
+		c.sendPulses()
+	default:
+		c.wakeWithHeartbeat()
+	}
+}
+
+// settled reports whether the replica leads and has nothing under way.
+func (c *Core) settled() bool {
+	settled := c.leads() && c.applied.Index == c.log.last && len(c.waiting) == 0 && len(c.members.NonVoting) == 0 && !c.transfers()
+	c.node.WithProgress(func(_ uint64, _ raft.ProgressType, p tracker.Progress) {
+		settled = settled && p.Match == c.log.last
+	})
+	return settled
+}
+
+func (c *Core) sendPulses() {
+	for i := range c.peers {
+		c.send(proto.Message{Kind: proto.MsgPulse, To: c.peers[i].id, Term: c.state.Term, Commit: c.state.Commit})
+	}
+}
+
+// majorityReplies reports whether a majority has been heard within an election timeout. All peers of a
+// sleeping leader vote.
+func (c *Core) majorityReplies() bool {
+	since, heard := c.now.Time.Add(-c.ticks(c.cfg.ElectionTicks)), 1
+	for i := range c.peers {
+		if c.peers[i].heard.After(since) {
+			heard++
+		}
+	}
+	return 2*heard > len(c.peers)+1
+}
+
+// wakeWithHeartbeat wakes a leader that has nothing else to send, before its followers miss the pulses.
+func (c *Core) wakeWithHeartbeat() {
+	c.wake()
+	for i := 0; i < c.cfg.HeartbeatTicks && c.leads(); i++ {
+		c.node.Tick()
+		c.advance()
+	}
+}
+
+func (c *Core) answerPulse(m *proto.Message) {
+	agrees := m.From == c.leader && m.Term == c.state.Term && m.Commit == c.state.Commit
+	if agrees {
+		c.asleep = true
+		c.heardLeader()
+	}
+	c.send(proto.Message{Kind: proto.MsgPulseReply, To: m.From, Term: m.Term, Reject: !agrees})
+}
+
+func (c *Core) hearPulseReply(m *proto.Message) {
+	if m.Reject && m.Term == c.state.Term && c.leads() && c.asleep {
+		c.wakeWithHeartbeat()
+	}
+}

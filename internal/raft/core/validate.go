@@ -1,0 +1,243 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/arionkv/arion/internal/raft/proto"
+)
+
+// The library trusts its peers. It panics on much of what is refused here, and would store the rest,
+// to fail on it after every restart.
+
+// ErrInvalid marks a message that no correct peer sends.
+var ErrInvalid = errors.New("no correct peer sends this")
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))
+}
+
+const (
+	// maxNumber bounds indexes, terms and ids. Their sums cannot overflow, and the library's reserved ids lie above.
+	maxNumber = 1 << 62
+	// maxTermStep is how far a message's term may exceed the replica's. With pre-votes, terms grow too
+	// slowly for a real gap of this size.
+	maxTermStep = 1 << 32
+
+	// rejectTime is how long a replica keeps answering the heartbeats of a leader whose commands it
+	// cannot read, for example because they come from a newer release. If a majority stops answering,
+	// the leader steps down, and a successor without those entries can make progress.
+	rejectTime = 2 * time.Second
+	// disputeTime is how long appends must contradict the committed entries before the replica fails.
+	disputeTime = 10 * time.Second
+	// shortTime is how long the leader may count on lost entries before LogShort says so.
+	shortTime = 5 * time.Second
+	// A streak ends after this long without a repetition.
+	streakPause = time.Second
+)
+
+// suspicions are troubles that count only if they last. A single message may be a stranger's,
+// whereas a real leader repeats itself.
+type suspicions struct{ unreadable, disputed, short streak }
+
+type streak struct{ first, last time.Time }
+
+func (s *streak) add(now time.Time) {
+	if s.first.IsZero() {
+		s.first = now
+	}
+	s.last = now
+}
+
+// lasted reports whether the streak has gone on for d, and has not paused since.
+func (s *streak) lasted(d time.Duration, now time.Time) bool {
+	return !s.first.IsZero() && s.last.Sub(s.first) >= d && now.Sub(s.last) <= streakPause
+}
+
+// follows reports whether the replica may answer its leader's heartbeats.
+func (c *Core) follows() bool { return !c.unreadable.lasted(rejectTime, c.now.Time) }
+
+// LogShort reports whether the leader counts on entries that this replica has acknowledged and then
+// lost: to a power failure between two syncs, or with a file. That leader never sends them again.
+func (c *Core) LogShort() bool { return c.short.last.Sub(c.short.first) >= shortTime }
+
+// validate checks a message by itself, and against what this replica has sent and committed.
+func (c *Core) validate(m *proto.Message) error {
+	if err := c.validateHeader(m); err != nil {
+		return err
+	}
+	ofThisLeader := c.leads() && m.Term == c.state.Term
+	switch m.Kind {
+	case proto.MsgAppend:
+		return c.validateAppend(m)
+	case proto.MsgAppendReply:
+		if ofThisLeader && m.Index > c.log.last {
+			return invalid("a reply about entry %d, but the log ends with entry %d", m.Index, c.log.last)
+		}
+	case proto.MsgHeartbeatReply:
+		if ofThisLeader && m.Hint > c.asked {
+			return invalid("read %d is confirmed, but there were only %d", m.Hint, c.asked)
+		}
+	case proto.MsgPreVote, proto.MsgVote:
+		if m.LogTerm >= m.Term {
+			return invalid("a candidate for term %d whose log ends in term %d", m.Term, m.LogTerm)
+		}
+	case proto.MsgSnapshot:
+		return invalid("a snapshot without data")
+	}
+	return nil
+}
+
+func (c *Core) validateHeader(m *proto.Message) error {
+	switch {
+	case m.Kind < proto.MsgAppend || m.Kind > proto.MsgSnapshot:
+		return invalid("%v", m.Kind)
+	case m.From == 0 || m.From == c.cfg.ReplicaID || m.Term == 0 || max(m.From, m.Term, m.Index, m.Commit, m.Hint) > maxNumber:
+		return invalid("%v from replica %d in term %d", m.Kind, m.From, m.Term)
+	case c.state.Term > 0 && m.Term > c.state.Term+maxTermStep:
+		return invalid("%v of term %d to a replica in term %d", m.Kind, m.Term, c.state.Term)
+	case len(m.Entries) > 0 && m.Kind != proto.MsgAppend:
+		return invalid("%v with entries", m.Kind)
+	}
+	return nil
+}
+
+func (c *Core) validateAppend(m *proto.Message) error {
+	if err := c.validateEntries(m); err != nil {
+		c.unreadable.add(c.now.Time)
+		return err
+	}
+	if m.Term < c.state.Term {
+		return nil // the library tells the sender that it is deposed
+	}
+	if err := c.contradicts(m); err != nil {
+		if c.disputed.add(c.now.Time); c.disputed.lasted(disputeTime, c.now.Time) {
+			c.out.Failure = fmt.Errorf("%w: %w", ErrDisputed, err)
+		}
+		return err
+	}
+	if len(m.Entries) > 0 {
+		c.unreadable, c.disputed = streak{}, streak{}
+	}
+	return nil
+}
+
+// validateEntries checks that terms never fall, that every entry can be applied, and that at most one
+// change of members is not committed.
+func (c *Core) validateEntries(m *proto.Message) error {
+	if (m.Index == 0) != (m.LogTerm == 0) || m.LogTerm > m.Term {
+		return invalid("entries after entry %d of term %d, in term %d", m.Index, m.LogTerm, m.Term)
+	}
+	term, changes := max(m.LogTerm, 1), 0
+	for i := range m.Entries {
+		e := &m.Entries[i]
+		if e.Term < term || e.Term > m.Term {
+			return invalid("entry %d of term %d, between terms %d and %d", e.Index, e.Term, term, m.Term)
+		}
+		if term = e.Term; e.Kind == proto.EntryChange && e.Index > m.Commit {
+			changes++
+		}
+		if err := c.validateEntry(e); err != nil {
+			return fmt.Errorf("%w: entry %d: %w", ErrInvalid, e.Index, err)
+		}
+	}
+	if changes > 1 {
+		return invalid("%d changes of members at once", changes)
+	}
+	return nil
+}
+
+func (c *Core) validateEntry(e *proto.Entry) error {
+	switch {
+	case e.Kind == proto.EntryChange:
+		change, err := proto.DecodeChange(e.Cmd)
+		if err != nil {
+			return err
+		}
+		return validateChange(change)
+	case e.Kind > proto.EntryChange || (e.Kind == proto.EntryEmpty) != (len(e.Cmd) == 0):
+		return fmt.Errorf("it is of kind %d and has %d bytes", e.Kind, len(e.Cmd))
+	case e.Kind == proto.EntryCommand && c.cfg.Check != nil:
+		return c.cfg.Check(e.Cmd)
+	}
+	return nil
+}
+
+func validateChange(c proto.Change) error {
+	if c.ReplicaID == 0 || c.ReplicaID > maxNumber || c.Kind > proto.AddNonVoter || c.Kind != proto.Remove && !c.Target.Valid() {
+		return fmt.Errorf("a change of kind %d for replica %d at %q", c.Kind, c.ReplicaID, c.Target)
+	}
+	return nil
+}
+
+// contradicts returns an error if an append has another term for an entry that is committed here. The
+// library would not compare them, and acknowledge a log that it does not have.
+func (c *Core) contradicts(m *proto.Message) error {
+	theirs := position{m.Index, m.LogTerm}
+	for i := 0; theirs.index <= c.state.Commit; i++ {
+		if term, err := c.log.Term(theirs.index); err == nil && term != theirs.term {
+			return invalid("entry %d is of term %d, but is committed here in term %d", theirs.index, theirs.term, term)
+		}
+		if i == len(m.Entries) {
+			break
+		}
+		theirs = position{m.Entries[i].Index, m.Entries[i].Term}
+	}
+	return nil
+}
+
+func (c *Core) validateSnapshot(m *proto.Message, s proto.Snapshot) error {
+	if err := c.validateHeader(m); err != nil {
+		return err
+	}
+	if m.Kind != proto.MsgSnapshot || s.Term == 0 || s.Term > m.Term || s.Index > maxNumber || max(s.DataIndex, s.Members.Index) > s.Index {
+		return invalid("a snapshot of entry %d of term %d, with data up to entry %d", s.Index, s.Term, s.DataIndex)
+	}
+	for _, members := range []map[uint64]proto.Target{s.Members.Voting, s.Members.NonVoting} {
+		for id, target := range members {
+			both := s.Members.Voting[id] != "" && s.Members.NonVoting[id] != ""
+			if both || s.Members.Removed[id] || validateChange(proto.Change{ReplicaID: id, Target: target}) != nil {
+				return invalid("a snapshot whose member %d is at %q, is removed or is there twice", id, target)
+			}
+		}
+	}
+	if _, member := s.Members.TargetOf(c.cfg.ReplicaID); !member || len(s.Members.Voting) == 0 {
+		return ErrNotNeeded // the leader has not applied the change that adds this replica yet
+	}
+	return nil
+}
+
+// fitsLog drops valid messages that the library cannot handle, because the logs of two replicas are
+// not what raft has made them.
+func (c *Core) fitsLog(m *proto.Message) bool {
+	switch {
+	case m.Term < c.state.Term:
+	case m.Kind == proto.MsgHeartbeat && m.Commit > c.log.last:
+		c.short.add(c.now.Time)
+		return false
+	case m.Kind == proto.MsgHeartbeat:
+		c.short = streak{}
+	case m.Kind == proto.MsgAppend:
+		return m.Index > 0 || !c.cfg.Rooted
+	case m.Kind == proto.MsgAppendReply && !m.Reject:
+		c.caughtUp(m)
+	case m.Kind == proto.MsgAppendReply && c.leads() && m.Term == c.state.Term:
+		// A follower that rejects what it has acknowledged before would be asked again at once, for ever.
+		return m.Index > c.match(m.From)
+	}
+	return true
+}
+
+// match returns the index up to which a follower has acknowledged the log.
+func (c *Core) match(id uint64) (index uint64) {
+	c.node.WithProgress(func(member uint64, _ raft.ProgressType, p tracker.Progress) {
+		if member == id {
+			index = p.Match
+		}
+	})
+	return index
+}
