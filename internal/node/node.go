@@ -102,17 +102,13 @@ func (n *Node) Endpoint(role arion.NodeRole, id identity.Identity) *arion.NodeEn
 	}
 }
 
-// raftWorkers is how many threads step the groups of a process. They share one log and its
-// syncs, so that more gain nothing.
-const raftWorkers = 1
-
 // OpenRaft opens a directory of raft groups. The role says which, how others find it and
 // how often it syncs; the rest is the same for all.
 func (n *Node) OpenRaft(o raft.Options) (*raft.Host, error) {
 	r := &n.Config.Raft
 	o.Cluster, o.Listen, o.Nodes, o.Fault = n.Config.Node.Cluster, n.Config.RaftListen(), &n.Peers, n.Fault
 	o.Tick, o.ElectionTicks, o.HeartbeatTicks = r.Tick, r.ElectionTicks, r.HeartbeatTicks
-	o.Workers, o.MaxInMemLogBytes = raftWorkers, uint64(r.MaxInMemLog)
+	o.MaxInMemLogBytes = uint64(r.MaxInMemLog)
 	o.Env, o.Log, o.Registerer = n.Env, n.log("raft"), n.Registerer()
 	if t := n.Trust; t.Certs != nil {
 		o.Accept, o.Dial, o.PlainToo = t.Certs.NodeServer(), t.Dialer(), !t.Required()

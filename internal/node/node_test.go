@@ -53,7 +53,6 @@ func TestTakenAnonymousPortNamesItsSetting(t *testing.T) {
 
 // The wiring must choose the stricter of the two TLS configurations, and the right modes for plain peers.
 func TestRaftPortFollowsTheMode(t *testing.T) {
-	obs.InstallRaftLogger(obs.Discard())
 	dir := issue(t)
 	root, err := cert.Open(filepath.Join(dir, "root"))
 	require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 const (
@@ -72,7 +73,7 @@ func (b *AddressBook) Set(addrs map[Target]string) error {
 	defer b.mu.Unlock()
 	changed := false
 	for t, a := range addrs {
-		if !validAddress(a) {
+		if !proto.ValidAddress(a) {
 			return fmt.Errorf("address book: %q of %s is no host:port", a, t)
 		}
 		changed = changed || b.addrs[t] != a

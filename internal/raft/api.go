@@ -55,6 +55,9 @@ var (
 	ErrDataLost = errors.New("the data ends before the raft log begins")
 )
 
+// errTryLater is wrapped by a Sync that has failed without harm. The log is then truncated next time.
+var errTryLater = errors.New("the state cannot be saved now")
+
 // Command is a committed command on its way to a state machine.
 type Command struct {
 	Index uint64
@@ -126,6 +129,8 @@ type Spec struct {
 	// Check validates the commands that peers send before they enter the log, where an unreadable one
 	// would fail again at every restart. The leader resends what is refused. Nil accepts everything.
 	Check func(cmd []byte) error
+	// AwaitReplay makes Start wait until all that the log knows to be committed is applied.
+	AwaitReplay bool
 	// SnapshotEntries is the number of entries between two truncations of the log, and KeepEntries how
 	// many of them stay for slow followers. Large entries cause earlier truncations.
 	SnapshotEntries, KeepEntries uint64

@@ -2,211 +2,210 @@ package raft
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
-	"github.com/lni/dragonboat/v4/config"
-	"github.com/lni/dragonboat/v4/statemachine"
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/internal/raft/core"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// Group describes the local replica of a raft group.
-type Group struct {
-	ShardID, ReplicaID uint64
-	// Members are all initial members of a new group, written as for
-	// Host.Targets. Ignored when the replica has been started here before.
-	Members map[uint64]string
-	// Join: the replica was added to a group that existed already, always as a
-	// non-voting one. It must be the same at every start of the replica; that
-	// it has been promoted meanwhile it learns from the log.
-	Join bool
-	// Rooted: the group began with data that is not in its log. A replica with an
-	// empty log is then not given the log from its start, only a snapshot.
-	Rooted bool
-	// SyncsBeside: the Sync of the state machine may run beside Update, and is called only before
-	// snapshots. What RecoverFromSnapshot and Open leave must be durable without it.
-	SyncsBeside bool
-	// Check validates the commands that peers send before they enter the log, where an unreadable
-	// one would fail again at every restart. The leader resends what is refused, so this replica
-	// stays behind until it can read it. Check is called concurrently; nil accepts everything.
-	Check Check
-	// SnapshotEntries is the number of entries between truncations of the log,
-	// CompactionOverhead how many of them stay for slow followers.
-	SnapshotEntries, CompactionOverhead uint64
-}
-
-// Config returns dragonboat's settings of a replica. Leases and recovery depend
-// on CheckQuorum, PreVote, and OrderedConfigChange. dragonboat's quiescence stays off: a
-// group in it does not notice that its leader has died. See sleep.go for ours.
-func (h *Host) Config(g Group) config.Config {
-	return config.Config{
-		ShardID:             g.ShardID,
-		ReplicaID:           g.ReplicaID,
-		CheckQuorum:         true,
-		PreVote:             true,
-		OrderedConfigChange: true,
-		ElectionRTT:         uint64(h.o.ElectionTicks),
-		HeartbeatRTT:        uint64(h.o.HeartbeatTicks),
-		SnapshotEntries:     g.SnapshotEntries,
-		CompactionOverhead:  g.CompactionOverhead,
-		MaxInMemLogSize:     h.o.MaxInMemLogBytes,
-		IsNonVoting:         g.Join,
-		WaitReady:           true,
-	}
-}
-
-// StartOnDisk starts a replica and returns when it is ready, or stopped. It
-// waits, bounded by ctx, for a former replica of the shard to be unloaded.
-func (h *Host) StartOnDisk(ctx context.Context, g Group, create statemachine.CreateOnDiskStateMachineFunc) error {
-	watched := func(shardID, replicaID uint64) statemachine.IOnDiskStateMachine {
-		m := create(shardID, replicaID)
-		if g.SyncsBeside {
-			m = h.syncs.add(shardID, replicaID, m)
-		}
-		return watchedMachine{m, h.workers, shardID}
-	}
-	return h.startReplica(ctx, g, func(members map[uint64]string, join bool) error {
-		return h.NodeHost().StartOnDiskReplica(members, join, watched, h.Config(g))
-	})
-}
-
-// watchedMachine tells workers when entries are applied.
-type watchedMachine struct {
-	statemachine.IOnDiskStateMachine
-	workers *workers
-	shardID uint64
-}
-
-func (m watchedMachine) Update(entries []statemachine.Entry) ([]statemachine.Entry, error) {
-	m.workers.applied(m.shardID)
-	return m.IOnDiskStateMachine.Update(entries)
-}
-
-// StartInMemory is StartOnDisk for a state that is replayed from the log.
-func (h *Host) StartInMemory(ctx context.Context, g Group, create statemachine.CreateStateMachineFunc) error {
-	return h.startReplica(ctx, g, func(members map[uint64]string, join bool) error {
-		return h.NodeHost().StartReplica(members, join, create, h.Config(g))
-	})
-}
-
-// startReplica calls start until the shard's previous replica has been unloaded, then admits the
-// new one. isFirst has to be evaluated beforehand, because starting creates the bootstrap record
-// whose absence it tests.
-func (h *Host) startReplica(ctx context.Context, g Group, start func(members map[uint64]string, join bool) error) error {
-	members, join, err := h.bootstrap(g)
-	if err != nil {
-		return err
-	}
-	if g.Rooted {
-		h.guard.root(g.ShardID, g.ReplicaID)
-	}
-	h.failed.remove(g.ShardID, g.ReplicaID)
-	first := h.isFirst(g)
-	defer h.urge(g.ShardID)()
-	for {
-		err := guarded(func() error { return start(members, join) })
-		if err == nil {
-			return h.admit(g, first)
-		}
-		if !errors.Is(err, dragonboat.ErrShardAlreadyExist) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("a replica of shard %x is still loaded: %w", g.ShardID, ctx.Err())
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-}
-
-// urgePause is how long the start of a replica may lie unnoticed.
-const urgePause = 10 * time.Millisecond
-
-// urge wakes the apply worker for a starting replica every urgePause, until stop is called.
-func (h *Host) urge(shardID uint64) (stop func()) {
-	done := make(chan struct{})
-	go func() {
-		for {
-			select {
-			case <-time.After(urgePause):
-				h.workers.lookAt(shardID)
-			case <-done:
-				return
-			}
-		}
-	}()
-	return func() { close(done) }
-}
-
-// admit lets messages and ticks through to a replica that has been started.
+// Group is the local replica of a raft group. It is safe for concurrent use.
 //
-// The handlers are installed before the validator admits messages for the replica, so that none
-// reaches the core unprotected.
-func (h *Host) admit(g Group, first bool) error {
-	s := &sleeper{shardID: g.ShardID, replicaID: g.ReplicaID, ticked: func() { h.workers.lookAt(g.ShardID) }}
-	term, err := intercept(h.NodeHost(), g.ShardID, func(state coreState, core handler) handler {
-		return s.watch(state, h.o.idleTicks(), eager(g.ReplicaID, h.recovering(g.ShardID, g.ReplicaID, core)))
-	})
-	if err != nil {
-		return fmt.Errorf("replica %d of shard %x stopped while it was started: %w", g.ReplicaID, g.ShardID, err)
-	}
-	h.validator.enter(g.ShardID, g.ReplicaID, term, g.Check)
-	h.sleepers.add(s)
-	if first {
-		h.background.Go(func() { h.campaign(g) })
-	}
-	return nil
+// Callbacks run on goroutines that other groups wait for, so they must not block. They may call the Group.
+type Group struct {
+	host    *Host
+	id      proto.ID
+	log     *logrus.Entry
+	events  Events
+	machine Machine
+	applier func() // applyQueued, bound once
+
+	leaseFrom atomic.Pointer[time.Time] // nil if there is no lease
+	unfit     atomic.Bool
+
+	mu      sync.Mutex
+	core    *core.Core // nil until it is started
+	stopped bool
+	// tasks wait for the machine; applying is set while a worker takes them.
+	tasks    []task
+	applying bool
+	// holding is set while the group is among the host's heldCommits.
+	holding bool
+	// receiving is set while a snapshot arrives.
+	receiving bool
+	// reign, if anybody has asked for it, is closed when the leader or the term changes.
+	reign chan struct{}
+	// replayed is closed, and set to nil, once replayTo is applied.
+	replayed chan struct{}
+	replayTo uint64
+
+	commands []Command // the applier's
+
+	// users counts the goroutines that call the machine, and saves the updates on their way to the log.
+	users, saves   sync.WaitGroup
+	stopping, done chan struct{}
 }
 
-// bootstrap returns the members and the join flag to start a replica with. Only a founding member's
-// first start passes members, and only a joining replica's first start sets the flag.
-func (h *Host) bootstrap(g Group) (map[uint64]string, bool, error) {
-	members, err := h.Targets(g.Members)
-	if err != nil {
-		return nil, false, err
+// Propose appends a copy of cmd to the log, without waiting. If it returns an error, the command was
+// not taken. Otherwise done is called once, possibly before Propose returns:
+//
+//   - with the Command.Result, after the machine has applied the command
+//   - with ErrNotLeader, if another entry has been committed in its place
+//   - with ErrUnknown, if the replica stops or goes on from a snapshot
+//
+// There is no timeout. A leader that is cut off calls done only when it is reached again.
+func (g *Group) Propose(cmd []byte, done func(result any, err error)) error {
+	if g.host.saver.overloaded() {
+		return ErrBusy
 	}
-	switch {
-	case h.HasReplica(g.ShardID, g.ReplicaID):
-		return nil, false, nil
-	case g.Join:
-		return nil, true, nil
-	case members[g.ReplicaID] != string(h.self):
-		return nil, false, fmt.Errorf("replica %d of shard %x belongs to %q, this is %s",
-			g.ReplicaID, g.ShardID, g.Members[g.ReplicaID], h.self)
-	}
-	return members, false, nil
-}
-
-// Stop stops a replica without waiting for it to be unloaded, which its state machine's Close
-// signals. A replica that is not running is no error.
-func (h *Host) Stop(shardID, replicaID uint64) error {
-	h.validator.leave(shardID, replicaID)
-	h.sleepers.remove(shardID, replicaID)
-	err := h.NodeHost().StopReplica(shardID, replicaID)
-	if errors.Is(err, dragonboat.ErrShardNotFound) || errors.Is(err, dragonboat.ErrClosed) {
-		return nil
+	var err error
+	if !g.do(func(c *core.Core) { err = c.Propose(cmd, done) }) {
+		return ErrStopped
 	}
 	return err
 }
 
-// RemoveData deletes the log of a stopped replica that has left its group. It waits, bounded by
-// ctx, for the replica to be unloaded. The replica's votes are forgotten with the log, so its id
-// must never be used again.
-func (h *Host) RemoveData(ctx context.Context, shardID, replicaID uint64) error {
-	if !h.HasReplica(shardID, replicaID) {
+// ReadIndex calls done(nil) once a majority has confirmed this leader after the call, and everything
+// that was committed before the call is applied. That also starts or extends the lease. There is no
+// timeout, but a leader without a majority steps down, and done then gets ErrNotLeader.
+func (g *Group) ReadIndex(done func(error)) {
+	if !g.do(func(c *core.Core) { c.ReadIndex(g.conditions(), done) }) {
+		done(ErrStopped)
+	}
+}
+
+// Barrier is ReadIndex that waits.
+func (g *Group) Barrier(ctx context.Context) error {
+	done := make(chan error, 1)
+	g.ReadIndex(func(err error) { done <- err })
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// wallSlack is how far the wall clock may run ahead of the monotonic clock during a lease, before the
+// machine is taken to have been suspended.
+const wallSlack = 50 * time.Millisecond
+
+// LeaseAge returns how much of the lease is used up at now, which comes from time.Now, or false if there
+// is none. Under a lease, no other replica leads, and the machine has applied every command that any
+// replica has reported as applied to its proposer. It does not lock or allocate.
+func (g *Group) LeaseAge(now time.Time) (time.Duration, bool) {
+	from := g.leaseFrom.Load()
+	if from == nil {
+		return 0, false
+	}
+	now, length := g.host.o.Env.Running(now), g.host.Lease()
+	age, wallAge := now.Sub(*from), time.Duration(now.UnixNano()-from.UnixNano())
+	return age, age < length && wallAge < length+wallSlack
+}
+
+// GiveUpLease ends the lease for good. Reads are then confirmed one round at a time.
+func (g *Group) GiveUpLease() { g.do((*core.Core).GiveUpLease) }
+
+// Members returns the members as far as the machine has applied the log. After a Barrier they are current.
+func (g *Group) Members() Members {
+	return inspect(g, func(c *core.Core) Members { return c.Position().Members })
+}
+
+// ChangeMembers proposes a change and waits until it is applied. If ctx ends first, it returns ErrUnknown.
+func (g *Group) ChangeMembers(ctx context.Context, change Change) error {
+	var err error
+	done := make(chan error, 1)
+	if !g.do(func(c *core.Core) { err = c.ProposeChange(change, func(err error) { done <- err }) }) {
+		return ErrStopped
+	}
+	if err != nil {
+		return err
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+	}
+}
+
+// Transfer gives up the lease for this term and begins to hand leadership to another voter. It returns
+// ErrBusy if that one has said that it cannot write.
+func (g *Group) Transfer(to uint64) error {
+	_, err := g.transfer(to)
+	return err
+}
+
+// TransferAndWait is Transfer that waits for the leader or the term to change, which does not prove that
+// the other replica has won. After two election timeouts it returns ErrUnknown.
+func (g *Group) TransferAndWait(ctx context.Context, to uint64) error {
+	over, err := g.transfer(to)
+	if err != nil || to == g.id.ReplicaID {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*g.host.ElectionTimeout())
+	defer cancel()
+	select {
+	case <-over:
 		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("%w: replica %d has not taken over", ErrUnknown, to)
 	}
-	for {
-		// The variant that waits panics if it has to wait for too long.
-		err := h.NodeHost().RemoveData(shardID, replicaID)
-		if !errors.Is(err, dragonboat.ErrShardNotStopped) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
+}
+
+func (g *Group) transfer(to uint64) (over <-chan struct{}, err error) {
+	err = ErrStopped
+	g.do(func(c *core.Core) { over, err = g.reignLocked(), c.Transfer(to) })
+	return over, err
+}
+
+// Successor returns the voter that can write and was heard most recently, within an election timeout,
+// or 0 if there is none.
+func (g *Group) Successor() uint64 {
+	return inspect(g, func(c *core.Core) uint64 { return c.Successor(g.host.o.Env.Now()) })
+}
+
+// Silence returns how long ago a member last replied to this replica as its leader, and whether it could
+// write then.
+func (g *Group) Silence(replicaID uint64) (_ time.Duration, fit bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.core.Silence(g.host.o.Env.Now(), replicaID)
+}
+
+// SetUnfit is Host.SetUnfit for this replica alone.
+func (g *Group) SetUnfit(on bool) { g.unfit.Store(on) }
+
+// Unfit reports whether the replica or its host is marked as unable to write.
+func (g *Group) Unfit() bool { return g.unfit.Load() || g.host.unfit.Load() }
+
+// LogShort reports whether the leader counts on entries that this replica has lost, and does not send
+// them again. The replica should be replaced.
+func (g *Group) LogShort() bool { return inspect(g, (*core.Core).LogShort) }
+
+// Announce makes the followers hear at once of all that is committed now, and not within commitDelay.
+func (g *Group) Announce() { g.do((*core.Core).Announce) }
+
+// Truncate syncs the machine in the background, and then drops all applied entries from the log.
+func (g *Group) Truncate() { g.do((*core.Core).Truncate) }
+
+// FirstIndex returns the index of the oldest entry that a follower can be sent.
+func (g *Group) FirstIndex() uint64 { return inspect(g, (*core.Core).FirstIndex) }
+
+// Stop stops the replica without waiting for it. Requests are answered, and the machine is closed once
+// its calls have returned.
+func (g *Group) Stop() { g.Fail(nil) }
+
+// Done is closed once the machine is closed and the log has all that the replica has saved.
+func (g *Group) Done() <-chan struct{} { return g.done }
+
+// inspect asks the core a question, also after it has stopped.
+func inspect[T any](g *Group, ask func(*core.Core) T) T {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return ask(g.core)
 }

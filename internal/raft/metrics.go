@@ -22,7 +22,7 @@ func (m *metrics) synced(d time.Duration) { m.sync.Observe(d.Seconds()) }
 func newMetrics(r prometheus.Registerer) *metrics {
 	return &metrics{
 		withheld: obs.Counter(r, "arion_raft_messages_withheld_total",
-			"Raft messages not sent because a promise to a leader forbids it, or because requests are not forwarded."),
+			"Requests for votes that were ignored because a promise to a leader forbids the vote."),
 		refused:  obs.Counter(r, "arion_raft_messages_refused_total", "Raft messages received that no correct peer sends."),
 		badConns: obs.Counter(r, "arion_raft_bad_connections_total", "Raft connections closed because of what arrived on them."),
 		sync: obs.Registered(r, prometheus.NewHistogram(prometheus.HistogramOpts{

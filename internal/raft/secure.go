@@ -12,7 +12,7 @@ import (
 // greet reads a peer's hello and returns the connection to use from then on. A TLS ClientHello is
 // longer than ours, so reading helloLen bytes is safe for both. If they begin a handshake, they are
 // put back and the hello is read again inside TLS. t.tlsIn decides whose certificate counts.
-func (t *transport) greet(c net.Conn) (net.Conn, []byte, error) {
+func (t *port) greet(c net.Conn) (net.Conn, []byte, error) {
 	hello := make([]byte, helloLen)
 	if _, err := io.ReadFull(c, hello); err != nil {
 		return c, nil, err

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftpb"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // A disk that takes long for every sync holds each write of its leaders back, though no single wait
@@ -27,7 +27,7 @@ type slowRun struct {
 }
 
 // isOrdinary reports whether a save has entries, and so needs a sync, but not so many that writing them counts.
-func isOrdinary(updates []raftpb.Update) bool {
+func isOrdinary(updates []proto.Update) bool {
 	entries, bytes := 0, 0
 	for i := range updates {
 		for j := range updates[i].EntriesToSave {

@@ -15,8 +15,8 @@ import (
 	"github.com/arionkv/arion/internal/socket"
 )
 
-// The raft connection. The dialling side begins with a hello and then only
-// sends; the listening side only receives, and closes to refuse.
+// The raft connection. The dialling side sends a hello, a frame with its target, and then
+// further frames. The listening side closes to refuse, and answers only to snapshots.
 //
 //	hello:  "ARFT" | version u8 | kind u8 | 0 0 | deployment u64 BE | cluster u64 BE
 //	frame:  length u32 BE | CRC-32C of the body u32 BE | body
@@ -25,33 +25,34 @@ import (
 // until the host has heard it.
 const (
 	wireMagic   = "ARFT"
-	wireVersion = 1
+	wireVersion = 2
 	helloLen    = 24
 	frameHeader = 8
 
-	kindMessages  = 1 // bodies are raftpb.MessageBatch
-	kindSnapshots = 2 // bodies are raftpb.Chunk
-	kindPulses    = 3 // bodies are beats, see pulse.go
+	kindMessages  = 1 // each body is one or more proto.Message
+	kindSnapshots = 2 // see transfer.go
 )
 
 const (
-	// fullFrame is the size at which a batch is split into another frame.
-	fullFrame = 4 << 20
-	// maxFrame bounds a frame in bytes. One message may go beyond fullFrame: it has
-	// up to sendBytes of entries, or one that is larger.
+	// fullFrame is the size at which a frame takes no further message.
+	fullFrame = 1 << 20
+	// maxFrame bounds a frame in bytes. Its last message may go beyond fullFrame, with a command of
+	// up to core.MaxCommandBytes.
 	maxFrame = 32 << 20
 	// ioStep is how much must move within ioTimeout: a peer that stalls is
 	// dropped, one that is slow with a large frame is not.
 	ioStep    = 1 << 20
 	ioTimeout = 5 * time.Second
 	// idleTimeout closes an inbound connection on which nothing arrives.
-	// dragonboat closes its side after one idle minute.
-	idleTimeout  = 2 * time.Minute
-	dialTimeout  = 3 * time.Second
-	closeTimeout = 5 * time.Second
+	idleTimeout = 2 * time.Minute
+	dialTimeout = 3 * time.Second
 )
 
-var errWire = errors.New("malformed raft connection")
+var (
+	errWire = errors.New("malformed raft connection")
+	// errRelease means that the peer runs a release whose raft messages are not those of this one.
+	errRelease = errors.New("the peer runs another release, and the two cannot replicate together")
+)
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
@@ -68,9 +69,11 @@ func parseHello(b []byte, deployment, cluster uint64) (kind byte, err error) {
 	switch {
 	case len(b) != helloLen || string(b[:4]) != wireMagic:
 		return 0, fmt.Errorf("%w: no hello", errWire)
-	case b[4] != wireVersion:
-		return 0, fmt.Errorf("%w: version %d, this build speaks %d", errWire, b[4], wireVersion)
-	case b[5] < kindMessages || b[5] > kindPulses:
+	case b[4] < wireVersion:
+		return 0, fmt.Errorf("%w: stop it, and start it with this release and --convert, as docs/upgrading.md describes", errRelease)
+	case b[4] > wireVersion:
+		return 0, fmt.Errorf("%w: it speaks version %d and this build version %d, so upgrade this server", errRelease, b[4], wireVersion)
+	case b[5] < kindMessages || b[5] > kindSnapshots:
 		return 0, fmt.Errorf("%w: kind %d", errWire, b[5])
 	case binary.BigEndian.Uint64(b[8:]) != deployment:
 		return 0, fmt.Errorf("%w: peer belongs to another cluster", errWire)
@@ -81,30 +84,34 @@ func parseHello(b []byte, deployment, cluster uint64) (kind byte, err error) {
 	return b[5], nil
 }
 
-// writeFrame sends body as one frame, each step of it within ioTimeout.
-func writeFrame(c net.Conn, body []byte) error {
-	if len(body) > maxFrame {
-		return fmt.Errorf("%w: frame of %d bytes", errWire, len(body))
-	}
-	var head [frameHeader]byte
-	binary.BigEndian.PutUint32(head[:], uint32(len(body)))
-	binary.BigEndian.PutUint32(head[4:], crc32.Checksum(body, crcTable))
-	bufs := net.Buffers{head[:], body[:min(len(body), ioStep)]}
-	if err := c.SetWriteDeadline(time.Now().Add(ioTimeout)); err != nil {
-		return err
-	}
-	if _, err := bufs.WriteTo(c); err != nil {
-		return err
-	}
-	for step := range slices.Chunk(body[min(len(body), ioStep):], ioStep) {
-		if err := c.SetWriteDeadline(time.Now().Add(ioTimeout)); err != nil {
+// beginFrame appends room for the header of a frame.
+func beginFrame(dst []byte) []byte { return append(dst, make([]byte, frameHeader)...) }
+
+// endFrame fills in the header at the start of frame.
+func endFrame(frame []byte) {
+	body := frame[frameHeader:]
+	binary.BigEndian.PutUint32(frame, uint32(len(body)))
+	binary.BigEndian.PutUint32(frame[4:], crc32.Checksum(body, crcTable))
+}
+
+func appendFrame(dst, body []byte) []byte {
+	start := len(dst)
+	dst = append(beginFrame(dst), body...)
+	endFrame(dst[start:])
+	return dst
+}
+
+// writeSteps writes b, each ioStep of it within timeout, and leaves no deadline behind.
+func writeSteps(c net.Conn, b []byte, timeout time.Duration) error {
+	for step := range slices.Chunk(b, ioStep) {
+		if err := c.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 			return err
 		}
 		if _, err := c.Write(step); err != nil {
 			return err
 		}
 	}
-	return nil
+	return c.SetWriteDeadline(time.Time{})
 }
 
 // bufferedConn gets header and body of a small frame with one system call.
@@ -114,7 +121,7 @@ type bufferedConn struct {
 }
 
 func newBufferedConn(c net.Conn) bufferedConn {
-	return bufferedConn{c, bufio.NewReader(socket.NewReader(c))}
+	return bufferedConn{c, bufio.NewReaderSize(socket.NewReader(c), 16<<10)}
 }
 
 func (c bufferedConn) Read(b []byte) (int, error) { return c.in.Read(b) }
@@ -138,4 +145,13 @@ func readFrame(in *admission.Intake) ([]byte, error) {
 		err = fmt.Errorf("%w: checksum", errWire)
 	}
 	return body, err
+}
+
+// hasFrame reports whether the next frame can be read without waiting.
+func (c bufferedConn) hasFrame() bool {
+	if c.in.Buffered() < frameHeader {
+		return false
+	}
+	head, _ := c.in.Peek(frameHeader) // it is there
+	return c.in.Buffered()-frameHeader >= int(binary.BigEndian.Uint32(head))
 }

@@ -106,7 +106,6 @@ func testLog(out io.Writer) *logrus.Logger {
 		level = v
 	}
 	log := obs.NewLogger(level, "text", out)
-	obs.InstallRaftLogger(log.WithField("component", "raft"))
 	return log
 }
 

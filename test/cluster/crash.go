@@ -99,7 +99,7 @@ func (n *node) watchDisk(path string, failure error) {
 	case m.killFuse.Add(-1) == 0:
 		n.crash(m, false)
 	case failure != nil && strings.Contains(path, string(filepath.Separator)+identity.RaftDir):
-		n.crash(m, false) // dragonboat would panic
+		n.crash(m, false) // a failed raft log ends the process
 	}
 }
 

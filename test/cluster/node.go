@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta"
 	"github.com/arionkv/arion/replica/engine/mem"
@@ -104,7 +103,7 @@ func (c *Cluster) open(ctx context.Context, name string, n *node) (server.Server
 	if n.role == roleMeta {
 		return meta.Open(ctx, n.cfg, deps.Deps)
 	}
-	deps.Fault = raft.LinkFault(func(to string) bool { return c.net.pass(name, to) })
+	deps.Fault = func(to string) bool { return c.net.pass(name, to) }
 	switch {
 	case c.o.Opener != nil:
 		deps.Opener = c.o.Opener(name)

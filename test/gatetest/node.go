@@ -107,8 +107,6 @@ type Node struct {
 	leader       string
 }
 
-var silenceRaft = sync.OnceFunc(func() { obs.InstallRaftLogger(obs.Discard()) })
-
 // Start returns a node whose shards are ready. It ends with the test.
 func Start(t testing.TB, o Options) *Node {
 	t.Helper()
@@ -142,10 +140,9 @@ func takesWrites(r *host.Replica) bool {
 }
 
 func (n *Node) openRaft(dir string) *raft.Host {
-	silenceRaft()
 	h, err := raft.Open(raft.Options{
 		Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: self, Address: ports.Address(n.t),
-		Tick: 10 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, SyncInterval: time.Second, Log: obs.Discard(),
+		Tick: 10 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, MaxInMemLogBytes: 64 << 20, SyncInterval: time.Second, Log: obs.Discard(),
 	})
 	require.NoError(n.t, err)
 	n.t.Cleanup(func() { require.NoError(n.t, h.Close()) })

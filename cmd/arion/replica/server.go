@@ -138,7 +138,6 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	}
 	if s.raft, err = s.node.OpenRaft(raft.Options{
 		Dir: filepath.Join(cfg.Node.Dir, identity.RaftDir), Address: cfg.RaftAddress(), NodeID: int64(id.NodeID), SyncInterval: cfg.Raft.SyncInterval,
-		Sleep: true,
 	}); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,129 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/arionkv/arion/internal/raft/core"
+	"github.com/arionkv/arion/internal/raft/proto"
+)
+
+// Each group has its own queue of tasks for its machine, and borrows a worker for as long as the queue
+// is not empty. A machine that stalls therefore delays no other. The core bounds the queue.
+
+// task is an Apply of the core, or the request for a checkpoint.
+type task struct {
+	core.Apply
+	// checkpoint, if not nil, takes the result of a checkpoint. It has room for it.
+	checkpoint chan<- checkpoint
+}
+
+func (t *task) appliesCommands() bool { return t.checkpoint == nil && t.Install == 0 }
+
+// checkpoint is the state of a machine with its place in the log.
+type checkpoint struct {
+	Checkpoint
+	snapshot proto.Snapshot
+	err      error
+}
+
+// maxIdleCommands bounds the commands for which a group keeps room between two runs.
+const maxIdleCommands = 64
+
+func (g *Group) enqueueLocked(t task) {
+	g.tasks = append(g.tasks, t)
+	if !g.applying {
+		g.applying = true
+		g.users.Add(1)
+		g.host.workers.run(g.applier)
+	}
+}
+
+// applyQueued runs the tasks until there are none.
+func (g *Group) applyQueued() {
+	defer g.users.Done()
+	b := batches.Get().(*batch)
+	defer batches.Put(b)
+	for t, count := g.nextTasks(); count > 0; t, count = g.nextTasks() {
+		if t.checkpoint != nil {
+			g.makeCheckpoint(t.checkpoint)
+			continue
+		}
+		if err := guarded(func() error { return g.apply(t) }); err != nil {
+			g.Fail(err)
+		}
+		g.run(b, func(c *core.Core) {
+			for range count {
+				c.Applied()
+			}
+		})
+		g.host.finish(b, true, g.commands)
+		clear(g.commands)
+		if g.commands = g.commands[:0]; cap(g.commands) > maxIdleCommands {
+			g.commands = nil
+		}
+	}
+}
+
+// nextTasks takes the first task. If that applies commands, it takes all such that follow too, and
+// gathers their commands in g.commands. A count of 0 ends the worker.
+func (g *Group) nextTasks() (first task, count int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(g.tasks) == 0 {
+		g.applying = false
+		return task{}, 0
+	}
+	for first = g.tasks[0]; count < len(g.tasks) && g.tasks[count].appliesCommands(); count++ {
+		for _, e := range g.tasks[count].Commands {
+			g.commands = append(g.commands, Command{Index: e.Index, Cmd: e.Cmd})
+		}
+	}
+	count = max(count, 1)
+	rest := copy(g.tasks, g.tasks[count:])
+	clear(g.tasks[rest:])
+	g.tasks = g.tasks[:rest]
+	return first, count
+}
+
+func (g *Group) apply(t task) error {
+	switch {
+	case t.Install != 0:
+		if err := g.machine.Install(t.Install); err != nil {
+			return fmt.Errorf("install the snapshot of entry %d: %w", t.Install, err)
+		}
+	case len(g.commands) > 0:
+		return g.machine.Apply(g.commands)
+	}
+	return nil
+}
+
+// makeCheckpoint runs between two other tasks, so the core knows exactly what the machine has applied.
+func (g *Group) makeCheckpoint(result chan<- checkpoint) {
+	c := checkpoint{snapshot: inspect(g, (*core.Core).Position)}
+	c.err = guarded(func() (err error) {
+		c.Checkpoint, err = g.machine.Checkpoint()
+		return err
+	})
+	g.mu.Lock()
+	stopped := g.stopped
+	if !stopped {
+		result <- c
+	}
+	g.mu.Unlock()
+	if stopped && c.err == nil {
+		c.Release()
+	}
+}
+
+// sync makes the machine durable for a truncation of the log, beside the commands that are being applied.
+func (g *Group) sync() {
+	err := guarded(g.machine.Sync)
+	switch {
+	case errors.Is(err, errTryLater):
+		g.log.WithError(err).Warn("the raft log is truncated later")
+	case err != nil:
+		g.Fail(err)
+	}
+	g.do(func(c *core.Core) { c.Synced(err == nil) })
+}

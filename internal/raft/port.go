@@ -1,0 +1,206 @@
+package raft
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/raft/core"
+	"github.com/arionkv/arion/internal/raft/proto"
+)
+
+// port takes the connections of other hosts. Each has one goroutine, which steps the groups that its
+// messages are for. Replies travel on a connection that this host dials; see link. wire.go has the format.
+type port struct {
+	host       *Host
+	deployment uint64
+	cluster    atomic.Uint64
+	limits     portLimits
+
+	tlsIn *tls.Config // nil: plain
+	plain bool        // connections without TLS are taken
+
+	listener net.Listener
+	mu       sync.Mutex
+	conns    map[net.Conn]struct{} // nil once closed
+	wg       sync.WaitGroup
+}
+
+func openPort(h *Host) (*port, error) {
+	l, err := h.o.Env.Listen(h.o.Listen)
+	if err != nil {
+		return nil, fmt.Errorf("raft listener: %w", err)
+	}
+	t := &port{
+		host: h, deployment: h.o.deploymentID(), limits: newPortLimits(h.o.Nodes), tlsIn: h.o.Accept, plain: h.o.Accept == nil || h.o.PlainToo,
+		listener: l, conns: map[net.Conn]struct{}{},
+	}
+	t.wg.Go(t.accept)
+	return t, nil
+}
+
+// close stops listening, closes the connections and waits for their goroutines.
+func (t *port) close() {
+	t.mu.Lock()
+	_ = t.listener.Close()
+	for c := range t.conns {
+		c.Close()
+	}
+	t.conns = nil
+	t.mu.Unlock()
+	t.wg.Wait()
+}
+
+// accept starts a goroutine for each connection that the limits admit, until the listener is closed.
+// Connections are registered under t.mu, so each is either seen by close or closed here.
+func (t *port) accept() {
+	for {
+		c, err := t.listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			t.host.log.WithError(err).Warn("raft listener cannot accept")
+			time.Sleep(100 * time.Millisecond) // out of file descriptors, most likely
+			continue
+		}
+		if err := t.limits.conns.Enter(c); err != nil {
+			t.refuse(c, err)
+			c.Close()
+			continue
+		}
+		t.mu.Lock()
+		if t.conns == nil {
+			t.mu.Unlock()
+			t.limits.conns.Leave(c)
+			c.Close()
+			return
+		}
+		t.conns[c] = struct{}{}
+		t.mu.Unlock()
+		t.wg.Go(func() { t.serve(c) })
+	}
+}
+
+func (t *port) refuse(c net.Conn, err error) {
+	t.host.metrics.badConns.Inc()
+	t.limits.refuse(t.host.log, c, err)
+}
+
+// serve runs one connection. An ordinary I/O error ends it silently.
+func (t *port) serve(c net.Conn) {
+	err := t.receive(c)
+	if errors.Is(err, errWire) || errors.Is(err, errRelease) || errors.Is(err, admission.ErrMemory) {
+		t.refuse(c, err)
+	}
+	c.Close()
+	t.limits.conns.Leave(c)
+	t.mu.Lock()
+	delete(t.conns, c)
+	t.mu.Unlock()
+}
+
+// receive checks the peer's hello and then handles frames until an error occurs.
+func (t *port) receive(c net.Conn) error {
+	if err := c.SetReadDeadline(time.Now().Add(ioTimeout)); err != nil {
+		return err
+	}
+	c, hello, err := t.greet(c)
+	if err != nil {
+		return err
+	}
+	kind, err := parseHello(hello, t.deployment, t.cluster.Load())
+	if err != nil {
+		return err
+	}
+	buffered := newBufferedConn(c)
+	in := t.limits.intake(buffered)
+	defer in.Release()
+	body, err := readFrame(in)
+	if err != nil {
+		return err
+	}
+	from := Target(body)
+	if !from.Valid() {
+		return fmt.Errorf("%w: the peer does not say who it is", errWire)
+	}
+	if kind == kindSnapshots {
+		return t.host.receiveSnapshot(c, in, from)
+	}
+	var b batch
+	defer t.host.finish(&b, true, nil)
+	for {
+		if body, err = readFrame(in); err != nil {
+			return err
+		}
+		if err := t.host.deliver(&b, from, c.RemoteAddr(), body); err != nil {
+			return err
+		}
+		if in.Proven = true; !buffered.hasFrame() {
+			t.host.finish(&b, true, nil)
+		}
+	}
+}
+
+// deliver passes the messages of a frame to their groups. One that no correct peer sends is dropped
+// alone; only a frame that cannot be decoded is an error.
+func (h *Host) deliver(b *batch, from Target, peer net.Addr, body []byte) (err error) {
+	now := h.o.Env.Now()
+	for m := new(proto.Message); len(body) > 0; {
+		if body, err = m.Decode(body); err != nil {
+			return fmt.Errorf("%w: %w", errWire, err)
+		}
+		g := h.group(m.ShardID, m.To)
+		if g == nil || len(m.Entries) > 0 && h.saver.overloaded() {
+			continue
+		}
+		var refusal error
+		g.run(b, func(c *core.Core) { refusal = c.Step(g.conditionsAt(now), from, m) })
+		if refusal != nil {
+			g.noteRefusal(m, peer, refusal)
+		}
+	}
+	return nil
+}
+
+func (g *Group) noteRefusal(m *proto.Message, peer net.Addr, err error) {
+	g.host.metrics.refused.Inc()
+	log := g.log.WithError(err).WithFields(logrus.Fields{"type": m.Kind.String(), "from": m.From, "peer": peer.String()})
+	g.host.quiet.Log(log, logrus.WarnLevel, "refused", "raft message refused: its sender is damaged, of a newer release, or no server of this cluster")
+}
+
+// dial connects to a peer and says who this host is and what it will send. That is not acknowledged, so
+// success does not mean that the peer has accepted it.
+func (t *port) dial(ctx context.Context, address string, kind byte) (net.Conn, error) {
+	o := &t.host.o
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	raw, err := o.Env.Dial(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	if tcp, ok := raw.(*net.TCPConn); ok {
+		_ = tcp.SetKeepAlivePeriod(10 * time.Second) // the default of 15 s stays otherwise
+	}
+	c := raw
+	if o.Dial != nil {
+		secure := tls.Client(raw, o.Dial)
+		c, err = secure, secure.HandshakeContext(ctx)
+	}
+	if err == nil {
+		err = writeSteps(c, appendFrame(appendHello(nil, kind, t.deployment, t.cluster.Load()), []byte(t.host.self)), ioTimeout)
+	}
+	if err != nil {
+		raw.Close()
+		return nil, err
+	}
+	return c, nil
+}

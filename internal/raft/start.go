@@ -1,0 +1,225 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/internal/raft/core"
+	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/internal/raft/wal"
+)
+
+// Start starts a replica. It waits, bounded by ctx, for a former replica of the same group to be
+// unloaded. Events may fire before it returns. After an error, the caller has to close the machine.
+func (h *Host) Start(ctx context.Context, spec Spec, machine Machine) (*Group, error) {
+	g := &Group{
+		host: h, id: proto.ID{ShardID: spec.ShardID, ReplicaID: spec.ReplicaID}, events: spec.Events, machine: machine,
+		log:      h.log.WithFields(logrus.Fields{"group": fmt.Sprintf("%x", spec.ShardID), "replica": spec.ReplicaID}),
+		stopping: make(chan struct{}), done: make(chan struct{}),
+	}
+	g.applier = g.applyQueued
+	if err := h.load(ctx, g); err != nil {
+		return nil, err
+	}
+	c, err := g.recover(spec)
+	replayed := make(chan struct{})
+	if err == nil {
+		err = g.begin(c, replayed)
+	}
+	if err != nil {
+		h.unload(g)
+		return nil, err
+	}
+	if spec.AwaitReplay {
+		select {
+		case <-replayed:
+		case <-g.stopping:
+		}
+	}
+	return g, nil
+}
+
+// load makes g the host's replica of its group, once there is no other.
+func (h *Host) load(ctx context.Context, g *Group) error {
+	for {
+		h.mu.Lock()
+		former, closed := h.groups[g.id.ShardID], h.groups == nil
+		if former == nil && !closed {
+			h.groups[g.id.ShardID] = g
+		}
+		h.mu.Unlock()
+		switch {
+		case closed:
+			return ErrStopped
+		case former == nil:
+			return nil
+		}
+		if err := former.awaitUnload(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func (g *Group) awaitUnload(ctx context.Context) error {
+	select {
+	case <-g.done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("replica %d of group %x is still loaded: %w", g.id.ReplicaID, g.id.ShardID, ctx.Err())
+	}
+}
+
+func (h *Host) unload(g *Group) {
+	h.mu.Lock()
+	delete(h.groups, g.id.ShardID)
+	h.mu.Unlock()
+	close(g.done)
+}
+
+// group returns the local replica with this id, or nil.
+func (h *Host) group(shardID, replicaID uint64) *Group {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	if g := h.groups[shardID]; g != nil && g.id.ReplicaID == replicaID {
+		return g
+	}
+	return nil
+}
+
+// recover brings the log and the machine into agreement, and returns a core on top of them.
+func (g *Group) recover(spec Spec) (c *core.Core, err error) {
+	defer recoverAs(&err)
+	h := g.host
+	stored, isNew, err := h.bootstrap(g.id, spec)
+	if err != nil {
+		return nil, err
+	}
+	g.machine.Open(g.stopping)
+	if err := g.finishInstall(stored.Snapshot); err != nil {
+		return nil, err
+	}
+	return core.New(core.Config{
+		ShardID: spec.ShardID, ReplicaID: spec.ReplicaID, Rooted: spec.Rooted, Check: spec.Check, Seed: h.o.Env.Uint64(),
+		Tick: h.o.Tick, ElectionTicks: h.o.ElectionTicks, HeartbeatTicks: h.o.HeartbeatTicks,
+		MaxUnapplied: h.o.MaxInMemLogBytes, SnapshotEntries: spec.SnapshotEntries, KeepEntries: spec.KeepEntries,
+	}, core.Stored{
+		Log: replicaLog{h.wal, g.id}, State: stored.State, Snapshot: stored.Snapshot, Compacted: stored.Compacted, Last: stored.Last,
+		DataIndex: g.machine.Applied(), New: isNew,
+	}, g.conditions())
+}
+
+// bootstrap returns what the log has of a replica. At its first start, it stores how the replica came to
+// be, and then the founding members. A crash between the two is made up for at the next start.
+func (h *Host) bootstrap(id proto.ID, spec Spec) (_ wal.Stored, isNew bool, _ error) {
+	members, err := h.Targets(spec.Members)
+	if err != nil {
+		return wal.Stored{}, false, err
+	}
+	stored, known := h.wal.Describe(id.ShardID, id.ReplicaID)
+	if !known {
+		stored.Bootstrap = &proto.Bootstrap{Join: spec.Join}
+		switch {
+		case h.wasRemoved(id):
+			return stored, false, fmt.Errorf("replica %d of group %x has been removed from this server, and has forgotten its votes", id.ReplicaID, id.ShardID)
+		case spec.Join:
+		case members[id.ReplicaID] != h.self:
+			return stored, false, fmt.Errorf("replica %d of shard %x belongs to %q, this is %s", id.ReplicaID, id.ShardID, spec.Members[id.ReplicaID], h.self)
+		default:
+			stored.Bootstrap.Members = members
+		}
+		err = h.wal.SaveBootstrapInfo(id.ShardID, id.ReplicaID, *stored.Bootstrap)
+	}
+	isNew = stored.State == proto.State{} && stored.Last == 0
+	if err == nil && isNew && stored.Bootstrap != nil && len(stored.Bootstrap.Members) > 0 {
+		entries := proto.FoundingEntries(stored.Bootstrap.Members)
+		stored.Last = uint64(len(entries))
+		stored.State = proto.State{Term: 1, Commit: stored.Last}
+		err = h.wal.SaveRaftState([]proto.Update{{ShardID: id.ShardID, ReplicaID: id.ReplicaID, State: stored.State, EntriesToSave: entries}})
+	}
+	return stored, isNew, err
+}
+
+// finishInstall completes the switch to a received snapshot, in case a crash has interrupted it.
+func (g *Group) finishInstall(s proto.Snapshot) error {
+	if s.Received {
+		if err := g.machine.Install(s.Index); err != nil {
+			return err
+		}
+	}
+	if s.Index > 0 {
+		if err := g.host.installFormer(g.id, s, g.machine); err != nil {
+			return err
+		}
+	}
+	if applied := g.machine.Applied(); applied < s.DataIndex {
+		return fmt.Errorf("%w: the log begins after entry %d, the data ends with entry %d", ErrDataLost, s.DataIndex, applied)
+	}
+	g.machine.Discard()
+	return nil
+}
+
+// begin lets events through to the core. replayed is closed once its commit index is applied.
+func (g *Group) begin(c *core.Core, replayed chan struct{}) error {
+	g.mu.Lock()
+	stopped := g.stopped
+	if !stopped {
+		g.core, g.replayed, g.replayTo = c, replayed, c.Committed()
+	}
+	g.mu.Unlock()
+	if stopped {
+		return ErrStopped
+	}
+	g.do(func(*core.Core) {})
+	return nil
+}
+
+// replicaLog is one replica's part of the log.
+type replicaLog struct {
+	wal *wal.Store
+	id  proto.ID
+}
+
+func (l replicaLog) Entries(low, high, maxBytes uint64) ([]proto.Entry, error) {
+	return l.wal.Entries(l.id.ShardID, l.id.ReplicaID, low, high, maxBytes)
+}
+
+func (l replicaLog) Scan(from uint64, visit func(*proto.Entry) error) error {
+	return l.wal.Scan(l.id.ShardID, l.id.ReplicaID, from, visit)
+}
+
+// Fail is Group.Fail for a replica that may not be running.
+func (h *Host) Fail(shardID, replicaID uint64, reason error) {
+	if g := h.group(shardID, replicaID); g != nil {
+		g.Fail(reason)
+	}
+}
+
+// RemoveData deletes the log of a stopped replica that has left its group. It waits, bounded by ctx,
+// for the replica to be unloaded. The replica's votes are forgotten with the log, so its id can never be
+// started here again.
+func (h *Host) RemoveData(ctx context.Context, shardID, replicaID uint64) error {
+	if !h.HasReplica(shardID, replicaID) {
+		return nil
+	}
+	if g := h.group(shardID, replicaID); g != nil {
+		if err := g.awaitUnload(ctx); err != nil {
+			return err
+		}
+	}
+	if err := h.removeFiles(proto.ID{ShardID: shardID, ReplicaID: replicaID}); err != nil {
+		return err
+	}
+	return h.wal.RemoveNodeData(shardID, replicaID)
+}
+
+var errPanic = errors.New("raft cannot go on")
+
+// recoverAs turns a panic into an error in *err. It must be deferred directly.
+func recoverAs(err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("%w: %v", errPanic, r)
+	}
+}

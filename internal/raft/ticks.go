@@ -1,0 +1,82 @@
+package raft
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/internal/raft/core"
+)
+
+// minStall is the least time for which the log must hold up a write before the host falls silent. A
+// shorter hiccup costs less than the elections would.
+const minStall = time.Second
+
+// tickGroups is the clock of all groups. Their heartbeats and pulses for one peer leave in one frame.
+func (h *Host) tickGroups() {
+	period := h.o.Env.Span(h.o.Tick)
+	ticker := time.NewTicker(period)
+	defer ticker.Stop()
+	var groups []*Group
+	var b batch
+	for count := 1; ; count++ {
+		select {
+		case <-ticker.C:
+		case <-h.closing:
+			return
+		}
+		if drifted := h.o.Env.Span(h.o.Tick); drifted != period {
+			period = drifted
+			ticker.Reset(period)
+		}
+		h.stalled.Store(h.delays.pending() >= max(minStall, 2*h.ElectionTimeout()))
+		h.mu.RLock()
+		groups = slices.AppendSeq(groups[:0], maps.Values(h.groups))
+		h.mu.RUnlock()
+		now, pulse, asleep := h.o.Env.Now(), count%h.o.HeartbeatTicks == 0, int64(0)
+		for _, g := range groups {
+			g.run(&b, func(c *core.Core) {
+				if c.Tick(g.conditionsAt(now), pulse); c.Asleep() {
+					asleep++
+				}
+			})
+		}
+		h.asleep.Store(asleep)
+		h.finish(&b, true, nil)
+		clear(groups)
+	}
+}
+
+// commitDelay is how long a follower may wait for news of a commit.
+const commitDelay = 20 * time.Millisecond
+
+// heldCommits are the groups whose cores keep back news of a commit. One timer releases them all.
+type heldCommits struct {
+	host   *Host
+	mu     sync.Mutex
+	groups []*Group
+}
+
+func (c *heldCommits) add(g *Group) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.groups = append(c.groups, g); len(c.groups) == 1 {
+		time.AfterFunc(commitDelay, c.release)
+	}
+}
+
+func (c *heldCommits) release() {
+	c.mu.Lock()
+	groups := c.groups
+	c.groups = nil
+	c.mu.Unlock()
+	var b batch
+	for _, g := range groups {
+		g.run(&b, func(replica *core.Core) {
+			g.holding = false
+			replica.ReleaseCommits()
+		})
+	}
+	c.host.finish(&b, true, nil)
+}

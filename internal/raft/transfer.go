@@ -1,0 +1,254 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/raft/core"
+	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/internal/socket"
+	"github.com/arionkv/arion/internal/wait"
+)
+
+// A snapshot has a connection of its own. The receiver closes it to refuse.
+//
+//	sender                                          receiver
+//	frame: a MsgSnapshot and a proto.Snapshot  ─►
+//	                                           ◄─   one byte: go ahead
+//	frames: pieceData and what the machine wrote ─► Machine.Receive stages it
+//	frame: pieceEnd                            ─►   the log records it, and Machine.Install switches to it
+//	                                           ◄─   one byte: installed
+const (
+	pieceData = 0
+	pieceEnd  = 1
+	// maxPiece bounds the data in one frame.
+	maxPiece = 256 << 10
+
+	// pieceTimeout is how long a receiver may take for a piece, and installTimeout for the rest.
+	pieceTimeout   = time.Minute
+	installTimeout = 10 * time.Minute
+	// snapshotRetry is the pause after a failed transfer, each of which costs a checkpoint.
+	snapshotRetry = time.Second
+)
+
+// sendSnapshot brings a follower up to date, unless over is closed first.
+func (g *Group) sendSnapshot(e core.Envelope, over <-chan struct{}) {
+	ctx, cancel := contextUntil(over)
+	defer cancel()
+	err := guarded(func() error { return g.transferSnapshot(ctx, e) })
+	if err != nil && ctx.Err() == nil {
+		log := g.log.WithError(err).WithField("to", e.To)
+		g.host.quiet.Log(log, logrus.WarnLevel, "snapshot", "a snapshot did not reach the replica that needs it, and will be sent again")
+		wait.Sleep(ctx, snapshotRetry)
+	}
+	g.do(func(c *core.Core) { c.SnapshotSent(&e.Message, err == nil) })
+}
+
+func contextUntil(over <-chan struct{}) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		select {
+		case <-over:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
+	h := g.host
+	select {
+	case h.sendSlot <- struct{}{}:
+		defer func() { <-h.sendSlot }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	state := g.awaitCheckpoint()
+	if state.err != nil {
+		return fmt.Errorf("checkpoint: %w", state.err)
+	}
+	defer state.Release()
+	conn, err := h.port.dial(ctx, h.book.Lookup(e.Target), kindSnapshots)
+	if err != nil {
+		return err
+	}
+	defer socket.Raw(conn).Close()
+	defer context.AfterFunc(ctx, func() { socket.Raw(conn).Close() })()
+	if err := exchange(conn, state.snapshot.AppendTo(e.AppendTo(nil)), pieceTimeout); err != nil {
+		return fmt.Errorf("the replica has not accepted it: %w", err)
+	}
+	if err := state.Send(&pieceWriter{conn: conn}, ctx.Done()); err != nil {
+		return err
+	}
+	if err := exchange(conn, []byte{pieceEnd}, installTimeout); err != nil {
+		return fmt.Errorf("the replica has not installed it: %w", err)
+	}
+	return nil
+}
+
+// awaitCheckpoint has the machine make a checkpoint between two runs of commands.
+func (g *Group) awaitCheckpoint() checkpoint {
+	result := make(chan checkpoint, 1)
+	g.do(func(*core.Core) { g.enqueueLocked(task{checkpoint: result}) })
+	select {
+	case c := <-result:
+		return c
+	case <-g.stopping:
+	}
+	select {
+	case c := <-result: // it came before the stop, so it has to be released
+		return c
+	default:
+		return checkpoint{err: ErrStopped}
+	}
+}
+
+// exchange sends one frame and waits for the receiver's byte.
+func exchange(conn net.Conn, body []byte, timeout time.Duration) error {
+	if err := errors.Join(writeSteps(conn, appendFrame(nil, body), pieceTimeout), conn.SetReadDeadline(time.Now().Add(timeout))); err != nil {
+		return err
+	}
+	_, err := io.ReadFull(conn, make([]byte, 1))
+	return err
+}
+
+// pieceWriter sends what is written to it as frames.
+type pieceWriter struct {
+	conn  net.Conn
+	frame []byte
+}
+
+func (w *pieceWriter) Write(b []byte) (n int, _ error) {
+	for piece := range slices.Chunk(b, maxPiece) {
+		w.frame = append(append(beginFrame(w.frame[:0]), pieceData), piece...)
+		endFrame(w.frame)
+		if err := writeSteps(w.conn, w.frame, pieceTimeout); err != nil {
+			return n, err
+		}
+		n += len(piece)
+	}
+	return n, nil
+}
+
+// pieceReader reads what a pieceWriter was given. It returns io.EOF only after pieceEnd.
+type pieceReader struct {
+	in    *admission.Intake
+	piece []byte
+	err   error
+}
+
+func (r *pieceReader) Read(b []byte) (int, error) {
+	for len(r.piece) == 0 && r.err == nil {
+		switch body, err := readFrame(r.in); {
+		case errors.Is(err, io.EOF):
+			r.err = io.ErrUnexpectedEOF
+		case err != nil:
+			r.err = err
+		case body[0] == pieceData:
+			r.piece = body[1:]
+		case body[0] == pieceEnd:
+			r.err = io.EOF
+		default:
+			r.err = fmt.Errorf("%w: a piece of kind %d in a snapshot", errWire, body[0])
+		}
+	}
+	n := copy(b, r.piece)
+	if r.piece = r.piece[n:]; n == 0 {
+		return 0, r.err
+	}
+	return n, nil
+}
+
+// receiveSnapshot serves a connection that carries a snapshot.
+func (h *Host) receiveSnapshot(conn net.Conn, in *admission.Intake, from Target) error {
+	body, err := readFrame(in)
+	if err != nil {
+		return err
+	}
+	var m proto.Message
+	var s proto.Snapshot
+	if body, err = m.Decode(body); err == nil {
+		s, err = proto.DecodeSnapshot(body)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errWire, err)
+	}
+	g := h.group(m.ShardID, m.To)
+	if g == nil {
+		return ErrStopped
+	}
+	if err := g.beginReceiving(&m, s); err != nil {
+		if errors.Is(err, core.ErrInvalid) {
+			g.noteRefusal(&m, conn.RemoteAddr(), err)
+		}
+		return err
+	}
+	defer g.endReceiving()
+	ctx, cancel := contextUntil(g.stopping)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { socket.Raw(conn).Close() })()
+	in.Proven = true
+	if err := writeSteps(conn, []byte{1}, ioTimeout); err != nil {
+		return err
+	}
+	if err := guarded(func() error { return g.restore(from, &m, s, &pieceReader{in: in}) }); err != nil {
+		if ctx.Err() == nil && !errors.Is(err, core.ErrNotNeeded) {
+			h.quiet.Log(g.log.WithError(err), logrus.WarnLevel, "received", "a snapshot was not received, and its sender will try again")
+		}
+		return err
+	}
+	return writeSteps(conn, []byte{1}, ioTimeout)
+}
+
+// beginReceiving admits one snapshot at a time, if the replica needs it.
+func (g *Group) beginReceiving(m *proto.Message, s proto.Snapshot) error {
+	err := ErrStopped
+	g.do(func(c *core.Core) {
+		if err = c.WantsSnapshot(m, s); err == nil && g.receiving {
+			err = ErrBusy
+		}
+		if err == nil {
+			g.receiving = true
+			g.users.Add(1)
+		}
+	})
+	return err
+}
+
+func (g *Group) endReceiving() {
+	g.mu.Lock()
+	g.receiving = false
+	g.mu.Unlock()
+	g.users.Done()
+}
+
+// restore stages the data of a snapshot, offers it to the core, and waits until it is installed. If the
+// replica stops in between, the log may have recorded it, so the data stays for the next start.
+func (g *Group) restore(from Target, m *proto.Message, s proto.Snapshot, data io.Reader) error {
+	err := g.machine.Receive(s.Index, data)
+	if err == nil {
+		_, err = io.Copy(io.Discard, data) // up to pieceEnd
+	}
+	if err == nil {
+		done := make(chan error, 1)
+		g.do(func(c *core.Core) { c.Restore(g.conditions(), from, m, s, func(err error) { done <- err }) })
+		select {
+		case err = <-done:
+		case <-g.stopping:
+			return ErrStopped
+		}
+	}
+	if err != nil {
+		g.machine.Discard()
+	}
+	return err
+}
