@@ -154,7 +154,7 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 		c.hearPulseReply(m)
 		return nil
 	case proto.MsgStarted:
-		c.campaignEarly()
+		c.welcome(m.From)
 	default:
 		if !c.admits(m) || !c.fitsLog(m) {
 			return nil

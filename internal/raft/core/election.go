@@ -49,6 +49,16 @@ func (c *Core) beginElections(isNew bool) {
 	}
 }
 
+// welcome repeats what a founding member has missed because it started late.
+func (c *Core) welcome(id uint64) {
+	if !c.leads() {
+		c.campaignEarly()
+		return
+	}
+	// The library sends entries again when a follower answers a heartbeat.
+	_ = c.node.Step(toLibrary(&proto.Message{Kind: proto.MsgHeartbeatReply, From: id, To: c.cfg.ReplicaID, Term: c.state.Term}))
+}
+
 func (c *Core) campaignEarly() {
 	if c.eager = c.eager && c.state.Term == foundingTerm; c.eager && c.mayVote() && !c.now.Unfit {
 		_ = c.node.Campaign() // it never fails
