@@ -1,5 +1,4 @@
-// Package wal is the raft log of a node: one append-only log for all replicas,
-// which dragonboat uses as its log store.
+// Package wal is the raft log of a node: one append-only log for all replicas.
 //
 // The log is a row of segments, files of a fixed length that are written to the
 // end before they are used, so that a synced append changes no metadata of the
@@ -10,6 +9,7 @@
 // the entries in them. See docs/design/0005-raft-log.md.
 //
 // disk.go      files, as an interface that tests replace by a disk that forgets
+// lock.go      keeps a second writer out
 // record.go    the format of records
 // manifest.go  the list of segments
 // segment.go   one file
@@ -22,5 +22,5 @@
 // damage.go    the errors of a damaged log
 // whole.go     commits a whole log, to form a group anew from one replica
 // recover.go   reads the log at open and tells a torn end from damage
-// store.go     dragonboat's interface
+// store.go     saves and describes replicas
 package wal
