@@ -10,8 +10,11 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/internal/node"
+	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/catalog"
+	metaraft "github.com/arionkv/arion/meta/raft"
 )
 
 // Replicas that have stopped in front of an entry go on behind it once an operator says so, who is told what it is.
@@ -41,14 +44,39 @@ func TestStuckPartition(t *testing.T) {
 	})
 }
 
-// A command that no meta server can apply stops them all, and ends none. One of them goes on alone with the catalog as it was.
+// heedless is a catalog that takes any command.
+type heedless struct{ raft.Memory }
+
+func (heedless) Apply(*raft.Command) error { return nil }
+
+// commitNonsense appends an unreadable command to the log of a stopped meta server that is alone in its group.
+func (c *cluster) commitNonsense(i int) {
+	n, err := node.New(c.confs[i], c.deps())
+	require.NoError(c.t, err)
+	dir, err := RaftDir(c.confs[i].Node.Dir)
+	require.NoError(c.t, err)
+	host, err := openRaft(n, dir)
+	require.NoError(c.t, err)
+	defer func() { require.NoError(c.t, host.Close()) }()
+	m, err := host.InMemory(metaraft.ShardID, 1, heedless{})
+	require.NoError(c.t, err)
+	g, err := host.Start(c.t.Context(), raft.Spec{ShardID: metaraft.ShardID, ReplicaID: 1, SnapshotEntries: 1 << 20}, m)
+	require.NoError(c.t, err)
+	require.Eventually(c.t, func() bool { return g.Barrier(c.t.Context()) == nil }, patience, time.Millisecond)
+	require.NoError(c.t, wait.Callback(c.t.Context(), func(done func(error)) {
+		require.NoError(c.t, g.Propose([]byte("nonsense"), func(_ any, err error) { done(err) }))
+	}))
+}
+
+// A command that no meta server can read stops them all, and ends none. One of them goes on alone with the catalog as it was.
 func TestStuckMetas(t *testing.T) {
 	withCluster(t, 1, 1, func(t *testing.T, c *cluster) {
 		c.leader()
 		_, id := c.create(0, "t", 1, 1, true)
+		c.stop(0, c.metas[0])
+		c.commitNonsense(0)
+		c.start(0)
 		group := c.metas[0].group
-		_, err := group.Propose(t.Context(), &catalog.RaiseRelease{Level: version.Level + 1})
-		require.Error(t, err)
 		require.Eventually(t, func() bool { return group.Failure() != nil }, patience, time.Millisecond)
 		require.ErrorContains(t, c.metas[0].Ready(), "meta recover")
 		require.NotNil(t, group.State().Table(id))

@@ -345,9 +345,6 @@ func TestDeterminism(t *testing.T) {
 			b, rb = b.Apply(i, decoded)
 			require.Equal(t, ra, rb, "seed %d, command %d", seed, i)
 			require.Equal(t, image, before.Snapshot(), "a state changed in place: seed %d, command %T", seed, c)
-			back, err := DecodeResult(EncodeResult(ra))
-			require.NoError(t, err)
-			require.Equal(t, ra, back)
 			if r.Intn(20) == 0 {
 				b, err = Restore(b.Snapshot())
 				require.NoError(t, err)

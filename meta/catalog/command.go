@@ -145,17 +145,3 @@ func (r Result) Err() error {
 func refuse(c code.Code, format string, args ...any) Result {
 	return Result{Code: c, Hint: fmt.Sprintf(format, args...)}
 }
-
-// EncodeResult renders a result as it travels from the state machine to the proposer within one process.
-func EncodeResult(r Result) []byte { return encode(nil, r.fields) }
-
-// DecodeResult reads what EncodeResult wrote.
-func DecodeResult(b []byte) (r Result, err error) {
-	err = decode(b, r.fields)
-	return r, err
-}
-
-func (r *Result) fields(f *codec) {
-	unsigned(f, &r.Code, ^code.Code(0))
-	f.values(&r.TableID, &r.Value, &r.Hint, &r.Keys)
-}

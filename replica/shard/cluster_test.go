@@ -19,12 +19,14 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/env"
+	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
+	"github.com/arionkv/arion/test/memdisk"
 	"github.com/arionkv/arion/test/memnet"
 )
 
@@ -106,6 +108,12 @@ func (c *cluster) addNode(i int) *node {
 // virtual runs a test on a simulated clock, on which waiting costs nothing. RocksDB needs the real one.
 func virtual(t *testing.T, test func(*testing.T)) {
 	memnet.Run(t, func(t *testing.T, _ *memnet.Network) { test(t) })
+}
+
+// inMemory keeps the test's temporary directories in memory, where syncs cost nothing.
+func inMemory(t *testing.T) {
+	root := filepath.Dir(t.TempDir())
+	t.Cleanup(fsys.Mount(root, memdisk.New(root, 1)))
 }
 
 // delay makes all that a node sends arrive so much later.

@@ -44,6 +44,7 @@ func compare(t *testing.T, c *cluster) []*arion.ReplicaReport {
 // a bit says so.
 func TestCompare(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		c.openAll(0)
 		for i := range 20 {

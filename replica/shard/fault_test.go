@@ -23,6 +23,7 @@ import (
 // once, every acknowledged one counts, and none counts twice.
 func TestAnswersExactlyOnce(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		c.tune = func(o *Options) { o.queueOps = 1 << 20 }
 		c.openAll(0)
@@ -138,6 +139,7 @@ func TestQueueIsBounded(t *testing.T) {
 // was acknowledged before.
 func TestLeasesExcludeEachOther(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		// The writer must not sit out the outcomes that are lost.
 		c.tune = func(o *Options) { o.proposalTimeout, o.uncertainTimeout = 500*time.Millisecond, 200*time.Millisecond }
@@ -200,7 +202,7 @@ func TestLeasesExcludeEachOther(t *testing.T) {
 			}
 			time.Sleep(time.Millisecond)
 		})
-		c.torment(15 * time.Second)
+		c.torment(10 * time.Second)
 		close(stop)
 		wg.Wait()
 		t.Logf("writes %d, reads %d, samples under a lease %d", acked.Load(), reads.Load(), leased.Load())

@@ -371,6 +371,7 @@ func TestLoneWriterWakesNobody(t *testing.T) {
 // A write must not take the short way past those that wait.
 func TestWritesKeepTheirOrderWhicheverWayTheyGo(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		c.openAll(0)
 		c.put(0, "warm", "1")

@@ -165,6 +165,7 @@ func testSnapshotToLaggingReplica(t *testing.T, opener engine.Opener) {
 
 func TestEightPartitions(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		for i := range int32(8) {
 			c.openAll(i)
@@ -183,6 +184,7 @@ func TestEightPartitions(t *testing.T) {
 
 func TestMembership(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		c.tune = func(o *Options) { o.SnapshotEntries = 20 }
 		c.openAll(0)

@@ -137,6 +137,7 @@ func (r refusingSnapshots) Open(dir string, o engine.Options) (engine.Engine, er
 // the replica needs nobody's help to finish.
 func TestRecordedSnapshotIsInstalledAtTheNextStart(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		c.tune = func(o *Options) { o.SnapshotEntries = 10 }
 		c.openAll(0)

@@ -188,6 +188,7 @@ func testSplit(t *testing.T, opener engine.Opener) {
 // behind and be sent another engine, at once and after a restart.
 func TestAdoptedReplicaTakesASnapshot(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		c.openAll(0)
 		c.put(0, nameOf(1, 1), "v")
@@ -229,7 +230,7 @@ func TestJoinerIsNotGivenTheLog(t *testing.T) {
 		c.openAll(1)
 		c.put(1, nameOf(1, 2), "log")
 		_, p := c.leader(1)
-		require.False(t, p.truncated())
+		require.LessOrEqual(t, p.group.FirstIndex(), p.AppliedIndex(), "the only command is in the log")
 		fourth := c.addNode(3)
 		require.NoError(t, p.ChangeMember(context.Background(), arion.MemberOp_ADD_NONVOTING, 4, fourth.id(), 0))
 		joined, err := fourth.tryOpen(1, true)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -83,7 +82,7 @@ func TestLoadIsProposedOnlyIfAMajorityCanIngestIt(t *testing.T) {
 		{name: "the leader cannot flush", staged: []int64{1, 2, 3}, flush: errInjected, want: errInjected},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s := reporting(t, new(raft.Host))
+			s := reporting(t)
 			l := command.Load{Plan: s.LoadState().PlanLoad(5), Records: 1}
 			require.NoError(t, s.stage(l, "100", nil))
 			s.faults.Add(faulty.Fault{Op: faulty.Flush, Times: 1, Err: tc.flush})

@@ -73,6 +73,7 @@ func TestStalledEngineDelaysNoOtherShard(t *testing.T) {
 	const shards = 16
 	for _, op := range []faulty.Op{faulty.Apply, faulty.Flush} {
 		virtual(t, func(t *testing.T) {
+			inMemory(t)
 			var faults faulty.Plan
 			c := newCluster(t, mem.Opener{}, 3)
 			c.tune = func(o *Options) {

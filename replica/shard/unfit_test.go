@@ -17,6 +17,7 @@ func (n *node) setUnfit(on bool) {
 // again, not even if it is asked to. Where nobody can write it stays.
 func TestUnfitLeaderHandsOver(t *testing.T) {
 	virtual(t, func(t *testing.T) {
+		inMemory(t)
 		c := newCluster(t, mem.Opener{}, 3)
 		c.openAll(0)
 		c.put(0, "k", "v")
