@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/internal/wait"
 )
 
 const (
@@ -28,6 +29,10 @@ type AddressBook struct {
 
 	// generation grows after each change.
 	generation atomic.Uint64
+
+	// writing is held by Set throughout. mu is not held while the file is written, since a slow disk must
+	// not hold up messages.
+	writing wait.Mutex
 
 	mu    sync.RWMutex
 	addrs map[Target]string
@@ -69,8 +74,8 @@ func (b *AddressBook) Lookup(t Target) string {
 // An invalid address rejects the whole call. If only the write fails, the new addresses are in use
 // nevertheless, and reach the file with the next change.
 func (b *AddressBook) Set(addrs map[Target]string) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.writing.Lock()
+	defer b.writing.Unlock()
 	changed := false
 	for t, a := range addrs {
 		if !proto.ValidAddress(a) {
@@ -87,7 +92,9 @@ func (b *AddressBook) Set(addrs map[Target]string) error {
 	if err != nil {
 		return err
 	}
+	b.mu.Lock()
 	b.addrs = next // useful even if the disk refuses it
+	b.mu.Unlock()
 	b.generation.Add(1)
 	if err := durable.ReplaceFile(b.path, append(raw, '\n')); err != nil {
 		return fmt.Errorf("address book: %w", err)

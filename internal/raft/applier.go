@@ -14,8 +14,10 @@ import (
 // task is an Apply of the core, or the request for a checkpoint.
 type task struct {
 	core.Apply
-	// checkpoint, if not nil, takes the result of a checkpoint. It has room for it.
+	// checkpoint, if not nil, takes the result of a checkpoint.
 	checkpoint chan<- checkpoint
+	// abandoned is closed when nobody waits for the checkpoint any more.
+	abandoned <-chan struct{}
 }
 
 func (t *task) appliesCommands() bool { return t.checkpoint == nil && t.Install == 0 }
@@ -46,7 +48,7 @@ func (g *Group) applyQueued() {
 	defer batches.Put(b)
 	for t, count := g.nextTasks(); count > 0; t, count = g.nextTasks() {
 		if t.checkpoint != nil {
-			g.makeCheckpoint(t.checkpoint)
+			g.makeCheckpoint(t)
 			continue
 		}
 		if err := guarded(func() error { return g.apply(t) }); err != nil {
@@ -99,20 +101,18 @@ func (g *Group) apply(t task) error {
 }
 
 // makeCheckpoint runs between two other tasks, so the core knows exactly what the machine has applied.
-func (g *Group) makeCheckpoint(result chan<- checkpoint) {
+func (g *Group) makeCheckpoint(t task) {
 	c := checkpoint{snapshot: inspect(g, (*core.Core).Position)}
 	c.err = guarded(func() (err error) {
 		c.Checkpoint, err = g.machine.Checkpoint()
 		return err
 	})
-	g.mu.Lock()
-	stopped := g.stopped
-	if !stopped {
-		result <- c
-	}
-	g.mu.Unlock()
-	if stopped && c.err == nil {
-		c.Release()
+	select {
+	case t.checkpoint <- c:
+	case <-t.abandoned:
+		if c.err == nil {
+			c.Release()
+		}
 	}
 }
 

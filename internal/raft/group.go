@@ -35,8 +35,8 @@ type Group struct {
 	applying bool
 	// holding is set while the group is among the host's heldCommits.
 	holding bool
-	// receiving is set while a snapshot arrives.
-	receiving bool
+	// receiving is the snapshot that is arriving, or nil.
+	receiving *reception
 	// reign, if anybody has asked for it, is closed when the leader or the term changes.
 	reign chan struct{}
 	// replayed is closed, and set to nil, once replayTo is applied.

@@ -146,6 +146,7 @@ func (t *port) receive(c net.Conn) error {
 		}
 		if in.Proven = true; !buffered.hasFrame() {
 			t.host.finish(&b, true, nil)
+			in.Rest()
 		}
 	}
 }

@@ -172,7 +172,7 @@ func (g *Group) endReignLocked() {
 }
 
 // Fail stops the replica while the rest of the host keeps running, and passes a reason other than nil to
-// Events.Failed. Once it has returned, no further command reaches the machine and the log is not truncated.
+// Events.Failed. Once it has returned, nothing more is acknowledged and the log is not truncated.
 func (g *Group) Fail(reason error) {
 	var b batch
 	g.mu.Lock()

@@ -12,6 +12,9 @@ import (
 // refused, and the entries of other leaders are dropped to be sent again.
 const maxUnsavedBytes = 256 << 20
 
+// maxWriteBytes ends a write, so that a long queue is acknowledged in steps and does not look like a stalled disk.
+const maxWriteBytes = 16 << 20
+
 // saver writes the updates of all groups to the log, in the order of their arrival. Those that gather
 // during one sync share the next.
 type saver struct {
@@ -79,11 +82,17 @@ func (s *saver) saveQueued() {
 	}
 }
 
-// take moves the queue to s.taken. If it is empty, the worker ends.
+// take moves the start of the queue to s.taken. If it is empty, the worker ends.
 func (s *saver) take() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.taken, s.queue = s.queue, s.taken[:0]
+	n := 0
+	for bytes := int64(0); n < len(s.queue) && bytes < maxWriteBytes; n++ {
+		bytes += s.queue[n].bytes
+	}
+	all := s.queue
+	s.taken, s.queue = all[:n], append(s.taken[:0], all[n:]...)
+	clear(all[n:])
 	s.running.Store(len(s.taken) > 0)
 	return len(s.taken) > 0
 }
@@ -103,21 +112,25 @@ func (s *saver) write() error {
 	if err := h.wal.SaveRaftState(s.updates); err != nil {
 		return err
 	}
-	for i := range s.taken {
-		if err := s.truncate(&s.taken[i].Save); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.truncate()
 }
 
-func (s *saver) truncate(save *core.Save) error {
-	t := save.Truncation
-	if t == nil {
+// truncate records the snapshots of all truncations with one sync, and then drops their entries.
+func (s *saver) truncate() error {
+	var snapshots []proto.Update
+	for i := range s.taken {
+		if q := &s.taken[i]; q.Truncation != nil {
+			snapshots = append(snapshots, proto.Update{ShardID: q.ShardID, ReplicaID: q.ReplicaID, Snapshot: q.Truncation.Snapshot})
+		}
+	}
+	if snapshots == nil {
 		return nil
 	}
-	if err := s.host.wal.SaveSnapshots([]proto.Update{{ShardID: save.ShardID, ReplicaID: save.ReplicaID, Snapshot: t.Snapshot}}); err != nil {
-		return err
+	err := s.host.wal.SaveSnapshots(snapshots)
+	for i := range s.taken {
+		if q := &s.taken[i]; q.Truncation != nil && err == nil {
+			err = s.host.wal.RemoveEntriesTo(q.ShardID, q.ReplicaID, q.Truncation.UpTo)
+		}
 	}
-	return s.host.wal.RemoveEntriesTo(save.ShardID, save.ReplicaID, t.UpTo)
+	return err
 }

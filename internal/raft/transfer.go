@@ -72,7 +72,7 @@ func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	state := g.awaitCheckpoint()
+	state := g.awaitCheckpoint(ctx)
 	if state.err != nil {
 		return fmt.Errorf("checkpoint: %w", state.err)
 	}
@@ -96,19 +96,14 @@ func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
 }
 
 // awaitCheckpoint has the machine make a checkpoint between two runs of commands.
-func (g *Group) awaitCheckpoint() checkpoint {
-	result := make(chan checkpoint, 1)
-	g.do(func(*core.Core) { g.enqueueLocked(task{checkpoint: result}) })
+func (g *Group) awaitCheckpoint(ctx context.Context) checkpoint {
+	result := make(chan checkpoint)
+	g.do(func(*core.Core) { g.enqueueLocked(task{checkpoint: result, abandoned: ctx.Done()}) })
 	select {
 	case c := <-result:
 		return c
-	case <-g.stopping:
-	}
-	select {
-	case c := <-result: // it came before the stop, so it has to be released
-		return c
-	default:
-		return checkpoint{err: ErrStopped}
+	case <-ctx.Done():
+		return checkpoint{err: ctx.Err()}
 	}
 }
 
@@ -186,15 +181,15 @@ func (h *Host) receiveSnapshot(conn net.Conn, in *admission.Intake, from Target)
 	if g == nil {
 		return ErrStopped
 	}
-	if err := g.beginReceiving(&m, s); err != nil {
+	ctx, cancel := contextUntil(g.stopping)
+	defer cancel()
+	if err := g.beginReceiving(from, &m, s, cancel); err != nil {
 		if errors.Is(err, core.ErrInvalid) {
 			g.noteRefusal(&m, conn.RemoteAddr(), err)
 		}
 		return err
 	}
 	defer g.endReceiving()
-	ctx, cancel := contextUntil(g.stopping)
-	defer cancel()
 	defer context.AfterFunc(ctx, func() { socket.Raw(conn).Close() })()
 	in.Proven = true
 	if err := writeSteps(conn, []byte{1}, ioTimeout); err != nil {
@@ -209,15 +204,25 @@ func (h *Host) receiveSnapshot(conn net.Conn, in *admission.Intake, from Target)
 	return writeSteps(conn, []byte{1}, ioTimeout)
 }
 
-// beginReceiving admits one snapshot at a time, if the replica needs it.
-func (g *Group) beginReceiving(m *proto.Message, s proto.Snapshot) error {
+// reception is a snapshot that is arriving from the leader of a term.
+type reception struct {
+	term   uint64
+	cancel func()
+}
+
+// beginReceiving admits one snapshot at a time, if the replica needs it. A leader that offers one has given
+// up any that it began before, and so has an earlier leader, perhaps by losing its power. That one is
+// therefore cut off, and the next offer gets through.
+func (g *Group) beginReceiving(from Target, m *proto.Message, s proto.Snapshot, cancel func()) error {
 	err := ErrStopped
 	g.do(func(c *core.Core) {
-		if err = c.WantsSnapshot(m, s); err == nil && g.receiving {
-			err = ErrBusy
+		if err = c.WantsSnapshot(g.conditions(), from, m, s); err == nil && g.receiving != nil {
+			if err = ErrBusy; m.Term >= g.receiving.term {
+				g.receiving.cancel()
+			}
 		}
 		if err == nil {
-			g.receiving = true
+			g.receiving = &reception{m.Term, cancel}
 			g.users.Add(1)
 		}
 	})
@@ -226,7 +231,7 @@ func (g *Group) beginReceiving(m *proto.Message, s proto.Snapshot) error {
 
 func (g *Group) endReceiving() {
 	g.mu.Lock()
-	g.receiving = false
+	g.receiving = nil
 	g.mu.Unlock()
 	g.users.Done()
 }

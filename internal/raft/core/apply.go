@@ -140,6 +140,7 @@ func (c *Core) setMembers(m proto.Members) {
 		}
 	}
 	c.members, c.peers = m, peers
+	c.sent = c.confirmed // the others are asked for again, since their round may wait for a former member
 	c.revokeLease()
 }
 

@@ -165,4 +165,12 @@ func (c *Core) Successor(now time.Time) (best uint64) {
 	return best
 }
 
+// repeatTakeOver orders the successor to campaign again. The library does so only once, and the order is
+// ignored by a replica that has yet to apply a change of members.
+func (c *Core) repeatTakeOver() {
+	if to := c.node.BasicStatus().LeadTransferee; to != raft.None && c.match(to) == c.log.last {
+		c.send(proto.Message{Kind: proto.MsgTakeOver, To: to, Term: c.state.Term})
+	}
+}
+
 func (c *Core) transfers() bool { return c.node.BasicStatus().LeadTransferee != raft.None }

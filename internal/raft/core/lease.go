@@ -52,8 +52,11 @@ type read struct {
 	index uint64 // what must be applied before it is answered
 }
 
+// promise never shortens an earlier one, although events may not come in the order of their times.
 func (c *Core) promise() {
-	c.promised = c.now.Time.Add(c.ticks(c.cfg.ElectionTicks - promiseMarginTicks))
+	if until := c.now.Time.Add(c.ticks(c.cfg.ElectionTicks - promiseMarginTicks)); until.After(c.promised) {
+		c.promised = until
+	}
 }
 
 func (c *Core) mayVote() bool { return !c.now.NoVotes && !c.now.Time.Before(c.promised) }

@@ -81,10 +81,11 @@ func (c *Core) track(token any, propose func() error) error {
 // one whose index went to another term has certainly had no effect.
 func (c *Core) finishProposals(rejected []uint64) {
 	c.proposed = slices.DeleteFunc(c.proposed, func(p proposal) bool {
-		if p.index > c.applied.Index {
-			return false
-		}
 		switch term, err := c.log.Term(p.index); {
+		case p.index > c.applied.Index && p.term >= c.applied.Term:
+			return false
+		case p.index > c.applied.Index: // terms never fall within a log
+			c.answer(p.token, 0, ErrNotLeader)
 		case err != nil:
 			c.answer(p.token, 0, ErrUnknown)
 		case term != p.term:

@@ -172,7 +172,7 @@ func (s *script) workOnce() bool {
 		case n.syncing:
 			s.sync(n, true)
 		case len(n.transfers) > 0:
-			s.sendSnapshot(n, !s.cuts[[2]uint64{n.id, n.transfers[0].offer.To}])
+			s.sendSnapshot(n, !s.cuts[[2]uint64{n.id, n.transfers[0].offer.To}], true)
 		default:
 			continue
 		}

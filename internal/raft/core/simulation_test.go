@@ -207,7 +207,7 @@ func (s *simulation) work(n *node) {
 		{func() bool { return len(n.applies) > 0 && t.slowMachine <= s.now && s.chance(700) }, s.apply},
 		{func() bool { return n.syncing && s.chance(200) }, func(n *node) { s.sync(n, s.chance(900)) }},
 		{func() bool { return n.holdsCommit && s.chance(200) }, s.releaseCommits},
-		{func() bool { return len(n.transfers) > 0 && s.chance(100) }, func(n *node) { s.sendSnapshot(n, s.calm || s.chance(800)) }},
+		{func() bool { return len(n.transfers) > 0 && s.chance(100) }, func(n *node) { s.sendSnapshot(n, s.calm || s.chance(800), s.calm || s.chance(700)) }},
 	} {
 		if n.core != nil && action.due() {
 			action.do(n)
@@ -230,9 +230,14 @@ func (s *simulation) heal() {
 	run(12 * time.Second)
 	leader, writes := s.nodes[s.leaders[s.lastTerm]-1], s.counts["writes"]
 	s.require(leader.core != nil && leader.core.leads(), "nobody leads after the faults")
+	s.requireLevel(leader)
 	s.propose(leader, "last command")
 	run(4 * time.Second)
 	s.require(s.counts["writes"] == writes+1, "no write goes through after the faults")
+	s.requireLevel(leader)
+}
+
+func (s *simulation) requireLevel(leader *node) {
 	members := leader.core.Position().Members
 	for _, n := range s.nodes {
 		if _, member := members.TargetOf(n.id); member {

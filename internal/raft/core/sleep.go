@@ -39,6 +39,7 @@ func (c *Core) tickLeader(pulse bool) {
 	case !c.asleep:
 		c.node.Tick()
 		c.advance()
+		c.repeatTakeOver()
 		if c.quiet++; c.quiet >= idleElections*c.cfg.ElectionTicks && c.quiet%c.cfg.ElectionTicks == 0 && c.settled() {
 			c.asleep = true
 			c.sendPulses()

@@ -123,27 +123,25 @@ func (c *Core) SnapshotSent(m *proto.Message, installed bool) {
 }
 
 // WantsSnapshot returns nil if the data of the snapshot that m announces is worth receiving.
-func (c *Core) WantsSnapshot(m *proto.Message, s proto.Snapshot) error {
+// A replica that has the entries already replies so: the leader may have missed its earlier reply, and would
+// offer one snapshot after the other.
+func (c *Core) WantsSnapshot(now Conditions, from proto.Target, m *proto.Message, s proto.Snapshot) error {
+	c.now = now
 	if err := c.validateSnapshot(m, s); err != nil {
 		return err
 	}
-	if m.Term < c.state.Term || s.Index <= c.state.Commit || c.restoring != nil {
-		return ErrNotNeeded
+	switch {
+	case m.Term < c.state.Term:
+	case s.Index <= c.state.Commit:
+		c.offer(from, m, s)
+	case c.restoring == nil:
+		return nil
 	}
-	return nil
+	return ErrNotNeeded
 }
 
-// Restore tells that the data of a snapshot is staged in the state machine. token is answered with nil
-// once it is installed, or with an error if it never will be. The snapshot is first recorded in the
-// log, so the staged data must outlast a crash.
-func (c *Core) Restore(now Conditions, from proto.Target, m *proto.Message, s proto.Snapshot, token any) {
-	c.now = now
-	if err := c.WantsSnapshot(m, s); err != nil {
-		c.answer(token, 0, err)
-		return
-	}
-	s.Received = true
-	c.arriving, c.restoring = &s, token
+// offer shows a snapshot to the library.
+func (c *Core) offer(from proto.Target, m *proto.Message, s proto.Snapshot) {
 	c.noteSender(from, m)
 	c.wake()
 	offer := toLibrary(m)
@@ -151,6 +149,19 @@ func (c *Core) Restore(now Conditions, from proto.Target, m *proto.Message, s pr
 	_ = c.node.Step(offer) // it never refuses this type
 	c.followed(m)
 	c.advance()
+}
+
+// Restore tells that the data of a snapshot is staged in the state machine. token is answered with nil
+// once it is installed, or with an error if it never will be. The snapshot is first recorded in the
+// log, so the staged data must outlast a crash.
+func (c *Core) Restore(now Conditions, from proto.Target, m *proto.Message, s proto.Snapshot, token any) {
+	if err := c.WantsSnapshot(now, from, m, s); err != nil {
+		c.answer(token, 0, err)
+		return
+	}
+	s.Received = true
+	c.arriving, c.restoring = &s, token
+	c.offer(from, m, s)
 	if c.arriving != nil { // the log has turned out to contain the snapshot's last entry
 		c.arriving, c.restoring = nil, nil
 		c.answer(token, 0, ErrNotNeeded)

@@ -36,8 +36,9 @@ const (
 	disputeTime = 10 * time.Second
 	// shortTime is how long the leader may count on lost entries before LogShort says so.
 	shortTime = 5 * time.Second
-	// A streak ends after this long without a repetition.
+	// A streak does not count after streakPause without a repetition, and begins anew after streakGap.
 	streakPause = time.Second
+	streakGap   = 5 * time.Second
 )
 
 // suspicions are troubles that count only if they last. A single message may be a stranger's,
@@ -47,7 +48,7 @@ type suspicions struct{ unreadable, disputed, short streak }
 type streak struct{ first, last time.Time }
 
 func (s *streak) add(now time.Time) {
-	if s.first.IsZero() {
+	if s.first.IsZero() || now.Sub(s.last) > streakGap {
 		s.first = now
 	}
 	s.last = now

@@ -341,21 +341,25 @@ func (w *world) releaseCommits(n *node) {
 }
 
 // sendSnapshot takes the oldest transfer one step further: first the checkpoint, then its arrival.
-func (w *world) sendSnapshot(n *node, arrives bool) {
+func (w *world) sendSnapshot(n *node, arrives, confirmed bool) {
 	t := n.transfers[0]
 	if t.snapshot.Index == 0 {
 		t.snapshot, t.data = n.core.Position(), n.machine
 		return
 	}
 	n.transfers = n.transfers[1:]
-	to, sender := w.nodes[t.offer.To-1], n.core
-	if arrives = arrives && to.core != nil && to.core.WantsSnapshot(&t.offer, t.snapshot) == nil; arrives {
+	to := w.nodes[t.offer.To-1]
+	if arrives = arrives && to.core != nil; arrives {
+		arrives = to.core.WantsSnapshot(w.conditions(to), target(n.id), &t.offer, t.snapshot) == nil
+		w.collect(to)
+	}
+	if arrives {
 		w.trace("%d -> %d snapshot of entry %d", n.id, to.id, t.snapshot.Index)
 		to.staged[t.snapshot.Index] = t.data
 		to.core.Restore(w.conditions(to), target(n.id), &t.offer, t.snapshot, func(Answer) {})
 		w.collect(to)
 	}
-	sender.SnapshotSent(&t.offer, arrives)
+	n.core.SnapshotSent(&t.offer, arrives && confirmed)
 	w.collect(n)
 }
 
