@@ -65,7 +65,7 @@ func (t *trial) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer t.cluster.Stop()
-	if err := t.cluster.CreateTable(ctx, table, 6, 3); err != nil {
+	if err := t.cluster.CreateTable(ctx, table, 8, 3); err != nil {
 		return err
 	}
 	if _, err := t.bench(ctx, "load", "--in-flight", "128"); err != nil {
