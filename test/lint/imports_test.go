@@ -120,9 +120,8 @@ var rules = []rule{
 		forbids: []string{"replica/engine/rocks"},
 		instead: "only cmd/arion chooses the engine; take an engine.Opener",
 	}, {
-		except:  []string{"internal/raft", "internal/obs", "meta/raft", "replica/shard"},
-		forbids: []string{"github.com/lni/dragonboat"}, tests: true,
-		instead: "use replica/shard, or meta/raft in the meta server",
+		except: []string{"internal/raft/core"}, forbids: []string{"go.etcd.io/raft"}, tests: true,
+		instead: "use raft.Group of internal/raft",
 	}, {
 		except: []string{"internal/gossip"}, forbids: []string{"github.com/hashicorp/memberlist"}, tests: true,
 		instead: "use internal/gossip",
@@ -133,8 +132,8 @@ var rules = []rule{
 		except: []string{"config"}, forbids: []string{"github.com/spf13/viper"}, tests: true,
 		instead: "take a config section; viper stays inside config.Load",
 	}, {
-		except: []string{"client/embedded", "idl/oxia", "internal/lua", "internal/raft", "internal/socket", "replica/engine/rocks", "replica/engine/rowcache"}, forbids: []string{"unsafe"},
-		instead: "reach into no library: what raft needs of dragonboat is in internal/raft/private.go",
+		except: []string{"client/embedded", "idl/oxia", "internal/lua", "internal/socket", "replica/engine/rocks", "replica/engine/rowcache"}, forbids: []string{"unsafe"},
+		instead: "reach into no library, and leave memory to Go",
 	},
 }
 
@@ -190,9 +189,9 @@ func TestRulesFire(t *testing.T) {
 		{"front/pegasus/admin/tables.go", module + "meta/api", false},
 		{"front/pegasus/admin/tables.go", module + "meta/raft", true},
 		{"front/pegasus/write.go", module + "meta/api", true},
-		{"meta/catalog/catalog.go", "github.com/lni/dragonboat/v4", true},
-		{"meta/raft/group.go", "github.com/lni/dragonboat/v4/statemachine", false},
-		{"meta/raftlike/x.go", "github.com/lni/dragonboat/v4", true},
+		{"meta/raft/group.go", "go.etcd.io/raft/v3", true},
+		{"internal/raft/core/core.go", "go.etcd.io/raft/v3/raftpb", false},
+		{"internal/raft/corelike/x.go", "go.etcd.io/raft/v3", true},
 		{"replica/read/get.go", module + "idl/pegasus/rrdb", true},
 		{"replica/read/get_test.go", module + "front/pegasus", false},
 		{"replica/read/get_test.go", "C", true},
