@@ -21,7 +21,7 @@ const (
 	maxText         = 255     // bytes of a text in an endpoint
 	maxReports      = 1 << 16 // reports of one node: far beyond what one machine can host
 	maxOrigins      = 2048    // nodes in one state
-	maxStateReports = 1 << 18 // reports in one state of all nodes
+	maxStateReports = 1 << 19 // reports in one state of all nodes
 	minReportBytes  = 11      // of an encoded report: every field takes one
 )
 

@@ -114,3 +114,26 @@ func TestEveryChangedReplicaIsBroadcast(t *testing.T) {
 	}
 	require.Len(t, told.reports[1], len(all))
 }
+
+func TestStateOfAThousandNodesFits(t *testing.T) {
+	const nodes, replicasEach = 1000, 300
+	var sender, receiver reports
+	sender.init(1, 1, new(members))
+	receiver.init(2, 1, new(members))
+	own := make([]*arion.ReplicaReport, replicasEach)
+	for i := range own {
+		own[i] = report(10000, int32(i), 1000, 1000, 3)
+		own[i].AppliedIndex, own[i].SizeBytes = 1<<32, 16<<30
+	}
+	for node := range int64(nodes) {
+		require.True(t, sender.takeFull(origin{1<<62 + node, 100, 1 << 20, own}))
+	}
+	state := encodeState(sender.state())
+	require.Less(t, len(state), maxMessage)
+	origins, _, err := decodeState(state)
+	require.NoError(t, err)
+	for _, o := range origins {
+		require.True(t, receiver.takeFull(o))
+	}
+	require.Equal(t, nodes*replicasEach, receiver.others)
+}

@@ -22,8 +22,8 @@ import (
 // Limits on what strangers can make this port hold.
 const (
 	maxStreams    = 256      // open at once; one lasts as long as an exchange of states
-	maxMessage    = 16 << 20 // bytes of a state: maxStateReports take 6 MB
-	maxArriving   = 32 << 20 // of all messages on their way, in or out
+	maxMessage    = 16 << 20 // bytes of a state: maxStateReports take 12 MB
+	maxArriving   = 48 << 20 // of all messages on their way, in or out
 	handledAtOnce = 2        // memberlist takes some times the memory of a message to read it
 	largestPacket = 2 * packetSize
 )
@@ -254,8 +254,9 @@ func (s *stream) flush() error {
 	}
 	head := binary.BigEndian.AppendUint32(nil, uint32(len(s.out)))
 	bufs := net.Buffers{head, s.out}
+	steps := time.Duration(1 + len(s.out)>>20) // the receiver allows streamTimeout for each megabyte too
 	s.out = nil
-	if err := s.SetWriteDeadline(time.Now().Add(streamTimeout)); err != nil {
+	if err := s.SetWriteDeadline(time.Now().Add(streamTimeout * steps)); err != nil {
 		return err
 	}
 	_, err := bufs.WriteTo(s.Conn)
