@@ -92,7 +92,7 @@ func TestCompareDue(t *testing.T) {
 		eventually(t, "the others answer", heard)
 		now := time.Now()
 		require.False(t, p.CompareDue(now.Add(compareEvery)), "it is switched off")
-		p.o.CompareRate = NewLimiter(0)
+		p.o.CompareRate = unlimited{}
 		require.False(t, p.CompareDue(now))
 		require.True(t, p.CompareDue(now.Add(compareSoon)), "once after the start")
 

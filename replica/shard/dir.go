@@ -86,14 +86,19 @@ type dataDir struct {
 // openDataDir prepares dir for the replica. A directory of another replica is
 // refused.
 func openDataDir(dir string, want identity) (*dataDir, error) {
-	if err := durable.MkdirAll(dir, 0o755); err != nil {
+	if err := errors.Join(durable.MkdirAll(filepath.Dir(dir), 0o755), fsys.MkdirAll(dir, 0o755)); err != nil {
 		return nil, err
 	}
 	p := &dataDir{dir: dir}
 	var err error
+	// A process that was killed may have left names that are visible and not yet durable. Nothing may be
+	// deleted or acknowledged on the strength of them, so dir and its parent are synced in any case. But
+	// only once: after a split, requests wait for this.
 	if p.id, err = readIdentity(dir); errors.Is(err, fs.ErrNotExist) {
 		want.Format = identityFormat
 		p.id, err = want, p.writeIdentity(want)
+	} else if err == nil {
+		err = durable.SyncDir(dir)
 	}
 	if err != nil {
 		return nil, err
@@ -104,9 +109,7 @@ func openDataDir(dir string, want identity) (*dataDir, error) {
 	if p.live, err = readCurrent(dir); err != nil {
 		return nil, err
 	}
-	// A process that was killed may have left names that are visible and not yet durable. Nothing
-	// may be deleted or acknowledged on the strength of them.
-	if err := errors.Join(durable.SyncDir(dir), durable.SyncDir(filepath.Dir(dir))); err != nil {
+	if err := durable.SyncDir(filepath.Dir(dir)); err != nil {
 		return nil, err
 	}
 	return p, p.sweep()
@@ -140,16 +143,13 @@ func (p *dataDir) markStarted() error {
 	return p.writeIdentity(p.id)
 }
 
-// writeIdentity also syncs the parent directory, in which that of the replica may be new.
+// writeIdentity also syncs the directory.
 func (p *dataDir) writeIdentity(id identity) error {
 	raw, err := json.Marshal(id)
 	if err != nil {
 		return err
 	}
-	if err := durable.ReplaceFile(p.path(identityFile), append(raw, '\n')); err != nil {
-		return err
-	}
-	return durable.SyncDir(filepath.Dir(p.dir))
+	return durable.ReplaceFile(p.path(identityFile), append(raw, '\n'))
 }
 
 func (p *dataDir) path(name string) string { return filepath.Join(p.dir, name) }

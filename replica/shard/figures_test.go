@@ -54,7 +54,7 @@ func TestComparisonWaitsForHeavyWritingToEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSolo(t)
 		s.follows(s.replicaID, 1)
-		s.o.CompareRate = NewLimiter(0)
+		s.o.CompareRate = unlimited{}
 		e := &polled{Engine: s.live().Engine, stats: engine.Stats{SizeBytes: largeBytes, RunningFlushes: 1}}
 		s.live().Engine = e
 		dueAfter := func(d time.Duration, grown uint64) bool {

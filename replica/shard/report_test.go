@@ -67,7 +67,7 @@ func TestWhatAReplicaReports(t *testing.T) {
 // time to catch up, and a learner's silence is no reason for one.
 func TestSilentVoterIsComparedAfterItsReturn(t *testing.T) {
 	s := reporting(t)
-	s.o.CompareRate = NewLimiter(0)
+	s.o.CompareRate = unlimited{}
 	last := time.UnixMilli(soloStartMS)
 	s.machine.compared.Store(&comparison{index: 1, at: last})
 	all := fourVoters().members

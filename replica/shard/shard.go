@@ -264,13 +264,21 @@ func (p *Shard) start(ctx context.Context) error {
 	if err := p.startRaft(ctx); err != nil {
 		return errors.Join(p.Failure(), err, p.machine.Close())
 	}
-	if err := p.machine.dataDir.markStarted(); err != nil {
-		// It may run: only a later loss of the log would go unnoticed.
-		p.log.WithError(err).Warn("start of the replica is not recorded")
+	if p.born.IsZero() {
+		p.markStarted()
+	} else {
+		p.wg.Go(p.markStarted) // requests are waiting for the child of a split
 	}
 	p.wg.Go(p.proposer.run)
 	p.wg.Go(p.watch)
 	return nil
+}
+
+func (p *Shard) markStarted() {
+	if err := p.machine.dataDir.markStarted(); err != nil {
+		// It may run: only a later loss of the log would go unnoticed.
+		p.log.WithError(err).Warn("start of the replica is not recorded")
+	}
 }
 
 // checkLogEnd verifies that the raft log does not end before the engine's applied index. If it does,

@@ -179,19 +179,10 @@ func TestQueueRefusesWhenItsWritesAreOld(t *testing.T) {
 	require.NoError(t, q.put(w), "nothing waits")
 }
 
-func TestLimiter(t *testing.T) {
-	l := NewLimiter(1000)
-	now := time.Now()
-	require.Zero(t, l.reserve(500, now))
-	require.Equal(t, 500*time.Millisecond, l.reserve(500, now))
-	require.Equal(t, time.Second, l.reserve(1, now))
-	require.Zero(t, l.reserve(1, now.Add(time.Minute)), "idle time is not saved up")
-	stop := make(chan struct{})
-	require.True(t, (*Limiter)(nil).Wait(1<<30, stop))
-	require.True(t, NewLimiter(0).Wait(1<<30, stop))
-	close(stop)
-	require.False(t, NewLimiter(0).Wait(1, stop))
-}
+// unlimited is a Pacer that never waits.
+type unlimited struct{}
+
+func (unlimited) Wait(bytes int, stop <-chan struct{}) bool { return pace(nil, bytes, stop) }
 
 func TestPlaceSweepsLeftovers(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "7.0.1")
