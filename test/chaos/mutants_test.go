@@ -36,26 +36,46 @@ const (
 	disagree  = "replicas disagree"
 )
 
-// sleepMutant breaks a rule of sleeping shards. Most cost availability and no data, so the
-// tests beside the code must notice.
-func sleepMutant(name, old, new, test string) mutant {
-	return mutant{name: name, edits: []edit{{"internal/raft/sleep.go", old, new}}, pkg: "./internal/raft", test: test, verdict: "--- FAIL: " + test}
+// coreMutant breaks a rule of the replication core. Its seeded simulation must notice.
+func coreMutant(name, file, old, replacement string) mutant {
+	return mutant{name: name, edits: []edit{{"internal/raft/core/" + file, old, replacement}}, pkg: "./internal/raft/core", test: "TestSeeds", verdict: "--- FAIL"}
 }
 
-var brokenSleep = []mutant{
-	sleepMutant("sleeps with work under way", "c.settled(); ok", "c.settled(); ok || true", "TestWhatKeepsALeaderAwake"),
-	sleepMutant("sleeps with a follower behind", " || s.commit != b.commit", "", "TestWhatKeepsALeaderAwake"),
-	sleepMutant("sleeps across terms", " || s.term != b.term", "", "TestWhatKeepsALeaderAwake"),
-	sleepMutant("sleeps through a ReadIndex", "raftpb.CheckQuorum:", "raftpb.CheckQuorum, raftpb.ReadIndex:", "TestWorkWakes"),
-	sleepMutant("sleeps on when pulses end", "a.now < s.until", "s.until > 0", "TestSilenceCountsFromTheLastPulse"),
-	sleepMutant("sleeps up an election", "s.renewLocked()\n\t\t\ts.owed.Store(0)", "s.renewLocked()", "TestSilenceCountsFromTheLastPulse"),
-	sleepMutant("sleeps on a full disk", " && (healthy || !s.leads)", "", "TestLeaderWithoutPulsesWakesAtOnce"),
+// scriptMutant is a coreMutant that costs only time or availability, or needs a rare coincidence. The scripts must notice.
+func scriptMutant(name, file, old, replacement string) mutant {
+	m := coreMutant(name, file, old, replacement)
+	m.test = "TestScripts"
+	return m
 }
 
-var brokenBuilds = append(brokenSleep, []mutant{{
+var brokenCore = []mutant{
+	coreMutant("lease: followers promise nothing", "election.go", "\t\tc.promise()\n\t\tfallthrough", "\t\tfallthrough"),
+	coreMutant("lease: a restart forgets the promise", "election.go", "\t\tc.promise() // whatever the former process may have promised\n", ""),
+	coreMutant("lease: outlasts a transfer", "election.go", "\tc.revokeLease()\n", ""),
+	coreMutant("lease: granted again after a transfer", "election.go", "\tc.barred = max(c.barred, c.state.Term)\n", ""),
+	coreMutant("lease: outlasts a change of term", "ready.go", "\tc.revokeLease()\n", ""),
+	coreMutant("lease: counts from the reply", "lease.go", "= r.began, true", "= c.now.Time, true"),
+	coreMutant("reads: answered before their entries are applied", "lease.go", " && c.waiting[0].index <= c.applied.Index", ""),
+	coreMutant("reads: a group of one trusts its commit index", "lease.go", " || c.state.Commit < c.termStart", ""),
+	coreMutant("acknowledges what is not saved", "ready.go", "\tif len(c.saves) == 0 {", "\tif len(c.saves) >= 0 {"),
+	coreMutant("acknowledges an entry that was replaced", "propose.go", "case term != p.term:", "case term != p.term && false:"),
+	coreMutant("refuses what a snapshot may contain", "propose.go", "\t\tc.answer(p.token, 0, ErrUnknown)\n\t}\n\tc.proposed", "\t\tc.answer(p.token, 0, ErrNotLeader)\n\t}\n\tc.proposed"),
+	coreMutant("members: a change is told before it is synced", "apply.go", "Sync: true", "Sync: false"),
+	coreMutant("members: a rooted group replays its log", "apply.go", "\tc.root()\n", ""),
+	coreMutant("snapshots: installed before they are recorded", "snapshot.go", "uint64(len(c.saves)) + 1,", "0,"),
+	coreMutant("snapshots: the log is truncated after a failed sync", "snapshot.go", "if durable && ", "if "),
+	coreMutant("sleeps with work under way", "sleep.go", " && c.settled() {", " {"),
+	scriptMutant("sleeps on without a majority", "sleep.go", "case c.majorityReplies():", "case true:"),
+	scriptMutant("sleeps on although a follower disagrees", "sleep.go", "if m.Reject && ", "if false && "),
+	scriptMutant("sleeps up an election", "sleep.go", "\t\tc.heardLeader()\n", ""),
+	scriptMutant("sleeps through a write", "propose.go", "\tc.wake()\n", ""),
+	scriptMutant("lease: a replica campaigns in spite of its promise", "election.go", "if c.mayVote() && !c.now.Stalled", "if !c.now.Stalled"),
+}
+
+var brokenBuilds = append(brokenCore, []mutant{{
 	name: "lease margin negative",
 	edits: []edit{{
-		"internal/raft/host.go", "leaseMarginTicks = 3\n", "leaseMarginTicks = -30\n",
+		"internal/raft/host.go", "ElectionTicks-core.LeaseMarginTicks", "ElectionTicks+30",
 	}},
 	test: underCuts, verdict: notLinear,
 }, {
@@ -78,8 +98,8 @@ var brokenBuilds = append(brokenSleep, []mutant{{
 	name: "acknowledges before commit",
 	edits: []edit{{
 		"replica/shard/proposer.go",
-		"\tf.state = state\n",
-		"\tf.state = state\n\tif _, put := f.writes[0].op.(*kv.Put); put && len(f.writes) == 1 && f.claim() {\n\t\tf.writes[0].done(kv.Outcome{}, nil)\n\t}\n",
+		"\tr.wakeBy(f.deadline)\n\tr.mu.Lock()\n",
+		"\tif _, put := f.writes[0].op.(*kv.Put); put {\n\t\tf.writes[0].done(kv.Outcome{}, nil)\n\t\tf.writes[0].done = func(kv.Outcome, error) {}\n\t\tf.writes[0].trace = nil\n\t}\n\tr.wakeBy(f.deadline)\n\tr.mu.Lock()\n",
 	}},
 	test: underCuts, verdict: notLinear,
 }, {
@@ -101,13 +121,12 @@ var brokenBuilds = append(brokenSleep, []mutant{{
 }, {
 	name: "applies again after a restart",
 	edits: []edit{{
-		"replica/shard/machine.go", "\treturn m.applier.State().AppliedIndex, nil\n",
-		"\tlast := m.applier.State().AppliedIndex\n\treturn last - min(last, 5), nil\n",
+		"replica/shard/machine.go", "{ return m.applied.Load() }",
+		"{ return m.applied.Load() - min(m.applied.Load(), 5) }",
 	}, {
 		"replica/apply/apply.go", "\tif index <= a.state.AppliedIndex {\n", "\tif index == 0 {\n",
 	}},
-	// The raft log, which knows better, ends the process.
-	test: underKills, verdict: "ended while starting",
+	test: underKills, verdict: "--- FAIL: " + underKills,
 }, {
 	name: "row cache keeps what a write replaces",
 	edits: []edit{{
@@ -200,6 +219,8 @@ func (m mutant) caught(t *testing.T, checker, program string) bool {
 	cmd := exec.Command(checker, "-test.run", "^"+m.test+"$", "-test.v", "-test.timeout", "10m")
 	if m.pkg == "" {
 		cmd.Args = append(cmd.Args, "-chaos.time", "30s")
+	} else {
+		cmd.Dir, cmd.Args = filepath.Join(cluster.Root(), m.pkg), append(cmd.Args, "-core.seeds", "1000")
 	}
 	cmd.Env = append(os.Environ(), "ARION_BIN="+program)
 	out, err := cmd.CombinedOutput()

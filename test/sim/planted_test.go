@@ -45,8 +45,8 @@ var planted = []mutant{
 
 	// The mutants of test/chaos that break a promise to clients.
 	{"lease-margin-negative", []edit{
-		{"internal/raft/host.go", "\treturn time.Duration(h.o.ElectionTicks-leaseMarginTicks)",
-			"\tif MUTANT {\n\t\treturn time.Duration(h.o.ElectionTicks+30) * h.o.Tick\n\t}\n\treturn time.Duration(h.o.ElectionTicks-leaseMarginTicks)"},
+		{"internal/raft/host.go", "\treturn time.Duration(h.o.ElectionTicks-core.LeaseMarginTicks)",
+			"\tif MUTANT {\n\t\treturn time.Duration(h.o.ElectionTicks+30) * h.o.Tick\n\t}\n\treturn time.Duration(h.o.ElectionTicks-core.LeaseMarginTicks)"},
 	}},
 	{"leader-reads-without-a-lease", []edit{
 		{"replica/shard/shard.go", "\tage, ok := p.leaseAge(now)\n", "\tif MUTANT && p.leadership.get().mine {\n\t\treturn true\n\t}\n\tage, ok := p.leaseAge(now)\n"},
@@ -55,11 +55,16 @@ var planted = []mutant{
 		{"replica/shard/shard.go", "\tage, ok := p.leaseAge(now)\n", "\tif MUTANT && !p.leadership.get().mine {\n\t\treturn true\n\t}\n\tage, ok := p.leaseAge(now)\n"},
 	}},
 	{"acknowledges-before-commit", []edit{
-		{"replica/shard/proposer.go", "\tf.state = state\n",
-			"\tf.state = state\n\tif _, put := f.writes[0].op.(*kv.Put); MUTANT && put && len(f.writes) == 1 && f.claim() {\n\t\tf.writes[0].done(kv.Outcome{}, nil)\n\t}\n"},
+		{"replica/shard/proposer.go", "\tr.wakeBy(f.deadline)\n\tr.mu.Lock()\n", `if _, put := f.writes[0].op.(*kv.Put); MUTANT && put {
+			f.writes[0].done(kv.Outcome{}, nil)
+			f.writes[0].done, f.writes[0].trace = func(kv.Outcome, error) {}, nil
+		}
+		r.wakeBy(f.deadline)
+		r.mu.Lock()
+`},
 	}},
 	{"unknown-outcomes-called-refusals", []edit{
-		{"replica/shard/proposer.go", "\tf.fail(kv.ErrTimeout)\n", "\tif MUTANT {\n\t\tf.fail(kv.ErrNotLeader)\n\t\treturn\n\t}\n\tf.fail(kv.ErrTimeout)\n"},
+		{"replica/shard/proposer.go", "\tf.fail(kv.ErrTimeout)\n", "\tif MUTANT {\n\t\tf.fail(kv.ErrNotLeader)\n\t\tcontinue\n\t}\n\tf.fail(kv.ErrTimeout)\n"},
 	}},
 	{"apply-by-the-wall-clock", []edit{
 		{"replica/apply/apply.go", "nowSec: record.SecondsAt(stamp)",
@@ -67,8 +72,8 @@ var planted = []mutant{
 		{"replica/apply/apply.go", "import (\n", "import (\n\twall \"time\"\n"},
 	}},
 	{"applies-again-after-a-restart", []edit{
-		{"replica/shard/machine.go", "\treturn m.applier.State().AppliedIndex, nil\n",
-			"\tif last := m.applier.State().AppliedIndex; MUTANT {\n\t\treturn last - min(last, 5), nil\n\t}\n\treturn m.applier.State().AppliedIndex, nil\n"},
+		{"replica/shard/machine.go", "{ return m.applied.Load() }",
+			"{\n\tif last := m.applied.Load(); MUTANT {\n\t\treturn last - min(last, 5)\n\t}\n\treturn m.applied.Load()\n}"},
 		{"replica/apply/apply.go", "\tif index <= a.state.AppliedIndex {\n", "\tif !MUTANT && index <= a.state.AppliedIndex {\n"},
 	}},
 	{"row-cache-keeps-what-a-write-replaces", []edit{
