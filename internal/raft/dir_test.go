@@ -1,33 +1,60 @@
 package raft
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftpb"
-	"github.com/sirupsen/logrus"
-	"github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
-	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/wal"
+	"github.com/arionkv/arion/test/memdisk"
 	"github.com/arionkv/arion/test/ports"
 )
 
-func TestMain(m *testing.M) {
-	l, _ := test.NewNullLogger()
-	obs.InstallRaftLogger(logrus.NewEntry(l))
-	goleak.VerifyTestMain(m)
+// openFiles returns a host that has opened its directory and does nothing else. Close its wal.
+func openFiles(dir, clusterName string, self Target) (h *Host, err error) {
+	h = &Host{o: Options{Dir: dir, Cluster: clusterName}, self: self}
+	h.wal, err = h.openLog(wal.Options{})
+	return h, err
 }
 
-func testOptions(t *testing.T, dir, addr string) Options {
-	l, _ := test.NewNullLogger()
-	return Options{
-		Dir: dir, Cluster: "test", NodeID: 5, Address: addr, Log: logrus.NewEntry(l),
-		Tick: 20 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20,
+// simulatedDir mounts a disk in memory, and returns it with the path of a raft directory on it.
+func simulatedDir(t *testing.T, seed uint64) (*memdisk.Disk, string) {
+	root := filepath.Join("/simulated", t.Name())
+	d := memdisk.New(root, seed)
+	t.Cleanup(fsys.Mount(root, d))
+	return d, filepath.Join(root, "raft")
+}
+
+// atEveryCrash runs work once for each of its changes and syncs, which a crash or a power failure
+// then precedes. check is given what that has left.
+func atEveryCrash(t *testing.T, prepare, work, check func(t *testing.T, dir string)) {
+	for name, crash := range map[string]func(*memdisk.Disk){"crash": (*memdisk.Disk).Crash, "power failure": (*memdisk.Disk).PowerOff} {
+		for step, reached := int64(1), true; reached && !t.Failed(); step++ {
+			t.Run(fmt.Sprint(name, " at ", step), func(t *testing.T) {
+				d, dir := simulatedDir(t, uint64(step))
+				prepare(t, dir)
+				var steps atomic.Int64
+				d.Watch(func(string, error) {
+					if steps.Add(1) == step {
+						crash(d)
+					}
+				})
+				work(t, dir)
+				d.Watch(nil)
+				if reached = steps.Load() >= step; !reached {
+					crash(d)
+				}
+				d.Resume()
+				check(t, dir)
+			})
+		}
 	}
 }
 
@@ -40,36 +67,8 @@ func reopen(t *testing.T, o Options) *Host {
 	return h
 }
 
-// A container that restarts has another host name: the directory must not care.
-func TestHostNameMayChange(t *testing.T) {
-	o := testOptions(t, t.TempDir(), ports.Address(t))
-	reopen(t, o)
-
-	// What a start on another machine would have left behind.
-	path := filepath.Join(o.Dir, flagFile)
-	body, err := readFlag(path)
-	require.NoError(t, err)
-	var status raftpb.RaftDataStatus
-	require.NoError(t, status.Unmarshal(body))
-	status.Hostname = "former-name"
-	body, err = status.Marshal()
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(path, append(flagSum(body), body...), 0o644))
-	name, err := os.Hostname()
-	require.NoError(t, err)
-	require.NoError(t, os.Rename(filepath.Join(o.Dir, name), filepath.Join(o.Dir, "former-name")))
-
-	before := logFiles(t, o.Dir)
-	require.NotEmpty(t, before)
-	reopen(t, o)
-	require.NotEmpty(t, logFiles(t, o.Dir))
-	to, err := os.Readlink(filepath.Join(o.Dir, name))
-	require.NoError(t, err)
-	require.Equal(t, stableHostDir, to)
-}
-
 func logFiles(t *testing.T, dir string) []string {
-	files, err := filepath.Glob(filepath.Join(dir, stableHostDir, "*", LogDir, "*.log"))
+	files, err := filepath.Glob(filepath.Join(dir, hostDir, "*", LogDir, "*.log"))
 	require.NoError(t, err)
 	return files
 }
@@ -87,24 +86,46 @@ func TestAddressMayChange(t *testing.T) {
 	o = testOptions(t, dir, ports.Address(t))
 	o.Cluster = "other"
 	_, err = Open(o)
-	require.Error(t, err, "another cluster's directory")
+	require.ErrorContains(t, err, `belongs to a cluster whose name is not "other"`)
+	require.Len(t, logFiles(t, dir), 1)
 }
 
-func TestTornFirstStart(t *testing.T) {
-	o := testOptions(t, t.TempDir(), ports.Address(t))
-	require.NoError(t, writeSettings(o.Dir, settings{}))
-	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, flagFile), []byte("abc"), 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, hostIDFile), nil, 0o644))
-	reopen(t, o)
+func TestFirstStartCanBeRepeatedAfterACrash(t *testing.T) {
+	start := func(t *testing.T, dir string) {
+		h, err := openFiles(dir, "test", NodeTarget(5))
+		require.NoError(t, err)
+		require.NoError(t, h.wal.Close())
+	}
+	atEveryCrash(t, func(*testing.T, string) {}, start, start)
+}
 
-	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, flagFile), []byte("abc"), 0o644))
-	_, err := Open(o)
-	require.ErrorIs(t, err, errTornFlag, "after the first start it is damage")
+func TestRemovedReplicaStaysMarked(t *testing.T) {
+	d, dir := simulatedDir(t, 1)
+	h, err := openFiles(dir, "test", NodeTarget(5))
+	require.NoError(t, err)
+	require.NoError(t, h.wal.Close())
+	gone, kept := proto.ID{ShardID: 7, ReplicaID: 1}, proto.ID{ShardID: 7, ReplicaID: 10}
+	files := h.deployment()
+	for _, path := range []string{files.snapshotFile(gone, ".state"), files.indexedFile(gone, 9, ".gbsnap"), files.snapshotFile(kept, ".state")} {
+		require.NoError(t, fsys.WriteFile(path, []byte("x"), 0o600))
+	}
+
+	require.NoError(t, h.removeFiles(gone))
+
+	left, err := fsys.ReadDir(files.path(snapshotsDir))
+	require.NoError(t, err)
+	require.Len(t, left, 1)
+	require.Equal(t, "7-10.state", left[0].Name())
+	d.PowerOff()
+	d.Resume()
+	require.True(t, h.wasRemoved(gone))
+	require.False(t, h.wasRemoved(kept))
 }
 
 func TestBadSettings(t *testing.T) {
 	for name, content := range map[string]string{
-		"newer format": `{"format":3}`,
+		"newer format": `{"format":4}`,
+		"no owner":     `{"format":3,"started":true}`,
 		"849759f":      `{"format":2}`,
 		"no format":    `{"started":true}`,
 		"not json":     `log`,
@@ -113,16 +134,10 @@ func TestBadSettings(t *testing.T) {
 			o := testOptions(t, t.TempDir(), ports.Address(t))
 			require.NoError(t, os.WriteFile(filepath.Join(o.Dir, settingsFile), []byte(content), 0o644))
 			_, err := Open(o)
-			require.Error(t, err)
+			require.ErrorContains(t, err, settingsFile)
+			require.False(t, NeedsConversion(o.Dir))
 		})
 	}
-}
-
-func TestStrayTuningFileIsRefused(t *testing.T) {
-	t.Chdir(t.TempDir())
-	require.NoError(t, os.WriteFile(strayFiles[1], []byte("{}"), 0o644))
-	_, err := Open(testOptions(t, t.TempDir(), ports.Address(t)))
-	require.ErrorContains(t, err, strayFiles[1])
 }
 
 func TestAddressInUse(t *testing.T) {
@@ -152,16 +167,6 @@ func TestOptionsAreChecked(t *testing.T) {
 	}
 }
 
-// The step workers share a log and may be as many as wanted.
-func TestStepWorkersMayChange(t *testing.T) {
-	o := testOptions(t, t.TempDir(), ports.Address(t))
-	reopen(t, o)
-	o.Workers = 4
-	reopen(t, o)
-	o.Workers = 2
-	reopen(t, o)
-}
-
 // A log that was there is not made anew.
 func TestMissingLogIsRefused(t *testing.T) {
 	o := testOptions(t, t.TempDir(), ports.Address(t))
@@ -175,10 +180,11 @@ func TestMissingLogIsRefused(t *testing.T) {
 
 // Without its settings the directory would pass for a new one, in which a missing log is no error.
 func TestLostSettingsAreNotMadeAnew(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, flagFile), nil, 0o600))
+	o := testOptions(t, t.TempDir(), ports.Address(t))
+	reopen(t, o)
+	require.NoError(t, os.Remove(filepath.Join(o.Dir, settingsFile)))
 	for range 2 {
-		_, err := prepareDir(dir, 1)
+		_, err := Open(o)
 		require.ErrorContains(t, err, "holds a raft log but no settings.json")
 	}
 }

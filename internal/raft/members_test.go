@@ -1,106 +1,84 @@
 package raft
 
 import (
-	"context"
-	"path/filepath"
 	"testing"
-	"time"
 
-	"github.com/lni/dragonboat/v4"
-	"github.com/lni/dragonboat/v4/raftpb"
-	"github.com/lni/dragonboat/v4/statemachine"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/test/ports"
+	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/internal/raft/wal"
 )
 
-// TestCommittedMembers: the log tells the members as raft has them, with a snapshot and without one, of a replica that runs
-// and of one that does not.
+// The log tells the members as of its commit index, with a snapshot and without one.
 func TestCommittedMembers(t *testing.T) {
-	const shard, replica = 1<<62 | 7, 1
-	o := Options{
-		Dir: filepath.Join(t.TempDir(), "raft"), Cluster: "test", NodeID: 1, Address: ports.Address(t),
-		Tick: 10 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, Workers: 1, MaxInMemLogBytes: 64 << 20, Log: obs.Discard(),
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	h, err := Open(o)
+	h, err := openFiles(t.TempDir(), "test", NodeTarget(1))
 	require.NoError(t, err)
-	require.NoError(t, h.StartOnDisk(ctx, Group{ShardID: shard, ReplicaID: replica, Members: map[uint64]string{replica: string(NodeTarget(1))}},
-		func(_, _ uint64) statemachine.IOnDiskStateMachine { return &recorder{} }))
-	nh := h.NodeHost()
+	defer func() { require.NoError(t, h.wal.Close()) }()
+	_, err = h.CommittedMembers(7, 1)
+	require.ErrorContains(t, err, "holds nothing of replica 1")
 
-	raftSays := func() Members {
-		m, err := nh.SyncGetShardMembership(ctx, shard)
-		require.NoError(t, err)
-		out := Members{Index: m.ConfigChangeID, Voting: targetsOf(m.Nodes), NonVoting: targetsOf(m.NonVotings), Removed: map[uint64]bool{}}
-		for id := range m.Removed {
-			out.Removed[id] = true
-		}
-		return out
-	}
-	require.Eventually(t, func() bool { _, err := nh.SyncGetShardMembership(ctx, shard); return err == nil }, 20*time.Second, time.Millisecond)
-	index := func() uint64 { return raftSays().Index }
-	node := func(n int64) string { return string(NodeTarget(n)) }
-	for _, step := range []struct {
-		name    string
-		do      func() error
-		refused bool
+	type targets = map[uint64]Target
+	var want Members
+	for i, step := range []struct {
+		name              string
+		change            Change
+		voting, nonVoting targets // nil if the change is refused
 	}{
-		{name: "the begin", do: func() error { return nil }},
-		{name: "added", do: func() error { return nh.SyncRequestAddNonVoting(ctx, shard, 2, node(2), index()) }},
-		{name: "planned on other members", do: func() error { return nh.SyncRequestAddNonVoting(ctx, shard, 3, node(3), 1) }, refused: true},
-		{name: "an address twice", do: func() error { return nh.SyncRequestAddNonVoting(ctx, shard, 3, node(2), index()) }, refused: true},
-		{name: "a snapshot", do: func() error {
-			_, err := nh.SyncRequestSnapshot(ctx, shard, dragonboat.SnapshotOption{OverrideCompactionOverhead: true})
-			return err
-		}},
-		{name: "another", do: func() error { return nh.SyncRequestAddNonVoting(ctx, shard, 3, node(3), index()) }},
-		{name: "removed", do: func() error { return nh.SyncRequestDeleteReplica(ctx, shard, 2, index()) }},
-		{name: "never again", do: func() error { return nh.SyncRequestAddNonVoting(ctx, shard, 2, node(2), index()) }, refused: true},
-		{name: "the last one stays", do: func() error { return nh.SyncRequestDeleteReplica(ctx, shard, replica, index()) }, refused: true},
+		{"founding", Change{Kind: Promote, ReplicaID: 1, Target: "a", Founding: true}, targets{1: "a"}, targets{}},
+		{"added", Change{Kind: AddNonVoter, ReplicaID: 2, Target: "b", After: 1}, targets{1: "a"}, targets{2: "b"}},
+		{"planned on other members", Change{Kind: AddNonVoter, ReplicaID: 3, Target: "c", After: 1}, nil, nil},
+		{"a target twice", Change{Kind: AddNonVoter, ReplicaID: 3, Target: "b", After: 2}, nil, nil},
+		{"another, after a snapshot", Change{Kind: AddNonVoter, ReplicaID: 3, Target: "c", After: 2}, targets{1: "a"}, targets{2: "b", 3: "c"}},
+		{"removed", Change{Kind: Remove, ReplicaID: 2, After: 5}, targets{1: "a"}, targets{3: "c"}},
+		{"never again", Change{Kind: AddNonVoter, ReplicaID: 2, Target: "b", After: 6}, nil, nil},
+		{"the last voter stays", Change{Kind: Remove, ReplicaID: 1, After: 6}, nil, nil},
+		{"promoted", Change{Kind: Promote, ReplicaID: 3, Target: "c", After: 6}, targets{1: "a", 3: "c"}, targets{}},
 	} {
-		require.Equal(t, step.refused, step.do() != nil, step.name)
-		got, err := h.CommittedMembers(shard, replica)
-		require.NoError(t, err, step.name)
-		require.Equal(t, raftSays(), got, step.name)
+		index := uint64(i + 1)
+		if index == 5 {
+			require.NoError(t, h.wal.SaveSnapshots([]proto.Update{{ShardID: 7, ReplicaID: 1, Snapshot: proto.Snapshot{Index: 4, Term: 1, Members: want}}}))
+			require.NoError(t, h.wal.RemoveEntriesTo(7, 1, 4))
+		}
+		entry := proto.Entry{Index: index, Term: 1, Kind: proto.EntryChange, Cmd: step.change.AppendTo(nil)}
+		for _, commit := range []uint64{index - 1, index} {
+			u := proto.Update{ShardID: 7, ReplicaID: 1, State: proto.State{Term: 1, Commit: commit}, EntriesToSave: []proto.Entry{entry}}
+			require.NoError(t, h.wal.SaveRaftState([]proto.Update{u}))
+			if commit == index && step.voting != nil {
+				want.Index, want.Voting, want.NonVoting = index, step.voting, step.nonVoting
+				if step.change.Kind == Remove {
+					want.Removed = map[uint64]bool{step.change.ReplicaID: true}
+				}
+			}
+			got, err := h.CommittedMembers(7, 1)
+			require.NoError(t, err, step.name)
+			require.Equal(t, proto.Snapshot{Members: want}.AppendTo(nil), proto.Snapshot{Members: got}.AppendTo(nil), "%s: %+v, want %+v", step.name, got, want)
+		}
 	}
 
-	// With the vote of a member that does not run the group has no quorum any more, and only the log can tell.
-	require.NoError(t, nh.SyncRequestAddReplica(ctx, shard, 3, node(3), index()))
-	require.NoError(t, h.Close())
-	h, err = Open(o)
-	require.NoError(t, err)
-	defer h.Close()
-	got, err := h.CommittedMembers(shard, replica)
-	require.NoError(t, err)
-	require.Equal(t, map[uint64]Target{1: NodeTarget(1), 3: NodeTarget(3)}, got.Voting)
-	require.Empty(t, got.NonVoting)
-	require.Equal(t, map[uint64]bool{2: true}, got.Removed)
-
-	_, err = h.CommittedMembers(shard, 9)
-	require.Error(t, err)
+	require.NoError(t, h.wal.RemoveEntriesTo(7, 1, 5))
+	_, err = h.CommittedMembers(7, 1)
+	require.ErrorIs(t, err, wal.ErrCompacted, "a log with a gap after its snapshot gives no members")
 }
 
-// A lost catalog is rebuilt from these memberships, so a change that dragonboat rejects must not count.
+// A lost catalog is rebuilt from these memberships, and the logs of earlier releases are replayed by these rules.
 func TestWhichCommittedChangesTakeEffect(t *testing.T) {
-	m := &raftpb.Membership{Addresses: map[uint64]string{1: "a", 2: "b"}, NonVotings: map[uint64]string{3: "c"}}
+	m := Members{Voting: map[uint64]Target{1: "a", 2: "b"}, NonVoting: map[uint64]Target{3: "c"}}
 	for name, tc := range map[string]struct {
-		kind    raftpb.ConfigChangeType
+		kind    proto.ChangeKind
 		replica uint64
-		target  string
+		target  Target
 		want    bool
 	}{
-		"promotion":                        {raftpb.AddNode, 3, "c", true},
-		"promotion on another node":        {raftpb.AddNode, 3, "d", false},
-		"non-voter added again":            {raftpb.AddNonVoting, 3, "c", false},
-		"demotion":                         {raftpb.AddNonVoting, 1, "a", false},
-		"voter moved to another node":      {raftpb.AddNode, 1, "d", false},
-		"second replica beside a voter":    {raftpb.AddNonVoting, 4, "a", false},
-		"removal of one of two voters":     {raftpb.RemoveNode, 1, "", true},
-		"removal of one that never joined": {raftpb.RemoveNode, 4, "", true},
+		"promotion":                        {Promote, 3, "c", true},
+		"promotion on another node":        {Promote, 3, "d", false},
+		"non-voter added again":            {AddNonVoter, 3, "c", false},
+		"demotion":                         {AddNonVoter, 1, "a", false},
+		"voter moved to another node":      {Promote, 1, "d", false},
+		"second replica beside a voter":    {AddNonVoter, 4, "a", false},
+		"removal of one of two voters":     {Remove, 1, "", true},
+		"removal of one that never joined": {Remove, 4, "", true},
 	} {
-		require.Equal(t, tc.want, acceptsChange(m, &raftpb.ConfigChange{Type: tc.kind, ReplicaID: tc.replica, Address: tc.target}), name)
+		_, accepted := m.With(9, Change{Kind: tc.kind, ReplicaID: tc.replica, Target: tc.target})
+		require.Equal(t, tc.want, accepted, name)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
@@ -17,12 +17,12 @@ func TestEachSelectsAndDescribesEntries(t *testing.T) {
 	require.ErrorContains(t, Each(dir, 0, 0, nil), "holds no raft log")
 	s, err := wal.Open(wal.Options{Dir: filepath.Join(dir, "host", "1", "log")})
 	require.NoError(t, err)
-	require.NoError(t, s.SaveRaftState([]raftpb.Update{
-		{ShardID: 9, ReplicaID: 1, EntriesToSave: []raftpb.Entry{{Index: 1, Term: 2}, {Index: 2, Term: 2, Type: raftpb.EncodedEntry, Cmd: []byte("\x00put")}}},
-		{ShardID: 7, ReplicaID: 3, EntriesToSave: []raftpb.Entry{{Index: 1, Term: 1, Type: raftpb.ConfigChangeEntry, Cmd: []byte("x")}}},
-	}, 1))
+	require.NoError(t, s.SaveRaftState([]proto.Update{
+		{ShardID: 9, ReplicaID: 1, EntriesToSave: []proto.Entry{{Index: 1, Term: 2}, {Index: 2, Term: 2, Kind: proto.EntryCommand, Cmd: []byte("put")}}},
+		{ShardID: 7, ReplicaID: 3, EntriesToSave: []proto.Entry{{Index: 1, Term: 1, Kind: proto.EntryChange, Cmd: []byte("x")}}},
+	}))
 	require.NoError(t, s.Close())
-	require.NoError(t, os.Symlink("host", filepath.Join(dir, "machine")), "as in a real directory; it must not be read twice")
+	require.NoError(t, os.Symlink("host", filepath.Join(dir, "machine")), "as in a directory of an earlier release; it must not be read twice")
 
 	all := []Entry{{7, 3, 1, 1, "membership", nil}, {9, 1, 1, 2, "empty", nil}, {9, 1, 2, 2, "command", []byte("put")}}
 	for _, tc := range []struct {
@@ -37,9 +37,4 @@ func TestEachSelectsAndDescribesEntries(t *testing.T) {
 		}), tc.stop)
 		require.Equal(t, tc.want, got)
 	}
-}
-
-func TestCompressedEntryIsNotPassedOffAsACommand(t *testing.T) {
-	_, err := Describe(1, 1, &raftpb.Entry{Type: raftpb.EncodedEntry, Cmd: []byte("\x02put")})
-	require.ErrorIs(t, err, errCompressed)
 }

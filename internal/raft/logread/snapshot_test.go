@@ -1,7 +1,6 @@
 package logread
 
 import (
-	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 	"os"
@@ -9,30 +8,31 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/snapfile"
 )
 
 func TestSnapshotsAreVerified(t *testing.T) {
-	sound := make([]byte, snapshotHeaderBytes)
-	for _, size := range []int{2 << 20, 100} {
-		block := bytes.Repeat([]byte{7}, size)
-		sound = binary.BigEndian.AppendUint32(append(sound, block...), crc32.ChecksumIEEE(block))
-	}
-	sound = binary.LittleEndian.AppendUint64(sound, uint64(len(sound)-snapshotHeaderBytes))
-	sound = append(sound, "8 bytes."...)
-	check := func(dir string, content []byte) error {
+	check := func(name string, content []byte) error {
 		root := t.TempDir()
-		require.NoError(t, os.Mkdir(filepath.Join(root, dir), 0o700))
-		require.NoError(t, os.WriteFile(filepath.Join(root, dir, "snapshot-1A.gbsnap"), content, 0o600))
+		require.NoError(t, os.Mkdir(filepath.Join(root, filepath.Dir(name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(root, name), content, 0o600))
 		return CheckSnapshots(root)
 	}
-	require.NoError(t, check("snapshot-1A", sound))
-	for _, at := range []int{snapshotHeaderBytes, len(sound) - 50, len(sound) - snapshotTailBytes - 1, len(sound) - snapshotTailBytes} {
-		damaged := bytes.Clone(sound)
-		damaged[at] ^= 1
-		require.ErrorContains(t, check("snapshot-1A", damaged), "snapshot-1A.gbsnap", "byte %d", at)
+	former := make([]byte, 1024+100)
+	former = binary.BigEndian.AppendUint32(former, crc32.ChecksumIEEE(former[1024:]))
+	former = append(binary.LittleEndian.AppendUint64(former, 104), "8 bytes."...)
+	state := snapfile.EncodeState(26, make([]byte, 100))
+	for name, sound := range map[string][]byte{
+		"snapshot-1A/snapshot-1A.gbsnap": former, "snapshots/1-1.26.gbsnap": former, "snapshots/1-1.state": state, "snapshots/1-1.26.staged": state,
+	} {
+		require.NoError(t, check(name, sound))
+		require.ErrorContains(t, check(name, sound[:len(sound)-1]), name)
+		damaged := append([]byte(nil), sound...)
+		damaged[len(sound)-50] ^= 1
+		require.ErrorContains(t, check(name, damaged), name)
 	}
-	for _, size := range []int{0, snapshotHeaderBytes, len(sound) - 1} {
-		require.Error(t, check("snapshot-1A", sound[:size]), "%d bytes", size)
+	for _, unfinished := range []string{"snapshot-1A-1.generating/snapshot-1A.gbsnap", "snapshots/1-1.state.tmp"} {
+		require.NoError(t, check(unfinished, nil))
 	}
-	require.NoError(t, check("snapshot-1A-1.generating", nil))
 }

@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // smallLog makes a log of a few segments that was closed properly.
@@ -23,6 +26,7 @@ func smallLog(t *testing.T) (*memDisk, model) {
 		require.NoError(t, a.step(s))
 	}
 	require.NoError(t, s.Close())
+	maps.DeleteFunc(d.names, func(name string, _ *memFile) bool { return strings.HasPrefix(name, sparePrefix) }) // no part of the log
 	return d, a.m
 }
 
@@ -75,7 +79,7 @@ func TestDamageIsDescribed(t *testing.T) {
 	d := newMemDisk()
 	s := testStore(t, d, false)
 	for i := range uint64(20) {
-		require.NoError(t, s.SaveRaftState([]pb.Update{put(i+1, 100)}, 1))
+		require.NoError(t, s.SaveRaftState([]proto.Update{put(i+1, 100)}))
 	}
 	s.mu.Lock()
 	at := int64(s.replicas[key(1<<32|7, 2)].pages[0].offs[9]) * 8
@@ -93,10 +97,10 @@ func TestDamageIsDescribed(t *testing.T) {
 }
 
 // put is an update with one entry.
-func put(index uint64, size int) pb.Update {
-	return pb.Update{
-		ShardID: 1<<32 | 7, ReplicaID: 2, State: pb.State{Term: 3, Vote: 1, Commit: index - 1},
-		EntriesToSave: []pb.Entry{{Term: 3, Index: index, Type: pb.EncodedEntry, Cmd: bytes.Repeat([]byte{byte(index)}, size)}},
+func put(index uint64, size int) proto.Update {
+	return proto.Update{
+		ShardID: 1<<32 | 7, ReplicaID: 2, State: proto.State{Term: 3, Vote: 1, Commit: index - 1},
+		EntriesToSave: []proto.Entry{{Term: 3, Index: index, Kind: proto.EntryCommand, Cmd: bytes.Repeat([]byte{byte(index)}, size)}},
 	}
 }
 
@@ -107,7 +111,7 @@ func TestOldManifest(t *testing.T) {
 	old, err := d.ReadFile(manifestFile)
 	require.NoError(t, err)
 	for i := range uint64(200) {
-		require.NoError(t, s.SaveRaftState([]pb.Update{put(i+1, 1000)}, 1))
+		require.NoError(t, s.SaveRaftState([]proto.Update{put(i+1, 1000)}))
 	}
 	require.NoError(t, s.Close())
 	d.put(manifestFile, old)
@@ -137,15 +141,15 @@ func TestMissingLogIsRefused(t *testing.T) {
 func TestFailedSync(t *testing.T) {
 	d := newMemDisk()
 	s := testStore(t, d, false)
-	require.NoError(t, s.SaveRaftState([]pb.Update{put(1, 10)}, 1))
+	require.NoError(t, s.SaveRaftState([]proto.Update{put(1, 10)}))
 	d.mu.Lock()
 	d.sync = errDisk
 	d.mu.Unlock()
-	require.ErrorIs(t, s.SaveRaftState([]pb.Update{put(2, 10)}, 1), errDisk)
+	require.ErrorIs(t, s.SaveRaftState([]proto.Update{put(2, 10)}), errDisk)
 	d.mu.Lock()
 	d.sync = nil
 	d.mu.Unlock()
-	err := s.SaveRaftState([]pb.Update{put(3, 10)}, 1)
+	err := s.SaveRaftState([]proto.Update{put(3, 10)})
 	require.ErrorIs(t, err, errDisk)
 	require.ErrorContains(t, err, "the process must stop")
 	require.NoError(t, s.Close())
@@ -161,7 +165,7 @@ func TestFullDisk(t *testing.T) {
 	saved, done := make(chan uint64, 1000), make(chan error, 1)
 	go func() {
 		for i := range uint64(300) {
-			if err := s.SaveRaftState([]pb.Update{put(i+1, 1000)}, 1); err != nil {
+			if err := s.SaveRaftState([]proto.Update{put(i+1, 1000)}); err != nil {
 				done <- err
 				return
 			}
@@ -193,17 +197,16 @@ func TestLargeUpdate(t *testing.T) {
 	d := newMemDisk()
 	s := testStore(t, d, false)
 	for i := range uint64(5) {
-		require.NoError(t, s.SaveRaftState([]pb.Update{put(i+1, 3<<20)}, 1))
+		require.NoError(t, s.SaveRaftState([]proto.Update{put(i+1, 3<<20)}))
 	}
 	require.NoError(t, s.Close())
 	s = testStore(t, d, true)
-	ents, _, err := s.IterateEntries(nil, 0, 1<<32|7, 2, 1, 6, 1<<40)
+	ents, err := s.Entries(1<<32|7, 2, 1, 6, 1<<40)
 	require.NoError(t, err)
 	require.Len(t, ents, 5)
-	ents, size, err := s.IterateEntries(nil, 0, 1<<32|7, 2, 1, 6, 4<<20)
+	ents, err = s.Entries(1<<32|7, 2, 1, 6, 7<<20)
 	require.NoError(t, err)
-	require.Len(t, ents, 2, "up to and with the one that is too much")
-	require.Greater(t, size, uint64(4<<20))
+	require.Len(t, ents, 2, "as many as fit")
 	require.NoError(t, s.Close())
 }
 
@@ -219,7 +222,7 @@ func TestBulkyLogIsNotFilled(t *testing.T) {
 			last := uint64(0)
 			fillTo := func(end uint64) {
 				for ; segment() < end; last++ {
-					require.NoError(t, s.SaveRaftState([]pb.Update{put(last+1, size)}, 1))
+					require.NoError(t, s.SaveRaftState([]proto.Update{put(last+1, size)}))
 				}
 			}
 			zeros := func() int { d.mu.Lock(); defer d.mu.Unlock(); return d.zeros }
@@ -245,17 +248,17 @@ func TestBulkyLogIsNotFilled(t *testing.T) {
 func TestIdleReplicasAreMoved(t *testing.T) {
 	d := newMemDisk()
 	s := testStore(t, d, false)
-	var idle []pb.Update
+	var idle []proto.Update
 	for i := range uint64(5000) {
-		require.NoError(t, s.SaveRaftState([]pb.Update{put(i+1, 1000)}, 1))
+		require.NoError(t, s.SaveRaftState([]proto.Update{put(i+1, 1000)}))
 		if i%100 == 99 {
-			ss := pb.Snapshot{Index: i, Term: 3, ShardID: 1<<32 | 7}
-			require.NoError(t, s.SaveSnapshots([]pb.Update{{ShardID: ss.ShardID, ReplicaID: 2, Snapshot: ss}}))
-			require.NoError(t, s.RemoveEntriesTo(ss.ShardID, 2, i))
+			ss := proto.Snapshot{Index: i, Term: 3}
+			require.NoError(t, s.SaveSnapshots([]proto.Update{{ShardID: 1<<32 | 7, ReplicaID: 2, Snapshot: ss}}))
+			require.NoError(t, s.RemoveEntriesTo(1<<32|7, 2, i))
 			u := put(1, 500)
 			u.ShardID = i
 			idle = append(idle, u)
-			require.NoError(t, s.SaveRaftState([]pb.Update{u}, 1))
+			require.NoError(t, s.SaveRaftState([]proto.Update{u}))
 		}
 	}
 	const seg = 256 << 10
@@ -266,7 +269,7 @@ func TestIdleReplicasAreMoved(t *testing.T) {
 	require.NoError(t, s.Close())
 	s = testStore(t, d, true)
 	for _, u := range idle {
-		ents, _, err := s.IterateEntries(nil, 0, u.ShardID, 2, 1, 2, 0)
+		ents, err := s.Entries(u.ShardID, 2, 1, 2, 0)
 		require.NoError(t, err)
 		require.Equal(t, u.EntriesToSave, ents)
 	}
@@ -285,16 +288,16 @@ func TestConcurrentUse(t *testing.T) {
 			for i := range uint64(400) {
 				u := put(i+1, 700)
 				u.ShardID = w + 1
-				if !assertNoError(t, s.SaveRaftState([]pb.Update{u}, w+1)) {
+				if !assertNoError(t, s.SaveRaftState([]proto.Update{u})) {
 					return
 				}
 				if i%50 == 49 {
-					ss := pb.Snapshot{Index: i, Term: 3, ShardID: u.ShardID}
-					assertNoError(t, s.SaveSnapshots([]pb.Update{{ShardID: u.ShardID, ReplicaID: 2, Snapshot: ss}}))
+					ss := proto.Snapshot{Index: i, Term: 3}
+					assertNoError(t, s.SaveSnapshots([]proto.Update{{ShardID: u.ShardID, ReplicaID: 2, Snapshot: ss}}))
 					assertNoError(t, s.RemoveEntriesTo(u.ShardID, 2, i-20))
 				}
 				low := i + 1 - min(i, 10)
-				ents, _, err := s.IterateEntries(nil, 0, u.ShardID, 2, low, i+2, 1<<30)
+				ents, err := s.Entries(u.ShardID, 2, low, i+2, 1<<30)
 				if !assertNoError(t, err) || len(ents) != int(i+2-low) {
 					t.Errorf("%d entries from %d, want %d", len(ents), low, i+2-low)
 					return
@@ -327,7 +330,7 @@ func assertNoError(t *testing.T, err error) bool {
 func TestWhatIsSynced(t *testing.T) {
 	d := newMemDisk()
 	s := testStore(t, d, false)
-	save := func(u pb.Update) int { return syncsOf(t, d, s, u) }
+	save := func(u proto.Update) int { return syncsOf(t, d, s, u) }
 	u := put(1, 10)
 	require.Equal(t, 1, save(u), "an entry")
 	u.EntriesToSave, u.Commit = nil, 1
@@ -340,64 +343,31 @@ func TestWhatIsSynced(t *testing.T) {
 	u2 := put(2, 10)
 	u2.State = u.State
 	require.Equal(t, 1, save(u2))
-	u.Commit, u.CommittedEntries = 2, []pb.Entry{{Index: 2, Type: pb.ConfigChangeEntry}}
+	u.Commit, u.Sync = 2, true
 	require.Equal(t, 1, save(u), "a member change")
 	require.NoError(t, s.Close())
 }
 
 // The commit index may be lost with the power. It is never below a snapshot's:
-// dragonboat does not start then.
+// raft does not start then.
 func TestLostCommitIndex(t *testing.T) {
 	d := newMemDisk()
 	s := testStore(t, d, false)
 	u := put(1, 10)
 	u.EntriesToSave = append(u.EntriesToSave, put(2, 10).EntriesToSave...)
-	require.NoError(t, s.SaveRaftState([]pb.Update{u}, 1))
+	require.NoError(t, s.SaveRaftState([]proto.Update{u}))
 	u.EntriesToSave, u.Commit = nil, 2
-	require.NoError(t, s.SaveRaftState([]pb.Update{u}, 1))
+	require.NoError(t, s.SaveRaftState([]proto.Update{u}))
 	lost := d.crash(rand.New(rand.NewSource(1)))
-	ss := pb.Snapshot{Index: 2, Term: 3, ShardID: u.ShardID}
-	require.NoError(t, s.SaveSnapshots([]pb.Update{{ShardID: u.ShardID, ReplicaID: 2, Snapshot: ss}}))
+	ss := proto.Snapshot{Index: 2, Term: 3}
+	require.NoError(t, s.SaveSnapshots([]proto.Update{{ShardID: u.ShardID, ReplicaID: 2, Snapshot: ss}}))
 	kept := d.crash(rand.New(rand.NewSource(1)))
 	require.NoError(t, s.Close())
 	for want, d := range map[uint64]*memDisk{0: lost, 2: kept} {
 		s := testStore(t, d, true)
-		st, err := s.ReadRaftState(u.ShardID, 2, want)
-		require.NoError(t, err)
+		st, _ := s.Describe(u.ShardID, 2)
 		require.Equal(t, want, st.State.Commit)
-		require.Equal(t, 2-want, st.EntryCount)
+		require.Equal(t, []uint64{want, 2}, []uint64{st.Snapshot.Index, st.Last})
 		require.NoError(t, s.Close())
 	}
-}
-
-// TestTermIsReadOnce: elections ask for the term of the last entry, however large
-// it is, and must hear of the one that replaced it.
-func TestTermIsReadOnce(t *testing.T) {
-	s := testStore(t, newMemDisk(), false)
-	defer func() { require.NoError(t, s.Close()) }()
-	save := func(index, term uint64) {
-		e := pb.Entry{Index: index, Term: term, Cmd: make([]byte, 1000)}
-		require.NoError(t, s.SaveRaftState([]pb.Update{{ShardID: 1, ReplicaID: 2, State: pb.State{Term: term}, EntriesToSave: []pb.Entry{e}}}, 1))
-	}
-	ask := func(index uint64) pb.Entry {
-		ents, _, err := s.IterateEntries(nil, 0, 1, 2, index, index+1, 0)
-		require.NoError(t, err)
-		require.Len(t, ents, 1)
-		require.Equal(t, index, ents[0].Index)
-		return ents[0]
-	}
-	save(1, 1)
-	save(2, 1)
-	require.EqualValues(t, 1, ask(2).Term)
-	again := ask(2)
-	require.EqualValues(t, 1, again.Term)
-	require.Empty(t, again.Cmd, "not read again")
-	save(2, 5)
-	require.EqualValues(t, 5, ask(2).Term)
-	save(3, 6)
-	require.EqualValues(t, 5, ask(2).Term)
-	require.EqualValues(t, 6, ask(3).Term)
-	ents, _, err := s.IterateEntries(nil, 0, 1, 2, 3, 4, 1)
-	require.NoError(t, err)
-	require.Len(t, ents[0].Cmd, 1000, "who wants the entry has all of it")
 }

@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"testing"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // hookedDisk asks before each operation whether it is to fail. The hook may also block.
@@ -128,7 +129,7 @@ func (c *chronicle) save(s *Store, shard uint64) error {
 	if err := makeRoom(s, u); err != nil {
 		return err
 	}
-	if err := s.SaveRaftState([]pb.Update{u}, 1); err != nil {
+	if err := s.SaveRaftState([]proto.Update{u}); err != nil {
 		return err
 	}
 	c.acknowledged[shard]++
@@ -144,6 +145,7 @@ func (c *chronicle) run(d disk) error {
 		c.compacted[2] = i - min(i, 2)
 		err = errors.Join(s.RemoveEntriesTo(2, 2, c.compacted[2]), c.save(s, 2))
 		if i == 6 {
+			_ = makeRoom(s, putOf(1, 1, 1, chronicleBytes))
 			_ = s.empty(s.segs[0]) // errors of background work matter only if they fail the store
 		}
 		_ = s.tidy()
@@ -157,7 +159,7 @@ func (c chronicle) verify(t *testing.T, d *memDisk, when string) {
 	require.NoError(t, err, when)
 	for shard, last := range c.acknowledged {
 		for index := c.compacted[shard] + 1; index <= last; index++ {
-			got, _, err := s.IterateEntries(nil, 0, uint64(shard), 2, index, index+1, 1)
+			got, err := s.Entries(uint64(shard), 2, index, index+1, 1)
 			require.NoError(t, err, when)
 			require.Equal(t, put(index, chronicleBytes).EntriesToSave, got, when)
 		}

@@ -4,17 +4,17 @@ import (
 	"bytes"
 	"testing"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // FuzzRecord: whatever is on the disk, decoding does not panic, and what is taken
 // for a record is one to the last byte.
 func FuzzRecord(f *testing.F) {
 	rec := beginRecord(nil)
-	rec = appendState(rec, 1, 2, pb.State{Term: 1, Vote: 2, Commit: 3}, 4)
+	rec = appendState(rec, 1, 2, proto.State{Term: 1, Vote: 2, Commit: 3}, 4)
 	off := len(rec)
-	rec = beginItem(rec, itemEntries, 0, 1, 2, 5, 1)
-	rec = appendEntry(rec, &pb.Entry{Index: 5, Term: 1, Cmd: []byte("abc")})
+	rec = beginItem(rec, itemEntries, flagFormat2, 1, 2, 5, 1)
+	rec = appendEntry(rec, &proto.Entry{Index: 5, Term: 1, Cmd: []byte("abc")})
 	rec = endItem(rec, off)
 	endRecord(rec, 0, 7, 8, 8)
 	f.Add(rec)
@@ -28,7 +28,7 @@ func FuzzRecord(f *testing.F) {
 		err = eachItem(data[:n], func(it item) error {
 			items++
 			if it.kind == itemEntries || it.kind == itemMoved {
-				_ = eachEntry(it.payload, func(*pb.Entry, []byte) bool { return true })
+				_ = eachEntry(it, func(*proto.Entry) bool { return true })
 			}
 			return nil
 		})

@@ -8,8 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // never is an interval after which the tests sync by themselves.
@@ -31,16 +32,16 @@ func TestIntervalCrash(t *testing.T) {
 		a := &actor{rnd: rnd}
 		id := key(1, 2)
 		d := newMemDisk()
-		var log []pb.Entry // entry i+1
-		st := pb.State{}
+		var log []proto.Entry // entry i+1
+		st := proto.State{}
 		for life := range 6 {
 			s := openInterval(t, d)
 			synced := 0
 			st.Term++
-			require.NoError(t, s.SaveRaftState([]pb.Update{{ShardID: 1, ReplicaID: 2, State: st}}, 1))
+			require.NoError(t, s.SaveRaftState([]proto.Update{{ShardID: 1, ReplicaID: 2, State: st}}))
 			for range 1 + rnd.Intn(60) {
 				ents := a.entries(uint64(len(log)+1), st.Term, 1+rnd.Intn(4))
-				require.NoError(t, s.SaveRaftState([]pb.Update{{ShardID: 1, ReplicaID: 2, State: st, EntriesToSave: ents}}, 1))
+				require.NoError(t, s.SaveRaftState([]proto.Update{{ShardID: 1, ReplicaID: 2, State: st, EntriesToSave: ents}}))
 				log = append(log, ents...)
 				st.Commit = uint64(len(log))
 				if rnd.Intn(20) == 0 {
@@ -56,8 +57,7 @@ func TestIntervalCrash(t *testing.T) {
 			t.Logf("seed %d life %d: %d entries synced, %d of %d kept", seed, life, synced, end, len(log))
 			log = log[:end]
 			s = openInterval(t, d)
-			rs, err := s.ReadRaftState(id.ShardID, id.ReplicaID, 0)
-			require.NoError(t, err)
+			rs, _ := s.Describe(id.ShardID, id.ReplicaID)
 			require.Equal(t, st.Term, rs.State.Term, "a term is synced at once")
 			require.LessOrEqual(t, rs.State.Commit, uint64(end))
 			st.Commit = rs.State.Commit
@@ -68,7 +68,7 @@ func TestIntervalCrash(t *testing.T) {
 
 // requireLog opens a copy of the disk, on which the begin of log must be, at least
 // min entries, and returns how many are.
-func requireLog(t *testing.T, d *memDisk, log []pb.Entry, min int) int {
+func requireLog(t *testing.T, d *memDisk, log []proto.Entry, min int) int {
 	t.Helper()
 	s := openInterval(t, d.clone())
 	defer func() { require.NoError(t, s.Close()) }()
@@ -76,7 +76,7 @@ func requireLog(t *testing.T, d *memDisk, log []pb.Entry, min int) int {
 	require.True(t, known)
 	require.GreaterOrEqual(t, int(last), min)
 	require.LessOrEqual(t, int(last), len(log))
-	got, _, err := s.IterateEntries(nil, 0, 1, 2, 1, last+1, 1<<40)
+	got, err := s.Entries(1, 2, 1, last+1, 1<<40)
 	require.NoError(t, err)
 	require.Len(t, got, int(last))
 	for i := range got {
@@ -91,18 +91,18 @@ func requireLog(t *testing.T, d *memDisk, log []pb.Entry, min int) int {
 func TestIntervalSyncs(t *testing.T) {
 	d := newMemDisk()
 	s := openInterval(t, d)
-	syncs := func(u pb.Update) int {
+	syncs := func(u proto.Update) int {
 		u.ShardID, u.ReplicaID = 1, 2
 		return syncsOf(t, d, s, u)
 	}
-	entry := func(index uint64, kind pb.EntryType) []pb.Entry {
-		return []pb.Entry{{Term: 1, Index: index, Type: kind}}
+	entry := func(index uint64, kind proto.EntryKind) []proto.Entry {
+		return []proto.Entry{{Term: 1, Index: index, Kind: kind}}
 	}
-	require.Equal(t, 1, syncs(pb.Update{State: pb.State{Term: 1, Vote: 2}}))
-	require.Equal(t, 0, syncs(pb.Update{State: pb.State{Term: 1, Vote: 2, Commit: 0}, EntriesToSave: entry(1, pb.EncodedEntry)}))
-	require.Equal(t, 0, syncs(pb.Update{State: pb.State{Term: 1, Vote: 2, Commit: 1}}))
-	require.Equal(t, 1, syncs(pb.Update{EntriesToSave: entry(2, pb.ConfigChangeEntry)}))
-	require.Equal(t, 1, syncs(pb.Update{State: pb.State{Term: 2, Vote: 2, Commit: 1}, EntriesToSave: entry(3, pb.EncodedEntry)}))
+	require.Equal(t, 1, syncs(proto.Update{State: proto.State{Term: 1, Vote: 2}}))
+	require.Equal(t, 0, syncs(proto.Update{State: proto.State{Term: 1, Vote: 2, Commit: 0}, EntriesToSave: entry(1, proto.EntryCommand)}))
+	require.Equal(t, 0, syncs(proto.Update{State: proto.State{Term: 1, Vote: 2, Commit: 1}}))
+	require.Equal(t, 1, syncs(proto.Update{EntriesToSave: entry(2, proto.EntryChange)}))
+	require.Equal(t, 1, syncs(proto.Update{State: proto.State{Term: 2, Vote: 2, Commit: 1}, EntriesToSave: entry(3, proto.EntryCommand)}))
 	require.NoError(t, s.Close())
 }
 

@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/sirupsen/logrus"
 	logtest "github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 const smallSegment = 64 << 10
@@ -28,7 +28,7 @@ func openUnkept(t *testing.T, d *memDisk) *Store {
 }
 
 // putOf is an update with entries [first, first+count) of a replica.
-func putOf(shard, first uint64, count, size int) pb.Update {
+func putOf(shard, first uint64, count, size int) proto.Update {
 	u := put(first, size)
 	u.ShardID = shard
 	for i := 1; i < count; i++ {
@@ -38,7 +38,7 @@ func putOf(shard, first uint64, count, size int) pb.Update {
 }
 
 // makeRoom does what the keeper does when u waits for room.
-func makeRoom(s *Store, u pb.Update) error {
+func makeRoom(s *Store, u proto.Update) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.roomAndRelock(updateBound(&u), func() error {
@@ -48,15 +48,15 @@ func makeRoom(s *Store, u pb.Update) error {
 	})
 }
 
-func save(t *testing.T, s *Store, u pb.Update) {
+func save(t *testing.T, s *Store, u proto.Update) {
 	t.Helper()
 	require.NoError(t, makeRoom(s, u))
-	require.NoError(t, s.SaveRaftState([]pb.Update{u}, 1))
+	require.NoError(t, s.SaveRaftState([]proto.Update{u}))
 }
 
 func remove(t *testing.T, s *Store, shard uint64) {
 	t.Helper()
-	require.NoError(t, makeRoom(s, pb.Update{}))
+	require.NoError(t, makeRoom(s, proto.Update{}))
 	require.NoError(t, s.RemoveNodeData(shard, 2))
 }
 
@@ -73,7 +73,7 @@ func nextSegment(t *testing.T, s *Store) {
 func entriesOf(t *testing.T, s *Store, shard, first, last uint64) {
 	t.Helper()
 	require.NoError(t, s.verifyLive())
-	ents, _, err := s.IterateEntries(nil, 0, shard, 2, first, last+100, 1<<40)
+	ents, err := s.Entries(shard, 2, first, last+100, 1<<40)
 	require.NoError(t, err)
 	require.Len(t, ents, int(last+1-first))
 	require.Equal(t, first, ents[0].Index)
@@ -107,10 +107,10 @@ func TestPagesAreNeeded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			old, now := &segment{seq: 1}, &segment{seq: 2}
-			s := &Store{segs: []*segment{old, now}, replicas: map[raftio.NodeInfo]*replica{}}
+			s := &Store{segs: []*segment{old, now}, replicas: map[proto.ID]*replica{}}
 			r := s.replicaLocked(key(1, 2))
-			r.append(1, 20, location{old, headerLen, 2000}) // one item
-			cut(r, location{now, headerLen, 800})
+			r.append(1, 20, location{seg: old, off: headerLen, bytes: 2000}) // one item
+			cut(r, location{seg: now, off: headerLen, bytes: 800})
 			require.NoError(t, s.verifyLive())
 		})
 	}
@@ -124,8 +124,9 @@ func TestCrashAfterMove(t *testing.T) {
 	save(t, s, putOf(1, 1, 20, 100))
 	require.NoError(t, s.RemoveEntriesTo(1, 2, 12))
 	nextSegment(t, s)
+	require.Positive(t, listed(s, 1).live)
 	require.NoError(t, s.empty(listed(s, 1)))
-	require.NoError(t, s.syncAndRelock(s.end))
+	require.NoError(t, s.Sync())
 	crashed := d.clone()
 	require.NoError(t, s.Close())
 
@@ -171,7 +172,7 @@ func TestFullDiskRecoversByTruncation(t *testing.T) {
 	require.NoError(t, err)
 	const old = 300
 	for i := range uint64(old) {
-		require.NoError(t, s.SaveRaftState([]pb.Update{putOf(1, i+1, 1, 1000)}, 1))
+		require.NoError(t, s.SaveRaftState([]proto.Update{putOf(1, i+1, 1, 1000)}))
 	}
 	d.mu.Lock()
 	d.space = 0
@@ -179,7 +180,7 @@ func TestFullDiskRecoversByTruncation(t *testing.T) {
 	done := make(chan error, 1)
 	go func() {
 		for i := range uint64(1000) {
-			if err := s.SaveRaftState([]pb.Update{putOf(2, i+1, 1, 30)}, 1); err != nil {
+			if err := s.SaveRaftState([]proto.Update{putOf(2, i+1, 1, 30)}); err != nil {
 				done <- err
 				return
 			}
@@ -217,7 +218,7 @@ func TestFullSegmentTakesTruncations(t *testing.T) {
 	d.space = 0
 	u := putOf(50, 1, 1, 0)
 	for ; makeRoom(s, u) == nil; u = putOf(50, u.EntriesToSave[0].Index+1, 1, 0) {
-		require.NoError(t, s.SaveRaftState([]pb.Update{u}, 1))
+		require.NoError(t, s.SaveRaftState([]proto.Update{u}))
 	}
 	for i := range uint64(idle) {
 		require.NoError(t, s.RemoveEntriesTo(i+1, 2, 1))
@@ -318,7 +319,7 @@ func TestMoveOfWhatChanges(t *testing.T) {
 	require.NoError(t, s.Close())
 	s = openUnkept(t, d)
 	entriesOf(t, s, 1, 6, 16)
-	ents, _, err := s.IterateEntries(nil, 0, 1, 2, 14, 17, 1<<20)
+	ents, err := s.Entries(1, 2, 14, 17, 1<<20)
 	require.NoError(t, err)
 	require.Equal(t, []uint64{3, 4, 4}, []uint64{ents[0].Term, ents[1].Term, ents[2].Term})
 	require.NoError(t, s.Close())
@@ -329,7 +330,7 @@ func TestWritersPassAStuckMover(t *testing.T) {
 	d := newMemDisk()
 	s, err := Open(Options{Dir: "test", disk: d, maxSegment: smallSegment})
 	require.NoError(t, err)
-	require.NoError(t, s.SaveRaftState([]pb.Update{putOf(1, 1, 1, 100)}, 1))
+	require.NoError(t, s.SaveRaftState([]proto.Update{putOf(1, 1, 1, 100)}))
 	s.mu.Lock()
 	old := s.cur
 	s.mu.Unlock()
@@ -337,7 +338,7 @@ func TestWritersPassAStuckMover(t *testing.T) {
 	old.file.(*memFile).hold = hold
 	moved := make(chan error, 1)
 	for i := range uint64(1000) {
-		require.NoError(t, s.SaveRaftState([]pb.Update{putOf(2, i+1, 1, 1000)}, 1))
+		require.NoError(t, s.SaveRaftState([]proto.Update{putOf(2, i+1, 1, 1000)}))
 		if i == 500 {
 			go func() { moved <- s.empty(old) }()
 		}

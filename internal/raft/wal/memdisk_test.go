@@ -11,8 +11,9 @@ import (
 	"syscall"
 	"testing"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // sectorBytes is what a disk writes whole or not at all.
@@ -261,7 +262,7 @@ func (d *memDisk) clone() *memDisk {
 var errDisk = errors.New("input/output error")
 
 // syncsOf saves an update and returns how many syncs that took.
-func syncsOf(t *testing.T, d *memDisk, s *Store, u pb.Update) int {
+func syncsOf(t *testing.T, d *memDisk, s *Store, u proto.Update) int {
 	t.Helper()
 	count := func() int {
 		d.mu.Lock()
@@ -269,6 +270,6 @@ func syncsOf(t *testing.T, d *memDisk, s *Store, u pb.Update) int {
 		return d.syncs
 	}
 	before := count()
-	require.NoError(t, s.SaveRaftState([]pb.Update{u}, 1))
+	require.NoError(t, s.SaveRaftState([]proto.Update{u}))
 	return count() - before
 }

@@ -10,41 +10,41 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // model is the dumb twin of a store: everything in maps.
-type model map[raftio.NodeInfo]*modelReplica
+type model map[proto.ID]*modelReplica
 
 type modelReplica struct {
-	state     pb.State
-	snapshot  pb.Snapshot
-	bootstrap *pb.Bootstrap
-	entries   map[uint64]pb.Entry
+	state     proto.State
+	snapshot  proto.Snapshot
+	bootstrap *proto.Bootstrap
+	entries   map[uint64]proto.Entry
 	// removed is the index up to which entries were removed.
 	last, removed uint64
 	// safeCommit is the least that a crash leaves of commit.
 	safeCommit uint64
 }
 
-func (m model) at(id raftio.NodeInfo) *modelReplica {
+func (m model) at(id proto.ID) *modelReplica {
 	if m[id] == nil {
-		m[id] = &modelReplica{entries: map[uint64]pb.Entry{}}
+		m[id] = &modelReplica{entries: map[uint64]proto.Entry{}}
 	}
 	return m[id]
 }
 
 // own is at, for who changes the replica: clones of the model keep it as it was.
-func (m model) own(id raftio.NodeInfo) *modelReplica {
+func (m model) own(id proto.ID) *modelReplica {
 	r := *m.at(id)
 	r.entries = maps.Clone(r.entries)
 	m[id] = &r
 	return &r
 }
 
-func (r *modelReplica) apply(u pb.Update) {
+func (r *modelReplica) apply(u proto.Update) {
 	if u.Snapshot.Index > r.snapshot.Index {
 		r.snapshot, r.last, r.removed = u.Snapshot, u.Snapshot.Index, u.Snapshot.Index
 		clear(r.entries)
@@ -57,7 +57,7 @@ func (r *modelReplica) apply(u pb.Update) {
 		}
 		r.entries[e.Index], r.last = e, e.Index
 	}
-	if !pb.IsEmptyState(u.State) {
+	if u.State != (proto.State{}) {
 		r.state = u.State
 	}
 }
@@ -65,23 +65,12 @@ func (r *modelReplica) apply(u pb.Update) {
 // check compares a store with the model. After a crash the commit index may be
 // older, and removed entries may be back.
 func (m model) check(s *Store, crashed bool) error {
-	nodes, err := s.ListNodeInfo()
-	if err != nil {
-		return err
-	}
-	want := 0
 	for id, r := range m {
-		if r.bootstrap != nil {
-			want++
-		}
 		if err := r.check(s, id, crashed); err != nil {
 			return fmt.Errorf("%s: %w", name(id), err)
 		}
 	}
-	if len(nodes) != want {
-		return fmt.Errorf("%d nodes, want %d", len(nodes), want)
-	}
-	for _, id := range s.ids() {
+	for _, id := range s.Replicas() {
 		if m[id] == nil {
 			return fmt.Errorf("%s was removed", name(id))
 		}
@@ -89,42 +78,29 @@ func (m model) check(s *Store, crashed bool) error {
 	return s.verifyLive()
 }
 
-func (r *modelReplica) check(s *Store, id raftio.NodeInfo, crashed bool) error {
-	boot, err := s.GetBootstrapInfo(id.ShardID, id.ReplicaID)
-	if r.bootstrap == nil {
-		if !errors.Is(err, raftio.ErrNoBootstrapInfo) {
-			return fmt.Errorf("bootstrap %v, %w", boot, err)
-		}
-	} else if err != nil || !reflect.DeepEqual(boot, *r.bootstrap) {
-		return fmt.Errorf("bootstrap %v, %w, want %v", boot, err, *r.bootstrap)
+func (r *modelReplica) check(s *Store, id proto.ID, crashed bool) error {
+	got, _ := s.Describe(id.ShardID, id.ReplicaID)
+	if !reflect.DeepEqual(got.Bootstrap, r.bootstrap) {
+		return fmt.Errorf("bootstrap %v, want %v", got.Bootstrap, r.bootstrap)
 	}
-	ss, err := s.GetSnapshot(id.ShardID, id.ReplicaID)
-	if err != nil || ss.Index != r.snapshot.Index || ss.Term != r.snapshot.Term {
-		return fmt.Errorf("snapshot %v, %w, want %v", ss, err, r.snapshot)
-	}
-	st, err := s.ReadRaftState(id.ShardID, id.ReplicaID, ss.Index)
-	if pb.IsEmptyState(r.state) {
-		if !errors.Is(err, raftio.ErrNoSavedLog) {
-			return fmt.Errorf("state %v, %w, want none", st, err)
-		}
-		return nil
+	if !reflect.DeepEqual(got.Snapshot, r.snapshot) {
+		return fmt.Errorf("snapshot %v, want %v", got.Snapshot, r.snapshot)
 	}
 	least := r.state.Commit
 	if crashed {
-		least = max(r.safeCommit, ss.Index)
+		least = max(r.safeCommit, r.snapshot.Index)
 	}
-	if err != nil || st.State.Term != r.state.Term || st.State.Vote != r.state.Vote || st.State.Commit < least || st.State.Commit > r.state.Commit {
-		return fmt.Errorf("state %v, %w, want %v and at least %d", st, err, r.state, least)
+	if st := got.State; st.Term != r.state.Term || st.Vote != r.state.Vote || st.Commit < least || st.Commit > r.state.Commit {
+		return fmt.Errorf("state %v, want %v and at least %d", st, r.state, least)
 	}
-	count := max(r.last, ss.Index) - ss.Index
-	if st.EntryCount != count || count > 0 && st.FirstIndex != ss.Index+1 {
-		return fmt.Errorf("%d entries from %d, want %d from %d", st.EntryCount, st.FirstIndex, count, ss.Index+1)
+	if got.Last != r.last || got.Compacted > r.removed {
+		return fmt.Errorf("entries after %d up to %d, want after %d up to %d", got.Compacted, got.Last, r.removed, r.last)
 	}
 	return r.checkEntries(s, id)
 }
 
-func (r *modelReplica) checkEntries(s *Store, id raftio.NodeInfo) error {
-	ents, _, err := s.IterateEntries(nil, 0, id.ShardID, id.ReplicaID, r.removed+1, r.last+100, 1<<40)
+func (r *modelReplica) checkEntries(s *Store, id proto.ID) error {
+	ents, err := s.Entries(id.ShardID, id.ReplicaID, r.removed+1, r.last+100, 1<<40)
 	if err != nil || len(ents) != int(r.last-r.removed) {
 		return fmt.Errorf("%d entries read from %d, %w, want %d", len(ents), r.removed+1, err, r.last-r.removed)
 	}
@@ -170,7 +146,7 @@ func (s *Store) verifyLive() error {
 type actor struct {
 	rnd   *rand.Rand
 	m     model
-	ids   []raftio.NodeInfo
+	ids   []proto.ID
 	large bool // entries
 }
 
@@ -182,9 +158,9 @@ func newActor(seed int64, replicas int) *actor {
 	return a
 }
 
-func (a *actor) id() raftio.NodeInfo { return a.ids[a.rnd.Intn(len(a.ids))] }
+func (a *actor) id() proto.ID { return a.ids[a.rnd.Intn(len(a.ids))] }
 
-func (a *actor) entries(first, term uint64, n int) (ents []pb.Entry) {
+func (a *actor) entries(first, term uint64, n int) (ents []proto.Entry) {
 	for i := range n {
 		size := a.rnd.Intn(300)
 		if a.rnd.Intn(50) == 0 {
@@ -193,10 +169,7 @@ func (a *actor) entries(first, term uint64, n int) (ents []pb.Entry) {
 		if a.large && a.rnd.Intn(100) == 0 {
 			size = a.rnd.Intn(300000)
 		}
-		e := pb.Entry{
-			Term: term, Index: first + uint64(i), Type: pb.EncodedEntry, Key: a.rnd.Uint64(),
-			ClientID: a.rnd.Uint64() >> a.rnd.Intn(64), SeriesID: uint64(a.rnd.Intn(3)),
-		}
+		e := proto.Entry{Term: term, Index: first + uint64(i), Kind: proto.EntryCommand}
 		if size > 0 {
 			e.Cmd = make([]byte, size)
 			a.rnd.Read(e.Cmd)
@@ -207,9 +180,9 @@ func (a *actor) entries(first, term uint64, n int) (ents []pb.Entry) {
 }
 
 // update makes one for a replica.
-func (a *actor) update(id raftio.NodeInfo) pb.Update {
+func (a *actor) update(id proto.ID) proto.Update {
 	r := a.m.at(id)
-	u := pb.Update{ShardID: id.ShardID, ReplicaID: id.ReplicaID, State: r.state}
+	u := proto.Update{ShardID: id.ShardID, ReplicaID: id.ReplicaID, State: r.state}
 	if u.Term == 0 {
 		u.Term = 1
 	}
@@ -219,7 +192,7 @@ func (a *actor) update(id raftio.NodeInfo) pb.Update {
 		u.Term += uint64(a.rnd.Intn(3) + 1)
 		u.Vote = uint64(a.rnd.Intn(3) + 1)
 	case k == 1 && last > 0: // a snapshot from the leader
-		u.Snapshot = pb.Snapshot{Index: max(last, r.snapshot.Index) + uint64(a.rnd.Intn(100)+1), Term: u.Term, ShardID: id.ShardID, Type: pb.OnDiskStateMachine}
+		u.Snapshot = proto.Snapshot{Index: max(last, r.snapshot.Index) + uint64(a.rnd.Intn(100)+1), Term: u.Term, Received: true}
 		last = u.Snapshot.Index
 		u.Commit = last
 	case k < 4: // commit only
@@ -244,16 +217,16 @@ func (a *actor) step(s *Store) error {
 	r := a.m.own(id)
 	switch a.rnd.Intn(16) {
 	case 0:
-		b := pb.Bootstrap{Addresses: map[uint64]string{1: fmt.Sprint("n", a.rnd.Intn(100))}, Type: pb.OnDiskStateMachine}
+		b := proto.Bootstrap{Members: map[uint64]proto.Target{1: proto.NodeTarget(a.rnd.Int63())}}
 		r.bootstrap = &b
 		return s.SaveBootstrapInfo(id.ShardID, id.ReplicaID, b)
 	case 1: // a snapshot of its own
 		if r.state.Commit <= r.snapshot.Index || r.state.Commit > r.last {
 			return nil
 		}
-		r.snapshot = pb.Snapshot{Index: r.state.Commit, Term: r.state.Term, ShardID: id.ShardID, Type: pb.OnDiskStateMachine, Membership: pb.Membership{Addresses: map[uint64]string{1: "n1", 2: "n2"}}}
+		r.snapshot = proto.Snapshot{Index: r.state.Commit, Term: r.state.Term, Members: proto.Members{Voting: map[uint64]proto.Target{1: "n1", 2: "n2"}}}
 		a.synced(id)
-		return s.SaveSnapshots([]pb.Update{{ShardID: id.ShardID, ReplicaID: id.ReplicaID, Snapshot: r.snapshot}})
+		return s.SaveSnapshots([]proto.Update{{ShardID: id.ShardID, ReplicaID: id.ReplicaID, Snapshot: r.snapshot}})
 	case 2, 3:
 		if r.snapshot.Index <= r.removed {
 			return nil
@@ -272,25 +245,13 @@ func (a *actor) step(s *Store) error {
 		delete(a.m, id)
 		return s.RemoveNodeData(id.ShardID, id.ReplicaID)
 	case 5:
-		if a.rnd.Intn(20) > 0 {
-			return nil
-		}
-		ss := pb.Snapshot{Index: r.last + 10, Term: r.state.Term + 1, ShardID: id.ShardID, Type: pb.OnDiskStateMachine}
-		delete(a.m, id)
-		r = a.m.at(id)
-		r.bootstrap = &pb.Bootstrap{Join: true, Type: ss.Type}
-		r.snapshot, r.state = ss, pb.State{Term: ss.Term, Commit: ss.Index}
-		r.last, r.removed = ss.Index, ss.Index
-		a.synced(id)
-		return s.ImportSnapshot(ss, id.ReplicaID)
-	case 6:
 		return a.move(s)
 	}
-	ids := map[raftio.NodeInfo]bool{id: true}
+	ids := map[proto.ID]bool{id: true}
 	for range a.rnd.Intn(4) {
 		ids[a.id()] = true
 	}
-	var updates []pb.Update
+	var updates []proto.Update
 	for _, id := range a.ids { // in an order that the seed decides
 		if ids[id] {
 			updates = append(updates, a.update(id))
@@ -304,7 +265,7 @@ func (a *actor) step(s *Store) error {
 			a.synced(key(u.ShardID, u.ReplicaID))
 		}
 	}
-	return s.SaveRaftState(updates, 1)
+	return s.SaveRaftState(updates)
 }
 
 // move empties any segment, needed or not.
@@ -322,7 +283,7 @@ func (a *actor) move(s *Store) error {
 	return nil
 }
 
-func (a *actor) synced(id raftio.NodeInfo) {
+func (a *actor) synced(id proto.ID) {
 	r := a.m.at(id)
 	r.safeCommit = r.state.Commit
 }
@@ -403,8 +364,7 @@ func TestCrash(t *testing.T) {
 // adopt makes the model what the store has found again.
 func (a *actor) adopt(s *Store) {
 	for id, r := range a.m {
-		st, err := s.ReadRaftState(id.ShardID, id.ReplicaID, r.snapshot.Index)
-		if err == nil {
+		if st, known := s.Describe(id.ShardID, id.ReplicaID); known {
 			r.state.Commit = st.State.Commit
 			r.safeCommit = r.state.Commit
 		}

@@ -40,6 +40,8 @@ type run struct {
 	seg  *segment
 	off  int64
 	next uint64 // entries from here on are elsewhere
+	// format1 is checked against the item's flag, which the checksum of its payload does not cover.
+	format1 bool
 }
 
 // window is the part of a segment read last.
@@ -154,7 +156,7 @@ func (s *Store) lookUp(rd *reader, id proto.ID, low, high uint64) error {
 		rd.pins = append(rd.pins, p.seg)
 		for j := p.find(low); j < len(p.offs) && low < high && len(rd.runs) < maxRuns; j++ {
 			low = p.runEnd(j)
-			rd.runs = append(rd.runs, run{p.seg, int64(p.offs[j]) * 8, low})
+			rd.runs = append(rd.runs, run{p.seg, int64(p.offs[j]) * 8, low, p.format1})
 			pos = max(pos, p.seg.base+uint64(int64(p.offs[j])*8-headerLen)+1)
 		}
 	}
@@ -201,7 +203,7 @@ func (rd *reader) read(id proto.ID, low, high uint64, f func(*proto.Entry) bool)
 			last = rd.lastNearby(i)
 			rd.win.until = rd.runs[last].off + firstRead
 		}
-		it, err := rd.win.item(run.seg, run.off, id, low)
+		it, err := rd.win.item(run, id, low)
 		if err != nil {
 			return err
 		}
@@ -236,15 +238,16 @@ func (rd *reader) lastNearby(i int) int {
 	return i
 }
 
-// item returns the item at off, which holds the entry at index.
-func (w *window) item(seg *segment, off int64, id proto.ID, index uint64) (item, error) {
+// item returns the item of a run, which holds the entry at index.
+func (w *window) item(r run, id proto.ID, index uint64) (item, error) {
+	seg, off := r.seg, r.off
 	h, err := w.bytes(seg, off, itemLen)
 	if err != nil {
 		return item{}, err
 	}
 	it := itemHeader(h)
 	n := int64(payloadLen(h))
-	if (it.kind != itemEntries && it.kind != itemMoved) || key(it.shard, it.replica) != id ||
+	if (it.kind != itemEntries && it.kind != itemMoved) || key(it.shard, it.replica) != id || it.format1() != r.format1 ||
 		index < it.index || index-it.index >= uint64(it.count) || n > seg.size-off-itemLen {
 		return item{}, damagedItem(seg, off)
 	}

@@ -60,6 +60,8 @@ type item struct {
 	off            int // of the header, in the buffer of the record
 }
 
+func (it item) format1() bool { return it.flags&flagFormat2 == 0 }
+
 // errNoRecord: the bytes are no whole record that was written at this place.
 var errNoRecord = errors.New("no valid record")
 
@@ -197,7 +199,7 @@ func eachItem(rec []byte, f func(item) error) error {
 // wrongly.
 func eachEntry(it item, f func(e *proto.Entry) bool) (err error) {
 	decode := proto.DecodeEntry
-	if it.flags&flagFormat2 == 0 {
+	if it.format1() {
 		decode = proto.DecodeFormat1Entry
 	}
 	var e proto.Entry
@@ -223,7 +225,7 @@ func eachEntry(it item, f func(e *proto.Entry) bool) (err error) {
 
 // reencoded validates the payload of a snapshot or a bootstrap, and returns a copy in the present encoding.
 func reencoded[T interface{ AppendTo([]byte) []byte }](it item, decode, decodeFormat1 func([]byte) (T, error)) ([]byte, error) {
-	if it.flags&flagFormat2 == 0 {
+	if it.format1() {
 		decode = decodeFormat1
 	}
 	v, err := decode(it.payload)

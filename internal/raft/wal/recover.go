@@ -482,7 +482,7 @@ func (s *Store) apply(rec []byte, g *segment, off int) error {
 		if listed != nil {
 			listed[key(it.shard, it.replica)] = true
 		}
-		return s.applyItem(it, location{seg: g, off: int64(off + it.off), bytes: int64(itemLen + align(len(it.payload)))})
+		return s.applyItem(it, location{seg: g, off: int64(off + it.off), bytes: int64(itemLen + align(len(it.payload))), format1: it.format1()})
 	})
 	if listed != nil {
 		for id, r := range s.replicas {

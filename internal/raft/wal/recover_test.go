@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 func TestRecordsWithGoodChecksumsMustMakeSense(t *testing.T) {
@@ -22,13 +22,15 @@ func TestRecordsWithGoodChecksumsMustMakeSense(t *testing.T) {
 		return endItem(beginItem(nil, itemEntries, 0, 1, 2, index, count), 0)
 	}
 	for want, item := range map[string][]byte{
-		"0 entries from 3":                    entries(3, 0),
-		"1 entries from 0":                    entries(0, 1),
-		"2 entries from 18446744073709551615": entries(math.MaxUint64, 2),
-		"Lost: entries 3 to 6":                entries(7, 1),
-		"state of 3 bytes":                    appendBlob(nil, itemState, 0, 1, 2, 0, []byte("odd")),
-		"item of kind 99":                     appendBlob(nil, 99, 0, 1, 2, 0, nil),
-		"committed 3, but its log ends at 2":  appendState(nil, 1, 2, pb.State{Term: 3, Commit: 3}, 0),
+		"0 entries from 3":                               entries(3, 0),
+		"1 entries from 0":                               entries(0, 1),
+		"2 entries from 18446744073709551615":            entries(math.MaxUint64, 2),
+		"Lost: entries 3 to 6":                           entries(7, 1),
+		"state of 3 bytes":                               appendBlob(nil, itemState, 0, 1, 2, 0, []byte("odd")),
+		"snapshot record cannot be decoded":              appendBlob(nil, itemSnapshot, flagFormat2, 1, 2, 1, []byte{1}),
+		"bootstrap record of format 1 cannot be decoded": appendBlob(nil, itemBootstrap, 0, 1, 2, 0, []byte{0x0a, 9}),
+		"item of kind 99":                                appendBlob(nil, 99, 0, 1, 2, 0, nil),
+		"committed 3, but its log ends at 2":             appendState(nil, 1, 2, proto.State{Term: 3, Commit: 3}, 0),
 	} {
 		d := newMemDisk()
 		s := openUnkept(t, d)
@@ -49,7 +51,7 @@ func TestIdleLogVouchesForItsLastRecordOnce(t *testing.T) {
 		s := testStore(t, d, false)
 		defer s.Close()
 		last := s.cur.offset(s.Durable())
-		require.NoError(t, s.SaveRaftState([]pb.Update{put(1, 10)}, 1))
+		require.NoError(t, s.SaveRaftState([]proto.Update{put(1, 10)}))
 		openRotten := func() error {
 			image := d.clone()
 			image.names[segmentName(1)].now[last] ^= 1
@@ -70,7 +72,7 @@ func TestWhatRecoveryFindsIsMadeDurable(t *testing.T) {
 	d := newMemDisk()
 	s := openUnkept(t, d)
 	d.sync = errDisk
-	require.Error(t, s.SaveRaftState([]pb.Update{putOf(1, 1, 1, 10)}, 1))
+	require.Error(t, s.SaveRaftState([]proto.Update{putOf(1, 1, 1, 10)}))
 	d.sync = nil
 	entriesOf(t, openUnkept(t, d), 1, 1, 1)
 	entriesOf(t, openUnkept(t, syncedPart(d.kept)), 1, 1, 1)
@@ -133,7 +135,7 @@ func TestLookingAtALogChangesNothing(t *testing.T) {
 
 	s, err := Open(Options{Dir: dir, maxSegment: tinySegment})
 	require.NoError(t, err)
-	require.NoError(t, errors.Join(s.SaveRaftState([]pb.Update{putOf(1, 1, 2, 10)}, 1), s.Close()))
+	require.NoError(t, errors.Join(s.SaveRaftState([]proto.Update{putOf(1, 1, 2, 10)}), s.Close()))
 	leftover := filepath.Join(dir, sparePrefix+"new")
 	require.NoError(t, os.WriteFile(leftover, nil, 0o600))
 
@@ -147,7 +149,7 @@ func TestLookingAtALogChangesNothing(t *testing.T) {
 
 func TestDamageNamesOnlySoManyReplicas(t *testing.T) {
 	for _, n := range []int{maxListed, maxListed + 3} {
-		for _, e := range []*DamageError{{Lost: make([]Loss, n)}, {Replicas: make([]raftio.NodeInfo, n)}} {
+		for _, e := range []*DamageError{{Lost: make([]Loss, n)}, {Replicas: make([]proto.ID, n)}} {
 			require.Equal(t, maxListed, strings.Count(e.Error(), " of group "))
 			require.Equal(t, n > maxListed, strings.Contains(e.Error(), " 3 more. "), e.Error())
 		}

@@ -39,21 +39,23 @@ type page struct {
 	bytes       int64    // counted as live in seg
 	offs        []uint32 // of items, in units of 8 bytes
 	starts      []uint16 // index of the first entry of an item, minus first
+	format1     bool     // of all its items
 }
 
 const pageRuns = 256
 
 // location is an item with entries.
 type location struct {
-	seg   *segment
-	off   int64 // in the file
-	bytes int64
+	seg     *segment
+	off     int64 // in the file
+	bytes   int64
+	format1 bool // the item lacks flagFormat2
 }
 
 // extend adds an item to the page and reports whether it could. The item must lie in the same
-// segment, continue the page's entries, and start within the 16-bit range of starts.
+// segment, have the same format, continue the page's entries, and start within the 16-bit range of starts.
 func (p *page) extend(first uint64, count uint32, at location) bool {
-	if p.seg != at.seg || p.next != first || len(p.offs) >= pageRuns || first-p.first > 0xffff {
+	if p.seg != at.seg || p.format1 != at.format1 || p.next != first || len(p.offs) >= pageRuns || first-p.first > 0xffff {
 		return false
 	}
 	p.offs = append(p.offs, uint32(at.off/8))
@@ -102,7 +104,7 @@ func (r *replica) append(first uint64, count uint32, at location) {
 }
 
 func newPage(first uint64, count uint32, at location) page {
-	p := page{seg: at.seg, first: first, next: first}
+	p := page{seg: at.seg, first: first, next: first, format1: at.format1}
 	p.extend(first, count, at)
 	return p
 }
@@ -133,7 +135,7 @@ func (r *replica) splitAt(index uint64) int {
 func (r *replica) split(i int, index uint64) {
 	p := &r.pages[i]
 	run := p.find(index)
-	right := page{seg: p.seg, first: index, next: p.next}
+	right := page{seg: p.seg, first: index, next: p.next, format1: p.format1}
 	for j := run; j < len(p.offs); j++ {
 		start := max(p.first+uint64(p.starts[j]), index)
 		right.offs = append(right.offs, p.offs[j])

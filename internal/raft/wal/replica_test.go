@@ -19,7 +19,7 @@ func TestIndexAgreesWithAMap(t *testing.T) {
 			if rnd.IntN(15) == 0 {
 				segments = append(segments, new(segment))
 			}
-			at := location{segments[len(segments)-1], 8 * step, 1 + rnd.Int64N(100)}
+			at := location{seg: segments[len(segments)-1], off: 8 * step, bytes: 1 + rnd.Int64N(100)}
 			first, count := r.compacted+1+rnd.Uint64N(r.last-r.compacted+1), 1+rnd.Uint64N(9)
 			switch rnd.IntN(10) {
 			case 0:
@@ -68,7 +68,7 @@ func compareIndex(r *replica, where map[uint64]location, segments []*segment) er
 func TestItemsBeyondTheRangeOfAPageAreFound(t *testing.T) {
 	r, g := new(replica), new(segment)
 	for i, count := range []uint32{0xffff, 1, 1} {
-		r.append(r.last+1, count, location{g, int64(8 * i), 8})
+		r.append(r.last+1, count, location{seg: g, off: int64(8 * i), bytes: 8})
 	}
 	for index, want := range map[uint64]uint32{1: 0, 0xffff: 0, 0x10000: 1, 0x10001: 2} {
 		p := &r.pages[r.search(index)]

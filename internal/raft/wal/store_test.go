@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"testing"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // afterPowerFailure opens what is left of a log when all that was not synced is lost.
@@ -19,7 +20,7 @@ func afterPowerFailure(t *testing.T, d *memDisk) *Store {
 // A sync interval puts only ordinary entries at risk. What decides who a replica is and where its
 // log begins is durable when the call returns.
 func TestWhatIsDurableInSpiteOfASyncInterval(t *testing.T) {
-	snapshot := []pb.Update{{ShardID: 1, ReplicaID: 2, Snapshot: pb.Snapshot{ShardID: 1, Index: 3, Term: 3}}}
+	snapshot := []proto.Update{{ShardID: 1, ReplicaID: 2, Snapshot: proto.Snapshot{Index: 3, Term: 3}}}
 	describe := func(s *Store) string {
 		r := s.replicas[key(1, 2)]
 		if r == nil {
@@ -28,12 +29,14 @@ func TestWhatIsDurableInSpiteOfASyncInterval(t *testing.T) {
 		return fmt.Sprint(r.state, r.snapshot, r.bootstrap, r.compacted, r.last)
 	}
 	for name, change := range map[string]func(*Store) error{
-		"bootstrap":         func(s *Store) error { return s.SaveBootstrapInfo(1, 2, pb.Bootstrap{Join: true}) },
+		"bootstrap":         func(s *Store) error { return s.SaveBootstrapInfo(1, 2, proto.Bootstrap{Join: true}) },
 		"own snapshot":      func(s *Store) error { return s.SaveSnapshots(snapshot) },
-		"received snapshot": func(s *Store) error { return s.SaveRaftState(snapshot, 1) },
-		"imported snapshot": func(s *Store) error { return s.ImportSnapshot(snapshot[0].Snapshot, 2) },
+		"received snapshot": func(s *Store) error { return s.SaveRaftState(snapshot) },
 		"forced commit":     func(s *Store) error { return s.CommitAll(1, 2) },
-		"removal":           func(s *Store) error { return s.RemoveNodeData(1, 2) },
+		"commit to sync": func(s *Store) error {
+			return s.SaveRaftState([]proto.Update{{ShardID: 1, ReplicaID: 2, State: proto.State{Term: 3, Vote: 1, Commit: 5}, Sync: true}})
+		},
+		"removal": func(s *Store) error { return s.RemoveNodeData(1, 2) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newMemDisk()
@@ -50,15 +53,15 @@ func TestWhatIsDurableInSpiteOfASyncInterval(t *testing.T) {
 	}
 }
 
-// dragonboat saves on every pass, mostly nothing. That must neither touch the disk nor bring back
+// Saving nothing must neither touch the disk nor bring back
 // a replica that was removed.
 func TestEmptyUpdatesLeaveNoTrace(t *testing.T) {
 	d := &hookedDisk{memDisk: newMemDisk()}
 	s, err := openTiny(d)
 	require.NoError(t, err)
-	touched, nothing := d.failNth(0), []pb.Update{{ShardID: 1, ReplicaID: 2}}
+	touched, nothing := d.failNth(0), []proto.Update{{ShardID: 1, ReplicaID: 2}}
 
-	require.NoError(t, s.SaveRaftState(nothing, 1))
+	require.NoError(t, s.SaveRaftState(nothing))
 	require.NoError(t, s.SaveSnapshots(nothing))
 	require.NoError(t, s.RemoveEntriesTo(1, 2, 5))
 	require.NoError(t, s.RemoveNodeData(3, 2))
@@ -68,17 +71,15 @@ func TestEmptyUpdatesLeaveNoTrace(t *testing.T) {
 	require.False(t, known)
 }
 
-// A replica starts from its snapshot, so the log has to continue that without a gap.
-func TestEntriesThatFollowASnapshot(t *testing.T) {
+func TestDescribeTellsWhichEntriesAreLeft(t *testing.T) {
 	s := openUnkept(t, newMemDisk())
-	save(t, s, putOf(1, 1, 9, 10))
+	_, known := s.Describe(1, 2)
+	require.False(t, known)
+	u := putOf(1, 1, 9, 10)
+	save(t, s, u)
 	require.NoError(t, s.RemoveEntriesTo(1, 2, 4))
 
-	_, err := s.ReadRaftState(1, 2, 3)
-	require.ErrorContains(t, err, "begins behind 4, its snapshot is of 3")
-	for snapshot, count := range map[uint64]uint64{4: 5, 8: 1, 9: 0} {
-		st, err := s.ReadRaftState(1, 2, snapshot)
-		require.NoError(t, err)
-		require.Equal(t, count, st.EntryCount, "after %d", snapshot)
-	}
+	got, known := s.Describe(1, 2)
+	require.True(t, known)
+	require.Equal(t, Stored{State: u.State, Compacted: 4, Last: 9}, got)
 }

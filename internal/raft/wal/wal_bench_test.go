@@ -6,34 +6,33 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/wal"
 )
 
 // updates are those of one step: an entry and a commit index per replica.
-func updates(n int, value int) []pb.Update {
-	u := make([]pb.Update, n)
+func updates(n int, value int) []proto.Update {
+	u := make([]proto.Update, n)
 	cmd := make([]byte, value)
 	for i := range u {
-		u[i] = pb.Update{
-			ShardID: uint64(i + 1), ReplicaID: 1, State: pb.State{Term: 1, Vote: 1},
-			EntriesToSave: []pb.Entry{{Term: 1, Type: pb.EncodedEntry, Cmd: cmd}},
+		u[i] = proto.Update{
+			ShardID: uint64(i + 1), ReplicaID: 1, State: proto.State{Term: 1, Vote: 1},
+			EntriesToSave: []proto.Entry{{Term: 1, Kind: proto.EntryCommand, Cmd: cmd}},
 		}
 	}
 	return u
 }
 
-func advance(u []pb.Update, index uint64) {
+func advance(u []proto.Update, index uint64) {
 	for i := range u {
 		u[i].Commit = index - 1
 		u[i].EntriesToSave[0].Index = index
 	}
 }
 
-func open(tb testing.TB, syncs *int) raftio.ILogDB {
+func open(tb testing.TB, syncs *int) *wal.Store {
 	s, err := wal.Open(wal.Options{Dir: filepath.Join(tb.TempDir(), "log"), OnSync: func(time.Duration) { *syncs++ }})
 	require.NoError(tb, err)
 	tb.Cleanup(func() { require.NoError(tb, s.Close()) })
@@ -52,7 +51,7 @@ func BenchmarkSave(b *testing.B) {
 			b.ResetTimer()
 			for i := range b.N {
 				advance(u, uint64(i+1))
-				if err := s.SaveRaftState(u, 1); err != nil {
+				if err := s.SaveRaftState(u); err != nil {
 					b.Fatal(err)
 				}
 				if i%50000 == 49999 {
@@ -77,7 +76,7 @@ func TestSaveDoesNotAllocate(t *testing.T) {
 	n := testing.AllocsPerRun(2000, func() {
 		index++
 		advance(u, index)
-		if err := s.SaveRaftState(u, 1); err != nil {
+		if err := s.SaveRaftState(u); err != nil {
 			t.Fatal(err)
 		}
 	})

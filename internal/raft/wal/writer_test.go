@@ -8,9 +8,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	pb "github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // withHeldSyncs runs a test on a log whose syncs each wait to be sent their result.
@@ -34,7 +35,7 @@ func withHeldSyncs(t *testing.T, test func(t *testing.T, s *Store, syncs chan<- 
 func startSaves(s *Store, n uint64) <-chan error {
 	done := make(chan error, n)
 	for i := range n {
-		go func() { done <- s.SaveRaftState([]pb.Update{putOf(i+1, 1, 1, 10)}, 1) }()
+		go func() { done <- s.SaveRaftState([]proto.Update{putOf(i+1, 1, 1, 10)}) }()
 		synctest.Wait()
 	}
 	return done
@@ -79,7 +80,7 @@ func TestIntervalSyncCoversOnlyWhatWasWrittenBeforeIt(t *testing.T) {
 
 		go func() { syncs <- errDisk }()
 		require.ErrorIs(t, s.Sync(), errDisk)
-		require.ErrorIs(t, s.SaveRaftState([]pb.Update{putOf(1, 4, 1, 10)}, 1), errDisk)
+		require.ErrorIs(t, s.SaveRaftState([]proto.Update{putOf(1, 4, 1, 10)}), errDisk)
 	})
 }
 
@@ -87,14 +88,14 @@ func TestIntervalSyncCoversOnlyWhatWasWrittenBeforeIt(t *testing.T) {
 func TestNoUpdateExceedsItsBound(t *testing.T) {
 	const most = math.MaxUint64
 	for _, tc := range []struct{ count, size int }{{0, 0}, {1, 0}, {1, 7}, {2*maxItemEntries + 1, 0}, {9, maxItemBytes / 2}, {3, maxItemBytes}} {
-		u := pb.Update{ShardID: 1, State: pb.State{Term: most}, Snapshot: pb.Snapshot{Index: 1 << 62, Filepath: "file"}}
+		u := proto.Update{ShardID: 1, State: proto.State{Term: most}, Snapshot: proto.Snapshot{Index: 1 << 62, Members: proto.Members{Voting: map[uint64]proto.Target{most: "target"}}}}
 		for i := range uint64(tc.count) {
-			u.EntriesToSave = append(u.EntriesToSave, pb.Entry{
-				Index: 1<<62 + 1 + i, Term: most, Type: pb.EncodedEntry, Key: most, ClientID: most, SeriesID: most, RespondedTo: most, Cmd: make([]byte, tc.size),
+			u.EntriesToSave = append(u.EntriesToSave, proto.Entry{
+				Index: 1<<62 + 1 + i, Term: most, Kind: proto.EntryCommand, Cmd: make([]byte, tc.size),
 			})
 		}
 		s := openUnkept(t, newMemDisk())
-		_, err := s.recordLocked([]pb.Update{u})
+		_, err := s.recordLocked([]proto.Update{u})
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(s.buf), recordLen+updateBound(&u), "%+v", tc)
 	}
@@ -103,7 +104,9 @@ func TestNoUpdateExceedsItsBound(t *testing.T) {
 func TestCheckpointStaysWithinItsBound(t *testing.T) {
 	for padding := range 8 {
 		s := openUnkept(t, newMemDisk())
-		require.NoError(t, s.ImportSnapshot(pb.Snapshot{ShardID: 1, Index: 5, Term: 1, Filepath: strings.Repeat("x", padding)}, 2))
+		members := map[uint64]proto.Target{2: proto.Target(strings.Repeat("x", padding))}
+		require.NoError(t, s.SaveBootstrapInfo(1, 2, proto.Bootstrap{Members: members}))
+		save(t, s, proto.Update{ShardID: 1, ReplicaID: 2, Snapshot: proto.Snapshot{Index: 5, Term: 1, Members: proto.Members{Voting: members}}})
 		before := s.end
 		require.NoError(t, s.checkpointLocked())
 		require.LessOrEqual(t, int64(s.end-before), s.checkpointBound())
@@ -115,10 +118,10 @@ func TestGapStopsTheLogAndNeverReachesTheDisk(t *testing.T) {
 	s := openUnkept(t, d)
 	save(t, s, putOf(1, 1, 2, 10))
 	for _, err := range []error{
-		s.SaveRaftState([]pb.Update{putOf(1, 4, 1, 10)}, 1),
-		s.SaveRaftState(nil, 1),
-		s.SaveBootstrapInfo(5, 2, pb.Bootstrap{}),
-		s.SaveSnapshots([]pb.Update{{ShardID: 1, ReplicaID: 2, Snapshot: pb.Snapshot{Index: 1}}}),
+		s.SaveRaftState([]proto.Update{putOf(1, 4, 1, 10)}),
+		s.SaveRaftState(nil),
+		s.SaveBootstrapInfo(5, 2, proto.Bootstrap{}),
+		s.SaveSnapshots([]proto.Update{{ShardID: 1, ReplicaID: 2, Snapshot: proto.Snapshot{Index: 1}}}),
 		s.RemoveEntriesTo(1, 2, 1),
 		s.RemoveNodeData(1, 2),
 		s.CommitAll(1, 2),
@@ -133,19 +136,18 @@ func TestGapStopsTheLogAndNeverReachesTheDisk(t *testing.T) {
 func TestOlderSnapshotChangesNothing(t *testing.T) {
 	d := newMemDisk()
 	s := openUnkept(t, d)
-	snapshot := func(index, term uint64) []pb.Update {
-		return []pb.Update{{ShardID: 1, ReplicaID: 2, Snapshot: pb.Snapshot{Index: index, Term: term}}}
+	snapshot := func(index, term uint64) []proto.Update {
+		return []proto.Update{{ShardID: 1, ReplicaID: 2, Snapshot: proto.Snapshot{Index: index, Term: term}}}
 	}
 	save(t, s, putOf(1, 1, 9, 10))
 	require.NoError(t, s.SaveSnapshots(snapshot(5, 3)))
 	for _, index := range []uint64{4, 5} {
 		require.NoError(t, s.SaveSnapshots(snapshot(index, 2)))
-		require.NoError(t, s.SaveRaftState(snapshot(index, 2), 1))
+		require.NoError(t, s.SaveRaftState(snapshot(index, 2)))
 	}
 	for _, s := range []*Store{s, openUnkept(t, d.clone())} {
-		got, err := s.GetSnapshot(1, 2)
-		require.NoError(t, err)
-		require.Equal(t, []uint64{5, 3}, []uint64{got.Index, got.Term})
+		got, _ := s.Describe(1, 2)
+		require.Equal(t, []uint64{5, 3}, []uint64{got.Snapshot.Index, got.Snapshot.Term})
 		entriesOf(t, s, 1, 1, 9)
 	}
 }
@@ -167,7 +169,7 @@ func TestChangeOfSegmentWaitsForTheFlushUnderWay(t *testing.T) {
 			return nil
 		}
 		small, large := startSaves(s, 1), make(chan error, 1)
-		go func() { large <- s.SaveRaftState([]pb.Update{putOf(2, 1, 1, 5000)}, 1) }()
+		go func() { large <- s.SaveRaftState([]proto.Update{putOf(2, 1, 1, 5000)}) }()
 		synctest.Wait()
 		assert.EqualValues(t, 1, s.cur.seq)
 
