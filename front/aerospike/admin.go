@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
@@ -152,11 +151,10 @@ func changesRules(command uint8) bool {
 const askRules = "arion-rules"
 
 // awaitRules waits briefly for a change to reach all servers, so that the client's next command is judged by it.
-// Servers of an earlier release answer with an error, and are not waited for.
 func (s *session) awaitRules() {
 	if latest, err := s.front.o.Rules(); err == nil {
 		want := hashOfRules(latest)
-		s.awaitEverywhere(askRules, func(hash string) bool { return hash == want || strings.HasPrefix(hash, "ERROR") })
+		s.awaitEverywhere(askRules, func(hash string) bool { return hash == want })
 	}
 }
 

@@ -161,7 +161,6 @@ func init() { // not a literal, since some lead back here
 		"truncate-namespace-undo": unsupported(noUndo),
 		"truncate":                (*session).truncate,
 		"truncate-namespace":      (*session).truncate,
-		truncateHere:              forServers((*session).truncateHere),
 		"status":                  fixed("ok"),
 		"edition":                 fixed("arion"),
 		"version":                 fixed("arion build " + build),

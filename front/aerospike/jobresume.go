@@ -237,6 +237,6 @@ func (j *job) endShard(worker *session, partition int, end uint8) aerospike.Mess
 	c := j.parse(worker, m, digest, []byte(j.set), nil)
 	defer worker.front.release(c)
 	worker.run([]*command{c}, time.Now(), ownTimeout)
-	answer, _, _ := aerospike.ParseMessage(c.answer) // it is this server's own, or was parsed when it arrived
+	answer, _, _ := aerospike.ParseMessage(c.answer) // it is this server's own
 	return answer
 }

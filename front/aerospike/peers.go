@@ -47,7 +47,7 @@ func (s *session) askPeers(command string, until time.Time) (out []string, all b
 // command must be idempotent.
 func (f *Front) askNode(node int64, command string) (answer string, ok bool) {
 	for _, p := range f.o.Peers() {
-		for try := 0; p.NodeID == node && try < 2; try++ { // a kept connection may be from before a restart
+		for try := 0; p.NodeID == node && try < 2; try++ { // the connection may be from before a restart
 			if answer, err := f.ask(p.Address, command, time.Now().Add(watchTimeout)); err == nil {
 				return answer, true
 			}

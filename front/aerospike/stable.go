@@ -104,7 +104,7 @@ func (s *session) allReplicas(v *view, namespace string) (all []gate.Held, err e
 		var h holdings
 		switch {
 		case json.Unmarshal([]byte(answer), &h) != nil:
-			return nil, errors.New("a server of an older release cannot tell of its replicas, use arion doctor")
+			return nil, errors.New("a server cannot list its replicas, use arion doctor")
 		case h.Key != s.front.clusterKey(v):
 			return nil, errors.New("the servers do not all see each other")
 		}

@@ -2,19 +2,15 @@ package aerospike
 
 import (
 	"fmt"
-	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/test/gatetest"
 )
 
 func TestTruncateThroughAFollower(t *testing.T) {
@@ -47,68 +43,37 @@ func TestTruncateStaysWithinTheRights(t *testing.T) {
 		{"ada", "truncate-namespace:namespace=t;set=s"},
 		{"ada", "truncate:namespace=t;set=secret"},
 		{"ada", "truncate:namespace=t;set=s;set=secret"},
-		{"ada", truncateHere + ":namespace=t;before=0"},
 		{"eve", "truncate/other:namespace=t"},
-		{"eve", "truncate/other;namespace=t"}, // one name here, two in a command to the leader
+		{"eve", "truncate/other;namespace=t"},
 	} {
 		follower.dial(try[0]).ask(try[1])
 		c.expect(aerospike.OK, get("secret", 1), try)
 	}
 }
 
-func TestTruncateIsDoneWhenAllSlotsAre(t *testing.T) {
-	var c covered
-	for _, answer := range []string{"", nowhere, "ERROR:4:x", "0-65537", "9-3", "0-100,50-32768", "32769-65536"} {
-		c.add(answer)
-		require.False(t, c.has(key.AllSlots), answer)
-	}
-	require.Equal(t, "0-32768,32769-65536", c.String())
-	c.add("32768-32769")
-	require.True(t, c.has(key.AllSlots))
-}
+func TestTruncateGoesOnUntilEveryShardIsDone(t *testing.T) {
+	leader, empty := pair(t)
+	empty.Drain()
+	direct, c := leader.dial("root"), empty.dial("root")
+	direct.fill(20)
+	require.Equal(t, "ok", c.ask("truncate:namespace=none;set=s"))
+	empty.intercept(func(n int32, send func() error) error {
+		if n%2 == 1 {
+			return []error{kv.ErrNotLeader, kv.ErrTimeout}[n/2%2]
+		}
+		return send()
+	})
+	require.Equal(t, "ok", c.ask("truncate:namespace=t;set=s"))
+	require.Empty(t, direct.numbers(scan("s")))
 
-// The server itself has nothing of the namespace. Each peer gives its answers in turn, and keeps to the last.
-func TestTruncateAsksUntilEveryShardIsDone(t *testing.T) {
-	node, _ := alone(t)
-	const low, high = "0-32768", "32768-65536"
-	for name, tc := range map[string]struct {
-		first, third []string
-		want         string
-	}{
-		"two leaders":          {[]string{low}, []string{high}, "^ok$"},
-		"an election":          {[]string{low, ""}, []string{"", "", high}, "^ok$"},
-		"no such namespace":    {[]string{nowhere}, []string{nowhere}, "^ok$"},
-		"a frozen follower":    {[]string{low + "," + high}, []string{silence}, "^ok$"},
-		"no leader":            {[]string{low}, []string{""}, "^ERROR:9:"},
-		"one half twice":       {[]string{low}, []string{low}, "^ERROR:9:"},
-		"its server is frozen": {[]string{nowhere}, []string{silence}, "^ERROR:9:"},
-		"its server is dead":   {[]string{nowhere}, nil, "^ERROR:9:"},
-		"its server vanishes":  {[]string{low, nowhere}, []string{nowhere}, "^ERROR:9:"},
-	} {
-		withPeers(t, func(t *testing.T, p *fakePeers) {
-			p.o.Gate = node.Gate
-			time.Sleep(time.Until(time.Unix(1_600_000_000, 0))) // the simulated clock begins in 2000
-			for address, answers := range map[string][]string{"1": tc.first, "3": tc.third} {
-				if answers == nil {
-					continue
-				}
-				var n atomic.Int32
-				p.restart(address, func(command string) string {
-					if command == "node" {
-						return address
-					}
-					assert.Regexp(t, "^"+truncateHere+":namespace=u;set=s;before=1500000000006;done=", command)
-					if name == "an election" && n.Load() > 0 {
-						assert.Equal(t, low, parseQuestion(command).keys["done"])
-					}
-					return answers[min(int(n.Add(1)), len(answers))-1]
-				})
-			}
-			s, began := &session{front: p.Front, who: auth.Server}, time.Now()
-			assert.Regexp(t, tc.want, s.truncate(nil, new(parseQuestion("truncate:ns=u;set=s;lut=1500000000005999999"))), name)
-			assert.LessOrEqual(t, time.Since(began), truncateTimeout+lookAgain)
-		})
-	}
+	direct.fill(20)
+	empty.intercept(func(n int32, send func() error) error {
+		if n > 1 {
+			return kv.ErrNotLeader
+		}
+		return send()
+	})
+	require.Regexp(t, "^ERROR:9:", c.ask("truncate:namespace=t;set=s"), "one shard has no leader")
 }
 
 func TestTimeOfATruncationIsInclusive(t *testing.T) {
@@ -148,23 +113,15 @@ func TestRefusedTruncationSaysWhy(t *testing.T) {
 	require.ElementsMatch(t, all, leader.dial("root").numbers(scan("s")))
 }
 
-// Another round, for a shard that had no leader, must spare what was written to the others meanwhile.
+// Another attempt, for a shard that had no leader, must spare what was written to the others meanwhile.
 func TestTruncationIsNotRepeatedWhereItIsDone(t *testing.T) {
-	s, c := alone(t)
-	kept := slices.DeleteFunc(c.fill(20), func(i int) bool {
-		return aerospike.PartitionOf([]byte(digestOf("s", i))) >= aerospike.Partitions/2
+	_, follower := pair(t)
+	follower.intercept(func(n int32, send func() error) error {
+		if n == 2 {
+			return kv.ErrBusy
+		}
+		return send()
 	})
-	require.Equal(t, "32768-65536", s.dial(gatetest.Server).ask(truncateHere+":namespace=t;set=s;before=0;done=0-16384,16384-40000"))
-	require.ElementsMatch(t, kept, c.numbers(scan("s")))
-}
-
-// An order from another server that is not understood must not fall back to deleting everything.
-func TestOrderToTruncateNeedsItsTime(t *testing.T) {
-	s, c := alone(t)
-	all, peer := c.fill(2), s.dial(gatetest.Server)
-	for _, before := range []string{"", ";before=", ";before=-1", ";before=now", ";before=18446744073709551616"} {
-		require.Regexp(t, "^ERROR:4:", peer.ask(truncateHere+":namespace=t;set=s"+before), before)
-	}
-	require.Regexp(t, "^ERROR:4:", peer.ask(truncateHere+":namespace=t;before=0"), "nor without its set")
-	require.ElementsMatch(t, all, c.numbers(scan("s")))
+	require.Equal(t, "ok", follower.dial("root").ask("truncate:namespace=t;set=s"))
+	require.EqualValues(t, 3, follower.Sent.Load(), "two shards, and one attempt in vain")
 }

@@ -200,7 +200,7 @@ func (c *Call) prepare() (err error) {
 	}
 	o := c.operands()
 	switch r := &s.request; {
-	case r.Onward:
+	case r.Onward && (s.hop == nil || o.write == nil):
 		s.slot, err = o.slot(c.Op)
 	case r.Slots.Valid():
 		s.slot = r.slotIn(r.Slots)
@@ -338,6 +338,9 @@ func (c *Call) answered(reply []byte) {
 		c.renewRetry(time.Now())
 		go c.attempt(time.Now(), nil)
 	default:
+		if d, ok := c.Write.(*kv.Drop); ok {
+			d.Slots.To = end
+		}
 		c.finish(nil)
 	}
 }

@@ -174,7 +174,10 @@ func (x *execution) Query(shard key.Slots) (kv.Query, error) {
 // Written implements Caller.
 func (x *execution) Written(out kv.Outcome) {
 	var end uint32
-	if w, ok := x.write.(*kv.Wipe); ok {
+	switch w := x.write.(type) {
+	case *kv.Wipe:
+		end = w.Slots.To
+	case *kv.Drop:
 		end = w.Slots.To
 	}
 	x.reply = binary.AppendUvarint(appendReplyHead(x.reply, out.Status, x.pass.replica.NowSec()), uint64(end))

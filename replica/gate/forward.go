@@ -12,7 +12,8 @@ import (
 // route their own requests use it when a client's routes are out of date.
 type Hop struct {
 	// Request is run again as it is, except that it is never Stale. If its Table is 0, Named selects the
-	// table. With Onward it is routed by its key, and a range ends its page where that shard ends.
+	// table. With Onward a range is routed by its lower bound, and ends its page where that shard ends.
+	// A *kv.Drop goes to the shard of the first slot, and is left with the end of that shard's slots.
 	Request
 	// Rejection is the error of the attempt on this server, if there was one.
 	Rejection error

@@ -161,6 +161,9 @@ func (p *Pass) decode() error {
 			return errNoWipe
 		}
 	}
+	if d, ok := p.write.(*kv.Drop); ok && p.Onward {
+		d.Slots = p.slots
+	}
 	if w, ok := p.write.(interface{ LimitValues(maxBytes int) }); ok { // their size is known only to apply
 		w.LimitValues(p.table.Settings.MaxValueSize)
 	}

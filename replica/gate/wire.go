@@ -22,7 +22,7 @@ import (
 //	         identity, field │ peer, field │ trace, field │ key, write or query
 //	reply:   0 │ status │ the shard's clock │ and then one of
 //	           get:   the row, if it was found
-//	           write: end slot of a wipe │ outcome
+//	           write: end slot of a wipe or drop │ outcome
 //	           query: count │ next key, field │ rows
 //	error:   1 + its place in wireErrors │ text
 //

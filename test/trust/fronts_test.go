@@ -34,7 +34,7 @@ var frontCalls = map[auth.Need]map[string]string{
 	onTable(auth.Metadata):                       {"Aerospike info": "config-set set-config sindex-create sindex-delete"},
 	{Scope: auth.OnCluster, Want: auth.Grant}:    {"Aerospike": "admin", "Aerospike info": "arion-rules"},
 	{Scope: auth.OnCluster, Want: auth.Metadata}: {"Aerospike info": "udf-put udf-remove"},
-	{Scope: auth.ForNodes}:                       {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-replicas arion-truncate"},
+	{Scope: auth.ForNodes}:                       {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-replicas"},
 	{Scope: auth.ForAll}:                         {"Aerospike info": "build status"},
 	{Scope: loggedIn}: {"Aerospike info": `cluster-name edition features namespace namespaces node partition-generation partitions
 		peers-clear-alt peers-clear-std peers-generation peers-tls-alt peers-tls-std query-abort query-abort-all query-show rack-ids racks release replicas
