@@ -126,6 +126,11 @@ const maxForwardedReads = 32
 // Errors are those of package kv, for refusal to convert. After a read without an error, the caller
 // must still check c.status.
 func (s *service) run(ctx context.Context, c *shardRequest) error {
+	conn := connectionOf(ctx)
+	if conn.account != nil && !c.wait { // a long poll is no work
+		conn.account.served.Add(1)
+		defer conn.account.served.Add(-1)
+	}
 	if c.runHere() == nil {
 		return nil
 	}
@@ -134,7 +139,7 @@ func (s *service) run(ctx context.Context, c *shardRequest) error {
 	}
 	hop := gate.Hop{Request: c.request, Rejection: c.err, Until: time.Now().Add(gate.Patience), Stopped: s.isClosing, Once: true, Busy: true}
 	hop.Wait = c.wait
-	if turns := connectionOf(ctx).forwarding; turns != nil && !hop.Op.Write() && !hop.Wait && !hop.Heartbeat {
+	if turns := conn.forwarding; turns != nil && !hop.Op.Write() && !hop.Wait && !hop.Heartbeat {
 		select {
 		case turns <- struct{}{}:
 			defer func() { <-turns }()

@@ -20,8 +20,8 @@ import (
 // One that gives nothing back while others wait is cut off. What arrives cannot be made to
 // wait, so beyond twice the budget the connection that holds most is cut off at once.
 const (
-	// stallTime is how long a connection may hold much memory without releasing any before reclaim
-	// may close it. It is well below the timeouts of the clients that wait for that memory.
+	// stallTime is how long a connection may keep others waiting for its memory before reclaim
+	// closes it. It is well below the timeouts of the clients that wait for that memory.
 	stallTime = 3 * time.Second
 	// reclaimEvery is the least time between two searches for stalled connections.
 	reclaimEvery = 100 * time.Millisecond
@@ -62,11 +62,12 @@ type account struct {
 	cut func(held int64) // ends the connection; must not block
 
 	decoded atomic.Int64 // the part of held that is requests under way
+	served  atomic.Int32 // requests for which the client waits, because they are at the gate
 
 	mu          sync.Mutex
-	held, calls int64     // bytes
-	answers     int64     // the part of held that is in memory.answers
-	moved       time.Time // when it last gave something back, or held little
+	held, calls int64         // bytes
+	answers     int64         // the part of held that is in memory.answers
+	stalled     time.Duration // since it last gave something back, or held little; see reclaim
 	closed      bool
 }
 
@@ -106,8 +107,8 @@ func (a *account) add(n int) {
 	}
 	a.mu.Lock()
 	if !a.closed {
-		if a.held+int64(n) > admission.Modest && (n < 0 || a.held <= admission.Modest) {
-			a.moved = time.Now()
+		if n < 0 {
+			a.stalled = 0
 		}
 		a.held += int64(n)
 		a.of.bytes.Add(int64(n))
@@ -152,16 +153,16 @@ func (a *account) endRequest(cost int) {
 	a.add(-cost)
 }
 
-func (a *account) balance() (held int64, moved time.Time, closed bool) {
+func (a *account) balance() (held int64, closed bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.held, a.moved, a.closed
+	return a.held, a.closed
 }
 
 // fits reports whether the connection may take n more bytes, without reserving them. If not, it
 // also triggers the search for stalled connections.
 func (a *account) fits(n int) bool {
-	held, _, closed := a.balance()
+	held, closed := a.balance()
 	if !closed && a.of.bytes.Fits(held, int64(n), true) {
 		return true
 	}
@@ -182,7 +183,7 @@ func (m *memory) shed() {
 		var largest *account
 		var most int64
 		for a := range m.accounts {
-			if held, _, _ := a.balance(); largest == nil || held > most {
+			if held, _ := a.balance(); largest == nil || held > most {
 				largest, most = a, held
 			}
 		}
@@ -191,20 +192,34 @@ func (m *memory) shed() {
 }
 
 // reclaim closes connections that have held more than admission.Modest for stallTime without
-// releasing anything, but only while memory is short. It is called by those who wait for memory, so
+// releasing anything, while memory was short. It is called by those who wait for memory, so
 // an idle server cuts nobody off and needs no background goroutine.
+//
+// A slow server must not blame its clients. So time counts only in the steps of these calls, which
+// are rare while the process is starved, and not while the server works on a request of the connection.
 func (m *memory) reclaim(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if now.Sub(m.reclaimed) < reclaimEvery {
+	step := min(now.Sub(m.reclaimed), 2*reclaimEvery)
+	if step < reclaimEvery {
 		return
 	}
 	m.reclaimed = now
 	for a := range m.accounts {
-		if held, moved, _ := a.balance(); held > admission.Modest && now.Sub(moved) > stallTime && m.bytes.Tight() {
+		if m.bytes.Tight() && a.served.Load() == 0 && a.stall(step) > stallTime {
 			a.cut(m.closeLocked(a))
 		}
 	}
+}
+
+// stall adds to the time for which the connection has held much memory, and returns the sum.
+func (a *account) stall(step time.Duration) time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.held > admission.Modest {
+		a.stalled += step
+	}
+	return a.stalled
 }
 
 // callBytes is about what a call costs, with its goroutine.

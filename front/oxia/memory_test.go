@@ -29,7 +29,7 @@ func TestWhoIsCutOff(t *testing.T) {
 		return a
 	}
 	small, deaf := open("small", 100), open("deaf", limit/2-100)
-	m.reclaim(time.Now().Add(time.Hour))
+	m.reclaimFor(2 * stallTime)
 	require.Empty(t, cut, "nobody misses what it holds")
 	deaf.add(limit / 4)
 	require.False(t, deaf.fits(0))
@@ -37,7 +37,7 @@ func TestWhoIsCutOff(t *testing.T) {
 
 	open("flood", 2*limit)
 	require.Equal(t, []string{"flood"}, cut)
-	m.reclaim(time.Now().Add(2 * time.Hour))
+	m.reclaimFor(2 * stallTime)
 	require.Equal(t, []string{"flood", "deaf"}, cut)
 	deaf.add(-limit / 4)
 	require.EqualValues(t, 100, m.bytes.Used())
@@ -135,23 +135,46 @@ func TestAccountsComeOutEven(t *testing.T) {
 	require.Eventually(t, func() bool { return m.bytes.Used() == 0 && m.calls.Used() == callBytes }, time.Minute, time.Millisecond)
 }
 
+// reclaimFor acts like a call that waits for memory that long.
+func (m *memory) reclaimFor(d time.Duration) {
+	if m.reclaimed.IsZero() {
+		m.reclaimed = time.Now()
+	}
+	for range d / reclaimEvery {
+		m.reclaim(m.reclaimed.Add(reclaimEvery))
+	}
+}
+
 func TestSlowReaderIsNotTakenForAStalledOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m, cut := newMemory(1<<20), false
-		a := m.open(func(int64) { cut = true })
-		time.Sleep(time.Hour) // idle, with nothing held
-		a.add(1 << 20)
-		for range 5 {
-			time.Sleep(stallTime)
-			m.reclaim(time.Now())
-			require.False(t, cut)
-			a.add(-1)
-		}
-		time.Sleep(stallTime + 1)
-		a.add(1) // to send more is no progress
-		m.reclaim(time.Now())
-		require.True(t, cut)
-	})
+	m, cut := newMemory(1<<20), false
+	a := m.open(func(int64) { cut = true })
+	m.reclaimFor(2 * stallTime) // idle, with nothing held
+	a.add(1 << 20)
+	for range 5 {
+		m.reclaimFor(stallTime)
+		require.False(t, cut)
+		a.add(-1)
+	}
+	m.reclaimFor(stallTime)
+	a.add(1) // to send more is no progress
+	m.reclaimFor(reclaimEvery)
+	require.True(t, cut)
+}
+
+func TestSlowServerBlamesNoClient(t *testing.T) {
+	m, cut := newMemory(1<<20), false
+	a := m.open(func(int64) { cut = true })
+	a.add(1 << 20)
+	a.served.Add(1)
+	m.reclaimFor(10 * stallTime)
+	require.False(t, cut, "its request is at the gate")
+	a.served.Add(-1)
+	for range 5 {
+		m.reclaim(m.reclaimed.Add(2 * stallTime))
+	}
+	require.False(t, cut, "the process has hardly run")
+	m.reclaimFor(stallTime)
+	require.True(t, cut)
 }
 
 func TestWaitingReadGetsTheMemoryOfAStalledConnection(t *testing.T) {
@@ -161,7 +184,7 @@ func TestWaitingReadGetsTheMemoryOfAStalledConnection(t *testing.T) {
 		r := &reservation{account: m.open(nil), weight: 1}
 		require.False(t, r.admit(pageBytes))
 		require.NoError(t, r.await(t.Context()))
-		require.WithinRange(t, time.Now(), began.Add(stallTime), began.Add(stallTime+2*reclaimEvery))
+		require.WithinRange(t, time.Now(), began.Add(stallTime-2*reclaimEvery), began.Add(stallTime+2*reclaimEvery))
 		require.True(t, r.admit(pageBytes))
 	})
 }

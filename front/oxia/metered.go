@@ -129,7 +129,7 @@ func (p *parcel) decode(b []byte) error {
 	}
 	p.cost += n * itemBytes
 	p.account.add(n * itemBytes)
-	if _, _, closed := p.account.balance(); closed {
+	if _, closed := p.account.balance(); closed {
 		return errNoMemory
 	}
 	if proto.Unmarshal(b, p.message) != nil {

@@ -72,7 +72,7 @@ func (r *reservation) await(ctx context.Context) error {
 		r.account.of.reclaim(time.Now())
 		time.Sleep(pause)
 	}
-	if _, _, closed := r.account.balance(); closed {
+	if _, closed := r.account.balance(); closed {
 		return errNoMemory
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -62,7 +61,7 @@ func TestReadsThatWaitForMemoryLeaveOutNothing(t *testing.T) {
 		m := newMemory(1 << 20)
 		stalled := m.open(func(int64) {})
 		stalled.addAnswer(1 << 20)
-		stalled.moved = time.Time{}
+		stalled.stalled = stallTime
 		read(&reader{
 			service: other.service, ctx: context.WithValue(t.Context(), asker{}, auth.Server), shard: shardOf(gatetest.Table, 0),
 			memory: &reservation{account: m.open(nil), weight: 1},
