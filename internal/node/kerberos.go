@@ -5,6 +5,8 @@ import (
 
 	"github.com/arionkv/arion/auth/kerberos"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/sasl"
 )
 
 // openKerberos returns what checks the tickets of clients, or nil if there is no keytab.
@@ -15,4 +17,15 @@ func openKerberos(c config.Kerberos) (a *kerberos.Acceptor, err error) {
 		}
 	}
 	return a, err
+}
+
+// negotiation returns rpc.Options.Negotiate, which is nil without Kerberos.
+func (n *Node) negotiation() func() rpc.Handler {
+	if n.kerberos == nil {
+		return nil
+	}
+	return func() rpc.Handler {
+		state := &sasl.Negotiation{Tickets: n.kerberos, Guard: n.Guard}
+		return func(r *rpc.Request) { state.Serve(r) }
+	}
 }

@@ -167,7 +167,7 @@ func (n *Node) Port(mux *rpc.Mux, pages http.Handler, fronts ...listen.Front) *l
 	return rpc.NewPort(rpc.Options{
 		Mux: mux, TLS: n.Trust.Listener(), Guard: n.Guard, HTTP: n.guarded(pages), Fronts: fronts, Log: n.log("rpc"), Registerer: n.Registerer(), Nodes: &n.Peers,
 		RefusePlain:   n.Trust.Mode == config.TLSOnly,
-		Kerberos:      n.kerberos,
+		Negotiate:     n.negotiation(),
 		AnonymousPort: anonymous, AnonymousOffset: n.Config.TLS.AnonymousPortOffset,
 		ThftHostPorts: r.ThftHostPorts, MaxConns: r.MaxConns,
 		MaxInFlightPerConn: r.MaxInFlight, MaxInFlightBytes: int64(r.MaxInFlightBytes),

@@ -34,7 +34,7 @@ type conn struct {
 	lapsed bool          // the caller's token is no longer valid, or its ticket was refused
 	room   chan struct{} // wakes the reading goroutine when it waits
 
-	negotiation negotiation // owned by the reading goroutine
+	negotiation Handler // see Options.Negotiate; owned by the reading goroutine
 
 	in           inbuf
 	kind         frame.Kind

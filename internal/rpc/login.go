@@ -1,6 +1,8 @@
 package rpc
 
 import (
+	"errors"
+	"net"
 	"time"
 
 	"github.com/arionkv/arion/auth"
@@ -41,6 +43,32 @@ func login(r *Request) {
 	}
 	r.Reply(&arion.LoginResponse{User: guard.Name(c.who)})
 }
+
+func negotiate(r *Request) {
+	if r.conn.negotiation == nil {
+		r.conn.negotiation = r.conn.srv.opts.Negotiate()
+	}
+	r.conn.negotiation(r)
+}
+
+// Become gives the connection the identity that a negotiation has proven. As for a login, no other request
+// may be in flight.
+func (r *Request) Become(who *auth.Caller) error {
+	c := r.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.inFlight != 1 {
+		return errors.New("other requests are in flight")
+	}
+	c.who = who
+	return nil
+}
+
+// HangUp closes the connection once the request is answered. It is for the connection's goroutine.
+func (r *Request) HangUp() { r.conn.lapsed = true }
+
+// RemoteAddr is the peer's address.
+func (r *Request) RemoteAddr() net.Addr { return r.conn.nc.RemoteAddr() }
 
 // refuses applies the access checks that do not depend on the request's arguments. If it returns
 // true, it has answered r. Rights on tables are left to the handler.

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/sasl"
 	"github.com/arionkv/arion/test/kdc"
 )
 
@@ -49,7 +50,11 @@ func TestKerberosPrincipalBecomesAUser(t *testing.T) {
 	rules := &auth.Rules{Users: map[string]auth.User{"ada": {Grants: []auth.Granted{{Role: "viewer", Tables: "*"}}}}}
 	audited := make(chan auth.Event, 16)
 	r := newRig(t, func(o *Options) {
-		o.Guard, o.Kerberos = auth.NewGuard(true, func() *auth.Rules { return rules }), tickets
+		guard := auth.NewGuard(true, func() *auth.Rules { return rules })
+		o.Guard, o.Negotiate = guard, func() Handler {
+			n := &sasl.Negotiation{Tickets: tickets, Guard: guard}
+			return func(r *Request) { n.Serve(r) }
+		}
 		o.Guard.Record = func(e auth.Event) { audited <- e }
 		o.Mux.Handle(rpcForViewers, echo)
 	})

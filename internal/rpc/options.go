@@ -10,7 +10,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/auth/kerberos"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/listen"
@@ -98,8 +97,8 @@ type Options struct {
 	Guard       *auth.Guard      // nil: everybody may do everything
 	Nodes       *admission.Nodes // some connections are kept for them; may be nil
 
-	// Kerberos, if set, makes the server answer RPC_NEGOTIATION itself, in place of the Mux's handler.
-	Kerberos *kerberos.Acceptor
+	// Negotiate, if set, makes each connection's own handler of RPC_NEGOTIATION, in place of the Mux's.
+	Negotiate func() Handler
 
 	MaxConns int // of all protocols; beyond it idle ones are closed, or new ones refused
 	// MaxInFlightPerConn requests may be unanswered before a connection is no longer read. More

@@ -111,7 +111,7 @@ func (s *Server) resolveRoutes() {
 		s.routes[name].batch = h
 	}
 	s.routes[frame.RPCArionLogin] = s.metrics.route(frame.RPCArionLogin, login)
-	if s.opts.Kerberos != nil {
+	if s.opts.Negotiate != nil {
 		s.routes[frame.RPCNegotiation] = s.metrics.route(frame.RPCNegotiation, negotiate)
 	}
 	s.unknown = s.metrics.route(unknownName, nil)
