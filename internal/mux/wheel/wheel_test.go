@@ -183,15 +183,3 @@ func TestSleepsUntilTheFirst(t *testing.T) {
 		}
 	})
 }
-
-func BenchmarkArmDisarm(b *testing.B) {
-	w := New()
-	defer w.Close()
-	b.RunParallel(func(pb *testing.PB) {
-		p := newProbe(w)
-		for now := w.Now(); pb.Next(); now++ {
-			w.Arm(&p.Timer, now+Time(5*time.Second))
-			w.Disarm(&p.Timer)
-		}
-	})
-}
