@@ -7,28 +7,32 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+type fakeClock struct{ t time.Time }
+
+func (c *fakeClock) now() time.Time        { return c.t }
+func (c *fakeClock) sleep(d time.Duration) { c.t = c.t.Add(d) }
+
 func TestDelays(t *testing.T) {
-	c := &clock{t: time.Now()}
+	c := &fakeClock{t: time.Now()}
 	d := newDelays(c.now)
-	save := func(worker uint64, took time.Duration) {
-		d.begin(worker)
+	save := func(took time.Duration) {
+		d.begin()
 		c.sleep(took)
-		d.end(worker)
+		d.end()
 	}
 	require.Zero(t, d.worst())
-	save(1, 3*time.Second)
-	save(1, time.Second)
+	save(3 * time.Second)
+	save(time.Second)
 	require.Equal(t, 3*time.Second, d.worst(), "the longest counts")
 	c.sleep(delayMemory)
 	require.Zero(t, d.worst(), "not for ever")
-	save(2, time.Millisecond)
+	save(time.Millisecond)
 	require.Equal(t, time.Millisecond, d.worst())
-	d.begin(1)
+	d.begin()
 	c.sleep(time.Minute)
-	d.begin(2)
 	require.Equal(t, time.Minute, d.worst(), "it has not ended yet")
-	require.Equal(t, time.Minute, d.pending(), "the eldest counts")
-	d.end(1)
+	require.Equal(t, time.Minute, d.pending())
+	d.end()
 	require.Zero(t, d.pending())
 	require.Equal(t, time.Minute, d.worst())
 }

@@ -23,9 +23,9 @@ func TestStuckLogIsReportedOnceAndSoIsItsEnd(t *testing.T) {
 		defer close(h.closing)
 		go h.watchLog()
 		for _, took := range []time.Duration{logPatience - 1, time.Minute} {
-			h.delays.begin(1)
+			h.delays.begin()
 			time.Sleep(took)
-			h.delays.end(1)
+			h.delays.end()
 			time.Sleep(5 * time.Second)
 			require.Equal(t, took, h.LogDelay())
 		}

@@ -4,8 +4,11 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 func TestTargets(t *testing.T) {
@@ -33,7 +36,7 @@ func TestTargets(t *testing.T) {
 		"127.0.0.1:0":              "",
 		"127.0.0.1:99999":          "",
 	} {
-		got, err := ParseTarget(text)
+		got, err := proto.ParseTarget(text)
 		require.Equal(t, want == "", err != nil, text)
 		require.Equal(t, want, got, text)
 	}
@@ -59,39 +62,6 @@ func TestBookOutlivesRestarts(t *testing.T) {
 	require.Empty(t, b.Lookup(NodeTarget(1)))
 }
 
-func TestRegistry(t *testing.T) {
-	b, err := OpenAddressBook(t.TempDir())
-	require.NoError(t, err)
-	require.NoError(t, b.Set(map[Target]string{NodeTarget(1): "127.0.0.1:1", NodeTarget(2): "127.0.0.1:2"}))
-	r := newRegistry(b)
-	resolve := func(shard, replica uint64) string {
-		addr, _, _ := r.Resolve(shard, replica)
-		return addr
-	}
-	_, _, err = r.Resolve(9, 1)
-	require.ErrorIs(t, err, errUnknownPeer)
-	r.Add(9, 1, string(NodeTarget(1)))
-	require.Equal(t, "127.0.0.1:1", resolve(9, 1))
-
-	r.Add(9, 1, string(NodeTarget(77)))
-	require.Equal(t, "127.0.0.1:1", resolve(9, 1), "a target that leads nowhere")
-	r.Add(9, 1, "garbage")
-	require.Equal(t, "127.0.0.1:1", resolve(9, 1))
-	r.Add(9, 1, string(NodeTarget(2)))
-	require.Equal(t, "127.0.0.1:2", resolve(9, 1))
-
-	require.NoError(t, b.Set(map[Target]string{NodeTarget(2): "127.0.0.1:22"}))
-	require.Equal(t, "127.0.0.1:22", resolve(9, 1), "a peer that moved")
-
-	r.Add(9, 2, string(NodeTarget(1)))
-	r.Add(8, 1, string(NodeTarget(1)))
-	r.Remove(9, 1)
-	require.Empty(t, resolve(9, 1))
-	r.RemoveShard(9)
-	require.Empty(t, resolve(9, 2))
-	require.NotEmpty(t, resolve(8, 1))
-}
-
 // A full disk must not cut a node off from a peer that has moved.
 func TestAddressIsUsedEvenIfItCannotBeStored(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "missing")
@@ -107,13 +77,18 @@ func TestAddressIsUsedEvenIfItCannotBeStored(t *testing.T) {
 	require.Equal(t, "a:1", b.Lookup(NodeTarget(1)))
 }
 
-func TestFirstShardsOfTablesDoNotShareOneConnection(t *testing.T) {
-	r, used := newRegistry(&AddressBook{addrs: map[Target]string{"peer": "a:1"}}), map[string]bool{}
-	for table := range uint64(10) {
-		r.Add(table<<32, 1, "peer")
-		_, connection, err := r.Resolve(table<<32, 1)
-		require.NoError(t, err)
-		used[connection] = true
-	}
-	require.Len(t, used, connectionsPerPeer)
+// Links look addresses up while groups are locked.
+func TestLookupDoesNotWaitForTheDisk(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.nodes[0]
+		held := n.holdFiles(bookFile)
+		go func() { _ = n.SetAddresses(map[int64]string{2: "a:1"}) }()
+		synctest.Wait()
+		require.True(t, held.reached.Load())
+		require.True(t, n.book.mu.TryRLock(), "waiting for a mutex would stop virtual time")
+		n.book.mu.RUnlock()
+		require.Equal(t, "a:1", n.book.Lookup(NodeTarget(2)))
+		held.open()
+		synctest.Wait()
+	})
 }

@@ -34,7 +34,7 @@ func TestWhoMaySpeakOnTheRaftPort(t *testing.T) {
 	other, _ := certificates(t)
 	foreign := other.Client()
 	foreign.VerifyConnection = nil
-	ports := []*transport{{plain: true}, {plain: true, tlsIn: own.NodeServer()}, {tlsIn: own.NodeServer()}}
+	ports := []*port{{plain: true}, {plain: true, tlsIn: own.NodeServer()}, {tlsIn: own.NodeServer()}}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
@@ -49,17 +49,17 @@ func TestWhoMaySpeakOnTheRaftPort(t *testing.T) {
 		{"node of another cluster", foreign, "---"},
 		{"no certificate", &tls.Config{InsecureSkipVerify: true}, "---"},
 	} {
-		for i, port := range ports {
+		for i, p := range ports {
 			var dialler sync.WaitGroup
 			dialler.Go(func() {
-				if c, err := (&transport{tlsOut: tc.dial, deployment: 7}).dial(t.Context(), l.Addr().String(), kindPulses); err == nil {
+				if c, err := (&port{host: &Host{o: Options{Dial: tc.dial}}, deployment: 7}).dial(t.Context(), l.Addr().String(), kindMessages); err == nil {
 					_, _ = io.Copy(io.Discard, c)
 					c.Close()
 				}
 			})
 			c, err := l.Accept()
 			require.NoError(t, err)
-			_, hello, err := port.greet(c)
+			_, hello, err := p.greet(c)
 			c.Close()
 			dialler.Wait()
 			if tc.want[i] == '-' {
@@ -67,7 +67,23 @@ func TestWhoMaySpeakOnTheRaftPort(t *testing.T) {
 				continue
 			}
 			require.NoError(t, err, "%s at port %d", tc.name, i)
-			require.Equal(t, appendHello(nil, kindPulses, 7, 0), hello)
+			require.Equal(t, appendHello(nil, kindMessages, 7, 0), hello)
 		}
 	}
+}
+
+func TestGroupReplicatesAndSendsSnapshotsOverTLS(t *testing.T) {
+	var own *cert.Store
+	withCluster(t, 2, func(t *testing.T, c *cluster) {
+		a := c.found(Spec{ShardID: 1, Rooted: true}, c.nodes[0])[0]
+		require.NoError(t, a.change(AddNonVoter, c.nodes[1]))
+		joiner := c.nodes[1].start(Spec{ShardID: 1, Rooted: true, Join: true})
+		c.awaitTotal(rootTotal, joiner)
+		c.awaitTotal(a.add(1), joiner)
+	}, func(o *Options) {
+		if own == nil {
+			own, _ = certificates(t) // by the virtual clock
+		}
+		o.Accept, o.Dial = own.NodeServer(), own.Client()
+	})
 }

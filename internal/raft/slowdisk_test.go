@@ -4,12 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftpb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 func TestDiskIsSlowOnlyIfItIsNeverFast(t *testing.T) {
-	c := &clock{t: time.Now()}
+	c := &fakeClock{t: time.Now()}
 	d := newDelays(c.now)
 	saves := func(n int, each time.Duration) error {
 		for range n {
@@ -31,10 +32,10 @@ func TestDiskIsSlowOnlyIfItIsNeverFast(t *testing.T) {
 }
 
 func TestOnlySmallSavesWithEntriesTellOfTheDisk(t *testing.T) {
-	of := func(bytes int) []raftpb.Update {
-		return []raftpb.Update{{}, {EntriesToSave: []raftpb.Entry{{Cmd: make([]byte, bytes)}}}}
+	of := func(bytes int) []proto.Update {
+		return []proto.Update{{}, {EntriesToSave: []proto.Entry{{Cmd: make([]byte, bytes)}}}}
 	}
-	require.False(t, isOrdinary([]raftpb.Update{{}}))
+	require.False(t, isOrdinary([]proto.Update{{}}))
 	require.True(t, isOrdinary(of(0)))
 	require.False(t, isOrdinary(of(ordinarySaveBytes+1)))
 }
