@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -84,7 +82,7 @@ func TestLoadIsProposedOnlyIfAMajorityCanIngestIt(t *testing.T) {
 		{name: "the leader cannot flush", staged: []int64{1, 2, 3}, flush: errInjected, want: errInjected},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s := reporting(t, new(raft.Host))
+			s := reporting(t)
 			l := command.Load{Plan: s.LoadState().PlanLoad(5), Records: 1}
 			require.NoError(t, s.stage(l, "100", nil))
 			s.faults.Add(faulty.Fault{Op: faulty.Flush, Times: 1, Err: tc.flush})
@@ -134,7 +132,7 @@ func TestTimeOfALoadTravelsWithASnapshot(t *testing.T) {
 	require.NoError(t, leader.stage(l, "100", nil))
 	leader.update(leader.entry(command.KindLoad, l.AppendTo(nil)))
 
-	require.NoError(t, s.machine.RecoverFromSnapshot(bytes.NewReader(leader.snapshot()), nil))
+	require.NoError(t, s.takeSnapshotOf(leader))
 	requireCounterTime(t, s.Shard, leader.ClockMS())
 	require.True(t, s.LoadState().LoadEnded(5))
 }

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lni/dragonboat/v4"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
@@ -180,70 +179,10 @@ func TestQueueRefusesWhenItsWritesAreOld(t *testing.T) {
 	require.NoError(t, q.put(w), "nothing waits")
 }
 
-func TestLease(t *testing.T) {
-	now := time.Now()
-	l := newLease(200 * time.Millisecond)
-	l.now = func() time.Time { return now }
-	valid := func() bool { _, ok := l.age(l.now()); return ok }
-	require.False(t, valid())
+// unlimited is a Pacer that never waits.
+type unlimited struct{}
 
-	begin, epoch := l.start()
-	now = now.Add(50 * time.Millisecond)
-	require.True(t, l.grant(begin, epoch, 1))
-	age, ok := l.age(l.now())
-	require.True(t, ok)
-	require.Equal(t, 50*time.Millisecond, age, "it counts from the begin of the ReadIndex")
-	now = now.Add(150*time.Millisecond - 1)
-	require.True(t, valid())
-	now = now.Add(1)
-	require.False(t, valid())
-
-	begin, epoch = l.start()
-	l.revoke()
-	require.False(t, l.grant(begin, epoch, 1), "evidence from before a revocation")
-	begin, epoch = l.start()
-	require.True(t, l.grant(begin, epoch, 1))
-	l.revoke()
-	require.False(t, valid())
-
-	l.bar(5)
-	begin, epoch = l.start()
-	require.False(t, l.grant(begin, epoch, 5), "leadership may still be transferred")
-	require.True(t, l.grant(begin, epoch, 6))
-	l.close()
-	require.False(t, valid())
-	begin, epoch = l.start()
-	require.False(t, l.grant(begin, epoch, 7))
-}
-
-// While a machine sleeps the monotonic clock may stand still.
-func TestLeaseEndsWhenTheMachineSlept(t *testing.T) {
-	l := newLease(200 * time.Millisecond)
-	begin, epoch := l.start()
-	require.True(t, l.grant(begin, epoch, 1))
-	later := begin.Add(10 * time.Millisecond)
-	l.now = func() time.Time { return later }
-	_, ok := l.age(l.now())
-	require.True(t, ok)
-	// Round(0) drops the monotonic reading, so Sub goes by the wall clock.
-	later = begin.Round(0).Add(time.Hour)
-	_, ok = l.age(l.now())
-	require.False(t, ok)
-}
-
-func TestLimiter(t *testing.T) {
-	l := NewLimiter(1000)
-	now := time.Now()
-	require.Zero(t, l.reserve(500, now))
-	require.Equal(t, 500*time.Millisecond, l.reserve(500, now))
-	require.Equal(t, time.Second, l.reserve(1, now))
-	require.Zero(t, l.reserve(1, now.Add(time.Minute)), "idle time is not saved up")
-	stop := make(chan struct{})
-	require.True(t, (*Limiter)(nil).Wait(1<<30, stop))
-	require.True(t, NewLimiter(0).Wait(1<<30, stop))
-	close(stop)
-	require.False(t, NewLimiter(0).Wait(1, stop))
-}
+func (unlimited) Wait(bytes int, stop <-chan struct{}) bool { return pace(nil, bytes, stop) }
 
 func TestPlaceSweepsLeftovers(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "7.0.1")
@@ -324,25 +263,24 @@ func TestLeadership(t *testing.T) {
 	require.True(t, led.mine)
 	require.False(t, l.set(1, 3), "nothing new")
 	require.False(t, l.set(2, 2), "an older term")
-	require.False(t, isClosed(led.over))
+	require.Same(t, led, l.get())
 	require.True(t, l.set(0, 3), "the leader is lost within its term")
-	require.True(t, isClosed(led.over))
+	require.False(t, l.get().mine)
 	l.resign()
 	require.False(t, l.set(1, 9))
 	require.False(t, l.get().mine)
 }
 
-// A run that answers an entry of a full window wakes the proposer, and raft, which
-// speaks later, is still listened to.
+// A run that answers an entry of a full window wakes the proposer.
 func TestFullWindow(t *testing.T) {
 	p := &Shard{o: Options{window: 1}.withDefaults(), leadership: newLeadership(1)}
 	r := newProposer(p, 1)
 	var answers []error
 	f := &flight{
-		sequence: 7, state: &dragonboat.RequestState{CompletedC: make(chan dragonboat.RequestResult, 1)},
-		writes: []write{{done: func(_ kv.Outcome, err error) { answers = append(answers, err) }}},
+		sequence: 7,
+		writes:   []write{{done: func(_ kv.Outcome, err error) { answers = append(answers, err) }}},
 	}
-	r.flights, r.window = []*flight{f}, []*flight{f}
+	r.flights = []*flight{f}
 	require.False(t, r.room())
 
 	r.applied(8, []kv.Outcome{{}}, runTimes{})
@@ -353,13 +291,6 @@ func TestFullWindow(t *testing.T) {
 	r.ended()
 	require.Len(t, r.queue.wake, 1)
 	require.True(t, r.room())
-	require.Equal(t, []*flight{f}, r.unreleased)
-	r.release()
-	require.Len(t, r.unreleased, 1, "raft has not spoken")
-	f.state.CompletedC <- dragonboat.RequestResult{} // it timed out
-	r.release()
-	require.Empty(t, r.unreleased)
-	require.Empty(t, r.free, "the state machine may be at work on it")
 	require.Empty(t, r.flights)
 
 	r.applied(7, []kv.Outcome{{}}, runTimes{})

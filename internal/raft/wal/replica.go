@@ -4,8 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/lni/dragonboat/v4/raftio"
-	pb "github.com/lni/dragonboat/v4/raftpb"
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // The index of entries is kept in memory only. Each replica has a sorted list of pages that do not
@@ -18,8 +17,8 @@ import (
 
 // replica is what the log says of one. Guarded by the store's mutex.
 type replica struct {
-	id        raftio.NodeInfo
-	state     pb.State
+	id        proto.ID
+	state     proto.State
 	snapshot  []byte // encoded, nil = none
 	snapIndex uint64
 	bootstrap []byte // encoded, nil = none
@@ -28,11 +27,6 @@ type replica struct {
 	// needs would keep its segment for ever. See prune.
 	compacted, last uint64
 	pages           []page
-	// asked caches the term of the entry last looked up by Store.term; a zero term means empty.
-	// cuts counts truncations and resets, so that a lookup that raced with one does not fill the
-	// cache.
-	asked struct{ index, term uint64 }
-	cuts  uint64
 	// dirty: state or compacted is not in the log yet. See Store.dirty.
 	dirty bool
 }
@@ -45,21 +39,23 @@ type page struct {
 	bytes       int64    // counted as live in seg
 	offs        []uint32 // of items, in units of 8 bytes
 	starts      []uint16 // index of the first entry of an item, minus first
+	format1     bool     // of all its items
 }
 
 const pageRuns = 256
 
 // location is an item with entries.
 type location struct {
-	seg   *segment
-	off   int64 // in the file
-	bytes int64
+	seg     *segment
+	off     int64 // in the file
+	bytes   int64
+	format1 bool // the item lacks flagFormat2
 }
 
 // extend adds an item to the page and reports whether it could. The item must lie in the same
-// segment, continue the page's entries, and start within the 16-bit range of starts.
+// segment, have the same format, continue the page's entries, and start within the 16-bit range of starts.
 func (p *page) extend(first uint64, count uint32, at location) bool {
-	if p.seg != at.seg || p.next != first || len(p.offs) >= pageRuns || first-p.first > 0xffff {
+	if p.seg != at.seg || p.format1 != at.format1 || p.next != first || len(p.offs) >= pageRuns || first-p.first > 0xffff {
 		return false
 	}
 	p.offs = append(p.offs, uint32(at.off/8))
@@ -108,7 +104,7 @@ func (r *replica) append(first uint64, count uint32, at location) {
 }
 
 func newPage(first uint64, count uint32, at location) page {
-	p := page{seg: at.seg, first: first, next: first}
+	p := page{seg: at.seg, first: first, next: first, format1: at.format1}
 	p.extend(first, count, at)
 	return p
 }
@@ -121,7 +117,6 @@ func (r *replica) truncate(index uint64) {
 	i := r.splitAt(index)
 	r.drop(i, len(r.pages))
 	r.last = index - 1
-	r.cut()
 	r.compacted = min(r.compacted, r.last)
 }
 
@@ -140,7 +135,7 @@ func (r *replica) splitAt(index uint64) int {
 func (r *replica) split(i int, index uint64) {
 	p := &r.pages[i]
 	run := p.find(index)
-	right := page{seg: p.seg, first: index, next: p.next}
+	right := page{seg: p.seg, first: index, next: p.next, format1: p.format1}
 	for j := run; j < len(p.offs); j++ {
 		start := max(p.first+uint64(p.starts[j]), index)
 		right.offs = append(right.offs, p.offs[j])
@@ -205,13 +200,6 @@ func (r *replica) prune() { r.drop(0, r.splitAt(r.compacted+1)) }
 func (r *replica) reset(index uint64) {
 	r.drop(0, len(r.pages))
 	r.last, r.compacted = index, index
-	r.cut()
-}
-
-// cut forgets the term of an entry that may be another one now.
-func (r *replica) cut() {
-	r.asked.term = 0
-	r.cuts++
 }
 
 // gap returns the first range of entries, with inclusive bounds, that is missing between compacted
