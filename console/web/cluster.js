@@ -90,7 +90,8 @@ const diskMeter = d => (d.state === 'failed' ? html`<span class="block" title=${
 function Nodes({nodes, findings}) {
   const named = new Set(findings.filter(f => f.severity !== 'note').map(f => f.subject));
   const markOf = n => (n.state !== 'alive' ? n.state : named.has('node ' + n.address) ? 'troubled' : '');
-  const rows = nodes.map(n => ({...n, mark: markOf(n), used: n.capacity_bytes - n.free_bytes})).sort((a, b) => !a.mark - !b.mark);
+  const rank = n => ['dead', 'silent', 'troubled', ''].indexOf(n.mark);
+  const rows = nodes.map(n => ({...n, mark: markOf(n), used: n.capacity_bytes - n.free_bytes})).sort((a, b) => rank(a) - rank(b));
   return html`<${Grid} caption="Nodes" fixed search="address" rows=${rows} columns=${[
     {name: 'address', label: 'Node', width: '15%', show: n => html`<a href=${'#/node/' + encodeURIComponent(n.address)}>${n.address}</a><span class="quiet block">${[n.zone && 'zone ' + n.zone, n.version].filter(Boolean).join(' · ')}</span>`},
     {name: 'state', label: 'State', show: n => html`<span title=${n.error}><${State} state=${n.state} /></span>`},

@@ -22,7 +22,7 @@ export function Copies({cluster: {tables}}) {
       <p class="quiet">This counts the last complete backup of each plan, archives of changes, and duplications that follow. It assumes that they are kept outside the cluster.</p></section>
     <section><h2>Backup plans</h2><${Problem} text=${plans.refused} />
       <${Grid} caption="Backup plans" empty="There is no plan. The shell's backup create makes one." rows=${plans.rows} columns=${[
-        {name: 'plan', label: 'Plan'}, {name: 'to', label: 'Place', wide: true}, {name: 'tables', label: 'Tables'}, {name: 'every', label: 'Every', show: p => p.every ?? 'once'},
+        {name: 'plan', label: 'Plan'}, {name: 'to', label: 'Location', wide: true}, {name: 'tables', label: 'Tables'}, {name: 'every', label: 'Every', show: p => p.every ?? 'once'},
         {name: 'ended', label: 'Last run', wide: true, show: p => (p.ended ? `${day(p.ended)}, ${clock(p.ended)}` : 'never')},
         {name: 'bytes', label: 'Size', number: true, show: p => bytes(p.bytes)}, {name: 'state', label: 'State', wide: true},
       ]} /></section>

@@ -10,7 +10,7 @@ const page = 50;
 
 export function Data({cluster, place: [name]}) {
   const table = cluster.tables.find(t => !name || t.name === name);
-  return html`<h1>Data ${table?.estimated_records > 0 && html`<small>${estimate(table.estimated_records, table.model)} records in ${table.name}</small>`}</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} keyOrder=${table.key_order} cluster=${cluster} />` :
+  return html`<h1>Data ${table?.estimated_records > 0 && html`<small>records in ${table.name}: ${estimate(table.estimated_records, table.model)}</small>`}</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} keyOrder=${table.key_order} cluster=${cluster} />` :
     html`<p>There is no such table. <a href="#/create">Create one</a></p>`}`;
 }
 
@@ -74,7 +74,7 @@ function Record({chosen, ...rest}) {
     document.querySelector('.record').scrollIntoView({block: 'nearest'}); // on a phone it is above the list
     if (!chosen.key) return;
     runLine(rest.model.get(chosen.key).Shell, rest.table).then(got => {
-      if (!got.rows?.length) throw new Error('The record is gone by now.');
+      if (!got.rows?.length) throw new Error('The record has been deleted, or has expired.');
       setOld({...rest.model.record(got.rows[0]), name: chosen.name});
     }).catch(e => setProblem(e.message));
   }, []);

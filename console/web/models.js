@@ -75,27 +75,30 @@ const ordered = {
   }),
 };
 
+// binKey writes a set and a key for the shell, where quotes would turn digest:… and int:… into plain text.
+const binKey = ([set, key]) => `${quote(set)} ${/^(digest:[0-9a-f]{40}|int:-?\d+)$/.test(textOf(key)) ? textOf(key) : quote(key)}`;
+
 const bins = {
   keys: ['Set', 'Key'],
   filters: ['Set', 'Key is'],
   forms: ['json'], version: 'Generation', expires: true,
   group: r => r.set && [r.set, ''],
   scan: ([set]) => `bins scan ${word(set)}`,
-  lookup: ([set, key]) => key && `bins get ${word(set)} ${word(key)}`,
+  lookup: ([set, key]) => key && `bins get ${binKey([set, key].map(bytesOf))}`,
   record: r => ({
     set: r.set, key: [r.set, 'digest:' + r.digest].map(bytesOf), name: [r.set, r.key === null ? r.digest : JSON.stringify(r.key)],
     value: {utf8: JSON.stringify(r.bins)}, version: r.generation, expires: r.expires,
   }),
   open: (table, _, node) => aerospike.open(table, node),
-  get: key => ({Shell: `bins get ${each(key, quote, ' ')}`, ...aerospike.get(key)}),
+  get: key => ({Shell: `bins get ${binKey(key)}`, ...aerospike.get(key)}),
   put(key, old, value, ttl) {
     const edits = editedBins(old ? old.value.utf8 : '{}', textOf(value));
     return {
-      Shell: `bins operate ${each(key, quote, ' ')} ${each(edits, operation, ' ') || 'touch'} --ttl ${ttl || 'never'} --if_generation ${versionOf(old)}`,
+      Shell: `bins operate ${binKey(key)} ${each(edits, operation, ' ') || 'touch'} --ttl ${ttl || 'never'} --if_generation ${versionOf(old)}`,
       ...aerospike.put(key, versionOf(old), edits, ttl),
     };
   },
-  del: (key, old) => ({Shell: `bins del ${each(key, quote, ' ')} --if_generation ${versionOf(old)}`, ...aerospike.del(key, versionOf(old))}),
+  del: (key, old) => ({Shell: `bins del ${binKey(key)} --if_generation ${versionOf(old)}`, ...aerospike.del(key, versionOf(old))}),
 };
 
 const operation = ([name, value]) => (value === null ? 'remove ' + word(name) : 'write ' + word(name + '=' + JSON.stringify(value)));
