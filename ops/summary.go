@@ -25,7 +25,7 @@ func Summary(now *Cluster, found []Finding) string {
 	text := strings.TrimPrefix(worst[0].Subject+": "+worst[0].What, "cluster: ")
 	text = strings.Replace(text, ": it ", " ", 1) // "node A: it is not alive" as one clause
 	if more := len(worst) - 1; more > 0 {
-		text += fmt.Sprintf(", and %s more", plural(more, "finding"))
+		text += ", and " + plural(more, "more finding")
 	}
 	if worst[0].Severity == Critical {
 		return "Act now: " + text + "." + availability(now, worst)
