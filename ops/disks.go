@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/internal/plural"
 )
 
 // The remote commands of replica servers that change their disks.
@@ -72,7 +74,7 @@ func (d *doctor) disks() {
 			d.find(Warning, subject, "the disk is filling up", evidence, "node disk; table stat")
 		}
 		if waiting := n.Metrics.Sum("arion_replica_compactions_without_space"); waiting > 0 {
-			d.find(Warning, subject, "compactions lack disk space, so deleted records keep their space", fmt.Sprintf("%.0f replicas", waiting),
+			d.find(Warning, subject, "compactions lack disk space, so deleted records keep their space", plural.Count(int(waiting), "replica"),
 				"delete more, drop a table with -r 1, or enlarge the disk; they go on by themselves")
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops/metrics"
 )
 
@@ -149,7 +150,7 @@ func (d *doctor) metas() {
 	}
 	for _, m := range d.now.Metas {
 		if n := m.Metrics.Sum("arion_meta_shards_differing"); n > 0 {
-			d.find(Critical, "cluster", "replicas of the same shard do not hold the same records", fmt.Sprintf("%.0f shards", n), "cluster status")
+			d.find(Critical, "cluster", "replicas of the same shard do not hold the same records", plural.Count(int(n), "shard"), "cluster status")
 		}
 	}
 	if d.now.NoRepair != "" {
@@ -205,7 +206,7 @@ func (d *doctor) nodes() {
 		}
 	}
 	if len(d.now.Nodes) < 3 {
-		d.find(Warning, "cluster", "there are too few nodes to survive the loss of one", plural(len(d.now.Nodes), "replica server"), "node list")
+		d.find(Warning, "cluster", "there are too few nodes to survive the loss of one", plural.Count(len(d.now.Nodes), "replica server"), "node list")
 	}
 }
 
@@ -257,7 +258,7 @@ func (d *doctor) changes() {
 				"dup ls says why: the other cluster is away, or waits for the time of a write by a clock that was ahead")
 		}
 		if cut := n.Metrics.Sum("arion_replica_changes_cut_short"); cut > 0 {
-			d.find(Warning, "node "+n.Addr, "changes are deleted before their time, so a consumer that is behind has to copy the table again", fmt.Sprintf("%.0f shards", cut),
+			d.find(Warning, "node "+n.Addr, "changes are deleted before their time, so a consumer that is behind has to copy the table again", plural.Count(int(cut), "shard"),
 				"raise changes.max_bytes of the tables, or lower changes.keep")
 		}
 	}
@@ -355,7 +356,7 @@ func (d *doctor) versions() {
 	}
 	var parts []string
 	for _, v := range slices.Sorted(maps.Keys(nodes)) {
-		parts = append(parts, v+" on "+plural(nodes[v], "node"))
+		parts = append(parts, v+" on "+plural.Count(nodes[v], "node"))
 	}
 	d.find(Note, "cluster", "the nodes run different versions", strings.Join(parts, ", "), "server_info")
 }
@@ -460,7 +461,7 @@ func (d *doctor) shards() {
 			d.find(Note, subject, "its shards cannot be split: each holds a single partition", fmt.Sprintf("%d shards, %d partitions", n, t.Partitions), "table double "+t.Name)
 		}
 		if t.Replicas < 3 {
-			d.find(Note, subject, "it would not survive the loss of a node", plural(t.Replicas, "replica"), fmt.Sprintf("table replicas %s 3", t.Name))
+			d.find(Note, subject, "it would not survive the loss of a node", plural.Count(t.Replicas, "replica"), fmt.Sprintf("table replicas %s 3", t.Name))
 		}
 	}
 }

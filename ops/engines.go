@@ -1,10 +1,11 @@
 package ops
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/arionkv/arion/internal/plural"
 )
 
 // engines notes a mix of RocksDB's versions, and nodes whose compactions are behind.
@@ -15,7 +16,7 @@ func (d *doctor) engines() {
 			nodes[s.Labels["rocksdb"]] = append(nodes[s.Labels["rocksdb"]], n.Addr)
 		}
 		if slowed := n.Metrics.Sum("arion_shard_write_slowed"); slowed > 0 {
-			d.find(Warning, "node "+n.Addr, "its compactions are behind, so writes are slowed", fmt.Sprintf("%.0f replicas", slowed),
+			d.find(Warning, "node "+n.Addr, "its compactions are behind, so writes are slowed", plural.Count(int(slowed), "replica"),
 				"table rates; if it lasts, raise replica.background_jobs or add a node")
 		}
 	}

@@ -3,6 +3,8 @@ package ops
 import (
 	"fmt"
 	"strings"
+
+	"github.com/arionkv/arion/internal/plural"
 )
 
 // Summary says in a sentence or two how a cluster is, from what was found wrong with it.
@@ -10,7 +12,7 @@ import (
 // found must be sorted by severity, as Findings returns it. Notes are ignored.
 func Summary(now *Cluster, found []Finding) string {
 	if now.Limited {
-		return fmt.Sprintf("You have rights on %s. To see nodes and health you need the role viewer on the cluster.", plural(len(now.Tables), "table"))
+		return fmt.Sprintf("You have rights on %s. To see nodes and health you need the role viewer on the cluster.", plural.Count(len(now.Tables), "table"))
 	}
 	var worst []Finding
 	for _, f := range found {
@@ -19,13 +21,13 @@ func Summary(now *Cluster, found []Finding) string {
 		}
 	}
 	if len(worst) == 0 {
-		return fmt.Sprintf("All is well: %s serve %s.", plural(len(now.Nodes), "node"), plural(len(now.Tables), "table"))
+		return fmt.Sprintf("All is well: %s serve %s.", plural.Count(len(now.Nodes), "node"), plural.Count(len(now.Tables), "table"))
 	}
 	// What is found of a cluster has a subject of its own.
 	text := strings.TrimPrefix(worst[0].Subject+": "+worst[0].What, "cluster: ")
 	text = strings.Replace(text, ": it ", " ", 1) // "node A: it is not alive" as one clause
 	if more := len(worst) - 1; more > 0 {
-		text += ", and " + plural(more, "more finding")
+		text += ", and " + plural.Count(more, "more finding")
 	}
 	if worst[0].Severity == Critical {
 		return "Act now: " + text + "." + availability(now, worst)
@@ -50,11 +52,4 @@ func availability(now *Cluster, critical []Finding) string {
 		return " All data can still be read and written."
 	}
 	return ""
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
