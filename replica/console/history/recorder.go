@@ -118,7 +118,7 @@ func (r *Recorder) record() {
 	s.Failed += float64(reading.Failed - r.last.Failed)
 	s.CPUSeconds += (reading.CPU - r.last.CPU).Seconds()
 	s.DiskUsed, s.DiskCapacity = reading.DiskUsed, reading.DiskCapacity
-	s.Activity, s.Tables = summarize(r.counts)
+	s.Activity, s.Tables = summarise(r.counts)
 	s.Partial = len(r.counts) > maxTables
 	r.last, r.lastAt = reading, now
 	r.history.Put(r.o.Self, *s)
@@ -132,8 +132,8 @@ func (l *latency) activity() ops.Activity {
 	return ops.Activity{Reads: float64(l.reads.Count), Writes: float64(l.writes.Count), ReadP99: p99(l.reads), WriteP99: p99(l.writes)}
 }
 
-// summarize returns the activity of all tables together, and that of the busiest ones.
-func summarize(counts map[string]*latency) (ops.Activity, []ops.TableActivity) {
+// summarise returns the activity of all tables together, and that of the busiest ones.
+func summarise(counts map[string]*latency) (ops.Activity, []ops.TableActivity) {
 	var all latency
 	var tables []ops.TableActivity
 	for name, l := range counts {
