@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
-	"sync"
 )
 
 // A server that forwards a request tells the leader who its client is, and the leader judges the
@@ -58,31 +57,22 @@ const (
 
 // Delegates decodes the identities that other servers send. It keeps the callers, because each caches
 // its rights. The zero value is ready, and safe for concurrent use.
-type Delegates struct {
-	mu      sync.RWMutex
-	callers map[string]*Caller
-}
+type Delegates struct{ cache[string, *Caller] }
 
 // Caller returns the caller that Caller.AppendIdentity has encoded.
 func (d *Delegates) Caller(identity []byte) (*Caller, error) {
 	d.mu.RLock()
-	c := d.callers[string(identity)]
+	c := d.entries[string(identity)] // get would allocate the key
 	d.mu.RUnlock()
 	if c != nil || len(identity) == 0 {
 		return c, nil
 	}
 	text := string(identity)
 	c, err := parseIdentity(text)
-	if err != nil || len(text) > maxDelegateBytes {
-		return c, err
+	if err == nil && len(text) <= maxDelegateBytes {
+		d.put(text, c, maxDelegates)
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.callers == nil || len(d.callers) >= maxDelegates {
-		d.callers = map[string]*Caller{}
-	}
-	d.callers[text] = c
-	return c, nil
+	return c, err
 }
 
 func parseIdentity(text string) (*Caller, error) {

@@ -28,10 +28,10 @@ type Guard struct {
 	rules func() *acl.Rules
 	// turns is taken while a password is checked, slowTurns by those who were wrong before.
 	turns, slowTurns chan struct{}
-	wrong            failedLogins
+	wrong            cache[netip.Addr, time.Time] // when an address last sent a wrong password
 	// secret seals the sessions that this process has begun.
 	secret [32]byte
-	logins loginCache
+	logins cache[loginKey, cachedLogin]
 	usage  usage
 	swept  atomic.Int64 // time of the last sweep, in nanoseconds since epoch
 }

@@ -106,7 +106,7 @@ func TestGrantsAgainstModel(t *testing.T) {
 	for range 300 {
 		var r *acl.Rules
 		for role := range 1 + rnd.IntN(5) {
-			p := acl.Privilege{[]string{"read", "write", "read-write"}[rnd.IntN(3)], pattern(), pattern()}
+			p := acl.Privilege{[]string{Name: "read", Tables: "write", Part: "read-write"}[rnd.IntN(3)], pattern(), pattern()}
 			changed(t, &r, acl.Change{Do: acl.DoCreateRole, Role: fmt.Sprint(role), Privileges: []acl.Privilege{p}})
 			changed(t, &r, acl.Change{Do: acl.DoGrant, User: "ada", Role: fmt.Sprint(role), Tables: pattern(), Part: pattern()})
 		}
@@ -126,9 +126,6 @@ func TestGrantsAgainstModel(t *testing.T) {
 			require.Equal(t, may(name), err == nil && parts.Has([]byte(name)), about)
 			require.Equal(t, may(name+"z"), err == nil && parts.HasAll([]byte(name)), about)
 			require.True(t, !may(name) || parts.HasSome([]byte(name[:len(name)/2])), about)
-			if want == acl.Read && err == nil {
-				require.Equal(t, may(name), acl.ReadableParts(parts.Readable()).Has([]byte(name)), "forwarded: "+about)
-			}
 		}
 	}
 }

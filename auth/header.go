@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
@@ -21,12 +20,12 @@ import (
 func (g *Guard) Authorize(header string, from net.Addr) (*Caller, error) {
 	rules := g.rules() // before the check: a password that changes meanwhile must not be remembered
 	key := loginKey{sha256.Sum256(append(g.secret[:], header...)), addressOf(from)}
-	if who := g.logins.find(key, rules); who != nil && !g.Lapsed(who) {
-		return who, nil
+	if l := g.logins.get(key); l.rules == rules && time.Now().Before(l.until) && !g.Lapsed(l.who) {
+		return l.who, nil
 	}
 	who, err := g.authorize(header, from)
 	if err == nil {
-		g.logins.add(key, rules, who)
+		g.logins.put(key, cachedLogin{who, rules, time.Now().Add(loginCacheLife)}, maxCachedLogins)
 	}
 	return who, err
 }
@@ -51,38 +50,15 @@ const (
 	maxCachedLogins = 1024
 )
 
-// loginCache has the headers that were right a moment ago: a password that comes with each request would
-// cost 30 ms for each. They end with the rules under which they were checked.
-type loginCache struct {
-	mu    sync.Mutex
-	rules *acl.Rules
-	known map[loginKey]cachedLogin
-}
-
 type loginKey struct {
 	header [sha256.Size]byte
 	from   netip.Addr
 }
 
+// cachedLogin is a header that was right a moment ago: a password that comes with each request would
+// cost 30 ms for each. It ends with the rules under which it was checked.
 type cachedLogin struct {
 	who   *Caller
+	rules *acl.Rules
 	until time.Time
-}
-
-func (b *loginCache) find(key loginKey, rules *acl.Rules) *Caller {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if k := b.known[key]; b.rules == rules && time.Now().Before(k.until) {
-		return k.who
-	}
-	return nil
-}
-
-func (b *loginCache) add(key loginKey, rules *acl.Rules, who *Caller) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.known == nil || b.rules != rules || len(b.known) >= maxCachedLogins {
-		b.rules, b.known = rules, map[loginKey]cachedLogin{}
-	}
-	b.known[key] = cachedLogin{who, time.Now().Add(loginCacheLife)}
 }

@@ -56,10 +56,10 @@ func TestManyAddressesTakeBoundedMemory(t *testing.T) {
 		from := &net.TCPAddr{IP: net.IP{10, 0, byte(i >> 8), byte(i)}}
 		_, err := g.Authorize(secrets.Bearer("arion_1"), from)
 		require.NoError(t, errors.Join(err, g.Occupy(new(Slot), g.Connected(conn{remote: from}))))
-		g.wrong.note(addressOf(from))
+		g.wrong.put(addressOf(from), time.Now(), maxWrong)
 	}
-	require.LessOrEqual(t, len(g.logins.known), maxCachedLogins)
-	require.LessOrEqual(t, len(g.wrong.last), maxWrong)
+	require.LessOrEqual(t, len(g.logins.entries), maxCachedLogins)
+	require.LessOrEqual(t, len(g.wrong.entries), maxWrong)
 	require.Len(t, g.Unproven(), maxUnproven)
 }
 

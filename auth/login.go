@@ -3,10 +3,8 @@ package auth
 import (
 	"cmp"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/auth/secrets"
@@ -33,7 +31,7 @@ func (g *Guard) Credential(user, credential string, from net.Addr) (*Caller, err
 func (g *Guard) checkInTurn(user string, from net.Addr, credential func() string) (*Caller, error) {
 	address, turns := addressOf(from), g.turns
 	turns <- struct{}{}
-	slow := g.wrong.recent(address) // only now: of guesses that came at once, the first has failed meanwhile
+	slow := time.Since(g.wrong.get(address)) < wrongLife // only now: of guesses that came at once, the first has failed meanwhile
 	if slow {
 		<-turns
 		turns = g.slowTurns
@@ -43,7 +41,7 @@ func (g *Guard) checkInTurn(user string, from net.Addr, credential func() string
 	if hash := cmp.Or(g.rules().PasswordOf(user), secrets.NobodysHash); secrets.Matches(hash, credential()) {
 		return &Caller{name: user, from: address, password: hash}, nil
 	}
-	g.wrong.note(address)
+	g.wrong.put(address, time.Now(), maxWrong)
 	if slow {
 		time.Sleep(wrongPause)
 	}
@@ -57,27 +55,6 @@ const (
 	wrongPause = 250 * time.Millisecond
 	maxWrong   = 4096
 )
-
-// failedLogins has the addresses from which wrong passwords came.
-type failedLogins struct {
-	mu   sync.Mutex
-	last map[netip.Addr]time.Time
-}
-
-func (w *failedLogins) recent(a netip.Addr) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return time.Since(w.last[a]) < wrongLife
-}
-
-func (w *failedLogins) note(a netip.Addr) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.last == nil || len(w.last) >= maxWrong {
-		w.last = map[netip.Addr]time.Time{}
-	}
-	w.last[a] = time.Now()
-}
 
 // Token authenticates a caller by a token. One with the prefix secrets.TokenPrefix is looked up by scanning
 // all users; any other is verified as an OIDC token.

@@ -22,7 +22,7 @@ func TestParts(t *testing.T) {
 		acl.Change{Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "shop", Part: "eu:*"},
 		acl.Change{Do: acl.DoGrant, User: "ada", Role: "write", Tables: "shop", Part: "eu:de*"},
 		acl.Change{Do: acl.DoGrant, User: "ada", Role: "admin", Tables: "*", Part: "own"},
-		acl.Change{Do: acl.DoCreateRole, Role: "app", Privileges: []acl.Privilege{{"read", "shop", "carts"}, {"write", "*", ""}, {"read", "logs", ""}}},
+		acl.Change{Do: acl.DoCreateRole, Role: "app", Privileges: []acl.Privilege{{Name: "read", Tables: "shop", Part: "carts"}, {Name: "write", Tables: "*", Part: ""}, {Name: "read", Tables: "logs", Part: ""}}},
 		acl.Change{Do: acl.DoGrant, User: "bob", Role: "app", Tables: "sh*"})
 	for _, tc := range []struct {
 		user, table, part string
@@ -52,10 +52,8 @@ func TestParts(t *testing.T) {
 	require.ErrorIs(t, g.May(ada, acl.Read, "shop"), acl.ErrRefused, "a part is not the table")
 	parts, err := g.Parts(ada, acl.Read, "shop")
 	require.NoError(t, err)
-	for _, p := range []acl.Parts{parts, acl.ReadableParts(parts.Readable())} {
-		for prefix, want := range map[string][2]bool{"eu:d": {true, true}, "e": {false, true}, "own": {false, true}, "us": {}} {
-			require.Equal(t, want, [2]bool{p.HasAll([]byte(prefix)), p.HasSome([]byte(prefix))}, prefix)
-		}
+	for prefix, want := range map[string][2]bool{"eu:d": {true, true}, "e": {false, true}, "own": {false, true}, "us": {}} {
+		require.Equal(t, want, [2]bool{parts.HasAll([]byte(prefix)), parts.HasSome([]byte(prefix))}, prefix)
 	}
 }
 
@@ -71,7 +69,7 @@ func TestAddressList(t *testing.T) {
 }
 
 func TestRoleChanges(t *testing.T) {
-	r := with(t, acl.Change{Do: acl.DoCreateRole, Role: "app", Privileges: []acl.Privilege{{"read", "*", ""}}, Quota: acl.QuotaChange{Reads: new(uint32(5))}},
+	r := with(t, acl.Change{Do: acl.DoCreateRole, Role: "app", Privileges: []acl.Privilege{{Name: "read", Tables: "*", Part: ""}}, Quota: acl.QuotaChange{Reads: new(uint32(5))}},
 		acl.Change{Do: acl.DoQuota, Role: "app", Quota: acl.QuotaChange{Writes: new(uint32(7))}},
 		acl.Change{Do: acl.DoGrant, User: "ada", Role: "app", Tables: "*", Part: "a*"})
 	require.Equal(t, acl.Quota{Reads: 5, Writes: 7}, r.QuotaOf("ada"))

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"net/netip"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,13 +49,13 @@ func TestWhatTheRulesKeepProvesNothing(t *testing.T) {
 // Whoever has an IPv6 network has more addresses than a server has memory.
 func TestFailedLoginsTakeBoundedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var wrong failedLogins
+		var wrong cache[netip.Addr, time.Time]
 		from := addressOf(at("fd00::1"))
 		for range maxWrong + 1 {
 			from = from.Next()
-			wrong.note(from)
+			wrong.put(from, time.Now(), maxWrong)
 		}
-		require.LessOrEqual(t, len(wrong.last), maxWrong)
-		require.True(t, wrong.recent(from), "the one that made room is remembered")
+		require.LessOrEqual(t, len(wrong.entries), maxWrong)
+		require.NotZero(t, wrong.get(from), "the one that made room is remembered")
 	})
 }

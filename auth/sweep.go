@@ -21,13 +21,13 @@ func (g *Guard) sweep(now time.Time) {
 		return
 	}
 	prune(&g.usage.mu, &g.usage.meters, func(m *quota.Meter) bool { return m.RetireIfIdle(now.Add(-sweepEvery)) })
-	prune(&g.wrong.mu, &g.wrong.last, func(failed time.Time) bool { return now.Sub(failed) >= wrongLife })
-	prune(&g.logins.mu, &g.logins.known, func(l cachedLogin) bool { return !now.Before(l.until) })
+	prune(&g.wrong.mu, &g.wrong.entries, func(failed time.Time) bool { return now.Sub(failed) >= wrongLife })
+	prune(&g.logins.mu, &g.logins.entries, func(l cachedLogin) bool { return !now.Before(l.until) })
 }
 
 // prune replaces a map that mu guards by a copy without the stale values. Deleting them would not
 // free the map's memory.
-func prune[K comparable, V any](mu *sync.Mutex, m *map[K]V, stale func(V) bool) {
+func prune[K comparable, V any](mu sync.Locker, m *map[K]V, stale func(V) bool) {
 	mu.Lock()
 	defer mu.Unlock()
 	kept := map[K]V{}

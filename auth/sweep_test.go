@@ -19,10 +19,10 @@ func TestSweepForgetsWhoHasGone(t *testing.T) {
 	require.NoError(t, err)
 	now := time.Now().Add(time.Hour)
 	g.Meter(ada).Take(false, 0, now)
-	g.wrong.last = map[netip.Addr]time.Time{ada.from: now}
+	g.wrong.entries = map[netip.Addr]time.Time{ada.from: now}
 	keptAfter := func(d time.Duration) []int {
 		g.sweep(now.Add(d))
-		return []int{len(g.logins.known), len(g.usage.meters), len(g.wrong.last)}
+		return []int{len(g.logins.entries), len(g.usage.meters), len(g.wrong.entries)}
 	}
 	require.Equal(t, []int{0, 1, 1}, keptAfter(50*time.Second))
 	require.Equal(t, []int{0, 1, 1}, keptAfter(100*time.Second), "it is too soon for another sweep")
@@ -31,10 +31,10 @@ func TestSweepForgetsWhoHasGone(t *testing.T) {
 
 func TestNewConnectionStartsASweep(t *testing.T) {
 	g := guardOf(new(&acl.Rules{}))
-	g.wrong.last = map[netip.Addr]time.Time{{}: time.Now().Add(-time.Hour)}
+	g.wrong.entries = map[netip.Addr]time.Time{{}: time.Now().Add(-time.Hour)}
 	g.swept.Store(-int64(sweepEvery))
 	g.Stranger(&Caller{})
-	require.Empty(t, g.wrong.last)
+	require.Empty(t, g.wrong.entries)
 }
 
 func TestSweepGivesNobodyMoreQuota(t *testing.T) {

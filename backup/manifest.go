@@ -14,7 +14,7 @@
 // backup is consistent within each shard, but its shards are copied at different moments; see Cut
 // for what that means to transactions.
 //
-// Package replica/saver uploads the files, replica/archive the changes, and replica/host restores
+// Package replica/saver uploads the files, replica/archive the changes, and replica/restore restores
 // from both. Package store gives access to the directory or bucket.
 package backup
 

@@ -89,22 +89,7 @@ func (p Parts) where(chosen func(part pattern) bool) bool {
 	return have&p.want == p.want
 }
 
-// Readable returns the patterns of the readable parts, to be passed to another server; nil means
-// the whole table. p must have been obtained for a read. Otherwise it may have no readable pattern,
-// and the nil result would be mistaken for full access.
-func (p Parts) Readable() (patterns []string) {
-	if p.Whole() {
-		return nil
-	}
-	for _, g := range p.of.grants {
-		if g.rights&Read != 0 && fits(g.tables, p.table) {
-			patterns = append(patterns, g.part.String())
-		}
-	}
-	return patterns
-}
-
-// ReadableParts is the reverse of Parts.Readable.
+// ReadableParts returns the right to read the parts that match the patterns; without any, the whole table.
 func ReadableParts(patterns []string) Parts {
 	if len(patterns) == 0 {
 		return Parts{}

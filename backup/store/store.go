@@ -197,16 +197,13 @@ func (s *stoppable) Read(b []byte) (int, error) {
 
 // Steady returns a writer that syncs f every steadyBytes. Syncing hundreds of megabytes at once
 // would stall the raft log on the same disk. The caller must still sync at the end.
-func Steady(f *os.File) io.Writer { return SteadyFile(f) }
+func Steady(f SyncWriter) io.Writer { return &steady{f: f} }
 
 // SyncWriter is a file that can be written and synced.
 type SyncWriter interface {
 	io.Writer
 	Sync() error
 }
-
-// SteadyFile is Steady for any kind of file.
-func SteadyFile(f SyncWriter) io.Writer { return &steady{f: f} }
 
 type steady struct {
 	f     SyncWriter

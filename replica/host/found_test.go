@@ -142,5 +142,5 @@ func TestObey(t *testing.T) {
 func onOneDisk(h *Host) {
 	h.o.Layout, h.o.Disk = disks.Single(h.o.Dir), storage.NewDisk(h.o.Dir, 0, h.log)
 	h.Set = storage.Set{Dir: h.o.Dir, Layout: h.o.Layout, LogDisk: h.o.Disk, RemoveLog: h.o.RemoveLog, Log: h.log}
-	h.Set.Open(context.Background())
+	h.OpenDisks(context.Background())
 }

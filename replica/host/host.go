@@ -257,7 +257,7 @@ func Open(o Options) (*Host, error) {
 	}
 	h.serving.Store(&serving{})
 	h.Set = storage.Set{Dir: o.Dir, Layout: o.Layout, LogDisk: o.Disk, RemoveLog: o.RemoveLog, Changed: h.rescan, Active: h.activeOn, Log: o.Log}
-	h.Set.Open(ctx)
+	h.OpenDisks(ctx)
 	h.restorer = &restore.Restorer{Stores: o.Stores, Engines: o.Engines, OpenForeign: o.OpenForeign, Log: o.Log}
 	h.work = upkeep.New(upkeep.Options{
 		Jobs: o.Jobs, Env: o.Env, Dir: o.Dir, Now: o.Clock.Now, LogDisk: o.Disk, Engines: o.Engines, Stores: o.Stores, ReadTable: o.ReadTable, Log: o.Log,

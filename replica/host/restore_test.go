@@ -44,7 +44,7 @@ func newRestorer(t *testing.T, id string, secret []byte) *restorer {
 		openQueue: make(chan struct{}, 1),
 	}}
 	onOneDisk(r.Host)
-	r.o.Jobs, r.Host.restorer = jobs.New(jobs.Options{}), &restore.Restorer{Stores: r.o.Stores, Log: r.log}
+	r.o.Jobs, r.restorer = jobs.New(jobs.Options{}), &restore.Restorer{Stores: r.o.Stores, Log: r.log}
 	r.ctx, r.cancel = context.WithCancel(t.Context())
 	r.openQueue <- struct{}{}
 	r.slot.wanted, r.slot.assignment.Restored, r.slot.assignment.FirstSlot = true, true, middle

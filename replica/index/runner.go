@@ -102,9 +102,7 @@ func (t *Target) work(ctx context.Context) error {
 			return err
 		}
 		if step.Do == kv.IndexBuild { // writes of clients get half of the time at least
-			took := time.Since(began)
-			_ = jobs.Pace(ctx, 0, began) // the loop checks ctx
-			wait.Sleep(ctx, 2*took-time.Since(began))
+			_ = jobs.Rest(ctx, began) // the loop checks ctx
 		}
 	}
 	return ctx.Err()

@@ -111,6 +111,15 @@ func Pace(ctx context.Context, bytes int, began time.Time) error {
 	return ctx.Err()
 }
 
+// Rest is Pace for a step that holds up the writes of a shard. It pauses at least as long as the step took.
+func Rest(ctx context.Context, began time.Time) error {
+	until := time.Now().Add(time.Since(began))
+	if Pace(ctx, 0, began) == nil {
+		sleep(time.Until(until), ctx.Done())
+	}
+	return ctx.Err()
+}
+
 // Writer calls Pace for each write to w. That should be local, since waiting counts as work.
 func Writer(ctx context.Context, w io.Writer) io.Writer { return pacedWriter{ctx, w} }
 

@@ -193,7 +193,7 @@ func (r *Restorer) fetch(ctx context.Context, f backup.File, from store.Store, p
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(jobs.Writer(ctx, store.SteadyFile(out)), in)
+	_, err = io.Copy(jobs.Writer(ctx, store.Steady(out)), in)
 	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}

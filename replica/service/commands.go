@@ -93,8 +93,8 @@ func (s *Service) moveToDisk(args []string) (string, error) {
 	if len(args) != 2 {
 		return "", errors.New("want a shard, as TABLE_ID.SHARD, and the tag of a disk")
 	}
-	var table, index int32
-	if _, err := fmt.Sscanf(args[0], "%d.%d", &table, &index); err != nil || fmt.Sprintf("%d.%d", table, index) != args[0] {
+	table, index, ok := parseShard(args[0])
+	if !ok {
 		return "", fmt.Errorf("%q is no shard: want TABLE_ID.SHARD, such as 2.0", args[0])
 	}
 	if arrived, err := s.o.Host.Move(table, index, "", args[1]); !arrived {

@@ -106,7 +106,7 @@ func (c *copier) copyFile(name string, rate *jobs.Pacer) (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.copyContent(store.SteadyFile(out), in, rate), out.Sync(), out.Close())
+	return errors.Join(c.copyContent(store.Steady(out), in, rate), out.Sync(), out.Close())
 }
 
 func (c *copier) copyContent(out io.Writer, in io.Reader, rate *jobs.Pacer) error {

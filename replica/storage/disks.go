@@ -29,7 +29,7 @@ const (
 	probePatience = 30 * time.Second
 )
 
-// Set is the disks of a node. Its fields must be set before Open. It is safe for concurrent use.
+// Set is the disks of a node. Its fields must be set before OpenDisks. It is safe for concurrent use.
 type Set struct {
 	Dir    string // of the node
 	Layout *disks.Layout
@@ -50,13 +50,13 @@ type Set struct {
 	diskLow chan struct{}
 }
 
-// Open takes the disks of the layout into use. The set's background work ends with ctx.
-func (s *Set) Open(ctx context.Context) {
+// OpenDisks takes the disks of the layout into use. The set's background work ends with ctx.
+func (s *Set) OpenDisks(ctx context.Context) {
 	s.ctx, s.diskLow = ctx, make(chan struct{}, 1)
 	s.followLayout()
 }
 
-// Watch probes the disks and keeps the trash, until the context of Open ends.
+// Watch probes the disks and keeps the trash, until the context of OpenDisks ends.
 func (s *Set) Watch() {
 	s.watchDisks(s.Disks())
 	s.keepTrash()

@@ -116,7 +116,7 @@ func TestTrashStaysUntilItsLogIsGone(t *testing.T) {
 func withReplica(ctx context.Context, t *testing.T) (*Set, *arion.ReplicaAssignment) {
 	dir, a := t.TempDir(), &arion.ReplicaAssignment{TableID: 1, Group: 100, ReplicaID: 1}
 	s := &Set{Dir: dir, Layout: disks.Single(dir), LogDisk: NewDisk(dir, 0, obs.Discard()), Log: obs.Discard()}
-	s.Open(ctx)
+	s.OpenDisks(ctx)
 	require.NoError(t, os.MkdirAll(s.DirOf(a), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(s.DirOf(a), "replica.json"), []byte(`{"format":1,"table_id":1,"replica_id":1,"group":100}`), 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(s.DirOf(a), "CURRENT"), []byte("db-000001\n"), 0o644))

@@ -190,10 +190,8 @@ func (p *pass) run() (next time.Time, err error) {
 		if err := p.page(); err != nil {
 			return next, err
 		}
-		took := time.Since(began)
-		_ = jobs.Pace(p.ctx, 0, began)
-		if wait.Sleep(p.ctx, 2*took-time.Since(began)); p.ctx.Err() != nil {
-			return next, p.ctx.Err()
+		if err := jobs.Rest(p.ctx, began); err != nil {
+			return next, err
 		}
 	}
 	return time.Now().Add(again), nil
