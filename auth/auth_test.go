@@ -122,7 +122,7 @@ func TestAdd(t *testing.T) {
 
 	_, err = now.With(acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Users: map[string]acl.User{"root": {}}}})
 	require.ErrorContains(t, err, "root may do everything", "a backup is not believed more than a person")
-	_, err = now.With(acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Users: map[string]acl.User{"x": {Grants: []acl.Granted{{Role: "boss", Tables: "*", Part: ""}}}}}})
+	_, err = now.With(acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Users: map[string]acl.User{"x": {Grants: []acl.Granted{{Role: "boss", Tables: "*"}}}}}})
 	require.ErrorContains(t, err, "there is no role")
 }
 

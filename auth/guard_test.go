@@ -106,7 +106,7 @@ func TestGrantsAgainstModel(t *testing.T) {
 	for range 300 {
 		var r *acl.Rules
 		for role := range 1 + rnd.IntN(5) {
-			p := acl.Privilege{[]string{Name: "read", Tables: "write", Part: "read-write"}[rnd.IntN(3)], pattern(), pattern()}
+			p := acl.Privilege{Name: []string{"read", "write", "read-write"}[rnd.IntN(3)], Tables: pattern(), Part: pattern()}
 			changed(t, &r, acl.Change{Do: acl.DoCreateRole, Role: fmt.Sprint(role), Privileges: []acl.Privilege{p}})
 			changed(t, &r, acl.Change{Do: acl.DoGrant, User: "ada", Role: fmt.Sprint(role), Tables: pattern(), Part: pattern()})
 		}

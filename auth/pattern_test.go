@@ -39,7 +39,7 @@ func globs(pattern, name string) bool {
 
 func TestPrivilegeHoldsWhereItOverlapsItsGrant(t *testing.T) {
 	eachTwoPatterns(func(p, q string) {
-		r := with(t, acl.Change{Do: acl.DoCreateRole, Role: "tables", Privileges: []acl.Privilege{{Name: "read", Tables: p, Part: ""}}}, grantOf("ada", "tables", q),
+		r := with(t, acl.Change{Do: acl.DoCreateRole, Role: "tables", Privileges: []acl.Privilege{{Name: "read", Tables: p}}}, grantOf("ada", "tables", q),
 			acl.Change{Do: acl.DoCreateRole, Role: "parts", Privileges: []acl.Privilege{{Name: "read", Tables: "t", Part: p}}}, acl.Change{Do: acl.DoGrant, User: "bob", Role: "parts", Tables: "t", Part: q})
 		for _, name := range spellings(3) {
 			want := globs(p, name) && globs(q, name)

@@ -22,7 +22,7 @@ func TestParts(t *testing.T) {
 		acl.Change{Do: acl.DoGrant, User: "ada", Role: "reader", Tables: "shop", Part: "eu:*"},
 		acl.Change{Do: acl.DoGrant, User: "ada", Role: "write", Tables: "shop", Part: "eu:de*"},
 		acl.Change{Do: acl.DoGrant, User: "ada", Role: "admin", Tables: "*", Part: "own"},
-		acl.Change{Do: acl.DoCreateRole, Role: "app", Privileges: []acl.Privilege{{Name: "read", Tables: "shop", Part: "carts"}, {Name: "write", Tables: "*", Part: ""}, {Name: "read", Tables: "logs", Part: ""}}},
+		acl.Change{Do: acl.DoCreateRole, Role: "app", Privileges: []acl.Privilege{{Name: "read", Tables: "shop", Part: "carts"}, {Name: "write", Tables: "*"}, {Name: "read", Tables: "logs"}}},
 		acl.Change{Do: acl.DoGrant, User: "bob", Role: "app", Tables: "sh*"})
 	for _, tc := range []struct {
 		user, table, part string
@@ -69,7 +69,7 @@ func TestAddressList(t *testing.T) {
 }
 
 func TestRoleChanges(t *testing.T) {
-	r := with(t, acl.Change{Do: acl.DoCreateRole, Role: "app", Privileges: []acl.Privilege{{Name: "read", Tables: "*", Part: ""}}, Quota: acl.QuotaChange{Reads: new(uint32(5))}},
+	r := with(t, acl.Change{Do: acl.DoCreateRole, Role: "app", Privileges: []acl.Privilege{{Name: "read", Tables: "*"}}, Quota: acl.QuotaChange{Reads: new(uint32(5))}},
 		acl.Change{Do: acl.DoQuota, Role: "app", Quota: acl.QuotaChange{Writes: new(uint32(7))}},
 		acl.Change{Do: acl.DoGrant, User: "ada", Role: "app", Tables: "*", Part: "a*"})
 	require.Equal(t, acl.Quota{Reads: 5, Writes: 7}, r.QuotaOf("ada"))
