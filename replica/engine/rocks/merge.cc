@@ -1,10 +1,13 @@
 // Describes the tables of a database to package lsm, and carries out its jobs.
+#include <pthread.h>
 #include <rocksdb/metadata.h>
+#include <sys/resource.h>
 
 #include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <functional>
 #include <vector>
 
 #include "db.h"
@@ -48,8 +51,29 @@ arion_result arion_table_properties(arion_db* d, uint64_t least_number, char** o
   return Hand(e, out);
 }
 
+// Runs work with so much more niceness, and waits for it. That takes a thread of its own, since an
+// unprivileged one cannot get its priority back. Only on Linux does each thread have its own.
+static void RunNicer([[maybe_unused]] int niceness, const std::function<void()>& work) {
+#ifdef __linux__
+  std::function<void()> nicer = [&] {
+    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + niceness);
+    work();
+  };
+  const auto run = [](void* f) -> void* {
+    (*static_cast<std::function<void()>*>(f))();
+    return nullptr;
+  };
+  if (pthread_t thread; niceness > 0 && pthread_create(&thread, nullptr, run, &nicer) == 0) {
+    pthread_join(thread, nullptr);
+    return;
+  }
+#endif
+  work();
+}
+
 arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int level, const char* cuts,
-                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, arion_flag* cancel) {
+                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, int niceness,
+                         arion_flag* cancel) {
   std::vector<std::string> names, keys;
   for (size_t i = 0; i < n; i++) {
     char name[32];
@@ -57,9 +81,14 @@ arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int lev
     names.emplace_back(name);
   }
   for (size_t i = 0; i < n_cuts; cuts += cut_lens[i], i++) keys.push_back(View(cuts, cut_lens[i]).ToString());
-  const arion::CutsAt cut(&keys);
-  arion::Merging merging(&cancel->set);
-  const Status s = d->db->CompactFiles(arion::MergeOptions(table_bytes), names, level);
+  Status s;
+  uint64_t written = 0;
+  RunNicer(niceness, [&] {
+    const arion::CutsAt cut(&keys);
+    arion::Merging merging(&cancel->set);
+    s = d->db->CompactFiles(arion::MergeOptions(table_bytes), names, level);
+    written = merging.written;
+  });
   if (!s.ok() && cancel->set.load()) return Result(Status::Incomplete(Status::SubCode::kManualCompactionPaused));
-  return Result(s, merging.written);
+  return Result(s, written);
 }

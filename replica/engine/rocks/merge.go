@@ -91,6 +91,6 @@ func (s *store) merge(ctx context.Context, j *lsm.Job) (uint64, error) {
 		cuts, lens[i] = append(cuts, cut...), C.uint32_t(len(cut))
 	}
 	r := C.arion_merge(s.c, unsafe.SliceData(numbers), C.size_t(len(numbers)), C.int(j.Level),
-		ptr(cuts), unsafe.SliceData(lens), C.size_t(len(lens)), C.uint64_t(s.opener.cfg.TableBytes), f.c)
+		ptr(cuts), unsafe.SliceData(lens), C.size_t(len(lens)), C.uint64_t(s.opener.cfg.TableBytes), C.int(s.opener.mergeNiceness()), f.c)
 	return uint64(r.n), s.take("compact", r)
 }

@@ -57,3 +57,16 @@ func mergeRate(cfg Config, appliedPerSec float64, behind bool) uint64 {
 	}
 	return uint64(cfg.Threads)*baseBytesPerSec + uint64(mergedPerByte*appliedPerSec)
 }
+
+// pacedNiceness leaves a merge a third of the processor time that a thread which serves clients gets,
+// where they compete for it.
+const pacedNiceness = 5
+
+// mergeNiceness returns how much a merge that begins now lowers its priority. It does so whenever its
+// writes are limited.
+func (o *Opener) mergeNiceness() int {
+	if o.mergeRate.Load() == 0 {
+		return 0
+	}
+	return pacedNiceness
+}

@@ -155,9 +155,10 @@ arion_result arion_limit_compactions(arion_db* d, uint64_t input_bytes);
 // size and bounds of each table, the second number, puts, time of creation and summary.
 arion_result arion_list_tables(arion_db* d, char** out);
 arion_result arion_table_properties(arion_db* d, uint64_t least_number, char** out);
-// Runs an lsm.Job on the calling thread; cuts lie back to back. n = bytes written.
+// Runs an lsm.Job and waits for it; cuts lie back to back. n = bytes written.
 arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int level, const char* cuts,
-                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, arion_flag* cancel);
+                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, int niceness,
+                         arion_flag* cancel);
 
 // Changes options of an open database, "name=value;…", and whether reads fill
 // the block cache.
