@@ -2,15 +2,26 @@ package engine
 
 import "errors"
 
-// ErrNotInMemory answers a read that may only use memory and would have to wait for the disk. It is
-// returned unwrapped. The same read without that restriction gives the answer.
+// ErrNotInMemory answers a read that may only use memory and would have to wait for the disk. The same
+// read without that restriction gives the answer.
 var ErrNotInMemory = errors.New("engine must read the disk")
+
+// Fetch is an ErrNotInMemory from a get that has asked the disk for the block that it lacks. So any number
+// of gets can wait for the disk without a thread each. A get may lack several blocks, one after the other.
+// The methods may be called after the engine is closed.
+type Fetch interface {
+	error
+	// Arrived reports whether the block is in memory by now.
+	Arrived() bool
+	// Await returns when the block has arrived, or cannot.
+	Await()
+}
 
 // MemoryReader is an Engine whose reads can refuse to wait for the disk. A caller that serves others
 // too tries these first, and hands a read that fails with ErrNotInMemory to another goroutine.
 // Memory is the engine's own and, where the system can tell, the page cache.
 type MemoryReader interface {
-	// GetFromMemory is Get, or ErrNotInMemory.
+	// GetFromMemory is Get, or ErrNotInMemory, which may be a Fetch.
 	GetFromMemory(key, dst []byte) (value []byte, found bool, err error)
 	// MultiGetFromMemory is MultiGet, or ErrNotInMemory if any of the keys needs the disk.
 	MultiGetFromMemory(keys [][]byte, p *Page) error

@@ -21,6 +21,10 @@ using rocksdb::PinnableSlice;
 using rocksdb::Slice;
 using rocksdb::Status;
 
+// Where gets miss memory, the filters are too many for the processor's caches or even for the block cache.
+// A look into a run then costs about so many times as much, and merges pay off that much sooner.
+static constexpr size_t kLookupsPerMiss = 8;
+
 static int32_t CodeOf(const Status& s) {
   if (s.IsCorruption()) return ARION_CORRUPTION;
   if (s.IsNoSpace()) return ARION_NO_SPACE;
@@ -50,12 +54,17 @@ arion_state arion_get_state(arion_db* d) {
 
 arion_result arion_background_error(arion_db* d) { return Result(d->errors->Get()); }
 
-arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only) {
-  const arion::MemoryOnly memory(memory_only != 0);
+arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only,
+                       arion_fetch* fetch) {
+  arion::MemoryOnly memory(memory_only != 0);
   d->CountReads(1);
   PinnableSlice value;
   const Status s = d->db->Get(d->Reads(), d->db->DefaultColumnFamily(), View(key, key_len), &value);
-  if (memory.Missed()) return NotInMemory();
+  if (memory.Missed()) {
+    d->CountReads(kLookupsPerMiss);
+    *fetch = memory.Fetch();
+    return NotInMemory();
+  }
   if (s.IsNotFound()) return {0, nullptr, ARION_NOT_FOUND};
   if (!s.ok()) return Result(s);
   if (value.size() > cap) return {value.size(), nullptr, ARION_TOO_SMALL};

@@ -92,7 +92,7 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
     o.readahead_size = kBulkReadahead;
   }
   const arion::ReadWatch watch(&i->failed);
-  const arion::MemoryOnly memory(i->memory_only);
+  arion::MemoryOnly memory(i->memory_only);
   i->it.reset(d->db->NewIterator(o));
   i->missed = memory.Missed();
   return i;
@@ -125,7 +125,7 @@ arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, c
                              size_t* bytes) {
   if (i->missed) return NotInMemory();
   const arion::ReadWatch watch(&i->failed);
-  const arion::MemoryOnly memory(i->memory_only);
+  arion::MemoryOnly memory(i->memory_only);
   i->Start();
   size_t n = 0, used = 0;
   for (; !memory.Missed() && i->failed.ok() && i->it->Valid() && n < max_rows && (n == 0 || used < max_bytes); i->Step(), n++) {

@@ -199,7 +199,7 @@ class Walk {
 
 arion_result arion_multi_get(arion_db* d, const char* packed, const uint32_t* lens, size_t n, char* buf, size_t cap,
                              arion_row* rows, int memory_only, arion_values** held) {
-  const arion::MemoryOnly memory(memory_only != 0);
+  arion::MemoryOnly memory(memory_only != 0);
   d->CountReads(n);
   std::vector<Slice> keys;
   keys.reserve(n);

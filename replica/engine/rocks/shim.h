@@ -50,6 +50,12 @@ typedef struct {
   uint32_t off, key_len, value_len;
 } arion_row;
 
+// Bytes of a table that are on their way into the page cache. See engine.Fetch.
+typedef struct {
+  uint64_t offset, bytes;
+  int32_t file;
+} arion_fetch;
+
 typedef struct {
   uint64_t size_bytes, estimated_keys;
   uint64_t memtable_bytes, memtable_keys;
@@ -114,8 +120,10 @@ uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const cha
 arion_state arion_get_state(arion_db* d);
 
 // n = length of the value, copied to buf if it fits in cap. With memory_only, here and below,
-// ARION_NOT_IN_MEMORY takes the place of a wait for the disk.
-arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only);
+// ARION_NOT_IN_MEMORY takes the place of a wait for the disk; *fetch is then set.
+arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only,
+                       arion_fetch* fetch);
+int arion_finish_fetch(arion_fetch f, int wait);  // whether it has arrived; needs no open database
 
 // keys lie back to back. rows must have room for n. n of the result = bytes of
 // all values; if they do not fit, ARION_TOO_SMALL and *held keeps them for

@@ -2,6 +2,7 @@ package rocks
 
 // #cgo noescape arion_get
 // #cgo nocallback arion_get
+// #cgo nocallback arion_finish_fetch
 // #cgo noescape arion_apply
 // #cgo nocallback arion_apply
 // #include "shim.h"
@@ -82,16 +83,20 @@ func (s *store) get(key, dst []byte, memoryOnly bool) ([]byte, bool, error) {
 	if cap(dst)-len(dst) < getRoom/8 {
 		dst = slices.Grow(dst, getRoom)
 	}
+	var fetch C.arion_fetch
 	for {
 		free := dst[len(dst):cap(dst)]
-		r := C.arion_get(s.c, ptr(key), C.size_t(len(key)), ptr(free), C.size_t(len(free)), flag(memoryOnly))
+		r := C.arion_get(s.c, ptr(key), C.size_t(len(key)), ptr(free), C.size_t(len(free)), flag(memoryOnly), &fetch) //nolint:gocritic // about the code that cgo generates
 		switch r.code {
 		case C.ARION_OK:
 			return dst[:len(dst)+int(r.n)], true, nil
 		case C.ARION_NOT_FOUND:
 			return dst, false, nil
 		case C.ARION_NOT_IN_MEMORY:
-			return dst, false, engine.ErrNotInMemory
+			if fetch.bytes == 0 {
+				return dst, false, engine.ErrNotInMemory
+			}
+			return dst, false, blockFetch{fetch}
 		case C.ARION_TOO_SMALL:
 			dst = slices.Grow(dst, int(r.n))
 		default:
@@ -99,6 +104,17 @@ func (s *store) get(key, dst []byte, memoryOnly bool) ([]byte, bool, error) {
 		}
 	}
 }
+
+// blockFetch is the engine.Fetch of one block. The system reads it into the page cache.
+type blockFetch struct{ c C.arion_fetch }
+
+func (blockFetch) Error() string { return engine.ErrNotInMemory.Error() }
+
+func (blockFetch) Unwrap() error { return engine.ErrNotInMemory }
+
+func (f blockFetch) Arrived() bool { return C.arion_finish_fetch(f.c, 0) != 0 }
+
+func (f blockFetch) Await() { C.arion_finish_fetch(f.c, 1) }
 
 // Apply implements engine.Engine.
 func (s *store) Apply(b *engine.Batch) error {

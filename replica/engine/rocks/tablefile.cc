@@ -7,9 +7,13 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <mutex>
+#include <shared_mutex>
 #include <string>
+#include <unordered_map>
 
 namespace arion {
 namespace {
@@ -19,12 +23,45 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-thread_local bool* missed = nullptr;  // of the thread's MemoryOnly, if that is on
+thread_local MemoryOnly* memory_only = nullptr;  // of the thread, if that is on
 
-IOStatus Miss() {
-  *missed = true;
-  return IOStatus::IOError();
-}
+struct Descriptor {
+  explicit Descriptor(int fd) : fd(fd) {}
+  ~Descriptor() { close(fd); }
+  Descriptor(const Descriptor&) = delete;
+  const int fd;
+};
+
+// The descriptors of open tables. A fetch names its file by number only, and the table may be closed
+// before or while the fetch is awaited. If another table has the number by then, a read is wasted.
+class OpenTables {
+ public:
+  static OpenTables& All() {
+    static auto* all = new OpenTables;  // threads may outlive static destructors
+    return *all;
+  }
+
+  void Add(int fd) {
+    const std::unique_lock lock(mu_);
+    open_[fd] = std::make_shared<Descriptor>(fd);
+  }
+
+  void Remove(int fd) {
+    const auto last = Find(fd);  // closing a deleted table frees its blocks, which must not hold the lock
+    const std::unique_lock lock(mu_);
+    open_.erase(fd);
+  }
+
+  std::shared_ptr<Descriptor> Find(int fd) {
+    const std::shared_lock lock(mu_);
+    const auto found = open_.find(fd);
+    return found == open_.end() ? nullptr : found->second;
+  }
+
+ private:
+  std::shared_mutex mu_;
+  std::unordered_map<int, std::shared_ptr<Descriptor>> open_;
+};
 
 IOStatus Failure(const char* doing, const std::string& path, int error) {
   const std::string what = doing + path;
@@ -38,14 +75,22 @@ ssize_t ReadCached([[maybe_unused]] int fd, [[maybe_unused]] char* to, [[maybe_u
   const iovec part = {to, n};
   return preadv2(fd, &part, 1, offset, RWF_NOWAIT);
 #else
+  errno = ENOTSUP;
   return -1;
+#endif
+}
+
+// Has the disk bring bytes into the page cache, and does not wait for them.
+void ReadAhead([[maybe_unused]] int fd, [[maybe_unused]] uint64_t offset, [[maybe_unused]] size_t n) {
+#ifdef POSIX_FADV_WILLNEED
+  posix_fadvise(fd, static_cast<off_t>(offset), static_cast<off_t>(n), POSIX_FADV_WILLNEED);
 #endif
 }
 
 class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
-  TableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
-  ~TableFile() override { close(fd_); }
+  TableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) { OpenTables::All().Add(fd_); }
+  ~TableFile() override { OpenTables::All().Remove(fd_); }
 
   IOStatus Read(uint64_t offset, size_t n, const IOOptions&, Slice* result, char* scratch,
                 IODebugContext*) const override {
@@ -53,10 +98,15 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
     size_t done = 0;
     while (done < n) {
       const auto at = static_cast<off_t>(offset + done);
-      if (missed != nullptr) {
+      if (memory_only != nullptr) {
+        if (memory_only->Missed()) return memory_only->Miss();
+        const ssize_t got = ReadCached(fd_, scratch + done, n - done, at);
+        if (got < 0 && errno != EAGAIN) return memory_only->Miss();
         // Linux 5.9 and 5.10 return 0 for what is not cached, so that is no proof of the end of the file.
-        const ssize_t got = *missed ? -1 : ReadCached(fd_, scratch + done, n - done, at);
-        if (got <= 0) return Miss();
+        if (got <= 0) {
+          ReadAhead(fd_, at, n - done);  // before Linux 5.9 the refused read does not start the transfer
+          return memory_only->Miss({offset + done, n - done, fd_});
+        }
         done += got;
         continue;
       }
@@ -76,7 +126,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   IOStatus MultiRead(rocksdb::FSReadRequest* reads, size_t n, const IOOptions& o, IODebugContext* dbg) override {
     for (size_t i = 0; i < n; i++) {
       rocksdb::FSReadRequest& r = reads[i];
-      const bool cached = missed == nullptr && n > 1 &&
+      const bool cached = memory_only == nullptr && n > 1 &&
                           ReadCached(fd_, r.scratch, r.len, static_cast<off_t>(r.offset)) == static_cast<ssize_t>(r.len);
       r.result = Slice(r.scratch, cached ? r.len : 0);
       r.status = IOStatus::OK();
@@ -91,7 +141,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
 #ifdef POSIX_FADV_WILLNEED
   IOStatus Prefetch(uint64_t offset, size_t n, const IOOptions&, IODebugContext*) override {
-    if (missed == nullptr) posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(n), POSIX_FADV_WILLNEED);
+    if (memory_only == nullptr) ReadAhead(fd_, offset, n);
     return IOStatus::OK();
   }
 
@@ -114,7 +164,7 @@ class Files final : public rocksdb::FileSystemWrapper {
 
   IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions&,
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file, IODebugContext*) override {
-    if (missed != nullptr) return Miss();
+    if (memory_only != nullptr) return memory_only->Miss();
     int fd;
     do {
       fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -129,8 +179,27 @@ class Files final : public rocksdb::FileSystemWrapper {
 
 std::shared_ptr<rocksdb::FileSystem> TableFiles() { return std::make_shared<Files>(); }
 
-MemoryOnly::MemoryOnly(bool on) { missed = on ? &missed_ : nullptr; }
-bool MemoryOnly::Refusing() { return missed != nullptr && *missed; }
-MemoryOnly::~MemoryOnly() { missed = nullptr; }
+MemoryOnly::MemoryOnly(bool on) { memory_only = on ? this : nullptr; }
+bool MemoryOnly::Refusing() { return memory_only != nullptr && memory_only->missed_; }
+MemoryOnly::~MemoryOnly() { memory_only = nullptr; }
+
+IOStatus MemoryOnly::Miss(const arion_fetch& fetch) {
+  if (!missed_) fetch_ = fetch;
+  missed_ = true;
+  return IOStatus::IOError();
+}
 
 }  // namespace arion
+
+int arion_finish_fetch(arion_fetch f, int wait) {
+  const auto file = arion::OpenTables::All().Find(f.file);
+  char discarded[16 << 10];
+  for (uint64_t done = 0; file != nullptr && done < f.bytes;) {
+    const size_t n = std::min<uint64_t>(sizeof discarded, f.bytes - done);
+    const auto at = static_cast<off_t>(f.offset + done);
+    const ssize_t got = wait ? pread(file->fd, discarded, n, at) : arion::ReadCached(file->fd, discarded, n, at);
+    if (got <= 0) return 0;  // the lookup that follows reports errors
+    done += got;
+  }
+  return 1;
+}

@@ -6,6 +6,8 @@
 
 #include <memory>
 
+#include "shim.h"
+
 namespace arion {
 
 // The default file system, with reads that obey MemoryOnly.
@@ -22,9 +24,15 @@ class MemoryOnly {
 
   bool Missed() const { return missed_; }
   static bool Refusing();  // this thread has one that has missed
+  // What the disk has been asked for at the miss. It has no bytes if the system cannot read ahead.
+  const arion_fetch& Fetch() const { return fetch_; }
+
+  // Notes the first read that is refused.
+  rocksdb::IOStatus Miss(const arion_fetch& fetch = {});
 
  private:
   bool missed_ = false;
+  arion_fetch fetch_ = {};
 };
 
 }  // namespace arion

@@ -79,7 +79,37 @@ func TestReadsFromMemoryAreRightOrRefused(t *testing.T) {
 				require.NoError(t, read(s), "from the block cache")
 				require.NoError(t, s.Close())
 			}
-			require.Same(t, engine.ErrNotInMemory, err)
+			require.ErrorIs(t, err, engine.ErrNotInMemory)
 		})
 	}
+}
+
+func TestGetFromMemorySucceedsOnceItsFetchesHaveArrived(t *testing.T) {
+	l := newLayered(t)
+	var last engine.Fetch
+	for try := 0; last == nil && try < 100; try++ { // a fast disk may be ahead of every refusal
+		s := open(t, newOpener(t, l.opener.cfg), l.dir)
+		require.NoError(t, l.scan(t, s, engine.IterOptions{Bulk: true}, "opening the tables"))
+		evict(t, l.dir)
+		for _, k := range l.keys {
+			awaited := map[engine.Fetch]bool{}
+			value, found, err := s.GetFromMemory(k, nil)
+			for ; err != nil; value, found, err = s.GetFromMemory(k, nil) {
+				if err == engine.ErrNotInMemory { //nolint:errorlint // a Fetch wraps it
+					t.Skip("this file system cannot tell what is in the page cache")
+				}
+				require.ErrorAs(t, err, &last)
+				require.False(t, awaited[last], "a block is fetched once")
+				awaited[last] = true
+				last.Await()
+				require.True(t, last.Arrived())
+			}
+			want, there := l.rows[string(k)]
+			require.Equal(t, there, found)
+			require.Equal(t, want, string(value))
+		}
+		require.NoError(t, s.Close())
+	}
+	require.ErrorIs(t, last, engine.ErrNotInMemory)
+	last.Await() // its table is closed
 }
