@@ -3,7 +3,7 @@
 #
 # Usage: scripts/bench-disk.sh [flags of test/bench/disk, such as -quick or -cases 6GB/1KB -steady 20m]
 #   ARION=BINARY   measure one that is built already
-#   BENCH_DIR=DIR  on the disk to measure, with up to 15 GB free; default $TMPDIR
+#   BENCH_DIR=DIR  on the disk to measure, with up to 40 GB free; default $TMPDIR
 set -euo pipefail
 cd "$(dirname "$0")/.."
 work=$(mktemp -d "${BENCH_DIR:-${TMPDIR:-/tmp}}/arion-disk.XXXXXX")

@@ -43,7 +43,8 @@ type benchCase struct {
 const (
 	fullCases  = "600MB/100B,600MB/1KB,600MB/64KB,6GB/100B,6GB/1KB,6GB/64KB,1600MB/16B"
 	quickCases = "1400MB/1KB"
-	allParts   = "gets,ycsb,scans,steady,fio,db_bench"
+	allParts   = "gets,scans,backup,idle,ycsb,steady,fio,db_bench"
+	quickParts = "gets,scans,backup,ycsb,steady,fio,db_bench"
 )
 
 func main() {
@@ -75,7 +76,7 @@ func parseFlags(args []string) (*options, error) {
 		return nil, err
 	}
 	if *quick {
-		*cases, o.duration, o.steady = quickCases, 3*time.Second, 15*time.Second
+		*cases, *only, o.duration, o.steady = quickCases, quickParts, 3*time.Second, 15*time.Second
 		_ = f.Parse(args) // it has passed once
 	}
 	o.only = strings.FieldsFunc(*only, func(r rune) bool { return r == ',' })
@@ -105,20 +106,17 @@ func parseSize(text string) (int64, error) {
 	return int64(size), err
 }
 
-// run measures each case, and writes the report anew after each.
+// run measures each case, and writes the report anew after each, also after one that fails.
 func run(ctx context.Context, o *options) error {
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
 	}
 	res := &results{Memory: o.memory}
 	for _, c := range o.cases {
-		r, err := measure(ctx, o, c)
-		if err != nil {
-			return fmt.Errorf("%s: %w", c, err)
-		}
+		r := &caseResult{benchCase: c}
 		res.Cases = append(res.Cases, r)
-		if err := res.write(o.out); err != nil {
-			return err
+		if err := errors.Join(measure(ctx, o, r), res.write(o.out)); err != nil {
+			return fmt.Errorf("%s: %w", c, err)
 		}
 	}
 	fmt.Print(res.report())

@@ -3,7 +3,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/cmd/arion/bench"
 	"github.com/arionkv/arion/test/bench/chart"
 	"github.com/arionkv/arion/test/bench/rig"
@@ -33,26 +36,34 @@ func (c benchCase) String() string {
 // inFlight keeps a few megabytes of writes under way.
 func (c benchCase) inFlight() string { return strconv.Itoa(min(512, max(16, 4<<20/c.ValueBytes))) }
 
-// measure runs one case in a directory of its own: Arion first, and the other programs in its room.
-func measure(ctx context.Context, o *options, c benchCase) (*caseResult, error) {
-	if err := checkRoom(o.dir, int64(c.Records)*int64(c.ValueBytes+recordOverhead)*3/2+1<<30); err != nil {
-		return nil, err
+// batched says that the records are so small and many that they are loaded a hash key at a time.
+func (c benchCase) batched() bool { return c.ValueBytes < 100 }
+
+// sortKeys is the number of records under each hash key.
+func (c benchCase) sortKeys() int {
+	if c.batched() {
+		return 100
 	}
-	r := &caseResult{benchCase: c}
+	return 10
+}
+
+// measure runs one case in a directory of its own: Arion first, and the other programs in its room. After
+// an error r has what was measured until then.
+func measure(ctx context.Context, o *options, r *caseResult) error {
+	// The comparison of replicas keeps files that are merged meanwhile, and a backup is another copy.
+	if err := checkRoom(o.dir, 4*int64(r.Records)*int64(r.ValueBytes+recordOverhead)+1<<30); err != nil {
+		return err
+	}
 	for _, step := range []func(context.Context, *options, string, *caseResult) error{measureArion, measureFio, measureRocksDB} {
 		dir, err := os.MkdirTemp(o.dir, "arion-disk-")
 		if err != nil {
-			return nil, err
+			return err
 		}
-		err = step(ctx, o, dir, r)
-		if removeErr := os.RemoveAll(dir); err == nil {
-			err = removeErr
-		}
-		if err != nil {
-			return nil, err
+		if err := errors.Join(step(ctx, o, dir, r), os.RemoveAll(dir)); err != nil {
+			return err
 		}
 	}
-	return r, nil
+	return nil
 }
 
 func checkRoom(dir string, needed int64) error {
@@ -71,42 +82,111 @@ func checkRoom(dir string, needed int64) error {
 
 // trial is a running server with its table.
 type trial struct {
-	cluster *rig.Cluster
-	watch   *watch
-	result  *caseResult
+	o                  *options
+	dataDir, backupDir string
+	cluster            *rig.Cluster
+	table              *client.Table
+	sortKeys           [][]byte
+	watch              *watch
+	result             *caseResult
+	loadRate           float64 // records per second
 }
 
-func measureArion(ctx context.Context, o *options, dir string, r *caseResult) error {
-	cluster, err := rig.Start(rig.Options{Arion: o.arion, Dir: dir, Port: o.port, Replicas: 1, Settings: []string{"ARION_NODE_MEMORY=" + o.memory}})
+func measureArion(ctx context.Context, o *options, dir string, r *caseResult) (err error) {
+	if dir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	t := &trial{o: o, dataDir: filepath.Join(dir, "replica1"), backupDir: filepath.Join(dir, "backups"), result: r}
+	if err := errors.Join(os.Mkdir(t.backupDir, 0o755), os.Setenv("ARION_BACKUP_DIR", t.backupDir)); err != nil { // for both servers
+		return err
+	}
+	t.cluster, err = rig.Start(rig.Options{Arion: o.arion, Dir: dir, Port: o.port, Replicas: 1, Settings: []string{"ARION_NODE_MEMORY=" + o.memory}})
 	if err != nil {
 		return err
 	}
-	defer cluster.Stop()
-	if err := cluster.CreateTable(ctx, table, 0, 1); err != nil {
+	defer t.cluster.Stop()
+	if err := t.cluster.CreateTable(ctx, table, 0, 1); err != nil {
 		return err
 	}
-	t := &trial{cluster: cluster, watch: startWatch(cluster, filepath.Join(dir, "replica1")), result: r}
+	c, err := client.Open(ctx, []string{t.cluster.Meta()}, client.WithConnectionsPerServer(1))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	t.table = c.Table(table)
+	for i := range r.sortKeys() {
+		t.sortKeys = append(t.sortKeys, sortKey(i))
+	}
+	t.watch = startWatch(t.cluster, t.dataDir)
 	defer func() { r.Course = t.watch.stop() }()
-	load, err := t.run(ctx, "load", "load", "--in-flight", r.inFlight())
-	if err != nil {
+	if err := t.load(ctx); err != nil {
 		return err
 	}
-	if err := t.watch.awaitRest(ctx, o.duration); err != nil {
-		return err
-	}
-	r.LoadedBytes, r.AfterLoad = load.BytesWritten, t.watch.latest()
-	for _, w := range workloads {
-		if !slices.Contains(o.only, w.part) {
-			continue
+	for _, p := range parts {
+		if slices.Contains(o.only, p.name) {
+			if err := p.run(t, ctx); err != nil {
+				return fmt.Errorf("%s: %w", p.name, err)
+			}
 		}
-		if _, err := t.run(ctx, w.name, w.workload, append(w.args, "--duration", o.duration.String())...); err != nil {
-			return err
-		}
-	}
-	if slices.Contains(o.only, "steady") {
-		return t.steady(ctx, o, load.PerSecond)
 	}
 	return nil
+}
+
+// parts follow the load. Those that overwrite much come last.
+var parts = []struct {
+	name string
+	run  func(*trial, context.Context) error
+}{
+	{"gets", (*trial).firstGets},
+	{"gets", workloadsOf("gets")},
+	{"gets", (*trial).cachedBesideCold},
+	{"scans", workloadsOf("scans")},
+	{"backup", (*trial).backup},
+	{"idle", (*trial).idle},
+	{"ycsb", workloadsOf("ycsb")},
+	{"steady", (*trial).steady},
+}
+
+func (t *trial) load(ctx context.Context) (err error) {
+	var load *bench.Report
+	if t.result.batched() {
+		load, err = t.record(fmt.Sprintf("load, %d records in a call", t.result.sortKeys()), func() (*bench.Report, error) { return t.loadInBatches(ctx) })
+	} else {
+		load, err = t.run(ctx, "load", "load", "--in-flight", t.result.inFlight())
+	}
+	if err != nil {
+		return err
+	}
+	err = t.watch.awaitRest(ctx, t.o.duration)
+	t.loadRate, t.result.LoadedBytes, t.result.AfterLoad = load.RecordsPerSecond, load.BytesWritten, t.watch.latest()
+	return err
+}
+
+// firstGets reads the table as the load has left it, in many runs. Reads make the engine merge these,
+// after about one cold get for each 10 KB. The next workloads begin when that is over.
+func (t *trial) firstGets(ctx context.Context) error {
+	const bytesPerGet = 8 << 10
+	_, err := t.run(ctx, "first gets after the load, 64 in flight", "get", "--in-flight", "64", "--duration", "1h",
+		"--operations", strconv.FormatInt(1+t.result.AfterLoad.Used/bytesPerGet, 10))
+	if err == nil {
+		err = t.watch.awaitRest(ctx, t.o.duration)
+	}
+	t.result.AfterFirstGets = t.watch.latest()
+	return err
+}
+
+func workloadsOf(part string) func(*trial, context.Context) error {
+	return func(t *trial, ctx context.Context) error {
+		for _, w := range workloads {
+			if w.part != part {
+				continue
+			}
+			if _, err := t.run(ctx, w.name, w.workload, append(w.args, "--duration", t.o.duration.String())...); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 // workloads run after the load. With a depth, they are compared with fio and db_bench at that depth.
@@ -127,28 +207,43 @@ var workloads = []struct {
 
 // steady overwrites records in an open loop. A load of that length would not fit the disk. The sustained
 // rate is that of the load or of overwrites at full speed, whichever is lower.
-func (t *trial) steady(ctx context.Context, o *options, loadRate float64) error {
+func (t *trial) steady(ctx context.Context) error {
 	full, err := t.run(ctx, "overwrites at full speed", "set", "--distribution", "uniform", "--in-flight", t.result.inFlight(),
-		"--duration", max(o.duration, o.steady/4).String())
+		"--duration", max(t.o.duration, t.o.steady/4).String())
 	if err != nil {
 		return err
 	}
-	_, err = t.run(ctx, steadyRun, "set", "--distribution", "uniform", "--in-flight", "2000", "--duration", o.steady.String(),
-		"--rate", fmt.Sprintf("%.0f", steadyShare*min(loadRate, full.PerSecond)))
+	_, err = t.run(ctx, steadyRun, "set", "--distribution", "uniform", "--in-flight", "2000", "--duration", t.o.steady.String(),
+		"--rate", fmt.Sprintf("%.0f", steadyShare*min(t.loadRate, full.PerSecond)))
 	return err
 }
 
 const steadyRun = "overwrites at 60 %"
 
+// run has `arion bench` drive a workload.
 func (t *trial) run(ctx context.Context, name, workload string, args ...string) (*bench.Report, error) {
+	r := t.result
+	args = append([]string{
+		"--records", strconv.Itoa(r.Records), "--sort-keys", strconv.Itoa(r.sortKeys()), "--value-size", strconv.Itoa(r.ValueBytes),
+		"--seed", strconv.Itoa(1 + len(r.Runs)),
+	}, args...)
+	report, err := t.record(name, func() (*bench.Report, error) { return t.cluster.Bench(ctx, table, workload, args...) })
+	return report, cmp.Or(err, ctx.Err())
+}
+
+// record runs a workload, and adds its row to the result.
+func (t *trial) record(name string, workload func() (*bench.Report, error)) (*bench.Report, error) {
 	r, before := t.result, t.watch.latest()
 	began := time.Since(t.watch.began)
-	args = append([]string{"--records", strconv.Itoa(r.Records), "--value-size", strconv.Itoa(r.ValueBytes), "--seed", strconv.Itoa(1 + len(r.Runs))}, args...)
-	report, err := t.cluster.Bench(ctx, table, workload, args...)
+	report, err := workload()
 	if err != nil {
 		return nil, err
 	}
-	r.Runs = append(r.Runs, runResult{Name: name, Began: began.Seconds(), DiskRead: t.watch.latest().Read - before.Read, Report: report})
+	after := t.watch.latest()
+	r.Runs = append(r.Runs, runResult{
+		Name: name, Began: began.Seconds(), DiskRead: after.Read - before.Read, DiskWritten: after.Written - before.Written, Report: report,
+		Stolen: (after.Stolen - before.Stolen) / max(after.At-before.At, watchInterval.Seconds()),
+	})
 	fmt.Fprintf(os.Stderr, "%s: %s: %.0f per second\n", r.benchCase, name, report.PerSecond)
-	return report, ctx.Err()
+	return report, nil
 }

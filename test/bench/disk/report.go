@@ -22,19 +22,24 @@ type results struct {
 type caseResult struct {
 	benchCase
 	// LoadedBytes is the keys and values of the load, and AfterLoad the state once the server rests.
-	LoadedBytes int64           `json:"loaded_bytes"`
-	AfterLoad   sample          `json:"after_load"`
-	Runs        []runResult     `json:"runs"`
-	Course      []sample        `json:"course"`
-	Fio         map[int]float64 `json:"fio,omitempty"` // reads per second, by depth
-	RocksDB     *rocksResult    `json:"db_bench,omitempty"`
+	LoadedBytes    int64           `json:"loaded_bytes"`
+	AfterLoad      sample          `json:"after_load"`
+	AfterFirstGets sample          `json:"after_first_gets"`
+	Backup         *backupResult   `json:"backup,omitempty"`
+	Idle           *idleResult     `json:"idle,omitempty"`
+	Runs           []runResult     `json:"runs"`
+	Course         []sample        `json:"course"`
+	Fio            map[int]float64 `json:"fio,omitempty"` // reads per second, by depth
+	RocksDB        *rocksResult    `json:"db_bench,omitempty"`
 }
 
 type runResult struct {
-	Name     string        `json:"name"`
-	Began    float64       `json:"began"` // as sample.At
-	DiskRead int64         `json:"disk_read"`
-	Report   *bench.Report `json:"report"`
+	Name        string        `json:"name"`
+	Began       float64       `json:"began"` // as sample.At
+	DiskRead    int64         `json:"disk_read"`
+	DiskWritten int64         `json:"disk_written"`
+	Stolen      float64       `json:"stolen"` // share of the time
+	Report      *bench.Report `json:"report"`
 }
 
 func (res *results) write(dir string) error {
@@ -59,7 +64,8 @@ func (res *results) write(dir string) error {
 func (res *results) report() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Larger than memory\n\nOne replica server with `node.memory` %s. Its tables are kept out of the page cache.\n"+
-		"From a minute after its start it also reads the table once, at 16 MB/s, to compare replicas.\n", res.Memory)
+		"From a minute after its start it also reads the table once, at 16 MB/s, to compare replicas.\n"+
+		"Stolen is the share of the time for which the host of a virtual machine has withheld its processors.\n", res.Memory)
 	for _, c := range res.Cases {
 		c.report(&b)
 	}
@@ -67,40 +73,76 @@ func (res *results) report() string {
 }
 
 func (c *caseResult) report(b *strings.Builder) {
-	times := func(bytes int64) string {
-		return fmt.Sprintf("%s (×%.2f)", chart.Bytes(float64(bytes)), float64(bytes)/float64(c.LoadedBytes))
+	fmt.Fprintf(b, "\n## %s\n\n", c.benchCase)
+	if c.LoadedBytes == 0 {
+		b.WriteString("The load has not ended.\n")
+		return
 	}
-	fmt.Fprintf(b, "\n## %s\n\nThe load has %s of keys and values. Until the server rested, it wrote %s, used at most %s of the disk, and then %s.\n",
-		c.benchCase, chart.Bytes(float64(c.LoadedBytes)), times(c.AfterLoad.Written), times(c.AfterLoad.MostUsed), times(c.AfterLoad.Used))
-	if c.RocksDB != nil {
-		fmt.Fprintf(b, "db_bench, without a log and without waiting for its compactions, loaded %s records a second and wrote %s.\n",
-			chart.Count(c.RocksDB.LoadPerSecond), times(c.RocksDB.Written))
-	}
-	b.WriteString("\n| work | per second | p50 | p99 | p99.9 | longest | server CPU per call | disk read per call | failed | fio | db_bench |\n" +
-		"|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
+	c.reportBytes(b)
+	b.WriteString("\n| work | per second | p50 | p99 | p99.9 | longest | CPU per call: server + client | disk per call: read, written | stolen | failed | fio | db_bench |\n" +
+		"|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
 	for _, r := range c.Runs {
 		rep := r.Report
 		l := cmp.Or(rep.Reads, rep.Writes, &bench.Latency{})
 		if rep.Writes != nil && rep.Writes.P99 > l.P99 {
 			l = rep.Writes
 		}
-		var cpu float64
+		var cpu string
 		if rep.ServerCPU != nil {
-			cpu = *rep.ServerCPU * 1e6 / rep.PerSecond
+			cpu = fmt.Sprintf("%.0f + %.0f µs", *rep.ServerCPU*1e6/rep.PerSecond, rep.ClientCPU*1e6/rep.PerSecond)
 		}
+		perCall := func(bytes int64) string { return chart.Bytes(float64(bytes / max(rep.Operations, 1))) }
 		failed := rep.Missing
 		for _, n := range rep.Errors {
 			failed += n
 		}
 		fio, rocks := c.peersOf(r.Name)
-		fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s | %s µs | %s | %d | %s | %s |\n", r.Name, chart.Count(rep.PerSecond),
-			milliseconds(l.P50), milliseconds(l.P99), milliseconds(l.P999), milliseconds(l.Max), chart.Count(cpu),
-			chart.Bytes(float64(r.DiskRead)/float64(max(rep.Operations, 1))), failed, compared(rep.PerSecond, fio), compared(rep.PerSecond, rocks))
+		fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s | %s | %s, %s | %.0f %% | %d | %s | %s |\n", r.Name, chart.Count(rep.PerSecond),
+			milliseconds(l.P50), milliseconds(l.P99), milliseconds(l.P999), milliseconds(l.Max), cpu,
+			perCall(r.DiskRead), perCall(r.DiskWritten), 100*r.Stolen, failed, compared(rep.PerSecond, fio), compared(rep.PerSecond, rocks))
 	}
 	b.WriteByte('\n')
 	for _, name := range []string{"rate", "latency", "disk"} {
 		fmt.Fprintf(b, "![%s](%s)\n", c.pictures()[name].Title, c.pictureFile(name))
 	}
+}
+
+// reportBytes writes what is not a workload's own figure.
+func (c *caseResult) reportBytes(b *strings.Builder) {
+	size := func(bytes int64) string { return chart.Bytes(float64(bytes)) }
+	times := func(bytes int64) string {
+		return fmt.Sprintf("%s (×%.2f)", size(bytes), float64(bytes)/float64(c.LoadedBytes))
+	}
+	fmt.Fprintf(b, "- The load has %s of keys and values. Until the server rested, it wrote %s, used at most %s of the disk, and then %s.\n",
+		size(c.LoadedBytes), times(c.AfterLoad.Written), times(c.AfterLoad.MostUsed), times(c.AfterLoad.Used))
+	if c.RocksDB != nil {
+		fmt.Fprintf(b, "- db_bench, without a log and without waiting for its compactions, loaded %s records a second and wrote %s.\n",
+			chart.Count(c.RocksDB.LoadPerSecond), times(c.RocksDB.Written))
+	}
+	if after := c.AfterFirstGets; after.At > 0 {
+		fmt.Fprintf(b, "- The merges for the first gets wrote %s more. Until their end the server used at most %s.\n",
+			times(after.Written-c.AfterLoad.Written), times(after.MostUsed))
+	}
+	if alone, beside := c.readsOf(cachedAlone), c.readsOf(cachedBeside); alone != nil && beside != nil {
+		fmt.Fprintf(b, "- Cold gets raise the p99 of cached ones on their connection to ×%.1f.\n", float64(beside.P99)/float64(alone.P99))
+	}
+	if r := c.Backup; r != nil {
+		fmt.Fprintf(b, "- A backup uploaded %s. After %s were overwritten, the next uploaded %s.\n", times(r.First), size(r.Changed), times(r.Second))
+	}
+	if r := c.Idle; r != nil {
+		fmt.Fprintf(b, "- %.0f s after all %s of another table had expired, it took %s. Meanwhile this table was idle, and %s of it were rewritten.\n",
+			r.Seconds, size(r.Expired), size(r.Left), size(r.Rewritten))
+	}
+}
+
+// readsOf returns nil if there is no such run.
+func (c *caseResult) readsOf(run string) *bench.Latency {
+	for _, r := range c.Runs {
+		if r.Name == run {
+			return r.Report.Reads
+		}
+	}
+	return nil
 }
 
 func milliseconds(us int64) string { return chart.Milliseconds(float64(us)) }

@@ -5,6 +5,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,15 +27,23 @@ func TestFlags(t *testing.T) {
 
 func TestReport(t *testing.T) {
 	report := &bench.Report{PerSecond: 50, Operations: 100, Reads: &bench.Latency{P50: 1500}, Timeline: []bench.Second{{At: 1}, {At: 2, P50: 1, P99: 2, Max: 3}}}
+	reads := func(name string, p99 int64) runResult {
+		return runResult{Name: name, Report: &bench.Report{Reads: &bench.Latency{P99: p99}}}
+	}
 	res := &results{Cases: []*caseResult{{
 		benchCase: benchCase{10, 100}, LoadedBytes: 1024, AfterLoad: sample{Written: 3584, MostUsed: 1280, Used: 1024},
-		Runs: []runResult{{Name: workloads[0].name, Report: report}}, Course: []sample{{At: 1, Used: 5}}, Fio: map[int]float64{64: 200, 1: 7},
-	}}}
+		Runs:   []runResult{{Name: workloads[0].name, Report: report}, reads(cachedAlone, 200), reads(cachedBeside, 500)},
+		Course: []sample{{At: 1, Used: 5}}, Fio: map[int]float64{64: 200, 1: 7}, AfterFirstGets: sample{At: 9, Written: 4096},
+		Backup: &backupResult{First: 1024, Changed: 10, Second: 20}, Idle: &idleResult{Seconds: 200, Expired: 2048, Left: 3},
+	}, {benchCase: benchCase{20, 100}}}}
 	dir := t.TempDir()
 	require.NoError(t, res.write(dir))
 	text, err := os.ReadFile(filepath.Join(dir, "report.md"))
 	require.NoError(t, err)
-	for _, want := range []string{"wrote 3.5 KB (×3.50)", "at most 1.25 KB (×1.25)", "| 1.5 ms |", "×0.25 of 200", "(10x100-latency.svg)"} {
+	for _, want := range []string{
+		"wrote 3.5 KB (×3.50)", "at most 1.25 KB (×1.25)", "| 1.5 ms |", "×0.25 of 200", "(10x100-latency.svg)",
+		"wrote 512 B (×0.50) more", "connection to ×2.5", "the next uploaded 20 B (×0.02)", "200 s after all 2 KB", "The load has not ended",
+	} {
 		require.Contains(t, string(text), want)
 	}
 	picture, err := os.ReadFile(filepath.Join(dir, "10x100-latency.svg"))
@@ -48,4 +57,29 @@ func TestRateOfDBBench(t *testing.T) {
 	require.InDelta(t, 32051, rate, 0)
 	_, err = operationsPerSecond([]byte("open error"))
 	require.ErrorContains(t, err, "open error")
+}
+
+func TestFilesThatCameAndWent(t *testing.T) {
+	before := files{"a/1.sst": 1, "a/2.sst": 2}
+	after := files{"a/2.sst": 2, "a/3.sst": 4, "b/1.sst": 8}
+	require.EqualValues(t, 1, before.without(after).bytes())
+	require.EqualValues(t, 8, after.outside(before).bytes())
+}
+
+func TestDriveCountsCallsAndReportsAFailure(t *testing.T) {
+	var left atomic.Int32
+	until := func(end error) func() error {
+		left.Store(100)
+		return func() error {
+			if left.Add(-1) < 0 {
+				return end
+			}
+			return nil
+		}
+	}
+	report, latency, err := drive(4, until(errDone))
+	require.NoError(t, err)
+	require.Equal(t, []int64{100, 100}, []int64{report.Operations, latency.Count})
+	_, _, err = drive(4, until(os.ErrClosed))
+	require.ErrorIs(t, err, os.ErrClosed)
 }

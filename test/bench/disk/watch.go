@@ -5,9 +5,8 @@ package main
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,7 +17,7 @@ import (
 	"github.com/arionkv/arion/test/bench/rig"
 )
 
-// sample is the server's use of the disk, some seconds after its start. All are bytes.
+// sample is the server's use of the disk, some seconds after its start. Integers are bytes.
 type sample struct {
 	At      float64 `json:"at"`
 	Read    int64   `json:"read"`
@@ -26,7 +25,9 @@ type sample struct {
 	Used    int64   `json:"used"`
 	// MostUsed is the greatest Used so far, also between the samples that are kept.
 	MostUsed int64 `json:"most_used"`
-	own      int64 // Written as the process counts it
+	// Stolen is the seconds for which the host of a virtual machine has withheld an average processor.
+	Stolen float64 `json:"stolen"`
+	own    int64   // Written as the process counts it
 }
 
 // watch samples the server's use of the disk, and keeps its tables out of the page cache.
@@ -51,9 +52,12 @@ func startWatch(c *rig.Cluster, dir string) *watch {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &watch{began: time.Now(), cancel: cancel}
 	atStart, counted := deviceWritten(dir)
+	stolenAtStart := stolenSeconds()
 	w.done.Go(func() {
 		for ticks := time.Tick(watchInterval); ctx.Err() == nil; <-ticks {
-			evictTables(dir)
+			for path := range filesBelow(dir, tableFiles) {
+				evict(path)
+			}
 			used, errUsed := c.DiskBytes()
 			read, written, errIO := c.DiskTraffic()
 			own := written
@@ -61,7 +65,7 @@ func startWatch(c *rig.Cluster, dir string) *watch {
 				written = now - atStart
 			}
 			if errUsed == nil && errIO == nil { // else the server has ended, which the workload reports
-				w.add(sample{At: time.Since(w.began).Seconds(), Read: read, Written: written, Used: used, own: own})
+				w.add(sample{At: time.Since(w.began).Seconds(), Read: read, Written: written, Used: used, Stolen: stolenSeconds() - stolenAtStart, own: own})
 			}
 		}
 	})
@@ -83,6 +87,17 @@ func deviceWritten(dir string) (bytes int64, ok bool) {
 	}
 	sectors, err := strconv.ParseInt(fields[sectorsWritten], 10, 64)
 	return sectors * sector, err == nil
+}
+
+func stolenSeconds() float64 {
+	const steal, ticksPerSecond = 8, 100 // in the first line of /proc/stat
+	text, _ := os.ReadFile("/proc/stat")
+	fields := strings.Fields(string(text))
+	if len(fields) <= steal {
+		return 0
+	}
+	ticks, _ := strconv.ParseFloat(fields[steal], 64)
+	return ticks / ticksPerSecond / float64(runtime.NumCPU())
 }
 
 func (w *watch) add(s sample) {
@@ -121,16 +136,7 @@ func (w *watch) awaitRest(ctx context.Context, quiet time.Duration) error {
 	}
 }
 
-// evictTables drops the tables below dir from the page cache. Files come and go meanwhile, so errors are ignored.
-func evictTables(dir string) {
-	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
-		if filepath.Ext(path) == ".sst" {
-			evict(path)
-		}
-		return nil
-	})
-}
-
+// evict drops a file from the page cache, unless it is gone.
 func evict(path string) {
 	if f, err := os.Open(path); err == nil {
 		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
