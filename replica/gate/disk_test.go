@@ -27,6 +27,30 @@ type stalledDisk struct {
 	waiting  atomic.Int32
 	released chan struct{}
 	release  func()
+	// blocks, if positive, is how many Fetches a cold get needs. Those of keys with "slow" wait for the release.
+	blocks  atomic.Int32
+	fetches sync.Map // *fetch by key
+}
+
+// fetch is the blocks of one key.
+type fetch struct {
+	disk    *stalledDisk
+	slow    bool
+	arrived atomic.Int32
+}
+
+func (*fetch) Error() string { return "fetch" }
+
+func (*fetch) Unwrap() error { return engine.ErrNotInMemory }
+
+func (*fetch) Arrived() bool { return false }
+
+func (f *fetch) Await() {
+	if f.slow {
+		f.disk.waiting.Add(1)
+		<-f.disk.released
+	}
+	f.arrived.Add(1)
 }
 
 func newStalledDisk(t *testing.T) (*stalledDisk, pair) {
@@ -60,7 +84,12 @@ type stalledEngine struct {
 }
 
 func (e *stalledEngine) get(memoryOnly bool, k, dst []byte) ([]byte, bool, error) {
-	if err := e.disk.access(memoryOnly, k); err != nil {
+	if blocks := e.disk.blocks.Load(); blocks > 0 && memoryOnly && bytes.Contains(k, []byte("cold")) {
+		f, _ := e.disk.fetches.LoadOrStore(string(k), &fetch{disk: e.disk, slow: bytes.Contains(k, []byte("slow"))})
+		if f := f.(*fetch); f.arrived.Load() < blocks {
+			return dst, false, f
+		}
+	} else if err := e.disk.access(memoryOnly, k); err != nil {
 		return dst, false, err
 	}
 	return e.Engine.Get(k, dst)
@@ -155,6 +184,54 @@ func TestColdReadsWaitTogetherAndHoldUpNobody(t *testing.T) {
 	}
 }
 
+func TestColdGetsFetchTheirBlocksWithoutAThreadEach(t *testing.T) {
+	const gets = 200
+	for blocks, blocking := range map[int32]int32{1: 0, 3: 0, 1000: gets} {
+		t.Run(fmt.Sprint(blocks, " blocks"), func(t *testing.T) {
+			disk, p := newStalledDisk(t)
+			var done sync.WaitGroup
+			var calls []*gate.Call
+			for i := range gets {
+				hashKey := fmt.Sprint("cold", i)
+				if i%2 == 0 {
+					p.must(t, putCall("root", hashKey, hashKey))
+				}
+				c := getCall("bob", hashKey)
+				c.Done = func(*gate.Call) { done.Done() }
+				calls = append(calls, c)
+			}
+			disk.blocks.Store(blocks)
+			disk.stalled.Store(true)
+			disk.release()
+			done.Add(gets)
+			p.origin.Gate.Start(calls...)
+			done.Wait()
+			for i, c := range calls {
+				require.NoError(t, c.Err)
+				if i%2 == 0 {
+					require.Equal(t, fmt.Sprint("cold", i), string(c.Record.Value))
+				} else {
+					require.Equal(t, kv.NotFound, c.Status)
+				}
+			}
+			require.Equal(t, blocking, disk.waiting.Load(), "gets that have blocked")
+		})
+	}
+}
+
+func TestSlowFetchHoldsUpNoLaterOne(t *testing.T) {
+	disk, p := newStalledDisk(t)
+	for _, hashKey := range []string{"cold and slow", "cold"} {
+		p.must(t, putCall("root", hashKey, hashKey))
+	}
+	disk.blocks.Store(1)
+	slow := p.start(getCall("bob", "cold and slow"))
+	p.origin.Await("the slow get at the disk", func() bool { return disk.waiting.Load() == 1 })
+	require.Equal(t, "cold", string(p.must(t, getCall("bob", "cold")).Record.Value))
+	disk.release()
+	require.Equal(t, "cold and slow", string(slow().Record.Value))
+}
+
 // valueLog is an Encoder with a side effect.
 type valueLog struct{ values []string }
 
@@ -175,11 +252,11 @@ func TestReadThatMeetsTheDiskDeliversEachRecordOnce(t *testing.T) {
 	disk.release()
 	span := kv.SpanOf([]byte("h"), nil)
 	require.Len(t, p.must(t, queryCall("bob", &kv.Range{Span: span})).Rows, len(sortKeys))
-	for i, from := range sortKeys {
+	for from, want := range map[string][]string{"a": {"a"}, "cold": {"cold", "z"}, "z": {"z"}} {
 		seen := new(valueLog)
 		q := &kv.Range{Span: kv.Span{Lower: key.AppendStored(nil, []byte("h"), []byte(from)), Upper: span.Upper}, Want: kv.Want{As: seen}}
 		require.NoError(t, count("bob").but(func(p *probe) { p.query = q }).at(t, p.origin).err)
-		require.Equal(t, sortKeys[i:], seen.values)
+		require.Equal(t, want, seen.values, "the page ends where it meets the disk")
 	}
 }
 

@@ -27,6 +27,9 @@ func (r *Reader) find(v View, q *kv.Find) (kv.Rows, error) {
 	}
 	f := finding{Find: q, now: v.moment(), timer: r.timer(v.Time), out: newRows(&q.Want, false, v.Afford)}
 	more, err := f.run(v.Engine)
+	if f.out.count > 0 && metDisk(err) { // q.At has moved past these records, so a repetition would lose them
+		more, err = true, nil
+	}
 	return f.out.answer(more, err)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
 )
 
 // seekAfter is the number of further records of a hash key after which a new seek costs less than
@@ -13,6 +14,9 @@ const seekAfter = 64
 
 // firsts answers a kv.Range with Firsts set.
 func (r *Reader) firsts(v View, q *kv.Range) (kv.Rows, error) {
+	if unrepeatable(v.Engine) { // a page can end only between two slots, and the disk is met anywhere
+		return kv.Rows{}, engine.ErrNotInMemory
+	}
 	f := firsts{Range: q, v: &v, out: newRows(&q.Want, false, v.Afford)}
 	var err error
 	for f.seek = q.Lower; err == nil; {

@@ -43,8 +43,10 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	if n := len(in.results); err == nil && n >= affordFrom && v.Afford != nil && !v.Afford(replyCopies*n) {
 		return out.answer(true, nil)
 	}
-	out.rec = kv.Record{Value: in.results}
-	out.add(nil)
+	if err == nil {
+		out.rec = kv.Record{Value: in.results}
+		out.add(nil)
+	}
 	return out.answer(false, err)
 }
 

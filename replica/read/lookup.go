@@ -23,6 +23,9 @@ func (r *Reader) lookup(v View, q *kv.Lookup) (kv.Rows, error) {
 	s := getScratch()
 	defer putScratch(s)
 	more, err := l.run(s)
+	if l.out.count > 0 && unrepeatable(v.Engine) && metDisk(err) {
+		more, err = true, nil
+	}
 	return l.out.answer(more, err)
 }
 

@@ -53,6 +53,7 @@ func (r *Reader) readRows(v View, q *kv.Range) (rows kv.Rows, left []byte, err e
 	w := walk{
 		Range: q, src: v.Engine, now: v.moment(), timer: r.timer(v.Time),
 		keep: keeps(q), shows: v.Shows, paged: v.Paged, out: newRows(&q.Want, q.Reverse, v.Afford),
+		once: !q.Open && unrepeatable(v.Engine), // the encoder of a scan outlives its request, and so has no state
 	}
 	s := getScratch()
 	defer putScratch(s)

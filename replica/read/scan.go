@@ -4,10 +4,15 @@ import (
 	"bytes"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/engine"
 )
 
 // scan is an open range between two batches. It owns its bytes.
-type scan struct{ kv.Range }
+type scan struct {
+	kv.Range
+	// cold says that a batch has needed the disk. The next ones will too, and are not tried in memory.
+	cold bool
+}
 
 // maxScanSize is the most one scan may keep waiting. Keys and patterns beyond the
 // write limit (1 MiB) match nothing that can exist, and a client must not push
@@ -28,7 +33,7 @@ func scanSize(q *kv.Range) int {
 
 // newScan copies q, whose byte slices alias a request that the scan will outlive.
 func newScan(q *kv.Range) *scan {
-	s := &scan{*q}
+	s := &scan{Range: *q}
 	for _, b := range []*[]byte{&s.Lower, &s.Upper, &s.HashKeys.Pattern, &s.SortKeys.Pattern, &s.HashKey} {
 		*b = bytes.Clone(*b)
 	}
@@ -47,7 +52,11 @@ func (r *Reader) resume(v View, id kv.Resume) (kv.Rows, error) {
 	switch span, here := r.Contexts.left(id); {
 	case v.ownsSpan(span):
 		if s, ok := r.Contexts.take(id); ok {
-			return r.scan(v, s)
+			rows, err := r.scan(v, s)
+			if metDisk(err) {
+				r.Contexts.putAs(id, s)
+			}
+			return rows, err
 		}
 	case here:
 		return kv.Rows{}, kv.ErrForeign
@@ -61,6 +70,14 @@ func (r *Reader) Drop(id kv.Resume) { r.Contexts.take(id) }
 // scan reads on and parks the scan if more is left. There may be no rows and yet
 // more left, when everything was filtered or expired.
 func (r *Reader) scan(v View, s *scan) (kv.Rows, error) {
+	switch v.Engine.(type) {
+	case *Disk:
+		s.cold = true
+	case *Memory:
+		if s.cold {
+			return kv.Rows{}, engine.ErrNotInMemory
+		}
+	}
 	rows, left, err := r.readRows(v, &s.Range)
 	if left != nil {
 		// left has not been examined. Upper is exclusive, so it becomes the very next key above.

@@ -36,6 +36,7 @@ type walk struct {
 	keep  func(encoded []byte) bool
 	shows func(stored []byte, r *kv.Record) bool // see View
 	paged bool                                   // see View
+	once  bool                                   // see Memory.Repeatable
 
 	out      *rows
 	examined int  // rows that count towards MaxExamined
@@ -59,6 +60,12 @@ func (w *walk) run(s *scratch) (more bool, err error) {
 	for {
 		rows, size := w.want()
 		if err := it.Next(rows, size, &s.page); err != nil {
+			if w.once && w.hasEffects() && metDisk(err) {
+				if !w.Reverse {
+					w.next = append(bytes.Clone(s.buf), 0)
+				}
+				return true, nil
+			}
 			return false, fmt.Errorf("iterate: %w", err)
 		}
 		if s.page.Len() == 0 {
@@ -68,8 +75,16 @@ func (w *walk) run(s *scratch) (more bool, err error) {
 		if more, err := w.examine(&s.page); more || err != nil {
 			return more, err
 		}
+		if w.once {
+			s.buf = append(s.buf[:0], s.page.Key(s.page.Len()-1)...)
+		}
 		w.late = w.timer.late() && (w.metLive || !w.goesOnByKey())
 	}
+}
+
+// hasEffects reports whether the caller's encoder or filter may have seen a record.
+func (w *walk) hasEffects() bool {
+	return w.As != nil && w.out.count > 0 || w.Where != nil && w.metLive
 }
 
 // options asks the engine for as little of each value as the walk needs.
