@@ -85,7 +85,9 @@ func (s *Records) serve(req *rpc.Request, k *kind) {
 	if k.wide || !s.outdated(req) {
 		c, now := s.newCall(req, k), time.Now()
 		s.departure.note(req, now)
-		c.pass.Enter(c.request(), now)
+		r := c.request()
+		r.Alone = k == &get // gets that come together form a burst
+		c.pass.Enter(r, now)
 	}
 }
 

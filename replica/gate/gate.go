@@ -65,6 +65,7 @@ type Gate struct {
 	log       *logrus.Entry
 	lookups   lane
 	scans     lane
+	fetches   fetchQueue
 	coldBytes atomic.Int64 // see maxColdBytes
 	parked    parked
 	directory directory
@@ -100,6 +101,7 @@ func New(o Options) *Gate {
 func (g *Gate) Close() {
 	g.closeOnce.Do(func() { close(g.closing) })
 	g.parked.close()
+	g.fetches.close()
 	g.lookups.close()
 	g.scans.close()
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/hotkey"
 	"github.com/arionkv/arion/replica/load"
-	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/replica/throttle"
@@ -59,11 +58,8 @@ type Pass struct {
 	started  time.Time // taken from a queue
 	trace    shard.Trace
 
-	cold      bool // the read needs the disk
-	coldBytes int  // its share of maxColdBytes
-	afforded  bool // the memory for a large record is reserved
-	memory    read.Memory
-	disk      read.Disk
+	diskState
+	afforded bool // the memory for a large record is reserved
 
 	readSec uint32 // the time by which a query has judged expiry
 	buf     []byte // stored bytes of a get

@@ -152,7 +152,7 @@ func (p *Pass) unreadable(err error) bool {
 	case err == nil:
 		return false
 	case errors.Is(err, engine.ErrNotInMemory):
-		p.readFromDisk()
+		p.readFromDisk(err)
 		return true
 	case errors.Is(err, kv.ErrForeign):
 		p.failed(err)

@@ -47,6 +47,8 @@ type Request struct {
 	Deadline time.Time
 	// Brief marks a query that costs no more than a get, and is run like one.
 	Brief bool
+	// Alone marks a get behind which nothing waits on its goroutine, so that it may poll a fast disk there.
+	Alone bool
 	// Repeatable marks a query whose encoder and filter have no side effects, so that it can be run again.
 	Repeatable bool
 	// Wait makes a query that finds nothing wait briefly for the next write, and run again.
