@@ -5,6 +5,9 @@
 # Usage: scripts/bench-compare.sh [OUT]      OUT gets every run; default a new file
 #   ROUNDS=3 DURATION=3 SIZES="128 1024" RECORDS=100000 PORT=29700 BENCH_DIR=DIR
 #   ARION=BINARY compares one that is built already
+#   CONTESTANTS may also name arion-3-64 (three replicas, 64 shards), and former-3, which is the
+#   program FORMER=BINARY, such as one from scripts/build-commit.sh
+#   WORKLOADS="get set" FLOORS="echo framed rocks"
 #
 # All servers run the whole time and only one is asked at a time. The clients are
 # equally lean: `arion bench` for Arion, test/bench/peer for the others. Redis has
@@ -20,6 +23,8 @@ SIZES=${SIZES:-128 1024}
 RECORDS=${RECORDS:-100000}
 PORT=${PORT:-29700}
 LOADS=${LOADS:-1:1 50:50 4:512} # connections:calls in flight
+WORKLOADS=${WORKLOADS:-get set}
+FLOORS=${FLOORS-echo framed rocks}
 CONTESTANTS=${CONTESTANTS:-redis-always redis-everysec etcd-1 etcd-3 arion-1 arion-3}
 work=$(mktemp -d "${BENCH_DIR:-${TMPDIR:-/tmp}}/arion-compare.XXXXXX")
 out=${1:-$work.runs}
@@ -80,11 +85,14 @@ start_etcd() { # name port members
   wait_for "$1" env ETCDCTL_API=3 etcdctl --endpoints "127.0.0.1:$2" endpoint health
 }
 
-start_arion() { # name port replicas
-  ARION=$ARION scripts/cluster.sh start --dir "$work/$1" --metas 1 --replicas "$3" --meta-port "$2" \
+start_arion() { # name port replicas [flags of table create]
+  local program=$ARION flags=("${@:4}")
+  [[ $1 != former-* ]] || program=$FORMER
+  ((${#flags[@]})) || flags=(-p 8)
+  ARION=$program scripts/cluster.sh start --dir "$work/$1" --metas 1 --replicas "$3" --meta-port "$2" \
     --replica-port $(($2 + 10)) >"$work/$1.log" 2>&1 || { tail -n 5 "$work/$1.log" >&2; exit 1; }
   clusters+=("$work/$1")
-  "$ARION" --meta "127.0.0.1:$2" --yes table create bench -p 8 -r "$3" >"$work/$1.log" 2>&1 ||
+  "$program" --meta "127.0.0.1:$2" --yes table create bench "${flags[@]}" -r "$3" >"$work/$1.log" 2>&1 ||
     { tail -n 5 "$work/$1.log" >&2; exit 1; }
 }
 
@@ -96,6 +104,8 @@ start() {
     etcd-3) start_etcd "$1" $((PORT + 20)) 3 ;;
     arion-1) start_arion "$1" $((PORT + 40)) 1 ;;
     arion-3) start_arion "$1" $((PORT + 70)) 3 ;;
+    arion-3-64) start_arion "$1" $((PORT + 100)) 3 -p 64 -e storage.shards=64 ;;
+    former-3) start_arion "$1" $((PORT + 130)) 3 ;;
   esac
 }
 
@@ -109,6 +119,8 @@ run() {
     etcd-3) "$work/peer" -mode etcd -addr "127.0.0.1:$((PORT + 20)),127.0.0.1:$((PORT + 22)),127.0.0.1:$((PORT + 24))" "${common[@]}" ;;
     arion-1) run_arion $((PORT + 40)) "${@:2}" ;;
     arion-3) run_arion $((PORT + 70)) "${@:2}" ;;
+    arion-3-64) run_arion $((PORT + 100)) "${@:2}" ;;
+    former-3) run_arion $((PORT + 130)) "${@:2}" ;;
     floor-*) "$work/peer" -mode "${1#floor-}" -dir "$work" "${common[@]}" ;;
   esac
 }
@@ -142,13 +154,13 @@ for size in $SIZES; do
     echo "$size bytes, round $round of $ROUNDS" >&2
     for shape in $LOADS; do
       connections=${shape%:*} window=${shape#*:}
-      for workload in get set; do
+      for workload in $WORKLOADS; do
         for c in $CONTESTANTS; do
           record "$c" "$workload, $size B, $connections conn, $window in flight" "$workload" "$size" "$connections" "$window"
         done
       done
     done
-    for floor in echo framed rocks; do
+    for floor in $FLOORS; do
       record "floor-$floor" "get, $size B, 4 conn, 512 in flight" get "$size" 4 512
     done
     record floor-sync "set, $size B, 1 conn, 1 in flight" set "$size" 1 1
