@@ -34,7 +34,7 @@ setup: ## install what this machine lacks for building
 
 .PHONY: build
 build: setup ## build bin/arion
-	go build -trimpath $(STAMP) -o bin/arion ./cmd/arion
+	GOWORK=off go build -trimpath $(STAMP) -o bin/arion ./cmd/arion
 
 .PHONY: cross
 cross: ## build the shell and the client tools, without the servers, for macOS and Windows into bin/cross
@@ -82,11 +82,11 @@ test-console: ## test the console in Chromium, with axe, and the dashboard with 
 	@scripts/bootstrap.sh chromium fonts-inter prometheus $$(command -v npm >/dev/null || echo npm)
 	@scripts/fetch-axe.sh
 	@mkdir -p bin/screenshots
-	go test -tags $(TEST_TAGS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
+	go test -trimpath -tags $(TEST_TAGS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
 
 .PHONY: reference
 reference: setup ## generate docs/reference from the code
-	go test -tags $(TEST_TAGS) ./test/docs -run TestReference -rewrite
+	go test -trimpath -tags $(TEST_TAGS) ./test/docs -run TestReference -rewrite
 
 .PHONY: wheel
 wheel: setup ## make the Python package for IKV's programs in bin/packages
@@ -108,26 +108,25 @@ test-quick: setup ## run the tests that need no cluster, without the race detect
 	scripts/test.sh quick -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
 
 .PHONY: lint
-lint: setup ## formatting, vet, a tidy go.mod, and the linters on code added after the first release
+lint: setup ## formatting, vet, tidy modules, and the linters on code added after the first release
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r gofmt -l); \
 	  test -z "$$bad" || { echo "not formatted, run gofmt -w on:"; echo "$$bad"; exit 1; }
 	@# stdmethods: Thrift's protocol has a ReadByte of its own.
 	@# trimpath: as in build, or everything would be compiled once more.
-	go vet -trimpath -stdmethods=false -tags $(TEST_TAGS) ./...
-	go mod tidy -diff
+	go vet -trimpath -stdmethods=false -tags $(TEST_TAGS) work
+	scripts/tidy.sh -diff
 	scripts/lint.sh
 
 .PHONY: released
 released: setup ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
-	go test -tags $(TEST_TAGS) -count=1 ./test/released ./cmd/arion ./shell/command -run TestReleased -released.record
+	go test -trimpath -tags $(TEST_TAGS) -count=1 ./test/released ./cmd/arion ./shell/command -run TestReleased -released.record
 
 .PHONY: test-migration
 test-migration: build ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/upgrading.md
-	go test -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
+	go test -trimpath -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
 
 .PHONY: purego
 purego: ## check that contract, client and shell need no C compiler, and that nothing needs Linux
-	CGO_ENABLED=0 go build -trimpath ./config ./idl/... ./kv/... ./client/... ./shell/... ./meta/...
 	go run -trimpath ./test/portable
 
 .PHONY: fuzz
@@ -142,21 +141,21 @@ CHAOS_RUN ?= .
 
 .PHONY: chaos
 chaos: build ## torment clusters for CHAOS_TIME (10m): kills, pauses, cuts, wrong clocks, lost and full disks, damaged files
-	go test -tags $(TEST_TAGS) -count=1 -timeout 600m -v ./test/chaos -run '$(CHAOS_RUN)' \
+	go test -trimpath -tags $(TEST_TAGS) -count=1 -timeout 600m -v ./test/chaos -run '$(CHAOS_RUN)' \
 	  -chaos.kills=10 -chaos.time=$(CHAOS_TIME)
-	go test -tags $(TEST_TAGS) -count=1 -timeout 60m -v ./test/split -run '$(CHAOS_RUN)' -split.rounds=6
+	go test -trimpath -tags $(TEST_TAGS) -count=1 -timeout 60m -v ./test/split -run '$(CHAOS_RUN)' -split.rounds=6
 
 .PHONY: soak
 soak: setup ## send damaged frames to a cluster for SOAK_TIME (10m)
-	ARION_SOAK=$(SOAK_TIME) go test -tags $(TEST_TAGS) -count=1 -timeout 60m -v -run TestDamagedFrames ./test/wire
+	ARION_SOAK=$(SOAK_TIME) go test -trimpath -tags $(TEST_TAGS) -count=1 -timeout 60m -v -run TestDamagedFrames ./test/wire
 
 .PHONY: simulate
 simulate: setup ## drive the meta server's planner over 1,000 nodes and 100,000 shards in virtual time (minutes)
-	go test -count=1 -timeout 60m -v -run TestSimulate ./meta/reconcile -sim.nodes=1000 -sim.tables=10000
+	go test -trimpath -count=1 -timeout 60m -v -run TestSimulate ./meta/reconcile -sim.nodes=1000 -sim.tables=10000
 
 .PHONY: mutants
 mutants: build ## check that chaos catches deliberately broken builds
-	go test -count=1 -timeout 90m -v -run TestMutantsAreCaught ./test/chaos -chaos.mutants
+	go test -trimpath -count=1 -timeout 90m -v -run TestMutantsAreCaught ./test/chaos -chaos.mutants
 
 # Length of `make sim`, its first seed (0 = by the time), and how many seeds run at once.
 SIM_TIME ?= 10m
@@ -165,19 +164,19 @@ SIM_JOBS ?= $(shell nproc)
 
 .PHONY: sim
 sim: setup ## run clusters in virtual time under generated faults and operator actions, for SIM_TIME (10m)
-	cd test/sim && go test -tags $(TEST_TAGS) -timeout 0 -v -run TestSearch \
+	cd test/sim && go test -trimpath -tags $(TEST_TAGS) -timeout 0 -v -run TestSearch \
 	  -sim.time=$(SIM_TIME) -sim.seed=$(SIM_SEED) -sim.jobs=$(SIM_JOBS)
 
 .PHONY: sim-mutants
 sim-mutants: setup ## check that the simulation finds mistakes that were put in on purpose
-	cd test/sim && go test -tags $(TEST_TAGS) -timeout 0 -v -run TestMutantsAreFound -sim.mutant-seeds=300
+	cd test/sim && go test -trimpath -tags $(TEST_TAGS) -timeout 0 -v -run TestMutantsAreFound -sim.mutant-seeds=300
 
 # Faults measured of each kind.
 FAILOVERS ?= 20
 
 .PHONY: bench-failover
 bench-failover: build ## measure how long writes fail when a leader's server goes away
-	go test -count=1 -timeout 60m -v -run TestFailoverTimes ./test/chaos -chaos.failovers=$(FAILOVERS)
+	go test -trimpath -count=1 -timeout 60m -v -run TestFailoverTimes ./test/chaos -chaos.failovers=$(FAILOVERS)
 
 .PHONY: bench-compare
 bench-compare: setup ## run Arion beside redis-server and etcd, print a table

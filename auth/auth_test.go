@@ -196,7 +196,7 @@ func TestOffAndEmpty(t *testing.T) {
 	require.Error(t, g.May(&Caller{name: "ada"}, acl.Read, "t"))
 	require.NoError(t, g.May(&Caller{name: "root"}, all, ""))
 	require.NoError(t, g.May(&Caller{name: "n1", node: true}, all, ""))
-	for _, n := range []needs.Need{{}, {needs.OnServer, acl.List}} {
+	for _, n := range []needs.Need{{}, {Scope: needs.OnServer, Want: acl.List}} {
 		require.Error(t, g.Enter(&Caller{name: "ada"}, n))
 		require.NoError(t, g.Enter(&Caller{name: "n1", node: true}, n))
 	}

@@ -143,8 +143,8 @@ if [ -z "${ARION:-}" ]; then
   ARION=$PWD/bin/arion
   go build -trimpath -o "$ARION" ./cmd/arion
 fi
-go build -o "$work/peer" ./test/bench/peer
-go build -o "$work/table" ./test/bench/table
+go build -trimpath -o "$work/peer" ./test/bench/peer
+go build -trimpath -o "$work/table" ./test/bench/table
 : >"$out"
 
 for c in $CONTESTANTS; do start "$c"; done

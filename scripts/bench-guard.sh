@@ -31,7 +31,7 @@ git worktree add --quiet --detach "$work/old" "$old"
 tags=$(sed -n 's/^TAGS *:= *//p' "$work/old/Makefile") # it may need some
 (cd "$work/old" && go build -trimpath -tags "$tags" -o "$work/arion-old" ./cmd/arion)
 go build -trimpath -o "$work/arion-new" ./cmd/arion
-go build -o "$work/table" ./test/bench/table
+go build -trimpath -o "$work/table" ./test/bench/table
 
 start() { # version port
   "$work/arion-$1" onebox --dir "$work/data-$1" --replicas 3 --meta-port "$2" --replica-port $(($2 + 5)) \

@@ -60,7 +60,7 @@ scripts/cluster.sh start --dir "$work/cluster" --metas 1 --meta-port $((PORT + 1
 "$ARION" --meta "$meta" table create spread --envs redis.database=0,redis.pipelines=key_by_key >&2
 "$ARION" --meta "$meta" table create single --envs redis.database=1,redis.pipelines=key_by_key,storage.shards=1 >&2
 "$ARION" --meta "$meta" table create own --envs storage.shards=1 >&2
-go build -o "$work/table" ./test/bench/table
+go build -trimpath -o "$work/table" ./test/bench/table
 
 # Three random writes for each record leave one read in twenty without one.
 for contestant in redis spread leader; do PIPELINE=50 run $contestant set $((3 * RECORDS)) >/dev/null; done

@@ -13,5 +13,5 @@ if [ -z "${ARION:-}" ]; then
   ARION=bin/arion
   go build -trimpath -o "$ARION" ./cmd/arion
 fi
-go build -o "$work/scale" ./test/bench/scale
+go build -trimpath -o "$work/scale" ./test/bench/scale
 "$work/scale" -arion "$ARION" -dir "$work" "$@"

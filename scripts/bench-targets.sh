@@ -13,6 +13,6 @@ if [ -z "${ARION:-}" ]; then
   ARION=bin/arion
   go build -trimpath -o "$ARION" ./cmd/arion
 fi
-go build -o "$work/peer" ./test/bench/peer
-go build -o "$work/targets" ./test/bench/targets
+go build -trimpath -o "$work/peer" ./test/bench/peer
+go build -trimpath -o "$work/targets" ./test/bench/targets
 "$work/targets" -arion "$ARION" -peer "$work/peer" -dir "$work" "$@"

@@ -16,18 +16,21 @@ since() {
   git ls-files --others --exclude-standard -- "$2"
 }
 
-# Only packages with new lines are analysed. Those of other modules are linted from their own root.
+# Only packages with new lines are analysed. Those of go.work are linted in one run, which loads their
+# dependencies once, and those of other modules from their own root.
 declare -A packages=()
 while read -r dir; do
   module=$dir
   until [[ -e $module/go.mod ]]; do module=$(dirname "$module"); done
+  if grep -qxF "	./$module" go.work; then module=.; fi
   packages[$module]+=" ./$(realpath --relative-to="$module" "$dir")"
 done < <(since AMR '*.go' | grep -v /testdata/ | xargs -r dirname | sort -u)
 root=$PWD
 for module in "${!packages[@]}"; do
   read -ra dirs <<<"${packages[$module]}"
+  if [[ $module == . ]]; then workspace=$root/go.work; else workspace=off; fi
   # trimpath: as in make build, or everything would be compiled once more.
-  (cd "$module" && GOFLAGS="${GOFLAGS:-} -trimpath" "$root/scripts/tool.sh" golangci-lint run --config "$root/.golangci.yml" --new-from-rev "$released" "${dirs[@]}")
+  (cd "$module" && GOWORK=$workspace GOFLAGS="${GOFLAGS:-} -trimpath" "$root/scripts/tool.sh" golangci-lint run --config "$root/.golangci.yml" --new-from-rev "$released" "${dirs[@]}")
 done
 
 mapfile -t python < <(since A '*.py')

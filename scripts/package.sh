@@ -26,7 +26,7 @@ for kind in deb rpm; do
 done
 # The image holds the program, and the authorities by which it knows an S3 server.
 authorities=/etc/ssl/certs/ca-certificates.crt
-GOFLAGS= go run -C deploy/image . --name "arion:$VERSION" --out "$PWD/$out/arion_${VERSION}_$ARCH.image.tar" "/usr/bin/arion=$PWD/bin/static/arion" "$authorities=$authorities"
+GOFLAGS= GOWORK=off go run -C deploy/image . --name "arion:$VERSION" --out "$PWD/$out/arion_${VERSION}_$ARCH.image.tar" "/usr/bin/arion=$PWD/bin/static/arion" "$authorities=$authorities"
 # The archive has one top directory. Its settings keep the data below the current directory.
 top=arion_${VERSION}_linux_$ARCH
 mkdir -p "$out/$top/config"

@@ -27,7 +27,7 @@ finish() {
 }
 trap finish EXIT
 
-test_go() { (cd "$root/test/clients" && go test -count=1 .); }
+test_go() { (cd "$root/test/clients" && GOWORK=off go test -count=1 .); }
 
 # The packages are installed outside the checkout. The client comes with its library built.
 test_node() {
@@ -48,7 +48,7 @@ test_redis() {
   mkdir "$REDIS_NODE_DIR"
   cp "$tests"/{package.json,package-lock.json,*.js} "$REDIS_NODE_DIR"
   (cd "$REDIS_NODE_DIR" && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline && npm test)
-  (cd "$tests" && "$PYTHON" -B -m unittest test_python && go test -count=1 -v .)
+  (cd "$tests" && "$PYTHON" -B -m unittest test_python && GOWORK=off go test -count=1 -v .)
 }
 
 for client in "$@"; do

@@ -29,7 +29,7 @@ case $mode in
     status=0
     # -trimpath: as the tests build the program, so that its packages are compiled only once.
     run "$@" -trimpath "${sequential[@]}" || status=$?
-    others=$(go list ./... | grep -vxF "$(go list "${waiting[@]}" "${sequential[@]}")")
+    others=$(go list work | grep -vxF "$(go list "${waiting[@]}" "${sequential[@]}")")
     # Without atexit_sleep_ms, each test program would sleep for a second before it exits.
     # shellcheck disable=SC2086 # one word for each package
     GORACE=atexit_sleep_ms=0 run "$@" -race "${uninstrumented[@]}" "${waiting[@]}" $others || status=$?
@@ -37,7 +37,7 @@ case $mode in
     ;;
   quick)
     # shellcheck disable=SC2046 # one word for each package
-    run "$@" -trimpath -short $(go list ./... | grep -vE "$slow")
+    run "$@" -trimpath -short $(go list work | grep -vE "$slow")
     ;;
   *)
     echo "usage: test.sh all|quick [FLAG]..." >&2

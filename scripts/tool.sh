@@ -17,13 +17,14 @@ version=${versions[$name]:-}
 shift
 dir=$root/.build/tools/$name-$version
 
+# -trimpath: as in make build, with which the tools share the standard library.
 install() {
   if [[ -n ${go_packages[$name]:-} ]]; then
-    GOBIN=$dir/bin go install "${go_packages[$name]}@$version"
+    GOBIN=$dir/bin go install -trimpath "${go_packages[$name]}@$version"
   elif command -v micromamba >/dev/null; then
     micromamba create --yes --quiet --prefix "$dir" --channel conda-forge "${name/#helm/kubernetes-helm}=$version"
   elif [[ $name == helm ]]; then # takes minutes
-    GOBIN=$dir/bin go install "helm.sh/helm/v4/cmd/helm@v$version"
+    GOBIN=$dir/bin go install -trimpath "helm.sh/helm/v4/cmd/helm@v$version"
   else
     "$root/scripts/bootstrap.sh" python3-venv && python3 -m venv "$dir" && "$dir/bin/pip" install --quiet "$name==$version"
   fi

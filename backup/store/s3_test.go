@@ -6,11 +6,9 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/iotest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -95,30 +93,4 @@ func TestInterruptedDownloadIsNotTheEndOfTheObject(t *testing.T) {
 		fmt.Fprint(w, "the beginning")
 	})
 	require.Error(t, readError(t, s, "name"))
-}
-
-func TestPrefixesOfABucketAreApart(t *testing.T) {
-	url := fakeS3(t)
-	at := func(prefix string) Store {
-		s, err := Options{}.Open(strings.Replace(url, "/some/prefix", prefix, 1))
-		require.NoError(t, err)
-		return s
-	}
-	put(t, at("/prod"), "a", "1")
-	put(t, at("/production"), "b", "2")
-	require.Equal(t, []string{"a"}, names(t, at("/prod/"), ""))
-	require.Equal(t, []string{"prod/a", "production/b"}, names(t, at(""), ""))
-}
-
-// The saver withholds the last bytes of a file whose hash is wrong.
-func TestFailedLastReadMakesNoObject(t *testing.T) {
-	for _, url := range []string{"file:.", fakeS3(t)} {
-		for _, key := range [][]byte{nil, make([]byte, keyLen)} {
-			s, err := Options{Dir: t.TempDir(), Key: key}.Open(url)
-			require.NoError(t, err)
-			content := io.MultiReader(strings.NewReader("all but on"), iotest.ErrReader(os.ErrInvalid))
-			require.Error(t, s.Put(t.Context(), "name", 11, content), url)
-			require.Empty(t, names(t, s, ""), url)
-		}
-	}
 }

@@ -4,14 +4,11 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/johannesboyne/gofakes3"
-	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/stretchr/testify/require"
 )
 
@@ -26,71 +23,6 @@ func get(t *testing.T, s Store, name string) string {
 	require.NoError(t, err)
 	require.NoError(t, r.Close())
 	return string(b)
-}
-
-// fakeS3 is a server with a bucket "backups".
-func fakeS3(t *testing.T) string {
-	backend := s3mem.New()
-	require.NoError(t, backend.CreateBucket("backups"))
-	srv := httptest.NewServer(gofakes3.New(backend).Server())
-	t.Cleanup(srv.Close)
-	t.Setenv("AWS_ACCESS_KEY_ID", "id")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	return "s3://backups/some/prefix?endpoint=" + srv.URL
-}
-
-func TestStores(t *testing.T) {
-	root := t.TempDir()
-	key := bytes.Repeat([]byte{7}, 32)
-	s3 := fakeS3(t)
-	for name, open := range map[string]struct {
-		url string
-		o   Options
-	}{
-		"directory":           {"file://" + root + "/a", Options{Dir: root}},
-		"relative":            {"file:b", Options{Dir: root}},
-		"encrypted directory": {"file:c", Options{Dir: root, Key: key}},
-		"s3":                  {s3, Options{}},
-		"encrypted s3":        {strings.Replace(s3, "some", "other", 1), Options{Key: key}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, err := open.o.Open(open.url)
-			require.NoError(t, err)
-			all, err := s.List(t.Context(), "")
-			require.NoError(t, err)
-			require.Empty(t, all)
-			large := strings.Repeat("large", 100_000)
-			put(t, s, "x/2", large)
-			put(t, s, "x/1", "old")
-			put(t, s, "x/1", "")
-			put(t, s, "y", "why")
-			require.Equal(t, large, get(t, s, "x/2"))
-			require.Empty(t, get(t, s, "x/1"))
-			all, err = s.List(t.Context(), "x/")
-			require.NoError(t, err)
-			require.Len(t, all, 2)
-			require.Equal(t, "x/1", all[0].Name)
-			has, err := s.Has(t.Context(), "y")
-			require.NoError(t, err)
-			require.True(t, has)
-			require.NoError(t, s.Remove(t.Context(), "y"))
-			require.NoError(t, s.Remove(t.Context(), "y"))
-			has, err = s.Has(t.Context(), "y")
-			require.NoError(t, err)
-			require.False(t, has)
-			_, err = s.Get(t.Context(), "y")
-			require.ErrorIs(t, err, ErrNotExist)
-			require.Error(t, s.Put(t.Context(), "short", 5, strings.NewReader("1234")))
-			ctx, stop := context.WithCancel(t.Context())
-			stop()
-			require.Error(t, s.Put(ctx, "stopped", 4, strings.NewReader("1234")))
-			for _, name := range []string{"short", "stopped"} {
-				has, err = s.Has(t.Context(), name)
-				require.NoError(t, err)
-				require.False(t, has, "whole or not at all")
-			}
-		})
-	}
 }
 
 func TestSealedObjects(t *testing.T) {

@@ -68,13 +68,13 @@ func Binary(t testing.TB) string {
 	return build.path
 }
 
-// Root is the directory of the module.
+// Root is the directory of the main module.
 func Root() string {
-	out, err := exec.Command("go", "env", "GOMOD").Output()
+	out, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/arionkv/arion").Output()
 	if err != nil {
 		return "."
 	}
-	return filepath.Dir(strings.TrimSpace(string(out)))
+	return strings.TrimSpace(string(out))
 }
 
 // Build builds the program into .build/test/name, with replaced source files if

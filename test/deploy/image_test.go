@@ -31,11 +31,13 @@ func TestImage(t *testing.T) {
 	require.NoError(t, err)
 	dir := t.TempDir()
 	image := filepath.Join(dir, "image.tar")
-	args := []string{"run", "-C", filepath.Join(root, "deploy/image"), ".", "--out", image, "/usr/bin/arion=" + program}
+	args := []string{"run", "-C", filepath.Join(root, "deploy/image"), "-trimpath", ".", "--out", image, "/usr/bin/arion=" + program}
 	for _, library := range regexp.MustCompile(`/\S+`).FindAllString(string(linked), -1) {
 		args = append(args, library+"="+library)
 	}
-	out, err := exec.Command("go", args...).CombinedOutput()
+	build := exec.Command("go", args...)
+	build.Env = append(os.Environ(), "GOWORK=off")
+	out, err := build.CombinedOutput()
 	require.NoError(t, err, string(out))
 
 	unpack(t, image, dir)

@@ -1,6 +1,6 @@
-// Command portable checks the types of Arion's code as it is built for other systems. It finds calls
-// that only Linux has in seconds, where cross builds take minutes and cannot include the packages with
-// C code. That code itself is not checked.
+// Command portable checks the types of Arion's code as it is built for other systems, and without a C
+// compiler. It finds calls that only Linux has in seconds, where cross builds take minutes and cannot
+// include the packages with C code. That code itself is not checked.
 package main
 
 import (
@@ -22,10 +22,17 @@ import (
 
 const module = "github.com/arionkv/arion/"
 
-// target is one way to build the program and the client.
-type target struct{ os, arch, cgo string }
+// target is one way to build some packages.
+type target struct{ os, arch, cgo, packages string }
 
-var targets = []target{{"darwin", "arm64", "1"}, {"darwin", "amd64", "0"}, {"windows", "amd64", "0"}}
+const program = "cmd/arion client/..."
+
+var targets = []target{
+	{"darwin", "arm64", "1", program},
+	{"darwin", "amd64", "0", program},
+	{"windows", "amd64", "0", program},
+	{"linux", "amd64", "0", "config idl/... kv/... client/... shell/... meta/..."},
+}
 
 // listed is what go list says about a package.
 type listed struct {
@@ -51,7 +58,10 @@ func main() {
 
 // check goes through the packages, each after those that it imports.
 func (t target) check() error {
-	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,CgoFiles,ImportMap", module+"cmd/arion", module+"client/...")
+	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,CgoFiles,ImportMap")
+	for pattern := range strings.FieldsSeq(t.packages) {
+		list.Args = append(list.Args, module+pattern)
+	}
 	list.Env, list.Stderr = append(os.Environ(), "GOOS="+t.os, "GOARCH="+t.arch, "CGO_ENABLED="+t.cgo), os.Stderr
 	out, err := list.Output()
 	if err != nil {

@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Tidies go.mod and go.sum of the modules in go.work. With -diff it changes nothing, and fails if one is untidy.
+#
+# The modules of tests get Arion from the workspace, which `go mod tidy` cannot see. Each is therefore
+# tidied in a scratch copy that imports only its other packages.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+go mod tidy "$@"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+for module in $(go list -m -f '{{.Dir}}'); do
+  [[ $module -ef . ]] && continue
+  rm -f "$work"/*
+  cp "$module"/go.{mod,sum} "$work"
+  {
+    echo 'package imports'
+    go -C "$module" list -e -tags invariants -f '{{join .Imports "\n"}}{{"\n"}}{{join .TestImports "\n"}}{{"\n"}}{{join .XTestImports "\n"}}' ./... |
+      sed -nE '/^github\.com\/arionkv\/arion/d; s|^[^/]+\.[^/]+/.*|import _ "&"|p'
+  } >"$work/imports.go"
+  GOWORK=off go -C "$work" mod tidy "$@" || { echo "error: $module is not tidy; run scripts/tidy.sh" >&2; exit 1; }
+  if (($# == 0)); then cp "$work"/go.{mod,sum} "$module"; fi
+done

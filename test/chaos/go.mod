@@ -1,0 +1,8 @@
+// A module of go.work, which supplies Arion itself. Tidy it with scripts/tidy.sh.
+module github.com/arionkv/arion/test/chaos
+
+go 1.26.0
+
+require github.com/stretchr/testify v1.12.1
+
+require go.yaml.in/yaml/v3 v3.0.5 // indirect

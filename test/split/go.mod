@@ -1,0 +1,11 @@
+// A module of go.work, which supplies Arion itself. Tidy it with scripts/tidy.sh.
+module github.com/arionkv/arion/test/split
+
+go 1.26.0
+
+require (
+	github.com/stretchr/testify v1.12.1
+	golang.org/x/sync v0.24.0
+)
+
+require go.yaml.in/yaml/v3 v3.0.5 // indirect
