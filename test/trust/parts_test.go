@@ -194,13 +194,16 @@ func (w *world) quotas(t *testing.T) {
 	w.apply(t, auth.Change{Do: auth.DoCreateRole, Role: "slow", Rights: auth.Read | auth.Write, Quota: auth.QuotaChange{Bytes: one}},
 		auth.Change{Do: auth.DoCreateRole, Role: "single", Rights: auth.Read | auth.Write, Quota: auth.QuotaChange{Connections: one}},
 		grant("slow", "slow", "*", ""), grant("single", "single", "*", ""))
-	for _, server := range w.Replicas() {
-		c := w.aerospike(t, server, "slow")
-		require.Equal(t, aerospike.OK, c.Add("test", "q", digest(3), 1))
-		require.Equal(t, aerospike.QuotaExceeded, c.Add("test", "q", digest(3), 1))
-		require.Equal(t, code.Busy.String(), outcome(t, dial(t, w.Addr(server), w.issue(t, "slow", false)), frame.RPCGet, w.ids["temp"]), "one quota for all protocols")
-	}
 	server := w.Replicas()[0]
+	require.Equal(t, aerospike.OK, w.aerospike(t, server, "slow").Add("test", "q", digest(3), 1))
+	for _, name := range w.Replicas() {
+		require.Equal(t, aerospike.QuotaExceeded, w.aerospike(t, name, "slow").Add("test", "q", digest(3), 1), "the leader's quota counts")
+	}
+	var gets []string
+	for _, name := range w.Replicas() {
+		gets = append(gets, outcome(t, dial(t, w.Addr(name), w.issue(t, "slow", false)), frame.RPCGet, w.ids["temp"]))
+	}
+	require.Contains(t, gets, code.Busy.String(), "the leader has one quota for all protocols")
 	holder, second := w.grpc(t, server, "single"), w.aerospike(t, server, "single")
 	require.Equal(t, codes.OK, w.put(t, oxia.NewOxiaClientClient(holder), "q"))
 	require.Equal(t, codes.ResourceExhausted, w.put(t, oxia.NewOxiaClientClient(w.grpc(t, server, "single")), "q"))
