@@ -63,6 +63,12 @@ var rules = []rule{
 		in: []string{"front"}, forbids: []string{"idl"}, allows: []string{"idl/arion", "idl/pegasus"},
 		instead: "a front knows its own protocol, and the frames between our servers",
 	}, {
+		in: []string{"front/oxia"}, forbids: []string{"idl/pegasus"},
+		instead: "use kv, and reach other servers through replica/gate",
+	}, {
+		in: []string{"internal/rpc"}, forbids: []string{"idl/pegasus"}, allows: []string{"idl/pegasus/code", "idl/pegasus/frame"},
+		instead: "the transport knows frames and their error codes, and no message; decode in a handler",
+	}, {
 		in: []string{"replica/command", "replica/apply", "replica/shard"}, forbids: []string{"idl", "front"}, allows: []string{"idl/arion"}, tests: true,
 		instead: "what is stored and replicated knows no protocol: use kv, and translate in front",
 	}, {
