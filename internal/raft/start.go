@@ -111,35 +111,30 @@ func (g *Group) recover(spec Spec) (c *core.Core, err error) {
 	}, g.conditions())
 }
 
-// bootstrap returns what the log has of a replica. At its first start, it stores how the replica came to
-// be, and then the founding members. A crash between the two is made up for at the next start.
+// bootstrap returns what the log has of a replica, and makes the replica known to it at its first start.
+// That takes one sync, for which the calls in a split wait.
 func (h *Host) bootstrap(id proto.ID, spec Spec) (_ wal.Stored, isNew bool, _ error) {
 	members, err := h.Targets(spec.Members)
 	if err != nil {
 		return wal.Stored{}, false, err
 	}
 	stored, known := h.wal.Describe(id.ShardID, id.ReplicaID)
-	if !known {
-		stored.Bootstrap = &proto.Bootstrap{Join: spec.Join}
-		switch {
-		case h.wasRemoved(id):
-			return stored, false, fmt.Errorf("replica %d of group %x has been removed from this server, and has forgotten its votes", id.ReplicaID, id.ShardID)
-		case spec.Join:
-		case members[id.ReplicaID] != h.self:
-			return stored, false, fmt.Errorf("replica %d of shard %x belongs to %q, this is %s", id.ReplicaID, id.ShardID, spec.Members[id.ReplicaID], h.self)
-		default:
-			stored.Bootstrap.Members = members
-		}
-		err = h.wal.SaveBootstrapInfo(id.ShardID, id.ReplicaID, *stored.Bootstrap)
+	switch {
+	case known && (stored.State != proto.State{} || stored.Bootstrap == nil || stored.Bootstrap.Join):
+		return stored, false, nil
+	case known: // an earlier release crashed before it had written the founding entries
+		members = stored.Bootstrap.Members
+	case h.wasRemoved(id):
+		return stored, false, fmt.Errorf("replica %d of group %x has been removed from this server, and has forgotten its votes", id.ReplicaID, id.ShardID)
+	case spec.Join:
+		return stored, true, h.wal.SaveBootstrapInfo(id.ShardID, id.ReplicaID, proto.Bootstrap{Join: true})
+	case members[id.ReplicaID] != h.self:
+		return stored, false, fmt.Errorf("replica %d of shard %x belongs to %q, this is %s", id.ReplicaID, id.ShardID, spec.Members[id.ReplicaID], h.self)
 	}
-	isNew = stored.State == proto.State{} && stored.Last == 0
-	if err == nil && isNew && stored.Bootstrap != nil && len(stored.Bootstrap.Members) > 0 {
-		entries := proto.FoundingEntries(stored.Bootstrap.Members)
-		stored.Last = uint64(len(entries))
-		stored.State = proto.State{Term: 1, Commit: stored.Last}
-		err = h.wal.SaveRaftState([]proto.Update{{ShardID: id.ShardID, ReplicaID: id.ReplicaID, State: stored.State, EntriesToSave: entries}})
-	}
-	return stored, isNew, err
+	entries := proto.FoundingEntries(members)
+	stored.Last = uint64(len(entries))
+	stored.State = proto.State{Term: 1, Commit: stored.Last}
+	return stored, true, h.wal.SaveRaftState([]proto.Update{{ShardID: id.ShardID, ReplicaID: id.ReplicaID, State: stored.State, EntriesToSave: entries}})
 }
 
 // finishInstall completes the switch to a received snapshot, in case a crash has interrupted it.

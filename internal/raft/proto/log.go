@@ -43,9 +43,9 @@ type Snapshot struct {
 	Members  Members
 }
 
-// Bootstrap records how a replica came to be. It is stored before anything else of the replica.
+// Bootstrap makes a replica known to the log while it has no entries.
 type Bootstrap struct {
-	// Members are the founding members of a new group.
+	// Members are the founding members of a new group. Only earlier releases stored them here.
 	Members map[uint64]Target
 	// Join marks a replica that was added to an existing group.
 	Join bool
