@@ -94,8 +94,7 @@ func (s *site) writeFormerTables() map[string][]string {
 // requireRefusal gives the directory of a onebox to each command that opens one.
 func (s *site) requireRefusal(dir string) {
 	before := s.fingerprint(dir)
-	require.NoError(s.t, os.WriteFile(s.path("meta.toml"), fmt.Appendf(nil, "node.dir = %q\nrpc.listen = %q\nmeta.servers = [%[2]q]\n", dir+"/meta1", metaAddr), 0o600))
-	require.NoError(s.t, os.WriteFile(s.path("replica.toml"), fmt.Appendf(nil, "node.dir = %q\n", dir+"/replica1"), 0o600))
+	s.writeSettings(dir)
 	for _, line := range []string{
 		"onebox --dir " + dir, "meta --config meta.toml", "meta recover --config meta.toml", "replica --config replica.toml",
 		"offline verify " + dir + "/replica1", "offline records " + dir + "/replica2 --partition 1.0", "offline log " + dir + "/meta1",
@@ -104,6 +103,12 @@ func (s *site) requireRefusal(dir string) {
 		require.ErrorContains(s.t, err, `"From 849759f" in docs/upgrading.md`, line)
 	}
 	require.Equal(s.t, before, s.fingerprint(dir))
+}
+
+// writeSettings writes meta.toml and replica.toml for the first servers of the onebox in dir.
+func (s *site) writeSettings(dir string) {
+	require.NoError(s.t, os.WriteFile(s.path("meta.toml"), fmt.Appendf(nil, "node.dir = %q\nrpc.listen = %q\nmeta.servers = [%[2]q]\n", dir+"/meta1", metaAddr), 0o600))
+	require.NoError(s.t, os.WriteFile(s.path("replica.toml"), fmt.Appendf(nil, "node.dir = %q\n", dir+"/replica1"), 0o600))
 }
 
 // fingerprint has the time and the content of everything below a directory.

@@ -32,13 +32,17 @@ func TestStoredDataOpens(t *testing.T) {
 	require.Subset(t, archives, []string{"testdata/0b606ae2/killed.tar.gz", "testdata/0b606ae2/stopped.tar.gz"})
 	for _, archive := range archives {
 		t.Run(strings.TrimSuffix(strings.TrimPrefix(archive, "testdata/"), ".tar.gz"), func(t *testing.T) {
-			s := newSite(t, t.TempDir(), cluster.Binary(t))
-			output(t, "tar", "-xzf", filepath.Join("test/released", archive), "--no-same-owner", "-C", s.dir)
-			var want expected
-			require.NoError(t, json.Unmarshal([]byte(readFile(t, s.path("expected.json"))), &want))
+			s, want := unpackFixture(t, archive)
 			s.checkFixture(want)
 		})
 	}
+}
+
+func unpackFixture(t *testing.T, archive string) (s *site, want expected) {
+	s = newSite(t, t.TempDir(), cluster.Binary(t))
+	output(t, "tar", "-xzf", filepath.Join("test/released", archive), "--no-same-owner", "-C", s.dir)
+	require.NoError(t, json.Unmarshal([]byte(readFile(t, s.path("expected.json"))), &want))
+	return s, want
 }
 
 func (s *site) checkFixture(want expected) {
@@ -171,14 +175,7 @@ func (s *site) checkWorkGoesOn(c *client.Client) {
 // checkSecured starts the same directories as separate servers with the old certificates, and logs in as the old user.
 func (s *site) checkSecured(token string, users []string) {
 	require.NoError(s.t, os.Rename(s.path("certs"), s.path("onebox/certs")))
-	script := func(args ...string) {
-		cmd := exec.Command(filepath.Join(Root(s.t), "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
-		cmd.Env = append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
-		out, err := cmd.CombinedOutput()
-		require.NoError(s.t, err, "%s", out)
-	}
-	s.t.Cleanup(func() { script("stop") })
-	script("start", "--metas", "1", "--meta-port", strconv.Itoa(metaPort), "--replica-port", strconv.Itoa(replicaPort))
+	s.startServers()
 
 	require.Equal(s.t, users, s.records(s.connect(client.WithCertificate(s.path("onebox/certs/clients/root"))), "users"))
 	for _, proof := range []client.Option{client.WithPassword("ada", password), client.WithToken(func(context.Context) (string, error) { return token, nil })} {
@@ -187,4 +184,18 @@ func (s *site) checkSecured(token string, users []string) {
 		require.NoError(s.t, err)
 		require.ErrorIs(s.t, table.Del(s.t.Context(), []byte("user 0.07"), []byte("name")), client.ErrDenied)
 	}
+}
+
+// startServers starts the directories of the onebox as separate servers.
+func (s *site) startServers(flags ...string) (stop func()) {
+	script := func(args ...string) {
+		cmd := exec.Command(filepath.Join(Root(s.t), "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
+		cmd.Env = append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
+		out, err := cmd.CombinedOutput()
+		require.NoError(s.t, err, "%s", out)
+	}
+	stop = func() { script("stop") }
+	s.t.Cleanup(stop)
+	script(append(flags, "start", "--metas", "1", "--meta-port", strconv.Itoa(metaPort), "--replica-port", strconv.Itoa(replicaPort))...)
+	return stop
 }
