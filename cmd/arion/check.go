@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/dirlock"
 	"github.com/arionkv/arion/config"
@@ -26,7 +27,8 @@ import (
 // run beside the server.
 func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 	n, err := node.New(cfg, node.Deps{Log: obs.Discard()})
-	err = errors.Join(err, checkDir("node.dir", cfg.Node.Dir))
+	_, keyErr := store.Configured(cfg.Backup.Dir, cfg.Backup.KeyFile)
+	err = errors.Join(err, keyErr, checkDir("node.dir", cfg.Node.Dir))
 	if err == nil {
 		err = errors.Join(dirformat.Check(cfg.Node.Dir), identity.Check(cfg.Node.Dir, role, cfg.Node.Cluster), checkPorts(cfg))
 	}
