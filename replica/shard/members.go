@@ -62,6 +62,7 @@ func (p *Shard) watch() {
 		if p.leadership.get().mine && p.members.stale.Load() {
 			p.refreshMembers()
 		}
+		p.leaveIndexZero()
 		if p.o.Changed != nil {
 			p.o.Changed(p)
 		}
@@ -274,4 +275,17 @@ func RemoveLog(ctx context.Context, host *raft.Host, group, replicaID int64) err
 		return fmt.Errorf("remove log of replica %d of group %x: %w", replicaID, group, err)
 	}
 	return nil
+}
+
+// leaveIndexZero has the leader of a rooted shard apply an entry if it has none yet. Until then its applied
+// index is that of a new member without any data, which the meta servers would take to have caught up.
+func (p *Shard) leaveIndexZero() {
+	if !p.machine.dataDir.id.Rooted || p.AppliedIndex() > 0 || !p.leadership.get().mine {
+		return
+	}
+	p.PushClock(func(err error) {
+		if err != nil {
+			time.AfterFunc(memberRetry, func() { notify(p.members.wake) })
+		}
+	})
 }

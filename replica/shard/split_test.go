@@ -538,3 +538,18 @@ func TestEachAttemptAtASplitIsWantedOnce(t *testing.T) {
 		require.False(t, s.Wants(firstSplit))
 	}
 }
+
+// The meta servers promote a new member once it has applied as much as the leader. An empty one has applied nothing.
+func TestChildWithoutWritesIsAheadOfAnEmptyReplica(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 3)
+		c.openAll(0)
+		c.put(0, nameOf(1, 1), "base")
+		c.childOf(firstSplit)
+		c.split(firstSplit)
+		c.basesReady(3)
+		c.openAll(1)
+		_, child := c.leader(1)
+		eventually(t, "an entry to be applied", func() bool { return child.AppliedIndex() > 0 })
+	})
+}

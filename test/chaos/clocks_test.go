@@ -106,7 +106,7 @@ func TestClocksLeap(t *testing.T) {
 
 // A meta server whose clock leaps does not think that nodes have been away for a week.
 func TestMetaClockLeapsWhileANodeIsAway(t *testing.T) {
-	cluster.Virtual(t, cluster.Options{}, func(t *testing.T, c *cluster.Cluster) {
+	cluster.Virtual(t, cluster.Options{Replicas: 4}, func(t *testing.T, c *cluster.Cluster) {
 		conn := c.Connect(Options()...)
 		makeTable(t, conn, "clocks", clockPartitions)
 		c.Stop(c.Replicas()[0])
