@@ -260,7 +260,7 @@ func TestJoinerOfAnUntouchedChildGetsItsBase(t *testing.T) {
 		joined, err := fourth.tryOpen(1, true)
 		require.NoError(t, err)
 		eventually(t, "snapshot", func() bool { v, _ := peek(joined, based); return v == "base" })
-		require.Zero(t, joined.AppliedIndex())
+		eventually(t, "the same index", func() bool { return joined.AppliedIndex() > 0 && joined.AppliedIndex() == p.AppliedIndex() })
 	})
 }
 
