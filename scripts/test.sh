@@ -12,7 +12,7 @@ waiting=(./test/chaos ./test/split ./test/released)
 # Neither the code nor the tests of these packages start a goroutine. The race detector would
 # find nothing in them, and make them several times slower.
 # It still watches their code in the cluster tests, where servers run it concurrently.
-sequential=(./kv/bins/txn ./meta/rebuild ./replica/apply ./test/linear ./test/lint)
+sequential=(./internal/raft/core ./kv/bins/txn ./meta/rebuild ./replica/apply ./test/linear ./test/lint)
 
 # Password hashes are slow by design, and touch only their own memory. Instrumented, each login takes seconds.
 uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)
