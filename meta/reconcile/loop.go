@@ -70,6 +70,7 @@ type Options struct {
 type Loop struct {
 	o         Options
 	leading   bool
+	spawned   bool // the last round has made the child of a split
 	cluster   clusterState
 	pace      pace
 	creations map[int32]*creation
@@ -128,12 +129,14 @@ func New(o Options) *Loop {
 // Run works until ctx ends, then waits for the calls it made.
 //
 // A round starts when the catalog or the tracker changes, or after interval. The pause after it
-// batches bursts of reports and limits rounds to a quarter of the elapsed time.
+// batches bursts of reports and limits rounds to a quarter of the elapsed time. There is none between
+// the round that makes the child of a split and the one that tells its nodes: requests wait for both.
 func (l *Loop) Run(ctx context.Context) {
 	defer l.wait()
 	for ctx.Err() == nil {
 		state, tracker := l.o.Group.Changed(), l.o.Tracker.Changed()
 		began := time.Now()
+		l.spawned = false
 		l.round(ctx)
 		took := time.Since(began)
 		select {
@@ -142,7 +145,9 @@ func (l *Loop) Run(ctx context.Context) {
 		case <-tracker:
 		case <-time.After(interval):
 		}
-		wait.Sleep(ctx, max(restInterval, restShare*took))
+		if !l.spawned {
+			wait.Sleep(ctx, max(restInterval, restShare*took))
+		}
 	}
 }
 
@@ -282,6 +287,9 @@ func (l *Loop) propose(ctx context.Context, c catalog.Command) {
 	case r.Code != fault.OK:
 		l.o.Log.WithFields(logrus.Fields{"code": r.Code.String(), "hint": r.Hint}).Debug("catalog command refused")
 	default:
+		if _, child := c.(*catalog.SpawnChild); child { // only act proposes it, on the goroutine of Run
+			l.spawned = true
+		}
 		l.tell(c, r)
 	}
 }
