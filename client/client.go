@@ -211,6 +211,9 @@ func (c *Client) MetaCall(ctx context.Context, rpc string, arg, reply Message, r
 // as those of Apache Pegasus do not.
 func (c *Client) MetaServers(ctx context.Context) []string { return c.metas.Learn(ctx) }
 
+// KnownMetaServers returns the addresses of the meta servers that the client uses, without asking any.
+func (c *Client) KnownMetaServers() []string { return c.metas.Known() }
+
 // QueryRouting asks a meta server for the routing of a table, as it is now.
 func (c *Client) QueryRouting(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {
 	ctx, cancel := c.metaContext(ctx)

@@ -1,13 +1,18 @@
-// Package admin administers the tables of a cluster: typed calls of the meta
-// servers, and of single nodes, for programs and for the shell.
+// Package admin administers a cluster: tables, shards, nodes, disks, backups, restores, duplication,
+// jobs and users. The shell is built on it, so a program gets the same checks.
 //
 // Every call takes its time limit from its context, or else from the client's
 // meta time-out. A call that changes something and may not be repeated is not
 // repeated after its outcome became unknown; IsUnknownOutcome tells.
 //
-// The calls are those of Pegasus's admin protocol, in which a table is an "app", its settings are
-// "envs", and leader and followers are "primary" and "secondaries". Most of what only Arion can do
-// is reached through [Admin.RemoteCommand].
+// There are three types of errors, all of which match sentinels with errors.Is. An [Error] is a call
+// that has failed, a [Refusal] the rejection of a text command, and a [Failure] an operation that a
+// check of this package has stopped. A result called report is the server's sentence for people.
+//
+// Operations that are hard to undo come in two steps. The first, such as [Admin.PlanRestore] or
+// [Admin.FindDuplication], checks and changes nothing; the second takes its result.
+//
+// In the calls on tables, which are those of Pegasus's admin protocol, settings are called "envs".
 //
 // Nothing is cached. A successful change is committed to the catalog, but the replica servers learn
 // of it only at their next sync with the meta servers.
@@ -19,6 +24,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/internal/route"
@@ -26,6 +32,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/ops"
 )
 
 // What administration can fail with, beside the sentinels of package client.
@@ -91,6 +98,8 @@ func IsUnknownOutcome(err error) bool {
 	switch e := err.(type) {
 	case *Error:
 		return e.Unknown
+	case *Refusal:
+		return strings.HasSuffix(e.Text, ops.OutcomeUnknown)
 	case interface{ Unwrap() []error }:
 		return slices.ContainsFunc(e.Unwrap(), IsUnknownOutcome)
 	}
@@ -101,10 +110,11 @@ func IsUnknownOutcome(err error) bool {
 type Admin struct {
 	c   *client.Client
 	own bool
+	o   *Options // a pointer, which keeps Admin comparable
 }
 
 // New uses a client that is open already. Closing the Admin leaves it open.
-func New(c *client.Client) *Admin { return &Admin{c: c} }
+func New(c *client.Client) *Admin { return &Admin{c: c, o: &Options{}} }
 
 // Open is client.Open for administration alone.
 func Open(ctx context.Context, metas []string, opts ...client.Option) (*Admin, error) {
@@ -112,7 +122,7 @@ func Open(ctx context.Context, metas []string, opts ...client.Option) (*Admin, e
 	if err != nil {
 		return nil, err
 	}
-	return &Admin{c: c, own: true}, nil
+	return &Admin{c: c, own: true, o: &Options{}}, nil
 }
 
 // Close closes the client if Open created it, and otherwise does nothing.

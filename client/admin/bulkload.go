@@ -2,9 +2,15 @@ package admin
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
 )
 
 // LoadOrder is what an operator tells a running bulk load.
@@ -28,4 +34,39 @@ func (a *Admin) ControlBulkLoad(ctx context.Context, table string, order LoadOrd
 func (a *Admin) ClearBulkLoad(ctx context.Context, table string) error {
 	arg, reply := &wire.ClearBulkLoadStateRequest{AppName: table}, wire.NewClearBulkLoadStateResponse()
 	return a.meta(ctx, operation{op: "clear-bulk-load", target: table, rpc: frame.RPCClearBulkLoad}, arg, reply)
+}
+
+// BulkLoad is the last bulk load of a table. Its record stays until ClearBulkLoad or the next start.
+type BulkLoad = ops.TableLoad
+
+// StartBulkLoad loads a folder that pegasus-spark has written into a table, while that serves. The
+// servers read the files at url themselves. dataVersion is 1, or 0 for files made for Pegasus 1.x.
+// WaitStarted waits for the load.
+func (a *Admin) StartBulkLoad(ctx context.Context, table, url string, dataVersion int) error {
+	_, err := a.MetaCommand(ctx, "bulk_load.start", table, setting.BulkLoad{URL: url, DataVersion: dataVersion}.String())
+	return err
+}
+
+// BulkLoads lists the last bulk load of each table.
+func (a *Admin) BulkLoads(ctx context.Context) ([]BulkLoad, error) {
+	return metaJSON[[]BulkLoad](ctx, a, "bulk_load.list")
+}
+
+// loadJob gives the running load of a table, or nil. It is an error that the last one did not succeed,
+// so that a caller who waits for it is told.
+func (a *Admin) loadJob(ctx context.Context, table string) (*Job, error) {
+	all, err := a.BulkLoads(ctx)
+	i := slices.IndexFunc(all, func(l BulkLoad) bool { return l.Table == table })
+	switch {
+	case err != nil:
+		return nil, err
+	case i < 0:
+		return nil, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q has no bulk load", table), Advice: "bulk_load status lists them"}
+	case all[i].Load.Running():
+		return new(all[i].Job()), nil
+	case all[i].Load.State == setting.LoadSucceeded:
+		return nil, nil
+	}
+	what := strings.TrimSuffix(fmt.Sprintf("load %s: %s", all[i].State(), all[i].Trouble), ": ")
+	return nil, fmt.Errorf("%s; bulk_load start begins anew", what)
 }

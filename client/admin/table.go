@@ -341,3 +341,6 @@ func (a *Admin) SetReplicaCount(ctx context.Context, table string, n int) (old i
 // saturated clamps n to the range of int32. A plain conversion could wrap an absurd count into one
 // that the server accepts.
 func saturated(n int) int32 { return int32(max(math.MinInt32, min(n, math.MaxInt32))) }
+
+// Model returns the kind of the table's records: records, ordered or bins.
+func (t Table) Model() string { return cmp.Or(t.Envs[setting.ModelName], "records") }

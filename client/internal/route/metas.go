@@ -52,6 +52,9 @@ func NewMetas(pool *mux.Pool, addrs []string) *Metas {
 	return &Metas{pool: pool, addrs: slices.Clone(addrs), given: len(addrs), trouble: make(chan struct{}, 1)}
 }
 
+// Known lists the servers without asking any, the preferred one first.
+func (m *Metas) Known() []string { return m.order() }
+
 // order lists the servers, the preferred one first.
 func (m *Metas) order() []string {
 	m.mu.Lock()

@@ -1,0 +1,98 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/backup/plan"
+)
+
+// The servers make backups; a client only registers a named plan with the meta servers and polls it. A
+// single backup is a plan without an interval. The URL of a store is resolved by the servers, with their
+// credentials and their backup.dir.
+
+// DefaultPlan is the name of the plan of backups that were given none.
+const DefaultPlan = "once"
+
+type (
+	// BackupPlan is a plan with the backup that is running, if any, and the result of the last one.
+	BackupPlan = plan.Status
+	// BackupResult is how a backup has ended.
+	BackupResult = plan.Result
+	// Backup describes a backup in a store.
+	Backup = plan.Summary
+	// RestoreProgress is how far the restore of a table is.
+	RestoreProgress = plan.Restore
+)
+
+// BackupOptions describe a plan of backups.
+type BackupOptions struct {
+	To     string        // the URL of the store, such as file:nightly or s3://bucket/arion
+	Plan   string        // the default is DefaultPlan; an idle plan of this name is replaced
+	Tables []string      // none means all tables, with users and roles
+	Every  time.Duration // 0 for a single backup, and otherwise at least a minute
+	Keep   int           // the newest backups of the plan that stay; 0 keeps all
+}
+
+// StartBackup registers a plan, and returns the id of its first backup, which begins at once.
+func (a *Admin) StartBackup(ctx context.Context, o BackupOptions) (id string, err error) {
+	if o.Every != 0 && o.Every < time.Minute {
+		return "", misuse(fmt.Sprintf("a backup every %v is too often: a minute is the least", o.Every), "")
+	}
+	args := []string{cmp.Or(o.Plan, DefaultPlan), o.To, orDash("every", int64(o.Every.Seconds())), orDash("keep", o.Keep)}
+	return a.MetaCommand(ctx, "backup.create", append(args, o.Tables...)...)
+}
+
+// orDash formats a name=value argument of a text command, writing zero as "-" for unset.
+func orDash[T int | int64](name string, n T) string {
+	if n == 0 {
+		return name + "=-"
+	}
+	return fmt.Sprintf("%s=%d", name, n)
+}
+
+// WaitBackup waits for the backup that StartBackup has begun for a plan. It succeeds only if that very
+// backup has succeeded.
+func (a *Admin) WaitBackup(ctx context.Context, planName, id string) (BackupResult, error) {
+	planName = cmp.Or(planName, DefaultPlan)
+	if err := a.WaitStarted(ctx, JobBackup, planName); err != nil {
+		return BackupResult{}, err
+	}
+	made, err := a.lastBackup(ctx, planName, id)
+	return made, afterJobStart(JobBackup, planName, err)
+}
+
+var errNoBackup = errors.New("the backup was cancelled")
+
+// lastBackup returns the result of a plan's last backup, or an error if that failed. The error is
+// errNoBackup if the plan is gone, has no result, or id is given and the result has another.
+func (a *Admin) lastBackup(ctx context.Context, name, id string) (BackupResult, error) {
+	plans, err := a.BackupPlans(ctx)
+	switch i := slices.IndexFunc(plans, func(p BackupPlan) bool { return p.Name == name && (id == "" || p.Last.ID == id) }); {
+	case i < 0 || plans[i].Last.ID == "":
+		return BackupResult{}, cmp.Or(err, errNoBackup)
+	case plans[i].Failed():
+		return BackupResult{}, errors.New("the backup failed: " + plans[i].Last.Error)
+	default:
+		return plans[i].Last, nil
+	}
+}
+
+// BackupPlans lists the plans. CancelJob ends one.
+func (a *Admin) BackupPlans(ctx context.Context) ([]BackupPlan, error) {
+	return metaJSON[[]BackupPlan](ctx, a, "backup.plans")
+}
+
+// Backups lists the backups in a store, the oldest first.
+func (a *Admin) Backups(ctx context.Context, url string) ([]Backup, error) {
+	return metaJSON[[]Backup](ctx, a, "backup.list", url)
+}
+
+// Restores lists the tables that are being restored.
+func (a *Admin) Restores(ctx context.Context) ([]RestoreProgress, error) {
+	return metaJSON[[]RestoreProgress](ctx, a, "backup.restores")
+}

@@ -1,0 +1,199 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/apache/thrift/lib/go/thrift"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion/fault"
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/ops"
+)
+
+// Refusal is a server's rejection of a text command, as opposed to a failure to reach the server. With
+// errors.Is it matches the sentinel that fits its code, such as client.ErrTableNotFound or ErrBusy.
+type Refusal struct {
+	Text string
+	Code fault.Code // fault.Unknown from a replica server, and from a meta server that tells none
+	Try  string     // advice for the user; set if the server does not know the command
+}
+
+func (e *Refusal) Error() string { return e.Text }
+
+// Is reports whether target is the sentinel for the refusal.
+func (e *Refusal) Is(target error) bool {
+	if strings.HasPrefix(e.Text, unknownCommand) {
+		return target == client.ErrNotSupported
+	}
+	return target != nil && target == refusalKinds[e.Code]
+}
+
+const unknownCommand = "unknown command"
+
+var refusalKinds = map[fault.Code]error{
+	fault.Invalid: client.ErrInvalidArgument, fault.NotFound: client.ErrNotFound, fault.NoTable: client.ErrTableNotFound,
+	fault.TableDropped: client.ErrTableNotFound, fault.TableExists: ErrTableExists, fault.TableCreating: ErrBusy, fault.Splitting: ErrBusy,
+	fault.Busy: ErrBusy, fault.TryAgain: ErrBusy, fault.WrongState: ErrState, fault.NotRunning: ErrState, fault.SplitDecided: ErrState,
+	fault.NoMajority: ErrState, fault.Frozen: ErrFrozen, fault.Denied: client.ErrDenied, fault.Disabled: client.ErrDisabled,
+	fault.Unavailable: ErrNotReady,
+}
+
+// Command is RemoteCommand with a *Refusal as the error of a command that is unknown or fails.
+func (a *Admin) Command(ctx context.Context, addr, command string, args ...string) (string, error) {
+	var reply base.String
+	if err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, askingForCodes{&wire.Command{Cmd: command, Arguments: args}}, &reply); err != nil {
+		return "", operation{op: "remote-command", target: addr}.wrap(err)
+	}
+	if problem, failed := strings.CutPrefix(reply.V, "error: "); failed {
+		e := fault.Parse(problem)
+		return "", &Refusal{Text: e.Hint, Code: e.Code}
+	}
+	if strings.HasPrefix(reply.V, unknownCommand) {
+		return "", &Refusal{Text: reply.V + ": not active on this server", Code: fault.Unknown, Try: "server_info shows the versions; remote_command help lists what it knows"}
+	}
+	return reply.V, nil
+}
+
+// askingForCodes is a text command with fault.AskField in front of its own fields.
+type askingForCodes struct{ *wire.Command }
+
+func (q askingForCodes) Write(ctx context.Context, p thrift.TProtocol) error {
+	return errors.Join(p.WriteFieldBegin(ctx, "codes", thrift.BOOL, fault.AskField), p.WriteBool(ctx, true), q.Command.Write(ctx, p))
+}
+
+// MetaCommand runs a text command on a meta server, the leader if it is known; any other passes it
+// on. One that does not answer gets only a part of Options.Timeout while there are others to ask.
+//
+// If a reply is lost, a command that can be repeated without harm is sent to the next server. If that
+// server refuses it, IsUnknownOutcome is true of the error.
+func (a *Admin) MetaCommand(ctx context.Context, command string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout()) // that of the caller may be the wait for a job
+	defer cancel()
+	servers, err := a.metasByUse(ctx)
+	if err != nil {
+		return "", err
+	}
+	var last error
+	for i, addr := range servers {
+		one, stop := ctx, func() {}
+		if i < len(servers)-1 {
+			one, stop = context.WithTimeout(ctx, a.timeout()/3)
+		}
+		text, err := a.Command(one, addr, command, args...)
+		stop()
+		refusal, refused := errors.AsType[*Refusal](err)
+		if refused && IsUnknownOutcome(last) { // perhaps because the first attempt was carried out
+			refusal.Text += "; an earlier attempt got no answer: " + ops.OutcomeUnknown
+		}
+		if err == nil || refused {
+			return text, err
+		}
+		// An unknown outcome is kept. A later "connection refused" would claim that nothing ran.
+		if !IsUnknownOutcome(last) {
+			last = err
+		}
+		if ctx.Err() != nil || IsUnknownOutcome(err) && !ops.Repeatable(command) {
+			break
+		}
+	}
+	return "", last
+}
+
+func (a *Admin) knownMetas() []string {
+	if len(a.o.Metas) > 0 {
+		return a.o.Metas
+	}
+	return a.c.KnownMetaServers()
+}
+
+// metasByUse lists the meta servers in the order in which to try them: the leader, those known at
+// first, and the rest. Each appears once.
+func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
+	known := a.knownMetas()
+	if len(known) == 1 && strings.HasPrefix(known[0], client.Local) {
+		return known, nil // a caller on the socket has no credentials for the others
+	}
+	facts, err := a.ClusterInfo(ctx)
+	if errors.Is(err, client.ErrNotSupported) {
+		return nil, err // these are no meta servers
+	}
+	// After any other error there are no facts, which leaves the servers known at first.
+	var servers []string
+	for _, addr := range slices.Concat([]string{facts.Get("primary_meta_server")}, known, strings.Split(facts.Get("meta_servers"), ",")) {
+		if addr = strings.TrimSpace(addr); addr != "" && !slices.Contains(servers, addr) {
+			servers = append(servers, addr)
+		}
+	}
+	return servers, nil
+}
+
+// metaJSON runs a command of the meta servers that answers with JSON.
+func metaJSON[T any](ctx context.Context, a *Admin, command string, args ...string) (out T, err error) {
+	text, err := a.MetaCommand(ctx, command, args...)
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &out)
+	}
+	return out, err
+}
+
+// rowsOf converts the lines of an answer that follow its first skip lines. Each is split at blanks into
+// exactly n cells, of which the last takes the rest. A dash and a missing cell are empty.
+func rowsOf[T any](text string, skip, n int, convert func(cells []string) T) (all []T) {
+	lines := slices.Collect(strings.Lines(text))
+	for _, line := range lines[min(skip, len(lines)):] {
+		cells := make([]string, n)
+		for i, cell := range strings.Fields(line) {
+			if i >= n {
+				cells[n-1] += " " + cell
+			} else if cell != "-" {
+				cells[i] = cell
+			}
+		}
+		all = append(all, convert(cells))
+	}
+	return all
+}
+
+// number reads a cell that a server has written as one; an empty cell is 0.
+func number(cell string) int {
+	n, _ := strconv.Atoi(cell)
+	return n
+}
+
+// gather runs a text command that answers with a JSON list on every living replica server, in
+// parallel, and joins the lists. from, unless nil, notes the server in an item. The failure of any one
+// server fails the call, but the result has the lists before that one.
+func gather[T any](ctx context.Context, a *Admin, command string, from func(item *T, node string)) (all []T, err error) {
+	nodes, err := a.ListNodes(ctx)
+	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return !n.Alive })
+	answers, errs := make([]string, len(nodes)), make([]error, len(nodes))
+	var calls sync.WaitGroup
+	for i, n := range nodes {
+		calls.Go(func() { answers[i], errs[i] = a.Command(ctx, n.Addr, command) })
+	}
+	calls.Wait()
+	for i, n := range nodes {
+		var list []T
+		if errs[i] != nil {
+			return all, errs[i]
+		}
+		if json.Unmarshal([]byte(answers[i]), &list) != nil {
+			return all, &Refusal{Text: fmt.Sprintf("%s answers %s with something else than a list", n.Addr, command), Code: fault.Unknown, Try: "server_info shows the versions"}
+		}
+		for j := 0; j < len(list) && from != nil; j++ {
+			from(&list[j], n.Addr)
+		}
+		all = append(all, list...)
+	}
+	return all, err
+}

@@ -1,0 +1,185 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"hash/maphash"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+)
+
+// The two sides order their records differently and are read at different moments. So each is reduced
+// to sums of hashes, which ignore order, with one sum for each span of expiry times: those that have
+// passed by the end, and of which one side may have seen more, can then be left out.
+const (
+	expirySpan = 10 * time.Second
+	// horizon bounds the number of spans. Later expiry times share the sum of records without one.
+	horizon = 14 * 24 * time.Hour
+	// clockMargin allows for the clocks of the two clusters and of this machine.
+	clockMargin = time.Minute
+)
+
+type sum struct {
+	records int64
+	hashes  uint64
+}
+
+func (s sum) plus(o sum) sum { return sum{s.records + o.records, s.hashes + o.hashes} }
+
+// digest summarises a table. It is safe for concurrent use.
+type digest struct {
+	seed  maphash.Seed
+	began time.Time
+
+	mu       sync.Mutex
+	bySpan   map[int64]sum // by the start of the span, in Unix seconds
+	longLife sum
+}
+
+func (d *digest) add(rows []client.Row) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var h maphash.Hash
+	for _, r := range rows {
+		h.SetSeed(d.seed)
+		var header [24]byte // the lengths keep a byte from passing between the parts
+		binary.BigEndian.PutUint64(header[0:], uint64(len(r.HashKey)))
+		binary.BigEndian.PutUint64(header[8:], uint64(len(r.SortKey)))
+		binary.BigEndian.PutUint64(header[16:], uint64(r.Expires.Unix()))
+		for _, part := range [][]byte{header[:], r.HashKey, r.SortKey, r.Value} {
+			_, _ = h.Write(part) // it never fails
+		}
+		one := sum{1, h.Sum64()}
+		if r.Expires.IsZero() || r.Expires.Sub(d.began) > horizon {
+			d.longLife = d.longLife.plus(one)
+			continue
+		}
+		span := r.Expires.Truncate(expirySpan).Unix()
+		d.bySpan[span] = d.bySpan[span].plus(one)
+	}
+}
+
+// at returns the sum of the records that are certainly alive at a moment, and counts the others.
+func (d *digest) at(moment time.Time) (alive sum, expiring int64) {
+	alive = d.longLife
+	for span, s := range d.bySpan {
+		if span > moment.Add(clockMargin).Unix() {
+			alive = alive.plus(s)
+		} else {
+			expiring += s.records
+		}
+	}
+	return alive, expiring
+}
+
+// CompareOptions adjust CompareTables.
+type CompareOptions struct {
+	Lanes int // scans at a time on each side; the default is 8
+	// Read, unless nil, is told concurrently how many further records of the first table have been read.
+	// It may block to slow the comparison down, and ends it by an error.
+	Read func(ctx context.Context, records int) error
+}
+
+// Comparison is the result of CompareTables.
+type Comparison struct {
+	Equal                 bool
+	Records, OtherRecords int64 // that were compared, of the first table and of the other
+	// Expiring counts the records of the other table that were left out, because they expire within about
+	// a minute of the end.
+	Expiring int64
+}
+
+// CompareTables reads a table of this cluster and one of any cluster at the same time, and reports whether
+// they have the same keys, values and expiry times. They must be of the model records or bins, and not be
+// written meanwhile.
+func (a *Admin) CompareTables(ctx context.Context, t Table, other *Admin, otherTable Table, o CompareOptions) (Comparison, error) {
+	seed, began := maphash.MakeSeed(), time.Now()
+	sides, ctx := errgroup.WithContext(ctx)
+	start := func(of *Admin, t Table, read func(context.Context, int) error) *digest {
+		d := &digest{seed: seed, began: began, bySpan: map[int64]sum{}}
+		sides.Go(func() error {
+			return of.scanAll(ctx, t, cmp.Or(o.Lanes, 8), func(rows []client.Row) error {
+				if d.add(rows); read == nil {
+					return nil
+				}
+				return read(ctx, len(rows))
+			})
+		})
+		return d
+	}
+	first, second := start(a, t, o.Read), start(other, otherTable, nil)
+	if err := sides.Wait(); err != nil {
+		return Comparison{}, err
+	}
+	ended := time.Now()
+	want, _ := first.at(ended)
+	got, expiring := second.at(ended)
+	return Comparison{got == want, want.records, got.records, expiring}, nil
+}
+
+// scanAll passes all records of a table to f, which may be called concurrently.
+func (a *Admin) scanAll(ctx context.Context, t Table, lanes int, f func([]client.Row) error) error {
+	if t.Model() == "bins" {
+		return a.scanBins(ctx, t.Name, f)
+	}
+	const parts = 32
+	scanners, err := a.c.Table(t.Name).UnorderedScanners(ctx, parts, client.ScanOptions{Expiry: true})
+	if err != nil {
+		return err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(lanes)
+	for _, s := range scanners {
+		group.Go(func() error {
+			defer s.Close()
+			for {
+				rows, err := s.NextPage(ctx)
+				if errors.Is(err, io.EOF) {
+					return nil
+				} else if err == nil {
+					err = f(rows)
+				}
+				if err != nil {
+					return err
+				}
+			}
+		})
+	}
+	return group.Wait()
+}
+
+func (a *Admin) scanBins(ctx context.Context, table string, f func([]client.Row) error) error {
+	b, err := a.c.Table(table).Bins(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = b.Close() }() // it has only read
+	return b.Scan(ctx, "", 0, func(r *client.BinRecord) error {
+		if r.Set == aerospike.MonitorSet { // the state of a transaction stays in its cluster
+			return nil
+		}
+		return f([]client.Row{rowOfBins(r)})
+	})
+}
+
+// rowOfBins returns a row that is equal for two records with the same set, digest, bins and expiry time.
+func rowOfBins(r *client.BinRecord) client.Row {
+	row := client.Row{HashKey: r.Digest, SortKey: []byte(r.Set), Expires: r.Expires}
+	slices.SortFunc(r.Bins, func(a, b bins.Op) int { return strings.Compare(a.Name, b.Name) })
+	for _, b := range r.Bins {
+		row.Value = append(binary.AppendUvarint(row.Value, uint64(len(b.Name))), b.Name...)
+		row.Value = append(binary.AppendUvarint(append(row.Value, b.Particle), uint64(len(b.Value))), b.Value...)
+	}
+	return row
+}

@@ -1,0 +1,309 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
+)
+
+// Duplication is asynchronous replication to another cluster, carried out by the shard leaders. A table's
+// destinations are a list in its setting duplicate.to, which the calls here edit by compare-and-set.
+
+// Destination is where a table is sent. Its field Table is the name there.
+type Destination = setting.Duplication
+
+// Duplication is one destination of a table, as it was read by PlanDuplication or FindDuplication. A call
+// that changes it fails if the table's destinations have changed since.
+type Duplication struct {
+	Table Table
+	To    Destination
+
+	others []Destination // in the table's list
+	at     int           // the place of To among them
+}
+
+// stored returns the table's list with to in the place of d.To, or without that for none.
+func (d Duplication) stored(to ...Destination) []Destination {
+	return slices.Insert(slices.Clone(d.others), d.at, to...)
+}
+
+// duplicationsOf returns the destinations of t in a new slice. A list that does not parse is an
+// error and not an empty list, since callers write the list back.
+func duplicationsOf(t *Table) ([]Destination, error) {
+	text := t.Envs[setting.DuplicateTo]
+	if text == "" {
+		return nil, nil
+	}
+	return setting.ParseDuplications(text)
+}
+
+// setDuplications replaces the list of t by compare-and-set. It fails if the list has changed since
+// t was read, so that concurrent commands do not undo each other.
+func (a *Admin) setDuplications(ctx context.Context, t *Table, all []Destination) error {
+	text := ""
+	if len(all) > 0 {
+		text = setting.DuplicationsText(all)
+	}
+	return a.ReplaceEnv(ctx, t.Name, setting.DuplicateTo, t.Envs[setting.DuplicateTo], text)
+}
+
+// PlanDuplication checks that a table can be sent to a destination, of which Metas must be set. It changes
+// nothing.
+func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destination) (d Duplication, err error) {
+	// The id is random and never zero: a new id is what makes the shards begin with a full copy.
+	to.ID, to.Table = rand.Uint64()|1, cmp.Or(to.Table, table)
+	if d.Table, err = a.GetTable(ctx, table); err == nil {
+		d.others, err = duplicationsOf(&d.Table)
+	}
+	d.To, d.at = to, len(d.others)
+	v, _ := setting.Parse(d.Table.Envs) // only the model counts here
+	switch unsupported := to.Supports(v.Model); {
+	case err != nil:
+		return d, err
+	case indexOfDestination(a.withPresentMetas(ctx, d.others), to) >= 0:
+		return d, misuse("the table is sent there already", "dup ls shows how far it is")
+	case to.PegasusID < 0 || to.PegasusID > math.MaxInt8 || to.NoCopy && !to.ToPegasus():
+		return d, misuse("--pegasus_id is from 1 to 127, and --no_copy needs it", "")
+	case unsupported != nil:
+		what, advice, _ := strings.Cut(unsupported.Error(), "; ")
+		return d, misuse(what, advice)
+	}
+	return d, checkCerts(to.Certs)
+}
+
+// checkCerts refuses a name of certificates that the sending servers could not use.
+func checkCerts(name string) error {
+	if name != "" && !filepath.IsLocal(name) {
+		return misuse("--certs is the name of a directory in node.dir/certs of the servers, not a path", "")
+	}
+	return nil
+}
+
+// AddDuplication carries out what PlanDuplication has returned. It connects to the other cluster with the
+// options there, and creates the table in it if necessary. If the second step fails, an empty table stays
+// there and the next attempt uses it.
+//
+// For a duplication without an initial copy it waits until every shard is sending changes, since a write
+// made before that might never reach the other cluster.
+func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...client.Option) error {
+	if err := a.makeThere(ctx, d, there); err != nil {
+		return err
+	}
+	if err := a.setDuplications(ctx, &d.Table, d.stored(d.To)); err != nil || !d.To.NoCopy {
+		return err
+	}
+	if err := a.until(ctx, "waiting until all shards send", func(ctx context.Context) bool {
+		reports, err := a.duplicationReports(ctx)
+		sum := ops.SumDuplications(reports)[d.To.ID]
+		return err == nil && sum.Whole && sum.State == ops.DuplicationFollows
+	}); err != nil {
+		return &Failure{Kind: ErrNotSending, What: "the duplication is added, but not all shards send yet", Cause: err,
+			Advice: "dup ls says why; let no client write here before it says follows"}
+	}
+	return nil
+}
+
+// openOther connects to another cluster, within one step. The caller closes the result.
+func (a *Admin) openOther(ctx context.Context, metas []string, options []client.Option) (other *Admin, err error) {
+	err = a.step(ctx, func(ctx context.Context) error {
+		if other, err = Open(ctx, metas, options...); err == nil {
+			other.o.Timeout = a.o.Timeout
+		}
+		return err
+	})
+	return other, err
+}
+
+// makeThere ensures that the other cluster has a table of the same model. A new one gets the local
+// settings, except those that describe this site, and no more replicas than there are nodes. On Apache
+// Pegasus the table must exist already.
+func (a *Admin) makeThere(ctx context.Context, d Duplication, options []client.Option) error {
+	other, err := a.openOther(ctx, d.To.Metas, options)
+	if err != nil {
+		return &Failure{Kind: client.ErrUnavailable, What: "the other cluster cannot be reached", Why: err.Error(), Cause: err, Advice: "check --to: is a meta server running there?"}
+	}
+	defer other.c.Close()
+	if d.To.ToPegasus() {
+		_, err := other.c.Table(d.To.Table).Partitions(ctx)
+		return err
+	}
+	like := &d.Table
+	there, err := other.GetTable(ctx, d.To.Table)
+	switch {
+	case err == nil && there.Model() != like.Model():
+		return misuse("the table there is for clients of another protocol, see its "+setting.ModelName, "")
+	case err == nil && there.ID == like.ID && sameServers(a.namedMetas(ctx), other.namedMetas(ctx)):
+		return misuse("that is this very table", "name another cluster with --to, or another table with --as")
+	case err == nil && olderThanRestored(&there, like):
+		a.say("%s", laterWritesNote)
+		return nil
+	case !errors.Is(err, client.ErrTableNotFound):
+		return err
+	}
+	envs := maps.Clone(like.Envs)
+	for _, own := range []string{setting.DuplicateTo, setting.RestoredFrom, setting.ArchiveChanges, setting.DenyClients} {
+		delete(envs, own)
+	}
+	nodes, err := other.ListNodes(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = other.CreateTable(ctx, d.To.Table, CreateOptions{Partitions: like.Partitions, Replicas: min(like.Replicas, len(nodes)), Envs: envs})
+	return err
+}
+
+// FindDuplication returns the duplication of a table to the cluster with one of these meta servers, and to
+// the table as there. Either may be left empty if that still selects exactly one.
+func (a *Admin) FindDuplication(ctx context.Context, table string, metas []string, as string) (d Duplication, err error) {
+	var all []Destination
+	if d.Table, err = a.GetTable(ctx, table); err == nil {
+		all, err = duplicationsOf(&d.Table)
+	}
+	if err != nil {
+		return d, err
+	}
+	named := func(to Destination) bool {
+		return (len(metas) == 0 || sameServers(to.Metas, metas)) && (as == "" || to.Table == as)
+	}
+	known := all
+	if len(metas) > 0 && !slices.ContainsFunc(all, named) {
+		known = a.withPresentMetas(ctx, all)
+	}
+	switch d.at = slices.IndexFunc(known, named); {
+	case len(all) == 0:
+		return d, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is sent nowhere", table), Advice: "dup add begins it"}
+	case d.at < 0:
+		return d, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is not sent there", table), Advice: "dup ls shows where it is sent"}
+	case slices.ContainsFunc(known[d.at+1:], named):
+		return d, misuse("the table is sent to several", "say which with --to and --as, as dup ls shows them")
+	}
+	d.To = all[d.at]
+	d.others = slices.Delete(all, d.at, d.at+1)
+	return d, nil
+}
+
+// PauseDuplication stops or resumes the sending. After a pause of half a day the table is copied anew.
+func (a *Admin) PauseDuplication(ctx context.Context, d Duplication, paused bool) error {
+	d.To.Paused = paused
+	return a.setDuplications(ctx, &d.Table, d.stored(d.To))
+}
+
+// MoveDuplication names other meta servers of the destination's cluster. It keeps the id, and with it the
+// cursors. Should the addresses be those of another cluster after all, the senders copy anew.
+func (a *Admin) MoveDuplication(ctx context.Context, d Duplication, metas []string) error {
+	d.To.Metas = metas
+	return a.setDuplications(ctx, &d.Table, d.stored(d.To))
+}
+
+// RemoveDuplication ends the sending. What the other cluster has stays there.
+func (a *Admin) RemoveDuplication(ctx context.Context, d Duplication) error {
+	return a.setDuplications(ctx, &d.Table, d.stored())
+}
+
+// DuplicationStatus is how far a duplication is. Its figures are those of the worst shard.
+type DuplicationStatus struct {
+	Table, As string
+	Metas     []string // of the setting, or those that the senders have found if all were replaced
+	State     string   // such as starts, copies, follows or paused
+	// Shards have reported. While there is none, Behind says nothing.
+	Shards  int
+	Behind  time.Duration
+	Trouble string
+}
+
+// Duplications joins the duplications of a table, or for "" of all, with what the shard leaders report.
+func (a *Admin) Duplications(ctx context.Context, table string) (all []DuplicationStatus, err error) {
+	tables, err := a.ListTables(ctx, StatusAvailable)
+	tables = slices.DeleteFunc(tables, func(t Table) bool { return table != "" && t.Name != table })
+	if err == nil && table != "" && len(tables) == 0 { // a misspelt name is not a table without duplications
+		err = &Error{Op: "get-table", Target: table, Kind: client.ErrTableNotFound}
+	}
+	if err != nil {
+		return nil, err
+	}
+	reports, err := a.duplicationReports(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sums := ops.SumDuplications(reports)
+	for _, t := range tables {
+		destinations, err := duplicationsOf(&t)
+		if err != nil {
+			return nil, err
+		}
+		for _, to := range destinations {
+			all = append(all, statusOf(t.Name, to, sums[to.ID]))
+		}
+	}
+	return all, nil
+}
+
+func statusOf(table string, to Destination, sum ops.DuplicationSummary) DuplicationStatus {
+	s := DuplicationStatus{table, to.Table, to.Metas, string(sum.State), sum.Shards, time.Duration(sum.BehindMS) * time.Millisecond, sum.Error}
+	if to.Paused {
+		s.State = string(ops.DuplicationPaused)
+	} else if sum.Shards == 0 {
+		s.State = string(ops.DuplicationStarts)
+	}
+	if found := strings.Split(sum.Metas, ","); sum.Metas != "" && !sameServers(to.Metas, found) {
+		s.Metas = found
+	}
+	return s
+}
+
+// duplicationReports collects the progress of all duplications from the shard leaders. After an error the
+// result may be partial.
+func (a *Admin) duplicationReports(ctx context.Context) ([]ops.Duplication, error) {
+	return gather[ops.Duplication](ctx, a, "replica.duplications", nil)
+}
+
+// withPresentMetas returns copies of duplications of this cluster with the meta servers added that
+// their senders have learnt of, as far as those answer. The copies are for finding and reaching a
+// destination, and not to be written back.
+func (a *Admin) withPresentMetas(ctx context.Context, all []Destination) []Destination {
+	if len(all) == 0 {
+		return nil
+	}
+	reports, _ := a.duplicationReports(ctx) // the addresses of the setting remain
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].Metas = presentMetas(&all[i], reports)
+	}
+	return all
+}
+
+// presentMetas returns the meta servers of d, followed by those that only reports name.
+func presentMetas(d *Destination, reports []ops.Duplication) []string {
+	metas := slices.Clone(d.Metas)
+	for _, r := range reports {
+		for addr := range strings.SplitSeq(r.Metas, ",") {
+			if r.ID == d.ID && addr != "" && !slices.Contains(metas, addr) {
+				metas = append(metas, addr)
+			}
+		}
+	}
+	return metas
+}
+
+// indexOfDestination finds the duplication that goes to the same cluster and table as d, or is -1.
+func indexOfDestination(all []Destination, d Destination) int {
+	return slices.IndexFunc(all, func(o Destination) bool { return o.Table == d.Table && sameServers(o.Metas, d.Metas) })
+}
+
+// sameServers reports whether two lists of meta servers have an address in common, which is taken
+// to mean that they name the same cluster.
+func sameServers(a, b []string) bool {
+	return slices.ContainsFunc(a, func(addr string) bool { return slices.Contains(b, addr) })
+}

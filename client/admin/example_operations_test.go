@@ -1,0 +1,114 @@
+package admin_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"net"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/client/admin"
+)
+
+// The examples in this file need a real cluster, such as that of `arion onebox`.
+
+func open() *admin.Admin { return must(admin.Open(context.Background(), []string{"127.0.0.1:34601"})) }
+
+func ExampleAdmin_SplitShard() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	for _, s := range must(a.Shards(ctx, "users")) {
+		if s.Bytes > 8<<30 {
+			must(a.SplitShard(ctx, s.Name, 0))
+			if err := a.WaitJob(ctx, admin.JobSplit, s.Name); err != nil {
+				log.Fatal(err)
+			}
+		}
+	}
+}
+
+// A node is emptied before its machine is switched off.
+func ExampleAdmin_DrainNode() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	must(a.DrainNode(ctx, "10.0.0.3:34801", false))
+	if _, err := a.WaitDrained(ctx, "10.0.0.3:34801"); errors.Is(err, admin.ErrStuck) {
+		log.Fatal("no other node can take its replicas: ", err)
+	} else if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func ExampleAdmin_RestartNode() {
+	conn, ctx := open(), context.Background()
+	defer conn.Close()
+	a := conn.With(admin.Options{Progress: func(text string) { log.Print(text) }})
+	for _, n := range must(a.ListNodes(ctx)) {
+		host, _, _ := net.SplitHostPort(n.Addr)
+		if err := a.RestartNode(ctx, n.Addr, exec.Command("ssh", host, "systemctl", "restart", "arion-replica").Run); err != nil {
+			log.Fatal(err)
+		}
+	}
+}
+
+// The replicas of a worn disk go to a new one.
+func ExampleAdmin_RemoveDisk() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	must(a.AddDisk(ctx, "10.0.0.3:34801", "ssd2:/mnt/ssd2/arion"))
+	if err := a.RemoveDisk(ctx, "10.0.0.3:34801", "ssd1", false); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func ExampleAdmin_StartBackup() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	id := must(a.StartBackup(ctx, admin.BackupOptions{To: "s3://bucket/arion", Plan: "nightly", Every: 24 * time.Hour, Keep: 7}))
+	fmt.Println(must(a.WaitBackup(ctx, "nightly", id)).Bytes, "bytes")
+}
+
+// A table is brought back as it was an hour ago, beside the present one.
+func ExampleAdmin_Restore() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	p := must(a.PlanRestore(ctx, admin.RestoreOptions{From: "s3://bucket/arion", Table: "users", As: "users_before", Until: time.Now().Add(-time.Hour)}))
+	fmt.Println(strings.Join(p.Report(), "\n"))
+	if err := a.Restore(ctx, p, true); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func ExampleAdmin_AddDuplication() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	d := must(a.PlanDuplication(ctx, "users", admin.Destination{Metas: []string{"10.0.1.1:34601"}}))
+	if err := a.AddDuplication(ctx, d); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// The other cluster takes over once it has every write.
+func ExampleAdmin_Switch() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	metas, err := a.Switch(ctx, must(a.FindDuplication(ctx, "users", nil, "")), admin.SwitchOptions{})
+	if errors.Is(err, admin.ErrHalfSwitched) {
+		log.Fatal("the table may deny writes, and another call finishes the switch: ", err)
+	} else if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("clients go to", metas)
+}
+
+func ExampleAdmin_Grant() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	if err := a.Grant(ctx, "shop", "writer", "orders*"); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(must(a.CreateToken(ctx, "shop")))
+}

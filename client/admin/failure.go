@@ -1,0 +1,87 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/arionkv/arion/client"
+)
+
+// The kinds of a Failure, beside ErrBusy and the sentinels of package client.
+var (
+	// ErrUnfinished means that a job has started and goes on, but was not seen to end.
+	ErrUnfinished = errors.New("not seen to end")
+	// ErrIncomplete means that a restore has made tables, but lacks some of what was asked for.
+	ErrIncomplete = errors.New("incomplete")
+	// ErrNotSending means that a duplication is added, but was not seen to send on all shards.
+	ErrNotSending = errors.New("not all shards send")
+	// ErrDenialSet means that a switch would replace an operator's rule that denies clients.
+	ErrDenialSet = errors.New("clients are denied")
+	// ErrRestored means that a switch would bring back writes that a restore has undone.
+	ErrRestored = errors.New("the table was restored")
+	// ErrCannotTakeOver means that the other cluster of a switch is not ready. Nothing was changed.
+	ErrCannotTakeOver = errors.New("the other cluster cannot take over")
+	// ErrTablesDiffer means that a switch has compared the two tables and found a difference.
+	ErrTablesDiffer = errors.New("the copy differs from the source")
+	// ErrNotCompared means that a switch could not read both tables to compare them.
+	ErrNotCompared = errors.New("the tables were not compared")
+	// ErrHalfSwitched means that a switch has stopped while the table may deny writes. The same call finishes it.
+	ErrHalfSwitched = errors.New("the switch is not finished")
+	// ErrCannotTell means that the cluster does not know which transactions have arrived whole.
+	ErrCannotTell = errors.New("cannot tell")
+)
+
+// Failure is the error of an operation that a check of this package has stopped, or that has stopped
+// between two of its steps. With errors.Is it matches both Kind and Cause.
+type Failure struct {
+	Kind   error
+	What   string // what has happened, and in which state that leaves the cluster
+	Why    string // may be empty
+	Advice string // the next step, as commands of the shell; may be empty
+	Cause  error  // may be nil
+}
+
+func (e *Failure) Error() string { return strings.TrimSuffix(e.What+": "+e.Why, ": ") }
+
+// Unwrap gives the kind and the cause.
+func (e *Failure) Unwrap() []error {
+	if e.Cause == nil {
+		return []error{e.Kind}
+	}
+	return []error{e.Kind, e.Cause}
+}
+
+// misuse returns the error for a request that cannot be right. Nothing has been changed.
+func misuse(what, advice string) error {
+	return &Failure{Kind: client.ErrInvalidArgument, What: what, Advice: advice}
+}
+
+// unfinished corrects an error that came after something was changed. A timeout or a busy server would
+// tell the caller that nothing was applied. Errors that state an outcome, and nil, stay as they are.
+func unfinished(err error, what, advice string) error {
+	transient := slices.ContainsFunc([]error{
+		context.DeadlineExceeded, client.ErrTimeout, client.ErrUnavailable, ErrNotReady, ErrBusy, ErrFrozen, ErrUnfinished,
+	}, func(kind error) bool { return errors.Is(err, kind) })
+	if _, answered := errors.AsType[*Refusal](err); !IsUnknownOutcome(err) && (answered || !transient) || isCanceled(err) {
+		return err
+	}
+	return &Failure{Kind: ErrUnfinished, What: what, Why: err.Error(), Advice: advice, Cause: err}
+}
+
+func isCanceled(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, client.ErrCanceled)
+}
+
+// word writes text as one word of a shell command, in quotes only where it needs them.
+func word(text string) string {
+	if text == "" || strings.ContainsFunc(text, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:", r)
+	}) {
+		return strconv.Quote(text)
+	}
+	return text
+}

@@ -1,0 +1,272 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
+)
+
+// The cluster has no registry of jobs. A job is a view of other state: a shard that is splitting, a
+// plan with a running backup, a node that is out of service. Most jobs simply vanish when they end,
+// whether they succeeded, failed or were cancelled. Waiting therefore has two parts: follow polls until
+// the job is gone, and WaitJob then looks for its effect.
+
+// Job is work that the cluster does in the background. There is one of a kind for an object at a time.
+type Job = ops.Job
+
+// The kinds of jobs, each with what its object is.
+const (
+	JobSplit    = "split"     // a shard
+	JobCompact  = "compact"   // a table
+	JobDrain    = "drain"     // a node
+	JobBackup   = "backup"    // a plan
+	JobRestore  = "restore"   // the new table
+	JobBulkLoad = "bulk_load" // a table
+)
+
+var (
+	// ErrNoJob means that a job is not running, and that there is no sign of its having run.
+	ErrNoJob = errors.New("no such job")
+	// ErrStuck means that a job will not end unless somebody does something.
+	ErrStuck = errors.New("it cannot go on")
+)
+
+// Jobs lists all jobs in progress. Each kind is queried separately, and compactions once per table.
+func (a *Admin) Jobs(ctx context.Context) ([]Job, error) {
+	tables, err := a.ListTables(ctx, StatusAvailable)
+	if err != nil {
+		return nil, err
+	}
+	shards, err := a.Shards(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	jobs := ops.Splits(shards)
+	for _, t := range tables {
+		if j, err := a.compaction(ctx, t.Name); j != nil {
+			jobs = append(jobs, *j)
+		} else if err != nil && !errors.Is(err, client.ErrTableNotFound) { // dropped since it was listed
+			return nil, err
+		}
+	}
+	plans, err := a.BackupPlans(ctx)
+	if err != nil {
+		return nil, err
+	}
+	restores, err := a.Restores(ctx)
+	if err != nil {
+		return nil, err
+	}
+	loads, err := a.BulkLoads(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range loads {
+		if l.Load.Running() {
+			jobs = append(jobs, l.Job())
+		}
+	}
+	drains, err := a.Drains(ctx)
+	return slices.Concat(jobs, ops.Backups(plans), ops.Restores(restores), drains), err
+}
+
+// Job returns the running job of a kind, or nil. There are two exceptions: a finished drain is returned
+// until the node is resumed, and a bulk load that failed or never existed is an error.
+func (a *Admin) Job(ctx context.Context, kind, object string) (*Job, error) {
+	switch kind {
+	case JobSplit:
+		s, err := a.Shard(ctx, object)
+		return jobOf(ops.Splits([]Shard{s}), s.Name), err
+	case JobCompact:
+		return a.compaction(ctx, object)
+	case JobBackup:
+		plans, err := a.BackupPlans(ctx)
+		return jobOf(ops.Backups(plans), object), err
+	case JobBulkLoad:
+		return a.loadJob(ctx, object)
+	case JobRestore:
+		tables, err := a.Restores(ctx)
+		return jobOf(ops.Restores(tables), object), err
+	case JobDrain:
+		drains, err := a.Drains(ctx)
+		return jobOf(drains, object), err
+	}
+	return nil, misuse(fmt.Sprintf("%q is no kind of job", kind), "")
+}
+
+func jobOf(jobs []ops.Job, object string) *ops.Job {
+	if i := slices.IndexFunc(jobs, func(j ops.Job) bool { return j.Object == object }); i >= 0 {
+		return &jobs[i]
+	}
+	return nil
+}
+
+// compaction returns the running manual compaction of a table, or nil. The meta servers answer ErrState
+// if none was requested, and go on answering 100 percent after it has ended.
+func (a *Admin) compaction(ctx context.Context, table string) (*Job, error) {
+	n, err := a.CompactionProgress(ctx, table)
+	switch {
+	case errors.Is(err, ErrState) || err == nil && n >= 100:
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	job := ops.Compaction(table, n)
+	if why := a.CompactionWaits(ctx, table); why != "" {
+		job.State, job.Left = "stuck", why
+	}
+	return &job, nil
+}
+
+// probeTimeout bounds a question to nodes whose answer is optional.
+const probeTimeout = 2 * time.Second
+
+// CompactionWaits asks the nodes of a table whether a replica lacks the space to be compacted, and
+// describes the first. It is empty also if they do not say.
+func (a *Admin) CompactionWaits(ctx context.Context, table string) string {
+	shards, _ := a.Shards(ctx, table)
+	var nodes []string
+	for _, s := range shards {
+		nodes = append(append(nodes, s.Leader), s.Followers...)
+	}
+	slices.Sort(nodes)
+	nodes = slices.DeleteFunc(slices.Compact(nodes), func(addr string) bool { return addr == "" })
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	answers := make([]string, len(nodes))
+	var calls sync.WaitGroup
+	for i, addr := range nodes {
+		calls.Go(func() { answers[i], _ = a.Command(ctx, addr, ops.WaitingCompactionsCommand) })
+	}
+	calls.Wait()
+	for i, text := range answers {
+		if why := ops.WaitingCompaction(text, shards); why != "" {
+			return "on " + nodes[i] + ", " + why
+		}
+	}
+	return ""
+}
+
+// WaitJob waits for a job, and fails unless it has succeeded. A short job may end before the first poll,
+// so one that is not running is looked for by what it left behind; without that the error is ErrNoJob.
+// Cancelling ctx stops the waiting but not the job.
+func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
+	if kind == JobSplit { // which leaves nothing behind
+		_, _, err := a.WaitSplit(ctx, object)
+		return err
+	}
+	ran, err := a.follow(ctx, kind, object)
+	if err != nil {
+		return err
+	}
+	return a.step(ctx, func(ctx context.Context) error { return a.outcome(ctx, kind, object, ran) })
+}
+
+// outcome checks the effect of a job that is not running. ran says that it was seen to run. A missing
+// table is an error, as it is when a restore is abandoned during the wait.
+func (a *Admin) outcome(ctx context.Context, kind, object string, ran bool) error {
+	switch {
+	case kind == JobBackup:
+		if _, err := a.lastBackup(ctx, object, ""); ran || !errors.Is(err, errNoBackup) {
+			return err
+		}
+	case kind == JobRestore:
+		if t, err := a.GetTable(ctx, object); ran || err != nil || t.Envs[setting.RestoredFrom] != "" {
+			return err
+		}
+	case kind == JobDrain && ran:
+		if j, err := a.Job(ctx, kind, object); j == nil {
+			return cmp.Or(err, errCalledOff)
+		}
+		return nil
+	case ran || kind == JobBulkLoad: // loadJob has checked the result, and a compaction has none
+		return nil
+	case kind == JobCompact:
+		if _, err := a.CompactionProgress(ctx, object); !errors.Is(err, ErrState) {
+			return err
+		}
+	}
+	return ErrNoJob
+}
+
+// WaitStarted waits for a compaction or a bulk load that the caller has just started. If the cluster
+// stops answering, the error has the kind ErrUnfinished, since the job goes on.
+func (a *Admin) WaitStarted(ctx context.Context, kind, object string) error {
+	_, err := a.follow(ctx, kind, object)
+	return afterJobStart(kind, object, err)
+}
+
+func afterJobStart(kind, object string, err error) error {
+	job := kind + ":" + object
+	return unfinished(err, job+" has started, but was not seen to end", "job wait "+word(job)+" goes on waiting")
+}
+
+// follow reports how far a job is until it runs no more. ran is false if there was none. A nil error
+// means that the job has ended, not that it has succeeded.
+func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err error) {
+	// said is the last progress that was reported, and moved the last time that the job was not
+	// stuck. Only a drain can come unstuck by itself, so only that is given time.
+	for said, moved := "", time.Now(); ; ran = true {
+		var j *Job
+		err := a.step(ctx, func(ctx context.Context) (err error) {
+			j, err = a.Job(ctx, kind, object)
+			return err
+		})
+		switch {
+		case err != nil || j == nil:
+			return ran, err
+		case j.State == "stuck":
+			if kind != JobDrain || time.Since(moved) > stuckAfter {
+				return true, fmt.Errorf("%w: %s", ErrStuck, j.Left)
+			}
+		case kind == JobDrain && j.State != "moving": // a drained node stays on the list
+			return true, nil
+		default:
+			moved = time.Now()
+		}
+		if j.Object, j.State = object, DescribeState(j.State); j.String() != said {
+			said = j.String()
+			a.say("%s", said)
+		}
+		if err := pause(ctx); err != nil {
+			return true, err
+		}
+	}
+}
+
+// DescribeState returns the state of a Shard, or of the Job that splits it, in words for people. It
+// leaves any other state as it is.
+func DescribeState(state string) string {
+	first, why, explained := strings.Cut(state, ", but ")
+	if first = cmp.Or(shardStates[first], first); explained {
+		return first + ", but " + why
+	}
+	return first
+}
+
+var shardStates = map[string]string{"serves": "serving", "is to split": "waiting to split", "splits": "splitting", "begins": "starting after a split"}
+
+// CancelJob undoes the state behind a split, a drain, a restore or a backup, whose plan ends with it.
+// The meta servers decide whether it is too late. Bulk loads have ControlBulkLoad.
+func (a *Admin) CancelJob(ctx context.Context, kind, object string) (report string, err error) {
+	switch kind {
+	case JobSplit:
+		return a.MetaCommand(ctx, "shard.split", object, "cancel")
+	case JobDrain:
+		return a.ResumeNode(ctx, object)
+	case JobRestore:
+		return a.MetaCommand(ctx, "backup.abandon", object)
+	case JobBackup:
+		return a.MetaCommand(ctx, "backup.cancel", object)
+	}
+	return "", misuse(fmt.Sprintf("a job of the kind %q cannot be cancelled so", kind), "")
+}

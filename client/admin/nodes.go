@@ -1,0 +1,171 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/ops"
+)
+
+// Server is a replica server as the catalog has it.
+type Server struct {
+	Addr  string
+	ID    string // in hexadecimal
+	Alive bool
+	// State is active, draining, relieved (of its leaders) or replaced (by a server at the same address).
+	State             string
+	Zone              string
+	Replicas, Leaders int
+}
+
+// Servers lists the replica servers with their zones and what they carry.
+func (a *Admin) Servers(ctx context.Context) ([]Server, error) {
+	text, err := a.MetaCommand(ctx, "node.list")
+	return rowsOf(text, 1, 9, func(c []string) Server {
+		return Server{c[0], c[1], c[2] == "true", c[3], c[4], number(c[5]), number(c[6])}
+	}), err
+}
+
+// DrainNode takes a node out of service until ResumeNode, and does not wait for anything to move. With
+// leadersOnly it keeps its replicas, which is enough before a restart.
+func (a *Admin) DrainNode(ctx context.Context, node string, leadersOnly bool) (report string, err error) {
+	if leadersOnly {
+		return a.MetaCommand(ctx, "node.drain", node, "leaders")
+	}
+	return a.MetaCommand(ctx, "node.drain", node)
+}
+
+// ResumeNode takes a drained node back into service.
+func (a *Admin) ResumeNode(ctx context.Context, node string) (report string, err error) {
+	return a.MetaCommand(ctx, "node.resume", node)
+}
+
+// ReplaceNode gives up the lost disk of a server that has started empty, so that what it held is rebuilt
+// now and not after the repair delay.
+func (a *Admin) ReplaceNode(ctx context.Context, node string) (report string, err error) {
+	return a.MetaCommand(ctx, "node.replace", node)
+}
+
+// ForgetNode removes a node that is dead and holds nothing from the catalog.
+func (a *Admin) ForgetNode(ctx context.Context, node string) (report string, err error) {
+	return a.MetaCommand(ctx, "node.forget", node)
+}
+
+// Drains lists the nodes that are out of service. The state of each job is one of:
+//
+//	moving    leaders or replicas are still leaving
+//	stuck     no other node can take what is left
+//	relieved  it leads nothing, as was asked
+//	drained   it holds nothing
+func (a *Admin) Drains(ctx context.Context) ([]Job, error) {
+	text, err := a.MetaCommand(ctx, "node.drain-status")
+	return ops.Drains(text), err
+}
+
+// stuckAfter is how long a drain must be stuck to be believed: a node that has just come back gets
+// its first replicas a moment later.
+const stuckAfter = 5 * time.Second
+
+var errCalledOff = errors.New("the drain was called off: the node is in service")
+
+// WaitDrained waits until a drain has finished, and returns its last status. The error is ErrStuck,
+// with the status, if no other node can take what is left.
+func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, err error) {
+	for moving, said := time.Now(), ""; ; {
+		if status, err = a.MetaCommand(ctx, "node.drain-status", node); err != nil {
+			return "", err
+		}
+		switch jobs := ops.Drains(status); {
+		case len(jobs) == 0:
+			return "", errCalledOff
+		case jobs[0].State == "moving":
+			moving = time.Now()
+		case jobs[0].State != "stuck":
+			return status, nil
+		case time.Since(moving) > stuckAfter:
+			return status, fmt.Errorf("%w: %s", ErrStuck, jobs[0].Left)
+		}
+		if status != said {
+			said = status
+			a.say("%s", strings.TrimSpace(status))
+		}
+		if err := pause(ctx); err != nil {
+			return "", err
+		}
+	}
+}
+
+// RestartNode guides the restart of one node, as a step of a rolling restart. It waits until all shards
+// have all their replicas, moves the leaders off the node and calls restart, which restarts the server
+// or asks a person to. It returns once the node is back and every shard is whole again.
+//
+// The restart is detected by the node's boot counter, which works even if no poll sees the node down.
+func (a *Admin) RestartNode(ctx context.Context, node string, restart func() error) error {
+	if err := a.WaitHealthy(ctx); err != nil {
+		return err
+	}
+	var before NodeState
+	if err := a.step(ctx, func(ctx context.Context) (err error) {
+		before, err = a.NodeState(ctx, node)
+		return err
+	}); err != nil {
+		return err
+	}
+	await := func(what string, done func(NodeState) bool) error {
+		return a.until(ctx, what, func(ctx context.Context) bool {
+			now, err := a.NodeState(ctx, node)
+			return err == nil && done(now)
+		})
+	}
+	resume, err := a.relieve(ctx, node)
+	defer resume() // also after an error: the drain may have been carried out
+	if err == nil {
+		err = await("leaders move off "+node, func(now NodeState) bool { return ops.Leaders(now.Replicas) == 0 })
+	}
+	if err == nil {
+		err = restart()
+	}
+	if err == nil {
+		err = await("waiting for the restart", func(now NodeState) bool { return now.Boot > before.Boot })
+	}
+	if err != nil {
+		return err
+	}
+	return a.WaitHealthy(ctx)
+}
+
+// relieve starts moving the leaders off a node. resume takes it back into service; it is never nil,
+// and works even after ctx is cancelled. A node that an operator had taken out of service before is
+// left as it is by both.
+func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err error) {
+	status, err := a.MetaCommand(ctx, "node.drain-status", node)
+	if err != nil || jobOf(ops.Drains(status), node) != nil {
+		return func() {}, err
+	}
+	_, err = a.DrainNode(ctx, node, true)
+	return func() {
+		if _, err := a.ResumeNode(context.WithoutCancel(ctx), node); err != nil {
+			a.say("%s may still be relieved: node resume %s", node, node)
+		}
+	}, err
+}
+
+// WaitHealthy waits until every shard of every table has all its replicas, for at most half an hour.
+func (a *Admin) WaitHealthy(ctx context.Context) error {
+	told := false
+	return a.until(ctx, "waiting until every shard is whole", func(ctx context.Context) bool {
+		tables, err := a.ListTables(ctx, StatusAvailable)
+		if err != nil && !told {
+			a.say("the meta servers do not answer: %v", err)
+			told = true
+		}
+		return err == nil && !slices.ContainsFunc(tables, func(t Table) bool {
+			r, err := a.QueryTable(ctx, t.Name)
+			return err != nil || !r.Healthy()
+		})
+	})
+}

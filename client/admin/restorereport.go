@@ -1,0 +1,177 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// This file says which moment a restore reaches, and names what it leaves out.
+
+// note records something that the restore leaves out, or that its user has to know.
+func (r *restore) note(format string, args ...any) {
+	r.notes = append(r.notes, fmt.Sprintf(format, args...))
+}
+
+// fallShort records that a table does not get to the moment that --until asks for. For one table
+// that is a refusal. With all, the others are restored first and the command fails at the end. It is
+// only a note if the user has chosen the backup, or asked for no moment.
+func (r *restore) fallShort(p *pick, format string, args ...any) error {
+	text := fmt.Sprintf(format, args...)
+	switch {
+	case r.Backup != "" || !r.timed():
+	case !r.All:
+		return fmt.Errorf("%s; --backup %s restores what there is", text, p.backup.ID)
+	default:
+		r.short = append(r.short, text)
+	}
+	r.notes = append(r.notes, text)
+	return nil
+}
+
+// reached says which moment a table is restored to.
+func (p *pick) reached() string {
+	from := "backup " + p.backup.ID
+	if p.Name != p.name {
+		from = "table " + p.Name + " in " + from
+	}
+	if p.untilMS > 0 {
+		return fmt.Sprintf("%s: as of %s, from %s and its archive", p.name, momentText(p.untilMS), from)
+	}
+	if began, err := plan.Began(p.backup.ID); err == nil {
+		from += ", which began at " + momentText(began.UnixMilli())
+	}
+	return p.name + ": as in " + from
+}
+
+// account compares a table with what has become of it since its backup.
+func (r *restore) account(p *pick) error {
+	if p.preview.Duplicated {
+		r.note("the duplications of %s are not restored; dup add sets them up again", p.name)
+	}
+	r.noteTransactions(p)
+	if known := r.place.Owner.Table(p.Number); known != nil {
+		r.noteChanges(p, known)
+		archive := known.Envs[setting.ArchiveChanges]
+		if r.Latest && known.Name() != "" && !known.ArchivedHere && (archive != "" || p.preview.UntilMS > 0) {
+			return r.fallShort(p, "the latest changes of %s are not in %s: its changes.archive is %s now", p.name, r.From, cmp.Or(archive, "unset"))
+		}
+		if now, _ := setting.Parse(known.Envs); r.Latest && archive != "" && now.Changes.Keep == 0 { // as the servers read it
+			return r.fallShort(p, "the latest changes of %s are not in %s: nothing is archived while its changes.keep is unset or 0", p.name, r.From)
+		}
+	}
+	if !r.Latest {
+		return nil
+	}
+	for _, guest := range r.place.Guests {
+		// A table that began while this one was still archived is a copy beside it, not its successor.
+		k := guest.Holder(p.Name, r.asOf())
+		if k != nil && k.Name() == p.Name && k.Names[0].UnixMS+time.Second.Milliseconds() > p.preview.UntilMS {
+			return r.fallShort(p, "cluster %q has had its own table %s since %s, whose writes are not in backup %s",
+				guest.Cluster, p.Name, momentText(k.Names[0].UnixMS), p.backup.ID)
+		}
+	}
+	return nil
+}
+
+func (r *restore) noteTransactions(p *pick) {
+	switch left := p.preview.Incomplete; {
+	case p.preview.MayTear:
+		r.note("%s may get parts of transactions: its backup, or this cluster, is from before release level 1", p.name)
+	case left == nil:
+	case left.Unknown:
+		r.note("transactions of %s that were under way at that moment are left out; the replica servers log their records", p.name)
+	default:
+		digests := strings.Join(left.Digests, ", ")
+		if left.Records > len(left.Digests) {
+			digests += ", and others that the replica servers log"
+		}
+		r.note("%d transactions of %s were under way or built on such, and are left out; %d records lack their writes from %s on at the earliest: %s",
+			left.Transactions, p.name, left.Records, momentText(left.SinceMS), digests)
+	}
+}
+
+// noteChanges names what has happened to a table's name, indexes and settings since its backup.
+func (r *restore) noteChanges(p *pick, known *plan.Known) {
+	switch now := known.Name(); {
+	case now == "":
+		r.note("table %s was dropped after backup %s", p.Name, p.backup.ID)
+		return
+	case now != p.Name:
+		r.note("table %s of backup %s has since been renamed to %s", p.Name, p.backup.ID, now)
+	}
+	then, _ := setting.Parse(p.preview.Envs) // what cannot be read is named as a setting
+	now, _ := setting.Parse(known.Envs)
+	for _, index := range now.Indexes {
+		if !slices.Contains(then.Indexes, index) {
+			r.note("index %s of %s is not restored: it was created after the backup", index.Name, p.name)
+		}
+	}
+	both := maps.Collect(maps.All(known.Envs))
+	maps.Insert(both, maps.All(p.preview.Envs))
+	for _, name := range slices.Sorted(maps.Keys(both)) {
+		if value := known.Envs[name]; value != p.preview.Envs[name] && !passingSetting(name) {
+			r.note("setting %s of %s is restored as in the backup; it has since become %s", name, p.name, cmp.Or(value, "unset"))
+		}
+	}
+}
+
+// passingSetting reports whether a setting only records a job, so that nobody would set it again.
+func passingSetting(name string) bool {
+	return name == setting.BulkLoadName || name == setting.RestoredFrom || strings.HasPrefix(name, "manual_compact.once.")
+}
+
+// accountForTheRest names the tables, plans and users that a restore of all does not bring back.
+func (r *restore) accountForTheRest() (err error) {
+	for _, k := range r.place.Owner.Tables {
+		name := k.LastName(r.asOf())
+		switch {
+		case name == "" || k.DroppedBy(r.asOf()) || slices.ContainsFunc(r.picks, func(p pick) bool { return p.Number == k.Number }):
+		case k.ArchivedHere || r.savedName(name):
+			err = errors.Join(err, r.fallShort(nil, "table %s is not restored: the chosen backups do not have it", name))
+		default:
+			r.note("table %s is not restored: the chosen backups do not have it", name)
+		}
+	}
+	if r.place.Owner.Cluster == "" && r.place.Foreign {
+		r.note("%s does not record what happened to tables, indexes and plans after its backups; none of that is restored", r.From)
+	}
+	if r.place.Foreign {
+		for _, p := range r.place.Owner.Plans {
+			r.note("plan %s is not restored; to make it again: backup create %s --to NEW_PLACE --name %s --every %s --keep %d",
+				p.Name, cmp.Or(strings.Join(p.Tables, ","), "all"), p.Name, time.Duration(p.Every)*time.Second, p.Keep)
+		}
+	}
+	if !r.Users && slices.ContainsFunc(r.all, func(b plan.Summary) bool { return b.ID == r.usersFrom && b.Users }) {
+		r.note("users and roles are not restored; --users adds them")
+	}
+	return err
+}
+
+// savedName reports whether any backup has a table of this name.
+func (r *restore) savedName(name string) bool {
+	return slices.ContainsFunc(r.all, func(b plan.Summary) bool {
+		return slices.ContainsFunc(b.Tables, func(t plan.TableSummary) bool { return t.Name == name })
+	})
+}
+
+// noteForeignPlace warns that the restored tables are not protected by the place that they come from.
+func (r *restore) noteForeignPlace() {
+	var archived []string
+	for _, p := range r.picks {
+		if p.preview.Envs[setting.ArchiveChanges] != "" {
+			archived = append(archived, p.name)
+		}
+	}
+	if r.place.Foreign && len(archived) > 0 {
+		r.note("%s belongs to another cluster, so this one has no backups there: set changes.archive of %s to a new place, and back up to that",
+			r.From, strings.Join(archived, ", "))
+	}
+}

@@ -1,0 +1,179 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/ops"
+)
+
+// Shard is a part of a table that one raft group stores. Its Name is TABLE_ID.NUMBER, such as 2.7. The
+// calls that take a shard's name also accept TABLE.NUMBER, such as users.7.
+type Shard = ops.Shard
+
+// Shards lists the shards of a table, or for "" those of all tables, dropped ones included.
+func (a *Admin) Shards(ctx context.Context, table string) ([]Shard, error) {
+	var args []string
+	if table != "" {
+		args = append(args, table)
+	}
+	text, err := a.MetaCommand(ctx, "shard.list", args...)
+	return ops.Shards(text), err
+}
+
+// Shard looks one shard up. Table names may contain dots, so the last one separates the number.
+func (a *Admin) Shard(ctx context.Context, name string) (Shard, error) {
+	at := strings.LastIndexByte(name, '.')
+	if at <= 0 {
+		return Shard{}, misuse(strconv.Quote(name)+" is no shard", "it is written table.shard or table_id.shard, such as temp.0 or 2.0")
+	}
+	shards, err := a.Shards(ctx, name[:at])
+	if i := slices.IndexFunc(shards, func(s Shard) bool { return strconv.Itoa(s.Number()) == name[at+1:] }); i >= 0 {
+		return shards[i], nil
+	}
+	return Shard{}, cmp.Or(err, misuse(fmt.Sprintf("table %q has no shard %s", name[:at], name[at+1:]), "shard list "+name[:at]+" shows them"))
+}
+
+// SplitShard asks for the slots of a shard from at on, or for 0 its upper half, to go to a new shard.
+// WaitSplit waits for that. If the answer is lost the request is not repeated, since it could halve the
+// shard a second time.
+func (a *Admin) SplitShard(ctx context.Context, shard string, at uint16) (report string, err error) {
+	if at == 0 {
+		return a.MetaCommand(ctx, "shard.split", shard)
+	}
+	return a.MetaCommand(ctx, "shard.split", shard, strconv.FormatUint(uint64(at), 16))
+}
+
+// WaitSplit waits until a shard is not splitting, and returns it as it is then. ran is false if there
+// was no split to begin with. A cancelled split leaves no trace, except that the shard still has all
+// its slots, so the shard is compared before and after.
+func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran bool, err error) {
+	before, err := a.Shard(ctx, shard)
+	if err != nil || !before.Splitting() {
+		return before, false, err
+	}
+	if _, err = a.follow(ctx, JobSplit, shard); err == nil {
+		now, err = a.Shard(ctx, shard)
+	}
+	if err == nil && before.AwaitsSplit() && now.LastSlot == before.LastSlot {
+		err = errors.New("the split was cancelled")
+	}
+	return now, true, err
+}
+
+// RecoverShards restarts the shards that have lost their majority for good, each from its best
+// surviving replica. which is "all", a table or a shard. Acknowledged writes may be lost, so unless
+// really is set it only reports what it would do. Make a backup afterwards: older ones cannot be
+// restored to a moment after the recovery.
+func (a *Admin) RecoverShards(ctx context.Context, which string, really bool) (report string, err error) {
+	if really {
+		return a.MetaCommand(ctx, "shard.recover", which, "yes")
+	}
+	return a.MetaCommand(ctx, "shard.recover", which)
+}
+
+// Repair is a shard that lacks a replica or a leader, and what is done about it.
+type Repair struct{ Shard, Text string }
+
+// Repairs lists at most 200 of the shards that are not as they should be.
+func (a *Admin) Repairs(ctx context.Context) ([]Repair, error) {
+	text, err := a.MetaCommand(ctx, "repair.status")
+	return rowsOf(text, 1, 2, func(c []string) Repair { return Repair{c[0], c[1]} }), err
+}
+
+// Move is a step of balancing. What is "replica" or "leader".
+type Move struct{ What, Shard, From, To string }
+
+// BalancePlan lists what LevelLively would move, at most 200 of each kind, and moves nothing.
+func (a *Admin) BalancePlan(ctx context.Context) ([]Move, error) {
+	text, err := a.MetaCommand(ctx, "balance.plan")
+	return rowsOf(text, 1, 5, func(c []string) Move { return Move{c[0], c[1], c[2], c[4]} }), err
+}
+
+// Placement is where the replicas of a shard are. Its methods check a change against it, and return the
+// steps for Propose.
+type Placement struct {
+	Partition PartitionID // by which proposals address the shard: that at its first slot
+	Table     string
+	Leader    string
+	Followers []string
+}
+
+// Placement locates a shard. The table is found by id, since its name may have passed to a new table.
+func (a *Admin) Placement(ctx context.Context, shard string) (Placement, error) {
+	s, err := a.Shard(ctx, shard)
+	if err != nil {
+		return Placement{}, err
+	}
+	tables, err := a.ListTables(ctx, StatusAvailable)
+	i := slices.IndexFunc(tables, func(t Table) bool { return s.Of(t.ID) })
+	if i < 0 {
+		return Placement{}, cmp.Or(err, errors.New("its table was dropped"))
+	}
+	t := tables[i]
+	return Placement{PartitionID{t.ID, key.PartitionAt(s.FirstSlot, int32(t.Partitions))}, t.Name, s.Leader, s.Followers}, nil
+}
+
+// MoveLeader returns the steps that pass the leadership to the follower on node.
+func (p Placement) MoveLeader(node string) ([]Step, error) {
+	switch {
+	case p.Leader == node:
+		return nil, misuse(node+" leads it already", "")
+	case !slices.Contains(p.Followers, node):
+		return nil, misuse(node+" has no replica of it to lead with", "followers are "+strings.Join(p.Followers, ", "))
+	}
+	return []Step{{Kind: StepUnlead, Target: p.Leader, Node: p.Leader}, {Kind: StepLead, Target: node, Node: node}}, nil
+}
+
+// AddReplica returns the step that adds a replica on node.
+func (p Placement) AddReplica(node string) ([]Step, error) {
+	if p.Leader == node || slices.Contains(p.Followers, node) {
+		return nil, misuse(node+" has a replica of it already", "")
+	}
+	return []Step{{Kind: StepAdd, Target: p.Leader, Node: node}}, nil
+}
+
+// RemoveReplica returns the step that takes the replica off node. The placement may change before the
+// proposal arrives, so the meta servers check again that a working majority is left.
+func (p Placement) RemoveReplica(node string) ([]Step, error) {
+	switch {
+	case len(p.Followers) == 0:
+		return nil, misuse("this is the only replica", "it would be lost")
+	case p.Leader != node && !slices.Contains(p.Followers, node):
+		return nil, misuse(node+" has no replica of it", "shard list shows who has")
+	}
+	return []Step{{Kind: StepRemove, Target: p.Leader, Node: node}}, nil
+}
+
+// MoveLeader passes the leadership of a shard to its follower on node.
+func (a *Admin) MoveLeader(ctx context.Context, shard, node string) error {
+	return a.changeShard(ctx, shard, node, Placement.MoveLeader)
+}
+
+// AddReplica has a replica of a shard added on node, and does not wait for the copy.
+func (a *Admin) AddReplica(ctx context.Context, shard, node string) error {
+	return a.changeShard(ctx, shard, node, Placement.AddReplica)
+}
+
+// RemoveReplica has the replica of a shard taken off node, and does not wait for that.
+func (a *Admin) RemoveReplica(ctx context.Context, shard, node string) error {
+	return a.changeShard(ctx, shard, node, Placement.RemoveReplica)
+}
+
+func (a *Admin) changeShard(ctx context.Context, shard, node string, change func(Placement, string) ([]Step, error)) error {
+	p, err := a.Placement(ctx, shard)
+	if err != nil {
+		return err
+	}
+	steps, err := change(p, node)
+	if err != nil {
+		return err
+	}
+	return a.Propose(ctx, p.Partition, false, steps...)
+}

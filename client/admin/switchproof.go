@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// The senders prove only that they have sent every change. The target of a one-way duplication may
+// have records, deletes and wipes of its own, and the way back would bring those here. So a switch
+// compares the two tables before it opens one.
+
+// proveEqual compares the drained tables, unless the one there sends to this one already. If they differ
+// or cannot be read, it takes back the denial that this run has set. An earlier denial stays, since
+// clients may be writing there.
+func (h *handover) proveEqual(ctx context.Context, deniedBefore bool) error {
+	if h.to.ToPegasus() || h.KeepLaterWrites {
+		return nil
+	}
+	var there Table
+	oneWay := false
+	err := h.here.step(ctx, func(ctx context.Context) (err error) {
+		var all []Destination
+		if there, all, err = h.planTakeOver(ctx); err != nil {
+			return err
+		}
+		now, err := duplicationsOf(&there)
+		oneWay = len(all) > len(now)
+		return err
+	})
+	if err != nil || !oneWay {
+		return err
+	}
+	h.here.say("comparing the two tables, while writes are denied")
+	if err = h.compare(ctx, there); err == nil || ctx.Err() != nil {
+		return err
+	}
+	state := "denies writes as before (envs del " + setting.DenyClients + " ends that)"
+	if !deniedBefore {
+		if undoErr := h.here.step(ctx, h.allowWrites); undoErr != nil {
+			return errors.Join(errors.New(err.Error()), undoErr) // not of its kind, which would say that writes are taken
+		}
+		state = "takes writes again"
+	}
+	f := &Failure{Kind: ErrTablesDiffer, What: fmt.Sprintf("nothing was switched, and table %q %s: %v", h.from.Name, state, err), Cause: err,
+		Advice: "to make them equal: dup rm, drop or rename the table there, dup add; to bring its writes and deletes here: --keep_later_writes"}
+	if !errors.Is(err, ErrTablesDiffer) {
+		f.Kind, f.Advice = ErrNotCompared, "the comparison has to scan both tables; --keep_later_writes switches without it"
+	}
+	return f
+}
+
+func (h *handover) compare(ctx context.Context, there Table) error {
+	c, err := h.here.CompareTables(ctx, h.from, h.there, there, CompareOptions{Read: func(_ context.Context, records int) error {
+		if h.Compared != nil {
+			h.Compared(records)
+		}
+		return nil
+	}})
+	switch {
+	case err != nil || c.Equal:
+		return err
+	case c.Records != c.OtherRecords:
+		return fmt.Errorf("%w: %d records here and %d there", ErrTablesDiffer, c.Records, c.OtherRecords)
+	}
+	return fmt.Errorf("%w: %d records on both sides, but some keys, values or expiry times are not the same", ErrTablesDiffer, c.Records)
+}
+
+// allowWrites removes the denial of the switch, and leaves one that an operator has set meanwhile.
+func (h *handover) allowWrites(ctx context.Context) error {
+	t, err := h.sameTables(ctx)
+	if err == nil && t.Envs[setting.DenyClients] == denyWrites {
+		_, err = h.here.DelEnvs(ctx, t.Name, setting.DenyClients)
+	}
+	return err
+}

@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// TornTransaction is a transaction that a duplication may have delivered only in part.
+type TornTransaction struct {
+	ID uint64
+	// Arrived and Missing are the digests of its records, by whether their writes are here.
+	Arrived, Missing [][]byte
+	// AllNamed is false if it may have written further records, whose names have not arrived either.
+	AllNamed bool
+}
+
+// TornTransactions lists the transactions that may have arrived in part at a table of this cluster. It
+// asks only this cluster, since the sending one may be lost.
+func (a *Admin) TornTransactions(ctx context.Context, table string) (all []TornTransaction, err error) {
+	t, err := a.GetTable(ctx, table)
+	if err != nil || t.Model() != "bins" { // no other model has transactions over several shards
+		return nil, err
+	}
+	notes := arrivalNotes{table: a.c.Table(t.Name)}
+	from, to := txn.ProgressNotes()
+	if err := notes.read(ctx, from, to); err != nil {
+		return nil, err
+	}
+	if from, to, err = notes.Marks(notes.nowMS); err != nil {
+		return nil, cannotTellTorn(err.Error())
+	}
+	if err := notes.read(ctx, from, to); err != nil {
+		return nil, err
+	}
+	for _, torn := range notes.Torn() {
+		all = append(all, TornTransaction{torn.ID, digestsOf(torn.Arrived), digestsOf(torn.Missing), torn.AllNamed})
+	}
+	return all, nil
+}
+
+func digestsOf(storedKeys []string) (digests [][]byte) {
+	for _, stored := range storedKeys {
+		digests = append(digests, []byte(stored[key.SlotLen:]))
+	}
+	return digests
+}
+
+func cannotTellTorn(cause string) error {
+	return &Failure{Kind: ErrCannotTell, What: "it is not known which transactions have arrived whole", Why: cause,
+		Advice: "while the sender runs, repeat this once dup ls there says follows; otherwise check all records, or restore a backup"}
+}
+
+// arrivalNotes collects the notes of all shards of a table.
+type arrivalNotes struct {
+	txn.Arrivals
+	table  *client.Table
+	number uint64 // of the table that has answered so far
+	nowMS  uint64
+}
+
+// read takes the notes with names in [from, to).
+func (n *arrivalNotes) read(ctx context.Context, from, to []byte) error {
+	for slot, next := uint32(0), from; slot < key.SlotCount; {
+		d, err := n.table.DuplicateNotes(ctx, uint16(slot), next, to)
+		switch {
+		case err != nil:
+			return err
+		case !d.Tracks:
+			return cannotTellTorn("this cluster keeps track of transactions only from release level 1 on, see cluster finalize")
+		case n.number != 0 && n.number != d.Table:
+			return client.ErrTableReplaced
+		}
+		n.number, n.nowMS = d.Table, max(n.nowMS, d.NowMS)
+		page := kv.Duplicate{Page: d.Notes}
+		if err := page.Each(func(_ uint64, c *feed.Change) error { return n.Take(d.Slots, c.Key, c.Value) }); err != nil {
+			return err
+		}
+		if next = d.Next; len(next) == 0 {
+			slot, next = max(d.Slots.To, slot+1), from
+		}
+	}
+	return nil
+}

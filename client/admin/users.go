@@ -1,0 +1,102 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
+)
+
+// Users, roles and grants form one document, which the meta servers keep. A change is sent as such, and
+// the servers validate and apply it, so two administrators never overwrite each other's unrelated
+// changes. New passwords and tokens never leave the program; only their hashes are sent.
+
+type (
+	// Rules are the users, roles and grants of a cluster. Rules.May answers whether a user has a right.
+	Rules = acl.Rules
+	// AccessChange is one change of the Rules. Its field Do is a constant of package auth/acl.
+	AccessChange = acl.Change
+)
+
+// Rules fetches the users, roles and grants, without the hashes of credentials. Rules with unknown
+// fields are an error, since ignoring a field could give a wrong answer about somebody's rights.
+func (a *Admin) Rules(ctx context.Context) (*Rules, error) {
+	text, err := a.MetaCommand(ctx, "access.show")
+	if err != nil {
+		return nil, err
+	}
+	rules, err := acl.ParseRules(text)
+	if err != nil {
+		return nil, fmt.Errorf("the rules are not understood, is this program older than the servers? %w", err)
+	}
+	return rules, nil
+}
+
+// ChangeAccess makes any change of the Rules, also of roles, quotas, networks and the OpenID Connect
+// provider. Replica servers enforce it from their next sync on.
+func (a *Admin) ChangeAccess(ctx context.Context, change AccessChange) error {
+	_, err := a.MetaCommand(ctx, "access.change", change.Text())
+	return err
+}
+
+// Grant gives a user, who need not exist yet, a role. tables is a name, a prefix that ends with a star,
+// or "*" for the whole cluster.
+func (a *Admin) Grant(ctx context.Context, user, role, tables string) error {
+	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoGrant, User: user, Role: role, Tables: tables})
+}
+
+// Revoke takes back what Grant has given with the same arguments.
+func (a *Admin) Revoke(ctx context.Context, user, role, tables string) error {
+	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoRevoke, User: user, Role: role, Tables: tables})
+}
+
+// SetPassword sets the password of a user.
+func (a *Admin) SetPassword(ctx context.Context, user, password string) error {
+	if password == "" {
+		return misuse("the password is empty", "")
+	}
+	hash, err := secrets.HashPassword(password)
+	if err != nil {
+		return misuse(err.Error(), "")
+	}
+	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoPassword, User: user, Hash: hash})
+}
+
+// CreateToken makes a token for a user. The servers keep only its hash, so it cannot be shown again.
+func (a *Admin) CreateToken(ctx context.Context, user string) (string, error) {
+	token, hash, err := secrets.NewToken()
+	if err == nil {
+		err = a.ChangeAccess(ctx, AccessChange{Do: acl.DoAddToken, User: user, Hash: hash})
+	}
+	if err != nil {
+		return "", err
+	}
+	return token, nil
+}
+
+// DropToken revokes the token with an id that Rules shows, also on open connections. An empty id would
+// mean all tokens to the servers, and is an error.
+func (a *Admin) DropToken(ctx context.Context, user, id string) error {
+	if id == "" {
+		return misuse("the id is empty", "token list shows the ids")
+	}
+	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoDropTokens, User: user, Token: id})
+}
+
+// DropUser takes everything from a user: grants, password, tokens and networks.
+func (a *Admin) DropUser(ctx context.Context, user string) error {
+	return a.ChangeAccess(ctx, AccessChange{Do: acl.DoDropUser, User: user})
+}
+
+// Identity is how the cluster sees a caller.
+type Identity struct {
+	User    string `json:"user"`
+	Checked bool   `json:"asked"` // the cluster checks rights
+}
+
+// WhoAmI asks the servers, because the identity may come from a certificate, a token, a password or the
+// client's network, and only they know which one counted.
+func (a *Admin) WhoAmI(ctx context.Context) (Identity, error) {
+	return metaJSON[Identity](ctx, a, "whoami")
+}
