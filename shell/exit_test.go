@@ -35,7 +35,7 @@ func TestFailures(t *testing.T) {
 			for i := range 8 {
 				c.SetLeader("temp", i, -1)
 			}
-		}, command.ExitUnreachable, []string{"app <table> -d"}},
+		}, command.ExitUnreachable, []string{"shard list"}},
 		{"no meta", "ls", func(c *fakekv.Cluster) { c.Meta(0).Stop() }, command.ExitUnreachable, []string{"UNREACHABLE", "--meta"}},
 	} {
 		t.Run(tc.name, simulated(func(t *testing.T, st *stage) {

@@ -70,7 +70,7 @@ type Result struct {
 }
 
 // ErrDiffers means that the copy of a table does not equal the source.
-var ErrDiffers = errors.New("the copy differs from the source")
+var ErrDiffers = admin.ErrTablesDiffer
 
 // Run copies the table and verifies the copy. After an error, a new Plan and Run with the saved state go on.
 func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // rulesSent applies the changes that the shell has sent, as the meta servers would.
@@ -147,7 +148,7 @@ func TestNewTokenIsPrintedInEveryFormat(t *testing.T) {
 		for i, format := range []string{"table", "wide", "json", "jsonl", "csv", "yaml", "raw"} {
 			s.ok("token create shop -o " + format)
 			words := strings.Fields(strings.ReplaceAll(s.out.String(), `"`, " "))
-			assert.Contains(t, mapped(words, auth.HashToken), s.rulesSent().Users["shop"].Tokens[i], format)
+			assert.Contains(t, cli.Mapped(words, auth.HashToken), s.rulesSent().Users["shop"].Tokens[i], format)
 		}
 	})
 }

@@ -4,15 +4,15 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/bulk"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -20,8 +20,8 @@ func TestCursorOfACopyFromAerospike(t *testing.T) {
 	s := newShell(t)
 	line := "copy_aerospike " + s.kv.Node(0).Addr() + " test --cursor_file c --since 2h"
 	s.ok(line)
-	var cursor aerospikeCursor
-	require.NoError(t, readCursor("c", &cursor))
+	var cursor bulk.AerospikeCursor
+	require.NoError(t, cli.ReadCursor("c", &cursor))
 	require.NotContains(t, cursor.Copy, "Z", "an age means another moment at each run, and is the same copy")
 	s.ok(line)
 	s.rejects(map[string]string{
@@ -69,11 +69,11 @@ func TestCopyIsInterruptedWhileItsSourceIsSilent(t *testing.T) {
 // With --since 2h, a run that is resumed later must not skip what the first would have copied.
 func TestResumedAerospikeCopyKeepsItsTimes(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		table, err := s.table(t.Context())
+		table, err := s.CurrentTable(t.Context())
 		require.NoError(t, err)
 		start := func() (*transfer.Aerospike, time.Time) {
 			a := &transfer.Aerospike{To: table, Since: time.Now().Add(-2 * time.Hour)}
-			cursor, err := resumeAerospike(a, "2h", "c")
+			cursor, err := bulk.ResumeAerospike(a, "2h", "c")
 			require.NoError(t, err)
 			return a, cursor.Began
 		}
@@ -119,18 +119,4 @@ func TestAerospikeCopyChecksBeforeItReads(t *testing.T) {
 	s.rejects(map[string]string{line + " --since ''": "--since", line + " --source_ca missing": "missing"})
 	scans, _ := server.received()
 	require.Empty(t, scans)
-}
-
-// Editors end a file with a newline, which is no part of the password. Blanks are.
-func TestPasswordOfAnAerospikeSource(t *testing.T) {
-	t.Chdir(t.TempDir())
-	c := &verbRun{args: []string{"db"}, flags: pflag.NewFlagSet("", pflag.ContinueOnError)}
-	copyAerospikeFlags(c.flags)
-	require.NoError(t, c.flags.Parse(strings.Fields("--source_user ada --source_password_file password --alternate")))
-	for _, ending := range []string{"", "\n", "\r\n"} {
-		require.NoError(t, os.WriteFile("password", []byte(" a b "+ending), 0o600))
-		source, err := c.aerospikeSource("shop")
-		require.NoError(t, err)
-		require.Equal(t, transfer.AerospikeCluster{Seed: "db", Namespace: "shop", User: "ada", Password: " a b ", Alternate: true}, source)
-	}
 }

@@ -27,7 +27,7 @@ func TestBatchThatFailsInPart(t *testing.T) {
 	for verb, line := range map[string]string{"set": "batch_set " + a + " s v " + b + " s v", "del": "batch_del " + a + " s " + b + " s"} {
 		scenario(t, verb+" says what was done", func(t *testing.T, s *testShell) {
 			s.kv.Script(fakekv.Match{Table: "temp", Partition: 1}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
-			require.Contains(t, s.ends(ExitRefused, line), "1 records were done")
+			require.Contains(t, s.ends(ExitRefused, line), "1 record done")
 		})
 		scenario(t, verb+" is in doubt if any record is", func(t *testing.T, s *testShell) {
 			s.kv.Script(fakekv.Match{Table: "temp", Partition: 1}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -37,7 +38,7 @@ func TestClearResumesAtEveryDelete(t *testing.T) {
 			s.fill("b", 3, "new")
 			s.failCallAfter("REMOVE", done)
 			resume := s.advisedFlags(ExitBusy, line)
-			require.Contains(t, s.errs.String(), fmt.Sprint(done, " records were done"))
+			require.Contains(t, s.errs.String(), plural.Count(done, "record")+" done")
 			s.ok(line + " --dry-run" + resume) // must neither advance nor remove the checkpoint
 			require.EqualValues(t, matching, s.object(line + resume)["deleted"])
 			require.Equal(t, "new new new", s.cells("value", "scan"))

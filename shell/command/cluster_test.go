@@ -19,7 +19,8 @@ func TestEveryMetaLevelCanBeSetAndRead(t *testing.T) {
 		for _, level := range []string{"stopped", "blind", "freezed", "lively", "steady"} {
 			changed := s.object("set_meta_level fl_" + level)
 			require.Equal(t, []any{from, level}, []any{changed["from"], changed["to"]})
-			require.Regexp(t, "fl_"+level+`: \w`, s.ok("cluster level"), "with its meaning")
+			require.Regexp(t, "fl_"+level+`: \w`, s.ok("get_meta_level"), "with its meaning")
+			require.Regexp(t, "^the level is "+level+`: \w`, s.ok("cluster level"))
 			from = level
 		}
 		s.rejects(map[string]string{"cluster level invalid": "no level", "cluster level ''": "no level"})

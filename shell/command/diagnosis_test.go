@@ -33,7 +33,7 @@ func TestDiagnosisCountsWhatItShows(t *testing.T) {
 		s.kv.Script(fakekv.Match{RPC: frame.RPCDDDDiagnose}, 0, fakekv.Action{Reply: reply})
 		require.Equal(t, "1.1 1.10", s.cells("shard", "ddd_diagnose -g 1"))
 		require.Equal(t, "1.1", s.cells("shard", "ddd_diagnose -g 1.1"))
-		require.Contains(t, s.ok("ddd_diagnose -g 2"), "0 shards are stuck")
+		require.Contains(t, s.ok("ddd_diagnose -g 2"), "0 shards without a leader")
 	})
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/diagnose"
 )
 
 // Monitoring calls a person when doctor fails, so only what is critical makes it fail.
@@ -24,9 +26,9 @@ func TestExitStatusOfDoctor(t *testing.T) {
 		"1 critical, 0 warnings, 1 note": {[]ops.Finding{critical, note}, ExitFailed},
 	} {
 		scenario(t, summary, func(t *testing.T, s *testShell) {
-			c := &verbRun{invocation: &invocation{session: s.Session}}
-			require.NoError(t, c.showFindings(&ops.Cluster{}, tc.findings))
-			require.Equal(t, tc.exit, c.exit)
+			c := &cli.Run{Invocation: &cli.Invocation{Session: s.Session}}
+			require.NoError(t, diagnose.ShowFindings(c, &ops.Cluster{}, tc.findings))
+			require.Equal(t, tc.exit, c.Exit)
 			require.Contains(t, s.out.String(), summary)
 		})
 	}

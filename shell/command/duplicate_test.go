@@ -59,7 +59,7 @@ func (s *twoSites) standsBy(a *admin.Admin) bool {
 }
 
 func (s *twoSites) destinations(a *admin.Admin) []setting.Duplication {
-	all, err := duplicationsOf(new(s.temp(a)))
+	all, err := destinationsOf(s.temp(a))
 	require.NoError(s.t, err)
 	return all
 }
@@ -440,7 +440,7 @@ func TestSwitchToATableOfAnotherName(t *testing.T) {
 		taken, err := s.there.GetTable(t.Context(), "copy")
 		require.NoError(t, err)
 		require.NotContains(t, taken.Envs, setting.DenyClients)
-		all, err := duplicationsOf(&taken)
+		all, err := destinationsOf(taken)
 		require.NoError(t, err)
 		require.Len(t, all, 2)
 		require.Equal(t, []setting.Duplication{onwards, {ID: all[1].ID, Metas: []string{meta0}, Table: "temp"}}, all)
@@ -464,4 +464,11 @@ func TestSwitchThereAndBack(t *testing.T) {
 		require.True(t, s.standsBy(s.there))
 		require.Equal(t, back, s.destinations(s.there))
 	})
+}
+
+func destinationsOf(t admin.Table) ([]setting.Duplication, error) {
+	if t.Envs[setting.DuplicateTo] == "" {
+		return nil, nil
+	}
+	return setting.ParseDuplications(t.Envs[setting.DuplicateTo])
 }

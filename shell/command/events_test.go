@@ -1,7 +1,6 @@
 package command
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -9,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/ops"
 )
 
 func TestEventLog(t *testing.T) {
@@ -22,15 +20,6 @@ func TestEventLog(t *testing.T) {
 		s.says("event.list", `[{"subject":`)
 		s.ends(ExitFailed, "cluster events")
 	})
-}
-
-func TestAddressIsFoundInTheTextOfAnEvent(t *testing.T) {
-	for _, addr := range []string{"10.0.0.1:80", "[::1]:80", "db.example:80"} {
-		for _, text := range []string{"left %s.", "lost (%s)", "on a:1,%s,b:1", "%s: disk full", "from %s; done"} {
-			assert.True(t, concerns(ops.Event{Text: fmt.Sprintf(text, addr)}, addr), text, addr)
-			assert.False(t, concerns(ops.Event{Text: fmt.Sprintf(text, addr+"0")}, addr), text, addr)
-		}
-	}
 }
 
 // Names and messages come from other users. They must not steer the terminal of an administrator.

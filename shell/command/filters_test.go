@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/pflag"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
@@ -72,13 +70,6 @@ func TestEmptyPatternIsRefusedOnlyForDeletion(t *testing.T) {
 		}
 		require.Equal(t, "a", s.cells("sort_key", "scan --value_equals ''"))
 	})
-}
-
-// clear_data wipes the whole table if none of scopeFlags is given.
-func TestEveryFilterFlagIsInTheScope(t *testing.T) {
-	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	tableFilterFlags(flags)
-	flags.VisitAll(func(f *pflag.Flag) { assert.Contains(t, scopeFlags, f.Name) })
 }
 
 func TestValuesAreFetchedOnlyIfNeeded(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -43,12 +44,12 @@ func TestNoArgumentMakesAVerbPanic(t *testing.T) {
 	for _, word := range []string{"''", "0", "temp", "-1", "a.b:c", `"\xff%s"`} {
 		scenario(t, word, func(t *testing.T, s *testShell) {
 			s.Timeout = 100 * time.Millisecond
-			for _, g := range allGroups() {
-				for _, v := range g.verbs {
-					if len(v.arguments()) == 0 || v.name() == "copy_aerospike" || v.name() == "debug bundle" {
+			for _, g := range cli.Groups() {
+				for _, v := range g.Verbs {
+					if len(v.Arguments()) == 0 || v.Name() == "copy_aerospike" || v.Name() == "debug bundle" {
 						continue // nothing to spoil, a real socket, or all the others once more
 					}
-					line := v.name() + strings.Repeat(" "+word, max(v.min, v.max))
+					line := v.Name() + strings.Repeat(" "+word, max(v.Min, v.Max))
 					s.kv.CreateTable("temp", 2)
 					s.ctrlCAfter(s.Timeout)
 					assert.NotPanics(t, func() { s.run(line) }, line)

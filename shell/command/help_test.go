@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // Help is needed most while the cluster is down.
@@ -13,13 +15,13 @@ func TestEveryNameOfAVerbHasHelpWithoutACluster(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Table = ""
 		overview := s.ok("help")
-		for _, g := range allGroups() {
-			for _, v := range g.verbs {
-				assert.Contains(t, overview, "\n  "+v.name()+" ")
-				for _, name := range append([]string{v.name()}, v.aliases...) {
+		for _, g := range cli.Groups() {
+			for _, v := range g.Verbs {
+				assert.Contains(t, overview, "\n  "+v.Name()+" ")
+				for _, name := range append([]string{v.Name()}, v.Aliases...) {
 					text := s.ok("help " + name)
-					assert.Contains(t, text, "usage: "+v.use+"\n", name)
-					assert.Equal(t, v.changes, strings.Contains(text, "changes the cluster:"), name)
+					assert.Contains(t, text, "usage: "+v.Use+"\n", name)
+					assert.Equal(t, v.Changes, strings.Contains(text, "changes the cluster:"), name)
 				}
 			}
 		}

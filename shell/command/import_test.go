@@ -69,7 +69,7 @@ func TestLargeRejectKeepsItsValue(t *testing.T) {
 func TestImportGivesUp(t *testing.T) {
 	s := newShell(t)
 	s.write("x.csv", "hash_key,value\n"+strings.Repeat("bad\n", 3)+"k,v\n")
-	require.Contains(t, s.ends(ExitFailed, "import x.csv -b 1 --max_errors 2"), "2 records were rejected")
+	require.Contains(t, s.ends(ExitFailed, "import x.csv -b 1 --max_errors 2"), "2 records rejected")
 	require.Zero(t, s.kv.Len("temp"))
 }
 
@@ -248,7 +248,7 @@ func TestImportWithEveryBatchSize(t *testing.T) {
 		const expired = "x,v,2020-01-01T00:00:00Z\n"
 		s.write("x.csv", "hash_key,value,expires\nbad\n"+expired+"a,v,\n"+expired+"bad\nb,v,\n")
 		for size := range 8 {
-			require.Equal(t, "2\t2\t2\nwarning: rejected line 2: it has 1 cells, the header has 3", s.ends(ExitFailed, fmt.Sprint("import x.csv -o raw -b ", size)))
+			require.Equal(t, "2\t2\t2\nwarning: rejected line 2: it has 1 cell, the header has 3", s.ends(ExitFailed, fmt.Sprint("import x.csv -o raw -b ", size)))
 			require.Equal(t, "a b", s.cells("hash_key", "scan --sort hash_key"))
 			s.ok("batch_del a '' b ''")
 		}

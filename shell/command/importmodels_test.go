@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -177,6 +178,6 @@ func TestLiteralIsAFlagOfImportUnlessOnlyTheFileFollows(t *testing.T) {
 		if flag {
 			want = strings.Replace(line, "--literal", "--literal=true", 1)
 		}
-		require.Equal(t, want, strings.Join(KeepImportFlag(strings.Fields(line)), " "))
+		require.Equal(t, want, strings.Join(cli.KeepImportFlag(strings.Fields(line)), " "))
 	}
 }

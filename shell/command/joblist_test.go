@@ -231,7 +231,7 @@ func TestWaitForAJobThatHasEnded(t *testing.T) {
 		s.says("backup.restores", "[]")
 		s.ends(ExitNotFound, "job wait restore:temp")
 		restored := map[string]string{setting.RestoredFrom: "file:x b1"}
-		require.NoError(t, admin.New(s.client).SetEnvs(t.Context(), "temp", restored))
+		require.NoError(t, admin.New(s.Client).SetEnvs(t.Context(), "temp", restored))
 		require.Equal(t, "restore:temp is done", s.ok("job wait restore:temp"))
 	})
 	scenario(t, "an abandoned restore stops a script", func(t *testing.T, s *testShell) {

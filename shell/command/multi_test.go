@@ -100,7 +100,7 @@ func TestFailedRangeDeletionSaysWhatIsGone(t *testing.T) {
 		}
 		s.failCallAfter("MULTI_REMOVE", 1)
 		text := s.ends(ExitBusy, "multi_del_range k '' ''")
-		require.Contains(t, text, fmt.Sprint(records-s.kv.Len("temp"), " records were done"))
+		require.Contains(t, text, fmt.Sprint(records-s.kv.Len("temp"), " records done"))
 	})
 }
 

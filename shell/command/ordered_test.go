@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -32,13 +33,13 @@ func TestOrderedWrites(t *testing.T) {
 		s.useOrdered()
 		version := fmt.Sprint(s.object("set /a first --new")["version"])
 		for _, line := range []string{"set /a x --new", "set /a x --if_version 0", "del /a --if_version 99"} {
-			require.Contains(t, s.ends(ExitNotFound, line+" -o json"), codeNotMet)
+			require.Contains(t, s.ends(ExitNotFound, line+" -o json"), cli.CodeNotMet)
 		}
 		require.Equal(t, "first", s.ok("get /a -o raw"))
 		require.Equal(t, "True", s.ok("exist /a"))
 		s.ok("del /a --if_version " + version)
 		for _, verb := range []string{"get", "exist", "del"} {
-			require.Contains(t, s.ends(ExitNotFound, verb+" /a -o json"), codeNotFound)
+			require.Contains(t, s.ends(ExitNotFound, verb+" /a -o json"), cli.CodeNotFound)
 		}
 	})
 	scenario(t, "into a sequence and indexes", func(t *testing.T, s *testShell) {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/bulk"
 )
 
 func TestForeignFileIsNoCursor(t *testing.T) {
@@ -25,7 +27,7 @@ func TestForeignFileIsNoCursor(t *testing.T) {
 func TestResumedOxiaCopyKeepsItsIndexes(t *testing.T) {
 	s := newShell(t)
 	s.useOrdered()
-	require.NoError(t, writeCursor("c", oxiaCursor{Copy: `namespace "default", indexes ["a" "b"], to "o"`}))
+	require.NoError(t, cli.WriteCursor("c", bulk.OxiaCursor{Copy: `namespace "default", indexes ["a" "b"], to "o"`}))
 	const line = "copy_oxia 127.0.0.1:1 --cursor_file c --index b"
 	s.rejects(map[string]string{line: "another copy", line + " --index a --index c": "another copy"})
 	require.Contains(t, s.ends(ExitFailed, line+" --index a --index b"), "goes on from c")

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // The commands of the tools of Pegasus, by tool.
@@ -46,8 +48,8 @@ func TestEveryPegasusCommandHasAnAnswer(t *testing.T) {
 		documented := firstCells(rows)
 		for _, name := range strings.Fields(list) {
 			words := strings.Split(name, ".")
-			v, used := find(words)
-			assert.True(t, v != nil && used > 0 || adviceFor(words[0]) != "", "%s %v: neither a command nor a reason", tool, words)
+			v, used := cli.Find(words)
+			assert.True(t, v != nil && used > 0 || cli.AdviceFor(words[0]) != "", "%s %v: neither a command nor a reason", tool, words)
 			assert.True(t, covered(documented, words), "%s %v: not in docs/migrate-from-pegasus.md", tool, words)
 		}
 	}

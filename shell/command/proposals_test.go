@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/shell/command/cluster"
 )
 
 const spareNode = "127.0.0.1:9"
@@ -80,7 +81,7 @@ func TestProposalsThatCannotWorkAreNotSent(t *testing.T) {
 func TestEveryStepOfProposeIsSentAsNamed(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		sent := s.proposals()
-		for name := range stepKinds {
+		for name := range cluster.StepKinds {
 			s.ok("propose -g 1.0 -p " + name + " -t " + node0 + " -n " + node1)
 			step := (<-sent).ActionList[0]
 			require.Equal(t, "CT_"+name, step.Type.String())
@@ -102,12 +103,4 @@ func TestForceOfAProposal(t *testing.T) {
 		s.ok(line + " --yes --force")
 		require.True(t, (<-sent).Force)
 	})
-}
-
-// A number that wrapped around or was read in part would name some other partition.
-func TestMalformedPartitionsAreRefused(t *testing.T) {
-	for _, text := range []string{"", "1", "1.", ".1", "1.2.3", "-1.0", "1.-1", "1.0x", "4294967297.0", "1.2147483648"} {
-		_, err := partitionID(text)
-		require.True(t, isUsage(err), "%q", text)
-	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/test/released"
 )
 
@@ -19,33 +20,37 @@ func TestReleasedCommands(t *testing.T) {
 	} {
 		entries = append(entries, fmt.Sprintf("exit status %d: %s", status, name))
 	}
-	allGroups()
-	for name, v := range registry.byName {
-		entries = append(entries, verbEntries(v.name(), v)...)
-		if name != v.name() {
-			entries = append(entries, name+" is "+v.name())
+	names := cli.Names()
+	for _, v := range formerVerbs() {
+		names = append(append(names, v.Name()), v.Aliases...)
+	}
+	for _, name := range names {
+		v, _ := cli.Find(strings.Fields(name))
+		entries = append(entries, verbEntries(v.Name(), v)...)
+		if name != v.Name() {
+			entries = append(entries, name+" is "+v.Name())
 		}
 	}
 	for _, v := range orderedForms() {
-		entries = append(entries, verbEntries(v.name()+" (ordered)", &v)...)
+		entries = append(entries, verbEntries(v.Name()+" (ordered)", &v)...)
 	}
 	released.Check(t, "shell", entries)
 }
 
 // verbEntries lists the numbers of arguments that a verb takes, and its flags. Those that all verbs have stand once.
-func verbEntries(name string, v *verb) (entries []string) {
-	for count := v.min; count <= max(v.min, v.max); count++ {
+func verbEntries(name string, v *cli.Verb) (entries []string) {
+	for count := v.Min; count <= max(v.Min, v.Max); count++ {
 		entries = append(entries, fmt.Sprintf("%s takes %d arguments", name, count))
 	}
-	if v.max < v.min {
+	if v.Max < v.Min {
 		entries = append(entries, name+" takes any more arguments")
 	}
-	flagsOf := func(name string, v *verb) []string {
+	flagsOf := func(name string, v *cli.Verb) []string {
 		flags := pflag.NewFlagSet(name, pflag.ContinueOnError)
-		v.addFlags(flags)
+		v.AddFlags(flags)
 		return released.Flags(name, flags)
 	}
-	common, own := flagsOf(name, &verb{}), flagsOf(name, v)
+	common, own := flagsOf(name, &cli.Verb{}), flagsOf(name, v)
 	for _, entry := range own {
 		if !slices.Contains(common, entry) {
 			entries = append(entries, entry)

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -104,8 +105,8 @@ func TestChangesByTextCommand(t *testing.T) {
 func TestRewrittenAdviceNamesRealVerbs(t *testing.T) {
 	for name := range strings.FieldsSeq(`meta.list node.list node.drain node.drain-status node.resume node.forget node.replace
 repair.status shard.recover shard.list shard.split balance.plan`) {
-		verb := inShell.Replace(name)
-		assert.Equal(t, verb, Name(strings.Fields(verb)), name)
+		verb := cli.InShell.Replace(name)
+		assert.Equal(t, verb, cli.Name(strings.Fields(verb)), name)
 	}
 }
 

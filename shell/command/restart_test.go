@@ -1,7 +1,6 @@
 package command
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -176,23 +175,5 @@ func TestRestartNeedsToKnowOfDrains(t *testing.T) {
 		s.ends(ExitFailed, "cluster restart")
 		require.Empty(t, s.asked("node.drain"))
 		require.Empty(t, s.asked("node.resume"))
-	})
-}
-
-// A poll that hangs costs one timeout, and the wait as a whole ends after restartWait.
-func TestBoundsOfAWaitForACondition(t *testing.T) {
-	simulate(t, func(t *testing.T, s *testShell) {
-		s.Timeout, s.Printer.Quiet = 7*time.Minute, false
-		c := &verbRun{invocation: &invocation{session: s.Session}}
-		begin, polls := time.Now(), 0
-		err := c.until(t.Context(), "waiting", func(ctx context.Context) bool {
-			polls++
-			<-ctx.Done()
-			return false
-		})
-		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Equal(t, restartWait, time.Since(begin))
-		require.Equal(t, 5, polls)
-		require.Equal(t, "waiting\n", s.errs.String())
 	})
 }

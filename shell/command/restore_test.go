@@ -8,40 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	backups "github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/test/fakekv"
 )
-
-func TestWhichBackupIsRestored(t *testing.T) {
-	day := func(n int) time.Time { return time.Date(2026, 12, n, 0, 0, 0, 0, time.UTC) }
-	all := []backups.Summary{
-		{ID: "first", Ended: day(1), Tables: []backups.TableSummary{{Name: "old"}, {Name: "users"}}},
-		{ID: backups.Stamp(day(3)), Trouble: "flipped"},
-		{ID: "third", Ended: day(5), Tables: []backups.TableSummary{{Name: "dropped"}, {Name: "users"}}},
-		{ID: "last", Ended: day(7), Tables: []backups.TableSummary{{Name: "users"}}},
-	}
-	for _, tc := range []struct {
-		restore
-		flag, want, failure string
-	}{
-		{restore: restore{table: "all"}, want: "last"},
-		{restore: restore{table: "dropped"}, want: "third"},
-		{restore: restore{table: "users", untilMS: day(2).UnixMilli()}, want: "first"},
-		{restore: restore{table: "users", untilMS: day(0).UnixMilli()}, failure: "no backup from before 2026-11-30"},
-		{restore: restore{table: "old"}, failure: "flipped"},
-		{restore: restore{table: "old"}, flag: "first", want: "first"},
-		{restore: restore{table: "old"}, flag: "last", failure: `no backup "last" with table "old"`},
-	} {
-		b, err := tc.choose(all, tc.flag)
-		if tc.failure != "" {
-			require.ErrorContains(t, err, tc.failure)
-			continue
-		}
-		require.NoError(t, err)
-		require.Equal(t, tc.want, b.ID)
-	}
-}
 
 // hasBackup puts a backup b1 of the tables a and b into every store.
 func (s *testShell) hasBackup(previews ...string) {

@@ -55,10 +55,10 @@ func TestRulesForCompletionNeverHoldUpThePrompt(t *testing.T) {
 	} {
 		scenario(t, name, func(t *testing.T, s *testShell) {
 			s.administers("grant ada reader")
-			require.Contains(t, s.knownRules().Users, "ada")
+			require.Contains(t, s.KnownRules().Users, "ada")
 			spoil(s)
 			begin := time.Now()
-			require.Empty(t, s.knownRules().Users)
+			require.Empty(t, s.KnownRules().Users)
 			require.Less(t, time.Since(begin), time.Second)
 		})
 	}

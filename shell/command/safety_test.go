@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // At the prompt, what can do harm asks for the name of its object, and nothing else does.
@@ -60,12 +62,12 @@ func TestNoVerbHidesARefusal(t *testing.T) {
 		s.ok("ls")
 		s.refuse("", "ERR_ACL_DENY")
 		s.Yes = true
-		for _, g := range allGroups() {
-			for _, v := range g.verbs {
-				if g.title == "Session" || v.name() == "envs list" || v.name() == "debug bundle" {
+		for _, g := range cli.Groups() {
+			for _, v := range g.Verbs {
+				if g.Title == "Session" || v.Name() == "envs list" || v.Name() == "debug bundle" {
 					continue // these need no answer
 				}
-				line, _, _ := strings.Cut(v.example, "\n")
+				line, _, _ := strings.Cut(v.Example, "\n")
 				line = strings.NewReplacer(" --dry-run", "", "/tmp/", "", "10.0.0.5:3000", "127.0.0.1:1").Replace(line)
 				assert.NotContains(t, []int{ExitOK, ExitNotFound}, s.run(line), line)
 			}

@@ -3,15 +3,12 @@ package command
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -123,21 +120,6 @@ func TestCursorOfALimitedScan(t *testing.T) {
 			"scan k --cursor file:missing":            "missing",
 		})
 	})
-}
-
-func TestLongCursorGoesToAFileIfPossible(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("TMPDIR", dir)
-	long := client.Cursor(strings.Repeat("c", longestCursor+1))
-	require.EqualValues(t, long[1:], (&stopped{cursor: long[1:]}).shownCursor())
-	require.EqualValues(t, long, (&stopped{cursor: long, noFiles: true}).shownCursor())
-
-	saved, err := os.ReadFile(strings.TrimPrefix((&stopped{cursor: long}).shownCursor(), "file:"))
-	require.NoError(t, err)
-	require.EqualValues(t, long, saved)
-
-	t.Setenv("TMPDIR", filepath.Join(dir, "missing"))
-	require.EqualValues(t, long, (&stopped{cursor: long}).shownCursor())
 }
 
 func TestDeniedScanSuggestsNoContinuation(t *testing.T) {

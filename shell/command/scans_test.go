@@ -170,7 +170,7 @@ func TestHashKeyIsNotCountedAgain(t *testing.T) {
 		}
 		s.ctrlCAfter(time.Second)
 		resume := s.advisedFlags(ExitInterrupted, "count_data -d --rate 1") // the second page has to wait
-		require.Regexp(t, `[1-9]\d* records were done`, s.errs.String())
+		require.Regexp(t, `[1-9]\d* records done`, s.errs.String())
 		require.Equal(t, "2500,1", s.cells("count,hash_key_count", "count_data -d"+resume))
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
@@ -25,7 +26,7 @@ import (
 // testShell is a session on a fake cluster with the tables temp, which is in use, and
 // other. It works in an empty directory, which takes temporary files as well.
 type testShell struct {
-	*Session
+	*cli.Session
 	t         *testing.T
 	kv        *fakekv.Cluster
 	ctx       context.Context // of the next command
@@ -43,7 +44,7 @@ func newShellOn(t *testing.T, o fakekv.Options) *testShell {
 	s := &testShell{t: t, ctx: t.Context(), kv: fakekv.Start(t, o)}
 	s.kv.CreateTable("temp", 4)
 	s.kv.CreateTable("other", 2)
-	s.Session = &Session{
+	s.Session = &cli.Session{
 		Metas: s.kv.Metas(), Table: "temp", Timeout: time.Minute, Profiles: profile.Store{Path: filepath.Join(dir, "profiles")},
 		Printer: &render.Printer{Out: &s.out, Err: &s.errs, Format: render.Table, Bytes: render.Quoted, Quiet: true},
 	}

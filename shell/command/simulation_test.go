@@ -146,3 +146,22 @@ func (s *testShell) reports(of func(node string) (boot int64, replicas []*arion.
 		return &arion.StatusResponse{Err: codeOK, Node: &arion.NodeEndpoint{Boot: boot}, Replicas: replicas}
 	}})
 }
+
+// The pace of package admin's waits, and the denial by which it makes a table a standby.
+const (
+	poll       = 500 * time.Millisecond
+	stuckAfter = 5 * time.Second
+	denyWrites = "standby*write"
+)
+
+// What the commands are expected to keep to.
+const (
+	passwordEnv  = "ARION_NEW_PASSWORD"
+	keepEvery    = time.Second
+	namesLife    = 3 * time.Second
+	namesTimeout = 2 * time.Second
+	modelLife    = 10 * time.Second
+	redrawEvery  = 200 * time.Millisecond
+	wholeTimeout = 3 * time.Second
+	walkScanners = 32
+)

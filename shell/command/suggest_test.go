@@ -5,24 +5,26 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // Words of other stores are advice only: none hides a verb, and each leads to one.
 func TestWordsOfOtherStoresLeadToVerbs(t *testing.T) {
 	seen := map[string]bool{}
-	for _, e := range elsewhere {
-		for _, word := range strings.Fields(e.words) {
-			v, _ := find([]string{word})
+	for _, e := range cli.Elsewhere {
+		for _, word := range strings.Fields(e.Words) {
+			v, _ := cli.Find([]string{word})
 			require.Nil(t, v, "%s is a verb", word)
-			if e.here != "" { // a reason may say why a noun lacks a verb
-				require.Empty(t, under(word), "%s has verbs", word)
+			if e.Here != "" { // a reason may say why a noun lacks a verb
+				require.Empty(t, cli.Under(word), "%s has verbs", word)
 			}
 			require.False(t, seen[word], "%s is there twice", word)
 			seen[word] = true
 		}
-		v, _ := find(strings.Fields(strings.ReplaceAll(e.here, ",", "")))
-		require.True(t, v != nil || e.reason != "", "%s leads to %s", e.words, e.here)
+		v, _ := cli.Find(strings.Fields(strings.ReplaceAll(e.Here, ",", "")))
+		require.True(t, v != nil || e.Reason != "", "%s leads to %s", e.Words, e.Here)
 	}
-	require.Equal(t, "here it is import", suggestion([]string{"LOAD", "x.csv"}))
-	require.Contains(t, suggestion([]string{"disk-balance"}), "by itself")
+	require.Equal(t, "here it is import", cli.Suggestion([]string{"LOAD", "x.csv"}))
+	require.Contains(t, cli.Suggestion([]string{"disk-balance"}), "by itself")
 }

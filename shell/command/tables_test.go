@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -251,10 +252,10 @@ func TestHintOfADropBringsTheTableBack(t *testing.T) {
 		scenario(t, name, func(t *testing.T, s *testShell) {
 			s.Printer.Quiet = false
 			s.kv.CreateTable(name, 2)
-			s.ok("drop " + quoted(name))
+			s.ok("drop " + cli.Quoted(name))
 			hint, _, _ := strings.Cut(s.errs.String(), " brings it back")
 			s.ok(hint)
-			s.ok("table show " + quoted(name))
+			s.ok("table show " + cli.Quoted(name))
 		})
 	}
 }

@@ -18,6 +18,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metrics"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/diagnose"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -62,22 +64,22 @@ func TestTopFrame(t *testing.T) {
 		case "frame": // what a person sees, on a screen so many columns wide
 			var width int
 			d.ScanArgs(t, "width", &width)
-			title, text := pageOf(render.Printer{Format: render.Table, Width: width}, before, after)
+			title, text := diagnose.PageOf(render.Printer{Format: render.Table, Width: width}, before, after)
 			return title + "\n" + text
 		case "small": // the same on a terminal of so many columns and lines
 			var width, height int
 			d.ScanArgs(t, "width", &width)
 			d.ScanArgs(t, "height", &height)
 			var out bytes.Buffer
-			s := &screen{out: &out, terminal: true, size: func() (int, int) { return width, height }}
-			s.show(pageOf(render.Printer{Format: render.Table, Width: width}, before, after))
+			s := &diagnose.Screen{Out: &out, Terminal: true, Size: func() (int, int) { return width, height }}
+			s.Show(diagnose.PageOf(render.Printer{Format: render.Table, Width: width}, before, after))
 			return strings.ReplaceAll(strings.ReplaceAll(out.String(), "\x1b", "ESC"), "\r", "") + "\n"
 		case "screen": // what goes to the terminal when the second page comes
 			var out bytes.Buffer
-			s := &screen{out: &out, terminal: true}
-			s.show(pageOf(render.Printer{Format: render.Table}, before, before))
+			s := &diagnose.Screen{Out: &out, Terminal: true}
+			s.Show(diagnose.PageOf(render.Printer{Format: render.Table}, before, before))
 			out.Reset()
-			s.show(pageOf(render.Printer{Format: render.Table}, before, after))
+			s.Show(diagnose.PageOf(render.Printer{Format: render.Table}, before, after))
 			return strings.ReplaceAll(strings.ReplaceAll(out.String(), "\x1b", "ESC"), "\r", "") + "\n"
 		}
 		d.Fatalf(t, "unknown command %s", d.Cmd)
@@ -122,16 +124,16 @@ func TestTopMeasuresEachInterval(t *testing.T) {
 func TestRowsOfTopForPrograms(t *testing.T) {
 	begin := time.Unix(1000, 0)
 	before, after := lookAt(t, begin, 1000, 500), lookAt(t, begin.Add(2*time.Second), 21000, 2500)
-	known := func(l load) map[string]any {
+	known := func(l diagnose.Load) map[string]any {
 		cells := map[string]any{}
-		for i, cell := range l.all() {
+		for i, cell := range l.All() {
 			if cell != nil {
-				cells[loadColumns[i]] = cell
+				cells[diagnose.LoadColumns[i]] = cell
 			}
 		}
 		return cells
 	}
-	nodes := nodeLoads(before, after)
+	nodes := diagnose.NodeLoads(before, after)
 	require.Equal(t, map[string]any{
 		"kind": "node", "name": "10.0.0.1:34801", "state": "alive", "leaders": 2, "replicas": 2,
 		"reads": render.Rate(10000), "writes": render.Rate(1000), "scans": render.Rate(0), "failed": render.Rate(1),
@@ -139,7 +141,7 @@ func TestRowsOfTopForPrograms(t *testing.T) {
 		"cpu_percent": 100, "memory_bytes": render.Size(67e6), "disk_free_bytes": render.Size(400 << 20),
 	}, known(nodes[0]))
 	require.Equal(t, map[string]any{"kind": "node", "name": "10.0.0.2:34801", "state": "dead", "leaders": 0, "replicas": 0}, known(nodes[1]))
-	require.Nil(t, milliseconds(math.Inf(1)), "beyond the last bucket")
+	require.Nil(t, diagnose.Milliseconds(math.Inf(1)), "beyond the last bucket")
 }
 
 // Each page scrapes every node, so top must neither spin nor go on when nobody reads it.
@@ -163,14 +165,14 @@ func TestTopSparesTheCluster(t *testing.T) {
 // The width is read for every page, since a line that wraps would spoil the redrawing.
 func TestTopFollowsTheWidthOfItsWindow(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		c := &verbRun{invocation: &invocation{session: s.Session}}
+		c := &cli.Run{Invocation: &cli.Invocation{Session: s.Session}}
 		now := lookAt(t, time.Now(), 0, 0)
 		for _, width := range []int{200, 60, 40, 200} {
 			s.Printer.Screen = func() (int, int) { return width, 50 }
 			s.out.Reset()
-			require.NoError(t, c.showLoad(newScreen(s.Printer), now, now))
+			require.NoError(t, diagnose.ShowLoad(c, diagnose.NewScreen(s.Printer), now, now))
 			_, page, _ := strings.Cut(s.out.String(), "\n")
-			require.LessOrEqual(t, widest(page), width)
+			require.LessOrEqual(t, diagnose.Widest(page), width)
 			require.Equal(t, width == 200, strings.Contains(page, "disk_free"))
 		}
 	})

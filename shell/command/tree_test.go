@@ -12,14 +12,16 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // `arion table list -o json` must reach the shell word for word: cobra only finds the verb.
 func TestCommandLinePassesWordsOn(t *testing.T) {
 	var got []string
 	root := &cobra.Command{Use: "arion"}
-	root.AddCommand(Tree(func(words []string) error { got = words; return nil }, nil)...)
-	for _, name := range Names() {
+	root.AddCommand(cli.Tree(func(words []string) error { got = words; return nil }, nil)...)
+	for _, name := range cli.Names() {
 		words := append(strings.Fields(name), "x y", "-h", "prefix", "--unknown", "-5", "")
 		root.SetArgs(words)
 		require.NoError(t, root.Execute(), name)
@@ -30,22 +32,22 @@ func TestCommandLinePassesWordsOn(t *testing.T) {
 // Help and completion go by the synopsis, the check of a command by min and max.
 func TestSynopsisAgreesWithTheBounds(t *testing.T) {
 	optional, flagged := regexp.MustCompile(`\[.*\]`), regexp.MustCompile(` -\w <\w+>`)
-	for _, name := range Names() {
-		v, _ := find(strings.Fields(name))
-		required := optional.ReplaceAllString(flagged.ReplaceAllString(v.use, ""), "")
-		assert.Equal(t, strings.Count(required, "<"), v.min, v.use)
-		assert.Equal(t, strings.Contains(v.use, "...") || v.name() == "help", v.max < v.min, v.use)
+	for _, name := range cli.Names() {
+		v, _ := cli.Find(strings.Fields(name))
+		required := optional.ReplaceAllString(flagged.ReplaceAllString(v.Use, ""), "")
+		assert.Equal(t, strings.Count(required, "<"), v.Min, v.Use)
+		assert.Equal(t, strings.Contains(v.Use, "...") || v.Name() == "help", v.Max < v.Min, v.Use)
 	}
 }
 
 // On the command line, package shell removes --literal before a verb sees it. KeepImportFlag makes
 // the one exception.
 func TestNoVerbHasAFlagNamedLiteral(t *testing.T) {
-	for _, name := range Names() {
-		v, _ := find(strings.Fields(name))
+	for _, name := range cli.Names() {
+		v, _ := cli.Find(strings.Fields(name))
 		flags := pflag.NewFlagSet(name, pflag.ContinueOnError)
-		v.addFlags(flags)
-		assert.Equal(t, v.name() == "import", flags.Lookup("literal") != nil, name)
+		v.AddFlags(flags)
+		assert.Equal(t, v.Name() == "import", flags.Lookup("literal") != nil, name)
 	}
 }
 
@@ -65,7 +67,7 @@ func TestCommandLineAsksTheShellForHelpAndCompletion(t *testing.T) {
 	root := &cobra.Command{Use: "arion"}
 	root.SetOut(&out)
 	root.SetErr(io.Discard)
-	root.AddCommand(Tree(
+	root.AddCommand(cli.Tree(
 		func(words []string) error { ran = words; return nil },
 		func(words []string, last string) []string { return []string{fmt.Sprint(words, last)} },
 	)...)

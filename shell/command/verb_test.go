@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/parse"
 )
 
@@ -29,8 +30,8 @@ func TestWordsThatNameAVerb(t *testing.T) {
 		{"clear_d", "", 0}, // an abbreviation could run a destructive verb by accident
 		{"", "", 0},
 	} {
-		_, used := find(strings.Fields(tc.line))
-		assert.Equal(t, tc.name, Name(strings.Fields(tc.line)), tc.line)
+		_, used := cli.Find(strings.Fields(tc.line))
+		assert.Equal(t, tc.name, cli.Name(strings.Fields(tc.line)), tc.line)
 		assert.Equal(t, tc.words, used, tc.line)
 	}
 }
@@ -38,11 +39,11 @@ func TestWordsThatNameAVerb(t *testing.T) {
 // Variants for ordered tables are not in the registry, so the checks of all verbs miss them.
 func TestOrderedVariantsAcceptTheirExamples(t *testing.T) {
 	for _, v := range orderedForms() {
-		require.Equal(t, v.name(), Name([]string{v.name()}), "a variant is found through the verb that it replaces")
-		examples, err := parse.Line(v.example)
+		require.Equal(t, v.Name(), cli.Name([]string{v.Name()}), "a variant is found through the verb that it replaces")
+		examples, err := parse.Line(v.Example)
 		require.NoError(t, err)
 		for _, words := range examples {
-			assert.NoError(t, v.parseArgs(pflag.NewFlagSet("", pflag.ContinueOnError), parse.Args(words[1:])), parse.Texts(words))
+			assert.NoError(t, v.ParseArgs(pflag.NewFlagSet("", pflag.ContinueOnError), parse.Args(words[1:])), parse.Texts(words))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/shell/cli"
 )
 
 // The console edits records so: it must not overwrite what somebody else wrote meanwhile.
@@ -47,6 +48,6 @@ func TestDetailsOfARecord(t *testing.T) {
 		}
 		head := "v," + written.Format(time.RFC3339)
 		require.Equal(t, head+",9007199254740993,", details(&arion.VersionedRecord{Version: 1<<53 + 1}))
-		require.Equal(t, head+",7,"+s.Printer.Text(moment(expires)), details(&arion.VersionedRecord{Version: 7, Expire: int32(expires.Unix() - key.EpochUnix)}))
+		require.Equal(t, head+",7,"+s.Printer.Text(cli.OptionalTime(expires)), details(&arion.VersionedRecord{Version: 7, Expire: int32(expires.Unix() - key.EpochUnix)}))
 	})
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -298,10 +300,10 @@ func TestRemoteWalkLeavesNoFile(t *testing.T) {
 func TestDamagedCursorInAResumeFile(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		path := strings.Fields(s.interrupt("count_data -l 1"))[1]
-		var state walkState
-		require.NoError(t, readCursor(path, &state))
+		var state walk.State
+		require.NoError(t, cli.ReadCursor(path, &state))
 		state.Cursors[slices.Index(state.Done, false)] = "damaged"
-		require.NoError(t, writeCursor(path, state))
+		require.NoError(t, cli.WriteCursor(path, state))
 		s.rejects(map[string]string{"count_data --resume " + path: "cursor", "count_data --resume missing": "missing"})
 		require.FileExists(t, path)
 	})

@@ -1,11 +1,9 @@
 package command
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 )
@@ -33,17 +31,4 @@ func TestWatch(t *testing.T) {
 			"watch 0 ls": "duration", "watch 1s ls -n 0": "number of times", "top -i 1ms": "100ms",
 		})
 	})
-}
-
-func TestPageNeverScrolls(t *testing.T) {
-	lines := slices.Repeat([]string{strings.Repeat("ä", 10)}, 8)
-	for width := 1; width < 12; width++ {
-		for height := 4; height < 12; height++ {
-			title, fitted := (&screen{size: func() (int, int) { return width, height }}).fit("a long title", lines)
-			require.Len(t, fitted, min(len(lines), height-2))
-			page := title + "\n" + strings.Join(fitted, "\n")
-			require.LessOrEqual(t, widest(page), width)
-			require.True(t, utf8.ValidString(page))
-		}
-	}
 }

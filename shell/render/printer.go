@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/arionkv/arion/internal/plural"
 )
 
 // Format is how results are written.
@@ -239,7 +241,7 @@ func (p *Printer) footer(rows int, withRows bool, s Summary) {
 	}
 	var parts []string
 	if withRows {
-		parts = append(parts, plural(rows, "row"))
+		parts = append(parts, plural.Count(rows, "row"))
 	}
 	parts = append(parts, milliseconds(s.Took)+" ms")
 	if s.Where.Node != "" {
@@ -260,13 +262,6 @@ func (p *Printer) styled(style, text string) string {
 		return text
 	}
 	return "\x1b[" + style + "m" + text + "\x1b[0m"
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return strconv.Itoa(n) + " " + noun + "s"
 }
 
 func milliseconds(d time.Duration) string {

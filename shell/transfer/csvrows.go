@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -108,7 +109,7 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 	}
 	switch {
 	case n < named || r.filled(whole.Text) > named || n > len(r.header.spans) && n != r.width:
-		return fmt.Errorf("it has %d cells, the header has %d", n, named)
+		return fmt.Errorf("it has %s, the header has %d", plural.Count(n, "cell"), named)
 	case n > len(r.header.spans):
 		r.m.warnings.add(whole.Line, "the row has more cells than the header; they are empty and are skipped")
 	}

@@ -49,7 +49,7 @@ func TestAccidents(t *testing.T) {
 	f := start(t)
 	table := f.create("users", "1")
 	f.shell(0, "use users; set_app_envs changes.keep 600; set_app_envs changes.archive file:x; shard split users.0 3000")
-	f.await("shard list users", `(?s)serves.*serves`)
+	f.await("shard list users", `(?s)serving.*serving`)
 	f.c.Eventually("kept changes", func() error {
 		follower, err := table.Changes(f.ctx, client.ChangesOptions{})
 		if err != nil {

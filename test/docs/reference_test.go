@@ -124,7 +124,7 @@ func settings(t *testing.T, p *page) {
 
 func failures(t *testing.T, p *page) {
 	p.table("Exit status of the shell", "status", "meaning")
-	declared(t, "shell/command/failure.go", "Exit", func(_ string, v *ast.ValueSpec) { p.row(v.Values[0].(*ast.BasicLit).Value, v.Comment.Text()) })
+	declared(t, "shell/cli/failure.go", "Exit", func(_ string, v *ast.ValueSpec) { p.row(v.Values[0].(*ast.BasicLit).Value, v.Comment.Text()) })
 	p.table("Errors of the Go client", "error", "meaning")
 	declared(t, "client/errors.go", "Err", func(name string, v *ast.ValueSpec) { p.row(name, strings.TrimPrefix(v.Doc.Text(), name+":")) })
 	p.table("Codes of the Pegasus protocol", "code", "class", "meaning")

@@ -1,0 +1,268 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/profile"
+)
+
+// Complete gives what may follow: words are those before, last is the one being
+// typed. Every candidate begins with last.
+func (s *Session) Complete(words []string, last string) []string {
+	var candidates []string
+	v, used := Find(words)
+	switch {
+	case v == nil || used < len(words) && isNoun(words) && !v.takesArguments():
+		candidates = nameParts(words, last)
+	default:
+		candidates = s.completeArgument(v, words[used:], last)
+		if used == len(words) { // "table" is a name of its own and a noun as well
+			candidates = append(nameParts(words, last), candidates...)
+		}
+	}
+	candidates = slices.Compact(slices.Sorted(slices.Values(candidates))) // a copy: some lists are shared
+	return slices.DeleteFunc(candidates, func(c string) bool { return !strings.HasPrefix(c, last) })
+}
+
+func (v *Verb) takesArguments() bool { return v.Max != 0 }
+
+func isNoun(words []string) bool { return len(words) > 0 && len(Under(words[0])) > 0 }
+
+// nameParts gives the next word of the names that begin with words and last. The
+// other spellings come only when none of those in the help fits.
+func nameParts(words []string, last string) []string {
+	next := continuations(registry.names, words)
+	if slices.ContainsFunc(next, func(name string) bool { return strings.HasPrefix(name, last) }) {
+		return next
+	}
+	return continuations(Names(), words)
+}
+
+func continuations(names, words []string) []string {
+	prefix := ""
+	if len(words) > 0 {
+		prefix = strings.Join(words, " ") + " "
+	}
+	var next []string
+	for _, name := range names {
+		if rest, ok := strings.CutPrefix(name, prefix); ok {
+			word, _, _ := strings.Cut(rest, " ")
+			next = append(next, word)
+		}
+	}
+	return next
+}
+
+// completeArgument completes a flag, the value of one, or the next argument.
+func (s *Session) completeArgument(v *Verb, words []string, last string) []string {
+	if s.Allow != nil && s.Allow(v.Name()) != nil {
+		return nil
+	}
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	v.AddFlags(flags)
+	if strings.HasPrefix(last, "-") {
+		return flagNames(flags)
+	}
+	if n := len(words); n > 0 && strings.HasPrefix(words[n-1], "-") {
+		if f := flagOf(flags, words[n-1]); f != nil && f.NoOptDefVal == "" {
+			return s.completeValue(f, last)
+		}
+	}
+	if v.Name() == "watch" && positional(flags, words) > 0 {
+		return s.Complete(words[1:], last)
+	}
+	if v.Name() == "help" {
+		return nameParts(words, last)
+	}
+	return s.candidates(placeholder(v, positional(flags, words)), last)
+}
+
+// positional counts the words that are no flags.
+func positional(flags *pflag.FlagSet, words []string) int {
+	n := 0
+	for i := 0; i < len(words); i++ {
+		if !strings.HasPrefix(words[i], "-") || words[i] == "-" {
+			n++
+		} else if f := flagOf(flags, words[i]); f != nil && f.NoOptDefVal == "" && !strings.Contains(words[i], "=") {
+			i++ // its value
+		}
+	}
+	return n
+}
+
+// placeholder is what the synopsis calls argument n; the last one repeats.
+func placeholder(v *Verb, n int) string {
+	var names []string
+	for _, word := range v.Arguments() {
+		if name := strings.Trim(word, "<>[]"); name != "..." && name != "" {
+			names = append(names, name)
+		}
+	}
+	switch {
+	case len(names) == 0 || n >= len(names) && v.Max >= 0:
+		return ""
+	case n >= len(names):
+		return names[len(names)-1]
+	}
+	return names[n]
+}
+
+func flagNames(flags *pflag.FlagSet) []string {
+	var names []string
+	flags.VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+	return names
+}
+
+func flagOf(flags *pflag.FlagSet, word string) *pflag.Flag {
+	if name, ok := strings.CutPrefix(word, "--"); ok {
+		return flags.Lookup(strings.ReplaceAll(name, "-", "_"))
+	}
+	if len(word) != 2 {
+		return nil
+	}
+	return flags.ShorthandLookup(word[1:])
+}
+
+// ValuesMark is the annotation with which a flag lists the words that it takes, for completion.
+const ValuesMark = "values"
+
+// flagValues are the words that a flag takes.
+var flagValues = map[string][]string{
+	"output": {"table", "wide", "json", "jsonl", "csv", "yaml", "raw"}, "format": {"jsonl", "csv", "binary"},
+	"hash_key_filter_type": {"anywhere", "prefix", "postfix"}, "sort_key_filter_type": {"anywhere", "prefix", "postfix"},
+	"value_filter_type": {"anywhere", "prefix", "postfix", "exact"}, "match_type": {"all", "exact", "anywhere", "prefix", "postfix"},
+	"status": {"all", "available", "creating", "dropping", "dropped", "alive", "unalive"}, "node_type": {"all", "meta-server", "replica-server"},
+	"hotkey_type": {"read", "write"}, "detect_action": {"start", "stop", "query"}, "start_inclusive": {"true", "false"}, "stop_inclusive": {"true", "false"},
+}
+
+func (s *Session) completeValue(f *pflag.Flag, last string) []string {
+	switch f.Name {
+	case "table", "app_name", "target_app_name", "table_name":
+		return s.candidates("table", last)
+	case "node", "from", "to", "target", "node_list", "address":
+		return s.candidates("node", last)
+	case "resume", "rejects":
+		return s.files(last)
+	case "target_cluster_name":
+		return s.candidates("context", last)
+	}
+	if values := f.Annotations[ValuesMark]; values != nil {
+		return values
+	}
+	return flagValues[f.Name]
+}
+
+// candidates lists what can stand for a placeholder of a synopsis.
+func (s *Session) candidates(name, last string) []string {
+	switch name {
+	case "user":
+		return slices.Collect(maps.Keys(s.KnownRules().Users))
+	case "role":
+		return s.KnownRules().RoleNames()
+	case "right", "rights":
+		return strings.Split(auth.BuiltIn["admin"].String(), ",")
+	case "table", "tables", "new_name":
+		return s.Known().Tables
+	case "node":
+		return s.Known().Nodes
+	case "env":
+		return Mapped(setting.All, func(s setting.Setting) string { return s.Name })
+	case "level":
+		return []string{"stopped", "blind", "freezed", "steady", "lively"}
+	case "true|false":
+		return []string{"true", "false"}
+	case "file":
+		return s.files(last)
+	case "command":
+		return nameParts(nil, last)
+	case "context":
+		profiles, _, _ := s.Profiles.List() // completion has nobody to tell
+		return Mapped(profiles, func(p *profile.Profile) string { return p.Name })
+	}
+	if rest, ok := strings.CutPrefix(last, "file:"); ok {
+		return Mapped(s.files(rest), func(f string) string { return "file:" + f })
+	}
+	return nil
+}
+
+// files lists what begins with last, directories with a slash.
+func (s *Session) files(last string) []string {
+	if s.Allow != nil { // they would be those of a server
+		return nil
+	}
+	dir, _ := filepath.Split(last)
+	entries, err := os.ReadDir(filepath.Clean("./" + dir))
+	if filepath.IsAbs(last) {
+		entries, err = os.ReadDir(dir)
+	}
+	if err != nil {
+		return nil
+	}
+	var names []string
+	for _, e := range entries {
+		name := dir + e.Name()
+		if e.IsDir() {
+			name += "/"
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+// Hint gives what a person is to type next, in grey behind the line: the rest of
+// the synopsis. blank says that the last word is complete.
+func Hint(words []string, blank bool) string {
+	v, used := Find(words)
+	if v == nil {
+		return ""
+	}
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	v.AddFlags(flags)
+	n := positional(flags, words[used:])
+	arguments := v.Arguments()
+	if n >= len(arguments) {
+		return ""
+	}
+	rest := strings.Join(arguments[n:], " ")
+	if blank {
+		return rest
+	}
+	return " " + rest
+}
+
+// Mapped gives a text for each item.
+func Mapped[T any](items []T, text func(T) string) (all []string) {
+	for _, item := range items {
+		all = append(all, text(item))
+	}
+	return all
+}
+
+// rulesWait is how long completion waits for the names of users and roles.
+const rulesWait = 300 * time.Millisecond
+
+// KnownRules are empty for a caller who may not see them. They are asked for only when a name is to be
+// completed, since each question is a line in the audit log.
+func (s *Session) KnownRules() *auth.Rules {
+	ctx, cancel := context.WithTimeout(context.Background(), rulesWait)
+	defer cancel()
+	a, err := admin.Open(ctx, s.Metas, s.options(s.Proof)...)
+	if err != nil {
+		return new(auth.Rules)
+	}
+	defer a.Close()
+	rules, _ := a.Rules(ctx) // completion has nobody to tell
+	return cmp.Or(rules, new(auth.Rules))
+}

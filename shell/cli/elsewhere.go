@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+)
+
+// Elsewhere has the words of other tools that are no commands here, each row with the
+// command that does the same or with the reason why none does. docs/shell.md has the
+// list of the Pegasus tools for people.
+var Elsewhere = []struct{ Words, Here, Reason string }{
+	// Other stores, SQL and redis-cli, where the letters do not tell.
+	{Words: "put insert write hset", Here: "set"},
+	{Words: "setex", Here: "set with a ttl_in_seconds"},
+	{Words: "pexpire expireat", Here: "expire"},
+	{Words: "pttl expiretime", Here: "ttl"},
+	{Words: "slowlog", Here: "slow_log"},
+	{Words: "read hget", Here: "get"},
+	{Words: "exists", Here: "exist"},
+	{Words: "delete rm remove", Here: "del"},
+	{Words: "hdel", Here: "multi_del"},
+	{Words: "mset", Here: "multi_set"},
+	{Words: "mget hmget", Here: "multi_get"},
+	{Words: "hgetall", Here: "multi_get <hash_key>"},
+	{Words: "hkeys", Here: "multi_get_sortkeys"},
+	{Words: "hlen", Here: "sortkey_count"},
+	{Words: "incrby hincrby", Here: "incr"},
+	{Words: "decr", Here: "incr with a negative number"},
+	{Words: "cas", Here: "check_and_set"},
+	{Words: "select", Reason: "here it is scan, or use <table> to go to another table"},
+	{Words: "auth", Reason: "who you are is said when the shell starts: --cert, or a context of ctx add"},
+	{Words: "scard llen zcard strlen", Here: "sortkey_count, as the values of a hash key are records with sort keys"},
+	{Words: `lpush rpush lpop rpop lrange sadd srem smembers sismember zadd zrem zrange zscore xadd`,
+		Reason: "there are no lists and sets: a hash key holds records in the order of their sort keys; multi_set, multi_get_range and multi_del work on them"},
+	{Words: "subscribe psubscribe publish", Reason: "changes follows what becomes of a table's records"},
+	{Words: "multi exec watch_keys", Here: "check_and_mutate"},
+	{Words: "keys", Here: "scan --no_value"},
+	{Words: "dbsize", Here: "count_data"},
+	{Words: "truncate truncate_table flushall flushdb", Here: "clear_data"},
+	{Words: "load", Here: "import"},
+	{Words: "dump unload", Here: "export"},
+	{Words: "cp copy", Here: "copy_data"},
+	{Words: "list tables", Here: "table list"},
+	{Words: "show", Here: "table list, or table show <table>"},
+	{Words: "create_table", Here: "table create"},
+	{Words: "drop_table", Here: "table drop"},
+	{Words: "mv", Here: "table rename"},
+	{Words: "stat stats", Here: "table stat"},
+	{Words: "leader", Here: "shard lead"},
+	{Words: "move", Here: "shard lead, or balance"},
+	{Words: "split", Here: "table double for more partitions, or shard split for data that grew"},
+	{Words: "partition", Here: "table partitions, or shard list: what moves, splits and is repaired are shards"},
+	{Words: "servers", Here: "node list"},
+	{Words: "drain", Here: "node drain"},
+	{Words: "ping", Here: "cluster status"},
+	{Words: "status", Here: "cluster status, or doctor"},
+	{Words: "info", Here: "cluster info, or top"},
+	{Words: "health check", Here: "doctor"},
+	{Words: "monitor", Here: "top"},
+	{Words: "hotkeys", Here: "hot_keys"},
+	// The Pegasus tools.
+	{Words: "add_backup_policy modify_backup_policy enable_backup_policy", Here: "backup create <url> <table> --every 24h"},
+	{Words: "backup", Reason: "backup create makes one, or a plan with --every"},
+	{Words: "ls_backup_policy query_backup_policy query_backup_status", Here: "backup plans"},
+	{Words: "disable_backup_policy", Here: "backup cancel"},
+	{Words: "restore_app restore", Here: "backup restore"},
+	{Words: "query_restore_status", Here: "job list"},
+	{Words: "set_dup_fail_mode", Reason: "changes wait until the other cluster takes them; dup ls says why it does not"},
+	{Words: "table_migrator", Here: "dup add"},
+	{Words: "local_get sst_dump mlog_dump rdb_value_hex2str", Reason: "arion offline --help: it reads the files of a stopped node"},
+	{Words: "add_disk", Here: "node add_disk"},
+	{Words: "disk_migrate", Here: "node move_to_disk"},
+	{Words: "disk_balance", Reason: "a node evens out the free space of its disks by itself"},
+	{Words: "recover",
+		Reason: "the meta servers keep the catalog in a raft group of their own; shard recover forms single shards anew, arion meta recover the metas"},
+	{Words: "partition_split", Reason: "table double has done it when it answers, so there is nothing to ask about or to pause"},
+	{Words: "local_partition_split", Reason: "shard split divides data while it is served"},
+	{Words: "nodes_balancer", Reason: "cluster level lively balances; cluster plan shows what it would move"},
+	{Words: "nodes_migrator", Reason: "node drain moves everything off a node"},
+	{Words: "data_version", Reason: "there is one version of stored values; arion offline shows it"},
+	{Words: "add_compaction_operation", Reason: "envs set user_specified_compaction takes the rules, where the server supports them"},
+	{Words: "encoding", Reason: "every argument says its own form: hex:, b64:, i64:, file:; --hex and --b64 choose the output"},
+	{Words: "compression", Reason: "values are stored as they are given; storage compresses by itself"},
+	{Words: "node_stat", Reason: "top -n 1 shows the load of each node, node list -d what it holds"},
+	{Words: "clear", Reason: "Ctrl-L clears the screen"},
+	{Words: "convert", Reason: "key encode and key decode turn keys into bytes and back"},
+}
+
+// AdviceFor returns what to use instead of another tool's command, or "" for an unknown word.
+func AdviceFor(word string) string {
+	word = strings.ReplaceAll(strings.ToLower(word), "-", "_")
+	for _, e := range Elsewhere {
+		switch {
+		case !slices.Contains(strings.Fields(e.Words), word):
+		case e.Here != "":
+			return "here it is " + e.Here
+		default:
+			return e.Reason
+		}
+	}
+	return ""
+}

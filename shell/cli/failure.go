@@ -1,0 +1,362 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// The exit statuses of commands, and of the shell that ran them.
+const (
+	ExitOK          = 0
+	ExitFailed      = 1   // the operation failed on the server
+	ExitUsage       = 2   // usage error, nothing was sent
+	ExitUnreachable = 3   // meta or node not reached, or timeout: not applied
+	ExitNotFound    = 4   // not found, or the condition was not met
+	ExitRefused     = 5   // authentication or privilege
+	ExitBusy        = 6   // busy or throttled: safe to repeat
+	ExitInDoubt     = 7   // sent, no answer: may or may not have happened
+	ExitInterrupted = 130 // Ctrl-C
+)
+
+// remedies says, for each error a caller can tell apart, which exit status it
+// has and what to try. The first that matches counts.
+var remedies = []struct {
+	kind error
+	exit int
+	try  string
+}{
+	{client.ErrTableNotFound, ExitNotFound, "ls shows the tables; create <table> makes one"},
+	{client.ErrNotFound, ExitNotFound, ""},
+	{client.ErrInvalidArgument, ExitUsage, "help <command> shows what it takes"},
+	{client.ErrTooLarge, ExitUsage, "split the value"},
+	{client.ErrBusy, ExitBusy, "the same command again in a moment"},
+	{client.ErrOverloaded, ExitBusy, "the same command again in a moment"},
+	{client.ErrDiskFull, ExitBusy, "node disk shows the disks; free space or add a node"},
+	{client.ErrDenied, ExitRefused, "whoami shows who you are logged in as; an administrator can give you the right with grant"},
+	{client.ErrDisabled, ExitRefused, "envs get shows what is switched off for the table; after dup switch, write to the other cluster"},
+	{client.ErrTimeout, ExitUnreachable, "node list shows which nodes are alive; timeout <ms> gives more time"},
+	{client.ErrUnavailable, ExitUnreachable, "node list shows which nodes are alive, and shard list which of them lead"},
+	{client.ErrNotSupported, ExitFailed, "server_info shows the versions: this server does not offer it"},
+	{client.ErrChangesLost, ExitFailed, "begin anew with --copy, and with new files for the output and the cursor"},
+	{admin.ErrTableExists, ExitFailed, "table show <table> tells what it is like"},
+	{admin.ErrBusy, ExitBusy, "the same command again in a moment"},
+	{admin.ErrFrozen, ExitBusy, "node list shows which nodes are alive: perhaps too few are"},
+	{admin.ErrNotReady, ExitUnreachable, "cluster metas lists the meta servers; a majority of them must be running"},
+	{admin.ErrState, ExitFailed, "ls -s all shows the state of the tables"},
+}
+
+// failureOf converts an error to a message, advice and an exit status. The order of the cases
+// matters, since an error can match several. Wrappers that add resume advice come first, and
+// cancellation precedes the client errors that may carry it.
+func failureOf(err error, verb string) render.Failure {
+	var typed *client.Error
+	var refused *admin.Error
+	var usage *UsageError
+	var syntax *parse.SyntaxError
+	var no *Refusal
+	var remote *admin.Refusal
+	var operation *admin.Failure
+	var column *render.UnknownColumn
+	var rest *Partial
+	var scan *StoppedScan
+	switch {
+	case errors.As(err, &scan):
+		return scan.advise(failureOf(scan.Err, verb))
+	case errors.As(err, &rest):
+		return rest.advise(failureOf(rest.Err, verb))
+	case errors.As(err, &operation):
+		return failureOfOperation(operation, verb)
+	case errors.As(err, &usage) && strings.HasPrefix(usage.Text, "there is no command"):
+		return render.Failure{What: usage.Text, Code: "USAGE", Try: usage.Try, Exit: ExitUsage}
+	case errors.As(err, &usage):
+		return render.Failure{What: verb + ": " + usage.Text, Code: "USAGE", Try: usage.Try, Exit: ExitUsage}
+	case errors.As(err, &column):
+		return render.Failure{What: verb + ": " + column.Error(), Code: "USAGE", Exit: ExitUsage}
+	case errors.As(err, &no):
+		return no.failure()
+	case errors.As(err, &remote):
+		return failureOfServer(remote, verb)
+	case errors.As(err, &syntax):
+		return render.Failure{What: syntax.Error(), Code: "SYNTAX", Try: "quote with '…' what must be taken as it stands", Exit: ExitUsage}
+	case isCanceled(err):
+		return interrupted(err, verb)
+	case errors.As(err, &refused):
+		return FailureOfAdmin(refused, verb)
+	case errors.As(err, &typed):
+		return failureOfCall(typed)
+	}
+	return other(err, verb)
+}
+
+func interrupted(err error, verb string) render.Failure {
+	f := render.Failure{What: verb + ": interrupted", Code: "INTERRUPTED", Exit: ExitInterrupted}
+	if client.IsUnknownOutcome(err) || admin.IsUnknownOutcome(err) && Changes(strings.Fields(verb)) {
+		f.Cause = "the request had been sent: it may have been executed"
+	}
+	return f
+}
+
+// failureOfCall describes a failed record operation. An unknown outcome overrides every other exit
+// status, so that a script does not take the write for one that is safe to repeat.
+func failureOfCall(e *client.Error) render.Failure {
+	f := render.Failure{What: place(e), Code: codeName(e.Code, e.Kind), Cause: e.Kind.Error()}
+	f.Exit, f.Try = remedy(e)
+	if e.Cause != nil {
+		f.Cause += ": " + e.Cause.Error()
+	}
+	if e.Code == code.HandlerNotFound && e.Node == "" {
+		f.Try = NotMeta
+	}
+	if errors.Is(e, client.ErrInvalidArgument) && e.Node != "" {
+		f.Exit, f.Cause = ExitFailed, refusedBecause(e)
+	}
+	if e.Unknown {
+		f.Exit = ExitInDoubt
+		f.Cause += "; the request had been sent, so it may or may not have been executed"
+		f.Try = "read the record back before repeating"
+	}
+	return f
+}
+
+// NotMeta is the advice for an address at which another kind of server answers.
+const NotMeta = "check --meta: it must name meta servers, not replica servers"
+
+// refusedBecause says what a server may have meant by an invalid argument: its
+// answer is a number without words.
+func refusedBecause(e *client.Error) string {
+	if e.Op == "incr" {
+		return "the value is no decimal number, or the sum does not fit into 64 bits"
+	}
+	if e.Op == "operate" {
+		return "an operation does not fit the type of its bin, or a name or value is not allowed"
+	}
+	return "the server takes no such arguments"
+}
+
+// refusals say what to make of a failure of administration where its code alone says
+// too little. The first that fits counts.
+var refusals = []struct {
+	ops        string // the operations, separated by blanks; empty = all
+	fits       func(*admin.Error) bool
+	cause, try string // empty = what the code says; TARGET is the table or node
+	exit       int
+}{
+	{ops: "start-compaction query-compaction double-partitions propose detect-hotkey diagnose",
+		fits: answered(code.ServiceNotActive), try: "server_info shows the versions: this server does not offer it", exit: ExitFailed},
+	{ops: "remote-command status query-disks detect-hotkey",
+		fits: silent, try: "does the server at TARGET run? node list and cluster metas show who is alive"},
+	{fits: silent, try: "check --meta: do the meta servers run? doctor tells which answer"},
+	{ops: "set-envs", fits: answered(code.VersionOutdated), try: "the same command again", exit: ExitBusy},
+	{ops: "control-bulk-load clear-bulk-load", fits: answered(code.InvalidState), try: "bulk_load status shows how far it is; bulk_load cancel TARGET --forced ends it"},
+	{ops: "control-bulk-load", fits: answered(code.InactiveState), try: "bulk_load status shows how the last one has ended"},
+	{ops: "set-envs", fits: answered(code.InvalidParameters), try: "envs list shows what each env takes"},
+	{ops: "list-tables get-table query-table list-nodes cluster-info create-table", // no meta server is without them
+		fits: answered(code.HandlerNotFound), try: NotMeta},
+	{ops: "propose", fits: Unexplained, cause: "the node is not known, holds a replica already, or holds none",
+		try: "node list shows the nodes, shard list who holds what"},
+	{ops: "recall-table", fits: Unexplained, cause: "the name is in use, or not one that a table can have",
+		try: "table recall takes a new name"},
+	{ops: "create-table", fits: Unexplained,
+		cause: "the meta servers cannot place it: fewer nodes are in service than it has replicas",
+		try:   "node list, and node drain_status for nodes taken out of service; -r asks for fewer replicas"},
+}
+
+func answered(c code.Code) func(*admin.Error) bool {
+	return func(e *admin.Error) bool { return e.Code == c }
+}
+
+// silent: nobody answered.
+func silent(e *admin.Error) bool {
+	return e.Code == code.OK && (errors.Is(e, client.ErrTimeout) || errors.Is(e, client.ErrUnavailable))
+}
+
+// Unexplained reports whether a meta server refused an argument without saying why.
+func Unexplained(e *admin.Error) bool { return e.Code == code.InvalidParameters && e.Hint == "" }
+
+// FailureOfAdmin shows what a meta server refused, in its own words if it had
+// any.
+//
+// The client cannot tell whether a text command modifies anything, so an unanswered one is reported
+// as in doubt only if the verb is an administrative one.
+func FailureOfAdmin(e *admin.Error, verb string) render.Failure {
+	what := strings.TrimSpace(strings.ReplaceAll(e.Op, "-", " ") + " " + e.Target)
+	f := render.Failure{What: what, Code: codeName(e.Code, e.Kind), Cause: causeOf(e)}
+	f.Exit, f.Try = remedy(e)
+	if f.Exit == ExitUsage && e.Code != code.OK {
+		f.Exit = ExitFailed // it was sent
+	}
+	for _, r := range refusals {
+		if (r.ops == "" || slices.Contains(strings.Fields(r.ops), e.Op)) && r.fits(e) {
+			f.Cause, f.Exit = cmp.Or(r.cause, f.Cause), cmp.Or(r.exit, f.Exit)
+			f.Try = strings.ReplaceAll(r.try, "TARGET", e.Target)
+			break
+		}
+	}
+	if e.Unknown && (e.Op != "remote-command" || Changes(strings.Fields(verb))) {
+		f.Exit = ExitInDoubt
+		f.Cause += "; it may have been done, or may be yet"
+		f.Try = "look whether it happened before repeating"
+		if strings.HasSuffix(e.Op, "-table") {
+			f.Try += ": ls -s all"
+		}
+	}
+	return f
+}
+
+func causeOf(e *admin.Error) string {
+	switch {
+	case e.Hint != "":
+		return e.Hint
+	case errors.Is(e, client.ErrTableNotFound):
+		return "there is no such table"
+	case e.Code != code.OK:
+		return e.Code.Text()
+	case e.Cause != nil:
+		return e.Cause.Error()
+	}
+	return e.Kind.Error()
+}
+
+func remedy(err error) (exit int, try string) {
+	for _, r := range remedies {
+		if errors.Is(err, r.kind) {
+			return r.exit, r.try
+		}
+	}
+	return ExitFailed, ""
+}
+
+// place says what was done where: "set users/2.7 on 10.0.0.3:34801".
+func place(e *client.Error) string {
+	// The error's own text begins with it, up to the kind.
+	what, _, _ := strings.Cut(e.Error(), ": "+e.Kind.Error())
+	return what
+}
+
+// codeName is the name a script can rely on: the server's own, or that of the
+// client's decision.
+func codeName(c code.Code, kind error) string {
+	if c != code.OK {
+		return c.String()
+	}
+	return strings.ToUpper(strings.ReplaceAll(kind.Error(), " ", "_"))
+}
+
+// other covers what is neither the user's mistake nor a call's failure: no meta
+// server, a timeout before a call began, a closed pipe.
+func other(err error, verb string) render.Failure {
+	f := render.Failure{What: verb + " failed", Code: "FAILED", Cause: err.Error()}
+	f.Exit, f.Try = remedy(err)
+	switch {
+	case errors.Is(err, client.ErrNeedsTLS):
+		f.Cause, f.Try = "a token or password is sent over TLS only, and no authority is given to verify the servers", "add --cert ca.crt, or set ARION_CERT"
+	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(x509.UnknownAuthorityError)):
+		f.Code, f.Try = "UNREACHABLE", "check --cert and ARION_CERT: they must belong to the cluster at --meta"
+	case errors.Is(err, context.DeadlineExceeded):
+		f.Code, f.Exit, f.Try = "TIMED_OUT", ExitUnreachable, "check --meta; node list shows which nodes are alive"
+	case errors.Is(err, client.ErrUnavailable):
+		f.Code, f.Try = "UNREACHABLE", "check --meta: is a meta server running there?"
+		if verb == "doctor" {
+			f.Try += " Until one is, restart no replica server. " + metasLost
+		}
+	case errors.Is(err, client.ErrInvalidArgument):
+		f.Try = "--meta takes host:port, several separated by commas"
+	}
+	return f
+}
+
+// metasLost is what to do if meta servers never come back.
+const metasLost = "If their disks are lost for good: arion meta rebuild --help"
+
+// Quoted writes text in quotes, with the escapes that the shell reads.
+func Quoted(text string) string { return string(render.AppendQuoted(nil, []byte(text))) }
+
+// AsWord writes text as one word of a command, in quotes only where it needs them.
+func AsWord(text string) string {
+	plain := text != "" && !strings.ContainsFunc(text, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:", r)
+	})
+	if plain {
+		return text
+	}
+	return Quoted(text)
+}
+
+// isCanceled tells Ctrl-C from a failure.
+func isCanceled(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, client.ErrCanceled)
+}
+
+// stoppedKinds give the code and the exit status of each kind of admin.Failure. An exit status of 0 is
+// that of the cause, and ExitInDoubt gives way to an interrupt.
+var stoppedKinds = map[error]struct {
+	code string
+	exit int
+}{
+	client.ErrNotFound: {CodeNotFound, ExitNotFound}, client.ErrUnavailable: {"UNREACHABLE", ExitUnreachable}, admin.ErrBusy: {"BUSY", ExitBusy},
+	admin.ErrUnfinished: {"UNFINISHED", ExitInDoubt}, admin.ErrIncomplete: {"INCOMPLETE", ExitFailed}, admin.ErrNotSending: {"TIMEOUT", ExitInDoubt},
+	admin.ErrDenialSet: {"DENIAL_SET", ExitFailed}, admin.ErrRestored: {"RESTORED", ExitFailed}, admin.ErrCannotTakeOver: {"UNAVAILABLE", 0},
+	admin.ErrTablesDiffer: {"TABLES_DIFFER", ExitFailed}, admin.ErrNotCompared: {"NOT_COMPARED", 0}, admin.ErrHalfSwitched: {"UNAVAILABLE", ExitInDoubt},
+	admin.ErrCannotTell: {"CANNOT_TELL", ExitFailed},
+}
+
+// failureOfOperation describes an operation that package admin has stopped.
+func failureOfOperation(e *admin.Failure, verb string) render.Failure {
+	if errors.Is(e.Kind, client.ErrInvalidArgument) {
+		return failureOf(&UsageError{Text: e.What, Try: e.Advice}, verb)
+	}
+	kind := stoppedKinds[e.Kind]
+	switch {
+	case kind.exit == ExitInDoubt:
+		kind.exit = ExitHalfDone(e.Cause)
+	case kind.exit == 0 && e.Cause != nil:
+		kind.exit = failureOf(e.Cause, verb).Exit
+	}
+	return render.Failure{What: e.What, Code: cmp.Or(kind.code, "FAILED"), Cause: e.Why, Try: e.Advice, Exit: cmp.Or(kind.exit, ExitFailed)}
+}
+
+// ExitHalfDone is the exit status of a command that err has stopped after it may have changed something.
+func ExitHalfDone(err error) int {
+	if isCanceled(err) {
+		return ExitInterrupted
+	}
+	return ExitInDoubt
+}
+
+// AfterStart corrects the exit status of an error that came after the verb had changed something.
+// ExitUnreachable and ExitBusy would tell a script that nothing was applied and that it may repeat
+// the command. They become ExitInDoubt, with what has happened and the advice try. Errors that
+// state an outcome, and nil, are returned as they are.
+func (c *Run) AfterStart(err error, what, try string) error {
+	if err == nil || !slices.Contains([]int{ExitUnreachable, ExitBusy, ExitInDoubt}, failureOf(err, c.Verb).Exit) {
+		return err
+	}
+	return &Refusal{Code: "UNFINISHED", What: what, Cause: err.Error(), Try: try, Exit: ExitInDoubt}
+}
+
+// failureOfServer describes the error reply to a text command. An unknown outcome matters only for
+// a verb that changes something. Users of remote_command get the server's own words, since they
+// type text commands and not verbs.
+func failureOfServer(e *admin.Refusal, verb string) render.Failure {
+	if admin.IsUnknownOutcome(e) && Changes(strings.Fields(verb)) {
+		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "look whether it happened before repeating", Exit: ExitInDoubt}
+	}
+	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
+	if verb != "remote_command" {
+		f.Cause = InShell.Replace(f.Cause)
+		f.Try = cmp.Or(f.Try, "help "+verb+" shows what it takes")
+	}
+	return f
+}

@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/arionkv/arion/internal/durable"
+)
+
+// StdStream is the name of standard input or output.
+const StdStream = "-"
+
+// ReopenAt opens a file to write behind its first size bytes, and discards the rest. It refuses a
+// shorter file, which has lost data that a checkpoint counts as written.
+func ReopenAt(path string, flag int, size int64) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|flag, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	end, err := f.Seek(0, io.SeekEnd)
+	if err == nil && end < size {
+		err = fmt.Errorf("%s is shorter than it was: %d bytes, not %d; begin anew with another file", path, end, size)
+	}
+	if err == nil {
+		_, err = f.Seek(size, io.SeekStart)
+		err = cmp.Or(err, f.Truncate(size))
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// ReadCursor decodes a JSON checkpoint into to. If path is empty or the file does not exist, it
+// succeeds and leaves to unchanged.
+func ReadCursor(path string, to any) error {
+	if path == "" {
+		return nil
+	}
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		d := json.NewDecoder(bytes.NewReader(text))
+		d.DisallowUnknownFields() // or any JSON file would pass for a new cursor, and be overwritten
+		err = d.Decode(to)
+	}
+	if err != nil {
+		return fmt.Errorf("cursor of an earlier run: %w; name another file, or delete %s to begin anew", err, path)
+	}
+	return nil
+}
+
+// WriteCursor saves a checkpoint as JSON, atomically and durably. It does nothing if path is empty.
+func WriteCursor(path string, v any) error {
+	if path == "" {
+		return nil
+	}
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return durable.ReplaceFile(path, text)
+}

@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// commonFlags are added to every verb. A verb's own flags take precedence: a common flag loses its
+// shorthand if that letter is taken, and is omitted if its name is.
+var commonFlags = []struct {
+	name, letter, text string
+	value              bool // takes a value
+}{
+	{"output", "o", "table, wide, json, jsonl, csv, yaml or raw", true},
+	{"quiet", "q", "no footer", false},
+	{"timeout", "", "longest time of the command, such as 10s", true},
+	{"table", "", "table to work on instead of the one in use", true},
+	{"hex", "", "print keys and values as hex:…", false},
+	{"b64", "", "print keys and values as b64:…", false},
+	{"escape_all", "", "print every byte as \\xHH", false},
+	{"bytes", "", "print sizes in bytes, without units", false},
+	{"trace", "", "tell on stderr what is done for it: routing, connections, tries, answers", false},
+	{"columns", "", "columns to show, separated by commas", true},
+	{"sort", "", "column to sort by; -column from high to low", true},
+	{"like", "", "rows with a cell that matches a regular expression", true},
+}
+
+// commonMark is the annotation that identifies a common flag. A verb may define a flag of the same
+// name with another meaning, which must then not change the session.
+const commonMark = "common"
+
+func addCommonFlags(flags *pflag.FlagSet, v *Verb) {
+	if v.Changes {
+		flags.Bool("yes", false, "do it without asking")
+		flags.Bool("dry_run", false, "say what would be done")
+	}
+	for _, f := range commonFlags {
+		if flags.Lookup(f.name) != nil {
+			continue
+		}
+		letter := f.letter
+		if letter != "" && flags.ShorthandLookup(letter) != nil {
+			letter = ""
+		}
+		if f.value {
+			flags.StringP(f.name, letter, "", f.text)
+		} else {
+			flags.BoolP(f.name, letter, false, f.text)
+		}
+		flags.Lookup(f.name).Annotations = map[string][]string{commonMark: nil}
+	}
+}
+
+// override applies the common flags to the session for one invocation. The
+// function it gives puts everything back.
+//
+// That function is valid, and must be called, even if there is an error.
+func (i *Invocation) override(flags *pflag.FlagSet) (restore func(), err error) {
+	s := i.Session
+	printer, table, timeout, connected := s.Printer, s.Table, s.Timeout, s.Client != nil
+	tableText, hasTable := commonFlag(flags, "table")
+	timeoutText, hasTimeout := commonFlag(flags, "timeout")
+	if f := flags.Lookup("timeout_ms"); f != nil && f.Changed { // its name in the scans of the Pegasus shell
+		timeoutText, hasTimeout = parse.Text(f.Value.String()), true
+	}
+	traced := commonSwitch(flags, "trace")
+	restore = func() { // only what a flag has changed: use and cc change the session for good
+		s.Printer = printer
+		if hasTable {
+			s.Table = table
+		}
+		if hasTimeout {
+			s.Timeout = timeout
+			if !connected {
+				s.Close() // a client keeps the timeout with which it was opened
+			}
+		}
+		if traced {
+			s.trace.to(nil)
+		}
+	}
+	changed := *printer
+	if err := applyOutputFlags(&changed, flags); err != nil {
+		return restore, err
+	}
+	s.Printer = &changed
+	if hasTable {
+		s.Table = tableText
+	}
+	if hasTimeout {
+		s.Timeout, err = ParseDuration(timeoutText)
+	}
+	if traced {
+		s.trace.to(&changed)
+	}
+	return restore, err
+}
+
+// commonFlag is the value of a common flag, if it was given and the verb has not taken its name.
+func commonFlag(flags *pflag.FlagSet, name string) (text string, given bool) {
+	f := flags.Lookup(name)
+	_, common := f.Annotations[commonMark]
+	return parse.Text(f.Value.String()), common && f.Changed
+}
+
+func commonSwitch(flags *pflag.FlagSet, name string) bool {
+	text, given := commonFlag(flags, name)
+	return given && text == "true"
+}
+
+// applyOutputFlags changes p, a copy of the session's printer. If several byte forms are given,
+// --escape_all wins over --b64, and that over --hex. Column names cannot be checked yet, because a
+// verb declares its columns only when it opens its result.
+func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
+	if text, ok := commonFlag(flags, "output"); ok {
+		if p.Format, err = render.ParseFormat(text); err != nil {
+			return Usagef(err.Error())
+		}
+	}
+	if on, _ := flags.GetBool("json"); on {
+		p.Format = render.JSON
+	}
+	for _, form := range []render.ByteForm{render.Hex, render.Base64, render.EscapeAll} {
+		if commonSwitch(flags, string(form)) {
+			p.Bytes = form
+		}
+	}
+	p.Quiet = p.Quiet || commonSwitch(flags, "quiet")
+	p.Exact = p.Exact || commonSwitch(flags, "bytes")
+	if text, ok := commonFlag(flags, "columns"); ok {
+		p.View.Columns = strings.Split(text, ",")
+	}
+	if text, ok := commonFlag(flags, "sort"); ok {
+		p.View.Sort = text
+	}
+	if text, ok := commonFlag(flags, "like"); ok {
+		if p.View.Like, err = regexp.Compile(text); err != nil {
+			return Usagef("--like: " + err.Error())
+		}
+	}
+	return nil
+}
+
+// ParseDuration reads 500ms, 2s, 1m; a plain number is milliseconds, as the
+// Pegasus shell has them.
+func ParseDuration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		d, err = time.ParseDuration(text + "ms")
+	}
+	if err != nil || d <= 0 {
+		return 0, Usagef(Quoted(text) + " is no duration; say 500ms, 10s or 1m")
+	}
+	return d, nil
+}
+
+// RefuseEmpty refuses flags that were given without a value, as by a variable that is not set.
+func (c *Run) RefuseEmpty(flags ...string) error {
+	for _, name := range flags {
+		if c.Flags.Changed(name) && c.FlagText(name) == "" {
+			return Usagef("--" + name + " is empty: give it a value, or leave it out")
+		}
+	}
+	return nil
+}
+
+// JSONFlag adds -j, which the Pegasus shell has for JSON output.
+func JSONFlag(f *pflag.FlagSet) { f.BoolP("json", "j", false, "the same as -o json") }
+
+// Matchers are the tests of the filters that the shell applies itself, by their names in flags.
+var Matchers = map[string]func(b, pattern []byte) bool{
+	"anywhere": bytes.Contains, "prefix": bytes.HasPrefix, "postfix": bytes.HasSuffix, "exact": bytes.Equal,
+}

@@ -1,0 +1,156 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// HelpVerb returns the help command.
+func HelpVerb() Verb {
+	return Verb{
+		Use: "help [command]", Short: "list the commands, or explain one",
+		Example: "help\nhelp full_scan\nhelp table",
+		Max:     Unlimited, Run: runHelp,
+	}
+}
+
+const bytesHelp = `Keys and values: bare, "with \x00 escapes", 'literal', hex:00FF, b64:…, i64:42, file:path, - for standard input
+(after arion on a command line, quotes and escapes are those of the system's shell: say hex: or b64:;
+what a script did not write itself goes behind --literal: arion set k s --literal "$INPUT")`
+
+// takesBytes tells the verbs that work on keys or values.
+func (v *Verb) takesBytes() bool {
+	return strings.Contains(v.Use, "_key>") || strings.Contains(v.Use, "[hash_key]")
+}
+
+// exitHelp is the same for all verbs: the statuses are a property of the outcome.
+const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
+
+// runHelp explains a verb, lists the verbs of a noun, or lists all. Everything comes from the
+// registry, so it works while the cluster is down.
+func runHelp(ctx context.Context, c *Run) error {
+	words := c.Texts(0)
+	out := c.Session.Printer.Out
+	if !c.Session.Printer.People() {
+		return c.helpRows(words)
+	}
+	switch v, n := Find(words); {
+	case len(words) == 0:
+		listVerbs(out, "")
+		fmt.Fprintln(out, "\nhelp <command> tells more. "+bytesHelp)
+	case v != nil && n == len(words):
+		c.explain(c.Session.formFor(ctx, v, c.Session.Table))
+		if n == 1 { // a word such as envs is both a verb and a noun
+			listVerbs(out, words[0])
+		}
+	case len(Under(words[0])) > 0:
+		listVerbs(out, words[0])
+	default:
+		return unknownVerb(words)
+	}
+	return c.Done(render.Summary{Local: true})
+}
+
+// helpRows gives the help as data: all verbs, those of a noun, or one.
+func (c *Run) helpRows(words []string) error {
+	exact, n := Find(words)
+	whole := exact != nil && n == len(words)
+	if len(words) > 0 && !whole && len(Under(words[0])) == 0 {
+		return unknownVerb(words)
+	}
+	c.Columns("command", "group", "usage", "purpose", "also", "changes", "examples", "related")
+	for _, g := range Groups() {
+		for _, v := range g.Verbs {
+			if len(words) > 0 && v != exact && !(n <= 1 && strings.HasPrefix(v.Name(), words[0]+" ")) {
+				continue
+			}
+			c.Row(v.Name(), g.Title, v.Use, v.Short, v.Aliases, v.Changes, strings.Split(v.Example, "\n"), v.Related)
+		}
+	}
+	return c.Done(render.Summary{Local: true})
+}
+
+// listVerbs prints name and sentence of each verb, or of those of a noun.
+func listVerbs(out io.Writer, noun string) {
+	for _, g := range Groups() {
+		var lines []string
+		for _, v := range g.Verbs {
+			if noun == "" || strings.HasPrefix(v.Name(), noun+" ") {
+				lines = append(lines, fmt.Sprintf("  %-22s %s", v.Name(), v.Short))
+			}
+		}
+		if len(lines) > 0 {
+			fmt.Fprintf(out, "%s\n%s\n", g.Title, strings.Join(lines, "\n"))
+		}
+	}
+}
+
+// explain prints the help of one verb. Its own flags are described in full, and the common ones
+// only named.
+func (i *Invocation) explain(v *Verb) {
+	out := i.Session.Printer.Out
+	fmt.Fprintf(out, "usage: %s\n  %s\n", v.Use, v.Short)
+	if len(v.Aliases) > 0 {
+		fmt.Fprintf(out, "also: %s\n", strings.Join(v.Aliases, ", "))
+	}
+	if v.Changes {
+		fmt.Fprintln(out, "changes the cluster: read-only at the prompt until enable or --yes")
+	}
+	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
+	v.AddFlags(flags)
+	own := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
+	own.SortFlags = false
+	var common []string
+	flags.VisitAll(func(f *pflag.Flag) {
+		switch _, isCommon := f.Annotations[commonMark]; {
+		case isCommon:
+			common = append(common, flagName(f))
+		case f.Name != "help":
+			own.AddFlag(f)
+		}
+	})
+	if own.HasFlags() {
+		fmt.Fprintf(out, "\nflags:\n%s", own.FlagUsages())
+	}
+	fmt.Fprintf(out, "\nexamples:\n%s\n", indent(v.Example))
+	if len(v.Related) > 0 {
+		fmt.Fprintf(out, "\nrelated: %s\n", strings.Join(v.Related, ", "))
+	}
+	if v.takesBytes() {
+		fmt.Fprintln(out, bytesHelp)
+	}
+	fmt.Fprintf(out, "common flags: %s\n%s\n", strings.Join(common, " "), exitHelp)
+}
+
+func flagName(f *pflag.Flag) string {
+	if f.Shorthand != "" {
+		return "-" + f.Shorthand + "/--" + f.Name
+	}
+	return "--" + f.Name
+}
+
+func indent(text string) string { return "  " + strings.ReplaceAll(text, "\n", "\n  ") }
+
+// helpOf turns "table --help" into "help table".
+func helpOf(words []parse.Word) (asked []parse.Word, texts []string) {
+	asked = []parse.Word{{Text: "help"}}
+	for _, w := range words {
+		if w.Literal || w.Text != "--help" {
+			asked = append(asked, w)
+		}
+	}
+	return asked, parse.Texts(asked)
+}
+
+// wantsHelp tells whether the words after a name ask for help by --help.
+func wantsHelp(words []parse.Word) bool {
+	return slices.ContainsFunc(words, func(w parse.Word) bool { return !w.Literal && w.Text == "--help" })
+}

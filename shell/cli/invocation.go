@@ -1,0 +1,323 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// Invocation is one run of one command, from the words to the exit status. It exists before the
+// Verb is known, so that an unknown command is reported like any other error.
+type Invocation struct {
+	Session *Session
+	// Verb is the canonical name, or the first word if no verb has that name.
+	Verb   string
+	Called string // the name it was called by, which may be another
+	begin  time.Time
+	// Result is nil until the verb has declared its columns. There is at most one, so that -o json
+	// prints a single object even if the verb fails after some rows.
+	Result render.Result
+	// rowErr is the first write error of row, which done reports.
+	rowErr error
+	// Exit is the status if the verb returns no error. It is not 0 after a negative answer, or
+	// after an import with rejects.
+	Exit int
+}
+
+// Open starts the result. columns are the JSON names of a row's values; line
+// writes a row for people, nil means an aligned table.
+func (i *Invocation) Open(columns []render.Column, line func(*render.Printer, []any) string) render.Result {
+	i.Result = i.Session.Printer.Begin(render.Shape{Verb: i.Verb, Columns: columns, Line: line})
+	return i.Result
+}
+
+// Columns starts a result that people see as an aligned table.
+func (i *Invocation) Columns(names ...string) { i.Open(render.Columns(names...), nil) }
+
+// Row adds to a result of bounded length; done reports a failure to write it. Scans call
+// Result.Row themselves, so that they stop at a closed pipe.
+func (i *Invocation) Row(values ...any) {
+	if i.rowErr == nil {
+		i.rowErr = i.Result.Row(values...)
+	}
+}
+
+// Done ends the result. A verb without rows need not have opened one. An error means that the
+// output could not be produced; the operation itself has succeeded.
+func (i *Invocation) Done(s render.Summary) error {
+	if i.rowErr != nil {
+		return i.rowErr
+	}
+	if i.Result == nil {
+		i.Open(nil, nil)
+	}
+	s.Took = time.Since(i.begin)
+	return i.Result.Done(s)
+}
+
+// Negative ends the result of a command whose one record is missing or whose
+// condition did not hold: an answer, no error, with a status of its own.
+func (i *Invocation) Negative(code string, s render.Summary) error {
+	i.Exit = ExitNotFound
+	s.Code = code
+	return i.Answered(s)
+}
+
+// NotFound ends the command with the answer that the record does not exist.
+func (i *Invocation) NotFound() error {
+	return i.Negative(CodeNotFound, render.Summary{Text: "Not found"})
+}
+
+// The codes of negative answers.
+const (
+	CodeNotFound = "NOT_FOUND"
+	CodeNotMet   = "CONDITION_NOT_MET"
+)
+
+// fail prints err as the end of the result, after any rows, and returns the exit status. It also
+// notes for Session.Stops that the status stems from an error and not from a negative answer.
+func (i *Invocation) fail(err error) int {
+	f := failureOf(err, i.Verb)
+	i.Session.Failed = i.Verb != "table drop" // scripts drop what may not be there
+	if errors.Is(err, client.ErrTooLarge) {
+		f.Try = i.Session.adviseOnSize(err)
+	}
+	f.At, f.Try = i.Session.At, strings.Replace(f.Try, "help <command>", "help "+i.Verb, 1)
+	if i.Result == nil {
+		i.Open(nil, nil)
+	}
+	// A failing write of the failure itself has nowhere to go.
+	_ = i.Result.Fail(f, time.Since(i.begin))
+	return f.Exit
+}
+
+// adviseOnSize names the limit that a write has exceeded. The server's answer does not include it,
+// so this asks the meta servers, and falls back to general advice if that fails.
+func (s *Session) adviseOnSize(err error) string {
+	const split = "split the value"
+	var refused *client.Error
+	if !errors.As(err, &refused) || s.Client == nil {
+		return split
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
+	defer cancel()
+	limits, err := s.SettingsOf(ctx, refused.Table)
+	if err != nil {
+		return split
+	}
+	return fmt.Sprintf("the table takes %d bytes; envs set %s <bytes> allows up to %d", limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
+}
+
+// Answered is like done, and adds the partition and server of the latest call. Verbs that call
+// several partitions use done, since any one of them would be an arbitrary choice.
+func (i *Invocation) Answered(s render.Summary) error {
+	s.Where = i.Session.last.where()
+	return i.Done(s)
+}
+
+// SummaryWith is a summary with a text for people and one named value for programs.
+func SummaryWith(text, name string, value any) render.Summary {
+	return render.Summary{Text: text, Fields: []render.Field{{Name: name, Value: value}}}
+}
+
+// Acknowledge ends a write that has nothing to show, unless err says that it failed.
+func (i *Invocation) Acknowledge(err error) error {
+	if err != nil {
+		return err
+	}
+	return i.Answered(render.Summary{Text: "OK"})
+}
+
+// Run is the argument of a verb's run function: the invocation with its parsed command line.
+type Run struct {
+	*Invocation
+	// Args holds the positional arguments, whose number has been checked against the verb's limits.
+	// Quoted ones still carry the marker of parse.Args; use text or bytes to read them.
+	Args    []string
+	Flags   *pflag.FlagSet
+	Deletes bool // as in verb
+}
+
+// Text is argument n as plain text, for names and numbers.
+func (c *Run) Text(n int) string { return parse.Text(c.Args[n]) }
+
+// Texts are the arguments from n on, as plain text.
+func (c *Run) Texts(n int) (all []string) {
+	for _, arg := range c.Args[n:] {
+		all = append(all, parse.Text(arg))
+	}
+	return all
+}
+
+// Optional is argument n, or fallback when it is not there.
+func (c *Run) Optional(n int, fallback string) string {
+	if n < len(c.Args) {
+		return c.Text(n)
+	}
+	return fallback
+}
+
+// Bytes is argument n as a key or value.
+func (c *Run) Bytes(n int) ([]byte, error) { return c.Decode(c.Args[n]) }
+
+// Decode converts an argument to bytes, expanding forms such as hex: and file:. It rejects file: in
+// a remote session, where it would expose the server's files.
+func (c *Run) Decode(arg string) ([]byte, error) {
+	if c.Session.Allow != nil && strings.HasPrefix(arg, "file:") {
+		return nil, Usagef("file: names a file of the server's machine; write the bytes themselves, or quote it when it is meant as it stands")
+	}
+	b, err := parse.Bytes(arg, c.Session.Stdin)
+	if err != nil {
+		return nil, &UsageError{Text: err.Error(), Try: "quote it when it is meant as it stands"}
+	}
+	return b, nil
+}
+
+// Keys reads arguments from n on as keys or values.
+func (c *Run) Keys(n int) ([][]byte, error) {
+	var all [][]byte
+	for _, arg := range c.Args[n:] {
+		b, err := c.Decode(arg)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, b)
+	}
+	return all, nil
+}
+
+// DecodeArgs reads the first arguments as keys or values, one for each destination.
+func (c *Run) DecodeArgs(to ...*[]byte) (err error) {
+	for i := 0; i < len(to) && err == nil; i++ {
+		*to[i], err = c.Bytes(i)
+	}
+	return err
+}
+
+// Ttl reads argument n, a number of seconds; absent means none.
+func (c *Run) Ttl(n int) (time.Duration, error) {
+	if n >= len(c.Args) {
+		return 0, nil
+	}
+	return Seconds("ttl_in_seconds", c.Text(n))
+}
+
+// Seconds parses a TTL: a number of seconds, a Go duration, or whole days or weeks such as 7d. Only
+// a plain 0 yields zero, which means no expiry; a duration below one second is refused rather than
+// rounded to it. The upper bound is that of the protocol's 32-bit field.
+func Seconds(name, text string) (time.Duration, error) {
+	if n, err := strconv.ParseInt(text, 10, 32); err == nil && n >= 0 {
+		return time.Duration(n) * time.Second, nil
+	}
+	d, err := time.ParseDuration(text)
+	for unit, days := range map[string]time.Duration{"d": 1, "w": 7} {
+		if digits, ok := strings.CutSuffix(text, unit); ok {
+			var n uint64
+			n, err = strconv.ParseUint(digits, 10, 16)
+			d = min(time.Duration(n)*days, math.MaxUint16) * 24 * time.Hour // too long, where more would overflow
+		}
+	}
+	if err != nil || d < time.Second || d > math.MaxInt32*time.Second {
+		return 0, Usagef(fmt.Sprintf("%s is %q; say seconds, or 90s, 15m, 2h, 7d, 4w", name, text))
+	}
+	return d.Truncate(time.Second), nil
+}
+
+// Moment parses a flag that is either a time in RFC 3339 or an age. An age is subtracted from the
+// local clock, while servers compare the result with times from theirs.
+func (c *Run) Moment(name string) (time.Time, error) {
+	text := c.FlagText(name)
+	if t, err := time.Parse(time.RFC3339, text); err == nil && t.Unix() >= 0 { // the zero time would mean no bound
+		return t, nil
+	}
+	age, err := Seconds(name, text)
+	if err != nil || IsNumber(text) { // 2024 is more likely a year than seconds
+		return time.Time{}, Usagef("--" + name + " " + Quoted(text) + " is no moment such as 2026-12-17T15:04:05Z, nor an age such as 90s, 2h or 7d")
+	}
+	return time.Now().Add(-age), nil
+}
+
+// FlagBytes decodes a flag like a key or value. The result is nil only if the flag was not given;
+// an empty value yields an empty slice. Each call reads a file or standard input again.
+func (c *Run) FlagBytes(name string) ([]byte, error) {
+	if !c.Flags.Changed(name) {
+		return nil, nil
+	}
+	return c.Decode(c.Flags.Lookup(name).Value.String())
+}
+
+// FlagText is the value of a flag as text; empty for a verb without the flag.
+func (c *Run) FlagText(name string) string {
+	f := c.Flags.Lookup(name)
+	if f == nil {
+		return ""
+	}
+	return parse.Text(f.Value.String())
+}
+
+// FlagBool reads a flag that takes true or false as its own word, as the
+// Pegasus shell has it (-a false).
+func (c *Run) FlagBool(name string) (bool, error) {
+	text := c.FlagText(name)
+	value, err := strconv.ParseBool(text)
+	if err != nil {
+		return false, Usagef(fmt.Sprintf("--%s is %q, neither true nor false", name, text))
+	}
+	return value, nil
+}
+
+// FlagInt returns 0 for a verb without the flag. setFlag has refused negative numbers, except for a
+// default such as the -1 of --partition.
+func (c *Run) FlagInt(name string) int {
+	n, _ := c.Flags.GetInt(name)
+	return n
+}
+
+// FlagOn returns a boolean flag.
+func (c *Run) FlagOn(name string) bool {
+	on, _ := c.Flags.GetBool(name) // false for a verb without the flag
+	return on
+}
+
+// FlagDuration returns a flag that is a duration.
+func (c *Run) FlagDuration(name string) time.Duration {
+	d, _ := c.Flags.GetDuration(name) // the flag exists and pflag has parsed it
+	return d
+}
+
+// Need returns a usage error for the first of the flags that was not given. An empty value counts
+// as given, because it is a valid key or value.
+func (c *Run) Need(names ...string) error {
+	for _, name := range names {
+		if !c.Flags.Changed(name) {
+			return Usagef("--" + name + " is missing; help " + c.Verb)
+		}
+	}
+	return nil
+}
+
+// IsNumber reports whether arg is an unsigned decimal number.
+func IsNumber(arg string) bool {
+	_, err := strconv.ParseUint(arg, 10, 64)
+	return err == nil
+}
+
+// TableArgument is argument n, or the table in use.
+func (c *Run) TableArgument(n int) (string, error) {
+	table := c.Optional(n, c.Session.Table)
+	if table == "" {
+		return "", Usagef("no table is in use; say: use <table>, or name one")
+	}
+	return table, nil
+}

@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/parse"
+)
+
+// tableNamedIn returns the value of the last --table. It cannot use the flag parser, because the
+// table's model decides which flags the verb has.
+func tableNamedIn(args []string) (table string) {
+	for i, arg := range args {
+		if name, ok := strings.CutPrefix(arg, "--table="); ok {
+			table = parse.Text(name)
+		} else if arg == "--table" && i+1 < len(args) {
+			table = parse.Text(args[i+1])
+		}
+	}
+	return table
+}
+
+// formFor returns the variant of v for ordered tables if there is one and table is ordered, and
+// otherwise v. Variants differ in their arguments and flags, so this must be decided before
+// parsing, and it may take a query to the meta servers.
+func (s *Session) formFor(ctx context.Context, v *Verb, table string) *Verb {
+	for _, o := range registry.ordered {
+		if o.Name() == v.Name() && s.ModelOf(ctx, table) == ModelOrdered {
+			return &o
+		}
+	}
+	return v
+}
+
+// The models of tables, as the setting storage.model names them.
+const (
+	ModelRecords = "records"
+	ModelOrdered = "ordered"
+	ModelBins    = "bins"
+)
+
+// ModelNames are the words for the data models in messages.
+var ModelNames = map[setting.Model]string{setting.ModelRecords: ModelRecords, setting.ModelOrdered: ModelOrdered, setting.ModelBins: ModelBins}
+
+// modelAdvice names the commands that work on a table of each model.
+var modelAdvice = map[string]string{
+	ModelRecords: "get <hash_key> <sort_key>, set, del, scan or export; create <table> --model bins makes a table of bins",
+	ModelOrdered: "get <key>, set, del, exist, scan, count_data, import or export",
+	ModelBins:    "bins get <set> <key>, bins operate, bins scan or bins import; help bins lists them",
+}
+
+// OnModel marks verbs as working on tables of one model only. The mark is not checked before a
+// request, which would cost a query to the meta servers; blameModel uses it to explain a failure.
+func OnModel(model string, lists ...[]Verb) []Verb {
+	verbs := slices.Concat(lists...)
+	for i := range verbs {
+		verbs[i].Model = model
+	}
+	return verbs
+}
+
+const (
+	// modelTimeout bounds the lookup of a model. It precedes the command and does not count towards
+	// its timeout, so it is the delay that unreachable meta servers add to a get.
+	modelTimeout = time.Second
+	// modelLife is how long the answer is used: somebody else may give the name to another table.
+	modelLife = 10 * time.Second
+)
+
+type knownModel struct {
+	name  string
+	asked time.Time
+}
+
+// ModelOf returns the table's model, cached for modelLife. If the lookup fails it returns the last
+// known value, or "" if there is none, and leaves it to the verb to report the problem.
+func (s *Session) ModelOf(ctx context.Context, table string) string {
+	known := s.models[table]
+	if table == "" || time.Since(known.asked) < modelLife {
+		return known.name
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(modelTimeout, s.Timeout))
+	defer cancel()
+	if values, err := s.SettingsOf(ctx, table); err == nil {
+		known.name = ModelNames[values.Model]
+	}
+	if s.models == nil {
+		s.models = map[string]knownModel{}
+	}
+	if known.name != "" {
+		s.models[table] = knownModel{known.name, time.Now()}
+	}
+	return known.name
+}
+
+// blameModel replaces err if its likely cause is that the table has another model. Servers refuse
+// such a request with a bare code, and a request for bins waits in vain for its namespace. For a
+// usage error only the cached model is consulted, so that a typo is reported without delay.
+func (i *Invocation) blameModel(ctx context.Context, v *Verb, err error) error {
+	s := i.Session
+	unserved := errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnavailable)
+	switch {
+	case v.Model != "" && errors.Is(err, client.ErrInvalidArgument), v.Model == ModelBins && unserved:
+		return cmp.Or(i.WrongModel(v.Model, s.ModelOf(ctx, s.Table), ExitFailed), err)
+	case v.Model == ModelRecords && IsUsage(err):
+		return cmp.Or(i.WrongModel(v.Model, s.models[s.Table].name, ExitUsage), err)
+	}
+	return err
+}
+
+// WrongModel returns the error for a table of another model, or nil if model is the needed one or
+// unknown.
+func (i *Invocation) WrongModel(needed, model string, exit int) error {
+	if model == "" || model == needed {
+		return nil
+	}
+	return &Refusal{Code: "WRONG_MODEL", Exit: exit, What: i.Verb + ": table " + Quoted(i.Session.Table) + " has the model " + model,
+		Cause: "this command is for tables of the model " + needed, Try: modelAdvice[model]}
+}

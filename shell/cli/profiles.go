@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"errors"
+	"time"
+
+	"github.com/arionkv/arion/shell/profile"
+)
+
+// SavedProfile returns the saved profile of that name. An unknown name is a usage error.
+func (c *Run) SavedProfile(name string) (*profile.Profile, error) {
+	if name == "" { // to the store that is the one in use
+		return nil, Usagef("the name of the context is empty; ctx list shows them")
+	}
+	p, err := c.Session.Profiles.Get(name)
+	if errors.Is(err, profile.ErrUnknown) {
+		return nil, Usagef(err.Error() + "; ctx list shows them")
+	}
+	if errors.Is(err, profile.ErrFormerTLS) {
+		return nil, Usagef(err.Error())
+	}
+	return p, err
+}
+
+// Adopt switches the session to the cluster of a profile. It drops the connections, the password or
+// token, and the effect of enable, all of which were meant for the previous cluster. Session.Yes
+// stays in force.
+func (s *Session) Adopt(p *profile.Profile) {
+	s.Close()
+	s.Enabled = false
+	s.Profile, s.Metas, s.Proof = p, p.Metas, Proof{Cert: p.Cert}
+	s.names.forget()
+	s.Table = p.Table
+	s.Origins.Set("context", "ctx use")
+	s.Origins.Set("meta", "profile "+p.Name)
+	s.Origins.Set("table", "profile "+p.Name)
+	s.Origins.Set("cert", "profile "+p.Name)
+	if d, err := time.ParseDuration(p.Timeout); err == nil {
+		s.Timeout = d
+		s.Origins.Set("timeout", "profile "+p.Name)
+	}
+}
+
+// Origins says where each setting of a session comes from.
+type Origins map[string]string
+
+// Set records where the setting called name comes from.
+func (o *Origins) Set(name, origin string) {
+	if *o == nil {
+		*o = Origins{}
+	}
+	(*o)[name] = origin
+}

@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// Plan is what an administering verb is about to do.
+type Plan struct {
+	Act    string // "drop table "users""
+	Radius string // what it touches: "8 partitions, about 1.2 M records"
+	// Object is what a person at the prompt has to repeat. Empty for what does no
+	// harm.
+	Object string
+	// Lost marks an irreversible action, for which scripts need --yes as well.
+	Lost bool
+	// Agreed: another flag of the verb says what --yes does.
+	Agreed bool
+}
+
+// Proceed decides whether the verb may do what it plans. Unless it may, the
+// result was ended here or the error says why.
+//
+// At the prompt, where slips happen, administration is read-only until enable,
+// and what destroys asks for the name. A script says in writing what it wants: it
+// runs, but for what cannot be undone, which needs --yes.
+//
+// Callers must test the boolean and not the error: a dry run returns false and nil.
+func (c *Run) Proceed(p Plan) (bool, error) {
+	s := c.Session
+	switch {
+	case c.FlagOn("dry_run"):
+		return false, c.Done(render.Summary{
+			Text: "dry run: would " + p.text(), Local: true,
+			Fields: []render.Field{{Name: "dry_run", Value: true}, {Name: "would", Value: p.Act}, {Name: "radius", Value: p.Radius}, {Name: "confirm", Value: p.Object}},
+		})
+	case s.Allow == nil && (s.Yes || c.FlagOn("yes") || p.Agreed): // the console always shows the plan first
+		return true, nil
+	case s.Interactive && !s.Enabled:
+		return false, &Refusal{Code: "READ_ONLY", What: c.Verb + ": administration is read-only",
+			Cause: "this would " + p.text(), Try: "enable, or the same with --yes; --dry-run only tells"}
+	case s.Interactive && p.Object != "":
+		return c.confirm(p)
+	case !s.Interactive && p.Lost:
+		return false, &Refusal{Code: "NOT_CONFIRMED", What: c.Verb + ": this cannot be undone",
+			Cause: "it would " + p.text(), Try: "the same with --yes, after a look with --dry-run"}
+	}
+	return true, nil
+}
+
+// Change runs an administrative verb in two steps. look inspects the cluster and returns the plan;
+// it also runs for --dry-run and must not modify anything. act runs once the plan is approved and
+// must end the result. Each step has its own timeout, so time spent at the confirmation prompt does
+// not count. The cluster may change between the two.
+func (c *Run) Change(ctx context.Context, look func(context.Context, *admin.Admin) (Plan, error), act func(context.Context, *admin.Admin) error) error {
+	return c.ChangeFor(ctx, c.Session.Timeout, look, act)
+}
+
+// ChangeFor is like change but gives act the time limit. Verbs that wait for a job pass jobWait and
+// bound their individual calls with brief.
+func (c *Run) ChangeFor(ctx context.Context, limit time.Duration, look func(context.Context, *admin.Admin) (Plan, error), act func(context.Context, *admin.Admin) error) error {
+	var p Plan
+	err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) (err error) {
+		p, err = look(ctx, a)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if allowed, err := c.Proceed(p); !allowed {
+		return err
+	}
+	return c.AdministerFor(ctx, limit, act)
+}
+
+// Brief runs one call of a job, whose own time limit is that of the whole job.
+func (c *Run) Brief(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+	defer cancel()
+	return f(ctx)
+}
+
+// Fixed is the first step of a change whose plan needs no look at the cluster.
+func (p Plan) Fixed(context.Context, *admin.Admin) (Plan, error) { return p, nil }
+
+func (p Plan) text() string {
+	if p.Radius == "" {
+		return p.Act
+	}
+	return p.Act + ": " + p.Radius
+}
+
+// confirm asks for the name of the object.
+func (c *Run) confirm(p Plan) (bool, error) {
+	fmt.Fprintf(c.Session.Printer.Err, "This will %s.\n", render.SafeText(p.text()))
+	answer, err := c.Session.More("repeat " + render.SafeText(p.Object) + " to go on: ")
+	if err != nil && !errors.Is(err, io.EOF) {
+		return false, err
+	}
+	if strings.TrimSpace(answer) != p.Object {
+		return false, &Refusal{Code: "NOT_CONFIRMED", What: c.Verb + ": not confirmed, nothing was sent"}
+	}
+	return true, nil
+}
+
+// Refusal is an error whose code, advice and exit status the verb has chosen itself. It wraps no
+// Cause, so failureOf does not reclassify it.
+type Refusal struct {
+	Code, What, Cause, Try string
+	Exit                   int // 0 = ExitRefused
+}
+
+func (e *Refusal) Error() string { return e.What }
+
+func (e *Refusal) failure() render.Failure {
+	return render.Failure{What: e.What, Code: e.Code, Cause: e.Cause, Try: e.Try, Exit: cmp.Or(e.Exit, ExitRefused)}
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops/survey"
+)
+
+// JobWait bounds waiting for a job of the cluster; Ctrl-C ends it earlier.
+const JobWait = 24 * time.Hour
+
+// Sleep waits for d, or returns the error of ctx if that ends first.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// OnTable runs f on the current table. One session timeout covers connecting, routing and all
+// retries. Verbs decode their arguments first, so that a usage error sends no write and time spent
+// on standard input does not count.
+func (c *Run) OnTable(ctx context.Context, f func(context.Context, *client.Table) error) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+	defer cancel()
+	t, err := c.Session.CurrentTable(ctx)
+	if err != nil {
+		return err
+	}
+	return f(ctx, t)
+}
+
+// Survey returns the handle for surveys.
+func (s *Session) Survey(a *admin.Admin) survey.Cluster {
+	return survey.Cluster{Admin: a, Metas: s.Metas, Timeout: s.Timeout}
+}
+
+// Meta runs a text command on the meta servers, within the time of one command.
+func (c *Run) Meta(ctx context.Context, command string, args ...string) (text string, err error) {
+	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		text, err = a.MetaCommand(ctx, command, args...)
+		return err
+	})
+	return text, err
+}
+
+// Inspect makes the run function of a verb that only queries the cluster, within one timeout.
+func Inspect(f func(context.Context, *Run, *admin.Admin) error) func(context.Context, *Run) error {
+	return func(ctx context.Context, c *Run) error {
+		return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error { return f(ctx, c, a) })
+	}
+}
+
+// Administer runs f within the time of one command.
+func (c *Run) Administer(ctx context.Context, f func(context.Context, *admin.Admin) error) error {
+	return c.AdministerFor(ctx, c.Session.Timeout, f)
+}
+
+// AdministerFor connects if necessary and runs f, both within limit. The Admin borrows the
+// session's client, so f must not close it.
+func (c *Run) AdministerFor(ctx context.Context, limit time.Duration, f func(context.Context, *admin.Admin) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	conn, err := c.Session.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	return f(ctx, admin.New(conn).With(admin.Options{Timeout: c.Session.Timeout, Metas: c.Session.Metas, Progress: func(text string) { c.Say("%s", text) }}))
+}

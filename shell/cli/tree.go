@@ -1,0 +1,185 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/parse"
+)
+
+// execute parses the arguments, runs a verb and returns its exit status. Every run has a new flag
+// set, so that no value carries over to the next command.
+func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
+	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
+	misuse := v.ParseArgs(flags, args)
+	if help, _ := flags.GetBool("help"); help {
+		i.explain(v)
+		return ExitOK
+	}
+	restore, err := i.override(flags) // for a failure as well: who asks for JSON gets it
+	defer restore()
+	c := &Run{Invocation: i, Args: flags.Args(), Flags: flags, Deletes: v.Deletes}
+	// An empty --resume, as from an unset variable, would start anew and without the filters of the first run.
+	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume")); err == nil {
+		err = v.Run(ctx, c)
+	}
+	if err != nil {
+		return i.fail(i.blameModel(ctx, v, err))
+	}
+	return i.Exit
+}
+
+// ParseArgs parses the words after the verb's name into an empty flag set. After an error, the
+// flags before the faulty one are still set, so that the error is printed in the chosen format.
+func (v *Verb) ParseArgs(flags *pflag.FlagSet, args []string) error {
+	v.AddFlags(flags)
+	if err := flags.ParseAll(args, func(f *pflag.Flag, arg string) error { return setFlag(flags, f, arg) }); err != nil {
+		_ = flags.Set("help", "false") // a word such as -hello begins with -h, but is a mistake
+		return &UsageError{Text: err.Error(), Try: "usage: " + v.Use}
+	}
+	return v.checkArgs(flags.Args())
+}
+
+// flagForms say what flags take, by their type.
+var flagForms = map[string]string{
+	"int": "a whole number from 0", "int32": "a whole number from 0", "int64": "a whole number from 0", "float64": "a number from 0",
+	"duration": "a duration such as 500ms, 10s or 1m", "bool": "true or false", "uint16": "a whole number from 0 to 65535",
+}
+
+// setFlag parses the value of a flag. A number may be negative only if it equals the default. Verbs
+// read a negative partition as "all", so a miscalculated one would widen the command.
+func setFlag(flags *pflag.FlagSet, f *pflag.Flag, arg string) error {
+	if f.Value.Type() == "string" { // flagBytes has to know whether it was quoted
+		return flags.Set(f.Name, arg)
+	}
+	text, form := parse.Text(arg), flagForms[f.Value.Type()]
+	negative := form != "" && strings.HasPrefix(text, "-") && text != f.DefValue
+	if negative || flags.Set(f.Name, text) != nil {
+		return fmt.Errorf("--%s is %s; it takes %s", f.Name, Quoted(text), form)
+	}
+	return nil
+}
+
+// AddFlags declares the verb's own flags first, so that they keep their letters. The scans of the
+// Pegasus shell use -h for a filter, and then only --help asks for help.
+func (v *Verb) AddFlags(flags *pflag.FlagSet) {
+	flags.SortFlags = false
+	flags.SetNormalizeFunc(underscores)
+	if v.Flags != nil {
+		v.Flags(flags)
+	}
+	addCommonFlags(flags, v)
+	if flags.ShorthandLookup("h") == nil {
+		flags.BoolP("help", "h", false, "show this help")
+	} else {
+		flags.Bool("help", false, "show this help")
+	}
+}
+
+// underscores normalizes flag names, so that --dry-run and --dry_run are one flag.
+func underscores(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+	return pflag.NormalizedName(strings.ReplaceAll(name, "-", "_"))
+}
+
+// keyHints are for users of stores with a single key, who leave out the sort key.
+var keyHints = map[string]string{
+	"set": `set user1 name Ada; for a single key, leave the sort key empty: set greeting "" hello`,
+	"get": `get user1 name; for a single key: get greeting ""; for all records of a hash key: multi_get user1`,
+	"del": `del user1 name; for a single key: del greeting ""`,
+}
+
+func (v *Verb) checkArgs(args []string) error {
+	switch {
+	case len(args) == v.Min-1 && keyHints[v.Name()] != "" && strings.Contains(v.Use, "<sort_key>"):
+		return &UsageError{Text: "1 argument is missing: a record has two keys, a hash key and a sort key", Try: keyHints[v.Name()]}
+	case len(args) < v.Min:
+		return &UsageError{Text: argumentsAre(v.Min-len(args)) + " missing", Try: "usage: " + v.Use}
+	case v.Max >= v.Min && len(args) > v.Max:
+		return &UsageError{Text: argumentsAre(len(args)-v.Max) + " too many", Try: "usage: " + v.Use}
+	}
+	return nil
+}
+
+// Tree returns the verbs as cobra commands, for `arion table list` on the system's command line.
+// Cobra only finds the verb and provides completion and manual pages. It parses no flags: run gets
+// all words, including the verb's name, so that they take the same path as at the prompt.
+func Tree(run func(words []string) error, complete func(words []string, last string) []string) []*cobra.Command {
+	var roots []*cobra.Command
+	byPath := map[string]*cobra.Command{}
+	add := func(path string, v *Verb, hidden bool) {
+		if blank := strings.LastIndexByte(path, ' '); byPath[path] == nil {
+			byPath[path] = &cobra.Command{Use: path[blank+1:]}
+			if blank < 0 {
+				roots = append(roots, byPath[path])
+			} else {
+				byPath[path[:blank]].AddCommand(byPath[path])
+			}
+		}
+		attach(byPath[path], path, v, hidden, run, complete)
+	}
+	addNames := func(v *Verb, hidden bool) {
+		for n, name := range append([]string{v.Name()}, v.Aliases...) {
+			for i, c := range name { // the nouns above it
+				if c == ' ' && byPath[name[:i]] == nil {
+					add(name[:i], nil, hidden || n > 0)
+				}
+			}
+			add(name, v, hidden || n > 0)
+		}
+	}
+	for _, g := range Groups() {
+		for _, v := range g.Verbs {
+			addNames(v, false)
+		}
+	}
+	for _, v := range registry.former {
+		addNames(v, true)
+	}
+	return roots
+}
+
+// attach makes cmd pass its words to run. v is nil for a noun that is not a verb itself. Aliases
+// are hidden from cobra's lists, unless they are also nouns.
+func attach(cmd *cobra.Command, path string, v *Verb, hidden bool, run func([]string) error, complete func([]string, string) []string) {
+	cmd.Hidden = hidden && nouns[path] == ""
+	cmd.DisableFlagParsing = true
+	words := strings.Fields(path)
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		return run(slices.Concat(words, args))
+	}
+	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, last string) ([]string, cobra.ShellCompDirective) {
+		return complete(slices.Concat(words, args), last), cobra.ShellCompDirectiveNoFileComp
+	}
+	cmd.SetHelpFunc(func(*cobra.Command, []string) { _ = run(append([]string{"help"}, words...)) })
+	switch {
+	case nouns[path] != "":
+		cmd.Short = nouns[path] + ": " + strings.Join(Under(path), ", ")
+	case v != nil:
+		cmd.Short = v.Short
+	}
+	if v != nil { // for the manual page; help and run go their own way
+		cmd.Use += strings.TrimPrefix(v.Use, v.Name())
+		cmd.Example = v.Example
+		v.AddFlags(cmd.Flags())
+	}
+}
+
+// nouns describes the first words of multi-word names, for the overview of the command line.
+var nouns = map[string]string{
+	"table": "tables", "envs": "settings of a table", "shard": "the replicated parts of tables",
+	"compact": "manual compaction", "cluster": "the cluster", "node": "replica servers", "ctx": "saved connections to clusters", "config": "settings of the shell",
+	"key": "keys as they are stored", "job": "work in the background", "backup": "backups", "debug": "finding faults",
+	"bins": "records of named values", "bulk_load": "loading prepared files", "dup": "duplication to other clusters",
+	"user": "users", "role": "roles", "token": "access tokens", "oidc": "logins through an identity provider", "session": "sessions of an ordered table",
+}
+
+func argumentsAre(n int) string {
+	return plural.Count(n, "argument") + map[bool]string{true: " is", false: " are"}[n == 1]
+}

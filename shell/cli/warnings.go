@@ -1,0 +1,32 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/arionkv/arion/shell/render"
+)
+
+// DoneWithWarnings is done for work that has left something out or has guessed. In JSON the warnings
+// are a member of the result.
+func (c *Run) DoneWithWarnings(s render.Summary, warnings []string) error {
+	if f := c.Session.Printer.Format; len(warnings) > 0 && (f == render.JSON || f == render.JSONL && c.Result == nil) {
+		s.Fields = append(s.Fields, render.Field{Name: "warnings", Value: warnings})
+		return c.Done(s)
+	}
+	err := c.Done(s)
+	c.PrintWarnings(warnings)
+	return err
+}
+
+// PrintWarnings writes to standard error, even with --quiet.
+func (c *Run) PrintWarnings(warnings []string) {
+	for _, text := range warnings {
+		line := []byte("warning: " + render.SafeText(text))
+		if c.Session.Printer.Format == render.JSONL { // its standard error has only objects
+			line, _ = json.Marshal(map[string]string{"warning": text}) // a string always encodes
+			line = render.AppendSafeJSON(nil, line)
+		}
+		_, _ = fmt.Fprintf(c.Session.Printer.Err, "%s\n", line)
+	}
+}

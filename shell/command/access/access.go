@@ -1,0 +1,309 @@
+package access
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// UserVerbs say who the users are and which roles they have.
+func UserVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "grant <user> <role> [tables]", Short: "give a user a role, on a table, on those whose names begin so, or on everything",
+			Example: "grant shop writer orders --dry-run\ngrant ada reader 'temp*' --part 'eu:*' --dry-run\ngrant olga operator --dry-run",
+			Min:     2, Max: 3, Run: runGrant(auth.DoGrant, "grant"), Flags: partFlag, Changes: true, Related: []string{"role list", "user list", "revoke"},
+		}, {
+			Use: "revoke <user> <role> [tables]", Short: "take a role back; tables as they were granted",
+			Example: "revoke shop writer orders --dry-run\nrevoke olga operator --dry-run",
+			Min:     2, Max: 3, Run: runGrant(auth.DoRevoke, "revoke"), Flags: partFlag, Changes: true, Related: []string{"user list"},
+		}, {
+			Use: "user list", Short: "list the users with their grants, and how they prove themselves",
+			Example: "user list\nuser list -o json",
+			Run:     runUsers, Related: []string{"grant", "role list"},
+		}, {
+			Use: "user passwd <user>", Short: "set a password; it is asked for, piped in, or taken from ARION_NEW_PASSWORD",
+			Example: "user passwd ada --dry-run\nuser passwd ada --dry-run -o json",
+			Min:     1, Max: 1, Run: runPassword, Changes: true, Related: []string{"token create"},
+		}, {
+			Use: "token create <user>", Aliases: []string{"user token"}, Short: "make a token and show it, once",
+			Example: "token create shop --dry-run\ntoken create shop --dry-run -o json",
+			Min:     1, Max: 1, Run: runToken, Changes: true, Related: []string{"token list", "token drop"},
+		}, {
+			Use: "token list", Short: "list the ids of the tokens, the oldest of a user first",
+			Example: "token list\ntoken list -o json",
+			Run:     runTokens,
+		}, {
+			Use: "token drop <user> [id]", Aliases: []string{"user drop_tokens"}, Short: "make a token worthless, or all of a user, also on open connections",
+			Example: "token drop shop --dry-run\ntoken drop shop 5e3a91c0 --dry-run",
+			Min:     1, Max: 2, Run: runDropTokens, Changes: true,
+		}, {
+			Use: "user from <user> [network]...", Short: "say from which networks clients that can prove nothing are this user; none: from nowhere",
+			Example: "user from shop 10.1.0.0/16 --dry-run\nuser from shop --dry-run",
+			Min:     1, Max: cli.Unlimited, Run: runFrom, Changes: true,
+		}, {
+			Use: "user drop <user>", Short: "take everything from a user: grants, password, tokens, networks",
+			Example: "user drop shop --dry-run\nuser drop shop --dry-run -o json",
+			Min:     1, Max: 1, Run: runDropUser, Changes: true,
+		},
+	}
+}
+
+// RoleVerbs say what roles allow, which provider may hand them out, and what comes of it.
+func RoleVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "role list", Short: "list the roles and their rights",
+			Example: "role list\nrole list -o json",
+			Run:     runRoles, Related: []string{"grant", "role set"},
+		}, {
+			Use: "role set <role> <rights>", Short: "make or change a role; rights are separated by commas",
+			Example: "role set auditor read,list --dry-run\nrole set auditor list --dry-run",
+			Min:     2, Max: 2, Run: runSetRole, Changes: true,
+		}, {
+			Use: "role quota <role>", Short: "limit what each user of a role takes of each server; 0 lifts a limit",
+			Example: "role quota auditor --reads 1000 --connections 20 --dry-run\nrole quota auditor --reads 0 --dry-run",
+			Min:     1, Max: 1, Flags: quotaFlags, Run: runQuota, Changes: true, Related: []string{"role list"},
+		}, {
+			Use: "role from <role> [network]...", Short: "let a role count only for callers in these networks; none: everywhere",
+			Example: "role from auditor 10.1.0.0/16 10.2.0.7 --dry-run\nrole from auditor --dry-run",
+			Min:     1, Max: cli.Unlimited, Run: runRoleFrom, Changes: true, Related: []string{"role list"},
+		}, {
+			Use: "role drop <role>", Short: "remove a role that nobody has",
+			Example: "role drop auditor --dry-run\nrole drop auditor --dry-run -o json",
+			Min:     1, Max: 1, Run: runDropRole, Changes: true,
+		}, {
+			Use: "oidc set <issuer> <audience>", Short: "accept the tokens of an OpenID Connect provider; grant to oidc:USER and group:GROUP",
+			Example: "oidc set https://id.example.com arion --dry-run\noidc set https://id.example.com arion --user_claim email --dry-run",
+			Min:     2, Max: 2, Flags: providerFlags, Run: runSetProvider, Changes: true, Related: []string{"oidc show", "grant"},
+		}, {
+			Use: "oidc show", Short: "show whose tokens are accepted",
+			Example: "oidc show\noidc show -o json",
+			Run:     runProvider,
+		}, {
+			Use: "oidc drop", Short: "accept the provider's tokens no more",
+			Example: "oidc drop --dry-run\noidc drop --dry-run -o json",
+			Run:     runDropProvider, Changes: true,
+		}, {
+			Use: "can <user> <right> [table]", Short: "say whether a user has a right on a table, or on the cluster",
+			Example: "can ada read temp\ncan ada do READ on temp --part eu:7\ncan olga control",
+			Min:     2, Max: 5, Flags: partFlag, Run: runCan, Related: []string{"whoami"},
+		}, {
+			Use: "whoami", Short: "show as whom the cluster sees this shell",
+			Example: "whoami\nwhoami -o json",
+			Run:     cli.Inspect(runWhoami), Related: []string{"can"},
+		},
+	}
+}
+
+// changeAccess applies a change to the access rules. apply makes it, and runs only after the plan is
+// approved, so a dry run neither asks for a password nor generates a token.
+func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change auth.Change, apply func(*admin.Admin) (render.Summary, error)) error {
+	return c.Change(ctx, p.Fixed, func(_ context.Context, a *admin.Admin) error {
+		// The context of this step is not used: it would expire while a password is typed.
+		var warnings []string
+		_ = c.Brief(ctx, func(ctx context.Context) error { warnings = doubts(ctx, a, change); return nil })
+		summary, err := apply(a)
+		if err != nil {
+			return err
+		}
+		return c.DoneWithWarnings(summary, warnings)
+	})
+}
+
+func summaryOK() render.Summary { return render.Summary{Text: "OK", Local: true} }
+
+// changeRules is changeAccess for a change that involves no secret. act describes it in the plan.
+func changeRules(ctx context.Context, c *cli.Run, act string, change auth.Change) error {
+	return changeAccess(ctx, c, cli.Plan{Act: act}, change, func(a *admin.Admin) (render.Summary, error) { return summaryOK(), a.ChangeAccess(ctx, change) })
+}
+
+func partFlag(f *pflag.FlagSet) {
+	f.String("part", "", "only this hash key, set or key, by the table's model; a star at the end makes it a prefix")
+}
+
+// runGrant makes the run function of grant or revoke. do is the kind of auth.Change, and word its
+// name in the plan. Without a pattern of tables, the role applies to everything.
+func runGrant(do, word string) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		g := auth.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}
+		if g.Part == "" && c.Flags.Changed("part") {
+			return cli.Usagef("--part is empty; for whole tables, leave the flag out")
+		}
+		return changeRules(ctx, c, fmt.Sprintf("%s %s the role %s", word, c.Text(0), g),
+			auth.Change{Do: do, User: c.Text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
+	}
+}
+
+func runDropUser(ctx context.Context, c *cli.Run) error {
+	return changeRules(ctx, c, "drop the user "+c.Text(0), auth.Change{Do: auth.DoDropUser, User: c.Text(0)})
+}
+
+func runSetRole(ctx context.Context, c *cli.Run) error {
+	rights, err := auth.ParseRights(c.Text(1))
+	if err != nil {
+		return cli.Usagef(err.Error())
+	}
+	return changeRules(ctx, c, fmt.Sprintf("let the role %s mean %s", c.Text(0), rights), auth.Change{Do: auth.DoSetRole, Role: c.Text(0), Rights: rights})
+}
+
+func runDropRole(ctx context.Context, c *cli.Run) error {
+	return changeRules(ctx, c, "remove the role "+c.Text(0), auth.Change{Do: auth.DoDropRole, Role: c.Text(0)})
+}
+
+// runFrom replaces the networks whose unauthenticated clients are treated as the user. It exists
+// for client libraries that cannot authenticate.
+func runFrom(ctx context.Context, c *cli.Run) error {
+	from, err := networkArguments(c)
+	if err != nil {
+		return err
+	}
+	return changeRules(ctx, c, fmt.Sprintf("take clients that prove nothing from %v for %s", from, c.Text(0)),
+		auth.Change{Do: auth.DoFrom, User: c.Text(0), From: from})
+}
+
+// passwordEnv names the variable that scripts hand a password over in: arguments are seen by
+// everybody on the machine.
+const passwordEnv = "ARION_NEW_PASSWORD"
+
+// runPassword sets a password, of which only the hash is sent.
+func runPassword(ctx context.Context, c *cli.Run) error {
+	change := auth.Change{Do: auth.DoPassword, User: c.Text(0)}
+	return changeAccess(ctx, c, cli.Plan{Act: "set the password of " + change.User}, change, func(a *admin.Admin) (render.Summary, error) {
+		password, err := newPassword(c)
+		if err != nil {
+			return render.Summary{}, cli.Usagef(err.Error())
+		}
+		return summaryOK(), a.SetPassword(ctx, change.User, password)
+	})
+}
+
+// runToken shows a new token. Only its hash is kept, which is why it can be shown just once.
+func runToken(ctx context.Context, c *cli.Run) error {
+	change := auth.Change{Do: auth.DoAddToken, User: c.Text(0)}
+	return changeAccess(ctx, c, cli.Plan{Act: "make a token for " + change.User}, change, func(a *admin.Admin) (render.Summary, error) {
+		token, err := a.CreateToken(ctx, change.User)
+		return cli.SummaryWith(token, "token", token), err
+	})
+}
+
+func runTokens(ctx context.Context, c *cli.Run) error {
+	return withRules(ctx, c, func(rules *auth.Rules) error {
+		c.Columns("user", "id")
+		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
+			for _, id := range rules.Users[name].Tokens { // the oldest first
+				c.Row(name, id)
+			}
+		}
+		return c.Done(render.Summary{})
+	})
+}
+
+// runDropTokens drops one token or all. An empty id means "all" to the servers, so one that is
+// given but empty, as from an unset variable, is refused.
+func runDropTokens(ctx context.Context, c *cli.Run) error {
+	if c.Optional(1, "all") == "" {
+		return cli.Usagef("the id is empty; to drop all tokens of the user, give none")
+	}
+	return changeRules(ctx, c, fmt.Sprintf("drop %s of the tokens of %s", c.Optional(1, "all"), c.Text(0)),
+		auth.Change{Do: auth.DoDropTokens, User: c.Text(0), Token: c.Optional(1, "")})
+}
+
+// withRules fetches the access rules and passes them to f.
+func withRules(ctx context.Context, c *cli.Run, f func(*auth.Rules) error) error {
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		rules, err := a.Rules(ctx)
+		if err != nil {
+			return err
+		}
+		return f(rules)
+	})
+}
+
+func runUsers(ctx context.Context, c *cli.Run) error {
+	return withRules(ctx, c, func(rules *auth.Rules) error {
+		c.Columns("user", "grants", "from", "password", "tokens")
+		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
+			u := rules.Users[name]
+			c.Row(name, commaList(u.Grants), cli.OrNil(commaList(u.From)), u.Password != "", len(u.Tokens))
+		}
+		return c.Done(render.Summary{})
+	})
+}
+
+// question reads the arguments of can, in either form.
+func question(c *cli.Run) (right, table string, ok bool) {
+	if c.Text(1) != "do" {
+		return c.Text(1), c.Optional(2, ""), len(c.Args) <= 3
+	}
+	return c.Optional(2, ""), c.Optional(4, ""), len(c.Args) == 3 || len(c.Args) == 5 && c.Text(3) == "on"
+}
+
+// runCan evaluates the question in the shell, on a copy of the rules fetched from the meta servers.
+func runCan(ctx context.Context, c *cli.Run) error {
+	right, table, ok := question(c)
+	if !ok {
+		return cli.Usagef("that is no question; say `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
+	}
+	want, err := auth.ParseRights(right)
+	if err != nil {
+		return cli.Usagef(err.Error())
+	}
+	return withRules(ctx, c, func(rules *auth.Rules) error {
+		s := render.Summary{Text: "yes", Fields: []render.Field{{Name: "allowed", Value: true}}}
+		if !rules.May(c.Text(0), want, table, c.FlagText("part")) {
+			s.Text, s.Fields[0].Value = "no", false
+			return c.Negative("NOT_ALLOWED", s)
+		}
+		return c.Done(s)
+	})
+}
+
+// runWhoami shows as whom the servers see this shell.
+func runWhoami(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	me, err := a.WhoAmI(ctx)
+	if err != nil {
+		return err
+	}
+	note := ""
+	if !me.Checked {
+		note = " (this cluster does not check rights)"
+	}
+	return c.Done(render.Summary{Text: cmp.Or(me.User, auth.Anonymous) + note,
+		Fields: []render.Field{{Name: "user", Value: me.User}, {Name: "rights_asked", Value: me.Checked}}})
+}
+
+func newPassword(c *cli.Run) (password string, err error) {
+	password = os.Getenv(passwordEnv)
+	ask := c.Session.Secret
+	if ask == nil {
+		ask = c.Session.More
+	}
+	if password == "" && ask != nil {
+		if password, err = ask("new password of " + c.Text(0) + ": "); err != nil && !errors.Is(err, io.EOF) {
+			return "", err
+		}
+	}
+	if password == "" && c.Session.Secret == nil && c.Session.Stdin != nil {
+		line := bufio.NewScanner(c.Session.Stdin)
+		line.Scan()
+		password = line.Text()
+	}
+	if password == "" {
+		return "", errors.New("no password is given; pipe it in, or set " + passwordEnv)
+	}
+	return password, nil
+}

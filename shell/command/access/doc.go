@@ -1,0 +1,2 @@
+// Package access has the commands on users, roles and tokens.
+package access

@@ -1,0 +1,55 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// A grant, a password, a token or a network creates its user, and a grant may name a table that is
+// yet to be made. A typing error therefore succeeds, and only a warning can point it out.
+
+// doubts returns the warnings about a change that is about to be made. What the caller may not see
+// gives none.
+func doubts(ctx context.Context, a *admin.Admin, change auth.Change) (warnings []string) {
+	if !slices.Contains([]string{auth.DoGrant, auth.DoPassword, auth.DoAddToken, auth.DoFrom}, change.Do) {
+		return nil
+	}
+	if rules, err := a.Rules(ctx); err == nil {
+		warnings = newUser(change.User, rules)
+	}
+	if change.Tables == "" || strings.HasSuffix(change.Tables, "*") {
+		return warnings
+	}
+	tables, _ := a.ListTables(ctx, admin.StatusAvailable)
+	names := make([]string, len(tables))
+	for i := range tables {
+		names[i] = tables[i].Name
+	}
+	if near := cli.Nearest([]string{change.Tables}, names); len(near) > 0 && !slices.Contains(names, change.Tables) {
+		warnings = append(warnings, fmt.Sprintf("there is no table %s; did you mean %s?", change.Tables, strings.Join(near, ", ")))
+	}
+	return warnings
+}
+
+// newUser warns if there is no such user yet. Names that are not Arion's to make, such as those of a
+// provider, get a warning only if they look like a slip.
+func newUser(name string, rules *auth.Rules) []string {
+	if _, known := rules.Users[name]; known || name == auth.Anonymous {
+		return nil
+	}
+	text := fmt.Sprintf("the user %s is new", name)
+	if near := cli.Nearest([]string{name}, slices.Sorted(maps.Keys(rules.Users))); len(near) > 0 {
+		return []string{fmt.Sprintf("%s; if you meant %s, undo this with: user drop %s", text, strings.Join(near, " or "), name)}
+	}
+	if strings.Contains(name, ":") {
+		return nil
+	}
+	return []string{text}
+}

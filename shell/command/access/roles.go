@@ -1,0 +1,119 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+func runRoles(ctx context.Context, c *cli.Run) error {
+	return withRules(ctx, c, func(rules *auth.Rules) error {
+		c.Columns("role", "rights", "privileges", "from", "quota")
+		for _, name := range rules.RoleNames() {
+			role, _ := rules.Role(name)
+			c.Row(name, cli.OrNil(role.Rights.String()), cli.OrNil(commaList(role.Privileges)), cli.OrNil(commaList(role.From)), cli.OrNil(role.Quota.String()))
+		}
+		return c.Done(render.Summary{})
+	})
+}
+
+func commaList[T fmt.Stringer](all []T) string { return strings.Join(cli.Mapped(all, T.String), ", ") }
+
+// networkArguments are the arguments behind the first.
+func networkArguments(c *cli.Run) (all []netip.Prefix, err error) {
+	for _, text := range c.Texts(1) {
+		p, err := auth.ParseNetwork(text)
+		if err != nil {
+			return nil, cli.Usagef(err.Error())
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+func runRoleFrom(ctx context.Context, c *cli.Run) error {
+	from, err := networkArguments(c)
+	if err != nil {
+		return err
+	}
+	return changeRules(ctx, c, fmt.Sprintf("let the role %s count from %s", c.Text(0), cmp.Or(commaList(from), "everywhere")),
+		auth.Change{Do: auth.DoRoleFrom, Role: c.Text(0), From: from})
+}
+
+func quotaFlags(f *pflag.FlagSet) {
+	f.String("reads", "", "read requests a second")
+	f.String("writes", "", "write requests a second")
+	f.String("bytes", "", "bytes a second, read and written")
+	f.String("connections", "", "connections at once")
+}
+
+// runQuota changes only the limits that are named. In auth.QuotaChange nil keeps a limit and 0
+// lifts it, which is why the flags are strings with an empty default.
+func runQuota(ctx context.Context, c *cli.Run) (err error) {
+	limit := func(flag string) *uint32 {
+		text := c.FlagText(flag)
+		if text == "" {
+			return nil
+		}
+		n, bad := strconv.ParseUint(text, 10, 31)
+		if bad != nil {
+			err = cli.Usagef(fmt.Sprintf("--%s %s is no limit; say a number from 0 to 2147483647", flag, text))
+		}
+		return new(uint32(n))
+	}
+	q := auth.QuotaChange{Reads: limit("reads"), Writes: limit("writes"), Bytes: limit("bytes"), Connections: limit("connections")}
+	if q == (auth.QuotaChange{}) {
+		err = cli.Usagef("no limit is given; say --reads, --writes, --bytes or --connections")
+	}
+	if err != nil {
+		return err
+	}
+	return changeRules(ctx, c, "change the quota of the role "+c.Text(0), auth.Change{Do: auth.DoQuota, Role: c.Text(0), Quota: q})
+}
+
+func providerFlags(f *pflag.FlagSet) {
+	f.String("user_claim", "sub", "the claim that names the user")
+	f.String("groups_claim", "groups", "the claim that lists the user's groups")
+	f.String("authority", "", "file:PATH with the certificate to trust for the issuer, if the servers' systems lack it")
+}
+
+// runSetProvider replaces the cluster's one OpenID Connect provider. The content of --authority is
+// stored with the rules, so the servers need no such file.
+func runSetProvider(ctx context.Context, c *cli.Run) error {
+	authority, err := c.FlagBytes("authority")
+	if err != nil {
+		return err
+	}
+	if len(authority) > 0 && !x509.NewCertPool().AppendCertsFromPEM(authority) {
+		return cli.Usagef("--authority holds no certificate; say file:PATH of a PEM file")
+	}
+	return changeRules(ctx, c, "accept the tokens of "+c.Text(0), auth.Change{Do: auth.DoProvider, OIDC: auth.Provider{
+		Issuer: c.Text(0), Audience: c.Text(1), Authority: string(authority),
+		UserClaim: c.FlagText("user_claim"), GroupsClaim: c.FlagText("groups_claim"),
+	}})
+}
+
+// runDropProvider sets the zero provider, which means none.
+func runDropProvider(ctx context.Context, c *cli.Run) error {
+	return changeRules(ctx, c, "accept no provider's tokens", auth.Change{Do: auth.DoProvider})
+}
+
+func runProvider(ctx context.Context, c *cli.Run) error {
+	return withRules(ctx, c, func(rules *auth.Rules) error {
+		c.Columns("issuer", "audience", "user_claim", "groups_claim")
+		if p := rules.OIDC; p.Issuer != "" {
+			c.Row(p.Issuer, p.Audience, p.UserClaim, p.GroupsClaim)
+		}
+		return c.Done(render.Summary{})
+	})
+}

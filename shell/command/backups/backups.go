@@ -1,0 +1,209 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/backup"
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// BackupVerbs copy tables into a store that all servers see, and bring them back.
+func BackupVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "backup create <to> [table...]", Short: "make a backup of tables, or of all, once or again and again",
+			Example: "backup create file:nightly temp --dry-run\nbackup create all --to file:nightly --dry-run\nbackup create s3://bucket/arion --every 24h --keep 7 --name nightly --dry-run",
+			Min:     1, Max: cli.Unlimited, Flags: backupFlags, Run: runBackup, Changes: true, Related: []string{"backup plans", "backup restore", "job list"},
+		}, {
+			Use: "backup plans", Short: "list the backups that are made, with how the last one ended",
+			Example: "backup plans\nbackup plans -o json",
+			Run:     cli.Inspect(runBackupPlans),
+		}, {
+			Use: "backup cancel <plan>", Short: "end a plan of backups, with the one under way; what is made stays",
+			Example: "backup cancel nightly --dry-run\nbackup cancel once --dry-run",
+			Min:     1, Max: 1, Run: runCancelBackup, Changes: true,
+		}, {
+			Use: "backup list <from>", Short: "list the backups in a store",
+			Example: "backup list file:nightly\nbackup list file:nightly -o json",
+			Min:     1, Max: 1, Run: cli.Inspect(runListBackups), Related: []string{"backup restore", "backup verify"},
+		}, {
+			Use: "backup restore <from> <table|all>", Short: "make tables that begin with those of a backup",
+			Example: "backup restore file:nightly temp --as temp2 --dry-run\nbackup restore file:nightly all --dry-run",
+			Min:     2, Max: 2, Flags: restoreFlags, Run: runRestore, Changes: true, Related: []string{"backup list", "job list"},
+		}, {
+			Use: "backup verify <from>", Short: "read a backup whole and say what is wrong with it; this program needs to see the store itself",
+			Example: "backup verify file:///srv/backups/nightly\nbackup verify s3://bucket/arion --backup 20261217-030000",
+			Min:     1, Max: 1, Flags: verifyFlags, Run: runVerify,
+		},
+	}
+}
+
+func backupFlags(f *pflag.FlagSet) {
+	f.String("to", "", "the place; with it all arguments are tables, or the word all")
+	f.String("name", admin.DefaultPlan, "name of the plan")
+	f.String("every", "", "make one again and again, such as every 24h")
+	f.Int("keep", 0, "newest backups of the plan that stay; 0 = all")
+	f.BoolP("wait", "w", false, "wait until it is whole, showing how far it is")
+}
+
+func restoreFlags(f *pflag.FlagSet) {
+	f.String("backup", "", "which one; without, the newest that has the table")
+	f.String("as", "", "name of the new table; without, that of the old one")
+	f.String("until", "", "go on with archived changes up to this moment, such as 2026-12-17T15:04:05Z, or latest")
+	f.IntP("replica_count", "r", 0, "replicas of its data; 0 = as before")
+	f.Bool("users", false, "with all: users and roles as well, but for those whose names are taken")
+	f.BoolP("wait", "w", false, "wait until it serves, showing how far it is")
+}
+
+func verifyFlags(f *pflag.FlagSet) {
+	f.String("backup", "", "which one; without, the newest")
+	f.String("key_file", "", "the servers' backup.key_file, if backups are encrypted")
+}
+
+// runBackup registers a plan. An empty list of tables means all of them. With --wait it succeeds
+// only if the very backup that it started has succeeded.
+func runBackup(ctx context.Context, c *cli.Run) error {
+	if err := c.RefuseEmpty("to", "name", "every"); err != nil {
+		return err
+	}
+	every := time.Duration(0)
+	if text := c.FlagText("every"); text != "" {
+		var err error
+		if every, err = time.ParseDuration(text); err != nil || every < time.Minute {
+			return cli.Usagef("--every " + cli.Quoted(text) + " is no time of a minute or more, such as 24h")
+		}
+	}
+	to, name, tables := c.Text(0), c.FlagText("name"), c.Texts(1)
+	if c.Flags.Changed("to") {
+		to, tables = c.FlagText("to"), c.Texts(0)
+	}
+	named := len(tables) > 0
+	switch tables = strings.FieldsFunc(strings.Join(tables, ","), func(r rune) bool { return r == ',' }); {
+	case named && len(tables) == 0:
+		return cli.Usagef("the list of tables is empty: name some, or say all")
+	case slices.Equal(tables, []string{"all"}):
+		tables = nil
+	}
+	p := cli.Plan{Act: fmt.Sprintf("copy %s to %s", cmp.Or(strings.Join(tables, ", "), "all tables"), to)}
+	if keep := c.FlagInt("keep"); keep > 0 {
+		p.Act += fmt.Sprintf(", and delete all but the newest %d backups of plan %s there, whatever tables they have", keep, cli.Quoted(name))
+	}
+	return c.ChangeFor(ctx, cli.JobWait, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+		id, err := a.StartBackup(ctx, admin.BackupOptions{To: to, Plan: name, Tables: tables, Every: every, Keep: c.FlagInt("keep")})
+		if err != nil {
+			return err
+		}
+		fields := []render.Field{{Name: "backup", Value: id}, {Name: "plan", Value: name}}
+		if !c.FlagOn("wait") {
+			return c.Done(render.Summary{Text: "backup " + id + " is being made; job wait backup:" + name + " waits for it", Fields: fields})
+		}
+		made, err := a.WaitBackup(ctx, name, id)
+		if err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: fmt.Sprintf("backup %s is whole: %d bytes, %d of them sent", id, made.Bytes, made.Sent),
+			Fields: append(fields, render.Field{Name: "bytes", Value: made.Bytes}, render.Field{Name: "sent", Value: made.Sent})})
+	})
+}
+
+// runBackupPlans shows one row for each plan. A running backup takes precedence over a failed one
+// in the state, while last, ended and bytes always describe the backup that ended last.
+func runBackupPlans(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	plans, err := a.BackupPlans(ctx)
+	if err != nil {
+		return err
+	}
+	c.Columns("plan", "to", "tables", "every", "keep", "state", "last", "ended", "bytes")
+	for _, p := range plans {
+		tables, every, state := cmp.Or(strings.Join(p.Tables, ","), "all"), any(nil), c.ForPeople("waiting", "waits")
+		if p.Every > 0 {
+			every = strings.Replace((time.Duration(p.Every) * time.Second).String(), "h0m0s", "h", 1)
+		}
+		switch {
+		case p.Run != "":
+			state = c.ForPeople("making ", "makes ") + p.Run
+		case p.Last.Error != "":
+			state = "failed: " + p.Last.Error
+		case p.Every == 0:
+			state = "done"
+		}
+		ended := any(nil)
+		if p.Last.UnixSec > 0 {
+			ended = time.Unix(p.Last.UnixSec, 0).UTC().Format(time.RFC3339)
+		}
+		c.Row(p.Name, p.To, tables, every, p.Keep, state, cli.OrNil(p.Last.ID), ended, p.Last.Bytes)
+	}
+	return c.Done(render.Summary{})
+}
+
+func runCancelBackup(ctx context.Context, c *cli.Run) error {
+	p := cli.Plan{Act: "make no more backups by plan " + cli.Quoted(c.Text(0))}
+	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+		return c.Message(a.CancelJob(ctx, admin.JobBackup, c.Text(0)))
+	})
+}
+
+func runListBackups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	all, err := a.Backups(ctx, c.Text(0))
+	if err != nil {
+		return err
+	}
+	c.Columns("backup", "plan", "tables", "bytes", "trouble")
+	for _, b := range all {
+		var tables []string
+		for _, t := range b.Tables {
+			tables = append(tables, t.Name)
+		}
+		c.Row(b.ID, cli.OrNil(b.Plan), strings.Join(tables, ","), b.Bytes, cli.OrNil(b.Trouble))
+	}
+	return c.Done(render.Summary{})
+}
+
+// runVerify reads the backup directly from its store. It needs no cluster, but this process must
+// have access to the store and to the encryption key.
+func runVerify(ctx context.Context, c *cli.Run) error {
+	if err := c.RefuseEmpty("backup"); err != nil {
+		return err
+	}
+	key, err := store.ReadKey(c.FlagText("key_file"))
+	if err != nil {
+		return err
+	}
+	from := c.Text(0)
+	if name, ok := strings.CutPrefix(from, "file:"); ok && !strings.HasPrefix(name, "/") {
+		return cli.Usagef(from + " lies below backup.dir of the servers, and this program reads by itself: say file:///DIR/" + name + " with that directory")
+	}
+	at, err := store.Options{Dir: "/", Key: key}.Open(from)
+	if err != nil {
+		return err
+	}
+	id := c.FlagText("backup")
+	if id == "" {
+		if id, err = backup.Latest(ctx, at); err != nil {
+			return err
+		}
+	}
+	m, err := backup.Read(ctx, at, id)
+	if err != nil {
+		return err
+	}
+	bar := c.Progress("bytes")
+	bar.Total = m.Bytes()
+	defer bar.End()
+	read := int64(0)
+	if err := m.Verify(ctx, at, key, func(n int64) { read += n; bar.Set(read) }); err != nil {
+		return err
+	}
+	bar.End()
+	return c.Done(render.Summary{Local: true, Text: fmt.Sprintf("backup %s is sound: %d bytes", id, read), Fields: []render.Field{{Name: "backup", Value: id}, {Name: "bytes", Value: read}}})
+}

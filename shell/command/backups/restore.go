@@ -1,0 +1,105 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// runRestore shows the plan of a restore, and carries it out.
+func runRestore(ctx context.Context, c *cli.Run) error {
+	o, err := restoreOptions(c)
+	if err != nil {
+		return err
+	}
+	var restore *admin.RestorePlan
+	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
+		if restore, err = a.PlanRestore(ctx, o); err != nil {
+			return cli.Plan{}, err
+		}
+		return describeRestore(o, restore), nil
+	}
+	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
+		err := a.Restore(ctx, restore, c.FlagOn("wait"))
+		if errors.Is(err, admin.ErrIncomplete) {
+			for _, line := range restore.Report() { // also with --quiet, as the error is
+				_, _ = fmt.Fprintln(c.Session.Printer.Err, render.SafeText(line))
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return restored(c, o, restore)
+	})
+}
+
+func restoreOptions(c *cli.Run) (o admin.RestoreOptions, err error) {
+	o = admin.RestoreOptions{
+		From: c.Text(0), Table: c.Text(1), As: c.FlagText("as"), Backup: c.FlagText("backup"), Latest: c.FlagText("until") == "latest",
+		Users: c.FlagOn("users"), Replicas: c.FlagInt("replica_count"), DryRun: c.FlagOn("dry_run"),
+	}
+	if o.Table == "all" {
+		o.Table, o.All = "", true
+	}
+	if err = cmp.Or(c.RefuseEmpty("backup", "as", "until"), o.Check()); err == nil && c.FlagText("until") != "" && !o.Latest {
+		o.Until, err = c.Moment("until")
+	}
+	return o, err
+}
+
+// momentText keeps the milliseconds, so that its result can be passed to --until.
+func momentText(t time.Time) string {
+	return t.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
+}
+
+func describeRestore(o admin.RestoreOptions, r *admin.RestorePlan) cli.Plan {
+	var names, ids []string
+	size := int64(0)
+	for _, t := range r.Tables {
+		if names, size = append(names, t.SavedAs), size+t.Bytes; !slices.Contains(ids, t.Backup) {
+			ids = append(ids, t.Backup)
+		}
+	}
+	p := cli.Plan{Act: fmt.Sprintf("make %s of backup %s", strings.Join(names, ", "), strings.Join(ids, ", ")), Radius: fmt.Sprintf("%d bytes for each replica", size)}
+	if o.As != "" {
+		p.Act += " as " + cli.Quoted(o.As)
+	}
+	if o.Users {
+		p.Act += ", and " + orNothing(r.NewUsers)
+		p.Radius += "; left as they are: " + orNothing(r.TakenUsers)
+	}
+	if p.Radius += "\n" + strings.Join(append(r.Report(), r.Details...), "\n"); !o.Until.IsZero() {
+		p.Act += " as of " + momentText(o.Until)
+	}
+	return p
+}
+
+func orNothing(names []string) string { return cmp.Or(strings.Join(names, ", "), "no users or roles") }
+
+// restored ends the result with the report of a restore.
+func restored(c *cli.Run, o admin.RestoreOptions, r *admin.RestorePlan) error {
+	var tables []map[string]string
+	for _, t := range r.Tables {
+		table := map[string]string{"table": t.Name, "saved_as": t.SavedAs, "backup": t.Backup}
+		if !t.Until.IsZero() {
+			table["until"] = momentText(t.Until)
+		}
+		tables = append(tables, table)
+	}
+	text := "job list shows how far it is"
+	if c.FlagOn("wait") {
+		text = "restored"
+	}
+	if !c.Session.Printer.Quiet || o.Latest || !o.Until.IsZero() || len(r.Notes) > 0 {
+		text = strings.Join(append(r.Report(), text), "\n")
+	}
+	return c.Done(render.Summary{Text: text, Fields: []render.Field{{Name: "tables", Value: tables}, {Name: "notes", Value: append([]string{}, r.Notes...)}}})
+}

@@ -1,0 +1,168 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/records"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// AerospikeVerbs bring data from Aerospike.
+func AerospikeVerbs() []cli.Verb {
+	return []cli.Verb{{
+		Use: "copy_aerospike <address> [namespace]", Short: "copy a namespace of a running Aerospike into the table, which is one of bins",
+		Example: "copy_aerospike 10.0.0.5:3000\ncopy_aerospike 10.0.0.5:3000 shop --rate 20000 --cursor_file /tmp/shop.cursor",
+		Min:     1, Max: 2, Flags: copyAerospikeFlags, Run: runCopyAerospike, Related: []string{"copy_data"},
+	}}
+}
+
+func copyAerospikeFlags(f *pflag.FlagSet) {
+	f.String("set", "", "only this set")
+	f.String("since", "", "only records written since this time; deletes are not seen")
+	f.Int("rate", 0, "at most so many records a second")
+	f.String("cursor_file", "", "keeps the progress; with an existing file the copy resumes")
+	f.String("source_user", "", "user of Aerospike")
+	f.String("source_password_file", "", "file with that user's password")
+	f.String("source_ca", "", "connect with TLS, and trust the certificates in this file")
+	f.String("source_tls_name", "", "name in the certificate of the node at <address>")
+	f.Bool("alternate", false, "reach the other nodes by their alternate addresses")
+}
+
+// AerospikeCursor is the content of a cursor file.
+type AerospikeCursor struct {
+	Copy  string // what is copied where, so that the file is not taken for that of another copy
+	Began time.Time
+	Since time.Time // what --since meant at the first run: it may be an age
+	Done  []uint16
+}
+
+// maxNamedRefusals are listed; the rest is counted.
+const maxNamedRefusals = 10
+
+// runCopyAerospike copies Lua modules, index definitions and records, in that order. A resumed run
+// repeats the first two. What the table refuses does not stop the copy, but makes it fail at the
+// end. The summary gives the start of the first run, from which to choose --since for a second
+// pass.
+func runCopyAerospike(ctx context.Context, c *cli.Run) error {
+	a, err := aerospikeCopy(ctx, c)
+	if err != nil {
+		return err
+	}
+	cursor, err := ResumeAerospike(a, c.FlagText("since"), c.FlagText("cursor_file"))
+	if err != nil {
+		return err
+	}
+	var records, indexes, refused int
+	var reasons []string
+	p := c.Progress("records")
+	a.Copied = func(n int) { records += n; p.Add(int64(n), 0) }
+	a.Refused = func(what string, why error) {
+		if refused++; refused <= maxNamedRefusals {
+			reasons = append(reasons, what+": "+why.Error())
+		}
+	}
+	scripts, err := a.Scripts(ctx)
+	if err == nil {
+		indexes, err = a.Indexes(ctx)
+	}
+	if err == nil {
+		err = a.Records(ctx)
+	}
+	if p.End(); err != nil {
+		// Not wrapped: the shell would explain a failure of Aerospike as one of its own cluster.
+		return cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: c.Verb + ": " + err.Error(), Try: "the same command again; with --cursor_file it resumes"})
+	}
+	text := fmt.Sprintf("%s, %s and %s copied to %s", plural.Count(records, "record"), plural.Count(indexes, "index"), plural.Count(scripts, "script"), cli.Quoted(a.To.Name()))
+	if refused > 0 {
+		return &cli.Refusal{Code: "COPY_INCOMPLETE", Exit: cli.ExitFailed, What: fmt.Sprintf("%s: %s, but %d refused", c.Verb, text, refused), Cause: strings.Join(reasons, "; ")}
+	}
+	began := cursor.Began.UTC().Format(time.RFC3339)
+	return c.Done(render.Summary{Text: text + "; began at " + began, Fields: []render.Field{
+		{Name: "copied", Value: records}, {Name: "indexes", Value: indexes}, {Name: "scripts", Value: scripts}, {Name: "began", Value: began},
+	}})
+}
+
+// ResumeAerospike loads the cursor file, if there is one, and has the copy update it. The source's
+// address is not part of a copy's identity, so it can be resumed through another node.
+func ResumeAerospike(a *transfer.Aerospike, since, path string) (*AerospikeCursor, error) {
+	what := fmt.Sprintf("namespace %q, set %q, since %q, to %q", a.From.Namespace, a.Set, since, a.To.Name())
+	cursor := &AerospikeCursor{Copy: what, Began: time.Now(), Since: a.Since}
+	if err := cli.ReadCursor(path, cursor); err != nil {
+		return nil, err
+	}
+	if cursor.Copy != what {
+		return nil, anotherCopy(path, cursor.Copy)
+	}
+	a.Done, a.Since = cursor.Done, cursor.Since
+	a.Keep = func(done []uint16) error {
+		cursor.Done = done
+		return cli.WriteCursor(path, cursor)
+	}
+	return cursor, nil
+}
+
+// aerospikeCopy parses the arguments and checks both ends. Only tables of the model bins appear as
+// namespaces, so the target's model is checked by asking for its namespace.
+func aerospikeCopy(ctx context.Context, c *cli.Run) (a *transfer.Aerospike, err error) {
+	a = &transfer.Aerospike{Set: c.FlagText("set"), PerSecond: c.FlagInt("rate")}
+	if a.To, err = c.Session.CurrentTable(ctx); err != nil {
+		return nil, err
+	}
+	if c.Flags.Changed("since") {
+		if a.Since, err = c.Moment("since"); err != nil {
+			return nil, err
+		}
+	}
+	if a.From, err = aerospikeSource(c, a.To.Name()); err != nil {
+		return nil, cli.Usagef(err.Error())
+	}
+	if err := a.From.Check(ctx); err != nil {
+		return nil, cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "NO_SOURCE", Exit: cli.ExitFailed, What: c.Verb + ": Aerospike cannot be read", Cause: err.Error(), Try: "help copy_aerospike"})
+	}
+	return a, records.OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
+		if answer, err := b.Info(ctx, "namespace/"+a.To.Name()); answer != "type=unknown" {
+			return err
+		}
+		return &cli.Refusal{Code: "NOT_BINS", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(a.To.Name()) + " has another model", Try: "create <table> --model bins"}
+	})
+}
+
+// aerospikeSource reads the flags that describe the source. The password comes from a file, which
+// keeps it out of the history and the process list.
+func aerospikeSource(c *cli.Run, table string) (transfer.AerospikeCluster, error) {
+	from := transfer.AerospikeCluster{Seed: c.Text(0), Namespace: c.Optional(1, table), User: c.FlagText("source_user"), Alternate: c.FlagOn("alternate")}
+	if from.User != "" {
+		password, err := os.ReadFile(c.FlagText("source_password_file"))
+		if err != nil {
+			return from, fmt.Errorf("--source_user needs --source_password_file: %w", err)
+		}
+		from.Password = strings.TrimRight(string(password), "\r\n")
+	}
+	if path := c.FlagText("source_ca"); path != "" {
+		pem, err := os.ReadFile(path)
+		if err != nil {
+			return from, err
+		}
+		from.TLS = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: c.FlagText("source_tls_name")}
+		if !from.TLS.RootCAs.AppendCertsFromPEM(pem) {
+			return from, fmt.Errorf("%s has no certificate in PEM form", path)
+		}
+	} else if c.Flags.Changed("source_tls_name") {
+		return from, errors.New("--source_tls_name needs --source_ca, without which there is no TLS")
+	}
+	return from, nil
+}

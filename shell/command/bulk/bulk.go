@@ -1,0 +1,367 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/survey"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/tables"
+	"github.com/arionkv/arion/shell/command/walk"
+	"github.com/arionkv/arion/shell/profile"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// BulkVerbs work on whole tables. Their time limit is that of a step.
+func BulkVerbs() []cli.Verb {
+	return append([]cli.Verb{
+		{
+			Use: "copy_data", Short: "copy the records of the table to another table, here or in another cluster",
+			Example: "copy_data -a copy\ncopy_data -c 10.0.0.5:34601 -a temp -h prefix -x user --rate 5000\ncopy_data -a copy --no_overwrite",
+			Flags:   copyFlags, Run: runCopyData, Model: cli.ModelRecords, Related: []string{"export", "count_data"},
+		}, {
+			Use: "clear_data", Short: "delete the records of the table, or those that match",
+			Example: "clear_data --dry-run\nclear_data -h prefix -x tmp- --dry-run\nclear_data --before 30d -f",
+			Flags:   clearDataFlags, Run: runClearData, Changes: true, Deletes: true,
+		}, {
+			Use: "data_size [table]", Short: "show how much room tables take, by partition with -d",
+			Example: "data_size\ndata_size temp -d --sort -bytes",
+			Aliases: []string{"app_disk", "table disk"}, Max: 1, Flags: dataSizeFlags, Run: runDataSize, Related: []string{"table stat", "count_data"},
+		},
+	}, cli.OnModel(cli.ModelRecords, fileVerbs())...)
+}
+
+func copyFlags(f *pflag.FlagSet) {
+	f.StringP("target_cluster_name", "c", "", "profile or meta servers of the other cluster; default: this one")
+	f.StringP("target_app_name", "a", "", "table to copy to (required)")
+	walk.TableFilterFlags(f)
+	walk.Flags(f)
+	f.IntP("max_batch_count", "b", 500, "records of one step")
+	f.BoolP("no_overwrite", "n", false, "leave records that the other table has (not atomic for an empty hash key)")
+	f.BoolP("no_ttl", "e", false, "let the copies live for ever")
+}
+
+// runCopyData scans the table and writes each page to the target. The copy is not a snapshot, and
+// deletes nothing from the target. It keeps expiry times, but not versions or write times.
+func runCopyData(ctx context.Context, c *cli.Run) error {
+	if err := c.Need("target_app_name"); err != nil {
+		return err
+	}
+	target, closeTarget, err := copyTarget(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer closeTarget()
+	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
+	if err != nil {
+		return err
+	}
+	selected.Expiry, selected.PageSize = !c.FlagOn("no_ttl"), c.FlagInt("max_batch_count")
+	var mu sync.Mutex
+	var skipped struct{ Kept, Expired int64 } // on the pages that are done
+	w, err := walk.New(ctx, c, selected, &skipped)
+	if err != nil {
+		return err
+	}
+	err = w.Run(ctx, func(ctx context.Context, rows []client.Row) error {
+		alive, expired := unexpired(rows, time.Now())
+		kept, err := copyPage(ctx, c, target, alive)
+		if err != nil {
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		skipped.Kept += kept
+		skipped.Expired += int64(expired)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	n := w.State.Records - skipped.Kept - skipped.Expired
+	return c.Done(render.Summary{
+		Text:   fmt.Sprintf("%s copied from %s to %s, %d left as they were", plural.Count(n, "record"), cli.Quoted(c.Session.Table), cli.Quoted(target.Name()), skipped.Kept),
+		Fields: []render.Field{{Name: "copied", Value: n}, {Name: "kept", Value: skipped.Kept}, {Name: "expired", Value: skipped.Expired}},
+	})
+}
+
+// copyTarget is the table to copy to, in this cluster or another.
+//
+// It verifies that the table exists. On success the caller must call the returned function when
+// done. The session's password and token are not sent to another cluster.
+func copyTarget(ctx context.Context, c *cli.Run) (*client.Table, func(), error) {
+	name := c.FlagText("target_app_name")
+	cluster := c.FlagText("target_cluster_name")
+	if cluster == "" {
+		if name == c.Session.Table {
+			return nil, nil, cli.Usagef("the table would be copied onto itself")
+		}
+		conn, err := c.Session.Connect(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		_, err = c.Session.PartitionsOf(ctx, conn.Table(name))
+		return conn.Table(name), func() {}, err
+	}
+	metas, proof := strings.Split(cluster, ","), cli.Proof{Cert: c.Session.Cert}
+	if p, err := c.Session.Profiles.Get(cluster); err == nil && p != nil {
+		metas, proof.Cert = p.Metas, p.Cert
+	} else if errors.Is(err, profile.ErrFormerTLS) {
+		return nil, nil, cli.Usagef(err.Error())
+	} else if !strings.Contains(cluster, ":") && errors.Is(err, profile.ErrUnknown) {
+		return nil, nil, cli.Usagef(err.Error() + "; ctx list shows them")
+	}
+	conn, err := c.Session.Open(ctx, metas, proof)
+	if err != nil {
+		return nil, nil, err
+	}
+	if _, err := c.Session.PartitionsOf(ctx, conn.Table(name)); err != nil {
+		conn.Close()
+		return nil, nil, err
+	}
+	return conn.Table(name), func() { conn.Close() }, nil
+}
+
+// unexpired returns the rows that are still alive at now, and counts the others. Expiry times are
+// stored as whole seconds.
+func unexpired(rows []client.Row, now time.Time) (alive []client.Row, expired int) {
+	for _, row := range rows {
+		if !hasExpired(row.Expires, now) {
+			alive = append(alive, row)
+		}
+	}
+	return alive, len(rows) - len(alive)
+}
+
+func hasExpired(expires, now time.Time) bool {
+	return !expires.IsZero() && expires.Unix() <= now.Unix()
+}
+
+// copyPage writes records, and counts those that --no_overwrite leaves alone.
+func copyPage(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Row) (kept int64, err error) {
+	if c.FlagOn("no_overwrite") {
+		return setMissing(ctx, t, rows)
+	}
+	return 0, c.Brief(ctx, func(ctx context.Context) error { return cli.FirstOf(t.SetRows(ctx, rows)) })
+}
+
+// setMissing writes the records that do not exist and counts the others. It starts all conditional
+// writes at once, and waits for every one of them even after an error.
+func setMissing(ctx context.Context, t *client.Table, rows []client.Row) (kept int64, err error) {
+	pending := make([]*client.Deferred[client.CheckResult], len(rows))
+	for i, row := range rows {
+		if len(row.HashKey) > 0 {
+			pending[i] = t.SetRowIfAbsentAsync(ctx, row)
+		}
+	}
+	for i, d := range pending {
+		var r client.CheckResult
+		var e error
+		if d != nil {
+			r, e = d.Wait(ctx)
+		} else if err == nil {
+			r.Passed, e = lookAndSet(ctx, t, rows[i])
+		}
+		if err = cmp.Or(err, e); err == nil && !r.Passed {
+			kept++
+		}
+	}
+	return kept, err
+}
+
+// lookAndSet writes a record unless it exists. The protocol has no conditional write for records
+// without a hash key, so a write by somebody else between the two steps is overwritten.
+func lookAndSet(ctx context.Context, t *client.Table, row client.Row) (written bool, err error) {
+	if exists, err := t.Exist(ctx, row.HashKey, row.SortKey); exists || err != nil {
+		return false, err
+	}
+	return true, cli.FirstOf(t.SetRows(ctx, []client.Row{row}))
+}
+
+func clearDataFlags(f *pflag.FlagSet) {
+	walk.TableFilterFlags(f)
+	walk.Flags(f)
+	f.String("before", "", "only what was last written before this moment, or longer ago, such as 30d; not together with filters")
+	f.IntP("max_batch_count", "b", 500, "records of one step")
+	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
+}
+
+// clockLeeway is how far ahead of this machine's clock --before may be, since it may come from another.
+const clockLeeway = 5 * time.Minute
+
+// clearing describes what clear_data deletes. With wipe.All the servers can do it without a scan.
+//
+// A resumed run is never a wipe: if its filters were forgotten, it has to reach checkScope.
+// --before requires a wipe, because a scan does not tell when a record was written.
+func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what string, wipe client.Wipe, err error) {
+	what = "the matching records"
+	if wipe.All = !slices.ContainsFunc(walk.ScopeFlags, c.Flags.Changed) && !c.Flags.Changed("resume"); wipe.All {
+		what = "every record"
+	}
+	switch {
+	case c.Flags.Changed("before") && !wipe.All:
+		err = cli.Usagef("--before goes with no filter")
+	case c.Flags.Changed("before"): // which is not counted: it would take long, and this does not
+		if wipe.Before, err = c.Moment("before"); time.Until(wipe.Before) > clockLeeway {
+			err = cli.Usagef("--before " + cli.Quoted(c.FlagText("before")) + " is in the future, so every record matches; to delete them all, leave it out")
+		}
+		what += " last written before " + wipe.Before.UTC().Format(time.RFC3339)
+	case c.FlagOn("dry_run") && cmp.Or(c.Session.ModelOf(ctx, c.Session.Table), cli.ModelRecords) == cli.ModelRecords: // no other can be scanned so
+		var n int64
+		n, err = countMatches(ctx, c, selected)
+		what = plural.Count(n, "record")
+	}
+	return what, wipe, err
+}
+
+// runClearData deletes records in one of two ways. Without filters the servers wipe the table
+// themselves. With filters, or on servers that cannot wipe, the shell scans the keys and deletes
+// them in batches. Those deletes are unconditional, so a record that is rewritten after the scan
+// has matched it is deleted too.
+//
+// The deletion uses the verb's context and not the one from change, because it may take much longer
+// than one command timeout.
+func runClearData(ctx context.Context, c *cli.Run) error {
+	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
+	if err != nil {
+		return err
+	}
+	selected.PageSize = c.FlagInt("max_batch_count")
+	selected.NoValue = true
+	table := c.Session.Table
+	if table == "" {
+		return cli.Usagef("no table is in use; say: use <table>")
+	}
+	what, wipe, err := clearing(ctx, c, selected)
+	if err != nil {
+		return err
+	}
+	model := ""
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		t, err := a.GetTable(ctx, table)
+		if err != nil {
+			return cli.Plan{}, err
+		}
+		if model = t.Envs[setting.ModelName]; model == cli.ModelOrdered || model == cli.ModelBins && !wipe.All {
+			return cli.Plan{}, c.WrongModel(cli.ModelRecords, model, cli.ExitFailed)
+		}
+		return cli.Plan{Act: fmt.Sprintf("delete %s of table %s", what, cli.Quoted(table)), Radius: tables.Radius(ctx, a, t), Object: table, Lost: true, Agreed: c.FlagOn("force")}, nil
+	}
+	return c.Change(ctx, look, func(_ context.Context, a *admin.Admin) error {
+		if wipe.All {
+			err := wipeAll(ctx, a.Client().Table(table), model, wipe)
+			if err == nil {
+				return c.Done(render.Summary{Text: fmt.Sprintf("%s of %s deleted", what, cli.Quoted(table))})
+			}
+			if !errors.Is(err, client.ErrNotSupported) || !wipe.Before.IsZero() { // servers of Apache Pegasus delete one by one
+				return err
+			}
+		}
+		return clearData(ctx, c, selected)
+	})
+}
+
+// wipeAll has the servers delete records without a scan. For a table of bins that is Aerospike's
+// truncation of all sets.
+func wipeAll(ctx context.Context, t *client.Table, model string, w client.Wipe) error {
+	if model != cli.ModelBins {
+		return t.Wipe(ctx, w)
+	}
+	b, err := t.Bins(ctx)
+	if err != nil {
+		return err
+	}
+	return errors.Join(b.Truncate(ctx, "", w.Before), b.Close())
+}
+
+// countMatches counts what clear_data would delete. It saves no checkpoint, because a real run that
+// resumed from it would skip the records that were only counted.
+func countMatches(ctx context.Context, c *cli.Run, selected walk.Selection) (int64, error) {
+	w, err := walk.New(ctx, c, selected, nil)
+	if err != nil {
+		return 0, err
+	}
+	w.Path = ""
+	err = w.Run(ctx, func(context.Context, []client.Row) error { return nil })
+	return w.State.Records, err
+}
+
+func clearData(ctx context.Context, c *cli.Run, selected walk.Selection) error {
+	w, err := walk.New(ctx, c, selected, nil)
+	if err != nil {
+		return err
+	}
+	err = w.Run(ctx, func(ctx context.Context, rows []client.Row) error {
+		ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+		defer cancel()
+		keys := make([]client.Key, len(rows))
+		for i, row := range rows {
+			keys[i] = client.Key{HashKey: row.HashKey, SortKey: row.SortKey}
+		}
+		return cli.FirstOf(w.Table.BatchDel(ctx, keys))
+	})
+	if err != nil {
+		return err
+	}
+	return c.Done(cli.SummaryWith(fmt.Sprintf("%s of %s deleted", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table)), "deleted", w.State.Records))
+}
+
+func dataSizeFlags(f *pflag.FlagSet) {
+	f.BoolP("detailed", "d", false, "by shard")
+	f.BoolP("json", "j", false, "the same as -o json")
+}
+
+// runDataSize shows the sizes that the replica servers report. It reads no records.
+func runDataSize(ctx context.Context, c *cli.Run) error {
+	only := c.Optional(0, "")
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		now, err := survey.Look(ctx, a, survey.Detail{})
+		if err != nil {
+			return err
+		}
+		sizes := ops.Sizes(now.Nodes)
+		if c.FlagOn("detailed") {
+			c.ColumnsWithFormer([]string{"partition"}, "table", "shard", "leader", "bytes", "all_replicas_bytes", "replicas")
+		} else {
+			c.ColumnsWithFormer([]string{"partitions"}, "table", "shards", "bytes", "all_replicas_bytes", "replicas")
+		}
+		found := false
+		for _, t := range now.Tables {
+			if only != "" && t.Name != only {
+				continue
+			}
+			found = true
+			sizeRows(c, t, sizes[t.ID])
+		}
+		if !found && only != "" {
+			return &admin.Error{Op: "get-table", Target: only, Kind: client.ErrTableNotFound}
+		}
+		return c.Done(render.Summary{})
+	})
+}
+
+func sizeRows(c *cli.Run, t ops.Table, size ops.TableSize) {
+	if !c.FlagOn("detailed") {
+		sum := size.Total()
+		c.Row(t.Name, len(size), render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Replicas, t.Partitions)
+		return
+	}
+	for _, i := range slices.Sorted(maps.Keys(size)) {
+		p := size[i]
+		c.Row(t.Name, i, cli.OrNil(p.Leader), render.Size(p.Bytes), render.Size(p.AllBytes), p.Replicas, i)
+	}
+}

@@ -1,0 +1,185 @@
+package bulk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/clustercopy"
+	"github.com/arionkv/arion/shell/command/walk"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// CopyClusterVerbs returns the commands that copy another cluster.
+func CopyClusterVerbs() []cli.Verb {
+	return []cli.Verb{{
+		Use: "copy_cluster <source> [table...]", Short: "copy all tables of a running Pegasus or earlier Arion into this cluster, and verify them",
+		Example: "copy_cluster 127.0.0.1:35601 --dry-run\ncopy_cluster 127.0.0.1:35601 users orders --rate 50000 --cursor_file /tmp/move.cursor",
+		Min:     1, Max: cli.Unlimited, Flags: copyClusterFlags, Run: runCopyCluster, Changes: true, Related: []string{"copy_data"},
+	}}
+}
+
+func copyClusterFlags(f *pflag.FlagSet) {
+	f.String("cursor_file", "copy_cluster.cursor", "where progress is kept, so that the same command goes on after an interruption")
+	f.IntP("replica_count", "r", 0, "replicas of the new tables; 0 = as many as in the source")
+	f.IntP("lanes", "l", walk.CountLanes, "parts of a table worked on at a time")
+	f.Float64("rate", 0, "most records a second that are read from the source; 0 = no limit")
+}
+
+// clusterCursor is the content of the cursor file. It stays after success, so that repeating the
+// command never overwrites what clients have written since.
+type clusterCursor struct {
+	Format int               `json:"format"`
+	Tables clustercopy.State `json:"tables"`
+}
+
+const clusterCursorFormat = 1
+
+// clusterCopy is one run of copy_cluster.
+type clusterCopy struct {
+	*cli.Run
+	job     clustercopy.Copy
+	tables  []clustercopy.Table
+	dropped []admin.Table
+	bar     *cli.Progress
+}
+
+func runCopyCluster(ctx context.Context, c *cli.Run) error {
+	path, cursor := c.FlagText("cursor_file"), clusterCursor{Format: clusterCursorFormat}
+	if c.Session.Allow != nil {
+		return cli.Usagef("copy_cluster keeps a file, and files are out of reach here")
+	}
+	if err := cli.ReadCursor(path, &cursor); err != nil {
+		return err
+	}
+	if cursor.Format != clusterCursorFormat {
+		return cli.Usagef(fmt.Sprintf("%s has format %d, which this release does not know; name another file", path, cursor.Format))
+	}
+	source, err := openSource(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer source.Client().Close()
+	r, pace := &clusterCopy{Run: c, bar: c.Progress("records")}, c.Pace()
+	r.job = clustercopy.Copy{
+		From: source, Only: c.Texts(1), Replicas: c.FlagInt("replica_count"), Lanes: max(1, c.FlagInt("lanes")), State: cursor.Tables,
+		Save:  func(s clustercopy.State) error { return cli.WriteCursor(path, clusterCursor{clusterCursorFormat, s}) },
+		Began: r.began,
+		Read: func(ctx context.Context, n int) error {
+			r.bar.Add(int64(n), 0)
+			return cli.Sleep(ctx, pace.Wait(n))
+		},
+	}
+	// The copy takes the verb's context: it has no time limit, while each of its calls has.
+	return c.Change(ctx, r.look, func(context.Context, *admin.Admin) error { return r.copyAll(ctx) })
+}
+
+// openSource connects to a context with its certificate, or to an address without any credentials:
+// those of the session are meant for the target.
+func openSource(ctx context.Context, c *cli.Run) (*admin.Admin, error) {
+	metas, proof := strings.Split(c.Text(0), ","), cli.Proof{}
+	if !strings.Contains(c.Text(0), ":") {
+		p, err := c.SavedProfile(c.Text(0))
+		if err != nil {
+			return nil, err
+		}
+		metas, proof.Cert = p.Metas, p.Cert
+	}
+	conn, err := c.Session.Open(ctx, metas, proof)
+	if err != nil {
+		c.Say("the source %s cannot be reached; it must be running, and be named by its meta servers", c.Text(0))
+		return nil, err
+	}
+	return admin.New(conn), nil
+}
+
+func (r *clusterCopy) look(ctx context.Context, target *admin.Admin) (p cli.Plan, err error) {
+	r.job.To = target
+	r.tables, r.dropped, err = r.job.Plan(ctx)
+	if refused, ok := errors.AsType[*clustercopy.Refusal](err); ok {
+		return p, &cli.UsageError{Text: refused.Reason, Try: refused.Advice}
+	}
+	var steps []string
+	for _, t := range r.tables {
+		steps = append(steps, fmt.Sprintf("%s %s (%s, %s)", t.Action, cli.Quoted(t.Name), plural.Count(t.Partitions, "partition"), plural.Count(t.Replicas, "replica")))
+		steps = append(steps, t.Notes()...)
+	}
+	for _, t := range r.dropped {
+		steps = append(steps, r.droppedNote(t))
+	}
+	return cli.Plan{Act: "copy the tables of " + r.Text(0), Radius: strings.Join(steps, "; ")}, err
+}
+
+func (r *clusterCopy) droppedNote(t admin.Table) string {
+	return fmt.Sprintf("dropped table %s is not copied: to bring it along, run recall %d on the source, then copy_cluster with its name", cli.Quoted(t.Name), t.ID)
+}
+
+func (r *clusterCopy) began(step string) {
+	r.bar.End()
+	r.Say("%s", step)
+	r.bar = r.Progress("records")
+}
+
+// copyAll prints a row for each finished table, also if a later one fails.
+func (r *clusterCopy) copyAll(ctx context.Context) error {
+	r.Columns("table", "partitions", "replicas", "records", "state")
+	var records int64
+	notes, dropped := []string{}, []string{}
+	for _, t := range r.tables {
+		result, err := r.job.Run(ctx, t)
+		r.bar.End()
+		if err != nil {
+			r.sayNotes(notes)
+			return r.copyFailure(t, err)
+		}
+		state := "verified"
+		if t.Action == clustercopy.Compare {
+			state = "verified again"
+		}
+		if result.Expiring > 0 {
+			result.Notes = append(result.Notes, plural.Count(result.Expiring, "record")+" copied but not compared, since they expire within a minute or so")
+		}
+		for _, note := range result.Notes {
+			notes = append(notes, "table "+cli.Quoted(t.Name)+": "+note)
+		}
+		records += result.Records
+		r.Row(t.Name, t.Partitions, t.Replicas, result.Records, state)
+	}
+	for _, t := range r.dropped {
+		notes, dropped = append(notes, r.droppedNote(t)), append(dropped, t.Name)
+	}
+	defer r.sayNotes(notes)
+	return r.Done(render.Summary{
+		Text:   fmt.Sprintf("All tables are copied and verified. Tables: %d. Records: %d.", len(r.tables), records),
+		Fields: []render.Field{{Name: "copied", Value: records}, {Name: "dropped_tables", Value: dropped}, {Name: "notes", Value: notes}},
+	})
+}
+
+func (r *clusterCopy) sayNotes(notes []string) {
+	for _, note := range notes {
+		r.warn("note: " + note)
+	}
+}
+
+// warn prints even with --quiet.
+func (r *clusterCopy) warn(text string) {
+	_, _ = fmt.Fprintln(r.Session.Printer.Err, render.SafeText(text)) // a failure has nowhere to go
+}
+
+func (r *clusterCopy) copyFailure(t clustercopy.Table, err error) error {
+	if errors.Is(err, clustercopy.ErrDiffers) && t.Action == clustercopy.Compare {
+		return fmt.Errorf("%w. An earlier run copied it, so one side was written since. If that was the source, drop the table here and "+
+			"repeat the command. If clients already use it here, name the other tables after the source", err)
+	}
+	if errors.Is(err, clustercopy.ErrDiffers) {
+		return fmt.Errorf("%w. Stop all writers of both tables and repeat the command, which drops this copy and makes it anew", err)
+	}
+	r.warn("table " + cli.Quoted(t.Name) + " and those after it are not complete; the same command goes on where this one ended")
+	return err
+}

@@ -1,0 +1,239 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/walk"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// fileVerbs move records between tables and files.
+func fileVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "export <file>", Short: "write the records of the table to a file, - for standard output: jsonl, csv or binary",
+			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv -h prefix -x user\nexport /tmp/temp.bin --rate 10000",
+			Min:     1, Max: 1, Flags: exportFlags, Run: runExport, Related: []string{"import", "copy_data"},
+		}, {
+			Use: "import <file>", Short: "write the records of a file, - for standard input, into the table",
+			Example: "import /tmp/temp.jsonl\nimport people.csv --hash_key_column id --spread\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
+			Min:     1, Max: 1, Flags: importFlags, Run: runImport, Related: []string{"export"},
+		},
+	}
+}
+
+func exportFlags(f *pflag.FlagSet) {
+	f.StringP("format", "F", "", "jsonl, csv, tsv or binary; default: by the ending of the file")
+	walk.TableFilterFlags(f)
+	walk.Flags(f)
+	f.Bool("overwrite", false, "replace a file that exists")
+}
+
+// fileFormat is that of the flag, or else the fallback.
+func fileFormat(c *cli.Run, fallback transfer.Format) (transfer.Format, error) {
+	if !c.Flags.Changed("format") {
+		return fallback, nil
+	}
+	f, err := transfer.ParseFormat(c.FlagText("format"))
+	if err != nil {
+		return "", cli.Usagef("--format: " + err.Error())
+	}
+	return f, nil
+}
+
+// exporter writes the pages of all scanners to one output, in the order in which they arrive. It
+// is also the export's part of the resume file.
+type exporter struct {
+	mu   sync.Mutex
+	file *os.File // nil: to standard output
+	out  transfer.Writer
+	// packed is what out writes to. Each page is a compressed stream of its own, so that a resumed
+	// export can append to it.
+	packed *textfile.Compressor
+	// Bytes is the length of the file after the last complete page. A resumed export truncates the
+	// file to it, which removes what was written of a page that failed.
+	Bytes int64 `json:"bytes"`
+	// Form is the format and the compression of the file. Earlier releases did not note it, and wrote
+	// plain JSON under most endings.
+	Form string `json:"form,omitempty"`
+}
+
+// checkForm keeps a resumed export from appending another form to its file.
+func (e *exporter) checkForm(c *cli.Run, format transfer.Format) error {
+	path := c.Text(0)
+	form := string(format)
+	if ext := strings.ToLower(filepath.Ext(path)); ext != textfile.Ending(path) {
+		form += ext
+	}
+	if c.Flags.Changed("resume") && e.Form == "" {
+		byEnding := map[string]transfer.Format{".csv": transfer.CSV, ".bin": transfer.Binary, ".arion": transfer.Binary}
+		earlier, _ := fileFormat(c, cmp.Or(byEnding[filepath.Ext(path)], transfer.JSONL)) // the caller has checked the flag
+		if string(earlier) != form {
+			return cli.Usagef("--resume: an earlier release began " + path + " as " + string(earlier) + ", which its ending no longer means; export it anew")
+		}
+	}
+	e.Form = form
+	return nil
+}
+
+// runExport prepares the walk before it opens the file, so that a wrong filter or a missing table
+// does not destroy an earlier export under --overwrite.
+func runExport(ctx context.Context, c *cli.Run) error {
+	path := c.Text(0)
+	format, err := fileFormat(c, transfer.FormatOf(path))
+	if err != nil {
+		return err
+	}
+	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
+	if err != nil {
+		return err
+	}
+	selected.Expiry = true
+	e := &exporter{Bytes: -1} // so that a resume file without a length truncates nothing
+	w, err := walk.New(ctx, c, selected, e)
+	if err != nil {
+		return err
+	}
+	if err := e.checkForm(c, format); err != nil {
+		return err
+	}
+	if path == cli.StdStream {
+		return exportStream(ctx, c, format, w, e)
+	}
+	if e.file, err = openExport(c, path, e.Bytes); err != nil {
+		return err
+	}
+	defer e.file.Close()
+	if err := cmp.Or(e.run(ctx, w, format, e.file), e.file.Sync()); err != nil {
+		return err
+	}
+	size, _ := e.file.Seek(0, io.SeekCurrent)
+	return c.DoneWithWarnings(render.Summary{
+		Text:   fmt.Sprintf("%s of %s exported to %s, %s", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table), path, render.HumanBytes(size)),
+		Fields: []render.Field{{Name: "records", Value: w.State.Records}, {Name: "file", Value: path}, {Name: "bytes", Value: size}},
+	}, endingWarnings(c))
+}
+
+// endingWarnings reports a file such as x.xlsx, which gets JSON Lines because its ending names no format.
+func endingWarnings(c *cli.Run) []string {
+	if c.Flags.Changed("format") || !transfer.HasUnknownEnding(c.Text(0)) {
+		return nil
+	}
+	return []string{"the file holds JSON Lines, because export knows no format with its ending; spreadsheets open .csv, and --format names the format"}
+}
+
+// exportStream writes nothing but records to standard output. The summary goes to standard error.
+func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *walk.Walk, e *exporter) error {
+	if c.Flags.Changed("resume") {
+		return cli.Usagef("what went to standard output cannot be gone on with; export to a file to resume")
+	}
+	w.Path = "" // nothing to resume from
+	if err := e.run(ctx, w, format, c.Session.Printer.Out); err != nil {
+		return err
+	}
+	c.Say("%s of %s exported", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table))
+	return nil
+}
+
+// openExport creates the output file, or with --resume reopens it at the saved length.
+func openExport(c *cli.Run, path string, saved int64) (file *os.File, err error) {
+	switch {
+	case c.Flags.Changed("resume"):
+		file, err = cli.ReopenAt(path, 0, saved)
+	case c.FlagOn("overwrite"):
+		file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	default:
+		file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	}
+	if errors.Is(err, os.ErrExist) {
+		return nil, cli.Usagef(path + " exists; --overwrite replaces it")
+	}
+	if err != nil {
+		return nil, cli.Usagef(err.Error())
+	}
+	return file, nil
+}
+
+// run writes the records of a walk. The header is flushed and its length noted before the first
+// page, because a resumed run does not write it again. Only a complete export gets an end mark.
+func (e *exporter) run(ctx context.Context, w *walk.Walk, format transfer.Format, to io.Writer) (err error) {
+	if e.packed, err = textfile.NewCompressor(to, w.Command.Text(0)); err != nil {
+		return err
+	}
+	if e.out, err = transfer.NewWriter(format, e.packed, w.Command.Flags.Changed("resume")); err != nil {
+		return err
+	}
+	if err := e.page(ctx, nil); err != nil {
+		return err
+	}
+	if err := w.Run(ctx, e.page); err != nil {
+		return err
+	}
+	return errors.Join(e.out.End(), e.packed.Flush())
+}
+
+// page appends rows to the output. It flushes before it returns, so that the walk's cursor never
+// advances past records that are only in the buffer.
+func (e *exporter) page(_ context.Context, rows []client.Row) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, row := range rows {
+		err := e.out.Write(transfer.Record{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value, Expires: row.Expires})
+		if err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(e.out.Flush(), e.packed.Flush()); err != nil || e.file == nil {
+		return err
+	}
+	at, err := e.file.Seek(0, io.SeekCurrent)
+	if err == nil {
+		e.Bytes = at
+	}
+	return err
+}
+
+// BinFileVerbs move records between files and tables of the model bins.
+func BinFileVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use:     "bins export <file>",
+			Short:   "write the records of named values to a file, - for standard output, one a line as JSON",
+			Example: "bins export /tmp/users.jsonl\nbins export - -q",
+			Min:     1, Max: 1, Flags: binsExportFlags, Run: runBinsExport, Related: []string{"bins import"},
+		}, {
+			Use:     "bins import <file>",
+			Short:   "write the records of a file, - for standard input, into the table: CSV, JSON or a bins export",
+			Example: "bins import /tmp/users.jsonl\nbins import people.csv --set users --key_column id",
+			Min:     1, Max: 1, Flags: binsImportFlags, Run: runBinsImport, Related: []string{"bins export"},
+		},
+	}
+}
+
+// OrderedFileVerbs are the variants of export and import for ordered tables.
+func OrderedFileVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "export <file>", Short: "write the records and their index entries to a file, - for standard output: jsonl or csv",
+			Example: "export /tmp/jobs.jsonl\nexport /tmp/jobs.csv.gz --overwrite", Min: 1, Max: 1, Flags: orderedExportFlags, Run: runOrderedExport,
+		}, {
+			Use: "import <file>", Short: "write the records of a file, - for standard input, into the table",
+			Example: "import /tmp/jobs.jsonl\nimport people.csv --key_column id --document", Min: 1, Max: 1, Flags: orderedImportFlags, Run: runOrderedImport,
+		},
+	}
+}

@@ -1,0 +1,144 @@
+package bulk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/records"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// This file exports tables of the models bins and ordered. Each is read by one scan without a cursor,
+// so these exports cannot be resumed.
+
+// scanExport is such an export.
+type scanExport struct {
+	newWriter func(io.Writer) (transfer.Writer, error)
+	scan      func(write func(transfer.Record) error) error
+	warnings  []string // scan may add to them
+}
+
+// exportScan writes the file, and removes it after a failure: a part would look like the whole.
+func exportScan(c *cli.Run, e *scanExport) error {
+	path := c.Text(0)
+	if path == cli.StdStream {
+		n, err := writeScan(c, e, c.Session.Printer.Out)
+		if err == nil {
+			c.Say("%s of %s exported", plural.Count(n, "record"), cli.Quoted(c.Session.Table))
+			c.PrintWarnings(e.warnings)
+		}
+		return err
+	}
+	file, err := openExport(c, path, 0)
+	if err != nil {
+		return err
+	}
+	n, err := writeScan(c, e, file)
+	if info, statErr := file.Stat(); statErr != nil || !info.Mode().IsRegular() { // a pipe or a device
+		err = errors.Join(err, file.Close())
+	} else if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+		_ = os.Remove(path) // err says more than a failure of this would
+	}
+	if err != nil {
+		return err
+	}
+	return c.DoneWithWarnings(render.Summary{
+		Text: fmt.Sprintf("%s of %s exported to %s", plural.Count(n, "record"), cli.Quoted(c.Session.Table), path), Fields: []render.Field{{Name: "records", Value: n}, {Name: "file", Value: path}},
+	}, e.warnings)
+}
+
+func writeScan(c *cli.Run, e *scanExport, to io.Writer) (n int, err error) {
+	packed, err := textfile.NewCompressor(to, c.Text(0))
+	if err != nil {
+		return 0, err
+	}
+	w, err := e.newWriter(packed)
+	if err != nil {
+		return 0, err
+	}
+	bar := c.Progress("records")
+	defer bar.End()
+	err = e.scan(func(r transfer.Record) error {
+		n++
+		bar.Add(1, 0)
+		return w.Write(r)
+	})
+	if err != nil {
+		return n, err
+	}
+	return n, errors.Join(w.End(), packed.Flush())
+}
+
+func binsExportFlags(f *pflag.FlagSet) {
+	f.Bool("overwrite", false, "replace a file that exists")
+}
+
+// runBinsExport writes all sets as JSON lines. It connects first, so that a missing table does not
+// destroy an earlier export under --overwrite.
+func runBinsExport(ctx context.Context, c *cli.Run) error {
+	b, err := records.ConnectBins(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = b.Close() }() // it has only read
+	e := &scanExport{
+		newWriter: func(w io.Writer) (transfer.Writer, error) { return transfer.NewWriter(transfer.JSONL, w, false) },
+		scan: func(write func(transfer.Record) error) error {
+			return b.Scan(ctx, "", 0, func(r *client.BinRecord) error { return write(transfer.Record{Bins: r}) })
+		},
+	}
+	if transfer.FormatOf(c.Text(0)) != transfer.JSONL || transfer.HasUnknownEnding(c.Text(0)) {
+		e.warnings = append(e.warnings, "the file holds JSON Lines in spite of its ending: no other format keeps the types of bins")
+	}
+	return exportScan(c, e)
+}
+
+func orderedExportFlags(f *pflag.FlagSet) {
+	f.StringP("format", "F", "", "jsonl, csv or tsv; default: by the ending of the file")
+	f.Bool("overwrite", false, "replace a file that exists")
+}
+
+// runOrderedExport leaves out ephemeral records, which an import would make permanent.
+func runOrderedExport(ctx context.Context, c *cli.Run) error {
+	format, err := fileFormat(c, transfer.FormatOf(c.Text(0)))
+	if err != nil {
+		return err
+	}
+	if format == transfer.Binary {
+		return cli.Usagef("the binary form is for tables of the model records; use jsonl or csv")
+	}
+	o, err := records.OrderedTable(ctx, c)
+	if err != nil {
+		return err
+	}
+	e := &scanExport{newWriter: func(w io.Writer) (transfer.Writer, error) { return transfer.NewOrderedWriter(format, w) }}
+	e.warnings = endingWarnings(c)
+	e.scan = func(write func(transfer.Record) error) error {
+		ephemeral := 0
+		for r, err := range o.ScanPlaced(ctx) {
+			if err == nil && r.Ephemeral {
+				ephemeral++
+			} else if err == nil {
+				err = write(transfer.OrderedRecord(r))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if ephemeral > 0 {
+			e.warnings = append(e.warnings, fmt.Sprintf("ephemeral records belong to their sessions and are not exported: %d", ephemeral))
+		}
+		return nil
+	}
+	return exportScan(c, e)
+}

@@ -1,0 +1,104 @@
+package bulk
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/maphash"
+
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// importBatchBytes ends a batch of large records early, which bounds the memory of an import.
+const importBatchBytes = 4 << 20
+
+// importBatch is the records of one step, in the order of the file.
+type importBatch struct {
+	records []transfer.Record
+	lines   []int64
+	bytes   int
+}
+
+func (b *importBatch) add(r transfer.Record, line int64) {
+	b.records, b.lines = append(b.records, r), append(b.lines, line)
+	b.bytes += len(r.HashKey) + len(r.SortKey) + len(r.Value)
+	if r.Bins != nil {
+		const perBin = 64 // what each takes in memory besides its name and value
+		b.bytes += len(r.Bins.Key)
+		for _, bin := range r.Bins.Bins {
+			b.bytes += perBin + len(bin.Name) + len(bin.Value)
+		}
+	}
+	if r.Ordered != nil {
+		b.bytes += len(r.Ordered.PartitionKey)
+		for _, x := range r.Ordered.Indexes {
+			b.bytes += len(x.Index) + len(x.Key)
+		}
+	}
+}
+
+// splitRepeats returns the last record of each key, and for each of those the ones that it replaces.
+// The writes of a batch are concurrent, so only that makes the last line of a file win.
+func (b *importBatch) splitRepeats() (last *importBatch, replaced map[int]*importBatch) {
+	last, replaced = &importBatch{}, map[int]*importBatch{}
+	places := make(map[string]int, len(b.records))
+	var key []byte
+	for i, r := range b.records {
+		key = appendIdentity(key[:0], r)
+		at, repeated := places[string(key)]
+		if !repeated {
+			places[string(key)] = len(last.records)
+			last.add(r, b.lines[i])
+			continue
+		}
+		if replaced[at] == nil {
+			replaced[at] = &importBatch{}
+		}
+		replaced[at].add(last.records[at], last.lines[at])
+		last.records[at], last.lines[at] = r, b.lines[i]
+	}
+	return last, replaced
+}
+
+// appendIdentity appends bytes that are equal for two records if one replaces the other.
+func appendIdentity(dst []byte, r transfer.Record) []byte {
+	if r.Bins != nil {
+		return append(dst, r.Bins.Digest...)
+	}
+	dst = append(binary.AppendUvarint(dst, uint64(len(r.HashKey))), r.HashKey...)
+	if r.Ordered != nil {
+		return append(dst, r.Ordered.PartitionKey...)
+	}
+	return append(dst, r.SortKey...)
+}
+
+// repeatCounter counts the records whose key the file has had before, which is the sign of a wrong key
+// column. Its memory is fixed: a key is forgotten when another takes its slot, so the count is a lower
+// bound.
+type repeatCounter struct {
+	seed        maphash.Seed
+	hashes      []uint64
+	key         []byte
+	count, line int64 // line is that of the first repeat
+}
+
+const repeatSlots = 1 << 20
+
+func (c *repeatCounter) see(r transfer.Record, line int64) {
+	if c.hashes == nil {
+		c.seed, c.hashes = maphash.MakeSeed(), make([]uint64, repeatSlots)
+	}
+	c.key = appendIdentity(c.key[:0], r)
+	hash := maphash.Bytes(c.seed, c.key)
+	if slot := &c.hashes[hash%repeatSlots]; *slot != hash {
+		*slot = hash
+	} else if c.count++; c.count == 1 {
+		c.line = line
+	}
+}
+
+func (c *repeatCounter) warnings() []string {
+	if c.count == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("line %d: the key is that of an earlier record, which it replaces; in all, at least %d of the records were replaced so", c.line, c.count)}
+}

@@ -1,0 +1,109 @@
+package bulk
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+func importFlags(f *pflag.FlagSet) {
+	f.StringP("format", "F", "", "jsonl, json, csv, tsv or binary; default: by the ending and the content of the file")
+	f.String("hash_key_column", "", "column or JSON field of the hash key; default hash_key")
+	f.String("sort_key_column", "", "column of the sort key; default sort_key, empty when there is none")
+	valueColumnFlags(f)
+	f.Bool("spread", false, "make a record of each other column, with the column's name as sort key")
+	expiryColumnFlags(f)
+	sharedImportFlags(f)
+	f.Bool("literal", false, "deprecated: --no_escapes")
+	f.Lookup("literal").Hidden = true
+}
+
+func binsImportFlags(f *pflag.FlagSet) {
+	keyColumnFlags(f)
+	f.String("key_type", "", "string or int; default: as JSON has it, and string for CSV")
+	f.String("set", "", "set of all records")
+	f.String("set_column", "", "column that names the set of each record")
+	f.StringSlice("text_columns", nil, "csv: columns whose cells are strings even if they look like numbers")
+	f.Bool("decimal_comma", false, "csv: numbers are written as 12,5")
+	expiryColumnFlags(f)
+	sharedImportFlags(f)
+}
+
+func orderedImportFlags(f *pflag.FlagSet) {
+	keyColumnFlags(f)
+	valueColumnFlags(f)
+	sharedImportFlags(f)
+}
+
+// keyColumnFlags are for the models with one key. The flag of the model records works there too.
+func keyColumnFlags(f *pflag.FlagSet) {
+	f.StringP("format", "F", "", "jsonl, json, csv or tsv; default: by the ending and the content of the file")
+	f.String("key_column", "", "column or JSON field of the key; default key")
+	f.String("hash_key_column", "", "the same as --key_column")
+	f.Lookup("hash_key_column").Hidden = true
+}
+
+func valueColumnFlags(f *pflag.FlagSet) {
+	f.String("value_column", "", "column of the value; default value")
+	f.Bool("document", false, "store the whole row as the value, as a JSON object")
+}
+
+func expiryColumnFlags(f *pflag.FlagSet) {
+	f.String("expires_column", "", "column of the expiry time; default expires, but none once columns are named")
+	f.String("ttl_column", "", "column of the time to live; default ttl_seconds, but none once columns are named")
+	f.String("ttl", "", "time to live of the records that have none in the file, such as 3600, 12h or 7d")
+	f.Bool("no_ttl", false, "leave out the expiry times of the file")
+	f.String("time_zone", "", "zone of expiry times that name none, such as Europe/Berlin or Local; default UTC")
+	f.String("date_order", "", "dmy or mdy, for dates such as 01/02/2031")
+}
+
+func sharedImportFlags(f *pflag.FlagSet) {
+	f.StringSlice("ignore_columns", nil, "columns to leave out")
+	f.String("delimiter", "", "csv: what separates the cells, such as ';' or tab; default: detected")
+	f.String("encoding", "", "such as windows-1251 or shift_jis, or raw to keep the bytes; default: detected")
+	f.Bool("no_escapes", false, "csv: take cells as they stand; the default when columns are named")
+	f.Bool("escapes", false, "csv: undo \\xHH and hex:, as export writes them; default: if export wrote the file")
+	f.Bool("dry_run", false, "check the file and show how its first records would be stored")
+	f.IntP("max_batch_count", "b", 2000, "records of one step")
+	f.Float64("rate", 0, "most records a second; 0 = no limit")
+	f.String("rejects", "", "file for what cannot be read or is refused; default: FILE.rejects")
+	f.Int64("max_errors", 0, "give up after so many rejects; 0 = never")
+	f.String("resume", "", "file to go on from, as an interrupted run names it")
+}
+
+// readOptions returns what the flags say of the file. A flag that the verb lacks counts as not given.
+func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error) {
+	o = transfer.Options{
+		Model: model, FileName: c.Text(0), Encoding: c.FlagText("encoding"),
+		Literal: c.FlagOn("no_escapes") || c.FlagOn("literal"), Escapes: c.FlagOn("escapes"),
+		HashKey: cmp.Or(c.FlagText("key_column"), c.FlagText("hash_key_column")), SortKey: c.FlagText("sort_key_column"), Value: c.FlagText("value_column"),
+		Spread: c.FlagOn("spread"), Document: c.FlagOn("document"),
+		ExpiresColumn: c.FlagText("expires_column"), TTLColumn: c.FlagText("ttl_column"), DateOrder: c.FlagText("date_order"),
+		Set: c.FlagText("set"), SetColumn: c.FlagText("set_column"), KeyType: c.FlagText("key_type"), DecimalComma: c.FlagOn("decimal_comma"),
+	}
+	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns") // pflag has parsed it
+	o.Text, _ = c.Flags.GetStringSlice("text_columns")     // nil for a verb without the flag
+	if o.Delimiter, err = transfer.ParseDelimiter(c.FlagText("delimiter")); err != nil {
+		return o, cli.Usagef(err.Error())
+	}
+	if c.Flags.Changed("ttl") {
+		if o.TTL, err = transfer.ParseTTL(c.FlagText("ttl")); err != nil || strings.HasPrefix(c.FlagText("ttl"), "-") {
+			return o, cli.Usagef("--ttl is " + cli.Quoted(c.FlagText("ttl")) + "; say seconds, or 90m, 12h, 7d, 4w")
+		}
+	}
+	if c.FlagOn("no_ttl") && (c.Flags.Changed("ttl") || o.ExpiresColumn+o.TTLColumn != "") {
+		return o, cli.Usagef("--no_ttl excludes --ttl, --ttl_column and --expires_column")
+	}
+	if zone := c.FlagText("time_zone"); zone != "" {
+		if o.Zone, err = time.LoadLocation(zone); err != nil {
+			return o, cli.Usagef("--time_zone " + cli.Quoted(zone) + " is unknown; say a name such as Europe/Berlin, UTC or Local")
+		}
+	}
+	return o, nil
+}

@@ -1,0 +1,69 @@
+package bulk
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// previewRecords is how many records, and how many rejects, a dry run shows.
+const previewRecords = 10
+
+var previewColumns = map[setting.Model][]string{
+	setting.ModelRecords: {"line", "hash_key", "sort_key", "value", "expires"},
+	setting.ModelOrdered: {"line", "key", "value"},
+	setting.ModelBins:    {"line", "set", "key", "expires", "bins"},
+}
+
+// preview reads the whole file as an import would, but writes neither records nor rejects. It cannot
+// tell which records the server would refuse.
+func (m *importer) preview(ctx context.Context) error {
+	defer m.bar.End()
+	m.c.Columns(previewColumns[m.model]...)
+	for end := false; !end; {
+		batch, read, err := m.read(m.batchSize())
+		if err != nil {
+			return err
+		}
+		for i, r := range batch.records[:min(int64(len(batch.records)), max(0, previewRecords-m.state.Written))] {
+			if err := m.showRecord(r, batch.lines[i]); err != nil {
+				return err
+			}
+		}
+		m.state.Written += int64(len(batch.records))
+		m.show(read)
+		if end = m.ended; ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	m.bar.End()
+	s := m.state
+	text := fmt.Sprintf("dry run: %s would be imported into %s, %d have expired, %d would be rejected", plural.Count(s.Written, "record"), cli.Quoted(s.Table), s.Expired, s.Rejected)
+	return m.finish(render.Summary{Text: text, Local: true, Fields: []render.Field{
+		{Name: "dry_run", Value: true}, {Name: "would_write", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
+}
+
+func (m *importer) showRecord(r transfer.Record, line int64) error {
+	switch {
+	case r.Ordered != nil:
+		return m.c.Result.Row(line, render.Bytes(r.HashKey), render.Bytes(r.Value))
+	case r.Bins == nil:
+		return m.c.Result.Row(line, render.Bytes(r.HashKey), render.Bytes(r.SortKey), render.Bytes(r.Value), cli.OptionalTime(r.Expires.UTC()))
+	}
+	shown := transfer.BinLineOf(r.Bins)
+	values, err := json.Marshal(shown.Bins)
+	if err != nil {
+		return err
+	}
+	var key any = "digest:" + shown.Digest
+	if len(shown.Key) > 0 {
+		key = shown.Key
+	}
+	return m.c.Result.Row(line, shown.Set, key, cli.OptionalTime(r.Expires.UTC()), json.RawMessage(values))
+}

@@ -1,0 +1,64 @@
+package bulk
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// membersOf returns a record as the members of a JSON line, so that it can be imported from the rejects
+// file once the cause is mended.
+func membersOf(r transfer.Record) (map[string]any, error) {
+	const longestText = 64 << 10 // escapes can make text six times as long, and base64 does not
+	value := r.Value
+	if len(value) > longestText {
+		r.Value = nil
+	}
+	text, err := json.Marshal(r.JSON())
+	if err != nil {
+		return nil, err
+	}
+	var encoded map[string]json.RawMessage
+	if err := json.Unmarshal(text, &encoded); err != nil {
+		return nil, err
+	}
+	members := map[string]any{}
+	for name, member := range encoded {
+		members[name] = member
+	}
+	if len(value) > longestText {
+		members["value"] = map[string][]byte{"b64": value}
+	}
+	return members, nil
+}
+
+// reject appends members to the rejects file, with the line and the cause. The file is created at the
+// first reject and never truncated, so the rejects of a batch that is repeated appear twice.
+func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err error) {
+	m.state.Rejected++
+	m.bar.Add(0, 1)
+	dry := m.c.FlagOn("dry_run")
+	if len(m.causes) == 0 || dry && len(m.causes) < previewRecords {
+		m.causes = append(m.causes, "rejected "+bad.Error())
+	}
+	if dry {
+		return nil
+	}
+	if m.rejects == nil {
+		if m.rejects, err = os.OpenFile(m.rejectsPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600); err != nil {
+			return fmt.Errorf("rejects: %w", err)
+		}
+	}
+	members["line"], members["error"] = bad.Line, bad.Error()
+	line, err := json.Marshal(members)
+	if err == nil {
+		_, err = m.rejects.Write(append(render.AppendSafeJSON(nil, line), '\n'))
+	}
+	if err != nil {
+		return fmt.Errorf("rejects: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/records"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// importTarget writes a batch of records with different keys to a table of one model. refused has, by
+// their places, the records that the table will never take. After any other failure the batch has to
+// be repeated whole.
+type importTarget func(ctx context.Context, batch []transfer.Record) (refused map[int]error, err error)
+
+// isFinal reports whether a record was refused for what it is, so that a retry cannot help.
+func isFinal(err error) bool {
+	return errors.Is(err, client.ErrInvalidArgument) || errors.Is(err, client.ErrTooLarge)
+}
+
+// openTarget returns the target for a table, and a function that releases it.
+func openTarget(ctx context.Context, c *cli.Run, t *client.Table, model setting.Model, partitions int) (importTarget, func() error, error) {
+	switch model {
+	case setting.ModelBins:
+		b, err := records.ConnectBins(ctx, c)
+		if err != nil {
+			return nil, nil, err
+		}
+		return func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
+			return writeBins(ctx, c, b, batch)
+		}, b.Close, nil
+	case setting.ModelOrdered:
+		return func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
+			return writeOrdered(ctx, c, t.Ordered(), partitions, batch)
+		}, func() error { return nil }, nil
+	}
+	return func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
+		return writeRows(ctx, c, t, batch)
+	}, func() error { return nil }, nil
+}
+
+func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfer.Record) (map[int]error, error) {
+	rows := make([]client.Row, len(batch))
+	for i, r := range batch {
+		rows[i] = client.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value, Expires: r.Expires}
+	}
+	call, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+	defer cancel()
+	errs, err := t.SetRows(call, rows)
+	if err == nil || len(errs) != len(batch) || client.IsUnknownOutcome(err) {
+		return nil, err
+	}
+	refused := map[int]error{}
+	for i, e := range errs {
+		if errors.Is(e, client.ErrTooLarge) && len(batch) > 1 { // perhaps only together with others of its hash key
+			alone, err := writeRows(ctx, c, t, batch[i:i+1])
+			e = cmp.Or(err, alone[0])
+		}
+		switch {
+		case isFinal(e):
+			refused[i] = e
+		case e != nil:
+			return nil, e
+		}
+	}
+	return refused, nil
+}
+
+// binsPerCall keeps a request well within the time limit of one step.
+const binsPerCall = 1000
+
+// longestBinTTL is the limit of Aerospike's protocol, which the server's refusal does not name.
+const longestBinTTL = 10 * 365 * 24 * time.Hour
+
+// writeBins replaces records. They keep their expiry times, but not their generations.
+func writeBins(ctx context.Context, c *cli.Run, b *client.Bins, batch []transfer.Record) (map[int]error, error) {
+	refused := map[int]error{}
+	for from := 0; from < len(batch); from += binsPerCall {
+		var records []*client.BinRecord
+		for _, r := range batch[from:min(len(batch), from+binsPerCall)] {
+			r.Bins.Expires = r.Expires
+			records = append(records, r.Bins)
+		}
+		call, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+		errs, err := b.Restore(call, records)
+		cancel()
+		failures := []error{err}
+		for i, e := range errs {
+			switch {
+			case !isFinal(e):
+				failures = append(failures, e)
+			case time.Until(records[i].Expires) > longestBinTTL:
+				refused[from+i] = errors.New("it expires in more than ten years, which a table of bins does not allow")
+			default:
+				refused[from+i] = e
+			}
+		}
+		if err := cli.FirstOf(failures, nil); err != nil {
+			return nil, err
+		}
+	}
+	return refused, nil
+}
+
+// orderedWrites run at once. Each is one request, which the leader combines with others in its log.
+const orderedWrites = 256
+
+func writeOrdered(ctx context.Context, c *cli.Run, o *client.Ordered, partitions int, batch []transfer.Record) (map[int]error, error) {
+	errs, refused := make([]error, len(batch)), map[int]error{}
+	group, failed := errgroup.WithContext(ctx)
+	group.SetLimit(orderedWrites)
+	for i := 0; i < len(batch) && failed.Err() == nil; i++ {
+		r := batch[i]
+		if n := r.Ordered.Partitions; n != 0 && n != partitions && partitions != 1 {
+			refused[i] = fmt.Errorf("it was placed by a partition key in a table of %d partitions; import it into a table of as many, or of one", n)
+			continue
+		}
+		group.Go(func() error {
+			if errs[i] = c.Brief(ctx, func(ctx context.Context) error { return putOrdered(ctx, o, r) }); isFinal(errs[i]) {
+				return nil
+			}
+			return errs[i]
+		})
+	}
+	if err := cmp.Or(group.Wait(), ctx.Err()); err != nil {
+		return nil, cli.FirstOf(append([]error{err}, errs...), nil)
+	}
+	for i, err := range errs {
+		if err != nil {
+			refused[i] = err
+		}
+	}
+	return refused, nil
+}
+
+func putOrdered(ctx context.Context, o *client.Ordered, r transfer.Record) error {
+	var options []client.WriteOption
+	if r.Ordered.PartitionKey != "" {
+		options = append(options, client.With(r.Ordered.PartitionKey))
+	}
+	for _, x := range r.Ordered.Indexes {
+		options = append(options, client.Under(x.Index, x.Key))
+	}
+	_, err := o.Put(ctx, string(r.HashKey), r.Value, options...)
+	return err
+}

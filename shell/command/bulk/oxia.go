@@ -1,0 +1,95 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/records"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// OxiaVerbs bring data from Oxia.
+func OxiaVerbs() []cli.Verb {
+	return []cli.Verb{{
+		Use: "copy_oxia <address> [namespace]", Short: "copy a namespace of a running Oxia into the table, which is an ordered one",
+		Example: "copy_oxia 10.0.0.5:6648\ncopy_oxia 10.0.0.5:6648 pulsar --cursor_file /tmp/pulsar.cursor --follow",
+		Min:     1, Max: 2, Flags: copyOxiaFlags, Run: runCopyOxia, Related: []string{"copy_data"},
+	}}
+}
+
+func copyOxiaFlags(f *pflag.FlagSet) {
+	f.String("token", "", "to show to Oxia")
+	f.StringArray("index", nil, "a secondary index to copy; may be repeated, since Oxia does not tell which there are")
+	f.Bool("follow", false, "go on with what changes, until q or an interrupt")
+	f.String("cursor_file", "", "where it is kept how far this is; one that is there is gone on with")
+}
+
+// OxiaCursor is the content of a cursor file. Copy identifies the work, because with the cursor of
+// another, finished copy a run would copy nothing and succeed.
+type OxiaCursor struct {
+	Copy   string // what is copied where
+	Shards transfer.OxiaState
+}
+
+func anotherCopy(path, what string) error {
+	return cli.Usagef(path + " is the cursor of another copy (" + what + "); name another file")
+}
+
+// runCopyOxia copies a namespace; see transfer.Oxia. The cursor file stays after success, so that
+// repeating the command copies only the changes since.
+func runCopyOxia(ctx context.Context, c *cli.Run) error {
+	t, count, err := c.Session.ExistingTable(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := records.OrderedTable(ctx, c); err != nil {
+		return err
+	}
+	settings, err := c.Session.SettingsOf(ctx, t.Name())
+	if err != nil {
+		return err
+	}
+	indexes, _ := c.Flags.GetStringArray("index") // pflag has parsed it
+	namespace := c.Optional(1, "default")
+	indexes = slices.Compact(slices.Sorted(slices.Values(indexes)))
+	what := fmt.Sprintf("namespace %q, indexes %q, to %q", namespace, indexes, t.Name())
+	kept, cursor := c.FlagText("cursor_file"), OxiaCursor{Copy: what, Shards: transfer.OxiaState{}}
+	if err := cli.ReadCursor(kept, &cursor); err != nil {
+		return err
+	}
+	if cursor.Copy != what {
+		return anotherCopy(kept, cursor.Copy)
+	}
+	total, p := 0, c.Progress("records")
+	o := transfer.Oxia{
+		From: c.Text(0), Namespace: namespace, Token: c.FlagText("token"), Indexes: indexes,
+		To: t.Ordered(), Natural: settings.KeyOrder == setting.Natural, Count: count, State: cursor.Shards,
+		Copied: func(n int) { total += n; p.Add(int64(n), 0) },
+		Keep:   func(s transfer.OxiaState) error { return cli.WriteCursor(kept, OxiaCursor{what, s}) },
+	}
+	ctx, stop := c.UntilQuit(ctx)
+	defer stop()
+	err = o.Run(ctx, c.FlagOn("follow"))
+	p.End()
+	if err != nil {
+		err = cmp.Or(ctx.Err(), err) // gRPC has an error of its own for a cancellation
+		if kept != "" {
+			err = fmt.Errorf("%w; the same command goes on from %s", err, kept)
+		}
+		return err
+	}
+	summary := fmt.Sprintf("%d records and changes copied to %s", total, cli.Quoted(t.Name()))
+	if total == 1 {
+		summary = "1 record or change copied to " + cli.Quoted(t.Name())
+	}
+	if o.VersionsMayRecur {
+		summary += "; the table may assign their versions again: to prevent that, copy anew after `cluster finalize`, with the right to write all keys"
+	}
+	return c.Done(cli.SummaryWith(summary, "copied", total))
+}

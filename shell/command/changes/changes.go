@@ -1,0 +1,217 @@
+package changes
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// The changes verb copies a table's change feed to a sink and checkpoints its position in a cursor
+// file. The sink is always made durable before the cursor is written, so a restart can repeat
+// changes but not skip any. A file sink is truncated on restart to the length saved with the
+// cursor, and the NATS sink relies on message IDs for deduplication. A consumer of standard output
+// has to tolerate duplicates.
+
+// ChangesVerbs returns the commands that follow the changes of a table.
+func ChangesVerbs() []cli.Verb {
+	return []cli.Verb{{
+		Use: "changes [table]", Short: "follow what becomes of a table's records, a line of JSON for each; q ends it",
+		Example: "changes temp -n 1 --copy\nchanges temp --copy --to /tmp/temp.changes -n 1",
+		Max:     1, Flags: changesFlags, Run: runChanges, Related: []string{"envs set", "export"},
+	}}
+}
+
+func changesFlags(f *pflag.FlagSet) {
+	f.String("to", cli.StdStream, "where the lines go: a file, nats://HOST:PORT/SUBJECT, or - for standard output; a file or subject is gone on with")
+	f.String("cursor_file", "", "where it is kept how far this is; without, beside the file")
+	f.Bool("follow", false, "go on until q or an interrupt, as it does anyway without --count")
+	f.Bool("copy", false, "begin with the records as they are")
+	f.IntP("count", "n", 0, "end after so many changes, with a cursor file at the end of their page; 0 = never")
+	natsFlags(f)
+}
+
+// followed is the content of a cursor file: a position in the feed, and the length that the output
+// file had at that position.
+type followed struct {
+	Cursor client.ChangesCursor
+	File   string // last element of --to: no other file is cut back to Bytes
+	Bytes  int64  // of that file
+}
+
+// sink is the destination of a feed. It is used by one goroutine.
+type sink interface {
+	// put accepts the line of a change, without a newline, and may buffer it.
+	put(ctx context.Context, c *client.Change, line []byte) error
+	// flush passes buffered lines on at the end of a page. They need not be durable yet.
+	flush() error
+	// keep returns once all lines so far are durable, and the cursor may advance past them. It
+	// returns the length of a file, and 0 for other sinks.
+	keep(ctx context.Context) (bytes int64, err error)
+	io.Closer
+}
+
+// runChanges follows a table's feed. Only a file has a default cursor file. Without a cursor the
+// feed starts at the present, or with --copy at the existing records.
+func runChanges(ctx context.Context, c *cli.Run) error {
+	if len(c.Args) > 0 {
+		defer func(used string) { c.Session.Table = used }(c.Session.Table)
+		c.Session.Table = c.Text(0)
+	}
+	t, err := c.Session.CurrentTable(ctx)
+	if err != nil {
+		return err
+	}
+	to, kept := c.FlagText("to"), c.FlagText("cursor_file")
+	if kept == "" && to != cli.StdStream && !strings.Contains(to, "://") {
+		kept = to + ".cursor"
+	}
+	var from followed
+	if err := cli.ReadCursor(kept, &from); err != nil {
+		return err
+	}
+	out, err := openSink(c, to, from)
+	if err != nil {
+		return err
+	}
+	defer out.Close()
+	ctx, stop := c.UntilQuit(ctx)
+	defer stop()
+	follower, err := t.Changes(ctx, client.ChangesOptions{Cursor: from.Cursor, Copy: c.FlagOn("copy")})
+	if errors.Is(err, client.ErrDisabled) {
+		return &cli.Refusal{Code: "NOT_FOLLOWED", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(t.Name()) + " keeps no changes",
+			Try: "envs set " + setting.KeepChanges + " 86400, which keeps them for a day"}
+	}
+	if err != nil {
+		return err
+	}
+	defer follower.Close()
+	return followChanges(ctx, c, follower, out, kept)
+}
+
+// keepEvery is the least time between two checkpoints while following. Each one syncs the output
+// and the cursor file; a longer interval repeats more changes after a crash.
+const keepEvery = time.Second
+
+// followChanges delivers changes until --count is reached or the feed ends. kept is the path of the cursor
+// file, or empty.
+//
+// The first checkpoint precedes the first line, so that an output file never has content without a
+// cursor. Later ones are taken only between pages: inside one, the follower's cursor is still that
+// of the page's start, and would not match the file's length. For the same reason --count finishes
+// its page. If the sink fails, no further checkpoint is taken.
+func followChanges(ctx context.Context, c *cli.Run, follower *client.Changes, out sink, kept string) error {
+	at := followed{File: filepath.Base(c.FlagText("to"))}
+	var last time.Time
+	keep := func() (err error) {
+		if at.Bytes, err = out.keep(ctx); err != nil {
+			return err
+		}
+		at.Cursor, last = follower.Cursor(), time.Now()
+		return cli.WriteCursor(kept, at)
+	}
+	most, inPage := cmp.Or(c.FlagInt("count"), math.MaxInt), false
+	for n := 0; n < most || inPage && kept != ""; {
+		if !inPage && time.Since(last) >= keepEvery {
+			if err := keep(); err != nil {
+				return err
+			}
+		}
+		next, err := follower.Next()
+		if err != nil {
+			if unsaved := keep(); unsaved != nil {
+				return unsaved
+			}
+			return c.Ended(err)
+		}
+		if err := deliver(ctx, out, &next); err != nil {
+			return err
+		}
+		if inPage = next.Kind != 0; inPage {
+			n++
+		}
+	}
+	if err := keep(); err != nil {
+		return err
+	}
+	return c.Done(render.Summary{Local: true})
+}
+
+// deliver passes a change on. One without a kind is the end of a page.
+func deliver(ctx context.Context, out sink, c *client.Change) error {
+	if c.Kind == 0 {
+		return out.flush()
+	}
+	line, err := transfer.ChangeLine(c)
+	if err != nil {
+		return err
+	}
+	return out.put(ctx, c, line)
+}
+
+// openSink opens the destination named by --to. A file is truncated to the length in the
+// checkpoint. It is refused if it is shorter than that, or if it has content and the checkpoint is
+// for another file.
+func openSink(c *cli.Run, to string, from followed) (sink, error) {
+	if isNATS(to) {
+		return connectNATS(c, to)
+	}
+	if err := refuseNATSFlags(c); err != nil {
+		return nil, err
+	}
+	if to == cli.StdStream {
+		return &fileSink{out: bufio.NewWriter(c.Session.Printer.Out)}, nil
+	}
+	if info, err := os.Stat(to); err == nil && info.Size() > 0 && from.File != filepath.Base(to) {
+		return nil, fmt.Errorf("%s exists, and there is no cursor that goes with it", to)
+	}
+	f, err := cli.ReopenAt(to, os.O_CREATE, from.Bytes)
+	if err != nil {
+		return nil, err
+	}
+	return &fileSink{out: bufio.NewWriter(f), file: f, size: from.Bytes}, nil
+}
+
+// fileSink writes lines to a file, or to standard output.
+type fileSink struct {
+	out  *bufio.Writer
+	file *os.File
+	size int64
+}
+
+func (s *fileSink) put(_ context.Context, _ *client.Change, line []byte) error {
+	n, err := s.out.Write(append(line, '\n'))
+	s.size += int64(n)
+	return err
+}
+
+func (s *fileSink) flush() error { return s.out.Flush() }
+
+func (s *fileSink) keep(context.Context) (int64, error) {
+	if err := s.out.Flush(); err != nil || s.file == nil {
+		return 0, err
+	}
+	return s.size, s.file.Sync()
+}
+
+func (s *fileSink) Close() error {
+	if s.file == nil {
+		return nil
+	}
+	return s.file.Close()
+}

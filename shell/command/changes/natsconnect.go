@@ -1,0 +1,97 @@
+package changes
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// natsFiles are the flags that name files for the connection to NATS.
+var natsFiles = []string{"nats_creds", "nats_nkey", "nats_ca", "nats_cert", "nats_key"}
+
+func natsFlags(f *pflag.FlagSet) {
+	f.Bool("omit_large", false, "to NATS: send a change that is too large without its value, instead of stopping")
+	f.String("nats_creds", "", "credentials file of a NATS user")
+	f.String("nats_nkey", "", "file with the NKey seed of a NATS user")
+	f.String("nats_ca", "", "certificates of the authority that signed the NATS server's; turns TLS on")
+	f.String("nats_cert", "", "client certificate for NATS")
+	f.String("nats_key", "", "private key of --nats_cert")
+}
+
+func isNATS(to string) bool {
+	return strings.HasPrefix(to, "nats://") || strings.HasPrefix(to, "tls://")
+}
+
+// refuseNATSFlags refuses flags that would have no effect on another destination.
+func refuseNATSFlags(c *cli.Run) error {
+	for _, name := range append([]string{"omit_large"}, natsFiles...) {
+		if c.Flags.Changed(name) {
+			return cli.Usagef("--" + name + " goes with --to nats://HOST:PORT/SUBJECT")
+		}
+	}
+	return nil
+}
+
+// connectNATS is openNATS with what the flags say.
+func connectNATS(c *cli.Run, to string) (sink, error) {
+	if err := c.RefuseEmpty(natsFiles...); err != nil {
+		return nil, err
+	}
+	var options []nats.Option
+	switch creds, seed := c.FlagText("nats_creds"), c.FlagText("nats_nkey"); {
+	case creds != "" && seed != "":
+		return nil, cli.Usagef("--nats_creds and --nats_nkey exclude each other")
+	case creds != "":
+		options = append(options, nats.UserCredentials(creds))
+	case seed != "":
+		nkey, err := nats.NkeyOptionFromSeed(seed)
+		if err != nil {
+			return nil, fmt.Errorf("--nats_nkey: %w", err)
+		}
+		options = append(options, nkey)
+	}
+	if ca := c.FlagText("nats_ca"); ca != "" {
+		options = append(options, nats.RootCAs(ca))
+	}
+	switch cert, key := c.FlagText("nats_cert"), c.FlagText("nats_key"); {
+	case (cert == "") != (key == ""):
+		return nil, cli.Usagef("--nats_cert and --nats_key go together")
+	case cert != "":
+		options = append(options, nats.ClientCert(cert, key))
+	}
+	out, err := openNATS(to, options...)
+	if err != nil {
+		return nil, err
+	}
+	out.omitLarge = c.FlagOn("omit_large")
+	return out, nil
+}
+
+// openNATS connects to the server of a URL, whose path is the subject. Errors name the server without
+// the user, who may be a token.
+func openNATS(to string, options ...nats.Option) (*natsSink, error) {
+	u, err := url.Parse(to)
+	subject := ""
+	if err == nil {
+		subject, u.Path = strings.Trim(u.Path, "/"), ""
+	}
+	if subject == "" {
+		return nil, cli.Usagef("--to names no subject: nats://HOST:PORT/SUBJECT")
+	}
+	conn, err := nats.Connect(u.String(), append(options, nats.Name("arion changes"), nats.Timeout(natsTimeout))...)
+	if err != nil {
+		return nil, fmt.Errorf("%s://%s: %w", u.Scheme, u.Host, err)
+	}
+	js, err := jetstream.New(conn, jetstream.WithPublishAsyncMaxPending(2*natsWindow), jetstream.WithPublishAsyncTimeout(natsTimeout))
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return &natsSink{conn: conn, js: js, subject: subject}, nil
+}

@@ -1,0 +1,175 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// ClusterVerbs look at the cluster and steer its meta servers.
+func ClusterVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "cluster info", Short: "show the cluster's name, metas and state",
+			Example: "cluster info\ncluster_info -o json",
+			Aliases: []string{"cluster_info"}, Flags: cli.JSONFlag, Run: cli.Inspect(runClusterInfo),
+		}, {
+			Use: "cluster level [level]", Short: "show or change what the meta servers may do by themselves",
+			Example: "cluster level\nset_meta_level lively --dry-run\nget_meta_level",
+			Aliases: []string{"get_meta_level", "set_meta_level", "meta_level", "meta_level set"}, Max: 1, Run: runLevel, Changes: true,
+		}, {
+			Use: "cluster plan", Short: "show what level lively would move, without moving it",
+			Example: "cluster plan\ncluster plan -o json",
+			Aliases: []string{"balance_plan"}, Run: metaReport("balance.plan", "what", "shard", "from", "to"), Related: []string{"cluster level", "balance"},
+		}, {
+			Use: "cluster status", Short: "show the shards that are not as they should be, and what is done about it",
+			Example: "cluster status\nwatch 2s cluster status -n 1",
+			Run:     metaReport("repair.status", "shard", "trouble"), Related: []string{"doctor"},
+		}, {
+			Use: "cluster settings [name] [value]", Short: "show or change the settings of repair and balancing",
+			Example: "cluster settings\ncluster settings copies 16 --dry-run",
+			Max:     2, Run: runSettings, Changes: true,
+		}, {
+			Use: "cluster restart", Short: "help with restarting the nodes one by one: relieve, wait for the restart, resume",
+			Example: "cluster restart --dry-run\ncluster restart --node 127.0.0.1:34801 --dry-run",
+			Flags:   restartFlags, Run: runRollingRestart, Changes: true, Related: []string{"node drain"},
+		},
+	}
+}
+
+// runClusterInfo shows the cluster's properties. The protocol has only strings, so a value that is
+// a JSON object is embedded as one rather than quoted.
+func runClusterInfo(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	facts, err := a.ClusterInfo(ctx)
+	if err != nil {
+		return err
+	}
+	p := c.Properties()
+	for _, f := range facts {
+		value, line := any(f.Value), new(bytes.Buffer)
+		if strings.HasPrefix(f.Value, "{") && json.Compact(line, []byte(f.Value)) == nil {
+			value = json.RawMessage(line.Bytes())
+		}
+		p.Add(f.Name, value)
+	}
+	return p.Done()
+}
+
+var levelMeanings = map[admin.Level]string{
+	admin.LevelStopped: "no client may ask: the whole cluster stops answering",
+	admin.LevelBlind:   "deaths of nodes are not acted upon",
+	admin.LevelFrozen:  "nothing moves and no table can be made",
+	admin.LevelSteady:  "repair, but no balancing",
+	admin.LevelLively:  "repair and balancing: replicas will move",
+}
+
+// runLevel shows or sets the meta level. The prefix fl_ is that of the Pegasus shell. Levels below
+// steady switch repair off, so they must be confirmed at the prompt.
+func runLevel(ctx context.Context, c *cli.Run) error {
+	if len(c.Args) == 0 {
+		return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+			l, err := a.Level(ctx)
+			if err != nil {
+				return err
+			}
+			return c.Done(render.Summary{
+				Text:   c.Wording("the level is ", "current meta level is fl_") + fmt.Sprintf("%s: %s", l, levelMeanings[l]),
+				Fields: []render.Field{{Name: "level", Value: l.String()}},
+			})
+		})
+	}
+	to, err := admin.ParseLevel(strings.TrimPrefix(c.Text(0), "fl_"))
+	if err != nil {
+		return cli.Usagef(fmt.Sprintf("%q is no level; known are stopped, blind, freezed, steady and lively", c.Text(0)))
+	}
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		old, err := a.Level(ctx)
+		p := cli.Plan{Act: fmt.Sprintf("change the meta level from %s to %s", old, to), Radius: levelMeanings[to]}
+		if to < admin.LevelSteady {
+			p.Object = to.String()
+		}
+		return p, err
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		old, err := a.SetLevel(ctx, to)
+		if err != nil {
+			return err
+		}
+		return c.Done(render.Summary{
+			Text:   c.Wording(fmt.Sprintf("the level is now %s; it was %s", to, old), fmt.Sprintf("control meta level ok, the old level is fl_%s", old)),
+			Fields: []render.Field{{Name: "from", Value: old.String()}, {Name: "to", Value: to.String()}},
+		})
+	})
+}
+
+// metaVerb shows what the meta servers say to a text command.
+func metaVerb(command string) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		text, err := c.Meta(ctx, command)
+		if err != nil {
+			return err
+		}
+		return c.MetaText(text, true)
+	}
+}
+
+// runSettings shows or changes the cluster-wide settings, which live in the catalog and not in the
+// servers' files. A dry run checks the name but not the value.
+func runSettings(ctx context.Context, c *cli.Run) error {
+	args := c.Texts(0)
+	if len(args) < 2 {
+		text, err := c.Meta(ctx, "setting", args...)
+		if err != nil {
+			return err
+		}
+		return c.MetaText("setting value meaning\n"+text, true)
+	}
+	look := func(ctx context.Context, _ *admin.Admin) (cli.Plan, error) {
+		_, err := c.Meta(ctx, "setting", args[0])
+		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1])}, err
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.SetSetting(ctx, args[0], args[1])) })
+}
+
+func restartFlags(f *pflag.FlagSet) {
+	f.String("node", "", "only this node")
+}
+
+// runRollingRestart takes the nodes one after the other. A person or another tool restarts each.
+func runRollingRestart(ctx context.Context, c *cli.Run) error {
+	var nodes []string
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		all, err := a.ListNodes(ctx)
+		if err != nil {
+			return cli.Plan{}, err
+		}
+		for _, n := range all {
+			if n.Alive && (!c.Flags.Changed("node") || c.FlagText("node") == n.Addr) {
+				nodes = append(nodes, n.Addr)
+			}
+		}
+		if len(nodes) == 0 {
+			return cli.Plan{}, cli.Usagef("no such node is alive; node list shows them")
+		}
+		return cli.Plan{Act: fmt.Sprintf("go through %s", plural.Count(len(nodes), "node")),
+			Radius: "leaders move off each before its restart; you restart it when told to"}, nil
+	}
+	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
+		for i, node := range nodes {
+			c.Say("node %d of %d: %s", i+1, len(nodes), node)
+			if err := a.RestartNode(ctx, node, func() error { c.Say("restart the server of %s now", node); return nil }); err != nil {
+				return err
+			}
+		}
+		return c.Done(render.Summary{Text: fmt.Sprintf("%s restarted", plural.Count(len(nodes), "node")), Fields: []render.Field{{Name: "restarted", Value: len(nodes)}}})
+	})
+}

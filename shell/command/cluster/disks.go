@@ -1,0 +1,70 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+func diskVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "node add_disk <node> <directory>", Short: "take an empty directory on a node into use for replicas; TAG:DIR names it",
+			Example: "node add_disk 127.0.0.1:34801 /mnt/ssd2/arion --dry-run\nnode add_disk 127.0.0.1:34801 fast:/mnt/ssd2/arion --dry-run",
+			Min:     2, Max: 2, Run: runAddDisk, Changes: true, Related: []string{"node disk", "node remove_disk"},
+		}, {
+			Use: "node remove_disk <node> <disk>", Short: "move all replicas off a disk of a node, and wait for that",
+			Example: "node remove_disk 127.0.0.1:34801 data --dry-run\nnode remove_disk 127.0.0.1:34801 data --give-up --dry-run",
+			Min:     2, Max: 2, Flags: removeDiskFlags, Run: runRemoveDisk, Changes: true, Related: []string{"node disk", "node add_disk"},
+		}, {
+			Use: "node move_to_disk <node> <shard> <disk>", Short: "move a node's replica of a shard to another of its disks, and wait for that",
+			Example: "node move_to_disk 127.0.0.1:34801 temp.0 data --dry-run\nnode move_to_disk 127.0.0.1:34801 temp.0 data --dry-run -o json",
+			Min:     3, Max: 3, Run: runMoveToDisk, Changes: true, Related: []string{"node disk"},
+		},
+	}
+}
+
+func removeDiskFlags(f *pflag.FlagSet) {
+	f.Bool("give-up", false, "if the disk has failed, give its replicas up, so that they are replaced at once")
+}
+
+func runAddDisk(ctx context.Context, c *cli.Run) error {
+	p := cli.Plan{Act: "add the disk " + c.Text(1) + " to " + c.Text(0)}
+	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+		tag, err := a.AddDisk(ctx, c.Text(0), c.Text(1))
+		if err != nil {
+			return err
+		}
+		return c.Done(cli.SummaryWith("disk "+tag+" is in use", "disk", tag))
+	})
+}
+
+func runRemoveDisk(ctx context.Context, c *cli.Run) error {
+	p := cli.Plan{Act: "move all replicas off disk " + c.Text(1) + " of " + c.Text(0), Object: c.Text(1), Lost: c.FlagOn("give-up")}
+	if p.Lost {
+		p.Radius = "if it has failed, they are given up"
+	}
+	return c.ChangeFor(ctx, cli.JobWait, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.RemoveDisk(ctx, c.Text(0), c.Text(1), p.Lost); err != nil {
+			return err
+		}
+		return c.Done(cli.SummaryWith("disk "+c.Text(1)+" has no replicas and takes none", "disk", c.Text(1)))
+	})
+}
+
+func runMoveToDisk(ctx context.Context, c *cli.Run) error {
+	var s admin.Shard
+	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
+		s, err = a.Shard(ctx, c.Text(1))
+		return cli.Plan{Act: "move the replica of " + c.Text(1) + " on " + c.Text(0) + " to disk " + c.Text(2)}, err
+	}
+	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.MoveToDisk(ctx, c.Text(0), s, c.Text(2)); err != nil {
+			return err
+		}
+		return c.Done(cli.SummaryWith("the replica of "+c.Text(1)+" is on disk "+c.Text(2), "disk", c.Text(2)))
+	})
+}

@@ -1,0 +1,2 @@
+// Package cluster has the commands on shards, nodes, disks, meta servers and jobs.
+package cluster

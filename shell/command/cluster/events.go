@@ -1,0 +1,51 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+func eventsFlags(f *pflag.FlagSet) {
+	f.IntP("count", "n", 50, "show so many; 0 = all that are kept")
+}
+
+// runEvents fetches the whole event log and filters it here. --count applies after the filter.
+func runEvents(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	events, err := a.Events(ctx)
+	if err != nil {
+		return err
+	}
+	c.Columns("time", "level", "kind", "subject", "event", "by")
+	subject, shown := c.Optional(0, ""), 0
+	for _, e := range events {
+		if !concerns(e, subject) {
+			continue
+		}
+		level := "info"
+		if e.Warning {
+			level = "warning"
+		}
+		c.Row(time.UnixMilli(e.UnixMS), level, e.Kind, e.Subject, e.Text, e.By)
+		if shown++; shown == c.FlagInt("count") {
+			break
+		}
+	}
+	return c.Done(render.Summary{})
+}
+
+// concerns reports whether an event is about subject. An address is also looked for in the text, as
+// a whole word, because a replica that leaves a node is logged as an event of its table.
+func concerns(e ops.Event, subject string) bool {
+	isSubject := func(word string) bool { return strings.Trim(word, "().:;") == subject }
+	words := strings.Fields(strings.ReplaceAll(e.Text, ",", " "))
+	return subject == "" || e.Subject == subject || strings.Contains(subject, ":") && slices.ContainsFunc(words, isSubject)
+}

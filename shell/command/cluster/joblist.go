@@ -1,0 +1,140 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// JobVerbs show all that the cluster works at in the background, of whatever kind.
+// A job is named by its kind and its object: there is one of a kind at a time.
+func JobVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "job list", Short: "list what runs in the background: splits, compactions, drains, backups, restores",
+			Example: "job list\njob list -o json",
+			Run:     cli.Inspect(runJobList), Related: []string{"job wait", "job cancel", "cluster status"},
+		}, {
+			Use: "job show <job>", Short: "show one job, named as job list names it",
+			Example: "job show split:temp.0\njob show drain:127.0.0.1:34803 -o json",
+			Min:     1, Max: 1, Run: runJobShow,
+		}, {
+			Use: "job wait <job>", Short: "wait until a job is done, showing how far it is",
+			Example: "job wait split:temp.0\njob wait drain:127.0.0.1:34803",
+			Min:     1, Max: 1, Run: runJobWait,
+		}, {
+			Use: "job cancel <job>", Short: "give up a split, a drain, a backup or a restore",
+			Example: "job cancel split:temp.0 --dry-run\njob cancel drain:127.0.0.1:34803 --dry-run",
+			Min:     1, Max: 1, Run: runJobCancel, Changes: true,
+		},
+	}
+}
+
+func showJobs(ctx context.Context, c *cli.Run, a *admin.Admin, jobs ...admin.Job) error {
+	c.Columns("job", "state", "percent", "left")
+	named := c.ShardNames(ctx, a)
+	for _, j := range jobs {
+		if j.Kind == admin.JobSplit {
+			j.Object = named(j.Object)
+		}
+		c.Row(j.Name(), c.ForPeople(admin.DescribeState(j.State), j.State), cli.PercentCell(j.Percent), cli.OrNil(c.ForPeople(cli.Singulars(j.Left), j.Left)))
+	}
+	if len(jobs) == 0 {
+		return c.Done(render.Summary{Text: "nothing runs in the background"})
+	}
+	return c.Done(render.Summary{})
+}
+
+// jobName splits kind:object at the first colon, since the object may be host:port.
+func jobName(text string) (kind, object string, err error) {
+	kind, object, ok := strings.Cut(text, ":")
+	if !ok || object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore", "bulk_load"}, kind) {
+		return "", "", cli.Usagef(cli.Quoted(text) + " names no job; say split:TABLE.SHARD, compact:TABLE, drain:NODE, backup:PLAN, restore:TABLE or bulk_load:TABLE, as job list shows them")
+	}
+	return kind, object, nil
+}
+
+func runJobList(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	jobs, err := a.Jobs(ctx)
+	if err != nil {
+		return err
+	}
+	return showJobs(ctx, c, a, jobs...)
+}
+
+func runJobShow(ctx context.Context, c *cli.Run) error {
+	kind, object, err := jobName(c.Text(0))
+	if err != nil {
+		return err
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		j, err := a.Job(ctx, kind, object)
+		if err != nil {
+			return err
+		}
+		if j == nil {
+			return noJob(c)
+		}
+		return showJobs(ctx, c, a, *j)
+	})
+}
+
+// noJob ends the result with the answer that there is no such job. It does not stop a script.
+func noJob(c *cli.Run) error {
+	c.Exit = cli.ExitNotFound
+	return c.Done(render.Summary{Code: cli.CodeNotFound, Text: "no job " + c.Text(0) + " is running"})
+}
+
+func runJobWait(ctx context.Context, c *cli.Run) error {
+	kind, object, err := jobName(c.Text(0))
+	if err != nil {
+		return err
+	}
+	return c.AdministerFor(ctx, cli.JobWait, func(ctx context.Context, a *admin.Admin) error {
+		if kind == admin.JobSplit {
+			return awaitSplit(ctx, c, a, object)
+		}
+		if err := a.WaitJob(ctx, kind, object); errors.Is(err, admin.ErrNoJob) {
+			return noJob(c)
+		} else if err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: c.Text(0) + " is done"})
+	})
+}
+
+// awaitSplit ends the result with the slots of the shard. A split leaves no record, so if none is under
+// way, nothing more can be said.
+func awaitSplit(ctx context.Context, c *cli.Run, a *admin.Admin, name string) error {
+	s, ran, err := a.WaitSplit(ctx, name)
+	switch {
+	case err != nil:
+		return err
+	case !ran:
+		return c.Done(cli.SummaryWith("no split of "+name+" is under way; it has the slots "+s.Slots(), "slots", s.Slots()))
+	}
+	return c.Done(cli.SummaryWith(c.Text(0)+" is done", "slots", s.Slots()))
+}
+
+// runJobCancel does not look for the job first: the meta servers decide whether it is too late. Bulk
+// loads have a verb of their own, because cancelling one may need --forced.
+func runJobCancel(ctx context.Context, c *cli.Run) error {
+	kind, object, err := jobName(c.Text(0))
+	p := cli.Plan{Act: "cancel " + c.Text(0), Object: object}
+	switch {
+	case err != nil:
+		return err
+	case kind == admin.JobBulkLoad:
+		return cli.Usagef("bulk_load cancel " + object + " ends it")
+	case kind == admin.JobCompact:
+		return cli.Usagef("a compaction cannot be called off; it ends by itself, and job wait " + c.Text(0) + " waits for it")
+	case kind == admin.JobBackup:
+		p.Radius = "its plan ends too, and makes no further backups"
+	}
+	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.CancelJob(ctx, kind, object)) })
+}

@@ -1,0 +1,93 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// MetaVerbs ask the meta servers about the cluster, and change their group.
+func MetaVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "cluster events [subject]", Short: "show who failed, what moved and who changed what, of all or of one table or node",
+			Example: "cluster events\ncluster events temp\ncluster events 127.0.0.1:34801 -n 0",
+			Max:     1, Flags: eventsFlags, Run: cli.Inspect(runEvents), Related: []string{"doctor"},
+		}, {
+			Use: "cluster versions", Short: "show the version and release level of every server",
+			Example: "cluster versions\ncluster versions -o json",
+			Run:     metaVerb("upgrade.status"), Related: []string{"cluster finalize", "cluster restart"},
+		}, {
+			Use: "cluster finalize", Short: "end an upgrade: switch new formats on, after which no server can go back",
+			Example: "cluster finalize --dry-run\ncluster finalize --dry-run -o json",
+			Run:     runFinalize, Changes: true, Related: []string{"cluster versions"},
+		}, {
+			Use: "cluster metas", Short: "list the meta servers, and which one leads",
+			Example: "cluster metas\ncluster metas -o json",
+			Run:     metaVerb("meta.list"), Related: []string{"cluster add_meta", "cluster remove_meta"},
+		}, {
+			Use: "cluster add_meta <address>", Short: "make a place for a new meta server; start it with meta.join then",
+			Example: "cluster add_meta 10.0.0.4:34601 --dry-run\ncluster add_meta 10.0.0.4:34601 --dry-run -o json",
+			Min:     1, Max: 1, Run: runAddMeta, Changes: true,
+		}, {
+			Use: "cluster remove_meta <address>", Short: "take a meta server out of the group, alive or dead",
+			Example: "cluster remove_meta 10.0.0.4:34601 --dry-run\ncluster remove_meta 10.0.0.4:34601 --dry-run -o json",
+			Min:     1, Max: 1, Run: runRemoveMeta, Changes: true,
+		},
+	}
+}
+
+func runFinalize(ctx context.Context, c *cli.Run) error {
+	p := cli.Plan{Act: "finalize the upgrade", Radius: "no server can go back to the former release", Object: "finalize", Lost: true}
+	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.FinalizeUpgrade(ctx)) })
+}
+
+// runRecover sends shard.recover twice. Without the argument "yes" the meta servers only describe
+// what they would do, and that becomes the plan. In a dry run their refusal is shown as the answer.
+func runRecover(ctx context.Context, c *cli.Run) error {
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		text, err := recoverShards(ctx, c, a, false)
+		if _, refused := errors.AsType[*admin.Refusal](err); refused && c.FlagOn("dry_run") {
+			text, err = err.Error(), nil
+		}
+		return cli.Plan{Act: "recover " + c.Text(0), Radius: strings.Join(strings.Fields(text), " "), Object: c.Text(0), Lost: true}, err
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		err := c.Message(recoverShards(ctx, c, a, true))
+		if refused, ok := errors.AsType[*admin.Refusal](err); ok { // for each shard on a line of its own
+			refused.Text = strings.ReplaceAll(strings.TrimSpace(refused.Text), "\n", "; ")
+			refused.Try = "doctor tells what each waits for"
+		}
+		if err == nil {
+			c.Say("make a backup now: older ones cannot be restored to a moment after a shard was formed anew")
+		}
+		return err
+	})
+}
+
+// runAddMeta also prints the meta.servers that the new one must be started with: the present voters and itself.
+func runAddMeta(ctx context.Context, c *cli.Run) error {
+	return changeMetas(ctx, c, "add", func(ctx context.Context, a *admin.Admin) (string, error) {
+		before := a.VotingMetas(ctx)
+		text, err := a.AddMeta(ctx, c.Text(0))
+		return text + "\nand with meta.servers = " + strings.Join(append(before, c.Text(0)), ","), err
+	})
+}
+
+func runRemoveMeta(ctx context.Context, c *cli.Run) error {
+	return changeMetas(ctx, c, "remove", func(ctx context.Context, a *admin.Admin) (string, error) { return a.RemoveMeta(ctx, c.Text(0)) })
+}
+
+func changeMetas(ctx context.Context, c *cli.Run, act string, change func(context.Context, *admin.Admin) (string, error)) error {
+	p := cli.Plan{Act: act + " the meta server " + c.Text(0), Radius: "the majority of the group changes", Object: c.Text(0)}
+	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+		text, err := change(ctx, a)
+		if refused, ok := errors.AsType[*admin.Refusal](err); ok {
+			refused.Try = "cluster metas shows whether another change is under way: there is one at a time"
+		}
+		return c.Message(text, err)
+	})
+}

@@ -1,0 +1,301 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/survey"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// A drain is a state of the node in the catalog, which the meta servers then work towards. It lasts
+// until node resume, whatever becomes of the shell. node.drain-status ends each line with one of:
+//
+//	moving    leaders or replicas are still leaving
+//	stuck     no other node can take what is left
+//	relieved  it leads nothing, as --leaders asked
+//	drained   it holds nothing
+//	active    it is in service
+
+// NodeVerbs returns the commands about nodes.
+func NodeVerbs() []cli.Verb {
+	return append([]cli.Verb{
+		{
+			Use: "node list", Short: "list the replica servers and their zones; -d with what they hold, their disk and latency",
+			Example: "node list -d\nnodes -s unalive\nnode list -d --sort -leaders",
+			Aliases: []string{"nodes"}, Flags: nodesFlags, Run: runNodes, Related: []string{"doctor", "top"},
+		}, {
+			Use: "node drain <node>", Short: "move everything off a node before it goes; --leaders before it only restarts",
+			Example: "node drain 127.0.0.1:34803 --dry-run\nnode drain 127.0.0.1:34803 --leaders --dry-run",
+			Min:     1, Max: 1, Flags: drainFlags, Run: runDrain, Changes: true, Related: []string{"node resume", "node drain_status"},
+		}, {
+			Use: "node resume <node>", Short: "take a drained node back into service",
+			Example: "node resume 127.0.0.1:34803 --dry-run\nnode resume 127.0.0.1:34803 --dry-run -o json",
+			Min:     1, Max: 1, Run: runResume, Changes: true,
+		}, {
+			Use: "node drain_status [node]", Short: "show how far drains are",
+			Example: "node drain_status\nnode drain_status 127.0.0.1:34803",
+			Max:     1, Run: runDrainStatus,
+		}, {
+			Use: "node replace <node>", Short: "give up the lost disk of a server that started empty, and rebuild what it held",
+			Example: "node replace 127.0.0.1:34803 --dry-run\nnode replace 127.0.0.1:34803 --dry-run -o json",
+			Min:     1, Max: 1, Run: runReplace, Changes: true,
+		}, {
+			Use: "node forget <node>", Short: "forget a node that is gone for good and holds nothing",
+			Example: "node forget 127.0.0.1:34809 --dry-run\nnode forget 127.0.0.1:34809 --dry-run -o json",
+			Min:     1, Max: 1, Run: runForget, Changes: true,
+		}, {
+			Use: "node disk [node]", Short: "show the disks of the nodes",
+			Example: "node disk\nnode disk 127.0.0.1:34801 --bytes",
+			Aliases: []string{"disk_capacity", "disk_replica"}, Max: 1, Flags: diskFlags, Run: runDisks,
+		},
+	}, diskVerbs()...)
+}
+
+func nodesFlags(f *pflag.FlagSet) {
+	f.StringP("status", "s", "all", "all, alive or unalive")
+	f.BoolP("detailed", "d", false, "show replicas, leaders, disk, latency of a call, version")
+	cli.JSONFlag(f)
+	f.BoolP("resource_usage", "u", false, "the same as -d")
+	f.BoolP("resolve_ip", "r", false, "accepted for old scripts: addresses are shown as they are")
+}
+
+// runNodes asks only the meta servers unless details are wanted, so a hanging node does not delay
+// it.
+func runNodes(ctx context.Context, c *cli.Run) error {
+	status := c.FlagText("status")
+	if status != "all" && status != "alive" && status != "unalive" {
+		return cli.Usagef(fmt.Sprintf("--status is %q; known are all, alive and unalive", status))
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		if c.FlagOn("detailed") || c.FlagOn("resource_usage") {
+			return showNodes(ctx, c, a, status)
+		}
+		nodes, err := a.ListNodes(ctx)
+		if err != nil {
+			return err
+		}
+		known := make([]*ops.Node, len(nodes))
+		for i, n := range nodes {
+			known[i] = &ops.Node{Server: ops.Server{Addr: n.Addr}, Alive: n.Alive}
+		}
+		return nodeRows(ctx, c, a, known, status, render.Columns("node", "status"), func(*ops.Node) []any { return nil })
+	})
+}
+
+// showNodes adds what each node reports about itself. For a dead or silent node the replica counts
+// come from the meta servers, and the other cells stay empty.
+func showNodes(ctx context.Context, c *cli.Run, a *admin.Admin, status string) error {
+	now, err := survey.Look(ctx, a, survey.Detail{Disks: true})
+	if err != nil {
+		return err
+	}
+	c.Session.Survey(a).FindShards(ctx, now)
+	held := ops.HeldBy(now.Tables)
+	columns := render.Columns("node", "status", "replicas", "leaders", "followers", "data", "disk_free", "disk_total", "latency_ms", "version", "+error")
+	return nodeRows(ctx, c, a, now.Nodes, status, columns, func(n *ops.Node) []any {
+		if n.Replicas == nil && n.Err != nil || !n.Alive {
+			h := held[n.Addr] // all that is known of a server that does not tell
+			return []any{h.Leaders + h.Followers, h.Leaders, h.Followers, nil, nil, nil, nil, nil, errorText(n.Err)}
+		}
+		var data int64
+		for _, r := range n.Replicas {
+			data += r.SizeBytes
+		}
+		leaders := ops.Leaders(n.Replicas)
+		return []any{len(n.Replicas), leaders, len(n.Replicas) - leaders, render.Size(data), render.Size(n.Free), render.Size(n.Capacity),
+			n.Latency, n.Version, errorText(n.Err)}
+	})
+}
+
+func errorText(err error) any {
+	if err == nil {
+		return nil
+	}
+	return err.Error()
+}
+
+// nodeRows lists the nodes that have the status; more supplies the cells between status and zone.
+// The summary counts all nodes, whatever the filter.
+func nodeRows(
+	ctx context.Context, c *cli.Run, a *admin.Admin, nodes []*ops.Node, status string, columns []render.Column, more func(*ops.Node) []any,
+) error {
+	zones := map[string]string{}
+	servers, _ := a.Servers(ctx) // Apache Pegasus knows no zones
+	for _, s := range servers {
+		if s.State != "replaced" {
+			zones[s.Addr] = s.Zone
+		}
+	}
+	c.Open(append(columns, render.Columns("zone")...), nil)
+	alive := 0
+	for _, n := range nodes {
+		state := "unalive"
+		if n.Alive {
+			state = "alive"
+			alive++
+		}
+		if status != "all" && status != state {
+			continue
+		}
+		c.Row(slices.Concat([]any{n.Addr, state}, more(n), []any{cli.OrNil(zones[n.Addr])})...)
+	}
+	summary := render.Summary{
+		Text:   fmt.Sprintf("%s, %d alive", plural.Count(len(nodes), "node"), alive),
+		Fields: []render.Field{{Name: "total", Value: len(nodes)}, {Name: "alive", Value: alive}},
+	}
+	if drains, err := a.Drains(ctx); err == nil && len(drains) > 0 { // servers that do not know the question drain nothing
+		states := map[string]string{}
+		for _, d := range drains {
+			summary.Text += fmt.Sprintf(", drain of %s: %s", d.Object, d.State)
+			states[d.Object] = d.State
+		}
+		summary.Fields = append(summary.Fields, render.Field{Name: "drains", Value: states})
+	}
+	return c.Done(summary)
+}
+
+func drainFlags(f *pflag.FlagSet) {
+	f.Bool("leaders", false, "move only the leaders: enough before a restart")
+	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
+}
+
+// nodeChange runs a change to the node named by the first argument, with a plan that says how many
+// replicas it holds. If asking is set, an interactive user must confirm by typing the address.
+func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, then func(context.Context, *admin.Admin) error) error {
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		p := cli.Plan{Act: act + " " + c.Text(0)}
+		if asking {
+			p.Object = c.Text(0)
+		}
+		nodes, err := survey.Nodes(ctx, a, survey.Detail{})
+		if err != nil {
+			return p, err
+		}
+		for _, n := range nodes {
+			if n.Addr == c.Text(0) && n.Err == nil {
+				p.Radius = fmt.Sprintf("%s, %d as leader", plural.Count(len(n.Replicas), "replica"), ops.Leaders(n.Replicas))
+			}
+		}
+		return p, nil
+	}
+	return c.ChangeFor(ctx, cli.JobWait, look, then)
+}
+
+// runDrain takes a node out of service. With --wait a stuck drain has status ExitNotFound and,
+// unlike other unmet conditions, stops a script.
+func runDrain(ctx context.Context, c *cli.Run) error {
+	node, act := c.Text(0), "move all replicas off"
+	if c.FlagOn("leaders") {
+		act = "move all leaders off"
+	}
+	return nodeChange(ctx, c, act, true, func(ctx context.Context, a *admin.Admin) error {
+		text, err := a.DrainNode(ctx, node, c.FlagOn("leaders"))
+		if err != nil {
+			return err
+		}
+		if c.FlagOn("wait") {
+			if text, err = a.WaitDrained(ctx, node); err != nil && !errors.Is(err, admin.ErrStuck) {
+				return c.AfterStart(err, "drain:"+node+" has started, but was not seen to end", "job wait "+cli.AsWord("drain:"+node)+" goes on waiting")
+			}
+		}
+		summary := cli.SummaryWith(cli.Multiline(text), "message", text)
+		if sayStuck(c, text) { // who waited must not go on as if the node were empty
+			c.Exit, summary.Code, c.Session.Failed = cli.ExitNotFound, cli.CodeNotMet, true
+		}
+		return c.Done(summary)
+	})
+}
+
+// sayStuck tells a person what to do about drains that cannot go on, and whether
+// there are any.
+func sayStuck(c *cli.Run, text string) (found bool) {
+	for _, j := range ops.Drains(text) {
+		if j.State == "stuck" {
+			found = true
+			c.Say("%s is stuck: no other node in service may hold what it has. Add a node or ask for fewer replicas (table replicas); before a mere restart node drain --leaders is enough; node resume calls it off", j.Object)
+		}
+	}
+	return found
+}
+
+func runResume(ctx context.Context, c *cli.Run) error {
+	return nodeChange(ctx, c, "take back into service", false, func(ctx context.Context, a *admin.Admin) error {
+		return c.Message(a.ResumeNode(ctx, c.Text(0)))
+	})
+}
+
+func runReplace(ctx context.Context, c *cli.Run) error {
+	return nodeChange(ctx, c, "give up the disk of the former node at", true, func(ctx context.Context, a *admin.Admin) error {
+		return c.Message(a.ReplaceNode(ctx, c.Text(0)))
+	})
+}
+
+func runForget(ctx context.Context, c *cli.Run) error {
+	return nodeChange(ctx, c, "forget", true, func(ctx context.Context, a *admin.Admin) error {
+		return c.Message(a.ForgetNode(ctx, c.Text(0)))
+	})
+}
+
+// runDrainStatus shows the lines of the meta servers as they are. Unlike a wait, it succeeds even
+// if a drain is stuck.
+func runDrainStatus(ctx context.Context, c *cli.Run) error {
+	text, err := c.Meta(ctx, "node.drain-status", c.Texts(0)...)
+	if err != nil {
+		return err
+	}
+	sayStuck(c, text)
+	return c.MetaText(text, false)
+}
+
+func diskFlags(f *pflag.FlagSet) {
+	f.StringP("node", "n", "", "only this node, as admin-cli has it")
+}
+
+// runDisks asks the living nodes for their disks, in parallel. A node without an answer is left out
+// of the list of all, but is an error if it was asked for by name.
+func runDisks(ctx context.Context, c *cli.Run) error {
+	only := c.Optional(0, c.FlagText("node"))
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		nodes, err := a.ListNodes(ctx)
+		if err != nil {
+			return err
+		}
+		type node struct {
+			addr  string
+			disks []admin.Disk
+			err   error
+		}
+		var asked []*node
+		for _, n := range nodes {
+			if n.Alive && (only == "" || only == n.Addr) {
+				asked = append(asked, &node{addr: n.Addr})
+			}
+		}
+		survey.AtOnce(ctx, asked, func(ctx context.Context, n *node) { n.disks, n.err = a.QueryDisks(ctx, n.addr, "") })
+		switch {
+		case only == "": // a node that does not answer is left out, like a dead one
+		case len(asked) == 0:
+			return cli.Usagef("no node " + cli.Quoted(only) + " is alive; node list shows them")
+		case asked[0].err != nil:
+			return asked[0].err
+		}
+		c.Columns("node", "disk", "directory", "capacity", "free", "free_percent", "leaders", "followers", "state")
+		for _, n := range asked {
+			for _, d := range n.disks {
+				percent := 100 * d.FreeMB / max(1, d.CapacityMB)
+				c.Row(n.addr, d.Tag, d.Dir, render.Size(d.CapacityMB<<20), render.Size(d.FreeMB<<20), percent, d.Leaders, d.Followers, cmp.Or(d.State, ops.DiskOK))
+			}
+		}
+		return c.Done(render.Summary{})
+	})
+}

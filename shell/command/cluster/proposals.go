@@ -1,0 +1,214 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// A proposal is Pegasus's way to change a replica set: a list of steps for one partition. Arion
+// stores partitions in shards, so a proposal moves the whole shard that holds the partition.
+// Success means that the meta servers have accepted it, not that the move is complete.
+
+// ProposalVerbs are the Pegasus shell's words for changing where partitions live. The
+// meta servers carry a proposal out; at level lively the balancer may undo it.
+func ProposalVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "balance", Short: "move a leader or a replica from one node to another, as the Pegasus shell has it",
+			Example: "balance -g 1.0 -p move_pri -f 127.0.0.1:34801 -t 127.0.0.1:34802 --dry-run\nbalance -g 1.0 -p copy_sec -f 127.0.0.1:34802 -t 127.0.0.1:34804 --dry-run",
+			Flags:   balanceFlags, Run: runBalance, Changes: true, Related: []string{"shard lead", "cluster plan"},
+		}, {
+			Use: "propose", Short: "send one step of a proposal, as the Pegasus shell has it",
+			Example: "propose -g 1.0 -p ADD_SECONDARY -t 127.0.0.1:34801 -n 127.0.0.1:34802 --dry-run\npropose -g 1.0 -p DOWNGRADE_TO_INACTIVE -t 127.0.0.1:34801 -n 127.0.0.1:34803 --dry-run",
+			Flags:   proposeFlags, Run: runPropose, Changes: true,
+		},
+	}
+}
+
+// partitionID reads 2.7: table id and partition.
+func partitionID(text string) (admin.PartitionID, error) {
+	table, index, ok := strings.Cut(text, ".")
+	t, err := strconv.ParseInt(table, 10, 32)
+	i, err2 := strconv.ParseInt(index, 10, 32)
+	if !ok || err != nil || err2 != nil || t < 0 || i < 0 {
+		return admin.PartitionID{}, cli.Usagef(fmt.Sprintf("%q is no partition; it is written table.partition or table_id.partition, such as temp.7 or 2.7; ls shows the ids", text))
+	}
+	return admin.PartitionID{Table: int32(t), Index: int32(i)}, nil
+}
+
+// namedPartition reads 2.7 or temp.7.
+func namedPartition(ctx context.Context, a *admin.Admin, text string) (admin.PartitionID, error) {
+	id, err := partitionID(text)
+	dot := strings.LastIndexByte(text, '.')
+	if err == nil || dot <= 0 {
+		return id, err
+	}
+	index, no := strconv.ParseInt(text[dot+1:], 10, 32)
+	if no != nil || index < 0 {
+		return id, err
+	}
+	t, err := a.GetTable(ctx, text[:dot])
+	return admin.PartitionID{Table: t.ID, Index: int32(index)}, err
+}
+
+// ReplicasOf finds the table and the present place of a partition.
+func ReplicasOf(ctx context.Context, a *admin.Admin, id admin.PartitionID) (admin.Table, admin.Partition, error) {
+	tables, err := a.ListTables(ctx, admin.StatusAvailable)
+	if err != nil {
+		return admin.Table{}, admin.Partition{}, err
+	}
+	// An id that no table has in the list may be that of its routes, after a doubling.
+	listed := slices.ContainsFunc(tables, func(t admin.Table) bool { return t.ID == id.Table })
+	for _, t := range tables {
+		if listed && t.ID != id.Table {
+			continue
+		}
+		r, err := a.QueryTable(ctx, t.Name)
+		if err == nil && !listed && r.ID != id.Table {
+			continue
+		}
+		if err == nil && int(id.Index) >= len(r.Partitions) {
+			err = cli.Usagef(fmt.Sprintf("table %s has %s, counted from 0", cli.Quoted(t.Name), plural.Count(len(r.Partitions), "partition")))
+		}
+		if err != nil {
+			return t, admin.Partition{}, err
+		}
+		return t, r.Partitions[id.Index], nil
+	}
+	return admin.Table{}, admin.Partition{}, cli.Usagef(fmt.Sprintf("there is no table with id %d; ls shows the ids", id.Table))
+}
+
+// location is where a partition or a shard lives, and what to call it.
+type location struct {
+	admin.Placement
+	subject string // "shard users.0"
+}
+
+func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (location, error) {
+	id, err := namedPartition(ctx, a, name)
+	if err != nil {
+		return location{}, err
+	}
+	t, p, err := ReplicasOf(ctx, a, id)
+	return location{admin.Placement{Partition: id, Table: t.Name, Leader: p.Leader, Followers: p.Followers}, fmt.Sprintf("partition %d.%d", id.Table, id.Index)}, err
+}
+
+const accepted = "the meta servers have accepted the change; shard list shows how far it is"
+
+// proposeSteps plans and submits a change to a replica set. find locates the partition or shard, and
+// steps derives the proposal from its current placement. what is a format with one %s for its name.
+// The verb does not poll for the completion of the steps.
+func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *admin.Admin) (location, error), what string, steps func(location) ([]admin.Step, error)) error {
+	var p location
+	var todo []admin.Step
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		var err error
+		if p, err = find(ctx, a); err != nil {
+			return cli.Plan{}, err
+		}
+		if todo, err = steps(p); err != nil {
+			return cli.Plan{}, err
+		}
+		return cli.Plan{Act: fmt.Sprintf(what, p.subject), Radius: fmt.Sprintf("table %s, led by %s, %s", cli.Quoted(p.Table), p.Leader, plural.Count(len(p.Followers)+1, "replica"))}, nil
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.Propose(ctx, p.Partition, false, todo...); err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: c.Wording(accepted, "send balance proposal result: ERR_OK"), Fields: []render.Field{{Name: "steps", Value: len(todo)}}})
+	})
+}
+
+func balanceFlags(f *pflag.FlagSet) {
+	f.StringP("gpid", "g", "", "partition, table_id.index (required)")
+	f.StringP("type", "p", "", "move_pri, copy_pri or copy_sec (required)")
+	f.StringP("from", "f", "", "node it leaves (required)")
+	f.StringP("to", "t", "", "node it comes to (required)")
+}
+
+// runBalance expands the three moves of the Pegasus shell into steps. move_pri passes the
+// leadership to a follower, copy_pri does so to a new replica, and copy_sec moves a follower,
+// adding the new replica before it removes the old.
+func runBalance(ctx context.Context, c *cli.Run) error {
+	if err := c.Need("gpid", "type", "from", "to"); err != nil {
+		return err
+	}
+	from, to := c.FlagText("from"), c.FlagText("to")
+	move := []admin.Step{{Kind: admin.StepUnlead, Target: from, Node: from}, {Kind: admin.StepLead, Target: to, Node: to}}
+	var steps []admin.Step
+	kind := c.FlagText("type")
+	switch kind {
+	case "move_pri":
+		steps = move
+	case "copy_pri":
+		steps = append([]admin.Step{{Kind: admin.StepCopy, Target: from, Node: to}}, move...)
+	case "copy_sec":
+		steps = []admin.Step{{Kind: admin.StepCopy, Node: to}, {Kind: admin.StepRemove, Node: from}}
+	default:
+		return cli.Usagef(fmt.Sprintf("--type is %q; known are move_pri, copy_pri and copy_sec", kind))
+	}
+	find := func(ctx context.Context, a *admin.Admin) (location, error) {
+		return placeOfPartition(ctx, a, c.FlagText("gpid"))
+	}
+	return proposeSteps(ctx, c, find, kind+" of %s from "+from+" on "+to, func(p location) ([]admin.Step, error) {
+		follows := slices.Contains(p.Followers, from)
+		switch {
+		case kind == "copy_sec" && !follows:
+			return nil, cli.Usagef(from + " has no follower of it; followers are " + strings.Join(p.Followers, ", "))
+		case kind != "copy_sec" && p.Leader != from:
+			return nil, cli.Usagef(from + " does not lead it; the leader is " + p.Leader)
+		case kind == "move_pri" && !slices.Contains(p.Followers, to):
+			return nil, cli.Usagef(to + " has no replica of it to lead with; followers are " + strings.Join(p.Followers, ", "))
+		}
+		return steps, nil
+	})
+}
+
+// StepKinds maps Pegasus's proposal types to the steps they ask for.
+var StepKinds = map[string]admin.StepKind{
+	"ASSIGN_PRIMARY": admin.StepAssign, "UPGRADE_TO_PRIMARY": admin.StepLead, "DOWNGRADE_TO_SECONDARY": admin.StepUnlead,
+	"ADD_SECONDARY": admin.StepAdd, "ADD_SECONDARY_FOR_LB": admin.StepCopy, "DOWNGRADE_TO_INACTIVE": admin.StepRemove,
+}
+
+func proposeFlags(f *pflag.FlagSet) {
+	f.BoolP("force", "f", false, "although other steps are under way")
+	f.StringP("gpid", "g", "", "partition, table_id.index (required)")
+	f.StringP("type", "p", "", "ASSIGN_PRIMARY, UPGRADE_TO_PRIMARY, DOWNGRADE_TO_SECONDARY, ADD_SECONDARY, DOWNGRADE_TO_INACTIVE (required)")
+	f.StringP("target", "t", "", "node that carries it out (required)")
+	f.StringP("node", "n", "", "node that it is about (required)")
+}
+
+// runPropose sends one step as it is given. Unlike runBalance it does not check the placement
+// first.
+func runPropose(ctx context.Context, c *cli.Run) error {
+	if err := c.Need("gpid", "type", "target", "node"); err != nil {
+		return err
+	}
+	id, err := partitionID(c.FlagText("gpid"))
+	if err != nil {
+		return err
+	}
+	name := strings.TrimPrefix(c.FlagText("type"), "CT_")
+	kind, ok := StepKinds[name]
+	if !ok {
+		return cli.Usagef(fmt.Sprintf("--type is %q; help propose lists them", name))
+	}
+	step := admin.Step{Kind: kind, Target: c.FlagText("target"), Node: c.FlagText("node")}
+	p := cli.Plan{Act: fmt.Sprintf("propose %s of partition %d.%d on %s to %s", name, id.Table, id.Index, step.Node, step.Target)}
+	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.Propose(ctx, id, c.FlagOn("force"), step); err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: c.Wording(accepted, "send proposal response: ERR_OK")})
+	})
+}

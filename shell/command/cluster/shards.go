@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// ShardVerbs are about how the data of a table is stored: shards are what moves, splits
+// and is lost together.
+func ShardVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "shard list [table]", Short: "list the shards of a table, or of all: what is stored together, and where",
+			Example: "shard list temp\nshard list temp -o json",
+			Max:     1, Run: cli.Inspect(runShards), Related: []string{"table partitions", "shard split"},
+		}, {
+			Use: "shard split <table.shard> [slot]", Short: "give the upper half of a shard, or its slots from one on, to a new shard",
+			Example: "shard split temp.0 --dry-run\nshard split temp.0 4000 --dry-run",
+			Min:     1, Max: 2, Run: runShardSplit, Changes: true, Related: []string{"shard list", "job wait"},
+		}, {
+			Use: "shard lead <table.shard> <node>", Short: "move the leader of a shard to a node that has a replica",
+			Example: "shard lead 1.0 127.0.0.1:34802 --dry-run\nshard lead temp.0 127.0.0.1:34803 --dry-run",
+			Min:     2, Max: 2, Run: runLead, Changes: true, Related: []string{"shard list", "balance"},
+		}, {
+			Use: "shard add <table.shard> <node>", Short: "add a replica of a shard on a node",
+			Example: "shard add 1.0 127.0.0.1:34804 --dry-run\nshard add temp.0 127.0.0.1:34804 --dry-run",
+			Min:     2, Max: 2, Run: runAddReplica, Changes: true,
+		}, {
+			Use: "shard remove <table.shard> <node>", Short: "take the replica of a shard off a node",
+			Example: "shard remove 1.0 127.0.0.1:34803 --dry-run\nshard remove temp.0 127.0.0.1:34801 --dry-run",
+			Min:     2, Max: 2, Run: runRemoveReplica, Changes: true,
+		}, {
+			Use: "shard recover <all|table|table.shard>", Short: "get shards going that lost their majority for good, or stopped at a log entry; may lose writes",
+			Example: "shard recover all --dry-run\nshard recover temp.0 --dry-run",
+			Min:     1, Max: 1, Run: runRecover, Changes: true, Related: []string{"ddd_diagnose", "cluster status"},
+		},
+	}
+}
+
+// runShards lists the shards of the named table, or else of the current one. Only without either
+// does it list all.
+func runShards(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	shards, err := a.Shards(ctx, c.Optional(0, c.Session.Table))
+	if err != nil {
+		return err
+	}
+	named := c.ShardNames(ctx, a)
+	c.Columns("shard", "slots", "partitions", "bytes", "leader", "followers", "state")
+	for _, s := range shards {
+		c.Row(named(s.Name), s.Slots(), s.Partitions, s.Bytes, cli.OrNil(s.Leader), s.Followers, c.ForPeople(admin.DescribeState(s.State), s.State))
+	}
+	return c.Done(render.Summary{})
+}
+
+// runShardSplit requests a split and does not wait for it.
+func runShardSplit(ctx context.Context, c *cli.Run) error {
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		s, err := a.Shard(ctx, c.Text(0))
+		return cli.Plan{Act: "split shard " + c.Text(0), Radius: fmt.Sprintf("%s; writes to it pause for a moment", plural.Count(s.Partitions, "partition"))}, err
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		slot, err := strconv.ParseUint(c.Optional(1, "0"), 16, 16)
+		if len(c.Args) > 1 && (err != nil || slot == 0) { // the word cancel, or a mistake that the meta servers explain
+			return c.Message(a.MetaCommand(ctx, "shard.split", c.Texts(0)...))
+		}
+		return c.Message(a.SplitShard(ctx, c.Text(0), uint16(slot)))
+	})
+}
+
+// changeShard makes the run function of a verb that changes a shard on the node of its second argument.
+// what is a format with a %s for the shard.
+func changeShard(what string, change func(admin.Placement, string) ([]admin.Step, error)) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		find := func(ctx context.Context, a *admin.Admin) (location, error) { return placeOfArgument(ctx, c, a) }
+		return proposeSteps(ctx, c, find, what+c.Text(1), func(at location) ([]admin.Step, error) { return change(at.Placement, c.Text(1)) })
+	}
+}
+
+var (
+	runLead          = changeShard("move the leader of %s to ", admin.Placement.MoveLeader)
+	runAddReplica    = changeShard("add a replica of %s on ", admin.Placement.AddReplica)
+	runRemoveReplica = changeShard("remove the replica of %s on ", admin.Placement.RemoveReplica)
+)

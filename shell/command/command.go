@@ -1,0 +1,75 @@
+package command
+
+import (
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/access"
+	"github.com/arionkv/arion/shell/command/backups"
+	"github.com/arionkv/arion/shell/command/bulk"
+	"github.com/arionkv/arion/shell/command/changes"
+	"github.com/arionkv/arion/shell/command/cluster"
+	"github.com/arionkv/arion/shell/command/diagnose"
+	"github.com/arionkv/arion/shell/command/duplication"
+	"github.com/arionkv/arion/shell/command/local"
+	"github.com/arionkv/arion/shell/command/records"
+	"github.com/arionkv/arion/shell/command/tables"
+)
+
+func init() {
+	cli.Register([]cli.Group{
+		cli.NewGroup("Records", cli.OnModel(cli.ModelRecords, records.RecordVerbs(), records.ExpiryVerbs(), records.MultiVerbs(), records.CheckVerbs(), records.BatchVerbs())),
+		cli.NewGroup("Scans", cli.OnModel(cli.ModelRecords, records.ScanVerbs())),
+		cli.NewGroup("Data in bulk", bulk.BulkVerbs(), bulk.CopyClusterVerbs(), bulk.OxiaVerbs(), bulk.AerospikeVerbs(), changes.ChangesVerbs()),
+		cli.NewGroup("Records of named values", cli.OnModel(cli.ModelBins, records.BinVerbs(), bulk.BinFileVerbs())),
+		cli.NewGroup("Ordered tables", records.LockVerbs()),
+		cli.NewGroup("Backups", backups.BackupVerbs()),
+		cli.NewGroup("Other clusters", duplication.DuplicateVerbs(), bulk.BulkLoadVerbs()),
+		cli.NewGroup("Tables", tables.TableVerbs(), tables.EnvVerbs(), tables.TableStatVerbs(), diagnose.LoadVerbs()),
+		cli.NewGroup("Shards", cluster.ShardVerbs(), cluster.ProposalVerbs(), tables.CompactVerbs()),
+		cli.NewGroup("Cluster", cluster.ClusterVerbs(), cluster.NodeVerbs(), cluster.MetaVerbs(), cluster.JobVerbs()),
+		cli.NewGroup("Access", access.UserVerbs(), access.RoleVerbs()),
+		cli.NewGroup("Diagnosis", diagnose.DiagnosisVerbs(), diagnose.LiveVerbs()),
+		cli.NewGroup("Session", local.SessionVerbs(), local.ProfileVerbs(), records.KeyVerbs()),
+	}, formerVerbs(), orderedForms())
+}
+
+func formerVerbs() []cli.Verb {
+	return append(cluster.FormerShardVerbs(), tables.FormerSplitVerbs()...)
+}
+
+func orderedForms() []cli.Verb { return append(records.OrderedVerbs(), bulk.OrderedFileVerbs()...) }
+
+// What programs need of the framework.
+type (
+	// Session is what commands share: where they connect and how they print.
+	Session = cli.Session
+	// Proof holds the credentials of a session.
+	Proof = cli.Proof
+	// Origins says where each setting of a session comes from.
+	Origins = cli.Origins
+)
+
+// DefaultTimeout bounds one command.
+const DefaultTimeout = cli.DefaultTimeout
+
+// The exit statuses of commands.
+const (
+	ExitOK          = cli.ExitOK
+	ExitFailed      = cli.ExitFailed
+	ExitUsage       = cli.ExitUsage
+	ExitUnreachable = cli.ExitUnreachable
+	ExitNotFound    = cli.ExitNotFound
+	ExitRefused     = cli.ExitRefused
+	ExitBusy        = cli.ExitBusy
+	ExitInDoubt     = cli.ExitInDoubt
+	ExitInterrupted = cli.ExitInterrupted
+)
+
+// The functions of package cli that look commands up.
+var (
+	Changes        = cli.Changes
+	Each           = cli.Each
+	Hint           = cli.Hint
+	KeepImportFlag = cli.KeepImportFlag
+	Name           = cli.Name
+	Tree           = cli.Tree
+)

@@ -1,0 +1,123 @@
+package diagnose
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/ops/survey"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/cluster"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// DiagnosisVerbs returns the commands that examine a cluster.
+func DiagnosisVerbs() []cli.Verb {
+	return append([]cli.Verb{
+		{
+			Use: "doctor", Short: "look for what is wrong: each finding with severity, evidence and the next command",
+			Example: "doctor\ndoctor -o json\ndoctor --like critical",
+			Flags:   doctorFlags, Run: runDoctor, Related: []string{"cluster status", "node list", "top"},
+		}, {
+			Use: "debug bundle [file]", Short: "gather what helps to find a fault into one file: states, settings, metrics and profiles, no records",
+			Example: "debug bundle\ndebug bundle /tmp/arion.tar.gz",
+			Max:     1, Run: runBundle, Related: []string{"doctor"},
+		}, {
+			Use: "detect_hotkey", Short: "find the hash key of a partition that is used most",
+			Example: "detect_hotkey -a 1 -p 0 -t read -c start -d 127.0.0.1:34801\ndetect_hotkey -a 1 -p 0 -t read -c query -d 127.0.0.1:34801\ndetect_hotkey -a 1 -p 0 -t read -c stop -d 127.0.0.1:34801",
+			Flags:   hotkeyFlags, Run: runHotkey, Related: []string{"top", "table stat"},
+		}, {
+			Use: "ddd_diagnose", Short: "list shards without a leader, and why they cannot choose one by themselves",
+			Example: "ddd_diagnose\nddd_diagnose -g 1.0",
+			Flags:   diagnoseFlags, Run: runDiagnose,
+		},
+	}, remoteVerbs()...)
+}
+
+func hotkeyFlags(f *pflag.FlagSet) {
+	f.Int32P("app_id", "a", 0, "table id (required)")
+	f.Int32P("partition_index", "p", 0, "partition (required)")
+	f.StringP("hotkey_type", "t", "read", "read or write")
+	f.StringP("detect_action", "c", "query", "start, stop or query")
+	f.StringP("address", "d", "", "node to ask; default: the leader of the partition")
+}
+
+// runHotkey drives Pegasus's hot key detection: start, query, stop. The verb hot_keys needs no such
+// steps.
+func runHotkey(ctx context.Context, c *cli.Run) error {
+	if err := c.Need("app_id", "partition_index"); err != nil {
+		return err
+	}
+	table, _ := c.Flags.GetInt32("app_id") // parsed by pflag
+	index, _ := c.Flags.GetInt32("partition_index")
+	id := admin.PartitionID{Table: table, Index: index}
+	kind, action := c.FlagText("hotkey_type"), c.FlagText("detect_action")
+	what, ok := map[string]admin.HotkeyAction{"start": admin.HotkeyStart, "stop": admin.HotkeyStop, "query": admin.HotkeyQuery}[action]
+	if !ok || kind != "read" && kind != "write" {
+		return cli.Usagef("--detect_action is start, stop or query; --hotkey_type is read or write")
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		addr := c.FlagText("address")
+		if addr == "" {
+			_, p, err := cluster.ReplicasOf(ctx, a, id)
+			if err != nil {
+				return err
+			}
+			addr = p.Leader
+		}
+		key, err := a.DetectHotkey(ctx, addr, id, kind == "write", what)
+		if err != nil {
+			return err
+		}
+		return hotkeySaid(c, id, kind, action, addr, key)
+	})
+}
+
+// hotkeySaid prints the result with the next command to run. That command names the node, because a
+// detection stays where it was started even if the leader moves.
+func hotkeySaid(c *cli.Run, id admin.PartitionID, kind, action, addr, key string) error {
+	s := render.Summary{Fields: []render.Field{{Name: "partition_id", Value: fmt.Sprintf("%d.%d", id.Table, id.Index)}, {Name: "hotkey_type", Value: kind}}}
+	again := fmt.Sprintf("detect_hotkey -a %d -p %d -t %s -d %s -c ", id.Table, id.Index, kind, addr)
+	switch action {
+	case "start":
+		s.Text = "detection started; ask with: " + again + "query"
+	case "stop":
+		s.Text = "detection stopped"
+	default:
+		s.Text = "hot " + kind + " key: " + key + "\nend with: " + again + "stop"
+		s.Fields = append(s.Fields, render.Field{Name: "hot_key", Value: key})
+	}
+	return c.Done(s)
+}
+
+func diagnoseFlags(f *pflag.FlagSet) {
+	f.StringP("gpid", "g", "", "only this table or shard, table_id or table_id.number")
+}
+
+// runDiagnose lists the shards that cannot elect a leader. The call is Pegasus's and names
+// partitions, which are translated to shards here.
+func runDiagnose(ctx context.Context, c *cli.Run) error {
+	only := c.FlagText("gpid")
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		found, err := a.Diagnose(ctx)
+		if err != nil {
+			return err
+		}
+		shards, _ := a.Shards(ctx, "") // without them partitions count as shards
+		c.ColumnsWithFormer([]string{"partition_id"}, "shard", "reason", "nodes")
+		stuck, named := 0, c.ShardNames(ctx, a)
+		for _, s := range found {
+			id := fmt.Sprintf("%d.%d", s.Partition.Table, survey.ShardOf(shards, s.Partition))
+			if only != "" && !strings.HasPrefix(id+".", only+".") {
+				continue
+			}
+			c.Row(named(id), s.Reason, s.Dropped, fmt.Sprintf("%d.%d", s.Partition.Table, s.Partition.Index))
+			stuck++
+		}
+		return c.Done(render.Summary{Text: plural.Count(stuck, "shard") + " without a leader"})
+	})
+}

@@ -1,0 +1,2 @@
+// Package diagnose has the commands that look for faults and watch the load.
+package diagnose

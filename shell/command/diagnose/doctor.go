@@ -1,0 +1,56 @@
+package diagnose
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/survey"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+func doctorFlags(f *pflag.FlagSet) {
+	f.Duration("watch_for", time.Second, "how long to watch for hot shards and slow disks; 0 = do not")
+}
+
+// runDoctor takes two snapshots and shows their findings. Each snapshot may wait survey.LookTimeout
+// for a silent meta server and again for a silent node, so four of those are added to the timeout.
+func runDoctor(ctx context.Context, c *cli.Run) error {
+	watch := c.FlagDuration("watch_for")
+	return c.AdministerFor(ctx, c.Session.Timeout+watch+4*survey.LookTimeout, func(ctx context.Context, a *admin.Admin) error {
+		before, now, err := c.Session.Survey(a).LookTwice(ctx, watch)
+		if err != nil {
+			return err
+		}
+		return ShowFindings(c, now, ops.Findings(before, now))
+	})
+}
+
+// ShowFindings ends the result. Only a critical finding changes the exit status, so that monitoring
+// can page on it.
+func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
+	var counts [3]int
+	c.Open(render.Columns("severity", "subject", "finding", "evidence", "next"), func(p *render.Printer, row []any) string {
+		return fmt.Sprintf("%s: %s: %s\n    evidence: %s\n    next:     %s", p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[3]), p.Text(row[4]))
+	})
+	for _, f := range findings {
+		counts[f.Severity]++
+		c.Row(f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next)
+	}
+	if counts[ops.Critical] > 0 {
+		c.Exit = cli.ExitFailed
+	}
+	text := "nothing found"
+	if len(findings) > 0 {
+		text = fmt.Sprintf("%d critical, %s, %s", counts[ops.Critical], plural.Count(counts[ops.Warning], "warning"), plural.Count(counts[ops.Note], "note"))
+	}
+	return c.Done(render.Summary{Text: fmt.Sprintf("%s, %s: %s", plural.Count(len(now.Nodes), "node"), plural.Count(len(now.Tables), "table"), text), Fields: []render.Field{
+		{Name: "critical", Value: counts[ops.Critical]}, {Name: "warnings", Value: counts[ops.Warning]}, {Name: "notes", Value: counts[ops.Note]},
+	}})
+}

@@ -1,0 +1,150 @@
+package diagnose
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// LoadVerbs show what the nodes measure themselves, all the time.
+func LoadVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "table rates [table[.shard]]", Short: "show reads and writes per second of tables, or of the shards of one",
+			Example: "table rates\ntable rates temp --sort -writes",
+			Max:     1, Run: runRates, Related: []string{"table stat", "hot_keys", "top"},
+		}, {
+			Use: "hot_keys [table[.shard]]", Short: "show the hash keys used most in the last seconds",
+			Example: "hot_keys\nhot_keys temp --like write\nhot_keys temp.1",
+			Max:     1, Run: runHotKeys, Related: []string{"detect_hotkey", "table rates"},
+		}, {
+			Use: "hot_clients [table[.shard]]", Short: "show the machines that sent most requests in the last seconds",
+			Example: "hot_clients\nhot_clients temp.1",
+			Max:     1, Run: runHotClients, Related: []string{"hot_keys", "slow_log"},
+		}, {
+			Use: "slow_log [table[.shard]]", Short: "show the last slow requests, newest first, with their hash keys and where the time went",
+			Example: "slow_log\nslow_log temp --like put\nslow_log temp.1 --sort -took_ms",
+			Max:     1, Run: runSlowLog, Related: []string{"envs set", "hot_keys", "doctor"},
+		},
+	}
+}
+
+// chosenShards returns a predicate on shard names such as "2.7" that selects the table or shard named by
+// the first argument, or everything if there is none. The shell filters because replica servers
+// accept only IDs and reject those of which they have no replica.
+func chosenShards(ctx context.Context, c *cli.Run, a *admin.Admin) (func(shard string) bool, error) {
+	if len(c.Args) == 0 {
+		return func(string) bool { return true }, nil
+	}
+	t, err := a.GetTable(ctx, c.Text(0))
+	if err == nil {
+		return func(shard string) bool { return strings.HasPrefix(shard, strconv.Itoa(int(t.ID))+".") }, nil
+	}
+	if !errors.Is(err, client.ErrTableNotFound) || !strings.Contains(c.Text(0), ".") {
+		return nil, err
+	}
+	s, err := a.Shard(ctx, c.Text(0))
+	return func(shard string) bool { return shard == s.Name }, err
+}
+
+// gather returns the items of fetch whose shard the first argument chooses. shardOf points to the shard
+// of an item, which is given the name that people type.
+func gather[T any](ctx context.Context, c *cli.Run, fetch func(*admin.Admin, context.Context) ([]T, error), shardOf func(*T) *string) (all []T, err error) {
+	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		chosen, err := chosenShards(ctx, c, a)
+		if err != nil {
+			return err
+		}
+		items, err := fetch(a, ctx)
+		named := c.ShardNames(ctx, a)
+		for _, item := range items {
+			if shard := shardOf(&item); chosen(*shard) {
+				*shard = named(*shard)
+				all = append(all, item)
+			}
+		}
+		return err
+	})
+	return all, err
+}
+
+// runRates shows the busiest tables or shards first. Only leaders count, so that a shard has one
+// row and not one for each replica.
+func runRates(ctx context.Context, c *cli.Run) error {
+	all, err := gather(ctx, c, (*admin.Admin).Traffic, func(x *admin.Traffic) *string { return &x.Shard })
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(x ops.Traffic) bool { return !x.Leader })
+	if len(c.Args) == 0 {
+		all = ops.ByTable(all)
+	}
+	slices.SortStableFunc(all, func(x, y ops.Traffic) int { return cmp.Compare(y.Reads+y.Writes, x.Reads+x.Writes) })
+	c.ColumnsWithFormer([]string{"partition"}, "table", "shard", "leader", "reads", "writes", "read_bytes", "write_bytes")
+	for _, x := range all {
+		c.Row(x.Table, cli.OrNil(x.Shard), cli.OrNil(x.Node), render.Rate(x.Reads), render.Rate(x.Writes), render.Size(x.ReadBytes), render.Size(x.WriteBytes), cli.OrNil(x.Shard))
+	}
+	return c.Done(render.Summary{})
+}
+
+// runHotKeys sorts by the number of requests rather than by the share, so that the only key of a
+// quiet shard does not come first.
+func runHotKeys(ctx context.Context, c *cli.Run) error {
+	all, err := gather(ctx, c, (*admin.Admin).HotKeys, func(x *admin.HotKey) *string { return &x.Shard })
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(x, y admin.HotKey) int { return cmp.Compare(y.Requests, x.Requests) })
+	c.ColumnsWithFormer([]string{"partition_id"}, "shard", "kind", "hash_key", "share_percent", "requests", "node")
+	for _, h := range all {
+		c.Row(h.Shard, h.Kind, shownKey(c, h.HashKey), int(100*h.Share), int64(h.Requests), h.Node, h.Shard)
+	}
+	return c.Done(render.Summary{})
+}
+
+// shownKey hides a key if the session may not see records. That happens before the row is built, so
+// that --like and --sort cannot reveal it either.
+func shownKey(c *cli.Run, key string) string {
+	if c.Session.HideKeys {
+		return "(hidden)"
+	}
+	return key
+}
+
+func runHotClients(ctx context.Context, c *cli.Run) error {
+	all, err := gather(ctx, c, (*admin.Admin).HotClients, func(x *admin.HotClient) *string { return &x.Shard })
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(x, y ops.HotClient) int { return cmp.Compare(y.Requests, x.Requests) })
+	c.Columns("shard", "client", "share_percent", "requests")
+	for _, h := range all {
+		c.Row(h.Shard, h.Client, int(100*h.Share), int64(h.Requests))
+	}
+	return c.Done(render.Summary{})
+}
+
+// runSlowLog merges the slow requests of all nodes, newest first. Each node stamps them with its
+// own clock, so the order across nodes is only as exact as their clocks.
+func runSlowLog(ctx context.Context, c *cli.Run) error {
+	all, err := gather(ctx, c, (*admin.Admin).SlowRequests, func(x *admin.SlowRequest) *string { return &x.Shard })
+	if err != nil {
+		return err
+	}
+	slices.SortStableFunc(all, func(x, y ops.SlowRequest) int { return cmp.Compare(y.UnixMS, x.UnixMS) })
+	c.Columns("time", "shard", "partition", "request", "hash_key", "took_ms", "stages_ms", "client", "node")
+	for _, s := range all {
+		c.Row(time.UnixMilli(s.UnixMS), s.Shard, s.Partition, s.Request, shownKey(c, s.HashKey), s.TookMS, s.Stages, s.Client, s.Node)
+	}
+	return c.Done(render.Summary{})
+}

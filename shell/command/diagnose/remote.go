@@ -1,0 +1,182 @@
+package diagnose
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// A text command is a name with string arguments, answered by a string: a sentence, a table or
+// JSON. It travels in Pegasus's remote command call and is used in two ways:
+//
+//   - verbRun.remote sends it to many servers and shows each answer. The shell does not know what
+//     the command does, so there is no plan or confirmation; the servers check rights.
+//   - verbRun.meta sends it to the meta leader, and the calling verb interprets the answer.
+
+// remoteVerbs run text commands on servers.
+func remoteVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "remote_command <command> [argument ...]", Short: "run a text command on servers; help lists what they know",
+			Example: "remote_command -t replica-server help\nremote_command -t meta-server repair.status\nremote_command -t all server-stat",
+			Aliases: []string{"remote", "remote_command meta", "remote_command replica"},
+			Min:     1, Max: cli.Unlimited, Flags: remoteFlags, Run: runRemote,
+			Related: []string{"server_info", "server_stat"},
+		}, {
+			Use: "server_info", Short: "show the version and start time of servers",
+			Example: "server_info\nserver_info -t meta-server",
+			Flags:   remoteFlags, Run: remoteOf("server-info"),
+		}, {
+			Use: "server_stat", Short: "show a short status of servers",
+			Example: "server_stat\nserver_stat -t replica-server",
+			Flags:   remoteFlags, Run: remoteOf("server-stat"),
+		}, {
+			Use: "flush_log", Short: "ask replica servers to write out their log files",
+			Example: "flush_log\nflush_log -l 127.0.0.1:34801",
+			Flags:   flushFlags, Run: remoteOf("flush-log"),
+		}, {
+			Use: "server_config", Short: "show the settings in force of servers",
+			Example: "server_config -t meta-server\nserver_config -t replica-server -o jsonl",
+			Aliases: []string{"server_config meta", "server_config replica"}, Flags: remoteFlags, Run: remoteOf("config-dump"),
+		},
+	}
+}
+
+func remoteFlags(f *pflag.FlagSet) {
+	f.StringP("node_type", "t", "all", "all, meta-server or replica-server")
+	f.StringP("node_list", "l", "", "only these servers, host:port, separated by commas")
+	f.StringP("node", "n", "", "only this server, as admin-cli has it")
+	f.BoolP("resolve_ip", "r", false, "accepted for old scripts: addresses are shown as they are")
+	f.IntP("sample_interval_ms", "i", 0, "accepted for old scripts")
+}
+
+// flushFlags: meta servers hold no log back, so they know no such command.
+func flushFlags(f *pflag.FlagSet) {
+	remoteFlags(f)
+	f.Lookup("node_type").DefValue = "replica-server"
+	_ = f.Set("node_type", "replica-server") // a text takes any value
+}
+
+// server is an address with its role.
+type server struct{ role, addr string }
+
+// chosenServers lists the servers that the flags choose. Addresses that are given win over --node_type,
+// and are not checked against the cluster, so a server that has not joined can be asked.
+func chosenServers(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, error) {
+	var list []server
+	for _, flag := range []string{"node_list", "node"} {
+		if !c.Flags.Changed(flag) {
+			continue
+		}
+		for addr := range strings.SplitSeq(c.FlagText(flag), ",") {
+			if addr = strings.TrimSpace(addr); addr == "" {
+				return nil, cli.Usagef("--" + flag + " has an empty address; to ask all servers, leave the flag out")
+			}
+			list = append(list, server{"user-specified", addr})
+		}
+	}
+	if list != nil {
+		return list, nil
+	}
+	return serversByRole(ctx, c, a)
+}
+
+// serversByRole includes dead nodes, so that a command for all servers is seen to have missed them.
+func serversByRole(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, error) {
+	kind := c.FlagText("node_type")
+	for word, role := range map[string]string{" meta": "meta-server", " replica": "replica-server"} {
+		if strings.HasSuffix(c.Called, word) { // as admin-cli has it
+			kind = role
+		}
+	}
+	var list []server
+	if kind == "all" || kind == "meta-server" {
+		for _, addr := range a.MetaServers(ctx) {
+			list = append(list, server{"meta-server", addr})
+		}
+	}
+	if kind == "all" || kind == "replica-server" {
+		nodes, err := a.ListNodes(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, n := range nodes {
+			list = append(list, server{"replica-server", n.Addr})
+		}
+	}
+	if list == nil && kind != "replica-server" { // a cluster may have none yet
+		return nil, cli.Usagef(fmt.Sprintf("--node_type is %q; known are all, meta-server and replica-server", kind))
+	}
+	return list, nil
+}
+
+func remoteOf(command string) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error { return runOnServers(ctx, c, command, nil) }
+}
+
+func runRemote(ctx context.Context, c *cli.Run) error {
+	return runOnServers(ctx, c, c.Text(0), c.Texts(1))
+}
+
+// answer of one server to a text command.
+type answer struct {
+	server
+	text string
+	err  error
+}
+
+// runOnServers prints one row for each chosen server. If any of them fails, the other answers are still
+// shown and the status is ExitFailed.
+func runOnServers(ctx context.Context, c *cli.Run, command string, args []string) error {
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		servers, err := chosenServers(ctx, c, a)
+		if err != nil {
+			return err
+		}
+		answers := ask(ctx, a, servers, command, args)
+		c.Open(render.Columns("node", "role", "acked", "message"), func(p *render.Printer, row []any) string {
+			return fmt.Sprintf("[%s %s]\n%s", row[1], row[0], cli.Multiline(fmt.Sprint(row[3])))
+		})
+		failed := 0
+		for _, x := range answers {
+			message := any(x.text)
+			if x.err != nil {
+				failed++
+				message = x.err.Error()
+			} else if json.Valid([]byte(x.text)) && !c.Session.Printer.People() {
+				message = json.RawMessage(x.text)
+			}
+			c.Row(x.addr, x.role, x.err == nil, message)
+		}
+		if failed > 0 {
+			c.Exit = cli.ExitFailed
+		}
+		return c.Done(render.Summary{
+			Text:   fmt.Sprintf("%s, %d failed", plural.Count(len(answers), "server"), failed),
+			Fields: []render.Field{{Name: "succeed_count", Value: len(answers) - failed}, {Name: "failed_count", Value: failed}},
+		})
+	})
+}
+
+// ask runs a text command on all servers in parallel, and returns the answers in the same order.
+func ask(ctx context.Context, a *admin.Admin, servers []server, command string, args []string) []answer {
+	answers := make([]answer, len(servers))
+	var group sync.WaitGroup
+	for i, s := range servers {
+		group.Go(func() {
+			answers[i] = answer{server: s}
+			answers[i].text, answers[i].err = a.Command(ctx, s.addr, command, args...)
+		})
+	}
+	group.Wait()
+	return answers
+}

@@ -1,0 +1,2 @@
+// Package duplication has the commands that send tables to other clusters.
+package duplication

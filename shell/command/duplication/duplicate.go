@@ -1,0 +1,269 @@
+package duplication
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// DuplicateVerbs send the changes of tables to other clusters.
+func DuplicateVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "dup add <table>", Short: "send all records and changes of a table to another cluster",
+			Example: "dup add temp --to 10.0.1.1:34601,10.0.1.2:34601 --dry-run\ndup add temp --to 10.0.1.1:34601 --as temp_copy --dry-run\n" +
+				"dup add temp --to 10.0.2.1:34601 --pegasus_id 2 --no_copy --dry-run",
+			Aliases: []string{"add_dup", "duplication add"}, Min: 1, Max: 1, Flags: dupFlags, Run: runAddDup, Changes: true, Related: []string{"dup ls", "dup switch"},
+		}, {
+			Use: "dup ls [table]", Short: "list what is sent to other clusters, with how far it is behind",
+			Example: "dup ls\ndup ls temp -o json",
+			Aliases: []string{"query_dup", "dups", "dup list", "duplication list", "duplication query"}, Max: 1, Run: cli.Inspect(runListDups),
+		}, {
+			Use: "dup pause <table>", Short: "send no more changes of a table for now; after half a day it is copied anew",
+			Example: "dup pause temp --dry-run\ndup pause temp --to 10.0.1.1:34601 --dry-run",
+			Aliases: []string{"pause_dup", "duplication pause"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runPauseDup("send no more", true), Changes: true,
+		}, {
+			Use: "dup resume <table>", Short: "go on sending changes of a table",
+			Example: "dup resume temp --dry-run\ndup resume temp --to 10.0.1.1:34601 --dry-run",
+			Aliases: []string{"start_dup", "duplication start"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runPauseDup("go on sending", false), Changes: true,
+		}, {
+			Use: "dup rm <table>", Short: "send no more changes of a table; what the other cluster has stays there",
+			Example: "dup rm temp --dry-run\ndup rm temp --to 10.0.1.1:34601 --dry-run",
+			Aliases: []string{"remove_dup", "duplication remove"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runRemoveDup, Changes: true,
+		}, {
+			Use: "dup move <table> <metas>", Short: "name other meta servers of the cluster that a table is sent to; nothing is copied anew",
+			Example: "dup move temp 10.0.1.4:34601,10.0.1.5:34601 --dry-run\ndup move temp 10.0.1.4:34601 --to 10.0.1.1:34601 --dry-run",
+			Min:     2, Max: 2, Flags: dupToFlag, Run: runMoveDup, Changes: true, Related: []string{"dup ls"},
+		}, {
+			Use: "dup switch <table>", Short: "let the other cluster take over: deny writes here, wait until the last is there, send changes back",
+			Example: "dup switch temp --dry-run\ndup switch temp --to 10.0.1.1:34601 --dry-run",
+			Min:     1, Max: 1, Flags: dupSwitchFlags, Run: runSwitchDup, Changes: true, Related: []string{"dup ls"},
+		}, {
+			Use: "dup torn <table>", Short: "on the receiving cluster: list the records of transactions that may have arrived in part",
+			Example: "dup torn temp\ndup torn temp -o json",
+			Min:     1, Max: 1, Run: cli.Inspect(runTornDup), Related: []string{"dup ls", "dup switch"},
+		},
+	}
+}
+
+func dupToFlag(f *pflag.FlagSet) {
+	f.String("to", "", "meta servers of the other cluster, or the name of a profile of ctx")
+	f.String("as", "", "name of the table there, if it differs")
+}
+
+func dupFlags(f *pflag.FlagSet) {
+	dupToFlag(f)
+	f.String("certs", "", "directory in node.dir/certs of the servers that send, with a certificate for the other cluster")
+	f.Int("pegasus_id", 0, "the other cluster is Apache Pegasus, and its [duplication-group] gives this one that id")
+	f.Bool("no_copy", false, "with --pegasus_id: send only the changes from now on, since it has the records")
+}
+
+func dupSwitchFlags(f *pflag.FlagSet) {
+	dupToFlag(f)
+	f.String("certs", "", "directory in node.dir/certs of the servers there, with a certificate for this cluster")
+	f.Bool("keep_later_writes", false, "do not compare the tables, and bring here what was written or deleted only there, or what a restore has undone")
+}
+
+// otherCluster resolves --to, a profile or a list of meta servers. cert is what the shell presents
+// there: the profile's certificate, or else the session's. It is unrelated to --certs, which names
+// the certificate of the sending servers.
+func otherCluster(c *cli.Run) (metas []string, cert string, err error) {
+	to := c.FlagText("to")
+	if to == "" {
+		return nil, "", cli.Usagef("say with --to which cluster")
+	}
+	if p, err := c.Session.Profiles.Get(to); err == nil && p != nil {
+		return p.Metas, p.Cert, nil
+	}
+	if !strings.Contains(to, ":") {
+		return nil, "", cli.Usagef(cli.Quoted(to) + " is neither an address such as 10.0.1.1:34601 nor a profile; ctx list shows them")
+	}
+	return strings.Split(to, ","), c.Session.Cert, nil
+}
+
+// runAddDup starts a duplication. A dry run checks only this cluster.
+func runAddDup(ctx context.Context, c *cli.Run) error {
+	metas, cert, err := otherCluster(c)
+	if err != nil {
+		return err
+	}
+	table, there := c.Text(0), strings.Join(metas, ",")
+	to := admin.Destination{Metas: metas, Table: c.FlagText("as"), Certs: c.FlagText("certs"), PegasusID: c.FlagInt("pegasus_id"), NoCopy: c.FlagOn("no_copy")}
+	var d admin.Duplication
+	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
+		d, err = a.PlanDuplication(ctx, table, to)
+		return cli.Plan{Act: fmt.Sprintf("send table %s to %s of %s", cli.Quoted(table), cli.Quoted(d.To.Table), there)}, err
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.AddDuplication(ctx, d, otherOptions(c, to, cert)...); err != nil {
+			return err
+		}
+		c.Say("%s", conflictNote(&to))
+		return c.Done(render.Summary{Text: fmt.Sprintf("table %s is being sent to %s; dup ls shows how far it is", cli.Quoted(table), there)})
+	})
+}
+
+// conflictNote says what becomes of a record that both clusters write.
+func conflictNote(d *admin.Destination) string {
+	if d.ToPegasus() {
+		return "Apache Pegasus keeps the write that arrives last: let only one of the clusters write a record at a time"
+	}
+	return "counters and conditional writes are exact only while one of the clusters writes a record; where both do, the later write stands"
+}
+
+// runListDups leaves the lag empty until a shard reports, since 0 would mean that the other cluster has
+// everything.
+func runListDups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	all, err := a.Duplications(ctx, c.Optional(0, ""))
+	if err != nil {
+		return err
+	}
+	c.Columns("table", "to", "as", "state", "behind_seconds", "shards", "trouble")
+	for _, d := range all {
+		behind := any(nil)
+		if d.Shards > 0 {
+			behind = float64(d.Behind.Milliseconds()/100) / 10
+		}
+		c.Row(d.Table, strings.Join(d.Metas, ","), d.As, d.State, behind, d.Shards, cli.OrNil(d.Trouble))
+	}
+	return c.Done(render.Summary{})
+}
+
+// onDuplication changes the duplication of a table that --to and --as name, or the only one.
+func onDuplication(ctx context.Context, c *cli.Run, act string, change func(context.Context, *admin.Admin, admin.Duplication) error) error {
+	var d admin.Duplication
+	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
+		d, _, err = findDuplication(ctx, c, a)
+		return cli.Plan{Act: fmt.Sprintf("%s changes of table %s to %s", act, cli.Quoted(c.Text(0)), strings.Join(d.To.Metas, ","))}, err
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := change(ctx, a, d); err != nil {
+			return err
+		}
+		return c.Ok()
+	})
+}
+
+// findDuplication returns the duplication that the flags name, and the certificate for its destination.
+func findDuplication(ctx context.Context, c *cli.Run, a *admin.Admin) (d admin.Duplication, cert string, err error) {
+	for _, flag := range []string{"to", "as"} {
+		if c.Flags.Changed(flag) && c.FlagText(flag) == "" { // an unset variable must not select whichever there is
+			return d, "", cli.Usagef("--" + flag + " is empty; for the only duplication of a table, leave it out")
+		}
+	}
+	var metas []string
+	if cert = c.Session.Cert; c.Flags.Changed("to") {
+		metas, cert, err = otherCluster(c)
+	}
+	if err == nil {
+		d, err = a.FindDuplication(ctx, c.Text(0), metas, c.FlagText("as"))
+	}
+	return d, cert, err
+}
+
+func runPauseDup(act string, paused bool) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		return onDuplication(ctx, c, act, func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
+			return a.PauseDuplication(ctx, d, paused)
+		})
+	}
+}
+
+// runMoveDup names other meta servers of a destination.
+func runMoveDup(ctx context.Context, c *cli.Run) error {
+	metas := strings.Split(c.Text(1), ",")
+	for _, addr := range metas {
+		if _, _, err := net.SplitHostPort(addr); err != nil {
+			return cli.Usagef(cli.Quoted(addr) + " is not an address such as 10.0.1.1:34601")
+		}
+	}
+	return onDuplication(ctx, c, "use "+c.Text(1)+" for the", func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
+		return a.MoveDuplication(ctx, d, metas)
+	})
+}
+
+func runRemoveDup(ctx context.Context, c *cli.Run) error {
+	return onDuplication(ctx, c, "end the sending of", func(ctx context.Context, a *admin.Admin, d admin.Duplication) error {
+		return a.RemoveDuplication(ctx, d)
+	})
+}
+
+// otherOptions are those of the connection to a destination. It presents only cert, and to Apache Pegasus
+// nothing. The session's token and password are never sent to another cluster.
+func otherOptions(c *cli.Run, to admin.Destination, cert string) []client.Option {
+	if to.ToPegasus() {
+		cert = ""
+	}
+	return c.Session.CommandOptions(cli.Proof{Cert: cert})
+}
+
+// runSwitchDup lets the other cluster take over. A dry run checks only this one.
+func runSwitchDup(ctx context.Context, c *cli.Run) error {
+	o := admin.SwitchOptions{Certs: c.FlagText("certs"), KeepLaterWrites: c.FlagOn("keep_later_writes")}
+	if err := o.Check(); err != nil {
+		return err
+	}
+	var d admin.Duplication
+	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
+		var cert string
+		d, cert, err = findDuplication(ctx, c, a)
+		o.There = otherOptions(c, d.To, cert)
+		return cli.Plan{Act: fmt.Sprintf("deny writes to table %s, and let %s take over", cli.Quoted(c.Text(0)), strings.Join(d.To.Metas, ",")), Object: c.Text(0)}, cmp.Or(err, d.CheckSwitch())
+	}
+	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
+		bar := sync.OnceValue(func() *cli.Progress { return c.Progress("records") }) // its rate counts from the first record
+		o.Compared = func(records int) { bar().Add(int64(records), 0) }
+		metas, err := a.Switch(ctx, d, o)
+		if bar().End(); err != nil {
+			return err
+		}
+		back := ", and sends changes back"
+		if d.To.ToPegasus() {
+			back = ""
+		}
+		return c.Done(render.Summary{Text: fmt.Sprintf("table %s of %s has all writes and takes over%s; let the clients go there", cli.Quoted(d.To.Table), strings.Join(metas, ","), back)})
+	})
+}
+
+// runTornDup lists the records of the transactions that a duplication may have delivered only in part.
+func runTornDup(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	all, err := a.TornTransactions(ctx, c.Text(0))
+	if err != nil {
+		return err
+	}
+	c.Columns("transaction", "digest", "write", "all_named")
+	unnamed := 0
+	for _, t := range all {
+		rows := func(write string, records [][]byte) {
+			for _, digest := range records {
+				c.Row(strconv.FormatUint(t.ID, 10), hex.EncodeToString(digest), write, t.AllNamed)
+			}
+		}
+		rows("arrived", t.Arrived)
+		rows("missing", t.Missing)
+		if !t.AllNamed {
+			unnamed++
+		}
+	}
+	text := "no transaction has arrived in part"
+	if len(all) > 0 {
+		c.Exit = cli.ExitFailed
+		text = fmt.Sprintf("transactions that may have arrived in part: %d; some of them may be whole", len(all))
+	}
+	if unnamed > 0 {
+		text += fmt.Sprintf("\n%d of them may lack writes to further records, whose names have not arrived either", unnamed)
+	}
+	return c.Done(render.Summary{Text: text, Fields: []render.Field{{Name: "transactions", Value: len(all)}, {Name: "not_all_named", Value: unnamed}}})
+}

@@ -1,0 +1,41 @@
+package local
+
+import (
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/profile"
+)
+
+var formerTLSFlagNames = []string{"tls_ca", "tls_cert", "tls_key"}
+
+func formerTLSFlags(f *pflag.FlagSet) {
+	for _, name := range formerTLSFlagNames {
+		f.String(name, "", "replaced by --client_cert")
+		f.Lookup(name).Hidden = true
+	}
+}
+
+// rejectFormerTLS keeps a script from saving a profile that is weaker than it asked for.
+func rejectFormerTLS(c *cli.Run) error {
+	for _, name := range formerTLSFlagNames {
+		if c.Flags.Changed(name) {
+			return &cli.UsageError{
+				Text: "--" + name + " is not supported any more, and nothing was saved",
+				Try:  "--client_cert with the directory of a certificate, or with the file of the authority",
+			}
+		}
+	}
+	return nil
+}
+
+// formerTLSCells returns the members tls and tls_key of ctx list.
+func formerTLSCells(p *profile.Profile) (tls string, key any) {
+	switch {
+	case p.TLS != nil:
+		return "yes", cli.OrNil(p.TLS.Key)
+	case p.Cert != "":
+		return "yes", nil
+	}
+	return "no", nil
+}

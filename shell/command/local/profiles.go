@@ -1,0 +1,174 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/profile"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// ProfileVerbs keep named clusters.
+func ProfileVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "ctx add <context> <metas>", Short: "keep a cluster under a name",
+			Example: "ctx add local 127.0.0.1:34601 --default_table temp\nctx add prod 10.0.0.1:34601,10.0.0.2:34601 --client_cert certs/clients/ada",
+			Min:     2, Max: 2, Flags: ctxFlags, Run: runCtxAdd, Related: []string{"ctx use", "ctx list"},
+		}, {
+			Use: "ctx use <context>", Short: "go over to a kept cluster, here and in later shells",
+			Example: "ctx use local\nctx use prod",
+			Min:     1, Max: 1, Run: runCtxUse,
+		}, {
+			Use: "ctx list", Short: "list the kept clusters",
+			Example: "ctx list\nctx list -o json",
+			Run:     runCtxList,
+		}, {
+			Use: "ctx remove <context>", Short: "forget a kept cluster",
+			Example: "ctx remove local\nctx remove prod",
+			Min:     1, Max: 1, Run: runCtxRemove,
+		}, {
+			Use: "cc <context>", Short: "go over to another cluster, by its name or its meta servers, in this shell only",
+			Example: "cc local\ncc 127.0.0.1:34601",
+			Min:     1, Max: 1, Run: runSwitch, Related: []string{"ctx use"},
+		}, {
+			Use: "config show", Short: "show the settings of this shell; --origin tells where each comes from",
+			Example: "config show\nconfig show --origin",
+			Flags:   configFlags, Run: runConfigShow,
+		},
+	}
+}
+
+func ctxFlags(f *pflag.FlagSet) {
+	f.String("default_table", "", "table to use")
+	f.String("default_timeout", "", "longest time of one command, such as 10s")
+	f.String("default_output", "", "output format")
+	f.String("client_cert", "", "directory of the certificate to connect with, as `arion cert client` makes it")
+	formerTLSFlags(f)
+}
+
+// runCtxAdd saves or replaces a profile without contacting its cluster. Its timeout and format are
+// validated now, since later shells will start with them.
+func runCtxAdd(_ context.Context, c *cli.Run) error {
+	if err := rejectFormerTLS(c); err != nil {
+		return err
+	}
+	p := &profile.Profile{
+		Name: c.Text(0), Metas: strings.Split(c.Text(1), ","), Table: c.FlagText("default_table"),
+		Timeout: c.FlagText("default_timeout"), Output: c.FlagText("default_output"),
+		Cert: absolute(c.FlagText("client_cert")),
+	}
+	if p.Timeout != "" {
+		d, err := cli.ParseDuration(p.Timeout)
+		if err != nil {
+			return err
+		}
+		p.Timeout = d.String() // with a unit
+	}
+	if p.Output != "" {
+		if _, err := render.ParseFormat(p.Output); err != nil {
+			return cli.Usagef(err.Error())
+		}
+	}
+	if err := c.Session.Profiles.Put(p); err != nil {
+		return err
+	}
+	if used := c.Session.Profile; used != nil && used.Name == p.Name { // the prompt names it
+		c.Session.Adopt(p)
+	}
+	return c.Ok()
+}
+
+func runCtxUse(_ context.Context, c *cli.Run) error {
+	p, err := c.SavedProfile(c.Text(0))
+	if err != nil {
+		return err
+	}
+	if err := c.Session.Profiles.Use(p.Name); err != nil {
+		return err
+	}
+	c.Session.Adopt(p)
+	return c.Ok()
+}
+
+// absolute makes a path hold wherever a later shell is started.
+func absolute(path string) string {
+	if full, err := filepath.Abs(path); err == nil && path != "" {
+		return full
+	}
+	return path
+}
+
+// runSwitch changes the cluster of this session only. An argument with a colon is a list of
+// addresses, which is used without credentials.
+func runSwitch(_ context.Context, c *cli.Run) error {
+	name := c.Text(0)
+	if strings.Contains(name, ":") {
+		c.Session.Adopt(&profile.Profile{Name: name, Metas: strings.Split(name, ",")})
+		c.Session.Profile = nil
+		return c.Ok()
+	}
+	p, err := c.SavedProfile(name)
+	if err != nil {
+		return err
+	}
+	c.Session.Adopt(p)
+	return c.Ok()
+}
+
+func runCtxList(_ context.Context, c *cli.Run) error {
+	all, used, err := c.Session.Profiles.List()
+	if err != nil {
+		return err
+	}
+	c.ColumnsWithFormer([]string{"tls", "tls_key"}, "context", "used", "meta", "table", "timeout", "output", "cert")
+	for _, p := range all {
+		tls, key := formerTLSCells(p)
+		c.Row(p.Name, p.Name == used, p.Metas, cli.OrNil(p.Table), cli.OrNil(p.Timeout), cli.OrNil(p.Output), cli.OrNil(p.Cert), tls, key)
+	}
+	return c.Done(render.Summary{Local: true})
+}
+
+func runCtxRemove(_ context.Context, c *cli.Run) error {
+	if p, _ := c.Session.Profiles.Lookup(c.Text(0)); p == nil || p.Name != c.Text(0) {
+		_, err := c.SavedProfile(c.Text(0)) // which says why
+		return err
+	}
+	if err := c.Session.Profiles.Remove(c.Text(0)); err != nil {
+		return err
+	}
+	return c.Ok()
+}
+
+func configFlags(f *pflag.FlagSet) { f.Bool("origin", false, "show where each setting comes from") }
+
+func runConfigShow(_ context.Context, c *cli.Run) error {
+	s := c.Session
+	name := "-"
+	if s.Profile != nil {
+		name = s.Profile.Name
+	}
+	settings := []struct{ name, value string }{
+		{"context", name}, {"meta", strings.Join(s.Metas, ",")}, {"table", cmp.Or(s.Table, "-")}, {"cert", cmp.Or(s.Cert, "-")}, {"timeout", s.Timeout.String()},
+		{"output", string(s.Printer.Format)}, {"bytes", string(s.Printer.Bytes)}, {"quiet", fmt.Sprint(s.Printer.Quiet)},
+		{"yes", fmt.Sprint(s.Yes)}, {"enabled", fmt.Sprint(s.Enabled)}, {"profiles", cmp.Or(s.Profiles.Path, "-")},
+		{"history", cmp.Or(os.Getenv("ARION_HISTORY"), "-")},
+	}
+	columns := []string{"setting", "value"}
+	if c.FlagOn("origin") {
+		columns = append(columns, "origin")
+	}
+	c.Columns(columns...)
+	for _, x := range settings {
+		row := []any{x.name, x.value, cmp.Or(s.Origins[x.name], "default")}
+		c.Row(row[:len(columns)]...)
+	}
+	return c.Done(render.Summary{Local: true})
+}

@@ -1,0 +1,146 @@
+package local
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// SessionVerbs returns the commands about the session itself.
+func SessionVerbs() []cli.Verb {
+	return []cli.Verb{
+		cli.HelpVerb(),
+		{
+			Use: "use [table]", Short: "choose the table that record commands work on, or show it",
+			Example: "use temp\nuse", Max: 1, Run: runUse,
+		}, {
+			Use: "enable", Short: "allow commands that administer, until disable or exit",
+			Example: "enable\nenable; disable", Run: runEnable, Related: []string{"disable"},
+		}, {
+			Use: "disable", Short: "make administration read-only again",
+			Example: "disable\nenable; disable", Run: runDisable,
+		}, {
+			Use: "timeout [milliseconds]", Short: "set or show how long a command may take",
+			Example: "timeout 10000\ntimeout", Max: 1, Run: runTimeout,
+		}, {
+			Use: "escape_all [true|false]", Short: "set or show whether every byte is printed as \\xHH",
+			Example: "escape_all true\nescape_all false", Max: 1, Run: runEscapeAll,
+		}, {
+			Use: "hash <hash_key> [sort_key]", Short: "show the hash of a key and the partition it is in",
+			Example: "hash user1 name\npartition_index user1", Aliases: []string{"partition_index"}, Min: 1, Max: 2, Run: runHash,
+		}, {
+			Use: "version", Short: "show the version",
+			Example: "version\nversion -o json", Run: runVersion,
+		}, {
+			Use: "exit", Short: "leave the shell",
+			Example: "exit\nquit", Aliases: []string{"quit"}, Run: runExit,
+		},
+	}
+}
+
+func runEnable(_ context.Context, c *cli.Run) error {
+	c.Session.Enabled = true
+	return c.Ok()
+}
+
+func runDisable(_ context.Context, c *cli.Run) error {
+	c.Session.Enabled = false
+	return c.Ok()
+}
+
+// runUse does not ask whether the table exists: the first command on it does,
+// and a script may create it in between.
+func runUse(_ context.Context, c *cli.Run) error {
+	if len(c.Args) == 0 {
+		if c.Session.Table == "" {
+			return cli.Usagef("no table is in use; say: use <table>")
+		}
+		return c.Value("table", c.Session.Table)
+	}
+	c.Session.Table = c.Text(0)
+	c.Session.Origins.Set("table", "use")
+	if c.Session.Interactive {
+		known := c.Session.Known()
+		if len(known.Tables) > 0 && !known.Stale && !slices.Contains(known.Tables, c.Session.Table) {
+			c.Say("no table %s was there a moment ago; ls shows the tables", cli.Quoted(c.Session.Table))
+		}
+	}
+	return c.Ok()
+}
+
+func runTimeout(_ context.Context, c *cli.Run) error {
+	if len(c.Args) == 0 {
+		return c.Value("timeout_ms", c.Session.Timeout.Milliseconds())
+	}
+	d, err := cli.ParseDuration(c.Text(0))
+	if err != nil {
+		return err
+	}
+	c.Session.NextTimeout = d
+	return c.Ok()
+}
+
+func runEscapeAll(_ context.Context, c *cli.Run) error {
+	if len(c.Args) == 0 {
+		return c.Value("escape_all", c.Session.Printer.Bytes == render.EscapeAll)
+	}
+	on, err := strconv.ParseBool(c.Text(0))
+	if err != nil {
+		return cli.Usagef(fmt.Sprintf("%q is neither true nor false", c.Text(0)))
+	}
+	form := render.Quoted
+	if on {
+		form = render.EscapeAll
+	}
+	c.Session.NextBytes = &form
+	return c.Ok()
+}
+
+func runHash(ctx context.Context, c *cli.Run) error {
+	words, err := c.Keys(0)
+	if err != nil {
+		return err
+	}
+	hashKey, sortKey := words[0], []byte(nil)
+	if len(words) > 1 {
+		sortKey = words[1]
+	}
+	hash := key.Hash(hashKey, sortKey)
+	properties := c.Properties()
+	properties.Add("key_hash", strconv.FormatUint(hash, 10))
+	if c.Session.Table == "" {
+		return properties.Done()
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		routing, err := a.QueryTable(ctx, c.Session.Table)
+		if err != nil {
+			return err
+		}
+		count := len(routing.Partitions)
+		index := int(key.PartitionIndex(hash, int32(count)))
+		properties.Add("table", c.Session.Table)
+		properties.Add("table_id", routing.ID)
+		properties.Add("partitions", count)
+		properties.Add("partition", index)
+		if index < count {
+			properties.Add("leader", cli.OrNil(routing.Partitions[index].Leader))
+			properties.Add("followers", routing.Partitions[index].Followers)
+		}
+		return properties.Done()
+	})
+}
+
+func runVersion(_ context.Context, c *cli.Run) error {
+	return c.Value("version", c.Session.Version)
+}
+
+func runExit(_ context.Context, c *cli.Run) error {
+	c.Session.Quitting = true
+	return c.Done(render.Summary{Local: true})
+}

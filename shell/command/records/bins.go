@@ -1,0 +1,270 @@
+package records
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// BinVerbs work on tables of the model bins. They speak Aerospike's protocol, over a connection of
+// their own for each command.
+func BinVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use:     "bins get <set> <key>",
+			Short:   "read a record of named values",
+			Example: "bins get users ada\nbins get users int:7\nbins get '' digest:79e55340ff2911fc794c49ec2a8175bd9d7ca04c",
+			Min:     2, Max: 2, Run: runBinsGet,
+		}, {
+			Use:     "bins operate <set> <key> <operation>...",
+			Short:   "change and read values of a record: write, add, append, prepend NAME=VALUE, read, remove NAME, touch",
+			Example: "bins operate users ada write name=Ada\nbins operate users ada add visits=1 read visits\nbins operate users ada write 'tags=[\"a\", 1]' --ttl 1d",
+			Min:     3, Max: cli.Unlimited, Run: runBinsOperate,
+			Flags: func(f *pflag.FlagSet) {
+				f.String("ttl", "", "seconds to live; never; default: as the table has it")
+				generationFlag(f)
+			},
+		}, {
+			Use:     "bins del <set> <key>",
+			Short:   "delete a record of named values",
+			Example: "bins del users ada\nbins del users int:7",
+			Min:     2, Max: 2, Flags: generationFlag, Run: runBinsDel,
+		}, {
+			Use:     "bins scan [set]",
+			Short:   "show the records of a set, or of all",
+			Example: "bins scan users\nbins scan --limit 10 -o json",
+			Max:     1, Run: runBinsScan,
+			Flags: func(f *pflag.FlagSet) { f.Int("limit", 0, "stop after so many records; 0 = all") },
+		},
+	}
+}
+
+// binKey returns the record named by the set and key arguments. The key is digest:HEX, int:N, or
+// otherwise a string. Its type is part of the digest, so 7 and int:7 are different records.
+func binKey(c *cli.Run) (*client.BinRecord, error) {
+	r := &client.BinRecord{Set: c.Text(0)}
+	text := c.Args[1] // with the mark of a quoted word, which is no form
+	if digest, ok := strings.CutPrefix(text, "digest:"); ok {
+		b, err := hex.DecodeString(digest)
+		if err != nil || len(b) != aerospike.DigestLen {
+			return nil, cli.Usagef("a digest is 40 hexadecimal digits; bins scan shows them")
+		}
+		r.Digest = b
+		return r, nil
+	}
+	if number, ok := strings.CutPrefix(text, "int:"); ok {
+		n, err := strconv.ParseInt(number, 10, 64)
+		if err != nil {
+			return nil, cli.Usagef(fmt.Sprintf("%q is not a whole number of 64 bits", number))
+		}
+		r.Key = binary.BigEndian.AppendUint64([]byte{bins.ParticleInteger}, uint64(n))
+	} else {
+		b, err := c.Bytes(1)
+		if err != nil {
+			return nil, err
+		}
+		r.Key = append([]byte{bins.ParticleString}, b...)
+	}
+	r.Digest = client.BinDigest(r.Set, r.Key)
+	return r, nil
+}
+
+// ConnectBins gives a connection for the current table; the caller closes it.
+func ConnectBins(ctx context.Context, c *cli.Run) (*client.Bins, error) {
+	t, _, err := c.Session.ExistingTable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return t.Bins(ctx)
+}
+
+// OnBins runs f on the current table, within the time of one command.
+func OnBins(ctx context.Context, c *cli.Run, f func(context.Context, *client.Bins) error) error {
+	return c.Brief(ctx, func(ctx context.Context) error {
+		b, err := ConnectBins(ctx, c)
+		if err != nil {
+			return err
+		}
+		defer b.Close()
+		return unmet(c, f(ctx, b))
+	})
+}
+
+// openBins starts a result with a row for each record. A record whose key is not stored is shown to
+// people as digest:HEX, which the other verbs accept as a key.
+func openBins(c *cli.Run) {
+	shape := render.Shape{Verb: c.Verb, Columns: render.Columns("set", "key", "digest", "generation", "expires", "bins"), Alone: 6}
+	shape.Line = func(p *render.Printer, row []any) string {
+		name := p.Text(row[1])
+		if row[1] == nil {
+			name = "digest:" + p.Text(row[2])
+		}
+		return fmt.Sprintf("%s %s : %s", p.Quote(render.Bytes(row[0].(string))), name, p.Text(row[5]))
+	}
+	c.Result = c.Session.Printer.Begin(shape)
+}
+
+func binRow(c *cli.Run, r *client.BinRecord) error {
+	line := transfer.BinLineOf(r)
+	values, err := json.Marshal(line.Bins)
+	if err != nil {
+		return err
+	}
+	var key any
+	if len(line.Key) > 0 {
+		key = line.Key
+	}
+	return c.Result.Row(line.Set, key, line.Digest, line.Generation, cli.OptionalTime(line.Expires), json.RawMessage(values))
+}
+
+func runBinsGet(ctx context.Context, c *cli.Run) error {
+	key, err := binKey(c)
+	if err != nil {
+		return err
+	}
+	return OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
+		r, err := b.Get(ctx, key.Set, key.Digest)
+		if err != nil {
+			return err
+		}
+		r.Key = key.Key
+		openBins(c)
+		if err := binRow(c, r); err != nil {
+			return err
+		}
+		return c.Done(render.Summary{})
+	})
+}
+
+func runBinsDel(ctx context.Context, c *cli.Run) error {
+	key, err := binKey(c)
+	if err != nil {
+		return err
+	}
+	return OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
+		key.Key = nil // it need not be the one that is stored
+		_, err := b.Operate(ctx, key, nil, client.BinWrite{Remove: true, IfGeneration: ifGeneration(c)})
+		if err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: "OK"})
+	})
+}
+
+// binOperations maps the words of bins operate to operation codes. The protocol has none for
+// removing a bin: that is a write without a value.
+var binOperations = map[string]byte{
+	"write": bins.OpWrite, "add": bins.OpAdd, "append": bins.OpAppend, "prepend": bins.OpPrepend, "read": bins.OpRead, "remove": bins.OpWrite, "touch": bins.OpTouch,
+}
+
+// binOps parses the operations after the set and key. touch has no argument, read and remove take
+// NAME, and the others NAME=VALUE.
+func binOps(c *cli.Run) (ops []bins.Op, err error) {
+	for words := c.Args[2:]; len(words) > 0; {
+		word := parse.Text(words[0])
+		code, ok := binOperations[word]
+		if !ok {
+			return nil, cli.Usagef(fmt.Sprintf("%q is no operation; there are write, add, append, prepend, read, remove and touch", word))
+		}
+		op := bins.Op{Code: code}
+		if words = words[1:]; code != bins.OpTouch {
+			if len(words) == 0 {
+				return nil, cli.Usagef(word + " needs the name of a bin")
+			}
+			name, text, valued := strings.Cut(parse.Text(words[0]), "=")
+			if op.Name = name; valued == (word == "read" || word == "remove") {
+				return nil, cli.Usagef(fmt.Sprintf("%s %s; say write NAME=VALUE, read NAME", word, parse.Text(words[0])))
+			}
+			if valued {
+				op.Particle, op.Value = binValue(text)
+			}
+			words = words[1:]
+		}
+		ops = append(ops, op)
+	}
+	return ops, nil
+}
+
+// binValue parses a value as JSON if all of it is JSON, and otherwise takes it as a string. null is
+// a string too, because writing it would delete the bin.
+func binValue(text string) (particle byte, data []byte) {
+	if particle, data, err := bins.ParseJSON([]byte(text)); err == nil && particle != bins.ParticleNone && json.Valid([]byte(text)) {
+		return particle, data
+	}
+	return bins.ParticleString, []byte(text)
+}
+
+// runBinsOperate applies all operations in one atomic step. It both writes and prints rows, so it
+// checks --columns and --sort first: a usage error promises that nothing was sent.
+func runBinsOperate(ctx context.Context, c *cli.Run) error {
+	key, err := binKey(c)
+	if err != nil {
+		return err
+	}
+	ops, err := binOps(c)
+	if err != nil {
+		return err
+	}
+	w := client.BinWrite{IfGeneration: ifGeneration(c)}
+	switch text := c.FlagText("ttl"); text {
+	case "":
+	case "never":
+		w.TTL = -1
+	default:
+		if w.TTL, err = cli.Seconds("ttl", text); err != nil {
+			return err
+		}
+	}
+	shape := render.Shape{Verb: c.Verb, Columns: render.Columns("bin", "value"), Alone: 2}
+	if err := c.Session.Printer.CheckView(shape.Columns); err != nil {
+		return err
+	}
+	return OnBins(ctx, c, func(ctx context.Context, b *client.Bins) error {
+		results, err := b.Operate(ctx, key, ops, w)
+		if err != nil {
+			return err
+		}
+		if len(results) == 0 {
+			return c.Done(render.Summary{Text: "OK"})
+		}
+		shape.Line = func(p *render.Printer, row []any) string { return p.Text(row[0]) + " = " + p.Text(row[1]) }
+		c.Result = c.Session.Printer.Begin(shape)
+		for _, r := range results {
+			c.Row(r.Name, json.RawMessage(bins.AppendJSON(nil, r.Particle, r.Value)))
+		}
+		return c.Done(render.Summary{})
+	})
+}
+
+// scanBins calls f for the records of a set, or of all sets if it is empty. The scan is a single
+// streamed request, so it has no cursor and is not bounded by the timeout of a command.
+func scanBins(ctx context.Context, c *cli.Run, set string, limit int, f func(*client.BinRecord) error) error {
+	b, err := ConnectBins(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	return b.Scan(ctx, set, limit, f)
+}
+
+func runBinsScan(ctx context.Context, c *cli.Run) error {
+	openBins(c)
+	if err := scanBins(ctx, c, c.Optional(0, ""), c.FlagInt("limit"), func(r *client.BinRecord) error { return binRow(c, r) }); err != nil {
+		return err
+	}
+	return c.Done(render.Summary{})
+}

@@ -1,0 +1,48 @@
+package records
+
+import (
+	"context"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// ExpiryVerbs change the TTL of a record and not its value.
+func ExpiryVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use:     "expire <hash_key> <sort_key> <ttl_in_seconds>",
+			Short:   "give a record another TTL, its value stays",
+			Example: "expire user1 token 3600\nexpire user1 token 2h",
+			Aliases: []string{"touch"},
+			Min:     3, Max: 3, Run: runExpire, Related: []string{"persist", "ttl"},
+		}, {
+			Use:     "persist <hash_key> <sort_key>",
+			Short:   "take the TTL of a record away, or put the table's default in its place; its value stays",
+			Example: "persist user1 token\npersist user1 token -o json",
+			Min:     2, Max: 2, Run: runPersist, Related: []string{"expire", "ttl"},
+		},
+	}
+}
+
+// runExpire refuses a TTL of 0. The protocol reads it as "no expiry", the opposite of what the
+// command would seem to say.
+func runExpire(ctx context.Context, c *cli.Run) error {
+	ttl, err := c.Ttl(2)
+	if err != nil {
+		return err
+	}
+	if ttl == 0 {
+		return cli.Usagef("ttl_in_seconds is 0; persist takes a TTL away, del deletes the record")
+	}
+	return setExpiry(ctx, c, ttl)
+}
+
+func runPersist(ctx context.Context, c *cli.Run) error { return setExpiry(ctx, c, 0) }
+
+func setExpiry(ctx context.Context, c *cli.Run, ttl time.Duration) error {
+	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		return c.Acknowledge(t.Expire(ctx, hashKey, sortKey, ttl))
+	})
+}

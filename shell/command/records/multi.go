@@ -1,0 +1,217 @@
+package records
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/walk"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// MultiVerbs work on several records of one hash key. Those are stored in one partition, so each
+// verb is a single request and its writes are atomic.
+func MultiVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use:     "multi_set <hash_key> <sort_key> <value> [sort_key value ...]",
+			Short:   "write records of one hash key in one step",
+			Example: "multi_set user1 name Ada age 36\nmulti_set user1 photo file:ada.jpg note 'two words'",
+			Min:     3, Max: cli.Unlimited, Run: runMultiSet,
+		}, {
+			Use:     "multi_get <hash_key> [sort_key ...]",
+			Short:   "read records of one hash key; without sort keys all of them",
+			Example: "multi_get user1 name age\nmulti_get user1",
+			Min:     1, Max: cli.Unlimited, Run: runMultiGet,
+		}, {
+			Use:     "multi_get_range <hash_key> <start_sort_key> <stop_sort_key>",
+			Short:   "read a range of the records of one hash key",
+			Example: "multi_get_range log 2024 2025 --max_count 10 --reverse\nmulti_get_range log \"\" \"\" -s prefix -y 2024-",
+			Min:     3, Max: 3, Flags: multiGetRangeFlags, Run: runMultiGetRange,
+		}, {
+			Use:     "multi_get_sortkeys <hash_key>",
+			Short:   "read the sort keys of one hash key",
+			Example: "multi_get_sortkeys user1\nmulti_get_sortkeys user1 --hex",
+			Min:     1, Max: 1, Run: runMultiGetSortKeys,
+		}, {
+			Use:     "multi_del <hash_key> <sort_key> [sort_key ...]",
+			Short:   "delete records of one hash key in one step",
+			Example: "multi_del user1 name age\nmulti_del user1 hex:00FF",
+			Min:     2, Max: cli.Unlimited, Run: runMultiDel,
+		}, {
+			Use:     "sortkey_count <hash_key>",
+			Short:   "count the records of one hash key",
+			Example: "sortkey_count user1\ncount user1 -o json",
+			Aliases: []string{"count"},
+			Min:     1, Max: 1, Run: runSortKeyCount,
+		},
+	}
+}
+
+// runMultiSet refuses a sort key that is given twice, since one of its values would be lost. The
+// keys are compared after decoding, so a and hex:61 are the same.
+func runMultiSet(ctx context.Context, c *cli.Run) error {
+	if len(c.Args)%2 == 0 {
+		return &cli.UsageError{Text: "the last sort key has no value", Try: "usage: " + cli.Usage(c.Verb)}
+	}
+	fields, err := c.Keys(1)
+	if err != nil {
+		return err
+	}
+	var records []client.Record
+	seen := make(map[string]bool)
+	for i := 0; i < len(fields); i += 2 {
+		if seen[string(fields[i])] {
+			return cli.Usagef("sort key " + cli.Quoted(string(fields[i])) + " is given twice")
+		}
+		seen[string(fields[i])] = true
+		records = append(records, client.Record{SortKey: fields[i], Value: fields[i+1]})
+	}
+	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
+		if err := t.MultiSet(ctx, hashKey, records); err != nil {
+			return err
+		}
+		return c.Answered(cli.SummaryWith("OK", "written", len(records)))
+	})
+}
+
+func runMultiGet(ctx context.Context, c *cli.Run) error {
+	sortKeys, err := c.Keys(1)
+	if err != nil {
+		return err
+	}
+	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
+		var got client.Records
+		if len(sortKeys) > 0 {
+			got, err = t.MultiGet(ctx, hashKey, sortKeys, client.MultiGetOptions{})
+		} else {
+			got, err = t.MultiGetRange(ctx, hashKey, client.RangeOptions{})
+		}
+		if err != nil {
+			return err
+		}
+		return showRecords(c, hashKey, got, false)
+	})
+}
+
+func multiGetRangeFlags(f *pflag.FlagSet) {
+	rangeFlags(f)
+	f.IntP("max_count", "n", 0, "most records to read; 0 = as many as the server gives")
+	f.BoolP("no_value", "i", false, "read keys only")
+	f.BoolP("reverse", "r", false, "take records from the end of the range")
+}
+
+// rangeFlags are those of every command on a range of sort keys. The two booleans are declared as
+// strings because the Pegasus shell takes their value as a separate word, as in "-a false", which
+// pflag does not allow for a boolean flag.
+func rangeFlags(f *pflag.FlagSet) {
+	f.StringP("start_inclusive", "a", "true", "whether the start belongs to the range")
+	f.StringP("stop_inclusive", "b", "false", "whether the stop belongs to the range")
+	f.StringP("sort_key_filter_type", "s", "", "anywhere, prefix or postfix")
+	f.StringP("sort_key_filter_pattern", "y", "", "bytes that must occur there")
+}
+
+// runMultiGetRange reads a range with one request. --reverse chooses the end from which a limited
+// number of records is taken; they are listed in ascending order either way.
+func runMultiGetRange(ctx context.Context, c *cli.Run) error {
+	selected, err := walk.RangeSelection(c)
+	if err != nil {
+		return err
+	}
+	options := client.RangeOptions{
+		Range: *selected.Within,
+		MultiGetOptions: client.MultiGetOptions{
+			MaxCount: c.FlagInt("max_count"), NoValue: c.FlagOn("no_value"),
+		},
+		Reverse: c.FlagOn("reverse"),
+	}
+	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
+		got, err := t.MultiGetRange(ctx, selected.HashKey, options)
+		if err != nil {
+			return err
+		}
+		return showRecords(c, selected.HashKey, got, options.NoValue)
+	})
+}
+
+func runMultiGetSortKeys(ctx context.Context, c *cli.Run) error {
+	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
+		got, err := t.GetSortKeys(ctx, hashKey, client.MultiGetOptions{})
+		if err != nil {
+			return err
+		}
+		c.Open(render.Columns("sort_key"), cli.OneValue)
+		for _, sortKey := range got.SortKeys {
+			c.Row(render.Bytes(sortKey))
+		}
+		return c.Answered(fetched(c, len(got.SortKeys), "sort key", "sort keys", got.Complete))
+	})
+}
+
+// runMultiDel reports the number of sort keys that were named, whether or not they existed.
+func runMultiDel(ctx context.Context, c *cli.Run) error {
+	sortKeys, err := c.Keys(1)
+	if err != nil {
+		return err
+	}
+	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
+		if err := t.MultiDel(ctx, hashKey, sortKeys); err != nil {
+			return err
+		}
+		return c.Answered(cli.SummaryWith(c.Wording(plural.Count(len(sortKeys), "record")+" deleted", fmt.Sprintf("%d key-value pairs deleted.", len(sortKeys))), "deleted", len(sortKeys)))
+	})
+}
+
+func runSortKeyCount(ctx context.Context, c *cli.Run) error {
+	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
+		n, err := t.SortKeyCount(ctx, hashKey)
+		if err != nil {
+			return err
+		}
+		return c.Answered(cli.SummaryWith(strconv.FormatInt(n, 10), "count", n))
+	})
+}
+
+// showRecords shows what a multi-get gave.
+func showRecords(c *cli.Run, hashKey []byte, got client.Records, noValue bool) error {
+	show := openRecords(c, noValue)
+	for _, record := range got.Records {
+		if err := show(client.Row{HashKey: hashKey, SortKey: record.SortKey, Value: record.Value}); err != nil {
+			return err
+		}
+	}
+	return c.Answered(fetched(c, len(got.Records), "record", "key-value pairs", got.Complete))
+}
+
+// fetched returns the closing line of a multi-get. A result is incomplete if a limit on count or
+// size has cut it off. That is not an error, and there is no cursor; hash_scan reads any amount.
+func fetched(c *cli.Run, n int, noun, pegasusNoun string, complete bool) render.Summary {
+	plain, ending := plural.Count(n, noun), "fetch completed."
+	if !complete {
+		plain, ending = plain+"; a limit was reached, and hash_scan reads the rest", "fetch not completed."
+	}
+	return cli.SummaryWith(c.Wording(plain, fmt.Sprintf("%d %s got, %s", n, pegasusNoun, ending)), "completed", complete)
+}
+
+// openRecords starts a result that people see as `"hash" : "sort" => "value"`, and returns the
+// function that adds a record to it.
+func openRecords(c *cli.Run, noValue bool) func(client.Row) error {
+	columns := render.Columns("hash_key", "sort_key", "value")
+	line := func(p *render.Printer, row []any) string {
+		return p.Text(row[0]) + " : " + p.Text(row[1]) + " => " + p.Text(row[2])
+	}
+	if noValue {
+		columns = columns[:2]
+		line = func(p *render.Printer, row []any) string { return p.Text(row[0]) + " : " + p.Text(row[1]) }
+	}
+	result := c.Open(columns, line)
+	return func(r client.Row) error {
+		row := []any{render.Bytes(r.HashKey), render.Bytes(r.SortKey), render.Bytes(r.Value)}
+		return result.Row(row[:len(columns)]...)
+	}
+}

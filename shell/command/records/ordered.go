@@ -1,0 +1,262 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// OrderedVerbs returns the variants of verbs for ordered tables, where a record has one key. They
+// are not in the registry: the session substitutes one for the verb of the same name. Keys are UTF-8
+// text, so forms such as hex: apply only to values.
+func OrderedVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "set <key> <value>", Short: "write a record, and show its version",
+			Example: "set /jobs/7 waits --new --index state=waits\nset /jobs/7 runs --if_version 12\nset /events done --next",
+			Min:     2, Max: 2, Run: runOrderedSet, Flags: func(f *pflag.FlagSet) {
+				writeFlags(f)
+				f.Duration("ephemeral", 0, "in a session of its own that gets no heartbeat: gone after so long, 2s to 5m")
+				identityFlag(f)
+				f.Bool("new", false, "only if there is no such record")
+				f.Bool("next", false, "under the next key of the sequence that begins so")
+				f.StringArray("index", nil, "INDEX=KEY by which the record is found, too; may be repeated")
+			},
+		}, {
+			Use: "get <key>", Short: "read a record", Example: "get /jobs/7\nget /jobs/8 --nearest floor", Min: 1, Max: 1, Run: runOrderedGet,
+			Flags: func(f *pflag.FlagSet) {
+				partitionKeyFlag(f)
+				f.String("nearest", "", "the record next to the key: floor, ceiling, lower or higher")
+			},
+		}, {
+			Use: "count_data [from] [to]", Short: "count the records from a key on and below another",
+			Example: "count_data\ncount_data /jobs/ /jobs//", Max: 2, Run: runOrderedCount,
+		}, {
+			Use: "exist <key>", Short: "tell whether a record exists", Example: "exist /jobs/7\nexist /jobs/7 -o json", Min: 1, Max: 1, Flags: partitionKeyFlag, Run: runOrderedExist,
+		}, {
+			Use: "del <key> [end]", Short: "delete a record, or all from a key on and below another",
+			Example: "del /jobs/7 --if_version 12\ndel /jobs/ /jobs//", Min: 1, Max: 2, Flags: writeFlags, Run: runOrderedDel,
+		}, {
+			Use: "scan [from] [to]", Short: "walk over the records from a key on and below another",
+			Example: "scan /jobs/ /jobs//\nscan --index state waits waitt", Max: 2, Run: runOrderedScan, Flags: func(f *pflag.FlagSet) {
+				f.String("index", "", "by the keys of this index")
+				f.Int("limit", 0, "stop after so many records; 0 = all")
+				f.BoolP("no_value", "i", false, "show keys only")
+			},
+		},
+	}
+}
+
+func partitionKeyFlag(f *pflag.FlagSet) {
+	f.String("partition_key", "", "the record lies in the partition of this key; that of a sequence is its prefix")
+}
+
+func writeFlags(f *pflag.FlagSet) {
+	partitionKeyFlag(f)
+	versionFlag(f)
+}
+
+func versionFlag(f *pflag.FlagSet) {
+	f.Int64("if_version", -1, "only if the record has this version")
+}
+
+// onOrdered is onTable for an ordered one.
+func onOrdered(ctx context.Context, c *cli.Run, f func(context.Context, *client.Ordered) error) error {
+	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error { return unmet(c, f(ctx, t.Ordered())) })
+}
+
+func writeOptions(c *cli.Run) (options []client.WriteOption) {
+	if c.Flags.Changed("partition_key") {
+		options = append(options, client.With(c.FlagText("partition_key")))
+	}
+	if c.Flags.Changed("if_version") {
+		options = append(options, client.IfVersion(ifVersion(c)))
+	}
+	return options
+}
+
+// runOrderedSet writes a record. With --ephemeral it abandons the session instead of closing it,
+// which would delete the record at once. The servers end the session when its timeout has passed.
+func runOrderedSet(ctx context.Context, c *cli.Run) error {
+	value, err := c.Bytes(1)
+	if err != nil {
+		return err
+	}
+	options := writeOptions(c)
+	if c.FlagOn("new") {
+		if c.Flags.Changed("if_version") {
+			return cli.Usagef("--new and --if_version exclude each other")
+		}
+		options = append(options, client.IfNew)
+	}
+	indexes, _ := c.Flags.GetStringArray("index") // pflag has parsed it
+	for _, x := range indexes {
+		name, k, ok := strings.Cut(x, "=")
+		if !ok {
+			return cli.Usagef("--index is " + cli.Quoted(x) + "; it takes INDEX=KEY")
+		}
+		options = append(options, client.Under(name, k))
+	}
+	return onOrdered(ctx, c, func(ctx context.Context, o *client.Ordered) error {
+		if c.Flags.Changed("ephemeral") {
+			session, err := openSession(c, o, "ephemeral")
+			if err != nil {
+				return err
+			}
+			defer session.Abandon()
+			options = append(options, client.OwnedBy(session))
+		}
+		if c.FlagOn("next") {
+			k, err := o.Append(ctx, c.Text(0), value, nil, options...)
+			if err != nil {
+				return err
+			}
+			return c.Answered(cli.SummaryWith(k, "key", k))
+		}
+		version, err := o.Put(ctx, c.Text(0), value, options...)
+		if err != nil {
+			return err
+		}
+		return c.Answered(cli.SummaryWith("OK", "version", version))
+	})
+}
+
+// orderedRecords prints records: a line for people, all of it for programs. See render.Shape
+// for alone and line.
+func orderedRecords(c *cli.Run, alone int, line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
+	c.Result = c.Session.Printer.Begin(render.Shape{
+		Verb: c.Verb, Line: line, Alone: alone,
+		Columns: render.Columns("key", "value", "version", "modifications", "written", "identity", "ephemeral"),
+	})
+	return func(r client.OrderedRecord) error {
+		value := any(render.Bytes(r.Value))
+		if c.FlagOn("no_value") {
+			value = nil
+		}
+		if c.Session.Printer.Format == render.CSV { // as import reads it
+			r.Key = render.CSVField([]byte(r.Key))
+		}
+		return c.Result.Row(r.Key, value, r.Version, r.Modifications, r.Written.UTC().Format(time.RFC3339Nano), r.Identity, r.Ephemeral)
+	}
+}
+
+var comparisons = map[string]client.Comparison{"floor": client.Floor, "ceiling": client.Ceiling, "lower": client.Lower, "higher": client.Higher}
+
+// getOrdered reads the record for get and exist. --nearest has to ask every partition, so it cannot
+// be combined with a partition key.
+func getOrdered(ctx context.Context, c *cli.Run, o *client.Ordered) (client.OrderedRecord, error) {
+	switch {
+	case c.Flags.Changed("nearest"):
+		by, ok := comparisons[c.FlagText("nearest")]
+		if !ok || c.Flags.Changed("partition_key") {
+			return client.OrderedRecord{}, cli.Usagef("--nearest takes floor, ceiling, lower or higher, and no --partition_key")
+		}
+		return o.Nearest(ctx, c.Text(0), by)
+	case c.Flags.Changed("partition_key"):
+		return o.GetWith(ctx, c.Text(0), c.FlagText("partition_key"))
+	}
+	return o.Get(ctx, c.Text(0))
+}
+
+// runOrderedCount counts by scanning the range, values included, so it costs as much as a scan.
+func runOrderedCount(ctx context.Context, c *cli.Run) error {
+	o, err := OrderedTable(ctx, c)
+	if err != nil {
+		return err
+	}
+	n := 0
+	for _, err := range o.Scan(ctx, c.Optional(0, ""), c.Optional(1, "")) {
+		if err != nil {
+			return err
+		}
+		n++
+	}
+	return c.Done(cli.SummaryWith(strconv.Itoa(n), "count", n))
+}
+
+func runOrderedGet(ctx context.Context, c *cli.Run) error {
+	return onOrdered(ctx, c, func(ctx context.Context, o *client.Ordered) error {
+		r, err := getOrdered(ctx, c, o)
+		if err != nil {
+			return err
+		}
+		show := orderedRecords(c, 2, func(p *render.Printer, row []any) string {
+			if c.Flags.Changed("nearest") {
+				return p.Text(row[0]) + " => " + p.Text(row[1])
+			}
+			return p.Text(row[1])
+		})
+		if err := show(r); err != nil {
+			return err
+		}
+		return c.Answered(render.Summary{})
+	})
+}
+
+func runOrderedExist(ctx context.Context, c *cli.Run) error {
+	return onOrdered(ctx, c, func(ctx context.Context, o *client.Ordered) error {
+		_, err := getOrdered(ctx, c, o)
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return err
+		}
+		return existence(c, err == nil)
+	})
+}
+
+// runOrderedDel deletes a record or a range. A range is deleted in one partition after another, so
+// a failure may leave part of it.
+func runOrderedDel(ctx context.Context, c *cli.Run) error {
+	options := writeOptions(c)
+	if len(c.Args) == 2 && c.Text(1) == "" {
+		return cli.Usagef("the end of the range is empty, so nothing would be deleted; name the first key that is to stay")
+	}
+	if len(c.Args) == 2 && len(options) > 0 {
+		return cli.Usagef("--if_version is about one record; a range is deleted whatever its versions are, and whatever its --partition_key")
+	}
+	return onOrdered(ctx, c, func(ctx context.Context, o *client.Ordered) error {
+		if len(c.Args) == 2 {
+			return c.Acknowledge(o.DeleteRange(ctx, c.Text(0), c.Text(1)))
+		}
+		return c.Acknowledge(o.Delete(ctx, c.Text(0), options...))
+	})
+}
+
+// runOrderedScan prints a range in the order of its keys, or of an index. It offers no cursor,
+// since a scan can be continued from the last key shown.
+func runOrderedScan(ctx context.Context, c *cli.Run) error {
+	t, err := c.Session.CurrentTable(ctx)
+	if err != nil {
+		return err
+	}
+	from, to := c.Optional(0, ""), c.Optional(1, "")
+	records := t.Ordered().Scan(ctx, from, to)
+	if index := c.FlagText("index"); index != "" {
+		records = t.Ordered().Index(index).Scan(ctx, from, to)
+	}
+	show, n := orderedRecords(c, 0, func(p *render.Printer, row []any) string {
+		if c.FlagOn("no_value") {
+			return p.Text(row[0])
+		}
+		return p.Text(row[0]) + " => " + p.Text(row[1])
+	}), 0
+	for r, err := range records {
+		if err == nil {
+			err = show(r)
+		}
+		if err != nil {
+			return err
+		}
+		if n++; n == scanLimit(c) {
+			break
+		}
+	}
+	return c.Done(render.Summary{})
+}

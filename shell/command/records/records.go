@@ -1,0 +1,167 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// RecordVerbs work on one record.
+func RecordVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use:     "set <hash_key> <sort_key> <value> [ttl_in_seconds]",
+			Short:   "write a record",
+			Example: "set user1 name Ada\nset user1 token hex:00FF 3600\nset user1 photo file:ada.jpg",
+			Min:     3, Max: 4, Flags: versionFlag, Run: runSet,
+		}, {
+			Use:     "get <hash_key> <sort_key>",
+			Short:   "read a record",
+			Example: "get user1 name\nget \"user 1\" 'sort key'",
+			Min:     2, Max: 2, Flags: detailedFlag, Run: runGet,
+		}, {
+			Use:     "del <hash_key> <sort_key>",
+			Short:   "delete a record",
+			Example: "del user1 name\ndel \"user 1\" hex:00FF",
+			Min:     2, Max: 2, Flags: versionFlag, Run: runDel,
+		}, {
+			Use:     "exist <hash_key> <sort_key>",
+			Short:   "tell whether a record exists",
+			Example: "exist user1 name\nexist user1 name -o json",
+			Min:     2, Max: 2, Run: runExist,
+		}, {
+			Use:     "ttl <hash_key> <sort_key>",
+			Short:   "show the seconds a record has left",
+			Example: "ttl user1 token\nttl user1 name -o json",
+			Min:     2, Max: 2, Run: runTTL,
+		}, {
+			Use:     "incr <hash_key> <sort_key> [increment]",
+			Short:   "add to a record that holds a decimal number",
+			Example: "incr user1 visits\nincr user1 visits -5",
+			Min:     2, Max: 3, Run: runIncr,
+		},
+	}
+}
+
+func runSet(ctx context.Context, c *cli.Run) error {
+	var hashKey, sortKey, value []byte
+	ttl, err := c.Ttl(3)
+	if err := cmp.Or(c.DecodeArgs(&hashKey, &sortKey, &value), err); err != nil {
+		return err
+	}
+	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
+		if c.Flags.Changed("if_version") {
+			return writeIfVersion(ctx, c, t, hashKey, sortKey, client.PutMutation(sortKey, value, ttl))
+		}
+		err := t.SetTTL(ctx, hashKey, sortKey, value, ttl)
+		if err == nil && ttl > 0 { // a value of two words without quotes is easily taken for one with a TTL
+			return c.Answered(render.Summary{Text: c.Wording(fmt.Sprintf("OK, expires in %v", ttl), "OK")})
+		}
+		return c.Acknowledge(err)
+	})
+}
+
+// runGet prints only the value for people and for -o raw. The other formats include the keys, so
+// that a line of -o jsonl or -o csv can be imported.
+func runGet(ctx context.Context, c *cli.Run) error {
+	if c.FlagOn("detailed") {
+		return runGetDetailed(ctx, c)
+	}
+	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		value, err := t.Get(ctx, hashKey, sortKey)
+		if err != nil {
+			return err
+		}
+		shape := render.Shape{Verb: c.Verb, Columns: render.Columns("hash_key", "sort_key", "value"), Alone: 3}
+		shape.Line = func(p *render.Printer, row []any) string { return p.Text(row[2]) }
+		c.Result = c.Session.Printer.Begin(shape)
+		c.Row(render.Bytes(hashKey), render.Bytes(sortKey), render.Bytes(value))
+		return c.Answered(render.Summary{})
+	})
+}
+
+// runDel succeeds whether or not the record existed, since the reply to a delete does not tell.
+func runDel(ctx context.Context, c *cli.Run) error {
+	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		if c.Flags.Changed("if_version") {
+			return writeIfVersion(ctx, c, t, hashKey, sortKey, client.DeleteMutation(sortKey))
+		}
+		return c.Acknowledge(t.Del(ctx, hashKey, sortKey))
+	})
+}
+
+func runExist(ctx context.Context, c *cli.Run) error {
+	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		there, err := t.Exist(ctx, hashKey, sortKey)
+		if err != nil {
+			return err
+		}
+		return existence(c, there)
+	})
+}
+
+// existence ends the result of exist. False has the status of "not found", for scripts to test.
+func existence(c *cli.Run, there bool) error {
+	if !there {
+		return c.Negative(cli.CodeNotFound, cli.SummaryWith("False", "exist", false))
+	}
+	return c.Answered(cli.SummaryWith("True", "exist", true))
+}
+
+// runTTL prints "Infinite", or null for programs, for a record without expiry.
+func runTTL(ctx context.Context, c *cli.Run) error {
+	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		ttl, err := t.TTL(ctx, hashKey, sortKey)
+		switch {
+		case err != nil:
+			return err
+		case ttl == client.NoTTL:
+			return c.Answered(cli.SummaryWith("Infinite", "ttl_seconds", nil))
+		}
+		left := int64(ttl.Seconds())
+		return c.Answered(cli.SummaryWith(strconv.FormatInt(left, 10), "ttl_seconds", left))
+	})
+}
+
+// runIncr prints the new sum. A missing record counts as 0. The client does not repeat an increment
+// whose answer was lost, and the command then ends with ExitInDoubt.
+func runIncr(ctx context.Context, c *cli.Run) error {
+	by, err := strconv.ParseInt(c.Optional(2, "1"), 10, 64)
+	if err != nil {
+		return cli.Usagef(fmt.Sprintf("increment is %q, not a whole number of 64 bits", c.Text(2)))
+	}
+	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
+		sum, err := t.Incr(ctx, hashKey, sortKey, by)
+		if err != nil {
+			return err
+		}
+		return c.Answered(cli.SummaryWith(strconv.FormatInt(sum, 10), "value", sum))
+	})
+}
+
+// onRecord is onTable for the record that the first two arguments name. If f returns
+// client.ErrNotFound or client.ErrVersion, the command ends with a negative answer instead of an
+// error.
+func onRecord(ctx context.Context, c *cli.Run, f func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error) error {
+	var hashKey, sortKey []byte
+	if err := c.DecodeArgs(&hashKey, &sortKey); err != nil {
+		return err
+	}
+	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
+		return unmet(c, f(ctx, t, hashKey, sortKey))
+	})
+}
+
+// onHashKey is onTable for the hash key that the first argument names.
+func onHashKey(ctx context.Context, c *cli.Run, f func(ctx context.Context, t *client.Table, hashKey []byte) error) error {
+	hashKey, err := c.Bytes(0)
+	if err != nil {
+		return err
+	}
+	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error { return f(ctx, t, hashKey) })
+}

@@ -1,0 +1,294 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/walk"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// ScanVerbs walk over many records. Their time limit is that of a page, not of
+// the whole.
+func ScanVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use:     "scan [hash_key]",
+			Short:   "walk over a hash key, or over the whole table, with every filter there is",
+			Example: "scan user1 --prefix n\nscan --hash_prefix user --contains nam --limit 10\nscan --value_contains Ada --no_value",
+			Max:     1, Flags: scanFlags, Run: runScan, Related: []string{"hash_scan", "full_scan", "count_data"},
+		}, {
+			Use:     "hash_scan <hash_key> <start_sort_key> <stop_sort_key>",
+			Short:   "walk over the records of one hash key, in order",
+			Example: "hash_scan log 2024 2025\nhash_scan log '' '' -s prefix -y 2024- -n 100",
+			Min:     3, Max: 3, Flags: hashScanFlags, Run: runHashScan,
+		}, {
+			Use:     "full_scan",
+			Short:   "walk over the records of the table",
+			Example: "full_scan -n 10\nfull_scan -h prefix -x user -i",
+			Flags:   fullScanFlags, Run: runFullScan,
+		}, {
+			Use:     "count_data",
+			Short:   "count the records of the table by walking over them",
+			Example: "count_data\ncount_data -d -h prefix -x user\ncount_data -a --rate 20000",
+			Flags:   countFlags, Run: runCountData,
+		}, {
+			Use:     "multi_del_range <hash_key> <start_sort_key> <stop_sort_key>",
+			Short:   "delete a range of the records of one hash key, in steps",
+			Example: "multi_del_range log 2023 2024\nmulti_del_range log '' '' -s prefix -y tmp-",
+			Min:     3, Max: 3, Flags: rangeFlags, Run: runMultiDelRange, Deletes: true,
+		},
+	}
+}
+
+func hashScanFlags(f *pflag.FlagSet) {
+	rangeFlags(f)
+	walk.ValueFlags(f)
+	outputFlags(f)
+	oldScanFlags(f)
+}
+
+func fullScanFlags(f *pflag.FlagSet) {
+	walk.TableFilterFlags(f)
+	outputFlags(f)
+	oldScanFlags(f)
+}
+
+// oldScanFlags are of the Pegasus shell.
+func oldScanFlags(f *pflag.FlagSet) {
+	f.BoolP("detailed", "d", false, "show the partition of each record")
+	f.StringP("timeout_ms", "t", "", "longest time of one page, in milliseconds")
+}
+
+func outputFlags(f *pflag.FlagSet) {
+	f.Int("limit", 0, "stop after so many records; 0 = all")
+	f.IntP("max_count", "n", 0, "the same as --limit")
+	f.BoolP("no_value", "i", false, "show keys only")
+	f.String("cursor", "", "go on at a cursor that an earlier scan printed, or at that in file:PATH")
+}
+
+func countFlags(f *pflag.FlagSet) {
+	walk.TableFilterFlags(f)
+	f.BoolP("precise", "c", false, "accepted for old scripts: the count is always precise")
+	f.BoolP("diff_hash_key", "d", false, "count different hash keys as well")
+	f.BoolP("stat_size", "a", false, "add up the sizes of keys and values as well")
+	f.IntP("max_batch_count", "b", 0, "accepted for old scripts")
+	f.StringP("timeout_ms", "t", "", "longest time of one page, in milliseconds")
+	walk.Flags(f)
+}
+
+func runHashScan(ctx context.Context, c *cli.Run) error {
+	selected, err := walk.RangeSelection(c)
+	if err != nil {
+		return err
+	}
+	return showScan(ctx, c, selected)
+}
+
+func runFullScan(ctx context.Context, c *cli.Run) error {
+	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
+	if err != nil {
+		return err
+	}
+	return showScan(ctx, c, selected)
+}
+
+// errEnough ends a walk early.
+var errEnough = errors.New("enough records")
+
+// showRows prints the selected records, up to --limit. If it stops early it offers a cursor: in the
+// summary when the limit is reached, and in the advice of the error otherwise. A scan that reaches
+// its limit is reported as incomplete even if no record follows, because it does not look ahead.
+func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection) error {
+	limit, shown := scanLimit(c), 0
+	rows, err := scanRows(ctx, c, selected.NoValue)
+	if err != nil {
+		return err
+	}
+	err = eachRow(ctx, c, s, limit, func(row client.Row) error {
+		if !selected.Passes(row) {
+			return nil
+		}
+		if err := rows(row); err != nil {
+			return err
+		}
+		if shown++; shown == limit {
+			return errEnough
+		}
+		return nil
+	})
+	complete := !errors.Is(err, errEnough)
+	if err != nil && complete {
+		cursor := s.Cursor()
+		if cut, ok := errors.AsType[*midPage](err); ok {
+			cursor = cut.begin
+		}
+		return &cli.StoppedScan{Err: err, Cursor: cursor, Verb: c.Verb, NoFiles: c.Session.Allow != nil}
+	}
+	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
+	if !complete {
+		cursor := string(s.Cursor())
+		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
+		if len(cursor) > cli.LongestCursor {
+			cursor = "too long for a screen; -o json shows it"
+		}
+		c.Say("cursor: %s", cursor)
+	}
+	return c.Done(summary)
+}
+
+// scanRows opens the result and returns the function that prints a record. With --detailed, the
+// partition is computed from the key and the partition count at the start of the scan.
+func scanRows(ctx context.Context, c *cli.Run, noValue bool) (func(client.Row) error, error) {
+	if !c.FlagOn("detailed") {
+		return openRecords(c, noValue), nil
+	}
+	_, count, err := c.Session.ExistingTable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out := c.Open(render.Columns("partition", "hash_key", "sort_key", "value", "expires"), func(p *render.Printer, row []any) string {
+		return fmt.Sprintf("[%s] %s : %s => %s (expires %s)", p.Text(row[0]), p.Text(row[1]), p.Text(row[2]), p.Text(row[3]), p.Text(row[4]))
+	})
+	return func(row client.Row) error {
+		value := any(render.Bytes(row.Value))
+		if noValue {
+			value = nil
+		}
+		index := key.PartitionIndex(key.Hash(row.HashKey, row.SortKey), int32(count))
+		return out.Row(index, render.Bytes(row.HashKey), render.Bytes(row.SortKey), value, cli.OptionalTime(row.Expires))
+	}, nil
+}
+
+// eachRow passes every row of a scanner to f until f returns an error, and closes the scanner. The
+// session's timeout applies to each page.
+//
+// With a limit it takes the rows from the scanner singly, so that the cursor is exactly after the
+// last row shown. That does not change the size of the pages fetched from the server.
+func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, limit int, f func(client.Row) error) error {
+	defer s.Close()
+	for {
+		begin := s.Cursor()
+		pageCtx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+		rows, err := s.NextPageOf(pageCtx, min(limit, 1))
+		cancel()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for _, row := range rows {
+			if err := ctx.Err(); err != nil { // pages may come faster than a terminal shows them
+				return &midPage{err, begin}
+			}
+			if err := f(row); errors.Is(err, errEnough) {
+				return err
+			} else if err != nil {
+				return &midPage{err, begin}
+			}
+		}
+	}
+}
+
+// midPage is the error of a scan that was interrupted within a page. The scanner's cursor is
+// already past that page, so resuming uses begin, which repeats rows instead of skipping them.
+type midPage struct {
+	error
+	begin client.Cursor
+}
+
+func (m *midPage) Unwrap() error { return m.error }
+
+// totals is what count_data counts.
+type totals struct {
+	Records, HashKeys, KeyBytes, ValueBytes int64
+	// Last is the latest hash key of each scanner. It is saved too, because a run can end amid the
+	// records of one hash key.
+	Last map[uint64][]byte
+}
+
+// runCountData counts by scanning, so on a table that is being written the result is not that of
+// any one moment. Values are fetched only for --stat_size or a filter on them.
+func runCountData(ctx context.Context, c *cli.Run) error {
+	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
+	if err != nil {
+		return err
+	}
+	selected.NoValue = !c.FlagOn("stat_size")
+	sum := totals{Last: map[uint64][]byte{}}
+	w, err := walk.New(ctx, c, selected, &sum)
+	if err != nil {
+		return err
+	}
+	var mu sync.Mutex
+	err = w.Run(ctx, func(_ context.Context, rows []client.Row) error {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, row := range rows {
+			sum.count(row, uint64(len(w.State.Cursors)))
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return showTotals(c, sum)
+}
+
+// count adds a record. A scanner delivers the records of a hash key in a row, so a hash key is new
+// if it differs from that scanner's last one, and no set of all keys is needed.
+func (t *totals) count(row client.Row, scanners uint64) {
+	scanner := key.Hash(row.HashKey, nil) % scanners
+	if len(row.HashKey) == 0 { // placed by their sort keys, these come from every scanner
+		scanner = scanners
+	}
+	if before, ok := t.Last[scanner]; !ok || !bytes.Equal(before, row.HashKey) {
+		t.HashKeys++
+		t.Last[scanner] = append(before[:0], row.HashKey...)
+	}
+	t.Records++
+	t.KeyBytes += int64(len(row.HashKey) + len(row.SortKey))
+	t.ValueBytes += int64(len(row.Value))
+}
+
+func showTotals(c *cli.Run, t totals) error {
+	p := c.Properties()
+	p.Add("count", t.Records)
+	if c.FlagOn("diff_hash_key") {
+		p.Add("hash_key_count", t.HashKeys)
+	}
+	if c.FlagOn("stat_size") {
+		p.Add("key_bytes", render.Size(t.KeyBytes))
+		p.Add("value_bytes", render.Size(t.ValueBytes))
+	}
+	return p.Done()
+}
+
+// runMultiDelRange deletes page by page, so a failure may leave part of the range. Repeating the
+// command finishes it. The whole is not bounded by the session's timeout.
+func runMultiDelRange(ctx context.Context, c *cli.Run) error {
+	selected, err := walk.RangeSelection(c)
+	if err != nil {
+		return err
+	}
+	t, err := c.Session.CurrentTable(ctx)
+	if err != nil {
+		return err
+	}
+	n, err := t.DelRange(ctx, selected.HashKey, *selected.Within)
+	if err != nil {
+		return cli.AfterRecords(n, err)
+	}
+	return c.Done(cli.SummaryWith(c.Wording(plural.Count(n, "record")+" deleted", fmt.Sprintf("OK, %d sort keys deleted.", n)), "deleted", n))
+}

@@ -1,0 +1,159 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// The -a flag names the table for those who come from admin-cli.
+func tableFlag(f *pflag.FlagSet) { f.StringP("table_name", "a", "", "the table, as admin-cli has it") }
+
+func doubleFlags(f *pflag.FlagSet) {
+	tableFlag(f)
+	f.IntP("new_partition_count", "p", 0, "partitions afterwards: twice the present number")
+}
+
+// jobTable is the table of a job: argument 0, -a, or the table in use.
+func jobTable(c *cli.Run) (string, error) {
+	if c.Flags.Changed("table_name") {
+		return c.FlagText("table_name"), nil
+	}
+	return c.TableArgument(0)
+}
+
+// numberArgument is argument n as a number, or the flag, or the flag's default.
+func numberArgument(c *cli.Run, n int, flag string) (int, error) {
+	if n >= len(c.Args) {
+		return c.FlagInt(flag), nil
+	}
+	value, err := strconv.Atoi(c.Text(n))
+	if err != nil {
+		return 0, cli.Usagef(cli.Quoted(c.Text(n)) + " is not a number")
+	}
+	return value, nil
+}
+
+// runDouble doubles the partitions of a table. That changes only the routing table: the shards and
+// their data stay as they are. The request carries the new count rather than a factor, so repeating
+// it cannot double twice.
+func runDouble(ctx context.Context, c *cli.Run) error {
+	table, err := jobTable(c)
+	if err != nil {
+		return err
+	}
+	count, err := numberArgument(c, 1, "new_partition_count")
+	if err != nil {
+		return err
+	}
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		t, err := a.GetTable(ctx, table)
+		if err != nil {
+			return cli.Plan{}, err
+		}
+		if count == 0 {
+			count = 2 * t.Partitions
+		}
+		return cli.Plan{Act: fmt.Sprintf("give table %s %s instead of %d", cli.Quoted(table), plural.Count(count, "partition"), t.Partitions),
+			Radius: "no data moves; there is no way back", Object: table}, nil
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.DoublePartitions(ctx, table, count); err != nil {
+			return err
+		}
+		return c.Done(render.Summary{
+			Text:   fmt.Sprintf("table %s has %s", cli.Quoted(table), plural.Count(count, "partition")),
+			Fields: []render.Field{{Name: "partitions", Value: count}},
+		})
+	})
+}
+
+// CompactVerbs rewrite the data of a table.
+func CompactVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "compact start [table]", Short: "compact a table by hand, in the background",
+			Example: "compact start temp --dry-run\ncompact start temp --wait --dry-run",
+			Aliases: []string{"manual_compaction start"}, Max: 1, Flags: compactFlags, Run: runCompact, Changes: true,
+			Related: []string{"compact status"},
+		}, {
+			Use: "compact status [table]", Short: "show how far a compaction is",
+			Example: "compact status temp\nwatch 2s compact status temp -n 1",
+			Aliases: []string{"manual_compaction query"}, Max: 1, Flags: tableFlag, Run: runCompactStatus,
+		},
+	}
+}
+
+func compactFlags(f *pflag.FlagSet) {
+	tableFlag(f)
+	f.IntP("target_level", "l", -1, "level to end in; -1 = chosen by the server")
+	f.IntP("max_concurrent_running_count", "c", 0, "shards at a time on each node; 0 = all")
+	f.BoolP("bottommost_level_compaction", "b", false, "rewrite the last level as well; that is done unless -b=false is given")
+	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
+}
+
+// runCompact asks for a manual compaction, which goes on whether or not the shell waits for it.
+func runCompact(ctx context.Context, c *cli.Run) error {
+	table, err := jobTable(c)
+	if err != nil {
+		return err
+	}
+	// Most expired records lie in the last level, and nothing else would free their space.
+	bottommost := c.FlagOn("bottommost_level_compaction") || !c.Flags.Changed("bottommost_level_compaction")
+	options := admin.CompactOptions{
+		TargetLevel: c.FlagInt("target_level"), MaxRunning: c.FlagInt("max_concurrent_running_count"), Bottommost: bottommost,
+	}
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		t, err := a.GetTable(ctx, table)
+		if err != nil {
+			return cli.Plan{}, err
+		}
+		return cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; disks will be busy"}, nil
+	}
+	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := c.Brief(ctx, func(ctx context.Context) error { return a.StartCompaction(ctx, table, options) }); err != nil {
+			return err
+		}
+		if c.FlagOn("wait") {
+			if err := a.WaitStarted(ctx, admin.JobCompact, table); err != nil {
+				return err
+			}
+			return c.Done(render.Summary{Text: "compaction of " + cli.Quoted(table) + " is done"})
+		}
+		return c.Done(render.Summary{Text: "compaction of " + cli.Quoted(table) + " started; compact status " + table + " shows how far"})
+	})
+}
+
+// runCompactStatus shows the share of the table's replicas that have been compacted since the last
+// request. It counts replicas and not bytes, and stays below 100 while one of them is down.
+func runCompactStatus(ctx context.Context, c *cli.Run) error {
+	table, err := jobTable(c)
+	if err != nil {
+		return err
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		n, err := a.CompactionProgress(ctx, table)
+		if errors.Is(err, admin.ErrState) {
+			return c.Done(render.Summary{Text: "no compaction of " + cli.Quoted(table) + " is running", Fields: []render.Field{{Name: "running", Value: false}}})
+		}
+		if err != nil {
+			return err
+		}
+		status := render.Summary{Text: fmt.Sprintf("%d %%", n), Fields: []render.Field{{Name: "running", Value: n < 100}, {Name: "percent", Value: n}}}
+		if n < 100 {
+			if why := a.CompactionWaits(ctx, table); why != "" {
+				status.Text += "; " + why
+				status.Fields = append(status.Fields, render.Field{Name: "waits", Value: why})
+			}
+		}
+		return c.Done(status)
+	})
+}

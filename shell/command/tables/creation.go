@@ -1,0 +1,118 @@
+package tables
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// wholeTimeout is how long create waits for all replicas before it settles for a table that serves.
+// A replica that was placed on a server that has just died will not come up until it is replaced.
+const wholeTimeout = 3 * time.Second
+
+// createToFit is create, but settles for one replica on a cluster that cannot have more, unless the
+// user has named a number. It asks for the usual number first, because the meta servers then wait for
+// nodes that are still starting.
+func createToFit(ctx context.Context, c *cli.Run, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
+	id, whole, err = createTable(ctx, c, name, o)
+	var refused *admin.Error
+	if c.Flags.Changed("replica_count") || !errors.As(err, &refused) ||
+		!cli.Unexplained(refused) && !errors.Is(err, admin.ErrTableExists) || !standalone(ctx, c) {
+		return id, whole, err
+	}
+	o.Replicas = 1
+	if id, whole, err = createTable(ctx, c, name, o); err == nil {
+		_, _ = fmt.Fprintln(c.Session.Printer.Err, "the table has one replica, because this cluster has one replica server: its records are lost with that disk")
+	}
+	return id, whole, err
+}
+
+// standalone reports whether the cluster has a single replica server, on loopback, as the packaged
+// settings have it. A server with another address may be the first of several machines.
+func standalone(ctx context.Context, c *cli.Run) bool {
+	var nodes []admin.Node
+	err := c.AdministerFor(ctx, c.Session.Timeout, func(ctx context.Context, a *admin.Admin) (err error) {
+		nodes, err = a.ListNodes(ctx)
+		return err
+	})
+	if err != nil || len(nodes) != 1 {
+		return false
+	}
+	addr, err := netip.ParseAddrPort(nodes[0].Addr)
+	return err == nil && addr.Addr().IsLoopback()
+}
+
+// createTable creates a table and waits until it serves requests. whole reports whether all its replicas
+// are running too. On a busy cluster the request may time out while the creation goes on, so after
+// a timeout create looks for a table of the requested shape and keeps waiting if there is one.
+func createTable(ctx context.Context, c *cli.Run, name string, o admin.CreateOptions) (id int32, whole bool, err error) {
+	err = c.AdministerFor(ctx, createCalls*c.Session.Timeout, func(ctx context.Context, a *admin.Admin) error {
+		id, err = a.CreateTable(ctx, name, o)
+		return err
+	})
+	if errors.Is(err, client.ErrTimeout) {
+		if t := underway(ctx, c, name); t != nil && isAsAsked(t, o) {
+			id, err = t.ID, nil
+		}
+	}
+	if err != nil {
+		return 0, false, err
+	}
+	ready := func(ctx context.Context, a *admin.Admin) error { return a.WaitReady(ctx, name) }
+	err = c.AdministerFor(ctx, wholeTimeout, ready)
+	if errors.Is(err, client.ErrTimeout) {
+		if t := underway(ctx, c, name); t != nil && t.Status == admin.StatusAvailable {
+			return id, false, nil
+		}
+		err = c.AdministerFor(ctx, createTimeout, ready)
+	}
+	return id, err == nil, unfinished(ctx, c, name, err)
+}
+
+// isAsAsked reports whether t has the partitions, replicas and model of the request. Other settings
+// are not compared.
+func isAsAsked(t *admin.Table, o admin.CreateOptions) bool {
+	return t.Partitions == o.Partitions && t.Replicas == o.Replicas &&
+		t.Model() == cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords)
+}
+
+// underway returns the table of that name in any state but dropped. It returns nil if there is none
+// or the lookup fails.
+func underway(ctx context.Context, c *cli.Run, name string) (found *admin.Table) {
+	_ = c.AdministerFor(ctx, c.Session.Timeout, func(ctx context.Context, a *admin.Admin) error {
+		tables, err := a.ListTables(ctx, admin.StatusUnknown)
+		for i, t := range tables {
+			if t.Name == name && t.Status != admin.StatusDropped {
+				found = &tables[i]
+			}
+		}
+		return err
+	})
+	return found
+}
+
+// unfinished translates an error from waiting for a new table. The creation was accepted by then,
+// so "not found" means that the meta servers gave it up, and a timeout that it is still going on.
+func unfinished(ctx context.Context, c *cli.Run, name string, err error) error {
+	switch {
+	case errors.Is(err, client.ErrTableNotFound):
+		return &cli.Refusal{Exit: cli.ExitFailed, Code: "GIVEN_UP", What: "create table " + cli.Quoted(name),
+			Cause: "its partitions made no progress for a minute, and the meta servers took it away again",
+			Try:   "doctor and node list show what is wrong with the replica servers; then create it again"}
+	case errors.Is(err, client.ErrTimeout) && ctx.Err() == nil:
+		if t := underway(ctx, c, name); t != nil {
+			return &cli.Refusal{Exit: cli.ExitInDoubt, Code: "UNFINISHED", What: "create table " + cli.Quoted(name),
+				Cause: fmt.Sprintf("it is %s, and not all of its replicas are at work yet; that goes on without this command", t.Status),
+				Try:   "table list -s all shows when it is available, table show " + cli.Quoted(name) + " its replicas"}
+		}
+	}
+	return c.AfterStart(err, "table "+cli.Quoted(name)+" is being created, but was not seen to serve", "table list -s all shows when it is available")
+}

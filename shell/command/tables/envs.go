@@ -1,0 +1,207 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// EnvVerbs change the settings of the current table.
+func EnvVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "envs get [table]", Short: "show the settings of a table",
+			Example: "envs get\nget_app_envs --table temp",
+			Aliases: []string{"get_app_envs", "envs", "table_env list", "table_env ls"}, Max: 1, Flags: cli.JSONFlag, Run: runGetEnvs,
+			Related: []string{"envs list"},
+		}, {
+			Use: "envs set <env> <value> [env value ...]", Short: "change settings of the table",
+			Example: "envs set default_ttl 86400 --dry-run\nset_app_envs business.info 'team blue' --dry-run",
+			Aliases: []string{"set_app_envs", "table_env set"}, Min: 2, Max: cli.Unlimited, Run: runSetEnvs, Changes: true,
+			Related: []string{"envs list"},
+		}, {
+			Use: "envs del <env> [env ...]", Short: "take settings of the table away",
+			Example: "envs del default_ttl --dry-run\ndel_app_envs default_ttl business.info --dry-run",
+			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited, Run: runDelEnvs, Changes: true,
+		}, {
+			Use: "envs clear", Short: "take all settings of the table away, or those below a prefix",
+			Example: "envs clear -p replica --dry-run\nclear_app_envs -a --dry-run",
+			Aliases: []string{"clear_app_envs", "table_env clear"}, Flags: clearFlags, Run: runClearEnvs, Changes: true,
+		}, {
+			Use: "envs list [env]", Short: "list every setting that a table can have, with its meaning",
+			Example: "envs list\nenvs list default_ttl\nenvs list --like throttling",
+			Max:     1, Run: runKnownEnvs,
+		},
+	}
+}
+
+func runGetEnvs(ctx context.Context, c *cli.Run) error {
+	table, err := c.TableArgument(0)
+	if err != nil {
+		return err
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		t, err := a.GetTable(ctx, table)
+		if err != nil {
+			return err
+		}
+		c.Open(render.Columns("key", "value"), func(p *render.Printer, row []any) string {
+			return p.Text(row[0]) + " = " + p.Text(row[1])
+		})
+		for _, k := range slices.Sorted(maps.Keys(t.Envs)) {
+			c.Row(k, t.Envs[k])
+		}
+		return c.Done(render.Summary{})
+	})
+}
+
+// runSetEnvs validates all pairs and sends them in one request, so that either all take effect or
+// none.
+func runSetEnvs(ctx context.Context, c *cli.Run) error {
+	if len(c.Args)%2 != 0 {
+		return cli.Usagef(fmt.Sprintf("setting %q has no value; usage: envs set <env> <value> ...: the table is that of use or --table", c.Text(len(c.Args)-1)))
+	}
+	envs := make(map[string]string)
+	for i := 0; i < len(c.Args); i += 2 {
+		envs[c.Text(i)] = c.Text(i + 1)
+	}
+	if err := checkEnvs(envs); err != nil {
+		return err
+	}
+	return onEnvs(ctx, c, "set "+describeEnvs(envs), switchedOff(envs), false, func(ctx context.Context, a *admin.Admin, table string) error {
+		if err := a.SetEnvs(ctx, table, envs); err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: c.Wording("settings changed", "set app envs succeed")})
+	})
+}
+
+// switchedOff selects the settings whose new values end their work, as deleting them would.
+func switchedOff(envs map[string]string) func(key string) bool {
+	v, _ := setting.Parse(envs) // checkEnvs has accepted each
+	off := map[string]bool{
+		setting.KeepChanges:    v.Changes.Keep == 0,
+		setting.ArchiveChanges: v.Changes.Archive == "",
+		setting.DuplicateTo:    len(v.Duplicates) == 0,
+		setting.IndexesName:    len(v.Indexes) == 0,
+		setting.AuditName:      !v.Audit.Covers(true),
+	}
+	return func(key string) bool {
+		_, set := envs[key]
+		return set && off[key]
+	}
+}
+
+func runDelEnvs(ctx context.Context, c *cli.Run) error {
+	keys := c.Texts(0)
+	named := func(key string) bool { return slices.Contains(keys, key) }
+	return onEnvs(ctx, c, "delete "+strings.Join(keys, ", "), named, false, func(ctx context.Context, a *admin.Admin, table string) error {
+		hint, err := a.DelEnvs(ctx, table, keys...)
+		return envsGone(c, c.Wording("settings removed", "del app envs succeed"), hint, err)
+	})
+}
+
+func clearFlags(f *pflag.FlagSet) {
+	f.BoolP("all", "a", false, "all of them")
+	f.StringP("prefix", "p", "", "those whose key begins with it and a dot")
+}
+
+// runClearEnvs needs exactly one of --all and --prefix. To the servers an empty prefix means all
+// settings, which an unset variable must not bring about.
+func runClearEnvs(ctx context.Context, c *cli.Run) error {
+	prefix := c.FlagText("prefix")
+	if c.FlagOn("all") == (prefix != "") {
+		return cli.Usagef("say either --all or --prefix; help envs clear")
+	}
+	what := "delete every setting"
+	if prefix != "" {
+		what += " below " + cli.Quoted(prefix)
+	}
+	below := func(key string) bool { return prefix == "" || strings.HasPrefix(key, prefix+".") }
+	return onEnvs(ctx, c, what, below, true, func(ctx context.Context, a *admin.Admin, table string) error {
+		hint, err := a.ClearEnvs(ctx, table, prefix)
+		return envsGone(c, c.Wording("settings removed", "clear app envs succeed"), hint, err)
+	})
+}
+
+// envsGone shows what the server says it took away. It lists keys on lines of
+// their own.
+func envsGone(c *cli.Run, text, hint string, err error) error {
+	if err != nil {
+		return err
+	}
+	if words := strings.Fields(hint); len(words) > 0 {
+		text += ": " + render.SafeText(strings.Join(words, " "))
+	}
+	return c.Done(render.Summary{Text: text})
+}
+
+// onEnvs runs f as a change to the settings of the current table. what begins the sentence of the
+// plan. deletes, unless nil, selects the settings that go; the plan then names the work that ends with
+// them, and so does a remark afterwards. If naming is set, an interactive user must confirm by typing
+// the table's name.
+func onEnvs(ctx context.Context, c *cli.Run, what string, deletes func(key string) bool, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
+	table := c.Session.Table
+	if table == "" {
+		return cli.Usagef("no table is in use; say: use <table>")
+	}
+	ends := ""
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		t, err := a.GetTable(ctx, table)
+		p := cli.Plan{Act: what + " of table " + cli.Quoted(table), Radius: plural.Count(t.Partitions, "partition")}
+		if ends = strings.Join(endsWith(t.Envs, deletes), "; "); ends != "" {
+			p.Radius += "; this ends " + ends
+		}
+		if naming {
+			p.Object = table
+		}
+		return p, err
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		err := f(ctx, a, table)
+		if err == nil && ends != "" {
+			c.Say("this has ended %s", ends)
+		}
+		return err
+	})
+}
+
+// endsWith names the work and the protection that a table loses with the settings that deletes
+// selects. Setting them again does not bring back what was missed meanwhile.
+func endsWith(envs map[string]string, deletes func(key string) bool) (ends []string) {
+	v, _ := setting.Parse(envs) // what does not parse is not in force
+	goes := func(key string) bool { return deletes != nil && deletes(key) }
+	for _, d := range v.Duplicates {
+		if goes(setting.DuplicateTo) {
+			ends = append(ends, fmt.Sprintf("the duplication to %s of %s", cli.Quoted(d.Table), strings.Join(d.Metas, ",")))
+		}
+	}
+	if kept := v.Changes.Keep > 0; kept && v.Changes.Archive != "" && (goes(setting.ArchiveChanges) || goes(setting.KeepChanges)) {
+		ends = append(ends, "the archive of changes in "+v.Changes.Archive)
+	}
+	if v.Changes.Keep > 0 && goes(setting.KeepChanges) {
+		ends = append(ends, "the change feed")
+	}
+	for _, index := range v.Indexes {
+		if goes(setting.IndexesName) {
+			ends = append(ends, "the index "+cli.Quoted(index.Name))
+		}
+	}
+	if rule := envs[setting.DenyClients]; rule != "" && goes(setting.DenyClients) {
+		ends = append(ends, "the denial "+rule)
+	}
+	if v.Audit.Covers(true) && goes(setting.AuditName) {
+		ends = append(ends, "the audit log")
+	}
+	return ends
+}

@@ -1,0 +1,70 @@
+package tables
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+func runKnownEnvs(_ context.Context, c *cli.Run) error {
+	list := setting.All
+	if len(c.Args) > 0 {
+		s := setting.Find(c.Text(0))
+		if s == nil {
+			return unknownEnv(c.Text(0))
+		}
+		list = []setting.Setting{*s}
+	}
+	c.Columns("env", "values", "default", "meaning")
+	for _, s := range list {
+		c.Row(s.Name, s.Form, s.Default, s.Meaning)
+	}
+	return c.Done(render.Summary{Local: true})
+}
+
+// unknownEnv makes the error for a misspelt setting. It suggests a name that is at most three edits
+// away, or one whose prefix, such as "replica.", was left out.
+func unknownEnv(name string) error {
+	best, distance := "", 4
+	for _, s := range setting.All {
+		if d := cli.EditDistance(name, s.Name); d < distance || strings.HasSuffix(s.Name, "."+name) {
+			best, distance = s.Name, min(d, distance)
+		}
+	}
+	advice := "envs list shows them all"
+	if best != "" {
+		advice = "did you mean " + best + "? " + advice
+	}
+	return &cli.UsageError{Text: "there is no env " + cli.Quoted(name), Try: advice}
+}
+
+// checkEnvs validates table settings before they are sent. It also modifies envs: a default_ttl
+// with a unit, such as 7d, is converted to the seconds that the servers expect.
+func checkEnvs(envs map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(envs)) {
+		if setting.Find(name) == nil {
+			return unknownEnv(name)
+		}
+		if ttl, err := cli.Seconds(name, envs[name]); name == "default_ttl" && err == nil {
+			envs[name] = strconv.Itoa(int(ttl.Seconds()))
+		}
+		if err := setting.Check(name, envs[name]); err != nil {
+			return &cli.UsageError{Text: err.Error(), Try: "envs list " + name + " explains it"}
+		}
+	}
+	return nil
+}
+
+func describeEnvs(envs map[string]string) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(envs)) {
+		parts = append(parts, name+" = "+cli.Quoted(envs[name]))
+	}
+	return strings.Join(parts, ", ")
+}

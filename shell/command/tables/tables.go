@@ -1,0 +1,447 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/survey"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// createTimeout bounds the wait for a new table's partitions: each elects a
+// leader, which takes a second or two on a busy cluster.
+const createTimeout = time.Minute
+
+// createCalls is how many times longer than another command creating may take: the
+// servers answer once every partition exists.
+const createCalls = 3
+
+// TableVerbs administer tables.
+func TableVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use: "table list", Short: "list the tables",
+			Example: "table list\nls -s all\ntable list --like '^user' --sort -partitions",
+			Aliases: []string{"ls", "list_tables"}, Flags: lsFlags, Run: runLs,
+			Related: []string{"table show", "table stat"},
+		}, {
+			Use: "table show <table>", Short: "show a table; -d with its partitions",
+			Example: "table show temp\napp temp -d",
+			Aliases: []string{"app"}, Min: 1, Max: 1, Flags: appFlags, Run: cli.Inspect(runApp),
+			Related: []string{"table partitions", "envs get"},
+		}, {
+			Use: "table partitions [table]", Short: "show the partitions of a table: leader, followers, term",
+			Example: "table partitions temp\ntable partitions temp --sort leader -o csv",
+			Aliases: []string{"table_partitions"}, Max: 1, Run: runPartitions,
+		}, {
+			Use: "table create <table>", Short: "create a table and wait until it is complete",
+			Example: "table create users -p 16\ncreate accounts -p 8 -r 1 -e default_ttl=86400",
+			Aliases: []string{"create"}, Min: 1, Max: 1, Flags: createFlags, Run: runCreate, Changes: true,
+		}, {
+			Use: "table drop <table>", Short: "drop a table; it can be recalled for a while",
+			Example: "table drop users --dry-run\ndrop users -r 3600",
+			Aliases: []string{"drop"}, Min: 1, Max: 1, Flags: dropFlags, Run: runDrop, Changes: true,
+			Related: []string{"table recall"},
+		}, {
+			Use: "table recall <table> [new_name]", Short: "bring a dropped table back, by its name or its id",
+			Example: "table list -s dropped\nrecall 3 users --dry-run",
+			Aliases: []string{"recall"}, Min: 1, Max: 2, Run: runRecall, Changes: true,
+		}, {
+			Use: "table rename <table> <new_name>", Short: "rename a table",
+			Example: "rename users accounts --dry-run\ntable rename temp temp_old --dry-run",
+			Aliases: []string{"rename"}, Min: 2, Max: 2, Run: runRename, Changes: true,
+		}, {
+			Use: "table double [table] [new_count]", Short: "double the partitions of a table, by which clients address it",
+			Example: "table double temp --dry-run\npartition-split start -a temp -p 16 --dry-run",
+			Aliases: []string{"partition_split start"}, Max: 2, Flags: doubleFlags, Run: runDouble, Changes: true,
+			Related: []string{"shard split"},
+		}, {
+			Use: "table replicas <table> [count]", Short: "show or change how many replicas a table has",
+			Example: "table replicas temp\nset_replica_count temp 3 --dry-run",
+			Aliases: []string{"get_replica_count", "set_replica_count"}, Min: 1, Max: 2, Run: runReplicaCount, Changes: true,
+		}, {
+			Use: "table idempotent <table> [true|false]", Short: "show or change whether atomic writes are logged as plain ones",
+			Example: "table idempotent temp\ntable idempotent temp true --dry-run",
+			Aliases: []string{"get_atomic_idempotent"}, Min: 1, Max: 2, Run: runIdempotent, Changes: true,
+		}, {
+			Use: "enable_atomic_idempotent <table>", Short: "the same as table idempotent <table> true",
+			Example: "enable_atomic_idempotent temp --dry-run\nenable_atomic_idempotent temp --dry-run -o json",
+			Min:     1, Max: 1, Run: runIdempotentOn, Changes: true,
+		}, {
+			Use: "disable_atomic_idempotent <table>", Short: "the same as table idempotent <table> false",
+			Example: "disable_atomic_idempotent temp --dry-run\ndisable_atomic_idempotent temp --dry-run -o json",
+			Min:     1, Max: 1, Run: runIdempotentOff, Changes: true,
+		},
+	}
+}
+
+func lsFlags(f *pflag.FlagSet) {
+	f.StringP("status", "s", "available", "all, available, creating, dropping or dropped")
+	f.BoolP("all", "a", false, "the same as -s all")
+	f.Bool("drop", false, "the same as -s dropped")
+	f.BoolP("detailed", "d", false, "count the partitions that are not whole")
+	f.StringP("app_name_pattern", "p", "", "tables whose name matches")
+	f.StringP("match_type", "m", "all", "all, exact, anywhere, prefix or postfix")
+	cli.JSONFlag(f)
+}
+
+// tableStates are the values of --status. To the meta servers StatusUnknown means no filter.
+var tableStates = map[string]admin.Status{
+	"all":       admin.StatusUnknown,
+	"available": admin.StatusAvailable,
+	"creating":  admin.StatusCreating,
+	"dropping":  admin.StatusDropping,
+	"dropped":   admin.StatusDropped,
+}
+
+func runLs(ctx context.Context, c *cli.Run) error {
+	name := c.FlagText("status")
+	if c.FlagOn("all") {
+		name = "all"
+	}
+	if c.FlagOn("drop") {
+		name = "dropped"
+	}
+	status, ok := tableStates[name]
+	if !ok {
+		return cli.Usagef(fmt.Sprintf("--status is %q; known are all, available, creating, dropping and dropped", name))
+	}
+	matches, err := nameFilter(c)
+	if err != nil {
+		return err
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		tables, err := a.ListTables(ctx, status)
+		if err != nil {
+			return err
+		}
+		tables = slices.DeleteFunc(tables, func(t admin.Table) bool { return !matches(t.Name) })
+		if c.FlagOn("detailed") {
+			return showHealth(ctx, c, a, tables)
+		}
+		c.Columns("table_id", "table", "status", "partitions", "replicas", "envs", "created", "dropped", "+recall_until", "+atomic_idempotent", "model")
+		for _, t := range tables {
+			c.Row(t.ID, t.Name, t.Status.String(), t.Partitions, t.Replicas, len(t.Envs),
+				cli.OptionalTime(t.Created), cli.OptionalTime(t.Dropped), cli.OptionalTime(t.Purged), t.AtomicIdempotent, t.Model())
+		}
+		return c.Done(render.Summary{})
+	})
+}
+
+// nameFilter returns the filter of -p and -m. The pattern has no effect with the default type
+// "all".
+func nameFilter(c *cli.Run) (func(string) bool, error) {
+	kind, pattern := c.FlagText("match_type"), []byte(c.FlagText("app_name_pattern"))
+	if kind != "all" && cli.Matchers[kind] == nil {
+		return nil, cli.Usagef(fmt.Sprintf("--match_type is %q; known are all, exact, anywhere, prefix and postfix", kind))
+	}
+	return func(name string) bool { return kind == "all" || cli.Matchers[kind]([]byte(name), pattern) }, nil
+}
+
+// showHealth counts the partitions of each available table that lack a replica (unhealthy), a
+// leader with a majority (write_unhealthy), or a leader (read_unhealthy).
+func showHealth(ctx context.Context, c *cli.Run, a *admin.Admin, tables []admin.Table) error {
+	c.Columns("table_id", "table", "partitions", "fully_healthy", "unhealthy", "write_unhealthy", "read_unhealthy")
+	sick := 0
+	for _, t := range tables {
+		if t.Status != admin.StatusAvailable {
+			continue
+		}
+		routing, err := a.QueryTable(ctx, t.Name)
+		if err != nil {
+			return err
+		}
+		whole, writable, readable := ops.Health(survey.Places(routing))
+		count := len(routing.Partitions)
+		if whole < count {
+			sick++
+		}
+		c.Row(t.ID, t.Name, count, whole, count-whole, count-writable, count-readable)
+	}
+	return c.Done(render.Summary{
+		Text:   fmt.Sprintf("%s, %d not fully healthy", plural.Count(len(tables), "table"), sick),
+		Fields: []render.Field{{Name: "unhealthy_tables", Value: sick}},
+	})
+}
+
+func appFlags(f *pflag.FlagSet) {
+	f.BoolP("detailed", "d", false, "show the partitions: term, leader, followers")
+}
+
+func runApp(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	t, err := a.GetTable(ctx, c.Text(0))
+	if err != nil {
+		return err
+	}
+	if c.FlagOn("detailed") {
+		return showPartitions(ctx, c, a, t.Name)
+	}
+	p := c.Properties()
+	p.Add("table", t.Name)
+	p.Add("table_id", t.ID)
+	p.Add("status", t.Status.String())
+	p.Add("partitions", t.Partitions)
+	p.Add("replicas", t.Replicas)
+	p.Add("envs", len(t.Envs))
+	p.Add("created", cli.OptionalTime(t.Created))
+	p.Add("model", t.Model())
+	return p.Done()
+}
+
+func runPartitions(ctx context.Context, c *cli.Run) error {
+	table, err := c.TableArgument(0)
+	if err != nil {
+		return err
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error { return showPartitions(ctx, c, a, table) })
+}
+
+func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
+	routing, err := a.QueryTable(ctx, table)
+	if err != nil {
+		return err
+	}
+	c.Columns("partition", "term", "replicas", "replicas_wanted", "leader", "followers")
+	complete, _, _ := ops.Health(survey.Places(routing))
+	for _, p := range routing.Partitions {
+		held := len(p.Followers)
+		if p.Leader != "" {
+			held++
+		}
+		c.Row(p.Index, p.Term, held, p.Replicas, cli.OrNil(p.Leader), p.Followers)
+	}
+	return c.Done(render.Summary{
+		Text:   fmt.Sprintf("%d of %s fully healthy", complete, plural.Count(len(routing.Partitions), "partition")),
+		Fields: []render.Field{{Name: "fully_healthy", Value: complete}},
+	})
+}
+
+func createFlags(f *pflag.FlagSet) {
+	f.IntP("partition_count", "p", admin.DefaultPartitions, "partitions, a power of two from 2; they cost nothing, and shards cannot be more; an ordered table has 1 unless told")
+	f.IntP("replica_count", "r", 3, "replicas of its data; 1 unless told if the only replica server listens on loopback")
+	f.BoolP("fail_if_exist", "f", false, "fail when the table is there already")
+	f.String("model", "", "what its records are: records, ordered or bins")
+	f.StringP("envs", "e", "", "settings of the table, k1=v1,k2=v2")
+}
+
+// runCreate creates a table. An existing one of the same shape is a success unless --fail_if_exist
+// is given, so that a setup script can run again.
+func runCreate(ctx context.Context, c *cli.Run) error {
+	envs, err := parseEnvs(c.FlagText("envs"))
+	if err != nil {
+		return err
+	}
+	if c.Flags.Changed("model") {
+		if err := setting.Check(setting.ModelName, c.FlagText("model")); err != nil {
+			return cli.Usagef(err.Error())
+		}
+		envs[setting.ModelName] = c.FlagText("model")
+	}
+	name, partitions := c.Text(0), c.FlagInt("partition_count")
+	if envs[setting.ModelName] == cli.ModelOrdered && !c.Flags.Changed("partition_count") {
+		partitions = 1 // clients in Python and in other languages find each other's records only so
+	}
+	act := fmt.Sprintf("create table %s with %s of %s", cli.Quoted(name), plural.Count(partitions, "partition"), plural.Count(c.FlagInt("replica_count"), "replica"))
+	if c.FlagOn("dry_run") {
+		if t := underway(ctx, c, name); t != nil {
+			act = fmt.Sprintf("leave table %s as it is, which exists with %s of %s", cli.Quoted(name), plural.Count(t.Partitions, "partition"), plural.Count(t.Replicas, "replica"))
+		}
+	}
+	if allowed, err := c.Proceed(cli.Plan{Act: act}); !allowed {
+		return err
+	}
+	id, whole, err := createToFit(ctx, c, name, admin.CreateOptions{
+		Partitions: partitions, Replicas: c.FlagInt("replica_count"),
+		Envs: envs, FailIfExists: c.FlagOn("fail_if_exist"),
+	})
+	if err != nil {
+		return err
+	}
+	if !whole {
+		_, _ = fmt.Fprintln(c.Session.Printer.Err, "some of its replicas have not started yet; they will by themselves, and doctor tells what they wait for")
+	}
+	return c.Done(render.Summary{
+		Text:   c.Wording("table "+cli.Quoted(name)+" is ready", fmt.Sprintf("create table %s succeed", cli.Quoted(name))),
+		Fields: []render.Field{{Name: "table_id", Value: id}},
+	})
+}
+
+// parseEnvs reads and validates k1=v1,k2=v2. A value may contain commas, as long as the text after
+// them has no equals sign.
+func parseEnvs(text string) (map[string]string, error) {
+	envs := make(map[string]string)
+	if text == "" {
+		return envs, nil
+	}
+	last := ""
+	for pair := range strings.SplitSeq(text, ",") {
+		switch name, value, ok := strings.Cut(pair, "="); {
+		case ok && name != "":
+			envs[name], last = value, name
+		case !ok && last != "": // the comma belongs to the value, as in 3:00,21:00
+			envs[last] += "," + pair
+		default:
+			return nil, cli.Usagef(fmt.Sprintf("--envs has %q, which is not key=value", pair))
+		}
+	}
+	return envs, checkEnvs(envs)
+}
+
+func dropFlags(f *pflag.FlagSet) {
+	f.Int64P("reserve_seconds", "r", 0, "how long it can be recalled; 0 = as the server is set")
+}
+
+// runDrop drops a table. Its data is kept for the reserve time, so the drop does not count as
+// irreversible, and scripts need no --yes.
+func runDrop(ctx context.Context, c *cli.Run) error {
+	reserve, _ := c.Flags.GetInt64("reserve_seconds") // parsed by pflag
+	if reserve < 0 || reserve > math.MaxUint32 {
+		return cli.Usagef(fmt.Sprintf("--reserve_seconds is not between 0 and %d", uint32(math.MaxUint32)))
+	}
+	options := admin.DropOptions{Reserve: time.Duration(reserve) * time.Second, FailIfMissing: true}
+	recallBy := cli.AsWord(c.Text(0))
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		t, err := a.GetTable(ctx, c.Text(0))
+		if err != nil {
+			return cli.Plan{}, err
+		}
+		if cli.IsNumber(t.Name) { // recall would take the name for the id of another table
+			recallBy = fmt.Sprint(t.ID)
+		}
+		left := "it can be recalled for 7 days"
+		if reserve > 0 {
+			left = "it can be recalled for " + options.Reserve.String()
+		}
+		return cli.Plan{Act: "drop table " + cli.Quoted(t.Name), Radius: Radius(ctx, a, t) + "; " + left, Object: t.Name}, nil
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.DropTable(ctx, c.Text(0), options); err != nil {
+			return err
+		}
+		if p := c.Session.Printer; p.People() && !p.Quiet {
+			fmt.Fprintln(p.Err, "table recall "+recallBy+" brings it back")
+		}
+		return c.Done(render.Summary{Text: c.Wording("table "+cli.Quoted(c.Text(0))+" is dropped", fmt.Sprintf("drop table %s succeed", cli.Quoted(c.Text(0))))})
+	})
+}
+
+// runRecall brings a dropped table back and waits until every partition has a leader. It does not
+// wait for all replicas, since a node may have died since the drop.
+func runRecall(ctx context.Context, c *cli.Run) error {
+	id, err := droppedID(ctx, c)
+	if err != nil {
+		return err
+	}
+	if allowed, err := c.Proceed(cli.Plan{Act: fmt.Sprintf("bring table %d back", id)}); !allowed {
+		return err
+	}
+	return c.AdministerFor(ctx, createTimeout, func(ctx context.Context, a *admin.Admin) error {
+		t, err := a.RecallTable(ctx, id, c.Optional(1, ""))
+		if err != nil {
+			return err
+		}
+		if err := a.WaitServing(ctx, t.Name); err != nil {
+			return &cli.Refusal{Code: "UNFINISHED", What: "table " + cli.Quoted(t.Name) + " is recalled, but was not seen to serve", Cause: err.Error(),
+				Try: "doctor tells what it waits for", Exit: cli.ExitHalfDone(err)}
+		}
+		return c.Done(render.Summary{
+			Text:   c.Wording("table "+cli.Quoted(t.Name)+" is back", fmt.Sprintf("recall table %d succeed, it is %s", id, cli.Quoted(t.Name))),
+			Fields: []render.Field{{Name: "table", Value: t.Name}},
+		})
+	})
+}
+
+// droppedID returns the id of the dropped table that the first argument names. A number is always
+// taken for an id. Several tables of one name may have been dropped, and then the error lists their
+// ids instead of choosing one.
+func droppedID(ctx context.Context, c *cli.Run) (int32, error) {
+	name := c.Text(0)
+	if id, err := strconv.ParseInt(name, 10, 32); err == nil {
+		return int32(id), needsDropped(ctx, c, int32(id))
+	}
+	var ids []string
+	var id int32
+	err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		tables, err := a.ListTables(ctx, admin.StatusDropped)
+		for _, t := range tables {
+			if t.Name == name {
+				id = t.ID
+				ids = append(ids, strconv.Itoa(int(t.ID)))
+			}
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return 0, err
+	case len(ids) == 0:
+		return 0, cli.Usagef("no table " + cli.Quoted(name) + " has been dropped; ls -s dropped shows those that can be recalled")
+	case len(ids) > 1:
+		return 0, cli.Usagef(fmt.Sprintf("%d tables %s have been dropped; say which by its id: %s; ls -s dropped -o wide tells them apart",
+			len(ids), cli.Quoted(name), strings.Join(ids, ", ")))
+	}
+	return id, nil
+}
+
+// needsTable fails a dry run whose table does not exist. A real run leaves the check to the meta
+// servers, which make it atomically with the change.
+func needsTable(ctx context.Context, c *cli.Run, name string) error {
+	if !c.FlagOn("dry_run") {
+		return nil
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		_, err := a.GetTable(ctx, name)
+		return err
+	})
+}
+
+// needsDropped is needsTable for a dropped table, given by its id.
+func needsDropped(ctx context.Context, c *cli.Run, id int32) error {
+	if !c.FlagOn("dry_run") {
+		return nil
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		tables, err := a.ListTables(ctx, admin.StatusDropped)
+		if err != nil || slices.ContainsFunc(tables, func(t admin.Table) bool { return t.ID == id }) {
+			return err
+		}
+		return &cli.Refusal{Code: cli.CodeNotFound, What: fmt.Sprintf("no dropped table has the id %d", id), Try: "ls -s dropped shows the ids", Exit: cli.ExitNotFound}
+	})
+}
+
+// runRename changes only the name: the table keeps its id and its data. The session's current table
+// is not adjusted, so a script can put another table in its place and go on.
+func runRename(ctx context.Context, c *cli.Run) error {
+	if err := needsTable(ctx, c, c.Text(0)); err != nil {
+		return err
+	}
+	if c.FlagOn("dry_run") && underway(ctx, c, c.Text(1)) != nil {
+		return fmt.Errorf("%s: %w", cli.Quoted(c.Text(1)), admin.ErrTableExists)
+	}
+	act := fmt.Sprintf("rename table %s to %s", cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1)))
+	if allowed, err := c.Proceed(cli.Plan{Act: act, Radius: "running clients may keep using it under the old name until they restart", Object: c.Text(0)}); !allowed {
+		return err
+	}
+	// The client caches the id of a table by its name, and replica servers go by the id. With that
+	// cache the old name would still reach this table, even after a rename whose answer was lost.
+	defer c.Session.Close()
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.RenameTable(ctx, c.Text(0), c.Text(1)); err != nil {
+			return err
+		}
+		from, to := cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1))
+		return c.Done(render.Summary{Text: c.Wording("table "+from+" is now called "+to, fmt.Sprintf("rename table %s to %s succeed", from, to))})
+	})
+}

@@ -1,0 +1,89 @@
+package tables
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/survey"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// TableStatVerbs show what tables and shards do.
+func TableStatVerbs() []cli.Verb {
+	return []cli.Verb{{
+		Use: "table stat [table]", Short: "show size, writes and lag of tables, or of the shards of one",
+		Example: "table stat\ntable stat temp --sort -writes\napp_stat -a temp -o csv",
+		Aliases: []string{"app_stat", "table_stat", "partition_stat"}, Max: 1, Flags: statFlags, Run: runTableStat,
+		Related: []string{"top", "data_size"},
+	}}
+}
+
+func statFlags(f *pflag.FlagSet) {
+	f.StringP("app_name", "a", "", "show the shards of this table")
+	f.IntP("sample_interval_ms", "i", 1000, "time between the two looks that rates come from")
+	cli.JSONFlag(f)
+}
+
+// runTableStat compares two snapshots of the replicas' reports. Its write rates come from the
+// applied index of each leader, so they count log entries and not requests.
+func runTableStat(ctx context.Context, c *cli.Run) error {
+	only := c.Optional(0, c.FlagText("app_name"))
+	between := time.Duration(max(1, c.FlagInt("sample_interval_ms"))) * time.Millisecond
+	return c.AdministerFor(ctx, c.Session.Timeout+between, func(ctx context.Context, a *admin.Admin) error {
+		before, err := survey.Look(ctx, a, survey.Detail{})
+		if err != nil {
+			return err
+		}
+		if err := cli.Sleep(ctx, between); err != nil {
+			return err
+		}
+		now, err := survey.Look(ctx, a, survey.Detail{})
+		if err != nil {
+			return err
+		}
+		if only == "" {
+			return tableStats(c, before, now)
+		}
+		for _, t := range now.Tables {
+			if t.Name == only {
+				return shardStats(c, ops.EntryRates(before, now)[t.ID], ops.Sizes(now.Nodes)[t.ID])
+			}
+		}
+		// The table is not in the snapshot. Asking for it yields the usual error for a missing one.
+		_, err = a.GetTable(ctx, only)
+		return err
+	})
+}
+
+func tableStats(c *cli.Run, before, now *ops.Cluster) error {
+	rates, sizes := ops.EntryRates(before, now), ops.Sizes(now.Nodes)
+	c.ColumnsWithFormer([]string{"partitions"}, "table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag")
+	for _, t := range now.Tables {
+		sum, hottest := sizes[t.ID].Total(), any(nil)
+		if index, rate := rates[t.ID].Hottest(); rate > 0 {
+			hottest = fmt.Sprintf("%d (%.0f/s)", index, rate)
+		}
+		c.Row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest, render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag, t.Partitions)
+	}
+	return c.Done(render.Summary{Text: "writes are log entries per second; an entry holds the writes that came together"})
+}
+
+func shardStats(c *cli.Run, rates ops.Rates, size ops.TableSize) error {
+	c.ColumnsWithFormer([]string{"partition"}, "shard", "leader", "replicas", "writes", "bytes", "applied", "lag")
+	for _, i := range slices.Sorted(maps.Keys(size)) {
+		p, lag := size[i], any(nil)
+		if p.Leader != "" {
+			lag = p.Lag()
+		}
+		c.Row(i, cli.OrNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag, i)
+	}
+	return c.Done(render.Summary{})
+}

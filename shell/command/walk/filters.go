@@ -1,0 +1,124 @@
+package walk
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// Filters have two spellings. The Pegasus shell gives a type and a pattern, as in
+// "--sort_key_filter_type prefix --sort_key_filter_pattern a", and scan follows pegic with
+// "--prefix a". Servers apply the filters on keys, and a cursor remembers them. The protocol has no
+// filter on values, so the shell fetches the values and tests them itself.
+
+// Selection is the set of records that a command has asked for. A pattern may come from standard
+// input, so a command reads its selection only once.
+type Selection struct {
+	client.ScanOptions
+	value func([]byte) bool // nil if values are not filtered
+	// Within confines a scan to a range of hashKey. It is nil for a scan of the table.
+	Within  *client.Range
+	HashKey []byte
+}
+
+// Passes reports whether row passes the filter on values.
+func (s *Selection) Passes(row client.Row) bool { return s.value == nil || s.value(row.Value) }
+
+// Options returns what to ask the servers for. A filter on values needs them in spite of NoValue.
+func (s *Selection) Options() client.ScanOptions {
+	o := s.ScanOptions
+	o.NoValue = o.NoValue && s.value == nil
+	return o
+}
+
+// filterTypes are the filters that servers apply, by their names in flags.
+var filterTypes = map[string]client.FilterType{
+	"": client.NoFilter, "anywhere": client.MatchAnywhere, "prefix": client.MatchPrefix, "postfix": client.MatchPostfix,
+}
+
+// ReadSelection reads the filters in one of the two spellings. Parts without flags are not filtered.
+func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind string, pattern []byte, err error)) (s Selection, err error) {
+	for _, part := range []string{"hash_key", "sort_key", "value"} {
+		switch kind, pattern, err := spelling(c, part); {
+		case err != nil:
+			return s, err
+		case part == "hash_key":
+			s.HashKeys = client.Filter{Type: filterTypes[kind], Pattern: pattern}
+		case part == "sort_key":
+			s.SortKeys = client.Filter{Type: filterTypes[kind], Pattern: pattern}
+		case kind != "":
+			s.value = func(v []byte) bool { return cli.Matchers[kind](v, pattern) }
+		}
+	}
+	return s, nil
+}
+
+// PegasusFilter reads --PART_filter_type and --PART_filter_pattern. For a verb that deletes, it
+// refuses a filter that every record matches. That usually means that a script's variable or file
+// was empty, or that a flag was forgotten.
+func PegasusFilter(c *cli.Run, part string) (kind string, pattern []byte, err error) {
+	typeFlag, patternFlag := part+"_filter_type", part+"_filter_pattern"
+	kind = c.FlagText(typeFlag)
+	_, known := filterTypes[kind]
+	names := "anywhere, prefix and postfix"
+	if part == "value" {
+		known, names = known || kind == "exact", "anywhere, prefix, postfix and exact"
+	}
+	switch pattern, err = c.FlagBytes(patternFlag); {
+	case err != nil:
+	case !known:
+		err = cli.Usagef(fmt.Sprintf("--%s is %q; known are %s", typeFlag, kind, names))
+	case c.Deletes && len(pattern) == 0 && c.Flags.Changed(typeFlag) && kind != "exact":
+		err = cli.Usagef("--" + patternFlag + " is empty, which every record matches; to delete them all, give no filter")
+	case kind == "" && pattern != nil:
+		err = cli.Usagef("--" + patternFlag + " is given without --" + typeFlag)
+	}
+	return kind, pattern, err
+}
+
+// PegicFilter reads the flags of scan for one part of a record, of which at most one may be given.
+func PegicFilter(c *cli.Run, part string) (kind string, pattern []byte, err error) {
+	lead, given := map[string]string{"hash_key": "hash_", "value": "value_"}[part], ""
+	for _, f := range []struct{ name, kind string }{{"equals", "exact"}, {"prefix", "prefix"}, {"suffix", "postfix"}, {"contains", "anywhere"}} {
+		if !c.Flags.Changed(lead + f.name) {
+			continue
+		}
+		if given != "" {
+			return "", nil, cli.Usagef("only one of --" + given + " and --" + lead + f.name + " may be given")
+		}
+		given, kind = lead+f.name, f.kind
+	}
+	pattern, err = c.FlagBytes(given)
+	return kind, pattern, err
+}
+
+// RangeSelection reads the arguments <hash_key> <start_sort_key> <stop_sort_key> and their flags.
+// An empty stop key means the end of the hash key.
+func RangeSelection(c *cli.Run) (Selection, error) {
+	s, filterErr := ReadSelection(c, PegasusFilter)
+	withStart, startErr := c.FlagBool("start_inclusive")
+	withStop, stopErr := c.FlagBool("stop_inclusive")
+	s.Within = &client.Range{StartExclusive: !withStart, StopInclusive: withStop, Filter: s.SortKeys}
+	err := c.DecodeArgs(&s.HashKey, &s.Within.Start, &s.Within.Stop)
+	return s, cmp.Or(err, startErr, stopErr, filterErr)
+}
+
+// TableFilterFlags adds the filters of the commands that read a whole table.
+func TableFilterFlags(f *pflag.FlagSet) {
+	f.StringP("hash_key_filter_type", "h", "", "anywhere, prefix or postfix")
+	f.StringP("hash_key_filter_pattern", "x", "", "bytes that must occur in the hash key there")
+	f.StringP("sort_key_filter_type", "s", "", "anywhere, prefix or postfix")
+	f.StringP("sort_key_filter_pattern", "y", "", "bytes that must occur in the sort key there")
+	ValueFlags(f)
+	f.IntP("partition", "p", -1, "only this partition")
+}
+
+// ValueFlags are filters of the shell's own: the server knows none on values.
+func ValueFlags(f *pflag.FlagSet) {
+	f.StringP("value_filter_type", "v", "", "anywhere, prefix, postfix or exact; values are fetched and compared here")
+	f.StringP("value_filter_pattern", "z", "", "bytes that must occur in the value there")
+}

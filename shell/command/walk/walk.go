@@ -1,0 +1,295 @@
+package walk
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/spf13/pflag"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// This file has the parallel table scan behind export, copy_data, clear_data and count_data. The
+// table is divided among up to walkScanners scanners, of which --lanes run at a time. A scanner's
+// cursor advances only after the verb has processed a page, so a resumed walk processes every page
+// at least once and may repeat one that was interrupted.
+//
+// The resume file is written only when the walk returns an error, which includes Ctrl-C. A process
+// that is killed saves no progress.
+
+// Walk goes over a whole table, several partitions at a time. It can be
+// interrupted: where it stood is kept in a file, and --resume goes on there.
+type Walk struct {
+	Command  *cli.Run
+	Table    *client.Table
+	lanes    int
+	selected Selection
+	pace     cli.Pace
+	bar      *cli.Progress
+
+	// mu guards state while the scanners run. Each changes only its own cursor. The verb guards
+	// what state.Extra points to.
+	mu    sync.Mutex
+	State State
+	Path  string // of the file to resume from; empty = nothing is kept
+}
+
+// State is the content of a resume file. Cursors and Done have one element per scanner, and
+// Records counts the selected records of all finished pages. Cursors contain keys, so the file is
+// readable only by its owner.
+type State struct {
+	Format  int             `json:"format"`
+	Verb    string          `json:"verb"`
+	Table   string          `json:"table"`
+	Scope   string          `json:"scope"`
+	Cursors []client.Cursor `json:"cursors"`
+	Done    []bool          `json:"done"`
+	Records int64           `json:"records"`
+	// Extra points to the verb's own state. Decoding a resume file fills in what it points to.
+	Extra any `json:"extra,omitempty"`
+}
+
+const walkFormat = 1
+
+// Flags adds the flags that pace and resume a walk.
+func Flags(f *pflag.FlagSet) {
+	f.IntP("lanes", "l", CountLanes, "parts of the table worked on at a time")
+	f.Float64("rate", 0, "most records a second; 0 = no limit")
+	f.String("resume", "", "file to go on from, as an interrupted run names it")
+}
+
+// ResumeFile returns a new path for a resume file. Its random part keeps a later run from replacing
+// or removing the file, and other users of the directory from planting a link there.
+func ResumeFile(c *cli.Run, table string) string {
+	return filepath.Join(os.TempDir(), fmt.Sprintf("arion-%s-%s-%.10s.resume", strings.ReplaceAll(c.Verb, " ", "-"), table, rand.Text()))
+}
+
+// ScopeFlags choose records, what is read of them, or where they go. A flag of that kind must be
+// listed here: otherwise it could change on --resume, and clear_data would take a command with only
+// that filter for one that wipes the table.
+var ScopeFlags = []string{
+	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
+	"partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format", "stat_size",
+	"hash_key_column", "sort_key_column", "value_column", "spread", "escapes", "no_escapes",
+}
+
+// Scope returns the part of a command that must not change when it is resumed. It holds the text of
+// each argument, so it does not notice if the content of a file: pattern has changed.
+func Scope(c *cli.Run) string {
+	words := []string{c.Verb}
+	for _, text := range c.Texts(0) {
+		words = append(words, cli.AsWord(text))
+	}
+	for _, name := range slices.Concat(ScopeFlags, importScopeFlags) {
+		if c.Flags.Changed(name) {
+			words = append(words, "--"+name+"="+cli.AsWord(c.FlagText(name)))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// CheckScope keeps, above all, a clear_data from going on without its filter.
+func CheckScope(c *cli.Run, begun string) error {
+	if begun != Scope(c) {
+		return cli.Usagef("--resume goes on only with the same filters and target; the run began as: " + begun)
+	}
+	return nil
+}
+
+// New prepares a new walk, or the one saved in the file of --resume. extra is nil, or points to
+// state of the verb that is saved and restored with the cursors. The verb must update it only for
+// pages that succeed, since the others are processed again.
+func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk, error) {
+	t, err := c.Session.CurrentTable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w := &Walk{Command: c, Table: t, lanes: max(1, c.FlagInt("lanes")), selected: selected, pace: c.Pace(), bar: c.Progress("records")}
+	w.State = State{Format: walkFormat, Verb: c.Verb, Table: t.Name(), Scope: Scope(c), Extra: extra}
+	path := c.FlagText("resume")
+	switch {
+	case c.Session.Allow != nil && path != "":
+		return nil, cli.Usagef("--resume reads a file, and files are out of reach here")
+	case path != "":
+		return w, w.load(path)
+	case c.Session.Allow == nil:
+		w.Path = ResumeFile(c, t.Name())
+	}
+	return w, w.start(ctx, selected.Options())
+}
+
+// walkScanners bounds the parts into which a table is divided. It is independent of --lanes, so
+// that a walk can be resumed with more or fewer of those.
+const walkScanners = 32
+
+// start records the initial cursors and discards the scanners. A new walk thus runs exactly like a
+// resumed one.
+func (w *Walk) start(ctx context.Context, o client.ScanOptions) error {
+	o.Reuse = true
+	scanners, err := Scanners(ctx, w.Command, o, walkScanners)
+	if err != nil {
+		return err
+	}
+	for _, s := range scanners {
+		w.State.Cursors = append(w.State.Cursors, s.Cursor())
+	}
+	w.State.Done = make([]bool, len(scanners))
+	return nil
+}
+
+// load restores the state from a resume file, and makes that the file of later checkpoints. It
+// checks the verb, the table's name and the scope, but not which cluster the table was in.
+func (w *Walk) load(path string) error {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return cli.Usagef("--resume: " + err.Error())
+	}
+	verb, table := w.State.Verb, w.State.Table
+	w.State = State{Extra: w.State.Extra} // what the file lacks must not pass for right
+	if err := json.Unmarshal(b, &w.State); err != nil || w.State.Format != walkFormat || len(w.State.Done) != len(w.State.Cursors) {
+		return cli.Usagef("--resume: " + path + " is no file to resume from")
+	}
+	if w.State.Verb != verb || w.State.Table != table {
+		return cli.Usagef(fmt.Sprintf("--resume: the file is of %s on table %s", w.State.Verb, w.State.Table))
+	}
+	if err := CheckScope(w.Command, w.State.Scope); err != nil {
+		return err
+	}
+	w.Path = path
+	w.bar.Done, w.bar.Resumed = w.State.Records, w.State.Records
+	return nil
+}
+
+// Run calls f concurrently with the filtered rows of each page, which may be none. The rows are
+// valid only until f returns. The first error stops all scanners, and the state is saved after all
+// of them have returned.
+func (w *Walk) Run(ctx context.Context, f func(ctx context.Context, rows []client.Row) error) error {
+	defer w.bar.End()
+	group, inner := errgroup.WithContext(ctx)
+	group.SetLimit(w.lanes)
+	for i := range w.State.Cursors {
+		group.Go(func() error {
+			if w.State.Done[i] || inner.Err() != nil {
+				return inner.Err()
+			}
+			return w.partition(inner, i, f)
+		})
+	}
+	err := group.Wait()
+	if ctx.Err() != nil {
+		err = ctx.Err()
+	}
+	return Checkpoint(w.Path, w.State, w.State.Records, err)
+}
+
+// Checkpoint saves the state of work that ended with err, and adds to err how to resume. If err is
+// nil it removes the file instead. With an empty path, after a usage error, or if the file cannot
+// be written, it returns err unchanged, so that the advice never names a file that does not work.
+func Checkpoint(path string, state any, records int64, err error) error {
+	if err == nil {
+		_ = os.Remove(path) // there may be none
+		return nil
+	}
+	if cli.IsUsage(err) || path == "" || cli.WriteCursor(path, state) != nil {
+		return err
+	}
+	return &cli.Partial{Err: err, Path: path, Records: records}
+}
+
+// partition runs scanner i from its saved cursor to its end. Despite the name, a scanner may cover
+// several partitions. The rate limit counts rows before the value filter is applied.
+func (w *Walk) partition(ctx context.Context, i int, f func(context.Context, []client.Row) error) error {
+	s, err := w.Table.ResumeScan(w.State.Cursors[i])
+	if err != nil {
+		return cli.Usagef("--resume: " + err.Error())
+	}
+	defer s.Close()
+	for {
+		rows, err := w.page(ctx, s)
+		if errors.Is(err, io.EOF) {
+			w.finished(i)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		seen := len(rows)
+		rows = slices.DeleteFunc(rows, func(row client.Row) bool { return !w.selected.Passes(row) })
+		if err := cli.Sleep(ctx, w.pace.Wait(seen)); err != nil {
+			return err
+		}
+		if err := f(ctx, rows); err != nil {
+			return err
+		}
+		w.advance(i, s.Cursor(), int64(len(rows)))
+	}
+}
+
+func (w *Walk) page(ctx context.Context, s *client.Scanner) ([]client.Row, error) {
+	ctx, cancel := context.WithTimeout(ctx, w.Command.Session.Timeout)
+	defer cancel()
+	return s.NextPage(ctx)
+}
+
+func (w *Walk) advance(i int, at client.Cursor, records int64) {
+	w.mu.Lock()
+	w.State.Cursors[i] = at
+	w.State.Records += records
+	w.mu.Unlock()
+	w.bar.Add(records, 0)
+}
+
+// finished marks a scanner as done. The number of records is not known in advance, so progress is
+// shown as the fraction of scanners that have finished.
+func (w *Walk) finished(i int) {
+	w.mu.Lock()
+	w.State.Done[i] = true
+	done := 0
+	for _, d := range w.State.Done {
+		if d {
+			done++
+		}
+	}
+	part := float64(done) / float64(len(w.State.Done))
+	w.mu.Unlock()
+	w.bar.SetPart(part)
+}
+
+// importScopeFlags are the further scopeFlags of imports: they decide what the records of a file are.
+var importScopeFlags = []string{
+	"key_column", "key_type", "set", "set_column", "text_columns", "decimal_comma", "document", "ignore_columns", "delimiter", "encoding", "literal",
+	"expires_column", "ttl_column", "ttl", "time_zone", "date_order",
+}
+
+// Scanners divides the table among at most split scanners, or returns one for the partition of
+// --partition. No records are read yet.
+func Scanners(ctx context.Context, c *cli.Run, o client.ScanOptions, split int) ([]*client.Scanner, error) {
+	t, count, err := c.Session.ExistingTable(ctx)
+	if err != nil {
+		return nil, err
+	}
+	index := c.FlagInt("partition")
+	if index < 0 {
+		return t.UnorderedScanners(ctx, split, o)
+	}
+	if index >= count {
+		return nil, cli.Usagef(fmt.Sprintf("--partition is %d; the table has %d, counted from 0", index, count))
+	}
+	s, err := t.PartitionScanner(ctx, index, o)
+	return []*client.Scanner{s}, err
+}
+
+// CountLanes is how many parts of a table are walked side by side: enough to keep a
+// small cluster busy, few enough to leave it room for others.
+const CountLanes = 4
