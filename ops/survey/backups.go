@@ -2,16 +2,21 @@ package survey
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/arionkv/arion/backup/plan"
 )
 
-// Place is what a place for backups records of the clusters that use it.
-func (c Cluster) Place(ctx context.Context, url string) (plan.Place, error) {
-	return told[plan.Place](ctx, c, "backup.place", url)
+// BackupPlans are the backups that are made, or were.
+func (c Cluster) BackupPlans(ctx context.Context) ([]plan.Status, error) {
+	return c.admin().BackupPlans(ctx)
 }
 
 // Unprotected are the tables whose archives have no backup to go on from.
-func (c Cluster) Unprotected(ctx context.Context) ([]plan.Unprotected, error) {
-	return told[[]plan.Unprotected](ctx, c, "backup.unprotected")
+func (c Cluster) Unprotected(ctx context.Context) (all []plan.Unprotected, err error) {
+	text, err := c.MetaCommand(ctx, "backup.unprotected")
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &all)
+	}
+	return all, err
 }

@@ -92,25 +92,12 @@ func TestSplitIsSentOnce(t *testing.T) {
 }
 
 func TestWhichMetaServersAreTried(t *testing.T) {
-	onFake(t, "the leader, the known ones, the rest, each once", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
-		all := fake.Metas()
-		c.Metas = all[2:]
-		got, err := c.metasByUse(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, []string{all[0], all[2], all[1]}, got)
-	})
 	onFake(t, "the known ones, for a user who may not see the others", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
 		fake.Script(fakekv.Match{RPC: frame.RPCClusterInfo}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
 		answerText(fake, "ada")
 		text, err := c.MetaCommand(t.Context(), "whoami")
 		require.NoError(t, err)
 		require.Equal(t, "ada", text)
-	})
-	onFake(t, "only the local socket", func(t *testing.T, _ *fakekv.Cluster, c Cluster) {
-		c.Metas = []string{client.Local + "/run/arion"}
-		got, err := c.metasByUse(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, c.Metas, got)
 	})
 	onFake(t, "all three within one timeout", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
 		asked, begin := fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Silence: true}), time.Now()

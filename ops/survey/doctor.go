@@ -75,7 +75,7 @@ func answers(metas []*ops.Server) bool {
 func (c Cluster) askMetas(ctx context.Context) []*ops.Server {
 	short, cancel := context.WithTimeout(ctx, LookTimeout)
 	defer cancel()
-	addrs := c.VotingMetas(short)
+	addrs := c.admin().VotingMetas(short)
 	metas := make([]*ops.Server, len(addrs))
 	for i, addr := range addrs {
 		metas[i] = &ops.Server{Addr: addr}
@@ -97,7 +97,7 @@ func (c Cluster) askLeader(ctx context.Context, now *ops.Cluster) {
 		now.Refusals = ops.Refusals(text)
 	}
 	// A leader refuses repair.status while it waits for the first reports of the nodes. A refusal
-	// with advice is another matter: Understood makes that one for an unknown command.
+	// with advice is another matter: admin.Command makes that one for an unknown command.
 	repairs, err := c.MetaCommand(ctx, "repair.status")
 	if err == nil {
 		now.Troubles = ops.TroublesOf(repairs)
@@ -106,7 +106,7 @@ func (c Cluster) askLeader(ctx context.Context, now *ops.Cluster) {
 	if errors.As(err, &notYet) && notYet.Try == "" {
 		now.Unreported = notYet.Text
 	}
-	now.Drains, _ = c.Drains(ctx)
+	now.Drains, _ = c.admin().Drains(ctx)
 	now.Backups, _ = c.BackupPlans(ctx)
 	now.Unprotected, _ = c.Unprotected(ctx)
 	if level, err := c.Admin.Level(ctx); err == nil && level < admin.LevelSteady {

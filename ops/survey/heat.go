@@ -38,7 +38,7 @@ func (c Cluster) Heat(ctx context.Context, minutes int, table string) ([]*ops.He
 		args, ranges = append(args, table), ops.HeatRanges
 	}
 	AtOnce(ctx, asked, func(ctx context.Context, n *told) {
-		text, err := Understood(c.Admin.RemoteCommand(ctx, n.addr, "replica.heat", args...))
+		text, err := c.Admin.Command(ctx, n.addr, "replica.heat", args...)
 		if n.err = err; err == nil {
 			n.err = json.Unmarshal([]byte(text), &n.maps)
 		}

@@ -38,7 +38,7 @@ func (c Cluster) History(ctx context.Context, minutes int, table, node string) (
 	)
 	AtOnce(ctx, living, func(ctx context.Context, addr string) {
 		var held ops.History
-		text, err := Understood(c.Admin.RemoteCommand(ctx, addr, ops.HistoryCommand, strconv.Itoa(minutes), table))
+		text, err := c.Admin.Command(ctx, addr, ops.HistoryCommand, strconv.Itoa(minutes), table)
 		if err == nil {
 			err = json.Unmarshal([]byte(text), &held)
 		}

@@ -10,12 +10,7 @@ import (
 
 // Shards lists the shards of a table, or of all; the dropped ones are among them.
 func (c Cluster) Shards(ctx context.Context, table string) ([]ops.Shard, error) {
-	var args []string
-	if table != "" {
-		args = append(args, table)
-	}
-	text, err := c.MetaCommand(ctx, "shard.list", args...)
-	return ops.Shards(text), err
+	return c.admin().Shards(ctx, table)
 }
 
 // ShardOf is the number of the shard that holds a partition; where nobody tells of shards,

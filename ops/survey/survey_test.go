@@ -3,7 +3,6 @@ package survey
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net"
 	"slices"
 	"strings"
@@ -104,33 +103,6 @@ func nowhere(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// Text commands have no error of their own: what a server refuses must not pass for its answer.
-func TestUnderstood(t *testing.T) {
-	lost := errors.New("lost")
-	for _, tc := range []struct {
-		text   string
-		err    error
-		want   string
-		refuse string
-		try    bool
-	}{
-		{text: "error-free", want: "error-free"},
-		{text: "error: no such table", refuse: "no such table"},
-		{text: "unknown command 'x'", refuse: "unknown command 'x': not active on this server", try: true},
-		{text: "half", err: lost},
-	} {
-		got, err := Understood(tc.text, tc.err)
-		require.Equal(t, tc.want, got)
-		var refused *Refusal
-		if errors.As(err, &refused) {
-			require.Equal(t, tc.refuse, refused.Text)
-			require.Equal(t, tc.try, refused.Try != "")
-			continue
-		}
-		require.Equal(t, tc.err, err)
-	}
-}
-
 // The leader is asked first; one that is gone is passed over, and a refusal is the answer of all.
 func TestMetaCommand(t *testing.T) {
 	says := map[string]string{"a": "yes", "b": "error: no"}
@@ -157,11 +129,11 @@ func TestVotingMetas(t *testing.T) {
 	m := start(t, map[string]string{"meta.list": "address  replica  node  state    role\na:1      1        01    voting   leader\nb:1      2        02    joining  -\nc:1      3        03    voting   follower\n"})
 	m.fact = map[string]string{"meta_servers": "a:1,b:1"}
 	c := clusterOf(t, m.addr)
-	require.Equal(t, []string{"a:1", "c:1"}, c.VotingMetas(t.Context()))
+	require.Equal(t, []string{"a:1", "c:1"}, c.admin().VotingMetas(t.Context()))
 	m.says = nil
-	require.Equal(t, []string{"a:1", "b:1"}, c.VotingMetas(t.Context()))
+	require.Equal(t, []string{"a:1", "b:1"}, c.admin().VotingMetas(t.Context()))
 	m.fact = nil
-	require.Equal(t, []string{m.addr}, c.VotingMetas(t.Context()))
+	require.Equal(t, []string{m.addr}, c.admin().VotingMetas(t.Context()))
 }
 
 // The maps of all nodes are added up by table; nodes that do not answer are missing, and matter only if all do not.

@@ -5,11 +5,11 @@ package sim
 var planted = []mutant{
 	// Mends that are taken out again.
 	{"restore-chooses-by-name", []edit{
-		{"shell/command/restorechoice.go", "\tif r.id == \"\" && holder != nil &&", "\tif MUTANT {\n\t\tholder = nil\n\t}\n\tif r.id == \"\" && holder != nil &&"},
+		{"client/admin/restorechoice.go", "\tif r.Backup == \"\" && holder != nil &&", "\tif MUTANT {\n\t\tholder = nil\n\t}\n\tif r.Backup == \"\" && holder != nil &&"},
 	}},
 	{"restore-ends-with-a-dropped-table", []edit{
-		{"shell/command/restore.go", "if r.table != \"all\" || !r.timed() {", "if MUTANT || r.table != \"all\" || !r.timed() {"},
-		{"shell/command/restore.go", "\tif len(r.picks) == 0 {\n", `for i := range r.picks {
+		{"client/admin/restore.go", "if !r.All || !r.timed() {", "if MUTANT || !r.All || !r.timed() {"},
+		{"client/admin/restore.go", "\tif len(r.picks) == 0 {\n", `for i := range r.picks {
 			for _, other := range r.picks {
 				if MUTANT && r.picks[i].untilMS > other.untilMS && other.untilMS > 0 {
 					r.picks[i].untilMS = other.untilMS
@@ -21,8 +21,8 @@ var planted = []mutant{
 	}},
 	{"switch-to-a-replaced-table", []edit{
 		{"internal/rpc/mux.go", "return r.NameTag != 0 &&", "return !MUTANT && r.NameTag != 0 &&"},
-		{"shell/command/dupswitch.go", "astray := h.number != 0 &&", "astray := !MUTANT && h.number != 0 &&"},
-		{"shell/command/dupswitch.go", "\tif err == nil {\n\t\terr = h.proveEqual(", "\tif err == nil && !MUTANT {\n\t\terr = h.proveEqual("},
+		{"client/admin/switch.go", "astray := h.number != 0 &&", "astray := !MUTANT && h.number != 0 &&"},
+		{"client/admin/switch.go", "\tif err == nil {\n\t\terr = h.proveEqual(", "\tif err == nil && !MUTANT {\n\t\terr = h.proveEqual("},
 	}},
 	{"servers-learn-no-metas", []edit{
 		{"internal/whereabouts/list.go", "(all []string) {\n", "(all []string) {\n\tif MUTANT {\n\t\treturn slices.Clone(l.configured)\n\t}\n"},
