@@ -39,7 +39,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
@@ -312,8 +312,8 @@ func (s *Server) startLoop(deps Deps) context.Context {
 // follow startLoop, which makes the backup scheduler. The guard reads the rules from the local
 // catalog, so a follower enforces a change of rights once it has applied it.
 func (s *Server) serve(loops context.Context, deps Deps, front Front) {
-	none := new(auth.Rules)
-	s.node.OpenGuard(func() *auth.Rules { return cmp.Or(s.group.State().Rules(), none) })
+	none := new(acl.Rules)
+	s.node.OpenGuard(func() *acl.Rules { return cmp.Or(s.group.State().Rules(), none) })
 	d := dispatch.New(api.New(api.Options{
 		Group: s.group, Tracker: s.tracker, Clocks: s.clocks, Now: s.clock.Now, Caller: s.pool, Address: s.metaAddress, Reserve: s.cfg.Meta.DropReserve,
 		Knobs: reconcile.DefaultKnobs(s.cfg.Meta.ReplaceAfter), Backups: s.backups, Stores: s.stores, Log: deps.Log.WithField("component", "service"),

@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -76,15 +78,15 @@ func (s *session) login(user string, f aerospike.Fields) aerospike.Admin {
 		who, err = guard.Password(user, string(clearText), s.nc.RemoteAddr())
 	case credential != nil:
 		who, err = guard.Credential(user, string(credential), s.nc.RemoteAddr())
-	case guard.Name(who) == auth.Anonymous: // else the certificate has said it
-		err = auth.ErrUnproven
+	case guard.Name(who) == acl.Anonymous: // else the certificate has said it
+		err = secrets.ErrUnproven
 	}
 	if err != nil {
 		guard.Audit(s.who, auth.Event{Remote: s.remote, Call: "login", Err: err})
 		return aerospike.Admin{Result: aerospike.InvalidCredential}
 	}
 	if guard.Fenced(who) {
-		guard.Audit(who, auth.Event{Remote: s.remote, Call: "login", Err: auth.ErrRefused})
+		guard.Audit(who, auth.Event{Remote: s.remote, Call: "login", Err: acl.ErrRefused})
 		return aerospike.Admin{Result: aerospike.NotAllowListed}
 	}
 	s.who = who
@@ -98,7 +100,7 @@ func (s *session) login(user string, f aerospike.Fields) aerospike.Admin {
 func (s *session) list(m *aerospike.Admin, user string) []aerospike.Admin {
 	guard := s.front.o.Guard
 	own := m.Command == aerospike.AdminQueryUsers && user == guard.Name(s.who) && !guard.Stranger(s.who)
-	if !own && guard.May(s.who, auth.Grant, "") != nil {
+	if !own && guard.May(s.who, acl.Grant, "") != nil {
 		return []aerospike.Admin{{Result: aerospike.RoleViolation}}
 	}
 	rules, err := s.front.o.Rules()
@@ -119,12 +121,12 @@ func (s *session) list(m *aerospike.Admin, user string) []aerospike.Admin {
 
 // change authorizes, translates and commits a change to users or roles. Every attempt is audited.
 func (s *session) change(m *aerospike.Admin, user string) (result uint8) {
-	e := auth.Event{Remote: s.remote, Call: fmt.Sprint("admin command ", m.Command), Want: auth.Grant}
+	e := auth.Event{Remote: s.remote, Call: fmt.Sprint("admin command ", m.Command), Want: acl.Grant}
 	defer func() { s.front.o.Guard.Audit(s.who, e) }()
 	if e.Err = s.mayChange(m, user); e.Err != nil {
 		return adminCode(e.Err)
 	}
-	var c auth.Change
+	var c acl.Change
 	if roleCommands[m.Command] != "" {
 		c, result = roleChange(m)
 	} else {
@@ -160,13 +162,13 @@ func (s *session) awaitRules() {
 
 func (s *session) tellRules(*view, *question) string {
 	guard := s.front.o.Guard
-	if err := guard.May(s.who, auth.Grant, ""); err != nil {
+	if err := guard.May(s.who, acl.Grant, ""); err != nil {
 		return infoError(aerospike.RoleViolation, err)
 	}
 	return hashOfRules(guard.Rules().Shown())
 }
 
-func hashOfRules(shown *auth.Rules) string {
+func hashOfRules(shown *acl.Rules) string {
 	text, _ := json.Marshal(shown) // rules are stored as JSON
 	return hashOf(string(text))
 }
@@ -176,7 +178,7 @@ func hashOfRules(shown *auth.Rules) string {
 func (s *session) mayChange(m *aerospike.Admin, user string) error {
 	guard := s.front.o.Guard
 	if m.Command != aerospike.AdminChangePassword || user != guard.Name(s.who) {
-		if err := guard.May(s.who, auth.Grant, ""); err != nil || m.Command != aerospike.AdminChangePassword {
+		if err := guard.May(s.who, acl.Grant, ""); err != nil || m.Command != aerospike.AdminChangePassword {
 			return err
 		}
 	}
@@ -186,7 +188,7 @@ func (s *session) mayChange(m *aerospike.Admin, user string) error {
 
 // commit sends a change to the meta servers. It first applies the change to a copy of the rules,
 // because the meta servers report errors as text and the client needs a specific result code.
-func (f *Front) commit(c auth.Change) (uint8, error) {
+func (f *Front) commit(c acl.Change) (uint8, error) {
 	rules, err := f.o.Rules()
 	if err != nil {
 		return aerospike.Timeout, err
@@ -201,13 +203,13 @@ func (f *Front) commit(c auth.Change) (uint8, error) {
 }
 
 var adminCodes = map[error]uint8{
-	auth.ErrRefused:    aerospike.RoleViolation,
-	auth.ErrUnproven:   aerospike.InvalidCredential,
-	auth.ErrNoUser:     aerospike.InvalidUser,
-	auth.ErrUserExists: aerospike.UserExists,
-	auth.ErrNoRole:     aerospike.InvalidRole,
-	auth.ErrBuiltIn:    aerospike.InvalidRole,
-	auth.ErrRoleExists: aerospike.RoleExists,
+	acl.ErrRefused:      aerospike.RoleViolation,
+	secrets.ErrUnproven: aerospike.InvalidCredential,
+	acl.ErrNoUser:       aerospike.InvalidUser,
+	acl.ErrUserExists:   aerospike.UserExists,
+	acl.ErrNoRole:       aerospike.InvalidRole,
+	acl.ErrBuiltIn:      aerospike.InvalidRole,
+	acl.ErrRoleExists:   aerospike.RoleExists,
 }
 
 // adminCode maps an error of package auth to a result code. Unlisted errors become InvalidField.

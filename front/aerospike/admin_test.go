@@ -12,6 +12,8 @@ import (
 	"golang.org/x/crypto/argon2"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -119,14 +121,14 @@ func TestLoginByCertificate(t *testing.T) {
 
 // guarded returns a session for admin messages, with testRules and an audit log.
 func guarded(t *testing.T, user string, changes ...auth.Change) (*session, *[]auth.Event) {
-	rules, err := auth.ParseRules(testRules)
+	rules, err := acl.ParseRules(testRules)
 	require.NoError(t, err)
 	s, events := offline(), new([]auth.Event)
 	o := &s.front.o
-	o.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+	o.Guard = auth.NewGuard(true, func() *acl.Rules { return rules })
 	o.Guard.Record = func(e auth.Event) { *events = append(*events, e) }
-	o.Rules = func() (*auth.Rules, error) { return rules.Shown(), nil }
-	o.Change = func(c auth.Change) (err error) { rules, err = rules.With(c); return err }
+	o.Rules = func() (*acl.Rules, error) { return rules.Shown(), nil }
+	o.Change = func(c acl.Change) (err error) { rules, err = rules.With(c); return err }
 	for _, c := range changes {
 		require.NoError(t, o.Change(c))
 	}
@@ -147,10 +149,10 @@ func (s *session) adminCall(command uint8, f fields) []aerospike.Admin {
 var secret, guess = strings.Repeat("s", 60), strings.Repeat("g", 60)
 
 // withCredential gives ada a password that is quick to check.
-func withCredential(credential string) auth.Change {
+func withCredential(credential string) acl.Change {
 	salt, text := make([]byte, 16), base64.RawStdEncoding.EncodeToString
 	hash := "$argon2id$v=19$m=8,t=1,p=1$" + text(salt) + "$" + text(argon2.IDKey([]byte(credential), salt, 1, 8, 1, 32))
-	return auth.Change{Do: auth.DoPassword, User: "ada", Hash: hash}
+	return acl.Change{Do: acl.DoPassword, User: "ada", Hash: hash}
 }
 
 func TestSessionOfAPassword(t *testing.T) {
@@ -169,9 +171,9 @@ func TestSessionOfAPassword(t *testing.T) {
 		return guard.Name(s.who)
 	}
 	require.Equal(t, "ada", present("ada"))
-	require.Equal(t, auth.Anonymous, present("bob"))
+	require.Equal(t, acl.Anonymous, present("bob"))
 	require.NoError(t, s.front.o.Change(withCredential(guess)))
-	require.Equal(t, auth.Anonymous, present("ada"))
+	require.Equal(t, acl.Anonymous, present("ada"))
 }
 
 func TestChangeOfAPasswordNeedsTheOldOne(t *testing.T) {
@@ -179,9 +181,9 @@ func TestChangeOfAPasswordNeedsTheOldOne(t *testing.T) {
 		caller, old string
 		want        error
 	}{
-		{"ada", secret, nil}, {"ada", guess, auth.ErrUnproven},
-		{"root", secret, nil}, {"root", guess, auth.ErrUnproven},
-		{"bob", secret, auth.ErrRefused}, {"", secret, auth.ErrRefused},
+		{"ada", secret, nil}, {"ada", guess, secrets.ErrUnproven},
+		{"root", secret, nil}, {"root", guess, secrets.ErrUnproven},
+		{"bob", secret, acl.ErrRefused}, {"", secret, acl.ErrRefused},
 	} {
 		s, _ := guarded(t, tc.caller, withCredential(secret))
 		m := aerospike.Admin{Command: aerospike.AdminChangePassword, Fields: aerospike.AppendField(nil, aerospike.AdminOldPassword, []byte(tc.old))}
@@ -190,19 +192,19 @@ func TestChangeOfAPasswordNeedsTheOldOne(t *testing.T) {
 }
 
 func TestDroppedTokenEndsItsConnections(t *testing.T) {
-	token, hash, err := auth.NewToken()
+	token, hash, err := secrets.NewToken()
 	require.NoError(t, err)
-	s, _ := guarded(t, "", auth.Change{Do: auth.DoAddToken, User: "bob", Hash: hash})
-	require.Zero(t, s.adminCall(aerospike.AdminLogin, fields{aerospike.AdminClear: auth.Bearer(token)})[0].Result)
+	s, _ := guarded(t, "", acl.Change{Do: acl.DoAddToken, User: "bob", Hash: hash})
+	require.Zero(t, s.adminCall(aerospike.AdminLogin, fields{aerospike.AdminClear: secrets.Bearer(token)})[0].Result)
 	require.NoError(t, s.mayRead(auth.StrangerBytes+1))
-	require.NoError(t, s.front.o.Change(auth.Change{Do: auth.DoDropTokens, User: "bob"}))
+	require.NoError(t, s.front.o.Change(acl.Change{Do: acl.DoDropTokens, User: "bob"}))
 	require.ErrorIs(t, s.mayRead(1), errLapsed)
 }
 
 func TestLoginFailsWhenAllowListsLeaveNoRole(t *testing.T) {
 	for user, want := range map[string]uint8{"fay": 82, "bob": 0} { // who has another role
-		s, _ := guarded(t, user, auth.Change{Do: auth.DoCreateRole, Role: "office", Rights: auth.Read, From: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}},
-			auth.Change{Do: auth.DoGrant, User: user, Role: "office", Tables: "*"})
+		s, _ := guarded(t, user, acl.Change{Do: acl.DoCreateRole, Role: "office", Rights: acl.Read, From: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}},
+			acl.Change{Do: acl.DoGrant, User: user, Role: "office", Tables: "*"})
 		answer := s.adminCall(aerospike.AdminLogin, nil)[0]
 		require.Equal(t, want, answer.Result)
 		require.Equal(t, want == 0, answer.Fields.Get(aerospike.AdminSession) != nil)
@@ -222,7 +224,7 @@ func TestEveryAttemptAtAChangeIsAudited(t *testing.T) {
 	require.Contains(t, (*events)[0].Call, "clerk")
 	attempt("clerk", aerospike.RoleExists)
 	attempt("a b", aerospike.InvalidRole)
-	s.front.o.Rules = func() (*auth.Rules, error) { return nil, errMetasDown }
+	s.front.o.Rules = func() (*acl.Rules, error) { return nil, errMetasDown }
 	attempt("late", aerospike.Timeout)
 	require.Equal(t, []aerospike.Admin{{Result: aerospike.Timeout}}, s.adminCall(aerospike.AdminQueryUsers, nil), "not an empty list")
 	s.who = gatetest.User("bob")

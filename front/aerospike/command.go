@@ -7,7 +7,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -127,7 +128,7 @@ func (c *command) read(digest, filter []byte) uint8 {
 	if len(c.digest) != aerospike.DigestLen || len(c.set) > maxSet {
 		return aerospike.Parameter
 	}
-	if s := c.session; f.Get(aerospike.FieldJob) != nil && s.nc != nil && s.front.o.Guard.Enter(s.who, auth.Need{Scope: auth.ForNodes}) != nil {
+	if s := c.session; f.Get(aerospike.FieldJob) != nil && s.nc != nil && s.front.o.Guard.Enter(s.who, needs.Need{Scope: needs.ForNodes}) != nil {
 		return aerospike.RoleViolation
 	}
 	c.stored = appendStored(c.stored[:0], c.digest)
@@ -286,15 +287,15 @@ func (c *command) gateRequest() gate.Request {
 	case c.write.Mode&kv.RemoveRecord != 0:
 		r.Op = load.Remove
 		if c.filter != nil { // which tells of the bins
-			r.Needs = auth.Read | auth.Write
+			r.Needs = acl.Read | acl.Write
 		}
 	case c.writes():
 		r.Op = load.Operate
 		if c.blind() {
-			r.Needs = auth.Write
+			r.Needs = acl.Write
 		}
 		if c.txn != nil && !c.txn.step.Do.Writes() { // a roll, or a step of a monitor
-			r.Needs, r.AnySet = auth.Write, c.txn.step.Do.OnMonitor()
+			r.Needs, r.AnySet = acl.Write, c.txn.step.Do.OnMonitor()
 		}
 	case c.txn != nil:
 		r.Op = load.MultiGet // of lock and record

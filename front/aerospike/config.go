@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 )
@@ -67,7 +68,7 @@ func namespaceConfig(t *mapped) string {
 // cluster, and is kept.
 func (s *session) setConfig(_ *view, q *question) string {
 	name := cmp.Or(q.namespace(), q.keys["id"])
-	if err := s.front.o.Guard.May(s.who, auth.Metadata, name); err != nil {
+	if err := s.front.o.Guard.May(s.who, acl.Metadata, name); err != nil {
 		return infoError(aerospike.RoleViolation, err)
 	}
 	if _, given := q.keys["default-ttl"]; !given || q.keys["context"] != "namespace" {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -17,7 +17,7 @@ import (
 
 // count returns the counts of a namespace for a caller who may read it.
 func (s *session) count(t *mapped) ([]countedReplica, error) {
-	if err := s.front.o.Guard.May(s.who, auth.Read, t.Name); err != nil {
+	if err := s.front.o.Guard.May(s.who, acl.Read, t.Name); err != nil {
 		return nil, err
 	}
 	return s.front.count(t.ID, s.infoBegan.Add(censusWait))

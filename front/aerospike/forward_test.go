@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -151,9 +151,9 @@ func TestRepeatedRowsAreForwardedInPieces(t *testing.T) {
 func TestAttemptsInVainCostNoQuota(t *testing.T) {
 	leader, follower := pair(t)
 	for _, s := range []*server{leader, follower} {
-		require.NoError(t, s.changeRules(auth.Change{Do: auth.DoAll, Steps: []auth.Change{
-			{Do: auth.DoCreateRole, Role: "few", Rights: auth.Read, Quota: auth.QuotaChange{Reads: new(uint32(1))}},
-			{Do: auth.DoGrant, User: "fay", Role: "few", Tables: "t"},
+		require.NoError(t, s.changeRules(acl.Change{Do: acl.DoAll, Steps: []acl.Change{
+			{Do: acl.DoCreateRole, Role: "few", Rights: acl.Read, Quota: acl.QuotaChange{Reads: new(uint32(1))}},
+			{Do: acl.DoGrant, User: "fay", Role: "few", Tables: "t"},
 		}}))
 	}
 	follower.intercept(func(n int32, send func() error) error {
@@ -238,6 +238,6 @@ func TestPatienceOfAScanIsRenewedByProgressOnly(t *testing.T) {
 
 func TestRevokedRightStopsAForwardedScan(t *testing.T) {
 	leader, follower := pair(t)
-	require.NoError(t, leader.changeRules(auth.Change{Do: auth.DoRevoke, User: "bob", Role: "reader", Tables: "t"}))
+	require.NoError(t, leader.changeRules(acl.Change{Do: acl.DoRevoke, User: "bob", Role: "reader", Tables: "t"}))
 	require.Equal(t, []uint8{aerospike.RoleViolation}, results(follower.dial("bob").stream(scan("s"))))
 }

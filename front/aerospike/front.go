@@ -42,6 +42,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/env"
@@ -66,7 +67,7 @@ type Options struct {
 	// SetSetting changes one setting of a table of model bins.
 	SetSetting func(table, name, value string) error
 	// Change applies a change to users or roles. The front has checked the caller's rights.
-	Change func(auth.Change) error
+	Change func(acl.Change) error
 	// Modules are the sources of user-defined functions by file name, as this node knows them.
 	Modules func() map[string]string
 	// PutModule stores one for the whole cluster. An empty source removes it.
@@ -77,7 +78,7 @@ type Options struct {
 	// restarts and contain nothing else, because old files in it are deleted.
 	JobsDir string
 	// Rules fetches the current access rules, without password hashes, from the meta servers.
-	Rules func() (*auth.Rules, error)
+	Rules func() (*acl.Rules, error)
 	// ReleaseLevel is the cluster's; see package version.
 	ReleaseLevel func() int32
 	// TLS is how connections to the others begin; nil: plain.

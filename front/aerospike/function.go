@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
@@ -158,7 +158,7 @@ func (s *session) worker() *session { return &session{front: s.front, who: s.who
 // to read and to write, since a script may do either. If other writes keep changing the record
 // until the deadline, the result is KeyBusy, and the function has changed nothing.
 func (s *session) call(c *command, until time.Time) {
-	if c.refusal = s.admit(load.Operate, auth.Read|auth.Write, c.request.Fields); c.refusal != nil {
+	if c.refusal = s.admit(load.Operate, acl.Read|acl.Write, c.request.Fields); c.refusal != nil {
 		return
 	}
 	f := &s.front.functions

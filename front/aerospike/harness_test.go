@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv"
@@ -73,7 +74,7 @@ func serve(t *testing.T, o gatetest.Options) *server {
 			return s.Host.ReleaseLevel()
 		},
 		SetSetting: func(_, name, value string) error { s.Set(name, value); return nil },
-		PutModule:  s.putModule, Rules: func() (*auth.Rules, error) { return s.Rules.Load().Shown(), nil },
+		PutModule:  s.putModule, Rules: func() (*acl.Rules, error) { return s.Rules.Load().Shown(), nil },
 	})
 	s.watches.connect = func(network, address string, _ time.Duration) (net.Conn, error) {
 		return net.Dial(network, address) // a busy machine must not pass for a dead peer
@@ -133,7 +134,7 @@ func (s *server) editIndexes(_ string, edit func([]setting.Index) ([]setting.Ind
 	return err
 }
 
-func (s *server) changeRules(c auth.Change) error {
+func (s *server) changeRules(c acl.Change) error {
 	if s.metasDown.Load() {
 		return errMetasDown
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
@@ -108,7 +108,7 @@ func indexAnswer(err error) string {
 // mayEditIndexes checks the Metadata right and the arguments of a command that names an index. It
 // returns the answer that refuses the command, or "".
 func (s *session) mayEditIndexes(q *question, optional ...string) (refusal string) {
-	if err := s.front.o.Guard.May(s.who, auth.Metadata, q.namespace()); err != nil {
+	if err := s.front.o.Guard.May(s.who, acl.Metadata, q.namespace()); err != nil {
 		return infoError(aerospike.RoleViolation, err)
 	}
 	return q.checkArguments([]string{"namespace", "indexname"}, optional...)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -42,7 +42,7 @@ func TestGenerationsMoveWithWhatTheyCover(t *testing.T) {
 	require.Equal(t, []bool{false, true}, moves(func() { leader.setPeers() }))
 	require.Equal(t, []bool{false, false}, moves(func() { leader.dial("root").fill(1) }))
 	require.Equal(t, []bool{true, false}, moves(func() {
-		require.NoError(t, leader.changeRules(auth.Change{Do: auth.DoGrant, User: "eve", Role: "reader", Tables: "t"}))
+		require.NoError(t, leader.changeRules(acl.Change{Do: acl.DoGrant, User: "eve", Role: "reader", Tables: "t"}))
 	}))
 	require.Equal(t, []bool{true, false}, moves(leader.Drain))
 }

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -106,7 +106,7 @@ func (j *job) owner() int64 {
 // part of the table. The module need not: as in the original, the function then fails for each record.
 func (j *job) check() uint8 {
 	f := j.worker.front
-	if err := j.worker.admit(load.Operate, auth.Read|auth.Write, j.request.Fields); err != nil {
+	if err := j.worker.admit(load.Operate, acl.Read|acl.Write, j.request.Fields); err != nil {
 		return codeOf(err)
 	}
 	if !meantForAll(&j.request) {

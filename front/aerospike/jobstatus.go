@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -241,7 +241,7 @@ func (s *session) abortAllJobs(_ *view, q *question) string {
 func (s *session) abort(matches func(*job) bool) int {
 	ids := map[planID]bool{}
 	for _, j := range s.front.jobs.list() {
-		if matches(j) && j.done.Load() == nil && s.front.o.Gate.AllowsSet(s.who, auth.Write, j.id.namespace, []byte(j.set)) == nil && !j.doneByOwner() {
+		if matches(j) && j.done.Load() == nil && s.front.o.Gate.AllowsSet(s.who, acl.Write, j.id.namespace, []byte(j.set)) == nil && !j.doneByOwner() {
 			j.aborted.Store(true)
 			j.worker.stopping.Store(true)
 			ids[j.id] = true

@@ -13,7 +13,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/replica/gate"
@@ -37,7 +38,7 @@ func hashOf(source string) string { return fmt.Sprintf("%x", sha1.Sum([]byte(sou
 
 // modules returns all modules if the caller may read or administer any table, and otherwise none.
 func (s *session) modules() map[string]string {
-	if g := s.front.o.Guard; g.On() && !g.MayAnywhere(s.who, auth.Read) && !g.MayAnywhere(s.who, auth.Metadata) {
+	if g := s.front.o.Guard; g.On() && !g.MayAnywhere(s.who, acl.Read) && !g.MayAnywhere(s.who, acl.Metadata) {
 		return nil
 	}
 	return s.front.o.Modules()
@@ -65,7 +66,7 @@ func (s *session) moduleHash(_ *view, q *question) string {
 
 // mayChangeModules asks for the right on the whole cluster: a module runs with the rights of
 // whoever calls it, on any namespace.
-func (s *session) mayChangeModules() error { return s.front.o.Guard.May(s.who, auth.Metadata, "") }
+func (s *session) mayChangeModules() error { return s.front.o.Guard.May(s.who, acl.Metadata, "") }
 
 // putModule answers udf-put. The source is checked in an interpreter before it is stored, so a
 // module that does not compile never replaces a working one.
@@ -156,7 +157,7 @@ func (s *session) awaitEverywhere(command string, wanted func(answer string) boo
 // forServers wraps a handler so that only nodes of the cluster may call it.
 func forServers(a answer) answer {
 	return func(s *session, v *view, q *question) string {
-		if err := s.front.o.Guard.Enter(s.who, auth.Need{Scope: auth.ForNodes}); err != nil {
+		if err := s.front.o.Guard.Enter(s.who, needs.Need{Scope: needs.ForNodes}); err != nil {
 			return infoError(aerospike.RoleViolation, err)
 		}
 		return a(s, v, q)

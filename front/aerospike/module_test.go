@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -31,7 +31,7 @@ func TestModulesNeedARightOnTheWholeCluster(t *testing.T) {
 	s, _ := alone(t)
 	fay := s.dial("fay")
 	for _, step := range [][2]string{{"t", "^ERROR:81:"}, {"*", "^ok$"}} {
-		require.NoError(t, s.changeRules(auth.Change{Do: auth.DoGrant, User: "fay", Role: "udf-admin", Tables: step[0]}))
+		require.NoError(t, s.changeRules(acl.Change{Do: acl.DoGrant, User: "fay", Role: "udf-admin", Tables: step[0]}))
 		require.Regexp(t, step[1], fay.ask("udf-remove:filename=m.lua"))
 		require.Regexp(t, step[1], fay.ask("udf-put:filename=m.lua;content="+encoded("--")))
 	}

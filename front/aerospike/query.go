@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -26,7 +26,7 @@ func (s *session) query(m *aerospike.Message) error {
 	if m.Info2&aerospike.Info2Write != 0 || bytes.Equal(m.Fields.Get(aerospike.FieldFunctionMode), []byte{aerospike.FunctionInBackground}) {
 		op = load.Operate
 	}
-	if err := s.admit(op, auth.Read, m.Fields); err != nil {
+	if err := s.admit(op, acl.Read, m.Fields); err != nil {
 		s.last(codeOf(err))
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/replica/gate"
@@ -42,12 +43,12 @@ func (s *session) frameTimeout() time.Duration {
 }
 
 // allows asks for rights on the namespace and set that a request names.
-func (s *session) allows(want auth.Rights, f aerospike.Fields) error {
+func (s *session) allows(want acl.Rights, f aerospike.Fields) error {
 	return s.front.o.Gate.AllowsSet(s.who, want, string(f.Get(aerospike.FieldNamespace)), f.Get(aerospike.FieldSet))
 }
 
 // admit is allows for a request that ends here if the rights are lacking.
-func (s *session) admit(op load.Op, want auth.Rights, f aerospike.Fields) error {
+func (s *session) admit(op load.Op, want acl.Rights, f aerospike.Fields) error {
 	err := s.allows(want, f)
 	if err != nil {
 		s.front.o.Gate.AuditRefusal(gate.Request{Who: s.who, Op: op}, string(f.Get(aerospike.FieldNamespace)), err)
@@ -71,11 +72,11 @@ func (c *command) blind() bool {
 
 // truncateRight returns the right under which the caller may truncate: Drop if it has that, and
 // otherwise Write. The error is set if it has neither.
-func (s *session) truncateRight(namespace, set string) (auth.Rights, error) {
-	if s.front.o.Gate.AllowsSet(s.who, auth.Drop, namespace, []byte(set)) == nil {
-		return auth.Drop, nil
+func (s *session) truncateRight(namespace, set string) (acl.Rights, error) {
+	if s.front.o.Gate.AllowsSet(s.who, acl.Drop, namespace, []byte(set)) == nil {
+		return acl.Drop, nil
 	}
-	return auth.Write, s.front.o.Gate.AllowsSet(s.who, auth.Write, namespace, []byte(set))
+	return acl.Write, s.front.o.Gate.AllowsSet(s.who, acl.Write, namespace, []byte(set))
 }
 
 // withinQuota repeats a step of a scan that the quota refuses: a scan is slowed down, not broken off.
@@ -100,11 +101,11 @@ func (s *session) auditQuestion(q *question, answer string) {
 	}
 	var err error
 	if strings.HasPrefix(answer, infoError(aerospike.RoleViolation, "")) {
-		err = auth.ErrRefused
+		err = acl.ErrRefused
 	} else if strings.HasPrefix(strings.ToUpper(answer), "ERROR") {
 		err = errors.New(answer)
 	}
-	s.front.o.Guard.Audit(s.who, auth.Event{Remote: s.remote, Call: q.name, Table: q.namespace(), Want: auth.Metadata, Err: err})
+	s.front.o.Guard.Audit(s.who, auth.Event{Remote: s.remote, Call: q.name, Table: q.namespace(), Want: acl.Metadata, Err: err})
 }
 
 // Questions lists the info commands, so that a test can hold each against the rights.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -70,9 +71,9 @@ func TestDigestOfAnotherSetOpensNothing(t *testing.T) {
 func TestQuotas(t *testing.T) {
 	t.Parallel()
 	s := serve(t, gatetest.Options{})
-	require.NoError(t, s.changeRules(auth.Change{Do: auth.DoAll, Steps: []auth.Change{
-		{Do: auth.DoCreateRole, Role: "few", Rights: auth.Read, Quota: auth.QuotaChange{Reads: new(uint32(20)), Connections: new(uint32(1))}},
-		{Do: auth.DoGrant, User: "fay", Role: "few", Tables: "t"},
+	require.NoError(t, s.changeRules(acl.Change{Do: acl.DoAll, Steps: []acl.Change{
+		{Do: acl.DoCreateRole, Role: "few", Rights: acl.Read, Quota: acl.QuotaChange{Reads: new(uint32(20)), Connections: new(uint32(1))}},
+		{Do: acl.DoGrant, User: "fay", Role: "few", Tables: "t"},
 	}}))
 	all, first, second := s.dial("root").fill(3), s.dial("fay"), s.dial("fay")
 	require.Contains(t, results(first.stream(batch(slices.Repeat([]request{get("s", 1)}, 50)...))), aerospike.QuotaExceeded)

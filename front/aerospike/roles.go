@@ -8,37 +8,37 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
-// privilegeNames are the keys of auth.AerospikeRoles, by their codes in the protocol.
+// privilegeNames are the keys of acl.AerospikeRoles, by their codes in the protocol.
 var privilegeNames = []string{
 	0: "user-admin", 1: "sys-admin", 2: "data-admin", 3: "udf-admin", 4: "sindex-admin",
 	10: "read", 11: "read-write", 12: "read-write-udf", 13: "write", 14: "truncate",
 }
 
-// roleCommands maps the admin commands that modify a role to the actions of auth.Change.
+// roleCommands maps the admin commands that modify a role to the actions of acl.Change.
 // session.change treats any other command as one about a user.
 var roleCommands = map[uint8]string{
-	aerospike.AdminCreateRole:       auth.DoCreateRole,
-	aerospike.AdminDropRole:         auth.DoDropRole,
-	aerospike.AdminGrantPrivileges:  auth.DoAddPrivileges,
-	aerospike.AdminRevokePrivileges: auth.DoDropPrivileges,
-	aerospike.AdminSetAllowList:     auth.DoRoleFrom,
-	aerospike.AdminSetQuotas:        auth.DoQuota,
+	aerospike.AdminCreateRole:       acl.DoCreateRole,
+	aerospike.AdminDropRole:         acl.DoDropRole,
+	aerospike.AdminGrantPrivileges:  acl.DoAddPrivileges,
+	aerospike.AdminRevokePrivileges: acl.DoDropPrivileges,
+	aerospike.AdminSetAllowList:     acl.DoRoleFrom,
+	aerospike.AdminSetQuotas:        acl.DoQuota,
 }
 
 // roleChange translates one of roleCommands.
-func roleChange(m *aerospike.Admin) (c auth.Change, result uint8) {
-	c = auth.Change{Do: roleCommands[m.Command], Role: string(m.Fields.Get(aerospike.AdminRole)), Force: m.Command == aerospike.AdminDropRole}
+func roleChange(m *aerospike.Admin) (c acl.Change, result uint8) {
+	c = acl.Change{Do: roleCommands[m.Command], Role: string(m.Fields.Get(aerospike.AdminRole)), Force: m.Command == aerospike.AdminDropRole}
 	if !cert.NameForm.MatchString(c.Role) {
 		return c, aerospike.InvalidRole
 	}
 	var ok bool
 	c.Privileges, ok = readPrivileges(m.Fields.Get(aerospike.AdminPrivileges))
-	if !ok || len(c.Privileges) == 0 && (c.Do == auth.DoAddPrivileges || c.Do == auth.DoDropPrivileges) {
+	if !ok || len(c.Privileges) == 0 && (c.Do == acl.DoAddPrivileges || c.Do == acl.DoDropPrivileges) {
 		return c, aerospike.InvalidPrivilege
 	}
 	if c.From, ok = readAllowList(string(m.Fields.Get(aerospike.AdminAllowList))); !ok {
@@ -55,7 +55,7 @@ func roleChange(m *aerospike.Admin) (c auth.Change, result uint8) {
 
 // readPrivileges translates a list of privileges. One without a namespace applies to all tables. An
 // unknown code, or a set without a namespace, invalidates the whole list.
-func readPrivileges(field []byte) (all []auth.Privilege, ok bool) {
+func readPrivileges(field []byte) (all []acl.Privilege, ok bool) {
 	sent, ok := aerospike.ParsePrivileges(field)
 	for _, p := range sent {
 		// A star would be a pattern here, and is a plain character to the client.
@@ -63,7 +63,7 @@ func readPrivileges(field []byte) (all []auth.Privilege, ok bool) {
 			strings.Contains(p.Namespace+p.Set, everywhere) {
 			return nil, false
 		}
-		all = append(all, auth.Privilege{Name: privilegeNames[p.Code], Tables: cmp.Or(p.Namespace, everywhere), Part: p.Set})
+		all = append(all, acl.Privilege{Name: privilegeNames[p.Code], Tables: cmp.Or(p.Namespace, everywhere), Part: p.Set})
 	}
 	return all, ok
 }
@@ -74,7 +74,7 @@ func readAllowList(text string) (all []netip.Prefix, ok bool) {
 		return nil, true
 	}
 	for one := range strings.SplitSeq(text, ",") {
-		p, err := auth.ParseNetwork(strings.TrimSpace(one))
+		p, err := acl.ParseNetwork(strings.TrimSpace(one))
 		if err != nil {
 			return nil, false
 		}
@@ -95,8 +95,8 @@ func readQuota(field []byte) (perSecond *uint32, ok bool) {
 
 // listRoles returns one message per role, Aerospike's predefined roles first. A non-empty wanted
 // selects a single role.
-func listRoles(rules *auth.Rules, wanted string) (out []aerospike.Admin) {
-	for _, name := range append(slices.Sorted(maps.Keys(auth.AerospikeRoles)), rules.RoleNames()...) {
+func listRoles(rules *acl.Rules, wanted string) (out []aerospike.Admin) {
+	for _, name := range append(slices.Sorted(maps.Keys(acl.AerospikeRoles)), rules.RoleNames()...) {
 		if role, _ := rules.Role(name); wanted == "" || wanted == name {
 			out = append(out, aerospike.Admin{Fields: roleFields(name, role)})
 		}
@@ -104,7 +104,7 @@ func listRoles(rules *auth.Rules, wanted string) (out []aerospike.Admin) {
 	return out
 }
 
-func roleFields(name string, role auth.Role) []byte {
+func roleFields(name string, role acl.Role) []byte {
 	fields := aerospike.AppendField(nil, aerospike.AdminRole, []byte(name))
 	fields = aerospike.AppendField(fields, aerospike.AdminPrivileges, aerospike.AppendPrivileges(nil, privilegesOf(name, role)))
 	var networks []string
@@ -125,12 +125,12 @@ func roleFields(name string, role auth.Role) []byte {
 // privilegesOf expresses a role in Aerospike's terms. A predefined role is the privilege of the
 // same name. Any other gets each privilege that its rights fully cover, followed by the privileges
 // that were granted to it explicitly.
-func privilegesOf(name string, role auth.Role) (all []aerospike.Privilege) {
+func privilegesOf(name string, role acl.Role) (all []aerospike.Privilege) {
 	if code := slices.Index(privilegeNames, name); code >= 0 {
 		return []aerospike.Privilege{{Code: uint8(code)}}
 	}
 	for code, name := range privilegeNames {
-		if rights := auth.AerospikeRoles[name]; rights != 0 && role.Rights&rights == rights {
+		if rights := acl.AerospikeRoles[name]; rights != 0 && role.Rights&rights == rights {
 			all = append(all, aerospike.Privilege{Code: uint8(code)})
 		}
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -18,9 +18,9 @@ func FuzzRole(f *testing.F) {
 		fields = aerospike.AppendField(fields, aerospike.AdminPrivileges, privileges)
 		fields = aerospike.AppendField(fields, aerospike.AdminAllowList, []byte(networks))
 		fields = aerospike.AppendField(fields, aerospike.AdminReadQuota, quota)
-		create := func(fields []byte) (*auth.Rules, bool) {
+		create := func(fields []byte) (*acl.Rules, bool) {
 			c, result := roleChange(&aerospike.Admin{Command: aerospike.AdminCreateRole, Fields: fields})
-			rules, err := new(auth.Rules).With(c)
+			rules, err := new(acl.Rules).With(c)
 			return rules, result == aerospike.OK && err == nil
 		}
 		if rules, ok := create(fields); ok {
@@ -35,9 +35,9 @@ func TestCertificateUserGetsNoPassword(t *testing.T) {
 	fields := aerospike.AppendField(nil, aerospike.AdminPassword, []byte(noPassword()))
 	c, result := userChange(&aerospike.Admin{Command: aerospike.AdminCreateUser, Fields: fields}, "ada")
 	require.Equal(t, aerospike.OK, result)
-	rules, err := new(auth.Rules).With(c)
+	rules, err := new(acl.Rules).With(c)
 	require.NoError(t, err)
-	require.Equal(t, map[string]auth.User{"ada": {}}, rules.Users)
+	require.Equal(t, map[string]acl.User{"ada": {}}, rules.Users)
 }
 
 func TestCodesOfPrivileges(t *testing.T) {
@@ -50,7 +50,7 @@ func TestCodesOfPrivileges(t *testing.T) {
 		got, ok := readPrivileges(field)
 		require.Equal(t, protocol[code] != "", ok, code)
 		if ok {
-			require.Equal(t, []auth.Privilege{{Name: protocol[code], Tables: "*"}}, got)
+			require.Equal(t, []acl.Privilege{{Name: protocol[code], Tables: "*"}}, got)
 			require.Equal(t, field, listRoles(nil, protocol[code])[0].Fields.Get(fPrivileges), "the role of that name")
 		}
 	}
@@ -70,18 +70,18 @@ func TestOwnRolesShowThePrivilegesTheyInclude(t *testing.T) {
 
 // A quota that is not sent stays as it is, whereas 0 lifts it. Clients read the number as signed.
 func TestQuotasOfARole(t *testing.T) {
-	change := func(kind aerospike.FieldType, quota string) (auth.QuotaChange, uint8) {
+	change := func(kind aerospike.FieldType, quota string) (acl.QuotaChange, uint8) {
 		f := aerospike.AppendField(aerospike.AppendField(nil, fRole, []byte("r")), kind, []byte(quota))
 		c, result := roleChange(&aerospike.Admin{Command: aerospike.AdminSetQuotas, Fields: f})
 		return c.Quota, result
 	}
 	got, result := change(aerospike.AdminReadQuota, "\x00\x00\x00\x00")
 	require.Zero(t, result)
-	require.Equal(t, auth.QuotaChange{Reads: new(uint32(0))}, got)
+	require.Equal(t, acl.QuotaChange{Reads: new(uint32(0))}, got)
 
 	got, result = change(aerospike.AdminWriteQuota, "\x7f\xff\xff\xff")
 	require.Zero(t, result)
-	require.Equal(t, auth.QuotaChange{Writes: new(uint32(1<<31 - 1))}, got)
+	require.Equal(t, acl.QuotaChange{Writes: new(uint32(1<<31 - 1))}, got)
 
 	for name, quota := range map[string]string{"negative": "\x80\x00\x00\x00", "short": "\x00\x00\x01", "long": u64(1)} {
 		_, result = change(aerospike.AdminReadQuota, quota)

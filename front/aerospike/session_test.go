@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/bins"
@@ -136,8 +137,8 @@ func TestDamagedRequests(t *testing.T) {
 func piped(t *testing.T, who *auth.Caller) (s *session, c *client, ended func() time.Duration) {
 	theirs, ours := net.Pipe()
 	s = offline()
-	rules := new(auth.Rules)
-	s.front.o.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+	rules := new(acl.Rules)
+	s.front.o.Guard = auth.NewGuard(true, func() *acl.Rules { return rules })
 	s.nc, s.who, s.in = ours, who, bufio.NewReaderSize(ours, inBytes)
 	s.large = admission.Intake{From: source{s}, Budget: s.front.budget}
 	var running sync.WaitGroup

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -17,7 +17,7 @@ func (s *session) listSets(v *view, q *question) string {
 	var failure error
 	for i := range v.tables {
 		t := &v.tables[i]
-		if wanted := q.namespace(); wanted != "" && wanted != t.Name || s.front.o.Guard.May(s.who, auth.Read, t.Name) != nil {
+		if wanted := q.namespace(); wanted != "" && wanted != t.Name || s.front.o.Guard.May(s.who, acl.Read, t.Name) != nil {
 			continue
 		}
 		sets, err := s.countSets(t)

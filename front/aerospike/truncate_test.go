@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
@@ -93,7 +93,7 @@ func TestTruncatedRecordsAreGoneForAllReaders(t *testing.T) {
 	s.register()
 	c.fill(6)
 	s.createIndex()
-	require.NoError(t, s.changeRules(auth.Change{Do: auth.DoGrant, User: "fay", Role: "truncate", Tables: "t", Part: "s"}))
+	require.NoError(t, s.changeRules(acl.Change{Do: acl.DoGrant, User: "fay", Role: "truncate", Tables: "t", Part: "s"}))
 	require.Equal(t, "ok", s.dial("fay").ask("truncate:namespace=t;set=s"), "without the right to write")
 	require.Equal(t, []uint8{2, 2, 2, 0}, results(c.stream(batch(get("s", 1), get("s", 2).in(aerospike.Txn{ID: 1}), remove("s", 3)))))
 	require.Empty(t, c.numbers(between(0, 9)))

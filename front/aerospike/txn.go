@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
@@ -72,7 +72,7 @@ func readRecordStep(step *kv.TxnStep, info4 byte, deadline uint32) (code uint8, 
 // readMonitor finds out what a write to a monitor means. Only servers roll one, see resolver.
 func (c *command) readMonitor(step *kv.TxnStep) uint8 {
 	switch m := &c.request; {
-	case m.Info4&rollBits != 0 && c.session.front.o.Guard.Enter(c.session.who, auth.Need{Scope: auth.ForNodes}) != nil:
+	case m.Info4&rollBits != 0 && c.session.front.o.Guard.Enter(c.session.who, needs.Need{Scope: needs.ForNodes}) != nil:
 		return aerospike.RoleViolation
 	case m.Info4&aerospike.Info4RollBack != 0:
 		step.Do = kv.TxnFence

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/idl/aerospike"
 )
 
@@ -17,23 +18,23 @@ import (
 const everywhere = "*"
 
 // userChange translates a command about a user into one atomic change.
-func userChange(m *aerospike.Admin, user string) (c auth.Change, result uint8) {
-	c = auth.Change{Do: auth.DoAll, Steps: []auth.Change{{Do: auth.DoNeedUser, User: user}}}
+func userChange(m *aerospike.Admin, user string) (c acl.Change, result uint8) {
+	c = acl.Change{Do: acl.DoAll, Steps: []acl.Change{{Do: acl.DoNeedUser, User: user}}}
 	switch m.Command {
 	case aerospike.AdminDropUser:
-		c.Steps[0].Do = auth.DoDropUser
+		c.Steps[0].Do = acl.DoDropUser
 	case aerospike.AdminCreateUser:
-		c.Steps[0].Do = auth.DoCreateUser
+		c.Steps[0].Do = acl.DoCreateUser
 		if !cert.NameForm.MatchString(user) {
 			return c, aerospike.InvalidUser
 		}
-		result = cmp.Or(addPassword(&c, user, m.Fields), addRoles(&c, auth.DoGrant, user, m.Fields))
+		result = cmp.Or(addPassword(&c, user, m.Fields), addRoles(&c, acl.DoGrant, user, m.Fields))
 	case aerospike.AdminSetPassword, aerospike.AdminChangePassword:
 		result = addPassword(&c, user, m.Fields)
 	case aerospike.AdminGrantRoles:
-		result = addRoles(&c, auth.DoGrant, user, m.Fields)
+		result = addRoles(&c, acl.DoGrant, user, m.Fields)
 	case aerospike.AdminRevokeRoles:
-		result = addRoles(&c, auth.DoRevoke, user, m.Fields)
+		result = addRoles(&c, acl.DoRevoke, user, m.Fields)
 	default:
 		result = aerospike.InvalidCommand
 	}
@@ -43,26 +44,26 @@ func userChange(m *aerospike.Admin, user string) (c auth.Change, result uint8) {
 // noPassword is what clients send for a user who is to log in by certificate only. Everybody knows
 // it, so it must never become a password.
 var noPassword = sync.OnceValue(func() string {
-	credential, _ := auth.Credential("nopassword") // fails for a bad length only
+	credential, _ := secrets.Credential("nopassword") // fails for a bad length only
 	return credential
 })
 
 // addPassword appends the step that sets a user's password. The credential sent by the client is
 // hashed here, so that only the hash goes to the meta servers. noPassword yields an empty hash.
-func addPassword(c *auth.Change, user string, f aerospike.Fields) uint8 {
+func addPassword(c *acl.Change, user string, f aerospike.Fields) uint8 {
 	credential, hash := string(f.Get(aerospike.AdminPassword)), ""
 	if credential == "" {
 		return aerospike.InvalidPassword
 	}
 	if credential != noPassword() {
-		hash = auth.HashCredential(credential)
+		hash = secrets.HashCredential(credential)
 	}
-	c.Steps = append(c.Steps, auth.Change{Do: auth.DoPassword, User: user, Hash: hash})
+	c.Steps = append(c.Steps, acl.Change{Do: acl.DoPassword, User: user, Hash: hash})
 	return aerospike.OK
 }
 
 // addRoles reads names of the form ROLE, ROLE@TABLES or ROLE@TABLES/PART.
-func addRoles(c *auth.Change, do, user string, f aerospike.Fields) uint8 {
+func addRoles(c *acl.Change, do, user string, f aerospike.Fields) uint8 {
 	field := f.Get(aerospike.AdminRoles)
 	roles, ok := aerospike.ParseNames(field)
 	if !ok && len(field) > 0 {
@@ -74,13 +75,13 @@ func addRoles(c *auth.Change, do, user string, f aerospike.Fields) uint8 {
 		if scoped && tables == "" || narrowed && part == "" { // it would stand for everything
 			return aerospike.InvalidRole
 		}
-		c.Steps = append(c.Steps, auth.Change{Do: do, User: user, Role: role, Tables: cmp.Or(tables, everywhere), Part: part, Force: do == auth.DoRevoke})
+		c.Steps = append(c.Steps, acl.Change{Do: do, User: user, Role: role, Tables: cmp.Or(tables, everywhere), Part: part, Force: do == acl.DoRevoke})
 	}
 	return aerospike.OK
 }
 
 // grantsOf is the reverse of addRoles.
-func grantsOf(u auth.User) (names []string) {
+func grantsOf(u acl.User) (names []string) {
 	for _, g := range u.Grants {
 		name := g.Role
 		if g.Part != "" {
@@ -93,7 +94,7 @@ func grantsOf(u auth.User) (names []string) {
 	return names
 }
 
-func (s *session) listUsers(rules *auth.Rules, wanted string) (out []aerospike.Admin) {
+func (s *session) listUsers(rules *acl.Rules, wanted string) (out []aerospike.Admin) {
 	for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
 		if wanted != "" && wanted != name {
 			continue

@@ -7,20 +7,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
 func TestGrantsAreListedAsTheyAreNamed(t *testing.T) {
-	for name, want := range map[string]auth.Granted{
+	for name, want := range map[string]acl.Granted{
 		"read":              {Role: "read", Tables: "*"},
 		"writer@shop*":      {Role: "writer", Tables: "shop*"},
 		"writer@*/users":    {Role: "writer", Tables: "*", Part: "users"},
 		"writer@shop/a/b@c": {Role: "writer", Tables: "shop", Part: "a/b@c"},
 	} {
-		s, _ := guarded(t, "root", auth.Change{Do: auth.DoCreateUser, User: "fay"})
+		s, _ := guarded(t, "root", acl.Change{Do: acl.DoCreateUser, User: "fay"})
 		require.Zero(t, s.adminCall(aerospike.AdminGrantRoles, fields{fUser: "fay", fRoles: names(name)})[0].Result, name)
-		require.Equal(t, []auth.Granted{want}, s.front.o.Guard.Rules().Users["fay"].Grants)
+		require.Equal(t, []acl.Granted{want}, s.front.o.Guard.Rules().Users["fay"].Grants)
 		require.EqualValues(t, names(name), s.adminCall(aerospike.AdminQueryUsers, fields{fUser: "fay"})[0].Fields.Get(fRoles))
 	}
 }
@@ -49,8 +50,8 @@ func TestUserIsCreatedWholeOrNotAtAll(t *testing.T) {
 
 func TestUsersAreListedWithQuotasAndConnections(t *testing.T) {
 	s, _ := guarded(t, "root",
-		auth.Change{Do: auth.DoCreateRole, Role: "few", Rights: auth.Read, Quota: auth.QuotaChange{Reads: new(uint32(5)), Writes: new(uint32(6))}},
-		auth.Change{Do: auth.DoGrant, User: "fay", Role: "few", Tables: "t"})
+		acl.Change{Do: acl.DoCreateRole, Role: "few", Rights: acl.Read, Quota: acl.QuotaChange{Reads: new(uint32(5)), Writes: new(uint32(6))}},
+		acl.Change{Do: acl.DoGrant, User: "fay", Role: "few", Tables: "t"})
 	require.Zero(t, s.adminCall(aerospike.AdminSetQuotas, fields{fRole: "few", aerospike.AdminWriteQuota: "\x7f\xff\xff\xff"})[0].Result)
 	require.NoError(t, s.front.o.Guard.Occupy(new(auth.Slot), gatetest.User("fay")))
 	all, rates := s.adminCall(aerospike.AdminQueryUsers, nil), strings.Repeat("\x00", 12)
@@ -60,14 +61,14 @@ func TestUsersAreListedWithQuotasAndConnections(t *testing.T) {
 	}
 	for _, user := range []string{"", "bob"} {
 		s.who = gatetest.User(user)
-		for _, f := range []fields{nil, {fUser: "fay"}, {fUser: auth.Anonymous}} {
+		for _, f := range []fields{nil, {fUser: "fay"}, {fUser: acl.Anonymous}} {
 			require.Equal(t, []aerospike.Admin{{Result: aerospike.RoleViolation}}, s.adminCall(aerospike.AdminQueryUsers, f))
 		}
 	}
 }
 
 func TestPasswordIsHashedBeforeItLeavesTheServer(t *testing.T) {
-	set := func(credential string) (auth.Change, uint8) {
+	set := func(credential string) (acl.Change, uint8) {
 		return userChange(&aerospike.Admin{Command: aerospike.AdminSetPassword, Fields: aerospike.AppendField(nil, aerospike.AdminPassword, []byte(credential))}, "ada")
 	}
 	_, result := set("")
@@ -76,6 +77,6 @@ func TestPasswordIsHashedBeforeItLeavesTheServer(t *testing.T) {
 	require.Zero(t, result)
 	require.NotContains(t, change.Text(), "the credential")
 	require.Contains(t, change.Text(), "$argon2id$")
-	_, err := new(auth.Rules).With(change)
-	require.ErrorIs(t, err, auth.ErrNoUser, "a mistyped name makes no new user")
+	_, err := new(acl.Rules).With(change)
+	require.ErrorIs(t, err, acl.ErrNoUser, "a mistyped name makes no new user")
 }

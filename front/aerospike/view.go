@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
@@ -34,7 +34,7 @@ type view struct {
 	tables []mapped
 	peers  []Peer
 	alumni []Peer // all that have been peers, up to maxAlumni
-	rules  *auth.Rules
+	rules  *acl.Rules
 
 	partitionGeneration, peersGeneration int
 }

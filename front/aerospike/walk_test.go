@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -34,7 +34,7 @@ func TestWalkEndsBetweenPages(t *testing.T) {
 	}{
 		{scan("s"), func(*session) error { return io.EOF }, io.EOF},
 		{scan("none"), func(one *session) error { one.stopping.Store(true); return nil }, errStopped},
-		{scan("s"), func(*session) error { return s.changeRules(auth.Change{Do: auth.DoDropUser, User: "bob"}) }, queryError(aerospike.RoleViolation)},
+		{scan("s"), func(*session) error { return s.changeRules(acl.Change{Do: acl.DoDropUser, User: "bob"}) }, queryError(aerospike.RoleViolation)},
 	} {
 		one, pages := &session{front: s.Front, who: gatetest.User("bob")}, 0
 		err := one.walk(&tc.Message, tc.Fields.Get(aerospike.FieldPartitions), func([]aerospike.Message) error { pages++; return tc.after(one) })

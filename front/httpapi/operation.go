@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
@@ -112,7 +112,7 @@ func (r *request) runAsTxn(ctx context.Context, o *operation) (outcome, error) {
 	case o.kind == kv.KindExpire:
 		txn.If = append([]kv.Condition{{Test: kv.IfExists, SortKey: o.sortKey}}, o.conditions...)
 	case len(o.conditions) == 0:
-		c.Op, c.Needs = load.Put, auth.Write
+		c.Op, c.Needs = load.Put, acl.Write
 	}
 	switch err := r.call(ctx, &c); {
 	case err != nil:

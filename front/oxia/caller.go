@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 // proven is a grpc transport credential that performs no handshake, since TLS is terminated before
@@ -101,7 +102,7 @@ func (c *conn) count(n int) error {
 	case <-c.closed:
 	case <-time.After(auth.StrangerTimeout):
 	}
-	return errors.Join(auth.ErrUnproven, c.Close())
+	return errors.Join(secrets.ErrUnproven, c.Close())
 }
 
 // identifyStream is the authentication interceptor. It covers the service's unary methods too,

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -70,7 +72,7 @@ func TestOutsidersLearnNothing(t *testing.T) {
 func TestRevocationEndsASubscription(t *testing.T) {
 	n, c := alone(t)
 	s := n.dial("bob").subscribe(nil)
-	n.Rules.Store(&auth.Rules{})
+	n.Rules.Store(&acl.Rules{})
 	c.write(puts("k"))
 	_, err := s.Recv()
 	if err == nil { // from a read that was admitted before the revocation
@@ -90,7 +92,7 @@ func TestStrangerMayNotSendMuch(t *testing.T) {
 				time.AfterFunc(time.Second, c.recognize)
 				require.NoError(t, errors.Join(c.count(1), c.count(1<<30)))
 			} else {
-				require.ErrorIs(t, c.count(1), auth.ErrUnproven)
+				require.ErrorIs(t, c.count(1), secrets.ErrUnproven)
 				<-c.closed
 			}
 		})
@@ -98,19 +100,19 @@ func TestStrangerMayNotSendMuch(t *testing.T) {
 }
 
 func (n *node) changeRules(steps ...auth.Change) {
-	next, err := n.Rules.Load().With(auth.Change{Do: auth.DoAll, Steps: steps})
+	next, err := n.Rules.Load().With(acl.Change{Do: acl.DoAll, Steps: steps})
 	require.NoError(n.t, err)
 	n.Rules.Store(next)
 }
 
-func (n *node) limit(user string, q auth.QuotaChange) {
-	n.changeRules(auth.Change{Do: auth.DoCreateRole, Role: "few", Quota: q}, auth.Change{Do: auth.DoGrant, User: user, Role: "few", Tables: "*"})
+func (n *node) limit(user string, q acl.QuotaChange) {
+	n.changeRules(acl.Change{Do: acl.DoCreateRole, Role: "few", Quota: q}, acl.Change{Do: acl.DoGrant, User: user, Role: "few", Tables: "*"})
 }
 
 func TestTokenHoldsForItsCallOnly(t *testing.T) {
 	n, root := alone(t)
-	n.changeRules(auth.Change{Do: auth.DoAddToken, User: "ada", Hash: auth.HashToken("arion_1")},
-		auth.Change{Do: auth.DoGrant, User: auth.Anonymous, Role: "reader", Tables: "t"})
+	n.changeRules(acl.Change{Do: acl.DoAddToken, User: "ada", Hash: secrets.HashToken("arion_1")},
+		acl.Change{Do: acl.DoGrant, User: acl.Anonymous, Role: "reader", Tables: "t"})
 	nobody := n.dial("")
 	ada := nobody
 	ada.ctx = metadata.AppendToOutgoingContext(ada.ctx, "authorization", "Bearer arion_1")
@@ -119,14 +121,14 @@ func TestTokenHoldsForItsCallOnly(t *testing.T) {
 	require.Equal(t, []string{"a"}, nobody.list(bounds{}))
 
 	s := ada.subscribe(nil)
-	n.changeRules(auth.Change{Do: auth.DoDropTokens, User: "ada"})
+	n.changeRules(acl.Change{Do: acl.DoDropTokens, User: "ada"})
 	root.write(puts("b"))
 	require.Equal(t, unavailable, infoOf(errorOf(drain(s, nil))).GetReason(), "the client is to come back with its next token")
 }
 
 func TestClosedConnectionMakesRoomInTheQuota(t *testing.T) {
 	n, first := alone(t)
-	n.limit("ada", auth.QuotaChange{Connections: new(uint32(1))})
+	n.limit("ada", acl.QuotaChange{Connections: new(uint32(1))})
 	cc, second := n.connect("ada"), n.dial("ada")
 	first.OxiaClientClient = wire.NewOxiaClientClient(cc)
 	first.write(puts("a"))
@@ -140,7 +142,7 @@ func TestUsedUpQuotaEndsNoSession(t *testing.T) {
 	leader, other := pair(t, gatetest.Options{})
 	leader.dial("root").write(only(&wire.PutRequest{Key: "a", Value: make([]byte, 5_000)}))
 	id := leader.dial("ada").session()
-	leader.limit("ada", auth.QuotaChange{Bytes: new(uint32(1))})
+	leader.limit("ada", acl.QuotaChange{Bytes: new(uint32(1))})
 	other.dial("ada").values(gets("a")...)
 	require.False(t, leader.Guard.Meter(gatetest.User("ada")).Take(false, 0, time.Now()), "the leader counts a forwarded answer")
 	for _, n := range []*node{leader, other} {

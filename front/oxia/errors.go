@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -68,7 +68,7 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 	}
 	if guard, who := s.gate.Guard(), callerOf(ctx); class == kv.ErrForbidden && guard.Lapsed(who) {
 		return errLapsed
-	} else if class == kv.ErrForbidden && guard.Name(who) == auth.Anonymous {
+	} else if class == kv.ErrForbidden && guard.Name(who) == acl.Anonymous {
 		return status.Error(codes.Unauthenticated, err.Error()+", or a token in the header `authorization`")
 	}
 	if c, ok := noReason[class]; ok {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
@@ -143,7 +143,7 @@ func TestLanesKeepTheirOrderAndHoldUpNoOther(t *testing.T) {
 
 func TestForwardedAnswersCountForTheQuota(t *testing.T) {
 	_, old, direct := moved(t, "bob")
-	rules, err := auth.ParseRules(`{"roles": {"few": {"rights": "read", "quota": {"bytes": 100}}}, "users": {"bob": {"grants": [{"role": "few", "tables": "t"}]}}}`)
+	rules, err := acl.ParseRules(`{"roles": {"few": {"rights": "read", "quota": {"bytes": 100}}}, "users": {"bob": {"grants": [{"role": "few", "tables": "t"}]}}}`)
 	require.NoError(t, err)
 	direct.put("h", "", strings.Repeat("v", 100_000))
 	direct.server.Rules.Store(rules)

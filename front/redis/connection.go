@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
@@ -108,19 +110,19 @@ func (s *session) login(user, secret string) (failure string) {
 		return "ERR passwords and tokens are accepted only over TLS"
 	}
 	// Authorize remembers successes, so a pool of connections pays for one check of the password.
-	who, err := (*auth.Caller)(nil), auth.ErrUnproven
+	who, err := (*auth.Caller)(nil), secrets.ErrUnproven
 	if user == defaultUser || user == "" {
-		who, err = s.guard.Authorize(auth.Bearer(secret), s.nc.RemoteAddr())
+		who, err = s.guard.Authorize(secrets.Bearer(secret), s.nc.RemoteAddr())
 	}
 	if err != nil {
-		who, err = s.guard.Authorize(auth.Basic(user, secret), s.nc.RemoteAddr())
+		who, err = s.guard.Authorize(secrets.Basic(user, secret), s.nc.RemoteAddr())
 	}
 	if err != nil {
 		s.guard.Audit(s.who, auth.Event{Remote: s.peer, Call: "login", Err: err})
 		return errWrongPass
 	}
 	if s.guard.Fenced(who) {
-		s.guard.Audit(who, auth.Event{Remote: s.peer, Call: "login", Err: auth.ErrRefused})
+		s.guard.Audit(who, auth.Event{Remote: s.peer, Call: "login", Err: acl.ErrRefused})
 		return "NOPERM this user has no rights from this address"
 	}
 	s.who, s.settings = who, nil

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
@@ -48,9 +48,9 @@ func TestWhatClientsSendOnConnecting(t *testing.T) {
 }
 
 func secured(t *testing.T) (o gatetest.Options, token string) {
-	password, err := auth.HashPassword("a long password")
+	password, err := secrets.HashPassword("a long password")
 	require.NoError(t, err)
-	token, hash, err := auth.NewToken()
+	token, hash, err := secrets.NewToken()
 	require.NoError(t, err)
 	return gatetest.Options{Envs: map[string]string{setting.AuditName: "writes"}, Rules: fmt.Sprintf(`{"users": {
 		"ada": {"password": %q, "grants": [{"role": "writer", "tables": "t"}]},

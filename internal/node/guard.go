@@ -7,6 +7,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/oidc"
 	"github.com/arionkv/arion/internal/obs"
 )
@@ -15,14 +16,14 @@ import (
 const strangersInterval = time.Second
 
 // OpenGuard sets Guard, with its audit log and metrics. See auth.NewGuard for rules.
-func (n *Node) OpenGuard(rules func() *auth.Rules) {
+func (n *Node) OpenGuard(rules func() *acl.Rules) {
 	n.Guard = auth.NewGuard(n.Trust.Required(), rules)
 	_, n.Guard.AnonymousPort = n.Config.AnonymousListen()
 	if n.Trust.Certs != nil {
 		n.Guard.Peer = n.Trust.Certs.PeerOf
 	}
 	log, throttle, verifier := n.log("audit"), obs.NewThrottle(strangersInterval), new(oidc.Verifier)
-	n.Guard.Verify = func(p auth.Provider, token string) (auth.Identity, error) {
+	n.Guard.Verify = func(p acl.Provider, token string) (auth.Identity, error) {
 		id, err := verifier.Verify(p, token)
 		if err != nil { // the caller is not told why
 			throttle.Log(log.WithField("error", shortened(err.Error())), logrus.InfoLevel, "oidc", "OIDC token refused")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
 )
@@ -19,7 +20,7 @@ func TestStrangersCannotFloodTheAuditLogOrHideUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		n := &Node{Config: config.Default(), Deps: Deps{Log: logrus.NewEntry(obs.NewLogger("info", "text", &log))}}
-		n.OpenGuard(func() *auth.Rules { return new(auth.Rules) })
+		n.OpenGuard(func() *acl.Rules { return new(acl.Rules) })
 		for range 20 {
 			n.Guard.Record(auth.Event{User: "stranger", Stranger: true})
 			n.Guard.Record(auth.Event{User: "ada"})
@@ -37,9 +38,9 @@ func TestRefusedTokenIsLoggedSparingly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		n := &Node{Config: config.Default(), Deps: Deps{Log: logrus.NewEntry(obs.NewLogger("info", "text", &log))}}
-		n.OpenGuard(func() *auth.Rules { return new(auth.Rules) })
+		n.OpenGuard(func() *acl.Rules { return new(acl.Rules) })
 		for range 5 {
-			_, err := n.Guard.Verify(auth.Provider{}, "my-secret")
+			_, err := n.Guard.Verify(acl.Provider{}, "my-secret")
 			require.Error(t, err)
 		}
 		require.Equal(t, 1, strings.Count(log.String(), "OIDC token refused"))

@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/internal/listen"
 )
 
@@ -21,8 +23,8 @@ func (n *Node) guarded(pages http.Handler) http.Handler {
 			pages.ServeHTTP(w, r)
 			return
 		}
-		want := auth.Path(r.URL.Path)
-		logsIn := r.Header.Get("Authorization") != "" || auth.ConsolePath(r.URL.Path)
+		want := needs.Path(r.URL.Path)
+		logsIn := r.Header.Get("Authorization") != "" || needs.ConsolePath(r.URL.Path)
 		switch {
 		case !logsIn || cert.Encrypted(listen.ConnOf(r)):
 		case r.Method == http.MethodGet && want == 0:
@@ -54,7 +56,7 @@ func (n *Node) howToGetIn(r *http.Request, who *auth.Caller) string {
 	if r.URL.Path != "/metrics" || who == nil {
 		return ""
 	}
-	if name := n.Guard.Name(who); name != auth.Anonymous {
+	if name := n.Guard.Name(who); name != acl.Anonymous {
 		return "\nFor monitoring: arion grant " + name + " viewer"
 	}
 	return "\nFor Prometheus: arion grant prometheus viewer; arion token create prometheus; " +
@@ -76,5 +78,5 @@ func UserOf(r *http.Request) string {
 	if name, ok := r.Context().Value(userKey{}).(string); ok {
 		return name
 	}
-	return auth.Anonymous
+	return acl.Anonymous
 }

@@ -16,8 +16,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -42,10 +43,10 @@ func start(t *testing.T, dir, mode string) *running {
 	log, logged := logtest.NewNullLogger()
 	n, err := New(cfg, Deps{Log: logrus.NewEntry(log), Registry: prometheus.NewRegistry()})
 	require.NoError(t, err)
-	token, hash, err := auth.NewToken()
+	token, hash, err := secrets.NewToken()
 	require.NoError(t, err)
-	rules := &auth.Rules{Users: map[string]auth.User{"ada": {Tokens: []string{hash}, Grants: []auth.Granted{{Role: "viewer", Tables: "*"}}}}}
-	n.OpenGuard(func() *auth.Rules { return rules })
+	rules := &acl.Rules{Users: map[string]acl.User{"ada": {Tokens: []string{hash}, Grants: []acl.Granted{{Role: "viewer", Tables: "*"}}}}}
+	n.OpenGuard(func() *acl.Rules { return rules })
 
 	calls, pages := rpc.NewMux(), obs.NewHTTP(obs.HTTPOptions{Registry: n.Gatherer()})
 	calls.Handle(frame.RPCArionPoke, func(r *rpc.Request) { r.Reply(&base.Blob{}) })
@@ -75,7 +76,7 @@ func (n *running) ask(t *testing.T, via, token, request string) string {
 	r, err := http.NewRequestWithContext(t.Context(), method, scheme+n.addr+path, nil)
 	require.NoError(t, err)
 	if token != "" {
-		r.Header.Set("Authorization", auth.Bearer(token))
+		r.Header.Set("Authorization", secrets.Bearer(token))
 	}
 	resp, err := transport.RoundTrip(r)
 	require.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
@@ -21,10 +22,10 @@ func TestRefusedServersAreRememberedForAWhile(t *testing.T) {
 			s.Collect(out)
 			return len(out)
 		}
-		s.observe(auth.Event{Remote: "10.0.0.1:5", Call: "login", Err: auth.ErrRefused})
+		s.observe(auth.Event{Remote: "10.0.0.1:5", Call: "login", Err: acl.ErrRefused})
 		require.Zero(t, series(), "a client is not a server")
 		for i := range maxRefused + 5 {
-			s.observe(auth.Event{Remote: fmt.Sprintf("10.0.0.%d:5", i), Call: frame.RPCArionSync, Err: auth.ErrRefused})
+			s.observe(auth.Event{Remote: fmt.Sprintf("10.0.0.%d:5", i), Call: frame.RPCArionSync, Err: acl.ErrRefused})
 		}
 		require.Equal(t, maxRefused, series())
 		time.Sleep(refusalMemory + time.Second)

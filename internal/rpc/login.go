@@ -7,6 +7,8 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/needs"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 )
@@ -30,7 +32,7 @@ func login(r *Request) {
 		r.Fail(code.Busy)
 		return
 	case guard.On():
-		who, err := (*auth.Caller)(nil), auth.ErrUnproven
+		who, err := (*auth.Caller)(nil), secrets.ErrUnproven
 		if cert.Encrypted(c.nc) { // what was sent in clear is known to others
 			who, err = guard.Authorize(q.Authorization, c.nc.RemoteAddr())
 		}
@@ -74,14 +76,14 @@ func (r *Request) RemoteAddr() net.Addr { return r.conn.nc.RemoteAddr() }
 // true, it has answered r. Rights on tables are left to the handler.
 func (c *conn) refuses(r *Request) bool {
 	guard, need := c.srv.opts.Guard, r.route.need
-	if need.Scope == auth.ForAll {
+	if need.Scope == needs.ForAll {
 		return false
 	}
 	if c.lapsed = guard.Lapsed(c.who); c.lapsed || guard.Occupy(&c.slot, c.who) != nil {
 		r.Fail(code.Busy)
 		return true
 	}
-	if need.Scope != auth.OnServer && need.Scope != auth.ForNodes {
+	if need.Scope != needs.OnServer && need.Scope != needs.ForNodes {
 		return false // the handler asks
 	}
 	err := guard.Enter(c.who, need)

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
@@ -19,7 +21,7 @@ import (
 // guardedRig asks for rights. It holds gets, and echoes a call that viewers may make.
 type guardedRig struct {
 	*rig
-	rules atomic.Pointer[auth.Rules]
+	rules atomic.Pointer[acl.Rules]
 	token string // of a viewer
 	tls   *tls.Config
 }
@@ -29,10 +31,10 @@ const rpcHeld, rpcForViewers = frame.RPCGet, frame.RPCQueryDiskInfo
 func newGuardedRig(t *testing.T) *guardedRig {
 	donor := httptest.NewTLSServer(nil) // has a certificate for tests
 	defer donor.Close()
-	token, hash, err := auth.NewToken()
+	token, hash, err := secrets.NewToken()
 	require.NoError(t, err)
 	r := &guardedRig{token: token, tls: &tls.Config{InsecureSkipVerify: true}}
-	r.rules.Store(&auth.Rules{Users: map[string]auth.User{"ada": {Tokens: []string{hash}, Grants: []auth.Granted{{Role: "viewer", Tables: "*"}}}}})
+	r.rules.Store(&acl.Rules{Users: map[string]acl.User{"ada": {Tokens: []string{hash}, Grants: []acl.Granted{{Role: "viewer", Tables: "*"}}}}})
 	r.rig = newRig(t, func(o *Options) {
 		o.Guard, o.TLS = auth.NewGuard(true, r.rules.Load), &tls.Config{Certificates: donor.TLS.Certificates}
 		o.Mux.Handle(rpcForViewers, echo)
@@ -58,7 +60,7 @@ func (p *peer) outcome(name string, arg frame.Message) string {
 }
 
 func (p *peer) login(token string) string {
-	return p.outcome(frame.RPCArionLogin, &arion.LoginRequest{Authorization: auth.Bearer(token)})
+	return p.outcome(frame.RPCArionLogin, &arion.LoginRequest{Authorization: secrets.Bearer(token)})
 }
 
 func TestLoginCountsForItsConnection(t *testing.T) {
@@ -93,7 +95,7 @@ func TestDroppedTokenEndsItsConnection(t *testing.T) {
 	r := newGuardedRig(t)
 	p := r.dialTLS(t)
 	require.Equal(t, "ERR_OK", p.login(r.token))
-	r.rules.Store(&auth.Rules{Users: map[string]auth.User{"ada": {Grants: r.rules.Load().Users["ada"].Grants}}})
+	r.rules.Store(&acl.Rules{Users: map[string]acl.User{"ada": {Grants: r.rules.Load().Users["ada"].Grants}}})
 	require.Equal(t, "ERR_BUSY", p.outcome(rpcForViewers, text("")))
 	p.expectClosed()
 }

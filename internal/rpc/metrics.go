@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
@@ -68,14 +68,14 @@ type route struct {
 	handler Handler // one of these two, or none for the unknown name
 	batch   BatchHandler
 	name    string
-	need    auth.Need
+	need    needs.Need
 	latency prometheus.Observer
 	counts  *prometheus.CounterVec
 	cached  [maxCodes]atomic.Pointer[prometheus.Counter]
 }
 
 func (m *metrics) route(name string, h Handler) *route {
-	return &route{handler: h, name: name, need: auth.Calls[name], latency: m.latency.WithLabelValues(name), counts: m.requests}
+	return &route{handler: h, name: name, need: needs.Calls[name], latency: m.latency.WithLabelValues(name), counts: m.requests}
 }
 
 // count counts a request that ended with c. Counters are created on first use, so codes that never

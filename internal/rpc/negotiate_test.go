@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/kerberos"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -47,10 +48,10 @@ func TestKerberosPrincipalBecomesAUser(t *testing.T) {
 	k := kdc.Start(t, "ARION.TEST", "ada/host", "bob", "root/host")
 	tickets, err := kerberos.NewAcceptor(k.Keytab(kdc.Service))
 	require.NoError(t, err)
-	rules := &auth.Rules{Users: map[string]auth.User{"ada": {Grants: []auth.Granted{{Role: "viewer", Tables: "*"}}}}}
+	rules := &acl.Rules{Users: map[string]acl.User{"ada": {Grants: []acl.Granted{{Role: "viewer", Tables: "*"}}}}}
 	audited := make(chan auth.Event, 16)
 	r := newRig(t, func(o *Options) {
-		guard := auth.NewGuard(true, func() *auth.Rules { return rules })
+		guard := auth.NewGuard(true, func() *acl.Rules { return rules })
 		o.Guard, o.Negotiate = guard, func() Handler {
 			n := &sasl.Negotiation{Tickets: tickets, Guard: guard}
 			return func(r *Request) { n.Serve(r) }
@@ -66,7 +67,7 @@ func TestKerberosPrincipalBecomesAUser(t *testing.T) {
 		require.Equal(t, "kerberos", e.Call)
 		require.True(t, e.Refused())
 		require.Equal(t, user, e.User)
-		require.Equal(t, user == auth.Anonymous, e.Stranger, "only then may the line be left out")
+		require.Equal(t, user == acl.Anonymous, e.Stranger, "only then may the line be left out")
 		require.ErrorContains(t, e.Err, reason)
 	}
 
@@ -77,14 +78,14 @@ func TestKerberosPrincipalBecomesAUser(t *testing.T) {
 	p := r.dial(t)
 	refused(p, p.authenticate(used), "ada/host@ARION.TEST", "the ticket's authenticator has been used before")
 	p = r.dial(t)
-	refused(p, p.authenticate(&kdc.Client{First: []byte("no ticket")}), auth.Anonymous, "holds no Kerberos ticket")
+	refused(p, p.authenticate(&kdc.Client{First: []byte("no ticket")}), acl.Anonymous, "holds no Kerberos ticket")
 	p = r.dial(t)
 	refused(p, p.authenticate(k.Ticket("root/host").Begin(true)), "root/host@ARION.TEST", "cannot be the user root")
 	p = r.dial(t)
-	refused(p, p.negotiate(admin.NegotiationStatus_SASL_CHALLENGE_RESP, nil).Status, auth.Anonymous, "out of order")
+	refused(p, p.negotiate(admin.NegotiationStatus_SASL_CHALLENGE_RESP, nil).Status, acl.Anonymous, "out of order")
 	p = r.dial(t)
 	p.negotiate(admin.NegotiationStatus_SASL_LIST_MECHANISMS, nil)
-	refused(p, p.negotiate(admin.NegotiationStatus_SASL_SELECT_MECHANISMS, []byte("PLAIN")).Status, auth.Anonymous, "only mechanism")
+	refused(p, p.negotiate(admin.NegotiationStatus_SASL_SELECT_MECHANISMS, []byte("PLAIN")).Status, acl.Anonymous, "only mechanism")
 
 	bob := r.dial(t)
 	require.Equal(t, admin.NegotiationStatus_SASL_SUCC, bob.authenticate(k.Ticket("bob").Begin(true)))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/kerberos"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -43,7 +44,7 @@ func (n *Negotiation) Serve(r Request) {
 		status, message, err = n.step(r, q)
 	}
 	if err != nil {
-		n.Guard.Audit(n.claimant(r), auth.Event{Remote: r.RemoteAddr().String(), Call: "kerberos", Err: fmt.Errorf("%w: %w", auth.ErrUnproven, err)})
+		n.Guard.Audit(n.claimant(r), auth.Event{Remote: r.RemoteAddr().String(), Call: "kerberos", Err: fmt.Errorf("%w: %w", secrets.ErrUnproven, err)})
 		status, message = admin.NegotiationStatus_SASL_AUTH_FAIL, nil
 		r.HangUp()
 	}

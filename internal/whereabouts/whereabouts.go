@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -29,7 +30,7 @@ func Serve(req *rpc.Request, guard *auth.Guard, known func(tables []int32) *ario
 		req.Fail(code.ACLDeny)
 		return
 	}
-	if len(q.Tables) > 0 && guard.Enter(req.Who(), auth.Need{Scope: auth.ForNodes}) != nil {
+	if len(q.Tables) > 0 && guard.Enter(req.Who(), needs.Need{Scope: needs.ForNodes}) != nil {
 		q.Tables = nil
 	}
 	r := known(q.Tables)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/placement"
@@ -45,7 +45,7 @@ func Events(state *catalog.State) []ops.Event {
 
 // ChangeAccess changes users, roles or grants. It returns at the commit; the replica servers receive
 // the new rules with their next SYNC.
-func (s *Service) ChangeAccess(ctx context.Context, change auth.Change) error {
+func (s *Service) ChangeAccess(ctx context.Context, change acl.Change) error {
 	return s.apply(ctx, &catalog.ChangeAccess{Change: change})
 }
 

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/pegasus"
 	"github.com/arionkv/arion/backup/plan"
@@ -209,13 +209,13 @@ func (s *Service) RestoreUsers(ctx context.Context, state *catalog.State, url, i
 	if err != nil {
 		return plan.Users{}, err
 	}
-	saved, err := auth.ParseRules(m.Rules)
+	saved, err := acl.ParseRules(m.Rules)
 	if err != nil {
 		return plan.Users{}, fault.Errorf(fault.Corrupt, "users of backup %s: %w", m.ID, err)
 	}
 	free, taken := state.Rules().Free(saved)
 	if add {
-		err = s.ChangeAccess(ctx, auth.Change{Do: auth.DoAdd, Rules: saved})
+		err = s.ChangeAccess(ctx, acl.Change{Do: acl.DoAdd, Rules: saved})
 	}
 	return plan.Users{Free: free.Names(), Taken: taken}, err
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
@@ -317,7 +317,7 @@ func TestNoSingleLostAnswerFailsABackup(t *testing.T) {
 
 func TestUsersAreOnlyInABackupOfAllTables(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
-		n.must(&catalog.ChangeAccess{Change: auth.Change{Do: auth.DoGrant, User: "ann", Role: "reader", Tables: "*"}})
+		n.must(&catalog.ChangeAccess{Change: acl.Change{Do: acl.DoGrant, User: "ann", Role: "reader", Tables: "*"}})
 		for _, tables := range [][]string{nil, {"a", "b"}} {
 			m, _, err := n.backUp(t.Context(), tables...)
 			require.NoError(t, err)

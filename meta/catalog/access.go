@@ -1,17 +1,17 @@
 package catalog
 
 import (
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // ChangeAccess edits users, roles or grants. The log carries the edit and not the resulting rules,
 // so concurrent edits do not overwrite each other. Every node is notified, because each checks
 // rights by its own copy.
-type ChangeAccess struct{ Change auth.Change }
+type ChangeAccess struct{ Change acl.Change }
 
 func (c *ChangeAccess) fields(f *codec) {
-	embedded(f, &c.Change, auth.Change.Text, auth.ParseChange)
+	embedded(f, &c.Change, acl.Change.Text, acl.ParseChange)
 }
 
 func (c *ChangeAccess) apply(s *State) Result {
@@ -25,4 +25,4 @@ func (c *ChangeAccess) apply(s *State) Result {
 }
 
 // Rules say who may do what. The pointer is the same until they change.
-func (s *State) Rules() *auth.Rules { return s.rules }
+func (s *State) Rules() *acl.Rules { return s.rules }

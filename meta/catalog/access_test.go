@@ -6,13 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 func TestRulesSurviveLogAndSnapshot(t *testing.T) {
 	grant := func(user, role string) Command {
-		return &ChangeAccess{auth.Change{Do: auth.DoGrant, User: user, Role: role, Tables: "*"}}
+		return &ChangeAccess{acl.Change{Do: acl.DoGrant, User: user, Role: role, Tables: "*"}}
 	}
 	logged, err := Decode(Encode(grant("ann", "reader")))
 	require.NoError(t, err)

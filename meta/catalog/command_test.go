@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/internal/identity"
 )
 
@@ -22,7 +22,7 @@ func everyKindOfChange() []change {
 		{&RecordMeta{1, 11, "m1"}, false},
 		{&AddMeta{"m2"}, false},
 		{&SetMeta{2, MetaVoting}, false},
-		{&ChangeAccess{auth.Change{Do: auth.DoGrant, User: "ann", Role: "reader", Tables: "*"}}, true},
+		{&ChangeAccess{acl.Change{Do: acl.DoGrant, User: "ann", Role: "reader", Tables: "*"}}, true},
 		{&WithEvents{&ChangePlan{Name: "p", Now: "x"}, []Event{{Kind: "k"}}}, false},
 		{&PutModule{File: "m", Source: "s"}, true},
 

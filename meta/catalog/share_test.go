@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion/fault"
 )
 
@@ -82,15 +82,15 @@ func TestWhichChangesWakeANodeThatHoldsNothing(t *testing.T) {
 		return c
 	}
 	for c, wakes := range map[Command]bool{
-		&ChangeAccess{auth.Change{Do: auth.DoGrant, User: "ann", Role: "reader", Tables: "*"}}: true,
-		restart(func(n *Node) { n.RPCAddress = "new" }):                                        true,
-		restart(func(n *Node) { n.RaftAddress = "new" }):                                       true,
-		restart(func(n *Node) { n.GossipAddress = "new" }):                                     true,
-		restart(func(n *Node) { n.Boot++ }):                                                    false,
-		&SetNodeState{4, NodeDraining}:                                                         false,
-		&NoteAway{4, 1}:                                                                        false,
-		&RenameTable{"t", "u"}:                                                                 false,
-		NewEra():                                                                               false,
+		&ChangeAccess{acl.Change{Do: acl.DoGrant, User: "ann", Role: "reader", Tables: "*"}}: true,
+		restart(func(n *Node) { n.RPCAddress = "new" }):                                      true,
+		restart(func(n *Node) { n.RaftAddress = "new" }):                                     true,
+		restart(func(n *Node) { n.GossipAddress = "new" }):                                   true,
+		restart(func(n *Node) { n.Boot++ }):                                                  false,
+		&SetNodeState{4, NodeDraining}:                                                       false,
+		&NoteAway{4, 1}:                                                                      false,
+		&RenameTable{"t", "u"}:                                                               false,
+		NewEra():                                                                             false,
 	} {
 		next := after(t, s, c)
 		require.Equal(t, wakes, next.VersionFor(bystander) > s.VersionFor(bystander), "%#v", c)

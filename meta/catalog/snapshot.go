@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -85,16 +85,16 @@ func (s *State) fields(f *codec) {
 	f.values(&settings.ReleaseLevel)
 	list(f, &s.events, 6, (*Event).fields)
 	f.values(&s.base)
-	embedded(f, &s.rules, (*auth.Rules).Text, parseRules)
+	embedded(f, &s.rules, (*acl.Rules).Text, parseRules)
 	f.values(&s.plans, &s.modules)
 }
 
 // parseRules keeps the rules of a catalog that never had any nil, as they are in New.
-func parseRules(text string) (*auth.Rules, error) {
+func parseRules(text string) (*acl.Rules, error) {
 	if text == "" {
 		return nil, nil
 	}
-	return auth.ParseRules(text)
+	return acl.ParseRules(text)
 }
 
 func (t *Table) fields(f *codec) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion/fault"
 )
 
@@ -33,7 +33,7 @@ type State struct {
 
 	history []Era
 	events  []Event
-	rules   *auth.Rules // nil: nobody but root may do anything
+	rules   *acl.Rules // nil: nobody but root may do anything
 	plans   map[string]string
 	modules map[string]string
 	// Derived from the above, and not in a snapshot.

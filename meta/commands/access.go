@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 )
@@ -23,7 +25,7 @@ func showAccess(_ context.Context, r request) (string, error) {
 }
 
 func changeAccess(ctx context.Context, r request) (string, error) {
-	change, err := auth.ParseChange(r.args[0])
+	change, err := acl.ParseChange(r.args[0])
 	if err != nil {
 		return "", fault.Wrap(fault.Invalid, err)
 	}
@@ -41,7 +43,7 @@ func (s *Server) whoami(who *auth.Caller) string {
 // they are understood.
 func audited(q *admin.Command) string {
 	if q.Cmd == "access.change" && len(q.Arguments) == 1 {
-		if c, err := auth.ParseChange(q.Arguments[0]); err == nil {
+		if c, err := acl.ParseChange(q.Arguments[0]); err == nil {
 			return q.Cmd + " " + c.Redacted()
 		}
 	}
@@ -50,14 +52,14 @@ func audited(q *admin.Command) string {
 
 // commandRefusal returns an error if who may not run q. Text commands need rights on the cluster as a whole.
 func (s *Server) commandRefusal(who *auth.Caller, q *admin.Command) error {
-	if q.Cmd == hidesContentsCommand && s.Guard.MayAnywhere(who, auth.Read) {
+	if q.Cmd == hidesContentsCommand && s.Guard.MayAnywhere(who, acl.Read) {
 		return nil // the console asks for users of single tables, too
 	}
-	if err := s.Guard.May(who, auth.Command(q.Cmd), ""); err != nil {
+	if err := s.Guard.May(who, needs.Command(q.Cmd), ""); err != nil {
 		return err
 	}
 	if q.Cmd == "backup.create" && len(q.Arguments) == planArguments {
-		if err := s.Guard.May(who, auth.Grant, ""); err != nil {
+		if err := s.Guard.May(who, acl.Grant, ""); err != nil {
 			return fmt.Errorf("%w; a backup of all tables holds the hashes of passwords: name the tables to leave them out", err)
 		}
 	}

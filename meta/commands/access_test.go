@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -15,7 +16,7 @@ import (
 )
 
 func TestAuditLogHasNoSecretArguments(t *testing.T) {
-	change := auth.Change{Do: auth.DoGrant, User: "bob", Hash: "SECRET"}.Text()
+	change := acl.Change{Do: acl.DoGrant, User: "bob", Hash: "SECRET"}.Text()
 	require.Contains(t, commands.Audited(&admin.Command{Cmd: "access.change", Arguments: []string{change}}), "bob")
 	for _, words := range [][]string{
 		{"access.change", change}, {"access.change", change[1:]}, {"access.change", change, change}, {"backup.list", "s3://key:SECRET@bucket"},
@@ -26,19 +27,19 @@ func TestAuditLogHasNoSecretArguments(t *testing.T) {
 
 func TestOnlyWhoMayGrantBacksUpTheUsers(t *testing.T) {
 	for _, tc := range []struct {
-		rights       auth.Rights
+		rights       acl.Rights
 		tables, want string
 	}{
-		{auth.Control | auth.Read, "a", `^\d+-\d+-p$`},
-		{auth.Control | auth.Read, "", `^error: .*name the tables`},
-		{auth.Control | auth.Read | auth.Grant, "", `^\d+-\d+-p$`},
-		{auth.Control | auth.Grant, "", `^error: `},
+		{acl.Control | acl.Read, "a", `^\d+-\d+-p$`},
+		{acl.Control | acl.Read, "", `^error: .*name the tables`},
+		{acl.Control | acl.Read | acl.Grant, "", `^\d+-\d+-p$`},
+		{acl.Control | acl.Grant, "", `^error: `},
 	} {
 		l, text := newLeader(t, 1), new(base.String)
 		l.Create("a", 1)
-		rules, err := auth.ParseRules(fmt.Sprintf(`{"roles":{"keeper":{"rights":%q}},"users":{"ann":{"grants":[{"tables":"*","role":"keeper"}],"from":["127.0.0.0/8"]}}}`, tc.rights))
+		rules, err := acl.ParseRules(fmt.Sprintf(`{"roles":{"keeper":{"rights":%q}},"users":{"ann":{"grants":[{"tables":"*","role":"keeper"}],"from":["127.0.0.0/8"]}}}`, tc.rights))
 		require.NoError(t, err)
-		l.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+		l.Guard = auth.NewGuard(true, func() *acl.Rules { return rules })
 		l.Client()(frame.RPCCLICall, &admin.Command{Cmd: "backup.create", Arguments: strings.Fields("p file:./ every=- keep=- " + tc.tables)}, text)
 		require.Regexp(t, tc.want, text.V, "%v", tc)
 	}

@@ -16,6 +16,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -83,7 +84,7 @@ func (s *Server) accept(req *rpc.Request) {
 		req.Reply(&base.String{V: s.whoami(req.Who())})
 		return
 	}
-	e, codes := auth.Event{Remote: req.Remote, Call: audited(q), Want: auth.Command(q.Cmd)}, dispatch.EnvelopeOf(req).Codes
+	e, codes := auth.Event{Remote: req.Remote, Call: audited(q), Want: needs.Command(q.Cmd)}, dispatch.EnvelopeOf(req).Codes
 	if e.Err = s.commandRefusal(req.Who(), q); e.Err != nil {
 		s.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: answerOf("", fault.Wrap(fault.Denied, e.Err), codes)})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/idl/arion"
@@ -98,7 +98,7 @@ func TestRestoreAddsOnlyMissingModules(t *testing.T) {
 
 func TestRestoreGivesNoRightsBackToExistingUsers(t *testing.T) {
 	l := newLeader(t, 0)
-	l.Must(&catalog.ChangeAccess{Change: auth.Change{Do: auth.DoGrant, User: "ann", Role: "reader", Tables: "now"}})
+	l.Must(&catalog.ChangeAccess{Change: acl.Change{Do: acl.DoGrant, User: "ann", Role: "reader", Tables: "now"}})
 	id := l.Save(backup.Manifest{Plan: "p", Rules: `{"users":{"ann":{"grants":[{"tables":"revoked","role":"owner"}]},"bob":{"grants":[{"tables":"his","role":"owner"}]}}}`})
 	looked := l.Says("backup.users file:./ " + id + " look")
 	require.NotContains(t, l.Says("access.show"), "bob")

@@ -1,6 +1,8 @@
 package commands
 
-import "slices"
+import (
+	"slices"
+)
 
 // named returns the command of that name, or nil.
 func named(name string) *command {
@@ -11,7 +13,7 @@ func named(name string) *command {
 }
 
 // table lists the commands that the leader carries out. The rights that they require are in
-// auth.Command, and docs/operations.md tells when to use which.
+// needs.Command, and docs/operations.md tells when to use which.
 var table = []command{
 	{"node.list", "", "replica servers with what they carry", 0, unlimited, nodeList},
 	{"node.drain", "ADDR [leaders]", "move everything off a node before it goes, or with `leaders` only its leaders before it restarts", 1, 2, nodeDrain},

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
@@ -49,7 +49,7 @@ func TestTimeline(t *testing.T) {
 		{&catalog.RemoveReplica{TableID: 1, ReplicaID: 1}, "users shard 1.0: removed the replica on a"},
 		{&catalog.NoteAway{NodeID: 1}, "a is back after 5m0s"},
 		{&catalog.SetOption{Name: "replica_repair_delay", Value: int64(time.Minute)}, "cluster replica_repair_delay set to 1m0s"},
-		{&catalog.ChangeAccess{Change: auth.Change{Do: auth.DoGrant, User: "bob", Role: "reader", Tables: "*"}}, "cluster access rules changed: grant"},
+		{&catalog.ChangeAccess{Change: acl.Change{Do: acl.DoGrant, User: "bob", Role: "reader", Tables: "*"}}, "cluster access rules changed: grant"},
 		{&catalog.DropTable{Name: "other", SuccessIfNotExist: true}, ""},
 		{&catalog.DropTable{Name: "users"}, "users dropped"},
 	} {

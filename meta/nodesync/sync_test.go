@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -24,7 +24,7 @@ import (
 func TestRulesAreShownWithoutHashesButSentWithThem(t *testing.T) {
 	l := newLeader(t, 1)
 	const hash = "SECRET"
-	l.Says("access.change " + auth.Change{Do: auth.DoPassword, User: "bob", Hash: hash}.Text())
+	l.Says("access.change " + acl.Change{Do: acl.DoPassword, User: "bob", Hash: hash}.Text())
 
 	shown := l.Says("access.show")
 	require.Contains(t, shown, "bob")

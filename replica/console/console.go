@@ -7,8 +7,8 @@
 // and commands.go has the commands behind Arion's shell and web console. All of them describe this
 // node only, and the tools add up the nodes.
 //
-// Nothing here checks rights. That is done before a command or path is dispatched; see auth.Command
-// and auth.Path. The web console is the top-level package console.
+// Nothing here checks rights. That is done before a command or path is dispatched; see needs.Command
+// and needs.Path. The web console is the top-level package console.
 package console
 
 import (

@@ -3,7 +3,7 @@ package gate
 import (
 	"fmt"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/load"
@@ -19,14 +19,14 @@ var errDenied = fmt.Errorf("%w: see its "+setting.DenyClients, kv.ErrDenied)
 
 // needs returns the rights that an operation requires. Writes whose result can reveal stored data
 // require the right to read as well.
-func needs(op load.Op) auth.Rights {
+func needs(op load.Op) acl.Rights {
 	switch {
 	case op == load.Incr || op == load.CheckAndSet || op == load.CheckAndMutate || op == load.Txn || op == load.Operate:
-		return auth.Read | auth.Write
+		return acl.Read | acl.Write
 	case op.Write():
-		return auth.Write
+		return acl.Write
 	}
-	return auth.Read
+	return acl.Read
 }
 
 // forbidden makes the checks that need no storage access: the table's model and deny settings, the

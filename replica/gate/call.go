@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/load"
@@ -26,7 +27,7 @@ type Call struct {
 	// Op is the kind of request, for statistics and rights. It also selects the operand.
 	Op load.Op
 	// Needs, unless 0, replaces the rights that Op requires.
-	Needs auth.Rights
+	Needs acl.Rights
 
 	// Key is the stored key of a point read.
 	Key []byte

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -102,8 +103,8 @@ func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 }
 
 // followed returns the replica that f is to read, and the parts of the table that its caller may see.
-func (g *Gate) followed(f *Follow) (*host.Replica, auth.Parts, error) {
-	r, parts, err := g.leader(f.Who, auth.Read, f.Table, f.Slot)
+func (g *Gate) followed(f *Follow) (*host.Replica, acl.Parts, error) {
+	r, parts, err := g.leader(f.Who, acl.Read, f.Table, f.Slot)
 	if err == nil && r.Table().Settings.Deny.Reads {
 		err = errFeedDenied
 	}
@@ -192,7 +193,7 @@ func (f *Follow) copy(r source, within fence) (shard.Changes, error) {
 
 // leader returns the local replica that leads the shard of a slot, and the parts of the table on
 // which who has the wanted rights. It does not confirm leadership by a lease or a quorum.
-func (g *Gate) leader(who *auth.Caller, want auth.Rights, table int32, slot uint16) (r *host.Replica, parts auth.Parts, err error) {
+func (g *Gate) leader(who *auth.Caller, want acl.Rights, table int32, slot uint16) (r *host.Replica, parts acl.Parts, err error) {
 	if route := g.host.Route(table); route != nil {
 		r = route.At(slot)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
@@ -102,7 +103,7 @@ func (g *Gate) DuplicateFromPegasus(who *auth.Caller, table, partition int32, pa
 		return
 	}
 	slot := uint16(route.Slots(partition).From)
-	r, _, err := g.leader(who, auth.Write, table, slot)
+	r, _, err := g.leader(who, acl.Write, table, slot)
 	if err != nil {
 		g.auditDuplicate(table, who, &kv.Duplicate{Page: page}, err)
 		done(err)
@@ -142,7 +143,7 @@ func checkRow(_ uint64, c *feed.Change) error {
 // receiver returns the local leader for a slot and charges size bytes to the sender's quota. The
 // sender needs the Write right on the whole table.
 func (g *Gate) receiver(who *auth.Caller, table int32, slot uint16, size int) (*host.Replica, error) {
-	r, parts, err := g.leader(who, auth.Write, table, slot)
+	r, parts, err := g.leader(who, acl.Write, table, slot)
 	switch {
 	case err != nil:
 	case !parts.Whole():

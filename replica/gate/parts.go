@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
@@ -25,12 +26,12 @@ import (
 // In a table of bins the fence relies on the front to name the set (Request.Set) and to touch no
 // record of another one.
 type fence struct {
-	auth.Parts
+	acl.Parts
 	model setting.Model
 	user  string
 }
 
-func (g *Gate) fence(who *auth.Caller, parts auth.Parts, m setting.Model) fence {
+func (g *Gate) fence(who *auth.Caller, parts acl.Parts, m setting.Model) fence {
 	return fence{parts, m, g.guard.Name(who)}
 }
 

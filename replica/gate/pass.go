@@ -8,7 +8,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/quota"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -46,8 +47,8 @@ type Pass struct {
 	slot    uint16    // of the key if the client tells its hash, else the first of slots
 	table   *table.Table
 	held    throttle.Pass
-	parts   auth.Parts  // the subsets of the table that the caller may access
-	meter   *auth.Meter // the quota that was charged, for refunds
+	parts   acl.Parts    // the subsets of the table that the caller may access
+	meter   *quota.Meter // the quota that was charged, for refunds
 
 	operands
 

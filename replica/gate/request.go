@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -31,7 +32,7 @@ type Request struct {
 	// Who is the identity that the front got from auth.Guard. Nil has no rights.
 	Who *auth.Caller
 	// Needs, unless 0, are the rights that the request needs, instead of those of its Op.
-	Needs auth.Rights
+	Needs acl.Rights
 	// Set is the only one that a request to a table of bins touches; empty: any.
 	Set []byte
 	// AnySet marks a write to the monitor of a transaction, which lies in no set: a right on any will do.

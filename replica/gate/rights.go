@@ -6,6 +6,8 @@ import (
 	"net"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/quota"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -54,7 +56,7 @@ func (g *Gate) Allows(who *auth.Caller, op load.Op, tableID int32) error {
 // AllowsSet checks rights on a set of a table, or on the whole table if set is empty. The table
 // need not have a replica here. The error is kv.ErrForbidden, or kv.ErrUnknown while the rules are
 // not loaded.
-func (g *Gate) AllowsSet(who *auth.Caller, want auth.Rights, table string, set []byte) error {
+func (g *Gate) AllowsSet(who *auth.Caller, want acl.Rights, table string, set []byte) error {
 	parts, err := g.guard.Parts(who, want, table)
 	if err == nil && !parts.Has(set) {
 		err = parts.Refusal()
@@ -63,7 +65,7 @@ func (g *Gate) AllowsSet(who *auth.Caller, want auth.Rights, table string, set [
 }
 
 // meter returns the quota to charge for r. A nil Meter admits everything.
-func (g *Gate) meter(r *Request) *auth.Meter {
+func (g *Gate) meter(r *Request) *quota.Meter {
 	if r.Heartbeat {
 		return nil
 	}
@@ -72,7 +74,7 @@ func (g *Gate) meter(r *Request) *auth.Meter {
 
 // parts returns the parts of a table on which who has the wanted rights. A caller without any right
 // on it gets the error of Hidden, which does not reveal the table's name.
-func (g *Gate) parts(who *auth.Caller, want auth.Rights, table string) (auth.Parts, error) {
+func (g *Gate) parts(who *auth.Caller, want acl.Rights, table string) (acl.Parts, error) {
 	parts, err := g.guard.Parts(who, want, table)
 	if err != nil && g.guard.May(who, 0, table) != nil {
 		return parts, g.Hidden(who)
@@ -91,4 +93,4 @@ func (g *Gate) refusal(err error) error {
 	return fmt.Errorf("%w: %w", kv.ErrForbidden, err)
 }
 
-func (r *Request) needs() auth.Rights { return cmp.Or(r.Needs, needs(r.Op)) }
+func (r *Request) needs() acl.Rights { return cmp.Or(r.Needs, needs(r.Op)) }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
@@ -31,7 +31,7 @@ func TestRightsOfEveryOperation(t *testing.T) {
 			}
 		}
 	}
-	require.ErrorIs(t, put("dan", "a", "v").but(func(p *probe) { p.Needs = auth.Drop }).at(t, n).err, kv.ErrForbidden)
+	require.ErrorIs(t, put("dan", "a", "v").but(func(p *probe) { p.Needs = acl.Drop }).at(t, n).err, kv.ErrForbidden)
 }
 
 func TestForbiddenTableLooksLikeAMissingOne(t *testing.T) {
@@ -67,7 +67,7 @@ func TestNothingIsForbiddenBeforeTheRulesAreKnown(t *testing.T) {
 	p := put("nobody", "a", "v")
 	for _, want := range []error{kv.ErrForbidden, kv.ErrUnknown} {
 		require.Equal(t, errors.Is(want, kv.ErrForbidden), errors.Is(p.tryOnce(n), kv.ErrForbidden))
-		for i, err := range []error{n.Gate.Knows(p.Who, "t"), n.Gate.Hidden(p.Who), n.Gate.AllowsSet(p.Who, auth.Read, "t", nil)} {
+		for i, err := range []error{n.Gate.Knows(p.Who, "t"), n.Gate.Hidden(p.Who), n.Gate.AllowsSet(p.Who, acl.Read, "t", nil)} {
 			require.Equal(t, want, kv.Class(err), i)
 		}
 		n.Rules.Store(nil)
@@ -81,7 +81,7 @@ func TestRightsOnSets(t *testing.T) {
 		for _, op := range []load.Op{load.Get, load.Scan, load.Put} {
 			p := put("ada", "secret", "v").but(func(p *probe) { p.Op, p.Model, p.Set = op, setting.ModelBins, []byte(set) })
 			forwarded := p.tryOnce(both.origin)
-			for _, err := range []error{p.at(t, n).err, forwarded, n.Gate.AllowsSet(p.Who, auth.Write, "t", p.Set)} {
+			for _, err := range []error{p.at(t, n).err, forwarded, n.Gate.AllowsSet(p.Who, acl.Write, "t", p.Set)} {
 				require.Equal(t, !may, errors.Is(err, kv.ErrForbidden), "%v in %q: %v", op, set, err)
 			}
 		}

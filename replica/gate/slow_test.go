@@ -8,7 +8,7 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -73,7 +73,7 @@ func TestAudit(t *testing.T) {
 	require.Empty(t, written.AllEntries())
 	p.Op = load.Put
 	p.audit(kv.ErrForbidden)
-	require.Equal(t, logrus.Fields{"component": "audit", "user": auth.Anonymous, "remote": "somebody", "request": "put", "table": "temp",
+	require.Equal(t, logrus.Fields{"component": "audit", "user": acl.Anonymous, "remote": "somebody", "request": "put", "table": "temp",
 		"hash_key": `user\x01`, "outcome": kv.ErrForbidden.Error()}, written.LastEntry().Data)
 	p.Op, p.table.Settings.Audit = load.Get, setting.AuditAll
 	p.audit(nil)

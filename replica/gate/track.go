@@ -2,6 +2,7 @@ package gate
 
 import (
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -25,7 +26,7 @@ func tracked(w *kv.Duplicate, here *Duplicated) *kv.Duplicate {
 // shard.Shard.Notes. They name records, so the caller needs the Read right on the whole table. done is
 // called once, perhaps from another goroutine.
 func (g *Gate) DuplicateNotes(who *auth.Caller, table int32, slot uint16, from, to []byte, done func(Duplicated, error)) {
-	r, parts, err := g.leader(who, auth.Read, table, slot)
+	r, parts, err := g.leader(who, acl.Read, table, slot)
 	if err == nil && !parts.Whole() {
 		err = g.refusal(parts.Refusal())
 	}

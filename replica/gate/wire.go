@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -135,7 +135,7 @@ func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err
 		Table: int32(c.number(math.MaxInt32)), Partition: int32(c.number(math.MaxInt32)),
 		Slots: key.Slots{From: uint32(c.number(key.SlotCount)), To: uint32(c.number(key.SlotCount))},
 		Hash:  c.number(math.MaxUint64), Bytes: int(c.number(math.MaxInt32)), Model: setting.Model(c.number(math.MaxUint8)),
-		Needs: auth.Rights(c.number(math.MaxUint16)), retries: retryPolicy(c.number(math.MaxUint8)),
+		Needs: acl.Rights(c.number(math.MaxUint16)), retries: retryPolicy(c.number(math.MaxUint8)),
 		Deadline: now.Add(time.Duration(c.number(math.MaxInt32)) * time.Millisecond),
 	}}
 	flags := c.number(math.MaxUint8)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/profile"
@@ -172,7 +172,7 @@ func (s *Session) candidates(name, last string) []string {
 	case "role":
 		return s.KnownRules().RoleNames()
 	case "right", "rights":
-		return strings.Split(auth.BuiltIn["admin"].String(), ",")
+		return strings.Split(acl.BuiltIn["admin"].String(), ",")
 	case "table", "tables", "new_name":
 		return s.Known().Tables
 	case "node":
@@ -255,14 +255,14 @@ const rulesWait = 300 * time.Millisecond
 
 // KnownRules are empty for a caller who may not see them. They are asked for only when a name is to be
 // completed, since each question is a line in the audit log.
-func (s *Session) KnownRules() *auth.Rules {
+func (s *Session) KnownRules() *acl.Rules {
 	ctx, cancel := context.WithTimeout(context.Background(), rulesWait)
 	defer cancel()
 	a, err := admin.Open(ctx, s.Metas, s.options(s.Proof)...)
 	if err != nil {
-		return new(auth.Rules)
+		return new(acl.Rules)
 	}
 	defer a.Close()
 	rules, _ := a.Rules(ctx) // completion has nobody to tell
-	return cmp.Or(rules, new(auth.Rules))
+	return cmp.Or(rules, new(acl.Rules))
 }

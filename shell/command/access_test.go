@@ -10,15 +10,16 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/shell/cli"
 )
 
 // rulesSent applies the changes that the shell has sent, as the meta servers would.
-func (s *testShell) rulesSent() *auth.Rules {
-	rules := new(auth.Rules)
+func (s *testShell) rulesSent() *acl.Rules {
+	rules := new(acl.Rules)
 	for _, text := range s.asked("access.change") {
-		change, err := auth.ParseChange(text)
+		change, err := acl.ParseChange(text)
 		require.NoError(s.t, err)
 		rules, err = rules.With(change)
 		require.NoError(s.t, err, text)
@@ -27,7 +28,7 @@ func (s *testShell) rulesSent() *auth.Rules {
 }
 
 // administers runs changes of the rules, and puts them in force.
-func (s *testShell) administers(lines ...string) *auth.Rules {
+func (s *testShell) administers(lines ...string) *acl.Rules {
 	s.says("access.change", "")
 	for _, line := range lines {
 		s.ok(line)
@@ -64,7 +65,7 @@ func TestQuotaChangesOnlyWhatIsNamed(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		rules := s.administers("role set batch read", "role quota batch --reads 5 --writes 6 --bytes 7", "role quota batch --reads 0 --connections 8")
 		role, _ := rules.Role("batch")
-		require.Equal(t, auth.Quota{Writes: 6, Bytes: 7, Connections: 8}, role.Quota)
+		require.Equal(t, acl.Quota{Writes: 6, Bytes: 7, Connections: 8}, role.Quota)
 	})
 }
 
@@ -81,7 +82,7 @@ func TestSecretsStayInTheShell(t *testing.T) {
 		s.says("access.change", "")
 		token := s.ok("token create shop")
 		require.NotContains(t, s.asked("access.change")[0], token)
-		require.Equal(t, []string{auth.HashToken(token)}, s.rulesSent().Users["shop"].Tokens)
+		require.Equal(t, []string{secrets.HashToken(token)}, s.rulesSent().Users["shop"].Tokens)
 	})
 	scenario(t, "a token that was not stored is not shown", func(t *testing.T, s *testShell) {
 		s.says("access.change", "error: no leader")
@@ -148,7 +149,7 @@ func TestNewTokenIsPrintedInEveryFormat(t *testing.T) {
 		for i, format := range []string{"table", "wide", "json", "jsonl", "csv", "yaml", "raw"} {
 			s.ok("token create shop -o " + format)
 			words := strings.Fields(strings.ReplaceAll(s.out.String(), `"`, " "))
-			assert.Contains(t, cli.Mapped(words, auth.HashToken), s.rulesSent().Users["shop"].Tokens[i], format)
+			assert.Contains(t, cli.Mapped(words, secrets.HashToken), s.rulesSent().Users["shop"].Tokens[i], format)
 		}
 	})
 }
@@ -158,9 +159,9 @@ func TestWhichTokensAreDropped(t *testing.T) {
 		s.says("access.change", "")
 		for i, id := range []string{"5e3a91c0", ""} {
 			s.ok("token drop shop " + id)
-			change, err := auth.ParseChange(s.asked("access.change")[i])
+			change, err := acl.ParseChange(s.asked("access.change")[i])
 			require.NoError(t, err)
-			require.Equal(t, auth.Change{Do: auth.DoDropTokens, User: "shop", Token: id}, change)
+			require.Equal(t, acl.Change{Do: acl.DoDropTokens, User: "shop", Token: id}, change)
 		}
 	})
 }
@@ -169,7 +170,7 @@ func TestWhoamiWarnsOfAnOpenCluster(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.says("whoami", `{"user":"ada","asked":true}`, `{"asked":true}`, `{"user":"ada"}`)
 		require.Equal(t, "ada", s.ok("whoami"))
-		require.Equal(t, auth.Anonymous, s.ok("whoami"))
+		require.Equal(t, acl.Anonymous, s.ok("whoami"))
 		require.Contains(t, s.ok("whoami"), "does not check rights")
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/secrets"
 )
 
 func TestSlipsInAGrantAreWarnedOf(t *testing.T) {
@@ -38,8 +40,8 @@ func TestPasswordFromAPipe(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Secret, s.More, s.Stdin = nil, nil, strings.NewReader("correct horse\r\nsomething else\n")
 		rules := s.administers("user passwd ada")
-		guard := auth.NewGuard(true, func() *auth.Rules { return rules })
-		_, err := guard.Authorize(auth.Basic("ada", "correct horse"), nil)
+		guard := auth.NewGuard(true, func() *acl.Rules { return rules })
+		_, err := guard.Authorize(secrets.Basic("ada", "correct horse"), nil)
 		require.NoError(t, err)
 	})
 }

@@ -20,8 +20,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
@@ -291,11 +292,11 @@ func TestLogin(t *testing.T) {
 	s := stageOf(t, cluster.Options{Metas: 1, Replicas: 3, Change: func(name string, c *config.Config) { c.TLS.Certs = issue(name, true) }},
 		filepath.Join(certs, cert.AuthorityFile), client.WithCertificate(issue(cert.Root, false)))
 	s.table("users")
-	secret, err := auth.HashPassword("secret")
+	secret, err := secrets.HashPassword("secret")
 	require.NoError(t, err)
-	for _, c := range []auth.Change{
-		{Do: auth.DoGrant, User: "ada", Role: "viewer", Tables: "*"}, {Do: auth.DoPassword, User: "ada", Hash: secret},
-		{Do: auth.DoGrant, User: "bob", Role: "reader", Tables: "users"}, {Do: auth.DoPassword, User: "bob", Hash: secret},
+	for _, c := range []acl.Change{
+		{Do: acl.DoGrant, User: "ada", Role: "viewer", Tables: "*"}, {Do: acl.DoPassword, User: "ada", Hash: secret},
+		{Do: acl.DoGrant, User: "bob", Role: "reader", Tables: "users"}, {Do: acl.DoPassword, User: "bob", Hash: secret},
 	} {
 		_, err := admin.New(s.client).RemoteCommand(t.Context(), s.cluster.Metas()[0], "access.change", c.Text())
 		require.NoError(t, err)

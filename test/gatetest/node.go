@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -89,7 +90,7 @@ type Node struct {
 	Clock    *clock.Clock
 	Log      *test.Hook // of the gate
 	Registry *prometheus.Registry
-	Rules    atomic.Pointer[auth.Rules]
+	Rules    atomic.Pointer[acl.Rules]
 
 	t     testing.TB
 	o     Options
@@ -113,7 +114,7 @@ func Start(t testing.TB, o Options) *Node {
 	if links, ok := o.Peers.(*Links); ok {
 		links.node = n
 	}
-	rules, err := auth.ParseRules(o.Rules)
+	rules, err := acl.ParseRules(o.Rules)
 	require.NoError(t, err)
 	n.Rules.Store(rules)
 	n.Guard = auth.NewGuard(o.Rules != "", n.Rules.Load)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/arion/fault"
@@ -66,7 +67,7 @@ func New(t *testing.T, nodes int64) *Fake {
 		Address: func(id uint64) string { return fmt.Sprintf("10.0.1.%d:9000", id) },
 		Knobs:   reconcile.DefaultKnobs(time.Minute), Log: obs.Discard(), Now: clockOf,
 		Backups: backups.New(backups.Options{Group: l, Tracker: tracker, Caller: l, Stores: stores, Cluster: "c", Log: obs.Discard(), Now: clockOf}),
-	}), auth.NewGuard(false, func() *auth.Rules { return new(auth.Rules) }))
+	}), auth.NewGuard(false, func() *acl.Rules { return new(acl.Rules) }))
 	l.Text = commands.New(l.Dispatcher, l.Commands)
 	t.Cleanup(l.Close)
 	l.Must(catalog.NewEra())

@@ -10,8 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
@@ -33,10 +34,10 @@ func TestAerospikeLogin(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, a.WaitReady(context.Background(), name))
 	}
-	hash, err := auth.HashPassword("secret")
+	hash, err := secrets.HashPassword("secret")
 	require.NoError(t, err)
-	change(t, root, s.Metas()[0], auth.Change{Do: auth.DoGrant, User: "ada", Role: "writer", Tables: "test"})
-	change(t, root, s.Metas()[0], auth.Change{Do: auth.DoPassword, User: "ada", Hash: hash})
+	change(t, root, s.Metas()[0], acl.Change{Do: acl.DoGrant, User: "ada", Role: "writer", Tables: "test"})
+	change(t, root, s.Metas()[0], acl.Change{Do: acl.DoPassword, User: "ada", Hash: hash})
 
 	dial := func(name string) *wire.Aerospike {
 		nc, err := tls.Dial("tcp", s.Addr(name), &tls.Config{InsecureSkipVerify: true})
@@ -44,7 +45,7 @@ func TestAerospikeLogin(t *testing.T) {
 		return wire.OpenAerospike(t, nc)
 	}
 	login := func(c *wire.Aerospike, password string) aerospike.Admin {
-		credential, err := auth.Credential(password)
+		credential, err := secrets.Credential(password)
 		require.NoError(t, err)
 		fields := aerospike.AppendField(nil, aerospike.AdminUser, []byte("ada"))
 		return c.Admin(aerospike.AdminLogin, aerospike.AppendField(fields, aerospike.AdminCredential, []byte(credential)))
@@ -102,7 +103,7 @@ func TestAerospikeLogin(t *testing.T) {
 	require.Empty(t, rest)
 
 	// A new password brings no roles along.
-	old, err := auth.Credential("secret")
+	old, err := secrets.Credential("secret")
 	require.NoError(t, err)
 	more := aerospike.AppendField(fields, aerospike.AdminOldPassword, []byte(old))
 	more = aerospike.AppendField(more, aerospike.AdminPassword, []byte(old))

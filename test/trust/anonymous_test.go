@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
@@ -26,7 +26,7 @@ func TestAnonymousPort(t *testing.T) {
 		c.TLS = config.TLS{Certs: s.issue(t, name, true), Mode: config.TLSOnly, AnonymousPortOffset: offset}
 	}})
 	root, meta := s.as(t, cert.Root), fmt.Sprint("127.0.0.1:", first)
-	change(t, root, s.Metas()[0], grant(auth.Anonymous, "writer", "temp", ""))
+	change(t, root, s.Metas()[0], grant(acl.Anonymous, "writer", "temp", ""))
 	_, err := admin.New(root).CreateTable(ctx, "temp", admin.CreateOptions{Partitions: 8, Replicas: 1, Envs: map[string]string{"storage.shards": "1"}})
 	require.NoError(t, err)
 
@@ -38,7 +38,7 @@ func TestAnonymousPort(t *testing.T) {
 	_, err = http.Get("http://" + meta + "/healthz")
 	require.Error(t, err, "other protocols")
 
-	unproven := cluster.Connect(t, s.Metas(), client.WithTLS(s.tlsOf(t, auth.Anonymous)))
+	unproven := cluster.Connect(t, s.Metas(), client.WithTLS(s.tlsOf(t, acl.Anonymous)))
 	require.ErrorIs(t, unproven.Table("temp").Set(ctx, []byte("a"), nil, nil), client.ErrDenied, "on the rpc port")
 	require.NoError(t, root.Table("temp").Set(ctx, []byte("a"), nil, nil))
 }

@@ -16,8 +16,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
@@ -29,7 +30,7 @@ func TestCommandsAndPaths(t *testing.T) {
 	s := start(t, cluster.Options{Metas: 1, Replicas: 1})
 	root, nobody, reader := s.as(t, cert.Root), s.as(t, "nobody"), s.as(t, "reader")
 	ctx, meta := context.Background(), s.Metas()[0]
-	change(t, root, meta, auth.Change{Do: auth.DoGrant, User: "reader", Role: "reader", Tables: "*"})
+	change(t, root, meta, acl.Change{Do: acl.DoGrant, User: "reader", Role: "reader", Tables: "*"})
 	replica := s.Addr(s.Replicas()[0])
 	s.Eventually("the node knows the rules", func() error {
 		text, err := admin.New(reader).RemoteCommand(ctx, replica, "server-info")
@@ -47,7 +48,7 @@ func TestCommandsAndPaths(t *testing.T) {
 			text, err := admin.New(nobody).RemoteCommand(ctx, addr, name)
 			require.NoError(t, err)
 			require.Contains(t, text, "error: the user nobody lacks the right", name)
-			if auth.Command(name) != auth.List {
+			if needs.Command(name) != acl.List {
 				text, err = admin.New(reader).RemoteCommand(ctx, addr, name)
 				require.NoError(t, err)
 				require.Contains(t, text, "error: the user reader lacks the right", name)
@@ -125,7 +126,7 @@ func TestSwitchOn(t *testing.T) {
 		write(plain)
 		for _, mode := range []string{config.TLSAccept, config.TLSSend, config.TLSRequire} {
 			if mode == config.TLSRequire { // before anybody is asked for rights
-				change(t, plain, s.Metas()[0], auth.Change{Do: auth.DoGrant, User: auth.Anonymous, Role: "writer", Tables: "temp"})
+				change(t, plain, s.Metas()[0], acl.Change{Do: acl.DoGrant, User: acl.Anonymous, Role: "writer", Tables: "temp"})
 			}
 			for _, name := range s.Names() {
 				configs[name].TLS = config.TLS{Certs: s.issue(t, name, true), Mode: mode}

@@ -13,29 +13,30 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
 	front "github.com/arionkv/arion/front/aerospike"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/bins"
 )
 
-func onTable(r auth.Rights) auth.Need { return auth.Need{Scope: auth.OnTable, Want: r} }
+func onTable(r acl.Rights) needs.Need { return needs.Need{Scope: needs.OnTable, Want: r} }
 
 // loggedIn is needed by calls that show each user only what he may know of.
-const loggedIn auth.Scope = 255
+const loggedIn needs.Scope = 255
 
 // frontCalls is what the calls of the other protocols need, for the table in docs/security.md.
-var frontCalls = map[auth.Need]map[string]string{
+var frontCalls = map[needs.Need]map[string]string{
 	onTable(0):                                   {"Oxia": "GetShardAssignments"},
-	onTable(auth.Read):                           {"Oxia": "GetNotifications GetSequenceUpdates KeepAlive List RangeScan Read", "Aerospike": "aggregate batch get query scan"},
-	onTable(auth.Write):                          {"Oxia": "CloseSession CreateSession Write WriteStream", "Aerospike": "delete put", "Aerospike info": "truncate truncate-namespace"},
-	onTable(auth.Read | auth.Write):              {"Aerospike": "background function operate"},
-	onTable(auth.Metadata):                       {"Aerospike info": "config-set set-config sindex-create sindex-delete"},
-	{Scope: auth.OnCluster, Want: auth.Grant}:    {"Aerospike": "admin", "Aerospike info": "arion-rules"},
-	{Scope: auth.OnCluster, Want: auth.Metadata}: {"Aerospike info": "udf-put udf-remove"},
-	{Scope: auth.ForNodes}:                       {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-replicas"},
-	{Scope: auth.ForAll}:                         {"Aerospike info": "build status"},
+	onTable(acl.Read):                            {"Oxia": "GetNotifications GetSequenceUpdates KeepAlive List RangeScan Read", "Aerospike": "aggregate batch get query scan"},
+	onTable(acl.Write):                           {"Oxia": "CloseSession CreateSession Write WriteStream", "Aerospike": "delete put", "Aerospike info": "truncate truncate-namespace"},
+	onTable(acl.Read | acl.Write):                {"Aerospike": "background function operate"},
+	onTable(acl.Metadata):                        {"Aerospike info": "config-set set-config sindex-create sindex-delete"},
+	{Scope: needs.OnCluster, Want: acl.Grant}:    {"Aerospike": "admin", "Aerospike info": "arion-rules"},
+	{Scope: needs.OnCluster, Want: acl.Metadata}: {"Aerospike info": "udf-put udf-remove"},
+	{Scope: needs.ForNodes}:                      {"Aerospike info": "arion-deputy arion-job arion-led arion-plan arion-refresh arion-replicas"},
+	{Scope: needs.ForAll}:                        {"Aerospike info": "build status"},
 	{Scope: loggedIn}: {"Aerospike info": `cluster-name edition features namespace namespaces node partition-generation partitions
 		peers-clear-alt peers-clear-std peers-generation peers-tls-alt peers-tls-std query-abort query-abort-all query-show rack-ids racks release replicas
 		roster service service-clear-alt service-clear-std service-tls-alt service-tls-std sindex sindex-exists sindex-list sindex-stat
@@ -51,9 +52,9 @@ func expect(t *testing.T, user, protocol, call string, refused bool, answer any)
 	t.Helper()
 	for need, calls := range frontCalls {
 		if slices.Contains(strings.Fields(calls[protocol]), call) {
-			rights := auth.BuiltIn[user]
-			may := user == "node" || need.Scope == auth.ForAll || need.Scope == loggedIn && user != auth.Anonymous ||
-				need.Scope != auth.ForNodes && rights != 0 && rights&need.Want == need.Want
+			rights := acl.BuiltIn[user]
+			may := user == "node" || need.Scope == needs.ForAll || need.Scope == loggedIn && user != acl.Anonymous ||
+				need.Scope != needs.ForNodes && rights != 0 && rights&need.Want == need.Want
 			if may == refused {
 				t.Errorf("%s %s by %s: allowed should be %v, the answer is %v", protocol, call, user, may, answer)
 			}
@@ -66,8 +67,8 @@ func expect(t *testing.T, user, protocol, call string, refused bool, answer any)
 // TestEveryCallOfTheFronts is TestEveryCall for Oxia and Aerospike.
 func TestEveryCallOfTheFronts(t *testing.T) {
 	w := newWorld(t, 1)
-	users, grants := []string{auth.Anonymous, "nobody", "node"}, []auth.Change(nil)
-	for role := range auth.BuiltIn {
+	users, grants := []string{acl.Anonymous, "nobody", "node"}, []acl.Change(nil)
+	for role := range acl.BuiltIn {
 		users, grants = append(users, role), append(grants, grant(role, role, "*", ""))
 	}
 	w.apply(t, grants...)
@@ -116,7 +117,7 @@ func (w *world) walkAerospike(t *testing.T, user string) {
 		expect(t, user, "Aerospike info", name, strings.HasPrefix(answer, "ERROR:80") || strings.HasPrefix(answer, "ERROR:81"), answer)
 	}
 	for command := uint8(1); command < aerospike.AdminLogin; command++ {
-		if _, listed := auth.BuiltIn[user]; command == aerospike.AdminChangePassword && (user == "admin" || !listed) {
+		if _, listed := acl.BuiltIn[user]; command == aerospike.AdminChangePassword && (user == "admin" || !listed) {
 			continue // would wait for the check of a wrong password; TestAerospikeLogin has a right one
 		}
 		fields := aerospike.AppendField(aerospike.AppendField(nil, aerospike.AdminUser, []byte("no such")), aerospike.AdminRole, []byte("no such"))

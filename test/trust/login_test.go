@@ -13,8 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
@@ -38,15 +39,15 @@ func people(t *testing.T) (s *secured, token string) {
 
 // users makes shop, who writes a table and has a token, and ada, who reads with the password secret.
 func users(t *testing.T, root *client.Client, meta, written, read string) (token string) {
-	token, hash, err := auth.NewToken()
+	token, hash, err := secrets.NewToken()
 	require.NoError(t, err)
-	secret, err := auth.HashPassword("secret")
+	secret, err := secrets.HashPassword("secret")
 	require.NoError(t, err)
-	for _, c := range []auth.Change{
-		{Do: auth.DoGrant, User: "shop", Role: "writer", Tables: written},
-		{Do: auth.DoAddToken, User: "shop", Hash: hash},
-		{Do: auth.DoGrant, User: "ada", Role: "reader", Tables: read},
-		{Do: auth.DoPassword, User: "ada", Hash: secret},
+	for _, c := range []acl.Change{
+		{Do: acl.DoGrant, User: "shop", Role: "writer", Tables: written},
+		{Do: acl.DoAddToken, User: "shop", Hash: hash},
+		{Do: acl.DoGrant, User: "ada", Role: "reader", Tables: read},
+		{Do: acl.DoPassword, User: "ada", Hash: secret},
 	} {
 		change(t, root, meta, c)
 	}
@@ -83,7 +84,7 @@ func TestLogin(t *testing.T) {
 func TestPlainLogin(t *testing.T) {
 	s, token := people(t)
 	answer := func(dir string) string {
-		request := frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionLogin}, &arion.LoginRequest{Authorization: auth.Bearer(token)})
+		request := frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionLogin}, &arion.LoginRequest{Authorization: secrets.Bearer(token)})
 		a, err := dial(t, s.Addr(s.Replicas()[0]), dir).Send(request, patience)
 		require.NoError(t, err)
 		return a.Error
@@ -101,7 +102,7 @@ func TestPlainLogin(t *testing.T) {
 func TestOperatorsReadNothing(t *testing.T) {
 	s, _ := people(t)
 	root := s.as(t, cert.Root)
-	change(t, root, s.Metas()[0], auth.Change{Do: auth.DoGrant, User: "olga", Role: "operator", Tables: "*"})
+	change(t, root, s.Metas()[0], acl.Change{Do: acl.DoGrant, User: "olga", Role: "operator", Tables: "*"})
 	olga := admin.New(s.as(t, "olga"))
 	require.NoError(t, olga.SetEnvs(t.Context(), "temp", map[string]string{setting.KeepChanges: "60"}))
 	for env, value := range map[string]string{setting.ArchiveChanges: "file:x", setting.DuplicateTo: "[]"} {
@@ -131,7 +132,7 @@ func TestSocket(t *testing.T) {
 	}})
 	local := client.Local + filepath.Join(dir, meta.Socket)
 	here := cluster.Connect(t, []string{local})
-	change(t, here, local, auth.Change{Do: auth.DoGrant, User: "ada", Role: "admin", Tables: "*"})
+	change(t, here, local, acl.Change{Do: acl.DoGrant, User: "ada", Role: "admin", Tables: "*"})
 	_, err := admin.New(s.as(t, "ada")).ListNodes(t.Context())
 	require.NoError(t, err)
 }
@@ -183,7 +184,7 @@ func TestConsole(t *testing.T) {
 	require.Contains(t, text, `"value":{"utf8":"1"}`)
 	_, text = ask(program, "run", `{"line":"count_data --resume /etc/hostname","table":"temp"}`, "Bearer "+token)
 	require.Contains(t, text, "out of reach")
-	for _, header := range []string{"Bearer arion_x", "Basic YWRhOndyb25n", auth.Basic("", "x"), "x"} {
+	for _, header := range []string{"Bearer arion_x", "Basic YWRhOndyb25n", secrets.Basic("", "x"), "x"} {
 		status, _ = ask(program, "run", get, header)
 		require.Equal(t, http.StatusUnauthorized, status, header)
 	}

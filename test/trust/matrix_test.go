@@ -20,8 +20,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
@@ -83,7 +84,7 @@ func (s *secured) as(t *testing.T, name string) *client.Client {
 }
 
 // change changes the rules, as root.
-func change(t *testing.T, root *client.Client, meta string, c auth.Change) {
+func change(t *testing.T, root *client.Client, meta string, c acl.Change) {
 	text, err := admin.New(root).RemoteCommand(context.Background(), meta, "access.change", c.Text())
 	require.NoError(t, err)
 	require.Empty(t, text)
@@ -154,17 +155,17 @@ func outcome(t *testing.T, c *wire.Conn, name string, table int32) string {
 	return a.Error
 }
 
-// Every call that a server has is tried by everybody. What auth.Calls says is what happens,
+// Every call that a server has is tried by everybody. What needs.Calls says is what happens,
 // and a call that it lacks fails the test.
 func TestEveryCall(t *testing.T) {
 	s := start(t, cluster.Options{Metas: 1, Replicas: 1})
 	root := s.as(t, cert.Root)
 	table, err := admin.New(root).CreateTable(context.Background(), "temp", admin.CreateOptions{Partitions: 4, Replicas: 1})
 	require.NoError(t, err)
-	callers := map[string]auth.Rights{"nobody": 0, auth.Anonymous: 0} // by the name of the certificate
-	for role, rights := range auth.BuiltIn {
+	callers := map[string]acl.Rights{"nobody": 0, acl.Anonymous: 0} // by the name of the certificate
+	for role, rights := range acl.BuiltIn {
 		callers[role] = rights
-		change(t, root, s.Metas()[0], auth.Change{Do: auth.DoGrant, User: role, Role: role, Tables: "*"})
+		change(t, root, s.Metas()[0], acl.Change{Do: acl.DoGrant, User: role, Role: role, Tables: "*"})
 	}
 	granted := s.as(t, "reader").Table("temp")
 	s.Eventually("the node knows the rules", func() error {
@@ -181,22 +182,22 @@ func TestEveryCall(t *testing.T) {
 		require.Greater(t, len(names), 10)
 		for who, rights := range callers {
 			dir := ""
-			if who != auth.Anonymous {
+			if who != acl.Anonymous {
 				dir = s.issue(t, who, false)
 			}
 			c := dial(t, s.Addr(server), dir)
 			for _, name := range names {
-				need, known := auth.Calls[name]
-				require.True(t, known || name != unforwarded(name), "%s of %s is in no table: enter it in auth.Calls", name, server)
+				need, known := needs.Calls[name]
+				require.True(t, known || name != unforwarded(name), "%s of %s is in no table: enter it in needs.Calls", name, server)
 				require.Contains(t, calls.All, unforwarded(name), "enter it in test/calls, so that it is tried")
-				if calls.All[unforwarded(name)].Result == nil || need.Scope == auth.ByCommand {
+				if calls.All[unforwarded(name)].Result == nil || need.Scope == needs.ByCommand {
 					continue // never answered; tried below
 				}
 				got := outcome(t, c, name, table)
 				if got == code.ServiceNotActive.String() || got == code.ServiceAlreadyRunning.String() {
 					continue // there is nothing behind it
 				}
-				may := need.Scope == auth.ForAll || need.Scope != auth.ForNodes && rights != 0 && rights&need.Want == need.Want
+				may := need.Scope == needs.ForAll || need.Scope != needs.ForNodes && rights != 0 && rights&need.Want == need.Want
 				require.Equal(t, may, got != denied, "%s of %s by %s: %s", name, server, who, got)
 			}
 		}
@@ -225,22 +226,22 @@ func TestDocs(t *testing.T) {
 }
 
 func tableOfCalls() string {
-	scopes := map[auth.Scope]string{
-		auth.ForNodes: "only servers", auth.ForAll: "nothing", auth.OnTable: "on the table", auth.OnCluster: "on the cluster",
-		auth.OnServer: "on the cluster", auth.ByCommand: "as the command needs", loggedIn: "a login, or any right",
+	scopes := map[needs.Scope]string{
+		needs.ForNodes: "only servers", needs.ForAll: "nothing", needs.OnTable: "on the table", needs.OnCluster: "on the cluster",
+		needs.OnServer: "on the cluster", needs.ByCommand: "as the command needs", loggedIn: "a login, or any right",
 	}
 	needing := map[string][]string{}
-	enter := func(n auth.Need, text string) {
+	enter := func(n needs.Need, text string) {
 		need := scopes[n.Scope]
 		switch {
 		case n.Want != 0:
 			need = "`" + n.Want.String() + "` " + need
-		case n.Scope == auth.OnTable:
+		case n.Scope == needs.OnTable:
 			need = "any right " + need
 		}
 		needing[need] = append(needing[need], text)
 	}
-	for name, n := range auth.Calls {
+	for name, n := range needs.Calls {
 		enter(n, "`"+name+"`")
 	}
 	for n, calls := range frontCalls {

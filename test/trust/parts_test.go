@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/aerospike"
@@ -74,7 +74,7 @@ func (w *world) hashKeys(t *testing.T) {
 			require.NoError(t, errors.Join(all.Set(ctx, us, nil, us), all.Set(ctx, eu, nil, eu)))
 		}
 	}
-	w.apply(t, auth.Change{Do: auth.DoRevoke, User: "ada", Role: "writer", Tables: "temp", Part: "eu:*"})
+	w.apply(t, acl.Change{Do: acl.DoRevoke, User: "ada", Role: "writer", Tables: "temp", Part: "eu:*"})
 	require.ErrorIs(t, own.Set(ctx, eu, nil, eu), client.ErrDenied, "a client that knows its routes")
 }
 
@@ -191,8 +191,8 @@ func (w *world) keys(t *testing.T) {
 // quotas: at one byte a second, the first request uses up about a minute.
 func (w *world) quotas(t *testing.T) {
 	one := new(uint32(1))
-	w.apply(t, auth.Change{Do: auth.DoCreateRole, Role: "slow", Rights: auth.Read | auth.Write, Quota: auth.QuotaChange{Bytes: one}},
-		auth.Change{Do: auth.DoCreateRole, Role: "single", Rights: auth.Read | auth.Write, Quota: auth.QuotaChange{Connections: one}},
+	w.apply(t, acl.Change{Do: acl.DoCreateRole, Role: "slow", Rights: acl.Read | acl.Write, Quota: acl.QuotaChange{Bytes: one}},
+		acl.Change{Do: acl.DoCreateRole, Role: "single", Rights: acl.Read | acl.Write, Quota: acl.QuotaChange{Connections: one}},
 		grant("slow", "slow", "*", ""), grant("single", "single", "*", ""))
 	server := w.Replicas()[0]
 	require.Equal(t, aerospike.OK, w.aerospike(t, server, "slow").Add("test", "q", digest(3), 1))

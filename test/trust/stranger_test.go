@@ -22,8 +22,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/auth/oidc/oidctest"
+	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
@@ -61,7 +64,7 @@ func (w *world) tableNumbers(t *testing.T) {
 	for _, user := range []string{"nobody", "ada"} {
 		c := dial(t, w.Addr(server), w.issue(t, user, false))
 		for _, name := range registeredAt(t, w.root, w.Addr(server)) {
-			if auth.Calls[name].Scope == auth.OnTable && name != frame.RPCClearScanner {
+			if needs.Calls[name].Scope == needs.OnTable && name != frame.RPCClearScanner {
 				require.Equal(t, outcome(t, c, name, 999), outcome(t, c, name, w.ids["temp"]), "%s by %s", name, user)
 			}
 		}
@@ -78,7 +81,7 @@ func (w *world) largeRequests(t *testing.T) {
 	server, large := w.Replicas()[0], strings.Repeat("x", 8*auth.StrangerBytes)
 	info := append(aerospike.AppendFrameHeader(nil, aerospike.TypeInfo), large...)
 	aerospike.EndFrame(info, 0)
-	for user, answered := range map[string]bool{auth.Anonymous: false, cert.Root: true} {
+	for user, answered := range map[string]bool{acl.Anonymous: false, cert.Root: true} {
 		for _, request := range [][]byte{info, frame.AppendRequest(nil, &frame.Header{Name: frame.RPCArionLogin}, &arion.LoginRequest{Authorization: large})} {
 			nc, err := tls.Dial("tcp", w.Addr(server), w.tlsOf(t, user))
 			require.NoError(t, err)
@@ -124,21 +127,21 @@ func (w *world) badHandshakes(t *testing.T) {
 // tokens: a client whose token is dropped goes on with its next one, here that of a provider.
 func (w *world) tokens(t *testing.T) {
 	provider := oidctest.Start(t)
-	w.apply(t, auth.Change{Do: auth.DoProvider, OIDC: provider.Provider}, grant("group:dev", "reader", "temp", ""), grant("oidc:ada@example.com", "writer", "default", ""),
-		auth.Change{Do: auth.DoAddToken, User: "shop", Hash: auth.HashToken("arion_1")}, grant("shop", "writer", "temp", ""))
+	w.apply(t, acl.Change{Do: acl.DoProvider, OIDC: provider.Provider}, grant("group:dev", "reader", "temp", ""), grant("oidc:ada@example.com", "writer", "default", ""),
+		acl.Change{Do: acl.DoAddToken, User: "shop", Hash: secrets.HashToken("arion_1")}, grant("shop", "writer", "temp", ""))
 	var token atomic.Value
 	token.Store("arion_1")
 	table := cluster.Connect(t, w.Metas(), client.WithAuthority(filepath.Join(w.certs, cert.AuthorityFile)),
 		client.WithToken(func(context.Context) (string, error) { return token.Load().(string), nil })).Table("temp")
 	require.NoError(t, table.Set(t.Context(), []byte("k"), nil, nil))
 	token.Store(provider.Token(nil))
-	w.apply(t, auth.Change{Do: auth.DoDropTokens, User: "shop"})
+	w.apply(t, acl.Change{Do: acl.DoDropTokens, User: "shop"})
 	_, err := table.Get(t.Context(), []byte("k"), nil)
 	require.NoError(t, err)
 	require.ErrorIs(t, table.Set(t.Context(), []byte("k"), nil, nil), client.ErrDenied)
 
-	k := oxia.NewOxiaClientClient(w.grpc(t, w.Replicas()[0], auth.Anonymous))
-	_, err = k.Write(as(t, auth.Bearer(provider.Token(nil))), &oxia.WriteRequest{Shard: w.shard(), Puts: []*oxia.PutRequest{{Key: "k", Value: make([]byte, 8*auth.StrangerBytes)}}})
+	k := oxia.NewOxiaClientClient(w.grpc(t, w.Replicas()[0], acl.Anonymous))
+	_, err = k.Write(as(t, secrets.Bearer(provider.Token(nil))), &oxia.WriteRequest{Shard: w.shard(), Puts: []*oxia.PutRequest{{Key: "k", Value: make([]byte, 8*auth.StrangerBytes)}}})
 	require.NoError(t, err, "the first request of a connection may be large if it has the proof")
 }
 
@@ -148,7 +151,7 @@ func (w *world) audit(t *testing.T) {
 		_, err := admin.New(c).RemoteCommand(t.Context(), w.Addr(server), "nosuch", "secret")
 		require.NoError(t, err)
 	}
-	change(t, w.root, w.Metas()[0], auth.Change{Do: auth.DoPassword, User: "ada", Hash: "secret"})
+	change(t, w.root, w.Metas()[0], acl.Change{Do: acl.DoPassword, User: "ada", Hash: "secret"})
 	w.aerospike(t, server, cert.Root).Ask("truncate:namespace=test;set=few")
 	var lines []string
 	for _, e := range log.AllEntries() {
@@ -191,7 +194,7 @@ func TestCopiedCertificate(t *testing.T) {
 // FuzzHandshakes sends a stranger's first bytes to every TCP port, as they are or inside TLS.
 func FuzzHandshakes(f *testing.F) {
 	s := start(f, cluster.Options{Metas: 1, Replicas: 1})
-	log, anonymous, node := s.listen(), s.tlsOf(f, auth.Anonymous), s.tlsOf(f, "node")
+	log, anonymous, node := s.listen(), s.tlsOf(f, acl.Anonymous), s.tlsOf(f, "node")
 	replica := s.Addr(s.Replicas()[0])
 	raft, err := config.RaftAddressOf(replica)
 	require.NoError(f, err)

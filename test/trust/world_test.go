@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
@@ -58,7 +59,7 @@ func newWorld(t *testing.T, replicas int) *world {
 func (w *world) apply(t *testing.T, steps ...auth.Change) {
 	w.changes++
 	witness := fmt.Sprint("witness", w.changes)
-	change(t, w.root, w.Metas()[0], auth.Change{Do: auth.DoAll, Steps: append(steps, grant(witness, "reader", "*", ""))})
+	change(t, w.root, w.Metas()[0], acl.Change{Do: acl.DoAll, Steps: append(steps, grant(witness, "reader", "*", ""))})
 	dir := w.issue(t, witness, false)
 	for _, name := range w.Replicas() {
 		c := dial(t, w.Addr(name), dir)
@@ -75,8 +76,8 @@ func (s *secured) until(what string, holds func() bool) {
 	})
 }
 
-func grant(user, role, tables, part string) auth.Change {
-	return auth.Change{Do: auth.DoGrant, User: user, Role: role, Tables: tables, Part: part}
+func grant(user, role, tables, part string) acl.Change {
+	return acl.Change{Do: acl.DoGrant, User: user, Role: role, Tables: tables, Part: part}
 }
 
 // tlsOf shows no certificate for anonymous, and that of a server for node.
@@ -84,7 +85,7 @@ func (s *secured) tlsOf(t testing.TB, user string) *tls.Config {
 	store, err := cert.Open(s.issue(t, user, user == "node"))
 	require.NoError(t, err)
 	c := store.Client()
-	if user == auth.Anonymous {
+	if user == acl.Anonymous {
 		c.GetClientCertificate = nil
 	}
 	return c

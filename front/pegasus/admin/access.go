@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/rpc"
@@ -16,9 +18,9 @@ import (
 // audit records an admin RPC with its outcome. It runs before the reply is sent, and only on the
 // server that the client called, so the audit logs of all meta servers have to be read together.
 func (s *front) audit(req *rpc.Request, name string, q any, outcome code.Code) {
-	e := auth.Event{Remote: req.Remote, Call: name, Table: strings.Join(tablesOf(s.Group.State(), q), ","), Want: auth.Calls[name].Want}
+	e := auth.Event{Remote: req.Remote, Call: name, Table: strings.Join(tablesOf(s.Group.State(), q), ","), Want: needs.Calls[name].Want}
 	if outcome == code.ACLDeny {
-		e.Err = auth.ErrRefused
+		e.Err = acl.ErrRefused
 	} else if outcome != code.OK {
 		e.Err = &code.Error{Code: outcome}
 	}
@@ -37,18 +39,18 @@ func (s *front) denial() code.Code {
 
 // refusal returns an error if who may not make request q. A request that names several tables, such
 // as a rename, needs the right on each of them.
-func (s *front) refusal(who *auth.Caller, need auth.Need, q any) error {
+func (s *front) refusal(who *auth.Caller, need needs.Need, q any) error {
 	if !s.Guard.On() {
 		return nil
 	}
 	if sendsAway(q) {
-		need.Want |= auth.Read
+		need.Want |= acl.Read
 	}
 	if _, lists := q.(*admin.ConfigurationListAppsRequest); lists && s.Guard.MayAnywhere(who, need.Want) {
 		return nil // hideTables does the rest
 	}
 	tables := []string{""}
-	if need.Scope == auth.OnTable {
+	if need.Scope == needs.OnTable {
 		tables = tablesOf(s.Group.State(), q)
 	}
 	for _, t := range tables {
@@ -96,6 +98,6 @@ func tablesOf(state *catalog.State, q any) []string {
 // that begin by listing all of them.
 func (s *front) hideTables(who *auth.Caller, r any) {
 	if list, ok := r.(*admin.ConfigurationListAppsResponse); ok && s.Guard.On() {
-		list.Infos = slices.DeleteFunc(list.Infos, func(t *admin.AppInfo) bool { return s.Guard.May(who, auth.List, t.AppName) != nil })
+		list.Infos = slices.DeleteFunc(list.Infos, func(t *admin.AppInfo) bool { return s.Guard.May(who, acl.List, t.AppName) != nil })
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -18,9 +20,9 @@ import (
 
 // guard turns access control on, and makes all callers from loopback a user with one grant.
 func (l *leader) guard(role, tables string) {
-	rules, err := auth.ParseRules(fmt.Sprintf(`{"users":{"ann":{"grants":[{"tables":%q,"role":%q}],"from":["127.0.0.0/8"]}}}`, tables, role))
+	rules, err := acl.ParseRules(fmt.Sprintf(`{"users":{"ann":{"grants":[{"tables":%q,"role":%q}],"from":["127.0.0.0/8"]}}}`, tables, role))
 	require.NoError(l.T, err)
-	l.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+	l.Guard = auth.NewGuard(true, func() *acl.Rules { return rules })
 }
 
 // An operator may change settings but not read records, so neither have them sent elsewhere.
@@ -28,7 +30,7 @@ func TestSendingRecordsAwayNeedsTheRightToRead(t *testing.T) {
 	for role, reads := range map[string]bool{"operator": false, "owner": true} {
 		l := newLeader(t, 0)
 		l.guard(role, "*")
-		who, need := l.Guard.Connected(from{ip: "127.0.0.1"}), auth.Calls[frame.RPCUpdateAppEnv]
+		who, need := l.Guard.Connected(from{ip: "127.0.0.1"}), needs.Calls[frame.RPCUpdateAppEnv]
 		for env, allowed := range map[string]bool{"default_ttl": true, setting.ArchiveChanges: reads, setting.DuplicateTo: reads} {
 			for _, q := range []any{
 				&admin.ConfigurationUpdateAppEnvRequest{AppName: "a", Keys: []string{"business.info", env}},
@@ -44,8 +46,8 @@ func TestRightsOnATableAreNoneOnTheCluster(t *testing.T) {
 	l := newLeader(t, 0)
 	l.guard("admin", "a")
 	who := l.Guard.Connected(from{ip: "127.0.0.1"})
-	require.NoError(t, l.refusal(who, auth.Calls[frame.RPCListApps], &admin.ConfigurationListAppsRequest{}))
-	require.Error(t, l.refusal(who, auth.Calls[frame.RPCStartBulkLoad], &admin.StartBulkLoadRequest{AppName: "a"}))
+	require.NoError(t, l.refusal(who, needs.Calls[frame.RPCListApps], &admin.ConfigurationListAppsRequest{}))
+	require.Error(t, l.refusal(who, needs.Calls[frame.RPCStartBulkLoad], &admin.StartBulkLoadRequest{AppName: "a"}))
 }
 
 func TestDenialIsFinalOnlyWhileALeaderIsKnown(t *testing.T) {

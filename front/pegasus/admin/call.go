@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -91,7 +91,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 		}
 		req.Reply(r)
 	}
-	if err := s.refusal(req.Who(), auth.Calls[m.name], q); err != nil {
+	if err := s.refusal(req.Who(), needs.Calls[m.name], q); err != nil {
 		send(s.finish(m, m.newReply(), &code.Error{Code: s.denial(), Hint: err.Error()}))
 	} else if !s.Go(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(events.WithActor(ctx, s.ActorOf(req)), m.timeout)

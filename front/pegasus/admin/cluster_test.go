@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -115,9 +117,9 @@ func TestRights(t *testing.T) {
 	l := newLeader(t, 1)
 	l.Create("own_a", 1)
 	l.Create("other", 1)
-	rules, err := auth.ParseRules(`{"users":{"ann":{"grants":[{"tables":"own_*","role":"owner"}],"from":["10.9.0.0/16"]}}}`)
+	rules, err := acl.ParseRules(`{"users":{"ann":{"grants":[{"tables":"own_*","role":"owner"}],"from":["10.9.0.0/16"]}}}`)
 	require.NoError(t, err)
-	l.Guard = auth.NewGuard(true, func() *auth.Rules { return rules })
+	l.Guard = auth.NewGuard(true, func() *acl.Rules { return rules })
 	ann := l.Guard.Connected(from{ip: "10.9.1.1"})
 	stranger := l.Guard.Connected(from{ip: "10.8.1.1"})
 
@@ -134,7 +136,7 @@ func TestRights(t *testing.T) {
 	require.Empty(t, list(stranger))
 	require.Len(t, list(auth.Server), 2)
 
-	rename := auth.Calls[frame.RPCRenameApp]
+	rename := needs.Calls[frame.RPCRenameApp]
 	require.NoError(t, l.refusal(ann, rename, &admin.ConfigurationRenameAppRequest{OldAppName: "own_a", NewAppName_: "own_b"}))
 	require.Error(t, l.refusal(ann, rename, &admin.ConfigurationRenameAppRequest{OldAppName: "own_a", NewAppName_: "theirs"}), "both names count")
 	require.Error(t, l.refusal(ann, rename, &admin.ConfigurationRenameAppRequest{OldAppName: "other", NewAppName_: "own_b"}))

@@ -46,7 +46,7 @@ func (s *front) serve(mux *rpc.Mux, pages *obs.HTTP) {
 	s.registerPages(pages)
 }
 
-// methods lists the RPCs. The rights that each requires are in auth.Calls.
+// methods lists the RPCs. The rights that each requires are in needs.Calls.
 func (s *front) methods() []*method {
 	reads, writes := kind{dispatch.ReadTimeout, false}, kind{dispatch.WriteTimeout, true}
 	readsLong, writesLong := kind{longTimeout, false}, kind{longTimeout, true}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
@@ -25,11 +25,11 @@ func UserVerbs() []cli.Verb {
 		{
 			Use: "grant <user> <role> [tables]", Short: "give a user a role, on a table, on those whose names begin so, or on everything",
 			Example: "grant shop writer orders --dry-run\ngrant ada reader 'temp*' --part 'eu:*' --dry-run\ngrant olga operator --dry-run",
-			Min:     2, Max: 3, Run: runGrant(auth.DoGrant, "grant"), Flags: partFlag, Changes: true, Related: []string{"role list", "user list", "revoke"},
+			Min:     2, Max: 3, Run: runGrant(acl.DoGrant, "grant"), Flags: partFlag, Changes: true, Related: []string{"role list", "user list", "revoke"},
 		}, {
 			Use: "revoke <user> <role> [tables]", Short: "take a role back; tables as they were granted",
 			Example: "revoke shop writer orders --dry-run\nrevoke olga operator --dry-run",
-			Min:     2, Max: 3, Run: runGrant(auth.DoRevoke, "revoke"), Flags: partFlag, Changes: true, Related: []string{"user list"},
+			Min:     2, Max: 3, Run: runGrant(acl.DoRevoke, "revoke"), Flags: partFlag, Changes: true, Related: []string{"user list"},
 		}, {
 			Use: "user list", Short: "list the users with their grants, and how they prove themselves",
 			Example: "user list\nuser list -o json",
@@ -111,7 +111,7 @@ func RoleVerbs() []cli.Verb {
 
 // changeAccess applies a change to the access rules. apply makes it, and runs only after the plan is
 // approved, so a dry run neither asks for a password nor generates a token.
-func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change auth.Change, apply func(*admin.Admin) (render.Summary, error)) error {
+func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change acl.Change, apply func(*admin.Admin) (render.Summary, error)) error {
 	return c.Change(ctx, p.Fixed, func(_ context.Context, a *admin.Admin) error {
 		// The context of this step is not used: it would expire while a password is typed.
 		var warnings []string
@@ -127,7 +127,7 @@ func changeAccess(ctx context.Context, c *cli.Run, p cli.Plan, change auth.Chang
 func summaryOK() render.Summary { return render.Summary{Text: "OK", Local: true} }
 
 // changeRules is changeAccess for a change that involves no secret. act describes it in the plan.
-func changeRules(ctx context.Context, c *cli.Run, act string, change auth.Change) error {
+func changeRules(ctx context.Context, c *cli.Run, act string, change acl.Change) error {
 	return changeAccess(ctx, c, cli.Plan{Act: act}, change, func(a *admin.Admin) (render.Summary, error) { return summaryOK(), a.ChangeAccess(ctx, change) })
 }
 
@@ -135,33 +135,33 @@ func partFlag(f *pflag.FlagSet) {
 	f.String("part", "", "only this hash key, set or key, by the table's model; a star at the end makes it a prefix")
 }
 
-// runGrant makes the run function of grant or revoke. do is the kind of auth.Change, and word its
+// runGrant makes the run function of grant or revoke. do is the kind of acl.Change, and word its
 // name in the plan. Without a pattern of tables, the role applies to everything.
 func runGrant(do, word string) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
-		g := auth.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}
+		g := acl.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}
 		if g.Part == "" && c.Flags.Changed("part") {
 			return cli.Usagef("--part is empty; for whole tables, leave the flag out")
 		}
 		return changeRules(ctx, c, fmt.Sprintf("%s %s the role %s", word, c.Text(0), g),
-			auth.Change{Do: do, User: c.Text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
+			acl.Change{Do: do, User: c.Text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
 	}
 }
 
 func runDropUser(ctx context.Context, c *cli.Run) error {
-	return changeRules(ctx, c, "drop the user "+c.Text(0), auth.Change{Do: auth.DoDropUser, User: c.Text(0)})
+	return changeRules(ctx, c, "drop the user "+c.Text(0), acl.Change{Do: acl.DoDropUser, User: c.Text(0)})
 }
 
 func runSetRole(ctx context.Context, c *cli.Run) error {
-	rights, err := auth.ParseRights(c.Text(1))
+	rights, err := acl.ParseRights(c.Text(1))
 	if err != nil {
 		return cli.Usagef(err.Error())
 	}
-	return changeRules(ctx, c, fmt.Sprintf("let the role %s mean %s", c.Text(0), rights), auth.Change{Do: auth.DoSetRole, Role: c.Text(0), Rights: rights})
+	return changeRules(ctx, c, fmt.Sprintf("let the role %s mean %s", c.Text(0), rights), acl.Change{Do: acl.DoSetRole, Role: c.Text(0), Rights: rights})
 }
 
 func runDropRole(ctx context.Context, c *cli.Run) error {
-	return changeRules(ctx, c, "remove the role "+c.Text(0), auth.Change{Do: auth.DoDropRole, Role: c.Text(0)})
+	return changeRules(ctx, c, "remove the role "+c.Text(0), acl.Change{Do: acl.DoDropRole, Role: c.Text(0)})
 }
 
 // runFrom replaces the networks whose unauthenticated clients are treated as the user. It exists
@@ -172,7 +172,7 @@ func runFrom(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	return changeRules(ctx, c, fmt.Sprintf("take clients that prove nothing from %v for %s", from, c.Text(0)),
-		auth.Change{Do: auth.DoFrom, User: c.Text(0), From: from})
+		acl.Change{Do: acl.DoFrom, User: c.Text(0), From: from})
 }
 
 // passwordEnv names the variable that scripts hand a password over in: arguments are seen by
@@ -181,7 +181,7 @@ const passwordEnv = "ARION_NEW_PASSWORD"
 
 // runPassword sets a password, of which only the hash is sent.
 func runPassword(ctx context.Context, c *cli.Run) error {
-	change := auth.Change{Do: auth.DoPassword, User: c.Text(0)}
+	change := acl.Change{Do: acl.DoPassword, User: c.Text(0)}
 	return changeAccess(ctx, c, cli.Plan{Act: "set the password of " + change.User}, change, func(a *admin.Admin) (render.Summary, error) {
 		password, err := newPassword(c)
 		if err != nil {
@@ -193,7 +193,7 @@ func runPassword(ctx context.Context, c *cli.Run) error {
 
 // runToken shows a new token. Only its hash is kept, which is why it can be shown just once.
 func runToken(ctx context.Context, c *cli.Run) error {
-	change := auth.Change{Do: auth.DoAddToken, User: c.Text(0)}
+	change := acl.Change{Do: acl.DoAddToken, User: c.Text(0)}
 	return changeAccess(ctx, c, cli.Plan{Act: "make a token for " + change.User}, change, func(a *admin.Admin) (render.Summary, error) {
 		token, err := a.CreateToken(ctx, change.User)
 		return cli.SummaryWith(token, "token", token), err
@@ -201,7 +201,7 @@ func runToken(ctx context.Context, c *cli.Run) error {
 }
 
 func runTokens(ctx context.Context, c *cli.Run) error {
-	return withRules(ctx, c, func(rules *auth.Rules) error {
+	return withRules(ctx, c, func(rules *acl.Rules) error {
 		c.Columns("user", "id")
 		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
 			for _, id := range rules.Users[name].Tokens { // the oldest first
@@ -219,11 +219,11 @@ func runDropTokens(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef("the id is empty; to drop all tokens of the user, give none")
 	}
 	return changeRules(ctx, c, fmt.Sprintf("drop %s of the tokens of %s", c.Optional(1, "all"), c.Text(0)),
-		auth.Change{Do: auth.DoDropTokens, User: c.Text(0), Token: c.Optional(1, "")})
+		acl.Change{Do: acl.DoDropTokens, User: c.Text(0), Token: c.Optional(1, "")})
 }
 
 // withRules fetches the access rules and passes them to f.
-func withRules(ctx context.Context, c *cli.Run, f func(*auth.Rules) error) error {
+func withRules(ctx context.Context, c *cli.Run, f func(*acl.Rules) error) error {
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		rules, err := a.Rules(ctx)
 		if err != nil {
@@ -234,7 +234,7 @@ func withRules(ctx context.Context, c *cli.Run, f func(*auth.Rules) error) error
 }
 
 func runUsers(ctx context.Context, c *cli.Run) error {
-	return withRules(ctx, c, func(rules *auth.Rules) error {
+	return withRules(ctx, c, func(rules *acl.Rules) error {
 		c.Columns("user", "grants", "from", "password", "tokens")
 		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
 			u := rules.Users[name]
@@ -258,11 +258,11 @@ func runCan(ctx context.Context, c *cli.Run) error {
 	if !ok {
 		return cli.Usagef("that is no question; say `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
 	}
-	want, err := auth.ParseRights(right)
+	want, err := acl.ParseRights(right)
 	if err != nil {
 		return cli.Usagef(err.Error())
 	}
-	return withRules(ctx, c, func(rules *auth.Rules) error {
+	return withRules(ctx, c, func(rules *acl.Rules) error {
 		s := render.Summary{Text: "yes", Fields: []render.Field{{Name: "allowed", Value: true}}}
 		if !rules.May(c.Text(0), want, table, c.FlagText("part")) {
 			s.Text, s.Fields[0].Value = "no", false
@@ -282,7 +282,7 @@ func runWhoami(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	if !me.Checked {
 		note = " (this cluster does not check rights)"
 	}
-	return c.Done(render.Summary{Text: cmp.Or(me.User, auth.Anonymous) + note,
+	return c.Done(render.Summary{Text: cmp.Or(me.User, acl.Anonymous) + note,
 		Fields: []render.Field{{Name: "user", Value: me.User}, {Name: "rights_asked", Value: me.Checked}}})
 }
 

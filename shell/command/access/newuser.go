@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/cli"
 )
@@ -17,8 +17,8 @@ import (
 
 // doubts returns the warnings about a change that is about to be made. What the caller may not see
 // gives none.
-func doubts(ctx context.Context, a *admin.Admin, change auth.Change) (warnings []string) {
-	if !slices.Contains([]string{auth.DoGrant, auth.DoPassword, auth.DoAddToken, auth.DoFrom}, change.Do) {
+func doubts(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []string) {
+	if !slices.Contains([]string{acl.DoGrant, acl.DoPassword, acl.DoAddToken, acl.DoFrom}, change.Do) {
 		return nil
 	}
 	if rules, err := a.Rules(ctx); err == nil {
@@ -40,8 +40,8 @@ func doubts(ctx context.Context, a *admin.Admin, change auth.Change) (warnings [
 
 // newUser warns if there is no such user yet. Names that are not Arion's to make, such as those of a
 // provider, get a warning only if they look like a slip.
-func newUser(name string, rules *auth.Rules) []string {
-	if _, known := rules.Users[name]; known || name == auth.Anonymous {
+func newUser(name string, rules *acl.Rules) []string {
+	if _, known := rules.Users[name]; known || name == acl.Anonymous {
 		return nil
 	}
 	text := fmt.Sprintf("the user %s is new", name)

@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
 
 func runRoles(ctx context.Context, c *cli.Run) error {
-	return withRules(ctx, c, func(rules *auth.Rules) error {
+	return withRules(ctx, c, func(rules *acl.Rules) error {
 		c.Columns("role", "rights", "privileges", "from", "quota")
 		for _, name := range rules.RoleNames() {
 			role, _ := rules.Role(name)
@@ -32,7 +32,7 @@ func commaList[T fmt.Stringer](all []T) string { return strings.Join(cli.Mapped(
 // networkArguments are the arguments behind the first.
 func networkArguments(c *cli.Run) (all []netip.Prefix, err error) {
 	for _, text := range c.Texts(1) {
-		p, err := auth.ParseNetwork(text)
+		p, err := acl.ParseNetwork(text)
 		if err != nil {
 			return nil, cli.Usagef(err.Error())
 		}
@@ -47,7 +47,7 @@ func runRoleFrom(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	return changeRules(ctx, c, fmt.Sprintf("let the role %s count from %s", c.Text(0), cmp.Or(commaList(from), "everywhere")),
-		auth.Change{Do: auth.DoRoleFrom, Role: c.Text(0), From: from})
+		acl.Change{Do: acl.DoRoleFrom, Role: c.Text(0), From: from})
 }
 
 func quotaFlags(f *pflag.FlagSet) {
@@ -57,7 +57,7 @@ func quotaFlags(f *pflag.FlagSet) {
 	f.String("connections", "", "connections at once")
 }
 
-// runQuota changes only the limits that are named. In auth.QuotaChange nil keeps a limit and 0
+// runQuota changes only the limits that are named. In acl.QuotaChange nil keeps a limit and 0
 // lifts it, which is why the flags are strings with an empty default.
 func runQuota(ctx context.Context, c *cli.Run) (err error) {
 	limit := func(flag string) *uint32 {
@@ -71,14 +71,14 @@ func runQuota(ctx context.Context, c *cli.Run) (err error) {
 		}
 		return new(uint32(n))
 	}
-	q := auth.QuotaChange{Reads: limit("reads"), Writes: limit("writes"), Bytes: limit("bytes"), Connections: limit("connections")}
-	if q == (auth.QuotaChange{}) {
+	q := acl.QuotaChange{Reads: limit("reads"), Writes: limit("writes"), Bytes: limit("bytes"), Connections: limit("connections")}
+	if q == (acl.QuotaChange{}) {
 		err = cli.Usagef("no limit is given; say --reads, --writes, --bytes or --connections")
 	}
 	if err != nil {
 		return err
 	}
-	return changeRules(ctx, c, "change the quota of the role "+c.Text(0), auth.Change{Do: auth.DoQuota, Role: c.Text(0), Quota: q})
+	return changeRules(ctx, c, "change the quota of the role "+c.Text(0), acl.Change{Do: acl.DoQuota, Role: c.Text(0), Quota: q})
 }
 
 func providerFlags(f *pflag.FlagSet) {
@@ -97,7 +97,7 @@ func runSetProvider(ctx context.Context, c *cli.Run) error {
 	if len(authority) > 0 && !x509.NewCertPool().AppendCertsFromPEM(authority) {
 		return cli.Usagef("--authority holds no certificate; say file:PATH of a PEM file")
 	}
-	return changeRules(ctx, c, "accept the tokens of "+c.Text(0), auth.Change{Do: auth.DoProvider, OIDC: auth.Provider{
+	return changeRules(ctx, c, "accept the tokens of "+c.Text(0), acl.Change{Do: acl.DoProvider, OIDC: acl.Provider{
 		Issuer: c.Text(0), Audience: c.Text(1), Authority: string(authority),
 		UserClaim: c.FlagText("user_claim"), GroupsClaim: c.FlagText("groups_claim"),
 	}})
@@ -105,11 +105,11 @@ func runSetProvider(ctx context.Context, c *cli.Run) error {
 
 // runDropProvider sets the zero provider, which means none.
 func runDropProvider(ctx context.Context, c *cli.Run) error {
-	return changeRules(ctx, c, "accept no provider's tokens", auth.Change{Do: auth.DoProvider})
+	return changeRules(ctx, c, "accept no provider's tokens", acl.Change{Do: acl.DoProvider})
 }
 
 func runProvider(ctx context.Context, c *cli.Run) error {
-	return withRules(ctx, c, func(rules *auth.Rules) error {
+	return withRules(ctx, c, func(rules *acl.Rules) error {
 		c.Columns("issuer", "audience", "user_claim", "groups_claim")
 		if p := rules.OIDC; p.Issuer != "" {
 			c.Row(p.Issuer, p.Audience, p.UserClaim, p.GroupsClaim)
