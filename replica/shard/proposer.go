@@ -54,6 +54,8 @@ type proposer struct {
 	callers   atomic.Int64
 	answered  atomic.Int64 // Unix ns
 	entryTime atomic.Int64 // ns
+	// roundTrip is how long an entry takes when it waits for no other work, in ns; 0 = not known yet.
+	roundTrip atomic.Int64
 
 	mu      sync.Mutex
 	flights []*flight // until answered, oldest first; no more than a few
@@ -79,7 +81,7 @@ func (f *flight) fail(err error) {
 const (
 	// worthwhile is how many writes make the cost of an entry small beside their own.
 	worthwhile = 64
-	// longWay is the mean entry latency above which followers are assumed to be distant. Small
+	// longWay is the round trip above which followers are assumed to be distant. Small
 	// entries are then pipelined, since waiting for the previous one would cost more than batching
 	// saves.
 	longWay = 10 * time.Millisecond
@@ -242,7 +244,7 @@ func (r *proposer) paced() bool {
 // gathered reports whether the next entry should be proposed now. If not, it arranges for run to be
 // woken.
 //
-// With worthwhile writes queued, or a latency above longWay, the entry goes at once. Otherwise it
+// With worthwhile writes queued, or a round trip above longWay, the entry goes at once. Otherwise it
 // waits until no other entry is in flight, and then for the callers that were just answered, as
 // most will write again immediately. That second wait ends after twice the mean entry latency or
 // maxLinger, whichever is less, and is skipped for a single caller.
@@ -253,7 +255,7 @@ func (r *proposer) gathered() bool {
 	if r.queue.want(worthwhile) >= worthwhile {
 		return true
 	}
-	if time.Duration(r.entryTime.Load()) > longWay {
+	if time.Duration(r.roundTrip.Load()) > longWay {
 		r.queue.want(1)
 		return true
 	}
@@ -275,9 +277,18 @@ func (r *proposer) gathered() bool {
 // callers that return at once would be counted twice.
 func (r *proposer) note(f *flight) {
 	now, mean := time.Now(), r.entryTime.Load()
-	r.callers.Store(int64(len(f.writes) + r.queue.size()))
+	callers, took := len(f.writes)+r.queue.size(), int64(now.Sub(f.proposed))
+	r.callers.Store(int64(callers))
 	r.answered.Store(now.UnixNano())
-	r.entryTime.Store(mean + (int64(now.Sub(f.proposed))-mean)/8)
+	r.entryTime.Store(mean + (took-mean)/8)
+	// A busy server is slow too, and smaller entries would make it busier. So only a lone writer can
+	// show that the way has become longer, and only by degrees.
+	switch trip := r.roundTrip.Load(); {
+	case trip == 0 || took < trip:
+		r.roundTrip.Store(took)
+	case callers == 1:
+		r.roundTrip.Store(trip + (took-trip)/64)
+	}
 }
 
 // room reports whether one more entry may be in flight. If not, run is woken once it

@@ -202,9 +202,9 @@ func TestEntryWaitsForTheCallersJustAnswered(t *testing.T) {
 
 // Small entries overlap only if the followers are far away.
 func TestWindowOfEntries(t *testing.T) {
-	for entryTime, want := range map[time.Duration][]int{0: {1, 64, 64, 64, 107}, 2 * longWay: {1, 1, 1, 1, 296}} {
+	for roundTrip, want := range map[time.Duration][]int{0: {1, 64, 64, 64, 107}, 2 * longWay: {1, 1, 1, 1, 296}} {
 		whileLeading(t, func(t *testing.T, p *proposing) {
-			p.proposer.entryTime.Store(int64(entryTime))
+			p.proposer.roundTrip.Store(int64(roundTrip))
 			for i := range 300 {
 				p.count(strconv.Itoa(i))
 			}
