@@ -106,7 +106,7 @@ func Restores(tables []plan.Restore) (jobs []Job) {
 }
 
 // Drains parses the output of node.drain-status, whose lines have the form "ADDRESS draining
-// leaders=2 replicas=8 … STATE". It must be kept in step with meta/service.
+// leaders=2 replicas=8 … STATE". It must be kept in step with meta/commands.
 func Drains(text string) (jobs []Job) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)

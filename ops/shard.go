@@ -58,7 +58,7 @@ func (s *Shard) Unserved() string {
 // AwaitsSplit says that a split is wanted and has not begun, so that it can still be cancelled.
 func (s *Shard) AwaitsSplit() bool { return strings.HasPrefix(s.State, "is to split") }
 
-// Shards parses the output of shard.list, and must be kept in step with meta/service. It skips the
+// Shards parses the output of shard.list, and must be kept in step with meta/commands. It skips the
 // header and any line that it does not understand. Both ends of a slot range are included.
 //
 //	shard  slots      partitions  bytes  leader  followers  state
