@@ -18,7 +18,7 @@ import (
 const all = acl.Grant<<1 - 1
 
 // with applies changes that must succeed.
-func with(t testing.TB, changes ...Change) *acl.Rules {
+func with(t testing.TB, changes ...acl.Change) *acl.Rules {
 	var r *acl.Rules
 	for _, c := range changes {
 		next, err := r.With(c)

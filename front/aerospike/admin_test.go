@@ -120,7 +120,7 @@ func TestLoginByCertificate(t *testing.T) {
 }
 
 // guarded returns a session for admin messages, with testRules and an audit log.
-func guarded(t *testing.T, user string, changes ...auth.Change) (*session, *[]auth.Event) {
+func guarded(t *testing.T, user string, changes ...acl.Change) (*session, *[]auth.Event) {
 	rules, err := acl.ParseRules(testRules)
 	require.NoError(t, err)
 	s, events := offline(), new([]auth.Event)

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/secrets"
 	wire "github.com/arionkv/arion/idl/oxia"
@@ -99,7 +98,7 @@ func TestStrangerMayNotSendMuch(t *testing.T) {
 	}
 }
 
-func (n *node) changeRules(steps ...auth.Change) {
+func (n *node) changeRules(steps ...acl.Change) {
 	next, err := n.Rules.Load().With(acl.Change{Do: acl.DoAll, Steps: steps})
 	require.NoError(n.t, err)
 	n.Rules.Store(next)

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/client"
@@ -56,7 +55,7 @@ func newWorld(t *testing.T, replicas int) *world {
 }
 
 // apply changes the rules, and waits until every server knows it.
-func (w *world) apply(t *testing.T, steps ...auth.Change) {
+func (w *world) apply(t *testing.T, steps ...acl.Change) {
 	w.changes++
 	witness := fmt.Sprint("witness", w.changes)
 	change(t, w.root, w.Metas()[0], acl.Change{Do: acl.DoAll, Steps: append(steps, grant(witness, "reader", "*", ""))})
