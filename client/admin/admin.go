@@ -5,7 +5,7 @@
 // meta time-out. A call that changes something and may not be repeated is not
 // repeated after its outcome became unknown; IsUnknownOutcome tells.
 //
-// There are three types of errors, all of which match sentinels with errors.Is. An [Error] is a call
+// Errors match sentinels with errors.Is, and three types carry details. An [Error] is a call
 // that has failed, a [Refusal] the rejection of a text command, and a [Failure] an operation that a
 // check of this package has stopped. A result called report is the server's sentence for people.
 //
@@ -233,7 +233,7 @@ func kindOf(err error) error {
 		return ErrFrozen
 	case code.InvalidParameters, code.InvalidData:
 		return client.ErrInvalidArgument
-	case code.InvalidState, code.InactiveState, code.ChildRegistered, code.ServiceAlreadyRunning:
+	case code.InvalidState, code.InactiveState, code.ChildRegistered, code.ServiceAlreadyRunning, code.NotEnoughMember, code.VersionOutdated:
 		return ErrState
 	case code.OperationDisabled:
 		return client.ErrDisabled
@@ -368,6 +368,9 @@ func (a *Admin) controlMeta(ctx context.Context, op string, l Level) (Level, err
 	arg := &wire.ConfigurationMetaControlRequest{Level: wire.MetaFunctionLevel(l)}
 	reply := wire.NewConfigurationMetaControlResponse()
 	err := a.meta(ctx, operation{op: op, rpc: frame.RPCControlMeta, repeatable: true, changes: l != levelRead}, arg, reply)
+	if code.Of(err) == code.InvalidParameters {
+		err = explain(err, "the meta servers do not accept "+l.String())
+	}
 	return Level(reply.OldLevel), err
 }
 

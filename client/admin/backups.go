@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"time"
 
 	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // The servers make backups; a client only registers a named plan with the meta servers and polls it. A
@@ -44,7 +47,19 @@ func (a *Admin) StartBackup(ctx context.Context, o BackupOptions) (id string, er
 		return "", misuse(fmt.Sprintf("a backup every %v is too often: a minute is the least", o.Every), "")
 	}
 	args := []string{cmp.Or(o.Plan, DefaultPlan), o.To, orDash("every", int64(o.Every.Seconds())), orDash("keep", o.Keep)}
-	return a.MetaCommand(ctx, "backup.create", append(args, o.Tables...)...)
+	id, err = a.MetaCommand(ctx, "backup.create", append(args, o.Tables...)...)
+	return id, blameURL(err, o.To)
+}
+
+// blameURL makes a refusal one of an invalid argument if store cannot be the URL of a store. The servers
+// do not tell such a URL from a store that fails.
+func blameURL(err error, store string) error {
+	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Is(client.ErrServer) {
+		if u, malformed := url.Parse(store); malformed != nil || u.Scheme != "file" && u.Scheme != "s3" {
+			refusal.Code = fault.Invalid
+		}
+	}
+	return err
 }
 
 // orDash formats a name=value argument of a text command, writing zero as "-" for unset.
@@ -56,17 +71,25 @@ func orDash[T int | int64](name string, n T) string {
 }
 
 // WaitBackup waits for the backup that StartBackup has begun for a plan. It succeeds only if that very
-// backup has succeeded.
+// backup has succeeded. The error is ErrNoJob if it is neither running nor the last of the plan.
 func (a *Admin) WaitBackup(ctx context.Context, planName, id string) (BackupResult, error) {
 	planName = cmp.Or(planName, DefaultPlan)
-	if err := a.WaitStarted(ctx, JobBackup, planName); err != nil {
-		return BackupResult{}, err
+	plans, err := a.BackupPlans(ctx)
+	running := slices.ContainsFunc(plans, func(p BackupPlan) bool { return p.Name == planName && p.Run != "" && (id == "" || p.Run == id) })
+	if running {
+		_, err = a.follow(ctx, JobBackup, planName)
+	}
+	if err != nil {
+		return BackupResult{}, afterJobStart(JobBackup, planName, err)
 	}
 	made, err := a.lastBackup(ctx, planName, id)
+	if !running && errors.Is(err, errNoBackup) {
+		return made, failure(ErrNoJob, "backup %q is neither running nor the last of plan %q", id, planName)
+	}
 	return made, afterJobStart(JobBackup, planName, err)
 }
 
-var errNoBackup = errors.New("the backup was cancelled")
+var errNoBackup = failure(ErrJobFailed, "the backup was cancelled")
 
 // lastBackup returns the result of a plan's last backup, or an error if that failed. The error is
 // errNoBackup if the plan is gone, has no result, or id is given and the result has another.
@@ -76,7 +99,7 @@ func (a *Admin) lastBackup(ctx context.Context, name, id string) (BackupResult, 
 	case i < 0 || plans[i].Last.ID == "":
 		return BackupResult{}, cmp.Or(err, errNoBackup)
 	case plans[i].Failed():
-		return BackupResult{}, errors.New("the backup failed: " + plans[i].Last.Error)
+		return BackupResult{}, failure(ErrJobFailed, "the backup failed: %s", plans[i].Last.Error)
 	default:
 		return plans[i].Last, nil
 	}
@@ -89,7 +112,8 @@ func (a *Admin) BackupPlans(ctx context.Context) ([]BackupPlan, error) {
 
 // Backups lists the backups in a store, the oldest first.
 func (a *Admin) Backups(ctx context.Context, url string) ([]Backup, error) {
-	return metaJSON[[]Backup](ctx, a, "backup.list", url)
+	all, err := metaJSON[[]Backup](ctx, a, "backup.list", url)
+	return all, blameURL(err, url)
 }
 
 // Restores lists the tables that are being restored.

@@ -44,7 +44,7 @@ type BulkLoad = ops.TableLoad
 // WaitStarted waits for the load.
 func (a *Admin) StartBulkLoad(ctx context.Context, table, url string, dataVersion int) error {
 	_, err := a.MetaCommand(ctx, "bulk_load.start", table, setting.BulkLoad{URL: url, DataVersion: dataVersion}.String())
-	return err
+	return blameURL(err, url)
 }
 
 // BulkLoads lists the last bulk load of each table.
@@ -68,5 +68,5 @@ func (a *Admin) loadJob(ctx context.Context, table string) (*Job, error) {
 		return nil, nil
 	}
 	what := strings.TrimSuffix(fmt.Sprintf("load %s: %s", all[i].State(), all[i].Trouble), ": ")
-	return nil, fmt.Errorf("%s; bulk_load start begins anew", what)
+	return nil, failure(ErrJobFailed, "%s; bulk_load start begins anew", what)
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,7 +22,8 @@ import (
 )
 
 // Refusal is a server's rejection of a text command, as opposed to a failure to reach the server. With
-// errors.Is it matches the sentinel that fits its code, such as client.ErrTableNotFound or ErrBusy.
+// errors.Is it matches the sentinel that fits its code, such as client.ErrTableNotFound or ErrBusy, and
+// client.ErrServer if none does.
 type Refusal struct {
 	Text string
 	Code fault.Code // fault.Unknown from a replica server, and from a meta server that tells none
@@ -35,7 +37,7 @@ func (e *Refusal) Is(target error) bool {
 	if strings.HasPrefix(e.Text, unknownCommand) {
 		return target == client.ErrNotSupported
 	}
-	return target != nil && target == refusalKinds[e.Code]
+	return target == cmp.Or(refusalKinds[e.Code], client.ErrServer)
 }
 
 const unknownCommand = "unknown command"
@@ -45,7 +47,7 @@ var refusalKinds = map[fault.Code]error{
 	fault.TableDropped: client.ErrTableNotFound, fault.TableExists: ErrTableExists, fault.TableCreating: ErrBusy, fault.Splitting: ErrBusy,
 	fault.Busy: ErrBusy, fault.TryAgain: ErrBusy, fault.WrongState: ErrState, fault.NotRunning: ErrState, fault.SplitDecided: ErrState,
 	fault.NoMajority: ErrState, fault.Frozen: ErrFrozen, fault.Denied: client.ErrDenied, fault.Disabled: client.ErrDisabled,
-	fault.Unavailable: ErrNotReady,
+	fault.Unavailable: ErrNotReady, fault.TooFewNodes: client.ErrInvalidArgument, fault.SettingChanged: ErrState, fault.Timeout: ErrUnfinished,
 }
 
 // Command is RemoteCommand with a *Refusal as the error of a command that is unknown or fails.

@@ -104,6 +104,9 @@ type Comparison struct {
 // they have the same keys, values and expiry times. They must be of the model records or bins, and not be
 // written meanwhile.
 func (a *Admin) CompareTables(ctx context.Context, t Table, other *Admin, otherTable Table, o CompareOptions) (Comparison, error) {
+	if other == nil || t.Name == "" || otherTable.Name == "" {
+		return Comparison{}, misuse("a comparison needs two tables and the Admin of the second", "")
+	}
 	seed, began := maphash.MakeSeed(), time.Now()
 	sides, ctx := errgroup.WithContext(ctx)
 	start := func(of *Admin, t Table, read func(context.Context, int) error) *digest {

@@ -3,9 +3,9 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
 )
@@ -37,9 +37,9 @@ func (a *Admin) diskCommand(ctx context.Context, node, command string, args ...s
 		return err
 	})
 	if refused, ok := errors.AsType[*Refusal](err); ok && refused.Try != "" {
-		return "", fmt.Errorf("%s is no replica server, or runs a release with one disk for each node", node)
+		return "", failure(client.ErrNotSupported, "%s is no replica server, or runs a release with one disk for each node", node)
 	} else if ok {
-		return "", errors.New(refused.Text)
+		return "", failure(client.ErrServer, "%s", refused.Text)
 	}
 	return text, err
 }
@@ -54,7 +54,7 @@ func (a *Admin) awaitDiskCommand(ctx context.Context, node, command string, args
 		left, err := strconv.Atoi(text)
 		switch {
 		case err != nil:
-			return fmt.Errorf("%s answers %q", node, text)
+			return failure(client.ErrServer, "%s answers %q", node, text)
 		case left == 0:
 			return nil
 		case left != said:

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,13 +26,47 @@ import (
 type Destination = setting.Duplication
 
 // Duplication is one destination of a table, as it was read by PlanDuplication or FindDuplication. A call
-// that changes it fails if the table's destinations have changed since.
+// that changes it fails with ErrState if the table's destinations have changed since, and with
+// client.ErrTableReplaced if the table's name has passed to another.
 type Duplication struct {
 	Table Table
 	To    Destination
 
 	others []Destination // in the table's list
 	at     int           // the place of To among them
+	// planned or found is set by the call that has returned the value without an error.
+	planned, found bool
+}
+
+// reread returns t as it is now, and fails if its name has passed to another table.
+func (a *Admin) reread(ctx context.Context, t *Table) (Table, error) {
+	now, err := a.GetTable(ctx, t.Name)
+	if err == nil && now.ID != t.ID {
+		return now, &Error{Op: "get-table", Target: t.Name, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced}
+	}
+	return now, err
+}
+
+// within returns d as the table t has it, and fails if it is not among the destinations of t.
+func (d Duplication) within(t Table) (Duplication, error) {
+	all, err := duplicationsOf(&t)
+	i := slices.IndexFunc(all, func(to Destination) bool { return to.ID == d.To.ID })
+	if i < 0 {
+		return d, cmp.Or(err, notSentThere(t.Name))
+	}
+	return Duplication{Table: t, To: all[i]}, nil
+}
+
+func notSentThere(table string) error {
+	return &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is not sent there", table), Advice: "dup ls shows where it is sent"}
+}
+
+// changeDuplication replaces the destination that FindDuplication has found by to, or removes it for none.
+func (a *Admin) changeDuplication(ctx context.Context, d Duplication, to ...Destination) error {
+	if !d.found {
+		return misuse("the duplication is not one that FindDuplication has returned", "")
+	}
+	return a.setDuplications(ctx, &d.Table, d.stored(to...))
 }
 
 // stored returns the table's list with to in the place of d.To, or without that for none.
@@ -46,12 +81,20 @@ func duplicationsOf(t *Table) ([]Destination, error) {
 	if text == "" {
 		return nil, nil
 	}
-	return setting.ParseDuplications(text)
+	all, err := setting.ParseDuplications(text)
+	if err != nil {
+		return nil, failure(ErrState, "%s of table %q cannot be read: %v", setting.DuplicateTo, t.Name, err)
+	}
+	return all, nil
 }
 
 // setDuplications replaces the list of t by compare-and-set. It fails if the list has changed since
-// t was read, so that concurrent commands do not undo each other.
+// t was read, so that concurrent commands do not undo each other. The request can only name the table, so
+// its id is checked just before.
 func (a *Admin) setDuplications(ctx context.Context, t *Table, all []Destination) error {
+	if _, err := a.reread(ctx, t); err != nil {
+		return err
+	}
 	text := ""
 	if len(all) > 0 {
 		text = setting.DuplicationsText(all)
@@ -62,6 +105,9 @@ func (a *Admin) setDuplications(ctx context.Context, t *Table, all []Destination
 // PlanDuplication checks that a table can be sent to a destination, of which Metas must be set. It changes
 // nothing.
 func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destination) (d Duplication, err error) {
+	if err := cmp.Or(checkMetas(to.Metas), checkCerts(to.Certs)); err != nil {
+		return d, err
+	}
 	// The id is random and never zero: a new id is what makes the shards begin with a full copy.
 	to.ID, to.Table = rand.Uint64()|1, cmp.Or(to.Table, table)
 	if d.Table, err = a.GetTable(ctx, table); err == nil {
@@ -80,7 +126,21 @@ func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destinatio
 		what, advice, _ := strings.Cut(unsupported.Error(), "; ")
 		return d, misuse(what, advice)
 	}
-	return d, checkCerts(to.Certs)
+	d.planned = true
+	return d, nil
+}
+
+// checkMetas refuses addresses of meta servers to which nobody could connect.
+func checkMetas(metas []string) error {
+	if len(metas) == 0 {
+		return misuse("no meta server of the other cluster is named", "")
+	}
+	for _, addr := range metas {
+		if _, port, err := net.SplitHostPort(addr); (err != nil || port == "") && !strings.HasPrefix(addr, client.Local) {
+			return misuse(fmt.Sprintf("%q is not an address such as 10.0.1.1:34601", addr), "")
+		}
+	}
+	return nil
 }
 
 // checkCerts refuses a name of certificates that the sending servers could not use.
@@ -98,6 +158,12 @@ func checkCerts(name string) error {
 // For a duplication without an initial copy it waits until every shard is sending changes, since a write
 // made before that might never reach the other cluster.
 func (a *Admin) AddDuplication(ctx context.Context, d Duplication, there ...client.Option) error {
+	if !d.planned {
+		return misuse("the duplication is not one that PlanDuplication has returned", "")
+	}
+	if _, err := a.reread(ctx, &d.Table); err != nil {
+		return err
+	}
 	if err := a.makeThere(ctx, d, there); err != nil {
 		return err
 	}
@@ -185,11 +251,11 @@ func (a *Admin) FindDuplication(ctx context.Context, table string, metas []strin
 	case len(all) == 0:
 		return d, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is sent nowhere", table), Advice: "dup add begins it"}
 	case d.at < 0:
-		return d, &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is not sent there", table), Advice: "dup ls shows where it is sent"}
+		return d, notSentThere(table)
 	case slices.ContainsFunc(known[d.at+1:], named):
 		return d, misuse("the table is sent to several", "say which with --to and --as, as dup ls shows them")
 	}
-	d.To = all[d.at]
+	d.To, d.found = all[d.at], true
 	d.others = slices.Delete(all, d.at, d.at+1)
 	return d, nil
 }
@@ -197,19 +263,22 @@ func (a *Admin) FindDuplication(ctx context.Context, table string, metas []strin
 // PauseDuplication stops or resumes the sending. After a pause of half a day the table is copied anew.
 func (a *Admin) PauseDuplication(ctx context.Context, d Duplication, paused bool) error {
 	d.To.Paused = paused
-	return a.setDuplications(ctx, &d.Table, d.stored(d.To))
+	return a.changeDuplication(ctx, d, d.To)
 }
 
 // MoveDuplication names other meta servers of the destination's cluster. It keeps the id, and with it the
 // cursors. Should the addresses be those of another cluster after all, the senders copy anew.
 func (a *Admin) MoveDuplication(ctx context.Context, d Duplication, metas []string) error {
+	if err := checkMetas(metas); err != nil {
+		return err
+	}
 	d.To.Metas = metas
-	return a.setDuplications(ctx, &d.Table, d.stored(d.To))
+	return a.changeDuplication(ctx, d, d.To)
 }
 
 // RemoveDuplication ends the sending. What the other cluster has stays there.
 func (a *Admin) RemoveDuplication(ctx context.Context, d Duplication) error {
-	return a.setDuplications(ctx, &d.Table, d.stored())
+	return a.changeDuplication(ctx, d)
 }
 
 // DuplicationStatus is how far a duplication is. Its figures are those of the worst shard.

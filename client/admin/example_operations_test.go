@@ -23,7 +23,7 @@ func ExampleAdmin_SplitShard() {
 	for _, s := range must(a.Shards(ctx, "users")) {
 		if s.Bytes > 8<<30 {
 			must(a.SplitShard(ctx, s.Name, 0))
-			if err := a.WaitJob(ctx, admin.JobSplit, s.Name); err != nil {
+			if _, _, err := a.WaitSplit(ctx, s.Name); err != nil {
 				log.Fatal(err)
 			}
 		}

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,7 +12,7 @@ import (
 	"github.com/arionkv/arion/client"
 )
 
-// The kinds of a Failure, beside ErrBusy and the sentinels of package client.
+// The kinds of a Failure, beside ErrBusy, ErrState and the sentinels of package client.
 var (
 	// ErrUnfinished means that a job has started and goes on, but was not seen to end.
 	ErrUnfinished = errors.New("not seen to end")
@@ -23,7 +24,7 @@ var (
 	ErrDenialSet = errors.New("clients are denied")
 	// ErrRestored means that a switch would bring back writes that a restore has undone.
 	ErrRestored = errors.New("the table was restored")
-	// ErrCannotTakeOver means that the other cluster of a switch is not ready. Nothing was changed.
+	// ErrCannotTakeOver means that the other cluster of a switch is not ready, or did not catch up. Nothing was changed.
 	ErrCannotTakeOver = errors.New("the other cluster cannot take over")
 	// ErrTablesDiffer means that a switch has compared the two tables and found a difference.
 	ErrTablesDiffer = errors.New("the copy differs from the source")
@@ -53,6 +54,29 @@ func (e *Failure) Unwrap() []error {
 		return []error{e.Kind}
 	}
 	return []error{e.Kind, e.Cause}
+}
+
+// sentence is an error that matches its kind without naming it, and has no advice apart from its text.
+type sentence struct {
+	kind error
+	text string
+}
+
+func (e *sentence) Error() string { return e.text }
+func (e *sentence) Unwrap() error { return e.kind }
+
+// failure returns a sentence of a kind.
+func failure(kind error, format string, args ...any) error {
+	return &sentence{kind, fmt.Sprintf(format, args...)}
+}
+
+// explain adds a reason to an Error that a server has sent without one. It goes into Cause, because Hint
+// is for the server's own words.
+func explain(err error, reason string) error {
+	if e, ok := errors.AsType[*Error](err); ok && e.Hint == "" {
+		e.Cause = fmt.Errorf("%s (%w)", reason, e.Cause)
+	}
+	return err
 }
 
 // misuse returns the error for a request that cannot be right. Nothing has been changed.

@@ -36,6 +36,8 @@ const (
 var (
 	// ErrNoJob means that a job is not running, and that there is no sign of its having run.
 	ErrNoJob = errors.New("no such job")
+	// ErrJobFailed means that a job has failed or was cancelled.
+	ErrJobFailed = errors.New("the job did not succeed")
 	// ErrStuck means that a job will not end unless somebody does something.
 	ErrStuck = errors.New("it cannot go on")
 )
@@ -158,10 +160,14 @@ func (a *Admin) CompactionWaits(ctx context.Context, table string) string {
 
 // WaitJob waits for a job, and fails unless it has succeeded. A short job may end before the first poll,
 // so one that is not running is looked for by what it left behind; without that the error is ErrNoJob.
+// A split leaves nothing, so one that has already ended is ErrNoJob too; WaitSplit accepts that.
 // Cancelling ctx stops the waiting but not the job.
 func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
-	if kind == JobSplit { // which leaves nothing behind
-		_, _, err := a.WaitSplit(ctx, object)
+	if kind == JobSplit {
+		_, ran, err := a.WaitSplit(ctx, object)
+		if err == nil && !ran {
+			return failure(ErrNoJob, "no split of %s is under way", object)
+		}
 		return err
 	}
 	ran, err := a.follow(ctx, kind, object)
@@ -260,7 +266,7 @@ var shardStates = map[string]string{"serves": "serving", "is to split": "waiting
 func (a *Admin) CancelJob(ctx context.Context, kind, object string) (report string, err error) {
 	switch kind {
 	case JobSplit:
-		return a.MetaCommand(ctx, "shard.split", object, "cancel")
+		return a.splitCommand(ctx, object, "cancel")
 	case JobDrain:
 		return a.ResumeNode(ctx, object)
 	case JobRestore:

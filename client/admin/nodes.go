@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -70,16 +69,18 @@ func (a *Admin) Drains(ctx context.Context) ([]Job, error) {
 // its first replicas a moment later.
 const stuckAfter = 5 * time.Second
 
-var errCalledOff = errors.New("the drain was called off: the node is in service")
+var errCalledOff = failure(ErrJobFailed, "the drain was called off: the node is in service")
 
 // WaitDrained waits until a drain has finished, and returns its last status. The error is ErrStuck,
-// with the status, if no other node can take what is left.
+// with the status, if no other node can take what is left, and ErrNoJob if the node is not being drained.
 func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, err error) {
 	for moving, said := time.Now(), ""; ; {
 		if status, err = a.MetaCommand(ctx, "node.drain-status", node); err != nil {
 			return "", err
 		}
 		switch jobs := ops.Drains(status); {
+		case len(jobs) == 0 && said == "":
+			return "", failure(ErrNoJob, "%s is not being drained", node)
 		case len(jobs) == 0:
 			return "", errCalledOff
 		case jobs[0].State == "moving":
@@ -105,6 +106,9 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 //
 // The restart is detected by the node's boot counter, which works even if no poll sees the node down.
 func (a *Admin) RestartNode(ctx context.Context, node string, restart func() error) error {
+	if restart == nil {
+		return misuse("there is no function that restarts the node", "")
+	}
 	if err := a.WaitHealthy(ctx); err != nil {
 		return err
 	}

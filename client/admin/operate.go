@@ -2,11 +2,14 @@ package admin
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/arion"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 )
 
@@ -55,7 +58,25 @@ func (a *Admin) Propose(ctx context.Context, p PartitionID, force bool, steps ..
 		arg.ActionList = append(arg.ActionList, &wire.ConfigurationProposalAction{Target: target, Node: node, Type: s.Kind})
 	}
 	reply := wire.NewConfigurationBalancerResponse()
-	return a.meta(ctx, c, arg, reply)
+	switch err := a.meta(ctx, c, arg, reply); code.Of(err) {
+	case code.InvalidParameters:
+		return explain(err, a.whyInvalid(ctx, steps))
+	case code.NotEnoughMember:
+		return explain(err, "the shard would be left without a working majority of its replicas")
+	default:
+		return err
+	}
+}
+
+// whyInvalid finds the reason for a refused proposal, since the reply has no field for one.
+func (a *Admin) whyInvalid(ctx context.Context, steps []Step) string {
+	nodes, err := a.ListNodes(ctx)
+	for _, s := range steps {
+		if err == nil && !slices.ContainsFunc(nodes, func(n Node) bool { return n.Addr == s.Node }) {
+			return fmt.Sprintf("no replica server has the address %q", s.Node)
+		}
+	}
+	return "the steps do not fit the replicas of the shard or the state of the nodes, or another change is under way"
 }
 
 func (c operation) invalid(err error) error {

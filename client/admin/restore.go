@@ -33,7 +33,8 @@ type RestoreOptions struct {
 }
 
 // RestorePlan is a restore whose backups have been chosen and checked by the meta servers. A restore
-// always creates new tables, and never overwrites one.
+// always creates new tables, and never overwrites one. The fields are for reading: changing them does not
+// change the restore.
 type RestorePlan struct {
 	Tables []RestoredTable
 	// Notes name what is left out, and what has changed since the backups.
@@ -57,6 +58,9 @@ type RestoredTable struct {
 
 // Report returns a line for each table, with the moment that it is restored to, and then the notes.
 func (p *RestorePlan) Report() (lines []string) {
+	if p == nil || p.r == nil {
+		return nil
+	}
 	for i := range p.r.picks {
 		lines = append(lines, p.r.picks[i].reached())
 	}
@@ -184,7 +188,7 @@ func (r *restore) preview(ctx context.Context) (details string, _ error) {
 			r.note("the table %s of backup %s is not restored: a newer one has its name", p.Name, p.backup.ID)
 			continue
 		case p.preview.NameTaken && !r.DryRun:
-			return "", errors.New(taken)
+			return "", failure(ErrTableExists, "%s", taken)
 		case p.preview.NameTaken:
 			details += "\nit would be refused, " + taken
 		}
@@ -194,7 +198,7 @@ func (r *restore) preview(ctx context.Context) (details string, _ error) {
 		r.picks, details = append(r.picks, p), details+describeReach(p.Name, p.preview.Reach)
 	}
 	if len(r.picks) == 0 {
-		return "", errors.New("there is no table to restore: " + strings.Join(r.notes, "; "))
+		return "", failure(ErrState, "there is no table to restore: %s", strings.Join(r.notes, "; "))
 	}
 	return details, nil
 }
@@ -240,7 +244,7 @@ func (r *restore) reachLatest(ctx context.Context, p *pick) error {
 		r.note("table %s has no archive in %s, so its backup is the latest there is", p.name, r.From)
 		return nil
 	case p.preview.Gap != "" || p.preview.UntilMS == 0:
-		return fmt.Errorf("%s; --dry-run without --until shows which moments there are", cmp.Or(p.preview.Gap, "this backup has no changes to go on with"))
+		return failure(ErrState, "%s; --dry-run without --until shows which moments there are", cmp.Or(p.preview.Gap, "this backup has no changes to go on with"))
 	case p.preview.UntilMS < p.preview.SavedMS:
 		if !r.stepBack(ctx, p) {
 			return nil
@@ -299,6 +303,9 @@ func (r *restore) arguments(p *pick) []string {
 // restore under way continues on the servers. The error has the kind ErrIncomplete if all tables of the
 // plan were made, but some table or moment that was asked for is not among them.
 func (a *Admin) Restore(ctx context.Context, p *RestorePlan, wait bool) error {
+	if p == nil || p.r == nil {
+		return misuse("the plan is not one that PlanRestore has returned", "")
+	}
 	r := *p.r
 	if r.a = a; r.DryRun {
 		return misuse("the plan is that of a dry run", "")

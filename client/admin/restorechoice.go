@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -47,7 +46,7 @@ func (r *restore) eachBackup(all []plan.Summary, id string, visit func(*plan.Sum
 		switch {
 		case id != "" && b.ID != id, id == "" && r.untilMS > 0 && b.Ended.UnixMilli() > r.untilMS:
 		case b.Trouble != "":
-			return fmt.Errorf("backup %s: %s; --backup names another one", b.ID, b.Trouble)
+			return failure(ErrState, "backup %s: %s; --backup names another one", b.ID, b.Trouble)
 		case !visit(&b):
 			return nil
 		}

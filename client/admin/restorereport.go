@@ -28,7 +28,7 @@ func (r *restore) fallShort(p *pick, format string, args ...any) error {
 	switch {
 	case r.Backup != "" || !r.timed():
 	case !r.All:
-		return fmt.Errorf("%s; --backup %s restores what there is", text, p.backup.ID)
+		return failure(ErrState, "%s; --backup %s restores what there is", text, p.backup.ID)
 	default:
 		r.short = append(r.short, text)
 	}

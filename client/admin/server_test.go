@@ -132,3 +132,34 @@ func TestRestoreOnARealServer(t *testing.T) {
 	require.NoError(t, a.WaitJob(ctx, admin.JobRestore, "copy"))
 	require.ErrorIs(t, a.WaitJob(ctx, admin.JobRestore, "users"), admin.ErrNoJob)
 }
+
+func TestErrorsHaveTheirKindAndReason(t *testing.T) {
+	a, m := onMetaServer(t)
+	ctx := t.Context()
+	m.Save(backup.Manifest{Plan: "p", Tables: metatest.SavedTable("users", 1)})
+	stale := must(a.PlanRestore(ctx, admin.RestoreOptions{From: "file:./", Table: "users", As: "copy"}))
+	m.Create("copy", 1, 2, 3)
+	check := func(err, kind error, reason string) {
+		t.Helper()
+		require.ErrorIs(t, err, kind)
+		require.ErrorContains(t, err, reason)
+	}
+	check(a.Restore(ctx, stale, false), admin.ErrTableExists, "copy")
+	check(errOf(a.PlanRestore(ctx, admin.RestoreOptions{From: "file:./", Table: "users"})), admin.ErrTableExists, "already")
+	for _, url := range []string{"", "nope:x"} {
+		check(errOf(a.StartBackup(ctx, admin.BackupOptions{To: url})), client.ErrInvalidArgument, "s3://")
+		check(errOf(a.PlanRestore(ctx, admin.RestoreOptions{From: url, All: true})), client.ErrInvalidArgument, "s3://")
+	}
+	check(errOf(a.WaitBackup(ctx, "nosuch", "b1")), admin.ErrNoJob, "nosuch")
+	must(a.StartBackup(ctx, admin.BackupOptions{To: "file:x"}))
+	check(errOf(a.WaitBackup(ctx, "", "another")), admin.ErrNoJob, "another")
+	check(errOf(a.WaitDrained(ctx, metatest.Address(1))), admin.ErrNoJob, "not being drained")
+	check(a.WaitJob(ctx, admin.JobSplit, "users.0"), admin.ErrNoJob, "no split")
+	check(errOf(a.SplitShard(ctx, "no.0", 0)), client.ErrTableNotFound, "no.0")
+	check(errOf(a.CancelJob(ctx, admin.JobSplit, "users.7")), client.ErrInvalidArgument, "users.7")
+	check(a.AddReplica(ctx, "users.0", metatest.Address(9)), client.ErrInvalidArgument, "no replica server has the address")
+	check(errOf(a.CreateTable(ctx, "five", admin.CreateOptions{Replicas: 5})), client.ErrInvalidArgument, "too few replica servers")
+	check(&admin.Refusal{Text: "the store is full"}, client.ErrServer, "full")
+	m.Silence(3)
+	check(a.RemoveReplica(ctx, "users.0", metatest.Address(2)), admin.ErrState, "majority")
+}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/ops"
 )
@@ -45,9 +47,24 @@ func (a *Admin) Shard(ctx context.Context, name string) (Shard, error) {
 // shard a second time.
 func (a *Admin) SplitShard(ctx context.Context, shard string, at uint16) (report string, err error) {
 	if at == 0 {
-		return a.MetaCommand(ctx, "shard.split", shard)
+		return a.splitCommand(ctx, shard)
 	}
-	return a.MetaCommand(ctx, "shard.split", shard, strconv.FormatUint(uint64(at), 16))
+	return a.splitCommand(ctx, shard, strconv.FormatUint(uint64(at), 16))
+}
+
+// splitCommand runs shard.split. The servers have one code for every name that is not a shard's, which
+// is refined here to the kind that Shard gives.
+func (a *Admin) splitCommand(ctx context.Context, shard string, args ...string) (string, error) {
+	report, err := a.MetaCommand(ctx, "shard.split", append([]string{shard}, args...)...)
+	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Code == fault.NotFound {
+		switch _, why := a.Shard(ctx, shard); {
+		case errors.Is(why, client.ErrTableNotFound):
+			refusal.Code = fault.NoTable
+		case errors.Is(why, client.ErrInvalidArgument):
+			refusal.Code = fault.Invalid
+		}
+	}
+	return report, err
 }
 
 // WaitSplit waits until a shard is not splitting, and returns it as it is then. ran is false if there
@@ -62,7 +79,7 @@ func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran boo
 		now, err = a.Shard(ctx, shard)
 	}
 	if err == nil && before.AwaitsSplit() && now.LastSlot == before.LastSlot {
-		err = errors.New("the split was cancelled")
+		err = failure(ErrJobFailed, "the split was cancelled")
 	}
 	return now, true, err
 }
@@ -114,7 +131,7 @@ func (a *Admin) Placement(ctx context.Context, shard string) (Placement, error) 
 	tables, err := a.ListTables(ctx, StatusAvailable)
 	i := slices.IndexFunc(tables, func(t Table) bool { return s.Of(t.ID) })
 	if i < 0 {
-		return Placement{}, cmp.Or(err, errors.New("its table was dropped"))
+		return Placement{}, cmp.Or(err, failure(ErrState, "the table of shard %s was dropped", shard))
 	}
 	t := tables[i]
 	return Placement{PartitionID{t.ID, key.PartitionAt(s.FirstSlot, int32(t.Partitions))}, t.Name, s.Leader, s.Followers}, nil
@@ -161,7 +178,8 @@ func (a *Admin) AddReplica(ctx context.Context, shard, node string) error {
 	return a.changeShard(ctx, shard, node, Placement.AddReplica)
 }
 
-// RemoveReplica has the replica of a shard taken off node, and does not wait for that.
+// RemoveReplica has the replica of a shard taken off node, and does not wait for that. The error is
+// ErrState if no working majority would be left.
 func (a *Admin) RemoveReplica(ctx context.Context, shard, node string) error {
 	return a.changeShard(ctx, shard, node, Placement.RemoveReplica)
 }

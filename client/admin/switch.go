@@ -63,12 +63,26 @@ func (d Duplication) CheckSwitch() error {
 //
 // It checks both clusters before it changes either, because a switch that stops halfway leaves clients
 // with nowhere to write. If it does stop there, the error has the kind ErrHalfSwitched, and the same call
-// finishes it.
+// finishes it. That kind means that this call or an earlier one may have denied writes.
+//
+// The checks are made on the table and the duplication as they are now, not as d has them.
 func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (metas []string, err error) {
-	if err := cmp.Or(o.Check(), d.CheckSwitch()); err != nil {
+	if !d.planned && !d.found {
+		return nil, misuse("the duplication is not one that FindDuplication has returned", "")
+	}
+	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	h := &handover{SwitchOptions: o, here: a, from: d.Table, to: d.To}
+	if err := a.step(ctx, func(ctx context.Context) error {
+		t, err := a.reread(ctx, &d.Table)
+		if err == nil {
+			d, err = d.within(t)
+		}
+		return cmp.Or(err, d.CheckSwitch())
+	}); err != nil {
+		return nil, err
+	}
+	h := &handover{SwitchOptions: o, here: a, from: d.Table, to: d.To, mayDeny: d.Table.Envs[setting.DenyClients] == denyWrites}
 	if err := h.reachOther(ctx); errors.Is(err, errLaterWrites) {
 		return nil, &Failure{Kind: ErrRestored, What: "nothing was changed: " + err.Error(),
 			Advice: "to roll back there too: dup rm on both clusters, drop or rename the table there, dup add; to accept those writes: --keep_later_writes"}
@@ -77,11 +91,8 @@ func (a *Admin) Switch(ctx context.Context, d Duplication, o SwitchOptions) (met
 			Advice: "dup ls shows how far it is behind"}
 	}
 	defer h.there.c.Close()
-	if err = h.switchOver(ctx); errors.Is(err, ErrTablesDiffer) || errors.Is(err, ErrNotCompared) {
-		return nil, err
-	} else if err != nil {
-		return nil, &Failure{Kind: ErrHalfSwitched, What: fmt.Sprintf("the switch is not finished, and table %q may deny writes: %v", d.Table.Name, err), Cause: err,
-			Advice: "dup switch again goes on; envs del " + setting.DenyClients + " --table " + word(d.Table.Name) + " gives it up"}
+	if err := h.switchOver(ctx); err != nil {
+		return nil, h.stopped(err)
 	}
 	if h.unproven {
 		a.say("servers of an earlier release do not tell which table they have sent to: if %q was renamed or replaced there, compare the two", d.To.Table)
@@ -102,6 +113,31 @@ type handover struct {
 	// unproven says that the last reports could not be compared with number.
 	unproven bool
 	trouble  string // the error of a shard that was shown last
+	// mayDeny says that the local table denies writes for a switch, or has been asked to.
+	mayDeny bool
+}
+
+// stopped gives the error of switchOver the kind that tells in which state it has left the table.
+func (h *handover) stopped(err error) error {
+	_, described := errors.AsType[*Failure](err)
+	switch {
+	case errors.Is(err, ErrTablesDiffer), errors.Is(err, ErrNotCompared), described && !h.mayDeny:
+		return err
+	case !h.mayDeny:
+		return &Failure{Kind: ErrCannotTakeOver, What: "the switch has stopped, and nothing was changed: " + err.Error(), Cause: err,
+			Advice: "dup ls shows how far the other cluster is behind"}
+	}
+	return &Failure{Kind: ErrHalfSwitched, What: fmt.Sprintf("the switch is not finished, and table %q may deny writes: %v", h.from.Name, err), Cause: err,
+		Advice: "dup switch again goes on; envs del " + setting.DenyClients + " --table " + word(h.from.Name) + " gives it up"}
+}
+
+// checkSending fails if the duplication has been removed from t or paused, so that no wait could end.
+func (h *handover) checkSending(t Table) error {
+	d, err := Duplication{To: h.to}.within(t)
+	if err == nil && d.To.Paused {
+		return &Failure{Kind: ErrState, What: "the duplication has been paused", Advice: "dup resume goes on"}
+	}
+	return err
 }
 
 // reachOther connects to the other cluster and checks that its table can take over. Unless there is an
@@ -205,11 +241,13 @@ func (h *handover) switchOver(ctx context.Context) error {
 	deniedBefore := false
 	err := h.here.step(ctx, func(ctx context.Context) error {
 		t, err := h.sameTables(ctx) // the wait may have been long
-		if err := cmp.Or(err, (Duplication{Table: t, To: h.to}).CheckSwitch()); err != nil {
+		if err := cmp.Or(err, h.checkSending(t), (Duplication{Table: t, To: h.to}).CheckSwitch()); err != nil {
 			return err
 		}
 		deniedBefore = t.Envs[setting.DenyClients] == denyWrites
-		return h.here.SetEnvs(ctx, t.Name, map[string]string{setting.DenyClients: denyWrites})
+		err = h.here.SetEnvs(ctx, t.Name, map[string]string{setting.DenyClients: denyWrites})
+		h.mayDeny = deniedBefore || err == nil || IsUnknownOutcome(err)
+		return err
 	})
 	if err == nil {
 		err = h.waitDrained(ctx)
@@ -241,12 +279,17 @@ func (h *handover) sameTables(ctx context.Context) (Table, error) {
 
 // await polls the reports of the shards until done is true of their sum. whole says that every shard
 // has reported, and about the table that is to take over: until a sender notices that the name has
-// changed hands there, its progress is that of another. The wait fails if that happens again.
+// changed hands there, its progress is that of another. The wait fails if that happens again, or if the
+// duplication is paused or removed.
 func (h *handover) await(ctx context.Context, what string, done func(sum ops.DuplicationSummary, whole bool) bool) error {
-	var replaced error
+	var obstacle error
 	err := h.here.until(ctx, what, func(ctx context.Context) bool {
-		if _, err := h.sameTables(ctx); errors.Is(err, client.ErrTableReplaced) {
-			replaced = err
+		if t, err := h.sameTables(ctx); err == nil {
+			obstacle = h.checkSending(t)
+		} else if errors.Is(err, client.ErrTableReplaced) {
+			obstacle = err
+		}
+		if obstacle != nil {
 			return true
 		}
 		reports, err := h.here.duplicationReports(ctx)
@@ -260,7 +303,7 @@ func (h *handover) await(ctx context.Context, what string, done func(sum ops.Dup
 		}
 		return done(sum, err == nil && sum.Whole && !astray)
 	})
-	return cmp.Or(err, replaced)
+	return cmp.Or(err, obstacle)
 }
 
 // closeBehind is the lag below which a switch denies writes: clients wait for what is left to send.

@@ -70,7 +70,9 @@ const DefaultPartitions = 256
 
 // CreateOptions of a new table.
 type CreateOptions struct {
-	Partitions int // a power of two, at least 2 for clients of Pegasus; 0 = DefaultPartitions
+	// Partitions is a power of two, at least 2 for clients of Pegasus. 0 means DefaultPartitions for every
+	// model, whereas the shell gives an ordered table 1.
+	Partitions int
 	Replicas   int // 0 = 3
 	Envs       map[string]string
 	// FailIfExists makes an existing table an error, even one with these options.
@@ -102,7 +104,7 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 	reply := wire.NewConfigurationCreateAppResponse()
 	err := a.meta(ctx, c, arg, reply)
 	if code.Of(err) == code.InvalidParameters {
-		err = a.existing(ctx, c, o, err)
+		err = a.existing(ctx, c, o, explain(err, fmt.Sprintf("too few replica servers are in service for %d replicas", o.Replicas)))
 	}
 	return reply.Appid, err
 }
