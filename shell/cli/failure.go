@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -229,7 +230,18 @@ func causeOf(e *admin.Error) string {
 	return e.Kind.Error()
 }
 
+// logIn is the advice for a caller who was refused and has shown no credentials.
+const logIn = "you are not logged in: set ARION_CERT or --cert to the directory of your certificate, or ARION_TOKEN to a token"
+
+// refusedAsAnonymous reports whether the servers have denied a right to a caller without credentials.
+func refusedAsAnonymous(err error) bool {
+	return strings.Contains(err.Error(), "the user "+acl.Anonymous+" lacks the right")
+}
+
 func remedy(err error) (exit int, try string) {
+	if errors.Is(err, client.ErrDenied) && refusedAsAnonymous(err) {
+		return ExitRefused, logIn
+	}
 	for _, r := range remedies {
 		if errors.Is(err, r.kind) {
 			return r.exit, r.try
@@ -354,6 +366,9 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "look whether it happened before repeating", Exit: ExitInDoubt}
 	}
 	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
+	if refusedAsAnonymous(e) {
+		f.Try = logIn
+	}
 	if verb != "remote_command" {
 		f.Cause = InShell.Replace(f.Cause)
 		f.Try = cmp.Or(f.Try, "help "+verb+" shows what it takes")

@@ -31,10 +31,14 @@ func TestFailureOfAdmin(t *testing.T) {
 		"proposal":            {admin.Error{Op: "propose", Kind: client.ErrInvalidArgument, Code: code.InvalidParameters}, "", ExitFailed, "the node is not known", "node list"},
 		"no room for a table": {admin.Error{Op: "create-table", Kind: client.ErrInvalidArgument, Code: code.InvalidParameters}, "", ExitFailed, "cannot place it", "-r asks"},
 		"not a table's name":  {admin.Error{Op: "create-table", Kind: client.ErrInvalidArgument, Code: code.InvalidParameters, Hint: "no name"}, "", ExitFailed, "no name", ""},
-		"never sent":          {admin.Error{Op: "propose", Kind: client.ErrInvalidArgument, Cause: errors.New("no address")}, "", ExitUsage, "no address", ""},
-		"in doubt":            {admin.Error{Op: "drop-table", Kind: client.ErrTimeout, Unknown: true}, "", ExitInDoubt, "it may have been done", "ls -s all"},
-		"text that asks":      {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "cluster status", ExitUnreachable, "", "does the server at m1 run?"},
-		"text that changes":   {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "node drain", ExitInDoubt, "it may have been done", "look whether"},
+		"not logged in": {admin.Error{Op: "list-tables", Kind: client.ErrDenied, Code: code.ACLDeny, Hint: "the user anonymous lacks the right list"}, "",
+			ExitRefused, "anonymous", "ARION_CERT"},
+		"no right": {admin.Error{Op: "list-tables", Kind: client.ErrDenied, Code: code.ACLDeny, Hint: "the user ada lacks the right list"}, "",
+			ExitRefused, "ada", "with grant"},
+		"never sent":        {admin.Error{Op: "propose", Kind: client.ErrInvalidArgument, Cause: errors.New("no address")}, "", ExitUsage, "no address", ""},
+		"in doubt":          {admin.Error{Op: "drop-table", Kind: client.ErrTimeout, Unknown: true}, "", ExitInDoubt, "it may have been done", "ls -s all"},
+		"text that asks":    {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "cluster status", ExitUnreachable, "", "does the server at m1 run?"},
+		"text that changes": {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "node drain", ExitInDoubt, "it may have been done", "look whether"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := cli.FailureOfAdmin(&tc.err, tc.verb)

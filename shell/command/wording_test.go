@@ -33,6 +33,9 @@ func TestPeopleSeeShardsByTheNamesOfTheirTables(t *testing.T) {
 		require.Contains(t, s.ok("job show split:temp.0"), "split:temp.0")
 		require.Contains(t, s.ok("cluster status"), "temp.0")
 		require.Equal(t, "1.0,splits 9.0,serves", s.cells("shard,state", "shard list"), "programs keep ids and states")
+		require.Contains(t, s.ok("shard split temp.0 --dry-run"), "split shard temp.0")
+		require.Contains(t, s.ok("shard split temp.0 --dry-run -o json"), `"would":"split shard 1.0"`)
+		require.Contains(t, s.ok("shard add temp.0 "+node1+" --dry-run -o json"), "shard 1.0")
 	})
 }
 
@@ -41,5 +44,12 @@ func TestNodeListShowsZones(t *testing.T) {
 		s.says("node.list", "address id alive state zone replicas leaders copies away\n"+
 			node0+" 1 true active east 1 1 0 -\n"+node0+" 2 false replaced west 0 0 0 1s\n"+node1+" 3 true active - 1 0 0 -\n")
 		require.Equal(t, node0+",east "+node1+", "+node2+",", s.cells("node,zone", "node list"))
+		require.Contains(t, s.ok("node list"), "east")
+		require.Contains(t, s.ok("node list -o json"), `"zone":"east"`)
+		for _, verb := range []string{"node list", "nodes"} { // scripts read these by position
+			require.Equal(t, node0+"\talive\n"+node1+"\talive\n"+node2+"\talive", s.ok(verb+" -o raw"))
+			require.Contains(t, s.ok(verb+" -o csv"), "node,status\n"+node0+",alive\n")
+			require.NotContains(t, s.ok(verb+" -d -o csv"), "zone")
+		}
 	})
 }

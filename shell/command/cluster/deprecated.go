@@ -34,7 +34,11 @@ func namesPartition(c *cli.Run) bool { return strings.HasPrefix(c.Verb, "partiti
 func placeOfArgument(ctx context.Context, c *cli.Run, a *admin.Admin) (location, error) {
 	if !namesPartition(c) {
 		p, err := a.Placement(ctx, c.Text(0))
-		return location{p, "shard " + c.Text(0)}, err
+		if err != nil || c.Session.Printer.People() {
+			return location{p, "shard " + c.Text(0)}, err
+		}
+		s, err := a.Shard(ctx, c.Text(0)) // programs get its id
+		return location{p, "shard " + s.Name}, err
 	}
 	at, err := placeOfPartition(ctx, a, c.Text(0))
 	at.subject = "the shard that stores " + at.subject

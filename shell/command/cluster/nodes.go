@@ -136,6 +136,11 @@ func nodeRows(
 			zones[s.Addr] = s.Zone
 		}
 	}
+	if p := c.Session.Printer; p.Format == render.Plain || p.Format == render.CSV {
+		// Scripts read these formats by position, so they get the zone only by naming it in --columns.
+		defer func(former []string) { p.View.Without = former }(p.View.Without)
+		p.View.Without = append(slices.Clone(p.View.Without), "zone")
+	}
 	c.Open(append(columns, render.Columns("zone")...), nil)
 	alive := 0
 	for _, n := range nodes {
