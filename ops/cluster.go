@@ -52,6 +52,7 @@ type Server struct {
 	Addr    string
 	Err     error  // why it does not tell about itself, or not all
 	Idle    string // of a meta server that answers: why it takes no part, as it says itself
+	Release string // of a meta server that answers, such as 0.2.0; that of a node is Node.Version
 	Metrics metrics.Set
 }
 

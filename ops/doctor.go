@@ -59,6 +59,7 @@ const (
 // must therefore ask whether the metric exists.
 func Findings(before, now *Cluster) []Finding {
 	d := &doctor{before: before, now: now}
+	d.mixedReleases()
 	d.metas()
 	if now.Err != nil && !now.QuorumLost() {
 		d.find(Critical, "cluster", "the meta servers do not list the nodes and tables", now.Err.Error(), "cluster metas; look at their logs")
@@ -129,7 +130,10 @@ func (d *doctor) metas() {
 			d.find(Warning, "meta "+m.Addr, "it does not answer", m.Err.Error(), "start it, with its latest directory")
 		case m.Err != nil:
 			d.find(Warning, "meta "+m.Addr, "it does not answer", m.Err.Error(), fmt.Sprintf("start it; if it refuses or its directory is lost: "+
-				"cluster remove_meta %s, delete the directory, cluster add_meta %[1]s, and start it with meta.join = true", m.Addr))
+				"cluster remove_meta %s, wait until cluster metas shows it removed, delete the directory, "+
+				"cluster add_meta %[1]s, and start it with meta.join = true", m.Addr))
+		case d.now.cutOffByRelease(m):
+			d.find(Warning, "meta "+m.Addr, "it is cut off from the group, whose release cannot replicate with its own", "it runs "+m.Release, convertAdvice)
 		case m.Idle != "":
 			d.find(Warning, "meta "+m.Addr, "it runs, but takes no part in the group", m.Idle, "follow the advice in its message; cluster metas")
 		default:

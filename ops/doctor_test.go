@@ -266,7 +266,7 @@ func TestClusterOfWhichNothingIsKnownIsNotWell(t *testing.T) {
 func TestDeletingAMetaDirectoryIsAdvisedOnlyWithAMajority(t *testing.T) {
 	now := healthy(t, end)
 	now.Metas[0].Err = io.EOF
-	require.Contains(t, Findings(now, now)[0].Next, "cluster remove_meta m1, delete the directory")
+	require.Contains(t, Findings(now, now)[0].Next, "cluster remove_meta m1, wait until cluster metas shows it removed, delete the directory")
 
 	now.Metas[1].Idle = "an older copy"
 	found := Findings(now, now)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/client/admin"
@@ -81,13 +82,25 @@ func (c Cluster) askMetas(ctx context.Context) []*ops.Server {
 		metas[i] = &ops.Server{Addr: addr}
 	}
 	AtOnce(ctx, metas, func(ctx context.Context, m *ops.Server) {
-		if _, m.Err = c.Admin.RemoteCommand(ctx, m.Addr, "server-info"); m.Err != nil {
+		var info string
+		if info, m.Err = c.Admin.RemoteCommand(ctx, m.Addr, "server-info"); m.Err != nil {
 			return
 		}
+		m.Release = releaseOf(info)
 		m.Metrics, _ = fetchMetrics(ctx, c.Admin.Client(), m.Addr) // absent is told where it matters
 		m.Idle = c.idle(ctx, m.Addr)
 	})
 	return metas
+}
+
+// releaseOf returns the release in a meta server's answer to server-info, or nothing if it is not Arion's.
+func releaseOf(info string) string {
+	rest, ok := strings.CutPrefix(info, "Arion meta ")
+	if !ok {
+		return ""
+	}
+	release, _, _ := strings.Cut(rest, " ")
+	return release
 }
 
 // askLeader adds what only the meta leader knows to now. Most failures just leave a field empty,

@@ -1,0 +1,44 @@
+package ops
+
+import "strings"
+
+// unconvertedRelease has another raft protocol than all later releases, and cannot replicate with them.
+const unconvertedRelease = "0.1.0"
+
+// convertAdvice ends a mix of unconvertedRelease and later ones.
+const convertAdvice = "stop every server of release " + unconvertedRelease + " and start it with the new program and --convert; " +
+	`see "Upgrading with one stop" in docs/upgrading.md`
+
+// mixedReleases reports servers of unconvertedRelease in a cluster that also has later ones. It names
+// all of them, because each must be converted.
+func (d *doctor) mixedReleases() {
+	var earlier, later []string
+	sortIn := func(server, release string) {
+		if release == unconvertedRelease {
+			earlier = append(earlier, server)
+		} else if release != "" {
+			later = append(later, server)
+		}
+	}
+	for _, m := range d.now.Metas {
+		sortIn("meta "+m.Addr, m.Release)
+	}
+	for _, n := range d.now.Nodes {
+		sortIn("node "+n.Addr, n.Version)
+	}
+	if len(earlier) > 0 && len(later) > 0 {
+		d.find(Warning, "cluster", "its servers run releases that cannot replicate together: replicas on the smaller side never catch up",
+			unconvertedRelease+" on "+strings.Join(earlier, ", ")+"; a later release on "+some(later), convertAdvice)
+	}
+}
+
+// cutOffByRelease reports whether a majority of the meta servers runs a release that cannot replicate with that of m.
+func (c *Cluster) cutOffByRelease(m *Server) bool {
+	others := 0
+	for _, other := range c.Metas {
+		if other.Release != "" && (other.Release == unconvertedRelease) != (m.Release == unconvertedRelease) {
+			others++
+		}
+	}
+	return m.Release != "" && 2*others > len(c.Metas)
+}
