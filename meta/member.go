@@ -115,7 +115,8 @@ func (s *Server) loadMember(ctx context.Context) (memberFile, error) {
 func (s *Server) checkMember(ctx context.Context, p memberFile) error {
 	if p.Started && !s.raft.HasReplica(metaraft.ShardID, p.ReplicaID) {
 		return fmt.Errorf("meta server %s lost its raft log in %s, it must not vote without it: restore the directory, "+
-			"or take the server out (arion cluster remove_meta), delete %s and add it again (arion cluster add_meta)", s.self.RPCAddress, p.raftDir(s.cfg.Node.Dir), s.cfg.Node.Dir)
+			"or take the server out (arion cluster remove_meta), wait until `arion cluster metas` shows it removed, "+
+			"delete %s and add it again (arion cluster add_meta)", s.self.RPCAddress, p.raftDir(s.cfg.Node.Dir), s.cfg.Node.Dir)
 	}
 	refused := make(chan error, 1)
 	go func() {

@@ -277,6 +277,7 @@ func (s *Server) stepOut(refusal error) {
 
 func (s *Server) olderCopy(refusal error) error {
 	return fmt.Errorf("meta server %s must not vote, %w: put its latest directory back. If that is lost and another meta server leads: "+
-		"`arion cluster remove_meta %[1]s`, delete %[3]s, `arion cluster add_meta %[1]s`, and start it with meta.join = true. If none leads, since most "+
+		"`arion cluster remove_meta %[1]s`, wait until `arion cluster metas` shows it removed, "+
+		"delete %[3]s, `arion cluster add_meta %[1]s`, and start it with meta.join = true. If none leads, since most "+
 		"were put back from copies, `arion meta recover` goes on from the one that knows most", s.self.RPCAddress, refusal, s.cfg.Node.Dir)
 }

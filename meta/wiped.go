@@ -40,7 +40,8 @@ func (s *Server) refuseWiped(replicaID uint64) error {
 		return nil
 	}
 	return fmt.Errorf("meta server %s starts without data, but %s knows its place in the group as node %016x: "+
-		"it must not vote without its log. Is the disk of %s mounted? If the directory is lost: `arion cluster remove_meta %[1]s`, then "+
+		"it must not vote without its log. Is the disk of %s mounted? If the directory is lost: `arion cluster remove_meta %[1]s`, "+
+		"wait until `arion cluster metas` shows it removed, then "+
 		"`arion cluster add_meta %[1]s`, and start it with meta.join = true. These need a majority of the metas; without one, first "+
 		"`arion meta recover --config FILE` on a server that has its directory", s.self.RPCAddress, others[at], holders[at], s.cfg.Node.Dir)
 }

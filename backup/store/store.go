@@ -111,7 +111,8 @@ func openDir(u *url.URL, allowed string) (Store, error) {
 	root := u.Path
 	switch {
 	case allowed == "":
-		return nil, errors.New("file: targets are forbidden here: the setting backup.dir names the directory below which they may lie")
+		return nil, errors.New("file: targets are forbidden here: the setting backup.dir names the directory below which they may lie; " +
+			"set it on every server and restart them")
 	case u.Host != "":
 		return nil, fmt.Errorf("%s: a path begins with three slashes, file:///%s%s", u, u.Host, u.Path)
 	case u.Opaque == "" && u.Path == "":

@@ -66,7 +66,11 @@ func (s *Service) PreviewRestore(ctx context.Context, state *catalog.State, r *R
 		return p, err
 	}
 	if _, err := s.place(ctx, c); err != nil {
-		return p, fmt.Errorf("table %s: %w; --replica_count asks for fewer replicas", r.name, err)
+		if fault.Of(err) == fault.TooFewNodes {
+			err = fmt.Errorf("%w; --replica_count asks for fewer replicas, as in -r 2, and `table replicas` raises the count afterwards. "+
+				"A node that has returned empty counts only after `node replace`", err)
+		}
+		return p, fmt.Errorf("table %s: %w", r.name, err)
 	}
 	p = plan.Preview{
 		NameTaken: old != nil && old.Status != catalog.StatusCreating, Duplicated: t.Envs[setting.DuplicateTo] != "",

@@ -99,6 +99,9 @@ func (c *AddMeta) apply(s *State) Result {
 	for _, id := range slices.Sorted(maps.Keys(s.metas)) {
 		m := s.metas[id]
 		next = max(next, id+1)
+		if m.State == MetaLeaving && m.Address == c.Address {
+			return refuse(fault.WrongState, "%s is a meta server already (%s); wait until meta.list shows it removed, then add it again", c.Address, m.State)
+		}
 		if m.State != MetaRemoved && m.Address == c.Address {
 			return refuse(fault.WrongState, "%s is a meta server already (%s)", c.Address, m.State)
 		}

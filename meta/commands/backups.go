@@ -110,11 +110,11 @@ func startLoad(ctx context.Context, r request) (string, error) {
 	}
 	t, err := api.LoadTable(r.state, r.args[0])
 	if err != nil {
-		return "", err
+		return "", withStatus(err)
 	}
 	l := setting.BulkLoad{URL: q.URL, DataVersion: q.DataVersion}
 	if _, err := r.OpenLoad(ctx, t, l); err != nil {
-		return "", err
+		return "", withStatus(err)
 	}
 	return "OK", r.BeginLoad(ctx, t, l)
 }

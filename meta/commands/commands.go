@@ -151,19 +151,28 @@ func (s *Server) serve(c *command, args []string, text *string) func(context.Con
 	}
 }
 
-// answerOf encodes the result of a command as the single string that the RPC returns. A client that
-// reads no codes gets a rejection by the catalog behind its Pegasus status, which scripts may match.
+// answerOf encodes the result of a command as the single string that the RPC returns. A rejection by
+// the catalog comes behind its Pegasus status, which scripts may match, with or without codes.
 func answerOf(text string, err error, codes bool) string {
-	e, coded := errors.AsType[*fault.Error](err)
-	switch {
-	case err == nil:
+	if err == nil {
 		return text
-	case codes:
+	}
+	if e, ok := errors.AsType[*fault.Error](err); ok && e.ByCatalog {
+		err = withStatus(err)
+	}
+	if codes {
 		return "error: " + fault.Text(err)
-	case coded && e.ByCatalog:
-		return "error: " + strings.Replace(err.Error(), e.Error(), dispatch.WireError(e).Error(), 1)
 	}
 	return "error: " + err.Error()
+}
+
+// withStatus puts the Pegasus status of a coded error in front of its hint, as in "ERR_BUSY: a load is running".
+func withStatus(err error) error {
+	e, ok := errors.AsType[*fault.Error](err)
+	if !ok || e.Code == fault.Unknown {
+		return err
+	}
+	return &fault.Error{Code: e.Code, Hint: strings.Replace(err.Error(), e.Error(), dispatch.WireError(e).Error(), 1)}
 }
 
 // lines aligns rows in columns, with at least two blanks between them. Package ops parses several

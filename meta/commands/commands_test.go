@@ -113,6 +113,7 @@ func TestAddingAMetaTwiceMakesOnePlace(t *testing.T) {
 	require.Contains(t, l.Says("meta.list"), "voting out")
 	l.Says("meta.remove 2")
 	require.Contains(t, l.Says("meta.remove 2"), "leaving already")
+	l.Refuses("meta.add "+l.Address(2), "is a meta server already (leaving); wait until meta.list shows it removed")
 	l.Must(&catalog.SetMeta{ReplicaID: 2, State: catalog.MetaRemoved})
 	require.Equal(t, []string{l.Address(1)}, l.MetaServers())
 }
@@ -159,10 +160,11 @@ func TestErrorsHaveCodesForWhoAsks(t *testing.T) {
 	l.Create("a", 1)
 	call := l.Client()
 	for command, want := range map[string][2]string{
-		"node.resume n":     {"error: no node has", "error: [not_found] no node has"},
-		"shard.list b":      {`error: table "b"`, `error: [no_table] table "b"`},
-		"node.resume":       {"error: wrong arguments", "error: [invalid] wrong arguments"},
-		"shard.split a.0 1": {"error: ERR_INVALID_PARAMETERS: ", "error: [invalid] "},
+		"node.resume n":        {"error: no node has", "error: [not_found] no node has"},
+		"shard.list b":         {`error: table "b"`, `error: [no_table] table "b"`},
+		"node.resume":          {"error: wrong arguments", "error: [invalid] wrong arguments"},
+		"bulk_load.start b {}": {"error: ERR_APP_NOT_EXIST: there is no table", "error: [no_table] ERR_APP_NOT_EXIST: "},
+		"shard.split a.0 1":    {"error: ERR_INVALID_PARAMETERS: ", "error: [invalid] ERR_INVALID_PARAMETERS: "},
 	} {
 		for i, codes := range []bool{false, true} {
 			words, answer := strings.Fields(command), new(base.String)

@@ -54,6 +54,9 @@ func TestCheckFailsAsRestoreWould(t *testing.T) {
 		l.Refuses("backup.check"+source+args, why)
 		l.Refuses("backup.restore"+source+args, why)
 	}
+	for _, advice := range []string{"-r 2", "`table replicas`", "`node replace`"} {
+		l.Refuses("backup.check"+source+" a new until=- replicas=3", advice) // the shell checks before it restores
+	}
 	l.Refuses("backup.restore"+source+" a taken until=- replicas=-", "exists")
 	for name, taken := range map[string]bool{"taken": true, "new": false} {
 		require.Equal(t, taken, metatest.FromJSON[plan.Preview](t, l.Says("backup.check"+source+" a "+name+" until=- replicas=-")).NameTaken)
