@@ -303,7 +303,11 @@ func TestWhatASwitchWaitsFor(t *testing.T) {
 			s.readyToSwitch()
 			s.leaderReports(tc.reports...)
 			s.ctrlCAfter(8*time.Second + poll/2)
-			require.Contains(t, s.ends(ExitInterrupted, "dup switch temp"), "--table temp gives it up")
+			state := "nothing was changed"
+			if tc.denies {
+				state = "--table temp gives it up"
+			}
+			require.Contains(t, s.ends(ExitInterrupted, "dup switch temp"), state)
 			require.Equal(t, tc.denies, s.standsBy(s.here))
 			require.True(t, s.standsBy(s.there))
 
@@ -358,7 +362,11 @@ func TestSwitchRespectsOperators(t *testing.T) {
 			s.readyToSwitch()
 			s.leaderReports("[]", drainedShard(""))
 			time.AfterFunc(poll/2, func() { decide(s) })
-			require.Contains(t, s.ends(ExitInDoubt, "dup switch temp"), cause)
+			exit := ExitInDoubt
+			if cause == "reconfig*all" { // a rule here is seen before writes are denied
+				exit = ExitFailed
+			}
+			require.Contains(t, s.ends(exit, "dup switch temp"), cause)
 		})
 	}
 	onTwoSites(t, "a dry run finds an obstacle here", func(t *testing.T, s *twoSites) {
