@@ -81,6 +81,8 @@ func (m *Metas) prefer(addr string) {
 // connection lost midway ends a call that is not repeatable: it may have run.
 func (m *Metas) Call(ctx context.Context, rpc string, arg, result frame.Message, repeatable bool, outcome func() error) error {
 	q := inquiry{metas: m, request: encode(ctx, rpc, arg), once: !repeatable}
+	// A server that is cut off waits for a leader as long as the caller does. These calls only read.
+	q.hedge = repeatable && (rpc == frame.RPCClusterInfo || rpc == frame.RPCListApps || rpc == frame.RPCListNodes)
 	q.read = func(body []byte) verdict {
 		if err := wire.Decode(body, result); err != nil {
 			return verdict{err: Unanswered(err), retry: repeatable}
