@@ -1,6 +1,7 @@
 package index
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,7 @@ type fakeShard struct {
 	steps    []kv.Index
 	leadsFor int // steps
 	hangs    bool
+	mu       sync.Mutex // of indexes, which a Tick reads beside a job
 }
 
 func newShard(t *testing.T, records int) *fakeShard {
@@ -44,8 +46,13 @@ func keyIn(slot int) []byte { return []byte{byte(slot >> 8), byte(slot), 'k'} }
 
 func (s *fakeShard) Group() int64                    { return 1 }
 func (s *fakeShard) Slots() key.Slots                { return s.slots }
-func (s *fakeShard) Indexes() *kv.Indexes            { return s.indexes }
 func (s *fakeShard) Acquire() (*shard.Handle, error) { return &shard.Handle{Engine: s.engine}, nil }
+
+func (s *fakeShard) Indexes() *kv.Indexes {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.indexes
+}
 
 func (s *fakeShard) Write(w kv.Write, done shard.Done) {
 	if len(s.steps) >= s.leadsFor {
@@ -54,7 +61,9 @@ func (s *fakeShard) Write(w kv.Write, done shard.Done) {
 	}
 	s.steps = append(s.steps, *w.(*kv.Index))
 	if !s.hangs {
+		s.mu.Lock()
 		s.indexes, _ = s.indexes.After(w.(*kv.Index))
+		s.mu.Unlock()
 		done(kv.Outcome{}, nil)
 	}
 }
