@@ -14,8 +14,8 @@ waiting=(./test/chaos ./test/split ./test/released)
 # It still watches their code in the cluster tests, where servers run it concurrently.
 sequential=(./internal/raft/core ./kv/bins/txn ./meta/rebuild ./replica/apply ./test/linear ./test/lint)
 
-# These tests of internal/raft copy and compare megabytes in one goroutine, which takes minutes when instrumented.
-bulky='^(TestConversionKeepsEverything|TestConversionSurvivesACrashAtEveryStep|TestConversionGoesOnAfterADiskError|TestDamagedDirectoryIsNotConverted)$'
+# These have tests that the tag `race` leaves out, so they run both ways.
+both=(./internal/raft)
 
 # Password hashes are slow by design, and touch only their own memory. Instrumented, each login takes seconds.
 uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)
@@ -31,12 +31,11 @@ case $mode in
   all)
     status=0
     # -trimpath: as the tests build the program, so that its packages are compiled only once.
-    run "$@" -trimpath "${sequential[@]}" || status=$?
-    run "$@" -trimpath -run "$bulky" ./internal/raft || status=$?
+    run "$@" -trimpath "${sequential[@]}" "${both[@]}" || status=$?
     others=$(go list work | grep -vxF "$(go list "${waiting[@]}" "${sequential[@]}")")
     # Without atexit_sleep_ms, each test program would sleep for a second before it exits.
     # shellcheck disable=SC2086 # one word for each package
-    GORACE=atexit_sleep_ms=0 run "$@" -race -skip "$bulky" "${uninstrumented[@]}" "${waiting[@]}" $others || status=$?
+    GORACE=atexit_sleep_ms=0 run "$@" -race "${uninstrumented[@]}" "${waiting[@]}" $others || status=$?
     exit "$status"
     ;;
   quick)

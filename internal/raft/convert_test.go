@@ -1,3 +1,7 @@
+// These tests copy and compare megabytes in one goroutine, which takes minutes under the race detector.
+
+//go:build !race
+
 package raft
 
 import (
