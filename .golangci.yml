@@ -2,7 +2,7 @@
 version: "2"
 run:
   build-tags: [invariants]
-  timeout: 20m
+  timeout: 45m
 linters:
   default: none
   enable:
@@ -30,6 +30,7 @@ linters:
         - (net.Conn).Close
         - (*github.com/arionkv/arion/client.Client).Close
         - (*github.com/arionkv/arion/client.Scanner).Close
+        - (*github.com/arionkv/arion/client/admin.Admin).Close
     govet:
       enable: [nilness, unusedwrite]
       # Thrift's protocol has a ReadByte of its own.

@@ -24,7 +24,7 @@ func ExampleAdmin_SplitShard() {
 		if s.Bytes > 8<<30 {
 			must(a.SplitShard(ctx, s.Name, 0))
 			if _, _, err := a.WaitSplit(ctx, s.Name); err != nil {
-				log.Fatal(err)
+				log.Panic(err)
 			}
 		}
 	}
@@ -36,9 +36,9 @@ func ExampleAdmin_DrainNode() {
 	defer a.Close()
 	must(a.DrainNode(ctx, "10.0.0.3:34801", false))
 	if _, err := a.WaitDrained(ctx, "10.0.0.3:34801"); errors.Is(err, admin.ErrStuck) {
-		log.Fatal("no other node can take its replicas: ", err)
+		log.Panic("no other node can take its replicas: ", err)
 	} else if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 }
 
@@ -49,7 +49,7 @@ func ExampleAdmin_RestartNode() {
 	for _, n := range must(a.ListNodes(ctx)) {
 		host, _, _ := net.SplitHostPort(n.Addr)
 		if err := a.RestartNode(ctx, n.Addr, exec.Command("ssh", host, "systemctl", "restart", "arion-replica").Run); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func ExampleAdmin_RemoveDisk() {
 	defer a.Close()
 	must(a.AddDisk(ctx, "10.0.0.3:34801", "ssd2:/mnt/ssd2/arion"))
 	if err := a.RemoveDisk(ctx, "10.0.0.3:34801", "ssd1", false); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 }
 
@@ -78,7 +78,7 @@ func ExampleAdmin_Restore() {
 	p := must(a.PlanRestore(ctx, admin.RestoreOptions{From: "s3://bucket/arion", Table: "users", As: "users_before", Until: time.Now().Add(-time.Hour)}))
 	fmt.Println(strings.Join(p.Report(), "\n"))
 	if err := a.Restore(ctx, p, true); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 }
 
@@ -87,7 +87,7 @@ func ExampleAdmin_AddDuplication() {
 	defer a.Close()
 	d := must(a.PlanDuplication(ctx, "users", admin.Destination{Metas: []string{"10.0.1.1:34601"}}))
 	if err := a.AddDuplication(ctx, d); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 }
 
@@ -97,9 +97,9 @@ func ExampleAdmin_Switch() {
 	defer a.Close()
 	metas, err := a.Switch(ctx, must(a.FindDuplication(ctx, "users", nil, "")), admin.SwitchOptions{})
 	if errors.Is(err, admin.ErrHalfSwitched) {
-		log.Fatal("the table may deny writes, and another call finishes the switch: ", err)
+		log.Panic("the table may deny writes, and another call finishes the switch: ", err)
 	} else if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println("clients go to", metas)
 }
@@ -108,7 +108,7 @@ func ExampleAdmin_Grant() {
 	a, ctx := open(), context.Background()
 	defer a.Close()
 	if err := a.Grant(ctx, "shop", "writer", "orders*"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(must(a.CreateToken(ctx, "shop")))
 }

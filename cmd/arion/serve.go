@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/signal"
 	"syscall"
@@ -78,7 +79,7 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 // checkFormat refuses a directory that has to be converted, unless that is allowed. It only reads. The
 // error is a usageError, so that a supervisor does not try again.
 func checkFormat(cfg *config.Config, role string, convert bool) error {
-	if convert || dirformat.Check(cfg.Node.Dir) != nil { // a still older format gets advice of its own
+	if convert || errors.Is(dirformat.Check(cfg.Node.Dir), dirformat.ErrPartitions) { // a still older format gets advice of its own
 		return nil
 	}
 	if err := dirformat.CheckConverted(cfg, role); err != nil {

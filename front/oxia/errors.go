@@ -3,6 +3,7 @@ package oxia
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strconv"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -68,7 +69,7 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 	}
 	if guard, who := s.gate.Guard(), callerOf(ctx); class == kv.ErrForbidden && guard.Lapsed(who) {
 		return errLapsed
-	} else if class == kv.ErrForbidden && guard.Name(who) == acl.Anonymous {
+	} else if errors.Is(class, kv.ErrForbidden) && guard.Name(who) == acl.Anonymous {
 		return status.Error(codes.Unauthenticated, err.Error()+", or a token in the header `authorization`")
 	}
 	if c, ok := noReason[class]; ok {

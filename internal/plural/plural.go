@@ -12,7 +12,7 @@ func Count[N int | int32 | int64 | uint64](n N, noun string) string {
 	case n == 1:
 	case strings.HasSuffix(noun, "s"), strings.HasSuffix(noun, "x"), strings.HasSuffix(noun, "ch"), strings.HasSuffix(noun, "sh"):
 		noun += "es"
-	case len(noun) > 1 && strings.HasSuffix(noun, "y") && !strings.Contains("aeiou", noun[len(noun)-2:len(noun)-1]):
+	case len(noun) > 1 && strings.HasSuffix(noun, "y") && !strings.ContainsAny(noun[len(noun)-2:len(noun)-1], "aeiou"):
 		noun = noun[:len(noun)-1] + "ies"
 	default:
 		noun += "s"

@@ -133,7 +133,7 @@ func TestForgerReachesAHostOverARealSocket(t *testing.T) {
 	o.Registerer = prometheus.NewRegistry()
 	h, err := Open(o)
 	require.NoError(t, err)
-	defer h.Close()
+	defer func() { _ = h.Close() }()
 	machine, err := h.InMemory(1, 1, new(ledger))
 	require.NoError(t, err)
 	g, err := h.Start(t.Context(), Spec{ShardID: 1, ReplicaID: 1, Members: map[uint64]string{1: string(h.Self())}, Check: checkNumber}, machine)

@@ -74,7 +74,7 @@ func withListener(t *testing.T, test func(*testing.T, *node, net.Listener), adju
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		l, err := c.net.Host(netip.MustParseAddr("10.0.0.2")).Listen("tcp", ":7000")
 		require.NoError(t, err)
-		defer l.Close()
+		defer func() { _ = l.Close() }()
 		require.NoError(t, c.nodes[0].SetAddresses(map[int64]string{2: l.Addr().String()}))
 		test(t, c.nodes[0], l)
 	}, adjust...)
@@ -199,13 +199,13 @@ func TestDirectWriteThatIsTakenInPartIsContinued(t *testing.T) {
 	t.Chdir(t.TempDir())
 	l, err := net.Listen("unix", "socket")
 	require.NoError(t, err)
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	var waited atomic.Int64
 	o := testOptions(t, "raft", ports.Address(t))
 	o.Env.Network = tightSockets{waited: &waited}
 	h, err := Open(o)
 	require.NoError(t, err)
-	defer h.Close()
+	defer func() { _ = h.Close() }()
 	require.NoError(t, h.SetAddresses(map[int64]string{2: "127.0.0.1:1"}))
 
 	sendTo(h, appendOf(1, 1))

@@ -91,7 +91,8 @@ func (s *saver) take() bool {
 		bytes += s.queue[n].bytes
 	}
 	all := s.queue
-	s.taken, s.queue = all[:n], append(s.taken[:0], all[n:]...)
+	s.taken, s.queue = all[:n], s.taken[:0]
+	s.queue = append(s.queue, all[n:]...)
 	clear(all[n:])
 	s.running.Store(len(s.taken) > 0)
 	return len(s.taken) > 0

@@ -41,7 +41,7 @@ func TestLogOfAReplicaThatDoesNotRun(t *testing.T) {
 	o.SyncInterval = time.Hour
 	h, err := Open(o)
 	require.NoError(t, err)
-	defer h.Close()
+	defer func() { _ = h.Close() }()
 	add := func(t *testing.T, shard uint64, e proto.Entry) {
 		last, _ := h.LogEnd(shard, 1)
 		e.Index, e.Term = last+1, 4

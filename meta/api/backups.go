@@ -178,7 +178,7 @@ func (s *Service) ListBackups(ctx context.Context, url string) (all []plan.Summa
 		if m, err := backup.Read(ctx, at, id); err != nil {
 			all = append(all, plan.Summary{ID: id, Trouble: err.Error()})
 		} else {
-			all = append(all, m.Summarize())
+			all = append(all, m.Summarize()) //nolint:misspell // the method has this name
 		}
 	}
 	if err != nil || len(all) > 0 {

@@ -45,6 +45,7 @@ func living(v track.View) int {
 	return n
 }
 
+// PartitionsIn returns how many partitions of t lie in slots.
 func PartitionsIn(t *catalog.Table, slots key.Slots) uint32 {
 	return (slots.To - slots.From) / (key.SlotCount / uint32(t.PartitionCount))
 }

@@ -43,7 +43,7 @@ func TestRestoreThatIsRefusedAddsNoModules(t *testing.T) {
 	require.Empty(t, l.Catalog.Modules())
 }
 
-// Finalizing locks out every server that runs an older build. So each one that may still take part
+// `cluster finalize` locks out every server that runs an older build. So each one that may still take part
 // has to answer, whether raft or only the catalog knows of it.
 func TestWhoHoldsAnUpgradeUp(t *testing.T) {
 	t.Run("a founder that the catalog has not recorded", func(t *testing.T) {

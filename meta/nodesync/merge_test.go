@@ -191,7 +191,7 @@ func TestLateServerIsMergedOnceAtATime(t *testing.T) {
 	})
 }
 
-// The shell recognizes an unknown outcome by the end of the error.
+// The shell recognises an unknown outcome by the end of the error.
 func TestEveryChangeWithoutAnOutcomeSaysSo(t *testing.T) {
 	l := newLeader(t, 4)
 	l.Create("a", 1, 2, 3)

@@ -293,7 +293,7 @@ func (g *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result,
 	}
 	state := g.State()
 	if err := version.Check(c, state.Settings.ReleaseLevel); err != nil {
-		return catalog.Result{Code: fault.Disabled, Hint: err.Error()}, nil
+		return catalog.Result{Code: fault.Disabled, Hint: err.Error()}, nil //nolint:nilerr // a refusal is a result
 	}
 	if g.annotate != nil {
 		c = g.annotate(ctx, state, c)

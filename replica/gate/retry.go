@@ -31,7 +31,7 @@ func Elsewhere(err error) bool {
 
 // InDoubt is the error of a write that may have been done, whatever refused its last attempt.
 func InDoubt(last error) error {
-	return fmt.Errorf("%w: the write may have been done (last attempt: %v)", kv.ErrTimeout, last)
+	return fmt.Errorf("%w: the write may have been done (last attempt: %s)", kv.ErrTimeout, fmt.Sprint(last))
 }
 
 // ErrNoReply ends a read whose last attempt got no reply. Its class is kv.ErrBusy, since clients may repeat it.

@@ -113,7 +113,7 @@ func TestQueueIsBounded(t *testing.T) {
 		}
 		busy := 0
 		for len(errs) > 0 {
-			if <-errs == kv.ErrBusy {
+			if errors.Is(<-errs, kv.ErrBusy) {
 				busy++
 			}
 		}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +24,7 @@ func TestPostponedWritesAreCarriedOut(t *testing.T) {
 		served := make(chan bool, writes)
 		for range writes {
 			p.WriteTraced(&kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}, nil, func(out kv.Outcome, err error) {
-				served <- len(out.Got) == 1 || kv.Class(err) == kv.ErrBusy // on a slow machine
+				served <- len(out.Got) == 1 || errors.Is(err, kv.ErrBusy) // on a slow machine
 			})
 		}
 		for range writes {

@@ -309,7 +309,7 @@ func TestRemovedLogIsFinal(t *testing.T) {
 		o.Dir += ".new"
 		again, err := Open(ctx, o)
 		require.NoError(t, err)
-		defer again.Close()
+		defer func() { _ = again.Close() }()
 		eventually(t, "data of the new replica", func() bool { v, _ := peek(again, "k"); return v == "v" })
 	})
 }

@@ -349,7 +349,7 @@ func TestSplitIsReplayed(t *testing.T) {
 		require.True(t, p.Report().BaseReady)
 		e, err := mem.Opener{}.Open(base, engine.Options{MustExist: true})
 		require.NoError(t, err)
-		defer e.Close()
+		defer func() { _ = e.Close() }()
 		_, found, err := e.Get(key.AppendStored(nil, []byte(before), nil), nil)
 		require.NoError(t, err)
 		require.True(t, found)

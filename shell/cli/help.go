@@ -69,7 +69,7 @@ func (c *Run) helpRows(words []string) error {
 	c.Columns("command", "group", "usage", "purpose", "also", "changes", "examples", "related")
 	for _, g := range Groups() {
 		for _, v := range g.Verbs {
-			if len(words) > 0 && v != exact && !(n <= 1 && strings.HasPrefix(v.Name(), words[0]+" ")) {
+			if len(words) > 0 && v != exact && (n > 1 || !strings.HasPrefix(v.Name(), words[0]+" ")) {
 				continue
 			}
 			c.Row(v.Name(), g.Title, v.Use, v.Short, v.Aliases, v.Changes, strings.Split(v.Example, "\n"), v.Related)
@@ -88,7 +88,7 @@ func listVerbs(out io.Writer, noun string) {
 			}
 		}
 		if len(lines) > 0 {
-			fmt.Fprintf(out, "%s\n%s\n", g.Title, strings.Join(lines, "\n"))
+			_, _ = fmt.Fprintf(out, "%s\n%s\n", g.Title, strings.Join(lines, "\n"))
 		}
 	}
 }
@@ -97,9 +97,9 @@ func listVerbs(out io.Writer, noun string) {
 // only named.
 func (i *Invocation) explain(v *Verb) {
 	out := i.Session.Printer.Out
-	fmt.Fprintf(out, "usage: %s\n  %s\n", v.Use, v.Short)
+	_, _ = fmt.Fprintf(out, "usage: %s\n  %s\n", v.Use, v.Short)
 	if len(v.Aliases) > 0 {
-		fmt.Fprintf(out, "also: %s\n", strings.Join(v.Aliases, ", "))
+		_, _ = fmt.Fprintf(out, "also: %s\n", strings.Join(v.Aliases, ", "))
 	}
 	if v.Changes {
 		fmt.Fprintln(out, "changes the cluster: read-only at the prompt until enable or --yes")
@@ -120,9 +120,9 @@ func (i *Invocation) explain(v *Verb) {
 	if own.HasFlags() {
 		fmt.Fprintf(out, "\nflags:\n%s", own.FlagUsages())
 	}
-	fmt.Fprintf(out, "\nexamples:\n%s\n", indent(v.Example))
+	_, _ = fmt.Fprintf(out, "\nexamples:\n%s\n", indent(v.Example))
 	if len(v.Related) > 0 {
-		fmt.Fprintf(out, "\nrelated: %s\n", strings.Join(v.Related, ", "))
+		_, _ = fmt.Fprintf(out, "\nrelated: %s\n", strings.Join(v.Related, ", "))
 	}
 	if v.takesBytes() {
 		fmt.Fprintln(out, bytesHelp)

@@ -68,7 +68,7 @@ func (p *Progress) End() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.drawn && p.c.Session.Printer.Terminal {
-		fmt.Fprint(p.c.Session.Printer.Err, "\r\x1b[K")
+		_, _ = fmt.Fprint(p.c.Session.Printer.Err, "\r\x1b[K")
 	}
 	p.drawn = false
 }
@@ -77,10 +77,10 @@ func (p *Progress) draw(now time.Time) {
 	p.drawn = true
 	text := p.Text(now.Sub(p.begin))
 	if p.c.Session.Printer.Terminal {
-		fmt.Fprint(p.c.Session.Printer.Err, "\r\x1b[K"+text)
+		_, _ = fmt.Fprint(p.c.Session.Printer.Err, "\r\x1b[K"+text)
 		return
 	}
-	fmt.Fprintln(p.c.Session.Printer.Err, text)
+	_, _ = fmt.Fprintln(p.c.Session.Printer.Err, text)
 }
 
 const barWidth = 20

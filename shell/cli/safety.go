@@ -100,7 +100,7 @@ func (p Plan) text() string {
 
 // confirm asks for the name of the object.
 func (c *Run) confirm(p Plan) (bool, error) {
-	fmt.Fprintf(c.Session.Printer.Err, "This will %s.\n", render.SafeText(p.text()))
+	_, _ = fmt.Fprintf(c.Session.Printer.Err, "This will %s.\n", render.SafeText(p.text()))
 	answer, err := c.Session.More("repeat " + render.SafeText(p.Object) + " to go on: ")
 	if err != nil && !errors.Is(err, io.EOF) {
 		return false, err

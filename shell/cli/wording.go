@@ -25,7 +25,7 @@ func (i *Invocation) Wording(plain, pegasus string) string {
 // Say prints a remark to standard error, where it does not disturb the result. --quiet omits it.
 func (c *Run) Say(format string, args ...any) {
 	if !c.Session.Printer.Quiet {
-		fmt.Fprintln(c.Session.Printer.Err, render.SafeText(fmt.Sprintf(format, args...)))
+		_, _ = fmt.Fprintln(c.Session.Printer.Err, render.SafeText(fmt.Sprintf(format, args...)))
 	}
 }
 

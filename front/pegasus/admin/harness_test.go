@@ -29,7 +29,7 @@ func newLeader(t *testing.T, nodes int64) *leader { return leaderOf(metatest.New
 
 func leaderOf(m *metatest.Fake) *leader {
 	l := &leader{m, m.Dispatcher, newFront(m.Dispatcher), nodesync.New(m.Dispatcher, nodesync.Options{Cluster: "c", Self: &arion.NodeEndpoint{NodeID: 100, RPCAddress: "10.0.1.1:9000"}})}
-	l.Fake.Register = func(mux *rpc.Mux) {
+	l.Register = func(mux *rpc.Mux) {
 		l.serve(mux, obs.NewHTTP(obs.HTTPOptions{}))
 		l.nodes.Register(mux)
 	}

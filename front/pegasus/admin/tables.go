@@ -27,7 +27,7 @@ func (s *front) createTable(ctx context.Context, state *catalog.State, q *admin.
 	r.Appid, err = s.CreateTable(ctx, state, api.TableSpec{
 		Name: q.AppName, Partitions: o.PartitionCount, Replicas: o.ReplicaCount, Settings: o.Envs, IfNotExists: o.SuccessIfExist,
 	})
-	if fault.Of(err) == fault.TooFewNodes { // shells recognize it by the missing hint
+	if fault.Of(err) == fault.TooFewNodes { // shells recognise it by the missing hint
 		return &fault.Error{Code: fault.TooFewNodes}
 	}
 	return err

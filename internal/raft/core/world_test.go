@@ -1,6 +1,7 @@
 package core
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc64"
 	"maps"
@@ -366,12 +367,12 @@ func (w *world) sendSnapshot(n *node, arrives, confirmed bool) {
 func (w *world) propose(n *node, cmd string) {
 	outcome := func(a Answer) {
 		w.trace("%d answers %s: %v", n.id, cmd, describeError(a.Err))
-		switch a.Err { //nolint:errorlint // the core does not wrap them
-		case nil:
+		switch {
+		case a.Err == nil:
 			w.require(w.applied[cmd] && n.machine.index >= a.Index, "%s is acknowledged and not applied", cmd)
 			w.acknowledged = max(w.acknowledged, a.Index)
 			w.counts["writes"]++
-		case ErrUnknown:
+		case errors.Is(a.Err, ErrUnknown):
 		default:
 			w.require(!w.applied[cmd], "%s is applied, and refused", cmd)
 			w.refused[cmd] = true

@@ -3,6 +3,7 @@ package wal
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -97,7 +98,7 @@ func TestFormat1ItemsAreContinuedAndMoved(t *testing.T) {
 	require.NoError(t, err)
 	fourth := proto.Entry{Index: 4, Term: 2, Kind: proto.EntryCommand, Cmd: []byte("new")}
 	save(t, s, proto.Update{ShardID: 1, ReplicaID: 2, EntriesToSave: []proto.Entry{fourth}})
-	want, entries := format1Stored, append(format1Entries[:3:3], fourth)
+	want, entries := format1Stored, append(slices.Clone(format1Entries[:3]), fourth)
 	want.Last = 4
 	requireReplica(t, s, want, entries)
 	requireReplica(t, afterPowerFailure(t, d), want, entries)

@@ -66,15 +66,15 @@ func TestIntervalCrash(t *testing.T) {
 	}
 }
 
-// requireLog opens a copy of the disk, on which the begin of log must be, at least
-// min entries, and returns how many are.
-func requireLog(t *testing.T, d *memDisk, log []proto.Entry, min int) int {
+// requireLog opens a copy of the disk, on which the begin of log must be, with no fewer than
+// least entries, and returns how many are.
+func requireLog(t *testing.T, d *memDisk, log []proto.Entry, least int) int {
 	t.Helper()
 	s := openInterval(t, d.clone())
 	defer func() { require.NoError(t, s.Close()) }()
 	last, known := s.LastIndex(1, 2)
 	require.True(t, known)
-	require.GreaterOrEqual(t, int(last), min)
+	require.GreaterOrEqual(t, int(last), least)
 	require.LessOrEqual(t, int(last), len(log))
 	got, err := s.Entries(1, 2, 1, last+1, 1<<40)
 	require.NoError(t, err)

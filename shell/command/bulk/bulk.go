@@ -26,8 +26,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// BulkVerbs work on whole tables. Their time limit is that of a step.
-func BulkVerbs() []cli.Verb {
+// Verbs work on whole tables. Their time limit is that of a step.
+func Verbs() []cli.Verb {
 	return append([]cli.Verb{
 		{
 			Use: "copy_data", Short: "copy the records of the table to another table, here or in another cluster",

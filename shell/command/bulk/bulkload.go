@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// BulkLoadVerbs bring the files that pegasus-spark writes into tables.
-func BulkLoadVerbs() []cli.Verb {
+// LoadVerbs bring the files that pegasus-spark writes into tables.
+func LoadVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use: "bulk_load start <table> <from>", Short: "load a folder that pegasus-spark has written, while the table serves",

@@ -28,8 +28,8 @@ import (
 // cursor, and the NATS sink relies on message IDs for deduplication. A consumer of standard output
 // has to tolerate duplicates.
 
-// ChangesVerbs returns the commands that follow the changes of a table.
-func ChangesVerbs() []cli.Verb {
+// Verbs returns the commands that follow the changes of a table.
+func Verbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "changes [table]", Short: "follow what becomes of a table's records, a line of JSON for each; q ends it",
 		Example: "changes temp -n 1 --copy\nchanges temp --copy --to /tmp/temp.changes -n 1",

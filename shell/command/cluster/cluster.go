@@ -15,8 +15,8 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// ClusterVerbs look at the cluster and steer its meta servers.
-func ClusterVerbs() []cli.Verb {
+// Verbs look at the cluster and steer its meta servers.
+func Verbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use: "cluster info", Short: "show the cluster's name, metas and state",

@@ -119,7 +119,7 @@ func (s *Screen) Show(title, text string) {
 	}
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if !s.Terminal {
-		fmt.Fprintf(s.Out, "%s\n%s\n", title, strings.Join(lines, "\n"))
+		_, _ = fmt.Fprintf(s.Out, "%s\n%s\n", title, strings.Join(lines, "\n"))
 		return
 	}
 	title, lines = s.fit(title, lines)

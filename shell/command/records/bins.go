@@ -99,7 +99,7 @@ func OnBins(ctx context.Context, c *cli.Run, f func(context.Context, *client.Bin
 		if err != nil {
 			return err
 		}
-		defer b.Close()
+		defer func() { _ = b.Close() }()
 		return unmet(c, f(ctx, b))
 	})
 }
@@ -257,7 +257,7 @@ func scanBins(ctx context.Context, c *cli.Run, set string, limit int, f func(*cl
 	if err != nil {
 		return err
 	}
-	defer b.Close()
+	defer func() { _ = b.Close() }()
 	return b.Scan(ctx, set, limit, f)
 }
 

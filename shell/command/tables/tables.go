@@ -331,7 +331,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		if p := c.Session.Printer; p.People() && !p.Quiet {
-			fmt.Fprintln(p.Err, "table recall "+recallBy+" brings it back")
+			_, _ = fmt.Fprintln(p.Err, "table recall "+recallBy+" brings it back")
 		}
 		return c.Done(render.Summary{Text: c.Wording("table "+cli.Quoted(c.Text(0))+" is dropped", fmt.Sprintf("drop table %s succeed", cli.Quoted(c.Text(0))))})
 	})
