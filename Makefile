@@ -188,7 +188,7 @@ bench-redis: build ## run redis-benchmark on Arion and on redis-server (2 minute
 	@scripts/bench-redis.sh
 
 .PHONY: bench-targets
-bench-targets: setup ## measure the promises of docs/performance.md
+bench-targets: setup ## measure a onebox against the speed of its parts
 	@scripts/bench-targets.sh
 
 .PHONY: bench-pegasus

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures the promises of docs/performance.md and prints them as a table.
+# Measures a onebox against the speed of its parts and prints a table.
 #
 # Usage: scripts/bench-targets.sh [flags of test/bench/targets, such as -rounds 5]
 #   -pegasus       instead, hold gets and puts against figures of Apache Pegasus

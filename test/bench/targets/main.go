@@ -1,5 +1,5 @@
-// Command targets measures what docs/performance.md promises and prints a table of
-// promise, measured value and what it was held against. It starts a onebox and a
+// Command targets measures a onebox against the speed of its parts and prints a table of
+// target, measured value and what it was held against. It starts a onebox and a
 // redis-server of its own and ends them.
 //
 //	go run ./test/bench/targets -arion bin/arion -peer PEER -dir DIR
