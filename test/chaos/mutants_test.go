@@ -61,7 +61,7 @@ var brokenCore = []mutant{
 	coreMutant("acknowledges an entry that was replaced", "propose.go", "case term != p.term:", "case term != p.term && false:"),
 	coreMutant("refuses what a snapshot may contain", "propose.go", "\t\tc.answer(p.token, 0, ErrUnknown)\n\t}\n\tc.proposed", "\t\tc.answer(p.token, 0, ErrNotLeader)\n\t}\n\tc.proposed"),
 	coreMutant("members: a change is told before it is synced", "apply.go", "Sync: true", "Sync: false"),
-	coreMutant("members: a rooted group replays its log", "apply.go", "\tc.root()\n", ""),
+	scriptMutant("members: a rooted group replays its log", "apply.go", "\tc.root()\n", ""),
 	coreMutant("snapshots: installed before they are recorded", "snapshot.go", "uint64(len(c.saves)) + 1,", "0,"),
 	coreMutant("snapshots: the log is truncated after a failed sync", "snapshot.go", "if durable && ", "if "),
 	coreMutant("sleeps with work under way", "sleep.go", " && c.settled() {", " {"),

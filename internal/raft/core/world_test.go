@@ -254,8 +254,21 @@ func (w *world) checkLeases() {
 			_, term := n.core.Leader()
 			w.require(n.core.leads() && term == w.lastTerm, "lease of replica %d in term %d, but replica %d leads term %d", n.id, term, w.leaders[w.lastTerm], w.lastTerm)
 			w.require(n.core.applied.Index >= w.acknowledged, "lease of replica %d, which has not applied entry %d", n.id, w.acknowledged)
+			w.checkPromises(n)
 		}
 	}
+}
+
+// checkPromises requires that the voters who are free to elect somebody else are no majority. Timeouts
+// nearly always keep them from doing so during a lease, and would hide a broken promise.
+func (w *world) checkPromises(leader *node) {
+	voters, free := leader.core.members.Voting, 0
+	for id := range voters {
+		if n := w.nodes[id-1]; n.core != nil && !w.conditions(n).Time.Before(n.core.promised) {
+			free++
+		}
+	}
+	w.require(2*free <= len(voters), "lease of replica %d, but %d of %d voters have promised nothing", leader.id, free, len(voters))
 }
 
 func (w *world) deliver(m proto.Message) {
@@ -408,6 +421,7 @@ func (w *world) change(n *node, kind proto.ChangeKind, id uint64) {
 	outcome := func(a Answer) {
 		w.trace("%d answers the change: %v", n.id, describeError(a.Err))
 		if a.Err == nil {
+			w.require(n.disk.syncedCommit >= a.Index, "replica %d tells of the change in entry %d, which a crash would make it forget", n.id, a.Index)
 			w.counts["changes"]++
 		}
 		if a.Err == nil && kind == proto.Remove {
