@@ -91,8 +91,11 @@ func TestRefusalsMatchSentinels(t *testing.T) {
 		require.ErrorIs(t, err, want)
 		require.ErrorAs(t, err, new(*admin.Refusal))
 		require.NotErrorIs(t, err, admin.ErrBusy)
-		require.NotRegexp(t, `^\[|ERR_`, err.Error())
+		require.NotRegexp(t, `^\[`, err.Error())
 	}
+	// Scripts match the Pegasus status in front of what the catalog refuses, and only there.
+	require.Regexp(t, `^ERR_INVALID_PARAMETERS: shard 1\.0 cannot be split`, errorOf(a.SplitShard(ctx, "users.0", 1)).Error())
+	require.NotContains(t, errorOf(a.Shards(ctx, "nosuch")).Error(), "ERR_")
 	require.True(t, admin.IsUnknownOutcome(&admin.Refusal{Text: "no answer: " + ops.OutcomeUnknown}))
 }
 
