@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
@@ -153,10 +154,11 @@ func changesRules(command uint8) bool {
 const askRules = "arion-rules"
 
 // awaitRules waits briefly for a change to reach all servers, so that the client's next command is judged by it.
+// Servers of an earlier release answer with an error, and are not waited for.
 func (s *session) awaitRules() {
 	if latest, err := s.front.o.Rules(); err == nil {
 		want := hashOfRules(latest)
-		s.awaitEverywhere(askRules, func(hash string) bool { return hash == want })
+		s.awaitEverywhere(askRules, func(hash string) bool { return hash == want || strings.HasPrefix(hash, "ERROR") })
 	}
 }
 
