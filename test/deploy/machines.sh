@@ -30,9 +30,10 @@ scp() { cp "${@/#root@10.0.0.?:/$work/machine$(grep -oP 'root@10.0.0.\K.' <<<"$*
 ip link set lo up
 ip link add switch address 02:00:00:00:00:01 up type bridge
 ip addr add 10.0.0.100/24 dev switch
+install -d -o 934 -m 700 "$work/share" # the page gives the user arion this id
 for i in 1 2 3; do
   unpack_debian "$work/machine$i"
-  boot "$work/machine$i" --private-network
+  boot "$work/machine$i" --private-network --bind "$work/share:/srv/backups"
 done
 for i in 1 2 3; do
   eventually ssh "root@10.0.0.$i" 'systemctl is-active multi-user.target'
@@ -51,7 +52,8 @@ trap 'echo "FAIL: $BASH_COMMAND"; ssh root@10.0.0.1 "journalctl -n 30 -u arion-m
 
 echo '--- what the page promises'
 [[ $i == 3 && $(arion --table orders get customer1 order2) == '"2 pears"' ]]
-[[ $(arion remote_command -l 10.0.0.1:34601 node.list | grep -c 'rack-[123]') == 3 ]]
+[[ $(arion --table people get u1 name) == '"Ada"' ]]
+[[ $(arion node list | grep -c 'alive.*rack-[123]') == 3 ]]
 if ARION_CERT='' arion --table orders get customer1 order1; then false; fi
 [[ $(ssh root@10.0.0.1 'cat /proc/sys/net/ipv4/ip_local_reserved_ports') == 34601,34801 ]]
 ssh root@10.0.0.1 'systemctl restart nftables' # as at the next boot
