@@ -19,15 +19,15 @@ export function Copies({cluster: {tables}}) {
         {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : html`<strong class="critical">everything</strong>`)},
         {name: 'by', label: 'The rest is in', wide: true, show: t => t.by || 'no backup plan and no duplication'},
       ]} />
-      <p class="quiet">This counts the last complete backup of each plan, archives of changes, and duplications that follow. It assumes that they are kept outside the cluster.</p></section>
+      <p class="quiet">This counts the last complete backup of each plan, archives of changes, and duplications that have finished their first copy. It assumes that they are kept outside the cluster.</p></section>
     <section><h2>Backup plans</h2><${Problem} text=${plans.refused} />
-      <${Grid} caption="Backup plans" empty="There is no plan. The shell's backup create makes one." rows=${plans.rows} columns=${[
+      <${Grid} caption="Backup plans" empty="There is no plan. Make one in the shell, with backup create." rows=${plans.rows} columns=${[
         {name: 'plan', label: 'Plan'}, {name: 'to', label: 'Location', wide: true}, {name: 'tables', label: 'Tables'}, {name: 'every', label: 'Every', show: p => p.every ?? 'once'},
         {name: 'ended', label: 'Last run', wide: true, show: p => (p.ended ? `${day(p.ended)}, ${clock(p.ended)}` : 'never')},
         {name: 'bytes', label: 'Size', number: true, show: p => bytes(p.bytes)}, {name: 'state', label: 'State', wide: true},
       ]} /></section>
     <section><h2>Duplications</h2><${Problem} text=${duplications.refused} />
-      <${Grid} caption="Duplications" empty="No table is duplicated. The shell's dup add starts that." rows=${duplications.rows.map(d => ({...d, key: d.table + d.to + d.as}))} columns=${[
+      <${Grid} caption="Duplications" empty="No table is duplicated. Start a duplication in the shell, with dup add." rows=${duplications.rows.map(d => ({...d, key: d.table + d.to + d.as}))} columns=${[
         {name: 'table', label: 'Table'}, {name: 'to', label: 'To', wide: true}, {name: 'as', label: 'Name there'}, {name: 'state', label: 'State'},
         {name: 'behind_seconds', label: 'Behind', number: true, show: d => (d.behind_seconds === null ? '–' : duration(d.behind_seconds))},
         {name: 'trouble', label: 'Trouble', wide: true},

@@ -2,7 +2,7 @@
 import {html, useEffect, useRef, useState} from './lib/preact.js';
 import {get, usePoll} from './api.js';
 import {Loading, Problem, Tabs} from './parts.js';
-import {clock, compact, count, milliseconds} from './format.js';
+import {clock, compact, count, day, milliseconds} from './format.js';
 
 export const spans = {'15 min': 15, '1 h': 60, '6 h': 360, '24 h': 1440};
 
@@ -33,8 +33,23 @@ export function History({table = '', node = '', children}) {
       <div class="window chart">${!data ? !error && html`<${Loading} />` :
         data.points.length ? html`<${Chart} chart=${chart} history=${data} />` : html`<p class="quiet">No figures for this time.</p>`}</div></div>`)}
       ${children}</div>
-    ${data && html`<${Gap} why=${missingIn(data.points)} />`}
+    ${data && html`<${Since} ...${data} /><${Gap} why=${missingIn(data.points)} /><${Gap} why=${emptyColumns(data).length > 0 && 'Hatched, without a line: there are no figures at all for this time.'} />`}
   </section>`;
+}
+
+// Since says when the figures begin, if that is later than the chart does. An empty start must not pass for a time without requests.
+function Since({first, points: [oldest]}) {
+  if (!oldest || oldest.time === first) return null;
+  const date = day(oldest.time * 1000);
+  return html`<p class="since quiet">There are figures only since ${date === day(Date.now()) ? '' : date + ', '}${minute(oldest.time)}.
+    The history is kept in memory, and begins again when all replica servers have been stopped at once.</p>`;
+}
+
+// emptyColumns gives the times, after the first figures, for which no node has any.
+function emptyColumns({last, step, points}) {
+  const known = new Set(points.map(p => p.time)), empty = [];
+  for (let time = points[0]?.time ?? last; time < last; time += step) if (!known.has(time)) empty.push(time);
+  return empty;
 }
 
 // missingIn explains the hatched columns.
@@ -47,12 +62,14 @@ function missingIn(points) {
 export const Gap = ({why}) => why && html`<p class="gap">${why}</p>`;
 
 // hatch marks the columns that lack the figures of a node.
-function hatch(plot, {points, step}) {
+function hatch(plot, history) {
+  const {points, step} = history;
+  const times = [...points.filter(p => p.missing.length).map(p => p.time), ...emptyColumns(history)];
   const {ctx, bbox: {left, top, width, height}} = plot;
   const place = time => Math.min(left + width, Math.max(left, plot.valToPos(time, 'x', true)));
   ctx.save();
   ctx.beginPath();
-  for (const {time} of points.filter(p => p.missing.length)) ctx.rect(place(time - step / 2), top, place(time + step / 2) - place(time - step / 2), height);
+  for (const time of times) ctx.rect(place(time - step / 2), top, place(time + step / 2) - place(time - step / 2), height);
   ctx.clip();
   ctx.beginPath();
   for (let x = left - height; x < left + width; x += 8 * devicePixelRatio) {

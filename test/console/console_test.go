@@ -178,6 +178,7 @@ func TestPages(t *testing.T) {
 	s := newStage(t)
 	s.open("")
 	s.shows("There is no table yet.")
+	s.shows("There are figures only since")
 	s.table("users")
 	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), []byte("name"), []byte(`{"first":"Ada"}`)))
 	for _, page := range []struct{ at, shows string }{
@@ -248,6 +249,8 @@ func TestDeadNode(t *testing.T) {
 	s.keep("dead-node")
 	for _, page := range []struct{ name, at, shows string }{
 		{"table", "table/users", " on " + s.cluster.Addr(dead) + " is away"}, {"node", "node/" + s.cluster.Addr(dead), "it is not alive"}, {"heat", "heat", "Incomplete"},
+		{"events", "events", "stopped answering"}, {"data", "data/users", "ada"}, {"changes", "changes/users", "keeps no changes"}, {"slow", "slow", "No request was slow."},
+		{"backups", "backups", "everything"}, {"create", "create", "No table can be recalled."},
 	} {
 		s.open(page.at)
 		s.shows(page.shows)

@@ -43,3 +43,26 @@ func TestHistorySurvivesTheLeader(t *testing.T) {
 		}
 	})
 }
+
+// After a stop of all replica servers the history has no points for the time before. Points with zeros
+// would look like an outage, and the page could not say since when it has figures.
+func TestHistoryBeginsAgainAfterAStopOfAll(t *testing.T) {
+	cluster.Virtual(t, oneMeta, func(t *testing.T, c *cluster.Cluster) {
+		time.Sleep(2 * time.Minute)
+		for _, name := range c.Replicas() {
+			c.Stop(name)
+		}
+		time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute)))
+		restarted := time.Now().Unix()
+		for _, name := range c.Replicas() {
+			c.Restart(name)
+		}
+		time.Sleep(90 * time.Second)
+		asked := survey.Cluster{Admin: admin.New(c.Connect()), Metas: c.Metas(), Timeout: 3 * time.Second}
+		_, points, err := asked.History(t.Context(), 15, "", "")
+		require.NoError(t, err)
+		require.Len(t, points, 2)
+		require.Equal(t, restarted, points[0].Time)
+		require.Empty(t, points[0].Missing)
+	})
+}
