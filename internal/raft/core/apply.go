@@ -51,6 +51,7 @@ func (c *Core) replay(stored Stored) error {
 	}
 	err := stored.Log.Scan(stored.Compacted+1, func(e *proto.Entry) error {
 		c.log.extend(position{e.Index, e.Term})
+		c.noteChange(e)
 		if e.Index != c.applied.Index+1 || e.Index > c.state.Commit || e.Index > stored.DataIndex && e.Kind == proto.EntryCommand {
 			return nil
 		}
@@ -101,8 +102,7 @@ func (c *Core) commit(m *raftpb.Message) {
 	if s.members = c.members; s.members.Index >= m.Entries[0].GetIndex() {
 		// Whoever hears of a change may destroy the member that it has removed. A replica that then
 		// forgot the commit in a crash would wait for that member's vote for ever.
-		c.save(Save{Update: proto.Update{Sync: true}})
-		s.saves = c.saveCount + uint64(len(c.saves))
+		s.saves = c.saveSynced()
 	}
 	c.steps = append(c.steps, s)
 	c.releaseApplies()

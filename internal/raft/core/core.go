@@ -80,6 +80,7 @@ type Core struct {
 	reads
 	sleep
 	proposals
+	changes
 	applying
 	snapshots
 	suspicions
@@ -156,7 +157,7 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 	case proto.MsgStarted:
 		c.welcome(m.From)
 	default:
-		if !c.admits(m) || !c.fitsLog(m) {
+		if !c.admits(m) || !c.fitsLog(m) || c.handsOverFor(m) {
 			return nil
 		}
 		c.wakeFor(m)
@@ -237,7 +238,12 @@ func (c *Core) envelope(m proto.Message) (Envelope, bool) {
 }
 
 func (c *Core) send(m proto.Message) {
-	if e, ok := c.envelope(m); ok && !c.now.Stalled {
+	switch e, ok := c.envelope(m); {
+	case !ok || c.now.Stalled:
+	case c.tellsTooEarly(&m):
+		last := &c.saves[len(c.saves)-1]
+		last.addressed = append(last.addressed, e)
+	default:
 		c.out.Messages = append(c.out.Messages, e)
 	}
 }

@@ -35,7 +35,7 @@ type proposal struct {
 func (c *Core) Propose(cmd []byte, token any) error {
 	size := uint64(len(cmd))
 	switch {
-	case !c.leads():
+	case !c.leads() || c.leaving():
 		return ErrNotLeader
 	case size == 0:
 		return ErrRejected // the library could not tell it from a leader's first entry
@@ -104,13 +104,4 @@ func (c *Core) abandonProposals() {
 		c.answer(p.token, 0, ErrUnknown)
 	}
 	c.proposed = nil
-}
-
-// noteChanges makes followers hear at once when a change of members is committed.
-func (c *Core) noteChanges(entries []proto.Entry) {
-	for i := range entries {
-		if entries[i].Kind == proto.EntryChange {
-			c.announced = entries[i].Index
-		}
-	}
 }

@@ -14,6 +14,8 @@ import (
 type pendingSave struct {
 	first    uint64 // the index of its first entry, or 0
 	messages []*raftpb.Message
+	// addressed messages are for members that the group may no longer have by then.
+	addressed []Envelope
 }
 
 // advance turns all that the library has to say into effects.
@@ -92,12 +94,15 @@ func (c *Core) store(m *raftpb.Message) {
 	}
 	if len(m.Entries) > 0 {
 		c.log.append(m.Entries)
-		c.noteChanges(s.EntriesToSave)
+		for i := range s.EntriesToSave {
+			c.noteChange(&s.EntriesToSave[i])
+		}
 	}
 	if len(m.Entries) > 0 || m.Snapshot != nil || c.state.Term != before.Term || c.state.Vote != before.Vote {
 		c.save(s)
 	}
 	c.afterSaves(m.Responses...)
+	c.syncCommit(before.Commit)
 }
 
 // checkSave asserts raft's promises about what a replica saves on top of its former state.
@@ -143,6 +148,7 @@ func (c *Core) afterSaves(messages ...*raftpb.Message) {
 // Saved tells that the oldest outstanding Save is in the log.
 func (c *Core) Saved() {
 	messages := c.saves[0].messages
+	c.out.Messages = append(c.out.Messages, c.saves[0].addressed...)
 	c.saves = popped(c.saves)
 	c.saveCount++
 	c.now.Stalled, c.acknowledged = false, true
