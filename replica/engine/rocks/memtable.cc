@@ -192,6 +192,23 @@ class SlotTable final : public MemTableRep {
     return nullptr;
   }
 
+  // Brings the nodes of kAhead lists into the cache. Like Warm, it walks them side by side.
+  void WarmLists(int first) const {
+    constexpr int kMostSteps = 64;  // longer lists would push each other out of the cache
+    Node walks[kAhead];
+    int open = 0;
+    for (int list = first; list < std::min(first + kAhead, kLists); list++) {
+      if (const Node head = Head(list); head != nullptr) walks[open++] = head;
+    }
+    for (int step = 0; open > 0 && step < kMostSteps; step++) {
+      for (int i = open - 1; i >= 0; i--) {
+        walks[i] = NextOf(walks[i], 0);
+        Prefetch(walks[i]);
+        if (walks[i] == nullptr) walks[i] = walks[--open];
+      }
+    }
+  }
+
   // The last node before key, or of all.
   Node LastBefore(const Key* key) const {
     for (int list = key == nullptr ? kLists - 1 : key->List(); list >= 0; list--) {
@@ -291,12 +308,16 @@ class SlotIterator final : public MemTableRep::Iterator {
 
   bool Valid() const override { return at_ != nullptr; }
   const char* key() const override { return at_; }
-  void SeekToFirst() override { at_ = table_->FirstFrom(0); }
   void SeekToLast() override { at_ = table_->LastBefore(nullptr); }
+
+  void SeekToFirst() override {
+    at_ = table_->FirstFrom(0);
+    cold_from_ = 0;
+  }
 
   void Next() override {
     const Node next = NextOf(at_, 0);
-    at_ = next != nullptr ? next : table_->FirstFrom(Key::Of(at_).List() + 1);
+    at_ = next != nullptr ? next : FirstAfter(Key::Of(at_).List());
     if (at_ != nullptr) Prefetch(NextOf(at_, 0));
   }
 
@@ -318,9 +339,20 @@ class SlotIterator final : public MemTableRep::Iterator {
   }
 
  private:
+  Node FirstAfter(int list) {
+    if (list + 1 >= cold_from_) {
+      table_->WarmLists(list + 1);
+      cold_from_ = list + 1 + kAhead;
+    }
+    return table_->FirstFrom(list + 1);
+  }
+
   const SlotTable* const table_;
   const bool frees_itself_;
   Node at_ = nullptr;
+  // The first list that has not been warmed. Only a walk from the start, as by a flush, warms any: a
+  // range read would mostly end before it came to them.
+  int cold_from_ = kLists + 1;
 };
 
 MemTableRep::Iterator* SlotTable::GetIterator(rocksdb::Arena* arena) {
