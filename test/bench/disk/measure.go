@@ -25,6 +25,8 @@ const (
 	table = "disk"
 	// steadyShare of the sustained rate is where latency is judged.
 	steadyShare = 0.6
+	// mostAtFullSpeed bounds the run that finds the sustained rate.
+	mostAtFullSpeed = 2 * time.Minute
 	// recordOverhead is about what key and header add to a value.
 	recordOverhead = 50
 )
@@ -209,7 +211,7 @@ var workloads = []struct {
 // rate is that of the load or of overwrites at full speed, whichever is lower.
 func (t *trial) steady(ctx context.Context) error {
 	full, err := t.run(ctx, "overwrites at full speed", "set", "--distribution", "uniform", "--in-flight", t.result.inFlight(),
-		"--duration", max(t.o.duration, t.o.steady/4).String())
+		"--duration", max(t.o.duration, min(t.o.steady/4, mostAtFullSpeed)).String())
 	if err != nil {
 		return err
 	}
