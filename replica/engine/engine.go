@@ -273,6 +273,8 @@ type Foreign interface {
 type Stats struct {
 	// SizeBytes is what the directory's live tables take on disk.
 	SizeBytes uint64
+	// HeldBytes is what tables take that merges have replaced, and that open iterators still need.
+	HeldBytes uint64
 	// EstimatedKeys may be far off after many overwrites and deletions.
 	EstimatedKeys uint64
 	// LiveBytes estimates the part of SizeBytes that is not expired, deleted, overwritten or foreign.

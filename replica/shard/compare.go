@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -26,7 +27,12 @@ const (
 	// compareLater is how long a comparison waits for heavy writing to end. It holds on to all files of
 	// its moment while compactions replace them, which can double the space of the shard.
 	compareLater = time.Hour
+	// A comparison gives way when it holds replaced files of more than 1/heldPart of the shard, and of
+	// at least heldBytes. It is then repeated, and the repetition runs to its end.
+	heldPart, heldBytes = 10, 64 << 20
 )
+
+var errGaveWay = errors.New("it kept too many files that compactions have replaced, and is repeated later")
 
 // comparison is what a replica knows of the last marker.
 type comparison struct {
@@ -35,6 +41,8 @@ type comparison struct {
 	at     time.Time // of the marker, or of the opening
 	sum    string    // "" = not known, or not yet
 	busy   bool      // the digest is being made
+	// gaveWay says that the digest was ended to free the files that it held.
+	gaveWay bool
 }
 
 // Compare has the replicas digest what they hold at one index. Only the leader can.
@@ -63,6 +71,8 @@ func (p *Shard) CompareDue(now time.Time) bool {
 	switch {
 	case last.index == 0:
 		return age >= compareSoon
+	case last.gaveWay:
+		return age >= compareAgain
 	case p.absence.After(last.at):
 		return age >= compareAgain && now.Sub(p.absence) >= compareSoon
 	}
@@ -101,7 +111,10 @@ func (p *Shard) reportComparison(r *arion.ReplicaReport) {
 // The caller has ended the run at the marker. The iterator is created before compare returns, so it
 // shows the state at exactly that index while later entries are applied.
 func (m *machine) compare(index uint64) {
-	mine := &comparison{opened: m.compared.Load().opened, index: index, at: time.Now(), busy: true}
+	last := m.compared.Load()
+	mine := &comparison{opened: last.opened, index: index, at: time.Now(), busy: true}
+	// The time tells every replica alike that this is a repetition, whichever of them gave way before.
+	mayGiveWay := last.index == 0 || mine.at.Sub(last.at) > compareEvery/2
 	m.compared.Store(mine)
 	h, err := m.engines.acquire()
 	if err != nil {
@@ -116,9 +129,17 @@ func (m *machine) compare(index uint64) {
 	m.engines.wg.Go(func() {
 		defer h.Release()
 		defer it.Close()
+		looked, inTheWay := mine.at, false
 		sum, err := m.digest(it, func(bytes int) bool {
-			return m.compared.Load() == mine && pace(m.compareRate, bytes, m.engines.closing)
+			if mayGiveWay && time.Since(looked) >= time.Second {
+				stats := h.Stats()
+				looked, inTheWay = time.Now(), stats.HeldBytes > max(stats.SizeBytes/heldPart, heldBytes)
+			}
+			return !inTheWay && m.compared.Load() == mine && pace(m.compareRate, bytes, m.engines.closing)
 		})
+		if inTheWay {
+			err = errGaveWay
+		}
 		m.endComparison(mine, sum, err)
 	})
 }
@@ -126,7 +147,7 @@ func (m *machine) compare(index uint64) {
 // endComparison publishes the result of c, unless a newer marker or a new engine has superseded it.
 func (m *machine) endComparison(c *comparison, sum Checksum, err error) {
 	done := *c
-	done.busy, done.sum = false, sum.Sum
+	done.busy, done.sum, done.gaveWay = false, sum.Sum, errors.Is(err, errGaveWay)
 	m.compared.CompareAndSwap(c, &done)
 	log := m.log.WithField("index", c.index)
 	if err != nil {

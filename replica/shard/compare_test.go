@@ -140,3 +140,37 @@ func TestInterruptedDigestGivesNoWrongSum(t *testing.T) {
 		})
 	}
 }
+
+// holding is an engine whose iterators keep many replaced files.
+type holding struct{ engine.Engine }
+
+func (holding) Stats() engine.Stats { return engine.Stats{SizeBytes: 10 << 30, HeldBytes: 2 << 30} }
+
+func TestComparisonGivesWayToCompactionsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := reporting(t)
+		s.members.known.Store(&membership{})
+		s.o.CompareRate = unlimited{}
+		h, err := s.Acquire()
+		require.NoError(t, err)
+		h.Engine = holding{h.Engine}
+		h.Release()
+		s.faults.Add(faulty.Fault{Op: faulty.Next, Delay: time.Second})
+		digest := func() string {
+			s.update(s.entryOf(incrOf("n")), s.entry(command.KindCompare, nil))
+			s.machine.engines.wg.Wait()
+			return s.machine.compared.Load().sum
+		}
+
+		require.Empty(t, digest())
+		require.False(t, s.CompareDue(time.Now()))
+		time.Sleep(compareAgain)
+		require.True(t, s.CompareDue(time.Now()))
+
+		require.NotEmpty(t, digest(), "the repetition runs to its end")
+		require.False(t, s.CompareDue(time.Now().Add(compareAgain)))
+
+		time.Sleep(compareEvery)
+		require.Empty(t, digest(), "that of the next day gives way again")
+	})
+}

@@ -61,3 +61,17 @@ func TestEachDatabaseHasItsOwnClockAndSlots(t *testing.T) {
 	require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
 	require.Len(t, keysIn(t, s, engine.IterOptions{}), 10)
 }
+
+func TestReplacedTablesAreHeldUntilTheirIteratorCloses(t *testing.T) {
+	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	fill(t, s, 10, 100)
+	require.NoError(t, s.Flush())
+	it, err := s.NewIter(engine.IterOptions{})
+	require.NoError(t, err)
+	before := s.Stats()
+	require.Zero(t, before.HeldBytes)
+	require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{Bottom: setting.BottomForce}))
+	require.Equal(t, before.SizeBytes, s.Stats().HeldBytes)
+	it.Close()
+	require.Zero(t, s.Stats().HeldBytes)
+}

@@ -188,6 +188,8 @@ void arion_get_stats(arion_db* d, arion_stats* out) {
   using P = DB::Properties;
   DB* db = d->db.get();
   out->size_bytes = IntProperty(db, P::kLiveSstFilesSize);
+  const uint64_t all_bytes = IntProperty(db, P::kTotalSstFilesSize);  // tables may come and go between the two
+  out->held_bytes = all_bytes > out->size_bytes ? all_bytes - out->size_bytes : 0;
   out->estimated_keys = IntProperty(db, P::kEstimateNumKeys);
   out->memtable_bytes = IntProperty(db, P::kCurSizeAllMemTables);
   out->memtable_keys = IntProperty(db, P::kNumEntriesActiveMemTable) + IntProperty(db, P::kNumEntriesImmMemTables);

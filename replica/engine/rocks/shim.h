@@ -57,7 +57,7 @@ typedef struct {
 } arion_fetch;
 
 typedef struct {
-  uint64_t size_bytes, estimated_keys;
+  uint64_t size_bytes, held_bytes, estimated_keys;
   uint64_t memtable_bytes, memtable_keys;
   uint64_t table_files, level0_files, table_reader_bytes;
   uint64_t running_compactions, running_flushes;

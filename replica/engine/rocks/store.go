@@ -187,6 +187,7 @@ func (s *store) Stats() engine.Stats {
 	figures, level0 := s.compactor.figures.Load(), s.compactor.level0.Load()
 	return engine.Stats{
 		SizeBytes:              uint64(c.size_bytes),
+		HeldBytes:              uint64(c.held_bytes),
 		EstimatedKeys:          uint64(c.estimated_keys),
 		LiveBytes:              min(figures.LiveBytes, uint64(c.size_bytes)),
 		EstimatedRecords:       uint64(max(0, int64(figures.Records)+int64(c.unflushed_records))),
