@@ -52,6 +52,8 @@ func (p *Shard) watch() {
 			return
 		case <-p.members.wake:
 		case <-again:
+			again = p.yield()
+			continue
 		case <-p.machine.loaded:
 			truncate = p.truncateLoad()
 			continue
