@@ -42,7 +42,7 @@ func (h *Host) watchLog() {
 		case err != nil && !stuck:
 			l.WithError(err).Error("raft log is stuck, nothing is written on this node until it goes on: free disk space, or look at the disk")
 		case err == nil && stuck:
-			l.Warn("raft log goes on")
+			l.Warn("raft log accepts writes again")
 		}
 		stuck = err != nil
 	}

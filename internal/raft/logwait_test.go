@@ -32,6 +32,6 @@ func TestStuckLogIsReportedOnceAndSoIsItsEnd(t *testing.T) {
 		all := lines.AllEntries()
 		require.Len(t, all, 2)
 		require.Equal(t, logrus.ErrorLevel, all[0].Level)
-		require.Equal(t, "raft log goes on", all[1].Message)
+		require.Equal(t, "raft log accepts writes again", all[1].Message)
 	})
 }

@@ -150,6 +150,6 @@ func (s *engines) waitIdle(h *Handle) {
 	select {
 	case <-h.idle:
 	case <-time.After(closingPatience):
-		s.log.Warn("engine closes under its readers")
+		s.log.Warn("storage engine is closed while reads are still running")
 	}
 }

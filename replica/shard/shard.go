@@ -546,7 +546,7 @@ func (p *Shard) Compact(ctx context.Context, o engine.CompactOptions) error {
 			return err
 		}
 	} else if err := wait.Callback(ctx, p.PushClock); err != nil && ctx.Err() == nil {
-		p.log.WithError(err).Warn("compaction goes by an old clock")
+		p.log.WithError(err).Warn("compaction uses an outdated time, and may keep some expired records")
 	}
 	h, err := p.Acquire()
 	if err != nil {

@@ -53,7 +53,7 @@ func (s *stall) look(p *Shard, st engine.Stats) {
 		p.metrics.stalls.Inc()
 		p.metrics.stalled.Inc()
 		p.log.WithField("pending_compaction_bytes", st.PendingCompactionBytes).
-			Warn("storage engine has stopped writes, clients are told to come back once they wait for a second")
+			Warn("storage engine has stopped writes until compactions catch up; writes that wait for a second are refused as busy")
 	case !st.WriteStopped && was:
 		p.metrics.stalled.Dec()
 		p.log.Info("storage engine takes writes again")

@@ -50,7 +50,7 @@ func (m *machine) skips(index uint64) bool {
 	if order == nil || !slices.Contains(*order, int64(index)) {
 		return false
 	}
-	m.log.WithField("index", index).Warn("log entry that cannot be read is passed over by order of an operator")
+	m.log.WithField("index", index).Warn("unreadable log entry is skipped, as an operator has ordered")
 	return true
 }
 
