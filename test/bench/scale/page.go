@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/arionkv/arion/test/bench/chart"
 )
@@ -151,11 +150,11 @@ func logX(title string, format func(float64) string) chart.Axis {
 var sections = []section{
 	{
 		step: "shards", title: "Shards",
-		text: `The same load on tables that are stored in more shards, of which servers make one for
-two processors by themselves. With 512 calls in flight there are
-fewer for each shard to share a log entry and a sync. 300 shards are a
-loaded table of 256 and three tables of 44 together that nobody uses. "Idle" is what
-all of them cost when nobody asks anything.`,
+		text: `The same load runs on tables with more and more shards. By default a table starts with
+one shard for every two processors. With more shards, each gets fewer of the 512 calls in
+flight, so fewer writes share a log entry. The case of 300 shards is one loaded table of 256
+and three unused tables with 44 in all. "Idle" is the processor time of the servers without
+any request.`,
 		pictures: []picture{
 			{file: "shards", title: "Throughput and shards", x: logX("shards", chart.Count), y: callAxis, lines: runLines(perSecond, "get", "put")},
 			{file: "shards-cpu", title: "Cost and shards", x: logX("shards", chart.Count), y: costAxis, lines: runLines(perCall, "get", "put")},
@@ -163,10 +162,9 @@ all of them cost when nobody asks anything.`,
 		},
 	}, {
 		step: "records", title: "Records",
-		text: `A load of records of 100 bytes, one after the other, and random gets afterwards.
-The longest call bounds the longest stall: with 512 calls in flight a stall is
-seen by all of them. A load that is not done after five minutes is cut off, and the
-records it wrote are given.`,
+		text: `Records of 100 bytes are loaded in order, and then read and overwritten at random.
+A stall delays all 512 calls in flight, so no stall was longer than the longest call.
+A load ends after five minutes at the latest; the remarks then say how many records it wrote.`,
 		pictures: []picture{
 			{file: "records-load", title: "Records written in each second of a load", x: chart.Axis{Title: "time", Format: chart.Seconds}, y: chart.Axis{Title: "records per second", Format: chart.Count}, lines: courses, course: true},
 			{file: "records", title: "Throughput and records", x: logX("records", chart.Count), y: callAxis, lines: runLines(perSecond, "load", "get", "put")},
@@ -181,8 +179,8 @@ records it wrote are given.`,
 		},
 	}, {
 		step: "connections", title: "Connections",
-		text: `The same 2,000 calls in flight, spread over more connections. On 2,000 each
-has one call: nothing is shared by neighbours in a burst any more.`,
+		text: `The same 2,000 calls in flight are spread over more and more connections. Calls on one
+connection share system calls. With 2,000 connections, each call needs its own.`,
 		pictures: []picture{
 			{file: "connections", title: "Throughput and connections", x: logX("connections", chart.Count), y: callAxis, lines: runLines(perSecond, "get", "put")},
 			{file: "connections-p99", title: "Latency and connections", x: logX("connections", chart.Count), y: p99Axis, lines: runLines(p99, "get", "put")},
@@ -190,18 +188,18 @@ has one call: nothing is shared by neighbours in a burst any more.`,
 		},
 	}, {
 		step: "cache", title: "A table larger than the cache",
-		text: `Values of 1 KB and a budget of 256 MB for the server, 115 MB of it block cache.
-What is not in the block cache comes from the operating system's: the machine has
-more memory than the table, so this is the cost of reading, checking and unpacking
-blocks, not of a disk.`,
+		text: `Values have 1 KB, and the server has 256 MB of memory, of which 40 % are its block cache.
+The table fits into the operating system's page cache, so this measures the cost of reading,
+checking and decompressing blocks. For reads from the disk see
+[performance.md](performance.md#larger-than-memory).`,
 		pictures: []picture{
 			{file: "cache", title: "Throughput and table size", x: logX("bytes of values", chart.Bytes), y: callAxis, lines: runLines(perSecond, "get", "get, Zipfian", "put")},
 			{file: "cache-memory", title: "Memory and table size", x: logX("bytes of values", chart.Bytes), y: memoryAxis, lines: memoryLines},
 		},
 	}, {
 		step: "hotkey", title: "A hot key",
-		text: `Choices that prefer few records, down to a single one: all load is on one
-shard then, and its writes are ordered by one log.`,
+		text: `Uniform calls are compared with calls that prefer a few records (Zipfian), and with calls on
+a single record. All of these last go to one shard, whose log orders the writes.`,
 	},
 }
 
@@ -218,7 +216,7 @@ func draw(res *results, out string) error {
 		if s == nil {
 			continue
 		}
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s\n\n", sec.title, sec.text, s.when())
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n%s", sec.title, sec.text, s.caveat())
 		for _, p := range sec.pictures {
 			if err := os.WriteFile(filepath.Join(dir, p.file+".svg"), []byte(p.chart(s).SVG()), 0o644); err != nil {
 				return err
@@ -245,27 +243,26 @@ func head(res *results) string {
 	e := res.Environment
 	return fmt.Sprintf(`# Scale
 
-What more of something costs: throughput, latency, processor time and memory while
-one thing grows and all else stays. Written by `+"`make bench-scale`"+`; the figures are in
+This page shows how throughput, latency, processor time and memory change as shards, records,
+values or connections grow. `+"`make bench-scale`"+` writes it; the figures are in
 [scale/results.json](scale/results.json), and `+"`go run ./test/bench/scale -draw`"+` draws
 them again. How to read such figures is in [performance.md](performance.md).
 
-%d processors (%s), Linux %s, %s. A sync of 4 KB takes %.0f us there, a round trip on loopback %.0f us. Servers and load
+%d processors (%s), Linux %s. A sync of 4 KB takes %.0f us there, a round trip on loopback %.0f us. Servers and load
 generator share the machine; each server is a process of its own. Every point is a
 fresh cluster. Unless the point says otherwise: 8 shards, 1 replica, 100,000
 records of 128 bytes, 512 calls in flight, each write synced, and `+"`node.memory`"+` 1 GB.
 "CPU" is the processor time of all replica servers for each call. "Memory" is the
 most that the largest replica server had resident, and its share of the budget.
-`, e.Processors, e.CPU, e.Kernel, e.Client, e.SyncP50, e.Loopback)
+`, e.Processors, e.CPU, e.Kernel, e.SyncP50, e.Loopback)
 }
 
-// when says at what time and on how busy a machine a step was taken.
-func (s *stepResult) when() string {
-	text := fmt.Sprintf("Taken %s, load average %s before it.", s.Taken.Format(time.RFC3339), s.Load)
+// caveat warns of a step whose figures mean nothing.
+func (s *stepResult) caveat() string {
 	if s.Short {
-		text += " **A short run of tiny sizes, to show that the program works: not for quoting.**"
+		return "**A short run of tiny sizes, to show that the program works: not for quoting.**\n\n"
 	}
-	return text
+	return ""
 }
 
 // writeTable writes a row for each point and a column for each run; or, of a step
