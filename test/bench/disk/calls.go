@@ -102,10 +102,15 @@ func (t *trial) gets(ctx context.Context, callers, records int, length time.Dura
 	return report, err
 }
 
-const (
-	cachedAlone  = "gets of cached keys, 32 in flight"
-	cachedBeside = "the same beside 32 cold gets on their connection"
-)
+const cachedAlone = "gets of cached keys, 32 in flight"
+
+// coldCallers are the numbers of cold gets in flight beside the cached ones. The last takes all the
+// processor time of a small machine.
+var coldCallers = []int{4, 32}
+
+func cachedBeside(cold int) string {
+	return fmt.Sprintf("the same beside %d cold gets on their connection", cold)
+}
 
 // cachedBesideCold measures how much gets that wait for the disk delay those that do not.
 func (t *trial) cachedBesideCold(ctx context.Context) error {
@@ -116,10 +121,15 @@ func (t *trial) cachedBesideCold(ctx context.Context) error {
 	if _, err := t.record(cachedAlone, cached); err != nil {
 		return err
 	}
-	var wg sync.WaitGroup
-	var errCold error
-	wg.Go(func() { _, errCold = t.gets(ctx, callers, t.result.Records, t.o.duration) })
-	_, err := t.record(cachedBeside, cached)
-	wg.Wait()
-	return errors.Join(err, errCold)
+	for _, cold := range coldCallers {
+		var wg sync.WaitGroup
+		var errCold error
+		wg.Go(func() { _, errCold = t.gets(ctx, cold, t.result.Records, t.o.duration) })
+		_, err := t.record(cachedBeside(cold), cached)
+		wg.Wait()
+		if err := errors.Join(err, errCold); err != nil {
+			return err
+		}
+	}
+	return nil
 }

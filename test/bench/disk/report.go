@@ -123,8 +123,10 @@ func (c *caseResult) reportBytes(b *strings.Builder) {
 		fmt.Fprintf(b, "- The merges for the first gets wrote %s more. Until their end the server used at most %s.\n",
 			times(after.Written-c.AfterLoad.Written), times(after.MostUsed))
 	}
-	if alone, beside := c.readsOf(cachedAlone), c.readsOf(cachedBeside); alone != nil && beside != nil {
-		fmt.Fprintf(b, "- Cold gets raise the p99 of cached ones on their connection to ×%.1f.\n", float64(beside.P99)/float64(alone.P99))
+	for _, cold := range coldCallers {
+		if alone, beside := c.readsOf(cachedAlone), c.readsOf(cachedBeside(cold)); alone != nil && beside != nil {
+			fmt.Fprintf(b, "- %d cold gets raise the p99 of cached ones on their connection to ×%.1f.\n", cold, float64(beside.P99)/float64(alone.P99))
+		}
 	}
 	if r := c.Backup; r != nil {
 		fmt.Fprintf(b, "- A backup uploaded %s. After %s were overwritten, the next uploaded %s.\n", times(r.First), size(r.Changed), times(r.Second))

@@ -32,7 +32,7 @@ func TestReport(t *testing.T) {
 	}
 	res := &results{Cases: []*caseResult{{
 		benchCase: benchCase{10, 100}, LoadedBytes: 1024, AfterLoad: sample{Written: 3584, MostUsed: 1280, Used: 1024},
-		Runs:   []runResult{{Name: workloads[0].name, Report: report}, reads(cachedAlone, 200), reads(cachedBeside, 500)},
+		Runs:   []runResult{{Name: workloads[0].name, Report: report}, reads(cachedAlone, 200), reads(cachedBeside(32), 500)},
 		Course: []sample{{At: 1, Used: 5}}, Fio: map[int]float64{64: 200, 1: 7}, AfterFirstGets: sample{At: 9, Written: 4096},
 		Backup: &backupResult{First: 1024, Changed: 10, Second: 20}, Idle: &idleResult{Seconds: 200, Expired: 2048, Left: 3},
 	}, {benchCase: benchCase{20, 100}}}}
