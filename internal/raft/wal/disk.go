@@ -107,19 +107,25 @@ func (f osFile) Reserve(size int64) error {
 	return f.Truncate(size) // a simulated file has no holes
 }
 
+// fillBytes is the size of fill's writes. Linux caches a file in pieces as large as the writes that made
+// them, and every later write and sync looks at all blocks of the piece that it touches.
+const fillBytes = 32 << 10
+
 // fill zeroes [from, to), syncing after every megabyte. Syncing 64 MB at once stalled the log's own
 // syncs, and thus all writes, for 50 to 300 ms.
 func fill(f file, from, to int64) error {
-	zeros := make([]byte, min(to-from, 1<<20))
+	zeros := make([]byte, min(to-from, fillBytes))
 	for from < to {
-		n := min(to-from, int64(len(zeros)))
-		if _, err := f.WriteAt(zeros[:n], from); err != nil {
-			return err
+		for end := min(to, from+1<<20); from < end; {
+			n := min(end-from, int64(len(zeros)))
+			if _, err := f.WriteAt(zeros[:n], from); err != nil {
+				return err
+			}
+			from += n
 		}
 		if err := f.Sync(); err != nil {
 			return err
 		}
-		from += n
 	}
 	return nil
 }
