@@ -1,6 +1,7 @@
 package memdisk
 
 import (
+	"bytes"
 	"io/fs"
 	"maps"
 	"slices"
@@ -59,18 +60,25 @@ func (n *inode) setPage(i int64, p page) {
 // write stores b at an offset. It does not change the size.
 func (n *inode) write(b []byte, at int64) {
 	for len(b) > 0 {
-		var p [pageSize]byte
-		if old := n.pages[at/pageSize]; old != nil {
-			p = *old
-		}
-		done := copy(p[at%pageSize:], b)
-		if p == [pageSize]byte{} { // the raft log fills its segments with zeros
-			n.setPage(at/pageSize, nil)
-		} else {
-			n.setPage(at/pageSize, new(p))
-		}
-		b, at = b[done:], at+int64(done)
+		part := b[:min(int64(len(b)), pageSize-at%pageSize)]
+		n.setPage(at/pageSize, patched(n.pages[at/pageSize], part, at%pageSize))
+		b, at = b[len(part):], at+int64(len(part))
 	}
+}
+
+var zeros [pageSize]byte
+
+// patched returns a copy of old that has b at an offset.
+func patched(old page, b []byte, at int64) page {
+	if (old == nil || len(b) == pageSize) && bytes.Equal(b, zeros[:len(b)]) {
+		return nil // the raft log fills its segments with zeros
+	}
+	if old == nil {
+		old = &zeros
+	}
+	p := page(bytes.Clone(old[:]))
+	copy(p[at:], b)
+	return p
 }
 
 func (n *inode) read(b []byte, at int64) {

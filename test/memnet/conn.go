@@ -31,6 +31,9 @@ type stream struct {
 	writerGone       bool
 	broken           error // what the writer gets
 	reading, writing alarm
+	// arrival wakes the reader for the next segment. It has a timer of its own because moving a
+	// pending one to an earlier time makes the runtime sort all timers again.
+	arrival alarm
 }
 
 // segment is one write, or the end of the stream, on its way.
@@ -82,7 +85,7 @@ func (s *stream) send(seg segment) {
 	now := time.Now()
 	seg.due = now.Add(s.route.streamDelay())
 	s.underWay = append(s.underWay, seg)
-	if s.ring(&s.reading, seg.due, now); !seg.due.After(now) {
+	if s.ring(&s.arrival, seg.due, now); !seg.due.After(now) {
 		s.changed.Broadcast()
 	}
 }
@@ -100,7 +103,7 @@ func (s *stream) arrive(now time.Time) {
 	}
 	s.underWay = s.underWay[:copy(s.underWay, s.underWay[n:])]
 	if len(s.underWay) > 0 {
-		s.ring(&s.reading, s.underWay[0].due, now)
+		s.ring(&s.arrival, s.underWay[0].due, now)
 	}
 }
 

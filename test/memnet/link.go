@@ -46,7 +46,9 @@ func (n *Network) SetPortLink(from, to *Host, port uint16, l Link) {
 		if n.faults == nil {
 			n.faults = map[route]Link{}
 		}
-		n.faults[route{from, to, port}] = l
+		if n.faults[route{from, to, port}] = l; l == (Link{}) {
+			delete(n.faults, route{from, to, port})
+		}
 	})
 }
 
