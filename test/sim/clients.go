@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -38,6 +39,8 @@ const (
 	callTimeout = 2 * time.Second
 	// hastyTimeout is that of one client, which so gets to a new leader while the old one still answers.
 	hastyTimeout = 150 * time.Millisecond
+	// patientTimeout outlasts an election and the time for which the former leader keeps its entries.
+	patientTimeout = 6 * time.Second
 )
 
 // read scans the table at a place.
@@ -74,6 +77,9 @@ func (r *run) startClients(t *table) {
 	at, ctx := t.place, t.clients.ctx
 	for number := 1; number < connections; number++ {
 		c := &caller{number: number, history: t.history, door: at.door(t.model, number), random: r.newRandom(), seen: content{}}
+		if number == hasty {
+			c.timeout = hastyTimeout
+		}
 		if t.database != 0 && number == connections-1 {
 			c.door = &redisDoor{site: at.site, database: t.database, random: c.random}
 		}
@@ -99,7 +105,8 @@ type caller struct {
 	history *history
 	door    door
 	random  *rand.Rand
-	seen    content // what it has read last, and expects in a conditional write
+	timeout time.Duration // of a call; 0 = callTimeout
+	seen    content       // what it has read last, and expects in a conditional write
 }
 
 func (c *caller) next() linear.Input {
@@ -129,11 +136,7 @@ func (c *caller) amount() int64 { return 1 + c.random.Int64N(1e9) }
 // call makes a call and records it. It is not interrupted when the client is told to stop, since
 // every unknown outcome weakens the history.
 func (c *caller) call(in linear.Input) error {
-	timeout := callTimeout
-	if c.number == hasty {
-		timeout = hastyTimeout
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(c.timeout, callTimeout))
 	defer cancel()
 	call := c.history.begin(c.number, in)
 	out, err := c.door.call(ctx, in)

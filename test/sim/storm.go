@@ -23,6 +23,9 @@ const (
 	stormRound  = 1500 * time.Millisecond
 )
 
+// giveUpTime exceeds the time for which a deposed leader waits to learn the outcome of its entries.
+const giveUpTime = 2500 * time.Millisecond
+
 // storm deposes a table's leaders again and again. A stale read or a lost answer needs a call in
 // the few milliseconds around a change of leader, which single faults bring too seldom.
 func (r *run) storm(t *table, _ args) error {
@@ -55,6 +58,10 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 	case "is deaf": // its entries commit without it
 		defer s.setLinks(peers, leader, false, cut)()
 		r.volley(t, extra)
+		if r.random.IntN(2) == 0 {
+			r.note("  and stays so until it has given up its entries")
+			r.sleep(giveUpTime)
+		}
 	case "is mute": // late acknowledgements keep it in office while another is elected
 		defer s.setLinks(peers, leader, false, late)()
 		r.sleep(stormRound / 3)
@@ -74,13 +81,14 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 }
 
 // volley begins an increment of several keys at once. Nothing shows better that a call was applied twice.
+// The calls are patient, so that they get the answer of a leader that gives up.
 func (r *run) volley(t *table, calls *crew) {
 	if t.model == ordered {
 		return
 	}
 	for _, i := range r.random.Perm(len(busyKeys))[:3] {
 		c := t.operatorCaller()
-		c.random = r.newRandom()
+		c.random, c.timeout = r.newRandom(), patientTimeout
 		calls.Go(func() {
 			defer c.door.close()
 			_ = c.call(linear.Input{Kind: linear.Incr, Hash: busyKeys[i], Cell: linear.Counter, By: c.amount()}) // the history has the outcome
