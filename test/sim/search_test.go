@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -53,17 +54,27 @@ type program struct {
 	env  []string
 }
 
+// scratchDir makes a directory for the real files of a trial, in memory where the system offers
+// that. Archives are synced every few seconds of virtual time, and all servers wait meanwhile.
+func scratchDir() (string, error) {
+	if dir, err := os.MkdirTemp("/dev/shm", "arion-sim"); err == nil {
+		return dir, nil
+	}
+	return os.MkdirTemp("", "arion-sim")
+}
+
 func (p program) try(s schedule) (trial, error) {
-	file, err := os.CreateTemp("", "schedule")
+	dir, err := scratchDir()
 	if err != nil {
 		return trial{}, err
 	}
-	defer func() { _ = os.Remove(file.Name()) }() // a temporary file
-	if _, err := file.WriteString(s.String()); cmp.Or(err, file.Close()) != nil {
-		return trial{}, fmt.Errorf("cannot write %s", file.Name())
+	defer func() { _ = os.RemoveAll(dir) }() // only temporary files
+	file := filepath.Join(dir, "schedule")
+	if err := os.WriteFile(file, []byte(s.String()), 0o600); err != nil {
+		return trial{}, err
 	}
-	cmd := exec.Command(p.path, "-test.run=^TestOne$", "-sim.schedule="+file.Name(), "-sim.standstill="+standstillFlag.String())
-	cmd.Env = append(append(os.Environ(), "GOMAXPROCS=1", "GOGC=300"), p.env...)
+	cmd := exec.Command(p.path, "-test.run=^TestOne$", "-sim.schedule="+file, "-sim.standstill="+standstillFlag.String())
+	cmd.Env = slices.Concat(os.Environ(), []string{"GOMAXPROCS=1", "GOGC=300", "TMPDIR=" + dir}, p.env)
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
 		return trial{}, err
