@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"go/parser"
 	"go/token"
+	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,15 +21,37 @@ import (
 )
 
 var (
-	mutantSeedsFlag = flag.Uint64("sim.mutant-seeds", 0, "how many seeds TestMutantsAreFound may try for each mutant")
+	mutantSeedsFlag = flag.Int("sim.mutant-seeds", 0, "how many seeds TestMutantsAreFound may run for each mutant")
 	mutantBuildFlag = flag.String("sim.mutant-build", "", "a file that keeps the build of the mutants for further runs")
 )
 
 // A mutant is this store with a mistake in it. The sources are replaced while the compiler reads
 // them (go build -overlay), so no trace of it is in the product.
 type mutant struct {
-	name  string
+	name string
+	// needs is a regular expression for the steps that expose the mistake, in which T stands for any
+	// one table. Seeds that lack them are not run, which saves most of the time.
+	needs string
 	edits []edit
+}
+
+// mostSeeds bounds the seeds that are drawn for one mutant.
+const mostSeeds = 100_000
+
+// schedules yields those schedules of a search that have the steps which the mutant needs.
+func (m mutant) schedules(first uint64) iter.Seq[schedule] {
+	var forms []string
+	for _, table := range slices.Compact(slices.Clone(aTable)) {
+		forms = append(forms, strings.ReplaceAll(m.needs, "T", table))
+	}
+	needs := regexp.MustCompile("(?s)" + strings.Join(forms, "|"))
+	return func(yield func(schedule) bool) {
+		for i := range uint64(mostSeeds) {
+			if s := generate(first+i, *stepsFlag); needs.MatchString(s.String()) && !yield(s) {
+				return
+			}
+		}
+	}
 }
 
 // An edit replaces text that occurs exactly once in a file.
@@ -38,8 +63,18 @@ const mutantVariable = "ARION_MUTANT"
 // TestMutantsFit notices sources that have moved away under the mutants.
 func TestMutantsFit(t *testing.T) { writeOverlay(t) }
 
-// TestMutantsAreFound proves the judge. Each mutant meets the seeds of any search, from the first
-// on, until a check fails. The same schedule must then pass without the mistake.
+// TestGeneratorDrawsWhatMutantsNeed notices actions that were renamed or have become too rare.
+func TestGeneratorDrawsWhatMutantsNeed(t *testing.T) {
+	for _, m := range planted {
+		next, stop := iter.Pull(m.schedules(1))
+		s, found := next()
+		stop()
+		require.True(t, found && s.seed <= 2000, "none of the first 2,000 seeds has the steps that %s needs", m.name)
+	}
+}
+
+// TestMutantsAreFound proves the judge. Each mutant meets the seeds of any search that have the steps
+// which it needs, until a check fails. The same schedule must then pass without the mistake.
 func TestMutantsAreFound(t *testing.T) {
 	if *mutantSeedsFlag == 0 {
 		t.Skip("takes many minutes; use make sim-mutants")
@@ -47,9 +82,12 @@ func TestMutantsAreFound(t *testing.T) {
 	build := buildMutants(t)
 	for _, m := range planted {
 		t.Run(m.name, func(t *testing.T) {
+			t.Parallel()
 			var spent tally
-			for i := range *mutantSeedsFlag {
-				s := generate(max(*seedFlag, 1)+i, *stepsFlag)
+			for s := range m.schedules(max(*seedFlag, 1)) {
+				if spent.runs == *mutantSeedsFlag {
+					break
+				}
 				broken, err := program{build, []string{mutantVariable + "=" + m.name}}.try(s)
 				require.NoError(t, err)
 				if spent.add(broken); broken.check == "" {
