@@ -57,6 +57,8 @@ for package in rrdb admin arion; do
 	gofmt -w "$out/$package"
 	to=$root/idl/pegasus/$package
 	[ "$package" = arion ] && to=$root/idl/arion
-	rm -rf "${to:?}"
-	cp -r "$out/$package" "$to"
+	# Only the generated files are replaced: idl/arion also holds code that is not generated.
+	mkdir -p "$to"
+	find "$to" -maxdepth 1 -name '*.go' -exec grep -q 'DO NOT EDIT' {} \; -delete
+	cp "$out/$package"/*.go "$to"
 done
