@@ -127,7 +127,7 @@ func (s *Server) takeIn(state *catalog.State, e *arion.NodeEndpoint) {
 		defer s.merging.Store(false)
 		report, err := s.MergeCatalog(ctx, state, []string{e.RPCAddress}, true)
 		if err != nil {
-			s.Log.WithError(err).WithField("node", e.RPCAddress).Warn("server that comes late is not taken in yet")
+			s.Log.WithError(err).WithField("node", e.RPCAddress).Warn("a server that was missing when the catalog was rebuilt cannot be added yet")
 			return
 		}
 		s.Log.WithField("node", e.RPCAddress).Info("server that was missing when the catalog was rebuilt is taken in: " + strings.Join(report, "\n"))

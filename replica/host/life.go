@@ -42,7 +42,7 @@ func (h *Host) noteLife() {
 		return
 	}
 	if err := h.o.Life.Accepted(); err != nil {
-		h.log.WithError(err).Warn("it is not noted that the metas know this life of the node")
+		h.log.WithError(err).Warn("cannot record on disk that the meta servers have accepted this start of the node")
 	}
 }
 

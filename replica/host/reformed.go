@@ -41,17 +41,17 @@ func (h *Host) prepareSource(a *arion.ReplicaAssignment) {
 	log := h.log.WithField("shard", shardID{a.TableID, a.Shard}.String()).WithField("replica", a.FormedFrom)
 	end, err := h.o.LogEnd(a.FormedFromGroup, a.FormedFrom)
 	if err = errors.Join(err, h.o.CommitAll(a.FormedFromGroup, a.FormedFrom)); err != nil {
-		log.WithError(err).Error("end of the log of a replica that a new group begins with may be lost")
+		log.WithError(err).Error("shard recovery cannot read all of the survivor's raft log; its last writes may be lost")
 	}
 	p, err := h.o.Open(old, dir, nil, func() {})
 	if err != nil {
-		log.WithError(err).Error("replica that a new group begins with does not open, so it begins with what its engine holds")
+		log.WithError(err).Error("the survivor of a shard recovery does not open; the shard continues from its flushed records, without its raft log")
 		return
 	}
 	h.awaitReplay(p, end.CommandIndex)
-	log.WithField("applied", p.AppliedIndex()).WithField("logged", end.CommandIndex).Warn("replica ends, its shard is formed anew from what it holds")
+	log.WithField("applied", p.AppliedIndex()).WithField("logged", end.CommandIndex).Warn("replica is closed for shard recovery, which continues from its data")
 	if err := p.Close(); err != nil {
-		log.WithError(err).Error("replica that a new group begins with closed with an error")
+		log.WithError(err).Error("the survivor of a shard recovery closed with an error")
 	}
 }
 
