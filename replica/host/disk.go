@@ -26,7 +26,10 @@ func (h *Host) judgeReplicas() {
 		room = room || d.TakesReplicas() && !d.Full()
 	}
 	for _, r := range h.serving.Load().replicas {
-		r.SetUnfit(r.disk.Full())
+		if full := r.disk.Full(); full != r.diskUnfit { // SetUnfit starts another round
+			r.diskUnfit = full
+			r.SetUnfit(full)
+		}
 		r.StopWithoutSpace(room)
 	}
 }

@@ -31,23 +31,24 @@ func (h *Host) trouble() error {
 	return nil
 }
 
-// judge updates whether the node is unfit to lead. While it is, every round prompts the replicas to
-// hand over their leadership.
+// judge updates whether the node is unfit to lead, and prompts each replica once to hand over its
+// leadership. The replica retries by itself. A prompt starts another round, so one in every round
+// would leave no pause between them.
 func (h *Host) judge() {
 	reason := h.trouble()
 	if unfit := reason != nil; unfit != h.unfit {
 		h.unfit = unfit
 		h.o.SetUnfit(unfit)
 		if unfit {
-			h.log.WithError(reason).Error("this node can hardly write: others lead its shards where they can")
+			h.log.WithError(reason).Error("this node's disk is full or slow; other nodes take over as leaders where they can")
 		} else {
 			h.log.Info("this node may lead again")
 		}
 	}
-	if !h.unfit {
-		return
-	}
 	for _, r := range h.serving.Load().replicas {
-		r.Reconsider()
+		if h.unfit && !r.nodeUnfit {
+			r.Reconsider()
+		}
+		r.nodeUnfit = h.unfit
 	}
 }

@@ -32,6 +32,7 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"golang.org/x/time/rate"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/backup/store"
@@ -59,6 +60,11 @@ import (
 const (
 	// syncInterval is how often the node reports and asks while nothing happens.
 	syncInterval = time.Second
+	// After roundBurst rounds in quick succession, rounds are at least roundGap apart. Each costs the
+	// meta leader a round trip to its followers, so a replica that reports changes without end must
+	// not be able to start them as fast as the network allows.
+	roundBurst = 100
+	roundGap   = 20 * time.Millisecond
 	// maxOpening bounds replicas opened at once: opening is disk-bound, and a
 	// restart with hundreds of shards must not open them one by one either.
 	maxOpening = 8
@@ -202,6 +208,9 @@ type Replica struct {
 	// handedOver is the slot from which on the metas have seen other shards take over; 0 = none.
 	handedOver atomic.Uint32
 	upkeep     *upkeep.Replica
+	// nodeUnfit and diskUnfit are what the shard was last told about its node and its disk. Only the
+	// sync loop uses them.
+	nodeUnfit, diskUnfit bool
 }
 
 // Name is that of the shard: 2.7, the id of the table and its number.
@@ -365,9 +374,10 @@ func (h *Host) Each(f func(tableID, shard int32, r *Replica)) {
 
 // run is the sync loop. Pokes that arrive during a round are merged into one further round.
 func (h *Host) run() {
+	rounds := rate.NewLimiter(rate.Every(roundGap), roundBurst)
 	for {
 		h.round()
-		time.Sleep(h.rest())
+		time.Sleep(max(h.rest(), rounds.Reserve().Delay()))
 		select {
 		case <-h.ctx.Done():
 			return
@@ -495,7 +505,7 @@ func (h *Host) acceptRules(text string) {
 	}
 	rules, err := acl.ParseRules(text)
 	if err != nil {
-		h.log.WithError(err).Error("rules of who may do what are not understood, the ones before stay in force")
+		h.log.WithError(err).Error("the new users and grants cannot be read; the previous ones stay in force")
 		return
 	}
 	h.rules.Store(rules)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/clock"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
@@ -178,4 +179,34 @@ func TestReadinessFollowsTheLastWordOfTheMetas(t *testing.T) {
 	h.o.Disk = storage.NewDisk(t.TempDir(), math.MaxInt64/2, h.log)
 	require.NoError(t, h.Ready(), "reads go on")
 	require.Regexp(t, "writes are refused.*replica.disk_low_water", h.Failed()[0])
+}
+
+// restless is a meta server that never answers, and has the host poked during every round.
+type restless struct {
+	host   *Host
+	opened chan struct{} // closed when host is set
+	rounds int
+}
+
+func (r *restless) Call(context.Context, string, string, frame.Message, frame.Message) error {
+	<-r.opened
+	r.rounds++
+	r.host.Poke()
+	return os.ErrDeadlineExceeded
+}
+
+func TestEndlessPokesDoNotFloodTheMetas(t *testing.T) {
+	n := startNode(t)
+	require.NoError(t, n.Close())
+	synctest.Test(t, func(t *testing.T) {
+		o, meta := n.o, &restless{opened: make(chan struct{})}
+		o.Pool, o.Jobs, o.Clock = meta, nil, clock.New(clock.Options{})
+		h, err := Open(o)
+		require.NoError(t, err)
+		meta.host = h
+		close(meta.opened)
+		time.Sleep(2 * time.Second)
+		require.NoError(t, h.Close())
+		require.InDelta(t, roundBurst+int(2*time.Second/roundGap), meta.rounds, 3)
+	})
 }
