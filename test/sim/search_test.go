@@ -48,6 +48,10 @@ type trial struct {
 	cluster, process time.Duration
 }
 
+// runtimeSettings trade memory for speed. A trial uses one thread, collects garbage seldom, and keeps
+// the stacks and pages that it will soon need again.
+var runtimeSettings = []string{"GOMAXPROCS=1", "GOGC=600", "GODEBUG=gcshrinkstackoff=1,madvdontneed=0"}
+
 // A program is a build of these tests, with its environment.
 type program struct {
 	path string
@@ -74,7 +78,7 @@ func (p program) try(s schedule) (trial, error) {
 		return trial{}, err
 	}
 	cmd := exec.Command(p.path, "-test.run=^TestOne$", "-sim.schedule="+file, "-sim.standstill="+standstillFlag.String())
-	cmd.Env = slices.Concat(os.Environ(), []string{"GOMAXPROCS=1", "GOGC=300", "TMPDIR=" + dir}, p.env)
+	cmd.Env = slices.Concat(os.Environ(), runtimeSettings, []string{"TMPDIR=" + dir}, p.env)
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
 		return trial{}, err
