@@ -264,13 +264,15 @@ type Figures struct {
 	DebtBytes uint64
 	// ExpiresAt is the clock at which expired records will make a merge due, or 0.
 	ExpiresAt uint32
+	// Backlog is the share of the tables that newer records have overwritten; see WriteRate.
+	Backlog float64
 }
 
 // Figures estimates them.
 func (p *Planner) Figures(v View) Figures {
 	s, all := p.surveyOf(&v), tables(v.Tables)
 	dead, _ := s.dead(&v)
-	f := Figures{LiveBytes: uint64(max(0, s.bytes-dead)), Records: uint64(s.records(&v) + 0.5), ExpiresAt: s.expiresAt(v)}
+	f := Figures{LiveBytes: uint64(max(0, s.bytes-dead)), Records: uint64(s.records(&v) + 0.5), ExpiresAt: s.expiresAt(v), Backlog: p.backlog(&v)}
 	if level0 := all.in(0, 0); p.upper != nil || len(level0) >= fullLevel0 {
 		f.DebtBytes = level0.bytes()
 	}

@@ -192,12 +192,12 @@ func TestWritersAreSlowedByDegrees(t *testing.T) {
 	s := openScaled(t)
 	resume := s.compactor.pause()
 	var last uint64
-	for files := 1; files <= overwhelmedLevel0; files++ {
+	for files := 1; files <= lsm.OverwhelmedLevel0; files++ {
 		require.NoError(t, s.Apply(putsOf("k")))
 		require.NoError(t, s.Flush())
 		require.Eventually(t, func() bool { s.compactor.work(); return s.compactor.level0.Load() == int64(files) }, time.Minute, time.Millisecond)
 		stats := s.Stats()
-		require.Equal(t, files > slowLevel0, stats.WriteBytesPerSec > 0, files)
+		require.Equal(t, files > lsm.SlowLevel0, stats.WriteBytesPerSec > 0, files)
 		require.True(t, last == 0 || stats.WriteBytesPerSec <= last, files)
 		last = stats.WriteBytesPerSec
 	}

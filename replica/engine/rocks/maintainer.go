@@ -102,7 +102,7 @@ func (k *maintainer) look(o *Opener, now time.Time) {
 	for _, s := range o.stores() {
 		if s.enter() == nil {
 			s.compactor.wakeIfDue(now)
-			behind = behind || s.compactor.level0.Load() >= hurryLevel0
+			behind = behind || s.compactor.level0.Load() >= hurryLevel0 || s.compactor.figures.Load().Backlog >= lsm.SlowBacklog
 			s.leave()
 		}
 	}

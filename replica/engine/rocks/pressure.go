@@ -1,33 +1,20 @@
 package rocks
 
-import "time"
+import (
+	"time"
 
-// Writers are slowed by the number of tables in level 0, and never stopped. From slowLevel0 on the engine
-// asks for a pause per byte that grows with each table, so that writing settles at the rate which the
-// merges sustain. The leader of a shard keeps that pause before it proposes. A follower has no say in
-// what it is sent, so from overwhelmedLevel0 on Apply itself waits.
-const (
-	slowLevel0, overwhelmedLevel0 = 36, 72
-	// halfwayBytesPerSec is the rate halfway between the two, and leastBytesPerSec the lowest.
-	halfwayBytesPerSec = 32 << 20
-	leastBytesPerSec   = 2 << 20
+	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
-// writeRate returns the bytes per second that a database with so many tables in level 0 asks for at
-// most, or 0 for any.
-func writeRate(level0 int64) uint64 {
-	if level0 <= slowLevel0 {
-		return 0
-	}
-	return uint64(max(halfwayBytesPerSec*(overwhelmedLevel0-level0)/(level0-slowLevel0), leastBytesPerSec))
-}
+// The engine asks for the rate of lsm.WriteRate, and the leader of a shard keeps it by pausing before it
+// proposes. A follower has no say in what it is sent, so from lsm.OverwhelmedLevel0 on Apply itself waits.
 
 // holdBack delays a write of so many bytes if the database is overwhelmed. The store must be entered.
 func (s *store) holdBack(bytes int) {
-	if s.compactor.level0.Load() < overwhelmedLevel0 {
+	if s.compactor.level0.Load() < lsm.OverwhelmedLevel0 {
 		return
 	}
-	pause := time.Duration(bytes) * time.Second / leastBytesPerSec
+	pause := time.Duration(bytes) * time.Second / lsm.LeastBytesPerSec
 	s.opener.heldBack.Add(int64(pause))
 	select {
 	case <-time.After(pause):
@@ -43,7 +30,7 @@ const (
 	// appliedDecay is what remains of the applied rate after each tick. It rises at once.
 	appliedDecay = 0.9
 	// hurryLevel0 lifts the limit shortly before writers would be slowed.
-	hurryLevel0 = slowLevel0 - 4
+	hurryLevel0 = lsm.SlowLevel0 - 4
 )
 
 // mergeRate returns the bytes per second for all merges together, or 0 for no limit. Unless one is

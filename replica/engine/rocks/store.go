@@ -18,6 +18,7 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
 // store is one open database.
@@ -185,6 +186,7 @@ func (s *store) Stats() engine.Stats {
 	var c C.arion_stats
 	C.arion_get_stats(s.c, &c)
 	figures, level0 := s.compactor.figures.Load(), s.compactor.level0.Load()
+	rate := lsm.WriteRate(level0, figures.Backlog)
 	return engine.Stats{
 		SizeBytes:              uint64(c.size_bytes),
 		HeldBytes:              uint64(c.held_bytes),
@@ -201,9 +203,9 @@ func (s *store) Stats() engine.Stats {
 		RunningCompactions:     uint64(c.running_compactions) + uint64(s.compactor.running.Load()),
 		RunningFlushes:         uint64(c.running_flushes),
 		FilterDropped:          uint64(c.filter_dropped),
-		WriteDelayed:           c.write_delayed != 0 || writeRate(level0) > 0,
-		WriteStopped:           c.write_stopped != 0 || level0 >= overwhelmedLevel0,
-		WriteBytesPerSec:       writeRate(level0),
+		WriteDelayed:           c.write_delayed != 0 || rate > 0,
+		WriteStopped:           c.write_stopped != 0 || level0 >= lsm.OverwhelmedLevel0,
+		WriteBytesPerSec:       rate,
 		OpenIters:              s.iters.Len(),
 		BackgroundError:        s.take("background", C.arion_background_error(s.c)),
 	}
