@@ -25,8 +25,8 @@ const (
 	table = "disk"
 	// steadyShare of the sustained rate is where latency is judged.
 	steadyShare = 0.6
-	// mostAtFullSpeed bounds the run that finds the sustained rate.
-	mostAtFullSpeed = 2 * time.Minute
+	// mostAtFullSpeed bounds each of the runs that find the sustained rate.
+	mostAtFullSpeed = 100 * time.Second
 	// recordOverhead is about what key and header add to a value.
 	recordOverhead = 50
 )
@@ -208,11 +208,18 @@ var workloads = []struct {
 }
 
 // steady overwrites records in an open loop. A load of that length would not fit the disk. The sustained
-// rate is that of the load or of overwrites at full speed, whichever is lower.
-func (t *trial) steady(ctx context.Context) error {
-	full, err := t.run(ctx, "overwrites at full speed", "set", "--distribution", "uniform", "--in-flight", t.result.inFlight(),
-		"--duration", max(t.o.duration, min(t.o.steady/4, mostAtFullSpeed)).String())
-	if err != nil {
+// rate is that of the load or of overwrites at full speed, whichever is lower. The first overwrites do
+// not count, since merges have yet to fall behind.
+func (t *trial) steady(ctx context.Context) (err error) {
+	var full *bench.Report
+	for _, name := range []string{"first overwrites at full speed", "sustained overwrites"} {
+		full, err = t.run(ctx, name, "set", "--distribution", "uniform", "--in-flight", t.result.inFlight(),
+			"--duration", max(t.o.duration, min(t.o.steady/4, mostAtFullSpeed)).String())
+		if err != nil {
+			return err
+		}
+	}
+	if err := t.watch.awaitRest(ctx, t.o.duration); err != nil {
 		return err
 	}
 	_, err = t.run(ctx, steadyRun, "set", "--distribution", "uniform", "--in-flight", "2000", "--duration", t.o.steady.String(),
