@@ -5,7 +5,7 @@
 # Usage: scripts/bench-compare.sh [OUT]      OUT gets every run; default a new file
 #   ROUNDS=3 DURATION=3 SIZES="128 1024" RECORDS=100000 PORT=29700 BENCH_DIR=DIR
 #   ARION=BINARY compares one that is built already
-#   CONTESTANTS may also name arion-3-64 (three replicas, 64 shards), and former-3, which is the
+#   CONTESTANTS may also name arion-3-2 and arion-3-64 (three replicas, so many shards), and former-3, which is the
 #   program FORMER=BINARY, such as one from scripts/build-commit.sh
 #   WORKLOADS="get set" FLOORS="echo framed rocks"
 #
@@ -105,6 +105,7 @@ start() {
     arion-1) start_arion "$1" $((PORT + 40)) 1 ;;
     arion-3) start_arion "$1" $((PORT + 70)) 3 ;;
     arion-3-64) start_arion "$1" $((PORT + 100)) 3 -p 64 -e storage.shards=64 ;;
+    arion-3-2) start_arion "$1" $((PORT + 160)) 3 -p 8 -e storage.shards=2 ;;
     former-3) start_arion "$1" $((PORT + 130)) 3 ;;
   esac
 }
@@ -120,6 +121,7 @@ run() {
     arion-1) run_arion $((PORT + 40)) "${@:2}" ;;
     arion-3) run_arion $((PORT + 70)) "${@:2}" ;;
     arion-3-64) run_arion $((PORT + 100)) "${@:2}" ;;
+    arion-3-2) run_arion $((PORT + 160)) "${@:2}" ;;
     former-3) run_arion $((PORT + 130)) "${@:2}" ;;
     floor-*) "$work/peer" -mode "${1#floor-}" -dir "$work" "${common[@]}" ;;
   esac
