@@ -191,8 +191,8 @@ func (p *Shard) eachChange(from, to uint64, visit func(version uint64, batch []b
 	}
 	defer it.Close()
 	var page engine.Page
-	for {
-		if err := it.Next(changesRows, pageBytes, &page); err != nil || page.Len() == 0 {
+	for rows := 1; ; rows = min(16*rows, changesRows) { // the trimming of each second mostly needs one row
+		if err := it.Next(rows, pageBytes, &page); err != nil || page.Len() == 0 {
 			p.NoteDamage(err)
 			return err
 		}
