@@ -4,7 +4,7 @@ import {run, usePoll} from './api.js';
 import {Facts, Grid, Meter, change} from './parts.js';
 import {Latest} from './events.js';
 import {History} from './history.js';
-import {bytes, clock, count, estimate, milliseconds, plural} from './format.js';
+import {bytes, clock, count, estimate, milliseconds, plural, shardName, stateInWords} from './format.js';
 
 const signs = {well: '✓', warning: '!', critical: '✕', note: 'i'};
 
@@ -33,7 +33,7 @@ export function Cluster({cluster}) {
         {name: 'whole', label: 'Replicas', width: '18%', wide: true, sort: t => t.whole / t.shards, show: health},
       ]} />
     </section>
-    <section><h2>Jobs</h2><${Jobs} /></section>`}
+    <section><h2>Jobs</h2><${Jobs} tables=${tables} /></section>`}
     ${metas.length > 0 && html`<section><h2>Meta servers</h2><ul class="plain">${metas.map(m => html`<li key=${m.address}>
       <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} ${m.leads && html`<strong>(leader)</strong>`} <span class="quiet">${m.error}</span></li>`)}</ul></section>`}`;
 }
@@ -68,14 +68,21 @@ export function Findings({findings}) {
     ${findings.length > most && html`<button class="link" onClick=${() => setMost(Infinity)}>Show all ${findings.length} findings</button>`}</section>`;
 }
 
-export const health = t => (t.whole === t.shards ? `all ${t.replicas}` :
-  html`<strong class=${t.writable < t.shards ? 'critical' : 'warning'}>${t.writable < t.shards ?
-    `${t.shards - t.writable} of ${plural(t.shards, 'shard')} take no writes` : `missing in ${t.shards - t.whole} of ${plural(t.shards, 'shard')}`}</strong>`);
+// lackOf says what is wrong with a table that has not all of its replicas.
+export const lackOf = t => (t.writable < t.shards ?
+  `${t.shards - t.writable} of ${plural(t.shards, 'shard')} cannot be written` : `missing in ${t.shards - t.whole} of ${plural(t.shards, 'shard')}`);
+
+const health = t => (t.whole === t.shards ? `all ${t.replicas}` : html`<strong class=${t.writable < t.shards ? 'critical' : 'warning'}>${lackOf(t)}</strong>`);
+
+const capital = text => text[0].toUpperCase() + text.slice(1);
+
+// headlineOf joins "node A" and "it is not alive" into a sentence. Of the whole cluster, "it" may mean something else.
+const headlineOf = (subject, what) => capital(subject !== 'cluster' && what.startsWith('it ') ? subject + what.slice(2) : `${subject}: ${what}`);
 
 function Finding({severity, subject, what, evidence, next}) {
   return html`
-    <h3><span class="sign" aria-hidden="true">${signs[severity]}</span><span class="unseen">${severity}: </span>${subject}: ${what}</h3>
-    <p class="evidence">${evidence}</p>
+    <h3><span class="sign" aria-hidden="true">${signs[severity]}</span><span class="unseen">${severity}: </span>${headlineOf(subject, what)}</h3>
+    <p class="evidence">${evidence.replace(/^(the|its?|a) /, capital)}</p>
     <p class="next"><span class="quiet">Next:</span> ${next.map((step, i) => html`${step.command ?
       html`<a class="command" href=${'#/shell/' + encodeURIComponent(step.text)}>${step.text}</a>` : step.text}${i < next.length - 1 && !step.text.endsWith(':') ? '; ' : ' '}`)}</p>`;
 }
@@ -107,12 +114,12 @@ function Nodes({nodes, findings}) {
   ]} />`;
 }
 
-function Jobs() {
+function Jobs({tables}) {
   const {data, error, refresh} = usePoll(() => run(['job', 'list']), 10);
   if (!data) return html`<p class="quiet">${error || ' '}</p>`;
   if (data.rows.length === 0) return html`<p class="quiet">No job is running. Splits, compactions, backups and drains appear here.</p>`;
   return html`<ul class="jobs">${data.rows.map(j => html`<li key=${j.job}>
-    <strong>${j.job}</strong> ${j.state} ${j.percent !== null && html`<progress max="100" value=${j.percent}></progress> ${j.percent} %`}
+    <strong>${j.job.replace(/(?<=^split:).*/, shard => shardName(tables, shard))}</strong> ${stateInWords(j.state)} ${j.percent !== null && html`<progress max="100" value=${j.percent}></progress> ${j.percent} %`}
     ${j.left && html`<span class="quiet">left: ${j.left}</span>`}
     ${!j.job.startsWith('compact:') && html`<button onClick=${() => change(['job', 'cancel', j.job]).then(refresh)}>Cancel</button>`}</li>`)}</ul>
     <p class="quiet">${plural(data.rows.length, 'job')}</p>`;

@@ -2,7 +2,7 @@
 import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Grid, Loading, Problem} from './parts.js';
-import {bytes, clock, day, duration} from './format.js';
+import {bytes, clock, day, duration, stateInWords} from './format.js';
 
 export function Copies({cluster: {tables}}) {
   const {data, error} = usePoll(async () => {
@@ -17,18 +17,18 @@ export function Copies({cluster: {tables}}) {
       <${Grid} caption="What would be lost" search="name" empty="There is no table yet." rows=${tables.map(t => lossOf(t, duplications.rows))} columns=${[
         {name: 'name', label: 'Table', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
         {name: 'seconds', label: 'You would lose', wide: true, show: t => (t.by ? `the writes of the last ${duration(t.seconds)}` : html`<strong class="critical">everything</strong>`)},
-        {name: 'by', label: 'The rest is in', wide: true, show: t => t.by || 'no backup plan and no duplication'},
+        {name: 'by', label: 'Protected by', wide: true, show: t => t.by || 'neither a backup nor a duplication'},
       ]} />
       <p class="quiet">This counts the last complete backup of each plan, archives of changes, and duplications that have finished their first copy. It assumes that they are kept outside the cluster.</p></section>
     <section><h2>Backup plans</h2><${Problem} text=${plans.refused} />
       <${Grid} caption="Backup plans" empty="There is no plan. Make one in the shell, with backup create." rows=${plans.rows} columns=${[
         {name: 'plan', label: 'Plan'}, {name: 'to', label: 'Location', wide: true}, {name: 'tables', label: 'Tables'}, {name: 'every', label: 'Every', show: p => p.every ?? 'once'},
         {name: 'ended', label: 'Last run', wide: true, show: p => (p.ended ? `${day(p.ended)}, ${clock(p.ended)}` : 'never')},
-        {name: 'bytes', label: 'Size', number: true, show: p => bytes(p.bytes)}, {name: 'state', label: 'State', wide: true},
+        {name: 'bytes', label: 'Size', number: true, show: p => bytes(p.bytes)}, {name: 'state', label: 'State', wide: true, show: p => stateInWords(p.state)},
       ]} /></section>
     <section><h2>Duplications</h2><${Problem} text=${duplications.refused} />
       <${Grid} caption="Duplications" empty="No table is duplicated. Start a duplication in the shell, with dup add." rows=${duplications.rows.map(d => ({...d, key: d.table + d.to + d.as}))} columns=${[
-        {name: 'table', label: 'Table'}, {name: 'to', label: 'To', wide: true}, {name: 'as', label: 'Name there'}, {name: 'state', label: 'State'},
+        {name: 'table', label: 'Table'}, {name: 'to', label: 'To', wide: true}, {name: 'as', label: 'Name there'}, {name: 'state', label: 'State', show: d => stateInWords(d.state)},
         {name: 'behind_seconds', label: 'Behind', number: true, show: d => (d.behind_seconds === null ? '–' : duration(d.behind_seconds))},
         {name: 'trouble', label: 'Trouble', wide: true},
       ]} /></section>`;

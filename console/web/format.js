@@ -42,6 +42,14 @@ export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
 // shardName gives a shard's name as people type it: users.0 for 4.0. That of a dropped table keeps the id.
 export const shardName = (tables, shard) => shard.replace(/^\d+(?=\.\d+$)/, id => tables.find(t => t.id === Number(id))?.name ?? id);
 
+// The states of shards, jobs, backup plans and duplications are fixed words for programs. People get those that the shell shows them.
+const states = {
+  'serves': 'serving', 'is to split': 'waiting to split', 'splits': 'splitting', 'begins': 'starting after a split',
+  'waits': 'waiting', 'makes': 'making', 'starts': 'starting', 'copies': 'copying', 'follows': 'following',
+};
+const knownState = new RegExp(`^(${Object.keys(states).join('|')})\\b`);
+export const stateInWords = state => state.replace(knownState, word => states[word]);
+
 // The shell gives bytes as {utf8}, with b64 beside it where that is not all of them.
 export const rawOf = b => (b.b64 !== undefined ? Uint8Array.from(atob(b.b64), c => c.charCodeAt(0)) : new TextEncoder().encode(b.utf8));
 

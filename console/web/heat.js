@@ -3,7 +3,7 @@
 import {html, useEffect, useRef, useState} from './lib/preact.js';
 import {get, run, usePoll} from './api.js';
 import {Grid, Loading, Problem, TableChoice, Tabs} from './parts.js';
-import {bytes, clock, count, plural, shardName} from './format.js';
+import {bytes, clock, count, plural, shardName, stateInWords} from './format.js';
 import {Requests} from './slow.js';
 import {Gap, spans} from './history.js';
 
@@ -27,7 +27,7 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
     <${Problem} text=${data && error} />
     ${!rows ? html`<${Loading} error=${error} />` : html`
       <div class="card">${rows.list.length === 0 ? html`<p class="quiet">No requests in this time.</p>` :
-        html`<p>${skewOf(rows, table)}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} why=${gapOf(cluster.nodes, spans[span])} /></div>
+        html`<p>${skewOf(rows, table)} ${table && html`<span class="quiet">Each row is a range of slots, to which hash keys are hashed.</span>`}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} why=${gapOf(cluster.nodes, spans[span])} /></div>
       <${Parts} tables=${cluster.tables} table=${table} shard=${shard} shards=${zoomed ? [zoomed] : data.shards} />`}`;
 }
 
@@ -75,7 +75,7 @@ function skewOf({list}, table) {
   if (list.length === 1) return `Only ${hot.name} had requests.`;
   const even = Math.round(100 / list.length);
   return table && share < 3 * even ? 'The requests are spread evenly over the keys.' :
-    html`<strong>${hot.name}</strong> took ${share} % of the requests${table ? html`; even would be ${even} %` : ''}.`;
+    html`${table && 'The slots '}<strong>${hot.name}</strong> took ${share} % of the requests${table && `; an even share would be ${even} %`}.`;
 }
 
 const left = 84, bottom = 22;
@@ -113,7 +113,7 @@ function Map({list, first, step, most, choose}) {
     <canvas ref=${canvas} tabindex="0" role="img" aria-label="Requests by time and place; arrow keys read single cells" style=${{height: height * list.length + bottom + 'px'}}
       onMouseMove=${point} onMouseLeave=${() => setAt(null)} onKeyDown=${key} onClick=${() => cell && choose && choose(cell)}></canvas>
     <figcaption aria-live="polite">${cell ? html`<strong>${cell.name}</strong> at ${timeOf(first + at[0] * step)}: ${plural(Math.round(cell.cells[at[0]]), 'request')} a minute` :
-      `Darker is quiet, brighter is busy; the most is ${plural(Math.round(most), 'request')} a minute.${choose ? ' Choose a row to zoom in.' : ''}`}</figcaption>
+      `Brighter cells are busier; the busiest had ${plural(Math.round(most), 'request')} a minute.${choose ? ' Choose a row to zoom in.' : ''}`}</figcaption>
   </figure>`;
 }
 
@@ -188,4 +188,4 @@ export const Shards = ({table, shards, wanted = 0, troubles = [], more = []}) =>
   {name: 'leader', label: 'Leader', wide: true, show: s => s.leader || html`<strong class="critical">none</strong>`},
   {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} missing</strong>`}
     ${s.trouble && html`<span class="block trouble">${s.trouble}</span>`}`},
-  {name: 'state', label: 'State'}, ...more]} />`;
+  {name: 'state', label: 'State', show: s => stateInWords(s.state)}, ...more]} />`;

@@ -29,6 +29,6 @@ export function Login({done}) {
         <button class="main" disabled=${busy}>Log in</button>
         <button type="button" class="link" onClick=${() => setByToken(!byToken)}>${byToken ? 'With a password' : 'With a token'}</button>
       </form>
-      <p class="quiet">Passwords and tokens are made in the shell: arion user passwd NAME.</p>
+      <p class="quiet">An administrator can give you a password with <code>arion user passwd</code>, or a token with <code>arion token create</code>.</p>
     </main>`;
 }

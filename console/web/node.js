@@ -2,7 +2,7 @@
 import {html} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Facts, Grid, Loading, Meter} from './parts.js';
-import {bytes, count, duration, milliseconds, shardName} from './format.js';
+import {bytes, count, duration, milliseconds, shardName, stateInWords} from './format.js';
 import {Findings, State} from './cluster.js';
 import {Latest} from './events.js';
 import {History} from './history.js';
@@ -41,6 +41,6 @@ function Replicas({address, tables}) {
     .map(s => ({...s, key: s.shard, table: names.get(parseInt(s.shard)), role: s.leader === address ? 'leader' : 'follower'}));
   return html`<${Grid} caption="Replicas" search="table" order="table" empty="It holds no replica." rows=${rows} columns=${[
     {name: 'table', label: 'Shard', show: s => (s.table ? html`<a href=${'#/table/' + encodeURIComponent(s.table)}>${shardName(tables, s.shard)}</a>` : `${s.shard}, of a dropped table`)},
-    {name: 'role', label: 'Role'}, {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)}, {name: 'state', label: 'State'},
+    {name: 'role', label: 'Role'}, {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)}, {name: 'state', label: 'State', show: s => stateInWords(s.state)},
   ]} />`;
 }

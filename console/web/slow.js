@@ -7,7 +7,7 @@ import {clock, milliseconds, shardName} from './format.js';
 export function Slow({cluster}) {
   const {data, error} = usePoll(() => run(['slow_log']), 3);
   return html`<h1>Slow requests</h1>
-    <p class="quiet">The last requests that took longer than their table allows. The setting <code>replica.slow_query_threshold</code> of a table says how long that is.</p>
+    <p class="quiet">The last requests that took longer than their table's <code>replica.slow_query_threshold</code>. Each node remembers its own, so those of a node that is down are missing.</p>
     <${Problem} text=${data && error} />
     ${data ? html`<${Requests} rows=${data.rows} tables=${cluster.tables} />` : html`<${Loading} error=${error} />`}`;
 }

@@ -7,7 +7,7 @@ import {Latest} from './events.js';
 import {History} from './history.js';
 import {Settings} from './settings.js';
 import {Shards} from './heat.js';
-import {Findings, health} from './cluster.js';
+import {Findings, lackOf} from './cluster.js';
 
 export function Table({cluster, place: [name]}) {
   const table = cluster.tables.find(t => t.name === name);
@@ -23,7 +23,7 @@ export function Table({cluster, place: [name]}) {
   return html`
     <div class="heading"><h1>${name} <small>${table.model} · ${plural(table.replicas, 'replica')} · ${plural(table.partitions, 'partition')}</small></h1>
       <p><a class="button" href=${'#/data/' + path}>Records</a> <a class="button" href=${'#/changes/' + path}>Changes</a> <a class="button" href=${'#/heat/' + path}>Heat map</a></p></div>
-    ${table.whole < table.shards && html`<p class="problem" role="alert">${table.writable < table.shards ? '' : 'Replicas are '}${health(table)}.</p>`}
+    ${table.whole < table.shards && html`<p class="problem" role="alert">${table.writable < table.shards ? '' : 'Replicas are '}${lackOf(table)}.</p>`}
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
     <${Facts} of=${{
       'Reads/s': count(table.reads_per_sec), 'Writes/s': count(table.writes_per_sec), 'Read p99': milliseconds(table.read_p99_ms), 'Write p99': milliseconds(table.write_p99_ms),
@@ -44,6 +44,7 @@ export function Create({cluster}) {
   const [replicas, setReplicas] = useState(Math.min(3, cluster.nodes.length) || 3);
   const [model, setModel] = useState('records');
   const dropped = usePoll(() => run(['table', 'list', '--status', 'dropped']), 10);
+  const alive = cluster.nodes.filter(n => n.state !== 'dead').length;
   const make = async e => {
     e.preventDefault();
     if (await change(['table', 'create', name, '-r', replicas, '--model', model, '--fail_if_exist'])) location.hash = '#/table/' + encodeURIComponent(name);
@@ -51,10 +52,11 @@ export function Create({cluster}) {
   return html`<h1>New table</h1>
     ${cluster.may_change ? html`<p>${cluster.may_change}</p>` : html`<form class="fields" onSubmit=${make}>
       <label>Name <input required autofocus autocomplete="off" value=${name} onInput=${e => setName(e.target.value)} /></label>
-      <label>Model <select value=${model} onChange=${e => setModel(e.target.value)}><option value="records">records: bytes under a hash key and a sort key</option><option value="ordered">ordered: keys in order, locks and sessions</option><option value="bins">bins: records of named, typed fields</option></select></label>
+      <label>Model <select value=${model} onChange=${e => setModel(e.target.value)}><option value="records">records: bytes under a hash key and a sort key</option><option value="ordered">ordered: keys in order, locks and sessions</option><option value="bins">bins: records of named, typed fields</option></select><small>It cannot be changed later.</small></label>
       <label>Replicas <input type="number" min="1" max="5" value=${replicas} onInput=${e => setReplicas(e.target.value)} /><small>With three the table survives the loss of a node.</small></label>
+      <${Problem} text=${replicas > alive && `Each replica needs a node of its own, and the cluster has ${plural(alive, 'node')} alive.`} />
       <p><button class="main">Create …</button></p></form>`}
     ${dropped.data && html`<section><h2>Dropped tables</h2><${Grid} caption="Dropped tables" empty="No table can be recalled." rows=${dropped.data.rows.map(t => ({...t, key: t.table_id}))} columns=${[
-      {name: 'table', label: 'Table', show: t => t.table}, {name: 'table_id', label: 'Number'},
+      {name: 'table', label: 'Table', show: t => t.table}, {name: 'table_id', label: 'Id'},
       {name: 'act', label: '', show: t => !cluster.may_change && html`<button onClick=${() => change(['table', 'recall', t.table_id]).then(dropped.refresh)}>Recall …</button>`}]} /></section>`}`;
 }

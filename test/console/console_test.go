@@ -182,7 +182,7 @@ func TestPages(t *testing.T) {
 	s.table("users")
 	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), []byte("name"), []byte(`{"first":"Ada"}`)))
 	for _, page := range []struct{ at, shows string }{
-		{"", "created with"}, {"events", "joined"}, {"heat", "Hottest keys"}, {"heat/users/1.0", "Busiest clients"}, {"table/users", "default_ttl"}, {"create", "Replicas"},
+		{"", "created with"}, {"events", "joined"}, {"heat", "Hottest keys"}, {"heat/users/1.0", "serving"}, {"table/users", "default_ttl"}, {"create", "Replicas"},
 		{"data/users", "ada"}, {"changes/users", "keeps no changes"}, {"backups", "everything"}, {"node/" + s.cluster.Addr(s.cluster.Replicas()[0]), "users.0"}, {"slow", "The last requests"}, {"shell/doctor", "Tab completes"},
 	} {
 		s.open(page.at)
@@ -248,9 +248,9 @@ func TestDeadNode(t *testing.T) {
 	s.accessible()
 	s.keep("dead-node")
 	for _, page := range []struct{ name, at, shows string }{
-		{"table", "table/users", " on " + s.cluster.Addr(dead) + " is away"}, {"node", "node/" + s.cluster.Addr(dead), "it is not alive"}, {"heat", "heat", "Incomplete"},
+		{"table", "table/users", " on " + s.cluster.Addr(dead) + " is away"}, {"node", "node/" + s.cluster.Addr(dead), "Node " + s.cluster.Addr(dead) + " is not alive"}, {"heat", "heat", "Incomplete"},
 		{"events", "events", "stopped answering"}, {"data", "data/users", "ada"}, {"changes", "changes/users", "keeps no changes"}, {"slow", "slow", "No request was slow."},
-		{"backups", "backups", "everything"}, {"create", "create", "No table can be recalled."},
+		{"backups", "backups", "everything"}, {"create", "create", "the cluster has 2 nodes alive"},
 	} {
 		s.open(page.at)
 		s.shows(page.shows)
