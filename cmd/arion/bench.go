@@ -40,7 +40,7 @@ func newBench() *cobra.Command {
 				return usageError{err}
 			}
 			if format != "table" && format != "json" {
-				return usageError{fmt.Errorf("unknown output format %q; known are table and json", format)}
+				return usageError{fmt.Errorf("unknown output format %q; the choices are table and json", format)}
 			}
 			if !quiet {
 				o.Progress = os.Stderr
@@ -60,15 +60,15 @@ func newBench() *cobra.Command {
 	f.StringVar(&o.Distribution, "distribution", "", "uniform, zipfian or latest; empty = as the workload has it")
 	f.IntVar(&o.Batch, "batch", o.Batch, "records of one multi_get, range, batch_get or batch_set")
 	f.Float64Var(&o.ReadShare, "reads", o.ReadShare, "share of reads in mixed, 0 to 1")
-	f.IntVar(&o.Connections, "connections", o.Connections, "to each server; the calls in flight are split among them")
+	f.IntVar(&o.Connections, "connections", o.Connections, "connections to each server; the calls in flight are split among them")
 	f.IntVar(&o.InFlight, "in-flight", o.InFlight, "calls waiting for an answer at once")
 	f.Float64Var(&o.Rate, "rate", o.Rate, "operations per second of the open loop; 0 = closed loop")
 	f.DurationVar(&o.Warmup, "warmup", o.Warmup, "time before the measurement")
 	f.DurationVar(&o.Duration, "duration", o.Duration, "length of the run; load ends when all is written")
 	f.IntVar(&o.Operations, "operations", o.Operations, "end after so many operations; 0 = no bound")
-	f.DurationVar(&o.TTL, "ttl", o.TTL, "time to live of written records; 0 = for ever")
+	f.DurationVar(&o.TTL, "ttl", o.TTL, "time to live of written records; 0 = none")
 	f.BoolVar(&o.Verify, "verify", o.Verify, "write values with checksum and sequence, and check what is read")
-	f.Uint64Var(&o.Seed, "seed", o.Seed, "of the random choices")
+	f.Uint64Var(&o.Seed, "seed", o.Seed, "seed of the random choices")
 	f.IntSliceVar(&o.ServerPIDs, "server-pid", nil, "server processes whose CPU use is reported")
 	f.StringVar(&o.FsyncDir, "sync-dir", "", "measure the latency of a sync in this directory; empty = do not")
 	f.BoolVarP(&quiet, "quiet", "q", false, "no progress lines")

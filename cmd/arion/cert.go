@@ -31,20 +31,20 @@ func newCert() *cobra.Command {
 	cmd.PersistentFlags().StringVar(&dir, "dir", "certs", "directory of the authority; keep it off the servers")
 	cmd.AddCommand(
 		&cobra.Command{
-			Use: "init", Short: "Make the authority that signs all others", Args: cobra.NoArgs,
+			Use: "init", Short: "Make the certificate authority, which signs all other certificates", Args: cobra.NoArgs,
 			RunE: func(c *cobra.Command, _ []string) error {
 				if err := cert.Init(dir); err != nil {
 					return err
 				}
-				fmt.Fprintf(c.OutOrStdout(), "%s is the authority's key: who has it can be anybody. Keep it off the servers, and keep a copy.\n",
+				fmt.Fprintf(c.OutOrStdout(), "%s is the authority's key: whoever has it can issue a certificate for any user or server. Keep it off the servers, and keep a copy.\n",
 					filepath.Join(dir, cert.AuthorityKeyFile))
 				return nil
 			},
 		},
-		newIssue(&dir, "node NAME [HOST...]", "Make, or renew, the certificate of a server; hosts are for curl and the like", true),
+		newIssue(&dir, "node NAME [HOST...]", "Make, or renew, the certificate of a server; curl and browsers check its host names and IP addresses", true),
 		newIssue(&dir, "client NAME", "Make, or renew, the certificate of a person or program; root may do everything", false),
 		&cobra.Command{
-			Use: "show DIR...", Short: "Say whom certificates name and when they end", Args: cobra.MinimumNArgs(1),
+			Use: "show DIR...", Short: "Show the names in certificates, and when they expire", Args: cobra.MinimumNArgs(1),
 			RunE: func(c *cobra.Command, dirs []string) error { return showCerts(c.OutOrStdout(), dirs) },
 		},
 	)
@@ -76,7 +76,7 @@ func newIssue(dir *string, use, short string, node bool) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&days, "days", usualDays, "how long it is valid")
+	cmd.Flags().IntVar(&days, "days", usualDays, "days for which the certificate is valid")
 	return cmd
 }
 

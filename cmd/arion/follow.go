@@ -117,7 +117,7 @@ func (o *followOptions) follow(ctx context.Context, out io.Writer) error {
 	complain := func(err error) {
 		if err.Error() != last {
 			last = err.Error()
-			fmt.Fprintln(os.Stderr, "following goes on after:", last)
+			fmt.Fprintln(os.Stderr, "following continues after this error:", last)
 		}
 	}
 	progress := func(received uint64) {

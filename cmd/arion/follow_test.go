@@ -185,5 +185,5 @@ func TestLogOfAFollowerDuringAnOutage(t *testing.T) {
 
 	logged, err := os.ReadFile(stderr.Name())
 	require.NoError(t, err)
-	require.Regexp(t, "^following goes on after: .*access denied.*\ncatching up with users: 0 records.*\n$", string(logged))
+	require.Regexp(t, "^following continues after this error: .*access denied.*\ncatching up with users: 0 records.*\n$", string(logged))
 }

@@ -18,7 +18,7 @@ const (
 
 // ownGroups places the commands that are not listed where the shell's help has them.
 var ownGroups = map[string][]string{
-	startGroup:   {"onebox", "shell", "help", "version"},
+	startGroup:   {"onebox", "shell"},
 	pegasusGroup: {"balance", "propose", "ddd_diagnose", "detect_hotkey", "flush_log", "remote_command", "server_info", "server_stat"},
 }
 

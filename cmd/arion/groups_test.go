@@ -11,6 +11,7 @@ func TestHelpIsGroupedByTask(t *testing.T) {
 	root, _ := newRoot()
 	help := root.UsageString()
 	require.NotContains(t, help, "Additional Commands")
+	require.Contains(t, help, startGroup+":\n  onebox ")
 	last := -1
 	for _, line := range []string{startGroup, "\n  onebox ", "\n  shell ", "Records:", "\n  get ", "Tables:", serverGroup, "\n  replica ", pegasusGroup, "\n  propose "} {
 		at := strings.Index(help, line)

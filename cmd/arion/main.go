@@ -99,7 +99,7 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 		// Cobra answers a mistyped subcommand of a group with the group's help and status 0, which
 		// a script would take for success.
 		if words := cmd.Flags().Args(); !cmd.Runnable() && len(words) > 0 {
-			return usageError{fmt.Errorf("%s has no command %q: --help lists those there are", cmd.CommandPath(), words[0])}
+			return usageError{fmt.Errorf("%s has no command %q: --help lists the commands", cmd.CommandPath(), words[0])}
 		}
 		usual(cmd, nil)
 		return nil

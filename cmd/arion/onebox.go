@@ -50,7 +50,7 @@ each kind of client. Data is kept in --dir and is there again at the next start.
 	f.IntVar(&o.MetaPort, "meta-port", config.DefaultMetaPort, "port of the first meta server; the others follow")
 	f.IntVar(&o.ReplicaPort, "replica-port", config.DefaultReplicaPort, "port of the first replica server; the others follow")
 	f.Uint16Var(&o.AlsoPort, "also-port", 0, "a second port of the first replica server, such as Oxia's 6648")
-	f.StringArrayVar(&tables, "table", []string{"temp"}, "table to have, name[:partitions[:replicas]]; repeatable")
+	f.StringArrayVar(&tables, "table", []string{"temp"}, "table to create if it is missing, name[:partitions[:replicas]]; repeatable")
 	f.StringVar(&file, "config", "", "settings for all servers; addresses and directories are set by the onebox")
 	return cmd
 }

@@ -28,9 +28,9 @@ import (
 func newMetaRecover() *cobra.Command {
 	return newRescue(&cobra.Command{
 		Use:   "recover --config FILE [--yes]",
-		Short: "Go on with this stopped meta server alone, when the majority is lost for good",
-		Long: "Makes one stopped meta server the only member of the metas' group. The catalog stays as far as this server and\n" +
-			"the replica servers know it. Without --yes it only tells what would be done. First try to bring a majority back\n" +
+		Short: "Make this stopped meta server the only one, when the majority is permanently lost",
+		Long: "Makes one stopped meta server the only member of its group. The catalog is kept as far as this server and\n" +
+			"the replica servers know it. Without --yes it only shows what would be done. First try to bring a majority back\n" +
 			"with its directories.",
 		Example: "  arion meta recover --config meta1.toml\n  arion meta recover --config meta1.toml --yes",
 	}, recoverMeta)
@@ -40,9 +40,9 @@ func newMetaRebuild() *cobra.Command {
 	var from []string
 	cmd := newRescue(&cobra.Command{
 		Use:   "rebuild --config FILE [--from ADDR,...] [--yes]",
-		Short: "Make a catalog out of what replica servers hold, when all metas are lost for good",
-		Long: "Collects what running replica servers know of the tables, and begins a new group of metas with it, in the empty\n" +
-			"directory of one meta server. Without --yes it only tells what would be done. First try to bring the meta servers\n" +
+		Short: "Rebuild the catalog from the replica servers, when all meta servers are permanently lost",
+		Long: "Collects what running replica servers know of the tables, and starts a new group of meta servers with it, in the empty\n" +
+			"directory of one meta server. Without --yes it only shows what would be done. First try to bring the meta servers\n" +
 			"back with their directories.\n\n" +
 			"While meta servers run, it takes what the replica servers at --from know into the catalog in use.",
 		Example: "  arion meta rebuild --config meta1.toml\n  arion meta rebuild --config meta1.toml --yes\n" +
@@ -67,8 +67,8 @@ func newRescue(cmd *cobra.Command, run func(ctx context.Context, out io.Writer, 
 		}
 		return run(untilSignal(), cmd.OutOrStdout(), cfg, yes)
 	}
-	cmd.Flags().StringVar(&file, "config", "", "settings of the meta server that is to go on")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do it")
+	cmd.Flags().StringVar(&file, "config", "", "settings of the meta server that is to continue")
+	cmd.Flags().BoolVar(&yes, "yes", false, "carry it out; without this flag nothing is changed")
 	return cmd
 }
 
@@ -117,7 +117,7 @@ func recoverMeta(ctx context.Context, out io.Writer, cfg *config.Config, yes boo
 	fmt.Fprintf(out, "This server has the catalog up to index %d itself; what is later comes from replica servers.\n"+
 		"%s (replica %d) would become the only meta server, these would be removed for good: %v\n"+
 		"Make sure that none of them runs, nor can be brought back with its directory: what they know and this one does not is lost.\n"+
-		"Of several survivors take the one that has the highest index itself. Then the same with --yes.\n", s.Own, cfg.RPCAddress(), s.ReplicaID, s.Metas)
+		"If several have survived, choose the one whose own index is highest. Then repeat this command with --yes.\n", s.Own, cfg.RPCAddress(), s.ReplicaID, s.Metas)
 	return nil
 }
 
@@ -144,7 +144,7 @@ func rebuildMeta(ctx context.Context, out io.Writer, cfg *config.Config, from []
 		return nil
 	}
 	fmt.Fprintf(out, "Nothing was changed. If a former meta server can be brought back with its directory, do that instead: it knows more.\n"+
-		"Otherwise the same with --yes makes %s the only meta server, with this catalog.\n", cfg.RPCAddress())
+		"Otherwise repeat this command with --yes, which makes %s the only meta server, with this catalog.\n", cfg.RPCAddress())
 	return nil
 }
 

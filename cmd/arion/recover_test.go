@@ -60,7 +60,7 @@ func TestRebuildOnlyShowsWithoutYes(t *testing.T) {
 	require.Zero(t, status, printed)
 	for _, want := range []string{
 		`cluster "prod"`, "1 replica servers", "! server " + foreign + " belongs to another cluster",
-		"Nothing was changed", "--yes makes 127.0.0.1:2 the only meta server",
+		"Nothing was changed", "--yes, which makes 127.0.0.1:2 the only meta server",
 	} {
 		require.Contains(t, printed, want)
 	}

@@ -43,7 +43,7 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 	f.StringVarP(&s.output, "output", "o", string(render.Table), "table, wide, json, jsonl, csv, yaml or raw")
 	f.BoolVarP(&s.quiet, "quiet", "q", false, "no footers")
 	f.BoolVarP(&s.yes, "yes", "y", false, "administer without asking, at the prompt without enable")
-	f.StringVar(&s.timeout, "timeout", command.DefaultTimeout.String(), "longest time of one command")
+	f.StringVar(&s.timeout, "timeout", command.DefaultTimeout.String(), "timeout of one command")
 	f.BoolVar(&s.hex, "hex", false, "print keys and values as hex:…")
 	f.BoolVar(&s.b64, "b64", false, "print keys and values as b64:…")
 	f.BoolVar(&s.escapeAll, "escape-all", false, "print every byte as \\xHH")
@@ -84,7 +84,7 @@ func (s *shellFlags) options() (shell.Options, error) {
 	}
 	text := s.resolve("timeout", &s.timeout, p.Timeout, o.Origins)
 	if o.Timeout, err = time.ParseDuration(text); err != nil || o.Timeout <= 0 {
-		return o, usageError{fmt.Errorf("--timeout is %q; say 500ms, 10s or 1m", text)}
+		return o, usageError{fmt.Errorf("--timeout is %q; use a form such as 500ms, 10s or 1m", text)}
 	}
 	if o.Bytes, err = s.byteForm(); err != nil {
 		return o, usageError{err}
@@ -101,13 +101,13 @@ func (s *shellFlags) chosen(o *shell.Options) (*profile.Profile, error) {
 	case meta == byFlag && ctx == byFlag:
 		return nil, errors.New("--meta and --ctx both choose the cluster; give one of them")
 	case ctx == byFlag && s.ctx == "": // as after --ctx $UNSET; the default may be another cluster
-		return nil, errors.New("--ctx needs a value: arion ctx list shows those there are")
+		return nil, errors.New("--ctx needs a value: arion ctx list shows the profiles")
 	case meta != byNobody && meta >= ctx:
 		return nil, nil
 	}
 	p, err := o.Profiles.Lookup(s.resolve("ctx", &s.ctx, "", o.Origins))
 	if errors.Is(err, profile.ErrUnknown) {
-		err = fmt.Errorf("%w: arion ctx list shows those there are, arion ctx add keeps one", err)
+		err = fmt.Errorf("%w: arion ctx list shows the profiles, and arion ctx add saves one", err)
 	}
 	if o.Origins["context"] = o.Origins["ctx"]; ctx == byNobody {
 		o.Origins["context"] = "profiles file"

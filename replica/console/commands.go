@@ -115,11 +115,11 @@ const heatMinutes = 24 * 60
 // without requests are omitted.
 func (c *Console) heat(args []string) (string, error) {
 	if len(args) == 0 || len(args) > 2 {
-		return "", errors.New("say how many minutes, and perhaps a table")
+		return "", errors.New("give a number of minutes, and optionally a table")
 	}
 	minutes, err := strconv.ParseInt(args[0], 10, 64)
 	if err != nil || minutes < 1 || minutes > heatMinutes {
-		return "", fmt.Errorf("%q is no number of minutes from 1 to %d", args[0], heatMinutes)
+		return "", fmt.Errorf("%q is not a number of minutes from 1 to %d", args[0], heatMinutes)
 	}
 	replicas, _ := c.replicas(nil) // only selectors can fail
 	ranges, tables := 1, map[string]*ops.Heat{}

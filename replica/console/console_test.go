@@ -65,9 +65,9 @@ func TestCommands(t *testing.T) {
 	commands := remotecmd.New()
 	newConsole(t).Register(commands)
 	for _, tc := range []struct{ command, want string }{
-		{"replica.heat", "error: say how many minutes"},
-		{"replica.heat 0", `error: "0" is no number of minutes from 1 to 1440`},
-		{"replica.heat 1441", "is no number of minutes"},
+		{"replica.heat", "error: give a number of minutes"},
+		{"replica.heat 0", `error: "0" is not a number of minutes from 1 to 1440`},
+		{"replica.heat 1441", "is not a number of minutes"},
 		{"replica.heat 5", "[]"},
 		{"replica.rates", "[]"},
 		{"replica.rates x.1", "error: 'x.1' is neither a table id nor a shard"},
