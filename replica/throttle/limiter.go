@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/auth/quota"
 	"github.com/arionkv/arion/kv/setting"
 )
 
@@ -22,36 +23,10 @@ const (
 	MaxHold = 5 * time.Second
 )
 
-// account is a leaky bucket in one number. Each admitted request moves paid forward by the time
-// that the limit allots to it: 10 ms at 100 requests per second. paid is in nanoseconds on the
-// registry's clock, and its lead over the present is the backlog.
-type account struct{ paid atomic.Int64 }
-
-// charge adds cost nanoseconds to the account and returns how long the request has to wait, which
-// is the backlog beyond slack. If that exceeds most, nothing is added and ok is false.
-//
-// The wait does not depend on the request's own cost, so even one that exceeds a whole second's
-// allowance gets through, and those behind it pay. Idle time earns no credit beyond slack.
-func (a *account) charge(cost, now int64, slack, most time.Duration) (wait time.Duration, ok bool) {
-	for {
-		paid := a.paid.Load()
-		wait = max(0, time.Duration(paid-now)-slack)
-		if wait > most {
-			return 0, false
-		}
-		if a.paid.CompareAndSwap(paid, max(paid, now)+cost) {
-			return wait, true
-		}
-	}
-}
-
-// add books a difference; a negative one takes back.
-func (a *account) add(cost int64) { a.paid.Add(cost) }
-
-// limiter is a rule with its accounts. A changed rule gets a new limiter.
+// limiter is a rule with its buckets. A changed rule gets a new limiter.
 type limiter struct {
 	rule          setting.Throttle
-	delay, reject account
+	delay, reject quota.Bucket
 	retired       atomic.Bool // what waits for it need not
 	// mean holds the float64 bits of the average size of a read; see guess.
 	mean atomic.Uint64
@@ -64,10 +39,7 @@ type verdict struct {
 }
 
 // cost is what n units take of a limit, given this node's share of it. A negative n is a refund.
-func cost(l setting.Limit, n, share float64) int64 {
-	const most = math.MaxInt64 / 4 // so that sums do not overflow
-	return int64(max(-most, min(n/(l.PerSec*share)*float64(time.Second), most)))
-}
+func cost(l setting.Limit, n, share float64) time.Duration { return quota.Cost(n, l.PerSec*share) }
 
 // enter books n units, or refuses and books nothing.
 //
@@ -75,13 +47,14 @@ func cost(l setting.Limit, n, share float64) int64 {
 //   - Over a reject limit, the request is refused, and the refusal is delayed by that limit's
 //     pause.
 //   - Over a delay limit alone, it waits for its turn, or is refused if that takes over MaxHold.
-//   - Over a delay limit but within a reject limit, it waits for the delay's pause at most.
-func (g *limiter) enter(n, share float64, now int64) verdict {
+//   - Over a delay limit but within a reject limit, it waits for the delay's pause at most. Debt
+//     beyond that is forgotten, since nobody will pay it.
+func (g *limiter) enter(n, share float64, now time.Time) verdict {
 	if g == nil {
 		return verdict{}
 	}
 	if l := g.rule.Reject; l.PerSec > 0 {
-		if _, ok := g.reject.charge(cost(l, n, share), now, rejectSlack, 0); !ok {
+		if _, ok := g.reject.Take(cost(l, n, share), now, rejectSlack); !ok {
 			return verdict{refuse: true, wait: l.Pause}
 		}
 	}
@@ -89,24 +62,15 @@ func (g *limiter) enter(n, share float64, now int64) verdict {
 	if l.PerSec == 0 {
 		return verdict{}
 	}
-	if g.rule.Reject.PerSec > 0 {
-		return verdict{wait: g.soften(cost(l, n, share), now)}
+	longest, capped := MaxHold, g.rule.Reject.PerSec > 0
+	if capped {
+		longest = l.Pause
 	}
-	wait, ok := g.delay.charge(cost(l, n, share), now, delaySlack, MaxHold)
-	if !ok {
+	debt, ok := g.delay.Take(cost(l, n, share), now, delaySlack+longest)
+	if !ok && !capped {
 		return verdict{refuse: true}
 	}
-	return verdict{wait: wait}
-}
-
-// soften is the delay beside a reject limit: a wait of at most the pause. Debt
-// beyond that is forgotten, since nobody will pay it.
-func (g *limiter) soften(c, now int64) time.Duration {
-	most := g.rule.Delay.Pause
-	if wait, ok := g.delay.charge(c, now, delaySlack, most); ok {
-		return wait
-	}
-	return most
+	return verdict{wait: min(max(0, debt-delaySlack), longest)}
 }
 
 // leave takes back what enter booked.
@@ -118,10 +82,10 @@ func (g *limiter) settle(n, share float64) {
 		return
 	}
 	if l := g.rule.Reject; l.PerSec > 0 {
-		g.reject.add(cost(l, n, share))
+		g.reject.Add(cost(l, n, share))
 	}
 	if l := g.rule.Delay; l.PerSec > 0 {
-		g.delay.add(cost(l, n, share))
+		g.delay.Add(cost(l, n, share))
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+var start = time.Unix(1e9, 0)
+
 // The model is a leaky bucket that counts bytes, where the limiter counts time. At this rate a byte leaks in
 // each millisecond.
 func TestLimiterAgainstALeakyBucket(t *testing.T) {
@@ -39,7 +41,7 @@ func TestLimiterAgainstALeakyBucket(t *testing.T) {
 			}
 			now, level = now+time.Duration(pause)*ms, max(0, level-pause)
 			want := model(level)
-			require.Equal(t, want, g.enter(float64(size), 0.25, int64(now)), "%s at level %d", text, level)
+			require.Equal(t, want, g.enter(float64(size), 0.25, start.Add(now)), "%s at level %d", text, level)
 			if want.refuse {
 				refused++
 			} else {
@@ -54,19 +56,19 @@ func TestDelayBesideARejectLimitIsCappedAndForgotten(t *testing.T) {
 	g := &limiter{rule: rule(t, "8*delay*200,16*reject*30")}
 	var got []string
 	for range 10 {
-		v := g.enter(1, 1, 0)
+		v := g.enter(1, 1, start)
 		got = append(got, fmt.Sprint(v.wait, map[bool]string{true: "!"}[v.refuse]))
 	}
 	require.Equal(t, "0s 0s 0s 125ms 200ms 200ms 200ms 200ms 200ms 30ms!", strings.Join(got, " "))
-	require.Zero(t, g.enter(1, 1, int64(250*time.Millisecond)), "those that waited the whole pause left no debt")
+	require.Zero(t, g.enter(1, 1, start.Add(250*time.Millisecond)), "those that waited the whole pause left no debt")
 }
 
 func TestHugeCostDoesNotOverflowIntoCredit(t *testing.T) {
 	g := &limiter{rule: rule(t, "1*reject*0")}
-	require.False(t, g.enter(16<<20, 1.0/4096, 0).refuse)
-	require.True(t, g.enter(1, 1, int64(time.Hour)).refuse)
+	require.False(t, g.enter(16<<20, 1.0/4096, start).refuse)
+	require.True(t, g.enter(1, 1, start.Add(time.Hour)).refuse)
 	g.leave(16<<20, 1.0/4096)
-	require.False(t, g.enter(1, 1, int64(time.Hour)).refuse)
+	require.False(t, g.enter(1, 1, start.Add(time.Hour)).refuse)
 }
 
 func TestConcurrentRequestsShareOneBurst(t *testing.T) {
@@ -76,7 +78,7 @@ func TestConcurrentRequestsShareOneBurst(t *testing.T) {
 	for range 4 {
 		wg.Go(func() {
 			for range 200 {
-				if !g.enter(1, 1, 0).refuse {
+				if !g.enter(1, 1, start).refuse {
 					admitted.Add(1)
 				}
 			}

@@ -1,6 +1,7 @@
 package throttle
 
 import (
+	"cmp"
 	"container/heap"
 	"sync"
 	"time"
@@ -16,7 +17,7 @@ const (
 
 // held is a request that waits.
 type held struct {
-	due     int64 // on the queue's clock
+	due     time.Time
 	seq     uint64
 	limiter *limiter // whose retirement ends the wait; nil for an answer that waits
 	of      *Table
@@ -26,7 +27,6 @@ type held struct {
 // queue runs functions when they are due, on one goroutine. Each function that put accepts runs
 // exactly once: close runs those that are still waiting.
 type queue struct {
-	now  func() int64
 	wake chan struct{}
 	done chan struct{}
 
@@ -36,8 +36,8 @@ type queue struct {
 	closed bool
 }
 
-func newQueue(now func() int64) *queue {
-	q := &queue{now: now, wake: make(chan struct{}, 1), done: make(chan struct{})}
+func newQueue() *queue {
+	q := &queue{wake: make(chan struct{}, 1), done: make(chan struct{})}
 	go q.loop()
 	return q
 }
@@ -52,7 +52,7 @@ func (q *queue) put(t *Table, g *limiter, wait time.Duration, run func()) bool {
 	}
 	q.seq++
 	t.held++
-	h := held{due: q.now() + int64(wait), seq: q.seq, limiter: g, of: t, run: run}
+	h := held{due: time.Now().Add(wait), seq: q.seq, limiter: g, of: t, run: run}
 	heap.Push(&q.items, h)
 	if q.items[0].seq == h.seq {
 		q.notify()
@@ -74,7 +74,7 @@ func (q *queue) refresh() {
 	defer q.mu.Unlock()
 	for i := range q.items {
 		if g := q.items[i].limiter; g != nil && g.retired.Load() {
-			q.items[i].due = 0
+			q.items[i].due = time.Time{}
 		}
 	}
 	heap.Init(&q.items)
@@ -126,8 +126,8 @@ const maxReady = 256
 func (q *queue) due() (ready []held, next time.Duration, closed bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	now := q.now()
-	for len(q.items) > 0 && (q.closed || q.items[0].due <= now && len(ready) < maxReady) {
+	now := time.Now()
+	for len(q.items) > 0 && (q.closed || !q.items[0].due.After(now) && len(ready) < maxReady) {
 		h := heap.Pop(&q.items).(held)
 		h.of.held--
 		ready = append(ready, h)
@@ -135,7 +135,7 @@ func (q *queue) due() (ready []held, next time.Duration, closed bool) {
 	if len(q.items) == 0 {
 		return ready, time.Hour, q.closed
 	}
-	return ready, max(0, time.Duration(q.items[0].due-now)), q.closed
+	return ready, max(0, q.items[0].due.Sub(now)), q.closed
 }
 
 // heldHeap has the earliest first; equals in order of arrival.
@@ -143,7 +143,7 @@ type heldHeap []held
 
 func (h heldHeap) Len() int { return len(h) }
 func (h heldHeap) Less(i, j int) bool {
-	return h[i].due < h[j].due || h[i].due == h[j].due && h[i].seq < h[j].seq
+	return cmp.Or(h[i].due.Compare(h[j].due), cmp.Compare(h[i].seq, h[j].seq)) < 0
 }
 func (h heldHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 func (h *heldHeap) Push(x any)   { *h = append(*h, x.(held)) }

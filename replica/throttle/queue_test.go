@@ -55,7 +55,7 @@ func TestUnchangedRuleKeepsItsDebt(t *testing.T) {
 }
 
 func TestFullTableLeavesPlacesToOthers(t *testing.T) {
-	q := &queue{now: func() int64 { return 0 }} // without its goroutine
+	q := new(queue) // without its goroutine
 	fill := func(table *Table) (n int) {
 		for n <= maxHeld && q.put(table, nil, 0, nil) {
 			n++

@@ -5,9 +5,8 @@
 // Per partition the shares would be just as exact on paper, but keys never
 // spread evenly, and the fullest partition would set the pace of all.
 //
-// An account is one number: the time until which what was let in is paid for
-// (the "virtual scheduling" form of a leaky bucket). Whoever comes within a small
-// slack of it passes at once. Requests that must wait are parked in a bounded queue,
+// An account is a quota.Bucket. While its debt is within a small slack, requests
+// pass at once. Requests that must wait are parked in a bounded queue,
 // never on the goroutine that brought them.
 //
 // Package gate calls Table.Write or Table.Read for each request, and Pass.Hold unless the result is
@@ -61,20 +60,13 @@ const (
 // Registry holds the tables of a node and the queue of requests that wait.
 type Registry struct {
 	queue *queue
-	born  time.Time
 
 	mu     sync.Mutex
 	tables map[int32]*Table
 }
 
 // NewRegistry starts the queue. Close ends it.
-func NewRegistry() *Registry {
-	k := &Registry{born: time.Now(), tables: map[int32]*Table{}}
-	k.queue = newQueue(k.now)
-	return k
-}
-
-func (k *Registry) now() int64 { return int64(time.Since(k.born)) }
+func NewRegistry() *Registry { return &Registry{queue: newQueue(), tables: map[int32]*Table{}} }
 
 // Waiting is the number of requests that wait.
 func (k *Registry) Waiting() int { return k.queue.len() }
@@ -181,7 +173,7 @@ func (t *Table) Write(size int) Pass {
 	if !t.active.Load() {
 		return Pass{}
 	}
-	share, now := t.share(leaderShare), t.registry.now()
+	share, now := t.share(leaderShare), time.Now()
 	p := Pass{table: t, outcome: &t.Counts.Write}
 	count, bytes := t.limiters[limitWrite].Load(), t.limiters[limitWriteBytes].Load()
 	if p.through(count, 1, share, now) && !p.through(bytes, float64(size), share, now) {
@@ -198,7 +190,7 @@ func (t *Table) Read(backup bool) Pass {
 	if !t.active.Load() {
 		return Pass{}
 	}
-	share, now := t.share(leaderShare), t.registry.now()
+	share, now := t.share(leaderShare), time.Now()
 	p := Pass{table: t, outcome: &t.Counts.Read}
 	count, bytes := t.limiters[limitRead].Load(), t.limiters[limitReadBytes].Load()
 	if backup {
@@ -217,7 +209,7 @@ func (t *Table) Read(backup bool) Pass {
 }
 
 // through adds the verdict of one limiter.
-func (p *Pass) through(g *limiter, n, share float64, now int64) bool {
+func (p *Pass) through(g *limiter, n, share float64, now time.Time) bool {
 	v := g.enter(n, share, now)
 	switch {
 	case v.refuse:

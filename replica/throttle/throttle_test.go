@@ -171,7 +171,8 @@ func TestRefusedBytesGiveTheRequestBack(t *testing.T) {
 		for range 1000 {
 			table.Write(100)
 		}
-		require.Less(t, table.limiters[limitWrite].Load().reject.paid.Load(), k.now()+int64(10*time.Millisecond), "only what was accepted is charged")
+		debt, _ := table.limiters[limitWrite].Load().reject.Take(0, time.Now(), 0)
+		require.Less(t, debt, 10*time.Millisecond, "only what was accepted is charged")
 	})
 }
 
