@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/replica/gate"
 )
@@ -48,12 +49,7 @@ func (r *resolver) close() {
 // up to the default transaction timeout.
 func (r *resolver) run(ctx context.Context) {
 	f := r.worker.front
-	for pause := resolveInterval; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	for pause := resolveInterval; wait.Sleep(ctx, pause); {
 		began := time.Now()
 		all, err := f.o.Gate.Overdue()
 		if err != nil {

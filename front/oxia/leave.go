@@ -75,7 +75,7 @@ func (p *probes) probe(address string) condition {
 		if c := p.ask(ctx, address); c != silent {
 			return c
 		}
-		if wait.Sleep(ctx, assignmentsPause); ctx.Err() != nil {
+		if !wait.Sleep(ctx, assignmentsPause) {
 			return silent
 		}
 	}

@@ -123,7 +123,6 @@ func TestOneOfSeveralCreatorsWins(t *testing.T) {
 		require.Len(t, winners, 1)
 		require.Equal(t, []string{<-winners}, clients[0].values(gets(k)...))
 	}
-	require.Empty(t, leader.service.turns.held)
 }
 
 func TestPutDoesNotRecreateARecordAwayFromItsPartition(t *testing.T) {

@@ -3,6 +3,8 @@ package oxia
 import (
 	"context"
 	"sync"
+
+	"github.com/arionkv/arion/internal/wait"
 )
 
 // lookouts watch other servers, each with one goroutine for all who depend on it. The zero value is ready
@@ -26,7 +28,7 @@ func (ls *lookouts) join(address string, awaitLoss func(ctx context.Context, add
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	l := ls.all[address]
-	if l == nil || l.isLost() {
+	if l == nil || wait.IsClosed(l.lost) {
 		ctx, stop := context.WithCancel(context.Background())
 		l = &lookout{address: address, lost: make(chan struct{}), stop: stop}
 		if ls.all == nil {
@@ -51,14 +53,5 @@ func (ls *lookouts) leave(l *lookout) {
 	}
 	if l.stop(); ls.all[l.address] == l {
 		delete(ls.all, l.address)
-	}
-}
-
-func (l *lookout) isLost() bool {
-	select {
-	case <-l.lost:
-		return true
-	default:
-		return false
 	}
 }

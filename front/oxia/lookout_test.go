@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/wait"
 )
 
 func TestOneLookoutServesAllWhoJoinIt(t *testing.T) {
@@ -22,7 +24,7 @@ func TestOneLookoutServesAllWhoJoinIt(t *testing.T) {
 		require.Same(t, first, ls.join("a", awaitLoss))
 		ls.leave(first)
 		synctest.Wait()
-		require.False(t, first.isLost())
+		require.False(t, wait.IsClosed(first.lost))
 
 		dies <- struct{}{}
 		<-first.lost

@@ -11,6 +11,7 @@ import (
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/internal/cached"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -27,8 +28,8 @@ type service struct {
 	sessions *sessions
 	probes   *probes
 	lookouts lookouts
-	turns    turns       // of the keys that are put through whole shards
-	upgraded func() bool // see Options.Upgraded
+	turns    wait.Queues[tableKey] // of the keys that are put through whole shards
+	upgraded func() bool           // see Options.Upgraded
 
 	leaving   atomic.Bool // see Server.SendClientsAway
 	closing   chan struct{}
@@ -55,14 +56,7 @@ func (s *service) close() {
 	s.sessions.close()
 }
 
-func (s *service) isClosing() bool {
-	select {
-	case <-s.closing:
-		return true
-	default:
-		return false
-	}
-}
+func (s *service) isClosing() bool { return wait.IsClosed(s.closing) }
 
 // pause sleeps for d. It returns false early if the call ends or the server closes.
 func (s *service) pause(ctx context.Context, d time.Duration) bool {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	wire "github.com/arionkv/arion/idl/oxia"
@@ -59,19 +58,26 @@ func (s *service) writeWhole(ctx context.Context, q *wire.WriteRequest) (*wire.W
 	return out, nil
 }
 
+// tableKey is a key of a table.
+type tableKey struct {
+	table int32
+	key   string
+}
+
 // put repeats an attempt until one has a result. An attempt has none, and no effect, if another writer
 // came between its reads and its write. Puts of a key through this server take turns, which leaves that to
 // writers elsewhere.
-func (p parts) put(put *wire.PutRequest) (*wire.PutResponse, error) {
+func (p parts) put(put *wire.PutRequest) (out *wire.PutResponse, err error) {
 	r := p[0]
-	release, err := r.turns.take(r.ctx, tableKey{r.shard.table(), put.Key})
-	if err != nil {
-		return nil, status.FromContextError(err).Err()
-	}
+	turn, release := r.turns.Join(tableKey{r.shard.table(), put.Key})
 	defer release()
+	select {
+	case <-turn:
+	case <-r.ctx.Done():
+		return nil, r.ended(r.ctx)
+	}
 	own := p.of(cmp.Or(put.GetPartitionKey(), put.Key)) // to Python an empty partition key is none
 	for end := time.Now().Add(gate.Patience); time.Now().Before(end); time.Sleep(rand.N(maxRetryPause)) {
-		var out *wire.PutResponse
 		if len(put.SequenceKeyDelta) > 0 {
 			out, err = p.tryAppend(put, own, release)
 		} else {

@@ -2,7 +2,6 @@ package pegasus
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -59,11 +58,16 @@ func (c *recordRequest) startForward(hop gate.Hop) {
 			c.failHop(err)
 		}
 	}
-	if hop.Op.Write() {
-		c.records.writes.run(lane{c.Remote, c.PartitionHash}, task)
-	} else {
+	if !hop.Op.Write() {
 		go task()
+		return
 	}
+	turn, leave := c.records.writes.Join(lane{c.Remote, c.PartitionHash})
+	go func() {
+		defer leave()
+		<-turn
+		task()
+	}()
 }
 
 // forward answers the request, or returns an error.
@@ -94,24 +98,4 @@ func (c *recordRequest) failHop(err error) {
 type lane struct {
 	remote string
 	hash   uint64
-}
-
-// lanes runs the tasks of each lane one after the other. The zero value is ready.
-type lanes struct {
-	last sync.Map // by lane, a channel that is closed when its last task has ended
-}
-
-// run starts task once the previous task of the lane has finished, without blocking the caller. The
-// last task of a lane removes its entry, so idle lanes take no memory.
-func (l *lanes) run(in lane, task func()) {
-	done := make(chan struct{})
-	before, busy := l.last.Swap(in, done)
-	go func() {
-		if busy {
-			<-before.(chan struct{})
-		}
-		task()
-		l.last.CompareAndDelete(in, done)
-		close(done)
-	}()
 }

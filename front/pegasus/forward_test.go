@@ -3,7 +3,6 @@ package pegasus
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/apache/thrift/lib/go/thrift"
@@ -121,24 +120,6 @@ func TestForwardedWriteIsNeverRepeatedInDoubt(t *testing.T) {
 		require.Equal(t, tc.want, old[0].repeat(frame.RPCIncr, &rrdb.IncrRequest{Key: recordKey("n", ""), Increment: 1}, nil), tc.err)
 		require.Equal(t, tc.sum, direct.get("n", ""), tc.err)
 	}
-}
-
-func TestLanesKeepTheirOrderAndHoldUpNoOther(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var l lanes
-		ended := make(chan int, 4)
-		for i, in := range []lane{{"a", 1}, {"a", 1}, {"b", 1}, {"a", 2}} {
-			l.run(in, func() {
-				time.Sleep(time.Duration(10-i) * time.Second)
-				ended <- i
-			})
-		}
-		require.Equal(t, []int{3, 2, 0, 1}, []int{<-ended, <-ended, <-ended, <-ended})
-		synctest.Wait()
-		for in := range l.last.Range {
-			t.Errorf("lane %v is kept", in)
-		}
-	})
 }
 
 func TestForwardedAnswersCountForTheQuota(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
@@ -24,8 +25,8 @@ type Records struct {
 	departure departure
 
 	gate   *gate.Gate
-	writes lanes  // keeps forwarded writes in order
-	server string // ip:port, for replies
+	writes wait.Queues[lane] // keeps forwarded writes in order
+	server string            // ip:port, for replies
 	limits Limits
 	calls  sync.Pool // of *recordRequest
 }

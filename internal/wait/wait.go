@@ -6,11 +6,22 @@ import (
 	"time"
 )
 
-// Sleep returns after d, or as soon as ctx ends.
-func Sleep(ctx context.Context, d time.Duration) {
+// Sleep returns after d, or as soon as ctx ends. It reports whether ctx is still alive.
+func Sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
+// IsClosed reports whether a channel on which nothing is sent has been closed. It does not block.
+func IsClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -28,4 +39,11 @@ func Callback(ctx context.Context, call func(done func(error))) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// CallbackWithin is Callback with a timeout.
+func CallbackWithin(ctx context.Context, timeout time.Duration, call func(done func(error))) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return Callback(ctx, call)
 }

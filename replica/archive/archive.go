@@ -158,7 +158,7 @@ func (t Target) rest(ctx context.Context, head *backup.Head) {
 	if t.Dropped && complete(head) {
 		<-ctx.Done()
 	}
-	if wait.Sleep(ctx, every); ctx.Err() == nil {
+	if wait.Sleep(ctx, every) {
 		_ = wait.Callback(ctx, t.Source.PushClock)
 	}
 }

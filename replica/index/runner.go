@@ -162,9 +162,7 @@ func (t *Target) end(slots key.Slots, from []byte) ([]byte, error) {
 // do proposes a step and waits until it is applied. The outcome is ignored, because next derives
 // the following step from the shard's state either way.
 func (t *Target) do(ctx context.Context, step *kv.Index) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	return wait.Callback(ctx, func(done func(error)) {
+	return wait.CallbackWithin(ctx, stepTimeout, func(done func(error)) {
 		t.Write(step, func(_ kv.Outcome, err error) { done(err) })
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/saver"
@@ -61,9 +62,7 @@ func (s *Service) answerBackup(arg *arion.BackupRequest, resp *arion.BackupRespo
 //
 // Only the leader can answer, since it takes a read barrier. Any replica can then make the copy.
 func acknowledgedIndex(r *host.Replica) (int64, error) {
-	confirmed := make(chan error, 1)
-	r.ReadBarrier(func(err error) { confirmed <- err })
-	err := <-confirmed
+	err := wait.Callback(context.Background(), r.ReadBarrier)
 	return int64(r.AppliedIndex()), err
 }
 

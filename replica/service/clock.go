@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -68,12 +70,9 @@ func (s *Service) eachClockAhead(args []string, visit func(*host.Replica, time.D
 // setClockBack waits until the leader has applied the entry. Giving up the wait does not withdraw
 // it.
 func setClockBack(r *host.Replica) error {
-	done := make(chan error, 1)
-	r.SetClockBack(func(err error) { done <- err })
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(clockBackTimeout):
+	err := wait.CallbackWithin(context.Background(), clockBackTimeout, r.SetClockBack)
+	if err == context.DeadlineExceeded { //nolint:errorlint // that of the wait, and none that the shard has wrapped
 		return errors.New("under way: it looks at every record; ask again later")
 	}
+	return err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -139,12 +140,7 @@ func (s *Set) newDisk(recorded disks.Disk) *Disk {
 // watchDisk probes a disk until the host closes or the layout has forgotten the disk. A disk that
 // hangs would keep Close from returning, so nobody waits for this.
 func (s *Set) watchDisk(d *Disk) {
-	for slices.Contains(s.Disks(), d) {
-		select {
-		case <-s.ctx.Done():
-			return
-		case <-time.After(probeInterval):
-		}
+	for slices.Contains(s.Disks(), d) && wait.Sleep(s.ctx, probeInterval) {
 		if !slices.Contains(s.DisksInUse(), d) {
 			continue // it may be unmounted now
 		}

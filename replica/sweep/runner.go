@@ -164,7 +164,7 @@ var errOvertaken = errors.New("another leader sweeps the shard")
 // so twice if a new leader started from the first key.
 func (p *pass) run() (next time.Time, err error) {
 	// What a former leader had in the log is applied after this.
-	if err := p.wait(p.Barrier); err != nil {
+	if err := wait.CallbackWithin(p.ctx, stepTimeout, p.Barrier); err != nil {
 		return next, err
 	}
 	if err := p.load(); err != nil {
@@ -278,7 +278,8 @@ func (p *pass) judge() (changes []command.Change, from []byte, err error) {
 }
 
 // step proposes changes together with the next state of the pass, conditional on the stored state
-// being p.stored. It reads the state back to learn whether the condition held.
+// being p.stored. It reads the state back to learn whether the condition held. A step that has timed
+// out may still be applied; its condition keeps it from taking effect beside a repetition.
 func (p *pass) step(next command.Pass, changes []command.Change) error {
 	if err := p.ctx.Err(); err != nil {
 		return err
@@ -287,7 +288,7 @@ func (p *pass) step(next command.Pass, changes []command.Change) error {
 	if next.Done {
 		s.Swept = p.Drops.Newest()
 	}
-	if err := p.wait(func(done func(error)) { p.Sweep(s, done) }); err != nil {
+	if err := wait.CallbackWithin(p.ctx, stepTimeout, func(done func(error)) { p.Sweep(s, done) }); err != nil {
 		return err
 	}
 	if err := p.load(); err != nil {
@@ -297,12 +298,4 @@ func (p *pass) step(next command.Pass, changes []command.Change) error {
 		return errOvertaken
 	}
 	return nil
-}
-
-// wait blocks until call reports, for stepTimeout at most. A step that has timed out may still be
-// applied; its condition keeps it from taking effect beside a repetition.
-func (p *pass) wait(call func(done func(error))) error {
-	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
-	defer cancel()
-	return wait.Callback(ctx, call)
 }
