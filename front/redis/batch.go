@@ -164,7 +164,7 @@ func (b *batch) add(q *request) {
 			u.call.Op = load.Txn
 		}
 		u.ops = append(u.ops, q.ops[s.from:s.to]...)
-		u.call.Needs |= q.rights()
+		u.call.Needs |= gate.RightsFor(q.op)
 		s.unit = u
 	}
 }

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/redis/resp"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/load"
@@ -59,17 +58,6 @@ func (q *request) failAfterLookup(key []byte, code object.Code, err string, args
 			w.Error(string(q.pattern))
 		}
 	}
-}
-
-// rights are those that the request needs. A write that reveals a value needs the right to read too.
-func (q *request) rights() acl.Rights {
-	switch {
-	case !q.op.Write():
-		return acl.Read
-	case q.op == load.Incr || q.op == load.CheckAndSet:
-		return acl.Read | acl.Write
-	}
-	return acl.Write
 }
 
 // next takes the result of a step. Steps must be asked in the order in which they were added to their unit.

@@ -17,9 +17,9 @@ var ErrStandby = fmt.Errorf("%w: it stands by for another cluster, see its "+set
 
 var errDenied = fmt.Errorf("%w: see its "+setting.DenyClients, kv.ErrDenied)
 
-// needs returns the rights that an operation requires. Writes whose result can reveal stored data
+// RightsFor returns the rights that an operation requires. Writes whose result can reveal stored data
 // require the right to read as well.
-func needs(op load.Op) acl.Rights {
+func RightsFor(op load.Op) acl.Rights {
 	switch {
 	case op == load.Incr || op == load.CheckAndSet || op == load.CheckAndMutate || op == load.Txn || op == load.Operate:
 		return acl.Read | acl.Write

@@ -24,9 +24,6 @@ func (g *Gate) Answer(topic string, f func(question []byte) []byte) { g.topics.S
 // Ask sends a question to another server and waits for the answer, for AnswerTimeout unless ctx has a deadline.
 // The error wraps kv.ErrNotLeader if the question was not sent, and kv.ErrTimeout if no answer came.
 func (g *Gate) Ask(ctx context.Context, address, topic string, question []byte) ([]byte, error) {
-	if g.peers == nil {
-		return nil, kv.ErrNotLeader
-	}
 	timeout := AnswerTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = time.Until(deadline)
@@ -62,7 +59,7 @@ func (a *asking) Abandon() bool { return a.ctx.Err() != nil }
 func isQuestion(request []byte) bool { return len(request) > 0 && request[0] == questionFormat }
 
 func (g *Gate) answer(from Forwarded) {
-	c := cursor{rest: from.Request()[1:]}
+	c := cursor{rest: from.Payload()[1:]}
 	topic := string(c.field())
 	if f, ok := g.topics.Load(topic); ok {
 		from.Answer(append([]byte{0}, f.(func([]byte) []byte)(c.rest)...), true)

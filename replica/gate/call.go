@@ -136,7 +136,7 @@ func (c *Call) reset(ctx context.Context, g *Gate, blocking bool) {
 	s := &c.state
 	if s.gate != g {
 		s.gate, s.link = g, nil
-		s.local.bind(g, (*localClient)(c), c.executed)
+		s.local.bind(g, localClient{c}, c.executed)
 	}
 	if blocking && s.done == nil {
 		s.done = make(chan struct{}, 1)
@@ -411,12 +411,9 @@ func (c *Call) finish(err error) {
 }
 
 // localClient is a Call as the Connection of its execution on this server.
-type localClient Call
+type localClient struct{ call *Call }
 
-func (c *localClient) peer() string { return c.Peer }
-
-func (c *localClient) overdrawn() bool { return false }
-
-func (c *localClient) afford(bytes int) bool { return c.Afford == nil || c.Afford(bytes) }
-
-func (c *localClient) queue(task func()) { go task() }
+func (c localClient) Peer() string          { return c.call.Peer }
+func (c localClient) Overdrawn() bool       { return false }
+func (c localClient) Afford(bytes int) bool { return c.call.Afford == nil || c.call.Afford(bytes) }
+func (c localClient) Queue(task func())     { go task() }

@@ -460,7 +460,7 @@ func (d *direct) Send(_ string, request []byte, _ time.Duration) {
 	d.to.Serve(d)
 }
 
-func (d *direct) Request() []byte             { return d.request }
+func (d *direct) Payload() []byte             { return d.request }
 func (d *direct) Answer(reply []byte, _ bool) { d.receiver.Receive(reply, nil) }
 func (d *direct) Overdrawn() bool             { return false }
 func (d *direct) Afford(int) bool             { return true }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -160,24 +159,9 @@ func (g *Gate) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef) (
 // listLife is the age at which the use of the list of tables starts another fetch.
 const listLife = 5 * time.Second
 
-// metaSource is the part of Peers that asks the meta servers.
-type metaSource interface {
-	Tables() ([]*Description, error)
-	Routes(table string) (Routes, error)
-}
-
-// noMetas is the metaSource of a gate without Peers, which knows only the tables of its host.
-type noMetas struct{ host *host.Host }
-
-func (n noMetas) Tables() ([]*Description, error) {
-	return slices.DeleteFunc(slices.Collect(maps.Values(n.host.Tables())), func(t *Description) bool { return t.Dropped }), nil
-}
-
-func (noMetas) Routes(string) (Routes, error) { return Routes{}, errors.New("no meta server is known") }
-
 // catalog caches what the meta servers know of tables. Their last answer stays in use while they are down.
 type catalog struct {
-	peers metaSource
+	peers Peers
 	self  string // address
 	// named and replicated return a table with a replica on this node, or nil.
 	named      func(name string) *Description
@@ -196,10 +180,7 @@ type tableList struct {
 }
 
 func (g *Gate) newCatalog(self string) *catalog {
-	c := &catalog{peers: noMetas{g.host}, self: self, replicated: g.Replicated}
-	if g.peers != nil {
-		c.peers = g.peers
-	}
+	c := &catalog{peers: g.peers, self: self, replicated: g.Replicated}
 	c.named = func(name string) *Description { return g.host.Named([]byte(name)) }
 	c.all.Fetch = c.fetch
 	return c

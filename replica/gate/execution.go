@@ -14,20 +14,12 @@ import (
 // maxPageBytes bounds the keys and values of one result, so that it fits into a reply between servers.
 const maxPageBytes = 16 << 20
 
-// client is the Connection of an execution: the Call itself, or the server that has forwarded it.
-type client interface {
-	peer() string
-	overdrawn() bool
-	afford(bytes int) bool
-	queue(task func())
-}
-
 // execution takes a Call through a Pass at the leader. It encodes the result also for a Call of this
 // server, which gives the Call memory of its own and makes both cases behave alike.
 type execution struct {
-	pass   Pass
-	client client
-	done   func()
+	Connection // the Call itself, or the server that has forwarded it
+	pass       Pass
+	done       func()
 
 	operands
 	countOnly bool
@@ -40,9 +32,9 @@ type execution struct {
 }
 
 // bind makes the execution ready. done is called at the end of each run, with reply or err set.
-func (x *execution) bind(g *Gate, c client, done func()) {
+func (x *execution) bind(g *Gate, c Connection, done func()) {
 	x.pass.Bind(g, x)
-	x.client, x.done = c, done
+	x.Connection, x.done = c, done
 }
 
 // enter runs the operands for which r is the header. b may be nil.
@@ -224,18 +216,6 @@ func (x *execution) End() {
 
 // TraceParent implements traced.
 func (x *execution) TraceParent() *[24]byte { return x.trace }
-
-// Peer implements Connection.
-func (x *execution) Peer() string { return x.client.peer() }
-
-// Overdrawn implements Connection.
-func (x *execution) Overdrawn() bool { return x.client.overdrawn() }
-
-// Afford implements Connection.
-func (x *execution) Afford(bytes int) bool { return x.client.afford(bytes) }
-
-// Queue implements Connection.
-func (x *execution) Queue(task func()) { x.client.queue(task) }
 
 // pageFence filters the page of a Call for a caller who may read only a part of the table, and keeps the
 // key at which the page ends from revealing a hidden one.

@@ -43,12 +43,9 @@ func (g *Gate) Forward(ctx context.Context, h *Hop, caller Caller) error {
 	if h.Rejection != nil && !h.policy().covers(h.Rejection) {
 		return h.Rejection
 	}
-	c, ok := g.calls.Get().(*Call)
-	if !ok {
-		c = new(Call)
-	}
+	c := g.calls.Get().(*Call)
 	defer g.recycle(c)
-	c.reset(ctx, g, true)
+	c.state.ctx = ctx
 	query, err := c.adopt(h, caller)
 	switch {
 	case err != nil:
@@ -81,7 +78,7 @@ func (h *Hop) policy() retryPolicy {
 // adopt makes c the Call for a hop. It returns the caller's own query, of which c.Query is the part that can be sent.
 func (c *Call) adopt(h *Hop, caller Caller) (query kv.Query, err error) {
 	s := &c.state
-	s.hop, s.request, s.deadline = h, h.Request, time.Time{}
+	s.hop, s.request = h, h.Request
 	s.request.Stale, s.request.retries = false, h.policy()
 	c.Who, c.Peer, c.Op, c.Table, c.Afford = h.Who, caller.Peer(), h.Op, TableRef{id: h.Table}, caller.Afford
 	if h.Table == 0 {

@@ -24,6 +24,7 @@
 package gate
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,8 +43,7 @@ import (
 // rest are counted.
 const slowLogInterval = time.Second
 
-// Options of a Gate. All fields are needed but Tracer; Guard, without which everybody may do
-// everything; and Peers and Address, without which a Call reaches only shards that this node leads.
+// Options of a Gate. All fields are needed but Tracer, and Guard, without which everybody may do everything.
 type Options struct {
 	Host       *host.Host
 	Node       int64  // id of this node
@@ -73,7 +73,7 @@ type Gate struct {
 	tables    *catalog
 	delegates auth.Delegates
 	remotes   sync.Pool // of *remote
-	calls     sync.Pool // of *Call, for hops
+	calls     sync.Pool // of *Call, for hops; they are reset when they are put back
 	topics    sync.Map  // see Answer
 	sessions  atomic.Pointer[Sessions]
 	closing   chan struct{}
@@ -94,6 +94,11 @@ func New(o Options) *Gate {
 		peers:     o.Peers, closing: make(chan struct{}),
 	}
 	g.tables = g.newCatalog(o.Address)
+	g.calls.New = func() any {
+		c := new(Call)
+		c.reset(context.Background(), g, true)
+		return c
+	}
 	return g
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
@@ -26,32 +27,22 @@ type metrics struct {
 func (g *Gate) Failures() uint64 { return g.metrics.failures.Load() }
 
 func newMetrics(o Options) *metrics {
+	reg := o.Registerer
 	m := &metrics{
-		forwarded: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "arion_replica_forwarded_total", Help: "Attempts to have another server carry out a request, of all protocols.",
-		}),
-		diskReads: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "arion_replica_disk_reads_total", Help: "Read requests whose records were not in memory, and that waited for the disk.",
-		}),
+		forwarded: obs.Counter(reg, "arion_replica_forwarded_total", "Attempts to have another server carry out a request, of all protocols."),
+		diskReads: obs.Counter(reg, "arion_replica_disk_reads_total", "Read requests whose records were not in memory, and that waited for the disk."),
 	}
-	failures := prometheus.NewCounterFunc(prometheus.CounterOpts{
+	reg.MustRegister(newLoads(o.Host), prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",
-	}, func() float64 { return float64(m.failures.Load()) })
-	full := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "arion_replica_disk_full",
-		Help: "1 while writes are refused because less than replica.disk_low_water is free.",
-	}, func() float64 {
+	}, func() float64 { return float64(m.failures.Load()) }))
+	obs.GaugeFunc(reg, "arion_replica_disk_full", "1 while writes are refused because less than replica.disk_low_water is free.", func() float64 {
 		if o.Host.DiskFull() {
 			return 1
 		}
 		return 0
 	})
-	build := prometheus.NewGauge(prometheus.GaugeOpts{Name: "arion_build_release_level", Help: "The highest release level that this server knows."})
-	build.Set(float64(version.Level))
-	finalized := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "arion_cluster_release_level", Help: "The release level that the cluster was finalized at.",
-	}, func() float64 { return float64(o.Host.ReleaseLevel()) })
-	o.Registerer.MustRegister(m.forwarded, m.diskReads, failures, full, build, finalized, newLoads(o.Host))
+	obs.Gauge(reg, "arion_build_release_level", "The highest release level that this server knows.").Set(float64(version.Level))
+	obs.GaugeFunc(reg, "arion_cluster_release_level", "The release level that the cluster was finalized at.", func() float64 { return float64(o.Host.ReleaseLevel()) })
 	return m
 }
 

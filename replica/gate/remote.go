@@ -42,7 +42,7 @@ func (c *Call) forward(now time.Time) {
 	if s.leader = s.known; s.leader == "" {
 		s.leader = g.tables.leader(s.table.ID, s.slot)
 	}
-	if s.leader == "" || g.peers == nil {
+	if s.leader == "" {
 		c.failed(kv.ErrNotLeader, false)
 		return
 	}
@@ -70,7 +70,7 @@ func (r *receiver) Receive(reply []byte, err error) {
 	switch s := &c.state; {
 	case err != nil:
 		c.failed(err, false)
-	case len(reply) >= affordFrom && !c.Op.Write() && !(*localClient)(c).afford(len(reply)):
+	case len(reply) >= affordFrom && !c.Op.Write() && !s.local.Afford(len(reply)):
 		c.finish(fmt.Errorf("%w: no memory for a reply of %d bytes", kv.ErrBusy, len(reply)))
 	default:
 		s.buf = append(s.buf[:0], reply...)
@@ -92,8 +92,8 @@ type Forwarded interface {
 	Overdrawn() bool
 	Afford(bytes int) bool
 	Queue(task func())
-	// Request is valid until Answer.
-	Request() []byte
+	// Payload is the request. It is valid until Answer.
+	Payload() []byte
 	// Answer sends the reply, and does not keep it. wrote says that a write may have been applied, so the
 	// sender must not be told otherwise if the reply cannot be sent.
 	Answer(reply []byte, wrote bool)
@@ -108,7 +108,7 @@ func (g *Gate) Serve(requests ...Forwarded) {
 		defer b.Answer()
 	}
 	for _, from := range requests {
-		if isQuestion(from.Request()) {
+		if isQuestion(from.Payload()) {
 			go g.answer(from)
 		} else {
 			g.newRemote(from).serve(now, b)
@@ -120,18 +120,26 @@ func (g *Gate) Serve(requests ...Forwarded) {
 type remote struct {
 	execution
 	pool   *sync.Pool
-	from   Forwarded
+	from   sender
 	head   requestHead
 	writes kv.Decoder
 }
+
+// sender is the Connection of a remote. It has the memory of the other server, and the address of its client.
+type sender struct {
+	Forwarded
+	client []byte
+}
+
+func (s *sender) Peer() string { return string(s.client) }
 
 func (g *Gate) newRemote(from Forwarded) *remote {
 	r, ok := g.remotes.Get().(*remote)
 	if !ok {
 		r = &remote{pool: &g.remotes}
-		r.bind(g, r, r.executed)
+		r.bind(g, &r.from, r.executed)
 	}
-	r.from = from
+	r.from.Forwarded = from
 	return r
 }
 
@@ -141,13 +149,14 @@ func (r *remote) serve(now time.Time, b *Burst) {
 		r.executed()
 		return
 	}
+	r.from.client = r.head.peer
 	r.enter(r.head.Request, now, b)
 }
 
 // decode fills in the head and the execution.
 func (r *remote) decode(now time.Time) error {
 	g, h := r.pass.gate, &r.head
-	operand, err := h.decode(r.from.Request(), now)
+	operand, err := h.decode(r.from.Payload(), now)
 	if err == nil {
 		h.Who, err = g.delegates.Caller(h.identity)
 	}
@@ -183,14 +192,6 @@ func (r *remote) executed() {
 		r.reply = appendError(r.reply[:0], r.err)
 	}
 	r.from.Answer(r.reply, r.head.Op.Write() && (r.err == nil || kv.Class(r.err) == kv.ErrTimeout)) //nolint:errorlint // Class returns the sentinel
-	r.from, r.head, r.reply = nil, requestHead{}, reuse(r.reply)
+	r.from, r.head, r.reply = sender{}, requestHead{}, reuse(r.reply)
 	r.pool.Put(r)
 }
-
-func (r *remote) peer() string { return string(r.head.peer) }
-
-func (r *remote) overdrawn() bool { return r.from.Overdrawn() }
-
-func (r *remote) afford(bytes int) bool { return r.from.Afford(bytes) }
-
-func (r *remote) queue(task func()) { r.from.Queue(task) }

@@ -49,7 +49,7 @@ func (g *Gate) Allows(who *auth.Caller, op load.Op, tableID int32) error {
 	if r == nil {
 		return g.Hidden(who)
 	}
-	_, err := g.parts(who, needs(op), r.Table.Name)
+	_, err := g.parts(who, RightsFor(op), r.Table.Name)
 	return err
 }
 
@@ -93,4 +93,4 @@ func (g *Gate) refusal(err error) error {
 	return fmt.Errorf("%w: %w", kv.ErrForbidden, err)
 }
 
-func (r *Request) needs() acl.Rights { return cmp.Or(r.Needs, needs(r.Op)) }
+func (r *Request) needs() acl.Rights { return cmp.Or(r.Needs, RightsFor(r.Op)) }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/arionkv/arion/internal/cached"
@@ -50,7 +49,7 @@ func (g *Gate) AllTables(ctx context.Context) ([]*Description, error) {
 
 func (c *catalog) routesByName(ctx context.Context, name string, maxAge time.Duration) (Routes, error) {
 	for range 2 { // the name may have passed to another table, which the first try finds out
-		t, err := c.find(ctx, c.named(name), func(l *tableList) *Description { return l.tables[Named(name)] })
+		t, err := c.find(ctx, Named(name), c.named(name))
 		if err != nil {
 			return Routes{}, err
 		}
@@ -73,7 +72,7 @@ func (c *catalog) routesByID(ctx context.Context, id int32) (Routes, error) {
 		return r, nil
 	}
 	if _, known := c.routes.Load(id); !known { // ids that clients make up must not fill the memory
-		if _, err := c.findID(ctx, id); err != nil {
+		if _, err := c.find(ctx, TableRef{id: id}, c.replicated(id)); err != nil {
 			return Routes{}, err
 		}
 	}
@@ -117,7 +116,7 @@ func (c *catalog) routesOf(id int32) *cached.Value[Routes] {
 func (c *catalog) fetchRoutes(id int32) (Routes, error) {
 	ctx := context.Background()
 	for range 2 {
-		t, err := c.findID(ctx, id)
+		t, err := c.find(ctx, TableRef{id: id}, c.replicated(id))
 		var r Routes
 		if err == nil {
 			r, err = c.peers.Routes(t.Name)
@@ -138,20 +137,16 @@ func (c *catalog) fetchRoutes(id int32) (Routes, error) {
 	return Routes{}, nil
 }
 
-func (c *catalog) findID(ctx context.Context, id int32) (*Description, error) {
-	return c.find(ctx, c.replicated(id), func(l *tableList) *Description { return l.withID(id) })
-}
-
-// find returns the table that pick selects in the list. Only a list that was fetched during the call proves
+// find returns the table that ref selects in the list. Only a list that was fetched during the call proves
 // that there is none. here, which may be nil, is the answer if there is no such list: meta servers without a
 // majority list no tables, but name leaders.
-func (c *catalog) find(ctx context.Context, here *Description, pick func(*tableList) *Description) (*Description, error) {
-	if list := c.last.Load(); list != nil && pick(list) != nil {
-		return pick(list), nil
+func (c *catalog) find(ctx context.Context, ref TableRef, here *Description) (*Description, error) {
+	if list := c.last.Load(); list != nil && list.tables[ref] != nil {
+		return list.tables[ref], nil
 	}
 	list, err := c.all.Fresh(ctx, 0)
-	if err == nil && pick(list) != nil {
-		return pick(list), nil
+	if err == nil && list.tables[ref] != nil {
+		return list.tables[ref], nil
 	}
 	switch err = cmp.Or(err, c.all.Failure()); {
 	case err == nil:
@@ -162,12 +157,7 @@ func (c *catalog) find(ctx context.Context, here *Description, pick func(*tableL
 	return here, nil
 }
 
-func (l *tableList) withID(id int32) *Description {
-	if i, ok := slices.BinarySearchFunc(l.byID, id, func(t *Description, id int32) int { return cmp.Compare(t.ID, id) }); ok {
-		return l.byID[i]
-	}
-	return nil
-}
+func (l *tableList) withID(id int32) *Description { return l.tables[TableRef{id: id}] }
 
 // leader returns the other server that leads a slot according to the meta servers, or "". It does not wait
 // for them. They know a new table sooner than gossip does.

@@ -13,6 +13,7 @@ import (
 
 // fakeMetas are meta servers with tables of one partition. While they are silent, a call fails after a second.
 type fakeMetas struct {
+	Peers              // of which the catalog makes no links
 	mu                 sync.Mutex
 	tables             map[string]int32
 	doubled            bool // routes carry another id

@@ -36,7 +36,7 @@ func spansOf(t *testing.T, n *gatetest.Node, requests func(*gate.Gate)) map[stri
 	tracer, err := tracing.FromEnvironment(t.Context(), "node")
 	require.NoError(t, err)
 	defer tracer.Close()
-	g := gate.New(gate.Options{Host: n.Host, Cluster: n, Guard: n.Guard, Tracer: tracer, Log: obs.Discard(), Registerer: prometheus.NewRegistry()})
+	g := gate.New(gate.Options{Host: n.Host, Cluster: n, Peers: gatetest.NewLinks(t), Guard: n.Guard, Tracer: tracer, Log: obs.Discard(), Registerer: prometheus.NewRegistry()})
 	defer g.Close()
 	requests(g)
 	tracer.Record(tracing.Request{Operation: "last"}) // spans are sent in order

@@ -98,20 +98,14 @@ func Register(m *rpc.Mux, g *gate.Gate) {
 }
 
 // forwarded implements gate.Forwarded.
-type forwarded struct{ r *rpc.Request }
+type forwarded struct{ *rpc.Request }
 
-func (f forwarded) Overdrawn() bool { return f.r.Overdrawn() }
-
-func (f forwarded) Afford(bytes int) bool { return f.r.Afford(bytes) }
-
-func (f forwarded) Queue(task func()) { f.r.Queue(task) }
-
-func (f forwarded) Request() []byte { return bytesOf(f.r.Args) }
+func (f forwarded) Payload() []byte { return bytesOf(f.Args) }
 
 func (f forwarded) Answer(reply []byte, wrote bool) {
 	if m := (&message{base.Blob{Data: reply}}); wrote {
-		f.r.ReplyWritten(m)
+		f.ReplyWritten(m)
 	} else {
-		f.r.Reply(m)
+		f.Reply(m)
 	}
 }

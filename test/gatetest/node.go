@@ -107,6 +107,9 @@ type Node struct {
 func Start(t testing.TB, o Options) *Node {
 	t.Helper()
 	o.Shards = max(o.Shards, 1)
+	if o.Peers == nil {
+		o.Peers = NewLinks(t)
+	}
 	n := &Node{t: t, o: o, Registry: prometheus.NewRegistry(), config: arion.TableConfig{
 		TableID: Table, Number: 1, Name: TableName, PartitionCount: o.Shards, ReplicaCount: 3, Version: 1, Envs: o.Envs,
 		Routes: []*arion.TableRoute{{ID: Table, PartitionCount: o.Shards}},
