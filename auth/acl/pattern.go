@@ -11,9 +11,6 @@ type pattern struct {
 	prefix bool
 }
 
-// anything matches every name, the empty one included.
-var anything = pattern{prefix: true}
-
 // patternOf takes the empty text for a star.
 func patternOf(text string) pattern {
 	name, star := strings.CutSuffix(text, everything)
@@ -87,18 +84,6 @@ func (p Parts) where(chosen func(part pattern) bool) bool {
 		}
 	}
 	return have&p.want == p.want
-}
-
-// ReadableParts returns the right to read the parts that match the patterns; without any, the whole table.
-func ReadableParts(patterns []string) Parts {
-	if len(patterns) == 0 {
-		return Parts{}
-	}
-	s := &Effective{}
-	for _, text := range patterns {
-		s.grants = append(s.grants, grant{anything, patternOf(text), Read})
-	}
-	return Parts{of: s, want: Read}
 }
 
 // Refusal is the error for a request outside the parts, which must not be the whole table.

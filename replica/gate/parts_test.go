@@ -2,6 +2,7 @@ package gate
 
 import (
 	"bytes"
+	"net/netip"
 	"slices"
 	"testing"
 
@@ -17,7 +18,7 @@ import (
 )
 
 func TestFenceOfOrderedWrites(t *testing.T) {
-	f := fence{acl.ReadableParts([]string{"/a/*", "/one"}), setting.ModelOrdered, "ada"}
+	f := fence{readable("/a/*", "/one"), setting.ModelOrdered, "ada"}
 	for _, tc := range []struct {
 		act      kv.Act
 		from, to string
@@ -44,7 +45,7 @@ func TestFenceOfOrderedWrites(t *testing.T) {
 }
 
 func TestFenceOfSetsInFeeds(t *testing.T) {
-	f := fence{acl.ReadableParts([]string{"carts"}), setting.ModelBins, "ada"}
+	f := fence{readable("carts"), setting.ModelBins, "ada"}
 	for set, shown := range map[string]bool{"carts": true, "cards": false} {
 		require.Equal(t, shown, f.showsChange(&feed.Change{Kind: feed.Put, Value: (&row.Row{Set: []byte(set)}).AppendTo(nil)}))
 		require.Equal(t, shown, f.showsChange(&feed.Change{Kind: feed.Drop, Key: []byte(set)}))
@@ -73,7 +74,7 @@ func TestCopyTellsNoHiddenKey(t *testing.T) {
 	slices.SortFunc(s.keys, bytes.Compare)
 	f, shown := Follow{Copy: true}, 0
 	for more := true; more; more = len(f.From) > 0 {
-		out, err := f.read(s, fence{Parts: acl.ReadableParts([]string{"public"})})
+		out, err := f.read(s, fence{Parts: readable("public")})
 		require.NoError(t, err)
 		require.NotRegexp(t, "hidden|secret", string(out.Page)+string(out.Next))
 		f.From, shown = out.Next, shown+bytes.Count(out.Page, []byte("public"))
@@ -82,7 +83,7 @@ func TestCopyTellsNoHiddenKey(t *testing.T) {
 }
 
 func TestFenceOfRecordWrites(t *testing.T) {
-	f := fence{acl.ReadableParts([]string{"eu:*", "own"}), setting.ModelRecords, "ada"}
+	f := fence{readable("eu:*", "own"), setting.ModelRecords, "ada"}
 	for hashKey, want := range map[string]bool{"eu:": true, "eu:7": true, "own": true, "eu": false, "owner": false, "": false} {
 		h := []byte(hashKey)
 		k := key.AppendStored(nil, h, []byte("eu:7")) // a sort key names no part
@@ -126,7 +127,7 @@ func TestFenceOfAllShortRanges(t *testing.T) {
 }
 
 func checkRanges(t *testing.T, sorted [][]byte, prefix string) {
-	f, admitted := fence{acl.ReadableParts([]string{prefix + "*"}), setting.ModelOrdered, "ada"}, 0
+	f, admitted := fence{readable(prefix + "*"), setting.ModelOrdered, "ada"}, 0
 	for i, from := range sorted {
 		own := 0
 		for j := i + 1; j < len(sorted); j++ {
@@ -147,7 +148,7 @@ func checkRanges(t *testing.T, sorted [][]byte, prefix string) {
 
 // Arion's own client can ask for any row of an ordered table.
 func TestFenceOfOrderedRows(t *testing.T) {
-	f := fence{acl.ReadableParts([]string{"a*"}), setting.ModelOrdered, "ada"}
+	f := fence{readable("a*"), setting.ModelOrdered, "ada"}
 	own, other := key.AppendOrdered(nil, "a/1"), key.AppendOrdered(nil, "secret")
 	records := slices.Clip(key.AppendRow(nil, 0, key.RowRecord))
 	for name, c := range map[string]struct {
@@ -172,7 +173,7 @@ func TestFenceOfOrderedRows(t *testing.T) {
 }
 
 func TestFenceChecksEveryKeyOfALookup(t *testing.T) {
-	f := fence{Parts: acl.ReadableParts([]string{"a*"}), model: setting.ModelRecords}
+	f := fence{Parts: readable("a*"), model: setting.ModelRecords}
 	own, other := key.AppendStored(nil, []byte("a"), []byte("b")), key.AppendStored(nil, []byte("b"), []byte("a"))
 	require.True(t, f.admitsQuery(&kv.Lookup{Keys: [][]byte{own, own}}))
 	for _, keys := range [][][]byte{{own, other}, {other, own}, {own, own[:3]}} {
@@ -184,7 +185,7 @@ func TestFenceChecksEveryKeyOfALookup(t *testing.T) {
 
 // A deletion of bins does not name its set. Withheld, it would leave the record in a consumer's copy.
 func TestFeedOfOneSetHasAllDeletionsThatMayConcernIt(t *testing.T) {
-	f := fence{acl.ReadableParts([]string{"carts"}), setting.ModelBins, "ada"}
+	f := fence{readable("carts"), setting.ModelBins, "ada"}
 	require.True(t, f.showsChange(&feed.Change{Kind: feed.Remove, Key: make([]byte, key.SlotLen+kv.DigestLen)}))
 	require.True(t, f.showsChange(&feed.Change{Kind: feed.Drop}), "of all sets")
 	require.False(t, f.showsChange(&feed.Change{Kind: feed.Put, Value: []byte("no row")}), "a value of an unknown set")
@@ -192,7 +193,7 @@ func TestFeedOfOneSetHasAllDeletionsThatMayConcernIt(t *testing.T) {
 
 // A subscriber resumes by the number of the last row, so rows are emptied and not left out.
 func TestRowOfNotificationsKeepsOnlyTheCallersEvents(t *testing.T) {
-	f := fence{acl.ReadableParts([]string{"a*"}), setting.ModelOrdered, "ada"}
+	f := fence{readable("a*"), setting.ModelOrdered, "ada"}
 	event := func(k string) []byte {
 		return kv.AppendEvent(nil, &kv.Event{What: kv.Created, Key: key.AppendOrdered(nil, k)})
 	}
@@ -208,4 +209,15 @@ func TestRowOfNotificationsKeepsOnlyTheCallersEvents(t *testing.T) {
 		require.Equal(t, tc.want, r.Value, name)
 		require.Equal(t, tc.stored, borrowed, "%s: the bytes belong to the engine", name)
 	}
+}
+
+// readable returns the right to read the parts of a table that match the patterns.
+func readable(patterns ...string) acl.Parts {
+	var user acl.User
+	for _, part := range patterns {
+		user.Grants = append(user.Grants, acl.Granted{Role: "reader", Tables: "t", Part: part})
+	}
+	rights := (&acl.Rules{Users: map[string]acl.User{"ada": user}}).Effective("ada", nil, netip.Addr{})
+	parts, _ := rights.Parts(acl.Read, "t")
+	return parts
 }
