@@ -16,6 +16,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 const (
@@ -44,8 +45,8 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 	var told assignment
 	way := detour{service: s, followers: s.gate.OtherHolders}
 	defer way.end()
-	bound := namesOneServer(strings.Join(metadata.ValueFromIncomingContext(ctx, ":authority"), ""), s.routes.self)
-	for maxAge := time.Duration(0); ; maxAge = routeLife {
+	bound := namesOneServer(strings.Join(metadata.ValueFromIncomingContext(ctx, ":authority"), ""), s.self)
+	for maxAge := time.Duration(0); ; maxAge = gate.RouteLife {
 		n, err := s.present(ctx, name, told.table, maxAge)
 		switch {
 		case errors.Is(err, errNoNamespace):
@@ -99,10 +100,10 @@ func (s *service) endAssignments(stream grpc.ServerStreamingServer[wire.ShardAss
 // with the id known, it does not wait for them.
 func (s *service) present(ctx context.Context, name string, known int32, maxAge time.Duration) (n namespace, err error) {
 	if known != 0 {
-		n, err = s.routes.byShard(ctx, shardOf(known, 0))
+		n, err = s.namespaceAt(ctx, shardOf(known, 0))
 	}
 	if err != nil || n.name != name {
-		if n, err = s.routes.byName(ctx, name, maxAge); err != nil {
+		if n, err = s.namespaceNamed(ctx, name, maxAge); err != nil {
 			return n, err
 		}
 	}
@@ -110,7 +111,7 @@ func (s *service) present(ctx context.Context, name string, known int32, maxAge 
 	for i, named := range n.leaders {
 		shard := shardOf(n.table, int32(i))
 		if leaders[i] = cmp.Or(s.gate.ShardAt(n.table, shard.slot()).Leader, named); s.gate.Leads(n.table, int32(i)) {
-			leaders[i] = s.routes.self
+			leaders[i] = s.self
 		}
 		others[i] = slices.DeleteFunc(append([]string{named}, n.others[i]...), func(a string) bool { return a == "" || a == leaders[i] })
 		slices.Sort(others[i])

@@ -45,7 +45,7 @@ type detour struct {
 func (d *detour) apply(ctx context.Context, n namespace, a *assignment) {
 	var here []int
 	for i, list := range a.servers {
-		if len(list) == 1 && list[0] == d.routes.self {
+		if len(list) == 1 && list[0] == d.self {
 			here = append(here, i)
 		}
 	}

@@ -100,7 +100,7 @@ type accounted struct {
 
 func (a accounted) ServerHandshake(nc net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	c := &conn{Peeked: listen.Peeked{Conn: nc}, closed: make(chan struct{}), account: a.memory.open(nil), arrivals: arrivals{left: prefaceLen}}
-	return c, nil, nil
+	return c, c, nil
 }
 
 // The accounts rest on when grpc lets go of bytes.

@@ -67,7 +67,7 @@ func failEachSend[Q, T any](t *testing.T, sends int, call func(Q, grpc.ServerStr
 	ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), asker{}, auth.Server), gatetest.Patience)
 	defer cancel()
 	m := newMemory(64 << 20)
-	ctx = peer.NewContext(ctx, &peer.Peer{LocalAddr: accountAddr{account: m.open(nil)}})
+	ctx = peer.NewContext(ctx, &peer.Peer{AuthInfo: &conn{account: m.open(nil)}})
 	for failAt := 1; failAt <= sends; failAt++ {
 		s := &fragileStream[T]{ctx: ctx, failAt: failAt}
 		require.ErrorIs(t, call(q, s), io.ErrClosedPipe, "send %d", failAt)

@@ -3,7 +3,6 @@ package oxia
 import (
 	"cmp"
 	"context"
-	"net"
 	"slices"
 	"sync"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -67,19 +65,6 @@ func (r *arrivals) count(b []byte) (data int) {
 		}
 	}
 	return data
-}
-
-// accountAddr is the local address of a connection, which grpc shows to its calls.
-type accountAddr struct {
-	net.Addr
-	account *account
-}
-
-// accountOf returns the account of a call's connection. It panics unless ctx is that of a gRPC
-// call.
-func accountOf(ctx context.Context) *account {
-	p, _ := peer.FromContext(ctx)
-	return p.LocalAddr.(accountAddr).account
 }
 
 // parcel wraps a message together with its connection's account, because grpc gives a codec no
@@ -205,7 +190,7 @@ func meterStream(desc grpc.StreamDesc) grpc.StreamHandler {
 		if compressed(ss.Context()) {
 			return errCompressed
 		}
-		s := &meteredStream{ServerStream: ss, account: accountOf(ss.Context()), paired: desc.ClientStreams}
+		s := &meteredStream{ServerStream: ss, account: connectionOf(ss.Context()).account, paired: desc.ClientStreams}
 		if !s.account.beginCall() {
 			return errNoMemory
 		}

@@ -25,7 +25,7 @@ type reservation struct {
 }
 
 func newReservation(ctx context.Context, weight int) *reservation {
-	return &reservation{account: accountOf(ctx), weight: weight}
+	return &reservation{account: connectionOf(ctx).account, weight: weight}
 }
 
 // admit reports whether a row of so many bytes may be copied. It does not block.

@@ -9,9 +9,6 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// routeLife is how long a cached route counts as current.
-const routeLife = gate.RouteLife
-
 // namespace is a table as clients must know it.
 type namespace struct {
 	name    string
@@ -24,22 +21,16 @@ type namespace struct {
 
 var errNoNamespace = errors.New("there is no such namespace")
 
-// routes presents the ordered tables that the gate finds as namespaces.
-type routes struct {
-	gate *gate.Gate
-	self string // address of this server
-}
-
-// byName returns a namespace as of now, give or take maxAge. Errors other than errNoNamespace mean that
+// namespaceNamed returns a namespace as of now, give or take maxAge. Errors other than errNoNamespace mean that
 // no meta server answers, or are those of ctx.
-func (r routes) byName(ctx context.Context, name string, maxAge time.Duration) (namespace, error) {
-	return namespaceOf(r.gate.RoutesByName(ctx, name, maxAge))
+func (s *service) namespaceNamed(ctx context.Context, name string, maxAge time.Duration) (namespace, error) {
+	return namespaceOf(s.gate.RoutesByName(ctx, name, maxAge))
 }
 
-// byShard returns the namespace of a shard, or errNoNamespace if the table or the partition does
+// namespaceAt returns the namespace of a shard, or errNoNamespace if the table or the partition does
 // not exist. It accepts a cached route.
-func (r routes) byShard(ctx context.Context, shard shardID) (namespace, error) {
-	n, err := namespaceOf(r.gate.RoutesByID(ctx, shard.table()))
+func (s *service) namespaceAt(ctx context.Context, shard shardID) (namespace, error) {
+	n, err := namespaceOf(s.gate.RoutesByID(ctx, shard.table()))
 	if err == nil && !shard.whole() && int(shard.partition()) >= len(n.leaders) {
 		return namespace{}, errNoNamespace
 	}

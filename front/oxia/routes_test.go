@@ -11,11 +11,11 @@ import (
 
 func TestOnlyPartitionsOfOrderedTablesAreShards(t *testing.T) {
 	t.Parallel()
-	r := serve(t, gatetest.Options{Shards: 2}).service.routes
-	n, err := r.byShard(t.Context(), shardOf(gatetest.Table, 1))
+	r := serve(t, gatetest.Options{Shards: 2}).service
+	n, err := r.namespaceAt(t.Context(), shardOf(gatetest.Table, 1))
 	require.NoError(t, err)
 	require.Equal(t, gatetest.TableName, n.name)
-	require.ErrorIs(t, errorOf(r.byShard(t.Context(), shardOf(gatetest.Table, 2))), errNoNamespace)
-	require.ErrorIs(t, errorOf(r.byShard(t.Context(), shardOf(gatetest.Table+1, 0))), errNoNamespace)
+	require.ErrorIs(t, errorOf(r.namespaceAt(t.Context(), shardOf(gatetest.Table, 2))), errNoNamespace)
+	require.ErrorIs(t, errorOf(r.namespaceAt(t.Context(), shardOf(gatetest.Table+1, 0))), errNoNamespace)
 	require.ErrorIs(t, errorOf(namespaceOf(gate.Routes{Table: new(gate.Description)}, nil)), errNoNamespace, "a table of records")
 }

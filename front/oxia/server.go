@@ -176,9 +176,6 @@ type conn struct {
 	arrivals arrivals // used by Read only
 }
 
-// LocalAddr leads the calls of the connection to its account, see accountOf.
-func (c *conn) LocalAddr() net.Addr { return accountAddr{c.Conn.LocalAddr(), c.account} }
-
 // cutOff closes the connection for holding too much memory. It is called with memory.mu held, which
 // Close acquires too, so Close must run on another goroutine.
 func (c *conn) cutOff(held int64) {

@@ -19,7 +19,7 @@ import (
 type service struct {
 	wire.UnimplementedOxiaClientServer
 	gate    *gate.Gate
-	routes  routes
+	self    string                                              // address of this server
 	forward func(context.Context, *gate.Hop, gate.Caller) error // gate.Forward, but in tests
 	clock   Clock
 	calls   sync.Pool
@@ -37,7 +37,7 @@ type service struct {
 }
 
 func newService(o Options) *service {
-	s := &service{gate: o.Gate, routes: routes{o.Gate, o.Self}, forward: o.Gate.Forward, clock: o.Clock, closing: make(chan struct{})}
+	s := &service{gate: o.Gate, self: o.Self, forward: o.Gate.Forward, clock: o.Clock, closing: make(chan struct{})}
 	s.calls.New = func() any {
 		c := &shardRequest{done: make(chan struct{}, 1)}
 		c.pass.Bind(o.Gate, c)

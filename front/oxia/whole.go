@@ -32,7 +32,7 @@ func (s shardID) whole() bool { return s.valid() && s.partition() >= keyedPartit
 type parts []*reader
 
 func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
-	n, err := s.routes.byShard(ctx, whole)
+	n, err := s.namespaceAt(ctx, whole)
 	if err == nil {
 		if hidden := s.hides(ctx, n); hidden != nil { // errors must not reveal which tables exist
 			s.gate.AuditRefusal(gate.Request{Who: callerOf(ctx), Op: load.Scan, Table: n.table}, n.name, hidden)
@@ -75,12 +75,7 @@ func (s *service) createWhole(ctx context.Context, q *wire.CreateSessionRequest)
 // of the others.
 func (s *service) everywhere(ctx context.Context, whole shardID, do func(shard int64) error) error {
 	p, err := s.parts(ctx, whole)
-	var group errgroup.Group
-	group.SetLimit(maxFanOut)
-	for _, r := range p {
-		group.Go(func() error { return do(int64(r.shard)) })
-	}
-	return cmp.Or(err, group.Wait())
+	return cmp.Or(err, p.each(func(_ int, r *reader) error { return do(int64(r.shard)) }))
 }
 
 const (
