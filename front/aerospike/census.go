@@ -1,6 +1,8 @@
 package aerospike
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
@@ -51,29 +54,25 @@ type counts struct {
 	logSizes logHistogram
 }
 
-// census is the state of the counting of one table. censuses.mu guards it.
+// census is the result of counting one table.
 type census struct {
-	replicas []*counts // of the last one that succeeded
-	err      error     // of the last one
+	replicas []*counts
+	err      error
 	ended    time.Time
 	took     time.Duration
-	running  chan struct{} // closed when the present one ends; nil if there is none
 }
 
 // censuses counts the tables of a node.
 type censuses struct {
+	perTable[cached.Value[census]]
 	closed  atomic.Bool
-	working sync.WaitGroup
-
-	mu      sync.Mutex
-	byTable map[int32]*census
+	working sync.RWMutex // held for reading during a census
 }
 
 func (c *censuses) close() {
-	c.mu.Lock()
 	c.closed.Store(true)
-	c.mu.Unlock()
-	c.working.Wait()
+	c.working.Lock()
+	defer c.working.Unlock()
 }
 
 // countedReplica is a replica with its latest counts.
@@ -82,57 +81,30 @@ type countedReplica struct {
 	leads bool
 }
 
-// count returns the counts of all replicas of a table on this node. If a census does not end by the
-// deadline, those of the one before are used.
-func (f *Front) count(table int32, until time.Time) ([]countedReplica, error) {
-	held := f.o.Gate.Held(setting.ModelBins)
-	c := &f.censuses
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	one := c.ofLocked(table, held)
-	held = slices.DeleteFunc(held, func(r gate.Held) bool { return r.Table != table })
-	// One that is under way may have missed the caller's last write.
-	for begun := false; !begun && time.Now().Before(until) && !c.closed.Load(); {
-		if one.running == nil {
-			if _, complete := one.of(held); complete && one.took > quickCensus && time.Since(one.ended) < censusRest*one.took {
-				break
-			}
-			f.beginCensusLocked(one, held)
-			begun = true
-		}
-		if _, complete := one.of(held); complete && one.took > censusWait {
-			break // waiting would be in vain
-		}
-		c.awaitAndRelock(one.running, until)
+// count returns the counts of all replicas of a table on this node, from a census that began after the time at
+// which the client has asked. If that does not end within wait of that time, those of the one before are used.
+func (f *Front) count(table int32, asked time.Time, wait time.Duration) ([]countedReplica, error) {
+	value, held := f.censusOf(table), f.held(table)
+	last := value.Last()
+	switch _, complete := last.of(held); {
+	case complete && last.took > quickCensus && time.Since(last.ended) < censusRest*last.took:
+	case complete && last.took > censusWait: // waiting would be in vain
+		value.Peek(0)
+	default:
+		ctx, cancel := context.WithDeadline(context.Background(), asked.Add(wait))
+		defer cancel()
+		_, _ = value.Fresh(ctx, time.Since(asked)) // after a timeout the last one is used
+		last = value.Last()
 	}
-	switch all, complete := one.of(held); {
-	case one.err != nil:
-		return nil, one.err
-	case complete:
-		return all, nil
+	all, complete := last.of(held)
+	if last.err != nil || !complete {
+		return nil, cmp.Or(last.err, errCounting)
 	}
-	return nil, errCounting
+	return all, nil
 }
 
-// ofLocked returns the census of a table, and forgets those of tables that have left the node.
-func (c *censuses) ofLocked(table int32, held []gate.Held) *census {
-	kept := map[int32]*census{table: new(census)}
-	for _, r := range held {
-		if one := c.byTable[r.Table]; one != nil {
-			kept[r.Table] = one
-		}
-	}
-	c.byTable = kept
-	return kept[table]
-}
-
-func (c *censuses) awaitAndRelock(done <-chan struct{}, until time.Time) {
-	c.mu.Unlock()
-	defer c.mu.Lock()
-	select {
-	case <-done:
-	case <-time.After(time.Until(until)):
-	}
+func (f *Front) held(table int32) []gate.Held {
+	return slices.DeleteFunc(f.o.Gate.Held(setting.ModelBins), func(r gate.Held) bool { return r.Table != table })
 }
 
 // of matches replicas with their counts. complete is false if one has none, as after a split.
@@ -154,21 +126,22 @@ func countsOf(all []*counts, r gate.Held) *counts {
 	return nil
 }
 
-func (f *Front) beginCensusLocked(one *census, held []gate.Held) {
-	c, before := &f.censuses, one.replicas
-	one.running = make(chan struct{})
-	c.working.Go(func() {
-		began := time.Now()
-		all, err := f.takeCensus(held, before)
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		close(one.running)
-		*one = census{replicas: all, err: err, ended: time.Now(), took: time.Since(began)}
+func (f *Front) censusOf(table int32) *cached.Value[census] {
+	return f.censuses.of(f.o.Gate, table, func() *cached.Value[census] {
+		value := new(cached.Value[census])
+		value.Fetch = func() (census, error) {
+			began := time.Now()
+			all, err := f.takeCensus(f.held(table), value.Last().replicas)
+			return census{replicas: all, err: err, ended: time.Now(), took: time.Since(began)}, nil
+		}
+		return value
 	})
 }
 
 // takeCensus counts replicas, except for those that cannot have changed since they were counted before.
 func (f *Front) takeCensus(held []gate.Held, before []*counts) (all []*counts, err error) {
+	f.censuses.working.RLock()
+	defer f.censuses.working.RUnlock()
 	worker := &session{front: f, who: auth.Server, remote: f.o.Address}
 	err = errors.New("internal error, see the log of the server")
 	defer worker.survive()

@@ -20,7 +20,7 @@ func (s *session) count(t *mapped) ([]countedReplica, error) {
 	if err := s.front.o.Guard.May(s.who, acl.Read, t.Name); err != nil {
 		return nil, err
 	}
-	return s.front.count(t.ID, s.infoBegan.Add(censusWait))
+	return s.front.count(t.ID, s.infoBegan, censusWait)
 }
 
 // namespaceFigures answers namespace/NAME.
@@ -52,7 +52,7 @@ func (s *session) namespaceFigures(v *view, q *question) string {
 			all.objects, led.objects, all.objects-led.objects, led.objects-expiring, all.bytes)
 		b.WriteString("tombstones=0;master_tombstones=0;prole_tombstones=0;non_replica_tombstones=0;")
 	}
-	s.front.traffic.of(t.ID, s.front).writeCounters(&b)
+	s.front.tally(t.ID).writeCounters(&b)
 	return b.String() + namespaceConfig(t)
 }
 

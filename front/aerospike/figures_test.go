@@ -22,7 +22,7 @@ func (c *client) counted(command string) string {
 	f.mu.Lock()
 	f.byTable = nil
 	f.mu.Unlock()
-	_, err := c.front.count(gatetest.Table, time.Now().Add(gatetest.Patience))
+	_, err := c.front.count(gatetest.Table, time.Now(), gatetest.Patience)
 	require.NoError(c.t, err)
 	return c.ask(command)
 }
@@ -51,12 +51,14 @@ func TestSlowCensusIsNotRepeatedAtOnce(t *testing.T) {
 	s, c := alone(t)
 	c.fill(2)
 	require.Equal(t, "2", c.counted("objects"))
-	s.censuses.mu.Lock()
-	if one := s.censuses.byTable[gatetest.Table]; one.running != nil {
-		s.censuses.awaitAndRelock(one.running, time.Now().Add(gatetest.Patience))
-	}
-	s.censuses.byTable[gatetest.Table].took = time.Hour
-	s.censuses.mu.Unlock()
+	value := s.censusOf(gatetest.Table)
+	last, err := value.Fresh(t.Context(), 0)
+	require.NoError(t, err)
+	fetch := value.Fetch
+	value.Fetch = func() (census, error) { last.took = time.Hour; return last, nil }
+	_, err = value.Fresh(t.Context(), 0)
+	require.NoError(t, err)
+	value.Fetch = fetch
 	c.fill(5)
 	require.Equal(t, "2", c.ask("objects"))
 	require.Equal(t, "5", c.counted("objects"))

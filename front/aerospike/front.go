@@ -115,8 +115,30 @@ type Front struct {
 
 	started  time.Time
 	clients  clients
-	traffic  traffic
+	traffic  perTable[tally]
 	censuses censuses
+}
+
+// perTable has a value for each table. The zero perTable is ready.
+type perTable[T any] struct {
+	mu      sync.Mutex
+	byTable map[int32]*T
+}
+
+// of returns the value of a table. When it creates one, it forgets those of tables that have left the node.
+func (p *perTable[T]) of(g *gate.Gate, table int32, create func() *T) *T {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byTable[table] == nil {
+		kept := map[int32]*T{table: create()}
+		for id, old := range p.byTable {
+			if g.Replicated(id) != nil {
+				kept[id] = old
+			}
+		}
+		p.byTable = kept
+	}
+	return p.byTable[table]
 }
 
 // New returns a Front and starts its transaction resolver and its unfinished jobs, which run until Close.

@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
 )
 
 // FuzzRows: whatever a batch or a command holds, it is refused or makes valid writes.
@@ -55,7 +54,7 @@ func TestRepeatedRow(t *testing.T) {
 func TestMap(t *testing.T) {
 	all := []key.Slots{{From: 0, To: 0x8000}, {From: 0x8000, To: key.SlotCount}}
 	v := view{tables: []mapped{
-		{Table: gate.Table{Name: "all", Led: all}}, {Table: gate.Table{Name: "none"}}, {Table: gate.Table{Name: "copy"}, copies: [][]key.Slots{nil, all}},
+		{Name: "all", Led: all}, {Name: "none"}, {Name: "copy", copies: [][]key.Slots{nil, all}},
 	}}
 	texts := strings.Split(replicas(nil, &v, &question{}), ";")
 	require.Equal(t, "all:0,1,"+strings.Repeat("/", 682)+"8=", texts[0], "as a real server says")

@@ -66,7 +66,7 @@ func (s *session) countSets(t *mapped) (map[string]amount, error) {
 			sets[set] = has
 		}
 	}
-	seen := s.front.traffic.of(t.ID, s.front)
+	seen := s.front.tally(t.ID)
 	seen.noteSets(slices.Collect(maps.Keys(sets))...)
 	empty := seen.notedSets()
 	for _, x := range s.front.o.Gate.Indexes(t.ID) {

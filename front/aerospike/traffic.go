@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
-	"github.com/arionkv/arion/kv/setting"
 )
 
 // The kinds of command and of result by which traffic is counted, in the protocol's words.
@@ -37,12 +36,6 @@ const (
 	maxNotedSets = 4095
 )
 
-// traffic counts the commands that clients have sent to this node, by table.
-type traffic struct {
-	mu      sync.Mutex
-	byTable map[int32]*tally
-}
-
 // tally is the traffic of a table. A nil one counts nothing.
 type tally struct {
 	singles, rows [len(commandKinds)][len(resultKinds)]atomic.Uint64
@@ -58,20 +51,11 @@ type latencySample struct {
 	counts [kindDelete][latencyBuckets]uint64
 }
 
-// of returns the tally of a table. When it makes one, it forgets those of tables that have left the node.
-func (t *traffic) of(table int32, f *Front) *tally {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.byTable[table] == nil {
-		kept := map[int32]*tally{table: {sets: map[string]bool{}, older: latencySample{at: time.Now()}, recent: latencySample{at: time.Now()}}}
-		for _, held := range f.o.Gate.Tables(setting.ModelBins) {
-			if old := t.byTable[held.ID]; old != nil {
-				kept[held.ID] = old
-			}
-		}
-		t.byTable = kept
-	}
-	return t.byTable[table]
+// tally returns the traffic that clients have sent to this node for a table.
+func (f *Front) tally(table int32) *tally {
+	return f.traffic.of(f.o.Gate, table, func() *tally {
+		return &tally{sets: map[string]bool{}, older: latencySample{at: time.Now()}, recent: latencySample{at: time.Now()}}
+	})
 }
 
 // counted is where a session has counted its last command, which spares the next one a lock.
@@ -92,7 +76,7 @@ func (s *session) tally(c *command) *tally {
 		return nil
 	}
 	if table != last.table {
-		*last = counted{table: table, tally: s.front.traffic.of(table, s.front)}
+		*last = counted{table: table, tally: s.front.tally(table)}
 	}
 	if c.writes() && string(c.set) != last.set && c.result() == aerospike.OK && string(c.set) != aerospike.MonitorSet {
 		last.set = string(c.set)
@@ -194,7 +178,7 @@ func (t *tally) window(now time.Time) (since latencySample, span time.Duration) 
 func (s *session) latencies(v *view, q *question) string {
 	var texts []string
 	for i := range v.tables {
-		sample, span := s.front.traffic.of(v.tables[i].ID, s.front).window(time.Now())
+		sample, span := s.front.tally(v.tables[i].ID).window(time.Now())
 		for kind := range sample.counts {
 			name := fmt.Sprintf("{%s}-%s", v.tables[i].Name, commandKinds[kind])
 			if wanted := q.keys["hist"]; wanted == "" || wanted == name {

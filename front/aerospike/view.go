@@ -1,6 +1,7 @@
 package aerospike
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net"
@@ -39,11 +40,15 @@ type view struct {
 	partitionGeneration, peersGeneration int
 }
 
-// mapped is a table together with this node's follower replicas of it.
+// mapped is a table together with this node's replicas of it.
 type mapped struct {
-	gate.Table
+	ID         int32
+	Name       string
+	Copies     int
+	DefaultTTL uint32
+	Led        []key.Slots // in order
 	// copies[i] lists the slots for which this node is replica i+1. Replica 0 is the leader; its
-	// slots are in Table.Led.
+	// slots are in Led.
 	copies [][]key.Slots
 }
 
@@ -83,20 +88,29 @@ func (f *Front) view() view {
 	return v.now
 }
 
+// mapped returns the namespaces in the order of their names.
 func (f *Front) mapped() (out []mapped) {
-	for _, t := range f.o.Gate.Tables(setting.ModelBins) {
-		if !nameable(t.Name) {
-			continue
+	for _, r := range f.o.Gate.Held(setting.ModelBins) {
+		if len(out) == 0 || out[len(out)-1].ID != r.Table {
+			out = append(out, mapped{ID: r.Table, Name: r.Name, Copies: r.Copies, DefaultTTL: r.DefaultTTL, copies: f.copies(r)})
 		}
-		m := mapped{Table: t, copies: make([][]key.Slots, max(t.Copies, 1)-1)}
-		for _, p := range f.o.Gate.Shards(t.ID) {
-			if n := p.Copy - 1; n >= 0 && n < len(m.copies) {
-				m.copies[n] = append(m.copies[n], p.Slots)
-			}
+		if t := &out[len(out)-1]; r.Leads {
+			t.Led = append(t.Led, r.Slots)
 		}
-		out = append(out, m)
 	}
-	return out
+	slices.SortFunc(out, func(a, b mapped) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.DeleteFunc(out, func(t mapped) bool { return !nameable(t.Name) })
+}
+
+// copies returns mapped.copies for the table of a replica.
+func (f *Front) copies(r gate.Held) [][]key.Slots {
+	copies := make([][]key.Slots, max(r.Copies, 1)-1)
+	for _, p := range f.o.Gate.Shards(r.Table) {
+		if n := p.Copy - 1; n >= 0 && n < len(copies) {
+			copies[n] = append(copies[n], p.Slots)
+		}
+	}
+	return copies
 }
 
 // view returns the current view without the tables on which the caller has no rights.

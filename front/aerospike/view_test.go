@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -56,7 +55,7 @@ func TestTablesThatClientsCannotNameAreLeftOut(t *testing.T) {
 	c := s.dial("root")
 	for name, shown := range map[string]bool{strings.Repeat("n", 31): true, strings.Repeat("n", 32): false, "a:b": false, "a.b-c": true} {
 		s.Change(func(c *arion.TableConfig) { c.Name = name })
-		s.Await("the name", func() bool { return s.Gate.Tables(setting.ModelBins)[0].Name == name })
+		s.Await("the name", func() bool { return s.Gate.Held(setting.ModelBins)[0].Name == name })
 		require.Equal(t, shown, c.ask("replicas") != "", name)
 	}
 }
@@ -71,7 +70,7 @@ func TestFollowerClaimsCopiesOnly(t *testing.T) {
 }
 
 func TestClientMayLimitTheColumnsOfTheMap(t *testing.T) {
-	v := view{tables: []mapped{{Table: gate.Table{Name: "t", Led: []key.Slots{key.AllSlots}}, copies: make([][]key.Slots, 2)}}}
+	v := view{tables: []mapped{{Name: "t", Led: []key.Slots{key.AllSlots}, copies: make([][]key.Slots, 2)}}}
 	none, all := encoded(strings.Repeat("\x00", 512)), encoded(strings.Repeat("\xff", 512))
 	for limit, columns := range map[string]int{"1": 1, "2": 2, "3": 3, "4": 3, "0": 3, "-1": 3, "many": 3} {
 		want := fmt.Sprintf("t:0,%d,%s%s", columns, all, strings.Repeat(","+none, columns-1))

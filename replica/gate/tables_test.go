@@ -17,10 +17,14 @@ func TestFrontsSeeOnlyLiveTablesOfTheirModel(t *testing.T) {
 	n := node(t, gatetest.Options{Shards: 2, Envs: map[string]string{"default_ttl": "60"}})
 	seen := func(name string, m setting.Model) []bool {
 		_, found := n.Gate.Table([]byte(name), m)
-		return []bool{found, len(n.Gate.Tables(m)) > 0, len(n.Gate.Led(m)) > 0}
+		return []bool{found, len(n.Gate.Held(m)) > 0, len(n.Gate.Led(m)) > 0}
 	}
-	halves := []key.Slots{{To: 0x8000}, {From: 0x8000, To: 0x10000}}
-	require.Equal(t, []gate.Table{{ID: gatetest.Table, Name: "t", Led: halves, Copies: 3, DefaultTTL: 60}}, n.Gate.Tables(setting.ModelRecords))
+	held := n.Gate.Held(setting.ModelRecords)
+	require.Len(t, held, 2)
+	for i, half := range []key.Slots{{To: 0x8000}, {From: 0x8000, To: 0x10000}} {
+		held[i].Group, held[i].Applied = 0, 0
+		require.Equal(t, gate.Held{Table: gatetest.Table, Name: "t", Slots: half, Leads: true, Copies: 3, DefaultTTL: 60}, held[i])
+	}
 	require.NotContains(t, seen("t", setting.ModelBins), true)
 
 	n.Change(func(c *arion.TableConfig) { c.Name = "other" })
@@ -46,5 +50,5 @@ func TestLedHasEveryPartitionOfAShard(t *testing.T) {
 
 	follower := gatetest.Start(t, gatetest.Options{Follows: true})
 	require.Empty(t, follower.Gate.Led(setting.ModelRecords))
-	require.Empty(t, follower.Gate.Tables(setting.ModelRecords)[0].Led)
+	require.False(t, follower.Gate.Held(setting.ModelRecords)[0].Leads)
 }

@@ -1,0 +1,138 @@
+package gate
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/table"
+)
+
+// This file tells fronts of the tables and replicas on this node. It checks no rights.
+
+// Leads reports whether this server leads the shard of a partition.
+func (g *Gate) Leads(id, partition int32) bool {
+	r, ok := g.host.Partition(id, partition)
+	return ok && r.Leading()
+}
+
+// Description is what a front may know of a table.
+type Description = table.Table
+
+// Replicated returns a table of which this server has a replica, and nil for any other. It must not
+// be modified.
+func (g *Gate) Replicated(id int32) *Description {
+	if r := g.host.Route(id); r != nil {
+		return r.Table
+	}
+	return nil
+}
+
+// Table finds the id of a table of a model by its name. It is false if this node has nothing
+// of it.
+func (g *Gate) Table(name []byte, m setting.Model) (id int32, ok bool) {
+	t := g.host.Named(name)
+	if t == nil || t.Settings.Model != m {
+		return 0, false
+	}
+	return t.ID, true
+}
+
+// Indexes returns the secondary indexes that a table's settings define, whether or not they are
+// built yet. It returns nil if this node has no route for the table.
+func (g *Gate) Indexes(tableID int32) []setting.Index {
+	if r := g.host.Route(tableID); r != nil {
+		return r.Table.Settings.Indexes
+	}
+	return nil
+}
+
+// Indexed reports whether an index is fully built in every shard of the table that this node leads.
+// That is trivially true if it leads none.
+func (g *Gate) Indexed(tableID int32, index uint64) bool {
+	ready := true
+	g.host.Each(func(id, _ int32, r *host.Replica) {
+		if id == tableID && r.Leading() {
+			x := r.Indexes().Find(index)
+			ready = ready && x != nil && x.Ready
+		}
+	})
+	return ready
+}
+
+// Held describes a replica on this node, for fronts that tell clients about the state of the cluster.
+type Held struct {
+	Table   int32
+	Name    string // of the table
+	Copies  int    // how many replicas its shard is to have
+	Slots   key.Slots
+	Leads   bool
+	Group   int64  // the raft group, within which Applied only rises
+	Applied uint64 // index of the last log entry that it has applied
+	// DefaultTTL is the life of records that are written without one, in seconds; 0 = for ever.
+	DefaultTTL uint32 `json:"-"`
+}
+
+// Held returns the replicas of the tables of a model, in the order of tables and slots.
+func (g *Gate) Held(m setting.Model) (all []Held) {
+	g.host.EachOf(m, func(table, _ int32, r *host.Replica) {
+		if t := r.Table(); t != nil {
+			all = append(all, Held{table, t.Name, int(t.ReplicaCount), r.Slots(), r.Leading(), r.Group(), r.AppliedIndex(), t.Settings.DefaultTTL})
+		}
+	})
+	slices.SortFunc(all, func(a, b Held) int {
+		return cmp.Or(cmp.Compare(a.Table, b.Table), cmp.Compare(a.Slots.From, b.Slots.From))
+	})
+	return all
+}
+
+// StopsWrites reports whether this node refuses writes to a table, because its disk is full or the table
+// denies them.
+func (g *Gate) StopsWrites(table int32) bool {
+	r := g.host.Route(table)
+	return g.host.DiskFull() || r != nil && r.Table.Settings.Deny.Writes
+}
+
+// Led is a partition that this node leads, in a term.
+type Led struct {
+	Table, Partition int32
+	Term             uint64
+}
+
+// Led returns the partitions that this node leads in all tables of a model.
+func (g *Gate) Led(m setting.Model) (all []Led) {
+	g.host.EachOf(m, func(table, _ int32, r *host.Replica) {
+		t := r.Table()
+		_, term, leads := r.Leader()
+		if t == nil || !leads {
+			return
+		}
+		slots, each := r.Slots(), key.SlotCount/uint32(t.PartitionCount)
+		for from := slots.From; from < slots.To; from += each {
+			all = append(all, Led{table, key.PartitionAt(uint16(from), t.PartitionCount), term})
+		}
+	})
+	return all
+}
+
+// Applied returns a channel that is closed when the local replica next applies a write. It returns
+// nil, which blocks for ever in a select, if the partition has no replica here. To miss no write,
+// take the channel first, then read, then wait. Writes to other partitions of the same shard close
+// it too.
+func (g *Gate) Applied(table, partition int32) <-chan struct{} {
+	if r, ok := g.host.Partition(table, partition); ok {
+		return r.Applied()
+	}
+	return nil
+}
+
+// ClockMS returns the later of the node's clock and the shard's, in Unix milliseconds rounded down
+// to a second, or 0 if the partition has no replica here.
+func (g *Gate) ClockMS(table, partition int32) uint64 {
+	if r, ok := g.host.Partition(table, partition); ok {
+		return (uint64(r.NowSec()) + key.EpochUnix) * 1000
+	}
+	return 0
+}
