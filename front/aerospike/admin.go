@@ -163,11 +163,7 @@ func (s *session) awaitRules() {
 }
 
 func (s *session) tellRules(*view, *question) string {
-	guard := s.front.o.Guard
-	if err := guard.May(s.who, acl.Grant, ""); err != nil {
-		return infoError(aerospike.RoleViolation, err)
-	}
-	return hashOfRules(guard.Rules().Shown())
+	return hashOfRules(s.front.o.Guard.Rules().Shown())
 }
 
 func hashOfRules(shown *acl.Rules) string {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/idl/aerospike"
 )
@@ -16,6 +17,17 @@ var maxArgument = map[string]int{"namespace": maxNamespace, "set": maxSet}
 
 // argumentAliases maps the spellings of older clients to the present ones.
 var argumentAliases = map[string]string{"ns": "namespace", "trid": "id"}
+
+// taking wraps a handler so that it runs only if checkArguments accepts the command. The names of the arguments
+// are separated by spaces.
+func taking(required, optional string, a answer) answer {
+	return func(s *session, v *view, q *question) string {
+		if refusal := q.checkArguments(strings.Fields(required), strings.Fields(optional)...); refusal != "" {
+			return refusal
+		}
+		return a(s, v, q)
+	}
+}
 
 // checkArguments validates the arguments of an info command that deletes or creates something. It
 // returns the answer that refuses the command, or "" if there is nothing wrong with them.

@@ -91,9 +91,6 @@ func (s *session) statistics(v *view, _ *question) string {
 
 // histogram describes the records of a namespace that this node leads.
 func (s *session) histogram(v *view, q *question) string {
-	if refusal := q.checkArguments([]string{"namespace", "type"}); refusal != "" {
-		return refusal
-	}
 	t := v.table(q.namespace())
 	if t == nil {
 		return unknownNamespace

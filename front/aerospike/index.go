@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
@@ -54,9 +53,6 @@ var (
 // createIndex adds an index to the table's settings. Creating an identical index again succeeds. It
 // waits briefly for the other nodes to learn of the index, but not for it to be built.
 func (s *session) createIndex(_ *view, q *question) string {
-	if refusal := s.mayEditIndexes(q, "set", "bin", "type", "indexdata", "indextype", "context", "exp"); refusal != "" {
-		return refusal
-	}
 	x, err := indexDefinition(q)
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
@@ -82,9 +78,6 @@ func (s *session) createIndex(_ *view, q *question) string {
 // alone identifies the index, although some clients send its set as well.
 func (s *session) deleteIndex(_ *view, q *question) string {
 	named := func(x setting.Index) bool { return x.Name == q.keys["indexname"] }
-	if refusal := s.mayEditIndexes(q, "set"); refusal != "" {
-		return refusal
-	}
 	return indexAnswer(s.front.o.EditIndexes(q.namespace(), func(all []setting.Index) ([]setting.Index, error) {
 		return slices.DeleteFunc(all, named), nil
 	}))
@@ -103,15 +96,6 @@ func indexAnswer(err error) string {
 		code = aerospike.UnknownNamespace
 	}
 	return infoError(code, err)
-}
-
-// mayEditIndexes checks the Metadata right and the arguments of a command that names an index. It
-// returns the answer that refuses the command, or "".
-func (s *session) mayEditIndexes(q *question, optional ...string) (refusal string) {
-	if err := s.front.o.Guard.May(s.who, acl.Metadata, q.namespace()); err != nil {
-		return infoError(aerospike.RoleViolation, err)
-	}
-	return q.checkArguments([]string{"namespace", "indexname"}, optional...)
 }
 
 // index finds the index that a command names, in a namespace that this node has.

@@ -90,7 +90,7 @@ func (q *question) namespace() string {
 }
 
 // tell executes one info command and returns its answer. It only rejects unauthenticated callers;
-// each handler must check any further rights itself.
+// further rights are checked by requiring, or by the handler.
 func (s *session) tell(v *view, text string) string {
 	if len(text) > maxQuestionBytes {
 		return infoError(aerospike.Parameter, fmt.Sprintf("a command has at most %d bytes", maxQuestionBytes))
@@ -170,7 +170,7 @@ func init() { // not a literal, since some lead back here
 		"namespace":               (*session).namespaceFigures,
 		"statistics":              (*session).statistics,
 		"objects":                 (*session).objects,
-		"histogram":               (*session).histogram,
+		"histogram":               taking("namespace type", "", (*session).histogram),
 		"latencies":               (*session).latencies,
 		"get-stats":               statsOfContext,
 		"health-outliers":         fixed(""), // as the original without enable-health-check
@@ -179,8 +179,8 @@ func init() { // not a literal, since some lead back here
 		"log":                     (*session).logLevel,
 		"rack-ids":                rackIDs,
 		"rebalance-generation":    func(_ *session, v *view, _ *question) string { return fmt.Sprint(v.partitionGeneration) },
-		"cluster-stable":          (*session).clusterStable,
-		askReplicas:               forServers((*session).tellReplicas),
+		"cluster-stable":          taking("", "size ignore-migrations namespace", (*session).clusterStable),
+		askReplicas:               requiring(isServer, (*session).tellReplicas),
 		"services":                services,
 		"services-alternate":      services,
 		"services-alumni":         services,
@@ -198,23 +198,23 @@ func init() { // not a literal, since some lead back here
 		"sindex-list":             (*session).listIndexes,
 		"sindex-exists":           (*session).indexExists,
 		"sindex-stat":             (*session).indexStat,
-		"sindex-delete":           (*session).deleteIndex,
-		"sindex-create":           (*session).createIndex,
+		"sindex-delete":           requiring(mayEditIndexes, taking("namespace indexname", "set", (*session).deleteIndex)),
+		"sindex-create":           requiring(mayEditIndexes, taking("namespace indexname", "set bin type indexdata indextype context exp", (*session).createIndex)),
 		"udf-list":                (*session).listModules,
 		"udf-get":                 (*session).getModule,
-		"udf-remove":              (*session).removeModule,
-		"udf-put":                 (*session).putModule,
+		"udf-remove":              requiring(mayEditModules, taking("filename", "", (*session).removeModule)),
+		"udf-put":                 requiring(mayEditModules, taking("filename content", "content-len udf-type", (*session).putModule)),
 		"sets":                    (*session).listSets,
 		moduleHash:                (*session).moduleHash,
-		refreshCatalog:            forServers(func(s *session, _ *view, _ *question) string { s.front.o.Refresh(); return "ok" }),
-		askRules:                  (*session).tellRules,
-		askLed:                    forServers((*session).tellLed),
-		offerPlan:                 forServers((*session).takePlan),
-		askShare:                  forServers((*session).tellShare),
-		appointDeputy:             forServers((*session).becomeDeputy),
-		"query-abort-all":         (*session).abortAllJobs,
+		refreshCatalog:            requiring(isServer, func(s *session, _ *view, _ *question) string { s.front.o.Refresh(); return "ok" }),
+		askRules:                  requiring(mayGrant, (*session).tellRules),
+		askLed:                    requiring(isServer, (*session).tellLed),
+		offerPlan:                 requiring(isServer, (*session).takePlan),
+		askShare:                  requiring(isServer, (*session).tellShare),
+		appointDeputy:             requiring(isServer, (*session).becomeDeputy),
+		"query-abort-all":         taking("", "", (*session).abortAllJobs),
 		"query-show":              (*session).showJob,
-		"query-abort":             (*session).abortJob,
+		"query-abort":             taking("id", "", (*session).abortJob),
 	}
 }
 

@@ -215,9 +215,6 @@ func (j *job) describe(state string) string {
 
 // abortJob asks this node's share of a job to stop. It neither waits nor undoes any writes.
 func (s *session) abortJob(_ *view, q *question) string {
-	if refusal := q.checkArguments([]string{"id"}); refusal != "" {
-		return refusal
-	}
 	id, ok := q.id()
 	if !ok {
 		return infoError(aerospike.Parameter, "'id' is not the number of a job")
@@ -230,9 +227,6 @@ func (s *session) abortJob(_ *view, q *question) string {
 
 // abortAllJobs answers query-abort-all, for the jobs on sets that the caller may write.
 func (s *session) abortAllJobs(_ *view, q *question) string {
-	if refusal := q.checkArguments(nil); refusal != "" {
-		return refusal
-	}
 	return fmt.Sprint("number-of-queries-killed:", s.abort(func(*job) bool { return true }))
 }
 

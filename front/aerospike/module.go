@@ -14,7 +14,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/replica/gate"
@@ -64,19 +63,9 @@ func (s *session) moduleHash(_ *view, q *question) string {
 	return hashOf(s.modules()[q.keys["filename"]])
 }
 
-// mayChangeModules asks for the right on the whole cluster: a module runs with the rights of
-// whoever calls it, on any namespace.
-func (s *session) mayChangeModules() error { return s.front.o.Guard.May(s.who, acl.Metadata, "") }
-
 // putModule answers udf-put. The source is checked in an interpreter before it is stored, so a
 // module that does not compile never replaces a working one.
 func (s *session) putModule(_ *view, q *question) string {
-	if err := s.mayChangeModules(); err != nil {
-		return infoError(aerospike.RoleViolation, err)
-	}
-	if refusal := q.checkArguments([]string{"filename", "content"}, "content-len", "udf-type"); refusal != "" {
-		return refusal
-	}
 	file, source, err := moduleOf(q)
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
@@ -112,12 +101,6 @@ func moduleOf(q *question) (file, source string, err error) {
 }
 
 func (s *session) removeModule(_ *view, q *question) string {
-	if err := s.mayChangeModules(); err != nil {
-		return infoError(aerospike.RoleViolation, err)
-	}
-	if refusal := q.checkArguments([]string{"filename"}); refusal != "" {
-		return refusal
-	}
 	return s.storeModule(q.keys["filename"], "")
 }
 
@@ -151,15 +134,5 @@ func (s *session) awaitEverywhere(command string, wanted func(answer string) boo
 		if !slices.ContainsFunc(append(answers, s.tell(&v, command)), func(a string) bool { return !wanted(a) }) {
 			return
 		}
-	}
-}
-
-// forServers wraps a handler so that only nodes of the cluster may call it.
-func forServers(a answer) answer {
-	return func(s *session, v *view, q *question) string {
-		if err := s.front.o.Guard.Enter(s.who, needs.Need{Scope: needs.ForNodes}); err != nil {
-			return infoError(aerospike.RoleViolation, err)
-		}
-		return a(s, v, q)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/replica/gate"
@@ -86,6 +87,30 @@ func (s *session) withinQuota(step func() error) error {
 			return err
 		}
 	}
+}
+
+// requiring wraps a handler so that it runs only for a caller whom check allows.
+func requiring(check func(*session, *question) error, a answer) answer {
+	return func(s *session, v *view, q *question) string {
+		if err := check(s, q); err != nil {
+			return infoError(aerospike.RoleViolation, err)
+		}
+		return a(s, v, q)
+	}
+}
+
+func isServer(s *session, _ *question) error {
+	return s.front.o.Guard.Enter(s.who, needs.Need{Scope: needs.ForNodes})
+}
+func mayGrant(s *session, _ *question) error { return s.front.o.Guard.May(s.who, acl.Grant, "") }
+func mayEditIndexes(s *session, q *question) error {
+	return s.front.o.Guard.May(s.who, acl.Metadata, q.namespace())
+}
+
+// mayEditModules asks for the right on the whole cluster: a module runs with the rights of whoever calls it, on
+// any namespace.
+func mayEditModules(s *session, _ *question) error {
+	return s.front.o.Guard.May(s.who, acl.Metadata, "")
 }
 
 // auditedQuestions are the info commands that administer.

@@ -47,9 +47,6 @@ func (s *session) tellReplicas(v *view, _ *question) string {
 
 // clusterStable answers with the cluster's key if the cluster has the given size and its replicas are complete.
 func (s *session) clusterStable(v *view, q *question) string {
-	if refusal := q.checkArguments(nil, "size", "ignore-migrations", "namespace"); refusal != "" {
-		return refusal
-	}
 	if text, given := q.keys["size"]; given {
 		switch size, err := strconv.ParseUint(text, 10, 32); {
 		case err != nil:
