@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
@@ -16,15 +15,11 @@ import (
 	"github.com/arionkv/arion/replica/table"
 )
 
-// metaTimeout bounds one call to one meta server.
-const metaTimeout = time.Second
-
 // Tables implements gate.Peers.
 func (p *Peers) Tables() ([]*gate.Description, error) {
-	q := admin.NewConfigurationListAppsRequest()
+	q, resp := admin.NewConfigurationListAppsRequest(), admin.NewConfigurationListAppsResponse()
 	q.Status = admin.AppStatus_AS_AVAILABLE
-	resp, err := askMetas(p, frame.RPCListApps, q, admin.NewConfigurationListAppsResponse)
-	if err != nil {
+	if err := p.askMetas(frame.RPCListApps, q, resp); err != nil {
 		return nil, err
 	}
 	tables := make([]*gate.Description, len(resp.Infos))
@@ -39,10 +34,9 @@ func (p *Peers) Tables() ([]*gate.Description, error) {
 
 // Routes implements gate.Peers.
 func (p *Peers) Routes(table string) (gate.Routes, error) {
-	q := admin.NewQueryCfgRequest()
+	q, resp := admin.NewQueryCfgRequest(), admin.NewQueryCfgResponse()
 	q.AppName = table
-	resp, err := askMetas(p, frame.RPCQueryConfig, q, admin.NewQueryCfgResponse)
-	if err != nil {
+	if err := p.askMetas(frame.RPCQueryConfig, q, resp); err != nil {
 		return gate.Routes{}, err
 	}
 	return routesOf(resp), nil
@@ -84,26 +78,38 @@ type metaReply interface {
 	GetErr() *base.ErrorCode
 }
 
-// askMetas tries each meta server once, starting with the one that last succeeded.
-func askMetas[R metaReply](p *Peers, name string, arg frame.Message, newReply func() R) (none R, err error) {
+// askMetas is CallMetas for a reply with an error code. The error is gate.ErrNoTable if there is no such table.
+func (p *Peers) askMetas(name string, arg frame.Message, reply metaReply) error {
+	err := p.CallMetas(name, arg, reply, func() error {
+		if c := reply.GetErr().Code(); c != code.OK && c != code.ObjectNotFound {
+			return &code.Error{Code: c}
+		}
+		return nil
+	})
+	if err == nil && reply.GetErr().Code() == code.ObjectNotFound {
+		return gate.ErrNoTable
+	}
+	return err
+}
+
+// CallMetas tries each meta server once, starting with the one that last succeeded, until a call succeeds and
+// check, which inspects the reply, returns nil. A call that timed out may have taken effect, so the request can
+// be carried out more than once.
+func (p *Peers) CallMetas(name string, arg, reply frame.Message, check func() error) error {
 	failures := []string{"no meta server answers"}
 	first, metas := int(p.answering.Load()), p.metas()
 	for i := range metas {
-		at, reply := (first+i)%len(metas), newReply()
-		ctx, cancel := context.WithTimeout(context.Background(), metaTimeout)
+		at := (first + i) % len(metas)
+		ctx, cancel := context.WithTimeout(context.Background(), p.MetaTimeout)
 		err := p.call(ctx, metas[at], name, arg, reply)
 		if cancel(); err == nil {
-			switch c := reply.GetErr().Code(); c {
-			case code.OK:
-				p.answering.Store(int32(at))
-				return reply, nil
-			case code.ObjectNotFound:
-				return none, gate.ErrNoTable
-			default:
-				err = &code.Error{Code: c}
-			}
+			err = check()
+		}
+		if err == nil {
+			p.answering.Store(int32(at))
+			return nil
 		}
 		failures = append(failures, fmt.Sprintf("%s: %v", metas[at], err))
 	}
-	return none, errors.New(strings.Join(failures, "; ")) // one line, since clients are shown it
+	return errors.New(strings.Join(failures, "; ")) // one line, since clients are shown it
 }

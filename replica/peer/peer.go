@@ -19,6 +19,9 @@ import (
 
 // Peers implements gate.Peers. It is safe for concurrent use.
 type Peers struct {
+	// MetaTimeout bounds one call to one meta server. It may be changed before the first use.
+	MetaTimeout time.Duration
+
 	pool      *rpc.Pool
 	call      func(ctx context.Context, addr, name string, arg, result frame.Message) error // pool.Call, but in tests
 	metas     func() []string
@@ -27,7 +30,7 @@ type Peers struct {
 
 // New returns Peers that use a pool. metas returns the addresses of the meta servers.
 func New(pool *rpc.Pool, metas func() []string) *Peers {
-	return &Peers{pool: pool, call: pool.Call, metas: metas}
+	return &Peers{MetaTimeout: time.Second, pool: pool, call: pool.Call, metas: metas}
 }
 
 // NewLink implements gate.Peers.
