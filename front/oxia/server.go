@@ -72,8 +72,7 @@ type Server struct {
 	grpc    *grpc.Server
 	service *service
 	conns   *listen.Handed
-	begin   sync.Once
-	served  chan struct{}
+	serving sync.WaitGroup
 
 	connections atomic.Int32
 
@@ -86,7 +85,7 @@ type Server struct {
 // The service is registered under both of its names. Every service, including health, must be
 // wrapped by metered, because the codec accepts only parcels.
 func New(o Options) *Server {
-	s := &Server{conns: listen.NewHanded(), served: make(chan struct{}), service: newService(o)}
+	s := &Server{conns: listen.NewHanded(), service: newService(o)}
 	s.memory, s.log = newMemory(o.MaxBytes), o.Log
 	ping := cmp.Or(o.pingAfter, pingAfter)
 	s.grpc = grpc.NewServer(
@@ -105,21 +104,15 @@ func New(o Options) *Server {
 	answers := health.NewServer() // that of the empty name is SERVING from the start
 	answers.SetServingStatus(readyName, grpc_health_v1.HealthCheckResponse_SERVING)
 	s.grpc.RegisterService(metered(grpc_health_v1.Health_ServiceDesc), answers)
+	s.serving.Go(func() { _ = s.grpc.Serve(s.conns) }) // ends with Close only
 	return s
 }
 
 // Match implements listen.Front. It recognizes the start of the HTTP/2 connection preface.
 func (s *Server) Match(first []byte) bool { return string(first) == "PRI " }
 
-// Open implements listen.Front. The grpc server is started with the first connection. It accepts
-// from s.conns, a listener that conn.Run feeds.
+// Open implements listen.Front. The grpc server accepts from s.conns, a listener that conn.Run feeds.
 func (s *Server) Open(nc net.Conn, first []byte) listen.Session {
-	s.begin.Do(func() {
-		go func() {
-			defer close(s.served)
-			_ = s.grpc.Serve(s.conns) // ends with Close only
-		}()
-	})
 	c := &conn{Peeked: listen.Peeked{Conn: nc, First: first}, front: s, closed: make(chan struct{}), known: make(chan struct{}), who: s.service.gate.Who(nc)}
 	if !s.service.gate.Guard().Stranger(c.who) {
 		c.recognize()
@@ -133,8 +126,7 @@ func (s *Server) Open(nc net.Conn, first []byte) listen.Session {
 // Close implements listen.Front. It first ends the long-lived streams, for which a graceful stop
 // would wait indefinitely. Other calls may finish until ctx ends and are aborted then.
 func (s *Server) Close(ctx context.Context) error {
-	s.begin.Do(func() { close(s.served) }) // it never began, and will not
-	s.service.close()                      // ends the streams that go on for ever
+	s.service.close() // ends the streams that go on for ever
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -149,7 +141,7 @@ func (s *Server) Close(ctx context.Context) error {
 		<-done
 	}
 	_ = s.conns.Close()
-	<-s.served
+	s.serving.Wait()
 	return err
 }
 

@@ -43,18 +43,15 @@ func (s *Set) ToTrash(a *arion.ReplicaAssignment) error {
 }
 
 // EmptyTrash deletes all replicas in the trash now, and returns how many there were.
-func (s *Set) EmptyTrash() (int, error) { return s.emptyTrash(func() bool { return true }) }
-
-// emptyTrash deletes replicas from the trash, the oldest first, as long as needed says so.
-func (s *Set) emptyTrash(needed func() bool) (deleted int, err error) {
+func (s *Set) EmptyTrash() (deleted int, err error) {
 	for _, d := range s.WorkingDisks() {
-		n, failed := s.emptyTrashOf(d.dir, needed)
+		n, failed := s.emptyTrashOf(d.dir, func() bool { return true })
 		deleted, err = deleted+n, errors.Join(err, failed)
 	}
 	return deleted, err
 }
 
-// emptyTrashOf is emptyTrash for the disk at root.
+// emptyTrashOf deletes replicas from the trash of the disk at root, the oldest first, as long as needed says so.
 func (s *Set) emptyTrashOf(root string, needed func() bool) (deleted int, err error) {
 	s.trashMu.Lock()
 	defer s.trashMu.Unlock()

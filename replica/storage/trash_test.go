@@ -64,7 +64,7 @@ func TestTrashGoesOldestFirstAndOnlyAsNeeded(t *testing.T) {
 		require.NoError(t, os.MkdirAll(dir, 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), make([]byte, 100), 0o600))
 	}
-	deleted, err := h.emptyTrash(func() bool { return h.TrashBytes() > 200 })
+	deleted, err := h.emptyTrashOf(h.Dir, func() bool { return h.TrashBytes() > 200 })
 	require.NoError(t, err)
 	require.Equal(t, 1, deleted)
 	require.Equal(t, []string{newest}, trashed(h.Dir))
