@@ -340,7 +340,7 @@ func (p *Pass) failed(err error) {
 	case class == kv.ErrNotLeader && p.replica.LedFromSplit():
 		err = kv.ErrUnknown // both make Pegasus's Go client ask for routes; only with this it tries again, too
 	case class == nil:
-		p.log().WithError(err).Error("request failed for a reason that clients are not told")
+		p.log().WithError(err).Error("request failed with an internal error")
 	}
 	p.refuse(err)
 }

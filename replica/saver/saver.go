@@ -165,7 +165,7 @@ func (s *Saver) run(ctx context.Context, id ID, t *task) {
 	sent := t.status.Sent
 	s.mu.Unlock()
 	if err != nil {
-		log.WithError(err).Warn("shard is not in the backup")
+		log.WithError(err).Warn("shard could not be backed up")
 		return
 	}
 	log.WithFields(logrus.Fields{"sent_bytes": sent, "duration": time.Since(begin).String()}).Info("shard is in the backup")

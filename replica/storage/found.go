@@ -63,9 +63,9 @@ func (s *Set) findOn(d *Disk) error {
 			a := &arion.ReplicaAssignment{TableID: i.TableID, Shard: i.Shard, Group: i.Group, ReplicaID: int64(i.ReplicaID)}
 			switch {
 			case nameOf(a) != e.Name():
-				s.Log.WithField("dir", dir).Warn("directory of a replica has another name than it should: it is passed over")
+				s.Log.WithField("dir", dir).Warn("directory of a replica is ignored, because its name does not match its content")
 			case recorded && !s.hasLeft(a):
-				s.Log.WithField("dir", dir).WithField("used", s.DirOf(a)).Warn("replica lies on two disks: this copy is passed over")
+				s.Log.WithField("dir", dir).WithField("used", s.DirOf(a)).Warn("replica exists on two disks; this copy is ignored")
 			default:
 				places[e.Name()] = disks.Place{Disk: d.tag, TableNumber: i.TableNumber}
 			}
