@@ -91,7 +91,12 @@ func (g *limiter) settle(n, share float64) {
 
 // guess is the size a read will probably have: a running mean. Without it all
 // reads that are let in together would be free.
-func (g *limiter) guess() float64 { return math.Float64frombits(g.mean.Load()) }
+func (g *limiter) guess() float64 {
+	if g == nil {
+		return 0
+	}
+	return math.Float64frombits(g.mean.Load())
+}
 
 // meanWeight is the part of the mean that one read makes.
 const meanWeight = 1.0 / 16

@@ -166,22 +166,11 @@ type Pass struct {
 func (p *Pass) Free() bool { return !p.refused && p.wait == 0 }
 
 // Write admits a write of size bytes.
-//
-// It is charged to the limits on both requests and bytes, and waits for the longer of the two
-// delays. If the second refuses it, the first is refunded.
 func (t *Table) Write(size int) Pass {
 	if !t.active.Load() {
 		return Pass{}
 	}
-	share, now := t.share(leaderShare), time.Now()
-	p := Pass{table: t, outcome: &t.Counts.Write}
-	count, bytes := t.limiters[limitWrite].Load(), t.limiters[limitWriteBytes].Load()
-	if p.through(count, 1, share, now) && !p.through(bytes, float64(size), share, now) {
-		count.leave(1, share)
-	}
-	p.requests, p.bytes, p.size, p.share = count, bytes, float64(size), share
-	p.count()
-	return p
+	return t.admit(&t.Counts.Write, limitWrite, leaderShare, t.limiters[limitWriteBytes].Load(), float64(size))
 }
 
 // Read admits a read. Its size is not known yet, so the byte limit is charged with the recent
@@ -190,27 +179,33 @@ func (t *Table) Read(backup bool) Pass {
 	if !t.active.Load() {
 		return Pass{}
 	}
-	share, now := t.share(leaderShare), time.Now()
-	p := Pass{table: t, outcome: &t.Counts.Read}
-	count, bytes := t.limiters[limitRead].Load(), t.limiters[limitReadBytes].Load()
+	bytes := t.limiters[limitReadBytes].Load()
 	if backup {
-		p.outcome, share, count = &t.Counts.Backup, t.share(backupShare), t.limiters[limitBackup].Load()
+		return t.admit(&t.Counts.Backup, limitBackup, backupShare, bytes, bytes.guess())
 	}
-	p.requests, p.share = count, share
-	if p.through(count, 1, share, now) && bytes != nil {
-		p.size, p.bytes = bytes.guess(), bytes
-		if !p.through(bytes, p.size, share, now) {
-			count.leave(1, share)
-			p.bytes = nil
-		}
+	return t.admit(&t.Counts.Read, limitRead, leaderShare, bytes, bytes.guess())
+}
+
+// admit charges a request to the limits on both requests and bytes. It waits for the longer of the two
+// delays. If the second refuses it, the first is refunded.
+func (t *Table) admit(outcome *Outcome, requests, share int, bytes *limiter, size float64) Pass {
+	p := Pass{table: t, outcome: outcome, requests: t.limiters[requests].Load(), bytes: bytes, size: size, share: t.share(share)}
+	if now := time.Now(); p.through(p.requests, 1, now) && !p.through(bytes, size, now) {
+		p.requests.leave(1, p.share)
 	}
-	p.count()
+	switch {
+	case p.refused:
+		p.bytes = nil
+		outcome.Rejected.Add(1)
+	case p.wait > 0:
+		outcome.Delayed.Add(1)
+	}
 	return p
 }
 
 // through adds the verdict of one limiter.
-func (p *Pass) through(g *limiter, n, share float64, now time.Time) bool {
-	v := g.enter(n, share, now)
+func (p *Pass) through(g *limiter, n float64, now time.Time) bool {
+	v := g.enter(n, p.share, now)
 	switch {
 	case v.refuse:
 		p.refused, p.wait, p.limiter = true, v.wait, nil
@@ -219,15 +214,6 @@ func (p *Pass) through(g *limiter, n, share float64, now time.Time) bool {
 		p.wait, p.limiter = v.wait, g
 	}
 	return true
-}
-
-func (p *Pass) count() {
-	switch {
-	case p.refused:
-		p.outcome.Rejected.Add(1)
-	case p.wait > 0:
-		p.outcome.Delayed.Add(1)
-	}
 }
 
 // Size tells how large the answer of a read was.
