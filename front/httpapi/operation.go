@@ -77,54 +77,44 @@ func (o *operation) check() error {
 
 // run carries out an operation that has passed check.
 func (r *request) run(ctx context.Context, o *operation) (outcome, error) {
-	var c gate.Call
-	switch {
-	case o.kind == kv.KindGet:
-		c.Op, c.Key = load.Get, o.storedKey()
-	case o.kind == kv.KindAdd:
-		c.Op, c.Write = load.Incr, &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.expire, KeepExpire: o.expire == 0}
-	case o.kind == kv.KindRemove && len(o.conditions) == 0:
-		c.Op, c.Write = load.Remove, &kv.Remove{Key: o.storedKey()}
-	case len(o.hashKey) == 0:
-		c.Op, c.Write = load.Put, &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.expire}
-	default:
-		return r.runAsTxn(ctx, o)
-	}
-	switch err := r.call(ctx, &c); {
+	c := o.call()
+	switch err := r.call(ctx, c); {
 	case err != nil:
 		return outcome{}, err
-	case c.Status == kv.NotFound:
+	case c.Status == kv.NotFound, c.Status == kv.Unmet && len(o.conditions) == 0:
 		return outcome{}, errNoRecord
+	case c.Status == kv.Unmet:
+		return outcome{}, errPrecondition
 	case c.Status == kv.Invalid && o.kind == kv.KindAdd:
 		return outcome{}, errNotANumber
 	case c.Status != kv.OK:
 		return outcome{}, errInvalid.because("the table does not accept this operation")
 	}
+	if _, isTxn := c.Write.(*kv.Txn); isTxn && o.kind != kv.KindRemove {
+		c.Record.Version = c.Outcome.Version
+	}
 	return outcome{Record: c.Record, now: c.NowSec, sum: c.Outcome.Sum}, nil
 }
 
-// runAsTxn runs a write as a transaction. Even a plain put needs one for its ETag: puts in the same
-// log entry share a version, whereas a write that follows a transaction on its record gets a new one.
-func (r *request) runAsTxn(ctx context.Context, o *operation) (outcome, error) {
+// call translates the operation. Most writes become a transaction. Even a plain put needs one for its ETag: puts
+// in the same log entry share a version, whereas a write that follows a transaction on its record gets a new one.
+func (o *operation) call() *gate.Call {
+	switch {
+	case o.kind == kv.KindGet:
+		return &gate.Call{Op: load.Get, Key: o.storedKey()}
+	case o.kind == kv.KindAdd:
+		return &gate.Call{Op: load.Incr, Write: &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.expire, KeepExpire: o.expire == 0}}
+	case o.kind == kv.KindRemove && len(o.conditions) == 0:
+		return &gate.Call{Op: load.Remove, Write: &kv.Remove{Key: o.storedKey()}}
+	case len(o.hashKey) == 0:
+		return &gate.Call{Op: load.Put, Write: &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.expire}}
+	}
 	txn := &kv.Txn{HashKey: o.hashKey, If: o.conditions, Then: []kv.Mutation{o.mutation()}}
-	c := gate.Call{Op: load.Txn, Write: txn}
 	switch {
 	case o.kind == kv.KindExpire:
 		txn.If = append([]kv.Condition{{Test: kv.IfExists, SortKey: o.sortKey}}, o.conditions...)
 	case len(o.conditions) == 0:
-		c.Op, c.Needs = load.Put, acl.Write
+		return &gate.Call{Op: load.Put, Needs: acl.Write, Write: txn}
 	}
-	switch err := r.call(ctx, &c); {
-	case err != nil:
-		return outcome{}, err
-	case c.Status == kv.Unmet && len(o.conditions) == 0:
-		return outcome{}, errNoRecord
-	case c.Status == kv.Unmet:
-		return outcome{}, errPrecondition
-	case c.Status != kv.OK:
-		return outcome{}, errInvalid.because("the table does not accept this operation")
-	case o.kind == kv.KindRemove:
-		return outcome{}, nil
-	}
-	return outcome{Record: kv.Record{Version: c.Outcome.Version}}, nil
+	return &gate.Call{Op: load.Txn, Write: txn}
 }
