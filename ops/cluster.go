@@ -1,5 +1,5 @@
 // Package ops interprets what the servers of a cluster report: health problems, table sizes,
-// request rates, hot spots and the progress of background jobs. It does no I/O. Package survey
+// request rates, hot spots and the progress of background jobs. It does no I/O. Package client/admin
 // collects the reports, and the shell and the web console present the results.
 //
 // A [Cluster] is a snapshot, called a look in this package. Counters and histograms are cumulative,

@@ -49,7 +49,7 @@ const (
 
 // Findings diagnoses a cluster and returns its problems, most severe first. before is an earlier
 // snapshot, needed to turn counters into rates; it may be the same as now, but not nil. Findings
-// does no I/O and changes neither snapshot: package survey takes them.
+// does no I/O and changes neither snapshot: package client/admin takes them.
 //
 // The checks run in three stages: meta servers, nodes, shards. A stage is skipped if the ones
 // before show that its input cannot be trusted. Within one severity, findings keep that order, so a

@@ -86,18 +86,6 @@ func (d *doctor) explainedByDeadNodes(p Placement) bool {
 	return p.Writable() && p.Replicas-len(p.Followers)-1 <= d.now.deadNodes()
 }
 
-// TroublesOf returns what the output of repair.status says of each shard, by the shard's name there.
-func TroublesOf(status string) map[string]string {
-	_, rows, _ := strings.Cut(status, "\n")
-	troubles := map[string]string{}
-	for row := range strings.Lines(rows) {
-		if words := strings.Fields(row); len(words) > 1 {
-			troubles[words[0]] = strings.Join(words[1:], " ")
-		}
-	}
-	return troubles
-}
-
 // TroubleOf returns what a shard lacks and what its repair waits for. It is empty for a healthy shard,
 // and for those that the meta servers have left out of a long list.
 func (c *Cluster) TroubleOf(t *Table, shard int) string {
@@ -129,16 +117,4 @@ func (d *doctor) nameOf(s *Shard) string {
 		}
 	}
 	return s.Name
-}
-
-// ZonesOf returns the zones in the output of node.list, by address. Nodes without one are left out.
-func ZonesOf(list string) map[string]string {
-	header, rows, _ := strings.Cut(list, "\n")
-	column, zones := slices.Index(strings.Fields(header), "zone"), map[string]string{}
-	for row := range strings.Lines(rows) {
-		if cells := strings.Fields(row); column > 0 && column < len(cells) && cells[column] != "-" {
-			zones[cells[0]] = cells[column]
-		}
-	}
-	return zones
 }

@@ -18,7 +18,7 @@ func TestDeadNodeIsOneFindingWithItsConsequences(t *testing.T) {
 		"Repair waits for a node to return or join: 3 replicas need 3 nodes, and the cluster has 2 alive", found[0].Evidence)
 
 	now.Nodes = append(now.Nodes, &Node{Server: Server{Addr: "d"}, Alive: true})
-	now.Troubles = TroublesOf("2 shards are not as they should be\n1.0  replica 4 on d is catching up\n2.0  replica 3 on c is away")
+	now.Troubles = map[string]string{"1.0": "replica 4 on d is catching up", "2.0": "replica 3 on c is away"}
 	require.Contains(t, Findings(now, now)[0].Evidence, ". Repair of orders.0: replica 3 on c is away", "the reason that is about this node")
 
 	now.Tables[0].Places = []Placement{{Replicas: 3}}
@@ -29,15 +29,7 @@ func TestDeadNodeIsOneFindingWithItsConsequences(t *testing.T) {
 	require.Len(t, found, 3, "one dead node does not explain two missing replicas")
 }
 
-func TestTroublesOfAHealthyCluster(t *testing.T) {
-	require.Empty(t, TroublesOf("every shard has all of its replicas at work"))
-}
-
 func TestShardsAreNamedAsUsersTypeThem(t *testing.T) {
 	d := &doctor{now: &Cluster{Tables: []Table{{ID: 1, Name: "users"}, {ID: 2, Name: "7"}}}}
 	require.Equal(t, []string{"users.3", "2.3", "9.3"}, []string{d.shardName(1, 3), d.shardName(2, 3), d.shardName(9, 3)})
-}
-
-func TestZonesOf(t *testing.T) {
-	require.Equal(t, map[string]string{"a:1": "east"}, ZonesOf("address  id  zone  away\na:1  01  east  -\nb:1  02  -  -\n"))
 }

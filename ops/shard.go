@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/arionkv/arion/kv/key"
 )
 
 // Shard is a part of a table that a raft group stores.
@@ -31,13 +33,14 @@ func (s *Shard) Number() int {
 	return n
 }
 
-// ShardAt finds the shard of a table that has a slot.
-func ShardAt(all []Shard, table int32, slot uint16) (Shard, bool) {
-	at := slices.IndexFunc(all, func(s Shard) bool { return s.Of(table) && s.FirstSlot <= slot && slot <= s.LastSlot })
-	if at < 0 {
-		return Shard{}, false
+// ShardOf returns the number of the shard that holds a partition of a table. Where nobody tells of shards,
+// each partition is one.
+func ShardOf(all []Shard, table, partition int32) int32 {
+	slot := uint16(key.PartitionSlots(partition, key.SlotCount).From) // where a partition begins does not depend on their count
+	if at := slices.IndexFunc(all, func(s Shard) bool { return s.Of(table) && s.FirstSlot <= slot && slot <= s.LastSlot }); at >= 0 {
+		return int32(all[at].Number())
 	}
-	return all[at], true
+	return partition
 }
 
 // Slots are those of the shard, as people write them.

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
 )
 
 func TestShards(t *testing.T) {
@@ -15,15 +17,6 @@ func TestShards(t *testing.T) {
 		{Name: "1.2", FirstSlot: 0x8000, LastSlot: 0xffff, Partitions: 8, State: "begins"},
 	}, Shards(text))
 	require.Empty(t, Shards("no such table"))
-}
-
-func TestShardAtIncludesBothEndsAndOneTable(t *testing.T) {
-	all := []Shard{{Name: "12.0", LastSlot: 0xffff}, {Name: "1.10", FirstSlot: 0x4000, LastSlot: 0x7fff}, {Name: "1.0", LastSlot: 0x3fff}}
-	for slot, want := range map[uint16]string{0: "1.0", 0x3fff: "1.0", 0x4000: "1.10", 0x7fff: "1.10", 0x8000: ""} {
-		got, found := ShardAt(all, 1, slot)
-		require.Equal(t, want, got.Name)
-		require.Equal(t, want != "", found)
-	}
 }
 
 // These are the states of shard.list. job wait goes on while a shard is splitting, and looks for a
@@ -49,5 +42,25 @@ func TestUnreadableShardIsLeftOut(t *testing.T) {
 		shards := Shards("header\n" + line + "\n1.1 0100-01ff 8 0 - - serves")
 		require.Len(t, shards, 1, line)
 		require.Equal(t, "0100-01ff", shards[0].Slots())
+	}
+}
+
+// The doctor advises shard recover by this number, so a wrong one would risk a healthy shard. The
+// meta servers name a partition without saying how many the table has.
+func TestShardOfEveryPartition(t *testing.T) {
+	shards := []Shard{
+		{Name: "1.0", LastSlot: 0xffff},
+		{Name: "2.0", LastSlot: 0x3fff},
+		{Name: "2.1", FirstSlot: 0x8000, LastSlot: 0xffff},
+		{Name: "2.2", FirstSlot: 0x4000, LastSlot: 0x7fff},
+	}
+	for _, partitions := range []int32{4, 8, 256} {
+		for number, shard := range shards[1:] {
+			for slot := int(shard.FirstSlot); slot <= int(shard.LastSlot); slot += 255 {
+				partition := key.PartitionAt(uint16(slot), partitions)
+				require.EqualValues(t, number, ShardOf(shards, 2, partition), "slot %04x of %d partitions", slot, partitions)
+				require.Equal(t, partition, ShardOf(shards, 3, partition), "no shard of this table is known")
+			}
+		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package admin administers a cluster: tables, shards, nodes, disks, backups, restores, duplication,
-// jobs and users. The shell is built on it, so a program gets the same checks.
+// jobs, users and diagnosis. The shell is built on it, so a program gets the same checks.
 //
 // Every call takes its time limit from its context, or else from the client's
 // meta time-out. A call that changes something and may not be repeated is not

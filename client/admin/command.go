@@ -5,11 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/apache/thrift/lib/go/thrift"
 
@@ -170,32 +168,4 @@ func rowsOf[T any](text string, skip, n int, convert func(cells []string) T) (al
 func number(cell string) int {
 	n, _ := strconv.Atoi(cell)
 	return n
-}
-
-// gather runs a text command that answers with a JSON list on every living replica server, in
-// parallel, and joins the lists. from, unless nil, notes the server in an item. The failure of any one
-// server fails the call, but the result has the lists before that one.
-func gather[T any](ctx context.Context, a *Admin, command string, from func(item *T, node string)) (all []T, err error) {
-	nodes, err := a.ListNodes(ctx)
-	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return !n.Alive })
-	answers, errs := make([]string, len(nodes)), make([]error, len(nodes))
-	var calls sync.WaitGroup
-	for i, n := range nodes {
-		calls.Go(func() { answers[i], errs[i] = a.Command(ctx, n.Addr, command) })
-	}
-	calls.Wait()
-	for i, n := range nodes {
-		var list []T
-		if errs[i] != nil {
-			return all, errs[i]
-		}
-		if json.Unmarshal([]byte(answers[i]), &list) != nil {
-			return all, &Refusal{Text: fmt.Sprintf("%s answers %s with something else than a list", n.Addr, command), Code: fault.Unknown, Try: "server_info shows the versions"}
-		}
-		for j := 0; j < len(list) && from != nil; j++ {
-			from(&list[j], n.Addr)
-		}
-		all = append(all, list...)
-	}
-	return all, err
 }

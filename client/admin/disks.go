@@ -3,12 +3,41 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
 )
+
+// NodeDisks are the disks of one replica server.
+type NodeDisks struct {
+	Addr  string
+	Disks []Disk
+	Err   error // why it has not told
+}
+
+// Disks asks the living replica servers for their disks, each for at most ProbeTimeout. If only is not
+// empty it asks that node alone, and fails unless it answers.
+func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
+	nodes, err := a.ListNodes(ctx)
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	asked := slices.DeleteFunc(living(nodes), func(addr string) bool { return only != "" && addr != only })
+	all := inParallel(asked, func(addr string) NodeDisks {
+		disks, err := a.QueryDisks(ctx, addr, "")
+		return NodeDisks{addr, disks, err}
+	})
+	switch {
+	case err != nil || only == "":
+		return all, err
+	case len(all) == 0:
+		return nil, misuse(fmt.Sprintf("no node %q is alive", only), "node list shows them")
+	}
+	return all, all[0].Err
+}
 
 // AddDisk takes an empty directory on a node into use for replicas, and returns its tag. dir may be
 // TAG:DIR to choose that.
@@ -61,7 +90,7 @@ func (a *Admin) awaitDiskCommand(ctx context.Context, node, command string, args
 			a.say("%s to go; the node goes on if this command is interrupted", plural.Count(left, "replica"))
 		}
 		said = left
-		if err := pause(ctx); err != nil {
+		if err := sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}

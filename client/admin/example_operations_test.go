@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
 )
 
 // The examples in this file need a real cluster, such as that of `arion onebox`.
@@ -111,4 +112,50 @@ func ExampleAdmin_Grant() {
 		log.Panic(err)
 	}
 	fmt.Println(must(a.CreateToken(ctx, "shop")))
+}
+
+// A health check that fails only on what needs a person now.
+func ExampleAdmin_Doctor() {
+	a := open()
+	defer a.Close()
+	findings, _, err := a.Doctor(context.Background(), time.Second)
+	if err != nil {
+		log.Panic(err)
+	}
+	for _, f := range findings {
+		if f.Severity == admin.Critical {
+			log.Panicf("%s: %s (%s); next: %s", f.Subject, f.What, f.Evidence, f.Next)
+		}
+	}
+}
+
+// The sizes and request rates of all tables, as the shell's top shows them.
+func ExampleAdmin_Snapshot() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	before := must(a.Snapshot(ctx, admin.Detail{Metrics: true}))
+	time.Sleep(2 * time.Second)
+	now := must(a.Snapshot(ctx, admin.Detail{Metrics: true}))
+	sizes, loads := ops.Sizes(now.Nodes), ops.TableLoads(before, now)
+	for _, t := range now.Tables {
+		fmt.Printf("%s: %d bytes, %.0f reads/s\n", t.Name, sizes[t.ID].Total().Bytes, loads[t.Name].Reads)
+	}
+}
+
+func ExampleAdmin_Broadcast() {
+	a, ctx := open(), context.Background()
+	defer a.Close()
+	for _, answer := range a.Broadcast(ctx, a.MetaServers(ctx), "server-stat") {
+		fmt.Println(answer.Addr, answer.Text, answer.Err)
+	}
+}
+
+func ExampleAdmin_Disks() {
+	a := open()
+	defer a.Close()
+	for _, node := range must(a.Disks(context.Background(), "")) {
+		for _, d := range node.Disks {
+			fmt.Printf("%s %s: %d of %d MB free\n", node.Addr, d.Tag, d.FreeMB, d.CapacityMB)
+		}
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -129,9 +128,6 @@ func (a *Admin) compaction(ctx context.Context, table string) (*Job, error) {
 	return &job, nil
 }
 
-// probeTimeout bounds a question to nodes whose answer is optional.
-const probeTimeout = 2 * time.Second
-
 // CompactionWaits asks the nodes of a table whether a replica lacks the space to be compacted, and
 // describes the first. It is empty also if they do not say.
 func (a *Admin) CompactionWaits(ctx context.Context, table string) string {
@@ -142,17 +138,11 @@ func (a *Admin) CompactionWaits(ctx context.Context, table string) string {
 	}
 	slices.Sort(nodes)
 	nodes = slices.DeleteFunc(slices.Compact(nodes), func(addr string) bool { return addr == "" })
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
 	defer cancel()
-	answers := make([]string, len(nodes))
-	var calls sync.WaitGroup
-	for i, addr := range nodes {
-		calls.Go(func() { answers[i], _ = a.Command(ctx, addr, ops.WaitingCompactionsCommand) })
-	}
-	calls.Wait()
-	for i, text := range answers {
-		if why := ops.WaitingCompaction(text, shards); why != "" {
-			return "on " + nodes[i] + ", " + why
+	for _, answer := range a.Broadcast(ctx, nodes, ops.WaitingCompactionsCommand) {
+		if why := ops.WaitingCompaction(answer.Text, shards); why != "" {
+			return "on " + answer.Addr + ", " + why
 		}
 	}
 	return ""
@@ -243,7 +233,7 @@ func (a *Admin) follow(ctx context.Context, kind, object string) (ran bool, err 
 			said = j.String()
 			a.say("%s", said)
 		}
-		if err := pause(ctx); err != nil {
+		if err := sleep(ctx, pollInterval); err != nil {
 			return true, err
 		}
 	}

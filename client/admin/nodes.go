@@ -29,6 +29,18 @@ func (a *Admin) Servers(ctx context.Context) ([]Server, error) {
 	}), err
 }
 
+// Zones returns the zones of the replica servers that have one, by address.
+func (a *Admin) Zones(ctx context.Context) (map[string]string, error) {
+	servers, err := a.Servers(ctx)
+	zones := map[string]string{}
+	for _, s := range servers {
+		if s.State != "replaced" && s.Zone != "" {
+			zones[s.Addr] = s.Zone
+		}
+	}
+	return zones, err
+}
+
 // DrainNode takes a node out of service until ResumeNode, and does not wait for anything to move. With
 // leadersOnly it keeps its replicas, which is enough before a restart.
 func (a *Admin) DrainNode(ctx context.Context, node string, leadersOnly bool) (report string, err error) {
@@ -94,7 +106,7 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 			said = status
 			a.say("%s", strings.TrimSpace(status))
 		}
-		if err := pause(ctx); err != nil {
+		if err := sleep(ctx, pollInterval); err != nil {
 			return "", err
 		}
 	}

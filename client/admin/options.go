@@ -60,18 +60,18 @@ func (a *Admin) until(ctx context.Context, what string, done func(context.Contex
 		if !said {
 			a.say("%s", what)
 		}
-		if err := pause(ctx); err != nil {
+		if err := sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
 }
 
-// pause waits for pollInterval, or returns the error of ctx if that ends first.
-func pause(ctx context.Context) error {
+// sleep waits for d, or returns the error of ctx if that ends first.
+func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-time.After(pollInterval):
+	case <-time.After(d):
 		return nil
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
 )
 
 // Status is the state of a table. The numbers are those of the protocol, hence the gaps.
@@ -211,12 +212,16 @@ type Routing struct {
 
 // Healthy reports whether every partition has a leader and all replicas.
 func (r Routing) Healthy() bool {
+	whole, _, _ := ops.Health(r.Places())
+	return whole > 0 && whole == len(r.Partitions)
+}
+
+// Places returns the partitions in the form that package ops judges.
+func (r Routing) Places() (places []ops.Placement) {
 	for _, p := range r.Partitions {
-		if p.Leader == "" || len(p.Followers)+1 < p.Replicas {
-			return false
-		}
+		places = append(places, ops.Placement{Index: p.Index, Leader: p.Leader, Followers: p.Followers, Replicas: p.Replicas})
 	}
-	return len(r.Partitions) > 0
+	return places
 }
 
 // QueryTable asks where the partitions of a table are.
@@ -267,10 +272,8 @@ func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) boo
 		if err != nil && !errors.Is(err, ErrBusy) && !errors.Is(err, ErrNotReady) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return operation{op: "wait-ready", target: name, repeatable: true}.wrap(ctx.Err())
-		case <-time.After(every):
+		if err := sleep(ctx, every); err != nil {
+			return operation{op: "wait-ready", target: name, repeatable: true}.wrap(err)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/ops/survey"
 )
 
 // JobWait bounds waiting for a job of the cluster; Ctrl-C ends it earlier.
@@ -33,11 +32,6 @@ func (c *Run) OnTable(ctx context.Context, f func(context.Context, *client.Table
 		return err
 	}
 	return f(ctx, t)
-}
-
-// Survey returns the handle for surveys.
-func (s *Session) Survey(a *admin.Admin) survey.Cluster {
-	return survey.Cluster{Admin: a, Metas: s.Metas, Timeout: s.Timeout}
 }
 
 // Meta runs a text command on the meta servers, within the time of one command.

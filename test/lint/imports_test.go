@@ -72,7 +72,10 @@ var rules = []rule{
 		in: []string{"replica/command", "replica/apply", "replica/shard"}, forbids: []string{"idl", "front"}, allows: []string{"idl/arion"}, tests: true,
 		instead: "what is stored and replicated knows no protocol: use kv, and translate in front",
 	}, {
-		in: []string{"client/admin"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "internal/plural", "kv", "ops"},
+		in: []string{"client/admin/verify"}, forbids: []string{ours}, allows: []string{"backup", "client"},
+		instead: "this package alone reads stores of backups, so that other programs do not compile a client of S3",
+	}, {
+		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "internal/plural", "kv", "ops"},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
 		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv", "internal/mux", "internal/socket"},
@@ -81,11 +84,8 @@ var rules = []rule{
 		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
 	}, {
-		in: []string{"ops"}, except: []string{"ops/survey"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "backup/plan", "idl/arion", "idl/pegasus/frame", "internal/plural", "kv"},
+		in: []string{"ops"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "backup/plan", "idl/arion", "idl/pegasus/frame", "internal/plural", "kv"},
 		instead: "ops judges reports for whoever asked for them; hand in what the servers said as plain values",
-	}, {
-		in: []string{"ops/survey"}, forbids: []string{ours}, allows: []string{"ops", "backup/plan", "client", "idl", "kv"},
-		instead: "ops/survey asks servers through client only, for the shell and the console",
 	}, {
 		in: []string{"console"}, forbids: []string{ours}, allows: []string{"console", "client", "idl", "kv", "ops", "shell", "internal/hostname"},
 		instead: "the console speaks to servers through client only",
@@ -93,11 +93,11 @@ var rules = []rule{
 		in: []string{"internal"}, forbids: []string{ours}, allows: []string{"internal", "auth", "config", "idl", "kv"},
 		instead: "internal packages serve both roles; hand in what is needed as an interface",
 	}, {
-		in: []string{"meta"}, forbids: []string{"replica", "front", "client", "console", "ops/survey", "shell", "cmd"},
+		in: []string{"meta"}, forbids: []string{"replica", "front", "client", "console", "shell", "cmd"},
 		instead: "meta reaches replica servers by RPC (internal/rpc, idl/arion)",
 	}, {
 		// replica/duplicate is a client of another cluster.
-		in: []string{"replica"}, except: []string{"replica/duplicate"}, forbids: []string{"meta", "client", "console", "ops/survey", "shell", "cmd"},
+		in: []string{"replica"}, except: []string{"replica/duplicate"}, forbids: []string{"meta", "client", "console", "shell", "cmd"},
 		instead: "replica reaches meta servers by RPC (internal/rpc, idl/arion)",
 	}, {
 		in: []string{"replica"}, forbids: []string{"front", "cmd"},
@@ -119,7 +119,7 @@ var rules = []rule{
 		forbids: []string{"C"}, tests: true,
 		instead: "cgo lives in replica/engine/rocks and internal/lua; use the replica/engine contract, and engine/mem in tests",
 	}, {
-		in: []string{"cmd/arion/replica"}, forbids: []string{"meta", "client", "console", "ops/survey", "shell", "replica/engine/rocks"},
+		in: []string{"cmd/arion/replica"}, forbids: []string{"meta", "client", "console", "shell", "replica/engine/rocks"},
 		instead: "the replica server gets its engine and its console through Deps, and reaches meta servers by RPC",
 	}, {
 		except:  []string{"cmd", "replica/engine/rocks", "test"},
@@ -186,8 +186,12 @@ func TestRulesFire(t *testing.T) {
 		{"ops/doctor.go", module + "client/admin", true},
 		{"ops/metrics/metrics.go", "net/http", true},
 		{"ops/doctor.go", module + "idl/arion", false},
-		{"ops/survey/survey.go", module + "client/admin", false},
-		{"ops/survey/survey.go", module + "shell", true},
+		{"client/admin/doctor.go", module + "meta/api", true},
+		{"client/admin/backups.go", module + "backup/store", true},
+		{"client/admin/verify/verify.go", module + "backup/store", false},
+		{"client/admin/verify/verify.go", module + "replica/restore", true},
+		{"meta/reconcile/loop.go", module + "idl/pegasus/admin", true},
+		{"front/oxia/routes.go", module + "idl/pegasus/admin", true},
 		{"console/console.go", module + "internal/obs", true},
 		{"meta/server.go", module + "replica/host", true},
 		{"meta/server.go", module + "front/pegasus/admin", true},

@@ -18,7 +18,6 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/tables"
 	"github.com/arionkv/arion/shell/command/walk"
@@ -329,7 +328,7 @@ func dataSizeFlags(f *pflag.FlagSet) {
 func runDataSize(ctx context.Context, c *cli.Run) error {
 	only := c.Optional(0, "")
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		now, err := survey.Look(ctx, a, survey.Detail{})
+		now, err := a.Snapshot(ctx, admin.Detail{})
 		if err != nil {
 			return err
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -56,7 +55,7 @@ func NodeVerbs() []cli.Verb {
 		}, {
 			Use: "node disk [node]", Short: "show the disks of the nodes",
 			Example: "node disk\nnode disk 127.0.0.1:34801 --bytes",
-			Aliases: []string{"disk_capacity", "disk_replica"}, Max: 1, Flags: diskFlags, Run: runDisks,
+			Aliases: []string{"disk_capacity", "disk_replica"}, Max: 1, Flags: diskFlags, Run: cli.Inspect(runDisks),
 		},
 	}, diskVerbs()...)
 }
@@ -95,11 +94,10 @@ func runNodes(ctx context.Context, c *cli.Run) error {
 // showNodes adds what each node reports about itself. For a dead or silent node the replica counts
 // come from the meta servers, and the other cells stay empty.
 func showNodes(ctx context.Context, c *cli.Run, a *admin.Admin, status string) error {
-	now, err := survey.Look(ctx, a, survey.Detail{Disks: true})
+	now, err := a.Snapshot(ctx, admin.Detail{Disks: true, Shards: true})
 	if err != nil {
 		return err
 	}
-	c.Session.Survey(a).FindShards(ctx, now)
 	held := ops.HeldBy(now.Tables)
 	columns := render.Columns("node", "status", "replicas", "leaders", "followers", "data", "disk_free", "disk_total", "latency_ms", "version", "+error")
 	return nodeRows(ctx, c, a, now.Nodes, status, columns, func(n *ops.Node) []any {
@@ -129,13 +127,7 @@ func errorText(err error) any {
 func nodeRows(
 	ctx context.Context, c *cli.Run, a *admin.Admin, nodes []*ops.Node, status string, columns []render.Column, more func(*ops.Node) []any,
 ) error {
-	zones := map[string]string{}
-	servers, _ := a.Servers(ctx) // Apache Pegasus knows no zones
-	for _, s := range servers {
-		if s.State != "replaced" {
-			zones[s.Addr] = s.Zone
-		}
-	}
+	zones, _ := a.Zones(ctx) // Apache Pegasus knows none
 	if p := c.Session.Printer; p.Format == render.Plain || p.Format == render.CSV {
 		// Scripts read these formats by position, so they get the zone only by naming it in --columns.
 		defer func(former []string) { p.View.Without = former }(p.View.Without)
@@ -182,7 +174,7 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, then f
 		if asking {
 			p.Object = c.Text(0)
 		}
-		nodes, err := survey.Nodes(ctx, a, survey.Detail{})
+		nodes, err := a.NodeReports(ctx, admin.Detail{})
 		if err != nil {
 			return p, err
 		}
@@ -266,41 +258,18 @@ func diskFlags(f *pflag.FlagSet) {
 	f.StringP("node", "n", "", "only this node, as admin-cli has it")
 }
 
-// runDisks asks the living nodes for their disks, in parallel. A node without an answer is left out
-// of the list of all, but is an error if it was asked for by name.
-func runDisks(ctx context.Context, c *cli.Run) error {
-	only := c.Optional(0, c.FlagText("node"))
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		nodes, err := a.ListNodes(ctx)
-		if err != nil {
-			return err
+// runDisks leaves a node that does not answer out of the list of all, like a dead one.
+func runDisks(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	nodes, err := a.Disks(ctx, c.Optional(0, c.FlagText("node")))
+	if err != nil {
+		return err
+	}
+	c.Columns("node", "disk", "directory", "capacity", "free", "free_percent", "leaders", "followers", "state")
+	for _, n := range nodes {
+		for _, d := range n.Disks {
+			percent := 100 * d.FreeMB / max(1, d.CapacityMB)
+			c.Row(n.Addr, d.Tag, d.Dir, render.Size(d.CapacityMB<<20), render.Size(d.FreeMB<<20), percent, d.Leaders, d.Followers, cmp.Or(d.State, ops.DiskOK))
 		}
-		type node struct {
-			addr  string
-			disks []admin.Disk
-			err   error
-		}
-		var asked []*node
-		for _, n := range nodes {
-			if n.Alive && (only == "" || only == n.Addr) {
-				asked = append(asked, &node{addr: n.Addr})
-			}
-		}
-		survey.AtOnce(ctx, asked, func(ctx context.Context, n *node) { n.disks, n.err = a.QueryDisks(ctx, n.addr, "") })
-		switch {
-		case only == "": // a node that does not answer is left out, like a dead one
-		case len(asked) == 0:
-			return cli.Usagef("no node " + cli.Quoted(only) + " is alive; node list shows them")
-		case asked[0].err != nil:
-			return asked[0].err
-		}
-		c.Columns("node", "disk", "directory", "capacity", "free", "free_percent", "leaders", "followers", "state")
-		for _, n := range asked {
-			for _, d := range n.disks {
-				percent := 100 * d.FreeMB / max(1, d.CapacityMB)
-				c.Row(n.addr, d.Tag, d.Dir, render.Size(d.CapacityMB<<20), render.Size(d.FreeMB<<20), percent, d.Leaders, d.Followers, cmp.Or(d.State, ops.DiskOK))
-			}
-		}
-		return c.Done(render.Summary{})
-	})
+	}
+	return c.Done(render.Summary{})
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
-	"github.com/arionkv/arion/ops/survey"
+	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/cluster"
 	"github.com/arionkv/arion/shell/render"
@@ -111,7 +111,7 @@ func runDiagnose(ctx context.Context, c *cli.Run) error {
 		c.ColumnsWithFormer([]string{"partition_id"}, "shard", "reason", "nodes")
 		stuck, named := 0, c.ShardNames(ctx, a)
 		for _, s := range found {
-			id := fmt.Sprintf("%d.%d", s.Partition.Table, survey.ShardOf(shards, s.Partition))
+			id := fmt.Sprintf("%d.%d", s.Partition.Table, ops.ShardOf(shards, s.Partition.Table, s.Partition.Index))
 			if only != "" && !strings.HasPrefix(id+".", only+".") {
 				continue
 			}

@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -19,16 +18,16 @@ func doctorFlags(f *pflag.FlagSet) {
 	f.Duration("watch_for", time.Second, "how long to watch for hot shards and slow disks; 0 = do not")
 }
 
-// runDoctor takes two snapshots and shows their findings. Each snapshot may wait survey.LookTimeout
+// runDoctor takes two snapshots and shows their findings. Each snapshot may wait admin.ProbeTimeout
 // for a silent meta server and again for a silent node, so four of those are added to the timeout.
 func runDoctor(ctx context.Context, c *cli.Run) error {
 	watch := c.FlagDuration("watch_for")
-	return c.AdministerFor(ctx, c.Session.Timeout+watch+4*survey.LookTimeout, func(ctx context.Context, a *admin.Admin) error {
-		before, now, err := c.Session.Survey(a).LookTwice(ctx, watch)
+	return c.AdministerFor(ctx, c.Session.Timeout+watch+4*admin.ProbeTimeout, func(ctx context.Context, a *admin.Admin) error {
+		findings, now, err := a.Doctor(ctx, watch)
 		if err != nil {
 			return err
 		}
-		return ShowFindings(c, now, ops.Findings(before, now))
+		return ShowFindings(c, now, findings)
 	})
 }
 

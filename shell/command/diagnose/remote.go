@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/spf13/pflag"
 
@@ -127,13 +126,6 @@ func runRemote(ctx context.Context, c *cli.Run) error {
 	return runOnServers(ctx, c, c.Text(0), c.Texts(1))
 }
 
-// answer of one server to a text command.
-type answer struct {
-	server
-	text string
-	err  error
-}
-
 // runOnServers prints one row for each chosen server. If any of them fails, the other answers are still
 // shown and the status is ExitFailed.
 func runOnServers(ctx context.Context, c *cli.Run, command string, args []string) error {
@@ -142,20 +134,20 @@ func runOnServers(ctx context.Context, c *cli.Run, command string, args []string
 		if err != nil {
 			return err
 		}
-		answers := ask(ctx, a, servers, command, args)
+		answers := a.Broadcast(ctx, cli.Mapped(servers, func(s server) string { return s.addr }), command, args...)
 		c.Open(render.Columns("node", "role", "acked", "message"), func(p *render.Printer, row []any) string {
 			return fmt.Sprintf("[%s %s]\n%s", row[1], row[0], cli.Multiline(fmt.Sprint(row[3])))
 		})
 		failed := 0
-		for _, x := range answers {
-			message := any(x.text)
-			if x.err != nil {
+		for i, x := range answers {
+			message := any(x.Text)
+			if x.Err != nil {
 				failed++
-				message = x.err.Error()
-			} else if json.Valid([]byte(x.text)) && !c.Session.Printer.People() {
-				message = json.RawMessage(x.text)
+				message = x.Err.Error()
+			} else if json.Valid([]byte(x.Text)) && !c.Session.Printer.People() {
+				message = json.RawMessage(x.Text)
 			}
-			c.Row(x.addr, x.role, x.err == nil, message)
+			c.Row(x.Addr, servers[i].role, x.Err == nil, message)
 		}
 		if failed > 0 {
 			c.Exit = cli.ExitFailed
@@ -165,18 +157,4 @@ func runOnServers(ctx context.Context, c *cli.Run, command string, args []string
 			Fields: []render.Field{{Name: "succeed_count", Value: len(answers) - failed}, {Name: "failed_count", Value: failed}},
 		})
 	})
-}
-
-// ask runs a text command on all servers in parallel, and returns the answers in the same order.
-func ask(ctx context.Context, a *admin.Admin, servers []server, command string, args []string) []answer {
-	answers := make([]answer, len(servers))
-	var group sync.WaitGroup
-	for i, s := range servers {
-		group.Go(func() {
-			answers[i] = answer{server: s}
-			answers[i].text, answers[i].err = a.Command(ctx, s.addr, command, args...)
-		})
-	}
-	group.Wait()
-	return answers
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -79,8 +78,8 @@ func ShowLoad(c *cli.Run, screen *Screen, before, after *ops.Cluster) error {
 }
 
 func takeLook(ctx context.Context, c *cli.Run) (now *ops.Cluster, err error) {
-	err = c.AdministerFor(ctx, c.Session.Timeout+survey.LookTimeout, func(ctx context.Context, a *admin.Admin) error {
-		now, err = survey.Look(ctx, a, survey.Detail{Metrics: true, Disks: true})
+	err = c.AdministerFor(ctx, c.Session.Timeout+admin.ProbeTimeout, func(ctx context.Context, a *admin.Admin) error {
+		now, err = a.Snapshot(ctx, admin.Detail{Metrics: true, Disks: true})
 		return err
 	})
 	return now, err

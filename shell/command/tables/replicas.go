@@ -8,7 +8,6 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -17,7 +16,7 @@ import (
 // obtained, so that this never prevents the command itself.
 func Radius(ctx context.Context, a *admin.Admin, t admin.Table) string {
 	text := fmt.Sprintf("%s of %s", plural.Count(t.Partitions, "partition"), plural.Count(t.Replicas, "replica"))
-	nodes, err := survey.Nodes(ctx, a, survey.Detail{})
+	nodes, err := a.NodeReports(ctx, admin.Detail{})
 	if err != nil {
 		return text
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -163,7 +162,7 @@ func showHealth(ctx context.Context, c *cli.Run, a *admin.Admin, tables []admin.
 		if err != nil {
 			return err
 		}
-		whole, writable, readable := ops.Health(survey.Places(routing))
+		whole, writable, readable := ops.Health(routing.Places())
 		count := len(routing.Partitions)
 		if whole < count {
 			sick++
@@ -214,7 +213,7 @@ func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table strin
 		return err
 	}
 	c.Columns("partition", "term", "replicas", "replicas_wanted", "leader", "followers")
-	complete, _, _ := ops.Health(survey.Places(routing))
+	complete, _, _ := ops.Health(routing.Places())
 	for _, p := range routing.Partitions {
 		held := len(p.Followers)
 		if p.Leader != "" {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -38,14 +37,14 @@ func runTableStat(ctx context.Context, c *cli.Run) error {
 	only := c.Optional(0, c.FlagText("app_name"))
 	between := time.Duration(max(1, c.FlagInt("sample_interval_ms"))) * time.Millisecond
 	return c.AdministerFor(ctx, c.Session.Timeout+between, func(ctx context.Context, a *admin.Admin) error {
-		before, err := survey.Look(ctx, a, survey.Detail{})
+		before, err := a.Snapshot(ctx, admin.Detail{})
 		if err != nil {
 			return err
 		}
 		if err := cli.Sleep(ctx, between); err != nil {
 			return err
 		}
-		now, err := survey.Look(ctx, a, survey.Detail{})
+		now, err := a.Snapshot(ctx, admin.Detail{})
 		if err != nil {
 			return err
 		}

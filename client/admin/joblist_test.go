@@ -1,4 +1,4 @@
-package survey
+package admin
 
 import (
 	"encoding/json"
@@ -18,7 +18,7 @@ import (
 )
 
 func TestJobsAreThoseThatHaveNotEnded(t *testing.T) {
-	onFake(t, "of all kinds", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "of all kinds", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		asJSON := func(list ...any) string {
 			text, err := json.Marshal(list)
 			require.NoError(t, err)
@@ -49,7 +49,7 @@ func TestJobsAreThoseThatHaveNotEnded(t *testing.T) {
 // Operators read an empty list as permission to stop servers, so a partial one is an error.
 func TestNoListOfJobsWithoutTheCompactions(t *testing.T) {
 	for _, call := range []string{frame.RPCListApps, frame.RPCQueryManualCompactStatus} {
-		onFake(t, call, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		onFake(t, call, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			answerText(fake, "[]")
 			fake.Script(fakekv.Match{RPC: call}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
 			_, err := c.Jobs(t.Context())

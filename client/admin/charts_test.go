@@ -1,4 +1,4 @@
-package survey
+package admin
 
 import (
 	"encoding/json"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops"
@@ -21,7 +22,7 @@ func TestHeatWithAFaultyNode(t *testing.T) {
 		"breaks off": {Reply: &base.String{V: `[{"table":`}},
 		"sends null": {Reply: &base.String{V: "[null]"}},
 	} {
-		onFake(t, name+" while the others are idle", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		onFake(t, name+" while the others are idle", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			answerText(fake, "[]")
 			fake.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: fake.Node(1)}, 0, fault)
 			_, err := c.Heat(t.Context(), 60, "")
@@ -32,7 +33,7 @@ func TestHeatWithAFaultyNode(t *testing.T) {
 
 // The map of one table shows where in it the load is, so the sum keeps ranges and minutes apart.
 func TestHeatOfOneTable(t *testing.T) {
-	onFake(t, "from three nodes", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "from three nodes", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		now := time.Now().Unix() / 60
 		each := ops.NewHeat("temp", now, 2, ops.HeatRanges)
 		each.Add(now-1, 0, 5, 0)
@@ -47,5 +48,16 @@ func TestHeatOfOneTable(t *testing.T) {
 		require.Equal(t, []float64{15, 0}, got[0].Reads[0])
 		require.Equal(t, []float64{0, 21}, got[0].Writes[31])
 		require.EqualValues(t, 36, got[0].Requests())
+	})
+}
+
+func TestChartsCoverAtMostADay(t *testing.T) {
+	onFake(t, "and at least a minute", func(t *testing.T, _ *fakekv.Cluster, c *Admin) {
+		for _, minutes := range []int{-5, 0, ops.HistoryMinutes + 1} {
+			_, err := c.Heat(t.Context(), minutes, "")
+			require.ErrorIs(t, err, client.ErrInvalidArgument)
+			_, _, err = c.History(t.Context(), minutes, "", "")
+			require.ErrorIs(t, err, client.ErrInvalidArgument)
+		}
 	})
 }

@@ -1,4 +1,4 @@
-package survey
+package admin
 
 import (
 	"bytes"
@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/client/admin"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -21,23 +20,23 @@ import (
 
 // The leader takes a command, and its answer is lost.
 func TestCommandWithoutAnAnswer(t *testing.T) {
-	send := func(t *testing.T, fake *fakekv.Cluster, c Cluster) (string, error) {
+	send := func(t *testing.T, fake *fakekv.Cluster, c *Admin) (string, error) {
 		fake.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: fake.Meta(0)}, 0, fakekv.Action{Silence: true})
 		return c.MetaCommand(t.Context(), "node.forget", "n:1")
 	}
-	onFake(t, "leaves time for the next server", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "leaves time for the next server", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		answerText(fake, "forgotten")
 		text, err := send(t, fake, c)
 		require.NoError(t, err)
 		require.Equal(t, "forgotten", text)
 	})
-	onFake(t, "stays in doubt if the others are dead", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "stays in doubt if the others are dead", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Meta(1).Stop()
 		fake.Meta(2).Stop()
 		_, err := send(t, fake, c)
-		require.True(t, admin.IsUnknownOutcome(err), "%v", err)
+		require.True(t, IsUnknownOutcome(err), "%v", err)
 	})
-	onFake(t, "stays in doubt if the repetition is refused", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "stays in doubt if the repetition is refused", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		answerText(fake, "error: there is no such node")
 		_, err := send(t, fake, c)
 		require.ErrorContains(t, err, "no such node")
@@ -50,7 +49,7 @@ func TestJobs(t *testing.T) {
 		fake.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, times,
 			fakekv.Action{Reply: &wire.QueryAppManualCompactResponse{Err: base.ErrorCodeOf(answer), Progress: new(int32(40))}})
 	}
-	onFake(t, "a table that is dropped meanwhile is passed over", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "a table that is dropped meanwhile is passed over", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.CreateTable("other", 2)
 		answerText(fake, "[]")
 		compaction(fake, 0, code.OK)
@@ -60,7 +59,7 @@ func TestJobs(t *testing.T) {
 		require.Equal(t, []ops.Job{ops.Compaction("other", 40)}, jobs)
 	})
 	for _, command := range []string{"shard.list", "backup.plans", "backup.restores", "bulk_load.list", "node.drain-status"} {
-		onFake(t, "no list without "+command, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		onFake(t, "no list without "+command, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			compaction(fake, 0, code.InvalidState)
 			fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
 				if bytes.Contains(args, []byte(command)) {
@@ -75,13 +74,13 @@ func TestJobs(t *testing.T) {
 }
 
 func TestSplitIsSentOnce(t *testing.T) {
-	onFake(t, "its answer is lost", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "its answer is lost", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		answerText(fake, "split again")
 		fake.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: fake.Meta(0)}, 0, fakekv.Action{Silence: true})
 		_, err := c.MetaCommand(t.Context(), "shard.split", "temp.0")
-		require.True(t, admin.IsUnknownOutcome(err), "%v", err)
+		require.True(t, IsUnknownOutcome(err), "%v", err)
 	})
-	onFake(t, "a server that was never reached does not count", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "a server that was never reached does not count", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		answerText(fake, "split")
 		fake.Script(fakekv.Match{RPC: frame.RPCClusterInfo}, 0, fakekv.Action{Reply: &wire.ConfigurationClusterInfoResponse{
 			Err: base.ErrorCodeOf(code.OK), Keys: []string{"primary_meta_server"}, Values: []string{"127.0.0.9:1"},
@@ -91,34 +90,34 @@ func TestSplitIsSentOnce(t *testing.T) {
 	})
 }
 
-func TestWhichMetaServersAreTried(t *testing.T) {
-	onFake(t, "the known ones, for a user who may not see the others", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+func TestMetaServersThatACommandReaches(t *testing.T) {
+	onFake(t, "the known ones, for a user who may not see the others", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCClusterInfo}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
 		answerText(fake, "ada")
 		text, err := c.MetaCommand(t.Context(), "whoami")
 		require.NoError(t, err)
 		require.Equal(t, "ada", text)
 	})
-	onFake(t, "all three within one timeout", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "all three within one timeout", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		asked, begin := fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Silence: true}), time.Now()
 		_, err := c.MetaCommand(t.Context(), "node.list")
 		require.ErrorIs(t, err, client.ErrTimeout)
 		require.Equal(t, 3, asked.Hits())
-		require.Equal(t, c.Timeout, time.Since(begin))
+		require.Equal(t, c.timeout(), time.Since(begin))
 	})
 }
 
 // A command that the user has interrupted, or sent to the wrong kind of server, goes no further.
 func TestWhenNoOtherMetaServerIsTried(t *testing.T) {
-	onFake(t, "after an interrupt", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "after an interrupt", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		asked := fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Silence: true})
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
 		_, err := c.MetaCommand(ctx, "node.forget", "n:1")
-		require.True(t, admin.IsUnknownOutcome(err), "%v", err)
+		require.True(t, IsUnknownOutcome(err), "%v", err)
 		require.Equal(t, 1, asked.Hits())
 	})
-	onFake(t, "if the addresses are not those of meta servers", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "if the addresses are not those of meta servers", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCClusterInfo}, 0, fakekv.Action{Error: "ERR_HANDLER_NOT_FOUND"})
 		_, err := c.MetaCommand(t.Context(), "node.forget", "n:1")
 		require.ErrorIs(t, err, client.ErrNotSupported)
@@ -136,7 +135,7 @@ func TestMetaCommandUnderEveryCombinationOfFaults(t *testing.T) {
 		'b': {Error: "ERR_BUSY"},
 		'l': {Silence: true},
 	}
-	onFake(t, "of a repeatable command", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "of a repeatable command", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		for n := range 4 * 4 * 4 {
 			servers := string([]byte{kinds[n%4], kinds[n/4%4], kinds[n/16]})
 			for i := range 3 {
@@ -150,7 +149,7 @@ func TestMetaCommandUnderEveryCombinationOfFaults(t *testing.T) {
 			_, err := c.MetaCommand(t.Context(), "node.forget", "n:1")
 			require.Equal(t, strings.HasSuffix(tried, "a"), err == nil, "%s: %v", servers, err)
 			if err != nil {
-				inDoubt := admin.IsUnknownOutcome(err) || strings.HasSuffix(err.Error(), ops.OutcomeUnknown)
+				inDoubt := IsUnknownOutcome(err) || strings.HasSuffix(err.Error(), ops.OutcomeUnknown)
 				require.Equal(t, strings.Contains(tried, "l"), inDoubt, "%s: %v", servers, err)
 			}
 		}

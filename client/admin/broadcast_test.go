@@ -1,4 +1,4 @@
-package survey
+package admin
 
 import (
 	"context"
@@ -11,19 +11,17 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/arion/fault"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/test/fakekv"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // server answers text commands, and as a meta server what the cluster is.
 type server struct {
@@ -88,11 +86,11 @@ func (s *server) knows(alive bool, nodes ...string) {
 }
 
 // clusterOf knows one meta server at first.
-func clusterOf(t *testing.T, meta string) Cluster {
+func clusterOf(t *testing.T, meta string) *Admin {
 	c, err := client.Open(t.Context(), []string{meta})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
-	return Cluster{Admin: admin.New(c), Metas: []string{meta}, Timeout: 10 * time.Second}
+	return New(c).With(Options{Metas: []string{meta}, Timeout: 10 * time.Second})
 }
 
 // nowhere is an address at which nobody listens.
@@ -129,11 +127,11 @@ func TestVotingMetas(t *testing.T) {
 	m := start(t, map[string]string{"meta.list": "address  replica  node  state    role\na:1      1        01    voting   leader\nb:1      2        02    joining  -\nc:1      3        03    voting   follower\n"})
 	m.fact = map[string]string{"meta_servers": "a:1,b:1"}
 	c := clusterOf(t, m.addr)
-	require.Equal(t, []string{"a:1", "c:1"}, c.admin().VotingMetas(t.Context()))
+	require.Equal(t, []string{"a:1", "c:1"}, c.VotingMetas(t.Context()))
 	m.says = nil
-	require.Equal(t, []string{"a:1", "b:1"}, c.admin().VotingMetas(t.Context()))
+	require.Equal(t, []string{"a:1", "b:1"}, c.VotingMetas(t.Context()))
 	m.fact = nil
-	require.Equal(t, []string{m.addr}, c.admin().VotingMetas(t.Context()))
+	require.Equal(t, []string{m.addr}, c.VotingMetas(t.Context()))
 }
 
 // The maps of all nodes are added up by table; nodes that do not answer are missing, and matter only if all do not.
@@ -166,13 +164,37 @@ func TestHeat(t *testing.T) {
 	require.ErrorContains(t, err, "not active on this server")
 }
 
-// A partition is in the shard that has its first slot, however the table was split; Pegasus has no shards.
-func TestShardOf(t *testing.T) {
-	shards := []ops.Shard{{Name: "2.0", LastSlot: 0x3fff}, {Name: "2.1", FirstSlot: 0x8000, LastSlot: 0xffff}, {Name: "2.2", FirstSlot: 0x4000, LastSlot: 0x7fff}}
-	all := map[int32]bool{}
-	for i := range int32(8) {
-		all[ShardOf(shards, admin.PartitionID{Table: 2, Index: i})] = true
-		require.Equal(t, i, ShardOf(nil, admin.PartitionID{Table: 2, Index: i}))
-	}
-	require.Len(t, all, 3)
+func TestBroadcastKeepsTheOrderOfTheServers(t *testing.T) {
+	yes, no, gone := start(t, map[string]string{"ping 1": "pong"}), start(t, map[string]string{"ping 1": "error: busy"}), nowhere(t)
+	answers := clusterOf(t, yes.addr).Broadcast(t.Context(), []string{gone, yes.addr, no.addr}, "ping", "1")
+	require.ErrorIs(t, answers[0].Err, client.ErrUnavailable)
+	require.Equal(t, []Answer{{Addr: yes.addr, Text: "pong"}, {Addr: no.addr, Err: &Refusal{Text: "busy", Code: fault.Unknown}}}, answers[1:])
+}
+
+func TestDisksOfAllNodes(t *testing.T) {
+	onFake(t, "one is silent", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+		fake.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo}, 0, fakekv.Action{Reply: &wire.QueryDiskInfoResponse{
+			Err: base.ErrorCodeOf(code.OK), DiskInfos: []*wire.DiskInfo{{Tag: "ssd"}}}})
+		fake.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo, Node: fake.Node(1)}, 0, fakekv.Action{Silence: true})
+		all, err := c.Disks(t.Context(), "")
+		require.NoError(t, err)
+		require.Len(t, all, 3)
+		require.Equal(t, []Disk{{Tag: "ssd"}}, all[0].Disks)
+		require.ErrorIs(t, all[1].Err, client.ErrTimeout)
+
+		one, err := c.Disks(t.Context(), all[2].Addr)
+		require.NoError(t, err)
+		require.Equal(t, all[2:], one)
+		_, err = c.Disks(t.Context(), all[1].Addr)
+		require.ErrorIs(t, err, client.ErrTimeout)
+		_, err = c.Disks(t.Context(), "nosuch:1")
+		require.ErrorIs(t, err, client.ErrInvalidArgument)
+	})
+}
+
+func TestZonesLeaveOutReplacedNodes(t *testing.T) {
+	m := start(t, map[string]string{"node.list": "address id alive state zone\na:1 01 true active east\na:1 02 false replaced west\nb:1 03 true active -\n"})
+	zones, err := clusterOf(t, m.addr).Zones(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, map[string]string{"a:1": "east"}, zones)
 }

@@ -1,4 +1,4 @@
-package survey
+package admin
 
 import (
 	"bytes"
@@ -13,7 +13,6 @@ import (
 
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -26,15 +25,15 @@ import (
 )
 
 // onFake runs a subtest on a simulated clock, against a fake cluster with three meta servers and the table temp.
-func onFake(t *testing.T, name string, test func(*testing.T, *fakekv.Cluster, Cluster)) {
+func onFake(t *testing.T, name string, test func(*testing.T, *fakekv.Cluster, *Admin)) {
 	t.Run(name, func(t *testing.T) {
 		memnet.Run(t, func(t *testing.T, network *memnet.Network) {
 			fake := fakekv.Start(t, fakekv.Options{Metas: 3, Listen: network.Listen})
 			fake.CreateTable("temp", 4)
-			a, err := admin.Open(t.Context(), fake.Metas(), client.WithDialer(network.Dial))
+			a, err := Open(t.Context(), fake.Metas(), client.WithDialer(network.Dial))
 			require.NoError(t, err)
 			defer a.Close()
-			test(t, fake, Cluster{Admin: a, Metas: fake.Metas(), Timeout: 6 * time.Second})
+			test(t, fake, a.With(Options{Metas: fake.Metas(), Timeout: 6 * time.Second}))
 		})
 	})
 }
@@ -43,36 +42,36 @@ func answerText(fake *fakekv.Cluster, text string) {
 	fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Reply: &base.String{V: text}})
 }
 
-func TestLook(t *testing.T) {
-	onFake(t, "silent nodes cost one time-out together", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+func TestSnapshot(t *testing.T) {
+	onFake(t, "silent nodes cost one time-out together", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCArionStatus}, 0, fakekv.Action{Silence: true})
 		begin := time.Now()
-		now, err := Look(t.Context(), c.Admin, Detail{Disks: true, Metrics: true})
+		now, err := c.Snapshot(t.Context(), Detail{Disks: true, Metrics: true})
 		require.NoError(t, err)
-		require.Equal(t, LookTimeout, time.Since(begin))
+		require.Equal(t, ProbeTimeout, time.Since(begin))
 		require.Equal(t, "silent", now.Nodes[2].State())
 		require.Len(t, now.Tables, 1)
 	})
-	onFake(t, "partitions stand for shards where nobody tells of those", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "partitions stand for shards where nobody tells of those", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.SetLeader("temp", 2, -1)
-		now, err := c.LookWhole(t.Context())
+		now, err := c.fullSnapshot(t.Context())
 		require.NoError(t, err)
 		whole, _, _ := ops.Health(now.Tables[0].Places)
 		require.Equal(t, 3, whole)
 		require.Empty(t, now.Unreported, "a command that is not known is no reason to hold findings back")
 	})
-	onFake(t, "a minority of metas is a finding, none is an error", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "a minority of metas is a finding, none is an error", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Meta(1).Stop()
 		fake.Meta(2).Stop()
 		fake.Script(fakekv.Match{RPC: frame.RPCListNodes}, 0, fakekv.Action{Silence: true})
-		_, now, err := c.LookTwice(t.Context(), time.Second)
+		_, now, err := c.Doctor(t.Context(), time.Second)
 		require.NoError(t, err)
 		require.True(t, now.QuorumLost())
 		fake.Meta(0).Stop()
-		_, _, err = c.LookTwice(t.Context(), time.Second)
+		_, _, err = c.Doctor(t.Context(), time.Second)
 		require.Error(t, err)
 	})
-	onFake(t, "a meta server that takes no part gives its reason", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "a meta server that takes no part gives its reason", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCArionStatus, Node: fake.Meta(1)}, 0, fakekv.Action{Reply: &arion.StatusResponse{
 			Err: base.ErrorCodeOf(code.OK), Node: &arion.NodeEndpoint{}, Replicas: []*arion.ReplicaReport{{State: arion.ReplicaState_FAILED, Error: "short"}}}})
 		require.Equal(t, "short", c.askMetas(t.Context())[1].Idle)
@@ -105,20 +104,21 @@ func TestWhatTheLeaderSaysReachesTheFindings(t *testing.T) {
 		"backups night the last backup failed": {"backup.plans": "[" + plan.Plan{Name: "night", Last: plan.Result{Error: "full"}}.Text() + "]"},
 		"table temp shards have no leader":     {"shard.list": "header\n1.0 0000-ffff 4 0 - - no leader"},
 	} {
-		onFake(t, finding, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		onFake(t, finding, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			answerEach(fake, texts)
-			before, now, err := c.LookTwice(t.Context(), time.Second)
+			begin := time.Now()
+			findings, now, err := c.Doctor(t.Context(), time.Second)
 			require.NoError(t, err)
-			require.GreaterOrEqual(t, now.At.Sub(before.At), time.Second)
-			require.Contains(t, fmt.Sprint(ops.Findings(before, now)), finding)
+			require.GreaterOrEqual(t, now.At.Sub(begin), time.Second)
+			require.Contains(t, fmt.Sprint(findings), finding)
 		})
 	}
 }
 
 func TestOnlyPausedDuplicationsAreFindings(t *testing.T) {
-	table := tableOf(&admin.Table{Name: "t", Envs: map[string]string{setting.DuplicateTo: setting.DuplicationsText([]setting.Duplication{
+	table := Table{Name: "t", Envs: map[string]string{setting.DuplicateTo: setting.DuplicationsText([]setting.Duplication{
 		{ID: 1, Metas: []string{"runs:1"}, Table: "t"}, {ID: 2, Metas: []string{"a:1", "b:1"}, Table: "t", Paused: true},
-	})}})
+	})}}.report()
 	now := &ops.Cluster{Nodes: []*ops.Node{}, Tables: []ops.Table{table}}
 	found := fmt.Sprint(ops.Findings(now, now))
 	require.Contains(t, found, "dup resume t --to a:1,b:1")
@@ -126,49 +126,48 @@ func TestOnlyPausedDuplicationsAreFindings(t *testing.T) {
 }
 
 func TestWhatASnapshotHolds(t *testing.T) {
-	onFake(t, "the meta level only if it forbids repair", func(t *testing.T, _ *fakekv.Cluster, c Cluster) {
-		for level, want := range map[admin.Level]string{admin.LevelBlind: "blind", admin.LevelFrozen: "freezed", admin.LevelSteady: "", admin.LevelLively: ""} {
-			_, err := c.Admin.SetLevel(t.Context(), level)
+	onFake(t, "the meta level only if it forbids repair", func(t *testing.T, _ *fakekv.Cluster, c *Admin) {
+		for level, want := range map[Level]string{LevelBlind: "blind", LevelFrozen: "freezed", LevelSteady: "", LevelLively: ""} {
+			_, err := c.SetLevel(t.Context(), level)
 			require.NoError(t, err)
-			now, err := c.LookWhole(t.Context())
+			now, err := c.fullSnapshot(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, want, now.NoRepair)
 		}
 	})
-	onFake(t, "a stuck partition as its shard, also of a dropped table", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
-		require.NoError(t, c.Admin.DropTable(t.Context(), "temp", admin.DropOptions{}))
+	onFake(t, "a stuck partition as its shard, also of a dropped table", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+		require.NoError(t, c.DropTable(t.Context(), "temp", DropOptions{}))
 		answerEach(fake, map[string]string{"shard.list": "header\n1.7 0000-ffff 4 0 - - no leader"})
 		fake.Script(fakekv.Match{RPC: frame.RPCDDDDiagnose}, 0, fakekv.Action{Reply: &wire.DddDiagnoseResponse{Err: base.ErrorCodeOf(code.OK),
 			Partitions: []*wire.DddPartitionInfo{{Config: &wire.PartitionConfiguration{Pid: &base.Gpid{AppID: 1}, Primary: &base.RPCAddress{}}}}}})
-		now, err := c.LookWhole(t.Context())
+		now, err := c.fullSnapshot(t.Context())
 		require.NoError(t, err)
 		require.Contains(t, fmt.Sprint(ops.Findings(now, now)), `shard 1.7 it has no leader: the dropped table "temp"`)
 	})
-	onFake(t, "the sum of a node's disks, although its other calls fail", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "the sum of a node's disks, although its other calls fail", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCArionStatus}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
 		fake.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo}, 0, fakekv.Action{Delay: time.Second, Reply: &wire.QueryDiskInfoResponse{Err: base.ErrorCodeOf(code.OK),
 			DiskInfos: []*wire.DiskInfo{{DiskCapacityMb: 8, DiskAvailableMb: 1}, {DiskCapacityMb: 4, DiskAvailableMb: 2}}}})
-		nodes, err := Nodes(t.Context(), c.Admin, Detail{Disks: true})
+		nodes, err := c.NodeReports(t.Context(), Detail{Disks: true})
 		require.NoError(t, err)
 		require.Equal(t, []int64{12 << 20, 3 << 20}, []int64{nodes[0].Capacity, nodes[0].Free})
 		require.ErrorIs(t, nodes[0].Err, client.ErrDenied)
 		require.Zero(t, nodes[0].Latency, "only the status call counts")
 	})
-	onFake(t, "tables for a caller who may not list nodes", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "tables for a caller who may not list nodes", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCListNodes}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})
-		now, err := c.LookWhole(t.Context())
+		now, err := c.fullSnapshot(t.Context())
 		require.ErrorIs(t, err, client.ErrDenied)
 		require.Equal(t, err, now.Err)
-		now, err = c.LookLimited(t.Context())
-		require.NoError(t, err)
+		now = c.Overview(t.Context())
 		require.True(t, now.Limited)
 		require.Equal(t, []ops.Table{{ID: 1, Name: "temp", Model: "records", Partitions: 4, Replicas: 3}}, now.Tables)
 	})
-	onFake(t, "an interrupt is not blamed on the nodes", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "an interrupt is not blamed on the nodes", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Node(0).Pause()
 		ctx, cancel := context.WithCancel(t.Context())
-		time.AfterFunc(LookTimeout/2, cancel)
-		_, err := Look(ctx, c.Admin, Detail{})
+		time.AfterFunc(ProbeTimeout/2, cancel)
+		_, err := c.Snapshot(ctx, Detail{})
 		require.ErrorIs(t, err, context.Canceled)
 	})
 }
@@ -194,10 +193,10 @@ func TestWhichMetaServerIsIdle(t *testing.T) {
 		"its page is empty":    {[]arion.ReplicaState{failed}, "\n", "from the report"},
 		"its page is too long": {[]arion.ReplicaState{failed}, strings.Repeat("x", maxReason+1), strings.Repeat("x", maxReason)},
 	} {
-		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			answerStatus(fake, tc.states...)
 			fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, tc.page) })
-			require.Equal(t, tc.want, c.idle(t.Context(), c.Metas[0]))
+			require.Equal(t, tc.want, c.idle(t.Context(), c.o.Metas[0]))
 		})
 	}
 }
@@ -205,10 +204,10 @@ func TestWhichMetaServerIsIdle(t *testing.T) {
 // Plans of commands survey every node. They must not pay for disks and metrics that they ignore.
 func TestNodesAreAskedOnlyForWhatIsWanted(t *testing.T) {
 	for _, want := range []Detail{{}, {Disks: true}, {Metrics: true}} {
-		onFake(t, fmt.Sprintf("%+v", want), func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		onFake(t, fmt.Sprintf("%+v", want), func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			answerStatus(fake)
 			fake.ServeHTTP(func(_ *fakekv.Node, w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "up 1") })
-			nodes, err := Nodes(t.Context(), c.Admin, want)
+			nodes, err := c.NodeReports(t.Context(), want)
 			require.NoError(t, err)
 			require.Equal(t, want.Disks, fake.Count(frame.RPCQueryDiskInfo) > 0)
 			require.Equal(t, want.Metrics, nodes[0].Metrics.Has("up"))
@@ -224,14 +223,14 @@ func TestGapsOfASnapshotAreFindings(t *testing.T) {
 		frame.RPCQueryDiskInfo:            "does not answer status requests",
 		frame.RPCListApps:                 "do not list the nodes and tables",
 	} {
-		onFake(t, call, func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+		onFake(t, call, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 			ok := base.ErrorCodeOf(code.OK)
 			answerStatus(fake)
 			fake.ServeHTTP(func(*fakekv.Node, http.ResponseWriter, *http.Request) {})
 			fake.Script(fakekv.Match{RPC: frame.RPCDDDDiagnose}, 0, fakekv.Action{Reply: &wire.DddDiagnoseResponse{Err: ok}})
 			fake.Script(fakekv.Match{RPC: frame.RPCQueryDiskInfo}, 0, fakekv.Action{Reply: &wire.QueryDiskInfoResponse{Err: ok}})
 			findings := func() string {
-				now, _ := c.LookWhole(t.Context()) // the snapshot is valid even with an error
+				now, _ := c.fullSnapshot(t.Context()) // the snapshot is valid even with an error
 				return fmt.Sprint(ops.Findings(now, now))
 			}
 			require.NotContains(t, findings(), finding)
@@ -243,22 +242,37 @@ func TestGapsOfASnapshotAreFindings(t *testing.T) {
 
 // The pause between two snapshots is chosen by the user, and may be long.
 func TestPauseBetweenSnapshots(t *testing.T) {
-	onFake(t, "ends at an interrupt", func(t *testing.T, _ *fakekv.Cluster, c Cluster) {
+	onFake(t, "ends at an interrupt", func(t *testing.T, _ *fakekv.Cluster, c *Admin) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Minute, cancel)
 		begin := time.Now()
-		_, _, err := c.LookTwice(ctx, time.Hour)
+		_, _, err := c.Doctor(ctx, time.Hour)
 		require.ErrorIs(t, err, context.Canceled)
 		require.Equal(t, time.Minute, time.Since(begin))
 	})
-	onFake(t, "is skipped without a majority", func(t *testing.T, fake *fakekv.Cluster, c Cluster) {
+	onFake(t, "is skipped without a majority", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Meta(1).Pause()
 		fake.Meta(2).Pause()
 		fake.Script(fakekv.Match{RPC: frame.RPCListNodes}, 0, fakekv.Action{Silence: true})
 		begin := time.Now()
-		before, now, err := c.LookTwice(t.Context(), time.Hour)
+		findings, _, err := c.Doctor(t.Context(), time.Hour)
 		require.NoError(t, err)
-		require.Same(t, before, now)
-		require.LessOrEqual(t, time.Since(begin), 3*LookTimeout)
+		require.Equal(t, Critical, findings[0].Severity)
+		require.Contains(t, findings[0].What, "no majority")
+		require.LessOrEqual(t, time.Since(begin), 3*ProbeTimeout)
 	})
+}
+
+func TestAnArchiveIsIdleWithoutKeptChanges(t *testing.T) {
+	table := &Table{Envs: map[string]string{setting.ArchiveChanges: "file:b"}}
+	require.Equal(t, "file:b", table.report().IdleArchive)
+	table.Envs[setting.KeepChanges] = "0"
+	require.Equal(t, "file:b", table.report().IdleArchive)
+	table.Envs[setting.KeepChanges] = "60"
+	require.Empty(t, table.report().IdleArchive)
+}
+
+func TestReleaseOfAMetaServer(t *testing.T) {
+	require.Equal(t, "0.1.0", releaseOf("Arion meta 0.1.0 (unknown), go1.26.8, started at 2026-12-26 08:45:11"))
+	require.Empty(t, releaseOf("Pegasus Server 2.5.0 (1a2b3c) Release"))
 }

@@ -1,0 +1,92 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/idl/arion/fault"
+)
+
+// ProbeTimeout bounds a question to a server whose answer is optional, so that a dead one does not hold
+// up the others.
+const ProbeTimeout = 2 * time.Second
+
+// inParallel calls ask for all servers at once, and returns the results in the same order.
+func inParallel[S, R any](servers []S, ask func(S) R) []R {
+	results := make([]R, len(servers))
+	var calls sync.WaitGroup
+	for i, s := range servers {
+		calls.Go(func() { results[i] = ask(s) })
+	}
+	calls.Wait()
+	return results
+}
+
+// Answer is the result of a text command on one server.
+type Answer struct {
+	Addr, Text string
+	Err        error
+}
+
+// Broadcast runs Command on several servers in parallel, and returns their answers in the same order.
+func (a *Admin) Broadcast(ctx context.Context, addrs []string, command string, args ...string) []Answer {
+	return inParallel(addrs, func(addr string) Answer {
+		text, err := a.Command(ctx, addr, command, args...)
+		return Answer{addr, text, err}
+	})
+}
+
+// living returns the addresses of the nodes that are alive.
+func living(nodes []Node) (addrs []string) {
+	for _, n := range nodes {
+		if n.Alive {
+			addrs = append(addrs, n.Addr)
+		}
+	}
+	return addrs
+}
+
+// gather runs a text command that answers with a JSON list on every living replica server, and joins the
+// lists. from, unless nil, notes the server in an item. The failure of any one server fails the call, but
+// the result has the lists before that one.
+func gather[T any](ctx context.Context, a *Admin, command string, from func(item *T, node string)) (all []T, err error) {
+	nodes, err := a.ListNodes(ctx)
+	for _, answer := range a.Broadcast(ctx, living(nodes), command) {
+		var list []T
+		if answer.Err != nil {
+			return all, answer.Err
+		}
+		if json.Unmarshal([]byte(answer.Text), &list) != nil {
+			return all, &Refusal{Text: fmt.Sprintf("%s answers %s with something else than a list", answer.Addr, command), Code: fault.Unknown, Try: "server_info shows the versions"}
+		}
+		for j := 0; j < len(list) && from != nil; j++ {
+			from(&list[j], answer.Addr)
+		}
+		all = append(all, list...)
+	}
+	return all, err
+}
+
+// gatherAvailable returns the JSON answers of those nodes that give one within ProbeTimeout. It fails
+// only if none of the living ones does.
+func gatherAvailable[T any](ctx context.Context, a *Admin, nodes []Node, command string, args ...string) (all []T, failures error) {
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	for _, answer := range a.Broadcast(ctx, living(nodes), command, args...) {
+		var decoded T
+		if err := cmp.Or(answer.Err, json.Unmarshal([]byte(answer.Text), &decoded)); err != nil {
+			failures = errors.Join(failures, err)
+		} else {
+			all = append(all, decoded)
+		}
+	}
+	if len(all) > 0 {
+		return all, nil
+	}
+	return nil, failures
+}

@@ -1,0 +1,75 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/arionkv/arion/ops"
+)
+
+// Heat returns the heat maps of the last minutes, sorted by table. Without a table it covers all
+// that had requests, with one row each. With a table it has a row for each range of slots.
+//
+// Every node counts the requests that it served itself, so the maps are added up. The requests of a
+// node that does not answer are missing, which is an error only if no node answers.
+func (a *Admin) Heat(ctx context.Context, minutes int, table string) ([]*ops.Heat, error) {
+	nodes, err := a.chartedNodes(ctx, minutes)
+	if err != nil {
+		return nil, err
+	}
+	args, ranges := []string{strconv.Itoa(minutes)}, 1
+	if table != "" {
+		args, ranges = append(args, table), ops.HeatRanges
+	}
+	answers, err := gatherAvailable[[]ops.Heat](ctx, a, nodes, "replica.heat", args...)
+	sums, now := map[string]*ops.Heat{}, time.Now().Unix()/60
+	for _, m := range slices.Concat(answers...) {
+		if sums[m.Table] == nil {
+			sums[m.Table] = ops.NewHeat(m.Table, now, int64(minutes), ranges)
+		}
+		sums[m.Table].Merge(&m)
+	}
+	return slices.SortedFunc(maps.Values(sums), func(x, y *ops.Heat) int { return cmp.Compare(x.Table, y.Table) }), err
+}
+
+// History returns the charts of the last minutes: of the whole cluster, or only of the table or the
+// node that is named. Each living node is asked, and adds the copies that it keeps of other nodes, so
+// the past of a dead node is included. It fails only if no node answers.
+func (a *Admin) History(ctx context.Context, minutes int, table, node string) (ops.Columns, []ops.Point, error) {
+	nodes, err := a.chartedNodes(ctx, minutes)
+	if err != nil {
+		return ops.Columns{}, nil, err
+	}
+	columns := ops.ColumnsOf(time.Now().Unix()/60, int64(minutes))
+	answers, err := gatherAvailable[ops.History](ctx, a, nodes, ops.HistoryCommand, strconv.Itoa(minutes), table)
+	if err != nil {
+		return columns, nil, err
+	}
+	expected, history := map[string]bool{}, ops.History{}
+	for _, n := range nodes {
+		if node == "" || node == n.Addr {
+			expected[n.Addr] = n.Alive
+		}
+	}
+	for _, held := range answers {
+		for origin, samples := range held {
+			if node == "" || node == origin {
+				history.Put(origin, samples...)
+			}
+		}
+	}
+	return columns, history.Points(columns, expected), nil
+}
+
+// chartedNodes lists the nodes, unless they keep no chart of so many minutes.
+func (a *Admin) chartedNodes(ctx context.Context, minutes int) ([]Node, error) {
+	if minutes < 1 || minutes > ops.HistoryMinutes {
+		return nil, misuse(fmt.Sprintf("a chart covers 1 to %d minutes, not %d", ops.HistoryMinutes, minutes), "")
+	}
+	return a.ListNodes(ctx)
+}

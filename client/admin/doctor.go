@@ -1,0 +1,184 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/ops"
+)
+
+// Finding is one thing that is wrong with a cluster, with its evidence and what to do next.
+type Finding = ops.Finding
+
+// The severities of a Finding.
+const (
+	Critical = ops.Critical // data cannot be reached, or is about to be lost
+	Warning  = ops.Warning  // it will become critical if nobody acts
+	Note     = ops.Note     // worth knowing
+)
+
+// Doctor returns what is wrong with the cluster, the most severe first, and the snapshot that shows it.
+// It compares two snapshots, watch apart, to find hot shards and slow disks; 0 leaves those checks out.
+//
+// Servers that do not answer are findings, as long as one meta server does. Each snapshot may wait
+// ProbeTimeout for a silent meta server and again for a silent node.
+func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Snapshot, error) {
+	before, err := a.snapshotWithMetas(ctx, Detail{Metrics: watch > 0})
+	now := before // all that can be known if the nodes cannot be listed
+	if err == nil && before.Nodes != nil {
+		if err = sleep(ctx, watch); err == nil {
+			now, err = a.fullSnapshot(ctx)
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return ops.Findings(before, now), now, nil
+}
+
+// Overview takes a snapshot of all that the caller may see, as the console shows it. It records failures
+// in the result. For a user who may not list the nodes it has only the tables on which that user has rights.
+func (a *Admin) Overview(ctx context.Context) *Snapshot {
+	now, err := a.fullSnapshot(ctx)
+	if limited := (&Snapshot{At: time.Now(), Limited: true}); errors.Is(err, client.ErrDenied) && a.findTables(ctx, limited) == nil {
+		return limited
+	}
+	if now.Nodes != nil {
+		facts, _ := a.ClusterInfo(ctx) // what cannot be found out stays empty
+		now.MetaLeader = facts.Get("primary_meta_server")
+		now.Zones, _ = a.Zones(ctx)
+	}
+	return now
+}
+
+// fullSnapshot takes one snapshot with everything that ops.Findings examines. The result is never nil,
+// but after an error or without a meta quorum it may describe only the meta servers.
+func (a *Admin) fullSnapshot(ctx context.Context) (*Snapshot, error) {
+	now, err := a.snapshotWithMetas(ctx, Detail{Disks: true, Metrics: true, Shards: true})
+	if err != nil || now.Nodes == nil {
+		return now, err
+	}
+	dropped, err := a.ListTables(ctx, StatusDropped)
+	now.DroppedTables = map[int32]string{}
+	for _, t := range dropped {
+		now.DroppedTables[t.ID] = t.Name
+	}
+	a.askLeader(ctx, now)
+	return now, err
+}
+
+// snapshotWithMetas queries the meta servers and then the nodes. Even with an error, the result describes the
+// meta servers. If they have no quorum, further calls might hang and are limited to ProbeTimeout.
+func (a *Admin) snapshotWithMetas(ctx context.Context, want Detail) (*Snapshot, error) {
+	metas := &Snapshot{At: time.Now(), Metas: a.askMetas(ctx)}
+	if metas.QuorumLost() {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, ProbeTimeout)
+		defer cancel()
+	}
+	now, err := a.Snapshot(ctx, want)
+	switch {
+	case err == nil:
+		now.Metas = metas.Metas
+		return now, nil
+	case metas.QuorumLost() && answers(metas.Metas):
+		return metas, nil // nothing else can be known
+	}
+	metas.Err = err
+	return metas, err
+}
+
+// answers reports whether any meta server was reached. If none was, the address or the caller's
+// network may be at fault, so that is an error and not a finding of a lost quorum.
+func answers(metas []*ops.Server) bool {
+	return slices.ContainsFunc(metas, func(m *ops.Server) bool { return m.Err == nil })
+}
+
+// askMetas asks each meta server by itself, so that the dead ones are known even when
+// they are the majority.
+func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
+	short, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	return inParallel(a.VotingMetas(short), func(addr string) *ops.Server {
+		ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+		defer cancel()
+		info, err := a.RemoteCommand(ctx, addr, "server-info")
+		if err != nil {
+			return &ops.Server{Addr: addr, Err: err}
+		}
+		scrape, _ := fetchMetrics(ctx, a.c, addr) // absent is told where it matters
+		return &ops.Server{Addr: addr, Release: releaseOf(info), Metrics: scrape, Idle: a.idle(ctx, addr)}
+	})
+}
+
+// releaseOf returns the release in a meta server's answer to server-info, or nothing if it is not Arion's.
+func releaseOf(info string) string {
+	rest, ok := strings.CutPrefix(info, "Arion meta ")
+	if !ok {
+		return ""
+	}
+	release, _, _ := strings.Cut(rest, " ")
+	return release
+}
+
+// askLeader adds what only the meta leader knows to now. Most failures just leave a field empty,
+// since an older server may not have the command.
+func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
+	if text, err := a.MetaCommand(ctx, "node.refused"); err == nil {
+		now.Refusals = ops.Refusals(text)
+	}
+	// A leader refuses repair.status while it waits for the first reports of the nodes. A refusal
+	// with advice is another matter: Command makes that one for an unknown command.
+	repairs, err := a.Repairs(ctx)
+	now.Troubles = map[string]string{}
+	for _, r := range repairs {
+		now.Troubles[r.Shard] = r.Text
+	}
+	if notYet, ok := errors.AsType[*Refusal](err); ok && notYet.Try == "" {
+		now.Unreported = notYet.Text
+	}
+	now.Drains, _ = a.Drains(ctx)
+	now.Backups, _ = a.BackupPlans(ctx)
+	now.Unprotected, _ = metaJSON[[]plan.Unprotected](ctx, a, "backup.unprotected")
+	if level, err := a.Level(ctx); err == nil && level < LevelSteady {
+		now.NoRepair = level.String()
+	}
+	if now.Unreported == "" && now.LooksUneven() {
+		moves, _ := a.MetaCommand(ctx, "balance.plan")
+		now.Imbalance = ops.ParseImbalance(moves)
+	}
+	stuck, err := a.Diagnose(ctx)
+	now.StuckErr = err
+	for _, s := range stuck {
+		now.Stuck = append(now.Stuck, ops.Stuck{Table: s.Partition.Table, Shard: ops.ShardOf(now.Shards, s.Partition.Table, s.Partition.Index), Reason: s.Reason})
+	}
+}
+
+// idle returns why a running meta server is not serving its replica of the catalog. The text is
+// that of its /readyz page, or else the error of the replica. The result is empty if the server
+// takes part, or if its status cannot be had.
+func (a *Admin) idle(ctx context.Context, addr string) string {
+	state, err := a.NodeState(ctx, addr)
+	takesPart := func(r *arion.ReplicaReport) bool { return r.State == arion.ReplicaState_SERVING }
+	if err != nil || len(state.Replicas) == 0 || slices.ContainsFunc(state.Replicas, takesPart) {
+		return ""
+	}
+	resp, err := a.c.HTTPGet(ctx, addr, "/readyz")
+	if err != nil {
+		return state.Replicas[0].Error
+	}
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxReason))
+	return cmp.Or(strings.TrimSpace(string(text)), state.Replicas[0].Error)
+}
+
+// maxReason bounds what a server says of itself.
+const maxReason = 4096
