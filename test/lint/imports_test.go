@@ -81,7 +81,7 @@ var rules = []rule{
 		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv", "internal/mux", "internal/socket"},
 		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/mux and internal/socket only, so that users can import it without the servers",
 	}, {
-		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "backup", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
+		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
 	}, {
 		in: []string{"ops"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "backup/plan", "idl/arion", "idl/pegasus/frame", "internal/plural", "kv"},

@@ -10,9 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/arionkv/arion/backup"
-	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/client/admin/verify"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -169,41 +168,17 @@ func runListBackups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return c.Done(render.Summary{})
 }
 
-// runVerify reads the backup directly from its store. It needs no cluster, but this process must
-// have access to the store and to the encryption key.
+// runVerify needs no cluster.
 func runVerify(ctx context.Context, c *cli.Run) error {
 	if err := c.RefuseEmpty("backup"); err != nil {
 		return err
 	}
-	key, err := store.ReadKey(c.FlagText("key_file"))
-	if err != nil {
-		return err
-	}
-	from := c.Text(0)
-	if name, ok := strings.CutPrefix(from, "file:"); ok && !strings.HasPrefix(name, "/") {
-		return cli.Usagef(from + " lies below backup.dir of the servers, and this program reads by itself: say file:///DIR/" + name + " with that directory")
-	}
-	at, err := store.Options{Dir: "/", Key: key}.Open(from)
-	if err != nil {
-		return err
-	}
-	id := c.FlagText("backup")
-	if id == "" {
-		if id, err = backup.Latest(ctx, at); err != nil {
-			return err
-		}
-	}
-	m, err := backup.Read(ctx, at, id)
-	if err != nil {
-		return err
-	}
 	bar := c.Progress("bytes")
-	bar.Total = m.Bytes()
-	defer bar.End()
-	read := int64(0)
-	if err := m.Verify(ctx, at, key, func(n int64) { read += n; bar.Set(read) }); err != nil {
+	r, err := verify.Backup(ctx, c.Text(0), verify.Options{
+		ID: c.FlagText("backup"), KeyFile: c.FlagText("key_file"), Progress: func(read, total int64) { bar.Total = total; bar.Set(read) },
+	})
+	if bar.End(); err != nil {
 		return err
 	}
-	bar.End()
-	return c.Done(render.Summary{Local: true, Text: fmt.Sprintf("backup %s is sound: %d bytes", id, read), Fields: []render.Field{{Name: "backup", Value: id}, {Name: "bytes", Value: read}}})
+	return c.Done(render.Summary{Local: true, Text: fmt.Sprintf("backup %s is sound: %d bytes", r.ID, r.Bytes), Fields: []render.Field{{Name: "backup", Value: r.ID}, {Name: "bytes", Value: r.Bytes}}})
 }

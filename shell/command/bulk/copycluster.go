@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/client/admin/clustercopy"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
-	"github.com/arionkv/arion/shell/clustercopy"
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -102,9 +102,6 @@ func openSource(ctx context.Context, c *cli.Run) (*admin.Admin, error) {
 func (r *clusterCopy) look(ctx context.Context, target *admin.Admin) (p cli.Plan, err error) {
 	r.job.To = target
 	r.tables, r.dropped, err = r.job.Plan(ctx)
-	if refused, ok := errors.AsType[*clustercopy.Refusal](err); ok {
-		return p, &cli.UsageError{Text: refused.Reason, Try: refused.Advice}
-	}
 	var steps []string
 	for _, t := range r.tables {
 		steps = append(steps, fmt.Sprintf("%s %s (%s, %s)", t.Action, cli.Quoted(t.Name), plural.Count(t.Partitions, "partition"), plural.Count(t.Replicas, "replica")))

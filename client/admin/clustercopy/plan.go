@@ -11,7 +11,6 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/kv/setting"
 )
 
 // Action is what Run does with a table.
@@ -33,13 +32,17 @@ type Table struct {
 	Action               Action
 }
 
-// Refusal is why a copy cannot begin. Nothing was changed.
-type Refusal struct{ Reason, Advice string }
+// refusal says why a copy cannot begin.
+func refusal(reason, advice string) error {
+	return &admin.Failure{Kind: client.ErrInvalidArgument, What: reason, Advice: advice}
+}
 
-func (r *Refusal) Error() string { return r.Reason }
-
-// Plan returns the tables to copy, and the dropped tables of the source, which cannot be read. It changes nothing.
+// Plan returns the tables to copy, and the dropped tables of the source, which cannot be read. It changes
+// nothing. A copy that would be unsafe or incomplete is refused with an *admin.Failure.
 func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, err error) {
+	if c.From == nil || c.To == nil || c.Lanes < 0 || c.Replicas < 0 {
+		return nil, nil, refusal("a copy needs a source and a target, and no negative numbers", "")
+	}
 	if err := c.checkDistinct(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -76,8 +79,8 @@ func (c *Copy) checkDistinct(ctx context.Context) error {
 	ours, err := c.To.ListNodes(ctx)
 	for _, n := range ours {
 		if n.Alive && slices.ContainsFunc(theirs, func(o admin.Node) bool { return o.Alive && o.Addr == n.Addr }) {
-			return &Refusal{"source and target are the same cluster: both have the server " + n.Addr,
-				"name the new cluster with --meta, and the old one as the argument"}
+			return refusal("source and target are the same cluster: both have the server "+n.Addr,
+				"name the new cluster with --meta, and the old one as the argument")
 		}
 	}
 	return err
@@ -88,34 +91,30 @@ func (c *Copy) sources(ctx context.Context) (live, dropped []admin.Table, err er
 	if err != nil {
 		return nil, nil, fmt.Errorf("the source: %w", err)
 	}
+	var available []string
 	for _, t := range all {
+		if t.Status == admin.StatusAvailable {
+			available = append(available, t.Name)
+		}
 		switch {
 		case len(c.Only) > 0 && !slices.Contains(c.Only, t.Name):
 		case t.Status == admin.StatusDropped || t.Status == admin.StatusDropping:
 			dropped = append(dropped, t)
 		case t.Status != admin.StatusAvailable:
-			return nil, nil, &Refusal{fmt.Sprintf("table %q of the source is %s", t.Name, t.Status), "wait until it is available"}
-		case !holdsRecords(t):
-			return nil, nil, &Refusal{fmt.Sprintf("table %q of the source has the model %s, which Pegasus's protocol cannot read", t.Name, t.Envs[setting.ModelName]),
-				"name the tables of the model records after the source, and bring the others by backup restore"}
+			return nil, nil, refusal(fmt.Sprintf("table %q of the source is %s", t.Name, t.Status), "wait until it is available")
+		case t.Model() != "records":
+			return nil, nil, refusal(fmt.Sprintf("table %q of the source has the model %s, which Pegasus's protocol cannot read", t.Name, t.Model()),
+				"name the tables of the model records after the source, and bring the others by backup restore")
 		default:
 			live = append(live, t)
 		}
 	}
 	for _, name := range c.Only {
-		if !slices.Contains(names(live), name) {
-			return nil, nil, &Refusal{fmt.Sprintf("the source has no table %q; it has %q", name, names(available(all))), "recall a dropped table there first"}
+		if !slices.Contains(available, name) {
+			return nil, nil, refusal(fmt.Sprintf("the source has no table %q; it has %q", name, slices.Sorted(slices.Values(available))), "recall a dropped table there first")
 		}
 	}
 	return live, dropped, nil
-}
-
-func available(tables []admin.Table) []admin.Table {
-	return slices.DeleteFunc(slices.Clone(tables), func(t admin.Table) bool { return t.Status != admin.StatusAvailable })
-}
-
-func holdsRecords(t admin.Table) bool {
-	return cmp.Or(t.Envs[setting.ModelName], "records") == "records"
 }
 
 // actionFor never lets a copy write into a table that holds somebody else's records. target is nil if there is none.
@@ -133,12 +132,12 @@ func (c *Copy) actionFor(ctx context.Context, source admin.Table, target *admin.
 		return Resume, nil
 	}
 	const advice = "rename or drop it, or name the other tables after the source; to go on with an interrupted copy, give its --cursor_file"
-	if !holdsRecords(*target) {
-		return "", &Refusal{fmt.Sprintf("the target has a table %q of the model %s", target.Name, target.Envs[setting.ModelName]), advice}
+	if target.Model() != "records" {
+		return "", refusal(fmt.Sprintf("the target has a table %q of the model %s", target.Name, target.Model()), advice)
 	}
 	empty, err := isEmpty(ctx, c.To.Client().Table(target.Name))
 	if err == nil && !empty {
-		err = &Refusal{fmt.Sprintf("the target has a table %q with records that this copy did not write", target.Name), advice}
+		err = refusal(fmt.Sprintf("the target has a table %q with records that this copy did not write", target.Name), advice)
 	}
 	return Replace, err
 }

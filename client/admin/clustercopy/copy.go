@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,12 +18,12 @@ import (
 	"github.com/arionkv/arion/client/admin"
 )
 
-// Copy is one copy of a cluster. Set its exported fields, then call Plan and Run.
+// Copy is one copy of a cluster. Set From, To and any of the other fields, then call Plan and Run.
 type Copy struct {
 	From, To *admin.Admin
 	Only     []string // the tables to copy; empty = all
 	Replicas int      // of the new tables; 0 = as many as in the source
-	Lanes    int      // scans at a time, at least 1
+	Lanes    int      // scans at a time; 0 = 8
 
 	// State is what earlier runs have saved, or the zero value.
 	State State
@@ -75,7 +74,7 @@ var ErrDiffers = admin.ErrTablesDiffer
 // Run copies the table and verifies the copy. After an error, a new Plan and Run with the saved state go on.
 func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 	if t.Action == Compare {
-		c.Began(fmt.Sprintf("comparing table %q, which an earlier run has copied", t.Name))
+		c.announce("comparing table %q, which an earlier run has copied", t.Name)
 		result, err := c.verify(ctx, t.Name)
 		result.Notes = t.Notes()
 		return result, err
@@ -86,26 +85,29 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 		}
 	}
 	p := c.State[t.Name]
+	if p == nil {
+		return Result{}, refusal(fmt.Sprintf("table %q is not of a plan of this copy", t.Name), "")
+	}
 	if err := c.To.WaitReady(ctx, t.Name); err != nil {
 		return Result{}, err
 	}
-	c.Began(fmt.Sprintf("copying table %q", t.Name))
+	c.announce("copying table %q", t.Name)
 	if err := c.copyRecords(ctx, t.Name, p); err != nil {
-		return Result{}, errors.Join(err, c.Save(c.State))
+		return Result{}, errors.Join(err, c.save())
 	}
-	c.Began(fmt.Sprintf("comparing table %q", t.Name))
+	c.announce("comparing table %q", t.Name)
 	result, err := c.verify(ctx, t.Name)
 	if p.Differs = errors.Is(err, ErrDiffers); err == nil {
 		result.Notes, err = c.finishSettings(ctx, t, p.Largest)
 	}
 	p.Done = err == nil
-	return result, errors.Join(err, c.Save(c.State))
+	return result, errors.Join(err, c.save())
 }
 
 // create makes the table in the target, and notes where its scans begin. If the process ends before
 // that is saved, the table is still empty, and the next run replaces it.
 func (c *Copy) create(ctx context.Context, t Table) error {
-	scanners, err := c.scanners(ctx, c.From, t.Name)
+	scanners, err := c.From.Client().Table(t.Name).UnorderedScanners(ctx, scanParts, client.ScanOptions{Expiry: true})
 	if err != nil {
 		return err
 	}
@@ -133,7 +135,7 @@ func (c *Copy) create(ctx context.Context, t Table) error {
 		c.State = State{}
 	}
 	c.State[t.Name] = p
-	return c.Save(c.State)
+	return c.save()
 }
 
 // drop looks at the table again, since hours may have passed since the plan. A dropped table can be recalled.
@@ -143,22 +145,26 @@ func (c *Copy) drop(ctx context.Context, t Table) error {
 		return err
 	}
 	if action, err := c.actionFor(ctx, t.Source, &now); err != nil || action != Replace {
+		if errors.Is(err, client.ErrInvalidArgument) { // its kind would say that nothing was changed
+			err = errors.New(err.Error())
+		}
 		return errors.Join(err, fmt.Errorf("table %q of the target has changed since the copy began", t.Name))
 	}
-	return c.To.DropTable(ctx, t.Name, admin.DropOptions{})
+	return c.To.DropTable(ctx, t.Name, admin.DropOptions{ID: now.ID})
 }
 
 // scanParts bounds the scans into which a table is divided. It is independent of Lanes, which may change between runs.
 const scanParts = 32
 
-func (c *Copy) scanners(ctx context.Context, of *admin.Admin, table string) ([]*client.Scanner, error) {
-	return of.Client().Table(table).UnorderedScanners(ctx, scanParts, client.ScanOptions{Expiry: true})
+func (c *Copy) announce(format, table string) {
+	if c.Began != nil {
+		c.Began(fmt.Sprintf(format, table))
+	}
 }
 
-func names(tables []admin.Table) []string {
-	var all []string
-	for _, t := range tables {
-		all = append(all, t.Name)
+func (c *Copy) save() error {
+	if c.Save == nil {
+		return nil
 	}
-	return slices.Sorted(slices.Values(all))
+	return c.Save(c.State)
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/client/admin/clustercopy"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/shell/clustercopy"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -156,6 +156,14 @@ func TestCopy(t *testing.T) {
 		})
 	}
 
+	test("without options", func(t *testing.T, p *pair) {
+		p.create(from, "plain", someRows(10))
+		result, err := p.run(&clustercopy.Copy{From: from, To: to, Only: []string{"plain"}}, clustercopy.Create)
+		require.NoError(t, err)
+		require.EqualValues(t, 10, result.Records)
+		require.Equal(t, p.lines(from, "plain"), p.lines(to, "plain"))
+	})
+
 	test("refusals", func(t *testing.T, p *pair) {
 		p.create(from, "taken", nil)
 		p.create(to, "taken", someRows(1))
@@ -165,9 +173,10 @@ func TestCopy(t *testing.T) {
 		itself.From = to
 		for reason, c := range map[string]*clustercopy.Copy{
 			"did not write": p.newCopy("taken"), "no table": p.newCopy("misspelt"), "model bins": p.newCopy(), "same cluster": itself,
+			"needs a source": {To: to},
 		} {
 			_, _, err := c.Plan(ctx)
-			require.ErrorAs(t, err, new(*clustercopy.Refusal))
+			require.ErrorAs(t, err, new(*admin.Failure))
 			require.ErrorContains(t, err, reason)
 		}
 	})
@@ -180,7 +189,7 @@ func TestCopy(t *testing.T) {
 		c.To = connect()
 		plan, dropped, err := c.Plan(ctx)
 		require.NoError(t, err)
-		require.Len(t, plan, 5)
+		require.Len(t, plan, 6)
 		require.Len(t, dropped, 2)
 		require.Equal(t, "taken", dropped[0].Name)
 	})

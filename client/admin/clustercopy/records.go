@@ -26,7 +26,7 @@ const (
 func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error {
 	from, to := c.From.Client().Table(table), c.To.Client().Table(table)
 	lanes, ctx := errgroup.WithContext(ctx)
-	lanes.SetLimit(c.Lanes)
+	lanes.SetLimit(cmp.Or(c.Lanes, 8))
 	for i, cursor := range slices.Clone(p.Cursors) {
 		if cursor == "" {
 			continue
@@ -43,7 +43,10 @@ func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error
 				if err := write(ctx, to, rows); err != nil {
 					return err
 				}
-				return cmp.Or(c.advance(p, i, s.Cursor(), rows), c.Read(ctx, len(rows)))
+				if err := c.advance(p, i, s.Cursor(), rows); err != nil || c.Read == nil {
+					return err
+				}
+				return c.Read(ctx, len(rows))
 			})
 			if err != nil {
 				return err
@@ -116,5 +119,5 @@ func (c *Copy) advance(p *Progress, scan int, to client.Cursor, written []client
 		return nil
 	}
 	c.saved = time.Now()
-	return c.Save(c.State)
+	return c.save()
 }
