@@ -38,15 +38,6 @@ type Duplication struct {
 	planned, found bool
 }
 
-// reread returns t as it is now, and fails if its name has passed to another table.
-func (a *Admin) reread(ctx context.Context, t *Table) (Table, error) {
-	now, err := a.GetTable(ctx, t.Name)
-	if err == nil && now.ID != t.ID {
-		return now, &Error{Op: "get-table", Target: t.Name, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced}
-	}
-	return now, err
-}
-
 // within returns d as the table t has it, and fails if it is not among the destinations of t.
 func (d Duplication) within(t Table) (Duplication, error) {
 	all, err := duplicationsOf(&t)
@@ -89,17 +80,13 @@ func duplicationsOf(t *Table) ([]Destination, error) {
 }
 
 // setDuplications replaces the list of t by compare-and-set. It fails if the list has changed since
-// t was read, so that concurrent commands do not undo each other. The request can only name the table, so
-// its id is checked just before.
+// t was read, so that concurrent commands do not undo each other.
 func (a *Admin) setDuplications(ctx context.Context, t *Table, all []Destination) error {
-	if _, err := a.reread(ctx, t); err != nil {
-		return err
-	}
 	text := ""
 	if len(all) > 0 {
 		text = setting.DuplicationsText(all)
 	}
-	return a.ReplaceEnv(ctx, t.Name, setting.DuplicateTo, t.Envs[setting.DuplicateTo], text)
+	return a.replaceEnvOf(ctx, t, setting.DuplicateTo, text)
 }
 
 // PlanDuplication checks that a table can be sent to a destination, of which Metas must be set. It changes

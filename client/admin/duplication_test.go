@@ -44,6 +44,7 @@ func (s twoClusters) switchWithin(ctx context.Context, limit time.Duration) erro
 	return errOf(s.Switch(ctx, s.found, admin.SwitchOptions{There: []client.Option{s.dial}}))
 }
 
+// The fake ignores the id in a request, as servers of earlier releases do.
 func TestDuplicationOfAReplacedTableIsRefused(t *testing.T) {
 	onTwoClusters(t, func(t *testing.T, s twoClusters) {
 		ctx := t.Context()
@@ -54,6 +55,7 @@ func TestDuplicationOfAReplacedTableIsRefused(t *testing.T) {
 		for _, err := range []error{
 			s.AddDuplication(ctx, planned, s.dial), s.PauseDuplication(ctx, s.found, true), s.RemoveDuplication(ctx, s.found),
 			s.MoveDuplication(ctx, s.found, []string{"a:1"}), s.switchWithin(ctx, time.Minute),
+			s.DropTable(ctx, "temp", admin.DropOptions{ID: s.found.Table.ID}),
 		} {
 			require.ErrorIs(t, err, client.ErrTableReplaced)
 			require.NotErrorIs(t, err, admin.ErrHalfSwitched)

@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,8 @@ import (
 	pegasus "github.com/arionkv/arion/front/pegasus/admin"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/test/metatest"
 )
@@ -165,4 +168,45 @@ func TestErrorsHaveTheirKindAndReason(t *testing.T) {
 	check(&admin.Refusal{Text: "the store is full"}, client.ErrServer, "full")
 	m.Silence(3)
 	check(a.RemoveReplica(ctx, "users.0", metatest.Address(2)), admin.ErrState, "majority")
+}
+
+// replacing is a group in which the table users is dropped and made anew just after one read of the
+// catalog, as if that happened between the client's check of the id and its write.
+type replacing struct {
+	*metatest.Fake
+	armed *atomic.Bool
+}
+
+func (g replacing) Barrier(ctx context.Context) (*catalog.State, error) {
+	state, err := g.Fake.Barrier(ctx)
+	if g.armed.CompareAndSwap(true, false) {
+		envs := state.TableNamed("users").Envs
+		g.Must(&catalog.DropTable{Name: "users", NowUnixSec: 1})
+		g.Must(&catalog.CreateTable{Name: "users", Number: catalog.DrawNumber(), PartitionCount: 4, ReplicaCount: 1, Envs: envs, Placement: [][]int64{{1}}})
+	}
+	return state, err
+}
+
+func TestTheServerChecksTheIDWithTheWrite(t *testing.T) {
+	a, m := onMetaServer(t)
+	ctx, group := t.Context(), replacing{m, new(atomic.Bool)}
+	m.Group = group
+	sent := map[string]string{setting.DuplicateTo: setting.DuplicationsText([]admin.Destination{{ID: 1, Metas: []string{"far:1"}, Table: "users"}})}
+	require.NoError(t, a.SetEnvs(ctx, "users", sent))
+	for name, write := range map[string]func(admin.Duplication) error{
+		"pause":  func(d admin.Duplication) error { return a.PauseDuplication(ctx, d, true) },
+		"remove": func(d admin.Duplication) error { return a.RemoveDuplication(ctx, d) },
+		"drop":   func(d admin.Duplication) error { return a.DropTable(ctx, "users", admin.DropOptions{ID: d.Table.ID}) },
+	} {
+		found := must(a.FindDuplication(ctx, "users", nil, ""))
+		group.armed.Store(true)
+		require.ErrorIs(t, write(found), client.ErrTableReplaced, name)
+		require.Equal(t, sent, must(a.GetTable(ctx, "users")).Envs, name)
+	}
+
+	meant := admin.DropOptions{ID: must(a.GetTable(ctx, "users")).ID}
+	require.NoError(t, a.DropTable(ctx, "users", meant))
+	require.NoError(t, a.DropTable(ctx, "users", meant), "it is gone")
+	meant.FailIfMissing = true
+	require.ErrorIs(t, a.DropTable(ctx, "users", meant), client.ErrTableNotFound)
 }

@@ -245,7 +245,7 @@ func (h *handover) switchOver(ctx context.Context) error {
 			return err
 		}
 		deniedBefore = t.Envs[setting.DenyClients] == denyWrites
-		err = h.here.SetEnvs(ctx, t.Name, map[string]string{setting.DenyClients: denyWrites})
+		err = h.here.replaceEnvOf(ctx, &t, setting.DenyClients, denyWrites)
 		h.mayDeny = deniedBefore || err == nil || IsUnknownOutcome(err)
 		return err
 	})
@@ -369,7 +369,7 @@ func (h *handover) takeOver(ctx context.Context) error {
 	}
 	t, all, err := h.planTakeOver(ctx)
 	if err == nil && t.Envs[setting.DenyClients] == denyWrites {
-		_, err = h.there.DelEnvs(ctx, t.Name, setting.DenyClients)
+		err = h.there.replaceEnvOf(ctx, &t, setting.DenyClients, "")
 	}
 	if err == nil && setting.DuplicationsText(all) != t.Envs[setting.DuplicateTo] {
 		err = h.there.setDuplications(ctx, &t, all)

@@ -72,7 +72,7 @@ func (h *handover) compare(ctx context.Context, there Table) error {
 func (h *handover) allowWrites(ctx context.Context) error {
 	t, err := h.sameTables(ctx)
 	if err == nil && t.Envs[setting.DenyClients] == denyWrites {
-		_, err = h.here.DelEnvs(ctx, t.Name, setting.DenyClients)
+		err = h.here.replaceEnvOf(ctx, &t, setting.DenyClients, "")
 	}
 	return err
 }

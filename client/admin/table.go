@@ -131,6 +131,9 @@ type DropOptions struct {
 	Reserve time.Duration
 	// FailIfMissing makes a missing table an error.
 	FailIfMissing bool
+	// ID, unless 0, is that of the table which is meant. The error is client.ErrTableReplaced if its name
+	// has passed to another.
+	ID int32
 }
 
 // DropTable takes a table out of service and frees its name. Its data is kept for
@@ -140,8 +143,17 @@ func (a *Admin) DropTable(ctx context.Context, name string, o DropOptions) error
 	if o.Reserve > 0 {
 		arg.Options.ReserveSeconds = new(int64(math.Ceil(o.Reserve.Seconds())))
 	}
-	reply := wire.NewConfigurationDropAppResponse()
-	return a.meta(ctx, operation{op: "drop-table", target: name, rpc: frame.RPCDropApp, repeatable: !o.FailIfMissing, changes: true}, arg, reply)
+	c := operation{op: "drop-table", target: name, rpc: frame.RPCDropApp, repeatable: !o.FailIfMissing, changes: true}
+	drop := func() error { return a.meta(ctx, c, arg, wire.NewConfigurationDropAppResponse()) }
+	if o.ID == 0 {
+		return drop()
+	}
+	arg.TableID = &o.ID
+	err := a.onlyOn(ctx, &Table{ID: o.ID, Name: name}, drop)
+	if !o.FailIfMissing && errors.Is(err, client.ErrTableNotFound) && !errors.Is(err, client.ErrTableReplaced) {
+		return nil
+	}
+	return err
 }
 
 // RecallTable brings a dropped table back with its data, under newName unless that is empty. It
@@ -192,6 +204,30 @@ func (a *Admin) GetTable(ctx context.Context, name string) (Table, error) {
 		}
 	}
 	return Table{}, &Error{Op: "get-table", Target: name, Kind: client.ErrTableNotFound}
+}
+
+// reread returns t as it is now, and fails if its name has passed to another table.
+func (a *Admin) reread(ctx context.Context, t *Table) (Table, error) {
+	now, err := a.GetTable(ctx, t.Name)
+	if err == nil && now.ID != t.ID {
+		return now, &Error{Op: "get-table", Target: t.Name, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced}
+	}
+	return now, err
+}
+
+// onlyOn runs a write that is meant for t and carries its id. The meta servers check the id with the
+// write. Those of earlier releases ignore it, so it is also checked just before.
+func (a *Admin) onlyOn(ctx context.Context, t *Table, write func() error) error {
+	if _, err := a.reread(ctx, t); err != nil {
+		return err
+	}
+	err := write()
+	if errors.Is(err, client.ErrTableNotFound) && !IsUnknownOutcome(err) {
+		if _, why := a.reread(ctx, t); errors.Is(why, client.ErrTableReplaced) {
+			return why
+		}
+	}
+	return err
 }
 
 // Partition is where one partition lives.
@@ -293,14 +329,23 @@ func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]strin
 // ReplaceEnv is a compare-and-set of one table setting: it stores value only if the setting still
 // equals old, where "" means unset for both. It also succeeds if the setting already equals value.
 func (a *Admin) ReplaceEnv(ctx context.Context, table, key, old, value string) error {
-	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, Op: wire.AppEnvOperation_APP_ENV_OP_SET}
+	return a.replaceEnv(ctx, table, nil, key, old, value)
+}
+
+// replaceEnvOf is ReplaceEnv for the table t and the value that it had when it was read.
+func (a *Admin) replaceEnvOf(ctx context.Context, t *Table, key, value string) error {
+	return a.onlyOn(ctx, t, func() error { return a.replaceEnv(ctx, t.Name, &t.ID, key, t.Envs[key], value) })
+}
+
+func (a *Admin) replaceEnv(ctx context.Context, table string, id *int32, key, old, value string) error {
+	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, TableID: id, Op: wire.AppEnvOperation_APP_ENV_OP_SET}
 	arg.Keys, arg.Were, arg.Values = []string{key}, []string{old}, []string{value}
 	if value == "" {
 		arg.Op, arg.Values = wire.AppEnvOperation_APP_ENV_OP_DEL, nil
 	}
 	_, err := a.updateEnvs(ctx, "set-envs", arg)
 	if err != nil { // a repeated request is refused if its first try took effect
-		if t, readErr := a.GetTable(ctx, table); readErr == nil && t.Envs[key] == value {
+		if t, readErr := a.GetTable(ctx, table); readErr == nil && (id == nil || t.ID == *id) && t.Envs[key] == value {
 			return nil
 		}
 	}

@@ -97,6 +97,7 @@ struct drop_app_options {
 struct configuration_drop_app_request {
   1: string app_name
   2: drop_app_options options
+  100: optional i32 table_id  // Arion's: refuse unless the table of that name has this id
 }
 
 struct configuration_drop_app_response {
@@ -157,6 +158,7 @@ struct configuration_update_app_env_request {
   4: optional list<string> values  // SET, side by side with keys
   5: optional string clear_prefix  // CLEAR; empty = all
   100: optional list<string> were  // Arion's, for SET: what the keys must have now, side by side with them
+  101: optional i32 table_id       // Arion's: refuse unless the table of that name has this id
 }
 
 struct configuration_update_app_env_response {

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
 	"github.com/arionkv/arion/backup/store"
@@ -73,12 +74,13 @@ type Service struct {
 	Options
 
 	demand      demand
-	drops       singleflight.Group // by table
-	cancelledMS atomic.Int64       // Unix time in the id of the latest cancelled backup; see unusedSecond
+	drops       singleflight.Group  // by table
+	names       *semaphore.Weighted // see commitByName
+	cancelledMS atomic.Int64        // Unix time in the id of the latest cancelled backup; see unusedSecond
 }
 
 // New returns the API of one meta server.
-func New(o Options) *Service { return &Service{Options: o} }
+func New(o Options) *Service { return &Service{Options: o, names: semaphore.NewWeighted(allNames)} }
 
 var (
 	// ErrNotLeader means that this server does not lead, and that nothing was changed.
@@ -114,15 +116,6 @@ func (s *Service) commit(ctx context.Context, c catalog.Command) (catalog.Result
 func (s *Service) apply(ctx context.Context, c catalog.Command) error {
 	_, err := s.commit(ctx, c)
 	return err
-}
-
-// changeTable commits c, and then waits briefly until the nodes of the table know of it.
-func (s *Service) changeTable(ctx context.Context, c catalog.Command) (catalog.Result, error) {
-	r, err := s.commit(ctx, c)
-	if err == nil {
-		s.awaitNodes(ctx, r)
-	}
-	return r, err
 }
 
 // RetryPause spaces the attempts of a call that waits for a leader or for reports.

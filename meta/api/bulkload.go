@@ -42,7 +42,7 @@ func LoadOf(t *catalog.Table) (l setting.BulkLoad) {
 // setLoad stores l as the load of t and waits briefly for the nodes to learn of it. It is a
 // compare-and-swap against the value in t, and fails with fault.SettingChanged if that is outdated.
 func (s *Service) setLoad(ctx context.Context, t *catalog.Table, l setting.BulkLoad) error {
-	_, err := s.changeTable(ctx, &catalog.UpdateEnvs{
+	_, err := s.changeTable(ctx, t.Name, t.ID, &catalog.UpdateEnvs{
 		Name: t.Name, Op: catalog.EnvSet, Keys: []string{setting.BulkLoadName}, Values: []string{l.String()}, Were: []string{t.Envs[setting.BulkLoadName]},
 	})
 	if err == nil {

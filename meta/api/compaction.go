@@ -50,7 +50,7 @@ func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *
 	set(setting.CompactOnceBottom, map[bool]string{false: "skip", true: "force"}[c.Bottommost])
 	set(setting.CompactOnce, strconv.FormatInt(trigger, 10))
 	noteDefaultTTL(state, t, cmd, s.Now().Unix())
-	_, err := s.changeTable(ctx, cmd)
+	_, err := s.changeTable(ctx, t.Name, t.ID, cmd)
 	return err
 }
 

@@ -28,7 +28,7 @@ func (s *Service) UpdateSettings(ctx context.Context, state *catalog.State, t *c
 	}
 	c.Name = t.Name
 	noteDefaultTTL(state, t, &c, s.Now().Unix())
-	r, err := s.changeTable(ctx, &c)
+	r, err := s.changeTable(ctx, t.Name, t.ID, &c)
 	return r.Keys, err
 }
 

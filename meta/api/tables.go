@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -76,20 +77,20 @@ func tableByText(state *catalog.State, text string) *catalog.Table {
 }
 
 // DropTable drops a table, which stays recallable for reserveSec or, if that is not positive, for
-// meta.drop_reserve.
+// meta.drop_reserve. Unless id is 0, the table of that name must have this id.
 //
 // Some clients repeat a request on the other meta servers after a second, so concurrent drops of one
 // name share a result; the repetition would fail with "no such table". A request that finds a table
 // under the name after that drop was committed is no repetition, and gets a turn of its own.
-func (s *Service) DropTable(ctx context.Context, name string, reserveSec int64, ifExists bool) error {
+func (s *Service) DropTable(ctx context.Context, name string, id int32, reserveSec int64, ifExists bool) error {
 	if reserveSec <= 0 {
 		reserveSec = int64(s.Reserve.Seconds())
 	}
 	cmd := &catalog.DropTable{Name: name, NowUnixSec: s.Now().Unix(), ReserveSec: reserveSec, SuccessIfNotExist: ifExists}
 	found := s.Group.State()
 	for {
-		droppedAt, err, _ := s.drops.Do(name, func() (any, error) {
-			r, err := s.commit(ctx, cmd)
+		droppedAt, err, _ := s.drops.Do(fmt.Sprint(id, " ", name), func() (any, error) {
+			r, err := s.commitByName(ctx, name, id, cmd)
 			index := s.Group.State().Index
 			if err == nil {
 				s.awaitNodes(ctx, r)
@@ -115,14 +116,14 @@ func (s *Service) RecallTable(ctx context.Context, id int32, newName string) (*c
 
 // RenameTable gives a table another name.
 func (s *Service) RenameTable(ctx context.Context, oldName, newName string) error {
-	_, err := s.changeTable(ctx, &catalog.RenameTable{OldName: oldName, NewName: newName})
+	_, err := s.changeTable(ctx, oldName, 0, &catalog.RenameTable{OldName: oldName, NewName: newName})
 	return err
 }
 
 // DoublePartitions gives a table count partitions, which must be twice as many as it has. Only the
 // routing table changes, so it completes at once. Data is divided by SplitShard instead.
 func (s *Service) DoublePartitions(ctx context.Context, name string, count int32) error {
-	_, err := s.changeTable(ctx, &catalog.DoublePartitions{Name: name, Count: count})
+	_, err := s.changeTable(ctx, name, 0, &catalog.DoublePartitions{Name: name, Count: count})
 	return err
 }
 
@@ -132,6 +133,6 @@ func (s *Service) SetReplicaCount(ctx context.Context, state *catalog.State, t *
 	if int(count) > len(s.candidates(state)) && count > t.ReplicaCount {
 		return fault.Errorf(fault.TooFewNodes, "there are fewer nodes alive than that")
 	}
-	_, err := s.changeTable(ctx, &catalog.SetReplicaCount{Name: t.Name, Count: count})
+	_, err := s.changeTable(ctx, t.Name, t.ID, &catalog.SetReplicaCount{Name: t.Name, Count: count})
 	return err
 }

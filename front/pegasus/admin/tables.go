@@ -36,7 +36,7 @@ func (s *front) createTable(ctx context.Context, state *catalog.State, q *admin.
 // dropTable cannot be asked for an immediate purge: zero seconds mean the default.
 func (s *front) dropTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationDropAppRequest, _ *admin.ConfigurationDropAppResponse) error {
 	o := cmp.Or(q.Options, &admin.DropAppOptions{})
-	return s.DropTable(ctx, q.AppName, o.GetReserveSeconds(), o.SuccessIfNotExist)
+	return s.DropTable(ctx, q.AppName, meant(q.TableID), o.GetReserveSeconds(), o.SuccessIfNotExist)
 }
 
 func (s *front) recallTable(ctx context.Context, _ *catalog.State, q *admin.ConfigurationRecallAppRequest, r *admin.ConfigurationRecallAppResponse) error {
@@ -108,9 +108,11 @@ func appInfo(t *catalog.Table) *admin.AppInfo {
 // updateEnvs tells an empty prefix, which clears everything, from a missing one.
 func (s *front) updateEnvs(ctx context.Context, state *catalog.State, q *admin.ConfigurationUpdateAppEnvRequest, r *admin.ConfigurationUpdateAppEnvResponse) error {
 	t, c := state.TableNamed(q.AppName), catalog.UpdateEnvs{Keys: q.Keys}
-	switch {
+	switch replaced := api.CheckID(t, meant(q.TableID)); {
 	case t == nil:
 		return errNoApp
+	case replaced != nil:
+		return replaced
 	case q.Op == admin.AppEnvOperation_APP_ENV_OP_SET:
 		c.Op, c.Values, c.Were = catalog.EnvSet, q.Values, q.Were
 	case q.Op == admin.AppEnvOperation_APP_ENV_OP_DEL:
@@ -165,3 +167,6 @@ func (s *front) queryCompaction(_ context.Context, state *catalog.State, q *admi
 	}
 	return err
 }
+
+// meant returns the id that a request demands of its table, or 0 for none.
+func meant(id *int32) int32 { return *cmp.Or(id, new(int32)) }

@@ -1550,9 +1550,12 @@ func (p *DropAppOptions) String() string {
 // Attributes:
 //   - AppName
 //   - Options
+//   - TableID
 type ConfigurationDropAppRequest struct {
 	AppName string          `thrift:"app_name,1" db:"app_name" json:"app_name"`
 	Options *DropAppOptions `thrift:"options,2" db:"options" json:"options"`
+	// unused fields # 3 to 99
+	TableID *int32 `thrift:"table_id,100" db:"table_id" json:"table_id,omitempty"`
 }
 
 func NewConfigurationDropAppRequest() *ConfigurationDropAppRequest {
@@ -1565,6 +1568,10 @@ func (p *ConfigurationDropAppRequest) GetAppName() string {
 
 func (p *ConfigurationDropAppRequest) IsSetOptions() bool {
 	return p.Options != nil
+}
+
+func (p *ConfigurationDropAppRequest) IsSetTableID() bool {
+	return p.TableID != nil
 }
 
 func (p *ConfigurationDropAppRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -1594,6 +1601,16 @@ func (p *ConfigurationDropAppRequest) Read(ctx context.Context, iprot thrift.TPr
 		case 2:
 			if fieldTypeId == thrift.STRUCT {
 				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 100:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField100(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -1633,6 +1650,15 @@ func (p *ConfigurationDropAppRequest) ReadField2(ctx context.Context, iprot thri
 	return nil
 }
 
+func (p *ConfigurationDropAppRequest) ReadField100(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 100: ", err)
+	} else {
+		p.TableID = &v
+	}
+	return nil
+}
+
 func (p *ConfigurationDropAppRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "configuration_drop_app_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -1642,6 +1668,9 @@ func (p *ConfigurationDropAppRequest) Write(ctx context.Context, oprot thrift.TP
 			return err
 		}
 		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField100(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -1676,6 +1705,21 @@ func (p *ConfigurationDropAppRequest) writeField2(ctx context.Context, oprot thr
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 2:options: ", p), err)
+	}
+	return err
+}
+
+func (p *ConfigurationDropAppRequest) writeField100(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetTableID() {
+		if err := oprot.WriteFieldBegin(ctx, "table_id", thrift.I32, 100); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 100:table_id: ", p), err)
+		}
+		if err := oprot.WriteI32(ctx, int32(*p.TableID)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.table_id (100) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 100:table_id: ", p), err)
+		}
 	}
 	return err
 }
@@ -3090,6 +3134,7 @@ func (p *QueryAppInfoResponse) String() string {
 //   - Values
 //   - ClearPrefix
 //   - Were
+//   - TableID
 type ConfigurationUpdateAppEnvRequest struct {
 	AppName     string          `thrift:"app_name,1" db:"app_name" json:"app_name"`
 	Op          AppEnvOperation `thrift:"op,2" db:"op" json:"op"`
@@ -3097,7 +3142,8 @@ type ConfigurationUpdateAppEnvRequest struct {
 	Values      []string        `thrift:"values,4" db:"values" json:"values,omitempty"`
 	ClearPrefix *string         `thrift:"clear_prefix,5" db:"clear_prefix" json:"clear_prefix,omitempty"`
 	// unused fields # 6 to 99
-	Were []string `thrift:"were,100" db:"were" json:"were,omitempty"`
+	Were    []string `thrift:"were,100" db:"were" json:"were,omitempty"`
+	TableID *int32   `thrift:"table_id,101" db:"table_id" json:"table_id,omitempty"`
 }
 
 func NewConfigurationUpdateAppEnvRequest() *ConfigurationUpdateAppEnvRequest {
@@ -3137,6 +3183,10 @@ func (p *ConfigurationUpdateAppEnvRequest) IsSetClearPrefix() bool {
 
 func (p *ConfigurationUpdateAppEnvRequest) IsSetWere() bool {
 	return p.Were != nil
+}
+
+func (p *ConfigurationUpdateAppEnvRequest) IsSetTableID() bool {
+	return p.TableID != nil
 }
 
 func (p *ConfigurationUpdateAppEnvRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -3206,6 +3256,16 @@ func (p *ConfigurationUpdateAppEnvRequest) Read(ctx context.Context, iprot thrif
 		case 100:
 			if fieldTypeId == thrift.LIST {
 				if err := p.ReadField100(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 101:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField101(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -3322,6 +3382,15 @@ func (p *ConfigurationUpdateAppEnvRequest) ReadField100(ctx context.Context, ipr
 	return nil
 }
 
+func (p *ConfigurationUpdateAppEnvRequest) ReadField101(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 101: ", err)
+	} else {
+		p.TableID = &v
+	}
+	return nil
+}
+
 func (p *ConfigurationUpdateAppEnvRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "configuration_update_app_env_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -3343,6 +3412,9 @@ func (p *ConfigurationUpdateAppEnvRequest) Write(ctx context.Context, oprot thri
 			return err
 		}
 		if err := p.writeField100(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField101(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -3460,6 +3532,21 @@ func (p *ConfigurationUpdateAppEnvRequest) writeField100(ctx context.Context, op
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 100:were: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *ConfigurationUpdateAppEnvRequest) writeField101(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetTableID() {
+		if err := oprot.WriteFieldBegin(ctx, "table_id", thrift.I32, 101); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 101:table_id: ", p), err)
+		}
+		if err := oprot.WriteI32(ctx, int32(*p.TableID)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.table_id (101) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 101:table_id: ", p), err)
 		}
 	}
 	return err

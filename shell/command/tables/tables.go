@@ -316,6 +316,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return cli.Plan{}, err
 		}
+		options.ID = t.ID         // the confirmation may take long
 		if cli.IsNumber(t.Name) { // recall would take the name for the id of another table
 			recallBy = fmt.Sprint(t.ID)
 		}
