@@ -91,6 +91,17 @@ func (c *Run) Brief(ctx context.Context, f func(context.Context) error) error {
 // Fixed is the first step of a change whose plan needs no look at the cluster.
 func (p Plan) Fixed(context.Context, *admin.Admin) (Plan, error) { return p, nil }
 
+// TablePlan returns the first step of a change to a table, which must exist.
+func TablePlan(table string, plan func(context.Context, *admin.Admin, admin.Table) Plan) func(context.Context, *admin.Admin) (Plan, error) {
+	return func(ctx context.Context, a *admin.Admin) (Plan, error) {
+		t, err := a.GetTable(ctx, table)
+		if err != nil {
+			return Plan{}, err
+		}
+		return plan(ctx, a, t), nil
+	}
+}
+
 func (p Plan) text() string {
 	if p.Radius == "" {
 		return p.Act

@@ -34,15 +34,6 @@ func (c *Run) OnTable(ctx context.Context, f func(context.Context, *client.Table
 	return f(ctx, t)
 }
 
-// Meta runs a text command on the meta servers, within the time of one command.
-func (c *Run) Meta(ctx context.Context, command string, args ...string) (text string, err error) {
-	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		text, err = a.MetaCommand(ctx, command, args...)
-		return err
-	})
-	return text, err
-}
-
 // Inspect makes the run function of a verb that only queries the cluster, within one timeout.
 func Inspect(f func(context.Context, *Run, *admin.Admin) error) func(context.Context, *Run) error {
 	return func(ctx context.Context, c *Run) error {

@@ -182,7 +182,3 @@ type jsonBytes struct {
 	UTF8 string `json:"utf8"`
 	B64  string `json:"b64,omitempty"`
 }
-
-// JSONBytes gives what stands for a key or value in JSON, for those who write
-// objects of their own.
-func JSONBytes(b []byte) any { return jsonValue(Bytes(b)) }

@@ -33,7 +33,7 @@ func UserVerbs() []cli.Verb {
 		}, {
 			Use: "user list", Short: "list the users with their grants, and how they prove themselves",
 			Example: "user list\nuser list -o json",
-			Run:     runUsers, Related: []string{"grant", "role list"},
+			Run:     onRules(showUsers), Related: []string{"grant", "role list"},
 		}, {
 			Use: "user passwd <user>", Short: "set a password; it is asked for, piped in, or taken from ARION_NEW_PASSWORD",
 			Example: "user passwd ada --dry-run\nuser passwd ada --dry-run -o json",
@@ -45,7 +45,7 @@ func UserVerbs() []cli.Verb {
 		}, {
 			Use: "token list", Short: "list the ids of the tokens, the oldest of a user first",
 			Example: "token list\ntoken list -o json",
-			Run:     runTokens,
+			Run:     onRules(showTokens),
 		}, {
 			Use: "token drop <user> [id]", Aliases: []string{"user drop_tokens"}, Short: "make a token worthless, or all of a user, also on open connections",
 			Example: "token drop shop --dry-run\ntoken drop shop 5e3a91c0 --dry-run",
@@ -68,7 +68,7 @@ func RoleVerbs() []cli.Verb {
 		{
 			Use: "role list", Short: "list the roles and their rights",
 			Example: "role list\nrole list -o json",
-			Run:     runRoles, Related: []string{"grant", "role set"},
+			Run:     onRules(showRoles), Related: []string{"grant", "role set"},
 		}, {
 			Use: "role set <role> <rights>", Short: "make or change a role; rights are separated by commas",
 			Example: "role set auditor read,list --dry-run\nrole set auditor list --dry-run",
@@ -92,7 +92,7 @@ func RoleVerbs() []cli.Verb {
 		}, {
 			Use: "oidc show", Short: "show whose tokens are accepted",
 			Example: "oidc show\noidc show -o json",
-			Run:     runProvider,
+			Run:     onRules(showProvider),
 		}, {
 			Use: "oidc drop", Short: "accept the provider's tokens no more",
 			Example: "oidc drop --dry-run\noidc drop --dry-run -o json",
@@ -200,16 +200,14 @@ func runToken(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-func runTokens(ctx context.Context, c *cli.Run) error {
-	return withRules(ctx, c, func(rules *acl.Rules) error {
-		c.Columns("user", "id")
-		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
-			for _, id := range rules.Users[name].Tokens { // the oldest first
-				c.Row(name, id)
-			}
+func showTokens(c *cli.Run, rules *acl.Rules) error {
+	c.Columns("user", "id")
+	for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
+		for _, id := range rules.Users[name].Tokens { // the oldest first
+			c.Row(name, id)
 		}
-		return c.Done(render.Summary{})
-	})
+	}
+	return c.Done(render.Summary{})
 }
 
 // runDropTokens drops one token or all. An empty id means "all" to the servers, so one that is
@@ -222,26 +220,24 @@ func runDropTokens(ctx context.Context, c *cli.Run) error {
 		acl.Change{Do: acl.DoDropTokens, User: c.Text(0), Token: c.Optional(1, "")})
 }
 
-// withRules fetches the access rules and passes them to f.
-func withRules(ctx context.Context, c *cli.Run, f func(*acl.Rules) error) error {
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+// onRules returns the run function of a verb that shows a part of the access rules.
+func onRules(show func(*cli.Run, *acl.Rules) error) func(context.Context, *cli.Run) error {
+	return cli.Inspect(func(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		rules, err := a.Rules(ctx)
 		if err != nil {
 			return err
 		}
-		return f(rules)
+		return show(c, rules)
 	})
 }
 
-func runUsers(ctx context.Context, c *cli.Run) error {
-	return withRules(ctx, c, func(rules *acl.Rules) error {
-		c.Columns("user", "grants", "from", "password", "tokens")
-		for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
-			u := rules.Users[name]
-			c.Row(name, commaList(u.Grants), cli.OrNil(commaList(u.From)), u.Password != "", len(u.Tokens))
-		}
-		return c.Done(render.Summary{})
-	})
+func showUsers(c *cli.Run, rules *acl.Rules) error {
+	c.Columns("user", "grants", "from", "password", "tokens")
+	for _, name := range slices.Sorted(maps.Keys(rules.Users)) {
+		u := rules.Users[name]
+		c.Row(name, commaList(u.Grants), cli.OrNil(commaList(u.From)), u.Password != "", len(u.Tokens))
+	}
+	return c.Done(render.Summary{})
 }
 
 // question reads the arguments of can, in either form.
@@ -262,14 +258,12 @@ func runCan(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return cli.Usagef(err.Error())
 	}
-	return withRules(ctx, c, func(rules *acl.Rules) error {
-		s := render.Summary{Text: "yes", Fields: []render.Field{{Name: "allowed", Value: true}}}
+	return onRules(func(c *cli.Run, rules *acl.Rules) error {
 		if !rules.May(c.Text(0), want, table, c.FlagText("part")) {
-			s.Text, s.Fields[0].Value = "no", false
-			return c.Negative("NOT_ALLOWED", s)
+			return c.Negative("NOT_ALLOWED", cli.SummaryWith("no", "allowed", false))
 		}
-		return c.Done(s)
-	})
+		return c.Done(cli.SummaryWith("yes", "allowed", true))
+	})(ctx, c)
 }
 
 // runWhoami shows as whom the servers see this shell.

@@ -16,15 +16,13 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-func runRoles(ctx context.Context, c *cli.Run) error {
-	return withRules(ctx, c, func(rules *acl.Rules) error {
-		c.Columns("role", "rights", "privileges", "from", "quota")
-		for _, name := range rules.RoleNames() {
-			role, _ := rules.Role(name)
-			c.Row(name, cli.OrNil(role.Rights.String()), cli.OrNil(commaList(role.Privileges)), cli.OrNil(commaList(role.From)), cli.OrNil(role.Quota.String()))
-		}
-		return c.Done(render.Summary{})
-	})
+func showRoles(c *cli.Run, rules *acl.Rules) error {
+	c.Columns("role", "rights", "privileges", "from", "quota")
+	for _, name := range rules.RoleNames() {
+		role, _ := rules.Role(name)
+		c.Row(name, cli.OrNil(role.Rights.String()), cli.OrNil(commaList(role.Privileges)), cli.OrNil(commaList(role.From)), cli.OrNil(role.Quota.String()))
+	}
+	return c.Done(render.Summary{})
 }
 
 func commaList[T fmt.Stringer](all []T) string { return strings.Join(cli.Mapped(all, T.String), ", ") }
@@ -108,12 +106,10 @@ func runDropProvider(ctx context.Context, c *cli.Run) error {
 	return changeRules(ctx, c, "accept no provider's tokens", acl.Change{Do: acl.DoProvider})
 }
 
-func runProvider(ctx context.Context, c *cli.Run) error {
-	return withRules(ctx, c, func(rules *acl.Rules) error {
-		c.Columns("issuer", "audience", "user_claim", "groups_claim")
-		if p := rules.OIDC; p.Issuer != "" {
-			c.Row(p.Issuer, p.Audience, p.UserClaim, p.GroupsClaim)
-		}
-		return c.Done(render.Summary{})
-	})
+func showProvider(c *cli.Run, rules *acl.Rules) error {
+	c.Columns("issuer", "audience", "user_claim", "groups_claim")
+	if p := rules.OIDC; p.Issuer != "" {
+		c.Row(p.Issuer, p.Audience, p.UserClaim, p.GroupsClaim)
+	}
+	return c.Done(render.Summary{})
 }

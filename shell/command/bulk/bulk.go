@@ -39,7 +39,7 @@ func Verbs() []cli.Verb {
 		}, {
 			Use: "data_size [table]", Short: "show how much room tables take, by partition with -d",
 			Example: "data_size\ndata_size temp -d --sort -bytes",
-			Aliases: []string{"app_disk", "table disk"}, Max: 1, Flags: dataSizeFlags, Run: runDataSize, Related: []string{"table stat", "count_data"},
+			Aliases: []string{"app_disk", "table disk"}, Max: 1, Flags: dataSizeFlags, Run: cli.Inspect(runDataSize), Related: []string{"table stat", "count_data"},
 		},
 	}, cli.OnModel(cli.ModelRecords, fileVerbs())...)
 }
@@ -321,36 +321,34 @@ func clearData(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 
 func dataSizeFlags(f *pflag.FlagSet) {
 	f.BoolP("detailed", "d", false, "by shard")
-	f.BoolP("json", "j", false, "the same as -o json")
+	cli.JSONFlag(f)
 }
 
 // runDataSize shows the sizes that the replica servers report. It reads no records.
-func runDataSize(ctx context.Context, c *cli.Run) error {
+func runDataSize(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	only := c.Optional(0, "")
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		now, err := a.Snapshot(ctx, admin.Detail{})
-		if err != nil {
-			return err
+	now, err := a.Snapshot(ctx, admin.Detail{})
+	if err != nil {
+		return err
+	}
+	sizes := ops.Sizes(now.Nodes)
+	if c.FlagOn("detailed") {
+		c.ColumnsWithFormer([]string{"partition"}, "table", "shard", "leader", "bytes", "all_replicas_bytes", "replicas")
+	} else {
+		c.ColumnsWithFormer([]string{"partitions"}, "table", "shards", "bytes", "all_replicas_bytes", "replicas")
+	}
+	found := false
+	for _, t := range now.Tables {
+		if only != "" && t.Name != only {
+			continue
 		}
-		sizes := ops.Sizes(now.Nodes)
-		if c.FlagOn("detailed") {
-			c.ColumnsWithFormer([]string{"partition"}, "table", "shard", "leader", "bytes", "all_replicas_bytes", "replicas")
-		} else {
-			c.ColumnsWithFormer([]string{"partitions"}, "table", "shards", "bytes", "all_replicas_bytes", "replicas")
-		}
-		found := false
-		for _, t := range now.Tables {
-			if only != "" && t.Name != only {
-				continue
-			}
-			found = true
-			sizeRows(c, t, sizes[t.ID])
-		}
-		if !found && only != "" {
-			return &admin.Error{Op: "get-table", Target: only, Kind: client.ErrTableNotFound}
-		}
-		return c.Done(render.Summary{})
-	})
+		found = true
+		sizeRows(c, t, sizes[t.ID])
+	}
+	if !found && only != "" {
+		return &admin.Error{Op: "get-table", Target: only, Kind: client.ErrTableNotFound}
+	}
+	return c.Done(render.Summary{})
 }
 
 func sizeRows(c *cli.Run, t ops.Table, size ops.TableSize) {

@@ -81,10 +81,7 @@ func runLevel(ctx context.Context, c *cli.Run) error {
 			if err != nil {
 				return err
 			}
-			return c.Done(render.Summary{
-				Text:   c.Wording("the level is ", "current meta level is fl_") + fmt.Sprintf("%s: %s", l, levelMeanings[l]),
-				Fields: []render.Field{{Name: "level", Value: l.String()}},
-			})
+			return c.Done(cli.SummaryWith(c.Wording("the level is ", "current meta level is fl_")+l.String()+": "+levelMeanings[l], "level", l.String()))
 		})
 	}
 	to, err := admin.ParseLevel(strings.TrimPrefix(c.Text(0), "fl_"))
@@ -113,13 +110,13 @@ func runLevel(ctx context.Context, c *cli.Run) error {
 
 // metaVerb shows what the meta servers say to a text command.
 func metaVerb(command string) func(context.Context, *cli.Run) error {
-	return func(ctx context.Context, c *cli.Run) error {
-		text, err := c.Meta(ctx, command)
+	return cli.Inspect(func(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+		text, err := a.MetaCommand(ctx, command)
 		if err != nil {
 			return err
 		}
 		return c.MetaText(text, true)
-	}
+	})
 }
 
 // runSettings shows or changes the cluster-wide settings, which live in the catalog and not in the
@@ -127,14 +124,16 @@ func metaVerb(command string) func(context.Context, *cli.Run) error {
 func runSettings(ctx context.Context, c *cli.Run) error {
 	args := c.Texts(0)
 	if len(args) < 2 {
-		text, err := c.Meta(ctx, "setting", args...)
-		if err != nil {
-			return err
-		}
-		return c.MetaText("setting value meaning\n"+text, true)
+		return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+			text, err := a.MetaCommand(ctx, "setting", args...)
+			if err != nil {
+				return err
+			}
+			return c.MetaText("setting value meaning\n"+text, true)
+		})
 	}
-	look := func(ctx context.Context, _ *admin.Admin) (cli.Plan, error) {
-		_, err := c.Meta(ctx, "setting", args[0])
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		_, err := a.MetaCommand(ctx, "setting", args[0])
 		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1])}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.SetSetting(ctx, args[0], args[1])) })
@@ -170,6 +169,6 @@ func runRollingRestart(ctx context.Context, c *cli.Run) error {
 				return err
 			}
 		}
-		return c.Done(render.Summary{Text: fmt.Sprintf("%s restarted", plural.Count(len(nodes), "node")), Fields: []render.Field{{Name: "restarted", Value: len(nodes)}}})
+		return c.Done(cli.SummaryWith(plural.Count(len(nodes), "node")+" restarted", "restarted", len(nodes)))
 	})
 }

@@ -22,15 +22,15 @@ func JobVerbs() []cli.Verb {
 		}, {
 			Use: "job show <job>", Short: "show one job, named as job list names it",
 			Example: "job show split:temp.0\njob show drain:127.0.0.1:34803 -o json",
-			Min:     1, Max: 1, Run: runJobShow,
+			Min:     1, Max: 1, Run: onJob(runJobShow),
 		}, {
 			Use: "job wait <job>", Short: "wait until a job is done, showing how far it is",
 			Example: "job wait split:temp.0\njob wait drain:127.0.0.1:34803",
-			Min:     1, Max: 1, Run: runJobWait,
+			Min:     1, Max: 1, Run: onJob(runJobWait),
 		}, {
 			Use: "job cancel <job>", Short: "give up a split, a drain, a backup or a restore",
 			Example: "job cancel split:temp.0 --dry-run\njob cancel drain:127.0.0.1:34803 --dry-run",
-			Min:     1, Max: 1, Run: runJobCancel, Changes: true,
+			Min:     1, Max: 1, Run: onJob(runJobCancel), Changes: true,
 		},
 	}
 }
@@ -50,13 +50,16 @@ func showJobs(ctx context.Context, c *cli.Run, a *admin.Admin, jobs ...admin.Job
 	return c.Done(render.Summary{})
 }
 
-// jobName splits kind:object at the first colon, since the object may be host:port.
-func jobName(text string) (kind, object string, err error) {
-	kind, object, ok := strings.Cut(text, ":")
-	if !ok || object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore", "bulk_load"}, kind) {
-		return "", "", cli.Usagef(cli.Quoted(text) + " names no job; say split:TABLE.SHARD, compact:TABLE, drain:NODE, backup:PLAN, restore:TABLE or bulk_load:TABLE, as job list shows them")
+// onJob returns the run function of a verb whose argument names a job. That is kind:object, split at the
+// first colon, since the object may be host:port.
+func onJob(run func(ctx context.Context, c *cli.Run, kind, object string) error) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		kind, object, _ := strings.Cut(c.Text(0), ":")
+		if object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore", "bulk_load"}, kind) {
+			return cli.Usagef(cli.Quoted(c.Text(0)) + " names no job; say split:TABLE.SHARD, compact:TABLE, drain:NODE, backup:PLAN, restore:TABLE or bulk_load:TABLE, as job list shows them")
+		}
+		return run(ctx, c, kind, object)
 	}
-	return kind, object, nil
 }
 
 func runJobList(ctx context.Context, c *cli.Run, a *admin.Admin) error {
@@ -67,11 +70,7 @@ func runJobList(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return showJobs(ctx, c, a, jobs...)
 }
 
-func runJobShow(ctx context.Context, c *cli.Run) error {
-	kind, object, err := jobName(c.Text(0))
-	if err != nil {
-		return err
-	}
+func runJobShow(ctx context.Context, c *cli.Run, kind, object string) error {
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		j, err := a.Job(ctx, kind, object)
 		if err != nil {
@@ -90,11 +89,7 @@ func noJob(c *cli.Run) error {
 	return c.Done(render.Summary{Code: cli.CodeNotFound, Text: "no job " + c.Text(0) + " is running"})
 }
 
-func runJobWait(ctx context.Context, c *cli.Run) error {
-	kind, object, err := jobName(c.Text(0))
-	if err != nil {
-		return err
-	}
+func runJobWait(ctx context.Context, c *cli.Run, kind, object string) error {
 	return c.AdministerFor(ctx, cli.JobWait, func(ctx context.Context, a *admin.Admin) error {
 		if kind == admin.JobSplit {
 			return awaitSplit(ctx, c, a, object)
@@ -123,17 +118,14 @@ func awaitSplit(ctx context.Context, c *cli.Run, a *admin.Admin, name string) er
 
 // runJobCancel does not look for the job first: the meta servers decide whether it is too late. Bulk
 // loads have a verb of their own, because cancelling one may need --forced.
-func runJobCancel(ctx context.Context, c *cli.Run) error {
-	kind, object, err := jobName(c.Text(0))
+func runJobCancel(ctx context.Context, c *cli.Run, kind, object string) error {
 	p := cli.Plan{Act: "cancel " + c.Text(0), Object: object}
-	switch {
-	case err != nil:
-		return err
-	case kind == admin.JobBulkLoad:
+	switch kind {
+	case admin.JobBulkLoad:
 		return cli.Usagef("bulk_load cancel " + object + " ends it")
-	case kind == admin.JobCompact:
+	case admin.JobCompact:
 		return cli.Usagef("a compaction cannot be called off; it ends by itself, and job wait " + c.Text(0) + " waits for it")
-	case kind == admin.JobBackup:
+	case admin.JobBackup:
 		p.Radius = "its plan ends too, and makes no further backups"
 	}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.CancelJob(ctx, kind, object)) })

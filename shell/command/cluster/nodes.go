@@ -16,15 +16,6 @@ import (
 	"github.com/arionkv/arion/shell/render"
 )
 
-// A drain is a state of the node in the catalog, which the meta servers then work towards. It lasts
-// until node resume, whatever becomes of the shell. node.drain-status ends each line with one of:
-//
-//	moving    leaders or replicas are still leaving
-//	stuck     no other node can take what is left
-//	relieved  it leads nothing, as --leaders asked
-//	drained   it holds nothing
-//	active    it is in service
-
 // NodeVerbs returns the commands about nodes.
 func NodeVerbs() []cli.Verb {
 	return append([]cli.Verb{
@@ -39,19 +30,19 @@ func NodeVerbs() []cli.Verb {
 		}, {
 			Use: "node resume <node>", Short: "take a drained node back into service",
 			Example: "node resume 127.0.0.1:34803 --dry-run\nnode resume 127.0.0.1:34803 --dry-run -o json",
-			Min:     1, Max: 1, Run: runResume, Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("take back into service", false, (*admin.Admin).ResumeNode), Changes: true,
 		}, {
 			Use: "node drain_status [node]", Short: "show how far drains are",
 			Example: "node drain_status\nnode drain_status 127.0.0.1:34803",
-			Max:     1, Run: runDrainStatus,
+			Max:     1, Run: cli.Inspect(runDrainStatus),
 		}, {
 			Use: "node replace <node>", Short: "give up the lost disk of a server that started empty, and rebuild what it held",
 			Example: "node replace 127.0.0.1:34803 --dry-run\nnode replace 127.0.0.1:34803 --dry-run -o json",
-			Min:     1, Max: 1, Run: runReplace, Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("give up the disk of the former node at", true, (*admin.Admin).ReplaceNode), Changes: true,
 		}, {
 			Use: "node forget <node>", Short: "forget a node that is gone for good and holds nothing",
 			Example: "node forget 127.0.0.1:34809 --dry-run\nnode forget 127.0.0.1:34809 --dry-run -o json",
-			Min:     1, Max: 1, Run: runForget, Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("forget", true, (*admin.Admin).ForgetNode), Changes: true,
 		}, {
 			Use: "node disk [node]", Short: "show the disks of the nodes",
 			Example: "node disk\nnode disk 127.0.0.1:34801 --bytes",
@@ -188,8 +179,8 @@ func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, then f
 	return c.ChangeFor(ctx, cli.JobWait, look, then)
 }
 
-// runDrain takes a node out of service. With --wait a stuck drain has status ExitNotFound and,
-// unlike other unmet conditions, stops a script.
+// runDrain takes a node out of service until node resume, whatever becomes of the shell. With --wait a stuck
+// drain has status ExitNotFound and, unlike other unmet conditions, stops a script.
 func runDrain(ctx context.Context, c *cli.Run) error {
 	node, act := c.Text(0), "move all replicas off"
 	if c.FlagOn("leaders") {
@@ -225,28 +216,17 @@ func sayStuck(c *cli.Run, text string) (found bool) {
 	return found
 }
 
-func runResume(ctx context.Context, c *cli.Run) error {
-	return nodeChange(ctx, c, "take back into service", false, func(ctx context.Context, a *admin.Admin) error {
-		return c.Message(a.ResumeNode(ctx, c.Text(0)))
-	})
+// nodeVerb returns the run function of a change that takes only the node, and whose result is a report.
+func nodeVerb(act string, asking bool, change func(*admin.Admin, context.Context, string) (string, error)) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		return nodeChange(ctx, c, act, asking, func(ctx context.Context, a *admin.Admin) error { return c.Message(change(a, ctx, c.Text(0))) })
+	}
 }
 
-func runReplace(ctx context.Context, c *cli.Run) error {
-	return nodeChange(ctx, c, "give up the disk of the former node at", true, func(ctx context.Context, a *admin.Admin) error {
-		return c.Message(a.ReplaceNode(ctx, c.Text(0)))
-	})
-}
-
-func runForget(ctx context.Context, c *cli.Run) error {
-	return nodeChange(ctx, c, "forget", true, func(ctx context.Context, a *admin.Admin) error {
-		return c.Message(a.ForgetNode(ctx, c.Text(0)))
-	})
-}
-
-// runDrainStatus shows the lines of the meta servers as they are. Unlike a wait, it succeeds even
-// if a drain is stuck.
-func runDrainStatus(ctx context.Context, c *cli.Run) error {
-	text, err := c.Meta(ctx, "node.drain-status", c.Texts(0)...)
+// runDrainStatus shows the lines of the meta servers as they are. Each ends with a state of admin.Drains,
+// or with "active". Unlike a wait, it succeeds even if a drain is stuck.
+func runDrainStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	text, err := a.MetaCommand(ctx, "node.drain-status", c.Texts(0)...)
 	if err != nil {
 		return err
 	}

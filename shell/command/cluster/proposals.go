@@ -125,7 +125,7 @@ func proposeSteps(ctx context.Context, c *cli.Run, find func(context.Context, *a
 		if err := a.Propose(ctx, p.Partition, false, todo...); err != nil {
 			return err
 		}
-		return c.Done(render.Summary{Text: c.Wording(accepted, "send balance proposal result: ERR_OK"), Fields: []render.Field{{Name: "steps", Value: len(todo)}}})
+		return c.Done(cli.SummaryWith(c.Wording(accepted, "send balance proposal result: ERR_OK"), "steps", len(todo)))
 	})
 }
 

@@ -23,24 +23,11 @@ func metaReport(command string, columns ...string) func(context.Context, *cli.Ru
 		c.ColumnsWithFormer([]string{"message"}, columns...)
 		var whole any = strings.TrimSpace(text) // in the first row only
 		for line := range strings.Lines(found) {
-			cells := cellsOf(line, len(columns))
+			cells := cli.Cells(strings.Replace(line, " -> ", " ", 1), len(columns))
 			cells[shard] = named(fmt.Sprint(cells[shard]))
 			c.Row(append(cells, whole)...)
 			whole = nil
 		}
 		return c.Done(cli.SummaryWith(cli.Singulars(sentence), "message", sentence))
 	})
-}
-
-// cellsOf splits a line into count cells at its blanks, dropping the arrow in "from -> to". The
-// last cell takes the rest, and missing cells are empty.
-func cellsOf(line string, count int) []any {
-	cells := make([]any, count)
-	rest := strings.TrimSpace(strings.Replace(line, " -> ", " ", 1))
-	for i := range count - 1 {
-		cell, after, _ := strings.Cut(rest, " ")
-		cells[i], rest = cell, strings.TrimSpace(after)
-	}
-	cells[count-1] = rest
-	return cells
 }

@@ -33,7 +33,7 @@ func DiagnosisVerbs() []cli.Verb {
 		}, {
 			Use: "ddd_diagnose", Short: "list shards without a leader, and why they cannot choose one by themselves",
 			Example: "ddd_diagnose\nddd_diagnose -g 1.0",
-			Flags:   diagnoseFlags, Run: runDiagnose,
+			Flags:   diagnoseFlags, Run: cli.Inspect(runDiagnose),
 		},
 	}, remoteVerbs()...)
 }
@@ -100,24 +100,22 @@ func diagnoseFlags(f *pflag.FlagSet) {
 
 // runDiagnose lists the shards that cannot elect a leader. The call is Pegasus's and names
 // partitions, which are translated to shards here.
-func runDiagnose(ctx context.Context, c *cli.Run) error {
+func runDiagnose(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	only := c.FlagText("gpid")
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		found, err := a.Diagnose(ctx)
-		if err != nil {
-			return err
+	found, err := a.Diagnose(ctx)
+	if err != nil {
+		return err
+	}
+	shards, _ := a.Shards(ctx, "") // without them partitions count as shards
+	c.ColumnsWithFormer([]string{"partition_id"}, "shard", "reason", "nodes")
+	stuck, named := 0, c.ShardNames(ctx, a)
+	for _, s := range found {
+		id := fmt.Sprintf("%d.%d", s.Partition.Table, ops.ShardOf(shards, s.Partition.Table, s.Partition.Index))
+		if only != "" && !strings.HasPrefix(id+".", only+".") {
+			continue
 		}
-		shards, _ := a.Shards(ctx, "") // without them partitions count as shards
-		c.ColumnsWithFormer([]string{"partition_id"}, "shard", "reason", "nodes")
-		stuck, named := 0, c.ShardNames(ctx, a)
-		for _, s := range found {
-			id := fmt.Sprintf("%d.%d", s.Partition.Table, ops.ShardOf(shards, s.Partition.Table, s.Partition.Index))
-			if only != "" && !strings.HasPrefix(id+".", only+".") {
-				continue
-			}
-			c.Row(named(id), s.Reason, s.Dropped, fmt.Sprintf("%d.%d", s.Partition.Table, s.Partition.Index))
-			stuck++
-		}
-		return c.Done(render.Summary{Text: plural.Count(stuck, "shard") + " without a leader"})
-	})
+		c.Row(named(id), s.Reason, s.Dropped, fmt.Sprintf("%d.%d", s.Partition.Table, s.Partition.Index))
+		stuck++
+	}
+	return c.Done(render.Summary{Text: plural.Count(stuck, "shard") + " without a leader"})
 }

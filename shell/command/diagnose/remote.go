@@ -15,11 +15,8 @@ import (
 )
 
 // A text command is a name with string arguments, answered by a string: a sentence, a table or
-// JSON. It travels in Pegasus's remote command call and is used in two ways:
-//
-//   - verbRun.remote sends it to many servers and shows each answer. The shell does not know what
-//     the command does, so there is no plan or confirmation; the servers check rights.
-//   - verbRun.meta sends it to the meta leader, and the calling verb interprets the answer.
+// JSON. The verbs here send it to many servers and show each answer. The shell does not know what
+// the command does, so there is no plan or confirmation; the servers check rights.
 
 // remoteVerbs run text commands on servers.
 func remoteVerbs() []cli.Verb {
@@ -28,7 +25,7 @@ func remoteVerbs() []cli.Verb {
 			Use: "remote_command <command> [argument ...]", Short: "run a text command on servers; help lists what they know",
 			Example: "remote_command -t replica-server help\nremote_command -t meta-server repair.status\nremote_command -t all server-stat",
 			Aliases: []string{"remote", "remote_command meta", "remote_command replica"},
-			Min:     1, Max: cli.Unlimited, Flags: remoteFlags, Run: runRemote,
+			Min:     1, Max: cli.Unlimited, Flags: remoteFlags, Run: cli.Inspect(runRemote),
 			Related: []string{"server_info", "server_stat"},
 		}, {
 			Use: "server_info", Short: "show the version and start time of servers",
@@ -119,42 +116,42 @@ func serversByRole(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, e
 }
 
 func remoteOf(command string) func(context.Context, *cli.Run) error {
-	return func(ctx context.Context, c *cli.Run) error { return runOnServers(ctx, c, command, nil) }
+	return cli.Inspect(func(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+		return runOnServers(ctx, c, a, command, nil)
+	})
 }
 
-func runRemote(ctx context.Context, c *cli.Run) error {
-	return runOnServers(ctx, c, c.Text(0), c.Texts(1))
+func runRemote(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	return runOnServers(ctx, c, a, c.Text(0), c.Texts(1))
 }
 
 // runOnServers prints one row for each chosen server. If any of them fails, the other answers are still
 // shown and the status is ExitFailed.
-func runOnServers(ctx context.Context, c *cli.Run, command string, args []string) error {
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		servers, err := chosenServers(ctx, c, a)
-		if err != nil {
-			return err
+func runOnServers(ctx context.Context, c *cli.Run, a *admin.Admin, command string, args []string) error {
+	servers, err := chosenServers(ctx, c, a)
+	if err != nil {
+		return err
+	}
+	answers := a.Broadcast(ctx, cli.Mapped(servers, func(s server) string { return s.addr }), command, args...)
+	c.Open(render.Columns("node", "role", "acked", "message"), func(p *render.Printer, row []any) string {
+		return fmt.Sprintf("[%s %s]\n%s", row[1], row[0], cli.Multiline(fmt.Sprint(row[3])))
+	})
+	failed := 0
+	for i, x := range answers {
+		message := any(x.Text)
+		if x.Err != nil {
+			failed++
+			message = x.Err.Error()
+		} else if json.Valid([]byte(x.Text)) && !c.Session.Printer.People() {
+			message = json.RawMessage(x.Text)
 		}
-		answers := a.Broadcast(ctx, cli.Mapped(servers, func(s server) string { return s.addr }), command, args...)
-		c.Open(render.Columns("node", "role", "acked", "message"), func(p *render.Printer, row []any) string {
-			return fmt.Sprintf("[%s %s]\n%s", row[1], row[0], cli.Multiline(fmt.Sprint(row[3])))
-		})
-		failed := 0
-		for i, x := range answers {
-			message := any(x.Text)
-			if x.Err != nil {
-				failed++
-				message = x.Err.Error()
-			} else if json.Valid([]byte(x.Text)) && !c.Session.Printer.People() {
-				message = json.RawMessage(x.Text)
-			}
-			c.Row(x.Addr, servers[i].role, x.Err == nil, message)
-		}
-		if failed > 0 {
-			c.Exit = cli.ExitFailed
-		}
-		return c.Done(render.Summary{
-			Text:   fmt.Sprintf("%s, %d failed", plural.Count(len(answers), "server"), failed),
-			Fields: []render.Field{{Name: "succeed_count", Value: len(answers) - failed}, {Name: "failed_count", Value: failed}},
-		})
+		c.Row(x.Addr, servers[i].role, x.Err == nil, message)
+	}
+	if failed > 0 {
+		c.Exit = cli.ExitFailed
+	}
+	return c.Done(render.Summary{
+		Text:   fmt.Sprintf("%s, %d failed", plural.Count(len(answers), "server"), failed),
+		Fields: []render.Field{{Name: "succeed_count", Value: len(answers) - failed}, {Name: "failed_count", Value: failed}},
 	})
 }

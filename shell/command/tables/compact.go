@@ -22,12 +22,25 @@ func doubleFlags(f *pflag.FlagSet) {
 	f.IntP("new_partition_count", "p", 0, "partitions afterwards: twice the present number")
 }
 
-// jobTable is the table of a job: argument 0, -a, or the table in use.
-func jobTable(c *cli.Run) (string, error) {
-	if c.Flags.Changed("table_name") {
-		return c.FlagText("table_name"), nil
+// onTable returns the run function of a verb whose table is -a, argument 0, or the table in use.
+func onTable(run func(ctx context.Context, c *cli.Run, table string) error) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		if c.Flags.Changed("table_name") {
+			return run(ctx, c, c.FlagText("table_name"))
+		}
+		table, err := c.TableArgument(0)
+		if err != nil {
+			return err
+		}
+		return run(ctx, c, table)
 	}
-	return c.TableArgument(0)
+}
+
+// inspectTable is onTable for a verb that only queries the cluster.
+func inspectTable(show func(context.Context, *cli.Run, *admin.Admin, string) error) func(context.Context, *cli.Run) error {
+	return onTable(func(ctx context.Context, c *cli.Run, table string) error {
+		return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error { return show(ctx, c, a, table) })
+	})
 }
 
 // numberArgument is argument n as a number, or the flag, or the flag's default.
@@ -45,34 +58,23 @@ func numberArgument(c *cli.Run, n int, flag string) (int, error) {
 // runDouble doubles the partitions of a table. That changes only the routing table: the shards and
 // their data stay as they are. The request carries the new count rather than a factor, so repeating
 // it cannot double twice.
-func runDouble(ctx context.Context, c *cli.Run) error {
-	table, err := jobTable(c)
-	if err != nil {
-		return err
-	}
+func runDouble(ctx context.Context, c *cli.Run, table string) error {
 	count, err := numberArgument(c, 1, "new_partition_count")
 	if err != nil {
 		return err
 	}
-	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
-		t, err := a.GetTable(ctx, table)
-		if err != nil {
-			return cli.Plan{}, err
-		}
+	look := cli.TablePlan(table, func(_ context.Context, _ *admin.Admin, t admin.Table) cli.Plan {
 		if count == 0 {
 			count = 2 * t.Partitions
 		}
 		return cli.Plan{Act: fmt.Sprintf("give table %s %s instead of %d", cli.Quoted(table), plural.Count(count, "partition"), t.Partitions),
-			Radius: "no data moves; there is no way back", Object: table}, nil
-	}
+			Radius: "no data moves; there is no way back", Object: table}
+	})
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.DoublePartitions(ctx, table, count); err != nil {
 			return err
 		}
-		return c.Done(render.Summary{
-			Text:   fmt.Sprintf("table %s has %s", cli.Quoted(table), plural.Count(count, "partition")),
-			Fields: []render.Field{{Name: "partitions", Value: count}},
-		})
+		return c.Done(cli.SummaryWith("table "+cli.Quoted(table)+" has "+plural.Count(count, "partition"), "partitions", count))
 	})
 }
 
@@ -82,12 +84,12 @@ func CompactVerbs() []cli.Verb {
 		{
 			Use: "compact start [table]", Short: "compact a table by hand, in the background",
 			Example: "compact start temp --dry-run\ncompact start temp --wait --dry-run",
-			Aliases: []string{"manual_compaction start"}, Max: 1, Flags: compactFlags, Run: runCompact, Changes: true,
+			Aliases: []string{"manual_compaction start"}, Max: 1, Flags: compactFlags, Run: onTable(runCompact), Changes: true,
 			Related: []string{"compact status"},
 		}, {
 			Use: "compact status [table]", Short: "show how far a compaction is",
 			Example: "compact status temp\nwatch 2s compact status temp -n 1",
-			Aliases: []string{"manual_compaction query"}, Max: 1, Flags: tableFlag, Run: runCompactStatus,
+			Aliases: []string{"manual_compaction query"}, Max: 1, Flags: tableFlag, Run: inspectTable(runCompactStatus),
 		},
 	}
 }
@@ -101,23 +103,15 @@ func compactFlags(f *pflag.FlagSet) {
 }
 
 // runCompact asks for a manual compaction, which goes on whether or not the shell waits for it.
-func runCompact(ctx context.Context, c *cli.Run) error {
-	table, err := jobTable(c)
-	if err != nil {
-		return err
-	}
+func runCompact(ctx context.Context, c *cli.Run, table string) error {
 	// Most expired records lie in the last level, and nothing else would free their space.
 	bottommost := c.FlagOn("bottommost_level_compaction") || !c.Flags.Changed("bottommost_level_compaction")
 	options := admin.CompactOptions{
 		TargetLevel: c.FlagInt("target_level"), MaxRunning: c.FlagInt("max_concurrent_running_count"), Bottommost: bottommost,
 	}
-	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
-		t, err := a.GetTable(ctx, table)
-		if err != nil {
-			return cli.Plan{}, err
-		}
-		return cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; disks will be busy"}, nil
-	}
+	look := cli.TablePlan(table, func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
+		return cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; disks will be busy"}
+	})
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := c.Brief(ctx, func(ctx context.Context) error { return a.StartCompaction(ctx, table, options) }); err != nil {
 			return err
@@ -134,26 +128,20 @@ func runCompact(ctx context.Context, c *cli.Run) error {
 
 // runCompactStatus shows the share of the table's replicas that have been compacted since the last
 // request. It counts replicas and not bytes, and stays below 100 while one of them is down.
-func runCompactStatus(ctx context.Context, c *cli.Run) error {
-	table, err := jobTable(c)
+func runCompactStatus(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
+	n, err := a.CompactionProgress(ctx, table)
+	if errors.Is(err, admin.ErrState) {
+		return c.Done(cli.SummaryWith("no compaction of "+cli.Quoted(table)+" is running", "running", false))
+	}
 	if err != nil {
 		return err
 	}
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		n, err := a.CompactionProgress(ctx, table)
-		if errors.Is(err, admin.ErrState) {
-			return c.Done(render.Summary{Text: "no compaction of " + cli.Quoted(table) + " is running", Fields: []render.Field{{Name: "running", Value: false}}})
+	status := render.Summary{Text: fmt.Sprintf("%d %%", n), Fields: []render.Field{{Name: "running", Value: n < 100}, {Name: "percent", Value: n}}}
+	if n < 100 {
+		if why := a.CompactionWaits(ctx, table); why != "" {
+			status.Text += "; " + why
+			status.Fields = append(status.Fields, render.Field{Name: "waits", Value: why})
 		}
-		if err != nil {
-			return err
-		}
-		status := render.Summary{Text: fmt.Sprintf("%d %%", n), Fields: []render.Field{{Name: "running", Value: n < 100}, {Name: "percent", Value: n}}}
-		if n < 100 {
-			if why := a.CompactionWaits(ctx, table); why != "" {
-				status.Text += "; " + why
-				status.Fields = append(status.Fields, render.Field{Name: "waits", Value: why})
-			}
-		}
-		return c.Done(status)
-	})
+	}
+	return c.Done(status)
 }

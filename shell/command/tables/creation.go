@@ -84,18 +84,24 @@ func isAsAsked(t *admin.Table, o admin.CreateOptions) bool {
 		t.Model() == cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords)
 }
 
+// listTables lists the tables in a state, within the time of one command.
+func listTables(ctx context.Context, c *cli.Run, s admin.Status) (tables []admin.Table, err error) {
+	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		tables, err = a.ListTables(ctx, s)
+		return err
+	})
+	return tables, err
+}
+
 // underway returns the table of that name in any state but dropped. It returns nil if there is none
 // or the lookup fails.
 func underway(ctx context.Context, c *cli.Run, name string) (found *admin.Table) {
-	_ = c.AdministerFor(ctx, c.Session.Timeout, func(ctx context.Context, a *admin.Admin) error {
-		tables, err := a.ListTables(ctx, admin.StatusUnknown)
-		for i, t := range tables {
-			if t.Name == name && t.Status != admin.StatusDropped {
-				found = &tables[i]
-			}
+	tables, _ := listTables(ctx, c, admin.StatusUnknown)
+	for _, t := range tables {
+		if t.Name == name && t.Status != admin.StatusDropped {
+			found = &t
 		}
-		return err
-	})
+	}
 	return found
 }
 

@@ -26,43 +26,36 @@ func splitCancelFlags(f *pflag.FlagSet) {
 }
 
 // runSplitStatus asks the servers, because those of Apache Pegasus may really be splitting.
-func runSplitStatus(ctx context.Context, c *cli.Run) error {
-	table, err := jobTable(c)
+func runSplitStatus(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
+	t, err := a.GetTable(ctx, table)
 	if err != nil {
 		return err
 	}
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		t, err := a.GetTable(ctx, table)
-		if err != nil {
-			return err
-		}
-		count := render.Field{Name: "partitions", Value: t.Partitions}
-		states, err := a.SplitState(ctx, table) //nolint:staticcheck // the deprecated command stands on the deprecated call
-		if errors.Is(err, admin.ErrState) {
-			return c.Done(render.Summary{
-				Text:   fmt.Sprintf("table %s is not splitting; it has %d partitions", cli.Quoted(table), t.Partitions),
-				Fields: []render.Field{{Name: "splitting", Value: false}, count},
-			})
-		}
-		if err != nil {
-			return err
-		}
-		c.Columns("partition", "state")
-		for _, index := range slices.Sorted(maps.Keys(states)) {
-			c.Row(index, strings.ToLower(states[index]))
-		}
+	count := render.Field{Name: "partitions", Value: t.Partitions}
+	states, err := a.SplitState(ctx, table) //nolint:staticcheck // the deprecated command stands on the deprecated call
+	if errors.Is(err, admin.ErrState) {
 		return c.Done(render.Summary{
-			Text:   fmt.Sprintf("%d of %d partitions still to split", len(states), t.Partitions/2),
-			Fields: []render.Field{{Name: "splitting", Value: true}, {Name: "left", Value: len(states)}, count},
+			Text:   fmt.Sprintf("table %s is not splitting; it has %d partitions", cli.Quoted(table), t.Partitions),
+			Fields: []render.Field{{Name: "splitting", Value: false}, count},
 		})
+	}
+	if err != nil {
+		return err
+	}
+	c.Columns("partition", "state")
+	for _, index := range slices.Sorted(maps.Keys(states)) {
+		c.Row(index, strings.ToLower(states[index]))
+	}
+	return c.Done(render.Summary{
+		Text:   fmt.Sprintf("%d of %d partitions still to split", len(states), t.Partitions/2),
+		Fields: []render.Field{{Name: "splitting", Value: true}, {Name: "left", Value: len(states)}, count},
 	})
 }
 
 func controlSplit(what admin.SplitControl, word string) func(context.Context, *cli.Run) error {
-	return func(ctx context.Context, c *cli.Run) error {
-		table, err := jobTable(c)
+	return onTable(func(ctx context.Context, c *cli.Run, table string) (err error) {
 		partition, oldCount := admin.AllPartitions, c.FlagInt("old_partition_count")
-		if err == nil && what != admin.SplitCancel {
+		if what != admin.SplitCancel {
 			partition, err = numberArgument(c, 1, "parent_pidx")
 		}
 		if err != nil {
@@ -81,7 +74,7 @@ func controlSplit(what admin.SplitControl, word string) func(context.Context, *c
 			}
 			return c.Ok()
 		})
-	}
+	})
 }
 
 // FormerSplitVerbs keep the split commands of the first release working. The help lists none of them.
@@ -89,10 +82,10 @@ func FormerSplitVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use: "split start [table] [new_count]", Short: "deprecated: the same as table double",
-			Example: "split start temp --dry-run", Max: 2, Flags: doubleFlags, Run: runDouble, Changes: true,
+			Example: "split start temp --dry-run", Max: 2, Flags: doubleFlags, Run: onTable(runDouble), Changes: true,
 		}, {
 			Use: "split status [table]", Short: "deprecated: a doubling is finished as soon as table double answers",
-			Example: "split status temp", Aliases: []string{"partition_split query"}, Max: 1, Flags: tableFlag, Run: runSplitStatus,
+			Example: "split status temp", Aliases: []string{"partition_split query"}, Max: 1, Flags: tableFlag, Run: inspectTable(runSplitStatus),
 		}, {
 			Use: "split pause [table] [partition]", Short: "deprecated: a doubling is finished before it could be paused",
 			Example: "split pause temp --dry-run", Aliases: []string{"partition_split pause"},

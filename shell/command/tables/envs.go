@@ -22,7 +22,7 @@ func EnvVerbs() []cli.Verb {
 		{
 			Use: "envs get [table]", Short: "show the settings of a table",
 			Example: "envs get\nget_app_envs --table temp",
-			Aliases: []string{"get_app_envs", "envs", "table_env list", "table_env ls"}, Max: 1, Flags: cli.JSONFlag, Run: runGetEnvs,
+			Aliases: []string{"get_app_envs", "envs", "table_env list", "table_env ls"}, Max: 1, Flags: cli.JSONFlag, Run: inspectTable(runGetEnvs),
 			Related: []string{"envs list"},
 		}, {
 			Use: "envs set <env> <value> [env value ...]", Short: "change settings of the table",
@@ -45,24 +45,18 @@ func EnvVerbs() []cli.Verb {
 	}
 }
 
-func runGetEnvs(ctx context.Context, c *cli.Run) error {
-	table, err := c.TableArgument(0)
+func runGetEnvs(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
+	t, err := a.GetTable(ctx, table)
 	if err != nil {
 		return err
 	}
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		t, err := a.GetTable(ctx, table)
-		if err != nil {
-			return err
-		}
-		c.Open(render.Columns("key", "value"), func(p *render.Printer, row []any) string {
-			return p.Text(row[0]) + " = " + p.Text(row[1])
-		})
-		for _, k := range slices.Sorted(maps.Keys(t.Envs)) {
-			c.Row(k, t.Envs[k])
-		}
-		return c.Done(render.Summary{})
+	c.Open(render.Columns("key", "value"), func(p *render.Printer, row []any) string {
+		return p.Text(row[0]) + " = " + p.Text(row[1])
 	})
+	for _, k := range slices.Sorted(maps.Keys(t.Envs)) {
+		c.Row(k, t.Envs[k])
+	}
+	return c.Done(render.Summary{})
 }
 
 // runSetEnvs validates all pairs and sends them in one request, so that either all take effect or
@@ -147,7 +141,7 @@ func envsGone(c *cli.Run, text, hint string, err error) error {
 }
 
 // onEnvs runs f as a change to the settings of the current table. what begins the sentence of the
-// plan. deletes, unless nil, selects the settings that go; the plan then names the work that ends with
+// plan. deletes selects the settings that go; the plan then names the work that ends with
 // them, and so does a remark afterwards. If naming is set, an interactive user must confirm by typing
 // the table's name.
 func onEnvs(ctx context.Context, c *cli.Run, what string, deletes func(key string) bool, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
@@ -176,11 +170,10 @@ func onEnvs(ctx context.Context, c *cli.Run, what string, deletes func(key strin
 	})
 }
 
-// endsWith names the work and the protection that a table loses with the settings that deletes
+// endsWith names the work and the protection that a table loses with the settings that goes
 // selects. Setting them again does not bring back what was missed meanwhile.
-func endsWith(envs map[string]string, deletes func(key string) bool) (ends []string) {
+func endsWith(envs map[string]string, goes func(key string) bool) (ends []string) {
 	v, _ := setting.Parse(envs) // what does not parse is not in force
-	goes := func(key string) bool { return deletes != nil && deletes(key) }
 	for _, d := range v.Duplicates {
 		if goes(setting.DuplicateTo) {
 			ends = append(ends, fmt.Sprintf("the duplication to %s of %s", cli.Quoted(d.Table), strings.Join(d.Metas, ",")))

@@ -46,17 +46,13 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 	if err != nil || n < 1 {
 		return cli.Usagef(fmt.Sprintf("%q is not a number of replicas", c.Text(1)))
 	}
-	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
-		t, err := a.GetTable(ctx, table)
-		if err != nil {
-			return cli.Plan{}, err
-		}
+	look := cli.TablePlan(table, func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
 		p := cli.Plan{Act: fmt.Sprintf("change the replicas of table %s from %d to %d", cli.Quoted(table), t.Replicas, n), Radius: Radius(ctx, a, t)}
 		if n < t.Replicas {
 			p.Object = table
 		}
-		return p, nil
-	}
+		return p
+	})
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		old, err := a.SetReplicaCount(ctx, table, n)
 		if err != nil {
@@ -89,9 +85,9 @@ func runIdempotent(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-func runIdempotentOn(ctx context.Context, c *cli.Run) error { return setIdempotent(ctx, c, true) }
-
-func runIdempotentOff(ctx context.Context, c *cli.Run) error { return setIdempotent(ctx, c, false) }
+func switchIdempotent(on bool) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error { return setIdempotent(ctx, c, on) }
+}
 
 func setIdempotent(ctx context.Context, c *cli.Run, on bool) error {
 	if err := needsTable(ctx, c, c.Text(0)); err != nil {

@@ -43,7 +43,7 @@ func TableVerbs() []cli.Verb {
 		}, {
 			Use: "table partitions [table]", Short: "show the partitions of a table: leader, followers, term",
 			Example: "table partitions temp\ntable partitions temp --sort leader -o csv",
-			Aliases: []string{"table_partitions"}, Max: 1, Run: runPartitions,
+			Aliases: []string{"table_partitions"}, Max: 1, Run: inspectTable(showPartitions),
 		}, {
 			Use: "table create <table>", Short: "create a table and wait until it is complete",
 			Example: "table create users -p 16\ncreate accounts -p 8 -r 1 -e default_ttl=86400",
@@ -64,7 +64,7 @@ func TableVerbs() []cli.Verb {
 		}, {
 			Use: "table double [table] [new_count]", Short: "double the partitions of a table, by which clients address it",
 			Example: "table double temp --dry-run\npartition-split start -a temp -p 16 --dry-run",
-			Aliases: []string{"partition_split start"}, Max: 2, Flags: doubleFlags, Run: runDouble, Changes: true,
+			Aliases: []string{"partition_split start"}, Max: 2, Flags: doubleFlags, Run: onTable(runDouble), Changes: true,
 			Related: []string{"shard split"},
 		}, {
 			Use: "table replicas <table> [count]", Short: "show or change how many replicas a table has",
@@ -77,11 +77,11 @@ func TableVerbs() []cli.Verb {
 		}, {
 			Use: "enable_atomic_idempotent <table>", Short: "the same as table idempotent <table> true",
 			Example: "enable_atomic_idempotent temp --dry-run\nenable_atomic_idempotent temp --dry-run -o json",
-			Min:     1, Max: 1, Run: runIdempotentOn, Changes: true,
+			Min:     1, Max: 1, Run: switchIdempotent(true), Changes: true,
 		}, {
 			Use: "disable_atomic_idempotent <table>", Short: "the same as table idempotent <table> false",
 			Example: "disable_atomic_idempotent temp --dry-run\ndisable_atomic_idempotent temp --dry-run -o json",
-			Min:     1, Max: 1, Run: runIdempotentOff, Changes: true,
+			Min:     1, Max: 1, Run: switchIdempotent(false), Changes: true,
 		},
 	}
 }
@@ -169,10 +169,7 @@ func showHealth(ctx context.Context, c *cli.Run, a *admin.Admin, tables []admin.
 		}
 		c.Row(t.ID, t.Name, count, whole, count-whole, count-writable, count-readable)
 	}
-	return c.Done(render.Summary{
-		Text:   fmt.Sprintf("%s, %d not fully healthy", plural.Count(len(tables), "table"), sick),
-		Fields: []render.Field{{Name: "unhealthy_tables", Value: sick}},
-	})
+	return c.Done(cli.SummaryWith(fmt.Sprintf("%s, %d not fully healthy", plural.Count(len(tables), "table"), sick), "unhealthy_tables", sick))
 }
 
 func appFlags(f *pflag.FlagSet) {
@@ -199,14 +196,6 @@ func runApp(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	return p.Done()
 }
 
-func runPartitions(ctx context.Context, c *cli.Run) error {
-	table, err := c.TableArgument(0)
-	if err != nil {
-		return err
-	}
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error { return showPartitions(ctx, c, a, table) })
-}
-
 func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
 	routing, err := a.QueryTable(ctx, table)
 	if err != nil {
@@ -221,10 +210,7 @@ func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table strin
 		}
 		c.Row(p.Index, p.Term, held, p.Replicas, cli.OrNil(p.Leader), p.Followers)
 	}
-	return c.Done(render.Summary{
-		Text:   fmt.Sprintf("%d of %s fully healthy", complete, plural.Count(len(routing.Partitions), "partition")),
-		Fields: []render.Field{{Name: "fully_healthy", Value: complete}},
-	})
+	return c.Done(cli.SummaryWith(fmt.Sprintf("%d of %s fully healthy", complete, plural.Count(len(routing.Partitions), "partition")), "fully_healthy", complete))
 }
 
 func createFlags(f *pflag.FlagSet) {
@@ -311,11 +297,7 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 	}
 	options := admin.DropOptions{Reserve: time.Duration(reserve) * time.Second, FailIfMissing: true}
 	recallBy := cli.AsWord(c.Text(0))
-	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
-		t, err := a.GetTable(ctx, c.Text(0))
-		if err != nil {
-			return cli.Plan{}, err
-		}
+	look := cli.TablePlan(c.Text(0), func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
 		options.ID = t.ID         // the confirmation may take long
 		if cli.IsNumber(t.Name) { // recall would take the name for the id of another table
 			recallBy = fmt.Sprint(t.ID)
@@ -324,8 +306,8 @@ func runDrop(ctx context.Context, c *cli.Run) error {
 		if reserve > 0 {
 			left = "it can be recalled for " + options.Reserve.String()
 		}
-		return cli.Plan{Act: "drop table " + cli.Quoted(t.Name), Radius: Radius(ctx, a, t) + "; " + left, Object: t.Name}, nil
-	}
+		return cli.Plan{Act: "drop table " + cli.Quoted(t.Name), Radius: Radius(ctx, a, t) + "; " + left, Object: t.Name}
+	})
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.DropTable(ctx, c.Text(0), options); err != nil {
 			return err
@@ -363,36 +345,29 @@ func runRecall(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// droppedID returns the id of the dropped table that the first argument names. A number is always
-// taken for an id. Several tables of one name may have been dropped, and then the error lists their
-// ids instead of choosing one.
+// droppedID returns the id of the dropped table that the first argument names. A number is always taken
+// for an id, which only a dry run checks, as in needsTable. Several tables of one name may have been dropped,
+// and then the error lists their ids instead of choosing one.
 func droppedID(ctx context.Context, c *cli.Run) (int32, error) {
 	name := c.Text(0)
-	if id, err := strconv.ParseInt(name, 10, 32); err == nil {
-		return int32(id), needsDropped(ctx, c, int32(id))
+	id, notID := strconv.ParseInt(name, 10, 32)
+	if notID == nil && !c.FlagOn("dry_run") {
+		return int32(id), nil
 	}
-	var ids []string
-	var id int32
-	err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		tables, err := a.ListTables(ctx, admin.StatusDropped)
-		for _, t := range tables {
-			if t.Name == name {
-				id = t.ID
-				ids = append(ids, strconv.Itoa(int(t.ID)))
-			}
-		}
-		return err
-	})
+	found, err := listTables(ctx, c, admin.StatusDropped)
+	found = slices.DeleteFunc(found, func(t admin.Table) bool { return notID != nil && t.Name != name || notID == nil && t.ID != int32(id) })
 	switch {
 	case err != nil:
 		return 0, err
-	case len(ids) == 0:
+	case len(found) == 0 && notID == nil:
+		return 0, &cli.Refusal{Code: cli.CodeNotFound, What: fmt.Sprintf("no dropped table has the id %d", id), Try: "ls -s dropped shows the ids", Exit: cli.ExitNotFound}
+	case len(found) == 0:
 		return 0, cli.Usagef("no table " + cli.Quoted(name) + " has been dropped; ls -s dropped shows those that can be recalled")
-	case len(ids) > 1:
+	case len(found) > 1:
 		return 0, cli.Usagef(fmt.Sprintf("%d tables %s have been dropped; say which by its id: %s; ls -s dropped -o wide tells them apart",
-			len(ids), cli.Quoted(name), strings.Join(ids, ", ")))
+			len(found), cli.Quoted(name), strings.Join(cli.Mapped(found, func(t admin.Table) string { return fmt.Sprint(t.ID) }), ", ")))
 	}
-	return id, nil
+	return found[0].ID, nil
 }
 
 // needsTable fails a dry run whose table does not exist. A real run leaves the check to the meta
@@ -404,20 +379,6 @@ func needsTable(ctx context.Context, c *cli.Run, name string) error {
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		_, err := a.GetTable(ctx, name)
 		return err
-	})
-}
-
-// needsDropped is needsTable for a dropped table, given by its id.
-func needsDropped(ctx context.Context, c *cli.Run, id int32) error {
-	if !c.FlagOn("dry_run") {
-		return nil
-	}
-	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		tables, err := a.ListTables(ctx, admin.StatusDropped)
-		if err != nil || slices.ContainsFunc(tables, func(t admin.Table) bool { return t.ID == id }) {
-			return err
-		}
-		return &cli.Refusal{Code: cli.CodeNotFound, What: fmt.Sprintf("no dropped table has the id %d", id), Try: "ls -s dropped shows the ids", Exit: cli.ExitNotFound}
 	})
 }
 
