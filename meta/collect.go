@@ -111,11 +111,7 @@ func collect(ctx context.Context, trust node.Trust, addrs []string) []*arion.Hol
 			}
 		}
 	}
-	out := make([]*arion.HoldingsResponse, 0, len(byNode))
-	for _, id := range slices.Sorted(maps.Keys(byNode)) {
-		out = append(out, byNode[id])
-	}
-	return out
+	return slices.SortedFunc(maps.Values(byNode), func(a, b *arion.HoldingsResponse) int { return cmp.Compare(a.Node.NodeID, b.Node.NodeID) })
 }
 
 // askHoldings returns the usable answers of the replica servers at addrs.

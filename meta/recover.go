@@ -14,7 +14,9 @@ import (
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/peer"
 	metaraft "github.com/arionkv/arion/meta/raft"
@@ -58,7 +60,10 @@ func Recover(ctx context.Context, cfg *config.Config, deps Deps, confirm bool) (
 		return Survivor{}, err
 	}
 	s := Survivor{ReplicaID: p.ReplicaID}
-	if s.State, err = lastCatalog(ctx, cfg, deps, p); err != nil {
+	if err := offline(cfg, deps, p, nil, func(host *raft.Host, group *metaraft.Group) (err error) {
+		s.State, err = lastCatalog(ctx, host, group)
+		return err
+	}); err != nil {
 		return s, err
 	}
 	s.Own = s.State.Index
@@ -122,27 +127,32 @@ func (s *Survivor) merge(cfg *config.Config, known *catalog.State, from []*arion
 	s.State, s.Notes = r.State, append(notes, r.Notes...)
 }
 
-// lastCatalog opens the server's replica of the old group and reads the catalog when the log is
-// replayed. Replay counts as finished when the applied index has stood still for several election
-// timeouts. If a leader appears in that time, the group still has a quorum and recovery is refused.
-func lastCatalog(ctx context.Context, cfg *config.Config, deps Deps, p memberFile) (_ *catalog.State, err error) {
+// offline runs use on the replica p of the meta group, without a server around it. With members it founds
+// a new group, and without them it needs the log of an existing one.
+func offline(cfg *config.Config, deps Deps, p memberFile, members map[uint64]string, use func(*raft.Host, *metaraft.Group) error) (err error) {
 	n, err := node.New(cfg, deps)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	host, err := openRaft(n, p.raftDir(cfg.Node.Dir))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { err = errors.Join(err, host.Close()) }()
-	if !host.HasReplica(metaraft.ShardID, p.ReplicaID) {
-		return nil, fmt.Errorf("%s holds no log of the metas: recover from a server that has its own", p.raftDir(cfg.Node.Dir))
+	if members == nil && !host.HasReplica(metaraft.ShardID, p.ReplicaID) {
+		return fmt.Errorf("%s holds no log of the metas: recover from a server that has its own", p.raftDir(cfg.Node.Dir))
 	}
-	group, err := metaraft.Open(metaraft.Options{ReleaseLevel: version.Level, Host: host, ReplicaID: p.ReplicaID, Join: p.Joined})
+	group, err := metaraft.Open(metaraft.Options{ReleaseLevel: version.Level, Host: host, ReplicaID: p.ReplicaID, Members: members, Join: p.Joined})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer func() { err = errors.Join(err, group.Close()) }()
+	return errors.Join(use(host, group), group.Close())
+}
+
+// lastCatalog reads the catalog of the old group when its log is replayed. Replay counts as finished when
+// the applied index has stood still for several election timeouts. If a leader appears in that time, the
+// group still has a quorum and recovery is refused.
+func lastCatalog(ctx context.Context, host *raft.Host, group *metaraft.Group) (*catalog.State, error) {
 	wait := max(quietFor, electionsToWait*host.ElectionTimeout())
 	for last, since := group.State().Index, time.Now(); time.Since(since) < wait; {
 		select {
@@ -205,38 +215,22 @@ func reform(ctx context.Context, cfg *config.Config, deps Deps, p memberFile, id
 
 // firstCommand bootstraps a group with p as its only member, waits until that has elected itself,
 // commits c, and stops the group again.
-func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p memberFile, c catalog.Command) (err error) {
+func firstCommand(ctx context.Context, cfg *config.Config, deps Deps, p memberFile, c catalog.Command) error {
 	address, err := config.RaftAddressOf(cfg.RPCAddress())
 	if err != nil {
 		return err
 	}
-	n, err := node.New(cfg, deps)
-	if err != nil {
-		return err
-	}
-	host, err := openRaft(n, p.raftDir(cfg.Node.Dir))
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, host.Close()) }()
-	group, err := metaraft.Open(metaraft.Options{ReleaseLevel: version.Level, Host: host, ReplicaID: p.ReplicaID, Members: map[uint64]string{p.ReplicaID: address}})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, group.Close()) }()
-	for {
-		changed := group.Changed()
-		r, err := group.Propose(ctx, c)
-		if !errors.Is(err, metaraft.ErrNotLeader) {
-			return cmp.Or(err, r.Err())
+	return offline(cfg, deps, p, map[uint64]string{p.ReplicaID: address}, func(_ *raft.Host, group *metaraft.Group) error {
+		for {
+			changed := group.Changed()
+			if r, err := group.Propose(ctx, c); !errors.Is(err, metaraft.ErrNotLeader) {
+				return cmp.Or(err, r.Err())
+			}
+			if !api.Pause(ctx, changed) {
+				return ctx.Err()
+			}
 		}
-		select {
-		case <-changed:
-		case <-time.After(host.Tick()):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	})
 }
 
 func openTrust(cfg *config.Config, deps Deps) (node.Trust, error) {

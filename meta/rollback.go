@@ -136,9 +136,8 @@ func (w *rollbackCheck) runs(last heardOf, nodeID int64) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	defer cancel()
-	r := arion.NewStatusResponse()
-	err := w.peers.Call(ctx, last.Address, frame.RPCArionStatus, arion.NewStatusRequest(), r)
-	return err == nil && r.Node != nil && r.Node.NodeID == nodeID && r.Node.Life == last.Life
+	r := peer.StatusOf(ctx, w.peers, last.Address, nodeID, false)
+	return r != nil && r.Node.Life == last.Life
 }
 
 // note replaces last with now, unless a concurrent request got there first. A new life is written

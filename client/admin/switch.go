@@ -263,8 +263,8 @@ func (h *handover) switchOver(ctx context.Context) error {
 
 // sameTables returns the local table as it is now, and fails if either name has passed to another.
 func (h *handover) sameTables(ctx context.Context) (Table, error) {
-	t, err := h.here.GetTable(ctx, h.from.Name)
-	if err == nil && t.ID != h.from.ID {
+	t, err := h.here.reread(ctx, &h.from)
+	if errors.Is(err, client.ErrTableReplaced) {
 		return t, fmt.Errorf("table %s here: %w", strconv.Quote(t.Name), client.ErrTableReplaced)
 	}
 	if err != nil || h.number == 0 {

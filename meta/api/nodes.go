@@ -77,20 +77,6 @@ func FindNode(state *catalog.State, name string) (*catalog.Node, error) {
 	return found, nil
 }
 
-// AddressOf returns the RPC address of a replica or meta server, for messages. If the catalog does
-// not know the server, it returns the id in hexadecimal.
-func AddressOf(state *catalog.State, nodeID int64) string {
-	if n := state.Node(nodeID); n != nil {
-		return n.RPCAddress
-	}
-	for _, m := range state.LiveMetas() {
-		if m.NodeID == nodeID {
-			return m.Address
-		}
-	}
-	return fmt.Sprintf("%016x", nodeID)
-}
-
 // SetNodeState drains, relieves or resumes a node, and does not wait for anything to move. The
 // reconciler does the moving, and DrainProgress reports it.
 func (s *Service) SetNodeState(ctx context.Context, n *catalog.Node, to catalog.NodeState) error {

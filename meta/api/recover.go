@@ -112,7 +112,7 @@ func (s *Service) termOf(ctx context.Context, state *catalog.State, table, index
 
 // reform makes best the base of a new raft group, or describes that if really is false.
 func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, best track.Replica, copies []string, really bool) (string, error) {
-	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, AddressOf(state, best.NodeID), best.Applied)
+	from := fmt.Sprintf("replica %d on %s (index %d)", best.ID, state.AddressOf(best.NodeID), best.Applied)
 	if !really {
 		text := fmt.Sprintf("would be formed anew from %s; the other %d replicas are given up, and with them every write that is not in the log of this one",
 			from, len(t.Shards[index].Replicas)-1)
@@ -128,7 +128,7 @@ func (s *Service) reform(ctx context.Context, state *catalog.State, t *catalog.T
 	if err != nil {
 		return "", err
 	}
-	s.Log.WithField("table", t.ID).WithField("shard", index).WithField("from", AddressOf(state, best.NodeID)).
+	s.Log.WithField("table", t.ID).WithField("shard", index).WithField("from", state.AddressOf(best.NodeID)).
 		WithField("index", best.Applied).Error("shard is formed anew by order of an operator, writes may be lost")
 	return "is formed anew from " + from, nil
 }
@@ -144,13 +144,13 @@ func (s *Service) survivor(state *catalog.State, v track.View, answering map[int
 		}
 		switch {
 		case answering[r.NodeID]:
-			return best, nil, fmt.Errorf("the node of replica %d, %s, answers but does not report to the metas", r.ID, AddressOf(state, r.NodeID))
+			return best, nil, fmt.Errorf("the node of replica %d, %s, answers but does not report to the metas", r.ID, state.AddressOf(r.NodeID))
 		case r.NodeUp && r.Outdated && r.Applied > 0:
 			copies = append(copies, s.describeCopy(state, r))
 		case unusable(r):
 			continue
 		case r.State != arion.ReplicaState_SERVING:
-			return best, nil, fmt.Errorf("replica %d on %s is %s, wait for it", r.ID, AddressOf(state, r.NodeID), strings.ToLower(r.State.String()))
+			return best, nil, fmt.Errorf("replica %d on %s is %s, wait for it", r.ID, state.AddressOf(r.NodeID), strings.ToLower(r.State.String()))
 		case r.Voting:
 			there++
 		}
@@ -189,10 +189,10 @@ func (s *Service) describeCopy(state *catalog.State, r track.Replica) string {
 	written := "never written"
 	switch {
 	case r.Applied == 1: // no group has so short a log
-		return fmt.Sprintf("replica %d on %s (its log is lost, so nobody knows how old its data is)", r.ID, AddressOf(state, r.NodeID))
+		return fmt.Sprintf("replica %d on %s (its log is lost, so nobody knows how old its data is)", r.ID, state.AddressOf(r.NodeID))
 	case r.WrittenUnixMS > 0:
 		at := time.UnixMilli(r.WrittenUnixMS)
 		written = fmt.Sprintf("written until %s, %s ago", at.UTC().Format(time.DateTime+" UTC"), s.Now().Sub(at).Round(time.Second))
 	}
-	return fmt.Sprintf("replica %d on %s (index %d, %s)", r.ID, AddressOf(state, r.NodeID), r.Applied, written)
+	return fmt.Sprintf("replica %d on %s (index %d, %s)", r.ID, state.AddressOf(r.NodeID), r.Applied, written)
 }

@@ -243,7 +243,7 @@ func (s *Service) Restores(state *catalog.State) []plan.Restore {
 				case report.State == arion.ReplicaState_SERVING:
 					r.Opened++
 				case report.Error != "":
-					r.Notes = append(r.Notes, fmt.Sprintf("shard %d on %s: %s", i, AddressOf(state, replica.NodeID), report.Error))
+					r.Notes = append(r.Notes, fmt.Sprintf("shard %d on %s: %s", i, state.AddressOf(replica.NodeID), report.Error))
 					if backup.TellsOfDamage(report.Error) {
 						r.Damage = r.Notes[len(r.Notes)-1]
 					}

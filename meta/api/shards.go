@@ -31,7 +31,7 @@ func (s *Service) Shard(state *catalog.State, t *catalog.Table, index int32) Sha
 		out.Leader = n.RPCAddress
 	}
 	for _, f := range v.Secondaries() {
-		out.Followers = append(out.Followers, AddressOf(state, f.NodeID))
+		out.Followers = append(out.Followers, state.AddressOf(f.NodeID))
 	}
 	return out
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
 )
 
 const (
@@ -49,7 +50,7 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Mani
 	}
 	homes := k.homes(ctx, at)
 	for _, t := range state.Tables() {
-		if t.Status != catalog.StatusAvailable || len(p.Tables) > 0 && !slices.Contains(p.Tables, t.Name) {
+		if t.Status != catalog.StatusAvailable || !covers(p, t.Name) {
 			continue
 		}
 		m.Tables = append(m.Tables, backup.Table{
@@ -338,23 +339,15 @@ func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) 
 	if err := backup.Claim(ctx, at, k.owner(k.o.Group.State())); err != nil {
 		return nil, err
 	}
-	var work sync.WaitGroup
-	var mu sync.Mutex
-	var errs []error
-	for _, n := range k.o.Group.State().Nodes() {
+	return at, errors.Join(peer.Each(ctx, askTimeout, k.o.Group.State().Nodes(), func(ctx context.Context, n *catalog.Node) error {
 		if n.State == catalog.NodeReplaced || !k.o.Tracker.Alive(n.ID) {
-			continue
+			return nil
 		}
-		work.Go(func() {
-			if err := k.probe(ctx, at, url, n.RPCAddress); err != nil {
-				mu.Lock()
-				errs = append(errs, fmt.Errorf("this meta server and server %s do not share %s: %w", n.RPCAddress, url, err))
-				mu.Unlock()
-			}
-		})
-	}
-	work.Wait()
-	return at, errors.Join(errs...)
+		if err := k.probe(ctx, at, url, n.RPCAddress); err != nil {
+			return fmt.Errorf("this meta server and server %s do not share %s: %w", n.RPCAddress, url, err)
+		}
+		return nil
+	})...)
 }
 
 // probe writes a file to the store and has a node remove it, which shows that both see the same

@@ -22,10 +22,10 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
 	"github.com/arionkv/arion/meta/track"
 )
 
@@ -36,16 +36,11 @@ type Group interface {
 	Propose(ctx context.Context, c catalog.Command) (catalog.Result, error)
 }
 
-// Caller calls other servers.
-type Caller interface {
-	Call(ctx context.Context, addr, name string, arg, result frame.Message) error
-}
-
 // Options of a Scheduler. All are needed.
 type Options struct {
 	Group   Group
 	Tracker *track.Tracker
-	Caller  Caller
+	Caller  peer.Caller
 	Stores  store.Options
 	Cluster string
 	Log     *logrus.Entry

@@ -1,9 +1,11 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/peer"
 )
 
 const (
@@ -73,8 +76,6 @@ func (k *Scheduler) manifest(ctx context.Context, at store.Store, url, id string
 // Unprotected lists the tables whose archives have no backup to go on from. A table whose place
 // does not answer in time is left out; the lag of its archive tells of that.
 func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
 	state := k.o.Group.State()
 	byPlace := map[string][]*catalog.Table{}
 	for _, t := range state.Tables() {
@@ -82,32 +83,23 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 			byPlace[url] = append(byPlace[url], t)
 		}
 	}
-	var work sync.WaitGroup
-	var mu sync.Mutex
-	found := map[int32]plan.Unprotected{}
-	for url, tables := range byPlace {
-		work.Go(func() {
-			at, ids, err := k.ownBackups(ctx, state, url)
-			for _, t := range tables {
-				why := err
-				if why == nil {
-					why = k.protects(ctx, at, url, ids, t.Number)
-				}
-				if why != nil && !errors.Is(why, ctx.Err()) {
-					mu.Lock()
-					found[t.ID] = plan.Unprotected{Table: t.Name, Archive: url, Why: why.Error(), Foreign: errors.Is(why, errForeign)}
-					mu.Unlock()
-				}
+	found := peer.Each(ctx, checkTimeout, slices.Sorted(maps.Keys(byPlace)), func(ctx context.Context, url string) (all []plan.Unprotected) {
+		at, ids, err := k.ownBackups(ctx, state, url)
+		for _, t := range byPlace[url] {
+			why := err
+			if why == nil {
+				why = k.protects(ctx, at, url, ids, t.Number)
 			}
-		})
-	}
-	work.Wait()
-	out := []plan.Unprotected{}
-	for _, t := range state.Tables() {
-		if u, ok := found[t.ID]; ok {
-			out = append(out, u)
+			if why != nil && !errors.Is(why, ctx.Err()) {
+				all = append(all, plan.Unprotected{Table: t.Name, Archive: url, Why: why.Error(), Foreign: errors.Is(why, errForeign)})
+			}
 		}
-	}
+		return all
+	})
+	out := append([]plan.Unprotected{}, slices.Concat(found...)...)
+	slices.SortFunc(out, func(a, b plan.Unprotected) int {
+		return cmp.Compare(state.TableNamed(a.Table).ID, state.TableNamed(b.Table).ID)
+	})
 	return out
 }
 

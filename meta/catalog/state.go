@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -102,6 +103,20 @@ func (s *State) TableNamed(name string) *Table {
 
 // Node returns the node with this id, or nil.
 func (s *State) Node(id int64) *Node { return s.nodes[id] }
+
+// AddressOf returns the RPC address of a replica or meta server, for messages. If the catalog does
+// not know the server, it returns the id in hexadecimal.
+func (s *State) AddressOf(nodeID int64) string {
+	if n := s.Node(nodeID); n != nil {
+		return n.RPCAddress
+	}
+	for _, m := range s.LiveMetas() {
+		if m.NodeID == nodeID {
+			return m.Address
+		}
+	}
+	return fmt.Sprintf("%016x", nodeID)
+}
 
 // Meta returns what is recorded of the meta server with this replica id in the metas' group; zero if nothing is.
 func (s *State) Meta(replicaID uint64) Meta { return s.metas[replicaID] }

@@ -124,7 +124,7 @@ func clockList(_ context.Context, r request) (string, error) {
 	clocks := r.Clocks.Ahead()
 	var rows [][]string
 	for id, by := range clocks {
-		rows = append(rows, []string{api.AddressOf(r.state, id), by.Round(time.Millisecond).String()})
+		rows = append(rows, []string{r.state.AddressOf(id), by.Round(time.Millisecond).String()})
 	}
 	slices.SortFunc(rows, slices.Compare)
 	text := lines(append([][]string{{"address", "ahead"}}, rows...))

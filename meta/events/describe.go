@@ -26,9 +26,9 @@ func (d *describer) nodes(c catalog.Command) {
 			d.warn(kindNode, n.RPCAddress, "stopped answering")
 		}
 	case *catalog.SetNodeState:
-		d.note(kindNode, d.address(c.NodeID), "is now %s", c.State)
+		d.note(kindNode, d.state.AddressOf(c.NodeID), "is now %s", c.State)
 	case *catalog.ForgetNode:
-		d.note(kindNode, d.address(c.NodeID), "was removed from the cluster")
+		d.note(kindNode, d.state.AddressOf(c.NodeID), "was removed from the cluster")
 	case *catalog.AddMeta:
 		d.note(kindNode, c.Address, "was added as a meta server")
 	case *catalog.SetMeta:
@@ -57,11 +57,11 @@ func (d *describer) shards(c catalog.Command) {
 	}
 	switch c := c.(type) {
 	case *catalog.AddReplica:
-		note(c.TableID, c.Shard, "copying a replica to "+d.address(c.NodeID)+" ("+d.reason(c)+")")
+		note(c.TableID, c.Shard, "copying a replica to "+d.state.AddressOf(c.NodeID)+" ("+d.reason(c)+")")
 	case *catalog.PromoteReplica:
-		note(c.TableID, c.Shard, "the replica on "+d.address(d.holder(c.TableID, c.Shard, c.ReplicaID))+" has caught up")
+		note(c.TableID, c.Shard, "the replica on "+d.state.AddressOf(d.holder(c.TableID, c.Shard, c.ReplicaID))+" has caught up")
 	case *catalog.RemoveReplica:
-		note(c.TableID, c.Shard, "removed the replica on "+d.address(d.holder(c.TableID, c.Shard, c.ReplicaID)))
+		note(c.TableID, c.Shard, "removed the replica on "+d.state.AddressOf(d.holder(c.TableID, c.Shard, c.ReplicaID)))
 	case *catalog.SplitShard:
 		note(c.TableID, c.Shard, "split started ("+cmp.Or(c.Why, "operator")+")")
 	case *catalog.CancelSplit:
@@ -104,7 +104,7 @@ func (d *describer) leaders(elections []catalog.LeaderEvent) {
 			continue
 		}
 		if from, to := d.holder(e.TableID, e.Shard, p.Leader), d.holder(e.TableID, e.Shard, e.ReplicaID); from != 0 && to != 0 && from != to {
-			pair := [2]string{d.address(to), d.address(from)}
+			pair := [2]string{d.state.AddressOf(to), d.state.AddressOf(from)}
 			moved[pair] = append(moved[pair], fmt.Sprintf("%s.%d", d.table(e.TableID), e.Shard))
 		}
 	}

@@ -78,13 +78,6 @@ func shorten(text string, limit int) string {
 	return strings.ToValidUTF8(text[:limit], "") + "…"
 }
 
-func (d *describer) address(nodeID int64) string {
-	if n := d.state.Node(nodeID); n != nil {
-		return n.RPCAddress
-	}
-	return fmt.Sprintf("%016x", nodeID)
-}
-
 func (d *describer) table(id int32) string {
 	if t := d.state.Table(id); t != nil {
 		return t.Name

@@ -2,7 +2,8 @@ package reconcile
 
 import (
 	"context"
-	"sync"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
@@ -66,19 +67,9 @@ func (l *Loop) confirmedBy(ctx context.Context, claims []catalog.LeaderEvent, s 
 			byNode[r.NodeID] = append(byNode[r.NodeID], c)
 		}
 	}
-	var mu sync.Mutex
-	var asked sync.WaitGroup
-	var events []catalog.LeaderEvent
-	for id, claims := range byNode {
-		asked.Go(func() {
-			said := agreed(claims, l.reports(ctx, s.Node(id)), s)
-			mu.Lock()
-			defer mu.Unlock()
-			events = append(events, said...)
-		})
-	}
-	asked.Wait()
-	return events
+	return slices.Concat(peer.Each(ctx, askTimeout, slices.Sorted(maps.Keys(byNode)), func(ctx context.Context, id int64) []catalog.LeaderEvent {
+		return agreed(byNode[id], l.reports(ctx, s.Node(id)), s)
+	})...)
 }
 
 // agreed returns an event for each claimed replica that reports itself as leader, if that is news

@@ -47,11 +47,11 @@ var options = map[string]Option{
 		use:   func(k *Knobs, v int64) { k.RepairDelay = time.Duration(v) },
 		value: func(k Knobs) int64 { return int64(k.RepairDelay) },
 	},
-	"copies_per_node": count("replicas copied to or from one node at once",
+	"copies_per_node": number("replicas copied to or from one node at once", 1, 1000, 1,
 		func(k *Knobs) *int { return &k.CopiesPerNode }),
-	"copies": count("replicas copied at once in the whole cluster",
+	"copies": number("replicas copied at once in the whole cluster", 1, 1000, 1,
 		func(k *Knobs) *int { return &k.Copies }),
-	"balance_moves": count("replicas moved for balance at once",
+	"balance_moves": number("replicas moved for balance at once", 1, 1000, 1,
 		func(k *Knobs) *int { return &k.BalanceMoves }),
 	"hide_contents": {
 		Help:  "on: the web console neither shows nor changes records, whoever is logged in",
@@ -64,28 +64,26 @@ var options = map[string]Option{
 			return 0
 		},
 	},
-	"shard_size": {
-		Help: "gigabytes beyond which a shard splits by itself, 0 = never",
-		parse: func(text string) (int64, error) {
-			n, err := parseAmount(text)
-			return n << 30, err
-		},
-		text:  func(v int64) string { return strconv.FormatInt(v>>30, 10) },
-		use:   func(k *Knobs, v int64) { k.ShardSize = v },
-		value: func(k Knobs) int64 { return k.ShardSize },
-	},
-	"shard_writes": {
-		Help:  "writes a second for which a shard splits by itself, while there are processors without a busy shard; 0 = never",
-		parse: parseAmount, text: func(v int64) string { return strconv.FormatInt(v, 10) },
-		use:   func(k *Knobs, v int64) { k.ShardWrites = v },
-		value: func(k Knobs) int64 { return k.ShardWrites },
-	},
+	"shard_size": number("gigabytes beyond which a shard splits by itself, 0 = never", 0, 1e9, 1<<30,
+		func(k *Knobs) *int64 { return &k.ShardSize }),
+	"shard_writes": number("writes a second for which a shard splits by itself, while there are processors without a busy shard; 0 = never", 0, 1e9, 1,
+		func(k *Knobs) *int64 { return &k.ShardWrites }),
 }
 
-func count(help string, field func(*Knobs) *int) Option {
+// number returns a setting that operators write as a number from least to most, and that is stored
+// multiplied by unit.
+func number[T int | int64](help string, least, most, unit int64, field func(*Knobs) *T) Option {
 	return Option{
-		Help: help, parse: parseCount, text: func(v int64) string { return strconv.FormatInt(v, 10) },
-		use:   func(k *Knobs, v int64) { *field(k) = int(v) },
+		Help: help,
+		parse: func(text string) (int64, error) {
+			n, err := strconv.ParseInt(text, 10, 64)
+			if err != nil || n < least || n > most {
+				return 0, fmt.Errorf("%q is not a number from %d to %d", text, least, most)
+			}
+			return n * unit, nil
+		},
+		text:  func(v int64) string { return strconv.FormatInt(v/unit, 10) },
+		use:   func(k *Knobs, v int64) { *field(k) = T(v) },
 		value: func(k Knobs) int64 { return int64(*field(&k)) },
 	}
 }
@@ -105,23 +103,6 @@ func parseDelay(text string) (int64, error) {
 		return 0, fmt.Errorf("%q is not a time from 1s to %s", text, maxDelay)
 	}
 	return int64(d), nil
-}
-
-// parseAmount takes 0 as well, which switches something off.
-func parseAmount(text string) (int64, error) {
-	n, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || n < 0 || n > 1e9 {
-		return 0, fmt.Errorf("%q is not a number from 0 to 1000000000", text)
-	}
-	return n, nil
-}
-
-func parseCount(text string) (int64, error) {
-	n, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || n < 1 || n > 1000 {
-		return 0, fmt.Errorf("%q is not a number from 1 to 1000", text)
-	}
-	return n, nil
 }
 
 // AllOptions lists the settings by name.
