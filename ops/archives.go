@@ -13,6 +13,6 @@ func (d *doctor) archives() {
 		if u.Foreign {
 			try = "set its changes.archive to a place of this cluster, and make a backup there"
 		}
-		d.find(Warning, "table "+u.Table, "its archive has no backup to go on from: its changes cannot be restored", u.Archive+": "+u.Why, try)
+		d.find(Warning, "table "+u.Table, "its archive has no backup to start from: its changes cannot be restored", u.Archive+": "+u.Why, try)
 	}
 }

@@ -47,12 +47,12 @@ func (d *doctor) clocks() {
 	}
 	if 2*len(wrong) > clocks {
 		d.find(Warning, "cluster", "most clocks differ from the cluster's time, as after a pause of all machines or with a wrong time server; "+
-			"it goes towards them by six minutes an hour, so that no record with a TTL ends early",
+			"the cluster's time approaches them by six minutes an hour, so that no record with a TTL ends early",
 			fmt.Sprintf("%d of %d clocks, %s: %s", len(wrong), clocks, wrong[0].Subject, wrong[0].Evidence),
-			"look at a clock; if it is right, wait, or at once: remote_command -t meta-server clock.follow")
+			"check the clocks; if they are right, wait, or follow them at once: remote_command -t meta-server clock.follow")
 		return
 	}
-	what := "its clock is off; it goes by the median of all instead"
+	what := "its clock is wrong, so it uses the median of all clocks instead"
 	if clocks < clocksNeeded {
 		what = "its clock and another one differ, and two cannot tell which is right: records may expire early or late"
 	}

@@ -66,7 +66,7 @@ func (d *doctor) disks() {
 		evidence := fmt.Sprintf("%.1f of %.1f GB free, %d %%; used by %s", float64(n.Free)/(1<<30), float64(n.Capacity)/(1<<30), percent, d.usage(n))
 		switch {
 		case n.Metrics.Sum("arion_replica_disk_full") > 0:
-			d.find(Critical, subject, "it refuses writes for lack of disk space", evidence+"; replica.disk_low_water says when. Deletes and drops still work, see docs/operations.md",
+			d.find(Critical, subject, "it refuses writes for lack of disk space", evidence+"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operations.md",
 				"node disk; table stat")
 		case percent < diskCritical:
 			d.find(Critical, subject, "the disk is filling up", evidence, "node disk; table stat")

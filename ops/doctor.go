@@ -182,7 +182,7 @@ func (d *doctor) refusals() {
 	d.refused = map[string]bool{}
 	for _, r := range d.now.Refusals {
 		if r.What == "waits" {
-			d.find(Warning, "node "+r.Addr, "it started empty and is given nothing yet", r.Why, "bring its disk back and restart it; if that is lost: node replace "+r.Addr)
+			d.find(Warning, "node "+r.Addr, "it has started with an empty directory, and is given no replicas yet", r.Why, "bring its disk back and restart it; if that is lost: node replace "+r.Addr)
 			continue
 		}
 		d.find(Critical, "node "+r.Addr, "it is "+r.What, r.Why, "bring the right meta servers back; if they are lost for good: arion meta rebuild --config FILE")
@@ -197,7 +197,7 @@ func (d *doctor) refusals() {
 // finding already.
 func (d *doctor) nodes() {
 	if d.now.Unreported != "" {
-		d.find(Warning, "cluster", "it is not known yet how nodes and shards are: the servers are still reporting", d.now.Unreported, "doctor")
+		d.find(Warning, "cluster", "the state of nodes and shards is not known yet: the servers are still reporting", d.now.Unreported, "doctor")
 		return
 	}
 	for _, n := range d.now.Nodes {
@@ -221,7 +221,7 @@ func (d *doctor) drains() {
 		if j.State == "stuck" {
 			s = Warning
 		}
-		d.find(s, "node "+j.Object, "it is out of service: leaders and new replicas keep away from it", j.String(), "node resume "+j.Object)
+		d.find(s, "node "+j.Object, "it is out of service: it is given no leaders or new replicas", j.String(), "node resume "+j.Object)
 	}
 }
 
@@ -241,7 +241,7 @@ func (d *doctor) backups() {
 		case p.Failed():
 			d.find(Warning, "backups "+p.Name, "the last backup failed", evidence, "backup plans; a recurring plan tries again by itself")
 		case len(p.Last.Missing) > 0:
-			d.find(Note, "backups "+p.Name, "tables of the plan are gone", strings.Join(p.Last.Missing, ", "), "backup create with the remaining tables, and the same --name")
+			d.find(Note, "backups "+p.Name, "tables of the plan are gone", strings.Join(p.Last.Missing, ", "), "create the plan again with the remaining tables and the same --name")
 		}
 	}
 }
@@ -254,12 +254,12 @@ const lateArchive = time.Minute
 func (d *doctor) changes() {
 	for _, n := range d.now.Nodes {
 		if behind := n.Metrics.Sum("arion_replica_archive_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(Warning, "node "+n.Addr, "changes are not archived, so a restore would lack the latest writes", fmt.Sprintf("the oldest waits for %.0f s", behind),
+			d.find(Warning, "node "+n.Addr, "changes are not archived, so a restore would lack the latest writes", fmt.Sprintf("the oldest change has waited for %.0f s", behind),
 				"look at the node's log, and whether the store named in changes.archive accepts writes")
 		}
 		if behind := n.Metrics.Sum("arion_replica_duplication_behind_seconds"); behind > lateArchive.Seconds() {
-			d.find(Warning, "node "+n.Addr, "a duplication is behind: the other cluster lacks recent writes", fmt.Sprintf("the oldest change waits for %.0f s", behind),
-				"dup ls says why: the other cluster is away, or waits for the time of a write by a clock that was ahead")
+			d.find(Warning, "node "+n.Addr, "a duplication is behind: the other cluster lacks recent writes", fmt.Sprintf("the oldest change has waited for %.0f s", behind),
+				"dup ls; usually the other cluster cannot be reached, or a write was stamped by a clock that was ahead")
 		}
 		if cut := n.Metrics.Sum("arion_replica_changes_cut_short"); cut > 0 {
 			d.find(Warning, "node "+n.Addr, "changes are deleted before their time, so a consumer that is behind has to copy the table again", plural.Count(int(cut), "shard"),
@@ -375,7 +375,7 @@ func (d *doctor) stuck() {
 	const shown = 5
 	for _, p := range d.now.Stuck[:min(shown, len(d.now.Stuck))] {
 		name := d.shardName(p.Table, p.Shard)
-		what := "it has no leader: it neither reads nor writes"
+		what := "it has no leader, so its records can be neither read nor written"
 		if table, dropped := d.now.DroppedTables[p.Table]; dropped {
 			what = fmt.Sprintf("it has no leader: the dropped table %q cannot be recalled before it has one", table)
 		}
@@ -427,7 +427,7 @@ func (d *doctor) names() {
 		if other, taken := ids[former]; found && taken {
 			d.find(Warning, "table "+t.Name, fmt.Sprintf("it came back under this name, since there is a newer table %q", former),
 				fmt.Sprintf("table %d had the name before the meta servers lost their catalog, table %d got it since", t.ID, other),
-				fmt.Sprintf("look which one holds the records; then: table rename %[1]s %[1]s-new; table rename %s %[1]s", former, t.Name))
+				fmt.Sprintf("check which one holds the records; then: table rename %[1]s %[1]s-new; table rename %s %[1]s", former, t.Name))
 		}
 	}
 }
@@ -451,7 +451,7 @@ func (d *doctor) shards() {
 			}
 		}
 		if len(leaderless) > 0 {
-			d.find(Critical, subject, "shards have no leader: they neither read nor write",
+			d.find(Critical, subject, "shards have no leader, so their records can be neither read nor written",
 				fmt.Sprintf("%d of %d: %s", len(leaderless), len(t.Places), some(leaderless)), "cluster status; ddd_diagnose")
 		}
 		if len(missing) > 0 {
@@ -491,7 +491,7 @@ func (d *doctor) failed() {
 			}
 		}
 		for _, why := range slices.Sorted(maps.Keys(alone)) {
-			d.find(Critical, "node "+n.Addr, "the only replicas of shards do not work: "+some(alone[why])+"; what is damaged cannot be read", why,
+			d.find(Critical, "node "+n.Addr, "replicas that are their shards' only ones have failed: "+some(alone[why])+"; what is damaged cannot be read", why,
 				"back up what can be read: export; then restore the table, see docs/operations.md")
 		}
 		for _, why := range slices.Sorted(maps.Keys(failed)) {

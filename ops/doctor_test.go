@@ -70,7 +70,7 @@ func TestFindings(t *testing.T) {
 		{"changes", func(c *Cluster) {
 			tell(c, 0, "arion_replica_archive_behind_seconds 90\n")
 			tell(c, 1, "arion_replica_changes_cut_short 2\n")
-		}, []string{"warning|node n1|changes are not archived|waits for 90 s", "warning|node n2|changes are deleted before their time|2 shards"}},
+		}, []string{"warning|node n1|changes are not archived|has waited for 90 s", "warning|node n2|changes are deleted before their time|2 shards"}},
 		{"level", func(c *Cluster) { c.NoRepair = "freezed" }, []string{"warning|cluster|the meta level forbids repair|level freezed"}},
 		{"refused", func(c *Cluster) {
 			c.Refusals = []Refusal{{"n2", "refused, keeps 8 replicas", "an older copy"}}
@@ -78,9 +78,9 @@ func TestFindings(t *testing.T) {
 		}, []string{
 			"critical|node n2|it is refused, keeps 8 replicas|an older copy"}},
 		{"waits for its disk", func(c *Cluster) { c.Refusals = []Refusal{{"n2", "waits", "it is empty"}} }, []string{
-			"warning|node n2|it started empty and is given nothing yet|it is empty"}},
+			"warning|node n2|it has started with an empty directory, and is given no replicas yet|it is empty"}},
 		{"unreported", func(c *Cluster) { c.Unreported = "just begun"; c.Nodes[1].Alive = false }, []string{
-			"warning|cluster|it is not known yet how nodes and shards are|just begun"}},
+			"warning|cluster|the state of nodes and shards is not known yet|just begun"}},
 		{"dead node", func(c *Cluster) { c.Nodes[1].Alive = false }, []string{"critical|node n2|it is not alive"}},
 		{"silent node", func(c *Cluster) { c.Nodes[1].Err = silent }, []string{"warning|node n2|it does not answer status requests|no answer"}},
 		{"two nodes", func(c *Cluster) { c.Nodes = c.Nodes[:2] }, []string{"warning|cluster|there are too few nodes to survive the loss of one|2 replica servers"}},
@@ -103,8 +103,8 @@ func TestFindings(t *testing.T) {
 		{"unproven clients", func(c *Cluster) {
 			tell(c, 1, `arion_unproven_connections{address="10.1.2.3",user="anonymous"} 2`+"\n")
 		}, []string{"note|cluster|some clients are served without authentication|in the last hour: 10.1.2.3 as anonymous"}},
-		{"clock", clocks(0, 0, -3600), []string{"warning|node n3|its clock is off|59m59.999s behind"}},
-		{"clock of a meta server", clocks(0, 0, 0, 0, 60), []string{"warning|meta m2|its clock is off|1m0.001s ahead"}},
+		{"clock", clocks(0, 0, -3600), []string{"warning|node n3|its clock is wrong|59m59.999s behind"}},
+		{"clock of a meta server", clocks(0, 0, 0, 0, 60), []string{"warning|meta m2|its clock is wrong|1m0.001s ahead"}},
 		{"most clocks", clocks(60, 60, 60, 60), []string{"warning|cluster|most clocks differ|4 of 6 clocks, node n1: 1m0.001s ahead"}},
 		{"two clocks", clocks(math.NaN(), 0, 60, math.NaN(), math.NaN(), math.NaN()), []string{"warning|node n3|its clock and another one differ"}},
 		{"clock of a shard", func(c *Cluster) { tell(c, 1, "arion_replica_shard_clock_ahead_seconds 3600\n") }, []string{
@@ -122,7 +122,7 @@ func TestFindings(t *testing.T) {
 		{"stuck shard", func(c *Cluster) {
 			c.Stuck = []Stuck{{1, 2, "nobody is left"}}
 			c.Nodes[0].Replicas[2].State = arion.ReplicaState_FAILED // a part of the same
-		}, []string{"critical|shard temp.2|it has no leader: it neither reads nor writes|nobody is left"}},
+		}, []string{"critical|shard temp.2|it has no leader, so its records can be neither read nor written|nobody is left"}},
 		{"table with another name", func(c *Cluster) {
 			other := c.Tables[0]
 			other.ID, other.Name = 9, c.Tables[0].Name+"-9"
@@ -151,7 +151,7 @@ func TestFindings(t *testing.T) {
 		}, []string{"warning|node n2|replicas on it do not work: temp.0, temp.3; the others serve|block 7 is damaged", "warning|node n2|replicas on it do not work: temp.2|lost"}},
 		{"the only replica is damaged", func(c *Cluster) {
 			c.Tables[0].Replicas, c.Nodes[1].Replicas[0].Error = 1, "block 7 is damaged"
-		}, []string{"critical|node n2|the only replicas of shards do not work: temp.0|block 7 is damaged", "note|table temp|it would not survive the loss of a node"}},
+		}, []string{"critical|node n2|replicas that are their shards' only ones have failed: temp.0|block 7 is damaged", "note|table temp|it would not survive the loss of a node"}},
 		{"follower behind", func(c *Cluster) {
 			for _, n := range c.Nodes[:2] { // n3 follows
 				n.Replicas[1].AppliedIndex = 50000
@@ -325,7 +325,7 @@ func TestOneFaultDoesNotHideAnother(t *testing.T) {
 		now := healthy(t, end)
 		now.Refusals = []Refusal{{"n2", "waits", "it is empty"}}
 		now.Tables[0].Places[0].Leader = ""
-		requireFindings(t, []string{"critical|table temp|no leader", "warning|node n2|started empty"}, Findings(now, now))
+		requireFindings(t, []string{"critical|table temp|no leader", "warning|node n2|started with an empty directory"}, Findings(now, now))
 	})
 	t.Run("a refused node", func(t *testing.T) {
 		now := healthy(t, end)

@@ -152,6 +152,6 @@ func (d *doctor) upgrade() {
 		return n.Metrics.Sum("arion_build_release_level") <= n.Metrics.Sum("arion_cluster_release_level")
 	}
 	if len(d.now.Nodes) > 0 && !slices.ContainsFunc(d.now.Nodes, settled) {
-		d.find(Note, "cluster", "an upgrade is not finalized", "new features wait, and servers can still go back", "cluster versions; cluster finalize")
+		d.find(Note, "cluster", "an upgrade is not finalized", "new features stay off, and the servers can still be downgraded", "cluster versions; cluster finalize")
 	}
 }

@@ -39,8 +39,8 @@ func TestDoctorFinds(t *testing.T) {
 		exit  int
 	}{
 		{"nothing", func(*stage, *world) {}, []string{"nothing found"}, 0},
-		{"a clock", clocks(0, 0, -3600, 0), []string{"warning: node <3>: its clock is off", "1h0m0s behind", "time synchronisation"}, 0},
-		{"clock of a meta server", clocks(0, 0, 0, 31536000), []string{"warning: meta <m>: its clock is off", "8760h0m0s ahead"}, 0},
+		{"a clock", clocks(0, 0, -3600, 0), []string{"warning: node <3>: its clock is wrong", "1h0m0s behind", "time synchronisation"}, 0},
+		{"clock of a meta server", clocks(0, 0, 0, 31536000), []string{"warning: meta <m>: its clock is wrong", "8760h0m0s ahead"}, 0},
 		{"all clocks", clocks(600, 600, 600, 600), []string{"warning: cluster: most clocks differ", "4 of 4 clocks", "10m0s ahead", "clock.follow"}, 0},
 		{"clock of a shard", at(1, quietMetrics+"arion_replica_shard_clock_ahead_seconds 3600\n"),
 			[]string{"critical: node <2>: a shard's clock is ahead", "1h0m0s ahead", "remote_command -l <2> replica.clock"}, command.ExitFailed},
@@ -58,7 +58,7 @@ func TestDoctorFinds(t *testing.T) {
 			w.commands["node.refused"] = "127.0.0.1:9  refused, keeps 8 replicas: this catalog is an older copy: it ends earlier\n" +
 				st.cluster.Node(1).Addr() + "  waits: it started with an empty directory"
 		}, []string{"critical: node 127.0.0.1:9: it is refused, keeps 8 replicas", "evidence: this catalog is an older copy: it ends earlier", "bring the right meta servers back",
-			"warning: node <2>: it started empty and is given nothing yet", "node replace <2>"}, command.ExitFailed},
+			"warning: node <2>: it has started with an empty directory, and is given no replicas yet", "node replace <2>"}, command.ExitFailed},
 		{"missing replicas", func(st *stage, _ *world) { st.run(t, "table replicas temp 5") }, []string{"warning: table temp: shards are missing replicas", "8 of 8: temp.0, temp.1, temp.2, temp.3, temp.4, temp.5, temp.6, temp.7", "cluster status"}, 0},
 		{"leaderless shard", func(st *stage, _ *world) { st.cluster.SetLeader("temp", 5, -1) }, []string{"critical: table temp: shards have no leader", "1 of 8: temp.5", "ddd_diagnose"}, command.ExitFailed},
 		{"hot for reads", at(0, hot("read")), []string{"warning: shard temp.3: it is hot: it takes far more reads", "reads/s, the others", "hot_keys temp.3; if there are many, shard split temp.3"}, 0},
@@ -120,7 +120,7 @@ func TestDoctorKnowsWhatComesFirst(t *testing.T) {
 		"young": {func(_ *stage, w *world) {
 			w.commands["repair.status"] = "error: this meta server has just begun to lead"
 		},
-			"warning: cluster: it is not known yet how nodes and shards are", 0},
+			"warning: cluster: the state of nodes and shards is not known yet", 0},
 	} {
 		t.Run(name, simulated(func(t *testing.T, st *stage) {
 			w := newWorld(st.cluster)
@@ -144,7 +144,7 @@ func nextCommandsExist(t *testing.T, text string) {
 		for _, part := range strings.Split(next, ";") {
 			words := strings.Fields(part)
 			switch words[0] {
-			case "look", "raise", "free", "start", "data", "arion", "bring", "if":
+			case "look", "check", "raise", "free", "start", "data", "arion", "bring", "if":
 				continue
 			}
 			require.NotEmpty(t, command.Name(words), "the advice %q is no command", part)

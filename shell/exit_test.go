@@ -24,7 +24,7 @@ func TestFailures(t *testing.T) {
 		exit   int
 		shows  []string
 	}{
-		{"busy", "get a b", fails("GET", "ERR_BUSY"), command.ExitBusy, []string{"(ERR_BUSY)", "again in a moment"}},
+		{"busy", "get a b", fails("GET", "ERR_BUSY"), command.ExitBusy, []string{"(ERR_BUSY)", "in a moment"}},
 		{"denied", "get a b", fails("GET", "ERR_ACL_DENY"), command.ExitRefused, []string{"(ERR_ACL_DENY)"}},
 		{"read not answered", "get a b", silent("GET", false), command.ExitUnreachable, []string{"timeout <ms>"}},
 		{"incr not answered", "incr a b", silent("INCR", true), command.ExitInDoubt, []string{"may or may not have been executed", "read the record back"}},

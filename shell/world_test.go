@@ -81,7 +81,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"node.replace":         "node 775cb0fd53501e66 is given up, 127.0.0.1:9000 takes its place",
 		"node.resume":          cluster.Node(2).Addr() + " is active",
 		"shard.list":           shardsOfTemp(cluster),
-		"shard.split":          "temp.0 will split at slot 4000; shard.list shows how far it is",
+		"shard.split":          "temp.0 will split at slot 4000; shard.list shows the progress",
 		"partition.recover":    "temp.0 is formed anew from " + cluster.Node(0).Addr() + " at index 1842",
 		"shard.recover":        "temp.3 is formed anew from " + cluster.Node(0).Addr() + " at index 1842",
 		"repair.status":        "1 shards are not as they should be; the meta level is steady\n1.3  2 of 3 replicas at work",

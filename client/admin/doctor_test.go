@@ -98,8 +98,8 @@ func answerEach(fake *fakekv.Cluster, texts map[string]string) {
 
 func TestWhatTheLeaderSaysReachesTheFindings(t *testing.T) {
 	for finding, texts := range map[string]map[string]string{
-		"still reporting just begun":           {"repair.status": "error: just begun"},
-		"node n:1 it started empty":            {"node.refused": "n:1 waits: for its disk"},
+		"still reporting just begun": {"repair.status": "error: just begun"},
+		"node n:1 it has started with an empty directory, and is given no replicas yet": {"node.refused": "n:1 waits: for its disk"},
 		"node n:1 it is out of service":        {"node.drain-status": "n:1 draining stuck=1 stuck"},
 		"backups night the last backup failed": {"backup.plans": "[" + plan.Plan{Name: "night", Last: plan.Result{Error: "full"}}.Text() + "]"},
 		"table temp shards have no leader":     {"shard.list": "header\n1.0 0000-ffff 4 0 - - no leader"},

@@ -27,12 +27,12 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "incrby hincrby", Here: "incr"},
 	{Words: "decr", Here: "incr with a negative number"},
 	{Words: "cas", Here: "check_and_set"},
-	{Words: "select", Reason: "here it is scan, or use <table> to go to another table"},
-	{Words: "auth", Reason: "who you are is said when the shell starts: --cert, or a context of ctx add"},
+	{Words: "select", Reason: "in Arion, use scan, or use <table> to go to another table"},
+	{Words: "auth", Reason: "log in when you start the shell: with --cert, --user, ARION_TOKEN, or a profile of ctx add"},
 	{Words: "scard llen zcard strlen", Here: "sortkey_count, as the values of a hash key are records with sort keys"},
 	{Words: `lpush rpush lpop rpop lrange sadd srem smembers sismember zadd zrem zrange zscore xadd`,
 		Reason: "there are no lists and sets: a hash key holds records in the order of their sort keys; multi_set, multi_get_range and multi_del work on them"},
-	{Words: "subscribe psubscribe publish", Reason: "changes follows what becomes of a table's records"},
+	{Words: "subscribe psubscribe publish", Reason: "the command changes prints each change of a table"},
 	{Words: "multi exec watch_keys", Here: "check_and_mutate"},
 	{Words: "keys", Here: "scan --no_value"},
 	{Words: "dbsize", Here: "count_data"},
@@ -73,7 +73,7 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "disk_balance", Reason: "a node evens out the free space of its disks by itself"},
 	{Words: "recover",
 		Reason: "the meta servers keep the catalog in a raft group of their own; shard recover forms single shards anew, arion meta recover the metas"},
-	{Words: "partition_split", Reason: "table double has done it when it answers, so there is nothing to ask about or to pause"},
+	{Words: "partition_split", Reason: "table double is finished when it returns, so there is nothing to query or pause"},
 	{Words: "local_partition_split", Reason: "shard split divides data while it is served"},
 	{Words: "nodes_balancer", Reason: "cluster level lively balances; cluster plan shows what it would move"},
 	{Words: "nodes_migrator", Reason: "node drain moves everything off a node"},
@@ -93,7 +93,7 @@ func AdviceFor(word string) string {
 		switch {
 		case !slices.Contains(strings.Fields(e.Words), word):
 		case e.Here != "":
-			return "here it is " + e.Here
+			return "in Arion, use " + e.Here
 		default:
 			return e.Reason
 		}

@@ -20,7 +20,7 @@ import (
 
 // The exit statuses of commands, and of the shell that ran them.
 const (
-	ExitOK          = 0
+	ExitOK          = 0   // done
 	ExitFailed      = 1   // the operation failed on the server
 	ExitUsage       = 2   // usage error, nothing was sent
 	ExitUnreachable = 3   // meta or node not reached, or timeout: not applied
@@ -40,20 +40,20 @@ var remedies = []struct {
 }{
 	{client.ErrTableNotFound, ExitNotFound, "ls shows the tables; create <table> makes one"},
 	{client.ErrNotFound, ExitNotFound, ""},
-	{client.ErrInvalidArgument, ExitUsage, "help <command> shows what it takes"},
+	{client.ErrInvalidArgument, ExitUsage, "help <command> shows the arguments"},
 	{client.ErrTooLarge, ExitUsage, "split the value"},
-	{client.ErrBusy, ExitBusy, "the same command again in a moment"},
-	{client.ErrOverloaded, ExitBusy, "the same command again in a moment"},
+	{client.ErrBusy, ExitBusy, "repeat the command in a moment"},
+	{client.ErrOverloaded, ExitBusy, "repeat the command in a moment"},
 	{client.ErrDiskFull, ExitBusy, "node disk shows the disks; free space or add a node"},
 	{client.ErrDenied, ExitRefused, "whoami shows who you are logged in as; an administrator can give you the right with grant"},
 	{client.ErrDisabled, ExitRefused, "envs get shows what is switched off for the table; after dup switch, write to the other cluster"},
 	{client.ErrTimeout, ExitUnreachable, "node list shows which nodes are alive; timeout <ms> gives more time"},
 	{client.ErrUnavailable, ExitUnreachable, "node list shows which nodes are alive, and shard list which of them lead"},
 	{client.ErrNotSupported, ExitFailed, "server_info shows the versions: this server does not offer it"},
-	{client.ErrChangesLost, ExitFailed, "begin anew with --copy, and with new files for the output and the cursor"},
-	{admin.ErrTableExists, ExitFailed, "table show <table> tells what it is like"},
-	{admin.ErrBusy, ExitBusy, "the same command again in a moment"},
-	{admin.ErrFrozen, ExitBusy, "node list shows which nodes are alive: perhaps too few are"},
+	{client.ErrChangesLost, ExitFailed, "start again with --copy, and with new files for the output and the cursor"},
+	{admin.ErrTableExists, ExitFailed, "table show <table> shows its partitions and replicas"},
+	{admin.ErrBusy, ExitBusy, "repeat the command in a moment"},
+	{admin.ErrFrozen, ExitBusy, "node list shows whether enough nodes are alive"},
 	{admin.ErrNotReady, ExitUnreachable, "cluster metas lists the meta servers; a majority of them must be running"},
 	{admin.ErrState, ExitFailed, "ls -s all shows the state of the tables"},
 }
@@ -138,12 +138,12 @@ const NotMeta = "check --meta: it must name meta servers, not replica servers"
 // answer is a number without words.
 func refusedBecause(e *client.Error) string {
 	if e.Op == "incr" {
-		return "the value is no decimal number, or the sum does not fit into 64 bits"
+		return "the value is not a decimal number, or the sum does not fit into 64 bits"
 	}
 	if e.Op == "operate" {
 		return "an operation does not fit the type of its bin, or a name or value is not allowed"
 	}
-	return "the server takes no such arguments"
+	return "the server has rejected the arguments as invalid"
 }
 
 // refusals say what to make of a failure of administration where its code alone says
@@ -160,7 +160,7 @@ var refusals = []struct {
 		fits: silent, try: "does the server at TARGET run? node list and cluster metas show who is alive"},
 	{fits: silent, try: "check --meta: do the meta servers run? doctor tells which answer"},
 	{ops: "set-envs", fits: answered(code.VersionOutdated), try: "the same command again", exit: ExitBusy},
-	{ops: "control-bulk-load clear-bulk-load", fits: answered(code.InvalidState), try: "bulk_load status shows how far it is; bulk_load cancel TARGET --forced ends it"},
+	{ops: "control-bulk-load clear-bulk-load", fits: answered(code.InvalidState), try: "bulk_load status shows the progress; bulk_load cancel TARGET --forced ends it"},
 	{ops: "control-bulk-load", fits: answered(code.InactiveState), try: "bulk_load status shows how the last one has ended"},
 	{ops: "set-envs", fits: answered(code.InvalidParameters), try: "envs list shows what each env takes"},
 	{ops: "list-tables get-table query-table list-nodes cluster-info create-table", // no meta server is without them
@@ -207,8 +207,8 @@ func FailureOfAdmin(e *admin.Error, verb string) render.Failure {
 	}
 	if e.Unknown && (e.Op != "remote-command" || Changes(strings.Fields(verb))) {
 		f.Exit = ExitInDoubt
-		f.Cause += "; it may have been done, or may be yet"
-		f.Try = "look whether it happened before repeating"
+		f.Cause += "; it may have been done, or may still be done"
+		f.Try = "check whether it took effect before you repeat it"
 		if strings.HasSuffix(e.Op, "-table") {
 			f.Try += ": ls -s all"
 		}
@@ -363,7 +363,7 @@ func (c *Run) AfterStart(err error, what, try string) error {
 // type text commands and not verbs.
 func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 	if admin.IsUnknownOutcome(e) && Changes(strings.Fields(verb)) {
-		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "look whether it happened before repeating", Exit: ExitInDoubt}
+		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "check whether it took effect before you repeat it", Exit: ExitInDoubt}
 	}
 	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
 	if refusedAsAnonymous(e) {
@@ -371,7 +371,7 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 	}
 	if verb != "remote_command" {
 		f.Cause = InShell.Replace(f.Cause)
-		f.Try = cmp.Or(f.Try, "help "+verb+" shows what it takes")
+		f.Try = cmp.Or(f.Try, "help "+verb+" shows the arguments")
 	}
 	return f
 }

@@ -26,7 +26,7 @@ var commonFlags = []struct {
 	{"b64", "", "print keys and values as b64:…", false},
 	{"escape_all", "", "print every byte as \\xHH", false},
 	{"bytes", "", "print sizes in bytes, without units", false},
-	{"trace", "", "tell on stderr what is done for it: routing, connections, tries, answers", false},
+	{"trace", "", "log routing, connections, attempts and answers to standard error", false},
 	{"columns", "", "columns to show, separated by commas", true},
 	{"sort", "", "column to sort by; -column from high to low", true},
 	{"like", "", "rows with a cell that matches a regular expression", true},
@@ -38,8 +38,8 @@ const commonMark = "common"
 
 func addCommonFlags(flags *pflag.FlagSet, v *Verb) {
 	if v.Changes {
-		flags.Bool("yes", false, "do it without asking")
-		flags.Bool("dry_run", false, "say what would be done")
+		flags.Bool("yes", false, "do not ask for confirmation")
+		flags.Bool("dry_run", false, "show what would be done, and change nothing")
 	}
 	for _, f := range commonFlags {
 		if flags.Lookup(f.name) != nil {
@@ -156,7 +156,7 @@ func ParseDuration(text string) (time.Duration, error) {
 		d, err = time.ParseDuration(text + "ms")
 	}
 	if err != nil || d <= 0 {
-		return 0, Usagef(Quoted(text) + " is no duration; say 500ms, 10s or 1m")
+		return 0, Usagef(Quoted(text) + " is not a duration; use a form such as 500ms, 10s or 1m")
 	}
 	return d, nil
 }

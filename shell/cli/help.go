@@ -23,8 +23,8 @@ func HelpVerb() Verb {
 }
 
 const bytesHelp = `Keys and values: bare, "with \x00 escapes", 'literal', hex:00FF, b64:…, i64:42, file:path, - for standard input
-(after arion on a command line, quotes and escapes are those of the system's shell: say hex: or b64:;
-what a script did not write itself goes behind --literal: arion set k s --literal "$INPUT")`
+(On a command line, your own shell handles quotes and escapes, so write other bytes as hex: or b64:.
+Put untrusted input after --literal, as in: arion set k s --literal "$INPUT")`
 
 // takesBytes tells the verbs that work on keys or values.
 func (v *Verb) takesBytes() bool {

@@ -229,7 +229,7 @@ func Seconds(name, text string) (time.Duration, error) {
 		}
 	}
 	if err != nil || d < time.Second || d > math.MaxInt32*time.Second {
-		return 0, Usagef(fmt.Sprintf("%s is %q; say seconds, or 90s, 15m, 2h, 7d, 4w", name, text))
+		return 0, Usagef(fmt.Sprintf("%s is %q; give seconds, or a form such as 90s, 15m, 2h, 7d, 4w", name, text))
 	}
 	return d.Truncate(time.Second), nil
 }
@@ -243,7 +243,7 @@ func (c *Run) Moment(name string) (time.Time, error) {
 	}
 	age, err := Seconds(name, text)
 	if err != nil || IsNumber(text) { // 2024 is more likely a year than seconds
-		return time.Time{}, Usagef("--" + name + " " + Quoted(text) + " is no moment such as 2026-12-17T15:04:05Z, nor an age such as 90s, 2h or 7d")
+		return time.Time{}, Usagef("--" + name + " " + Quoted(text) + " is neither a time such as 2026-12-17T15:04:05Z nor an age such as 90s, 2h or 7d")
 	}
 	return time.Now().Add(-age), nil
 }
@@ -317,7 +317,7 @@ func IsNumber(arg string) bool {
 func (c *Run) TableArgument(n int) (string, error) {
 	table := c.Optional(n, c.Session.Table)
 	if table == "" {
-		return "", Usagef("no table is in use; say: use <table>, or name one")
+		return "", Usagef("no table is in use; choose one: use <table>, or name one")
 	}
 	return table, nil
 }

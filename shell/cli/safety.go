@@ -46,12 +46,12 @@ func (c *Run) Proceed(p Plan) (bool, error) {
 		return true, nil
 	case s.Interactive && !s.Enabled:
 		return false, &Refusal{Code: "READ_ONLY", What: c.Verb + ": administration is read-only",
-			Cause: "this would " + p.text(), Try: "enable, or the same with --yes; --dry-run only tells"}
+			Cause: "this would " + p.text(), Try: "type enable first, or add --yes; --dry-run shows what it would do"}
 	case s.Interactive && p.Object != "":
 		return c.confirm(p)
 	case !s.Interactive && p.Lost:
 		return false, &Refusal{Code: "NOT_CONFIRMED", What: c.Verb + ": this cannot be undone",
-			Cause: "it would " + p.text(), Try: "the same with --yes, after a look with --dry-run"}
+			Cause: "it would " + p.text(), Try: "preview it with --dry-run, then repeat it with --yes"}
 	}
 	return true, nil
 }

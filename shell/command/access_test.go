@@ -109,8 +109,8 @@ func TestMistakesChangeNoRights(t *testing.T) {
 			"user from u 10.0.0.1 somewhere":           "somewhere",
 			"oidc set https://id a --authority ca.crt": "file:PATH",
 			"token drop shop ''":                       "empty",
-			"can ada do read in temp":                  "no question",
-			"can ada read temp other":                  "no question",
+			"can ada do read in temp":                  "not understood",
+			"can ada read temp other":                  "not understood",
 			"can ada fly":                              "fly",
 		})
 		require.Empty(t, s.asked("access.change"))

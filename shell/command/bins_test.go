@@ -65,7 +65,7 @@ func TestMistakesAboutBins(t *testing.T) {
 			"bins get s digest:abcd":             "40 hexadecimal",
 			"bins del s digest:":                 "40 hexadecimal",
 			"bins get s int:1.5":                 "whole number",
-			"bins operate s k put a=1":           "no operation",
+			"bins operate s k put a=1":           "not an operation",
 			"bins operate s k write a":           "NAME=VALUE",
 			"bins operate s k remove a=1":        "NAME=VALUE",
 			"bins operate s k write a=1 read":    "name of a bin",

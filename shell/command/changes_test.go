@@ -237,7 +237,7 @@ func TestLostChangesAreNeverSkipped(t *testing.T) {
 		table.LoseHistory()
 		table.Put("b", "", "v")
 		for range 2 {
-			require.Contains(t, s.ends(ExitFailed, line), "begin anew with --copy")
+			require.Contains(t, s.ends(ExitFailed, line), "start again with --copy")
 			require.Equal(t, "a", changedKeys(t, s.read("f")))
 		}
 	})

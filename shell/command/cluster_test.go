@@ -23,7 +23,7 @@ func TestEveryMetaLevelCanBeSetAndRead(t *testing.T) {
 			require.Regexp(t, "^the level is "+level+`: \w`, s.ok("cluster level"))
 			from = level
 		}
-		s.rejects(map[string]string{"cluster level invalid": "no level", "cluster level ''": "no level"})
+		s.rejects(map[string]string{"cluster level invalid": "not a level", "cluster level ''": "not a level"})
 	})
 }
 

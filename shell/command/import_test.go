@@ -177,7 +177,7 @@ func TestResumedImportNeedsItsInput(t *testing.T) {
 		s.Stdin = strings.NewReader(file)
 		s.rejects(map[string]string{
 			"import x.csv" + resume:         "shorter than it was",
-			"import y.csv" + resume:         "no import of y.csv",
+			"import y.csv" + resume:         "does not belong to an import of y.csv",
 			"import - -F csv" + resume:      "standard input",
 			"import y.csv --resume missing": "missing",
 		})

@@ -23,7 +23,7 @@ func TestKeyEncodeAndDecode(t *testing.T) {
 		longest := strings.Repeat("k", key.MaxHashKeyLen)
 		s.ok("key encode " + longest + " s")
 		s.rejects(map[string]string{
-			"key encode k" + longest + " s": "too long", "key decode 00": "no key", "key decode 000261": "no key", "key decode 000": "not hexadecimal",
+			"key encode k" + longest + " s": "too long", "key decode 00": "not a stored key", "key decode 000261": "not a stored key", "key decode 000": "not hexadecimal",
 		})
 	})
 }

@@ -66,7 +66,7 @@ func TestProposalsThatCannotWorkAreNotSent(t *testing.T) {
 			"balance -g 1.0 -p move_pri -f a":             "--to is missing",
 			"balance -g 1.0 -p swap -f a -t b":            "swap",
 			"balance -g 1.4 -p move_pri -f a -t b":        "has 4 partitions",
-			"balance -g temp.-1 -p move_pri -f a -t b":    "is no partition",
+			"balance -g temp.-1 -p move_pri -f a -t b":    "is not a partition",
 			"balance -g 9.0 -p move_pri -f a -t b":        "no table with id 9",
 			"balance -g 1.0 -p copy_pri -f a -t b":        "the leader is " + node0,
 			"balance -g 1.0 -p copy_sec -t b -f " + node0: "has no follower",

@@ -36,7 +36,7 @@ func TestRefusedValueLeavesTheSessionAsItWas(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("timeout 1500")
 		s.ok("escape_all true")
-		s.rejects(map[string]string{"timeout 0": "no duration", "timeout ''": "no duration", "escape_all never": "never"})
+		s.rejects(map[string]string{"timeout 0": "not a duration", "timeout ''": "not a duration", "escape_all never": "never"})
 		require.Equal(t, "1500", s.ok("timeout"))
 		require.Equal(t, "true", s.ok("escape_all"))
 	})

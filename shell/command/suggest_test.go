@@ -25,6 +25,6 @@ func TestWordsOfOtherStoresLeadToVerbs(t *testing.T) {
 		v, _ := cli.Find(strings.Fields(strings.ReplaceAll(e.Here, ",", "")))
 		require.True(t, v != nil || e.Reason != "", "%s leads to %s", e.Words, e.Here)
 	}
-	require.Equal(t, "here it is import", cli.Suggestion([]string{"LOAD", "x.csv"}))
+	require.Equal(t, "in Arion, use import", cli.Suggestion([]string{"LOAD", "x.csv"}))
 	require.Contains(t, cli.Suggestion([]string{"disk-balance"}), "by itself")
 }

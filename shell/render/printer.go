@@ -38,7 +38,7 @@ func ParseFormat(text string) (Format, error) {
 		}
 		names[i] = string(f)
 	}
-	return "", fmt.Errorf("unknown output format %q; known are %s", text, strings.Join(names, ", "))
+	return "", fmt.Errorf("unknown output format %q; the choices are %s", text, strings.Join(names, ", "))
 }
 
 // Printer writes the results of commands. Results go to Out; footers and

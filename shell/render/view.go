@@ -193,7 +193,7 @@ type UnknownColumn struct {
 }
 
 func (e *UnknownColumn) Error() string {
-	return fmt.Sprintf("there is no column %q; known are %s", e.Name, strings.Join(e.Known, ", "))
+	return fmt.Sprintf("there is no column %q; the choices are %s", e.Name, strings.Join(e.Known, ", "))
 }
 
 func (r *pickedResult) column(name string) (int, error) {

@@ -78,7 +78,7 @@ func TestRawValueWithChosenColumns(t *testing.T) {
 func TestUnknownColumn(t *testing.T) {
 	for _, view := range []View{{Sort: "-x"}, {Columns: []string{"a", "x"}}} {
 		p := Printer{View: view}
-		require.EqualError(t, p.Begin(Shape{Columns: Columns("a", "b")}).Done(Summary{}), `there is no column "x"; known are a, b`)
+		require.EqualError(t, p.Begin(Shape{Columns: Columns("a", "b")}).Done(Summary{}), `there is no column "x"; the choices are a, b`)
 	}
 }
 

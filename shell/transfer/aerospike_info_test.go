@@ -76,7 +76,7 @@ func FuzzInfoAnswers(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, p := range parseMastered(text, "n") {
 			if p >= aerospike.Partitions {
-				t.Fatalf("there is no partition %d", p)
+				t.Fatalf("there is not a partition %d", p)
 			}
 		}
 		for _, peer := range parsePeers(text) {

@@ -87,7 +87,7 @@ func newBinaryReader(r io.Reader) (*binaryReader, error) {
 	b := &binaryReader{in: bufio.NewReaderSize(r, 1<<20)}
 	var head [len(binaryMagic) + 2]byte
 	if _, err := io.ReadFull(b.in, head[:]); err != nil || string(head[:len(binaryMagic)]) != binaryMagic {
-		return nil, errors.New("this is no binary export of arion")
+		return nil, errors.New("this is not a binary export of Arion")
 	}
 	if v := binary.LittleEndian.Uint16(head[len(binaryMagic):]); v != binaryVersion {
 		return nil, fmt.Errorf("version %d of the binary form is unknown", v)

@@ -208,7 +208,7 @@ func (m *mapper) binKey(r *row, c *cell) ([]byte, error) {
 	}
 	n, err := strconv.ParseInt(string(text), 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %.60q is no whole number of 64 bits; --key_type string takes it as text", c.name, text)
+		return nil, fmt.Errorf("%s: %.60q is not a whole number of 64 bits; --key_type string takes it as text", c.name, text)
 	}
 	return binary.BigEndian.AppendUint64([]byte{bins.ParticleInteger}, uint64(n)), nil
 }

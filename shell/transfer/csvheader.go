@@ -30,7 +30,7 @@ func ParseDelimiter(text string) (byte, error) {
 		return d, nil
 	}
 	if len(text) != 1 || text[0] > '~' || strings.ContainsAny(text, "\"\r\n") {
-		return 0, fmt.Errorf("--delimiter is %q; say tab, or one ASCII character other than a quote", text)
+		return 0, fmt.Errorf("--delimiter is %q; give tab, or one ASCII character other than a quote", text)
 	}
 	return text[0], nil
 }

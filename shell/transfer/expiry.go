@@ -66,7 +66,7 @@ func parseTime(text string, zone *time.Location, order string) (t time.Time, zon
 }
 
 func errNoTime(text string) error {
-	return fmt.Errorf("%q is no time like 2030-01-31T12:00:00Z, 2030-01-31 12:00 or 31 Jan 2030", text)
+	return fmt.Errorf("%q is not a time such as 2030-01-31T12:00:00Z, 2030-01-31 12:00 or 31 Jan 2030", text)
 }
 
 // atoi reads digits that a pattern has matched; none are 0.
@@ -95,7 +95,7 @@ func unixTime(n float64, text string) (time.Time, error) {
 	case 1e12 <= n && n < 1e13:
 		return time.UnixMilli(int64(n)), nil
 	}
-	return time.Time{}, fmt.Errorf("%s is no Unix time in seconds or milliseconds; format a spreadsheet's serial number as a date, and use --ttl_column for a duration", text)
+	return time.Time{}, fmt.Errorf("%s is not a Unix time in seconds or milliseconds; format a spreadsheet's serial number as a date, and use --ttl_column for a duration", text)
 }
 
 func parseDate(text, order string) (time.Time, error) {
@@ -111,7 +111,7 @@ func parseDate(text, order string) (time.Time, error) {
 		case order == "mdy" || second > 12:
 			layouts = []string{"1/2/2006"}
 		default:
-			return time.Time{}, fmt.Errorf("%q can begin with the day or with the month; say --date_order dmy or mdy", text)
+			return time.Time{}, fmt.Errorf("%q can begin with the day or with the month; give --date_order dmy or mdy", text)
 		}
 	}
 	for _, layout := range layouts {
@@ -152,7 +152,7 @@ func ParseTTL(text string) (time.Duration, error) {
 		seconds, ok = durationSeconds(strings.ToLower(text))
 	}
 	if !ok || math.IsNaN(seconds) || seconds > math.MaxInt32 {
-		return 0, fmt.Errorf("%q is no time to live like 3600, 90m, 12h, 7d or 2 weeks, of at most 68 years", text)
+		return 0, fmt.Errorf("%q is not a time to live such as 3600, 90m, 12h, 7d or 2 weeks, of at most 68 years", text)
 	}
 	return time.Duration(math.Ceil(max(0, seconds))) * time.Second, nil
 }

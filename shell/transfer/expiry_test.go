@@ -23,7 +23,7 @@ func TestSpellingsOfTimes(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"01/02/2031": "--date_order", "47932": "serial number", "2031-02-30": "is no time", "2031-03-25 25:00": "is no time", "2031-03-25 14:30 EST": "is no time",
+		"01/02/2031": "--date_order", "47932": "serial number", "2031-02-30": "is not a time", "2031-03-25 25:00": "is not a time", "2031-03-25 14:30 EST": "is not a time",
 		"1/2/31": "two-digit year", "31.12.35": "two-digit year", "31-Dec-35 14:30": "two-digit year", "Dec 31, 35": "two-digit year",
 	} {
 		_, _, err := parseTime(text, time.UTC, "")

@@ -26,13 +26,13 @@ func TestJSONLines(t *testing.T) {
 		{line: `{"hash_key":"z","value":"x","value":"y"}`, refused: `the field "value" appears more than once`},
 		{line: `{"hash_key":"z","value":"x",}`, refused: "it is not valid JSON"},
 		{line: `{"hash_key":"z","value":"x"`, refused: "the object is not closed"},
-		{line: `{"hash_key":"z","sort_key":"s","value":"x","tll_seconds":9}`, refused: "tll_seconds: no field is called so"},
+		{line: `{"hash_key":"z","sort_key":"s","value":"x","tll_seconds":9}`, refused: "tll_seconds: there is no such field"},
 		{line: `{"hash_key":"z","sort_key":"s","value":null}`, refused: "value: it is null"},
-		{line: `{"hash_key":"z","sort_key":"s","value":"x","ttl_seconds":"9x"}`, refused: `ttl_seconds: "9x" is no time to live`},
-		{line: `{"hash_key":"z","sort_key":"s","value":"x","expires":"soon"}`, refused: `expires: "soon" is no time like`},
+		{line: `{"hash_key":"z","sort_key":"s","value":"x","ttl_seconds":"9x"}`, refused: `ttl_seconds: "9x" is not a time to live`},
+		{line: `{"hash_key":"z","sort_key":"s","value":"x","expires":"soon"}`, refused: `expires: "soon" is not a time such as`},
 		{line: `{"hash_key":"z","value":{"utf8":"x","note":1}}`, refused: "value: an object with utf8 or b64 stands for bytes"},
 		{line: `{"hash_key":"z","value":{"utf8":null}}`, refused: "value: an object with utf8 or b64 stands for bytes"},
-		{line: `["z"]`, refused: "it is no JSON object"},
+		{line: `["z"]`, refused: "it is not a JSON object"},
 		{line: `{}`, refused: "it has no hash_key; its fields are none"},
 	} {
 		r, err := NewReader(JSONL, strings.NewReader("\n"+tc.line), Options{})

@@ -85,7 +85,7 @@ func eachMember(object []byte, f func(name string, value []byte) error) error {
 // each calls f for the members of an object, in their order. The values alias the object.
 func (m *memberReader) each(object []byte, f func(name string, value []byte) error) error {
 	if len(object) == 0 || object[0] != '{' {
-		return errors.New("it is no JSON object; --format names another format")
+		return errors.New("it is not a JSON object; --format names another format")
 	}
 	if clear(m.seen); m.seen == nil {
 		m.seen = map[string]bool{}

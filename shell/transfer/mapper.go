@@ -231,7 +231,7 @@ func (m *mapper) checkUnused(r *row, known string) error {
 		switch {
 		case c.used || !m.named() && remarks[c.folded]:
 		case r.json && !m.named():
-			return fmt.Errorf("%.60s: no field is called so; known are %s, and --ignore_columns leaves others out", c.name, known)
+			return fmt.Errorf("%.60s: there is no such field; the choices are %s, and --ignore_columns leaves others out", c.name, known)
 		case !c.unused:
 			c.unused = true
 			m.warnings.add(0, fmt.Sprintf("the column %.60q is not imported%s", c.name, m.adviceOn(c.folded)))

@@ -88,7 +88,7 @@ func (m *mapper) orderedParts(r *row, parts *OrderedParts) error {
 		case "partitions":
 			text, _ := r.word(c) // what cannot be read is no number either
 			if parts.Partitions, err = strconv.Atoi(cmp.Or(text, "0")); err != nil {
-				err = fmt.Errorf("partitions: %q is no whole number", text)
+				err = fmt.Errorf("partitions: %q is not a whole number", text)
 			}
 		case "version", "modifications", "written", "identity", "ephemeral":
 			m.warnings.add(0, "versions, times of writing and owners are not imported")

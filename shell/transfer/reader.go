@@ -79,9 +79,9 @@ func (o *Options) check() error {
 	case o.Set != "" && o.SetColumn != "":
 		return errors.New("--set and --set_column exclude each other")
 	case o.KeyType != "" && o.KeyType != "string" && o.KeyType != "int":
-		return fmt.Errorf("--key_type is %q; say string or int", o.KeyType)
+		return fmt.Errorf("--key_type is %q; give string or int", o.KeyType)
 	case o.DateOrder != "" && o.DateOrder != "dmy" && o.DateOrder != "mdy":
-		return fmt.Errorf("--date_order is %q; say dmy or mdy", o.DateOrder)
+		return fmt.Errorf("--date_order is %q; give dmy or mdy", o.DateOrder)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func ParseFormat(text string) (Format, error) {
 	case "json":
 		return JSONL, nil
 	}
-	return "", fmt.Errorf("unknown file format %q; known are jsonl, json, csv, tsv and binary", text)
+	return "", fmt.Errorf("unknown file format %q; the choices are jsonl, json, csv, tsv and binary", text)
 }
 
 // FormatOf guesses the form from the name of a file; jsonl when it says nothing.

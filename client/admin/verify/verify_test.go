@@ -48,5 +48,5 @@ func ExampleBackup() {
 	if err != nil {
 		log.Panic(err)
 	}
-	log.Printf("backup %s is sound: %d bytes", result.ID, result.Bytes)
+	log.Printf("backup %s is intact: %d bytes", result.ID, result.Bytes)
 }

@@ -23,15 +23,15 @@ import (
 func UserVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "grant <user> <role> [tables]", Short: "give a user a role, on a table, on those whose names begin so, or on everything",
+			Use: "grant <user> <role> [tables]", Short: "give a user a role on a table, on all tables with a prefix (shop*), or on everything (*)",
 			Example: "grant shop writer orders --dry-run\ngrant ada reader 'temp*' --part 'eu:*' --dry-run\ngrant olga operator --dry-run",
 			Min:     2, Max: 3, Run: runGrant(acl.DoGrant, "grant"), Flags: partFlag, Changes: true, Related: []string{"role list", "user list", "revoke"},
 		}, {
-			Use: "revoke <user> <role> [tables]", Short: "take a role back; tables as they were granted",
+			Use: "revoke <user> <role> [tables]", Short: "take a role from a user; name the tables as in the grant",
 			Example: "revoke shop writer orders --dry-run\nrevoke olga operator --dry-run",
 			Min:     2, Max: 3, Run: runGrant(acl.DoRevoke, "revoke"), Flags: partFlag, Changes: true, Related: []string{"user list"},
 		}, {
-			Use: "user list", Short: "list the users with their grants, and how they prove themselves",
+			Use: "user list", Short: "list the users, their grants and how they authenticate",
 			Example: "user list\nuser list -o json",
 			Run:     onRules(showUsers), Related: []string{"grant", "role list"},
 		}, {
@@ -47,15 +47,15 @@ func UserVerbs() []cli.Verb {
 			Example: "token list\ntoken list -o json",
 			Run:     onRules(showTokens),
 		}, {
-			Use: "token drop <user> [id]", Aliases: []string{"user drop_tokens"}, Short: "make a token worthless, or all of a user, also on open connections",
+			Use: "token drop <user> [id]", Aliases: []string{"user drop_tokens"}, Short: "revoke one or all tokens of a user, also on open connections",
 			Example: "token drop shop --dry-run\ntoken drop shop 5e3a91c0 --dry-run",
 			Min:     1, Max: 2, Run: runDropTokens, Changes: true,
 		}, {
-			Use: "user from <user> [network]...", Short: "say from which networks clients that can prove nothing are this user; none: from nowhere",
+			Use: "user from <user> [network]...", Short: "treat unauthenticated clients from these networks as this user; without networks, end that",
 			Example: "user from shop 10.1.0.0/16 --dry-run\nuser from shop --dry-run",
 			Min:     1, Max: cli.Unlimited, Run: runFrom, Changes: true,
 		}, {
-			Use: "user drop <user>", Short: "take everything from a user: grants, password, tokens, networks",
+			Use: "user drop <user>", Short: "remove a user with all grants, tokens, networks and the password",
 			Example: "user drop shop --dry-run\nuser drop shop --dry-run -o json",
 			Min:     1, Max: 1, Run: runDropUser, Changes: true,
 		},
@@ -74,11 +74,11 @@ func RoleVerbs() []cli.Verb {
 			Example: "role set auditor read,list --dry-run\nrole set auditor list --dry-run",
 			Min:     2, Max: 2, Run: runSetRole, Changes: true,
 		}, {
-			Use: "role quota <role>", Short: "limit what each user of a role takes of each server; 0 lifts a limit",
+			Use: "role quota <role>", Short: "limit the requests that each user of a role may send to each server; 0 lifts a limit",
 			Example: "role quota auditor --reads 1000 --connections 20 --dry-run\nrole quota auditor --reads 0 --dry-run",
 			Min:     1, Max: 1, Flags: quotaFlags, Run: runQuota, Changes: true, Related: []string{"role list"},
 		}, {
-			Use: "role from <role> [network]...", Short: "let a role count only for callers in these networks; none: everywhere",
+			Use: "role from <role> [network]...", Short: "restrict a role to callers from these networks; without networks, lift the restriction",
 			Example: "role from auditor 10.1.0.0/16 10.2.0.7 --dry-run\nrole from auditor --dry-run",
 			Min:     1, Max: cli.Unlimited, Run: runRoleFrom, Changes: true, Related: []string{"role list"},
 		}, {
@@ -90,11 +90,11 @@ func RoleVerbs() []cli.Verb {
 			Example: "oidc set https://id.example.com arion --dry-run\noidc set https://id.example.com arion --user_claim email --dry-run",
 			Min:     2, Max: 2, Flags: providerFlags, Run: runSetProvider, Changes: true, Related: []string{"oidc show", "grant"},
 		}, {
-			Use: "oidc show", Short: "show whose tokens are accepted",
+			Use: "oidc show", Short: "show the OpenID Connect provider whose tokens are accepted",
 			Example: "oidc show\noidc show -o json",
 			Run:     onRules(showProvider),
 		}, {
-			Use: "oidc drop", Short: "accept the provider's tokens no more",
+			Use: "oidc drop", Short: "stop accepting the provider's tokens",
 			Example: "oidc drop --dry-run\noidc drop --dry-run -o json",
 			Run:     runDropProvider, Changes: true,
 		}, {
@@ -102,7 +102,7 @@ func RoleVerbs() []cli.Verb {
 			Example: "can ada read temp\ncan ada do READ on temp --part eu:7\ncan olga control",
 			Min:     2, Max: 5, Flags: partFlag, Run: runCan, Related: []string{"whoami"},
 		}, {
-			Use: "whoami", Short: "show as whom the cluster sees this shell",
+			Use: "whoami", Short: "show the user that this shell is logged in as",
 			Example: "whoami\nwhoami -o json",
 			Run:     cli.Inspect(runWhoami), Related: []string{"can"},
 		},
@@ -157,7 +157,7 @@ func runSetRole(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return cli.Usagef(err.Error())
 	}
-	return changeRules(ctx, c, fmt.Sprintf("let the role %s mean %s", c.Text(0), rights), acl.Change{Do: acl.DoSetRole, Role: c.Text(0), Rights: rights})
+	return changeRules(ctx, c, fmt.Sprintf("give the role %s the rights %s", c.Text(0), rights), acl.Change{Do: acl.DoSetRole, Role: c.Text(0), Rights: rights})
 }
 
 func runDropRole(ctx context.Context, c *cli.Run) error {
@@ -171,7 +171,7 @@ func runFrom(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	return changeRules(ctx, c, fmt.Sprintf("take clients that prove nothing from %v for %s", from, c.Text(0)),
+	return changeRules(ctx, c, fmt.Sprintf("treat unauthenticated clients from %v as the user %s", from, c.Text(0)),
 		acl.Change{Do: acl.DoFrom, User: c.Text(0), From: from})
 }
 
@@ -252,7 +252,7 @@ func question(c *cli.Run) (right, table string, ok bool) {
 func runCan(ctx context.Context, c *cli.Run) error {
 	right, table, ok := question(c)
 	if !ok {
-		return cli.Usagef("that is no question; say `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
+		return cli.Usagef("the arguments are not understood; write `can USER RIGHT [TABLE]` or `can USER do RIGHT [on TABLE]`")
 	}
 	want, err := acl.ParseRights(right)
 	if err != nil {

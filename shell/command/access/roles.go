@@ -44,7 +44,7 @@ func runRoleFrom(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	return changeRules(ctx, c, fmt.Sprintf("let the role %s count from %s", c.Text(0), cmp.Or(commaList(from), "everywhere")),
+	return changeRules(ctx, c, fmt.Sprintf("allow the role %s from %s", c.Text(0), cmp.Or(commaList(from), "everywhere")),
 		acl.Change{Do: acl.DoRoleFrom, Role: c.Text(0), From: from})
 }
 
@@ -65,13 +65,13 @@ func runQuota(ctx context.Context, c *cli.Run) (err error) {
 		}
 		n, bad := strconv.ParseUint(text, 10, 31)
 		if bad != nil {
-			err = cli.Usagef(fmt.Sprintf("--%s %s is no limit; say a number from 0 to 2147483647", flag, text))
+			err = cli.Usagef(fmt.Sprintf("--%s %s is not a valid limit; give a number from 0 to 2147483647", flag, text))
 		}
 		return new(uint32(n))
 	}
 	q := acl.QuotaChange{Reads: limit("reads"), Writes: limit("writes"), Bytes: limit("bytes"), Connections: limit("connections")}
 	if q == (acl.QuotaChange{}) {
-		err = cli.Usagef("no limit is given; say --reads, --writes, --bytes or --connections")
+		err = cli.Usagef("no limit is given; give --reads, --writes, --bytes or --connections")
 	}
 	if err != nil {
 		return err

@@ -20,27 +20,27 @@ import (
 func BackupVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "backup create <to> [table...]", Short: "make a backup of tables, or of all, once or again and again",
+			Use: "backup create <to> [table...]", Short: "back up some or all tables, once or on a schedule",
 			Example: "backup create file:nightly temp --dry-run\nbackup create all --to file:nightly --dry-run\nbackup create s3://bucket/arion --every 24h --keep 7 --name nightly --dry-run",
 			Min:     1, Max: cli.Unlimited, Flags: backupFlags, Run: runBackup, Changes: true, Related: []string{"backup plans", "backup restore", "job list"},
 		}, {
-			Use: "backup plans", Short: "list the backups that are made, with how the last one ended",
+			Use: "backup plans", Short: "list the backup plans, and the result of each one's last backup",
 			Example: "backup plans\nbackup plans -o json",
 			Run:     cli.Inspect(runBackupPlans),
 		}, {
-			Use: "backup cancel <plan>", Short: "end a plan of backups, with the one under way; what is made stays",
+			Use: "backup cancel <plan>", Short: "end a backup plan and its running backup; completed backups are kept",
 			Example: "backup cancel nightly --dry-run\nbackup cancel once --dry-run",
 			Min:     1, Max: 1, Run: runCancelBackup, Changes: true,
 		}, {
-			Use: "backup list <from>", Short: "list the backups in a store",
+			Use: "backup list <from>", Short: "list the backups in a location",
 			Example: "backup list file:nightly\nbackup list file:nightly -o json",
 			Min:     1, Max: 1, Run: cli.Inspect(runListBackups), Related: []string{"backup restore", "backup verify"},
 		}, {
-			Use: "backup restore <from> <table|all>", Short: "make tables that begin with those of a backup",
+			Use: "backup restore <from> <table|all>", Short: "create new tables from a backup",
 			Example: "backup restore file:nightly temp --as temp2 --dry-run\nbackup restore file:nightly all --dry-run",
 			Min:     2, Max: 2, Flags: restoreFlags, Run: runRestore, Changes: true, Related: []string{"backup list", "job list"},
 		}, {
-			Use: "backup verify <from>", Short: "read a backup whole and say what is wrong with it; this program needs to see the store itself",
+			Use: "backup verify <from>", Short: "read a whole backup and report any damage; this machine must be able to reach the location",
 			Example: "backup verify file:///srv/backups/nightly\nbackup verify s3://bucket/arion --backup 20261217-030000",
 			Min:     1, Max: 1, Flags: verifyFlags, Run: runVerify,
 		},
@@ -48,24 +48,24 @@ func BackupVerbs() []cli.Verb {
 }
 
 func backupFlags(f *pflag.FlagSet) {
-	f.String("to", "", "the place; with it all arguments are tables, or the word all")
+	f.String("to", "", "location of the backup; the arguments are then table names, or the word all")
 	f.String("name", admin.DefaultPlan, "name of the plan")
-	f.String("every", "", "make one again and again, such as every 24h")
-	f.Int("keep", 0, "newest backups of the plan that stay; 0 = all")
-	f.BoolP("wait", "w", false, "wait until it is whole, showing how far it is")
+	f.String("every", "", "repeat the backup at this interval, such as 24h")
+	f.Int("keep", 0, "number of the plan's newest backups to keep; 0 = all")
+	f.BoolP("wait", "w", false, "wait until the backup is complete, and show its progress")
 }
 
 func restoreFlags(f *pflag.FlagSet) {
-	f.String("backup", "", "which one; without, the newest that has the table")
-	f.String("as", "", "name of the new table; without, that of the old one")
-	f.String("until", "", "go on with archived changes up to this moment, such as 2026-12-17T15:04:05Z, or latest")
-	f.IntP("replica_count", "r", 0, "replicas of its data; 0 = as before")
-	f.Bool("users", false, "with all: users and roles as well, but for those whose names are taken")
-	f.BoolP("wait", "w", false, "wait until it serves, showing how far it is")
+	f.String("backup", "", "id of the backup; default: the newest that has the table")
+	f.String("as", "", "name of the new table; default: its name in the backup")
+	f.String("until", "", "replay the archived changes up to this time, such as 2026-12-17T15:04:05Z, or latest")
+	f.IntP("replica_count", "r", 0, "number of replicas; 0 = as in the backup")
+	f.Bool("users", false, "with all: also restore the users and roles whose names are not taken")
+	f.BoolP("wait", "w", false, "wait until it serves, and show its progress")
 }
 
 func verifyFlags(f *pflag.FlagSet) {
-	f.String("backup", "", "which one; without, the newest")
+	f.String("backup", "", "id of the backup; default: the newest")
 	f.String("key_file", "", "the servers' backup.key_file, if backups are encrypted")
 }
 
@@ -79,7 +79,7 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 	if text := c.FlagText("every"); text != "" {
 		var err error
 		if every, err = time.ParseDuration(text); err != nil || every < time.Minute {
-			return cli.Usagef("--every " + cli.Quoted(text) + " is no time of a minute or more, such as 24h")
+			return cli.Usagef("--every " + cli.Quoted(text) + " is not an interval of a minute or more, such as 24h")
 		}
 	}
 	to, name, tables := c.Text(0), c.FlagText("name"), c.Texts(1)
@@ -110,7 +110,7 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
-		return c.Done(render.Summary{Text: fmt.Sprintf("backup %s is whole: %d bytes, %d of them sent", id, made.Bytes, made.Sent),
+		return c.Done(render.Summary{Text: fmt.Sprintf("backup %s is complete: %d bytes, %d of them sent", id, made.Bytes, made.Sent),
 			Fields: append(fields, render.Field{Name: "bytes", Value: made.Bytes}, render.Field{Name: "sent", Value: made.Sent})})
 	})
 }
@@ -146,7 +146,7 @@ func runBackupPlans(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 }
 
 func runCancelBackup(ctx context.Context, c *cli.Run) error {
-	p := cli.Plan{Act: "make no more backups by plan " + cli.Quoted(c.Text(0))}
+	p := cli.Plan{Act: "end the backup plan " + cli.Quoted(c.Text(0))}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		return c.Message(a.CancelJob(ctx, admin.JobBackup, c.Text(0)))
 	})
@@ -180,5 +180,5 @@ func runVerify(ctx context.Context, c *cli.Run) error {
 	if bar.End(); err != nil {
 		return err
 	}
-	return c.Done(render.Summary{Local: true, Text: fmt.Sprintf("backup %s is sound: %d bytes", r.ID, r.Bytes), Fields: []render.Field{{Name: "backup", Value: r.ID}, {Name: "bytes", Value: r.Bytes}}})
+	return c.Done(render.Summary{Local: true, Text: fmt.Sprintf("backup %s is intact: %d bytes", r.ID, r.Bytes), Fields: []render.Field{{Name: "backup", Value: r.ID}, {Name: "bytes", Value: r.Bytes}}})
 }

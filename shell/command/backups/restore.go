@@ -94,7 +94,7 @@ func restored(c *cli.Run, o admin.RestoreOptions, r *admin.RestorePlan) error {
 		}
 		tables = append(tables, table)
 	}
-	text := "job list shows how far it is"
+	text := "job list shows the progress"
 	if c.FlagOn("wait") {
 		text = "restored"
 	}

@@ -24,7 +24,7 @@ import (
 // AerospikeVerbs bring data from Aerospike.
 func AerospikeVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "copy_aerospike <address> [namespace]", Short: "copy a namespace of a running Aerospike into the table, which is one of bins",
+		Use: "copy_aerospike <address> [namespace]", Short: "copy a namespace of a running Aerospike into the table, which must have the model bins",
 		Example: "copy_aerospike 10.0.0.5:3000\ncopy_aerospike 10.0.0.5:3000 shop --rate 20000 --cursor_file /tmp/shop.cursor",
 		Min:     1, Max: 2, Flags: copyAerospikeFlags, Run: runCopyAerospike, Related: []string{"copy_data"},
 	}}
@@ -33,7 +33,7 @@ func AerospikeVerbs() []cli.Verb {
 func copyAerospikeFlags(f *pflag.FlagSet) {
 	f.String("set", "", "only this set")
 	f.String("since", "", "only records written since this time; deletes are not seen")
-	f.Int("rate", 0, "at most so many records a second")
+	f.Int("rate", 0, "maximum records per second")
 	f.String("cursor_file", "", "keeps the progress; with an existing file the copy resumes")
 	f.String("source_user", "", "user of Aerospike")
 	f.String("source_password_file", "", "file with that user's password")
@@ -84,7 +84,7 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	}
 	if p.End(); err != nil {
 		// Not wrapped: the shell would explain a failure of Aerospike as one of its own cluster.
-		return cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: c.Verb + ": " + err.Error(), Try: "the same command again; with --cursor_file it resumes"})
+		return cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: c.Verb + ": " + err.Error(), Try: "repeat the command; with --cursor_file it resumes"})
 	}
 	text := fmt.Sprintf("%s, %s and %s copied to %s", plural.Count(records, "record"), plural.Count(indexes, "index"), plural.Count(scripts, "script"), cli.Quoted(a.To.Name()))
 	if refused > 0 {

@@ -37,7 +37,7 @@ func Verbs() []cli.Verb {
 			Example: "clear_data --dry-run\nclear_data -h prefix -x tmp- --dry-run\nclear_data --before 30d -f",
 			Flags:   clearDataFlags, Run: runClearData, Changes: true, Deletes: true,
 		}, {
-			Use: "data_size [table]", Short: "show how much room tables take, by partition with -d",
+			Use: "data_size [table]", Short: "show the disk space of tables, or with -d that of each shard",
 			Example: "data_size\ndata_size temp -d --sort -bytes",
 			Aliases: []string{"app_disk", "table disk"}, Max: 1, Flags: dataSizeFlags, Run: cli.Inspect(runDataSize), Related: []string{"table stat", "count_data"},
 		},
@@ -49,9 +49,9 @@ func copyFlags(f *pflag.FlagSet) {
 	f.StringP("target_app_name", "a", "", "table to copy to (required)")
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
-	f.IntP("max_batch_count", "b", 500, "records of one step")
-	f.BoolP("no_overwrite", "n", false, "leave records that the other table has (not atomic for an empty hash key)")
-	f.BoolP("no_ttl", "e", false, "let the copies live for ever")
+	f.IntP("max_batch_count", "b", 500, "records per batch")
+	f.BoolP("no_overwrite", "n", false, "keep records that the target already has (not atomic for an empty hash key)")
+	f.BoolP("no_ttl", "e", false, "copy the records without their TTLs")
 }
 
 // runCopyData scans the table and writes each page to the target. The copy is not a snapshot, and
@@ -194,8 +194,8 @@ func lookAndSet(ctx context.Context, t *client.Table, row client.Row) (written b
 func clearDataFlags(f *pflag.FlagSet) {
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
-	f.String("before", "", "only what was last written before this moment, or longer ago, such as 30d; not together with filters")
-	f.IntP("max_batch_count", "b", 500, "records of one step")
+	f.String("before", "", "only records last written before this time, or more than this long ago, such as 30d; cannot be combined with filters")
+	f.IntP("max_batch_count", "b", 500, "records per batch")
 	f.BoolP("force", "f", false, "the same as --yes, as the Pegasus shell has it")
 }
 
@@ -213,7 +213,7 @@ func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what st
 	}
 	switch {
 	case c.Flags.Changed("before") && !wipe.All:
-		err = cli.Usagef("--before goes with no filter")
+		err = cli.Usagef("--before cannot be combined with a filter")
 	case c.Flags.Changed("before"): // which is not counted: it would take long, and this does not
 		if wipe.Before, err = c.Moment("before"); time.Until(wipe.Before) > clockLeeway {
 			err = cli.Usagef("--before " + cli.Quoted(c.FlagText("before")) + " is in the future, so every record matches; to delete them all, leave it out")
@@ -243,7 +243,7 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 	selected.NoValue = true
 	table := c.Session.Table
 	if table == "" {
-		return cli.Usagef("no table is in use; say: use <table>")
+		return cli.Usagef("no table is in use; choose one: use <table>")
 	}
 	what, wipe, err := clearing(ctx, c, selected)
 	if err != nil {

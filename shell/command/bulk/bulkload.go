@@ -20,23 +20,23 @@ func LoadVerbs() []cli.Verb {
 			Example: "bulk_load start temp file:loads/onebox/temp --dry-run\nbulk_load start temp s3://bucket/loads/onebox/temp --wait --dry-run",
 			Aliases: []string{"start_bulk_load"}, Min: 2, Max: 2, Flags: bulkLoadFlags, Run: runStartLoad, Changes: true, Related: []string{"bulk_load status", "import"},
 		}, {
-			Use: "bulk_load status [table]", Short: "show how far bulk loads are, or how the last ones ended",
+			Use: "bulk_load status [table]", Short: "show the progress of bulk loads, or the results of the last ones",
 			Example: "bulk_load status\nbulk_load status temp -o json",
 			Aliases: []string{"query_bulk_load_status", "bulk_load query"}, Max: 1, Run: cli.Inspect(runLoadStatus),
 		}, {
-			Use: "bulk_load pause <table>", Short: "load no more records for now",
+			Use: "bulk_load pause <table>", Short: "pause a bulk load",
 			Example: "bulk_load pause temp --dry-run\nbulk_load pause temp --dry-run -o json",
 			Aliases: []string{"pause_bulk_load"}, Min: 1, Max: 1, Run: runControlLoad("pause", admin.LoadPause), Changes: true,
 		}, {
-			Use: "bulk_load resume <table>", Short: "go on with a paused bulk load",
+			Use: "bulk_load resume <table>", Short: "resume a paused bulk load",
 			Example: "bulk_load resume temp --dry-run\nbulk_load resume temp --dry-run -o json",
 			Aliases: []string{"restart_bulk_load", "bulk_load restart"}, Min: 1, Max: 1, Run: runControlLoad("resume", admin.LoadResume), Changes: true,
 		}, {
-			Use: "bulk_load cancel <table>", Short: "end a bulk load; once records are in the table only with --forced, and they stay",
+			Use: "bulk_load cancel <table>", Short: "cancel a bulk load; once it has loaded records this needs --forced, and they are kept",
 			Example: "bulk_load cancel temp --dry-run\nbulk_load cancel temp --forced --dry-run",
 			Aliases: []string{"cancel_bulk_load"}, Min: 1, Max: 1, Flags: cancelLoadFlags, Run: runCancelLoad, Changes: true,
 		}, {
-			Use: "bulk_load clear <table>", Short: "forget how the last bulk load has ended",
+			Use: "bulk_load clear <table>", Short: "clear the result of the last bulk load",
 			Example: "bulk_load clear temp --dry-run\nbulk_load clear temp --dry-run -o json",
 			Aliases: []string{"clear_bulk_load"}, Min: 1, Max: 1, Run: runClearLoad, Changes: true,
 		},
@@ -45,7 +45,7 @@ func LoadVerbs() []cli.Verb {
 
 func bulkLoadFlags(f *pflag.FlagSet) {
 	f.Int("data_version", 1, "form of the values in the files; 0 for files made for Pegasus 1.x")
-	f.BoolP("wait", "w", false, "wait until it has ended, showing how far it is")
+	f.BoolP("wait", "w", false, "wait until it has ended, and show its progress")
 }
 
 func cancelLoadFlags(f *pflag.FlagSet) {
@@ -73,7 +73,7 @@ func runStartLoad(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		if !c.FlagOn("wait") {
-			return c.Done(render.Summary{Text: "table " + cli.Quoted(table) + " is being loaded; bulk_load status shows how far it is"})
+			return c.Done(render.Summary{Text: "table " + cli.Quoted(table) + " is being loaded; bulk_load status shows the progress"})
 		}
 		if err := a.WaitStarted(ctx, admin.JobBulkLoad, table); err != nil {
 			return err

@@ -28,8 +28,8 @@ func CopyClusterVerbs() []cli.Verb {
 func copyClusterFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "copy_cluster.cursor", "where progress is kept, so that the same command goes on after an interruption")
 	f.IntP("replica_count", "r", 0, "replicas of the new tables; 0 = as many as in the source")
-	f.IntP("lanes", "l", walk.CountLanes, "parts of a table worked on at a time")
-	f.Float64("rate", 0, "most records a second that are read from the source; 0 = no limit")
+	f.IntP("lanes", "l", walk.CountLanes, "number of parts of a table that are copied in parallel")
+	f.Float64("rate", 0, "maximum records per second to read from the source; 0 = no limit")
 }
 
 // clusterCursor is the content of the cursor file. It stays after success, so that repeating the

@@ -140,7 +140,7 @@ func endingWarnings(c *cli.Run) []string {
 // exportStream writes nothing but records to standard output. The summary goes to standard error.
 func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *walk.Walk, e *exporter) error {
 	if c.Flags.Changed("resume") {
-		return cli.Usagef("what went to standard output cannot be gone on with; export to a file to resume")
+		return cli.Usagef("an export to standard output cannot be resumed; export to a file to resume")
 	}
 	w.Path = "" // nothing to resume from
 	if err := e.run(ctx, w, format, c.Session.Printer.Out); err != nil {
@@ -213,7 +213,7 @@ func BinFileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:     "bins export <file>",
-			Short:   "write the records of named values to a file, - for standard output, one a line as JSON",
+			Short:   "write the records of the table to a file as JSON Lines, - for standard output",
 			Example: "bins export /tmp/users.jsonl\nbins export - -q",
 			Min:     1, Max: 1, Flags: binsExportFlags, Run: runBinsExport, Related: []string{"bins import"},
 		}, {

@@ -172,7 +172,7 @@ func (m *importer) open(path string) error {
 	case in == nil:
 		return cli.Usagef("standard input is the terminal or the script itself; give a file, or say: arion " + m.c.Verb + " - < FILE")
 	case m.c.Flags.Changed("resume"):
-		return cli.Usagef("standard input cannot be gone on with; import a file to resume")
+		return cli.Usagef("an import from standard input cannot be resumed; import a file to resume")
 	}
 	if isFileAt(in, m.rejectsPath) { // each reject would be read and rejected again, until the disk is full
 		return cli.Usagef("the rejects would be appended to the input; name another file with --rejects")
@@ -202,7 +202,7 @@ func (m *importer) skipDone(path string) error {
 	}
 	var saved importState
 	if err := json.Unmarshal(b, &saved); err != nil || saved.Format < 1 || saved.Format > importFormat || saved.File != m.state.File {
-		return cli.Usagef("--resume: " + path + " is of no import of " + m.state.File)
+		return cli.Usagef("--resume: " + path + " does not belong to an import of " + m.state.File)
 	}
 	if saved.Table != m.state.Table {
 		return cli.Usagef("--resume: that import went into table " + cli.Quoted(saved.Table))

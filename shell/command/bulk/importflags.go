@@ -70,11 +70,11 @@ func sharedImportFlags(f *pflag.FlagSet) {
 	f.Bool("no_escapes", false, "csv: take cells as they stand; the default when columns are named")
 	f.Bool("escapes", false, "csv: undo \\xHH and hex:, as export writes them; default: if export wrote the file")
 	f.Bool("dry_run", false, "check the file and show how its first records would be stored")
-	f.IntP("max_batch_count", "b", 2000, "records of one step")
-	f.Float64("rate", 0, "most records a second; 0 = no limit")
+	f.IntP("max_batch_count", "b", 2000, "records per batch")
+	f.Float64("rate", 0, "maximum records per second; 0 = no limit")
 	f.String("rejects", "", "file for what cannot be read or is refused; default: FILE.rejects")
 	f.Int64("max_errors", 0, "give up after so many rejects; 0 = never")
-	f.String("resume", "", "file to go on from, as an interrupted run names it")
+	f.String("resume", "", "continue from the progress file that an interrupted run has named")
 }
 
 // readOptions returns what the flags say of the file. A flag that the verb lacks counts as not given.
@@ -94,7 +94,7 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	}
 	if c.Flags.Changed("ttl") {
 		if o.TTL, err = transfer.ParseTTL(c.FlagText("ttl")); err != nil || strings.HasPrefix(c.FlagText("ttl"), "-") {
-			return o, cli.Usagef("--ttl is " + cli.Quoted(c.FlagText("ttl")) + "; say seconds, or 90m, 12h, 7d, 4w")
+			return o, cli.Usagef("--ttl is " + cli.Quoted(c.FlagText("ttl")) + "; give seconds, or a form such as 90m, 12h, 7d, 4w")
 		}
 	}
 	if c.FlagOn("no_ttl") && (c.Flags.Changed("ttl") || o.ExpiresColumn+o.TTLColumn != "") {
@@ -102,7 +102,7 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	}
 	if zone := c.FlagText("time_zone"); zone != "" {
 		if o.Zone, err = time.LoadLocation(zone); err != nil {
-			return o, cli.Usagef("--time_zone " + cli.Quoted(zone) + " is unknown; say a name such as Europe/Berlin, UTC or Local")
+			return o, cli.Usagef("--time_zone " + cli.Quoted(zone) + " is unknown; give a name such as Europe/Berlin, UTC or Local")
 		}
 	}
 	return o, nil

@@ -17,17 +17,17 @@ import (
 // OxiaVerbs bring data from Oxia.
 func OxiaVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "copy_oxia <address> [namespace]", Short: "copy a namespace of a running Oxia into the table, which is an ordered one",
+		Use: "copy_oxia <address> [namespace]", Short: "copy a namespace of a running Oxia into the table, which must have the model ordered",
 		Example: "copy_oxia 10.0.0.5:6648\ncopy_oxia 10.0.0.5:6648 pulsar --cursor_file /tmp/pulsar.cursor --follow",
 		Min:     1, Max: 2, Flags: copyOxiaFlags, Run: runCopyOxia, Related: []string{"copy_data"},
 	}}
 }
 
 func copyOxiaFlags(f *pflag.FlagSet) {
-	f.String("token", "", "to show to Oxia")
+	f.String("token", "", "token for logging in to Oxia")
 	f.StringArray("index", nil, "a secondary index to copy; may be repeated, since Oxia does not tell which there are")
-	f.Bool("follow", false, "go on with what changes, until q or an interrupt")
-	f.String("cursor_file", "", "where it is kept how far this is; one that is there is gone on with")
+	f.Bool("follow", false, "keep copying changes until you press q or Ctrl-C")
+	f.String("cursor_file", "", "file that records the progress; if it exists, the copy resumes from it")
 }
 
 // OxiaCursor is the content of a cursor file. Copy identifies the work, because with the cursor of

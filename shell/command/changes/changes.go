@@ -31,18 +31,18 @@ import (
 // Verbs returns the commands that follow the changes of a table.
 func Verbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "changes [table]", Short: "follow what becomes of a table's records, a line of JSON for each; q ends it",
+		Use: "changes [table]", Short: "print each change of a table as a line of JSON, until you press q",
 		Example: "changes temp -n 1 --copy\nchanges temp --copy --to /tmp/temp.changes -n 1",
 		Max:     1, Flags: changesFlags, Run: runChanges, Related: []string{"envs set", "export"},
 	}}
 }
 
 func changesFlags(f *pflag.FlagSet) {
-	f.String("to", cli.StdStream, "where the lines go: a file, nats://HOST:PORT/SUBJECT, or - for standard output; a file or subject is gone on with")
-	f.String("cursor_file", "", "where it is kept how far this is; without, beside the file")
-	f.Bool("follow", false, "go on until q or an interrupt, as it does anyway without --count")
-	f.Bool("copy", false, "begin with the records as they are")
-	f.IntP("count", "n", 0, "end after so many changes, with a cursor file at the end of their page; 0 = never")
+	f.String("to", cli.StdStream, "where the lines go: a file, nats://HOST:PORT/SUBJECT, or - for standard output; a file or subject resumes where the last run ended")
+	f.String("cursor_file", "", "file that records the progress; default: beside the output file")
+	f.Bool("follow", false, "run until you press q or Ctrl-C, which is the default without --count")
+	f.Bool("copy", false, "begin with a copy of all existing records")
+	f.IntP("count", "n", 0, "stop after this many changes, or with a cursor file at the end of their page; 0 = never")
 	natsFlags(f)
 }
 

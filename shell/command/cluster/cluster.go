@@ -19,7 +19,7 @@ import (
 func Verbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "cluster info", Short: "show the cluster's name, metas and state",
+			Use: "cluster info", Short: "show the cluster's name, meta servers and state",
 			Example: "cluster info\ncluster_info -o json",
 			Aliases: []string{"cluster_info"}, Flags: cli.JSONFlag, Run: cli.Inspect(runClusterInfo),
 		}, {
@@ -27,11 +27,11 @@ func Verbs() []cli.Verb {
 			Example: "cluster level\nset_meta_level lively --dry-run\nget_meta_level",
 			Aliases: []string{"get_meta_level", "set_meta_level", "meta_level", "meta_level set"}, Max: 1, Run: runLevel, Changes: true,
 		}, {
-			Use: "cluster plan", Short: "show what level lively would move, without moving it",
+			Use: "cluster plan", Short: "show the moves that balancing would make, without making them",
 			Example: "cluster plan\ncluster plan -o json",
 			Aliases: []string{"balance_plan"}, Run: metaReport("balance.plan", "what", "shard", "from", "to"), Related: []string{"cluster level", "balance"},
 		}, {
-			Use: "cluster status", Short: "show the shards that are not as they should be, and what is done about it",
+			Use: "cluster status", Short: "show the unhealthy shards, and what their repair waits for",
 			Example: "cluster status\nwatch 2s cluster status -n 1",
 			Run:     metaReport("repair.status", "shard", "trouble"), Related: []string{"doctor"},
 		}, {
@@ -39,7 +39,7 @@ func Verbs() []cli.Verb {
 			Example: "cluster settings\ncluster settings copies 16 --dry-run",
 			Max:     2, Run: runSettings, Changes: true,
 		}, {
-			Use: "cluster restart", Short: "help with restarting the nodes one by one: relieve, wait for the restart, resume",
+			Use: "cluster restart", Short: "guide a rolling restart: drain each node's leaders, wait until you have restarted it, and resume it",
 			Example: "cluster restart --dry-run\ncluster restart --node 127.0.0.1:34801 --dry-run",
 			Flags:   restartFlags, Run: runRollingRestart, Changes: true, Related: []string{"node drain"},
 		},
@@ -65,7 +65,7 @@ func runClusterInfo(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 }
 
 var levelMeanings = map[admin.Level]string{
-	admin.LevelStopped: "no client may ask: the whole cluster stops answering",
+	admin.LevelStopped: "the meta servers refuse all clients",
 	admin.LevelBlind:   "deaths of nodes are not acted upon",
 	admin.LevelFrozen:  "nothing moves and no table can be made",
 	admin.LevelSteady:  "repair, but no balancing",
@@ -86,7 +86,7 @@ func runLevel(ctx context.Context, c *cli.Run) error {
 	}
 	to, err := admin.ParseLevel(strings.TrimPrefix(c.Text(0), "fl_"))
 	if err != nil {
-		return cli.Usagef(fmt.Sprintf("%q is no level; known are stopped, blind, freezed, steady and lively", c.Text(0)))
+		return cli.Usagef(fmt.Sprintf("%q is not a level; the choices are stopped, blind, freezed, steady and lively", c.Text(0)))
 	}
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		old, err := a.Level(ctx)

@@ -12,7 +12,7 @@ import (
 func diskVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "node add_disk <node> <directory>", Short: "take an empty directory on a node into use for replicas; TAG:DIR names it",
+			Use: "node add_disk <node> <directory>", Short: "add an empty directory of a node as a disk for replicas; TAG:DIR also gives it a name",
 			Example: "node add_disk 127.0.0.1:34801 /mnt/ssd2/arion --dry-run\nnode add_disk 127.0.0.1:34801 fast:/mnt/ssd2/arion --dry-run",
 			Min:     2, Max: 2, Run: runAddDisk, Changes: true, Related: []string{"node disk", "node remove_disk"},
 		}, {

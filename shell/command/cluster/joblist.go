@@ -24,7 +24,7 @@ func JobVerbs() []cli.Verb {
 			Example: "job show split:temp.0\njob show drain:127.0.0.1:34803 -o json",
 			Min:     1, Max: 1, Run: onJob(runJobShow),
 		}, {
-			Use: "job wait <job>", Short: "wait until a job is done, showing how far it is",
+			Use: "job wait <job>", Short: "wait until a job is done, and show its progress",
 			Example: "job wait split:temp.0\njob wait drain:127.0.0.1:34803",
 			Min:     1, Max: 1, Run: onJob(runJobWait),
 		}, {
@@ -124,7 +124,7 @@ func runJobCancel(ctx context.Context, c *cli.Run, kind, object string) error {
 	case admin.JobBulkLoad:
 		return cli.Usagef("bulk_load cancel " + object + " ends it")
 	case admin.JobCompact:
-		return cli.Usagef("a compaction cannot be called off; it ends by itself, and job wait " + c.Text(0) + " waits for it")
+		return cli.Usagef("a compaction cannot be cancelled; it ends by itself, and job wait " + c.Text(0) + " waits for it")
 	case admin.JobBackup:
 		p.Radius = "its plan ends too, and makes no further backups"
 	}

@@ -13,7 +13,7 @@ import (
 func MetaVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "cluster events [subject]", Short: "show who failed, what moved and who changed what, of all or of one table or node",
+			Use: "cluster events [subject]", Short: "show failures, elections, moves and changes, of the cluster or of one table or node",
 			Example: "cluster events\ncluster events temp\ncluster events 127.0.0.1:34801 -n 0",
 			Max:     1, Flags: eventsFlags, Run: cli.Inspect(runEvents), Related: []string{"doctor"},
 		}, {
@@ -21,7 +21,7 @@ func MetaVerbs() []cli.Verb {
 			Example: "cluster versions\ncluster versions -o json",
 			Run:     metaVerb("upgrade.status"), Related: []string{"cluster finalize", "cluster restart"},
 		}, {
-			Use: "cluster finalize", Short: "end an upgrade: switch new formats on, after which no server can go back",
+			Use: "cluster finalize", Short: "finish an upgrade by turning on new formats; no server can be downgraded afterwards",
 			Example: "cluster finalize --dry-run\ncluster finalize --dry-run -o json",
 			Run:     runFinalize, Changes: true, Related: []string{"cluster versions"},
 		}, {
@@ -29,7 +29,7 @@ func MetaVerbs() []cli.Verb {
 			Example: "cluster metas\ncluster metas -o json",
 			Run:     metaVerb("meta.list"), Related: []string{"cluster add_meta", "cluster remove_meta"},
 		}, {
-			Use: "cluster add_meta <address>", Short: "make a place for a new meta server; start it with meta.join then",
+			Use: "cluster add_meta <address>", Short: "add a meta server to the group; then start it with meta.join = true",
 			Example: "cluster add_meta 10.0.0.4:34601 --dry-run\ncluster add_meta 10.0.0.4:34601 --dry-run -o json",
 			Min:     1, Max: 1, Run: runAddMeta, Changes: true,
 		}, {

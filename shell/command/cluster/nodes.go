@@ -24,7 +24,7 @@ func NodeVerbs() []cli.Verb {
 			Example: "node list -d\nnodes -s unalive\nnode list -d --sort -leaders",
 			Aliases: []string{"nodes"}, Flags: nodesFlags, Run: runNodes, Related: []string{"doctor", "top"},
 		}, {
-			Use: "node drain <node>", Short: "move everything off a node before it goes; --leaders before it only restarts",
+			Use: "node drain <node>", Short: "move all replicas off a node before removing it, or with --leaders only its leaders before a restart",
 			Example: "node drain 127.0.0.1:34803 --dry-run\nnode drain 127.0.0.1:34803 --leaders --dry-run",
 			Min:     1, Max: 1, Flags: drainFlags, Run: runDrain, Changes: true, Related: []string{"node resume", "node drain_status"},
 		}, {
@@ -32,7 +32,7 @@ func NodeVerbs() []cli.Verb {
 			Example: "node resume 127.0.0.1:34803 --dry-run\nnode resume 127.0.0.1:34803 --dry-run -o json",
 			Min:     1, Max: 1, Run: nodeVerb("take back into service", false, (*admin.Admin).ResumeNode), Changes: true,
 		}, {
-			Use: "node drain_status [node]", Short: "show how far drains are",
+			Use: "node drain_status [node]", Short: "show the progress of drains",
 			Example: "node drain_status\nnode drain_status 127.0.0.1:34803",
 			Max:     1, Run: cli.Inspect(runDrainStatus),
 		}, {
@@ -40,7 +40,7 @@ func NodeVerbs() []cli.Verb {
 			Example: "node replace 127.0.0.1:34803 --dry-run\nnode replace 127.0.0.1:34803 --dry-run -o json",
 			Min:     1, Max: 1, Run: nodeVerb("give up the disk of the former node at", true, (*admin.Admin).ReplaceNode), Changes: true,
 		}, {
-			Use: "node forget <node>", Short: "forget a node that is gone for good and holds nothing",
+			Use: "node forget <node>", Short: "remove from the catalog a dead node that has no replicas left",
 			Example: "node forget 127.0.0.1:34809 --dry-run\nnode forget 127.0.0.1:34809 --dry-run -o json",
 			Min:     1, Max: 1, Run: nodeVerb("forget", true, (*admin.Admin).ForgetNode), Changes: true,
 		}, {
@@ -64,7 +64,7 @@ func nodesFlags(f *pflag.FlagSet) {
 func runNodes(ctx context.Context, c *cli.Run) error {
 	status := c.FlagText("status")
 	if status != "all" && status != "alive" && status != "unalive" {
-		return cli.Usagef(fmt.Sprintf("--status is %q; known are all, alive and unalive", status))
+		return cli.Usagef(fmt.Sprintf("--status is %q; the choices are all, alive and unalive", status))
 	}
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		if c.FlagOn("detailed") || c.FlagOn("resource_usage") {
@@ -154,7 +154,7 @@ func nodeRows(
 
 func drainFlags(f *pflag.FlagSet) {
 	f.Bool("leaders", false, "move only the leaders: enough before a restart")
-	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
+	f.BoolP("wait", "w", false, "wait until it is done, and show its progress")
 }
 
 // nodeChange runs a change to the node named by the first argument, with a plan that says how many
@@ -210,7 +210,7 @@ func sayStuck(c *cli.Run, text string) (found bool) {
 	for _, j := range ops.Drains(text) {
 		if j.State == "stuck" {
 			found = true
-			c.Say("%s is stuck: no other node in service may hold what it has. Add a node or ask for fewer replicas (table replicas); before a mere restart node drain --leaders is enough; node resume calls it off", j.Object)
+			c.Say("%s is stuck: no other node in service can take its replicas. Add a node, or lower the replica count with table replicas. Before a restart, node drain --leaders is enough. node resume cancels the drain", j.Object)
 		}
 	}
 	return found

@@ -41,7 +41,7 @@ func partitionID(text string) (admin.PartitionID, error) {
 	t, err := strconv.ParseInt(table, 10, 32)
 	i, err2 := strconv.ParseInt(index, 10, 32)
 	if !ok || err != nil || err2 != nil || t < 0 || i < 0 {
-		return admin.PartitionID{}, cli.Usagef(fmt.Sprintf("%q is no partition; it is written table.partition or table_id.partition, such as temp.7 or 2.7; ls shows the ids", text))
+		return admin.PartitionID{}, cli.Usagef(fmt.Sprintf("%q is not a partition; it is written table.partition or table_id.partition, such as temp.7 or 2.7; ls shows the ids", text))
 	}
 	return admin.PartitionID{Table: int32(t), Index: int32(i)}, nil
 }
@@ -103,7 +103,7 @@ func placeOfPartition(ctx context.Context, a *admin.Admin, name string) (locatio
 	return location{admin.Placement{Partition: id, Table: t.Name, Leader: p.Leader, Followers: p.Followers}, fmt.Sprintf("partition %d.%d", id.Table, id.Index)}, err
 }
 
-const accepted = "the meta servers have accepted the change; shard list shows how far it is"
+const accepted = "the meta servers have accepted the change; shard list shows the progress"
 
 // proposeSteps plans and submits a change to a replica set. find locates the partition or shard, and
 // steps derives the proposal from its current placement. what is a format with one %s for its name.
@@ -155,7 +155,7 @@ func runBalance(ctx context.Context, c *cli.Run) error {
 	case "copy_sec":
 		steps = []admin.Step{{Kind: admin.StepCopy, Node: to}, {Kind: admin.StepRemove, Node: from}}
 	default:
-		return cli.Usagef(fmt.Sprintf("--type is %q; known are move_pri, copy_pri and copy_sec", kind))
+		return cli.Usagef(fmt.Sprintf("--type is %q; the choices are move_pri, copy_pri and copy_sec", kind))
 	}
 	find := func(ctx context.Context, a *admin.Admin) (location, error) {
 		return placeOfPartition(ctx, a, c.FlagText("gpid"))

@@ -16,11 +16,11 @@ import (
 func ShardVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "shard list [table]", Short: "list the shards of a table, or of all: what is stored together, and where",
+			Use: "shard list [table]", Short: "list the shards of one or all tables, with their sizes and servers",
 			Example: "shard list temp\nshard list temp -o json",
 			Max:     1, Run: cli.Inspect(runShards), Related: []string{"table partitions", "shard split"},
 		}, {
-			Use: "shard split <table.shard> [slot]", Short: "give the upper half of a shard, or its slots from one on, to a new shard",
+			Use: "shard split <table.shard> [slot]", Short: "split a shard in two, in the middle or at the given slot",
 			Example: "shard split temp.0 --dry-run\nshard split temp.0 4000 --dry-run",
 			Min:     1, Max: 2, Run: runShardSplit, Changes: true, Related: []string{"shard list", "job wait"},
 		}, {
@@ -36,7 +36,7 @@ func ShardVerbs() []cli.Verb {
 			Example: "shard remove 1.0 127.0.0.1:34803 --dry-run\nshard remove temp.0 127.0.0.1:34801 --dry-run",
 			Min:     2, Max: 2, Run: runRemoveReplica, Changes: true,
 		}, {
-			Use: "shard recover <all|table|table.shard>", Short: "get shards going that lost their majority for good, or stopped at a log entry; may lose writes",
+			Use: "shard recover <all|table|table.shard>", Short: "recover shards that have permanently lost their majority, or have stopped at a log entry; may lose writes",
 			Example: "shard recover all --dry-run\nshard recover temp.0 --dry-run",
 			Min:     1, Max: 1, Run: runRecover, Changes: true, Related: []string{"ddd_diagnose", "cluster status"},
 		},

@@ -54,7 +54,7 @@ func runBundle(ctx context.Context, c *cli.Run) error {
 	}
 	text := fmt.Sprintf("%s in %s; it shows names of tables, servers and users, no records", plural.Count(b.files, "file"), path)
 	if b.missing > 0 {
-		text += fmt.Sprintf("; %d could not be had, which each says in its place", b.missing)
+		text += fmt.Sprintf("; %d could not be collected, and the bundle says why", b.missing)
 	}
 	return c.Done(render.Summary{Text: text, Fields: []render.Field{{Name: "file", Value: path}, {Name: "files", Value: b.files}, {Name: "missing", Value: b.missing}}})
 }

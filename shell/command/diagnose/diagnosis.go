@@ -31,7 +31,7 @@ func DiagnosisVerbs() []cli.Verb {
 			Example: "detect_hotkey -a 1 -p 0 -t read -c start -d 127.0.0.1:34801\ndetect_hotkey -a 1 -p 0 -t read -c query -d 127.0.0.1:34801\ndetect_hotkey -a 1 -p 0 -t read -c stop -d 127.0.0.1:34801",
 			Flags:   hotkeyFlags, Run: runHotkey, Related: []string{"top", "table stat"},
 		}, {
-			Use: "ddd_diagnose", Short: "list shards without a leader, and why they cannot choose one by themselves",
+			Use: "ddd_diagnose", Short: "list the shards without a leader, and why they cannot elect one",
 			Example: "ddd_diagnose\nddd_diagnose -g 1.0",
 			Flags:   diagnoseFlags, Run: cli.Inspect(runDiagnose),
 		},

@@ -110,7 +110,7 @@ func serversByRole(ctx context.Context, c *cli.Run, a *admin.Admin) ([]server, e
 		}
 	}
 	if list == nil && kind != "replica-server" { // a cluster may have none yet
-		return nil, cli.Usagef(fmt.Sprintf("--node_type is %q; known are all, meta-server and replica-server", kind))
+		return nil, cli.Usagef(fmt.Sprintf("--node_type is %q; the choices are all, meta-server and replica-server", kind))
 	}
 	return list, nil
 }

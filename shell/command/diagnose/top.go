@@ -18,7 +18,7 @@ import (
 )
 
 func topFlags(f *pflag.FlagSet) {
-	f.DurationP("interval", "i", 2*time.Second, "time between two looks")
+	f.DurationP("interval", "i", 2*time.Second, "time between two updates")
 	f.IntP("times", "n", 0, "end after so many pages; 0 = at q or Ctrl-C")
 }
 

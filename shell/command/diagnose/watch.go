@@ -20,7 +20,7 @@ import (
 func LiveVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "watch <interval> <command> [argument ...]", Short: "run a command again and again, marking what changed; q ends it",
+			Use: "watch <interval> <command> [argument ...]", Short: "repeat a command and mark what has changed, until you press q",
 			Example: "watch 2s table stat -n 1\nwatch 500ms cluster status -n 2\nwatch 1s get user1 visits -n 1",
 			Min:     2, Max: cli.Unlimited, Flags: watchFlags, Run: runWatch, Related: []string{"top"},
 		}, {
@@ -147,7 +147,7 @@ func (s *Screen) fit(title string, lines []string) (string, []string) {
 	}
 	width, height := s.Size()
 	if most := height - 2; most > 1 && len(lines) > most { // the title, and the line the cursor is left on
-		more := fmt.Sprintf("… %d more lines: the screen is too low", len(lines)-most+1)
+		more := fmt.Sprintf("… %d more lines: the screen is not tall enough", len(lines)-most+1)
 		lines = append(slices.Clone(lines[:most-1]), more)
 	}
 	cut := func(line string) string {

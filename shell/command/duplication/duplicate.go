@@ -27,23 +27,23 @@ func DuplicateVerbs() []cli.Verb {
 				"dup add temp --to 10.0.2.1:34601 --pegasus_id 2 --no_copy --dry-run",
 			Aliases: []string{"add_dup", "duplication add"}, Min: 1, Max: 1, Flags: dupFlags, Run: runAddDup, Changes: true, Related: []string{"dup ls", "dup switch"},
 		}, {
-			Use: "dup ls [table]", Short: "list what is sent to other clusters, with how far it is behind",
+			Use: "dup ls [table]", Short: "list the duplications, and how far each is behind",
 			Example: "dup ls\ndup ls temp -o json",
 			Aliases: []string{"query_dup", "dups", "dup list", "duplication list", "duplication query"}, Max: 1, Run: cli.Inspect(runListDups),
 		}, {
-			Use: "dup pause <table>", Short: "send no more changes of a table for now; after half a day it is copied anew",
+			Use: "dup pause <table>", Short: "pause a duplication; after more than half a day, resuming copies the table again",
 			Example: "dup pause temp --dry-run\ndup pause temp --to 10.0.1.1:34601 --dry-run",
 			Aliases: []string{"pause_dup", "duplication pause"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runPauseDup("send no more", true), Changes: true,
 		}, {
-			Use: "dup resume <table>", Short: "go on sending changes of a table",
+			Use: "dup resume <table>", Short: "resume a paused duplication",
 			Example: "dup resume temp --dry-run\ndup resume temp --to 10.0.1.1:34601 --dry-run",
 			Aliases: []string{"start_dup", "duplication start"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runPauseDup("go on sending", false), Changes: true,
 		}, {
-			Use: "dup rm <table>", Short: "send no more changes of a table; what the other cluster has stays there",
+			Use: "dup rm <table>", Short: "end a duplication; the other cluster keeps its copy",
 			Example: "dup rm temp --dry-run\ndup rm temp --to 10.0.1.1:34601 --dry-run",
 			Aliases: []string{"remove_dup", "duplication remove"}, Min: 1, Max: 1, Flags: dupToFlag, Run: runRemoveDup, Changes: true,
 		}, {
-			Use: "dup move <table> <metas>", Short: "name other meta servers of the cluster that a table is sent to; nothing is copied anew",
+			Use: "dup move <table> <metas>", Short: "change the addresses of the receiving cluster's meta servers; nothing is copied again",
 			Example: "dup move temp 10.0.1.4:34601,10.0.1.5:34601 --dry-run\ndup move temp 10.0.1.4:34601 --to 10.0.1.1:34601 --dry-run",
 			Min:     2, Max: 2, Flags: dupToFlag, Run: runMoveDup, Changes: true, Related: []string{"dup ls"},
 		}, {
@@ -60,7 +60,7 @@ func DuplicateVerbs() []cli.Verb {
 
 func dupToFlag(f *pflag.FlagSet) {
 	f.String("to", "", "meta servers of the other cluster, or the name of a profile of ctx")
-	f.String("as", "", "name of the table there, if it differs")
+	f.String("as", "", "name of the table in the other cluster, if it differs")
 }
 
 func dupFlags(f *pflag.FlagSet) {
@@ -82,7 +82,7 @@ func dupSwitchFlags(f *pflag.FlagSet) {
 func otherCluster(c *cli.Run) (metas []string, cert string, err error) {
 	to := c.FlagText("to")
 	if to == "" {
-		return nil, "", cli.Usagef("say with --to which cluster")
+		return nil, "", cli.Usagef("name the other cluster with --to")
 	}
 	if p, err := c.Session.Profiles.Get(to); err == nil && p != nil {
 		return p.Metas, p.Cert, nil
@@ -111,7 +111,7 @@ func runAddDup(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		c.Say("%s", conflictNote(&to))
-		return c.Done(render.Summary{Text: fmt.Sprintf("table %s is being sent to %s; dup ls shows how far it is", cli.Quoted(table), there)})
+		return c.Done(render.Summary{Text: fmt.Sprintf("table %s is being sent to %s; dup ls shows the progress", cli.Quoted(table), there)})
 	})
 }
 

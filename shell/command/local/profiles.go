@@ -19,23 +19,23 @@ import (
 func ProfileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "ctx add <context> <metas>", Short: "keep a cluster under a name",
+			Use: "ctx add <context> <metas>", Short: "save a cluster's addresses as a named profile",
 			Example: "ctx add local 127.0.0.1:34601 --default_table temp\nctx add prod 10.0.0.1:34601,10.0.0.2:34601 --client_cert certs/clients/ada",
 			Min:     2, Max: 2, Flags: ctxFlags, Run: runCtxAdd, Related: []string{"ctx use", "ctx list"},
 		}, {
-			Use: "ctx use <context>", Short: "go over to a kept cluster, here and in later shells",
+			Use: "ctx use <context>", Short: "switch to a saved profile, in this shell and in later ones",
 			Example: "ctx use local\nctx use prod",
 			Min:     1, Max: 1, Run: runCtxUse,
 		}, {
-			Use: "ctx list", Short: "list the kept clusters",
+			Use: "ctx list", Short: "list the saved profiles",
 			Example: "ctx list\nctx list -o json",
 			Run:     runCtxList,
 		}, {
-			Use: "ctx remove <context>", Short: "forget a kept cluster",
+			Use: "ctx remove <context>", Short: "delete a saved profile",
 			Example: "ctx remove local\nctx remove prod",
 			Min:     1, Max: 1, Run: runCtxRemove,
 		}, {
-			Use: "cc <context>", Short: "go over to another cluster, by its name or its meta servers, in this shell only",
+			Use: "cc <context>", Short: "switch this shell to another cluster, named by a profile or its meta servers",
 			Example: "cc local\ncc 127.0.0.1:34601",
 			Min:     1, Max: 1, Run: runSwitch, Related: []string{"ctx use"},
 		}, {
@@ -50,7 +50,7 @@ func ctxFlags(f *pflag.FlagSet) {
 	f.String("default_table", "", "table to use")
 	f.String("default_timeout", "", "longest time of one command, such as 10s")
 	f.String("default_output", "", "output format")
-	f.String("client_cert", "", "directory of the certificate to connect with, as `arion cert client` makes it")
+	f.String("client_cert", "", "directory of the certificate to connect with, as arion cert client makes it")
 	formerTLSFlags(f)
 }
 

@@ -20,7 +20,7 @@ func SessionVerbs() []cli.Verb {
 			Use: "use [table]", Short: "choose the table that record commands work on, or show it",
 			Example: "use temp\nuse", Max: 1, Run: runUse,
 		}, {
-			Use: "enable", Short: "allow commands that administer, until disable or exit",
+			Use: "enable", Short: "allow administrative commands, until disable or exit",
 			Example: "enable\nenable; disable", Run: runEnable, Related: []string{"disable"},
 		}, {
 			Use: "disable", Short: "make administration read-only again",
@@ -59,7 +59,7 @@ func runDisable(_ context.Context, c *cli.Run) error {
 func runUse(_ context.Context, c *cli.Run) error {
 	if len(c.Args) == 0 {
 		if c.Session.Table == "" {
-			return cli.Usagef("no table is in use; say: use <table>")
+			return cli.Usagef("no table is in use; choose one: use <table>")
 		}
 		return c.Value("table", c.Session.Table)
 	}

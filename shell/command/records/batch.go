@@ -31,7 +31,7 @@ func BatchVerbs() []cli.Verb {
 			Example: "batch_del user1 seen user2 seen\nbatch_del user1 seen",
 			Min:     2, Max: cli.Unlimited, Run: runBatchDel,
 		}, {
-			Use: "compare_exchange <hash_key> <sort_key> <expected> <desired> [ttl_in_seconds]", Short: "replace a value if it is what one expects",
+			Use: "compare_exchange <hash_key> <sort_key> <expected> <desired> [ttl_in_seconds]", Short: "replace a value only if it equals the expected one",
 			Example: "compare_exchange user1 state new active\ncompare_exchange user1 state active idle 3600",
 			Min:     4, Max: 5, Run: runExchange, Related: []string{"check_and_set"},
 		},
@@ -89,7 +89,7 @@ func batchError(errs []error, err error) error {
 	return cli.AfterRecords(int64(done), err)
 }
 
-func batchSetFlags(f *pflag.FlagSet) { f.String("ttl", "0", "seconds the records live; 0 = for ever") }
+func batchSetFlags(f *pflag.FlagSet) { f.String("ttl", "0", "TTL of the records in seconds; 0 = none") }
 
 func runBatchSet(ctx context.Context, c *cli.Run) error {
 	words, err := tuples(c, 3)

@@ -26,7 +26,7 @@ func BinVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:     "bins get <set> <key>",
-			Short:   "read a record of named values",
+			Short:   "read a record of a table of the model bins",
 			Example: "bins get users ada\nbins get users int:7\nbins get '' digest:79e55340ff2911fc794c49ec2a8175bd9d7ca04c",
 			Min:     2, Max: 2, Run: runBinsGet,
 		}, {
@@ -40,7 +40,7 @@ func BinVerbs() []cli.Verb {
 			},
 		}, {
 			Use:     "bins del <set> <key>",
-			Short:   "delete a record of named values",
+			Short:   "delete a record of a table of the model bins",
 			Example: "bins del users ada\nbins del users int:7",
 			Min:     2, Max: 2, Flags: generationFlag, Run: runBinsDel,
 		}, {
@@ -178,7 +178,7 @@ func binOps(c *cli.Run) (ops []bins.Op, err error) {
 		word := parse.Text(words[0])
 		code, ok := binOperations[word]
 		if !ok {
-			return nil, cli.Usagef(fmt.Sprintf("%q is no operation; there are write, add, append, prepend, read, remove and touch", word))
+			return nil, cli.Usagef(fmt.Sprintf("%q is not an operation; there are write, add, append, prepend, read, remove and touch", word))
 		}
 		op := bins.Op{Code: code}
 		if words = words[1:]; code != bins.OpTouch {

@@ -81,7 +81,7 @@ func checkAndSetFlags(f *pflag.FlagSet) {
 	checkFlags(f)
 	f.StringP("set_sort_key", "s", "", "sort key of the record to write (required)")
 	f.StringP("set_value", "v", "", "value to write (required)")
-	f.StringP("set_value_ttl_seconds", "l", "0", "seconds the value lives; 0 = for ever")
+	f.StringP("set_value_ttl_seconds", "l", "0", "TTL of the value in seconds; 0 = none")
 }
 
 // readCheck reads the flags that both commands share.
@@ -99,7 +99,7 @@ func readCheck(c *cli.Run) (check client.Check, err error) {
 		}
 	}
 	if check.Type == client.NoCheck {
-		return check, cli.Usagef(fmt.Sprintf("--check_type is %q; known are %s", name, checkTypeNames()))
+		return check, cli.Usagef(fmt.Sprintf("--check_type is %q; the choices are %s", name, checkTypeNames()))
 	}
 	check.Operand, err = c.FlagBytes("check_operand")
 	check.ReturnValue = c.FlagOn("return_check_value")

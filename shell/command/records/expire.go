@@ -13,13 +13,13 @@ func ExpiryVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:     "expire <hash_key> <sort_key> <ttl_in_seconds>",
-			Short:   "give a record another TTL, its value stays",
+			Short:   "change the TTL of a record without rewriting its value",
 			Example: "expire user1 token 3600\nexpire user1 token 2h",
 			Aliases: []string{"touch"},
 			Min:     3, Max: 3, Run: runExpire, Related: []string{"persist", "ttl"},
 		}, {
 			Use:     "persist <hash_key> <sort_key>",
-			Short:   "take the TTL of a record away, or put the table's default in its place; its value stays",
+			Short:   "remove the TTL of a record; the table's default_ttl then applies, if it has one",
 			Example: "persist user1 token\npersist user1 token -o json",
 			Min:     2, Max: 2, Run: runPersist, Related: []string{"expire", "ttl"},
 		},

@@ -43,7 +43,7 @@ func runKeyDecode(_ context.Context, c *cli.Run) error {
 	}
 	hashKey, sortKey, err := key.Decode(raw)
 	if err != nil {
-		return cli.Usagef("that is no key: " + err.Error())
+		return cli.Usagef("that is not a stored key: " + err.Error())
 	}
 	p := c.Properties()
 	p.Add("hash_key", render.Bytes(hashKey))

@@ -22,8 +22,8 @@ func LockVerbs() []cli.Verb {
 			Use: "lock <key> [value]", Short: "wait for a lock, or to be elected, and hold it until q or an interrupt",
 			Example: "lock /locks/report --hold 1s\nlock /leader host-1 --hold 1s --session_timeout 5s", Min: 1, Max: 2, Run: runLock,
 			Flags: func(f *pflag.FlagSet) {
-				f.Duration("hold", 0, "release it after so long; 0 = not by itself")
-				f.Duration("session_timeout", 10*time.Second, "after how long it is free if this shell dies, 2s to 5m")
+				f.Duration("hold", 0, "release it after this time; 0 = hold it until interrupted")
+				f.Duration("session_timeout", 10*time.Second, "time after which the lock is released if this shell dies, 2s to 5m")
 				identityFlag(f)
 			},
 		}, {

@@ -20,12 +20,12 @@ func MultiVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:     "multi_set <hash_key> <sort_key> <value> [sort_key value ...]",
-			Short:   "write records of one hash key in one step",
+			Short:   "write several records of one hash key atomically",
 			Example: "multi_set user1 name Ada age 36\nmulti_set user1 photo file:ada.jpg note 'two words'",
 			Min:     3, Max: cli.Unlimited, Run: runMultiSet,
 		}, {
 			Use:     "multi_get <hash_key> [sort_key ...]",
-			Short:   "read records of one hash key; without sort keys all of them",
+			Short:   "read some or all records of one hash key",
 			Example: "multi_get user1 name age\nmulti_get user1",
 			Min:     1, Max: cli.Unlimited, Run: runMultiGet,
 		}, {
@@ -40,7 +40,7 @@ func MultiVerbs() []cli.Verb {
 			Min:     1, Max: 1, Run: runMultiGetSortKeys,
 		}, {
 			Use:     "multi_del <hash_key> <sort_key> [sort_key ...]",
-			Short:   "delete records of one hash key in one step",
+			Short:   "delete several records of one hash key atomically",
 			Example: "multi_del user1 name age\nmulti_del user1 hex:00FF",
 			Min:     2, Max: cli.Unlimited, Run: runMultiDel,
 		}, {
@@ -101,7 +101,7 @@ func runMultiGet(ctx context.Context, c *cli.Run) error {
 
 func multiGetRangeFlags(f *pflag.FlagSet) {
 	rangeFlags(f)
-	f.IntP("max_count", "n", 0, "most records to read; 0 = as many as the server gives")
+	f.IntP("max_count", "n", 0, "maximum number of records; 0 = the server's limit")
 	f.BoolP("no_value", "i", false, "read keys only")
 	f.BoolP("reverse", "r", false, "take records from the end of the range")
 }
@@ -113,7 +113,7 @@ func rangeFlags(f *pflag.FlagSet) {
 	f.StringP("start_inclusive", "a", "true", "whether the start belongs to the range")
 	f.StringP("stop_inclusive", "b", "false", "whether the stop belongs to the range")
 	f.StringP("sort_key_filter_type", "s", "", "anywhere, prefix or postfix")
-	f.StringP("sort_key_filter_pattern", "y", "", "bytes that must occur there")
+	f.StringP("sort_key_filter_pattern", "y", "", "pattern for the filter on sort keys")
 }
 
 // runMultiGetRange reads a range with one request. --reverse chooses the end from which a limited

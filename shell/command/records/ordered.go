@@ -24,11 +24,11 @@ func OrderedVerbs() []cli.Verb {
 			Example: "set /jobs/7 waits --new --index state=waits\nset /jobs/7 runs --if_version 12\nset /events done --next",
 			Min:     2, Max: 2, Run: runOrderedSet, Flags: func(f *pflag.FlagSet) {
 				writeFlags(f)
-				f.Duration("ephemeral", 0, "in a session of its own that gets no heartbeat: gone after so long, 2s to 5m")
+				f.Duration("ephemeral", 0, "store it in a session without heartbeats, so that it disappears after this time, 2s to 5m")
 				identityFlag(f)
 				f.Bool("new", false, "only if there is no such record")
-				f.Bool("next", false, "under the next key of the sequence that begins so")
-				f.StringArray("index", nil, "INDEX=KEY by which the record is found, too; may be repeated")
+				f.Bool("next", false, "store it under the next key of the sequence that has this prefix")
+				f.StringArray("index", nil, "INDEX=KEY under which the record is also indexed; may be repeated")
 			},
 		}, {
 			Use: "get <key>", Short: "read a record", Example: "get /jobs/7\nget /jobs/8 --nearest floor", Min: 1, Max: 1, Run: runOrderedGet,
@@ -37,15 +37,15 @@ func OrderedVerbs() []cli.Verb {
 				f.String("nearest", "", "the record next to the key: floor, ceiling, lower or higher")
 			},
 		}, {
-			Use: "count_data [from] [to]", Short: "count the records from a key on and below another",
+			Use: "count_data [from] [to]", Short: "count the records in a range of keys, which excludes its end",
 			Example: "count_data\ncount_data /jobs/ /jobs//", Max: 2, Run: runOrderedCount,
 		}, {
 			Use: "exist <key>", Short: "tell whether a record exists", Example: "exist /jobs/7\nexist /jobs/7 -o json", Min: 1, Max: 1, Flags: partitionKeyFlag, Run: runOrderedExist,
 		}, {
-			Use: "del <key> [end]", Short: "delete a record, or all from a key on and below another",
+			Use: "del <key> [end]", Short: "delete a record, or a range of keys, which excludes its end",
 			Example: "del /jobs/7 --if_version 12\ndel /jobs/ /jobs//", Min: 1, Max: 2, Flags: writeFlags, Run: runOrderedDel,
 		}, {
-			Use: "scan [from] [to]", Short: "walk over the records from a key on and below another",
+			Use: "scan [from] [to]", Short: "list the records in a range of keys, which excludes its end",
 			Example: "scan /jobs/ /jobs//\nscan --index state waits waitt", Max: 2, Run: runOrderedScan, Flags: func(f *pflag.FlagSet) {
 				f.String("index", "", "by the keys of this index")
 				f.Int("limit", 0, "stop after so many records; 0 = all")

@@ -24,22 +24,22 @@ func ScanVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use:     "scan [hash_key]",
-			Short:   "walk over a hash key, or over the whole table, with every filter there is",
+			Short:   "list the records of a hash key or of the whole table, with optional filters",
 			Example: "scan user1 --prefix n\nscan --hash_prefix user --contains nam --limit 10\nscan --value_contains Ada --no_value",
 			Max:     1, Flags: scanFlags, Run: runScan, Related: []string{"hash_scan", "full_scan", "count_data"},
 		}, {
 			Use:     "hash_scan <hash_key> <start_sort_key> <stop_sort_key>",
-			Short:   "walk over the records of one hash key, in order",
+			Short:   "list the records of one hash key, in order",
 			Example: "hash_scan log 2024 2025\nhash_scan log '' '' -s prefix -y 2024- -n 100",
 			Min:     3, Max: 3, Flags: hashScanFlags, Run: runHashScan,
 		}, {
 			Use:     "full_scan",
-			Short:   "walk over the records of the table",
+			Short:   "list the records of the table",
 			Example: "full_scan -n 10\nfull_scan -h prefix -x user -i",
 			Flags:   fullScanFlags, Run: runFullScan,
 		}, {
 			Use:     "count_data",
-			Short:   "count the records of the table by walking over them",
+			Short:   "count the records of the table exactly, by reading them",
 			Example: "count_data\ncount_data -d -h prefix -x user\ncount_data -a --rate 20000",
 			Flags:   countFlags, Run: runCountData,
 		}, {
@@ -74,7 +74,7 @@ func outputFlags(f *pflag.FlagSet) {
 	f.Int("limit", 0, "stop after so many records; 0 = all")
 	f.IntP("max_count", "n", 0, "the same as --limit")
 	f.BoolP("no_value", "i", false, "show keys only")
-	f.String("cursor", "", "go on at a cursor that an earlier scan printed, or at that in file:PATH")
+	f.String("cursor", "", "continue from a cursor that an earlier scan printed; file:PATH reads it from a file")
 }
 
 func countFlags(f *pflag.FlagSet) {

@@ -87,7 +87,7 @@ func CompactVerbs() []cli.Verb {
 			Aliases: []string{"manual_compaction start"}, Max: 1, Flags: compactFlags, Run: onTable(runCompact), Changes: true,
 			Related: []string{"compact status"},
 		}, {
-			Use: "compact status [table]", Short: "show how far a compaction is",
+			Use: "compact status [table]", Short: "show the progress of a compaction",
 			Example: "compact status temp\nwatch 2s compact status temp -n 1",
 			Aliases: []string{"manual_compaction query"}, Max: 1, Flags: tableFlag, Run: inspectTable(runCompactStatus),
 		},
@@ -99,7 +99,7 @@ func compactFlags(f *pflag.FlagSet) {
 	f.IntP("target_level", "l", -1, "level to end in; -1 = chosen by the server")
 	f.IntP("max_concurrent_running_count", "c", 0, "shards at a time on each node; 0 = all")
 	f.BoolP("bottommost_level_compaction", "b", false, "rewrite the last level as well; that is done unless -b=false is given")
-	f.BoolP("wait", "w", false, "wait until it is done, showing how far it is")
+	f.BoolP("wait", "w", false, "wait until it is done, and show its progress")
 }
 
 // runCompact asks for a manual compaction, which goes on whether or not the shell waits for it.

@@ -30,11 +30,11 @@ func EnvVerbs() []cli.Verb {
 			Aliases: []string{"set_app_envs", "table_env set"}, Min: 2, Max: cli.Unlimited, Run: runSetEnvs, Changes: true,
 			Related: []string{"envs list"},
 		}, {
-			Use: "envs del <env> [env ...]", Short: "take settings of the table away",
+			Use: "envs del <env> [env ...]", Short: "delete settings of the table, which restores their defaults",
 			Example: "envs del default_ttl --dry-run\ndel_app_envs default_ttl business.info --dry-run",
 			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited, Run: runDelEnvs, Changes: true,
 		}, {
-			Use: "envs clear", Short: "take all settings of the table away, or those below a prefix",
+			Use: "envs clear", Short: "delete all settings of the table, or those with a prefix",
 			Example: "envs clear -p replica --dry-run\nclear_app_envs -a --dry-run",
 			Aliases: []string{"clear_app_envs", "table_env clear"}, Flags: clearFlags, Run: runClearEnvs, Changes: true,
 		}, {
@@ -115,7 +115,7 @@ func clearFlags(f *pflag.FlagSet) {
 func runClearEnvs(ctx context.Context, c *cli.Run) error {
 	prefix := c.FlagText("prefix")
 	if c.FlagOn("all") == (prefix != "") {
-		return cli.Usagef("say either --all or --prefix; help envs clear")
+		return cli.Usagef("give either --all or --prefix; help envs clear")
 	}
 	what := "delete every setting"
 	if prefix != "" {
@@ -147,7 +147,7 @@ func envsGone(c *cli.Run, text, hint string, err error) error {
 func onEnvs(ctx context.Context, c *cli.Run, what string, deletes func(key string) bool, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
 	table := c.Session.Table
 	if table == "" {
-		return cli.Usagef("no table is in use; say: use <table>")
+		return cli.Usagef("no table is in use; choose one: use <table>")
 	}
 	ends := ""
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {

@@ -59,7 +59,7 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		return c.Done(render.Summary{
-			Text:   fmt.Sprintf("replicas of %s: from %d to %d; the replicas follow, table partitions %s shows how far", cli.Quoted(table), old, n, table),
+			Text:   fmt.Sprintf("replicas of %s: from %d to %d; table partitions %s shows the progress", cli.Quoted(table), old, n, table),
 			Fields: []render.Field{{Name: "from", Value: old}, {Name: "to", Value: n}},
 		})
 	})

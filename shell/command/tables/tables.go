@@ -90,7 +90,7 @@ func lsFlags(f *pflag.FlagSet) {
 	f.StringP("status", "s", "available", "all, available, creating, dropping or dropped")
 	f.BoolP("all", "a", false, "the same as -s all")
 	f.Bool("drop", false, "the same as -s dropped")
-	f.BoolP("detailed", "d", false, "count the partitions that are not whole")
+	f.BoolP("detailed", "d", false, "count the unhealthy partitions")
 	f.StringP("app_name_pattern", "p", "", "tables whose name matches")
 	f.StringP("match_type", "m", "all", "all, exact, anywhere, prefix or postfix")
 	cli.JSONFlag(f)
@@ -115,7 +115,7 @@ func runLs(ctx context.Context, c *cli.Run) error {
 	}
 	status, ok := tableStates[name]
 	if !ok {
-		return cli.Usagef(fmt.Sprintf("--status is %q; known are all, available, creating, dropping and dropped", name))
+		return cli.Usagef(fmt.Sprintf("--status is %q; the choices are all, available, creating, dropping and dropped", name))
 	}
 	matches, err := nameFilter(c)
 	if err != nil {
@@ -144,7 +144,7 @@ func runLs(ctx context.Context, c *cli.Run) error {
 func nameFilter(c *cli.Run) (func(string) bool, error) {
 	kind, pattern := c.FlagText("match_type"), []byte(c.FlagText("app_name_pattern"))
 	if kind != "all" && cli.Matchers[kind] == nil {
-		return nil, cli.Usagef(fmt.Sprintf("--match_type is %q; known are all, exact, anywhere, prefix and postfix", kind))
+		return nil, cli.Usagef(fmt.Sprintf("--match_type is %q; the choices are all, exact, anywhere, prefix and postfix", kind))
 	}
 	return func(name string) bool { return kind == "all" || cli.Matchers[kind]([]byte(name), pattern) }, nil
 }
@@ -214,10 +214,10 @@ func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table strin
 }
 
 func createFlags(f *pflag.FlagSet) {
-	f.IntP("partition_count", "p", admin.DefaultPartitions, "partitions, a power of two from 2; they cost nothing, and shards cannot be more; an ordered table has 1 unless told")
-	f.IntP("replica_count", "r", 3, "replicas of its data; 1 unless told if the only replica server listens on loopback")
+	f.IntP("partition_count", "p", admin.DefaultPartitions, "number of partitions, a power of two from 2, which limits the number of shards; an ordered table has 1 by default")
+	f.IntP("replica_count", "r", 3, "number of replicas; 1 by default if the only replica server listens on loopback")
 	f.BoolP("fail_if_exist", "f", false, "fail when the table is there already")
-	f.String("model", "", "what its records are: records, ordered or bins")
+	f.String("model", "", "the kind of its records, which cannot be changed later: records (the default), ordered or bins")
 	f.StringP("envs", "e", "", "settings of the table, k1=v1,k2=v2")
 }
 
@@ -285,7 +285,7 @@ func parseEnvs(text string) (map[string]string, error) {
 }
 
 func dropFlags(f *pflag.FlagSet) {
-	f.Int64P("reserve_seconds", "r", 0, "how long it can be recalled; 0 = as the server is set")
+	f.Int64P("reserve_seconds", "r", 0, "seconds for which it can be recalled; 0 = the meta servers' meta.drop_reserve")
 }
 
 // runDrop drops a table. Its data is kept for the reserve time, so the drop does not count as
@@ -392,7 +392,7 @@ func runRename(ctx context.Context, c *cli.Run) error {
 		return fmt.Errorf("%s: %w", cli.Quoted(c.Text(1)), admin.ErrTableExists)
 	}
 	act := fmt.Sprintf("rename table %s to %s", cli.Quoted(c.Text(0)), cli.Quoted(c.Text(1)))
-	if allowed, err := c.Proceed(cli.Plan{Act: act, Radius: "running clients may keep using it under the old name until they restart", Object: c.Text(0)}); !allowed {
+	if allowed, err := c.Proceed(cli.Plan{Act: act, Radius: "running clients of Pegasus keep using it under the old name until they restart", Object: c.Text(0)}); !allowed {
 		return err
 	}
 	// The client caches the id of a table by its name, and replica servers go by the id. With that

@@ -27,7 +27,7 @@ func TableStatVerbs() []cli.Verb {
 
 func statFlags(f *pflag.FlagSet) {
 	f.StringP("app_name", "a", "", "show the shards of this table")
-	f.IntP("sample_interval_ms", "i", 1000, "time between the two looks that rates come from")
+	f.IntP("sample_interval_ms", "i", 1000, "time between the two samples from which rates are computed")
 	cli.JSONFlag(f)
 }
 

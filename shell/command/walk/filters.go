@@ -71,7 +71,7 @@ func PegasusFilter(c *cli.Run, part string) (kind string, pattern []byte, err er
 	switch pattern, err = c.FlagBytes(patternFlag); {
 	case err != nil:
 	case !known:
-		err = cli.Usagef(fmt.Sprintf("--%s is %q; known are %s", typeFlag, kind, names))
+		err = cli.Usagef(fmt.Sprintf("--%s is %q; the choices are %s", typeFlag, kind, names))
 	case c.Deletes && len(pattern) == 0 && c.Flags.Changed(typeFlag) && kind != "exact":
 		err = cli.Usagef("--" + patternFlag + " is empty, which every record matches; to delete them all, give no filter")
 	case kind == "" && pattern != nil:
@@ -110,15 +110,15 @@ func RangeSelection(c *cli.Run) (Selection, error) {
 // TableFilterFlags adds the filters of the commands that read a whole table.
 func TableFilterFlags(f *pflag.FlagSet) {
 	f.StringP("hash_key_filter_type", "h", "", "anywhere, prefix or postfix")
-	f.StringP("hash_key_filter_pattern", "x", "", "bytes that must occur in the hash key there")
+	f.StringP("hash_key_filter_pattern", "x", "", "pattern for the filter on hash keys")
 	f.StringP("sort_key_filter_type", "s", "", "anywhere, prefix or postfix")
-	f.StringP("sort_key_filter_pattern", "y", "", "bytes that must occur in the sort key there")
+	f.StringP("sort_key_filter_pattern", "y", "", "pattern for the filter on sort keys")
 	ValueFlags(f)
 	f.IntP("partition", "p", -1, "only this partition")
 }
 
 // ValueFlags are filters of the shell's own: the server knows none on values.
 func ValueFlags(f *pflag.FlagSet) {
-	f.StringP("value_filter_type", "v", "", "anywhere, prefix, postfix or exact; values are fetched and compared here")
-	f.StringP("value_filter_pattern", "z", "", "bytes that must occur in the value there")
+	f.StringP("value_filter_type", "v", "", "anywhere, prefix, postfix or exact; the shell fetches the values and compares them")
+	f.StringP("value_filter_pattern", "z", "", "pattern for the filter on values")
 }

@@ -64,9 +64,9 @@ const walkFormat = 1
 
 // Flags adds the flags that pace and resume a walk.
 func Flags(f *pflag.FlagSet) {
-	f.IntP("lanes", "l", CountLanes, "parts of the table worked on at a time")
-	f.Float64("rate", 0, "most records a second; 0 = no limit")
-	f.String("resume", "", "file to go on from, as an interrupted run names it")
+	f.IntP("lanes", "l", CountLanes, "number of parts of the table that are processed in parallel")
+	f.Float64("rate", 0, "maximum records per second; 0 = no limit")
+	f.String("resume", "", "continue from the progress file that an interrupted run has named")
 }
 
 // ResumeFile returns a new path for a resume file. Its random part keeps a later run from replacing
@@ -158,7 +158,7 @@ func (w *Walk) load(path string) error {
 	verb, table := w.State.Verb, w.State.Table
 	w.State = State{Extra: w.State.Extra} // what the file lacks must not pass for right
 	if err := json.Unmarshal(b, &w.State); err != nil || w.State.Format != walkFormat || len(w.State.Done) != len(w.State.Cursors) {
-		return cli.Usagef("--resume: " + path + " is no file to resume from")
+		return cli.Usagef("--resume: " + path + " is not a progress file of an interrupted run")
 	}
 	if w.State.Verb != verb || w.State.Table != table {
 		return cli.Usagef(fmt.Sprintf("--resume: the file is of %s on table %s", w.State.Verb, w.State.Table))
