@@ -225,7 +225,7 @@ func (s *Server) announce(ctx context.Context) {
 			admitted = true
 			s.raft.WithholdVotes(false)
 			if err := s.id.Accepted(s.cfg.Node.Dir); err != nil {
-				s.log.WithError(err).Warn("it is not noted that the other meta servers know this one")
+				s.log.WithError(err).Warn("cannot record on disk that the other meta servers have accepted this start")
 			}
 		}
 		pause := memberInterval

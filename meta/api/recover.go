@@ -86,7 +86,7 @@ func (s *Service) passOver(ctx context.Context, t *catalog.Table, index int32, e
 		return "", err
 	}
 	s.Log.WithFields(logrus.Fields{"table": t.ID, "shard": index, "entry": entry, "reason": why}).
-		Error("log entry is passed over by order of an operator")
+		Error("log entry is skipped, as shard recover has ordered")
 	return fmt.Sprintf("goes on behind entry %d", entry), nil
 }
 

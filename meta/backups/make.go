@@ -364,7 +364,7 @@ func (k *Scheduler) probe(ctx context.Context, at store.Store, url, node string)
 	if resp == nil {
 		// It may have died a moment ago, which is no reason to make no backup. If it comes back
 		// and writes elsewhere, Manifest.Whole notices.
-		k.o.Log.WithError(err).WithField("node", node).Warn("a server does not say whether it sees the place for backups")
+		k.o.Log.WithError(err).WithField("node", node).Warn("a server has not confirmed that it can reach the backup location")
 		return at.Remove(ctx, name)
 	}
 	if err != nil {

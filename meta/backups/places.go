@@ -93,7 +93,7 @@ type watcher struct {
 func (w *watcher) run(ctx context.Context) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
 		if err := w.look(ctx); err != nil && ctx.Err() == nil {
-			w.k.o.Log.WithError(err).WithField("place", w.url).Warn("a place for backups is not told of the present tables")
+			w.k.o.Log.WithError(err).WithField("place", w.url).Warn("cannot record the current tables in a backup location")
 			w.readAt = time.Time{}
 			wait.Sleep(ctx, placePause)
 		}

@@ -98,7 +98,7 @@ func (k *Scheduler) Run(ctx context.Context) {
 		for name, text := range plans {
 			p, err := plan.Parse(text)
 			if err != nil {
-				k.o.Log.WithError(err).WithField("plan", name).Error("a plan is not understood")
+				k.o.Log.WithError(err).WithField("plan", name).Error("a backup plan cannot be read, and is not run")
 				continue
 			}
 			switch {
@@ -156,7 +156,7 @@ func (k *Scheduler) start(ctx context.Context, p plan.Plan, work *sync.WaitGroup
 			if began, err := plan.Began(p.Run); err == nil {
 				result.Whole = began.Unix()
 			}
-			log.WithFields(logrus.Fields{"bytes": result.Bytes, "sent_bytes": result.Sent}).Info("backup is whole")
+			log.WithFields(logrus.Fields{"bytes": result.Bytes, "sent_bytes": result.Sent}).Info("backup is complete")
 		}
 		if now, noted := k.finish(ctx, p.Name, result); noted && err == nil {
 			k.retire(ctx, now)

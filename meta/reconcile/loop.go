@@ -300,7 +300,7 @@ func (l *Loop) tell(c catalog.Command, r catalog.Result) {
 	case *catalog.TableReady:
 		l.o.Log.WithField("table", c.TableID).Info("table is available")
 	case *catalog.AbandonTable:
-		l.o.Log.WithField("table", c.TableID).Warn("table could not be created in time and was taken away")
+		l.o.Log.WithField("table", c.TableID).Warn("table could not be created in time, and was removed; run doctor, then create it again")
 	case *catalog.PurgeTables:
 		if r.Value > 0 {
 			l.o.Log.WithField("tables", r.Value).Info("dropped tables purged")
@@ -310,7 +310,7 @@ func (l *Loop) tell(c catalog.Command, r catalog.Result) {
 			Info("replica is being added")
 	case *catalog.AdoptReplica:
 		l.o.Log.WithFields(logrus.Fields{"table": c.TableID, "shard": c.Shard, "replica": c.ReplicaID, "on": nodeText(c.NodeID)}).
-			Warn("replica is at work of which the catalog did not know, it does now")
+			Warn("a running replica was missing from the catalog, and has been added")
 	case *catalog.PromoteReplica:
 		l.o.Log.WithFields(logrus.Fields{"table": c.TableID, "shard": c.Shard, "replica": c.ReplicaID}).Info("new replica votes")
 	case *catalog.RemoveReplica:

@@ -66,7 +66,7 @@ func (l *Loop) tellSplit(c catalog.Command, r catalog.Result) {
 	}
 	switch c := c.(type) {
 	case *catalog.SplitShard:
-		at(c.TableID, c.Shard).WithFields(logrus.Fields{"at_slot": r.Value, "why": c.Why}).Info("shard has become too much for one group, it is to split")
+		at(c.TableID, c.Shard).WithFields(logrus.Fields{"at_slot": r.Value, "why": c.Why}).Info("shard is too large or too busy, and will be split")
 	case *catalog.CutShard:
 		at(c.TableID, c.Shard).Info("shard is to split")
 	case *catalog.RetryCut:
