@@ -107,10 +107,10 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 	for _, r := range q.Replicas {
 		switch {
 		case r.Leaving:
-			return fmt.Sprintf("replica %d on %s is being removed", r.ID, cluster.name(r.NodeID))
+			return fmt.Sprintf("replica %d on %s is being removed", r.ID, cluster.state.AddressOf(r.NodeID))
 		case !r.Voting:
 			return fmt.Sprintf("replica %d is being added on %s (%s): %s, index %d of %d",
-				r.ID, cluster.name(r.NodeID), r.Why, strings.ToLower(r.State.String()), r.Applied, q.LeaderApplied())
+				r.ID, cluster.state.AddressOf(r.NodeID), r.Why, strings.ToLower(r.State.String()), r.Applied, q.LeaderApplied())
 		}
 	}
 	for _, r := range q.Replicas {
@@ -135,7 +135,7 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 // missing says what becomes of a replica that does not follow the leader.
 func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now int64) string {
 	n := cluster.nodes[r.NodeID]
-	text := fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.name(r.NodeID), cluster.condition(r))
+	text := fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.state.AddressOf(r.NodeID), cluster.condition(r))
 	switch {
 	case n == nil || n.lost || r.NodeUp:
 	case !cluster.hasRoom(q):
@@ -185,7 +185,7 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 			there++
 			continue
 		}
-		absent = append(absent, fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.name(r.NodeID), cluster.condition(r)))
+		absent = append(absent, fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.state.AddressOf(r.NodeID), cluster.condition(r)))
 		if r.Outdated {
 			copies++
 		}
@@ -201,11 +201,4 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 		return text + "; first bring the latest directories back, if there are any; then `shard.recover` goes on from the best copy"
 	}
 	return text + fmt.Sprintf("; it serves again when %d are back, or by `shard.recover`, which may lose writes", voters/2+1)
-}
-
-func (cluster *clusterState) name(nodeID int64) string {
-	if n := cluster.nodes[nodeID]; n != nil {
-		return n.RPCAddress
-	}
-	return nodeText(nodeID)
 }
