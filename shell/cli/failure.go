@@ -368,6 +368,8 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
 	if refusedAsAnonymous(e) {
 		f.Try = logIn
+	} else if errors.Is(e, admin.ErrNotReady) {
+		f.Try = "repeat the command in a moment; cluster metas shows which meta server leads"
 	}
 	if verb != "remote_command" {
 		f.Cause = InShell.Replace(f.Cause)

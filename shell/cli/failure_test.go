@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/arion/fault"
 )
 
 // The operations are those that package admin names.
@@ -30,5 +33,13 @@ func TestRefusalsNameOperations(t *testing.T) {
 func TestAsWord(t *testing.T) {
 	for text, want := range map[string]string{"usage_stat": "usage_stat", "a:b-c.d": "a:b-c.d", "a b": `"a b"`, "": `""`, "a;b": `"a;b"`, "a\nb": `"a\nb"`} {
 		require.Equal(t, want, AsWord(text))
+	}
+}
+
+func TestAdviceFitsTheRefusal(t *testing.T) {
+	for c, advice := range map[fault.Code]string{fault.Unavailable: "repeat the command", fault.Invalid: "help cluster status"} {
+		f := failureOf(&admin.Refusal{Text: "no", Code: c}, "cluster status")
+		require.Contains(t, f.Try, advice)
+		require.Equal(t, ExitFailed, f.Exit)
 	}
 }
