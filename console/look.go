@@ -2,13 +2,11 @@ package console
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 )
 
 const (
@@ -44,7 +42,7 @@ func (l *looks) last(age time.Duration) (before, now *ops.Cluster) {
 // lookEvery. Only one runs at a time. Concurrent callers get the cached pair if it is younger than
 // lookFade, and wait otherwise. Without a recent predecessor, before is empty and rates are
 // unknown. The results are shared and must not be modified.
-func (l *looks) take(ctx context.Context, c survey.Cluster) (before, now *ops.Cluster) {
+func (l *looks) take(ctx context.Context, a *admin.Admin) (before, now *ops.Cluster) {
 	if before, now := l.last(lookEvery); now != nil {
 		return before, now
 	}
@@ -63,7 +61,7 @@ func (l *looks) take(ctx context.Context, c survey.Cluster) (before, now *ops.Cl
 	// The answer is for others, too: it does not end with the one who asked.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookTimeout)
 	defer cancel()
-	now = look(ctx, c)
+	now = a.Overview(ctx)
 	_, before = l.last(lookFade)
 	if before == nil {
 		before = &ops.Cluster{}
@@ -72,19 +70,4 @@ func (l *looks) take(ctx context.Context, c survey.Cluster) (before, now *ops.Cl
 	defer l.mu.Unlock()
 	l.before, l.now = before, now
 	return before, now
-}
-
-// look surveys the cluster. For a user who may not list the cluster it falls back to the tables on
-// which that user has rights. Failures are recorded in the result, for the overview to show.
-func look(ctx context.Context, c survey.Cluster) *ops.Cluster {
-	now, err := c.LookWhole(ctx)
-	if errors.Is(err, client.ErrDenied) {
-		if limited, err := c.LookLimited(ctx); err == nil {
-			return limited
-		}
-	}
-	if now.Nodes != nil {
-		c.FindLayout(ctx, now)
-	}
-	return now
 }

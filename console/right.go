@@ -9,8 +9,8 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/hostname"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/command"
 )
 
@@ -131,7 +131,7 @@ func (v *visitor) maySeeRecords(ctx context.Context) error {
 		return err
 	}
 	hidden, err := cluster.MetaCommand(ctx, "console.hides-contents")
-	if refused, ok := errors.AsType[*survey.Refusal](err); ok && refused.Try != "" {
+	if refused, ok := errors.AsType[*admin.Refusal](err); ok && refused.Try != "" {
 		return nil // these servers have no such setting
 	}
 	if err != nil {

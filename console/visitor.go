@@ -16,7 +16,6 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/shell/command"
 )
 
@@ -76,10 +75,10 @@ func (v *visitor) connect(ctx context.Context) (*client.Client, error) {
 	return v.client, nil
 }
 
-// ask returns a survey.Cluster that queries the servers over the visitor's connection.
-func (v *visitor) ask(ctx context.Context) (survey.Cluster, error) {
+// ask returns an Admin that queries the servers over the visitor's connection.
+func (v *visitor) ask(ctx context.Context) (*admin.Admin, error) {
 	conn, err := v.connect(ctx)
-	return survey.Cluster{Admin: admin.New(conn), Metas: v.metas(), Timeout: timeout}, err
+	return admin.New(conn).With(admin.Options{Metas: v.metas(), Timeout: timeout}), err
 }
 
 func (v *visitor) close() error {

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/ops/survey"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -24,7 +23,7 @@ func TestHistorySurvivesTheLeader(t *testing.T) {
 			require.NoError(t, conn.Table("users").Set(t.Context(), []byte("ada"), nil, nil))
 		}
 		time.Sleep(75 * time.Second)
-		asked := survey.Cluster{Admin: a, Metas: c.Metas(), Timeout: 3 * time.Second}
+		asked := a.With(admin.Options{Timeout: 3 * time.Second})
 		shards, err := asked.Shards(t.Context(), "users")
 		require.NoError(t, err)
 		for _, name := range c.Replicas() {
@@ -58,7 +57,7 @@ func TestHistoryBeginsAgainAfterAStopOfAll(t *testing.T) {
 			c.Restart(name)
 		}
 		time.Sleep(90 * time.Second)
-		asked := survey.Cluster{Admin: admin.New(c.Connect()), Metas: c.Metas(), Timeout: 3 * time.Second}
+		asked := admin.New(c.Connect()).With(admin.Options{Timeout: 3 * time.Second})
 		_, points, err := asked.History(t.Context(), 15, "", "")
 		require.NoError(t, err)
 		require.Len(t, points, 2)

@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	wire "github.com/arionkv/arion/idl/oxia"
-	"github.com/arionkv/arion/ops/survey"
 )
 
 // TestClientsDependOnTheLeaderAlone: all are sent to it, and when it has become a follower it sends
@@ -50,7 +49,7 @@ func TestClientsDependOnTheLeaderAlone(t *testing.T) {
 	conn, err := client.Open(t.Context(), c.Metas())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	_, err = survey.Cluster{Admin: admin.New(conn), Metas: c.Metas(), Timeout: patience}.MetaCommand(t.Context(), "node.drain", place.Leader, "leaders")
+	_, err = admin.New(conn).With(admin.Options{Timeout: patience}).DrainNode(t.Context(), place.Leader, true)
 	require.NoError(t, err)
 	_, err = followed.Recv()
 	require.Equal(t, codes.Aborted, status.Code(err))

@@ -11,7 +11,6 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/ops"
-	"github.com/arionkv/arion/ops/survey"
 )
 
 const (
@@ -39,7 +38,7 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 		return "", err
 	}
 	defer conn.Close()
-	cluster, addr := survey.Cluster{Admin: admin.New(conn), Metas: metas, Timeout: drainCallTimeout}, cfg.RPCAddress()
+	cluster, addr := admin.New(conn).With(admin.Options{Metas: metas, Timeout: drainCallTimeout}), cfg.RPCAddress()
 	if status, err = cluster.MetaCommand(ctx, "node.drain-status", addr); err != nil || len(ops.Drains(status)) > 0 {
 		return status, err
 	}
@@ -55,7 +54,7 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 }
 
 // awaitDrain waits until every leader that can move has moved.
-func awaitDrain(ctx context.Context, cluster survey.Cluster, addr string) (string, error) {
+func awaitDrain(ctx context.Context, cluster *admin.Admin, addr string) (string, error) {
 	for {
 		status, err := cluster.MetaCommand(ctx, "node.drain-status", addr)
 		if jobs := ops.Drains(status); err != nil || len(jobs) == 0 || jobs[0].State != "moving" {
