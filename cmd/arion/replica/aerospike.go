@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,14 +15,17 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/peer"
 )
 
 // aerospike creates the front for Aerospike's clients. They know nothing of meta servers, and send
 // changes of users, indexes and functions to any node, so the front is given the means to relay
 // those.
 func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.Front {
+	s.metas = peer.New(s.pool, s.host.Metas)
+	s.metas.MetaTimeout = changeTimeout
 	return aerospike.New(aerospike.Options{
 		Gate: s.gate, Guard: s.node.Guard, NodeID: endpoint.NodeID, Address: endpoint.RPCAddress, Cluster: s.cfg.Node.Cluster,
 		Peers: func() (peers []aerospike.Peer) {
@@ -52,7 +54,7 @@ func (s *Server) changeAccess(c acl.Change) error { return s.commandMeta("access
 // because any output is returned as an error.
 func (s *Server) commandMeta(name string, args ...string) error {
 	var refused base.String
-	err := s.callMeta(frame.RPCCLICall, &admin.Command{Cmd: name, Arguments: args}, &refused, func() error { return nil })
+	err := s.metas.CallMetas(frame.RPCCLICall, &admin.Command{Cmd: name, Arguments: args}, &refused, func() error { return nil })
 	if err == nil && refused.V != "" {
 		return errors.New(refused.V)
 	}
@@ -63,31 +65,11 @@ func (s *Server) commandMeta(name string, args ...string) error {
 // every acknowledged change.
 func (s *Server) latestRules() (rules *acl.Rules, err error) {
 	var text base.String
-	err = s.callMeta(frame.RPCCLICall, &admin.Command{Cmd: "access.show"}, &text, func() (err error) {
+	err = s.metas.CallMetas(frame.RPCCLICall, &admin.Command{Cmd: "access.show"}, &text, func() (err error) {
 		rules, err = acl.ParseRules(text.V)
 		return err
 	})
 	return rules, err
-}
-
-// callMeta tries the known meta servers in order until a call succeeds and verdict, which
-// inspects result, returns nil. A call that timed out may have taken effect, so the request can be
-// carried out more than once.
-func (s *Server) callMeta(name string, arg, result frame.Message, verdict func() error) error {
-	var errs []error
-	for _, meta := range node.Metas(s.cfg) {
-		ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
-		err := s.pool.Call(ctx, meta, name, arg, result)
-		cancel()
-		if err == nil {
-			err = verdict()
-		}
-		if err == nil {
-			return nil
-		}
-		errs = append(errs, fmt.Errorf("%s: %w", meta, err))
-	}
-	return errors.Join(errs...)
 }
 
 // editTries bounds the compare-and-set attempts of editIndexes.
@@ -110,45 +92,39 @@ func (s *Server) editIndexes(name string, edit func([]setting.Index) ([]setting.
 // tryIndexes makes one attempt at a compare-and-set of the table's index setting. It returns false
 // and no error if the setting changed between the read and the write.
 func (s *Server) tryIndexes(name string, edit func([]setting.Index) ([]setting.Index, error)) (done bool, err error) {
-	tables, list := admin.NewConfigurationListAppsRequest(), admin.NewConfigurationListAppsResponse()
-	tables.Status = admin.AppStatus_AS_AVAILABLE
-	if err := s.callMeta(frame.RPCListApps, tables, list, func() error { return failed(list.Err.Code()) }); err != nil {
+	tables, err := s.metas.Tables()
+	if err != nil {
 		return false, err
 	}
-	i := slices.IndexFunc(list.Infos, func(t *admin.AppInfo) bool { return t.AppName == name })
+	i := slices.IndexFunc(tables, func(t *gate.Description) bool { return t.Name == name && t.Settings.Model == setting.ModelBins })
 	if i < 0 {
 		return false, fmt.Errorf("%w %q", aerospike.ErrNoNamespace, name)
 	}
-	v, _ := setting.Parse(list.Infos[i].Envs) // what does not parse is not in force
-	if v.Model != setting.ModelBins {
-		return false, fmt.Errorf("%w %q", aerospike.ErrNoNamespace, name)
-	}
-	next, err := edit(slices.Clone(v.Indexes))
-	if err != nil || slices.Equal(next, v.Indexes) {
+	before := tables[i].Settings.Indexes
+	next, err := edit(slices.Clone(before))
+	if err != nil || slices.Equal(next, before) {
 		return err == nil, err
 	}
-	q, reply := admin.NewConfigurationUpdateAppEnvRequest(), admin.NewConfigurationUpdateAppEnvResponse()
-	q.AppName, q.Op = name, admin.AppEnvOperation_APP_ENV_OP_SET
-	q.Keys, q.Values, q.Were = []string{setting.IndexesName}, []string{setting.IndexesText(next)}, []string{list.Infos[i].Envs[setting.IndexesName]}
-	err = s.callMeta(frame.RPCUpdateAppEnv, q, reply, func() error {
-		if done = reply.Err.Code() != code.VersionOutdated; !done {
-			return nil
-		}
-		return failed(reply.Err.Code())
-	})
-	return done, err
+	return s.updateSetting(name, setting.IndexesName, setting.IndexesText(next), tables[i].Envs[setting.IndexesName])
 }
 
 // setSetting changes one setting of a table.
 func (s *Server) setSetting(table, name, value string) error {
-	q, reply := admin.NewConfigurationUpdateAppEnvRequest(), admin.NewConfigurationUpdateAppEnvResponse()
-	q.AppName, q.Op, q.Keys, q.Values = table, admin.AppEnvOperation_APP_ENV_OP_SET, []string{name}, []string{value}
-	return s.callMeta(frame.RPCUpdateAppEnv, q, reply, func() error { return failed(reply.Err.Code()) })
+	_, err := s.updateSetting(table, name, value)
+	return err
 }
 
-func failed(c code.Code) error {
-	if c == code.OK {
-		return nil
-	}
-	return &code.Error{Code: c}
+// updateSetting is setSetting with a condition: if a former value is given, done is false unless the setting
+// still had it.
+func (s *Server) updateSetting(table, name, value string, former ...string) (done bool, err error) {
+	q, reply := admin.NewConfigurationUpdateAppEnvRequest(), admin.NewConfigurationUpdateAppEnvResponse()
+	q.AppName, q.Op, q.Keys, q.Values, q.Were = table, admin.AppEnvOperation_APP_ENV_OP_SET, []string{name}, []string{value}, former
+	err = s.metas.CallMetas(frame.RPCUpdateAppEnv, q, reply, func() error {
+		c := reply.Err.Code()
+		if done = c == code.OK; done || c == code.VersionOutdated {
+			return nil
+		}
+		return &code.Error{Code: c}
+	})
+	return done, err
 }

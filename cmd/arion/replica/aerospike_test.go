@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/peer"
 )
 
 // fakeMeta has the indexes of the namespace t, and changes them only for who knows what they were.
@@ -53,13 +53,14 @@ func (m *fakeMeta) server(t *testing.T) *Server {
 	mux.Handle(frame.RPCCLICall, func(r *rpc.Request) { r.Reply(&base.String{V: "error: no majority"}) })
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	port, s := rpc.NewPort(rpc.Options{Mux: mux}), &Server{cfg: new(config.Config), pool: rpc.NewPool(rpc.PoolOptions{})}
+	port, s := rpc.NewPort(rpc.Options{Mux: mux}), &Server{pool: rpc.NewPool(rpc.PoolOptions{})}
 	go func() { _ = port.Serve(l) }()
 	t.Cleanup(func() {
 		s.pool.Close()
 		require.NoError(t, port.Close(context.Background()))
 	})
-	s.cfg.Meta.Servers = []string{"127.0.0.1:1", l.Addr().String()}
+	s.metas = peer.New(s.pool, func() []string { return []string{"127.0.0.1:1", l.Addr().String()} })
+	s.metas.MetaTimeout = changeTimeout
 	return s
 }
 

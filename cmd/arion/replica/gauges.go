@@ -43,24 +43,22 @@ func (s *Server) registerGauges(reg prometheus.Registerer) error {
 		}),
 		gauge("trash_bytes", "Disk space of the replicas that were given up and are not deleted yet.", func() float64 { return float64(s.host.TrashBytes()) }),
 		gauge("raft_log_bytes", "Disk space of the raft log.", func() float64 { return float64(storage.DirBytes(filepath.Join(s.host.Disk().Dir(), identity.RaftDir))) }),
-		gauge("compactions_without_space", "Replicas whose last compaction was stopped to leave the disk its reserve.", s.compactionsWithoutSpace),
-		gauge("changes_cut_short", "Shards led here whose changes are deleted for lack of room before their time.", func() float64 {
-			cut := 0
-			s.host.Each(func(_, _ int32, r *host.Replica) {
-				if r.ChangesCutShort() {
-					cut++
-				}
-			})
-			return float64(cut)
-		}),
+		gauge("compactions_without_space", "Replicas whose last compaction was stopped to leave the disk its reserve.", s.counting(func(r *host.Replica) bool {
+			_, why := s.host.CompactionWaits(r)
+			return why != nil
+		})),
+		gauge("changes_cut_short", "Shards led here whose changes are deleted for lack of room before their time.", s.counting((*host.Replica).ChangesCutShort)),
 	)
 }
 
-func (s *Server) compactionsWithoutSpace() (n float64) {
-	s.host.Each(func(_, _ int32, r *host.Replica) {
-		if _, why := s.host.CompactionWaits(r); why != nil {
-			n++
-		}
-	})
-	return n
+// counting returns a function that counts the replicas with a property.
+func (s *Server) counting(has func(*host.Replica) bool) func() float64 {
+	return func() (n float64) {
+		s.host.Each(func(_, _ int32, r *host.Replica) {
+			if has(r) {
+				n++
+			}
+		})
+		return n
+	}
 }

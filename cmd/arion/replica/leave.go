@@ -28,13 +28,14 @@ func (s *Server) sendClientsAway(ctx context.Context) {
 	if !routed && !connected {
 		return
 	}
-	led := s.leaders()
+	leaders := s.counting((*host.Replica).Leading)
+	led := leaders()
 	s.raft.SetUnfit(true) // or it could be given leaders again
 	s.host.Each(func(_, _ int32, r *host.Replica) { r.Reconsider() })
-	for end := time.Now().Add(resignTime); s.leaders() > 0 && time.Now().Before(end) && ctx.Err() == nil; {
+	for end := time.Now().Add(resignTime); leaders() > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		wait.Sleep(ctx, resignPoll)
 	}
-	if led > 0 && s.leaders() >= led {
+	if led > 0 && leaders() >= led {
 		return // there is nobody to send them to
 	}
 	s.log.Info("sending clients to the new leaders before the port closes")
@@ -47,14 +48,4 @@ func (s *Server) sendClientsAway(ctx context.Context) {
 		s.records.HandOverScans(ctx) // now, so that they can be found while the port closes
 	}
 	fronts.Wait()
-}
-
-// leaders counts the shards that this server leads.
-func (s *Server) leaders() (n int) {
-	s.host.Each(func(_, _ int32, r *host.Replica) {
-		if r.Leading() {
-			n++
-		}
-	})
-	return n
 }

@@ -75,7 +75,8 @@ type Server struct {
 	raft     *raft.Host
 	gossip   *gossip.Gossip
 	pool     *rpc.Pool
-	forwards *rpc.Pool // takes requests to other servers
+	forwards *rpc.Pool   // takes requests to other servers
+	metas    *peer.Peers // for the changes that clients of Aerospike ask for
 	host     *host.Host
 	saver    *saver.Saver
 	throttle *throttle.Registry
