@@ -17,11 +17,7 @@ import (
 // duplicate applies a page of changes from another Arion cluster. A request without changes only
 // asks for the shard's slots and position, or for its notes. Routing errors fail the RPC; other errors are returned
 // in the response, where there is room for an explanation.
-func (f *Front) duplicate(req *rpc.Request) {
-	arg := arion.NewDuplicateRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 	var w *kv.Duplicate
 	if len(arg.Changes) > 0 {
 		decoded, err := new(kv.Decoder).Decode(arg.Changes)

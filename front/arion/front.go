@@ -46,10 +46,10 @@ func (f *Front) Register(m *rpc.Mux) {
 	m.Handle(frame.RPCArionGet, f.enter(load.Get))
 	m.Handle(frame.RPCArionTxn, f.enter(load.Txn))
 	m.Handle(frame.RPCArionWipe, f.enter(load.MultiRemove))
-	m.Handle(frame.RPCArionUpdate, f.update)
-	m.Handle(frame.RPCArionRange, f.readRange)
-	m.Handle(frame.RPCArionChanges, f.changes)
-	m.Handle(frame.RPCArionDuplicate, f.duplicate)
+	m.Handle(frame.RPCArionUpdate, rpc.Decoding(arion.NewUpdateRequest, f.update))
+	m.Handle(frame.RPCArionRange, rpc.Decoding(arion.NewRangeRequest, f.readRange))
+	m.Handle(frame.RPCArionChanges, rpc.Decoding(arion.NewChangesRequest, f.changes))
+	m.Handle(frame.RPCArionDuplicate, rpc.Decoding(arion.NewDuplicateRequest, f.duplicate))
 }
 
 // enter returns the handler that submits requests to the gate as op. load.MultiRemove stands for a
@@ -76,11 +76,7 @@ const (
 
 // changes serves a long poll of the change feed. It waits on a goroutine of its own so that the
 // connection can go on with other requests.
-func (f *Front) changes(req *rpc.Request) {
-	arg := arion.NewChangesRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), min(time.Duration(arg.WaitMs)*time.Millisecond, maxWait))
 		defer cancel()

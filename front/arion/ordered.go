@@ -42,11 +42,7 @@ func (f *Front) enterOrdered(c *orderedRequest, r gate.Request) {
 func slotOf(req *rpc.Request) uint16 { return uint16(key.PartitionSlots(req.PartitionIndex, 1).From) }
 
 // update serves RPC_ARION_UPDATE.
-func (f *Front) update(req *rpc.Request) {
-	arg := arion.NewUpdateRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (f *Front) update(req *rpc.Request, arg *arion.UpdateRequest) {
 	w, err := new(kv.Decoder).Decode(arg.Update)
 	u, ok := w.(*kv.Update)
 	if err != nil || !ok || !isText(u) {
@@ -98,11 +94,7 @@ func isSession(stored []byte) bool {
 }
 
 // readRange serves RPC_ARION_RANGE.
-func (f *Front) readRange(req *rpc.Request) {
-	arg := arion.NewRangeRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (f *Front) readRange(req *rpc.Request, arg *arion.RangeRequest) {
 	op, ok := rangeOp(arg)
 	if !ok {
 		req.Fail(code.InvalidParameters)

@@ -24,11 +24,7 @@ const probeTimeout = 10 * time.Second
 // backup serves three requests of the meta leader. With Probe set, it checks that this node sees
 // the same store. Without a backup's name, it returns the log index that a copy must include.
 // Otherwise it starts the copy of a shard or reports its progress. For a step of a cut see cutStep.
-func (s *Service) backup(req *rpc.Request) {
-	arg := arion.NewBackupRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (s *Service) backup(req *rpc.Request, arg *arion.BackupRequest) {
 	go func() {
 		resp := &arion.BackupResponse{Err: base.ErrorCodeOf(code.OK), Manifest: []byte{}}
 		if err := s.answerBackup(arg, resp); err != nil {

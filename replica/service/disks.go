@@ -20,11 +20,7 @@ const megabyte = 1 << 20
 
 // diskInfo lists the disks for replicas, and last that of the raft log if it is none of them. Each
 // shard is listed under its first partition.
-func (s *Service) diskInfo(req *rpc.Request) {
-	arg := admin.NewQueryDiskInfoRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (s *Service) diskInfo(req *rpc.Request, arg *admin.QueryDiskInfoRequest) {
 	capacity, available := s.o.Host.Space()
 	resp := &admin.QueryDiskInfoResponse{Err: base.ErrorCodeOf(code.OK), TotalCapacityMb: capacity / megabyte, TotalAvailableMb: available / megabyte}
 	disks, listed := s.o.Host.DisksInUse(), 0
@@ -74,11 +70,7 @@ func describeDisk(d *storage.Disk) *admin.DiskInfo {
 
 // diskMigrate begins to move the replica that holds a partition. As in Pegasus, the reply does not
 // wait for the move.
-func (s *Service) diskMigrate(req *rpc.Request) {
-	arg := admin.NewReplicaDiskMigrateRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (s *Service) diskMigrate(req *rpc.Request, arg *admin.ReplicaDiskMigrateRequest) {
 	resp := &admin.ReplicaDiskMigrateResponse{Err: base.ErrorCodeOf(code.OK)}
 	if err := s.beginMove(arg); errors.Is(err, storage.ErrNoDisk) || errors.Is(err, host.ErrNoReplica) {
 		resp.Err, resp.Hint = base.ErrorCodeOf(code.ObjectNotFound), new(err.Error())
@@ -102,11 +94,7 @@ func (s *Service) beginMove(arg *admin.ReplicaDiskMigrateRequest) error {
 }
 
 // addDisk adds the disks of a list "TAG:DIR,TAG:DIR", up to the first that is refused.
-func (s *Service) addDisk(req *rpc.Request) {
-	arg := admin.NewAddNewDiskRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (s *Service) addDisk(req *rpc.Request, arg *admin.AddNewDiskRequest) {
 	var added []string
 	for text := range strings.SplitSeq(arg.DiskStr, ",") {
 		tag, err := s.o.Host.AddDisk(strings.TrimSpace(text))

@@ -13,11 +13,7 @@ import (
 
 // detectHotkey emulates the start, query and stop actions of Pegasus's hot key detection. Detection
 // is always on here, so start and stop only toggle a flag, and a query works without them.
-func (s *Service) detectHotkey(req *rpc.Request) {
-	arg := admin.NewDetectHotkeyRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (s *Service) detectHotkey(req *rpc.Request, arg *admin.DetectHotkeyRequest) {
 	c, hint, result := s.detect(arg)
 	resp := &admin.DetectHotkeyResponse{Err: base.ErrorCodeOf(c)}
 	if hint != "" {

@@ -25,28 +25,24 @@ const memberTimeout = 10 * time.Second
 
 // Register adds the calls to m.
 func (s *Service) Register(m *rpc.Mux) {
-	m.Handle(frame.RPCArionPoke, s.poke)
-	m.Handle(frame.RPCArionStatus, s.status)
+	m.Handle(frame.RPCArionPoke, rpc.Decoding(arion.NewPokeRequest, s.poke))
+	m.Handle(frame.RPCArionStatus, rpc.Decoding(arion.NewStatusRequest, s.status))
 	m.Handle(frame.RPCArionMetas, func(req *rpc.Request) { whereabouts.Serve(req, s.o.Guard, s.o.Host.Whereabouts) })
 	m.Handle(frame.RPCArionHoldings, s.holdings)
-	m.Handle(frame.RPCArionChangeMember, s.changeMember)
-	m.Handle(frame.RPCArionBackup, s.backup)
-	m.Handle(frame.RPCCLICall, s.remoteCommand)
+	m.Handle(frame.RPCArionChangeMember, rpc.Decoding(arion.NewChangeMemberRequest, s.changeMember))
+	m.Handle(frame.RPCArionBackup, rpc.Decoding(arion.NewBackupRequest, s.backup))
+	m.Handle(frame.RPCCLICall, rpc.Decoding(admin.NewCommand, s.remoteCommand))
 	m.Handle(frame.RPCNegotiation, s.negotiate)
-	m.Handle(frame.RPCQueryDiskInfo, s.diskInfo)
-	m.Handle(frame.RPCReplicaDiskMigrate, s.diskMigrate)
-	m.Handle(frame.RPCAddNewDisk, s.addDisk)
-	m.Handle(frame.RPCDetectHotkey, s.detectHotkey)
+	m.Handle(frame.RPCQueryDiskInfo, rpc.Decoding(admin.NewQueryDiskInfoRequest, s.diskInfo))
+	m.Handle(frame.RPCReplicaDiskMigrate, rpc.Decoding(admin.NewReplicaDiskMigrateRequest, s.diskMigrate))
+	m.Handle(frame.RPCAddNewDisk, rpc.Decoding(admin.NewAddNewDiskRequest, s.addDisk))
+	m.Handle(frame.RPCDetectHotkey, rpc.Decoding(admin.NewDetectHotkeyRequest, s.detectHotkey))
 	m.Handle(frame.RPCQueryReplicaInfo, s.replicaInfo)
 	m.Handle(frame.RPCQueryAppInfo, s.tableInfo)
 }
 
 // poke prompts the host to sync with the meta servers. The reply does not wait for the sync.
-func (s *Service) poke(req *rpc.Request) {
-	q := arion.NewPokeRequest()
-	if !req.DecodeOrFail(q) {
-		return
-	}
+func (s *Service) poke(req *rpc.Request, q *arion.PokeRequest) {
 	if q.ClusterID != nil {
 		s.o.Host.Invited(*q.ClusterID, q.Metas)
 	}
@@ -54,11 +50,7 @@ func (s *Service) poke(req *rpc.Request) {
 	req.Reply(&arion.PokeResponse{Err: base.ErrorCodeOf(code.OK)})
 }
 
-func (s *Service) status(req *rpc.Request) {
-	q := arion.NewStatusRequest()
-	if !req.DecodeOrFail(q) {
-		return
-	}
+func (s *Service) status(req *rpc.Request, q *arion.StatusRequest) {
 	r := &arion.StatusResponse{Err: base.ErrorCodeOf(code.OK), Node: s.o.Endpoint, Log: s.o.Host.LogPosition()}
 	if !q.Brief {
 		r.Replicas = s.o.Host.Reports()
@@ -79,11 +71,7 @@ func (s *Service) holdings(req *rpc.Request) {
 
 // changeMember waits for raft, so it gets a goroutine of its own. The meta
 // leader bounds how many of them there are.
-func (s *Service) changeMember(req *rpc.Request) {
-	arg := arion.NewChangeMemberRequest()
-	if !req.DecodeOrFail(arg) {
-		return
-	}
+func (s *Service) changeMember(req *rpc.Request, arg *arion.ChangeMemberRequest) {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), memberTimeout)
 		defer cancel()
@@ -98,11 +86,7 @@ func (s *Service) changeMember(req *rpc.Request) {
 // remoteCommand authorizes, runs and audits an operator's command. It runs on its own goroutine, so
 // that a slow command does not block the connection. Errors, including refusals, are returned as
 // text in a successful reply.
-func (s *Service) remoteCommand(req *rpc.Request) {
-	cmd := admin.NewCommand()
-	if !req.DecodeOrFail(cmd) {
-		return
-	}
+func (s *Service) remoteCommand(req *rpc.Request, cmd *admin.Command) {
 	e := auth.Event{Remote: req.Remote, Call: cmd.Cmd, Want: needs.Command(cmd.Cmd)}
 	if e.Err = s.o.Guard.May(req.Who(), e.Want, ""); e.Err != nil {
 		s.o.Guard.Audit(req.Who(), e)
