@@ -2,11 +2,13 @@ package cli
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/auth/quota"
 	"github.com/arionkv/arion/internal/plural"
 )
 
@@ -106,9 +108,8 @@ func (p *Progress) Text(took time.Duration) string {
 
 // Pace holds work down to a number of records a second.
 type Pace struct {
-	rate float64 // 0 = no limit
-	mu   sync.Mutex
-	due  time.Time
+	rate   float64 // 0 = no limit
+	bucket quota.Bucket
 }
 
 // Wait reserves time for n records and returns how long the caller must sleep before it processes
@@ -118,15 +119,8 @@ func (p *Pace) Wait(n int) time.Duration {
 	if p.rate <= 0 {
 		return 0
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	now := time.Now()
-	if p.due.Before(now) {
-		p.due = now
-	}
-	left := p.due.Sub(now)
-	p.due = p.due.Add(time.Duration(float64(n) / p.rate * float64(time.Second)))
-	return left
+	debt, _ := p.bucket.Take(quota.Cost(float64(n), p.rate), time.Now(), math.MaxInt64)
+	return debt
 }
 
 // Pace is that of --rate.
