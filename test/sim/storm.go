@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
@@ -21,6 +22,12 @@ import (
 const (
 	stormRounds = 6
 	stormRound  = 1500 * time.Millisecond
+)
+
+// What a mute leader hears is late by up to longestLag, which exceeds the time of an election.
+const (
+	lagStep    = 200 * time.Millisecond
+	longestLag = time.Second
 )
 
 // giveUpTime exceeds the time for which a deposed leader waits to learn the outcome of its entries.
@@ -63,9 +70,15 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 			r.sleep(giveUpTime)
 		}
 	case "is mute": // late acknowledgements keep it in office while another is elected
-		defer s.setLinks(peers, leader, false, late)()
-		r.sleep(stormRound / 3)
+		// The delay grows by steps, since a longer silence would depose it.
+		for delay := lagStep; delay <= longestLag; delay += lagStep {
+			defer s.setLinks(peers, leader, false, memnet.Link{Delay: delay})()
+			r.sleep(lagStep)
+		}
 		defer s.setLinks(leader, peers, false, cut)()
+		if t.model == records {
+			extra.Go(func() { t.writeAfterElection(extra.ctx) })
+		}
 	case "hands over": // and hears late of its successor
 		defer s.setLinks(peers, leader, false, late)()
 		r.note("  transfer: %v", view.Transfer(r.ctx, l, pick(r.random, l.Others)))
@@ -93,6 +106,23 @@ func (r *run) volley(t *table, calls *crew) {
 			defer c.door.close()
 			_ = c.call(linear.Input{Kind: linear.Incr, Hash: busyKeys[i], Cell: linear.Counter, By: c.amount()}) // the history has the outcome
 		})
+	}
+}
+
+// writeAfterElection writes the busy keys through a new client, which asks for the present leaders
+// while the others still wait for the former one.
+func (t *table) writeAfterElection(ctx context.Context) {
+	if !sleep(ctx, longestLag) {
+		return
+	}
+	fresh, err := client.Open(ctx, t.site.Metas(), t.site.clientOptions()...)
+	if err != nil {
+		return // another fault has taken the meta servers
+	}
+	defer fresh.Close()
+	c := &caller{number: operator, history: t.history, door: recordsDoor{fresh.Table(t.name)}, timeout: hastyTimeout}
+	for _, key := range busyKeys {
+		_ = c.call(linear.Input{Kind: linear.Put, Hash: key, Value: t.newValue()}) // the history has the outcome
 	}
 }
 
