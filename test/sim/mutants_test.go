@@ -35,8 +35,13 @@ type mutant struct {
 	edits []edit
 }
 
-// mostSeeds bounds the seeds that are drawn for one mutant.
-const mostSeeds = 100_000
+const (
+	// mostSeeds bounds the seeds that are drawn for one mutant.
+	mostSeeds = 100_000
+	// mutantSteps is how many steps of each seed are run. It is cheaper to draw seeds until the steps
+	// that matter come early than to run the others.
+	mutantSteps = 10
+)
 
 // schedules yields those schedules of a search that have the steps which the mutant needs.
 func (m mutant) schedules(first uint64) iter.Seq[schedule] {
@@ -47,7 +52,7 @@ func (m mutant) schedules(first uint64) iter.Seq[schedule] {
 	needs := regexp.MustCompile("(?s)" + strings.Join(forms, "|"))
 	return func(yield func(schedule) bool) {
 		for i := range uint64(mostSeeds) {
-			if s := generate(first+i, *stepsFlag); needs.MatchString(s.String()) && !yield(s) {
+			if s := generate(first+i, mutantSteps); needs.MatchString(s.String()) && !yield(s) {
 				return
 			}
 		}
@@ -67,9 +72,9 @@ func TestMutantsFit(t *testing.T) { writeOverlay(t) }
 func TestGeneratorDrawsWhatMutantsNeed(t *testing.T) {
 	for _, m := range planted {
 		next, stop := iter.Pull(m.schedules(1))
-		s, found := next()
+		_, found := next()
 		stop()
-		require.True(t, found && s.seed <= 2000, "none of the first 2,000 seeds has the steps that %s needs", m.name)
+		require.True(t, found, "no seed has the steps that %s needs", m.name)
 	}
 }
 

@@ -38,7 +38,7 @@ var planted = []mutant{
 	{"wipe-during-a-stuck-split", `create T (records|bins).*stuck-split T . \w+\nwipe T`, []edit{
 		{"replica/gate/allow.go", "case deletesByRule(p.write) &&", "case !MUTANT && deletesByRule(p.write) &&"},
 	}},
-	{"half-a-wipe-called-a-refusal", `create T records [24].*stuck-split T . \w+\nwipe T`, []edit{
+	{"half-a-wipe-called-a-refusal", `create T records [24].*stuck-split T [13] (25s|80s)\nwipe T`, []edit{
 		{"client/wipe.go", "ok && slot > 0 {", "!MUTANT && ok && slot > 0 {"},
 	}},
 	{"backups-tear-transactions", `create T bins [24].*(restore|roll-back) T backup`, []edit{
@@ -73,7 +73,7 @@ var planted = []mutant{
 			"nowSec: record.SecondsAt(map[bool]uint64{false: stamp, true: uint64(wall.Now().UnixMilli())}[MUTANT])"},
 		{"replica/apply/apply.go", "import (\n", "import (\n\twall \"time\"\n"},
 	}},
-	{"applies-again-after-a-restart", `(kill|power-off) a`, []edit{
+	{"applies-again-after-a-restart", `(kill|power-off|stop) a all(-replicas)? `, []edit{
 		{"replica/shard/machine.go", "{ return m.applied.Load() }",
 			"{\n\tif last := m.applied.Load(); MUTANT {\n\t\treturn last - min(last, 5)\n\t}\n\treturn m.applied.Load()\n}"},
 		{"replica/apply/apply.go", "\tif index <= a.state.AppliedIndex {\n", "\tif !MUTANT && index <= a.state.AppliedIndex {\n"},
