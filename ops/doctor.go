@@ -127,9 +127,9 @@ func (d *doctor) metas() {
 	for _, m := range d.now.Metas {
 		switch {
 		case m.Err != nil && lost:
-			d.find(Warning, "meta "+m.Addr, "it does not answer", m.Err.Error(), "start it, with its latest directory")
+			d.find(Warning, "meta "+m.Addr, "it does not answer", causeOf(m.Err), "start it, with its latest directory")
 		case m.Err != nil:
-			d.find(Warning, "meta "+m.Addr, "it does not answer", m.Err.Error(), fmt.Sprintf("start it; if it refuses or its directory is lost: "+
+			d.find(Warning, "meta "+m.Addr, "it does not answer", causeOf(m.Err), fmt.Sprintf("start it; if it refuses or its directory is lost: "+
 				"cluster remove_meta %s, wait until cluster metas shows it removed, delete the directory, "+
 				"cluster add_meta %[1]s, and start it with meta.join = true", m.Addr))
 		case d.now.cutOffByRelease(m):
@@ -206,7 +206,7 @@ func (d *doctor) nodes() {
 		case !n.Alive:
 			d.deadNode(n)
 		case n.Err != nil:
-			d.find(Warning, "node "+n.Addr, "it does not answer status requests", n.Err.Error(), "remote_command -l "+n.Addr+" server-stat")
+			d.find(Warning, "node "+n.Addr, "it does not answer status requests", causeOf(n.Err), "remote_command -l "+n.Addr+" server-stat")
 		}
 	}
 	if len(d.now.Nodes) < 3 {

@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,6 +17,22 @@ func (d *doctor) deadNode(n *Node) {
 		evidence += d.consequences(n)
 	}
 	d.find(Critical, "node "+n.Addr, notAlive, evidence, "start it again on its machine, where its log says why it stopped; node list -d")
+}
+
+// causeOf says why a server gave no answer. The client's errors wrap a kind and then a cause, and name the
+// call. Only the cause is of use to a reader.
+func causeOf(err error) string {
+	for {
+		wrapper, ok := err.(interface{ Unwrap() []error })
+		if !ok || len(wrapper.Unwrap()) < 2 {
+			break
+		}
+		err = wrapper.Unwrap()[1]
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "no answer came in time"
+	}
+	return err.Error()
 }
 
 const notAlive = "it is not alive"

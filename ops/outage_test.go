@@ -1,6 +1,9 @@
 package ops
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,4 +35,13 @@ func TestDeadNodeIsOneFindingWithItsConsequences(t *testing.T) {
 func TestShardsAreNamedAsUsersTypeThem(t *testing.T) {
 	d := &doctor{now: &Cluster{Tables: []Table{{ID: 1, Name: "users"}, {ID: 2, Name: "7"}}}}
 	require.Equal(t, []string{"users.3", "2.3", "9.3"}, []string{d.shardName(1, 3), d.shardName(2, 3), d.shardName(9, 3)})
+}
+
+func TestSilenceIsExplainedByItsCause(t *testing.T) {
+	wrap := func(cause error) error {
+		return fmt.Errorf("command: %w: %w", errors.New("partition unavailable"), cause)
+	}
+	require.Equal(t, "connection refused", causeOf(wrap(wrap(errors.New("connection refused")))))
+	require.Equal(t, "no answer came in time", causeOf(wrap(context.DeadlineExceeded)))
+	require.Equal(t, "denied: no right", causeOf(fmt.Errorf("%w: no right", errors.New("denied"))))
 }
