@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -27,6 +28,9 @@ func (a *Admin) Heat(ctx context.Context, minutes int, table string) ([]*ops.Hea
 		args, ranges = append(args, table), ops.HeatRanges
 	}
 	answers, err := gatherAvailable[[]ops.Heat](ctx, a, nodes, "replica.heat", args...)
+	if err == nil {
+		err = a.checkCharted(ctx, table)
+	}
 	sums, now := map[string]*ops.Heat{}, time.Now().Unix()/60
 	for _, m := range slices.Concat(answers...) {
 		if sums[m.Table] == nil {
@@ -47,6 +51,9 @@ func (a *Admin) History(ctx context.Context, minutes int, table, node string) (o
 	}
 	columns := ops.ColumnsOf(time.Now().Unix()/60, int64(minutes))
 	answers, err := gatherAvailable[ops.History](ctx, a, nodes, ops.HistoryCommand, strconv.Itoa(minutes), table)
+	if err == nil {
+		err = a.checkCharted(ctx, table)
+	}
 	if err != nil {
 		return columns, nil, err
 	}
@@ -72,4 +79,17 @@ func (a *Admin) chartedNodes(ctx context.Context, minutes int) ([]Node, error) {
 		return nil, misuse(fmt.Sprintf("a chart covers 1 to %d minutes, not %d", ops.HistoryMinutes, minutes), "")
 	}
 	return a.ListNodes(ctx)
+}
+
+// checkCharted fails for a name that no table has, since the nodes answer for it as for an idle table.
+// A dropped table still has a past. The empty name stands for all tables.
+func (a *Admin) checkCharted(ctx context.Context, table string) error {
+	if table == "" {
+		return nil
+	}
+	tables, err := a.ListTables(ctx, StatusUnknown)
+	if err == nil && !slices.ContainsFunc(tables, func(t Table) bool { return t.Name == table }) {
+		return &Error{Op: "get-table", Target: table, Kind: client.ErrTableNotFound}
+	}
+	return err
 }

@@ -61,3 +61,13 @@ func TestChartsCoverAtMostADay(t *testing.T) {
 		}
 	})
 }
+
+func TestChartsOfAnUnknownTable(t *testing.T) {
+	onFake(t, "are an error", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+		answerText(fake, "null")
+		_, err := c.Heat(t.Context(), 5, "misspelt")
+		require.ErrorIs(t, err, client.ErrTableNotFound)
+		_, _, err = c.History(t.Context(), 5, "misspelt", "")
+		require.ErrorIs(t, err, client.ErrTableNotFound)
+	})
+}

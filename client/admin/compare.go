@@ -102,21 +102,26 @@ type Comparison struct {
 
 // CompareTables reads a table of this cluster and one of any cluster at the same time, and reports whether
 // they have the same keys, values and expiry times. They must be of the model records or bins, and not be
-// written meanwhile.
+// written meanwhile. A Table with an ID must have its name from the beginning to the end, or else the error is
+// client.ErrTableNotFound.
 func (a *Admin) CompareTables(ctx context.Context, t Table, other *Admin, otherTable Table, o CompareOptions) (Comparison, error) {
 	if other == nil || t.Name == "" || otherTable.Name == "" {
 		return Comparison{}, misuse("a comparison needs two tables and the Admin of the second", "")
 	}
+	checkNames := func() error { return cmp.Or(a.checkName(ctx, &t), other.checkName(ctx, &otherTable)) }
+	if err := checkNames(); err != nil {
+		return Comparison{}, err
+	}
 	seed, began := maphash.MakeSeed(), time.Now()
-	sides, ctx := errgroup.WithContext(ctx)
+	sides, scanning := errgroup.WithContext(ctx)
 	start := func(of *Admin, t Table, read func(context.Context, int) error) *digest {
 		d := &digest{seed: seed, began: began, bySpan: map[int64]sum{}}
 		sides.Go(func() error {
-			return of.scanAll(ctx, t, cmp.Or(o.Lanes, 8), func(rows []client.Row) error {
+			return of.scanAll(scanning, t, cmp.Or(o.Lanes, 8), func(rows []client.Row) error {
 				if d.add(rows); read == nil {
 					return nil
 				}
-				return read(ctx, len(rows))
+				return read(scanning, len(rows))
 			})
 		})
 		return d
@@ -126,9 +131,21 @@ func (a *Admin) CompareTables(ctx context.Context, t Table, other *Admin, otherT
 		return Comparison{}, err
 	}
 	ended := time.Now()
+	if err := checkNames(); err != nil {
+		return Comparison{}, err
+	}
 	want, _ := first.at(ended)
 	got, expiring := second.at(ended)
 	return Comparison{got == want, want.records, got.records, expiring}, nil
+}
+
+// checkName fails if t has an id, and its name no longer belongs to that id.
+func (a *Admin) checkName(ctx context.Context, t *Table) error {
+	if t.ID == 0 {
+		return nil
+	}
+	_, err := a.reread(ctx, t)
+	return err
 }
 
 // scanAll passes all records of a table to f, which may be called concurrently.

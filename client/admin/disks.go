@@ -6,9 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/arionkv/arion/client"
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/ops"
 )
 
@@ -33,10 +38,98 @@ func (a *Admin) Disks(ctx context.Context, only string) ([]NodeDisks, error) {
 	switch {
 	case err != nil || only == "":
 		return all, err
+	case !slices.ContainsFunc(nodes, func(n Node) bool { return n.Addr == only }):
+		return nil, misuse(fmt.Sprintf("no replica server has the address %q", only), "name the node by its address, as node list shows it")
 	case len(all) == 0:
-		return nil, misuse(fmt.Sprintf("no node %q is alive", only), "node list shows them")
+		return nil, misuse(fmt.Sprintf("the node %s is not alive", only), "node list shows which are")
 	}
 	return all, all[0].Err
+}
+
+// DiskReplica says on which disk a node keeps its replica of a shard.
+type DiskReplica struct {
+	Node, Disk string
+	Shard      string // as in Shard.Name
+}
+
+// DiskReplicas lists the replicas on the disks of the nodes, which it asks as Disks does. It leaves out
+// replicas of shards that the meta servers no longer list.
+func (a *Admin) DiskReplicas(ctx context.Context, only string) ([]DiskReplica, error) {
+	nodes, err := a.Disks(ctx, only)
+	if err != nil {
+		return nil, err
+	}
+	shards, firsts, err := a.firstPartitions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	var answering []string
+	for _, n := range nodes {
+		if n.Err == nil {
+			answering = append(answering, n.Addr)
+		}
+	}
+	type answer struct {
+		tags map[PartitionID]string
+		err  error
+	}
+	var all []DiskReplica
+	for i, held := range inParallel(answering, func(addr string) answer {
+		tags, err := a.diskTags(ctx, addr)
+		return answer{tags, err}
+	}) {
+		if held.err != nil {
+			return nil, held.err
+		}
+		for j, s := range shards {
+			if tag, ok := held.tags[firsts[j]]; ok {
+				all = append(all, DiskReplica{answering[i], tag, s.Name})
+			}
+		}
+	}
+	return all, nil
+}
+
+// firstPartitions lists all shards, and the first partition of each, under which a node reports its replica.
+func (a *Admin) firstPartitions(ctx context.Context) (shards []Shard, firsts []PartitionID, err error) {
+	tables, err := a.ListTables(ctx, StatusUnknown)
+	if err != nil {
+		return nil, nil, err
+	}
+	byID := map[string]Table{}
+	for _, t := range tables {
+		byID[strconv.Itoa(int(t.ID))] = t
+	}
+	shards, err = a.Shards(ctx, "")
+	firsts = make([]PartitionID, len(shards))
+	for i, s := range shards {
+		id, _, _ := strings.Cut(s.Name, ".")
+		if t, ok := byID[id]; ok {
+			firsts[i] = PartitionID{t.ID, key.PartitionAt(s.FirstSlot, int32(t.Partitions))}
+		}
+	}
+	return shards, firsts, err
+}
+
+// diskTags asks a node for the disk of each of its replicas.
+func (a *Admin) diskTags(ctx context.Context, addr string) (map[PartitionID]string, error) {
+	reply := wire.NewQueryDiskInfoResponse()
+	if err := a.askNode(ctx, "query-disks", addr, frame.RPCQueryDiskInfo, &wire.QueryDiskInfoRequest{Node1: &base.RPCAddress{}}, reply); err != nil {
+		return nil, err
+	}
+	tags := map[PartitionID]string{}
+	for _, d := range reply.DiskInfos {
+		for _, byTable := range []map[int32][]*base.Gpid{d.HoldingPrimaryReplicas, d.HoldingSecondaryReplicas} {
+			for _, held := range byTable {
+				for _, p := range held {
+					tags[PartitionID{p.AppID, p.PartitionIndex}] = d.Tag
+				}
+			}
+		}
+	}
+	return tags, nil
 }
 
 // AddDisk takes an empty directory on a node into use for replicas, and returns its tag. dir may be

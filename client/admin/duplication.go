@@ -52,6 +52,10 @@ func notSentThere(table string) error {
 	return &Failure{Kind: client.ErrNotFound, What: fmt.Sprintf("table %q is not sent there", table), Advice: "dup ls shows where it is sent"}
 }
 
+func sentToItself() error {
+	return misuse("that is this very table", "name another cluster with --to, or another table with --as")
+}
+
 // changeDuplication replaces the destination that FindDuplication has found by to, or removes it for none.
 func (a *Admin) changeDuplication(ctx context.Context, d Duplication, to ...Destination) error {
 	if !d.found {
@@ -105,6 +109,8 @@ func (a *Admin) PlanDuplication(ctx context.Context, table string, to Destinatio
 	switch unsupported := to.Supports(v.Model); {
 	case err != nil:
 		return d, err
+	case to.Table == table && sameServers(to.Metas, a.namedMetas(ctx)):
+		return d, sentToItself()
 	case indexOfDestination(a.withPresentMetas(ctx, d.others), to) >= 0:
 		return d, misuse("the table is sent there already", "dup ls shows how far it is")
 	case to.PegasusID < 0 || to.PegasusID > math.MaxInt8 || to.NoCopy && !to.ToPegasus():
@@ -198,7 +204,7 @@ func (a *Admin) makeThere(ctx context.Context, d Duplication, options []client.O
 	case err == nil && there.Model() != like.Model():
 		return misuse("the table there is for clients of another protocol, see its "+setting.ModelName, "")
 	case err == nil && there.ID == like.ID && sameServers(a.namedMetas(ctx), other.namedMetas(ctx)):
-		return misuse("that is this very table", "name another cluster with --to, or another table with --as")
+		return sentToItself() // by an address that PlanDuplication did not know as one of this cluster
 	case err == nil && olderThanRestored(&there, like):
 		a.say("%s", laterWritesNote)
 		return nil

@@ -134,3 +134,33 @@ func TestArgumentsThatCannotBeRight(t *testing.T) {
 		require.Equal(t, s.found.Table.Envs, must(s.GetTable(ctx, "temp")).Envs)
 	})
 }
+
+func TestRenamedTableIsNeitherDroppedNorCompared(t *testing.T) {
+	onTwoClusters(t, func(t *testing.T, s twoClusters) {
+		ctx, stale := t.Context(), s.found.Table
+		require.NoError(t, s.RenameTable(ctx, "temp", "kept"))
+		require.ErrorContains(t, s.DropTable(ctx, "temp", admin.DropOptions{ID: stale.ID}), `now called "kept"`)
+		kept := must(s.GetTable(ctx, "kept"))
+		s.near.CreateTable("temp", 2)
+		require.ErrorIs(t, errOf(s.CompareTables(ctx, stale, s.Admin, kept, admin.CompareOptions{})), client.ErrTableReplaced)
+		require.ErrorIs(t, errOf(s.CompareTables(ctx, kept, s.Admin, stale, admin.CompareOptions{})), client.ErrTableReplaced)
+	})
+}
+
+func TestDuplicationToItselfIsNotPlanned(t *testing.T) {
+	onTwoClusters(t, func(t *testing.T, s twoClusters) {
+		require.ErrorContains(t, errOf(s.PlanDuplication(t.Context(), "temp", admin.Destination{Metas: s.near.Metas()})), "this very table")
+		require.NoError(t, errOf(s.PlanDuplication(t.Context(), "temp", admin.Destination{Metas: s.near.Metas(), Table: "second"})))
+	})
+}
+
+func TestRestartSaysWhatItWaitedFor(t *testing.T) {
+	onTwoClusters(t, func(t *testing.T, s twoClusters) {
+		s.near.Meta(0).Stop()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err := s.RestartNode(ctx, s.near.Node(0).Addr(), func() error { return nil })
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "until every shard is whole")
+	})
+}

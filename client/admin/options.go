@@ -46,7 +46,7 @@ func (a *Admin) say(format string, args ...any) {
 
 // until polls done until it returns true, for at most conditionWait. Each poll is one step. A poll
 // that fails counts as false, since servers restart during these waits. what is reported once, if
-// there is any waiting.
+// there is any waiting, and begins the error.
 func (a *Admin) until(ctx context.Context, what string, done func(context.Context) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, conditionWait)
 	defer cancel()
@@ -61,7 +61,7 @@ func (a *Admin) until(ctx context.Context, what string, done func(context.Contex
 			a.say("%s", what)
 		}
 		if err := sleep(ctx, pollInterval); err != nil {
-			return err
+			return fmt.Errorf("%s: %w", what, err)
 		}
 	}
 }

@@ -69,6 +69,9 @@ func unix(seconds int64) time.Time {
 // routing table, so many are cheap. A table cannot have more shards than partitions.
 const DefaultPartitions = 256
 
+// MaxReplicas is the largest number of replicas that a table can have.
+const MaxReplicas = 5
+
 // CreateOptions of a new table.
 type CreateOptions struct {
 	// Partitions is a power of two, at least 2 for clients of Pegasus. 0 means DefaultPartitions for every
@@ -131,8 +134,8 @@ type DropOptions struct {
 	Reserve time.Duration
 	// FailIfMissing makes a missing table an error.
 	FailIfMissing bool
-	// ID, unless 0, is that of the table which is meant. The error is client.ErrTableReplaced if its name
-	// has passed to another.
+	// ID, unless 0, is that of the table which is meant. The error is client.ErrTableReplaced if it has
+	// been renamed, or its name has passed to another.
 	ID int32
 }
 
@@ -150,10 +153,20 @@ func (a *Admin) DropTable(ctx context.Context, name string, o DropOptions) error
 	}
 	arg.TableID = &o.ID
 	err := a.onlyOn(ctx, &Table{ID: o.ID, Name: name}, drop)
-	if !o.FailIfMissing && errors.Is(err, client.ErrTableNotFound) && !errors.Is(err, client.ErrTableReplaced) {
-		return nil
+	missing := errors.Is(err, client.ErrTableNotFound) && !errors.Is(err, client.ErrTableReplaced)
+	if o.FailIfMissing || err != nil && !missing {
+		return err
 	}
-	return err
+	// The servers also report success for a name that no table has, so only the id tells that the table is gone.
+	tables, err := a.ListTables(ctx, StatusAvailable)
+	if err != nil {
+		return &Error{Op: c.op, Target: name, Kind: kindOf(err), Cause: err, Unknown: !missing}
+	}
+	if i := slices.IndexFunc(tables, func(t Table) bool { return t.ID == o.ID && t.Name != name }); i >= 0 {
+		return &Error{Op: c.op, Target: name, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced,
+			Hint: fmt.Sprintf("table %d is now called %q, and was not dropped", o.ID, tables[i].Name)}
+	}
+	return nil
 }
 
 // RecallTable brings a dropped table back with its data, under newName unless that is empty. It
@@ -380,11 +393,15 @@ func (a *Admin) ReplicaCount(ctx context.Context, table string) (int, error) {
 }
 
 // SetReplicaCount changes the desired number of replicas and returns the previous one. It returns
-// before any replica is added or removed; WaitReady waits for added ones.
+// before any replica is added or removed; WaitReady waits for added ones. While an earlier change is
+// under way, the error matches both ErrBusy and client.ErrDisabled.
 func (a *Admin) SetReplicaCount(ctx context.Context, table string, n int) (old int, err error) {
 	arg := &wire.ConfigurationSetMaxReplicaCountRequest{AppName: table, MaxReplicaCount: saturated(n)}
 	reply := wire.NewConfigurationSetMaxReplicaCountResponse()
 	err = a.meta(ctx, operation{op: "set-replica-count", target: table, rpc: frame.RPCSetMaxReplicaCount, repeatable: true, changes: true}, arg, reply)
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == code.OperationDisabled {
+		e.Kind, e.Cause = ErrBusy, errors.Join(client.ErrDisabled, e.Cause)
+	}
 	return int(reply.OldMaxReplicaCount), err
 }
 

@@ -72,10 +72,14 @@ type Result struct {
 var ErrDiffers = admin.ErrTablesDiffer
 
 // Run copies the table and verifies the copy. After an error, a new Plan and Run with the saved state go on.
+// The error is client.ErrTableReplaced if the name has passed to another table since the plan, on either side.
 func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
+	if err := c.checkPlanned(ctx, t); err != nil {
+		return Result{}, err
+	}
 	if t.Action == Compare {
 		c.announce("comparing table %q, which an earlier run has copied", t.Name)
-		result, err := c.verify(ctx, t.Name)
+		result, err := c.verify(ctx, t)
 		result.Notes = t.Notes()
 		return result, err
 	}
@@ -96,12 +100,32 @@ func (c *Copy) Run(ctx context.Context, t Table) (Result, error) {
 		return Result{}, errors.Join(err, c.save())
 	}
 	c.announce("comparing table %q", t.Name)
-	result, err := c.verify(ctx, t.Name)
+	result, err := c.verify(ctx, t)
 	if p.Differs = errors.Is(err, ErrDiffers); err == nil {
 		result.Notes, err = c.finishSettings(ctx, t, p.Largest)
 	}
 	p.Done = err == nil
 	return result, errors.Join(err, c.save())
+}
+
+// checkPlanned fails unless the name still belongs to the planned source, and to the copy that an earlier run has begun.
+func (c *Copy) checkPlanned(ctx context.Context, t Table) error {
+	if err := checkIdentity(ctx, c.From, t.Name, identityOf(t.Source)); err != nil {
+		return fmt.Errorf("the source: %w", err)
+	}
+	if p := c.State[t.Name]; p != nil && (t.Action == Resume || t.Action == Compare) {
+		return checkIdentity(ctx, c.To, t.Name, p.Target)
+	}
+	return nil
+}
+
+func checkIdentity(ctx context.Context, a *admin.Admin, name string, want identity) error {
+	now, err := a.GetTable(ctx, name)
+	if err == nil && identityOf(now) != want {
+		return &admin.Error{Op: "get-table", Target: name, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced,
+			Hint: "its name has passed to another table since the copy was planned"}
+	}
+	return err
 }
 
 // create makes the table in the target, and notes where its scans begin. If the process ends before

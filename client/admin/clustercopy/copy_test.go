@@ -193,4 +193,28 @@ func TestCopy(t *testing.T) {
 		require.Len(t, dropped, 2)
 		require.Equal(t, "taken", dropped[0].Name)
 	})
+
+	test("too many replicas", func(t *testing.T, p *pair) {
+		p.create(from, "wide", nil)
+		for replicas, reason := range map[int]string{9: "at most 5", 2: "servers for only 1"} {
+			c := p.newCopy("wide")
+			c.Replicas = replicas
+			_, _, err := c.Plan(ctx)
+			require.ErrorContains(t, err, reason)
+		}
+	})
+
+	test("replaced since the plan", func(t *testing.T, p *pair) {
+		p.create(from, "swapped", someRows(1))
+		c := p.newCopy("swapped")
+		plan, _, err := c.Plan(ctx)
+		require.NoError(t, err)
+		require.NoError(t, from.RenameTable(ctx, "swapped", "former"))
+		_, err = from.CreateTable(ctx, "swapped", admin.CreateOptions{Partitions: 2, Replicas: 1})
+		require.NoError(t, err)
+		_, err = c.Run(ctx, plan[0])
+		require.ErrorIs(t, err, client.ErrTableReplaced)
+		_, err = to.GetTable(ctx, "swapped")
+		require.ErrorIs(t, err, client.ErrTableNotFound)
+	})
 }

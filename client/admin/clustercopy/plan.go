@@ -43,6 +43,9 @@ func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, e
 	if c.From == nil || c.To == nil || c.Lanes < 0 || c.Replicas < 0 {
 		return nil, nil, refusal("a copy needs a source and a target, and no negative numbers", "")
 	}
+	if c.Replicas > admin.MaxReplicas {
+		return nil, nil, refusal(fmt.Sprintf("a table has at most %d replicas, not %d", admin.MaxReplicas, c.Replicas), "")
+	}
 	if err := c.checkDistinct(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -67,7 +70,25 @@ func (c *Copy) Plan(ctx context.Context) (plan []Table, dropped []admin.Table, e
 		partitions := 1 << bits.Len(uint(max(source.Partitions, 2)-1))
 		plan = append(plan, Table{source.Name, source, partitions, cmp.Or(c.Replicas, source.Replicas), action})
 	}
+	if err := c.checkReplicas(ctx, plan); err != nil {
+		return nil, nil, err
+	}
 	return plan, dropped, nil
+}
+
+// checkReplicas refuses a plan with a new table for which the target has too few replica servers.
+func (c *Copy) checkReplicas(ctx context.Context, plan []Table) error {
+	nodes, err := c.To.ListNodes(ctx)
+	if err != nil {
+		return err
+	}
+	for _, t := range plan {
+		if (t.Action == Create || t.Action == Replace) && t.Replicas > len(nodes) {
+			return refusal(fmt.Sprintf("table %q would have %d replicas, but the target has servers for only %d", t.Name, t.Replicas, len(nodes)),
+				"ask for fewer with --replica_count, or add replica servers")
+		}
+	}
+	return nil
 }
 
 // checkDistinct goes by the replica servers, because one cluster can be reached by many lists of meta servers.

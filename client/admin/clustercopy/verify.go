@@ -8,9 +8,12 @@ import (
 )
 
 // verify reads both tables again, and compares keys, values and expiry times. That also shows whether the source was written meanwhile.
-func (c *Copy) verify(ctx context.Context, table string) (Result, error) {
-	t := admin.Table{Name: table}
-	switch found, err := c.From.CompareTables(ctx, t, c.To, t, admin.CompareOptions{Lanes: c.Lanes, Read: c.Read}); {
+func (c *Copy) verify(ctx context.Context, t Table) (Result, error) {
+	table, target := t.Name, admin.Table{Name: t.Name}
+	if p := c.State[table]; p != nil {
+		target.ID = p.Target.ID
+	}
+	switch found, err := c.From.CompareTables(ctx, t.Source, c.To, target, admin.CompareOptions{Lanes: c.Lanes, Read: c.Read}); {
 	case err != nil:
 		return Result{}, err
 	case found.OtherRecords != found.Records:
