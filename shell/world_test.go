@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
@@ -28,6 +29,8 @@ type world struct {
 	looks    map[string]int64             // how often a node was asked about itself; its boot as well, as if restarted each time
 	free     int64                        // MB on every disk
 	stuck    string                       // why partition 1.3 has no leader
+
+	secondDisk atomic.Bool // from add_disk until remove_disk
 }
 
 const quietMetrics = `process_open_fds 98
@@ -174,6 +177,9 @@ func (w *world) command(_ *fakekv.Node, args []byte) frame.Message {
 	if frame.Decode(args, q) != nil {
 		return nil
 	}
+	if q.Cmd == "replica.add-disk" || q.Cmd == "replica.remove-disk" {
+		w.secondDisk.Store(q.Cmd == "replica.add-disk")
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if q.Cmd == "node.drain" && len(q.Arguments) == 2 { // leaders
@@ -227,11 +233,15 @@ func (w *world) number(n *fakekv.Node) int64 {
 func (w *world) disks(*fakekv.Node, []byte) frame.Message {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return &admin.QueryDiskInfoResponse{Err: ok(), TotalCapacityMb: 258019, TotalAvailableMb: w.free, DiskInfos: []*admin.DiskInfo{{
+	reply := &admin.QueryDiskInfoResponse{Err: ok(), TotalCapacityMb: 258019, TotalAvailableMb: w.free, DiskInfos: []*admin.DiskInfo{{
 		Tag: "data", FullDir: "/var/lib/arion", DiskCapacityMb: 258019, DiskAvailableMb: w.free,
 		HoldingPrimaryReplicas:   map[int32][]*base.Gpid{1: {{AppID: 1, PartitionIndex: 0}}},
 		HoldingSecondaryReplicas: map[int32][]*base.Gpid{1: {{AppID: 1, PartitionIndex: 1}, {AppID: 1, PartitionIndex: 2}}},
 	}}}
+	if w.secondDisk.Load() {
+		reply.DiskInfos = append(reply.DiskInfos, &admin.DiskInfo{Tag: "ssd2", FullDir: "/mnt/ssd2"})
+	}
+	return reply
 }
 
 func (w *world) diagnose(*fakekv.Node, []byte) frame.Message {

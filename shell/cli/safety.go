@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -24,6 +25,50 @@ type Plan struct {
 	Lost bool
 	// Agreed: another flag of the verb says what --yes does.
 	Agreed bool
+	// Check, unless nil, runs only if the command Previews. It looks for reasons why the servers would refuse, and may
+	// correct the plan. A real run leaves that to the servers, which decide it atomically with the change.
+	Check func(context.Context, *admin.Admin, *Plan) error
+	// Unchecked is what a dry run cannot find out, and says so: "whether the directory is empty".
+	Unchecked string
+}
+
+// nothingChecked is the Unchecked of a plan that was made without asking the servers.
+const nothingChecked = "whether the servers would accept it"
+
+// check runs Check. A server that cannot or may not tell does not make the dry run fail.
+func (p *Plan) check(ctx context.Context, a *admin.Admin) error {
+	if p.Check == nil {
+		return nil
+	}
+	err := p.Check(ctx, a, p)
+	if errors.Is(err, client.ErrNotSupported) || errors.Is(err, client.ErrDenied) {
+		p.Unchecked = nothingChecked
+		return nil
+	}
+	return err
+}
+
+// Previews reports whether the command only shows its plan: in a dry run, and in the console before the confirmation.
+func (c *Run) Previews() bool {
+	return c.FlagOn("dry_run") || c.Session.Allow != nil && c.Session.Interactive && !c.Session.Enabled
+}
+
+// WouldFail is the error of a dry run that has found why the servers would refuse.
+func (c *Run) WouldFail(cause, try string) error {
+	return &Refusal{Code: "WOULD_FAIL", What: c.Verb + ": the servers would refuse", Cause: cause, Try: try, Exit: ExitFailed}
+}
+
+// preview is the result of a dry run.
+func (p Plan) preview() render.Summary {
+	s := render.Summary{
+		Text: "dry run: would " + p.text(), Local: true,
+		Fields: []render.Field{{Name: "dry_run", Value: true}, {Name: "would", Value: p.Act}, {Name: "radius", Value: p.Radius}, {Name: "confirm", Value: p.Object}},
+	}
+	if p.Unchecked != "" {
+		s.Text += "; not checked: " + p.Unchecked
+		s.Fields = append(s.Fields, render.Field{Name: "unchecked", Value: p.Unchecked})
+	}
+	return s
 }
 
 // Proceed decides whether the verb may do what it plans. Unless it may, the
@@ -38,10 +83,7 @@ func (c *Run) Proceed(p Plan) (bool, error) {
 	s := c.Session
 	switch {
 	case c.FlagOn("dry_run"):
-		return false, c.Done(render.Summary{
-			Text: "dry run: would " + p.text(), Local: true,
-			Fields: []render.Field{{Name: "dry_run", Value: true}, {Name: "would", Value: p.Act}, {Name: "radius", Value: p.Radius}, {Name: "confirm", Value: p.Object}},
-		})
+		return false, c.Done(p.preview())
 	case s.Allow == nil && (s.Yes || c.FlagOn("yes") || p.Agreed): // the console always shows the plan first
 		return true, nil
 	case s.Interactive && !s.Enabled:
@@ -69,8 +111,10 @@ func (c *Run) Change(ctx context.Context, look func(context.Context, *admin.Admi
 func (c *Run) ChangeFor(ctx context.Context, limit time.Duration, look func(context.Context, *admin.Admin) (Plan, error), act func(context.Context, *admin.Admin) error) error {
 	var p Plan
 	err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) (err error) {
-		p, err = look(ctx, a)
-		return err
+		if p, err = look(ctx, a); err != nil || !c.Previews() {
+			return err
+		}
+		return p.check(ctx, a)
 	})
 	if err != nil {
 		return err
@@ -89,7 +133,12 @@ func (c *Run) Brief(ctx context.Context, f func(context.Context) error) error {
 }
 
 // Fixed is the first step of a change whose plan needs no look at the cluster.
-func (p Plan) Fixed(context.Context, *admin.Admin) (Plan, error) { return p, nil }
+func (p Plan) Fixed(context.Context, *admin.Admin) (Plan, error) {
+	if p.Check == nil && p.Unchecked == "" {
+		p.Unchecked = nothingChecked
+	}
+	return p, nil
+}
 
 // TablePlan returns the first step of a change to a table, which must exist.
 func TablePlan(table string, plan func(context.Context, *admin.Admin, admin.Table) Plan) func(context.Context, *admin.Admin) (Plan, error) {

@@ -159,6 +159,8 @@ func TestCreatingATableThatExists(t *testing.T) {
 		s.fill("k", 2, "v")
 		require.Contains(t, s.ok("create temp -p 4 --dry-run"), `leave table "temp" as it is`)
 		require.EqualValues(t, 1, s.object("create temp -p 4")["table_id"])
+		require.Contains(t, s.ok("table create temp -p 4"), "existed already")
+		require.NotContains(t, s.ok("table create new -p 4"), "existed")
 		s.ends(ExitFailed, "create temp -p 4 --fail_if_exist")
 		require.Equal(t, 2, s.kv.Len("temp"))
 	})

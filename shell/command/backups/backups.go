@@ -93,7 +93,15 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 	case slices.Equal(tables, []string{"all"}):
 		tables = nil
 	}
-	p := cli.Plan{Act: fmt.Sprintf("copy %s to %s", cmp.Or(strings.Join(tables, ", "), "all tables"), to)}
+	p := cli.Plan{Act: fmt.Sprintf("copy %s to %s", cmp.Or(strings.Join(tables, ", "), "all tables"), to), Unchecked: "whether the servers can write there"}
+	p.Check = func(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
+		for _, table := range tables {
+			if _, err := a.GetTable(ctx, table); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	if keep := c.FlagInt("keep"); keep > 0 {
 		p.Act += fmt.Sprintf(", and delete all but the newest %d backups of plan %s there, whatever tables they have", keep, cli.Quoted(name))
 	}

@@ -56,7 +56,7 @@ func cancelLoadFlags(f *pflag.FlagSet) {
 func loadPlan(c *cli.Run, act string) func(context.Context, *admin.Admin) (cli.Plan, error) {
 	return func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		_, err := a.GetTable(ctx, c.Text(0))
-		return cli.Plan{Act: act + " table " + cli.Quoted(c.Text(0))}, err
+		return cli.Plan{Act: act + " table " + cli.Quoted(c.Text(0)), Unchecked: "the files, and the state of an earlier load"}, err
 	}
 }
 

@@ -134,7 +134,7 @@ func runSettings(ctx context.Context, c *cli.Run) error {
 	}
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		_, err := a.MetaCommand(ctx, "setting", args[0])
-		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1])}, err
+		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1]), Unchecked: "whether the setting takes that value"}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.SetSetting(ctx, args[0], args[1])) })
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
 )
 
 func diskVerbs() []cli.Verb {
@@ -28,11 +29,12 @@ func diskVerbs() []cli.Verb {
 }
 
 func removeDiskFlags(f *pflag.FlagSet) {
-	f.Bool("give-up", false, "if the disk has failed, give its replicas up, so that they are replaced at once")
+	f.Bool("give-up", false, "if the disk has failed, give its replicas up, so that they are replaced at once; scripts need --yes with it")
 }
 
 func runAddDisk(ctx context.Context, c *cli.Run) error {
-	p := cli.Plan{Act: "add the disk " + c.Text(1) + " to " + c.Text(0)}
+	p := cli.Plan{Act: "add the disk " + c.Text(1) + " to " + c.Text(0), Check: dryRun{c}.addDisk,
+		Unchecked: "whether the directory exists on the node and is empty, and whether the tag is free"}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		tag, err := a.AddDisk(ctx, c.Text(0), c.Text(1))
 		if err != nil {
@@ -43,7 +45,8 @@ func runAddDisk(ctx context.Context, c *cli.Run) error {
 }
 
 func runRemoveDisk(ctx context.Context, c *cli.Run) error {
-	p := cli.Plan{Act: "move all replicas off disk " + c.Text(1) + " of " + c.Text(0), Object: c.Text(1), Lost: c.FlagOn("give-up")}
+	p := cli.Plan{Act: "move all replicas off disk " + c.Text(1) + " of " + c.Text(0), Object: c.Text(1), Lost: c.FlagOn("give-up"),
+		Check: dryRun{c}.removeDisk, Unchecked: "whether the other disks can take its replicas"}
 	if p.Lost {
 		p.Radius = "if it has failed, they are given up"
 	}
@@ -59,7 +62,9 @@ func runMoveToDisk(ctx context.Context, c *cli.Run) error {
 	var s admin.Shard
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
 		s, err = a.Shard(ctx, c.Text(1))
-		return cli.Plan{Act: "move the replica of " + c.Text(1) + " on " + c.Text(0) + " to disk " + c.Text(2)}, err
+		return cli.Plan{Act: "move the replica of " + c.Text(1) + " on " + c.Text(0) + " to disk " + c.Text(2),
+			Check:     func(ctx context.Context, a *admin.Admin, _ *cli.Plan) error { return dryRun{c}.moveToDisk(ctx, a, &s) },
+			Unchecked: "whether the disk has room for it"}, err
 	}
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.MoveToDisk(ctx, c.Text(0), s, c.Text(2)); err != nil {
@@ -67,4 +72,17 @@ func runMoveToDisk(ctx context.Context, c *cli.Run) error {
 		}
 		return c.Done(cli.SummaryWith("the replica of "+c.Text(1)+" is on disk "+c.Text(2), "disk", c.Text(2)))
 	})
+}
+
+func showDiskReplicas(ctx context.Context, c *cli.Run, a *admin.Admin, only string) error {
+	replicas, err := a.DiskReplicas(ctx, only)
+	if err != nil {
+		return err
+	}
+	named := c.ShardNames(ctx, a)
+	c.Columns("node", "shard", "disk")
+	for _, r := range replicas {
+		c.Row(r.Node, named(r.Shard), r.Disk)
+	}
+	return c.Done(render.Summary{})
 }

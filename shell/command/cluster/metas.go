@@ -41,7 +41,7 @@ func MetaVerbs() []cli.Verb {
 }
 
 func runFinalize(ctx context.Context, c *cli.Run) error {
-	p := cli.Plan{Act: "finalize the upgrade", Radius: "no server can go back to the former release", Object: "finalize", Lost: true}
+	p := cli.Plan{Act: "finalize the upgrade", Radius: "no server can go back to the former release", Object: "finalize", Lost: true, Check: dryRun{c}.finalize}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.FinalizeUpgrade(ctx)) })
 }
 
@@ -70,7 +70,7 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 
 // runAddMeta also prints the meta.servers that the new one must be started with: the present voters and itself.
 func runAddMeta(ctx context.Context, c *cli.Run) error {
-	return changeMetas(ctx, c, "add", func(ctx context.Context, a *admin.Admin) (string, error) {
+	return changeMetas(ctx, c, "add", dryRun{c}.addMeta, func(ctx context.Context, a *admin.Admin) (string, error) {
 		before := a.VotingMetas(ctx)
 		text, err := a.AddMeta(ctx, c.Text(0))
 		return text + "\nand with meta.servers = " + strings.Join(append(before, c.Text(0)), ","), err
@@ -78,11 +78,15 @@ func runAddMeta(ctx context.Context, c *cli.Run) error {
 }
 
 func runRemoveMeta(ctx context.Context, c *cli.Run) error {
-	return changeMetas(ctx, c, "remove", func(ctx context.Context, a *admin.Admin) (string, error) { return a.RemoveMeta(ctx, c.Text(0)) })
+	return changeMetas(ctx, c, "remove", dryRun{c}.removeMeta, func(ctx context.Context, a *admin.Admin) (string, error) { return a.RemoveMeta(ctx, c.Text(0)) })
 }
 
-func changeMetas(ctx context.Context, c *cli.Run, act string, change func(context.Context, *admin.Admin) (string, error)) error {
-	p := cli.Plan{Act: act + " the meta server " + c.Text(0), Radius: "the majority of the group changes", Object: c.Text(0)}
+func changeMetas(
+	ctx context.Context, c *cli.Run, act string,
+	check func(context.Context, *admin.Admin, *cli.Plan) error, change func(context.Context, *admin.Admin) (string, error),
+) error {
+	p := cli.Plan{Act: act + " the meta server " + c.Text(0), Radius: "the majority of the group changes", Object: c.Text(0),
+		Check: check, Unchecked: "whether the group can make this change now"}
 	return c.Change(ctx, p.Fixed, func(ctx context.Context, a *admin.Admin) error {
 		text, err := change(ctx, a)
 		if refused, ok := errors.AsType[*admin.Refusal](err); ok {

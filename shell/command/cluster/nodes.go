@@ -30,7 +30,7 @@ func NodeVerbs() []cli.Verb {
 		}, {
 			Use: "node resume <node>", Short: "take a drained node back into service",
 			Example: "node resume 127.0.0.1:34803 --dry-run\nnode resume 127.0.0.1:34803 --dry-run -o json",
-			Min:     1, Max: 1, Run: nodeVerb("take back into service", false, (*admin.Admin).ResumeNode), Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("take back into service", false, nil, (*admin.Admin).ResumeNode), Changes: true,
 		}, {
 			Use: "node drain_status [node]", Short: "show the progress of drains",
 			Example: "node drain_status\nnode drain_status 127.0.0.1:34803",
@@ -38,14 +38,14 @@ func NodeVerbs() []cli.Verb {
 		}, {
 			Use: "node replace <node>", Short: "give up the lost disk of a server that started empty, and rebuild what it held",
 			Example: "node replace 127.0.0.1:34803 --dry-run\nnode replace 127.0.0.1:34803 --dry-run -o json",
-			Min:     1, Max: 1, Run: nodeVerb("give up the disk of the former node at", true, (*admin.Admin).ReplaceNode), Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("give up the disk of the former node at", true, dryRun.replace, (*admin.Admin).ReplaceNode), Changes: true,
 		}, {
 			Use: "node forget <node>", Short: "remove from the catalog a dead node that has no replicas left",
 			Example: "node forget 127.0.0.1:34809 --dry-run\nnode forget 127.0.0.1:34809 --dry-run -o json",
-			Min:     1, Max: 1, Run: nodeVerb("forget", true, (*admin.Admin).ForgetNode), Changes: true,
+			Min:     1, Max: 1, Run: nodeVerb("forget", true, dryRun.forget, (*admin.Admin).ForgetNode), Changes: true,
 		}, {
 			Use: "node disk [node]", Short: "show the disks of the nodes",
-			Example: "node disk\nnode disk 127.0.0.1:34801 --bytes",
+			Example: "node disk\nnode disk 127.0.0.1:34801 --bytes\nnode disk 127.0.0.1:34801 --shards",
 			Aliases: []string{"disk_capacity", "disk_replica"}, Max: 1, Flags: diskFlags, Run: cli.Inspect(runDisks),
 		},
 	}, diskVerbs()...)
@@ -159,9 +159,10 @@ func drainFlags(f *pflag.FlagSet) {
 
 // nodeChange runs a change to the node named by the first argument, with a plan that says how many
 // replicas it holds. If asking is set, an interactive user must confirm by typing the address.
-func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, then func(context.Context, *admin.Admin) error) error {
+func nodeChange(ctx context.Context, c *cli.Run, act string, asking bool, check nodeCheck, then func(context.Context, *admin.Admin) error) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		p := cli.Plan{Act: act + " " + c.Text(0)}
+		p.Check = func(ctx context.Context, a *admin.Admin, p *cli.Plan) error { return dryRun{c}.node(ctx, a, p, check) }
 		if asking {
 			p.Object = c.Text(0)
 		}
@@ -186,7 +187,7 @@ func runDrain(ctx context.Context, c *cli.Run) error {
 	if c.FlagOn("leaders") {
 		act = "move all leaders off"
 	}
-	return nodeChange(ctx, c, act, true, func(ctx context.Context, a *admin.Admin) error {
+	return nodeChange(ctx, c, act, true, nil, func(ctx context.Context, a *admin.Admin) error {
 		text, err := a.DrainNode(ctx, node, c.FlagOn("leaders"))
 		if err != nil {
 			return err
@@ -217,9 +218,9 @@ func sayStuck(c *cli.Run, text string) (found bool) {
 }
 
 // nodeVerb returns the run function of a change that takes only the node, and whose result is a report.
-func nodeVerb(act string, asking bool, change func(*admin.Admin, context.Context, string) (string, error)) func(context.Context, *cli.Run) error {
+func nodeVerb(act string, asking bool, check nodeCheck, change func(*admin.Admin, context.Context, string) (string, error)) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
-		return nodeChange(ctx, c, act, asking, func(ctx context.Context, a *admin.Admin) error { return c.Message(change(a, ctx, c.Text(0))) })
+		return nodeChange(ctx, c, act, asking, check, func(ctx context.Context, a *admin.Admin) error { return c.Message(change(a, ctx, c.Text(0))) })
 	}
 }
 
@@ -236,11 +237,16 @@ func runDrainStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 
 func diskFlags(f *pflag.FlagSet) {
 	f.StringP("node", "n", "", "only this node, as admin-cli has it")
+	f.Bool("shards", false, "show on which disk each replica of a shard is")
 }
 
 // runDisks leaves a node that does not answer out of the list of all, like a dead one.
 func runDisks(ctx context.Context, c *cli.Run, a *admin.Admin) error {
-	nodes, err := a.Disks(ctx, c.Optional(0, c.FlagText("node")))
+	only := c.Optional(0, c.FlagText("node"))
+	if c.FlagOn("shards") {
+		return showDiskReplicas(ctx, c, a, only)
+	}
+	nodes, err := a.Disks(ctx, only)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func runShardSplit(ctx context.Context, c *cli.Run) error {
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		s, err := a.Shard(ctx, c.Text(0))
 		radius := fmt.Sprintf("%s; writes to it pause for a moment", plural.Count(s.Partitions, "partition"))
-		return cli.Plan{Act: "split shard " + c.ForPeople(c.Text(0), s.Name), Radius: radius}, err
+		return cli.Plan{Act: "split shard " + c.ForPeople(c.Text(0), s.Name), Radius: radius, Unchecked: "whether it can be split there now"}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		slot, err := strconv.ParseUint(c.Optional(1, "0"), 16, 16)

@@ -104,7 +104,7 @@ func runAddDup(ctx context.Context, c *cli.Run) error {
 	var d admin.Duplication
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
 		d, err = a.PlanDuplication(ctx, table, to)
-		return cli.Plan{Act: fmt.Sprintf("send table %s to %s of %s", cli.Quoted(table), cli.Quoted(d.To.Table), there)}, err
+		return cli.Plan{Act: fmt.Sprintf("send table %s to %s of %s", cli.Quoted(table), cli.Quoted(d.To.Table), there), Unchecked: "anything about the other cluster"}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		if err := a.AddDuplication(ctx, d, otherOptions(c, to, cert)...); err != nil {

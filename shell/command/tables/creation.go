@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 )
@@ -17,6 +18,30 @@ import (
 // wholeTimeout is how long create waits for all replicas before it settles for a table that serves.
 // A replica that was placed on a server that has just died will not come up until it is replaced.
 const wholeTimeout = 3 * time.Second
+
+// checkCreation is the dry run of create. It corrects the plan if the table exists.
+func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o admin.CreateOptions) error {
+	if o.Partitions&(o.Partitions-1) != 0 || o.Partitions == 1 && cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords) == cli.ModelRecords {
+		return cli.Usagef("the number of partitions must be a power of two, and at least 2 for the model records")
+	}
+	if err := checkReplicaCount(c, o.Replicas); err != nil {
+		return err
+	}
+	t := underway(ctx, c, name)
+	if t == nil {
+		p.Unchecked = "whether the name is allowed, and whether enough nodes are in service"
+		return nil
+	}
+	if t.Replicas == 1 && !c.Flags.Changed("replica_count") && standalone(ctx, c) {
+		o.Replicas = 1 // as in createToFit
+	}
+	shape := plural.Count(t.Partitions, "partition") + " of " + plural.Count(t.Replicas, "replica")
+	if o.FailIfExists || !isAsAsked(t, o) {
+		return c.WouldFail(fmt.Sprintf("table %s exists with %s and the model %s", cli.Quoted(name), shape, t.Model()), "table show "+cli.AsWord(name)+" describes it")
+	}
+	p.Act, p.Unchecked = fmt.Sprintf("leave table %s as it is, which exists with %s", cli.Quoted(name), shape), "whether its settings are those asked for"
+	return nil
+}
 
 // createToFit is create, but settles for one replica on a cluster that cannot have more, unless the
 // user has named a number. It asks for the usual number first, because the meta servers then wait for

@@ -51,6 +51,8 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 		if n < t.Replicas {
 			p.Object = table
 		}
+		p.Unchecked = "whether enough nodes are in service, and whether an earlier change has ended"
+		p.Check = func(context.Context, *admin.Admin, *cli.Plan) error { return checkReplicaCount(c, n) }
 		return p
 	})
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
@@ -63,6 +65,14 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 			Fields: []render.Field{{Name: "from", Value: old}, {Name: "to", Value: n}},
 		})
 	})
+}
+
+// checkReplicaCount fails a dry run with a count that no table can have.
+func checkReplicaCount(c *cli.Run, n int) error {
+	if n < 0 || n > admin.MaxReplicas {
+		return c.WouldFail(fmt.Sprintf("a table has 1 to %d replicas, not %d", admin.MaxReplicas, n), "")
+	}
+	return nil
 }
 
 func runIdempotent(ctx context.Context, c *cli.Run) error {

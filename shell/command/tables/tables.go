@@ -239,28 +239,29 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		partitions = 1 // clients in Python and in other languages find each other's records only so
 	}
 	act := fmt.Sprintf("create table %s with %s of %s", cli.Quoted(name), plural.Count(partitions, "partition"), plural.Count(c.FlagInt("replica_count"), "replica"))
-	if c.FlagOn("dry_run") {
-		if t := underway(ctx, c, name); t != nil {
-			act = fmt.Sprintf("leave table %s as it is, which exists with %s of %s", cli.Quoted(name), plural.Count(t.Partitions, "partition"), plural.Count(t.Replicas, "replica"))
+	o := admin.CreateOptions{Partitions: partitions, Replicas: c.FlagInt("replica_count"), Envs: envs, FailIfExists: c.FlagOn("fail_if_exist")}
+	p := cli.Plan{Act: act}
+	if c.Previews() {
+		if err := checkCreation(ctx, c, &p, name, o); err != nil {
+			return err
 		}
 	}
-	if allowed, err := c.Proceed(cli.Plan{Act: act}); !allowed {
+	if allowed, err := c.Proceed(p); !allowed {
 		return err
 	}
-	id, whole, err := createToFit(ctx, c, name, admin.CreateOptions{
-		Partitions: partitions, Replicas: c.FlagInt("replica_count"),
-		Envs: envs, FailIfExists: c.FlagOn("fail_if_exist"),
-	})
+	before := underway(ctx, c, name) // the servers' reply does not say whether they have made the table
+	id, whole, err := createToFit(ctx, c, name, o)
 	if err != nil {
 		return err
 	}
 	if !whole {
 		_, _ = fmt.Fprintln(c.Session.Printer.Err, "some of its replicas have not started yet; they will by themselves, and doctor tells what they wait for")
 	}
-	return c.Done(render.Summary{
-		Text:   c.Wording("table "+cli.Quoted(name)+" is ready", fmt.Sprintf("create table %s succeed", cli.Quoted(name))),
-		Fields: []render.Field{{Name: "table_id", Value: id}},
-	})
+	state, fields := " is ready", []render.Field{{Name: "table_id", Value: id}}
+	if before != nil && before.ID == id {
+		state, fields = " existed already, and is ready", append(fields, render.Field{Name: "existed", Value: true})
+	}
+	return c.Done(render.Summary{Text: c.Wording("table "+cli.Quoted(name)+state, fmt.Sprintf("create table %s succeed", cli.Quoted(name))), Fields: fields})
 }
 
 // parseEnvs reads and validates k1=v1,k2=v2. A value may contain commas, as long as the text after

@@ -1,0 +1,153 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// dryRun has the functions for cli.Plan.Check, which look for the reasons why the servers would refuse a command.
+type dryRun struct{ *cli.Run }
+
+// nodeCheck judges a change of the server that the command names. all includes that server.
+type nodeCheck func(d dryRun, p *cli.Plan, named admin.Server, all []admin.Server) error
+
+// node finds the server that the first argument names by its address or id, and passes it to then, unless that is nil.
+func (d dryRun) node(ctx context.Context, a *admin.Admin, p *cli.Plan, then nodeCheck) error {
+	all, err := a.Servers(ctx)
+	if err != nil {
+		return err
+	}
+	var named *admin.Server
+	for _, s := range all {
+		if s.ID == d.Text(0) || s.Addr == d.Text(0) && (named == nil || s.State != "replaced") {
+			named = &s
+		}
+	}
+	switch {
+	case named == nil && d.isRefused(ctx, a):
+		p.Unchecked = "whether the server, which the cluster has turned away, has stopped"
+		return nil
+	case named == nil:
+		return d.WouldFail(fmt.Sprintf("no node has the address or id %q", d.Text(0)), "node list shows the addresses")
+	case then == nil:
+		return nil
+	}
+	return then(d, p, *named, all)
+}
+
+// isRefused reports whether the command forgets a server that was turned away, and so is not in the catalog.
+func (d dryRun) isRefused(ctx context.Context, a *admin.Admin) bool {
+	if d.Verb != "node forget" {
+		return false
+	}
+	text, err := a.MetaCommand(ctx, "node.refused")
+	return err == nil && strings.Contains(text, d.Text(0))
+}
+
+func (d dryRun) replace(p *cli.Plan, named admin.Server, all []admin.Server) error {
+	if !slices.ContainsFunc(all, func(s admin.Server) bool { return s.Addr == named.Addr && s.ID != named.ID && s.State == "replaced" }) {
+		return d.WouldFail(named.Addr+" does not wait for the disk of another node", "doctor names the servers that have started empty")
+	}
+	p.Unchecked = "whether the former node has been given up already"
+	return nil
+}
+
+func (d dryRun) forget(p *cli.Plan, named admin.Server, _ []admin.Server) error {
+	if named.Alive && named.State != "replaced" {
+		return d.WouldFail(named.Addr+" is alive", "drain it, and stop it")
+	}
+	p.Unchecked = "whether a shard still has a replica on it"
+	return nil
+}
+
+// finalize follows the rule of the meta servers: every server must answer, and know the highest level that any knows.
+func (d dryRun) finalize(ctx context.Context, a *admin.Admin, p *cli.Plan) error {
+	servers, err := a.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	present, highest := 0, 0
+	for _, s := range servers {
+		present, highest = s.ClusterLevel, max(highest, s.KnownLevel)
+	}
+	if highest <= present {
+		p.Act, p.Radius = "change nothing", fmt.Sprintf("the release level is %d, and no server reports a higher one", present)
+		return nil
+	}
+	for _, s := range servers {
+		if !s.Alive || s.KnownLevel < highest {
+			return d.WouldFail(fmt.Sprintf("%s does not answer, or does not know release level %d", s.Addr, highest), "cluster versions shows every server")
+		}
+	}
+	return nil
+}
+
+func (d dryRun) addMeta(context.Context, *admin.Admin, *cli.Plan) error {
+	if _, _, err := net.SplitHostPort(d.Text(0)); err != nil {
+		return d.WouldFail(fmt.Sprintf("%q is not an address such as 10.0.0.4:34601", d.Text(0)), "")
+	}
+	return nil
+}
+
+func (d dryRun) removeMeta(ctx context.Context, a *admin.Admin, p *cli.Plan) error {
+	if cli.IsNumber(d.Text(0)) {
+		p.Unchecked = "whether a meta server has that replica id, and " + p.Unchecked
+		return nil
+	}
+	group, err := a.MetaGroup(ctx)
+	if err == nil && !slices.ContainsFunc(group, func(m admin.MetaServer) bool { return m.Addr == d.Text(0) }) {
+		return d.WouldFail(fmt.Sprintf("no meta server has the address %q", d.Text(0)), "cluster metas shows them")
+	}
+	return err
+}
+
+// disk returns the disk with a tag on the node of the first argument, and counts the node's other disks for replicas.
+func (d dryRun) disk(ctx context.Context, a *admin.Admin, tag string) (found admin.Disk, others int, err error) {
+	nodes, err := a.Disks(ctx, d.Text(0))
+	if err != nil {
+		return found, 0, err
+	}
+	disks := slices.DeleteFunc(nodes[0].Disks, func(disk admin.Disk) bool { return disk.Tag == ops.LogDisk })
+	i := slices.IndexFunc(disks, func(disk admin.Disk) bool { return disk.Tag == tag })
+	if i < 0 {
+		return found, 0, d.WouldFail(fmt.Sprintf("%s has no disk %q", d.Text(0), tag), "node disk "+d.Text(0)+" shows its disks")
+	}
+	return disks[i], len(disks) - 1, nil
+}
+
+func (d dryRun) addDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
+	_, err := a.Disks(ctx, d.Text(0))
+	return err
+}
+
+func (d dryRun) removeDisk(ctx context.Context, a *admin.Admin, _ *cli.Plan) error {
+	disk, others, err := d.disk(ctx, a, d.Text(1))
+	switch {
+	case err != nil:
+		return err
+	case disk.State == ops.DiskFailed && !d.FlagOn("give-up") && disk.Leaders+disk.Followers > 0:
+		return d.WouldFail("disk "+disk.Tag+" has failed, so its replicas cannot be moved", "mount it again, or add --give-up")
+	case disk.State != ops.DiskFailed && others == 0:
+		return d.WouldFail(disk.Tag+" is the last disk of "+d.Text(0), "node add_disk adds another")
+	}
+	return nil
+}
+
+func (d dryRun) moveToDisk(ctx context.Context, a *admin.Admin, s *admin.Shard) error {
+	switch disk, _, err := d.disk(ctx, a, d.Text(2)); {
+	case err != nil:
+		return err
+	case disk.State == ops.DiskFailed || disk.State == ops.DiskRemoving:
+		return d.WouldFail("disk "+disk.Tag+" takes no replicas: its state is "+disk.State, "node disk "+d.Text(0)+" shows its disks")
+	case s.Leader != d.Text(0) && !slices.Contains(s.Followers, d.Text(0)):
+		return d.WouldFail(d.Text(0)+" has no replica of "+d.Text(1), "node disk "+d.Text(0)+" --shards shows its replicas")
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package command
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// hasDisks gives every node two disks, with shard 1.1 on the first and 1.0 on the second.
+func (s *testShell) hasDisks() {
+	s.says("shard.list", twoShards)
+	s.adminReplies(frame.RPCQueryDiskInfo, &wire.QueryDiskInfoResponse{Err: codeOK, DiskInfos: []*wire.DiskInfo{
+		{Tag: "ssd1", HoldingPrimaryReplicas: map[int32][]*base.Gpid{1: {{AppID: 1, PartitionIndex: key.PartitionAt(0x8000, 4)}}}},
+		{Tag: "ssd2", HoldingSecondaryReplicas: map[int32][]*base.Gpid{1: {{AppID: 1}}}},
+	}})
+}
+
+func TestDryRunFindsWhatTheServersWouldRefuse(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasDisks()
+		s.says("node.list", "address id alive state zone replicas leaders copies away\n"+node0+" 0a true active - 1 1 0 -\n"+
+			node1+" 0b true active - 0 0 0 -\n"+node1+" 0c false replaced - 1 0 0 5s")
+		s.says("meta.list", "a:1 1 100 voting leader")
+		s.says("upgrade.status", "address role alive version knows_level cluster_level\na:1 meta true 0.2.0 2 1\nb:1 replica true 0.1.0 1 1")
+		for line, cause := range map[string]string{
+			"node replace nonsense": "no node has", "node drain nonsense": "no node has", "node resume nonsense": "no node has",
+			"node forget nonsense": "no node has", "node replace " + node0: "does not wait", "node forget 0a": "is alive",
+			"node move_to_disk " + node0 + " temp.0 ssd9": "no disk", "node move_to_disk " + node0 + " temp.1 ssd1": "no replica of",
+			"node remove_disk " + node0 + " ssd9": "no disk", "cluster add_meta nonsense": "not an address",
+			"cluster remove_meta b:1": "no meta server has", "cluster finalize": "b:1 does not", "table replicas temp 9": "1 to 5",
+			"create new -r 9": "1 to 5", "create temp -p 8": "exists with 4", "create temp -p 4 -f": "exists with 4",
+		} {
+			assert.Contains(t, s.ends(ExitFailed, line+" --dry-run"), cause, line)
+		}
+		s.rejects(map[string]string{"create new -p 3 --dry-run": "power of two", "node add_disk replica1 /d --dry-run": "has the address"})
+		s.ends(ExitNotFound, "backup create file:x misspelt --dry-run")
+		for _, line := range []string{
+			"node replace " + node1, "node forget 0c", "node add_disk " + node0 + " /missing", "node remove_disk " + node0 + " ssd1",
+			"node move_to_disk " + node0 + " temp.0 ssd1", "backup cancel nightly", "user drop ada",
+		} {
+			assert.Contains(t, s.ok(line+" --dry-run"), "; not checked: whether", line)
+		}
+		s.says("upgrade.status", "address role alive version knows_level cluster_level\na:1 meta true 0.2.0 2 2")
+		require.Contains(t, s.ok("cluster finalize --dry-run"), "would change nothing")
+	})
+}
+
+func TestDiskOfEachReplica(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasDisks()
+		require.Equal(t, "1.0,ssd2 1.1,ssd1", s.cells("shard,disk", "node disk --shards "+node1))
+		s.rejects(map[string]string{"node disk replica1": "by its address"})
+	})
+}
+
+func TestSecondChangeOfTheReplicaCountMustWait(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.refuse(frame.RPCSetMaxReplicaCount, "ERR_OPERATION_DISABLED")
+		require.Regexp(t, `(?s)ERR_OPERATION_DISABLED.*still under way.*table partitions temp`, s.ends(ExitBusy, "table replicas temp 2"))
+	})
+}
