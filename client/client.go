@@ -231,7 +231,12 @@ func (c *Client) NodeCall(ctx context.Context, addr, rpc string, arg, reply Mess
 	if c.closed.Load() {
 		return ErrClosed
 	}
-	r, err := c.pool.Call(ctx, addr, wire.AppendRequest(nil, rpc, arg))
+	request := wire.AppendRequest(nil, rpc, arg)
+	if rpc == frame.RPCQueryDiskInfo {
+		// Without the mark of this client, the reply names a doubled table by the id that Pegasus's tools know.
+		frame.SetRoute(request, frame.Route{})
+	}
+	r, err := c.pool.Call(ctx, addr, request)
 	if err != nil {
 		return fmt.Errorf("%s on %s: %w", rpc, addr, route.Unanswered(err))
 	}
