@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/plural"
 )
 
@@ -37,6 +38,61 @@ type Disk struct {
 	Free     int64  `json:"free_bytes"`
 }
 
+// refusingMetric is 1 while a node refuses writes, to some replicas or to all, for lack of space.
+const refusingMetric = "arion_replica_disk_full"
+
+// closed reports whether the failure of the disk is why a replica of its node does not work.
+func (disk *Disk) closed(r *arion.ReplicaReport) bool {
+	return disk.State == DiskFailed && strings.Contains(r.Error, "disk "+disk.Tag+" has failed")
+}
+
+// onFailedDisk reports whether a replica of n is covered by the finding about its disk.
+func onFailedDisk(n *Node, r *arion.ReplicaReport) bool {
+	return slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.closed(r) })
+}
+
+// lostToDisks counts the replicas of a shard that lie on failed disks.
+func (d *doctor) lostToDisks(table int32, shard int) (count int) {
+	for _, n := range d.now.Nodes {
+		if !slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.State == DiskFailed }) {
+			continue
+		}
+		for _, r := range n.Replicas {
+			if r.TableID == table && int(r.Shard) == shard && onFailedDisk(n, r) {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// failedDisk reports a disk with what its failure means for the data. Its replicas, and the tables that
+// only lack those, get no findings of their own.
+func (d *doctor) failedDisk(n *Node, disk *Disk) {
+	var closed []string
+	for _, r := range n.Replicas {
+		if disk.closed(r) {
+			closed = append(closed, d.shardName(r.TableID, r.Shard))
+		}
+	}
+	evidence := disk.Trouble
+	if len(closed) > 0 {
+		evidence += ". It holds replicas of " + some(closed)
+		if len(d.refused) == 0 && d.now.Unreported == "" {
+			evidence += d.consequences(n)
+		}
+	}
+	d.find(Critical, "node "+n.Addr, "disk "+disk.Tag+" has failed or is not mounted", evidence,
+		"mount it again, or node remove_disk "+n.Addr+" "+disk.Tag+" --give-up")
+}
+
+// partlyFull reports whether a node has a full disk beside one with room for replicas. The sum of its
+// disks then says nothing about why writes are refused.
+func partlyFull(n *Node) bool {
+	return slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.State == DiskFull }) &&
+		slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.State == DiskOK && disk.Tag != LogDisk })
+}
+
 // eachDisk reports what the sum of a node's disks would hide.
 func (d *doctor) eachDisk(n *Node) {
 	for _, disk := range n.Disks {
@@ -44,11 +100,12 @@ func (d *doctor) eachDisk(n *Node) {
 		evidence := fmt.Sprintf("%s has %.1f of %.1f GB free, %d %%", disk.Dir, float64(disk.Free)/(1<<30), float64(disk.Capacity)/(1<<30), percent)
 		switch {
 		case disk.State == DiskFailed:
-			d.find(Critical, subject, "disk "+disk.Tag+" has failed or is not mounted", disk.Trouble,
-				"mount it again, or node remove_disk "+n.Addr+" "+disk.Tag+" --give-up")
+			d.failedDisk(n, &disk)
 		case len(n.Disks) == 1 || disk.Capacity == 0:
+		case disk.State == DiskFull && n.Metrics.Has(refusingMetric) && n.Metrics.Sum(refusingMetric) == 0:
+			d.find(Warning, subject, "disk "+disk.Tag+" is full", evidence+". It holds no replicas, so no writes are refused", "node disk; node add_disk")
 		case disk.State == DiskFull:
-			d.find(Critical, subject, "disk "+disk.Tag+" is full", evidence, "node disk; node add_disk")
+			d.find(Critical, subject, "disk "+disk.Tag+" is full", evidence+". Replicas whose data or raft log lies on it take only deletes", "node disk; node add_disk")
 		case percent < diskWarning:
 			d.find(Warning, subject, "disk "+disk.Tag+" is filling up", evidence, "node disk; node add_disk")
 		}
@@ -65,7 +122,7 @@ func (d *doctor) disks() {
 		subject, percent := "node "+n.Addr, 100*n.Free/n.Capacity
 		evidence := fmt.Sprintf("%.1f of %.1f GB free, %d %%; used by %s", float64(n.Free)/(1<<30), float64(n.Capacity)/(1<<30), percent, d.usage(n))
 		switch {
-		case n.Metrics.Sum("arion_replica_disk_full") > 0:
+		case n.Metrics.Sum(refusingMetric) > 0 && !partlyFull(n):
 			d.find(Critical, subject, "it refuses writes for lack of disk space", evidence+"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operations.md",
 				"node disk; table stat")
 		case percent < diskCritical:

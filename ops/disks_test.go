@@ -38,3 +38,40 @@ func TestOnlyWaitingCompactionsOfTheTableCount(t *testing.T) {
 	require.Empty(t, WaitingCompaction("11.0: full", shards))
 	require.Contains(t, WaitingCompaction("11.0: other\n1.0: full: very", shards), "shard 1.0 waits for disk space and tries again by itself: full: very")
 }
+
+func TestOneFullDiskOfSeveralIsOneFinding(t *testing.T) {
+	c := healthy(t, time.Now())
+	n := c.Nodes[0]
+	n.Capacity, n.Free = 200<<30, 90<<30
+	n.Disks = []Disk{{Tag: "a", State: DiskOK, Capacity: 100 << 30, Free: 90 << 30}, {Tag: "b", State: DiskFull, Capacity: 100 << 30}}
+	for metric, want := range map[string]Severity{"arion_replica_disk_full 0": Warning, "arion_replica_disk_full 1": Critical} {
+		told(t, &n.Server, metric)
+		found := Findings(c, c)
+		require.Len(t, found, 1)
+		require.Equal(t, []any{want, "disk b is full"}, []any{found[0].Severity, found[0].What})
+	}
+
+	n.Disks[0].State = DiskFull
+	told(t, &n.Server, "arion_replica_disk_full 1")
+	found := Findings(c, c)
+	require.Len(t, found, 3)
+	require.Equal(t, "it refuses writes for lack of disk space", found[2].What)
+}
+
+func TestFailedDiskIsOneFindingWithItsConsequences(t *testing.T) {
+	const why = "disk b has failed: not mounted"
+	degraded := Placement{Leader: "n2", Followers: []string{"n3"}, Replicas: 3}
+	n := &Node{Server: Server{Addr: "n1"}, Alive: true, Disks: []Disk{{Tag: "b", State: DiskFailed, Trouble: why}}}
+	n.Replicas = []*arion.ReplicaReport{{TableID: 1, State: arion.ReplicaState_FAILED, Error: why}}
+	c := &Cluster{
+		Nodes:  []*Node{n, {Server: Server{Addr: "n2"}, Alive: true}, {Server: Server{Addr: "n3"}, Alive: true}},
+		Tables: []Table{{ID: 1, Name: "users", Replicas: 3, Places: []Placement{degraded}}},
+	}
+	found := Findings(c, c)
+	require.Len(t, found, 1)
+	require.Equal(t, why+". It holds replicas of users.0. All data can be read and written without it. Replicas are missing in users", found[0].Evidence)
+
+	c.Tables = append(c.Tables, Table{ID: 2, Name: "orders", Replicas: 3, Places: []Placement{degraded}})
+	n.Replicas = append(n.Replicas, &arion.ReplicaReport{TableID: 2, State: arion.ReplicaState_FAILED, Error: "block 7 is damaged"})
+	require.Len(t, Findings(c, c), 3, "a failure with another cause is still reported, for its node and its table")
+}

@@ -446,7 +446,7 @@ func (d *doctor) shards() {
 				// stuck has reported it, with the reason.
 			case p.Leader == "":
 				leaderless = append(leaderless, d.shardName(t.ID, int32(p.Index)))
-			case !p.Whole() && !d.explainedByDeadNodes(p):
+			case !p.Whole() && !d.explainedByFailures(t.ID, p):
 				missing = append(missing, d.shardName(t.ID, int32(p.Index)))
 			}
 		}
@@ -471,7 +471,7 @@ func (d *doctor) shards() {
 }
 
 // failed reports broken replicas, grouped by node and cause. They are critical if the table has no
-// other replica. Those of leaderless shards are left to stuck.
+// other replica. Those of leaderless shards are left to stuck, and those on failed disks to failedDisk.
 func (d *doctor) failed() {
 	single := map[int32]bool{}
 	for _, t := range d.now.Tables {
@@ -481,7 +481,7 @@ func (d *doctor) failed() {
 		failed, alone := map[string][]string{}, map[string][]string{}
 		for _, r := range n.Replicas {
 			broken := r.Error != "" || r.State == arion.ReplicaState_FAILED || r.State == arion.ReplicaState_LOST
-			if broken && !d.isStuck(r) {
+			if broken && !d.isStuck(r) && !onFailedDisk(n, r) {
 				why := cmp.Or(r.Error, strings.ToLower(r.State.String()))
 				if single[r.TableID] {
 					alone[why] = append(alone[why], d.shardName(r.TableID, r.Shard))

@@ -16,7 +16,8 @@ func (d *doctor) deadNode(n *Node) {
 	if len(d.refused) == 0 {
 		evidence += d.consequences(n)
 	}
-	d.find(Critical, "node "+n.Addr, notAlive, evidence, "start it again on its machine, where its log says why it stopped; node list -d")
+	d.find(Critical, "node "+n.Addr, notAlive, evidence, "start it again on its machine, where its log says why it stopped; "+
+		"if its disk is lost, start it with an empty directory, then: node replace "+n.Addr+"; node list -d")
 }
 
 // causeOf says why a server gave no answer. The client's errors wrap a kind and then a cause, and name the
@@ -99,9 +100,9 @@ func (c *Cluster) deadNodes() (count int) {
 	return count
 }
 
-// explainedByDeadNodes reports whether the dead nodes can account for all that a shard lacks.
-func (d *doctor) explainedByDeadNodes(p Placement) bool {
-	return p.Writable() && p.Replicas-len(p.Followers)-1 <= d.now.deadNodes()
+// explainedByFailures reports whether the dead nodes and the failed disks can account for all that a shard lacks.
+func (d *doctor) explainedByFailures(table int32, p Placement) bool {
+	return p.Writable() && p.Replicas-len(p.Followers)-1 <= d.now.deadNodes()+d.lostToDisks(table, p.Index)
 }
 
 // TroubleOf returns what a shard lacks and what its repair waits for. It is empty for a healthy shard,

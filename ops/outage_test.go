@@ -19,6 +19,7 @@ func TestDeadNodeIsOneFindingWithItsConsequences(t *testing.T) {
 	require.Len(t, found, 1)
 	require.Equal(t, "the meta servers do not hear from it. All data can be read and written without it. Replicas are missing in users, orders. "+
 		"Repair waits for a node to return or join: 3 replicas need 3 nodes, and the cluster has 2 alive", found[0].Evidence)
+	require.Contains(t, found[0].Next, "node replace c")
 
 	now.Nodes = append(now.Nodes, &Node{Server: Server{Addr: "d"}, Alive: true})
 	now.Troubles = map[string]string{"1.0": "replica 4 on d is catching up", "2.0": "replica 3 on c is away"}

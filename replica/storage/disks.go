@@ -208,9 +208,14 @@ func (s *Set) Room() (capacity, available int64) {
 	return capacity, available
 }
 
-// DiskFull reports whether any disk in use is full, so that some or all writes are refused.
+// DiskFull reports whether some or all writes are refused for lack of space. A full disk without
+// replicas does not count while another one has room.
 func (s *Set) DiskFull() bool {
-	return s.LogDisk.Full() || slices.ContainsFunc(s.Disks(), (*Disk).Full) && slices.ContainsFunc(s.DisksInUse(), (*Disk).Full)
+	if s.LogDisk.Full() || !slices.ContainsFunc(s.Disks(), (*Disk).Full) {
+		return s.LogDisk.Full()
+	}
+	room := slices.ContainsFunc(s.Disks(), func(d *Disk) bool { return d.TakesReplicas() && !d.Full() })
+	return slices.ContainsFunc(s.DisksInUse(), func(d *Disk) bool { return d.Full() && (!room || s.Layout.Holds(d.tag)) })
 }
 
 // DiskNotes describes the disks, other than that of the raft log, that have failed or are full.
