@@ -25,12 +25,14 @@ type Config struct {
 	Replica  Replica  `mapstructure:"replica"`
 	Backup   Backup   `mapstructure:"backup"`
 	Log      Log      `mapstructure:"log"`
+
+	given memoryParts // as they were written, if node.memory has replaced them
 }
 
 // Node says who this server is and where its data lives.
 type Node struct {
 	Dir     string `mapstructure:"dir"`     // data directory, created when missing, owned by one process at a time
-	Name    string `mapstructure:"name"`    // shown to people; empty = the rpc address
+	Name    string `mapstructure:"name"`    // shown in the log; empty = the rpc address
 	Zone    string `mapstructure:"zone"`    // replicas of a shard are spread over zones; empty = a zone of its own
 	Cluster string `mapstructure:"cluster"` // servers refuse to join a cluster of another name
 	Memory  Size   `mapstructure:"memory"`  // budget of the server, divided by DivideMemory; 0 = what LoadFor derives from the machine

@@ -56,11 +56,13 @@ func LoadFor(r Resources, path string, overrides map[string]any) (*Config, error
 	if err := v.UnmarshalExact(c, viper.DecodeHook(decodeHook())); err != nil {
 		return nil, fmt.Errorf("config %s: %w", cmp.Or(path, "(no file)"), mistyped(err, path, overrides))
 	}
-	c.DivideMemory()
-	c.fit(r, func(key string) bool {
+	given := func(key string) bool {
 		_, overridden := overrides[key]
 		return overridden || v.InConfig(key) || os.Getenv(envName(key)) != ""
-	})
+	}
+	c.noteReplaced(given)
+	c.DivideMemory()
+	c.fit(r, given)
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("config %s: %w", cmp.Or(path, "(no file)"), err)
 	}
@@ -79,6 +81,9 @@ func (c *Config) Settings() []Setting {
 	var all []Setting
 	root := reflect.ValueOf(c).Elem()
 	for i := range root.NumField() {
+		if !root.Type().Field(i).IsExported() {
+			continue
+		}
 		section := root.Type().Field(i).Tag.Get("mapstructure")
 		values := root.Field(i)
 		for j := range values.NumField() {

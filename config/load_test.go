@@ -169,6 +169,9 @@ func TestMessageAboutTheEnvironmentIsStable(t *testing.T) {
 // A bare 100 would be nanoseconds or bytes. No setting may take it, in a file or from the environment.
 func TestEveryDurationAndSizeNeedsAUnit(t *testing.T) {
 	for section := range reflect.TypeFor[Config]().Fields() {
+		if !section.IsExported() {
+			continue
+		}
 		for field := range section.Type.Fields() {
 			if field.Type.Kind() != reflect.Int64 {
 				continue

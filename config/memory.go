@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"math"
 	"runtime/debug"
 )
@@ -41,6 +42,38 @@ func (c *Config) DivideMemory() {
 	c.Replica.BlockCache, c.Replica.WriteBuffer = share(cacheShare), min(share(memtableShare), largestWriteBuffer)
 	c.RPC.MaxInFlightBytes = min(max(share(requestShare), smallestInFlightBytes), largestInFlightBytes)
 	c.Raft.MaxInMemLog = min(max(share(raftLogShare), smallestRaftLog), largestRaftLog)
+}
+
+// memoryKeys are the settings that DivideMemory replaces.
+var memoryKeys = [...]string{"replica.block_cache", "replica.write_buffer", "rpc.max_in_flight_bytes", "raft.max_in_mem_log"}
+
+// memoryParts holds a value for each of memoryKeys.
+type memoryParts [len(memoryKeys)]Size
+
+func (c *Config) parts() memoryParts {
+	return memoryParts{c.Replica.BlockCache, c.Replica.WriteBuffer, c.RPC.MaxInFlightBytes, c.Raft.MaxInMemLog}
+}
+
+// noteReplaced remembers the given settings that DivideMemory is about to change.
+func (c *Config) noteReplaced(given func(key string) bool) {
+	divided := *c
+	divided.DivideMemory()
+	for i, size := range c.parts() {
+		if given(memoryKeys[i]) && size != divided.parts()[i] {
+			c.given[i] = size
+		}
+	}
+}
+
+// replacedByBudget names the settings that were given in vain beside node.memory.
+func (c *Config) replacedByBudget() (all []Problem) {
+	for i, size := range c.parts() {
+		if c.given[i] != 0 {
+			all = append(all, Problem{Key: memoryKeys[i], Text: fmt.Sprintf(
+				"is %s and not the %s that were given, because node.memory overrides it: remove one of the two settings", size, c.given[i])})
+		}
+	}
+	return all
 }
 
 // HeapLimit is the soft limit of the Go heap, 0 without a budget.

@@ -59,4 +59,9 @@ func TestBudgetWinsOverItsParts(t *testing.T) {
 	require.Equal(t, 150*MB, c.Replica.WriteBuffer)
 	require.Equal(t, 100*MB, c.RPC.MaxInFlightBytes)
 	require.Equal(t, 50*MB, c.Raft.MaxInMemLog)
+	require.Equal(t, []string{"replica.block_cache", "rpc.max_in_flight_bytes"}, warnedKeys(c))
+
+	c, err = Load("", map[string]any{"replica.block_cache": "8GB"})
+	require.NoError(t, err)
+	require.Empty(t, c.Warnings())
 }

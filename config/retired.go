@@ -21,6 +21,9 @@ type retiredSetting struct {
 func (c *Config) retired() iter.Seq[retiredSetting] {
 	return func(yield func(retiredSetting) bool) {
 		for section, values := range reflect.ValueOf(c).Elem().Fields() {
+			if !section.IsExported() {
+				continue
+			}
 			for field, value := range values.Fields() {
 				key := section.Tag.Get("mapstructure") + "." + field.Tag.Get("mapstructure")
 				if reason := field.Tag.Get(retiredTag); reason != "" && !yield(retiredSetting{key, reason, value}) {
@@ -56,7 +59,7 @@ func (c *Config) Warnings() []Problem {
 	if c.TLS.Mode == TLSOnly && c.TLS.Certs == "" {
 		all = append(all, Problem{Key: "tls.mode", Text: "has no effect without tls.certs: this server encrypts nothing and checks no rights"})
 	}
-	return all
+	return append(all, c.replacedByBudget()...)
 }
 
 // validateRetired rejects gossip.key. Ignoring it would send in the clear what the operator wants encrypted.
