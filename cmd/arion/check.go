@@ -15,7 +15,9 @@ import (
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/dirlock"
+	"github.com/arionkv/arion/cmd/arion/server"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/internal/node"
@@ -32,8 +34,15 @@ func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 	if err == nil {
 		err = errors.Join(dirformat.Check(cfg.Node.Dir), identity.Check(cfg.Node.Dir, role, cfg.Node.Cluster), checkPorts(cfg))
 	}
+	hasStorage := role == identity.RoleReplica
+	if err == nil && hasStorage {
+		err = errors.Join(checkDisks(cfg), server.CheckMemory(cfg.Replica))
+	}
 	if err != nil {
 		return usageError{err}
+	}
+	if warning := memoryWarning(cfg, hasStorage); warning != "" {
+		_, _ = fmt.Fprintln(out, "warning:", warning)
 	}
 	for _, p := range cfg.Warnings() {
 		_, _ = fmt.Fprintln(out, "warning:", p.Key, p.Text)
@@ -48,6 +57,15 @@ func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 	}
 	_, _ = fmt.Fprintf(out, "the settings are valid for a %s server at %s\n", role, cfg.RPCAddress())
 	return nil
+}
+
+// checkDisks fails if a replica server would refuse replica.log_dir or replica.data_dirs.
+func checkDisks(cfg *config.Config) error {
+	added, err := disks.Check(cfg.Node.Dir, cfg.Replica.LogDir, cfg.Replica.DataDirs.List())
+	for _, dir := range added {
+		err = errors.Join(err, checkDir("replica.data_dirs", dir))
+	}
+	return err
 }
 
 // checkPorts fails if the server would listen twice on one address.

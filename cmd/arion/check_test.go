@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/cmd/arion/dirlock"
+	"github.com/arionkv/arion/internal/disks"
 	"github.com/arionkv/arion/internal/identity"
 )
 
@@ -56,10 +57,41 @@ func TestCheckNamesWhatWouldStopTheServer(t *testing.T) {
 		{"meta", dir, "", "this server's own address"},
 		{"replica", dir, "[tls]\ncerts = '" + dir + "'", "tls.certs"},
 		{"replica", dir, "[backup]\nkey_file = '" + dir + "/key'", dir + "/key"},
+		{"replica", dir, "[replica]\ndata_dirs = ['a:" + dir + "/typo']", "typo does not exist"},
+		{"replica", dir, "[replica]\ndata_dirs = ['a:" + t.TempDir() + "', 'a:" + t.TempDir() + "']", "the tag a is that of another disk"},
+		{"replica", dir, "[replica]\ndata_dirs = ['" + used + "']", "is not empty"},
+		{"replica", dir, "[replica]\nlog_dir = '" + dir + "/typo'", "replica.log_dir"},
+		{"replica", dir, "memory = '4000000GB'", "lower node.memory"},
 		{"replica", os.DevNull, "", "node.dir: /dev/null is not a directory"},
 	} {
 		_, err := checkFile(t, tc.role, tc.dir, tc.more)
 		require.ErrorAs(t, err, new(usageError))
 		require.ErrorContains(t, err, tc.want)
 	}
+}
+
+func TestCheckAcceptsTheDisksThatAServerStartsWith(t *testing.T) {
+	home, disk := filepath.Join(t.TempDir(), "new"), t.TempDir()
+	settings := fmt.Sprintf("[replica]\ndata_dirs = [%q, %q]\nlog_dir = %[1]q", home, disk)
+	_, err := checkFile(t, "replica", home, settings)
+	require.NoError(t, err, "the node's own directory is created at the start")
+	require.NoFileExists(t, filepath.Join(disk, "disk.json"))
+
+	id, err := identity.Open(home, identity.RoleReplica, "arion")
+	require.NoError(t, err)
+	_, err = disks.Open(home, id.NodeID, []string{home, disk})
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(disk))
+	_, err = checkFile(t, "replica", home, settings)
+	require.NoError(t, err, "a server starts without a known disk")
+}
+
+func TestCheckWarnsOfMemory(t *testing.T) {
+	out, err := checkFile(t, "replica", t.TempDir(), "memory = '1GB'\n[replica]\nblock_cache = '700MB'")
+	require.NoError(t, err)
+	require.Contains(t, out, "warning: replica.block_cache is 409MB and not the 700MB that were given")
+
+	out, err = checkFile(t, "meta", t.TempDir(), "memory = '4000000GB'\n[rpc]\nlisten = '127.0.0.1:34601'")
+	require.NoError(t, err)
+	require.Contains(t, out, "the system may kill this process")
 }

@@ -56,25 +56,41 @@ func loadFitted(file string, ofMachine config.Size) (*config.Config, error) {
 
 // logResources says what the process has found, and what follows from that and from the settings.
 func logResources(log *logrus.Logger, cfg *config.Config, heap config.Size, hasStorage bool) {
-	bytes, limited := machine.Memory()
-	found, source := config.Size(bytes)/config.MB*config.MB, "machine"
-	if limited {
-		source = "cgroup"
-	}
+	found, source := foundMemory()
 	entry := log.WithFields(logrus.Fields{
 		"processors": machine.Processors(), "gomaxprocs": runtime.GOMAXPROCS(0), "memory": found.String(), "memory_of": source,
 		"node.memory": cfg.Node.Memory.String(), "go_heap_limit": heap.String(),
 	})
-	planned := cfg.Node.Memory
 	if hasStorage {
-		planned = max(planned, cfg.Replica.BlockCache)
 		entry = entry.WithFields(logrus.Fields{
 			"replica.block_cache": cfg.Replica.BlockCache.String(), "replica.write_buffer": cfg.Replica.WriteBuffer.String(),
 			"replica.background_jobs": cfg.Replica.BackgroundJobs,
 		})
 	}
 	entry.Info("resources")
-	if found > 0 && planned > found {
-		log.Warnf("the settings allow %s of memory, but the %s has only %s: the system may kill this process", planned, source, found)
+	if warning := memoryWarning(cfg, hasStorage); warning != "" {
+		log.Warn(warning)
 	}
+}
+
+// foundMemory returns the memory that the process has, and whether that is the machine's or a cgroup's.
+func foundMemory() (_ config.Size, source string) {
+	bytes, limited := machine.Memory()
+	source = "machine"
+	if limited {
+		source = "cgroup"
+	}
+	return config.Size(bytes) / config.MB * config.MB, source
+}
+
+// memoryWarning is empty unless the settings allow more memory than there is.
+func memoryWarning(cfg *config.Config, hasStorage bool) string {
+	planned := cfg.Node.Memory
+	if hasStorage {
+		planned = max(planned, cfg.Replica.BlockCache)
+	}
+	if found, source := foundMemory(); found > 0 && planned > found {
+		return fmt.Sprintf("the settings allow %s of memory, but the %s has only %s: the system may kill this process", planned, source, found)
+	}
+	return ""
 }

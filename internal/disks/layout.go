@@ -59,6 +59,7 @@ type record struct {
 type Layout struct {
 	home    string
 	node    identity.ID
+	dryRun  bool // new disks get no label
 	editing sync.Mutex
 	now     atomic.Pointer[record] // replaced as a whole
 }
@@ -105,26 +106,29 @@ func Open(home string, node identity.ID, listed []string) (*Layout, error) {
 	if len(listed) == 0 {
 		return l, nil
 	}
-	return l, l.edit(func(r *record) error {
-		wanted := make([]Disk, len(listed))
-		for i, text := range listed {
-			if wanted[i], err = parse(text); err != nil {
+	return l, l.edit(func(r *record) error { return l.enlist(r, listed) })
+}
+
+// enlist enters the listed disks into r.
+func (l *Layout) enlist(r *record, listed []string) (err error) {
+	wanted := make([]Disk, len(listed))
+	for i, text := range listed {
+		if wanted[i], err = parse(text); err != nil {
+			return fmt.Errorf("replica.data_dirs: %w", err)
+		}
+		l.follow(r, wanted[i].Dir)
+	}
+	if len(r.Disks) == 1 {
+		r.Disks[0].Removed = !slices.ContainsFunc(wanted, func(d Disk) bool { return l.isHome(d.Dir) })
+	}
+	for _, d := range wanted {
+		if l.index(r, d.Dir) < 0 {
+			if err := l.add(r, d); err != nil {
 				return fmt.Errorf("replica.data_dirs: %w", err)
 			}
-			l.follow(r, wanted[i].Dir)
 		}
-		if len(r.Disks) == 1 {
-			r.Disks[0].Removed = !slices.ContainsFunc(wanted, func(d Disk) bool { return l.isHome(d.Dir) })
-		}
-		for _, d := range wanted {
-			if l.index(r, d.Dir) < 0 {
-				if err := l.add(r, d); err != nil {
-					return fmt.Errorf("replica.data_dirs: %w", err)
-				}
-			}
-		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // edit changes a copy of the record, and makes that durable before it takes effect.

@@ -16,34 +16,11 @@ import (
 //
 // used says that the node has run before. Its log must then exist, and is never moved.
 func PlaceLog(home, logDir string, used bool) error {
-	link := filepath.Join(home, identity.RaftDir)
-	linked, notLink := fsys.Readlink(link)
-	if logDir == "" || fsys.SameFile(home, logDir) {
-		if notLink == nil && used && !holdsFiles(link) {
-			return fmt.Errorf("%s is a link to %s, where there is no raft log: mount that disk, or set replica.log_dir to where the log is", link, linked)
-		}
-		return nil
-	}
-	logDir, err := filepath.Abs(logDir)
-	if err != nil {
+	target, err := logTarget(home, logDir, used)
+	if err != nil || target == "" {
 		return err
 	}
-	target := filepath.Join(logDir, identity.RaftDir)
-	switch _, missing := fsys.Stat(logDir); {
-	case holdsFiles(link) && fsys.SameFile(link, target):
-		return nil
-	case holdsFiles(link) && notLink == nil:
-		link = linked
-		fallthrough
-	case holdsFiles(link):
-		return fmt.Errorf("replica.log_dir is %s, but the raft log is in %s: while the server is stopped, move that directory to %s", logDir, link, target)
-	case used && !holdsFiles(target):
-		return fmt.Errorf("replica.log_dir: there is no raft log in %s. Mount the disk; if it is lost, empty all directories of this server and start it as a new node", target)
-	case !used && holdsFiles(target):
-		return fmt.Errorf("replica.log_dir: %s holds a raft log, but the node in %s is new: check that node.dir is right and mounted, or remove that log", target, home)
-	case errors.Is(missing, fs.ErrNotExist):
-		return fmt.Errorf("replica.log_dir: %s does not exist: mount the disk and create the directory", logDir)
-	}
+	link := filepath.Join(home, identity.RaftDir)
 	if err := durable.MkdirAll(target, 0o755); err != nil {
 		return err
 	}
@@ -54,6 +31,39 @@ func PlaceLog(home, logDir string, used bool) error {
 		return err
 	}
 	return durable.SyncDir(home)
+}
+
+// logTarget returns the directory that PlaceLog has to link to, or "" if the log is in its place.
+func logTarget(home, logDir string, used bool) (string, error) {
+	link := filepath.Join(home, identity.RaftDir)
+	linked, notLink := fsys.Readlink(link)
+	if logDir == "" || sameDir(home, logDir) {
+		if notLink == nil && used && !holdsFiles(link) {
+			return "", fmt.Errorf("%s is a link to %s, where there is no raft log: mount that disk, or set replica.log_dir to where the log is", link, linked)
+		}
+		return "", nil
+	}
+	logDir, err := filepath.Abs(logDir)
+	if err != nil {
+		return "", err
+	}
+	target := filepath.Join(logDir, identity.RaftDir)
+	switch _, missing := fsys.Stat(logDir); {
+	case holdsFiles(link) && fsys.SameFile(link, target):
+		return "", nil
+	case holdsFiles(link) && notLink == nil:
+		link = linked
+		fallthrough
+	case holdsFiles(link):
+		return "", fmt.Errorf("replica.log_dir is %s, but the raft log is in %s: while the server is stopped, move that directory to %s", logDir, link, target)
+	case used && !holdsFiles(target):
+		return "", fmt.Errorf("replica.log_dir: there is no raft log in %s. Mount the disk; if it is lost, empty all directories of this server and start it as a new node", target)
+	case !used && holdsFiles(target):
+		return "", fmt.Errorf("replica.log_dir: %s holds a raft log, but the node in %s is new: check that node.dir is right and mounted, or remove that log", target, home)
+	case errors.Is(missing, fs.ErrNotExist):
+		return "", fmt.Errorf("replica.log_dir: %s does not exist: mount the disk and create the directory", logDir)
+	}
+	return target, nil
 }
 
 // LogHome returns the directory that holds the raft directory of a node.

@@ -89,7 +89,7 @@ func parse(text string) (d Disk, err error) {
 	return d, err
 }
 
-func (l *Layout) isHome(dir string) bool { return fsys.SameFile(l.home, dir) }
+func (l *Layout) isHome(dir string) bool { return sameDir(l.home, dir) }
 
 // index returns which of the recorded disks is at dir, or -1.
 func (l *Layout) index(r *record, dir string) int {
@@ -131,7 +131,7 @@ func (l *Layout) Add(text string) (added Disk, err error) {
 			old.Removed = false
 			return nil
 		case !old.Removed:
-			return fmt.Errorf("%w. Mount it, or give its replicas up with `node remove_disk NODE %s` and add it again", missing, old.Tag)
+			return fmt.Errorf("%w. Mount it, or give its replicas up with `node remove_disk NODE %s --give-up --yes` and add it again", missing, old.Tag)
 		}
 		return l.add(r, d)
 	})
@@ -203,6 +203,9 @@ func (l *Layout) labelled(dir string) (label, error) {
 		}
 	}
 	b = label{Format: format, NodeID: l.node, DiskID: identity.ID(1 + rand.Int64N(1<<62))}
+	if l.dryRun {
+		return b, nil
+	}
 	return b, errors.Join(writeJSON(filepath.Join(dir, labelFile), b), durable.SyncDir(filepath.Dir(dir)))
 }
 

@@ -121,6 +121,15 @@ func Check(dir, role, cluster string) error {
 	return id.check(path, role, cluster)
 }
 
+// Peek returns the identity in dir, or the zero Identity if no server has run there. It writes nothing.
+func Peek(dir string) (Identity, error) {
+	id, err := read(filepath.Join(dir, FileName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return Identity{}, nil
+	}
+	return id, err
+}
+
 // Begin records a new life of the node; log is the position of the end of its raft
 // log.
 func (id Identity) Begin(dir string, log uint64) (Identity, error) {

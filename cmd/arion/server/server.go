@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -139,10 +140,27 @@ func openReplicaOn(ctx context.Context, cfg *config.Config, deps replica.Deps, s
 // record in it takes less room than its block, and a quarter of the time.
 const rowCacheShare = 4
 
+func rowCacheBytes(c config.Replica) config.Size {
+	return max(min(c.BlockCache/rowCacheShare, (c.BlockCache-c.WriteBuffer)/2), rowcache.SmallestBytes)
+}
+
+// CheckMemory fails if the system would refuse OpenStorage the address space for the row cache. It
+// maps as much and touches none of it, so it takes no memory from a server that runs.
+func CheckMemory(c config.Replica) error {
+	rows := rowCacheBytes(c)
+	memory, err := syscall.Mmap(-1, 0, int(rows), syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
+	if err != nil {
+		return fmt.Errorf("row cache of %s: %w: %s", rows, err, lowerMemory)
+	}
+	return syscall.Munmap(memory)
+}
+
+const lowerMemory = "lower node.memory, or replica.block_cache if that is set instead"
+
 // OpenStorage divides replica.block_cache between blocks and rows. The memtables
 // are charged to the blocks' part, which must exceed them.
 func OpenStorage(c config.Replica) (*rowcache.Opener, error) {
-	rows := max(min(c.BlockCache/rowCacheShare, (c.BlockCache-c.WriteBuffer)/2), rowcache.SmallestBytes)
+	rows := rowCacheBytes(c)
 	e := rocks.DefaultConfig()
 	e.BlockCacheBytes = uint64(max(c.BlockCache-rows, c.WriteBuffer+1))
 	e.MemtablesBytes = uint64(c.WriteBuffer)
@@ -153,6 +171,9 @@ func OpenStorage(c config.Replica) (*rowcache.Opener, error) {
 		return nil, err
 	}
 	opener, err := rowcache.NewOpener(base, int64(rows))
+	if errors.Is(err, syscall.ENOMEM) {
+		err = fmt.Errorf("%w: %s", err, lowerMemory)
+	}
 	if err != nil {
 		return nil, errors.Join(err, base.Close())
 	}
