@@ -81,6 +81,7 @@ func TestOnlyATimeoutIsAnUnknownOutcome(t *testing.T) {
 		require.NotEqual(t, errInternal.Code, got.Code, class)
 	}
 	require.Equal(t, errThrottled.Code, asFailure(fromGate(auth.ErrQuota)).Code)
+	require.Equal(t, errUnavailable.Code, asFailure(fromGate(kv.ErrBusy)).Code, "the throttle of a table")
 }
 
 func TestMemoryIsBoundedAndGivenBack(t *testing.T) {
