@@ -25,6 +25,9 @@ import (
 func TestReleasedSettings(t *testing.T) {
 	var entries []string
 	for section := range reflect.TypeFor[config.Config]().Fields() {
+		if !section.IsExported() {
+			continue
+		}
 		for f := range section.Type.Fields() {
 			entries = append(entries, fmt.Sprintf("server %s.%s %s", section.Tag.Get("mapstructure"), f.Tag.Get("mapstructure"), f.Type))
 		}
