@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metrics"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memdisk"
 )
@@ -140,6 +141,18 @@ func (r *rig) await(want string) {
 	})
 }
 
+// gauge returns a metric of server, summed over the series that have the labels.
+func (r *rig) gauge(name string, labels ...string) float64 {
+	r.t.Helper()
+	reply, err := r.Connect().HTTPGet(r.t.Context(), r.Addr(server), "/metrics")
+	require.NoError(r.t, err)
+	defer reply.Body.Close()
+	set, err := metrics.Parse(time.Now(), reply.Body)
+	require.NoError(r.t, err)
+	require.True(r.t, set.Has(name), name)
+	return set.Sum(name, labels...)
+}
+
 func replicasIn(dir string) (names []string) {
 	for _, path := range durable.Glob(dir, "shards/*") {
 		names = append(names, filepath.Base(path))
@@ -159,6 +172,11 @@ func TestUnmountedDiskCostsOnlyItsReplicasAndOnlyUntilItReturns(t *testing.T) {
 		r.Restart(server)
 		r.await("a=0,failed b=2")
 		r.refused("not mounted", "doctor")
+		r.refused("It holds replicas of t.", "doctor")
+		require.EqualValues(t, 1, r.gauge("arion_replica_disk_failed", "disk", "a"))
+		require.Zero(t, r.gauge("arion_replica_disk_failed", "disk", "b"))
+		require.Zero(t, r.gauge("arion_replica_disk_free_bytes", "disk", "a"))
+		require.Positive(t, r.gauge("arion_replica_disk_free_bytes", "disk", "b"))
 		r.refused("--give-up", "node", "remove_disk", r.Addr(server), "a")
 		time.Sleep(90 * time.Second)
 		require.Zero(t, mountPoint.Used())

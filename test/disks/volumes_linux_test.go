@@ -87,6 +87,12 @@ func TestRealVolumes(t *testing.T) {
 	r.refused("disk b is full", "doctor")
 	emptyA()
 	r.await("a=4 b=0,full")
+	r.Eventually("no writes count as refused", func() error {
+		if r.gauge("arion_replica_disk_full") != 0 {
+			return errors.New("they do")
+		}
+		return nil
+	})
 	emptyB()
 	r.write(20, 10)
 	r.verify()
