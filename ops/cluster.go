@@ -12,6 +12,7 @@
 package ops
 
 import (
+	"cmp"
 	"iter"
 	"time"
 
@@ -122,14 +123,25 @@ type Placement struct {
 	Leader    string // empty = none
 	Followers []string
 	Replicas  int // wanted
+
+	FormerLeader string // the last leader known, if it serves no longer and Leader is therefore empty
 }
 
-// PlacementsOf picks the shards of t from those of all tables and returns their placement.
+// PlacementsOf picks the shards of t from those of all tables and returns their placement. A leader
+// that serves no longer becomes the FormerLeader, unless the followers can elect another by themselves:
+// the moment between two leaders is not an outage.
 func PlacementsOf(t *Table, shards []Shard) (places []Placement) {
 	for _, s := range shards {
-		if s.Of(t.ID) {
-			places = append(places, Placement{Index: s.Number(), Leader: s.Leader, Followers: s.Followers, Replicas: t.Replicas})
+		if !s.Of(t.ID) {
+			continue
 		}
+		p := Placement{Index: s.Number(), Leader: s.Leader, Followers: s.Followers, Replicas: t.Replicas}
+		// The former leader is a member too, even if fewer replicas are wanted by now.
+		members := max(t.Replicas, len(s.Followers)+1)
+		if s.Leaderless() && len(s.Followers) <= members/2 {
+			p.Leader, p.FormerLeader = "", s.Leader
+		}
+		places = append(places, p)
 	}
 	return places
 }
@@ -167,10 +179,10 @@ func HeldBy(tables []Table) map[string]Held {
 	nodes := map[string]Held{}
 	for _, t := range tables {
 		for _, p := range t.Places {
-			if p.Leader != "" {
-				h := nodes[p.Leader]
+			if leader := cmp.Or(p.Leader, p.FormerLeader); leader != "" {
+				h := nodes[leader]
 				h.Leaders++
-				nodes[p.Leader] = h
+				nodes[leader] = h
 			}
 			for _, follower := range p.Followers {
 				h := nodes[follower]

@@ -50,6 +50,10 @@ func (s *Shard) Slots() string { return fmt.Sprintf("%04x-%04x", s.FirstSlot, s.
 // does not serve yet. It depends on the wording of the states in shard.list.
 func (s *Shard) Splitting() bool { return strings.Contains(s.State, "split") || s.State == "begins" }
 
+// Leaderless reports whether no leader serves the shard. Leader may still name the last one known,
+// since clients are routed to it until there is a successor.
+func (s *Shard) Leaderless() bool { return strings.HasSuffix(s.State, "no leader") }
+
 // Unserved says which slots a stuck split has left to nobody, and why; "" if there are none.
 func (s *Shard) Unserved() string {
 	if why, stuck := strings.CutPrefix(s.State, "splits, but "); stuck {

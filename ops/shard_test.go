@@ -64,3 +64,25 @@ func TestShardOfEveryPartition(t *testing.T) {
 		}
 	}
 }
+
+// The meta servers go on naming the last leader of a shard that has lost its majority.
+func TestHealthOfAShardWhoseLeaderServesNoLonger(t *testing.T) {
+	for name, tc := range map[string]struct {
+		replicas int
+		row      string
+		health   [3]int
+	}{
+		"it serves":               {3, "b:1 serves", [3]int{0, 1, 1}},
+		"one of three is left":    {3, "b:1 no leader", [3]int{}},
+		"it was to split":         {3, "b:1 is to split, but it has no leader", [3]int{}},
+		"the count was lowered":   {1, "- no leader", [3]int{}},
+		"one follower is no help": {1, "b:1 no leader", [3]int{}},
+		"between two leaders":     {3, "b:1,c:1 no leader", [3]int{1, 1, 1}},
+	} {
+		table := Table{ID: 1, Replicas: tc.replicas}
+		table.Places = PlacementsOf(&table, Shards("header\n1.0 0000-ffff 4 0 a:1 "+tc.row))
+		whole, writable, readable := Health(table.Places)
+		require.Equal(t, tc.health, [3]int{whole, writable, readable}, name)
+		require.Equal(t, Held{Leaders: 1}, HeldBy([]Table{table})["a:1"], name)
+	}
+}
