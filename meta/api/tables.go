@@ -134,5 +134,20 @@ func (s *Service) SetReplicaCount(ctx context.Context, state *catalog.State, t *
 		return fault.Errorf(fault.TooFewNodes, "there are fewer nodes alive than that")
 	}
 	_, err := s.changeTable(ctx, t.Name, t.ID, &catalog.SetReplicaCount{Name: t.Name, Count: count})
+	if fault.Of(err) == fault.Disabled && t.Envs[catalog.CountEnv] != "" {
+		return s.countIsChanging(state, t)
+	}
 	return err
+}
+
+// countIsChanging refuses a second change of the replica count, and says what the first one waits for.
+func (s *Service) countIsChanging(state *catalog.State, t *catalog.Table) error {
+	text := fmt.Sprintf("the replica count of %q is being changed already, and cannot be changed again until it is %d in every shard", t.Name, t.ReplicaCount)
+	troubles, _ := s.Troubles(state) // a new leader does not know them yet
+	for _, trouble := range troubles {
+		if trouble.TableID == t.ID {
+			return fault.Errorf(fault.Disabled, "%s; %s.%d: %s", text, t.Name, trouble.Shard, trouble.Text)
+		}
+	}
+	return fault.Errorf(fault.Disabled, "%s", text)
 }

@@ -49,6 +49,16 @@ func TestChangeOfTheReplicaCountAsToolsSeeIt(t *testing.T) {
 	require.Equal(t, code.OK, l.setCount(2))
 }
 
+func TestRefusalSaysWhatAChangeOfTheReplicaCountWaitsFor(t *testing.T) {
+	l := newLeader(t, 3)
+	l.Create("a", 1, 2)
+	require.Equal(t, code.OK, l.setCount(3))
+	l.Silence(3)
+	require.Equal(t, code.OperationDisabled, l.setCount(2))
+	require.ErrorContains(t, l.SetReplicaCount(l.Context(), l.Catalog, l.Catalog.Table(1), 2),
+		"until it is 3 in every shard; a.0: 2 replicas, 3 wanted: no node can take another one")
+}
+
 // Clients tell the two partition counts apart by the id that routes carry.
 func TestDoubling(t *testing.T) {
 	l := newLeader(t, 2)
