@@ -16,6 +16,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -74,6 +75,7 @@ type Service struct {
 	Options
 
 	demand      demand
+	compacted   sync.Map            // by table id, the trigger of the last compaction that was seen to finish
 	drops       singleflight.Group  // by table
 	names       *semaphore.Weighted // see commitByName
 	cancelledMS atomic.Int64        // Unix time in the id of the latest cancelled backup; see unusedSecond

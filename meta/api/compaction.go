@@ -55,7 +55,8 @@ func (s *Service) StartCompaction(ctx context.Context, state *catalog.State, t *
 }
 
 // CompactionProgress counts the replicas of t that have been compacted since the latest request. It
-// goes by the reports of the nodes, so a replica on a node that is down is not done.
+// goes by the reports of the nodes, so a replica on a node that is down is not done. Once this server has
+// seen the compaction finish, it stays finished, whichever replicas fail or are rebuilt later.
 func (s *Service) CompactionProgress(t *catalog.Table) (done, all int, err error) {
 	trigger, _ := strconv.ParseInt(t.Envs[setting.CompactOnce], 10, 64)
 	if trigger <= 0 {
@@ -68,6 +69,11 @@ func (s *Service) CompactionProgress(t *catalog.Table) (done, all int, err error
 				done++
 			}
 		}
+	}
+	if done == all {
+		s.compacted.Store(t.ID, trigger)
+	} else if finished, _ := s.compacted.Load(t.ID); finished == trigger {
+		done = all
 	}
 	return done, all, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/setting"
@@ -39,6 +40,22 @@ func TestSettingsThatACompactionWrites(t *testing.T) {
 		require.Equal(t, want, l.Catalog.Table(1).Envs, name)
 		require.NoError(t, setting.CheckAll(want))
 	}
+}
+
+func TestFinishedCompactionStaysFinished(t *testing.T) {
+	l := newLeader(t, 1)
+	table := l.Create("a", 1)
+	progress := func(trigger string, compacted int64) int {
+		l.setEnv("a", setting.CompactOnce, trigger)
+		report := &arion.ReplicaReport{TableID: table.ID, ReplicaID: 1, CompactedUnixSec: compacted}
+		l.Tracker.Synced(&arion.SyncRequest{Node: &arion.NodeEndpoint{NodeID: 1, Boot: 1}, Replicas: []*arion.ReplicaReport{report}})
+		done, _, err := l.CompactionProgress(l.Catalog.Table(table.ID))
+		require.NoError(t, err)
+		return done
+	}
+	require.Equal(t, 1, progress("100", 100))
+	require.Equal(t, 1, progress("100", 0), "the replica was rebuilt")
+	require.Zero(t, progress("200", 100), "another compaction was started")
 }
 
 // A compaction that the meta server accepts and the replica servers refuse stays at 0 % for ever.
