@@ -53,7 +53,7 @@ func (d *describer) registration(c *catalog.RegisterNode) {
 
 func (d *describer) shards(c catalog.Command) {
 	note := func(table, shard int32, text string) {
-		d.note(kindShard, d.table(table), "shard %d.%d: %s", table, shard, text)
+		d.note(kindShard, d.table(table), "shard %s.%d: %s", d.table(table), shard, text)
 	}
 	switch c := c.(type) {
 	case *catalog.AddReplica:
@@ -69,9 +69,9 @@ func (d *describer) shards(c catalog.Command) {
 	case *catalog.ChildReady:
 		note(c.TableID, c.Shard, "split finished")
 	case *catalog.ReformShard:
-		d.warn(kindShard, d.table(c.TableID), "shard %d.%d: recovered from one replica; writes may be lost", c.TableID, c.Shard)
+		d.warn(kindShard, d.table(c.TableID), "shard %s.%d: recovered from one replica; writes may be lost", d.table(c.TableID), c.Shard)
 	case *catalog.SkipEntry:
-		d.warn(kindShard, d.table(c.TableID), "shard %d.%d: log entry %d may be skipped", c.TableID, c.Shard, c.Index)
+		d.warn(kindShard, d.table(c.TableID), "shard %s.%d: log entry %d may be skipped", d.table(c.TableID), c.Shard, c.Index)
 	case *catalog.ConfirmLeaders:
 		d.leaders(c.Events)
 	}

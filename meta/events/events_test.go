@@ -43,10 +43,10 @@ func TestTimeline(t *testing.T) {
 		{set("to", "s3://key:secret@bucket"), "users to set to [hidden] (was not set)"},
 		{set("long", strings.Repeat("€", 99)), "users long set to " + strings.Repeat("€", 33) + "… (was not set)"},
 		{&catalog.NoteAway{NodeID: 1, UnixSec: 700}, "a stopped answering"},
-		{&catalog.AddReplica{TableID: 1, NodeID: 2, Replaces: 1, Why: catalog.ForRepair}, "users shard 1.0: copying a replica to b (repair: a has been away for 5m0s)"},
-		{&catalog.PromoteReplica{TableID: 1, ReplicaID: 2}, "users shard 1.0: the replica on b has caught up"},
+		{&catalog.AddReplica{TableID: 1, NodeID: 2, Replaces: 1, Why: catalog.ForRepair}, "users shard users.0: copying a replica to b (repair: a has been away for 5m0s)"},
+		{&catalog.PromoteReplica{TableID: 1, ReplicaID: 2}, "users shard users.0: the replica on b has caught up"},
 		{leads(2, 2), "b took over from a as leader of users.0"},
-		{&catalog.RemoveReplica{TableID: 1, ReplicaID: 1}, "users shard 1.0: removed the replica on a"},
+		{&catalog.RemoveReplica{TableID: 1, ReplicaID: 1}, "users shard users.0: removed the replica on a"},
 		{&catalog.NoteAway{NodeID: 1}, "a is back after 5m0s"},
 		{&catalog.SetOption{Name: "replica_repair_delay", Value: int64(time.Minute)}, "cluster replica_repair_delay set to 1m0s"},
 		{&catalog.ChangeAccess{Change: acl.Change{Do: acl.DoGrant, User: "bob", Role: "reader", Tables: "*"}}, "cluster access rules changed: grant"},
@@ -188,8 +188,8 @@ func TestEndsOfLongOperationsAreInTheTimeline(t *testing.T) {
 	double, split := &catalog.DoublePartitions{Name: "t", Count: 256}, &catalog.SplitShard{TableID: 1, Shard: 5}
 	create := &catalog.CreateTable{Name: "u", Number: catalog.DrawNumber(), PartitionCount: 1, ReplicaCount: 1, Placement: [][]int64{{1}}}
 	for want, steps := range map[string][]catalog.Command{
-		"t shard 1.5: split cancelled": {double, split, &catalog.CancelSplit{TableID: 1, Shard: 5}},
-		"t shard 1.5: split finished": {
+		"t shard t.5: split cancelled": {double, split, &catalog.CancelSplit{TableID: 1, Shard: 5}},
+		"t shard t.5: split finished": {
 			double, split, &catalog.CutShard{TableID: 1, Shard: 5},
 			&catalog.SpawnChild{TableID: 1, Shard: 5, Attempt: 1, Replicas: []int64{1, 2}}, &catalog.ChildReady{TableID: 1, Shard: 5},
 		},

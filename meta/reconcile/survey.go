@@ -164,6 +164,8 @@ func (cluster *clusterState) condition(r track.Replica) string {
 		return "not reported yet"
 	case r.State == arion.ReplicaState_SERVING:
 		return "catching up"
+	case r.State == arion.ReplicaState_FAILED:
+		return "closed after a failure"
 	}
 	return strings.ToLower(r.State.String())
 }
@@ -171,7 +173,7 @@ func (cluster *clusterState) condition(r track.Replica) string {
 // leaderless says why a shard has no leader, which is a matter of counting who could vote.
 func (cluster *clusterState) leaderless(q *shardView) string {
 	if entry, why := q.Stopped(); entry != 0 {
-		return fmt.Sprintf("no leader: its replicas have stopped: %s; start them with the newest release, or `shard.recover` lets them go on behind entry %d",
+		return fmt.Sprintf("no leader: its replicas have stopped: %s; start them with the newest release, or `shard recover` lets them go on behind entry %d",
 			why, entry)
 	}
 	voters, there, copies := 0, 0, 0
@@ -198,7 +200,7 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 		return text + "; that is a majority, an election is under way"
 	}
 	if 2*(voters-copies) <= voters { // nothing that comes back makes a majority any more
-		return text + "; first bring the latest directories back, if there are any; then `shard.recover` goes on from the best copy"
+		return text + "; first bring the latest directories back, if there are any; then `shard recover` goes on from the best copy"
 	}
-	return text + fmt.Sprintf("; it serves again when %d are back, or by `shard.recover`, which may lose writes", voters/2+1)
+	return text + fmt.Sprintf("; it serves again when %d are back, or by `shard recover`, which may lose writes", voters/2+1)
 }

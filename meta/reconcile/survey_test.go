@@ -40,7 +40,7 @@ func TestWhyAReplicaIsNotAtWork(t *testing.T) {
 		"catching up":                           lags(3),
 		"not reported yet":                      third(func(r *track.Replica) { r.Heard = false }),
 		"opening":                               third(func(r *track.Replica) { r.State = arion.ReplicaState_OPENING }),
-		"failed":                                third(func(r *track.Replica) { r.State = arion.ReplicaState_FAILED }),
+		"closed after a failure":                third(func(r *track.Replica) { r.State = arion.ReplicaState_FAILED }),
 		`missing .*disk mounted.* \(1s to go\)`: emptyFor(59),
 		"gone with its node's disk":             emptyFor(60),
 	} {
