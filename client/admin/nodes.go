@@ -180,7 +180,7 @@ func (a *Admin) WaitHealthy(ctx context.Context) error {
 			told = true
 		}
 		return err == nil && !slices.ContainsFunc(tables, func(t Table) bool {
-			r, err := a.QueryTable(ctx, t.Name)
+			r, err := a.QueryServing(ctx, t.Name)
 			return err != nil || !r.Healthy()
 		})
 	})

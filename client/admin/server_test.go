@@ -64,6 +64,19 @@ func TestListsOfARealServer(t *testing.T) {
 	require.Contains(t, repairs[0].Text, metatest.Address(3))
 }
 
+// Routes keep the last leader, since only the meta servers may have lost sight of it. Health does not.
+func TestTableWithoutAMajorityIsNotReady(t *testing.T) {
+	a, m := onMetaServer(t)
+	require.True(t, must(a.QueryServing(t.Context(), "users")).Healthy())
+	m.Silence(1, 2)
+	require.Equal(t, metatest.Address(1), must(a.QueryTable(t.Context(), "users")).Partitions[0].Leader)
+	whole, writable, readable := ops.Health(must(a.QueryServing(t.Context(), "users")).Places())
+	require.Zero(t, whole+writable+readable)
+	ctx, cancel := context.WithTimeout(t.Context(), 150*time.Millisecond)
+	defer cancel()
+	require.ErrorIs(t, a.WaitServing(ctx, "users"), client.ErrTimeout)
+}
+
 func TestShardsOfARealServer(t *testing.T) {
 	a, m := onMetaServer(t)
 	ctx := t.Context()

@@ -14,6 +14,7 @@ import (
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 )
@@ -259,7 +260,7 @@ type Routing struct {
 	Partitions []Partition // by index
 }
 
-// Healthy reports whether every partition has a leader and all replicas.
+// Healthy reports whether every partition has a leader and all replicas. Use it on the result of QueryServing.
 func (r Routing) Healthy() bool {
 	whole, _, _ := ops.Health(r.Places())
 	return whole > 0 && whole == len(r.Partitions)
@@ -273,7 +274,8 @@ func (r Routing) Places() (places []ops.Placement) {
 	return places
 }
 
-// QueryTable asks where the partitions of a table are.
+// QueryTable asks where the partitions of a table are, as clients do. A Leader is the last one known,
+// and may serve no longer; see QueryServing.
 func (a *Admin) QueryTable(ctx context.Context, name string) (Routing, error) {
 	q, err := a.c.QueryRouting(ctx, name)
 	if err != nil {
@@ -292,6 +294,32 @@ func (a *Admin) QueryTable(ctx context.Context, name string) (Routing, error) {
 		r.Partitions = append(r.Partitions, out)
 	}
 	slices.SortFunc(r.Partitions, func(a, b Partition) int { return cmp.Compare(a.Index, b.Index) })
+	return r, nil
+}
+
+// QueryServing is QueryTable without the leaders that serve no longer, because they are dead or have
+// lost their majority. If the shards cannot be listed, as on Apache Pegasus or without the right to
+// list the cluster, it returns what QueryTable does.
+func (a *Admin) QueryServing(ctx context.Context, name string) (Routing, error) {
+	r, err := a.QueryTable(ctx, name)
+	if err != nil {
+		return r, err
+	}
+	shards, err := a.Shards(ctx, name)
+	if err != nil && ctx.Err() != nil {
+		return Routing{}, operation{op: "query-table", target: name, repeatable: true}.wrap(ctx.Err())
+	}
+	for _, s := range shards {
+		if !s.Leaderless() {
+			continue
+		}
+		for i, p := range r.Partitions {
+			slot := uint16(key.PartitionSlots(int32(p.Index), int32(len(r.Partitions))).From)
+			if s.FirstSlot <= slot && slot <= s.LastSlot {
+				r.Partitions[i].Leader = ""
+			}
+		}
+	}
 	return r, nil
 }
 
@@ -314,7 +342,7 @@ func (a *Admin) WaitServing(ctx context.Context, name string) error {
 func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) bool) error {
 	const every = 100 * time.Millisecond
 	for {
-		r, err := a.QueryTable(ctx, name)
+		r, err := a.QueryServing(ctx, name)
 		if err == nil && done(r) {
 			return nil
 		}

@@ -44,7 +44,7 @@ func TestRestartLeavesADrainedNodeDrained(t *testing.T) {
 			s.ok("cluster restart --node " + node)
 			var changes []string
 			for len(names) > 0 {
-				if name := <-names; name != "node.drain-status" {
+				if name := <-names; name != "node.drain-status" && name != "shard.list" {
 					changes = append(changes, name)
 				}
 			}

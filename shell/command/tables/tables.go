@@ -158,7 +158,7 @@ func showHealth(ctx context.Context, c *cli.Run, a *admin.Admin, tables []admin.
 		if t.Status != admin.StatusAvailable {
 			continue
 		}
-		routing, err := a.QueryTable(ctx, t.Name)
+		routing, err := a.QueryServing(ctx, t.Name)
 		if err != nil {
 			return err
 		}
@@ -197,7 +197,7 @@ func runApp(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 }
 
 func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
-	routing, err := a.QueryTable(ctx, table)
+	routing, err := a.QueryServing(ctx, table)
 	if err != nil {
 		return err
 	}
