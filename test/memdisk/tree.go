@@ -76,9 +76,9 @@ func patched(old page, b []byte, at int64) page {
 	if old == nil {
 		old = &zeros
 	}
-	p := page(bytes.Clone(old[:]))
+	p := *old
 	copy(p[at:], b)
-	return p
+	return &p
 }
 
 func (n *inode) read(b []byte, at int64) {
