@@ -67,6 +67,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes for lack of disk space"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-disk-is-full
+      - alert: ArionDiskFailed
+        expr: >-
+          arion_replica_disk_failed == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Disk {{ $labels.disk }} of {{ $labels.instance }} has failed or is not mounted"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-disk-has-failed
       - alert: ArionSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (instance, le) (rate(arion_raft_log_sync_seconds_bucket[5m]))) > 0.1
