@@ -7,6 +7,7 @@
 # Usage: scripts/bench-guard.sh [OLD]     OLD: a commit; default the last tag, or
 #   ROUNDS=3 DURATION=2 PORT=29800        without one the commit 50 before this
 #   RECORDS=100000 BENCH_DIR=DIR          some three minutes with these
+#   FORMER=BINARY                         OLD, if it is built already
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -27,9 +28,13 @@ cleanup() {
 }
 trap cleanup EXIT
 
-git worktree add --quiet --detach "$work/old" "$old"
-tags=$(sed -n 's/^TAGS *:= *//p' "$work/old/Makefile") # it may need some
-(cd "$work/old" && go build -trimpath -tags "$tags" -o "$work/arion-old" ./cmd/arion)
+if [[ -n ${FORMER:-} ]]; then
+  cp "$FORMER" "$work/arion-old"
+else
+  git worktree add --quiet --detach "$work/old" "$old"
+  tags=$(sed -n 's/^TAGS *:= *//p' "$work/old/Makefile") # it may need some
+  (cd "$work/old" && go build -trimpath -tags "$tags" -o "$work/arion-old" ./cmd/arion)
+fi
 go build -trimpath -o "$work/arion-new" ./cmd/arion
 go build -trimpath -o "$work/table" ./test/bench/table
 
