@@ -29,7 +29,7 @@ func (l Life) reported() []*arion.NodeLife {
 
 // errOutdated is why a replica in an older copy of the node's directory stays closed.
 var errOutdated = errors.New("closed for good: it lies in an older copy of the node's directory, or of its raft log, and has forgotten what it promised since; " +
-	"a new one is made from the others, or from this one by `shard.recover`")
+	"a new one is made from the others, or from this one by `shard recover`")
 
 // noteLife calls Life.Accepted after the first answer that was obeyed. Until then the node has to
 // remember its earlier lives, because it does not know which of them the metas have recorded last.
