@@ -36,7 +36,7 @@ func newCert() *cobra.Command {
 				if err := cert.Init(dir); err != nil {
 					return err
 				}
-				fmt.Fprintf(c.OutOrStdout(), "%s is the authority's key: whoever has it can issue a certificate for any user or server. Keep it off the servers, and keep a copy.\n",
+				_, _ = fmt.Fprintf(c.OutOrStdout(), "%s is the authority's key: whoever has it can issue a certificate for any user or server. Keep it off the servers, and keep a copy.\n",
 					filepath.Join(dir, cert.AuthorityKeyFile))
 				return nil
 			},

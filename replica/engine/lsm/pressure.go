@@ -11,9 +11,11 @@ import (
 // mark of either, the rate that a database asks for falls from any to LeastBytesPerSec, so that writing
 // settles at what the merges sustain.
 const (
-	// SlowLevel0 and OverwhelmedLevel0 are the marks for level 0.
-	SlowLevel0, OverwhelmedLevel0 = 36, 72
-	// SlowBacklog and overwhelmedBacklog are those for Figures.Backlog. Merges that keep up hold it near garbageShare.
+	// SlowLevel0 is the first mark for the tables in level 0.
+	SlowLevel0 = 36
+	// OverwhelmedLevel0 is the second.
+	OverwhelmedLevel0 = 72
+	// SlowBacklog and overwhelmedBacklog are the marks for Figures.Backlog. Merges that keep up hold it near garbageShare.
 	SlowBacklog, overwhelmedBacklog = 0.3, 0.5
 	// leastBacklogTables is the size, in tables, against which the backlog of a smaller database is measured.
 	// Level 0 alone would make most of it.

@@ -102,7 +102,7 @@ func holdLock(ctx context.Context, c *cli.Run, lock *client.Lock) error {
 		over = time.After(length)
 	}
 	if p := c.Session.Printer; p.People() {
-		fmt.Fprintf(p.Out, "locked, version %d\n", lock.Version)
+		_, _ = fmt.Fprintf(p.Out, "locked, version %d\n", lock.Version)
 	}
 	select {
 	case <-lock.Lost():
