@@ -79,7 +79,7 @@ const capital = text => text[0].toUpperCase() + text.slice(1);
 // headlineOf joins "node A" and "it is not alive" into a sentence. Of the whole cluster, "it" may mean something else.
 const headlineOf = (subject, what) => capital(subject !== 'cluster' && what.startsWith('it ') ? subject + what.slice(2) : `${subject}: ${what}`);
 
-function Finding({severity, subject, what, evidence, next}) {
+function Finding({severity, subject, what, evidence = '', next}) {
   return html`
     <h3><span class="sign" aria-hidden="true">${signs[severity]}</span><span class="unseen">${severity}: </span>${headlineOf(subject, what)}</h3>
     <p class="evidence">${evidence.replace(/^(the|its?|a) /, capital)}</p>
