@@ -1,6 +1,7 @@
 #include "filter.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace arion {
 namespace {
@@ -37,24 +38,25 @@ uint32_t BigEndian16(const char* p) {
   return uint32_t{static_cast<uint8_t>(p[0])} << 8 | static_cast<uint8_t>(p[1]);
 }
 
+// The records that the compaction of this thread has left out of its output so far.
+thread_local uint64_t left_out = 0;
+
 // Serves one compaction and runs on one thread. The value of the clock at its start is
 // safe throughout: the clock grows, and when it is set back, what has expired by it is
 // deleted first and what is written later is not in this compaction.
 class Filter final : public CompactionFilter {
  public:
-  explicit Filter(std::shared_ptr<FilterState> state)
-      : state_(std::move(state)),
-        clock_(state_->clock.load(std::memory_order_acquire)),
-        owned_(state_->owned.load(std::memory_order_acquire)) {}
-
-  ~Filter() override { state_->dropped.fetch_add(dropped_, std::memory_order_relaxed); }
+  explicit Filter(const FilterState& state)
+      : clock_(state.clock.load(std::memory_order_acquire)), owned_(state.owned.load(std::memory_order_acquire)) {
+    left_out = 0;
+  }
 
   const char* Name() const override { return "arion.Filter"; }
 
   Decision FilterV2(int, const Slice& key, ValueType type, const Slice& value, std::string*,
                     std::string*) const override {
     if (type != ValueType::kValue || !(FilterDrops(key, value, clock_) || Foreign(key))) return Decision::kKeep;
-    dropped_++;
+    left_out++;
     return Decision::kRemove;
   }
 
@@ -63,10 +65,24 @@ class Filter final : public CompactionFilter {
     return FilterForeign(key, static_cast<uint32_t>(owned_), static_cast<uint32_t>(owned_ >> 32));
   }
 
-  const std::shared_ptr<FilterState> state_;
   const uint32_t clock_;
   const uint64_t owned_;
-  mutable uint64_t dropped_ = 0;
+};
+
+// A compaction that fails or is cancelled has discarded nothing, and the next one meets the same records.
+class DropCounter final : public rocksdb::EventListener {
+ public:
+  explicit DropCounter(std::shared_ptr<FilterState> state) : state_(std::move(state)) {}
+
+  const char* Name() const override { return "arion.DropCounter"; }
+
+  void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo& info) override {
+    const uint64_t records = std::exchange(left_out, 0);
+    if (info.status.ok()) state_->dropped.fetch_add(records, std::memory_order_relaxed);
+  }
+
+ private:
+  const std::shared_ptr<FilterState> state_;
 };
 
 // Makes a filter per compaction. Rules that an operator sets will be read here once
@@ -78,7 +94,7 @@ class Factory final : public rocksdb::CompactionFilterFactory {
   const char* Name() const override { return "arion.FilterFactory"; }
 
   std::unique_ptr<CompactionFilter> CreateCompactionFilter(const CompactionFilter::Context&) override {
-    return std::make_unique<Filter>(state_);
+    return std::make_unique<Filter>(*state_);
   }
 
  private:
@@ -161,6 +177,10 @@ bool FilterForeign(const Slice& key, uint32_t from, uint32_t to) {
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> NewFilterFactory(std::shared_ptr<FilterState> state) {
   return std::make_shared<Factory>(std::move(state));
+}
+
+std::shared_ptr<rocksdb::EventListener> NewDropCounter(std::shared_ptr<FilterState> state) {
+  return std::make_shared<DropCounter>(std::move(state));
 }
 
 std::shared_ptr<const rocksdb::SliceTransform> HashKeyPrefix() {

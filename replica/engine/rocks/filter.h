@@ -3,6 +3,7 @@
 #define ARION_ROCKS_FILTER_H
 
 #include <rocksdb/compaction_filter.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/sst_partitioner.h>
 
@@ -39,6 +40,9 @@ bool FilterDrops(const rocksdb::Slice& key, const rocksdb::Slice& value, uint32_
 bool FilterForeign(const rocksdb::Slice& key, uint32_t from, uint32_t to);
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> NewFilterFactory(std::shared_ptr<FilterState> state);
+
+// Adds to state->dropped what the filters of successful compactions have discarded.
+std::shared_ptr<rocksdb::EventListener> NewDropCounter(std::shared_ptr<FilterState> state);
 
 // Slot, length and hash key, the common prefix of all records of a hash key.
 std::shared_ptr<const rocksdb::SliceTransform> HashKeyPrefix();

@@ -157,7 +157,7 @@ arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int c
   Options o = opener->options;
   o.create_if_missing = create != 0;
   o.compaction_filter_factory = arion::NewFilterFactory(d->filter);
-  o.listeners = {opener->reserve.listener, d->errors, std::make_shared<FlushHook>(hook)};
+  o.listeners = {opener->reserve.listener, d->errors, std::make_shared<FlushHook>(hook), arion::NewDropCounter(d->filter)};
   o.memtable_factory = arion::SlotMemtables(d->unflushed_records);
   o.info_log = NewInfoLog(name);
   d->budget = o.write_buffer_manager;

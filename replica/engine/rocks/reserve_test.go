@@ -1,6 +1,7 @@
 package rocks
 
 import (
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"syscall"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -94,4 +96,19 @@ func TestCompactionWithoutRoomLeavesTheDatabaseAtWork(t *testing.T) {
 	require.NoError(t, c.Compact(t.Context(), engine.CompactOptions{Gradual: true}))
 	c.requireWhole(t)
 	require.Less(t, int(c.Stats().SizeBytes), 10<<10)
+}
+
+func TestFailedCompactionCountsNothingAsDropped(t *testing.T) {
+	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	fill(t, s, 20_000, 0)
+	require.NoError(t, s.Flush())
+	s.opener.KeepFree(math.MaxInt64)
+	s.Purge(key.Slots{From: 0x1000, To: 0x2900})
+	for _, gradual := range []bool{false, true} {
+		require.ErrorIs(t, s.Compact(t.Context(), engine.CompactOptions{Gradual: gradual}), engine.ErrNoSpace)
+		require.Zero(t, s.Stats().FilterDropped)
+	}
+	s.opener.KeepFree(0)
+	require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
+	require.EqualValues(t, 15_000, s.Stats().FilterDropped)
 }
