@@ -5,15 +5,18 @@
 
 #include <fcntl.h>
 #include <sys/uio.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <mutex>
 #include <shared_mutex>
 #include <string>
 #include <unordered_map>
+#include <utility>
 
 namespace arion {
 namespace {
@@ -87,6 +90,16 @@ void ReadAhead([[maybe_unused]] int fd, [[maybe_unused]] uint64_t offset, [[mayb
 #endif
 }
 
+// Since Linux 5.9 a read that ReadCached refuses has started the transfer.
+bool RefusalReadsAhead() {
+  static const bool does = [] {
+    utsname system;
+    int major, minor;
+    return uname(&system) == 0 && sscanf(system.release, "%d.%d", &major, &minor) == 2 && std::pair(major, minor) >= std::pair(5, 9);
+  }();
+  return does;
+}
+
 class TableFile final : public rocksdb::FSRandomAccessFile {
  public:
   TableFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) { OpenTables::All().Add(fd_); }
@@ -104,7 +117,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
         if (got < 0 && errno != EAGAIN) return memory_only->Miss();
         // Linux 5.9 and 5.10 return 0 for what is not cached, so that is no proof of the end of the file.
         if (got <= 0) {
-          ReadAhead(fd_, at, n - done);  // before Linux 5.9 the refused read does not start the transfer
+          if (!RefusalReadsAhead()) ReadAhead(fd_, at, n - done);
           return memory_only->Miss({offset + done, n - done, fd_});
         }
         done += got;
