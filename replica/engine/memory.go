@@ -1,10 +1,16 @@
 package engine
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // ErrNotInMemory answers a read that may only use memory and would have to wait for the disk. The same
 // read without that restriction gives the answer.
 var ErrNotInMemory = errors.New("engine must read the disk")
+
+// ErrNotCached is the ErrNotInMemory of GetCached. The disk has not been asked, and may not be needed.
+var ErrNotCached = fmt.Errorf("record is not in the row cache: %w", ErrNotInMemory)
 
 // Fetch is an ErrNotInMemory from a get that has asked the disk for the block that it lacks. So any number
 // of gets can wait for the disk without a thread each. A get may lack several blocks, one after the other.
@@ -41,4 +47,20 @@ func MultiGetFromMemory(e Engine, keys [][]byte, p *Page) error {
 		return m.MultiGetFromMemory(keys, p)
 	}
 	return e.MultiGet(keys, p)
+}
+
+// RowCache is an Engine that has some records at hand, without a lookup in its tables.
+type RowCache interface {
+	// GetCached appends the value of such a record to dst.
+	GetCached(key, dst []byte) (value []byte, ok bool)
+}
+
+// GetCached is Get if e is a RowCache that has the record. Otherwise it fails with ErrNotCached.
+func GetCached(e Engine, key, dst []byte) (value []byte, found bool, err error) {
+	if c, ok := e.(RowCache); ok {
+		if value, ok := c.GetCached(key, dst); ok {
+			return value, true, nil
+		}
+	}
+	return dst, false, ErrNotCached
 }

@@ -2,9 +2,7 @@ package gate
 
 import (
 	"errors"
-	"time"
 
-	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/read"
@@ -15,6 +13,9 @@ import (
 //
 // A get that fails has asked the disk for its block. It waits in the fetchQueue, and is then tried in
 // memory again. Any other read starts again on one of many workers, which block on the disk.
+//
+// Even that first lookup takes ten times as long as a cached get. So while a shard's gets need the disk,
+// and come several at a time, only the row cache is asked at first. The rest is left to the lookupQueue.
 
 const (
 	// maxColdBytes bounds the large records that wait for the disk at once. Beyond it they are read in their
@@ -29,6 +30,7 @@ const (
 type diskState struct {
 	fetch     engine.Fetch // that it waits for
 	fetches   int          // so far
+	deferred  bool         // it has been in the lookupQueue
 	cold      bool         // it runs on a worker that may block
 	coldBytes int          // its share of maxColdBytes
 	memory    read.Memory
@@ -41,8 +43,16 @@ func (p *Pass) source(e engine.Engine) read.Source {
 		p.disk = read.Disk{Engine: e}
 		return &p.disk
 	}
-	p.memory = read.Memory{Engine: e, Repeatable: p.Repeatable}
+	p.memory = read.Memory{Engine: e, Repeatable: p.Repeatable, RowCacheOnly: p.replica.Reads.Cold() && p.mayDefer()}
 	return &p.memory
+}
+
+// mayDefer reports whether the request is a get that can share its lookup with others.
+func (p *Pass) mayDefer() bool {
+	if _, large := p.replica.Reads.Large(); large || !p.Op.Point() || p.deferred || p.fetches > 0 {
+		return false
+	}
+	return p.gate.coldGets.busy() || p.gate.fetches.busy()
 }
 
 // workers returns those for the request. Scans have their own, so that short reads do not wait for them.
@@ -59,61 +69,38 @@ func (p *Pass) workers() *workers {
 
 // readFromDisk starts a read again that has failed with miss, an engine.ErrNotInMemory.
 func (p *Pass) readFromDisk(miss error) {
+	switch {
+	case errors.Is(miss, engine.ErrNotCached):
+		if p.deferred = true; !p.gate.coldGets.add(p) {
+			p.read()
+		}
+	case !p.beginFetch(miss):
+		p.readBlocking()
+	case p.Alone && !p.deferred && p.gate.fetches.poll(p.fetch, p.begin):
+		p.read()
+	default:
+		p.awaitFetch()
+	}
+}
+
+// beginFetch counts a miss, and reports whether the read is to wait for the block that it has asked for.
+func (p *Pass) beginFetch(miss error) bool {
 	if p.fetches == 0 {
 		p.gate.metrics.diskReads.Inc()
 	}
-	_, large := p.replica.Reads.Large()
-	if fetch, ok := errors.AsType[engine.Fetch](miss); ok && !large && p.fetches < maxFetches {
-		p.fetch = fetch
-		if p.fetches++; p.Alone && p.gate.fetches.poll(fetch, p.begin) {
-			p.read()
-			return
-		}
-		if p.gate.fetches.add(p) {
-			return
-		}
+	fetch, ok := errors.AsType[engine.Fetch](miss)
+	if _, large := p.replica.Reads.Large(); !ok || large || p.fetches >= maxFetches {
+		return false
 	}
-	p.readBlocking()
+	p.fetch = fetch
+	p.fetches++
+	return true
 }
 
-// readFetched tries reads again as their blocks arrive. It answers the gets among them only after all are
-// looked up, so that replies on one connection leave together.
-func readFetched(batch []*Pass) {
-	type result struct {
-		pass   *Pass
-		status kv.Status
-		nowSec uint32
+func (p *Pass) awaitFetch() {
+	if !p.gate.fetches.add(p) {
+		p.readBlocking()
 	}
-	results := make([]result, 0, fetchBatch)
-	for _, p := range batch {
-		if p.started = time.Now(); p.rejectIfLate(p.started) {
-			continue
-		}
-		p.fetch.Await()
-		if _, large := p.replica.Reads.Large(); large || !p.Op.Point() || p.caller.Overdrawn() {
-			p.read()
-		} else if status, nowSec, ok := p.lookUpFetched(); ok {
-			results = append(results, result{p, status, nowSec})
-		}
-	}
-	now := time.Now()
-	for _, r := range results {
-		r.pass.found(r.status, &r.pass.record, r.nowSec, now)
-	}
-}
-
-// lookUpFetched reads the record of a get into p.record. Without ok it has disposed of the request.
-func (p *Pass) lookUpFetched() (status kv.Status, nowSec uint32, ok bool) {
-	v := p.view()
-	eng, err := p.replica.Acquire()
-	if err != nil {
-		p.refuse(kv.ErrUnknown) // the replica was closed a moment ago
-		return 0, 0, false
-	}
-	defer eng.Release()
-	v.Engine = p.source(eng.Engine)
-	p.buf, status, err = p.replica.Reads.Get(v, p.key, p.buf[:0], &p.record)
-	return status, v.NowSec, !p.unreadable(err)
 }
 
 // readBlocking hands a read to a worker that may wait for the disk.

@@ -30,6 +30,9 @@ type stalledDisk struct {
 	// blocks, if positive, is how many Fetches a cold get needs. Those of keys with "slow" wait for the release.
 	blocks  atomic.Int32
 	fetches sync.Map // *fetch by key
+	// fast makes a block arrive before anybody awaits it.
+	fast    atomic.Bool
+	awaited atomic.Int32
 }
 
 // fetch is the blocks of one key.
@@ -43,9 +46,10 @@ func (*fetch) Error() string { return "fetch" }
 
 func (*fetch) Unwrap() error { return engine.ErrNotInMemory }
 
-func (*fetch) Arrived() bool { return false }
+func (f *fetch) Arrived() bool { return f.disk.fast.Load() && !f.slow && f.arrived.Add(1) > 0 }
 
 func (f *fetch) Await() {
+	f.disk.awaited.Add(1)
 	if f.slow {
 		f.disk.waiting.Add(1)
 		<-f.disk.released
@@ -104,7 +108,20 @@ func (e *stalledEngine) multiGet(memoryOnly bool, keys [][]byte, p *engine.Page)
 
 func (e *stalledEngine) Get(k, dst []byte) ([]byte, bool, error) { return e.get(false, k, dst) }
 
+// GetCached has the keys that contain "cached".
+func (e *stalledEngine) GetCached(k, dst []byte) ([]byte, bool) {
+	if !bytes.Contains(k, []byte("cached")) {
+		return dst, false
+	}
+	value, found, _ := e.Engine.Get(k, dst)
+	return value, found
+}
+
+// GetFromMemory takes until the release for keys that contain "tedious".
 func (e *stalledEngine) GetFromMemory(k, dst []byte) ([]byte, bool, error) {
+	if bytes.Contains(k, []byte("tedious")) {
+		<-e.disk.released
+	}
 	return e.get(true, k, dst)
 }
 

@@ -77,6 +77,13 @@ func (q *fetchQueue) endPoll(arrived bool) {
 	q.left = q.pause
 }
 
+// busy reports whether gets wait for the disk.
+func (q *fetchQueue) busy() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.waiters > 0 || q.polling
+}
+
 // add queues a get, and returns false if the queue is full or closed.
 func (q *fetchQueue) add(p *Pass) bool {
 	q.mu.Lock()
@@ -124,9 +131,17 @@ func (q *fetchQueue) check() {
 
 // wait answers gets until the queue is empty.
 func (q *fetchQueue) wait() {
-	var batch [fetchBatch]*Pass
-	for n := q.take(batch[:]); n > 0; n = q.take(batch[:]) {
-		readFetched(batch[:n])
+	var b diskBatch
+	var taken [fetchBatch]*Pass
+	for n := q.take(taken[:]); n > 0; n = q.take(taken[:]) {
+		for _, p := range taken[:n] {
+			if p.start(time.Now()) {
+				p.fetch.Await()
+				b.lookUp(p)
+			}
+		}
+		b.abandon()
+		b.answer()
 	}
 }
 

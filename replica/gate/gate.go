@@ -65,6 +65,7 @@ type Gate struct {
 	log       *logrus.Entry
 	lookups   lane
 	scans     lane
+	coldGets  lookupQueue
 	fetches   fetchQueue
 	coldBytes atomic.Int64 // see maxColdBytes
 	parked    parked
@@ -106,6 +107,7 @@ func New(o Options) *Gate {
 func (g *Gate) Close() {
 	g.closeOnce.Do(func() { close(g.closing) })
 	g.parked.close()
+	g.coldGets.close()
 	g.fetches.close()
 	g.lookups.close()
 	g.scans.close()

@@ -106,7 +106,7 @@ func (b *Burst) read(r *host.Replica) {
 		return
 	}
 	defer eng.Release()
-	b.memory = read.Memory{Engine: eng.Engine, Repeatable: true}
+	b.memory = read.Memory{Engine: eng.Engine, Repeatable: true, RowCacheOnly: r.Reads.Cold()}
 	b.view.Engine = &b.memory
 	r.Reads.GetMany(b.view, b.keys, &b.record, b.onAnswer, b.onLarge)
 }

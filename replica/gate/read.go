@@ -12,7 +12,7 @@ import (
 
 // readQueued is read for a request that has waited for a worker, or for its connection.
 func (p *Pass) readQueued() {
-	if p.started = time.Now(); !p.rejectIfLate(p.started) {
+	if p.start(time.Now()) {
 		p.read()
 	}
 }

@@ -25,7 +25,7 @@ func (r *Reader) GetMany(v View, keys [][]byte, rec *kv.Record, answer func(i in
 		s.picks = append(s.picks, i)
 	}
 	left, chunk := s.picks, r.pace.first()
-	for len(left) > 0 && !r.pace.large() && !r.cold.Load() {
+	for len(left) > 0 && !r.pace.large() && !r.Cold() {
 		n := min(chunk, len(left))
 		if err := r.getChunk(v, s, keys, left[:n], rec, answer); err != nil {
 			if errors.Is(err, engine.ErrTooMuch) {
@@ -42,9 +42,8 @@ func (r *Reader) GetMany(v View, keys [][]byte, rec *kv.Record, answer func(i in
 }
 
 // getEach reads the picked keys one by one, so that a record that is damaged or not in memory fails only
-// its own get. While some keys need the disk, later calls of GetMany come here without trying a MultiGet.
+// its own get. While the shard is Cold, GetMany comes here without trying a MultiGet.
 func (r *Reader) getEach(v View, s *scratch, keys [][]byte, picked []int, rec *kv.Record, answer func(i int, s kv.Status, err error), large func(i int)) {
-	cold := false
 	for _, i := range picked {
 		if r.pace.large() {
 			large(i)
@@ -53,11 +52,7 @@ func (r *Reader) getEach(v View, s *scratch, keys [][]byte, picked []int, rec *k
 		var status kv.Status
 		var err error
 		s.buf, status, err = r.Get(v, keys[i], s.buf[:0], rec)
-		cold = cold || errors.Is(err, engine.ErrNotInMemory)
 		answer(i, status, err)
-	}
-	if r.cold.Load() != cold {
-		r.cold.Store(cold)
 	}
 }
 

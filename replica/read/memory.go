@@ -14,10 +14,15 @@ type Memory struct {
 	// seen a record, the read does not fail where it meets the disk, but ends as kv.Incomplete. It then
 	// has at least one record, unless it is a range with a Where. A reverse range then has no Rows.Next.
 	Repeatable bool
+	// RowCacheOnly confines Get to the engine's row cache. It fails with engine.ErrNotCached for other keys.
+	RowCacheOnly bool
 }
 
 // Get implements Source.
 func (m *Memory) Get(key, dst []byte) (value []byte, found bool, err error) {
+	if m.RowCacheOnly {
+		return engine.GetCached(m.Engine, key, dst)
+	}
 	return engine.GetFromMemory(m.Engine, key, dst)
 }
 
@@ -40,6 +45,26 @@ func unrepeatable(src Source) bool {
 }
 
 func metDisk(err error) bool { return errors.Is(err, engine.ErrNotInMemory) }
+
+// coldLookups is how many gets in a row must be answered from memory until a shard is not cold any more.
+const coldLookups = 64
+
+// Cold reports whether a recent get has needed the disk, so that the next ones probably will too.
+func (r *Reader) Cold() bool { return r.cold.Load() > 0 }
+
+// noteLookup keeps Cold true to the outcome of a get from src. The row cache alone tells nothing about the disk.
+func (r *Reader) noteLookup(src Source, err error) {
+	if err == nil && !r.Cold() {
+		return
+	}
+	switch m, ok := src.(*Memory); {
+	case !ok || m.RowCacheOnly:
+	case err == nil:
+		r.cold.Add(-1)
+	case metDisk(err):
+		r.cold.Store(coldLookups)
+	}
+}
 
 // Disk is the Source of a read that a Memory has rejected.
 type Disk struct{ engine.Engine }

@@ -153,3 +153,30 @@ func TestScanThatMeetsTheDiskKeepsItsCursor(t *testing.T) {
 	require.Equal(t, whole.Encoded.AppendTo(nil), got)
 	require.Zero(t, r.Contexts.Len())
 }
+
+// onDisk has no record in memory.
+type onDisk struct{ *partlyCached }
+
+func (onDisk) GetFromMemory(_, dst []byte) ([]byte, bool, error) {
+	return dst, false, engine.ErrNotInMemory
+}
+
+func TestShardIsColdUntilManyGetsInARowAreInMemory(t *testing.T) {
+	v, r := indexed(t), new(Reader)
+	e := v.Engine.(engine.Engine)
+	get := func(src Source, times int) (err error) {
+		for v.Engine = src; times > 0; times-- {
+			_, _, err = r.Get(v, digestKey(1, 0), nil, new(kv.Record))
+		}
+		return err
+	}
+	require.ErrorIs(t, get(&Memory{Engine: e, RowCacheOnly: true}, 1), engine.ErrNotCached)
+	require.False(t, r.Cold())
+
+	require.ErrorIs(t, get(&Memory{Engine: onDisk{&partlyCached{Engine: e}}}, 1), engine.ErrNotInMemory)
+	require.NoError(t, get(&Disk{e}, 2*coldLookups))
+	require.NoError(t, get(&Memory{Engine: e}, coldLookups-1))
+	require.True(t, r.Cold())
+	require.NoError(t, get(&Memory{Engine: e}, 1))
+	require.False(t, r.Cold())
+}

@@ -87,8 +87,8 @@ type Reader struct {
 	Clock func() time.Time
 
 	pace pace
-	// cold says that the last GetMany has met a key that needs the disk.
-	cold atomic.Bool
+	// cold counts down the gets until Cold is false.
+	cold atomic.Int32
 }
 
 // Get reads a record into rec, whose value is valid if the status is OK. The stored
@@ -110,6 +110,7 @@ func (r *Reader) get(v View, encoded, dst []byte, rec *kv.Record) ([]byte, kv.St
 		return dst, status, err
 	}
 	stored, found, err := v.Engine.Get(encoded, dst)
+	r.noteLookup(v.Engine, err)
 	if errors.Is(err, engine.ErrNotInMemory) { // too frequent to be described
 		return dst, kv.Unreadable, err
 	}

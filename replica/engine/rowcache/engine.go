@@ -44,6 +44,16 @@ func (e *cached) GetFromMemory(key, dst []byte) ([]byte, bool, error) {
 	return e.get(engine.GetFromMemory, key, dst)
 }
 
+// GetCached implements engine.RowCache. A miss is counted by the lookup that follows it.
+func (e *cached) GetCached(key, dst []byte) ([]byte, bool) {
+	if e.bypass.Load() || e.closed.Load() {
+		return dst, false
+	}
+	id := e.id.Load()
+	h := hash(id, key)
+	return e.cache.shard(h).peek(h, id, key, dst)
+}
+
 // get asks the cache, and then the engine by way of read.
 func (e *cached) get(read func(e engine.Engine, key, dst []byte) ([]byte, bool, error), key, dst []byte) ([]byte, bool, error) {
 	if e.bypass.Load() || e.closed.Load() {

@@ -299,3 +299,25 @@ func BenchmarkMultiGet(b *testing.B) {
 	})
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*burst), "ns/record")
 }
+
+func TestGetCachedHasOnlyWhatIsCachedAndCurrent(t *testing.T) {
+	o := newOpener(t, mem.Opener{}, 1<<20)
+	e := open(t, o)
+	cached := func() string {
+		value, _, err := engine.GetCached(e, []byte("k"), nil)
+		if errors.Is(err, engine.ErrNotCached) {
+			return "nothing"
+		}
+		return string(value)
+	}
+	write(t, e, "k", "old")
+	require.Equal(t, "nothing", cached())
+	require.Zero(t, o.Stats().Misses)
+	warm(t, o, e, "k")
+	require.Equal(t, "old", cached())
+	write(t, e, "k", "new")
+	require.Equal(t, "nothing", cached())
+	warm(t, o, e, "k")
+	require.NoError(t, e.Tune(setting.Tuning{NoCacheFill: true}))
+	require.Equal(t, "nothing", cached())
+}

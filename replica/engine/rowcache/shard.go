@@ -137,9 +137,23 @@ func (s *shard) findLocked(hash uint64, id uint32, key []byte) (*slot, []byte) {
 func (s *shard) get(hash uint64, id uint32, key, dst []byte) ([]byte, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	value, ok := s.readLocked(hash, id, key, dst)
+	if !ok {
+		s.misses++
+	}
+	return value, ok
+}
+
+// peek is get, but does not count a miss.
+func (s *shard) peek(hash uint64, id uint32, key, dst []byte) ([]byte, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.readLocked(hash, id, key, dst)
+}
+
+func (s *shard) readLocked(hash uint64, id uint32, key, dst []byte) ([]byte, bool) {
 	at, value := s.findLocked(hash, id, key)
 	if at == nil {
-		s.misses++
 		return dst, false
 	}
 	if v := at.load(); v&readBit == 0 {

@@ -1,0 +1,82 @@
+package gate
+
+import (
+	"runtime"
+	"sync"
+	"time"
+)
+
+// lookupQueue holds gets that will probably need the disk, and have not been looked up yet. Up to one goroutine for
+// each processor takes them in batches, and never waits for the disk.
+//
+// By the time that a batch has asked for its last block, a fast disk has delivered the first. So most gets end on the
+// thread that began them, where the second lookup finds the processor's caches filled by the first. Those whose
+// blocks are late go on to the fetchQueue.
+type lookupQueue struct {
+	wg sync.WaitGroup
+
+	mu      sync.Mutex
+	passes  []*Pass
+	workers int
+	closed  bool
+}
+
+// busy reports whether gets are being looked up.
+func (q *lookupQueue) busy() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.workers > 0
+}
+
+// add queues a get, and returns false if the queue is full or closed.
+func (q *lookupQueue) add(p *Pass) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.closed || len(q.passes) >= maxQueuedForDisk {
+		return false
+	}
+	q.passes = append(q.passes, p)
+	if q.workers == 0 || len(q.passes) >= fetchBatch && q.workers < runtime.GOMAXPROCS(0) {
+		q.workers++
+		q.wg.Go(q.work)
+	}
+	return true
+}
+
+// work answers gets until the queue is empty.
+func (q *lookupQueue) work() {
+	var b diskBatch
+	var taken [fetchBatch]*Pass
+	for n := q.take(taken[:]); n > 0; n = q.take(taken[:]) {
+		overdue, now := len(b.fetching), time.Now()
+		for _, p := range taken[:n] {
+			if p.start(now) {
+				b.lookUp(p)
+			}
+		}
+		b.collect(overdue)
+		b.answer()
+		runtime.Gosched() // to the goroutines that send the replies
+	}
+	b.abandon()
+}
+
+// take fills a batch and returns its length. With 0 the caller is no worker any more.
+func (q *lookupQueue) take(batch []*Pass) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	n := copy(batch, q.passes)
+	clear(q.passes[:n])
+	if q.passes = q.passes[n:]; n == 0 {
+		q.workers--
+	}
+	return n
+}
+
+// close lets queued gets finish, or reach the fetchQueue.
+func (q *lookupQueue) close() {
+	q.mu.Lock()
+	q.closed = true
+	q.mu.Unlock()
+	q.wg.Wait()
+}

@@ -1,0 +1,100 @@
+package gate_test
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// coldShard stores a record under each hash key, whose value is that key. A get has then needed its fast disk.
+func coldShard(t *testing.T, blocks int32, hashKeys []string) (*stalledDisk, pair) {
+	disk, p := newStalledDisk(t)
+	for _, hashKey := range hashKeys {
+		p.must(t, putCall("root", hashKey, hashKey))
+	}
+	disk.blocks.Store(blocks)
+	p.must(t, getCall("bob", "the first cold one"))
+	disk.fast.Store(true)
+	disk.awaited.Store(0)
+	return disk, p
+}
+
+// startGets begins the gets as one burst. The channel gives their values as they are answered.
+func startGets(t *testing.T, p pair, hashKeys []string) <-chan string {
+	values := make(chan string, len(hashKeys))
+	var answered sync.WaitGroup
+	var calls []*gate.Call
+	for _, hashKey := range hashKeys {
+		c := getCall("bob", hashKey)
+		c.Done = func(c *gate.Call) {
+			defer answered.Done()
+			if c.Err != nil || string(c.Record.Value) != hashKey {
+				t.Errorf("%s: got %q, %v", hashKey, c.Record.Value, c.Err)
+			}
+			values <- hashKey
+		}
+		calls = append(calls, c)
+	}
+	answered.Add(len(calls))
+	p.origin.Gate.Start(calls...)
+	go func() {
+		answered.Wait()
+		close(values)
+	}()
+	return values
+}
+
+func numbered(prefix string, n int) (keys []string) {
+	for i := range n {
+		keys = append(keys, fmt.Sprint(prefix, i))
+	}
+	return keys
+}
+
+func remaining(values <-chan string) (all []string) {
+	for v := range values {
+		all = append(all, v)
+	}
+	return all
+}
+
+func TestNobodyWaitsForBlocksThatArriveDuringTheirBatch(t *testing.T) {
+	keys := numbered("cold", 200)
+	disk, p := coldShard(t, 1, keys)
+	require.ElementsMatch(t, keys, remaining(startGets(t, p, keys)))
+	require.Zero(t, disk.awaited.Load())
+}
+
+func TestBatchedGetsMayLackSeveralBlocks(t *testing.T) {
+	keys := numbered("cold", 200)
+	_, p := coldShard(t, 3, keys)
+	require.ElementsMatch(t, keys, remaining(startGets(t, p, keys)))
+}
+
+func TestLateBlockHoldsUpNoLaterBatch(t *testing.T) {
+	keys := append([]string{"cold and slow"}, numbered("cold", 200)...)
+	disk, p := coldShard(t, 1, keys)
+	values := startGets(t, p, keys)
+	for range len(keys) - 16 {
+		require.NotEqual(t, keys[0], <-values)
+	}
+	disk.release()
+	require.Contains(t, remaining(values), keys[0])
+}
+
+func TestCachedGetsDoNotWaitForTheLookupsOfAColdShard(t *testing.T) {
+	const each = 100
+	keys := append(numbered("tedious", each), numbered("cached", each)...)
+	disk, p := coldShard(t, 1, keys)
+	values := startGets(t, p, keys)
+	for range each {
+		require.True(t, strings.HasPrefix(<-values, "cached"))
+	}
+	disk.release()
+	require.ElementsMatch(t, keys[:each], remaining(values))
+}
