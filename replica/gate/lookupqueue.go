@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/arionkv/arion/internal/machine"
 )
 
 // lookupQueue holds gets that will probably need the disk, and have not been looked up yet. Up to one goroutine for
@@ -36,7 +38,7 @@ func (q *lookupQueue) add(p *Pass) bool {
 		return false
 	}
 	q.passes = append(q.passes, p)
-	if q.workers == 0 || len(q.passes) >= fetchBatch && q.workers < runtime.GOMAXPROCS(0) {
+	if q.workers == 0 || len(q.passes) >= fetchBatch && q.workers < machine.Processors() {
 		q.workers++
 		q.wg.Go(q.work)
 	}
