@@ -29,19 +29,39 @@ const (
 // It compares two snapshots, watch apart, to find hot shards and slow disks; 0 leaves those checks out.
 //
 // Servers that do not answer are findings, as long as one meta server does. Each snapshot may wait
-// ProbeTimeout for a silent meta server and again for a silent node.
+// ProbeTimeout for a silent meta server and again for a silent node. A meta server that has just begun to
+// lead is given some seconds to learn which nodes are alive.
 func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Snapshot, error) {
 	before, err := a.snapshotWithMetas(ctx, Detail{Metrics: watch > 0})
 	now := before // all that can be known if the nodes cannot be listed
 	if err == nil && before.Nodes != nil {
 		if err = sleep(ctx, watch); err == nil {
-			now, err = a.fullSnapshot(ctx)
+			now, err = a.reportedSnapshot(ctx)
 		}
 	}
 	if err != nil {
 		return nil, nil, err
 	}
 	return ops.Findings(before, now), now, nil
+}
+
+// reportedSnapshot is a fullSnapshot that waits until the meta leader can judge nodes and shards, as far as
+// ctx leaves time for that.
+func (a *Admin) reportedSnapshot(ctx context.Context) (*Snapshot, error) {
+	const patience, pause = 6 * time.Second, 500 * time.Millisecond
+	last := time.Now().Add(patience)
+	if end, ok := ctx.Deadline(); ok && time.Until(end) < patience+2*ProbeTimeout {
+		last = end.Add(-2 * ProbeTimeout)
+	}
+	for {
+		now, err := a.fullSnapshot(ctx)
+		if err != nil || now.Unreported == "" || time.Until(last) < pause {
+			return now, err
+		}
+		if err := sleep(ctx, pause); err != nil {
+			return now, err
+		}
+	}
 }
 
 // Overview takes a snapshot of all that the caller may see, as the console shows it. It records failures

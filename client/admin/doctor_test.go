@@ -115,6 +115,32 @@ func TestWhatTheLeaderSaysReachesTheFindings(t *testing.T) {
 	}
 }
 
+func TestDoctorWaitsUntilANewLeaderCanJudge(t *testing.T) {
+	for name, tc := range map[string]struct {
+		young, deadline time.Duration
+		known           bool
+	}{
+		"for some seconds":        {5 * time.Second, time.Minute, true},
+		"not for ever":            {time.Hour, time.Minute, false},
+		"not beyond its deadline": {5 * time.Second, time.Second, false},
+	} {
+		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+			begin := time.Now()
+			fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: func(_ *fakekv.Node, args []byte) frame.Message {
+				if bytes.Contains(args, []byte("repair.status")) && time.Since(begin) < tc.young {
+					return &base.String{V: "error: just begun"}
+				}
+				return &base.String{V: "[]"}
+			}})
+			ctx, cancel := context.WithTimeout(t.Context(), tc.deadline)
+			defer cancel()
+			_, now, err := c.Doctor(ctx, 0)
+			require.NoError(t, err)
+			require.Equal(t, tc.known, now.Unreported == "")
+		})
+	}
+}
+
 func TestOnlyPausedDuplicationsAreFindings(t *testing.T) {
 	table := Table{Name: "t", Envs: map[string]string{setting.DuplicateTo: setting.DuplicationsText([]setting.Duplication{
 		{ID: 1, Metas: []string{"runs:1"}, Table: "t"}, {ID: 2, Metas: []string{"a:1", "b:1"}, Table: "t", Paused: true},
