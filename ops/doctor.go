@@ -123,13 +123,13 @@ func (d *doctor) find(s Severity, subject, what, evidence, next string) {
 // have a quorum, because otherwise the directory may hold the latest copy of the catalog.
 func (d *doctor) metas() {
 	var dead []string
-	lost := d.now.QuorumLost()
+	lost, first := d.now.QuorumLost(), len(d.found)
 	for _, m := range d.now.Metas {
 		switch {
 		case m.Err != nil && lost:
-			d.find(Warning, "meta "+m.Addr, "it does not answer", causeOf(m.Err), "start it, with its latest directory")
+			d.find(Warning, "meta "+m.Addr, "it does not answer", d.silence(m), "start it, with its latest directory")
 		case m.Err != nil:
-			d.find(Warning, "meta "+m.Addr, "it does not answer", causeOf(m.Err), fmt.Sprintf("start it; if it refuses or its directory is lost: "+
+			d.find(Warning, "meta "+m.Addr, "it does not answer", d.silence(m), fmt.Sprintf("start it; if it refuses or its directory is lost: "+
 				"cluster remove_meta %s, wait until cluster metas shows it removed, delete the directory, "+
 				"cluster add_meta %[1]s, and start it with meta.join = true", m.Addr))
 		case d.now.cutOffByRelease(m):
@@ -149,8 +149,10 @@ func (d *doctor) metas() {
 			"start "+some(dead)+" with their latest directories; data is served meanwhile, by replica servers that are not restarted; "+
 				"if the directories are lost for good: arion meta recover")
 		return
-	case len(dead) > 0 && 2*(len(dead)+1) >= all:
-		d.find(Warning, "cluster", "the loss of one more meta server stops administration", alive, "get "+some(dead)+" to work")
+	case 2*(len(dead)+1) >= all:
+		for i := first; i < len(d.found); i++ {
+			d.found[i].Evidence += ". " + alive + ", so the loss of one more meta server stops administration"
+		}
 	}
 	for _, m := range d.now.Metas {
 		if n := m.Metrics.Sum("arion_meta_shards_differing"); n > 0 {

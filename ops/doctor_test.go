@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -51,11 +52,16 @@ func TestFindings(t *testing.T) {
 	}{
 		{"nothing", func(*Cluster) {}, nil},
 		{"one meta server of three", func(c *Cluster) { c.Metas[2].Err = silent }, []string{
-			"warning|meta m3|it does not answer|no answer", "warning|cluster|the loss of one more meta server|2 of 3 meta servers are at work, 2 are needed"}},
+			"warning|meta m3|it does not answer|no answer. 2 of 3 meta servers are at work, 2 are needed, so the loss of one more meta server"}},
+		{"a whole machine", func(c *Cluster) {
+			c.Metas[2].Addr, c.Metas[2].Err = "n2:34601", fmt.Errorf("dial: %w", syscall.ECONNREFUSED)
+			c.Nodes[1].Alive = false
+		}, []string{
+			"critical|node n2|it is not alive", "warning|meta n2:34601|it does not answer|nothing listens at its address. The whole machine may be down, since n2 is not alive either"}},
 		{"two meta servers of three", func(c *Cluster) { c.Metas[1].Err, c.Metas[2].Err = silent, silent }, []string{
 			"critical|cluster|the meta servers have no majority|1 of 3", "warning|meta m2|it does not answer", "warning|meta m3|it does not answer"}},
 		{"a meta server that is out", func(c *Cluster) { c.Metas[1].Idle = "an older copy" }, []string{
-			"warning|meta m2|it runs, but takes no part in the group|an older copy", "warning|cluster|the loss of one more meta server|2 of 3 meta servers are at work"}},
+			"warning|meta m2|it runs, but takes no part in the group|an older copy. 2 of 3 meta servers are at work"}},
 		{"replicas differ", func(c *Cluster) { tell(c, 3, "arion_meta_shards_differing 2\n") }, []string{
 			"critical|cluster|replicas of the same shard do not hold the same records|2 shards"}},
 		{"backups", func(c *Cluster) {

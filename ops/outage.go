@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // deadNode reports a node that the meta servers consider dead, with what that means for the data.
@@ -20,9 +22,37 @@ func (d *doctor) deadNode(n *Node) {
 		"if its disk is lost, start it with an empty directory, then: node replace "+n.Addr+"; node list -d")
 }
 
+// silence says why a meta server gives no answer, and whether the rest of its machine is down too.
+func (d *doctor) silence(m *Server) string {
+	var dead []string
+	for _, n := range d.now.Nodes {
+		if hostOf(n.Addr) != hostOf(m.Addr) {
+			continue
+		}
+		if n.Alive {
+			return causeOf(m.Err)
+		}
+		dead = append(dead, n.Addr)
+	}
+	if len(dead) == 0 || d.now.Unreported != "" {
+		return causeOf(m.Err)
+	}
+	return causeOf(m.Err) + ". The whole machine may be down, since " + some(dead) + " is not alive either"
+}
+
+func hostOf(addr string) string {
+	if host, _, err := net.SplitHostPort(addr); err == nil {
+		return host
+	}
+	return addr
+}
+
 // causeOf says why a server gave no answer. The client's errors wrap a kind and then a cause, and name the
 // call. Only the cause is of use to a reader.
 func causeOf(err error) string {
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return "connection refused: nothing listens at its address"
+	}
 	for {
 		wrapper, ok := err.(interface{ Unwrap() []error })
 		if !ok || len(wrapper.Unwrap()) < 2 {

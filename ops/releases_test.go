@@ -23,7 +23,7 @@ func TestReleasesThatCannotReplicateTogether(t *testing.T) {
 		require.Regexp(t, `--convert.*docs/upgrading.md`, found[0].Next)
 		require.Equal(t, "meta m3", found[1].Subject)
 		require.Contains(t, found[1].What, "cut off")
-		require.Contains(t, found[2].What, "the loss of one more meta server")
+		require.Contains(t, found[1].Evidence, "the loss of one more meta server")
 	}
 	for _, f := range append(findings("0.1.0", "0.1.0", "0.1.0"), findings("0.2.0", "0.2.0", "0.3.0")...) {
 		require.Equal(t, Note, f.Severity, f.What)
