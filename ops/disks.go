@@ -93,6 +93,14 @@ func partlyFull(n *Node) bool {
 		slices.ContainsFunc(n.Disks, func(disk Disk) bool { return disk.State == DiskOK && disk.Tag != LogDisk })
 }
 
+// roomAdvice says how to relieve a disk. A new one takes replicas, but not the raft log.
+func roomAdvice(n *Node, disk *Disk) string {
+	if disk.Tag == LogDisk {
+		return "free space on it, enlarge it, or move the raft log as docs/disks.md describes"
+	}
+	return "free space on it, or add a disk, to which replicas then move; node add_disk " + n.Addr + " DIRECTORY"
+}
+
 // eachDisk reports what the sum of a node's disks would hide.
 func (d *doctor) eachDisk(n *Node) {
 	for _, disk := range n.Disks {
@@ -102,12 +110,13 @@ func (d *doctor) eachDisk(n *Node) {
 		case disk.State == DiskFailed:
 			d.failedDisk(n, &disk)
 		case len(n.Disks) == 1 || disk.Capacity == 0:
-		case disk.State == DiskFull && n.Metrics.Has(refusingMetric) && n.Metrics.Sum(refusingMetric) == 0:
-			d.find(Warning, subject, "disk "+disk.Tag+" is full", evidence+". It holds no replicas, so no writes are refused", "node disk; node add_disk")
+		case disk.State == DiskFull && disk.Tag != LogDisk && n.Metrics.Has(refusingMetric) && n.Metrics.Sum(refusingMetric) == 0:
+			d.find(Warning, subject, "disk "+disk.Tag+" is full", evidence+". It holds no replicas, so no writes are refused",
+				"free space on it, or stop using it; node remove_disk "+n.Addr+" "+disk.Tag)
 		case disk.State == DiskFull:
-			d.find(Critical, subject, "disk "+disk.Tag+" is full", evidence+". Replicas whose data or raft log lies on it take only deletes", "node disk; node add_disk")
+			d.find(Critical, subject, "disk "+disk.Tag+" is full", evidence+". Replicas whose data or raft log lies on it take only deletes", roomAdvice(n, &disk))
 		case percent < diskWarning:
-			d.find(Warning, subject, "disk "+disk.Tag+" is filling up", evidence, "node disk; node add_disk")
+			d.find(Warning, subject, "disk "+disk.Tag+" is filling up", evidence, roomAdvice(n, &disk))
 		}
 	}
 }

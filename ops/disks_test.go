@@ -75,3 +75,18 @@ func TestFailedDiskIsOneFindingWithItsConsequences(t *testing.T) {
 	n.Replicas = append(n.Replicas, &arion.ReplicaReport{TableID: 2, State: arion.ReplicaState_FAILED, Error: "block 7 is damaged"})
 	require.Len(t, Findings(c, c), 3, "a failure with another cause is still reported, for its node and its table")
 }
+
+func TestAdviceFitsTheDiskThatIsFull(t *testing.T) {
+	for _, tc := range []struct{ tag, refusing, advice string }{
+		{"b", "1", "node add_disk n1 DIRECTORY"},
+		{"b", "0", "node remove_disk n1 b"},
+		{LogDisk, "1", "move the raft log"},
+	} {
+		n := &Node{Server: Server{Addr: "n1"}, Disks: []Disk{{Tag: "a", State: DiskOK, Capacity: 100, Free: 90}, {Tag: tc.tag, State: DiskFull, Capacity: 100}}}
+		told(t, &n.Server, refusingMetric+" "+tc.refusing)
+		var d doctor
+		d.eachDisk(n)
+		require.Len(t, d.found, 1)
+		require.Contains(t, d.found[0].Next, tc.advice)
+	}
+}

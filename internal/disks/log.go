@@ -57,7 +57,7 @@ func logTarget(home, logDir string, used bool) (string, error) {
 	case holdsFiles(link):
 		return "", fmt.Errorf("replica.log_dir is %s, but the raft log is in %s: while the server is stopped, move that directory to %s", logDir, link, target)
 	case used && !holdsFiles(target):
-		return "", fmt.Errorf("replica.log_dir: there is no raft log in %s. Mount the disk; if it is lost, empty all directories of this server and start it as a new node", target)
+		return "", fmt.Errorf("replica.log_dir: there is no raft log in %s. Mount the disk; if it is lost, empty all directories of this server, start it, and run node replace with its address", target)
 	case !used && holdsFiles(target):
 		return "", fmt.Errorf("replica.log_dir: %s holds a raft log, but the node in %s is new: check that node.dir is right and mounted, or remove that log", target, home)
 	case errors.Is(missing, fs.ErrNotExist):

@@ -40,7 +40,7 @@ func runAddDisk(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
-		return c.Done(cli.SummaryWith("disk "+tag+" is in use", "disk", tag))
+		return c.Done(cli.SummaryWith("disk "+tag+" is added and takes replicas", "disk", tag))
 	})
 }
 
@@ -54,7 +54,7 @@ func runRemoveDisk(ctx context.Context, c *cli.Run) error {
 		if err := a.RemoveDisk(ctx, c.Text(0), c.Text(1), p.Lost); err != nil {
 			return err
 		}
-		return c.Done(cli.SummaryWith("disk "+c.Text(1)+" has no replicas and takes none", "disk", c.Text(1)))
+		return c.Done(cli.SummaryWith("disk "+c.Text(1)+" is removed and may be unmounted", "disk", c.Text(1)))
 	})
 }
 
