@@ -70,6 +70,9 @@ func (a *Admin) History(ctx context.Context, minutes int, table, node string) (o
 			}
 		}
 	}
+	if node != "" && len(expected) == 0 && len(history) == 0 {
+		return columns, nil, &Failure{Kind: client.ErrNotFound, What: "no node has the address " + node, Advice: "node list shows the addresses"}
+	}
 	return columns, history.Points(columns, expected), nil
 }
 

@@ -62,6 +62,16 @@ func TestChartsCoverAtMostADay(t *testing.T) {
 	})
 }
 
+func TestChartOfAnUnknownNode(t *testing.T) {
+	onFake(t, "is an error", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+		answerText(fake, "null")
+		_, _, err := c.History(t.Context(), 5, "", fake.Node(0).Addr())
+		require.NoError(t, err)
+		_, _, err = c.History(t.Context(), 5, "", "misspelt:1")
+		require.ErrorIs(t, err, client.ErrNotFound)
+	})
+}
+
 func TestChartsOfAnUnknownTable(t *testing.T) {
 	onFake(t, "are an error", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		answerText(fake, "null")

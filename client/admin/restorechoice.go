@@ -85,7 +85,7 @@ func (r *restore) choose(all []plan.Summary, id string) (*plan.Summary, error) {
 	if !r.All {
 		what += " with table " + strconv.Quote(r.Table)
 	}
-	return nil, misuse("there is no "+what+" in "+r.From, "backup list shows them")
+	return nil, misuse("there is no "+what+" in "+r.From, "backup list "+r.From+" shows what is there, and backup plans where backups go")
 }
 
 // chooseOne follows the name to the table that had it at the moment of the restore. If that has no

@@ -123,7 +123,9 @@ func (a *Admin) existing(ctx context.Context, c operation, o CreateOptions, refu
 		return refusal
 	}
 	hint := fmt.Sprintf("the table exists with %d partitions of %d replicas", t.Partitions, t.Replicas)
-	if t.Partitions == o.Partitions && t.Replicas == o.Replicas {
+	if wanted := (Table{Envs: o.Envs}).Model(); t.Model() != wanted {
+		hint = fmt.Sprintf("the table exists with the model %s, which cannot be changed to %s", t.Model(), wanted)
+	} else if t.Partitions == o.Partitions && t.Replicas == o.Replicas {
 		hint = "the table exists with other settings"
 	}
 	return &Error{Op: c.op, Target: c.target, Kind: ErrTableExists, Code: code.InvalidParameters, Hint: hint}
