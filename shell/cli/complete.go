@@ -143,7 +143,7 @@ var flagValues = map[string][]string{
 	"output": {"table", "wide", "json", "jsonl", "csv", "yaml", "raw"}, "format": {"jsonl", "csv", "binary"},
 	"hash_key_filter_type": {"anywhere", "prefix", "postfix"}, "sort_key_filter_type": {"anywhere", "prefix", "postfix"},
 	"value_filter_type": {"anywhere", "prefix", "postfix", "exact"}, "match_type": {"all", "exact", "anywhere", "prefix", "postfix"},
-	"status": {"all", "available", "creating", "dropping", "dropped", "alive", "unalive"}, "node_type": {"all", "meta-server", "replica-server"},
+	"status": {"all", "available", "creating", "dropping", "dropped", "alive", "dead", "unalive"}, "node_type": {"all", "meta-server", "replica-server"},
 	"hotkey_type": {"read", "write"}, "detect_action": {"start", "stop", "query"}, "start_inclusive": {"true", "false"}, "stop_inclusive": {"true", "false"},
 }
 

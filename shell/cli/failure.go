@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io/fs"
 	"slices"
 	"strings"
 	"unicode"
@@ -38,7 +39,7 @@ var remedies = []struct {
 	exit int
 	try  string
 }{
-	{client.ErrTableNotFound, ExitNotFound, "ls shows the tables; create <table> makes one"},
+	{client.ErrTableNotFound, ExitNotFound, "table list shows the tables; table create <table> makes one"},
 	{client.ErrNotFound, ExitNotFound, ""},
 	{client.ErrInvalidArgument, ExitUsage, "help <command> shows the arguments"},
 	{client.ErrTooLarge, ExitUsage, "split the value"},
@@ -55,7 +56,7 @@ var remedies = []struct {
 	{admin.ErrBusy, ExitBusy, "repeat the command in a moment"},
 	{admin.ErrFrozen, ExitBusy, "node list shows whether enough nodes are alive"},
 	{admin.ErrNotReady, ExitUnreachable, "cluster metas lists the meta servers; a majority of them must be running"},
-	{admin.ErrState, ExitFailed, "ls -s all shows the state of the tables"},
+	{admin.ErrState, ExitFailed, "table list -s all shows the state of the tables"},
 }
 
 // failureOf converts an error to a message, advice and an exit status. The order of the cases
@@ -160,7 +161,7 @@ var refusals = []struct {
 		fits: silent, try: "does the server at TARGET run? node list and cluster metas show who is alive"},
 	{fits: silent, try: "check --meta: do the meta servers run? doctor tells which answer"},
 	{ops: "set-replica-count", fits: answered(code.OperationDisabled), cause: "an earlier change of the replica count is still under way",
-		try: "table partitions TARGET shows its progress, and cluster status what it waits for; repeat the command when it has ended", exit: ExitBusy},
+		try: "cluster status shows what it waits for, such as another node; repeat the command when it has ended", exit: ExitBusy},
 	{ops: "start-compaction", fits: answered(code.OperationDisabled), try: "envs get shows what is switched off for the table"},
 	{ops: "set-atomic-idempotent", fits: answered(code.OperationDisabled)},
 	{ops: "set-envs", fits: answered(code.VersionOutdated), try: "the same command again", exit: ExitBusy},
@@ -214,7 +215,7 @@ func FailureOfAdmin(e *admin.Error, verb string) render.Failure {
 		f.Cause += "; it may have been done, or may still be done"
 		f.Try = "check whether it took effect before you repeat it"
 		if strings.HasSuffix(e.Op, "-table") {
-			f.Try += ": ls -s all"
+			f.Try += ": table list -s all"
 		}
 	}
 	return f
@@ -276,6 +277,10 @@ func other(err error, verb string) render.Failure {
 	f := render.Failure{What: verb + " failed", Code: "FAILED", Cause: err.Error()}
 	f.Exit, f.Try = remedy(err)
 	switch {
+	case errors.Is(err, admin.ErrTableExists) && verb == "backup restore":
+		f.Try = "add --as <new_name>; table rename swaps the names afterwards"
+	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(f.Cause, "client options:"):
+		f.Try = "check --cert and ARION_CERT: they name a directory that arion cert client has made, or a file ca.crt"
 	case errors.Is(err, client.ErrNeedsTLS):
 		f.Cause, f.Try = "a token or password is sent over TLS only, and no authority is given to verify the servers", "add --cert ca.crt, or set ARION_CERT"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(x509.UnknownAuthorityError)):

@@ -262,7 +262,7 @@ func (p Proof) Options() (all []client.Option) {
 // table exists; the first request does.
 func (s *Session) CurrentTable(ctx context.Context) (*client.Table, error) {
 	if s.Table == "" {
-		return nil, Usagef("no table is in use; choose one: use <table>, or start the shell with --table")
+		return nil, Usagef("no table is in use; choose one: add --table <table>, or at the prompt: use <table>")
 	}
 	c, err := s.Connect(ctx)
 	if err != nil {

@@ -99,6 +99,8 @@ func (v *Verb) checkArgs(args []string) error {
 	switch {
 	case len(args) == v.Min-1 && keyHints[v.Name()] != "" && strings.Contains(v.Use, "<sort_key>"):
 		return &UsageError{Text: "1 argument is missing: a record has two keys, a hash key and a sort key", Try: keyHints[v.Name()]}
+	case len(args) < v.Min && v.Name() == "sortkey_count":
+		return &UsageError{Text: argumentsAre(v.Min-len(args)) + " missing", Try: "usage: " + v.Use + "; count_data counts the whole table"}
 	case len(args) < v.Min:
 		return &UsageError{Text: argumentsAre(v.Min-len(args)) + " missing", Try: "usage: " + v.Use}
 	case v.Max >= v.Min && len(args) > v.Max:

@@ -21,7 +21,7 @@ func TestFailureOfAdmin(t *testing.T) {
 	}{
 		"words of the server": {admin.Error{Op: "rename-table", Kind: admin.ErrTableExists, Code: code.AppExist, Hint: "the name is taken"}, "",
 			ExitFailed, "the name is taken", "table show <table> shows its partitions and replicas"},
-		"no table":            {admin.Error{Op: "get-table", Target: "t", Kind: client.ErrTableNotFound}, "", ExitNotFound, "there is no such table", "ls shows the tables"},
+		"no table":            {admin.Error{Op: "get-table", Target: "t", Kind: client.ErrTableNotFound}, "", ExitNotFound, "there is no such table", "table list shows the tables"},
 		"not offered":         {admin.Error{Op: "diagnose", Kind: admin.ErrNotReady, Code: code.ServiceNotActive}, "", ExitFailed, "", "does not offer it"},
 		"no leader":           {admin.Error{Op: "list-tables", Kind: admin.ErrNotReady, Code: code.ServiceNotActive}, "", ExitUnreachable, "", "cluster metas lists the meta servers"},
 		"silent node":         {admin.Error{Op: "status", Target: "n1", Kind: client.ErrTimeout}, "", ExitUnreachable, "", "does the server at n1 run?"},
@@ -36,7 +36,7 @@ func TestFailureOfAdmin(t *testing.T) {
 		"no right": {admin.Error{Op: "list-tables", Kind: client.ErrDenied, Code: code.ACLDeny, Hint: "the user ada lacks the right list"}, "",
 			ExitRefused, "ada", "with grant"},
 		"never sent":        {admin.Error{Op: "propose", Kind: client.ErrInvalidArgument, Cause: errors.New("no address")}, "", ExitUsage, "no address", ""},
-		"in doubt":          {admin.Error{Op: "drop-table", Kind: client.ErrTimeout, Unknown: true}, "", ExitInDoubt, "it may have been done", "ls -s all"},
+		"in doubt":          {admin.Error{Op: "drop-table", Kind: client.ErrTimeout, Unknown: true}, "", ExitInDoubt, "it may have been done", "table list -s all"},
 		"text that asks":    {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "cluster status", ExitUnreachable, "", "does the server at m1 run?"},
 		"text that changes": {admin.Error{Op: "remote-command", Target: "m1", Kind: client.ErrTimeout, Unknown: true}, "node drain", ExitInDoubt, "it may have been done", "check whether"},
 	} {

@@ -112,10 +112,11 @@ func TestNodeThatIsDead(t *testing.T) {
 		s.says("node.drain-status", drainStuck)
 		for _, line := range []string{"nodes", "nodes -d"} {
 			require.Equal(t, node1, s.cells("node", line+" -s unalive"))
+			require.Equal(t, node1, s.cells("node", line+" -s dead"))
 			require.Equal(t, node0+" "+node2, s.cells("node", line+" -s alive"))
 			require.Contains(t, s.ok(line+" -s alive"), "3 nodes, 2 alive, drain of "+node2+": stuck")
 		}
-		s.rejects(map[string]string{"nodes -s dead": "unalive"})
+		s.rejects(map[string]string{"nodes -s gone": "alive and dead"})
 	})
 	scenario(t, "is asked for no report", func(t *testing.T, s *testShell) {
 		s.declaresNode1Dead()

@@ -101,7 +101,7 @@ func TestDataVerbsWithoutATable(t *testing.T) {
 		advice string
 	}{
 		{"none is in use", func(s *testShell) { s.Table = "" }, ExitUsage, "use <table>"},
-		{"it does not exist", func(s *testShell) { s.Table = "missing" }, ExitNotFound, "ls shows the tables"},
+		{"it does not exist", func(s *testShell) { s.Table = "missing" }, ExitNotFound, "table list shows the tables"},
 		{"there is no cluster", func(s *testShell) { s.Metas = nil }, ExitUsage, "--meta"},
 	} {
 		scenario(t, tc.name, func(t *testing.T, s *testShell) {

@@ -173,6 +173,9 @@ func runListBackups(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 		}
 		c.Row(b.ID, cli.OrNil(b.Plan), strings.Join(tables, ","), b.Bytes, cli.OrNil(b.Trouble))
 	}
+	if len(all) == 0 && c.Session.Printer.People() {
+		c.Say("there is no backup in %s; backup plans shows where backups go", c.Text(0))
+	}
 	return c.Done(render.Summary{})
 }
 

@@ -21,7 +21,7 @@ func NodeVerbs() []cli.Verb {
 	return append([]cli.Verb{
 		{
 			Use: "node list", Short: "list the replica servers and their zones; -d with what they hold, their disk and latency",
-			Example: "node list -d\nnodes -s unalive\nnode list -d --sort -leaders",
+			Example: "node list -d\nnodes -s dead\nnode list -d --sort -leaders",
 			Aliases: []string{"nodes"}, Flags: nodesFlags, Run: runNodes, Related: []string{"doctor", "top"},
 		}, {
 			Use: "node drain <node>", Short: "move all replicas off a node before removing it, or with --leaders only its leaders before a restart",
@@ -52,7 +52,7 @@ func NodeVerbs() []cli.Verb {
 }
 
 func nodesFlags(f *pflag.FlagSet) {
-	f.StringP("status", "s", "all", "all, alive or unalive")
+	f.StringP("status", "s", "all", "all, alive or dead; unalive is the same as dead")
 	f.BoolP("detailed", "d", false, "show replicas, leaders, disk, latency of a call, version")
 	cli.JSONFlag(f)
 	f.BoolP("resource_usage", "u", false, "the same as -d")
@@ -63,8 +63,11 @@ func nodesFlags(f *pflag.FlagSet) {
 // it.
 func runNodes(ctx context.Context, c *cli.Run) error {
 	status := c.FlagText("status")
+	if status == "dead" {
+		status = "unalive"
+	}
 	if status != "all" && status != "alive" && status != "unalive" {
-		return cli.Usagef(fmt.Sprintf("--status is %q; the choices are all, alive and unalive", status))
+		return cli.Usagef(fmt.Sprintf("--status is %q; the choices are all, alive and dead", status))
 	}
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		if c.FlagOn("detailed") || c.FlagOn("resource_usage") {
@@ -132,8 +135,14 @@ func nodeRows(
 			state = "alive"
 			alive++
 		}
-		if status != "all" && status != state {
+		if status == "dead" {
+		status = "unalive"
+	}
+	if status != "all" && status != state {
 			continue
+		}
+		if p := c.Session.Printer; !n.Alive && p.People() && p.Screen != nil { // scripts read Pegasus's word
+			state = "dead"
 		}
 		c.Row(slices.Concat([]any{n.Addr, state}, more(n), []any{cli.OrNil(zones[n.Addr])})...)
 	}

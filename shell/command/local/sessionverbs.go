@@ -68,7 +68,7 @@ func runUse(_ context.Context, c *cli.Run) error {
 	if c.Session.Interactive {
 		known := c.Session.Known()
 		if len(known.Tables) > 0 && !known.Stale && !slices.Contains(known.Tables, c.Session.Table) {
-			c.Say("no table %s was there a moment ago; ls shows the tables", cli.Quoted(c.Session.Table))
+			c.Say("no table %s was there a moment ago; table list shows the tables", cli.Quoted(c.Session.Table))
 		}
 	}
 	return c.Ok()

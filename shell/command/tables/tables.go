@@ -135,6 +135,7 @@ func runLs(ctx context.Context, c *cli.Run) error {
 			c.Row(t.ID, t.Name, t.Status.String(), t.Partitions, t.Replicas, len(t.Envs),
 				cli.OptionalTime(t.Created), cli.OptionalTime(t.Dropped), cli.OptionalTime(t.Purged), t.AtomicIdempotent, t.Model())
 		}
+		defer mentionTroubles(ctx, c, a, tables...)
 		return c.Done(render.Summary{})
 	})
 }
@@ -193,6 +194,7 @@ func runApp(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	p.Add("envs", len(t.Envs))
 	p.Add("created", cli.OptionalTime(t.Created))
 	p.Add("model", t.Model())
+	defer mentionTroubles(ctx, c, a, t)
 	return p.Done()
 }
 

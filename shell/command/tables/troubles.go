@@ -1,0 +1,30 @@
+package tables
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// mentionTroubles tells somebody at a terminal which of the tables have unhealthy shards, since the listed
+// replicas are those that a table is meant to have.
+func mentionTroubles(ctx context.Context, c *cli.Run, a *admin.Admin, tables ...admin.Table) {
+	if p := c.Session.Printer; !p.People() || p.Screen == nil {
+		return
+	}
+	repairs, _ := a.Repairs(ctx) // the listing is true without them
+	var names []string
+	for _, t := range tables {
+		prefix := strconv.Itoa(int(t.ID)) + "."
+		if slices.ContainsFunc(repairs, func(r admin.Repair) bool { return strings.HasPrefix(r.Shard, prefix) }) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) > 0 {
+		c.Say("some shards of %s are not healthy; cluster status says what they lack", strings.Join(names, ", "))
+	}
+}
