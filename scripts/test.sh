@@ -12,7 +12,7 @@ waiting=(./test/chaos ./test/split ./test/released)
 # Neither the code nor the tests of these packages start a goroutine. The race detector would
 # find nothing in them, and make them several times slower.
 # It still watches their code in the cluster tests, where servers run it concurrently.
-sequential=(./internal/raft/core ./kv/bins/txn ./meta/rebuild ./replica/apply ./test/linear ./test/lint)
+sequential=(./internal/raft/core ./kv/bins/txn ./meta/rebuild ./replica/apply ./replica/engine/lsm ./test/linear ./test/lint)
 
 # These have tests that the tag `race` leaves out, so they run both ways.
 both=(./internal/raft)
