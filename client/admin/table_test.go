@@ -73,7 +73,7 @@ func TestRefusedCreateIsExplainedOnlyByATableThatExists(t *testing.T) {
 		c.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 0, fakekv.Action{Reply: refusal})
 		require.Regexp(t, "^create-table new: invalid argument.*too few nodes$", errOf(a.CreateTable(t.Context(), "new", admin.CreateOptions{})))
 		require.ErrorContains(t, errOf(a.CreateTable(t.Context(), "temp", admin.CreateOptions{Partitions: 2})), "exists with other settings")
-		ordered := admin.CreateOptions{Partitions: 2, Envs: map[string]string{"model": "ordered"}}
+		ordered := admin.CreateOptions{Partitions: 2, Envs: map[string]string{"storage.model": "ordered"}}
 		require.ErrorContains(t, errOf(a.CreateTable(t.Context(), "temp", ordered)), "the model records, which cannot be changed to ordered")
 	})
 }
