@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,8 +40,8 @@ func (d *doctor) silence(m *Server) string {
 }
 
 func hostOf(addr string) string {
-	if host, _, err := net.SplitHostPort(addr); err == nil {
-		return host
+	if colon := strings.LastIndexByte(addr, ':'); colon >= 0 {
+		return addr[:colon]
 	}
 	return addr
 }
