@@ -198,7 +198,7 @@ func (s *Store) release() error {
 			return err
 		}
 		s.gone = s.gone[1:]
-		if err := g.file.Close(); err != nil {
+		if err := s.closeRecycled(g.file); err != nil {
 			return err
 		}
 	}

@@ -94,6 +94,7 @@ func (s *Store) Close() (err error) {
 	s.close.Do(func() {
 		close(s.stop)
 		s.stopped.Wait()
+		defer s.deleted.Close()
 		s.mu.Lock()
 		if s.err == nil {
 			err = s.finishUp()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"strings"
 )
 
@@ -114,6 +115,17 @@ func (s *Store) recycle(g *segment) error {
 		return nil
 	}
 	return err
+}
+
+// closeRecycled closes the file of a segment after recycle. One that was deleted is freed in steps.
+func (s *Store) closeRecycled(f file) error {
+	if opened, ok := f.(osFile); ok {
+		if native, ok := opened.File.(*os.File); ok {
+			s.deleted.Add(native)
+			return nil
+		}
+	}
+	return f.Close()
 }
 
 func spares(names []string) (n int) {

@@ -11,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/internal/reclaim"
 )
 
 // Options of a Store. Dir is needed.
@@ -71,6 +72,8 @@ type Store struct {
 	// Of the keeper alone.
 	gone   []*segment // not part of the log any more, but their files are there
 	warned time.Time
+
+	deleted reclaim.Queue
 
 	wake    chan struct{}
 	stop    chan struct{}

@@ -5,9 +5,11 @@ import "C"
 
 import (
 	"context"
+	"os"
 	"runtime/pprof"
 	"time"
 
+	"github.com/arionkv/arion/internal/reclaim"
 	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
@@ -23,12 +25,13 @@ import (
 // memtable has none. maintainer flushes one with many deletes, which slow range reads,
 // and one that is left alone or old. It also wakes the compactors whose time has come.
 //
-// Pace: it sets the rate of merges by that of writes.
+// Pace: it sets the rate of merges by that of writes, and has deleted tables freed in steps.
 type maintainer struct {
 	pressure chan struct{}
 	stop     context.CancelFunc
 	done     chan struct{}
 	limit    uint64
+	deleted  reclaim.Queue
 
 	applied     uint64  // Opener.applied at the last tick
 	appliedRate float64 // bytes per second
@@ -51,6 +54,7 @@ func (k *maintainer) start(o *Opener) {
 	ctx, cancel := context.WithCancel(context.Background())
 	k.pressure, k.done, k.stop = make(chan struct{}, 1), make(chan struct{}), cancel
 	k.limit = o.cfg.MemtablesBytes / pressureDen * pressureNum
+	C.arion_hold_deleted(o.c, C.arion_reclaim{step_bytes: reclaim.StepBytes, least_free_bytes: reclaim.LeastFreeBytes, most_files: reclaim.MostFiles})
 	go pprof.Do(ctx, pprof.Labels("component", "rocks-maintainer"), func(ctx context.Context) {
 		defer close(k.done)
 		k.run(ctx, o)
@@ -60,6 +64,7 @@ func (k *maintainer) start(o *Opener) {
 func (k *maintainer) halt() {
 	k.stop()
 	<-k.done
+	k.deleted.Close()
 }
 
 // noteActive is called after every write, with the size of the active memtables of all databases.
@@ -92,6 +97,9 @@ func (k *maintainer) run(ctx context.Context, o *Opener) {
 			}
 		case now := <-ticks.C:
 			k.look(o, now)
+			for fd := C.arion_take_deleted(o.c); fd >= 0; fd = C.arion_take_deleted(o.c) {
+				k.deleted.Add(os.NewFile(uintptr(fd), "deleted table"))
+			}
 		}
 	}
 }

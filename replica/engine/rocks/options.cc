@@ -141,6 +141,10 @@ uint64_t arion_active_bytes(arion_opener* o) {
 
 void arion_set_reserve(arion_opener* o, uint64_t bytes) { o->reserve.bytes.store(bytes); }
 
+void arion_hold_deleted(arion_opener* o, arion_reclaim limits) { o->reserve.deleted.limits = limits; }
+
+int arion_take_deleted(arion_opener* o) { return o->reserve.deleted.Take(); }
+
 void arion_set_merge_rate(arion_opener* o, uint64_t bytes_per_sec) { o->reserve.pace.bytes_per_sec.store(bytes_per_sec); }
 
 arion_usage arion_get_usage(arion_opener* o) {

@@ -2,8 +2,11 @@
 // the very compactions that free a full disk, whose input is mostly deleted. This one goes by the output.
 #include "reserve.h"
 
+#include <fcntl.h>
 #include <rocksdb/file_system.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <thread>
@@ -96,6 +99,13 @@ class Files final : public rocksdb::FileSystemWrapper {
     return s;
   }
 
+  IOStatus DeleteFile(const std::string& path, const IOOptions& o, IODebugContext* dbg) override {
+    const int fd = reserve_.deleted.Open(path);
+    IOStatus s = target()->DeleteFile(path, o, dbg);
+    if (fd >= 0) reserve_.deleted.Add(fd);
+    return s;
+  }
+
  private:
   Reserve& reserve_;
 };
@@ -109,6 +119,34 @@ Pace::Clock::time_point Pace::Book(size_t bytes) {
   const auto due = std::max(free_, Clock::now());
   free_ = due + std::chrono::microseconds(bytes * 1'000'000 / rate);
   return due;
+}
+
+DeletedTables::~DeletedTables() {
+  for (const int fd : fds_) close(fd);
+}
+
+int DeletedTables::Open(const std::string& path) {
+  struct stat file;
+  struct statvfs disk;
+  if (!path.ends_with(".sst") || stat(path.c_str(), &file) != 0 || static_cast<uint64_t>(file.st_size) <= limits.step_bytes ||
+      statvfs(path.c_str(), &disk) != 0 || uint64_t{disk.f_bavail} * disk.f_frsize < limits.least_free_bytes) {
+    return -1;
+  }
+  const std::lock_guard<std::mutex> lock(mu_);
+  return fds_.size() < limits.most_files ? open(path.c_str(), O_WRONLY | O_CLOEXEC) : -1;
+}
+
+void DeletedTables::Add(int fd) {
+  const std::lock_guard<std::mutex> lock(mu_);
+  fds_.push_back(fd);
+}
+
+int DeletedTables::Take() {
+  const std::lock_guard<std::mutex> lock(mu_);
+  if (fds_.empty()) return -1;
+  const int fd = fds_.back();
+  fds_.pop_back();
+  return fd;
 }
 
 Merging::Merging(const std::atomic<bool>* cancel) : cancel(cancel) { merging = this; }

@@ -9,6 +9,10 @@
 #include <chrono>
 #include <memory>
 #include <mutex>
+#include <string>
+#include <vector>
+
+#include "shim.h"
 
 namespace arion {
 
@@ -38,6 +42,23 @@ struct Merging {
   uint64_t written = 0;
 };
 
+// Descriptors of deleted tables. They keep the space until Go has it freed in steps, by package reclaim.
+class DeletedTables {
+ public:
+  ~DeletedTables();
+
+  // Returns a descriptor for Add, or -1 if the space of the table is to come back at once.
+  int Open(const std::string& path);
+  void Add(int fd);
+  int Take();  // -1 if there is none
+
+  arion_reclaim limits = {};  // set before a database is opened
+
+ private:
+  std::mutex mu_;
+  std::vector<int> fds_;
+};
+
 // Makes the writes of compactions fail as on a full disk once they would leave less than bytes free.
 // Flushes may use the reserve. A database needs both env and listener.
 struct Reserve {
@@ -45,6 +66,7 @@ struct Reserve {
 
   std::atomic<uint64_t> bytes{0};
   Pace pace;
+  DeletedTables deleted;
   const std::unique_ptr<rocksdb::Env> env;
   const std::shared_ptr<rocksdb::EventListener> listener;
 };

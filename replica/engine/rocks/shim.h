@@ -91,6 +91,12 @@ arion_opener* arion_opener_new(const arion_config* c);
 void arion_opener_free(arion_opener* o);
 uint64_t arion_active_bytes(arion_opener* o);  // in memtables still written to
 void arion_set_reserve(arion_opener* o, uint64_t bytes);  // of the disk, see reserve.h
+// The limits of package reclaim. Until they are set, deleted tables are freed at once.
+typedef struct {
+  uint64_t step_bytes, least_free_bytes, most_files;
+} arion_reclaim;
+void arion_hold_deleted(arion_opener* o, arion_reclaim limits);
+int arion_take_deleted(arion_opener* o);  // the descriptor of a deleted table, or -1
 void arion_set_merge_rate(arion_opener* o, uint64_t bytes_per_sec);  // 0: any
 arion_usage arion_get_usage(arion_opener* o);
 

@@ -1,0 +1,29 @@
+package reclaim
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+func worthSteps(f *os.File) bool {
+	var disk unix.Statfs_t
+	var file unix.Stat_t
+	fd := int(f.Fd())
+	return unix.Fstat(fd, &file) == nil && file.Size > StepBytes &&
+		unix.Fstatfs(fd, &disk) == nil && disk.Bavail*uint64(disk.Bsize) >= LeastFreeBytes && unreachable(f)
+}
+
+// unreachable reports whether f is all that leads to its file. Linux grants a write lease only if the file has no
+// other descriptor or mapping, in any process. Without a name it cannot get one later.
+func unreachable(f *os.File) bool {
+	var file unix.Stat_t
+	if unix.Fstat(int(f.Fd()), &file) != nil || file.Nlink > 0 {
+		return false
+	}
+	if _, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_WRLCK); err != nil {
+		return false
+	}
+	_, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_UNLCK)
+	return err == nil
+}
