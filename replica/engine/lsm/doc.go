@@ -9,7 +9,7 @@
 //	level 2…6 one run each; a new run goes to the deepest level that has only empty ones above it
 //
 // Tables are merged for these reasons, and never for their age:
-//   - Level 0 has many tables, or the stack is full.
+//   - Level 0 has many tables, or several when writing has stopped, or the stack is full.
 //   - Reads have spent more on looking into several runs than a merge costs.
 //   - A fifth of some tables is expired, deleted, overwritten or of another shard. Each table has a
 //     Summary, from which that is estimated.

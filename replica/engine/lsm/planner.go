@@ -15,6 +15,9 @@ const (
 	// Level 0 is merged at fullLevel0 tables, or from fewLevel0 on if they are small or much read. One
 	// job takes mostLevel0 at most.
 	fewLevel0, fullLevel0, mostLevel0 = 4, 24, 36
+	// quietLevel0 tables are merged when writing has stopped. The next reads would pay for that at once, and
+	// then have to share the processors with the merge.
+	quietLevel0 = 8
 	// bytesPerProbe is what may be merged for each look of a read into a run that the merge spares. A look
 	// takes as long as merging about 64 bytes; a client waits for it, hence the factor of four.
 	bytesPerProbe = 256
@@ -52,7 +55,9 @@ type View struct {
 	Clock uint32
 	Owned key.Slots
 	// Reads counts lookups since the database was opened.
-	Reads    uint64
+	Reads uint64
+	// Quiet says that nothing has been written for some seconds.
+	Quiet    bool
 	Scenario setting.Scenario
 	Now      time.Time
 }
@@ -225,6 +230,8 @@ func (p *Planner) level0Reason(v *View, level0 tables) Reason {
 		return ForDeletes
 	case slices.ContainsFunc(level0, func(t *Table) bool { return t.outdated(v) }):
 		return ForUpgrade
+	case n >= quietLevel0 && v.Scenario == setting.ScenarioNormal && v.Quiet && p.sweep == nil:
+		return ForReads
 	case n >= fewLevel0 && v.Scenario == setting.ScenarioNormal:
 		var probes uint64
 		for _, t := range level0[:n-1] {

@@ -54,6 +54,19 @@ func TestIdleDatabaseIsLeftAlone(t *testing.T) {
 	require.Zero(t, m.planner.Figures(m.view).ExpiresAt)
 }
 
+func TestLevel0IsMergedOnceWhenWritingStops(t *testing.T) {
+	m := loaded(t, gigabyte)
+	level0 := func() int { return len(tables(m.view.Tables).in(0, 0)) }
+	require.GreaterOrEqual(t, level0(), quietLevel0)
+	m.view.Quiet, m.view.Scenario = true, setting.ScenarioPreferWrite
+	require.Zero(t, m.rest())
+	m.view.Scenario = setting.ScenarioNormal
+	require.LessOrEqual(t, m.rest(), m.flushed)
+	require.Zero(t, level0())
+	require.Zero(t, m.rest())
+	m.requireRight()
+}
+
 func TestFewChangesRewriteLittleHoweverMuchIsRead(t *testing.T) {
 	m := loaded(t, 4*gigabyte)
 	m.compact()

@@ -27,6 +27,9 @@ type compactor struct {
 	scenario atomic.Int32
 	running  atomic.Int64
 	figures  atomic.Pointer[lsm.Figures]
+	// written is set by each write, and cleared by each tick. quiet is lsm.View.Quiet.
+	written, quiet atomic.Bool
+	writtenAt      time.Time // of the maintainer alone
 	// look says when to plan again although no table has changed.
 	look atomic.Pointer[nextLook]
 
@@ -82,8 +85,28 @@ func (c *compactor) setScenario(s setting.Scenario) {
 	}
 }
 
+// noteWrite is called for each write.
+func (c *compactor) noteWrite() {
+	if !c.written.Load() {
+		c.written.Store(true)
+	}
+}
+
+// noteQuiet is called every tick, and reports whether writing has just been found to have stopped.
+func (c *compactor) noteQuiet(now time.Time) bool {
+	if c.written.Swap(false) || c.writtenAt.IsZero() {
+		c.writtenAt = now
+	}
+	after := c.s.opener.cfg.QuietAfter
+	quiet := after > 0 && now.Sub(c.writtenAt) >= after
+	return !c.quiet.Swap(quiet) && quiet
+}
+
 // wakeIfDue is called every tick. The store must be entered.
 func (c *compactor) wakeIfDue(now time.Time) {
+	if c.noteQuiet(now) && c.level0.Load() > 0 {
+		c.wake()
+	}
 	look, state := c.look.Load(), C.arion_get_state(c.s.c)
 	if !now.Before(look.at) || look.clock != 0 && uint32(state.clock) >= look.clock || uint64(state.reads) >= look.reads {
 		c.wake()
@@ -115,7 +138,7 @@ func (c *compactor) viewLocked() lsm.View {
 	c.tables = c.s.listTables(c.tables, uint64(state.reads))
 	return lsm.View{
 		Tables: c.tables, Clock: uint32(state.clock), Owned: key.Slots{From: uint32(state.from_slot), To: uint32(state.to_slot)},
-		Reads: uint64(state.reads), Scenario: setting.Scenario(c.scenario.Load()), Now: time.Now(),
+		Reads: uint64(state.reads), Quiet: c.quiet.Load(), Scenario: setting.Scenario(c.scenario.Load()), Now: time.Now(),
 	}
 }
 

@@ -22,7 +22,7 @@ const scaledTable, scaledValue, perFlush = 256 << 10, 1000, 128
 
 func openScaled(t *testing.T) *store {
 	c := DefaultConfig()
-	c.TableBytes = scaledTable
+	c.TableBytes, c.QuietAfter = scaledTable, 0
 	return open(t, newOpener(t, c), t.TempDir())
 }
 
@@ -111,6 +111,17 @@ func TestLoadIsCompactedLessThanTwiceAndThenRests(t *testing.T) {
 	usage := s.opener.Usage()
 	require.Positive(t, usage.CacheMisses)
 	require.Greater(t, usage.CacheHits, uint64(records))
+}
+
+func TestLevel0IsMergedWhenWritingHasStopped(t *testing.T) {
+	c := DefaultConfig()
+	c.TableBytes, c.QuietAfter = scaledTable, time.Millisecond
+	s := open(t, newOpener(t, c), t.TempDir())
+	require.NoError(t, s.Tune(setting.Tuning{Scenario: setting.ScenarioPreferWrite}))
+	load(t, s, 10*perFlush, 0)
+	require.EqualValues(t, 10, s.Stats().Level0Files)
+	require.NoError(t, s.Tune(setting.Tuning{}))
+	require.Eventually(t, func() bool { return s.Stats().Level0Files == 0 }, time.Minute, 10*time.Millisecond)
 }
 
 func TestGarbageIsFoundByTheSummaries(t *testing.T) {

@@ -40,6 +40,8 @@ type Config struct {
 	// CompactionBytesPerSec limits the writes of all compactions. With 0 the limit follows the
 	// load; see mergeRate.
 	CompactionBytesPerSec uint64
+	// QuietAfter is how long after its last write a database tidies up for reads. With 0 it never does.
+	QuietAfter time.Duration
 }
 
 // DefaultConfig suits tens of shards on a small machine. What operators can set has its default in
@@ -54,6 +56,7 @@ func DefaultConfig() Config {
 		LevelBytes:      256 << 20,
 		OpenFiles:       1024,
 		Threads:         c.BackgroundJobs,
+		QuietAfter:      3 * time.Second,
 	}
 }
 

@@ -239,7 +239,7 @@ func breakReads(t *testing.T, path string) (mend func()) {
 // Tables are opened when a read first reaches them, so damage to a footer may be met in the middle of a scan.
 func TestTableThatDoesNotOpenFailsTheScan(t *testing.T) {
 	c := tiny()
-	c.OpenFiles, c.TableBytes = minOpenFiles, 4<<10
+	c.OpenFiles, c.TableBytes, c.QuietAfter = minOpenFiles, 4<<10, 0
 	l := &layered{opener: newOpener(t, c), dir: t.TempDir(), rows: map[string]string{}}
 	s := open(t, l.opener, l.dir)
 	for i := range 2 * minOpenFiles {

@@ -128,6 +128,7 @@ func (s *store) Apply(b *engine.Batch) error {
 	}
 	repr := b.Repr()
 	s.holdBack(len(repr))
+	s.compactor.noteWrite()
 	s.opener.applied.Add(uint64(len(repr)))
 	r := C.arion_apply(s.c, ptr(repr), C.size_t(len(repr)))
 	if err := s.take("apply", r); err != nil {
