@@ -77,13 +77,21 @@ func (s *Store) provide(f file, size int64) error {
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
-	s.mu.Lock()
-	bulky := s.meanWrite >= bulkyWrite
-	s.mu.Unlock()
-	if bulky && err == nil {
-		return nil
+	if err != nil {
+		return fill(f, 0, size)
 	}
-	return fill(f, 0, size)
+	const step = 1 << 20
+	for from := int64(0); from < size && err == nil && s.worthZeroing(); from += step {
+		err = fill(f, from, min(size, from+step))
+	}
+	return err
+}
+
+// worthZeroing is false while writes are bulky, or wait for the segment. What is only reserved reads as zeros too.
+func (s *Store) worthZeroing() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.meanWrite < bulkyWrite && s.want == 0
 }
 
 // openSized opens a spare of the right size, other ones are removed.

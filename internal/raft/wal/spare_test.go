@@ -50,3 +50,31 @@ func TestFileSystemThatCannotReserveGetsZeros(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, d.names[segmentName(2)].durable, tinySegment)
 }
+
+// countingFile counts the bytes written to it, and calls written after each write.
+type countingFile struct {
+	file
+	bytes   int
+	written func()
+}
+
+func (*countingFile) Reserve(int64) error { return nil }
+
+func (*countingFile) Sync() error { return nil }
+
+func (f *countingFile) WriteAt(p []byte, _ int64) (int, error) {
+	f.bytes += len(p)
+	f.written()
+	return len(p), nil
+}
+
+func TestZeroingEndsWhenAWriterWaitsForTheSegment(t *testing.T) {
+	var s Store
+	f := &countingFile{written: func() {}}
+	require.NoError(t, s.provide(f, maxSegmentBytes))
+	require.Equal(t, maxSegmentBytes, f.bytes)
+
+	f = &countingFile{written: func() { s.want = 1 }}
+	require.NoError(t, s.provide(f, maxSegmentBytes))
+	require.Equal(t, 1<<20, f.bytes)
+}
