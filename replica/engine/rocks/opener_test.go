@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"sync"
 	"testing"
 	"time"
@@ -119,6 +120,7 @@ func TestOpenInParallel(t *testing.T) {
 }
 
 func residentBytes(t *testing.T) int {
+	debug.FreeOSMemory() // Go's garbage would hide or feign growth in C
 	data, err := os.ReadFile("/proc/self/statm")
 	if os.IsNotExist(err) || sanitised {
 		t.Skip("the resident size is not known, or is mostly the sanitizer's")
