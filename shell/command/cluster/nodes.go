@@ -136,9 +136,9 @@ func nodeRows(
 			alive++
 		}
 		if status == "dead" {
-		status = "unalive"
-	}
-	if status != "all" && status != state {
+			status = "unalive"
+		}
+		if status != "all" && status != state {
 			continue
 		}
 		if p := c.Session.Printer; !n.Alive && p.People() && p.Screen != nil { // scripts read Pegasus's word
