@@ -222,7 +222,7 @@ func (p *Planner) level0Reason(v *View, level0 tables) Reason {
 		return ForOrder
 	case v.Scenario == setting.ScenarioBulkLoad:
 		return ""
-	case n >= fullLevel0, n >= fewLevel0 && level0.bytes() <= p.smallBytes():
+	case n >= fullLevel0 && !p.finishesLoad(v), n >= fewLevel0 && level0.bytes() <= p.smallBytes():
 		return ForWrites
 	case p.surveyOf(v).level0HoldsGarbage(v):
 		return ForGarbage
@@ -242,6 +242,12 @@ func (p *Planner) level0Reason(v *View, level0 tables) Reason {
 		}
 	}
 	return ""
+}
+
+// finishesLoad reports whether levels are still being freed for writes that have stopped. Level 0 can wait for that.
+// A job keeps all tables of its beginning on the disk, so beside it the sweep would give no space back.
+func (p *Planner) finishesLoad(v *View) bool {
+	return v.Quiet && p.sweep != nil && p.sweep.reason == ForWrites
 }
 
 func (t *Table) outdated(v *View) bool { return !t.RewriteAt.IsZero() && !v.Now.Before(t.RewriteAt) }

@@ -67,6 +67,20 @@ func TestLevel0IsMergedOnceWhenWritingStops(t *testing.T) {
 	m.requireRight()
 }
 
+func TestFullLevel0WaitsForASweepOnlyWhileNothingIsWritten(t *testing.T) {
+	level0 := make(tables, fullLevel0)
+	for i := range level0 {
+		level0[i] = &Table{Number: uint64(i + 1), Bytes: 64 << 20, Smallest: "a", Largest: "z"}
+	}
+	reason := func(quiet bool, s *sweep) Reason {
+		p := Planner{TableBytes: 64 << 20, sweep: s}
+		return p.level0Reason(&View{Tables: level0, Quiet: quiet}, level0)
+	}
+	require.Empty(t, reason(true, &sweep{reason: ForWrites}))
+	require.Equal(t, ForWrites, reason(false, &sweep{reason: ForWrites}))
+	require.Equal(t, ForWrites, reason(true, nil))
+}
+
 func TestFewChangesRewriteLittleHoweverMuchIsRead(t *testing.T) {
 	m := loaded(t, 4*gigabyte)
 	m.compact()
