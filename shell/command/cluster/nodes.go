@@ -135,9 +135,6 @@ func nodeRows(
 			state = "alive"
 			alive++
 		}
-		if status == "dead" {
-			status = "unalive"
-		}
 		if status != "all" && status != state {
 			continue
 		}
