@@ -11,14 +11,16 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 )
 
-// coldShard stores a record under each hash key, whose value is that key. A get has then needed its fast disk.
+// coldShard stores a record under each hash key, whose value is that key. Its disk is fast, but one get
+// waits for it until the release. So later gets are batched even if they arrive one by one, as behind a read barrier.
 func coldShard(t *testing.T, blocks int32, hashKeys []string) (*stalledDisk, pair) {
 	disk, p := newStalledDisk(t)
 	for _, hashKey := range hashKeys {
 		p.must(t, putCall("root", hashKey, hashKey))
 	}
 	disk.blocks.Store(blocks)
-	p.must(t, getCall("bob", "the first cold one"))
+	p.start(getCall("bob", "the first cold and slow one"))
+	p.origin.Await("the first get at the disk", func() bool { return disk.waiting.Load() == 1 })
 	disk.fast.Store(true)
 	disk.awaited.Store(0)
 	return disk, p

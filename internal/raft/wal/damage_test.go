@@ -219,10 +219,19 @@ func TestBulkyLogIsNotFilled(t *testing.T) {
 			s, err := Open(Options{disk: d, maxSegment: 2 << 20})
 			require.NoError(t, err)
 			segment := func() uint64 { s.mu.Lock(); defer s.mu.Unlock(); return s.cur.seq }
+			prepared := func() bool {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				return s.next != nil || s.leftLocked() >= s.cur.room()/2
+			}
 			last := uint64(0)
 			fillTo := func(end uint64) {
 				for ; segment() < end; last++ {
 					require.NoError(t, s.SaveRaftState([]proto.Update{put(last+1, size)}))
+					for !prepared() { // a writer that waits for the next segment would end its zeroing
+						s.kick()
+						time.Sleep(time.Millisecond)
+					}
 				}
 			}
 			zeros := func() int { d.mu.Lock(); defer d.mu.Unlock(); return d.zeros }
