@@ -102,6 +102,8 @@ func (p *Pass) unpark() bool {
 		p.replica = route.At(p.slot)
 	}
 	switch serves, soon := prospect(p.replica, p.slot); {
+	case serves && p.Op.Write() && p.replica.TakesOver() && !p.replica.TakesWrites():
+		return false // it would be refused and parked again, and the writes behind it might not
 	case serves:
 		p.submit(false)
 	case soon:
