@@ -93,7 +93,7 @@ func (c *pendingCall) pause(kind backoffKind) time.Duration {
 }
 
 // OnSilent is called when the server of an attempt has stopped responding but its connection has
-// not yet been declared dead. It refreshes the routing, and if the partition has another leader the
+// not yet been declared dead. It verifies the routing, and if the partition has another leader the
 // call moves there without waiting for the keepalive timeout. A write that must not run twice keeps
 // waiting, as only the original reply can tell its outcome.
 func (c *pendingCall) OnSilent(attempt uint32) {
@@ -104,13 +104,22 @@ func (c *pendingCall) OnSilent(attempt uint32) {
 	}
 	c.silent = attempt
 	if !c.movedLocked() && !c.asking {
-		c.asking = c.t.route.Refresh(c.t.route.Current(), c)
+		c.asking = c.verifyLocked()
 	}
 	if c.movedLocked() {
 		c.abandonAndUnlock()
 		return
 	}
 	c.mu.Unlock()
+}
+
+// verifyLocked asks whether the leader of the call's partition has changed, and reports whether OnRoute will be called.
+func (c *pendingCall) verifyLocked() bool {
+	s := c.t.route.Current()
+	if s == nil || c.placed < 0 || c.placed >= s.Count {
+		return c.t.route.Refresh(s, c)
+	}
+	return c.t.route.Verify(s, c.placed, c)
 }
 
 // abandonAndUnlock gives up the attempt at the leader and retries. For a write it drops the whole

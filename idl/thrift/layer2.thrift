@@ -36,6 +36,7 @@ struct query_cfg_request {
   1: string app_name
   2: list<i32> partition_indices  // empty = all
   100: optional bool wants_number  // Arion's own: asks for table_number
+  101: optional bool wants_shards  // Arion's own: asks for one entry per shard, and for entry_of
 }
 
 // One entry per wanted partition. A meta server that does not lead answers
@@ -48,6 +49,7 @@ struct query_cfg_response {
   5: list<partition_configuration> partitions
   100: optional i64 table_number  // Arion's own: random, and unlike app_id never that of another table
   101: optional string model      // Arion's own, sent with table_number: records, ordered or bins
+  102: optional list<i32> entry_of  // Arion's own: for each partition, the index of its shard's entry in partitions
 }
 
 // A table as the tools see it.

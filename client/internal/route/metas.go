@@ -93,10 +93,14 @@ func (m *Metas) Call(ctx context.Context, rpc string, arg, result frame.Message,
 	return q.run(ctx)
 }
 
-// Query asks for the routing of a table. A missing table is code.ObjectNotFound.
+// Query asks for the routing of a table, with one entry per partition. A missing table is code.ObjectNotFound.
 func (m *Metas) Query(ctx context.Context, table string) (*admin.QueryCfgResponse, error) {
+	return m.query(ctx, &admin.QueryCfgRequest{AppName: table, WantsNumber: new(true)})
+}
+
+func (m *Metas) query(ctx context.Context, request *admin.QueryCfgRequest) (*admin.QueryCfgResponse, error) {
 	var got *admin.QueryCfgResponse
-	q := inquiry{metas: m, request: encode(ctx, frame.RPCQueryConfig, &admin.QueryCfgRequest{AppName: table, WantsNumber: new(true)}), hedge: true}
+	q := inquiry{metas: m, request: encode(ctx, frame.RPCQueryConfig, request), hedge: true}
 	q.read = func(body []byte) verdict {
 		got = admin.NewQueryCfgResponse()
 		if err := wire.Decode(body, got); err != nil {

@@ -272,7 +272,12 @@ func TestMalformedRouting(t *testing.T) {
 		r.PartitionCount = n
 		return r
 	}
-	for i, r := range []*admin.QueryCfgResponse{at(-1), at(1), counts(0), counts(-1), counts(maxPartitions + 1), routing(code.OK, 0, "")} {
+	places := func(entries ...int32) *admin.QueryCfgResponse {
+		r := routing(code.OK, 1, "10.0.0.1:1")
+		r.EntryOf = entries
+		return r
+	}
+	for i, r := range []*admin.QueryCfgResponse{at(-1), at(1), counts(0), counts(-1), counts(maxPartitions + 1), routing(code.OK, 0, ""), places(-1), places(1), places(0, 0)} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			table, _ := newTable(t, always(code.OK, r))
 			told := make(waiter, 1)

@@ -2,42 +2,15 @@ package route
 
 import (
 	"context"
-	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux"
-	"github.com/arionkv/arion/kv/key"
 )
-
-// maxPartitions bounds what a reply may make us allocate.
-const maxPartitions = 1 << 20
-
-// Partition is where one partition lives.
-type Partition struct {
-	Leader    *mux.Node // nil = none known
-	Followers []*mux.Node
-}
-
-// Snapshot is one answer of a meta server. It is never changed.
-type Snapshot struct {
-	TableID, Count int32
-	Partitions     []Partition
-	// Number tells this table from others that have had its name, and NameTag makes servers refuse
-	// requests once it has another name. Both are 0 if the meta server does not tell the number.
-	Number  int64
-	NameTag uint32
-	// Model is that of the table; empty if the meta server does not tell it.
-	Model string
-}
-
-// Pick places a partition hash.
-func (s *Snapshot) Pick(hash uint64) int32 { return key.PartitionIndex(hash, s.Count) }
 
 // Waiter is told once, on the refreshing goroutine and without locks, that a
 // refresh ended. It must not block.
@@ -54,6 +27,8 @@ type Table struct {
 	running bool
 	lastAt  time.Time
 	waiters []Waiter
+	whole   bool    // Refresh has been called for the running refresh
+	doubted []int32 // the partitions for which Verify has been called
 }
 
 // Options of a Table.
@@ -86,23 +61,54 @@ func (t *Table) Refresh(stale *Snapshot, w Waiter) bool {
 	if t.now.Load() != stale {
 		return false
 	}
-	if w != nil {
-		t.waiters = append(t.waiters, w)
-	}
-	if t.running {
-		return true
-	}
-	t.running = true
-	t.o.WaitGroup.Go(t.refresh)
+	t.whole = true
+	t.joinLocked(w)
 	return true
 }
 
-// refresh runs one query and notifies the waiters after releasing mu, so they may call Refresh
-// again. Each success installs a new Snapshot even if nothing has changed, which lets Refresh
+// Verify is Refresh for a caller that only doubts the leader of one partition of known. The whole
+// routing is fetched only if that leader has changed. A server that is merely slow makes all its clients
+// doubt at once, and whole routings for all of them would be load enough to keep the cluster slow.
+func (t *Table) Verify(known *Snapshot, partition int32, w Waiter) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.now.Load() != known {
+		return false
+	}
+	if !slices.Contains(t.doubted, partition) {
+		t.doubted = append(t.doubted, partition)
+	}
+	t.joinLocked(w)
+	return true
+}
+
+func (t *Table) joinLocked(w Waiter) {
+	if w != nil {
+		t.waiters = append(t.waiters, w)
+	}
+	if !t.running {
+		t.running = true
+		t.o.WaitGroup.Go(t.refresh)
+	}
+}
+
+// refresh serves the callers of Refresh and Verify, and notifies the waiters after releasing mu, so they
+// may call again. Each whole routing installs a new Snapshot even if nothing has changed, which lets Refresh
 // detect staleness by comparing pointers.
 func (t *Table) refresh() {
 	start := time.Now()
-	s, err := t.query()
+	ctx, cancel := context.WithTimeout(t.o.Context, t.o.Timeout)
+	defer cancel()
+	t.pace(ctx)
+	if t.verified(ctx) {
+		t.mu.Lock()
+		if !t.whole { // Refresh may have been called meanwhile
+			t.endAndUnlock(nil)
+			return
+		}
+		t.mu.Unlock()
+	}
+	s, err := t.query(ctx, nil)
 	if t.o.OnRefresh != nil {
 		t.o.OnRefresh(t.name, time.Since(start), err)
 	}
@@ -112,18 +118,20 @@ func (t *Table) refresh() {
 	} else if c := code.Of(err); c == code.ObjectNotFound || c == code.ACLDeny {
 		t.now.Store(nil) // any other failure keeps the old routing: data is served without meta servers
 	}
-	t.running, t.lastAt = false, time.Now()
+	t.endAndUnlock(err)
+}
+
+func (t *Table) endAndUnlock(err error) {
 	waiters := t.waiters
-	t.waiters = nil
+	t.running, t.whole, t.lastAt, t.waiters, t.doubted = false, false, time.Now(), nil, nil
 	t.mu.Unlock()
 	for _, w := range waiters {
 		w.OnRoute(err)
 	}
 }
 
-func (t *Table) query() (*Snapshot, error) {
-	ctx, cancel := context.WithTimeout(t.o.Context, t.o.Timeout)
-	defer cancel()
+// pace waits until Gap has passed since the last refresh.
+func (t *Table) pace(ctx context.Context) {
 	t.mu.Lock()
 	wait := t.o.Gap - time.Since(t.lastAt)
 	t.mu.Unlock()
@@ -133,39 +141,26 @@ func (t *Table) query() (*Snapshot, error) {
 		case <-ctx.Done():
 		}
 	}
-	q, err := t.o.Metas.Query(ctx, t.name)
+}
+
+// verified asks for the doubted partitions alone, unless the whole routing is wanted anyway, and reports
+// whether their leaders are unchanged. A partition that is doubted during the question has to be doubted again.
+func (t *Table) verified(ctx context.Context) bool {
+	t.mu.Lock()
+	whole, doubted := t.whole, slices.Clone(t.doubted)
+	t.mu.Unlock()
+	if whole {
+		return false
+	}
+	part, err := t.query(ctx, doubted)
+	return err == nil && t.now.Load().agrees(part, doubted)
+}
+
+// query asks for the given partitions, or else for all.
+func (t *Table) query(ctx context.Context, partitions []int32) (*Snapshot, error) {
+	q, err := t.o.Metas.query(ctx, &admin.QueryCfgRequest{AppName: t.name, PartitionIndices: partitions, WantsNumber: new(true), WantsShards: new(true)})
 	if err != nil {
 		return nil, err
 	}
 	return t.snapshot(q)
-}
-
-// snapshot validates a meta server's reply and converts it. A partition that the reply omits has no
-// leader.
-func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
-	if q.PartitionCount < 1 || q.PartitionCount > maxPartitions || len(q.Partitions) == 0 {
-		return nil, fmt.Errorf("%w: routing with %d partitions", wire.ErrMalformed, q.PartitionCount)
-	}
-	s := &Snapshot{TableID: q.AppID, Count: q.PartitionCount, Partitions: make([]Partition, q.PartitionCount)}
-	if q.TableNumber != nil {
-		s.Number, s.NameTag = *q.TableNumber, frame.TagOf(t.name)
-	}
-	if q.Model != nil {
-		s.Model = *q.Model
-	}
-	for _, p := range q.Partitions {
-		if p.Pid == nil || p.Pid.PartitionIndex < 0 || p.Pid.PartitionIndex >= s.Count {
-			return nil, fmt.Errorf("%w: routing of partition %v", wire.ErrMalformed, p.Pid)
-		}
-		at := &s.Partitions[p.Pid.PartitionIndex]
-		if addr := p.Primary.String(); !p.Primary.IsZero() {
-			at.Leader = t.o.Pool.Node(addr)
-		}
-		for _, f := range p.Secondaries {
-			if !f.IsZero() {
-				at.Followers = append(at.Followers, t.o.Pool.Node(f.String()))
-			}
-		}
-	}
-	return s, nil
 }

@@ -39,7 +39,8 @@ func (s *front) localRoutes(q *admin.QueryCfgRequest) *admin.QueryCfgResponse {
 }
 
 // config builds a routing table with one entry per partition. Entries of the same shard are shallow
-// copies and share their address lists.
+// copies and share their address lists. A client that wants shards gets only one entry for each, which
+// for most tables is a small part of the work for both sides.
 func (s *front) config(state *catalog.State, t *catalog.Table, q *admin.QueryCfgRequest) *admin.QueryCfgResponse {
 	r := &admin.QueryCfgResponse{
 		Err: base.ErrorCodeOf(code.OK), AppID: t.Route().ID, PartitionCount: t.PartitionCount, IsStateful: true,
@@ -47,6 +48,13 @@ func (s *front) config(state *catalog.State, t *catalog.Table, q *admin.QueryCfg
 	}
 	if q.WantsNumber != nil && *q.WantsNumber {
 		r.TableNumber, r.Model = new(t.Number), new(cmp.Or(t.Envs[setting.ModelName], "records"))
+	}
+	if q.GetWantsShards() && len(q.PartitionIndices) == 0 {
+		for shard := range t.Shards {
+			r.Partitions = append(r.Partitions, s.shardConfig(state, t, int32(shard)))
+		}
+		r.EntryOf = t.ByPartition()
+		return r
 	}
 	shards, known := t.ByPartition(), make([]*admin.PartitionConfiguration, len(t.Shards))
 	for _, i := range wanted(q.PartitionIndices, t.PartitionCount) {

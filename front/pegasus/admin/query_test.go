@@ -92,3 +92,23 @@ func TestQueryForRoutesHurriesTheNodeThatOpensTheTable(t *testing.T) {
 		require.Empty(t, l.nodes.Sync(l.Context(), q, time.Now(), "").Demanded)
 	})
 }
+
+func TestRoutesByShardsSayTheSameAsByPartitions(t *testing.T) {
+	l := newLeader(t, 2)
+	l.Must(&catalog.CreateTable{Name: "a", Number: catalog.DrawNumber(), PartitionCount: 16, ReplicaCount: 1, Placement: [][]int64{{1}, {2}}})
+	l.Tracker.Told(1, []*arion.ReplicaReport{{TableID: 1, ReplicaID: 1, Term: 3, LeaderReplicaID: 1}})
+	long := l.config(l.Catalog, l.Catalog.Table(1), &admin.QueryCfgRequest{})
+	short := l.config(l.Catalog, l.Catalog.Table(1), &admin.QueryCfgRequest{WantsShards: new(true)})
+	require.Nil(t, long.EntryOf)
+	require.Len(t, short.Partitions, 2)
+	require.NotEqual(t, short.Partitions[0].Primary, short.Partitions[1].Primary)
+	require.Len(t, short.EntryOf, 16)
+	for i, want := range long.Partitions {
+		got := *short.Partitions[short.EntryOf[i]]
+		got.Pid = want.Pid
+		require.Equal(t, *want, got)
+	}
+	asked := l.config(l.Catalog, l.Catalog.Table(1), &admin.QueryCfgRequest{WantsShards: new(true), PartitionIndices: []int32{5}})
+	require.Equal(t, long.Partitions[5:6], asked.Partitions)
+	require.Nil(t, asked.EntryOf)
+}

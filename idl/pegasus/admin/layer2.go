@@ -659,11 +659,13 @@ func (p *PartitionConfiguration) String() string {
 //   - AppName
 //   - PartitionIndices
 //   - WantsNumber
+//   - WantsShards
 type QueryCfgRequest struct {
 	AppName          string  `thrift:"app_name,1" db:"app_name" json:"app_name"`
 	PartitionIndices []int32 `thrift:"partition_indices,2" db:"partition_indices" json:"partition_indices"`
 	// unused fields # 3 to 99
 	WantsNumber *bool `thrift:"wants_number,100" db:"wants_number" json:"wants_number,omitempty"`
+	WantsShards *bool `thrift:"wants_shards,101" db:"wants_shards" json:"wants_shards,omitempty"`
 }
 
 func NewQueryCfgRequest() *QueryCfgRequest {
@@ -674,8 +676,20 @@ func (p *QueryCfgRequest) GetAppName() string {
 	return p.AppName
 }
 
+var QueryCfgRequest_WantsShards_DEFAULT bool
+
+func (p *QueryCfgRequest) GetWantsShards() bool {
+	if !p.IsSetWantsShards() {
+		return QueryCfgRequest_WantsShards_DEFAULT
+	}
+	return *p.WantsShards
+}
 func (p *QueryCfgRequest) IsSetWantsNumber() bool {
 	return p.WantsNumber != nil
+}
+
+func (p *QueryCfgRequest) IsSetWantsShards() bool {
+	return p.WantsShards != nil
 }
 
 func (p *QueryCfgRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -715,6 +729,16 @@ func (p *QueryCfgRequest) Read(ctx context.Context, iprot thrift.TProtocol) erro
 		case 100:
 			if fieldTypeId == thrift.BOOL {
 				if err := p.ReadField100(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 101:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField101(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -777,6 +801,15 @@ func (p *QueryCfgRequest) ReadField100(ctx context.Context, iprot thrift.TProtoc
 	return nil
 }
 
+func (p *QueryCfgRequest) ReadField101(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 101: ", err)
+	} else {
+		p.WantsShards = &v
+	}
+	return nil
+}
+
 func (p *QueryCfgRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "query_cfg_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -789,6 +822,9 @@ func (p *QueryCfgRequest) Write(ctx context.Context, oprot thrift.TProtocol) err
 			return err
 		}
 		if err := p.writeField100(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField101(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -850,6 +886,21 @@ func (p *QueryCfgRequest) writeField100(ctx context.Context, oprot thrift.TProto
 	return err
 }
 
+func (p *QueryCfgRequest) writeField101(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetWantsShards() {
+		if err := oprot.WriteFieldBegin(ctx, "wants_shards", thrift.BOOL, 101); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 101:wants_shards: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.WantsShards)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.wants_shards (101) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 101:wants_shards: ", p), err)
+		}
+	}
+	return err
+}
+
 func (p *QueryCfgRequest) String() string {
 	if p == nil {
 		return "<nil>"
@@ -865,6 +916,7 @@ func (p *QueryCfgRequest) String() string {
 //   - Partitions
 //   - TableNumber
 //   - Model
+//   - EntryOf
 type QueryCfgResponse struct {
 	Err            *base.ErrorCode           `thrift:"err,1" db:"err" json:"err"`
 	AppID          int32                     `thrift:"app_id,2" db:"app_id" json:"app_id"`
@@ -874,6 +926,7 @@ type QueryCfgResponse struct {
 	// unused fields # 6 to 99
 	TableNumber *int64  `thrift:"table_number,100" db:"table_number" json:"table_number,omitempty"`
 	Model       *string `thrift:"model,101" db:"model" json:"model,omitempty"`
+	EntryOf     []int32 `thrift:"entry_of,102" db:"entry_of" json:"entry_of,omitempty"`
 }
 
 func NewQueryCfgResponse() *QueryCfgResponse {
@@ -889,6 +942,15 @@ func (p *QueryCfgResponse) GetErr() *base.ErrorCode {
 	return p.Err
 }
 
+var QueryCfgResponse_Model_DEFAULT string
+
+func (p *QueryCfgResponse) GetModel() string {
+	if !p.IsSetModel() {
+		return QueryCfgResponse_Model_DEFAULT
+	}
+	return *p.Model
+}
+
 func (p *QueryCfgResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -899,6 +961,10 @@ func (p *QueryCfgResponse) IsSetTableNumber() bool {
 
 func (p *QueryCfgResponse) IsSetModel() bool {
 	return p.Model != nil
+}
+
+func (p *QueryCfgResponse) IsSetEntryOf() bool {
+	return p.EntryOf != nil
 }
 
 func (p *QueryCfgResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -978,6 +1044,16 @@ func (p *QueryCfgResponse) Read(ctx context.Context, iprot thrift.TProtocol) err
 		case 101:
 			if fieldTypeId == thrift.STRING {
 				if err := p.ReadField101(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 102:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField102(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -1073,6 +1149,28 @@ func (p *QueryCfgResponse) ReadField101(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
+func (p *QueryCfgResponse) ReadField102(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]int32, 0, thrift.PreallocSize(size))
+	p.EntryOf = tSlice
+	for i := 0; i < size; i++ {
+		var _elem11 int32
+		if v, err := iprot.ReadI32(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_elem11 = v
+		}
+		p.EntryOf = append(p.EntryOf, _elem11)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
 func (p *QueryCfgResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "query_cfg_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -1097,6 +1195,9 @@ func (p *QueryCfgResponse) Write(ctx context.Context, oprot thrift.TProtocol) er
 			return err
 		}
 		if err := p.writeField101(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField102(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -1207,6 +1308,29 @@ func (p *QueryCfgResponse) writeField101(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 101:model: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *QueryCfgResponse) writeField102(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetEntryOf() {
+		if err := oprot.WriteFieldBegin(ctx, "entry_of", thrift.LIST, 102); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 102:entry_of: ", p), err)
+		}
+		if err := oprot.WriteListBegin(ctx, thrift.I32, len(p.EntryOf)); err != nil {
+			return thrift.PrependError("error writing list begin: ", err)
+		}
+		for _, v := range p.EntryOf {
+			if err := oprot.WriteI32(ctx, int32(v)); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+			}
+		}
+		if err := oprot.WriteListEnd(ctx); err != nil {
+			return thrift.PrependError("error writing list end: ", err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 102:entry_of: ", p), err)
 		}
 	}
 	return err
@@ -1510,19 +1634,19 @@ func (p *AppInfo) ReadField6(ctx context.Context, iprot thrift.TProtocol) error 
 	tMap := make(map[string]string, thrift.PreallocSize(size))
 	p.Envs = tMap
 	for i := 0; i < size; i++ {
-		var _key12 string
+		var _key14 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_key12 = v
+			_key14 = v
 		}
-		var _val13 string
+		var _val15 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_val13 = v
+			_val15 = v
 		}
-		p.Envs[_key12] = _val13
+		p.Envs[_key14] = _val15
 	}
 	if err := iprot.ReadMapEnd(ctx); err != nil {
 		return thrift.PrependError("error reading map end: ", err)

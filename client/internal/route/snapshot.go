@@ -1,0 +1,85 @@
+package route
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/arionkv/arion/client/internal/wire"
+	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/mux"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// maxPartitions bounds what a reply may make us allocate.
+const maxPartitions = 1 << 20
+
+// Partition is where one partition lives.
+type Partition struct {
+	Leader    *mux.Node // nil = none known
+	Followers []*mux.Node
+}
+
+// Snapshot is one answer of a meta server. It is never changed.
+type Snapshot struct {
+	TableID, Count int32
+	Partitions     []Partition
+	// Number tells this table from others that have had its name, and NameTag makes servers refuse
+	// requests once it has another name. Both are 0 if the meta server does not tell the number.
+	Number  int64
+	NameTag uint32
+	// Model is that of the table; empty if the meta server does not tell it.
+	Model string
+}
+
+// Pick places a partition hash.
+func (s *Snapshot) Pick(hash uint64) int32 { return key.PartitionIndex(hash, s.Count) }
+
+// snapshot validates a meta server's reply and converts it. A partition that the reply omits has no
+// leader.
+func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
+	if q.PartitionCount < 1 || q.PartitionCount > maxPartitions || len(q.Partitions) == 0 {
+		return nil, fmt.Errorf("%w: routing with %d partitions", wire.ErrMalformed, q.PartitionCount)
+	}
+	s := &Snapshot{TableID: q.AppID, Count: q.PartitionCount, Partitions: make([]Partition, q.PartitionCount), Model: q.GetModel()}
+	if q.TableNumber != nil {
+		s.Number, s.NameTag = *q.TableNumber, frame.TagOf(t.name)
+	}
+	entries := make([]Partition, len(q.Partitions))
+	for i, p := range q.Partitions {
+		if p.Pid == nil || p.Pid.PartitionIndex < 0 || p.Pid.PartitionIndex >= s.Count {
+			return nil, fmt.Errorf("%w: routing of partition %v", wire.ErrMalformed, p.Pid)
+		}
+		entries[i] = t.partition(p)
+		s.Partitions[p.Pid.PartitionIndex] = entries[i]
+	}
+	if q.EntryOf != nil && len(q.EntryOf) != len(s.Partitions) {
+		return nil, fmt.Errorf("%w: routing that places %d of %d partitions", wire.ErrMalformed, len(q.EntryOf), s.Count)
+	}
+	for i, entry := range q.EntryOf {
+		if entry < 0 || int(entry) >= len(entries) {
+			return nil, fmt.Errorf("%w: routing of partition %d by entry %d of %d", wire.ErrMalformed, i, entry, len(entries))
+		}
+		s.Partitions[i] = entries[entry]
+	}
+	return s, nil
+}
+
+func (t *Table) partition(p *admin.PartitionConfiguration) (at Partition) {
+	if !p.Primary.IsZero() {
+		at.Leader = t.o.Pool.Node(p.Primary.String())
+	}
+	for _, f := range p.Secondaries {
+		if !f.IsZero() {
+			at.Followers = append(at.Followers, t.o.Pool.Node(f.String()))
+		}
+	}
+	return at
+}
+
+// agrees reports whether two snapshots are of the same table and name the same leaders for the given
+// partitions, which must be those of s.
+func (s *Snapshot) agrees(other *Snapshot, partitions []int32) bool {
+	return s.TableID == other.TableID && s.Number == other.Number && s.Count == other.Count &&
+		!slices.ContainsFunc(partitions, func(i int32) bool { return s.Partitions[i].Leader != other.Partitions[i].Leader })
+}
