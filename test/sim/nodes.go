@@ -142,6 +142,7 @@ func (r *run) removeMeta(s *site, name string) error {
 		state, err := r.metaState(s, addr)
 		return state != "voting", err
 	}
+	s.dismiss(name)
 	if err := r.change(s, leaving, "cluster remove_meta %s", addr); err != nil {
 		return err
 	}

@@ -37,10 +37,11 @@ type site struct {
 	served     map[string]bool // the names that clients have used
 	wrongClock atomic.Bool
 
-	mu       sync.Mutex
-	servers  []string                // those that belong to it now, the oldest first
-	reserved map[string]bool         // what a fault or the operator is busy with
-	engines  map[string]*faulty.Plan // by replica server
+	mu        sync.Mutex
+	servers   []string                // those that belong to it now, the oldest first
+	reserved  map[string]bool         // what a fault or the operator is busy with
+	engines   map[string]*faulty.Plan // by replica server
+	dismissed []string                // meta servers whose removal has been asked for
 }
 
 func (r *run) startSite(name string, metas, replicas int) *site {
@@ -164,11 +165,25 @@ func (s *site) start(names ...string) error {
 		if s.Running(name) {
 			continue
 		}
-		if err := s.TryRestart(name); err != nil {
+		if err := s.TryRestart(name); err != nil && !s.rightlyRefuses(name, err) {
 			return violated("starts", "%s of %s: %v", name, s.name, err)
 		}
 	}
 	return nil
+}
+
+// dismiss notes that the operator removes a meta server from its group.
+func (s *site) dismiss(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dismissed = append(s.dismissed, name)
+}
+
+// rightlyRefuses reports whether a server does not start because it has been removed while it was down.
+func (s *site) rightlyRefuses(name string, err error) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Contains(s.dismissed, name) && strings.Contains(err.Error(), "was taken out of the group")
 }
 
 // engine returns the faults of a replica server's storage engine.
