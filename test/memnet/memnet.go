@@ -36,8 +36,12 @@ type Network struct {
 
 // Run runs a test on a simulated clock that begins in 2030; the year 2000 of synctest is before
 // the epoch of expiry times. It must not run in parallel with other tests.
+//
+// The test runs on one processor. In Go 1.26 the timers of a bubble share one context of the race
+// detector, and the process crashes when two threads fire timers at the same moment.
 func Run(t *testing.T, test func(*testing.T, *Network)) {
 	t.Helper()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	emptyPools()
 	defer emptyPools()
 	synctest.Test(t, func(t *testing.T) {

@@ -195,7 +195,7 @@ func (s *shard) unlink(t *Timer) {
 
 func (w *Wheel) run() {
 	defer close(w.done)
-	alarm := time.NewTimer(0)
+	alarm := time.NewTimer(time.Hour) // the first timer that is armed kicks
 	defer alarm.Stop()
 	var due []*Timer
 	for {
