@@ -119,6 +119,7 @@ func TestReplicaThatMissedALoadGetsASnapshot(t *testing.T) {
 		for _, n := range c.nodes[:2] {
 			eventually(t, "truncated log", n.shard(0).truncated)
 		}
+		time.Sleep(time.Second) // the entry of the load may still be queued for the server that is away
 		away.start()
 		away.open(0)
 		away.awaitCounter("100")
