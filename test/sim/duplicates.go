@@ -74,6 +74,7 @@ func (r *run) switchOver(t *table) error {
 	r.sleep(commandRush / 2) // the former side must refuse these writes
 	t.leave()
 	former := t.place
+	r.left[former], r.left[*t.standby] = true, false
 	t.place, t.standby, t.twoWay, t.named = *t.standby, &former, true, time.Now()
 	// Backups, indexes, shards and database numbers belong to each side.
 	t.archived, t.saved, t.indexed, t.minShards, t.maxShards, t.database = false, span{}, false, 0, 0, 0

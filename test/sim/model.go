@@ -18,13 +18,14 @@ const (
 type model struct {
 	// tables are those in use, and dropped those that can be recalled, by their names in the schedule.
 	tables, dropped map[string]*table
-	changing        *table     // the one that the present step is about; it may be between two names or clusters
-	histories       []*history // of every table that there has been
-	numbers         int        // how many freshNumber has made
+	changing        *table         // the one that the present step is about; it may be between two names or clusters
+	left            map[place]bool // names that a switch has left to a standby, and that no other table can take
+	histories       []*history     // of every table that there has been
+	numbers         int            // how many freshNumber has made
 }
 
 func newModel() model {
-	return model{tables: map[string]*table{}, dropped: map[string]*table{}}
+	return model{tables: map[string]*table{}, dropped: map[string]*table{}, left: map[place]bool{}}
 }
 
 // A place is a name in a cluster.

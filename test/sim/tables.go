@@ -36,7 +36,7 @@ func (r *run) exists(p place, want bool) func() (bool, error) {
 // create takes a name, a model, the number of shards, and whether changes are archived.
 func (r *run) create(a args) error {
 	at := place{r.sites["a"], a[0]}
-	if r.tables[a[0]] != nil {
+	if r.tables[a[0]] != nil || r.left[at] {
 		return errSkipped
 	}
 	envs := "storage.shards=" + a[2]
@@ -100,12 +100,13 @@ func (r *run) drop(t *table, a args) error {
 
 // discard drops a table that the model does not follow.
 func (r *run) discard(p place) error {
+	delete(r.left, p)
 	return r.change(p.site, r.exists(p, false), "drop %s -r 1", p.name)
 }
 
 func (r *run) recall(a args) error {
 	t := r.dropped[a[0]]
-	if t == nil || r.tables[a[0]] != nil {
+	if t == nil || r.tables[a[0]] != nil || r.left[t.place] {
 		return errSkipped
 	}
 	delete(r.dropped, a[0])
@@ -116,10 +117,10 @@ func (r *run) recall(a args) error {
 }
 
 func (r *run) rename(t *table, a args) error {
-	if t.twoWay || r.tables[a[1]] != nil {
+	to := place{t.site, a[1]}
+	if t.twoWay || r.tables[a[1]] != nil || r.left[to] {
 		return errSkipped
 	}
-	to := place{t.site, a[1]}
 	if err := r.move(t.place, to); err != nil {
 		return err
 	}
