@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/replica/engine"
@@ -26,15 +25,10 @@ const (
 // Another goroutine starts when the queue grows long. One also starts when it stands still, so that a slow
 // disk does not hold up the gets of another for long.
 type fetchQueue struct {
-	wg sync.WaitGroup
+	getQueue // its mutex guards the rest
 
-	mu      sync.Mutex
-	passes  []*Pass
-	waiters int
 	watch   *time.Timer // runs while watched
 	watched bool
-	moved   bool // a batch was taken since the watch was set
-	closed  bool
 
 	polling     bool
 	pause, left int // gets that do not poll: after the last failure, and from now on
@@ -56,7 +50,7 @@ func (q *fetchQueue) poll(f engine.Fetch, begin time.Time) (arrived bool) {
 func (q *fetchQueue) beginPoll() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.polling || q.waiters > 0 {
+	if q.polling || q.workers > 0 {
 		return false
 	}
 	if q.left > 0 {
@@ -81,17 +75,17 @@ func (q *fetchQueue) endPoll(arrived bool) {
 func (q *fetchQueue) busy() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.waiters > 0 || q.polling
+	return q.workers > 0 || q.polling
 }
 
 // add queues a get, and returns false if the queue is full or closed.
 func (q *fetchQueue) add(p *Pass) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.closed || len(q.passes) >= maxQueuedForDisk {
+	if !q.pushLocked(p) {
 		return false
 	}
-	if q.passes = append(q.passes, p); len(q.passes) > 2*fetchBatch*q.waiters {
+	if len(q.passes) > 2*fetchBatch*q.workers {
 		q.startWaiterLocked()
 	} else {
 		q.watchLocked()
@@ -100,9 +94,8 @@ func (q *fetchQueue) add(p *Pass) bool {
 }
 
 func (q *fetchQueue) startWaiterLocked() {
-	if q.waiters < diskLookups {
-		q.waiters++
-		q.wg.Go(q.wait)
+	if q.workers < diskLookups {
+		q.startLocked(q.wait)
 	}
 }
 
@@ -143,24 +136,4 @@ func (q *fetchQueue) wait() {
 		b.abandon()
 		b.answer()
 	}
-}
-
-// take fills a batch and returns its length. With 0 the caller is no waiter any more.
-func (q *fetchQueue) take(batch []*Pass) int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	n := copy(batch, q.passes)
-	clear(q.passes[:n])
-	if q.passes, q.moved = q.passes[n:], true; n == 0 {
-		q.waiters--
-	}
-	return n
-}
-
-// close lets queued gets finish.
-func (q *fetchQueue) close() {
-	q.mu.Lock()
-	q.closed = true
-	q.mu.Unlock()
-	q.wg.Wait()
 }

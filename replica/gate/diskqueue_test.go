@@ -41,7 +41,7 @@ func TestOnlyAFastDiskOfAnIdleServerIsPolled(t *testing.T) {
 		require.Equal(t, [2]int{100, 100}, polls(3))
 		require.Equal(t, [2]int{6, 0}, polls(20), "gets 1, 3, 7, 15, 31 and 63")
 		require.Equal(t, [2]int{74, 74}, polls(3), "from get 127 on")
-		q.waiters = 1
+		q.workers = 1
 		require.Equal(t, [2]int{}, polls(3))
 	})
 }

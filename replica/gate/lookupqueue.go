@@ -2,7 +2,6 @@ package gate
 
 import (
 	"runtime"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/internal/machine"
@@ -14,14 +13,7 @@ import (
 // By the time that a batch has asked for its last block, a fast disk has delivered the first. So most gets end on the
 // thread that began them, where the second lookup finds the processor's caches filled by the first. Those whose
 // blocks are late go on to the fetchQueue.
-type lookupQueue struct {
-	wg sync.WaitGroup
-
-	mu      sync.Mutex
-	passes  []*Pass
-	workers int
-	closed  bool
-}
+type lookupQueue struct{ getQueue }
 
 // busy reports whether gets are being looked up.
 func (q *lookupQueue) busy() bool {
@@ -34,13 +26,11 @@ func (q *lookupQueue) busy() bool {
 func (q *lookupQueue) add(p *Pass) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.closed || len(q.passes) >= maxQueuedForDisk {
+	if !q.pushLocked(p) {
 		return false
 	}
-	q.passes = append(q.passes, p)
 	if q.workers == 0 || len(q.passes) >= fetchBatch && q.workers < machine.Processors() {
-		q.workers++
-		q.wg.Go(q.work)
+		q.startLocked(q.work)
 	}
 	return true
 }
@@ -61,24 +51,4 @@ func (q *lookupQueue) work() {
 		runtime.Gosched() // to the goroutines that send the replies
 	}
 	b.abandon()
-}
-
-// take fills a batch and returns its length. With 0 the caller is no worker any more.
-func (q *lookupQueue) take(batch []*Pass) int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	n := copy(batch, q.passes)
-	clear(q.passes[:n])
-	if q.passes = q.passes[n:]; n == 0 {
-		q.workers--
-	}
-	return n
-}
-
-// close lets queued gets finish, or reach the fetchQueue.
-func (q *lookupQueue) close() {
-	q.mu.Lock()
-	q.closed = true
-	q.mu.Unlock()
-	q.wg.Wait()
 }
