@@ -211,6 +211,10 @@ bench-disk: setup ## measure a table larger than memory beside fio and db_bench 
 bench-backup: build ## compare the p99 of gets with and without a backup (2 minutes)
 	go run -trimpath ./test/bench/backup
 
+.PHONY: bench-split
+bench-split: build ## measure the longest call while a shard splits (1 minute)
+	go run -trimpath ./test/bench/split
+
 .PHONY: bench-guard
 bench-guard: setup ## compare throughput with the last release
 	@scripts/bench-guard.sh
