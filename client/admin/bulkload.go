@@ -41,7 +41,8 @@ type BulkLoad = ops.TableLoad
 
 // StartBulkLoad loads a folder that pegasus-spark has written into a table, while that serves. The
 // servers read the files at url themselves. dataVersion is 1, or 0 for files made for Pegasus 1.x.
-// WaitStarted waits for the load.
+// WaitStarted waits for the load. After an unknown outcome, look at BulkLoads before starting again: a
+// second load would overwrite what has been written since the first.
 func (a *Admin) StartBulkLoad(ctx context.Context, table, url string, dataVersion int) error {
 	_, err := a.MetaCommand(ctx, "bulk_load.start", table, setting.BulkLoad{URL: url, DataVersion: dataVersion}.String())
 	return blameURL(err, url)

@@ -72,10 +72,11 @@ func (q askingForCodes) Write(ctx context.Context, p thrift.TProtocol) error {
 }
 
 // MetaCommand runs a text command on a meta server, the leader if it is known; any other passes it
-// on. One that does not answer gets only a part of Options.Timeout while there are others to ask.
+// on.
 //
-// If a reply is lost, a command that can be repeated without harm is sent to the next server. If that
-// server refuses it, IsUnknownOutcome is true of the error.
+// A command that can be repeated without harm is sent to the next server if there is no reply within a
+// third of Options.Timeout. If that server refuses it, IsUnknownOutcome is true of the error. Any other
+// command is carried out at most once, and has the whole timeout for its reply.
 func (a *Admin) MetaCommand(ctx context.Context, command string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout()) // that of the caller may be the wait for a job
 	defer cancel()
@@ -86,7 +87,7 @@ func (a *Admin) MetaCommand(ctx context.Context, command string, args ...string)
 	var last error
 	for i, addr := range servers {
 		one, stop := ctx, func() {}
-		if i < len(servers)-1 {
+		if i < len(servers)-1 && ops.Repeatable(command) {
 			one, stop = context.WithTimeout(ctx, a.timeout()/3)
 		}
 		text, err := a.Command(one, addr, command, args...)

@@ -90,6 +90,24 @@ func TestSplitIsSentOnce(t *testing.T) {
 	})
 }
 
+func TestJobsAreStartedOnce(t *testing.T) {
+	for _, command := range []string{"shard.split", "bulk_load.start", "backup.create"} {
+		onFake(t, command+" whose answer is lost", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+			answerText(fake, "started again")
+			fake.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: fake.Meta(0)}, 0, fakekv.Action{Silence: true})
+			_, err := c.MetaCommand(t.Context(), command)
+			require.True(t, IsUnknownOutcome(err), "%v", err)
+		})
+		onFake(t, command+" whose answer is late", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+			answerText(fake, "started again")
+			fake.Script(fakekv.Match{RPC: frame.RPCCLICall, Node: fake.Meta(0)}, 0, fakekv.Action{Delay: c.timeout() / 2, Reply: &base.String{V: "started"}})
+			text, err := c.MetaCommand(t.Context(), command)
+			require.NoError(t, err)
+			require.Equal(t, "started", text)
+		})
+	}
+}
+
 func TestMetaServersThatACommandReaches(t *testing.T) {
 	onFake(t, "the known ones, for a user who may not see the others", func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
 		fake.Script(fakekv.Match{RPC: frame.RPCClusterInfo}, 0, fakekv.Action{Error: "ERR_ACL_DENY"})

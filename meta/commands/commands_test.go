@@ -279,6 +279,14 @@ func TestSplitIsForwardedAgainOnlyIfItWasNotExecuted(t *testing.T) {
 	forwardingTo(t, code.Errorf(code.Busy, "deposed"), "split").Says("shard.split a.0")
 }
 
+func TestLoadsAndBackupsAreForwardedOnce(t *testing.T) {
+	for _, line := range []string{"bulk_load.start a {}", "backup.create once file:b every=- keep=2"} {
+		l := forwardingTo(t, rpc.ErrConnectionLost, "started again")
+		l.Refuses(line, ops.OutcomeUnknown)
+		require.Len(t, l.Calls, 1, line)
+	}
+}
+
 // The repetition may be refused just because the first attempt has succeeded.
 func TestRefusalAfterALostAnswerStaysInDoubt(t *testing.T) {
 	forwardingTo(t, rpc.ErrConnectionLost, "error: no node").Refuses("node.forget n", ops.OutcomeUnknown)
