@@ -232,9 +232,10 @@ func (c *Client) NodeCall(ctx context.Context, addr, rpc string, arg, reply Mess
 		return ErrClosed
 	}
 	request := wire.AppendRequest(nil, rpc, arg)
-	if rpc == frame.RPCQueryDiskInfo {
-		// Without the mark of this client, the reply names a doubled table by the id that Pegasus's tools know.
-		frame.SetRoute(request, frame.Route{})
+	if rpc == frame.RPCQueryDiskInfo || rpc == frame.RPCCLICall {
+		// Without the mark of this client, the reply names a doubled table by the id that Pegasus's tools know,
+		// and a meta server does not believe the timeout of a command.
+		frame.SetRoute(request, frame.Route{TimeoutMS: route.TimeoutMS(ctx)})
 	}
 	r, err := c.pool.Call(ctx, addr, request)
 	if err != nil {

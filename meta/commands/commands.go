@@ -91,7 +91,7 @@ func (s *Server) accept(req *rpc.Request) {
 		return
 	}
 	if !s.Go(func(ctx context.Context) {
-		answer := s.call(events.WithActor(ctx, s.ActorOf(req)), q, codes)
+		answer := s.call(dispatch.WithPatience(events.WithActor(ctx, s.ActorOf(req)), &req.Header), q, codes)
 		e.Err = remotecmd.Outcome(answer)
 		s.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: answer})

@@ -37,9 +37,12 @@ type Call struct {
 }
 
 // OnLeader serves c here if this server leads, and forwards it otherwise. It tries until a leader has
-// answered or ctx ends. The error is that of Serve, ErrUnanswered, or has the code fault.Unavailable.
-// lost reports that an earlier attempt of a repeatable call may have been carried out.
+// answered, ctx ends or the sender gives up (see WithPatience). The error is that of Serve, ErrUnanswered,
+// or has the code fault.Unavailable. lost reports that an earlier attempt of a repeatable call may have
+// been carried out.
 func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error) {
+	awaited, cancel := whileAwaited(ctx)
+	defer cancel()
 	for {
 		changed := d.Group.Changed()
 		switch addr, self := d.LeaderAddress(); {
@@ -50,7 +53,7 @@ func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error
 				return lost, err
 			}
 		case addr != "":
-			switch err := d.Caller.Call(ctx, addr, c.Name+Forwarded, &Envelope{Request: c.Arg, Actor: events.Actor(ctx)}, c.NewReply()); {
+			switch err := d.Caller.Call(awaited, addr, c.Name+Forwarded, &Envelope{Request: c.Arg, Actor: events.Actor(ctx)}, c.NewReply()); {
 			case err == nil:
 				return lost, nil
 			case errors.Is(err, rpc.ErrUnreachable) || code.Of(err) == code.Busy: // it was not executed
@@ -60,7 +63,7 @@ func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error
 				lost = true
 			}
 		}
-		if !api.Pause(ctx, changed) {
+		if !api.Pause(awaited, changed) {
 			if addr, self := d.LeaderAddress(); addr != "" && !self {
 				return lost, fault.Errorf(fault.Unavailable, "the leading meta server %s %w", addr, ErrUnreachable)
 			}

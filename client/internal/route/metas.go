@@ -139,10 +139,16 @@ func notLeading(c code.Code) bool {
 // encode makes a request that has the time left in it, as a hint to the server.
 func encode(ctx context.Context, rpc string, arg frame.Message) []byte {
 	request := wire.AppendRequest(nil, rpc, arg)
-	ms := int64(0)
-	if at, ok := ctx.Deadline(); ok {
-		ms = min(max(1, time.Until(at).Milliseconds()), 1<<30)
-	}
-	frame.SetRoute(request, frame.Route{TimeoutMS: int32(ms)})
+	frame.SetRoute(request, frame.Route{TimeoutMS: TimeoutMS(ctx)})
 	return request
+}
+
+// TimeoutMS is the time left for the header of a request, or 0 if there is no deadline. It is rounded up,
+// so that a server does not give up before the caller does.
+func TimeoutMS(ctx context.Context) int32 {
+	at, ok := ctx.Deadline()
+	if !ok {
+		return 0
+	}
+	return int32(min(max(0, time.Until(at).Milliseconds())+1, 1<<30))
 }

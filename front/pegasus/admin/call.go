@@ -96,7 +96,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 	} else if !s.Go(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(events.WithActor(ctx, s.ActorOf(req)), m.timeout)
 		defer cancel()
-		send(s.answer(ctx, m, q))
+		send(s.answer(dispatch.WithPatience(ctx, &req.Header), m, q))
 	}) {
 		send(s.finish(m, m.newReply(), fault.Errorf(fault.Busy, "the meta server has too much to do")))
 	}
