@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion/fault"
@@ -53,7 +54,7 @@ func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error
 				return lost, err
 			}
 		case addr != "":
-			switch err := d.Caller.Call(awaited, addr, c.Name+Forwarded, &Envelope{Request: c.Arg, Actor: events.Actor(ctx)}, c.NewReply()); {
+			switch err := d.forward(awaited, addr, changed, c); {
 			case err == nil:
 				return lost, nil
 			case errors.Is(err, rpc.ErrUnreachable) || code.Of(err) == code.Busy: // it was not executed
@@ -68,6 +69,44 @@ func (d *Dispatcher) OnLeader(ctx context.Context, c Call) (lost bool, err error
 				return lost, fault.Errorf(fault.Unavailable, "the leading meta server %s %w", addr, ErrUnreachable)
 			}
 			return lost, fault.Errorf(fault.Unavailable, "no meta server leads")
+		}
+	}
+}
+
+// formerLeaderGrace is how long a server that has been replaced as leader may still take to answer. One
+// that has handed over does so at once.
+const formerLeaderGrace = 500 * time.Millisecond
+
+// forward sends c to the leader at addr. It gives up soon after another server has become leader. A frozen
+// server keeps its connections open, and the pool takes as long to notice that as clients wait in all.
+func (d *Dispatcher) forward(ctx context.Context, addr string, changed <-chan struct{}, c Call) error {
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watcher.Go(func() {
+		defer cancel()
+		if d.awaitOtherLeader(ctx, addr, changed) {
+			select {
+			case <-time.After(formerLeaderGrace):
+			case <-ctx.Done():
+			}
+		}
+	})
+	return d.Caller.Call(ctx, addr, c.Name+Forwarded, &Envelope{Request: c.Arg, Actor: events.Actor(ctx)}, c.NewReply())
+}
+
+// awaitOtherLeader reports whether a server other than that at addr became leader before ctx ended.
+func (d *Dispatcher) awaitOtherLeader(ctx context.Context, addr string, changed <-chan struct{}) bool {
+	for {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+		changed = d.Group.Changed()
+		if now, _ := d.LeaderAddress(); now != "" && now != addr {
+			return true
 		}
 	}
 }

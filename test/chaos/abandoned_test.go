@@ -15,6 +15,27 @@ import (
 	"github.com/arionkv/arion/test/memnet"
 )
 
+// The leading meta server falls silent without closing its connections, while a follower passes a
+// request on to it. The follower must turn to the new leader instead of waiting for the old one.
+func TestRequestFollowsTheMetaLeader(t *testing.T) {
+	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
+		c := w.Start(cluster.Options{Metas: 3, Replicas: 1})
+		a := admin.New(c.Connect())
+		info, err := a.ClusterInfo(t.Context())
+		require.NoError(t, err)
+		leader := slices.Index(c.Metas(), info.Get("primary_meta_server"))
+		follower := c.Metas()[(leader+1)%3]
+		_, err = a.Command(t.Context(), follower, "meta.list") // opens the connection to the leader
+		require.NoError(t, err)
+
+		w.Net.Partition([]*memnet.Host{c.Host(c.MetaNames()[leader])}, []*memnet.Host{c.Host(c.MetaNames()[(leader+1)%3]), c.Host(c.MetaNames()[(leader+2)%3])})
+		began := time.Now()
+		_, err = a.Command(t.Context(), follower, "meta.list")
+		require.NoError(t, err)
+		require.Less(t, time.Since(began), 3*time.Second, "in virtual time")
+	})
+}
+
 // A meta server that is cut off gets two requests, and their sender gives up. When the network has
 // healed, it must not carry them out behind the operator's back.
 func TestAbandonedRequestsAreDropped(t *testing.T) {
