@@ -32,6 +32,8 @@ const (
 	ExitInterrupted = 130 // Ctrl-C
 )
 
+const askForRight = "whoami shows who you are logged in as; an administrator can give you the right with grant"
+
 // remedies says, for each error a caller can tell apart, which exit status it
 // has and what to try. The first that matches counts.
 var remedies = []struct {
@@ -46,7 +48,7 @@ var remedies = []struct {
 	{client.ErrBusy, ExitBusy, "repeat the command in a moment"},
 	{client.ErrOverloaded, ExitBusy, "repeat the command in a moment"},
 	{client.ErrDiskFull, ExitBusy, "node disk shows the disks; free space or add a node"},
-	{client.ErrDenied, ExitRefused, "whoami shows who you are logged in as; an administrator can give you the right with grant"},
+	{client.ErrDenied, ExitRefused, askForRight},
 	{client.ErrDisabled, ExitRefused, "envs get shows what is switched off for the table; after dup switch, write to the other cluster"},
 	{client.ErrTimeout, ExitUnreachable, "node list shows which nodes are alive; timeout <ms> gives more time"},
 	{client.ErrUnavailable, ExitUnreachable, "node list shows which nodes are alive, and shard list which of them lead"},
@@ -118,6 +120,9 @@ func failureOfCall(e *client.Error) render.Failure {
 	if e.Cause != nil {
 		f.Cause += ": " + e.Cause.Error()
 	}
+	if e.Code == code.ACLDeny && e.Cause == nil {
+		f.Cause += ": you lack the right to do this on the table " + e.Table
+	}
 	if e.Code == code.HandlerNotFound && e.Node == "" {
 		f.Try = NotMeta
 	}
@@ -157,6 +162,10 @@ var refusals = []struct {
 }{
 	{ops: "start-compaction query-compaction double-partitions propose detect-hotkey diagnose",
 		fits: answered(code.ServiceNotActive), try: "server_info shows the versions: this server does not offer it", exit: ExitFailed},
+	{fits: func(e *admin.Error) bool { return e.Code == code.ACLDeny && e.Hint == "" },
+		cause: "you lack a right that this command needs", try: askForRight},
+	{ops: "remote-command", fits: func(e *admin.Error) bool { return silent(e) && errors.Is(e, context.DeadlineExceeded) },
+		cause: "no answer came in time", try: "repeat the command; does the server at TARGET run? node list and cluster metas show who is alive"},
 	{ops: "remote-command status query-disks detect-hotkey",
 		fits: silent, try: "does the server at TARGET run? node list and cluster metas show who is alive"},
 	{fits: silent, try: "check --meta: do the meta servers run? doctor tells which answer"},
@@ -281,6 +290,8 @@ func other(err error, verb string) render.Failure {
 		f.Try = "add --as <new_name>; table rename swaps the names afterwards"
 	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(f.Cause, "client options:"):
 		f.Try = "check --cert and ARION_CERT: they name a directory that arion cert client has made, or a file ca.crt"
+	case code.Of(err) == code.Unauthenticated:
+		f.Cause, f.Try = "the servers do not accept this user and password, or this token", "check --user and its password, or ARION_TOKEN; an administrator can set a new password with user passwd"
 	case errors.Is(err, client.ErrNeedsTLS):
 		f.Cause, f.Try = "a token or password is sent over TLS only, and no authority is given to verify the servers", "add --cert ca.crt, or set ARION_CERT"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(x509.UnknownAuthorityError)):
@@ -375,7 +386,9 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "check whether it took effect before you repeat it", Exit: ExitInDoubt}
 	}
 	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
-	if refusedAsAnonymous(e) {
+	if errors.Is(e, client.ErrDenied) {
+		f.Exit, f.Try = remedy(e)
+	} else if refusedAsAnonymous(e) { // from a server that sends no codes
 		f.Try = logIn
 	} else if errors.Is(e, admin.ErrNotReady) {
 		f.Try = "repeat the command in a moment; cluster metas shows which meta server leads"

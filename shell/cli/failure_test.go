@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,8 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/idl/pegasus/code"
 )
 
 // The operations are those that package admin names.
@@ -41,5 +44,24 @@ func TestAdviceFitsTheRefusal(t *testing.T) {
 		f := failureOf(&admin.Refusal{Text: "no", Code: c}, "cluster status")
 		require.Contains(t, f.Try, advice)
 		require.Equal(t, ExitFailed, f.Exit)
+	}
+}
+
+func TestEveryLackOfRightsExitsWith5(t *testing.T) {
+	wrongPassword := fmt.Errorf("open client: %w: %w", client.ErrDenied, &code.Error{Code: code.Unauthenticated})
+	for _, tc := range []struct {
+		err        error
+		cause, try string
+	}{
+		{&admin.Refusal{Text: "the user shop lacks the right grant", Code: fault.Denied}, "shop lacks", "with grant"},
+		{&admin.Refusal{Text: "the user anonymous lacks the right grant", Code: fault.Denied}, "anonymous lacks", "ARION_CERT"},
+		{&admin.Error{Op: "list-nodes", Kind: client.ErrDenied, Code: code.ACLDeny}, "you lack a right", "with grant"},
+		{&client.Error{Op: "set", Table: "users", Kind: client.ErrDenied, Code: code.ACLDeny}, "on the table users", "with grant"},
+		{wrongPassword, "do not accept this user", "user passwd"},
+	} {
+		f := failureOf(tc.err, "grant")
+		require.Equal(t, ExitRefused, f.Exit, tc.err)
+		require.Contains(t, f.Cause, tc.cause)
+		require.Contains(t, f.Try, tc.try)
 	}
 }
