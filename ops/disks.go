@@ -169,7 +169,7 @@ func (d *doctor) usage(n *Node) string {
 	for _, u := range uses {
 		rest -= u.bytes
 	}
-	uses = append(uses, diskUse{"kept changes and other files", rest})
+	uses = append(uses, diskUse{"other programs' files or kept changes", rest})
 	slices.SortFunc(uses, func(a, b diskUse) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), strings.Compare(a.name, b.name)) })
 	var texts []string
 	for _, u := range uses {

@@ -19,7 +19,7 @@ func TestDoctorSaysWhatTakesTheSpace(t *testing.T) {
 	found := Findings(c, c)
 	require.Len(t, found, 2)
 	require.Contains(t, found[0].Evidence,
-		"used by the dropped table old 400 MB, the trash 200 MB, kept changes and other files 150 MB, table temp 100 MB, the raft log 50 MB")
+		"used by the dropped table old 400 MB, the trash 200 MB, other programs' files or kept changes 150 MB, table temp 100 MB, the raft log 50 MB")
 	require.Contains(t, found[1].What, "compactions lack disk space")
 }
 

@@ -60,6 +60,8 @@ func TestOverdue(t *testing.T) {
 
 func TestPercent(t *testing.T) {
 	require.Equal(t, -1, Progress{}.Percent())
+	require.Equal(t, -1, Progress{Shards: 4, Finished: 2, Done: 1000, Total: 1000}.Percent())
+	require.Equal(t, 100, Progress{Shards: 4, Finished: 4, Done: 1000, Total: 1000}.Percent())
 	require.Equal(t, 99, Progress{Done: 999, Total: 1000}.Percent())
 }
 

@@ -14,7 +14,7 @@ type Progress struct {
 
 // Percent is how much of it is done; -1 before that is known.
 func (p Progress) Percent() int {
-	if p.Total == 0 {
+	if p.Total == 0 || p.Done == p.Total && p.Finished < p.Shards { // the others may not have begun
 		return -1
 	}
 	return int(100 * p.Done / p.Total)

@@ -55,7 +55,7 @@ func (s *Service) EnterPlan(ctx context.Context, state *catalog.State, p plan.Pl
 			return "", storeError(err)
 		}
 		if old.Run != "" {
-			return "", fault.Errorf(fault.WrongState, "plan refused: %q is making backup %s now: wait, or cancel it", p.Name, old.Run)
+			return "", fault.Errorf(fault.WrongState, "plan refused: %q is making backup %s now: wait, or cancel it; a plan of another name can run beside it", p.Name, old.Run)
 		}
 		p.Last = old.Last
 	}
