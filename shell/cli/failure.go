@@ -386,11 +386,12 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 		return render.Failure{What: verb + ": no outcome", Code: "IN_DOUBT", Cause: e.Text, Try: "check whether it took effect before you repeat it", Exit: ExitInDoubt}
 	}
 	f := render.Failure{What: verb + ": the server refused", Code: "REFUSED_BY_SERVER", Cause: e.Text, Try: e.Try, Exit: ExitFailed}
-	if errors.Is(e, client.ErrDenied) {
+	switch {
+	case errors.Is(e, client.ErrDenied):
 		f.Exit, f.Try = remedy(e)
-	} else if refusedAsAnonymous(e) { // from a server that sends no codes
+	case refusedAsAnonymous(e): // from a server that sends no codes
 		f.Try = logIn
-	} else if errors.Is(e, admin.ErrNotReady) {
+	case errors.Is(e, admin.ErrNotReady):
 		f.Try = "repeat the command in a moment; cluster metas shows which meta server leads"
 	}
 	if verb != "remote_command" {
