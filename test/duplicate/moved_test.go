@@ -1,6 +1,7 @@
 package duplicate
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -33,7 +34,7 @@ func TestReceiverHasSplitAndMoved(t *testing.T) {
 			if now := b.shards()[1]; now.Leader == b.Addr(other) && !slices.Contains(now.Followers, parent) {
 				return nil
 			}
-			return fmt.Errorf("not yet: %v", b.admin.Propose(t.Context(), child, true,
+			return errors.Join(errors.New("it has not moved yet"), b.admin.Propose(t.Context(), child, true,
 				admin.Step{Kind: admin.StepCopy, Node: b.Addr(other)}, admin.Step{Kind: admin.StepRemove, Node: parent}))
 		})
 
