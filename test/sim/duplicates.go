@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +29,7 @@ func (r *run) sends(p place, want bool) func() (bool, error) {
 
 // pause may leave the standby with parts of transactions. Then `dup torn` must not call it whole.
 func (r *run) pause(t *table) error {
-	t.paused = true
+	t.paused, t.metasAtPause = true, t.standby.site.Metas()
 	if err := r.must(t.site, "dup pause %s", t.name); err != nil || t.model != bins {
 		return err
 	}
@@ -48,6 +49,12 @@ func (r *run) resume(t *table, _ args) error {
 		return errSkipped
 	}
 	t.paused = false
+	// A paused sender does not learn of new meta servers, so the manual has the operator name them.
+	if now := t.standby.site.Metas(); !slices.ContainsFunc(now, func(addr string) bool { return slices.Contains(t.metasAtPause, addr) }) {
+		if err := r.must(t.site, "dup move %s %s", t.name, strings.Join(now, ",")); err != nil {
+			return err
+		}
+	}
 	return r.must(t.site, "dup resume %s", t.name)
 }
 

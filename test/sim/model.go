@@ -55,7 +55,9 @@ type table struct {
 
 	standby *place
 	paused  bool
-	twoWay  bool // the standby sends its changes back
+	// metasAtPause are the meta servers that the standby's cluster had when the duplication was paused.
+	metasAtPause []string
+	twoWay       bool // the standby sends its changes back
 
 	pace               pace
 	clients, followers *crew
