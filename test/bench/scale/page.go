@@ -181,8 +181,7 @@ A load ends after five minutes at the latest; the remarks then say how many reco
 		step: "connections", title: "Connections",
 		text: `The same 2,000 calls in flight are spread over more and more connections. Calls on one
 connection share system calls. With 2,000 connections, each call needs its own.
-Each connection has a client of its own. On two processors, 2,000 of these can take so much time
-from the server and from each other that calls time out.`,
+Each connection has a client of its own, and these take much of the processors from the server.`,
 		pictures: []picture{
 			{file: "connections", title: "Throughput and connections", x: logX("connections", chart.Count), y: callAxis, lines: runLines(perSecond, "get", "put")},
 			{file: "connections-p99", title: "Latency and connections", x: logX("connections", chart.Count), y: p99Axis, lines: runLines(p99, "get", "put")},
