@@ -18,7 +18,7 @@ TEST_TAGS := invariants
 TEST_TIMEOUT ?= 10m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
 # the machine idle; many more starve their elections.
-TEST_JOBS    ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)))
+TEST_JOBS    ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
 FUZZ_TIME    ?= 20s
 # Where `make run` keeps its data, and its first port; empty = 34601, or that of the data.
 DIR  ?= data/onebox

@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 
 # These mostly wait for real servers. They start first, so that packages which only compute run
 # beside them; at the end of the list they would leave the processors idle.
-waiting=(./test/chaos ./test/split ./test/released ./test/console ./test/backup ./test/duplicate ./test/oxia ./test/wire)
+waiting=(./test/chaos ./test/split ./test/released)
 
 # Neither the code nor the tests of these packages start a goroutine. The race detector would
 # find nothing in them, and make them several times slower.
@@ -23,8 +23,7 @@ uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.
 # What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets.
 slow='/arion/(test/|cmd/|replica/(engine/rocks|gate|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|oxia|redis)$|shell$)'
 
-# Linking the test programs is a quarter of the work. It gives way to the tests that are running.
-run() { scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- -vet=off -toolexec nice "$@"; }
+run() { scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- -vet=off "$@"; }
 
 mode=${1:-}
 shift || true
