@@ -34,7 +34,7 @@ const (
 	every     = 5 * time.Second
 	// pause follows an error.
 	pause = 10 * time.Second
-	// soon is the pause while a shard has not yet begun to keep its changes.
+	// soon is the pause while a shard has not yet begun to keep its changes, or may not be read.
 	soon = time.Second
 )
 
@@ -43,6 +43,7 @@ type Source interface {
 	MarkedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
 	ChangesBegin() (cut uint64, from feed.Position)
 	PushClock(done func(error))
+	ReadBarrier(done func(error))
 	Slots() key.Slots
 }
 
@@ -126,6 +127,12 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 		return err
 	}
 	for ctx.Err() == nil {
+		// A leader that is still replaying its log, or has been replaced, knows less than the stored
+		// head says. Its head would take back moments to which a restore was possible.
+		if wait.Callback(ctx, t.Source.ReadBarrier) != nil {
+			wait.Sleep(ctx, soon)
+			return nil
+		}
 		out, err := r.next(t, s, &head)
 		if errors.Is(err, kv.ErrDenied) { // they are kept from the next entry on
 			wait.Sleep(ctx, soon)

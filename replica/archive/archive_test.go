@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,6 +88,8 @@ func (s *shardOf) PushClock(done func(error)) {
 	s.mu.Unlock()
 	done(nil)
 }
+
+func (s *shardOf) ReadBarrier(done func(error)) { done(nil) }
 
 func (s *shardOf) Slots() key.Slots { return s.slots }
 
@@ -410,6 +413,59 @@ func TestOverlappingLeadersArchiveEachChange(t *testing.T) {
 			got, err := versions(t, at, backup.Shard{Slots: whole}, 0, 1000)
 			require.NoError(t, err, "seed %d", seed)
 			require.Equal(t, want, got, "seed %d", seed)
+		})
+	}
+}
+
+// outdated is a replica that takes itself for the leader, but can no longer or not yet prove it.
+type outdated struct {
+	*shardOf
+	unproven atomic.Bool
+}
+
+func (s *outdated) PushClock(done func(error)) {
+	if s.unproven.Load() {
+		done(kv.ErrNotLeader)
+		return
+	}
+	s.shardOf.PushClock(done)
+}
+
+func (s *outdated) ReadBarrier(done func(error)) {
+	if s.unproven.Load() {
+		done(kv.ErrNotLeader)
+		return
+	}
+	done(nil)
+}
+
+func TestOutdatedLeaderDoesNotShortenTheArchive(t *testing.T) {
+	for name, ledBefore := range map[string]bool{"replaying its log": false, "replaced": true} {
+		archived(t, func(r *Runner, open func(string) (store.Store, error)) {
+			at, err := open("file:x")
+			require.NoError(t, err)
+			series := backup.Series{Table: 5, History: history}
+			s := &outdated{shardOf: &shardOf{slots: whole, from: 1, now: 10}}
+			led := []Target{{Table: 5, URL: "file:x", Source: s}}
+			if ledBefore {
+				r.Tick(led)
+				synctest.Wait()
+			}
+			s.unproven.Store(true)
+			later := backup.Head{Slots: whole, Version: 100, UntilMS: 101}
+			require.NoError(t, series.SetHead(t.Context(), at, later))
+			r.Tick(led)
+			pass(2 * every)
+			head, err := series.Head(t.Context(), at)
+			require.NoError(t, err)
+			require.Equal(t, later, head, name)
+
+			s.write(200)
+			s.unproven.Store(false)
+			pass(soon)
+			got, err := versions(t, at, backup.Shard{Slots: whole}, 0, 200)
+			require.NoError(t, err, name)
+			require.Equal(t, []uint64{200}, got, name)
 		})
 	}
 }
