@@ -61,6 +61,7 @@ type Pass struct {
 
 	diskState
 	afforded bool // the memory for a large record is reserved
+	unparked bool // it waits for a split, and has been tried at least once since
 
 	readSec uint32 // the time by which a query has judged expiry
 	buf     []byte // stored bytes of a get

@@ -28,7 +28,9 @@ const (
 type parked struct {
 	// busy says that a goroutine is seeing to them. Written under mu.
 	busy atomic.Bool
-	wg   sync.WaitGroup
+	// refusals counts the requests that were parked because a shard had refused them.
+	refusals atomic.Uint64
+	wg       sync.WaitGroup
 
 	mu     sync.Mutex
 	passes []*Pass
@@ -41,7 +43,11 @@ type parked struct {
 func (p *Pass) park(err error) bool {
 	moved := errors.Is(err, kv.ErrForeign) && p.replica.HandsOver(p.slot)
 	early := errors.Is(err, kv.ErrNotLeader) && p.replica.TakesOver()
-	return (moved || early) && p.gate.parked.add(p)
+	if !moved && !early {
+		return false
+	}
+	p.gate.parked.refusals.Add(1)
+	return p.gate.parked.add(p)
 }
 
 // parkBehindOthers parks a write that would overtake those which have waited for its shard.
@@ -66,20 +72,25 @@ func (q *parked) add(p *Pass) bool {
 
 // run lets requests go on in the order of their arrival, until none is left.
 //
-// Once a request has to keep waiting, all later ones for the same table wait too, so that parked
-// writes are not reordered.
+// Once a request has to keep waiting, or is refused and comes back, all later ones for the same table
+// wait too, so that parked writes are not reordered. No request is tried twice without a pause.
 func (q *parked) run() {
 	for waiting := q.takeAll(nil); len(waiting) > 0; waiting = q.takeAll(waiting) {
+		if slices.ContainsFunc(waiting, func(p *Pass) bool { return p.unparked }) {
+			time.Sleep(parkedPoll)
+		}
 		slices.SortStableFunc(waiting, func(a, b *Pass) int { return a.begin.Compare(b.begin) })
 		blocked := map[int32]bool{} // tables; a child may get ready in the middle of this round
 		waiting = slices.DeleteFunc(waiting, func(p *Pass) bool {
 			table := p.Table // p is not ours any more once it has gone on
-			blocked[table] = blocked[table] || !p.unpark()
-			return !blocked[table]
+			if blocked[table] {
+				return false
+			}
+			refusals := q.refusals.Load()
+			gone := p.unpark()
+			blocked[table] = !gone || q.refusals.Load() != refusals
+			return gone
 		})
-		if len(waiting) > 0 {
-			time.Sleep(parkedPoll)
-		}
 	}
 }
 
@@ -98,12 +109,11 @@ func (q *parked) takeAll(waiting []*Pass) []*Pass {
 // returns false if the split is still in progress. The checks of admit are not repeated, so quota
 // and throttle are charged only once.
 func (p *Pass) unpark() bool {
+	p.unparked = true
 	if route := p.gate.host.Route(p.Table); route != nil && route.At(p.slot) != nil {
 		p.replica = route.At(p.slot)
 	}
 	switch serves, soon := prospect(p.replica, p.slot); {
-	case serves && p.Op.Write() && p.replica.TakesOver() && !p.replica.TakesWrites():
-		return false // it would be refused and parked again, and the writes behind it might not
 	case serves:
 		p.submit(false)
 	case soon:

@@ -108,12 +108,6 @@ func (q *queue) idle() bool {
 	return q.refusal == nil && len(q.writes) == 0
 }
 
-func (q *queue) isOpen() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.refusal == nil
-}
-
 func (q *queue) signal() { notify(q.wake) }
 
 // take moves the oldest writes, at most maxOps of them and about maxBytes, to

@@ -108,9 +108,6 @@ func (p *Shard) TakesOver() bool {
 	return l.term <= firstTerm && (l.mine || l.leader == 0) && time.Since(p.born) < HandoverTime && !isClosed(p.closing)
 }
 
-// TakesWrites reports whether writes are accepted. That begins a moment after Leading does.
-func (p *Shard) TakesWrites() bool { return p.proposer.queue.isOpen() }
-
 // LedFromSplit reports whether this replica was created by a split when it was opened, as the
 // member that is meant to lead first.
 func (p *Shard) LedFromSplit() bool { return !p.born.IsZero() && p.replicaID == 1 }
