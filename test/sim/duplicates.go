@@ -27,6 +27,16 @@ func (r *run) sends(p place, want bool) func() (bool, error) {
 	}
 }
 
+// receivesDuplicates reports whether the other cluster sends a table to this one.
+func (r *run) receivesDuplicates(s *site) bool {
+	for _, t := range r.tables {
+		if t.standby != nil && (t.standby.site == s || t.twoWay) {
+			return true
+		}
+	}
+	return false
+}
+
 // pause may leave the standby with parts of transactions. Then `dup torn` must not call it whole.
 func (r *run) pause(t *table) error {
 	t.paused, t.metasAtPause = true, t.standby.site.Metas()
@@ -91,9 +101,12 @@ func (r *run) switchOver(t *table) error {
 
 // replaceStandby gives the standby's name to a new, empty table. The sender must copy anew.
 func (r *run) replaceStandby(t *table) error {
+	former := place{t.standby.site, r.freshName("former")}
 	return inOrder(
 		func() error { return r.endWayBack(t) },
-		func() error { return r.move(*t.standby, place{t.standby.site, r.freshName("former")}) },
+		func() error { return r.move(*t.standby, former) },
+		// A later standby gets the table's database number, which two tables cannot share.
+		func() error { return r.must(former.site, "envs del %s --table %s", setting.RedisDatabase, former.name) },
 		func() error { return r.createAt(*t.standby, t.model, "storage.shards=2") },
 	)
 }

@@ -115,8 +115,14 @@ func (r *run) replaceDisk(a args) error {
 }
 
 // replaceMetas replaces the oldest meta servers one by one. No running server or client is told.
+// Another cluster that sends a table here learns of them only while it runs, so it has to be up.
 func (r *run) replaceMetas(a args) error {
 	s := r.site(a[0])
+	if r.receivesDuplicates(s) {
+		if err := r.calm(); err != nil {
+			return err
+		}
+	}
 	for range min(a.number(1), len(s.MetaNames())) {
 		if err := inOrder(func() error { return r.addMeta(s) }, func() error { return r.removeMeta(s, s.MetaNames()[0]) }); err != nil {
 			return err
