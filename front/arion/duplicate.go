@@ -28,9 +28,8 @@ func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 	}
 	reply := func(d gate.Duplicated, err error) {
 		switch {
-		case errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrUnknown):
-			req.Fail(kvcode.CodeOf(err))
-		case errors.Is(err, kv.ErrForeign) && w == nil: // the slot's shard is on another server: the routes are stale
+		case errors.Is(err, kv.ErrNotLeader), errors.Is(err, kv.ErrUnknown),
+			errors.Is(err, kv.ErrForeign) && w == nil: // the slot's shard is on another server: the routes are stale
 			req.Fail(kvcode.CodeOf(err))
 		case errors.Is(err, kv.ErrForeign):
 			resp := refusedDuplicate(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/events"
@@ -87,10 +88,7 @@ func (d *Dispatcher) forward(ctx context.Context, addr string, changed <-chan st
 	watcher.Go(func() {
 		defer cancel()
 		if d.awaitOtherLeader(ctx, addr, changed) {
-			select {
-			case <-time.After(formerLeaderGrace):
-			case <-ctx.Done():
-			}
+			wait.Sleep(ctx, formerLeaderGrace)
 		}
 	})
 	return d.Caller.Call(ctx, addr, c.Name+Forwarded, &Envelope{Request: c.Arg, Actor: events.Actor(ctx)}, c.NewReply())
