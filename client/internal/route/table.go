@@ -101,6 +101,7 @@ func (t *Table) refresh() {
 	defer cancel()
 	t.pace(ctx)
 	if t.verified(ctx) {
+		t.report(start, nil)
 		t.mu.Lock()
 		if !t.whole { // Refresh may have been called meanwhile
 			t.endAndUnlock(nil)
@@ -109,9 +110,7 @@ func (t *Table) refresh() {
 		t.mu.Unlock()
 	}
 	s, err := t.query(ctx, nil)
-	if t.o.OnRefresh != nil {
-		t.o.OnRefresh(t.name, time.Since(start), err)
-	}
+	t.report(start, err)
 	t.mu.Lock()
 	if err == nil {
 		t.now.Store(s)
@@ -119,6 +118,13 @@ func (t *Table) refresh() {
 		t.now.Store(nil) // any other failure keeps the old routing: data is served without meta servers
 	}
 	t.endAndUnlock(err)
+}
+
+// report tells the hook of an answer from the meta servers. mu must not be held.
+func (t *Table) report(start time.Time, err error) {
+	if t.o.OnRefresh != nil {
+		t.o.OnRefresh(t.name, time.Since(start), err)
+	}
 }
 
 func (t *Table) endAndUnlock(err error) {

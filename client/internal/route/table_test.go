@@ -2,6 +2,7 @@ package route
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -56,8 +57,11 @@ func TestVerifyFetchesTheWholeRoutingOnlyAfterAChange(t *testing.T) {
 				return code.OK, tc.now
 			})
 			known, told := refreshed(t, table), make(waiter, 1)
+			reports := 0
+			table.o.OnRefresh = func(string, time.Duration, error) { reports++ }
 			require.True(t, table.Verify(known, 2, told))
 			require.NoError(t, <-told)
+			require.Equal(t, 1, reports)
 			require.Equal(t, tc.questions, m.questions()-1)
 			require.Equal(t, tc.questions == 1, table.Current() == known)
 			require.Equal(t, tc.now.PartitionCount, table.Current().Count)
