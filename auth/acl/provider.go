@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"unicode/utf8"
 )
 
 // Provider is an OpenID Connect provider whose tokens prove users. The zero Provider is none.
@@ -24,7 +25,12 @@ const (
 	ExternalGroup = "group:"
 )
 
-var externalForm = regexp.MustCompile(`^(oidc|group):[^\pC]{1,200}$`)
+// externalForm leaves the length to ValidExternal. A counted repetition would copy the large class
+// for each place, at the start of every program that imports the client.
+var externalForm = regexp.MustCompile(`^(?:oidc|group):([^\pC]+)$`)
+
+// maxExternal bounds the characters of a name after its prefix.
+const maxExternal = 200
 
 // maxProvider bounds its settings in bytes: room for a chain of certificates.
 const maxProvider = 16 << 10
@@ -43,4 +49,7 @@ func (p Provider) validate() error {
 }
 
 // ValidExternal reports whether name is that of a provider's user or group, with its prefix.
-func ValidExternal(name string) bool { return externalForm.MatchString(name) }
+func ValidExternal(name string) bool {
+	parts := externalForm.FindStringSubmatch(name)
+	return parts != nil && utf8.RuneCountInString(parts[1]) <= maxExternal
+}

@@ -215,7 +215,7 @@ func (r *Rules) apply(c Change) error {
 
 // checkUser says why a change cannot be about the user that it names.
 func (r *Rules) checkUser(c Change) error {
-	external := externalForm.MatchString(c.User)
+	external := ValidExternal(c.User)
 	if !external && !cert.NameForm.MatchString(c.User) {
 		return fmt.Errorf("%q is no name of a user", c.User)
 	}
