@@ -20,6 +20,9 @@ both=(./internal/raft)
 # Password hashes are slow by design, and touch only their own memory. Instrumented, each login takes seconds.
 uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)
 
+# The linker and the tests spend less on garbage collection when their heaps may grow further.
+export GOGC=${GOGC:-300}
+
 # What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets.
 slow='/arion/(test/|cmd/|replica/(engine/rocks|gate|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|oxia|redis)$|shell$)'
 
