@@ -127,9 +127,7 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 		return err
 	}
 	for ctx.Err() == nil {
-		// A leader that is still replaying its log, or has been replaced, knows less than the stored
-		// head says. Its head would take back moments to which a restore was possible.
-		if wait.Callback(ctx, t.Source.ReadBarrier) != nil {
+		if !t.upToDate(ctx) {
 			wait.Sleep(ctx, soon)
 			return nil
 		}
@@ -156,6 +154,13 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 		}
 	}
 	return nil
+}
+
+// upToDate reports whether the replica has all that its shard has committed. A leader that is still
+// replaying its log, or has been replaced, knows less than the stored head says. Its head would take
+// back moments to which a restore was possible.
+func (t Target) upToDate(ctx context.Context) bool {
+	return wait.Callback(ctx, t.Source.ReadBarrier) == nil
 }
 
 // rest waits between two rounds without a backlog, and for good once the archive of a dropped table
