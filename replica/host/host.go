@@ -43,6 +43,7 @@ import (
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/machine"
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/engine"
@@ -377,7 +378,9 @@ func (h *Host) run() {
 	rounds := rate.NewLimiter(rate.Every(roundGap), roundBurst)
 	for {
 		h.round()
-		time.Sleep(max(h.rest(), rounds.Reserve().Delay()))
+		if !wait.Sleep(h.ctx, max(h.rest(), rounds.Reserve().Delay())) {
+			return
+		}
 		select {
 		case <-h.ctx.Done():
 			return

@@ -206,7 +206,9 @@ func TestEndlessPokesDoNotFloodTheMetas(t *testing.T) {
 		meta.host = h
 		close(meta.opened)
 		time.Sleep(2 * time.Second)
+		closing := time.Now()
 		require.NoError(t, h.Close())
-		require.InDelta(t, roundBurst+int(2*time.Second/roundGap), meta.rounds, 3)
+		require.Zero(t, time.Since(closing), "no pause is waited out, and no further round begins")
+		require.InDelta(t, roundBurst+int(2*time.Second/roundGap), meta.rounds, 1)
 	})
 }
