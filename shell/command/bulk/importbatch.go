@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/maphash"
 
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -78,7 +80,8 @@ type repeatCounter struct {
 	seed        maphash.Seed
 	hashes      []uint64
 	key         []byte
-	count, line int64 // line is that of the first repeat
+	count, line int64  // line is that of the first repeat
+	first       string // and this describes its key
 }
 
 const repeatSlots = 1 << 20
@@ -92,13 +95,27 @@ func (c *repeatCounter) see(r transfer.Record, line int64) {
 	if slot := &c.hashes[hash%repeatSlots]; *slot != hash {
 		*slot = hash
 	} else if c.count++; c.count == 1 {
-		c.line = line
+		c.line, c.first = line, describeKey(r)
 	}
+}
+
+// describeKey names the key of a record in a message. Long keys are shortened.
+func describeKey(r transfer.Record) string {
+	switch {
+	case r.Bins != nil && len(r.Bins.Key) > 0:
+		return fmt.Sprintf("the key %.60s", bins.AppendJSON(nil, r.Bins.Key[0], r.Bins.Key[1:]))
+	case r.Bins != nil:
+		return fmt.Sprintf("the digest %x", r.Bins.Digest)
+	case len(r.SortKey) > 0:
+		return fmt.Sprintf("the hash key %.60q with the sort key %.60q", r.HashKey, r.SortKey)
+	}
+	return fmt.Sprintf("the key %.60q", r.HashKey)
 }
 
 func (c *repeatCounter) warnings() []string {
 	if c.count == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("line %d: the key is that of an earlier record, which it replaces; in all, at least %d of the records were replaced so", c.line, c.count)}
+	return []string{fmt.Sprintf("line %d: an earlier record also has %s, and is replaced; in all, that happened to at least %s",
+		c.line, c.first, plural.Count(c.count, "record"))}
 }
