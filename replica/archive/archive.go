@@ -127,12 +127,8 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 		return err
 	}
 	for ctx.Err() == nil {
-		if !t.upToDate(ctx) {
-			wait.Sleep(ctx, soon)
-			return nil
-		}
-		out, err := r.next(t, s, &head)
-		if errors.Is(err, kv.ErrDenied) { // they are kept from the next entry on
+		out, err := r.next(ctx, t, s, &head)
+		if errors.Is(err, errNotUpToDate) || errors.Is(err, kv.ErrDenied) { // if denied, changes are kept from the next entry on
 			wait.Sleep(ctx, soon)
 			return nil
 		}
@@ -156,12 +152,10 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 	return nil
 }
 
-// upToDate reports whether the replica has all that its shard has committed. A leader that is still
-// replaying its log, or has been replaced, knows less than the stored head says. Its head would take
+// errNotUpToDate means that the replica may lack something that its shard has committed. A leader that is
+// still replaying its log, or has been replaced, knows less than the stored head says. Its head would take
 // back moments to which a restore was possible.
-func (t Target) upToDate(ctx context.Context) bool {
-	return wait.Callback(ctx, t.Source.ReadBarrier) == nil
-}
+var errNotUpToDate = errors.New("the replica is not up to date")
 
 // rest waits between two rounds without a backlog, and for good once the archive of a dropped table
 // is complete. The empty entry shows up to when nothing was written. If it fails, what was written is
@@ -177,7 +171,10 @@ func (t Target) rest(ctx context.Context, head *backup.Head) {
 
 // next reads the changes behind the head. If some are gone it moves the head over the gap, from which only
 // a later backup can go on.
-func (r *Runner) next(t Target, s backup.Series, head *backup.Head) (shard.Changes, error) {
+func (r *Runner) next(ctx context.Context, t Target, s backup.Series, head *backup.Head) (shard.Changes, error) {
+	if err := wait.Callback(ctx, t.Source.ReadBarrier); err != nil {
+		return shard.Changes{}, errors.Join(errNotUpToDate, err)
+	}
 	for {
 		out, err := t.Source.MarkedChangesAfter(feed.Position{History: s.History, Version: head.Version}, pageBytes)
 		_, begin := t.Source.ChangesBegin()
