@@ -23,8 +23,9 @@ uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.
 # The linker and the tests spend less on garbage collection when their heaps may grow further.
 export GOGC=${GOGC:-300}
 
-# What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets.
-slow='/arion/(test/|cmd/|replica/(engine/rocks|gate|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|oxia|redis)$|shell$)'
+# What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets. With -short, the
+# other packages skip their longest generated tests.
+slow='/arion/(test/|cmd/|client/admin/clustercopy$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|oxia|redis)$|shell$)'
 
 run() { scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- -vet=off "$@"; }
 

@@ -63,6 +63,9 @@ func TestReadsAndScans(t *testing.T) {
 
 // TestRandom compares a copy with a map, over growth, restarts, and a torn end of the log.
 func TestRandom(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test runs it")
+	}
 	dir := t.TempDir()
 	seed := uint64(time.Now().UnixNano())
 	t.Log("seed", seed)
@@ -117,6 +120,9 @@ func TestRandom(t *testing.T) {
 
 // TestReadersDuringGrowth: whoever reads finds a record that is there all the time.
 func TestReadersDuringGrowth(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test runs it")
+	}
 	w, r := openTest(t, t.TempDir())
 	put(t, w, "always", "s", "here", 0)
 	var readers sync.WaitGroup

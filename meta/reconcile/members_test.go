@@ -272,6 +272,9 @@ func TestLively(t *testing.T) {
 // TestAnyTrouble: whatever happens to nodes, replicas, requests and answers, memberships change by the rules (checked at
 // every step), and the cluster is whole once the trouble ends.
 func TestAnyTrouble(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test runs it")
+	}
 	for seed := int64(1); seed <= 40; seed++ {
 		w := newWorld(t, seed, 5)
 		w.create("a", w.spread(8, 3))

@@ -229,6 +229,9 @@ func TestExpiredPutCountsAsDelete(t *testing.T) {
 // TestDuplicatesEndEqual: whatever is written where, sent late, again, or not for longer than deletes
 // are kept, all tables have the same records once everything is sent.
 func TestDuplicatesEndEqual(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test runs it")
+	}
 	t.Run("records", func(t *testing.T) { endEqual(t, kv.SenderRecords, 600) })
 	t.Run("bins", func(t *testing.T) { endEqual(t, kv.SenderBins, 300) })
 }

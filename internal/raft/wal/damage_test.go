@@ -46,6 +46,9 @@ func openAny(d *memDisk, m model) error {
 // Of a log that was closed, a changed byte is harmless or noticed, and so is
 // a file that is cut. Bytes of all kinds are tried.
 func TestChangedBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test runs it")
+	}
 	d, m := smallLog(t)
 	require.NoError(t, openAny(d.clone(), m))
 	refused := 0

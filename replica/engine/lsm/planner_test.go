@@ -30,6 +30,9 @@ func (m *model) compact() uint64 {
 func ratio(a, b uint64) float64 { return float64(a) / float64(b) }
 
 func TestLoadIsMergedAboutTwiceInLittleRoom(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test runs it")
+	}
 	m := newModel(t)
 	for size := 1; size <= 10; size++ {
 		m.write(gigabyte, func(i int) entry { return put((size-1)*gigabyte + i) })
@@ -95,6 +98,9 @@ func TestFewChangesRewriteLittleHoweverMuchIsRead(t *testing.T) {
 }
 
 func TestOverwritesTakeBoundedRoom(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds; make test runs it")
+	}
 	const size = 4 * gigabyte
 	m := loaded(t, size)
 	m.flushed, m.merged, m.peak = 0, 0, 0
