@@ -176,7 +176,7 @@ func (k *Scheduler) owner(state *catalog.State) string {
 }
 
 // catchUp starts an extra backup of a repeating plan if its last one leaves a table unprotected: a
-// name has gone to another table, or a new table archives changes that nothing leads up to.
+// name has gone to another table, or a table archives changes that nothing leads up to.
 func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan) error {
 	now, pause := w.k.o.Now(), time.Second // ids count seconds
 	if p.Extra {
@@ -197,7 +197,7 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 	}
 	for _, t := range state.Tables() {
 		if t.Status == catalog.StatusAvailable && covers(p, t.Name) && w.lacks(last, p, t) {
-			w.k.o.Log.WithField("plan", p.Name).WithField("table", t.Name).Info("the last backup lacks the table that has this name now")
+			w.k.o.Log.WithField("plan", p.Name).WithField("table", t.Name).Info("the last backup lacks the table that has this name now, or is older than its archive")
 			w.k.change(ctx, p, p.BeginExtra(now))
 			break
 		}
@@ -206,11 +206,21 @@ func (w *watcher) catchUp(ctx context.Context, state *catalog.State, p plan.Plan
 }
 
 func (w *watcher) lacks(last *backup.Manifest, p plan.Plan, t *catalog.Table) bool {
-	if saved := last.Table(t.Name); saved != nil {
-		return saved.Number != t.Number
-	}
 	known := w.stored.Table(t.Number)
-	return len(p.Tables) > 0 || known != nil && known.ArchivedHere && last.Numbered(t.Number) == nil
+	archivedHere := known != nil && known.ArchivedHere
+	if saved := last.Table(t.Name); saved != nil {
+		archive := archiveInUse(t.Envs)
+		return saved.Number != t.Number || archivedHere && archive != "" && archive != archiveInUse(saved.Envs)
+	}
+	return len(p.Tables) > 0 || archivedHere && last.Numbered(t.Number) == nil
+}
+
+// archiveInUse returns where a table with these settings archives its changes, or "" if it keeps none.
+func archiveInUse(envs map[string]string) string {
+	if values, _ := setting.Parse(envs); values.Changes.Keep == 0 { // as the servers read it
+		return ""
+	}
+	return envs[setting.ArchiveChanges]
 }
 
 // Place reads the catalogs of the place at url. That of this cluster is brought up to date, so the

@@ -68,6 +68,27 @@ func TestPlanBacksUpANameThatChangedHands(t *testing.T) {
 	})
 }
 
+func TestPlanBacksUpATableThatBeginsToArchive(t *testing.T) {
+	atLevelOne(t, func(t *testing.T, n *nodes) {
+		n.schedule(plan.Plan{Name: "nightly", Every: 86400})
+		for _, step := range []struct {
+			why, table, key, value string
+			backups                int
+		}{
+			{"no changes are kept yet", "a", setting.ArchiveChanges, "file:x", 1},
+			{"the archive begins", "a", setting.KeepChanges, "600", 2},
+			{"the archive goes on", "a", setting.KeepChanges, "900", 2},
+			{"there is no archive", "b", setting.KeepChanges, "600", 2},
+			{"the archive is elsewhere", "b", setting.ArchiveChanges, "file:y", 2},
+			{"the archive has moved here", "b", setting.ArchiveChanges, "file:x", 3},
+		} {
+			n.must(&catalog.UpdateEnvs{Name: step.table, Op: catalog.EnvSet, Keys: []string{step.key}, Values: []string{step.value}})
+			time.Sleep(5 * time.Minute)
+			require.Len(t, n.ids(), step.backups, step.why)
+		}
+	})
+}
+
 // A server of level 0 would drop the field Extra, and could then never replace the plan.
 func TestNoExtraBackupsDuringAnUpgrade(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
