@@ -76,7 +76,7 @@ func (o Options) Open(text string) (Store, error) {
 	case "s3":
 		s, err = openS3(u)
 	default:
-		err = fmt.Errorf("%q: want file:///DIR or s3://BUCKET/PREFIX", text)
+		err = fmt.Errorf("%q: want file:NAME (below backup.dir), file:///DIR or s3://BUCKET/PREFIX", text)
 	}
 	if err != nil {
 		return nil, err

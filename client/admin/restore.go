@@ -243,8 +243,11 @@ func (r *restore) reachLatest(ctx context.Context, p *pick) error {
 	case p.preview.Unarchived && r.All:
 		r.note("table %s has no archive in %s, so its backup is the latest there is", p.name, r.From)
 		return nil
-	case p.preview.Gap != "" || p.preview.UntilMS == 0:
-		return failure(ErrState, "%s; --dry-run without --until shows which moments there are", cmp.Or(p.preview.Gap, "this backup has no changes to go on with"))
+	case p.preview.UntilMS == 0:
+		return failure(ErrState, "%s; only the backup itself can be restored, without --until. Later moments need an archive, and a backup that was made after it began",
+			cmp.Or(p.preview.Gap, "this backup has no changes to go on with"))
+	case p.preview.Gap != "":
+		return failure(ErrState, "%s; --dry-run without --until shows which moments there are", p.preview.Gap)
 	case p.preview.UntilMS < p.preview.SavedMS:
 		if !r.stepBack(ctx, p) {
 			return nil

@@ -118,8 +118,12 @@ func (r *restore) noteChanges(p *pick, known *plan.Known) {
 	maps.Insert(both, maps.All(p.preview.Envs))
 	for _, name := range slices.Sorted(maps.Keys(both)) {
 		if value := known.Envs[name]; value != p.preview.Envs[name] && !passingSetting(name) {
-			r.note("setting %s of %s is restored as in the backup; it has since become %s", name, p.name, cmp.Or(value, "unset"))
+			r.note("setting %s of %s is restored as in the backup (%s); it has since become %s", name, p.name, cmp.Or(p.preview.Envs[name], "unset"), cmp.Or(value, "unset"))
 		}
+	}
+	if archive := known.Envs[setting.ArchiveChanges]; archive != "" && now.Changes.Keep > 0 && (p.preview.Envs[setting.ArchiveChanges] == "" || then.Changes.Keep == 0) {
+		r.note("the changes of %s are not archived, since that was turned on after the backup; set its %s and %s again, and make a backup",
+			p.name, setting.KeepChanges, setting.ArchiveChanges)
 	}
 }
 

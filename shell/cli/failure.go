@@ -288,6 +288,8 @@ func other(err error, verb string) render.Failure {
 	switch {
 	case errors.Is(err, admin.ErrTableExists) && verb == "backup restore":
 		f.Try = "add --as <new_name>; table rename swaps the names afterwards"
+	case errors.Is(err, admin.ErrState) && verb == "backup restore":
+		f.Try = "backup list URL shows the backups, and doctor the tables whose archives lack one"
 	case errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(f.Cause, "client options:"):
 		f.Try = "check --cert and ARION_CERT: they name a directory that arion cert client has made, or a file ca.crt"
 	case code.Of(err) == code.Unauthenticated:

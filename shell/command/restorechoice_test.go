@@ -2,6 +2,7 @@ package command
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -131,5 +132,30 @@ func TestEmptyArgumentsOfBackupsMeanNothing(t *testing.T) {
 		})
 		require.Empty(t, s.asked("backup.create"))
 		require.Contains(t, s.ok("backup create file:x --keep 2 --dry-run"), `delete all but the newest 2 backups of plan "once"`)
+	})
+}
+
+func TestRestoreSaysThatTheBackupIsOlderThanTheArchive(t *testing.T) {
+	const warning = "the changes of c are not archived"
+	archived := knownAs(1, "a")
+	archived.Envs = map[string]string{"changes.archive": "file:x", "changes.keep": "900"}
+	for envs, want := range map[string][]string{
+		`{}`:                           {warning, "changes.archive of c is restored as in the backup (unset); it has since become file:x"},
+		`{"changes.archive":"file:x"}`: {warning},
+		`{"changes.archive":"file:x","changes.keep":"600"}`: {"changes.keep of c is restored as in the backup (600); it has since become 900"},
+	} {
+		scenario(t, envs, func(t *testing.T, s *testShell) {
+			s.hasPlace("["+nightly+"]", ownerOf(archived), `{"Envs":`+envs+`}`)
+			out := s.ok("backup restore file:x a --as c")
+			require.Equal(t, want[0] == warning, strings.Contains(out, warning), out)
+			require.Contains(t, out, want[len(want)-1])
+		})
+	}
+}
+
+func TestArchiveThatBeginsAfterTheBackupOffersNoMoment(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.hasBackup(`{"Gap":"a hole"}`)
+		require.Regexp(t, "(?s)a hole; only the backup itself can be restored.*backup list", s.ends(ExitFailed, "backup restore file:x a --as c --until latest"))
 	})
 }

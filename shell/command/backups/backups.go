@@ -58,7 +58,7 @@ func backupFlags(f *pflag.FlagSet) {
 func restoreFlags(f *pflag.FlagSet) {
 	f.String("backup", "", "id of the backup; default: the newest that has the table")
 	f.String("as", "", "name of the new table; default: its name in the backup")
-	f.String("until", "", "replay the archived changes up to this time, such as 2026-12-17T15:04:05Z, or latest")
+	f.String("until", "", "replay the archived changes up to this time, such as 2026-12-17T15:04:05Z, an age such as 5m, or latest")
 	f.IntP("replica_count", "r", 0, "number of replicas; 0 = as in the backup")
 	f.Bool("users", false, "with all: also restore the users and roles whose names are not taken")
 	f.BoolP("wait", "w", false, "wait until it serves, and show its progress")
