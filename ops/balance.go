@@ -25,6 +25,13 @@ type spread struct{ fewest, most int }
 
 func spreadOf(counts []int) spread { return spread{slices.Min(counts), slices.Max(counts)} }
 
+func (s spread) String() string {
+	if s.fewest == s.most {
+		return fmt.Sprint(s.most)
+	}
+	return fmt.Sprintf("%d to %d", s.fewest, s.most)
+}
+
 func (s spread) uneven() bool { return s.most-s.fewest > 1 }
 
 // spreads counts replicas and leaders on the nodes, of which there must be one.
@@ -52,12 +59,11 @@ func (c *Cluster) LooksUneven() bool {
 // balance notes nodes that carry more than others, if moving something would help.
 func (d *doctor) balance() {
 	b := d.now.Imbalance
-	if b.Replicas+b.Leaders == 0 || len(d.now.Nodes) == 0 {
+	if b.Replicas+b.Leaders == 0 || len(d.now.Nodes) == 0 || d.now.barredNodes() > 0 {
 		return
 	}
 	replicas, leaders := d.now.spreads()
-	evidence := fmt.Sprintf("a node has %d to %d replicas and %d to %d leaders; moves to make: %d of replicas, %d of leaders",
-		replicas.fewest, replicas.most, leaders.fewest, leaders.most, b.Replicas, b.Leaders)
+	evidence := fmt.Sprintf("a node has %v replicas and %v leaders; moves to make: %d of replicas, %d of leaders", replicas, leaders, b.Replicas, b.Leaders)
 	if b.Level == "lively" {
 		d.find(Note, "cluster", "the nodes are not balanced yet", evidence,
 			"cluster plan; balancing goes on by itself, 30 s after nodes have changed and 10 minutes after a move by hand")

@@ -149,6 +149,9 @@ func (d *doctor) metas() {
 			"start "+some(dead)+" with their latest directories; data is served meanwhile, by replica servers that are not restarted; "+
 				"if the directories are lost for good: arion meta recover")
 		return
+	case all == 2 && len(dead) == 0:
+		d.find(Warning, "cluster", "there are only two meta servers, so the loss of either stops administration", alive,
+			"cluster add_meta ADDR, and start a third there with meta.join = true")
 	case 2*(len(dead)+1) >= all:
 		for i := first; i < len(d.found); i++ {
 			d.found[i].Evidence += ". " + alive + ", so the loss of one more meta server stops administration"
@@ -183,6 +186,10 @@ func (c *Cluster) QuorumLost() bool {
 func (d *doctor) refusals() {
 	d.refused = map[string]bool{}
 	for _, r := range d.now.Refusals {
+		if ConcernsCertificate(r.Why) {
+			d.find(Critical, "node "+r.Addr, "it is refused, because it shows another server's certificate", r.Why, "correct its tls.certs and restart it; arion cert show DIR tells whose a certificate is")
+			continue
+		}
 		if r.What == "waits" {
 			d.find(Warning, "node "+r.Addr, "it has started with an empty directory, and is given no replicas yet", r.Why, "bring its disk back and restart it; if that is lost: node replace "+r.Addr)
 			continue

@@ -229,6 +229,7 @@ func TestMajorityOfAnyNumberOfMetas(t *testing.T) {
 			require.Equal(t, spare < 0, c.QuorumLost(), "%d of %d dead", dead, all)
 			warned := strings.Contains(fmt.Sprint(Findings(c, c)), "one more meta server")
 			require.Equal(t, spare == 0 && dead > 0, warned, "%d of %d dead", dead, all)
+			require.Equal(t, all == 2 && dead == 0, strings.Contains(fmt.Sprint(Findings(c, c)), "only two meta servers"), "%d of %d dead", dead, all)
 		}
 	}
 }
@@ -289,6 +290,20 @@ func TestOneCauseIsOneFinding(t *testing.T) {
 		"a dead node has neither disks, version nor metrics": {
 			func(c *Cluster) { c.Nodes[2] = &Node{Server: Server{Addr: "n3", Err: io.EOF}} },
 			[]string{"critical|node n3|not alive"},
+		},
+		"a node that waits for its disk holds no replicas": {
+			func(c *Cluster) {
+				c.Refusals, c.Imbalance = []Refusal{{"n3", "waits", "it is empty"}}, Imbalance{Replicas: 1, Level: "lively"}
+				c.Tables[0].Places[0].Followers = c.Tables[0].Places[0].Followers[:1]
+			},
+			[]string{"warning|node n3|started with an empty directory"},
+		},
+		"a node with a wrong certificate has no working replicas": {
+			func(c *Cluster) {
+				c.Refusals = []Refusal{{"n3", "refused", `the certificate of "two" belongs to the server at n2`}}
+				c.Tables[0].Places[0].Followers = c.Tables[0].Places[0].Followers[:1]
+			},
+			[]string{"critical|node n3|another server's certificate|belongs to the server at n2"},
 		},
 		"a full disk is also filling up": {
 			func(c *Cluster) {

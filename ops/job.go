@@ -125,6 +125,10 @@ func Drains(text string) (jobs []Job) {
 	return jobs
 }
 
+// ConcernsCertificate reports whether the reason for which a node is refused is its certificate. The reason travels
+// as text, so these words are part of the protocol.
+func ConcernsCertificate(why string) bool { return strings.Contains(why, `the certificate of "`) }
+
 // Refusals parses the output of node.refused, whose lines have the form "ADDRESS waits: why" or
 // "ADDRESS refused …: why".
 func Refusals(text string) (all []Refusal) {

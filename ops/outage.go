@@ -129,9 +129,19 @@ func (c *Cluster) deadNodes() (count int) {
 	return count
 }
 
-// explainedByFailures reports whether the dead nodes and the failed disks can account for all that a shard lacks.
+// barredNodes counts the nodes that are alive but get no assignments, and have a finding that says why.
+func (c *Cluster) barredNodes() (count int) {
+	for _, n := range c.Nodes {
+		if n.Alive && slices.ContainsFunc(c.Refusals, func(r Refusal) bool { return r.Addr == n.Addr }) {
+			count++
+		}
+	}
+	return count
+}
+
+// explainedByFailures reports whether the dead or barred nodes and the failed disks can account for all that a shard lacks.
 func (d *doctor) explainedByFailures(table int32, p Placement) bool {
-	return p.Writable() && p.Replicas-len(p.Followers)-1 <= d.now.deadNodes()+d.lostToDisks(table, p.Index)
+	return p.Writable() && p.Replicas-len(p.Followers)-1 <= d.now.deadNodes()+d.now.barredNodes()+d.lostToDisks(table, p.Index)
 }
 
 // TroubleOf returns what a shard lacks and what its repair waits for. It is empty for a healthy shard,

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/meta/api"
@@ -76,6 +78,10 @@ func nodeRefused(_ context.Context, r request) (string, error) {
 	var rows [][]string
 	for _, refusal := range r.Tracker.Refusals() {
 		rows = append(rows, []string{refusal.Node.RPCAddress, fmt.Sprintf("refused, keeps %d replicas: %s", refusal.Replicas, refusal.Why)})
+	}
+	wrong := r.Tracker.WrongCertificates()
+	for _, addr := range slices.Sorted(maps.Keys(wrong)) {
+		rows = append(rows, []string{addr, "refused: " + wrong[addr]})
 	}
 	for _, n := range r.Servers(r.state) {
 		if old := r.Predecessor(r.state, n.Node); old != nil {

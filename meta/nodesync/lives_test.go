@@ -42,6 +42,10 @@ func TestCertificateBelongsToOneNode(t *testing.T) {
 		if tc.refusal != "" {
 			require.Contains(t, r.Hint, tc.refusal, name)
 			require.Equal(t, before, l.Catalog.Nodes(), name)
+			require.Equal(t, map[string]string{q.Node.RPCAddress: r.Hint}, l.Tracker.WrongCertificates(), name)
+			require.Empty(t, l.Tracker.Refusals(), "%s: a server that has not proven who it is changes nothing", name)
+		} else {
+			require.Empty(t, l.Tracker.WrongCertificates(), name)
 		}
 	}
 }

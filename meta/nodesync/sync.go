@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/dispatch"
 	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/ops"
 )
 
 // syncTimeout bounds one SYNC; the node asks again every second.
@@ -60,7 +61,11 @@ func (s *Server) Sync(ctx context.Context, q *arion.SyncRequest, came time.Time,
 		return s.syncFailure(s.refuse(state, q, d))
 	}
 	if state, err = s.registered(ctx, state, q, cert); err != nil {
-		return s.syncFailure(err)
+		r := s.syncFailure(err)
+		if ops.ConcernsCertificate(r.Hint) {
+			s.Tracker.WrongCertificate(q.Node.RPCAddress, r.Hint)
+		}
+		return r
 	}
 	held := q.Replicas
 	q.Replicas = reconcile.Ours(state, held)

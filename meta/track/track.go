@@ -44,9 +44,10 @@ type Tracker struct {
 	nodes map[int64]*node
 	stale map[int32]bool // tables with news since TakeChanged
 
-	refused map[string]Refusal // by rpc address
-	tables  int32              // highest table id that any node has reported
-	manual  time.Time          // when an operator last moved a leader or a replica
+	refused    map[string]Refusal   // by rpc address
+	wrongCerts map[string]wrongCert // likewise
+	tables     int32                // highest table id that any node has reported
+	manual     time.Time            // when an operator last moved a leader or a replica
 }
 
 // Refusal is a node that was turned away since this server leads.
@@ -89,7 +90,8 @@ type replicaKey struct {
 
 // New makes a tracker that suspects a node after this long without a sync.
 func New(suspectAfter time.Duration, now func() time.Time) *Tracker {
-	return &Tracker{suspectAfter: suspectAfter, now: now, since: now(), nodes: map[int64]*node{}, stale: map[int32]bool{}, refused: map[string]Refusal{}}
+	return &Tracker{suspectAfter: suspectAfter, now: now, since: now(), nodes: map[int64]*node{}, stale: map[int32]bool{}, refused: map[string]Refusal{},
+		wrongCerts: map[string]wrongCert{}}
 }
 
 // Changed returns a channel that is closed at the next news. A SYNC that repeats the last one is none.
@@ -249,6 +251,7 @@ func (t *Tracker) Synced(req *arion.SyncRequest) bool {
 	n.synced, n.version, n.reportID, n.refused = t.now(), req.KnownVersion, req.ReportID, false
 	n.heard = n.synced
 	delete(t.refused, req.Node.RPCAddress)
+	delete(t.wrongCerts, req.Node.RPCAddress)
 	n.place = identity.Position{Life: req.Node.Life, Log: uint64(req.Log)}
 	if req.Disk != nil {
 		n.disk = *req.Disk

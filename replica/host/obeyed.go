@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/durable"
 	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/ops"
 )
 
 const (
@@ -137,6 +138,9 @@ func (h *Host) refusal() string {
 func (h *Host) refusalLocked() error {
 	if h.expelled {
 		return errors.New(h.refused)
+	}
+	if ops.ConcernsCertificate(h.refused) {
+		return fmt.Errorf("refused by the metas, everything is kept: %s. The setting tls.certs names the certificate", h.refused)
 	}
 	return fmt.Errorf("refused by the metas, everything is kept: %s. One of four things helps: correct meta.servers or node.cluster, if they are those of another cluster; "+
 		"bring the right meta servers back, with their directories; if those are lost for good, `arion meta rebuild --config FILE`; "+
