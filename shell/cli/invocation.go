@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -93,6 +95,9 @@ func (i *Invocation) fail(err error) int {
 	if errors.Is(err, client.ErrTooLarge) {
 		f.Try = i.Session.adviseOnSize(err)
 	}
+	if f.Try == askForRight {
+		f.Try = i.Session.adviseOnRight()
+	}
 	f.At, f.Try = i.Session.At, strings.Replace(f.Try, "help <command>", "help "+i.Verb, 1)
 	if i.Result == nil {
 		i.Open(nil, nil)
@@ -117,6 +122,24 @@ func (s *Session) adviseOnSize(err error) string {
 		return split
 	}
 	return fmt.Sprintf("the table takes %d bytes; envs set %s <bytes> allows up to %d", limits.MaxValueSize, setting.MaxValueSize, setting.LargestValue)
+}
+
+// adviseOnRight names the user who was refused. A refusal does not always say who that is, so this asks
+// the meta servers, and falls back to general advice if that fails.
+func (s *Session) adviseOnRight() string {
+	if s.Client == nil {
+		return askForRight
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
+	defer cancel()
+	switch who, err := admin.New(s.Client).WhoAmI(ctx); {
+	case err != nil || !who.Checked:
+		return askForRight
+	case who.User == "" || who.User == acl.Anonymous:
+		return logIn
+	default:
+		return "you are logged in as " + AsWord(who.User) + "; an administrator can give you the right with grant"
+	}
 }
 
 // Answered is like done, and adds the partition and server of the latest call. Verbs that call

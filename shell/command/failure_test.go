@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/shell/cli"
 )
 
@@ -45,6 +46,20 @@ func TestFailureOfAdmin(t *testing.T) {
 			require.Equal(t, tc.exit, f.Exit)
 			require.Contains(t, f.Cause, tc.cause)
 			require.Contains(t, f.Try, tc.try)
+		})
+	}
+}
+
+func TestRefusalNamesTheUser(t *testing.T) {
+	for identity, want := range map[string]string{
+		`{"user":"ada","asked":true}`: "you are logged in as ada;",
+		`{"asked":true}`:              "you are not logged in: set ARION_CERT",
+		"error: no leader":            "whoami shows",
+	} {
+		scenario(t, want, func(t *testing.T, s *testShell) {
+			s.says("whoami", identity)
+			s.refuse(frame.RPCGet, code.ACLDeny.String())
+			require.Contains(t, s.ends(ExitRefused, "get a b"), want)
 		})
 	}
 }
