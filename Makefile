@@ -169,7 +169,7 @@ sim: setup ## run clusters in virtual time under generated faults and operator a
 
 .PHONY: sim-mutants
 sim-mutants: setup ## check that the simulation finds mistakes that were put in on purpose
-	cd test/sim && go test -trimpath -tags $(TEST_TAGS) -timeout 0 -v -run TestMutantsAreFound -parallel $(SIM_JOBS) -sim.mutant-seeds=30
+	cd test/sim && go test -trimpath -tags $(TEST_TAGS) -timeout 0 -v -run TestMutantsAreFound -parallel $(SIM_JOBS) -sim.mutant-seeds=300
 
 # Faults measured of each kind.
 FAILOVERS ?= 20

@@ -37,7 +37,8 @@ func faultOn(whom param, more ...param) []param {
 	return append([]param{aSite, whom, aDelay, aLength}, more...)
 }
 
-var actions = []action{
+// events are the actions that happen whatever the operator is working on.
+var events = []action{
 	{"wait", 16, []param{aPause}, (*run).wait},
 	{"check", 3, nil, func(r *run, _ args) error { return r.check() }},
 
@@ -55,38 +56,50 @@ var actions = []action{
 	{"fill-disk", 2, faultOn(aReplica), fault(fillDisk)},
 	{"fail-disk", 2, faultOn(aServer), fault(failDisk)},
 	{"refuse-checkpoints", 2, faultOn(param{"all-replicas", "all-replicas", "two-replicas"}), fault(refuseCheckpoints)},
-
-	{"create", 4, []param{aTable, aModel, {"1", "2", "4"}, {"archived", "archived", "archived", "plain"}}, (*run).create},
-	{"drop", 2, []param{aTable}, onTable((*run).drop)},
-	{"recall", 2, []param{aTable}, (*run).recall},
-	{"rename", 2, []param{aTable, aTable}, onTable((*run).rename)},
-	{"double", 1, []param{aTable}, onTable((*run).double)},
-	{"split", 6, []param{aTable, aNumber}, onTable((*run).split)},
-	{"stuck-split", 4, []param{aTable, aNumber, {"8s", "25s", "80s"}}, onTable((*run).stuckSplit)},
-	{"wipe", 4, []param{aTable}, onTable((*run).wipe)},
-	{"index", 2, []param{aTable}, onTable((*run).index)},
-	{"open-to-redis", 3, []param{aTable}, onTable((*run).openToRedis)},
-	{"bulk-load", 2, []param{aTable}, onTable((*run).bulkLoad)},
-
-	{"backup", 6, []param{aTable, {"alone", "with-all"}}, onTable((*run).backup)},
-	{"restore", 6, []param{aTable, aMoment}, onTable((*run).restore)},
-	{"roll-back", 3, []param{aTable, aMoment}, onTable((*run).rollBack)},
-	{"restore-all", 2, nil, (*run).restoreAll},
-
-	{"duplicate", 2, []param{aTable}, onTable((*run).duplicate)},
-	{"pause", 1, []param{aTable}, onDuplicated((*run).pause)},
-	{"resume", 2, []param{aTable}, onTable((*run).resume)},
-	{"switch", 3, []param{aTable}, onDuplicated((*run).switchOver)},
-	{"replace-standby", 2, []param{aTable}, onDuplicated((*run).replaceStandby)},
-	{"end-duplication", 1, []param{aTable}, onTable((*run).endDuplication)},
-
-	{"add-node", 1, []param{aSite}, (*run).addNode},
-	{"remove-node", 1, []param{aSite, aNumber}, (*run).removeNode},
-	{"restart-node", 1, []param{aSite, aNumber}, (*run).restartNode},
-	{"replace-disk", 1, []param{aSite, aNumber}, (*run).replaceDisk},
-	{"replace-metas", 2, []param{aSite, {"1", "3"}}, (*run).replaceMetas},
-	{"level", 1, []param{aSite, {"lively", "steady"}}, (*run).level},
 }
+
+// subjects groups the operator's actions: tables, shards and their records, backups, duplications and nodes.
+var subjects = [][]action{
+	{
+		{"create", 4, []param{aTable, aModel, {"1", "2", "4"}, {"backed-up", "backed-up", "archived", "plain"}}, (*run).create},
+		{"drop", 2, []param{aTable}, onTable((*run).drop)},
+		{"recall", 2, []param{aTable}, (*run).recall},
+		{"rename", 2, []param{aTable, aTable}, onTable((*run).rename)},
+		{"index", 2, []param{aTable}, onTable((*run).index)},
+		{"open-to-redis", 3, []param{aTable}, onTable((*run).openToRedis)},
+	},
+	{
+		{"double", 1, []param{aTable}, onTable((*run).double)},
+		{"split", 6, []param{aTable, aNumber}, onTable((*run).split)},
+		{"stuck-split", 4, []param{aTable, aNumber, {"8s", "25s", "25s", "80s"}}, onTable((*run).stuckSplit)},
+		{"wipe", 6, []param{aTable}, onTable((*run).wipe)},
+		{"bulk-load", 2, []param{aTable}, onTable((*run).bulkLoad)},
+	},
+	{
+		{"backup", 6, []param{aTable, {"alone", "with-all"}}, onTable((*run).backup)},
+		{"restore", 6, []param{aTable, aMoment}, onTable((*run).restore)},
+		{"roll-back", 3, []param{aTable, aMoment}, onTable((*run).rollBack)},
+		{"restore-all", 2, nil, (*run).restoreAll},
+	},
+	{
+		{"duplicate", 2, []param{aTable}, onTable((*run).duplicate)},
+		{"pause", 1, []param{aTable}, onDuplicated((*run).pause)},
+		{"resume", 2, []param{aTable}, onTable((*run).resume)},
+		{"switch", 3, []param{aTable}, onDuplicated((*run).switchOver)},
+		{"replace-standby", 2, []param{aTable}, onDuplicated((*run).replaceStandby)},
+		{"end-duplication", 1, []param{aTable}, onTable((*run).endDuplication)},
+	},
+	{
+		{"add-node", 1, []param{aSite}, (*run).addNode},
+		{"remove-node", 1, []param{aSite, aNumber}, (*run).removeNode},
+		{"restart-node", 1, []param{aSite, aNumber}, (*run).restartNode},
+		{"replace-disk", 1, []param{aSite, aNumber}, (*run).replaceDisk},
+		{"replace-metas", 2, []param{aSite, {"1", "3"}}, (*run).replaceMetas},
+		{"level", 1, []param{aSite, {"lively", "steady"}}, (*run).level},
+	},
+}
+
+var actions = slices.Concat(events, slices.Concat(subjects...))
 
 // actionNamed returns nil if there is no such action.
 func actionNamed(name string) *action {

@@ -27,14 +27,22 @@ func (r *run) sends(p place, want bool) func() (bool, error) {
 	}
 }
 
-// receivesDuplicates reports whether the other cluster sends a table to this one.
-func (r *run) receivesDuplicates(s *site) bool {
-	for _, t := range r.tables {
-		if t.standby != nil && (t.standby.site == s || t.twoWay) {
-			return true
+// sendersTo lists the tables of the other cluster that are duplicated to this one.
+func (r *run) sendersTo(s *site) (senders []place) {
+	for _, t := range r.inUse() {
+		switch {
+		case t.standby != nil && t.standby.site == s:
+			senders = append(senders, t.place)
+		case t.twoWay:
+			senders = append(senders, *t.standby)
 		}
 	}
-	return false
+	return senders
+}
+
+// redirect tells a duplication the present meta servers of the cluster that receives it.
+func (r *run) redirect(sender place, receiver *site) error {
+	return r.must(sender.site, "dup move %s %s", sender.name, strings.Join(receiver.Metas(), ","))
 }
 
 // pause may leave the standby with parts of transactions. Then `dup torn` must not call it whole.
@@ -61,7 +69,7 @@ func (r *run) resume(t *table, _ args) error {
 	t.paused = false
 	// A paused sender does not learn of new meta servers, so the manual has the operator name them.
 	if now := t.standby.site.Metas(); !slices.ContainsFunc(now, func(addr string) bool { return slices.Contains(t.metasAtPause, addr) }) {
-		if err := r.must(t.site, "dup move %s %s", t.name, strings.Join(now, ",")); err != nil {
+		if err := r.redirect(t.place, t.standby.site); err != nil {
 			return err
 		}
 	}

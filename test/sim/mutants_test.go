@@ -6,12 +6,9 @@ import (
 	"fmt"
 	"go/parser"
 	"go/token"
-	"iter"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -28,35 +25,8 @@ var (
 // A mutant is this store with a mistake in it. The sources are replaced while the compiler reads
 // them (go build -overlay), so no trace of it is in the product.
 type mutant struct {
-	name string
-	// needs is a regular expression for the steps that expose the mistake, in which T stands for any
-	// one table. Seeds that lack them are not run, which saves most of the time.
-	needs string
+	name  string
 	edits []edit
-}
-
-const (
-	// mostSeeds bounds the seeds that are drawn for one mutant.
-	mostSeeds = 100_000
-	// mutantSteps is how many steps of each seed are run. It is cheaper to draw seeds until the steps
-	// that matter come early than to run the others.
-	mutantSteps = 10
-)
-
-// schedules yields those schedules of a search that have the steps which the mutant needs.
-func (m mutant) schedules(first uint64) iter.Seq[schedule] {
-	var forms []string
-	for _, table := range slices.Compact(slices.Clone(aTable)) {
-		forms = append(forms, strings.ReplaceAll(m.needs, "T", table))
-	}
-	needs := regexp.MustCompile("(?s)" + strings.Join(forms, "|"))
-	return func(yield func(schedule) bool) {
-		for i := range uint64(mostSeeds) {
-			if s := generate(first+i, mutantSteps); needs.MatchString(s.String()) && !yield(s) {
-				return
-			}
-		}
-	}
 }
 
 // An edit replaces text that occurs exactly once in a file.
@@ -68,18 +38,8 @@ const mutantVariable = "ARION_MUTANT"
 // TestMutantsFit notices sources that have moved away under the mutants.
 func TestMutantsFit(t *testing.T) { writeOverlay(t) }
 
-// TestGeneratorDrawsWhatMutantsNeed notices actions that were renamed or have become too rare.
-func TestGeneratorDrawsWhatMutantsNeed(t *testing.T) {
-	for _, m := range planted {
-		next, stop := iter.Pull(m.schedules(1))
-		_, found := next()
-		stop()
-		require.True(t, found, "no seed has the steps that %s needs", m.name)
-	}
-}
-
-// TestMutantsAreFound proves the judge. Each mutant meets the seeds of any search that have the steps
-// which it needs, until a check fails. The same schedule must then pass without the mistake.
+// TestMutantsAreFound proves the judge. Each mutant meets one seed after the other, as in any search,
+// until a check fails. The same schedule must then pass without the mistake.
 func TestMutantsAreFound(t *testing.T) {
 	if *mutantSeedsFlag == 0 {
 		t.Skip("takes many minutes; use make sim-mutants")
@@ -89,10 +49,8 @@ func TestMutantsAreFound(t *testing.T) {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
 			var spent tally
-			for s := range m.schedules(max(*seedFlag, 1)) {
-				if spent.runs == *mutantSeedsFlag {
-					break
-				}
+			for seed := max(*seedFlag, 1); spent.runs < *mutantSeedsFlag; seed++ {
+				s := generate(seed, *stepsFlag)
 				broken, err := program{build, []string{mutantVariable + "=" + m.name}}.try(s)
 				require.NoError(t, err)
 				if spent.add(broken); broken.check == "" {

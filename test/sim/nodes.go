@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // The procedures here are those of docs/operations.md.
@@ -115,16 +116,19 @@ func (r *run) replaceDisk(a args) error {
 }
 
 // replaceMetas replaces the oldest meta servers one by one. No running server or client is told.
-// Another cluster that sends a table here learns of them only while it runs, so it has to be up.
+// Only if a fault may have kept the other cluster from learning of them are its duplications given the new addresses.
 func (r *run) replaceMetas(a args) error {
-	s := r.site(a[0])
-	if r.receivesDuplicates(s) {
-		if err := r.calm(); err != nil {
+	s, began := r.site(a[0]), time.Now()
+	for range min(a.number(1), len(s.MetaNames())) {
+		if err := inOrder(func() error { return r.addMeta(s) }, func() error { return r.removeMeta(s, s.MetaNames()[0]) }); err != nil {
 			return err
 		}
 	}
-	for range min(a.number(1), len(s.MetaNames())) {
-		if err := inOrder(func() error { return r.addMeta(s) }, func() error { return r.removeMeta(s, s.MetaNames()[0]) }); err != nil {
+	if r.undisturbedFor() > time.Since(began)+serveBound {
+		return nil
+	}
+	for _, sender := range r.sendersTo(s) {
+		if err := r.redirect(sender, s); err != nil {
 			return err
 		}
 	}

@@ -1,15 +1,13 @@
 package sim
 
-const stormOnRecords = `create T records.*storm T`
-
 // planted are mistakes that the generator must find. In each edit, MUTANT is true when the program
 // runs as that mutant, so one build serves them all.
 var planted = []mutant{
 	// Mends that are taken out again.
-	{"restore-chooses-by-name", `create T \w+ . archived.*roll-back T.*(restore|roll-back) T latest`, []edit{
+	{"restore-chooses-by-name", []edit{
 		{"client/admin/restorechoice.go", "\tif r.Backup == \"\" && holder != nil &&", "\tif MUTANT {\n\t\tholder = nil\n\t}\n\tif r.Backup == \"\" && holder != nil &&"},
 	}},
-	{"restore-ends-with-a-dropped-table", `create t1 \w+ . archived\ncreate t2 \w+ . archived.*backup t. with-all.*drop T.*restore-all`, []edit{
+	{"restore-ends-with-a-dropped-table", []edit{
 		{"client/admin/restore.go", "if !r.All || !r.timed() {", "if MUTANT || !r.All || !r.timed() {"},
 		{"client/admin/restore.go", "\tif len(r.picks) == 0 {\n", `for i := range r.picks {
 			for _, other := range r.picks {
@@ -21,42 +19,42 @@ var planted = []mutant{
 		if len(r.picks) == 0 {
 `},
 	}},
-	{"switch-to-a-replaced-table", `create T (records|bins).*replace-standby T\nswitch T`, []edit{
+	{"switch-to-a-replaced-table", []edit{
 		{"internal/rpc/mux.go", "return r.NameTag != 0 &&", "return !MUTANT && r.NameTag != 0 &&"},
 		{"client/admin/switch.go", "astray := h.number != 0 &&", "astray := !MUTANT && h.number != 0 &&"},
 		{"client/admin/switch.go", "\tif err == nil {\n\t\terr = h.proveEqual(", "\tif err == nil && !MUTANT {\n\t\terr = h.proveEqual("},
 	}},
-	{"servers-learn-no-metas", `replace-metas a 3`, []edit{
+	{"servers-learn-no-metas", []edit{
 		{"internal/whereabouts/list.go", "(all []string) {\n", "(all []string) {\n\tif MUTANT {\n\t\treturn slices.Clone(l.configured)\n\t}\n"},
 	}},
-	{"clients-learn-no-metas", `replace-metas a 3`, []edit{
+	{"clients-learn-no-metas", []edit{
 		{"client/internal/route/members.go", "\tif len(members) == 0 {\n", "\tif MUTANT || len(members) == 0 {\n"},
 	}},
-	{"doctor-misses-a-stuck-split", `stuck-split T . 80s`, []edit{
+	{"doctor-misses-a-stuck-split", []edit{
 		{"meta/reconcile/split.go", "\tif !parent.Cut() || parent.Child != 0 {\n\t\treturn \"\"", "\tif MUTANT || !parent.Cut() || parent.Child != 0 {\n\t\treturn \"\""},
 	}},
-	{"wipe-during-a-stuck-split", `create T (records|bins).*stuck-split T . \w+\nwipe T`, []edit{
+	{"wipe-during-a-stuck-split", []edit{
 		{"replica/gate/allow.go", "case deletesByRule(p.write) &&", "case !MUTANT && deletesByRule(p.write) &&"},
 	}},
-	{"half-a-wipe-called-a-refusal", `create T records [24].*stuck-split T [13] (25s|80s)\nwipe T`, []edit{
+	{"half-a-wipe-called-a-refusal", []edit{
 		{"client/wipe.go", "ok && slot > 0 {", "!MUTANT && ok && slot > 0 {"},
 	}},
-	{"backups-tear-transactions", `create T bins [24].*(restore|roll-back) T backup`, []edit{
+	{"backups-tear-transactions", []edit{
 		{"meta/backups/cut.go", "return state.Settings.ReleaseLevel >= backup.CutLevel", "return !MUTANT && state.Settings.ReleaseLevel >= backup.CutLevel"},
 	}},
 
 	// The mutants of test/chaos that break a promise to clients.
-	{"lease-margin-negative", stormOnRecords, []edit{
+	{"lease-margin-negative", []edit{
 		{"internal/raft/host.go", "\treturn time.Duration(h.o.ElectionTicks-core.LeaseMarginTicks)",
 			"\tif MUTANT {\n\t\treturn time.Duration(h.o.ElectionTicks+30) * h.o.Tick\n\t}\n\treturn time.Duration(h.o.ElectionTicks-core.LeaseMarginTicks)"},
 	}},
-	{"leader-reads-without-a-lease", stormOnRecords, []edit{
+	{"leader-reads-without-a-lease", []edit{
 		{"replica/shard/shard.go", "\tage, ok := p.leaseAge(now)\n", "\tif MUTANT && p.leadership.get().mine {\n\t\treturn true\n\t}\n\tage, ok := p.leaseAge(now)\n"},
 	}},
-	{"followers-read", stormOnRecords, []edit{
+	{"followers-read", []edit{
 		{"replica/shard/shard.go", "\tage, ok := p.leaseAge(now)\n", "\tif MUTANT && !p.leadership.get().mine {\n\t\treturn true\n\t}\n\tage, ok := p.leaseAge(now)\n"},
 	}},
-	{"acknowledges-before-commit", stormOnRecords, []edit{
+	{"acknowledges-before-commit", []edit{
 		{"replica/shard/proposer.go", "\tr.wakeBy(f.deadline)\n\tr.mu.Lock()\n", `if _, put := f.writes[0].op.(*kv.Put); MUTANT && put {
 			f.writes[0].done(kv.Outcome{}, nil)
 			f.writes[0].done, f.writes[0].trace = func(kv.Outcome, error) {}, nil
@@ -65,23 +63,23 @@ var planted = []mutant{
 		r.mu.Lock()
 `},
 	}},
-	{"unknown-outcomes-called-refusals", stormOnRecords, []edit{
+	{"unknown-outcomes-called-refusals", []edit{
 		{"replica/shard/proposer.go", "\tf.fail(kv.ErrTimeout)\n", "\tif MUTANT {\n\t\tf.fail(kv.ErrNotLeader)\n\t\tcontinue\n\t}\n\tf.fail(kv.ErrTimeout)\n"},
 	}},
-	{"apply-by-the-wall-clock", "", []edit{
+	{"apply-by-the-wall-clock", []edit{
 		{"replica/apply/apply.go", "nowSec: record.SecondsAt(stamp)",
 			"nowSec: record.SecondsAt(map[bool]uint64{false: stamp, true: uint64(wall.Now().UnixMilli())}[MUTANT])"},
 		{"replica/apply/apply.go", "import (\n", "import (\n\twall \"time\"\n"},
 	}},
-	{"applies-again-after-a-restart", `(kill|power-off|stop) a all(-replicas)? `, []edit{
+	{"applies-again-after-a-restart", []edit{
 		{"replica/shard/machine.go", "{ return m.applied.Load() }",
 			"{\n\tif last := m.applied.Load(); MUTANT {\n\t\treturn last - min(last, 5)\n\t}\n\treturn m.applied.Load()\n}"},
 		{"replica/apply/apply.go", "\tif index <= a.state.AppliedIndex {\n", "\tif !MUTANT && index <= a.state.AppliedIndex {\n"},
 	}},
-	{"row-cache-keeps-what-a-write-replaces", "", []edit{
+	{"row-cache-keeps-what-a-write-replaces", []edit{
 		{"replica/engine/rowcache/engine.go", "\tif e.used.Load() {\n\t\te.takeOut(b)\n", "\tif !MUTANT && e.used.Load() {\n\t\te.takeOut(b)\n"},
 	}},
-	{"client-repeats-increments", stormOnRecords, []edit{
+	{"client-repeats-increments", []edit{
 		{"client/retry.go", "\tbarred := maybe &&", "\tbarred := !(MUTANT && c.op.once) && maybe &&"},
 	}},
 }

@@ -33,25 +33,29 @@ func (r *run) exists(p place, want bool) func() (bool, error) {
 	}
 }
 
-// create takes a name, a model, the number of shards, and whether changes are archived.
+// create takes a name, a model, the number of shards, and how the table is protected: not at all,
+// by an archive of its changes, or by that and a first backup of the whole cluster.
 func (r *run) create(a args) error {
 	at := place{r.sites["a"], a[0]}
 	if r.tables[a[0]] != nil || r.left[at] {
 		return errSkipped
 	}
-	envs := "storage.shards=" + a[2]
-	if a[3] == "archived" {
+	envs, archived := "storage.shards="+a[2], a[3] != "plain"
+	if archived {
 		envs += ",changes.archive=" + at.site.backups()
 	}
 	if err := r.createAt(at, a[1], envs); err != nil {
 		return err
 	}
 	t := r.newTable(at, a[1], nil)
-	t.archived, t.minShards, t.maxShards = a[3] == "archived", a.number(2), a.number(2)
+	t.archived, t.minShards, t.maxShards = archived, a.number(2), a.number(2)
 	if err := r.adopt(a[0], t, at); err != nil {
 		return err
 	}
 	t.fillQuietKeys()
+	if a[3] == "backed-up" {
+		return r.backup(t, args{t.name, "with-all"})
+	}
 	return nil
 }
 
