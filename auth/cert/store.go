@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -228,6 +229,12 @@ func (f *files) verifyNode(cs tls.ConnectionState) error {
 // End is when the certificate in use ends.
 func (s *Store) End() time.Time {
 	return s.current().pair.Leaf.NotAfter
+}
+
+// ForOtherAddresses reports whether the certificate lists IP addresses, and host is an address that is not among them.
+func (s *Store) ForOtherAddresses(host string) bool {
+	leaf := s.current().pair.Leaf
+	return net.ParseIP(host) != nil && len(leaf.IPAddresses) > 0 && leaf.VerifyHostname(host) != nil
 }
 
 // Self is whom the certificate names.

@@ -69,10 +69,14 @@ func newIssue(dir *string, use, short string, node bool) *cobra.Command {
 			}
 			to := filepath.Join(*dir, below, words[0])
 			r := cert.Request{Name: words[0], Node: node, Hosts: words[1:], End: time.Now().AddDate(0, 0, days)}
+			_, noFormer := cert.Open(to)
 			if err := authority.Issue(to, r); err != nil {
 				return err
 			}
 			fmt.Fprintf(c.OutOrStdout(), "%s: %s %s\n", to, role, words[0])
+			if noFormer == nil {
+				_, _ = fmt.Fprintln(c.ErrOrStderr(), "this replaces the certificate that was there; copies of that one stay valid until they expire")
+			}
 			return nil
 		},
 	}

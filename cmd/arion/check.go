@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/cmd/arion/dirformat"
 	"github.com/arionkv/arion/cmd/arion/dirlock"
@@ -47,16 +49,37 @@ func checkSettings(out io.Writer, cfg *config.Config, role string) error {
 	for _, p := range cfg.Warnings() {
 		_, _ = fmt.Fprintln(out, "warning:", p.Key, p.Text)
 	}
-	if certs := n.Trust.Certs; certs != nil && certs.Trouble() != nil {
-		_, _ = fmt.Fprintln(out, "warning:", certs.Trouble())
-	}
-	if cfg.Backup.Dir != "" { // a server starts without it, and may only restore from it
-		if err := checkDir("backup.dir", cfg.Backup.Dir); err != nil {
+	for _, err := range []error{certificateWarning(cfg, n.Trust.Certs), backupDirWarning(cfg.Backup.Dir)} {
+		if err != nil {
 			_, _ = fmt.Fprintln(out, "warning:", err)
 		}
 	}
 	_, _ = fmt.Fprintf(out, "the settings are valid for a %s server at %s\n", role, cfg.RPCAddress())
 	return nil
+}
+
+// certificateWarning returns what is amiss with a certificate that the server would start with, or nil.
+func certificateWarning(cfg *config.Config, certs *cert.Store) error {
+	if certs == nil {
+		return nil
+	}
+	if host, _, _ := net.SplitHostPort(cfg.RPCAddress()); certs.ForOtherAddresses(host) {
+		return errors.Join(fmt.Errorf("tls.certs holds the certificate of %q, which was made for other addresses than %s; is it another server's?",
+			certs.Self().Name, host), certs.Trouble())
+	}
+	return certs.Trouble()
+}
+
+// backupDirWarning returns why backups could not be written to dir, or nil. A server starts without
+// that directory, and may only restore from it.
+func backupDirWarning(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("backup.dir: %s does not exist; it must be a directory that all servers share, such as an NFS mount", dir)
+	}
+	return checkDir("backup.dir", dir)
 }
 
 // checkDisks fails if a replica server would refuse replica.log_dir or replica.data_dirs.

@@ -86,6 +86,30 @@ func TestCheckAcceptsTheDisksThatAServerStartsWith(t *testing.T) {
 	require.NoError(t, err, "a server starts without a known disk")
 }
 
+func TestCheckWarnsOfAnotherServersCertificate(t *testing.T) {
+	isolate(t)
+	expect(t, "cert init", 0, "certs/ca.key")
+	for hosts, warns := range map[string]bool{"10.0.0.2": true, "10.0.0.2 127.0.0.1": false, "n2.example.org": false, "": false} {
+		expect(t, "cert node n2 "+hosts, 0, "certs/nodes/n2")
+		out, err := checkFile(t, "replica", t.TempDir(), "[tls]\ncerts = 'certs/nodes/n2'")
+		require.NoError(t, err)
+		require.Equal(t, warns, strings.Contains(out, `certificate of "n2", which was made for other addresses than 127.0.0.1`), hosts)
+	}
+}
+
+func TestCheckWarnsOfAMissingBackupDirectory(t *testing.T) {
+	shared := filepath.Join(t.TempDir(), "nfs")
+	settings := fmt.Sprintf("[backup]\ndir = %q", shared)
+	out, err := checkFile(t, "replica", t.TempDir(), settings)
+	require.NoError(t, err)
+	require.Contains(t, out, "warning: backup.dir: "+shared+" does not exist")
+
+	require.NoError(t, os.Mkdir(shared, 0o700))
+	out, err = checkFile(t, "replica", t.TempDir(), settings)
+	require.NoError(t, err)
+	require.NotContains(t, out, "warning")
+}
+
 func TestCheckWarnsOfMemory(t *testing.T) {
 	out, err := checkFile(t, "replica", t.TempDir(), "memory = '1GB'\n[replica]\nblock_cache = '700MB'")
 	require.NoError(t, err)
