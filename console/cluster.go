@@ -195,10 +195,10 @@ func stepsOf(next string) (steps []stepView) {
 	return steps
 }
 
-// offered tells whether a text is a command that the console runs.
+// offered tells whether a text is a command that the console runs. A sentence that only begins with one is not.
 func offered(text string) bool {
 	verb := command.Name(strings.Fields(text))
-	return looking[verb] || changing[verb]
+	return (looking[verb] || changing[verb]) && !strings.Contains(text, ", ")
 }
 
 func nodeViews(before, now *ops.Cluster) []nodeView {

@@ -24,6 +24,7 @@ func TestSteps(t *testing.T) {
 			{"bring the nodes back", false}, {"if they are lost for good:", false}, {"shard recover 2.2 --dry-run", true},
 		},
 		"bring it back: arion meta rebuild --config FILE": {{"bring it back: arion meta rebuild --config FILE", false}},
+		"cluster metas, and wait for the new one":         {{"cluster metas, and wait for the new one", false}},
 	} {
 		require.Equal(t, want, stepsOf(next))
 	}

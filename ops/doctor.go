@@ -130,8 +130,8 @@ func (d *doctor) metas() {
 			d.find(Warning, "meta "+m.Addr, "it does not answer", d.silence(m), "start it, with its latest directory")
 		case m.Err != nil:
 			d.find(Warning, "meta "+m.Addr, "it does not answer", d.silence(m), fmt.Sprintf("start it; if it refuses or its directory is lost: "+
-				"cluster remove_meta %s, wait until cluster metas shows it removed, delete the directory, "+
-				"cluster add_meta %[1]s, and start it with meta.join = true", m.Addr))
+				"cluster remove_meta %s; once cluster metas shows it removed, delete the directory, then: "+
+				"cluster add_meta %[1]s; then start it with meta.join = true", m.Addr))
 		case d.now.cutOffByRelease(m):
 			d.find(Warning, "meta "+m.Addr, "it is cut off from the group, whose release cannot replicate with its own", "it runs "+m.Release, convertAdvice)
 		case m.Idle != "":

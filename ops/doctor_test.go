@@ -273,7 +273,7 @@ func TestClusterOfWhichNothingIsKnownIsNotWell(t *testing.T) {
 func TestDeletingAMetaDirectoryIsAdvisedOnlyWithAMajority(t *testing.T) {
 	now := healthy(t, end)
 	now.Metas[0].Err = io.EOF
-	require.Contains(t, Findings(now, now)[0].Next, "cluster remove_meta m1, wait until cluster metas shows it removed, delete the directory")
+	require.Contains(t, Findings(now, now)[0].Next, "cluster remove_meta m1; once cluster metas shows it removed, delete the directory, then: cluster add_meta m1;")
 
 	now.Metas[1].Idle = "an older copy"
 	found := Findings(now, now)

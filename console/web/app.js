@@ -52,7 +52,7 @@ function App() {
       <nav aria-label="Pages">${Object.entries(pages).filter(([, p]) => p.of === undefined).map(([key, p]) => html`
         <a href=${'#/' + key} aria-current=${p === chosen || chosen.of === key ? 'page' : undefined}>${p.title}${
           key === '' && state && state !== 'well' ? html`<span class=${'dot ' + state}><span class="unseen"> (${state})</span></span>` : ''}</a>`)}</nav>
-      ${cluster && cluster.user && html`<span class="user">${cluster.user} <button class="link" onClick=${() => logout().finally(refresh)}>Log out</button></span>`}
+      ${cluster && cluster.user && html`<span class="user">${cluster.user === 'a token' ? 'Logged in with a token' : cluster.user} <button class="link" onClick=${() => logout().finally(refresh)}>Log out</button></span>`}
     </header>
     <main id="main">
       ${cluster && error && html`<${Problem} text=${'Not up to date: ' + error} />`}

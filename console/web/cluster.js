@@ -69,8 +69,8 @@ export function Findings({findings}) {
 }
 
 // lackOf says what is wrong with a table that has not all of its replicas.
-export const lackOf = t => (t.writable < t.shards ?
-  `${t.shards - t.writable} of ${plural(t.shards, 'shard')} cannot be written` : `missing in ${t.shards - t.whole} of ${plural(t.shards, 'shard')}`);
+export const lackOf = t => (t.writable < t.shards ? `${t.shards - t.writable} of ${plural(t.shards, 'shard')} cannot be written` :
+  `${t.shards - t.whole} of ${plural(t.shards, 'shard')} ${t.shards - t.whole === 1 ? 'lacks' : 'lack'} a replica`);
 
 const health = t => (t.whole === t.shards ? `all ${t.replicas}` : html`<strong class=${t.writable < t.shards ? 'critical' : 'warning'}>${lackOf(t)}</strong>`);
 

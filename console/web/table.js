@@ -23,7 +23,7 @@ export function Table({cluster, place: [name]}) {
   return html`
     <div class="heading"><h1>${name} <small>${table.model} · ${plural(table.replicas, 'replica')} · ${plural(table.partitions, 'partition')}</small></h1>
       <p><a class="button" href=${'#/data/' + path}>Records</a> <a class="button" href=${'#/changes/' + path}>Changes</a> <a class="button" href=${'#/heat/' + path}>Heat map</a></p></div>
-    ${table.whole < table.shards && html`<p class="problem" role="alert">${table.writable < table.shards ? '' : 'Replicas are '}${lackOf(table)}.</p>`}
+    ${table.whole < table.shards && html`<p class="problem" role="alert">${lackOf(table)}.</p>`}
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
     <${Facts} of=${{
       'Reads/s': count(table.reads_per_sec), 'Writes/s': count(table.writes_per_sec), 'Read p99': milliseconds(table.read_p99_ms), 'Write p99': milliseconds(table.write_p99_ms),
