@@ -219,7 +219,7 @@ func TestRecover(t *testing.T) {
 			addr := c.confs[at].RPC.Listen
 			c.confs[at].Node.Dir, c.confs[at].Meta.Join = t.TempDir(), true
 			answer := c.command(alone, "meta.add", addr)
-			require.Contains(t, answer, "the place of")
+			require.Contains(t, answer, "is added to the meta servers")
 			c.start(at)
 			require.Eventually(t, func() bool {
 				for _, m := range c.metas[at].group.State().LiveMetas() {

@@ -70,7 +70,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"balance.plan":         "1 replicas and 0 leaders would move; the meta level is steady\nreplica  1.3  127.0.0.1:34801  ->  127.0.0.1:34802",
 		"config-dump":          `{"node.name":"one","replica.block_cache":"128MB"}`,
 		"flush-log":            "Flush done.",
-		"meta.add":             "the place of 127.0.0.1:9000 is replica 4; start it with meta.join = true",
+		"meta.add":             "127.0.0.1:9000 is added to the meta servers, as replica 4 of their group; start it with meta.join = true",
 		"meta.list":            "address replica node state role\n" + strings.Join(cluster.Metas(), "  1  775cb0fd53501e66  voting  leader\n") + "  1  775cb0fd53501e66  voting  leader",
 		"event.list":           `[{"unix_ms":1797500000250,"kind":"setting","subject":"temp","text":"default_ttl set to 60 (was not set)","by":"ada@10.0.0.9"},{"unix_ms":1797500000100,"kind":"node","warning":true,"subject":"10.0.0.3:34801","text":"stopped answering"}]`,
 		"upgrade.status":       "address  role  alive  version  knows_level  cluster_level\n10.0.0.3:34801  replica  true  0.2.0  1  0",

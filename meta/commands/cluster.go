@@ -104,7 +104,7 @@ func metaList(ctx context.Context, r request) (string, error) {
 
 func metaAdd(ctx context.Context, r request) (string, error) {
 	id, err := r.AddMeta(ctx, r.state, r.args[0])
-	return fmt.Sprintf("the place of %s is replica %d; start it with meta.join = true", r.args[0], id), err
+	return fmt.Sprintf("%s is added to the meta servers, as replica %d of their group; start it with meta.join = true", r.args[0], id), err
 }
 
 func metaRemove(ctx context.Context, r request) (string, error) {

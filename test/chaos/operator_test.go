@@ -58,7 +58,7 @@ func TestMetasRecovered(t *testing.T) {
 
 	for _, name := range []string{"meta2", "meta3"} {
 		joins(t, filepath.Join(p.Dir, name+".toml"))
-		cluster.Eventually(t, patience, "a place for "+name, func() error { return v.command("meta.add", "the place of", p.Addr(name)) })
+		cluster.Eventually(t, patience, "a place for "+name, func() error { return v.command("meta.add", "is added to the meta servers", p.Addr(name)) })
 		require.NoError(t, p.Restart(name))
 		cluster.Eventually(t, patience, name+" to vote", func() error {
 			text, err := v.Admin.RemoteCommand(context.Background(), alone[0], "meta.list")
