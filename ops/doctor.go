@@ -264,7 +264,7 @@ func (d *doctor) changes() {
 	for _, n := range d.now.Nodes {
 		if behind := n.Metrics.Sum("arion_replica_archive_behind_seconds"); behind > lateArchive.Seconds() {
 			d.find(Warning, "node "+n.Addr, "changes are not archived, so a restore would lack the latest writes", fmt.Sprintf("the oldest change has waited for %.0f s", behind),
-				"look at the node's log, and whether the store named in changes.archive accepts writes")
+				"look at the node's log, and whether the location in changes.archive has a backup, is mounted there and accepts writes")
 		}
 		if behind := n.Metrics.Sum("arion_replica_duplication_behind_seconds"); behind > lateArchive.Seconds() {
 			d.find(Warning, "node "+n.Addr, "a duplication is behind: the other cluster lacks recent writes", fmt.Sprintf("the oldest change has waited for %.0f s", behind),

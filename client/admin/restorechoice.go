@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/arionkv/arion/backup/plan"
 )
@@ -85,7 +86,11 @@ func (r *restore) choose(all []plan.Summary, id string) (*plan.Summary, error) {
 	if !r.All {
 		what += " with table " + strconv.Quote(r.Table)
 	}
-	return nil, misuse("there is no "+what+" in "+r.From, "backup list "+r.From+" shows what is there, and backup plans where backups go")
+	try := "backup list " + r.From + " shows what is there, and backup plans where backups go"
+	if len(r.all) == 0 && strings.HasPrefix(r.From, "file:") {
+		try += "; if there were backups, check that backup.dir is mounted on the meta servers"
+	}
+	return nil, misuse("there is no "+what+" in "+r.From, try)
 }
 
 // chooseOne follows the name to the table that had it at the moment of the restore. If that has no

@@ -326,9 +326,9 @@ func (k *Scheduler) ask(ctx context.Context, node string, q *arion.BackupRequest
 
 const probeDir = "probe/"
 
-// Check opens a backup store, claims it for this cluster, and probes that the live nodes see the
-// same storage. Otherwise a path that is not a shared mount would scatter a backup over the nodes'
-// local disks.
+// Check opens a backup store, probes that the live nodes see the same storage, and claims it for this
+// cluster. Otherwise a path that is not a shared mount would scatter a backup over the nodes' local
+// disks. The claim comes last, since archivers take it as the sign of a shared directory.
 func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) {
 	at, err := k.o.Stores.Open(url)
 	if err != nil {
@@ -336,18 +336,38 @@ func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	if err := backup.Claim(ctx, at, k.owner(k.o.Group.State())); err != nil {
+	state := k.o.Group.State()
+	owner, err := backup.Owner(ctx, at)
+	if err == nil && (owner == "" || owner == k.owner(state)) { // Claim refuses another cluster's store, which gets no probe
+		err = k.probeAll(ctx, at, url, state.Nodes())
+	}
+	if err != nil {
 		return nil, err
 	}
-	return at, errors.Join(peer.Each(ctx, askTimeout, k.o.Group.State().Nodes(), func(ctx context.Context, n *catalog.Node) error {
+	return at, backup.Claim(ctx, at, k.owner(state))
+}
+
+// probeAll names the live nodes that do not see the storage of this server, with the error of the first.
+func (k *Scheduler) probeAll(ctx context.Context, at store.Store, url string, nodes []*catalog.Node) (first error) {
+	var apart []string
+	for i, err := range peer.Each(ctx, askTimeout, nodes, func(ctx context.Context, n *catalog.Node) error {
 		if n.State == catalog.NodeReplaced || !k.o.Tracker.Alive(n.ID) {
 			return nil
 		}
-		if err := k.probe(ctx, at, url, n.RPCAddress); err != nil {
-			return fmt.Errorf("this meta server and server %s do not share %s: %w", n.RPCAddress, url, err)
+		return k.probe(ctx, at, url, n.RPCAddress)
+	}) {
+		if err != nil {
+			apart, first = append(apart, nodes[i].RPCAddress), cmp.Or(first, err)
 		}
+	}
+	if first == nil {
 		return nil
-	})...)
+	}
+	advice := "every server needs credentials for it"
+	if strings.HasPrefix(url, "file:") {
+		advice = "backup.dir must be the same mounted directory on every server"
+	}
+	return fmt.Errorf("the leading meta server and %s do not share %s (%s): %w", strings.Join(apart, ", "), url, advice, first)
 }
 
 // probe writes a file to the store and has a node remove it, which shows that both see the same

@@ -173,6 +173,17 @@ func TestBackupThatFailsLeavesNoManifest(t *testing.T) {
 	}
 }
 
+func TestDirectoryThatIsNotSharedIsNotClaimed(t *testing.T) {
+	withNodes(t, func(t *testing.T, n *nodes) {
+		n.apart = "n2"
+		_, _, err := n.backUp(t.Context())
+		require.ErrorContains(t, err, "backup.dir must be the same mounted directory")
+		owner, err := backup.Owner(t.Context(), n.at)
+		require.NoError(t, err)
+		require.Empty(t, owner, "or a replica server on that machine would archive to it")
+	})
+}
+
 func TestProgressAfterANodeDiedHalfWay(t *testing.T) {
 	withNodes(t, func(t *testing.T, n *nodes) {
 		first := ""

@@ -108,6 +108,7 @@ func TestArchiveWithoutABackupIsReported(t *testing.T) {
 			}
 			return all
 		}
+		require.Contains(t, why()[0], "or backup.dir is not mounted")
 		_, _, err := n.backUp(t.Context(), "b")
 		require.NoError(t, err)
 		require.Equal(t, []string{"a: no backup there has this table"}, why())

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -91,6 +92,9 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 				why = k.protects(ctx, at, url, ids, t.Number)
 			}
 			if why != nil && !errors.Is(why, ctx.Err()) {
+				if underWay(state, url, t.Name) {
+					why = fmt.Errorf("%w; a backup of it is under way", why)
+				}
 				all = append(all, plan.Unprotected{Table: t.Name, Archive: url, Why: why.Error(), Foreign: errors.Is(why, errForeign)})
 			}
 		}
@@ -101,6 +105,11 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 		return cmp.Compare(state.TableNamed(a.Table).ID, state.TableNamed(b.Table).ID)
 	})
 	return out
+}
+
+// underWay reports whether a plan is backing up a table to url.
+func underWay(state *catalog.State, url, table string) bool {
+	return slices.ContainsFunc(plansOf(state), func(p plan.Plan) bool { return p.Run != "" && p.To == url && covers(p, table) })
 }
 
 var errForeign = errors.New("the place belongs to another cluster")
@@ -114,6 +123,9 @@ func (k *Scheduler) ownBackups(ctx context.Context, state *catalog.State, url st
 	owner, err := backup.Owner(ctx, at)
 	if err != nil {
 		return nil, nil, err
+	}
+	if owner == "" && strings.HasPrefix(url, "file:") {
+		return nil, nil, errors.New("no backup was made there yet, or backup.dir is not mounted on the leading meta server")
 	}
 	if owner != "" && owner != k.owner(state) {
 		return nil, nil, fmt.Errorf("%w, %q", errForeign, owner)

@@ -117,6 +117,9 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 	// An idle shard starts its feed with the next entry. That must come first, or the versions before
 	// it would count as lost.
 	_ = wait.Callback(ctx, t.Source.PushClock)
+	if err := r.awaitMount(ctx, t, at); err != nil {
+		return err
+	}
 	cut, begin := t.Source.ChangesBegin()
 	s := backup.Series{Table: t.Table, Shard: t.Shard, History: begin.History}
 	head, err := s.Head(ctx, at)
@@ -127,6 +130,9 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 		return err
 	}
 	for ctx.Err() == nil {
+		if ok, err := t.mounted(ctx, at); !ok {
+			return err
+		}
 		out, err := r.next(ctx, t, s, &head)
 		if errors.Is(err, errNotUpToDate) || errors.Is(err, kv.ErrDenied) { // if denied, changes are kept from the next entry on
 			wait.Sleep(ctx, soon)

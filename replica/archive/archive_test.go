@@ -106,6 +106,9 @@ func archived(t *testing.T, run func(r *Runner, open func(string) (store.Store, 
 		}
 		return store.Options{Dir: dir}.Open(url)
 	}
+	at, err := open("file:x")
+	require.NoError(t, err)
+	require.NoError(t, backup.Claim(t.Context(), at, "arion 1"))
 	synctest.Test(t, func(t *testing.T) {
 		s := jobs.New(jobs.Options{})
 		defer s.Close()
