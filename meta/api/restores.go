@@ -138,6 +138,9 @@ func (s *Service) manifest(ctx context.Context, url, id string) (*backup.Manifes
 	return m, at, storeError(err)
 }
 
+// archiveLag is generously more than a working archive is behind its table.
+const archiveLag = 15 * time.Second
+
 // restorable checks the target time of a point-in-time restore. Changes can only be replayed
 // forwards, so no saved shard may be newer than from.UntilMS, and the archive must reach that far.
 func restorable(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) error {
@@ -156,6 +159,8 @@ func restorable(ctx context.Context, at store.Store, t *backup.Table, from setti
 	err = fmt.Errorf("changes are archived up to %s, not to %s", moment(uint64(reach.UntilMS)), moment(from.UntilMS))
 	if reach.Gap != "" {
 		err = fmt.Errorf("%w; %s", err, reach.Gap)
+	} else if int64(from.UntilMS)-reach.UntilMS < archiveLag.Milliseconds() {
+		err = fmt.Errorf("%w; an archive follows its table within five seconds, so if that moment has just passed, repeat the command", err)
 	}
 	return err
 }

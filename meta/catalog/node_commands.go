@@ -70,7 +70,7 @@ func (c *RegisterNode) check(s *State) Result {
 		return refuse(fault.LimitExceeded, "%d nodes are known: that is the limit", len(s.nodes))
 	}
 	if holder := s.certHolder(&n); old == nil && holder != nil {
-		return refuse(fault.Inconsistent, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`, or `node forget` the other", n.Cert, holder.RPCAddress)
+		return refuse(fault.Inconsistent, "the certificate of %q belongs to the server at %s: give this one its own, with `arion cert node`; only if the other is gone for good, `node forget` that", n.Cert, holder.RPCAddress)
 	}
 	return Result{}
 }

@@ -138,7 +138,7 @@ func (s *Session) adviseOnRight() string {
 	case who.User == "" || who.User == acl.Anonymous:
 		return logIn
 	default:
-		return "you are logged in as " + AsWord(who.User) + "; an administrator can give you the right with grant"
+		return fmt.Sprintf("you are logged in as %s; an administrator can give you the right with grant %[1]s ROLE [TABLE], and role list shows the roles", AsWord(who.User))
 	}
 }
 
