@@ -103,8 +103,8 @@ func metaList(ctx context.Context, r request) (string, error) {
 }
 
 func metaAdd(ctx context.Context, r request) (string, error) {
-	_, err := r.AddMeta(ctx, r.state, r.args[0])
-	return r.args[0] + " is added to the meta servers; start it with meta.join = true", err
+	id, err := r.AddMeta(ctx, r.state, r.args[0])
+	return fmt.Sprintf("%s is added to the meta servers, as replica %d of the catalog; start it with meta.join = true", r.args[0], id), err
 }
 
 func metaRemove(ctx context.Context, r request) (string, error) {
@@ -115,7 +115,7 @@ func metaRemove(ctx context.Context, r request) (string, error) {
 	if r.state.Meta(id).State == catalog.MetaLeaving {
 		return r.args[0] + " is leaving already", nil
 	}
-	return r.Address(id) + " is leaving the meta servers; stop it when meta.list shows it removed", nil
+	return fmt.Sprintf("%s (replica %d of the catalog) is leaving; stop it when meta.list shows it removed", r.Address(id), id), nil
 }
 
 // clockList goes by the readings that servers have recently sent to this leader. A server that is

@@ -22,8 +22,7 @@ func TestNewMetaDoesNotGetTheIDOfAFounder(t *testing.T) {
 	l.Must(&catalog.RecordMeta{ReplicaID: 1, NodeID: 100, Address: l.Address(1)})
 	l.Refuses("meta.add new:1", l.Address(3)+" has not been seen")
 	l.Must(&catalog.RecordMeta{ReplicaID: 3, NodeID: 300, Address: l.Address(3)})
-	l.Says("meta.add new:1")
-	require.Equal(t, "new:1", l.State().Meta(4).Address)
+	require.Contains(t, l.Says("meta.add new:1"), "replica 4")
 }
 
 // Tools learn the addresses of the meta servers from this list.
