@@ -25,7 +25,7 @@ export GOGC=${GOGC:-300}
 
 # What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets. With -short, the
 # other packages skip their longest generated tests.
-slow='/arion/(test/|cmd/|client/admin/clustercopy$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|oxia|redis)$|shell$)'
+slow='/arion/(test/|cmd/|client/admin/clustercopy$|meta$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|httpapi|oxia|pegasus|redis)$|shell(/command)?$)'
 
 run() { scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- -vet=off "$@"; }
 
