@@ -78,7 +78,8 @@ function Record({chosen, ...rest}) {
       setOld({...rest.model.record(got.rows[0]), name: chosen.name});
     }).catch(e => setProblem(e.message));
   }, []);
-  return html`<aside class="card record" aria-label="Record">${chosen.key && !old ? html`<${Loading} error=${problem} />` : html`<${Editor} old=${old} ...${rest} />`}</aside>`;
+  const unread = chosen.key && !old;
+  return html`<aside class="card record" aria-label="Record" aria-busy=${!!unread && !problem}>${unread ? html`<${Loading} error=${problem} />` : html`<${Editor} old=${old} ...${rest} />`}</aside>`;
 }
 
 function Editor({table, model, old, refusal, written}) {
