@@ -99,6 +99,8 @@ func remoteOf(nc net.Conn) string {
 func (c *conn) Run() {
 	defer c.srv.forget(c)
 	defer c.srv.opts.Guard.Vacate(&c.slot)
+	defer c.forgetBuffers()
+	defer c.join()
 	defer func() {
 		if v := recover(); v != nil {
 			c.srv.panicked("connection", v)
@@ -340,7 +342,21 @@ func (c *conn) finish(reason closeReason) {
 		c.wait(func() bool { return !c.writing }, time.After(time.Second))
 	}
 	c.abort(reason)
-	c.forgetBuffers()
+}
+
+// join waits until the goroutines of a closed connection, which write its replies and run its
+// queued work, have ended and so returned their memory.
+func (c *conn) join() {
+	for {
+		c.mu.Lock()
+		running := c.writing || c.queueing
+		c.waiting = running
+		c.mu.Unlock()
+		if !running {
+			return
+		}
+		<-c.room
+	}
 }
 
 // idleLocked reports whether every request has ended and all replies have been handed to the

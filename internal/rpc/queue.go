@@ -51,6 +51,7 @@ func (c *conn) workOff() {
 		c.mu.Lock()
 	}
 	c.queueing = false
+	c.notifyLocked()
 }
 
 // readsLocked says that the peer has read enough of its replies to get more.

@@ -1,7 +1,9 @@
 package rpc
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -27,4 +29,28 @@ func TestQueueKeepsItsOrderThroughPanics(t *testing.T) {
 		require.Equal(t, seq, h.Seq)
 		require.Equal(t, seq%50 != 0, h.Error == "ERR_OK")
 	}
+}
+
+// A connection that its peer has reset still runs its queued work. Close must wait for that work,
+// which holds memory and may use what the caller closes next.
+func TestCloseWaitsForQueuedWorkOfAClosedConnection(t *testing.T) {
+	const name = "RPC_TEST_QUEUE"
+	begun, proceed := make(chan struct{}), make(chan struct{})
+	r := newRig(t, func(o *Options) {
+		o.Mux.Handle(name, func(q *Request) {
+			q.Queue(func() {
+				q.conn.abort(closePeer)
+				close(begun)
+				<-proceed
+				echo(q)
+			})
+		})
+	})
+	r.dial(t).send(request(name, 1, text("")))
+	<-begun
+	ended, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	err := r.port.Close(ended)
+	close(proceed)
+	require.ErrorIs(t, err, context.DeadlineExceeded, "Close succeeded while work was running")
 }
