@@ -1,0 +1,79 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"strconv"
+
+	"github.com/arionkv/arion/client"
+)
+
+type operation int
+
+const (
+	opGet operation = iota
+	opRange
+	opCount
+	opPut
+)
+
+// kind is a kind of call, with the records that it reads or writes.
+type kind struct {
+	name      string
+	op        operation
+	hashKeys  int // the calls go to them in turn
+	records   int // that each hash key has beforehand
+	valueSize int
+	callers   int // calls in flight that saturate the servers
+}
+
+var (
+	gets      = kind{name: "get", op: opGet, hashKeys: 1000, records: 1, valueSize: 100, callers: 512}
+	ranges    = kind{name: "range", op: opRange, hashKeys: 100, records: 100, valueSize: 100, callers: 64}
+	counts    = kind{name: "count", op: opCount, hashKeys: 1, records: 5000, valueSize: 100, callers: 16}
+	puts      = kind{name: "put", op: opPut, hashKeys: 10_000, valueSize: 100, callers: 512}
+	largePuts = kind{name: "large", op: opPut, hashKeys: 1000, valueSize: 32 << 10, callers: 64}
+
+	kinds = []kind{gets, ranges, counts, puts, largePuts}
+)
+
+// firstSortKey is the sort key of gets and puts.
+var firstSortKey = sortKey(0)
+
+func sortKey(n int) []byte { return strconv.AppendInt([]byte("s"), int64(n), 10) }
+
+func (k kind) keys() [][]byte {
+	keys := make([][]byte, k.hashKeys)
+	for i := range keys {
+		keys[i] = []byte(k.name + strconv.Itoa(i))
+	}
+	return keys
+}
+
+// value returns random bytes, which cannot be compressed.
+func (k kind) value() []byte {
+	b := make([]byte, k.valueSize)
+	_, _ = rand.Read(b) // it never fails
+	return b
+}
+
+// fill stores the records that the calls read.
+func (k kind) fill(ctx context.Context, t *client.Table) error {
+	if k.records == 0 {
+		return nil
+	}
+	records := make([]client.Record, k.records)
+	for i := range records {
+		records[i] = client.Record{SortKey: sortKey(i), Value: k.value()}
+	}
+	var writes []*client.Deferred[struct{}]
+	for _, key := range k.keys() {
+		writes = append(writes, t.MultiSetAsync(ctx, key, records))
+	}
+	for _, w := range writes {
+		if _, err := w.Wait(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
