@@ -60,8 +60,8 @@ type Pass struct {
 	trace    shard.Trace
 
 	diskState
+	splitState
 	afforded bool // the memory for a large record is reserved
-	unparked bool // it waits for a split, and has been tried at least once since
 
 	readSec uint32 // the time by which a query has judged expiry
 	buf     []byte // stored bytes of a get
@@ -265,12 +265,14 @@ func (p *Pass) refuse(err error) {
 	p.end()
 }
 
-// proceed submits a request that has passed the throttle, unless it is a write that must line up
-// behind parked ones. inline is true on the connection's goroutine, which may run a point read
+// proceed submits a request that has passed the throttle, unless it is a write that must wait for
+// a split. inline is true on the connection's goroutine, which may run a point read
 // itself. It is false on goroutines that other requests are waiting for.
 func (p *Pass) proceed(inline bool) {
-	if !p.Op.Write() || !p.parkBehindOthers() {
+	if !p.Op.Write() || !p.mustFollow() {
 		p.submit(inline)
+	} else if !p.gate.parked.add(p, nil) {
+		p.refuse(errParkedFull)
 	}
 }
 
@@ -280,6 +282,9 @@ func (p *Pass) proceed(inline bool) {
 func (p *Pass) submit(inline bool) {
 	switch {
 	case p.Op.Write():
+		if p.handover = p.replica.Handover(p.slot); p.handover != nil {
+			p.handover.Submitted.Add(1)
+		}
 		p.replica.WriteTraced(p.write, &p.trace, p.onWritten)
 	case p.Stale || p.replica.TryRead():
 		p.dispatch(inline)
@@ -316,6 +321,9 @@ func (p *Pass) dispatch(inline bool) {
 // written is the shard's callback for a write. A nil err means that out is the outcome, which may
 // well be a failed condition. After kv.ErrTimeout the write may still be applied.
 func (p *Pass) written(out kv.Outcome, err error) {
+	if p.handover != nil {
+		defer p.handover.Submitted.Add(-1) // after it has been parked, if it is to be
+	}
 	if err != nil {
 		p.failed(err)
 		return

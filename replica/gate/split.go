@@ -1,7 +1,9 @@
 package gate
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/shard"
 )
 
 // A split leaves some slots without a leader for a moment: the parent has given them up,
@@ -16,6 +19,9 @@ import (
 // requests wait here and go on to the child, so that clients notice only a pause. They wait
 // for shard.HandoverTime until the child opens, and as long until it leads; then the client
 // gets the refusal after all.
+//
+// One rule keeps writes in order: a write goes to the child only when no earlier one is still on its way there,
+// either unanswered at the parent or parked. shard.Handover counts both kinds.
 
 const (
 	// maxParked bounds the requests that wait; their bytes are bounded by the fronts.
@@ -26,90 +32,132 @@ const (
 
 // parked are the requests that wait for the children of splits.
 type parked struct {
-	// busy says that a goroutine is seeing to them. Written under mu.
-	busy atomic.Bool
-	// refusals counts the requests that were parked because a shard had refused them.
+	// refusals counts the requests that were parked because a shard had refused them. It is written under mu.
 	refusals atomic.Uint64
 	wg       sync.WaitGroup
 
-	mu     sync.Mutex
-	passes []*Pass
-	closed bool
+	mu      sync.Mutex
+	passes  []*Pass
+	count   uint64 // of all that were ever added
+	running bool   // a goroutine is seeing to them
+	closed  bool
+}
+
+// splitState is the part of a Pass for a request that meets a split.
+type splitState struct {
+	handover *shard.Handover // that counts the write, as submitted or as parked; nil for a read
+	rank     uint64          // its place among the parked requests; 0 until it is parked
+}
+
+// afterReturned is added to the rank of requests that the parent has not returned. Those that it has
+// returned are older, however late they are parked.
+const afterReturned = 1 << 62
+
+var errParkedFull = fmt.Errorf("%w: too many requests wait for a split", kv.ErrBusy)
+
+// mustFollow reports whether a write has to be parked, because its replica has given the slot away or earlier
+// writes are on their way to it.
+func (p *Pass) mustFollow() bool {
+	if !p.replica.Slots().Has(p.slot) {
+		return true
+	}
+	h := p.lastHandover()
+	return h != nil && h.Pending()
+}
+
+// lastHandover returns the counts of the split that has moved the request's slot on this server, or nil.
+func (p *Pass) lastHandover() *shard.Handover {
+	parent := p.replica
+	if parent.Slots().Has(p.slot) {
+		if !parent.BornOfSplit() {
+			return nil
+		}
+		route := p.gate.host.Route(p.Table)
+		if route == nil {
+			return nil
+		}
+		if parent = route.At(uint16(parent.Made().From - 1)); parent == nil { // a parent keeps the lower slots
+			return nil
+		}
+	}
+	return parent.Handover(p.slot)
 }
 
 // park holds a request back if err is due to a split in progress: either the parent has just given
 // the slot away, or the child has no leader yet. Both errors guarantee that the request had no
 // effect, so it can be submitted again. If park returns true, the queue owns the Pass.
 func (p *Pass) park(err error) bool {
-	moved := errors.Is(err, kv.ErrForeign) && p.replica.HandsOver(p.slot)
+	moved := errors.Is(err, kv.ErrForeign) && (p.replica.HandsOver(p.slot) || p.Op.Write() && !p.replica.Slots().Has(p.slot))
 	early := errors.Is(err, kv.ErrNotLeader) && p.replica.TakesOver()
-	if !moved && !early {
-		return false
-	}
-	p.gate.parked.refusals.Add(1)
-	return p.gate.parked.add(p)
+	return (moved || early) && p.gate.parked.add(p, err)
 }
 
-// parkBehindOthers parks a write that would overtake those which have waited for its shard.
-func (p *Pass) parkBehindOthers() bool {
-	return p.gate.parked.busy.Load() && p.replica.TakesOver() && p.gate.parked.add(p)
-}
-
-// add parks p and starts the polling goroutine if none runs. It returns false if the queue is full
-// or closed.
-func (q *parked) add(p *Pass) bool {
+// add parks p and starts the polling goroutine if none runs. refusal is the shard's error, or nil if p was not
+// submitted. It returns false if the queue is full or closed.
+func (q *parked) add(p *Pass, refusal error) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed || len(q.passes) >= maxParked {
 		return false
 	}
+	if q.count++; p.rank == 0 {
+		if p.rank = q.count; !errors.Is(refusal, kv.ErrForeign) {
+			p.rank += afterReturned
+		}
+	}
+	if p.Op.Write() {
+		if p.handover = p.lastHandover(); p.handover != nil {
+			p.handover.Parked.Add(1)
+		}
+	}
+	if refusal != nil {
+		q.refusals.Add(1)
+	}
 	q.passes = append(q.passes, p)
-	if !q.busy.Swap(true) {
+	if !q.running {
+		q.running = true
 		q.wg.Go(q.run)
 	}
 	return true
 }
 
-// run lets requests go on in the order of their arrival, until none is left.
-//
-// Once a request has to keep waiting, or is refused and comes back, all later ones for the same table
-// wait too, so that parked writes are not reordered. No request is tried twice without a pause.
+// run lets requests go on in the order of their ranks, until none is left. No request is tried twice without a pause.
 func (q *parked) run() {
-	for waiting := q.takeAll(nil); len(waiting) > 0; waiting = q.takeAll(waiting) {
-		if slices.ContainsFunc(waiting, func(p *Pass) bool { return p.unparked }) {
+	for waiting, refusals := q.takeAll(nil); len(waiting) > 0; waiting, refusals = q.takeAll(waiting) {
+		slices.SortFunc(waiting, func(a, b *Pass) int { return cmp.Compare(a.rank, b.rank) })
+		blocked := map[*shard.Handover]bool{} // a child may get ready in the middle of this round
+		waiting = slices.DeleteFunc(waiting, func(p *Pass) bool {
+			h := p.handover // p is not ours any more once it has gone on
+			if h == nil {
+				return p.unpark()
+			}
+			// A write that was refused during this round is not in waiting, and may be older.
+			if blocked[h] = blocked[h] || h.Submitted.Load() > 0 || q.refusals.Load() != refusals || !p.unpark(); !blocked[h] {
+				h.Parked.Add(-1)
+			}
+			return !blocked[h]
+		})
+		if len(waiting) > 0 || q.refusals.Load() != refusals {
 			time.Sleep(parkedPoll)
 		}
-		slices.SortStableFunc(waiting, func(a, b *Pass) int { return a.begin.Compare(b.begin) })
-		blocked := map[int32]bool{} // tables; a child may get ready in the middle of this round
-		waiting = slices.DeleteFunc(waiting, func(p *Pass) bool {
-			table := p.Table // p is not ours any more once it has gone on
-			if blocked[table] {
-				return false
-			}
-			refusals := q.refusals.Load()
-			gone := p.unpark()
-			blocked[table] = !gone || q.refusals.Load() != refusals
-			return gone
-		})
 	}
 }
 
-// takeAll appends the new arrivals to the requests that still wait. If there are none at all, it
-// clears busy under the same lock. A concurrent add therefore either is seen here or starts a new
-// goroutine.
-func (q *parked) takeAll(waiting []*Pass) []*Pass {
+// takeAll appends the new arrivals to the requests that still wait, and returns the count of refusals that goes
+// with them. If there are none at all, it clears running under the same lock. A concurrent add therefore either
+// is seen here or starts a new goroutine.
+func (q *parked) takeAll(waiting []*Pass) (all []*Pass, refusals uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	waiting, q.passes = append(waiting, q.passes...), nil
-	q.busy.Store(len(waiting) > 0)
-	return waiting
+	all, q.passes = append(waiting, q.passes...), nil
+	q.running = len(all) > 0
+	return all, q.refusals.Load()
 }
 
 // unpark looks up the replica of the request's slot again and submits or refuses the request. It
 // returns false if the split is still in progress. The checks of admit are not repeated, so quota
 // and throttle are charged only once.
 func (p *Pass) unpark() bool {
-	p.unparked = true
 	if route := p.gate.host.Route(p.Table); route != nil && route.At(p.slot) != nil {
 		p.replica = route.At(p.slot)
 	}

@@ -36,11 +36,11 @@ func TestProspectOfParkedRequests(t *testing.T) {
 
 func TestNothingIsParkedBeyondTheLimitOrAfterClose(t *testing.T) {
 	q := &parked{passes: make([]*Pass, maxParked-1)}
-	q.busy.Store(true) // so that nobody looks at them
-	require.True(t, q.add(new(Pass)))
-	require.False(t, q.add(new(Pass)))
-	require.Len(t, q.takeAll(nil), maxParked)
-	require.True(t, q.busy.Load(), "new writes must not overtake those that were taken")
+	q.running = true // so that nobody looks at them
+	require.True(t, q.add(new(Pass), nil))
+	require.False(t, q.add(new(Pass), nil))
+	all, _ := q.takeAll(nil)
+	require.Len(t, all, maxParked)
 	q.close()
-	require.False(t, q.add(new(Pass)))
+	require.False(t, q.add(new(Pass), nil))
 }

@@ -54,6 +54,8 @@ type owned struct {
 	// given is what the last split took away, at cut. Zero if that was in an earlier life.
 	given key.Slots
 	cut   time.Time
+	// last and next belong to the split that took given away, and to the one after it.
+	last, next *Handover
 }
 
 func baseName(s command.Split) string { return fmt.Sprintf("%s%04x-%d", basePrefix, s.At, s.Attempt) }
@@ -252,12 +254,15 @@ func (m *machine) publishOwned(st apply.State) {
 	if old != nil && old.slots == st.Slots && old.attempt == st.SplitAttempt {
 		return
 	}
-	next := &owned{slots: st.Slots, attempt: st.SplitAttempt}
+	next := &owned{slots: st.Slots, attempt: st.SplitAttempt, next: new(Handover)}
 	if st.SplitAttempt > 0 {
 		next.base = m.hasBase(command.Split{At: st.Slots.To, Attempt: st.SplitAttempt})
 	}
 	if old != nil {
-		next.given, next.cut = key.Slots{From: st.Slots.To, To: old.slots.To}, time.Now()
+		next.given, next.cut, next.last = key.Slots{From: st.Slots.To, To: old.slots.To}, time.Now(), old.next
+		if old.slots == st.Slots { // another attempt at the same split
+			next.next = old.next
+		}
 	}
 	m.owned.Store(next)
 	if old != nil {
