@@ -78,8 +78,8 @@ var rules = []rule{
 		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "internal/plural", "kv", "ops"},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
-		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv", "internal/mux", "internal/socket"},
-		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/mux and internal/socket only, so that users can import it without the servers",
+		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv", "internal/mux", "internal/retry", "internal/socket"},
+		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/mux, internal/retry and internal/socket only, so that users can import it without the servers",
 	}, {
 		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
