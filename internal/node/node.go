@@ -108,7 +108,7 @@ func (n *Node) OpenRaft(o raft.Options) (*raft.Host, error) {
 	r := &n.Config.Raft
 	o.Cluster, o.Listen, o.Nodes, o.Fault = n.Config.Node.Cluster, n.Config.RaftListen(), &n.Peers, n.Fault
 	o.Tick, o.ElectionTicks, o.HeartbeatTicks = r.Tick, r.ElectionTicks, r.HeartbeatTicks
-	o.MaxInMemLogBytes = uint64(r.MaxInMemLog)
+	o.MaxInMemLogBytes, o.ReserveBytes = uint64(r.MaxInMemLog), uint64(n.Config.Replica.DiskLowWater)
 	o.Env, o.Log, o.Registerer = n.Env, n.log("raft"), n.Registerer()
 	if t := n.Trust; t.Certs != nil {
 		o.Accept, o.Dial, o.PlainToo = t.Certs.NodeServer(), t.Dialer(), !t.Required()

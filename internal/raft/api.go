@@ -96,6 +96,8 @@ type Machine interface {
 
 // Checkpoint is the state of a Machine at one index.
 type Checkpoint interface {
+	// Size returns about how many bytes Send writes.
+	Size() uint64
 	// Send writes the state. It ends early when stop is closed.
 	Send(w io.Writer, stop <-chan struct{}) error
 	// Release is called once, with or without a Send before.
@@ -118,6 +120,8 @@ type Events struct {
 // Spec describes the local replica of a group.
 type Spec struct {
 	ShardID, ReplicaID uint64
+	// Table names the groups that take one turn together wherever groups wait for the same log or link.
+	Table uint64
 	// Members are the founding members of a new group, written as for Host.Targets. They are ignored
 	// if the replica has been started here before.
 	Members map[uint64]string

@@ -15,7 +15,7 @@ import (
 
 // A raft directory:
 //
-//	settings.json        the format, the owner, and whether the host has been open before
+//	settings.json        the format, the owner, whether the host has been open before, and its longest promise
 //	peers.json           the address book
 //	host/<deployment>/
 //	  log/               see package wal
@@ -48,6 +48,8 @@ type settings struct {
 	Owner Target `json:"owner,omitempty"`
 	// Converting tells that files of the former format are still to be moved or deleted.
 	Converting bool `json:"converting,omitempty"`
+	// PromiseMS is how long a promise not to vote may last, if that has ever exceeded the default.
+	PromiseMS int64 `json:"promise_ms,omitempty"`
 }
 
 // readSettings reads settings.json. A missing file is no error, but an unreadable one is: with

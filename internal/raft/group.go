@@ -19,13 +19,14 @@ import (
 type Group struct {
 	host    *Host
 	id      proto.ID
+	table   uint64
 	log     *logrus.Entry
 	events  Events
 	machine Machine
 	applier func() // applyQueued, bound once
 
-	leaseFrom atomic.Pointer[time.Time] // nil if there is no lease
-	unfit     atomic.Bool
+	lease atomic.Pointer[lease] // nil if there is none
+	unfit atomic.Bool
 
 	mu      sync.Mutex
 	core    *core.Core // nil until it is started
@@ -37,6 +38,8 @@ type Group struct {
 	holding bool
 	// receiving is the snapshot that is arriving, or nil.
 	receiving *reception
+	// sending has the snapshots that are being sent, by the id of their receiver.
+	sending map[uint64]*sending
 	// reign, if anybody has asked for it, is closed when the leader or the term changes.
 	reign chan struct{}
 	// replayed is closed, and set to nil, once replayTo is applied.
@@ -59,7 +62,7 @@ type Group struct {
 //
 // There is no timeout. A leader that is cut off calls done only when it is reached again.
 func (g *Group) Propose(cmd []byte, done func(result any, err error)) error {
-	if g.host.saver.overloaded() {
+	if g.host.saver.refuses(g.table) {
 		return ErrBusy
 	}
 	var err error
@@ -90,6 +93,12 @@ func (g *Group) Barrier(ctx context.Context) error {
 	}
 }
 
+// lease is published as a whole.
+type lease struct {
+	from   time.Time
+	length time.Duration
+}
+
 // wallSlack is how far the wall clock may run ahead of the monotonic clock during a lease, before the
 // machine is taken to have been suspended.
 const wallSlack = 50 * time.Millisecond
@@ -97,14 +106,21 @@ const wallSlack = 50 * time.Millisecond
 // LeaseAge returns how much of the lease is used up at now, which comes from time.Now, or false if there
 // is none. Under a lease, no other replica leads, and the machine has applied every command that any
 // replica has reported as applied to its proposer. It does not lock or allocate.
+//
+// Followers may support only a shorter lease than Host.Lease. The age is then scaled, so that it always
+// runs from 0 to Host.Lease.
 func (g *Group) LeaseAge(now time.Time) (time.Duration, bool) {
-	from := g.leaseFrom.Load()
-	if from == nil {
+	l := g.lease.Load()
+	if l == nil {
 		return 0, false
 	}
-	now, length := g.host.o.Env.Running(now), g.host.Lease()
-	age, wallAge := now.Sub(*from), time.Duration(now.UnixNano()-from.UnixNano())
-	return age, age < length && wallAge < length+wallSlack
+	now = g.host.o.Env.Running(now)
+	age, wallAge := now.Sub(l.from), time.Duration(now.UnixNano()-l.from.UnixNano())
+	valid := age < l.length && wallAge < l.length+wallSlack
+	if full := g.host.Lease(); l.length != full {
+		age = time.Duration(float64(age) * float64(full) / float64(l.length))
+	}
+	return age, valid
 }
 
 // GiveUpLease ends the lease for good. Reads are then confirmed one round at a time.

@@ -43,6 +43,8 @@ type Options struct {
 	// MaxInMemLogBytes bounds the entries of one replica that are not applied
 	// yet. Beyond, proposals are refused.
 	MaxInMemLogBytes uint64
+	// ReserveBytes of the disk stay free when logs grow for followers that are catching up. May be 0.
+	ReserveBytes uint64
 
 	// Accept ends TLS for peers; nil: none may begin with it. Dial begins it; nil: plain.
 	Accept, Dial *tls.Config
@@ -80,13 +82,20 @@ type Host struct {
 	book    *AddressBook
 	wal     *wal.Store
 	delays  *delays
+	room    backlogRoom
+	sharing sharing
+	// promised is when the promises of the former process end.
+	promised time.Time
+	// shorterPromise, if not nil, is written to the directory then.
+	shorterPromise *settings
 
-	port     *port
-	links    links
-	saver    saver
-	workers  workers
-	commits  heldCommits
-	sendSlot chan struct{} // has an element for each snapshot being sent
+	port        *port
+	links       links
+	connections connections
+	saver       saver
+	workers     workers
+	commits     heldCommits
+	sendSlot    chan struct{} // has an element for each snapshot being sent
 
 	unfit, noVotes atomic.Bool
 	// stalled is set while the log has taken no write for too long; see core.Conditions.
@@ -117,7 +126,7 @@ func Open(o Options) (*Host, error) {
 	if h.wal, err = h.openLog(wal.Options{SyncInterval: o.SyncInterval, OnSync: h.metrics.synced, Log: h.log}); err != nil {
 		return nil, err
 	}
-	if err = h.book.Set(map[Target]string{h.self: o.Address}); err == nil {
+	if err = errors.Join(h.inheritPromises(), h.book.Set(map[Target]string{h.self: o.Address})); err == nil {
 		h.port, err = openPort(h)
 	}
 	if err != nil {
@@ -126,6 +135,10 @@ func Open(o Options) (*Host, error) {
 	registerLog(o.Registerer, h.wal, h.delays)
 	h.background.Go(h.tickGroups)
 	h.background.Go(h.watchLog)
+	h.background.Go(h.watchConnections)
+	if h.shorterPromise != nil {
+		h.background.Go(h.recordShorterPromise)
+	}
 	return h, nil
 }
 
@@ -180,9 +193,9 @@ func (h *Host) ElectionTimeout() time.Duration {
 	return time.Duration(h.o.ElectionTicks) * h.o.Tick
 }
 
-// Lease is how long a successful ReadIndex proves that there is no other leader. It counts from the
-// moment at which the ReadIndex was requested, since followers may have made their promise at any
-// time after that.
+// Lease is how long a successful ReadIndex proves that there is no other leader, unless followers promise
+// less. It counts from the moment at which the ReadIndex was requested, since followers may have made
+// their promise at any time after that.
 func (h *Host) Lease() time.Duration {
 	return time.Duration(h.o.ElectionTicks-core.LeaseMarginTicks) * h.o.Tick
 }

@@ -79,8 +79,8 @@ func suspendedFor(t *testing.T, now time.Time, d time.Duration) time.Time {
 
 func TestLeaseEndsByEitherClock(t *testing.T) {
 	g, from := &Group{host: &Host{o: testOptions(t, "", "")}}, time.Now()
-	g.leaseFrom.Store(&from)
 	length := g.host.Lease()
+	g.lease.Store(&lease{from, length})
 	for name, tc := range map[string]struct {
 		now  time.Time
 		want bool

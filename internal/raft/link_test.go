@@ -24,7 +24,7 @@ import (
 func sendTo(h *Host, messages ...proto.Message) {
 	var b batch
 	for _, m := range messages {
-		h.links.add(&b, &core.Envelope{Target: NodeTarget(2), Message: m})
+		h.links.add(&b, 0, &core.Envelope{Target: NodeTarget(2), Message: m})
 	}
 	h.finish(&b, true, nil)
 }
@@ -92,7 +92,7 @@ func TestMessagesShareFramesUpToTheirSize(t *testing.T) {
 			messages := c.frame()
 			got, sizes = append(got, messages...), append(sizes, len(messages))
 		}
-		require.Equal(t, []int{5, 2, 2, 1}, sizes)
+		require.Equal(t, []int{3, 1, 1, 1, 1, 1, 1, 1}, sizes)
 		require.Equal(t, sent, got)
 	})
 }
@@ -135,10 +135,11 @@ func TestPeerThatIsDownIsDialledWithPauses(t *testing.T) {
 
 func TestPeerThatStopsReadingCostsBoundedMemoryAndItsConnection(t *testing.T) {
 	withListener(t, func(t *testing.T, n *node, l net.Listener) {
+		n.links.greeted(NodeTarget(2), false) // it sends no receipts
 		sendTo(n.Host, appendOf(1, 5<<20))
 		acceptLink(t, l, n.Host)
 		synctest.Wait()
-		link := &n.links.to(NodeTarget(2))[laneEntries]
+		link := &n.links.to(NodeTarget(2)).lane[laneEntries]
 		link.mu.Lock()
 		link.buf = make([]byte, maxQueuedBytes+1)
 		link.mu.Unlock()
@@ -158,7 +159,7 @@ func TestPeerThatStopsReadingCostsBoundedMemoryAndItsConnection(t *testing.T) {
 
 func TestRestOfATornFrameDoesNotBeginANewConnection(t *testing.T) {
 	withListener(t, func(t *testing.T, n *node, l net.Listener) {
-		link := &n.links.to(NodeTarget(2))[laneEntries]
+		link := &n.links.to(NodeTarget(2)).lane[laneEntries]
 		link.buf, link.torn = frameOf(appendOf(1, 100))[50:], true
 		link.writeQueued()
 		sendTo(n.Host, appendOf(2, 1))
@@ -209,7 +210,7 @@ func TestDirectWriteThatIsTakenInPartIsContinued(t *testing.T) {
 	require.NoError(t, h.SetAddresses(map[int64]string{2: "127.0.0.1:1"}))
 
 	sendTo(h, appendOf(1, 1))
-	c, link := acceptLink(t, l, h), &h.links.to(NodeTarget(2))[laneEntries]
+	c, link := acceptLink(t, l, h), &h.links.to(NodeTarget(2)).lane[laneEntries]
 	c.frame()
 	require.Eventually(t, func() bool {
 		link.mu.Lock()

@@ -133,6 +133,8 @@ func (m *memoryMachine) Checkpoint() (Checkpoint, error) {
 // memoryCheckpoint is an encoded state. It is sent as it is.
 type memoryCheckpoint []byte
 
+func (c memoryCheckpoint) Size() uint64 { return uint64(len(c)) }
+
 func (c memoryCheckpoint) Send(w io.Writer, _ <-chan struct{}) error {
 	_, err := w.Write(c)
 	return err

@@ -10,10 +10,12 @@ import (
 )
 
 type metrics struct {
-	withheld prometheus.Counter
-	refused  prometheus.Counter
-	badConns prometheus.Counter
-	sync     prometheus.Histogram
+	withheld    prometheus.Counter
+	refused     prometheus.Counter
+	badConns    prometheus.Counter
+	silentConns prometheus.Counter
+	madeWay     prometheus.Counter
+	sync        prometheus.Histogram
 }
 
 // synced notes how long a sync of the log took.
@@ -25,6 +27,10 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			"Requests for votes that were ignored because a promise to a leader forbids the vote."),
 		refused:  obs.Counter(r, "arion_raft_messages_refused_total", "Raft messages received that no correct peer sends."),
 		badConns: obs.Counter(r, "arion_raft_bad_connections_total", "Raft connections closed because of what arrived on them."),
+		silentConns: obs.Counter(r, "arion_raft_silent_connections_total",
+			"Raft connections given up because the other server did not confirm what was sent to it."),
+		madeWay: obs.Counter(r, "arion_raft_stalled_leaders_total",
+			"Leaders that stepped down or handed over because they did not commit or apply entries."),
 		sync: obs.Registered(r, prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "arion_raft_log_sync_seconds",
 			Help:    "How long a sync of the raft log took. Every write waits for one.",

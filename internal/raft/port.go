@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/internal/raft/core"
 	"github.com/arionkv/arion/internal/raft/proto"
+	"github.com/arionkv/arion/internal/socket"
 )
 
 // port takes the connections of other hosts. Each has one goroutine, which steps the groups that its
@@ -121,7 +122,8 @@ func (t *port) receive(c net.Conn) error {
 	if err != nil {
 		return err
 	}
-	buffered := newBufferedConn(c)
+	r, receipts := &receiver{host: t.host, conn: c, from: socket.NewReader(c)}, hello[flagsOffset]&flagReceipts != 0
+	buffered := newBufferedConn(c, r)
 	in := t.limits.intake(buffered)
 	defer in.Release()
 	body, err := readFrame(in)
@@ -132,8 +134,12 @@ func (t *port) receive(c net.Conn) error {
 	if !from.Valid() {
 		return fmt.Errorf("%w: the peer does not say who it is", errWire)
 	}
+	if receipts {
+		defer t.host.connections.add(r)()
+	}
+	buffered.patient = t.host.links.greeted(from, receipts)
 	if kind == kindSnapshots {
-		return t.host.receiveSnapshot(c, in, from)
+		return t.host.receiveSnapshot(r, in, from)
 	}
 	var b batch
 	defer t.host.finish(&b, true, nil)
@@ -141,6 +147,8 @@ func (t *port) receive(c net.Conn) error {
 		if body, err = readFrame(in); err != nil {
 			return err
 		}
+		// Its address may not have been known at first.
+		buffered.patient = buffered.patient || t.host.links.greeted(from, receipts)
 		if err := t.host.deliver(&b, from, c.RemoteAddr(), body); err != nil {
 			return err
 		}
@@ -160,7 +168,7 @@ func (h *Host) deliver(b *batch, from Target, peer net.Addr, body []byte) (err e
 			return fmt.Errorf("%w: %w", errWire, err)
 		}
 		g := h.group(m.ShardID, m.To)
-		if g == nil || len(m.Entries) > 0 && h.saver.overloaded() {
+		if g == nil || len(m.Entries) > 0 && h.saver.refuses(g.table) {
 			continue
 		}
 		var refusal error
@@ -190,6 +198,9 @@ func (t *port) dial(ctx context.Context, address string, kind byte) (net.Conn, e
 	}
 	if tcp, ok := raw.(*net.TCPConn); ok {
 		_ = tcp.SetKeepAlivePeriod(10 * time.Second) // the default of 15 s stays otherwise
+	}
+	if kind == kindMessages {
+		socket.SetUserTimeout(raw, unacknowledgedTimeout)
 	}
 	c := raw
 	if o.Dial != nil {

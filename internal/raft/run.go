@@ -90,7 +90,11 @@ func guarded(f func() error) (err error) {
 func (g *Group) conditions() core.Conditions { return g.conditionsAt(g.host.o.Env.Now()) }
 
 func (g *Group) conditionsAt(now time.Time) core.Conditions {
-	return core.Conditions{Time: now, Unfit: g.Unfit(), NoVotes: g.host.noVotes.Load(), Stalled: g.host.stalled.Load()}
+	h := g.host
+	return core.Conditions{
+		Time: now, Unfit: g.Unfit(), NoVotes: h.noVotes.Load(), Stalled: h.stalled.Load(),
+		Overloaded: h.saver.refuses(g.table), Cramped: h.room.cramped.Load(),
+	}
 }
 
 // carryOutLocked queues the core's effects. None of that blocks.
@@ -98,7 +102,7 @@ func (g *Group) carryOutLocked(b *batch) {
 	h, out := g.host, g.core.Effects()
 	g.publishLocked(out)
 	for i := range out.Messages {
-		h.links.add(b, &out.Messages[i])
+		h.links.add(b, g.table, &out.Messages[i])
 	}
 	if len(out.Saves) > 0 {
 		h.saver.add(g, out.Saves)
@@ -121,6 +125,10 @@ func (g *Group) carryOutLocked(b *batch) {
 	if out.Withheld > 0 {
 		h.metrics.withheld.Add(float64(out.Withheld))
 	}
+	if out.MakesWay != "" {
+		h.metrics.madeWay.Inc()
+		h.quiet.Log(g.log.WithField("reason", out.MakesWay), logrus.WarnLevel, out.MakesWay, "a leader that makes no progress gives way to another replica")
+	}
 	b.answers = append(b.answers, out.Answers...)
 	out.Reset()
 }
@@ -128,11 +136,11 @@ func (g *Group) carryOutLocked(b *batch) {
 // publishLocked makes the core's state visible: the lease first, since readers look at nothing else.
 func (g *Group) publishLocked(out *core.Effects) {
 	if out.LeaseChanged {
-		var lease *time.Time
-		if from := g.core.Lease(); !from.IsZero() {
-			lease = new(from)
+		var held *lease
+		if from, length := g.core.Lease(); !from.IsZero() {
+			held = &lease{from, length}
 		}
-		g.leaseFrom.Store(lease)
+		g.lease.Store(held)
 	}
 	if out.LeaderChanged {
 		g.endReignLocked()
@@ -186,7 +194,7 @@ func (g *Group) Fail(reason error) {
 // stopLocked ends the replica. After a panic the core is not intact, and only its answers are used.
 func (g *Group) stopLocked(b *batch, reason error, intact bool) {
 	g.stopped, g.tasks = true, nil
-	g.leaseFrom.Store(nil)
+	g.lease.Store(nil)
 	close(g.stopping)
 	g.endReignLocked()
 	if g.core == nil {

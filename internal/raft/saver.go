@@ -1,31 +1,37 @@
 package raft
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/arionkv/arion/internal/raft/core"
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// maxUnsavedBytes bounds the entries of all groups that wait for the log. Beyond it, proposals are
-// refused, and the entries of other leaders are dropped to be sent again.
-const maxUnsavedBytes = 256 << 20
+const (
+	// maxUnsavedBytes bounds the entries of all groups that wait for the log. Beyond it, proposals are
+	// refused, and the entries of other leaders are dropped to be sent again. For the heaviest tables that
+	// begins at heavyUnsavedBytes.
+	maxUnsavedBytes   = 256 << 20
+	heavyUnsavedBytes = maxUnsavedBytes * 3 / 4
+	// maxWriteBytes ends a write, so that a long queue is acknowledged in steps and does not look like a stalled disk.
+	maxWriteBytes = 16 << 20
+)
 
-// maxWriteBytes ends a write, so that a long queue is acknowledged in steps and does not look like a stalled disk.
-const maxWriteBytes = 16 << 20
-
-// saver writes the updates of all groups to the log, in the order of their arrival. Those that gather
-// during one sync share the next.
+// saver writes the updates of all groups to the log. Those that gather during one sync share the next,
+// as far as they fit. Tables take turns for that.
 type saver struct {
 	host    *Host
 	bytes   atomic.Int64
 	running atomic.Bool // changed only with mu held
 
 	mu    sync.Mutex
-	queue []queuedSave
+	queue turns[queuedSave]
 
-	// The worker's buffers.
+	// The rest is the worker's.
+	size    writeSize
 	taken   []queuedSave
 	updates []proto.Update
 	batch   batch
@@ -34,10 +40,18 @@ type saver struct {
 type queuedSave struct {
 	core.Save
 	group *Group
-	bytes int64
+	bytes int
 }
 
-func (s *saver) overloaded() bool { return s.bytes.Load() > maxUnsavedBytes }
+// refuses reports whether too much waits for the log to take more entries of a table.
+func (s *saver) refuses(table uint64) bool {
+	if bytes := s.bytes.Load(); bytes <= heavyUnsavedBytes || bytes > maxUnsavedBytes {
+		return bytes > maxUnsavedBytes
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.queue.heavy(table)
+}
 
 // add queues the saves of a locked group. start must follow.
 func (s *saver) add(g *Group, saves []core.Save) {
@@ -45,12 +59,12 @@ func (s *saver) add(g *Group, saves []core.Save) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, save := range saves {
-		q := queuedSave{Save: save, group: g}
-		for i := range save.EntriesToSave {
-			q.bytes += int64(len(save.EntriesToSave[i].Cmd))
+		q := queuedSave{Save: save, group: g, bytes: weightOf(save.EntriesToSave)}
+		if len(save.EntriesToSave) > 0 {
+			g.host.sharing.note(g.table)
 		}
-		s.bytes.Add(q.bytes)
-		s.queue = append(s.queue, q)
+		s.bytes.Add(int64(q.bytes))
+		s.queue.add(g.table, q, q.bytes)
 	}
 }
 
@@ -58,21 +72,25 @@ func (s *saver) add(g *Group, saves []core.Save) {
 func (s *saver) start() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.queue) > 0 && !s.running.Swap(true) {
+	if !s.queue.empty() && !s.running.Swap(true) {
 		s.host.workers.run(s.saveQueued)
 	}
 }
 
 func (s *saver) saveQueued() {
-	for s.take() {
+	for bytes := s.take(); bytes > 0; bytes = s.take() {
+		began := time.Now()
 		if err := s.write(); err != nil {
 			// What was saved last may not be on the disk, and a sync that succeeds later would not prove it.
 			s.host.log.WithError(err).Error("the raft log has failed, the server stops")
 			panic(err)
 		}
+		if slices.ContainsFunc(s.updates, hasEntries) {
+			s.size.note(bytes, time.Since(began))
+		}
 		for i := range s.taken {
 			q := &s.taken[i]
-			s.bytes.Add(-q.bytes)
+			s.bytes.Add(-int64(q.bytes))
 			q.group.run(&s.batch, (*core.Core).Saved)
 			q.group.saves.Done()
 		}
@@ -82,20 +100,20 @@ func (s *saver) saveQueued() {
 	}
 }
 
-// take moves the start of the queue to s.taken. If it is empty, the worker ends.
-func (s *saver) take() bool {
+func hasEntries(u proto.Update) bool { return len(u.EntriesToSave) > 0 }
+
+// take moves the saves of one write to s.taken, and returns their weight. If that is 0, the worker ends.
+func (s *saver) take() int {
+	enough := maxWriteBytes
+	if s.host.sharing.shared() {
+		enough = s.size.bytes()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := 0
-	for bytes := int64(0); n < len(s.queue) && bytes < maxWriteBytes; n++ {
-		bytes += s.queue[n].bytes
-	}
-	all := s.queue
-	s.taken, s.queue = all[:n], s.taken[:0]
-	s.queue = append(s.queue, all[n:]...)
-	clear(all[n:])
-	s.running.Store(len(s.taken) > 0)
-	return len(s.taken) > 0
+	s.taken = s.taken[:0]
+	bytes := s.queue.take(enough, maxWriteBytes, func(q queuedSave) { s.taken = append(s.taken, q) })
+	s.running.Store(bytes > 0)
+	return bytes
 }
 
 func (s *saver) write() error {

@@ -16,7 +16,7 @@ import (
 // unloaded. Events may fire before it returns. After an error, the caller has to close the machine.
 func (h *Host) Start(ctx context.Context, spec Spec, machine Machine) (*Group, error) {
 	g := &Group{
-		host: h, id: proto.ID{ShardID: spec.ShardID, ReplicaID: spec.ReplicaID}, events: spec.Events, machine: machine,
+		host: h, id: proto.ID{ShardID: spec.ShardID, ReplicaID: spec.ReplicaID}, table: spec.Table, events: spec.Events, machine: machine,
 		log:      h.log.WithFields(logrus.Fields{"group": fmt.Sprintf("%x", spec.ShardID), "replica": spec.ReplicaID}),
 		stopping: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -105,9 +105,10 @@ func (g *Group) recover(spec Spec) (c *core.Core, err error) {
 		ShardID: spec.ShardID, ReplicaID: spec.ReplicaID, Rooted: spec.Rooted, Check: spec.Check, Seed: h.o.Env.Uint64(),
 		Tick: h.o.Tick, ElectionTicks: h.o.ElectionTicks, HeartbeatTicks: h.o.HeartbeatTicks,
 		MaxUnapplied: h.o.MaxInMemLogBytes, SnapshotEntries: spec.SnapshotEntries, KeepEntries: spec.KeepEntries,
+		Delivering: h.links.delivering,
 	}, core.Stored{
 		Log: replicaLog{h.wal, g.id}, State: stored.State, Snapshot: stored.Snapshot, Compacted: stored.Compacted, Last: stored.Last,
-		DataIndex: g.machine.Applied(), New: isNew,
+		DataIndex: g.machine.Applied(), New: isNew, Promised: h.promised,
 	}, g.conditions())
 }
 

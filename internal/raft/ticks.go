@@ -34,15 +34,18 @@ func (h *Host) tickGroups() {
 		h.mu.RLock()
 		groups = slices.AppendSeq(groups[:0], maps.Values(h.groups))
 		h.mu.RUnlock()
-		now, pulse, asleep := h.o.Env.Now(), count%h.o.HeartbeatTicks == 0, int64(0)
+		now, pulse, asleep, backlogs := h.o.Env.Now(), count%h.o.HeartbeatTicks == 0, int64(0), uint64(0)
 		for _, g := range groups {
 			g.run(&b, func(c *core.Core) {
 				if c.Tick(g.conditionsAt(now), pulse); c.Asleep() {
 					asleep++
 				}
+				backlogs += c.BacklogBytes()
 			})
 		}
 		h.asleep.Store(asleep)
+		h.sharing.age(now)
+		h.noteBacklogs(backlogs, now)
 		h.finish(&b, true, nil)
 		clear(groups)
 	}

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -22,17 +22,17 @@ import (
 //
 //	sender                                          receiver
 //	frame: a MsgSnapshot and a proto.Snapshot  ─►
-//	                                           ◄─   one byte: go ahead
+//	                                           ◄─   signal: go ahead
 //	frames: pieceData and what the machine wrote ─► Machine.Receive stages it
 //	frame: pieceEnd                            ─►   the log records it, and Machine.Install switches to it
-//	                                           ◄─   one byte: installed
+//	                                           ◄─   signal: installed
 const (
 	pieceData = 0
 	pieceEnd  = 1
 	// maxPiece bounds the data in one frame.
 	maxPiece = 256 << 10
 
-	// pieceTimeout is how long a receiver may take for a piece, and installTimeout for the rest.
+	// pieceTimeout is how long a receiver that sends no receipts may take for a piece, and installTimeout for the rest.
 	pieceTimeout   = time.Minute
 	installTimeout = 10 * time.Minute
 	// snapshotRetry is the pause after a failed transfer, each of which costs a checkpoint.
@@ -77,16 +77,21 @@ func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
 		return fmt.Errorf("checkpoint: %w", state.err)
 	}
 	defer state.Release()
-	conn, err := h.port.dial(ctx, h.book.Lookup(e.Target), kindSnapshots)
+	progress, end := g.beginSending(&e, state)
+	defer end()
+	peer := h.links.to(e.Target)
+	if peer == nil {
+		return errors.New("the address of its server is not known")
+	}
+	conn, err := peer.connect(ctx, kindSnapshots, snapshotPatience)
 	if err != nil {
 		return err
 	}
-	defer socket.Raw(conn).Close()
-	defer context.AfterFunc(ctx, func() { socket.Raw(conn).Close() })()
+	defer conn.close(nil)
 	if err := exchange(conn, state.snapshot.AppendTo(e.AppendTo(nil)), pieceTimeout); err != nil {
 		return fmt.Errorf("the replica has not accepted it: %w", err)
 	}
-	if err := state.Send(&pieceWriter{conn: conn}, ctx.Done()); err != nil {
+	if err := state.Send(&pieceWriter{conn: conn, sent: &progress.sentBytes}, ctx.Done()); err != nil {
 		return err
 	}
 	if err := exchange(conn, []byte{pieceEnd}, installTimeout); err != nil {
@@ -107,18 +112,18 @@ func (g *Group) awaitCheckpoint(ctx context.Context) checkpoint {
 	}
 }
 
-// exchange sends one frame and waits for the receiver's byte.
-func exchange(conn net.Conn, body []byte, timeout time.Duration) error {
-	if err := errors.Join(writeSteps(conn, appendFrame(nil, body), pieceTimeout), conn.SetReadDeadline(time.Now().Add(timeout))); err != nil {
+// exchange sends one frame and waits for the receiver's signal.
+func exchange(conn *outbound, body []byte, timeout time.Duration) error {
+	if err := conn.send(appendFrame(nil, body), pieceTimeout); err != nil {
 		return err
 	}
-	_, err := io.ReadFull(conn, make([]byte, 1))
-	return err
+	return conn.awaitSignal(timeout)
 }
 
 // pieceWriter sends what is written to it as frames.
 type pieceWriter struct {
-	conn  net.Conn
+	conn  *outbound
+	sent  *atomic.Uint64
 	frame []byte
 }
 
@@ -126,10 +131,11 @@ func (w *pieceWriter) Write(b []byte) (n int, _ error) {
 	for piece := range slices.Chunk(b, maxPiece) {
 		w.frame = append(append(beginFrame(w.frame[:0]), pieceData), piece...)
 		endFrame(w.frame)
-		if err := writeSteps(w.conn, w.frame, pieceTimeout); err != nil {
+		if err := w.conn.send(w.frame, pieceTimeout); err != nil {
 			return n, err
 		}
 		n += len(piece)
+		w.sent.Add(uint64(len(piece)))
 	}
 	return n, nil
 }
@@ -164,7 +170,7 @@ func (r *pieceReader) Read(b []byte) (int, error) {
 }
 
 // receiveSnapshot serves a connection that carries a snapshot.
-func (h *Host) receiveSnapshot(conn net.Conn, in *admission.Intake, from Target) error {
+func (h *Host) receiveSnapshot(r *receiver, in *admission.Intake, from Target) error {
 	body, err := readFrame(in)
 	if err != nil {
 		return err
@@ -185,14 +191,14 @@ func (h *Host) receiveSnapshot(conn net.Conn, in *admission.Intake, from Target)
 	defer cancel()
 	if err := g.beginReceiving(from, &m, s, cancel); err != nil {
 		if errors.Is(err, core.ErrInvalid) {
-			g.noteRefusal(&m, conn.RemoteAddr(), err)
+			g.noteRefusal(&m, r.conn.RemoteAddr(), err)
 		}
 		return err
 	}
 	defer g.endReceiving()
-	defer context.AfterFunc(ctx, func() { socket.Raw(conn).Close() })()
+	defer context.AfterFunc(ctx, func() { socket.Raw(r.conn).Close() })()
 	in.Proven = true
-	if err := writeSteps(conn, []byte{1}, ioTimeout); err != nil {
+	if err := r.signal(); err != nil {
 		return err
 	}
 	if err := guarded(func() error { return g.restore(from, &m, s, &pieceReader{in: in}) }); err != nil {
@@ -201,7 +207,7 @@ func (h *Host) receiveSnapshot(conn net.Conn, in *admission.Intake, from Target)
 		}
 		return err
 	}
-	return writeSteps(conn, []byte{1}, ioTimeout)
+	return r.signal()
 }
 
 // reception is a snapshot that is arriving from the leader of a term.

@@ -12,14 +12,16 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/internal/admission"
-	"github.com/arionkv/arion/internal/socket"
 )
 
 // The raft connection. The dialling side sends a hello, a frame with its target, and then
-// further frames. The listening side closes to refuse, and answers only to snapshots.
+// further frames. The listening side closes to refuse. It sends receipts if the hello has
+// flagReceipts, and signals to the sender of a snapshot.
 //
-//	hello:  "ARFT" | version u8 | kind u8 | 0 0 | deployment u64 BE | cluster u64 BE
-//	frame:  length u32 BE | CRC-32C of the body u32 BE | body
+//	hello:    "ARFT" | version u8 | kind u8 | flags u8 | 0 | deployment u64 BE | cluster u64 BE
+//	frame:    length u32 BE | CRC-32C of the body u32 BE | body
+//	signal:   1
+//	receipt:  2 | bytes received after the hello u64 BE
 //
 // The deployment is a hash of the cluster's name, the cluster its random number: 0
 // until the host has heard it.
@@ -31,6 +33,14 @@ const (
 
 	kindMessages  = 1 // each body is one or more proto.Message
 	kindSnapshots = 2 // see transfer.go
+
+	// flagReceipts says that the dialling host sends and expects receipts; see receipt.go. Earlier releases
+	// send no flags, and ignore them.
+	flagReceipts = 1
+	flagsOffset  = 6
+
+	replySignal  = 1
+	replyReceipt = 2
 )
 
 const (
@@ -58,7 +68,7 @@ var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
 func appendHello(dst []byte, kind byte, deployment, cluster uint64) []byte {
 	dst = append(dst, wireMagic...)
-	dst = append(dst, wireVersion, kind, 0, 0)
+	dst = append(dst, wireVersion, kind, flagReceipts, 0)
 	dst = binary.BigEndian.AppendUint64(dst, deployment)
 	return binary.BigEndian.AppendUint64(dst, cluster)
 }
@@ -118,13 +128,21 @@ func writeSteps(c net.Conn, b []byte, timeout time.Duration) error {
 type bufferedConn struct {
 	net.Conn
 	in *bufio.Reader
+	// patient lets a frame arrive at any rate, as long as it does not pause for ioTimeout.
+	patient bool
 }
 
-func newBufferedConn(c net.Conn) bufferedConn {
-	return bufferedConn{c, bufio.NewReaderSize(socket.NewReader(c), 16<<10)}
+func newBufferedConn(c net.Conn, from io.Reader) *bufferedConn {
+	return &bufferedConn{Conn: c, in: bufio.NewReaderSize(from, 16<<10)}
 }
 
-func (c bufferedConn) Read(b []byte) (int, error) { return c.in.Read(b) }
+func (c *bufferedConn) Read(b []byte) (int, error) {
+	n, err := c.in.Read(b)
+	if c.patient && err == nil && n < len(b) {
+		err = c.SetReadDeadline(time.Now().Add(ioTimeout))
+	}
+	return n, err
+}
 
 // readFrame reads one frame, whose body is valid until the next. It returns io.EOF if
 // the peer closed between frames.
@@ -148,7 +166,7 @@ func readFrame(in *admission.Intake) ([]byte, error) {
 }
 
 // hasFrame reports whether the next frame can be read without waiting.
-func (c bufferedConn) hasFrame() bool {
+func (c *bufferedConn) hasFrame() bool {
 	if c.in.Buffered() < frameHeader {
 		return false
 	}

@@ -2,7 +2,12 @@
 
 package socket
 
-import "net"
+import (
+	"net"
+	"time"
+)
 
 // LimitUnsent does nothing here.
 func LimitUnsent(net.Conn, int) {}
+
+func setUserTimeout(net.Conn, time.Duration) {}

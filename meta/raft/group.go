@@ -219,6 +219,9 @@ func (g *Group) Leader() (replicaID, term uint64) {
 	return l.replica, l.term
 }
 
+// Progress tells how this server gets on with the catalog's log and, if it leads, how the others do.
+func (g *Group) Progress() raft.Progress { return g.group.Progress() }
+
 // IsLeader reports whether this server believes that it leads.
 func (g *Group) IsLeader() bool { return g.leader.Load().replica == g.self }
 

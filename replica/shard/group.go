@@ -26,6 +26,7 @@ type group interface {
 	SetUnfit(on bool)
 	Unfit() bool
 
+	Progress() raft.Progress
 	LogShort() bool
 	Truncate()
 	FirstIndex() uint64

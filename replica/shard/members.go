@@ -153,6 +153,9 @@ func (p *Shard) Report() *arion.ReplicaReport {
 	return r
 }
 
+// Progress tells how the replica gets on with its log and, if it leads, how its followers do. It does no I/O.
+func (p *Shard) Progress() raft.Progress { return p.group.Progress() }
+
 // ChangeMember changes the group. Only the leader does. configIndex is that of
 // the report the plan was made from; if the membership has changed since, the
 // answer is kv.ErrOutdated. 0 means whatever it is now. A change that has

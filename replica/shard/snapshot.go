@@ -36,6 +36,17 @@ func (m *machine) Checkpoint() (raft.Checkpoint, error) {
 	return pin{m, dir}, nil
 }
 
+// Size adds up the files of the checkpoint. It leaves errors for Send to report.
+func (p pin) Size() (bytes uint64) {
+	files, _ := fsys.ReadDir(p.dir)
+	for _, f := range files {
+		if info, err := f.Info(); err == nil {
+			bytes += uint64(info.Size())
+		}
+	}
+	return bytes
+}
+
 // Send streams the checkpoint.
 func (p pin) Send(w io.Writer, stop <-chan struct{}) error {
 	m, start := p.m, time.Now()

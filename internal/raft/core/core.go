@@ -26,6 +26,8 @@ type Config struct {
 	MaxUnapplied uint64
 	// SnapshotEntries is the number of entries between two truncations, of which KeepEntries stay.
 	SnapshotEntries, KeepEntries uint64
+	// Delivering reports whether entries are on their way to a host, and are arriving there.
+	Delivering func(proto.Target) bool
 }
 
 // Stored is what a replica finds on its disk at the start.
@@ -39,6 +41,8 @@ type Stored struct {
 	DataIndex uint64
 	// New marks the first start of a replica, which therefore has promised nothing to anybody.
 	New bool
+	// Promised is when the promises of the former process end, which may have had other settings.
+	Promised time.Time
 }
 
 const (
@@ -83,6 +87,8 @@ type Core struct {
 	changes
 	applying
 	snapshots
+	backlogs
+	stalls
 	suspicions
 }
 
@@ -90,16 +96,18 @@ type Core struct {
 type peer struct {
 	id     uint64
 	target proto.Target
-	// heard is when it last replied to this replica as its leader, and unfit what it said then.
-	heard time.Time
-	unfit bool
+	// heard is when it last replied to this replica as its leader. The rest is what it has last said of itself.
+	heard         time.Time
+	unfit, saving bool
+	applied       uint64
 	// told is the last commit index that it was sent with an append, and held an append that would
 	// tell it a later one; see holdCommit.
 	told uint64
 	held *proto.Message
-	// needs is the index of the snapshot that it was sent, until it has caught up; see truncationLimit.
-	needs  uint64
-	spared int
+
+	confirmation confirmation
+	pace         pace
+	backlog
 }
 
 // New starts a replica. It reads the whole log once. There may be effects already.
@@ -128,7 +136,7 @@ func New(cfg Config, stored Stored, now Conditions) (*Core, error) {
 	}
 	c.setMembers(c.applied.Members)
 	c.out.Removed = c.members.Removed[cfg.ReplicaID]
-	c.beginElections(stored.New)
+	c.beginElections(stored)
 	c.advance()
 	return c, nil
 }
@@ -161,6 +169,7 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 			return nil
 		}
 		c.wakeFor(m)
+		c.noteConfirmation(m)
 		c.acknowledged = m.Kind == proto.MsgAppendReply && !m.Reject
 		_ = c.node.Step(toLibrary(m)) // it refuses only replies of replicas that are no members
 		c.followed(m)
@@ -173,6 +182,9 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 // so that the pulses of all its groups travel together.
 func (c *Core) Tick(now Conditions, pulse bool) {
 	c.now = now
+	c.commitStall.tick(c.state.Commit, c.log.last)
+	c.applyStall.tick(c.applied.Index, c.state.Commit)
+	c.truncateDeferred()
 	if c.leads() {
 		c.tickLeader(pulse)
 	} else {
@@ -223,14 +235,26 @@ func (c *Core) noteSender(from proto.Target, m *proto.Message) {
 	case p == nil:
 		c.stranger = peer{id: m.From, target: from}
 	case m.Term != c.state.Term:
-	case m.Kind == proto.MsgHeartbeatReply, m.Kind == proto.MsgPulseReply, m.Kind == proto.MsgAppendReply:
+	case m.Kind == proto.MsgHeartbeatReply, m.Kind == proto.MsgPulseReply:
+		p.applied, p.saving = m.Index, m.Saving
+		fallthrough
+	case m.Kind == proto.MsgAppendReply:
 		p.heard, p.unfit = c.now.Time, m.Unfit
 	}
 }
 
 // envelope addresses a message from this replica. It fails if the receiver is unknown.
 func (c *Core) envelope(m proto.Message) (Envelope, bool) {
-	m.ShardID, m.From, m.Unfit = c.cfg.ShardID, c.cfg.ReplicaID, c.now.Unfit
+	m.ShardID, m.From, m.Unfit = c.cfg.ShardID, c.cfg.ReplicaID, c.unfit()
+	switch m.Kind {
+	case proto.MsgAppend, proto.MsgHeartbeat, proto.MsgPulse:
+		m.SetHeartbeatInterval(c.ticks(c.cfg.HeartbeatTicks))
+	case proto.MsgHeartbeatReply:
+		m.SetLease(c.ownLease())
+		m.Index, m.Saving = c.applied.Index, c.now.Overloaded || c.firstUnsaved() <= c.log.last
+	case proto.MsgPulseReply:
+		m.Index = c.applied.Index
+	}
 	if p := c.peer(m.To); p != nil {
 		return Envelope{p.target, m}, true
 	}

@@ -44,6 +44,8 @@ type Effects struct {
 	Answers []Answer
 	// Withheld counts the requests for votes that a promise made the replica ignore.
 	Withheld int
+	// MakesWay, if not empty, is why this leader steps down or hands over of its own accord.
+	MakesWay string
 	// Failure is why the replica cannot go on.
 	Failure error
 }
@@ -106,4 +108,8 @@ type Conditions struct {
 	// Stalled says that the log has not taken a write for a long time. The replica then falls silent,
 	// so that the others go on without it.
 	Stalled bool
+	// Overloaded says that the host drops this replica's entries, because too many wait for its log.
+	Overloaded bool
+	// Cramped says that the disk has no room for the entries that followers need in order to catch up.
+	Cramped bool
 }

@@ -20,21 +20,27 @@ const (
 	standBack = 6
 	// foundingTerm is that of the entries which name the founding members.
 	foundingTerm = 1
+	// maxHeartbeatInterval bounds what a follower adapts its timeout to.
+	maxHeartbeatInterval = 10 * time.Second
 )
 
 type elections struct {
 	random *rand.Rand
 	// silence counts the ticks since a leader was last heard, and timeout those until the next campaign.
 	silence, timeout int
+	// patience is the shortest timeout: ElectionTicks, or more under a leader whose heartbeats are too rare for that.
+	patience int
 	// eager is set on the first member of a new group until it has seen an election.
 	eager bool
 }
 
 // beginElections starts the timeouts. A new group has no leader that could be alive, so its first member
 // campaigns at once, and again whenever another one says that it has started.
-func (c *Core) beginElections(isNew bool) {
+func (c *Core) beginElections(stored Stored) {
+	c.patience = c.cfg.ElectionTicks
 	c.resetTimeout()
-	if !isNew {
+	if !stored.New {
+		c.promised = stored.Promised
 		c.promise() // whatever the former process may have promised
 		return
 	}
@@ -60,18 +66,26 @@ func (c *Core) welcome(id uint64) {
 }
 
 func (c *Core) campaignEarly() {
-	if c.eager = c.eager && c.state.Term == foundingTerm; c.eager && c.mayVote() && !c.now.Unfit {
+	if c.eager = c.eager && c.state.Term == foundingTerm; c.eager && c.mayVote() && !c.unfit() {
 		_ = c.node.Campaign() // it never fails
 	}
 }
 
-func (c *Core) resetTimeout() { c.timeout = c.cfg.ElectionTicks + c.random.IntN(c.cfg.ElectionTicks) }
+func (c *Core) resetTimeout() { c.timeout = c.patience + c.random.IntN(c.cfg.ElectionTicks) }
+
+// adaptTo makes the timeout outlast two heartbeats of the leader that has sent m, whatever its settings are.
+func (c *Core) adaptTo(m *proto.Message) {
+	if patience := max(c.cfg.ElectionTicks, int(2*min(m.HeartbeatInterval(), maxHeartbeatInterval)/c.cfg.Tick)+1); patience != c.patience {
+		c.patience = patience
+		c.resetTimeout()
+	}
+}
 
 // tickFollower is the tick of a replica that does not lead.
 func (c *Core) tickFollower() {
 	c.silence++
 	c.timeout--
-	c.asleep = c.asleep && c.silence < c.cfg.ElectionTicks
+	c.asleep = c.asleep && c.silence < c.patience
 	switch {
 	case c.eager:
 		c.campaignEarly()
@@ -81,7 +95,7 @@ func (c *Core) tickFollower() {
 	default:
 		c.resetTimeout()
 		_ = c.node.ForgetLeader() // it never fails
-		if c.mayVote() && !c.now.Stalled && (!c.now.Unfit || c.silence >= standBack*c.cfg.ElectionTicks) {
+		if c.mayVote() && !c.now.Stalled && (!c.unfit() || c.silence >= standBack*c.patience) {
 			_ = c.node.Campaign()
 		}
 	}
@@ -92,7 +106,7 @@ func (c *Core) tickFollower() {
 func (c *Core) admits(m *proto.Message) bool {
 	switch m.Kind {
 	case proto.MsgTakeOver:
-		return !c.now.Unfit && !c.now.NoVotes
+		return !c.unfit() && !c.now.NoVotes
 	case proto.MsgPreVote, proto.MsgVote:
 		// A leader gives up its lease before it hands over, which releases everybody from the promise.
 		released := m.Kind == proto.MsgVote && m.Transfer
@@ -102,7 +116,7 @@ func (c *Core) admits(m *proto.Message) bool {
 		}
 		// The library ignores candidates for as long as it knows a leader. The candidate's clock may
 		// be up to a tick ahead.
-		if c.silence >= c.cfg.ElectionTicks-1 {
+		if c.silence >= c.patience-1 {
 			_ = c.node.ForgetLeader()
 		}
 	}
@@ -114,9 +128,13 @@ func (c *Core) followed(m *proto.Message) {
 	switch {
 	case m.Term < c.state.Term:
 	case m.Kind == proto.MsgHeartbeat:
+		c.promiseFormerRelease(m)
 		c.promise()
 		fallthrough
-	case m.Kind == proto.MsgAppend, m.Kind == proto.MsgSnapshot:
+	case m.Kind == proto.MsgAppend:
+		c.adaptTo(m)
+		fallthrough
+	case m.Kind == proto.MsgSnapshot:
 		c.heardLeader()
 	case m.Kind == proto.MsgVote && c.node.BasicStatus().GetVote() == m.From:
 		c.resetTimeout()

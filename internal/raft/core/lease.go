@@ -1,18 +1,23 @@
 package core
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // A leader confirms a read by a round of heartbeats. A replica that answers a heartbeat promises, by its
 // own clock, to take no part in an election for a while. So if a majority has confirmed a read that
 // began at t, no other leader can be elected until t + lease, and the leader may answer reads alone.
 //
-// In ticks, with E for the shortest election timeout:
+// Settings may differ between replicas, so each reply states the lease that its sender's promise supports, and
+// the shortest in the majority counts. In a replica's own ticks, with E for its shortest election timeout:
 //
 //	E - 3   the lease, from before the heartbeats were sent
 //	E - 2   the promise, from after a heartbeat has arrived; the extra tick allows for drift
@@ -22,6 +27,9 @@ const (
 	// LeaseMarginTicks is by how much a lease is shorter than the election timeout.
 	LeaseMarginTicks   = 3
 	promiseMarginTicks = 2
+	// DefaultPromise is the promise under the default settings. A leader of an earlier release counts on
+	// its own settings without stating them, so it is promised at least this.
+	DefaultPromise = 300 * time.Millisecond
 	// maxReads bounds the reads that wait for a majority or for the state machine.
 	maxReads = 1 << 16
 )
@@ -37,7 +45,8 @@ type reads struct {
 	// asked counts the rounds that the library has been asked for in this term.
 	asked uint64
 
-	leaseFrom time.Time // zero if there is no lease
+	leaseFrom   time.Time // zero if there is no lease
+	leaseLength time.Duration
 	// epoch counts revocations. A read that began before one grants no lease.
 	epoch uint64
 	// barred is the last term in which there can be no lease.
@@ -50,20 +59,73 @@ type read struct {
 	epoch uint64
 	round uint64
 	index uint64 // what must be applied before it is answered
+	// lease is what the majority that has confirmed it supports.
+	lease time.Duration
 }
 
-// promise never shortens an earlier one, although events may not come in the order of their times.
-func (c *Core) promise() {
-	if until := c.now.Time.Add(c.ticks(c.cfg.ElectionTicks - promiseMarginTicks)); until.After(c.promised) {
+// confirmation is the latest round that a follower has answered in this term, as the library numbers
+// it, and the lease that it stated then.
+type confirmation struct {
+	round uint64
+	lease time.Duration
+}
+
+// PromiseOf returns how long a replica with these settings promises.
+func PromiseOf(tick time.Duration, electionTicks int) time.Duration {
+	return time.Duration(electionTicks-promiseMarginTicks) * tick
+}
+
+func (c *Core) ownLease() time.Duration { return c.ticks(c.cfg.ElectionTicks - LeaseMarginTicks) }
+
+func (c *Core) promise() { c.promiseFor(PromiseOf(c.cfg.Tick, c.cfg.ElectionTicks)) }
+
+// promiseFormerRelease makes the DefaultPromise if the heartbeat m comes from an earlier release.
+func (c *Core) promiseFormerRelease(m *proto.Message) {
+	if m.HeartbeatInterval() == 0 {
+		c.promiseFor(DefaultPromise)
+	}
+}
+
+// promiseFor never shortens an earlier promise, although events may not come in the order of their times.
+func (c *Core) promiseFor(d time.Duration) {
+	if until := c.now.Time.Add(d); until.After(c.promised) {
 		c.promised = until
 	}
 }
 
+// noteConfirmation must see every message that the library does.
+func (c *Core) noteConfirmation(m *proto.Message) {
+	if m.Kind != proto.MsgHeartbeatReply || m.Term != c.state.Term {
+		return
+	}
+	if p := c.peer(m.From); p != nil && m.Hint > p.confirmation.round {
+		p.confirmation = confirmation{m.Hint, m.Lease()}
+	}
+}
+
+// supportedLease returns the shortest lease within the majority that has answered the latest rounds, this
+// leader included. It is 0 if one of them has stated none.
+func (c *Core) supportedLease() time.Duration {
+	others := make([]confirmation, 0, 8)
+	for i := range c.peers {
+		if _, votes := c.members.Voting[c.peers[i].id]; votes {
+			others = append(others, c.peers[i].confirmation)
+		}
+	}
+	slices.SortFunc(others, func(a, b confirmation) int {
+		return cmp.Or(cmp.Compare(b.round, a.round), cmp.Compare(b.lease, a.lease))
+	})
+	lease := c.ownLease()
+	for _, o := range others[:len(c.members.Voting)/2] {
+		lease = min(lease, o.lease)
+	}
+	return lease
+}
+
 func (c *Core) mayVote() bool { return !c.now.NoVotes && !c.now.Time.Before(c.promised) }
 
-// Lease returns when the lease began, or the zero time if there is none. It lasts for
-// ElectionTicks - LeaseMarginTicks.
-func (c *Core) Lease() time.Time { return c.leaseFrom }
+// Lease returns when the lease began, or the zero time if there is none, and how long it lasts.
+func (c *Core) Lease() (from time.Time, length time.Duration) { return c.leaseFrom, c.leaseLength }
 
 // GiveUpLease ends the lease, and refuses new ones for good.
 func (c *Core) GiveUpLease() {
@@ -111,9 +173,9 @@ func (c *Core) askForReads() {
 // confirmReads takes the rounds that a majority has answered. A later round confirms the earlier ones too.
 func (c *Core) confirmReads(states []raft.ReadState) {
 	for _, s := range states {
-		round := binary.BigEndian.Uint64(s.RequestCtx)
+		round, lease := binary.BigEndian.Uint64(s.RequestCtx), c.supportedLease()
 		for ; c.confirmed < c.sent && c.waiting[c.confirmed].round <= round; c.confirmed++ {
-			c.waiting[c.confirmed].index = s.Index
+			c.waiting[c.confirmed].index, c.waiting[c.confirmed].lease = s.Index, lease
 		}
 	}
 	c.finishReads()
@@ -124,7 +186,8 @@ func (c *Core) finishReads() {
 	for c.confirmed > 0 && c.waiting[0].index <= c.applied.Index {
 		r := c.waiting[0]
 		c.waiting, c.confirmed, c.sent = popped(c.waiting), c.confirmed-1, c.sent-1
-		if r.epoch == c.epoch && c.state.Term > c.barred {
+		if r.epoch == c.epoch && c.state.Term > c.barred && r.lease > 0 {
+			c.leaseLength = r.lease
 			c.leaseFrom, c.out.LeaseChanged = r.began, true
 		}
 		c.answer(r.token, 0, nil)

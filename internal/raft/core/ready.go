@@ -69,8 +69,9 @@ func (c *Core) observe(ready *raft.Ready) {
 	c.termStart, c.asked = math.MaxUint64, 0
 	for i := range c.peers {
 		p := &c.peers[i]
-		p.told, p.held, p.needs = 0, nil, 0
+		*p = peer{id: p.id, target: p.target, heard: p.heard, unfit: p.unfit}
 	}
+	c.led = 0
 	if c.leads() {
 		c.silence = 0
 		c.termStart = ready.Entries[len(ready.Entries)-1].GetIndex()
@@ -170,14 +171,17 @@ func popped[T any](queue []T) []T {
 }
 
 // evict bounds the entries in memory.
-func (c *Core) evict() {
+func (c *Core) evict() { c.log.evict(c.applied.Index, c.firstUnsaved(), c.cfg.MaxUnapplied) }
+
+// firstUnsaved returns the lowest index of the entries that wait for the log, or the largest number.
+func (c *Core) firstUnsaved() uint64 {
 	unsaved := uint64(math.MaxUint64)
 	for _, s := range c.saves {
 		if s.first != 0 {
 			unsaved = min(unsaved, s.first)
 		}
 	}
-	c.log.evict(c.applied.Index, unsaved, c.cfg.MaxUnapplied)
+	return unsaved
 }
 
 // deliver passes a message of the library on, to a peer or back to the library.
@@ -191,6 +195,7 @@ func (c *Core) deliver(m *raftpb.Message) {
 		c.offerSnapshot(out, m.Snapshot.Metadata.GetIndex())
 	case out.Kind == proto.MsgAppend && c.holdCommit(&out):
 	case out.Kind == proto.MsgHeartbeatReply && !c.follows():
+	case out.Kind == proto.MsgHeartbeat && !c.leads():
 	default:
 		c.send(out)
 	}

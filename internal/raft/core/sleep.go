@@ -35,11 +35,18 @@ func (c *Core) wakeFor(m *proto.Message) {
 }
 
 func (c *Core) tickLeader(pulse bool) {
+	for i := 0; c.asleep && i < len(c.peers); i++ {
+		c.peers[i].pace.level(c.state.Commit, c.now.Time)
+	}
 	switch {
 	case !c.asleep:
 		c.node.Tick()
 		c.advance()
 		c.repeatTakeOver()
+		if c.leads() {
+			c.eachFollower(c.measurePace)
+			c.makeWayIfStalled()
+		}
 		if c.quiet++; c.quiet >= idleElections*c.cfg.ElectionTicks && c.quiet%c.cfg.ElectionTicks == 0 && c.settled() {
 			c.asleep = true
 			c.sendPulses()
@@ -70,9 +77,9 @@ func (c *Core) sendPulses() {
 // majorityReplies reports whether a majority has been heard within an election timeout. All peers of a
 // sleeping leader vote.
 func (c *Core) majorityReplies() bool {
-	since, heard := c.now.Time.Add(-c.ticks(c.cfg.ElectionTicks)), 1
+	heard := 1
 	for i := range c.peers {
-		if c.peers[i].heard.After(since) {
+		if c.heardLately(&c.peers[i]) {
 			heard++
 		}
 	}
@@ -92,6 +99,7 @@ func (c *Core) answerPulse(m *proto.Message) {
 	agrees := m.From == c.leader && m.Term == c.state.Term && m.Commit == c.state.Commit
 	if agrees {
 		c.asleep = true
+		c.adaptTo(m)
 		c.heardLeader()
 	}
 	c.send(proto.Message{Kind: proto.MsgPulseReply, To: m.From, Term: m.Term, Reject: !agrees})

@@ -13,8 +13,6 @@ const (
 	// maxKeptBytes of it stay.
 	maxLogBytes  = 64 << 20
 	maxKeptBytes = maxLogBytes / 4
-	// maxSpared is how many truncations leave a follower the entries that follow its snapshot.
-	maxSpared = 16
 )
 
 // ErrNotNeeded means that a replica has no use for a snapshot.
@@ -41,6 +39,7 @@ func (c *Core) FirstIndex() uint64 { return c.log.base.index + 1 }
 func (c *Core) count(entries, bytes uint64) {
 	c.newEntries += entries
 	c.newBytes += bytes
+	c.appliedBytes += entries*entryOverhead + bytes
 }
 
 // Truncate drops all entries that are applied, once the state machine is durable.
@@ -59,6 +58,7 @@ func (c *Core) truncateIfDue() {
 		keep = 0
 	}
 	c.syncing = &Truncation{Snapshot: c.applied, UpTo: c.applied.Index - min(keep, c.applied.Index)}
+	c.marks = append(c.marks, mark{c.applied.Index, c.appliedBytes})
 	c.droppingAll, c.dropAll = c.dropAll, false
 	c.newEntries, c.newBytes, c.out.Sync = 0, 0, true
 }
@@ -68,41 +68,19 @@ func (c *Core) Synced(durable bool) {
 	t := c.syncing
 	c.syncing = nil
 	if durable && t.Snapshot.Index >= max(c.snapshotIndex, 1) {
+		limit := t.UpTo
 		if !c.droppingAll {
-			t.UpTo = c.truncationLimit(t.UpTo)
+			limit = c.truncationLimit(limit)
 		}
-		c.snapshotIndex = t.Snapshot.Index
-		c.log.compact(t.UpTo)
-		c.save(Save{Truncation: t})
+		c.truncate(t, limit)
 	}
 	c.truncateIfDue()
-}
-
-// truncationLimit lowers upTo for followers that are taking a snapshot. Under steady writes they would
-// otherwise need the next one as soon as they had it.
-func (c *Core) truncationLimit(upTo uint64) uint64 {
-	for i := range c.peers {
-		if p := &c.peers[i]; p.needs != 0 && p.needs < upTo && p.spared < maxSpared {
-			p.spared++
-			upTo = p.needs
-		}
-	}
-	return upTo
-}
-
-// caughtUp releases the entries that a follower has acknowledged after its snapshot.
-func (c *Core) caughtUp(m *proto.Message) {
-	if p := c.peer(m.From); p != nil && p.needs != 0 {
-		if p.needs = max(p.needs, m.Index); m.Index >= c.snapshotIndex {
-			p.needs = 0
-		}
-	}
 }
 
 // offerSnapshot asks for a snapshot of index or later to be sent.
 func (c *Core) offerSnapshot(m proto.Message, index uint64) {
 	if p := c.peer(m.To); p != nil {
-		p.needs, p.spared = index, 0
+		p.needs, p.sending = index, true
 		e, _ := c.envelope(m)
 		c.out.Snapshots = append(c.out.Snapshots, e)
 	}
@@ -115,8 +93,8 @@ func (c *Core) SnapshotSent(m *proto.Message, installed bool) {
 		return
 	}
 	status := raft.SnapshotFinish
-	if !installed {
-		status, p.needs = raft.SnapshotFailure, 0
+	if p.snapshotEnded(installed); !installed {
+		status = raft.SnapshotFailure
 	}
 	c.node.ReportSnapshot(m.To, status)
 	c.advance()
@@ -171,7 +149,7 @@ func (c *Core) Restore(now Conditions, from proto.Target, m *proto.Message, s pr
 // accept replaces the log by the arriving snapshot, and returns it for the Save that follows.
 func (c *Core) accept() proto.Snapshot {
 	s := *c.arriving
-	c.arriving, c.snapshotIndex = nil, s.Index
+	c.arriving, c.snapshotIndex, c.deferred = nil, s.Index, nil
 	c.abandonProposals()
 	c.log.reset(position{s.Index, s.Term})
 	c.setMembers(s.Members)

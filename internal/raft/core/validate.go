@@ -225,7 +225,7 @@ func (c *Core) fitsLog(m *proto.Message) bool {
 	case m.Kind == proto.MsgAppend:
 		return m.Index > 0 || !c.cfg.Rooted
 	case m.Kind == proto.MsgAppendReply && !m.Reject:
-		c.caughtUp(m)
+		c.noteAcknowledged(m)
 	case m.Kind == proto.MsgAppendReply && c.leads() && m.Term == c.state.Term:
 		// A follower that rejects what it has acknowledged before would be asked again at once, for ever.
 		return m.Index > c.match(m.From)

@@ -16,7 +16,6 @@ const (
 	testTick      = 100 * time.Millisecond
 	testElection  = 5
 	testHeartbeat = 2
-	testLease     = (testElection - LeaseMarginTicks) * testTick
 	rootSum       = 0xba5e
 )
 
@@ -63,6 +62,12 @@ type node struct {
 	drift time.Duration
 	Conditions
 	lives, ticks int
+	// election and heartbeat are its settings at the next start, in ticks.
+	election, heartbeat int
+	longestPromise      time.Duration
+	// former makes it state as little as an earlier release does.
+	former     bool
+	delivering bool
 
 	disk           disk
 	machine, saved state
@@ -147,7 +152,7 @@ func newWorld(t testing.TB, name string, seed uint64, founders int, rooted bool,
 }
 
 func (w *world) addNode() *node {
-	n := &node{id: uint64(len(w.nodes) + 1), staged: map[uint64]state{}}
+	n := &node{id: uint64(len(w.nodes) + 1), staged: map[uint64]state{}, election: testElection, heartbeat: testHeartbeat}
 	w.nodes = append(w.nodes, n)
 	return n
 }
@@ -171,13 +176,16 @@ func (w *world) start(n *node) {
 	clear(n.staged)
 	n.machine = n.saved
 	w.require(n.machine.index >= n.disk.snapshot.DataIndex, "replica %d has lost data", n.id)
+	promised := w.conditions(n).Time.Add(n.longestPromise)
+	n.longestPromise = max(n.longestPromise, PromiseOf(testTick, n.election))
 	var err error
 	n.core, err = New(Config{
-		ShardID: 1, ReplicaID: n.id, Tick: testTick, ElectionTicks: testElection, HeartbeatTicks: testHeartbeat, Seed: w.seed + uint64(n.lives),
+		ShardID: 1, ReplicaID: n.id, Tick: testTick, ElectionTicks: n.election, HeartbeatTicks: n.heartbeat, Seed: w.seed + uint64(n.lives),
 		Rooted: w.rooted, MaxUnapplied: 20 * entryOverhead, SnapshotEntries: 30, KeepEntries: 5,
+		Delivering: func(proto.Target) bool { return n.delivering },
 	}, Stored{
 		Log: &n.disk, State: n.disk.State, Snapshot: n.disk.snapshot, Compacted: n.disk.compacted, Last: n.disk.last(),
-		DataIndex: n.machine.index, New: n.lives == 0,
+		DataIndex: n.machine.index, New: n.lives == 0, Promised: promised,
 	}, w.conditions(n))
 	w.require(err == nil, "replica %d does not start: %v", n.id, err)
 	n.lives++
@@ -203,6 +211,9 @@ func (w *world) collect(n *node) {
 		var m proto.Message
 		_, err := m.Decode(e.AppendTo(nil))
 		w.require(err == nil, "%v", err)
+		if n.former {
+			asFormerRelease(&m)
+		}
 		w.network = append(w.network, packet{Message: m})
 	}
 	for _, e := range out.Snapshots {
@@ -217,6 +228,10 @@ func (w *world) collect(n *node) {
 	if out.Withheld > 0 {
 		w.trace("%d keeps its promise", n.id)
 	}
+	if out.MakesWay != "" {
+		w.trace("%d makes way: %s", n.id, out.MakesWay)
+		w.counts["stalls"]++
+	}
 	if out.Removed {
 		w.trace("%d is removed", n.id)
 		w.destroy(n)
@@ -225,6 +240,15 @@ func (w *world) collect(n *node) {
 		a.Token.(func(Answer))(a)
 	}
 	w.checkLeases()
+}
+
+func asFormerRelease(m *proto.Message) {
+	switch m.Kind {
+	case proto.MsgAppend, proto.MsgHeartbeat, proto.MsgPulse:
+		m.SetHeartbeatInterval(0)
+	case proto.MsgHeartbeatReply, proto.MsgPulseReply:
+		m.Index, m.LogTerm, m.Saving = 0, 0, false
+	}
 }
 
 func (w *world) destroy(n *node) {
@@ -245,7 +269,11 @@ func (w *world) noteLeader(n *node) {
 }
 
 func (w *world) hasLease(n *node) bool {
-	return n.core != nil && !n.core.Lease().IsZero() && w.conditions(n).Time.Sub(n.core.Lease()) < testLease
+	if n.core == nil {
+		return false
+	}
+	from, length := n.core.Lease()
+	return !from.IsZero() && w.conditions(n).Time.Sub(from) < length
 }
 
 func (w *world) checkLeases() {
@@ -302,7 +330,7 @@ func (m described) String() string {
 
 func (w *world) tick(n *node) {
 	n.ticks++
-	n.core.Tick(w.conditions(n), n.ticks%testHeartbeat == 0)
+	n.core.Tick(w.conditions(n), n.ticks%n.core.cfg.HeartbeatTicks == 0)
 	if n.core.Asleep() {
 		w.counts["ticks asleep"]++
 	}

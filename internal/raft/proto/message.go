@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // MessageKind says what a Message asks or answers.
@@ -57,11 +58,14 @@ type Message struct {
 	Unfit bool
 	// Transfer marks a request for votes that the leader has ordered.
 	Transfer bool
+	// Saving says, in the reply to a heartbeat, that the sender has entries which wait for its log.
+	Saving bool
 
 	ShardID, From, To uint64
 	Term              uint64
-	Index, LogTerm    uint64
-	Commit            uint64
+	// Index is, in the reply to a heartbeat or a pulse, the last entry that the sender has applied.
+	Index, LogTerm uint64
+	Commit         uint64
 	// Hint is, in a rejected append, the last index at which the logs may agree. In a heartbeat
 	// and its reply it numbers the reads that wait for confirmation; 0 means none.
 	Hint    uint64
@@ -72,7 +76,39 @@ const (
 	flagReject = 1 << iota
 	flagUnfit
 	flagTransfer
+	flagSaving
 )
+
+// Durations travel as microseconds, in a number that their kind of message has no other use for. Earlier
+// releases send 0 there, and ignore what they receive.
+
+// maxStated bounds a duration in a message.
+const maxStated = time.Hour
+
+func stated(microseconds uint64) time.Duration {
+	return time.Duration(min(microseconds, uint64(maxStated.Microseconds()))) * time.Microsecond
+}
+
+// HeartbeatInterval is how often the sender of an append, a heartbeat or a pulse sends heartbeats, or 0 if it does not say.
+func (m *Message) HeartbeatInterval() time.Duration { return stated(*m.intervalField()) }
+
+// SetHeartbeatInterval is for an append, a heartbeat or a pulse.
+func (m *Message) SetHeartbeatInterval(d time.Duration) {
+	*m.intervalField() = uint64(d.Microseconds())
+}
+
+func (m *Message) intervalField() *uint64 {
+	if m.Kind == MsgAppend {
+		return &m.Hint
+	}
+	return &m.LogTerm
+}
+
+// Lease is the longest lease that may rest on this reply to a heartbeat, or 0 if it states no promise.
+func (m *Message) Lease() time.Duration { return stated(m.LogTerm) }
+
+// SetLease is for the reply to a heartbeat.
+func (m *Message) SetLease(d time.Duration) { m.LogTerm = uint64(d.Microseconds()) }
 
 // MaxMessageEntries bounds the entries of one message. Decoded, they take many times the memory that
 // they have on the wire. A sender stays below it, since it fills a message with 1 MB at most and
@@ -85,7 +121,7 @@ var ErrMessage = errors.New("malformed raft message")
 // AppendTo appends the encoding of m. The indexes of its entries are left out, since they follow m.Index.
 func (m *Message) AppendTo(dst []byte) []byte {
 	var flags byte
-	for i, set := range [...]bool{m.Reject, m.Unfit, m.Transfer} {
+	for i, set := range [...]bool{m.Reject, m.Unfit, m.Transfer, m.Saving} {
 		if set {
 			flags |= 1 << i
 		}
@@ -111,7 +147,7 @@ func (m *Message) Decode(b []byte) (rest []byte, err error) {
 	}
 	*m = Message{
 		Kind: MessageKind(b[0]), ShardID: binary.BigEndian.Uint64(b[2:]),
-		Reject: b[1]&flagReject != 0, Unfit: b[1]&flagUnfit != 0, Transfer: b[1]&flagTransfer != 0,
+		Reject: b[1]&flagReject != 0, Unfit: b[1]&flagUnfit != 0, Transfer: b[1]&flagTransfer != 0, Saving: b[1]&flagSaving != 0,
 	}
 	var count uint64
 	b, ok := cutNumbers(b[fixed:], &m.From, &m.To, &m.Term, &m.Index, &m.LogTerm, &m.Commit, &m.Hint, &count)

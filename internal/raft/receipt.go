@@ -1,0 +1,235 @@
+package raft
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/internal/socket"
+	"github.com/arionkv/arion/internal/wait"
+)
+
+// A connection can stay open and deliver nothing: TCP retransmits for many minutes at doubling intervals, and a
+// proxy may acknowledge bytes that it never passes on. So the listening side sends receipts, and the dialling
+// side gives up a connection on which it is owed one and hears none. A receiver sends receipts while bytes
+// arrive, however slowly, and while it is too busy to read them, so neither is mistaken for a dead connection.
+
+const (
+	// receiptInterval is the time between two rounds in which a host sends receipts and looks for them.
+	receiptInterval = 500 * time.Millisecond
+	// A connection is given up after so many rounds without a receipt. Counting rounds keeps a pause of
+	// this process from looking like the peer's silence. A snapshot is expensive to begin again.
+	linkPatience     = 4
+	snapshotPatience = 10
+)
+
+var errSilent = errors.New("the peer has not confirmed what was sent to it")
+
+// watched is a connection that has something to do in each round. That must not block.
+type watched interface{ round() }
+
+// connections are the open connections of a host that send or expect receipts.
+type connections struct{ all sync.Map }
+
+func (cs *connections) add(c watched) (remove func()) {
+	cs.all.Store(c, nil)
+	return func() { cs.all.Delete(c) }
+}
+
+// watchConnections runs the rounds.
+func (h *Host) watchConnections() {
+	ticker := time.NewTicker(receiptInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-h.closing:
+			return
+		case <-ticker.C:
+		}
+		for c := range h.connections.all.Range {
+			c.(watched).round()
+		}
+	}
+}
+
+// outbound is a connection that this host has dialled.
+type outbound struct {
+	net.Conn
+	direct  *socket.Direct
+	peer    *peerLinks
+	address string
+	// generation is that of the address book when address was last looked up.
+	generation uint64
+	// life ends when either side closes. A write would succeed once more, and its messages be lost.
+	life  context.Context
+	close context.CancelCauseFunc
+
+	// sent and confirmed count the bytes after the hello.
+	sent, confirmed atomic.Uint64
+	// awaiting is set while a signal is due, and heard if a receipt has arrived since the last round.
+	awaiting, heard atomic.Bool
+	// silence counts the rounds in which a receipt was due and none has come.
+	silence  atomic.Int32
+	patience int32
+	signals  chan struct{}
+}
+
+// connect dials a peer at its present address. The connection is closed when ctx ends.
+func (p *peerLinks) connect(ctx context.Context, kind byte, patience int32) (*outbound, error) {
+	h := p.host
+	generation := h.book.generation.Load() // before the lookup, so that a change in between is seen later
+	address := h.book.Lookup(p.target)
+	conn, err := h.port.dial(ctx, address, kind)
+	if err != nil {
+		return nil, err
+	}
+	c := &outbound{
+		Conn: conn, direct: socket.NewWriter(conn), peer: p, address: address, generation: generation,
+		patience: patience, signals: make(chan struct{}, 1),
+	}
+	c.sent.Store(uint64(frameHeader + len(h.self)))
+	c.life, c.close = context.WithCancelCause(ctx)
+	remove := h.connections.add(c)
+	context.AfterFunc(c.life, func() {
+		if remove(); errors.Is(context.Cause(c.life), errSilent) {
+			socket.Discard(conn)
+		}
+		_ = socket.Raw(conn).Close()
+	})
+	h.workers.run(func() { c.close(c.readReplies()) })
+	return c, nil
+}
+
+// readReplies reads until the connection ends.
+func (c *outbound) readReplies() error {
+	in := bufio.NewReaderSize(c.Conn, 64)
+	var count [8]byte
+	for {
+		kind, err := in.ReadByte()
+		if err != nil {
+			return err
+		}
+		if kind != replyReceipt {
+			select {
+			case c.signals <- struct{}{}:
+			default:
+			}
+			continue
+		}
+		if _, err := io.ReadFull(in, count[:]); err != nil {
+			return err
+		}
+		c.heard.Store(true)
+		if c.confirmed.Swap(binary.BigEndian.Uint64(count[:])) == 0 {
+			socket.SetUserTimeout(c.Conn, 0) // it cannot tell a busy receiver from a dead one
+		}
+	}
+}
+
+// send writes b. Without receipts to go by, each ioStep of it has to leave within timeout.
+func (c *outbound) send(b []byte, timeout time.Duration) (err error) {
+	if c.sent.Add(uint64(len(b))); c.sendsReceipts() {
+		_, err = c.Write(b)
+	} else {
+		err = writeSteps(c.Conn, b, timeout)
+	}
+	if err != nil {
+		c.close(err)
+		return context.Cause(c.life)
+	}
+	return nil
+}
+
+// awaitSignal waits for the receiver of a snapshot to reply.
+func (c *outbound) awaitSignal(timeout time.Duration) error {
+	c.awaiting.Store(true)
+	defer c.awaiting.Store(false)
+	select {
+	case <-c.signals:
+		return nil
+	case <-time.After(timeout):
+		return context.DeadlineExceeded
+	case <-c.life.Done():
+	}
+	if len(c.signals) > 0 { // the receiver closes right after its last signal
+		return nil
+	}
+	return context.Cause(c.life)
+}
+
+// confirms reports whether the peer has sent a receipt on this connection.
+func (c *outbound) confirms() bool { return c.confirmed.Load() > 0 }
+
+// sendsReceipts assumes that the peer does, unless its own hello has said otherwise.
+func (c *outbound) sendsReceipts() bool { return c.confirms() || !c.peer.former.Load() }
+
+func (c *outbound) owed() bool { return c.sent.Load() > c.confirmed.Load() || c.awaiting.Load() }
+
+func (c *outbound) round() {
+	if c.heard.Swap(false) || !c.owed() || !c.sendsReceipts() {
+		c.silence.Store(0)
+		return
+	}
+	if c.silence.Add(1) != c.patience {
+		return
+	}
+	h := c.peer.host
+	c.close(errSilent)
+	c.peer.suspect()
+	h.metrics.silentConns.Inc()
+	h.quiet.Log(h.log.WithField("peer", c.address), logrus.WarnLevel, "silent "+c.address,
+		"a raft connection delivers nothing and is dialled anew: the other server hangs, or the network drops packets")
+}
+
+// receiver reads a connection that a peer has dialled, and sends the receipts for it.
+type receiver struct {
+	host *Host
+	conn net.Conn
+	from io.Reader
+
+	received atomic.Uint64
+	// reading is set while the connection's goroutine waits for bytes, and replying while a receipt is being written.
+	reading, replying atomic.Bool
+	told              uint64 // belongs to round
+
+	writing wait.Mutex
+}
+
+func (r *receiver) Read(b []byte) (int, error) {
+	r.reading.Store(true)
+	n, err := r.from.Read(b)
+	r.received.Add(uint64(n))
+	r.reading.Store(false)
+	return n, err
+}
+
+func (r *receiver) round() {
+	received := r.received.Load()
+	if received == r.told && r.reading.Load() || r.replying.Swap(true) {
+		return
+	}
+	r.told = received
+	r.host.workers.run(func() {
+		defer r.replying.Store(false)
+		if r.reply(binary.BigEndian.AppendUint64([]byte{replyReceipt}, received)) != nil {
+			_ = socket.Raw(r.conn).Close() // a part of the receipt may have been sent
+		}
+	})
+}
+
+// signal tells the sender of a snapshot to go on.
+func (r *receiver) signal() error { return r.reply([]byte{replySignal}) }
+
+func (r *receiver) reply(b []byte) error {
+	r.writing.Lock()
+	defer r.writing.Unlock()
+	return writeSteps(r.conn, b, ioTimeout)
+}
