@@ -134,6 +134,10 @@ type pendingCall struct {
 	asking bool        // for routing, on account of that
 	hedged bool        // the time to ask a follower has passed
 	kind   backoffKind // of the present pause
+	// charged counts the retries that were taken from the table's budget.
+	charged uint8
+	// suspected is set once the call has reported its leader to the routing.
+	suspected bool
 	// frame is the whole request; header and sequence number are set per try.
 	frame  []byte
 	buffer *[]byte // where frame's memory goes back to
@@ -188,8 +192,10 @@ func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 	if err == nil && cl.closed.Load() {
 		err = ErrClosed
 	}
-	if err == nil {
-		err = c.admit(ctx, force)
+	now := c.start
+	if err == nil && !c.admitAtOnce(force) {
+		err = c.awaitAdmission(ctx)
+		now = cl.wheel.Now()
 	}
 	c.mu.Lock()
 	if err != nil {
@@ -200,21 +206,24 @@ func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 	if watch && ctx.Done() != nil {
 		c.stop = context.AfterFunc(ctx, func() { c.cancel(ctx.Err()) })
 	}
-	c.dispatchAndUnlock(c.start)
+	c.dispatchAndUnlock(now)
 }
 
-// admit charges the call to the in-flight limiter, waiting for capacity if the overload policy is
-// Block. A deadline that passes during the wait is reported as ErrOverloaded. After an error
-// nothing is charged and nothing has been sent.
-func (c *pendingCall) admit(ctx context.Context, force bool) error {
+// admitAtOnce charges the call to the in-flight limiter if that needs no waiting.
+func (c *pendingCall) admitAtOnce(force bool) bool {
 	cl := c.t.c
 	if force {
 		cl.limit.Force(c.size)
-		return nil
+		return true
 	}
-	if cl.exec.waiting() <= int64(cl.cfg.maxCalls) && cl.limit.TryAcquire(c.size) {
-		return nil
-	}
+	return cl.exec.waiting() <= int64(cl.cfg.maxCalls) && cl.limit.TryAcquire(c.size)
+}
+
+// awaitAdmission waits for capacity in the in-flight limiter if the overload policy is Block. A
+// deadline that passes during the wait is reported as ErrOverloaded. After an error nothing is
+// charged and nothing has been sent.
+func (c *pendingCall) awaitAdmission(ctx context.Context) error {
+	cl := c.t.c
 	if cl.cfg.overload == FailFast {
 		return ErrOverloaded
 	}
@@ -235,8 +244,12 @@ func (c *pendingCall) admit(ctx context.Context, force bool) error {
 	return nil
 }
 
-// dispatchAndUnlock sends the call to whoever leads its partition.
+// dispatchAndUnlock sends the call to whoever leads its partition, unless its deadline has passed.
 func (c *pendingCall) dispatchAndUnlock(now wheel.Time) {
+	if now >= c.deadline {
+		c.failAndUnlock(context.DeadlineExceeded)
+		return
+	}
 	snap := c.t.route.Current()
 	if snap == nil {
 		c.state = stateRouting
@@ -333,6 +346,7 @@ func (c *pendingCall) OnReply(attempt uint32, r mux.Reply) {
 	}
 	if r.OK() {
 		c.own = r.Own
+		c.succeededLocked()
 		c.finishAndUnlock(r.Body, nil)
 		return
 	}

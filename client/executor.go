@@ -10,7 +10,7 @@ import (
 //
 // It keeps application code off the connection readers, where a slow callback would delay every
 // other reply. The queue is unbounded so that submitting never waits for a worker;
-// pendingCall.admit applies backpressure instead.
+// pendingCall.awaitAdmission applies backpressure instead.
 type executor struct {
 	max int
 	// backlog is the number of queued runners. It is atomic so that admission can read it without

@@ -32,6 +32,10 @@ type Backoff struct{ Min, Max time.Duration }
 // RetryPolicy says how calls are repeated inside the client, within their
 // deadline. Whatever it says, a call that is not idempotent is not repeated when
 // an earlier try may have taken effect. Zero fields keep the default.
+//
+// Each table has a retry budget: 100 retries, and one more for every ten successes. A call that succeeds
+// returns its retries. While the budget is empty, a rejected call pauses for Busy.Max, or fails with
+// ErrBusy at once if its deadline is sooner.
 type RetryPolicy struct {
 	// MaxAttempts bounds the tries of one call; 0 = only the deadline does,
 	// 1 = never repeat.

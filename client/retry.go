@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/internal/mux/wheel"
+	"github.com/arionkv/arion/internal/retry"
 )
 
 // backoffKind is the reason for a retry. Each kind has its own Backoff in RetryPolicy and its own
@@ -53,8 +54,8 @@ func (c *pendingCall) retryAndUnlock(kind backoffKind, err error, now wheel.Time
 		c.failAndUnlock(err)
 		return
 	}
-	delay := c.pause(kind)
-	if now+wheel.Time(delay+wheel.Tick) >= c.deadline { // the timer may be a tick late
+	delay, ok := c.delayLocked(kind, time.Duration(c.deadline-now))
+	if !ok {
 		c.failAndUnlock(err)
 		return
 	}
@@ -80,16 +81,72 @@ func (c *pendingCall) repeatableLocked(maybe bool) bool {
 	return !barred && !c.op.single && (policy.MaxAttempts == 0 || int(c.attempts) < policy.MaxAttempts)
 }
 
-// pause is the next backoff. Its jitter spreads the calls that failed together.
-func (c *pendingCall) pause(kind backoffKind) time.Duration {
+// answerTime is the most time that a retry at a busy server must leave for the answer. Without it, a call
+// that was rejected could end as timed out, and a write with an unknown outcome.
+const answerTime = 50 * time.Millisecond
+
+// delayLocked returns the pause before the next attempt, or false if it does not fit in the time left.
+//
+// Retries that add to a server's load are charged to the table's budget. Beyond it they get the longest
+// pause, so impatient calls end as busy at once and patient calls still succeed. A failover is free.
+func (c *pendingCall) delayLocked(kind backoffKind, left time.Duration) (time.Duration, bool) {
 	p := &c.t.c.cfg.retry
 	b := [backoffKinds]Backoff{p.Busy, p.Route, p.Connect}[kind]
+	delay := c.pause(kind, b)
+	fits := func() bool {
+		margin := wheel.Tick // the timer may be a tick late
+		if kind == backoffBusy {
+			margin += min(delay, answerTime)
+		}
+		return delay < left-margin
+	}
+	stalled := kind != backoffBusy && c.suspectLocked()
+	switch {
+	case !fits():
+	case kind == backoffBusy:
+		if c.lastCode != code.Splitting && !c.takeRetryLocked() { // the end of a split is no overload
+			delay = retry.Jitter(b.Max)
+		}
+	case kind == backoffRoute && stalled && c.node != nil:
+		if !c.takeRetryLocked() { // new routing may still save the call, so it does not fail yet
+			delay = max(delay, min(retry.Jitter(b.Max), left/2))
+		}
+	}
+	return delay, fits()
+}
+
+// takeRetryLocked charges a retry to the table's budget, if there is room for it.
+func (c *pendingCall) takeRetryLocked() bool {
+	if !c.t.route.Budget.Take() {
+		return false
+	}
+	c.charged = min(c.charged+1, retry.Burst)
+	return true
+}
+
+// suspectLocked tells the routing that the call's leader has failed, and reports whether that has been
+// so for longer than a failover takes.
+func (c *pendingCall) suspectLocked() (stalled bool) {
+	c.suspected = true
+	return c.t.route.Suspect(c.node)
+}
+
+// succeededLocked credits a success to the table's budget, and ends the backoff of its routing queries.
+func (c *pendingCall) succeededLocked() {
+	c.t.route.Budget.Succeeded(int(c.charged))
+	if c.suspected {
+		c.t.route.Recovered()
+	}
+}
+
+// pause is the next backoff. Its jitter spreads the calls that failed together.
+func (c *pendingCall) pause(kind backoffKind, b Backoff) time.Duration {
 	d := b.Max
 	if n := c.waits[kind]; b.Min <= b.Max>>n { // compared this way round, nothing overflows
 		d = b.Min << n
 		c.waits[kind]++
 	}
-	return d - rand.N(d/4+1)
+	return retry.Jitter(d)
 }
 
 // OnSilent is called when the server of an attempt has stopped responding but its connection has
@@ -115,6 +172,7 @@ func (c *pendingCall) OnSilent(attempt uint32) {
 
 // verifyLocked asks whether the leader of the call's partition has changed, and reports whether OnRoute will be called.
 func (c *pendingCall) verifyLocked() bool {
+	c.suspectLocked()
 	s := c.t.route.Current()
 	if s == nil || c.placed < 0 || c.placed >= s.Count {
 		return c.t.route.Refresh(s, c)

@@ -204,7 +204,7 @@ func TestCloseEndsAdministrativeCalls(t *testing.T) {
 	}
 }
 
-// During an election all calls ask for routing again and again. The meta servers get one question in 10 ms.
+// During an election all calls ask for routing again and again. The meta servers get one question in 50 ms or so.
 func TestElectionDoesNotFloodTheMetaServers(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.leadAll(-1)
@@ -212,7 +212,7 @@ func TestElectionDoesNotFloodTheMetaServers(t *testing.T) {
 			s.tab.ExistAsync(t.Context(), b(fmt.Sprint(i)), nil)
 			time.Sleep(2 * time.Millisecond)
 		}
-		require.InDelta(t, 75, s.Count(frame.RPCQueryConfig), 26)
+		require.InDelta(t, 25, s.Count(frame.RPCQueryConfig), 6)
 	})
 }
 

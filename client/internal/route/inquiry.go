@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/mux"
+	"github.com/arionkv/arion/internal/retry"
 )
 
 // ErrUnanswered: a server may have acted on the request.
@@ -58,7 +59,7 @@ func (q *inquiry) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: no meta server answered: %w", ctx.Err(), q.withDoubt(v.err))
-		case <-time.After(pause):
+		case <-time.After(retry.Jitter(pause)):
 		}
 	}
 }

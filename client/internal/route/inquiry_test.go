@@ -64,7 +64,8 @@ func TestRoundsDuringAnElectionSlowDown(t *testing.T) {
 		_, err := m.Query(ctx, "temp")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.Equal(t, code.ServiceNotActive, code.Of(err), "the error keeps what the servers said")
-		require.Equal(t, 3*len([]int{0, 20, 60, 140, 300, 620, 1120, 1620}), refused.Hits(), "rounds begin at these milliseconds")
+		require.GreaterOrEqual(t, refused.Hits(), 3*len([]int{0, 20, 60, 140, 300, 620, 1120, 1620}), "rounds begin by these milliseconds")
+		require.LessOrEqual(t, refused.Hits(), 3*len([]int{0, 15, 45, 105, 225, 465, 840, 1215, 1590, 1965}), "and with jitter no sooner than these")
 	})
 }
 

@@ -80,6 +80,16 @@ func (t *Table) partition(p *admin.PartitionConfiguration) (at Partition) {
 // agrees reports whether two snapshots are of the same table and name the same leaders for the given
 // partitions, which must be those of s.
 func (s *Snapshot) agrees(other *Snapshot, partitions []int32) bool {
-	return s.TableID == other.TableID && s.Number == other.Number && s.Count == other.Count &&
+	return s.sameTable(other) &&
 		!slices.ContainsFunc(partitions, func(i int32) bool { return s.Partitions[i].Leader != other.Partitions[i].Leader })
+}
+
+// sameLeaders is agrees for all partitions. It is false if either snapshot is nil.
+func (s *Snapshot) sameLeaders(other *Snapshot) bool {
+	return s != nil && other != nil && s.sameTable(other) &&
+		slices.EqualFunc(s.Partitions, other.Partitions, func(a, b Partition) bool { return a.Leader == b.Leader })
+}
+
+func (s *Snapshot) sameTable(other *Snapshot) bool {
+	return s.TableID == other.TableID && s.Number == other.Number && s.Count == other.Count
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/mux"
+	"github.com/arionkv/arion/internal/retry"
 )
 
 // Waiter is told once, on the refreshing goroutine and without locks, that a
@@ -21,11 +22,17 @@ type Table struct {
 	name string
 	o    Options
 
+	// Budget limits the retries of calls. Each table has its own, so that a throttled table does not
+	// affect the others.
+	Budget retry.Budget
+
 	now atomic.Pointer[Snapshot]
+	// hurry tells a refresh that waits for its turn that the turn may have come sooner.
+	hurry chan struct{}
 
 	mu      sync.Mutex
 	running bool
-	lastAt  time.Time
+	pacer   pacer
 	waiters []Waiter
 	whole   bool    // Refresh has been called for the running refresh
 	doubted []int32 // the partitions for which Verify has been called
@@ -36,7 +43,7 @@ type Options struct {
 	Metas   *Metas
 	Pool    *mux.Pool
 	Timeout time.Duration // of one refresh
-	// Gap is the least time between two refreshes.
+	// Gap is the least time between two refreshes. It grows while the routing is unchanged.
 	Gap       time.Duration
 	Context   context.Context                                   // ends refreshing
 	WaitGroup *sync.WaitGroup                                   // counts refreshing goroutines
@@ -45,7 +52,7 @@ type Options struct {
 
 // NewTable makes a table of unknown routing.
 func NewTable(name string, o Options) *Table {
-	return &Table{name: name, o: o}
+	return &Table{name: name, o: o, hurry: make(chan struct{}, 1), pacer: pacer{minGap: o.Gap}}
 }
 
 // Current gives what is known, nil before the first answer.
@@ -82,6 +89,27 @@ func (t *Table) Verify(known *Snapshot, partition int32, w Waiter) bool {
 	return true
 }
 
+// Suspect notes that a call has failed at a leader, or for nil that it has found none. It reports whether
+// the routing has been unchanged for longer than a failover takes.
+func (t *Table) Suspect(leader *mux.Node) (stalled bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.pacer.suspect(time.Now(), leader) {
+		select {
+		case t.hurry <- struct{}{}:
+		default:
+		}
+	}
+	return t.pacer.stalled()
+}
+
+// Recovered notes that a call has succeeded after Suspect, so that the next failure gets a prompt refresh.
+func (t *Table) Recovered() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.pacer.endOutage()
+}
+
 func (t *Table) joinLocked(w Waiter) {
 	if w != nil {
 		t.waiters = append(t.waiters, w)
@@ -96,15 +124,15 @@ func (t *Table) joinLocked(w Waiter) {
 // may call again. Each whole routing installs a new Snapshot even if nothing has changed, which lets Refresh
 // detect staleness by comparing pointers.
 func (t *Table) refresh() {
-	start := time.Now()
+	t.pace()
+	start, before := time.Now(), t.now.Load()
 	ctx, cancel := context.WithTimeout(t.o.Context, t.o.Timeout)
 	defer cancel()
-	t.pace(ctx)
 	if t.verified(ctx) {
 		t.report(start, nil)
 		t.mu.Lock()
 		if !t.whole { // Refresh may have been called meanwhile
-			t.endAndUnlock(nil)
+			t.endAndUnlock(before, nil)
 			return
 		}
 		t.mu.Unlock()
@@ -117,7 +145,7 @@ func (t *Table) refresh() {
 	} else if c := code.Of(err); c == code.ObjectNotFound || c == code.ACLDeny {
 		t.now.Store(nil) // any other failure keeps the old routing: data is served without meta servers
 	}
-	t.endAndUnlock(err)
+	t.endAndUnlock(before, err)
 }
 
 // report tells the hook of an answer from the meta servers. mu must not be held.
@@ -127,24 +155,29 @@ func (t *Table) report(start time.Time, err error) {
 	}
 }
 
-func (t *Table) endAndUnlock(err error) {
+func (t *Table) endAndUnlock(before *Snapshot, err error) {
+	t.pacer.refreshed(time.Now(), before.sameLeaders(t.now.Load()))
 	waiters := t.waiters
-	t.running, t.whole, t.lastAt, t.waiters, t.doubted = false, false, time.Now(), nil, nil
+	t.running, t.whole, t.waiters, t.doubted = false, false, nil, nil
 	t.mu.Unlock()
 	for _, w := range waiters {
 		w.OnRoute(err)
 	}
 }
 
-// pace waits until Gap has passed since the last refresh.
-func (t *Table) pace(ctx context.Context) {
-	t.mu.Lock()
-	wait := t.o.Gap - time.Since(t.lastAt)
-	t.mu.Unlock()
-	if wait > 0 {
+// pace waits until the pacer allows the next refresh.
+func (t *Table) pace() {
+	for t.o.Context.Err() == nil {
+		t.mu.Lock()
+		wait := time.Until(t.pacer.next())
+		t.mu.Unlock()
+		if wait <= 0 {
+			return
+		}
 		select {
 		case <-time.After(wait):
-		case <-ctx.Done():
+		case <-t.hurry:
+		case <-t.o.Context.Done():
 		}
 	}
 }

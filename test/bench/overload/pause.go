@@ -82,13 +82,16 @@ func (c *crowd) stop() {
 	}
 }
 
-// queriesWhilePaused pauses the server, and returns the route queries per second meanwhile.
-func (t *trial) queriesWhilePaused(ctx context.Context, c *crowd, pause time.Duration) (float64, error) {
+// queriesWhilePaused pauses the server, and describes the route queries meanwhile. Clients ask more often
+// at first, while a failover is likely.
+func (t *trial) queriesWhilePaused(ctx context.Context, c *crowd, pause time.Duration) (string, error) {
 	if err := t.cluster.Pause(); err != nil {
-		return 0, err
+		return "", err
 	}
-	rate, err := rateOf(ctx, &c.queries, pause)
-	return rate, errors.Join(err, t.cluster.Resume())
+	first := min(2*time.Second, pause/2)
+	early, errEarly := rateOf(ctx, &c.queries, first)
+	late, errLate := rateOf(ctx, &c.queries, pause-first)
+	return fmt.Sprintf("%.1f route queries a second for %v, then %.1f", early, first, late), errors.Join(errEarly, errLate, t.cluster.Resume())
 }
 
 // routes counts the route queries of one client while its table's only server is paused.
@@ -101,12 +104,12 @@ func routes(ctx context.Context, t *trial) error {
 		if err != nil {
 			return err
 		}
-		rate, err := t.queriesWhilePaused(ctx, c, 3*t.step)
+		queries, err := t.queriesWhilePaused(ctx, c, 3*t.step)
 		c.stop()
 		if err != nil {
 			return err
 		}
-		t.report.add(fmt.Sprintf("route queries during a pause of %v, callers: %d", 3*t.step, callers), "%.1f a second", rate)
+		t.report.add(fmt.Sprintf("one client and a pause of %v, callers: %d", 3*t.step, callers), "%s", queries)
 	}
 	return nil
 }
@@ -131,12 +134,12 @@ func herd(ctx context.Context, t *trial) error {
 	}
 	subject, resumed := fmt.Sprintf("%d clients and a pause of %v", t.clients, t.pause), time.Now()
 	if err := c.awaitAnswers(ctx, resumed); err != nil {
-		t.report.add(subject, "%.0f route queries a second; no recovery: %v", queries, err)
+		t.report.add(subject, "%s; no recovery: %v", queries, err)
 		return ctx.Err()
 	}
 	took := time.Since(resumed)
 	after, err := rateOf(ctx, &c.answered, time.Second)
-	t.report.add(subject, "%.0f route queries a second; all answered %.1f s after it; %.0f puts a second before, %.0f then",
+	t.report.add(subject, "%s; all answered %.1f s after it; %.0f puts a second before, %.0f then",
 		queries, took.Seconds(), before, after)
 	return err
 }
