@@ -3,29 +3,18 @@
 package tracing
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"math/rand/v2"
-	"net/url"
-	"os"
-	"strconv"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
-	"go.opentelemetry.io/otel/sdk/resource"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 	"golang.org/x/time/rate"
-
-	"github.com/arionkv/arion/internal/version"
 )
 
 const (
-	// defaultRatio of the requests is traced beside those that are slow, or traced by their client.
-	defaultRatio = "0.001"
 	// maxPerSecond requests are traced: on an overloaded server all are slow, and tracing must not make that worse.
 	maxPerSecond = 500
 	// flushTimeout keeps a dead collector from holding up a stop.
@@ -40,33 +29,8 @@ type Tracer struct {
 	limit    *rate.Limiter
 }
 
-// FromEnvironment reads OpenTelemetry's standard variables. Without an endpoint it returns nil: tracing is off.
-func FromEnvironment(ctx context.Context, instance string) (*Tracer, error) {
-	endpoint := cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"), os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT"))
-	if endpoint == "" || os.Getenv("OTEL_SDK_DISABLED") == "true" {
-		return nil, nil
-	}
-	if u, err := url.Parse(endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT is %q: give a URL such as http://collector:4318", endpoint)
-	}
-	text := cmp.Or(os.Getenv("OTEL_TRACES_SAMPLER_ARG"), defaultRatio)
-	ratio, err := strconv.ParseFloat(text, 64)
-	if err != nil || ratio < 0 || ratio > 1 {
-		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG is %q: give the share of requests to trace, from 0 to 1", text)
-	}
-	self, err := resource.New(ctx, resource.WithAttributes(attribute.String("service.name", "arion"),
-		attribute.String("service.version", version.Release), attribute.String("service.instance.id", instance)), resource.WithFromEnv())
-	if err != nil {
-		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
-	}
-	exporter, err := otlptracehttp.New(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("exporter of traces: %w", err)
-	}
-	return newTracer(ratio, sdk.WithBatcher(exporter), sdk.WithResource(self)), nil
-}
-
-func newTracer(ratio float64, options ...sdk.TracerProviderOption) *Tracer {
+// New returns a tracer that samples this share of the requests.
+func New(ratio float64, options ...sdk.TracerProviderOption) *Tracer {
 	p := sdk.NewTracerProvider(append(options, sdk.WithSampler(sdk.AlwaysSample()))...) // Sample has decided
 	return &Tracer{provider: p, tracer: p.Tracer("github.com/arionkv/arion"), ratio: ratio, limit: rate.NewLimiter(maxPerSecond, maxPerSecond)}
 }

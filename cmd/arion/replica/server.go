@@ -32,6 +32,7 @@ import (
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/tracing"
+	"github.com/arionkv/arion/internal/tracing/otlp"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/bulkload"
 	"github.com/arionkv/arion/replica/console"
@@ -123,7 +124,7 @@ func Open(ctx context.Context, cfg *config.Config, deps Deps) (_ *Server, err er
 	if s.listener, err = deps.Env.Listen(cfg.RPC.Listen); err != nil {
 		return nil, fmt.Errorf("rpc port: %w", err)
 	}
-	if s.tracer, err = tracing.FromEnvironment(ctx, cfg.RPCAddress()); err != nil {
+	if s.tracer, err = otlp.FromEnvironment(ctx, cfg.RPCAddress()); err != nil {
 		return nil, err
 	}
 	id, err := identity.OpenIn(deps.Env, cfg.Node.Dir, identity.RoleReplica, cfg.Node.Cluster)

@@ -1,0 +1,49 @@
+// Package otlp sends traces to an OpenTelemetry collector. It is apart from package tracing because its
+// exporter links gRPC, which only the wiring of a server should pay for.
+package otlp
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"os"
+	"strconv"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	"go.opentelemetry.io/otel/sdk/resource"
+	sdk "go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/arionkv/arion/internal/tracing"
+	"github.com/arionkv/arion/internal/version"
+)
+
+// defaultRatio of the requests is traced beside those that are slow, or traced by their client.
+const defaultRatio = "0.001"
+
+// FromEnvironment reads OpenTelemetry's standard variables. Without an endpoint it returns nil: tracing is off.
+func FromEnvironment(ctx context.Context, instance string) (*tracing.Tracer, error) {
+	endpoint := cmp.Or(os.Getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"), os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT"))
+	if endpoint == "" || os.Getenv("OTEL_SDK_DISABLED") == "true" {
+		return nil, nil
+	}
+	if u, err := url.Parse(endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_ENDPOINT is %q: give a URL such as http://collector:4318", endpoint)
+	}
+	text := cmp.Or(os.Getenv("OTEL_TRACES_SAMPLER_ARG"), defaultRatio)
+	ratio, err := strconv.ParseFloat(text, 64)
+	if err != nil || ratio < 0 || ratio > 1 {
+		return nil, fmt.Errorf("OTEL_TRACES_SAMPLER_ARG is %q: give the share of requests to trace, from 0 to 1", text)
+	}
+	self, err := resource.New(ctx, resource.WithAttributes(attribute.String("service.name", "arion"),
+		attribute.String("service.version", version.Release), attribute.String("service.instance.id", instance)), resource.WithFromEnv())
+	if err != nil {
+		return nil, fmt.Errorf("OTEL_RESOURCE_ATTRIBUTES: %w", err)
+	}
+	exporter, err := otlptracehttp.New(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("exporter of traces: %w", err)
+	}
+	return tracing.New(ratio, sdk.WithBatcher(exporter), sdk.WithResource(self)), nil
+}
