@@ -7,6 +7,13 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 go mod tidy "$@"
+# Commands such as `go doc` load the whole module graph, and add its missing checksums to go.work.sum.
+sums=$(<go.work.sum)
+go list -m all >/dev/null
+if (($#)) && [[ $sums != "$(<go.work.sum)" ]]; then
+  echo 'error: go.work.sum lacked checksums; commit those that were added now' >&2
+  exit 1
+fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 for module in $(go list -m -f '{{.Dir}}'); do
