@@ -55,7 +55,13 @@ var build struct {
 	err  error
 }
 
-// Binary builds the arion of this tree, or gives that of ARION_BIN.
+// DependOnCheckout makes Go's cached result of the calling test's package depend on all files of the
+// checkout except documents and tests. Call it before running a program that reads some of them.
+// It works in `make test`, which sets ARION_BIN to a name that is derived from those files.
+func DependOnCheckout() { _ = os.Getenv("ARION_BIN") }
+
+// Binary returns the program that ARION_BIN names, or else builds it from this tree. Go's test cache
+// cannot see the sources of such a build, so outside `make test` pass -count=1.
 func Binary(t testing.TB) string {
 	t.Helper()
 	if path := os.Getenv("ARION_BIN"); path != "" {
@@ -259,6 +265,9 @@ func (p *Processes) Restart(name string) error {
 	_, err := p.script("restart", name)
 	return err
 }
+
+// Use chooses the program for the servers that start from now on.
+func (p *Processes) Use(program string) { p.env = append(p.env, "ARION="+program) }
 
 // StartAll starts what does not run and waits until everything is ready.
 func (p *Processes) StartAll() error {

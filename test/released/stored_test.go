@@ -29,7 +29,7 @@ var errDifferent = errors.New("the records differ")
 func TestStoredDataOpens(t *testing.T) {
 	archives, err := filepath.Glob("testdata/*/*.tar.gz")
 	require.NoError(t, err)
-	require.Subset(t, archives, []string{"testdata/0b606ae2/killed.tar.gz", "testdata/0b606ae2/stopped.tar.gz"})
+	require.Subset(t, archives, []string{"testdata/0b606ae2/killed.tar.gz", "testdata/0b606ae2/stopped.tar.gz", "testdata/8b1512bd/killed.tar.gz"})
 	for _, archive := range archives {
 		t.Run(strings.TrimSuffix(strings.TrimPrefix(archive, "testdata/"), ".tar.gz"), func(t *testing.T) {
 			s, want := unpackFixture(t, archive)
@@ -61,6 +61,7 @@ func (s *site) checkFixture(want expected) {
 	for part, lines := range want.AtEnd {
 		require.Equal(s.t, lines, got[part], part)
 	}
+	s.checkDisks()
 	s.checkClientFiles(c, want)
 	s.checkRestores(c, want)
 	s.checkCacheRestores(want)
@@ -190,7 +191,7 @@ func (s *site) checkSecured(token string, users []string) {
 func (s *site) startServers(flags ...string) (stop func()) {
 	script := func(args ...string) {
 		cmd := exec.Command(filepath.Join(Root(s.t), "scripts/cluster.sh"), append(args, "--dir", s.path("onebox"))...)
-		cmd.Env = append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
+		cmd.Dir, cmd.Env = s.dir, append(slices.Concat(os.Environ(), s.env), "ARION="+s.program)
 		out, err := cmd.CombinedOutput()
 		require.NoError(s.t, err, "%s", out)
 	}

@@ -63,6 +63,7 @@ func TestWriteFixtures(t *testing.T) {
 // holds the first two, and the third is in the archive and, after a kill, in the raft log alone.
 func (s *site) writeFixture(ending syscall.Signal) {
 	onebox := []string{"onebox", "--dir", "onebox", "--meta-port", strconv.Itoa(metaPort), "--replica-port", strconv.Itoa(replicaPort)}
+	s.createDisks()
 	end := s.start(onebox...)
 	var want expected
 	s.createTables()
