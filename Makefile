@@ -77,10 +77,13 @@ test-clients: build ## test a secured cluster with the real clients of Aerospike
 	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-requests
 	scripts/test-clients.sh
 
-.PHONY: test-console
-test-console: ## test the console in Chromium, with axe, and the dashboard with Prometheus; screenshots go to bin/screenshots
+.PHONY: setup-console
+setup-console:
 	@scripts/bootstrap.sh chromium fonts-inter prometheus $$(command -v npm >/dev/null || echo npm)
 	@scripts/fetch-axe.sh
+
+.PHONY: test-console
+test-console: setup-console ## test the console in Chromium, with axe, and the dashboard with Prometheus; screenshots go to bin/screenshots
 	@mkdir -p bin/screenshots
 	go test -trimpath -tags $(TEST_TAGS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
 
@@ -97,8 +100,12 @@ run: build ## start a onebox with table `temp` and open the shell on it
 	@PORT=$(PORT) scripts/run.sh $(DIR)
 
 .PHONY: test
-test: build lint purego ## run everything that CI runs; skipped tests are listed at the end, with their reasons
-	@scripts/bootstrap.sh krb5-kdc krb5-admin-server redis-server python3-redis curl $$(command -v node >/dev/null || echo nodejs)
+test: ## run everything that CI runs; skipped tests are listed with their reasons, and the slowest at the end
+	@scripts/record-tested.sh $(MAKE) --no-print-directory build lint purego test-all
+
+.PHONY: test-all
+test-all: setup-console
+	@scripts/bootstrap.sh krb5-kdc krb5-admin-server redis-server python3-redis curl iproute2 nftables $$(command -v node >/dev/null || echo nodejs)
 	@scripts/bootstrap.sh python3 python3-setuptools python3-wheel
 	@scripts/tool.sh helm version --short
 	scripts/test.sh all -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
@@ -124,6 +131,13 @@ released: setup ## record new functions, commands, flags, settings, metrics and 
 .PHONY: test-migration
 test-migration: build ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/upgrading.md
 	go test -trimpath -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
+
+# The release from which `make test-upgrade` starts.
+LAST_RELEASE ?= 8b1512bd
+
+.PHONY: test-upgrade
+test-upgrade: setup ## upgrade a cluster of LAST_RELEASE one server at a time under load, take one server back, and finalize
+	go test -trimpath -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestRollingUpgrade -released.last="$$(scripts/build-commit.sh $(LAST_RELEASE))"
 
 .PHONY: purego
 purego: ## check that contract, client and shell need no C compiler, and that nothing needs Linux
@@ -206,6 +220,13 @@ bench-scale: setup ## measure the cost of growing, write docs/scale.md (15 minut
 bench-disk: setup ## measure a table larger than memory beside fio and db_bench (DISK=-quick: 3 minutes)
 	@scripts/bootstrap.sh fio rocksdb-tools
 	@scripts/bench-disk.sh $(DISK)
+
+# Flags of `make bench-overload`, such as -short or -cases count/go.
+OVERLOAD ?=
+
+.PHONY: bench-overload
+bench-overload: build ## offer more than the cluster can serve, draw charts in .build/overload (6 minutes; OVERLOAD=-short: under 4)
+	go run -trimpath ./test/bench/overload $(OVERLOAD)
 
 .PHONY: bench-backup
 bench-backup: build ## compare the p99 of gets with and without a backup (2 minutes)

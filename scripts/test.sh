@@ -9,14 +9,6 @@ cd "$(dirname "$0")/.."
 # beside them; at the end of the list they would leave the processors idle.
 waiting=(./test/chaos ./test/split ./test/released)
 
-# Neither the code nor the tests of these packages start a goroutine. The race detector would
-# find nothing in them, and make them several times slower.
-# It still watches their code in the cluster tests, where servers run it concurrently.
-sequential=(./internal/raft/core ./kv/bins/txn ./meta/rebuild ./replica/apply ./replica/engine/lsm ./test/linear ./test/lint)
-
-# These have tests that the tag `race` leaves out, so they run both ways.
-both=(./internal/raft)
-
 # Password hashes are slow by design, and touch only their own memory. Instrumented, each login takes seconds.
 uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)
 
@@ -27,24 +19,48 @@ export GOGC=${GOGC:-300}
 # other packages skip their longest generated tests.
 slow='/arion/(test/|cmd/|client/admin/clustercopy$|meta$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|httpapi|oxia|pegasus|redis)$|shell(/command)?$)'
 
-run() { scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text -- -vet=off "$@"; }
+# The events of the last run, for the list of its slowest tests.
+events=.build/test/events
+
+# run NAME FLAG... With -trimpath all checkouts share their builds and results, also with make build.
+run() {
+  mkdir -p "$events"
+  scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$events/$1" -- -vet=off -trimpath "${@:2}"
+}
+
+# build_program builds the program for the tests that start it, and prints its path. Go's test cache
+# sees neither its sources nor the scripts and charts that child processes read, but it sees ARION_BIN.
+# So the path holds a hash of all of these, and the program has no stamp of its commit.
+build_program() {
+  local built=.build/test/arion hash
+  go build -trimpath -buildvcs=false -tags invariants -o "$built" ./cmd/arion || return
+  hash=$({ git ls-files -co --exclude-standard -- ':!*.md' ':!*_test.go' ':!docs' && echo "$built"; } |
+    while read -r file; do [[ ! -f $file ]] || echo "$file"; done | git hash-object --stdin-paths | git hash-object --stdin) || return
+  rm -rf .build/test/program-*
+  mkdir ".build/test/program-$hash" && cp "$built" ".build/test/program-$hash" && echo "$PWD/.build/test/program-$hash/arion"
+}
 
 mode=${1:-}
 shift || true
 case $mode in
   all)
     status=0
-    # -trimpath: as the tests build the program, so that its packages are compiled only once.
-    run "$@" -trimpath "${sequential[@]}" "${both[@]}" || status=$?
-    others=$(go list work | grep -vxF "$(go list "${waiting[@]}" "${sequential[@]}")")
-    # Without atexit_sleep_ms, each test program would sleep for a second before it exits.
+    ARION_BIN=$(build_program)
+    export ARION_BIN
+    plain=$(go run -trimpath ./test/plan plain)
+    race=$(go run -trimpath ./test/plan race | grep -vxF "$(printf '%s\n' "${waiting[@]}")")
     # shellcheck disable=SC2086 # one word for each package
-    GORACE=atexit_sleep_ms=0 run "$@" -race "${uninstrumented[@]}" "${waiting[@]}" $others || status=$?
+    run plain "$@" $plain || status=$?
+    # Without atexit_sleep_ms, each test program would sleep for a second before it exits.
+    # shellcheck disable=SC2086
+    GORACE=atexit_sleep_ms=0 run race "$@" -race "${uninstrumented[@]}" "${waiting[@]}" $race || status=$?
+    echo 'The slowest tests, with the times of their last real run:'
+    cat "$events/plain" "$events/race" | scripts/tool.sh gotestsum tool slowest --num 20
     exit "$status"
     ;;
   quick)
     # shellcheck disable=SC2046 # one word for each package
-    run "$@" -trimpath -short $(go list work | grep -vE "$slow")
+    run quick "$@" -short $(go list work | grep -vE "$slow")
     ;;
   *)
     echo "usage: test.sh all|quick [FLAG]..." >&2

@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/test/cluster"
 )
 
 // folder is a backup as Apache Pegasus makes it.
@@ -32,6 +33,7 @@ type folder struct {
 
 func newFolder(t *testing.T, dir string) *folder {
 	maker := filepath.Join(t.TempDir(), "pegasus")
+	cluster.DependOnCheckout()
 	out, err := exec.CommandContext(t.Context(), "g++", "-std=c++17", "-o", maker, "testdata/pegasus.cc", "-lrocksdb").CombinedOutput()
 	require.NoError(t, err, string(out))
 	return &folder{t, dir, maker}

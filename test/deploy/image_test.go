@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/cluster"
 )
 
 // TestImage unpacks the container image and runs the program with nothing else around it.
@@ -23,10 +25,7 @@ func TestImage(t *testing.T) {
 	}
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
-	program := filepath.Join(root, "bin/arion")
-	if _, err := os.Stat(program); errors.Is(err, os.ErrNotExist) {
-		t.Skip("make build makes the program")
-	}
+	program := cluster.Binary(t)
 	linked, err := exec.Command("ldd", program).Output()
 	require.NoError(t, err)
 	dir := t.TempDir()

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/arionkv/arion/test/cluster"
 )
 
 const (
@@ -93,6 +95,7 @@ func helm(t *testing.T, args ...string) ([]byte, error) {
 	if found, _ := filepath.Glob(root + ".build/tools/helm-*/installed"); len(found) == 0 {
 		t.Skip("helm is not installed; make test and make test-helm install it")
 	}
+	cluster.DependOnCheckout()
 	out, err := exec.Command(root+"scripts/tool.sh", append([]string{"helm"}, args...)...).Output()
 	if failed := new(exec.ExitError); errors.As(err, &failed) {
 		err = errors.New(string(out) + string(failed.Stderr))

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/repl"
+	"github.com/arionkv/arion/test/cluster"
 )
 
 var varying = regexp.MustCompile(`,"(elapsed_ms|node)":[^,}]+`)
@@ -40,6 +41,7 @@ func TestShell(t *testing.T) {
 
 func TestExample(t *testing.T) {
 	t.Parallel()
+	cluster.DependOnCheckout()
 	out, err := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "../../client/examples/ordered", "-meta", start(t, 1, 4).Metas()[0]).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, `ada has the job: true

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Runs a command. If it succeeds, and the tree had no changes before or after, writes the hash of that
+# tree to .build/tested. Compare the file with `git rev-parse HEAD^{tree}` before you push.
+#
+#   record-tested.sh COMMAND [ARGUMENT]...
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+# clean_tree prints nothing if the tree has changes.
+clean_tree() { [[ -n $(git status --porcelain) ]] || git rev-parse 'HEAD^{tree}'; }
+
+rm -f .build/tested
+tree=$(clean_tree)
+"$@"
+if [[ -n $tree && $tree == "$(clean_tree)" ]]; then
+  mkdir -p .build
+  echo "$tree" >.build/tested
+else
+  echo 'note: the tree has changes, so .build/tested is not written'
+fi

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const module = "github.com/arionkv/arion/"
+
+// sequential are packages that import concurrent code and run none of it in their tests, which the
+// detector would make several times slower. It still watches their code in the cluster tests.
+var sequential = []string{"internal/raft/core", "kv/bins/txn", "meta/rebuild", "replica/apply", "replica/engine/lsm", "test/linear"}
+
+// starters are the functions and methods that run their argument on another goroutine.
+var starters = []string{"AddCleanup", "AfterFunc", "Eventually", "EventuallyWithT", "Go", "Never", "Parallel", "RunParallel", "SetFinalizer"}
+
+// concurrentImport matches the packages that may call our code on a goroutine of their own: some of
+// the standard library, and every other library unless passiveImport matches it.
+var (
+	concurrentImport = regexp.MustCompile(`^(net/http|net/rpc|os/exec|os/signal|testing/synctest)(/|$)|^[^/]+\.`)
+	passiveImport    = regexp.MustCompile(`^(github\.com/(apache/thrift|cespare/xxhash|sirupsen/logrus|spf13/pflag|stretchr/testify)|golang\.org/x/(crypto|sys|text))/?`)
+)
+
+var raceConstraint = regexp.MustCompile(`^//go:build .*\brace\b`)
+
+// files describes the source files of a package, or its test files.
+type files struct {
+	starts  bool     // they start a goroutine
+	foreign bool     // they import a library that matches concurrentImport
+	imports []string // the directories of our own packages
+}
+
+type pkg struct {
+	source, tests files
+	hasTests      bool
+	raceTagged    bool // a file is built only with the detector, or only without
+}
+
+// tree has the packages of the workspace by directory.
+type tree map[string]*pkg
+
+// readTree parses the Go files below root. The module test/clients is not part of the workspace.
+func readTree(root string) (tree, error) {
+	t := tree{}
+	return t, filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		name, err := filepath.Rel(root, path)
+		name = filepath.ToSlash(name)
+		switch {
+		case err != nil || name == ".":
+			return err
+		case d.IsDir() && (d.Name()[0] == '.' || d.Name() == "testdata" || slices.Contains([]string{"bin", "data", "test/clients"}, name)):
+			return filepath.SkipDir
+		case d.IsDir() || !strings.HasSuffix(name, ".go"):
+			return nil
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.SkipObjectResolution)
+		if err == nil {
+			t.add(name, parsed)
+		}
+		return err
+	})
+}
+
+func (t tree) add(name string, file *ast.File) {
+	dir := filepath.ToSlash(filepath.Dir(name))
+	if t[dir] == nil {
+		t[dir] = new(pkg)
+	}
+	p, part := t[dir], &t[dir].source
+	if strings.HasSuffix(name, "_test.go") {
+		p.hasTests, part = true, &p.tests
+	}
+	for _, group := range file.Comments {
+		p.raceTagged = p.raceTagged || slices.ContainsFunc(group.List, func(c *ast.Comment) bool { return raceConstraint.MatchString(c.Text) })
+	}
+	for _, spec := range file.Imports {
+		path, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
+		if imported, ours := strings.CutPrefix(path, module); ours {
+			part.imports = append(part.imports, imported)
+		} else if concurrentImport.MatchString(path) && !passiveImport.MatchString(path) {
+			part.foreign = true
+		}
+	}
+	part.starts = part.starts || startsGoroutine(file)
+}
+
+func startsGoroutine(file *ast.File) bool {
+	for node := range ast.Preorder(file) {
+		switch node := node.(type) {
+		case *ast.GoStmt:
+			return true
+		case *ast.SelectorExpr:
+			if slices.Contains(starters, strings.TrimSuffix(node.Sel.Name, "f")) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// plan returns the directories to test with the detector and without. A package whose code depends
+// on the detector is in both lists.
+func (t tree) plan() (race, plain []string) {
+	for _, dir := range slices.Sorted(maps.Keys(t)) {
+		p := t[dir]
+		if !p.hasTests {
+			continue
+		}
+		concurrent := p.source.starts || p.tests.starts
+		if !slices.Contains(sequential, dir) {
+			seen := map[string]bool{}
+			concurrent = t.concurrent(p.source, seen) || t.concurrent(p.tests, seen)
+		}
+		if concurrent || p.raceTagged {
+			race = append(race, dir)
+		}
+		if !concurrent || p.raceTagged {
+			plain = append(plain, dir)
+		}
+	}
+	return race, plain
+}
+
+// concurrent reports whether the files, or any package that they import, may start a goroutine.
+func (t tree) concurrent(f files, seen map[string]bool) bool {
+	return f.starts || f.foreign || slices.ContainsFunc(f.imports, func(dir string) bool {
+		if seen[dir] {
+			return false
+		}
+		seen[dir] = true
+		return t[dir] == nil || t.concurrent(t[dir].source, seen)
+	})
+}

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestPlan(t *testing.T) {
+	const empty = "package p"
+	root := t.TempDir()
+	for name, text := range map[string]string{
+		"pure/a.go":                    `package p; import "strings"`,
+		"pure/a_test.go":               `package p; import "github.com/stretchr/testify/require"`,
+		"untested/a.go":                `package p; func f() { go f() }`,
+		"importer/a.go":                `package p; import "` + module + `untested"`,
+		"importer/a_test.go":           empty,
+		"timer/a_test.go":              `package p; var _ = time.AfterFunc`,
+		"usestimer/a_test.go":          `package p; import "` + module + `timer"`,
+		"library/a_test.go":            `package p; import "example.com/pool"`,
+		"server/a_test.go":             `package p; import "net/http/httptest"`,
+		"allocations/a_test.go":        "//go:build linux && !race\n\n" + empty,
+		"replica/apply/a_test.go":      `package p; import "` + module + `untested"`,
+		"replica/engine/lsm/a.go":      `package p; func f() { wg.Go(f) }`,
+		"replica/engine/lsm/a_test.go": empty,
+	} {
+		require.NoError(t, os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o600))
+	}
+	tree, err := readTree(root)
+	require.NoError(t, err)
+	race, plain := tree.plan()
+	require.Equal(t, []string{"allocations", "importer", "library", "replica/engine/lsm", "server", "timer"}, race)
+	require.Equal(t, []string{"allocations", "pure", "replica/apply", "usestimer"}, plain)
+}
