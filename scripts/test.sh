@@ -19,13 +19,17 @@ export GOGC=${GOGC:-300}
 # other packages skip their longest generated tests.
 slow='/arion/(test/|cmd/|client/admin/clustercopy$|meta$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|httpapi|oxia|pegasus|redis)$|shell(/command)?$)'
 
+# Gold links a test program that has RocksDB in four fifths of the time.
+linker=()
+if command -v ld.gold >/dev/null; then linker=(-ldflags=-extldflags=-fuse-ld=gold); fi
+
 # The events of the last run, for the list of its slowest tests.
 events=.build/test/events
 
 # run NAME FLAG... With -trimpath all checkouts share their builds and results, also with make build.
 run() {
   mkdir -p "$events"
-  scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$events/$1" -- -vet=off -trimpath "${@:2}"
+  scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$events/$1" -- -vet=off -trimpath "${linker[@]}" "${@:2}"
 }
 
 # build_program builds the program for the tests that start it, and prints its path. Go's test cache
