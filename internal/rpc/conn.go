@@ -14,12 +14,13 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/socket"
 )
 
 // conn is one framed connection.
 //
-// Its reading goroutine owns in, kind, batch, spin and the fields of its
+// Its reading goroutine owns in, kind, batch, spin, readAt, transit and the fields of its
 // deadline. Whoever holds writing owns the bytes of sending, direct and
 // writeDeadline.
 //
@@ -46,6 +47,8 @@ type conn struct {
 	batch        gathered
 	requests     int // in the last burst
 	spin         *socket.Spinner
+	readAt       int64 // when the buffered frames were read
+	transit      overload.Transit
 
 	direct        *socket.Direct
 	writeDeadline int64
@@ -121,6 +124,7 @@ func (c *conn) Run() {
 // handleBuffered dispatches the complete frames of the input buffer.
 func (c *conn) handleBuffered() closeReason {
 	c.beginBurst()
+	c.readAt = c.burstSince
 	defer c.flush()
 	for c.requests = 0; ; c.requests++ {
 		n, reason := c.nextFrame()
@@ -180,6 +184,7 @@ func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
 		return c.broken(err)
 	}
 	r.Header, r.Args = header, args
+	r.deadline = c.deadlineOf(&r.Header, now)
 	r.route = c.srv.routeOf(r.Name)
 	switch {
 	case !paid:
@@ -197,6 +202,18 @@ func (c *conn) dispatch(n int, paid bool, now int64) closeReason {
 		c.call(r)
 	}
 	return ""
+}
+
+// deadlineOf returns when the sender of a request stops waiting, or 0 if that is not known.
+func (c *conn) deadlineOf(h *frame.Header, now int64) int64 {
+	timeout := h.Timeout()
+	if timeout == 0 {
+		return 0
+	}
+	if sent, ok := h.Sent(); ok {
+		return max(int64(c.transit.Deadline(sent, timeout, time.Duration(now))), 1)
+	}
+	return c.readAt + int64(timeout)
 }
 
 // takeFrame consumes the first n buffered bytes and returns them in memory that the request owns. A

@@ -69,12 +69,15 @@ func (e *Exchange) send(addr, name string, arg frame.Message, timeout time.Durat
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	h := frame.Header{Name: name, TimeoutMS: int32(min(max(timeout.Milliseconds(), 1), math.MaxInt32))}
+	now := e.pool.wheel.Now()
+	h := frame.Header{
+		Name: name, TimeoutMS: int32(min(max(timeout.Milliseconds(), 1), math.MaxInt32)),
+		Reroutes: true, ThreadHash: int32(frame.Stamp(time.Duration(now))),
+	}
 	request := frame.AppendRequest(e.frame[:0], &h, arg)
 	if e.frame = request; len(request) >= mux.BulkFrame {
 		e.frame = nil // the connection does not copy it
 	}
-	now := e.pool.wheel.Now()
 	e.attempt++
 	if e.seq, err = conn.Send(request, (*exchangeSink)(e), e.attempt, now); err != nil {
 		return err

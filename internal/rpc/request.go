@@ -33,6 +33,17 @@ type Request struct {
 	start int64 // nanoseconds of the server's clock
 	ended atomic.Bool
 	wrote bool // see ReplyWritten
+
+	deadline int64 // by the server's clock; 0 for none
+}
+
+// Deadline returns when the sender stops waiting, or the zero time if that is not known. The time that the
+// request has spent in buffers is counted if the sender tells its clock.
+func (r *Request) Deadline() time.Time {
+	if r.deadline == 0 {
+		return time.Time{}
+	}
+	return r.conn.srv.born.Add(time.Duration(r.deadline))
 }
 
 // Who is the caller, for questions to the Guard.

@@ -2,6 +2,7 @@ package frame
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/apache/thrift/lib/go/thrift"
 
@@ -35,6 +36,29 @@ type Route struct {
 	Hash               uint64
 	TimeoutMS          int32
 	NameTag            uint32 // see Header
+	// SentMS, unless 0, is the Stamp of the moment from which TimeoutMS counts. It takes the place of the thread
+	// hash, which Pegasus's servers need, so it is sent only together with a NameTag.
+	SentMS uint32
+}
+
+// stampBit tells a stamp from a thread hash.
+const stampBit = 1 << 31
+
+// Stamp encodes a reading of the sender's monotonic clock. All requests of a connection must use the same clock.
+func Stamp(now time.Duration) uint32 { return uint32(now.Milliseconds()) | stampBit }
+
+// Timeout returns how long the sender waits, or 0 if that is not known. Only Arion's own clients and servers are
+// believed: Pegasus's client for Go sends its timeout modulo 4.3 seconds.
+func (h *Header) Timeout() time.Duration {
+	if h.TimeoutMS <= 0 || !h.Reroutes && h.NameTag == 0 {
+		return 0
+	}
+	return time.Duration(h.TimeoutMS) * time.Millisecond
+}
+
+// Sent returns the Stamp from which Timeout counts, if the sender has given one.
+func (h *Header) Sent() (stamp uint32, ok bool) {
+	return uint32(h.ThreadHash), h.Reroutes && uint32(h.ThreadHash)&stampBit != 0
 }
 
 // SetRoute fills in the header of a frame of version 0, and sets Header.Reroutes.
@@ -44,7 +68,11 @@ func SetRoute(b []byte, r Route) {
 	binary.BigEndian.PutUint32(b[24:], uint32(r.TableID))
 	binary.BigEndian.PutUint32(b[28:], uint32(r.Partition))
 	binary.BigEndian.PutUint32(b[32:], uint32(r.TimeoutMS))
-	binary.BigEndian.PutUint32(b[36:], uint32(r.TableID*7919+r.Partition))
+	threadHash := uint32(r.TableID*7919 + r.Partition)
+	if r.SentMS != 0 && r.NameTag != 0 {
+		threadHash = r.SentMS
+	}
+	binary.BigEndian.PutUint32(b[36:], threadHash)
 	binary.BigEndian.PutUint64(b[40:], r.Hash)
 }
 

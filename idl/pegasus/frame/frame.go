@@ -92,8 +92,8 @@ type Header struct {
 
 	AppID          int32 // table; <= 0 for calls to a node (java sends -1)
 	PartitionIndex int32
-	TimeoutMS      int32 // a hint at most: go clients send it truncated
-	ThreadHash     int32 // scheduling hint, ignored
+	TimeoutMS      int32 // see Timeout
+	ThreadHash     int32 // a scheduling hint, which is ignored, or see Sent
 	PartitionHash  uint64
 	Backup         bool         // any replica may serve the read
 	Trace          *TraceParent // THFT version 1; nil = not traced
