@@ -11,6 +11,8 @@ const (
 	busyRequests = 50
 	// processorShare is the part of the node's processors that jobs may keep busy.
 	processorShare = 1.0 / 8
+	// overloadFactor multiplies the cost of work while the node rejects requests because of overload.
+	overloadFactor = 4
 	// leastBytes is the lowest byte rate of the budget. Options.Rate may be low for the sake of a
 	// slow network, which is no reason to slow down local work.
 	leastBytes = 128 << 20
@@ -31,6 +33,7 @@ const (
 type budget struct {
 	bytes, busy float64 // earned per second: bytes (0 = unlimited), and seconds of running time
 	applies     bool
+	overloaded  bool
 	paidAt      [priorities]time.Time
 }
 
@@ -44,12 +47,15 @@ func newBudget(o Options) budget {
 
 // charge accounts for a piece of work and returns the pause that must follow it.
 func (b *budget) charge(p priority, bytes int, took time.Duration, now time.Time) time.Duration {
-	if !b.applies {
+	if !b.applies && !b.overloaded {
 		return 0
 	}
 	cost := time.Duration(float64(min(took, longestPiece)) / b.busy)
 	if b.bytes > 0 {
 		cost = max(cost, time.Duration(float64(bytes)/b.bytes*float64(time.Second)))
+	}
+	if b.overloaded && p != redundancy { // data that has too few copies cannot wait for the load to fall
+		cost *= overloadFactor
 	}
 	// The piece has been earning while it ran.
 	began := now.Add(-min(took, longestPiece) - slack)
@@ -74,6 +80,13 @@ func (s *Scheduler) SetClientRate(requests float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.budget.applies = requests >= busyRequests
+}
+
+// SetOverloaded reports whether the node is rejecting requests because of overload. Jobs then yield to clients.
+func (s *Scheduler) SetOverloaded(overloaded bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.budget.overloaded = overloaded
 }
 
 // pace charges a piece of work and pauses. It returns false if stop is closed.

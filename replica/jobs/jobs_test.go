@@ -81,6 +81,15 @@ func TestSpeeds(t *testing.T) {
 	}
 }
 
+func TestAllButRepairsYieldToAnOverload(t *testing.T) {
+	for kind, want := range map[Kind]float64{Repair: 250, Backup: 62.5} {
+		scheduling(t, Options{Processors: 2}, func(t *testing.T, s *Scheduler) {
+			s.SetOverloaded(true)
+			require.InEpsilonSlice(t, []float64{want}, piecesPerSecond(t, s, worker{kind, 0, time.Millisecond}), 0.05)
+		})
+	}
+}
+
 // A step that waits for a silent server has used neither the disk nor a processor.
 func TestLongPieceDoesNotStallOtherJobs(t *testing.T) {
 	b, now := budget{busy: 0.25, applies: true}, time.Now()
