@@ -57,7 +57,7 @@ func (s *session) batch(m *aerospike.Message) error {
 		}
 		for rest := commands; len(rest) > 0; {
 			n := independent(rest)
-			s.run(rest[:n], time.Now(), patience(m.Timeout))
+			s.runFor(m, rest[:n], time.Now())
 			rest = rest[n:]
 		}
 		if err := s.sendRows(commands); err != nil {

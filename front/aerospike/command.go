@@ -31,6 +31,8 @@ type command struct {
 	request aerospike.Message // aliases what the client sent
 	index   uint32            // of a row; answers carry it
 
+	deadline time.Time // when the client stops waiting; zero if it does not say, and for the server's own commands
+
 	digest  []byte
 	set     []byte
 	userKey []byte
@@ -68,7 +70,7 @@ func (f *Front) release(c *command) {
 	// Not the whole structure: the pass is bound to it.
 	c.session, c.request, c.index, c.digest, c.set, c.userKey, c.filter = nil, aerospike.Message{}, 0, nil, nil, nil, nil
 	c.ops, c.write, c.refusal, c.answer = c.ops[:0], kv.Operate{}, nil, answer
-	c.txn = nil
+	c.txn, c.deadline = nil, time.Time{}
 	f.commands.Put(c)
 }
 
@@ -110,7 +112,7 @@ func (s *session) single(m *aerospike.Message) {
 	}
 	s.one[0] = c
 	began := time.Now()
-	s.run(s.one[:], began, patience(m.Timeout))
+	s.runFor(m, s.one[:], began)
 	s.tally(c).countSingle(c, time.Since(began))
 	begin := s.beginFrame()
 	s.out = append(s.out, c.answer...)
@@ -173,6 +175,17 @@ func patience(timeoutMS uint32) time.Duration {
 		return ownTimeout
 	}
 	return min(gate.Patience, time.Duration(timeoutMS)*time.Millisecond*9/10)
+}
+
+// runFor is run for commands of a client's message, whose timeout is their deadline. Clients send the time that they
+// wait for this attempt, or more. The end of a transaction is carried out even if its client has left.
+func (s *session) runFor(m *aerospike.Message, commands []*command, now time.Time) {
+	for _, c := range commands {
+		if m.Timeout > 0 && (c.txn == nil || !c.writes() || !gate.EndsTransaction(&c.txn.step)) {
+			c.deadline = now.Add(time.Duration(m.Timeout) * time.Millisecond)
+		}
+	}
+	s.run(commands, now, patience(m.Timeout))
 }
 
 // run executes commands and returns when each has an answer. Those that are led elsewhere are forwarded,
@@ -281,7 +294,7 @@ func (c *command) gateRequest() gate.Request {
 	partition, namespace := aerospike.PartitionOf(c.digest), c.request.Fields.Get(aerospike.FieldNamespace)
 	r := gate.Request{
 		Op: load.Get, Table: c.session.front.table(namespace), Partition: int32(partition), Model: setting.ModelBins, Slots: slotsOf(partition),
-		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set, Named: namespace,
+		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set, Named: namespace, Deadline: c.deadline,
 	}
 	switch {
 	case c.write.Mode&kv.RemoveRecord != 0:

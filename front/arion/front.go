@@ -64,6 +64,7 @@ func (f *Front) enter(op load.Op) rpc.Handler {
 		c.Request = req
 		c.pass.Enter(gate.Request{
 			Op: op, Table: req.AppID, Partition: req.PartitionIndex, Hash: req.PartitionHash, Keyed: op != load.MultiRemove, Onward: op == load.MultiRemove, Bytes: len(req.Args), Who: req.Who(),
+			Deadline: req.Deadline(),
 		}, time.Now())
 	}
 }

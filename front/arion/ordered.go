@@ -35,6 +35,7 @@ type orderedRequest struct {
 
 func (f *Front) enterOrdered(c *orderedRequest, r gate.Request) {
 	r.Table, r.Partition, r.Model, r.Who, r.Bytes = c.AppID, c.PartitionIndex, setting.ModelOrdered, c.Who(), len(c.Args)
+	r.Deadline = c.Deadline()
 	c.pass.Bind(f.gate, c)
 	c.pass.Enter(r, time.Now())
 }

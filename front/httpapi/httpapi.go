@@ -62,7 +62,11 @@ func (h *Handler) Before(next http.Handler) http.Handler {
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	forbidInterpretation(w.Header())
-	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	ctx := r.Context()
+	if r.Method != http.MethodGet && r.Method != http.MethodHead { // a client may send a write and leave
+		ctx = context.WithoutCancel(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req := &request{Handler: h, w: w, http: r}
 	defer req.releaseMemory()

@@ -62,6 +62,7 @@ type shardRequest struct {
 func (s *service) newCall(ctx context.Context, shard shardID, op load.Op) *shardRequest {
 	c := s.calls.Get().(*shardRequest)
 	c.request = gate.Request{Op: op, Table: shard.table(), Partition: shard.partition(), Model: setting.ModelOrdered, Who: callerOf(ctx)}
+	c.request.Deadline, _ = ctx.Deadline()
 	c.peer = connectionOf(ctx).peer
 	return c
 }

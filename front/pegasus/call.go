@@ -57,7 +57,7 @@ const maxIdleKey = 4 << 10
 func (c *recordRequest) request() gate.Request {
 	return gate.Request{
 		Op: c.kind.op, Table: c.AppID, Partition: c.PartitionIndex, Stale: c.Backup, Bytes: len(c.Args),
-		Hash: c.PartitionHash, Keyed: !c.kind.scan, Onward: c.kind.onward, Who: c.Who(), Repeatable: true,
+		Hash: c.PartitionHash, Keyed: !c.kind.scan, Onward: c.kind.onward, Who: c.Who(), Repeatable: true, Deadline: c.Deadline(),
 	}
 }
 

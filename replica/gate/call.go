@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/load"
@@ -39,7 +40,7 @@ type Call struct {
 	// CountOnly asks for the number of a query's records instead of the records.
 	CountOnly bool
 
-	// Deadline bounds the wait for a leader and for another server's reply; zero means Patience and
+	// Deadline bounds the wait in queues, for a leader and for another server's reply; zero means Patience and
 	// AnswerTimeout. A write that this server has proposed itself is awaited regardless.
 	Deadline time.Time
 	// Trace, if set, is the client's trace and span id.
@@ -169,7 +170,8 @@ func (c *Call) begin(now time.Time, b *Burst) {
 		return
 	}
 	if !s.deadline.IsZero() && !now.Before(s.deadline) {
-		c.failed(errDeadline, false)
+		c.audit(overload.ErrLate)
+		c.finish(overload.ErrLate)
 		return
 	}
 	c.attempt(now, b)
@@ -179,7 +181,9 @@ func (c *Call) renewRetry(now time.Time) {
 	s := &c.state
 	switch s.retry = (Retry{Until: s.deadline, stop: s.gate.closing}); {
 	case s.hop != nil:
-		s.retry.Until = s.hop.Until
+		if s.deadline.IsZero() || s.hop.Until.Before(s.deadline) {
+			s.retry.Until = s.hop.Until
+		}
 		c.noteDoubt(s.hop.Rejection)
 	case s.deadline.IsZero():
 		s.retry.Until = now.Add(Patience)
@@ -364,7 +368,7 @@ func (c *Call) failed(err error, byLeader bool) {
 		if Elsewhere(err) {
 			s.gate.tables.refresh() // the table may have been dropped or renamed
 		}
-		if (s.hop == nil || s.hop.Stopped == nil || !s.hop.Stopped()) && s.retry.Wait(s.ctx) {
+		if (s.hop == nil || s.hop.Stopped == nil || !s.hop.Stopped()) && c.awaitRetry(err) {
 			c.attempt(time.Now(), nil)
 			return
 		}
@@ -401,6 +405,9 @@ func (c *Call) finish(err error) {
 	}
 	if err != nil && s.doubt {
 		err = InDoubt(err)
+	}
+	if err == nil {
+		s.gate.retryBudget(s.table).Succeeded(s.retry.taken)
 	}
 	c.Err, s.ctx = err, nil
 	if s.blocking {

@@ -3,6 +3,7 @@ package gate
 import (
 	"errors"
 
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/read"
@@ -56,7 +57,7 @@ func (p *Pass) mayDefer() bool {
 }
 
 // workers returns those for the request. Scans have their own, so that short reads do not wait for them.
-func (p *Pass) workers() *workers {
+func (p *Pass) workers() *overload.Workers[*Pass] {
 	lane := &p.gate.lookups
 	if p.Op == load.GetScanner || p.Op == load.Scan {
 		lane = &p.gate.scans
@@ -114,7 +115,5 @@ func (p *Pass) readBlocking() {
 		}
 		p.coldBytes = size
 	}
-	if !p.workers().run(p.onTask) {
-		p.busy()
-	}
+	p.enqueue()
 }

@@ -80,6 +80,9 @@ func (c *Call) adopt(h *Hop, caller Caller) (query kv.Query, err error) {
 	s := &c.state
 	s.hop, s.request = h, h.Request
 	s.request.Stale, s.request.retries = false, h.policy()
+	if !h.Heartbeat {
+		s.deadline = h.Deadline
+	}
 	c.Who, c.Peer, c.Op, c.Table, c.Afford = h.Who, caller.Peer(), h.Op, TableRef{id: h.Table}, caller.Afford
 	if h.Table == 0 {
 		c.Table = Named(string(h.Named))

@@ -18,8 +18,8 @@
 //
 // Such a front implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
 // drives the request from there. allow.go holds the checks of the table, rights.go and parts.go
-// those of the user, read.go and many.go run reads, and split.go holds requests back during a
-// split. The change feed (changes.go) and writes from other clusters (duplicate.go) have entry
+// those of the user, admit.go rejects what cannot be answered in time, read.go and many.go run reads,
+// and split.go holds requests back during a split. The change feed (changes.go) and writes from other clusters (duplicate.go) have entry
 // points of their own and use no Pass.
 package gate
 
@@ -34,6 +34,7 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
@@ -69,6 +70,8 @@ type Gate struct {
 	fetches   fetchQueue
 	coldBytes atomic.Int64 // see maxColdBytes
 	parked    parked
+	windows   windows
+	retries   [retryBudgets]retry.Budget
 	directory directory
 	peers     Peers
 	tables    *catalog

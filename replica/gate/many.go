@@ -47,7 +47,7 @@ func (b *Burst) Enter(p *Pass, r Request) {
 	switch {
 	case !p.admit(r, b.now):
 	case !p.held.Free():
-		p.held.Hold(p.onAccept, p.onRefuse)
+		p.hold()
 	case !p.Stale && !p.replica.TryReadAt(b.now):
 		p.replica.ReadBarrier(p.onBarrier)
 	default:

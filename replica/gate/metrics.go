@@ -53,6 +53,7 @@ type loads struct {
 	host                                      *host.Host
 	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
 	throttled, hot, durations, slow           *prometheus.Desc
+	rejected, queued, shed                    *prometheus.Desc
 }
 
 func newLoads(h *host.Host) *loads {
@@ -69,6 +70,9 @@ func newLoads(h *host.Host) *loads {
 		throttled: desc("throttled_total", "Requests delayed or rejected by the rates of a table.", "table", "kind", "outcome"),
 		durations: desc("request_duration_seconds", "Time to answer requests on records, of all protocols.", "table", "kind"),
 		slow:      desc("slow_requests_total", "Requests that took longer than the table's slow query threshold.", "table"),
+		rejected:  desc("rejected_total", "Requests rejected as busy, with nothing done. The causes overload and deadline mean that the table is overloaded.", "table", "kind", "cause"),
+		queued:    desc("queue_duration_seconds", "Time that answered requests waited for a read worker or for the log.", "table", "kind"),
+		shed:      desc("shard_overload_rejections_per_second", "Requests that a replica rejected because of overload, over the last ten seconds. Absent while there are none.", "table", "shard", "kind"),
 		waiting:   desc("throttle_waiting", "Requests held back now."),
 	}
 }
@@ -105,6 +109,14 @@ func (l *loads) table(out chan<- prometheus.Metric, name string, sums load.Sums,
 		counter(l.throttled, o.Delayed.Load(), name, kind, "delayed")
 		counter(l.throttled, o.Rejected.Load(), name, kind, "rejected")
 	}
+	for kind := range load.Kinds {
+		for cause := range load.Causes {
+			counter(l.rejected, sums.Rejected[kind][cause], name, kind.String(), cause.String())
+		}
+		if h := sums.Queued[kind]; h.Count > 0 {
+			out <- prometheus.MustNewConstHistogram(l.queued, h.Count, h.Seconds, h.Buckets, name, kind.String())
+		}
+	}
 	for kind, h := range map[string]load.Histogram{"read": sums.Reads, "write": sums.Writes} {
 		if h.Count > 0 {
 			out <- prometheus.MustNewConstHistogram(l.durations, h.Count, h.Seconds, h.Buckets, name, kind)
@@ -114,7 +126,8 @@ func (l *loads) table(out chan<- prometheus.Metric, name string, sums load.Sums,
 
 // shard emits the read and write series of one replica.
 func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, index string) {
-	t := r.Load.Totals()
+	t, rates := r.Load.Totals(), r.Load.Rates(time.Now())
+	shed := [2]float64{rates.ShedReads, rates.ShedWrites}
 	var requests, bytes [2]uint64
 	for o := range load.Ops {
 		kind := 0
@@ -132,5 +145,8 @@ func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, inde
 			share = hot.Share
 		}
 		out <- prometheus.MustNewConstMetric(l.hot, prometheus.GaugeValue, share, table, index, name)
+		if shed[kind] > 0 {
+			out <- prometheus.MustNewConstMetric(l.shed, prometheus.GaugeValue, shed[kind], table, index, name)
+		}
 	}
 }

@@ -25,7 +25,7 @@ import (
 
 // A request moves through the methods of its Pass in this order:
 //  1. admit finds the replica, checks rights, table settings and quota, and asks the throttle.
-//  2. If the throttle delays the request, it resumes in accept or is refused by busy.
+//  2. If the throttle delays the request, it resumes in accept or is refused by throttled.
 //  3. submit hands a write to the shard. A read needs the lease or waits for a read barrier, unless
 //     it accepts stale data, and then goes to dispatch.
 //  4. written, found or runQuery counts the request and gives the result to the Caller. An error goes
@@ -47,6 +47,7 @@ type Pass struct {
 	slot    uint16    // of the key if the client tells its hash, else the first of slots
 	table   *table.Table
 	held    throttle.Pass
+	cause   load.Cause   // of a rejection whose error does not tell it
 	parts   acl.Parts    // the subsets of the table that the caller may access
 	meter   *quota.Meter // the quota that was charged, for refunds
 
@@ -79,7 +80,7 @@ const maxIdleBuf = 64 << 10
 // Bind makes a new Pass ready: once, before the first request.
 func (p *Pass) Bind(g *Gate, c Caller) {
 	p.gate, p.caller = g, c
-	p.onAccept, p.onRefuse, p.onTask = p.accept, p.busy, p.readQueued
+	p.onAccept, p.onRefuse, p.onTask = p.accept, p.throttled, p.readQueued
 	p.onBarrier, p.onWritten = p.afterBarrier, p.written
 }
 
@@ -91,7 +92,7 @@ func (p *Pass) Enter(r Request, now time.Time) {
 	case p.held.Free():
 		p.proceed(true)
 	default:
-		p.held.Hold(p.onAccept, p.onRefuse)
+		p.hold()
 	}
 }
 
@@ -111,7 +112,9 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 		p.found(kv.NotFound, &kv.Record{}, 0, now)
 		return false
 	}
-	p.observe()
+	if p.observe(); p.rejectIfLate(now) {
+		return false
+	}
 	if p.Op.Write() {
 		p.held = p.replica.Throttle.Write(p.Bytes)
 	} else if !p.Heartbeat {
@@ -235,17 +238,6 @@ func (p *Pass) accept() {
 	}
 }
 
-var errDeadline = fmt.Errorf("%w: the deadline passed before the request could be run", kv.ErrBusy)
-
-// rejectIfLate ends a request whose client no longer waits, and reports whether it has done so.
-func (p *Pass) rejectIfLate(now time.Time) bool {
-	late := !p.Deadline.IsZero() && now.After(p.Deadline)
-	if late {
-		p.refuse(errDeadline)
-	}
-	return late
-}
-
 func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
 
 // refuse answers with err, refunds any quota that was charged, and ends the Pass.
@@ -253,6 +245,7 @@ func (p *Pass) refuse(err error) {
 	p.meter.Refund(p.Op.Write(), p.Bytes) // it is tried again, here or elsewhere
 	if errors.Is(err, kv.ErrBusy) {
 		p.held.Refund()
+		p.countBusy(err)
 	}
 	if !Elsewhere(err) && !p.retries.covers(err) {
 		p.gate.metrics.failures.Add(1)
@@ -285,7 +278,9 @@ func (p *Pass) submit(inline bool) {
 		if p.handover = p.replica.Handover(p.slot); p.handover != nil {
 			p.handover.Submitted.Add(1)
 		}
-		p.replica.WriteTraced(p.write, &p.trace, p.onWritten)
+		ticket := p.ticket()
+		ticket.Window = p.gate.windows.of(p.gate.host, p.table.ID, p.begin)
+		p.replica.Submit(p.write, ticket, &p.trace, p.onWritten)
 	case p.Stale || p.replica.TryRead():
 		p.dispatch(inline)
 	default:
@@ -299,13 +294,14 @@ func (p *Pass) afterBarrier(err error) {
 		p.failed(err)
 		return
 	}
-	p.barrier = time.Now()
-	p.dispatch(true)
+	if p.barrier = time.Now(); !p.rejectIfLate(p.barrier) {
+		p.dispatch(true)
+	}
 }
 
 // dispatch chooses where a read runs. A get that is expected to be large waits in the connection's
 // queue until earlier answers have been read. Other gets run on this goroutine if inline is set.
-// Everything else goes to the workers, and is refused as busy if their queue is full.
+// Everything else goes to the workers, and is refused as busy if it would wait too long.
 func (p *Pass) dispatch(inline bool) {
 	_, large := p.replica.Reads.Large()
 	switch point := p.Op.Point() || p.Brief; {
@@ -313,8 +309,8 @@ func (p *Pass) dispatch(inline bool) {
 		p.caller.Queue(p.onTask)
 	case point && inline:
 		p.read()
-	case !p.workers().run(p.onTask):
-		p.busy()
+	default:
+		p.enqueue()
 	}
 }
 
@@ -366,6 +362,7 @@ func (p *Pass) log() *logrus.Entry {
 func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 	l := p.replica.Load
 	l.Count(p.Op, bytes)
+	p.countWait()
 	l.Heat.Count(p.slot, p.Op.Write())
 	if l.Latency(p.Op).Observe(now.Sub(p.begin)) {
 		l.ObserveClient(p.caller.Peer(), now.Unix())

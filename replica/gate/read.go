@@ -11,8 +11,10 @@ import (
 )
 
 // readQueued is read for a request that has waited for a worker, or for its connection.
-func (p *Pass) readQueued() {
-	if p.start(time.Now()) {
+func (p *Pass) readQueued() { p.readAt(time.Now()) }
+
+func (p *Pass) readAt(now time.Time) {
+	if p.start(now) {
 		p.read()
 	}
 }

@@ -99,6 +99,9 @@ type Forwarded interface {
 	Answer(reply []byte, wrote bool)
 }
 
+// timed is a Forwarded that knows its deadline better than its payload does, having counted the time in buffers.
+type timed interface{ Deadline() time.Time }
+
 // Serve runs forwarded requests that have arrived together. It does not wait, and forwards none again.
 func (g *Gate) Serve(requests ...Forwarded) {
 	now := time.Now()
@@ -165,6 +168,9 @@ func (r *remote) decode(now time.Time) error {
 	}
 	if err != nil {
 		return fmt.Errorf("%w: the leader cannot read the forwarded request, and may run another release: %w", kv.ErrInvalid, err)
+	}
+	if from, ok := r.from.Forwarded.(timed); ok && !from.Deadline().IsZero() {
+		h.Deadline = from.Deadline()
 	}
 	if route := g.host.Route(h.Table); route != nil && len(h.value) > 0 && !selects(route.Table, h.setting, h.value) {
 		return kv.ErrUnknown // the sender looks the table up again

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -22,6 +23,8 @@ const (
 	AnswerTimeout = 10 * time.Second
 	// Pauses between two attempts double from the one to the other.
 	minPause, maxPause = 5 * time.Millisecond, 25 * time.Millisecond
+	// Without a retry budget they go on doubling up to this.
+	maxUnbudgetedPause = 400 * time.Millisecond
 )
 
 // Elsewhere reports whether a request was not carried out, and another server may do so.
@@ -78,16 +81,63 @@ type Retry struct {
 
 	stop  <-chan struct{} // closed when the server closes; may be nil
 	pause time.Duration
+	taken int // from the retry budget
+}
+
+// retryBudgets is the number of a gate's retry budgets. Tables beyond it share one with another table, which
+// spares each call a lookup and the gate any tidying up.
+const retryBudgets = 256
+
+// retryBudget returns the budget of a table.
+func (g *Gate) retryBudget(t *Description) *retry.Budget {
+	return &g.retries[uint32(t.ID)%retryBudgets]
+}
+
+// awaitRetry pauses before the next attempt of a call, or reports that there is to be none. Once its table's
+// retries outnumber their share of its successes, calls back off much further, until gossip names another
+// leader. A call with a deadline then gives up if it was rejected as busy.
+func (c *Call) awaitRetry(failure error) bool {
+	s := &c.state
+	busy := errors.Is(failure, kv.ErrBusy)
+	if s.table == nil || s.leader == "" && !busy { // no other server has had any work with it
+		return s.retry.Wait(s.ctx)
+	}
+	if s.gate.retryBudget(s.table).Take() {
+		s.retry.taken++
+		return s.retry.Wait(s.ctx)
+	}
+	if busy && !s.deadline.IsZero() {
+		return false
+	}
+	return s.retry.backOff(s.ctx, func() bool { return s.leader != "" && s.gate.ShardAt(s.table.ID, s.slot).Leader != s.known })
 }
 
 // Wait pauses before the next attempt, or reports that there is to be none.
 func (r *Retry) Wait(ctx context.Context) bool {
 	r.pause = min(max(2*r.pause, minPause), maxPause)
-	if time.Until(r.Until) < r.pause {
+	return r.sleep(ctx, retry.Jitter(r.pause))
+}
+
+// backOff is Wait with longer pauses, which end early once changed returns true.
+func (r *Retry) backOff(ctx context.Context, changed func() bool) bool {
+	r.pause = min(2*max(r.pause, maxPause), maxUnbudgetedPause)
+	for left := retry.Jitter(r.pause); left > 0; left -= maxPause {
+		if !r.sleep(ctx, min(left, maxPause)) {
+			return false
+		}
+		if changed() {
+			break
+		}
+	}
+	return true
+}
+
+func (r *Retry) sleep(ctx context.Context, pause time.Duration) bool {
+	if time.Until(r.Until) < pause {
 		return false
 	}
 	select {
-	case <-time.After(r.pause):
+	case <-time.After(pause):
 		return true
 	case <-ctx.Done():
 	case <-r.stop:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -41,4 +42,25 @@ func TestRetryEnds(t *testing.T) {
 		r.stop = ended.Done()
 		require.False(t, r.Wait(t.Context()), "the server closes")
 	})
+}
+
+func TestRetriesBeyondTheBudgetBackOff(t *testing.T) {
+	attempts := func(failure error, deadline bool) (n int) {
+		synctest.Test(t, func(t *testing.T) {
+			c := &Call{state: callState{gate: new(Gate), ctx: t.Context(), table: &Description{ID: 1}}}
+			for range retry.Burst {
+				require.True(t, c.state.gate.retryBudget(c.state.table).Take())
+			}
+			if c.state.retry.Until = time.Now().Add(Patience); deadline {
+				c.state.deadline = c.state.retry.Until
+			}
+			for c.awaitRetry(failure) {
+				n++
+			}
+		})
+		return n
+	}
+	require.Zero(t, attempts(kv.ErrBusy, true))
+	require.InDelta(t, 17, attempts(kv.ErrBusy, false), 3, "a patient caller goes on")
+	require.Greater(t, attempts(kv.ErrNotLeader, true), 190, "looking for a leader on this server costs nothing")
 }

@@ -162,6 +162,7 @@ func (p *Pass) unpark() bool {
 		p.replica = route.At(p.slot)
 	}
 	switch serves, soon := prospect(p.replica, p.slot); {
+	case p.rejectIfLate(time.Now()):
 	case serves:
 		p.submit(false)
 	case soon:

@@ -72,6 +72,9 @@ type Load struct {
 	Clients hotkey.Sketch
 
 	ReadLatency, WriteLatency Latency
+	// Queued is how long requests have waited for a worker or for the log, by Op.Kind.
+	Queued   [Kinds]Latency
+	rejected [Kinds][Causes]atomic.Uint64
 
 	// Heat tells where and when the requests were.
 	Heat Heat
@@ -81,7 +84,10 @@ type Load struct {
 }
 
 // Totals are counts since the replica opened.
-type Totals struct{ Requests, Bytes [Ops]uint64 }
+type Totals struct {
+	Requests, Bytes [Ops]uint64
+	Rejected        Rejections
+}
 
 type sample struct {
 	at time.Time
@@ -107,7 +113,16 @@ func (l *Load) Totals() (t Totals) {
 	for o := range Ops {
 		t.Requests[o], t.Bytes[o] = l.ops[o].requests.Load(), l.ops[o].bytes.Load()
 	}
+	t.Rejected.add(l)
 	return t
+}
+
+// ReadCount returns the number of reads so far.
+func (l *Load) ReadCount() (n uint64) {
+	for o := range Put {
+		n += l.ops[o].requests.Load()
+	}
+	return n
 }
 
 // Tick samples the counts for Rates, and should be called about once a second. It keeps the newest
@@ -131,7 +146,11 @@ func (l *Load) Tick(now time.Time) {
 const minTick = time.Second / 2
 
 // Rates are means per second over the last Window.
-type Rates struct{ Requests, Bytes [Ops]float64 }
+type Rates struct {
+	Requests, Bytes [Ops]float64
+	// ShedReads and ShedWrites are the requests that were rejected because of overload.
+	ShedReads, ShedWrites float64
+}
 
 // Rates returns the means as of now; zeros before the first Tick.
 func (l *Load) Rates(now time.Time) (r Rates) {
@@ -146,6 +165,8 @@ func (l *Load) Rates(now time.Time) (r Rates) {
 		r.Requests[o] = float64(last.Requests[o]-first.Requests[o]) / sec
 		r.Bytes[o] = float64(last.Bytes[o]-first.Bytes[o]) / sec
 	}
+	r.ShedReads = float64(last.Rejected.shed(Read)-first.Rejected.shed(Read)) / sec
+	r.ShedWrites = float64(last.Rejected.shed(Write)-first.Rejected.shed(Write)) / sec
 	return r
 }
 

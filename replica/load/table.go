@@ -21,6 +21,7 @@ type Table struct {
 type Sums struct {
 	Totals
 	Reads, Writes Histogram
+	Queued        [Kinds]Histogram
 	Slow          uint64 // requests over the slow query threshold
 }
 
@@ -32,6 +33,10 @@ func (s *Sums) add(l *Load) {
 	s.Slow += l.Slow.Load()
 	s.Reads.Add(&l.ReadLatency)
 	s.Writes.Add(&l.WriteLatency)
+	s.Rejected.add(l)
+	for k := range Kinds {
+		s.Queued[k].Add(&l.Queued[k])
+	}
 }
 
 // Open returns the Load for a replica that has been opened.
@@ -56,6 +61,9 @@ func (t *Table) Sums() Sums {
 	defer t.mu.Unlock()
 	s := t.closed
 	s.Reads.Buckets, s.Writes.Buckets = maps.Clone(s.Reads.Buckets), maps.Clone(s.Writes.Buckets)
+	for k := range Kinds {
+		s.Queued[k].Buckets = maps.Clone(s.Queued[k].Buckets)
+	}
 	for _, l := range t.open {
 		s.add(l)
 	}

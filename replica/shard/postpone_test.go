@@ -23,7 +23,7 @@ func TestPostponedWritesAreCarriedOut(t *testing.T) {
 		const writes = 30
 		served := make(chan bool, writes)
 		for range writes {
-			p.WriteTraced(&kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}, nil, func(out kv.Outcome, err error) {
+			p.Write(&kv.Txn{HashKey: []byte("large"), Then: []kv.Mutation{{Kind: kv.KindGet}}}, func(out kv.Outcome, err error) {
 				served <- len(out.Got) == 1 || errors.Is(err, kv.ErrBusy) // on a slow machine
 			})
 		}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
@@ -17,8 +18,9 @@ import (
 // proposer turns writes into log entries and sees to their answers.
 //
 // An entry costs a sync and a round trip whatever it holds, so one goroutine (run) packs many queued
-// writes into each, and keeps at most Options.window entries in flight. A lone writer proposes on its
-// own goroutine instead. An entry begins with an envelope, the proposer's id and a sequence number, by
+// writes into each, and keeps at most Options.window entries in flight, and fewer if its table's
+// overload.Window is full. A lone writer proposes on its own goroutine instead.
+// An entry begins with an envelope, the proposer's id and a sequence number, by
 // which the state machine hands the outcomes to applied, on its own goroutine. run answers what failed.
 //
 //	queue ─► in flight ─► applied: each write gets its outcome
@@ -70,6 +72,16 @@ type flight struct {
 	deadline time.Time // when it fails, unless it has been applied
 	former   bool      // it was proposed in an earlier term, and does not count for the window
 	replaced bool      // it is certain never to be applied
+
+	window *overload.Window // of its table, if that counts it
+	bytes  int
+}
+
+// land takes a flight that has left proposer.flights out of its table's window.
+func (f *flight) land() {
+	if f.window != nil {
+		f.window.End(f.bytes)
+	}
 }
 
 func (f *flight) fail(err error) {
@@ -92,7 +104,7 @@ const (
 )
 
 func newProposer(p *Shard, id uint64) *proposer {
-	r := &proposer{p: p, id: id, queue: newQueue(p.o.queueOps, maxQueueBytes, p.o.queueWait)}
+	r := &proposer{p: p, id: id, queue: newQueue(p.o.queueOps, p.o.queueWait)}
 	r.queue.wake = p.leadership.changed // all that concerns run wakes it through this
 	r.alarm = time.AfterFunc(time.Hour, r.queue.signal)
 	r.alarm.Stop()
@@ -196,6 +208,7 @@ func (r *proposer) expire(all bool) {
 			r.wakeBy(f.deadline)
 			return false
 		}
+		f.land()
 		over = append(over, f)
 		return true
 	})
@@ -221,14 +234,37 @@ func (r *proposer) wakeBy(deadline time.Time) {
 // propose sends entries until the queue is empty or the window full.
 func (r *proposer) propose() {
 	for r.ledTerm != 0 && r.room() && r.paced() && r.gathered() {
+		maxBytes, ok := r.tablesTurn()
+		if !ok {
+			return
+		}
 		f := r.flight()
-		f.writes = r.queue.take(f.writes, r.p.o.entryOps, entryBytes)
+		var late []write
+		f.writes, late = r.queue.take(f.writes, r.p.o.entryOps, maxBytes)
+		for _, w := range late {
+			r.p.refuse(w.done, overload.ErrLate)
+		}
 		if len(f.writes) == 0 {
 			r.recycle(f)
 			return
 		}
 		r.send(f)
 	}
+}
+
+// tablesTurn returns how large the next entry may be, or false if the table has enough in flight. In that case
+// run is woken once an entry of this shard has been answered.
+func (r *proposer) tablesTurn() (maxBytes int, ok bool) {
+	window := r.queue.window()
+	if window == nil {
+		return entryBytes, true
+	}
+	maxBytes, open := window.Room()
+	if open || r.fewerThan(1) {
+		return maxBytes, true
+	}
+	r.queue.want(math.MaxInt)
+	return 0, false
 }
 
 // paced reports whether the engine's back pressure allows the next entry. If not, it arranges for run to be woken.
@@ -288,6 +324,9 @@ func (r *proposer) note(f *flight) {
 		r.roundTrip.Store(took)
 	case callers == 1:
 		r.roundTrip.Store(trip + (took-trip)/64)
+	}
+	if f.window != nil {
+		f.window.Applied(f.bytes, time.Duration(took), time.Duration(r.roundTrip.Load()))
 	}
 }
 
@@ -360,6 +399,9 @@ func (r *proposer) send(f *flight) {
 		return
 	}
 	r.wakeBy(f.deadline)
+	if f.window, f.bytes = f.writes[0].ticket.Window, len(cmd); f.window != nil {
+		f.window.Begin(f.bytes)
+	}
 	r.mu.Lock()
 	r.flights = append(r.flights, f) // before it can be applied, after which f may be reused at any time
 	r.mu.Unlock()
@@ -468,6 +510,7 @@ func (r *proposer) take(sequence uint64) *flight {
 	for i, f := range r.flights {
 		if f.sequence == sequence {
 			r.flights = slices.Delete(r.flights, i, i+1)
+			f.land()
 			return f
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
@@ -287,7 +288,7 @@ func TestTraceTellsRaftFromTheEngine(t *testing.T) {
 	whileLeading(t, func(t *testing.T, p *proposing) {
 		var trace Trace
 		p.faults.Add(faulty.Fault{Op: faulty.Apply, Delay: 3 * time.Millisecond})
-		p.WriteTraced(incrOf("n"), &trace, func(kv.Outcome, error) {})
+		p.Submit(incrOf("n"), overload.Ticket{}, &trace, func(kv.Outcome, error) {})
 		p.pass(7 * time.Millisecond)
 		p.commit(0)
 		require.Equal(t, 7*time.Millisecond, trace.Applying.Sub(trace.Proposed))

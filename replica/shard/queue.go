@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/command"
 )
@@ -24,67 +25,63 @@ type write struct {
 	done Done
 	// trace, if not nil, is written until done is called, and not after.
 	trace *Trace
-	since time.Time // in the queue
+	// ticket has the terms on which it waits for the log.
+	ticket overload.Ticket
 }
 
 // queue holds the writes not yet proposed. It is open while this replica leads;
 // a closed one refuses, so nothing can be left behind in it.
 //
-// A queue whose oldest write has waited for maxWait refuses too: another one would
-// wait longer still, and what is done after its caller has given up is done in
-// vain, and then once more.
+// It admits writes by the rules of package overload, and drops those whose callers have left. When
+// nothing has left it for maxStall, it refuses patient callers too, since slowing them cannot help.
 type queue struct {
-	maxOps, maxBytes int
-	maxWait          time.Duration
-	now              func() time.Time
-	wake             chan struct{} // something to propose, or closed
+	maxOps   int
+	maxStall time.Duration
+	now      func() time.Time
+	wake     chan struct{} // something to propose, or closed
 
 	mu      sync.Mutex
 	refusal error // why it is closed; nil = open
-	writes  []write
-	bytes   int
+	writes  overload.Queue[write]
 	wanted  int // so many writes wake the proposer; 0 = the first
 }
 
-func newQueue(maxOps, maxBytes int, maxWait time.Duration) *queue {
-	return &queue{
-		maxOps: maxOps, maxBytes: maxBytes, maxWait: maxWait, now: time.Now,
-		wake: make(chan struct{}, 1), refusal: kv.ErrNotLeader,
-	}
+func newQueue(maxOps int, maxStall time.Duration) *queue {
+	return &queue{maxOps: maxOps, maxStall: maxStall, now: time.Now, wake: make(chan struct{}, 1), refusal: kv.ErrNotLeader}
 }
 
 // Shared, since refusals are hot exactly when a server is in trouble.
 var (
-	errBusy    = fmt.Errorf("%w: too many writes are waiting", kv.ErrBusy)
-	errSlow    = fmt.Errorf("%w: writes wait for too long", kv.ErrBusy)
+	errBusy    = overload.ErrOverloaded
+	errSlow    = fmt.Errorf("%w; its log or its storage engine has stalled", overload.ErrOverloaded)
 	errClosing = fmt.Errorf("%w: it is closing", kv.ErrNotLeader)
 	errRemoved = fmt.Errorf("%w: it was removed", kv.ErrNotLeader)
 )
 
+// writeCost is the work of a write beside its bytes, as a number of bytes that take as long.
+const writeCost = 512
+
 // put appends a write to the queue. If it returns an error the write was not queued, and the caller
-// must answer it. An empty queue accepts a write of any size.
+// must answer it.
 func (q *queue) put(w write) error {
-	w.since = q.now()
+	now := q.now()
 	q.mu.Lock()
+	err := q.refusal
 	switch {
-	case q.refusal != nil:
-		defer q.mu.Unlock()
-		return q.refusal
-	case len(q.writes) >= q.maxOps || q.bytes+w.size > q.maxBytes && len(q.writes) > 0:
-		q.mu.Unlock()
-		return errBusy
-	case len(q.writes) > 0 && w.since.Sub(q.writes[0].since) >= q.maxWait:
-		q.mu.Unlock()
-		return errSlow
+	case err != nil:
+	case q.writes.Len() >= q.maxOps || !q.writes.Admits(w.ticket, now):
+		err = errBusy
+	case q.writes.Stalled(now) >= q.maxStall && !w.ticket.Vital:
+		err = errSlow
+	default:
+		q.writes.Push(w, w.size+writeCost, now)
 	}
-	q.writes = append(q.writes, w)
-	q.bytes += w.size
-	enough := len(q.writes) == max(q.wanted, 1)
+	enough := err == nil && q.writes.Len() == max(q.wanted, 1)
 	q.mu.Unlock()
 	if enough {
 		q.signal()
 	}
-	return nil
+	return err
 }
 
 // want makes the nth write wake the proposer and returns how many there are.
@@ -92,49 +89,61 @@ func (q *queue) want(n int) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.wanted = n
-	return len(q.writes)
+	return q.writes.Len()
 }
 
 func (q *queue) size() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.writes)
+	return q.writes.Len()
 }
 
 // idle reports whether the queue is open and empty.
 func (q *queue) idle() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.refusal == nil && len(q.writes) == 0
+	return q.refusal == nil && q.writes.Len() == 0
 }
 
 func (q *queue) signal() { notify(q.wake) }
 
-// take moves the oldest writes, at most maxOps of them and about maxBytes, to
-// dst.
+// take moves the oldest writes, at most maxOps of them and about maxBytes, to dst. Those that it passes
+// whose callers have left are returned as late, and must be answered.
 //
-// It takes at least one write if there is any, whatever its size. A command of another kind than
+// It takes at least one write if there is any in time, whatever its size. A command of another kind than
 // KindWrites is always taken alone, because a log entry has only one kind.
-func (q *queue) take(dst []write, maxOps, maxBytes int) []write {
+func (q *queue) take(dst []write, maxOps, maxBytes int) (taken, late []write) {
+	now := q.now()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n, bytes := 0, 0
-	for n < len(q.writes) && n < maxOps {
-		size, alone := q.writes[n].size, q.writes[n].kind != command.KindWrites
-		if n > 0 && (alone || bytes+size > maxBytes) {
+	for n, bytes := 0, 0; q.writes.Len() > 0 && n < maxOps; {
+		w, since := q.writes.Peek()
+		if w.ticket.Late(since, now) {
+			late = append(late, q.writes.Pop(now))
+			continue
+		}
+		alone := w.kind != command.KindWrites
+		if n > 0 && (alone || bytes+w.size > maxBytes) {
 			break
 		}
-		n, bytes = n+1, bytes+size
-		if alone || movesClock(q.writes[n-1].op) {
+		n, bytes = n+1, bytes+w.size
+		last := alone || movesClock(w.op)
+		if dst = append(dst, q.writes.Pop(now)); last {
 			break
 		}
 	}
-	dst = append(dst, q.writes[:n]...)
-	rest := copy(q.writes, q.writes[n:])
-	clear(q.writes[rest:])
-	q.writes = q.writes[:rest]
-	q.bytes -= bytes
-	return dst
+	return dst, late
+}
+
+// window returns the one that the oldest write is to keep to, or nil.
+func (q *queue) window() *overload.Window {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.writes.Len() == 0 {
+		return nil
+	}
+	w, _ := q.writes.Peek()
+	return w.ticket.Window
 }
 
 // movesClock reports whether a write ends its entry. What another cluster sends may move the shard's
@@ -164,9 +173,9 @@ func (q *queue) close(reason error) {
 		q.refusal = reason
 	}
 	left := q.writes
-	q.writes, q.bytes = nil, 0
+	q.writes = overload.Queue[write]{}
 	q.mu.Unlock()
-	for _, w := range left {
-		w.done(kv.Outcome{}, reason)
+	for left.Len() > 0 {
+		left.Pop(time.Time{}).done(kv.Outcome{}, reason)
 	}
 }

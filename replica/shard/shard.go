@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/clock"
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -60,7 +61,7 @@ type Options struct {
 
 	// Only tests change the following limits. Their values are in withDefaults.
 	queueOps         int           // writes that may wait; beyond it kv.ErrBusy
-	queueWait        time.Duration // age of the oldest waiting write; beyond it kv.ErrBusy
+	queueWait        time.Duration // without any write leaving the queue; beyond it kv.ErrBusy
 	window           int           // entries in flight
 	entryOps         int           // writes per entry
 	proposalTimeout  time.Duration // until an entry's outcome counts as unknown
@@ -72,7 +73,7 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.SnapshotEntries = cmp.Or(o.SnapshotEntries, uint64(config.Default().Raft.SnapshotEntries))
-	o.queueOps = cmp.Or(o.queueOps, 4096)
+	o.queueOps = cmp.Or(o.queueOps, 1<<16)
 	o.queueWait = cmp.Or(o.queueWait, time.Second)
 	o.window = cmp.Or(o.window, 4)
 	o.entryOps = cmp.Or(o.entryOps, 1024)
@@ -91,9 +92,7 @@ const (
 	// overheadShare sets how much log a truncation leaves for slow followers: 1/overheadShare of the
 	// entries between two truncations. A follower further behind needs a snapshot.
 	overheadShare = 5
-	// maxQueueBytes bounds the writes that wait for the log, and maxQueueReads the reads that wait
-	// for a ReadIndex. Beyond them the answer is kv.ErrBusy, but one write always fits.
-	maxQueueBytes = 64 << 20
+	// maxQueueReads bounds the reads that wait for a ReadIndex. Beyond it the answer is kv.ErrBusy.
 	maxQueueReads = 1 << 16
 	// entryBytes is the size at which a log entry takes no further write.
 	entryBytes = 1 << 20
@@ -383,10 +382,11 @@ func (p *Shard) Failure() error {
 // done receives the outcome once this replica has applied the write. kv.ErrTimeout means that the
 // write may or may not take effect. After kv.ErrNotLeader, kv.ErrBusy, kv.ErrTooLarge or
 // kv.ErrForeign it has changed nothing.
-func (p *Shard) Write(op kv.Write, done Done) { p.WriteTraced(op, nil, done) }
+func (p *Shard) Write(op kv.Write, done Done) { p.Submit(op, overload.Ticket{}, nil, done) }
 
-// WriteTraced is Write that notes its way through the stages in t.
-func (p *Shard) WriteTraced(op kv.Write, t *Trace, done Done) {
+// Submit is Write for a client's request, which waits on the terms of its ticket. It notes its way through the
+// stages in t, unless that is nil. The memory of waiting writes is bounded by the fronts.
+func (p *Shard) Submit(op kv.Write, ticket overload.Ticket, t *Trace, done Done) {
 	if !p.leadership.get().mine {
 		p.refuse(done, kv.ErrNotLeader)
 		return
@@ -396,7 +396,7 @@ func (p *Shard) WriteTraced(op kv.Write, t *Trace, done Done) {
 		p.refuse(done, errLongKeys)
 		return
 	}
-	w := write{kind: command.KindWrites, op: op, size: op.Size() + repeated, done: done, trace: t}
+	w := write{kind: command.KindWrites, op: op, size: op.Size() + repeated, done: done, trace: t, ticket: ticket}
 	if commits(op) {
 		p.enqueueCommit(w)
 		return

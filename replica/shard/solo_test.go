@@ -194,7 +194,8 @@ func (s *solo) follows(leader, term uint64) {
 // commitQueued applies the commands that the replica wants to propose.
 func (s *solo) commitQueued() {
 	for q := s.proposer.queue; q.size() > 0; {
-		w := q.take(nil, 1, 0)[0]
+		taken, _ := q.take(nil, 1, 0)
+		w := taken[0]
 		s.update(s.entry(w.kind, w.body))
 		w.done(kv.Outcome{}, s.halted)
 	}

@@ -403,14 +403,14 @@ func TestSplitSkippedBySnapshot(t *testing.T) {
 }
 
 func TestSplitGoesAlone(t *testing.T) {
-	q := newQueue(100, 1000, time.Hour)
+	q := newQueue(100, time.Hour)
 	q.open()
 	for _, k := range []command.Kind{command.KindWrites, command.KindWrites, command.KindSplit, command.KindSplit, command.KindWrites} {
 		require.NoError(t, q.put(write{kind: k}))
 	}
 	var sizes []int
 	for q.size() > 0 {
-		sizes = append(sizes, len(q.take(nil, 100, 1000)))
+		sizes = append(sizes, len(takeInTime(t, q, 100, 1000)))
 	}
 	require.Equal(t, []int{2, 1, 1, 1}, sizes)
 }

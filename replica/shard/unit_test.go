@@ -127,23 +127,22 @@ func FuzzEnvelope(f *testing.F) {
 }
 
 func TestQueue(t *testing.T) {
-	q := newQueue(3, 100, time.Hour)
+	q := newQueue(3, time.Hour)
 	var answers []error
 	w := func(size int) write {
 		return write{kind: command.KindWrites, size: size, done: func(_ kv.Outcome, err error) { answers = append(answers, err) }}
 	}
 	require.Equal(t, kv.ErrNotLeader, q.put(w(1)), "closed until this replica leads")
 	q.open()
-	require.NoError(t, q.put(w(1000)), "one write always fits")
-	require.Equal(t, errBusy, q.put(w(1)))
-	require.Len(t, q.take(nil, 10, 10), 1, "a large write goes alone")
+	require.NoError(t, q.put(w(1000)))
+	require.Len(t, takeInTime(t, q, 10, 10), 1, "a large write goes alone")
 	for range 3 {
 		require.NoError(t, q.put(w(10)))
 	}
 	require.Equal(t, errBusy, q.put(w(0)))
-	require.Len(t, q.take(nil, 2, 1000), 2)
+	require.Len(t, takeInTime(t, q, 2, 1000), 2)
 	require.NoError(t, q.put(w(10)))
-	require.Len(t, q.take(nil, 10, 15), 1, "by size")
+	require.Len(t, takeInTime(t, q, 10, 15), 1, "by size")
 
 	q.close(kv.ErrNotLeader)
 	require.Equal(t, []error{kv.ErrNotLeader}, answers)
@@ -160,7 +159,7 @@ func TestQueue(t *testing.T) {
 
 // A queue that has not got on for too long refuses, however little is in it.
 func TestQueueRefusesWhenItsWritesAreOld(t *testing.T) {
-	q := newQueue(100, 1000, time.Second)
+	q := newQueue(100, time.Second)
 	now := time.Now()
 	q.now = func() time.Time { return now }
 	q.open()
@@ -171,11 +170,11 @@ func TestQueueRefusesWhenItsWritesAreOld(t *testing.T) {
 	now = now.Add(1)
 	require.Equal(t, errSlow, q.put(w))
 	require.ErrorIs(t, errSlow, kv.ErrBusy)
-	require.Len(t, q.take(nil, 1, 1000), 1)
-	require.NoError(t, q.put(w), "the oldest that is left is young")
+	require.Len(t, takeInTime(t, q, 1, 1000), 1)
+	require.NoError(t, q.put(w), "it has moved")
 	now = now.Add(time.Second)
 	require.Equal(t, errSlow, q.put(w))
-	q.take(nil, 100, 1000)
+	takeInTime(t, q, 100, 1000)
 	require.NoError(t, q.put(w), "nothing waits")
 }
 

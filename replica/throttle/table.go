@@ -165,6 +165,14 @@ type Pass struct {
 // Free reports that the request may go on at once.
 func (p *Pass) Free() bool { return !p.refused && p.wait == 0 }
 
+// Delay returns how long Hold would keep a request before accepting it.
+func (p *Pass) Delay() time.Duration {
+	if p.refused {
+		return 0
+	}
+	return p.wait
+}
+
 // Write admits a write of size bytes.
 func (t *Table) Write(size int) Pass {
 	if !t.active.Load() {

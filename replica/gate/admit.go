@@ -1,0 +1,159 @@
+package gate
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/arionkv/arion/internal/overload"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// This file applies the rules of package overload to requests. See docs/design/0045-admission.md.
+
+// EndsTransaction reports whether a step decides a transaction or carries the decision out. To drop it
+// would leave records locked, and so add to the load.
+func EndsTransaction(s *kv.TxnStep) bool { return isEndStep(s) || s.Do == kv.TxnCommit }
+
+// ticket returns the terms on which the request waits in queues.
+func (p *Pass) ticket() overload.Ticket {
+	if step, ok := p.write.(*kv.TxnStep); p.Heartbeat || ok && EndsTransaction(step) {
+		return overload.Ticket{Vital: true}
+	}
+	return overload.Ticket{Deadline: p.Deadline}
+}
+
+// rejectIfLate ends a request whose client no longer waits, and reports whether it has done so.
+func (p *Pass) rejectIfLate(now time.Time) bool {
+	late := p.ticket().Late(p.begin, now)
+	if late {
+		p.refuse(overload.ErrLate)
+	}
+	return late
+}
+
+// hold leaves a request to the throttle, unless its client would be gone before its turn.
+func (p *Pass) hold() {
+	if p.ticket().Late(p.begin, p.begin.Add(p.held.Delay())) {
+		p.throttled()
+	} else {
+		p.held.Hold(p.onAccept, p.onRefuse)
+	}
+}
+
+func (p *Pass) throttled() {
+	p.cause = load.Throttle
+	p.busy()
+}
+
+// queuedAt is when the request was ready for a worker or for the log.
+func (p *Pass) queuedAt() time.Time {
+	switch {
+	case !p.barrier.IsZero():
+		return p.barrier
+	case !p.admitted.IsZero():
+		return p.admitted
+	}
+	return p.begin
+}
+
+// enqueue hands a read to the workers.
+func (p *Pass) enqueue() {
+	if err := p.workers().Add(p.table.ID, p, p.ticket(), p.queuedAt()); err != nil {
+		p.refuse(err)
+	}
+}
+
+// countWait records how long an answered request was in a queue, if it was in one.
+func (p *Pass) countWait() {
+	left := p.started
+	if p.Op.Write() {
+		left = p.trace.Proposed
+	}
+	if !left.IsZero() {
+		p.replica.Load.Queued[p.Op.Kind()].Observe(left.Sub(p.queuedAt()))
+	}
+}
+
+// countBusy records why a request was rejected as busy.
+func (p *Pass) countBusy(err error) {
+	switch {
+	case p.replica == nil:
+		return
+	case errors.Is(err, overload.ErrOverloaded):
+		p.cause = load.Overload
+	case errors.Is(err, overload.ErrLate):
+		p.cause = load.Deadline
+	case errors.Is(err, errQuota):
+		p.cause = load.Quota
+	}
+	p.replica.Load.Reject(p.Op, p.cause)
+}
+
+const (
+	// surveyEvery is how often a server that takes writes looks at which of its tables are in use.
+	surveyEvery = 100 * time.Millisecond
+	// activeFor is how long a table counts as in use after its last request.
+	activeFor = 2 * time.Second
+)
+
+// windows gives each table its overload.Window while several tables are in use on this server. A table that is
+// alone needs none, since it delays nobody else.
+type windows struct {
+	current atomic.Pointer[windowSurvey]
+
+	mu     sync.Mutex // held for a survey
+	tables map[int32]tableUse
+}
+
+// windowSurvey is immutable.
+type windowSurvey struct {
+	expires time.Time
+	byTable map[int32]*overload.Window
+}
+
+type tableUse struct {
+	work   uint64 // changes with every read and every applied entry, on followers too
+	used   time.Time
+	window *overload.Window
+}
+
+// of returns the window of a table, or nil.
+func (w *windows) of(h *host.Host, table int32, now time.Time) *overload.Window {
+	s := w.current.Load()
+	if (s == nil || now.After(s.expires)) && w.mu.TryLock() {
+		s = w.surveyLocked(h, now)
+		w.current.Store(s)
+		w.mu.Unlock()
+	}
+	if s == nil {
+		return nil
+	}
+	return s.byTable[table]
+}
+
+func (w *windows) surveyLocked(h *host.Host, now time.Time) *windowSurvey {
+	tables := make(map[int32]tableUse, len(w.tables))
+	h.Each(func(id, _ int32, r *host.Replica) {
+		tables[id] = tableUse{work: tables[id].work + r.AppliedIndex() + r.Load.ReadCount()}
+	})
+	s := &windowSurvey{expires: now.Add(surveyEvery), byTable: map[int32]*overload.Window{}}
+	for id, t := range tables {
+		before, known := w.tables[id]
+		if t.used, t.window = before.used, before.window; !known {
+			t.window = new(overload.Window)
+		} else if t.work != before.work {
+			t.used = now
+		}
+		if tables[id] = t; now.Sub(t.used) < activeFor {
+			s.byTable[id] = t.window
+		}
+	}
+	if w.tables = tables; len(s.byTable) < 2 {
+		s.byTable = nil
+	}
+	return s
+}
