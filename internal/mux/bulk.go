@@ -47,6 +47,7 @@ type bulk struct {
 type bulks struct {
 	waiting []*bulk // those dropped included
 	out     int64   // bytes begun and not answered
+	handed  int64   // bytes begun on this connection
 	took    estimate
 	vectors net.Buffers
 	refused []*bulk
@@ -85,6 +86,7 @@ func (q *bulks) take(bufs net.Buffers, now wheel.Time) net.Buffers {
 		}
 		b.begun = now
 		q.out += b.size
+		q.handed += b.size
 		n += b.size
 		bufs = append(bufs, b.head, b.body)
 		b.head, b.body = nil, nil

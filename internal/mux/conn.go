@@ -111,6 +111,9 @@ type Conn struct {
 	usedAt    wheel.Time // when a request other than a ping was last pending
 	pingSeq   int32      // 0 = none outstanding
 	pingAt    wheel.Time
+	// beforePing counts the bytes of the stream that precede the ping, and acknowledged those that had
+	// reached the server's system at the last check.
+	beforePing, acknowledged int64
 
 	spare []byte        // memory of the buffer written last, which becomes the next wbuf
 	wake  chan struct{} // one token for each time that sleeping is cleared, so sending never blocks
@@ -499,6 +502,9 @@ func (c *Conn) check(now wheel.Time) error {
 	case c.err != nil:
 		return nil
 	case c.pingSeq != 0:
+		if c.pingAdvancesLocked() {
+			c.pingAt = now
+		}
 		if now-max(c.pingAt, read) > wheel.Time(o.PingTimeout) {
 			return ErrSilent
 		}
@@ -514,13 +520,24 @@ func (c *Conn) check(now wheel.Time) error {
 	return nil
 }
 
+// pingAdvancesLocked reports whether the ping still waits behind earlier requests, of which more has arrived
+// since the last check. A slow link would otherwise be cut off in the middle of every large request.
+func (c *Conn) pingAdvancesLocked() bool {
+	before := c.acknowledged
+	if before >= c.beforePing {
+		return false
+	}
+	c.acknowledged = socket.Acknowledged(c.nc)
+	return c.acknowledged > before && c.acknowledged < c.beforePing
+}
+
 // pingLocked queues a ping and leaves it to the writer. It is exempt from MaxPending: a
 // connection that is full of unanswered requests is the one that most needs checking.
 func (c *Conn) pingLocked(now wheel.Time) {
 	if c.pending.n == 0 {
 		c.busySince = now
 	}
-	c.pingAt = now
+	c.pingAt, c.beforePing = now, c.handed+c.bulks.handed+int64(len(c.wbuf))
 	c.pingSeq = c.sendLocked(c.node.pool.ping, (*pinger)(c), 0)
 	if c.wakeLocked() {
 		c.wake <- struct{}{} // has room: it was taken by the sleeper's last waking

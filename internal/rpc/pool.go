@@ -41,12 +41,13 @@ const (
 
 // peerOptions configures connections between servers. Breaker pauses are short, so that a restarted
 // node is used again within a second. Ping timeouts are longer than a client's, because cutting off
-// a busy server leaves the outcome of its calls unknown.
+// a busy server leaves the outcome of its calls unknown. A dead connection is still replaced within
+// five seconds, and an unused one before a call is lost on it.
 var peerOptions = mux.Options{
 	Lanes:       1,
 	DialTimeout: 2 * time.Second,
-	PingAfter:   2 * time.Second, PingTimeout: 3 * time.Second,
-	IdlePing: 10 * time.Second, IdleTimeout: 10 * time.Minute,
+	PingAfter:   500 * time.Millisecond, PingTimeout: 3 * time.Second,
+	IdlePing: 3 * time.Second, IdleTimeout: 10 * time.Minute,
 	BreakerFailures: 2, BreakerPause: 50 * time.Millisecond, BreakerPauseMax: time.Second,
 	FailFast: true,
 }

@@ -17,6 +17,14 @@ func SetUserTimeout(nc net.Conn, d time.Duration) {
 	setUserTimeout(nc, d)
 }
 
+// Acknowledged returns how many bytes of nc the peer's system has acknowledged, or 0 if that is not known.
+func Acknowledged(nc net.Conn) int64 {
+	if simulated, ok := Raw(nc).(interface{ Acknowledged() int64 }); ok {
+		return simulated.Acknowledged()
+	}
+	return acknowledged(nc)
+}
+
 // Discard makes a following Close reset nc and drop what it has not delivered. The system would
 // otherwise keep retransmitting that, and the peer would learn of the close only after it.
 func Discard(nc net.Conn) {

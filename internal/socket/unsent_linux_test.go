@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 )
 
 func TestUnsentBytesAreLimitedWithAndWithoutTLS(t *testing.T) {
@@ -22,7 +23,9 @@ func TestUnsentBytesAreLimitedWithAndWithoutTLS(t *testing.T) {
 	for want, outer := range map[int]net.Conn{1000: nc, 2000: tls.Server(nc, nil)} {
 		LimitUnsent(outer, want)
 		got := 0
-		require.NoError(t, raw.Control(func(fd uintptr) { got, err = syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpNotsentLowat) }))
+		require.NoError(t, raw.Control(func(fd uintptr) {
+			got, err = syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT)
+		}))
 		if errors.Is(err, syscall.ENOPROTOOPT) {
 			t.Skip("this kernel has no TCP_NOTSENT_LOWAT")
 		}

@@ -11,3 +11,5 @@ import (
 func LimitUnsent(net.Conn, int) {}
 
 func setUserTimeout(net.Conn, time.Duration) {}
+
+func acknowledged(net.Conn) int64 { return 0 }

@@ -1,0 +1,45 @@
+package mux
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// acknowledging is a connection that knows how many of its bytes have arrived.
+type acknowledging struct {
+	net.Conn
+	arrived *atomic.Int64
+}
+
+func (c acknowledging) Acknowledged() int64 { return c.arrived.Load() }
+
+func TestSlowRequestIsNotCutOffUntilItStopsArriving(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		var arrived atomic.Int64
+		p := testPool(t, func(o *Options) {
+			o.Dial = func(context.Context, string, string) (net.Conn, error) { return acknowledging{near, &arrived}, nil }
+		})
+		c, err := p.Node("server:1").Conn(0)
+		require.NoError(t, err)
+		var sink collector
+		_, err = c.Send(request("RPC_X", 1<<20), &sink, 1, p.wheel.Now())
+		require.NoError(t, err)
+		for range 50 {
+			n, err := io.CopyN(io.Discard, far, 10<<10)
+			require.NoError(t, err)
+			arrived.Add(n)
+			time.Sleep(200 * time.Millisecond)
+		}
+		require.False(t, c.dead.Load())
+		time.Sleep(p.opts.PingTimeout + 2*checkEvery)
+		require.True(t, c.dead.Load())
+	})
+}
