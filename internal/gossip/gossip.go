@@ -59,7 +59,8 @@ const (
 	toTheDead = 30 * time.Second
 	// streamTimeout bounds dialling, and each step of an exchange over TCP.
 	streamTimeout   = 3 * time.Second
-	rejoinInterval  = 3 * time.Second       // seeds that are not members are tried again this often
+	seedInterval    = 3 * time.Second       // the seeds and the keys are looked at this often
+	rejoinInterval  = time.Second           // seeds that are not members are tried again this often
 	firstRejoin     = 25 * time.Millisecond // and sooner at first, since they often start together with this node
 	packetSize      = 1400                  // fits an Ethernet frame
 	handoffDepth    = 1024                  // packets waiting to be handled; beyond, memberlist drops
@@ -258,18 +259,26 @@ func (g *Gossip) Addr() string { return g.list.LocalNode().Address() }
 // until Close because memberlist forgets dead members: after a long network partition, the two
 // sides would otherwise never talk again.
 func (g *Gossip) joinLoop(ctx context.Context) {
-	for pause := firstRejoin; ctx.Err() == nil; pause = min(2*pause, rejoinInterval) {
+	var joining sync.Map // the seeds that are being contacted; one that does not answer delays no other
+	for pause := firstRejoin; ctx.Err() == nil; pause = min(2*pause, seedInterval) {
 		g.rekey()
 		for _, seed := range g.absentSeeds() {
-			if ctx.Err() != nil {
-				return
-			}
-			if _, err := g.list.Join([]string{seed}); err != nil {
-				g.metrics.failedJoins.Inc()
-				g.log.WithError(err).WithField("seed", seed).Debug("gossip seed not reached")
+			pause = min(pause, rejoinInterval)
+			if _, busy := joining.LoadOrStore(seed, nil); !busy {
+				g.done.Go(func() {
+					defer joining.Delete(seed)
+					g.join(seed)
+				})
 			}
 		}
 		wait.Sleep(ctx, pause)
+	}
+}
+
+func (g *Gossip) join(seed string) {
+	if _, err := g.list.Join([]string{seed}); err != nil {
+		g.metrics.failedJoins.Inc()
+		g.log.WithError(err).WithField("seed", seed).Debug("gossip seed not reached")
 	}
 }
 
