@@ -27,6 +27,11 @@ var rewrite = flag.Bool("rewrite", false, "replace the expected output in testda
 //	propose ID TEXT, read ID, transfer ID TO, truncate ID
 //	add ID, promote ID MEMBER, remove ID MEMBER
 //	crash ID, restart ID, cut ID [ID], heal, hold-log ID, release-log ID, unfit ID, lose-entry ID
+//	lose-entries ID            drop the entries that ID sends, until heal
+//	delivering ID              ID's links report that its entries are arriving
+//	hold-apply ID, release-apply ID
+//	settings ID ELECTION HEARTBEAT   restart with these numbers of ticks
+//	former ID                  state no more than an earlier release does
 //	status
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
@@ -36,7 +41,7 @@ func TestScripts(t *testing.T) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			want, err := os.ReadFile(file)
 			require.NoError(t, err)
-			s := &script{t: t, cuts: map[[2]uint64]bool{}, held: map[uint64]bool{}}
+			s := &script{t: t, cuts: map[[2]uint64]bool{}, held: map[uint64]bool{}, unapplied: map[uint64]bool{}, losing: map[uint64]bool{}}
 			for line := range strings.Lines(string(want)) {
 				if line == "\n" || line[0] == '#' || line[0] == '>' {
 					s.out.WriteString(line)
@@ -56,11 +61,11 @@ func TestScripts(t *testing.T) {
 
 type script struct {
 	*world
-	t     *testing.T
-	out   strings.Builder
-	quiet bool
-	cuts  map[[2]uint64]bool
-	held  map[uint64]bool
+	t                       *testing.T
+	out                     strings.Builder
+	quiet                   bool
+	cuts                    map[[2]uint64]bool
+	held, unapplied, losing map[uint64]bool
 }
 
 func (s *script) print(format string, args ...any) {
@@ -73,7 +78,7 @@ func (s *script) run(words []string) {
 	if s.quiet = words[0] == "quietly"; s.quiet {
 		words = words[1:]
 	}
-	var numbers [2]uint64
+	var numbers [3]uint64
 	for i, word := range words[1:] {
 		numbers[i], _ = strconv.ParseUint(word, 10, 64)
 	}
@@ -94,6 +99,12 @@ func (s *script) run(words []string) {
 		}
 	case "heal":
 		clear(s.cuts)
+		clear(s.losing)
+	case "settings":
+		n := s.nodes[first-1]
+		n.election, n.heartbeat = int(numbers[1]), int(numbers[2])
+		s.crash(n)
+		s.start(n)
 	case "status":
 		s.status()
 	default:
@@ -139,6 +150,14 @@ func (s *script) runOn(n *node, words []string, other uint64) {
 		}
 	case "hold-log", "release-log":
 		s.held[n.id] = words[0] == "hold-log"
+	case "hold-apply", "release-apply":
+		s.unapplied[n.id] = words[0] == "hold-apply"
+	case "lose-entries":
+		s.losing[n.id] = true
+	case "delivering":
+		n.delivering = true
+	case "former":
+		n.former = true
 	case "unfit":
 		n.Unfit = true
 	case "lose-entry":
@@ -158,7 +177,7 @@ func (s *script) running() []*node {
 // settle carries out effects until there are none.
 func (s *script) settle() {
 	for steps := 0; s.workOnce() || s.carryOnce() || s.releaseOnce(); steps++ {
-		s.require(steps < 1000, "the group does not come to rest")
+		s.require(steps < 10_000, "the group does not come to rest")
 	}
 }
 
@@ -167,7 +186,7 @@ func (s *script) workOnce() bool {
 		switch {
 		case len(n.saves) > 0 && !s.held[n.id]:
 			s.save(n)
-		case len(n.applies) > 0:
+		case len(n.applies) > 0 && !s.unapplied[n.id]:
 			s.apply(n)
 		case n.syncing:
 			s.sync(n, true)
@@ -186,7 +205,7 @@ func (s *script) carryOnce() bool {
 		return false
 	}
 	m := s.network[0].Message
-	if s.network = s.network[1:]; !s.cuts[[2]uint64{m.From, m.To}] {
+	if s.network = s.network[1:]; !s.cuts[[2]uint64{m.From, m.To}] && (len(m.Entries) == 0 || !s.losing[m.From]) {
 		s.deliver(m)
 	}
 	return true

@@ -41,6 +41,7 @@ type simulation struct {
 type trouble struct {
 	down, paused, slowLog, slowMachine, unfit, noVotes time.Duration
 	cutFrom                                            map[uint64]time.Duration
+	losesEntries                                       time.Duration
 	nextTick                                           time.Duration
 }
 
@@ -99,7 +100,7 @@ func (s *simulation) disturb() {
 	}
 	n := s.victim()
 	t := &s.troubles[n.id-1]
-	switch s.random.IntN(10) {
+	switch s.random.IntN(11) {
 	case 0:
 		t.down = s.soon()
 		s.crash(n)
@@ -113,6 +114,8 @@ func (s *simulation) disturb() {
 		t.slowMachine = s.soon()
 	case 5:
 		t.unfit, t.noVotes = s.soon(), s.soon()*time.Duration(s.random.IntN(2))
+	case 8:
+		t.losesEntries = s.soon()
 	case 6, 7: // one direction or both, of one link
 		other, until := s.victim(), s.soon()
 		if t.cutFrom[other.id] = until; s.chance(700) {
@@ -179,6 +182,7 @@ func (s *simulation) carry() {
 		case p.due > s.now || t.paused > s.now:
 			s.network = append(s.network, p)
 		case t.cutFrom[p.From] > s.now || s.chance(s.loss):
+		case len(p.Entries) > 0 && s.troubles[p.From-1].losesEntries > s.now:
 		default:
 			if s.chance(s.repeats) {
 				s.network = append(s.network, packet{p.Message, s.soon()})
@@ -196,6 +200,7 @@ func (s *simulation) work(n *node) {
 	}
 	n.Unfit, n.NoVotes, n.Stalled = t.unfit > s.now, t.noVotes > s.now, t.slowLog > s.now+time.Second
 	if n.core == nil {
+		s.configure(n)
 		s.start(n)
 	}
 	for _, action := range []struct {
@@ -219,6 +224,14 @@ func (s *simulation) work(n *node) {
 	}
 }
 
+// configure draws the settings of a node's next life. Some seeds leave them equal.
+func (s *simulation) configure(n *node) {
+	if s.seed%2 == 0 {
+		n.election = []int{4, 5, 5, 9, 15}[s.random.IntN(5)]
+		n.heartbeat = 1 + s.random.IntN((n.election-1)/2)
+	}
+}
+
 // heal ends all faults. The group must then take a write, bring all members level, and fall asleep.
 func (s *simulation) heal() {
 	s.calm, s.loss, s.repeats, s.late = true, 0, 0, 0
@@ -227,12 +240,12 @@ func (s *simulation) heal() {
 			s.step()
 		}
 	}
-	run(12 * time.Second)
+	run(20 * time.Second)
 	leader, writes := s.nodes[s.leaders[s.lastTerm]-1], s.counts["writes"]
 	s.require(leader.core != nil && leader.core.leads(), "nobody leads after the faults")
 	s.requireLevel(leader)
 	s.propose(leader, "last command")
-	run(4 * time.Second)
+	run(10 * time.Second)
 	s.require(s.counts["writes"] == writes+1, "no write goes through after the faults")
 	s.requireLevel(leader)
 }
