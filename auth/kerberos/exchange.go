@@ -1,9 +1,11 @@
 package kerberos
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/jcmturner/gokrb5/v8/gssapi"
@@ -116,7 +118,7 @@ func (e *Exchange) offer() ([]byte, error) {
 // takeChoice checks the last message, in which a client may also name whom it wants to act as.
 func (e *Exchange) takeChoice(token []byte) (user string, err error) {
 	var choice gssapi.WrapToken
-	if err := choice.Unmarshal(token, false); err != nil {
+	if err := choice.Unmarshal(unrotate(token), false); err != nil {
 		return "", err
 	}
 	// The library's error is dropped, since it tells the right signature.
@@ -130,4 +132,16 @@ func (e *Exchange) takeChoice(token []byte) (user string, err error) {
 		return "", fmt.Errorf("the client wants to act as %q", as)
 	}
 	return e.user, nil
+}
+
+// unrotate undoes the right rotation of the bytes behind a token's header (RFC 4121, section 4.2.5), which
+// Heimdal and Windows use and the library ignores. It does not change token.
+func unrotate(token []byte) []byte {
+	const countAt = 6 // the offset of the rotation count, which the signature does not cover
+	if len(token) <= gssapi.HdrLen {
+		return token
+	}
+	header, body := token[:gssapi.HdrLen], token[gssapi.HdrLen:]
+	count := int(binary.BigEndian.Uint16(header[countAt:])) % len(body)
+	return slices.Concat(header, body[count:], body[:count])
 }
