@@ -321,7 +321,7 @@ func (p *Shard) startRaft(ctx context.Context) error {
 		members[uint64(m.ReplicaID)] = string(raft.NodeTarget(m.NodeID))
 	}
 	g, err := p.o.Raft.Start(ctx, raft.Spec{
-		ShardID: p.shardID, ReplicaID: p.replicaID, Members: members, Join: p.machine.dataDir.id.Join, Rooted: p.machine.dataDir.id.Rooted,
+		ShardID: p.shardID, ReplicaID: p.replicaID, Table: uint64(p.id.TableID), Members: members, Join: p.machine.dataDir.id.Join, Rooted: p.machine.dataDir.id.Rooted,
 		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, KeepEntries: p.o.SnapshotEntries / overheadShare,
 		Events: raft.Events{Leader: p.onLeader, Members: p.onMembers, Removed: p.onRemoved, Failed: p.onFailed},
 	}, p.machine)
