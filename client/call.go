@@ -311,10 +311,11 @@ func (c *pendingCall) sendLocked(now wheel.Time) error {
 }
 
 // address returns the routing fields for the next attempt. The timeout that the server sees is the
-// time left until the deadline, at least 1 ms.
+// time left until the deadline, at least 1 ms. The stamp lets it subtract the time spent on the way.
 func (c *pendingCall) address(now wheel.Time) frame.Route {
 	left := max(1, time.Duration(c.deadline-now).Milliseconds())
-	return frame.Route{TableID: c.snap.TableID, Partition: c.placed, Hash: c.hash, TimeoutMS: int32(min(left, 1<<30)), NameTag: c.snap.NameTag}
+	return frame.Route{TableID: c.snap.TableID, Partition: c.placed, Hash: c.hash, TimeoutMS: int32(min(left, 1<<30)), NameTag: c.snap.NameTag,
+		SentMS: frame.Stamp(time.Duration(now))}
 }
 
 // nextWake is when a call that was sent needs attention.
