@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"os"
 	"runtime"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -22,7 +23,22 @@ func Throttled() bool { return processors < runtime.NumCPU() }
 
 // Memory returns the bytes that the process may use, or 0 if that is unknown. limited tells that
 // they are the limit of its cgroup or of one above it, and not the size of the machine.
-func Memory() (bytes uint64, limited bool) { return smaller(memlimit.FromCgroup, memlimit.FromSystem) }
+func Memory() (bytes uint64, limited bool) {
+	high := func() (uint64, error) { return memoryHigh(os.DirFS("/")) }
+	return smaller(lowest(memlimit.FromCgroup, high), memlimit.FromSystem)
+}
+
+// lowest combines limits into the lowest of those that are set, which is 0 if none is.
+func lowest(limits ...func() (uint64, error)) func() (uint64, error) {
+	return func() (bytes uint64, _ error) {
+		for _, read := range limits {
+			if limit, err := read(); err == nil && limit > 0 && (bytes == 0 || limit < bytes) {
+				bytes = limit
+			}
+		}
+		return bytes, nil
+	}
+}
 
 // smaller chooses between the two sizes. An error means that there is no such limit, or that it
 // cannot be read, which is the same to a server.
