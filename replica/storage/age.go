@@ -16,7 +16,7 @@ import (
 // of the wall clock cannot empty the trash.
 const trashHours = 24
 
-// keepTrash ages the trash once an hour until the host closes, and empties it while the disk is low.
+// keepTrash ages the trash once an hour until the host closes, and empties that of each disk that is low.
 // A begun hour is lost at a restart, so the trash may be kept for longer than trashHours.
 func (s *Set) keepTrash() {
 	hourly := time.NewTicker(time.Hour)
@@ -34,8 +34,7 @@ func (s *Set) keepTrash() {
 			s.trashMu.Unlock()
 		case <-s.diskLow:
 			for _, d := range s.WorkingDisks() {
-				// The raft log of a replica stays as long as its files.
-				_, failed := s.emptyTrashOf(d.dir, func() bool { return d.Low() || s.LogDisk.Low() })
+				_, failed := s.emptyTrashOf(d.dir, d.Low)
 				err = errors.Join(err, failed)
 			}
 		}

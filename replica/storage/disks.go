@@ -155,6 +155,7 @@ func (s *Set) watchDisk(d *Disk) {
 
 func (s *Set) watchDisks(all []*Disk) {
 	for _, d := range all {
+		go d.warnOfSlowReads() // a disk that hangs must not hold up the others
 		if d.tag != disks.HomeTag {
 			go s.watchDisk(d)
 		}
@@ -173,7 +174,7 @@ func (s *Set) MeasureDisks() {
 			d.Measure()
 		}
 	}
-	if !s.LogDisk.Fits(0) || slices.ContainsFunc(s.WorkingDisks(), func(d *Disk) bool { return !d.Fits(0) }) {
+	if slices.ContainsFunc(s.WorkingDisks(), func(d *Disk) bool { return !d.Fits(0) }) {
 		select {
 		case s.diskLow <- struct{}{}:
 		default: // the trash is being emptied

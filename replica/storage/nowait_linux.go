@@ -1,0 +1,20 @@
+package storage
+
+import (
+	"errors"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// rejectsNoWait reports whether the file system of a file rejects reads with RWF_NOWAIT, by which the
+// engine tells cached data from data that needs the disk. It is false if the file cannot be opened.
+func rejectsNoWait(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	_, err = unix.Preadv2(int(f.Fd()), [][]byte{make([]byte, 1)}, 0, unix.RWF_NOWAIT)
+	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EPERM) // the latter from a seccomp filter
+}
