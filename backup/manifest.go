@@ -44,7 +44,7 @@ const (
 	manifestFormat = 1
 	manifestDir    = "backups/"
 	filesDir       = "files/"
-	clusterObject  = "cluster"
+	clusterObject  = store.Mark
 	manifestSuffix = ".json"
 )
 

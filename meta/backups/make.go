@@ -328,7 +328,8 @@ const probeDir = "probe/"
 
 // Check opens a backup store, probes that the live nodes see the same storage, and claims it for this
 // cluster. Otherwise a path that is not a shared mount would scatter a backup over the nodes' local
-// disks. The claim comes last, since archivers take it as the sign of a shared directory.
+// disks. The claim comes last, since archivers take it as the sign of a shared directory. A directory that
+// has held backups is not claimed a second time.
 func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) {
 	at, err := k.o.Stores.Open(url)
 	if err != nil {
@@ -338,13 +339,22 @@ func (k *Scheduler) Check(ctx context.Context, url string) (store.Store, error) 
 	defer cancel()
 	state := k.o.Group.State()
 	owner, err := backup.Owner(ctx, at)
+	if err == nil && owner == "" {
+		err = k.checkUnmarked(ctx, state, at)
+	}
 	if err == nil && (owner == "" || owner == k.owner(state)) { // Claim refuses another cluster's store, which gets no probe
 		err = k.probeAll(ctx, at, url, state.Nodes())
+	}
+	if err == nil {
+		err = backup.Claim(ctx, at, k.owner(state))
+	}
+	if err == nil && owner == "" && store.Directory(at) != "" {
+		err = at.Remove(ctx, startOver)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return at, backup.Claim(ctx, at, k.owner(state))
+	return store.Guard(at), nil
 }
 
 // probeAll names the live nodes that do not see the storage of this server, with the error of the first.
@@ -364,7 +374,7 @@ func (k *Scheduler) probeAll(ctx context.Context, at store.Store, url string, no
 		return nil
 	}
 	advice := "every server needs credentials for it"
-	if strings.HasPrefix(url, "file:") {
+	if store.Directory(at) != "" {
 		advice = "backup.dir must be the same mounted directory on every server"
 	}
 	return fmt.Errorf("the leading meta server and %s do not share %s (%s): %w", strings.Join(apart, ", "), url, advice, first)

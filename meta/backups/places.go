@@ -92,7 +92,10 @@ type watcher struct {
 
 func (w *watcher) run(ctx context.Context) {
 	for ; ctx.Err() == nil; wait.Sleep(ctx, round) {
-		if err := w.look(ctx); err != nil && ctx.Err() == nil {
+		switch err := w.look(ctx); {
+		case errors.Is(err, store.ErrNotMounted): // Unprotected and the next backup report it
+			w.readAt = time.Time{}
+		case err != nil && ctx.Err() == nil:
 			w.k.o.Log.WithError(err).WithField("place", w.url).Warn("cannot record the current tables in a backup location")
 			w.readAt = time.Time{}
 			wait.Sleep(ctx, placePause)
@@ -104,7 +107,7 @@ func (w *watcher) look(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
 	defer cancel()
 	if w.at == nil {
-		if w.at, err = w.k.o.Stores.Open(w.url); err != nil {
+		if w.at, err = w.k.o.Stores.OpenGuarded(w.url); err != nil {
 			return err
 		}
 	}

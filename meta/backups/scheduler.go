@@ -36,12 +36,13 @@ type Group interface {
 	Propose(ctx context.Context, c catalog.Command) (catalog.Result, error)
 }
 
-// Options of a Scheduler. All are needed.
+// Options of a Scheduler. All but Dir are needed.
 type Options struct {
 	Group   Group
 	Tracker *track.Tracker
 	Caller  peer.Caller
 	Stores  store.Options
+	Dir     string // of the meta server, where it notes the directories that have held backups
 	Cluster string
 	Log     *logrus.Entry
 	Now     func() time.Time // the time of day
@@ -59,7 +60,8 @@ type Scheduler struct {
 	mu   sync.Mutex
 	runs map[string]*run // by plan
 
-	memory memory
+	memory   memory
+	usedDirs usedDirs
 }
 
 // run is a backup under way.
@@ -93,6 +95,7 @@ func (k *Scheduler) Run(ctx context.Context) {
 		if k.o.Group.IsLeader() {
 			plans = k.o.Group.State().Plans()
 		}
+		k.usedDirsIn(k.o.Group.State())
 		k.endOthers(plans)
 		k.watch(ctx, places, &work)
 		for name, text := range plans {
@@ -174,6 +177,7 @@ func (k *Scheduler) finish(ctx context.Context, name string, result plan.Result)
 			return p, p.Last.ID == result.ID // by an earlier try whose outcome was unknown
 		}
 		if k.change(ctx, p, p.End(result)) {
+			k.usedDirsIn(k.o.Group.State()) // the plan may be gone by the next round
 			return p, true
 		}
 	}
@@ -217,7 +221,7 @@ func (k *Scheduler) retire(ctx context.Context, p plan.Plan) {
 		return
 	}
 	defer k.sweeping.Unlock()
-	at, err := k.o.Stores.Open(p.To)
+	at, err := k.o.Stores.OpenGuarded(p.To)
 	if err == nil {
 		err = backup.Retire(ctx, at, p.Name, p.Keep, k.used(), k.o.Stores.Key, k.o.Now())
 	}

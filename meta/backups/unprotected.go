@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -124,8 +123,8 @@ func (k *Scheduler) ownBackups(ctx context.Context, state *catalog.State, url st
 	if err != nil {
 		return nil, nil, err
 	}
-	if owner == "" && strings.HasPrefix(url, "file:") {
-		return nil, nil, errors.New("no backup was made there yet, or backup.dir is not mounted on the leading meta server")
+	if err := store.CheckMount(ctx, at); errors.Is(err, store.ErrNotMounted) {
+		return nil, nil, cmp.Or(k.checkUnmarked(ctx, state, at), fmt.Errorf("%w on the leading meta server", err))
 	}
 	if owner != "" && owner != k.owner(state) {
 		return nil, nil, fmt.Errorf("%w, %q", errForeign, owner)

@@ -101,7 +101,7 @@ func (r *Runner) run(ctx context.Context, t Target, until *atomic.Uint64) {
 	log := r.log.WithField("table_number", t.Table).WithField("shard", t.Shard)
 	for ctx.Err() == nil {
 		err := r.archive(ctx, t, until)
-		if err != nil && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil && !errors.Is(err, store.ErrNotMounted) { // the next try waits for the mount
 			log.WithError(err).Warn("changes are not archived, restores to a point in time end here until they are")
 			wait.Sleep(ctx, pause)
 		}
@@ -120,6 +120,7 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 	if err := r.awaitMount(ctx, t, at); err != nil {
 		return err
 	}
+	at = store.Guard(at)
 	cut, begin := t.Source.ChangesBegin()
 	s := backup.Series{Table: t.Table, Shard: t.Shard, History: begin.History}
 	head, err := s.Head(ctx, at)
@@ -130,9 +131,6 @@ func (r *Runner) archive(ctx context.Context, t Target, until *atomic.Uint64) er
 		return err
 	}
 	for ctx.Err() == nil {
-		if ok, err := t.mounted(ctx, at); !ok {
-			return err
-		}
 		out, err := r.next(ctx, t, s, &head)
 		if errors.Is(err, errNotUpToDate) || errors.Is(err, kv.ErrDenied) { // if denied, changes are kept from the next entry on
 			wait.Sleep(ctx, soon)

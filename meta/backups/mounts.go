@@ -1,0 +1,105 @@
+package backups
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/arionkv/arion/backup/store"
+	"github.com/arionkv/arion/internal/durable"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// An empty mount point looks like a new location, and if all servers share a machine, they all see it.
+// So every meta server remembers the directories that have held backups, and claims none of them again.
+
+const (
+	// usedFile, in the meta server's directory, is a JSON array of those directories, the newest last.
+	usedFile = "backup-dirs.json"
+	// maxUsed bounds that list. The directories of present plans are always added again.
+	maxUsed = 1024
+	// startOver is the file by which an operator says that a directory was emptied on purpose.
+	startOver = "start-over"
+)
+
+// usedDirs is the content of usedFile.
+type usedDirs struct {
+	mu     sync.Mutex
+	loaded bool
+	dirs   []string
+	seen   *catalog.State // whose plans have been added
+}
+
+// usedDirsIn returns the directories that have held backups, including those of the plans in state. Plans
+// can be replaced and cancelled, so every meta server calls this regularly.
+func (k *Scheduler) usedDirsIn(state *catalog.State) []string {
+	u := &k.usedDirs
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if !u.loaded {
+		u.loaded = true
+		if err := u.read(k.o.Dir); err != nil {
+			k.o.Log.WithError(err).Warn("cannot read the list of directories that have held backups")
+		}
+	}
+	if state == u.seen {
+		return u.dirs
+	}
+	known := len(u.dirs)
+	for _, p := range plansOf(state) {
+		if dir := k.o.Stores.DirectoryOf(p.To); dir != "" && p.Last.Whole != 0 && !slices.Contains(u.dirs, dir) {
+			u.dirs = append(u.dirs, dir)
+		}
+	}
+	if u.seen = state; len(u.dirs) > known {
+		u.dirs = u.dirs[max(0, len(u.dirs)-maxUsed):]
+		if err := u.write(k.o.Dir); err != nil {
+			k.o.Log.WithError(err).Warn("cannot save the list of directories that have held backups")
+		}
+	}
+	return u.dirs
+}
+
+func (u *usedDirs) read(home string) error {
+	if home == "" {
+		return nil
+	}
+	text, err := fsys.ReadFile(filepath.Join(home, usedFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, &u.dirs)
+}
+
+func (u *usedDirs) write(home string) error {
+	if home == "" {
+		return nil
+	}
+	text, err := json.Marshal(u.dirs)
+	if err != nil {
+		return err
+	}
+	return durable.ReplaceFile(filepath.Join(home, usedFile), text)
+}
+
+// checkUnmarked decides on a store that has no mark. It fails if that is a directory which has held backups.
+func (k *Scheduler) checkUnmarked(ctx context.Context, state *catalog.State, at store.Store) error {
+	dir := store.Directory(at)
+	if !slices.Contains(k.usedDirsIn(state), dir) {
+		return nil
+	}
+	if allowed, err := at.Has(ctx, startOver); allowed || err != nil {
+		return err
+	}
+	return fmt.Errorf("%s has held backups, and its file %q is gone: mount backup.dir on the meta servers; "+
+		"if the backups were deleted on purpose, create the file %s", dir, store.Mark, filepath.Join(dir, startOver))
+}
