@@ -301,7 +301,7 @@ func (s *Server) startLoop(deps Deps) context.Context {
 	s.loop.Go(func() { s.compareClocks(ctx) })
 	s.loop.Go(func() { s.announce(ctx) })
 	s.backups = backups.New(backups.Options{
-		Group: s.group, Tracker: s.tracker, Caller: s.pool, Stores: s.stores, Cluster: s.cfg.Node.Cluster,
+		Group: s.group, Tracker: s.tracker, Caller: s.pool, Stores: s.stores, Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster,
 		Log: deps.Log.WithField("component", "backup"), Now: s.clock.Now,
 	})
 	s.loop.Go(func() { s.backups.Run(ctx) })

@@ -242,7 +242,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.records.Register(mux)
 	arionfront.New(s.gate).Register(mux)
 	s.saver = saver.New(saver.Options{
-		Open: s.stores.Open, Key: s.stores.Key, Node: endpoint.RPCAddress,
+		Open: s.stores.OpenGuarded, Key: s.stores.Key, Node: endpoint.RPCAddress,
 		Jobs: s.host.Jobs(), Log: deps.Log.WithField("component", "backup"),
 	})
 	calls := service.New(service.Options{
