@@ -58,6 +58,7 @@ func decodeCursor(text, table string, d cursorContent) error {
 // persistent format. No server-side state is referenced.
 type cursorData struct {
 	cursorHead
+	// Ordered is not set for a reverse scan, so that a client that knows none rejects its cursor.
 	Ordered bool `json:",omitempty"`
 	HashKey []byte
 	Bounds  Range
@@ -73,7 +74,7 @@ type cursorData struct {
 func (s *Scanner) Cursor() Cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Cursor(encodeCursor(cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered, HashKey: s.hashKey,
+	return Cursor(encodeCursor(cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
 		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended, Number: s.pin.number.Load()}))
 }
 
@@ -83,15 +84,17 @@ func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
 	if err := decodeCursor(string(c), t.name, &d); err != nil {
 		return nil, invalid("scan", t.name, "cursor: %w", err)
 	}
-	s := &Scanner{t: t, pin: new(pin), o: d.Options, ordered: d.Ordered, hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
+	s := &Scanner{t: t, pin: new(pin), o: d.Options, ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.pin.number.Store(d.Number)
 	s.beginAt(d.Place)
 	s.at.over = d.Ended
 	return s, nil
 }
 
+func (d *cursorData) ordered() bool { return d.Ordered || d.Options.Reverse && len(d.HashKey) > 0 }
+
 func (d *cursorData) check() error {
-	if !d.Ordered && (!d.Slots.Valid() || d.Place.Slot > d.Slots.To) {
+	if !d.ordered() && (!d.Slots.Valid() || d.Place.Slot > d.Slots.To) {
 		return fmt.Errorf("slot %d of %v", d.Place.Slot, d.Slots)
 	}
 	if len(d.Place.After) == 0 {

@@ -41,6 +41,10 @@ func (s *Scanner) fetch() {
 		return
 	}
 	s.mu.Unlock()
+	if s.o.Reverse {
+		go s.fetchReverse()
+		return
+	}
 	if s.at.context > 0 {
 		s.fetchNext()
 		return
@@ -225,13 +229,20 @@ func (s *Scanner) fetchNext() {
 	})
 }
 
-func (s *Scanner) openRequest() (*rrdb.GetScannerRequest, error) {
+func (s *Scanner) checkArguments() error {
 	const op = "scan"
-	if err := checkKey(op, s.t.name, s.hashKey, s.ordered); err != nil {
-		return nil, err
-	}
 	if !s.o.SortKeys.ok() || !s.o.HashKeys.ok() {
-		return nil, invalid(op, s.t.name, "filter type")
+		return invalid(op, s.t.name, "filter type")
+	}
+	if s.o.Reverse && !s.ordered {
+		return invalid(op, s.t.name, "only the records of one hash key can be scanned in reverse")
+	}
+	return checkKey(op, s.t.name, s.hashKey, s.ordered)
+}
+
+func (s *Scanner) openRequest() (*rrdb.GetScannerRequest, error) {
+	if err := s.checkArguments(); err != nil {
+		return nil, err
 	}
 	full := !s.ordered
 	req := &rrdb.GetScannerRequest{
@@ -293,7 +304,11 @@ func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 			s.at.place = place{Slot: s.at.to}
 		}
 	}
-	p := &page{rows: rows, memory: got.memory, end: place{After: clone(s.at.After), Slot: s.at.Slot}, last: s.at.over}
+	s.deliver(&page{rows: rows, memory: got.memory, end: place{After: clone(s.at.After), Slot: s.at.Slot}, last: s.at.over})
+}
+
+// deliver ends a fetch with a page, or fetches again if that is empty and not the last.
+func (s *Scanner) deliver(p *page) {
 	s.mu.Lock()
 	if s.closed {
 		s.fetching = false
@@ -302,7 +317,7 @@ func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 		s.clear(at)
 		return
 	}
-	if len(rows) == 0 && !p.last {
+	if len(p.rows) == 0 && !p.last {
 		s.mu.Unlock()
 		s.fetch() // everything was filtered away
 		return

@@ -67,7 +67,10 @@ type Range struct {
 }
 
 // RangeOptions is a Range with limits. Reverse takes records from the end of the
-// range; they still come in ascending order.
+// range; they still come in ascending order. ScanOptions.Reverse gives them in descending order.
+//
+// The server's limit of 3,000 counts the records that it examines, including those that have expired or
+// fail the filter. An answer that is not Complete may therefore have few records.
 type RangeOptions struct {
 	Range
 	MultiGetOptions

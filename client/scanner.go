@@ -36,6 +36,9 @@ type ScanOptions struct {
 	// scanner is asked for more, and serve for later pages then. Such a scanner
 	// belongs to one goroutine.
 	Reuse bool
+	// Reverse makes Scan begin at the end of its range and deliver the highest sort key first, which
+	// is the newest if sort keys are times. The range keeps its meaning: Start is the lower bound.
+	Reverse bool `json:",omitempty"`
 }
 
 // owned copies the patterns, which are needed again whenever a scan is opened.

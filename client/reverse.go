@@ -1,0 +1,114 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/arionkv/arion/kv/key"
+)
+
+// This file fetches the pages of a scanner with ScanOptions.Reverse. Servers keep no state for it. Each
+// page is a reverse multi-get below the last record, so it works with every release and with Apache Pegasus.
+//
+// A multi-get tells neither expiry times nor where it has stopped examining records. If those matter, it
+// only finds the keys between which the page lies, and a forward scan reads the records there.
+
+// fetchReverse runs on a goroutine of its own, and owns s.at.
+func (s *Scanner) fetchReverse() {
+	rows, below, err := s.readReverse()
+	if err != nil {
+		s.failed(err)
+		return
+	}
+	// No sort key lies below the empty one.
+	if s.at.over = len(below) == 0; !s.at.over {
+		s.at.After = key.Append(s.at.After[:0], s.hashKey, below)
+	}
+	slices.Reverse(rows)
+	s.deliver(&page{rows: rows, end: place{After: clone(s.at.After)}, last: s.at.over})
+}
+
+// readReverse returns the next page in ascending order, and the sort key below which the scan goes on.
+// That is empty at the end.
+func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
+	if err := s.checkArguments(); err != nil {
+		return nil, nil, err
+	}
+	rest := s.bounds
+	if len(s.at.After) > 0 {
+		_, last, err := key.Decode(s.at.After)
+		if err != nil || len(last) == 0 {
+			return nil, nil, err
+		}
+		rest.Stop, rest.StopInclusive = clone(last), false
+	}
+	if s.o.SortKeys.Type == MatchPrefix { // servers narrow the range by it, and examine no other records
+		rest.Filter = s.o.SortKeys
+	}
+	filtered := len(s.o.SortKeys.Pattern) > 0 && (s.o.SortKeys.Type == MatchAnywhere || s.o.SortKeys.Type == MatchPostfix)
+	if !filtered && !s.o.Expiry {
+		return s.lastRows(rest, MultiGetOptions{MaxCount: s.pageSize(), NoValue: s.o.NoValue})
+	}
+	keys := MultiGetOptions{NoValue: true}
+	if !filtered {
+		keys.MaxCount = s.pageSize()
+	}
+	if _, below, err = s.lastRows(rest, keys); err != nil {
+		return nil, nil, err
+	}
+	if len(below) > 0 {
+		rest.Start, rest.StartExclusive = below, false
+	}
+	rows, more, err := s.scanForLast(rest, s.o)
+	if more {
+		below = rows[0].SortKey
+	}
+	return rows, below, err
+}
+
+// lastRows returns the last records of a range, with results like those of readReverse.
+func (s *Scanner) lastRows(r Range, o MultiGetOptions) (rows []Row, below []byte, err error) {
+	got, err := s.t.multiGetRange(&opOpenScan, s.hashKey, RangeOptions{Range: r, MultiGetOptions: o, Reverse: true}).pinned(s.pin).wait(context.Background())
+	if err != nil {
+		return nil, nil, err
+	}
+	hashKey, more := clone(s.hashKey), !got.Complete
+	for _, record := range got.Records {
+		rows = append(rows, Row{HashKey: hashKey, SortKey: record.SortKey, Value: record.Value})
+	}
+	if more && len(rows) == 0 { // Apache Pegasus stops at its limit even if all records so far had expired
+		rows, more, err = s.scanForLast(r, ScanOptions{NoValue: o.NoValue})
+	}
+	if more {
+		below = clone(rows[0].SortKey)
+	}
+	return rows, below, err
+}
+
+// scanForLast scans a range forwards and keeps a page of its last records. more says that others precede them.
+func (s *Scanner) scanForLast(r Range, o ScanOptions) (rows []Row, more bool, err error) {
+	forward := s.t.Scan(s.hashKey, r, ScanOptions{NoValue: o.NoValue, SortKeys: o.SortKeys, Expiry: o.Expiry})
+	forward.pin = s.pin
+	defer forward.Close()
+	for !s.isClosed() {
+		next, err := forward.NextPage(context.Background())
+		if errors.Is(err, io.EOF) {
+			return rows, more, nil
+		}
+		if err != nil {
+			return nil, false, err
+		}
+		if rows = append(rows, next...); len(rows) > s.pageSize() {
+			rows, more = slices.Delete(rows, 0, len(rows)-s.pageSize()), true
+		}
+	}
+	return nil, false, ErrScannerClosed
+}
+
+func (s *Scanner) isClosed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closed
+}
