@@ -155,7 +155,8 @@ func (b *Bins) info(ctx context.Context, op, command string, write bool) (answer
 }
 
 // one sends a request that has a single reply; it is the binCall used outside transactions. An
-// error code from the server is returned along with the reply and leaves the connection open.
+// error code from the server is returned along with the reply. It leaves the connection open, unless
+// the server has not reached a leader: it may be cut off, so the next call chooses a server anew.
 func (b *Bins) one(ctx context.Context, op string, m aerospike.Message) (answer aerospike.Message, err error) {
 	write, timeout := m.Info2 != 0, b.timeouts.Read
 	if write {
@@ -170,6 +171,9 @@ func (b *Bins) one(ctx context.Context, op string, m aerospike.Message) (answer 
 	})
 	if err != nil {
 		return aerospike.Message{}, err
+	}
+	if answer.Result == aerospike.Timeout || answer.Result == aerospike.Unavailable {
+		b.hangUp()
 	}
 	return answer, b.refusal(op, answer.Result, write)
 }
