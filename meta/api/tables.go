@@ -128,26 +128,27 @@ func (s *Service) DoublePartitions(ctx context.Context, name string, count int32
 }
 
 // SetReplicaCount changes the desired number of replicas per shard. It does not wait for the
-// reconciler to adjust the shards; the table carries catalog.CountEnv until that is done.
+// reconciler to adjust the shards; the table carries catalog.CountEnv until that is done. A change that
+// is under way is replaced, so one that cannot be completed can be taken back.
 func (s *Service) SetReplicaCount(ctx context.Context, state *catalog.State, t *catalog.Table, count int32) error {
-	if int(count) > len(s.candidates(state)) && count > t.ReplicaCount {
+	changing := t.Envs[catalog.CountEnv] != ""
+	kept := changing && slices.ContainsFunc(t.Shards, func(p catalog.Shard) bool { return len(p.Replicas) >= int(count) })
+	if int(count) > len(s.candidates(state)) && count > t.ReplicaCount && !kept {
 		return fault.Errorf(fault.TooFewNodes, "there are fewer nodes alive than that")
 	}
-	_, err := s.changeTable(ctx, t.Name, t.ID, &catalog.SetReplicaCount{Name: t.Name, Count: count})
-	if fault.Of(err) == fault.Disabled && t.Envs[catalog.CountEnv] != "" {
-		return s.countIsChanging(state, t)
+	set := &catalog.SetReplicaCount{Name: t.Name, Count: count}
+	_, err := s.changeTable(ctx, t.Name, t.ID, set)
+	if !changing || fault.Of(err) != fault.Disabled {
+		return err
 	}
+	if count == t.ReplicaCount {
+		return nil
+	}
+	// The catalog has no other objection. The reconciler goes by the count alone, so nothing is lost if
+	// only the first of these two commands commits.
+	if err := s.apply(ctx, &catalog.ReplicaCountDone{TableID: t.ID}); err != nil && fault.Of(err) != fault.WrongState {
+		return err
+	}
+	_, err = s.changeTable(ctx, t.Name, t.ID, set)
 	return err
-}
-
-// countIsChanging refuses a second change of the replica count, and says what the first one waits for.
-func (s *Service) countIsChanging(state *catalog.State, t *catalog.Table) error {
-	text := fmt.Sprintf("the replica count of %q is being changed already, and cannot be changed again until it is %d in every shard", t.Name, t.ReplicaCount)
-	troubles, _ := s.Troubles(state) // a new leader does not know them yet
-	for _, trouble := range troubles {
-		if trouble.TableID == t.ID {
-			return fault.Errorf(fault.Disabled, "%s; %s.%d: %s", text, t.Name, trouble.Shard, trouble.Text)
-		}
-	}
-	return fault.Errorf(fault.Disabled, "%s", text)
 }

@@ -223,7 +223,7 @@ func (c *SetReplicaCount) apply(s *State) Result {
 }
 
 // ReplicaCountDone removes CountEnv, which allows the next change of the count. The proposer has
-// checked that all shards have followed; the command does not check it again.
+// checked that all shards have followed, or is about to set another count.
 type ReplicaCountDone struct{ TableID int32 }
 
 func (c *ReplicaCountDone) fields(f *codec) { f.values(&c.TableID) }
