@@ -87,6 +87,7 @@ type Server struct {
 	rollback *rollbackCheck
 	// refusal is set by stepOut, and read by Ready on other goroutines.
 	refusal  atomic.Pointer[error] // why this server is out of the group, though nobody removed it
+	behind   atomic.Pointer[error] // set from the start until catchUp has finished
 	listener net.Listener
 	tracker  *track.Tracker
 	stores   store.Options
@@ -297,6 +298,8 @@ func (s *Server) startLoop(deps Deps) context.Context {
 		Log:   deps.Log.WithField("component", "reconcile"), Now: time.Now, Wall: s.clock.Now,
 	})
 	s.loop.Go(func() { loop.Run(ctx) })
+	s.behind.Store(new(errors.New("the leading meta server has not said yet how far it is")))
+	s.loop.Go(func() { s.catchUp(ctx) })
 	s.loop.Go(func() { s.keepMembers(ctx) })
 	s.loop.Go(func() { s.compareClocks(ctx) })
 	s.loop.Go(func() { s.announce(ctx) })
@@ -372,8 +375,8 @@ func (s *Server) http(deps Deps) *obs.HTTP {
 // Addr is the address that clients are told to dial.
 func (s *Server) Addr() string { return s.cfg.RPCAddress() }
 
-// Ready returns nil if this server can answer requests: it is a member, knows a leader, and can
-// write its log. The checks go from cause to effect, so that a removed server does not merely
+// Ready returns nil if this server can answer requests: it is a member, knows a leader, has
+// caught up with it once, and can write its log. The checks go from cause to effect, so that a removed server does not merely
 // report that there is no leader.
 func (s *Server) Ready() error {
 	if err := s.refusal.Load(); err != nil {
@@ -390,6 +393,9 @@ func (s *Server) Ready() error {
 		return errors.New("no meta server leads: a new group is formed once all of meta.servers have answered")
 	} else if id == 0 {
 		return errors.New("no meta server leads")
+	}
+	if err := s.behind.Load(); err != nil {
+		return *err
 	}
 	return s.raft.LogStuck()
 }

@@ -35,7 +35,9 @@ type Cluster struct {
 	DroppedTables map[int32]string  // names by id
 	NoRepair      string            // the meta level, if it forbids repair
 	Troubles      map[string]string // what each unhealthy shard lacks and waits for, by its name
+	Progress      []Progress        // of the shards that do not commit or have replicas behind; nil = not known
 	Zones         map[string]string // of the nodes that have one, by address
+	HotKeys       map[string]string // by table, the hash key behind its Overload; only Admin.Doctor asks for them
 	MetaLeader    string
 	Imbalance     Imbalance
 	Unreported    string // why the meta servers do not know yet how nodes and shards are
@@ -55,6 +57,8 @@ type Server struct {
 	Idle    string // of a meta server that answers: why it takes no part, as it says itself
 	Release string // of a meta server that answers, such as 0.2.0; that of a node is Node.Version
 	Metrics metrics.Set
+	// Settings are its values by name, such as raft.tick; nil if they are not known.
+	Settings map[string]string
 }
 
 // Node is a replica server. Addr and Alive come from the meta servers, and the rest from the node

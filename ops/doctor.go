@@ -21,6 +21,9 @@ type Finding struct {
 	What     string
 	Evidence string
 	Next     string // the commands of the shell to go on with, or what to do
+	// HashKey is the key that causes it, escaped, if that is known. It is kept apart from the texts
+	// because keys are often names or tokens, which not every reader may see.
+	HashKey string
 }
 
 // Severity of a finding, the worst first.
@@ -79,11 +82,13 @@ func Findings(before, now *Cluster) []Finding {
 		d.unproven()
 		d.clocks()
 		d.shardClocks()
+		d.overloads()
 		d.metaCalls()
 		d.logSyncs()
 		d.slowNodes("read")
 		d.slowNodes("write")
 		d.lateNodes()
+		d.settings()
 		d.versions()
 		d.engines()
 		d.upgrade()
@@ -92,10 +97,12 @@ func Findings(before, now *Cluster) []Finding {
 	// incomplete and these checks would raise false alarms.
 	if now.Nodes != nil && len(d.refused) == 0 && now.Unreported == "" {
 		d.stuck()
+		d.stalls()
 		d.unserved()
 		d.names()
 		d.shards()
 		d.failed()
+		d.catchingUp()
 		d.lags()
 		d.hot()
 		d.balance()
@@ -113,7 +120,7 @@ type doctor struct {
 }
 
 func (d *doctor) find(s Severity, subject, what, evidence, next string) {
-	d.found = append(d.found, Finding{s, subject, what, evidence, next})
+	d.found = append(d.found, Finding{Severity: s, Subject: subject, What: what, Evidence: evidence, Next: next})
 }
 
 // metas reports meta servers that are down or idle, and a quorum that is lost or at risk. With a
@@ -514,8 +521,12 @@ func (d *doctor) isStuck(r *arion.ReplicaReport) bool {
 	return slices.ContainsFunc(d.now.Stuck, func(s Stuck) bool { return s.Table == r.TableID && s.Shard == r.Shard })
 }
 
-// lags reports shards whose slowest replica is more than lagEntries behind the leader.
+// lags reports shards whose slowest replica is more than lagEntries behind the leader. That is
+// the best that can be said under meta servers that do not tell which replicas have caught up.
 func (d *doctor) lags() {
+	if d.now.Progress != nil {
+		return
+	}
 	sizes := Sizes(d.now.Nodes)
 	for _, t := range d.now.Tables {
 		for _, index := range slices.Sorted(maps.Keys(sizes[t.ID])) {

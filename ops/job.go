@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/backup/plan"
+	"github.com/arionkv/arion/internal/plural"
 )
 
 // Job is one piece of work that the cluster does in the background. There is one of a
@@ -116,7 +117,9 @@ func Drains(text string) (jobs []Job) {
 		var left []string
 		for _, f := range fields {
 			name, value, _ := strings.Cut(f, "=")
-			if n, err := strconv.Atoi(value); err == nil && n > 0 {
+			if n, err := strconv.Atoi(value); err == nil && name == "needed" {
+				left = append(left, plural.Count(n, "shard")+" that cannot spare it yet")
+			} else if err == nil && n > 0 {
 				left = append(left, fmt.Sprintf("%d %s", n, name))
 			}
 		}

@@ -17,6 +17,9 @@ const durations = "arion_replica_request_duration_seconds"
 type Service struct {
 	ReadP99, WriteP99 float64 // seconds; NaN without requests
 	Delayed, Rejected float64 // requests a second, by throttling
+
+	QueueP99   float64            // seconds that requests waited in a queue; NaN if none did
+	Rejections map[string]float64 // requests a second that were answered as busy, by cause
 }
 
 // TableServices returns the Service of each table of now, by name. Only nodes that were scraped in
@@ -28,8 +31,8 @@ func TableServices(before, now *Cluster) map[string]Service {
 	was, is := map[string]metrics.Set{}, map[string]metrics.Set{}
 	for _, n := range now.Nodes {
 		if !earlier[n.Addr].At.IsZero() && !n.Metrics.At.IsZero() {
-			groupByTable(was, earlier[n.Addr], durations+"_bucket", throttled)
-			groupByTable(is, n.Metrics, durations+"_bucket", throttled)
+			groupByTable(was, earlier[n.Addr], durations+"_bucket", throttled, queueTimes+"_bucket", rejections)
+			groupByTable(is, n.Metrics, durations+"_bucket", throttled, queueTimes+"_bucket", rejections)
 		}
 	}
 	all := make(map[string]Service, len(now.Tables))
@@ -38,6 +41,7 @@ func TableServices(before, now *Cluster) map[string]Service {
 		all[t.Name] = Service{
 			ReadP99: quantileOf(0.99, was, is, "read"), WriteP99: quantileOf(0.99, was, is, "write"),
 			Delayed: metrics.Rate(was, is, throttled, "outcome", "delayed"), Rejected: metrics.Rate(was, is, throttled, "outcome", "rejected"),
+			QueueP99: metrics.Quantile(0.99, was, is, queueTimes), Rejections: rejectionRates(was, is),
 		}
 	}
 	return all

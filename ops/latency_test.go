@@ -48,7 +48,8 @@ func TestSlowNode(t *testing.T) {
 	}
 	require.Empty(t, found(100, 90, 60))
 	require.Empty(t, found(0, 0, 0), "no node stands out")
-	require.Equal(t, []Finding{{Warning, "node 2", "its writes are slow", "the median takes up to 128ms, on other nodes up to 2ms", "slow_log"}}, found(100, 90, 10))
+	require.Equal(t, []Finding{{Severity: Warning, Subject: "node 2", What: "its writes are slow",
+		Evidence: "the median takes up to 128ms, on other nodes up to 2ms", Next: "slow_log"}}, found(100, 90, 10))
 }
 
 func TestLateNode(t *testing.T) {

@@ -72,7 +72,8 @@ const notAlive = "it is not alive"
 func (c *Cluster) damage() (stopped []string, degraded []*Table) {
 	for i := range c.Tables {
 		t := &c.Tables[i]
-		stuck := slices.ContainsFunc(c.Stuck, func(s Stuck) bool { return s.Table == t.ID })
+		stuck := slices.ContainsFunc(c.Stuck, func(s Stuck) bool { return s.Table == t.ID }) ||
+			slices.ContainsFunc(c.Progress, func(p Progress) bool { return p.Table == t.ID && p.StalledSec > 0 })
 		switch whole, writable, _ := Health(t.Places); {
 		case stuck || t.PlacesErr != nil || writable < len(t.Places):
 			stopped = append(stopped, t.Name)
@@ -139,9 +140,11 @@ func (c *Cluster) barredNodes() (count int) {
 	return count
 }
 
-// explainedByFailures reports whether the dead or barred nodes and the failed disks can account for all that a shard lacks.
+// explainedByFailures reports whether the dead or barred nodes, the failed disks and the replicas that are
+// catching up can account for all that a shard lacks.
 func (d *doctor) explainedByFailures(table int32, p Placement) bool {
-	return p.Writable() && p.Replicas-len(p.Followers)-1 <= d.now.deadNodes()+d.now.barredNodes()+d.lostToDisks(table, p.Index)
+	missing := p.Replicas - len(p.Followers) - 1 - len(d.now.lagsOf(table, p.Index))
+	return p.Writable() && missing <= d.now.deadNodes()+d.now.barredNodes()+d.lostToDisks(table, p.Index)
 }
 
 // TroubleOf returns what a shard lacks and what its repair waits for. It is empty for a healthy shard,

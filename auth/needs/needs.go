@@ -132,7 +132,7 @@ var commands = map[string]acl.Rights{
 	"event.list": acl.List, "upgrade.status": acl.List, "console.hides-contents": acl.List, "replica.heat": acl.List, "replica.history": acl.List, "replica.history-copy": acl.List,
 	"replica.compactions-waiting": acl.List, "replica.jobs": acl.List,
 	"node.list": acl.List, "node.drain-status": acl.List, "node.refused": acl.List, "repair.status": acl.List, "balance.plan": acl.List,
-	"meta.list": acl.List, "clock.list": acl.List, "shard.list": acl.List,
+	"meta.list": acl.List, "clock.list": acl.List, "shard.list": acl.List, "node.needed": acl.List, "shard.progress": acl.List,
 	// Backups take records to places that the caller names, and bring them back under other names.
 	"backup.create": acl.Control | acl.Read, "backup.restore": acl.Control | acl.Read | acl.Create,
 	"backup.plans": acl.List, "backup.restores": acl.List, "backup.unprotected": acl.List, "access.show": acl.Grant, "access.change": acl.Grant,

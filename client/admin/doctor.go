@@ -3,10 +3,13 @@ package admin
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/arionkv/arion/backup/plan"
@@ -32,17 +35,43 @@ const (
 // ProbeTimeout for a silent meta server and again for a silent node. A meta server that has just begun to
 // lead is given some seconds to learn which nodes are alive.
 func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Snapshot, error) {
+	began := time.Now()
 	before, err := a.snapshotWithMetas(ctx, Detail{Metrics: watch > 0})
 	now := before // all that can be known if the nodes cannot be listed
 	if err == nil && before.Nodes != nil {
-		if err = sleep(ctx, watch); err == nil {
+		// The second snapshot takes as long as the first to reach the nodes, so that time is part of watch.
+		if err = sleep(ctx, max(watch-time.Since(began), watch/4)); err == nil {
 			now, err = a.reportedSnapshot(ctx)
 		}
 	}
 	if err != nil {
 		return nil, nil, err
 	}
+	a.findHotKeys(ctx, now)
 	return ops.Findings(before, now), now, nil
+}
+
+// findHotKeys adds the hash keys that overload their tables to now. Without the right to see keys it
+// adds nothing.
+func (a *Admin) findHotKeys(ctx context.Context, now *Snapshot) {
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	hot := slices.DeleteFunc(ops.Overloads(now), func(o ops.Overload) bool { return o.KeyShare == 0 })
+	keys := inParallel(hot, func(o ops.Overload) string {
+		var hottestFirst []HotKey
+		text, err := a.Command(ctx, o.Node, "replica.hot-keys", fmt.Sprintf("%s.%d", o.Table, o.Shard))
+		if err != nil || json.Unmarshal([]byte(text), &hottestFirst) != nil {
+			return ""
+		}
+		if at := slices.IndexFunc(hottestFirst, func(k HotKey) bool { return k.Kind == o.Kind }); at >= 0 {
+			return hottestFirst[at].HashKey
+		}
+		return ""
+	})
+	now.HotKeys = map[string]string{}
+	for i, o := range hot {
+		now.HotKeys[o.Table] = keys[i]
+	}
 }
 
 // reportedSnapshot is a fullSnapshot that waits until the meta leader can judge nodes and shards, as far as
@@ -82,7 +111,7 @@ func (a *Admin) Overview(ctx context.Context) *Snapshot {
 // fullSnapshot takes one snapshot with everything that ops.Findings examines. The result is never nil,
 // but after an error or without a meta quorum it may describe only the meta servers.
 func (a *Admin) fullSnapshot(ctx context.Context) (*Snapshot, error) {
-	now, err := a.snapshotWithMetas(ctx, Detail{Disks: true, Metrics: true, Shards: true})
+	now, err := a.snapshotWithMetas(ctx, Detail{Disks: true, Metrics: true, Settings: true, Shards: true})
 	if err != nil || now.Nodes == nil {
 		return now, err
 	}
@@ -135,7 +164,7 @@ func (a *Admin) askMetas(ctx context.Context) []*ops.Server {
 			return &ops.Server{Addr: addr, Err: err}
 		}
 		scrape, _ := fetchMetrics(ctx, a.c, addr) // absent is told where it matters
-		return &ops.Server{Addr: addr, Release: releaseOf(info), Metrics: scrape, Idle: a.idle(ctx, addr)}
+		return &ops.Server{Addr: addr, Release: releaseOf(info), Metrics: scrape, Settings: fetchSettings(ctx, a.c, addr), Idle: a.idle(ctx, addr)}
 	})
 }
 
@@ -150,11 +179,32 @@ func releaseOf(info string) string {
 }
 
 // askLeader adds what only the meta leader knows to now. Most failures just leave a field empty,
-// since an older server may not have the command.
+// since an older server may not have the command. The questions are asked at once, because on a busy
+// cluster each may take its time.
 func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
-	if text, err := a.MetaCommand(ctx, "node.refused"); err == nil {
-		now.Refusals = ops.Refusals(text)
-	}
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	calls.Go(func() {
+		if text, err := a.MetaCommand(ctx, "node.refused"); err == nil {
+			now.Refusals = ops.Refusals(text)
+		}
+	})
+	calls.Go(func() { now.Progress, _ = metaJSON[[]ops.Progress](ctx, a, ops.ProgressCommand) })
+	calls.Go(func() { now.Drains, _ = a.Drains(ctx) })
+	calls.Go(func() { now.Backups, _ = a.BackupPlans(ctx) })
+	calls.Go(func() { now.Unprotected, _ = metaJSON[[]plan.Unprotected](ctx, a, "backup.unprotected") })
+	calls.Go(func() {
+		if level, err := a.Level(ctx); err == nil && level < LevelSteady {
+			now.NoRepair = level.String()
+		}
+	})
+	calls.Go(func() {
+		stuck, err := a.Diagnose(ctx)
+		now.StuckErr = err
+		for _, s := range stuck {
+			now.Stuck = append(now.Stuck, ops.Stuck{Table: s.Partition.Table, Shard: ops.ShardOf(now.Shards, s.Partition.Table, s.Partition.Index), Reason: s.Reason})
+		}
+	})
 	// A leader refuses repair.status while it waits for the first reports of the nodes. A refusal
 	// with advice is another matter: Command makes that one for an unknown command.
 	repairs, err := a.Repairs(ctx)
@@ -165,20 +215,9 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	if notYet, ok := errors.AsType[*Refusal](err); ok && notYet.Try == "" {
 		now.Unreported = notYet.Text
 	}
-	now.Drains, _ = a.Drains(ctx)
-	now.Backups, _ = a.BackupPlans(ctx)
-	now.Unprotected, _ = metaJSON[[]plan.Unprotected](ctx, a, "backup.unprotected")
-	if level, err := a.Level(ctx); err == nil && level < LevelSteady {
-		now.NoRepair = level.String()
-	}
 	if now.Unreported == "" && now.LooksUneven() {
 		moves, _ := a.MetaCommand(ctx, "balance.plan")
 		now.Imbalance = ops.ParseImbalance(moves)
-	}
-	stuck, err := a.Diagnose(ctx)
-	now.StuckErr = err
-	for _, s := range stuck {
-		now.Stuck = append(now.Stuck, ops.Stuck{Table: s.Partition.Table, Shard: ops.ShardOf(now.Shards, s.Partition.Table, s.Partition.Index), Reason: s.Reason})
 	}
 }
 

@@ -68,9 +68,9 @@ func (a *Admin) ForgetNode(ctx context.Context, node string) (report string, err
 
 // Drains lists the nodes that are out of service. The state of each job is one of:
 //
-//	moving    leaders or replicas are still leaving
+//	moving    leaders or replicas are still leaving, or a shard cannot spare the relieved node yet
 //	stuck     no other node can take what is left
-//	relieved  it leads nothing, as was asked
+//	relieved  it leads nothing, as was asked, and can be restarted
 //	drained   it holds nothing
 func (a *Admin) Drains(ctx context.Context) ([]Job, error) {
 	text, err := a.MetaCommand(ctx, "node.drain-status")
@@ -105,6 +105,7 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 		if status != said {
 			said = status
 			a.say("%s", strings.TrimSpace(status))
+			a.sayNeed(ctx, node, status)
 		}
 		if err := sleep(ctx, pollInterval); err != nil {
 			return "", err
@@ -112,8 +113,18 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 	}
 }
 
+// sayNeed explains a drain whose status counts shards that cannot spare the node.
+func (a *Admin) sayNeed(ctx context.Context, node, status string) {
+	if !strings.Contains(status, "needed=") {
+		return
+	}
+	if needs, _ := a.shardNeeds(ctx, node); ops.Blocking(needs) != nil { // the wait goes on without a reason, too
+		a.say("%s", ops.Blocking(needs))
+	}
+}
+
 // RestartNode guides the restart of one node, as a step of a rolling restart. It waits until all shards
-// have all their replicas, moves the leaders off the node and calls restart, which restarts the server
+// have all their replicas caught up, moves the leaders off the node and calls restart, which restarts the server
 // or asks a person to. It returns once the node is back and every shard is whole again.
 //
 // The restart is detected by the node's boot counter, which works even if no poll sees the node down.
@@ -143,6 +154,12 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 		err = await("leaders move off "+node, func(now NodeState) bool { return ops.Leaders(now.Replicas) == 0 })
 	}
 	if err == nil {
+		err = a.until(ctx, "waiting until every shard can spare "+node, func(ctx context.Context) bool {
+			status, err := a.MetaCommand(ctx, "node.drain-status", node)
+			return err == nil && !strings.Contains(status, "needed=")
+		})
+	}
+	if err == nil {
 		err = restart()
 	}
 	if err == nil {
@@ -170,7 +187,7 @@ func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err er
 	}, err
 }
 
-// WaitHealthy waits until every shard of every table has all its replicas, for at most half an hour.
+// WaitHealthy waits until every shard of every table has all its replicas caught up, for at most half an hour.
 func (a *Admin) WaitHealthy(ctx context.Context) error {
 	told := false
 	return a.until(ctx, "waiting until every shard is whole", func(ctx context.Context) bool {

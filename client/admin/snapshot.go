@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,6 +24,7 @@ type Snapshot = ops.Cluster
 // Detail is what to ask for beside tables, nodes and their replicas.
 type Detail struct {
 	Disks, Metrics bool // of each node
+	Settings       bool // of each node
 	Shards         bool // where the meta servers see those of each table
 }
 
@@ -120,7 +122,28 @@ func (a *Admin) queryNode(ctx context.Context, listed Node, want Detail) *ops.No
 		n.Metrics, err = fetchMetrics(ctx, a.c, n.Addr)
 		n.Err = cmp.Or(n.Err, err)
 	}
+	if want.Settings {
+		n.Settings = fetchSettings(ctx, a.c, n.Addr)
+	}
 	return n
+}
+
+// fetchSettings returns the settings of a server by name, or nil if it does not tell them.
+func fetchSettings(ctx context.Context, c *client.Client, addr string) map[string]string {
+	resp, err := c.HTTPGet(ctx, addr, "/configs")
+	if err != nil {
+		return nil
+	}
+	defer resp.Body.Close()
+	var rows map[string]struct{ Value string }
+	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, maxMetrics)).Decode(&rows) != nil {
+		return nil
+	}
+	settings := make(map[string]string, len(rows))
+	for name, row := range rows {
+		settings[name] = row.Value
+	}
+	return settings
 }
 
 // maxMetrics bounds what a server may send: a large node has some ten thousand lines.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	wire "github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/key"
@@ -290,8 +291,12 @@ func (a *Admin) QueryTable(ctx context.Context, name string) (Routing, error) {
 		if p.Pid != nil {
 			out.Index = int(p.Pid.PartitionIndex)
 		}
-		for _, f := range p.Secondaries {
-			out.Followers = append(out.Followers, f.String())
+		for i, f := range p.Secondaries {
+			var named *base.HostPort
+			if i < len(p.HpSecondaries) {
+				named = p.HpSecondaries[i]
+			}
+			out.Followers = append(out.Followers, addrOf(f, named))
 		}
 		r.Partitions = append(r.Partitions, out)
 	}

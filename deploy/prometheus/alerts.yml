@@ -27,6 +27,30 @@ groups:
         annotations:
           summary: "{{ $value }} shards neither read nor write"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#shards-have-no-leader
+      - alert: ArionShardNotCommitting
+        expr: >-
+          arion_meta_shard_commit_stall_seconds > 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "Shard {{ $labels.table }}.{{ $labels.shard }} has a leader, but has completed no write for {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-shard-does-not-commit
+      - alert: ArionReplicaCannotCatchUp
+        expr: >-
+          arion_meta_replica_lag_entries{state="stuck"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replica of {{ $labels.table }}.{{ $labels.shard }} on {{ $labels.node }} cannot catch up, and is {{ $value }} log entries behind"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-replica-cannot-catch-up
+      - alert: ArionOverloaded
+        expr: >-
+          sum by (table) (rate(arion_replica_rejected_total{cause=~"overload|deadline"}[1m])) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} requests a second to table {{ $labels.table }} are rejected for lack of capacity"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#the-cluster-is-overloaded
       - alert: ArionSplitStuck
         expr: >-
           arion_meta_splits_stuck > 0

@@ -1288,6 +1288,287 @@ func (p *ReplicaMember) String() string {
 }
 
 // Attributes:
+//   - ReplicaID
+//   - Snapshot
+//   - SentBytes
+//   - TotalBytes
+//   - LeftSec
+//   - Obstacle
+type FollowerLag struct {
+	ReplicaID  int64  `thrift:"replica_id,1" db:"replica_id" json:"replica_id"`
+	Snapshot   bool   `thrift:"snapshot,2" db:"snapshot" json:"snapshot"`
+	SentBytes  int64  `thrift:"sent_bytes,3" db:"sent_bytes" json:"sent_bytes"`
+	TotalBytes int64  `thrift:"total_bytes,4" db:"total_bytes" json:"total_bytes"`
+	LeftSec    int32  `thrift:"left_sec,5" db:"left_sec" json:"left_sec"`
+	Obstacle   string `thrift:"obstacle,6" db:"obstacle" json:"obstacle"`
+}
+
+func NewFollowerLag() *FollowerLag {
+	return &FollowerLag{}
+}
+
+func (p *FollowerLag) Read(ctx context.Context, iprot thrift.TProtocol) error {
+	if _, err := iprot.ReadStructBegin(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
+	}
+
+	for {
+		_, fieldTypeId, fieldId, err := iprot.ReadFieldBegin(ctx)
+		if err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T field %d read error: ", p, fieldId), err)
+		}
+		if fieldTypeId == thrift.STOP {
+			break
+		}
+		switch fieldId {
+		case 1:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 2:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 3:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField3(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 4:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField4(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 5:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField5(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 6:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField6(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		default:
+			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+				return err
+			}
+		}
+		if err := iprot.ReadFieldEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := iprot.ReadStructEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read struct end error: ", p), err)
+	}
+	return nil
+}
+
+func (p *FollowerLag) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 1: ", err)
+	} else {
+		p.ReplicaID = v
+	}
+	return nil
+}
+
+func (p *FollowerLag) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 2: ", err)
+	} else {
+		p.Snapshot = v
+	}
+	return nil
+}
+
+func (p *FollowerLag) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 3: ", err)
+	} else {
+		p.SentBytes = v
+	}
+	return nil
+}
+
+func (p *FollowerLag) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 4: ", err)
+	} else {
+		p.TotalBytes = v
+	}
+	return nil
+}
+
+func (p *FollowerLag) ReadField5(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 5: ", err)
+	} else {
+		p.LeftSec = v
+	}
+	return nil
+}
+
+func (p *FollowerLag) ReadField6(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 6: ", err)
+	} else {
+		p.Obstacle = v
+	}
+	return nil
+}
+
+func (p *FollowerLag) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "follower_lag"); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
+	}
+	if p != nil {
+		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField3(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField4(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField5(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField6(ctx, oprot); err != nil {
+			return err
+		}
+	}
+	if err := oprot.WriteFieldStop(ctx); err != nil {
+		return thrift.PrependError("write field stop error: ", err)
+	}
+	if err := oprot.WriteStructEnd(ctx); err != nil {
+		return thrift.PrependError("write struct stop error: ", err)
+	}
+	return nil
+}
+
+func (p *FollowerLag) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "replica_id", thrift.I64, 1); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:replica_id: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.ReplicaID)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.replica_id (1) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:replica_id: ", p), err)
+	}
+	return err
+}
+
+func (p *FollowerLag) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "snapshot", thrift.BOOL, 2); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:snapshot: ", p), err)
+	}
+	if err := oprot.WriteBool(ctx, bool(p.Snapshot)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.snapshot (2) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 2:snapshot: ", p), err)
+	}
+	return err
+}
+
+func (p *FollowerLag) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "sent_bytes", thrift.I64, 3); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:sent_bytes: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.SentBytes)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.sent_bytes (3) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 3:sent_bytes: ", p), err)
+	}
+	return err
+}
+
+func (p *FollowerLag) writeField4(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "total_bytes", thrift.I64, 4); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 4:total_bytes: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.TotalBytes)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.total_bytes (4) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 4:total_bytes: ", p), err)
+	}
+	return err
+}
+
+func (p *FollowerLag) writeField5(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "left_sec", thrift.I32, 5); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 5:left_sec: ", p), err)
+	}
+	if err := oprot.WriteI32(ctx, int32(p.LeftSec)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.left_sec (5) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 5:left_sec: ", p), err)
+	}
+	return err
+}
+
+func (p *FollowerLag) writeField6(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "obstacle", thrift.STRING, 6); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 6:obstacle: ", p), err)
+	}
+	if err := oprot.WriteString(ctx, string(p.Obstacle)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.obstacle (6) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 6:obstacle: ", p), err)
+	}
+	return err
+}
+
+func (p *FollowerLag) String() string {
+	if p == nil {
+		return "<nil>"
+	}
+	return fmt.Sprintf("FollowerLag(%+v)", *p)
+}
+
+// Attributes:
 //   - TableID
 //   - Shard
 //   - ReplicaID
@@ -1316,6 +1597,8 @@ func (p *ReplicaMember) String() string {
 //   - BusySlot
 //   - EstimatedRecords
 //   - StuckIndex
+//   - StalledSec
+//   - Lagging
 type ReplicaReport struct {
 	TableID          int32            `thrift:"table_id,1" db:"table_id" json:"table_id"`
 	Shard            int32            `thrift:"shard,2" db:"shard" json:"shard"`
@@ -1345,12 +1628,18 @@ type ReplicaReport struct {
 	WritesPerSec     int32            `thrift:"writes_per_sec,26" db:"writes_per_sec" json:"writes_per_sec"`
 	BusySlot         int32            `thrift:"busy_slot,27" db:"busy_slot" json:"busy_slot"`
 	EstimatedRecords int64            `thrift:"estimated_records,28" db:"estimated_records" json:"estimated_records"`
+	StalledSec       int32            `thrift:"stalled_sec,29" db:"stalled_sec" json:"stalled_sec"`
+	Lagging          []*FollowerLag   `thrift:"lagging,30" db:"lagging" json:"lagging,omitempty"`
 }
 
 func NewReplicaReport() *ReplicaReport {
 	return &ReplicaReport{
 		CompactionState: 0,
 	}
+}
+
+func (p *ReplicaReport) GetTerm() int64 {
+	return p.Term
 }
 
 func (p *ReplicaReport) GetError() string {
@@ -1371,6 +1660,14 @@ func (p *ReplicaReport) IsSetCompactedUnixSec() bool {
 
 func (p *ReplicaReport) IsSetEstimatedRecords() bool {
 	return true
+}
+
+func (p *ReplicaReport) IsSetStalledSec() bool {
+	return true
+}
+
+func (p *ReplicaReport) IsSetLagging() bool {
+	return p.Lagging != nil
 }
 
 func (p *ReplicaReport) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -1667,6 +1964,26 @@ func (p *ReplicaReport) Read(ctx context.Context, iprot thrift.TProtocol) error 
 					return err
 				}
 			}
+		case 29:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField29(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 30:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField30(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -1947,6 +2264,35 @@ func (p *ReplicaReport) ReadField24(ctx context.Context, iprot thrift.TProtocol)
 	return nil
 }
 
+func (p *ReplicaReport) ReadField29(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 29: ", err)
+	} else {
+		p.StalledSec = v
+	}
+	return nil
+}
+
+func (p *ReplicaReport) ReadField30(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]*FollowerLag, 0, thrift.PreallocSize(size))
+	p.Lagging = tSlice
+	for i := 0; i < size; i++ {
+		_elem1 := &FollowerLag{}
+		if err := _elem1.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem1), err)
+		}
+		p.Lagging = append(p.Lagging, _elem1)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
 func (p *ReplicaReport) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "replica_report"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -2034,6 +2380,12 @@ func (p *ReplicaReport) Write(ctx context.Context, oprot thrift.TProtocol) error
 			return err
 		}
 		if err := p.writeField28(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField29(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField30(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -2424,6 +2776,44 @@ func (p *ReplicaReport) writeField28(ctx context.Context, oprot thrift.TProtocol
 	return err
 }
 
+func (p *ReplicaReport) writeField29(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetStalledSec() {
+		if err := oprot.WriteFieldBegin(ctx, "stalled_sec", thrift.I32, 29); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 29:stalled_sec: ", p), err)
+		}
+		if err := oprot.WriteI32(ctx, int32(p.StalledSec)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.stalled_sec (29) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 29:stalled_sec: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *ReplicaReport) writeField30(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetLagging() {
+		if err := oprot.WriteFieldBegin(ctx, "lagging", thrift.LIST, 30); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 30:lagging: ", p), err)
+		}
+		if err := oprot.WriteListBegin(ctx, thrift.STRUCT, len(p.Lagging)); err != nil {
+			return thrift.PrependError("error writing list begin: ", err)
+		}
+		for _, v := range p.Lagging {
+			if err := v.Write(ctx, oprot); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T error writing struct: ", v), err)
+			}
+		}
+		if err := oprot.WriteListEnd(ctx); err != nil {
+			return thrift.PrependError("error writing list end: ", err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 30:lagging: ", p), err)
+		}
+	}
+	return err
+}
+
 func (p *ReplicaReport) String() string {
 	if p == nil {
 		return "<nil>"
@@ -2773,19 +3163,19 @@ func (p *TableConfig) ReadField5(ctx context.Context, iprot thrift.TProtocol) er
 	tMap := make(map[string]string, thrift.PreallocSize(size))
 	p.Envs = tMap
 	for i := 0; i < size; i++ {
-		var _key2 string
+		var _key4 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_key2 = v
+			_key4 = v
 		}
-		var _val3 string
+		var _val5 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_val3 = v
+			_val5 = v
 		}
-		p.Envs[_key2] = _val3
+		p.Envs[_key4] = _val5
 	}
 	if err := iprot.ReadMapEnd(ctx); err != nil {
 		return thrift.PrependError("error reading map end: ", err)
@@ -2819,11 +3209,11 @@ func (p *TableConfig) ReadField8(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*TableRoute, 0, thrift.PreallocSize(size))
 	p.Routes = tSlice
 	for i := 0; i < size; i++ {
-		_elem4 := &TableRoute{}
-		if err := _elem4.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem4), err)
+		_elem6 := &TableRoute{}
+		if err := _elem6.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem6), err)
 		}
-		p.Routes = append(p.Routes, _elem4)
+		p.Routes = append(p.Routes, _elem6)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -3565,11 +3955,11 @@ func (p *ReplicaAssignment) ReadField4(ctx context.Context, iprot thrift.TProtoc
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.InitialMembers = tSlice
 	for i := 0; i < size; i++ {
-		_elem7 := &ReplicaMember{}
-		if err := _elem7.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem7), err)
+		_elem9 := &ReplicaMember{}
+		if err := _elem9.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem9), err)
 		}
-		p.InitialMembers = append(p.InitialMembers, _elem7)
+		p.InitialMembers = append(p.InitialMembers, _elem9)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -3701,13 +4091,13 @@ func (p *ReplicaAssignment) ReadField15(ctx context.Context, iprot thrift.TProto
 	tSlice := make([]int64, 0, thrift.PreallocSize(size))
 	p.SkipEntries = tSlice
 	for i := 0; i < size; i++ {
-		var _elem8 int64
+		var _elem10 int64
 		if v, err := iprot.ReadI64(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem8 = v
+			_elem10 = v
 		}
-		p.SkipEntries = append(p.SkipEntries, _elem8)
+		p.SkipEntries = append(p.SkipEntries, _elem10)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -4937,6 +5327,176 @@ func (p *ClockResponse) String() string {
 }
 
 // Attributes:
+//   - UnixMs
+//   - Warning
+//   - Text
+type NodeEvent struct {
+	UnixMs  int64  `thrift:"unix_ms,1" db:"unix_ms" json:"unix_ms"`
+	Warning bool   `thrift:"warning,2" db:"warning" json:"warning"`
+	Text    string `thrift:"text,3" db:"text" json:"text"`
+}
+
+func NewNodeEvent() *NodeEvent {
+	return &NodeEvent{}
+}
+
+func (p *NodeEvent) Read(ctx context.Context, iprot thrift.TProtocol) error {
+	if _, err := iprot.ReadStructBegin(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
+	}
+
+	for {
+		_, fieldTypeId, fieldId, err := iprot.ReadFieldBegin(ctx)
+		if err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T field %d read error: ", p, fieldId), err)
+		}
+		if fieldTypeId == thrift.STOP {
+			break
+		}
+		switch fieldId {
+		case 1:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 2:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 3:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField3(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		default:
+			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+				return err
+			}
+		}
+		if err := iprot.ReadFieldEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := iprot.ReadStructEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read struct end error: ", p), err)
+	}
+	return nil
+}
+
+func (p *NodeEvent) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 1: ", err)
+	} else {
+		p.UnixMs = v
+	}
+	return nil
+}
+
+func (p *NodeEvent) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 2: ", err)
+	} else {
+		p.Warning = v
+	}
+	return nil
+}
+
+func (p *NodeEvent) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 3: ", err)
+	} else {
+		p.Text = v
+	}
+	return nil
+}
+
+func (p *NodeEvent) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "node_event"); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
+	}
+	if p != nil {
+		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField3(ctx, oprot); err != nil {
+			return err
+		}
+	}
+	if err := oprot.WriteFieldStop(ctx); err != nil {
+		return thrift.PrependError("write field stop error: ", err)
+	}
+	if err := oprot.WriteStructEnd(ctx); err != nil {
+		return thrift.PrependError("write struct stop error: ", err)
+	}
+	return nil
+}
+
+func (p *NodeEvent) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "unix_ms", thrift.I64, 1); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:unix_ms: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.UnixMs)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.unix_ms (1) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:unix_ms: ", p), err)
+	}
+	return err
+}
+
+func (p *NodeEvent) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "warning", thrift.BOOL, 2); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:warning: ", p), err)
+	}
+	if err := oprot.WriteBool(ctx, bool(p.Warning)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.warning (2) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 2:warning: ", p), err)
+	}
+	return err
+}
+
+func (p *NodeEvent) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "text", thrift.STRING, 3); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:text: ", p), err)
+	}
+	if err := oprot.WriteString(ctx, string(p.Text)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.text (3) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 3:text: ", p), err)
+	}
+	return err
+}
+
+func (p *NodeEvent) String() string {
+	if p == nil {
+		return "<nil>"
+	}
+	return fmt.Sprintf("NodeEvent(%+v)", *p)
+}
+
+// Attributes:
 //   - Node
 //   - KnownVersion
 //   - Replicas
@@ -4949,6 +5509,8 @@ func (p *ClockResponse) String() string {
 //   - CatalogCopy
 //   - ReportID
 //   - SinceReport
+//   - Starting
+//   - Events
 type SyncRequest struct {
 	Node         *NodeEndpoint    `thrift:"node,1" db:"node" json:"node"`
 	KnownVersion int64            `thrift:"known_version,2" db:"known_version" json:"known_version"`
@@ -4964,6 +5526,8 @@ type SyncRequest struct {
 	CatalogCopy int64         `thrift:"catalog_copy,21" db:"catalog_copy" json:"catalog_copy"`
 	ReportID    int64         `thrift:"report_id,22" db:"report_id" json:"report_id"`
 	SinceReport int64         `thrift:"since_report,23" db:"since_report" json:"since_report"`
+	Starting    bool          `thrift:"starting,24" db:"starting" json:"starting"`
+	Events      []*NodeEvent  `thrift:"events,25" db:"events" json:"events,omitempty"`
 }
 
 func NewSyncRequest() *SyncRequest {
@@ -4993,6 +5557,14 @@ func (p *SyncRequest) IsSetObeyed() bool {
 
 func (p *SyncRequest) IsSetClock() bool {
 	return p.Clock != nil
+}
+
+func (p *SyncRequest) IsSetStarting() bool {
+	return true
+}
+
+func (p *SyncRequest) IsSetEvents() bool {
+	return p.Events != nil
 }
 
 func (p *SyncRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -5129,6 +5701,26 @@ func (p *SyncRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
 					return err
 				}
 			}
+		case 24:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField24(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 25:
+			if fieldTypeId == thrift.LIST {
+				if err := p.ReadField25(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -5169,13 +5761,13 @@ func (p *SyncRequest) ReadField3(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*ReplicaReport, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem11 := &ReplicaReport{
+		_elem13 := &ReplicaReport{
 			CompactionState: 0,
 		}
-		if err := _elem11.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem11), err)
+		if err := _elem13.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem13), err)
 		}
-		p.Replicas = append(p.Replicas, _elem11)
+		p.Replicas = append(p.Replicas, _elem13)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -5216,11 +5808,11 @@ func (p *SyncRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*NodeLife, 0, thrift.PreallocSize(size))
 	p.Lives = tSlice
 	for i := 0; i < size; i++ {
-		_elem12 := &NodeLife{}
-		if err := _elem12.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem12), err)
+		_elem14 := &NodeLife{}
+		if err := _elem14.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem14), err)
 		}
-		p.Lives = append(p.Lives, _elem12)
+		p.Lives = append(p.Lives, _elem14)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -5272,6 +5864,35 @@ func (p *SyncRequest) ReadField23(ctx context.Context, iprot thrift.TProtocol) e
 	return nil
 }
 
+func (p *SyncRequest) ReadField24(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 24: ", err)
+	} else {
+		p.Starting = v
+	}
+	return nil
+}
+
+func (p *SyncRequest) ReadField25(ctx context.Context, iprot thrift.TProtocol) error {
+	_, size, err := iprot.ReadListBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading list begin: ", err)
+	}
+	tSlice := make([]*NodeEvent, 0, thrift.PreallocSize(size))
+	p.Events = tSlice
+	for i := 0; i < size; i++ {
+		_elem15 := &NodeEvent{}
+		if err := _elem15.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem15), err)
+		}
+		p.Events = append(p.Events, _elem15)
+	}
+	if err := iprot.ReadListEnd(ctx); err != nil {
+		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
 func (p *SyncRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "sync_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -5311,6 +5932,12 @@ func (p *SyncRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 			return err
 		}
 		if err := p.writeField23(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField24(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField25(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -5495,6 +6122,44 @@ func (p *SyncRequest) writeField23(ctx context.Context, oprot thrift.TProtocol) 
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 23:since_report: ", p), err)
+	}
+	return err
+}
+
+func (p *SyncRequest) writeField24(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetStarting() {
+		if err := oprot.WriteFieldBegin(ctx, "starting", thrift.BOOL, 24); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 24:starting: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(p.Starting)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.starting (24) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 24:starting: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *SyncRequest) writeField25(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetEvents() {
+		if err := oprot.WriteFieldBegin(ctx, "events", thrift.LIST, 25); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 25:events: ", p), err)
+		}
+		if err := oprot.WriteListBegin(ctx, thrift.STRUCT, len(p.Events)); err != nil {
+			return thrift.PrependError("error writing list begin: ", err)
+		}
+		for _, v := range p.Events {
+			if err := v.Write(ctx, oprot); err != nil {
+				return thrift.PrependError(fmt.Sprintf("%T error writing struct: ", v), err)
+			}
+		}
+		if err := oprot.WriteListEnd(ctx); err != nil {
+			return thrift.PrependError("error writing list end: ", err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 25:events: ", p), err)
+		}
 	}
 	return err
 }
@@ -5703,6 +6368,7 @@ func (p *AuditedTable) String() string {
 //   - Modules
 //   - Audited
 //   - Metas
+//   - CatchingUp
 type SyncResponse struct {
 	Err           *base.ErrorCode      `thrift:"err,1" db:"err" json:"err"`
 	LeaderAddress string               `thrift:"leader_address,2" db:"leader_address" json:"leader_address"`
@@ -5726,9 +6392,10 @@ type SyncResponse struct {
 	// unused fields # 24 to 26
 	ReleaseLevel int32 `thrift:"release_level,27" db:"release_level" json:"release_level"`
 	// unused fields # 28 to 29
-	Modules map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
-	Audited []*AuditedTable   `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
-	Metas   []string          `thrift:"metas,32" db:"metas" json:"metas,omitempty"`
+	Modules    map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
+	Audited    []*AuditedTable   `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
+	Metas      []string          `thrift:"metas,32" db:"metas" json:"metas,omitempty"`
+	CatchingUp string            `thrift:"catching_up,33" db:"catching_up" json:"catching_up"`
 }
 
 func NewSyncResponse() *SyncResponse {
@@ -5782,6 +6449,10 @@ func (p *SyncResponse) IsSetAudited() bool {
 
 func (p *SyncResponse) IsSetMetas() bool {
 	return p.Metas != nil
+}
+
+func (p *SyncResponse) IsSetCatchingUp() bool {
+	return true
 }
 
 func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -6018,6 +6689,16 @@ func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 					return err
 				}
 			}
+		case 33:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField33(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -6076,11 +6757,11 @@ func (p *SyncResponse) ReadField5(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]*TableConfig, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem15 := &TableConfig{}
-		if err := _elem15.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem15), err)
+		_elem19 := &TableConfig{}
+		if err := _elem19.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem19), err)
 		}
-		p.Tables = append(p.Tables, _elem15)
+		p.Tables = append(p.Tables, _elem19)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6096,11 +6777,11 @@ func (p *SyncResponse) ReadField6(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]*ReplicaAssignment, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem16 := &ReplicaAssignment{}
-		if err := _elem16.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem16), err)
+		_elem20 := &ReplicaAssignment{}
+		if err := _elem20.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem20), err)
 		}
-		p.Replicas = append(p.Replicas, _elem16)
+		p.Replicas = append(p.Replicas, _elem20)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6116,11 +6797,11 @@ func (p *SyncResponse) ReadField7(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]*NodeEndpoint, 0, thrift.PreallocSize(size))
 	p.Nodes = tSlice
 	for i := 0; i < size; i++ {
-		_elem17 := &NodeEndpoint{}
-		if err := _elem17.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem17), err)
+		_elem21 := &NodeEndpoint{}
+		if err := _elem21.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem21), err)
 		}
-		p.Nodes = append(p.Nodes, _elem17)
+		p.Nodes = append(p.Nodes, _elem21)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6161,11 +6842,11 @@ func (p *SyncResponse) ReadField11(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*ReplicaRef, 0, thrift.PreallocSize(size))
 	p.Gone = tSlice
 	for i := 0; i < size; i++ {
-		_elem18 := &ReplicaRef{}
-		if err := _elem18.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem18), err)
+		_elem22 := &ReplicaRef{}
+		if err := _elem22.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem22), err)
 		}
-		p.Gone = append(p.Gone, _elem18)
+		p.Gone = append(p.Gone, _elem22)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6199,13 +6880,13 @@ func (p *SyncResponse) ReadField14(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]int32, 0, thrift.PreallocSize(size))
 	p.Demanded = tSlice
 	for i := 0; i < size; i++ {
-		var _elem19 int32
+		var _elem23 int32
 		if v, err := iprot.ReadI32(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem19 = v
+			_elem23 = v
 		}
-		p.Demanded = append(p.Demanded, _elem19)
+		p.Demanded = append(p.Demanded, _elem23)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6265,19 +6946,19 @@ func (p *SyncResponse) ReadField30(ctx context.Context, iprot thrift.TProtocol) 
 	tMap := make(map[string]string, thrift.PreallocSize(size))
 	p.Modules = tMap
 	for i := 0; i < size; i++ {
-		var _key20 string
+		var _key24 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_key20 = v
+			_key24 = v
 		}
-		var _val21 string
+		var _val25 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_val21 = v
+			_val25 = v
 		}
-		p.Modules[_key20] = _val21
+		p.Modules[_key24] = _val25
 	}
 	if err := iprot.ReadMapEnd(ctx); err != nil {
 		return thrift.PrependError("error reading map end: ", err)
@@ -6293,11 +6974,11 @@ func (p *SyncResponse) ReadField31(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*AuditedTable, 0, thrift.PreallocSize(size))
 	p.Audited = tSlice
 	for i := 0; i < size; i++ {
-		_elem22 := &AuditedTable{}
-		if err := _elem22.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem22), err)
+		_elem26 := &AuditedTable{}
+		if err := _elem26.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem26), err)
 		}
-		p.Audited = append(p.Audited, _elem22)
+		p.Audited = append(p.Audited, _elem26)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6313,16 +6994,25 @@ func (p *SyncResponse) ReadField32(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		var _elem23 string
+		var _elem27 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem23 = v
+			_elem27 = v
 		}
-		p.Metas = append(p.Metas, _elem23)
+		p.Metas = append(p.Metas, _elem27)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
+	}
+	return nil
+}
+
+func (p *SyncResponse) ReadField33(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadString(ctx); err != nil {
+		return thrift.PrependError("error reading field 33: ", err)
+	} else {
+		p.CatchingUp = v
 	}
 	return nil
 }
@@ -6396,6 +7086,9 @@ func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField32(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField33(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -6768,6 +7461,21 @@ func (p *SyncResponse) writeField32(ctx context.Context, oprot thrift.TProtocol)
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 32:metas: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *SyncResponse) writeField33(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetCatchingUp() {
+		if err := oprot.WriteFieldBegin(ctx, "catching_up", thrift.STRING, 33); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 33:catching_up: ", p), err)
+		}
+		if err := oprot.WriteString(ctx, string(p.CatchingUp)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.catching_up (33) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 33:catching_up: ", p), err)
 		}
 	}
 	return err
@@ -7357,13 +8065,13 @@ func (p *PokeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		var _elem32 string
+		var _elem36 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem32 = v
+			_elem36 = v
 		}
-		p.Metas = append(p.Metas, _elem32)
+		p.Metas = append(p.Metas, _elem36)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7791,13 +8499,13 @@ func (p *StatusResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol)
 	tSlice := make([]*ReplicaReport, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem34 := &ReplicaReport{
+		_elem38 := &ReplicaReport{
 			CompactionState: 0,
 		}
-		if err := _elem34.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem34), err)
+		if err := _elem38.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem38), err)
 		}
-		p.Replicas = append(p.Replicas, _elem34)
+		p.Replicas = append(p.Replicas, _elem38)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8303,11 +9011,11 @@ func (p *MetaListResponse) ReadField2(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*MetaMember, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		_elem36 := &MetaMember{}
-		if err := _elem36.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem36), err)
+		_elem40 := &MetaMember{}
+		if err := _elem40.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem40), err)
 		}
-		p.Metas = append(p.Metas, _elem36)
+		p.Metas = append(p.Metas, _elem40)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8434,13 +9142,13 @@ func (p *MetasRequest) ReadField1(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]int32, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		var _elem38 int32
+		var _elem42 int32
 		if v, err := iprot.ReadI32(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem38 = v
+			_elem42 = v
 		}
-		p.Tables = append(p.Tables, _elem38)
+		p.Tables = append(p.Tables, _elem42)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8884,13 +9592,13 @@ func (p *MetasResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		var _elem40 string
+		var _elem44 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem40 = v
+			_elem44 = v
 		}
-		p.Metas = append(p.Metas, _elem40)
+		p.Metas = append(p.Metas, _elem44)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8906,13 +9614,13 @@ func (p *MetasResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Servers = tSlice
 	for i := 0; i < size; i++ {
-		var _elem41 string
+		var _elem45 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem41 = v
+			_elem45 = v
 		}
-		p.Servers = append(p.Servers, _elem41)
+		p.Servers = append(p.Servers, _elem45)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8928,11 +9636,11 @@ func (p *MetasResponse) ReadField5(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*TableName, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem42 := &TableName{}
-		if err := _elem42.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem42), err)
+		_elem46 := &TableName{}
+		if err := _elem46.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem46), err)
 		}
-		p.Tables = append(p.Tables, _elem42)
+		p.Tables = append(p.Tables, _elem46)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9171,11 +9879,11 @@ func (p *MetaLifeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol
 	tSlice := make([]*NodeLife, 0, thrift.PreallocSize(size))
 	p.Lives = tSlice
 	for i := 0; i < size; i++ {
-		_elem46 := &NodeLife{}
-		if err := _elem46.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem46), err)
+		_elem50 := &NodeLife{}
+		if err := _elem50.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem50), err)
 		}
-		p.Lives = append(p.Lives, _elem46)
+		p.Lives = append(p.Lives, _elem50)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9647,11 +10355,11 @@ func (p *HeldReplica) ReadField7(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.Members = tSlice
 	for i := 0; i < size; i++ {
-		_elem48 := &ReplicaMember{}
-		if err := _elem48.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem48), err)
+		_elem52 := &ReplicaMember{}
+		if err := _elem52.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem52), err)
 		}
-		p.Members = append(p.Members, _elem48)
+		p.Members = append(p.Members, _elem52)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9676,13 +10384,13 @@ func (p *HeldReplica) ReadField9(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]int64, 0, thrift.PreallocSize(size))
 	p.Removed = tSlice
 	for i := 0; i < size; i++ {
-		var _elem49 int64
+		var _elem53 int64
 		if v, err := iprot.ReadI64(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem49 = v
+			_elem53 = v
 		}
-		p.Removed = append(p.Removed, _elem49)
+		p.Removed = append(p.Removed, _elem53)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10147,11 +10855,11 @@ func (p *HoldingsResponse) ReadField5(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*TableConfig, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem52 := &TableConfig{}
-		if err := _elem52.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem52), err)
+		_elem56 := &TableConfig{}
+		if err := _elem56.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem56), err)
 		}
-		p.Tables = append(p.Tables, _elem52)
+		p.Tables = append(p.Tables, _elem56)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10167,11 +10875,11 @@ func (p *HoldingsResponse) ReadField6(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*ReplicaAssignment, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem53 := &ReplicaAssignment{}
-		if err := _elem53.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem53), err)
+		_elem57 := &ReplicaAssignment{}
+		if err := _elem57.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem57), err)
 		}
-		p.Replicas = append(p.Replicas, _elem53)
+		p.Replicas = append(p.Replicas, _elem57)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10187,11 +10895,11 @@ func (p *HoldingsResponse) ReadField7(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*NodeEndpoint, 0, thrift.PreallocSize(size))
 	p.Nodes = tSlice
 	for i := 0; i < size; i++ {
-		_elem54 := &NodeEndpoint{}
-		if err := _elem54.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem54), err)
+		_elem58 := &NodeEndpoint{}
+		if err := _elem58.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem58), err)
 		}
-		p.Nodes = append(p.Nodes, _elem54)
+		p.Nodes = append(p.Nodes, _elem58)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10216,11 +10924,11 @@ func (p *HoldingsResponse) ReadField9(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*HeldReplica, 0, thrift.PreallocSize(size))
 	p.Held = tSlice
 	for i := 0; i < size; i++ {
-		_elem55 := &HeldReplica{}
-		if err := _elem55.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem55), err)
+		_elem59 := &HeldReplica{}
+		if err := _elem59.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem59), err)
 		}
-		p.Held = append(p.Held, _elem55)
+		p.Held = append(p.Held, _elem59)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10448,6 +11156,10 @@ type BackupRequest struct {
 
 func NewBackupRequest() *BackupRequest {
 	return &BackupRequest{}
+}
+
+func (p *BackupRequest) GetIndex() int64 {
+	return p.Index
 }
 
 func (p *BackupRequest) IsSetStep() bool {
@@ -10828,6 +11540,9 @@ func (p *BackupResponse) GetHint() string {
 	return p.Hint
 }
 
+func (p *BackupResponse) GetIndex() int64 {
+	return p.Index
+}
 func (p *BackupResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -11842,11 +12557,11 @@ func (p *TxnResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*VersionedRecord, 0, thrift.PreallocSize(size))
 	p.Got = tSlice
 	for i := 0; i < size; i++ {
-		_elem60 := &VersionedRecord{}
-		if err := _elem60.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem60), err)
+		_elem64 := &VersionedRecord{}
+		if err := _elem64.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem64), err)
 		}
-		p.Got = append(p.Got, _elem60)
+		p.Got = append(p.Got, _elem64)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -12592,6 +13307,9 @@ func (p *ChangesResponse) GetEndSlot() int32 {
 	return p.EndSlot
 }
 
+func (p *ChangesResponse) GetModel() int32 {
+	return p.Model
+}
 func (p *ChangesResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -13828,14 +14546,6 @@ func NewUpdateRequest() *UpdateRequest {
 	return &UpdateRequest{}
 }
 
-var UpdateRequest_AuthorizedAs_DEFAULT string
-
-func (p *UpdateRequest) GetAuthorizedAs() string {
-	if !p.IsSetAuthorizedAs() {
-		return UpdateRequest_AuthorizedAs_DEFAULT
-	}
-	return *p.AuthorizedAs
-}
 func (p *UpdateRequest) IsSetAuthorizedAs() bool {
 	return p.AuthorizedAs != nil
 }
@@ -14130,14 +14840,6 @@ func (p *RangeRequest) GetKeys() [][]byte {
 	return p.Keys
 }
 
-var RangeRequest_AuthorizedAs_DEFAULT string
-
-func (p *RangeRequest) GetAuthorizedAs() string {
-	if !p.IsSetAuthorizedAs() {
-		return RangeRequest_AuthorizedAs_DEFAULT
-	}
-	return *p.AuthorizedAs
-}
 func (p *RangeRequest) IsSetWithin() bool {
 	return p.Within != nil
 }
@@ -14360,13 +15062,13 @@ func (p *RangeRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Within = tSlice
 	for i := 0; i < size; i++ {
-		var _elem62 string
+		var _elem66 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem62 = v
+			_elem66 = v
 		}
-		p.Within = append(p.Within, _elem62)
+		p.Within = append(p.Within, _elem66)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -14382,13 +15084,13 @@ func (p *RangeRequest) ReadField9(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([][]byte, 0, thrift.PreallocSize(size))
 	p.Keys = tSlice
 	for i := 0; i < size; i++ {
-		var _elem63 []byte
+		var _elem67 []byte
 		if v, err := iprot.ReadBinary(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem63 = v
+			_elem67 = v
 		}
-		p.Keys = append(p.Keys, _elem63)
+		p.Keys = append(p.Keys, _elem67)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -14911,11 +15613,11 @@ func (p *RangeResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*RangeRow, 0, thrift.PreallocSize(size))
 	p.Rows = tSlice
 	for i := 0; i < size; i++ {
-		_elem66 := &RangeRow{}
-		if err := _elem66.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem66), err)
+		_elem70 := &RangeRow{}
+		if err := _elem70.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem70), err)
 		}
-		p.Rows = append(p.Rows, _elem66)
+		p.Rows = append(p.Rows, _elem70)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)

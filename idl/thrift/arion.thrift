@@ -72,6 +72,17 @@ enum compaction_state {
   FINISHED = 4,
 }
 
+// A follower that its leader cannot count on: it needs a snapshot, lacks entries that
+// were committed seconds ago, or has not replied for as long.
+struct follower_lag {
+  1: i64 replica_id
+  2: bool snapshot              // it needs one, or takes one
+  3: i64 sent_bytes             // of that
+  4: i64 total_bytes            // 0 = the transfer has not begun
+  5: i32 left_sec               // of the transfer, estimated; 0 = not known
+  6: string obstacle            // why it cannot catch up, for people; "" = it can
+}
+
 // The state of one replica as its node sees it.
 struct replica_report {
   1: i32 table_id
@@ -102,6 +113,8 @@ struct replica_report {
   27: i32 busy_slot             // that halves these writes, 0 = not known
   28: optional i64 estimated_records = 0  // that a read would find; 0 also if the node does not tell
   24: i64 stuck_index           // log entry in front of which it has stopped, since it cannot read it; 0 = none
+  29: optional i32 stalled_sec = 0  // of the leader: how long it has not committed or applied what it has; 0 below some seconds
+  30: optional list<follower_lag> lagging  // from the leader only
 }
 
 // What clients were told of a table. Each time its partition count changes it gets
@@ -188,6 +201,13 @@ struct clock_response {
   2: clock_answer clock
 }
 
+// Something that happened on a node, for the cluster's timeline.
+struct node_event {
+  1: i64 unix_ms
+  2: bool warning
+  3: string text
+}
+
 // RPC_ARION_SYNC, replica server to meta: registers the node, reports its
 // replicas, asks for the state it should be in.
 struct sync_request {
@@ -203,6 +223,8 @@ struct sync_request {
   21: i64 catalog_copy          // index of the copy of the catalog that the node keeps, 0 = none
   22: i64 report_id             // random; names the reports of all replicas as they are now
   23: i64 since_report          // not 0: replicas that serve as in that report are left out; ERR_INCOMPLETE_DATA asks for all
+  24: optional bool starting = false  // the node has not been ready yet, and asks for sync_response.catching_up
+  25: optional list<node_event> events  // repeated until a request is answered with ERR_OK
 }
 
 // A live table that has the setting "audit".
@@ -235,6 +257,7 @@ struct sync_response {
   30: optional map<string, string> modules // sources of user-defined functions, by file name
   31: optional list<audited_table> audited // also those of which the node has nothing
   32: optional list<string> metas // rpc addresses of the present meta servers, also if unchanged
+  33: optional string catching_up = "" // why a node that is starting is not ready, for people; also if unchanged
 }
 
 enum member_op {

@@ -38,38 +38,22 @@ func (s *Service) MoveShard(ctx context.Context, state *catalog.State, t *catalo
 // changeMembers records the first step of a membership change. A move adds the new replica first,
 // and the reconciler retires the old one later.
 func (s *Service) changeMembers(ctx context.Context, state *catalog.State, t *catalog.Table, index int32, m Move) error {
-	switch {
+	switch v := s.Tracker.Shard(t, index); {
 	case state.Settings.Level <= catalog.LevelFreezed:
 		return fault.Errorf(fault.Frozen, "the meta level is %s", state.Settings.Level)
 	case m.To != nil:
 		replaces := cmp.Or(m.From, &catalog.Replica{}).ID
 		return s.apply(ctx, &catalog.AddReplica{TableID: t.ID, Shard: index, NodeID: m.To.ID, Replaces: replaces, Why: catalog.ForOperator})
-	case !majorityWithout(s.Tracker.Shard(t, index), m.From.ID):
+	case !v.Group().CanRemove(m.From.ID):
 		return fault.Errorf(fault.NoMajority, "most of the other replicas are not at work")
 	}
 	return s.apply(ctx, &catalog.RetireReplica{TableID: t.ID, Shard: index, ReplicaID: m.From.ID})
 }
 
-// majorityWithout reports whether a majority of the remaining voters would be working if the replica
-// were removed.
-func majorityWithout(v track.View, replicaID int64) bool {
-	others, working := 0, 0
-	for _, r := range v.Replicas {
-		if r.ID == replicaID || !r.Voting {
-			continue
-		}
-		others++
-		if r.Follows {
-			working++
-		}
-	}
-	return 2*working > others
-}
-
-// successor returns the first settled replica that follows the leader, or the zero Replica.
+// successor returns the first settled replica that has caught up, or the zero Replica.
 func successor(v track.View) catalog.Replica {
 	for _, r := range v.Replicas {
-		if r.Settled() && r.Follows && r.ID != v.Leader.ID {
+		if r.Settled() && r.CaughtUp && r.ID != v.Leader.ID {
 			return r.Replica
 		}
 	}

@@ -93,11 +93,14 @@ func Stuck(n reconcile.NodeStatus) int {
 }
 
 // DrainProgress sums a drain up in one word. It is "stuck" only when nothing that is left on the node
-// can move, so a script may stop waiting at any word but "moving".
+// can move, so a script may stop waiting at any word but "moving". A relieved node is about to be
+// restarted, so it stays "moving" for as long as a shard cannot spare it yet.
 func DrainProgress(n reconcile.NodeStatus) string {
 	switch {
 	case n.State == catalog.NodeActive:
 		return "active"
+	case n.Needed > 0:
+		return "moving"
 	case n.State == catalog.NodeRelieved && n.Leaders == 0:
 		return "relieved"
 	case n.State == catalog.NodeDraining && n.Leaders == 0 && n.Replicas == 0:

@@ -17,7 +17,7 @@ type Shard struct {
 	// Leader is the address of the leader of the newest known term, even if its node is dead, or "".
 	Leader        string
 	LeaderReplica catalog.Replica
-	Followers     []string // of the replicas that serve
+	Followers     []string // of the replicas that have caught up
 	Working       int      // replicas at work, the leader included
 	Term, Applied int64
 	SizeBytes     int64

@@ -10,6 +10,8 @@ import (
 
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/ops"
 )
 
 func nodeList(_ context.Context, r request) (string, error) {
@@ -65,11 +67,31 @@ func drainStatus(_ context.Context, r request) (string, error) {
 	var rows [][]string
 	for _, n := range r.Nodes(r.state) {
 		if only == n.ID || only == 0 && n.State != catalog.NodeActive {
-			rows = append(rows, []string{n.RPCAddress, n.State.String(), fmt.Sprintf("leaders=%d", n.Leaders),
-				fmt.Sprintf("replicas=%d", n.Replicas), fmt.Sprintf("copies=%d", n.Copies), fmt.Sprintf("stuck=%d", api.Stuck(n)), api.DrainProgress(n)})
+			rows = append(rows, drainRow(n))
 		}
 	}
 	return cmp.Or(lines(rows), "no node is being drained"), nil
+}
+
+func drainRow(n reconcile.NodeStatus) []string {
+	counts := fmt.Sprintf("stuck=%d", api.Stuck(n))
+	if n.Needed > 0 {
+		counts += fmt.Sprintf("  needed=%d", n.Needed)
+	}
+	return []string{n.RPCAddress, n.State.String(), fmt.Sprintf("leaders=%d", n.Leaders), fmt.Sprintf("replicas=%d", n.Replicas),
+		fmt.Sprintf("copies=%d", n.Copies), counts, api.DrainProgress(n)}
+}
+
+// nodeNeeded shows the first maxShown needs, which begin with those that a restart has to wait for.
+func nodeNeeded(_ context.Context, r request) (_ string, err error) {
+	var only *catalog.Node
+	if len(r.args) > 0 {
+		if only, err = api.FindNode(r.state, r.args[0]); err != nil {
+			return "", err
+		}
+	}
+	needs, err := r.Needs(r.state, only)
+	return asJSON(append([]ops.Need{}, needs[:min(len(needs), maxShown)]...), err)
 }
 
 // nodeRefused lists the servers whose SYNC is rejected, and those that started with an empty

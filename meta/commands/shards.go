@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/placement"
+	"github.com/arionkv/arion/ops"
 )
 
 // shardList has the shards in the order of their numbers, which after a split is not that of their
@@ -69,6 +70,10 @@ func repairStatus(_ context.Context, r request) (string, error) {
 		rows = append(rows, []string{fmt.Sprintf("%d.%d", t.TableID, t.Shard), t.Text})
 	}
 	return lines(rows), nil
+}
+
+func shardProgress(_ context.Context, r request) (string, error) {
+	return asJSON(append([]ops.Progress{}, r.Progress(r.state)...), nil)
 }
 
 func balancePlan(_ context.Context, r request) (string, error) {

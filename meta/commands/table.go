@@ -2,6 +2,8 @@ package commands
 
 import (
 	"slices"
+
+	"github.com/arionkv/arion/ops"
 )
 
 // named returns the command of that name, or nil.
@@ -19,11 +21,13 @@ var table = []command{
 	{"node.drain", "ADDR [leaders]", "move everything off a node before it goes, or with `leaders` only its leaders before it restarts", 1, 2, nodeDrain},
 	{"node.resume", "ADDR", "take a drained node back into service", 1, 1, nodeResume},
 	{"node.drain-status", "[ADDR]", "how far drains are", 0, unlimited, drainStatus},
+	{ops.NeededCommand, "[ADDR]", "shards that would stop without a node, or without any one, as JSON", 0, 1, nodeNeeded},
 	{"node.refused", "", "replica servers that are turned away or given nothing yet, and why", 0, unlimited, nodeRefused},
 	{"node.replace", "ADDR", "give up the lost disk of a server that started empty, and rebuild what it held", 1, 1, nodeReplace},
 	{"node.forget", "ADDR|ID", "forget a node that is gone for good and holds nothing", 1, 1, nodeForget},
 	{"setting", "[NAME [VALUE|default]]", "show or change cluster settings", 0, 2, clusterSetting},
 	{"repair.status", "", "shards that are not as they should be, and what is done about it", 0, unlimited, repairStatus},
+	{ops.ProgressCommand, "", "shards that do not commit and replicas that have not caught up, as JSON", 0, 0, shardProgress},
 	{"catalog.merge", "[ADDR...] [yes]", "take what replica servers know into the catalog, which has lost it; without an address those that are refused", 0, unlimited, mergeCatalog},
 	{"shard.recover", "all|TABLE|TABLE.SHARD [yes]", "form shards anew that lost their majority for good, from the best replica left; may lose writes", 1, 2, recoverShards},
 	{"partition.recover", "all|TABLE|TABLE.PARTITION [yes]", "deprecated: shard.recover for the shard that stores the partition", 1, 2, recoverPartition},

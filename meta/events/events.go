@@ -17,6 +17,7 @@ import (
 // The kinds of events. The catalog keeps a fixed number of each.
 const (
 	kindNode    = "node"
+	kindDisk    = "disk"
 	kindLeader  = "leader"
 	kindShard   = "shard"
 	kindTable   = "table"

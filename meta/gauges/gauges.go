@@ -3,6 +3,8 @@
 package gauges
 
 import (
+	"strconv"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/arionkv/arion/backup/plan"
@@ -22,6 +24,8 @@ var (
 	shardsDesc    = desc("shards", "Shards of available tables by health, as the leader sees them.", "health")
 	differingDesc = desc("shards_differing", "Shards whose replicas do not hold the same records, as the leader sees them.")
 	unservedDesc  = desc("splits_stuck", "Shards that have given up slots in a split which no other shard serves, as the leader sees them.")
+	stalledDesc   = desc("shard_commit_stall_seconds", "For how long a shard that has a leader has committed no write, as the leader sees it; absent below five seconds.", "table", "shard")
+	laggingDesc   = desc("replica_lag_entries", "Log entries that a replica lacks, for those that have not caught up. The state is catching_up, or stuck if it cannot.", "table", "shard", "node", "state")
 	backupsDesc   = desc("backup_plans", "Plans of backups by state: failed, if the last one has; overdue, if there is no good one as new as planned; else good.", "state")
 	runningDesc   = desc("requests_running", "Requests being worked on.")
 )
@@ -38,9 +42,12 @@ var statusLabels = map[catalog.Status]string{
 	catalog.StatusAvailable: "AVAILABLE", catalog.StatusCreating: "CREATING", catalog.StatusDropped: "DROPPED", catalog.StatusRecalling: "RECALLING",
 }
 
+// lagStates are the values of the label state of laggingDesc, by whether the replica has an obstacle.
+var lagStates = map[bool]string{false: "catching_up", true: "stuck"}
+
 // Describe names the gauges.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{leaderDesc, indexDesc, tablesDesc, nodesDesc, shardsDesc, differingDesc, unservedDesc, backupsDesc, runningDesc} {
+	for _, d := range []*prometheus.Desc{leaderDesc, indexDesc, tablesDesc, nodesDesc, shardsDesc, differingDesc, unservedDesc, stalledDesc, laggingDesc, backupsDesc, runningDesc} {
 		ch <- d
 	}
 }
@@ -82,6 +89,15 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(shardsDesc, health.Dead, "no_leader")
 	gauge(differingDesc, health.Differing)
 	gauge(unservedDesc, c.stuckSplits(state))
+	for _, p := range c.s.Progress(state) {
+		table, shard := state.Table(p.Table).Name, strconv.Itoa(int(p.Shard))
+		if p.StalledSec > 0 {
+			gauge(stalledDesc, int(p.StalledSec), table, shard)
+		}
+		for _, l := range p.Lags {
+			gauge(laggingDesc, int(l.Entries), table, shard, l.Node, lagStates[l.Obstacle != ""])
+		}
+	}
 	for state, n := range c.plans(state) {
 		gauge(backupsDesc, n, state)
 	}

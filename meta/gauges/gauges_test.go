@@ -1,10 +1,13 @@
 package gauges_test
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/backup/plan"
@@ -102,4 +105,23 @@ func TestUnreadablePlanCountsAsFailed(t *testing.T) {
 		plans[m.Label[0].GetValue()] = m.Gauge.GetValue()
 	}
 	require.Equal(t, map[string]float64{"good": 0, "failed": 1, "overdue": 0}, plans)
+}
+
+func TestShardsWithoutProgressAreNamed(t *testing.T) {
+	l := newLeader(t, 3)
+	table := l.Create("a", 1, 2, 3)
+	leader := *l.Tracker.Report(1, table.ID, 0, 1)
+	leader.AppliedIndex, leader.StalledSec, leader.Lagging = 35, 8, []*arion.FollowerLag{{ReplicaID: 2}, {ReplicaID: 3, Obstacle: "slow"}}
+	l.Tracker.Told(1, []*arion.ReplicaReport{&leader})
+	registry := prometheus.NewPedanticRegistry()
+	registry.MustRegister(gauges.New(l.Dispatcher))
+	page := httptest.NewRecorder()
+	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	for _, line := range []string{
+		`arion_meta_shard_commit_stall_seconds{shard="0",table="a"} 8`,
+		`arion_meta_replica_lag_entries{node="10.0.0.2:9001",shard="0",state="catching_up",table="a"} 15`,
+		`arion_meta_replica_lag_entries{node="10.0.0.3:9001",shard="0",state="stuck",table="a"} 5`,
+	} {
+		require.Contains(t, page.Body.String(), line+"\n")
+	}
 }

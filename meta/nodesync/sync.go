@@ -73,11 +73,17 @@ func (s *Server) Sync(ctx context.Context, q *arion.SyncRequest, came time.Time,
 	if partial(q) && !reconcile.Current(state, q) || !s.Tracker.Synced(q) {
 		return syncRefusal(code.IncompleteData)
 	}
+	if err := s.recordEvents(ctx, state, q); err != nil {
+		return s.syncFailure(err)
+	}
 	r := desiredState(state, q)
 	r.Clock = s.Clocks.Answer(q.Node.NodeID, q.Clock, came)
 	r.Gone, r.Demanded = gone(state, held), s.Demanded(q.Replicas, came)
 	if old := s.Predecessor(state, state.Node(q.Node.NodeID)); old != nil {
 		r.Hint = s.tellUnmounted(q.Node, old)
+	}
+	if q.Starting {
+		r.CatchingUp = s.catchingUp(state, q.Node.NodeID)
 	}
 	r.Metas = s.MetaServers()
 	s.copyFor(state, q, r)

@@ -102,11 +102,13 @@ func (p *Plan) balanceLeaders(cluster *clusterState, in Input) {
 }
 
 // forIdleLeaders is the cluster state for evening out the numbers of leaders. Those of busy shards
-// count, but stay where relief has put them: otherwise each rule could undo the other's moves.
+// count, but stay where relief has put them: otherwise each rule could undo the other's moves. So do those
+// that are sending a snapshot.
 func (cluster *clusterState) forIdleLeaders() placement.Picture {
 	out := cluster.forLeaders(cluster.all)
 	for i := range out.Shards {
-		if q := &out.Shards[i]; cluster.knobs.halfBusy(cluster.table(q.Table).shards[q.Index].Writes) {
+		q := &out.Shards[i]
+		if v := &cluster.table(q.Table).shards[q.Index]; cluster.knobs.halfBusy(v.Writes) || v.SendsSnapshot() {
 			q.Nodes = []int64{q.Leader}
 		}
 	}
@@ -160,7 +162,7 @@ func (cluster *clusterState) forLeaders(shards iter.Seq[*shardView]) placement.P
 		if one.Leader = q.Leader.NodeID; one.Pinned {
 			one.Nodes = nil
 			for _, r := range q.Replicas {
-				if r.ID == q.Leader.ID || r.Settled() && r.Follows {
+				if r.ID == q.Leader.ID || r.Settled() && r.CaughtUp {
 					one.Nodes = append(one.Nodes, r.NodeID)
 				}
 			}

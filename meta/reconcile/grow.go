@@ -71,7 +71,7 @@ func relief(cluster *clusterState, k Knobs, mayMove func(*shardView) bool) []pla
 	}
 	for _, q := range candidates {
 		for _, r := range q.Replicas {
-			if to := cluster.nodes[r.NodeID]; r.Follows && to != nil && to.leads() && busy[r.NodeID]+1 < busy[q.Leader.NodeID] {
+			if to := cluster.nodes[r.NodeID]; r.CaughtUp && !q.SendsSnapshot() && to != nil && to.leads() && busy[r.NodeID]+1 < busy[q.Leader.NodeID] {
 				return []placement.Move{{Table: q.table.ID, Index: q.index, From: q.Leader.NodeID, To: r.NodeID}}
 			}
 		}

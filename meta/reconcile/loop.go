@@ -38,7 +38,6 @@ const (
 	askAgain       = 5 * time.Second
 	learnAgain     = 100 * time.Millisecond // gossip may tell of each shard by itself
 	deadFor        = 15 * time.Second       // how long a confirmed death counts; it is confirmed anew meanwhile
-	roundGoal      = 3 * time.Second        // a new replica that made up what it lacked in this time is close enough
 )
 
 // Group is the catalog's raft group as the loop needs it.
@@ -89,8 +88,7 @@ type Loop struct {
 	claims    *calls[struct{}]
 
 	mu    sync.Mutex
-	dead  map[int64]time.Time // nodes that did not answer, and when
-	goals map[replicaID]goal
+	dead  map[int64]time.Time     // nodes that did not answer, and when
 	since map[replicaID]time.Time // replicas that do not open, as seen by this leader
 	told  map[replicaID]bool      // replicas that differ, of one goroutine
 }
@@ -98,12 +96,6 @@ type Loop struct {
 type replicaID struct {
 	shardID
 	replica int64
-}
-
-// goal is what a new replica has to reach: what the leader had applied when the round began.
-type goal struct {
-	applied int64
-	since   time.Time
 }
 
 // creation is what this leader saw of a table in creation.
@@ -122,7 +114,7 @@ func New(o Options) *Loop {
 		pokes: newCalls[int64](pokeAgain), poked: map[int64]uint64{}, moves: newCalls[shardID](moveAgain),
 		shifts: newCalls[shardID](shiftAgain), changes: newCalls[shardID](changeAgain), asks: newCalls[int64](askAgain),
 		learns: newCalls[int64](learnAgain), claims: newCalls[struct{}](0),
-		dead: map[int64]time.Time{}, goals: map[replicaID]goal{}, since: map[replicaID]time.Time{},
+		dead: map[int64]time.Time{}, since: map[replicaID]time.Time{},
 	}
 }
 
@@ -208,9 +200,8 @@ func (l *Loop) input(s *catalog.State, now time.Time) Input {
 		Stalled:       func(id int32) time.Duration { return now.Sub(l.creations[id].moved) },
 		Served:        func(id int32) time.Duration { return now.Sub(l.creations[id].served) },
 		Young:         l.o.Tracker.Young(), Knobs: l.o.Knobs.With(s), Dead: l.confirmedDead(now),
-		CaughtUp: func(q *shardView, r track.Replica) bool { return l.caughtUp(q, r, now) },
-		Broken:   l.brokenSince(now.Add(-l.o.Knobs.With(s).RepairDelay)),
-		Resting:  l.shifts.idle,
+		Broken:  l.brokenSince(now.Add(-l.o.Knobs.With(s).RepairDelay)),
+		Resting: l.shifts.idle,
 		Busy: func(table, shard int32) time.Duration {
 			if since := l.busy[shardID{table, shard}]; !since.IsZero() {
 				return now.Sub(since)

@@ -97,7 +97,7 @@ func (cluster *clusterState) unknown(q *shardView) *arion.ReplicaMember {
 // removeStray removes a member from raft that the catalog has already given up. Nothing is left to
 // record afterwards. A voter stays for as long as the others alone would have no quorum.
 func (p *Plan) removeStray(cluster *clusterState, q *shardView, m *arion.ReplicaMember) {
-	if !m.Voting || cluster.quorumWithout(q, m.ReplicaID) {
+	if !m.Voting || q.Group().CanRemove(m.ReplicaID) {
 		p.change(cluster, q, arion.MemberOp_REMOVE, catalog.Replica{ID: m.ReplicaID, NodeID: m.NodeID}, nil)
 	}
 }
@@ -110,7 +110,7 @@ func (p *Plan) remove(cluster *clusterState, q *shardView, r track.Replica) {
 		p.leadElsewhere(cluster, q, r.ID)
 		return
 	}
-	if m := q.Member(r.ID); m != nil && m.Voting && !cluster.quorumWithout(q, r.ID) {
+	if m := q.Member(r.ID); m != nil && m.Voting && !q.Group().CanRemove(r.ID) {
 		// Removing it would cost the quorum, and a leaving replica blocks all other changes,
 		// including repair. Withdraw the retirement.
 		p.command(&catalog.RestoreReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
@@ -119,28 +119,12 @@ func (p *Plan) remove(cluster *clusterState, q *shardView, r track.Replica) {
 	p.change(cluster, q, arion.MemberOp_REMOVE, r.Replica, &catalog.RemoveReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 }
 
-// quorumWithout reports whether the group could still commit without the replica. It counts raft's
-// voters, not the catalog's, and as working only those that follow the current leader.
-func (cluster *clusterState) quorumWithout(q *shardView, replicaID int64) bool {
-	voters, working := 0, 0
-	for _, m := range q.Members {
-		if !m.Voting || m.ReplicaID == replicaID {
-			continue
-		}
-		voters++
-		if at := slices.IndexFunc(q.Replicas, func(r track.Replica) bool { return r.ID == m.ReplicaID }); at >= 0 && q.Replicas[at].Follows {
-			working++
-		}
-	}
-	return 2*working > voters
-}
-
 // leadElsewhere asks the leader to hand over: to the replica that takes its place if there is one, else to the node that
 // leads least.
 func (p *Plan) leadElsewhere(cluster *clusterState, q *shardView, leaving int64) {
 	best, found := track.Replica{}, false
 	for _, r := range q.Replicas {
-		if !r.Settled() || !r.Follows || r.ID == q.Leader.ID {
+		if !r.Settled() || !r.CaughtUp || r.ID == q.Leader.ID {
 			continue
 		}
 		if !found || cluster.rankLeader(r, leaving) < cluster.rankLeader(best, leaving) {
@@ -178,7 +162,7 @@ func (p *Plan) add(cluster *clusterState, q *shardView, r track.Replica, in Inpu
 		p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: r.ID})
 	case m == nil && r.Heard && r.NodeUp:
 		p.change(cluster, q, arion.MemberOp_ADD_NONVOTING, r.Replica, nil)
-	case m != nil && r.Follows && in.CaughtUp(q, r):
+	case m != nil && r.CaughtUp:
 		p.change(cluster, q, arion.MemberOp_PROMOTE, r.Replica, nil)
 	}
 }
@@ -201,7 +185,7 @@ func (cluster *clusterState) calledOff(q *shardView, r track.Replica, in Input) 
 	old := q.Replicas[at]
 	switch r.Why {
 	case catalog.ForRepair:
-		return old.Follows // it came back, with its data
+		return old.CaughtUp // it came back, with its data
 	case catalog.ForDrain:
 		return cluster.nodes[old.NodeID].State == catalog.NodeActive
 	}
@@ -225,7 +209,7 @@ func (q *shardView) voters() int {
 func (p *Plan) next(cluster *clusterState, q *shardView, in Input) {
 	voters, want := q.voters(), int(q.table.ReplicaCount)
 	if victim, ok := cluster.victim(q, voters > want); ok {
-		if cluster.quorumWithout(q, victim.ID) && (cluster.gone(victim) || q.othersWork(victim.ID)) {
+		if q.Group().CanRemove(victim.ID) && (cluster.gone(victim) || q.othersWork(victim.ID)) {
 			p.command(&catalog.RetireReplica{TableID: q.table.ID, Shard: q.index, ReplicaID: victim.ID})
 			if n := cluster.nodes[victim.NodeID]; n != nil {
 				n.replicas-- // the next shard sees it, so that they do not all go from one node
@@ -284,7 +268,7 @@ func (cluster *clusterState) victim(q *shardView, tooMany bool) (track.Replica, 
 func (cluster *clusterState) uselessness(q *shardView, r track.Replica) int {
 	n, score := cluster.nodes[r.NodeID], 0
 	replaced := slices.ContainsFunc(q.Replicas, func(o track.Replica) bool { return o.Replaces == r.ID })
-	for i, is := range []bool{r.ID != q.Leader.ID, cluster.crowded(q, r), n != nil && n.State != catalog.NodeActive, !r.Follows, replaced, cluster.gone(r), cluster.lost(r)} {
+	for i, is := range []bool{r.ID != q.Leader.ID, cluster.crowded(q, r), n != nil && n.State != catalog.NodeActive, !r.CaughtUp, replaced, cluster.gone(r), cluster.lost(r)} {
 		if is {
 			score |= 1 << (i + 20)
 		}
@@ -305,10 +289,10 @@ func (cluster *clusterState) crowded(q *shardView, r track.Replica) bool {
 	})
 }
 
-// othersWork reports whether all replicas except replicaID serve and know the current leader. It is
+// othersWork reports whether all replicas except replicaID have caught up. It is
 // the precondition for giving up a healthy replica. Pass 0 to check all of them.
 func (q *shardView) othersWork(replicaID int64) bool {
-	return !slices.ContainsFunc(q.Replicas, func(r track.Replica) bool { return r.ID != replicaID && !r.Follows })
+	return !slices.ContainsFunc(q.Replicas, func(r track.Replica) bool { return r.ID != replicaID && !r.CaughtUp })
 }
 
 // counted ends changes of replica counts that all shards have followed.

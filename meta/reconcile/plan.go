@@ -69,14 +69,13 @@ type Input struct {
 	Metas         map[uint64]catalog.Meta           // meta servers heard of, by replica id
 	Served        func(tableID int32) time.Duration // how long all shards of a table in creation have had leaders
 
-	Young    bool                                         // this leader has not had time to hear from all nodes
-	Paused   bool                                         // balancing has to wait; see pace
-	Wary     bool                                         // it only reports an imbalance
-	Knobs    Knobs                                        // in force
-	Dead     map[int64]bool                               // nodes whose death was confirmed a moment ago
-	CaughtUp func(q *shardView, r track.Replica) bool     // the new replica is close enough to vote
-	Broken   func(table, index int32, replica int64) bool // it has failed for longer than the repair delay
-	Resting  func() bool                                  // no leader is on its way
+	Young   bool                                         // this leader has not had time to hear from all nodes
+	Paused  bool                                         // balancing has to wait; see pace
+	Wary    bool                                         // it only reports an imbalance
+	Knobs   Knobs                                        // in force
+	Dead    map[int64]bool                               // nodes whose death was confirmed a moment ago
+	Broken  func(table, index int32, replica int64) bool // it has failed for longer than the repair delay
+	Resting func() bool                                  // no leader is on its way
 
 	// Busy is how long a shard has taken more writes than one should; nil = none has.
 	Busy func(table, shard int32) time.Duration

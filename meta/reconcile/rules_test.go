@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/track"
+	"github.com/arionkv/arion/ops"
 )
 
 // scene is one round of the planner. It begins with a healthy table on nodes 1 to 3 of 4, led by
@@ -28,8 +29,8 @@ func newScene(t *testing.T, shards int) *scene {
 	w.create("t", slices.Repeat([][]int64{{1, 2, 3}}, shards))
 	return &scene{world: w, report: func(*track.View) {}, in: Input{
 		NowUnixSec: w.now, Knobs: Knobs{RepairDelay: time.Minute, CopiesPerNode: 9, Copies: 9, BalanceMoves: 9},
-		CaughtUp: func(*shardView, track.Replica) bool { return true }, Resting: func() bool { return true },
-		Waited: func(int32, int32, splitStage) time.Duration { return 0 },
+		Resting: func() bool { return true },
+		Waited:  func(int32, int32, splitStage) time.Duration { return 0 },
 	}}
 }
 
@@ -62,7 +63,7 @@ func commits(c catalog.Command) event { return func(s *scene) { s.must(c) } }
 func reports(edit func(*track.View)) event { return func(s *scene) { s.report = edit } }
 
 func lags(replica int) event {
-	return reports(func(v *track.View) { v.Replicas[replica-1].Follows = false })
+	return reports(func(v *track.View) { v.Replicas[replica-1].CaughtUp = false })
 }
 
 // raftHas makes replica 4 a member of the group, whatever the catalog says.
@@ -109,8 +110,7 @@ func TestRulesOfMembership(t *testing.T) {
 	)
 	retire := func(id int64) event { return commits(&catalog.RetireReplica{TableID: 1, ReplicaID: id}) }
 	drain := func(id int64) event { return commits(&catalog.SetNodeState{NodeID: id, State: catalog.NodeDraining}) }
-	copying := func(s *scene) { s.in.CaughtUp = func(*shardView, track.Replica) bool { return false } }
-	twoLag := reports(func(v *track.View) { v.Replicas[1].Follows, v.Replicas[2].Follows = false, false })
+	twoLag := reports(func(v *track.View) { v.Replicas[1].CaughtUp, v.Replicas[2].CaughtUp = false, false })
 	checkRules(t, 1, []rule{
 		{"too few replicas", []event{grow}, "AddReplica"},
 		{"too few, without a leader", []event{grow, reports(func(v *track.View) { v.LeaderUp = false })}, ""},
@@ -125,8 +125,7 @@ func TestRulesOfMembership(t *testing.T) {
 		{"new, node drained", []event{add, drain(4)}, "RetireReplica"},
 		{"learner", []event{add, learner}, "PROMOTE:4"},
 		{"learner, before a split", []event{add, learner, asksForSplits}, "PROMOTE:4"},
-		{"learner, not caught up", []event{add, learner, copying}, ""},
-		{"learner, does not follow", []event{add, learner, lags(4)}, ""},
+		{"learner, not caught up", []event{add, learner, lags(4)}, ""},
 		{"voter", []event{add, voter}, "PromoteReplica"},
 		{"voter, too late to call off", []event{add, voter, drain(4)}, "PromoteReplica"},
 
@@ -163,9 +162,21 @@ func TestRulesOfBalancing(t *testing.T) {
 		{"limit of the source", []event{lively, onePerNode, func(s *scene) { s.join(5) }}, "AddReplica"},
 		{"limit of the target", []event{lively, onePerNode, otherLeaders}, "AddReplica"},
 		{"a replica lags", []event{lively, lags(3)}, "lead:2 lead:2"},
+		{"a replica takes a snapshot", []event{lively, reports(func(v *track.View) {
+			v.Replicas[2].CaughtUp, v.Replicas[2].Lag = false, &ops.Lag{Snapshot: true}
+		})}, ""},
 		{"shards are cut", []event{lively, moving, asksForSplits, cutAll}, ""},
 		{"only leaders are uneven", []event{lively, relieve(4)}, "lead:[23] lead:[23]"},
 		{"leaders are still on their way", []event{lively, relieve(4), moving}, ""},
 		{"a relieved node hands over to those that follow", []event{relieve(1), lags(2)}, "lead:3 lead:3 lead:3 lead:3"},
 	})
+}
+
+func TestLowerCountRemovesTheReplicaThatIsBehind(t *testing.T) {
+	for _, behind := range []int{2, 3} {
+		s := newScene(t, 1)
+		s.must(&catalog.SetReplicaCount{Name: "t", Count: 2})
+		lags(behind)(s)
+		require.Equal(t, []catalog.Command{&catalog.RetireReplica{TableID: 1, ReplicaID: int64(behind)}}, planOnce(s.s, s, s.in).Commands)
+	}
 }

@@ -131,7 +131,7 @@ func cuttable(t *catalog.Table, shard int32, v View, in Input) bool {
 	}
 	follow := 0
 	for _, r := range w.Replicas {
-		if r.Follows {
+		if r.CaughtUp {
 			follow++
 		}
 	}
@@ -237,7 +237,7 @@ func SplitTrouble(t *catalog.Table, shard int32, v View) string {
 		return "its membership is changing"
 	}
 	for _, r := range w.Replicas {
-		if !r.Follows {
+		if !r.CaughtUp {
 			return "a replica is not at work"
 		}
 	}

@@ -30,7 +30,7 @@ func standing(s *catalog.State, index int32, replicas ...track.Replica) track.Vi
 	for i, r := range s.Table(1).Shards[index].Replicas {
 		one := track.Replica{Replica: r, Heard: true, NodeUp: true, State: arion.ReplicaState_SERVING}
 		if i < len(replicas) {
-			one.Follows, one.EndSlot, one.SplitAttempt, one.BaseReady = replicas[i].Follows, replicas[i].EndSlot, replicas[i].SplitAttempt, replicas[i].BaseReady
+			one.CaughtUp, one.EndSlot, one.SplitAttempt, one.BaseReady = replicas[i].CaughtUp, replicas[i].EndSlot, replicas[i].SplitAttempt, replicas[i].BaseReady
 		}
 		v.Replicas = append(v.Replicas, one)
 	}
@@ -47,9 +47,9 @@ func planSplit(s *catalog.State, v View, waited time.Duration) []catalog.Command
 }
 
 func TestSplitPlan(t *testing.T) {
-	well, away := track.Replica{Follows: true}, track.Replica{}
+	well, away := track.Replica{CaughtUp: true}, track.Replica{}
 	cut := func(end uint32, attempt int32, base bool) track.Replica {
-		return track.Replica{Follows: true, EndSlot: end, SplitAttempt: attempt, BaseReady: base}
+		return track.Replica{CaughtUp: true, EndSlot: end, SplitAttempt: attempt, BaseReady: base}
 	}
 	done, bare, behind := cut(atZero, 1, true), cut(atZero, 1, false), cut(endOfZero, 0, false)
 	cutZero := &catalog.CutShard{TableID: 1}
@@ -102,7 +102,7 @@ func TestSplitLimit(t *testing.T) {
 	s, _ = s.Apply(s.Index+1, &catalog.CutShard{TableID: 1, Shard: 7})
 	v := &fakeView{up: map[int32]track.View{}}
 	for i := range int32(16) {
-		v.up[i] = standing(s, i, track.Replica{Follows: true}, track.Replica{Follows: true}, track.Replica{Follows: true})
+		v.up[i] = standing(s, i, track.Replica{CaughtUp: true}, track.Replica{CaughtUp: true}, track.Replica{CaughtUp: true})
 	}
 	require.Len(t, planSplit(s, v, 0), maxCuts-1)
 	var p Plan
@@ -154,7 +154,7 @@ func TestSplitAssignments(t *testing.T) {
 // A part of the records is out of service between cut and child.
 func TestFreezeBeginsNoSplitButEndsThoseUnderWay(t *testing.T) {
 	s := splitting(t, &catalog.CutShard{TableID: 1}, &catalog.SetLevel{Level: catalog.LevelFreezed})
-	done := track.Replica{Follows: true, EndSlot: atZero, SplitAttempt: 1, BaseReady: true}
+	done := track.Replica{CaughtUp: true, EndSlot: atZero, SplitAttempt: 1, BaseReady: true}
 	parent := standing(s, 0, done, done, done)
 	parent.Leader = parent.Replicas[2].Replica
 	v := &fakeView{up: map[int32]track.View{0: parent, 1: standing(s, 1, done, done, done)}}

@@ -207,7 +207,7 @@ func (cluster *clusterState) quiet(q *shardView) bool {
 	}
 	for i := range q.Replicas {
 		r := &q.Replicas[i]
-		if n := cluster.nodes[r.NodeID]; n == nil || !n.leads() || n.gone || !r.Settled() || !r.Follows {
+		if n := cluster.nodes[r.NodeID]; n == nil || !n.leads() || n.gone || !r.Settled() || !r.CaughtUp {
 			return false
 		}
 	}
@@ -318,7 +318,7 @@ func (cluster *clusterState) judge(q *shardView, r *track.Replica) {
 	failed := r.State == arion.ReplicaState_FAILED && cluster.broken != nil && cluster.broken(q.table.ID, q.index, r.ID)
 	expelled := r.Settled() && len(q.Members) > 0 && q.Member(r.ID) == nil
 	if failed || expelled || r.Differs || r.Outdated {
-		r.State, r.Follows = arion.ReplicaState_LOST, false
+		r.State, r.CaughtUp = arion.ReplicaState_LOST, false
 	}
 }
 

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,13 +20,22 @@ type NodeStatus struct {
 	Copies       int // replicas being copied to or from it
 	Stuck        int // while drained: of its replicas, how many have no other node to go to
 	StuckLeaders int // of its leaders, how many no other replica can take over from
+	Needed       int // while relieved: shards that cannot spare its replica yet
 }
 
 // Nodes surveys the replica servers that were not replaced, by address.
 func Nodes(s *catalog.State, v View) []NodeStatus {
 	cluster := newPicture(s, v, Input{})
 	held, stuck, stuckLeaders := map[int64]int{}, map[int64]int{}, map[int64]int{}
+	needed := map[string]int{}
 	for q := range cluster.all {
+		if slices.ContainsFunc(q.p.Replicas, cluster.relieved) {
+			for _, need := range cluster.needs(q) {
+				if !need.Always {
+					needed[need.Node]++
+				}
+			}
+		}
 		for _, r := range q.p.Replicas {
 			held[r.NodeID]++
 			if n := cluster.nodes[r.NodeID]; n != nil && n.State == catalog.NodeDraining && !cluster.hasRoom(q) {
@@ -44,8 +54,17 @@ func Nodes(s *catalog.State, v View) []NodeStatus {
 		v := cluster.nodes[n.ID]
 		out = append(out, NodeStatus{Node: n, Alive: v.alive, Replicas: held[n.ID], Leaders: v.leaders, Copies: v.copies,
 			Stuck: stuck[n.ID], StuckLeaders: stuckLeaders[n.ID]})
+		if n.State == catalog.NodeRelieved {
+			out[len(out)-1].Needed = needed[n.RPCAddress]
+		}
 	}
 	return out
+}
+
+// relieved reports whether the replica's node has been asked to give up its leaders, ahead of a restart.
+func (cluster *clusterState) relieved(r catalog.Replica) bool {
+	n := cluster.nodes[r.NodeID]
+	return n != nil && n.State == catalog.NodeRelieved
 }
 
 // hasSuccessor reports whether the shard has another settled replica on a node that may lead.
@@ -101,6 +120,9 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 	if !q.LeaderUp {
 		return cluster.leaderless(q)
 	}
+	if q.Stalled > 0 {
+		return cluster.stalled(q)
+	}
 	if why := Unserved(q.p, q.View); why != "" {
 		return "its split is stuck, " + why
 	}
@@ -108,13 +130,15 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 		switch {
 		case r.Leaving:
 			return fmt.Sprintf("replica %d on %s is being removed", r.ID, cluster.state.AddressOf(r.NodeID))
+		case !r.Voting && r.Lag != nil:
+			return fmt.Sprintf("replica %d is being added on %s (%s): %s", r.ID, cluster.state.AddressOf(r.NodeID), r.Why, r.Lag)
 		case !r.Voting:
 			return fmt.Sprintf("replica %d is being added on %s (%s): %s, index %d of %d",
 				r.ID, cluster.state.AddressOf(r.NodeID), r.Why, strings.ToLower(r.State.String()), r.Applied, q.LeaderApplied())
 		}
 	}
 	for _, r := range q.Replicas {
-		if !r.Follows {
+		if !r.CaughtUp {
 			return cluster.missing(q, r, k, now)
 		}
 	}
@@ -132,10 +156,21 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 	return ""
 }
 
-// missing says what becomes of a replica that does not follow the leader.
+// stalled describes a shard whose leader commits nothing, with the replicas that fail to help it.
+func (cluster *clusterState) stalled(q *shardView) string {
+	text := fmt.Sprintf("does not commit: its leader on %s has completed no write for %s", cluster.state.AddressOf(q.Leader.NodeID), q.Stalled)
+	for _, r := range q.Replicas {
+		if r.Voting && !r.CaughtUp {
+			text += "; " + cluster.describe(r)
+		}
+	}
+	return text
+}
+
+// missing says what becomes of a replica that has not caught up.
 func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now int64) string {
 	n := cluster.nodes[r.NodeID]
-	text := fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.state.AddressOf(r.NodeID), cluster.condition(r))
+	text := cluster.describe(r)
 	switch {
 	case n == nil || n.lost || r.NodeUp:
 	case !cluster.hasRoom(q):
@@ -146,6 +181,11 @@ func (cluster *clusterState) missing(q *shardView, r track.Replica, k Knobs, now
 	return text
 }
 
+// describe names a replica that is not at work, with its condition.
+func (cluster *clusterState) describe(r track.Replica) string {
+	return fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.state.AddressOf(r.NodeID), cluster.condition(r))
+}
+
 // condition is how a replica that should be at work is not.
 func (cluster *clusterState) condition(r track.Replica) string {
 	n := cluster.nodes[r.NodeID]
@@ -154,7 +194,7 @@ func (cluster *clusterState) condition(r track.Replica) string {
 		return "gone with its node's disk"
 	case n.State == catalog.NodeReplaced:
 		return "missing (the server there started empty: is its disk mounted?)"
-	case !r.NodeUp:
+	case !r.NodeUp || r.Doubted:
 		return "away with its node"
 	case r.Outdated:
 		return "closed: it lies in an older copy of its node's directory"
@@ -162,6 +202,8 @@ func (cluster *clusterState) condition(r track.Replica) string {
 		return "wrong: it does not hold the same records as the others"
 	case !r.Heard:
 		return "not reported yet"
+	case r.State == arion.ReplicaState_SERVING && r.Lag != nil:
+		return "catching up: " + r.Lag.String()
 	case r.State == arion.ReplicaState_SERVING:
 		return "catching up"
 	case r.State == arion.ReplicaState_FAILED:
@@ -187,7 +229,7 @@ func (cluster *clusterState) leaderless(q *shardView) string {
 			there++
 			continue
 		}
-		absent = append(absent, fmt.Sprintf("replica %d on %s is %s", r.ID, cluster.state.AddressOf(r.NodeID), cluster.condition(r)))
+		absent = append(absent, cluster.describe(r))
 		if r.Outdated {
 			copies++
 		}

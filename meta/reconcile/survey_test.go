@@ -26,7 +26,7 @@ func troubleAfter(t *testing.T, events ...event) string {
 func TestWhyAReplicaIsNotAtWork(t *testing.T) {
 	third := func(edit func(*track.Replica)) event {
 		return reports(func(v *track.View) {
-			v.Replicas[2].Follows = false
+			v.Replicas[2].CaughtUp = false
 			edit(&v.Replicas[2])
 		})
 	}

@@ -10,8 +10,8 @@ import (
 )
 
 func TestSlotsOfAStuckSplitAreReported(t *testing.T) {
-	done := track.Replica{Follows: true, EndSlot: atZero, SplitAttempt: 1, BaseReady: true}
-	bare, behind := track.Replica{Follows: true, EndSlot: atZero, SplitAttempt: 1}, track.Replica{Follows: true, EndSlot: endOfZero}
+	done := track.Replica{CaughtUp: true, EndSlot: atZero, SplitAttempt: 1, BaseReady: true}
+	bare, behind := track.Replica{CaughtUp: true, EndSlot: atZero, SplitAttempt: 1}, track.Replica{CaughtUp: true, EndSlot: endOfZero}
 	cut := &catalog.CutShard{TableID: 1}
 	unserved := func(s *catalog.State, replicas ...track.Replica) string {
 		return Unserved(s.Shard(1, 0), standing(s, 0, replicas...))

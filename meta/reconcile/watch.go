@@ -8,17 +8,15 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/peer"
-	"github.com/arionkv/arion/meta/track"
 )
 
 // What one leader of the metas notes between rounds. Losing it with the leadership costs time, never correctness: deaths are
-// confirmed again, copies are measured again.
+// confirmed again, failures are timed again.
 
 func (l *Loop) forget() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.dead)
-	clear(l.goals)
 	clear(l.since)
 }
 
@@ -82,30 +80,6 @@ func (l *Loop) confirmedDead(now time.Time) map[int64]bool {
 		out[id] = true
 	}
 	return out
-}
-
-// caughtUp reports whether a new replica is close enough to the leader to get a vote. Under
-// constant writes it may never be exactly level, so progress is measured in rounds. A round ends
-// when the replica reaches the index that the leader had at its start, and one that takes at most
-// roundGoal is good enough.
-func (l *Loop) caughtUp(q *shardView, r track.Replica, now time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	key := replicaID{shardID{q.table.ID, q.index}, r.ID}
-	leader := q.View.LeaderApplied()
-	if r.Applied >= leader {
-		delete(l.goals, key)
-		return true
-	}
-	g, begun := l.goals[key]
-	if begun && r.Applied >= g.applied && now.Sub(g.since) <= roundGoal {
-		delete(l.goals, key)
-		return true
-	}
-	if !begun || r.Applied >= g.applied {
-		l.goals[key] = goal{leader, now}
-	}
-	return false
 }
 
 // brokenSince returns a predicate that reports whether a failed replica was first seen failing

@@ -67,24 +67,6 @@ func TestConfirmedDeath(t *testing.T) {
 	require.Empty(t, w.confirmedDead(w.now), "it is back")
 }
 
-// A new replica gets its vote once it has all, or makes up in a short time what it lacked when that began.
-func TestCaughtUp(t *testing.T) {
-	w := newWatcher()
-	judge := func(after time.Duration, leader, applied int64) bool {
-		w.now = w.now.Add(after)
-		q := &shardView{table: &catalog.Table{ID: 1}}
-		q.View.Leader.ID = 1
-		q.View.Replicas = []track.Replica{{Replica: catalog.Replica{ID: 1}, Applied: leader}}
-		return w.caughtUp(q, track.Replica{Replica: catalog.Replica{ID: 4}, Applied: applied}, w.now)
-	}
-	require.True(t, judge(0, 100, 100))
-	require.False(t, judge(0, 1000, 0), "it has 1000 to go")
-	require.False(t, judge(roundGoal, 2000, 999))
-	require.False(t, judge(time.Second, 3000, 1000), "that took long, and there are 2000 more now")
-	require.False(t, judge(time.Second, 4000, 2999))
-	require.True(t, judge(time.Second, 5000, 3000), "that was quick")
-}
-
 // One call at a time for each key, and a pause between two.
 func TestCalls(t *testing.T) {
 	c, now := newCalls[int](time.Second), time.Unix(1000, 0)

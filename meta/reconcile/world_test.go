@@ -28,6 +28,8 @@ type world struct {
 	young  bool
 	behind bool // the catalog has lost its last changes
 	knobs  Knobs
+
+	copying bool // new replicas have not caught up in this round
 }
 
 type worldNode struct {
@@ -145,7 +147,7 @@ func (w *world) Shard(t *catalog.Table, index int32) track.View {
 		if one.NodeUp && (r.Outdated || w.nodes[r.NodeID].lost[replicaID{id, r.ID}]) {
 			one.State = arion.ReplicaState_LOST
 		}
-		one.Follows = one.NodeUp && one.State == arion.ReplicaState_SERVING && v.LeaderUp && g.find(r.ID) != nil
+		one.CaughtUp = one.NodeUp && one.State == arion.ReplicaState_SERVING && v.LeaderUp && g.find(r.ID) != nil && (r.Voting || !w.copying)
 		v.Replicas = append(v.Replicas, one)
 	}
 	return v
@@ -157,6 +159,7 @@ func (w *world) step(lossy float64) Plan {
 		w.elect(id, g)
 	}
 	w.now += 2
+	w.copying = w.r.Intn(2) == 0
 	dead := map[int64]bool{}
 	for _, n := range w.s.Nodes() {
 		if !w.Alive(n.ID) && away(n, w.now) > 60 {
@@ -165,7 +168,7 @@ func (w *world) step(lossy float64) Plan {
 	}
 	p := planOnce(w.s, w, Input{
 		NowUnixSec: w.now, Cluster: "c", Young: w.young, Dropped: func(int32) time.Duration { return 0 }, Knobs: w.knobs.With(w.s), Dead: dead,
-		Confirm: true, CaughtUp: func(*shardView, track.Replica) bool { return w.r.Intn(2) == 0 },
+		Confirm: true,
 		Resting: func() bool { return true },
 	})
 	if len(p.Claims) > 0 { // else no shard would ever be quiet

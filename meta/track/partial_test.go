@@ -72,6 +72,7 @@ func TestOnlyNewsWakesTheLoop(t *testing.T) {
 	ready.BaseReady = true
 	expect(numbered(4, 3, ready), true, true, "any field counts")
 	clk.pass(time.Minute)
+	require.True(t, tr.TakeChanged()[1], "followers have had their time to reach the first report")
 	expect(numbered(5, 4), true, false, "the node is back")
 	expect(numbered(6, 0), true, true, "the replica has vanished")
 	informed := numbered(7, 6)

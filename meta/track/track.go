@@ -11,7 +11,7 @@
 // Shard joins these reports with the catalog into a View, which is used for routing and planning.
 // Only replicas that the catalog places on the reporting node count, and the highest term decides
 // who leads. A dead leader thus remains View.Leader, with LeaderUp false, until a successor is
-// reported.
+// reported. Whether a follower has caught up is decided in progress.go, for all who ask.
 package track
 
 import (
@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/internal/identity"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/notify"
+	"github.com/arionkv/arion/ops"
 )
 
 // maxNodes bounds what strangers on the gossip network can make us remember. Twice the nodes that a catalog holds.
@@ -43,6 +44,9 @@ type Tracker struct {
 	since time.Time // this server judges nodes by their syncs only from here on
 	nodes map[int64]*node
 	stale map[int32]bool // tables with news since TakeChanged
+
+	moving    map[int32]time.Time // tables in which a replica has lately got further, and when
+	rechecked time.Time           // when those were last marked as stale
 
 	refused    map[string]Refusal   // by rpc address
 	wrongCerts map[string]wrongCert // likewise
@@ -72,7 +76,9 @@ type node struct {
 	rumoured bool      // gossip has news of its replicas
 	asked    time.Time // when it last answered for its replicas, or was given up
 	reportID int64     // of the SYNC whose reports replicas has; 0: of none, so the next must be complete
+	doubted  bool      // since its last SYNC, gossip has said that the process has ended
 	replicas map[replicaKey]*arion.ReplicaReport
+	progress map[replicaKey]*progress
 }
 
 type liveness uint8
@@ -91,7 +97,7 @@ type replicaKey struct {
 // New makes a tracker that suspects a node after this long without a sync.
 func New(suspectAfter time.Duration, now func() time.Time) *Tracker {
 	return &Tracker{suspectAfter: suspectAfter, now: now, since: now(), nodes: map[int64]*node{}, stale: map[int32]bool{}, refused: map[string]Refusal{},
-		wrongCerts: map[string]wrongCert{}}
+		wrongCerts: map[string]wrongCert{}, moving: map[int32]time.Time{}}
 }
 
 // Changed returns a channel that is closed at the next news. A SYNC that repeats the last one is none.
@@ -106,6 +112,7 @@ func (t *Tracker) Lead() {
 	clear(t.refused)
 	for _, n := range t.nodes {
 		n.rumoured, n.refused, n.reportID = true, false, 0
+		clear(n.progress)
 	}
 	t.mu.Unlock()
 	t.changed.Fire()
@@ -124,7 +131,7 @@ func (t *Tracker) Young() bool {
 func (t *Tracker) nodeLocked(id int64) *node {
 	n := t.nodes[id]
 	if n == nil {
-		n = &node{replicas: map[replicaKey]*arion.ReplicaReport{}}
+		n = &node{replicas: map[replicaKey]*arion.ReplicaReport{}, progress: map[replicaKey]*progress{}}
 		if len(t.nodes) < maxNodes {
 			t.nodes[id] = n
 		}
@@ -138,6 +145,9 @@ func (t *Tracker) Member(id, boot int64, isAlive bool) {
 	t.mu.Lock()
 	n := t.nodeLocked(id)
 	if boot >= n.boot {
+		if !n.synced.IsZero() && (boot > n.boot || !isAlive) {
+			t.setDoubtedLocked(n, true)
+		}
 		n.boot = boot
 		n.gossip = dead
 		if isAlive {
@@ -146,6 +156,17 @@ func (t *Tracker) Member(id, boot int64, isAlive bool) {
 	}
 	t.mu.Unlock()
 	t.changed.Fire()
+}
+
+// setDoubtedLocked notes whether the node's reports may be those of a process that has ended. Such a node
+// counts as alive for a moment longer, but no shard may rely on it.
+func (t *Tracker) setDoubtedLocked(n *node, doubted bool) {
+	if n.doubted != doubted {
+		n.doubted = doubted
+		for key := range n.replicas {
+			t.stale[key.table] = true
+		}
+	}
 }
 
 // Heard takes gossip about a node's replicas. The reports are not stored, because one false term
@@ -245,6 +266,8 @@ func (t *Tracker) Synced(req *arion.SyncRequest) bool {
 		return false
 	}
 	news := !t.aliveLocked(n) || n.heard.Before(t.since) || n.version != req.KnownVersion
+	news = t.takeLocked(n, req) || news
+	t.setDoubtedLocked(n, false)
 	if req.Node.Boot > n.boot {
 		n.boot, n.gossip = req.Node.Boot, unheard // what gossip said was about an earlier life
 	}
@@ -256,7 +279,7 @@ func (t *Tracker) Synced(req *arion.SyncRequest) bool {
 	if req.Disk != nil {
 		n.disk = *req.Disk
 	}
-	if t.takeLocked(n, req) || news {
+	if news {
 		t.changed.Fire()
 	}
 	return true
@@ -272,6 +295,7 @@ func (t *Tracker) takeLocked(n *node, req *arion.SyncRequest) (news bool) {
 		for key := range n.replicas {
 			if !held[key] {
 				delete(n.replicas, key)
+				delete(n.progress, key)
 				t.stale[key.table], news = true, true
 			}
 		}
@@ -285,7 +309,10 @@ func (t *Tracker) takeLocked(n *node, req *arion.SyncRequest) (news bool) {
 // putLocked stores one report, and tells whether it is news.
 func (t *Tracker) putLocked(n *node, r *arion.ReplicaReport) bool {
 	old := n.replicas[keyOf(r)]
-	if old == r || old == nil && len(n.replicas) >= maxReplicas {
+	if old == nil && len(n.replicas) >= maxReplicas {
+		return false
+	}
+	if t.noteProgressLocked(n, old, r); old == r {
 		return false
 	}
 	r = keepMembers(old, r)
@@ -301,10 +328,11 @@ func sameReport(a, b *arion.ReplicaReport) bool {
 	return a.AppliedIndex == b.AppliedIndex && a.Term == b.Term && reflect.DeepEqual(a, b)
 }
 
-// TakeChanged returns the ids of the tables of which a report has changed since the last call. The caller owns the map.
+// TakeChanged returns the ids of the tables whose views may have changed since the last call. The caller owns the map.
 func (t *Tracker) TakeChanged() map[int32]bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.recheckLocked()
 	stale := t.stale
 	t.stale = map[int32]bool{}
 	return stale
@@ -390,6 +418,7 @@ type View struct {
 	SizeBytes int64             // of the largest replica
 	Writes    int64             // a second, in the last ones
 	BusySlot  uint32            // that halves them, 0 = not known
+	Stalled   time.Duration     // for how long the leader's entries have not been committed or applied; 0 below ops.MaxLag
 
 	Replicas    []Replica              // what is known of each of the shard's replicas, in the catalog's order
 	Members     []*arion.ReplicaMember // the newest membership that raft has committed, as far as heard; empty: unknown
@@ -397,18 +426,24 @@ type View struct {
 }
 
 // Secondaries returns the followers to show to clients and operators. If the leader is up, it omits
-// those that do not know it, since they may be cut off and never catch up.
+// those that have not caught up with it.
 func (v *View) Secondaries() []catalog.Replica {
 	if !v.LeaderUp {
 		return v.Followers
 	}
 	var out []catalog.Replica
 	for _, r := range v.Replicas {
-		if r.Follows && r.ID != v.Leader.ID {
+		if r.CaughtUp && r.ID != v.Leader.ID {
 			out = append(out, r.Replica)
 		}
 	}
 	return out
+}
+
+// SendsSnapshot reports whether the leader is copying the shard to a follower. Another leader would have
+// to begin again.
+func (v *View) SendsSnapshot() bool {
+	return slices.ContainsFunc(v.Replicas, func(r Replica) bool { return r.Lag != nil && r.Lag.Snapshot })
 }
 
 // LeaderApplied is the applied index of the leader, as last heard.
@@ -430,7 +465,12 @@ type Replica struct {
 	Error   string // why it is not at work
 	Stuck   int64  // entry of the log in front of which it has stopped, 0 = none
 	Applied int64
-	Follows bool // it serves, and knows the leader and the term of the view
+	Doubted bool // its node's process seems to have ended a moment ago
+
+	// CaughtUp is set if it serves, knows the leader and the term of the view, and is close to the leader's
+	// position in the log. Lag is set instead if only the last is missing.
+	CaughtUp bool
+	Lag      *ops.Lag
 
 	// Of one that is outdated, Applied is the end of its log.
 	LogTerm       int64 // of the last entry there
@@ -500,6 +540,12 @@ func (t *Tracker) Shard(table *catalog.Table, index int32) View {
 		}
 	}
 	t.livingLocked(&v, table.ID, index, p)
+	for i := range v.Replicas {
+		if r := &v.Replicas[i]; v.LeaderUp && r.CaughtUp && r.ID != v.Leader.ID {
+			r.Lag = t.lagLocked(table.ID, index, p, v.Leader, r.Replica)
+			r.CaughtUp = r.Lag == nil
+		}
+	}
 	return v
 }
 
@@ -517,7 +563,8 @@ func (t *Tracker) livingLocked(v *View, table, index int32, p *catalog.Shard) {
 				one.LogTerm, one.WrittenUnixMS = report.Term, report.WrittenUnixMs
 			}
 			one.EndSlot, one.SplitAttempt, one.BaseReady = uint32(report.EndSlot), report.SplitAttempt, report.BaseReady
-			one.Follows = up && report.Term+p.TermBase == v.Term && report.LeaderReplicaID == v.Leader.ID && v.Leader.ID != 0
+			one.Doubted = t.nodes[r.NodeID].doubted
+			one.CaughtUp = up && !one.Doubted && report.Term+p.TermBase == v.Term && report.LeaderReplicaID == v.Leader.ID && v.Leader.ID != 0
 		}
 		v.Replicas = append(v.Replicas, one)
 		switch {
@@ -525,6 +572,7 @@ func (t *Tracker) livingLocked(v *View, table, index int32, p *catalog.Shard) {
 			v.LeaderUp = up && report.LeaderReplicaID == r.ID && report.Term+p.TermBase == v.Term
 			if v.LeaderUp {
 				v.Writes, v.BusySlot = int64(report.WritesPerSec), uint32(report.BusySlot)
+				v.Stalled = time.Duration(report.StalledSec) * time.Second
 			}
 		case up:
 			v.Followers = append(v.Followers, r)

@@ -244,7 +244,7 @@ func TestWhatItTakesToFollow(t *testing.T) {
 		tr, _ := newTracker()
 		tr.Synced(request(11, 1, report(1, 5, 1)))
 		tr.Synced(request(12, 1, r))
-		require.Equal(t, follows, tr.Shard(table(), 0).Replicas[1].Follows, "%+v", r)
+		require.Equal(t, follows, tr.Shard(table(), 0).Replicas[1].CaughtUp, "%+v", r)
 	}
 }
 

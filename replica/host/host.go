@@ -147,7 +147,8 @@ type Host struct {
 	link metaLink
 	poke chan struct{}
 	// unfit is the value last passed to Options.SetUnfit. Only the sync loop uses it.
-	unfit bool
+	unfit      bool
+	diskEvents diskEvents
 
 	// serving is replaced as a whole; requests read it without a lock.
 	serving atomic.Pointer[serving]
@@ -167,6 +168,8 @@ type Host struct {
 	synced   bool                  // a meta leader has answered in this life
 	refused  string                // why the last one was not obeyed, or did not want to be; "" = it was
 	notice   string                // why the metas give the node nothing yet
+	lagging  string                // why they say that its replicas have not caught up since the start
+	started  bool                  // the node has been ready in this life
 	expelled bool                  // it was because another process has this node's place
 	noted    bool                  // that the metas know this life
 	copied   int64                 // index of the copy of the catalog that is kept here
@@ -297,9 +300,16 @@ func (h *Host) Poke() {
 // Ready is nil once a meta leader has answered and every replica assigned to the
 // node is open, or has failed to: one damaged replica, which the metas replace
 // after a while, must not keep the others from being used.
+//
+// The first time, the replicas must also have caught up with their leaders, so that a rolling restart
+// waits for that. Later lags do not count, or a busy cluster would lose its servers from load balancers.
 func (h *Host) Ready() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	return h.readyLocked()
+}
+
+func (h *Host) readyLocked() error {
 	if h.refused != "" {
 		return h.refusalLocked()
 	}
@@ -321,6 +331,10 @@ func (h *Host) Ready() error {
 	if waiting > 0 {
 		return fmt.Errorf("%d of %d replicas are not open", waiting, wanted)
 	}
+	if !h.started && h.lagging != "" {
+		return errors.New(h.lagging)
+	}
+	h.started = true
 	return nil
 }
 
@@ -405,12 +419,14 @@ func (h *Host) rest() time.Duration {
 // replica which has failed is reopened.
 func (h *Host) round() {
 	h.MeasureDisks()
+	h.watchDisks()
 	h.judge()
 	h.judgeReplicas()
 	reports := h.Reports()
 	h.o.Publish(slices.DeleteFunc(slices.Clone(reports), func(r *arion.ReplicaReport) bool { return r.State == arion.ReplicaState_KEPT }))
 	resp, err := h.link.sync(h.ctx, h.request(reports))
 	if err == nil {
+		h.diskEvents.pending = nil
 		err = h.obey(resp)
 	}
 	if err != nil && h.ctx.Err() == nil {
@@ -460,6 +476,8 @@ func (h *Host) request(reports []*arion.ReplicaReport) *arion.SyncRequest {
 		Lives:        h.o.Life.reported(),
 		Log:          int64(h.o.Life.Log()),
 		CatalogCopy:  h.copied,
+		Starting:     !h.started && h.readyLocked() != nil,
+		Events:       h.diskEvents.pending,
 	}
 }
 
@@ -474,7 +492,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	if resp.Hint != "" && resp.Hint != h.notice {
 		h.log.WithField("dir", h.o.Dir).Warn("this node is given nothing yet: " + resp.Hint)
 	}
-	h.notice, h.demanded = resp.Hint, resp.Demanded
+	h.notice, h.demanded, h.lagging = resp.Hint, resp.Demanded, resp.CatchingUp
 	for _, r := range resp.Gone {
 		if s := h.slots[ref{r.Group, r.ReplicaID}]; s != nil && !s.gone {
 			s.gone, s.retryAt = true, time.Time{} // the pause after a failure may be an hour

@@ -88,6 +88,7 @@ func (h *Host) describe(r *Replica) *arion.ReplicaReport {
 	report := r.Report()
 	if r.Leading() {
 		report.WritesPerSec, report.BusySlot = int32(r.Load.Rates(time.Now()).Writes()), int32(r.Load.Heat.Middle())
+		reportProgress(report, r.Progress())
 	}
 	status := h.work.Compactions.Status(r.upkeep.ID)
 	report.CompactionState = compactionStates[status.State]

@@ -1,0 +1,135 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/ops"
+)
+
+// Need says that a shard, or the group of the meta servers, cannot commit without a server.
+type Need = ops.Need
+
+// CheckStop lists the groups that would lose their majority of caught-up replicas if the replica or meta
+// server at addr were stopped now. With an empty addr it does so for every running server, each by itself.
+// A server can be stopped without an outage if the list is empty; the needs marked Always never end, and
+// come last. At most 200 shards are listed.
+func (a *Admin) CheckStop(ctx context.Context, addr string) (needs []Need, err error) {
+	metas := a.VotingMetas(ctx)
+	if addr == "" || slices.Contains(metas, addr) {
+		if needs, err = a.metaNeeds(ctx, metas); err != nil {
+			return nil, err
+		}
+	}
+	if !slices.Contains(metas, addr) {
+		shards, err := a.shardNeeds(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		needs = append(needs, shards...)
+	} else {
+		needs = slices.DeleteFunc(needs, func(n Need) bool { return n.Node != addr })
+	}
+	lasting := slices.DeleteFunc(slices.Clone(needs), func(n Need) bool { return !n.Always })
+	return append(slices.DeleteFunc(needs, func(n Need) bool { return n.Always }), lasting...), nil
+}
+
+// unansweredPatience is how long WaitCanStop bears with meta servers that give no answer. It covers an
+// election, and the seconds for which a new leader collects reports.
+const unansweredPatience = 20 * time.Second
+
+// WaitCanStop waits until CheckStop finds only needs that never end, and returns those. If ctx ends first,
+// the error says what the server still waits for.
+func (a *Admin) WaitCanStop(ctx context.Context, addr string) (lasting []Need, err error) {
+	var waitsFor string
+	for answered := time.Now(); ; {
+		err = a.step(ctx, func(ctx context.Context) (err error) {
+			lasting, err = a.CheckStop(ctx, addr)
+			return err
+		})
+		switch need := ops.Blocking(lasting); {
+		case err == nil && need == nil:
+			return lasting, nil
+		case err == nil:
+			if answered = time.Now(); need.String() != waitsFor {
+				waitsFor = need.String()
+				a.say("%s", waitsFor)
+			}
+		case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrDenied), time.Since(answered) > unansweredPatience:
+			return nil, err
+		case waitsFor == "":
+			waitsFor = err.Error()
+		}
+		if err := sleep(ctx, pollInterval); err != nil {
+			return nil, fmt.Errorf("%s: %w", waitsFor, err)
+		}
+	}
+}
+
+// metaNeeds asks the meta servers one by one, so it also works while they have no leader.
+func (a *Admin) metaNeeds(ctx context.Context, metas []string) ([]Need, error) {
+	return probeNeeds(ctx, []ops.Table{{Replicas: len(metas)}}, func() ([]*ops.Node, error) {
+		nodes := inParallel(metas, func(addr string) *ops.Node { return a.queryNode(ctx, Node{Addr: addr, Alive: true}, Detail{}) })
+		if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n *ops.Node) bool { return n.Err == nil }) {
+			return nil, nodes[0].Err
+		}
+		return nodes, nil
+	})
+}
+
+// shardNeeds asks the meta leader or, if its release does not keep track of this, the nodes.
+func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
+	var args []string
+	if addr != "" {
+		args = append(args, addr)
+	}
+	needs, err := metaJSON[[]Need](ctx, a, ops.NeededCommand, args...)
+	if !errors.Is(err, client.ErrNotSupported) {
+		return needs, err
+	}
+	listed := new(Snapshot)
+	if err := a.findTables(ctx, listed); err != nil {
+		return nil, err
+	}
+	needs, err = probeNeeds(ctx, listed.Tables, func() ([]*ops.Node, error) {
+		nodes, err := a.NodeReports(ctx, Detail{})
+		if err == nil && addr != "" && !slices.ContainsFunc(nodes, func(n *ops.Node) bool { return n.Addr == addr }) {
+			err = failure(client.ErrNotFound, "no server has the address %q", addr)
+		}
+		return nodes, err
+	})
+	return slices.DeleteFunc(needs, func(n Need) bool { return addr != "" && n.Node != addr }), err
+}
+
+// probeNeeds judges the shards of tables from the reports that ask collects. Under load a follower is
+// always a moment behind, so if one round shows a need, the followers get pollInterval to reach the
+// position that their leaders had in it.
+func probeNeeds(ctx context.Context, tables []ops.Table, ask func() ([]*ops.Node, error)) ([]Need, error) {
+	before, err := ask()
+	if err != nil {
+		return nil, err
+	}
+	judge := func(now []*ops.Node) (needs []Need) {
+		for _, t := range tables {
+			for _, g := range ops.GroupsOf(t, before, now) {
+				needs = append(needs, g.Needs()...)
+			}
+		}
+		return needs
+	}
+	if needs := judge(before); ops.Blocking(needs) == nil {
+		return needs, nil
+	}
+	if err := sleep(ctx, pollInterval); err != nil {
+		return nil, err
+	}
+	now, err := ask()
+	if err != nil {
+		return nil, err
+	}
+	return judge(now), nil
+}

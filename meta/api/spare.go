@@ -1,0 +1,56 @@
+package api
+
+import (
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/ops"
+)
+
+// Needs lists the shards that would stop committing without node n, or without any one node if n is
+// nil. Those for which waiting helps come first. A new leader returns ErrYoung.
+func (s *Service) Needs(state *catalog.State, n *catalog.Node) ([]ops.Need, error) {
+	if s.Tracker.Young() {
+		return nil, ErrYoung
+	}
+	var passing, lasting []ops.Need
+	for _, need := range reconcile.Needs(state, s.Tracker) {
+		switch {
+		case n != nil && need.Node != n.RPCAddress:
+		case need.Always:
+			lasting = append(lasting, need)
+		default:
+			passing = append(passing, need)
+		}
+	}
+	return slices.Concat(passing, lasting), nil
+}
+
+// Progress lists the shards of available tables that do not commit, and then those with replicas that are
+// catching up. It is empty on a new leader, which has no history to judge them by.
+func (s *Service) Progress(state *catalog.State) []ops.Progress {
+	if s.Tracker.Young() {
+		return nil
+	}
+	var stalled, lagging []ops.Progress
+	for _, t := range state.Tables() {
+		for i := int32(0); t.Status == catalog.StatusAvailable && int(i) < len(t.Shards); i++ {
+			v := s.Tracker.Shard(t, i)
+			p := ops.Progress{Table: t.ID, Shard: i, Leader: state.AddressOf(v.Leader.NodeID), StalledSec: int64(v.Stalled / time.Second)}
+			for _, r := range v.Replicas {
+				if r.Lag != nil && !r.Leaving {
+					r.Lag.Node = state.AddressOf(r.NodeID)
+					p.Lags = append(p.Lags, *r.Lag)
+				}
+			}
+			if p.StalledSec > 0 {
+				stalled = append(stalled, p)
+			} else if len(p.Lags) > 0 {
+				lagging = append(lagging, p)
+			}
+		}
+	}
+	return slices.Concat(stalled, lagging)
+}

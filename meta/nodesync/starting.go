@@ -1,0 +1,44 @@
+package nodesync
+
+import (
+	"fmt"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/meta/catalog"
+)
+
+// catchingUp says why a node that has just started should not call itself ready, or returns "".
+//
+// It waits only for what will come without other servers being started: a shard without a leader does not
+// count, or no node of a cluster that starts from cold could be the first. Nor does a replica that is
+// being added or has failed, since the shard has not relied on the former and will replace the latter.
+func (s *Server) catchingUp(state *catalog.State, nodeID int64) string {
+	tables := state.TablesOn(nodeID)
+	if len(tables) > 0 && !s.Tracker.Informed(state.Nodes()) {
+		return "the meta leader does not know yet how far the other servers are"
+	}
+	behind, example := 0, ""
+	for _, id := range tables {
+		t := state.Table(id)
+		for i := range t.Shards {
+			if r, here := t.Shards[i].On(nodeID); !here || !r.Settled() || r.Outdated || t.Status != catalog.StatusAvailable {
+				continue
+			}
+			v := s.Tracker.Shard(t, int32(i))
+			for _, r := range v.Replicas {
+				failed := r.State == arion.ReplicaState_FAILED || r.State == arion.ReplicaState_LOST
+				if r.NodeID != nodeID || !v.LeaderUp || r.CaughtUp || failed {
+					continue
+				}
+				if behind++; r.Lag != nil && example == "" {
+					example = fmt.Sprintf("; %s.%d: %s", t.Name, i, r.Lag)
+				}
+			}
+		}
+	}
+	if behind == 0 {
+		return ""
+	}
+	return "catching up with the leaders of " + plural.Count(behind, "shard") + example
+}

@@ -1,0 +1,46 @@
+package reconcile
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/meta/track"
+	"github.com/arionkv/arion/ops"
+)
+
+// Needs lists, for every shard that clients use, the running nodes that it cannot do without now.
+func Needs(s *catalog.State, v View) (needs []ops.Need) {
+	cluster := newPicture(s, v, Input{})
+	for q := range cluster.all {
+		needs = append(needs, cluster.needs(q)...)
+	}
+	return needs
+}
+
+// needs is Needs for one shard.
+func (cluster *clusterState) needs(q *shardView) []ops.Need {
+	if !q.table.Live() || !q.table.Made() {
+		return nil
+	}
+	g := q.Group()
+	g.Name, g.Wanted = fmt.Sprintf("%s.%d", q.table.Name, q.index), int(q.table.ReplicaCount)
+	for i := range g.Voters {
+		voter := &g.Voters[i]
+		at := slices.IndexFunc(q.Replicas, func(r track.Replica) bool { return r.ID == voter.ID })
+		if at < 0 {
+			voter.Trouble = fmt.Sprintf("replica %d is being removed", voter.ID)
+			continue
+		}
+		r := q.Replicas[at]
+		if r.NodeUp {
+			voter.Node = cluster.state.AddressOf(r.NodeID)
+		}
+		if !q.LeaderUp {
+			voter.CaughtUp, voter.Trouble = false, "it has no leader"
+		} else if !r.CaughtUp {
+			voter.Trouble = cluster.describe(r)
+		}
+	}
+	return g.Needs()
+}

@@ -1,0 +1,96 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/arionkv/arion/ops/metrics"
+)
+
+// The metrics of admission control.
+const (
+	rejections    = "arion_replica_rejected_total"
+	queueTimes    = "arion_replica_queue_duration_seconds"
+	shardOverload = "arion_replica_shard_overload_rejections_per_second"
+	hottestShare  = "arion_replica_shard_hottest_key_share"
+)
+
+const (
+	// leastOverload is the rate of rejections, in the mean of ten seconds, from which a table is reported.
+	// Below it there has only been a short burst.
+	leastOverload = 1.0
+	// hotShare is the part of a shard's requests from which one hash key is named as a cause.
+	hotShare = 0.2
+)
+
+// Overload describes a table whose requests are rejected for lack of capacity, by the shard that rejects most.
+type Overload struct {
+	Table     string
+	Rate      float64 // rejections a second, in all shards
+	Shard     int
+	Node      string
+	Kind      string  // read or write
+	ShardRate float64 // of that kind, in that shard
+	KeyShare  float64 // of the hottest hash key in those requests; 0 unless it is hot
+}
+
+// Overloads lists the overloaded tables, the worst first. It needs only one snapshot, with metrics.
+func Overloads(now *Cluster) []Overload {
+	tables := map[string]Overload{}
+	for _, n := range now.Nodes {
+		for _, x := range n.Metrics.Samples[shardOverload] {
+			table, shard, kind := x.Labels["table"], x.Labels["shard"], x.Labels["kind"]
+			o := tables[table]
+			if o.Rate += x.Value; x.Value > o.ShardRate {
+				o.Table, o.Node, o.Kind, o.ShardRate = table, n.Addr, kind, x.Value
+				o.Shard, _ = strconv.Atoi(shard) // servers write a number
+				if o.KeyShare = n.Metrics.Sum(hottestShare, "table", table, "shard", shard, "kind", kind); o.KeyShare < hotShare {
+					o.KeyShare = 0
+				}
+			}
+			tables[table] = o
+		}
+	}
+	all := slices.DeleteFunc(slices.Collect(maps.Values(tables)), func(o Overload) bool { return o.Rate < leastOverload })
+	slices.SortFunc(all, func(a, b Overload) int { return cmp.Or(cmp.Compare(b.Rate, a.Rate), cmp.Compare(a.Table, b.Table)) })
+	return all
+}
+
+// overloads reports the tables of Overloads.
+func (d *doctor) overloads() {
+	all := Overloads(d.now)
+	if len(all) == 0 {
+		return
+	}
+	services := TableServices(d.before, d.now)
+	for _, o := range all {
+		shard := fmt.Sprintf("%s.%d", o.Table, o.Shard)
+		evidence := fmt.Sprintf("%.0f requests/s are rejected as busy; most are %ss of %s on %s", o.Rate, o.Kind, shard, o.Node)
+		if s := services[o.Table]; s.QueueP99 > 0 {
+			evidence += "; 99 of 100 queued requests wait " + upTo(s.QueueP99)
+		}
+		next := fmt.Sprintf("hot_clients %s; if its nodes have idle processors: shard split %s; otherwise add a node, or send less", o.Table, shard)
+		if o.KeyShare > 0 {
+			evidence += fmt.Sprintf("; one hash key takes %.0f %% of that shard's %ss", 100*o.KeyShare, o.Kind)
+			next = fmt.Sprintf("hot_keys %s; hot_clients %[1]s; cache that key or spread it over several, since no split divides it", shard)
+		}
+		d.find(Warning, "table "+o.Table, "it is overloaded", evidence, next)
+		d.found[len(d.found)-1].HashKey = d.now.HotKeys[o.Table]
+	}
+}
+
+// rejectionRates returns the rejections a second by cause, leaving out the causes that did not occur.
+func rejectionRates(before, now metrics.Set) map[string]float64 {
+	rates := map[string]float64{}
+	for _, x := range now.Samples[rejections] {
+		cause := x.Labels["cause"]
+		if rate := metrics.Rate(before, now, rejections, "cause", cause); rate > 0 && !math.IsInf(rate, 0) {
+			rates[cause] = rate
+		}
+	}
+	return rates
+}

@@ -1,0 +1,124 @@
+package ops
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/internal/plural"
+)
+
+// MaxLag is how far a follower may be behind its leader and still count as caught up, and how long a
+// shard may fail to commit before that is reported. It leaves room for a report that is a second old,
+// one that is lost, and a stall of a disk.
+const MaxLag = 5 * time.Second
+
+// ProgressCommand asks the meta leader for the Progress of the shards that lack some, as JSON.
+const ProgressCommand = "shard.progress"
+
+// Progress describes a shard that has a leader, but does not commit or has replicas that are behind.
+type Progress struct {
+	Table      int32  `json:"table"`
+	Shard      int32  `json:"shard"`
+	Leader     string `json:"leader"`
+	StalledSec int64  `json:"stalled_sec"` // for how long writes have waited in vain; 0 if they commit
+	Lags       []Lag  `json:"lags"`
+}
+
+// Lag describes a replica that follows its leader, but has not caught up.
+type Lag struct {
+	Node    string `json:"node"`
+	New     bool   `json:"new"` // it is being added, and has no vote yet
+	Entries int64  `json:"entries"`
+	// Snapshot is set if the leader's log no longer has those entries, so that all data must be copied.
+	// TotalBytes is 0 until that has begun.
+	Snapshot   bool   `json:"snapshot"`
+	SentBytes  int64  `json:"sent_bytes"`
+	TotalBytes int64  `json:"total_bytes"`
+	LeftSec    int64  `json:"left_sec"` // an estimate; 0 if there is none
+	Obstacle   string `json:"obstacle"` // why it cannot catch up, as a clause; empty if it can
+}
+
+// String says how far the replica is behind, and how long it will take to catch up.
+func (l Lag) String() string {
+	parts := []string{plural.Count(l.Entries, "log entry") + " behind"}
+	switch {
+	case l.TotalBytes > 0:
+		parts = append(parts, fmt.Sprintf("%d %% of a snapshot of %.1f MB sent", 100*l.SentBytes/l.TotalBytes, float64(l.TotalBytes)/(1<<20)))
+	case l.Snapshot:
+		parts = append(parts, "waiting for a snapshot")
+	case l.Entries == 0 && l.Obstacle == "":
+		return "its leader has yet to confirm its position"
+	}
+	if l.Obstacle != "" {
+		parts = append(parts, "but "+l.Obstacle)
+	} else if l.LeftSec > 0 {
+		parts = append(parts, fmt.Sprintf("about %s left", time.Duration(l.LeftSec)*time.Second))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// shownShards is how many shards get a finding of their own for the same problem.
+const shownShards = 5
+
+// stalls reports shards that have a leader and yet commit nothing.
+func (d *doctor) stalls() {
+	count := 0
+	for _, p := range d.now.Progress {
+		if p.StalledSec == 0 {
+			continue
+		}
+		if count++; count > shownShards {
+			continue
+		}
+		evidence := fmt.Sprintf("its leader on %s has completed no write for %d s", p.Leader, p.StalledSec)
+		for _, l := range p.Lags {
+			evidence += fmt.Sprintf("; the replica on %s is catching up: %s", l.Node, l)
+		}
+		d.find(Critical, "shard "+d.shardName(p.Table, p.Shard), "it does not commit, so its records cannot be written", evidence,
+			"cluster status; bring back nodes that are down; check the leader's disk, and that large packets pass between the nodes")
+	}
+	if count > shownShards {
+		d.find(Critical, "cluster", "more shards do not commit", fmt.Sprintf("%d in all", count), "cluster status")
+	}
+}
+
+// catchingUp reports replicas that are behind: each one that cannot catch up, and the others by node.
+// A new replica is behind by design, and so is reported only if it gets nowhere.
+func (d *doctor) catchingUp() {
+	shards, slowest, hopeless := map[string][]string{}, map[string]Lag{}, 0
+	for _, p := range d.now.Progress {
+		name := d.shardName(p.Table, p.Shard)
+		for _, l := range p.Lags {
+			switch {
+			case l.Obstacle != "" && hopeless < shownShards:
+				hopeless++
+				d.find(Warning, "shard "+name, "its replica on "+l.Node+" cannot catch up", l.String(),
+					"check that node's disk and network; raise raft.snapshot_rate, or limit the table's writes with replica.write_throttling")
+			case !l.New:
+				if old := slowest[l.Node]; old.Node == "" || l.LeftSec > old.LeftSec || l.LeftSec == old.LeftSec && l.Entries > old.Entries {
+					slowest[l.Node] = l
+				}
+				shards[l.Node] = append(shards[l.Node], name)
+			}
+		}
+	}
+	for _, n := range d.now.Nodes {
+		if names := shards[n.Addr]; len(names) > 0 {
+			d.find(Warning, "node "+n.Addr, "replicas on it are catching up, and do not count towards a majority yet: "+some(names),
+				"the slowest: "+slowest[n.Addr].String(), "cluster status; stop no other node meanwhile")
+		}
+	}
+}
+
+// lagsOf returns the voting replicas of a shard that are catching up.
+func (c *Cluster) lagsOf(table int32, shard int) (lags []Lag) {
+	for _, p := range c.Progress {
+		for _, l := range p.Lags {
+			if p.Table == table && int(p.Shard) == shard && !l.New {
+				lags = append(lags, l)
+			}
+		}
+	}
+	return lags
+}

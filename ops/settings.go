@@ -1,0 +1,69 @@
+package ops
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	// unequalTimers is what follows if the settings from which raft's timeouts are made differ.
+	unequalTimers = "failover is as slow as the slowest, and a server of release 0.3.2 or earlier may answer reads with outdated data"
+	// unequalPolicy is the same for settings that only the leading meta server uses.
+	unequalPolicy = "the value in force changes with the meta leader"
+)
+
+// sharedSetting is a setting that should be equal on all servers of a role.
+type sharedSetting struct {
+	name            string
+	replicas, metas bool
+	severity        Severity
+	effect          string
+}
+
+var sharedSettings = []sharedSetting{
+	{"raft.tick", true, true, Warning, unequalTimers},
+	{"raft.election_ticks", true, true, Warning, unequalTimers},
+	{"raft.heartbeat_ticks", true, true, Warning, "a follower may take a healthy leader for dead"},
+	{"raft.sync_interval", true, false, Warning, "writes are only as durable as on the server that syncs least"},
+	{"replica.read_consistency", true, false, Note, "how a read is confirmed depends on which server leads"},
+	{"meta.suspect_after", false, true, Note, unequalPolicy},
+	{"meta.replace_after", false, true, Note, unequalPolicy},
+	{"meta.drop_reserve", false, true, Note, unequalPolicy},
+	{"tls.mode", true, true, Note, "some servers accept connections that others refuse"},
+}
+
+// settings reports the sharedSettings that differ within a role. Servers that have not told theirs are left out.
+func (d *doctor) settings() {
+	var nodes []*Server
+	for _, n := range d.now.Nodes {
+		nodes = append(nodes, &n.Server)
+	}
+	for _, s := range sharedSettings {
+		if s.replicas {
+			d.compareSetting(s, "replica", nodes)
+		}
+		if s.metas {
+			d.compareSetting(s, "meta", d.now.Metas)
+		}
+	}
+}
+
+func (d *doctor) compareSetting(s sharedSetting, role string, servers []*Server) {
+	having := map[string][]string{}
+	for _, server := range servers {
+		if value, told := server.Settings[s.name]; told {
+			having[value] = append(having[value], server.Addr)
+		}
+	}
+	if len(having) < 2 {
+		return
+	}
+	var values []string
+	for _, value := range slices.Sorted(maps.Keys(having)) {
+		values = append(values, value+" on "+some(having[value]))
+	}
+	d.find(s.severity, "cluster", fmt.Sprintf("the %s servers differ in the setting %s", role, s.name), strings.Join(values, "; ")+". So "+s.effect,
+		"give all of them the same value, and restart the changed ones one at a time")
+}

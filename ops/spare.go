@@ -1,0 +1,188 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/plural"
+)
+
+// MetaGroup is the Group.Name of the meta servers' own group.
+const MetaGroup = "meta"
+
+// NeededCommand asks the meta leader for the Needs of all shards as JSON, or with an address for those
+// that concern one node.
+const NeededCommand = "node.needed"
+
+// leastRedundant is the size of the smallest group that keeps a majority without one of its voters.
+const leastRedundant = 3
+
+// Group is a raft group, as far as its majority is concerned: a shard, or the meta servers. Its methods
+// are the one rule for whether a replica can be spared. Only voters that have caught up count, since a
+// write cannot commit with the help of a replica that lacks the entries before it.
+type Group struct {
+	Name   string // such as users.3, or MetaGroup
+	Wanted int    // the number of voters that it should have
+	Voters []Voter
+}
+
+// Voter is a voting member of a Group.
+type Voter struct {
+	ID       int64
+	CaughtUp bool
+	Node     string // its address, if that is known
+	Trouble  string // why it has not caught up, as a clause
+}
+
+// others counts the voters besides one replica, and those of them that have caught up.
+func (g Group) others(replicaID int64) (all, caughtUp int) {
+	for _, v := range g.Voters {
+		if v.ID == replicaID {
+			continue
+		}
+		if all++; v.CaughtUp {
+			caughtUp++
+		}
+	}
+	return all, caughtUp
+}
+
+// CanRemove reports whether the group would go on committing if the replica were no longer a member.
+func (g Group) CanRemove(replicaID int64) bool {
+	all, caughtUp := g.others(replicaID)
+	return 2*caughtUp > all
+}
+
+// CanStop reports whether the group would go on committing while the replica, still a member, is down.
+func (g Group) CanStop(replicaID int64) bool {
+	_, caughtUp := g.others(replicaID)
+	return 2*caughtUp > len(g.Voters)
+}
+
+// Need says that a group cannot commit without a server.
+type Need struct {
+	Group string `json:"group"`
+	Node  string `json:"node"`
+	Why   string `json:"why"`
+	// Always is set if the group is meant to be so small that it can never spare a replica. Waiting
+	// does not help then.
+	Always bool `json:"always"`
+}
+
+// Needs lists the voters that cannot be stopped now, among those whose address is known.
+func (g Group) Needs() (needs []Need) {
+	for _, v := range g.Voters {
+		if v.Node == "" || g.CanStop(v.ID) {
+			continue
+		}
+		need := Need{Group: g.Name, Node: v.Node, Always: max(g.Wanted, len(g.Voters)) < leastRedundant}
+		var reasons []string
+		if len(g.Voters) < leastRedundant {
+			reasons = append(reasons, "it has only "+plural.Count(len(g.Voters), "voting replica"))
+		}
+		for _, other := range g.Voters {
+			if other.ID != v.ID && !other.CaughtUp && !slices.Contains(reasons, other.Trouble) {
+				reasons = append(reasons, other.Trouble)
+			}
+		}
+		need.Why = strings.Join(reasons, "; ")
+		needs = append(needs, need)
+	}
+	return needs
+}
+
+// Blocking returns the first of needs that waiting may end, or nil if there is none.
+func Blocking(needs []Need) *Need {
+	if at := slices.IndexFunc(needs, func(n Need) bool { return !n.Always }); at >= 0 {
+		return &needs[at]
+	}
+	return nil
+}
+
+// String says what a server has to wait for.
+func (n Need) String() string {
+	group := "shard " + n.Group
+	if n.Group == MetaGroup {
+		group = "the meta group"
+	}
+	return fmt.Sprintf("%s cannot spare %s: %s", group, n.Node, n.Why)
+}
+
+// placedReport is a report with the server that made it.
+type placedReport struct {
+	*arion.ReplicaReport
+	node string
+}
+
+// reportsOf collects the reports of the replicas of a table, by shard.
+func reportsOf(table int32, nodes []*Node) map[int32][]placedReport {
+	shards := map[int32][]placedReport{}
+	for _, n := range nodes {
+		for _, r := range n.Replicas {
+			if r.TableID == table && r.State != arion.ReplicaState_KEPT {
+				shards[r.Shard] = append(shards[r.Shard], placedReport{r, n.Addr})
+			}
+		}
+	}
+	return shards
+}
+
+// GroupsOf judges the shards of a table from two rounds of reports, which may be the same. It serves
+// where no meta leader keeps track of the replicas: for the meta servers themselves, which report as
+// table 0, and under meta servers that do not know NeededCommand. A replica has caught up if it now has
+// what its leader had applied before.
+func GroupsOf(t Table, before, now []*Node) (groups []Group) {
+	earlier, present := reportsOf(t.ID, before), reportsOf(t.ID, now)
+	for _, shard := range slices.Sorted(maps.Keys(present)) {
+		g := Group{Name: fmt.Sprintf("%s.%d", t.Name, shard), Wanted: t.Replicas}
+		if t.ID == 0 {
+			g.Name = MetaGroup
+		}
+		g.Voters = votersOf(t.Replicas, cmp.Or(leaderOf(earlier[shard]), leaderOf(present[shard])), present[shard])
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+// leaderOf returns the report of the leader of the highest term, or nil.
+func leaderOf(reports []placedReport) (leader *arion.ReplicaReport) {
+	for _, r := range reports {
+		if leads(r.ReplicaReport) && (leader == nil || r.Term > leader.Term) {
+			leader = r.ReplicaReport
+		}
+	}
+	return leader
+}
+
+// votersOf compares the replicas with their leader, which may be nil. Voters that have not answered get
+// negative ids. If the leader does not list the members, the group is taken to have the wanted size.
+func votersOf(wanted int, leader *arion.ReplicaReport, reports []placedReport) (voters []Voter) {
+	if leader != nil && len(leader.Members) > 0 {
+		voting := slices.DeleteFunc(slices.Clone(leader.Members), func(m *arion.ReplicaMember) bool { return !m.Voting })
+		wanted, reports = len(voting), slices.DeleteFunc(slices.Clone(reports), func(r placedReport) bool {
+			return !slices.ContainsFunc(voting, func(m *arion.ReplicaMember) bool { return m.ReplicaID == r.ReplicaID })
+		})
+	}
+	for _, r := range reports {
+		v := Voter{ID: r.ReplicaID, Node: r.node}
+		switch {
+		case r.State != arion.ReplicaState_SERVING:
+			v.Trouble = fmt.Sprintf("the replica on %s is %s", r.node, strings.ToLower(r.State.String()))
+		case leader == nil || r.LeaderReplicaID == 0:
+			v.Trouble = fmt.Sprintf("the replica on %s knows no leader", r.node)
+		case r.AppliedIndex < leader.AppliedIndex:
+			v.Trouble = fmt.Sprintf("the replica on %s is catching up: %s", r.node, Lag{Entries: leader.AppliedIndex - r.AppliedIndex})
+		default:
+			v.CaughtUp = true
+		}
+		voters = append(voters, v)
+	}
+	for len(voters) < wanted {
+		voters = append(voters, Voter{ID: -int64(len(voters)) - 1, Trouble: "a server does not answer"})
+	}
+	return voters
+}
