@@ -3,7 +3,10 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,8 +18,9 @@ import (
 // meta servers, and so does not lock the data directory.
 func newReplicaDrain() *cobra.Command {
 	var file string
+	var patience time.Duration
 	cmd := &cobra.Command{
-		Use:   "drain [--config FILE]",
+		Use:   "drain [--config FILE] [--wait DURATION]",
 		Short: "Move the leaders off this running replica server, just before it is stopped",
 		Long: "For stop hooks: address, meta servers and certificate come from the server's own settings. Waits up to 30 seconds,\n" +
 			"and needs no node resume afterwards. To move data away, use arion node drain.",
@@ -27,14 +31,54 @@ func newReplicaDrain() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			status, err := server.Drain(untilSignal(), cfg)
-			if err != nil {
+			ctx := untilSignal()
+			needed := awaitSpare(ctx, cmd, cfg, patience) // if that fails, the stop still comes, so the leaders move
+			status, err := server.Drain(ctx, cfg)
+			if err = errors.Join(needed, err); err != nil {
 				return fmt.Errorf("drain %s: %w", cfg.RPCAddress(), err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), status)
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "settings of the server; the environment (ARION_SECTION_KEY) wins over the file")
+	cmd.Flags().StringVar(&file, "config", "", drainConfigHelp)
+	cmd.Flags().DurationVar(&patience, "wait", 0, "first wait for at most this long until every shard can spare the server")
 	return cmd
+}
+
+const drainConfigHelp = "settings of the server; the environment (ARION_SECTION_KEY) wins over the file"
+
+// newMetaDrain returns `arion meta drain`. A meta server hands its leadership over when it stops, so
+// there is nothing to do but wait.
+func newMetaDrain() *cobra.Command {
+	var file string
+	var patience time.Duration
+	cmd := &cobra.Command{
+		Use:     "drain [--config FILE] [--wait DURATION]",
+		Short:   "Wait until the other meta servers can do without this running one, just before it is stopped",
+		Long:    "For stop hooks: address, meta servers and certificate come from the server's own settings. It changes nothing.",
+		Example: "  arion meta drain --config meta.toml --wait 5m",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg, err := loadConfig(file, (*config.Config).ValidateMeta)
+			if err != nil {
+				return err
+			}
+			if err := awaitSpare(untilSignal(), cmd, cfg, patience); err != nil {
+				return fmt.Errorf("drain %s: %w", cfg.RPCAddress(), err)
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", drainConfigHelp)
+	cmd.Flags().DurationVar(&patience, "wait", 30*time.Second, "how long to wait at most")
+	return cmd
+}
+
+// awaitSpare is server.AwaitSpare with its messages on standard error. Without patience it does nothing.
+func awaitSpare(ctx context.Context, cmd *cobra.Command, cfg *config.Config, patience time.Duration) error {
+	if patience <= 0 {
+		return nil
+	}
+	return server.AwaitSpare(ctx, cfg, patience, func(text string) { cmd.PrintErrln(text) })
 }

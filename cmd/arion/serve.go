@@ -23,7 +23,7 @@ import (
 
 func newMeta() *cobra.Command {
 	cmd := newServe("meta", "Run a meta server", (*config.Config).ValidateMeta, server.OpenMeta)
-	cmd.AddCommand(newMetaRecover(), newMetaRebuild())
+	cmd.AddCommand(newMetaRecover(), newMetaRebuild(), newMetaDrain())
 	return cmd
 }
 

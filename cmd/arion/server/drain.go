@@ -28,17 +28,12 @@ const (
 func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
-	trust, err := node.OpenTrust(cfg.TLS)
-	if err != nil {
-		return "", err
-	}
-	metas := node.Metas(cfg)
-	conn, err := client.Open(ctx, metas, client.WithTLS(trust.Dialer()))
+	cluster, conn, err := administer(ctx, cfg, nil)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	cluster, addr := admin.New(conn).With(admin.Options{Metas: metas, Timeout: drainCallTimeout}), cfg.RPCAddress()
+	addr := cfg.RPCAddress()
 	if status, err = cluster.MetaCommand(ctx, "node.drain-status", addr); err != nil || len(ops.Drains(status)) > 0 {
 		return status, err
 	}
@@ -53,7 +48,39 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 	return awaitDrain(ctx, cluster, addr)
 }
 
-// awaitDrain waits until every leader that can move has moved.
+// AwaitSpare waits, for at most patience, until no shard and not the meta group needs the running server
+// with these settings for its majority. It tells say what it waits for, and which groups are too small
+// ever to spare the server.
+func AwaitSpare(ctx context.Context, cfg *config.Config, patience time.Duration, say func(string)) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	cluster, conn, err := administer(ctx, cfg, say)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	lasting, err := cluster.WaitCanStop(ctx, cfg.RPCAddress())
+	for _, need := range lasting {
+		say("warning: " + need.String())
+	}
+	return err
+}
+
+// administer connects to the cluster as the server with these settings. The caller closes the client.
+func administer(ctx context.Context, cfg *config.Config, say func(string)) (*admin.Admin, *client.Client, error) {
+	trust, err := node.OpenTrust(cfg.TLS)
+	if err != nil {
+		return nil, nil, err
+	}
+	metas := node.Metas(cfg)
+	conn, err := client.Open(ctx, metas, client.WithTLS(trust.Dialer()))
+	if err != nil {
+		return nil, nil, err
+	}
+	return admin.New(conn).With(admin.Options{Metas: metas, Timeout: drainCallTimeout, Progress: say}), conn, nil
+}
+
+// awaitDrain waits until every leader that can move has moved, and the shards can spare the node.
 func awaitDrain(ctx context.Context, cluster *admin.Admin, addr string) (string, error) {
 	for {
 		status, err := cluster.MetaCommand(ctx, "node.drain-status", addr)
@@ -62,7 +89,7 @@ func awaitDrain(ctx context.Context, cluster *admin.Admin, addr string) (string,
 		}
 		select {
 		case <-ctx.Done():
-			return "", fmt.Errorf("leaders are left (%s): %w", status, ctx.Err())
+			return "", fmt.Errorf("the node is still needed (%s): %w", status, ctx.Err())
 		case <-time.After(drainPoll):
 		}
 	}

@@ -84,7 +84,11 @@ func runLevel(ctx context.Context, c *cli.Run) error {
 			return c.Done(cli.SummaryWith(c.Wording("the level is ", "current meta level is fl_")+l.String()+": "+levelMeanings[l], "level", l.String()))
 		})
 	}
-	to, err := admin.ParseLevel(strings.TrimPrefix(c.Text(0), "fl_"))
+	name := strings.TrimPrefix(c.Text(0), "fl_")
+	if name == "frozen" {
+		name = admin.LevelFrozen.String()
+	}
+	to, err := admin.ParseLevel(name)
 	if err != nil {
 		return cli.Usagef(fmt.Sprintf("%q is not a level; the choices are stopped, blind, freezed, steady and lively", c.Text(0)))
 	}

@@ -43,9 +43,16 @@ func runEvents(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 }
 
 // concerns reports whether an event is about subject. An address is also looked for in the text, as
-// a whole word, because a replica that leaves a node is logged as an event of its table.
+// a whole word, because a replica that leaves a node is logged as an event of its table. So are the
+// shards of a table, because a new leader is logged as an event of its node.
 func concerns(e ops.Event, subject string) bool {
-	isSubject := func(word string) bool { return strings.Trim(word, "().:;") == subject }
-	words := strings.Fields(strings.ReplaceAll(e.Text, ",", " "))
-	return subject == "" || e.Subject == subject || strings.Contains(subject, ":") && slices.ContainsFunc(words, isSubject)
+	names := func(word string) bool {
+		word = strings.Trim(word, "().:;")
+		if strings.Contains(subject, ":") {
+			return word == subject
+		}
+		shard, ofTable := strings.CutPrefix(word, subject+".")
+		return ofTable && cli.IsNumber(shard)
+	}
+	return subject == "" || e.Subject == subject || slices.ContainsFunc(strings.Fields(strings.ReplaceAll(e.Text, ",", " ")), names)
 }

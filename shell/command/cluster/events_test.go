@@ -17,3 +17,10 @@ func TestAddressIsFoundInTheTextOfAnEvent(t *testing.T) {
 		}
 	}
 }
+
+func TestFailoverIsAnEventOfItsTable(t *testing.T) {
+	e := ops.Event{Subject: "b:1", Text: "took over from a:1 as leader of load.1, users.old.0"}
+	for table, want := range map[string]bool{"load": true, "users.old": true, "users": false, "oad": false, "leader": false} {
+		assert.Equal(t, want, concerns(e, table), table)
+	}
+}

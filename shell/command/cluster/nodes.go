@@ -36,6 +36,10 @@ func NodeVerbs() []cli.Verb {
 			Example: "node drain_status\nnode drain_status 127.0.0.1:34803",
 			Max:     1, Run: cli.Inspect(runDrainStatus),
 		}, {
+			Use: "node check_stop [server]", Short: "check that every shard, and the meta group, keeps a majority without a server, or without any one",
+			Example: "node check_stop\nnode check_stop 127.0.0.1:34803 --wait_for 10m",
+			Max:     1, Flags: checkStopFlags, Run: runCheckStop, Related: []string{"node drain", "cluster restart"},
+		}, {
 			Use: "node replace <node>", Short: "give up the lost disk of a server that started empty, and rebuild what it held",
 			Example: "node replace 127.0.0.1:34803 --dry-run\nnode replace 127.0.0.1:34803 --dry-run -o json",
 			Min:     1, Max: 1, Run: nodeVerb("give up the disk of the former node at", true, dryRun.replace, (*admin.Admin).ReplaceNode), Changes: true,

@@ -40,6 +40,9 @@ func ShowFindings(c *cli.Run, now *ops.Cluster, findings []ops.Finding) error {
 	})
 	for _, f := range findings {
 		counts[f.Severity]++
+		if f.HashKey != "" {
+			f.Evidence += `: "` + shownKey(c, f.HashKey) + `"`
+		}
 		c.Row(f.Severity.String(), f.Subject, f.What, f.Evidence, f.Next)
 	}
 	if counts[ops.Critical] > 0 {

@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+func checkStopFlags(f *pflag.FlagSet) {
+	f.BoolP("wait", "w", false, "wait until it can be stopped")
+	f.Duration("wait_for", 0, "wait until it can be stopped, but at most this long")
+}
+
+// runCheckStop lists the groups that cannot spare a server. Like a stuck drain, a refusal has status
+// ExitNotFound and stops a script, which must not go on to stop the server.
+func runCheckStop(ctx context.Context, c *cli.Run) error {
+	addr, patience := c.Optional(0, ""), c.FlagDuration("wait_for")
+	switch {
+	case len(c.Args) > 0 && addr == "":
+		return cli.Usagef("the address is empty; leave it out to ask about every server")
+	case patience < 0:
+		return cli.Usagef("--wait_for must not be negative")
+	case patience == 0 && c.FlagOn("wait"):
+		patience = cli.JobWait
+	}
+	return c.AdministerFor(ctx, patience+c.Session.Timeout+4*admin.ProbeTimeout, func(ctx context.Context, a *admin.Admin) error {
+		needs, err := needsAfter(ctx, a, addr, patience)
+		if err != nil {
+			return err
+		}
+		return showNeeds(c, cmp.Or(addr, "any one server"), needs)
+	})
+}
+
+// needsAfter waits for at most patience, and returns the needs that are left.
+func needsAfter(ctx context.Context, a *admin.Admin, addr string, patience time.Duration) ([]admin.Need, error) {
+	if patience > 0 {
+		waiting, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		if needs, err := a.WaitCanStop(waiting, addr); err == nil || !errors.Is(waiting.Err(), context.DeadlineExceeded) {
+			return needs, err
+		}
+	}
+	return a.CheckStop(ctx, addr)
+}
+
+func showNeeds(c *cli.Run, subject string, needs []admin.Need) error {
+	c.Columns("group", "needs", "when", "why")
+	for _, n := range needs {
+		when := "now"
+		if n.Always {
+			when = "always"
+		}
+		c.Row(n.Group, n.Node, when, n.Why)
+	}
+	blocked := ops.Blocking(needs) != nil
+	summary := render.Summary{Text: subject + " can be stopped", Fields: []render.Field{{Name: "can_stop", Value: !blocked}}}
+	switch {
+	case blocked:
+		summary.Text = "do not stop a server that is listed: the group would lose its majority"
+		c.Exit, summary.Code, c.Session.Failed = cli.ExitNotFound, cli.CodeNotMet, true
+	case len(needs) > 0:
+		summary.Text += "; warning: the groups that are listed are too small to serve meanwhile"
+	}
+	return c.Done(summary)
+}
