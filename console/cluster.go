@@ -92,6 +92,9 @@ type tableView struct {
 	Rejected *float64    `json:"rejected_per_sec"`
 	Backup   *backupView `json:"backup,omitempty"`
 
+	QueueP99   *float64           `json:"queue_p99_ms"`
+	Rejections map[string]float64 `json:"busy_per_sec,omitempty"` // by cause
+
 	KeyOrder string        `json:"key_order,omitempty"`
 	Troubles []troubleView `json:"troubles,omitempty"`
 }
@@ -229,6 +232,7 @@ func tableViews(before, now *ops.Cluster) []tableView {
 			ID: t.ID, Name: t.Name, Partitions: t.Partitions, Shards: len(t.Places), Whole: whole, Writable: writable, Replicas: t.Replicas,
 			Bytes: sizes[t.ID].Largest(), Records: size.Records, loadView: viewOfLoad(loads[t.Name]), Model: t.Model,
 			ReadP99: known(1000 * s.ReadP99), WriteP99: known(1000 * s.WriteP99), Delayed: known(s.Delayed), Rejected: known(s.Rejected),
+			QueueP99: known(1000 * s.QueueP99), Rejections: s.Rejections,
 			Backup: viewOfBackup(ops.BackupOf(now, &t)), KeyOrder: t.KeyOrder, Troubles: troubleViews(now, &t),
 		})
 	}

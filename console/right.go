@@ -69,7 +69,7 @@ var (
 	looking = commands(readVerbs + `,
 		cluster events, cluster versions, hot_clients,
 		table list, table show, table partitions, table stat, table rates, hot_keys, slow_log, envs get, envs list,
-		shard list, compact status, cluster info, cluster plan, cluster status, cluster metas, node list, node drain_status, node disk,
+		shard list, compact status, cluster info, cluster plan, cluster status, cluster metas, node list, node drain_status, node check_stop, node disk,
 		backup plans, bulk_load status, dup ls, job list, job show, doctor, ddd_diagnose, server_info, server_stat, help, use, hash, version, key encode, key decode`)
 	changing = commands(writeVerbs + `,
 		table create, table drop, table recall, table rename, table double, table replicas, table idempotent, envs set, envs del, envs clear,
@@ -79,7 +79,7 @@ var (
 	// onRecords are refused while contents are hidden. Writes too: their conditions and answers tell values.
 	onRecords = commands(readVerbs + "," + writeVerbs + ", detect_hotkey")
 	// namingKeys still run then, without the keys: these are often names or tokens.
-	namingKeys = commands("hot_keys, slow_log")
+	namingKeys = commands("hot_keys, slow_log, doctor")
 )
 
 const (

@@ -4,7 +4,7 @@ import {run, usePoll} from './api.js';
 import {Loading, Problem, Tabs} from './parts.js';
 import {clock, day} from './format.js';
 
-const kinds = {All: '', Nodes: 'node', Leaders: 'leader', Shards: 'shard', Tables: 'table', Settings: 'setting', Access: 'access'};
+const kinds = {All: '', Nodes: 'node', Disks: 'disk', Leaders: 'leader', Shards: 'shard', Tables: 'table', Settings: 'setting', Access: 'access'};
 
 export function Events({place: [subject = '']}) {
   const [kind, setKind] = useState('All');

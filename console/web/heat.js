@@ -10,12 +10,14 @@ import {Gap, spans} from './history.js';
 export function Heat({cluster, place: [table = '', shard = '']}) {
   const [span, setSpan] = useState('15 min');
   const [kind, setKind] = useState('all');
+  const away = cluster.nodes.filter(n => n.state !== 'alive').length;
   const {data, error} = usePoll(async () => {
-    const [{maps}, shards] = await Promise.all([get(`heat?minutes=${spans[span]}&table=${encodeURIComponent(table)}`), table && run(['shard', 'list', table])]);
-    return {maps, shards: shards.rows ?? []};
-  }, 20, [span]);
+    const [{maps}, shards, events] = await Promise.all([get(`heat?minutes=${spans[span]}&table=${encodeURIComponent(table)}`), table && run(['shard', 'list', table]),
+      away > 0 && run(['cluster', 'events', '--count', 0]).catch(() => ({}))]);
+    return {maps, shards: shards.rows ?? [], events: events.rows ?? []};
+  }, 20, [span, away]);
   const zoomed = data?.shards.find(s => s.shard === shard);
-  const rows = data && rowsOf(data.maps, table, kind, zoomed);
+  const rows = data && rowsOf(data.maps, table, kind, zoomed, completeSince(cluster.nodes, data.events));
   const choose = row => { location.hash = table ? linkTo(table, data.shards.find(s => overlap(s.slots, row.name))?.shard) : linkTo(row.name); };
   return html`
     <h1>${table ? html`<a href="#/heat">Heat map</a> › ${shard ? html`<a href=${linkTo(table)}>${table}</a> › shard ${nameOf(table, shard)}` : table}` : 'Heat map'}</h1>
@@ -40,25 +42,34 @@ function gapOf(nodes, minutes) {
   return newest.started >= Date.now() / 1000 - 60 * minutes && `Incomplete before ${clock(newest.started * 1000)}, when ${newest.address} started counting.`;
 }
 
+// completeSince gives the time in seconds from which the counts of all nodes are there: since the last one
+// stopped answering or restarted. Nodes that started together have lost nothing that would skew the map.
+function completeSince(nodes, events) {
+  const left = n => Date.parse(events.find(e => e.subject === n.address && e.event === 'stopped answering')?.time) / 1000 || Date.now() / 1000;
+  const starts = nodes.filter(n => n.state === 'alive' && n.started).map(n => n.started);
+  return Math.max(0, ...starts.filter(at => at > Math.min(...starts) + 60), ...nodes.filter(n => n.state !== 'alive').map(left));
+}
+
 const linkTo = (table, shard = '') => `#/heat/${encodeURIComponent(table)}/${shard}`;
 
 // overlap compares two ranges of slots, each written as 0000-7fff.
 const overlap = (a, b) => a.slice(0, 4) <= b.slice(5) && b.slice(0, 4) <= a.slice(5);
 
-// rowsOf gives what is drawn: rows of requests a minute, the busiest table first.
-function rowsOf(maps, table, kind, shard) {
-  const list = [];
+// rowsOf gives what is drawn: rows of requests a minute, the busiest table first. The first columns may
+// lack the counts of a node; they are lost, and left out of the sums that name the busiest row.
+function rowsOf(maps, table, kind, shard, since) {
+  const list = [], {first, step} = maps[0] || {};
+  const lost = Math.max(0, Math.ceil((since / 60 - first) / step));
   for (const map of maps) {
     map.reads.forEach((reads, i) => {
       if (shard && !overlap(shard.slots, slotsOf(i, map.reads.length))) return;
       const cells = reads.map((n, x) => ((kind === 'writes' ? 0 : n) + (kind === 'reads' ? 0 : map.writes[i][x])) / map.step);
-      list.push({name: table ? slotsOf(i, map.reads.length) : map.table, cells, sum: cells.reduce((a, b) => a + b, 0)});
+      list.push({name: table ? slotsOf(i, map.reads.length) : map.table, cells, sum: cells.slice(lost).reduce((a, b) => a + b, 0)});
     });
   }
   if (!table) list.sort((a, b) => b.sum - a.sum);
-  const {first, step} = maps[0] || {};
-  const drawn = list.some(r => r.sum > 0) ? list.slice(0, 100) : [];
-  return {list: drawn, first, step, most: Math.max(0, ...drawn.map(r => Math.max(...r.cells)))};
+  const drawn = list.some(r => r.cells.some(n => n > 0)) ? list.slice(0, 100) : [];
+  return {list: drawn, first, step, lost, most: Math.max(0, ...drawn.map(r => Math.max(...r.cells)))};
 }
 
 function slotsOf(i, of) {
@@ -70,6 +81,7 @@ function slotsOf(i, of) {
 // skewOf says in words what the colours show.
 function skewOf({list}, table) {
   const all = list.reduce((sum, r) => sum + r.sum, 0);
+  if (all === 0) return 'The hatched minutes lack the counts of a node, and no request has been counted since.';
   const hot = list.reduce((a, b) => (b.sum > a.sum ? b : a));
   const share = Math.round(100 * hot.sum / all);
   if (list.length === 1) return `Only ${hot.name} had requests.`;
@@ -81,13 +93,13 @@ function skewOf({list}, table) {
 const left = 84, bottom = 22;
 
 // Map draws the rows. Arrow keys go from cell to cell as the mouse does.
-function Map({list, first, step, most, choose}) {
+function Map({list, first, step, lost, most, choose}) {
   const canvas = useRef();
   const [at, setAt] = useState(null);
   const columns = list[0].cells.length;
   const height = Math.max(10, Math.min(32, Math.floor(420 / list.length)));
   useEffect(() => {
-    const paint = () => draw(canvas.current, list, first, step, most, height, at);
+    const paint = () => draw(canvas.current, list, first, step, lost, most, height, at);
     paint();
     const size = new ResizeObserver(paint);
     size.observe(canvas.current);
@@ -113,7 +125,7 @@ function Map({list, first, step, most, choose}) {
     <canvas ref=${canvas} tabindex="0" role="img" aria-label="Requests by time and place; arrow keys read single cells" style=${{height: height * list.length + bottom + 'px'}}
       onMouseMove=${point} onMouseLeave=${() => setAt(null)} onKeyDown=${key} onClick=${() => cell && choose && choose(cell)}></canvas>
     <figcaption aria-live="polite">${cell ? html`<strong>${cell.name}</strong> at ${timeOf(first + at[0] * step)}: ${plural(Math.round(cell.cells[at[0]]), 'request')} a minute` :
-      `Brighter cells are busier; the busiest had ${plural(Math.round(most), 'request')} a minute.${choose ? ' Choose a row to zoom in.' : ''}`}</figcaption>
+      `Brighter cells are busier; the busiest had ${plural(Math.round(most), 'request')} a minute.${lost > 0 ? ' Hatched minutes are incomplete.' : ''}${choose ? ' Choose a row to zoom in.' : ''}`}</figcaption>
   </figure>`;
 }
 
@@ -128,7 +140,7 @@ function colourOf(share) {
   return `rgb(${colours[i].map((c, k) => Math.round(c + (colours[i + 1][k] - c) * (at - i))).join(' ')})`;
 }
 
-function draw(canvas, list, first, step, most, height, at) {
+function draw(canvas, list, first, step, lost, most, height, at) {
   const scale = devicePixelRatio, width = canvas.clientWidth, columns = list[0].cells.length, wide = (width - left) / columns;
   if (wide <= 0) return; // it is not laid out yet
   canvas.width = width * scale;
@@ -146,6 +158,7 @@ function draw(canvas, list, first, step, most, height, at) {
       pen.fillRect(left + Math.floor(x * wide), y * height, Math.ceil(wide), height - 1);
     });
   });
+  if (lost > 0) hatch(pen, Math.min(lost, columns) * wide, height * list.length);
   pen.fillStyle = style.color;
   for (let x = 0, every = Math.ceil(70 / wide); (columns - x) * wide > 36; x += every) pen.fillText(timeOf(first + x * step), left + x * wide, height * list.length + 16);
   if (at) {
@@ -153,6 +166,22 @@ function draw(canvas, list, first, step, most, height, at) {
     pen.lineWidth = 2;
     pen.strokeRect(left + at[0] * wide, at[1] * height, Math.max(4, wide), height - 1);
   }
+}
+
+// hatch draws diagonal lines over the first columns.
+function hatch(pen, width, height) {
+  pen.save();
+  pen.beginPath();
+  pen.rect(left, 0, width, height);
+  pen.clip();
+  pen.beginPath();
+  for (let x = left - height; x < left + width; x += 8) {
+    pen.moveTo(x, height);
+    pen.lineTo(x + height, 0);
+  }
+  pen.strokeStyle = 'rgb(255 255 255 / 35%)';
+  pen.stroke();
+  pen.restore();
 }
 
 // Parts tells what is behind the heat: keys, clients, slow requests and shards.
@@ -186,6 +215,6 @@ export const Shards = ({table, shards, wanted = 0, troubles = [], more = []}) =>
   {name: 'shard', label: 'Shard', show: s => html`<a href=${linkTo(table, s.shard)}>${nameOf(table, s.shard)}</a>`}, {name: 'slots', label: 'Slots', show: s => html`<code>${s.slots}</code>`},
   {name: 'bytes', label: 'Size', number: true, show: s => bytes(s.bytes)},
   {name: 'leader', label: 'Leader', wide: true, show: s => s.leader || html`<strong class="critical">none</strong>`},
-  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} missing</strong>`}
+  {name: 'followers', label: 'Followers', wide: true, show: s => html`${s.followers.join(', ')} ${s.missing > 0 && html`<strong class="critical">${plural(s.missing, 'replica')} ${s.trouble?.includes('is catching up') ? 'not at work' : 'missing'}</strong>`}
     ${s.trouble && html`<span class="block trouble">${s.trouble}</span>`}`},
   {name: 'state', label: 'State', show: s => stateInWords(s.state)}, ...more]} />`;

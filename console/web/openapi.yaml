@@ -334,6 +334,8 @@ paths:
                         write_p99_ms: {type: [number, "null"]}
                         delayed_per_sec: {type: [number, "null"], description: "by throttling"}
                         rejected_per_sec: {type: [number, "null"], description: "by throttling"}
+                        queue_p99_ms: {type: [number, "null"], description: "of the requests that had to wait for a worker or the log"}
+                        busy_per_sec: {type: object, additionalProperties: {type: number}, description: "requests rejected as busy, by cause: overload, deadline, throttle, quota or other"}
                   drains:
                     type: array
                     items:

@@ -30,6 +30,7 @@ export function Table({cluster, place: [name]}) {
       'Throttled/s': html`<span title=${`${count(table.delayed_per_sec)} delayed, ${count(table.rejected_per_sec)} rejected`}>${count(table.delayed_per_sec === null ? null : table.delayed_per_sec + table.rejected_per_sec)}</span>`,
       'Records': html`<span title=${bytes(table.bytes) + ' for each replica'}>${estimate(table.estimated_records, table.model)}</span>`,
     }} />
+    <${Overload} ...${table} />
     <${History} table=${name}><${Latest} subject=${name} /><//>
     <${Problem} text=${data && error} />
     ${!data ? html`<${Loading} error=${error} />` : html`
@@ -38,6 +39,13 @@ export function Table({cluster, place: [name]}) {
       <section><h2>Settings</h2><${Settings} ...${data} name=${name} refusal=${refusal} refresh=${refresh} /></section>
       <section><h2>Drop the table</h2>${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p><button class="danger" onClick=${drop}>Drop …</button></p>`}</section>`}`;
 }
+
+const causes = {overload: 'Rejected/s: overload', deadline: 'Dropped/s: caller has left', throttle: 'Rejected/s: throttle', quota: 'Rejected/s: quota', other: 'Rejected/s: other'};
+
+// Overload appears only while requests are rejected, or wait for long.
+const Overload = ({queue_p99_ms: wait, busy_per_sec: busy}) => (busy || wait >= 50) && html`<${Facts} of=${{
+  'Time in queue, p99': milliseconds(wait), ...Object.fromEntries(Object.entries(busy ?? {}).map(([cause, rate]) => [causes[cause] ?? cause, count(rate)])),
+}} />`;
 
 export function Create({cluster}) {
   const [name, setName] = useState('');
