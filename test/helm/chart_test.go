@@ -27,11 +27,13 @@ var (
 )
 
 // settings loads what the first pod of a StatefulSet is given.
-func settings(t *testing.T, set object) (cfg *config.Config) {
+func settings(t *testing.T, set object) *config.Config { return settingsAt(t, set, "10.1.2.3") }
+
+func settingsAt(t *testing.T, set object, ip string) (cfg *config.Config) {
 	c := set.Spec.Template.Spec.Containers[0]
 	require.True(t, t.Run(set.Metadata.Name, func(t *testing.T) { // which ends the environment
 		for name, value := range c.environment(t, map[string]string{
-			"metadata.name": set.Metadata.Name + "-0", "status.podIP": "10.1.2.3", "metadata.labels['topology.kubernetes.io/zone']": "eu-1a",
+			"metadata.name": set.Metadata.Name + "-0", "status.podIP": ip, "metadata.labels['topology.kubernetes.io/zone']": "eu-1a",
 		}) {
 			t.Setenv(name, value)
 		}
@@ -74,14 +76,44 @@ func TestDefaults(t *testing.T) {
 		"ServiceAccount/arion", "ClusterRole/db:arion:zone", "ClusterRoleBinding/db:arion:zone", "NetworkPolicy/arion",
 		"Service/arion-meta", "StatefulSet/arion-meta", "PodDisruptionBudget/arion-meta",
 		"Service/arion-replica", "StatefulSet/arion-replica", "PodDisruptionBudget/arion-replica",
+		"Job/arion-upgrade-check",
 	}, slices.Collect(maps.Keys(objects)))
 	set := objects["StatefulSet/arion-replica"]
 	require.Equal(t, "example.com/arion:"+version.Release, set.Spec.Template.Spec.Containers[0].Image, "appVersion in Chart.yaml")
 	require.Contains(t, set.Spec.Template.Spec.Affinity.Anti, "requiredDuringSchedulingIgnoredDuringExecution")
 	cfg := settings(t, set)
 	require.Equal(t, "arion-replica-0.arion-replica.db.svc.cluster.local:34801", cfg.RPCAddress())
-	require.Equal(t, "10.1.2.3:14801", cfg.GossipAddress())
+	require.Equal(t, "[10.1.2.3]:14801", cfg.GossipAddress())
 	require.Len(t, cfg.Meta.Servers, 3)
+}
+
+func TestPodWithAnIPv6AddressHasValidSettings(t *testing.T) {
+	cfg := settingsAt(t, render(t, image)["StatefulSet/arion-meta"], "fd00:10:244::5")
+	require.Equal(t, "[fd00:10:244::5]:14601", cfg.GossipAddress())
+}
+
+func TestUpgradeWaitsUntilServersCanBeSpared(t *testing.T) {
+	const job = "Job/arion-upgrade-check"
+	stopHook := func(objects map[string]object, role string) []string {
+		return objects["StatefulSet/arion-"+role].Spec.Template.Spec.Containers[0].Lifecycle.PreStop.Exec.Command
+	}
+	objects := render(t, image)
+	require.Equal(t, "pre-upgrade", objects[job].Metadata.Annotations["helm.sh/hook"])
+	require.Equal(t, []string{"node", "check_stop", "--wait_for=120s"}, objects[job].Spec.Template.Spec.Containers[0].Args)
+	for _, role := range []string{"meta", "replica"} {
+		require.Equal(t, []string{"/usr/bin/arion", role, "drain", "--wait=600s"}, stopHook(objects, role))
+		require.Equal(t, 700, objects["StatefulSet/arion-"+role].Spec.Template.Spec.Grace)
+	}
+
+	objects = render(t, image, "--set=upgradeCheck.enabled=false,stopWaitSeconds=0")
+	require.NotContains(t, objects, job)
+	require.Empty(t, stopHook(objects, "meta"))
+	require.Equal(t, []string{"/usr/bin/arion", "replica", "drain"}, stopHook(objects, "replica"))
+	require.NotContains(t, render(t, image, "--set=convert=true"), job, "the cluster is stopped")
+
+	for mode, volumes := range map[string]int{"accept": 0, "send": 1, "only": 1} {
+		require.Len(t, render(t, image, "--set=tls.secret=s,settings.tls.mode="+mode)[job].Spec.Template.Spec.Volumes, volumes, mode)
+	}
 }
 
 func TestOneNodeLeavesNoPodPending(t *testing.T) {

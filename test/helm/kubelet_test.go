@@ -14,6 +14,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -26,11 +27,18 @@ import (
 )
 
 const (
-	subnet = "10.244.0."
 	// apiHost is the name in httptest's certificate. The pods' /etc/hosts leads it to the bridge.
 	apiHost = "example.com"
 	// patience bounds every wait, and is only reached by a failing test.
 	patience = 2 * time.Minute
+)
+
+// subnet is what the addresses of pods begin with, and how `ip addr add` ends them.
+type subnet struct{ prefix, suffix string }
+
+var (
+	ipv4 = subnet{"10.244.0.", "/24"}
+	ipv6 = subnet{"fd00:10:244::", "/64 nodad"}
 )
 
 // kubelet does for rendered pods what Kubernetes would: each gets a network namespace with a new
@@ -39,6 +47,8 @@ type kubelet struct {
 	t       *testing.T
 	image   string // the directory that every pod's root is a copy of
 	secret  string // the directory with the entries of the Secret
+	subnet  subnet
+	check   podSpec // of the job that precedes an upgrade
 	api     *httptest.Server
 	pods    []*pod
 	started int
@@ -64,11 +74,11 @@ func write(t *testing.T, file string, content []byte) {
 }
 
 // newKubelet prepares the pods of the rendered StatefulSets. Those with the number N run on node-N.
-func newKubelet(t *testing.T, objects map[string]object, secret string) *kubelet {
-	k := &kubelet{t: t, image: t.TempDir(), secret: secret}
+func newKubelet(t *testing.T, objects map[string]object, secret string, addresses subnet) *kubelet {
+	k := &kubelet{t: t, image: t.TempDir(), secret: secret, subnet: addresses, check: objects["Job/arion-upgrade-check"].Spec.Template.Spec}
 	run(t, "ip", "link", "add", "pods", "address", "02:00:00:00:00:01", "up", "type", "bridge")
 	t.Cleanup(func() { run(t, "ip", "link", "del", "pods") })
-	run(t, "ip", "addr", "add", subnet+"1/24", "dev", "pods")
+	run(t, "sh", "-ec", "ip addr add dev pods "+addresses.prefix+"1"+addresses.suffix)
 	k.serveNodes()
 
 	program := cluster.Binary(t)
@@ -103,7 +113,7 @@ func (k *kubelet) serveNodes() {
 	}))
 	require.NoError(k.t, k.api.Listener.Close())
 	var err error
-	k.api.Listener, err = net.Listen("tcp", subnet+"1:443")
+	k.api.Listener, err = net.Listen("tcp", net.JoinHostPort(k.subnet.prefix+"1", "443"))
 	require.NoError(k.t, err)
 	k.api.StartTLS()
 	k.t.Cleanup(k.api.Close)
@@ -111,7 +121,7 @@ func (k *kubelet) serveNodes() {
 
 // publish makes the names of the pods lead to their present addresses.
 func (k *kubelet) publish() {
-	hosts := subnet + "1 " + apiHost + "\n"
+	hosts := k.subnet.prefix + "1 " + apiHost + "\n"
 	for _, p := range k.pods {
 		hosts += p.ip + " " + p.host + "\n"
 	}
@@ -124,13 +134,13 @@ func (k *kubelet) start(p *pod) {
 	if k.started++; k.started == 1 {
 		k.publish()
 	}
-	p.ip, p.pause = fmt.Sprint(subnet, 10+k.started), exec.Command("sleep", "infinity")
+	p.ip, p.pause = fmt.Sprint(k.subnet.prefix, 10+k.started), exec.Command("sleep", "infinity")
 	p.pause.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	require.NoError(t, p.pause.Start())
 	pid := fmt.Sprint(p.pause.Process.Pid)
 	p.plug = fmt.Sprint("pod", k.started)
 	run(t, "ip", "link", "add", p.plug, "master", "pods", "up", "type", "veth", "peer", "name", "eth0", "netns", pid)
-	run(t, "nsenter", "-n", "-t", pid, "sh", "-ec", "ip link set lo up; ip link set eth0 up; ip addr add "+p.ip+"/24 dev eth0")
+	run(t, "nsenter", "-n", "-t", pid, "sh", "-ec", "ip link set lo up; ip link set eth0 up; ip addr add dev eth0 "+p.ip+k.subnet.suffix)
 	for _, c := range p.spec.Init {
 		k.mount(p, c)
 		out, err := k.command(p, c, append([]string{"/usr/bin/arion"}, c.Args...)).CombinedOutput()
@@ -193,6 +203,16 @@ func (k *kubelet) arion(p *pod, line, want string) (text string) {
 	return text
 }
 
+// checkUpgrade runs the job that precedes an upgrade, with further arguments, in the network of the first pod.
+func (k *kubelet) checkUpgrade(args ...string) (string, error) {
+	job, c := &pod{root: k.t.TempDir(), spec: k.check, pause: k.pods[0].pause}, k.check.Containers[0]
+	run(k.t, "cp", "-al", k.image+"/.", job.root)
+	run(k.t, "chmod", "755", job.root)
+	k.mount(job, c)
+	out, err := k.command(job, c, slices.Concat([]string{"/usr/bin/arion"}, c.Args, args)).CombinedOutput()
+	return string(out), err
+}
+
 // await repeats a probe until it passes. Like Kubernetes, it does not verify certificates.
 func (k *kubelet) await(p *pod, pr probe) {
 	k.t.Helper()
@@ -203,7 +223,8 @@ func (k *kubelet) await(p *pod, pr probe) {
 }
 
 func (p *pod) get(scheme, page string, secure *tls.Config, token string) (string, error) {
-	request, err := http.NewRequest(http.MethodGet, fmt.Sprintf("%s://%s:%d%s", strings.ToLower(scheme), p.ip, p.spec.Containers[0].Ports[0].Number, page), nil)
+	host := net.JoinHostPort(p.ip, fmt.Sprint(p.spec.Containers[0].Ports[0].Number))
+	request, err := http.NewRequest(http.MethodGet, strings.ToLower(scheme)+"://"+host+page, nil)
 	if err != nil {
 		return "", err
 	}

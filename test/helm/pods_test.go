@@ -25,13 +25,18 @@ func TestPodsComeBackWithOtherAddresses(t *testing.T) {
 	}
 	run(t, "ip", "link", "set", "lo", "up")
 	t.Run("one node", func(t *testing.T) {
-		k := newKubelet(t, render(t, oneNode...), "")
+		k := newKubelet(t, render(t, oneNode...), "", ipv4)
+		startAll(k)
+		survivesNewAddresses(k)
+	})
+	t.Run("IPv6", func(t *testing.T) {
+		k := newKubelet(t, render(t, append(oneNode, "--set=settings.rpc.thft_host_ports=true")...), "", ipv6)
 		startAll(k)
 		survivesNewAddresses(k)
 	})
 	t.Run("secured, in three zones", func(t *testing.T) {
 		objects := render(t, image, "--set=tls.secret=arion-tls,settings.tls.mode=only,monitoring.podMonitor=true,monitoring.tokenSecret=token")
-		k := newKubelet(t, objects, secretOfTheManual(t))
+		k := newKubelet(t, objects, secretOfTheManual(t), ipv4)
 		startAll(k)
 		k.arion(k.pods[0], "remote_command -t meta-server node.list", `(?s)zone-of-node-0.*zone-of-node-1.*zone-of-node-2`)
 		survivesNewAddresses(k)
@@ -70,11 +75,13 @@ func restart(k *kubelet, pods ...*pod) {
 	}
 }
 
-// survivesNewAddresses goes through a rolling update, and then kills all pods at once.
+// survivesNewAddresses goes through a rolling update, then kills all pods at once, and last one for good.
 func survivesNewAddresses(k *kubelet) {
 	const whole = "every shard has all of its replicas at work"
 	shell := k.pods[0]
 	k.arion(shell, "table create t", "")
+	out, err := k.checkUpgrade()
+	require.NoError(k.t, err, out)
 	for _, p := range k.pods {
 		k.arion(shell, "--table t set before "+p.name+" v", "OK")
 		began := time.Now()
@@ -95,6 +102,10 @@ func survivesNewAddresses(k *kubelet) {
 	}
 	k.kill(k.pods[len(k.pods)-1])
 	k.arion(shell, "--table t set after all v", "OK")
+	k.arion(shell, "cluster status", "away with its node")
+	out, err = k.checkUpgrade("--wait_for=1s")
+	require.Error(k.t, err, "an upgrade would stop a second server")
+	require.Contains(k.t, out, "cannot spare")
 }
 
 // scrape asks for the metrics as the PodMonitor says: by IP address, with a token.

@@ -24,9 +24,12 @@ const (
 // object has the fields that the tests read, of all kinds of objects.
 type object struct {
 	Kind     string
-	Metadata struct{ Name string }
-	Data     map[string]string
-	Spec     struct {
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Data map[string]string
+	Spec struct {
 		Replicas    int
 		ServiceName string `yaml:"serviceName"`
 		Template    struct{ Spec podSpec }
@@ -46,6 +49,7 @@ type podSpec struct {
 	Init       []container `yaml:"initContainers"`
 	Containers []container
 	Volumes    []volume
+	Grace      int `yaml:"terminationGracePeriodSeconds"`
 	Affinity   struct {
 		Anti map[string]any `yaml:"podAntiAffinity"`
 	}

@@ -76,8 +76,16 @@ runAsUser: 65532
 
 # How long a server may take to open its port before it is restarted.
 startupSeconds: 1800
-# How long an updated server has to catch up before the next one stops.
+# How long an updated server must have been ready, which includes catching up, before the next one stops.
 minReadySeconds: 30
+# Lets an upgrade fail, before it changes anything, unless every shard and the meta group can spare any
+# one server. Turn it off for an upgrade that is to repair a cluster, or to start one that is stopped.
+upgradeCheck:
+  enabled: true
+  # How long it waits for that. Keep it below helm's --timeout, which is five minutes by default.
+  waitSeconds: 120
+# How long a pod that is told to stop goes on while a shard or the meta group cannot spare it. 0: it does not wait.
+stopWaitSeconds: 600
 # Lets only one server of each role be evicted at a time.
 disruptionBudget: true
 

@@ -10,17 +10,47 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
+{{/* The priority, registry and user of every pod. Takes $. */}}
+{{- define "arion.podAccess" -}}
+securityContext:
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault}
+  fsGroupChangePolicy: OnRootMismatch
+  {{- with .Values.runAsUser }}
+  runAsUser: {{ int64 . }}
+  fsGroup: {{ int64 . }}
+  {{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . | quote }}
+{{- end }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . | quote }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+Not empty if the upgrade check needs a certificate. It asks the servers as they are before the upgrade,
+and those of a cluster that is only going to accept TLS may not know it yet. Takes $.
+*/}}
+{{- define "arion.checksWithTLS" -}}
+{{- if and .Values.tls.secret (ne (dig "tls" "mode" "" .Values.settings) "accept") }}yes{{ end -}}
+{{- end }}
+
 {{/* The environment of a server, which holds its settings. */}}
 {{- define "arion.env" -}}
 {{- $ := index . 0 }}{{ $role := index . 1 }}{{ $port := include "arion.port" $role -}}
-{{- /* Gossip resolves its address once, when a restarted pod's name may still lead to its former IP address. */ -}}
+{{- /* Gossip resolves its address once, when a restarted pod's name may still lead to its former IP address.
+An IPv6 address needs the brackets, and an IPv4 address may have them. */ -}}
 {{- $own := dict
   "node.dir" "/data"
   "node.name" "$(POD)"
   "meta.servers" (include "arion.metas" $)
   "rpc.listen" (printf "0.0.0.0:%s" $port)
   "rpc.advertise" (printf "$(POD).%s:%s" (include "arion.domain" .) $port)
-  "gossip.advertise" (printf "$(POD_IP):%d" (sub $port 20000)) -}}
+  "gossip.advertise" (printf "[$(POD_IP)]:%d" (sub $port 20000)) -}}
 {{- if $.Values.tls.secret }}{{ $_ := set $own "tls.certs" "/certs/$(POD)" }}{{ end -}}
 {{- if $.Values.backup.claim }}{{ $_ := set $own "backup.dir" "/backups" }}{{ end -}}
 {{- if $.Values.backup.keySecret }}{{ $_ := set $own "backup.key_file" "/backup-key/key" }}{{ end -}}

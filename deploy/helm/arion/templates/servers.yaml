@@ -36,24 +36,8 @@ spec:
       serviceAccountName: {{ include "arion.name" $ }}
       automountServiceAccountToken: false
       enableServiceLinks: false # their variables would be taken for misspelt settings
-      terminationGracePeriodSeconds: 100 # up to 40 for the drain, the rest for the stop
-      {{- with $.Values.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      {{- with $.Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . | quote }}
-        {{- end }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        seccompProfile: {type: RuntimeDefault}
-        fsGroupChangePolicy: OnRootMismatch
-        {{- with $.Values.runAsUser }}
-        runAsUser: {{ int64 . }}
-        fsGroup: {{ int64 . }}
-        {{- end }}
+      terminationGracePeriodSeconds: {{ add $.Values.stopWaitSeconds 100 }} # after that wait, up to 40 for the drain and the rest for the stop
+      {{- include "arion.podAccess" $ | nindent 6 }}
       {{- include "arion.placement" $this | nindent 6 }}
       {{- if $readsZone }}
       initContainers:
@@ -70,9 +54,9 @@ spec:
         - name: arion
           {{- include "arion.container" $ | nindent 10 }}
           args: [{{ $role }}{{ if $readsZone }}, --config, /zone/zone.json{{ end }}{{ if $.Values.convert }}, --convert{{ end }}]
-          {{- if eq $role "replica" }}
-          # Leaders move away while the server still serves. Should that fail, SIGTERM hands them over.
-          lifecycle: {preStop: {exec: {command: [/usr/bin/arion, replica, drain]}}}
+          {{- if or (eq $role "replica") $.Values.stopWaitSeconds }}
+          # The server goes on serving until it can be spared, and its leaders have moved. Should that fail, SIGTERM hands them over.
+          lifecycle: {preStop: {exec: {command: [/usr/bin/arion, {{ $role }}, drain{{ with $.Values.stopWaitSeconds }}, --wait={{ int . }}s{{ end }}]}}}
           {{- end }}
           env: {{- include "arion.env" $this | nindent 12 }}
           {{- with $.Values.envFrom }}

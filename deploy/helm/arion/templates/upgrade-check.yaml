@@ -1,0 +1,56 @@
+{{- /*
+A rolling update stops the pod with the highest number first, even while a lower one is down, and no
+disruption budget governs it. So the upgrade fails before it changes anything, unless every raft group
+can spare any one server. For a conversion the cluster is stopped, and there is nobody to ask.
+*/}}
+{{- if and .Values.upgradeCheck.enabled (not .Values.convert) }}
+{{- $pod := printf "%s-0" (include "arion.set" (list . "meta")) }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "arion.name" . }}-upgrade-check
+  labels: {{- include "arion.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded # a failed one keeps its log
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {{- include "arion.roleSelector" (list . "upgrade-check") | nindent 8 }}
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      {{- include "arion.podAccess" . | nindent 6 }}
+      {{- with .Values.meta.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.meta.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      containers:
+        - name: check
+          {{- include "arion.container" . | nindent 10 }}
+          args: [node, check_stop, --wait_for={{ int .Values.upgradeCheck.waitSeconds }}s]
+          env:
+            - {name: ARION_META, value: {{ include "arion.metas" . | quote }}}
+            {{- if include "arion.checksWithTLS" . }}
+            - {name: ARION_CERT, value: /certs}
+            {{- end }}
+          resources:
+            requests: {cpu: 50m, memory: 128Mi}
+            limits: {memory: 512Mi}
+          {{- if include "arion.checksWithTLS" . }}
+          volumeMounts: [{name: certs, mountPath: /certs, readOnly: true}]
+      volumes:
+        - name: certs
+          secret:
+            secretName: {{ .Values.tls.secret | quote }}
+            defaultMode: 288 # 0440
+            items:
+              - {key: ca.crt, path: ca.crt}
+              - {key: {{ $pod }}.crt, path: tls.crt}
+              - {key: {{ $pod }}.key, path: tls.key}
+          {{- end }}
+{{- end }}
