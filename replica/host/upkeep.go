@@ -18,11 +18,14 @@ import (
 func (h *Host) maintain(now time.Time) {
 	serving := h.serving.Load().replicas
 	replicas, requests := make([]*upkeep.Replica, 0, len(serving)), 0.0
+	overloaded := false
 	for _, r := range serving {
 		r.Load.Tick(now)
 		rates := r.Load.Rates(now)
 		replicas, requests = append(replicas, r.upkeep), requests+rates.Reads()+rates.Writes()
+		overloaded = overloaded || rates.ShedReads+rates.ShedWrites > 0
 	}
+	h.o.Jobs.SetOverloaded(overloaded)
 	h.o.Jobs.SetClientRate(requests)
 	h.work.Duplicates.SetReleaseLevel(h.ReleaseLevel())
 	h.work.Tick(replicas, now)
