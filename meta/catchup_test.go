@@ -3,7 +3,6 @@ package meta
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -17,11 +16,8 @@ func TestMetaServerIsReadyOnceItHasCaughtUp(t *testing.T) {
 		synctest.Wait()
 		require.ErrorContains(t, c.s.Ready(), "catching up")
 
-		c.mu.Lock()
-		c.peer(2).report.AppliedIndex += 100 // the leader goes on, but the goal stays
+		c.set(func() { c.peer(2).report.AppliedIndex += 100 }) // the leader goes on, but the goal stays
 		c.must(&catalog.NameCluster{Name: "c"})
-		c.mu.Unlock()
-		time.Sleep(catchUpPoll)
 		synctest.Wait()
 		require.NoError(t, c.s.Ready())
 	})
