@@ -43,20 +43,32 @@ func TestChangeOfTheReplicaCountAsToolsSeeIt(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 3, r.MaxReplicaCount)
 	require.Equal(t, "updating;3", appInfo(l.Catalog.Table(1)).Envs["max_replica_count.update"])
-	require.Equal(t, code.OperationDisabled, l.setCount(2))
 
 	l.Must(&catalog.ReplicaCountDone{TableID: 1})
 	require.Equal(t, code.OK, l.setCount(2))
 }
 
-func TestRefusalSaysWhatAChangeOfTheReplicaCountWaitsFor(t *testing.T) {
+func TestReplicaCountThatCannotBeReachedIsTakenBack(t *testing.T) {
 	l := newLeader(t, 3)
 	l.Create("a", 1, 2)
 	require.Equal(t, code.OK, l.setCount(3))
 	l.Silence(3)
-	require.Equal(t, code.OperationDisabled, l.setCount(2))
-	require.ErrorContains(t, l.SetReplicaCount(l.Context(), l.Catalog, l.Catalog.Table(1), 2),
-		"until it is 3 in every shard; a.0: 2 replicas, 3 wanted: no node can take another one")
+	require.Equal(t, code.OK, l.setCount(3), "a repetition changes nothing")
+	require.Equal(t, code.InvalidParameters, l.setCount(0))
+	require.Equal(t, "updating;3", l.Catalog.Table(1).Envs[catalog.CountEnv])
+
+	require.Equal(t, code.OK, l.setCount(2))
+	require.EqualValues(t, 2, l.Catalog.Table(1).ReplicaCount)
+	require.Equal(t, "updating;2", l.Catalog.Table(1).Envs[catalog.CountEnv])
+}
+
+func TestLowerReplicaCountIsTakenBackWhileANodeIsDown(t *testing.T) {
+	l := newLeader(t, 3)
+	l.Create("a", 1, 2, 3)
+	l.Silence(3)
+	require.Equal(t, code.OK, l.setCount(1))
+	require.Equal(t, code.InvalidParameters, l.setCount(4))
+	require.Equal(t, code.OK, l.setCount(3), "the shard still has three")
 }
 
 // Clients tell the two partition counts apart by the id that routes carry.
