@@ -143,8 +143,8 @@ func (m *Metas) noteLeaders(r *admin.QueryCfgResponse) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range r.Partitions[:min(len(r.Partitions), maxServers)] {
-		if !p.Primary.IsZero() {
-			m.noteServersLocked(p.Primary.String())
+		if leader := addressOf(p.Primary, p.HpPrimary); leader != "" {
+			m.noteServersLocked(leader)
 		}
 	}
 }

@@ -126,7 +126,7 @@ func routingVerdict(r *admin.QueryCfgResponse) verdict {
 	}
 	v := verdict{err: &code.Error{Code: c}, retry: c.Class() != code.ClassPermanent && c != code.ObjectNotFound}
 	if c == code.ForwardToOthers && len(r.Partitions) > 0 {
-		v.referral = r.Partitions[0].Primary.String()
+		v.referral = addressOf(r.Partitions[0].Primary, r.Partitions[0].HpPrimary)
 	}
 	return v
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/mux"
 	"github.com/arionkv/arion/kv/key"
@@ -66,15 +67,30 @@ func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 }
 
 func (t *Table) partition(p *admin.PartitionConfiguration) (at Partition) {
-	if !p.Primary.IsZero() {
-		at.Leader = t.o.Pool.Node(p.Primary.String())
+	if leader := addressOf(p.Primary, p.HpPrimary); leader != "" {
+		at.Leader = t.o.Pool.Node(leader)
 	}
-	for _, f := range p.Secondaries {
-		if !f.IsZero() {
-			at.Followers = append(at.Followers, t.o.Pool.Node(f.String()))
+	for i, f := range p.Secondaries {
+		var named *base.HostPort
+		if i < len(p.HpSecondaries) {
+			named = p.HpSecondaries[i]
+		}
+		if follower := addressOf(f, named); follower != "" {
+			at.Followers = append(at.Followers, t.o.Pool.Node(follower))
 		}
 	}
 	return at
+}
+
+// addressOf returns a server's IPv4 address or, if it has none, its name; "" if there is no server.
+func addressOf(packed *base.RPCAddress, named *base.HostPort) string {
+	switch {
+	case !packed.IsZero():
+		return packed.String()
+	case !named.IsZero():
+		return named.String()
+	}
+	return ""
 }
 
 // agrees reports whether two snapshots are of the same table and name the same leaders for the given

@@ -114,6 +114,9 @@ func stripHostPorts(m frame.Message) {
 
 func stripPartition(p *admin.PartitionConfiguration) {
 	p.HpPrimary, p.HpSecondaries, p.HpLastDrops = nil, nil, nil
+	if slices.ContainsFunc(p.Secondaries, (*base.RPCAddress).IsZero) { // the partitions of a shard share the list
+		p.Secondaries = slices.DeleteFunc(slices.Clone(p.Secondaries), (*base.RPCAddress).IsZero)
+	}
 }
 
 // shiftRoutes adds offset to the ports in a routing reply, so that a client that came in by the

@@ -90,7 +90,8 @@ func wanted(asked []int32, count int32) []int32 {
 
 // shardConfig builds the routing entry that the partitions of a shard share, under the first of them.
 // The primary is the zero address if there is no leader. A secondary without an IPv4 address is left
-// out of both lists, so that they stay parallel.
+// out of both lists, so that they stay parallel, unless the leader has none either: on an IPv6 network
+// clients go by the names alone.
 func (s *front) shardConfig(state *catalog.State, t *catalog.Table, index int32) *admin.PartitionConfiguration {
 	shard := s.Shard(state, t, index)
 	p := &admin.PartitionConfiguration{
@@ -100,7 +101,7 @@ func (s *front) shardConfig(state *catalog.State, t *catalog.Table, index int32)
 		Secondaries: []*base.RPCAddress{}, LastDrops: []*base.RPCAddress{}, HpSecondaries: []*base.HostPort{}, HpLastDrops: []*base.HostPort{},
 	}
 	for _, addr := range shard.Followers {
-		if a := s.resolver.address(addr); !a.IsZero() {
+		if a := s.resolver.address(addr); !a.IsZero() || p.Primary.IsZero() && shard.Leader != "" {
 			p.Secondaries, p.HpSecondaries = append(p.Secondaries, a), append(p.HpSecondaries, hostPort(addr))
 		}
 	}
