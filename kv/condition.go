@@ -8,6 +8,8 @@ type Condition struct {
 	Operand []byte // what its value is compared with
 	// Show returns the record in the Outcome as it was before, also if the test fails.
 	Show bool
+	// Decimal is for the tests of integers; see UseDecimal.
+	Decimal bool
 }
 
 // Test is the predicate of a Condition. The numbers are on disk, and replica/apply relies on the
@@ -49,7 +51,7 @@ const (
 )
 
 func (c *Condition) valid() bool {
-	return c.Test < endOfTests && (c.Test != IfVersion || len(c.Operand) == 8)
+	return c.Test < endOfTests && (c.Test != IfVersion || len(c.Operand) == 8) && (!c.Decimal || c.Test.ofIntegers())
 }
 
 func (c *Condition) size() int {
@@ -64,6 +66,6 @@ func (c *Condition) appendTo(dst []byte) []byte {
 	if c.Test == NoTest {
 		return dst
 	}
-	dst = appendBlock(appendBool(dst, c.Show), c.SortKey)
+	dst = appendBlock(appendFlags(dst, c.Show, c.Decimal), c.SortKey)
 	return appendBlock(dst, c.Operand)
 }

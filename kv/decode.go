@@ -46,6 +46,8 @@ var ErrMalformed = errors.New("malformed write")
 //
 // The generation is there if mode compares or sets it, and the other fields of an operate as
 // far as has says so, except for the operations. It may also announce IfVersion, a u64 after the filter.
+// Kind 20 is an operate with MaxRecord, a u32, in front of its mode. In the keep of an add and the show
+// of a condition, the bit of value 2 stands for Decimal.
 //
 //	┌────────┬────────────────┬──────────────┬──────────┬────────────┬─────────────┬──────────────┐
 //	│ 9 wipe │ first slot u32 │ end slot u32 │ what u8  │ before u64 │ name, block │ spare, block │
@@ -102,7 +104,7 @@ func (d *Decoder) Decode(b []byte) (Write, error) {
 		return &d.txn, nil
 	case KindEdit:
 		return &d.edit, nil
-	case KindOperate:
+	case KindOperate, KindLargeOperate:
 		return &d.operate, nil
 	case KindUpdate:
 		return &d.update, nil
@@ -140,7 +142,9 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 		d.remove = Remove{Key: f.all()}
 		valid = d.remove.Valid()
 	case KindAdd:
-		d.add = Add{Delta: int64(f.u64()), Expire: f.u32(), KeepExpire: f.flag(), Key: f.all()}
+		d.add = Add{Delta: int64(f.u64()), Expire: f.u32()}
+		d.add.KeepExpire, d.add.Decimal = f.flags()
+		d.add.Key = f.all()
 		valid = d.add.Valid()
 	case KindMutate:
 		valid = d.readMutate(&f, keep)
@@ -149,8 +153,8 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 	case KindEdit:
 		d.edit = Edit{MaxValue: f.u32(), HashKey: f.block(), Ops: f.all()}
 		valid = d.edit.Valid()
-	case KindOperate:
-		d.operate, valid = f.operate()
+	case KindOperate, KindLargeOperate:
+		d.operate, valid = f.operateOf(kind)
 	case KindUpdate:
 		valid = d.readUpdate(&f, keep)
 	case KindDrop:
@@ -255,7 +259,8 @@ func (f *fields) all() []byte { return f.take(uint64(len(f.rest))) }
 func (f *fields) condition() Condition {
 	c := Condition{Test: Test(f.u8())}
 	if c.Test != NoTest {
-		c.Show, c.SortKey, c.Operand = f.flag(), f.block(), f.block()
+		c.Show, c.Decimal = f.flags()
+		c.SortKey, c.Operand = f.block(), f.block()
 	}
 	return c
 }

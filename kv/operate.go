@@ -41,10 +41,15 @@ type Operate struct {
 	Level2 bool
 	// Job is set if the write is part of a background job.
 	Job *JobStep
+	// MaxRecord, unless 0, replaces bins.MaxBytes. The gate sets it; see LimitRecords.
+	MaxRecord uint32
 }
 
 // ReleaseLevel implements version.Gated.
 func (o *Operate) ReleaseLevel() int32 {
+	if o.MaxRecord != 0 {
+		return LargeRecordLevel
+	}
 	if o.Level2 {
 		return 2
 	}
@@ -128,7 +133,7 @@ func (o *Operate) Valid() bool {
 	removes := o.Mode&RemoveRecord != 0
 	return ok && removes == (n == 0) && len(o.Key) > key.SlotLen && len(o.Key) <= math.MaxUint8 &&
 		len(o.Set) <= math.MaxUint8 && o.Mode <= allModes && (o.Generation == 0 || o.hasGeneration()) && (o.Job == nil || o.Job.valid()) &&
-		(o.Level1 || !o.Level2)
+		(o.Level1 || !o.Level2) && o.validLimit()
 }
 
 func (o *Operate) hasGeneration() bool {
@@ -184,6 +189,9 @@ func (o *Operate) fields() (has byte) {
 // Size implements Write.
 func (o *Operate) Size() int {
 	n := 4 + len(o.Key) + len(o.Ops)
+	if o.MaxRecord != 0 {
+		n += 4
+	}
 	if o.hasGeneration() {
 		n += 2
 	}
@@ -215,7 +223,7 @@ func (o *Operate) AppendTo(dst []byte) []byte {
 	if o.Level2 {
 		mode |= isLevel2
 	}
-	dst = append(dst, byte(KindOperate), byte(mode), has, byte(len(o.Key)))
+	dst = append(o.appendKind(dst), byte(mode), has, byte(len(o.Key)))
 	dst = append(dst, o.Key...)
 	if o.hasGeneration() {
 		dst = binary.BigEndian.AppendUint16(dst, o.Generation)

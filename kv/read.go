@@ -56,7 +56,7 @@ type Range struct {
 	Open bool
 	// Firsts returns only the first record of each hash key, and steps over the others. Such a read
 	// goes forward and knows no filters. Its limits end it only between slots, so the first bytes of
-	// Rows.Next are enough to go on.
+	// Rows.Next are enough to go on. Record.Expire is the expiry of the whole hash key; see package object.
 	Firsts bool
 	Want
 }

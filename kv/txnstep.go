@@ -40,6 +40,9 @@ const txnMarked = 0x80
 
 // ReleaseLevel implements version.Gated.
 func (s *TxnStep) ReleaseLevel() int32 {
+	if s.Write.MaxRecord != 0 {
+		return LargeRecordLevel
+	}
 	if s.Marked {
 		return 1
 	}
@@ -119,10 +122,7 @@ func (f *fields) txnStep() (s TxnStep, valid bool) {
 		s.Digests = f.all()
 		return s, s.Valid()
 	}
-	if Kind(f.u8()) != KindOperate {
-		return s, false
-	}
-	s.Write, valid = f.operate()
+	s.Write, valid = f.operateOf(Kind(f.u8()))
 	return s, valid && s.Valid()
 }
 

@@ -44,6 +44,8 @@ const (
 	KindDrop      Kind = 17
 	KindIndex     Kind = 18
 	KindTxnStep   Kind = 19
+	// KindLargeOperate is an Operate that has a MaxRecord.
+	KindLargeOperate Kind = 20
 
 	// Of a Txn's mutations only. The first removes the sort keys from SortKey on and below
 	// Value; an empty Value is no end.
@@ -53,7 +55,7 @@ const (
 	KindExpire Kind = 10
 )
 
-var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step"}
+var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step", KindLargeOperate: "large operate"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {
@@ -84,6 +86,8 @@ type Add struct {
 	Expire uint32
 	// KeepExpire lets a record that exists keep its own, instead of Expire.
 	KeepExpire bool
+	// Decimal reads the stored text as a decimal number, whatever it begins with; see UseDecimal.
+	Decimal bool
 }
 
 // Mutate changes records of one hash key in the order given, if a condition holds.
@@ -196,7 +200,7 @@ func (a *Add) Size() int { return 1 + 8 + 4 + 1 + len(a.Key) }
 func (a *Add) AppendTo(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(append(dst, byte(KindAdd)), uint64(a.Delta))
 	dst = binary.BigEndian.AppendUint32(dst, a.Expire)
-	return append(appendBool(dst, a.KeepExpire), a.Key...)
+	return append(appendFlags(dst, a.KeepExpire, a.Decimal), a.Key...)
 }
 
 // Size implements Write.

@@ -11,6 +11,8 @@ type arguments struct {
 	level0 bool
 	// level1 is Env.Level1, for the operations on lists.
 	level1 bool
+	// maxBytes is the size of the largest record, for the operations that make bytes and text.
+	maxBytes int
 }
 
 // any returns the encoding of the next argument. Only its framing is checked, so it must not be

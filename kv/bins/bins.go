@@ -32,7 +32,10 @@
 // expression. The bytes behind them are shared and never modified.
 package bins
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Op is one operation of a request, as the message has it.
 type Op struct {
@@ -60,7 +63,12 @@ type Env struct {
 	// Level1 selects the rules of release level 1, under which an unordered list returns several results in
 	// another order than the original. Level0 implies it.
 	Level1 bool
+
+	// MaxBytes, unless 0, replaces the constant of that name.
+	MaxBytes int
 }
+
+func (e *Env) maxBytes() int { return cmp.Or(e.MaxBytes, MaxBytes) }
 
 // Result is a value that an operation has returned. An operation without a value has no Result,
 // even where the protocol answers with an empty one; Op lets a front fill such gaps.
@@ -71,11 +79,14 @@ type Result struct {
 	Value    []byte
 }
 
-// MaxBytes is the size of the largest record, as stored. Between two operations of a
-// request it may be some times as large.
 const (
+	// MaxBytes is the size of the largest record, as stored, unless its table allows more.
 	MaxBytes = 1 << 20
-	maxLive  = 4 * MaxBytes
+	// LargestBytes is the most that a table can allow.
+	LargestBytes = 8 << 20
+	// headroom is how many times larger a record may be between two operations. It also bounds the
+	// results of a request: a few bytes ask for a whole bin, any number of times.
+	headroom = 4
 )
 
 // Apply carries out ops, in order, on a stored record; stored is nil if there is none.
@@ -97,7 +108,7 @@ func Apply(stored []byte, ops []Op, env Env) (next []byte, results []Result, cod
 	if !r.rec.changed {
 		return stored, r.results, OK
 	}
-	next, code = r.rec.encode()
+	next, code = r.rec.encode(env.maxBytes())
 	if code != OK {
 		return nil, nil, code
 	}
@@ -108,17 +119,15 @@ func Apply(stored []byte, ops []Op, env Env) (next []byte, results []Result, cod
 type run struct {
 	scope
 	results []Result
-	// returned is the size of results, see maxReturned.
+	// returned is the size of results, see headroom.
 	returned int
 }
 
 const (
-	// maxReturned bounds the results of a request: a few bytes ask for a whole bin, any
-	// number of times.
-	maxReturned = 4*MaxBytes - 1
-	// resultBytes is what a result counts beside its value. With it their number fits in
-	// the 16 bits of the protocol.
+	// resultBytes is what a result counts beside its value.
 	resultBytes = 64
+	// maxResults is the most that the 16 bits of the protocol can count.
+	maxResults = 1<<16 - 1
 )
 
 func (r *run) addResult(op int, name string, v value) {
@@ -147,7 +156,7 @@ func (r *run) all(ops []Op, absent bool) uint8 {
 		if code := r.one(i, &ops[i]); code != OK {
 			return code
 		}
-		if r.returned > maxReturned {
+		if r.returned >= headroom*r.env.maxBytes() || len(r.results) > maxResults {
 			return TooBig
 		}
 	}
@@ -178,7 +187,7 @@ func (r *run) one(i int, op *Op) uint8 {
 		return code
 	case !r.left.spend(1 + len(op.Value)):
 		return Parameter
-	case r.rec.live > maxLive:
+	case r.rec.live > headroom*r.env.maxBytes():
 		return TooBig
 	}
 	return OK

@@ -266,7 +266,7 @@ func resize(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 		switch {
 		case size < 0 || more < 0 && how&growOnly != 0 || more > 0 && how&shrinkOnly != 0:
 			return nil, NotApplicable
-		case size > MaxBytes:
+		case size > a.maxBytes:
 			return nil, TooBig
 		case more < 0 && how&fromFront != 0:
 			return b[-more:], OK
@@ -290,7 +290,7 @@ func insertBytes(a *arguments) (int64, func([]byte, bool) ([]byte, uint8)) {
 		switch {
 		case at < 0:
 			return nil, Parameter
-		case at > MaxBytes:
+		case at > a.maxBytes:
 			return nil, TooBig
 		case at > len(b):
 			b = append(b, make([]byte, at-len(b))...)

@@ -21,6 +21,8 @@ type collection struct {
 	// left is charged for sorting and filling. It is nil, which is unlimited, for collections that
 	// are not from scope.open.
 	left *budget
+	// maxBytes is the size of the largest record. Only scope.open sets it.
+	maxBytes int
 }
 
 // open splits a validated list or map into its top-level elements. It charges no budget; see

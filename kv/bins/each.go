@@ -21,7 +21,7 @@ func Each(stored []byte, do func(name []byte, particle byte, value []byte)) bool
 // Valid reports whether a record that another cluster has sent is safe to store. Operations trust
 // the size of a record, and that its lists and maps are whole and not too deep.
 func Valid(stored []byte) bool {
-	sound := len(stored) <= MaxBytes
+	sound := len(stored) <= LargestBytes
 	whole := sound && Each(stored, func(_ []byte, particle byte, data []byte) {
 		if particle == ParticleList || particle == ParticleMap {
 			c := check{rest: data}

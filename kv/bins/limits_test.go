@@ -26,7 +26,7 @@ func TestLargestRecord(t *testing.T) {
 
 func TestRecordMayBeLargerBetweenOperations(t *testing.T) {
 	large := bytesOf(make([]byte, MaxBytes)...)
-	for n, want := range map[int]uint8{maxLive / MaxBytes: OK, maxLive/MaxBytes + 1: TooBig} {
+	for n, want := range map[int]uint8{headroom: OK, headroom + 1: TooBig} {
 		var ops []Op
 		for i := range 2 * n { // a value that is replaced counts no more
 			ops = append(ops, writeOf(fmt.Sprint(i/2), large))

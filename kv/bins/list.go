@@ -74,7 +74,7 @@ func (c *collection) insert(a *arguments, at int, add [][]byte) (value, uint8) {
 
 // reach resolves the index of a write; a negative one counts from the end. Without listBounded it
 // may lie beyond the end, and the caller pads the list with fill. Each element takes at least a
-// byte, so an index above MaxBytes is rejected before anything is allocated.
+// byte, so an index above the size of a record is rejected before anything is allocated.
 func (c *collection) reach(i int, flags int64) (int, uint8) {
 	if i < 0 {
 		i += len(c.values)
@@ -82,7 +82,7 @@ func (c *collection) reach(i int, flags int64) (int, uint8) {
 	switch {
 	case i < 0 || i > len(c.values) && flags&listBounded != 0:
 		return 0, NotApplicable
-	case i > MaxBytes:
+	case i > c.maxBytes:
 		return 0, TooBig
 	}
 	return i, OK

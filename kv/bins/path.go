@@ -40,7 +40,7 @@ func (s *scope) callAtPath(v value, b []byte, changes bool, do func(value, reque
 	if q.args.bad {
 		return v, value{}, Parameter
 	}
-	q.args.level0 = s.env.Level0
+	q.args.level0, q.args.maxBytes = s.env.Level0, s.env.maxBytes()
 	after, code = s.within(v, q.path, changes, func(v value) (after value, code uint8) {
 		after, result, code = do(v, q)
 		return after, code
@@ -161,7 +161,7 @@ func (s *step) add(c *collection, i int, v []byte) uint8 {
 		c.put(key, v)
 		return OK
 	}
-	if i > MaxBytes {
+	if i > c.maxBytes {
 		return TooBig
 	}
 	c.fill(i)
@@ -233,13 +233,13 @@ func (s *scope) open(v value, k kind) (*collection, uint8) {
 	h := next(v.data)
 	switch {
 	case v.particle == ParticleNone:
-		return &collection{kind: k, absent: true, left: &s.left}, OK
+		return &collection{kind: k, absent: true, left: &s.left, maxBytes: s.env.maxBytes()}, OK
 	case v.particle != ParticleList && v.particle != ParticleMap || h.kind != k:
 		return nil, BinType
 	case !s.left.spend(len(v.data) + 16*h.count):
 		return nil, Parameter
 	}
 	c := open(v.data)
-	c.left = &s.left
+	c.left, c.maxBytes = &s.left, s.env.maxBytes()
 	return c, OK
 }

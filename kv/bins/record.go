@@ -94,7 +94,7 @@ func (v value) fits() bool {
 }
 
 // encode returns the stored form, nil for no bins.
-func (r *record) encode() ([]byte, uint8) {
+func (r *record) encode(maxBytes int) ([]byte, uint8) {
 	size, bins := 1, 0
 	for i := range r.bins {
 		if b := &r.bins[i]; b.particle != ParticleNone {
@@ -105,7 +105,7 @@ func (r *record) encode() ([]byte, uint8) {
 	switch {
 	case bins == 0:
 		return nil, OK
-	case size > MaxBytes || bins > maxBins:
+	case size > maxBytes || bins > maxBins:
 		return nil, TooBig
 	}
 	dst := append(make([]byte, 0, size), formatVersion)

@@ -74,7 +74,7 @@ func TestRecordsOfOtherClusters(t *testing.T) {
 	for name, b := range map[string][]byte{
 		"nothing":                     nil,
 		"deeper":                      with(ParticleList, pack(list(deepest))),
-		"too large":                   with(ParticleBytes, make([]byte, MaxBytes)),
+		"too large":                   with(ParticleBytes, make([]byte, LargestBytes)),
 		"half a list":                 with(ParticleList, []byte{0x92, 0x91, 1}),
 		"a number as a list":          with(ParticleList, pack(1)),
 		"bytes behind a map":          with(ParticleMap, []byte{0x80, 1}),

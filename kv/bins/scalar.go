@@ -74,7 +74,7 @@ func (r *run) join(op *Op) (value, uint8) {
 		return value{}, OK
 	case old.particle != v.particle:
 		return value{}, BinType
-	case len(old.data)+len(v.data) > MaxBytes:
+	case len(old.data)+len(v.data) > r.env.maxBytes():
 		return value{}, TooBig
 	case !r.left.spend(len(old.data)):
 		return value{}, Parameter

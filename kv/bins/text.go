@@ -279,7 +279,7 @@ func toTextExpression(c *compiler, a *arguments) expression {
 func joinTexts(c *collection, a *arguments) (value, uint8) {
 	separator := a.separator()
 	switch added := len(separator) * len(c.values); {
-	case added > MaxBytes:
+	case added > c.maxBytes:
 		return value{}, TooBig
 	case a.bad || !c.left.spend(added):
 		return value{}, Parameter

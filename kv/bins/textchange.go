@@ -63,7 +63,9 @@ func (c *textCall) change(v value, q *request) (value, uint8) {
 
 // fits checks that a result of size bytes is allowed and charges it to the budget. Operations that
 // can multiply their input call it before they allocate.
-func (c *textCall) fits(size int) bool { return c.require(size <= MaxBytes, TooBig) && c.spend(size) }
+func (c *textCall) fits(size int) bool {
+	return c.require(size <= c.args.maxBytes, TooBig) && c.spend(size)
+}
 
 // texts returns the next argument, a list of texts.
 func (a *arguments) texts() (all []string) {
@@ -104,7 +106,7 @@ func (c *textCall) replace(most int) string {
 // repeated returns n copies of s. n is capped in the check of the size so that the product cannot
 // overflow.
 func (c *textCall) repeated(s string, n int) string {
-	if !c.require(n >= 0, Parameter) || !c.fits(len(s)*min(n, MaxBytes+1)) {
+	if !c.require(n >= 0, Parameter) || !c.fits(len(s)*min(n, c.args.maxBytes+1)) {
 		return ""
 	}
 	return strings.Repeat(s, n)
@@ -140,7 +142,7 @@ func (c *textCall) replaceMatches() string {
 	var out []byte
 	template, done := goTemplate(with), 0
 	for _, m := range re.FindAllStringSubmatchIndex(c.text, most) {
-		if !c.spend(each) || !c.require(len(out)+strings.Count(template, "$")*(m[1]-m[0]) <= maxLive, TooBig) {
+		if !c.spend(each) || !c.require(len(out)+strings.Count(template, "$")*(m[1]-m[0]) <= headroom*c.args.maxBytes, TooBig) {
 			return ""
 		}
 		out, done = re.ExpandString(append(out, c.text[done:m[0]]...), template, c.text, m), m[1]

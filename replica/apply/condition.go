@@ -27,7 +27,7 @@ func holds(c *kv.Condition, rec found, exists bool) kv.Status {
 	if c.Test == kv.IfVersion {
 		return met(rec.Index == binary.BigEndian.Uint64(c.Operand))
 	}
-	return test(c.Test, rec.value, exists, c.Operand)
+	return test(c.Test, rec.value, exists, c.Operand, parserFor(c.Decimal))
 }
 
 // test returns OK if the test holds, Unmet if not, and Invalid if it compares integers
@@ -35,7 +35,7 @@ func holds(c *kv.Condition, rec found, exists bool) kv.Status {
 //
 // The cases rely on the order of the kv.Test constants: matches come first, then comparisons of
 // bytes, then comparisons of integers.
-func test(t kv.Test, value []byte, exists bool, operand []byte) kv.Status {
+func test(t kv.Test, value []byte, exists bool, operand []byte, parse integerParser) kv.Status {
 	switch {
 	case t == kv.IfAny:
 		return kv.OK
@@ -50,8 +50,8 @@ func test(t kv.Test, value []byte, exists bool, operand []byte) kv.Status {
 	case t < kv.IfIntLess:
 		return met(ordered(t, bytes.Compare(value, operand)))
 	}
-	v, isInt := parseInt(value)
-	w, areInts := parseInt(operand)
+	v, isInt := parse(value)
+	w, areInts := parse(operand)
 	if !isInt || !areInts {
 		return kv.Invalid
 	}

@@ -75,7 +75,7 @@ func (o *op) add(w *kv.Add, out *kv.Outcome) error {
 	if err != nil {
 		return err
 	}
-	if out.Sum, out.Status = add(rec.value, w.Delta); out.Status != kv.OK {
+	if out.Sum, out.Status = add(rec.value, w.Delta, parserFor(w.Decimal)); out.Status != kv.OK {
 		return nil
 	}
 	text := o.run.keep(func(b []byte) []byte { return strconv.AppendInt(b, out.Sum, 10) })
@@ -92,11 +92,11 @@ func (o *op) add(w *kv.Add, out *kv.Outcome) error {
 
 // add adds delta to a stored number. The status is Invalid if the value is not an integer, with
 // result 0, or if the sum overflows, with the old number as the result.
-func add(stored []byte, delta int64) (int64, kv.Status) {
+func add(stored []byte, delta int64, parse integerParser) (int64, kv.Status) {
 	if len(stored) == 0 {
 		return delta, kv.OK
 	}
-	old, ok := parseInt(stored)
+	old, ok := parse(stored)
 	if !ok {
 		return 0, kv.Invalid
 	}

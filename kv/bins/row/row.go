@@ -106,6 +106,7 @@ func Read(rec *kv.Record, q *Request) (out kv.Operated, err error) {
 // env is what expressions may know of a record. The zero Row and Record are those of none.
 func (r *Row) env(stored []byte, rec *kv.Record, nowMS uint64) bins.Env {
 	env := bins.Env{NowMS: nowMS, UpdatedMS: rec.WriteTimeMS, Set: string(r.Set), Digest: stored[key.SlotLen:], Key: r.UserKey}
+	env.MaxBytes = max(len(r.Bins), bins.MaxBytes) // what has been written can be read, whatever the table allows now
 	if rec.Expire > 0 {
 		env.ExpiresMS = (uint64(rec.Expire) + key.EpochUnix) * 1000
 	}

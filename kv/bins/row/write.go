@@ -142,6 +142,7 @@ func (w *writing) env(now Now) bins.Env {
 	}
 	env := r.env(w.Key, &w.rec, now.MS)
 	env.Level0, env.Level1 = !w.Level1, !w.Level2
+	env.MaxBytes = int(w.MaxRecord)
 	return env
 }
 

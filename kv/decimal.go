@@ -1,0 +1,60 @@
+package kv
+
+import "slices"
+
+// Pegasus reads the text of an integer as C does, so 0120 is 80 and 0x10 is 16. Its clients keep that rule.
+// Arion's own client is promised decimal numbers, and its writes say so in the log.
+
+// DecimalLevel is the release level from which a write can ask for decimal numbers.
+const DecimalLevel = 3
+
+// UseDecimal makes the increment or the comparisons of integers in w read decimal numbers only.
+func UseDecimal(w Write) {
+	switch w := w.(type) {
+	case *Add:
+		w.Decimal = true
+	case *Mutate:
+		w.If.Decimal = w.If.Test.ofIntegers()
+	case *Txn:
+		for i := range w.If {
+			w.If[i].Decimal = w.If[i].Test.ofIntegers()
+		}
+	}
+}
+
+func (t Test) ofIntegers() bool { return t >= IfIntLess && t <= IfIntGreater }
+
+// ReleaseLevel implements version.Gated.
+func (a *Add) ReleaseLevel() int32 { return levelOfDecimal(a.Decimal) }
+
+// ReleaseLevel implements version.Gated.
+func (m *Mutate) ReleaseLevel() int32 { return levelOfDecimal(m.If.Decimal) }
+
+// ReleaseLevel implements version.Gated.
+func (t *Txn) ReleaseLevel() int32 {
+	return levelOfDecimal(slices.ContainsFunc(t.If, func(c Condition) bool { return c.Decimal }))
+}
+
+func levelOfDecimal(used bool) int32 {
+	if used {
+		return DecimalLevel
+	}
+	return 0
+}
+
+// isDecimal is a bit of the byte that has Add.KeepExpire or Condition.Show as its lowest.
+const isDecimal = 2
+
+func appendFlags(dst []byte, lowest, decimal bool) []byte {
+	if dst = appendBool(dst, lowest); decimal {
+		dst[len(dst)-1] |= isDecimal
+	}
+	return dst
+}
+
+// flags reads what appendFlags has appended.
+func (f *fields) flags() (lowest, decimal bool) {
+	b := f.u8()
+	f.bad = f.bad || b > 1|isDecimal
+	return b&1 != 0, b&isDecimal != 0
+}

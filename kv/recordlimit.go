@@ -1,0 +1,58 @@
+package kv
+
+import (
+	"encoding/binary"
+
+	"github.com/arionkv/arion/kv/bins"
+)
+
+// LargeRecordLevel is the release level from which a record of model bins may be larger than bins.MaxBytes.
+const LargeRecordLevel = 3
+
+// RecordLimit returns the size of the largest record of model bins in a table with this setting.MaxValueSize.
+func RecordLimit(maxValueSize int, releaseLevel int32) int {
+	if releaseLevel < LargeRecordLevel {
+		return bins.MaxBytes
+	}
+	return min(max(maxValueSize, bins.MaxBytes), bins.LargestBytes)
+}
+
+// LimitRecords gives a write to a table of model bins the result of RecordLimit. The entry has to carry it,
+// since apply knows no table settings.
+func LimitRecords(w Write, limit int) {
+	if limit == bins.MaxBytes {
+		limit = 0
+	}
+	switch w := w.(type) {
+	case *Operate:
+		w.MaxRecord = uint32(limit)
+	case *TxnStep:
+		if w.Do.Writes() {
+			w.Write.MaxRecord = uint32(limit)
+		}
+	}
+}
+
+func (o *Operate) validLimit() bool {
+	return o.MaxRecord == 0 || o.MaxRecord > bins.MaxBytes && o.MaxRecord <= bins.LargestBytes
+}
+
+// appendKind appends the kind, and the limit if there is one.
+func (o *Operate) appendKind(dst []byte) []byte {
+	if o.MaxRecord == 0 {
+		return append(dst, byte(KindOperate))
+	}
+	return binary.BigEndian.AppendUint32(append(dst, byte(KindLargeOperate)), o.MaxRecord)
+}
+
+// operateOf reads an Operate behind its kind, which may be any.
+func (f *fields) operateOf(kind Kind) (o Operate, valid bool) {
+	if kind != KindLargeOperate {
+		o, valid = f.operate()
+		return o, valid && kind == KindOperate
+	}
+	limit := f.u32()
+	o, valid = f.operate()
+	o.MaxRecord = limit
+	return o, valid && limit != 0 && o.validLimit()
+}
