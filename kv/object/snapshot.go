@@ -2,6 +2,7 @@ package object
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 )
 
@@ -25,6 +26,80 @@ func Snapshot(src Source) (Source, error) {
 	}
 	return s, err
 }
+
+// SnapshotFor is Snapshot for the given operations. If they only ask for the string, the type, the expiry
+// and named fields, it copies only what decides their results, whatever the size of the object.
+func SnapshotFor(src Source, ops []byte, env Env) (Source, error) {
+	const tries = 3
+	names, ok := namesIn(ops)
+	for try := 0; ok && env.KeyLen > 0 && try < tries; try++ {
+		// Any live field proves that the object is a hash, and has its expiry.
+		s, err := copyNamed(src, names, env.NowMS)
+		if errors.Is(err, ErrTooMuch) {
+			return oversized{}, nil
+		}
+		if err != nil || s.hasField() {
+			return s, err
+		}
+		// Without a field, the head is the whole object. The next try shows whether its field is there at
+		// the moment at which the named ones are missing.
+		if s, err = copyHead(src, env.NowMS); errors.Is(err, ErrTooMuch) {
+			return oversized{}, nil
+		}
+		if err != nil || !s.hasField() {
+			return s, err
+		}
+		names = appendString(names, s[len(s)-1].name)
+	}
+	return Snapshot(src)
+}
+
+// namesIn returns the names that ops ask for, with the string's. ok is false if one of them walks over all records.
+func namesIn(ops []byte) (names List, ok bool) {
+	for names = appendString(nil, nil); len(ops) > 0; {
+		var op Op
+		if op, ops, _ = cutOp(ops); !op.brief(0) {
+			return nil, false
+		}
+		names = append(names, op.Args...)
+	}
+	return names, true
+}
+
+// copyNamed copies the live records that have these names, as they are at one moment.
+func copyNamed(src Source, names List, nowMS uint64) (s snapshot, err error) {
+	if err := src.Fetch(names); err != nil {
+		return nil, err
+	}
+	size := 0
+	for _, name := range slices.CompactFunc(slices.SortedFunc(names.All(), bytes.Compare), bytes.Equal) {
+		r, found, err := src.Get(name)
+		if err != nil {
+			return nil, err
+		}
+		if !found || r.Over(nowMS) {
+			continue
+		}
+		if size += recordCost + len(name) + len(r.Value); size > maxSnapshot {
+			return nil, ErrTooMuch
+		}
+		s = append(s, keep(name, r))
+	}
+	return s, nil
+}
+
+// copyHead copies the live records up to the first field.
+func copyHead(src Source, nowMS uint64) (s snapshot, err error) {
+	err = src.Walk(nil, true, func(name []byte, r Record) bool {
+		if !r.Over(nowMS) {
+			s = append(s, keep(name, r))
+		}
+		return !s.hasField()
+	})
+	return s, err
+}
+
+func (s snapshot) hasField() bool { return len(s) > 0 && len(s[len(s)-1].name) > 0 }
 
 func (s snapshot) find(name []byte) (int, bool) {
 	return slices.BinarySearchFunc(s, name, func(n named, name []byte) int { return bytes.Compare(n.name, name) })

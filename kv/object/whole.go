@@ -26,6 +26,9 @@ func (r *run) head() (t Type, expiryMS uint64) {
 	return t, rec.OwnMS
 }
 
+// EmptyFingerprint is the fingerprint of an object that does not exist: FNV-1a of no bytes.
+const EmptyFingerprint int64 = 0xcbf29ce484222325 - 1<<64
+
 // fingerprint digests the names and versions of all records.
 func (r *run) fingerprint() int64 {
 	digest := fnv.New64a()
