@@ -108,3 +108,22 @@ func FuzzParseBatch(f *testing.F) {
 		}
 	})
 }
+
+func TestANullOrEmptyMemberDropsNoCondition(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	s.ok("PUT records/a/b", "null")
+	for body, at := range map[string]string{
+		`{"operations": [{"op": "put", "hash_key": "a", "sort_key": "b", "value": "1", "if_version": null}]}`:     "/operations/0/if_version",
+		`{"operations": [` + putAB + `, {"op": "delete", "hash_key": "a", "sort_key": "b", "if_version": null}]}`: "/operations/1/if_version",
+		`{"operations": [{"op": "put", "hash_key": "a", "sort_key": "b", "value": "1", "if_version": ""}]}`:       "if_version",
+		`{"operations": [{"op": "put", "hash_key": "a", "sort_key": "b", "value": "1", "ttl": null}]}`:            "/operations/0/ttl",
+		`{"operations": [{"op": "increment", "hash_key": "a", "sort_key": "c", "by": null}]}`:                     "/operations/0/by",
+		`{"operations": [` + putAB + `], "atomic": null}`:                                                         "/atomic",
+	} {
+		a := s.do("POST batch", body)
+		require.Equal(t, http.StatusBadRequest, a.status, body)
+		require.Contains(t, a.body, at)
+	}
+	require.Equal(t, "null", s.ok("GET records/a/b", "").body)
+	s.ok("POST batch", `{"operations": [{"op": "put", "hash_key": "null", "sort_key": "b", "value": "null"}]}`)
+}

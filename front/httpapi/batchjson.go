@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"errors"
 	"strconv"
 
@@ -81,7 +82,25 @@ func (r *request) parseBatch(body []byte) (ops []*operation, atomic bool, err er
 		}
 		ops = append(ops, o)
 	}
+	if at, found := findNull(body); found {
+		return nil, false, errInvalid.because("the body has null at %q; give a value, or leave the member out", at)
+	}
 	return ops, b.Atomic, nil
+}
+
+// findNull returns the place of the first null in valid JSON. The parser takes null for a member that is left
+// out, so a version that a program has failed to read would make a write unconditional.
+func findNull(body []byte) (at jsontext.Pointer, found bool) {
+	if !bytes.Contains(body, []byte("null")) {
+		return "", false
+	}
+	d := jsontext.NewDecoder(bytes.NewBuffer(body))
+	for token, err := d.ReadToken(); err == nil; token, err = d.ReadToken() {
+		if token.Kind() == 'n' {
+			return d.StackPointer(), true
+		}
+	}
+	return "", false
 }
 
 var kindOfOp = map[string]kv.Kind{"get": kv.KindGet, "put": kv.KindPut, "delete": kv.KindRemove, "increment": kv.KindAdd}
