@@ -165,12 +165,18 @@ func (s *service) outdated(ctx context.Context, to audience, told, next assignme
 		case !to.python && !list.covers(next.servers[i]):
 			return true
 		case to.python && told.inUse[i] != leader:
-			if told.inUse[i] = s.fallback(ctx, list, told.inUse[i]); told.inUse[i] == "" {
+			if server := s.fallback(ctx, list, told.inUse[i]); server != "" {
+				told.inUse[i] = server
+			} else if s.anyServes(ctx, next.servers[i]) { // while the whole cluster stops, no message would help
 				return true
 			}
 		}
 	}
 	return false
+}
+
+func (s *service) anyServes(ctx context.Context, list servers) bool {
+	return slices.ContainsFunc(list, func(address string) bool { return s.probes.of(ctx, address) == serving })
 }
 
 // fallback returns the server of a list with which a client that was connected to inUse goes on by

@@ -50,9 +50,10 @@ func TestWhoIsReassigned(t *testing.T) {
 		"Python's server is silent":      {python, all, servers{"c", "b"}, map[string]condition{"a": silent}, ""},
 		"Python has no server left":      {python, servers{"a", "b"}, servers{"d"}, map[string]condition{"a": gone, "b": gone}, ""},
 		"Python's only server is ending": {python, servers{"a"}, servers{"b"}, map[string]condition{"a": gone}, ""},
+		"Python, the cluster stops":      {python, all, servers{"b", "a", "c"}, map[string]condition{"a": gone, "b": gone, "c": silent}, "a"},
 	} {
 		s := &service{probes: &probes{last: map[string]*cached.Value[condition]{}}}
-		for _, address := range all {
+		for _, address := range append(all, "d") {
 			s.probes.last[address] = &cached.Value[condition]{Fetch: func() (condition, error) { return tc.conditions[address], nil }}
 		}
 		told := assignment{servers: []servers{tc.told}, inUse: []string{"a"}}
@@ -109,6 +110,7 @@ func (c client) assignments(name string) grpc.ServerStreamingClient[wire.ShardAs
 func TestAssignmentsFollowTheMetas(t *testing.T) {
 	t.Parallel()
 	n := serve(t, gatetest.Options{Shards: 4, Follows: true})
+	n.service.probes.last["127.0.0.1:2"] = &cached.Value[condition]{Fetch: func() (condition, error) { return serving, nil }}
 	require.ErrorContains(t, errorOf(n.dial("root").assignments("").Recv()), "no ordered table default")
 	streams := map[int]grpc.ServerStreamingClient[wire.ShardAssignments]{
 		4: n.dial("bob").assignments("t"), 1: n.dial("bob", grpc.WithUserAgent("grpc-python/1")).assignments("t"),
