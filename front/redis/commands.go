@@ -15,10 +15,11 @@ type command struct {
 	op         load.Op // under which it is counted; 0 for a command that reads no records
 	traits     traits
 
-	plan   planner
-	serve  func(s *session, args [][]byte)
-	faults map[object.Fault]string // errors that are worded differently for this command
-	index  int                     // in commands
+	plan        planner
+	serve       func(s *session, args [][]byte)
+	subcommands subcommands
+	faults      map[object.Fault]string // errors that are worded differently for this command
+	index       int                     // in commands
 }
 
 type traits uint8
@@ -166,6 +167,9 @@ func keyCommands() []*command {
 		onKey("pttl", 2, reads, planTTL(millis)),
 		onKey("expiretime", 2, reads, planTTL(unixSeconds)),
 		onKey("pexpiretime", 2, reads, planTTL(unixMillis)),
+		onKey("restore", -4, load.MultiPut, planRestore).with(noMulti).wording(object.Changed, errBusyKey),
+		onKey("restore-asking", -4, load.MultiPut, planRestore).with(noMulti).wording(object.Changed, errBusyKey), // what a cluster's MIGRATE sends
+		(&command{name: "memory", arity: -2, traits: noMulti}).withSubcommands(memoryCommands),
 		{name: "scan", arity: -2, op: load.Scan, traits: noMulti, serve: serveScan},
 		{name: "keys", arity: 2, op: load.Scan, traits: noMulti, serve: serveKeys},
 		{name: "dbsize", arity: 1, op: load.Scan, traits: noMulti, serve: serveDBSize},
@@ -188,9 +192,9 @@ func sessionCommands() []*command {
 		{name: "ping", arity: -1, serve: servePing},
 		{name: "echo", arity: 2, serve: serveEcho},
 		{name: "time", arity: 1, serve: serveTime},
-		{name: "client", arity: -2, serve: serveClient},
+		(&command{name: "client", arity: -2}).withSubcommands(clientCommands),
 		{name: "info", arity: -1, serve: serveInfo},
-		{name: "config", arity: -2, serve: serveConfig},
-		{name: "command", arity: -1, serve: serveCommand},
+		(&command{name: "config", arity: -2}).withSubcommands(subcommands{"get": {-3, serveConfigGet}}),
+		(&command{name: "command", arity: -1, serve: describeAll}).withSubcommands(commandCommands),
 	}
 }

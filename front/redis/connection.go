@@ -197,33 +197,13 @@ func isLabel(arg []byte) bool {
 	return len(arg) <= maxLabel && !bytes.ContainsFunc(arg, func(r rune) bool { return r < '!' || r > '~' })
 }
 
-// subcommand is a command that is selected by its second word.
-type subcommand struct {
-	arity int // see command.arity
-	serve func(*session, [][]byte)
-}
-
-// subcommands serves a command that has several.
-func subcommands(name string, table map[string]subcommand) func(*session, [][]byte) {
-	return func(s *session, args [][]byte) {
-		switch sub, ok := option(table, args[1]); {
-		case !ok:
-			s.out.Error(fmt.Sprintf("ERR unknown subcommand '%s' of '%s': not supported by Arion", quoted(args[1]), name))
-		case !fitsArity(sub.arity, len(args)):
-			s.out.Error(errArity(name + "|" + string(bytes.ToLower(args[1]))))
-		default:
-			sub.serve(s, args)
-		}
-	}
-}
-
-var serveClient = subcommands("client", map[string]subcommand{
+var clientCommands = subcommands{
 	"id":      {2, func(s *session, _ [][]byte) { s.out.Int(s.id) }},
 	"getname": {2, serveGetName},
 	"setname": {3, serveSetName},
 	"setinfo": {4, serveSetInfo},
 	"info":    {2, serveClientInfo},
-})
+}
 
 func serveGetName(s *session, _ [][]byte) {
 	if s.client.name == "" {

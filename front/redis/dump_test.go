@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/redis/rdb"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 // farMS is an expiry in the year 2100.
@@ -105,4 +107,20 @@ func TestTheFileOfRedisIsReadAsRedisHoldsIt(t *testing.T) {
 	}
 	require.Equal(t, want, got)
 	require.False(t, r.Trailing())
+}
+
+func TestWhatRedisDumpsIsRestored(t *testing.T) {
+	socket, _ := startRedis(t)
+	source, target := dial(t, "unix", socket), start(t, gatetest.Options{}).dial()
+	for key, is := range fillRedis(source) {
+		ttl := strings.TrimPrefix(source.do("PTTL", key).text, "-1")
+		r := target.do("RESTORE", key, cmp.Or(ttl, "0"), source.do("DUMP", key).text)
+		if is != "string" && is != "hash" {
+			require.Equal(t, "-ERR a key of type "+is+" is not supported by Arion, which has strings and hashes", r.String())
+			continue
+		}
+		require.Equal(t, "+OK", r.String(), key)
+		require.Equal(t, heldBy(source, key), heldBy(target, key), key)
+		require.Equal(t, ttl == "", target.do("TTL", key).text == "-1", key)
+	}
 }

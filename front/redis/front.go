@@ -22,6 +22,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/replica/gate"
@@ -30,6 +31,10 @@ import (
 // Options of a Front.
 type Options struct {
 	Gate *gate.Gate
+	// Self is the address of this server, and Peers returns those of the other replica servers that seem alive.
+	// Without them, a cursor of HSCAN goes on at this server only.
+	Self  string
+	Peers func() []string
 	// MaxBytes bounds the memory that the commands and replies of all connections take.
 	MaxBytes   int64
 	Now        func() time.Time // the cluster's time
@@ -44,11 +49,23 @@ type Front struct {
 	budget   *admission.Budget
 	throttle *obs.Throttle
 	cursors  cursors
+	keyspace cached.Value[keyspace]
 	started  time.Time
 
 	lastID, connected atomic.Int64
-	calls             []prometheus.Counter // by command.index
+	calls             []callCounter // by command.index
 	closed            *prometheus.CounterVec
+}
+
+// callCounter counts the calls of a command, for the metrics and for INFO.
+type callCounter struct {
+	metric prometheus.Counter
+	total  atomic.Int64
+}
+
+func (c *callCounter) Inc() {
+	c.metric.Inc()
+	c.total.Add(1)
 }
 
 // New makes the front.
@@ -58,9 +75,12 @@ func New(o Options) *Front {
 		closed: obs.Counters(o.Registerer, "arion_redis_connections_closed_total", "Connections of Redis's clients that the server has closed, by reason.", "reason"),
 	}
 	calls := obs.Counters(o.Registerer, "arion_redis_commands_total", "Commands received from Redis's clients, by name.", "command")
-	for _, c := range commands {
-		f.calls = append(f.calls, calls.WithLabelValues(c.name))
+	f.calls = make([]callCounter, len(commands))
+	for i, c := range commands {
+		f.calls[i].metric = calls.WithLabelValues(c.name)
 	}
+	f.cursors.o, f.keyspace.Fetch = &f.o, f.estimateKeyspace
+	o.Gate.Answer(cursorTopic, f.cursors.answer)
 	return f
 }
 
@@ -84,5 +104,5 @@ func (f *Front) Match(first []byte) bool {
 // Open implements listen.Front.
 func (f *Front) Open(nc net.Conn, first []byte) listen.Session { return newSession(f, nc, first) }
 
-// Close implements listen.Front. Nothing runs beside the sessions.
+// Close implements listen.Front. An estimate of the keyspace ends by itself, once the gate is closed.
 func (*Front) Close(context.Context) error { return nil }

@@ -44,7 +44,7 @@ func withDatabase(o gatetest.Options) (gatetest.Options, *atomic.Int64) {
 
 func serveOn(t testing.TB, n *gatetest.Node, skew *atomic.Int64) *server {
 	f := New(Options{Gate: n.Gate, MaxBytes: 256 << 20, Now: n.Clock.Now, Log: obs.Discard()})
-	return &server{Node: n, t: t, front: f, port: n.Port(rpc.NewMux(), f), skew: skew}
+	return &server{Node: n, t: t, front: f, port: n.Port(n.Mux(), f), skew: skew}
 }
 
 func start(t testing.TB, o gatetest.Options) *server {

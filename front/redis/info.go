@@ -3,6 +3,7 @@ package redis
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,71 +11,90 @@ import (
 
 	"github.com/arionkv/arion/idl/redis/resp"
 	"github.com/arionkv/arion/internal/version"
-	"github.com/arionkv/arion/kv/setting"
 )
 
-// serveInfo tells what clients and health checks look for. Figures that Arion does not have are left out.
+// serveInfo tells what clients, health checks and monitors look for. Figures that Arion does not have are left out.
 func serveInfo(s *session, args [][]byte) {
-	sections := [][]string{
-		{
-			"Server", "redis_version:" + compatibleVersion, "redis_mode:standalone", "server_name:arion", "arion_version:" + version.Release,
-			fmt.Sprint("uptime_in_seconds:", int64(time.Since(s.front.started)/time.Second)),
-		},
-		{"Clients", fmt.Sprint("connected_clients:", s.front.connected.Load())},
-		{"Memory", "maxmemory:0", "maxmemory_policy:noeviction"},
-		{"Persistence", "loading:0"},
-		{"Stats", fmt.Sprint("total_connections_received:", s.front.lastID.Load())},
-		{"Replication", "role:master"},
-		{"Cluster", "cluster_enabled:0"},
+	named := func(name string) bool {
+		return slices.ContainsFunc(args[1:], func(a []byte) bool { return is(a, strings.ToLower(name)) })
 	}
-	asked := func(name string) bool {
-		return len(args) == 1 || slices.ContainsFunc(args[1:], func(a []byte) bool {
-			return is(a, strings.ToLower(name)) || is(a, "all") || is(a, "default") || is(a, "everything")
-		})
+	all := len(args) == 1 || named("all") || named("default") || named("everything")
+	sections := slices.DeleteFunc(s.front.sections(), func(lines []string) bool { return !all && !named(lines[0]) })
+	if named("keyspace") {
+		sections = append(sections, append([]string{"Keyspace"}, s.keyspaceLines(0)...))
+	} else if all {
+		sections = append(sections, append([]string{"Keyspace"}, s.keyspaceLines(keyspaceLife)...))
 	}
 	var texts []string
 	for _, lines := range sections {
-		if asked(lines[0]) {
-			texts = append(texts, "# "+strings.Join(lines, "\r\n")+"\r\n")
-		}
+		texts = append(texts, "# "+strings.Join(lines, "\r\n")+"\r\n")
 	}
 	s.out.Text(strings.Join(texts, "\r\n"))
+}
+
+// sections are those of INFO that describe this server. Each is its name and its lines.
+func (f *Front) sections() [][]string {
+	var processed int64
+	for i := range f.calls {
+		processed += f.calls[i].total.Load()
+	}
+	return [][]string{
+		{
+			"Server", "redis_version:" + compatibleVersion, "redis_mode:standalone", "server_name:arion", "arion_version:" + version.Release,
+			fmt.Sprint("uptime_in_seconds:", int64(time.Since(f.started)/time.Second)),
+		},
+		{"Clients", fmt.Sprint("connected_clients:", f.connected.Load()), "blocked_clients:0"},
+		slices.Concat([]string{"Memory"}, usedMemory(), []string{"maxmemory:0", "maxmemory_policy:noeviction"}),
+		{"Persistence", "loading:0", "rdb_bgsave_in_progress:0", "aof_rewrite_in_progress:0"},
+		{"Stats", fmt.Sprint("total_connections_received:", f.lastID.Load()), fmt.Sprint("total_commands_processed:", processed), "evicted_keys:0"},
+		{"Replication", "role:master"},
+		{"Cluster", "cluster_enabled:0"},
+	}
+}
+
+// usedMemory gives the resident memory of the process, most of which is the caches of all its tables.
+func usedMemory() (lines []string) {
+	text, _ := os.ReadFile("/proc/self/statm")
+	var virtual, resident int
+	if _, err := fmt.Sscan(string(text), &virtual, &resident); err != nil {
+		return nil
+	}
+	resident *= os.Getpagesize()
+	for _, name := range []string{"used_memory", "used_memory_rss"} {
+		lines = append(lines, fmt.Sprint(name, ":", resident), fmt.Sprintf("%s_human:%.2fM", name, float64(resident)/(1<<20)))
+	}
+	return lines
 }
 
 // parameters are what CONFIG GET shows: those of Redis's settings that tools ask for, with the values
 // that come closest to what Arion does.
 var parameters = [][2]string{
-	{"appendonly", "yes"}, {"databases", strconv.Itoa(setting.MaxRedisDatabase + 1)}, {"maxmemory", "0"},
+	{"appendonly", "yes"}, {"databases", ""}, {"maxmemory", "0"},
 	{"maxmemory-policy", "noeviction"}, {"save", ""}, {"timeout", "0"},
 }
 
-var serveConfig = subcommands("config", map[string]subcommand{"get": {-3, func(s *session, args [][]byte) {
+func serveConfigGet(s *session, args [][]byte) {
 	found := slices.DeleteFunc(slices.Clone(parameters), func(p [2]string) bool {
 		return !slices.ContainsFunc(args[2:], func(pattern []byte) bool { return matches(bytes.ToLower(pattern), []byte(p[0])) })
 	})
 	s.out.Map(len(found))
 	for _, p := range found {
+		if p[0] == "databases" {
+			p[1] = strconv.Itoa(s.databaseCount())
+		}
 		s.out.String(p[0])
 		s.out.String(p[1])
 	}
-}}})
+}
 
-var serveCommandPart = subcommands("command", map[string]subcommand{
+var commandCommands = subcommands{
 	"count":   {2, func(s *session, _ [][]byte) { s.out.Int(int64(len(commands))) }},
 	"info":    {-2, serveCommandInfo},
 	"list":    {2, serveCommandList},
 	"getkeys": {-3, serveGetKeys},
-})
-
-func serveCommand(s *session, args [][]byte) {
-	if len(args) > 1 {
-		serveCommandPart(s, args)
-	} else {
-		describeAll(s)
-	}
 }
 
-func describeAll(s *session) {
+func describeAll(s *session, _ [][]byte) {
 	s.out.Array(len(commands))
 	for _, c := range commands {
 		c.describe(&s.out)
@@ -83,7 +103,7 @@ func describeAll(s *session) {
 
 func serveCommandInfo(s *session, args [][]byte) {
 	if len(args) == 2 {
-		describeAll(s)
+		describeAll(s, nil)
 		return
 	}
 	const maxNames = 10_000 // the reply is far longer than the command

@@ -61,7 +61,10 @@ func (s *session) enqueue(c *command, args [][]byte) {
 	for _, a := range args {
 		size += 24 + 2*len(a) // it is copied here, and once more into its unit
 	}
-	switch {
+	switch err := c.checkSubcommand(args); {
+	case err != "":
+		s.reject(c, err)
+		return
 	case c.is(noMulti):
 		s.reject(c, "ERR Command not allowed inside a transaction")
 		return

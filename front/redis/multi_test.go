@@ -2,6 +2,7 @@ package redis
 
 import (
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -86,4 +87,41 @@ func TestConcurrentTransactionsAreAtomic(t *testing.T) {
 	}
 	wg.Wait()
 	s.dial().script("HGETALL h -> *[$a $80 $b $80]")
+}
+
+func TestABadSubcommandSpoilsATransaction(t *testing.T) {
+	t.Parallel()
+	c := start(t, gatetest.Options{}).dial()
+	for _, bad := range []string{"CLIENT NOPE", "CLIENT SETNAME", `CLIENT ""`, "CONFIG SET save 1", "CONFIG GET", "COMMAND NOPE", "COMMAND COUNT 1", "MEMORY DOCTOR"} {
+		c.script("MULTI -> +OK\n" + bad + ` -> -ERR ...
+			SET a 1 -> +QUEUED
+			EXEC -> -EXECABORT Transaction discarded because of previous errors.
+			EXISTS a -> :0`)
+	}
+	c.script(`
+		MULTI -> +OK
+		CLIENT SETNAME n -> +QUEUED
+		CLIENT GETNAME -> +QUEUED
+		EXEC -> *[+OK $n]`)
+}
+
+func TestATransactionThatReadsFieldsDoesNotCopyTheHash(t *testing.T) {
+	t.Parallel()
+	c, value := start(t, gatetest.Options{}).dial(), strings.Repeat("v", 1<<20)
+	for i := range 33 { // more than a copy may have
+		require.Equal(t, ":1", c.do("HSET", "h", strconv.Itoa(i), value).String())
+	}
+	c.script(`
+		HSET h a 1 b 2 -> :2
+		SET s 1 -> +OK`)
+	for commands, want := range map[string]string{
+		"HGET h a, HGET h b":                        "*[$1 $2]",
+		"HGET h x, HEXISTS h y":                     "*[nil :0]",
+		"HMGET h b x b, TTL h, TYPE h, HSTRLEN h 7": "*[*[$2 nil $2] :-1 +hash :1048576]",
+		"TYPE h, GET h":                             "*[+hash -" + errWrongType + "]",
+		"HGET s a, GET s":                           "*[-" + errWrongType + " $1]",
+		"HGET none a, TYPE none":                    "*[nil +none]",
+	} {
+		c.script("MULTI -> +OK\n" + strings.ReplaceAll(commands, ", ", " -> +QUEUED\n") + " -> +QUEUED\nEXEC -> " + want)
+	}
 }

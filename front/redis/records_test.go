@@ -215,11 +215,55 @@ func TestHScanMissesNoField(t *testing.T) {
 
 	forgotten := false
 	found, _ = c.scanAll(func() {
-		if !forgotten { // as after a restart, or on another server
+		if !forgotten { // as after a restart
 			s.front.cursors.mu.Lock()
 			defer s.front.cursors.mu.Unlock()
 			s.front.cursors.recent, forgotten = nil, true
 		}
 	}, "HSCAN h cursor NOVALUES")
 	require.Equal(t, fields, found[minPageFields:])
+}
+
+func TestHScanGoesOnAtAnyServer(t *testing.T) {
+	t.Parallel()
+	servers := []*server{start(t, gatetest.Options{}), start(t, gatetest.Options{}), start(t, gatetest.Options{})}
+	var addresses, fields, found []string
+	for _, s := range servers {
+		s.front.o.Self, s.front.o.Peers = s.Listen(s.port, gatetest.Server), func() []string { return addresses }
+		addresses = append(addresses, s.front.o.Self)
+	}
+	hset := []string{"HSET", "h"}
+	for i := range 5 * minPageFields {
+		fields = append(fields, fmt.Sprintf("a-long-common-prefix-%04d", i))
+		hset = append(hset, fields[i], "v")
+	}
+	var conns []*conn
+	for _, s := range servers { // each has the same hash, as if they were one cluster
+		conns = append(conns, s.dial())
+		conns[len(conns)-1].do(hset...)
+	}
+	cursor := "0"
+	for page := range 5 {
+		r := conns[page%len(conns)].do("HSCAN", "h", cursor, "NOVALUES")
+		for _, item := range r.items[1].items {
+			found = append(found, item.text)
+		}
+		cursor = r.items[0].text
+		_, err := strconv.ParseUint(cursor, 10, cursorBits)
+		require.NoError(t, err)
+	}
+	require.Equal(t, "0", cursor)
+	require.Equal(t, fields, found)
+}
+
+func TestScanEndsForAUserWithAPartOfTheTable(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{Rules: `{"users": {"cy": {"grants": [{"role": "reader", "tables": "t", "part": "cy:*"}]}}}`})
+	root, pages := s.dialAs("root"), 0
+	root.script("MSET cy:1 v cy:2 v cy:3 v a v b v c v d v -> +OK")
+	found, _ := s.dialAs("cy").scanAll(func() {
+		pages++
+		require.Less(t, pages, 10)
+	}, "SCAN cursor COUNT 1")
+	require.ElementsMatch(t, []string{"cy:1", "cy:2", "cy:3"}, found)
 }

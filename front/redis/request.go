@@ -9,11 +9,12 @@ import (
 // request is a command on keys, translated into one step for each key that it names. Its slices may
 // alias the command's arguments.
 type request struct {
-	cmd   *command
-	op    load.Op // under which it is counted, and whose rights it needs
-	steps []step
-	ops   []byte // the encoded operations of all steps
-	nowMS func() int64
+	cmd     *command
+	op      load.Op // under which it is counted, and whose rights it needs
+	steps   []step
+	ops     []byte // the encoded operations of all steps
+	nowMS   func() int64
+	session *session
 
 	// err is the reply if the arguments are wrong.
 	err string
@@ -23,7 +24,6 @@ type request struct {
 	numbers [2]int64
 	pattern []byte
 	flags   object.Flags
-	cursors *cursors
 }
 
 // step is an operation on one key.

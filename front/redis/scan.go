@@ -87,9 +87,9 @@ func serveScan(s *session, args [][]byte) {
 	var keys [][]byte
 	err := o.parse(args[2:], false)
 	for seen, pages := int64(0), 0; err == "" && slot < key.SlotCount && seen < o.count && pages < maxPages; pages++ {
-		slot, err = s.page(slot, int(o.count-seen), func(name []byte, t object.Type) {
-			if seen++; (o.pattern == nil || matches(o.pattern, name)) && (o.typeName == nil || is(o.typeName, typeNames[t])) {
-				keys = append(keys, bytes.Clone(name))
+		slot, err = s.page(slot, int(o.count-seen), func(k listedKey) {
+			if seen++; (o.pattern == nil || matches(o.pattern, k.name)) && (o.typeName == nil || is(o.typeName, typeNames[k.is])) {
+				keys = append(keys, bytes.Clone(k.name))
 			}
 		})
 	}
@@ -112,8 +112,15 @@ func writeStrings(w *resp.Writer, all [][]byte) {
 	}
 }
 
+// listedKey is what a page tells of a key.
+type listedKey struct {
+	name   []byte
+	is     object.Type
+	expire uint32 // see kv.Record
+}
+
 // page visits about count keys from a slot on, and returns the slot with which to go on.
-func (s *session) page(slot uint64, count int, visit func(name []byte, t object.Type)) (next uint64, err string) {
+func (s *session) page(slot uint64, count int, visit func(listedKey)) (next uint64, err string) {
 	c := gate.Call{
 		Who: s.who, Peer: s.peer, Table: s.table(), Op: load.Scan,
 		Query: &kv.Range{
@@ -126,15 +133,19 @@ func (s *session) page(slot uint64, count int, visit func(name []byte, t object.
 	}
 	for i := range c.Rows {
 		if _, name, field, err := key.DecodeStored(c.Rows[i].Key); err == nil && len(field) == 0 {
-			visit(name, object.String)
+			visit(listedKey{name, object.String, c.Rows[i].Expire})
 		} else if err == nil {
-			visit(name, object.Fields)
+			visit(listedKey{name, object.Fields, c.Rows[i].Expire})
 		}
 	}
 	if c.Status == kv.OK {
 		return key.SlotCount, ""
 	}
-	return uint64(binary.BigEndian.Uint16(c.Next)), ""
+	next = uint64(binary.BigEndian.Uint16(c.Next))
+	if n := len(c.Rows); n > 0 { // a page has whole slots, but for a user with a part of the table Next may follow the last key
+		next = max(next, uint64(binary.BigEndian.Uint16(c.Rows[n-1].Key))+1)
+	}
+	return next, ""
 }
 
 // eachKey visits all keys of the table, until visit returns an error.
@@ -144,9 +155,9 @@ func (s *session) eachKey(visit func(name []byte) (err string)) (err string) {
 			return "ERR the server is stopping"
 		}
 		var failed string
-		slot, failed = s.page(slot, maxPageKeys, func(name []byte, _ object.Type) {
+		slot, failed = s.page(slot, maxPageKeys, func(k listedKey) {
 			if err == "" {
-				err = visit(name)
+				err = visit(k.name)
 			}
 		})
 		if failed != "" {
@@ -228,7 +239,7 @@ func planHScan(q *request, args [][]byte) string {
 	if q.pattern, q.reply = o.pattern, replyFieldPage; o.noValues {
 		q.flags = object.NoValues
 	}
-	q.do(args[1], object.ScanFields, q.flags, max(o.count, minPageFields), q.cursors.find(args[1], cursor))
+	q.do(args[1], object.ScanFields, q.flags, max(o.count, minPageFields), q.session.front.cursors.find(args[1], cursor))
 	return ""
 }
 
@@ -244,7 +255,7 @@ func replyFieldPage(w *resp.Writer, q *request, r result) {
 	}
 	cursor := uint64(0)
 	if next := r.items.Next(); next.Kind == object.Text {
-		cursor = q.cursors.add(q.steps[0].key, next.Text)
+		cursor = q.session.front.cursors.add(q.steps[0].key, next.Text)
 	}
 	w.Array(2)
 	w.String(strconv.FormatUint(cursor, 10))
