@@ -11,7 +11,9 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // getConfig answers get-config. It lists the settings that have a counterpart in Arion.
@@ -27,10 +29,7 @@ func (s *session) getConfig(v *view, q *question) string {
 	case "network":
 		return s.networkConfig()
 	case "namespace":
-		if t := v.table(cmp.Or(q.namespace(), q.keys["id"])); t != nil {
-			return namespaceConfig(t)
-		}
-		return unknownNamespace
+		return ofCluster((*session).getNamespaceConfig)(s, v, q)
 	case "security":
 		if f.o.Guard.On() {
 			return "enable-quotas=true;session-ttl=" + strconv.Itoa(int(auth.SessionLife.Seconds()))
@@ -40,6 +39,13 @@ func (s *session) getConfig(v *view, q *question) string {
 		return ""
 	}
 	return argumentError("context", "is not service, network, namespace, security or xdr")
+}
+
+func (s *session) getNamespaceConfig(v *view, q *question) string {
+	if t := v.table(cmp.Or(q.namespace(), q.keys["id"])); t != nil {
+		return s.front.namespaceConfig(t)
+	}
+	return unknownNamespace
 }
 
 func (s *session) networkConfig() string {
@@ -59,27 +65,21 @@ func (s *session) endpoints(*view, *question) string {
 
 // namespaceConfig lists the settings of a namespace. Clients take an nsup-period of 0 to mean that
 // records cannot expire.
-func namespaceConfig(t *mapped) string {
+func (f *Front) namespaceConfig(t *mapped) string {
 	return fmt.Sprintf("replication-factor=%d;default-ttl=%d;strong-consistency=true;nsup-period=1;max-record-size=%d;storage-engine=device",
-		t.Copies, t.DefaultTTL, bins.MaxBytes)
+		t.Copies, t.DefaultTTL, kv.RecordLimit(f.settingsOf(t).MaxValueSize, f.o.Gate.ReleaseLevel()))
 }
 
-// setConfig answers set-config, for the one setting that means the same in Arion. It holds for the whole
-// cluster, and is kept.
+// setConfig answers set-config, for the settings that mean the same in Arion. They hold for the whole
+// cluster, and are kept.
 func (s *session) setConfig(_ *view, q *question) string {
 	name := cmp.Or(q.namespace(), q.keys["id"])
 	if err := s.front.o.Guard.May(s.who, acl.Metadata, name); err != nil {
 		return infoError(aerospike.RoleViolation, err)
 	}
-	if _, given := q.keys["default-ttl"]; !given || q.keys["context"] != "namespace" {
-		return infoError(aerospike.Parameter, "only the default-ttl of a namespace can be set here, use the arion shell for other settings")
-	}
-	if refusal := q.checkArguments(nil, "context", "namespace", "id", "default-ttl"); refusal != "" {
+	change, refusal := s.front.configChangeOf(q)
+	if refusal != "" {
 		return refusal
-	}
-	seconds, ok := parseSeconds(q.keys["default-ttl"])
-	if !ok || seconds > maxTTL {
-		return argumentError("default-ttl", "is not a time of up to ten years, such as 3600 or 30d")
 	}
 	if !nameable(name) {
 		return unknownNamespace
@@ -87,19 +87,59 @@ func (s *session) setConfig(_ *view, q *question) string {
 	if _, known := s.survey(name); !known {
 		return unknownNamespace
 	}
-	if err := s.front.o.SetSetting(name, "default_ttl", strconv.FormatUint(seconds, 10)); err != nil {
+	if err := s.front.o.SetSetting(name, change.setting, strconv.FormatUint(change.value, 10)); err != nil {
 		return infoError(aerospike.ServerError, err)
 	}
 	s.awaitEverywhere("get-config:context=namespace;namespace="+name, func(config string) bool {
-		return config == unknownNamespace || strings.Contains(config, fmt.Sprintf(";default-ttl=%d;", seconds))
+		return config == unknownNamespace || strings.Contains(config, fmt.Sprintf(";%s=%d;", change.name, change.value))
 	})
 	return "ok"
 }
 
-// parseSeconds reads a number with an optional unit: s, m, h or d.
-func parseSeconds(text string) (seconds uint64, ok bool) {
+// configChange is a value for a setting, which has one name in set-config and another in a table.
+type configChange struct {
+	name, setting string
+	value         uint64
+}
+
+// configChangeOf reads the one setting that a set-config may have.
+func (f *Front) configChangeOf(q *question) (c configChange, refusal string) {
+	c = configChange{name: "default-ttl", setting: "default_ttl"}
+	if _, given := q.keys[c.name]; !given {
+		c = configChange{name: "max-record-size", setting: setting.MaxValueSize}
+	}
+	text, given := q.keys[c.name]
+	if !given || q.keys["context"] != "namespace" {
+		return c, infoError(aerospike.Parameter, "only the default-ttl and max-record-size of a namespace can be set here, use the arion shell for other settings")
+	}
+	if refusal := q.checkArguments(nil, "context", "namespace", "id", c.name); refusal != "" {
+		return c, refusal
+	}
+	var ok bool
+	if c.setting != setting.MaxValueSize {
+		if c.value, ok = parseAmount(text, timeUnits); !ok || c.value > maxTTL {
+			return c, argumentError(c.name, "is not a time of up to ten years, such as 3600 or 30d")
+		}
+		return c, ""
+	}
+	switch c.value, ok = parseAmount(text, sizeUnits); {
+	case !ok || c.value < bins.MaxBytes || c.value > bins.LargestBytes:
+		return c, argumentError(c.name, "is not a size from 1M to 8M")
+	case kv.RecordLimit(int(c.value), f.o.Gate.ReleaseLevel()) != int(c.value):
+		return c, argumentError(c.name, fmt.Sprintf("needs release level %d, so upgrade all servers and run cluster finalize", kv.LargeRecordLevel))
+	}
+	return c, ""
+}
+
+var (
+	timeUnits = map[string]uint64{"s": 1, "m": 60, "h": 3600, "d": 24 * 3600}
+	sizeUnits = map[string]uint64{"k": 1 << 10, "m": 1 << 20}
+)
+
+// parseAmount reads a number with an optional unit.
+func parseAmount(text string, units map[string]uint64) (amount uint64, ok bool) {
 	unit := uint64(1)
-	for suffix, n := range map[string]uint64{"s": 1, "m": 60, "h": 3600, "d": 24 * 3600} {
+	for suffix, n := range units {
 		if strings.HasSuffix(strings.ToLower(text), suffix) {
 			unit, text = n, text[:len(text)-1]
 			break

@@ -17,7 +17,7 @@ import (
 
 // count returns the counts of a namespace for a caller who may read it.
 func (s *session) count(t *mapped) ([]countedReplica, error) {
-	if err := s.front.o.Guard.May(s.who, acl.Read, t.Name); err != nil {
+	if err := s.front.o.Guard.May(s.who, acl.Read, t.Name); err != nil || t.elsewhere != nil {
 		return nil, err
 	}
 	return s.front.count(t.ID, s.infoBegan, censusWait)
@@ -37,7 +37,7 @@ func (s *session) namespaceFigures(v *view, q *question) string {
 		}
 	}
 	fmt.Fprintf(&b, "ns_cluster_size=%d;effective_replication_factor=%d;unavailable_partitions=%d;stop_writes=%t;",
-		len(v.peers)+1, min(t.Copies, len(v.peers)+1), unavailable, s.front.o.Gate.StopsWrites(t.ID))
+		len(v.peers)+1, min(t.Copies, len(v.peers)+1), unavailable, s.front.o.Gate.StopsWrites(t.ID) || s.front.settingsOf(t).Deny.Writes)
 	if replicas, err := s.count(t); err == nil {
 		var all, led amount
 		var expiring uint64
@@ -53,7 +53,7 @@ func (s *session) namespaceFigures(v *view, q *question) string {
 		b.WriteString("tombstones=0;master_tombstones=0;prole_tombstones=0;non_replica_tombstones=0;")
 	}
 	s.front.tally(t.ID).writeCounters(&b)
-	return b.String() + namespaceConfig(t)
+	return b.String() + s.front.namespaceConfig(t)
 }
 
 // allObjects counts the records of all namespaces that the caller may see.

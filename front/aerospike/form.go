@@ -12,7 +12,7 @@ const maxTTL = 10 * 365 * 24 * 3600
 // form parses the operations into c.ops and does the validation that needs no record. A write keeps
 // its operations in wire format, which is also how they are stored in the log.
 func (c *command) form(filter []byte) uint8 {
-	m, nameless := &c.request, false
+	m, changed := &c.request, false
 	for rest := m.Ops; len(rest) > 0; {
 		op, tail, ok := kv.CutOp(rest)
 		if !ok {
@@ -22,11 +22,13 @@ func (c *command) form(filter []byte) uint8 {
 			return aerospike.BinName
 		}
 		if op.Code == bins.OpRead && op.Name == "" && m.Info1&aerospike.Info1GetAll == 0 {
-			op.Name, nameless = noBin, true
+			op.Name, changed = noBin, true
 		}
+		updateCollectionOp(&op)
+		changed = widenInteger(&op) || changed
 		c.ops, rest = append(c.ops, op), tail
 	}
-	if nameless {
+	if changed {
 		m.Ops = nil
 		for _, op := range c.ops {
 			m.Ops = aerospike.AppendOp(m.Ops, op.Code, op.Particle, op.Name, op.Value)

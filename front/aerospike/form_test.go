@@ -54,6 +54,7 @@ func TestWhereEachOperationMayStand(t *testing.T) {
 		for _, replace := range []byte{0x10, 0x20} {
 			assert.Equal(t, !slices.Contains(needsRecord, code), passes(1, 1, replace), "%d in a replace", code)
 		}
+		m = m.with(aerospike.FieldPartitions, "\x00\x00")
 		assert.Equal(t, isRead, new(query).read(&m.Message) == aerospike.OK, "%d in a scan", code)
 	}
 }

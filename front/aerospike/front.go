@@ -22,7 +22,8 @@
 //	Lua function             function.go, aggregate.go, package udf
 //	background query         job.go, plan.go, jobwrite.go, jobresume.go, jobstatus.go
 //	transaction              txn.go; resolver.go finishes abandoned ones
-//	info (text) command      info.go, index.go, module.go, truncate.go, config.go, stable.go
+//	forms of older clients   oldforms.go
+//	info (text) command      info.go, namespaces.go, index.go, module.go, truncate.go, config.go, stable.go
 //	statistics               figures.go, sets.go, from census.go and traffic.go
 //	login, users and roles   admin.go, users.go, roles.go
 //
@@ -45,6 +46,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/admission"
+	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
@@ -103,6 +105,7 @@ type Front struct {
 	throttle *obs.Throttle
 	commands sync.Pool // of *command
 	views    views
+	catalog  cached.Value[[]*gate.Description]                   // all tables of the cluster
 	forward  func(context.Context, *gate.Hop, gate.Caller) error // Gate.Forward, but in tests
 	// ask sends an info command to another server and returns its answer. It is askServer, but in tests.
 	ask      func(address, command string, until time.Time) (string, error)
@@ -146,6 +149,7 @@ func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval), started: time.Now()}
 	f.views.node = nodeName(o.NodeID)
 	f.forward, f.ask = o.Gate.Forward, f.askServer
+	f.catalog.Fetch = func() ([]*gate.Description, error) { return o.Gate.AllTables(context.Background()) }
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
 	f.jobs.removeOldMarks()
 	f.plans.texts = map[planID]string{}

@@ -26,6 +26,9 @@ func indexDefinition(q *question) (setting.Index, error) {
 		}
 		bin, kind, _ = strings.Cut(data, ",")
 	}
+	if n, given := q.keys["numbins"]; given && n != "1" { // older clients send it, and a priority that has no effect
+		return setting.Index{}, errors.New("an index has one bin")
+	}
 	if len(q.keys["indexname"]) > maxIndexName {
 		return setting.Index{}, fmt.Errorf("the name of an index has at most %d bytes", maxIndexName)
 	}
@@ -177,13 +180,17 @@ func (s *session) listIndexes(v *view, q *question) string {
 	if wanted := q.namespace(); wanted != "" && v.table(wanted) == nil {
 		return s.askHolder(q, "sindex-list")
 	}
+	return ofCluster((*session).describeIndexes)(s, v, q)
+}
+
+func (s *session) describeIndexes(v *view, q *question) string {
 	var texts []string
 	for i := range v.tables {
 		t := &v.tables[i]
 		if wanted := q.namespace(); wanted != "" && wanted != t.Name {
 			continue
 		}
-		for _, x := range s.front.o.Gate.Indexes(t.ID) {
+		for _, x := range s.front.settingsOf(t).Indexes {
 			state := "RW"
 			if !s.front.o.Gate.Indexed(t.ID, x.ID()) {
 				state = "WO"

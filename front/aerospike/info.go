@@ -140,7 +140,10 @@ func init() { // not a literal, since some lead back here
 		"replicas-all":            replicas,
 		"replicas-master":         replicas,
 		"partitions":              fixed(fmt.Sprint(aerospike.Partitions)),
-		"partition-info":          (*session).partitionInfo,
+		"digests":                 fixed("RIPEMD160"),
+		"mesh":                    unsupported(noHeartbeat),
+		"mcast":                   unsupported(noHeartbeat),
+		"partition-info":          ofCluster((*session).partitionInfo),
 		"peers-clear-std":         (*session).listPeers,
 		"peers-clear-alt":         (*session).listPeers,
 		"peers-tls-std":           (*session).listPeers,
@@ -166,11 +169,11 @@ func init() { // not a literal, since some lead back here
 		"version":                 fixed("arion build " + build),
 		"release":                 fixed("edition=arion;version=" + build),
 		"features":                fixed(strings.Join(features, ";")),
-		"namespaces":              func(_ *session, v *view, _ *question) string { return strings.Join(v.names(), ";") },
-		"namespace":               (*session).namespaceFigures,
+		"namespaces":              ofCluster(func(_ *session, v *view, _ *question) string { return strings.Join(v.names(), ";") }),
+		"namespace":               ofCluster((*session).namespaceFigures),
 		"statistics":              (*session).statistics,
 		"objects":                 (*session).objects,
-		"histogram":               taking("namespace type", "", (*session).histogram),
+		"histogram":               taking("namespace type", "", ofCluster((*session).histogram)),
 		"latencies":               (*session).latencies,
 		"get-stats":               statsOfContext,
 		"health-outliers":         fixed(""), // as the original without enable-health-check
@@ -199,12 +202,12 @@ func init() { // not a literal, since some lead back here
 		"sindex-exists":           (*session).indexExists,
 		"sindex-stat":             (*session).indexStat,
 		"sindex-delete":           requiring(mayEditIndexes, taking("namespace indexname", "set", (*session).deleteIndex)),
-		"sindex-create":           requiring(mayEditIndexes, taking("namespace indexname", "set bin type indexdata indextype context exp", (*session).createIndex)),
+		"sindex-create":           requiring(mayEditIndexes, taking("namespace indexname", "set bin type indexdata indextype context exp numbins priority", (*session).createIndex)),
 		"udf-list":                (*session).listModules,
 		"udf-get":                 (*session).getModule,
 		"udf-remove":              requiring(mayEditModules, taking("filename", "", (*session).removeModule)),
 		"udf-put":                 requiring(mayEditModules, taking("filename content", "content-len udf-type", (*session).putModule)),
-		"sets":                    (*session).listSets,
+		"sets":                    ofCluster((*session).listSets),
 		moduleHash:                (*session).moduleHash,
 		refreshCatalog:            requiring(isServer, func(s *session, _ *view, _ *question) string { s.front.o.Refresh(); return "ok" }),
 		askRules:                  requiring(mayGrant, (*session).tellRules),
@@ -221,10 +224,13 @@ func init() { // not a literal, since some lead back here
 // features lists capabilities for clients that do not derive them from the build number.
 var features = []string{
 	"peers", "replicas", "pscans", "pquery", "truncate-namespace", "batch-any", "batch-index", "query-show", "float", "geo", "blob-bits", "cdt-list", "cdt-map", "cdt-index",
-	"udf", "sindex-exists", "cluster-stable",
+	"udf", "sindex-exists", "cluster-stable", "relaxed-sc", "replicas-all", "replicas-master", "replicas-max",
 }
 
-const noUndo = "a truncation cannot be undone, restore a backup"
+const (
+	noUndo      = "a truncation cannot be undone, restore a backup"
+	noHeartbeat = "servers find each other through the meta servers"
+)
 
 // unsupported answers a command for which Arion has nothing true to tell.
 func unsupported(why string) answer { return fixed(infoError(aerospike.Unsupported, why)) }

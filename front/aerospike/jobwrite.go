@@ -221,7 +221,7 @@ func storedBins(answer []byte) []byte {
 		op.Code = bins.OpWrite
 		writes = append(writes, op)
 	}
-	stored, _, _ := bins.Apply(nil, writes, bins.Env{}) // they have been stored before
+	stored, _, _ := bins.Apply(nil, writes, bins.Env{MaxBytes: bins.LargestBytes}) // they have been stored before
 	return stored
 }
 

@@ -121,6 +121,9 @@ func (q *query) read(m *aerospike.Message) uint8 {
 	if partitions%2 != 0 || digests%aerospike.DigestLen != 0 || partitions/2+digests/aerospike.DigestLen > aerospike.Partitions {
 		return aerospike.Parameter
 	}
+	if f.Get(aerospike.FieldPartitions) == nil && f.Get(aerospike.FieldDigests) == nil { // from before release 6.0; no records would be a wrong answer
+		return aerospike.Unsupported
+	}
 	q.set, q.left = f.Get(aerospike.FieldSet), cmp.Or(f.Uint64(aerospike.FieldMaxRecords), everyRecord)
 	if e := f.Get(aerospike.FieldFilter); e != nil {
 		var code uint8
@@ -135,9 +138,19 @@ func (q *query) read(m *aerospike.Message) uint8 {
 		if !ok || kinds[op.Code]&isRead == 0 {
 			return aerospike.Parameter
 		}
+		updateCollectionOp(&op)
 		q.ops, rest = append(q.ops, op), tail
 	}
-	return aerospike.OK
+	list := f.Get(aerospike.FieldBinList)
+	switch {
+	case list == nil:
+		return aerospike.OK
+	case len(q.ops) > 0:
+		return aerospike.Parameter
+	}
+	var code uint8
+	q.ops, code = readsOfBinList(list)
+	return code
 }
 
 // pieces are the ranges that a client wants, in the order in which they are sent.

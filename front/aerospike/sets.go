@@ -41,7 +41,7 @@ func (s *session) listSets(v *view, q *question) string {
 
 func (s *session) describeSet(t *mapped, set string, has amount) string {
 	indexes := 0
-	for _, x := range s.front.o.Gate.Indexes(t.ID) {
+	for _, x := range s.front.settingsOf(t).Indexes {
 		if x.Set == set {
 			indexes++
 		}
@@ -69,7 +69,7 @@ func (s *session) countSets(t *mapped) (map[string]amount, error) {
 	seen := s.front.tally(t.ID)
 	seen.noteSets(slices.Collect(maps.Keys(sets))...)
 	empty := seen.notedSets()
-	for _, x := range s.front.o.Gate.Indexes(t.ID) {
+	for _, x := range s.front.settingsOf(t).Indexes {
 		empty = append(empty, x.Set)
 	}
 	for _, set := range empty {

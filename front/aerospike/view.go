@@ -50,6 +50,8 @@ type mapped struct {
 	// copies[i] lists the slots for which this node is replica i+1. Replica 0 is the leader; its
 	// slots are in Led.
 	copies [][]key.Slots
+	// elsewhere is set if this node has no replica; see ofCluster.
+	elsewhere *gate.Description
 }
 
 // views holds the latest view, against which the next is compared to advance the generations.

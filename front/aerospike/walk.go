@@ -35,7 +35,7 @@ func (s *session) walk(selection *aerospike.Message, partitions []byte, take fun
 	}
 	m := aerospike.Message{Info1: selection.Info1, Info2: selection.Info2, Info3: selection.Info3, OpCount: selection.OpCount, Ops: selection.Ops}
 	for _, t := range selectionFields {
-		if value := selection.Fields.Get(t); len(value) > 0 {
+		if value := selection.Fields.Get(t); value != nil { // an empty filter is an error, and must not pass for none
 			m.AddField(t, value)
 		}
 	}

@@ -91,6 +91,7 @@ const (
 	FieldFunction        FieldType = 31
 	FieldArguments       FieldType = 32 // a MessagePack list
 	FieldFunctionMode    FieldType = 33
+	FieldBinList         FieldType = 40 // by which older clients select the bins of a query
 	FieldBatch           FieldType = 41
 	FieldBatchWithSet    FieldType = 42
 	FieldFilter          FieldType = 43

@@ -44,7 +44,8 @@ var frontCalls = map[needs.Need]map[string]string{
 		arion-udf-hash cluster-stable feature-key get-config rebalance-generation services sets xdr-set-filter
 		alumni-clear-alt alumni-clear-std alumni-tls-alt alumni-tls-std best-practices build_arch build_ee_sha build_os build_sha build_time
 		config-get connection endpoints get-stats health-outliers help histogram latencies log logs name objects partition-info replicas-all
-		replicas-master services-alternate services-alumni truncate-namespace-undo truncate-undo udf-clear-cache user-agents xdr-get-filter`},
+		replicas-master services-alternate services-alumni truncate-namespace-undo truncate-undo udf-clear-cache user-agents xdr-get-filter
+		digests mcast mesh`},
 }
 
 // expect holds what happened to a user, who has the built-in role of his name, against frontCalls.

@@ -1,0 +1,63 @@
+package aerospike
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+)
+
+// A view has the namespaces of which this node holds a replica. But clients ask any one node which namespaces there
+// are and what their settings are, so those answers also cover the namespaces that the meta servers list.
+
+// catalogWait is how long a request waits for that list before it takes the last one.
+const catalogWait = 300 * time.Millisecond
+
+// ofCluster wraps a handler so that its view has the namespaces of the whole cluster.
+func ofCluster(a answer) answer {
+	return func(s *session, v *view, q *question) string {
+		wanted := cmp.Or(q.namespace(), q.keys["id"])
+		if v.table(wanted) != nil {
+			return a(s, v, q)
+		}
+		whole, err := s.withOtherNamespaces(*v)
+		if err != nil && wanted != "" && whole.table(wanted) == nil { // clients take "unknown" as final
+			return infoError(aerospike.Timeout, err)
+		}
+		return a(s, &whole, q)
+	}
+}
+
+var errNoCatalog = errors.New("no meta server has told this server of the namespaces yet")
+
+// withOtherNamespaces adds those that the caller may see and of which this node holds nothing.
+func (s *session) withOtherNamespaces(v view) (view, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), catalogWait)
+	defer cancel()
+	catalog := &s.front.catalog
+	tables, err := catalog.Fresh(ctx, 0)
+	if err != nil {
+		if tables = catalog.Last(); tables == nil {
+			return v, errNoCatalog
+		}
+	}
+	v.tables = slices.Clone(v.tables)
+	for _, t := range tables {
+		held := slices.ContainsFunc(v.tables, func(m mapped) bool { return m.ID == t.ID || m.Name == t.Name })
+		if !held && !t.Dropped && t.Settings.Model == setting.ModelBins && nameable(t.Name) && s.front.o.Guard.May(s.who, 0, t.Name) == nil {
+			v.tables = append(v.tables, mapped{ID: t.ID, Name: t.Name, Copies: int(t.ReplicaCount), DefaultTTL: t.Settings.DefaultTTL, elsewhere: t})
+		}
+	}
+	slices.SortFunc(v.tables, func(a, b mapped) int { return cmp.Compare(a.Name, b.Name) })
+	return v, nil
+}
+
+// settingsOf returns the settings of a namespace, whether or not this node holds a replica of it.
+func (f *Front) settingsOf(t *mapped) *setting.Values {
+	return &cmp.Or(t.elsewhere, f.o.Gate.Replicated(t.ID), new(gate.Description)).Settings
+}
