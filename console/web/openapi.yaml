@@ -379,6 +379,7 @@ paths:
                         cpus: {type: number, description: processors in use on the busiest node}
                         disk_percent: {type: number, description: disk space in use on the fullest node}
                         missing: {type: array, items: {type: string}, description: nodes whose figures the column lacks}
+        "400": {description: A parameter is missing or out of range.}
   /heat:
     get:
       summary: Requests by time and place, of the last day at most.

@@ -203,6 +203,7 @@ func (r *rowReader) message(kind byte) bool {
 		m.TTL = take(4)
 	}
 	m.FieldCount, m.OpCount = binary.BigEndian.Uint16(r.rest[size:]), binary.BigEndian.Uint16(r.rest[size+2:])
+	m.FieldCount = max(m.FieldCount, 1) // older clients do not count the namespace
 	var err error
 	m.Fields, m.Ops, r.rest, err = aerospike.ParseParts(r.rest[size+4:], m.FieldCount, m.OpCount)
 	r.last = m

@@ -43,6 +43,9 @@ func (c *nativeRequest) Write() (kv.Write, error) {
 	}
 	w, err := c.Decoder.Decode(arg.Txn)
 	if txn, ok := w.(*kv.Txn); ok && err == nil {
+		if c.front.gate.ReleaseLevel() >= kv.DecimalLevel {
+			kv.UseDecimal(txn)
+		}
 		return txn, nil
 	}
 	return nil, fmt.Errorf("%w: no txn: %v", kv.ErrInvalid, err)

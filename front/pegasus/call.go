@@ -85,6 +85,9 @@ func (c *recordRequest) Peer() string { return c.Remote }
 // Write implements gate.Caller.
 func (c *recordRequest) Write() (kv.Write, error) {
 	err := c.write.Read(c.kind.write, c.Args)
+	if err == nil && c.Reroutes && c.records.gate.ReleaseLevel() >= kv.DecimalLevel { // it is Arion's own client
+		kv.UseDecimal(c.write.Op)
+	}
 	return c.write.Op, invalid(err)
 }
 

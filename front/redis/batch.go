@@ -81,7 +81,7 @@ func (b *batch) init(s *session) {
 // plan translates a command.
 func (b *batch) plan(c *command, args [][]byte) *request {
 	q := reuse(&b.spareRequests)
-	*q = request{cmd: c, op: c.op, steps: q.steps[:0], ops: q.ops[:0], nowMS: b.nowMS, reply: replyPlain, cursors: &b.s.front.cursors}
+	*q = request{cmd: c, op: c.op, steps: q.steps[:0], ops: q.ops[:0], nowMS: b.nowMS, reply: replyPlain, session: b.s}
 	q.err = c.plan(q, args)
 	switch {
 	case q.err != "":

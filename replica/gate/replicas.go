@@ -18,6 +18,9 @@ func (g *Gate) Leads(id, partition int32) bool {
 	return ok && r.Leading()
 }
 
+// ReleaseLevel is the level of the cluster, as this node knows it; see package version.
+func (g *Gate) ReleaseLevel() int32 { return g.host.ReleaseLevel() }
+
 // Description is what a front may know of a table.
 type Description = table.Table
 

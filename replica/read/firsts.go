@@ -5,7 +5,9 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // seekAfter is the number of further records of a hash key after which a new seek costs less than
@@ -70,6 +72,11 @@ func (f *firsts) examine(k, stored []byte) (more bool, err error) {
 	}
 	f.taken, f.skipped = append(f.taken[:0], k[:len(k)-len(sortKey)]...), 0
 	f.out.rec = kv.Record{Value: rec.Value, Version: rec.Version}
+	var whole record.Header // Expire is that of the hash key, not of its first field
+	if whole.SetExpiry(object.Expiry{OwnMS: rec.KeyMS}); len(sortKey) == 0 {
+		whole.SetExpiry(rec.Expiry)
+	}
+	f.out.rec.Expire = whole.Expire
 	// Records without a hash key do not belong together.
 	if (len(hashKey) > 0 || len(sortKey) == 0) && (f.v.Shows == nil || f.v.Shows(k, &f.out.rec)) {
 		f.out.add(k[f.KeyFrom:])

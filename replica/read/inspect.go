@@ -33,11 +33,12 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	}
 	var src object.Source = in
 	var err error
+	env := object.Env{NowMS: v.NowMS, KeyLen: len(q.HashKey)}
 	if traits.Ops > 1 {
-		src, err = object.Snapshot(in)
+		src, err = object.SnapshotFor(in, q.Ops, env)
 	}
 	if err == nil {
-		in.results, _, err = object.Run(in.results[:0], src, q.Ops, object.Env{NowMS: v.NowMS, KeyLen: len(q.HashKey)})
+		in.results, _, err = object.Run(in.results[:0], src, q.Ops, env)
 	}
 	out := newRows(&q.Want, false, v.Afford)
 	if n := len(in.results); err == nil && n >= affordFrom && v.Afford != nil && !v.Afford(replyCopies*n) {

@@ -256,7 +256,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
 	})
 	redisFront := redis.New(redis.Options{
-		Gate: s.gate, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Now: s.clock.Now,
+		Gate: s.gate, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Now: s.clock.Now, Self: endpoint.RPCAddress, Peers: s.peers,
 		Log: deps.Log.WithField("component", "redis"), Registerer: deps.Registry,
 	})
 	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), s.ordered, redisFront)
