@@ -88,6 +88,8 @@ type Host struct {
 	promised time.Time
 	// shorterPromise, if not nil, is written to the directory then.
 	shorterPromise *settings
+	// maxLease is 0 unless the directory could not record this process's promise.
+	maxLease time.Duration
 
 	port        *port
 	links       links

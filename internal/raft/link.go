@@ -270,7 +270,7 @@ func (l *link) writeQueued() {
 		}
 		switch fault := l.host.o.Fault; {
 		case fault != nil && !fault(l.host.book.Lookup(l.target)):
-		case !l.usable() && (torn || !l.redial()), l.conn.Load().send(buf, ioTimeout) != nil:
+		case !l.usable() && (torn || !l.redial()), l.write(buf) != nil:
 			l.dropWaiting()
 		}
 		if cap(buf) <= maxIdleBuffer {
@@ -293,6 +293,15 @@ func (l *link) take() (buf []byte, torn bool) {
 	buf, torn = l.buf, l.torn
 	l.buf, l.spare, l.torn = l.spare, nil, false
 	return buf, torn
+}
+
+// write has a time limit only if there are no receipts that tell a slow peer from a dead one.
+func (l *link) write(buf []byte) error {
+	c := l.conn.Load()
+	if c.sendsReceipts() {
+		return c.send(buf, 0)
+	}
+	return c.send(buf, ioTimeout)
 }
 
 // dropWaiting drops the appends behind those that were lost, which the peer would reject.

@@ -28,7 +28,9 @@ func (h *Host) inheritPromises() error {
 	switch {
 	case own > former:
 		if err := writeSettings(h.o.Dir, s); err != nil {
-			return fmt.Errorf("raft directory: %w", err)
+			// A server must start on a full disk too.
+			h.log.WithError(err).Warn("the longer election timeout is not recorded, so leases stay short until the next start")
+			h.maxLease = former / 2
 		}
 	case own < former:
 		h.shorterPromise = &s

@@ -134,9 +134,9 @@ func (c *outbound) readReplies() error {
 	}
 }
 
-// send writes b. Without receipts to go by, each ioStep of it has to leave within timeout.
+// send writes b, each ioStep of it within timeout unless that is 0.
 func (c *outbound) send(b []byte, timeout time.Duration) (err error) {
-	if c.sent.Add(uint64(len(b))); c.sendsReceipts() {
+	if c.sent.Add(uint64(len(b))); timeout == 0 {
 		_, err = c.Write(b)
 	} else {
 		err = writeSteps(c.Conn, b, timeout)

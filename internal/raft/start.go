@@ -103,7 +103,7 @@ func (g *Group) recover(spec Spec) (c *core.Core, err error) {
 	}
 	return core.New(core.Config{
 		ShardID: spec.ShardID, ReplicaID: spec.ReplicaID, Rooted: spec.Rooted, Check: spec.Check, Seed: h.o.Env.Uint64(),
-		Tick: h.o.Tick, ElectionTicks: h.o.ElectionTicks, HeartbeatTicks: h.o.HeartbeatTicks,
+		Tick: h.o.Tick, ElectionTicks: h.o.ElectionTicks, HeartbeatTicks: h.o.HeartbeatTicks, MaxLease: h.maxLease,
 		MaxUnapplied: h.o.MaxInMemLogBytes, SnapshotEntries: spec.SnapshotEntries, KeepEntries: spec.KeepEntries,
 		Delivering: h.links.delivering,
 	}, core.Stored{

@@ -32,7 +32,8 @@ const (
 	// maxPiece bounds the data in one frame.
 	maxPiece = 256 << 10
 
-	// pieceTimeout is how long a receiver that sends no receipts may take for a piece, and installTimeout for the rest.
+	// pieceTimeout is how long a receiver may take for a piece, and installTimeout for the rest. One whose
+	// disk is full or hangs still sends receipts, and must not keep a sender's turn for ever.
 	pieceTimeout   = time.Minute
 	installTimeout = 10 * time.Minute
 	// snapshotRetry is the pause after a failed transfer, each of which costs a checkpoint.

@@ -9,13 +9,7 @@ import (
 // retransmits them for a quarter of an hour, at intervals that grow to two minutes. The system also ends a
 // connection whose peer leaves its window closed for d, so this suits only peers that keep reading.
 // A d of 0 removes the limit. It has no effect on systems other than Linux.
-func SetUserTimeout(nc net.Conn, d time.Duration) {
-	if simulated, ok := Raw(nc).(interface{ SetUserTimeout(time.Duration) error }); ok {
-		_ = simulated.SetUserTimeout(d) // it fails only if the connection is closed
-		return
-	}
-	setUserTimeout(nc, d)
-}
+func SetUserTimeout(nc net.Conn, d time.Duration) { setUserTimeout(nc, d) }
 
 // Acknowledged returns how many bytes of nc the peer's system has acknowledged, or 0 if that is not known.
 func Acknowledged(nc net.Conn) int64 {

@@ -16,6 +16,8 @@ type Config struct {
 	// Tick is the time between two calls of Core.Tick. The counts are in ticks.
 	Tick                          time.Duration
 	ElectionTicks, HeartbeatTicks int
+	// MaxLease, if not 0, bounds the leases that the replica supports.
+	MaxLease time.Duration
 	// Seed determines the election timeouts.
 	Seed uint64
 	// Rooted marks a group that began with data which is not in its log.

@@ -114,6 +114,10 @@ func (c *Core) admits(m *proto.Message) bool {
 			c.out.Withheld++
 			return false
 		}
+		// An unfit candidate with a shorter timeout must not forestall this replica's own campaign.
+		if m.Kind == proto.MsgPreVote && m.Unfit && c.silence < c.patience+c.cfg.ElectionTicks {
+			return false
+		}
 		// The library ignores candidates for as long as it knows a leader. The candidate's clock may
 		// be up to a tick ahead.
 		if c.silence >= c.patience-1 {

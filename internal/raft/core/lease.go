@@ -75,7 +75,9 @@ func PromiseOf(tick time.Duration, electionTicks int) time.Duration {
 	return time.Duration(electionTicks-promiseMarginTicks) * tick
 }
 
-func (c *Core) ownLease() time.Duration { return c.ticks(c.cfg.ElectionTicks - LeaseMarginTicks) }
+func (c *Core) ownLease() time.Duration {
+	return min(c.ticks(c.cfg.ElectionTicks-LeaseMarginTicks), cmp.Or(c.cfg.MaxLease, math.MaxInt64))
+}
 
 func (c *Core) promise() { c.promiseFor(PromiseOf(c.cfg.Tick, c.cfg.ElectionTicks)) }
 
