@@ -9,6 +9,7 @@
 package shell
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -142,7 +143,15 @@ func RunWords(ctx context.Context, o Options, words []string) int {
 	ctx, stop := interruptible(ctx)
 	defer stop()
 	s.More = func(string) (string, error) { return "", io.EOF }
+	if readline.IsTerminal(int(os.Stdin.Fd())) && readline.IsTerminal(int(os.Stdout.Fd())) && readline.IsTerminal(int(os.Stderr.Fd())) {
+		s.Ask = askTerminal
+	}
 	return s.Run(ctx, wordsOf(words))
+}
+
+func askTerminal(prompt string) (string, error) {
+	_, _ = io.WriteString(os.Stderr, prompt) // the answer can be read without it
+	return bufio.NewReader(os.Stdin).ReadString('\n')
 }
 
 // Literal is the command-line marker for untrusted input. It disables the forms hex:, file: and so

@@ -47,7 +47,7 @@ func runHelp(ctx context.Context, c *Run) error {
 		listVerbs(out, "")
 		fmt.Fprintln(out, "\nhelp <command> tells more. "+bytesHelp)
 	case v != nil && n == len(words):
-		c.explain(c.Session.formFor(ctx, v, c.Session.Table))
+		c.explain(c.Session.formFor(ctx, v, c.Session.Table, nil))
 		if n == 1 { // a word such as envs is both a verb and a noun
 			listVerbs(out, words[0])
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
@@ -29,9 +31,16 @@ func tableNamedIn(args []string) (table string) {
 // formFor returns the variant of v for ordered tables if there is one and table is ordered, and
 // otherwise v. Variants differ in their arguments and flags, so this must be decided before
 // parsing, and it may take a query to the meta servers.
-func (s *Session) formFor(ctx context.Context, v *Verb, table string) *Verb {
+//
+// If that query fails, arguments that fit only the variant select it. It then reports the failure,
+// where v would blame the arguments.
+func (s *Session) formFor(ctx context.Context, v *Verb, table string, args []string) *Verb {
+	fits := func(v *Verb) bool { return v.ParseArgs(pflag.NewFlagSet(v.Name(), pflag.ContinueOnError), args) == nil }
 	for _, o := range registry.ordered {
-		if o.Name() == v.Name() && s.ModelOf(ctx, table) == ModelOrdered {
+		if o.Name() != v.Name() {
+			continue
+		}
+		if model := s.ModelOf(ctx, table); model == ModelOrdered || model == "" && table != "" && !fits(v) && fits(&o) {
 			return &o
 		}
 	}

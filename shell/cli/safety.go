@@ -23,6 +23,9 @@ type Plan struct {
 	Object string
 	// Lost marks an irreversible action, for which scripts need --yes as well.
 	Lost bool
+	// Removes says which existing records will be deleted or will expire as a side effect. A person at a
+	// terminal then has to repeat Object, also outside the prompt. A script runs, and gets a warning.
+	Removes string
 	// Agreed: another flag of the verb says what --yes does.
 	Agreed bool
 	// Check, unless nil, runs only if the command Previews. It looks for reasons why the servers would refuse, and may
@@ -64,6 +67,9 @@ func (p Plan) preview() render.Summary {
 		Text: "dry run: would " + p.text(), Local: true,
 		Fields: []render.Field{{Name: "dry_run", Value: true}, {Name: "would", Value: p.Act}, {Name: "radius", Value: p.Radius}, {Name: "confirm", Value: p.Object}},
 	}
+	if p.Removes != "" {
+		s.Fields = append(s.Fields, render.Field{Name: "removes", Value: p.Removes})
+	}
 	if p.Unchecked != "" {
 		s.Text += "; not checked: " + p.Unchecked
 		s.Fields = append(s.Fields, render.Field{Name: "unchecked", Value: p.Unchecked})
@@ -90,7 +96,9 @@ func (c *Run) Proceed(p Plan) (bool, error) {
 		return false, &Refusal{Code: "READ_ONLY", What: c.Verb + ": administration is read-only",
 			Cause: "this would " + p.text(), Try: "type enable first, or add --yes; --dry-run shows what it would do"}
 	case s.Interactive && p.Object != "":
-		return c.confirm(p)
+		return c.confirm(p, s.More)
+	case s.Ask != nil && p.Removes != "" && !p.Lost:
+		return c.confirm(p, s.Ask)
 	case !s.Interactive && p.Lost:
 		return false, &Refusal{Code: "NOT_CONFIRMED", What: c.Verb + ": this cannot be undone",
 			Cause: "it would " + p.text(), Try: "preview it with --dry-run, then repeat it with --yes"}
@@ -152,16 +160,20 @@ func TablePlan(table string, plan func(context.Context, *admin.Admin, admin.Tabl
 }
 
 func (p Plan) text() string {
-	if p.Radius == "" {
-		return p.Act
+	text := p.Act
+	if p.Radius != "" {
+		text += ": " + p.Radius
 	}
-	return p.Act + ": " + p.Radius
+	if p.Removes != "" {
+		text += "; " + p.Removes
+	}
+	return text
 }
 
 // confirm asks for the name of the object.
-func (c *Run) confirm(p Plan) (bool, error) {
+func (c *Run) confirm(p Plan, ask func(prompt string) (string, error)) (bool, error) {
 	_, _ = fmt.Fprintf(c.Session.Printer.Err, "This will %s.\n", render.SafeText(p.text()))
-	answer, err := c.Session.More("repeat " + render.SafeText(p.Object) + " to go on: ")
+	answer, err := ask("repeat " + render.SafeText(p.Object) + " to go on: ")
 	if err != nil && !errors.Is(err, io.EOF) {
 		return false, err
 	}

@@ -61,6 +61,9 @@ type Session struct {
 	More func(prompt string) (string, error)
 	// Secret is More without an echo; nil where nobody types.
 	Secret func(prompt string) (string, error)
+	// Ask reads an answer from the terminal on which a single command was typed. It is nil for scripts,
+	// and if any standard stream is redirected.
+	Ask func(prompt string) (string, error)
 
 	Client   *client.Client
 	last     lastCall
@@ -144,13 +147,13 @@ func (s *Session) Run(ctx context.Context, words []parse.Word) int {
 		return inv.fail(unknownVerb(texts))
 	case wantsHelp(words[used:]):
 		if s.models[s.Table].name == ModelOrdered {
-			v = s.formFor(ctx, v, s.Table)
+			v = s.formFor(ctx, v, s.Table, nil)
 		}
 		inv.explain(v)
 		return ExitOK
 	}
 	args := parse.Args(words[used:])
-	v = s.formFor(ctx, v, cmp.Or(tableNamedIn(args), s.Table))
+	v = s.formFor(ctx, v, cmp.Or(tableNamedIn(args), s.Table), args)
 	inv.Verb, inv.Called = v.Name(), strings.Join(texts[:used], " ")
 	if s.Allow != nil {
 		if err := s.Allow(inv.Verb); err != nil {
@@ -289,6 +292,15 @@ func (s *Session) SettingsOf(ctx context.Context, table string) (values setting.
 	t, err := admin.New(c).GetTable(ctx, table)
 	values, _ = setting.Parse(t.Envs) // what does not parse is not in force
 	return values, err
+}
+
+// DefaultTTLOf returns the default_ttl of a table, for a warning. It is 0 if the table has none, and if
+// the user may not read its settings.
+func (s *Session) DefaultTTLOf(ctx context.Context, table string) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	values, _ := s.SettingsOf(ctx, table) // empty after an error
+	return time.Duration(values.DefaultTTL) * time.Second
 }
 
 // PartitionsOf gives the number of partitions, within the time of one command.

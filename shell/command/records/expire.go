@@ -39,7 +39,16 @@ func runExpire(ctx context.Context, c *cli.Run) error {
 	return setExpiry(ctx, c, ttl)
 }
 
-func runPersist(ctx context.Context, c *cli.Run) error { return setExpiry(ctx, c, 0) }
+// runPersist warns if the record will expire after all, since the command's name promises otherwise.
+func runPersist(ctx context.Context, c *cli.Run) error {
+	if err := setExpiry(ctx, c, 0); err != nil {
+		return err
+	}
+	if ttl := c.Session.DefaultTTLOf(ctx, c.Session.Table); ttl > 0 {
+		c.PrintWarnings([]string{"the record is not permanent: it expires in " + ttl.String() + ", which is the table's default_ttl"})
+	}
+	return nil
+}
 
 func setExpiry(ctx context.Context, c *cli.Run, ttl time.Duration) error {
 	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -82,8 +83,8 @@ func runDouble(ctx context.Context, c *cli.Run, table string) error {
 func CompactVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
-			Use: "compact start [table]", Short: "compact a table by hand, in the background",
-			Example: "compact start temp --dry-run\ncompact start temp --wait --dry-run",
+			Use: "compact start [table]", Short: "compact a table in the background; permanent records get its default_ttl, unless --keep_permanent is given",
+			Example: "compact start temp --dry-run\ncompact start temp --keep_permanent --wait --dry-run",
 			Aliases: []string{"manual_compaction start"}, Max: 1, Flags: compactFlags, Run: onTable(runCompact), Changes: true,
 			Related: []string{"compact status"},
 		}, {
@@ -99,6 +100,7 @@ func compactFlags(f *pflag.FlagSet) {
 	f.IntP("target_level", "l", -1, "level to end in; -1 = chosen by the server")
 	f.IntP("max_concurrent_running_count", "c", 0, "shards at a time on each node; 0 = all")
 	f.BoolP("bottommost_level_compaction", "b", false, "rewrite the last level as well; that is done unless -b=false is given")
+	f.Bool("keep_permanent", false, "only free space: do not give the table's default_ttl to the records that have no expiry")
 	f.BoolP("wait", "w", false, "wait until it is done, and show its progress")
 }
 
@@ -109,20 +111,35 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 	options := admin.CompactOptions{
 		TargetLevel: c.FlagInt("target_level"), MaxRunning: c.FlagInt("max_concurrent_running_count"), Bottommost: bottommost,
 	}
+	var settings setting.Values
+	var plan cli.Plan
 	look := cli.TablePlan(table, func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
-		return cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; disks will be busy"}
+		settings, _ = setting.Parse(t.Envs) // what does not parse is not in force
+		plan = cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; disks will be busy"}
+		if givesDefaultTTL(&settings) && !c.FlagOn("keep_permanent") {
+			plan.Object, plan.Removes = table, permanentRecordsExpire(settings.DefaultTTL)+"; --keep_permanent compacts without that"
+		}
+		return plan
 	})
+	start := func(ctx context.Context, a *admin.Admin) error {
+		if givesDefaultTTL(&settings) && c.FlagOn("keep_permanent") {
+			return compactOnly(ctx, a, table, &settings, options)
+		}
+		return a.StartCompaction(ctx, table, options)
+	}
 	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
-		if err := c.Brief(ctx, func(ctx context.Context) error { return a.StartCompaction(ctx, table, options) }); err != nil {
+		if err := c.Brief(ctx, func(ctx context.Context) error { return start(ctx, a) }); err != nil {
 			return err
 		}
+		text := "compaction of " + cli.Quoted(table) + " started; compact status " + table + " shows how far"
 		if c.FlagOn("wait") {
 			if err := a.WaitStarted(ctx, admin.JobCompact, table); err != nil {
+				c.PrintWarnings(warningsOf(plan.Removes)) // the compaction goes on
 				return err
 			}
-			return c.Done(render.Summary{Text: "compaction of " + cli.Quoted(table) + " is done"})
+			text = "compaction of " + cli.Quoted(table) + " is done"
 		}
-		return c.Done(render.Summary{Text: "compaction of " + cli.Quoted(table) + " started; compact status " + table + " shows how far"})
+		return c.DoneWithWarnings(render.Summary{Text: text}, warningsOf(plan.Removes))
 	})
 }
 

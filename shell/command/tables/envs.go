@@ -25,7 +25,7 @@ func EnvVerbs() []cli.Verb {
 			Aliases: []string{"get_app_envs", "envs", "table_env list", "table_env ls"}, Max: 1, Flags: cli.JSONFlag, Run: inspectTable(runGetEnvs),
 			Related: []string{"envs list"},
 		}, {
-			Use: "envs set <env> <value> [env value ...]", Short: "change settings of the table",
+			Use: "envs set <env> <value> [env value ...]", Short: "change settings of the table; user_specified_compaction and a one-time compaction can remove existing records",
 			Example: "envs set default_ttl 86400 --dry-run\nset_app_envs business.info 'team blue' --dry-run",
 			Aliases: []string{"set_app_envs", "table_env set"}, Min: 2, Max: cli.Unlimited, Run: runSetEnvs, Changes: true,
 			Related: []string{"envs list"},
@@ -72,11 +72,8 @@ func runSetEnvs(ctx context.Context, c *cli.Run) error {
 	if err := checkEnvs(envs); err != nil {
 		return err
 	}
-	return onEnvs(ctx, c, "set "+describeEnvs(envs), switchedOff(envs), false, func(ctx context.Context, a *admin.Admin, table string) error {
-		if err := a.SetEnvs(ctx, table, envs); err != nil {
-			return err
-		}
-		return c.Done(render.Summary{Text: c.Wording("settings changed", "set app envs succeed")})
+	return onEnvs(ctx, c, "set "+describeEnvs(envs), envs, switchedOff(envs), false, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
+		return c.Wording("settings changed", "set app envs succeed"), a.SetEnvs(ctx, table, envs)
 	})
 }
 
@@ -99,9 +96,9 @@ func switchedOff(envs map[string]string) func(key string) bool {
 func runDelEnvs(ctx context.Context, c *cli.Run) error {
 	keys := c.Texts(0)
 	named := func(key string) bool { return slices.Contains(keys, key) }
-	return onEnvs(ctx, c, "delete "+strings.Join(keys, ", "), named, false, func(ctx context.Context, a *admin.Admin, table string) error {
+	return onEnvs(ctx, c, "delete "+strings.Join(keys, ", "), nil, named, false, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
 		hint, err := a.DelEnvs(ctx, table, keys...)
-		return envsGone(c, c.Wording("settings removed", "del app envs succeed"), hint, err)
+		return envsGone(c.Wording("settings removed", "del app envs succeed"), hint), err
 	})
 }
 
@@ -122,47 +119,49 @@ func runClearEnvs(ctx context.Context, c *cli.Run) error {
 		what += " below " + cli.Quoted(prefix)
 	}
 	below := func(key string) bool { return prefix == "" || strings.HasPrefix(key, prefix+".") }
-	return onEnvs(ctx, c, what, below, true, func(ctx context.Context, a *admin.Admin, table string) error {
+	return onEnvs(ctx, c, what, nil, below, true, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
 		hint, err := a.ClearEnvs(ctx, table, prefix)
-		return envsGone(c, c.Wording("settings removed", "clear app envs succeed"), hint, err)
+		return envsGone(c.Wording("settings removed", "clear app envs succeed"), hint), err
 	})
 }
 
 // envsGone shows what the server says it took away. It lists keys on lines of
 // their own.
-func envsGone(c *cli.Run, text, hint string, err error) error {
-	if err != nil {
-		return err
-	}
+func envsGone(text, hint string) string {
 	if words := strings.Fields(hint); len(words) > 0 {
 		text += ": " + render.SafeText(strings.Join(words, " "))
 	}
-	return c.Done(render.Summary{Text: text})
+	return text
 }
 
 // onEnvs runs f as a change to the settings of the current table. what begins the sentence of the
 // plan. deletes selects the settings that go; the plan then names the work that ends with
 // them, and so does a remark afterwards. If naming is set, an interactive user must confirm by typing
-// the table's name.
-func onEnvs(ctx context.Context, c *cli.Run, what string, deletes func(key string) bool, naming bool, f func(ctx context.Context, a *admin.Admin, table string) error) error {
+// the table's name. sets holds the settings that get a value, and f returns the text of the result.
+func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string, deletes func(key string) bool, naming bool,
+	f func(ctx context.Context, a *admin.Admin, table string) (string, error),
+) error {
 	table := c.Session.Table
 	if table == "" {
 		return cli.Usagef("no table is in use; choose one: use <table>")
 	}
-	ends := ""
+	ends, removes := "", ""
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		t, err := a.GetTable(ctx, table)
 		p := cli.Plan{Act: what + " of table " + cli.Quoted(table), Radius: plural.Count(t.Partitions, "partition")}
 		if ends = strings.Join(endsWith(t.Envs, deletes), "; "); ends != "" {
 			p.Radius += "; this ends " + ends
 		}
-		if naming {
-			p.Object = table
+		if removes = removedBy(t.Envs, sets, deletes); naming || removes != "" {
+			p.Object, p.Removes = table, removes
 		}
 		return p, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		err := f(ctx, a, table)
+		text, err := f(ctx, a, table)
+		if err == nil {
+			err = c.DoneWithWarnings(render.Summary{Text: text}, warningsOf(removes))
+		}
 		if err == nil && ends != "" {
 			c.Say("this has ended %s", ends)
 		}
