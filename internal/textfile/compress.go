@@ -18,7 +18,7 @@ const maxWindow = 32 << 20
 // otherFiles are the first bytes of files that are often mistaken for text, with what to do instead.
 var otherFiles = []struct{ magic, advice string }{
 	{"PK\x03\x04", "a ZIP archive or a workbook; unpack it, or save the sheet as CSV"},
-	{"\xd0\xcf\x11\xe0", "an Excel workbook; save the sheet as CSV"},
+	{"\xd0\xcf\x11\xe0", "an Excel workbook of the old format or with a password; save the sheet as CSV, or as .xlsx without a password"},
 	{"\xfd7zXZ", "compressed with xz; unpack it, or use gzip or zstd"},
 	{"BZh91AY", "compressed with bzip2; unpack it, or use gzip or zstd"},
 	{"PAR1\x15", "a Parquet file; convert it to CSV or JSON Lines"},
@@ -27,6 +27,20 @@ var otherFiles = []struct{ magic, advice string }{
 // Decompress returns the content of r, which may be compressed with gzip or zstd. The first bytes
 // decide, not a file name. The result needs no closing.
 func Decompress(r io.Reader) (*bufio.Reader, error) {
+	in, err := Unpack(r)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range otherFiles {
+		if HasPrefix(in, f.magic) {
+			return nil, errors.New("the file is " + f.advice)
+		}
+	}
+	return in, nil
+}
+
+// Unpack is Decompress for content that need not be text.
+func Unpack(r io.Reader) (*bufio.Reader, error) {
 	in := bufio.NewReader(&failingForGood{r: r})
 	switch {
 	case HasPrefix(in, "\x1f\x8b"):
@@ -41,11 +55,6 @@ func Decompress(r io.Reader) (*bufio.Reader, error) {
 			return nil, damaged("zstd", err)
 		}
 		return bufio.NewReader(&failingForGood{r: z, compression: "zstd"}), nil
-	}
-	for _, f := range otherFiles {
-		if HasPrefix(in, f.magic) {
-			return nil, errors.New("the file is " + f.advice)
-		}
 	}
 	return in, nil
 }

@@ -164,7 +164,8 @@ func (m *mapper) exportedKey(r *row) ([]byte, error) {
 	return append([]byte{particle}, data...), nil
 }
 
-// columnBins makes a bin of each cell that has no other use. An empty cell of CSV makes none.
+// columnBins makes a bin of each cell that has no other use. An empty cell of CSV makes none, unless the
+// file has another way to write NULL.
 func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 	key, err := r.need(m.key)
 	if err != nil {
@@ -174,14 +175,22 @@ func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 		return err
 	}
 	b.Digest = client.BinDigest(b.Set, b.Key)
+	skipped := false
 	for i := range r.cells {
 		c := &r.cells[i]
-		if c.used || len(c.text) == 0 || m.skipsNull(r, c) {
+		if !c.used && (c.null || m.skipsEmpty(r, c)) {
+			skipped = true
+			continue
+		}
+		if c.used || len(c.text) == 0 && !m.hasNulls() || m.skipsNull(r, c) {
 			continue
 		}
 		var particle byte
 		var data []byte
-		if r.json {
+		if c.binary {
+			particle = bins.ParticleBytes
+			data, err = decodeBase64(c.text)
+		} else if r.json {
 			if particle, data, err = parseBin(c.text, true); err == nil {
 				m.warnOfRounding(r, c.name, c.text)
 			}
@@ -191,6 +200,9 @@ func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 		if err := addBin(b, c.name, particle, data, err); err != nil {
 			return err
 		}
+	}
+	if skipped && len(b.Bins) == 0 {
+		return errAllSkipped
 	}
 	return nil
 }
@@ -203,6 +215,8 @@ func (m *mapper) binKey(r *row, c *cell) ([]byte, error) {
 		return nil, err
 	case len(text) == 0:
 		return nil, errors.New("it has no key")
+	case c.binary && m.KeyType == "":
+		return append([]byte{bins.ParticleBytes}, text...), nil
 	case m.KeyType == "string" || m.KeyType == "" && (!r.json || jsontext.Value(c.text).Kind() != '0'):
 		return append([]byte{bins.ParticleString}, text...), nil
 	}

@@ -46,8 +46,8 @@ type header struct {
 // the delimiter too. It returns nil for a file without any text.
 func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 	candidates := delimiters
-	if m.Delimiter != 0 {
-		candidates = string(m.Delimiter)
+	if m.Delimiter != 0 || m.format == Postgres {
+		candidates = string(cmp.Or(m.Delimiter, '\t'))
 	}
 	var closest *header
 	var titles []int64
@@ -66,6 +66,9 @@ func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 		if sep := bytes.Trim(line.Text, `"`); len(titles) == 0 && len(sep) > len("sep=") && bytes.EqualFold(sep[:len("sep=")], []byte("sep=")) {
 			candidates = string(cmp.Or(m.Delimiter, sep[len("sep=")]))
 			continue
+		}
+		if len(m.ColumnNames) > 0 {
+			return givenHeader(in, line, candidates, m)
 		}
 		h, err := bestHeader(in, line, candidates, m)
 		if err != nil {
@@ -90,7 +93,7 @@ func bestHeader(in *textfile.Reader, line textfile.Piece, candidates string, m *
 	line.Text = bytes.Clone(line.Text)
 	best := &header{}
 	for _, delimiter := range []byte(candidates) {
-		h, err := readHeader(in, line, splitter{delimiter: delimiter, skipBefore: delimiter != ' '}, m)
+		h, err := readHeader(in, line, splitter{delimiter: delimiter, skipBefore: delimiter != ' ', backslashes: m.format == Postgres}, m)
 		switch {
 		case err != nil:
 			return nil, err
@@ -156,6 +159,9 @@ func (h *header) lacks(m *mapper) error {
 		case w == m.value:
 			advice += ", and --document takes all"
 		}
+		if len(m.ColumnNames) == 0 {
+			advice += "; " + adviceOnNoHeader
+		}
 		return fmt.Errorf("there is no column %q among %s; %s", w.name, h.names(), advice)
 	}
 	if !h.hasEnough(m) {
@@ -169,6 +175,10 @@ func (h *header) check(in *textfile.Reader, m *mapper) error {
 	if err := checkEncoding(in, h.text); err != nil {
 		return malformed(h.line, nil, err)
 	}
+	return h.checkColumns(m)
+}
+
+func (h *header) checkColumns(m *mapper) error {
 	if err := h.lacks(m); err != nil {
 		return err
 	}
@@ -198,10 +208,10 @@ func (h *header) check(in *textfile.Reader, m *mapper) error {
 // rowSplitter returns the splitter for the rows. If the header has a space after every delimiter, such
 // spaces are not part of the cells, and neither are those before it if it has those too.
 func (h *header) rowSplitter(m *mapper) splitter {
-	s := splitter{delimiter: h.delimiter}
-	s.skipBefore = m.Delimiter == 0 && len(h.cells) > 1
+	s := splitter{delimiter: h.delimiter, backslashes: m.format == Postgres}
+	s.skipBefore = m.Delimiter == 0 && len(m.ColumnNames) == 0 && !s.backslashes && len(h.cells) > 1
 	s.skipAfter = s.skipBefore
-	for i := 1; i < len(h.cells); i++ {
+	for i := 1; i < len(h.cells) && s.skipBefore; i++ {
 		between := h.text[h.spans[i-1].to:h.spans[i].from]
 		s.skipBefore = s.skipBefore && bytes.Contains(between, []byte{h.delimiter, ' '})
 		s.skipAfter = s.skipAfter && s.skipBefore && h.text[max(0, h.spans[i-1].to+bytes.IndexByte(between, h.delimiter)-1)] == ' '

@@ -31,17 +31,24 @@ func newCSVRows(in *textfile.Reader, m *mapper) (*csvRows, error) {
 	r := &csvRows{in: in, m: m, header: h}
 	if h != nil && err == nil {
 		r.splitter, r.escapes = h.rowSplitter(m), escapeModeOf(&m.Options)
+		if m.format == Postgres {
+			r.escapes = literal // fill decodes the cells
+		}
 		m.semicolons = h.delimiter == ';'
 		r.exportHeader = r.hasExportHeader()
-		m.keylessAllowed = r.exportHeader && !m.named() && m.Model == setting.ModelRecords
+		m.keylessAllowed = r.exportHeader && !m.named() && m.Model == setting.ModelRecords && len(m.ColumnNames) == 0
+		err = r.checkFirstRow()
 	}
 	return r, err
 }
 
+// ErrNoRows is the error of a file that has a header with named columns, and nothing else.
+var ErrNoRows = errors.New("the file has a header but no rows")
+
 // atEnd lets a header without rows pass only with export's names: it is the export of an empty table.
 func (r *csvRows) atEnd() error {
 	if r.header != nil && r.m.named() {
-		return errors.New("the file has a header but no rows")
+		return ErrNoRows
 	}
 	return nil
 }
@@ -61,6 +68,7 @@ func (r *csvRows) next() (*row, error) {
 		}
 		r.warnOfSwallowedRows(whole)
 		r.warnOfSecondHeader(whole)
+		r.warnOfPostgresText(whole)
 		return r.fill(whole), nil
 	}
 	return nil, io.EOF
@@ -77,6 +85,8 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 		switch {
 		case err != nil:
 			return whole, err
+		case r.backslashes && string(whole.Text) == postgresEnd:
+			continue
 		case fault == nil && (r.filled(whole.Text) == 0 || len(r.spans) == 1 && isFiller(whole.Text)):
 			r.warnOfEmptyRecord(whole)
 			continue
@@ -89,8 +99,11 @@ func (r *csvRows) nextRow() (textfile.Piece, error) {
 		if fault == nil {
 			return whole, nil
 		}
-		if len(whole.Text) > len(line.Text) && !errors.Is(fault, errRowSize) {
+		if len(whole.Text) > len(line.Text) && !errors.Is(fault, errRowSize) && !r.backslashes {
 			fault = errOpenQuote
+		}
+		if r.backslashes { // its lines are joined by escapes, which cannot be a mistake like a stray quote
+			return whole, malformed(whole.Line, whole.Text, plainEscapeFault(fault))
 		}
 		first := giveBack(r.in, whole, len(line.Text), line.End)
 		return first, malformed(first.Line, first.Text, fault)
@@ -108,6 +121,8 @@ func (r *csvRows) checkWidth(whole textfile.Piece) error {
 		r.width = n
 	}
 	switch {
+	case len(r.m.ColumnNames) > 0 && (n < named || r.filled(whole.Text) > named):
+		return fmt.Errorf("it has %s, and --column_names has %s", plural.Count(n, "cell"), plural.Count(named, "name"))
 	case n < named || r.filled(whole.Text) > named || n > len(r.header.spans) && n != r.width:
 		return fmt.Errorf("it has %s, the header has %d", plural.Count(n, "cell"), named)
 	case n > len(r.header.spans):
@@ -122,7 +137,7 @@ func (r *csvRows) fill(whole textfile.Piece) *row {
 	for i, c := range r.header.cells {
 		switch {
 		case c.name != "":
-			r.row.cells = append(r.row.cells, cell{column: c.column, text: r.cell(whole.Text, i)})
+			r.row.cells = append(r.row.cells, r.cellOf(c.column, whole.Text, i))
 		case !c.unused && !r.isBlank(whole.Text, i):
 			c.unused = true
 			r.m.warnings.add(0, fmt.Sprintf("column %d has no name and is not imported", i+1))

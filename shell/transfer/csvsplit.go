@@ -18,6 +18,8 @@ type splitter struct {
 	delimiter byte
 	// skipBefore and skipAfter drop the spaces around cells, in a file that pads them all.
 	skipBefore, skipAfter bool
+	// backslashes says that quotes have no meaning, and that a backslash escapes the next character.
+	backslashes bool
 
 	spans []span
 	at    int // where scan goes on
@@ -50,6 +52,12 @@ func (s *splitter) scan(text []byte) error {
 	for s.at <= len(text) {
 		if len(s.spans) == maxColumns {
 			return errColumns
+		}
+		if s.backslashes {
+			if err := s.escapedCell(text); err != nil {
+				return err
+			}
+			continue
 		}
 		if s.open == 0 {
 			for s.skipBefore && s.at < len(text) && text[s.at] == ' ' {

@@ -44,7 +44,7 @@ func escapeModeOf(o *Options) escapeMode {
 	switch {
 	case o.Escapes:
 		return escaped
-	case o.Literal || o.named():
+	case o.Literal || o.named() || len(o.ColumnNames) > 0:
 		return literal
 	}
 	return undecided
@@ -81,6 +81,9 @@ func leastDecoded(text []byte) (n int) {
 
 // unescape is parse.Field for a cell that may be very long.
 func unescape(cell []byte) ([]byte, error) {
+	if string(cell) == postgresNull {
+		return nil, errors.New(`\N is not an escape of export; --format postgres reads it as NULL, and --no_escapes takes cells as they stand`)
+	}
 	size := leastDecoded(cell)
 	if hasForm(cell) && size <= len("hex:")+2*maxCell {
 		b, err := parse.Field(string(cell))

@@ -86,14 +86,23 @@ func fixedZone(name string) *time.Location {
 	return time.FixedZone(name, offset)
 }
 
+// The last year of four digits in Unix seconds, with a day on either side for time zones. Programs use
+// its dates to mean that something never ends.
+const (
+	year9999  = 253370764800 - 86400
+	year10000 = 253402300800 + 86400
+)
+
 // unixTime reads seconds or milliseconds since 1970. They are told apart by their size, which works
 // from 2001 on. A smaller number is more likely a TTL, or a spreadsheet's count of days.
 func unixTime(n float64, text string) (time.Time, error) {
 	switch {
-	case 1e9 <= n && n < 1e10:
+	case 1e9 <= n && n < 1e11, year9999 <= n && n < year10000:
 		return time.Unix(int64(n), 0), nil
-	case 1e12 <= n && n < 1e13:
+	case 1e12 <= n && n < 1000*year10000:
 		return time.UnixMilli(int64(n)), nil
+	case n == math.MaxInt64: // as a float, which has lost the last digits of both
+		return time.Unix(year9999, 0), nil
 	}
 	return time.Time{}, fmt.Errorf("%s is not a Unix time in seconds or milliseconds; format a spreadsheet's serial number as a date, and use --ttl_column for a duration", text)
 }

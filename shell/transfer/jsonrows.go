@@ -16,6 +16,7 @@ import (
 // jsonRows reads the objects of a JSON file.
 type jsonRows struct {
 	jsonFramer
+	typed   typedJSON
 	members memberReader
 	columns map[string]*column // by name; emptied when full, for files in which names are data
 	row     row
@@ -25,7 +26,7 @@ type jsonRows struct {
 const maxName = 1 << 16
 
 func newJSONRows(in *textfile.Reader, m *mapper) *jsonRows {
-	return &jsonRows{jsonFramer: jsonFramer{in: in, warnings: &m.warnings}, columns: map[string]*column{}}
+	return &jsonRows{jsonFramer: jsonFramer{in: in, warnings: &m.warnings}, typed: typedJSON{m: m}, columns: map[string]*column{}}
 }
 
 func (r *jsonRows) atEnd() error {
@@ -46,6 +47,9 @@ func (r *jsonRows) next() (*row, error) {
 	}
 	if err == nil {
 		err = r.members.each(r.text, r.add)
+	}
+	if err == nil {
+		err = r.makePlain()
 	}
 	if err != nil {
 		return nil, malformed(r.line, r.text, err)

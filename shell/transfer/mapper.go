@@ -16,6 +16,7 @@ import (
 // mapper makes records of rows. This file has what the models share.
 type mapper struct {
 	Options
+	format   Format
 	warnings warnings
 	// semicolons separate the cells, as they do where 1.234 is more than a thousand.
 	semicolons bool
@@ -31,7 +32,7 @@ type mapper struct {
 }
 
 func newMapper(o Options, f Format) *mapper {
-	m := &mapper{Options: o}
+	m := &mapper{Options: o, format: f}
 	for _, name := range o.Ignore {
 		m.ignore = append(m.ignore, m.want(name, "", "--ignore_columns"))
 	}
@@ -52,7 +53,7 @@ func newMapper(o Options, f Format) *mapper {
 		m.needed = append(m.needed, m.value)
 	}
 	set, expires, ttl := m.unlessNamed("set"), m.unlessNamed("expires"), m.unlessNamed("ttl_seconds")
-	if o.Model == setting.ModelBins && f != JSONL { // bins are never exported as CSV
+	if o.Model == setting.ModelBins && !f.isJSON() { // bins are never exported as CSV
 		if expires, ttl = "", ""; o.Set != "" {
 			set = ""
 		}
@@ -107,9 +108,14 @@ func (m *mapper) records(out []Record, r *row) (_ []Record, err error) {
 }
 
 func (m *mapper) dropIgnored(r *row) {
+	r.cells = slices.DeleteFunc(r.cells, func(c cell) bool { return m.ignores(c.column) })
+}
+
+func (m *mapper) ignores(c *column) (ignored bool) {
 	for _, w := range m.ignore {
-		r.cells = slices.DeleteFunc(r.cells, func(c cell) bool { return w.matches(c.column) })
+		ignored = w.matches(c) || ignored
 	}
+	return ignored
 }
 
 func (w *wanted) matches(c *column) bool {
@@ -122,8 +128,11 @@ func (w *wanted) matches(c *column) bool {
 
 // keyOf returns the content of a key's cell, which may be absent.
 func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
+	if c != nil && c.null {
+		return nil, fmt.Errorf("%s: a key cannot be NULL", c.name)
+	}
 	if c != nil && r.json && (c.text[0] == 'n' || c.text[0] == '[' || c.text[0] == '{' && (!byteColumns[c.folded] || !isBytesObject(c.text))) {
-		return nil, fmt.Errorf("%s: a key must be a string or a number", c.name)
+		return nil, fmt.Errorf("%s: a key must be a string or a number%s", c.name, adviceOnPath(c))
 	}
 	key, err := r.bytes(c)
 	if r.json || !m.named() {
@@ -150,8 +159,11 @@ func (m *mapper) valueOf(r *row) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.null || m.skipsEmpty(r, c) {
+		return nil, errAllSkipped
+	}
 	if r.isNull(c) {
-		return nil, fmt.Errorf("%s: it is null", c.name)
+		return nil, fmt.Errorf("%s: it is null; --skip_empty leaves such rows out", c.name)
 	}
 	return r.bytes(c)
 }
@@ -164,13 +176,18 @@ func (m *mapper) document(r *row) ([]byte, error) {
 	out := []byte{'{'}
 	for i := range r.cells {
 		c := &r.cells[i]
-		if c.used = true; i > 0 {
+		if c.used = true; m.skipsEmpty(r, c) {
+			continue
+		}
+		if len(out) > 1 {
 			out = append(out, ',')
 		}
 		var nameErr, err error
 		out, nameErr = jsontext.AppendQuote(out, c.name)
 		if out = append(out, ':'); r.json {
 			out, err = jsontext.AppendFormat(out, c.text, jsontext.PreserveRawStrings(true))
+		} else if c.null {
+			out = append(out, "null"...)
 		} else {
 			out, err = appendQuotedCell(out, r, c)
 		}
@@ -211,7 +228,7 @@ func (m *mapper) expiryOf(r *row) (time.Time, error) {
 	ttl := m.TTL
 	if leftText != "" {
 		var err error
-		if ttl, err = ParseTTL(leftText); err != nil {
+		if ttl, err = m.ttlOf(r, leftText); err != nil {
 			return time.Time{}, fmt.Errorf("%s: %w", left.name, err)
 		}
 	}
@@ -229,7 +246,7 @@ var remarks = map[string]bool{"partition": true, "error": true, "line": true}
 func (m *mapper) checkUnused(r *row, known string) error {
 	for _, c := range r.cells {
 		switch {
-		case c.used || !m.named() && remarks[c.folded]:
+		case c.used || c.entered && hasOneValue(c.text) || !m.named() && remarks[c.folded]:
 		case r.json && !m.named():
 			return fmt.Errorf("%.60s: there is no such field; the choices are %s, and --ignore_columns leaves others out", c.name, known)
 		case !c.unused:
@@ -244,7 +261,7 @@ func (m *mapper) adviceOn(column string) string {
 	switch {
 	case m.Model == setting.ModelOrdered:
 	case column == "ttl" || column == "ttl_seconds":
-		return "; --ttl_column makes it the time to live"
+		return "; --ttl_column makes it the time to live, and --expires_column the expiry time"
 	case slices.Contains([]string{"expires", "expiry", "expires_at", "expire", "expiration"}, column):
 		return "; --expires_column makes it the expiry time"
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/internal/textfile"
@@ -13,7 +15,8 @@ import (
 )
 
 // Reader reads records, which the caller may keep. After a *Malformed error the next call continues
-// with the following record. io.EOF is the regular end, and any other error is final.
+// with the following record. io.EOF is the regular end, and any other error is final. A Reader that
+// holds temporary files is also an io.Closer.
 type Reader interface {
 	Next() (Record, error)
 	// Line is where the latest record begins. In a binary file it is the record's number.
@@ -35,6 +38,20 @@ type Options struct {
 	// Literal takes the cells of CSV as they stand, and Escapes undoes the escapes that export
 	// writes. With neither, the file decides; see escapes.go.
 	Literal, Escapes bool
+	// ColumnNames are the names of the columns of a file without a header. Header says that the file
+	// has one, even if it looks like data; ColumnNames then replace it.
+	ColumnNames []string
+	Header      bool
+	// Null is the text of a cell without quotes that stands for NULL; nil = there is none.
+	Null *string
+	// SkipEmpty leaves out empty cells and empty strings.
+	SkipEmpty bool
+	// Plain keeps the type wrappers of DynamoDB and MongoDB in JSON as they stand.
+	Plain bool
+	// Sheet names the sheet of a workbook; empty = the first visible one.
+	Sheet string
+	// Database is the one to read of an RDB file; nil = 0, and others are rejected.
+	Database *int
 
 	// The columns, or members of JSON objects, that make up a record. Empty names are those that
 	// export writes. HashKey is also the key of the other models.
@@ -86,12 +103,20 @@ func (o *Options) check() error {
 	return nil
 }
 
+// refuseCellFlags returns an error if a flag for the cells of CSV is given for a file of another kind.
+func (o *Options) refuseCellFlags(kind string) error {
+	if len(o.ColumnNames) > 0 || o.Null != nil {
+		return fmt.Errorf("--column_names and --null are for CSV and workbooks, and this file is %s", kind)
+	}
+	return nil
+}
+
 // NewReader reads a file from its beginning. An empty format is found from the content and the name.
 func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	in, err := textfile.Decompress(r)
+	in, err := textfile.Unpack(r)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +126,9 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 		}
 		return newBinaryReader(in)
 	}
+	if reader, err := openByContent(f, r, in, o); reader != nil || err != nil {
+		return reader, err
+	}
 	text, err := textfile.NewReader(in, o.Encoding)
 	if err != nil {
 		return nil, err
@@ -109,7 +137,10 @@ func NewReader(f Format, r io.Reader, o Options) (Reader, error) {
 		f = detectFormat(text, &o)
 	}
 	t := &textReader{text: text, mapper: newMapper(o, f)}
-	if f == JSONL {
+	if f.isJSON() {
+		if err := o.refuseCellFlags("JSON"); err != nil {
+			return nil, err
+		}
 		t.rows = newJSONRows(text, t.mapper)
 		return t, nil
 	}
@@ -144,7 +175,7 @@ func detectFormat(text *textfile.Reader, o *Options) Format {
 		return byEnding
 	case len(start) == 0 || start[0] == '{' || start[0] == '[' || start[0] == '/':
 		return JSONL
-	case o.named() || o.Delimiter != 0 || bytes.ContainsAny(start, delimiters):
+	case o.named() || o.Delimiter != 0 || len(o.ColumnNames) > 0 || bytes.ContainsAny(start, delimiters):
 		return CSV
 	}
 	return JSONL
@@ -158,19 +189,20 @@ type rows interface {
 	atEnd() error
 }
 
-// textReader makes records of the rows of a text file.
+// textReader makes records of the rows of a file.
 type textReader struct {
 	*mapper
-	text    *textfile.Reader
+	text    *textfile.Reader // nil for a file that is no text
 	rows    rows
 	line    int64
 	pending []Record // of the latest row
 	taken   int
 	any     bool // a record or a malformed row has been returned
+	parsed  bool // the columns of a row are known
 }
 
 func (t *textReader) Next() (Record, error) {
-	if t.taken == len(t.pending) {
+	for t.taken == len(t.pending) {
 		if err := t.fill(); err != nil {
 			return Record{}, err
 		}
@@ -189,25 +221,46 @@ func (t *textReader) fill() error {
 		}
 	}
 	t.any = t.any || !errors.Is(err, io.EOF)
+	if bad, ok := errors.AsType[*Malformed](err); ok {
+		t.noteColumnsIn(bad.Text)
+	}
 	if err != nil {
 		return err
 	}
-	t.line = r.line
-	if t.pending, err = t.records(t.pending, r); err != nil {
-		t.pending = nil
-		return malformed(r.line, r.text, err)
+	t.line, t.parsed = r.line, true
+	t.noteColumns(r)
+	if t.pending, err = t.records(t.pending, r); err == nil {
+		return nil
 	}
-	return nil
+	if t.pending = nil; errors.Is(err, errAllSkipped) {
+		t.warnings.add(r.line, "skipped, because all its values are NULL or empty")
+		return nil
+	}
+	return malformed(r.line, r.text, err)
+}
+
+// noteColumns marks the named columns that a row has, since its mapping may fail before it takes them.
+func (t *textReader) noteColumns(r *row) {
+	for _, w := range t.given {
+		w.seen = w.seen || slices.ContainsFunc(r.cells, func(c cell) bool { return c.folded == w.folded }) || r.atPath(w.name) != nil
+	}
+}
+
+// noteColumnsIn is noteColumns for a row that cannot be parsed, and may have any column that it mentions.
+func (t *textReader) noteColumnsIn(text string) {
+	for _, w := range t.given {
+		w.seen = w.seen || strings.Contains(fold(text), w.folded)
+	}
 }
 
 func (t *textReader) Line() int64 { return t.line }
 
 func (t *textReader) Warnings() (all []string) {
-	if line := t.text.Guessed(); line > 0 {
-		all = append(all, fmt.Sprintf("line %d is not UTF-8, so the file was read as Windows-1252; --encoding names another encoding, or raw to keep the bytes", line))
+	if t.text != nil && t.text.Guessed() > 0 {
+		all = append(all, fmt.Sprintf("line %d is not UTF-8, so the file was read as Windows-1252; --encoding names another encoding, or raw to keep the bytes", t.text.Guessed()))
 	}
 	for _, n := range t.given {
-		if t.any && !n.seen {
+		if t.parsed && !n.seen {
 			all = append(all, fmt.Sprintf("no row has the column %q of %s", n.name, n.flag))
 		}
 	}

@@ -20,7 +20,12 @@ func outcome(file io.Reader, o Options) (records, warnings string) {
 	if err != nil {
 		return "refused: " + err.Error(), ""
 	}
+	return outcomeOf(r)
+}
+
+func outcomeOf(r Reader) (records, warnings string) {
 	var all []string
+	var err error
 	for err == nil || errors.As(err, new(*Malformed)) {
 		var record Record
 		switch record, err = r.Next(); {

@@ -59,10 +59,17 @@ func (m *mapper) keysOf(r *row) (record Record, err error) {
 
 // spread makes a record of each cell other than the hash key and the expiry.
 func (m *mapper) spread(out []Record, r *row, record Record) (_ []Record, err error) {
-	before := len(out)
+	before, skipped := len(out), false
 	for i := range r.cells {
 		c := &r.cells[i]
-		if c.used || m.skipsNull(r, c) {
+		if c.used {
+			continue
+		}
+		if c.null || m.skipsEmpty(r, c) {
+			skipped = true
+			continue
+		}
+		if m.skipsNull(r, c) {
 			continue
 		}
 		record.SortKey = []byte(c.name)
@@ -70,6 +77,9 @@ func (m *mapper) spread(out []Record, r *row, record Record) (_ []Record, err er
 			return nil, err
 		}
 		out = append(out, record)
+	}
+	if len(out) == before && skipped {
+		return nil, errAllSkipped
 	}
 	if len(out) == before {
 		return nil, fmt.Errorf("it has nothing to store besides its %s", m.key.name)

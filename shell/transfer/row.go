@@ -24,6 +24,12 @@ type cell struct {
 	*column
 	text []byte
 	used bool
+	// entered says that a path has taken a value from inside it.
+	entered bool
+	// null marks a cell of CSV that stands for NULL. Its text is empty.
+	null bool
+	// binary marks a JSON string that holds bytes in base64.
+	binary bool
 }
 
 // column is what the cells of one name share.
@@ -59,7 +65,7 @@ type wanted struct {
 }
 
 // take returns the cell of a column and marks it as used; nil if w is nil or there is no such cell.
-// A name that matches exactly is preferred.
+// A name that matches exactly is preferred, and a path comes last.
 func (r *row) take(w *wanted) (found *cell, err error) {
 	if w == nil {
 		return nil, nil
@@ -76,6 +82,9 @@ func (r *row) take(w *wanted) (found *cell, err error) {
 	}
 	if exact > 1 || exact == 0 && similar > 1 {
 		return nil, fmt.Errorf("the column %q appears more than once; rename one", w.name)
+	}
+	if found == nil {
+		found = r.atPath(w.name)
 	}
 	if found != nil {
 		found.used, w.seen = true, true
@@ -121,8 +130,8 @@ func (r *row) names() string {
 	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
-// isNull reports whether a cell is absent or JSON's null.
-func (r *row) isNull(c *cell) bool { return c == nil || r.json && c.text[0] == 'n' }
+// isNull reports whether a cell is absent, NULL or JSON's null.
+func (r *row) isNull(c *cell) bool { return c == nil || c.null || r.json && c.text[0] == 'n' }
 
 // bytes returns the content of a cell, in memory of its own. A JSON value other than a string is
 // stored as its compact text.
@@ -130,6 +139,8 @@ func (r *row) bytes(c *cell) (b []byte, err error) {
 	switch {
 	case c == nil || len(c.text) == 0:
 		return nil, nil
+	case c.binary:
+		b, err = decodeBase64(c.text)
 	case r.json:
 		b, err = decodeJSON(c.text, byteColumns[c.folded])
 	case r.escaped && hasEscapes(c.text):

@@ -5,7 +5,10 @@
 // (records.go, bins.go, ordered.go) makes records of each row. What a step leaves out or has to guess
 // becomes a warning, and a row that it cannot use becomes a *Malformed error.
 //
-// It also copies data from running Aerospike and Oxia clusters (aerospike.go, oxia.go) and defines
+// Workbooks and Parquet files yield the same rows through libraries that the program registers
+// (libraries.go), and the RDB files of Redis yield records directly (rdb.go).
+//
+// It also copies data from running Aerospike, Oxia and Redis servers (aerospike.go, oxia.go, redis.go) and defines
 // the JSON form of the change feed (changes.go). Flags, progress display and the storage of
 // checkpoints are left to package command.
 package transfer
@@ -27,6 +30,8 @@ type Record struct {
 
 	Bins    *client.BinRecord // only for the model bins, where it takes the place of keys and value
 	Ordered *OrderedParts     // only for the model ordered
+	// Hash is set for a field of a Redis hash that expires as a whole. Expires is then the earlier of its times.
+	Hash *HashExpiry
 }
 
 // Format is the form of a file.
@@ -39,6 +44,31 @@ const (
 	TSV    Format = "tsv"    // CSV that is written with tabs
 	Binary Format = "binary" // see binary.go
 )
+
+// The forms that can only be read.
+const (
+	Postgres Format = "postgres" // the text of PostgreSQL's COPY; see nulls.go
+	DynamoDB Format = "dynamodb" // JSON with DynamoDB's type descriptors; see typedjson.go
+	MongoDB  Format = "mongodb"  // MongoDB's Extended JSON; see typedjson.go
+	XLSX     Format = "xlsx"
+	Parquet  Format = "parquet"
+	RDB      Format = "rdb"
+)
+
+// ParseInputFormat is ParseFormat for a file that is to be read.
+func ParseInputFormat(text string) (Format, error) {
+	switch f := Format(strings.ToLower(text)); f {
+	case Postgres, DynamoDB, MongoDB, XLSX, Parquet, RDB:
+		return f, nil
+	}
+	f, err := ParseFormat(text)
+	if err != nil {
+		return "", fmt.Errorf("unknown file format %q; the choices are jsonl, json, csv, tsv, binary, postgres, dynamodb, mongodb, xlsx, parquet and rdb", text)
+	}
+	return f, nil
+}
+
+func (f Format) isJSON() bool { return f == JSONL || f == DynamoDB || f == MongoDB }
 
 var formatsByEnding = map[string]Format{
 	".jsonl": JSONL, ".ndjson": JSONL, ".json": JSONL, ".csv": CSV, ".tsv": TSV, ".tab": TSV, ".bin": Binary, ".arion": Binary,
@@ -88,10 +118,10 @@ var (
 
 // Malformed is a record that cannot be read.
 //
-// Only the text formats produce it. In a binary file the next record cannot be located after a
+// In a binary export the next record cannot be located after a
 // damaged one, so damage is a fatal error there.
 type Malformed struct {
-	// Line is the line on which the record starts, counted from 1.
+	// Line is the line on which the record starts, counted from 1, or the number of its row or key.
 	Line  int64
 	Text  string // as it stands in the file, shortened
 	Cause error

@@ -1,0 +1,154 @@
+package transfer
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/internal/textfile"
+)
+
+// This file is about files without a header: how the user names their columns, and how they are recognised
+// when the user has not, so that their first row is not lost.
+
+const adviceOnNoHeader = "for a file without a header, --column_names a,b,c names the columns"
+
+// headerOf makes a header of names.
+func headerOf(names []string, line int64, m *mapper) *header {
+	h := &header{row: row{line: line}}
+	for _, name := range names {
+		h.cells = append(h.cells, cell{column: newColumn(trimName(name))})
+	}
+	for _, w := range m.needed {
+		if h.has(w) {
+			h.found++
+		}
+	}
+	return h
+}
+
+// givenHeader returns the header of --column_names. first is the first line that has text, and settles the
+// delimiter. It is given back, unless it is a header itself.
+func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m *mapper) (*header, error) {
+	first.Text = bytes.Clone(first.Text)
+	h, want := headerOf(m.ColumnNames, first.Line, m), len(m.ColumnNames)
+	var fitting *header
+	most := 0
+	for _, delimiter := range []byte(candidates) {
+		split, err := readHeader(in, first, splitter{delimiter: delimiter, backslashes: m.format == Postgres}, m)
+		if err != nil {
+			return nil, err
+		}
+		if most = max(most, len(split.spans)); len(split.spans) < want || len(split.cells) > want {
+			continue
+		}
+		if fitting != nil && want > 1 {
+			return nil, fmt.Errorf("line %d: both %q and %q could separate the columns; --delimiter names the right one", first.Line, fitting.delimiter, delimiter)
+		}
+		if fitting == nil {
+			fitting = split
+		}
+	}
+	if fitting == nil {
+		return nil, fmt.Errorf("line %d has %s, and --column_names has %s", first.Line, plural.Count(most, "cell"), plural.Count(want, "name"))
+	}
+	h.splitter = fitting.splitter
+	if !m.isReplacedHeader(fitting, h) {
+		in.Unread(first)
+	} else if _, _, err := fitting.splitRow(in, first); err != nil {
+		return nil, err
+	}
+	return h, h.checkColumns(m)
+}
+
+// isReplacedHeader reports whether the first row is a header, although the user has given the names.
+func (m *mapper) isReplacedHeader(first, given *header) bool {
+	same := slices.EqualFunc(first.cells, given.cells, func(a, b cell) bool { return a.folded == b.folded })
+	if same && !m.Header {
+		m.warnings.add(first.line, "skipped, because it is a header")
+	}
+	return same || m.Header
+}
+
+// checkFirstRow compares the header with the line below it, and leaves that line to be read.
+func (r *csvRows) checkFirstRow() error {
+	if !r.m.doubtsHeader(r.header) {
+		return nil
+	}
+	line, err := r.in.Line(maxLine)
+	if err != nil {
+		return nil //nolint:nilerr // the next read repeats it
+	}
+	r.in.Unread(line)
+	_ = r.split(line.Text) // the cells before a fault will do
+	var below []string
+	for _, s := range r.spans {
+		below = append(below, string(line.Text[s.from:min(s.to, s.from+longestShaped+1)]))
+	}
+	return r.m.checkHeaderAgainst(r.header, below)
+}
+
+// doubtsHeader reports whether a header has a name that could be a value. Columns that are numbered, as
+// pandas numbers those without names, do not count.
+func (m *mapper) doubtsHeader(h *header) bool {
+	if m.Header || len(m.ColumnNames) > 0 || !m.named() {
+		return false
+	}
+	numbered, shaped := true, false
+	for i, c := range h.cells {
+		numbered = numbered && (c.name == "" || c.name == strconv.Itoa(i+atoi(h.cells[0].name)) || h.cells[0].name == "" && c.name == strconv.Itoa(i-1))
+		shaped = shaped || shapeOf(c.name) != ""
+	}
+	return shaped && !numbered
+}
+
+// checkHeaderAgainst refuses a header whose key column has a name like the key below it, and warns if another
+// name is a value like the one below it.
+func (m *mapper) checkHeaderAgainst(h *header, below []string) error {
+	for i, c := range h.cells[:min(len(h.cells), len(below))] {
+		shape := shapeOf(c.name)
+		if shape == "" || shape != shapeOf(strings.TrimSpace(below[i])) {
+			continue
+		}
+		if c.folded == m.key.folded {
+			return fmt.Errorf("the file seems to have no header: line %d begins with %s, like the rows below it; "+
+				"--column_names a,b,c names the columns, and --header says that the line is one", h.line, h.names())
+		}
+		if !isLabel(c.name) {
+			m.warnings.add(0, fmt.Sprintf("line %d is taken for the header, although it looks like data; %s, and --header confirms it", h.line, adviceOnNoHeader))
+		}
+	}
+	return nil
+}
+
+// longestShaped bounds the cells whose shapes are compared.
+const longestShaped = 100
+
+var (
+	digitRuns  = regexp.MustCompile(`\d+`)
+	identifier = regexp.MustCompile(`^[[:xdigit:]-]{16,}$`)
+	// labels are the numbers and dates that head the columns of sheets: years, months and days.
+	labels = regexp.MustCompile(`^(\d|1[0-2]|(19|20)\d\d([-/].*)?)$`)
+)
+
+// shapeOf returns what the values of one column have in common: "u0" for u17, and "@" for an email address.
+// It is empty for text without digits, which can be a name as well as a value.
+func shapeOf(text string) string {
+	switch {
+	case len(text) > longestShaped:
+		return ""
+	case strings.Index(text, "@") > 0:
+		return "@"
+	case !digitRuns.MatchString(text):
+		return ""
+	case identifier.MatchString(text):
+		return "identifier"
+	}
+	return digitRuns.ReplaceAllString(text, "0")
+}
+
+func isLabel(name string) bool { return labels.MatchString(name) }

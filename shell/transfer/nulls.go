@@ -1,0 +1,149 @@
+package transfer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/arionkv/arion/internal/textfile"
+)
+
+// This file has the ways in which databases write NULL into text files, and the rest of the text format of
+// PostgreSQL's COPY. In that format tabs separate the cells, quotes have no meaning, and a backslash begins an
+// escape. MySQL's SELECT INTO OUTFILE and ClickHouse's TabSeparated write the same.
+
+const (
+	postgresNull = `\N`
+	postgresEnd  = `\.` // a line that ends the data in a dump
+)
+
+// errAllSkipped is the result of mapping a row of which the user has asked to leave out every value.
+var errAllSkipped = errors.New("all values are left out")
+
+// hasNulls reports whether the cells of CSV can tell NULL from an empty string.
+func (m *mapper) hasNulls() bool { return m.Null != nil || m.format == Postgres }
+
+// skipsEmpty reports whether --skip_empty leaves a cell out.
+func (m *mapper) skipsEmpty(r *row, c *cell) bool {
+	return m.SkipEmpty && (len(c.text) == 0 || r.isNull(c) || r.json && string(c.text) == `""`)
+}
+
+// cellOf returns cell i of the row that has just been split.
+func (r *csvRows) cellOf(c *column, row []byte, i int) cell {
+	text, null := r.cell(row, i), postgresNull
+	if r.m.Null != nil {
+		null = *r.m.Null
+	}
+	switch {
+	case r.m.hasNulls() && !r.spans[i].quoted && string(text) == null:
+		return cell{column: c, null: true}
+	case r.backslashes && bytes.IndexByte(text, '\\') >= 0 && leastDecoded(text) <= 4*maxCell: // a longer one is refused anyway
+		text = unescapePostgres(text)
+	}
+	return cell{column: c, text: text}
+}
+
+// escapedCell finds the end of a cell in which a backslash can escape the delimiter or the end of the line.
+// For the latter it returns errOpenQuote, so that the row is continued. Then open is one more than the start
+// of the cell.
+func (s *splitter) escapedCell(text []byte) error {
+	from := s.at
+	if s.open > 0 {
+		from, s.open = s.open-1, 0
+	}
+	for ; s.at < len(text) && text[s.at] != s.delimiter; s.at++ {
+		if text[s.at] != '\\' {
+			continue
+		}
+		if s.at+1 == len(text) {
+			s.open = from + 1
+			return errOpenQuote
+		}
+		s.at++
+	}
+	s.spans, s.at = append(s.spans, span{from: from, to: s.at}), s.at+1
+	return nil
+}
+
+// plainEscapeFault rewords the faults of splitRow for a format without quotes.
+func plainEscapeFault(fault error) error {
+	switch {
+	case errors.Is(fault, errOpenQuote):
+		return errors.New("the file ends with a backslash")
+	case errors.Is(fault, errRowSize):
+		return fmt.Errorf("its lines are longer than the limit of %d MiB", maxRow>>20)
+	}
+	return fault
+}
+
+var postgresEscapes = map[byte]byte{'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t', 'v': '\v'}
+
+// unescapePostgres decodes a cell. Any character without a meaning of its own stands for itself after a
+// backslash, so this cannot fail.
+func unescapePostgres(text []byte) []byte {
+	out := make([]byte, 0, min(len(text), maxCell))
+	for {
+		plain, rest, found := bytes.Cut(text, []byte(`\`))
+		if out = append(out, plain...); !found || len(rest) == 0 {
+			return out
+		}
+		value, n := rest[0], 1
+		if control, known := postgresEscapes[value]; known {
+			value = control
+		} else if b, digits := leadingNumber(rest, 8, 3); digits > 0 {
+			value, n = b, digits
+		} else if b, digits := leadingNumber(rest[1:], 16, 2); value == 'x' && digits > 0 {
+			value, n = b, 1+digits
+		}
+		out, text = append(out, value), rest[n:]
+	}
+}
+
+// leadingNumber reads up to most digits at the start of text, and returns the low byte of their value.
+func leadingNumber(text []byte, base, most int) (value byte, digits int) {
+	for ; digits < min(most, len(text)); digits++ {
+		digit, err := strconv.ParseUint(string(text[digits:digits+1]), base, 8)
+		if err != nil {
+			break
+		}
+		value = value*byte(base) + byte(digit)
+	}
+	return value, digits
+}
+
+// warnOfPostgresText finds cells that a database has probably written for NULL or with escapes, in a file
+// that is not read so. It takes the row that has just been split.
+func (r *csvRows) warnOfPostgresText(whole textfile.Piece) {
+	if r.backslashes || r.m.Literal || r.escapes >= probablyEscaped {
+		return
+	}
+	for _, s := range r.spans {
+		switch text := whole.Text[s.from:s.to]; {
+		case s.quoted:
+		case r.m.Null == nil && string(text) == postgresNull:
+			r.m.warnings.add(whole.Line, `\N is stored as text; --format postgres reads it as NULL and decodes the other escapes of COPY, and --null '\N' only leaves it out`)
+			return
+		case r.m.Null == nil && string(text) == "NULL":
+			r.m.warnings.add(whole.Line, "NULL is stored as text; --null NULL leaves it out")
+			return
+		case r.delimiter == '\t' && r.escapes == literal && hasOnlyPostgresEscapes(text):
+			r.m.warnings.add(whole.Line, `a backslash is stored as it stands; --format postgres decodes the escapes of COPY, such as \n, \\ and \N`)
+			return
+		}
+	}
+}
+
+// hasOnlyPostgresEscapes reports whether text has backslashes, all of which COPY could have written.
+func hasOnlyPostgresEscapes(text []byte) (found bool) {
+	for {
+		_, rest, escape := bytes.Cut(text, []byte(`\`))
+		if !escape {
+			return found
+		}
+		if len(rest) == 0 || rest[0] != '\\' && postgresEscapes[rest[0]] == 0 {
+			return false
+		}
+		found, text = true, rest[1:]
+	}
+}

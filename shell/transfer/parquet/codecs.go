@@ -1,0 +1,94 @@
+package parquet
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/andybalholm/brotli"
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/snappy"
+	"github.com/klauspost/compress/zstd"
+	"github.com/parquet-go/parquet-go/compress"
+	"github.com/parquet-go/parquet-go/format"
+	"github.com/pierrec/lz4/v4"
+)
+
+// codecs decompress a page into a buffer of the size that its header states, and fail if that is too small. The
+// library's own would enlarge the buffer without limit.
+type codecs []compress.Codec
+
+type codec struct {
+	code   format.CompressionCodec
+	decode func(dst, src []byte) ([]byte, error)
+}
+
+func (c codec) String() string                            { return c.code.String() }
+func (c codec) CompressionCodec() format.CompressionCodec { return c.code }
+func (c codec) Encode(_, _ []byte) ([]byte, error)        { return nil, errors.ErrUnsupported }
+func (c codec) Decode(dst, src []byte) ([]byte, error) {
+	if len(src) == 0 { // a page of nothing but nulls
+		return dst[:0], nil
+	}
+	return c.decode(dst[:len(dst):len(dst)], src)
+}
+
+var errPageSize = errors.New("a page unpacks to more bytes than its header states")
+
+func newCodecs() (codecs, error) {
+	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderLowmem(true))
+	return codecs{
+		codec{format.Snappy, func(dst, src []byte) ([]byte, error) {
+			if n, err := snappy.DecodedLen(src); err == nil && n > len(dst) {
+				return nil, errPageSize
+			}
+			return snappy.Decode(dst, src)
+		}},
+		codec{format.Gzip, func(dst, src []byte) ([]byte, error) {
+			r, err := gzip.NewReader(bytes.NewReader(src))
+			if err != nil {
+				return nil, corrupt(err)
+			}
+			return readAtMost(dst, r)
+		}},
+		codec{format.Brotli, func(dst, src []byte) ([]byte, error) { return readAtMost(dst, brotli.NewReader(bytes.NewReader(src))) }},
+		codec{format.Zstd, func(dst, src []byte) ([]byte, error) { return z.DecodeAll(src, dst[:0]) }},
+		codec{format.Lz4Raw, func(dst, src []byte) ([]byte, error) {
+			n, err := lz4.UncompressBlock(src, dst)
+			return dst[:max(0, n)], err
+		}},
+	}, err
+}
+
+// find returns nil for data that is not compressed.
+func (all codecs) find(code format.CompressionCodec) (compress.Codec, error) {
+	for _, c := range all {
+		if c.CompressionCodec() == code {
+			return c, nil
+		}
+	}
+	if code == format.Uncompressed {
+		return nil, nil
+	}
+	return nil, fmt.Errorf("the compression %s is not supported; write the file with snappy, gzip, zstd, brotli or LZ4_RAW", code)
+}
+
+// readAtMost reads a stream that must end within dst. Its errors never match io.EOF.
+func readAtMost(dst []byte, r io.Reader) ([]byte, error) {
+	for n := 0; ; {
+		into := dst[n:]
+		if len(into) == 0 {
+			into = make([]byte, 1)
+		}
+		read, err := r.Read(into)
+		switch n += read; {
+		case n > len(dst):
+			return nil, errPageSize
+		case errors.Is(err, io.EOF):
+			return dst[:n], nil
+		case err != nil:
+			return nil, err
+		}
+	}
+}

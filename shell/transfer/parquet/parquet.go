@@ -1,0 +1,202 @@
+// Package parquet reads the rows of a Parquet file as JSON values.
+//
+// The library parquet-go decodes the pages of each column. It allocates whatever the file claims, so the footer
+// and the pages of each row group are checked first (limits.go, thrift.go), and it gets decompressors that stay
+// within the checked sizes (codecs.go). schema.go assembles nested values from the columns, and values.go
+// writes each type as JSON.
+package parquet
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	parquetgo "github.com/parquet-go/parquet-go"
+
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// The limits of a row. docs/import-export.md states them.
+const (
+	maxRowBytes  = 32 << 20 // as JSON: the largest value in base64, and its keys
+	maxRowValues = 2_000_000
+)
+
+var errRowValues = fmt.Errorf("it has more than the limit of %d values", maxRowValues)
+
+type reader struct {
+	input  *io.SectionReader
+	file   *parquetgo.File
+	codecs codecs
+	fields []*node // the columns that are read
+	group  int     // the next row group
+	left   int64   // rows of the current one
+	number int64   // of the latest row
+
+	row    assembly
+	result []transfer.Field
+}
+
+// Open opens a file. It does not read the columns for which ignored returns true.
+func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer.TypedRows, err error) {
+	defer recoverAsError(&err)
+	schema, err := checkFooter(input)
+	if err != nil {
+		return nil, err
+	}
+	root, err := parseSchema(schema)
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{input: input}
+	for _, field := range root.children {
+		if !ignored(field.Name) {
+			r.fields = append(r.fields, field)
+		}
+	}
+	if r.codecs, err = newCodecs(); err != nil {
+		return nil, err
+	}
+	r.file, err = parquetgo.OpenFile(input, input.Size(),
+		parquetgo.SkipPageIndex(true), parquetgo.SkipBloomFilters(true), parquetgo.FileCompressionCodecs(r.codecs...))
+	if err != nil {
+		return nil, corrupt(err)
+	}
+	return r, nil
+}
+
+func (r *reader) Next() ([]transfer.Field, error) {
+	fields, err := r.next()
+	if err != nil && !errors.Is(err, io.EOF) && !errors.As(err, new(*transfer.Malformed)) {
+		return nil, fmt.Errorf("row %d: %w", r.number, err)
+	}
+	return fields, err
+}
+
+func (r *reader) next() (_ []transfer.Field, err error) {
+	defer recoverAsError(&err)
+	for r.number++; r.left <= 0; {
+		if err := r.nextGroup(); err != nil {
+			return nil, err
+		}
+	}
+	r.left--
+	r.row, r.result = assembly{out: r.row.out[:0]}, r.result[:0]
+	for _, field := range r.fields {
+		from := len(r.row.out)
+		if err := r.row.field(field); err != nil {
+			return nil, fmt.Errorf("column %.60q: %w", field.Name, err)
+		}
+		value := r.row.out[from:]
+		r.result = append(r.result, transfer.Field{Name: field.Name, JSON: value, Binary: field.binary && len(value) > 0 && value[0] == '"'})
+	}
+	if r.row.fault != nil {
+		return nil, &transfer.Malformed{Line: r.number, Cause: r.row.fault}
+	}
+	return r.result, nil
+}
+
+// nextGroup positions the columns at the start of the next row group.
+func (r *reader) nextGroup() error {
+	if err := r.Close(); err != nil {
+		return err
+	}
+	if r.group == len(r.file.RowGroups()) {
+		return io.EOF
+	}
+	group, metadata := r.file.RowGroups()[r.group], &r.file.Metadata().RowGroups[r.group]
+	if r.group, r.left = r.group+1, group.NumRows(); r.left <= 0 {
+		return nil
+	}
+	budget := pageBudget{input: r.input, codecs: r.codecs}
+	for _, field := range r.fields {
+		for _, leaf := range field.leaves {
+			if err := budget.add(leaf, &metadata.Columns[leaf.column]); err != nil {
+				return fmt.Errorf("column %.60q: %w", field.Name, err)
+			}
+			leaf.cursor.pages = group.ColumnChunks()[leaf.column].Pages()
+		}
+	}
+	return nil
+}
+
+// Close releases the pages of the current row group.
+func (r *reader) Close() (err error) {
+	for _, field := range r.fields {
+		for _, leaf := range field.leaves {
+			err = errors.Join(err, leaf.cursor.close())
+		}
+	}
+	return err
+}
+
+// cursor reads the values of one column of a row group.
+type cursor struct {
+	pages  parquetgo.Pages
+	page   parquetgo.Page
+	values parquetgo.ValueReader // of page; nil when they have all been read
+	buffer [16]parquetgo.Value
+	ahead  []parquetgo.Value
+}
+
+// peek returns the next value, which is valid until the one after it is asked for, or nil at the end.
+func (c *cursor) peek() (_ *parquetgo.Value, err error) {
+	for len(c.ahead) == 0 {
+		if c.values == nil {
+			parquetgo.Release(c.page)
+			if c.page, err = c.pages.ReadPage(); errors.Is(err, io.EOF) {
+				return nil, nil
+			} else if err != nil {
+				return nil, corrupt(err)
+			}
+			c.values = c.page.Values()
+		}
+		n, err := c.values.ReadValues(c.buffer[:])
+		if c.ahead = c.buffer[:n]; n == 0 || errors.Is(err, io.EOF) {
+			c.values = nil
+		}
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, corrupt(err)
+		}
+	}
+	return &c.ahead[0], nil
+}
+
+// need is peek for a value that must exist.
+func (c *cursor) need() (*parquetgo.Value, error) {
+	v, err := c.peek()
+	if v == nil && err == nil {
+		return nil, corrupt("the column has fewer values than rows")
+	}
+	return v, err
+}
+
+// take is need, and advances.
+func (c *cursor) take() (*parquetgo.Value, error) {
+	v, err := c.need()
+	if err == nil {
+		c.ahead = c.ahead[1:]
+	}
+	return v, err
+}
+
+func (c *cursor) close() (err error) {
+	if c.pages != nil {
+		parquetgo.Release(c.page)
+		err = c.pages.Close()
+	}
+	*c = cursor{}
+	return err
+}
+
+// corrupt never wraps its cause, which may be io.EOF.
+func corrupt(cause any) error {
+	return fmt.Errorf("the Parquet file is corrupt: %.200s", fmt.Sprint(cause))
+}
+
+// recoverAsError turns a panic of the library into an error.
+func recoverAsError(err *error) {
+	if cause := recover(); cause != nil {
+		*err = corrupt(cause)
+	}
+}

@@ -1,0 +1,201 @@
+package transfer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/idl/redis/rdb"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// HashExpiry has the two expiry times of a field of a Redis hash; zero = never.
+type HashExpiry struct{ Key, Field time.Time }
+
+var (
+	errEmptyField = errors.New("it has a field with an empty name, which Arion cannot store")
+	errEmptyHash  = errors.New("it is a hash with an empty name, which Arion cannot store")
+)
+
+// redisRecord returns the record for a string, whose field is nil, or for a field of a hash.
+func redisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
+	r := Record{HashKey: key, SortKey: field, Value: value, Expires: cmp.Or(e.Key, e.Field)}
+	if !e.Field.IsZero() && e.Field.Before(r.Expires) {
+		r.Expires = e.Field
+	}
+	if !r.Expires.IsZero() { // records expire in whole seconds, and must not do so early
+		r.Expires = r.Expires.Add(time.Second - 1).Truncate(time.Second)
+	}
+	if field != nil && !e.Key.IsZero() {
+		r.Hash = &e
+	}
+	switch {
+	case field != nil && len(field) == 0:
+		return r, errEmptyField
+	case field != nil && len(key) == 0:
+		return r, errEmptyHash
+	case len(value) > maxCell:
+		return r, errCellSize
+	}
+	return r, nil
+}
+
+// KeyTally counts keys by their kind, such as their type, and keeps the first names of each kind.
+type KeyTally struct {
+	Counts map[string]int64
+	names  map[string][]string
+}
+
+// The limits of a KeyTally. Further kinds are counted together.
+const (
+	talliedKinds = 20
+	talliedNames = 3
+)
+
+// Add counts a key.
+func (t *KeyTally) Add(kind string, key []byte) {
+	if t.Counts == nil {
+		t.Counts, t.names = map[string]int64{}, map[string][]string{}
+	}
+	if t.Counts[kind] == 0 && len(t.Counts) >= talliedKinds {
+		kind = "other"
+	}
+	if t.Counts[kind]++; t.Counts[kind] <= talliedNames {
+		t.names[kind] = append(t.names[kind], fmt.Sprintf("%.60q", key))
+	}
+}
+
+// Total is the number of all keys.
+func (t *KeyTally) Total() (n int64) {
+	for _, count := range t.Counts {
+		n += count
+	}
+	return n
+}
+
+// String lists the kinds, as in: list: 5 ("a", "b", "c", …); set: 1 ("d").
+func (t *KeyTally) String() string {
+	var parts []string
+	for _, kind := range slices.Sorted(maps.Keys(t.Counts)) {
+		names := strings.Join(t.names[kind], ", ")
+		if t.Counts[kind] > talliedNames {
+			names += ", …"
+		}
+		parts = append(parts, fmt.Sprintf("%s: %d (%s)", kind, t.Counts[kind], names))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// rdbReader makes records of the strings and hashes of one database in a snapshot of Redis. Any other key is
+// rejected, so that the rejects file names it.
+type rdbReader struct {
+	in *rdb.Reader
+	// database is the one that is read. Unless the user has chosen it, each other one is rejected once.
+	database int
+	chosen   bool
+	key      rdb.Key
+	inKey    bool // key has further fields
+	number   int64
+
+	otherTypes, otherDatabases KeyTally
+	trailing                   bool
+}
+
+func newRDBReader(in io.Reader, o *Options) (Reader, error) {
+	if o.Model != setting.ModelRecords || o.named() || o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0 || len(o.Ignore) > 0 || o.SkipEmpty {
+		return nil, errors.New("an RDB file is for tables of the model records, and takes no flags for columns and no --ttl")
+	}
+	decoder, err := rdb.NewReader(in)
+	if err != nil {
+		return nil, err
+	}
+	r := &rdbReader{in: decoder, chosen: o.Database != nil}
+	if r.chosen {
+		r.database = *o.Database
+	}
+	return r, o.refuseCellFlags("an RDB file")
+}
+
+func (r *rdbReader) Next() (Record, error) {
+	for {
+		if !r.inKey {
+			if err := r.nextKey(); err != nil {
+				return Record{}, err
+			}
+			continue
+		}
+		f, err := r.in.Field()
+		switch {
+		case errors.Is(err, io.EOF):
+			r.inKey = false
+			continue
+		case errors.Is(err, rdb.ErrTooLarge):
+			return Record{}, r.reject(errCellSize)
+		case err != nil:
+			return Record{}, fmt.Errorf("key %d: %w", r.number, err)
+		}
+		record, err := redisRecord(r.key.Name, f.Name, f.Value, HashExpiry{Key: fromUnixMS(r.key.ExpiryMS), Field: fromUnixMS(f.ExpiryMS)})
+		if err != nil {
+			return Record{}, r.reject(err)
+		}
+		return record, nil
+	}
+}
+
+func fromUnixMS(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms)
+}
+
+// nextKey reads a key, and sets inKey if it is to be imported.
+func (r *rdbReader) nextKey() (err error) {
+	r.key, err = r.in.Next()
+	if errors.Is(err, io.EOF) {
+		if r.in.Trailing() && !r.trailing {
+			r.trailing = true
+			return &Malformed{Line: r.number + 1, Cause: errors.New("commands follow the snapshot, as in an append-only file, and are not imported; SAVE writes a complete one")}
+		}
+		return err
+	}
+	switch r.number++; {
+	case errors.Is(err, rdb.ErrTooLarge):
+		return r.reject(errors.New("its name is too long"))
+	case err != nil:
+		return fmt.Errorf("key %d: %w", r.number, err)
+	case r.key.Database != r.database:
+		kind := fmt.Sprint("database ", r.key.Database)
+		if r.otherDatabases.Add(kind, r.key.Name); !r.chosen && r.otherDatabases.Counts[kind] == 1 {
+			return r.reject(fmt.Errorf("it and all other keys of %s are left; --source_database chooses the one to import", kind))
+		}
+	case r.key.Type != rdb.String && r.key.Type != rdb.Hash:
+		r.otherTypes.Add(string(r.key.Type), r.key.Name)
+		return r.reject(fmt.Errorf("it has the type %s, and Arion has only strings and hashes", r.key.Type))
+	default:
+		r.inKey = true
+	}
+	return nil
+}
+
+func (r *rdbReader) reject(cause error) error {
+	return malformed(r.number, r.key.Name, fmt.Errorf("the key %.60q: %w", r.key.Name, cause))
+}
+
+func (r *rdbReader) Line() int64 { return r.number }
+
+func (r *rdbReader) Warnings() (all []string) {
+	if n := r.otherTypes.Total(); n > 0 {
+		all = append(all, fmt.Sprintf("left %s of other types: %s", plural.Count(n, "key"), &r.otherTypes))
+	}
+	if n := r.otherDatabases.Total(); n > 0 {
+		all = append(all, fmt.Sprintf("left %s of other databases: %s", plural.Count(n, "key"), &r.otherDatabases))
+	}
+	return all
+}

@@ -1,0 +1,159 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+)
+
+// This file finds the servers of a running Redis, Valkey or Kvrocks and connects to them. redisscan.go reads
+// their keys. Nothing is ever written to them.
+
+// RedisSource is a server or a cluster, and how to get in.
+type RedisSource struct {
+	Address        string // of any server
+	User, Password string // an empty password means no login
+	TLS            *tls.Config
+	Database       int
+	Match          string        // a pattern of SCAN; empty = all keys
+	Timeout        time.Duration // of each reply
+}
+
+func (s *RedisSource) dial(ctx context.Context, address string) (redis.Conn, error) {
+	return redis.DialContext(ctx, "tcp", address,
+		redis.DialConnectTimeout(s.Timeout), redis.DialReadTimeout(s.Timeout), redis.DialWriteTimeout(s.Timeout),
+		redis.DialUseTLS(s.TLS != nil), redis.DialTLSConfig(s.TLS), redis.DialTLSHandshakeTimeout(s.Timeout),
+		redis.DialUsername(s.User), redis.DialPassword(s.Password), redis.DialDatabase(s.Database))
+}
+
+const clusterSlots = 16384
+
+// Servers returns the addresses of the primaries of a cluster, or that of a single server.
+func (s *RedisSource) Servers(ctx context.Context) ([]string, error) {
+	seed, err := s.Open(ctx, s.Address)
+	if err != nil {
+		return nil, err
+	}
+	defer seed.Close()
+	ranges, err := redis.Values(seed.conn.Do("CLUSTER", "SLOTS"))
+	if err != nil && isReply(err) && seed.infoField("cluster_enabled") != "1" {
+		return []string{s.Address}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("CLUSTER SLOTS: %w", err)
+	}
+	var servers []string
+	covered := 0
+	for _, r := range ranges {
+		var first, last, port int
+		var primary []any
+		var host string
+		fields, err := redis.Values(r, nil)
+		if err == nil {
+			_, err = redis.Scan(fields, &first, &last, &primary)
+		}
+		if err == nil {
+			_, err = redis.Scan(primary, &host, &port)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("CLUSTER SLOTS: %w", err)
+		}
+		seedHost, _, _ := net.SplitHostPort(s.Address) // it has been dialled
+		servers, covered = append(servers, net.JoinHostPort(cmp.Or(host, seedHost), strconv.Itoa(port))), covered+last-first+1
+	}
+	if covered != clusterSlots {
+		return nil, fmt.Errorf("only %d of the cluster's %d slots have a server; repair the cluster first", covered, clusterSlots)
+	}
+	slices.Sort(servers)
+	return slices.Compact(servers), nil
+}
+
+// isReply reports whether err is the answer of a server, and not a failure of the connection.
+func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
+
+// RedisServer reads the keys of one server. It belongs to one goroutine.
+type RedisServer struct {
+	source *RedisSource
+	// conn carries the pipeline of a page, and second the commands that are sent while that is being received.
+	conn, second redis.Conn
+	unwatch      func() bool
+	info         string
+	fieldExpiry  bool // the server has HPTTL
+}
+
+// Open connects to a server. The end of ctx interrupts every later call.
+func (s *RedisSource) Open(ctx context.Context, address string) (_ *RedisServer, err error) {
+	r := &RedisServer{source: s}
+	if r.conn, err = s.dial(ctx, address); err != nil {
+		return nil, err
+	}
+	if r.second, err = s.dial(ctx, address); err != nil {
+		return nil, errors.Join(err, r.conn.Close())
+	}
+	r.unwatch = context.AfterFunc(ctx, r.hangUp)
+	if err := r.probe(); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *RedisServer) probe() (err error) {
+	if r.info, err = redis.String(r.conn.Do("INFO")); err != nil && !strings.HasPrefix(err.Error(), "NOPERM") && !isUnknownCommand(err) {
+		return err
+	}
+	if r.infoField("redis_mode") == "sentinel" || r.infoField("server_mode") == "sentinel" {
+		return errors.New("it is a sentinel; give the address that SENTINEL GET-MASTER-ADDR-BY-NAME returns")
+	}
+	// Without arguments the command reads nothing, and the reply says whether it exists.
+	if _, err = r.conn.Do("HPTTL"); !isReply(err) {
+		return err
+	}
+	r.fieldExpiry = !isUnknownCommand(err)
+	return nil
+}
+
+func isUnknownCommand(err error) bool {
+	return isReply(err) && strings.Contains(strings.ToLower(err.Error()), "unknown command")
+}
+
+func (r *RedisServer) hangUp() {
+	_, _ = r.conn.Close(), r.second.Close() // nothing was written that could be lost
+}
+
+// Close closes the connections.
+func (r *RedisServer) Close() {
+	r.unwatch()
+	r.hangUp()
+}
+
+// infoField returns a field of INFO, or "" if the server lacks it or does not show it.
+func (r *RedisServer) infoField(name string) string {
+	_, rest, _ := strings.Cut(r.info, "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSpace(value)
+}
+
+// RunID differs after every restart of the server, which makes its cursors invalid. It is empty if unknown.
+func (r *RedisServer) RunID() string { return r.infoField("run_id") }
+
+var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
+
+// Keys returns how many keys each database had when the server was opened, as far as it tells.
+func (r *RedisServer) Keys() map[int]int64 {
+	keys := map[int]int64{}
+	for _, found := range keyspaceLine.FindAllStringSubmatch(r.info, -1) {
+		keys[atoi(found[1])] = int64(atoi(found[2]))
+	}
+	return keys
+}

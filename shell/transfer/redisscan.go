@@ -1,0 +1,236 @@
+package transfer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+)
+
+// RedisKey is a key as it was read, or a part of a large hash.
+type RedisKey struct {
+	Name    []byte
+	Type    string
+	Expires time.Time // zero = never
+	Records []Record  // none unless it is a string or a hash
+	// Fault is why Arion cannot store some or all of it.
+	Fault error
+	// rest is the cursor of the further fields of a hash, or "" if there are none.
+	rest string
+}
+
+// IsCopied reports whether the key has a type that Arion has.
+func (k *RedisKey) IsCopied() bool { return k.Type == "string" || k.Type == "hash" }
+
+// IsWhole reports whether no further fields follow; see RedisServer.NextFields.
+func (k *RedisKey) IsWhole() bool { return k.rest == "" }
+
+// RedisStart is the cursor with which a scan begins, and which it returns at its end.
+const RedisStart = "0"
+
+const (
+	// redisPageKeys is how many keys, or fields of a hash, are asked for at once. It is small enough not to
+	// hold up the other clients of the source.
+	redisPageKeys = 500
+	// redisPageBytes is the size of the values from which the keys of a page are passed on in several calls.
+	redisPageBytes = 4 << 20
+)
+
+// Page reads the keys at a cursor, passes them to visit in one or more calls, and returns the next cursor. Like
+// SCAN, it finds every key that exists throughout a scan, and may find some twice.
+func (r *RedisServer) Page(cursor string, visit func([]RedisKey) error) (next string, err error) {
+	args := []any{cursor, "COUNT", redisPageKeys}
+	if r.source.Match != "" {
+		args = append(args, "MATCH", r.source.Match)
+	}
+	next, names, err := scanReply(r.conn.Do("SCAN", args...))
+	if err != nil {
+		return "", fmt.Errorf("SCAN: %w", err)
+	}
+	keys, err := r.describe(names)
+	if err != nil {
+		return "", err
+	}
+	for _, k := range keys {
+		switch k.Type {
+		case "string": // one byte more than any table takes, and no more
+			err = cmp.Or(err, r.conn.Send("GETRANGE", k.Name, 0, maxCell), r.conn.Send("EXISTS", k.Name))
+		case "hash":
+			err = cmp.Or(err, r.conn.Send("HSCAN", k.Name, RedisStart, "COUNT", redisPageKeys))
+		}
+	}
+	if err := cmp.Or(err, r.conn.Flush()); err != nil {
+		return "", err
+	}
+	for len(keys) > 0 {
+		var part []RedisKey
+		if part, keys, err = r.receive(keys); err == nil {
+			err = visit(part)
+		}
+		if err != nil {
+			return "", err
+		}
+	}
+	return next, nil
+}
+
+func scanReply(reply any, err error) (cursor string, items [][]byte, _ error) {
+	parts, err := redis.Values(reply, err)
+	if err == nil {
+		_, err = redis.Scan(parts, &cursor, &items)
+	}
+	return cursor, items, err
+}
+
+// describe returns the keys that still exist, with their types and expiry times.
+func (r *RedisServer) describe(names [][]byte) (keys []RedisKey, err error) {
+	for _, name := range names {
+		err = cmp.Or(err, r.conn.Send("TYPE", name), r.conn.Send("PTTL", name))
+	}
+	if err := cmp.Or(err, r.conn.Flush()); err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		kind, typeErr := redis.String(r.conn.Receive())
+		left, ttlErr := redis.Int64(r.conn.Receive())
+		if err := cmp.Or(typeErr, ttlErr); err != nil {
+			return nil, keyError(name, err)
+		}
+		if kind != "none" && left != redisMissing {
+			keys = append(keys, RedisKey{Name: name, Type: kind, Expires: expiryIn(left)})
+		}
+	}
+	return keys, nil
+}
+
+// redisMissing is the TTL of a key or field that does not exist. A permanent one has -1.
+const redisMissing = -2
+
+func expiryIn(ms int64) time.Time {
+	if ms < 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(time.Now().UnixMilli() + min(ms, 1000*year10000)) // a Duration would overflow
+}
+
+func keyError(name []byte, err error) error {
+	if text := err.Error(); strings.HasPrefix(text, "MOVED") || strings.HasPrefix(text, "ASK") {
+		return fmt.Errorf("the key %.60q is moving to another server; wait until the cluster has finished that: %w", name, err)
+	}
+	return fmt.Errorf("the key %.60q: %w", name, err)
+}
+
+// isReplaced reports whether a key has got another type since it was described.
+func isReplaced(err error) bool { return isReply(err) && strings.Contains(err.Error(), "WRONGTYPE") }
+
+// receive reads the values of the first keys, and returns those that still exist and the keys that are yet to be read.
+func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error) {
+	var pairs [][][]byte // for each of read, the names and values of its fields
+	for size := 0; len(keys) > 0 && size < redisPageBytes; keys = keys[1:] {
+		k, exists := keys[0], true
+		var fields [][]byte
+		switch k.Type {
+		case "string":
+			value, valueErr := redis.Bytes(r.conn.Receive())
+			if exists, err = redis.Bool(r.conn.Receive()); !errors.Is(valueErr, redis.ErrNil) {
+				err = cmp.Or(valueErr, err)
+			}
+			k.add(nil, value, time.Time{})
+			size += len(value)
+		case "hash":
+			fields, err = k.takePage(r.conn.Receive())
+			exists = len(fields) > 0 || !k.IsWhole()
+		}
+		if err != nil && !isReplaced(err) {
+			return nil, nil, keyError(k.Name, err)
+		}
+		if exists && err == nil {
+			read, pairs = append(read, k), append(pairs, fields)
+		}
+		for _, b := range fields {
+			size += len(b)
+		}
+	}
+	return read, keys, r.addFields(read, pairs)
+}
+
+func (k *RedisKey) add(field, value []byte, expires time.Time) {
+	if record, err := redisRecord(k.Name, field, value, HashExpiry{Key: k.Expires, Field: expires}); err != nil {
+		k.Fault = err
+	} else {
+		k.Records = append(k.Records, record)
+	}
+}
+
+// takePage notes the cursor of a reply of HSCAN, and returns its names and values.
+func (k *RedisKey) takePage(reply any, err error) (pairs [][]byte, _ error) {
+	if k.rest, pairs, err = scanReply(reply, err); k.rest == RedisStart {
+		k.rest = ""
+	}
+	return pairs[:len(pairs)&^1], err
+}
+
+// addFields makes records of the names and values in pairs, after asking for the expiry of each field.
+func (r *RedisServer) addFields(keys []RedisKey, pairs [][][]byte) (err error) {
+	for i, fields := range pairs {
+		if len(fields) > 0 && r.fieldExpiry {
+			args := []any{keys[i].Name, "FIELDS", len(fields) / 2}
+			for pair := range slices.Chunk(fields, 2) {
+				args = append(args, pair[0])
+			}
+			err = cmp.Or(err, r.second.Send("HPTTL", args...))
+		}
+	}
+	if err := cmp.Or(err, r.second.Flush()); err != nil {
+		return err
+	}
+	for i, fields := range pairs {
+		left := slices.Repeat([]int64{-1}, len(fields)/2)
+		if len(fields) > 0 && r.fieldExpiry {
+			if left, err = redis.Int64s(r.second.Receive()); err != nil && !isReplaced(err) {
+				return keyError(keys[i].Name, err)
+			}
+		}
+		for n, ms := range left[:min(len(left), len(fields)/2)] {
+			if ms != redisMissing {
+				keys[i].add(append([]byte{}, fields[2*n]...), fields[2*n+1], expiryIn(ms))
+			}
+		}
+	}
+	return nil
+}
+
+// NextFields returns the next part of a hash that is not whole. It may be called while Page visits the hash.
+func (r *RedisServer) NextFields(k RedisKey) (RedisKey, error) {
+	part := []RedisKey{{Name: k.Name, Type: k.Type, Expires: k.Expires}}
+	fields, err := part[0].takePage(r.second.Do("HSCAN", k.Name, k.rest, "COUNT", redisPageKeys))
+	if err != nil && !isReplaced(err) {
+		return k, keyError(k.Name, err)
+	}
+	err = r.addFields(part, [][][]byte{fields})
+	return part[0], err
+}
+
+// Fields returns those of the named fields that a hash has, and the number of all its fields. It may be called while
+// Page visits the hash.
+func (r *RedisServer) Fields(k RedisKey, names [][]byte) (records []Record, count int64, err error) {
+	var values, fields [][]byte
+	if count, err = redis.Int64(r.second.Do("HLEN", k.Name)); err == nil && len(names) > 0 {
+		values, err = redis.ByteSlices(r.second.Do("HMGET", redis.Args{k.Name}.AddFlat(names)...))
+	}
+	if err != nil && !isReplaced(err) {
+		return nil, 0, keyError(k.Name, err)
+	}
+	for i, value := range values[:min(len(values), len(names))] {
+		if value != nil {
+			fields = append(fields, names[i], value)
+		}
+	}
+	part := []RedisKey{{Name: k.Name, Type: k.Type, Expires: k.Expires}}
+	err = r.addFields(part, [][][]byte{fields})
+	return part[0].Records, count, err
+}

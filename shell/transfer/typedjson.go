@@ -1,0 +1,157 @@
+package transfer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// DynamoDB and MongoDB export JSON in which an object around a value names its type: {"N":"3"} and
+// {"$numberLong":"3"}. This file recognises such rows and replaces their values by plain JSON, before the
+// mapping sees them. dynamodb.go and mongodb.go convert the values.
+
+// typedJSON is what is known of a file's type wrappers.
+type typedJSON struct {
+	m *mapper
+	// format is DynamoDB or MongoDB once a row has been recognised as such, and empty before.
+	format Format
+	plain  []byte // holds the converted values of the current row
+}
+
+// maxTypedRow bounds a row that is converted. DynamoDB's items have at most 400 KB, and MongoDB's documents
+// 16 MiB before they are written as JSON.
+const maxTypedRow = 2 * maxCell
+
+var errTypedRowSize = fmt.Errorf("it is larger than the limit of %d MiB for rows of DynamoDB and MongoDB", maxTypedRow>>20)
+
+// makePlain converts the row that has just been read, if it has type wrappers.
+func (r *jsonRows) makePlain() error {
+	t, m := &r.typed, r.typed.m
+	if m.format != JSONL {
+		t.format = m.format
+	} else if m.Plain || !m.named() {
+		return nil
+	}
+	if t.format != MongoDB {
+		item, err := t.itemOf(&r.row)
+		if err != nil {
+			return err
+		}
+		if item != nil {
+			t.format, r.row.cells = DynamoDB, r.row.cells[:0]
+			if err := r.members.each(item, r.add); err != nil {
+				return err
+			}
+		}
+		if t.format == DynamoDB {
+			return t.convertItem(&r.row)
+		}
+	}
+	if !bytes.Contains(r.text, []byte(`"$`)) {
+		return nil
+	}
+	return t.convertDocument(&r.row)
+}
+
+// itemOf returns the attributes of the DynamoDB item that a row is or wraps, or nil.
+func (t *typedJSON) itemOf(r *row) ([]byte, error) {
+	key := t.m.key
+	if i := slices.IndexFunc(r.cells, func(c cell) bool { return c.folded == key.folded }); i >= 0 {
+		if isAttribute(r.cells[i].text) && isItem(r.text) {
+			return r.text, nil
+		}
+		return nil, nil
+	}
+	if t.format == "" && r.atPath(key.name) != nil { // the user takes the wrappers apart
+		return nil, nil
+	}
+	member := func(name string) []byte {
+		if i := slices.IndexFunc(r.cells, func(c cell) bool { return c.name == name && c.text[0] == '{' }); i >= 0 {
+			return r.cells[i].text
+		}
+		return nil
+	}
+	if keys := member("Keys"); keys != nil && member("Metadata") != nil && isItem(keys) { // an incremental export
+		if member("NewImage") == nil {
+			return nil, fmt.Errorf("the item %.200s was deleted, and import deletes nothing; delete it yourself", keys)
+		}
+		return member("NewImage"), nil
+	}
+	if item := member("Item"); item != nil && len(r.cells) == 1 && (t.format == DynamoDB || isItem(item)) {
+		return item, nil
+	}
+	return nil, nil
+}
+
+func (t *typedJSON) convertItem(r *row) error {
+	m := t.m
+	for _, c := range r.cells {
+		if !m.sortKey.matches(c.column) && !isExpiryName(c.folded) {
+			continue
+		}
+		switch kind, value := soleChild(c.text); {
+		case kind != "N":
+		case m.sortKey.matches(c.column):
+			m.warnings.add(0, "the sort key is a number and is stored as text, which sorts 10 before 9")
+		case m.expires == nil && m.ttl == nil && m.Model != setting.ModelOrdered && LooksLikeTime(strings.Trim(string(value), `"`)):
+			m.warnings.add(0, fmt.Sprintf("%q does not make the records expire; if it is the TTL attribute, give it to --expires_column", c.name))
+		}
+	}
+	return t.convert(r, func(*cell) bool { return true }, appendAttribute)
+}
+
+func isExpiryName(folded string) bool {
+	return strings.Contains(folded, "ttl") || strings.Contains(folded, "expir")
+}
+
+// convertDocument converts Extended JSON. Stored whole, that is valid JSON which a program may expect. So a
+// value that is an entire document is converted only if the key has a wrapper too, or if the format is given.
+func (t *typedJSON) convertDocument(r *row) error {
+	m := t.m
+	if t.format == "" && (m.takesAll() && !m.Document || hasWrapper(r, m.key) || hasWrapper(r, m.sortKey) || hasWrapper(r, m.expires)) {
+		t.format = MongoDB
+	}
+	if t.format == "" {
+		if slices.ContainsFunc(r.cells, func(c cell) bool { return isWrapper(c.text) }) {
+			m.warnings.add(r.line, `MongoDB's types, such as {"$oid":…}, are stored as they stand; --format mongodb makes them plain JSON`)
+		}
+		return nil
+	}
+	return t.convert(r, func(c *cell) bool { return bytes.Contains(c.text, []byte(`"$`)) }, appendExtended)
+}
+
+// hasWrapper reports whether the value of a column has one of MongoDB's type wrappers.
+func hasWrapper(r *row, w *wanted) bool {
+	c, _ := r.take(w) // the mapping reports a repeated column
+	if c == nil {
+		return false
+	}
+	c.used = false
+	return isWrapper(c.text)
+}
+
+// convert replaces the cells that applies selects by what appendPlain makes of them.
+func (t *typedJSON) convert(r *row, applies func(*cell) bool, appendPlain func(dst, value []byte) (out []byte, binary bool, err error)) (err error) {
+	if len(r.text) > maxTypedRow {
+		return errTypedRowSize
+	}
+	t.plain = t.plain[:0]
+	for i := range r.cells {
+		c, from := &r.cells[i], len(t.plain)
+		if !applies(c) || t.m.ignores(c.column) {
+			continue
+		}
+		if t.plain, c.binary, err = appendPlain(t.plain, c.text); err != nil {
+			return fmt.Errorf("%.60s: %w", c.name, plainJSONError(err))
+		}
+		c.text = t.plain[from:]
+	}
+	return nil
+}
+
+// errIon is for the other format in which DynamoDB exports.
+var errIon = errors.New("the file is in Amazon Ion; export the table again in the format DynamoDB JSON")

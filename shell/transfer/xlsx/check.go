@@ -1,0 +1,244 @@
+package xlsx
+
+import (
+	"archive/zip"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// The limits of the XML in a part. A unit is what the library holds in memory at once: a row, a shared string,
+// or the whole of a small part.
+const (
+	maxUnitBytes    = 8 << 20
+	maxUnitElements = 200_000
+	maxDepth        = 32
+	// maxStrings bounds the shared strings, for each of which the library keeps 40 bytes.
+	maxStrings = 2_000_000
+)
+
+// findings is what the check of a sheet has learnt.
+type findings struct {
+	warnings     []string
+	longIntegers bool
+}
+
+func (f *findings) note(text string) { f.warnings = append(f.warnings, text) }
+
+func (f *findings) Warnings() []string { return f.warnings[:len(f.warnings):len(f.warnings)] }
+
+// isLongInteger reports whether text is a whole number of more digits than a spreadsheet shows.
+func isLongInteger(text string) bool {
+	digits := strings.TrimPrefix(text, "-")
+	return len(digits) > 15 && strings.Trim(digits, "0123456789") == ""
+}
+
+// walkPart calls visit with each token of a part, which may be absent, and the depth of the innermost open element.
+// It returns an error if the part is not well formed or breaks a limit. Each element at unitDepth is a unit.
+func walkPart(part *zip.File, unitDepth int, visit func(token xml.Token, depth int) error) error {
+	if part == nil {
+		return nil
+	}
+	if size := part.UncompressedSize64; size > maxPart || size > maxUnitBytes && size/maxRatio > part.CompressedSize64 {
+		return fmt.Errorf("%s unpacks from %d to %d bytes; the limits are %d GiB and a ratio of %d", part.Name, part.CompressedSize64, size, maxPart>>30, maxRatio)
+	}
+	r, err := part.Open()
+	if err != nil {
+		return corrupt(err)
+	}
+	defer r.Close()
+	unit := &io.LimitedReader{R: r, N: maxUnitBytes}
+	d := xml.NewDecoder(unit)
+	for depth, elements := 0, 0; ; {
+		token, err := d.Token()
+		switch {
+		case unit.N == 0 || elements > maxUnitElements:
+			return fmt.Errorf("an element of %s is larger than the limit of %d MiB and %d elements", part.Name, maxUnitBytes>>20, maxUnitElements)
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return corrupt(fmt.Sprint(part.Name, ": ", err))
+		}
+		if _, starts := token.(xml.StartElement); starts {
+			if depth, elements = depth+1, elements+1; depth > maxDepth {
+				return fmt.Errorf("%s is nested deeper than the limit of %d levels", part.Name, maxDepth)
+			}
+		}
+		if err := visit(token, depth); err != nil {
+			return err
+		}
+		if _, ends := token.(xml.EndElement); ends {
+			if depth--; depth < unitDepth {
+				unit.N, elements = maxUnitBytes, 0
+			}
+		}
+	}
+}
+
+func checkSmallPart(part *zip.File) error {
+	return walkPart(part, 0, func(xml.Token, int) error { return nil })
+}
+
+// stringLengths checks the shared strings, and returns the length of each.
+func stringLengths(part *zip.File) (lengths []int32, err error) {
+	const stringDepth = 2 // sst, si
+	err = walkPart(part, stringDepth, func(token xml.Token, depth int) error {
+		switch t := token.(type) {
+		case xml.StartElement:
+			if t.Name.Local != "si" {
+				break
+			}
+			if depth != stringDepth {
+				return corrupt("a shared string is inside another")
+			}
+			if lengths = append(lengths, 0); len(lengths) > maxStrings {
+				return fmt.Errorf("the workbook has more than the limit of %d different texts; save the sheet as CSV", maxStrings)
+			}
+		case xml.CharData:
+			if depth > stringDepth && len(lengths) > 0 {
+				lengths[len(lengths)-1] += int32(len(t))
+			}
+		}
+		return nil
+	})
+	return lengths, err
+}
+
+// sheetCheck follows the rows and cells of a sheet.
+type sheetCheck struct {
+	*findings
+	lengths     []int32 // of the shared strings
+	row, column int
+	rowBytes    int // of the shared strings that the row uses
+
+	// The current cell.
+	kind              string
+	value             []byte
+	inValue, computed bool
+
+	errorCells, uncomputed, merged tally
+}
+
+// tally counts cells of one kind, and names the first.
+type tally struct {
+	count int
+	first string
+}
+
+func (t *tally) add(cell string) {
+	if t.count++; t.count == 1 {
+		t.first = cell
+	}
+}
+
+func (t *tally) report(to *findings, text string) {
+	switch {
+	case t.count == 1:
+		to.note(fmt.Sprintf("cell %.20s: %s", t.first, text))
+	case t.count > 1:
+		to.note(fmt.Sprintf("cell %.20s and %d more: %s", t.first, t.count-1, text))
+	}
+}
+
+const rowDepth = 3 // worksheet, sheetData, row
+
+func checkSheet(part, sharedStrings *zip.File, found *findings) (err error) {
+	s := &sheetCheck{findings: found}
+	if s.lengths, err = stringLengths(sharedStrings); err != nil {
+		return err
+	}
+	if err := walkPart(part, rowDepth, s.visit); err != nil {
+		if s.row == 0 {
+			return err
+		}
+		return fmt.Errorf("row %d: %w", s.row, err)
+	}
+	s.errorCells.report(found, "an error such as #N/A is stored as text; --null '#N/A' leaves it out")
+	s.uncomputed.report(found, "a formula has no saved result and counts as empty; open and save the workbook in a spreadsheet")
+	s.merged.report(found, "of merged cells only the first has the value")
+	return nil
+}
+
+func (s *sheetCheck) visit(token xml.Token, depth int) error {
+	switch t := token.(type) {
+	case xml.StartElement:
+		return s.start(&t, depth)
+	case xml.CharData:
+		if s.inValue {
+			s.value = append(s.value, t...)
+		}
+	case xml.EndElement:
+		if s.inValue = false; t.Name.Local == "c" && depth == rowDepth+1 {
+			return s.endCell()
+		}
+	}
+	return nil
+}
+
+func (s *sheetCheck) start(e *xml.StartElement, depth int) (err error) {
+	switch name, place := e.Name.Local, attribute(e, "r"); name {
+	case "row":
+		next := s.row + 1
+		if place != "" {
+			next, _ = strconv.Atoi(place) // 0 is refused
+		}
+		if next <= s.row || next > excelize.TotalRows || depth != rowDepth {
+			return corrupt("the next row is out of order")
+		}
+		s.row, s.column, s.rowBytes = next, 0, 0
+	case "c":
+		next := s.column + 1
+		if place != "" {
+			next, _, err = excelize.CellNameToCoordinates(place)
+		}
+		if err != nil || next <= s.column || next > excelize.MaxColumns || depth != rowDepth+1 {
+			return corrupt("a cell is out of order")
+		}
+		s.column, s.kind, s.value, s.computed = next, attribute(e, "t"), s.value[:0], false
+	case "v":
+		s.inValue = true
+	case "f":
+		s.computed = true
+	case "mergeCell":
+		s.merged.add(attribute(e, "ref"))
+	}
+	return nil
+}
+
+func (s *sheetCheck) endCell() error {
+	name := func() string {
+		text, _ := excelize.CoordinatesToCellName(s.column, s.row) // start has checked both
+		return text
+	}
+	switch value := strings.TrimSpace(string(s.value)); {
+	case s.kind == "e":
+		s.errorCells.add(name())
+	case value == "" && s.computed && s.kind != "str":
+		s.uncomputed.add(name())
+	case s.kind == "s" && len(s.value) > 0:
+		i, err := strconv.Atoi(value)
+		if err != nil || i < 0 || i >= len(s.lengths) {
+			return corrupt("the text of the cell " + name() + " is missing")
+		}
+		if s.rowBytes += int(s.lengths[i]); s.rowBytes > maxUnitBytes {
+			return fmt.Errorf("it is larger than the limit of %d MiB", maxUnitBytes>>20)
+		}
+	case isLongInteger(value):
+		s.longIntegers = true
+	}
+	return nil
+}
+
+func attribute(e *xml.StartElement, name string) (value string) {
+	for _, a := range e.Attr {
+		if a.Name.Local == name {
+			value = a.Value
+		}
+	}
+	return value
+}

@@ -1,0 +1,84 @@
+package xlsx
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// A workbook stores a date as a number of days, which only the cell's number format tells from other numbers.
+// But formats also round, abbreviate years and add currency signs. So each format is replaced by one that loses
+// nothing, before the library applies it.
+
+// The formats that remain. With noFormat a number keeps its digits.
+const (
+	noFormat       = ""
+	dateFormat     = "yyyy-mm-dd"
+	dateTimeFormat = "yyyy-mm-dd hh:mm:ss"
+	timeFormat     = "hh:mm:ss"
+	durationFormat = "[h]:mm:ss"
+)
+
+func simplifyFormats(book *excelize.File) error {
+	if book.Styles == nil || book.Styles.CellXfs == nil {
+		return nil
+	}
+	custom := map[int]string{}
+	if book.Styles.NumFmts != nil {
+		for _, f := range book.Styles.NumFmts.NumFmt {
+			custom[f.NumFmtID] = f.FormatCode
+		}
+	}
+	const unknownID = -1
+	ids, styles := map[string]int{noFormat: unknownID}, book.Styles.CellXfs.Xf
+	chosen := make([]int, len(styles))
+	for i, style := range styles {
+		format := noFormat
+		if style.NumFmtID != nil {
+			format = simpleFormat(*style.NumFmtID, custom)
+		}
+		if _, known := ids[format]; !known {
+			added, err := book.NewStyle(&excelize.Style{CustomNumFmt: &format})
+			if err != nil {
+				return err
+			}
+			ids[format] = *book.Styles.CellXfs.Xf[added].NumFmtID
+		}
+		chosen[i] = ids[format]
+	}
+	for i := range chosen {
+		book.Styles.CellXfs.Xf[i].NumFmtID = &chosen[i]
+	}
+	return nil
+}
+
+var (
+	// decoration is the text, the colours, the locales and the padding in a format.
+	decoration = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]|general|am/pm|a/p`)
+	elapsed    = regexp.MustCompile(`\[(h+|m+|s+)\]`)
+	// padded is a format such as 00000 or 000-00-0000, whose zeros are part of a postal code or an identifier.
+	padded = regexp.MustCompile(`^00+(\\?[- ]0+)*$`)
+)
+
+// simpleFormat returns the replacement for a format. The numbers of those that are built in come from ECMA-376,
+// part 1, section 18.8.30.
+func simpleFormat(id int, custom map[int]string) string {
+	code, isCustom := custom[id]
+	code, _, _ = strings.Cut(strings.ToLower(code), ";")
+	tokens := decoration.ReplaceAllString(code, "")
+	hasTime := strings.ContainsAny(tokens, "hs")
+	switch hasDate := strings.ContainsAny(tokens, "yd") || strings.Contains(tokens, "m") && !hasTime; {
+	case !isCustom && id == 46, elapsed.MatchString(code):
+		return durationFormat
+	case !isCustom && id == 22, hasDate && hasTime:
+		return dateTimeFormat
+	case !isCustom && (18 <= id && id <= 21 || id == 32 || id == 33 || id == 45 || id == 47), hasTime:
+		return timeFormat
+	case !isCustom && (14 <= id && id <= 17 || 27 <= id && id <= 36 || 50 <= id && id <= 58), hasDate:
+		return dateFormat
+	case len(code) <= 30 && padded.MatchString(code):
+		return code
+	}
+	return noFormat
+}

@@ -1,0 +1,109 @@
+// Package xlsx reads a sheet of an Excel workbook as rows of text.
+//
+// The library excelize decodes the cells. It trusts its input, and takes an error in a sheet for the end of the
+// sheet. So it only gets a copy of the workbook that has nothing but the needed parts (parts.go), each of which
+// has been checked (check.go).
+package xlsx
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/xuri/excelize/v2"
+
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// inMemory is the size up to which the library keeps a sheet or the shared strings in memory and not in a file.
+const inMemory = 4 << 20
+
+type sheet struct {
+	findings
+	dir  string // holds all temporary files
+	book *excelize.File
+	rows *excelize.Rows
+	// raw delivers the same rows without formatting, which rounds to 15 digits. It is nil if no whole number has more.
+	raw    *excelize.Rows
+	number int64
+}
+
+// Open opens the sheet of that name, or the first visible one if the name is empty.
+func Open(file *io.SectionReader, name string) (_ transfer.Sheet, err error) {
+	s := &sheet{}
+	if s.dir, err = os.MkdirTemp("", "arion-workbook-*"); err != nil {
+		return nil, err
+	}
+	if err := s.open(file, name); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *sheet) open(file *io.SectionReader, name string) (err error) {
+	defer recoverAsError(&err)
+	path := filepath.Join(s.dir, "checked.xlsx")
+	if name, err = copyChecked(file, name, path, &s.findings); err != nil {
+		return err
+	}
+	if s.book, err = excelize.OpenFile(path, excelize.Options{TmpDir: s.dir, UnzipXMLSizeLimit: inMemory}); err != nil {
+		return corrupt(err)
+	}
+	if err := simplifyFormats(s.book); err != nil {
+		return corrupt(err)
+	}
+	if s.rows, err = s.book.Rows(name); err == nil && s.longIntegers {
+		s.raw, err = s.book.Rows(name)
+	}
+	return err
+}
+
+func (s *sheet) Next() (number int64, cells []string, err error) {
+	defer recoverAsError(&err)
+	if !s.rows.Next() {
+		if err := s.rows.Error(); err != nil {
+			return 0, nil, corrupt(err)
+		}
+		return 0, nil, io.EOF
+	}
+	s.number++
+	if cells, err = s.rows.Columns(); err == nil && s.raw != nil && s.raw.Next() {
+		var raw []string
+		raw, err = s.raw.Columns(excelize.Options{RawCellValue: true})
+		for i := range min(len(cells), len(raw)) {
+			if isLongInteger(raw[i]) {
+				cells[i] = raw[i]
+			}
+		}
+	}
+	if err != nil {
+		return 0, nil, fmt.Errorf("row %d: %w", s.number, corrupt(err))
+	}
+	return s.number, cells, nil
+}
+
+func (s *sheet) Close() (err error) {
+	for _, rows := range []*excelize.Rows{s.rows, s.raw} {
+		if rows != nil {
+			err = errors.Join(err, rows.Close())
+		}
+	}
+	if s.book != nil {
+		err = errors.Join(err, s.book.Close())
+	}
+	return errors.Join(err, os.RemoveAll(s.dir))
+}
+
+// corrupt never wraps its cause, which may be io.EOF.
+func corrupt(cause any) error {
+	return fmt.Errorf("the workbook is corrupt: %.200s", fmt.Sprint(cause))
+}
+
+// recoverAsError turns a panic of the library into an error.
+func recoverAsError(err *error) {
+	if cause := recover(); cause != nil {
+		*err = corrupt(cause)
+	}
+}
