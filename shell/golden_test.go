@@ -40,11 +40,11 @@ func TestGolden(t *testing.T) {
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			if filepath.Base(file) == "every.txt" { // copies from other stores, which takes real sockets
-				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{}), oxia: startEmptyOxia(t)})
+				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{}), oxia: startEmptyOxia(t), redis: startEmptyRedis(t)})
 				return
 			}
 			memnet.Run(t, func(t *testing.T, network *memnet.Network) {
-				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{Listen: network.Listen}), oxia: "<oxia>", network: network}, client.WithDialer(network.Dial))
+				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{Listen: network.Listen}), oxia: "<oxia>", redis: "<redis>", network: network}, client.WithDialer(network.Dial))
 			})
 		})
 	}
@@ -61,12 +61,12 @@ func replay(t *testing.T, file string, g *golden, options ...client.Option) {
 }
 
 type golden struct {
-	cluster *fakekv.Cluster
-	session *command.Session
-	dir     string
-	oxia    string // address of one to copy from
-	network *memnet.Network
-	source  string // address of another cluster, once there is one
+	cluster     *fakekv.Cluster
+	session     *command.Session
+	dir         string
+	oxia, redis string // addresses of servers to copy from
+	network     *memnet.Network
+	source      string // address of another cluster, once there is one
 }
 
 func (g *golden) run(t *testing.T, d *datadriven.TestData) string {
@@ -162,7 +162,7 @@ func (g *golden) real(text string) string {
 	for i := range 3 {
 		text = strings.ReplaceAll(text, fmt.Sprintf("<node%d>", i+1), g.cluster.Node(i).Addr())
 	}
-	return strings.NewReplacer("<dir>", g.dir, "<oxia>", g.oxia, "<source>", g.source).Replace(text)
+	return strings.NewReplacer("<dir>", g.dir, "<oxia>", g.oxia, "<redis>", g.redis, "<source>", g.source).Replace(text)
 }
 
 var (
@@ -181,7 +181,7 @@ func (g *golden) stable(text string) string {
 	for i := range 3 {
 		text = strings.ReplaceAll(text, g.cluster.Node(i).Addr(), fmt.Sprintf("<node%d>", i+1))
 	}
-	text = strings.NewReplacer(g.dir, "<dir>", g.oxia, "<oxia>").Replace(text)
+	text = strings.NewReplacer(g.dir, "<dir>", g.oxia, "<oxia>", g.redis, "<redis>").Replace(text)
 	if g.source != "" {
 		text = strings.ReplaceAll(text, g.source, "<source>")
 	}

@@ -108,6 +108,7 @@ const duplicated = `envs set duplicate.to '[{"id":7,"metas":["10.0.1.1:34601"],"
 // Every verb has two or three examples, and all of them run: none is a mistake,
 // whatever the fake server makes of it.
 func TestExamplesRun(t *testing.T) {
+	redis := startEmptyRedis(t)
 	memnet.Run(t, func(t *testing.T, network *memnet.Network) {
 		command.Each(func(_, name, _, short, example string) {
 			lines := strings.Split(example, "\n")
@@ -126,7 +127,7 @@ func TestExamplesRun(t *testing.T) {
 				if before := scenery[name]; before != "" {
 					require.Zero(t, st.run(t, st.here(before)), st.out.String())
 				}
-				status := st.run(t, st.here(line))
+				status := st.run(t, st.here(strings.Replace(line, "10.0.0.5:6379", redis, 1)))
 				require.NotEqual(t, command.ExitUsage, status, "%s\n%s", line, st.out.String())
 				require.NotContains(t, st.out.String(), "panic", line)
 				st.session.Close()

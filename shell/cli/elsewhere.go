@@ -38,6 +38,8 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: "dbsize", Here: "count_data"},
 	{Words: "truncate truncate_table flushall flushdb", Here: "clear_data"},
 	{Words: "load", Here: "import"},
+	{Words: "migrate", Here: "copy_redis, copy_cluster, copy_aerospike, copy_oxia or import"},
+	{Words: "start serve server", Reason: "arion onebox starts a whole cluster on this machine; arion meta and arion replica start one server each"},
 	{Words: "dump unload", Here: "export"},
 	{Words: "cp copy", Here: "copy_data"},
 	{Words: "list tables", Here: "table list"},

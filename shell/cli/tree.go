@@ -39,7 +39,9 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 // ParseArgs parses the words after the verb's name into an empty flag set. After an error, the
 // flags before the faulty one are still set, so that the error is printed in the chosen format.
 func (v *Verb) ParseArgs(flags *pflag.FlagSet, args []string) error {
-	v.AddFlags(flags)
+	if v.AddFlags(flags); len(args) == 1 && args[0] == "-h" { // also where -h is a filter, which would need a value
+		args = []string{"--help"}
+	}
 	if err := flags.ParseAll(args, func(f *pflag.Flag, arg string) error { return setFlag(flags, f, arg) }); err != nil {
 		_ = flags.Set("help", "false") // a word such as -hello begins with -h, but is a mistake
 		return &UsageError{Text: err.Error(), Try: "usage: " + v.Use}
@@ -92,7 +94,7 @@ func underscores(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 var keyHints = map[string]string{
 	"set": `set user1 name Ada; for a single key, leave the sort key empty: set greeting "" hello`,
 	"get": `get user1 name; for a single key: get greeting ""; for all records of a hash key: multi_get user1`,
-	"del": `del user1 name; for a single key: del greeting ""`,
+	"del": `del user1 name; for a single key: del greeting ""; for all records of a hash key: multi_del_range user1 "" ""`,
 }
 
 func (v *Verb) checkArgs(args []string) error {

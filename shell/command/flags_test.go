@@ -46,7 +46,7 @@ func TestNoArgumentMakesAVerbPanic(t *testing.T) {
 			s.Timeout = 100 * time.Millisecond
 			for _, g := range cli.Groups() {
 				for _, v := range g.Verbs {
-					if len(v.Arguments()) == 0 || v.Name() == "copy_aerospike" || v.Name() == "debug bundle" {
+					if len(v.Arguments()) == 0 || v.Name() == "copy_aerospike" || v.Name() == "copy_redis" || v.Name() == "debug bundle" {
 						continue // nothing to spoil, a real socket, or all the others once more
 					}
 					line := v.Name() + strings.Repeat(" "+word, max(v.Min, v.Max))

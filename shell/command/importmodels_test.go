@@ -68,7 +68,8 @@ func TestLastOfRepeatedKeysRemains(t *testing.T) {
 		})
 	}
 	scenario(t, "unless it is refused", func(t *testing.T, s *testShell) {
-		s.write("x.csv", "hash_key,value,expires\nk,1,\nk,2,2999-01-01T00:00:00Z\n")
+		s.write("x.csv", "hash_key,value\nk,1\nk,2\n")
+		s.kv.Script(fakekv.Match{RPC: "PUT"}, 1, fakekv.Action{Error: "ERR_INVALID_DATA"})
 		require.Contains(t, s.ends(ExitFailed, "import x.csv"), `1 record imported into "temp", 1 rejected`)
 		require.Equal(t, "1", s.ok("get k '' -o raw"))
 	})

@@ -23,6 +23,7 @@ import (
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
 )
 
 // Verbs work on whole tables. Their time limit is that of a step.
@@ -70,6 +71,7 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	selected.Expiry, selected.PageSize = !c.FlagOn("no_ttl"), c.FlagInt("max_batch_count")
+	expiry := expiryRules{table: target.Name(), defaultTTL: time.Duration(optionalSettings(ctx, c, target).DefaultTTL) * time.Second}
 	var mu sync.Mutex
 	var skipped struct{ Kept, Expired int64 } // on the pages that are done
 	w, err := walk.New(ctx, c, selected, &skipped)
@@ -84,6 +86,9 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		}
 		mu.Lock()
 		defer mu.Unlock()
+		for _, r := range alive {
+			expiry.apply(&transfer.Record{Expires: r.Expires})
+		}
 		skipped.Kept += kept
 		skipped.Expired += int64(expired)
 		return nil
@@ -92,10 +97,10 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	n := w.State.Records - skipped.Kept - skipped.Expired
-	return c.Done(render.Summary{
+	return c.DoneWithWarnings(render.Summary{
 		Text:   fmt.Sprintf("%s copied from %s to %s, %d left as they were", plural.Count(n, "record"), cli.Quoted(c.Session.Table), cli.Quoted(target.Name()), skipped.Kept),
 		Fields: []render.Field{{Name: "copied", Value: n}, {Name: "kept", Value: skipped.Kept}, {Name: "expired", Value: skipped.Expired}},
-	})
+	}, expiry.warnings())
 }
 
 // copyTarget is the table to copy to, in this cluster or another.

@@ -30,9 +30,9 @@ func fileVerbs() []cli.Verb {
 			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv -h prefix -x user\nexport /tmp/temp.bin --rate 10000",
 			Min:     1, Max: 1, Flags: exportFlags, Run: runExport, Related: []string{"import", "copy_data"},
 		}, {
-			Use: "import <file>", Short: "write the records of a file, - for standard input, into the table",
+			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or RDB",
 			Example: "import /tmp/temp.jsonl\nimport people.csv --hash_key_column id --spread\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
-			Min:     1, Max: 1, Flags: importFlags, Run: runImport, Related: []string{"export"},
+			Min:     1, Max: cli.Unlimited, Flags: importFlags, Run: runImport, Related: []string{"export"},
 		},
 	}
 }
@@ -217,10 +217,10 @@ func BinFileVerbs() []cli.Verb {
 			Example: "bins export /tmp/users.jsonl\nbins export - -q",
 			Min:     1, Max: 1, Flags: binsExportFlags, Run: runBinsExport, Related: []string{"bins import"},
 		}, {
-			Use:     "bins import <file>",
-			Short:   "write the records of a file, - for standard input, into the table: CSV, JSON or a bins export",
+			Use:     "bins import <file> [file...]",
+			Short:   "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or a bins export",
 			Example: "bins import /tmp/users.jsonl\nbins import people.csv --set users --key_column id",
-			Min:     1, Max: 1, Flags: binsImportFlags, Run: runBinsImport, Related: []string{"bins export"},
+			Min:     1, Max: cli.Unlimited, Flags: binsImportFlags, Run: runBinsImport, Related: []string{"bins export"},
 		},
 	}
 }
@@ -232,8 +232,8 @@ func OrderedFileVerbs() []cli.Verb {
 			Use: "export <file>", Short: "write the records and their index entries to a file, - for standard output: jsonl or csv",
 			Example: "export /tmp/jobs.jsonl\nexport /tmp/jobs.csv.gz --overwrite", Min: 1, Max: 1, Flags: orderedExportFlags, Run: runOrderedExport,
 		}, {
-			Use: "import <file>", Short: "write the records of a file, - for standard input, into the table",
-			Example: "import /tmp/jobs.jsonl\nimport people.csv --key_column id --document", Min: 1, Max: 1, Flags: orderedImportFlags, Run: runOrderedImport,
+			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx or Parquet",
+			Example: "import /tmp/jobs.jsonl\nimport people.csv --key_column id --document", Min: 1, Max: cli.Unlimited, Flags: orderedImportFlags, Run: runOrderedImport,
 		},
 	}
 }

@@ -3,7 +3,6 @@ package bulk
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +19,7 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// importer writes the records of a file to a table of any model, one batch at a time. The next batch
+// importer writes the records of files to a table of any model, one batch at a time. The next batch
 // is read only when every record of the last one has been written or rejected, so a single count says
 // how far it is.
 //
@@ -29,27 +28,32 @@ import (
 // resume file. The batch that failed is repeated whole, which is harmless because a write replaces
 // its record.
 type importer struct {
-	c           *cli.Run
-	model       setting.Model
-	target      importTarget
-	in          transfer.Reader
-	ended       bool     // in has no more records
-	unreadable  bool     // in has failed
-	file        *os.File // nil: from standard input
-	rejects     *os.File
-	pace        cli.Pace
-	bar         *cli.Progress
-	state       importState
-	path        string // of the file to resume from
-	rejectsPath string
-	repeats     repeatCounter
-	warnings    []string // besides those of the reader
-	causes      []string // of the first rejects
+	c            *cli.Run
+	model        setting.Model
+	target       importTarget
+	files        []string        // state.FilesDone is the index of the current one
+	in           transfer.Reader // of the current file
+	ended        bool            // in has no more records
+	unreadable   bool            // in has failed
+	file         *os.File        // nil: from standard input
+	options      transfer.Options
+	format       transfer.Format // empty = that of each file
+	expiry       expiryRules
+	rejects      *os.File
+	pace         cli.Pace
+	bar          *cli.Progress
+	state        importState
+	path         string // of the file to resume from
+	rejectsPath  string
+	repeats      repeatCounter
+	warnings     []string // besides those of the readers
+	fileWarnings []string // of the readers
+	causes       []string // of the first rejects
 }
 
 // importState is the content of an import's resume file. The position is a count of records and not
 // a byte offset, so resuming parses the input again from its start. The input must not have changed
-// in between.
+// in between. Only the file that was being read is parsed again.
 type importState struct {
 	Format   int    `json:"format"`
 	File     string `json:"file"`
@@ -59,6 +63,10 @@ type importState struct {
 	Written  int64  `json:"written"`
 	Rejected int64  `json:"rejected"`
 	Expired  int64  `json:"expired"`
+	// FilesDone files are complete, and Earlier of the Records were theirs. Current is the name of the next.
+	FilesDone int    `json:"files_done,omitempty"`
+	Earlier   int64  `json:"earlier,omitempty"`
+	Current   string `json:"current,omitempty"`
 }
 
 // importFormat rises when the records of a file are counted differently. Format 1 counted empty rows,
@@ -93,8 +101,12 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	}
 	m := newImporter(c, model, t.Name())
 	defer m.close()
-	if err := m.open(c.Text(0)); err != nil {
+	if err := m.open(); err != nil {
 		return err
+	}
+	settings := optionalSettings(ctx, c, t)
+	if m.expiry.table = t.Name(); model == setting.ModelRecords {
+		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
 	}
 	if c.FlagOn("dry_run") {
 		return m.preview(ctx)
@@ -104,7 +116,11 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		return err
 	}
 	defer func() { _ = release() }() // every write has been answered
-	if err = m.run(ctx); m.unreadable && m.state.Records == 0 {
+	hashes := newHashExpiries(c, t, &settings)
+	defer hashes.close()
+	m.target = hashes.around(m.target)
+	err = m.run(ctx)
+	if m.warnings = append(m.warnings, hashes.warnings()...); m.unreadable && m.state.Records == 0 {
 		m.path = "" // there is nothing to resume, and it would not help
 	}
 	if err := walk.Checkpoint(m.path, m.state, m.state.Records, err); err != nil {
@@ -124,109 +140,30 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 }
 
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
-	path := c.Text(0)
-	m := &importer{c: c, model: model, pace: c.Pace(), bar: c.Progress("records"), path: walk.ResumeFile(c, table), rejectsPath: path + ".rejects"}
-	if path == cli.StdStream {
-		m.path, m.rejectsPath = "", "stdin.rejects"
+	m := &importer{c: c, model: model, pace: c.Pace(), bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
+	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
+	if ttl := c.FlagText("ttl"); transfer.LooksLikeTime(ttl) {
+		m.warnings = append(m.warnings, "--ttl "+ttl+" looks like a Unix time, but is taken as a duration of more than 31 years")
 	}
-	m.rejectsPath = cmp.Or(c.FlagText("rejects"), m.rejectsPath)
-	m.state = importState{Format: importFormat, File: path, Table: table, Scope: walk.Scope(c)}
 	if c.Flags.Changed("literal") {
 		m.warnings = append(m.warnings, "--literal is deprecated; say --no_escapes")
 	}
 	return m
 }
 
-// finish ends the result of an import that has read its whole file.
+// finish ends the result of an import that has read all its files.
 func (m *importer) finish(s render.Summary) error {
 	if m.state.Rejected > 0 {
 		m.c.Exit = cli.ExitFailed
 	}
 	if m.state.Written+m.state.Rejected+m.state.Expired == 0 {
-		m.warnings = append(m.warnings, "the file has no records")
+		text := "the file has no records"
+		if len(m.files) > 1 {
+			text = "the files have no records"
+		}
+		m.warnings = append(m.warnings, text)
 	}
 	return m.c.DoneWithWarnings(s, m.allWarnings())
-}
-
-func (m *importer) allWarnings() []string {
-	return slices.Concat(m.warnings, m.in.Warnings(), m.repeats.warnings(), m.causes)
-}
-
-// open opens the input and, with --resume, skips what is done.
-func (m *importer) open(path string) error {
-	options, err := readOptions(m.c, m.model)
-	if err != nil {
-		return err
-	}
-	format, err := fileFormat(m.c, "")
-	if err != nil {
-		return err
-	}
-	in := m.c.Session.Stdin
-	switch {
-	case path != cli.StdStream:
-		if m.file, err = os.Open(path); err != nil {
-			return cli.Usagef(err.Error())
-		}
-		in = m.file
-	case in == nil:
-		return cli.Usagef("standard input is the terminal or the script itself; give a file, or say: arion " + m.c.Verb + " - < FILE")
-	case m.c.Flags.Changed("resume"):
-		return cli.Usagef("an import from standard input cannot be resumed; import a file to resume")
-	}
-	if isFileAt(in, m.rejectsPath) { // each reject would be read and rejected again, until the disk is full
-		return cli.Usagef("the rejects would be appended to the input; name another file with --rejects")
-	}
-	if m.in, err = transfer.NewReader(format, in, options); err != nil {
-		return cli.Usagef(path + ": " + err.Error())
-	}
-	if resume := m.c.FlagText("resume"); resume != "" {
-		return m.skipDone(resume)
-	}
-	return nil
-}
-
-// isFileAt reports whether r reads the file at path, under whatever name it was opened.
-func isFileAt(r io.Reader, path string) bool {
-	f, _ := r.(*os.File)
-	opened, openErr := f.Stat() // fails for nil
-	named, nameErr := os.Stat(path)
-	return openErr == nil && nameErr == nil && os.SameFile(opened, named)
-}
-
-// skipDone reads over what an interrupted run has written.
-func (m *importer) skipDone(path string) error {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return cli.Usagef("--resume: " + err.Error())
-	}
-	var saved importState
-	if err := json.Unmarshal(b, &saved); err != nil || saved.Format < 1 || saved.Format > importFormat || saved.File != m.state.File {
-		return cli.Usagef("--resume: " + path + " does not belong to an import of " + m.state.File)
-	}
-	if saved.Table != m.state.Table {
-		return cli.Usagef("--resume: that import went into table " + cli.Quoted(saved.Table))
-	}
-	if err := walk.CheckScope(m.c, saved.Scope); err != nil {
-		return err
-	}
-	if m.path = path; saved.Format < importFormat {
-		m.warnings = append(m.warnings, "the resume file is of an earlier release, which counted records differently, so the whole file was imported again")
-		return nil
-	}
-	m.state = saved
-	m.bar.Done, m.bar.Resumed = saved.Records, saved.Records
-	for range saved.Records {
-		if _, err := m.in.Next(); err != nil && !errors.As(err, new(*transfer.Malformed)) {
-			return cli.Usagef("--resume: " + saved.File + " is shorter than it was")
-		}
-	}
-	return nil
-}
-
-func (m *importer) close() {
-	m.file.Close() // does nothing to a nil file
-	m.rejects.Close()
 }
 
 // run imports batches until the input ends. --max_errors is checked between batches, so the last
@@ -239,8 +176,8 @@ func (m *importer) run(ctx context.Context) error {
 			m.state = before // a resumed run reads the batch again, and counts it then
 			return err
 		}
-		if m.ended {
-			return nil
+		if more, err := m.advance(); !more {
+			return err
 		}
 		if most, _ := m.c.Flags.GetInt64("max_errors"); most > 0 && m.state.Rejected >= most {
 			return fmt.Errorf("%s rejected, see %s; --max_errors allows more", plural.Count(m.state.Rejected, "record"), m.rejectsPath)
@@ -269,7 +206,7 @@ func (m *importer) step(ctx context.Context) error {
 	return nil
 }
 
-// show updates the progress by the fraction of the file that has been read.
+// show updates the progress by the fraction of the files that has been read.
 func (m *importer) show(read int) {
 	m.bar.Add(int64(read), 0)
 	if m.file == nil {
@@ -277,7 +214,7 @@ func (m *importer) show(read int) {
 	}
 	info, err := m.file.Stat()
 	if at, seekErr := m.file.Seek(0, io.SeekCurrent); cmp.Or(err, seekErr) == nil && info.Size() > 0 {
-		m.bar.SetPart(min(0.99, float64(at)/float64(info.Size())))
+		m.bar.SetPart(min(0.99, (float64(m.state.FilesDone)+float64(at)/float64(info.Size()))/float64(len(m.files))))
 	}
 }
 
@@ -290,21 +227,22 @@ func (m *importer) read(size int) (batch *importBatch, read int, err error) {
 	for ; read < size && batch.bytes < importBatchBytes; read++ {
 		r, err := m.in.Next()
 		if noTTL {
-			r.Expires = time.Time{}
+			r.Expires, r.Hash = time.Time{}, nil
 		}
 		switch bad, malformed := errors.AsType[*transfer.Malformed](err); {
-		case errors.Is(err, io.EOF):
+		case errors.Is(err, io.EOF), errors.Is(err, transfer.ErrNoRows) && len(m.files) > 1: // an export may have empty parts
 			m.ended = true
 			return batch, read, nil
 		case malformed:
 			err = m.reject(bad, map[string]any{"text": bad.Text})
 		case err != nil:
-			m.unreadable, err = true, fmt.Errorf("%s: %w", m.state.File, err)
+			m.unreadable, err = true, fmt.Errorf("%s: %w", m.current(), err)
 		case hasExpired(r.Expires, now):
 			m.state.Expired++
 		default:
+			m.expiry.apply(&r)
 			batch.add(r, m.in.Line())
-			m.repeats.see(r, m.in.Line())
+			m.repeats.see(r, m.inCurrentFile, m.in.Line())
 		}
 		if err != nil {
 			return nil, 0, err

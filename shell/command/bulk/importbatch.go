@@ -77,16 +77,16 @@ func appendIdentity(dst []byte, r transfer.Record) []byte {
 // column. Its memory is fixed: a key is forgotten when another takes its slot, so the count is a lower
 // bound.
 type repeatCounter struct {
-	seed        maphash.Seed
-	hashes      []uint64
-	key         []byte
-	count, line int64  // line is that of the first repeat
-	first       string // and this describes its key
+	seed   maphash.Seed
+	hashes []uint64
+	key    []byte
+	count  int64
+	first  string // describes the first repeat
 }
 
 const repeatSlots = 1 << 20
 
-func (c *repeatCounter) see(r transfer.Record, line int64) {
+func (c *repeatCounter) see(r transfer.Record, inFile func(string) string, line int64) {
 	if c.hashes == nil {
 		c.seed, c.hashes = maphash.MakeSeed(), make([]uint64, repeatSlots)
 	}
@@ -95,7 +95,7 @@ func (c *repeatCounter) see(r transfer.Record, line int64) {
 	if slot := &c.hashes[hash%repeatSlots]; *slot != hash {
 		*slot = hash
 	} else if c.count++; c.count == 1 {
-		c.line, c.first = line, describeKey(r)
+		c.first = inFile(fmt.Sprintf("line %d: an earlier record also has %s", line, describeKey(r)))
 	}
 }
 
@@ -116,6 +116,5 @@ func (c *repeatCounter) warnings() []string {
 	if c.count == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("line %d: an earlier record also has %s, and is replaced; in all, that happened to at least %s",
-		c.line, c.first, plural.Count(c.count, "record"))}
+	return []string{fmt.Sprintf("%s, and is replaced; in all, that happened to at least %s", c.first, plural.Count(c.count, "record"))}
 }

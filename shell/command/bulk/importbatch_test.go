@@ -21,10 +21,10 @@ func TestWarningOfRepeatsNamesTheFirstKey(t *testing.T) {
 		`the digest 01ff`:                            {Bins: &client.BinRecord{Digest: []byte{1, 255}}},
 	} {
 		var c repeatCounter
-		c.see(r, 2)
+		c.see(r, strings.Clone, 2)
 		require.Empty(t, c.warnings())
-		c.see(r, 5)
-		c.see(r, 6)
+		c.see(r, strings.Clone, 5)
+		c.see(r, strings.Clone, 6)
 		require.Equal(t, []string{"line 5: an earlier record also has " + want + ", and is replaced; in all, that happened to at least 2 records"}, c.warnings())
 	}
 }

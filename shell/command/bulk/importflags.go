@@ -13,13 +13,14 @@ import (
 )
 
 func importFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, json, csv, tsv or binary; default: by the ending and the content of the file")
-	f.String("hash_key_column", "", "column or JSON field of the hash key; default hash_key")
+	f.StringP("format", "F", "", "jsonl, json, csv, tsv, binary, postgres, dynamodb, mongodb, xlsx, parquet or rdb; default: by the ending and the content of the file")
+	f.String("hash_key_column", "", "column, JSON field or path such as user.id of the hash key; default hash_key")
 	f.String("sort_key_column", "", "column of the sort key; default sort_key, empty when there is none")
 	valueColumnFlags(f)
 	f.Bool("spread", false, "make a record of each other column, with the column's name as sort key")
 	expiryColumnFlags(f)
 	sharedImportFlags(f)
+	f.Int("source_database", 0, "rdb: the database to import")
 	f.Bool("literal", false, "deprecated: --no_escapes")
 	f.Lookup("literal").Hidden = true
 }
@@ -43,8 +44,8 @@ func orderedImportFlags(f *pflag.FlagSet) {
 
 // keyColumnFlags are for the models with one key. The flag of the model records works there too.
 func keyColumnFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, json, csv or tsv; default: by the ending and the content of the file")
-	f.String("key_column", "", "column or JSON field of the key; default key")
+	f.StringP("format", "F", "", "jsonl, json, csv, tsv, postgres, dynamodb, mongodb, xlsx or parquet; default: by the ending and the content of the file")
+	f.String("key_column", "", "column, JSON field or path such as user.id of the key; default key")
 	f.String("hash_key_column", "", "the same as --key_column")
 	f.Lookup("hash_key_column").Hidden = true
 }
@@ -65,6 +66,11 @@ func expiryColumnFlags(f *pflag.FlagSet) {
 
 func sharedImportFlags(f *pflag.FlagSet) {
 	f.StringSlice("ignore_columns", nil, "columns to leave out")
+	f.StringSlice("column_names", nil, "names of the columns of a file without a header")
+	f.Bool("header", false, "the file has a header, even if it looks like data; --column_names then replace it")
+	f.String("null", "", "leave out the cells that have this text without quotes, such as NULL, or '' for PostgreSQL's CSV")
+	f.Bool("skip_empty", false, "leave out empty cells and empty strings")
+	f.String("sheet", "", "xlsx: the sheet to import; default: the first")
 	f.String("delimiter", "", "csv: what separates the cells, such as ';' or tab; default: detected")
 	f.String("encoding", "", "such as windows-1251 or shift_jis, or raw to keep the bytes; default: detected")
 	f.Bool("no_escapes", false, "csv: take cells as they stand; the default when columns are named")
@@ -80,7 +86,7 @@ func sharedImportFlags(f *pflag.FlagSet) {
 // readOptions returns what the flags say of the file. A flag that the verb lacks counts as not given.
 func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error) {
 	o = transfer.Options{
-		Model: model, FileName: c.Text(0), Encoding: c.FlagText("encoding"),
+		Model: model, Encoding: c.FlagText("encoding"), Header: c.FlagOn("header"), SkipEmpty: c.FlagOn("skip_empty"), Sheet: c.FlagText("sheet"),
 		Literal: c.FlagOn("no_escapes") || c.FlagOn("literal"), Escapes: c.FlagOn("escapes"),
 		HashKey: cmp.Or(c.FlagText("key_column"), c.FlagText("hash_key_column")), SortKey: c.FlagText("sort_key_column"), Value: c.FlagText("value_column"),
 		Spread: c.FlagOn("spread"), Document: c.FlagOn("document"),
@@ -89,6 +95,18 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	}
 	o.Ignore, _ = c.Flags.GetStringSlice("ignore_columns") // pflag has parsed it
 	o.Text, _ = c.Flags.GetStringSlice("text_columns")     // nil for a verb without the flag
+	if o.ColumnNames, _ = c.Flags.GetStringSlice("column_names"); c.Flags.Changed("column_names") && len(o.ColumnNames) == 0 {
+		return o, cli.Usagef("--column_names is empty: give it a value, or leave it out")
+	}
+	if c.Flags.Changed("null") {
+		o.Null = new(c.FlagText("null"))
+	}
+	if c.Flags.Changed("source_database") {
+		o.Database = new(c.FlagInt("source_database"))
+	}
+	if err := c.RefuseEmpty("sheet"); err != nil {
+		return o, err
+	}
 	if o.Delimiter, err = transfer.ParseDelimiter(c.FlagText("delimiter")); err != nil {
 		return o, cli.Usagef(err.Error())
 	}
@@ -106,4 +124,18 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 		}
 	}
 	return o, nil
+}
+
+// inputFormat returns the format that --format names, or "" if the file is to decide. To name JSON is to ask for
+// its values as they stand.
+func inputFormat(c *cli.Run, o *transfer.Options) (transfer.Format, error) {
+	if !c.Flags.Changed("format") {
+		return "", nil
+	}
+	f, err := transfer.ParseInputFormat(c.FlagText("format"))
+	if err != nil {
+		return "", cli.Usagef("--format: " + err.Error())
+	}
+	o.Plain = f == transfer.JSONL
+	return f, nil
 }

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -21,12 +22,12 @@ var previewColumns = map[setting.Model][]string{
 	setting.ModelBins:    {"line", "set", "key", "expires", "bins"},
 }
 
-// preview reads the whole file as an import would, but writes neither records nor rejects. It cannot
+// preview reads all files as an import would, but writes neither records nor rejects. It cannot
 // tell which records the server would refuse.
 func (m *importer) preview(ctx context.Context) error {
 	defer m.bar.End()
 	m.c.Columns(previewColumns[m.model]...)
-	for end := false; !end; {
+	for more := true; more; {
 		batch, read, err := m.read(m.batchSize())
 		if err != nil {
 			return err
@@ -38,8 +39,8 @@ func (m *importer) preview(ctx context.Context) error {
 		}
 		m.state.Written += int64(len(batch.records))
 		m.show(read)
-		if end = m.ended; ctx.Err() != nil {
-			return ctx.Err()
+		if more, err = m.advance(); err != nil || ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
 		}
 	}
 	m.bar.End()

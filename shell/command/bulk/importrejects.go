@@ -42,7 +42,7 @@ func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err 
 	m.bar.Add(0, 1)
 	dry := m.c.FlagOn("dry_run")
 	if len(m.causes) == 0 || dry && len(m.causes) < previewRecords {
-		m.causes = append(m.causes, "rejected "+bad.Error())
+		m.causes = append(m.causes, "rejected "+m.inCurrentFile(bad.Error()))
 	}
 	if dry {
 		return nil
@@ -52,7 +52,7 @@ func (m *importer) reject(bad *transfer.Malformed, members map[string]any) (err 
 			return fmt.Errorf("rejects: %w", err)
 		}
 	}
-	members["line"], members["error"] = bad.Line, bad.Error()
+	members["line"], members["error"] = bad.Line, m.inCurrentFile(bad.Error())
 	line, err := json.Marshal(members)
 	if err == nil {
 		_, err = m.rejects.Write(append(render.AppendSafeJSON(nil, line), '\n'))

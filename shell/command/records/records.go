@@ -5,6 +5,9 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
+
+	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/cli"
@@ -18,7 +21,7 @@ func RecordVerbs() []cli.Verb {
 			Use:     "set <hash_key> <sort_key> <value> [ttl_in_seconds]",
 			Short:   "write a record",
 			Example: "set user1 name Ada\nset user1 token hex:00FF 3600\nset user1 photo file:ada.jpg",
-			Min:     3, Max: 4, Flags: versionFlag, Run: runSet,
+			Min:     3, Max: 4, Flags: setFlags, Run: runSet,
 		}, {
 			Use:     "get <hash_key> <sort_key>",
 			Short:   "read a record",
@@ -48,9 +51,25 @@ func RecordVerbs() []cli.Verb {
 	}
 }
 
+func setFlags(f *pflag.FlagSet) {
+	versionFlag(f)
+	f.String("ttl", "", "the same as ttl_in_seconds, such as 3600, 12h or 7d")
+}
+
+// ttlOfSet reads the TTL from the last argument or from --ttl.
+func ttlOfSet(c *cli.Run) (time.Duration, error) {
+	switch {
+	case !c.Flags.Changed("ttl"):
+		return c.Ttl(3)
+	case len(c.Args) > 3:
+		return 0, cli.Usagef("give the TTL either as the last argument or with --ttl")
+	}
+	return cli.Seconds("--ttl", c.FlagText("ttl"))
+}
+
 func runSet(ctx context.Context, c *cli.Run) error {
 	var hashKey, sortKey, value []byte
-	ttl, err := c.Ttl(3)
+	ttl, err := ttlOfSet(c)
 	if err := cmp.Or(c.DecodeArgs(&hashKey, &sortKey, &value), err); err != nil {
 		return err
 	}

@@ -16,12 +16,8 @@ import (
 func scanFlags(f *pflag.FlagSet) {
 	f.String("from", "", "first sort key; with a hash key only")
 	f.String("to", "", "last sort key, part of the range; with a hash key only")
-	for _, part := range []struct{ prefix, what string }{{"", "sort key"}, {"hash_", "hash key"}, {"value_", "value"}} {
-		f.String(part.prefix+"prefix", "", part.what+" begins with it")
-		f.String(part.prefix+"suffix", "", part.what+" ends with it")
-		f.String(part.prefix+"contains", "", part.what+" has it anywhere")
-	}
-	f.String("value_equals", "", "value is it")
+	f.Bool("reverse", false, "highest sort key first, which is newest first for times; with a hash key only")
+	walk.NamedFilterFlags(f)
 	outputFlags(f)
 	f.BoolP("detailed", "d", false, "show partition and expiry of each record")
 	f.Bool("count", false, "only count the records")
@@ -36,6 +32,8 @@ func runScan(ctx context.Context, c *cli.Run) error {
 	to, toErr := c.FlagBytes("to")
 	switch err = cmp.Or(err, fromErr, toErr); {
 	case err != nil:
+	case len(c.Args) == 0 && c.FlagOn("reverse"):
+		err = cli.Usagef("--reverse needs a hash key; a table is not ordered as a whole")
 	case len(c.Args) == 0 && (from != nil || to != nil):
 		err = cli.Usagef("--from and --to need a hash key; a table is not ordered as a whole")
 	case len(c.Args) == 0:
@@ -43,6 +41,7 @@ func runScan(ctx context.Context, c *cli.Run) error {
 		err = cli.Usagef("a hash key and a filter on hash keys or partitions exclude each other")
 	default:
 		s.Within = &client.Range{Start: from, Stop: to, StopInclusive: to != nil, Filter: s.SortKeys}
+		s.Reverse = c.FlagOn("reverse")
 		s.HashKey, err = c.Bytes(0)
 	}
 	if err != nil {

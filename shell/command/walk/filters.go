@@ -3,6 +3,7 @@ package walk
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -57,11 +58,22 @@ func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind stri
 	return s, nil
 }
 
-// PegasusFilter reads --PART_filter_type and --PART_filter_pattern. For a verb that deletes, it
+// PegasusFilter reads --PART_filter_type and --PART_filter_pattern, or else as PegicFilter does. For a verb that deletes, it
 // refuses a filter that every record matches. That usually means that a script's variable or file
 // was empty, or that a flag was forgotten.
 func PegasusFilter(c *cli.Run, part string) (kind string, pattern []byte, err error) {
 	typeFlag, patternFlag := part+"_filter_type", part+"_filter_pattern"
+	switch kind, pattern, err = PegicFilter(c, part); {
+	case err != nil:
+		return "", nil, err
+	case kind == "":
+	case c.Flags.Changed(typeFlag) || c.Flags.Changed(patternFlag):
+		return "", nil, cli.Usagef("there are two filters on the " + strings.ReplaceAll(part, "_", " ") + "; leave out --" + typeFlag + " and --" + patternFlag)
+	case c.Deletes && len(pattern) == 0 && kind != "exact":
+		return "", nil, cli.Usagef("a filter is empty, which every record matches; to delete them all, give no filter")
+	default:
+		return kind, pattern, nil
+	}
 	kind = c.FlagText(typeFlag)
 	_, known := filterTypes[kind]
 	names := "anywhere, prefix and postfix"
@@ -114,7 +126,18 @@ func TableFilterFlags(f *pflag.FlagSet) {
 	f.StringP("sort_key_filter_type", "s", "", "anywhere, prefix or postfix")
 	f.StringP("sort_key_filter_pattern", "y", "", "pattern for the filter on sort keys")
 	ValueFlags(f)
+	NamedFilterFlags(f)
 	f.IntP("partition", "p", -1, "only this partition")
+}
+
+// NamedFilterFlags adds the filters that are named by what they do, such as --hash_prefix.
+func NamedFilterFlags(f *pflag.FlagSet) {
+	for _, part := range []struct{ prefix, what string }{{"", "sort key"}, {"hash_", "hash key"}, {"value_", "value"}} {
+		f.String(part.prefix+"prefix", "", part.what+" begins with it")
+		f.String(part.prefix+"suffix", "", part.what+" ends with it")
+		f.String(part.prefix+"contains", "", part.what+" has it anywhere")
+	}
+	f.String("value_equals", "", "value is it")
 }
 
 // ValueFlags are filters of the shell's own: the server knows none on values.

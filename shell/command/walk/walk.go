@@ -80,6 +80,7 @@ func ResumeFile(c *cli.Run, table string) string {
 // that filter for one that wipes the table.
 var ScopeFlags = []string{
 	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
+	"prefix", "suffix", "contains", "hash_prefix", "hash_suffix", "hash_contains", "value_prefix", "value_suffix", "value_contains", "value_equals",
 	"partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format", "stat_size",
 	"hash_key_column", "sort_key_column", "value_column", "spread", "escapes", "no_escapes",
 }
@@ -269,7 +270,7 @@ func (w *Walk) finished(i int) {
 // importScopeFlags are the further scopeFlags of imports: they decide what the records of a file are.
 var importScopeFlags = []string{
 	"key_column", "key_type", "set", "set_column", "text_columns", "decimal_comma", "document", "ignore_columns", "delimiter", "encoding", "literal",
-	"expires_column", "ttl_column", "ttl", "time_zone", "date_order",
+	"expires_column", "ttl_column", "ttl", "time_zone", "date_order", "column_names", "header", "null", "skip_empty", "sheet", "source_database",
 }
 
 // Scanners divides the table among at most split scanners, or returns one for the partition of

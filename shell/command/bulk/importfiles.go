@@ -1,0 +1,202 @@
+package bulk
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/walk"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// This file finds the files of an import, opens one after the other, and finds the place at which to resume.
+
+// rejectsEnding is added to the name of the first file, to make that of the rejects file.
+const rejectsEnding = ".rejects"
+
+// inputFiles returns the files that the arguments name. All must exist, so that a mistake in the last does not
+// show only after the others were imported.
+func inputFiles(args []string) (files []string, err error) {
+	if slices.Contains(args, cli.StdStream) {
+		if len(args) > 1 {
+			return nil, cli.Usagef("standard input cannot be imported together with files")
+		}
+		return args, nil
+	}
+	for _, arg := range args {
+		info, err := os.Stat(arg)
+		if err == nil && info.IsDir() {
+			return nil, cli.Usagef(arg + " is a directory; name its files, as in " + filepath.Join(arg, "*.json.gz"))
+		}
+		matches := []string{arg}
+		if err != nil { // the prompt does not expand patterns, nor does Windows
+			matches, _ = filepath.Glob(arg) // a malformed pattern matches nothing
+			matches = slices.DeleteFunc(matches, func(name string) bool { return strings.HasSuffix(name, rejectsEnding) })
+		}
+		if len(matches) == 0 {
+			return nil, cli.Usagef(fmt.Sprintf("open %s: %v", arg, errors.Unwrap(err)))
+		}
+		files = append(files, matches...)
+	}
+	return files, nil
+}
+
+// open opens the first file or, with --resume, the place at which an interrupted run has stopped.
+func (m *importer) open() (err error) {
+	if m.options, err = readOptions(m.c, m.model); err != nil {
+		return err
+	}
+	if m.format, err = inputFormat(m.c, &m.options); err != nil {
+		return err
+	}
+	if m.files, err = inputFiles(m.c.Texts(0)); err != nil {
+		return err
+	}
+	if m.rejectsPath = m.files[0] + rejectsEnding; m.files[0] == cli.StdStream {
+		m.path, m.rejectsPath = "", "stdin"+rejectsEnding
+	}
+	m.rejectsPath = cmp.Or(m.c.FlagText("rejects"), m.rejectsPath)
+	if resume := m.c.FlagText("resume"); resume != "" && m.files[0] != cli.StdStream {
+		return m.skipDone(resume)
+	}
+	return m.openCurrent()
+}
+
+func (m *importer) current() string { return m.files[m.state.FilesDone] }
+
+// inCurrentFile puts the name of the current file before a message, if there are several.
+func (m *importer) inCurrentFile(text string) string {
+	if len(m.files) == 1 {
+		return text
+	}
+	return m.current() + ": " + text
+}
+
+func (m *importer) openCurrent() (err error) {
+	path, in := m.current(), m.c.Session.Stdin
+	switch {
+	case path != cli.StdStream:
+		if m.file, err = os.Open(path); err != nil {
+			return cli.Usagef(err.Error())
+		}
+		in = m.file
+	case in == nil:
+		return cli.Usagef("standard input is the terminal or the script itself; give a file, or say: arion " + m.c.Verb + " - < FILE")
+	case m.c.Flags.Changed("resume"):
+		return cli.Usagef("an import from standard input cannot be resumed; import a file to resume")
+	}
+	if isFileAt(in, m.rejectsPath) { // each reject would be read and rejected again, until the disk is full
+		return cli.Usagef("the rejects would be appended to the input; name another file with --rejects")
+	}
+	m.options.FileName = path
+	reader, err := transfer.NewReader(m.format, in, m.options)
+	if err != nil {
+		return cli.Usagef(path + ": " + err.Error())
+	}
+	m.in, m.ended = reader, false
+	return nil
+}
+
+// isFileAt reports whether r reads the file at path, under whatever name it was opened.
+func isFileAt(r io.Reader, path string) bool {
+	f, _ := r.(*os.File)
+	opened, openErr := f.Stat() // fails for nil
+	named, nameErr := os.Stat(path)
+	return openErr == nil && nameErr == nil && os.SameFile(opened, named)
+}
+
+// advance opens the next file if the current one has ended, and reports whether there is more to read.
+func (m *importer) advance() (more bool, err error) {
+	if !m.ended || m.state.FilesDone == len(m.files)-1 {
+		return !m.ended, nil
+	}
+	m.keepWarnings()
+	m.closeCurrent()
+	m.state.FilesDone, m.state.Earlier = m.state.FilesDone+1, m.state.Records
+	m.state.Current = m.current()
+	if err := m.openCurrent(); err != nil {
+		return false, errors.New(err.Error()) // no usage error, which would promise that nothing was written
+	}
+	return true, nil
+}
+
+// maxFileWarnings bounds the warnings of an import of many files.
+const maxFileWarnings = 100
+
+// keepWarnings takes over the warnings of the current file. One that an earlier file has had is not repeated.
+func (m *importer) keepWarnings() {
+	if m.in == nil {
+		return
+	}
+	for _, text := range m.in.Warnings() {
+		known := slices.ContainsFunc(m.fileWarnings, func(kept string) bool { return kept == text || strings.HasSuffix(kept, ": "+text) })
+		switch {
+		case known:
+		case len(m.fileWarnings) < maxFileWarnings:
+			m.fileWarnings = append(m.fileWarnings, m.inCurrentFile(text))
+		case len(m.fileWarnings) == maxFileWarnings:
+			m.fileWarnings = append(m.fileWarnings, "further warnings are not shown")
+		}
+	}
+}
+
+func (m *importer) allWarnings() []string {
+	m.keepWarnings()
+	return slices.Concat(m.warnings, m.fileWarnings, m.expiry.warnings(), m.repeats.warnings(), m.causes)
+}
+
+// skipDone opens the file that an interrupted run was reading, and reads over what it has written.
+func (m *importer) skipDone(path string) error {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return cli.Usagef("--resume: " + err.Error())
+	}
+	var saved importState
+	if err := json.Unmarshal(b, &saved); err != nil || saved.Format < 1 || saved.Format > importFormat || saved.File != m.state.File {
+		return cli.Usagef("--resume: " + path + " does not belong to an import of " + m.state.File)
+	}
+	if saved.Table != m.state.Table {
+		return cli.Usagef("--resume: that import went into table " + cli.Quoted(saved.Table))
+	}
+	if err := walk.CheckScope(m.c, saved.Scope); err != nil {
+		return err
+	}
+	if n := saved.FilesDone; n != 0 && (n < 0 || n >= len(m.files) || m.files[n] != saved.Current) {
+		return cli.Usagef("--resume: the pattern matches other files than it did; the import had reached " + saved.Current)
+	}
+	if m.path = path; saved.Format < importFormat {
+		m.warnings = append(m.warnings, "the resume file is of an earlier release, which counted records differently, so the whole file was imported again")
+		return m.openCurrent()
+	}
+	m.state = saved
+	m.bar.Done, m.bar.Resumed = saved.Records, saved.Records
+	if err := m.openCurrent(); err != nil {
+		return err
+	}
+	for range saved.Records - saved.Earlier {
+		if _, err := m.in.Next(); err != nil && !errors.As(err, new(*transfer.Malformed)) {
+			return cli.Usagef("--resume: " + m.current() + " is shorter than it was")
+		}
+	}
+	return nil
+}
+
+func (m *importer) closeCurrent() {
+	if temporary, ok := m.in.(io.Closer); ok {
+		temporary.Close()
+	}
+	m.file.Close() // does nothing to a nil file
+	m.in, m.file = nil, nil
+}
+
+func (m *importer) close() {
+	m.closeCurrent()
+	m.rejects.Close()
+}

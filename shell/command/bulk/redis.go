@@ -1,0 +1,249 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// RedisVerbs bring data from Redis.
+func RedisVerbs() []cli.Verb {
+	return []cli.Verb{{
+		Use: "copy_redis <address>", Short: "copy the strings and hashes of a running Redis, Valkey or Kvrocks into the table, and verify them",
+		Example: "copy_redis 10.0.0.5:6379\ncopy_redis 10.0.0.5:6379 --match 'session:*' --rate 20000 --cursor_file /tmp/redis.cursor",
+		Min:     1, Max: 1, Flags: copyRedisFlags, Run: runCopyRedis, Changes: true, Model: cli.ModelRecords, Related: []string{"import", "copy_data"},
+	}}
+}
+
+func copyRedisFlags(f *pflag.FlagSet) {
+	f.Int("source_database", 0, "the database to copy")
+	f.String("match", "", "only the keys that match this pattern of SCAN, such as 'user:*'")
+	f.Bool("compare_only", false, "compare the table with the source, and write nothing")
+	f.Float64("rate", 0, "maximum records per second to read from the source; 0 = no limit")
+	f.String("cursor_file", "", "file that records the progress; if it exists, the copy resumes from it")
+	f.String("source_user", "", "user of the source; default: its default user")
+	f.String("source_password_file", "", "file with the password for the source")
+	f.Bool("source_tls", false, "connect with TLS, and trust the system's certificates")
+	f.String("source_ca", "", "connect with TLS, and trust the certificates in this file")
+	f.String("source_tls_name", "", "name in the certificates of the source; default: the host of each server")
+	f.String("source_cert", "", "file with a client certificate for the source")
+	f.String("source_key", "", "file with the key of that certificate; default: the same file")
+}
+
+// runCopyRedis copies the keys of each server of the source, and then reads them all again to compare them with the
+// table. Keys that are left or differ do not stop it, but make it fail at the end.
+func runCopyRedis(ctx context.Context, c *cli.Run) error {
+	r := &redisCopy{Run: c, pace: c.Pace()}
+	settings, err := r.prepare(ctx)
+	if err != nil {
+		return err
+	}
+	copies := !c.FlagOn("compare_only") && !r.cursor.Copied
+	if copies || c.FlagOn("dry_run") {
+		if allowed, err := c.Proceed(r.plan(copies)); !allowed {
+			return err
+		}
+	}
+	hashes := newHashExpiries(c, r.table, &settings)
+	defer hashes.close()
+	r.write = hashes.around(func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
+		return writeRows(ctx, c, r.table, batch)
+	})
+	if copies {
+		err = r.copyAll(ctx)
+	}
+	if err == nil {
+		err = r.compareAll(ctx)
+	}
+	r.warnings = slices.Concat(r.warnings, hashes.warnings(), r.expiry.warnings())
+	if err == nil {
+		err = r.conclude()
+	}
+	if err == nil {
+		return c.DoneWithWarnings(r.summary(), r.warnings)
+	}
+	c.PrintWarnings(r.warnings)
+	return cmp.Or(ctx.Err(), err)
+}
+
+// prepare reads the flags and the cursor file, checks both ends, and returns the settings of the table.
+func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err error) {
+	if r.Session.Allow != nil {
+		return settings, cli.Usagef("copy_redis connects to other servers and reads files, which are out of reach here")
+	}
+	if r.source, err = redisSource(r.Run); err != nil {
+		return settings, err
+	}
+	if r.table, _, err = r.Session.ExistingTable(ctx); err != nil {
+		return settings, err
+	}
+	if err := r.WrongModel(cli.ModelRecords, r.Session.ModelOf(ctx, r.table.Name()), cli.ExitFailed); err != nil {
+		return settings, err
+	}
+	if settings = optionalSettings(ctx, r.Run, r.table); settings.DefaultTTL > 0 && !r.FlagOn("compare_only") {
+		return settings, &cli.Refusal{Code: "DEFAULT_TTL", What: r.Verb + ": table " + cli.Quoted(r.table.Name()) + " has a default_ttl",
+			Cause: "the permanent keys would expire", Try: "envs del default_ttl, and set it again after the copy"}
+	}
+	if err := r.loadCursor(); err != nil {
+		return settings, err
+	}
+	if err := r.survey(ctx); err != nil {
+		return settings, cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "NO_SOURCE", Exit: cli.ExitFailed,
+			What: r.Verb + ": " + r.source.Address + " cannot be read", Cause: err.Error(), Try: adviceOnSource(&r.source, err)})
+	}
+	r.replaces, err = r.hasRecords(ctx)
+	return settings, err
+}
+
+func adviceOnSource(source *transfer.RedisSource, err error) string {
+	switch text := err.Error(); {
+	case strings.Contains(text, "NOAUTH") || strings.Contains(text, "WRONGPASS"):
+		return "--source_password_file and --source_user log in"
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return "--source_ca names the certificates to trust, and --source_tls_name the name in those of the source"
+	case source.TLS == nil && !strings.HasPrefix(text, "dial"):
+		return "if the source needs TLS, give --source_tls or --source_ca; help copy_redis"
+	}
+	return "help copy_redis"
+}
+
+// survey finds the servers of the source, and how many keys they have.
+func (r *redisCopy) survey(ctx context.Context) (err error) {
+	if r.servers, err = r.source.Servers(ctx); err != nil {
+		return err
+	}
+	keys := map[int]int64{}
+	for _, address := range r.servers {
+		server, err := r.source.Open(ctx, address)
+		if err != nil {
+			return fmt.Errorf("%s: %w", address, err)
+		}
+		for database, n := range server.Keys() {
+			keys[database] += n
+		}
+		server.Close()
+	}
+	r.keys = keys[r.source.Database]
+	for _, database := range slices.Sorted(maps.Keys(keys)) {
+		if keys[database] > 0 && database != r.source.Database && !r.Flags.Changed("source_database") {
+			r.warnings = append(r.warnings, fmt.Sprintf("database %d has %s; --source_database %[1]d copies it", database, plural.Count(keys[database], "key")))
+		}
+	}
+	return nil
+}
+
+func (r *redisCopy) plan(copies bool) cli.Plan {
+	what := fmt.Sprintf("database %d of %s", r.source.Database, r.source.Address)
+	p := cli.Plan{Act: "compare " + what + " with table " + cli.Quoted(r.table.Name()), Radius: plural.Count(len(r.servers), "server")}
+	if r.keys > 0 {
+		p.Radius += " with " + plural.Count(r.keys, "key") + " in all"
+	}
+	if copies {
+		p.Act = "copy " + what + " into table " + cli.Quoted(r.table.Name())
+	}
+	if copies && r.replaces && len(r.cursor.Servers) == 0 {
+		p.Object, p.Removes = r.table.Name(), "the table is not empty: each key of the source replaces all records under that hash key"
+		r.warnings = append(r.warnings, p.Removes)
+	}
+	return p
+}
+
+// conclude returns the error of a copy that has run to its end but has not brought everything.
+func (r *redisCopy) conclude() error {
+	verified := fmt.Sprintf("%s: %s verified", r.Verb, plural.Count(r.equal, "key"))
+	if r.different.Total() > 0 {
+		try := "stop the writers of the source and repeat the command, which copies it again"
+		if r.cursor.Verified || r.FlagOn("compare_only") {
+			try = "if no client writes the table yet, copy again without --compare_only and with a new --cursor_file"
+		} else if r.cursor.Copied, r.cursor.Servers = false, nil; r.saveCursor() != nil {
+			try += "; delete the cursor file first"
+		}
+		return &cli.Refusal{Code: "COPY_DIFFERS", Exit: cli.ExitFailed, Try: try,
+			What: fmt.Sprintf("%s, but %d not", verified, r.different.Total()), Cause: r.different.String()}
+	}
+	if r.cursor.Verified = r.cursor.Copied; !r.FlagOn("compare_only") {
+		if err := r.saveCursor(); err != nil {
+			return err
+		}
+	}
+	if r.left.Total() > 0 {
+		return &cli.Refusal{Code: "COPY_INCOMPLETE", Exit: cli.ExitFailed, What: fmt.Sprintf("%s, but %d left in the source", verified, r.left.Total()),
+			Cause: r.left.String(), Try: "Arion has only strings and hashes; move the other keys elsewhere, or choose keys with --match"}
+	}
+	return nil
+}
+
+func (r *redisCopy) summary() render.Summary {
+	return render.Summary{
+		Text:   fmt.Sprintf("%s copied to %s, %s verified", plural.Count(r.written, "record"), cli.Quoted(r.table.Name()), plural.Count(r.equal, "key")),
+		Fields: []render.Field{{Name: "copied", Value: r.written}, {Name: "verified", Value: r.equal}},
+	}
+}
+
+// redisSource reads the flags that describe the source. The password comes from a file, which keeps it out of the
+// history and the process list.
+func redisSource(c *cli.Run) (s transfer.RedisSource, err error) {
+	if err := c.RefuseEmpty("match", "cursor_file", "source_user", "source_password_file", "source_ca", "source_cert", "source_key"); err != nil {
+		return s, err
+	}
+	s = transfer.RedisSource{Address: c.Text(0), User: c.FlagText("source_user"), Database: c.FlagInt("source_database"), Match: c.FlagText("match"), Timeout: c.Session.Timeout}
+	if _, _, err := net.SplitHostPort(s.Address); err != nil || strings.ContainsAny(s.Address, "/@") {
+		return s, cli.Usagef("give the source as HOST:PORT, such as 10.0.0.5:6379; its password, database and TLS have flags of their own")
+	}
+	if path := c.FlagText("source_password_file"); path != "" {
+		password, err := os.ReadFile(path)
+		if err != nil {
+			return s, cli.Usagef("--source_password_file: " + err.Error())
+		}
+		s.Password = strings.TrimRight(strings.TrimPrefix(string(password), "\ufeff"), "\r\n")
+	}
+	if s.User != "" && s.Password == "" {
+		return s, cli.Usagef("--source_user needs a password in --source_password_file")
+	}
+	if s.TLS, err = redisTLS(c); err != nil {
+		return s, cli.Usagef(err.Error())
+	}
+	return s, nil
+}
+
+// redisTLS returns nil if no flag asks for TLS.
+func redisTLS(c *cli.Run) (*tls.Config, error) {
+	authority, name, cert, key := c.FlagText("source_ca"), c.FlagText("source_tls_name"), c.FlagText("source_cert"), c.FlagText("source_key")
+	if authority+name+cert+key == "" && !c.FlagOn("source_tls") {
+		return nil, nil
+	}
+	config := &tls.Config{ServerName: name}
+	if authority != "" {
+		pem, err := os.ReadFile(authority)
+		if err != nil {
+			return nil, fmt.Errorf("--source_ca: %w", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s has no certificate in PEM form", authority)
+		}
+	}
+	if cert+key != "" {
+		pair, err := tls.LoadX509KeyPair(cert, cmp.Or(key, cert))
+		if err != nil {
+			return nil, fmt.Errorf("--source_cert and --source_key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}

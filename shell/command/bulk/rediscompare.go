@@ -1,0 +1,189 @@
+package bulk
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+// The comparison reads every key of the source again, and the records under that hash key. They must have the same
+// fields, values and expiry times.
+
+// expiryMargin allows for rounding to seconds, and for the time that the reply with a TTL has taken. A record that
+// expires within it may be missing on either side.
+const expiryMargin = 5 * time.Second
+
+// The ways in which a key can differ.
+const (
+	missingKey  = "missing"
+	otherFields = "with other fields"
+	otherValue  = "with another value"
+	otherExpiry = "with another expiry"
+)
+
+func (r *redisCopy) compareAll(ctx context.Context) error {
+	r.startProgress("keys compared", 0)
+	defer r.bar.End()
+	for _, address := range r.servers {
+		if err := r.scanServer(ctx, address, map[string]string{}, r.compareKeys, func(int) error { return nil }); err != nil {
+			return err
+		}
+	}
+	if r.source.Match != "" {
+		return nil
+	}
+	return r.warnOfSurplus(ctx)
+}
+
+func (r *redisCopy) compareKeys(ctx context.Context, server *transfer.RedisServer, keys []transfer.RedisKey) error {
+	differences, records := make([]string, len(keys)), 0
+	group, failed := errgroup.WithContext(ctx)
+	group.SetLimit(keysAtOnce)
+	for i := range keys {
+		k := &keys[i]
+		if len(k.Name) > longestKey {
+			k.Fault = errors.New("its name is too long")
+		}
+		if records += len(k.Records); k.IsCopied() && k.Fault == nil && k.IsWhole() {
+			group.Go(func() (err error) {
+				differences[i], err = r.compareSmall(failed, k)
+				return err
+			})
+		}
+	}
+	err := group.Wait()
+	for i := 0; i < len(keys) && err == nil; i++ {
+		k := &keys[i]
+		if k.Fault == nil && !k.IsWhole() {
+			differences[i], err = r.compareLarge(ctx, server, k)
+		}
+		switch {
+		case !k.IsCopied():
+			r.left.Add(k.Type, k.Name)
+		case k.Fault != nil:
+			r.partial += int64(min(1, len(k.Records)))
+			r.left.Add(k.Fault.Error(), k.Name)
+		case differences[i] != "":
+			r.different.Add(differences[i], k.Name)
+		default:
+			r.equal++
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return r.keepPace(ctx, records)
+}
+
+func (r *redisCopy) scanKey(k *transfer.RedisKey) *client.Scanner {
+	return r.table.Scan(k.Name, client.Range{}, client.ScanOptions{Expiry: true, NoPrefetch: true})
+}
+
+// compareSmall returns how the table differs from a key that was read whole, or "".
+func (r *redisCopy) compareSmall(ctx context.Context, k *transfer.RedisKey) (string, error) {
+	if len(k.Name) == 0 { // it cannot be scanned
+		return r.compareNameless(ctx, k)
+	}
+	var rows []client.Row
+	err := r.eachPage(ctx, r.scanKey(k), func(page []client.Row) (bool, error) {
+		rows = append(rows, page...)
+		return len(rows) <= 2*len(k.Records), nil // more are a difference anyway
+	})
+	return differenceOf(k.Records, rows), err
+}
+
+func (r *redisCopy) compareNameless(ctx context.Context, k *transfer.RedisKey) (string, error) {
+	found, err := r.table.GetRecord(ctx, nil, nil)
+	if errors.Is(err, client.ErrNotFound) {
+		return differenceOf(k.Records, nil), nil
+	}
+	return differenceOf(k.Records, []client.Row{{Value: found.Value, Expires: found.Expires}}), err
+}
+
+// compareLarge is compareSmall for a hash of any size. It asks the source for each page of the table's fields. If it
+// has them all, and no more than that, they are the same.
+func (r *redisCopy) compareLarge(ctx context.Context, server *transfer.RedisServer, k *transfer.RedisKey) (difference string, err error) {
+	var have, want int64
+	err = r.eachPage(ctx, r.scanKey(k), func(rows []client.Row) (bool, error) {
+		var names [][]byte
+		for _, row := range rows {
+			names = append(names, row.SortKey)
+		}
+		records, count, err := server.Fields(*k, names)
+		if err != nil {
+			return false, r.sourceError(r.source.Address, err)
+		}
+		have, want, difference = have+int64(len(rows)), count, differenceOf(records, rows)
+		return difference == "", r.keepPace(ctx, len(rows))
+	})
+	switch {
+	case difference != "" || expiresSoon(k.Expires):
+	case have == 0:
+		difference = missingKey
+	case have != want:
+		difference = otherFields
+	}
+	return difference, err
+}
+
+func expiresSoon(t time.Time) bool { return !t.IsZero() && time.Until(t) < expiryMargin }
+
+// differenceOf compares the records of one key with the rows of the table.
+func differenceOf(records []transfer.Record, rows []client.Row) string {
+	have := make(map[string]*client.Row, len(rows))
+	for i := range rows {
+		have[string(rows[i].SortKey)] = &rows[i]
+	}
+	for _, want := range records {
+		if want.Expires.After(latestExpiry) {
+			want.Expires = time.Time{}
+		}
+		switch got := have[string(want.SortKey)]; {
+		case got == nil && expiresSoon(want.Expires):
+		case len(rows) == 0:
+			return missingKey
+		case got == nil:
+			return otherFields
+		case !bytes.Equal(got.Value, want.Value):
+			return otherValue
+		case got.Expires.Sub(want.Expires).Abs() > expiryMargin:
+			return otherExpiry
+		}
+	}
+	for _, want := range records {
+		delete(have, string(want.SortKey))
+	}
+	for _, row := range have {
+		if !expiresSoon(row.Expires) {
+			return otherFields
+		}
+	}
+	return ""
+}
+
+// warnOfSurplus counts the hash keys of the table. Any beyond those of the source were deleted there since an earlier
+// copy, or come from elsewhere.
+func (r *redisCopy) warnOfSurplus(ctx context.Context) error {
+	var last []byte
+	surplus := -r.equal - r.partial - (r.different.Total() - r.different.Counts[missingKey])
+	err := r.eachTablePage(ctx, func(rows []client.Row) (bool, error) {
+		for _, row := range rows {
+			if !bytes.Equal(row.HashKey, last) {
+				surplus, last = surplus+1, row.HashKey
+			}
+		}
+		return true, nil
+	})
+	if surplus > 0 {
+		r.warnings = append(r.warnings, fmt.Sprintf("the table has at least %s that the source lacks; a copy deletes none", plural.Count(surplus, "key")))
+	}
+	return err
+}

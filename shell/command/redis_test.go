@@ -1,0 +1,120 @@
+package command
+
+import (
+	"fmt"
+	"net"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/fakekv"
+	"github.com/arionkv/arion/test/ports"
+)
+
+// startRedis runs the redis-server or valkey-server on PATH, whose password is "secret". It returns its address and a
+// function that runs a command.
+func startRedis(t *testing.T) (address string, do func(command string, args ...any)) {
+	program, err := exec.LookPath("redis-server")
+	if err != nil {
+		if program, err = exec.LookPath("valkey-server"); err != nil {
+			t.Skip("neither redis-server nor valkey-server is on PATH")
+		}
+	}
+	address = ports.Address(t)
+	_, port, err := net.SplitHostPort(address)
+	require.NoError(t, err)
+	server := exec.CommandContext(t.Context(), program, "--bind", "127.0.0.1", "--port", port, "--save", "", "--dir", t.TempDir(), "--requirepass", "secret")
+	require.NoError(t, server.Start())
+	t.Cleanup(func() { _ = server.Wait() }) // the end of the context has killed it
+	var conn redis.Conn
+	require.Eventually(t, func() bool {
+		conn, err = redis.Dial("tcp", address, redis.DialPassword("secret"))
+		return err == nil
+	}, time.Minute, 5*time.Millisecond)
+	t.Cleanup(func() { _ = conn.Close() })
+	return address, func(command string, args ...any) {
+		_, err := conn.Do(command, args...)
+		require.NoError(t, err)
+	}
+}
+
+func TestCopyOfRedis(t *testing.T) {
+	address, do := startRedis(t)
+	s := newShell(t)
+	s.write("password", "secret\n")
+	run := "copy_redis " + address + " --source_password_file password"
+	do("SET", "text", "\xff\x00", "EX", 3600)
+	do("SET", "empty", "")
+	do("HSET", "small", "a", 1, "b", "")
+	do("EXPIRE", "small", 7200)
+	large := redis.Args{"large"}
+	for i := range 1500 {
+		large = large.Add(i, i)
+	}
+	do("HSET", large...)
+
+	require.Contains(t, s.ends(ExitFailed, "copy_redis "+address), "--source_password_file")
+	require.Contains(t, s.ok(run+" --dry-run"), "1 server with 4 keys")
+	require.Contains(t, s.ends(ExitFailed, run+" --compare_only"), "0 keys verified, but 4 not")
+	require.Zero(t, s.kv.Len("temp"))
+
+	result := s.object(run + " --cursor_file cursor")
+	require.Equal(t, []any{1504.0, 4.0}, []any{result["copied"], result["verified"]})
+	require.Contains(t, fmt.Sprint(result["warnings"]), "the expiry of a hash became the TTL of each of its records")
+	require.Equal(t, `"\xFF\x00"`, s.ok("get text ''"))
+	require.InDelta(t, 3600, s.object("ttl text ''")["ttl_seconds"], 600)
+	require.InDelta(t, 7200, s.object("ttl small b")["ttl_seconds"], 600)
+
+	do("SET", "empty", "full")
+	do("PERSIST", "text")
+	do("HDEL", "small", "a")
+	do("HSET", "large", "new", 1)
+	out := s.ends(ExitFailed, run+" --cursor_file cursor") // after a verified copy it only compares
+	for _, want := range []string{`with another value: 1 ("empty")`, `with another expiry: 1 ("text")`, "with other fields: 2"} {
+		require.Contains(t, out, want)
+	}
+	require.Equal(t, `""`, s.ok("get empty ''"))
+
+	do("DEL", "text")
+	do("RPUSH", "queue", 1)
+	do("SELECT", 2)
+	do("SET", "elsewhere", 1)
+	out = s.ends(ExitFailed, run)
+	for _, want := range []string{"3 keys verified, but 1 left", `list: 1 ("queue")`, "the table is not empty", "at least 1 key that the source lacks", "database 2 has 1 key"} {
+		require.Contains(t, out, want)
+	}
+	require.Equal(t, "b", s.cells("sort_key", "scan small"))
+
+	s.ok(run + " --source_database 2 --match 'else*' --table other")
+	require.Equal(t, 1, s.kv.Len("other"))
+	s.ok("envs set default_ttl 60")
+	require.Contains(t, s.ends(ExitRefused, run), "the permanent keys would expire")
+}
+
+func TestCopyOfRedisResumes(t *testing.T) {
+	address, do := startRedis(t)
+	s := newShell(t)
+	s.write("password", "secret")
+	run := "copy_redis " + address + " --source_password_file password --cursor_file cursor"
+	const keys = 2000
+	var pairs redis.Args
+	for i := range keys {
+		pairs = pairs.Add(i, strings.Repeat("v", i%7))
+	}
+	do("MSET", pairs...)
+
+	full := s.refuse("PUT", "ERR_DISK_INSUFFICIENT")
+	s.kv.Script(fakekv.Match{RPC: "PUT"}, keys*3/4, fakekv.Action{})
+	s.ends(ExitBusy, run)
+	full.Remove()
+	require.Contains(t, s.ends(ExitUsage, run+" --table other"), "the cursor of another copy")
+
+	result := s.object(run)
+	require.EqualValues(t, keys, result["verified"])
+	require.Less(t, result["copied"], 0.6*keys)
+	require.Nil(t, result["warnings"])
+}
