@@ -240,6 +240,7 @@ func (r *proposer) propose() {
 		}
 		f := r.flight()
 		var late []write
+		r.queue.ahead.Store(int64(r.oldestFlight()))
 		f.writes, late = r.queue.take(f.writes, r.p.o.entryOps, maxBytes)
 		for _, w := range late {
 			r.p.refuse(w.done, overload.ErrLate)
@@ -361,6 +362,18 @@ func (r *proposer) inWindow() (n int) {
 		}
 	}
 	return n
+}
+
+// oldestFlight returns for how long the oldest entry of the present term has been in flight, or 0.
+func (r *proposer) oldestFlight() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, f := range r.flights {
+		if !f.former {
+			return time.Since(f.proposed)
+		}
+	}
+	return 0
 }
 
 // flight returns an empty flight, a reused one if possible.

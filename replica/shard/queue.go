@@ -3,6 +3,7 @@ package shard
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/internal/overload"
@@ -39,6 +40,9 @@ type queue struct {
 	maxStall time.Duration
 	now      func() time.Time
 	wake     chan struct{} // something to propose, or closed
+	// ahead is for how long the oldest entry had been in flight when writes were last taken, in ns. The next
+	// entry will take as long, so a write needs that much time left when it leaves the queue.
+	ahead atomic.Int64
 
 	mu      sync.Mutex
 	refusal error // why it is closed; nil = open
@@ -69,7 +73,7 @@ func (q *queue) put(w write) error {
 	err := q.refusal
 	switch {
 	case err != nil:
-	case q.writes.Len() >= q.maxOps || !q.writes.Admits(w.ticket, now):
+	case q.writes.Len() >= q.maxOps || !q.writes.Admits(q.terms(&w), now):
 		err = errBusy
 	case q.writes.Stalled(now) >= q.maxStall && !w.ticket.Vital:
 		err = errSlow
@@ -82,6 +86,15 @@ func (q *queue) put(w write) error {
 		q.signal()
 	}
 	return err
+}
+
+// terms returns the ticket of a write, with the deadline by which it has to be proposed.
+func (q *queue) terms(w *write) overload.Ticket {
+	t := w.ticket
+	if !t.Deadline.IsZero() {
+		t.Deadline = t.Deadline.Add(-time.Duration(q.ahead.Load()))
+	}
+	return t
 }
 
 // want makes the nth write wake the proposer and returns how many there are.
@@ -118,7 +131,7 @@ func (q *queue) take(dst []write, maxOps, maxBytes int) (taken, late []write) {
 	defer q.mu.Unlock()
 	for n, bytes := 0, 0; q.writes.Len() > 0 && n < maxOps; {
 		w, since := q.writes.Peek()
-		if w.ticket.Late(since, now) {
+		if q.terms(w).Late(since, now) {
 			late = append(late, q.writes.Pop(now))
 			continue
 		}

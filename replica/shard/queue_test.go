@@ -40,6 +40,19 @@ func TestQueueHandsOutNoWriteWhoseCallerHasLeft(t *testing.T) {
 	require.Equal(t, []write{hasty, hasty}, late)
 }
 
+func TestQueueLeavesTimeForTheLog(t *testing.T) {
+	q, now := newQueue(10, time.Second), time.Now()
+	q.now = func() time.Time { return now }
+	q.open()
+	w := write{kind: command.KindWrites, ticket: overload.Ticket{Deadline: now.Add(time.Second)}}
+	require.NoError(t, q.put(w))
+	q.ahead.Store(int64(time.Second))
+	require.Equal(t, errBusy, q.put(w))
+	taken, late := q.take(nil, 10, 1<<20)
+	require.Empty(t, taken)
+	require.Len(t, late, 1)
+}
+
 // See movesClock.
 func TestDuplicateEndsItsEntry(t *testing.T) {
 	for sender, want := range map[kv.Sender]int{kv.SenderRecords: 2, kv.SenderBins: 2, kv.SenderPegasus: 3} {
