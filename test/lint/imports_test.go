@@ -135,6 +135,15 @@ var rules = []rule{
 		except: []string{"auth/kerberos", "test/kdc"}, forbids: []string{"github.com/jcmturner"}, tests: true,
 		instead: "use auth/kerberos, and test/kdc in tests",
 	}, {
+		except: []string{"shell/transfer/xlsx"}, forbids: []string{"github.com/xuri"}, tests: true,
+		instead: "use shell/transfer/xlsx, which checks a workbook first",
+	}, {
+		except: []string{"shell/transfer/parquet"}, forbids: []string{"github.com/parquet-go"}, tests: true,
+		instead: "use shell/transfer/parquet, which bounds what a file may allocate",
+	}, {
+		except: []string{"cmd/arion"}, forbids: []string{"shell/transfer/xlsx", "shell/transfer/parquet"},
+		instead: "cmd/arion registers these readers, so that nothing else compiles their libraries",
+	}, {
 		except: []string{"config"}, forbids: []string{"github.com/spf13/viper"}, tests: true,
 		instead: "take a config section; viper stays inside config.Load",
 	}, {
