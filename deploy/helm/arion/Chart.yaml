@@ -3,5 +3,5 @@ name: arion
 description: A replicated hash-key/sort-key store
 home: https://github.com/arionkv/arion
 type: application
-version: 0.3.2
-appVersion: 0.3.2
+version: 0.4.0
+appVersion: 0.4.0
