@@ -62,6 +62,9 @@ func (s *site) checkFixture(want expected) {
 		require.Equal(s.t, lines, got[part], part)
 	}
 	s.checkDisks()
+	if want.HasLarge {
+		s.checkLargeRecord(c)
+	}
 	s.checkClientFiles(c, want)
 	s.checkRestores(c, want)
 	s.checkCacheRestores(want)

@@ -43,6 +43,7 @@ type expected struct {
 	Backup   string   // its id
 	Archived string   // a moment after the last write that the archive had reached
 	Token    string   // of the user ada
+	HasLarge bool     // a record of model bins above 1 MB
 }
 
 // TestWriteFixtures is the tool behind scripts/make-fixture.sh.
@@ -84,6 +85,7 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	s.writeClientFiles(len(want.AtBackup["users"]))
 
 	want.Changed = s.writeRound(c, 2)
+	want.HasLarge = s.writeLargeRecord(c)
 	s.leaveWorkOpen(c)
 	want.AtEnd = s.settled(c)
 	want.Archived = time.Now().Add(time.Second).UTC().Format(time.RFC3339)
