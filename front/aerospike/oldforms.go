@@ -3,8 +3,11 @@ package aerospike
 import (
 	"encoding/binary"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/bins/row"
 )
 
 // Aerospike 8.1 still serves forms that only older clients send. They are translated here, so that the log and
@@ -70,4 +73,18 @@ func readsOfBinList(list []byte) (reads []bins.Op, code uint8) {
 		reads = append(reads, bins.Op{Code: bins.OpRead, Name: name})
 	}
 	return reads, aerospike.OK
+}
+
+// setToExpect returns the set that a read requires of a record. Older clients leave it out of the rows of a
+// batch, which then finds the record in any set that the caller may read.
+func (c *command) setToExpect(r *kv.Record) []byte {
+	if len(c.set) > 0 {
+		return c.set
+	}
+	stored, _ := row.Decode(r.Value) // the read reports a damaged one
+	s, namespace := c.session, c.request.Fields.Get(aerospike.FieldNamespace)
+	if len(stored.Set) == 0 || s.front.o.Gate.AllowsSet(s.who, acl.Read, string(namespace), stored.Set) != nil {
+		return nil
+	}
+	return stored.Set
 }

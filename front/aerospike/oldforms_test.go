@@ -83,6 +83,17 @@ func TestAnOlderBatchRowDoesNotCountItsNamespace(t *testing.T) {
 	require.Equal(t, []int{5}, c.numbers(request{}.flags(aerospike.Info1Batch, 0, 0, 0).with(aerospike.FieldBatch, string(row))))
 }
 
+func TestAReadNeedNotNameTheSet(t *testing.T) {
+	s, c := alone(t)
+	c.expect(aerospike.OK, add("other", 1, 5))
+	read := get("other", 1).with(aerospike.FieldSet, "")
+	require.Equal(t, []int{5}, c.numbers(batch(read)))
+	c.expect(aerospike.Parameter, read.with(aerospike.FieldSet, "s"))
+	ada := s.dial("ada") // may read the set s only
+	ada.expect(aerospike.RoleViolation, read)
+	ada.expect(aerospike.Parameter, read.with(aerospike.FieldSet, "s"))
+}
+
 func FuzzUpdateCollectionOp(f *testing.F) {
 	f.Add([]byte("\x00\x01\x91\x07"))
 	f.Add([]byte("\x00\x03\xdd\x00\x00\x00\x02\x00\x09"))
