@@ -363,7 +363,7 @@ func (c *command) Found(s kv.Status, r *kv.Record, now uint32) {
 		ops = nil
 	}
 	out, err := row.Read(r, &row.Request{
-		Key: c.stored, Set: c.set, UserKey: c.userKey, Filter: c.filter, Ops: ops, NowMS: c.readTime(r, now),
+		Key: c.stored, Set: c.setToExpect(r), UserKey: c.userKey, Filter: c.filter, Ops: ops, NowMS: c.readTime(r, now),
 	})
 	if err != nil {
 		c.session.front.throttledError(err, "record cannot be read")
