@@ -28,6 +28,7 @@ type Disk struct {
 	capacity int64
 	failure  error
 	watch    func(path string, failure error)
+	delay    func(path string)
 }
 
 // New returns an empty disk that is to be mounted at dir. The seed decides what power failures lose.
@@ -72,6 +73,24 @@ func (d *Disk) Watch(f func(path string, failure error)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.watch = f
+}
+
+// DelaySyncs has f called before each sync of a file or directory. The sync takes as long as f sleeps.
+// nil ends that.
+func (d *Disk) DelaySyncs(f func(path string)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.delay = f
+}
+
+// awaitSync spends the time that a sync takes.
+func (d *Disk) awaitSync(path string) {
+	d.mu.Lock()
+	delay := d.delay
+	d.mu.Unlock()
+	if delay != nil {
+		delay(path)
+	}
 }
 
 // Crash sets the present state aside, as the end of a process would leave it. Goroutines cannot be

@@ -155,6 +155,7 @@ func (f *file) Seek(offset int64, whence int) (int64, error) {
 }
 
 func (f *file) Sync() error {
+	f.disk.awaitSync(f.path)
 	return f.disk.change("sync", f.path, f.ifOpen(func() error {
 		if f.node.mode.IsDir() {
 			f.tree.syncNames(f.node)

@@ -29,7 +29,8 @@ type stream struct {
 	ended            error // what the reader gets after the last byte
 	readerGone       bool
 	writerGone       bool
-	broken           error // what the writer gets
+	broken           error     // what the writer gets
+	silenced         time.Time // since when nothing arrives, for good; zero = never
 	reading, writing alarm
 	// arrival wakes the reader for the next segment. It has a timer of its own because moving a
 	// pending one to an earlier time makes the runtime sort all timers again.
@@ -41,6 +42,7 @@ type segment struct {
 	bytes int
 	end   error
 	due   time.Time
+	sent  time.Time
 }
 
 // alarm wakes those who wait on one side of a stream. Its timer runs only while somebody waits.
@@ -83,7 +85,7 @@ func (s *stream) ring(a *alarm, at, now time.Time) {
 // send puts a segment on its way. s.mu must be held.
 func (s *stream) send(seg segment) {
 	now := time.Now()
-	seg.due = now.Add(s.route.streamDelay())
+	seg.sent, seg.due = now, now.Add(s.route.streamDelay())
 	s.underWay = append(s.underWay, seg)
 	if s.ring(&s.arrival, seg.due, now); !seg.due.After(now) {
 		s.changed.Broadcast()
@@ -92,11 +94,11 @@ func (s *stream) send(seg segment) {
 
 // arrive takes in the segments that are due. s.mu must be held.
 func (s *stream) arrive(now time.Time) {
-	if len(s.underWay) == 0 || s.route.cut() {
+	if len(s.underWay) == 0 || !s.silenced.IsZero() {
 		return
 	}
-	n := 0
-	for ; n < len(s.underWay) && !s.underWay[n].due.After(now); n++ {
+	n, link := 0, s.route.state()
+	for ; n < len(s.underWay) && !s.underWay[n].due.After(now) && link.carries(s.underWay[n].bytes); n++ {
 		if s.arrived += s.underWay[n].bytes; s.ended == nil {
 			s.ended = s.underWay[n].end
 		}
@@ -104,6 +106,21 @@ func (s *stream) arrive(now time.Time) {
 	s.underWay = s.underWay[:copy(s.underWay, s.underWay[n:])]
 	if len(s.underWay) > 0 {
 		s.ring(&s.arrival, s.underWay[0].due, now)
+	}
+}
+
+// backOff makes a stream that its link holds up wait for its next retransmission. s.mu must be held.
+func (s *stream) backOff(now time.Time) {
+	if len(s.underWay) == 0 || s.route.state().carries(s.underWay[0].bytes) {
+		return
+	}
+	head := &s.underWay[0]
+	retry := head.sent
+	for pause := firstRetransmission; !retry.After(now); pause = min(2*pause, lastRetransmission) {
+		retry = retry.Add(pause)
+	}
+	if retry.After(head.due) {
+		head.due = retry
 	}
 }
 
@@ -120,6 +137,7 @@ type conn struct {
 	local, remote net.Addr
 	host, peer    *Host // nil on a connection that was not made between hosts
 	abortive      atomic.Bool
+	unanswered    atomic.Bool // it has written since it was silenced
 }
 
 func connected() (near, far *conn) {
@@ -147,6 +165,12 @@ func (c *conn) Read(p []byte) (int, error) {
 			return 0, s.ended
 		case s.reading.passed(now):
 			return 0, os.ErrDeadlineExceeded
+		case !s.silenced.IsZero():
+			end := s.silenced.Add(c.patience())
+			if !now.Before(end) {
+				return 0, socketError("read", syscall.ETIMEDOUT)
+			}
+			s.ring(&s.arrival, end, now)
 		}
 		s.ring(&s.reading, s.reading.deadline, now)
 	}
@@ -162,6 +186,8 @@ func (c *conn) Write(p []byte) (written int, _ error) {
 			return written, s.broken
 		case s.writerGone, s.readerGone && c.host == nil:
 			return written, c.closedError()
+		case !s.silenced.IsZero():
+			c.unanswered.Store(true)
 		case s.readerGone && !s.route.cut() && !c.in.route.cut():
 			// The peer answers with a reset, too late for this write.
 			s.broken = socketError("write", syscall.EPIPE)

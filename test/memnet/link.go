@@ -1,6 +1,7 @@
 package memnet
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 )
@@ -11,14 +12,24 @@ import (
 // cut and go on afterwards, and a loss costs the time of a retransmission.
 type Link struct {
 	Cut bool
+	// MTU, if positive, is the size in bytes of the largest packet or write that gets through. A stream
+	// stalls at a larger write, and goes on when the fault is over.
+	MTU int
 	// Loss and Duplicate are probabilities, from 0 to 1.
 	Loss, Duplicate float64
 	// Everything is late by Delay, and by a random part of Jitter.
 	Delay, Jitter time.Duration
 }
 
-// firstRetransmission is the time after which TCP repeats a lost segment. It doubles with each loss.
-const firstRetransmission = 200 * time.Millisecond
+// carries reports whether so many bytes get through in one piece.
+func (l Link) carries(bytes int) bool { return !l.Cut && (l.MTU == 0 || bytes <= l.MTU) }
+
+// firstRetransmission is the time after which TCP repeats a lost segment. It doubles with each loss,
+// up to lastRetransmission.
+const (
+	firstRetransmission = 200 * time.Millisecond
+	lastRetransmission  = 2 * time.Minute
+)
 
 // route is one direction of the traffic between two hosts. port is that of the listener; in the
 // key of a Link, 0 stands for all ports.
@@ -36,6 +47,10 @@ func (n *Network) Seed(seed uint64) {
 
 // SetLatency sets the time that everything takes from one host to another.
 func (n *Network) SetLatency(d time.Duration) { n.relink(func() { n.latency = d }) }
+
+// UseBackoff makes a stream that a fault has stalled go on only at its next retransmission, as TCP
+// does. That can be as long after the fault as the fault has lasted.
+func (n *Network) UseBackoff() { n.backoff.Store(true) }
 
 // SetLink sets the faults of the traffic from one host to another, in that direction only.
 func (n *Network) SetLink(from, to *Host, l Link) { n.SetPortLink(from, to, 0, l) }
@@ -79,7 +94,11 @@ func (n *Network) Reset(a, b *Host) {
 func (n *Network) relink(change func()) {
 	conns := n.connections()
 	for _, c := range conns {
-		c.in.change(func() { c.in.arrive(time.Now()) })
+		c.in.change(func() {
+			if c.in.arrive(time.Now()); n.backoff.Load() {
+				c.in.backOff(time.Now())
+			}
+		})
 	}
 	n.links.Lock()
 	change()
@@ -99,19 +118,23 @@ func (r *route) link() Link {
 	all, one := n.faults[route{r.from, r.to, 0}], n.faults[*r]
 	return Link{
 		Cut:  all.Cut || one.Cut || r.from.unplugged || r.to.unplugged,
+		MTU:  cmp.Or(one.MTU, all.MTU),
 		Loss: max(all.Loss, one.Loss), Duplicate: max(all.Duplicate, one.Duplicate),
 		Delay: n.latency + all.Delay + one.Delay, Jitter: all.Jitter + one.Jitter,
 	}
 }
 
-func (r *route) cut() bool {
+func (r *route) cut() bool { return r.state().Cut }
+
+// state is link for a caller that holds no lock of the network.
+func (r *route) state() Link {
 	if r == nil {
-		return false
+		return Link{}
 	}
 	n := r.from.net
 	n.links.Lock()
 	defer n.links.Unlock()
-	return r.link().Cut
+	return r.link()
 }
 
 // streamDelay draws the time that a segment takes.
@@ -124,19 +147,19 @@ func (r *route) streamDelay() time.Duration {
 	defer n.links.Unlock()
 	l := r.link()
 	d := n.delay(l)
-	for pause := firstRetransmission; pause < 2*time.Minute && n.happens(l.Loss); pause *= 2 {
+	for pause := firstRetransmission; pause < lastRetransmission && n.happens(l.Loss); pause *= 2 {
 		d += pause
 	}
 	return d
 }
 
 // packetDelays draws the time that each copy of a packet takes. A lost packet has none.
-func (r *route) packetDelays() []time.Duration {
+func (r *route) packetDelays(bytes int) []time.Duration {
 	n := r.from.net
 	n.links.Lock()
 	defer n.links.Unlock()
 	switch l := r.link(); {
-	case l.Cut || n.happens(l.Loss):
+	case !l.carries(bytes) || n.happens(l.Loss):
 		return nil
 	case n.happens(l.Duplicate):
 		return []time.Duration{n.delay(l), n.delay(l)}

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -27,6 +28,8 @@ type Network struct {
 	listeners map[string]*listener
 	hosts     map[netip.Addr]*Host
 	conns     map[*conn]struct{} // the open ends of connections between hosts
+
+	backoff atomic.Bool // see UseBackoff
 
 	links   sync.Mutex // guards the rest; no other lock is taken under it
 	faults  map[route]Link

@@ -62,7 +62,7 @@ func (s *socket) WriteTo(p []byte, to net.Addr) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	for _, d := range (&route{s.host, peer, at.Port()}).packetDelays() {
+	for _, d := range (&route{s.host, peer, at.Port()}).packetDelays(len(p)) {
 		sent := packet{bytes.Clone(p), s.addr}
 		if d > 0 {
 			time.AfterFunc(d, func() { peer.deliver(at.Port(), sent) })
