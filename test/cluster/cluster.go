@@ -184,7 +184,12 @@ func (c *Cluster) Metas() []string {
 }
 
 // Addr is the rpc address of a server, running or not.
-func (c *Cluster) Addr(name string) string { return c.Config(name).RPC.Listen }
+func (c *Cluster) Addr(name string) string {
+	n := c.node(name)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.cfg.RPC.Listen
+}
 
 // Dir is the directory of a server.
 func (c *Cluster) Dir(name string) string { return c.Config(name).Node.Dir }

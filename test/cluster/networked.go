@@ -29,8 +29,9 @@ type Networked struct {
 	bridge string // "" without namespaces
 	subnet string
 	env    []string
-	port   int // first of those on the loopback
-	made   int // hosts so far
+	port   int  // first of those on the loopback
+	made   int  // addresses given out so far
+	named  bool // replica servers are known by their DNS names; see StartNamed
 
 	mu       sync.Mutex
 	hosts    map[string]*netHost // those that were retired, too
@@ -42,7 +43,8 @@ type netHost struct {
 	name, role      string
 	space, plug, ip string
 	port            int
-	disk            string // mounted for it alone, "" = shares the disk
+	env             []string // settings of its own
+	disk            string   // mounted for it alone, "" = shares the disk
 	cmd             *exec.Cmd
 	ended           chan struct{}
 	killed          bool // by the test: its end is no surprise
@@ -134,7 +136,7 @@ func (n *Networked) startAll(o ProcessOptions) {
 	for _, h := range n.hosts {
 		n.must(n.writeSettings(h))
 	}
-	n.must(n.StartAll())
+	n.must(n.publishNames(), n.StartAll())
 }
 
 // spareHosts are the ports kept for servers that are added later, without
@@ -196,6 +198,7 @@ name = %q
 
 [rpc]
 listen = %q
+advertise = %q
 
 [meta]
 servers = ["%s"]
@@ -204,7 +207,7 @@ servers = ["%s"]
 block_cache = "64MB"
 write_buffer = "32MB"
 disk_low_water = "16MB"
-`, filepath.Join(n.dir, h.name), h.name, n.Addr(h.name), strings.Join(n.Metas(), `", "`))
+`, filepath.Join(n.dir, h.name), h.name, n.Addr(h.name), n.advertised(h), strings.Join(n.Metas(), `", "`))
 	return os.WriteFile(filepath.Join(n.dir, h.name+".toml"), []byte(text), 0o644)
 }
 
@@ -215,11 +218,14 @@ func (n *Networked) launch(h *netHost) error {
 	}
 	defer log.Close()
 	args := []string{n.arion, h.role, "--config", filepath.Join(n.dir, h.name+".toml")}
+	if n.named {
+		args = n.withNames(args)
+	}
 	if h.space != "" {
 		args = append([]string{"ip", "netns", "exec", h.space}, args...) // ip becomes the server: the process is the same
 	}
 	cmd, ended := exec.Command(args[0], args[1:]...), make(chan struct{})
-	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, n.env
+	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, slices.Concat(n.env, h.env)
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -276,7 +282,7 @@ func (n *Networked) remove() {
 			_ = syscall.Unmount(h.disk, 0)
 		}
 		if h.space != "" {
-			_ = ip("netns", "del", h.space)
+			unplug(h.space, h.plug)
 		}
 	}
 	if n.CanCut() {
@@ -285,6 +291,13 @@ func (n *Networked) remove() {
 	if n.t.Failed() {
 		keepLogs(n.t, n.dir)
 	}
+}
+
+// unplug removes a namespace. Its link goes first: sockets that are still closing keep a namespace
+// alive, and the next cluster needs the link's name.
+func unplug(space, plug string) {
+	_ = ip("link", "del", plug) // either may never have been made
+	_ = ip("netns", "del", space)
 }
 
 // Metas are the addresses of the meta servers.
@@ -421,6 +434,12 @@ func (n *Networked) Restart(name string) error {
 	return n.StartAll()
 }
 
+// Configure gives a server settings of its own, as ARION_SECTION_KEY=value, from its next start on.
+func (n *Networked) Configure(name string, env ...string) { n.host(name).env = env }
+
+// Launch starts a server that does not run, and does not wait until it is ready.
+func (n *Networked) Launch(name string) error { return n.launch(n.host(name)) }
+
 // StartAll starts what does not run and waits until everything is ready. A server
 // that ended and was not told to is an error.
 func (n *Networked) StartAll() error {
@@ -474,7 +493,7 @@ func (n *Networked) Add() (name string, err error) {
 	if err := n.newHost(name, "replica"); err != nil {
 		return "", err
 	}
-	if err := n.writeSettings(n.host(name)); err != nil {
+	if err := errors.Join(n.writeSettings(n.host(name)), n.publishNames()); err != nil {
 		return "", err
 	}
 	n.mu.Lock()

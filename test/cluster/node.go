@@ -44,6 +44,15 @@ func (n *node) server() server.Server {
 // Running reports whether a server runs.
 func (c *Cluster) Running(name string) bool { return c.node(name).server() != nil }
 
+// Ready returns nil if a server runs and says that it can serve.
+func (c *Cluster) Ready(name string) error {
+	srv := c.node(name).server()
+	if srv == nil {
+		return fmt.Errorf("%s does not run", name)
+	}
+	return srv.Ready()
+}
+
 func (c *Cluster) startAll() {
 	names := c.Names()
 	errs := make([]error, len(names))

@@ -111,7 +111,27 @@ func (s *source) Uint64() uint64 {
 }
 
 // Host is the machine of a server in a World.
-func (c *Cluster) Host(name string) *memnet.Host { return c.machine(name).host }
+func (c *Cluster) Host(name string) *memnet.Host {
+	n, m := c.node(name), c.machine(name)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return m.host
+}
+
+// Readdress gives a replica server in a World another IP address. The server must not run. Its former
+// host stays as it is, so after PowerOff nothing is ever answered there.
+func (c *Cluster) Readdress(name string) {
+	n := c.node(name)
+	n.changing.Lock()
+	defer n.changing.Unlock()
+	n.closeGhost()
+	host := c.world.Host("after " + c.Addr(name))
+	n.mu.Lock()
+	n.machine.host, n.addr = host, netip.AddrPortFrom(host.Addr(), simulatedPort).String()
+	n.cfg.RPC.Listen = n.addr
+	n.mu.Unlock()
+	c.net.name(n.cfg.RaftAddress(), name)
+}
 
 // ClientOptions are what a client needs to reach the cluster. In a World, it runs on the host
 // "client".
