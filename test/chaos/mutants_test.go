@@ -77,7 +77,7 @@ var brokenCore = []mutant{
 var brokenBuilds = append(brokenCore, []mutant{{
 	name: "lease margin negative",
 	edits: []edit{{
-		"internal/raft/host.go", "ElectionTicks-core.LeaseMarginTicks", "ElectionTicks+30",
+		"internal/raft/core/lease.go", "ElectionTicks-LeaseMarginTicks", "ElectionTicks+30",
 	}},
 	test: underCuts, verdict: notLinear,
 }, {
@@ -100,8 +100,8 @@ var brokenBuilds = append(brokenCore, []mutant{{
 	name: "acknowledges before commit",
 	edits: []edit{{
 		"replica/shard/proposer.go",
-		"\tr.wakeBy(f.deadline)\n\tr.mu.Lock()\n",
-		"\tif _, put := f.writes[0].op.(*kv.Put); put {\n\t\tf.writes[0].done(kv.Outcome{}, nil)\n\t\tf.writes[0].done = func(kv.Outcome, error) {}\n\t\tf.writes[0].trace = nil\n\t}\n\tr.wakeBy(f.deadline)\n\tr.mu.Lock()\n",
+		"\tr.mu.Lock()\n\tr.flights = append(",
+		"\tif _, put := f.writes[0].op.(*kv.Put); put {\n\t\tf.writes[0].done(kv.Outcome{}, nil)\n\t\tf.writes[0].done = func(kv.Outcome, error) {}\n\t\tf.writes[0].trace = nil\n\t}\n\tr.mu.Lock()\n\tr.flights = append(",
 	}},
 	test: underCuts, verdict: notLinear,
 }, {

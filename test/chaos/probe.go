@@ -3,7 +3,6 @@ package chaos
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"time"
 
@@ -21,7 +20,6 @@ type probe struct {
 	l     *Load
 	addr  string
 	conn  net.Conn
-	buf   []byte
 	table int32
 	count int32 // of partitions
 	w     worker
@@ -81,25 +79,7 @@ func (p *probe) get(in linear.Input) (out linear.Output, err error) {
 }
 
 func (p *probe) answer() (out linear.Output, err error) {
-	p.buf = p.buf[:0]
-	for {
-		n, need, err := frame.ReplySize(frame.ProtoTHFT0, p.buf)
-		if err != nil {
-			return out, err
-		}
-		if n > 0 {
-			need = n
-		}
-		if n > 0 && len(p.buf) >= n {
-			break
-		}
-		more := make([]byte, max(1, need-len(p.buf)))
-		if _, err := io.ReadFull(p.conn, more); err != nil {
-			return out, err
-		}
-		p.buf = append(p.buf, more...)
-	}
-	h, body, err := frame.ParseReply(frame.ProtoTHFT0, p.buf)
+	h, body, err := readReply(p.conn)
 	if err != nil {
 		return out, err
 	}
