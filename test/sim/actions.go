@@ -30,6 +30,9 @@ var (
 	aServer  = param{"leader", "leader", "leader", "replica", "meta-leader", "meta"}
 	aGroup   = slices.Concat(aServer, param{"two-replicas", "all-replicas", "all-metas", "all"})
 	aReplica = param{"leader", "replica"}
+	// aSnapshot is how long a replica takes to store a snapshot.
+	aSnapshot = param{"0s", "3s", "20s", "20s"}
+	anOutage  = param{"kill", "power-off", "move", "readdress", "cut", "cut", "silence", "lose-large", "lose-large", "stuck-log", "stuck-apply"}
 )
 
 // faultOn are the parameters of every fault: where, whom, how soon and for how long.
@@ -56,6 +59,17 @@ var events = []action{
 	{"fill-disk", 2, faultOn(aReplica), fault(fillDisk)},
 	{"fail-disk", 2, faultOn(aServer), fault(failDisk)},
 	{"refuse-checkpoints", 2, faultOn(param{"all-replicas", "all-replicas", "two-replicas"}), fault(refuseCheckpoints)},
+	{"silence", 3, faultOn(aGroup, param{"one", "half", "all"}), fault(silence)},
+	{"lose-large", 3, faultOn(aGroup), fault(loseLarge)},
+	{"move", 2, faultOn(aServer), fault(move)},
+	{"readdress", 1, faultOn(aReplica), fault(readdress)},
+	{"slow-log", 3, faultOn(aGroup, param{"5ms", "50ms", "400ms", "80s"}), fault(slowLog)},
+	{"slow-apply", 2, faultOn(aReplica, param{"5ms", "400ms", "80s"}), fault(slowApply)},
+	{"slow-snapshots", 2, faultOn(param{"all-replicas"}, param{"3s", "20s"}), fault(slowSnapshots)},
+	{"outage", 8, []param{aTable, anOutage, {"leader", "leader", "follower"}, {"2s", "8s", "30s"}}, onTable((*run).outage)},
+	{"fall-behind", 2, []param{aTable, aSnapshot}, onTable((*run).fallBehind)},
+	{"pipeline", 4, []param{aTable, {"split", "split", "storm"}, {"slow-log", "slow-apply"}}, onTable((*run).pipeline)},
+	{"burst", 2, []param{aTable, {"100", "500"}}, onTable((*run).burst)},
 }
 
 // subjects groups the operator's actions: tables, shards and their records, backups, duplications and nodes.
@@ -93,6 +107,7 @@ var subjects = [][]action{
 		{"add-node", 1, []param{aSite}, (*run).addNode},
 		{"remove-node", 1, []param{aSite, aNumber}, (*run).removeNode},
 		{"restart-node", 1, []param{aSite, aNumber}, (*run).restartNode},
+		{"rolling-restart", 2, []param{aTable, aSnapshot}, onTable((*run).rollingRestart)},
 		{"replace-disk", 1, []param{aSite, aNumber}, (*run).replaceDisk},
 		{"replace-metas", 2, []param{aSite, {"1", "3"}}, (*run).replaceMetas},
 		{"level", 1, []param{aSite, {"lively", "steady"}}, (*run).level},

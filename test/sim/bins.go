@@ -88,7 +88,7 @@ func (d *binsDoor) scan(ctx context.Context) (content, error) {
 
 // keyOfDigest returns "" for a record that no client writes.
 func keyOfDigest(digest []byte) string {
-	for set, names := range map[string][]string{rowSet: keys, accountSet: accounts} {
+	for set, names := range map[string][]string{rowSet: slices.Concat(keys, probeKeys), accountSet: accounts} {
 		for _, name := range names {
 			if slices.Equal(client.BinName(set, name).Digest, digest) {
 				return name

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,9 +17,10 @@ import (
 type tableCopy struct {
 	kind string
 
-	mu   sync.Mutex
-	read func() content // nil until it has begun
-	err  error          // why it has not begun, or has ended
+	mu sync.Mutex
+	// read is nil until it has begun. A copy that cannot list its keys is asked for those that it is given.
+	read func(keys []string) content
+	err  error // why it has not begun, or has ended
 }
 
 func (c *tableCopy) equals(table content) error {
@@ -27,10 +29,10 @@ func (c *tableCopy) equals(table content) error {
 	if c.read == nil {
 		return errors.Join(errors.New("it does not follow"), c.err)
 	}
-	return c.read().equals(table)
+	return c.read(slices.AppendSeq(slices.Concat(keys, probeKeys), maps.Keys(table))).equals(table)
 }
 
-func (c *tableCopy) set(read func() content, err error) {
+func (c *tableCopy) set(read func(keys []string) content, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.read, c.err = read, err
@@ -59,7 +61,7 @@ func (c *tableCopy) followFeed(ctx context.Context, at place, model string) {
 	}
 	defer func() { _ = changes.Close() }() // it reports no error
 	kept := feedRecords{}
-	c.set(func() content { return kept.content(model) }, nil)
+	c.set(func([]string) content { return kept.content(model) }, nil)
 	for change, err := range changes.All() {
 		if err != nil {
 			c.set(nil, err)
@@ -114,7 +116,7 @@ func (c *tableCopy) followEmbedded(ctx context.Context, at place, metas []string
 			return
 		}
 	}
-	c.set(func() content {
+	c.set(func(keys []string) content {
 		all := content{}
 		for _, key := range keys {
 			for cell := range linear.Cells {

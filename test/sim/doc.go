@@ -4,7 +4,8 @@
 // A seed becomes a schedule (generate.go, schedule.go), which is a list of the actions in
 // actions.go. A run (run.go) carries them out one after the other:
 //
-//	faults.go, storm.go                what goes wrong, in the background
+//	faults.go, halfdead.go, slow.go    what goes wrong, in the background
+//	storm.go, progress.go, pressure.go faults and loads with checks of their own
 //	tables.go, bulkload.go, backups.go what the operator does, through the shell (shell.go)
 //	duplicates.go, nodes.go
 //	clients.go, bank.go                what clients do meanwhile, through records.go, redis.go, bins.go and ordered.go

@@ -42,9 +42,10 @@ type table struct {
 	place // where clients go
 	model string
 	*history
-	id       int32 // by which it is recalled
-	indexed  bool
-	database int // for Redis's clients; 0 = none
+	id         int32 // by which it is recalled
+	indexed    bool
+	mayBeWiped bool // a wipe is in doubt, and may yet happen
+	database   int  // for Redis's clients; 0 = none
 	// A split that was accepted raises both bounds of the number of shards, one in doubt the upper.
 	// Both are 0 if the number is not known.
 	minShards, maxShards int

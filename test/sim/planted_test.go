@@ -42,11 +42,31 @@ var planted = []mutant{
 	{"backups-tear-transactions", []edit{
 		{"meta/backups/cut.go", "return state.Settings.ReleaseLevel >= backup.CutLevel", "return !MUTANT && state.Settings.ReleaseLevel >= backup.CutLevel"},
 	}},
+	{"lease-by-the-leaders-own-timeout", []edit{
+		{"internal/raft/core/lease.go", "lease = min(lease, o.lease)", "if !MUTANT {\n\t\t\tlease = min(lease, o.lease)\n\t\t}"},
+	}},
+	{"silent-connections-are-kept", []edit{
+		{"internal/raft/receipt.go", "if c.silence.Add(1) != c.patience {", "if MUTANT || c.silence.Add(1) != c.patience {"},
+	}},
+	{"leader-stays-without-commits", []edit{
+		{"internal/raft/core/stall.go", "case lasted(&c.commitStall, c.unreached):", "case !MUTANT && lasted(&c.commitStall, c.unreached):"},
+	}},
+	{"leader-stays-without-applying", []edit{
+		{"internal/raft/core/stall.go", "case lasted(&c.applyStall, c.overtaken):", "case !MUTANT && lasted(&c.applyStall, c.overtaken):"},
+	}},
+	{"lagging-replicas-count", []edit{
+		{"meta/track/track.go", "r.CaughtUp = r.Lag == nil", "if MUTANT {\n\tr.Lag = nil\n}\nr.CaughtUp = r.Lag == nil"},
+	}},
+	{"log-is-not-kept-for-a-snapshot", []edit{
+		{"internal/raft/core/backlog.go", "case p.needs == 0 || p.needs >= upTo:", "case MUTANT || p.needs == 0 || p.needs >= upTo:"},
+	}},
+	{"split-reorders-writes", []edit{
+		{"replica/gate/split.go", "|| h.Submitted.Load() > 0 ||", "|| !MUTANT && h.Submitted.Load() > 0 ||"},
+	}},
 
 	// The mutants of test/chaos that break a promise to clients.
 	{"lease-margin-negative", []edit{
-		{"internal/raft/host.go", "\treturn time.Duration(h.o.ElectionTicks-core.LeaseMarginTicks)",
-			"\tif MUTANT {\n\t\treturn time.Duration(h.o.ElectionTicks+30) * h.o.Tick\n\t}\n\treturn time.Duration(h.o.ElectionTicks-core.LeaseMarginTicks)"},
+		{"internal/raft/core/lease.go", "ownLease() time.Duration {", "ownLease() time.Duration {\n\tif MUTANT {\n\t\treturn c.ticks(c.cfg.ElectionTicks + 30)\n\t}\n"},
 	}},
 	{"leader-reads-without-a-lease", []edit{
 		{"replica/shard/shard.go", "\tage, ok := p.leaseAge(now)\n", "\tif MUTANT && p.leadership.get().mine {\n\t\treturn true\n\t}\n\tage, ok := p.leaseAge(now)\n"},
@@ -55,13 +75,12 @@ var planted = []mutant{
 		{"replica/shard/shard.go", "\tage, ok := p.leaseAge(now)\n", "\tif MUTANT && !p.leadership.get().mine {\n\t\treturn true\n\t}\n\tage, ok := p.leaseAge(now)\n"},
 	}},
 	{"acknowledges-before-commit", []edit{
-		{"replica/shard/proposer.go", "\tr.wakeBy(f.deadline)\n\tr.mu.Lock()\n", `if _, put := f.writes[0].op.(*kv.Put); MUTANT && put {
+		{"replica/shard/proposer.go", "\tr.mu.Lock()\n\tr.flights = append(", `if _, put := f.writes[0].op.(*kv.Put); MUTANT && put {
 			f.writes[0].done(kv.Outcome{}, nil)
 			f.writes[0].done, f.writes[0].trace = func(kv.Outcome, error) {}, nil
 		}
-		r.wakeBy(f.deadline)
 		r.mu.Lock()
-`},
+		r.flights = append(`},
 	}},
 	{"unknown-outcomes-called-refusals", []edit{
 		{"replica/shard/proposer.go", "\tf.fail(kv.ErrTimeout)\n", "\tif MUTANT {\n\t\tf.fail(kv.ErrNotLeader)\n\t\tcontinue\n\t}\n\tf.fail(kv.ErrTimeout)\n"},

@@ -18,9 +18,10 @@ import (
 // it alone uses the model. Faults, clients and copies run beside it.
 type run struct {
 	model
-	t      *testing.T
-	world  *cluster.World
-	random *rand.Rand // the operator's
+	t       *testing.T
+	world   *cluster.World
+	random  *rand.Rand // the operator's
+	unequal bool       // see schedule
 	// ctx ends at the first violation, which is its cause.
 	ctx  context.Context
 	fail context.CancelCauseFunc
@@ -62,6 +63,8 @@ func simulate(t *testing.T, s schedule, journal io.Writer) (o outcome) {
 	cluster.Simulate(t, s.seed, func(t *testing.T, w *cluster.World) {
 		r = &run{model: newModel(), t: t, world: w, random: rand.New(rand.NewPCG(s.seed, 1)), journal: journal, sites: map[string]*site{}}
 		r.ctx, r.fail = context.WithCancelCause(t.Context())
+		r.unequal = s.unequal
+		w.Net.UseBackoff()
 		go dog.feed(t.Context())
 		r.startSite("a", 3, 4)
 		for _, step := range s.steps {

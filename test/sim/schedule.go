@@ -9,8 +9,10 @@ import (
 
 // A schedule is all that a run is told. As text it is a line "seed N", and a line for each step.
 type schedule struct {
-	seed  uint64 // of the clients' calls, the network and the disks
-	steps []step
+	seed uint64 // of the clients' calls, the network and the disks
+	// unequal gives the servers settings that differ; see settings.go. As text it is the line "unequal".
+	unequal bool
+	steps   []step
 }
 
 // A step is the name of an action, followed by its arguments. A step that does not apply, such as
@@ -22,6 +24,9 @@ func (s step) String() string { return strings.Join(s, " ") }
 func (s schedule) String() string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "seed %d\n", s.seed)
+	if s.unequal {
+		fmt.Fprintln(&text, "unequal")
+	}
 	for _, step := range s.steps {
 		fmt.Fprintln(&text, step)
 	}
@@ -36,6 +41,8 @@ func parseSchedule(text string) (s schedule, err error) {
 		case len(words) == 0:
 		case words[0] == "seed" && len(words) == 2:
 			s.seed, err = strconv.ParseUint(words[1], 10, 64)
+		case words.String() == "unequal":
+			s.unequal = true
 		default:
 			s.steps, err = append(s.steps, words), words.validate()
 		}

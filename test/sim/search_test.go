@@ -190,5 +190,5 @@ func TestShrinkKeepsWhatFailsTogether(t *testing.T) {
 	got := shrink(s, func(s schedule) bool {
 		return strings.Contains(s.String(), "first") && strings.Contains(s.String(), "second")
 	})
-	require.Equal(t, schedule{1, []step{{"first"}, {"second"}}}, got)
+	require.Equal(t, schedule{seed: 1, unequal: s.unequal, steps: []step{{"first"}, {"second"}}}, got)
 }

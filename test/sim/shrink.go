@@ -8,7 +8,7 @@ func shrink(s schedule, fails func(schedule) bool) schedule {
 	for size := max(len(s.steps)/2, 1); ; size = max(size/2, 1) {
 		before := len(s.steps)
 		for end := before; end > 0; end -= size {
-			shorter := schedule{s.seed, slices.Delete(slices.Clone(s.steps), max(end-size, 0), end)}
+			shorter := schedule{s.seed, s.unequal, slices.Delete(slices.Clone(s.steps), max(end-size, 0), end)}
 			if fails(shorter) {
 				s = shorter
 			}

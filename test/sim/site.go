@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -36,11 +37,13 @@ type site struct {
 	admin      *admin.Admin
 	served     map[string]bool // the names that clients have used
 	wrongClock atomic.Bool
+	delays     delays
 
 	mu        sync.Mutex
 	servers   []string                // those that belong to it now, the oldest first
 	reserved  map[string]bool         // what a fault or the operator is busy with
 	engines   map[string]*faulty.Plan // by replica server
+	tuning    *rand.Rand              // draws the settings of servers; nil if they are equal
 	dismissed []string                // meta servers whose removal has been asked for
 }
 
@@ -49,10 +52,14 @@ func (r *run) startSite(name string, metas, replicas int) *site {
 		name: name, began: time.Now(), clientHost: r.world.Host("client"),
 		served: map[string]bool{}, reserved: map[string]bool{}, engines: map[string]*faulty.Plan{},
 	}
+	if r.unequal {
+		s.tuning = r.newRandom()
+	}
 	s.Cluster = r.world.Start(cluster.Options{
 		Name: name, Metas: metas, Replicas: replicas, Log: serverLog(),
 		Change: func(_ string, c *config.Config) {
 			c.Meta.ReplaceAfter, c.Raft.SnapshotEntries = repairDelay, snapshotEntries
+			s.tune(c)
 		},
 		Deps: func(server string, deps *replica.Deps) { r.equip(deps, s.engine(server)) },
 	})
@@ -165,6 +172,10 @@ func (s *site) start(names ...string) error {
 		if s.Running(name) {
 			continue
 		}
+		if err := s.TryStop(name); err != nil { // completes a crash, so that nothing reads the settings
+			return err
+		}
+		s.tune(s.Config(name))
 		if err := s.TryRestart(name); err != nil && !s.rightlyRefuses(name, err) {
 			return violated("starts", "%s of %s: %v", name, s.name, err)
 		}

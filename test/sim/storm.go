@@ -59,7 +59,7 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 		extra.Go(func() { t.probe(extra.ctx, info, s.Addr(l.Server)) })
 	}
 	cut, late := memnet.Link{Cut: true}, memnet.Link{Delay: 300 * time.Millisecond}
-	way := pick(r.random, []string{"is deaf", "is mute", "hands over", "loses answers"})
+	way := pick(r.random, []string{"is deaf", "is mute", "is cut off", "hands over", "loses answers"})
 	r.note("  leader %s of shard %d %s", l.Server, l.Shard, way)
 	switch way {
 	case "is deaf": // its entries commit without it
@@ -76,6 +76,12 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 			r.sleep(lagStep)
 		}
 		defer s.setLinks(leader, peers, false, cut)()
+		if t.model == records {
+			extra.Go(func() { t.writeAfterElection(extra.ctx) })
+		}
+	case "is cut off": // its lease must end before its followers' promises do
+		r.sleep(lagStep) // for reads to renew the lease
+		defer s.setLinks(leader, peers, true, cut)()
 		if t.model == records {
 			extra.Go(func() { t.writeAfterElection(extra.ctx) })
 		}

@@ -155,7 +155,13 @@ func (r *run) split(t *table, a args) error {
 	if len(shards) == 0 {
 		return errSkipped
 	}
-	switch said := r.shell(t.site, "shard split %v", shards[a.number(1)%len(shards)]["shard"]); {
+	r.splitShard(t, fmt.Sprint(shards[a.number(1)%len(shards)]["shard"]))
+	return nil
+}
+
+func (r *run) splitShard(t *table, shard string) (accepted bool) {
+	said := r.shell(t.site, "shard split %s", shard)
+	switch {
 	case t.maxShards == 0:
 	case said.ok():
 		t.minShards++
@@ -163,7 +169,7 @@ func (r *run) split(t *table, a args) error {
 	case said.inDoubt():
 		t.maxShards++
 	}
-	return nil
+	return said.ok()
 }
 
 // stuckSplit splits a shard while no replica can make a checkpoint, and waits until the shard has
@@ -193,6 +199,7 @@ func (r *run) wipe(t *table, _ args) error {
 		said := r.shell(t.site, "clear_data --table %s", t.name)
 		done, inDoubt = said.ok(), said.inDoubt()
 	}
+	t.mayBeWiped = t.mayBeWiped || inDoubt
 	for _, c := range calls {
 		if done || inDoubt {
 			c.end(linear.Output{Unknown: inDoubt})
