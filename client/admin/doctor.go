@@ -59,7 +59,11 @@ func (a *Admin) findHotKeys(ctx context.Context, now *Snapshot) {
 	hot := slices.DeleteFunc(ops.Overloads(now), func(o ops.Overload) bool { return o.KeyShare == 0 })
 	keys := inParallel(hot, func(o ops.Overload) string {
 		var hottestFirst []HotKey
-		text, err := a.Command(ctx, o.Node, "replica.hot-keys", fmt.Sprintf("%s.%d", o.Table, o.Shard))
+		table := slices.IndexFunc(now.Tables, func(t ops.Table) bool { return t.Name == o.Table })
+		if table < 0 {
+			return ""
+		}
+		text, err := a.Command(ctx, o.Node, "replica.hot-keys", fmt.Sprintf("%d.%d", now.Tables[table].ID, o.Shard))
 		if err != nil || json.Unmarshal([]byte(text), &hottestFirst) != nil {
 			return ""
 		}

@@ -73,7 +73,8 @@ func TestWaitCanStop(t *testing.T) {
 
 func TestDoctorFetchesSettingsAndTheHotKey(t *testing.T) {
 	onFake(t, "", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
-		answerEach(fake, map[string]string{"replica.hot-keys": `[{"kind":"read","hash_key":"other"},{"kind":"write","hash_key":"ada"}]`})
+		const hotKeysOfShard = "1.0" // servers know tables by id
+		answerEach(fake, map[string]string{hotKeysOfShard: `[{"kind":"read","hash_key":"other"},{"kind":"write","hash_key":"ada"}]`})
 		fake.ServeHTTP(func(n *fakekv.Node, w http.ResponseWriter, r *http.Request) {
 			const labels = `{table="temp",shard="0",kind="write"} 1` + "\n"
 			text := "arion_replica_shard_overload_rejections_per_second" + labels + "arion_replica_shard_hottest_key_share" + labels
