@@ -60,7 +60,8 @@ func Overloads(now *Cluster) []Overload {
 	return all
 }
 
-// overloads reports the tables of Overloads.
+// overloads reports the tables of Overloads. A shard that does not commit also rejects writes, but has
+// a finding that names the real cause.
 func (d *doctor) overloads() {
 	all := Overloads(d.now)
 	if len(all) == 0 {
@@ -69,6 +70,9 @@ func (d *doctor) overloads() {
 	services := TableServices(d.before, d.now)
 	for _, o := range all {
 		shard := fmt.Sprintf("%s.%d", o.Table, o.Shard)
+		if slices.ContainsFunc(d.now.Progress, func(p Progress) bool { return p.StalledSec > 0 && d.shardName(p.Table, p.Shard) == shard }) {
+			continue
+		}
 		evidence := fmt.Sprintf("%.0f requests/s are rejected as busy; most are %ss of %s on %s", o.Rate, o.Kind, shard, o.Node)
 		if s := services[o.Table]; s.QueueP99 > 0 {
 			evidence += "; 99 of 100 queued requests wait " + upTo(s.QueueP99)

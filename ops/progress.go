@@ -16,7 +16,7 @@ const MaxLag = 5 * time.Second
 // ProgressCommand asks the meta leader for the Progress of the shards that lack some, as JSON.
 const ProgressCommand = "shard.progress"
 
-// Progress describes a shard that has a leader, but does not commit or has replicas that are behind.
+// Progress describes a shard whose leaders do not commit, or that has replicas that are behind.
 type Progress struct {
 	Table      int32  `json:"table"`
 	Shard      int32  `json:"shard"`
@@ -71,7 +71,7 @@ func (d *doctor) stalls() {
 		if count++; count > shownShards {
 			continue
 		}
-		evidence := fmt.Sprintf("its leader on %s has completed no write for %d s", p.Leader, p.StalledSec)
+		evidence := fmt.Sprintf("no write has been completed for %d s; its latest leader is on %s", p.StalledSec, p.Leader)
 		for _, l := range p.Lags {
 			evidence += fmt.Sprintf("; the replica on %s is catching up: %s", l.Node, l)
 		}

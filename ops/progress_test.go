@@ -36,7 +36,7 @@ func TestLackOfProgressIsNamed(t *testing.T) {
 	}
 
 	stalls := func(c *Cluster) { c.Progress = []Progress{{Table: 1, Shard: 2, Leader: "n3", StalledSec: 9}} }
-	require.Equal(t, []string{"critical|shard temp.2|it does not commit, so its records cannot be written|its leader on n3 has completed no write for 9 s|"},
+	require.Equal(t, []string{"critical|shard temp.2|it does not commit, so its records cannot be written|no write has been completed for 9 s; its latest leader is on n3|"},
 		diagnosis(t, stalls))
 	require.Contains(t, diagnosis(t, func(c *Cluster) { stalls(c); c.Nodes[1].Alive = false })[0], "Some records can be neither read nor written, in temp")
 }
@@ -69,6 +69,10 @@ func TestOverloadNamesTheTableAndItsHotKey(t *testing.T) {
 	require.Equal(t, []string{begins + "; one hash key takes 90 % of that shard's reads|ada"}, overloaded(500, 0.9, "ada"))
 	require.Equal(t, []string{begins + "|"}, overloaded(500, 0.01, ""))
 	require.Empty(t, overloaded(0.5, 0.9, ""), "a short burst")
+	require.Len(t, diagnosis(t, func(c *Cluster) {
+		told(t, &c.Nodes[0].Server, shardOverload+`{table="temp",shard="0",kind="write"} 50`)
+		c.Progress = []Progress{{Table: 1, StalledSec: 9}}
+	}), 1, "the stall is the cause")
 }
 
 func TestRejectionsAreCountedByCause(t *testing.T) {

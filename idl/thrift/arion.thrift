@@ -113,7 +113,7 @@ struct replica_report {
   27: i32 busy_slot             // that halves these writes, 0 = not known
   28: optional i64 estimated_records = 0  // that a read would find; 0 also if the node does not tell
   24: i64 stuck_index           // log entry in front of which it has stopped, since it cannot read it; 0 = none
-  29: optional i32 stalled_sec = 0  // of the leader: how long it has not committed or applied what it has; 0 below some seconds
+  29: optional i32 stalled_sec = 0  // of the leader: how long it has not committed or applied what it has
   30: optional list<follower_lag> lagging  // from the leader only
 }
 

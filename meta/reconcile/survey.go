@@ -158,7 +158,7 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 
 // stalled describes a shard whose leader commits nothing, with the replicas that fail to help it.
 func (cluster *clusterState) stalled(q *shardView) string {
-	text := fmt.Sprintf("does not commit: its leader on %s has completed no write for %s", cluster.state.AddressOf(q.Leader.NodeID), q.Stalled)
+	text := fmt.Sprintf("does not commit: no write has been completed for %s; its leader is on %s", q.Stalled, cluster.state.AddressOf(q.Leader.NodeID))
 	for _, r := range q.Replicas {
 		if r.Voting && !r.CaughtUp {
 			text += "; " + cluster.describe(r)

@@ -39,6 +39,7 @@ type progress struct {
 	// opened is when it began to serve, and created when it appeared on its node. Each is zero if that
 	// was before this server began to lead.
 	opened, created time.Time
+	stall           stall
 }
 
 // noteProgressLocked adds r to the history of its replica. old is the report before it, or nil. The
@@ -52,6 +53,9 @@ func (t *Tracker) noteProgressLocked(n *node, old, r *arion.ReplicaReport) {
 	}
 	if watched && old == nil {
 		p.created = now
+	}
+	if r.StalledSec > 0 {
+		p.stall.note(now, r.AppliedIndex, time.Duration(r.StalledSec)*time.Second)
 	}
 	switch {
 	case r.State != arion.ReplicaState_SERVING:
@@ -146,11 +150,11 @@ func (t *Tracker) lagLocked(table, index int32, shard *catalog.Shard, leader, fo
 }
 
 // progressOf returns the history of a replica, which is empty if it has not been reported since Lead.
-func (n *node) progressOf(key replicaKey) *progress {
+func (n *node) progressOf(key replicaKey) progress {
 	if p := n.progress[key]; p != nil {
-		return p
+		return *p
 	}
-	return new(progress)
+	return progress{}
 }
 
 // Group returns the voters of the shard, to ask whether one can be spared. They are raft's if those are

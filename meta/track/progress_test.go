@@ -177,3 +177,28 @@ func TestOnlyTheFoundersOfANewShardCountAtOnce(t *testing.T) {
 		require.False(t, w.third().CaughtUp)
 	}
 }
+
+func TestStallsOfSuccessiveLeadersAddUp(t *testing.T) {
+	stalled := func(r *arion.ReplicaReport) { r.StalledSec = 1 }
+	turns := func(w *watched, gain int64) {
+		for i := range int64(3) {
+			w.term, w.leader = w.term+1, i+1
+			w.pass(3 * time.Second)
+			w.tell(w.leader, 100+i*gain, stalled)
+		}
+	}
+	w := watch()
+	turns(w, 0)
+	require.Equal(t, 7*time.Second, w.view().Stalled)
+	w.tell(w.leader, 101)
+	require.Zero(t, w.view().Stalled, "a write has got through")
+
+	w = watch()
+	turns(w, 0)
+	w.pass(ops.MaxLag)
+	require.Zero(t, w.view().Stalled, "nothing waits any more")
+
+	w = watch()
+	turns(w, 1)
+	require.Zero(t, w.view().Stalled, "it is slow, but commits")
+}

@@ -418,7 +418,7 @@ type View struct {
 	SizeBytes int64             // of the largest replica
 	Writes    int64             // a second, in the last ones
 	BusySlot  uint32            // that halves them, 0 = not known
-	Stalled   time.Duration     // for how long the leader's entries have not been committed or applied; 0 below ops.MaxLag
+	Stalled   time.Duration     // for how long its leaders have failed to commit or apply; 0 below ops.MaxLag
 
 	Replicas    []Replica              // what is known of each of the shard's replicas, in the catalog's order
 	Members     []*arion.ReplicaMember // the newest membership that raft has committed, as far as heard; empty: unknown
@@ -540,6 +540,7 @@ func (t *Tracker) Shard(table *catalog.Table, index int32) View {
 		}
 	}
 	t.livingLocked(&v, table.ID, index, p)
+	v.Stalled = t.stalledLocked(table.ID, index, p, v.Applied)
 	for i := range v.Replicas {
 		if r := &v.Replicas[i]; v.LeaderUp && r.CaughtUp && r.ID != v.Leader.ID {
 			r.Lag = t.lagLocked(table.ID, index, p, v.Leader, r.Replica)
@@ -572,7 +573,6 @@ func (t *Tracker) livingLocked(v *View, table, index int32, p *catalog.Shard) {
 			v.LeaderUp = up && report.LeaderReplicaID == r.ID && report.Term+p.TermBase == v.Term
 			if v.LeaderUp {
 				v.Writes, v.BusySlot = int64(report.WritesPerSec), uint32(report.BusySlot)
-				v.Stalled = time.Duration(report.StalledSec) * time.Second
 			}
 		case up:
 			v.Followers = append(v.Followers, r)

@@ -11,9 +11,7 @@ import (
 // reportProgress adds to the report of a leader what only it can see: that its entries do not commit, and
 // which followers are of no help with that. A healthy shard adds nothing, so its report does not change.
 func reportProgress(report *arion.ReplicaReport, p raft.Progress) {
-	if stall := max(p.CommitStall, p.ApplyStall); stall >= ops.MaxLag {
-		report.StalledSec = int32(stall / time.Second)
-	}
+	report.StalledSec = int32(max(p.CommitStall, p.ApplyStall) / time.Second)
 	for _, f := range p.Followers {
 		// Only a follower without a lag has certainly replied in this term.
 		silent := f.Lag == 0 && f.Match > 0 && f.Silence >= ops.MaxLag

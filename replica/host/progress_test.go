@@ -15,7 +15,7 @@ import (
 
 func TestLeaderReportsOnlyWhatIsAmiss(t *testing.T) {
 	var r arion.ReplicaReport
-	reportProgress(&r, raft.Progress{CommitStall: time.Second, Followers: []raft.Follower{
+	reportProgress(&r, raft.Progress{CommitStall: time.Second / 2, Followers: []raft.Follower{
 		{ReplicaID: 2, Match: 9, Lag: 500, Behind: time.Second},
 		{ReplicaID: 3, Lag: 9, Silence: math.MaxInt64}, // just after an election
 	}})
