@@ -187,14 +187,15 @@ func (m *mapper) columnBins(r *row, b *client.BinRecord) error {
 		}
 		var particle byte
 		var data []byte
-		if c.binary {
+		switch {
+		case c.binary:
 			particle = bins.ParticleBytes
 			data, err = decodeBase64(c.text)
-		} else if r.json {
+		case r.json:
 			if particle, data, err = parseBin(c.text, true); err == nil {
 				m.warnOfRounding(r, c.name, c.text)
 			}
-		} else {
+		default:
 			particle, data, err = m.typedCell(r, c)
 		}
 		if err := addBin(b, c.name, particle, data, err); err != nil {

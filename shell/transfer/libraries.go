@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 
 	"github.com/arionkv/arion/internal/textfile"
 )
@@ -100,10 +101,17 @@ type libraryReader struct {
 	textReader
 	source  io.Closer
 	spooled *os.File // nil if the input is read in place
+	// formerLimit is the memory limit of the process before the file was opened.
+	formerLimit int64
 }
 
+// libraryMemory is the soft memory limit of the process while a library reads a file. Its buffers can take half of
+// the 256 MB that an import may use, and the garbage collector would let the heap grow to twice their size.
+const libraryMemory = 176 << 20
+
 func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Reader, err error) {
-	l := &libraryReader{textReader: textReader{mapper: newMapper(o, f)}}
+	l := &libraryReader{textReader: textReader{mapper: newMapper(o, f)}, formerLimit: debug.SetMemoryLimit(-1)}
+	debug.SetMemoryLimit(min(l.formerLimit, libraryMemory))
 	defer func() {
 		if err != nil {
 			_ = l.Close() // err says more
@@ -156,8 +164,9 @@ func (l *libraryReader) Warnings() []string {
 	return l.textReader.Warnings()
 }
 
-// Close removes the temporary files.
+// Close removes the temporary files and the memory limit.
 func (l *libraryReader) Close() (err error) {
+	debug.SetMemoryLimit(l.formerLimit)
 	if l.source != nil {
 		err = l.source.Close()
 	}

@@ -90,6 +90,7 @@ func TestFilesWithoutAHeader(t *testing.T) {
 		{"an empty last cell", "1,\n2,Bob\n", named, "1/name= | 2/name=Bob", ""},
 		{"too few names", "1,Ada,London\n", named, "refused: line 1 has 3 cells, and --column_names has 2 names", ""},
 		{"a header after all", "ID,Name\n1,Ada\n", named, "1/name=Ada", "line 1: skipped, because it is a header"},
+		{"a title", "Report,,\n1,a,b\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "Report/x= | …", "may be a title"},
 		{"a replaced header", "a,b\n1,Ada\n", with(named, func(o *Options) { o.Header = true }), "1/name=Ada", ""},
 		{"not for JSON", `{"id":1}`, named, "refused: --column_names and --null are for CSV…", ""},
 	})
@@ -151,6 +152,7 @@ func TestExportsOfDynamoDB(t *testing.T) {
 		{"keys and TTL", item(`"sk":{"B":"AQ=="},"v":{"S":"x"},"ttl":{"N":"2056701600"}`), Options{HashKey: "id", SortKey: "sk", Value: "v", ExpiresColumn: "ttl"}, "k/\x01=x expires", ""},
 		{"an unused TTL", item(`"ttl":{"N":"2056701600"}`), byID, "k/ttl=2056701600", "if it is the TTL attribute, give it to --expires_column"},
 		{"a number sorts as text", item(`"sk":{"N":"9"},"v":{"S":"x"}`), Options{HashKey: "id", SortKey: "sk", Value: "v"}, "k/9=x", "sorts 10 before 9"},
+		{"a key called item", `{"Item":{"item":{"S":"k"},"v":{"N":"1"}}}`, Options{HashKey: "item", Spread: true}, "k/v=1", ""},
 		{"the items of a scan", `[{"id":{"N":"1"},"v":{"S":"x"}}]`, byID, "1/v=x", ""},
 		{"a bad attribute", item(`"v":{"S":"x"}`) + item(`"v":{"N":"abc"}`) + item(`"v":{"M":{"a":1}}`), byID,
 			`k/v=x | line 2: v: "abc" is not a number | line 3: v: ` + errNoAttribute.Error(), ""},

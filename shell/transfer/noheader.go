@@ -71,6 +71,9 @@ func (m *mapper) isReplacedHeader(first, given *header) bool {
 	if same && !m.Header {
 		m.warnings.add(first.line, "skipped, because it is a header")
 	}
+	if !same && !m.Header && len(first.cells) == 1 && len(given.cells) > 2 {
+		m.warnings.add(first.line, "the row has a single value and may be a title, but is stored as data; --header skips it")
+	}
 	return same || m.Header
 }
 

@@ -61,10 +61,12 @@ func (r *jsonRows) makePlain() error {
 func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 	key := t.m.key
 	if i := slices.IndexFunc(r.cells, func(c cell) bool { return c.folded == key.folded }); i >= 0 {
+		if r.cells[i].text[0] != '{' {
+			return nil, nil
+		}
 		if isAttribute(r.cells[i].text) && isItem(r.text) {
 			return r.text, nil
 		}
-		return nil, nil
 	}
 	if t.format == "" && r.atPath(key.name) != nil { // the user takes the wrappers apart
 		return nil, nil

@@ -86,7 +86,7 @@ func (h *hashExpiries) do(ctx context.Context, command string, args ...any) (n i
 			if err != nil {
 				return err
 			}
-			defer conn.Close()
+			defer func() { _ = conn.Close() }() // it returns to the pool, or has failed already
 			n, err = redis.Int64(redis.DoContext(conn, ctx, command, args...))
 			return err
 		})

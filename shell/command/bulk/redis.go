@@ -174,6 +174,9 @@ func (r *redisCopy) conclude() error {
 		} else if r.cursor.Copied, r.cursor.Servers = false, nil; r.saveCursor() != nil {
 			try += "; delete the cursor file first"
 		}
+		if r.refused.Counts[tooLarge] > 0 {
+			try = "raise the table's " + setting.MaxValueSize + " with envs set, and repeat the command"
+		}
 		return &cli.Refusal{Code: "COPY_DIFFERS", Exit: cli.ExitFailed, Try: try,
 			What: fmt.Sprintf("%s, but %d not", verified, r.different.Total()), Cause: r.different.String()}
 	}

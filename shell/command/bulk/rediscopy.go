@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -233,6 +234,9 @@ func (r *redisCopy) clear(ctx context.Context, keys []transfer.RedisKey) error {
 // longestKey is the limit of a hash key, in bytes.
 const longestKey = 1<<16 - 2
 
+// tooLarge is why the table refuses a value.
+const tooLarge = "larger than " + setting.MaxValueSize
+
 // copyBatch is how many records are written at once.
 const copyBatch = 2000
 
@@ -252,7 +256,7 @@ func (r *redisCopy) store(ctx context.Context, records []transfer.Record) error 
 		for _, i := range slices.Sorted(maps.Keys(refused)) {
 			why := "invalid"
 			if errors.Is(refused[i], client.ErrTooLarge) {
-				why = "larger than replica.max_value_size"
+				why = tooLarge
 			}
 			r.refused.Add(why, batch[i].HashKey)
 		}

@@ -62,6 +62,13 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 	if err != nil {
 		return nil, corrupt(err)
 	}
+	rows := r.file.Metadata().NumRows
+	for _, group := range r.file.RowGroups() {
+		rows -= max(0, group.NumRows())
+	}
+	if rows > 0 { // the footer has no checksum, and a row group that claims too few rows would lose the others
+		return nil, corrupt("its row groups have fewer rows than the file")
+	}
 	return r, nil
 }
 

@@ -167,6 +167,28 @@ func TestRepeatedPrefixesAreCounted(t *testing.T) {
 	require.ErrorContains(t, err, "more values than its header states")
 }
 
+func TestEveryChangedByteGivesRowsOrAnError(t *testing.T) {
+	rows, _ := nestedRows(3)
+	whole := write(t, rows, parquetgo.DataPageVersion(1))
+	for i := range whole {
+		for _, mask := range []byte{0x02, 0xff} {
+			file := bytes.Clone(whole)
+			file[i] ^= mask
+			r, err := Open(io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file))), func(string) bool { return false })
+			if err != nil {
+				continue
+			}
+			count := 0
+			for _, err = r.Next(); err == nil || errors.As(err, new(*transfer.Malformed)); _, err = r.Next() {
+				count++
+				require.LessOrEqual(t, count, 64, "byte %d", i)
+			}
+			require.NoError(t, r.Close())
+			require.False(t, errors.Is(err, io.EOF) && count < len(rows), "byte %d ^ %#x loses rows in silence", i, mask)
+		}
+	}
+}
+
 // No file may end the process or keep the reader from ending.
 func FuzzFile(f *testing.F) {
 	rows, _ := nestedRows(4)
