@@ -61,6 +61,12 @@ func TestImportResumesInsideALaterFile(t *testing.T) {
 	require.Equal(t, "a b d", s.cells("hash_key", "scan --sort hash_key"))
 }
 
+func TestImportNamesTheBadAttributeOfAFirstItem(t *testing.T) {
+	s := newShell(t)
+	s.write("x.json", `{"Item":{"id":{"S":"a"},"name":{"S":null}}}`)
+	require.Contains(t, s.ends(ExitFailed, "import x.json --hash_key_column id --document"), "line 1: name: it is not a value of DynamoDB")
+}
+
 func TestFlagsForTheFilesOfDatabases(t *testing.T) {
 	for i, tc := range []struct{ file, flags, want string }{
 		{"1\t\\N\tC:\\\\new\n", "--format postgres --column_names id,a,b", `b,C:\\new`},

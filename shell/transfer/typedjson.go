@@ -83,10 +83,16 @@ func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 		}
 		return member("NewImage"), nil
 	}
-	if item := member("Item"); item != nil && len(r.cells) == 1 && (t.format == DynamoDB || isItem(item)) {
+	if item := member("Item"); item != nil && len(r.cells) == 1 && (t.format == DynamoDB || isItem(item) || hasTypedKey(item, key.name)) {
 		return item, nil
 	}
 	return nil, nil
+}
+
+// hasTypedKey recognises an item in which another attribute is malformed, so that the error can name it.
+func hasTypedKey(item []byte, name string) bool {
+	key := valueAt(item, name)
+	return key != nil && isAttribute(key)
 }
 
 func (t *typedJSON) convertItem(r *row) error {
