@@ -1,0 +1,52 @@
+package docs
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/gomodule/redigo/redis"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/test/cluster"
+)
+
+// TestMovingInNeedsTheWholeProgram checks the parts of moving-to-arion.md that the shell's own tests cannot: those
+// that need Redis's protocol on the servers, or the readers that the program registers.
+func TestMovingInNeedsTheWholeProgram(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Replicas: 3})
+	dir := t.TempDir()
+	arion := func(input, line string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), cluster.Binary(t), strings.Fields(line)...)
+		cmd.Dir, cmd.Stdin = dir, strings.NewReader(input)
+		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "ARION_META=" + c.MetaList(), "ARION_TIMEOUT=1m"}
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	out, err := arion("", "table create sessions -p 4 --envs redis.database=1")
+	require.NoError(t, err, out)
+
+	const (
+		expiryMS = 1<<41 + 1
+		snapshot = "REDIS0009\xfe\x00" + "\xfc\x01\x00\x00\x00\x00\x02\x00\x00" + // database 0, and that expiry
+			"\x04\x01h\x03\x01a\x011\x01b\x012\x01c\x013" + "\xff\x00\x00\x00\x00\x00\x00\x00\x00" // a hash of three fields, and the end
+	)
+	out, err = arion(snapshot, "--table sessions import - -b 2")
+	require.NoError(t, err, out)
+	require.NotContains(t, out, "warning")
+	conn, err := redis.Dial("tcp", c.Addr("replica1"), redis.DialDatabase(1))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	at, err := redis.Int64(conn.Do("PEXPIRETIME", "h"))
+	require.NoError(t, err)
+	require.EqualValues(t, expiryMS, at)
+	own, err := redis.Ints(conn.Do("HTTL", "h", "FIELDS", 3, "a", "b", "c"))
+	require.NoError(t, err)
+	require.Equal(t, []int{-1, -1, -1}, own, "an expiry of a field's own would outlast EXPIRE")
+
+	for file, want := range map[string]string{"PK\x03\x04": "workbook is corrupt or was cut off", "PAR1\x15": "the Parquet file was cut off"} {
+		out, _ := arion(file, "--table sessions import - --hash_key_column id --spread")
+		require.Contains(t, out, want)
+	}
+}
