@@ -51,7 +51,7 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 		if n < t.Replicas {
 			p.Object = table
 		}
-		p.Unchecked = "whether enough nodes are in service, and whether an earlier change has ended"
+		p.Unchecked = "whether enough nodes are in service"
 		p.Check = func(context.Context, *admin.Admin, *cli.Plan) error { return checkReplicaCount(c, n) }
 		return p
 	})
