@@ -16,7 +16,8 @@ import (
 )
 
 func TestExpire(t *testing.T) {
-	_, tab := setup(t)
+	c, tab := setup(t)
+	c.Script(fakekv.Match{RPC: frame.RPCArionTxn}, 0, fakekv.Action{Error: "ERR_HANDLER_NOT_FOUND"}) // as Apache Pegasus answers
 	ctx := background(t)
 	require.ErrorIs(t, tab.Expire(ctx, b("h"), b("s"), time.Hour), client.ErrNotFound)
 	for _, value := range []string{"v", ""} {

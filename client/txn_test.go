@@ -69,6 +69,7 @@ func TestInvalidTxnsNeverLeave(t *testing.T) {
 // Against Pegasus the value travels. One that is written meanwhile must not be replaced by the old one.
 func TestExpireKeepsAConcurrentWrite(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
+		s.Script(fakekv.Match{RPC: frame.RPCArionTxn}, 0, fakekv.Action{Error: "ERR_HANDLER_NOT_FOUND"}) // as Apache Pegasus answers
 		ctx := t.Context()
 		require.NoError(t, s.tab.Set(ctx, b("h"), nil, b("old")))
 		s.Script(fakekv.Match{RPC: "CHECK_AND_SET"}, 1, fakekv.Action{Delay: time.Second})

@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 // request is a data call at its partition, with Cluster.mu held.
@@ -20,6 +21,8 @@ type request struct {
 	h    *frame.Header
 	args []byte
 	now  uint32
+	// refusal is the error if the call returns no result.
+	refusal code.Code
 }
 
 // handle carries a call out.
@@ -61,6 +64,8 @@ var dataCalls = map[string]func(*request) frame.Message{
 	"RPC_RRDB_RRDB_GET_SCANNER":      (*request).getScanner,
 	"RPC_RRDB_RRDB_SCAN":             (*request).scan,
 	"RPC_RRDB_RRDB_CLEAR_SCANNER":    (*request).clearScanner,
+	frame.RPCArionGet:                (*request).getRecord,
+	frame.RPCArionTxn:                (*request).txn,
 }
 
 func (n *Node) data(h *frame.Header, args []byte) result {
@@ -76,13 +81,14 @@ func (n *Node) data(h *frame.Header, args []byte) result {
 	if p.leader != n && !(h.Backup && contains(p.followers, n)) {
 		return refuse(code.InvalidState)
 	}
-	r := &request{n: n, t: t, h: h, args: args, now: n.c.nowLocked()}
+	r := &request{n: n, t: t, h: h, args: args, now: n.c.nowLocked(), refusal: code.InvalidParameters}
+	n.c.beginLocked(t)
 	body := call(r)
 	if body == nil {
 		if h.Name == "RPC_RRDB_RRDB_CLEAR_SCANNER" {
 			return result{}
 		}
-		return refuse(code.InvalidParameters)
+		return refuse(r.refusal)
 	}
 	return result{err: "ERR_OK", body: body}
 }
@@ -98,6 +104,19 @@ func contains(list []*Node, n *Node) bool {
 
 // into reads the argument.
 func (r *request) into(m frame.Message) bool { return frame.Decode(r.args, m) == nil }
+
+// tooLarge reports whether the table rejects a write whose values have so many bytes, and notes the error.
+func (r *request) tooLarge(valueBytes int) bool {
+	const lowestLimit = 1 << 10
+	if valueBytes <= lowestLimit {
+		return false
+	}
+	if settings, _ := setting.Parse(r.t.envs); valueBytes <= settings.MaxValueSize { // a bad setting keeps its default
+		return false
+	}
+	r.refusal = code.InvalidData
+	return true
+}
 
 func (r *request) key() ([]byte, bool) {
 	var b base.Blob
@@ -148,7 +167,7 @@ func (r *request) ttl() frame.Message {
 
 func (r *request) put() frame.Message {
 	var q rrdb.UpdateRequest
-	if !r.into(&q) {
+	if !r.into(&q) || r.tooLarge(q.Value.Len()) {
 		return nil
 	}
 	r.t.store.put(q.Key.Bytes(), q.Value.Bytes(), uint32(q.ExpireTsSeconds))
@@ -167,6 +186,13 @@ func (r *request) remove() frame.Message {
 func (r *request) multiPut() frame.Message {
 	var q rrdb.MultiPutRequest
 	if !r.into(&q) {
+		return nil
+	}
+	size := 0
+	for _, kv := range q.Kvs {
+		size += kv.Value.Len()
+	}
+	if r.tooLarge(size) {
 		return nil
 	}
 	if len(q.Kvs) == 0 {
@@ -271,7 +297,7 @@ func (r *request) incr() frame.Message {
 
 func (r *request) checkAndSet() frame.Message {
 	var q rrdb.CheckAndSetRequest
-	if !r.into(&q) {
+	if !r.into(&q) || r.tooLarge(q.SetValue.Len()) {
 		return nil
 	}
 	out := &rrdb.CheckAndSetResponse{AppID: r.h.AppID, PartitionIndex: r.h.PartitionIndex, Server: r.n.addr, Decree: r.decree(),
@@ -295,6 +321,13 @@ func (r *request) checkAndSet() frame.Message {
 func (r *request) checkAndMutate() frame.Message {
 	var q rrdb.CheckAndMutateRequest
 	if !r.into(&q) {
+		return nil
+	}
+	size := 0
+	for _, m := range q.MutateList {
+		size += m.Value.Len()
+	}
+	if r.tooLarge(size) {
 		return nil
 	}
 	out := &rrdb.CheckAndMutateResponse{AppID: r.h.AppID, PartitionIndex: r.h.PartitionIndex, Server: r.n.addr, Decree: r.decree(),

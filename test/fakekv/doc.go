@@ -22,6 +22,7 @@
 // It counts calls (Count), and what was carried out (Applied), so a test can tell
 // an answer that was lost from a call that never ran.
 //
-// The operations on records are implemented as the protocol describes them; what
-// a fake need not have (raft, disks, throttling, backup) it does not have.
+// The operations on records are implemented as the protocol describes them, with versions,
+// Txn and the limit on the size of values. It has no Wipe, default TTL, throttling or backup,
+// and ordered tables only as far as OrderedSteps says. Package onebox starts real servers.
 package fakekv

@@ -3,6 +3,7 @@ package fakekv
 import (
 	"bytes"
 	"sort"
+	"time"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -14,12 +15,25 @@ type record struct {
 	key    []byte // encoded
 	value  []byte
 	expire uint32 // seconds since 2016; 0 = never
+
+	version, writtenMS int64
 }
 
 func (r *record) dead(now uint32) bool { return r.expire > 0 && r.expire <= now }
 
 // store keeps the records of a table in the order of their encoded keys.
-type store struct{ records []record }
+type store struct {
+	records []record
+	// version and nowMS are given to the records that the present call writes.
+	version, nowMS int64
+}
+
+// beginLocked starts a call on the records of a table.
+func (c *Cluster) beginLocked(t *table) *store {
+	t.store.version++
+	t.store.nowMS = time.Now().Add(c.offset).UnixMilli()
+	return &t.store
+}
 
 func (s *store) find(k []byte) (int, bool) {
 	i := sort.Search(len(s.records), func(i int) bool { return bytes.Compare(s.records[i].key, k) >= 0 })
@@ -36,7 +50,7 @@ func (s *store) get(k []byte, now uint32) *record {
 }
 
 func (s *store) put(k, value []byte, expire uint32) {
-	r := record{key: bytes.Clone(k), value: append([]byte{}, value...), expire: expire}
+	r := record{key: bytes.Clone(k), value: append([]byte{}, value...), expire: expire, version: s.version, writtenMS: s.nowMS}
 	i, ok := s.find(k)
 	if ok {
 		s.records[i] = r
@@ -92,7 +106,7 @@ func pass(kind int64, pattern, b []byte) bool {
 func (c *Cluster) Put(tableName string, hashKey, sortKey, value []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mustLocked(tableName).store.put(key.Append(nil, hashKey, sortKey), value, 0)
+	c.beginLocked(c.mustLocked(tableName)).put(key.Append(nil, hashKey, sortKey), value, 0)
 }
 
 // Value reads a record directly; ok tells whether it exists.
