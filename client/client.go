@@ -53,6 +53,7 @@ type Client struct {
 }
 
 // Open connects to the cluster whose meta servers listen at metas ("host:port").
+// An element may also be a list with commas, as a onebox prints it after READY.
 // It returns as soon as one of them has answered anything, and fails if none
 // does before ctx ends or, without a deadline, within the meta time-out. From then on
 // the client finds meta servers that replace these by itself.
@@ -64,6 +65,7 @@ func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) 
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	metas = splitLists(metas)
 	if err := checkAddresses(metas); err != nil {
 		return nil, err
 	}
@@ -78,6 +80,20 @@ func Open(ctx context.Context, metas []string, opts ...Option) (*Client, error) 
 
 // Local is the prefix that marks a meta server address as the path of a Unix socket.
 const Local = mux.Local
+
+// splitLists splits the elements that are lists of addresses. The path of a socket may contain commas.
+func splitLists(metas []string) (addrs []string) {
+	for _, list := range metas {
+		if strings.HasPrefix(list, Local) {
+			addrs = append(addrs, list)
+			continue
+		}
+		for addr := range strings.SplitSeq(list, ",") {
+			addrs = append(addrs, strings.TrimSpace(addr))
+		}
+	}
+	return addrs
+}
 
 func checkAddresses(metas []string) error {
 	if len(metas) == 0 {
@@ -136,8 +152,14 @@ func (c *Client) reach(ctx context.Context, metas []string) error {
 		}
 		all = append(all, err)
 	}
-	return fmt.Errorf("%w: %w", ErrUnavailable, errors.Join(all...))
+	return fmt.Errorf("%w: %w", noMetaServerError{}, errors.Join(all...))
 }
+
+// noMetaServerError matches ErrUnavailable, whose own text speaks of a partition.
+type noMetaServerError struct{}
+
+func (noMetaServerError) Error() string { return "no meta server can be reached" }
+func (noMetaServerError) Unwrap() error { return ErrUnavailable }
 
 // metaContext bounds ctx by the meta time-out if it has no deadline.
 func (c *Client) metaContext(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -102,7 +102,7 @@ func (e *Error) Error() string {
 	switch {
 	case e.Code != code.OK:
 		fmt.Fprintf(&b, ": %v", e.Code)
-	case e.Status != code.StatusOK && !errors.Is(e.Kind, ErrNotFound):
+	case e.Status != code.StatusOK && e.Cause == nil && !errors.Is(e.Kind, ErrNotFound):
 		fmt.Fprintf(&b, ": status %v", e.Status)
 	}
 	if e.Cause != nil {

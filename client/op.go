@@ -138,10 +138,24 @@ func (c *pendingCall) badDecode(err error) error {
 func (c *pendingCall) badStatus(status int32) error {
 	e := c.describe()
 	e.Status, e.Kind, e.Class = code.Status(status), kindOfStatus(code.Status(status)), code.ClassPermanent
+	if e.Status == code.StatusInvalidArgument {
+		e.Cause = invalidCauses[c.op]
+	}
 	if c.maybe || e.Kind == ErrTimeout && c.op.write {
 		e.Unknown, e.Class = true, code.ClassUnknownOutcome
 	}
 	return e
+}
+
+const textInNumericCheck = "a check compares numbers, and the value or the operand is no 64-bit integer"
+
+// invalidCauses explain the status InvalidArgument, which comes without a text. The client has checked
+// the arguments, so what remains are the causes that lie in the stored records.
+var invalidCauses = map[*opSpec]error{
+	&opIncr:           errors.New("the value is no 64-bit integer, or the sum would overflow"),
+	&opCheckAndSet:    errors.New(textInNumericCheck),
+	&opCheckAndMutate: errors.New(textInNumericCheck),
+	&opTxn:            errors.New(textInNumericCheck + "; or it reads or deletes too much for one step"),
 }
 
 // check returns the error for a body that could not be decoded or has a status other than success.
