@@ -74,8 +74,9 @@ type Put struct {
 
 // Mutation is one step of a CheckAndMutate or a Txn.
 type Mutation struct {
-	put  Put
-	kind kv.Kind
+	put     Put
+	kind    kv.Kind
+	expires time.Time // if set, in place of put.TTL
 }
 
 // PutMutation writes a record; ttl 0 is none.
@@ -172,7 +173,7 @@ func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) pr
 		CheckType: rrdb.CasCheckType(c.Type), CheckOperand: base.BlobOf(c.Operand), ReturnCheckValue: c.ReturnValue,
 	}
 	for _, m := range mutations {
-		at, err := checkTTL(spec.name, t.name, m.put.TTL)
+		at, err := m.expiry(spec.name, t.name)
 		if err != nil {
 			return prepared[CheckResult]{err: err}
 		}

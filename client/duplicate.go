@@ -51,7 +51,7 @@ func (t *Table) Duplicate(ctx context.Context, slot uint16, sender uint64, chang
 	return prepare(t, &opDuplicate, key.HashIn(slot), frame.RPCArionDuplicate, arg, decodeDuplicated).wait(ctx)
 }
 
-// DuplicateNotes reads what duplications have told the shard of a slot about their transactions: the
+// DuplicateNotes is for Arion's own tools. It reads what duplications have told the shard of a slot about their transactions: the
 // notes with names from from on and below to; see txn.Arrivals. Next is the name to go on with.
 func (t *Table) DuplicateNotes(ctx context.Context, slot uint16, from, to []byte) (Duplicated, error) {
 	arg := &arion.DuplicateRequest{Slot: int32(slot), Changes: []byte{}, NotesFrom: from, NotesTo: to}

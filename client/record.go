@@ -25,10 +25,19 @@ var opGetRecord = opSpec{name: "get-record", class: classRead}
 // GetRecord reads a value with its version. A record that does not exist is ErrNotFound.
 // Servers of Apache Pegasus answer ErrNotSupported.
 func (t *Table) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Versioned, error) {
+	return t.getRecord(hashKey, sortKey).wait(ctx)
+}
+
+// GetRecordAsync is GetRecord without waiting.
+func (t *Table) GetRecordAsync(ctx context.Context, hashKey, sortKey []byte) *Deferred[Versioned] {
+	return t.getRecord(hashKey, sortKey).async(ctx)
+}
+
+func (t *Table) getRecord(hashKey, sortKey []byte) prepared[Versioned] {
 	if err := checkKey(opGetRecord.name, t.name, hashKey, false); err != nil {
-		return Versioned{}, err
+		return prepared[Versioned]{err: err}
 	}
-	return prepare(t, &opGetRecord, key.Hash(hashKey, sortKey), frame.RPCArionGet, &arion.GetRequest{Key: key.Append(nil, hashKey, sortKey)}, decodeRecord).wait(ctx)
+	return prepare(t, &opGetRecord, key.Hash(hashKey, sortKey), frame.RPCArionGet, &arion.GetRequest{Key: key.Append(nil, hashKey, sortKey)}, decodeRecord)
 }
 
 func decodeRecord(c *pendingCall, body []byte) (Versioned, error) {

@@ -52,8 +52,13 @@ func (t *Table) setGroup(rows []Row, indexes []int) prepared[nothing] {
 	return t.multiSetAt(first.HashKey, records, at)
 }
 
-// SetRowIfAbsentAsync writes a row as SetRows does, unless its record exists; Passed says whether it
+// SetRowIfAbsent writes a row as SetRows does, unless its record exists; Passed says whether it
 // was written. It is a CheckAndSet, so the hash key must not be empty.
+func (t *Table) SetRowIfAbsent(ctx context.Context, row Row) (CheckResult, error) {
+	return waitOrCancel(ctx, t.SetRowIfAbsentAsync(ctx, row))
+}
+
+// SetRowIfAbsentAsync is SetRowIfAbsent without waiting.
 func (t *Table) SetRowIfAbsentAsync(ctx context.Context, row Row) *Deferred[CheckResult] {
 	at, err := checkExpires(opCheckAndSet.name, t.name, row.Expires)
 	if err == nil {

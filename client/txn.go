@@ -52,6 +52,20 @@ func GetMutation(sortKey []byte) Mutation {
 	return Mutation{put: Put{SortKey: sortKey}, kind: kv.KindGet}
 }
 
+// PutUntilMutation writes a record that expires at a given time, such as the Expires that GetRecord has
+// returned. The zero time is the same as no TTL.
+func PutUntilMutation(sortKey, value []byte, expires time.Time) Mutation {
+	return Mutation{put: Put{SortKey: sortKey, Value: value}, kind: kv.KindPut, expires: expires}
+}
+
+// expiry returns the protocol's moment of expiry.
+func (m *Mutation) expiry(op, table string) (int32, error) {
+	if !m.expires.IsZero() {
+		return checkExpires(op, table, m.expires)
+	}
+	return checkTTL(op, table, m.put.TTL)
+}
+
 // ExpireMutation gives a record another TTL, 0 being none, and leaves its value. That there
 // is no record is fine. It is for a Txn.
 func ExpireMutation(sortKey []byte, ttl time.Duration) Mutation {
@@ -93,7 +107,7 @@ func (x *Txn) Else(list ...Mutation) *Txn { return x.add(&x.txn.Else, list) }
 
 func (x *Txn) add(to *[]kv.Mutation, list []Mutation) *Txn {
 	for _, m := range list {
-		at, err := checkTTL(opTxn.name, x.t.name, m.put.TTL)
+		at, err := m.expiry(opTxn.name, x.t.name)
 		x.err = cmp.Or(x.err, err)
 		*to = append(*to, kv.Mutation{Kind: m.kind, SortKey: m.put.SortKey, Value: m.put.Value, Expire: uint32(at)})
 	}
