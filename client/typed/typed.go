@@ -1,0 +1,139 @@
+// Package typed reads and writes records with string keys and values of a Go type.
+//
+//	users := typed.New(c.Table("users"), typed.JSON[User]())
+//	err := users.Set(ctx, "ada", "profile", User{Name: "Ada"})
+//	user, err := users.Get(ctx, "ada", "profile")
+//
+// Errors are those of package client, and ErrCodec. client.Async makes any method asynchronous.
+package typed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/arionkv/arion/client"
+)
+
+// ErrCodec means that a value could not be encoded or decoded. Nothing has been written then.
+var ErrCodec = errors.New("the value does not fit the codec")
+
+// Table is a table of the model records whose values are of type V. It is safe for concurrent use.
+// Several Tables with different types may share one table, each for its own keys.
+type Table[V any] struct {
+	raw   *client.Table
+	codec Codec[V]
+}
+
+// New returns a handle on t that converts values with codec. It does no I/O.
+func New[V any](t *client.Table, codec Codec[V]) *Table[V] { return &Table[V]{t, codec} }
+
+// Raw returns the table for the operations that this package lacks.
+func (t *Table[V]) Raw() *client.Table { return t.raw }
+
+// Get reads a value. A record that does not exist is client.ErrNotFound.
+func (t *Table[V]) Get(ctx context.Context, hashKey, sortKey string) (value V, err error) {
+	data, err := t.raw.Get(ctx, []byte(hashKey), []byte(sortKey))
+	if err != nil {
+		return value, err
+	}
+	return t.decode(hashKey, sortKey, data)
+}
+
+// Set writes a value that never expires, unless the table has a default TTL.
+func (t *Table[V]) Set(ctx context.Context, hashKey, sortKey string, value V) error {
+	return t.SetTTL(ctx, hashKey, sortKey, value, 0)
+}
+
+// SetTTL writes a value that expires after ttl, rounded up to whole seconds.
+func (t *Table[V]) SetTTL(ctx context.Context, hashKey, sortKey string, value V, ttl time.Duration) error {
+	data, err := t.encode(hashKey, sortKey, value)
+	if err != nil {
+		return err
+	}
+	return t.raw.SetTTL(ctx, []byte(hashKey), []byte(sortKey), data, ttl)
+}
+
+// Del deletes a record. It is no error if there is none.
+func (t *Table[V]) Del(ctx context.Context, hashKey, sortKey string) error {
+	return t.raw.Del(ctx, []byte(hashKey), []byte(sortKey))
+}
+
+// Record is what Scan and All deliver.
+type Record[V any] struct {
+	HashKey, SortKey string
+	Value            V
+}
+
+// Range selects records of a hash key. The zero value selects all, in ascending order of their sort keys.
+type Range struct {
+	From    string // the lowest sort key
+	Below   string // the sort key above the last; empty = no bound
+	Prefix  string // with which the sort keys begin
+	Reverse bool   // the highest sort key comes first
+	Limit   int    // the most records; 0 = all
+}
+
+// maxPage is the most records that a scan fetches at a time.
+const maxPage = 500
+
+// Scan iterates over records of a hash key. A record that cannot be decoded comes with its keys and
+// ErrCodec, and the iteration may go on. Any other error ends it.
+func (t *Table[V]) Scan(ctx context.Context, hashKey string, r Range) iter.Seq2[Record[V], error] {
+	return func(yield func(Record[V], error) bool) {
+		if r.Limit < 0 {
+			yield(Record[V]{}, fmt.Errorf("scan %s: %w: the limit %d is negative", t.raw.Name(), client.ErrInvalidArgument, r.Limit))
+			return
+		}
+		bounds := client.Range{Start: []byte(r.From), Stop: []byte(r.Below), Filter: client.Filter{Type: client.MatchPrefix, Pattern: []byte(r.Prefix)}}
+		s := t.raw.Scan([]byte(hashKey), bounds, client.ScanOptions{Reverse: r.Reverse, PageSize: min(r.Limit, maxPage), NoPrefetch: r.Limit > 0})
+		defer s.Close()
+		t.deliver(ctx, s, r.Limit, yield)
+	}
+}
+
+// All iterates over the whole table. The records of a hash key come together and in order, and the hash keys
+// in no useful order. Errors are as with Scan.
+func (t *Table[V]) All(ctx context.Context) iter.Seq2[Record[V], error] {
+	return func(yield func(Record[V], error) bool) {
+		scanners, err := t.raw.UnorderedScanners(ctx, 1, client.ScanOptions{})
+		if err != nil {
+			yield(Record[V]{}, err)
+			return
+		}
+		defer scanners[0].Close()
+		t.deliver(ctx, scanners[0], 0, yield)
+	}
+}
+
+// deliver decodes the rows of s, at most limit of them unless that is 0.
+func (t *Table[V]) deliver(ctx context.Context, s *client.Scanner, limit int, yield func(Record[V], error) bool) {
+	n := 0
+	for row, err := range s.Rows(ctx) {
+		r := Record[V]{HashKey: string(row.HashKey), SortKey: string(row.SortKey)}
+		if err == nil {
+			r.Value, err = t.decode(r.HashKey, r.SortKey, row.Value)
+		}
+		if n++; !yield(r, err) || n == limit {
+			return
+		}
+	}
+}
+
+func (t *Table[V]) encode(hashKey, sortKey string, value V) ([]byte, error) {
+	data, err := t.codec.Marshal(value)
+	if err != nil {
+		return nil, fmt.Errorf("encode %s %q %q: %w: %w", t.raw.Name(), hashKey, sortKey, ErrCodec, err)
+	}
+	return data, nil
+}
+
+func (t *Table[V]) decode(hashKey, sortKey string, data []byte) (zero V, _ error) {
+	value, err := t.codec.Unmarshal(data)
+	if err != nil {
+		return zero, fmt.Errorf("decode %s %q %q: %w: %w", t.raw.Name(), hashKey, sortKey, ErrCodec, err)
+	}
+	return value, nil
+}

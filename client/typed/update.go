@@ -1,0 +1,66 @@
+package typed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/arionkv/arion/client"
+)
+
+const (
+	// maxAttempts bounds an Update. With the pauses, that takes about five seconds.
+	maxAttempts = 100
+	// The pause after a conflict is random, below a bound that doubles from minPause to maxPause.
+	minPause, maxPause = time.Millisecond, 100 * time.Millisecond
+)
+
+// Update replaces a value with what change makes of it, and returns the new value. If there is no record,
+// change gets the zero value and found is false. The record keeps its expiry time. The hash key must not be empty.
+//
+// If another writer comes in between, change is called again with the newer value, so it should have no side
+// effects. Its error is returned as it is, and nothing is written. After 100 conflicts the error is
+// client.ErrConflict. The write is never repeated after an unknown outcome; see client.IsUnknownOutcome.
+func (t *Table[V]) Update(ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error)) (V, error) {
+	var zero V
+	for attempt, pause := 1, minPause; ; attempt, pause = attempt+1, min(2*pause, maxPause) {
+		value, written, err := t.tryUpdate(ctx, hashKey, sortKey, change)
+		switch {
+		case err != nil:
+			return zero, err
+		case written:
+			return value, nil
+		case attempt == maxAttempts:
+			return zero, fmt.Errorf("update %s %q %q: %w: others have changed it %d times meanwhile", t.raw.Name(), hashKey, sortKey, client.ErrConflict, attempt)
+		}
+		select {
+		case <-time.After(rand.N(pause)):
+		case <-ctx.Done(): // the next read reports it
+		}
+	}
+}
+
+func (t *Table[V]) tryUpdate(ctx context.Context, hashKey, sortKey string, change func(V, bool) (V, error)) (value V, written bool, err error) {
+	hash, sort := []byte(hashKey), []byte(sortKey)
+	old, err := t.raw.GetRecord(ctx, hash, sort)
+	found := err == nil
+	if found {
+		value, err = t.decode(hashKey, sortKey, old.Value)
+	} else if errors.Is(err, client.ErrNotFound) {
+		err = nil
+	}
+	if err != nil {
+		return value, false, err
+	}
+	if value, err = change(value, found); err != nil {
+		return value, false, err
+	}
+	data, err := t.encode(hashKey, sortKey, value)
+	if err != nil {
+		return value, false, err
+	}
+	r, err := t.raw.Txn(hash).If(client.HasVersion(sort, old.Version)).Then(client.PutUntilMutation(sort, data, old.Expires)).Commit(ctx)
+	return value, r.Held, err
+}
