@@ -34,6 +34,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/client/embedded"
+	"github.com/arionkv/arion/client/typed"
 	"github.com/arionkv/arion/kv/bins"
 )
 

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package onebox
+
+import "syscall"
+
+// endWithParent has no effect, since only Linux can end a child with its parent.
+func endWithParent() *syscall.SysProcAttr { return nil }
