@@ -83,6 +83,8 @@ type CreateOptions struct {
 	Envs       map[string]string
 	// FailIfExists makes an existing table an error, even one with these options.
 	FailIfExists bool
+	// Model is "records", "bins" or "ordered". If it is empty, Envs may name it; the default is records.
+	Model string
 }
 
 // CreateTable makes a table and gives its id. The servers answer when every
@@ -94,6 +96,15 @@ type CreateOptions struct {
 func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (int32, error) {
 	c := operation{op: "create-table", target: name, rpc: frame.RPCCreateApp, repeatable: !o.FailIfExists, changes: true}
 	o.Partitions, o.Replicas = cmp.Or(o.Partitions, DefaultPartitions), cmp.Or(o.Replicas, 3)
+	if o.Model != "" {
+		if other := o.Envs[setting.ModelName]; other != "" && other != o.Model {
+			return 0, &Error{Op: c.op, Target: name, Kind: client.ErrInvalidArgument,
+				Hint: fmt.Sprintf("Model is %q, but Envs has %s=%s", o.Model, setting.ModelName, other)}
+		}
+		envs := map[string]string{}
+		maps.Copy(envs, o.Envs)
+		envs[setting.ModelName], o.Envs = o.Model, envs
+	}
 	// Known clients place keys by bit masks, and the Go client of Pegasus refuses single partitions.
 	least, hint := 2, ", at least 2: the Go client of Pegasus opens no table of one partition"
 	if m := o.Envs[setting.ModelName]; m != "" && m != "records" {

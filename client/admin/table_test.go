@@ -67,6 +67,19 @@ func TestNumbersOfPartitionsThatAreAskedFor(t *testing.T) {
 	})
 }
 
+func TestModelOfANewTable(t *testing.T) {
+	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+		o := admin.CreateOptions{Model: "ordered", Partitions: 1, Envs: map[string]string{"default_ttl": "60"}}
+		create := func() error { return errOf(a.CreateTable(t.Context(), "new", o)) }
+		q := exchange[wire.ConfigurationCreateAppRequest](t, c, frame.RPCCreateApp, &wire.ConfigurationCreateAppResponse{Err: success}, create)
+		require.Equal(t, map[string]string{"default_ttl": "60", setting.ModelName: "ordered"}, q.Options.Envs)
+		require.Len(t, o.Envs, 1, "the caller's map is not changed")
+
+		o.Envs[setting.ModelName] = "bins"
+		require.ErrorIs(t, create(), client.ErrInvalidArgument)
+	})
+}
+
 func TestRefusedCreateIsExplainedOnlyByATableThatExists(t *testing.T) {
 	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
 		refusal := &wire.ConfigurationCreateAppResponse{Err: base.ErrorCodeOf(code.InvalidParameters), HintMessage: new("too few nodes")}
