@@ -88,3 +88,15 @@ func (c *command) setToExpect(r *kv.Record) []byte {
 	}
 	return stored.Set
 }
+
+// tellDone reports the partitions between two slots as read to their end, if the client waits for that. It would
+// otherwise read them again. Present clients say with a flag that they do not wait. Plain programs lack the flag
+// too, but unlike the older clients they send no socket timeout.
+func (q *query) tellDone(from, to uint32) {
+	if m := q.request; m.Info3&aerospike.Info3PartitionDone != 0 || m.Fields.Get(aerospike.FieldSocketTimeout) == nil {
+		return
+	}
+	for p := from / slotsPerPartition; p < to/slotsPerPartition; p++ {
+		q.session.reply(&aerospike.Message{Info3: aerospike.Info3PartitionDone, Generation: p})
+	}
+}

@@ -83,6 +83,20 @@ func TestAnOlderBatchRowDoesNotCountItsNamespace(t *testing.T) {
 	require.Equal(t, []int{5}, c.numbers(request{}.flags(aerospike.Info1Batch, 0, 0, 0).with(aerospike.FieldBatch, string(row))))
 }
 
+func TestAnOlderScanIsToldOfEachPartitionThatIsDone(t *testing.T) {
+	_, c := alone(t)
+	older := scan("s").with(aerospike.FieldPartitions, "\x07\x00\x08\x00\x00\x09").with(aerospike.FieldSocketTimeout, "\x00\x00\x00\x01")
+	answers, _ := c.stream(older)
+	var done []uint32
+	for _, m := range answers {
+		require.EqualValues(t, aerospike.Info3PartitionDone, m.Info3)
+		require.Zero(t, m.Result)
+		done = append(done, m.Generation)
+	}
+	require.Equal(t, []uint32{7, 8, 0x900}, done)
+	require.Empty(t, c.numbers(older.flags(0, 0, aerospike.Info3PartitionDone, 0)))
+}
+
 func TestAReadNeedNotNameTheSet(t *testing.T) {
 	s, c := alone(t)
 	c.expect(aerospike.OK, add("other", 1, 5))

@@ -186,11 +186,15 @@ func (q *query) send(p piece) error {
 		case sent:
 			q.piece.From, q.last, q.retry = endOfPartition(q.part.To), q.last[:0], gate.Retry{}
 		case q.code == aerospike.OK && !q.again():
+			q.tellDone(p.slots.From, q.piece.From)
 			for p := q.piece.From / slotsPerPartition; p*slotsPerPartition < q.piece.To; p++ {
 				q.session.unavailable(p)
 			}
 			return nil
 		}
+	}
+	if q.left > 0 && q.code == aerospike.OK {
+		q.tellDone(p.slots.From, p.slots.To)
 	}
 	return nil
 }
