@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
 )
 
 // throttle sends a burst of puts to a table that delays them beyond their deadline, and counts those that
