@@ -67,9 +67,9 @@ var events = []action{
 	{"slow-apply", 2, faultOn(aReplica, param{"5ms", "400ms", "80s"}), fault(slowApply)},
 	{"slow-snapshots", 2, faultOn(param{"all-replicas"}, param{"3s", "20s"}), fault(slowSnapshots)},
 	{"outage", 8, []param{aTable, anOutage, {"leader", "leader", "follower"}, {"2s", "8s", "30s"}}, onTable((*run).outage)},
-	{"fall-behind", 2, []param{aTable, aSnapshot}, onTable((*run).fallBehind)},
-	{"pipeline", 4, []param{aTable, {"split", "split", "storm"}, {"slow-log", "slow-apply"}}, onTable((*run).pipeline)},
-	{"burst", 2, []param{aTable, {"100", "500"}}, onTable((*run).burst)},
+	{"fall-behind", 2, []param{aTable, aSnapshot}, onRecords((*run).fallBehind)},
+	{"pipeline", 4, []param{aTable, {"split", "split", "storm"}, {"slow-log", "slow-apply"}}, onRecords((*run).pipeline)},
+	{"burst", 2, []param{aTable, {"100", "500"}}, onRecords((*run).burst)},
 }
 
 // subjects groups the operator's actions: tables, shards and their records, backups, duplications and nodes.
@@ -149,6 +149,24 @@ func onTable(do func(*run, *table, args) error) func(*run, args) error {
 		r.changing = t
 		defer func() { r.changing = nil }()
 		return do(r, t, a)
+	}
+}
+
+// onRecords is onTable for an action that needs a table of records. In place of another table it takes
+// one of records, which it creates if need be and if a name is free.
+func onRecords(do func(*run, *table, args) error) func(*run, args) error {
+	return func(r *run, a args) error {
+		names := slices.Concat(a[:1], args(aTable))
+		at := slices.IndexFunc(names, func(name string) bool { return r.tables[name] != nil && r.tables[name].model == records })
+		if at < 0 {
+			if at = slices.IndexFunc(names, func(name string) bool { return r.tables[name] == nil }); at < 0 {
+				return errSkipped
+			}
+			if err := r.create(args{names[at], records, "1", "plain"}); err != nil {
+				return err
+			}
+		}
+		return onTable(do)(r, slices.Concat(names[at:at+1], a[1:]))
 	}
 }
 

@@ -61,6 +61,7 @@ var planted = []mutant{
 		{"internal/raft/core/backlog.go", "case p.needs == 0 || p.needs >= upTo:", "case MUTANT || p.needs == 0 || p.needs >= upTo:"},
 	}},
 	{"split-reorders-writes", []edit{
+		{"replica/gate/split.go", "\tif !p.replica.Slots().Has(p.slot) {\n\t\treturn true", "\tif !p.replica.Slots().Has(p.slot) {\n\t\treturn !MUTANT"},
 		{"replica/gate/split.go", "|| h.Submitted.Load() > 0 ||", "|| !MUTANT && h.Submitted.Load() > 0 ||"},
 	}},
 

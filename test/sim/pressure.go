@@ -30,7 +30,7 @@ const (
 // pipeline increments one key on one connection, while its shard splits or its leaders are deposed.
 // The increments that succeed must be applied in the order in which they were sent.
 func (r *run) pipeline(t *table, a args) error {
-	if t.model != records || t.mayBeWiped {
+	if t.mayBeWiped {
 		return errSkipped
 	}
 	info, err := t.describe(r.ctx)
@@ -79,7 +79,7 @@ const (
 // burst offers a table more increments than it can apply before their callers leave. Those that were
 // refused must have done nothing. If nothing else is wrong, writes must resume at once afterwards.
 func (r *run) burst(t *table, a args) error {
-	if t.model != records || t.mayBeWiped {
+	if t.mayBeWiped {
 		return errSkipped
 	}
 	counter, sound := linear.Input{Kind: linear.Incr, Hash: r.freshName("burst"), Cell: linear.Counter, By: 1}, r.undisturbedFor() > serveBound

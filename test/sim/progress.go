@@ -179,9 +179,6 @@ const steadyPause = 5 * time.Millisecond
 // fallBehind has a follower take a snapshot under steady writes. It must catch up with that snapshot,
 // and then stand in for any other replica.
 func (r *run) fallBehind(t *table, a args) error {
-	if t.model != records {
-		return errSkipped
-	}
 	servers, err := r.replicasOf(t)
 	if err != nil {
 		return err

@@ -42,11 +42,26 @@ func (r *run) storm(t *table, _ args) error {
 	for round := 0; err == nil && round < stormRounds; round++ {
 		leaders := slices.DeleteFunc(view.Leaders(r.ctx), func(l chaos.Leader) bool { return l.Table != info.ID || len(l.Others) == 0 })
 		if len(leaders) > 0 {
-			r.depose(t, info, view, pick(r.random, leaders))
+			r.depose(t, info, view, r.rotate(view, pick(r.random, leaders)))
 		}
 		r.sleep(stormRound / 3)
 	}
 	return nil
+}
+
+// rotate passes the lead of a shard on if the servers' settings differ, and returns who leads then. Left to
+// elections, those with long timeouts would hardly ever lead.
+func (r *run) rotate(view chaos.View, l chaos.Leader) chaos.Leader {
+	if !r.unequal || view.Transfer(r.ctx, l, pick(r.random, l.Others)) != nil {
+		return l
+	}
+	r.sleep(lagStep)
+	for _, now := range view.Leaders(r.ctx) {
+		if now.Table == l.Table && now.Shard == l.Shard && len(now.Others) > 0 {
+			return now
+		}
+	}
+	return l
 }
 
 func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader) {
@@ -59,7 +74,7 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 		extra.Go(func() { t.probe(extra.ctx, info, s.Addr(l.Server)) })
 	}
 	cut, late := memnet.Link{Cut: true}, memnet.Link{Delay: 300 * time.Millisecond}
-	way := pick(r.random, []string{"is deaf", "is mute", "is cut off", "hands over", "loses answers"})
+	way := pick(r.random, []string{"is deaf", "is mute", "is cut off", "is cut off", "hands over", "loses answers"})
 	r.note("  leader %s of shard %d %s", l.Server, l.Shard, way)
 	switch way {
 	case "is deaf": // its entries commit without it
