@@ -83,3 +83,10 @@ func TestFlagsForTheFilesOfDatabases(t *testing.T) {
 		})
 	}
 }
+
+func TestImportOfASnapshotIntoAFilledTable(t *testing.T) {
+	s := newShell(t)
+	s.write("dump.rdb", "REDIS0009\x00\x01k\x01v\xff"+strings.Repeat("\x00", 8)) // one string, and no checksum
+	require.NotContains(t, s.ends(ExitOK, "import dump.rdb"), "not empty")
+	require.Contains(t, s.ends(ExitOK, "import dump.rdb"), "the table is not empty")
+}

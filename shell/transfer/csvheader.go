@@ -46,7 +46,7 @@ type header struct {
 // the delimiter too. It returns nil for a file without any text.
 func findHeader(in *textfile.Reader, m *mapper) (*header, error) {
 	candidates := delimiters
-	if m.Delimiter != 0 || m.format == Postgres {
+	if m.Delimiter != 0 || m.format.hasBackslashes() {
 		candidates = string(cmp.Or(m.Delimiter, '\t'))
 	}
 	var closest *header
@@ -93,7 +93,7 @@ func bestHeader(in *textfile.Reader, line textfile.Piece, candidates string, m *
 	line.Text = bytes.Clone(line.Text)
 	best := &header{}
 	for _, delimiter := range []byte(candidates) {
-		h, err := readHeader(in, line, splitter{delimiter: delimiter, skipBefore: delimiter != ' ', backslashes: m.format == Postgres}, m)
+		h, err := readHeader(in, line, splitter{delimiter: delimiter, skipBefore: delimiter != ' ', backslashes: m.format.hasBackslashes(), onlyLineFeeds: m.format == MySQL}, m)
 		switch {
 		case err != nil:
 			return nil, err
@@ -208,7 +208,7 @@ func (h *header) checkColumns(m *mapper) error {
 // rowSplitter returns the splitter for the rows. If the header has a space after every delimiter, such
 // spaces are not part of the cells, and neither are those before it if it has those too.
 func (h *header) rowSplitter(m *mapper) splitter {
-	s := splitter{delimiter: h.delimiter, backslashes: m.format == Postgres}
+	s := splitter{delimiter: h.delimiter, backslashes: m.format.hasBackslashes(), onlyLineFeeds: m.format == MySQL}
 	s.skipBefore = m.Delimiter == 0 && len(m.ColumnNames) == 0 && !s.backslashes && len(h.cells) > 1
 	s.skipAfter = s.skipBefore
 	for i := 1; i < len(h.cells) && s.skipBefore; i++ {

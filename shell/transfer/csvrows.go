@@ -31,7 +31,7 @@ func newCSVRows(in *textfile.Reader, m *mapper) (*csvRows, error) {
 	r := &csvRows{in: in, m: m, header: h}
 	if h != nil && err == nil {
 		r.splitter, r.escapes = h.rowSplitter(m), escapeModeOf(&m.Options)
-		if m.format == Postgres {
+		if m.format.hasBackslashes() {
 			r.escapes = literal // fill decodes the cells
 		}
 		m.semicolons = h.delimiter == ';'

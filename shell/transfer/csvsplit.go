@@ -20,6 +20,8 @@ type splitter struct {
 	skipBefore, skipAfter bool
 	// backslashes says that quotes have no meaning, and that a backslash escapes the next character.
 	backslashes bool
+	// onlyLineFeeds says that a carriage return ends no row, and belongs to its cell.
+	onlyLineFeeds bool
 
 	spans []span
 	at    int // where scan goes on
@@ -146,6 +148,9 @@ func (s *splitter) filled(text []byte) int {
 // open. It returns all that it has read as one piece, which giveBack can take. fault says that this is
 // no row, and err that the file cannot be read.
 func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole textfile.Piece, fault, err error) {
+	if s.onlyLineFeeds {
+		return s.splitToLineFeed(in, first)
+	}
 	whole, fault = first, s.split(first.Text)
 	if !errors.Is(fault, errOpenQuote) {
 		return whole, fault, nil
@@ -171,10 +176,36 @@ func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole te
 	return whole, fault, nil
 }
 
+// splitToLineFeed is splitRow for a file whose rows end only at a line feed without a backslash.
+func (s *splitter) splitToLineFeed(in *textfile.Reader, first textfile.Piece) (whole textfile.Piece, fault, err error) {
+	whole = first
+	whole.Text = bytes.Clone(first.Text)
+	for {
+		if whole.End == "\r\n" {
+			whole.Text, whole.End = append(whole.Text, '\r'), "\n"
+		}
+		backslashes := len(whole.Text) - len(bytes.TrimRight(whole.Text, `\`))
+		if whole.End == "" || whole.End == "\n" && backslashes%2 == 0 {
+			return whole, s.split(whole.Text), nil
+		}
+		next, err := in.Line(maxLine)
+		switch {
+		case errors.Is(err, io.EOF):
+			next = textfile.Piece{}
+		case err != nil:
+			return whole, nil, err
+		case len(whole.Text)+len(next.Text) > maxRow:
+			in.Unread(next)
+			return whole, errRowSize, nil
+		}
+		whole.Text, whole.End = append(append(whole.Text, whole.End...), next.Text...), next.End
+	}
+}
+
 // giveBack returns the first line of whole, which is n bytes long and has the given end, and unreads
 // the others. So a stray quote costs one row, and not all up to the next quote.
 func giveBack(in *textfile.Reader, whole textfile.Piece, n int, end string) textfile.Piece {
-	if len(whole.Text) > n {
+	if len(whole.Text) > n && len(whole.Text) >= n+len(end) {
 		in.Unread(textfile.Piece{Line: whole.Line + 1, Text: whole.Text[n+len(end):], End: whole.End})
 	}
 	return textfile.Piece{Line: whole.Line, Text: whole.Text[:n], End: end}

@@ -39,6 +39,10 @@ func parseTime(text string, zone *time.Location, order string) (t time.Time, zon
 	if t, err := time.Parse(time.RFC3339, text); err == nil || isNever(text) {
 		return t, true, nil
 	}
+	// As Unix milliseconds, these digits would lie centuries ahead.
+	if t, err := time.ParseInLocation("20060102150405", text, zone); err == nil && 1970 <= t.Year() && t.Year() < 2200 {
+		return t, false, nil
+	}
 	if n, err := strconv.ParseFloat(text, 64); err == nil && len(text) != len("20060102") {
 		t, err := unixTime(n, text)
 		return t, true, err

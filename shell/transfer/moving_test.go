@@ -65,6 +65,37 @@ func TestTextOfPostgres(t *testing.T) {
 	require.Equal(t, `/"1"={"note":"one\ntwo"} | /"2"={"nick":"","note":"C:\\new"}`, recordsAs(t, Postgres, file, Options{Model: setting.ModelBins, HashKey: "id"}))
 }
 
+func TestTextOfMySQL(t *testing.T) {
+	named := with(byID, func(o *Options) { o.ColumnNames = []string{"id", "v"} })
+	for file, want := range map[string]string{
+		"1\tx\\01y\\Z\n2\t\\N\n":      "1/v=x\x001y\x1a",
+		"1\tabc\r\n2\td\\\\\n":        "1/v=abc\r | 2/v=d\\",
+		"1\tl1\r\\\nl2\n2\ta\rb\n3\t": "1/v=l1\r\nl2 | 2/v=a\rb | 3/v=",
+	} {
+		require.Equal(t, want, recordsAs(t, MySQL, file, named), "%q", file)
+	}
+}
+
+func TestCompactTimeIsNoUnixTime(t *testing.T) {
+	got, _, err := parseTime("20200305100000", time.UTC, "")
+	require.NoError(t, err)
+	require.Equal(t, time.Date(2020, 3, 5, 10, 0, 0, 0, time.UTC), got)
+}
+
+func TestExpiryThatTheSourceIgnores(t *testing.T) {
+	o := with(byID, func(o *Options) { o.ExpiresColumn = "ttl" })
+	item := func(ttl string) string { return `{"Item":{"id":{"S":"a"},"v":{"S":"1"},` + ttl + `}}` }
+	document := func(ttl string) string { return `{"id":{"$oid":"a"},"v":1,"ttl":` + ttl + `}` }
+	runFileCases(t, []fileCase{
+		{"a number", item(`"ttl":{"N":"4000000000"}`), o, "a/v=1 expires", ""},
+		{"a string", item(`"ttl":{"S":"4000000000"}`), o, "a/v=1 expires", "DynamoDB expires an item only"},
+		{"another letter case", item(`"TTL":{"N":"4000000000"}`), o, "a/v=1 expires", "DynamoDB expires an item only"},
+		{"long ago", item(`"ttl":{"N":"1500000000"}`), o, "a/v=1 expires", "DynamoDB expires an item only"},
+		{"a date", document(`{"$date":"2090-01-01T00:00:00Z"}`), o, "a/v=1 expires", ""},
+		{"no date", document(`"2090-01-01T00:00:00Z"`), o, "a/v=1 expires", "MongoDB expires a document only"},
+	})
+}
+
 func recordsAs(t *testing.T, f Format, file string, o Options) string {
 	r, err := NewReader(f, strings.NewReader(file), o)
 	require.NoError(t, err)

@@ -39,7 +39,7 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	var fitting *header
 	most := 0
 	for _, delimiter := range []byte(candidates) {
-		split, err := readHeader(in, first, splitter{delimiter: delimiter, backslashes: m.format == Postgres}, m)
+		split, err := readHeader(in, first, splitter{delimiter: delimiter, backslashes: m.format.hasBackslashes(), onlyLineFeeds: m.format == MySQL}, m)
 		if err != nil {
 			return nil, err
 		}

@@ -11,7 +11,8 @@ import (
 
 // This file has the ways in which databases write NULL into text files, and the rest of the text format of
 // PostgreSQL's COPY. In that format tabs separate the cells, quotes have no meaning, and a backslash begins an
-// escape. MySQL's SELECT INTO OUTFILE and ClickHouse's TabSeparated write the same.
+// escape. ClickHouse's TabSeparated is the same. MySQL's SELECT INTO OUTFILE has other escapes, and leaves carriage
+// returns as they are.
 
 const (
 	postgresNull = `\N`
@@ -22,7 +23,7 @@ const (
 var errAllSkipped = errors.New("all values are left out")
 
 // hasNulls reports whether the cells of CSV can tell NULL from an empty string.
-func (m *mapper) hasNulls() bool { return m.Null != nil || m.format == Postgres }
+func (m *mapper) hasNulls() bool { return m.Null != nil || m.format.hasBackslashes() }
 
 // skipsEmpty reports whether --skip_empty leaves a cell out.
 func (m *mapper) skipsEmpty(r *row, c *cell) bool {
@@ -39,7 +40,7 @@ func (r *csvRows) cellOf(c *column, row []byte, i int) cell {
 	case r.m.hasNulls() && !r.spans[i].quoted && string(text) == null:
 		return cell{column: c, null: true}
 	case r.backslashes && bytes.IndexByte(text, '\\') >= 0 && leastDecoded(text) <= 4*maxCell: // a longer one is refused anyway
-		text = unescapePostgres(text)
+		text = unescapeDump(text, r.m.format)
 	}
 	return cell{column: c, text: text}
 }
@@ -79,9 +80,11 @@ func plainEscapeFault(fault error) error {
 
 var postgresEscapes = map[byte]byte{'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t', 'v': '\v'}
 
-// unescapePostgres decodes a cell. Any character without a meaning of its own stands for itself after a
+var mysqlEscapes = map[byte]byte{'0': 0, 'b': '\b', 'n': '\n', 'r': '\r', 't': '\t', 'Z': 0x1a}
+
+// unescapeDump decodes a cell. Any character without a meaning of its own stands for itself after a
 // backslash, so this cannot fail.
-func unescapePostgres(text []byte) []byte {
+func unescapeDump(text []byte, f Format) []byte {
 	out := make([]byte, 0, min(len(text), maxCell))
 	for {
 		plain, rest, found := bytes.Cut(text, []byte(`\`))
@@ -89,7 +92,11 @@ func unescapePostgres(text []byte) []byte {
 			return out
 		}
 		value, n := rest[0], 1
-		if control, known := postgresEscapes[value]; known {
+		if f == MySQL {
+			if control, known := mysqlEscapes[value]; known {
+				value = control
+			}
+		} else if control, known := postgresEscapes[value]; known {
 			value = control
 		} else if b, digits := leadingNumber(rest, 8, 3); digits > 0 {
 			value, n = b, digits

@@ -107,6 +107,12 @@ type rdbReader struct {
 	trailing                   bool
 }
 
+// IsRDB reports whether r reads a snapshot of Redis.
+func IsRDB(r Reader) bool {
+	_, ok := r.(*rdbReader)
+	return ok
+}
+
 func newRDBReader(in io.Reader, o *Options) (Reader, error) {
 	if o.Model != setting.ModelRecords || o.named() || o.ExpiresColumn+o.TTLColumn != "" || o.TTL != 0 || len(o.Ignore) > 0 || o.SkipEmpty {
 		return nil, errors.New("an RDB file is for tables of the model records, and takes no flags for columns and no --ttl")

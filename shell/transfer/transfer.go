@@ -48,6 +48,7 @@ const (
 // The forms that can only be read.
 const (
 	Postgres Format = "postgres" // the text of PostgreSQL's COPY; see nulls.go
+	MySQL    Format = "mysql"    // the text of SELECT INTO OUTFILE; see nulls.go
 	DynamoDB Format = "dynamodb" // JSON with DynamoDB's type descriptors; see typedjson.go
 	MongoDB  Format = "mongodb"  // MongoDB's Extended JSON; see typedjson.go
 	XLSX     Format = "xlsx"
@@ -58,15 +59,17 @@ const (
 // ParseInputFormat is ParseFormat for a file that is to be read.
 func ParseInputFormat(text string) (Format, error) {
 	switch f := Format(strings.ToLower(text)); f {
-	case Postgres, DynamoDB, MongoDB, XLSX, Parquet, RDB:
+	case Postgres, MySQL, DynamoDB, MongoDB, XLSX, Parquet, RDB:
 		return f, nil
 	}
 	f, err := ParseFormat(text)
 	if err != nil {
-		return "", fmt.Errorf("unknown file format %q; the choices are jsonl, json, csv, tsv, binary, postgres, dynamodb, mongodb, xlsx, parquet and rdb", text)
+		return "", fmt.Errorf("unknown file format %q; the choices are jsonl, json, csv, tsv, binary, postgres, mysql, dynamodb, mongodb, xlsx, parquet and rdb", text)
 	}
 	return f, nil
 }
+
+func (f Format) hasBackslashes() bool { return f == Postgres || f == MySQL }
 
 func (f Format) isJSON() bool { return f == JSONL || f == DynamoDB || f == MongoDB }
 

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -81,6 +83,9 @@ func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 		if member("NewImage") == nil {
 			return nil, fmt.Errorf("the item %.200s was deleted, and import deletes nothing; delete it yourself", keys)
 		}
+		if t.m.Spread {
+			t.m.warnings.add(0, "an incremental export removes no attribute that an item has lost, because --spread has made a record of each")
+		}
 		return member("NewImage"), nil
 	}
 	if item := member("Item"); item != nil && len(r.cells) == 1 && (t.format == DynamoDB || isItem(item) || hasTypedKey(item, key.name)) {
@@ -97,6 +102,7 @@ func hasTypedKey(item []byte, name string) bool {
 
 func (t *typedJSON) convertItem(r *row) error {
 	m := t.m
+	t.warnOfEarlyExpiry(r, expiresInDynamoDB, "DynamoDB expires an item only by an attribute of exactly that name, with a number of seconds at most five years ago")
 	for _, c := range r.cells {
 		if !m.sortKey.matches(c.column) && !isExpiryName(c.folded) {
 			continue
@@ -129,7 +135,35 @@ func (t *typedJSON) convertDocument(r *row) error {
 		}
 		return nil
 	}
+	t.warnOfEarlyExpiry(r, expiresInMongoDB, "MongoDB expires a document only by a $date in a field of exactly that name")
 	return t.convert(r, func(c *cell) bool { return bytes.Contains(c.text, []byte(`"$`)) }, appendExtended)
+}
+
+// warnOfEarlyExpiry finds a value of the expiry column that the source would have ignored. The user may mean it to count.
+func (t *typedJSON) warnOfEarlyExpiry(r *row, expiresThere func(value []byte) bool, rule string) {
+	c, _ := r.take(t.m.expires) // the mapping reports a repeated column
+	if c == nil {
+		return
+	}
+	c.used = false
+	if kind, _ := soleChild(c.text); r.isNull(c) || kind == "NULL" {
+		return
+	}
+	if c.name != t.m.expires.name || !expiresThere(c.text) {
+		t.m.warnings.add(r.line, rule+"; this one expires here, or is left out as expired")
+	}
+}
+
+func expiresInDynamoDB(value []byte) bool {
+	kind, number := soleChild(value)
+	seconds, _ := strconv.ParseFloat(strings.Trim(string(number), `"`), 64) // the conversion reports a malformed number
+	const milliseconds = 1e12
+	return kind == "N" && (seconds <= 0 || seconds > float64(time.Now().AddDate(-5, 0, 0).Unix()) && seconds < milliseconds)
+}
+
+func expiresInMongoDB(value []byte) bool {
+	kind, _ := soleChild(value)
+	return kind == "$date"
 }
 
 // hasWrapper reports whether the value of a column has one of MongoDB's type wrappers.

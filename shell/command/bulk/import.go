@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
@@ -108,6 +109,11 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if m.expiry.table = t.Name(); model == setting.ModelRecords {
 		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
 	}
+	if transfer.IsRDB(m.in) && !c.Flags.Changed("resume") {
+		if found, _ := hasRecords(ctx, t); found { // a user who may only write gets no warning
+			m.warnings = append(m.warnings, "the table is not empty, and a key keeps the fields that the snapshot lacks; copy_redis replaces whole keys")
+		}
+	}
 	if c.FlagOn("dry_run") {
 		return m.preview(ctx)
 	}
@@ -137,6 +143,20 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	}
 	return m.finish(render.Summary{Text: text, Fields: []render.Field{
 		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
+}
+
+// hasRecords reports whether a table has any record.
+func hasRecords(ctx context.Context, t *client.Table) (bool, error) {
+	scanners, err := t.UnorderedScanners(ctx, 1, client.ScanOptions{NoValue: true})
+	if err != nil {
+		return false, err
+	}
+	defer scanners[0].Close()
+	_, err = scanners[0].Next(ctx)
+	if errors.Is(err, io.EOF) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {

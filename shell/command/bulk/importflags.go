@@ -13,7 +13,7 @@ import (
 )
 
 func importFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, json, csv, tsv, binary, postgres, dynamodb, mongodb, xlsx, parquet or rdb; default: by the ending and the content of the file")
+	f.StringP("format", "F", "", "jsonl, json, csv, tsv, binary, postgres, mysql, dynamodb, mongodb, xlsx, parquet or rdb; default: by the ending and the content of the file")
 	f.String("hash_key_column", "", "column, JSON field or path such as user.id of the hash key; default hash_key")
 	f.String("sort_key_column", "", "column of the sort key; default sort_key, empty when there is none")
 	valueColumnFlags(f)
@@ -44,7 +44,7 @@ func orderedImportFlags(f *pflag.FlagSet) {
 
 // keyColumnFlags are for the models with one key. The flag of the model records works there too.
 func keyColumnFlags(f *pflag.FlagSet) {
-	f.StringP("format", "F", "", "jsonl, json, csv, tsv, postgres, dynamodb, mongodb, xlsx or parquet; default: by the ending and the content of the file")
+	f.StringP("format", "F", "", "jsonl, json, csv, tsv, postgres, mysql, dynamodb, mongodb, xlsx or parquet; default: by the ending and the content of the file")
 	f.String("key_column", "", "column, JSON field or path such as user.id of the key; default key")
 	f.String("hash_key_column", "", "the same as --key_column")
 	f.Lookup("hash_key_column").Hidden = true

@@ -107,7 +107,7 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 		return settings, cmp.Or[error](ctx.Err(), &cli.Refusal{Code: "NO_SOURCE", Exit: cli.ExitFailed,
 			What: r.Verb + ": " + r.source.Address + " cannot be read", Cause: err.Error(), Try: adviceOnSource(&r.source, err)})
 	}
-	r.replaces, err = r.hasRecords(ctx)
+	r.replaces, err = hasRecords(ctx, r.table)
 	return settings, err
 }
 

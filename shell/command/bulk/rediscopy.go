@@ -108,14 +108,6 @@ func (r *redisCopy) eachTablePage(ctx context.Context, visit func([]client.Row) 
 	return r.eachPage(ctx, scanners[0], visit)
 }
 
-func (r *redisCopy) hasRecords(ctx context.Context) (found bool, err error) {
-	err = r.eachTablePage(ctx, func([]client.Row) (bool, error) {
-		found = true
-		return false, nil
-	})
-	return found, err
-}
-
 // sourceError marks a failure of the source, which the shell must not explain as one of its own cluster.
 func (r *redisCopy) sourceError(address string, err error) error {
 	return &cli.Refusal{Code: "COPY_FAILED", Exit: cli.ExitFailed, What: r.Verb + ": " + address + ": " + err.Error(), Try: "repeat the command; with --cursor_file it resumes"}

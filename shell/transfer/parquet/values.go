@@ -74,13 +74,13 @@ func writerOf(n *node) (write valueWriter, isBinary bool) {
 		}
 	case *format.TimeType:
 		if isInteger {
-			return timeWriter(unitOf(t.Unit), "15:04:05.999999999"), false
+			return timeWriter(unitOf(t.Unit), "15:04:05"+fractionOf(t.Unit)), false
 		}
 	case *format.TimestampType:
 		if isInteger && t.IsAdjustedToUTC {
-			return timeWriter(unitOf(t.Unit), time.RFC3339Nano), false
+			return timeWriter(unitOf(t.Unit), toSeconds+fractionOf(t.Unit)+"Z"), false
 		} else if isInteger {
-			return timeWriter(unitOf(t.Unit), "2006-01-02T15:04:05.999999999"), false
+			return timeWriter(unitOf(t.Unit), toSeconds+fractionOf(t.Unit)), false
 		}
 	case *format.IntType:
 		if isInteger && !t.IsSigned {
@@ -100,7 +100,7 @@ func appendPhysical(dst []byte, v *parquetgo.Value) ([]byte, error) {
 		const julianDayOf1970 = 2440588
 		words := v.Int96()
 		t := time.Unix((int64(words[2])-julianDayOf1970)*86400, int64(words[1])<<32|int64(words[0]))
-		return appendTime(dst, t, time.RFC3339Nano), nil
+		return appendTime(dst, t, toSeconds+".000000000Z"), nil
 	case parquetgo.Float:
 		return appendFloat(dst, float64(v.Float()), 32), nil
 	case parquetgo.Double:
@@ -203,6 +203,14 @@ func unitOf(u format.TimeUnit) time.Duration {
 		return time.Microsecond
 	}
 	return time.Nanosecond
+}
+
+const toSeconds = "2006-01-02T15:04:05"
+
+// fractionOf returns the layout for a fraction of a second. All times of a column have the same width, so that
+// they are in order as sort keys.
+func fractionOf(u format.TimeUnit) string {
+	return "." + strconv.FormatInt(int64(time.Second/unitOf(u)), 10)[1:]
 }
 
 // timeWriter writes a number of units since 1970.
