@@ -188,7 +188,7 @@ func TestExportsOfDynamoDB(t *testing.T) {
 		{"a bad attribute", item(`"v":{"S":"x"}`) + item(`"v":{"N":"abc"}`) + item(`"v":{"M":{"a":1}}`), byID,
 			`k/v=x | line 2: v: "abc" is not a number | line 3: v: ` + errNoAttribute.Error(), ""},
 		{"an incremental export", `{"Metadata":{},"Keys":{"id":{"S":"a"}},"NewImage":{"id":{"S":"a"},"v":{"N":"1"}}}` + "\n" + `{"Metadata":{},"Keys":{"id":{"S":"b"}}}`, byID,
-			`a/v=1 | line 2: the item {"id":{"S":"b"}} was deleted, and import deletes nothing; delete it yourself`, ""},
+			`a/v=1 | line 2: the item {"id":{"S":"b"}} was deleted, and import deletes nothing; delete it yourself`, "removes no attribute"},
 		{"the wrong key", item(`"v":{"S":"x"}`), bySKU, `line 1: it has no sku; its fields are "id", "v"…`, "no row has"},
 		{"other JSON stays", `{"id":1,"Item":{"a":{"S":"x"}},"size":{"S":"small"}}`, byID, `1/Item={"a":{"S":"x"}} | 1/size={"S":"small"}`, ""},
 		{"a path keeps the wrappers", item(`"v":{"N":"1"}`), Options{HashKey: "Item.id.S", Value: "Item.v"}, `k/={"N":"1"}`, `"Item" is not imported`},
