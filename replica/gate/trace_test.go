@@ -17,7 +17,7 @@ import (
 
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/tracing"
-	"github.com/arionkv/arion/internal/tracing/otlp"
+	exporter "github.com/arionkv/arion/internal/tracing/otlp"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/test/gatetest"
@@ -34,7 +34,7 @@ func spansOf(t *testing.T, n *gatetest.Node, requests func(*gate.Gate)) map[stri
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", server.URL)
 	t.Setenv("OTEL_TRACES_SAMPLER_ARG", "0")
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "1")
-	tracer, err := otlp.FromEnvironment(t.Context(), "node")
+	tracer, err := exporter.FromEnvironment(t.Context(), "node")
 	require.NoError(t, err)
 	defer tracer.Close()
 	g := gate.New(gate.Options{Host: n.Host, Cluster: n, Peers: gatetest.NewLinks(t), Guard: n.Guard, Tracer: tracer, Log: obs.Discard(), Registerer: prometheus.NewRegistry()})
