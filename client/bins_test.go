@@ -132,16 +132,24 @@ func TestBinsTTL(t *testing.T) {
 func TestBinsRefusals(t *testing.T) {
 	withBins(t, func(t *testing.T, s *binServer, table *client.Bins) {
 		for result, want := range map[uint8]error{
-			aerospike.WrongGeneration: client.ErrVersion, aerospike.Timeout: client.ErrTimeout, aerospike.BinName: client.ErrInvalidArgument,
+			aerospike.WrongGeneration: client.ErrVersion, aerospike.BinName: client.ErrInvalidArgument,
 			aerospike.KeyBusy: client.ErrBusy, aerospike.QuotaExceeded: client.ErrBusy,
 			aerospike.UnknownNamespace: client.ErrTableNotFound, aerospike.NotAllowListed: client.ErrDenied,
 		} {
 			s.always(message{Result: result})
 			_, err := table.Operate(t.Context(), ada, addOne, client.BinWrite{})
 			assert.ErrorIs(t, err, want)
-			assert.Equal(t, result == aerospike.Timeout, client.IsUnknownOutcome(err), "%v", err)
+			assert.False(t, client.IsUnknownOutcome(err), "%v", err)
 		}
 		require.Equal(t, 1, s.dials, "a refusal keeps the connection")
+
+		s.always(message{Result: aerospike.Timeout})
+		for range 2 {
+			_, err := table.Operate(t.Context(), ada, addOne, client.BinWrite{})
+			assert.ErrorIs(t, err, client.ErrTimeout)
+			assert.True(t, client.IsUnknownOutcome(err), "%v", err)
+		}
+		require.Equal(t, 2, s.dials, "a server that reaches no leader is left")
 	})
 }
 
