@@ -48,7 +48,7 @@ func TestCompletionOffersWhatMakesSenseOutsideThePrompt(t *testing.T) {
 		require.NotContains(t, names, hidden)
 	}
 	require.Equal(t, slices.Compact(slices.Clone(names)), names, "no command of the shell doubles one of the binary")
-	require.Equal(t, []string{"rebuild", "recover"}, commandNames(root, []string{"meta"}))
+	require.Equal(t, []string{"drain", "rebuild", "recover"}, commandNames(root, []string{"meta"}))
 	require.Empty(t, commandNames(root, []string{"meta", "nope"}))
 }
 
