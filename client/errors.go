@@ -271,7 +271,7 @@ func (c *pendingCall) errorLocked(err error) *Error {
 		e.Kind, e.Class = err, code.ClassRetryHere
 	case err == mux.ErrSlow:
 		e.Kind, e.Class, e.Cause = ErrBusy, code.ClassRetryHere, err
-	case errors.Is(err, context.DeadlineExceeded) && !e.Unknown && c.kind == backoffBusy && kindOfCode(c.lastCode, c.op.write) == ErrBusy:
+	case errors.Is(err, context.DeadlineExceeded) && !e.Unknown && c.kind == backoffBusy && errors.Is(kindOfCode(c.lastCode, c.op.write), ErrBusy):
 		// The last answer was a rejection, which says more than that time ran out.
 		e.Code, e.Class, e.Kind, e.Cause = c.lastCode, code.ClassRetryHere, ErrBusy, err
 	case err == ErrClosed || err == ErrCanceled:

@@ -149,9 +149,9 @@ func (q *parked) run() {
 func (q *parked) takeAll(waiting []*Pass) (all []*Pass, refusals uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	all, q.passes = append(waiting, q.passes...), nil
-	q.running = len(all) > 0
-	return all, q.refusals.Load()
+	waiting, q.passes = append(waiting, q.passes...), nil
+	q.running = len(waiting) > 0
+	return waiting, q.refusals.Load()
 }
 
 // unpark looks up the replica of the request's slot again and submits or refuses the request. It

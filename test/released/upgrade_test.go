@@ -61,7 +61,7 @@ func TestRollingUpgrade(t *testing.T) {
 		restart(name, present)
 	}
 	shell("cluster finalize")
-	load.awaitProgress("after finalizing")
+	load.awaitProgress("after cluster finalize")
 	load.stop()
 	t.Log(shell("cluster versions"))
 }

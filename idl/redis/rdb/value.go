@@ -68,7 +68,8 @@ func (v *value) next(d *decoder) (f Field, err error) {
 
 // read takes a field from the input.
 func (v *value) read(d *decoder) (f Field, err error) {
-	nameFits, valueFits := true, true
+	nameFits := true
+	var valueFits bool
 	switch v.encoding {
 	case plainString:
 		f.Value, valueFits = d.string()

@@ -133,7 +133,8 @@ func (p *page) memory() (int64, error) {
 		values, encoding = h.DataPageHeaderV2.V.NumValues, h.DataPageHeaderV2.V.Encoding
 	}
 	perValue := int64(2 + 4) // two levels, and an offset or an index
-	if encoding != format.PlainDictionary && encoding != format.RLEDictionary && p.leaf.Type.V != format.ByteArray {
+	indexed := encoding == format.PlainDictionary || encoding == format.RLEDictionary //nolint:staticcheck // files still use the deprecated one
+	if !indexed && p.leaf.Type.V != format.ByteArray {
 		perValue = 2 + max(8, int64(p.leaf.TypeLength.V))
 	}
 	memory := int64(max(h.UncompressedPageSize, h.CompressedPageSize)) + int64(max(0, values))*perValue
