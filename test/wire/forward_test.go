@@ -92,19 +92,21 @@ func checkBatch(t *testing.T, conn *Aerospike, records int) {
 	require.Len(t, seen, records+1)
 }
 
-// TestServerWithoutTable: one that has nothing of a namespace passes commands on.
+// TestServerWithoutTable: one that has nothing of a namespace lists it, and passes commands on.
 func TestServerWithoutTable(t *testing.T) {
 	c, _ := startBins(t, 1, 1)
-	without := 0
+	require.Len(t, c.Replicas(), 3, "two servers have no replica")
 	for i, name := range c.Replicas() {
 		conn := DialAerospike(t, c.Addr(name))
-		if conn.Ask("namespaces") == "" {
-			without++
-		}
+		c.Eventually("the namespace to be listed", func() error {
+			if listed := conn.Ask("namespaces"); listed != "test" {
+				return fmt.Errorf("%s lists %q", name, listed)
+			}
+			return nil
+		})
 		require.Equal(t, aerospike.OK, conn.Add("test", "few", digest(1), 1))
 		n, result := conn.Number("test", "few", digest(1))
 		require.Equal(t, aerospike.OK, result)
 		require.EqualValues(t, i+1, n)
 	}
-	require.Equal(t, 2, without)
 }
