@@ -36,12 +36,14 @@ run() {
 # sees neither its sources nor the scripts and charts that child processes read, but it sees ARION_BIN.
 # So the path holds a hash of all of these, and the program has no stamp of its commit.
 build_program() {
-  local built=.build/test/arion hash
+  local built=.build/test/arion hash dir
   go build -trimpath -buildvcs=false -tags invariants -o "$built" ./cmd/arion || return
   hash=$({ git ls-files -co --exclude-standard -- ':!*.md' ':!*_test.go' ':!docs' && echo "$built"; } |
     while read -r file; do [[ ! -f $file ]] || echo "$file"; done | git hash-object --stdin-paths | git hash-object --stdin) || return
   rm -rf .build/test/program-*
-  mkdir ".build/test/program-$hash" && cp "$built" ".build/test/program-$hash" && echo "$PWD/.build/test/program-$hash/arion"
+  dir=$PWD/.build/test/program-$hash
+  # The cache also compares the time of a file that a test looks at.
+  mkdir "$dir" && cp "$built" "$dir" && touch -t 200001010000 "$dir/arion" && echo "$dir/arion"
 }
 
 mode=${1:-}
