@@ -132,7 +132,7 @@ func (p *page) memory() (int64, error) {
 	case format.DataPageV2:
 		values, encoding = h.DataPageHeaderV2.V.NumValues, h.DataPageHeaderV2.V.Encoding
 	}
-	perValue := int64(2 + 4) // two levels, and an offset or an index
+	perValue := int64(2 + 4)                                                          // two levels, and an offset or an index
 	indexed := encoding == format.PlainDictionary || encoding == format.RLEDictionary //nolint:staticcheck // files still use the deprecated one
 	if !indexed && p.leaf.Type.V != format.ByteArray {
 		perValue = 2 + max(8, int64(p.leaf.TypeLength.V))
