@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
@@ -40,7 +41,10 @@ func TestGolden(t *testing.T) {
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			if filepath.Base(file) == "every.txt" { // copies from other stores, which takes real sockets
-				replay(t, file, &golden{cluster: startTemp(t, fakekv.Options{}), oxia: startEmptyOxia(t), redis: startEmptyRedis(t)})
+				c := startTemp(t, fakekv.Options{})
+				// As with Apache Pegasus, expire and persist then report the index of their write.
+				c.Script(fakekv.Match{RPC: frame.RPCArionTxn}, 0, fakekv.Action{Error: "ERR_HANDLER_NOT_FOUND"})
+				replay(t, file, &golden{cluster: c, oxia: startEmptyOxia(t), redis: startEmptyRedis(t)})
 				return
 			}
 			memnet.Run(t, func(t *testing.T, network *memnet.Network) {
