@@ -47,7 +47,7 @@ package: setup ## make a static program, a tar file, a .deb, an .rpm and a conta
 	@scripts/package.sh
 
 .PHONY: test-package
-test-package: package ## try the tar file, the .deb and docs/three-machines.md in fresh Debian trees under systemd (as root)
+test-package: package ## try the tar file, the .deb and docs/start/three-machines.md in fresh Debian trees under systemd (as root)
 	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps prometheus systemd-container
 	test/deploy/package.sh
 	test/deploy/machines.sh
@@ -129,7 +129,7 @@ released: setup ## record new functions, commands, flags, settings, metrics and 
 	go test -trimpath -tags $(TEST_TAGS) -count=1 ./test/released ./cmd/arion ./shell/command -run TestReleased -released.record
 
 .PHONY: test-migration
-test-migration: build ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/upgrading.md
+test-migration: build ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/reference/retired-builds.md
 	go test -trimpath -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
 
 # The release from which `make test-upgrade` starts.
@@ -214,7 +214,7 @@ bench-pegasus: setup ## hold gets and puts against figures of Apache Pegasus
 SCALE ?=
 
 .PHONY: bench-scale
-bench-scale: setup ## measure the cost of growing, write docs/scale.md (15 minutes)
+bench-scale: setup ## measure the cost of growing, write docs/reference/scale.md (15 minutes)
 	@scripts/bench-scale.sh $(SCALE)
 
 .PHONY: bench-disk

@@ -1,5 +1,5 @@
 // Package auth authenticates the callers of a server and checks their rights. Servers hand in the
-// rules, which the catalog keeps, and ask; see docs/security.md.
+// rules, which the catalog keeps, and ask; see docs/operating/security.md.
 //
 //	certificate, token, password, address ─► Caller ─► Guard.May(caller, rights, table)
 //

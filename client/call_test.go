@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/test/fakekv"
 )
 
-// repetition is the column "repeated after an unknown outcome" of docs/client.md.
+// repetition is the column "repeated after an unknown outcome" of docs/reference/go-client.md.
 type repetition int
 
 const (

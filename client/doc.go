@@ -16,7 +16,7 @@
 // taken effect and must not be applied twice (Incr, CheckAndSet, CheckAndMutate,
 // CompareExchange) is never repeated: IsUnknownOutcome is true of its error.
 //
-// docs/client.md is the guide. Package typed has string keys and typed values. Tests of programs
+// docs/reference/go-client.md is the guide. Package typed has string keys and typed values. Tests of programs
 // that use this package find a real cluster in test/onebox, and a fake one in test/fakekv.
 //
 // The methods of [Table] that begin with Duplicate are for Arion's own servers and tools. Programs need none.

@@ -61,7 +61,7 @@ var (
 	ErrClosed = mux.ErrClosed
 )
 
-// Class says what may be done about an error. See docs/client.md.
+// Class says what may be done about an error. See docs/reference/go-client.md.
 type Class = code.Class
 
 // Error is the failure of one call.

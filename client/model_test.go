@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/test/fakekv"
 )
 
-// recordModel is what docs/client.md says of a table, as a map, beside a client that does the same.
+// recordModel is what docs/reference/go-client.md says of a table, as a map, beside a client that does the same.
 // Calls go through the Async forms, and their buffers are overwritten as soon as those return.
 type recordModel struct {
 	t       *testing.T

@@ -65,7 +65,7 @@ func (c *Config) Warnings() []Problem {
 // validateRetired rejects gossip.key. Ignoring it would send in the clear what the operator wants encrypted.
 func (c *Config) validateRetired(p *Problems) {
 	p.check(c.Gossip.Key == "", "gossip.key",
-		"is not supported any more, and gossip would be unencrypted: remove it and set tls.certs, which encrypts all traffic (see docs/security.md)")
+		"is not supported any more, and gossip would be unencrypted: remove it and set tls.certs, which encrypts all traffic (see docs/operating/security.md)")
 }
 
 // KeyBytes decodes Key. It returns nil if there is none.

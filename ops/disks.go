@@ -96,7 +96,7 @@ func partlyFull(n *Node) bool {
 // roomAdvice says how to relieve a disk. A new one takes replicas, but not the raft log.
 func roomAdvice(n *Node, disk *Disk) string {
 	if disk.Tag == LogDisk {
-		return "free space on it, enlarge it, or move the raft log as docs/disks.md describes"
+		return "free space on it, enlarge it, or move the raft log as docs/operating/disks.md describes"
 	}
 	return "free space on it, or add a disk, to which replicas then move; node add_disk " + n.Addr + " DIRECTORY"
 }
@@ -132,7 +132,7 @@ func (d *doctor) disks() {
 		evidence := fmt.Sprintf("%.1f of %.1f GB free, %d %%; used by %s", float64(n.Free)/(1<<30), float64(n.Capacity)/(1<<30), percent, d.usage(n))
 		switch {
 		case n.Metrics.Sum(refusingMetric) > 0 && !partlyFull(n):
-			d.find(Critical, subject, "it refuses writes for lack of disk space", evidence+"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operations.md",
+			d.find(Critical, subject, "it refuses writes for lack of disk space", evidence+"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operating/alerts.md",
 				"node disk; table stat")
 		case percent < diskCritical:
 			d.find(Critical, subject, "the disk is filling up", evidence, "node disk; table stat")

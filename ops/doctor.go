@@ -508,7 +508,7 @@ func (d *doctor) failed() {
 		}
 		for _, why := range slices.Sorted(maps.Keys(alone)) {
 			d.find(Critical, "node "+n.Addr, "replicas that are their shards' only ones have failed: "+some(alone[why])+"; what is damaged cannot be read", why,
-				"back up what can be read: export; then restore the table, see docs/operations.md")
+				"back up what can be read: export; then restore the table, see docs/operating/recovery.md")
 		}
 		for _, why := range slices.Sorted(maps.Keys(failed)) {
 			d.find(Warning, "node "+n.Addr, "replicas on it do not work: "+some(failed[why])+"; the others serve", why,

@@ -7,7 +7,7 @@ const unconvertedRelease = "0.1.0"
 
 // convertAdvice ends a mix of unconvertedRelease and later ones.
 const convertAdvice = "stop every server of release " + unconvertedRelease + " and start it with the new program and --convert; " +
-	`see "Upgrading with one stop" in docs/upgrading.md`
+	`see "Upgrading with one stop" in docs/reference/retired-builds.md`
 
 // mixedReleases reports servers of unconvertedRelease in a cluster that also has later ones. It names
 // all of them, because each must be converted.

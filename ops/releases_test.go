@@ -20,7 +20,7 @@ func TestReleasesThatCannotReplicateTogether(t *testing.T) {
 	} {
 		require.Equal(t, Warning, found[0].Severity)
 		require.Contains(t, found[0].Evidence, earlier)
-		require.Regexp(t, `--convert.*docs/upgrading.md`, found[0].Next)
+		require.Regexp(t, `--convert.*docs/reference/retired-builds.md`, found[0].Next)
 		require.Equal(t, "meta m3", found[1].Subject)
 		require.Contains(t, found[1].What, "cut off")
 		require.Contains(t, found[1].Evidence, "the loss of one more meta server")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures what more partitions, records, bytes and connections cost, and writes
-# docs/scale.md with its pictures.
+# docs/reference/scale.md with its pictures.
 #
 # Usage: scripts/bench-scale.sh [flags of test/bench/scale, such as -short -out DIR]
 #   ARION=BINARY   measure one that is built already

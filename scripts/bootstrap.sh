@@ -162,7 +162,7 @@ fi
 
 # shellcheck disable=SC2086
 if [[ -n $wanted ]] && ! install $wanted; then
-  fail "$manager could not install:$wanted" 'Ubuntu has RocksDB in universe, and RHEL in EPEL; see docs/install.md'
+  fail "$manager could not install:$wanted" 'Ubuntu has RocksDB in universe, and RHEL in EPEL; see docs/start/install.md'
 fi
 if [[ $missing == *go ]] && have go && ! GOTOOLCHAIN=local have_go; then fetch_go; fi
 
@@ -173,5 +173,5 @@ done
 if ((${#lacks[@]})); then
   why="$manager does not provide all that the build needs"
   [[ $manager != none ]] || why='this system has none of apt, dnf and Homebrew, so nothing was installed'
-  fail "$why; missing:" "${lacks[@]}" 'docs/install.md tells how to use libraries in other directories.'
+  fail "$why; missing:" "${lacks[@]}" 'docs/start/install.md tells how to use libraries in other directories.'
 fi

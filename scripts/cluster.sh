@@ -10,7 +10,7 @@
 # returns; on a cluster that was started before it starts what does not run.
 # launch does only that, and waits for nothing. add starts one more replica server.
 # --secure makes certificates first, in DIR/certs: connect with --cert DIR/certs/clients/root.
-# --convert is passed to the servers that are started, see docs/upgrading.md.
+# --convert is passed to the servers that are started, see docs/reference/retired-builds.md.
 # status prints `NAME PID ADDRESS STATE` per server; STATE is running, paused
 # or dead. kill is kill -9; stop asks politely first. Both return once the
 # ports and the directories are free.

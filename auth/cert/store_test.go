@@ -128,7 +128,7 @@ func TestDatesAndHostsOfACertificate(t *testing.T) {
 	require.NotEqual(t, a.cert.SerialNumber, leaf.SerialNumber)
 }
 
-// The three steps are those of docs/security.md.
+// The three steps are those of docs/operating/security.md.
 func TestGossipKeyIsReplacedWithoutARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := issue(t, authority(t), Request{Name: "n1", Node: true})

@@ -374,7 +374,7 @@ func (a *Admin) waitFor(ctx context.Context, name string, done func(Routing) boo
 }
 
 // SetEnvs changes the given settings of a table atomically and leaves the others alone. They are
-// listed in docs/table-settings.md.
+// listed in docs/reference/table-settings.md.
 func (a *Admin) SetEnvs(ctx context.Context, table string, envs map[string]string) error {
 	arg := &wire.ConfigurationUpdateAppEnvRequest{AppName: table, Op: wire.AppEnvOperation_APP_ENV_OP_SET}
 	arg.Keys = slices.Sorted(maps.Keys(envs))

@@ -24,7 +24,7 @@ func newCert() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use:   "cert",
-		Short: "Make the certificates of a cluster: see docs/security.md",
+		Short: "Make the certificates of a cluster: see docs/operating/security.md",
 		Example: "  arion cert init\n  arion cert node n1 10.0.0.1 n1.example.org\n  arion cert client root\n" +
 			"  arion cert show certs/nodes/n1",
 	}

@@ -21,7 +21,7 @@ func notBuilt(name string) *cobra.Command {
 		Use: name, Short: "Not in this build, which has only the shell and the client tools", DisableFlagParsing: true,
 		RunE: func(*cobra.Command, []string) error {
 			return usageError{fmt.Errorf("this build has only the shell and the client tools: arion %s needs one "+
-				"for Linux or macOS, made with a C++ compiler and RocksDB; see docs/install.md", name)}
+				"for Linux or macOS, made with a C++ compiler and RocksDB; see docs/start/install.md", name)}
 		},
 	}
 }

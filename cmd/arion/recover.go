@@ -79,7 +79,7 @@ func rescue(out io.Writer, cfg *config.Config, f func(deps meta.Deps) (meta.Surv
 	if checkFormat(cfg, identity.RoleMeta, false) != nil {
 		return meta.Survivor{}, usageError{fmt.Errorf("%w. Nothing was changed. Either recover with the earlier release and upgrade afterwards, "+
 			"or stop every server, start this one and the replica servers with --convert, stop this one again, and run `arion meta recover`. "+
-			"`arion meta rebuild` needs an empty directory. See docs/upgrading.md", raft.ErrNotConverted)}
+			"`arion meta rebuild` needs an empty directory. See docs/reference/retired-builds.md", raft.ErrNotConverted)}
 	}
 	lock, err := takeDir(cfg.Node.Dir)
 	if err != nil {
@@ -156,7 +156,7 @@ func printNextSteps(out io.Writer, cfg *config.Config) {
 		"1. Start it as usual, then look at everything: arion --meta %s doctor\n"+
 		"   Running replica servers find it within about ten seconds. One that was not running\n"+
 		"   needs this address in its meta.servers and a restart if it does not. If they are of an earlier release,\n"+
-		"   first stop them all and start them with this one and --convert: see docs/upgrading.md.\n", self, self)
+		"   first stop them all and start them with this one and --convert: see docs/reference/retired-builds.md.\n", self, self)
 	others := slices.DeleteFunc(slices.Clone(cfg.Meta.Servers), func(a string) bool { return a == self })
 	if len(others) > 0 {
 		fmt.Fprintln(out, "2. Add the others one by one. Each starts with an empty directory and meta.join = true, after:")

@@ -72,7 +72,7 @@ func newServe(role, short string, check func(*config.Config) error, open server.
 	}
 	cmd.Flags().StringVar(&file, "config", "", "settings, see config/samples; the environment (ARION_SECTION_KEY) wins over the file")
 	cmd.Flags().BoolVar(&checkOnly, "check", false, "only check the settings and the files that they name; start nothing")
-	cmd.Flags().BoolVar(&convert, "convert", false, "convert a raft log of an earlier release, which cannot be undone; see docs/upgrading.md")
+	cmd.Flags().BoolVar(&convert, "convert", false, "convert a raft log of an earlier release, which cannot be undone; see docs/reference/retired-builds.md")
 	return cmd
 }
 

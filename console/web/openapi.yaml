@@ -4,7 +4,7 @@ info:
   version: "1"
   description: >-
     The paths below /tables are the records of hash-key/sort-key tables, which every replica
-    server serves; see docs/http.md. The other paths are the calls of the console, which every meta
+    server serves; see docs/reference/http.md. The other paths are the calls of the console, which every meta
     and replica server answers for the whole cluster; numbers that are not known are null there.
     A refused call has a status of 400 or above, and the body {"error": why}.
 servers:
@@ -426,7 +426,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        change: {type: object, description: "as in docs/changes.md"}
+                        change: {type: object, description: "as in docs/guides/changes.md"}
                         bins: {type: object, description: "of a record of bins, decoded"}
                         key: {description: "of a record of bins, decoded"}
         "403": {description: "The caller may not read the table, or the cluster hides contents."}
@@ -470,7 +470,7 @@ paths:
                 properties:
                   exit: {type: integer, description: the exit status of the shell}
                   table: {type: string, description: the table in use now}
-                  result: {type: object, description: "what the shell prints with -o json, see docs/shell.md"}
+                  result: {type: object, description: "what the shell prints with -o json, see docs/reference/shell.md"}
                   text: {type: string}
                   plan:
                     type: object

@@ -17,7 +17,7 @@ for role in meta replica; do
     echo "arion-$role goes on with the former program; restart it when every shard has its replicas: arion shell -e 'cluster restart' goes through the nodes"
     # A raft directory of format 1 cannot be upgraded that way.
     if grep -qs '"format":1' "/var/lib/arion/$role"/raft*/settings.json; then
-      echo "arion-$role: unlike others, this upgrade needs one stop of the whole cluster. Read docs/upgrading.md before you restart anything"
+      echo "arion-$role: unlike others, this upgrade needs one stop of the whole cluster. Read docs/reference/retired-builds.md before you restart anything"
     fi
   fi
 done

@@ -1,4 +1,4 @@
-# Alerts for Prometheus. Their runbook is docs/operations.md, which has a section for each.
+# Alerts for Prometheus. Their runbook is docs/operating/alerts.md, which has a section for each.
 # They expect the servers of a cluster, metas and replicas, under the job "arion".
 groups:
   - name: arion
@@ -10,7 +10,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-server-does-not-answer-prometheus
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-server-does-not-answer-prometheus
       - alert: ArionNoMetaLeader
         expr: >-
           sum(arion_meta_leader) == 0 or absent(arion_meta_leader)
@@ -18,7 +18,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No meta server leads"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#no-meta-server-leads
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#no-meta-server-leads
       - alert: ArionShardWithoutLeader
         expr: >-
           arion_meta_shards{health="no_leader"} * on (instance) group_left () arion_meta_leader > 0
@@ -26,7 +26,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} shards neither read nor write"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#shards-have-no-leader
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#shards-have-no-leader
       - alert: ArionShardNotCommitting
         expr: >-
           arion_meta_shard_commit_stall_seconds > 0
@@ -34,7 +34,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Shard {{ $labels.table }}.{{ $labels.shard }} has a leader, but has completed no write for {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-shard-does-not-commit
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-shard-does-not-commit
       - alert: ArionReplicaCannotCatchUp
         expr: >-
           arion_meta_replica_lag_entries{state="stuck"}
@@ -42,7 +42,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The replica of {{ $labels.table }}.{{ $labels.shard }} on {{ $labels.node }} cannot catch up, and is {{ $value }} log entries behind"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-replica-cannot-catch-up
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-replica-cannot-catch-up
       - alert: ArionOverloaded
         expr: >-
           sum by (table) (rate(arion_replica_rejected_total{cause=~"overload|deadline"}[1m])) > 1
@@ -50,7 +50,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} requests a second to table {{ $labels.table }} are rejected for lack of capacity"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#the-cluster-is-overloaded
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#the-cluster-is-overloaded
       - alert: ArionSplitStuck
         expr: >-
           arion_meta_splits_stuck > 0
@@ -58,7 +58,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} splits are stuck, and nobody serves the slots that they have given up"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-split-is-stuck
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-split-is-stuck
       - alert: ArionReplicasMissing
         expr: >-
           arion_meta_shards{health="partial"} * on (instance) group_left () arion_meta_leader > 0
@@ -66,7 +66,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} shards have missed replicas for 20 minutes"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#replicas-stay-missing
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#replicas-stay-missing
       - alert: ArionReplicasDiffer
         expr: >-
           arion_meta_shards_differing > 0
@@ -74,7 +74,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Replicas of the same shard hold different records"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#replicas-differ
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#replicas-differ
       - alert: ArionNodeDead
         expr: >-
           arion_meta_nodes{alive="false"} * on (instance) group_left () arion_meta_leader > 0
@@ -82,7 +82,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} nodes are dead"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-node-is-dead
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-node-is-dead
       - alert: ArionDiskFull
         expr: >-
           arion_replica_disk_full == 1
@@ -90,7 +90,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses writes for lack of disk space"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-disk-is-full
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-disk-is-full
       - alert: ArionDiskFailed
         expr: >-
           arion_replica_disk_failed == 1
@@ -98,7 +98,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Disk {{ $labels.disk }} of {{ $labels.instance }} has failed or is not mounted"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-disk-has-failed
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-disk-has-failed
       - alert: ArionSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (instance, le) (rate(arion_raft_log_sync_seconds_bucket[5m]))) > 0.1
@@ -106,7 +106,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "1 of 100 disk syncs of {{ $labels.instance }} takes longer than {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-disk-syncs-slowly
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-disk-syncs-slowly
       - alert: ArionLogStuck
         expr: >-
           arion_raft_log_waiting_seconds > 5
@@ -114,7 +114,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The raft log of {{ $labels.instance }} has not been saved for {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-raft-log-is-stuck
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-raft-log-is-stuck
       - alert: ArionWritesStalled
         expr: >-
           arion_shard_write_stalled > 0
@@ -122,7 +122,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "RocksDB has stopped the writes of {{ $value }} replicas on {{ $labels.instance }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#rocksdb-has-stopped-writes
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#rocksdb-has-stopped-writes
       - alert: ArionCompactionBehind
         expr: >-
           avg_over_time(arion_shard_write_slowed[10m]) > 0.5
@@ -130,7 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} slows writes because its compactions are behind"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#rocksdb-has-stopped-writes
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#rocksdb-has-stopped-writes
       - alert: ArionCompactionsFail
         expr: >-
           increase(arion_engine_compactions_failed_total[10m]) > 0
@@ -138,7 +138,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Compactions on {{ $labels.instance }} keep failing"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#space-does-not-come-back
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#space-does-not-come-back
       - alert: ArionSpaceNotReclaimed
         expr: >-
           arion_replica_stored_bytes - 2 * arion_replica_live_bytes > 1e9
@@ -146,7 +146,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Most of table {{ $labels.table }} on {{ $labels.instance }} is expired, deleted or overwritten"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#space-does-not-come-back
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#space-does-not-come-back
       - alert: ArionClockWrong
         expr: >-
           abs(arion_clock_ahead_seconds) > 0.5
@@ -154,7 +154,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-clock-is-wrong
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-clock-is-wrong
       - alert: ArionErrors
         expr: >-
           sum by (instance) (rate(arion_rpc_requests_total{code!="ERR_OK", name=~"RPC_RRDB_.*"}[5m])) / sum by (instance) (rate(arion_rpc_requests_total{name=~"RPC_RRDB_.*"}[5m])) > 0.05
@@ -162,7 +162,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} fail"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#many-requests-fail
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#many-requests-fail
       - alert: ArionFilesRunOut
         expr: >-
           process_open_fds{job="arion"} / process_max_fds{job="arion"} > 0.8
@@ -170,7 +170,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its file descriptors"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#file-descriptors-run-out
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#file-descriptors-run-out
       - alert: ArionPanic
         expr: >-
           increase(arion_rpc_handler_panics_total[10m]) > 0
@@ -178,7 +178,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A request has met a bug in {{ $labels.instance }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-request-has-met-a-bug
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-request-has-met-a-bug
       - alert: ArionBackupFailed
         expr: >-
           arion_meta_backup_plans{state="failed"} * on (instance) group_left () arion_meta_leader > 0
@@ -186,7 +186,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backups of {{ $value }} plans have failed for an hour"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-backup-failed
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-backup-failed
       - alert: ArionBackupOverdue
         expr: >-
           arion_meta_backup_plans{state="overdue"} * on (instance) group_left () arion_meta_leader > 0
@@ -194,7 +194,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} plans have no backup that is as new as they promise"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-backup-failed
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-backup-failed
       - alert: ArionArchiveStandsStill
         expr: >-
           arion_replica_archive_behind_seconds > 300
@@ -202,7 +202,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Changes on {{ $labels.instance }} have waited {{ $value | humanizeDuration }} to be archived"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#an-archive-stands-still
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#an-archive-stands-still
       - alert: ArionChangesCutShort
         expr: >-
           arion_replica_changes_cut_short > 0
@@ -210,7 +210,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} deletes changes of {{ $value }} shards before their time"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#changes-are-cut-short
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#changes-are-cut-short
       - alert: ArionCertificateEndsSoon
         expr: >-
           arion_certificate_end_timestamp_seconds - time() < 30 * 86400
@@ -218,4 +218,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operations.md#a-certificate-ends-soon
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-certificate-ends-soon

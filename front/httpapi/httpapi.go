@@ -1,5 +1,5 @@
 // Package httpapi serves the records of hash-key/sort-key tables over plain HTTP, below
-// /api/v1/tables/. docs/http.md is its manual, and console/web/openapi.yaml its description.
+// /api/v1/tables/. docs/reference/http.md is its manual, and console/web/openapi.yaml its description.
 //
 // Every request becomes one or more calls of the gate, which finds the table, forwards to the
 // leader, and applies rights, quotas and the audit log as for any other protocol.

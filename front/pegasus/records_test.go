@@ -81,7 +81,7 @@ func TestRangesAgainstModel(t *testing.T) {
 			SortKeyFilterType: s.filter, SortKeyFilterPattern: bytesOf(s.pattern), MaxKvCount: int32(limit), Reverse: i%3 == 0, NoValue: i%5 == 0,
 		}
 		want := s.keys("")
-		if hashKey == "" { // these come in the order of their slots, see docs/compatibility.md
+		if hashKey == "" { // these come in the order of their slots, see docs/reference/pegasus.md
 			q.MaxKvCount = 0
 			got, _ := p.multiGet(q)
 			require.ElementsMatch(t, want, got, q)

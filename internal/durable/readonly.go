@@ -14,5 +14,5 @@ func ExplainReadOnly(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w; under systemd, allow the directory with ReadWritePaths= in a drop-in "+
-		"(systemctl edit arion-meta arion-replica) and restart the server: see docs/install.md, Other directories", err)
+		"(systemctl edit arion-meta arion-replica) and restart the server: see docs/start/install.md, Other directories", err)
 }

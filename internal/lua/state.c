@@ -10,7 +10,7 @@
 
 // Every server of a cluster must get the same result from a script.
 #if LUA_VERSION_NUM != 504
-#error "Arion needs Lua 5.4; see docs/install.md"
+#error "Arion needs Lua 5.4; see docs/start/install.md"
 #endif
 
 // Only Linux has a clock that is cheaper to read.

@@ -31,7 +31,7 @@ var ErrNotConverted = errors.New("its raft log has the format of an earlier rele
 func notConverted(dir string) error {
 	return fmt.Errorf("%s: %w. Nothing was changed. Servers of the two releases cannot work together, and the earlier one cannot open a converted directory. "+
 		"To upgrade: (1) stop every server of the cluster, (2) copy each server's directories if you want a way back, "+
-		"(3) start every server of this release once with --convert. To put that off, start the earlier release again. See docs/upgrading.md", dir, ErrNotConverted)
+		"(3) start every server of this release once with --convert. To put that off, start the earlier release again. See docs/reference/retired-builds.md", dir, ErrNotConverted)
 }
 
 // NeedsConversion reports whether a raft directory has the format of an earlier release. It only

@@ -80,7 +80,7 @@ func parseHello(b []byte, deployment, cluster uint64) (kind byte, err error) {
 	case len(b) != helloLen || string(b[:4]) != wireMagic:
 		return 0, fmt.Errorf("%w: no hello", errWire)
 	case b[4] < wireVersion:
-		return 0, fmt.Errorf("%w: stop it, and start it with this release and --convert, as docs/upgrading.md describes", errRelease)
+		return 0, fmt.Errorf("%w: stop it, and start it with this release and --convert, as docs/reference/retired-builds.md describes", errRelease)
 	case b[4] > wireVersion:
 		return 0, fmt.Errorf("%w: it speaks version %d and this build version %d, so upgrade this server", errRelease, b[4], wireVersion)
 	case b[5] < kindMessages || b[5] > kindSnapshots:

@@ -1,7 +1,7 @@
 // Package setting describes what can be set for a table ("app envs" in the tools
 // of Apache Pegasus): each setting's name, form, default and meaning, and the one
 // parser of its values. Meta servers refuse what does not parse, replica servers
-// act on what the parser returns, and the shell and docs/table-settings.md list
+// act on what the parser returns, and the shell and docs/reference/table-settings.md list
 // the same table.
 //
 // The catalog stores settings as a map of strings, which [Parse] turns into [Values]. A new setting

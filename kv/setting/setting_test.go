@@ -130,7 +130,7 @@ func TestCheckAllNamesTheFirst(t *testing.T) {
 	require.ErrorContains(t, CheckAll(map[string]string{"default_ttl": "60", "zzz": "1", "aaa": "1"}), "aaa")
 }
 
-// TestDocumented: docs/table-settings.md has the table that this package makes.
+// TestDocumented: docs/reference/table-settings.md has the table that this package makes.
 func TestDocumented(t *testing.T) {
 	require.True(t, slices.IsSortedFunc(All, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) }))
 	table := "| env | values | default | meaning |\n|---|---|---|---|\n"
@@ -141,9 +141,9 @@ func TestDocumented(t *testing.T) {
 		}
 		table += "| `" + s.Name + "` | " + strings.ReplaceAll(s.Form, "*", `\*`) + " | " + standard + " | " + strings.ReplaceAll(s.Meaning, "*", `\*`) + " |\n"
 	}
-	doc, err := os.ReadFile("../../docs/table-settings.md")
+	doc, err := os.ReadFile("../../docs/reference/table-settings.md")
 	require.NoError(t, err)
 	if !strings.Contains(string(doc), table) {
-		t.Errorf("docs/table-settings.md should have this table:\n%s", table)
+		t.Errorf("docs/reference/table-settings.md should have this table:\n%s", table)
 	}
 }

@@ -15,7 +15,7 @@ func named(name string) *command {
 }
 
 // table lists the commands that the leader carries out. The rights that they require are in
-// needs.Command, and docs/operations.md tells when to use which.
+// needs.Command, and docs/operating/recovery.md tells when to use which.
 var table = []command{
 	{"node.list", "", "replica servers with what they carry", 0, unlimited, nodeList},
 	{"node.drain", "ADDR [leaders]", "move everything off a node before it goes, or with `leaders` only its leaders before it restarts", 1, 2, nodeDrain},

@@ -75,7 +75,7 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	case r.DiskFull():
 		err = kv.ErrNoSpace
 	case w.LatestMS() > now+uint64(maxAhead.Milliseconds()):
-		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; it goes on by itself once the clocks agree, or see docs/duplication.md", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
+		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; it goes on by itself once the clocks agree, or see docs/operating/duplication.md", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
 	default:
 		err = g.checkReleaseLevel(w)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/test/gatetest"
 )
 
-// The table is that of docs/security.md: what can reveal a record needs the right to read it.
+// The table is that of docs/operating/security.md: what can reveal a record needs the right to read it.
 func TestRightsOfEveryOperation(t *testing.T) {
 	both, _ := linked(t, gatetest.Options{Follows: true})
 	n := both.leader

@@ -6,7 +6,7 @@ import (
 )
 
 // Elsewhere has the words of other tools that are no commands here, each row with the
-// command that does the same or with the reason why none does. docs/shell.md has the
+// command that does the same or with the reason why none does. docs/reference/shell.md has the
 // list of the Pegasus tools for people.
 var Elsewhere = []struct{ Words, Here, Reason string }{
 	// Other stores, SQL and redis-cli, where the letters do not tell.

@@ -39,7 +39,7 @@ func TestCursorOfAnotherCopyFromOxia(t *testing.T) {
 	s.rejects(map[string]string{"copy_oxia 127.0.0.1:1 --cursor_file c": "another copy"})
 }
 
-// docs/shell.md reserves status 5 for access, privilege and confirmation.
+// docs/reference/shell.md reserves status 5 for access, privilege and confirmation.
 func TestStatusOfAFailedCopyFromAerospike(t *testing.T) {
 	s := newShell(t)
 	line := "copy_aerospike " + s.kv.Node(0).Addr()

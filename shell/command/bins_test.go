@@ -201,7 +201,7 @@ func TestImportedBinsReplaceTheirRecord(t *testing.T) {
 	})
 }
 
-// The exit statuses of docs/shell.md hold for this protocol too.
+// The exit statuses of docs/reference/shell.md hold for this protocol too.
 func TestStatusOfARefusedWriteOfBins(t *testing.T) {
 	for _, tc := range []struct {
 		name   string

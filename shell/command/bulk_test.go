@@ -137,7 +137,7 @@ func TestRefusedWipeIsNotCircumvented(t *testing.T) {
 	})
 }
 
-// docs/shell.md: the timeout applies to each step, and not to the whole.
+// docs/reference/shell.md: the timeout applies to each step, and not to the whole.
 func TestBulkVerbsOutlastTheTimeout(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.fill("k", 8, "v")

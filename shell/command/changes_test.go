@@ -54,7 +54,7 @@ func changedKeys(t *testing.T, lines string) (keys string) {
 	return keys
 }
 
-// docs/changes.md: a file is gone on with, and has no change twice.
+// docs/guides/changes.md: a file is gone on with, and has no change twice.
 func TestChangesIntoAFile(t *testing.T) {
 	follow := func(s *testShell) string {
 		s.ctrlCAfter(3 * keepEvery)
@@ -158,7 +158,7 @@ func TestInterruptHidesNoUnsavedCursor(t *testing.T) {
 	})
 }
 
-// feedMirror is a consumer of printed changes that knows nothing but docs/changes.md. It holds
+// feedMirror is a consumer of printed changes that knows nothing but docs/guides/changes.md. It holds
 // the last put of each hash key.
 type feedMirror map[string]printedChange
 

@@ -45,7 +45,7 @@ func TestNamesOfTheCluster(t *testing.T) {
 		time.Sleep(namesLife + 1)
 		begin := time.Now()
 		require.Equal(t, "other temp", complete(s, "drop "))
-		require.LessOrEqual(t, time.Since(begin), 50*time.Millisecond, "the promise of docs/shell.md")
+		require.LessOrEqual(t, time.Since(begin), 50*time.Millisecond, "the promise of docs/reference/shell.md")
 		time.Sleep(namesTimeout)
 		require.True(t, s.Known().Stale)
 		require.Equal(t, "other temp", complete(s, "drop "))

@@ -95,7 +95,7 @@ func TestOrderedReads(t *testing.T) {
 	})
 }
 
-// docs/shell.md: raw output is tab-separated, and only get prints the value alone.
+// docs/reference/shell.md: raw output is tab-separated, and only get prints the value alone.
 func TestRawOrderedScanSeparatesItsRecords(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.useOrdered("/a", "/b")

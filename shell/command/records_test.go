@@ -62,7 +62,7 @@ func TestValueThatIsTooLarge(t *testing.T) {
 	})
 }
 
-// docs/shell.md: scripts tell by the status whether a command may be repeated.
+// docs/reference/shell.md: scripts tell by the status whether a command may be repeated.
 func TestStatusOfEveryRecordVerbUnderFaults(t *testing.T) {
 	reads := []string{
 		"get k s", "get k s --detailed", "exist k s", "ttl k s", "multi_get k", "multi_get k s", "multi_get_range k a z",

@@ -65,7 +65,7 @@ func TestForbiddenVerbRunsUnderNoSpelling(t *testing.T) {
 	})
 }
 
-// docs/shell.md: a negative answer and a missing table share status 4, but only the latter stops a
+// docs/reference/shell.md: a negative answer and a missing table share status 4, but only the latter stops a
 // script. The steps alternate, so that nothing may carry over from one to the next.
 func TestOutcomesThatStopAScript(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// docs/shell.md: with -o jsonl, errors and negative answers are one object on standard error.
+// docs/reference/shell.md: with -o jsonl, errors and negative answers are one object on standard error.
 func TestClosingObjectsOfJSONLines(t *testing.T) {
 	var out, errs bytes.Buffer
 	p := &Printer{Out: &out, Err: &errs, Format: JSONL}

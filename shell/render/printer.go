@@ -19,7 +19,7 @@ type Format string
 const (
 	Table Format = "table" // lines and aligned tables for people
 	Wide  Format = "wide"  // the same with the columns that table leaves out
-	JSON  Format = "json"  // one object per command, see docs/shell.md
+	JSON  Format = "json"  // one object per command, see docs/reference/shell.md
 	JSONL Format = "jsonl" // one object per row
 	CSV   Format = "csv"   // a header, then a line per row
 	YAML  Format = "yaml"  // a list of mappings, one per row

@@ -82,7 +82,7 @@ func TestValuesAreShortenedOnlyForPeople(t *testing.T) {
 	}
 }
 
-// docs/shell.md, "JSON": programs get plain numbers in fixed units.
+// docs/reference/shell.md, "JSON": programs get plain numbers in fixed units.
 func TestUnitsForPeopleAndPrograms(t *testing.T) {
 	for _, tc := range []struct {
 		value      any

@@ -29,7 +29,7 @@ func play(t *testing.T, o Options, script io.Reader) (exit, records int, errs st
 	return Script(t.Context(), s, o, script), fake.Len("temp"), shown.String()
 }
 
-// The rules of docs/shell.md, "Errors and exit status".
+// The rules of docs/reference/shell.md, "Errors and exit status".
 func TestWhereAScriptStops(t *testing.T) {
 	for name, tc := range map[string]struct {
 		script        string
@@ -128,7 +128,7 @@ func TestLinesAfterABadCheckAreNotCommands(t *testing.T) {
 	}
 }
 
-// Every script of three commands, against the rules of docs/shell.md: the first error is the status
+// Every script of three commands, against the rules of docs/reference/shell.md: the first error is the status
 // and stops the script unless it keeps going; otherwise the status is that of the last command.
 func TestStatusOfEveryShortScript(t *testing.T) {
 	type step struct {

@@ -141,7 +141,7 @@ func TestOxiaCopyAgainstAModel(t *testing.T) {
 	}
 }
 
-// docs/oxia.md: partition keys cannot be read, but lookups by them still find their records.
+// docs/reference/oxia.md: partition keys cannot be read, but lookups by them still find their records.
 func TestRecordsAreFoundByTheirPartitionKeys(t *testing.T) {
 	shards, _, o := startShardedCopy(t, 4, 4)
 	tenants := strings.Fields("a b c d e f g h i j k l")

@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/test/cluster"
 )
 
-// TestMetasRebuilt: all meta servers lose their disks. What docs/operations.md says brings the tables back as they were, from what
+// TestMetasRebuilt: all meta servers lose their disks. What docs/operating/recovery.md says brings the tables back as they were, from what
 // the replica servers know: while they run, and when they were restarted and one of them comes later.
 func TestMetasRebuilt(t *testing.T) {
 	onlyLong(t)

@@ -22,7 +22,7 @@ func runArion(t *testing.T, args ...string) (string, error) {
 }
 
 // TestMetasRecovered: two of three meta servers lose their disks for good. What
-// docs/operations.md says brings the third back to work with all tables and data,
+// docs/operating/recovery.md says brings the third back to work with all tables and data,
 // and then others beside it.
 func TestMetasRecovered(t *testing.T) {
 	onlyLong(t)
@@ -109,7 +109,7 @@ func (v View) command(name, want string, args ...string) error {
 }
 
 // TestTwoOfThreeLost: the partitions refuse writes with a code that says so, the
-// shell names the remedy, and the remedy of docs/operations.md works.
+// shell names the remedy, and the remedy of docs/operating/recovery.md works.
 func TestTwoOfThreeLost(t *testing.T) {
 	onlyLong(t)
 	p := cluster.StartProcesses(t, cluster.ProcessOptions{})

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Does what docs/install.md tells a new user to. Only install.sh runs this, inside its tree.
+# Does what docs/start/install.md tells a new user to. Only install.sh runs this, inside its tree.
 set -Eeuo pipefail
 cd /root
 [[ -d arion.git ]]

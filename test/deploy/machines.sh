@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/three-machines.md against three containers, with the packages of
+# Runs the commands of docs/start/three-machines.md against three containers, with the packages of
 # bin/packages. This script is the workstation, in a network namespace that reaches only them.
 # Needs root; `make test-package` installs the tools.
 set -Eeuo pipefail
@@ -44,7 +44,7 @@ done
 
 mkdir "$work/workstation"
 cp bin/packages/arion_*.deb "$work/workstation"
-commands_of docs/three-machines.md >"$work/page.sh"
+commands_of docs/start/three-machines.md >"$work/page.sh"
 PATH=$PWD/bin/static:$PATH
 cd "$work/workstation"
 trap 'echo "FAIL: $BASH_COMMAND"; ssh root@10.0.0.1 "journalctl -n 30 -u arion-meta -u arion-replica"' ERR

@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	alerts     = "../../deploy/prometheus/alerts.yml"
-	dashboard  = "../../deploy/grafana/arion.json"
-	operations = "../../docs/operations.md"
+	alerts    = "../../deploy/prometheus/alerts.yml"
+	dashboard = "../../deploy/grafana/arion.json"
+	runbook   = "../../docs/operating/alerts.md"
 )
 
 var (
@@ -133,16 +133,16 @@ func queries(t *testing.T) string {
 // Each alert leads to its section of the runbook.
 func TestAlertsHaveRunbook(t *testing.T) {
 	sections := map[string]bool{}
-	for line := range strings.Lines(read(t, operations)) {
-		if title, is := strings.CutPrefix(line, "### "); is {
+	for line := range strings.Lines(read(t, runbook)) {
+		if title, is := strings.CutPrefix(line, "## "); is {
 			sections[strings.ReplaceAll(strings.ToLower(strings.TrimSpace(title)), " ", "-")] = true
 		}
 	}
 	text := read(t, alerts)
-	links := regexp.MustCompile(`runbook_url: \S+/docs/operations\.md#(\S+)`).FindAllStringSubmatch(text, -1)
+	links := regexp.MustCompile(`runbook_url: \S+/docs/operating/alerts\.md#(\S+)`).FindAllStringSubmatch(text, -1)
 	require.Len(t, links, strings.Count(text, "- alert: "), "an alert has no runbook_url")
 	for _, link := range links {
-		require.True(t, sections[link[1]], "docs/operations.md has no section #%s", link[1])
+		require.True(t, sections[link[1]], "docs/operating/alerts.md has no section #%s", link[1])
 	}
 }
 

@@ -56,7 +56,7 @@ dpkg -i old.deb
 systemctl enable --now arion-meta arion-replica
 arion table create t
 arion table create t # a script that sets up can run again
-[[ -f /usr/share/doc/arion/docs/operations.md ]]
+[[ -f /usr/share/doc/arion/docs/operating/routine-work.md ]]
 runuser -u arion -- arion replica --config /etc/arion/replica.toml --check # in /root, which that user may not enter
 [[ $(stat -c %U "/proc/$(pid replica)") == arion ]]
 grep -q '^Seccomp:.2' "/proc/$(pid replica)/status"

@@ -10,7 +10,7 @@ unpack_debian "$tree"
 cp test/deploy/package-inside.sh "$tree/root"
 cp bin/packages/arion_*.deb "$tree/root/old.deb"
 cp bin/packages/arion_*.tar.gz "$tree/root/arion.tar.gz"
-commands_of docs/install.md >"$tree/root/drop-in.sh"
+commands_of docs/start/install.md >"$tree/root/drop-in.sh"
 
 # Until there is a former release, the upgrade is to the same program under a higher version.
 dpkg-deb -R "$tree/root/old.deb" "$tree/root/new"

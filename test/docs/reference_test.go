@@ -78,7 +78,7 @@ func read(t *testing.T, path string) string {
 }
 
 func commands(t *testing.T, p *page) {
-	p.printf("\nEach works in the [shell](../shell.md) and as `arion COMMAND`. For servers and tools see `arion --help`.\n")
+	p.printf("\nEach works in the [shell](shell.md) and as `arion COMMAND`. For servers and tools see `arion --help`.\n")
 	last := ""
 	command.Each(func(group, name, _, _, _ string) {
 		if group != last {
@@ -97,7 +97,7 @@ func commands(t *testing.T, p *page) {
 
 // settings reads the sample file, which a test of package config holds equal to the defaults.
 func settings(t *testing.T, p *page) {
-	p.printf("\nThose of tables have [their own page](../table-settings.md).\n")
+	p.printf("\nThose of tables have [their own page](table-settings.md).\n")
 	p.table("Of a server: in its file, or as `ARION_SECTION_KEY`", "setting", "default", "meaning")
 	section, comment := "", ""
 	for line := range strings.SplitSeq(read(t, root+"config/samples/arion.toml"), "\n") {
@@ -107,7 +107,7 @@ func settings(t *testing.T, p *page) {
 		}
 		key, value, isSetting := strings.Cut(line, " = ")
 		if derived, ok := strings.CutPrefix(key, "#"); ok && isSetting {
-			p.row(section+"."+derived, "[by the machine](../tuning.md#memory-and-threads)", comment)
+			p.row(section+"."+derived, "[by the machine](../operating/tuning.md#memory-and-threads)", comment)
 		} else if isSetting {
 			p.row(section+"."+key, "`"+value+"`", comment)
 		} else if line != "" {

@@ -21,9 +21,9 @@ func TestCommandsOfPagesSucceed(t *testing.T) {
 	require.NoError(t, os.Symlink(cluster.Binary(t), filepath.Join(bin, "arion")))
 	c := cluster.Start(t, cluster.Options{Replicas: 4})
 	for _, page := range []struct{ name, before, prints string }{
-		{"backup.md", "arion table create temp\n", `"Ada"`},
-		{"import-export.md", "", `"u1" : "zip" => "01067"`},
-		{"shell-tour.md", "", `"user1" : "name" => "Ada Lovelace"`},
+		{"operating/backup.md", "arion table create temp\n", `"Ada"`},
+		{"guides/import-export.md", "", `"u1" : "zip" => "01067"`},
+		{"start/shell-tour.md", "", `"user1" : "name" => "Ada Lovelace"`},
 	} {
 		script := page.before
 		for _, block := range shellBlock.FindAllStringSubmatch(read(t, root+"docs/"+page.name), -1) {

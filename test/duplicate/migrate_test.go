@@ -30,7 +30,7 @@ type guide struct {
 }
 
 func readGuide(t *testing.T, variables ...string) *guide {
-	page, err := os.ReadFile(filepath.Join(cluster.Root(), "docs/migrate-from-pegasus.md"))
+	page, err := os.ReadFile(filepath.Join(cluster.Root(), "docs/guides/migrate-from-pegasus.md"))
 	require.NoError(t, err)
 	text := strings.NewReplacer(variables...).Replace(string(page))
 	return &guide{t, regexp.MustCompile(`(?m)^    arion (.*)$`).FindAllStringSubmatch(text, -1)}
@@ -65,7 +65,7 @@ func duplicatePut(t *testing.T, meta, hashKey, value string) {
 	require.Zero(t, reply.GetError(), reply.GetErrorHint())
 }
 
-// TestMigrationGuide follows docs/migrate-from-pegasus.md, there and back.
+// TestMigrationGuide follows docs/guides/migrate-from-pegasus.md, there and back.
 func TestMigrationGuide(t *testing.T) {
 	t.Parallel()
 	fake, c := fakekv.Start(t, fakekv.Options{}), cluster.Start(t, cluster.Options{})

@@ -44,9 +44,9 @@ func TestPodsComeBackWithOtherAddresses(t *testing.T) {
 	})
 }
 
-// secretOfTheManual runs the commands of docs/kubernetes.md that make the Secret's files.
+// secretOfTheManual runs the commands of docs/operating/kubernetes.md that make the Secret's files.
 func secretOfTheManual(t *testing.T) string {
-	page, err := os.ReadFile(root + "docs/kubernetes.md")
+	page, err := os.ReadFile(root + "docs/operating/kubernetes.md")
 	require.NoError(t, err)
 	script := regexp.MustCompile(`(?s)arion cert init\n.*?\ndone\n`).Find(page)
 	require.NotEmpty(t, script)

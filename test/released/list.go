@@ -1,4 +1,4 @@
-// Package released holds Arion to the two promises of docs/upgrading.md.
+// Package released holds Arion to the two promises of docs/operating/upgrading.md.
 //
 // The files in lists/ record what programs may rely on, an entry to a line. Tests here, in cmd/arion and in
 // shell/command collect the same from today's code and pass it to Check. The archives in testdata/ hold
@@ -35,7 +35,7 @@ func Check(t *testing.T, name string, present []string) {
 	recorded := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' })
 	if gone := missing(recorded, present); len(gone) > 0 {
 		t.Errorf("%d released entries of %s are gone or changed, which breaks programs that use them. "+
-			"Keep them beside their successors (see docs/upgrading.md):\n\t%s", len(gone), path, strings.Join(gone, "\n\t"))
+			"Keep them beside their successors (see docs/operating/upgrading.md):\n\t%s", len(gone), path, strings.Join(gone, "\n\t"))
 	}
 	if *record {
 		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(recorded, present))))

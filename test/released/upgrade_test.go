@@ -24,7 +24,7 @@ import (
 
 var lastRelease = flag.String("released.last", "", "the program of the last release; see make test-upgrade")
 
-// TestRollingUpgrade takes the steps of docs/upgrading.md with a running cluster of the last release.
+// TestRollingUpgrade takes the steps of docs/operating/upgrading.md with a running cluster of the last release.
 func TestRollingUpgrade(t *testing.T) {
 	if *lastRelease == "" {
 		t.Skip("needs a build of the last release; make test-upgrade makes one")

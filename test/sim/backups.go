@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/test/memnet"
 )
 
-// archiveLag is how far an archive may be behind while all is well. docs/backup.md promises five
+// archiveLag is how far an archive may be behind while all is well. docs/operating/backup.md promises five
 // seconds, which the commands' own time adds to.
 const archiveLag = 10 * time.Second
 
@@ -47,7 +47,7 @@ func (r *run) restore(t *table, a args) error {
 	return r.discard(to)
 }
 
-// rollBack puts a restored table in the place of the original, by the steps of docs/backup.md.
+// rollBack puts a restored table in the place of the original, by the steps of docs/operating/backup.md.
 func (r *run) rollBack(t *table, a args) error {
 	if t.standby != nil {
 		return errSkipped

@@ -76,7 +76,7 @@ func (c *tableCopy) followFeed(ctx context.Context, at place, model string) {
 // feedRecords has the last put of each record, by its stored key.
 type feedRecords map[string]client.Change
 
-// apply follows the rules of docs/changes.md.
+// apply follows the rules of docs/guides/changes.md.
 func (f feedRecords) apply(c client.Change) {
 	switch c.Kind {
 	case client.ChangePut:

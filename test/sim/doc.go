@@ -1,5 +1,5 @@
 // Package sim runs whole clusters in virtual time, under generated client work, faults and
-// operator actions, and judges them by one model. docs/simulation.md says how to use it.
+// operator actions, and judges them by one model. docs/internals/simulation.md says how to use it.
 //
 // A seed becomes a schedule (generate.go, schedule.go), which is a list of the actions in
 // actions.go. A run (run.go) carries them out one after the other:

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The procedures here are those of docs/operations.md.
+// The procedures here are those of docs/operating.
 
 // A cluster has from fewestReplicaServers, on which its tables fit, to mostReplicaServers.
 const (

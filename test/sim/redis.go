@@ -101,7 +101,7 @@ type redisRefusal string
 
 func (r redisRefusal) Error() string { return string(r) }
 
-// do sends a command. By docs/redis.md, its outcome is unknown after the error UNKNOWN or a broken
+// do sends a command. By docs/reference/redis.md, its outcome is unknown after the error UNKNOWN or a broken
 // connection, and after any other error it has done nothing.
 func (d *redisDoor) do(ctx context.Context, command ...string) (texts []string, err error) {
 	request := fmt.Appendf(nil, "*%d\r\n", len(command))

@@ -18,7 +18,7 @@ import (
 )
 
 // differences lists the exchanges where Arion answers otherwise on purpose, with
-// the reason; docs/compatibility.md explains them to users. The value says what
+// the reason; docs/reference/pegasus.md explains them to users. The value says what
 // is expected instead.
 var differences = map[string]string{
 	// A table that no client can name, or that go and python clients cannot

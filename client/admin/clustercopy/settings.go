@@ -22,7 +22,7 @@ var notCopied = map[string]string{
 	"duplicate.":                  "add the duplication again with dup add",
 	"changes.archive":             "each cluster needs an archive of its own",
 	"storage.":                    "it describes how the source stored the table",
-	"replica_access_controller.":  "it would not restrict access here, so secure the cluster and use grant (docs/security.md)",
+	"replica_access_controller.":  "it would not restrict access here, so secure the cluster and use grant (docs/operating/security.md)",
 }
 
 // settingsFor divides the settings of a source table into those that its copy gets, and notes on the others.

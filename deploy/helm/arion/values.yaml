@@ -1,4 +1,4 @@
-# The defaults are for three or more Kubernetes nodes. docs/kubernetes.md has examples.
+# The defaults are for three or more Kubernetes nodes. docs/operating/kubernetes.md has examples.
 
 image:
   # Required: where you have pushed the image that `make package` writes.
@@ -10,7 +10,7 @@ image:
   pullSecrets: []
 
 # Lets servers convert the raft log of an earlier release, which cannot be undone. Set it only after
-# stopping the whole cluster: see docs/upgrading.md.
+# stopping the whole cluster: see docs/reference/retired-builds.md.
 convert: false
 
 meta:

@@ -18,7 +18,7 @@ const Advice = "Nothing was changed. Other nodes hold the same data: leave this 
 	"with an empty one: it joins as a new node, and the missing replicas are made anew from the others. " +
 	"A table with one replica has no others: move only the directory of the log aside then, and `arion shard recover TABLE` goes on with the data " +
 	"that is there. A meta server has to be removed and added again. " +
-	"Do not put back an older copy of the directory. See docs/operations.md"
+	"Do not put back an older copy of the directory. See docs/operating/recovery.md"
 
 // Loss is what is known to be missing of one replica's log.
 type Loss struct {

@@ -1,6 +1,6 @@
 // Command scale measures what more of something costs: shards, records, larger
 // values, connections, a hot key, a table larger than the cache. It writes every
-// figure to results.json and draws docs/scale.md and its pictures from that.
+// figure to results.json and draws docs/reference/scale.md and its pictures from that.
 //
 //	go run ./test/bench/scale -arion bin/arion -dir DIR      measure and draw
 //	go run ./test/bench/scale -draw                          draw again
@@ -29,7 +29,7 @@ func main() {
 	flag.StringVar(&r.arion, "arion", "bin/arion", "the arion binary")
 	flag.StringVar(&r.dir, "dir", "", "directory for data; removed at the end by the caller")
 	flag.IntVar(&r.port, "port", 29500, "first of ten ports")
-	flag.StringVar(&out, "out", "docs", "where scale.md and scale/ go")
+	flag.StringVar(&out, "out", "docs/reference", "where scale.md and scale/ go")
 	flag.StringVar(&only, "only", "", "steps to take again, separated by commas; the others stay as they are; empty = all")
 	flag.DurationVar(&r.budget, "budget", 15*time.Minute, "points that would begin later are left out")
 	flag.BoolVar(&r.short, "short", false, "a minute of tiny sizes, to see that it works")

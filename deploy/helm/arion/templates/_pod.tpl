@@ -2,7 +2,7 @@
 
 {{/* What the server and the init container share. Takes $. */}}
 {{- define "arion.container" -}}
-image: {{ required "image.repository is required: see docs/kubernetes.md" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+image: {{ required "image.repository is required: see docs/operating/kubernetes.md" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false
