@@ -34,9 +34,9 @@ var pegasus = map[string]string{
 }
 
 // Who comes from Pegasus finds every command, or is told why not, here and in the
-// table of docs/guides/migrate-from-pegasus.md.
+// table of docs/reference/pegasus.md.
 func TestEveryPegasusCommandHasAnAnswer(t *testing.T) {
-	b, err := os.ReadFile("../../docs/guides/migrate-from-pegasus.md")
+	b, err := os.ReadFile("../../docs/reference/pegasus.md")
 	require.NoError(t, err)
 	_, tables, ok := strings.Cut(string(b), "## Commands of the Pegasus tools")
 	require.True(t, ok)
@@ -50,7 +50,7 @@ func TestEveryPegasusCommandHasAnAnswer(t *testing.T) {
 			words := strings.Split(name, ".")
 			v, used := cli.Find(words)
 			assert.True(t, v != nil && used > 0 || cli.AdviceFor(words[0]) != "", "%s %v: neither a command nor a reason", tool, words)
-			assert.True(t, covered(documented, words), "%s %v: not in docs/guides/migrate-from-pegasus.md", tool, words)
+			assert.True(t, covered(documented, words), "%s %v: not in docs/reference/pegasus.md", tool, words)
 		}
 	}
 }

@@ -44,14 +44,15 @@ done
 
 mkdir "$work/workstation"
 cp bin/packages/arion_*.deb "$work/workstation"
-commands_of docs/start/three-machines.md >"$work/page.sh"
+for page in start/three-machines operating/{monitoring,rehearsal,restart}; do commands_of "docs/$page.md"; done >"$work/page.sh"
 PATH=$PWD/bin/static:$PATH
 cd "$work/workstation"
 trap 'echo "FAIL: $BASH_COMMAND"; ssh root@10.0.0.1 "journalctl -n 30 -u arion-meta -u arion-replica"' ERR
 . "$work/page.sh"
 
-echo '--- what the page promises'
-[[ $i == 3 && $(arion --table orders get customer1 order2) == '"2 pears"' ]]
+echo '--- what the pages promise'
+[[ $(arion cluster status) == *'every shard has all'* ]]
+[[ $(arion --table orders get customer1 order2) == '"2 pears"' ]]
 [[ $(arion --table people get u1 name) == '"Ada"' ]]
 [[ $(arion node list | grep -c 'alive.*rack-[123]') == 3 ]]
 if ARION_CERT='' arion --table orders get customer1 order1; then false; fi

@@ -37,7 +37,7 @@ var (
 
 func TestCurlPrintsWhatIsShown(t *testing.T) {
 	const separator = "=====\n"
-	examples := shellExchange.FindAllStringSubmatch(read(t, root+"docs/reference/http.md"), -1)
+	examples := shellExchange.FindAllStringSubmatch(read(t, root+"docs/guides/http.md")+read(t, root+"docs/reference/http.md"), -1)
 	require.NotEmpty(t, examples)
 	script := "set -e; curl() { command curl --silent --show-error --noproxy '*' \"$@\"; }\n"
 	for _, example := range examples {

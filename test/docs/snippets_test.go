@@ -103,7 +103,7 @@ func TestGoExamplesRun(t *testing.T) {
 		require.NoError(t, a.WaitReady(t.Context(), table))
 	}
 	var calls strings.Builder
-	for _, page := range []string{"README.md", "docs/reference/go-client.md", "docs/guides/changes.md", "docs/guides/embedded.md"} {
+	for _, page := range []string{"README.md", "docs/guides/go.md", "docs/reference/go-client.md", "docs/guides/changes.md", "docs/guides/embedded.md"} {
 		for _, block := range goBlock.FindAllStringSubmatch(read(t, root+page), -1) {
 			if !strings.Contains(block[1], "fakekv.") { // that one belongs into a test
 				fmt.Fprintf(&calls, "run(%q, func() error {\n%sreturn nil\n})\n", page, strict(t, block[1]))

@@ -52,7 +52,7 @@ func TestInstall(t *testing.T) {
 	}
 }
 
-// TestLanguages runs the quick start of docs/guides/embedded.md and the tests of the packages, with
+// TestLanguages runs the quick start of docs/reference/ikv.md and the tests of the packages, with
 // Python, C and Go readers over one copy.
 func TestLanguages(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{})
@@ -60,7 +60,7 @@ func TestLanguages(t *testing.T) {
 	lib, mount := library(t), t.TempDir()
 	env := []string{"ARION_META=" + strings.Join(c.Metas(), ","), "ARION_LIB=" + lib, "PYTHONPATH=" + filepath.Join(cluster.Root(), "clients", "python-ikv"), "PYTHONDONTWRITEBYTECODE=1", "MOUNT=" + mount}
 
-	doc, err := os.ReadFile(filepath.Join(cluster.Root(), "docs", "guides", "embedded.md"))
+	doc, err := os.ReadFile(filepath.Join(cluster.Root(), "docs", "reference", "ikv.md"))
 	require.NoError(t, err)
 	_, sample, _ := strings.Cut(string(doc), "```python\n")
 	sample, _, ok := strings.Cut(sample, "```")

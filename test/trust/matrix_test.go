@@ -207,11 +207,11 @@ func TestEveryCall(t *testing.T) {
 // unforwarded is the call that metas pass on to each other under this name.
 func unforwarded(name string) string { return strings.TrimSuffix(name, "_FWD") }
 
-var rewrite = flag.Bool("rewrite", false, "write the table of calls into docs/operating/security.md")
+var rewrite = flag.Bool("rewrite", false, "write the table of calls into docs/reference/security.md")
 
 // The page for operators shows what is asked for.
 func TestDocs(t *testing.T) {
-	const page, begin, end = "../../docs/operating/security.md", "-rewrite -->\n", "<!-- end -->"
+	const page, begin, end = "../../docs/reference/security.md", "-rewrite -->\n", "<!-- end -->"
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	before, rest, _ := strings.Cut(string(text), begin)

@@ -54,7 +54,7 @@ func CheckPorts(c *config.Config) error {
 		case errors.Is(err, syscall.EADDRINUSE) && p.ephemeral():
 			return fmt.Errorf("the %s port %s cannot be used: %w, by another server or by an outgoing connection of any program, "+
 				"which ends by itself: Linux gives such ports away unless net.ipv4.ip_local_reserved_ports names them, "+
-				"see docs/operating/routine-work.md, Ports; another rpc.listen moves all ports", p.Use, p.Address, err)
+				"see docs/reference/cluster.md, Ports; another rpc.listen moves all ports", p.Use, p.Address, err)
 		case p.Use == "rpc":
 			return fmt.Errorf("the rpc port %s cannot be used: %w; set another with rpc.listen", p.Address, err)
 		default:

@@ -14,7 +14,7 @@ import (
 // The page has the commands of an administrator, and a program for each language. The comment on a
 // program's last print is its output.
 func TestTheProgramsOfThePageOnClients(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/start/clients.md")
+	page, err := os.ReadFile("../../../docs/guides/web-application.md")
 	require.NoError(t, err)
 	block := func(language string) string {
 		return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(string(page))[1]

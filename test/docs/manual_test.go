@@ -1,0 +1,56 @@
+package docs
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// maxWords bounds what users and operators have to read, as wc counts it.
+const maxWords = 30_000
+
+// pages returns the pages of some folders of docs, by their paths below it.
+func pages(t *testing.T, folders ...string) (all []string) {
+	t.Helper()
+	for _, folder := range folders {
+		files, err := filepath.Glob(root + "docs/" + folder + "/*.md")
+		require.NoError(t, err)
+		require.NotEmpty(t, files, folder)
+		for _, file := range files {
+			all = append(all, filepath.Join(folder, filepath.Base(file)))
+		}
+	}
+	return all
+}
+
+func TestManualIsShort(t *testing.T) {
+	words := len(strings.Fields(read(t, root+"README.md")))
+	for _, page := range pages(t, ".", "start", "guides", "operating") {
+		if page != "ARCHITECTURE.md" {
+			words += len(strings.Fields(read(t, root+"docs/"+page)))
+		}
+	}
+	require.LessOrEqual(t, words, maxWords, "merge pages, or move exceptions to docs/reference")
+}
+
+func TestIndexListsEveryPage(t *testing.T) {
+	index := read(t, root+"docs/README.md")
+	for _, page := range pages(t, "start", "guides", "operating", "reference", "internals") {
+		assert.Contains(t, index, "]("+page+")", "docs/README.md must list the page")
+	}
+}
+
+// Released programs, charts, packages and alert rules print these addresses.
+func TestOldAddressesLeadOn(t *testing.T) {
+	for old, page := range map[string]string{
+		"changes.md": "guides/changes.md", "compatibility.md": "reference/pegasus.md", "disks.md": "operating/disks.md",
+		"duplication.md": "operating/duplication.md", "embedded.md": "guides/embedded.md", "http.md": "reference/http.md",
+		"install.md": "start/install.md", "kubernetes.md": "operating/kubernetes.md", "operations.md": "operating/recovery.md",
+		"security.md": "operating/security.md", "shell.md": "reference/shell.md", "upgrading.md": "reference/retired-builds.md",
+	} {
+		assert.Contains(t, read(t, root+"docs/"+old), "]("+page, old)
+	}
+}
