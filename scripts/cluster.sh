@@ -194,14 +194,22 @@ http_ready() {
   [[ $line == *' 200'* ]]
 }
 
+# A server that has ended may be the reason why another is not ready, so all are looked at.
+fail_if_ended() {
+  local name
+  for name in "$@"; do
+    pid_of "$name" >/dev/null || {
+      tail -n 5 "$dir/$name.log" >&2
+      fail "$name ended while starting, see $dir/$name.log"
+    }
+  done
+}
+
 wait_ready() {
   local name deadline=$((SECONDS + ready_timeout))
   for name in "$@"; do
     until (http_ready "$(address_of "$name")"); do
-      pid_of "$name" >/dev/null || {
-        tail -n 5 "$dir/$name.log" >&2
-        fail "$name ended while starting, see $dir/$name.log"
-      }
+      fail_if_ended "$@"
       ((SECONDS < deadline)) || fail "$name is not ready after ${ready_timeout}s, see $dir/$name.log"
       sleep 0.05
     done
@@ -218,8 +226,11 @@ cmd_start() {
   if [[ -n $secure ]]; then make_certs; fi
   local all
   mapfile -t all < <(names)
+  # A start that fails leaves nothing behind, unless some of the cluster was running before.
+  if [[ $(cmd_status) != *running* && $(cmd_status) != *paused* ]]; then trap cmd_stop EXIT; fi
   for name in "${all[@]}"; do launch "$name"; done
   wait_ready "${all[@]}"
+  trap - EXIT
   echo "READY $(meta_list)"
 }
 

@@ -43,6 +43,15 @@ func (p Port) ephemeral() bool {
 	return err == nil && from <= n && n <= to
 }
 
+// ErrOutgoing explains a taken port for which MayBeOutgoing holds.
+var ErrOutgoing = errors.New("if no other server has the port, an outgoing connection of some program has, which ends by itself: " +
+	"Linux gives ports of this range away unless net.ipv4.ip_local_reserved_ports names them, see docs/reference/cluster.md, Ports")
+
+// MayBeOutgoing reports whether err, a result of Try, can be due to an outgoing connection.
+func (p Port) MayBeOutgoing(err error) bool {
+	return errors.Is(err, syscall.EADDRINUSE) && p.ephemeral()
+}
+
 // CheckPorts tries to bind each of the server's ports before anything is started, so that an error
 // can say which port is taken and which setting moves it. The raft and gossip ports are usually
 // derived and appear in no configuration file. The ports are not kept reserved.
@@ -51,10 +60,8 @@ func CheckPorts(c *config.Config) error {
 		err := p.Try()
 		switch {
 		case err == nil:
-		case errors.Is(err, syscall.EADDRINUSE) && p.ephemeral():
-			return fmt.Errorf("the %s port %s cannot be used: %w, by another server or by an outgoing connection of any program, "+
-				"which ends by itself: Linux gives such ports away unless net.ipv4.ip_local_reserved_ports names them, "+
-				"see docs/reference/cluster.md, Ports; another rpc.listen moves all ports", p.Use, p.Address, err)
+		case p.MayBeOutgoing(err):
+			return fmt.Errorf("the %s port %s cannot be used: %w; %w; another rpc.listen moves all ports", p.Use, p.Address, err, ErrOutgoing)
 		case p.Use == "rpc":
 			return fmt.Errorf("the rpc port %s cannot be used: %w; set another with rpc.listen", p.Address, err)
 		default:
