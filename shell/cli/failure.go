@@ -121,7 +121,7 @@ func failureOfCall(e *client.Error) render.Failure {
 		f.Cause += ": " + e.Cause.Error()
 	}
 	if e.Code == code.ACLDeny && e.Cause == nil {
-		f.Cause += ": you lack the right to do this on the table " + e.Table
+		f.Cause += ": " + missingRight(e.Op, e.Table)
 	}
 	if e.Code == code.HandlerNotFound && e.Node == "" {
 		f.Try = NotMeta
@@ -162,8 +162,6 @@ var refusals = []struct {
 }{
 	{ops: "start-compaction query-compaction double-partitions propose detect-hotkey diagnose",
 		fits: answered(code.ServiceNotActive), try: "server_info shows the versions: this server does not offer it", exit: ExitFailed},
-	{fits: func(e *admin.Error) bool { return e.Code == code.ACLDeny && e.Hint == "" },
-		cause: "you lack a right that this command needs", try: askForRight},
 	{ops: "remote-command", fits: func(e *admin.Error) bool { return silent(e) && errors.Is(e, context.DeadlineExceeded) },
 		cause: "no answer came in time", try: "repeat the command; does the server at TARGET run? node list and cluster metas show who is alive"},
 	{ops: "remote-command status query-disks detect-hotkey",
@@ -234,6 +232,8 @@ func causeOf(e *admin.Error) string {
 	switch {
 	case e.Hint != "":
 		return e.Hint
+	case e.Code == code.ACLDeny:
+		return missingRight(e.Op, e.Target)
 	case errors.Is(e, client.ErrTableNotFound):
 		return "there is no such table"
 	case e.Code != code.OK:

@@ -55,8 +55,11 @@ func TestEveryLackOfRightsExitsWith5(t *testing.T) {
 	}{
 		{&admin.Refusal{Text: "the user shop lacks the right grant", Code: fault.Denied}, "shop lacks", "with grant"},
 		{&admin.Refusal{Text: "the user anonymous lacks the right grant", Code: fault.Denied}, "anonymous lacks", "ARION_CERT"},
-		{&admin.Error{Op: "list-nodes", Kind: client.ErrDenied, Code: code.ACLDeny}, "you lack a right", "with grant"},
-		{&client.Error{Op: "set", Table: "users", Kind: client.ErrDenied, Code: code.ACLDeny}, "on the table users", "with grant"},
+		{&admin.Error{Op: "list-nodes", Kind: client.ErrDenied, Code: code.ACLDeny}, "you lack the right list on the cluster", "with grant"},
+		{&admin.Error{Op: "drop-table", Target: "users", Kind: client.ErrDenied, Code: code.ACLDeny}, "the right drop on the table users", "with grant"},
+		{&admin.Error{Op: "query-table", Target: "users", Kind: client.ErrDenied, Code: code.ACLDeny}, "you lack a right", "with grant"},
+		{&client.Error{Op: "incr", Table: "users", Kind: client.ErrDenied, Code: code.ACLDeny}, "the rights read and write on the table users", "with grant"},
+		{&client.Error{Op: "set", Table: "users", Kind: client.ErrDenied, Code: code.ACLDeny}, "the right write on the table users", "with grant"},
 		{wrongPassword, "do not accept this user", "user passwd"},
 	} {
 		f := failureOf(tc.err, "grant")
