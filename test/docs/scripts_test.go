@@ -22,6 +22,7 @@ func TestCommandsOfPagesSucceed(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Replicas: 4})
 	for _, page := range []struct{ name, before, prints string }{
 		{"operating/backup.md", "arion table create temp\n", `"Ada"`},
+		{"operating/restore.md", "", `"Ada"`},
 		{"guides/import-export.md", "", `"u1" : "zip" => "01067"`},
 		{"start/shell-tour.md", "", `"user1" : "name" => "Ada Lovelace"`},
 	} {

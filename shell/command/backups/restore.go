@@ -20,6 +20,7 @@ func runRestore(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	awaitArchive(ctx, c, o)
 	var restore *admin.RestorePlan
 	look := func(ctx context.Context, a *admin.Admin) (_ cli.Plan, err error) {
 		if restore, err = a.PlanRestore(ctx, o); err != nil {
