@@ -9,7 +9,7 @@ import (
 	"github.com/arionkv/arion/shell/command"
 )
 
-// Headings of arion --help. The others are those of the shell's own help.
+// Headings of arion help all. The others are those of the shell's own help.
 const (
 	startGroup   = "Getting started"
 	serverGroup  = "Servers and tools"
@@ -19,7 +19,7 @@ const (
 // ownGroups places the commands that are not listed where the shell's help has them.
 var ownGroups = map[string][]string{
 	startGroup:   {"onebox", "shell"},
-	pegasusGroup: {"balance", "propose", "ddd_diagnose", "detect_hotkey", "flush_log", "remote_command", "server_info", "server_stat"},
+	pegasusGroup: {"balance", "propose", "ddd_diagnose", "detect_hotkey", "flush_log", "server_info", "server_stat"},
 }
 
 // groupByTask puts every command of root under a heading. It must be called after they are all added.

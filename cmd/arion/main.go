@@ -25,6 +25,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/shell/cli"
 )
 
 func main() { os.Exit(execute(os.Args[1:])) }
@@ -91,10 +92,17 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 		}
 		return run(args) // an unknown name: the shell has advice
 	}
+	help := func(words []string) error {
+		if page, found := ownPage(root, words); found {
+			_, err := fmt.Fprint(root.OutOrStdout(), page)
+			return err
+		}
+		return run(append([]string{"help"}, words...))
+	}
 	usual := root.HelpFunc()
 	explain = func(cmd *cobra.Command, _ []string) error {
-		if words := cmd.Flags().Args(); cmd == root && len(words) > 0 {
-			return run(append([]string{"help"}, words...))
+		if cmd == root {
+			return help(cmd.Flags().Args())
 		}
 		// Cobra answers a mistyped subcommand of a group with the group's help and status 0, which
 		// a script would take for success.
@@ -111,8 +119,8 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			cmd, _, err := root.Find(args)
-			if err != nil || cmd == root && len(args) > 0 {
-				return run(append([]string{"help"}, args...))
+			if err != nil || cmd == root {
+				return help(args)
 			}
 			return cmd.Help()
 		},
@@ -122,13 +130,16 @@ func newRoot() (root *cobra.Command, explain func(*cobra.Command, []string) erro
 	return root, explain
 }
 
-// commandNames lists the visible subcommands of the command that words name, for completion.
+// commandNames lists the visible subcommands of the command that words name, and the topics, for completion.
 func commandNames(root *cobra.Command, words []string) []string {
 	cmd, rest, err := root.Find(words)
 	if err != nil || len(rest) > 0 {
 		return nil
 	}
 	var names []string
+	if cmd == root {
+		names = append(cli.TopicNames(), serversTopic, flagsTopic)
+	}
 	for _, c := range cmd.Commands() {
 		if !c.Hidden {
 			names = append(names, c.Name())

@@ -84,6 +84,9 @@ func (s *Session) completeArgument(v *Verb, words []string, last string) []strin
 		return s.Complete(words[1:], last)
 	}
 	if v.Name() == "help" {
+		if len(words) == 0 {
+			return append(nameParts(words, last), TopicNames()...)
+		}
 		return nameParts(words, last)
 	}
 	return s.candidates(placeholder(v, positional(flags, words)), last)

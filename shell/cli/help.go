@@ -16,8 +16,8 @@ import (
 // HelpVerb returns the help command.
 func HelpVerb() Verb {
 	return Verb{
-		Use: "help [command]", Short: "list the commands, or explain one",
-		Example: "help\nhelp full_scan\nhelp table",
+		Use: "help [command]", Short: "list the topics or the commands of one, or explain a command",
+		Example: "help\nhelp records\nhelp full_scan\nhelp all",
 		Max:     Unlimited, Run: runHelp,
 	}
 }
@@ -34,8 +34,8 @@ func (v *Verb) takesBytes() bool {
 // exitHelp is the same for all verbs: the statuses are a property of the outcome.
 const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
-// runHelp explains a verb, lists the verbs of a noun, or lists all. Everything comes from the
-// registry, so it works while the cluster is down.
+// runHelp explains a verb, lists the verbs of a noun or topic, or lists the topics. Everything comes
+// from the registry, so it works while the cluster is down.
 func runHelp(ctx context.Context, c *Run) error {
 	words := c.Texts(0)
 	out := c.Session.Printer.Out
@@ -44,30 +44,36 @@ func runHelp(ctx context.Context, c *Run) error {
 	}
 	switch v, n := Find(words); {
 	case len(words) == 0:
-		listVerbs(out, "")
-		fmt.Fprintln(out, "\nhelp <command> tells more. "+bytesHelp)
+		firstPage(out)
+	case groupsOfTopic(words) != nil:
+		listVerbs(out, groupsOfTopic(words), "")
+		_, _ = fmt.Fprintln(out, "\nhelp COMMAND explains one.")
 	case v != nil && n == len(words):
 		c.explain(c.Session.formFor(ctx, v, c.Session.Table, nil))
 		if n == 1 { // a word such as envs is both a verb and a noun
-			listVerbs(out, words[0])
+			listVerbs(out, Groups(), words[0])
 		}
 	case len(Under(words[0])) > 0:
-		listVerbs(out, words[0])
+		listVerbs(out, Groups(), words[0])
 	default:
 		return unknownVerb(words)
 	}
 	return c.Done(render.Summary{Local: true})
 }
 
-// helpRows gives the help as data: all verbs, those of a noun, or one.
+// helpRows gives the help as data: all verbs, those of a topic or noun, or one.
 func (c *Run) helpRows(words []string) error {
+	groups := Groups()
+	if ofTopic := groupsOfTopic(words); ofTopic != nil {
+		groups, words = ofTopic, nil
+	}
 	exact, n := Find(words)
 	whole := exact != nil && n == len(words)
 	if len(words) > 0 && !whole && len(Under(words[0])) == 0 {
 		return unknownVerb(words)
 	}
 	c.Columns("command", "group", "usage", "purpose", "also", "changes", "examples", "related")
-	for _, g := range Groups() {
+	for _, g := range groups {
 		for _, v := range g.Verbs {
 			if len(words) > 0 && v != exact && (n > 1 || !strings.HasPrefix(v.Name(), words[0]+" ")) {
 				continue
@@ -78,9 +84,9 @@ func (c *Run) helpRows(words []string) error {
 	return c.Done(render.Summary{Local: true})
 }
 
-// listVerbs prints name and sentence of each verb, or of those of a noun.
-func listVerbs(out io.Writer, noun string) {
-	for _, g := range Groups() {
+// listVerbs prints name and sentence of each verb of groups, or of those of a noun.
+func listVerbs(out io.Writer, groups []Group, noun string) {
+	for _, g := range groups {
 		var lines []string
 		for _, v := range g.Verbs {
 			if noun == "" || strings.HasPrefix(v.Name(), noun+" ") {

@@ -14,7 +14,7 @@ import (
 func TestEveryNameOfAVerbHasHelpWithoutACluster(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Table = ""
-		overview := s.ok("help")
+		overview := s.ok("help all")
 		for _, g := range cli.Groups() {
 			for _, v := range g.Verbs {
 				assert.Contains(t, overview, "\n  "+v.Name()+" ")

@@ -31,11 +31,11 @@ func Verbs() []cli.Verb {
 	return append([]cli.Verb{
 		{
 			Use: "copy_data", Short: "copy the records of the table to another table, here or in another cluster",
-			Example: "copy_data -a copy\ncopy_data -c 10.0.0.5:34601 -a temp -h prefix -x user --rate 5000\ncopy_data -a copy --no_overwrite",
+			Example: "copy_data -a copy\ncopy_data -c 10.0.0.5:34601 -a temp --hash_prefix user --rate 5000\ncopy_data -a copy --no_overwrite",
 			Flags:   copyFlags, Run: runCopyData, Model: cli.ModelRecords, Related: []string{"export", "count_data"},
 		}, {
 			Use: "clear_data", Short: "delete the records of the table, or those that match",
-			Example: "clear_data --dry-run\nclear_data -h prefix -x tmp- --dry-run\nclear_data --before 30d -f",
+			Example: "clear_data --dry-run\nclear_data --hash_prefix tmp- --dry-run\nclear_data --before 30d -f",
 			Flags:   clearDataFlags, Run: runClearData, Changes: true, Deletes: true,
 		}, {
 			Use: "data_size [table]", Short: "show the disk space of tables, or with -d that of each shard",

@@ -27,7 +27,7 @@ func fileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use: "export <file>", Short: "write the records of the table to a file, - for standard output: jsonl, csv or binary",
-			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv -h prefix -x user\nexport /tmp/temp.bin --rate 10000",
+			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv --hash_prefix user\nexport /tmp/temp.bin --rate 10000",
 			Min:     1, Max: 1, Flags: exportFlags, Run: runExport, Related: []string{"import", "copy_data"},
 		}, {
 			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or RDB",

@@ -31,7 +31,7 @@ func MultiVerbs() []cli.Verb {
 		}, {
 			Use:     "multi_get_range <hash_key> <start_sort_key> <stop_sort_key>",
 			Short:   "read a range of the records of one hash key",
-			Example: "multi_get_range log 2024 2025 --max_count 10 --reverse\nmulti_get_range log \"\" \"\" -s prefix -y 2024-",
+			Example: "multi_get_range log 2024 2025 --max_count 10 --reverse\nmulti_get_range log \"\" \"\" --prefix 2024-",
 			Min:     3, Max: 3, Flags: multiGetRangeFlags, Run: runMultiGetRange,
 		}, {
 			Use:     "multi_get_sortkeys <hash_key>",
@@ -112,8 +112,7 @@ func multiGetRangeFlags(f *pflag.FlagSet) {
 func rangeFlags(f *pflag.FlagSet) {
 	f.StringP("start_inclusive", "a", "true", "whether the start belongs to the range")
 	f.StringP("stop_inclusive", "b", "false", "whether the stop belongs to the range")
-	f.StringP("sort_key_filter_type", "s", "", "anywhere, prefix or postfix")
-	f.StringP("sort_key_filter_pattern", "y", "", "pattern for the filter on sort keys")
+	walk.SortKeyFlags(f)
 }
 
 // runMultiGetRange reads a range with one request. --reverse chooses the end from which a limited

@@ -30,22 +30,22 @@ func ScanVerbs() []cli.Verb {
 		}, {
 			Use:     "hash_scan <hash_key> <start_sort_key> <stop_sort_key>",
 			Short:   "list the records of one hash key, in order",
-			Example: "hash_scan log 2024 2025\nhash_scan log '' '' -s prefix -y 2024- -n 100",
+			Example: "hash_scan log 2024 2025\nhash_scan log '' '' --prefix 2024- -n 100",
 			Min:     3, Max: 3, Flags: hashScanFlags, Run: runHashScan,
 		}, {
 			Use:     "full_scan",
 			Short:   "list the records of the table",
-			Example: "full_scan -n 10\nfull_scan -h prefix -x user -i",
+			Example: "full_scan -n 10\nfull_scan --hash_prefix user -i",
 			Flags:   fullScanFlags, Run: runFullScan,
 		}, {
 			Use:     "count_data",
 			Short:   "count the records of the table exactly, by reading them",
-			Example: "count_data\ncount_data -d -h prefix -x user\ncount_data -a --rate 20000",
+			Example: "count_data\ncount_data -d --hash_prefix user\ncount_data -a --rate 20000",
 			Flags:   countFlags, Run: runCountData,
 		}, {
 			Use:     "multi_del_range <hash_key> <start_sort_key> <stop_sort_key>",
 			Short:   "delete a range of the records of one hash key, in steps",
-			Example: "multi_del_range log 2023 2024\nmulti_del_range log '' '' -s prefix -y tmp-",
+			Example: "multi_del_range log 2023 2024\nmulti_del_range log '' '' --prefix tmp-",
 			Min:     3, Max: 3, Flags: rangeFlags, Run: runMultiDelRange, Deletes: true,
 		},
 	}

@@ -121,27 +121,53 @@ func RangeSelection(c *cli.Run) (Selection, error) {
 
 // TableFilterFlags adds the filters of the commands that read a whole table.
 func TableFilterFlags(f *pflag.FlagSet) {
-	f.StringP("hash_key_filter_type", "h", "", "anywhere, prefix or postfix")
-	f.StringP("hash_key_filter_pattern", "x", "", "pattern for the filter on hash keys")
-	f.StringP("sort_key_filter_type", "s", "", "anywhere, prefix or postfix")
-	f.StringP("sort_key_filter_pattern", "y", "", "pattern for the filter on sort keys")
+	SortKeyFlags(f)
+	hashKeyFlags(f)
 	ValueFlags(f)
-	NamedFilterFlags(f)
 	f.IntP("partition", "p", -1, "only this partition")
 }
 
-// NamedFilterFlags adds the filters that are named by what they do, such as --hash_prefix.
+// NamedFilterFlags adds the filters on all parts of a record, without their spelling in the Pegasus shell.
 func NamedFilterFlags(f *pflag.FlagSet) {
-	for _, part := range []struct{ prefix, what string }{{"", "sort key"}, {"hash_", "hash key"}, {"value_", "value"}} {
-		f.String(part.prefix+"prefix", "", part.what+" begins with it")
-		f.String(part.prefix+"suffix", "", part.what+" ends with it")
-		f.String(part.prefix+"contains", "", part.what+" has it anywhere")
-	}
-	f.String("value_equals", "", "value is it")
+	namedFlags(f, "", "sort key")
+	namedFlags(f, "hash_", "hash key")
+	namedValueFlags(f)
+}
+
+// SortKeyFlags adds the filters on sort keys.
+func SortKeyFlags(f *pflag.FlagSet) {
+	namedFlags(f, "", "sort key")
+	pegasusFlags(f, "sort_key", "s", "y")
+}
+
+func hashKeyFlags(f *pflag.FlagSet) {
+	namedFlags(f, "hash_", "hash key")
+	pegasusFlags(f, "hash_key", "h", "x")
 }
 
 // ValueFlags are filters of the shell's own: the server knows none on values.
 func ValueFlags(f *pflag.FlagSet) {
-	f.StringP("value_filter_type", "v", "", "anywhere, prefix, postfix or exact; the shell fetches the values and compares them")
-	f.StringP("value_filter_pattern", "z", "", "pattern for the filter on values")
+	namedValueFlags(f)
+	pegasusFlags(f, "value", "v", "z")
+}
+
+func namedValueFlags(f *pflag.FlagSet) {
+	namedFlags(f, "value_", "value")
+	f.String("value_equals", "", "value is it")
+}
+
+// namedFlags adds the filters on one part that are named by what they do, such as --hash_prefix.
+func namedFlags(f *pflag.FlagSet, lead, what string) {
+	f.String(lead+"prefix", "", what+" begins with it")
+	f.String(lead+"suffix", "", what+" ends with it")
+	f.String(lead+"contains", "", what+" has it anywhere")
+}
+
+// pegasusFlags adds the filter on one part as the Pegasus shell spells it. The help leaves it out,
+// so that all commands show one set of filters.
+func pegasusFlags(f *pflag.FlagSet, part, typeLetter, patternLetter string) {
+	typeFlag, patternFlag := part+"_filter_type", part+"_filter_pattern"
+	f.StringP(typeFlag, typeLetter, "", "anywhere, prefix or postfix; for values also exact")
+	f.StringP(patternFlag, patternLetter, "", "pattern for --"+typeFlag)
+	f.Lookup(typeFlag).Hidden, f.Lookup(patternFlag).Hidden = true, true
 }

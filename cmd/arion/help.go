@@ -1,0 +1,54 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// The topics of the program's help that the shell does not have.
+const (
+	serversTopic = "servers"
+	flagsTopic   = "flags"
+)
+
+// firstPage is what arion --help prints. It fits a terminal of 24 lines and 80 columns.
+func firstPage() string {
+	return `Arion is a replicated hash-key/sort-key store.
+usage: arion [--meta HOST:PORT] [--table TABLE] [-o json] COMMAND [ARGUMENTS]
+
+  arion onebox --dir data --table temp    run a whole cluster on this machine
+  arion --table temp set user1 name Ada   write a record
+  arion shell                             type commands at a prompt
+  arion doctor                            find out what is wrong
+
+arion help TOPIC lists commands, and arion help COMMAND explains one:
+` + cli.TopicList(
+		cli.Topic{Name: serversTopic, Summary: "run servers, make certificates, generate load"},
+		cli.Topic{Name: flagsTopic, Summary: "choose the cluster, the user and the form of the output"},
+	)
+}
+
+// ownPage returns the page of the help that words ask for, unless it is one of the shell's.
+func ownPage(root *cobra.Command, words []string) (page string, found bool) {
+	switch strings.ToLower(strings.Join(words, " ")) {
+	case "":
+		return firstPage(), true
+	case cli.AllTopics:
+		return root.UsageString(), true
+	case flagsTopic:
+		return "Flags that may stand before any command of the shell:\n" + root.Flags().FlagUsages(), true
+	case serversTopic:
+		lines := []string{serverGroup}
+		for _, c := range root.Commands() {
+			if !c.Hidden && (c.GroupID == startGroup || c.GroupID == serverGroup) {
+				lines = append(lines, fmt.Sprintf("  %-22s %s", c.Name(), c.Short))
+			}
+		}
+		return strings.Join(lines, "\n") + "\n", true
+	}
+	return "", false
+}
