@@ -8,6 +8,14 @@ getent passwd arion >/dev/null ||
 chown root:arion /etc/arion
 chmod 0750 /etc/arion
 
+# 10-arion.conf reserves the ports from the next boot on. Until then they join the list in force,
+# unless that cannot be written, as in some containers.
+reserved=/proc/sys/net/ipv4/ip_local_reserved_ports
+if [ -w $reserved ]; then
+  others=$(cat $reserved)
+  echo "${others:+$others,}34601,34801" >$reserved || echo "could not reserve the ports 34601 and 34801"
+fi
+
 # A server that runs keeps the former program until it is restarted: one after the other,
 # as the cluster can bear it, is up to whoever upgrades.
 [ -d /run/systemd/system ] || exit 0

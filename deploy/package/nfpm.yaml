@@ -22,6 +22,8 @@ contents:
     dst: /usr/lib/systemd/system/arion-meta.service
   - src: deploy/systemd/arion-replica.service
     dst: /usr/lib/systemd/system/arion-replica.service
+  - src: deploy/package/ports.conf
+    dst: /usr/lib/sysctl.d/10-arion.conf
   - src: deploy/package/meta.toml
     dst: /etc/arion/meta.toml
     type: config|noreplace
