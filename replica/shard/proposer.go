@@ -61,7 +61,6 @@ type proposer struct {
 
 	mu      sync.Mutex
 	flights []*flight // until answered, oldest first; no more than a few
-	free    []*flight // to be used again
 }
 
 // flight is an entry that was proposed. While it is in proposer.flights, proposer.mu guards it.
@@ -75,6 +74,18 @@ type flight struct {
 
 	window *overload.Window // of its table, if that counts it
 	bytes  int
+}
+
+// spareFlights are shared by all shards, so that a busy one reuses the room for many writes and an idle one keeps none.
+var spareFlights = sync.Pool{New: func() any { return new(flight) }}
+
+func newFlight() *flight { return spareFlights.Get().(*flight) }
+
+// recycle gives up a flight that is not in proposer.flights.
+func (f *flight) recycle() {
+	clear(f.writes)
+	*f = flight{writes: f.writes[:0]}
+	spareFlights.Put(f)
 }
 
 // land takes a flight that has left proposer.flights out of its table's window.
@@ -99,8 +110,6 @@ const (
 	longWay = 10 * time.Millisecond
 	// maxLinger bounds the wait for writes that are likely to come.
 	maxLinger = 4 * time.Millisecond
-	// maxIdleFlight bounds the writes for which a flight that is used again has room.
-	maxIdleFlight = 64
 )
 
 func newProposer(p *Shard, id uint64) *proposer {
@@ -131,7 +140,7 @@ func (r *proposer) sendAlone(w write) bool {
 	if r.inWindow() > 0 || !r.queue.idle() || r.p.leadership.get().term != r.ledTerm || r.p.stall.pause(time.Now) > 0 {
 		return false
 	}
-	f := r.flight()
+	f := newFlight()
 	f.writes = append(f.writes, w)
 	r.send(f)
 	return true
@@ -238,7 +247,7 @@ func (r *proposer) propose() {
 		if !ok {
 			return
 		}
-		f := r.flight()
+		f := newFlight()
 		var late []write
 		r.queue.ahead.Store(int64(r.oldestFlight()))
 		f.writes, late = r.queue.take(f.writes, r.p.o.entryOps, maxBytes)
@@ -246,7 +255,7 @@ func (r *proposer) propose() {
 			r.p.refuse(w.done, overload.ErrLate)
 		}
 		if len(f.writes) == 0 {
-			r.recycle(f)
+			f.recycle()
 			return
 		}
 		r.send(f)
@@ -376,30 +385,6 @@ func (r *proposer) oldestFlight() time.Duration {
 	return 0
 }
 
-// flight returns an empty flight, a reused one if possible.
-func (r *proposer) flight() *flight {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	n := len(r.free)
-	if n == 0 {
-		return new(flight)
-	}
-	f := r.free[n-1]
-	r.free = r.free[:n-1]
-	return f
-}
-
-// recycle takes back a flight that is not in flights.
-func (r *proposer) recycle(f *flight) {
-	clear(f.writes)
-	*f = flight{writes: f.writes[:0]}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.free) < r.p.o.window && cap(f.writes) <= maxIdleFlight {
-		r.free = append(r.free, f)
-	}
-}
-
 // send proposes the writes of f as one entry, or refuses them all.
 func (r *proposer) send(f *flight) {
 	r.sequence++
@@ -497,7 +482,7 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 			w.done(outcomes[i], nil)
 		}
 	}
-	r.recycle(f)
+	f.recycle()
 }
 
 // postpone requeues a write that was skipped because its entry exceeded the memory budget. Later
