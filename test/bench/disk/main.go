@@ -26,12 +26,12 @@ import (
 
 // options are the flags.
 type options struct {
-	arion, dir, out  string
-	port             int
-	memory           string
-	cases            []benchCase
-	duration, steady time.Duration
-	only             []string
+	arion, dir, out string
+	port            int
+	memory          string
+	cases           []benchCase
+	duration        time.Duration
+	only            []string
 }
 
 // benchCase is one table.
@@ -43,8 +43,8 @@ type benchCase struct {
 const (
 	fullCases  = "600MB/100B,600MB/1KB,600MB/64KB,6GB/100B,6GB/1KB,6GB/64KB,1600MB/16B"
 	quickCases = "1400MB/1KB"
-	allParts   = "gets,scans,backup,idle,ycsb,steady,fio,db_bench"
-	quickParts = "gets,scans,backup,ycsb,steady,fio,db_bench"
+	allParts   = "gets,scans,backup,idle,ycsb,fio,db_bench"
+	quickParts = "gets,scans,backup,ycsb,fio,db_bench"
 )
 
 func main() {
@@ -69,14 +69,13 @@ func parseFlags(args []string) (*options, error) {
 	f.StringVar(&o.memory, "memory", "512MB", "node.memory of the server")
 	cases := f.String("cases", fullCases, "tables, each as the size of all values / the size of one; the last is 100M small records")
 	f.DurationVar(&o.duration, "duration", 20*time.Second, "length of each workload")
-	f.DurationVar(&o.steady, "steady", time.Minute, "length of the writes at 60 % of the sustained rate")
 	only := f.String("only", allParts, "what to run besides the load")
 	quick := f.Bool("quick", false, "one table of 1.4 GB and short runs, about three minutes; other flags still count")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
 	if *quick {
-		*cases, *only, o.duration, o.steady = quickCases, quickParts, 3*time.Second, 15*time.Second
+		*cases, *only, o.duration = quickCases, quickParts, 3*time.Second
 		_ = f.Parse(args) // it has passed once
 	}
 	o.only = strings.FieldsFunc(*only, func(r rune) bool { return r == ',' })

@@ -23,10 +23,6 @@ import (
 
 const (
 	table = "disk"
-	// steadyShare of the sustained rate is where latency is judged.
-	steadyShare = 0.6
-	// mostAtFullSpeed bounds each of the runs that find the sustained rate.
-	mostAtFullSpeed = 100 * time.Second
 	// recordOverhead is about what key and header add to a value.
 	recordOverhead = 50
 )
@@ -89,9 +85,8 @@ type trial struct {
 	cluster            *rig.Cluster
 	table              *client.Table
 	sortKeys           [][]byte
-	watch              *watch
+	watch              *rig.Watch
 	result             *caseResult
-	loadRate           float64 // records per second
 }
 
 func measureArion(ctx context.Context, o *options, dir string, r *caseResult) (err error) {
@@ -119,8 +114,8 @@ func measureArion(ctx context.Context, o *options, dir string, r *caseResult) (e
 	for i := range r.sortKeys() {
 		t.sortKeys = append(t.sortKeys, sortKey(i))
 	}
-	t.watch = startWatch(t.cluster, t.dataDir)
-	defer func() { r.Course = t.watch.stop() }()
+	t.watch = t.cluster.Watch(true)
+	defer func() { r.Course = t.watch.Stop() }()
 	if err := t.load(ctx); err != nil {
 		return err
 	}
@@ -146,7 +141,6 @@ var parts = []struct {
 	{"backup", (*trial).backup},
 	{"idle", (*trial).idle},
 	{"ycsb", workloadsOf("ycsb")},
-	{"steady", (*trial).steady},
 }
 
 func (t *trial) load(ctx context.Context) (err error) {
@@ -159,8 +153,8 @@ func (t *trial) load(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	err = t.watch.awaitRest(ctx, t.o.duration)
-	t.loadRate, t.result.LoadedBytes, t.result.AfterLoad = load.RecordsPerSecond, load.BytesWritten, t.watch.latest()
+	err = t.watch.AwaitRest(ctx, t.o.duration)
+	t.result.LoadedBytes, t.result.AfterLoad = load.BytesWritten, t.watch.Latest()
 	return err
 }
 
@@ -171,9 +165,9 @@ func (t *trial) firstGets(ctx context.Context) error {
 	_, err := t.run(ctx, "first gets after the load, 64 in flight", "get", "--in-flight", "64", "--duration", "1h",
 		"--operations", strconv.FormatInt(1+t.result.AfterLoad.Used/bytesPerGet, 10))
 	if err == nil {
-		err = t.watch.awaitRest(ctx, t.o.duration)
+		err = t.watch.AwaitRest(ctx, t.o.duration)
 	}
-	t.result.AfterFirstGets = t.watch.latest()
+	t.result.AfterFirstGets = t.watch.Latest()
 	return err
 }
 
@@ -207,28 +201,6 @@ var workloads = []struct {
 	{"ycsb", "YCSB A", "ycsb-a", 0, []string{"--in-flight", "64"}},
 }
 
-// steady overwrites records in an open loop. A load of that length would not fit the disk. The sustained
-// rate is that of the load or of overwrites at full speed, whichever is lower. The first overwrites do
-// not count, since merges have yet to fall behind.
-func (t *trial) steady(ctx context.Context) (err error) {
-	var full *bench.Report
-	for _, name := range []string{"first overwrites at full speed", "sustained overwrites"} {
-		full, err = t.run(ctx, name, "set", "--distribution", "uniform", "--in-flight", t.result.inFlight(),
-			"--duration", max(t.o.duration, min(t.o.steady/4, mostAtFullSpeed)).String())
-		if err != nil {
-			return err
-		}
-	}
-	if err := t.watch.awaitRest(ctx, t.o.duration); err != nil {
-		return err
-	}
-	_, err = t.run(ctx, steadyRun, "set", "--distribution", "uniform", "--in-flight", "2000", "--duration", t.o.steady.String(),
-		"--rate", fmt.Sprintf("%.0f", steadyShare*min(t.loadRate, full.PerSecond)))
-	return err
-}
-
-const steadyRun = "overwrites at 60 %"
-
 // run has `arion bench` drive a workload.
 func (t *trial) run(ctx context.Context, name, workload string, args ...string) (*bench.Report, error) {
 	r := t.result
@@ -242,16 +214,16 @@ func (t *trial) run(ctx context.Context, name, workload string, args ...string) 
 
 // record runs a workload, and adds its row to the result.
 func (t *trial) record(name string, workload func() (*bench.Report, error)) (*bench.Report, error) {
-	r, before := t.result, t.watch.latest()
-	began := time.Since(t.watch.began)
+	r, before := t.result, t.watch.Latest()
+	began := time.Since(t.watch.Began)
 	report, err := workload()
 	if err != nil {
 		return nil, err
 	}
-	after := t.watch.latest()
+	after := t.watch.Latest()
 	r.Runs = append(r.Runs, runResult{
 		Name: name, Began: began.Seconds(), DiskRead: after.Read - before.Read, DiskWritten: after.Written - before.Written, Report: report,
-		Stolen: (after.Stolen - before.Stolen) / max(after.At-before.At, watchInterval.Seconds()),
+		Stolen: (after.Stolen - before.Stolen) / max(after.At-before.At, rig.WatchInterval.Seconds()),
 	})
 	fmt.Fprintf(os.Stderr, "%s: %s: %.0f per second\n", r.benchCase, name, report.PerSecond)
 	return report, nil

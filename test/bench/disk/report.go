@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/cmd/arion/bench"
 	"github.com/arionkv/arion/test/bench/chart"
+	"github.com/arionkv/arion/test/bench/rig"
 )
 
 type results struct {
@@ -23,19 +24,19 @@ type caseResult struct {
 	benchCase
 	// LoadedBytes is the keys and values of the load, and AfterLoad the state once the server rests.
 	LoadedBytes    int64           `json:"loaded_bytes"`
-	AfterLoad      sample          `json:"after_load"`
-	AfterFirstGets sample          `json:"after_first_gets"`
+	AfterLoad      rig.Sample      `json:"after_load"`
+	AfterFirstGets rig.Sample      `json:"after_first_gets"`
 	Backup         *backupResult   `json:"backup,omitempty"`
 	Idle           *idleResult     `json:"idle,omitempty"`
 	Runs           []runResult     `json:"runs"`
-	Course         []sample        `json:"course"`
+	Course         []rig.Sample    `json:"course"`
 	Fio            map[int]float64 `json:"fio,omitempty"` // reads per second, by depth
 	RocksDB        *rocksResult    `json:"db_bench,omitempty"`
 }
 
 type runResult struct {
 	Name        string        `json:"name"`
-	Began       float64       `json:"began"` // as sample.At
+	Began       float64       `json:"began"` // as rig.Sample.At
 	DiskRead    int64         `json:"disk_read"`
 	DiskWritten int64         `json:"disk_written"`
 	Stolen      float64       `json:"stolen"` // share of the time

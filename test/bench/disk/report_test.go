@@ -12,13 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/cmd/arion/bench"
+	"github.com/arionkv/arion/test/bench/rig"
 )
 
 func TestFlags(t *testing.T) {
-	o, err := parseFlags([]string{"-steady", "1s", "-quick", "-cases", "1MB/1KB,1KB/16B"})
+	o, err := parseFlags([]string{"-duration", "1s", "-quick", "-cases", "1MB/1KB,1KB/16B"})
 	require.NoError(t, err)
 	require.Equal(t, []benchCase{{1024, 1024}, {64, 16}}, o.cases)
-	require.Equal(t, []time.Duration{time.Second, 3 * time.Second}, []time.Duration{o.steady, o.duration})
+	require.Equal(t, time.Second, o.duration)
 	for _, bad := range [][]string{{"-cases", "1MB"}, {"-cases", "1KB/1MB"}, {"-only", "get"}, {"-memory", "much"}} {
 		_, err := parseFlags(bad)
 		require.ErrorContains(t, err, bad[0])
@@ -31,9 +32,9 @@ func TestReport(t *testing.T) {
 		return runResult{Name: name, Report: &bench.Report{Reads: &bench.Latency{P99: p99}}}
 	}
 	res := &results{Cases: []*caseResult{{
-		benchCase: benchCase{10, 100}, LoadedBytes: 1024, AfterLoad: sample{Written: 3584, MostUsed: 1280, Used: 1024},
+		benchCase: benchCase{10, 100}, LoadedBytes: 1024, AfterLoad: rig.Sample{Written: 3584, MostUsed: 1280, Used: 1024},
 		Runs:   []runResult{{Name: workloads[0].name, Report: report}, reads(cachedAlone, 200), reads(cachedBeside(32), 500)},
-		Course: []sample{{At: 1, Used: 5}}, Fio: map[int]float64{64: 200, 1: 7}, AfterFirstGets: sample{At: 9, Written: 4096},
+		Course: []rig.Sample{{At: 1, Used: 5}}, Fio: map[int]float64{64: 200, 1: 7}, AfterFirstGets: rig.Sample{At: 9, Written: 4096},
 		Backup: &backupResult{First: 1024, Changed: 10, Second: 20}, Idle: &idleResult{Seconds: 200, Expired: 2048, Left: 3},
 	}, {benchCase: benchCase{20, 100}}}}
 	dir := t.TempDir()

@@ -36,7 +36,7 @@ func (t *trial) backup(ctx context.Context) error {
 	changed, err := t.run(ctx, "overwrites of 1 %", "set", "--in-flight", t.result.inFlight(), "--duration", "1h",
 		"--operations", strconv.Itoa(max(1, t.result.Records/100)))
 	if err == nil {
-		err = t.watch.awaitRest(ctx, t.o.duration)
+		err = t.watch.AwaitRest(ctx, t.o.duration)
 	}
 	if err != nil {
 		return err

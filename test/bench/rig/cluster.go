@@ -33,14 +33,13 @@ type Options struct {
 // production: a onebox would spare them the switches between processes, and its
 // memory could not be told apart.
 type Cluster struct {
-	Processes
-	o        Options
-	replicas []*Process
+	Stores
+	o Options
 }
 
 // Start runs a cluster and waits until every server is ready.
 func Start(o Options) (*Cluster, error) {
-	c := &Cluster{Processes: Processes{Dir: o.Dir}, o: o}
+	c := &Cluster{Stores: Stores{Processes: Processes{Dir: o.Dir}}, o: o}
 	if err := c.start(); err != nil {
 		c.Stop()
 		return nil, err
@@ -96,6 +95,15 @@ func (c *Cluster) Meta() string { return address(c.o.Port) }
 // CreateTable makes a table of so many shards, or as many as the servers choose if that is
 // 0, and waits until all replicas are there.
 func (c *Cluster) CreateTable(ctx context.Context, name string, shards, replicas int) error {
+	o := admin.CreateOptions{Replicas: replicas}
+	if shards > 0 {
+		o.Envs = map[string]string{setting.Shards: strconv.Itoa(shards)}
+	}
+	return c.CreateTableWith(ctx, name, o)
+}
+
+// CreateTableWith is CreateTable for any options.
+func (c *Cluster) CreateTableWith(ctx context.Context, name string, o admin.CreateOptions) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	a, err := admin.Open(ctx, []string{c.Meta()})
@@ -103,10 +111,6 @@ func (c *Cluster) CreateTable(ctx context.Context, name string, shards, replicas
 		return err
 	}
 	defer a.Close()
-	o := admin.CreateOptions{Replicas: replicas}
-	if shards > 0 {
-		o.Envs = map[string]string{setting.Shards: strconv.Itoa(shards)}
-	}
 	if _, err := a.CreateTable(ctx, name, o); err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 
 // DiskTraffic returns the bytes that the replica servers have read from the disk and written to it since
 // they started. What the page cache has answered is not counted.
-func (c *Cluster) DiskTraffic() (read, written int64, err error) {
+func (c *Stores) DiskTraffic() (read, written int64, err error) {
 	for _, s := range c.replicas {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", s.PID()))
 		if err != nil {

@@ -16,9 +16,16 @@ import (
 	"github.com/arionkv/arion/cmd/arion/bench"
 )
 
+// Stores are processes of which some keep records: the replica servers of a cluster, or a peer.
+// Each of these has its files in a directory of its name.
+type Stores struct {
+	Processes
+	replicas []*Process
+}
+
 // PeakMemory is the most memory the largest replica server had resident since it
 // started, in bytes.
-func (c *Cluster) PeakMemory() (int64, error) {
+func (c *Stores) PeakMemory() (int64, error) {
 	most := int64(0)
 	for _, s := range c.replicas {
 		n, err := statusBytes(s.PID(), "VmHWM")
@@ -49,10 +56,10 @@ func statusBytes(pid int, field string) (int64, error) {
 }
 
 // DiskBytes is what the replica servers' directories take on disk together.
-func (c *Cluster) DiskBytes() (int64, error) {
+func (c *Stores) DiskBytes() (int64, error) {
 	total := int64(0)
 	for _, s := range c.replicas {
-		n, err := diskBytes(filepath.Join(c.o.Dir, s.name))
+		n, err := diskBytes(filepath.Join(c.Dir, s.name))
 		if err != nil {
 			return 0, err
 		}
@@ -90,17 +97,18 @@ func ignoreGone(err error) error {
 
 // IdleCPU is how many processors the replica servers use when nobody asks them
 // anything, measured for a while.
-func (c *Cluster) IdleCPU(ctx context.Context, length time.Duration) (cores float64, err error) {
-	before, begin := c.cpu(), time.Now()
+func (c *Stores) IdleCPU(ctx context.Context, length time.Duration) (cores float64, err error) {
+	before, begin := c.CPU(), time.Now()
 	select {
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	case <-time.After(length):
 	}
-	return (c.cpu() - before).Seconds() / time.Since(begin).Seconds(), nil
+	return (c.CPU() - before).Seconds() / time.Since(begin).Seconds(), nil
 }
 
-func (c *Cluster) cpu() (sum time.Duration) {
+// CPU is the processor time that the servers have used.
+func (c *Stores) CPU() (sum time.Duration) {
 	for _, s := range c.replicas {
 		sum += bench.ProcessCPU(s.PID())
 	}

@@ -1,11 +1,13 @@
 //go:build linux
 
-package main
+package rig
 
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strconv"
 	"strings"
@@ -13,12 +15,10 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/arionkv/arion/test/bench/rig"
 )
 
-// sample is the server's use of the disk, some seconds after its start. Integers are bytes.
-type sample struct {
+// Sample is the servers' use of the disk, some seconds after their start. Integers are bytes.
+type Sample struct {
 	At      float64 `json:"at"`
 	Read    int64   `json:"read"`
 	Written int64   `json:"written"`
@@ -30,33 +30,35 @@ type sample struct {
 	own    int64   // Written as the process counts it
 }
 
-// watch samples the server's use of the disk, and keeps its tables out of the page cache.
-type watch struct {
-	began  time.Time
+// Watch samples the use of the disk by some servers.
+type Watch struct {
+	Began  time.Time
 	cancel context.CancelFunc
 	done   sync.WaitGroup
 
 	mu     sync.Mutex
-	last   sample
-	course []sample // one for each second
+	last   Sample
+	course []Sample // one for each second
 }
 
 const (
-	// watchInterval lets the page cache hold what a tenth of a second reads.
-	watchInterval = 100 * time.Millisecond
+	// WatchInterval lets the page cache hold what a tenth of a second reads.
+	WatchInterval = 100 * time.Millisecond
 	// restBytes is what a server at rest writes at most.
 	restBytes = 1 << 20
 )
 
-func startWatch(c *rig.Cluster, dir string) *watch {
+// Watch begins to sample. With uncached, it also keeps the servers' table files out of the page cache.
+func (c *Stores) Watch(uncached bool) *Watch {
+	dir := c.Dir
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &watch{began: time.Now(), cancel: cancel}
+	w := &Watch{Began: time.Now(), cancel: cancel}
 	atStart, counted := deviceWritten(dir)
 	stolenAtStart := stolenSeconds()
 	w.done.Go(func() {
-		for ticks := time.Tick(watchInterval); ctx.Err() == nil; <-ticks {
-			for path := range filesBelow(dir, tableFiles) {
-				evict(path)
+		for ticks := time.Tick(WatchInterval); ctx.Err() == nil; <-ticks {
+			if uncached {
+				evictTables(dir)
 			}
 			used, errUsed := c.DiskBytes()
 			read, written, errIO := c.DiskTraffic()
@@ -65,7 +67,7 @@ func startWatch(c *rig.Cluster, dir string) *watch {
 				written = now - atStart
 			}
 			if errUsed == nil && errIO == nil { // else the server has ended, which the workload reports
-				w.add(sample{At: time.Since(w.began).Seconds(), Read: read, Written: written, Used: used, Stolen: stolenSeconds() - stolenAtStart, own: own})
+				w.add(Sample{At: time.Since(w.Began).Seconds(), Read: read, Written: written, Used: used, Stolen: stolenSeconds() - stolenAtStart, own: own})
 			}
 		}
 	})
@@ -100,7 +102,7 @@ func stolenSeconds() float64 {
 	return ticks / ticksPerSecond / float64(runtime.NumCPU())
 }
 
-func (w *watch) add(s sample) {
+func (w *Watch) add(s Sample) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s.MostUsed = max(w.last.MostUsed, s.Used)
@@ -109,37 +111,45 @@ func (w *watch) add(s sample) {
 	}
 }
 
-func (w *watch) latest() sample {
+// Latest returns the newest sample.
+func (w *Watch) Latest() Sample {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.last
 }
 
-func (w *watch) stop() []sample {
+// Stop returns a sample of each second.
+func (w *Watch) Stop() []Sample {
 	w.cancel()
 	w.done.Wait()
 	return w.course
 }
 
-// awaitRest waits until the server has written nothing for so long.
-func (w *watch) awaitRest(ctx context.Context, quiet time.Duration) error {
+// AwaitRest waits until the servers have written nothing for so long.
+func (w *Watch) AwaitRest(ctx context.Context, quiet time.Duration) error {
 	for {
-		before := w.latest().own
+		before := w.Latest().own
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(quiet):
 		}
-		if w.latest().own-before < restBytes {
+		if w.Latest().own-before < restBytes {
 			return nil
 		}
 	}
 }
 
-// evict drops a file from the page cache, unless it is gone.
-func evict(path string) {
-	if f, err := os.Open(path); err == nil {
-		_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
-		_ = f.Close()
-	}
+// evictTables drops the table files below dir from the page cache. They come and go meanwhile, so errors are ignored.
+func evictTables(dir string) {
+	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+		if filepath.Ext(path) != ".sst" {
+			return nil
+		}
+		if f, err := os.Open(path); err == nil {
+			_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+			_ = f.Close()
+		}
+		return nil
+	})
 }
