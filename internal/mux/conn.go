@@ -107,7 +107,8 @@ type Conn struct {
 	sleeping  bool       // the writer waits for wake
 	delivers  bool       // the reader hands replies over, and flushes afterwards
 	burst     wheel.Time // when it began to
-	busySince wheel.Time // when pending ceased to be empty; silence counts from then
+	busySince wheel.Time // since when the server has owed an answer; silence counts from then
+	forgotAt  wheel.Time // when a caller last gave a request up
 	usedAt    wheel.Time // when a request other than a ping was last pending
 	pingSeq   int32      // 0 = none outstanding
 	pingAt    wheel.Time
@@ -141,7 +142,8 @@ func (c *Conn) Send(frame []byte, sink Sink, attempt uint32, now wheel.Time) (in
 		return 0, ErrBusy
 	}
 	if c.pending.n == 0 {
-		c.busySince, c.usedAt = now, now
+		c.usedAt = now
+		c.expectLocked(now)
 	}
 	var seq int32
 	wake := false
@@ -154,6 +156,19 @@ func (c *Conn) Send(frame []byte, sink Sink, attempt uint32, now wheel.Time) (in
 	}
 	c.wakeAndUnlock(wake)
 	return seq, nil
+}
+
+// owedLocked reports whether the server owes a sign of life. It still does when the callers have given up,
+// since callers with short deadlines would otherwise never wait long enough to find a dead connection.
+func (c *Conn) owedLocked() bool {
+	return c.pending.n > 0 || c.forgotAt > wheel.Time(c.lastRead.Load())
+}
+
+// expectLocked begins to count the server's silence, unless that has begun. It precedes a request.
+func (c *Conn) expectLocked(now wheel.Time) {
+	if !c.owedLocked() {
+		c.busySince = now
+	}
 }
 
 // wakeAndUnlock releases c.mu and, if wake is set, wakes the writer. The lock goes first because
@@ -278,12 +293,15 @@ func (c *Conn) SendOneway(frame []byte) {
 func (c *Conn) Forget(seq int32) (sent bool) {
 	c.mu.Lock()
 	e, ok := c.pending.take(seq)
+	if ok {
+		c.forgotAt = c.node.pool.wheel.Now()
+	}
 	sent = !ok || c.sentLocked(&e)
 	if !sent && e.bulk == nil {
 		frame.Spoil(c.wbuf[e.start-c.handed:])
 	}
 	if e.bulk != nil {
-		c.bulks.forgotten(e.bulk, c.node.pool.wheel.Now())
+		c.bulks.forgotten(e.bulk, c.forgotAt)
 	}
 	c.wakeAndUnlock(e.bulk != nil && !c.writing && c.bulks.ready() && c.wakeLocked())
 	return sent
@@ -487,8 +505,8 @@ func (c *Conn) stalled(now wheel.Time) []entry {
 	return c.pending.all()
 }
 
-// check sends a ping if the server has been silent for PingAfter with requests pending, or for
-// IdlePing without. Any received bytes count as a sign of life. It returns an error if the
+// check sends a ping if the server has been silent for PingAfter while it owes an answer, or else for
+// IdlePing. Any received bytes count as a sign of life. It returns an error if the
 // connection should close, after PingTimeout or IdleTimeout.
 func (c *Conn) check(now wheel.Time) error {
 	o := &c.node.pool.opts
@@ -508,7 +526,7 @@ func (c *Conn) check(now wheel.Time) error {
 		if now-max(c.pingAt, read) > wheel.Time(o.PingTimeout) {
 			return ErrSilent
 		}
-	case c.pending.n > 0:
+	case c.owedLocked():
 		if now-max(c.busySince, read) > wheel.Time(o.PingAfter) {
 			c.pingLocked(now)
 		}
@@ -534,9 +552,7 @@ func (c *Conn) pingAdvancesLocked() bool {
 // pingLocked queues a ping and leaves it to the writer. It is exempt from MaxPending: a
 // connection that is full of unanswered requests is the one that most needs checking.
 func (c *Conn) pingLocked(now wheel.Time) {
-	if c.pending.n == 0 {
-		c.busySince = now
-	}
+	c.expectLocked(now)
 	c.pingAt, c.beforePing = now, c.handed+c.bulks.handed+int64(len(c.wbuf))
 	c.pingSeq = c.sendLocked(c.node.pool.ping, (*pinger)(c), 0)
 	if c.wakeLocked() {
