@@ -72,6 +72,8 @@ type nodeView struct {
 	Disks         []ops.Disk `json:"disks,omitempty"`
 	Leaders       int        `json:"leaders"`
 	Replicas      int        `json:"replicas"`
+	CatchingUp    int        `json:"catching_up"`
+	Slowed        int        `json:"slowed_replicas"`
 }
 
 type tableView struct {
@@ -94,6 +96,8 @@ type tableView struct {
 
 	QueueP99   *float64           `json:"queue_p99_ms"`
 	Rejections map[string]float64 `json:"busy_per_sec,omitempty"` // by cause
+	Overload   float64            `json:"overload_per_sec"`
+	CatchingUp int                `json:"catching_up"`
 
 	KeyOrder string        `json:"key_order,omitempty"`
 	Troubles []troubleView `json:"troubles,omitempty"`
@@ -167,6 +171,7 @@ func viewOf(before, now *ops.Cluster) clusterView {
 	found := ops.Findings(before, now)
 	v := clusterView{At: now.At, State: "well", Summary: ops.Summary(now, found), Known: now.Nodes != nil || now.Limited,
 		Findings: []findingView{}, Metas: []metaView{}, Nodes: nodeViews(before, now), Tables: tableViews(before, now), Drains: []jobView{}}
+	addStrain(&v, now)
 	for _, f := range found {
 		v.Findings = append(v.Findings, findingView{f.Severity.String(), f.Subject, f.What, f.Evidence, stepsOf(f.Next)})
 	}

@@ -1,9 +1,10 @@
-// The frame around the pages. The address says which page is shown: #/table/users.
+// The frame around the pages.
 import {html, render, useEffect, useState} from './lib/preact.js';
 import {get, logout, usePoll} from './api.js';
 import {Login} from './login.js';
 import {Dialogs, Loading, Problem} from './parts.js';
-import {Cluster} from './cluster.js';
+import {addressNow} from './address.js';
+import {Cluster, NodeList, TableList} from './cluster.js';
 import {Events} from './events.js';
 import {Changes} from './changes.js';
 import {Heat} from './heat.js';
@@ -16,6 +17,8 @@ import {Copies} from './copies.js';
 
 const pages = {
   '': {title: 'Cluster', page: Cluster},
+  nodes: {title: 'Nodes', page: NodeList},
+  tables: {title: 'Tables', page: TableList},
   events: {title: 'Events', page: Events},
   heat: {title: 'Heat map', page: Heat},
   data: {title: 'Data', page: Data},
@@ -23,18 +26,17 @@ const pages = {
   slow: {title: 'Slow requests', page: Slow},
   backups: {title: 'Backups', page: Copies},
   shell: {title: 'Shell', page: Shell},
-  table: {title: 'Table', page: Table, of: ''},
-  node: {title: 'Node', page: Node, of: ''},
-  create: {title: 'New table', page: Create, of: ''},
+  table: {title: 'Table', page: Table, of: 'tables'},
+  node: {title: 'Node', page: Node, of: 'nodes'},
+  create: {title: 'New table', page: Create, of: 'tables'},
 };
 
-const placeNow = () => location.hash.replace(/^#\/?/, '').split('/').map(decodeURIComponent);
-
 function App() {
-  const [[name, ...rest], setPlace] = useState(placeNow());
+  // Each visit loads its page anew: a page may have changed the address since the last one.
+  const [{place: [name, ...rest], query, visit}, setAddress] = useState({...addressNow(), visit: 0});
   const {data: cluster, error, status, refresh} = usePoll(() => get('cluster'), 3);
   useEffect(() => {
-    const moved = () => { setPlace(placeNow()); scrollTo(0, 0); };
+    const moved = () => { setAddress(old => ({...addressNow(), visit: old.visit + 1})); scrollTo(0, 0); };
     addEventListener('hashchange', moved);
     return () => removeEventListener('hashchange', moved);
   }, []);
@@ -56,7 +58,7 @@ function App() {
     </header>
     <main id="main">
       ${cluster && error && html`<${Problem} text=${'Not up to date: ' + error} />`}
-      ${cluster ? html`<${Page} key=${name + '/' + rest.join('/')} cluster=${cluster} place=${rest} />` : html`<${Loading} error=${error} />`}
+      ${cluster ? html`<${Page} key=${visit} cluster=${cluster} place=${rest} query=${query} />` : html`<${Loading} error=${error} />`}
     </main>
     <${Dialogs} />`;
 }

@@ -1,9 +1,10 @@
-// The first page: is the cluster well, and if not, what is to be done?
+// The first page: is the cluster well, and if not, what is to be done? Its lists of nodes and tables are also pages of their own.
 import {html, useState} from './lib/preact.js';
 import {run, usePoll} from './api.js';
 import {Facts, Grid, Meter, change} from './parts.js';
 import {Latest} from './events.js';
 import {History} from './history.js';
+import {strainOf, Strains, Vitals} from './strain.js';
 import {bytes, clock, count, estimate, milliseconds, plural, shardName, stateInWords} from './format.js';
 
 const signs = {well: '✓', warning: '!', critical: '✕', note: 'i'};
@@ -18,25 +19,39 @@ export function Cluster({cluster}) {
       <p class="quiet">As of ${clock(cluster.at)}</p>
     </section>
     ${findings.length > 0 && html`<${Findings} findings=${findings} />`}
-    ${cluster.known && html`<${Totals} nodes=${nodes} tables=${tables} /><${History}><${Latest} /><//>`}
+    ${cluster.known && html`<${Vitals} nodes=${nodes} tables=${tables} /><${Totals} nodes=${nodes} tables=${tables} /><${History}><${Latest} /><//>`}
     ${nodes.length > 0 && html`<section><h2>Nodes</h2><${Nodes} nodes=${nodes} findings=${findings} /></section>`}
-    ${cluster.known && html`<section><div class="heading"><h2>Tables</h2><p><a href="#/create">Dropped tables</a> <a class="button" href="#/create">New table</a></p></div>
-      <${Grid} caption="Tables" search="name" fixed order="whole" empty="There is no table yet." rows=${tables} columns=${[
-        {name: 'name', label: 'Table', width: '18%', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a>`},
-        {name: 'model', label: 'Model'},
-        {name: 'reads_per_sec', label: 'Reads/s', number: true, show: t => count(t.reads_per_sec)},
-        {name: 'writes_per_sec', label: 'Writes/s', number: true, show: t => count(t.writes_per_sec)},
-        {name: 'scans_per_sec', label: 'Scans/s', number: true, show: t => count(t.scans_per_sec)},
-        ...latencies,
-        {name: 'estimated_records', label: 'Records', number: true, show: t => estimate(t.estimated_records, t.model)},
-        {name: 'bytes', label: 'Size', number: true, show: t => bytes(t.bytes)},
-        {name: 'whole', label: 'Replicas', width: '18%', wide: true, sort: t => t.whole / t.shards, show: health},
-      ]} />
-    </section>
+    ${cluster.known && html`<section><div class="heading"><h2>Tables</h2><${TableActions} /></div><${Tables} tables=${tables} /></section>
     <section><h2>Jobs</h2><${Jobs} tables=${tables} /></section>`}
-    ${metas.length > 0 && html`<section><h2>Meta servers</h2><ul class="plain">${metas.map(m => html`<li key=${m.address}>
-      <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} ${m.leads && html`<strong>(leader)</strong>`} <span class="quiet">${m.error}</span></li>`)}</ul></section>`}`;
+    <${Metas} metas=${metas} />`;
 }
+
+export function NodeList({cluster: {state, summary, nodes, findings, metas}}) {
+  if (state === 'limited') return html`<h1>Nodes</h1><p>${summary}</p>`;
+  const ofNodes = findings.filter(f => f.subject.startsWith('node '));
+  return html`<h1>Nodes</h1><${Nodes} nodes=${nodes} findings=${findings} />
+    ${ofNodes.length > 0 && html`<${Findings} findings=${ofNodes} />`}<${Metas} metas=${metas} />`;
+}
+
+export const TableList = ({cluster}) => (cluster.state === 'limited' ? html`<${OwnTables} ...${cluster} />` :
+  html`<div class="heading"><h1>Tables</h1><${TableActions} /></div><${Tables} tables=${cluster.tables} />`);
+
+const TableActions = () => html`<p><a href="#/create">Dropped tables</a> <a class="button" href="#/create">New table</a></p>`;
+
+const Tables = ({tables}) => html`<${Grid} caption="Tables" search="name" fixed order="whole" empty="There is no table yet." rows=${tables.map(t => ({...t, mark: strainOf(t).length > 0 ? 'troubled' : ''}))} columns=${[
+  {name: 'name', label: 'Table', width: '18%', show: t => html`<a href=${'#/table/' + encodeURIComponent(t.name)}>${t.name}</a><${Strains} of=${{...t, catching_up: 0}} />`},
+  {name: 'model', label: 'Model'},
+  {name: 'reads_per_sec', label: 'Reads/s', number: true, show: t => count(t.reads_per_sec)},
+  {name: 'writes_per_sec', label: 'Writes/s', number: true, show: t => count(t.writes_per_sec)},
+  {name: 'scans_per_sec', label: 'Scans/s', number: true, show: t => count(t.scans_per_sec)},
+  ...latencies,
+  {name: 'estimated_records', label: 'Records', number: true, show: t => estimate(t.estimated_records, t.model)},
+  {name: 'bytes', label: 'Size', number: true, show: t => bytes(t.bytes)},
+  {name: 'whole', label: 'Replicas', width: '18%', wide: true, sort: t => t.whole / t.shards, show: health},
+]} />`;
+
+const Metas = ({metas}) => metas.length > 0 && html`<section><h2>Meta servers</h2><ul class="plain">${metas.map(m => html`<li key=${m.address}>
+  <${State} state=${m.error ? 'dead' : 'alive'} /> ${m.address} ${m.leads && html`<strong>(leader)</strong>`} <span class="quiet">${m.error}</span></li>`)}</ul></section>`;
 
 // OwnTables is the first page of a user with rights on single tables.
 const OwnTables = ({summary, tables}) => html`<h1>Your tables</h1><p>${summary}</p>
@@ -72,7 +87,7 @@ export function Findings({findings}) {
 export const lackOf = t => (t.writable < t.shards ? `${t.shards - t.writable} of ${plural(t.shards, 'shard')} cannot be written` :
   `${t.shards - t.whole} of ${plural(t.shards, 'shard')} ${t.shards - t.whole === 1 ? 'lacks' : 'lack'} a replica`);
 
-const health = t => (t.whole === t.shards ? `all ${t.replicas}` : html`<strong class=${t.writable < t.shards ? 'critical' : 'warning'}>${lackOf(t)}</strong>`);
+const health = t => (t.catching_up > 0 && t.writable === t.shards ? html`<strong class="warning">${t.catching_up} catching up</strong>` : t.whole === t.shards ? `all ${t.replicas}` : html`<strong class=${t.writable < t.shards ? 'critical' : 'warning'}>${lackOf(t)}</strong>`);
 
 const capital = text => text[0].toUpperCase() + text.slice(1);
 
@@ -101,7 +116,7 @@ function Nodes({nodes, findings}) {
   const rows = nodes.map(n => ({...n, mark: markOf(n), used: n.capacity_bytes - n.free_bytes})).sort((a, b) => rank(a) - rank(b));
   return html`<${Grid} caption="Nodes" fixed search="address" rows=${rows} columns=${[
     {name: 'address', label: 'Node', width: '15%', show: n => html`<a href=${'#/node/' + encodeURIComponent(n.address)}>${n.address}</a><span class="quiet block">${[n.zone && 'zone ' + n.zone, n.version].filter(Boolean).join(' · ')}</span>`},
-    {name: 'state', label: 'State', show: n => html`<span title=${n.error}><${State} state=${n.state} /></span>`},
+    {name: 'state', label: 'State', width: '11%', show: n => html`<span title=${n.error}><${State} state=${n.state} /></span><${Strains} of=${n} />`},
     {name: 'used', label: 'Disk', width: '11%', sort: n => n.used / n.capacity_bytes, show: n => (n.disks?.length > 1 ? n.disks.map(diskMeter) : n.capacity_bytes ?
       html`<${Meter} used=${n.used} of=${n.capacity_bytes} text=${bytes(n.free_bytes) + ' free'} />` : '–')},
     {name: 'cpus', label: 'CPUs', number: true, show: n => (n.cpus === null ? '–' : n.cpus.toFixed(1))},

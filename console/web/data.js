@@ -1,5 +1,6 @@
 // Browse the records of a table, look at one, and edit it.
 import {html, useEffect, useState} from './lib/preact.js';
+import {addressOf, keyFromText, keyToText, remember} from './address.js';
 import {runLine} from './api.js';
 import {agree, Loading, Problem, TableChoice, Tabs} from './parts.js';
 import {bytesOf, clock, day, estimate, hex, parseExactly, plural, rawOf, textOf} from './format.js';
@@ -8,9 +9,9 @@ import {models} from './models.js';
 
 const page = 50;
 
-export function Data({cluster, place: [name]}) {
+export function Data({cluster, place: [name], query}) {
   const table = cluster.tables.find(t => !name || t.name === name);
-  return html`<h1>Data ${table?.estimated_records > 0 && html`<small>records in ${table.name}: ${estimate(table.estimated_records, table.model)}</small>`}</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} keyOrder=${table.key_order} cluster=${cluster} />` :
+  return html`<h1>Data ${table?.estimated_records > 0 && html`<small>records in ${table.name}: ${estimate(table.estimated_records, table.model)}</small>`}</h1>${table ? html`<${Records} key=${table.id} table=${table.name} model=${models[table.model]} keyOrder=${table.key_order} cluster=${cluster} query=${query} />` :
     html`<p>There is no such table. <a href="#/create">Create one</a></p>`}`;
 }
 
@@ -30,23 +31,45 @@ async function find(table, model, before) {
 const Fields = ({labels, values, set, placeholder}) => labels.map((label, i) => html`
   <label>${label} <input placeholder=${placeholder} spellcheck="false" value=${values[i]} onInput=${e => set(values.with(i, e.target.value))} /></label>`);
 
-function Records({table, model, keyOrder, cluster}) {
-  const [filter, setFilter] = useState(model.filters.map(() => ''));
+// In an address, a filter is named by its label, and each part of the open record's key is a parameter key.
+const parameterOf = label => label.toLowerCase().replaceAll(' ', '_');
+
+const queryOf = (model, filter, record) => [
+  ...model.filters.map((label, i) => [parameterOf(label), filter[i]]).filter(([, text]) => text),
+  ...(record?.key ?? []).map(part => ['key', keyToText(part)]),
+];
+
+// linkedRecord is the record that an address opens, if it has a key that the model can have.
+function linkedRecord(model, query) {
+  const key = query.getAll('key').map(keyFromText);
+  try {
+    return key.length === model.keys.length && model.get(key) ? {key} : null;
+  } catch {
+    return null;
+  }
+}
+
+function Records({table, model, keyOrder, cluster, query}) {
+  const [filter, setFilter] = useState(model.filters.map(label => query.get(parameterOf(label)) ?? ''));
   const [found, setFound] = useState(null);
   const [problem, setProblem] = useState('');
-  const [chosen, setChosen] = useState(null);
-  const [done, setDone] = useState(null); // the last action, in each language
+  const [chosen, setChosen] = useState(() => linkedRecord(model, query));
+  const [done, setDone] = useState(() => chosen && model.get(chosen.key)); // the last action, in each language
   const search = before => {
     setProblem('');
     find(table, model, before).then(setFound, e => setProblem(e.message));
   };
   useEffect(() => search({filter}), []);
-  const choose = r => { setChosen(r); setDone(r?.key && model.get(r.key)); };
-  const narrow = narrower => { setFilter(narrower); choose(null); search({filter: narrower}); };
-  const written = action => { setChosen(null); setDone(action); search({filter}); };
+  const choose = (r, searched = found?.filter ?? filter) => {
+    setChosen(r);
+    setDone(r?.key && model.get(r.key));
+    remember(addressOf(['data', table], queryOf(model, searched, r)));
+  };
+  const narrow = narrower => { setFilter(narrower); choose(null, narrower); search({filter: narrower}); };
+  const written = action => { narrow(filter); setDone(action); };
 
   return html`
-    <form class="choices stacked" onSubmit=${e => { e.preventDefault(); choose(null); search({filter}); }}>
+    <form class="choices stacked" onSubmit=${e => { e.preventDefault(); narrow(filter); }}>
       <${TableChoice} page="data" tables=${cluster.tables} name=${table} />
       <${Fields} labels=${model.filters} values=${filter} set=${setFilter} placeholder="any" />
       <button class="main">Search</button>
@@ -75,7 +98,8 @@ function Record({chosen, ...rest}) {
     if (!chosen.key) return;
     runLine(rest.model.get(chosen.key).Shell, rest.table).then(got => {
       if (!got.rows?.length) throw new Error('The record has been deleted, or has expired.');
-      setOld({...rest.model.record(got.rows[0]), name: chosen.name});
+      const record = rest.model.record(got.rows[0]);
+      setOld({...record, name: chosen.name ?? record.name});
     }).catch(e => setProblem(e.message));
   }, []);
   const unread = chosen.key && !old;

@@ -1,14 +1,17 @@
 // The timeline: who failed, what moved and why, who changed what.
-import {html, useState} from './lib/preact.js';
+import {html, useEffect, useState} from './lib/preact.js';
 import {run, usePoll} from './api.js';
+import {addressOf} from './address.js';
 import {Loading, Problem, Tabs} from './parts.js';
 import {clock, day} from './format.js';
 
 const kinds = {All: '', Nodes: 'node', Disks: 'disk', Leaders: 'leader', Shards: 'shard', Tables: 'table', Settings: 'setting', Access: 'access'};
 
-export function Events({place: [subject = '']}) {
-  const [kind, setKind] = useState('All');
+export function Events({place: [subject = ''], query}) {
+  const [kind, setKind] = useState(Object.keys(kinds).find(k => kinds[k] === query.get('kind')) ?? 'All');
   const [wanted, setWanted] = useState(subject);
+  // Typing is no step for the browser's Back button, so it replaces the address.
+  useEffect(() => history.replaceState(null, '', addressOf(['events', wanted], kinds[kind] ? [['kind', kinds[kind]]] : [])), [wanted, kind]);
   const {data, error} = usePoll(() => run(['cluster', 'events', '-n', 0]), 3);
   const fits = e => e.kind.startsWith(kinds[kind]) && `${e.subject} ${e.event} ${e.by}`.toLowerCase().includes(wanted.toLowerCase());
   return html`<h1>Events</h1>

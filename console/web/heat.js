@@ -13,11 +13,13 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
   const away = cluster.nodes.filter(n => n.state !== 'alive').length;
   const {data, error} = usePoll(async () => {
     const [{maps}, shards, events] = await Promise.all([get(`heat?minutes=${spans[span]}&table=${encodeURIComponent(table)}`), table && run(['shard', 'list', table]),
-      away > 0 && run(['cluster', 'events', '--count', 0]).catch(() => ({}))]);
+      run(['cluster', 'events', '--count', 0]).catch(() => ({}))]);
     return {maps, shards: shards.rows ?? [], events: events.rows ?? []};
   }, 20, [span, away]);
   const zoomed = data?.shards.find(s => s.shard === shard);
-  const rows = data && rowsOf(data.maps, table, kind, zoomed, completeSince(cluster.nodes, data.events));
+  const moved = data && lastMove(data.events, table), since = data && Math.max(completeSince(cluster.nodes, data.events), moved);
+  const gap = gapOf(cluster.nodes, moved, spans[span]);
+  const rows = data && rowsOf(data.maps, table, kind, zoomed, since);
   const choose = row => { location.hash = table ? linkTo(table, data.shards.find(s => overlap(s.slots, row.name))?.shard) : linkTo(row.name); };
   return html`
     <h1>${table ? html`<a href="#/heat">Heat map</a> › ${shard ? html`<a href=${linkTo(table)}>${table}</a> › shard ${nameOf(table, shard)}` : table}` : 'Heat map'}</h1>
@@ -28,26 +30,40 @@ export function Heat({cluster, place: [table = '', shard = '']}) {
     </div>
     <${Problem} text=${data && error} />
     ${!rows ? html`<${Loading} error=${error} />` : html`
-      <div class="card">${rows.list.length === 0 ? html`<p class="quiet">No requests in this time.</p>` :
-        html`<p>${skewOf(rows, table)} ${table && html`<span class="quiet">Each row is a range of slots, to which hash keys are hashed.</span>`}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} why=${gapOf(cluster.nodes, spans[span])} /></div>
+      <div class="card">${rows.list.length === 0 ? html`<p class="quiet">${gap ? 'No requests among those that are still counted.' : 'No requests in this time.'}</p>` :
+        html`<p>${skewOf(rows, table)} ${table && html`<span class="quiet">Each row is a range of slots, to which hash keys are hashed.</span>`}</p><${Map} ...${rows} choose=${!shard && choose} />`}<${Gap} why=${gap} /></div>
       <${Parts} tables=${cluster.tables} table=${table} shard=${shard} shards=${zoomed ? [zoomed] : data.shards} />`}`;
 }
 
 // gapOf says why the map is incomplete, if it is. Each node counts the requests that it serves in its
-// own memory, so the counts of a node that is away or has restarted are missing.
-function gapOf(nodes, minutes) {
+// own memory, so the counts of a node that is away or has restarted are missing, and those of a replica that has moved.
+function gapOf(nodes, moved, minutes) {
   const away = nodes.filter(n => n.state !== 'alive');
   if (away.length) return `Incomplete: the requests that ${away.map(n => n.address).join(', ')} served are missing. The charts on the first page include them.`;
   const newest = nodes.reduce((a, b) => (b.started > a.started ? b : a), {started: 0});
-  return newest.started >= Date.now() / 1000 - 60 * minutes && `Incomplete before ${clock(newest.started * 1000)}, when ${newest.address} started counting.`;
+  const [since, why] = moved > newest.started ? [moved, 'a shard left the node that had counted its requests'] : [newest.started, `${newest.address} started counting`];
+  return since >= Date.now() / 1000 - 60 * minutes && `Incomplete before ${clock(since * 1000)}, when ${why}.`;
 }
 
 // completeSince gives the time in seconds from which the counts of all nodes are there: since the last one
-// stopped answering or restarted. Nodes that started together have lost nothing that would skew the map.
+// stopped answering or restarted. If all started together, the minute in which they did is not skewed, and counts.
 function completeSince(nodes, events) {
   const left = n => Date.parse(events.find(e => e.subject === n.address && e.event === 'stopped answering')?.time) / 1000 || Date.now() / 1000;
   const starts = nodes.filter(n => n.state === 'alive' && n.started).map(n => n.started);
-  return Math.max(0, ...starts.filter(at => at > Math.min(...starts) + 60), ...nodes.filter(n => n.state !== 'alive').map(left));
+  return Math.max(0, ...starts.map(at => (at > Math.min(...starts) + 60 ? at : at - at % 60)), ...nodes.filter(n => n.state !== 'alive').map(left));
+}
+
+// lastMove gives the time in seconds up to which counts have been deleted with a replica: when it last led its shard.
+// The events come newest first.
+function lastMove(events, table) {
+  const removed = new Set();
+  for (const e of events) {
+    const [, shard, node] = e.event.match(/^shard (.+): removed the replica on (\S+)/) ?? [];
+    if (shard && (!table || e.subject === table)) removed.add(`${shard} ${node}`);
+    const [, former, shards] = e.event.match(/^took over from (\S+) as leader of (.+)/) ?? [];
+    if (shards?.split(', ').some(s => removed.has(`${s} ${former}`))) return Date.parse(e.time) / 1000;
+  }
+  return 0;
 }
 
 const linkTo = (table, shard = '') => `#/heat/${encodeURIComponent(table)}/${shard}`;
@@ -59,7 +75,7 @@ const overlap = (a, b) => a.slice(0, 4) <= b.slice(5) && b.slice(0, 4) <= a.slic
 // lack the counts of a node; they are lost, and left out of the sums that name the busiest row.
 function rowsOf(maps, table, kind, shard, since) {
   const list = [], {first, step} = maps[0] || {};
-  const lost = Math.max(0, Math.ceil((since / 60 - first) / step));
+  const lost = Math.max(0, Math.ceil((since / 60 - first) / step)) || 0;
   for (const map of maps) {
     map.reads.forEach((reads, i) => {
       if (shard && !overlap(shard.slots, slotsOf(i, map.reads.length))) return;
@@ -79,15 +95,16 @@ function slotsOf(i, of) {
 }
 
 // skewOf says in words what the colours show.
-function skewOf({list}, table) {
+function skewOf({list, lost, first, step}, table) {
   const all = list.reduce((sum, r) => sum + r.sum, 0);
-  if (all === 0) return 'The hatched minutes lack the counts of a node, and no request has been counted since.';
+  if (all === 0) return 'The hatched minutes are incomplete, and no request has been counted since.';
   const hot = list.reduce((a, b) => (b.sum > a.sum ? b : a));
   const share = Math.round(100 * hot.sum / all);
-  if (list.length === 1) return `Only ${hot.name} had requests.`;
+  const period = lost > 0 ? ` since ${timeOf(first + lost * step)}` : '';
+  if (list.length === 1) return `Only ${hot.name} had requests${period}.`;
   const even = Math.round(100 / list.length);
-  return table && share < 3 * even ? 'The requests are spread evenly over the keys.' :
-    html`${table && 'The slots '}<strong>${hot.name}</strong> took ${share} % of the requests${table && `; an even share would be ${even} %`}.`;
+  return table && share < 3 * even ? `The requests${period} are spread evenly over the keys.` :
+    html`${table && 'The slots '}<strong>${hot.name}</strong> took ${share} % of the requests${period}${table && `; an even share would be ${even} %`}.`;
 }
 
 const left = 84, bottom = 22;
@@ -124,7 +141,8 @@ function Map({list, first, step, lost, most, choose}) {
   return html`<figure class="heat">
     <canvas ref=${canvas} tabindex="0" role="img" aria-label="Requests by time and place; arrow keys read single cells" style=${{height: height * list.length + bottom + 'px'}}
       onMouseMove=${point} onMouseLeave=${() => setAt(null)} onKeyDown=${key} onClick=${() => cell && choose && choose(cell)}></canvas>
-    <figcaption aria-live="polite">${cell ? html`<strong>${cell.name}</strong> at ${timeOf(first + at[0] * step)}: ${plural(Math.round(cell.cells[at[0]]), 'request')} a minute` :
+    <figcaption aria-live="polite">${cell ? html`<strong>${cell.name}</strong> at ${timeOf(first + at[0] * step)}: ${at[0] < lost && !cell.cells[at[0]] ? 'not known' :
+      `${at[0] < lost ? 'at least ' : ''}${plural(Math.round(cell.cells[at[0]]), 'request')} a minute`}` :
       `Brighter cells are busier; the busiest had ${plural(Math.round(most), 'request')} a minute.${lost > 0 ? ' Hatched minutes are incomplete.' : ''}${choose ? ' Choose a row to zoom in.' : ''}`}</figcaption>
   </figure>`;
 }
@@ -134,6 +152,9 @@ const timeOf = minute => new Date(minute * 60000).toLocaleTimeString('en-GB', {h
 // The colours from quiet to busy; their lightness rises all the way, so that they can be
 // told apart without seeing hues.
 const colours = [[22, 32, 58], [66, 41, 112], [137, 45, 117], [205, 70, 82], [244, 135, 52], [252, 230, 130]];
+
+// A minute of which nothing is known must not look like a quiet one.
+const unknownColour = '#8a9391';
 
 function colourOf(share) {
   const at = Math.min(0.9999, share) * (colours.length - 1), i = Math.floor(at);
@@ -154,7 +175,7 @@ function draw(canvas, list, first, step, lost, most, height, at) {
     if (height >= 12 || y % 2 === 0) pen.fillText(row.name, 0, y * height + height / 2 + 4, left - 8);
     row.cells.forEach((n, x) => {
       // By the root: a hot key stands out, and the rest can still be seen.
-      pen.fillStyle = colourOf(n === 0 ? 0 : 0.12 + 0.88 * Math.sqrt(n / most));
+      pen.fillStyle = x < lost && n === 0 ? unknownColour : colourOf(n === 0 ? 0 : 0.12 + 0.88 * Math.sqrt(n / most));
       pen.fillRect(left + Math.floor(x * wide), y * height, Math.ceil(wide), height - 1);
     });
   });
@@ -179,7 +200,10 @@ function hatch(pen, width, height) {
     pen.moveTo(x, height);
     pen.lineTo(x + height, 0);
   }
-  pen.strokeStyle = 'rgb(255 255 255 / 35%)';
+  // A dark line beside a light one shows on every colour.
+  pen.shadowColor = 'rgb(0 0 0 / 70%)';
+  pen.shadowOffsetX = 2;
+  pen.strokeStyle = 'rgb(255 255 255 / 60%)';
   pen.stroke();
   pen.restore();
 }

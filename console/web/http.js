@@ -1,5 +1,6 @@
-// Code that reaches a record over plain HTTP, with curl and with Node's fetch. A key is a hash key and a sort key.
-import {hex, textOf} from './format.js';
+// Code that reaches a record over plain HTTP, with Python's requests, curl and Node's fetch. Unlike Redis's clients, these
+// work on every table and can write on the condition of a version. A key is a hash key and a sort key.
+import {hex, quote, textOf} from './format.js';
 
 const plain = c => /[\w.~-]/.test(String.fromCharCode(c));
 const escaped = raw => Array.from(raw, c => (plain(c) ? String.fromCharCode(c) : '%' + hex([c]))).join('');
@@ -25,14 +26,19 @@ function forNode(raw) {
 export function open(quotedTable, node) {
   const url = `${location.protocol}//${node}/api/v1/tables/${encodeURIComponent(JSON.parse(quotedTable))}/record`;
   const secured = mark => (location.protocol === 'https:' ? `${mark} Add the cluster's CA certificate, and the header "Authorization: Bearer TOKEN".\n` : '');
-  return {curl: `${secured('#')}url=${url}`, Node: `${secured('//')}const url = "${url}";`};
+  return {Python: `import requests\n${secured('#')}url = "${url}"`, curl: `${secured('#')}url=${url}`, Node: `${secured('//')}const url = "${url}";`};
 }
 
-export const get = key => ({curl: `curl "$url${query(key)}"`, Node: `const value = await (await fetch(url + "${query(key)}")).text();`});
+export const get = key => ({
+  Python: `response = requests.get(url + "${query(key)}")\nresponse.raise_for_status()\nvalue = response.content`,
+  curl: `curl "$url${query(key)}"`,
+  Node: `const value = await (await fetch(url + "${query(key)}")).text();`,
+});
 
 function write(method, target, version, value) {
   const [header, text] = condition(version);
   return {
+    Python: `response = requests.${method.toLowerCase()}(url + "${target}", headers={"${header}": '${text}'}${value ? ', data=b' + quote(value) : ''})\nresponse.raise_for_status()`,
     curl: `${value ? `printf '${forPrintf(value)}' | ` : ''}curl -X ${method} -H '${header}: ${text}' ${value ? '--data-binary @- ' : ''}"$url${target}"`,
     Node: `const response = await fetch(url + "${target}", {method: "${method}", headers: {"${header}": '${text}'}${value ? ', body: ' + forNode(value) : ''}});`,
   };

@@ -1,11 +1,13 @@
 // The list of the records that a search has found: grouped by hash key or set, or as a tree of keys.
 // narrow starts a search with other filters.
 import {html} from './lib/preact.js';
-import {duration, plural, readable} from './format.js';
+import {duration, hex, plural, readable} from './format.js';
 
 const lifeOf = r => (r.expires ? `${duration(Math.max(1, (new Date(r.expires) - Date.now()) / 1000))} left` : 'no TTL');
 
-const Row = ({record, name, life, chosen, choose}) => html`<li><button aria-pressed=${chosen === record} onClick=${() => choose(record)}>
+const sameKey = (a, b) => !!b && a.every((part, i) => hex(part) === hex(b[i]));
+
+const Row = ({record, name, life, chosen, choose}) => html`<li><button aria-pressed=${sameKey(record.key, chosen?.key)} onClick=${() => choose(record)}>
   ${life && html`<span class="life">${life}</span>`}<b>${name || '(empty)'}</b><small>${record.value ? readable(record.value).slice(0, 200) : ''}</small></button></li>`;
 
 // Folder is a heading that can be folded away. With only, it offers a search for its contents.

@@ -26,23 +26,20 @@ const records = {
   scan: ([is, contains, prefix, value]) =>
     'scan --detailed' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value),
   record: r => ({...r, key: [r.hash_key, r.sort_key].map(rawOf), name: [r.hash_key, r.sort_key].map(readable)}),
-  open: (table, metas, node) => ({Go: openInGo(table, metas), Python: `client = Pegasus([${metas}], ${table})\nyield client.init()`, ...http.open(table, node)}),
+  open: (table, metas, node) => ({Go: openInGo(table, metas), ...http.open(table, node)}),
   get: key => ({
     Shell: `get ${each(key, quote, ' ')} --detailed`,
     Go: `record, err := table.GetRecord(ctx, ${each(key, go)})`,
-    Python: `code, value = yield client.get(${each(key, python)})`,
     ...http.get(key),
   }),
   put: (key, old, value, ttl) => ({
     Shell: `set ${each([...key, value], quote, ' ')}${ttl ? ' ' + ttl : ''} --if_version ${versionOf(old)}`,
     Go: txn(key, old, `PutMutation(${go(key[1])}, ${go(value)}, ${ttl}*time.Second)`),
-    Python: `# This client has no condition on the version.\nyield client.set(${each([...key, value], python)}, ${ttl})`,
     ...http.put(key, versionOf(old), value, ttl),
   }),
   del: (key, old) => ({
     Shell: `del ${each(key, quote, ' ')} --if_version ${versionOf(old)}`,
     Go: txn(key, old, `DeleteMutation(${go(key[1])})`),
-    Python: `# This client has no condition on the version.\nyield client.remove(${each(key, python)})`,
     ...http.del(key, versionOf(old)),
   }),
 };

@@ -9,7 +9,7 @@ import {History} from './history.js';
 
 export function Node({cluster, place: [address]}) {
   const node = cluster.nodes.find(n => n.address === address);
-  if (!node) return html`<h1>${address}</h1><p>There is no such node. <a href="#/">All nodes</a></p>`;
+  if (!node) return html`<h1>${address}</h1><p>There is no such node. <a href="#/nodes">All nodes</a></p>`;
   const findings = cluster.findings.filter(f => f.subject === 'node ' + address);
   const about = [node.zone && 'zone ' + node.zone, node.version, node.started && 'up for ' + duration(Date.now() / 1000 - node.started)];
   return html`

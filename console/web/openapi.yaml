@@ -300,6 +300,8 @@ paths:
                               free_bytes: {type: integer}
                         leaders: {type: integer}
                         replicas: {type: integer}
+                        catching_up: {type: integer, description: "voting replicas that are behind their leaders"}
+                        slowed_replicas: {type: integer, description: "replicas whose writes are slowed or stopped until compactions catch up"}
                   tables:
                     type: array
                     items:
@@ -336,6 +338,8 @@ paths:
                         rejected_per_sec: {type: [number, "null"], description: "by throttling"}
                         queue_p99_ms: {type: [number, "null"], description: "of the requests that had to wait for a worker or the log"}
                         busy_per_sec: {type: object, additionalProperties: {type: number}, description: "requests rejected as busy, by cause: overload, deadline, throttle, quota or other"}
+                        overload_per_sec: {type: number, description: "requests rejected for lack of capacity, in the mean of ten seconds; 0 below one a second"}
+                        catching_up: {type: integer, description: "voting replicas that are behind their leaders"}
                   drains:
                     type: array
                     items:

@@ -182,7 +182,7 @@ func TestPages(t *testing.T) {
 	s.table("users")
 	require.NoError(t, s.client.Table("users").Set(t.Context(), []byte("ada"), []byte("name"), []byte(`{"first":"Ada"}`)))
 	for _, page := range []struct{ at, shows string }{
-		{"", "created with"}, {"events", "joined"}, {"heat", "Hottest keys"}, {"heat/users/1.0", "serving"}, {"table/users", "default_ttl"}, {"create", "Replicas"},
+		{"", "created with"}, {"nodes", "Meta servers"}, {"tables", "all 3"}, {"events", "joined"}, {"heat", "Hottest keys"}, {"heat/users/1.0", "serving"}, {"table/users", "default_ttl"}, {"create", "Replicas"},
 		{"data/users", "ada"}, {"changes/users", "keeps no changes"}, {"backups", "everything"}, {"node/" + s.cluster.Addr(s.cluster.Replicas()[0]), "users.0"}, {"slow", "The last requests"}, {"shell/doctor", "Tab completes"},
 	} {
 		s.open(page.at)
@@ -245,10 +245,12 @@ func TestDeadNode(t *testing.T) {
 	s.shows("All data can be read and written without it. Replicas are missing in users")
 	s.shows("Repair waits for a node to return or join")
 	s.shows("CPUs in use, busiest node")
+	s.shows("1 shard without all replicas")
 	s.accessible()
 	s.keep("dead-node")
 	for _, page := range []struct{ name, at, shows string }{
 		{"table", "table/users", " on " + s.cluster.Addr(dead) + " is away"}, {"node", "node/" + s.cluster.Addr(dead), "Node " + s.cluster.Addr(dead) + " is not alive"}, {"heat", "heat", "Incomplete"},
+		{"nodes", "nodes", "is not alive"}, {"tables", "tables", "lacks a replica"},
 		{"events", "events", "stopped answering"}, {"data", "data/users", "ada"}, {"changes", "changes/users", "keeps no changes"}, {"slow", "slow", "No request was slow."},
 		{"backups", "backups", "everything"}, {"create", "create", "the cluster has 2 nodes alive"},
 	} {

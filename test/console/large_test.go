@@ -1,29 +1,23 @@
 package console_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/http/httptest"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
-
-	"github.com/arionkv/arion/console"
 )
 
 // With 100 nodes, 1,000 tables and a finding for each, the page stays small and the dead node comes first.
 func TestLargeCluster(t *testing.T) {
 	s := newStage(t)
 	s.table("users")
-	var view map[string]any
-	require.NoError(t, json.Unmarshal([]byte(s.call("GET", "cluster", "")), &view))
+	view := s.view()
 	view["findings"] = []any{map[string]any{"severity": "warning", "what": "shards are missing replicas", "next": []any{}}}
 	multiply := func(list, field, format string, n int) (rows []map[string]any) {
 		for i := range n {
-			rows = append(rows, maps.Clone(view[list].([]any)[0].(map[string]any)))
+			rows = append(rows, maps.Clone(first(view, list)))
 			rows[i][field] = fmt.Sprintf(format, i)
 		}
 		view[list] = rows
@@ -33,14 +27,7 @@ func TestLargeCluster(t *testing.T) {
 	multiply("tables", "name", "table-%d", 1000)
 	multiply("findings", "subject", "table table-%d", 1000)
 
-	pages := console.New(s.cluster.Metas(), "")
-	defer pages.Close()
-	mux := http.NewServeMux()
-	mux.Handle("/", pages)
-	mux.HandleFunc(console.API+"cluster", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(view) })
-	server := httptest.NewServer(mux)
-	defer server.Close()
-	s.pages = server.URL + console.Path
+	s.pretend(map[string]any{"cluster": view})
 
 	s.open("")
 	s.shows("99 of 100")
