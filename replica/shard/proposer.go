@@ -254,11 +254,14 @@ func (r *proposer) propose() {
 		for _, w := range late {
 			r.p.refuse(w.done, overload.ErrLate)
 		}
-		if len(f.writes) == 0 {
-			f.recycle()
+		if len(f.writes) > 0 {
+			r.send(f)
+			continue
+		}
+		f.recycle()
+		if r.queue.want(1) == 0 { // all may have been late, and gathered has asked for more than will come
 			return
 		}
-		r.send(f)
 	}
 }
 
