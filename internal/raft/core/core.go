@@ -108,6 +108,7 @@ type peer struct {
 	held *proto.Message
 
 	confirmation confirmation
+	lease        time.Duration // that it has stated last, in any term
 	pace         pace
 	backlog
 }

@@ -95,11 +95,21 @@ func (c *Core) tickFollower() {
 	default:
 		c.resetTimeout()
 		_ = c.node.ForgetLeader() // it never fails
-		if c.mayVote() && !c.now.Stalled && (!c.unfit() || c.silence >= standBack*c.patience) {
+		if c.mayVote() && !c.now.Stalled && (!c.unfit() || c.silence >= c.standBackTicks()) {
 			_ = c.node.Campaign()
 		}
 	}
 	c.advance()
+}
+
+// standBackTicks is how long an unfit replica leaves the election to the others. They may need the vote or the
+// campaign of a peer with longer timeouts, which the lease that it has stated gives away.
+func (c *Core) standBackTicks() int {
+	var longer time.Duration
+	for i := range c.peers {
+		longer = max(longer, c.peers[i].lease-c.ownLease())
+	}
+	return standBack*c.patience + int(2*min(longer, maxHeartbeatInterval)/c.cfg.Tick)
 }
 
 // admits reports whether the replica may take part in the election that m belongs to, if any.

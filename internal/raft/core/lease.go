@@ -100,8 +100,10 @@ func (c *Core) noteConfirmation(m *proto.Message) {
 	if m.Kind != proto.MsgHeartbeatReply || m.Term != c.state.Term {
 		return
 	}
-	if p := c.peer(m.From); p != nil && m.Hint > p.confirmation.round {
-		p.confirmation = confirmation{m.Hint, m.Lease()}
+	if p := c.peer(m.From); p != nil {
+		if p.lease = m.Lease(); m.Hint > p.confirmation.round {
+			p.confirmation = confirmation{m.Hint, p.lease}
+		}
 	}
 }
 
