@@ -109,8 +109,23 @@ func (d *describer) leaders(elections []catalog.LeaderEvent) {
 		}
 	}
 	for pair, shards := range moved {
-		d.note(kindLeader, pair[0], "took over from %s as leader of %s", pair[1], strings.Join(shards, ", "))
+		d.note(kindLeader, pair[0], "took over from %s as leader of %s", pair[1], strings.Join(tablesFirst(shards), ", "))
 	}
+}
+
+// tablesFirst moves one shard of each table to the front. A long list is cut, and a table's events
+// are found by the names of its shards.
+func tablesFirst(shards []string) []string {
+	var first, rest []string
+	seen := map[string]bool{}
+	for _, shard := range shards {
+		if table := shard[:strings.LastIndexByte(shard, '.')]; seen[table] {
+			rest = append(rest, shard)
+		} else {
+			first, seen[table] = append(first, shard), true
+		}
+	}
+	return append(first, rest...)
 }
 
 func (d *describer) tables(c catalog.Command) {
