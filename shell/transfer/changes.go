@@ -55,7 +55,7 @@ type jsonBin struct {
 	Value jsonBytes `json:"value"`
 }
 
-// ChangeLine encodes a change as one line of JSON, without a newline; see docs/guides/changes.md. Times
+// ChangeLine encodes a change as one line of JSON, without a newline; see docs/reference/changes.md. Times
 // are in UTC. Only a put without bins has the member "value", and has it even if it is empty.
 func ChangeLine(c *client.Change) ([]byte, error) { return json.Marshal(changeOf(c)) }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// The members that docs/guides/changes.md names. Absent and empty differ for a consumer.
+// The members that docs/reference/changes.md names. Absent and empty differ for a consumer.
 func TestLinesOfChanges(t *testing.T) {
 	noon := time.Date(2030, 1, 1, 13, 0, 0, 0, time.FixedZone("", 3600))
 	const noonText, absent = `"2030-01-01T12:00:00Z"`, ""

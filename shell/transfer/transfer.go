@@ -102,7 +102,7 @@ func HasUnknownEnding(name string) bool {
 	return ending != "" && formatsByEnding[ending] == ""
 }
 
-// The limits of text files. docs/guides/import-export.md states them.
+// The limits of text files. docs/reference/limits.md states them.
 const (
 	// maxCell is the largest value that any table takes.
 	maxCell = setting.LargestValue

@@ -11,7 +11,7 @@ import (
 	"github.com/parquet-go/parquet-go/format"
 )
 
-// The limits of a file. docs/guides/import-export.md states them.
+// The limits of a file. docs/reference/limits.md states them.
 const (
 	maxFooter = 16 << 20
 	// maxPageHeader admits statistics with long values.

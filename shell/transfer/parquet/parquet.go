@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/shell/transfer"
 )
 
-// The limits of a row. docs/guides/import-export.md states them.
+// The limits of a row. docs/reference/limits.md states them.
 const (
 	maxRowBytes  = 32 << 20 // as JSON: the largest value in base64, and its keys
 	maxRowValues = 2_000_000

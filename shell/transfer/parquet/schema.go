@@ -12,7 +12,7 @@ import (
 // follows. Its definition level counts the optional and repeated fields on its path that are present. Its
 // repetition level says at which repeated field of the path it begins a new element; 0 begins a row.
 
-// The limits of a schema. docs/guides/import-export.md states them.
+// The limits of a schema. docs/reference/limits.md states them.
 const (
 	maxDepth   = 64
 	maxColumns = 32768

@@ -22,7 +22,7 @@ const (
 	streamedSheets = "xl/worksheets/sheet"
 )
 
-// The limits of the archive. docs/guides/import-export.md states them.
+// The limits of the archive. docs/reference/limits.md states them.
 const (
 	// maxDirectory bounds the list of the archive's files, which is held in memory.
 	maxDirectory = 4 << 20
