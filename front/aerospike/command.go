@@ -199,6 +199,7 @@ func (s *session) run(commands []*command, now time.Time, timeout time.Duration)
 			s.conclude(c)
 		}
 	}
+	s.deleteInAnySet(commands, timeout)
 	s.renew(commands)
 }
 

@@ -25,7 +25,7 @@ func (c *command) form(filter []byte) uint8 {
 			op.Name, changed = noBin, true
 		}
 		updateCollectionOp(&op)
-		changed = widenInteger(&op) || changed
+		changed = widenInteger(&op) || updateMemcachedAdd(&op) || changed
 		c.ops, rest = append(c.ops, op), tail
 	}
 	if changed {

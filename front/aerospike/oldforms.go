@@ -2,6 +2,8 @@ package aerospike
 
 import (
 	"encoding/binary"
+	"slices"
+	"time"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/aerospike"
@@ -52,6 +54,77 @@ func widenInteger(op *bins.Op) bool {
 	}
 	op.Value = append(make([]byte, 8-size, 8), op.Value...)
 	return true
+}
+
+// updateMemcachedAdd turns the increment of Aerospike's gateway for memcached into the write of an expression, and
+// reports whether it has. The increment has 16 bytes, of which only the first eight count. It needs an integer in the
+// bin, reads that without a sign, and stops a decrement at 0.
+func updateMemcachedAdd(op *bins.Op) bool {
+	if op.Code != bins.OpAdd || op.Particle != bins.ParticleInteger || len(op.Value) != 16 {
+		return false
+	}
+	const (
+		fixedList, fixedText, signed64            = 0x90, 0xa0, 0xd3   // of MessagePack
+		less, add, greatest, binValue, conditions = 5, 20, 51, 81, 123 // of expressions
+		integerType                               = 2
+	)
+	list := func(items ...[]byte) []byte {
+		return append([]byte{fixedList + byte(len(items))}, slices.Concat(items...)...)
+	}
+	zero := []byte{0}
+	old := list([]byte{binValue}, []byte{integerType}, append([]byte{fixedText + byte(len(op.Name))}, op.Name...))
+	result := list([]byte{add}, old, append([]byte{signed64}, op.Value[:8]...))
+	if int8(op.Value[0]) < 0 { // what is negative with a sign is too large to reach 0 without one
+		result = list([]byte{conditions}, list([]byte{less}, old, zero), result, list([]byte{greatest}, result, zero))
+	}
+	op.Code, op.Particle, op.Value = bins.OpExpWrite, bins.ParticleBytes, list(result, zero)
+	return true
+}
+
+// deleteInAnySet repeats the deletes that were refused because they name no set, with the set that a read finds.
+// A record's set is part of its digest, so it cannot change in between. A delete is not repeated after a later
+// command on its record, nor in a transaction.
+func (s *session) deleteInAnySet(commands []*command, timeout time.Duration) {
+	if !slices.ContainsFunc(commands, (*command).lacksSet) {
+		return
+	}
+	var deletes, reads []*command
+	later := map[[2]string]bool{}
+	for _, c := range slices.Backward(commands) {
+		record := [2]string{string(c.request.Fields.Get(aerospike.FieldNamespace)), string(c.digest)}
+		if c.lacksSet() && !later[record] {
+			read := s.front.newCommand(s)
+			defer s.front.release(read)
+			read.request = aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1NoBins}
+			read.request.Fields, _ = c.request.Fields.Without(aerospike.FieldUserKey)
+			if code := read.read(c.digest, nil); code != aerospike.OK {
+				read.refuse(code)
+			}
+			read.copyTo = &kv.Record{}
+			deletes, reads = append(deletes, c), append(reads, read)
+		}
+		later[record] = true
+	}
+	s.run(reads, time.Now(), timeout)
+	var again []*command
+	for i, c := range deletes {
+		stored, _ := row.Decode(reads[i].copyTo.Value) // the read has reported a damaged one
+		switch code := reads[i].result(); {
+		case code == aerospike.Timeout:
+			c.refuse(aerospike.Overload) // nothing is deleted, so nobody need be in doubt
+		case code != aerospike.OK:
+			c.refuse(code)
+		case len(stored.Set) > 0:
+			c.set, c.write.Set, c.answer = stored.Set, stored.Set, c.answer[:0]
+			again = append(again, c)
+		}
+	}
+	s.run(again, time.Now(), timeout)
+}
+
+// lacksSet reports whether a delete may have been refused because it names no set.
+func (c *command) lacksSet() bool {
+	return c.write.Mode&kv.RemoveRecord != 0 && len(c.set) == 0 && c.txn == nil && c.result() == aerospike.Parameter
 }
 
 // readsOfBinList returns a read for each name in an aerospike.FieldBinList.

@@ -2,6 +2,8 @@ package aerospike
 
 import (
 	"bytes"
+	"encoding/binary"
+	"math"
 	"slices"
 	"testing"
 
@@ -106,6 +108,39 @@ func TestAReadNeedNotNameTheSet(t *testing.T) {
 	ada := s.dial("ada") // may read the set s only
 	ada.expect(aerospike.RoleViolation, read)
 	ada.expect(aerospike.Parameter, read.with(aerospike.FieldSet, "s"))
+}
+
+func TestADeleteNeedNotNameTheSet(t *testing.T) {
+	s, c := alone(t)
+	remove := func(key int) request {
+		return about("other", key).flags(0, aerospike.Info2Write|aerospike.Info2Delete, 0, 0).with(aerospike.FieldSet, "")
+	}
+	for key := range 4 {
+		c.expect(aerospike.OK, add("other", key, 5))
+	}
+	s.dial("ada").expect(aerospike.RoleViolation, remove(0))
+	c.expect(aerospike.Parameter, remove(0).with(aerospike.FieldSet, "s"))
+	c.expect(aerospike.OK, remove(0))
+	c.expect(aerospike.NotFound, remove(0))
+
+	answers, _ := c.stream(batch(remove(1), remove(2), remove(3), add("other", 3, 1)))
+	require.Len(t, answers, 4)
+	c.expect(aerospike.NotFound, get("other", 1))
+	c.expect(aerospike.NotFound, get("other", 2))
+	require.Equal(t, 6, number(c.call(get("other", 3))), "a delete must not overtake a write")
+}
+
+func TestTheIncrementOfMemcachedStopsAtZero(t *testing.T) {
+	_, c := alone(t)
+	write := about("s", 1).flags(0, aerospike.Info2Write, 0, 0)
+	integer := func(n int64) string { return string(binary.BigEndian.AppendUint64(nil, uint64(n))) }
+	for _, n := range []struct{ old, by, want int64 }{
+		{5, 2, 7}, {5, -2, 3}, {5, -6, 0}, {5, math.MinInt64, 0}, {-1, -2, -3}, {-1, 2, 1}, {math.MaxInt64, 1, math.MinInt64},
+	} {
+		c.expect(aerospike.OK, write.op(bins.OpWrite, bins.ParticleInteger, "n", integer(n.old)).op(bins.OpAdd, bins.ParticleInteger, "n", integer(n.by)+integer(9)))
+		require.Equal(t, map[string]string{"n": integer(n.want)}, binsOf(c.call(get("s", 1))), n)
+	}
+	c.expect(bins.NotApplicable, write.op(bins.OpAdd, bins.ParticleInteger, "missing", integer(1)+integer(9)))
 }
 
 func FuzzUpdateCollectionOp(f *testing.F) {
