@@ -90,3 +90,12 @@ func TestImportOfASnapshotIntoAFilledTable(t *testing.T) {
 	require.NotContains(t, s.ends(ExitOK, "import dump.rdb"), "not empty")
 	require.Contains(t, s.ends(ExitOK, "import dump.rdb"), "the table is not empty")
 }
+
+func TestUnixTimeIsNoTTLOfAnImport(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("x.csv", "hash_key,value\na,1\n")
+		require.Contains(t, s.ends(ExitUsage, "import x.csv --ttl 2056701600"), "looks like a time")
+		require.Zero(t, s.kv.Len("temp"))
+		require.Contains(t, s.ok("import x.csv --ttl 2000000000"), "more than 31 years")
+	})
+}

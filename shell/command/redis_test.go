@@ -95,6 +95,29 @@ func TestCopyOfRedis(t *testing.T) {
 	require.Contains(t, s.ends(ExitRefused, run), "the permanent keys would expire")
 }
 
+func TestCopyOfRedisTakesNoKeyInPart(t *testing.T) {
+	address, do := startRedis(t)
+	s := newShell(t)
+	s.write("password", "secret")
+	do("HSET", "small", "a", 1, "", 2)
+	large := redis.Args{"large", "", 1}
+	for i := range 1500 {
+		large = large.Add(i, i)
+	}
+	do("HSET", large...)
+	do("SET", strings.Repeat("k", 1<<16), 1)
+	run := "copy_redis " + address + " --source_password_file password"
+	require.Contains(t, s.ends(ExitFailed, run), "0 keys verified, but 3 left")
+	require.Zero(t, s.kv.Len("temp"))
+
+	do("HSET", "heavy", "a", 1, "b", strings.Repeat("x", 2<<20))
+	out := s.ends(ExitFailed, run)
+	for _, want := range []string{`larger than replica.max_value_size: 1 ("heavy")`, `missing: 1 ("heavy")`, "left in the source: it has a field with an empty name"} {
+		require.Contains(t, out, want)
+	}
+	require.Zero(t, s.kv.Len("temp"))
+}
+
 func TestCopyOfRedisResumes(t *testing.T) {
 	address, do := startRedis(t)
 	s := newShell(t)

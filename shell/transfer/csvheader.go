@@ -93,7 +93,9 @@ func bestHeader(in *textfile.Reader, line textfile.Piece, candidates string, m *
 	line.Text = bytes.Clone(line.Text)
 	best := &header{}
 	for _, delimiter := range []byte(candidates) {
-		h, err := readHeader(in, line, splitter{delimiter: delimiter, skipBefore: delimiter != ' ', backslashes: m.format.hasBackslashes(), onlyLineFeeds: m.format == MySQL}, m)
+		s := m.newSplitter(delimiter)
+		s.skipBefore = delimiter != ' '
+		h, err := readHeader(in, line, s, m)
 		switch {
 		case err != nil:
 			return nil, err
@@ -152,6 +154,8 @@ func (h *header) lacks(m *mapper) error {
 		}
 		advice := w.flag + " names the one to take"
 		switch {
+		case m.adviceOnCommas(h.text) != "":
+			advice += m.adviceOnCommas(h.text)
 		case len(h.cells) < 2:
 			advice += ", --delimiter what separates the columns, and --encoding the encoding"
 		case w == m.value && m.Model == setting.ModelRecords:
@@ -208,7 +212,7 @@ func (h *header) checkColumns(m *mapper) error {
 // rowSplitter returns the splitter for the rows. If the header has a space after every delimiter, such
 // spaces are not part of the cells, and neither are those before it if it has those too.
 func (h *header) rowSplitter(m *mapper) splitter {
-	s := splitter{delimiter: h.delimiter, backslashes: m.format.hasBackslashes(), onlyLineFeeds: m.format == MySQL}
+	s := m.newSplitter(h.delimiter)
 	s.skipBefore = m.Delimiter == 0 && len(m.ColumnNames) == 0 && !s.backslashes && len(h.cells) > 1
 	s.skipAfter = s.skipBefore
 	for i := 1; i < len(h.cells) && s.skipBefore; i++ {

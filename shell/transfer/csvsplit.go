@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/arionkv/arion/internal/textfile"
 )
@@ -22,10 +23,22 @@ type splitter struct {
 	backslashes bool
 	// onlyLineFeeds says that a carriage return ends no row, and belongs to its cell.
 	onlyLineFeeds bool
+	// enclosed says that quotes may enclose a cell in spite of backslashes.
+	enclosed bool
 
 	spans []span
 	at    int // where scan goes on
 	open  int // the start of the quoted cell that scan is in; 0 = none
+	// goesOn says that the line ends with a carriage return that belongs to its last cell.
+	goesOn bool
+	// inQuotes says that escapedCell has passed an opening quote, and not the closing one.
+	inQuotes bool
+	closed   int // the place of the latest closing quote that it has passed
+}
+
+// newSplitter returns a splitter for the format of a file.
+func (m *mapper) newSplitter(delimiter byte) splitter {
+	return splitter{delimiter: delimiter, backslashes: m.format.hasBackslashes(), onlyLineFeeds: m.format == MySQL, enclosed: m.format == MySQL && m.Delimiter != 0}
 }
 
 // span is the place of a cell in its row, without the quotes around it.
@@ -46,8 +59,12 @@ const maxRow = maxCell + 1<<20
 // split finds the cells of a whole row. It returns errOpenQuote if the row goes on in the next line;
 // scan continues with the longer text then.
 func (s *splitter) split(text []byte) error {
-	s.spans, s.at, s.open = s.spans[:0], 0, 0
+	s.reset()
 	return s.scan(text)
+}
+
+func (s *splitter) reset() {
+	s.spans, s.at, s.open, s.closed, s.goesOn, s.inQuotes = s.spans[:0], 0, 0, 0, false, false
 }
 
 func (s *splitter) scan(text []byte) error {
@@ -144,54 +161,33 @@ func (s *splitter) filled(text []byte) int {
 	return n
 }
 
-// splitRow splits the row that begins with the line first, and reads further lines while a quote is
+// splitRow splits the row that begins with the line first, and reads further lines while a cell is
 // open. It returns all that it has read as one piece, which giveBack can take. fault says that this is
 // no row, and err that the file cannot be read.
 func (s *splitter) splitRow(in *textfile.Reader, first textfile.Piece) (whole textfile.Piece, fault, err error) {
-	if s.onlyLineFeeds {
-		return s.splitToLineFeed(in, first)
-	}
-	whole, fault = first, s.split(first.Text)
-	if !errors.Is(fault, errOpenQuote) {
-		return whole, fault, nil
-	}
-	if len(first.Text) > maxRow {
-		return whole, errRowSize, nil
-	}
-	whole.Text = bytes.Clone(first.Text)
-	for errors.Is(fault, errOpenQuote) {
-		next, err := in.Line(maxLine)
-		switch {
-		case errors.Is(err, io.EOF):
-			return whole, fault, nil
-		case err != nil:
-			return whole, nil, err
-		case len(whole.Text)+len(next.Text) > maxRow:
-			in.Unread(next)
-			return whole, errRowSize, nil
-		}
-		whole.Text, whole.End = append(append(whole.Text, whole.End...), next.Text...), next.End
-		fault = s.scan(whole.Text)
-	}
-	return whole, fault, nil
-}
-
-// splitToLineFeed is splitRow for a file whose rows end only at a line feed without a backslash.
-func (s *splitter) splitToLineFeed(in *textfile.Reader, first textfile.Piece) (whole textfile.Piece, fault, err error) {
+	s.reset()
 	whole = first
-	whole.Text = bytes.Clone(first.Text)
-	for {
-		if whole.End == "\r\n" {
+	whole.Text = slices.Clip(first.Text) // it belongs to the reader, so the first append must copy it
+	for joined := false; ; joined = true {
+		if s.onlyLineFeeds && whole.End == "\r\n" {
 			whole.Text, whole.End = append(whole.Text, '\r'), "\n"
 		}
-		backslashes := len(whole.Text) - len(bytes.TrimRight(whole.Text, `\`))
-		if whole.End == "" || whole.End == "\n" && backslashes%2 == 0 {
-			return whole, s.split(whole.Text), nil
+		s.goesOn = s.onlyLineFeeds && whole.End == "\r"
+		if fault = s.scan(whole.Text); !errors.Is(fault, errOpenQuote) {
+			return whole, fault, nil
+		}
+		if len(whole.Text) > maxRow {
+			return whole, errRowSize, nil
+		}
+		if !joined {
+			whole.Text = bytes.Clone(whole.Text) // the next line may overwrite it
 		}
 		next, err := in.Line(maxLine)
 		switch {
-		case errors.Is(err, io.EOF):
+		case errors.Is(err, io.EOF) && s.onlyLineFeeds && whole.End != "": // that line end is the end of the cell
 			next = textfile.Piece{}
+		case errors.Is(err, io.EOF):
+			return whole, fault, nil
 		case err != nil:
 			return whole, nil, err
 		case len(whole.Text)+len(next.Text) > maxRow:

@@ -12,7 +12,7 @@ import (
 // isNever reports whether text is one of the ways in which stores say that a record does not expire.
 func isNever(text string) bool {
 	switch strings.ToLower(text) {
-	case "0", "-1", "never", "none", "null", "infinite", "infinity":
+	case "0", "-1", "never", "none", "null", "infinite", "infinity", "0000-00-00", "0000-00-00 00:00:00":
 		return true
 	}
 	return false
@@ -138,7 +138,7 @@ func parseDate(text, order string) (time.Time, error) {
 var (
 	durationPart = regexp.MustCompile(`^(\d+(?:\.\d+)?) *([a-z]+)[ ,]*`)
 	isoDuration  = regexp.MustCompile(`^p((?:\d+w)?(?:\d+d)?)(?:t(.+))?$`)
-	stopwatch    = regexp.MustCompile(`^(\d+):([0-5]\d):([0-5]\d)$`)
+	stopwatch    = regexp.MustCompile(`(^|[ ,])(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)$`)
 	capitalM     = regexp.MustCompile(`^[\d.]+ *M($|[^A-Za-z])`)
 	unitSeconds  = map[string]float64{
 		"ms": 1e-3, "s": 1, "sec": 1, "secs": 1, "second": 1, "seconds": 1, "m": 60, "min": 60, "mins": 60, "minute": 60, "minutes": 60,
@@ -147,8 +147,8 @@ var (
 	}
 )
 
-// ParseTTL reads a time to live: seconds, or a duration such as 90m, 1d12h, "2 weeks", PT15M or
-// 01:30:00. It is rounded up to seconds. 0, -1 and a word such as never give 0.
+// ParseTTL reads a time to live: seconds, or a duration such as 90m, 1d12h, "2 weeks", PT15M,
+// 01:30:00 or "1 day 02:00:00". It is rounded up to seconds. 0, -1 and a word such as never give 0.
 func ParseTTL(text string) (time.Duration, error) {
 	if isNever(text) {
 		return 0, nil
@@ -174,7 +174,7 @@ func durationSeconds(text string) (seconds float64, ok bool) {
 	if found := isoDuration.FindStringSubmatch(text); found != nil {
 		text = found[1] + found[2]
 	}
-	text = stopwatch.ReplaceAllString(text, "${1}h${2}m${3}s")
+	text = stopwatch.ReplaceAllString(text, "${1}${2}h${3}m${4}s")
 	for ok = text != ""; ok && text != ""; {
 		found := durationPart.FindStringSubmatch(text)
 		if ok = found != nil && unitSeconds[found[2]] > 0; ok {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"slices"
 
 	"github.com/arionkv/arion/internal/textfile"
 )
@@ -14,9 +15,16 @@ import (
 // Workbooks and Parquet files are decoded by large libraries, in the packages xlsx and parquet below this one.
 // The program registers them, so that nothing else that links the shell has to compile them.
 
+// source is a file that a library has opened.
+type source interface {
+	io.Closer
+	// Part is the fraction of its rows that has been read.
+	Part() float64
+}
+
 // Sheet is a sheet of a workbook. Its errors are final, and io.EOF is its regular end.
 type Sheet interface {
-	io.Closer
+	source
 	// Next returns the next row and its number, counted from 1. Empty cells at its end may be missing.
 	Next() (number int64, cells []string, err error)
 	// Warnings says what has been left out or changed.
@@ -25,7 +33,7 @@ type Sheet interface {
 
 // TypedRows are the rows of a file whose columns have types.
 type TypedRows interface {
-	io.Closer
+	source
 	// Next returns the fields of the next row, which are valid until the next call. After a *Malformed error
 	// it goes on with the following row. io.EOF is the regular end, and any other error is final.
 	Next() ([]Field, error)
@@ -76,8 +84,10 @@ func openByContent(f Format, r io.Reader, in *bufio.Reader, o Options) (Reader, 
 		if head, _ := in.Peek(8); len(head) == 8 && head[7] == 0 { // the length of an encrypted module
 			return nil, errors.New("the Parquet file is encrypted; write it again without encryption")
 		}
-	case textfile.HasPrefix(in, "$ion_1_0"):
-		return nil, errIon
+	default:
+		if err := refuseOtherFormats(in, o.FileName); err != nil {
+			return nil, err
+		}
 	}
 	switch {
 	case o.Sheet != "" && found != XLSX:
@@ -99,7 +109,7 @@ func openByContent(f Format, r io.Reader, in *bufio.Reader, o Options) (Reader, 
 // libraryReader makes records of the rows that a library delivers.
 type libraryReader struct {
 	textReader
-	source  io.Closer
+	source  source
 	spooled *os.File // nil if the input is read in place
 	// formerLimit is the memory limit of the process before the file was opened.
 	formerLimit int64
@@ -126,7 +136,7 @@ func openWithLibrary(f Format, r io.Reader, in *bufio.Reader, o Options) (_ Read
 		if err != nil {
 			return nil, err
 		}
-		l.source, l.rows = rows, &fieldRows{source: rows, m: l.mapper}
+		l.source, l.rows = rows, &fieldRows{source: rows, m: l.mapper, folders: folderFields(o.FileName)}
 		return l, o.refuseCellFlags("Parquet")
 	}
 	sheet, err := libraries.Workbook(file, o.Sheet)
@@ -157,6 +167,9 @@ func (l *libraryReader) randomAccess(r io.Reader, in *bufio.Reader) (_ *io.Secti
 	return io.NewSectionReader(l.spooled, 0, size), err
 }
 
+// Part is the fraction of the rows that has been read. The file is not read in order, so its offset does not tell.
+func (l *libraryReader) Part() float64 { return l.source.Part() }
+
 func (l *libraryReader) Warnings() []string {
 	if sheet, ok := l.source.(Sheet); ok {
 		return append(sheet.Warnings(), l.textReader.Warnings()...)
@@ -181,6 +194,7 @@ type fieldRows struct {
 	source  TypedRows
 	m       *mapper
 	columns []*column
+	folders []Field // see folderFields
 	row     row
 }
 
@@ -192,7 +206,10 @@ func (r *fieldRows) next() (*row, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i, f := range fields {
+	if len(r.columns) == 0 {
+		r.chooseFolders(fields)
+	}
+	for i, f := range append(slices.Clip(fields), r.folders...) {
 		if i == len(r.columns) {
 			r.columns = append(r.columns, newColumn(f.Name))
 		}

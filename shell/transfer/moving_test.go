@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -29,8 +30,33 @@ func TestTimesAreNoTTLs(t *testing.T) {
 	runFileCases(t, append(cases, []fileCase{
 		{"a duration", "id,v,ttl\na,1,999999999\nb,2,15000d", byTTL, "a/v=1 expires | b/v=2 expires", ""},
 		{"fifty years", "id,v,ttl\na,1,1576800000", byTTL, "a/v=1 expires", "longer than 31 years"},
-		{"as a scan writes it", "hash_key,value,ttl_seconds\na,1,1576799990", Options{}, "a/=1 expires", "give it to --expires_column"},
+		{"without a flag", "hash_key,value,ttl_seconds\na,1,2056701600", Options{}, "line 2: ttl_seconds: 2056701600 looks like a time…", ""},
+		{"as scripts say never", "hash_key,value,ttl_seconds\na,1,2000000000\nb,2,2147483647\nc,3,1577880000", Options{}, "a/=1 expires | b/=2 expires | c/=3 expires", "longer than 31 years"},
 	}...))
+}
+
+func TestDurationsOfOtherPrograms(t *testing.T) {
+	for text, seconds := range map[string]time.Duration{
+		"1 day 02:00:00": 93600, "2 days, 0:00:01": 172801, "30:00:00.500": 108001, "PT1.5S": 2, "P2DT3S": 172803, "0000-00-00 00:00:00": 0,
+	} {
+		got, err := ParseTTL(text)
+		require.NoError(t, err, text)
+		require.Equal(t, seconds*time.Second, got, text)
+	}
+	for _, text := range []string{"3 mons", "P1M2DT0S", "-PT1S", "-1 days +02:00:00", "-6:00:00", "2035-03-05 10:00:00"} {
+		_, err := ParseTTL(text)
+		require.Error(t, err, text)
+	}
+}
+
+func TestOtherDumpsAreNamed(t *testing.T) {
+	runFileCases(t, []fileCase{
+		{"pg_dump", "--\n-- PostgreSQL database dump\n--\n", byID, "refused: " + errPostgresDump.Error(), ""},
+		{"mysqldump", "-- MySQL dump 10.13  Distrib 8.0\n", byID, "refused: " + errMySQLDump.Error(), ""},
+		{"mongodump", "\x05\x00\x00\x00\x00", with(byID, func(o *Options) { o.FileName = "users.bson.gz" }), "refused: " + errMongoDump.Error(), ""},
+		{"commands of Redis", "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n", Options{}, "refused: the file is an append-only file…", ""},
+		{"a comment", "-- people\nid,v\n1,2\n", byID, "1/v=2", "above the header"},
+	})
 }
 
 func TestFarExpiryTimes(t *testing.T) {
@@ -69,11 +95,26 @@ func TestTextOfMySQL(t *testing.T) {
 	named := with(byID, func(o *Options) { o.ColumnNames = []string{"id", "v"} })
 	for file, want := range map[string]string{
 		"1\tx\\01y\\Z\n2\t\\N\n":      "1/v=x\x001y\x1a",
+		"1\ta\\\r\n2\t\r\rb\r":        "1/v=a\r | 2/v=\r\rb\r",
+		"1\t\"a\"\n2\tb\\\n":          "1/v=\"a\" | 2/v=b\n",
 		"1\tabc\r\n2\td\\\\\n":        "1/v=abc\r | 2/v=d\\",
 		"1\tl1\r\\\nl2\n2\ta\rb\n3\t": "1/v=l1\r\nl2 | 2/v=a\rb | 3/v=",
 	} {
 		require.Equal(t, want, recordsAs(t, MySQL, file, named), "%q", file)
 	}
+	for file, want := range map[string]string{
+		`"1","a,\"b\"\` + "\n" + `c\\"` + "\n2,\\N\n": "1/v=a,\"b\"\nc\\",
+		"1,\"a\rb\"\r\n2,\"\"\n3,\"\\\\N\"":           "1/v=a\rb | 2/v= | 3/v=\\N",
+		"1,\"a\" b\n2,\"c\n3,d\\,e\n":                 "1/v=\"a\" b | line 2: " + errNotEnclosed.Error() + " | 3/v=d,e",
+	} {
+		require.Equal(t, want, recordsAs(t, MySQL, file, with(named, func(o *Options) { o.Delimiter = ',' })), "%q", file)
+	}
+	_, err := NewReader(MySQL, strings.NewReader("1,a\n"), named)
+	require.ErrorContains(t, err, "give --delimiter ,")
+	r, err := NewReader(MySQL, strings.NewReader("id\tv\n1\tNULL\n"), byID)
+	require.NoError(t, err)
+	_, warnings := outcomeOf(r)
+	require.Contains(t, warnings, "--null NULL leaves it out")
 }
 
 func TestCompactTimeIsNoUnixTime(t *testing.T) {
@@ -122,6 +163,8 @@ func TestFilesWithoutAHeader(t *testing.T) {
 		{"too few names", "1,Ada,London\n", named, "refused: line 1 has 3 cells, and --column_names has 2 names", ""},
 		{"a header after all", "ID,Name\n1,Ada\n", named, "1/name=Ada", "line 1: skipped, because it is a header"},
 		{"a title", "Report,,\n1,a,b\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "Report/x= | …", "may be a title"},
+		{"a key alone", "u1,,\n", with(byID, func(o *Options) { o.ColumnNames = []string{"id", "x", "y"} }), "u1/x= | u1/y=", ""},
+		{"a key with NULLs", "Ada,,\n", Options{HashKey: "id", Document: true, ColumnNames: []string{"id", "x", "y"}, Null: new("")}, `Ada/={"id":"Ada","x":null,"y":null}`, ""},
 		{"a replaced header", "a,b\n1,Ada\n", with(named, func(o *Options) { o.Header = true }), "1/name=Ada", ""},
 		{"not for JSON", `{"id":1}`, named, "refused: --column_names and --null are for CSV…", ""},
 	})
@@ -228,7 +271,7 @@ func TestRDBFiles(t *testing.T) {
 		{"another type", start + list + text + end, Options{}, `line 1: the key "l": it has the type list, and Arion has only strings and hashes | s/=x`, `left 1 key of other types: list: 1 ("l")`},
 		{"another database", start + text + database1 + end, Options{}, `s/=x | line 2: the key "t": it and all other keys of database 1 are left…`, `database 1: 2 ("t", "u")`},
 		{"a chosen database", start + text + database1 + end, Options{Database: new(1)}, "t/=y | u/=z", "database 0: 1"},
-		{"an empty field", start + "\x04\x01h\x02\x00\x011\x01b\x012" + end, Options{}, `line 1: the key "h": ` + errEmptyField.Error() + " | h/b=2", ""},
+		{"an empty field", start + "\x04\x01h\x03\x01a\x011\x00\x012\x01b\x013" + text + end, Options{}, `line 1: the key "h": ` + errEmptyField.Error() + " | s/=x", ""},
 		{"commands follow", start + text + end + "*1\r\n", Options{}, "s/=x | line 2: commands follow the snapshot…", ""},
 		{"cut off", start + text + hash[:5], Options{}, "s/=x | key 2: …", ""},
 		{"columns", start + end, byID, "refused: an RDB file is for tables of the model records…", ""},
@@ -241,6 +284,19 @@ func TestRDBFiles(t *testing.T) {
 	require.Equal(t, int64(1<<41/1000+1), record.Expires.Unix(), "it must not expire early")
 }
 
+func TestLateFaultOfALargeHashCostsOnlyItsField(t *testing.T) {
+	large := "\x01a" + string(binary.BigEndian.AppendUint32([]byte{0x80}, maxAhead)) + strings.Repeat("x", maxAhead)
+	r, err := NewReader("", strings.NewReader("REDIS0009\x04\x01h\x04"+large+"\x01b\x012\x00\x013\x01c\x014"), Options{})
+	require.NoError(t, err)
+	for _, field := range []string{"a", "b", "", "c"} {
+		record, err := r.Next()
+		require.Equal(t, field, string(record.SortKey))
+		if field == "" {
+			require.ErrorContains(t, err, "its other fields are imported")
+		}
+	}
+}
+
 // No input may crash a reader or keep it from ending, and converted documents are valid JSON.
 func FuzzForeignFiles(f *testing.F) {
 	for mode := range uint8(8) {
@@ -250,10 +306,13 @@ func FuzzForeignFiles(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, file string, mode uint8) {
 		o, format := Options{HashKey: "id", Document: true}, []Format{"", Postgres, DynamoDB, MongoDB}[mode%4]
+		if format == Postgres && mode&4 != 0 {
+			format, o.Delimiter = MySQL, ','
+		}
 		if mode&4 != 0 {
 			o.ExpiresColumn = "a.b.0"
 		}
-		if format == Postgres {
+		if format.hasBackslashes() {
 			o.ColumnNames, o.ExpiresColumn = []string{"id", "a"}, ""
 		}
 		r, err := NewReader(format, strings.NewReader(file), o)

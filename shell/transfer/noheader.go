@@ -39,7 +39,7 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 	var fitting *header
 	most := 0
 	for _, delimiter := range []byte(candidates) {
-		split, err := readHeader(in, first, splitter{delimiter: delimiter, backslashes: m.format.hasBackslashes(), onlyLineFeeds: m.format == MySQL}, m)
+		split, err := readHeader(in, first, m.newSplitter(delimiter), m)
 		if err != nil {
 			return nil, err
 		}
@@ -54,7 +54,7 @@ func givenHeader(in *textfile.Reader, first textfile.Piece, candidates string, m
 		}
 	}
 	if fitting == nil {
-		return nil, fmt.Errorf("line %d has %s, and --column_names has %s", first.Line, plural.Count(most, "cell"), plural.Count(want, "name"))
+		return nil, fmt.Errorf("line %d has %s, and --column_names has %s%s", first.Line, plural.Count(most, "cell"), plural.Count(want, "name"), m.adviceOnCommas(first.Text))
 	}
 	h.splitter = fitting.splitter
 	if !m.isReplacedHeader(fitting, h) {
@@ -71,10 +71,20 @@ func (m *mapper) isReplacedHeader(first, given *header) bool {
 	if same && !m.Header {
 		m.warnings.add(first.line, "skipped, because it is a header")
 	}
-	if !same && !m.Header && len(first.cells) == 1 && len(given.cells) > 2 {
+	if !same && !m.Header && m.mayBeTitle(first, given) {
 		m.warnings.add(first.line, "the row has a single value and may be a title, but is stored as data; --header skips it")
 	}
 	return same || m.Header
+}
+
+// mayBeTitle reports whether the first row has only a key, which does not look like one. The dumps of databases,
+// which tell NULL from empty, have no titles.
+func (m *mapper) mayBeTitle(first, given *header) bool {
+	if len(first.cells) != 1 || len(given.cells) <= 2 || given.cells[0].folded != m.key.folded || m.hasNulls() {
+		return false
+	}
+	text := first.cells[0].name
+	return shapeOf(text) == "" || strings.Contains(text, " ")
 }
 
 // checkFirstRow compares the header with the line below it, and leaves that line to be read.

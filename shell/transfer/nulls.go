@@ -11,8 +11,8 @@ import (
 
 // This file has the ways in which databases write NULL into text files, and the rest of the text format of
 // PostgreSQL's COPY. In that format tabs separate the cells, quotes have no meaning, and a backslash begins an
-// escape. ClickHouse's TabSeparated is the same. MySQL's SELECT INTO OUTFILE has other escapes, and leaves carriage
-// returns as they are.
+// escape. ClickHouse's TabSeparated is the same. MySQL's SELECT INTO OUTFILE has other escapes, leaves carriage
+// returns as they are, and can enclose cells in quotes.
 
 const (
 	postgresNull = `\N`
@@ -46,25 +46,50 @@ func (r *csvRows) cellOf(c *column, row []byte, i int) cell {
 }
 
 // escapedCell finds the end of a cell in which a backslash can escape the delimiter or the end of the line.
-// For the latter it returns errOpenQuote, so that the row is continued. Then open is one more than the start
-// of the cell.
+// If the cell goes on in the next line, it returns errOpenQuote. Then open is one more than the start of the cell.
 func (s *splitter) escapedCell(text []byte) error {
 	from := s.at
 	if s.open > 0 {
 		from, s.open = s.open-1, 0
 	}
-	for ; s.at < len(text) && text[s.at] != s.delimiter; s.at++ {
-		if text[s.at] != '\\' {
-			continue
-		}
-		if s.at+1 == len(text) {
+	for ; s.at < len(text) && (text[s.at] != s.delimiter || s.inQuotes); s.at++ {
+		switch c := text[s.at]; {
+		case c == '\\' && s.at+1 == len(text):
 			s.open = from + 1
 			return errOpenQuote
+		case c == '\\':
+			s.at++
+		case c == '"' && s.inQuotes:
+			s.inQuotes, s.closed = false, s.at
+		case c == '"' && s.enclosed && s.at == from:
+			s.inQuotes = true
 		}
-		s.at++
 	}
-	s.spans, s.at = append(s.spans, span{from: from, to: s.at}), s.at+1
+	cell := span{from: from, to: s.at}
+	switch {
+	case s.at == len(text) && s.goesOn:
+		s.open = from + 1
+		return errOpenQuote
+	case s.inQuotes:
+		return errNotEnclosed
+	case s.closed > from && (s.closed == s.at-1 || string(text[s.closed+1:]) == "\r"): // as with LINES TERMINATED BY '\r\n'
+		cell = span{from: from + 1, to: s.closed, quoted: true}
+	}
+	s.spans, s.at = append(s.spans, cell), s.at+1
 	return nil
+}
+
+var errNotEnclosed = errors.New("a cell begins with a quote that is not closed")
+
+// adviceOnCommas continues the error about a first line that has too few tabs for a dump, if it has commas.
+func (m *mapper) adviceOnCommas(line []byte) string {
+	switch commas := bytes.Count(line, []byte(",")); {
+	case !m.format.hasBackslashes() || m.Delimiter != 0 || commas < max(1, bytes.Count(line, []byte("\t"))):
+		return ""
+	case m.format == MySQL:
+		return "; if commas separate the cells, give --delimiter ,"
+	}
+	return "; if it is PostgreSQL's CSV, give --null '' and no --format"
 }
 
 // plainEscapeFault rewords the faults of splitRow for a format without quotes.
@@ -122,17 +147,18 @@ func leadingNumber(text []byte, base, most int) (value byte, digits int) {
 // warnOfPostgresText finds cells that a database has probably written for NULL or with escapes, in a file
 // that is not read so. It takes the row that has just been split.
 func (r *csvRows) warnOfPostgresText(whole textfile.Piece) {
-	if r.backslashes || r.m.Literal || r.escapes >= probablyEscaped {
+	if r.m.format == Postgres || r.m.Literal || r.escapes >= probablyEscaped {
 		return
 	}
 	for _, s := range r.spans {
 		switch text := whole.Text[s.from:s.to]; {
 		case s.quoted:
-		case r.m.Null == nil && string(text) == postgresNull:
-			r.m.warnings.add(whole.Line, `\N is stored as text; --format postgres reads it as NULL and decodes the other escapes of COPY, and --null '\N' only leaves it out`)
-			return
-		case r.m.Null == nil && string(text) == "NULL":
+		case r.m.Null == nil && string(text) == "NULL": // as mysql --batch writes it
 			r.m.warnings.add(whole.Line, "NULL is stored as text; --null NULL leaves it out")
+			return
+		case r.backslashes:
+		case r.m.Null == nil && string(text) == postgresNull:
+			r.m.warnings.add(whole.Line, `\N is stored as text; --format postgres or mysql reads it as NULL and decodes the other escapes, and --null '\N' only leaves it out`)
 			return
 		case r.delimiter == '\t' && r.escapes == literal && hasOnlyPostgresEscapes(text):
 			r.m.warnings.add(whole.Line, `a backslash is stored as it stands; --format postgres decodes the escapes of COPY, such as \n, \\ and \N`)

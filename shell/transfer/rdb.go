@@ -20,8 +20,12 @@ type HashExpiry struct{ Key, Field time.Time }
 
 var (
 	errEmptyField = errors.New("it has a field with an empty name, which Arion cannot store")
+	errLongKey    = errors.New("its name is too long")
 	errEmptyHash  = errors.New("it is a hash with an empty name, which Arion cannot store")
 )
+
+// longestKey is the limit of a hash key, in bytes.
+const longestKey = 1<<16 - 2
 
 // redisRecord returns the record for a string, whose field is nil, or for a field of a hash.
 func redisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
@@ -40,6 +44,8 @@ func redisRecord(key, field, value []byte, e HashExpiry) (Record, error) {
 		return r, errEmptyField
 	case field != nil && len(key) == 0:
 		return r, errEmptyHash
+	case len(key) > longestKey:
+		return r, errLongKey
 	case len(value) > maxCell:
 		return r, errCellSize
 	}
@@ -101,6 +107,8 @@ type rdbReader struct {
 	chosen   bool
 	key      rdb.Key
 	inKey    bool // key has further fields
+	begun    bool // some of its records have been returned
+	ahead    []Record
 	number   int64
 
 	otherTypes, otherDatabases KeyTally
@@ -128,30 +136,54 @@ func newRDBReader(in io.Reader, o *Options) (Reader, error) {
 	return r, o.refuseCellFlags("an RDB file")
 }
 
-func (r *rdbReader) Next() (Record, error) {
-	for {
-		if !r.inKey {
-			if err := r.nextKey(); err != nil {
-				return Record{}, err
-			}
-			continue
+func (r *rdbReader) Next() (record Record, err error) {
+	for len(r.ahead) == 0 && err == nil {
+		if r.inKey {
+			err = r.readAhead()
+		} else {
+			r.begun, err = false, r.nextKey()
 		}
+	}
+	if err != nil {
+		r.ahead = nil
+		return record, err
+	}
+	record, r.ahead, r.begun = r.ahead[0], r.ahead[1:], true
+	return record, nil
+}
+
+// maxAhead is how much of a hash is checked before any of it is imported, counting rdb.FieldCost for each field.
+const maxAhead = 8 << 20
+
+// readAhead reads the next fields of the key. A field that Arion cannot store rejects the key, or only itself if
+// earlier fields have been returned.
+func (r *rdbReader) readAhead() error {
+	for size := 0; size < maxAhead; {
 		f, err := r.in.Field()
+		var record Record
 		switch {
 		case errors.Is(err, io.EOF):
 			r.inKey = false
-			continue
+			return nil
 		case errors.Is(err, rdb.ErrTooLarge):
-			return Record{}, r.reject(errCellSize)
+			err = errCellSize
 		case err != nil:
-			return Record{}, fmt.Errorf("key %d: %w", r.number, err)
+			return fmt.Errorf("key %d: %w", r.number, err)
+		default:
+			record, err = redisRecord(r.key.Name, f.Name, f.Value, HashExpiry{Key: fromUnixMS(r.key.ExpiryMS), Field: fromUnixMS(f.ExpiryMS)})
 		}
-		record, err := redisRecord(r.key.Name, f.Name, f.Value, HashExpiry{Key: fromUnixMS(r.key.ExpiryMS), Field: fromUnixMS(f.ExpiryMS)})
-		if err != nil {
-			return Record{}, r.reject(err)
+		switch {
+		case err != nil && r.begun:
+			return r.reject(fmt.Errorf("%w; its other fields are imported", err))
+		case err != nil:
+			r.inKey = false
+			return r.reject(err)
 		}
-		return record, nil
+		if r.ahead, size = append(r.ahead, record), size+rdb.FieldCost+len(f.Name)+len(f.Value); r.begun {
+			break
+		}
 	}
+	return nil
 }
 
 func fromUnixMS(ms int64) time.Time {
@@ -173,7 +205,7 @@ func (r *rdbReader) nextKey() (err error) {
 	}
 	switch r.number++; {
 	case errors.Is(err, rdb.ErrTooLarge):
-		return r.reject(errors.New("its name is too long"))
+		return r.reject(errLongKey)
 	case err != nil:
 		return fmt.Errorf("key %d: %w", r.number, err)
 	case r.key.Database != r.database:

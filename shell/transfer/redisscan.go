@@ -17,14 +17,17 @@ type RedisKey struct {
 	Type    string
 	Expires time.Time // zero = never
 	Records []Record  // none unless it is a string or a hash
-	// Fault is why Arion cannot store some or all of it.
+	// Fault is why Arion cannot store it. It then has no records.
 	Fault error
 	// rest is the cursor of the further fields of a hash, or "" if there are none.
 	rest string
 }
 
-// IsCopied reports whether the key has a type that Arion has.
-func (k *RedisKey) IsCopied() bool { return k.Type == "string" || k.Type == "hash" }
+// IsCopied reports whether the key has a type that Arion has, and no fault.
+func (k *RedisKey) IsCopied() bool { return (k.Type == "string" || k.Type == "hash") && k.Fault == nil }
+
+// leave gives the key a fault.
+func (k *RedisKey) leave(fault error) { k.Fault, k.Records, k.rest = fault, nil, "" }
 
 // IsWhole reports whether no further fields follow; see RedisServer.NextFields.
 func (k *RedisKey) IsWhole() bool { return k.rest == "" }
@@ -143,7 +146,9 @@ func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error
 			size += len(value)
 		case "hash":
 			fields, err = k.takePage(r.conn.Receive())
-			exists = len(fields) > 0 || !k.IsWhole()
+			if exists = len(fields) > 0 || !k.IsWhole(); err == nil && !k.IsWhole() {
+				err = r.findEmptyField(&k)
+			}
 		}
 		if err != nil && !isReplaced(err) {
 			return nil, nil, keyError(k.Name, err)
@@ -158,10 +163,19 @@ func (r *RedisServer) receive(keys []RedisKey) (read, rest []RedisKey, err error
 	return read, keys, r.addFields(read, pairs)
 }
 
+// findEmptyField leaves a large hash that has a field with an empty name, before any part of it is copied.
+func (r *RedisServer) findEmptyField(k *RedisKey) error {
+	found, err := redis.Bool(r.second.Do("HEXISTS", k.Name, ""))
+	if found {
+		k.leave(errEmptyField)
+	}
+	return err
+}
+
 func (k *RedisKey) add(field, value []byte, expires time.Time) {
 	if record, err := redisRecord(k.Name, field, value, HashExpiry{Key: k.Expires, Field: expires}); err != nil {
-		k.Fault = err
-	} else {
+		k.leave(err)
+	} else if k.Fault == nil {
 		k.Records = append(k.Records, record)
 	}
 }

@@ -111,7 +111,7 @@ func (t *typedJSON) convertItem(r *row) error {
 		case kind != "N":
 		case m.sortKey.matches(c.column):
 			m.warnings.add(0, "the sort key is a number and is stored as text, which sorts 10 before 9")
-		case m.expires == nil && m.ttl == nil && m.Model != setting.ModelOrdered && LooksLikeTime(strings.Trim(string(value), `"`)):
+		case m.expires == nil && m.ttl == nil && m.Model != setting.ModelOrdered && looksLikeTime(strings.Trim(string(value), `"`)):
 			m.warnings.add(0, fmt.Sprintf("%q does not make the records expire; if it is the TTL attribute, give it to --expires_column", c.name))
 		}
 	}

@@ -71,8 +71,9 @@ type importState struct {
 }
 
 // importFormat rises when the records of a file are counted differently. Format 1 counted empty rows,
-// and no record for a column called expires.
-const importFormat = 2
+// and no record for a column called expires. Format 2 counted each field of a hash that is now rejected whole, and
+// no record for the folders of a partitioned data set.
+const importFormat = 3
 
 func runImport(ctx context.Context, c *cli.Run) error {
 	return importFile(ctx, c, setting.ModelRecords)
@@ -162,8 +163,8 @@ func hasRecords(ctx context.Context, t *client.Table) (bool, error) {
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	m := &importer{c: c, model: model, pace: c.Pace(), bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
-	if ttl := c.FlagText("ttl"); transfer.LooksLikeTime(ttl) {
-		m.warnings = append(m.warnings, "--ttl "+ttl+" looks like a Unix time, but is taken as a duration of more than 31 years")
+	if ttl := c.FlagText("ttl"); transfer.IsVeryLong(ttl) {
+		m.warnings = append(m.warnings, "--ttl "+ttl+" is taken as a duration of more than 31 years, and not as a Unix time")
 	}
 	if c.Flags.Changed("literal") {
 		m.warnings = append(m.warnings, "--literal is deprecated; say --no_escapes")
@@ -229,13 +230,21 @@ func (m *importer) step(ctx context.Context) error {
 // show updates the progress by the fraction of the files that has been read.
 func (m *importer) show(read int) {
 	m.bar.Add(int64(read), 0)
-	if m.file == nil {
-		return
+	if part, known := m.partOfCurrent(); known {
+		m.bar.SetPart(min(0.99, (float64(m.state.FilesDone)+part)/float64(len(m.files))))
 	}
-	info, err := m.file.Stat()
-	if at, seekErr := m.file.Seek(0, io.SeekCurrent); cmp.Or(err, seekErr) == nil && info.Size() > 0 {
-		m.bar.SetPart(min(0.99, (float64(m.state.FilesDone)+float64(at)/float64(info.Size()))/float64(len(m.files))))
+}
+
+func (m *importer) partOfCurrent() (part float64, known bool) {
+	if rows, ok := m.in.(interface{ Part() float64 }); ok {
+		return min(1, rows.Part()), true
 	}
+	info, err := m.file.Stat() // fails for standard input
+	at, seekErr := m.file.Seek(0, io.SeekCurrent)
+	if cmp.Or(err, seekErr) != nil || info.Size() == 0 {
+		return 0, false
+	}
+	return float64(at) / float64(info.Size()), true
 }
 
 // read consumes up to size records of the input, and returns those that are well formed and alive.

@@ -110,6 +110,9 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	if o.Delimiter, err = transfer.ParseDelimiter(c.FlagText("delimiter")); err != nil {
 		return o, cli.Usagef(err.Error())
 	}
+	if ttl := c.FlagText("ttl"); transfer.IsMistakenTime(ttl) {
+		return o, cli.Usagef("--ttl " + ttl + " looks like a time and not like a duration; give the seconds that are left, or " + transfer.AdviceOnLongTTL)
+	}
 	if c.Flags.Changed("ttl") {
 		if o.TTL, err = transfer.ParseTTL(c.FlagText("ttl")); err != nil || strings.HasPrefix(c.FlagText("ttl"), "-") {
 			return o, cli.Usagef("--ttl is " + cli.Quoted(c.FlagText("ttl")) + "; give seconds, or a form such as 90m, 12h, 7d, 4w")

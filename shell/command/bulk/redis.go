@@ -140,8 +140,9 @@ func (r *redisCopy) survey(ctx context.Context) (err error) {
 		server.Close()
 	}
 	r.keys = keys[r.source.Database]
+	chosen := r.Flags.Changed("source_database") && r.keys > 0 // an empty one may be a mistake
 	for _, database := range slices.Sorted(maps.Keys(keys)) {
-		if keys[database] > 0 && database != r.source.Database && !r.Flags.Changed("source_database") {
+		if keys[database] > 0 && database != r.source.Database && !chosen {
 			r.warnings = append(r.warnings, fmt.Sprintf("database %d has %s; --source_database %[1]d copies it", database, plural.Count(keys[database], "key")))
 		}
 	}
@@ -176,6 +177,9 @@ func (r *redisCopy) conclude() error {
 		}
 		if r.refused.Counts[tooLarge] > 0 {
 			try = "raise the table's " + setting.MaxValueSize + " with envs set, and repeat the command"
+		}
+		if r.left.Total() > 0 {
+			r.warnings = append(r.warnings, "left in the source: "+r.left.String())
 		}
 		return &cli.Refusal{Code: "COPY_DIFFERS", Exit: cli.ExitFailed, Try: try,
 			What: fmt.Sprintf("%s, but %d not", verified, r.different.Total()), Cause: r.different.String()}

@@ -49,10 +49,7 @@ func (r *redisCopy) compareKeys(ctx context.Context, server *transfer.RedisServe
 	group.SetLimit(keysAtOnce)
 	for i := range keys {
 		k := &keys[i]
-		if len(k.Name) > longestKey {
-			k.Fault = errors.New("its name is too long")
-		}
-		if records += len(k.Records); k.IsCopied() && k.Fault == nil && k.IsWhole() {
+		if records += len(k.Records); k.IsCopied() && k.IsWhole() {
 			group.Go(func() (err error) {
 				differences[i], err = r.compareSmall(failed, k)
 				return err
@@ -62,15 +59,14 @@ func (r *redisCopy) compareKeys(ctx context.Context, server *transfer.RedisServe
 	err := group.Wait()
 	for i := 0; i < len(keys) && err == nil; i++ {
 		k := &keys[i]
-		if k.Fault == nil && !k.IsWhole() {
+		if !k.IsWhole() {
 			differences[i], err = r.compareLarge(ctx, server, k)
 		}
 		switch {
+		case k.Fault != nil:
+			r.left.Add(k.Fault.Error(), k.Name)
 		case !k.IsCopied():
 			r.left.Add(k.Type, k.Name)
-		case k.Fault != nil:
-			r.partial += int64(min(1, len(k.Records)))
-			r.left.Add(k.Fault.Error(), k.Name)
 		case differences[i] != "":
 			r.different.Add(differences[i], k.Name)
 		default:
@@ -173,7 +169,7 @@ func differenceOf(records []transfer.Record, rows []client.Row) string {
 // copy, or come from elsewhere.
 func (r *redisCopy) warnOfSurplus(ctx context.Context) error {
 	var last []byte
-	surplus := -r.equal - r.partial - (r.different.Total() - r.different.Counts[missingKey])
+	surplus := -r.equal - (r.different.Total() - r.different.Counts[missingKey])
 	err := r.eachTablePage(ctx, func(rows []client.Row) (bool, error) {
 		for _, row := range rows {
 			if !bytes.Equal(row.HashKey, last) {

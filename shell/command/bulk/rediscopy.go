@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"time"
 
@@ -36,7 +35,7 @@ type redisCopy struct {
 	warnings []string
 
 	written                  int64 // records
-	equal, partial           int64 // keys that the table has in full, and without a field that it cannot store
+	equal                    int64 // keys
 	refused, left, different transfer.KeyTally
 }
 
@@ -178,44 +177,66 @@ func (r *redisCopy) copyAll(ctx context.Context) (err error) {
 		})
 	}
 	if r.refused.Total() > 0 {
-		r.warnings = append(r.warnings, "the table has refused records: "+r.refused.String())
+		r.warnings = append(r.warnings, "the table has refused keys: "+r.refused.String())
 	}
 	r.cursor.Copied = err == nil
 	return cmp.Or(err, r.saveCursor())
 }
 
+// copyKeys copies each key whole or not at all, since clients would take a part of a hash for all of it.
 func (r *redisCopy) copyKeys(ctx context.Context, server *transfer.RedisServer, keys []transfer.RedisKey) (err error) {
-	if err := r.clear(ctx, keys); err != nil {
-		return err
-	}
 	var records []transfer.Record
+	var replaced [][]byte // so that no field outlives its deletion in the source
 	for _, k := range keys {
-		records = append(records, k.Records...)
+		if records = append(records, k.Records...); r.replaces && k.IsCopied() {
+			replaced = append(replaced, k.Name)
+		}
 	}
-	if err := r.store(ctx, records); err != nil {
+	if err := r.clear(ctx, replaced); err != nil {
 		return err
 	}
+	outcomes := map[string]keyOutcome{}
+	if err := r.store(ctx, records, outcomes); err != nil {
+		return err
+	}
+	var spoilt [][]byte
 	for _, k := range keys {
 		for !k.IsWhole() {
 			if k, err = server.NextFields(k); err != nil {
 				return r.sourceError(r.source.Address, err)
 			}
-			if err := r.store(ctx, k.Records); err != nil {
+			if err := r.store(ctx, k.Records, outcomes); err != nil {
 				return err
 			}
 		}
+		o := outcomes[string(k.Name)]
+		if k.Fault != nil && o.written > 0 {
+			o.refusal = k.Fault.Error()
+		}
+		if o.refusal == "" {
+			r.written += o.written
+			continue
+		}
+		r.refused.Add(o.refusal, k.Name)
+		spoilt = append(spoilt, k.Name)
 	}
-	return nil
+	return r.clear(ctx, spoilt)
 }
 
-// clear deletes the records that the table has under the keys, so that no field outlives its deletion in the source.
-func (r *redisCopy) clear(ctx context.Context, keys []transfer.RedisKey) error {
+// keyOutcome is what has become of the records of a key.
+type keyOutcome struct {
+	written int64
+	refusal string // why the table has refused one; empty = it has taken all
+}
+
+// clear deletes the records that the table has under the hash keys.
+func (r *redisCopy) clear(ctx context.Context, hashKeys [][]byte) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(keysAtOnce)
-	for _, k := range keys {
-		if r.replaces && k.IsCopied() && len(k.Name) > 0 && len(k.Name) <= longestKey {
+	for _, name := range hashKeys {
+		if len(name) > 0 {
 			group.Go(func() error {
-				_, err := r.table.DelRange(ctx, k.Name, client.Range{})
+				_, err := r.table.DelRange(ctx, name, client.Range{})
 				return err
 			})
 		}
@@ -223,16 +244,13 @@ func (r *redisCopy) clear(ctx context.Context, keys []transfer.RedisKey) error {
 	return group.Wait()
 }
 
-// longestKey is the limit of a hash key, in bytes.
-const longestKey = 1<<16 - 2
-
 // tooLarge is why the table refuses a value.
 const tooLarge = "larger than " + setting.MaxValueSize
 
 // copyBatch is how many records are written at once.
 const copyBatch = 2000
 
-func (r *redisCopy) store(ctx context.Context, records []transfer.Record) error {
+func (r *redisCopy) store(ctx context.Context, records []transfer.Record, outcomes map[string]keyOutcome) error {
 	for batch := range slices.Chunk(records, copyBatch) {
 		if err := r.keepPace(ctx, len(batch)); err != nil {
 			return err
@@ -244,13 +262,17 @@ func (r *redisCopy) store(ctx context.Context, records []transfer.Record) error 
 		if err != nil {
 			return err
 		}
-		r.written += int64(len(batch) - len(refused))
-		for _, i := range slices.Sorted(maps.Keys(refused)) {
-			why := "invalid"
-			if errors.Is(refused[i], client.ErrTooLarge) {
-				why = tooLarge
+		for i := range batch {
+			o := outcomes[string(batch[i].HashKey)]
+			switch {
+			case refused[i] == nil:
+				o.written++
+			case errors.Is(refused[i], client.ErrTooLarge):
+				o.refusal = tooLarge
+			default:
+				o.refusal = "invalid"
 			}
-			r.refused.Add(why, batch[i].HashKey)
+			outcomes[string(batch[i].HashKey)] = o
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package parquet
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,12 +17,22 @@ const (
 	maxFooter = 16 << 20
 	// maxPageHeader admits statistics with long values.
 	maxPageHeader = 16 << 20
-	// maxPageMemory bounds what is decoded at once: the dictionary and one page of every column.
+	// maxPageMemory bounds what is decoded at once: the dictionary and one page of every column, and the copies
+	// that the library makes while it reads the largest.
 	maxPageMemory = 128 << 20
+	// maxPageFiles bounds the same for the columns that are spooled.
+	maxPageFiles = 1 << 30
 )
 
-var errPageMemory = fmt.Errorf("the pages of the row group need more than the limit of %d MiB when unpacked; "+
-	"write the file with smaller row groups or pages, or leave columns out with --ignore_columns", maxPageMemory>>20)
+// spoolFrom is the memory from which a column is spooled, if it can be. Tests lower it.
+var spoolFrom int64 = 8 << 20
+
+const adviceOnPages = "write the file with smaller row groups or pages, or leave columns out with --ignore_columns"
+
+var (
+	errPageMemory = fmt.Errorf("the pages of the row group need more than the limit of %d MiB of memory; %s", maxPageMemory>>20, adviceOnPages)
+	errPageFiles  = fmt.Errorf("the pages of the row group unpack to more than the limit of %d MiB; %s", maxPageFiles>>20, adviceOnPages)
+)
 
 // checkFooter returns the schema of a file whose footer is safe to decode.
 func checkFooter(input *io.SectionReader) ([]format.SchemaElement, error) {
@@ -47,51 +58,93 @@ func checkFooter(input *io.SectionReader) ([]format.SchemaElement, error) {
 	return footer.Schema, err
 }
 
-// pageBudget adds up the memory that the columns of a row group need, from the headers of their pages.
+// pageBudget adds up the space that the columns of a row group need, from the headers of their pages.
 type pageBudget struct {
 	input  *io.SectionReader
 	codecs codecs
-	used   int64
+
+	memory, copies, files int64
 }
 
-func (b *pageBudget) add(leaf *node, chunk *format.ColumnChunk) error {
-	meta := &chunk.MetaData
-	codec, err := b.codecs.find(meta.Codec)
+// add admits a column. It returns nil if that is left to the library.
+func (b *pageBudget) add(leaf *node, chunk *format.ColumnChunk) (spooled *spooledColumn, err error) {
+	first := page{leaf: leaf}
+	if first.codec, err = b.codecs.find(chunk.MetaData.Codec); err != nil {
+		return nil, err
+	}
+	pages, err := pagesOf(b.input, chunk)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	size, err := measure(first, pages, func(p *page) (int64, error) { return p.statedMemory(), nil })
+	if err != nil {
+		return nil, err
+	}
+	if size.canSpool && size.dictionary+size.largest >= spoolFrom {
+		const perValue = 12 // the place of each value of the dictionary, or its length
+		spooled = &spooledColumn{page: first, pages: pages}
+		b.files, b.memory = b.files+size.dictionary+size.largest, b.memory+perValue*size.listed
+	} else {
+		if size.hasDeltas && size.largest <= maxPageMemory {
+			size, err = measure(first, pages, (*page).memory)
+		}
+		b.memory, b.copies = b.memory+size.dictionary+size.largest, max(b.copies, size.copies)
+	}
+	switch {
+	case b.files > maxPageFiles:
+		return nil, errPageFiles
+	case b.memory+b.copies > maxPageMemory:
+		return nil, errPageMemory
+	}
+	return spooled, err
+}
+
+func pagesOf(input *io.SectionReader, chunk *format.ColumnChunk) (*io.SectionReader, error) {
 	if chunk.FilePath != "" {
-		return errors.New("its data is in another file; import the parts of the data set, and not its _metadata")
+		return nil, errors.New("its data is in another file; import the parts of the data set, and not its _metadata")
 	}
-	start := meta.DataPageOffset
-	if meta.DictionaryPageOffset != 0 {
-		start = meta.DictionaryPageOffset
+	meta := &chunk.MetaData
+	start := cmp.Or(meta.DictionaryPageOffset, meta.DataPageOffset)
+	if start < 0 || meta.TotalCompressedSize < 0 || meta.TotalCompressedSize > input.Size()-start {
+		return nil, corrupt("its pages lie outside the file")
 	}
-	if start < 0 || meta.TotalCompressedSize < 0 || meta.TotalCompressedSize > b.input.Size()-start {
-		return corrupt("its pages lie outside the file")
-	}
-	pages := io.NewSectionReader(b.input, start, meta.TotalCompressedSize)
-	var largest int64
-	for at := int64(0); at < pages.Size(); {
-		p := page{leaf: leaf, codec: codec}
+	return io.NewSectionReader(input, start, meta.TotalCompressedSize), nil
+}
+
+// columnSize describes the pages of a column of a row group. Sizes are in bytes, unpacked.
+type columnSize struct {
+	dictionary, largest int64
+	// copies is the most that the library needs besides: a page as it is in the file, and the page before it.
+	copies int64
+	// listed is the most values of which a spooled column keeps a list.
+	listed              int64
+	canSpool, hasDeltas bool
+}
+
+func measure(first page, pages *io.SectionReader, memoryOf func(*page) (int64, error)) (size columnSize, err error) {
+	size.canSpool = true
+	for at, before := int64(0), int64(0); at < pages.Size(); {
+		p := first
 		if at, err = p.readHeader(pages, at); err != nil {
-			return err
+			return size, err
 		}
-		memory, err := p.memory()
+		memory, err := memoryOf(&p)
 		if err != nil {
-			return err
+			return size, err
 		}
+		values, encoding := p.content()
 		if p.header.Type == format.DictionaryPage {
-			b.used += memory
+			size.dictionary, size.listed = size.dictionary+memory, size.listed+int64(max(0, values))
+			size.copies = max(size.copies, p.body.Size()+memory)
 		} else {
-			largest = max(largest, memory)
+			size.largest, size.copies, before = max(size.largest, memory), max(size.copies, p.body.Size()+min(before, memory)), memory
 		}
-		if b.used+largest > maxPageMemory {
-			return errPageMemory
+		if isDelta(encoding) {
+			size.hasDeltas, size.listed = true, max(size.listed, int64(values))
 		}
+		size.canSpool = size.canSpool && p.canSpool()
 	}
-	b.used += largest
-	return nil
+	return size, nil
 }
 
 // page is a page of a column.
@@ -122,23 +175,41 @@ func (p *page) readHeader(pages *io.SectionReader, at int64) (next int64, err er
 	}
 }
 
-// memory returns about how many bytes the page takes when it is decoded.
-func (p *page) memory() (int64, error) {
-	h := &p.header
-	values, encoding := h.DictionaryPageHeader.V.NumValues, format.Plain
-	switch h.Type {
+// content returns the number of the page's values, and their encoding.
+func (p *page) content() (int32, format.Encoding) {
+	switch h := &p.header; h.Type {
 	case format.DataPage:
-		values, encoding = h.DataPageHeader.V.NumValues, h.DataPageHeader.V.Encoding
+		return h.DataPageHeader.V.NumValues, h.DataPageHeader.V.Encoding
 	case format.DataPageV2:
-		values, encoding = h.DataPageHeaderV2.V.NumValues, h.DataPageHeaderV2.V.Encoding
+		return h.DataPageHeaderV2.V.NumValues, h.DataPageHeaderV2.V.Encoding
+	default:
+		return h.DictionaryPageHeader.V.NumValues, format.Plain
 	}
-	perValue := int64(2 + 4)                                                          // two levels, and an offset or an index
-	indexed := encoding == format.PlainDictionary || encoding == format.RLEDictionary //nolint:staticcheck // files still use the deprecated one
-	if !indexed && p.leaf.Type.V != format.ByteArray {
+}
+
+func isIndexed(e format.Encoding) bool {
+	return e == format.PlainDictionary || e == format.RLEDictionary //nolint:staticcheck // files still use the deprecated one
+}
+
+func isDelta(e format.Encoding) bool {
+	return e == format.DeltaBinaryPacked || e == format.DeltaLengthByteArray || e == format.DeltaByteArray
+}
+
+// statedMemory returns about how many bytes the page takes when it is decoded, by its header.
+func (p *page) statedMemory() int64 {
+	values, encoding := p.content()
+	perValue := int64(2 + 4) // two levels, and an offset or an index
+	if !isIndexed(encoding) && p.leaf.Type.V != format.ByteArray {
 		perValue = 2 + max(8, int64(p.leaf.TypeLength.V))
 	}
-	memory := int64(max(h.UncompressedPageSize, h.CompressedPageSize)) + int64(max(0, values))*perValue
-	if memory > maxPageMemory || encoding != format.DeltaBinaryPacked && encoding != format.DeltaLengthByteArray && encoding != format.DeltaByteArray {
+	return int64(max(p.header.UncompressedPageSize, p.header.CompressedPageSize)) + int64(max(0, values))*perValue
+}
+
+// memory is statedMemory, and what the values of a delta encoding expand to.
+func (p *page) memory() (int64, error) {
+	memory := p.statedMemory()
+	values, encoding := p.content()
+	if !isDelta(encoding) {
 		return memory, nil
 	}
 	data, err := p.encodedValues()

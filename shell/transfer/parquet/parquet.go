@@ -2,8 +2,8 @@
 //
 // The library parquet-go decodes the pages of each column. It allocates whatever the file claims, so the footer
 // and the pages of each row group are checked first (limits.go, thrift.go), and it gets decompressors that stay
-// within the checked sizes (codecs.go). schema.go assembles nested values from the columns, and values.go
-// writes each type as JSON.
+// within the checked sizes (codecs.go). Pages that are too large for it are read through temporary files
+// (spool.go). schema.go assembles nested values from the columns, and values.go writes each type as JSON.
 package parquet
 
 import (
@@ -62,6 +62,7 @@ func Open(input *io.SectionReader, ignored func(column string) bool) (_ transfer
 	if err != nil {
 		return nil, corrupt(err)
 	}
+	markDurations(root.leaves, r.file.Metadata().KeyValueMetadata)
 	rows := r.file.Metadata().NumRows
 	for _, group := range r.file.RowGroups() {
 		rows -= max(0, group.NumRows())
@@ -88,7 +89,7 @@ func (r *reader) next() (_ []transfer.Field, err error) {
 		}
 	}
 	r.left--
-	r.row, r.result = assembly{out: r.row.out[:0]}, r.result[:0]
+	r.row, r.result = assembly{out: r.row.out[:0], loaded: r.row.loaded}, r.result[:0]
 	for _, field := range r.fields {
 		from := len(r.row.out)
 		if err := r.row.field(field); err != nil {
@@ -102,6 +103,8 @@ func (r *reader) next() (_ []transfer.Field, err error) {
 	}
 	return r.result, nil
 }
+
+func (r *reader) Part() float64 { return float64(r.number) / float64(max(1, r.file.NumRows())) }
 
 // nextGroup positions the columns at the start of the next row group.
 func (r *reader) nextGroup() error {
@@ -118,10 +121,13 @@ func (r *reader) nextGroup() error {
 	budget := pageBudget{input: r.input, codecs: r.codecs}
 	for _, field := range r.fields {
 		for _, leaf := range field.leaves {
-			if err := budget.add(leaf, &metadata.Columns[leaf.column]); err != nil {
+			spooled, err := budget.add(leaf, &metadata.Columns[leaf.column])
+			if err != nil {
 				return fmt.Errorf("column %.60q: %w", field.Name, err)
 			}
-			leaf.cursor.pages = group.ColumnChunks()[leaf.column].Pages()
+			if leaf.cursor.spooled = spooled; spooled == nil {
+				leaf.cursor.pages = group.ColumnChunks()[leaf.column].Pages()
+			}
 		}
 	}
 	return nil
@@ -139,6 +145,8 @@ func (r *reader) Close() (err error) {
 
 // cursor reads the values of one column of a row group.
 type cursor struct {
+	spooled *spooledColumn // nil: the library reads the pages
+
 	pages  parquetgo.Pages
 	page   parquetgo.Page
 	values parquetgo.ValueReader // of page; nil when they have all been read
@@ -148,6 +156,13 @@ type cursor struct {
 
 // peek returns the next value, which is valid until the one after it is asked for, or nil at the end.
 func (c *cursor) peek() (_ *parquetgo.Value, err error) {
+	if c.spooled != nil && len(c.ahead) == 0 {
+		if c.buffer[0], err = c.spooled.advance(); errors.Is(err, io.EOF) {
+			return nil, nil
+		}
+		c.ahead = c.buffer[:1]
+		return &c.ahead[0], err
+	}
 	for len(c.ahead) == 0 {
 		if c.values == nil {
 			parquetgo.Release(c.page)
@@ -191,6 +206,9 @@ func (c *cursor) close() (err error) {
 	if c.pages != nil {
 		parquetgo.Release(c.page)
 		err = c.pages.Close()
+	}
+	if c.spooled != nil {
+		err = c.spooled.close()
 	}
 	*c = cursor{}
 	return err

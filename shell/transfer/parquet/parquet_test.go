@@ -13,6 +13,7 @@ import (
 
 	parquetgo "github.com/parquet-go/parquet-go"
 	"github.com/parquet-go/parquet-go/compress"
+	"github.com/parquet-go/parquet-go/format"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/shell/transfer"
@@ -44,6 +45,14 @@ func read(file []byte, o transfer.Options) (all []string) {
 		}
 	}
 	return all
+}
+
+// bothWays calls f as it is, and with every column spooled that can be.
+func bothWays(f func()) {
+	f()
+	defer func(usual int64) { spoolFrom = usual }(spoolFrom)
+	spoolFrom = 0
+	f()
 }
 
 func TestTypes(t *testing.T) {
@@ -99,7 +108,7 @@ func TestNestingAcrossPagesAndRowGroups(t *testing.T) {
 	for _, codec := range []compress.Codec{&parquetgo.Uncompressed, &parquetgo.Snappy, &parquetgo.Gzip, &parquetgo.Zstd, &parquetgo.Brotli, &parquetgo.Lz4Raw} {
 		for version := 1; version <= 2; version++ {
 			file := write(t, rows, parquetgo.Compression(codec), parquetgo.DataPageVersion(version), parquetgo.PageBufferSize(2000), parquetgo.MaxRowsPerRowGroup(400))
-			require.Equal(t, want, read(file, documents), "%s, version %d", codec, version)
+			bothWays(func() { require.Equal(t, want, read(file, documents), "%s, version %d", codec, version) })
 		}
 	}
 }
@@ -108,7 +117,21 @@ func TestBadRowCostsOnlyItself(t *testing.T) {
 	type row struct {
 		ID string `parquet:"id"`
 	}
-	require.Equal(t, []string{`{"id":"a"}`, "line 2: id: it is not valid UTF-8", `{"id":"c"}`}, read(write(t, []row{{"a"}, {"\xff"}, {"c"}}), documents))
+	bothWays(func() {
+		require.Equal(t, []string{`{"id":"a"}`, "line 2: id: it is not valid UTF-8", `{"id":"c"}`}, read(write(t, []row{{"a"}, {"\xff"}, {"c"}}), documents))
+	})
+}
+
+func TestFoldersOfAPartitionedDataSetAreColumns(t *testing.T) {
+	type row struct {
+		ID string `parquet:"id"`
+	}
+	file, o := write(t, []row{{"a"}}), documents
+	o.FileName = "run=1/events/year=2024/ID=b/city=New%20York/zip=__HIVE_DEFAULT_PARTITION__/part-0.parquet"
+	require.Equal(t, []string{`{"id":"a","year":"2024","city":"New York","zip":null}`}, read(file, o))
+	o.Ignore = []string{"city", "zip"}
+	require.Equal(t, []string{`{"id":"a","year":"2024"}`}, read(file, o))
+	require.Equal(t, []string{"2024"}, read(file, transfer.Options{FileName: o.FileName, HashKey: "id", Value: "year"}))
 }
 
 func withFooter(footer string) []byte {
@@ -144,11 +167,31 @@ func TestPagesAreMeasuredBeforeTheyAreUnpacked(t *testing.T) {
 	for _, codec := range []compress.Codec{&parquetgo.Snappy, &parquetgo.Gzip, &parquetgo.Zstd, &parquetgo.Brotli, &parquetgo.Lz4Raw} {
 		file := write(t, []row{{strings.Repeat("x", size-4)}}, parquetgo.Compression(codec), parquetgo.DataPageVersion(1), parquetgo.SkipPageBounds("id"))
 		require.Equal(t, header, file[:len(header)])
-		for claimed, want := range map[int64]string{size - 1: "row 1: column \"id\": the Parquet file is corrupt", maxPageMemory - 1: "more than the limit of 128 MiB"} {
-			copy(file, binary.AppendVarint([]byte("PAR1\x15\x00\x15"), claimed))
-			require.Contains(t, read(file, documents)[0], want, codec)
+		copy(file, binary.AppendVarint([]byte("PAR1\x15\x00\x15"), size-1))
+		bothWays(func() {
+			require.Contains(t, read(file, documents)[0], `row 1: column "id": the Parquet file is corrupt`, codec)
+		})
+
+		want := errPageFiles
+		if codec == &parquetgo.Lz4Raw {
+			want = errPageMemory
 		}
+		bomb := append(binary.AppendVarint([]byte("PAR1\x15\x00\x15"), maxPageFiles), file[len(header):]...)
+		chunk := &format.ColumnChunk{MetaData: format.ColumnMetaData{Codec: codec.CompressionCodec(), DataPageOffset: 4, TotalCompressedSize: firstChunkSize(t, file) + 1}}
+		all, err := newCodecs()
+		require.NoError(t, err)
+		budget := pageBudget{input: io.NewSectionReader(bytes.NewReader(bomb), 0, int64(len(bomb))), codecs: all}
+		leaf := &node{SchemaElement: &format.SchemaElement{}}
+		leaf.Type.V = format.ByteArray
+		_, err = budget.add(leaf, chunk)
+		require.ErrorIs(t, err, want, codec)
 	}
+}
+
+func firstChunkSize(t *testing.T, file []byte) int64 {
+	f, err := parquetgo.OpenFile(bytes.NewReader(file), int64(len(file)))
+	require.NoError(t, err)
+	return f.Metadata().RowGroups[0].Columns[0].MetaData.TotalCompressedSize
 }
 
 func TestRepeatedPrefixesAreCounted(t *testing.T) {
@@ -167,7 +210,9 @@ func TestRepeatedPrefixesAreCounted(t *testing.T) {
 	require.ErrorContains(t, err, "more values than its header states")
 }
 
-func TestEveryChangedByteGivesRowsOrAnError(t *testing.T) {
+func TestEveryChangedByteGivesRowsOrAnError(t *testing.T) { bothWays(func() { changeEveryByte(t) }) }
+
+func changeEveryByte(t *testing.T) {
 	rows, _ := nestedRows(3)
 	whole := write(t, rows, parquetgo.DataPageVersion(1))
 	for i := range whole {
@@ -196,7 +241,7 @@ func FuzzFile(f *testing.F) {
 	f.Add(write(f, rows, parquetgo.Compression(&parquetgo.Snappy), parquetgo.DataPageVersion(1)))
 	f.Fuzz(func(_ *testing.T, file []byte) {
 		if bytes.HasPrefix(file, []byte("PAR1\x15")) {
-			read(file, documents)
+			bothWays(func() { read(file, documents) })
 		}
 	})
 }

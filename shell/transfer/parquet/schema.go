@@ -86,6 +86,7 @@ func parseSchema(elements []format.SchemaElement) (*node, error) {
 type assembly struct {
 	out    []byte
 	values int
+	loaded []byte // the latest value of a spooled column
 	// fault is why the row is rejected. Its values are still consumed, so that the next row can be read.
 	fault error
 }
@@ -208,6 +209,14 @@ func (a *assembly) leaf(n *node) error {
 	}
 	if v.IsNull() {
 		return corrupt("a required value is missing")
+	}
+	if spooled := n.cursor.spooled; spooled != nil {
+		if !a.hasRoom(int(min(spooled.value.N, maxRowBytes+1))) {
+			return nil
+		}
+		if v, err = spooled.load(&a.loaded); err != nil {
+			return err
+		}
 	}
 	size := 0
 	if n.Type.V == format.ByteArray || n.Type.V == format.FixedLenByteArray {

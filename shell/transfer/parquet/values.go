@@ -51,6 +51,9 @@ func logicalTypeOf(n *node) any {
 func writerOf(n *node) (write valueWriter, isBinary bool) {
 	physical := n.Type.V
 	isInteger, isBytes := physical == format.Int32 || physical == format.Int64, physical == format.ByteArray || physical == format.FixedLenByteArray
+	if n.isConverted(deprecated.Interval) && physical == format.FixedLenByteArray && n.TypeLength.V == 12 {
+		return appendInterval, false
+	}
 	switch t := logicalTypeOf(n).(type) {
 	case *format.StringType, *format.EnumType, *format.JsonType:
 		if isBytes {
@@ -74,7 +77,7 @@ func writerOf(n *node) (write valueWriter, isBinary bool) {
 		}
 	case *format.TimeType:
 		if isInteger {
-			return timeWriter(unitOf(t.Unit), "15:04:05"+fractionOf(t.Unit)), false
+			return timeOfDayWriter(t.Unit), false
 		}
 	case *format.TimestampType:
 		if isInteger && t.IsAdjustedToUTC {
@@ -219,6 +222,8 @@ func timeWriter(unit time.Duration, layout string) valueWriter {
 		switch n, perSecond := integerOf(v), int64(time.Second/unit); {
 		case n == math.MaxInt64 || perSecond == 0 && n == math.MaxInt32: // as DuckDB writes it
 			return append(dst, `"infinity"`...), nil
+		case n == -math.MaxInt64 || perSecond == 0 && n == -math.MaxInt32:
+			return append(dst, `"-infinity"`...), nil
 		case perSecond == 0:
 			return appendTime(dst, time.Unix(n*int64(unit/time.Second), 0), layout), nil
 		default:

@@ -26,6 +26,7 @@ const (
 type findings struct {
 	warnings     []string
 	longIntegers bool
+	lastRow      int
 }
 
 func (f *findings) note(text string) { f.warnings = append(f.warnings, text) }
@@ -158,6 +159,7 @@ func checkSheet(part, sharedStrings *zip.File, found *findings) (err error) {
 		}
 		return fmt.Errorf("row %d: %w", s.row, err)
 	}
+	found.lastRow = s.row
 	s.errorCells.report(found, "an error such as #N/A is stored as text; --null '#N/A' leaves it out")
 	s.uncomputed.report(found, "a formula has no saved result and counts as empty; open and save the workbook in a spreadsheet")
 	s.merged.report(found, "of merged cells only the first has the value")

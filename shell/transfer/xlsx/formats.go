@@ -9,15 +9,18 @@ import (
 
 // A workbook stores a date as a number of days, which only the cell's number format tells from other numbers.
 // But formats also round, abbreviate years and add currency signs. So each format is replaced by one that loses
-// nothing, before the library applies it.
+// nothing, before the library applies it. The library would round a time to seconds, so for times it only marks the
+// number, and times.go writes it.
 
 // The formats that remain. With noFormat a number keeps its digits.
 const (
 	noFormat       = ""
-	dateFormat     = "yyyy-mm-dd"
-	dateTimeFormat = "yyyy-mm-dd hh:mm:ss"
-	timeFormat     = "hh:mm:ss"
-	durationFormat = "[h]:mm:ss"
+	dateFormat     = `"` + dateMark + days
+	dateTimeFormat = `"` + dateTimeMark + days
+	timeFormat     = `"` + timeMark + days
+	durationFormat = `"` + durationMark + days
+
+	days = `"0.0000000000`
 )
 
 func simplifyFormats(book *excelize.File) error {

@@ -26,8 +26,9 @@ type sheet struct {
 	book *excelize.File
 	rows *excelize.Rows
 	// raw delivers the same rows without formatting, which rounds to 15 digits. It is nil if no whole number has more.
-	raw    *excelize.Rows
-	number int64
+	raw      *excelize.Rows
+	number   int64
+	from1904 bool // days count from 1904, as on old Macs
 }
 
 // Open opens the sheet of that name, or the first visible one if the name is empty.
@@ -54,6 +55,11 @@ func (s *sheet) open(file *io.SectionReader, name string) (err error) {
 	if err := simplifyFormats(s.book); err != nil {
 		return corrupt(err)
 	}
+	properties, err := s.book.GetWorkbookProps()
+	if err != nil {
+		return corrupt(err)
+	}
+	s.from1904 = properties.Date1904 != nil && *properties.Date1904
 	if s.rows, err = s.book.Rows(name); err == nil && s.longIntegers {
 		s.raw, err = s.book.Rows(name)
 	}
@@ -81,8 +87,13 @@ func (s *sheet) Next() (number int64, cells []string, err error) {
 	if err != nil {
 		return 0, nil, fmt.Errorf("row %d: %w", s.number, corrupt(err))
 	}
+	for i, text := range cells {
+		cells[i] = writeTime(text, s.from1904)
+	}
 	return s.number, cells, nil
 }
+
+func (s *sheet) Part() float64 { return float64(s.number) / float64(max(1, s.lastRow)) }
 
 func (s *sheet) Close() (err error) {
 	for _, rows := range []*excelize.Rows{s.rows, s.raw} {

@@ -111,6 +111,20 @@ func TestCellsLoseNothing(t *testing.T) {
 		`s="7"><v>49373.5</v>`:               "2035-03-05 12:00:00",
 		`s="3"><v>0.0625</v>`:                "01:30:00",
 		`s="9"><v>1.5</v>`:                   "36:00:00",
+		`s="2"><v>49373.604175347224</v>`:    "2035-03-05 14:30:00.750",
+		`s="2"><v>49373.99999998843</v>`:     "2035-03-05 23:59:59.999",
+		`s="2"><v>2958465.999988426</v>`:     "9999-12-31 23:59:59",
+		`s="1"><v>49373.25</v>`:              "2035-03-05 06:00:00",
+		`s="1"><v>1</v>`:                     "1900-01-01",
+		`s="1"><v>61</v>`:                    "1900-03-01",
+		`s="1"><v>-364</v>`:                  "1898-12-31",
+		`s="1"><v>20350305</v>`:              "20350305",
+		`s="3"><v>9.659259259259259E-4</v>`:  "00:01:23.456",
+		`s="3"><v>1.5</v>`:                   "36:00:00",
+		`s="3"><v>49373.5</v>`:               "2035-03-05 12:00:00",
+		`s="9"><v>-0.25</v>`:                 "-6:00:00",
+		`s="9"><v>0</v>`:                     "0:00:00",
+		`s="9"><v>1.1574074074074074E-8</v>`: "0:00:00.001",
 		`s="4"><v>1234.5678</v>`:             "1234.5678",
 		`s="5"><v>0.255</v>`:                 "0.255",
 		`s="8"><v>2.25</v>`:                  "2.25",
@@ -124,6 +138,12 @@ func TestCellsLoseNothing(t *testing.T) {
 		got, _ := read(t, workbook(t, header+row(5, cell), nil), "")
 		require.Equal(t, "5:"+want, got, cell)
 	}
+}
+
+func TestOnlyDatesCountFrom1904(t *testing.T) {
+	book := `<workbook` + namespace + ` xmlns:r="` + relation + `"><workbookPr date1904="1"/><sheets><sheet name="People" sheetId="2" r:id="b"/></sheets></workbook>`
+	got, _ := read(t, workbook(t, header+row(2, `s="1"><v>1</v>`)+row(3, `s="9"><v>1.5</v>`), map[string]string{"xl/workbook.xml": book}), "")
+	require.Equal(t, "2:1904-01-02 | 3:36:00:00", got)
 }
 
 func TestWhatIsLeftOutIsNamed(t *testing.T) {

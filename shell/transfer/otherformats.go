@@ -1,0 +1,47 @@
+package transfer
+
+import (
+	"bufio"
+	"errors"
+
+	"github.com/arionkv/arion/internal/textfile"
+)
+
+// Databases have further ways to dump their data, which would pass for text with strange columns. Each is refused
+// with the way that works.
+
+var (
+	errPostgresDump = errors.New("the file is a dump of pg_dump; load it into PostgreSQL, and write each table with COPY … TO STDOUT for --format postgres")
+	errMySQLDump    = errors.New("the file is a dump of mysqldump; write each table with SELECT … INTO OUTFILE or mysqldump --tab, for --format mysql")
+	errMongoDump    = errors.New("the file is a dump of mongodump; convert its .bson files with bsondump, or use mongoexport")
+)
+
+// otherFormats are the first bytes of such files.
+var otherFormats = map[string]error{
+	"$ion_1_0":                        errIon,
+	"--\n-- PostgreSQL database ":     errPostgresDump,
+	"--\r\n-- PostgreSQL database ":   errPostgresDump,
+	"PGDMP\x01":                       errPostgresDump,
+	"PGCOPY\n\xff":                    errors.New("the file is PostgreSQL's binary COPY; write it again as text, for --format postgres"),
+	"-- MySQL dump ":                  errMySQLDump,
+	"-- MariaDB dump ":                errMySQLDump,
+	`/*M!999999\- enable the sandbox`: errMySQLDump,
+	`/*!999999\- enable the sandbox`:  errMySQLDump,
+	"\x6d\xe2\x99\x81":                errMongoDump,
+	"*2\r\n$6\r\nSELECT\r\n":          errors.New("the file is an append-only file of Redis; SAVE or redis-cli --rdb writes a snapshot that can be imported"),
+	"SQLite format 3\x00":             errors.New("the file is a database of SQLite; write each table with sqlite3 -csv -header"),
+	"ARROW1\x00\x00":                  errors.New("the file is in Arrow's format, also called Feather; convert it to Parquet"),
+	"Obj\x01":                         errors.New("the file is in Avro's format; convert it to Parquet or JSON Lines"),
+}
+
+func refuseOtherFormats(in *bufio.Reader, name string) error {
+	for start, err := range otherFormats {
+		if textfile.HasPrefix(in, start) {
+			return err
+		}
+	}
+	if textfile.Ending(name) == ".bson" && !textfile.HasPrefix(in, jsonStart) { // BSON begins with a length
+		return errMongoDump
+	}
+	return nil
+}
