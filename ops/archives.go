@@ -9,10 +9,14 @@ func (d *doctor) archives() {
 		}
 	}
 	for _, u := range d.now.Unprotected {
-		try := "backup create " + u.Archive + " " + u.Table
-		if u.Foreign {
+		what, try := "its archive has no backup to start from: its changes cannot be restored", "backup create "+u.Archive+" "+u.Table
+		switch {
+		case u.Foreign:
 			try = "set its changes.archive to a place of this cluster, and make a backup there"
+		case u.Unmounted:
+			what = "the directory with its backups and its archive seems not to be mounted"
+			try = "mount backup.dir on every server; the archive then catches up, if changes.keep has covered the time"
 		}
-		d.find(Warning, "table "+u.Table, "its archive has no backup to start from: its changes cannot be restored", u.Archive+": "+u.Why, try)
+		d.find(Warning, "table "+u.Table, what, u.Archive+": "+u.Why, try)
 	}
 }

@@ -19,6 +19,13 @@ func TestArchiveWithoutABackupIsAFinding(t *testing.T) {
 	require.Contains(t, found, "table orders")
 }
 
+func TestUnmountedArchiveNeedsNoBackup(t *testing.T) {
+	d := &doctor{now: &Cluster{Unprotected: []plan.Unprotected{{Table: "users", Archive: "file:b", Unmounted: true}}}}
+	d.archives()
+	require.Contains(t, fmt.Sprint(d.found), "mount backup.dir on every server")
+	require.NotContains(t, fmt.Sprint(d.found), "backup create", "it would be refused")
+}
+
 func TestArchiveWithoutChangesIsAFinding(t *testing.T) {
 	d := &doctor{now: &Cluster{Tables: []Table{{Name: "users", IdleArchive: "file:b"}, {Name: "orders"}}}}
 	d.archives()

@@ -52,6 +52,8 @@ type Unprotected struct {
 	Why            string
 	// Foreign is set if the place belongs to another cluster, so that no backup can be made there.
 	Foreign bool `json:",omitempty"`
+	// Unmounted is set if the place is a directory that has held backups and is now without its mark.
+	Unmounted bool `json:",omitempty"`
 }
 
 // Name returns the present name of the table, or "" if it is dropped.

@@ -91,6 +91,8 @@ func (u *usedDirs) write(home string) error {
 	return durable.ReplaceFile(filepath.Join(home, usedFile), text)
 }
 
+var errMarkGone = fmt.Errorf("has held backups, and its file %q is gone", store.Mark)
+
 // checkUnmarked decides on a store that has no mark. It fails if that is a directory which has held backups.
 func (k *Scheduler) checkUnmarked(ctx context.Context, state *catalog.State, at store.Store) error {
 	dir := store.Directory(at)
@@ -100,6 +102,6 @@ func (k *Scheduler) checkUnmarked(ctx context.Context, state *catalog.State, at 
 	if allowed, err := at.Has(ctx, startOver); allowed || err != nil {
 		return err
 	}
-	return fmt.Errorf("%s has held backups, and its file %q is gone: mount backup.dir on the meta servers; "+
-		"if the backups were deleted on purpose, create the file %s", dir, store.Mark, filepath.Join(dir, startOver))
+	return fmt.Errorf("%s %w: mount backup.dir on the meta servers; "+
+		"if the backups were deleted on purpose, create the file %s", dir, errMarkGone, filepath.Join(dir, startOver))
 }

@@ -62,7 +62,9 @@ func TestEmptyMountPointTakesNoBackup(t *testing.T) {
 				}
 				_, _, err := n.backUp(t.Context())
 				require.ErrorContains(t, err, "has held backups")
-				require.Contains(t, n.scheduler.Unprotected(t.Context())[0].Why, "has held backups")
+				unprotected := n.scheduler.Unprotected(t.Context())[0]
+				require.Contains(t, unprotected.Why, "has held backups")
+				require.True(t, unprotected.Unmounted)
 				runFor(t, n.scheduler, time.Minute)
 				require.NoDirExists(t, store.Directory(n.at), "nothing is written to the local disk")
 

@@ -94,7 +94,10 @@ func (k *Scheduler) Unprotected(ctx context.Context) []plan.Unprotected {
 				if underWay(state, url, t.Name) {
 					why = fmt.Errorf("%w; a backup of it is under way", why)
 				}
-				all = append(all, plan.Unprotected{Table: t.Name, Archive: url, Why: why.Error(), Foreign: errors.Is(why, errForeign)})
+				all = append(all, plan.Unprotected{
+					Table: t.Name, Archive: url, Why: why.Error(),
+					Foreign: errors.Is(why, errForeign), Unmounted: errors.Is(why, errMarkGone),
+				})
 			}
 		}
 		return all
