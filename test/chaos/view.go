@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/key"
 )
 
 // System is a cluster under test.
@@ -58,6 +59,7 @@ type Leader struct {
 	Table, Shard int32
 	Server       string
 	Term         int64
+	Slots        key.Slots
 	// Others are the other voting members, as replica ids.
 	Others []int64
 }
@@ -73,6 +75,7 @@ func (v View) Leaders(ctx context.Context) []Leader {
 				continue
 			}
 			l := Leader{Table: r.TableID, Shard: r.Shard, Server: name, Term: r.Term}
+			l.Slots = key.Slots{From: uint32(r.FirstSlot), To: uint32(r.EndSlot)}
 			for _, m := range r.Members {
 				if m.Voting && m.ReplicaID != r.ReplicaID {
 					l.Others = append(l.Others, m.ReplicaID)

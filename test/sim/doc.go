@@ -9,6 +9,7 @@
 //	tables.go, bulkload.go, backups.go what the operator does, through the shell (shell.go)
 //	duplicates.go, nodes.go
 //	clients.go, bank.go                what clients do meanwhile, through records.go, redis.go, bins.go and ordered.go
+//	pinned.go                          clients that choose their server, on both sides of a fault
 //	copies.go                          the change feed and the embedded copy that follow each table
 //
 // The model (model.go) knows which table has which name, and every call made on it (history.go).

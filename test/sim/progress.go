@@ -144,11 +144,13 @@ func (r *run) outage(t *table, a args) error {
 		victim, other = other, victim
 	}
 	t.pace.hurry(faultRush)
+	straddler := r.straddleLeader(t, victim)
 	began, end := time.Now(), r.inflict(t.site, outages[a[1]].begin, outages[a[1]].detail, victim)
 	err = r.writesResume(t, "writes resume", fmt.Sprintf("the fault %s of %s", a[1], victim))
 	if err == nil {
 		r.sleep(a.duration(3) - time.Since(began))
 	}
+	straddler.stop()
 	if err := cmp.Or(err, end()); err != nil {
 		return err
 	}

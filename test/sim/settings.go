@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/test/chaos"
 )
 
 // timings are the settings of raft that the servers of an unequal schedule draw from. Most have the
@@ -21,7 +23,7 @@ var timings = []struct {
 }
 
 // tune draws the settings for the next start of a server, as if a change were forever being rolled out.
-func (s *site) tune(c *config.Config) {
+func (s *site) tune(name string, c *config.Config) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.tuning == nil {
@@ -31,6 +33,26 @@ func (s *site) tune(c *config.Config) {
 	c.Raft.Tick, c.Raft.ElectionTicks, c.Raft.HeartbeatTicks = timing.tick, timing.election, timing.heartbeat
 	c.Raft.SnapshotEntries = pick(s.tuning, []int{snapshotEntries / 2, snapshotEntries})
 	c.Replica.ReadConsistency = pick(s.tuning, []string{config.ReadLease, config.ReadLease, config.ReadLease, config.ReadIndex})
+	s.note("  %s of %s has an election timeout of %v, and reads by %s", name, s.name, electionTimeout(c), c.Replica.ReadConsistency)
+}
+
+func electionTimeout(c *config.Config) time.Duration {
+	return c.Raft.Tick * time.Duration(c.Raft.ElectionTicks)
+}
+
+// mostPatient returns the replica of a shard whose server has the longest election timeout, or 0 if none answers.
+func (s *site) mostPatient(status map[string]*arion.StatusResponse, l chaos.Leader) (replica int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var longest time.Duration
+	for name, server := range status {
+		for _, r := range server.Replicas {
+			if timeout := electionTimeout(s.Config(name)); r.TableID == l.Table && r.Shard == l.Shard && timeout > longest {
+				replica, longest = r.ReplicaID, timeout
+			}
+		}
+	}
+	return replica
 }
 
 // extraElectionTime is how much longer than with the defaults an election may take in this run.

@@ -38,6 +38,7 @@ type site struct {
 	served     map[string]bool // the names that clients have used
 	wrongClock atomic.Bool
 	delays     delays
+	note       func(format string, args ...any) // adds a line to the journal
 
 	mu        sync.Mutex
 	servers   []string                // those that belong to it now, the oldest first
@@ -49,7 +50,7 @@ type site struct {
 
 func (r *run) startSite(name string, metas, replicas int) *site {
 	s := &site{
-		name: name, began: time.Now(), clientHost: r.world.Host("client"),
+		name: name, began: time.Now(), clientHost: r.world.Host("client"), note: r.note,
 		served: map[string]bool{}, reserved: map[string]bool{}, engines: map[string]*faulty.Plan{},
 	}
 	if r.unequal {
@@ -57,9 +58,9 @@ func (r *run) startSite(name string, metas, replicas int) *site {
 	}
 	s.Cluster = r.world.Start(cluster.Options{
 		Name: name, Metas: metas, Replicas: replicas, Log: serverLog(),
-		Change: func(_ string, c *config.Config) {
+		Change: func(server string, c *config.Config) {
 			c.Meta.ReplaceAfter, c.Raft.SnapshotEntries = repairDelay, snapshotEntries
-			s.tune(c)
+			s.tune(server, c)
 		},
 		Deps: func(server string, deps *replica.Deps) { r.equip(deps, s.engine(server)) },
 	})
@@ -175,7 +176,7 @@ func (s *site) start(names ...string) error {
 		if err := s.TryStop(name); err != nil { // completes a crash, so that nothing reads the settings
 			return err
 		}
-		s.tune(s.Config(name))
+		s.tune(name, s.Config(name))
 		if err := s.TryRestart(name); err != nil && !s.rightlyRefuses(name, err) {
 			return violated("starts", "%s of %s: %v", name, s.name, err)
 		}

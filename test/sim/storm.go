@@ -1,18 +1,10 @@
 package sim
 
 import (
-	"context"
 	"slices"
 	"time"
 
-	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
-	"github.com/arionkv/arion/idl/pegasus/base"
-	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/idl/pegasus/rrdb"
-	"github.com/arionkv/arion/internal/rpc"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/chaos"
 	"github.com/arionkv/arion/test/linear"
 	"github.com/arionkv/arion/test/memnet"
@@ -42,7 +34,7 @@ func (r *run) storm(t *table, _ args) error {
 	for round := 0; err == nil && round < stormRounds; round++ {
 		leaders := slices.DeleteFunc(view.Leaders(r.ctx), func(l chaos.Leader) bool { return l.Table != info.ID || len(l.Others) == 0 })
 		if len(leaders) > 0 {
-			r.depose(t, info, view, r.rotate(view, pick(r.random, leaders)))
+			r.depose(t, info, view, r.rotate(t.site, view, pick(r.random, leaders)))
 		}
 		r.sleep(stormRound / 3)
 	}
@@ -50,9 +42,16 @@ func (r *run) storm(t *table, _ args) error {
 }
 
 // rotate passes the lead of a shard on if the servers' settings differ, and returns who leads then. Left to
-// elections, those with long timeouts would hardly ever lead.
-func (r *run) rotate(view chaos.View, l chaos.Leader) chaos.Leader {
-	if !r.unequal || view.Transfer(r.ctx, l, pick(r.random, l.Others)) != nil {
+// elections, those with long timeouts would hardly ever lead, so they are preferred.
+func (r *run) rotate(s *site, view chaos.View, l chaos.Leader) chaos.Leader {
+	if !r.unequal {
+		return l
+	}
+	to := pick(r.random, l.Others)
+	if r.random.IntN(3) > 0 {
+		to = s.mostPatient(view.Status(r.ctx), l)
+	}
+	if !slices.Contains(l.Others, to) || view.Transfer(r.ctx, l, to) != nil {
 		return l
 	}
 	r.sleep(lagStep)
@@ -91,15 +90,11 @@ func (r *run) depose(t *table, info admin.Table, view chaos.View, l chaos.Leader
 			r.sleep(lagStep)
 		}
 		defer s.setLinks(leader, peers, false, cut)()
-		if t.model == records {
-			extra.Go(func() { t.writeAfterElection(extra.ctx) })
-		}
+		defer r.straddle(t, info, l).Wait()
 	case "is cut off": // its lease must end before its followers' promises do
 		r.sleep(lagStep) // for reads to renew the lease
 		defer s.setLinks(leader, peers, true, cut)()
-		if t.model == records {
-			extra.Go(func() { t.writeAfterElection(extra.ctx) })
-		}
+		defer r.straddle(t, info, l).Wait()
 	case "hands over": // and hears late of its successor
 		defer s.setLinks(peers, leader, false, late)()
 		r.note("  transfer: %v", view.Transfer(r.ctx, l, pick(r.random, l.Others)))
@@ -127,44 +122,5 @@ func (r *run) volley(t *table, calls *crew) {
 			defer c.door.close()
 			_ = c.call(linear.Input{Kind: linear.Incr, Hash: busyKeys[i], Cell: linear.Counter, By: c.amount()}) // the history has the outcome
 		})
-	}
-}
-
-// writeAfterElection writes the busy keys through a new client, which asks for the present leaders
-// while the others still wait for the former one.
-func (t *table) writeAfterElection(ctx context.Context) {
-	if !sleep(ctx, longestLag) {
-		return
-	}
-	fresh, err := client.Open(ctx, t.site.Metas(), t.site.clientOptions()...)
-	if err != nil {
-		return // another fault has taken the meta servers
-	}
-	defer fresh.Close()
-	c := &caller{number: operator, history: t.history, door: recordsDoor{fresh.Table(t.name)}, timeout: hastyTimeout}
-	for _, key := range busyKeys {
-		_ = c.call(linear.Input{Kind: linear.Put, Hash: key, Value: t.newValue()}) // the history has the outcome
-	}
-}
-
-// probe reads from one server whatever happens, as a client would that never hears of another
-// leader. The server may refuse. What it answers belongs to the history.
-func (t *table) probe(ctx context.Context, info admin.Table, addr string) {
-	pool := rpc.NewPool(rpc.PoolOptions{Dial: t.site.clientHost.Dial})
-	defer pool.Close()
-	for i := 0; sleep(ctx, 5*time.Millisecond); i++ {
-		in := linear.Input{Kind: linear.Get, Hash: busyKeys[i%len(busyKeys)], Cell: i % (linear.Cells - 1)}
-		hash := key.Hash([]byte(in.Hash), nil)
-		header := frame.Header{Name: frame.RPCGet, AppID: info.ID, PartitionIndex: key.PartitionIndex(hash, int32(info.Partitions)), PartitionHash: hash}
-		var answer rrdb.ReadResponse
-		call := t.begin(connections, in)
-		bounded, cancel := context.WithTimeout(ctx, hastyTimeout)
-		err := pool.CallPartition(bounded, addr, header, &base.Blob{Data: key.Append(nil, []byte(in.Hash), []byte(cellName(in.Cell)))}, &answer)
-		cancel()
-		if status := code.Status(answer.Error); err == nil && status == code.StatusOK {
-			call.end(linear.Output{Value: string(answer.Value.Data)})
-		} else if err == nil && status == code.StatusNotFound {
-			call.end(linear.Output{})
-		}
 	}
 }
