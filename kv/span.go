@@ -54,5 +54,10 @@ func (s Span) And(o Span) Span {
 	return s
 }
 
+// Has reports whether a stored key is in the span.
+func (s Span) Has(stored []byte) bool {
+	return bytes.Compare(s.Lower, stored) <= 0 && bytes.Compare(stored, s.Upper) < 0
+}
+
 // Empty reports that no key can be in the span.
 func (s Span) Empty() bool { return bytes.Compare(s.Lower, s.Upper) >= 0 }

@@ -44,7 +44,7 @@ func (*edited) Fetch(object.List) error { return nil }
 func (e *edited) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
 	span := kv.ObjectSpan(e.hashKey, from)
 	nameAt := len(span.Lower) - len(from)
-	return e.o.walk(span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
+	return e.o.walkAt(e.o.stampMS, span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
 		if !values {
 			rec.value = nil
 		}
@@ -98,7 +98,7 @@ func (o *op) storeInheriting(stored, value []byte, expire uint32) bool {
 	}
 	prefix := stored[:len(stored)-len(sortKey)]
 	var keyMS uint64
-	err = o.walk(append(bytes.Clone(prefix), 0), key.Successor(prefix), false, func(_ []byte, rec found) (bool, error) {
+	err = o.walkAt(o.stampMS, append(bytes.Clone(prefix), 0), key.Successor(prefix), false, func(_ []byte, rec found) (bool, error) {
 		if rec.Exact.Over(o.stampMS) {
 			return true, nil
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/google/btree"
 
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // placed is an entry in the overlay's sorted index of writes.
@@ -82,15 +83,21 @@ func (s *stored) fill() (ok bool, err error) {
 // visit may write. The walk sees writes to keys that it has yet to reach, and never returns to a
 // key that it has passed. Key and value are valid only during the call.
 func (o *op) walk(lower, upper []byte, backwards bool, visit func(key []byte, rec found) (more bool, err error)) error {
+	return o.walkAt(record.StartMS(o.nowSec), lower, upper, backwards, visit)
+}
+
+// walkAt is walk for a visitor that ignores the records which have expired at a millisecond of the
+// present second. Whether it is shown those differs between replicas.
+func (o *op) walkAt(ms uint64, lower, upper []byte, backwards bool, visit func(key []byte, rec found) (more bool, err error)) error {
 	if bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
-	it, err := o.storage.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Reverse: backwards, Label: "apply"})
+	it, err := o.storage.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Reverse: backwards, GoneAtMS: ms, Label: "apply"})
 	if err != nil {
 		return fmt.Errorf("iterate: %w", err)
 	}
 	defer it.Close()
-	below := stored{iter: it, rows: 2}
+	below := stored{iter: it, rows: 1}
 	for {
 		ok, err := below.fill()
 		if err != nil {

@@ -24,9 +24,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/record"
@@ -180,8 +182,36 @@ type IterOptions struct {
 	// MemoryOnly makes Next fail with ErrNotInMemory, then and ever after, instead of waiting for
 	// the disk. See MemoryReader.
 	MemoryOnly bool
+	// Skip lists spans that the walk leaves out at the cost of one seek each. They may overlap, and are
+	// not kept. An iterator without an Upper ignores them.
+	Skip []kv.Span
+	// GoneAtMS, unless it is 0, allows the walk to leave out records that have expired at this Unix
+	// millisecond. It may still show them.
+	GoneAtMS uint64
 	// Label names the iterator in errors of Close.
 	Label string
+}
+
+// Pieces returns copies of the parts of the range that Skip leaves, in the order of the walk. There must
+// be an Upper.
+func (o *IterOptions) Pieces() (pieces []kv.Span) {
+	rest := kv.Span{Lower: o.Lower, Upper: o.Upper}
+	add := func(s kv.Span) {
+		if !s.Empty() {
+			pieces = append(pieces, kv.Span{Lower: bytes.Clone(s.Lower), Upper: bytes.Clone(s.Upper)})
+		}
+	}
+	byLower := func(a, b kv.Span) int { return bytes.Compare(a.Lower, b.Lower) }
+	for _, s := range slices.SortedFunc(slices.Values(o.Skip), byLower) {
+		if s = s.And(rest); !s.Empty() {
+			add(kv.Span{Lower: rest.Lower, Upper: s.Lower})
+			rest.Lower = s.Upper
+		}
+	}
+	if add(rest); o.Reverse {
+		slices.Reverse(pieces)
+	}
+	return pieces
 }
 
 // Iter walks a frozen view. It is not for concurrent use, except that Close of

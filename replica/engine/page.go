@@ -10,10 +10,21 @@ import "slices"
 // to fill a whole page in one call. The offsets limit a page to 4 GB. A Page is not for concurrent
 // use.
 type Page struct {
+	// Passed is set by Iter.Next if it has stepped over a long run of deleted and overwritten entries.
+	Passed Passed
+
 	buf     []byte
 	rows    []Row
 	scratch []byte
 	lens    []uint32
+}
+
+// Passed is a run of entries that an iterator has read and could not show. A page has at most one.
+type Passed struct {
+	// Entries is their number, or 0. Engines need not report short runs.
+	Entries int
+	// Before is the row in front of which they lie in the order of the walk, or Page.Len.
+	Before int
 }
 
 // Row locates one row in the buffer of a Page: key bytes at Off, value bytes
@@ -56,6 +67,7 @@ func (p *Page) Bytes() int { return len(p.buf) }
 func (p *Page) Reset() {
 	p.buf = p.buf[:0]
 	p.rows = p.rows[:0]
+	p.Passed = Passed{}
 }
 
 // Append adds a row, copying key and value. It is for engines.

@@ -155,7 +155,7 @@ func (v *View) walkRows(span kv.Span, values bool, visit func(k, stored []byte) 
 	if span.Empty() {
 		return nil
 	}
-	o := engine.IterOptions{Lower: span.Lower, Upper: span.Upper, Label: "read"}
+	o := engine.IterOptions{Lower: span.Lower, Upper: span.Upper, GoneAtMS: v.NowMS, Label: "read"}
 	if !values {
 		o.ValuePrefix = record.MaxHeaderLen
 	}

@@ -91,7 +91,7 @@ func (w *walk) hasEffects() bool {
 func (w *walk) options() engine.IterOptions {
 	// The longest header, and the beginning of the value up to the end of the longest set name.
 	const headerAndSet = 512
-	o := engine.IterOptions{Lower: w.Lower, Upper: w.Upper, Reverse: w.Reverse, Label: "read"}
+	o := engine.IterOptions{Lower: w.Lower, Upper: w.Upper, Reverse: w.Reverse, GoneAtMS: record.StartMS(w.now.sec), Label: "read"}
 	switch {
 	case w.As != nil && !w.NoValues, w.Where != nil: // all of it
 	case w.now.drops != nil:

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/gaps"
 )
 
 // The state machine applies committed entries in runs. For each run it
@@ -145,6 +146,7 @@ func (m *machine) use(e engine.Engine, dir string, st apply.State) {
 	if st.History == 0 { // nothing was applied
 		st.History = uint64(m.dataDir.id.Group)
 	}
+	e = gaps.Over(e)
 	m.applier = apply.New(m.id, st)
 	m.applier.Remember(m.known)
 	m.setClock(e, st)

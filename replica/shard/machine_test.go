@@ -262,11 +262,13 @@ type recording struct {
 	engine.Engine
 	tuning setting.Tuning
 	keeps  key.Slots
+	opened *recording // the last one
 }
 
-func (*recording) Open(dir string, o engine.Options) (engine.Engine, error) {
-	e, err := mem.Opener{}.Open(dir, o)
-	return &recording{Engine: e}, err
+func (e *recording) Open(dir string, o engine.Options) (engine.Engine, error) {
+	base, err := mem.Opener{}.Open(dir, o)
+	e.opened = &recording{Engine: base}
+	return e.opened, err
 }
 
 func (e *recording) Tune(t setting.Tuning) error { e.tuning = t; return nil }
@@ -278,7 +280,7 @@ func TestEngineOfASnapshotInheritsTheSettings(t *testing.T) {
 	s.Purge(half)
 	s.machine.opener = &recording{}
 	require.NoError(t, s.takeSnapshotOf(s))
-	next := s.live().Engine.(*recording)
+	next := s.machine.opener.(*recording).opened
 	require.True(t, next.tuning.NoCacheFill)
 	require.Equal(t, key.Slots{To: half}, next.keeps)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/record"
@@ -192,11 +193,24 @@ func (r *run) openPair() pair {
 	if r.rnd.IntN(3) == 0 {
 		o.ValuePrefix = record.HeaderLen
 	}
+	for range r.rnd.IntN(2) * r.rnd.IntN(5) {
+		o.Skip = append(o.Skip, r.span(o.Lower))
+	}
 	sut, err := r.sut.NewIter(o)
 	require.NoError(r.t, err)
 	model, err := r.model.NewIter(o)
 	require.NoError(r.t, err)
 	return pair{o, sut, model}
+}
+
+// span returns keys to skip, half of the time close behind a key.
+func (r *run) span(near []byte) (s kv.Span) {
+	if r.rnd.IntN(2) == 0 {
+		s.Lower, s.Upper = r.bounds()
+		return s
+	}
+	a, b := r.key(), r.key()
+	return kv.Span{Lower: slices.Concat(near, a[len(a)-1:]), Upper: slices.Concat(near, b[len(b)-1:])}
 }
 
 func (p pair) close() {

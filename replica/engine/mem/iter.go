@@ -2,10 +2,12 @@ package mem
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 
 	"github.com/google/btree"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -15,6 +17,9 @@ type iter struct {
 	e  *Engine
 	o  engine.IterOptions
 	id uint64
+	// With skips, only the rows in pieces are shown.
+	skips  bool
+	pieces []kv.Span
 
 	mu   sync.Mutex
 	view *btree.BTreeG[item] // nil once closed
@@ -29,6 +34,9 @@ func (e *Engine) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	}
 	o.Lower, o.Upper = bytes.Clone(o.Lower), bytes.Clone(o.Upper)
 	it := &iter{e: e, o: o, view: view}
+	if it.skips = len(o.Skip) > 0 && o.Upper != nil; it.skips {
+		it.pieces = o.Pieces()
+	}
 	it.id = e.iters.Add(o, it.free)
 	if err := e.check(); err != nil { // closed between view and Add
 		it.Close()
@@ -46,6 +54,9 @@ func (it *iter) Next(maxRows, maxBytes int, p *engine.Page) error {
 		return engine.ErrClosed
 	}
 	it.walk(func(row item) bool {
+		if it.skips && !slices.ContainsFunc(it.pieces, func(s kv.Span) bool { return s.Has(row.key) }) {
+			return true
+		}
 		p.Append(row.key, it.cut(row.value))
 		it.last = append(make([]byte, 0, len(row.key)), row.key...)
 		return p.Len() < maxRows && p.Bytes() < maxBytes

@@ -1,9 +1,11 @@
 // Page iteration: many rows per crossing.
 #include <rocksdb/options.h>
+#include <rocksdb/perf_context.h>
 #include <rocksdb/sst_file_reader.h>
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "db.h"
 #include "readwatch.h"
@@ -18,10 +20,26 @@ static constexpr size_t kBulkReadahead = 1 << 20;
 // An iterator spends about so many times a lookup on each run of tables.
 static constexpr size_t kLookupsPerSeek = 4;
 
+// Stepping over so many entries takes about as long as a seek.
+static constexpr size_t kLongRun = 32;
+
+// While one lives, RocksDB counts the entries that the iterators of its thread step over.
+class PassCounter {
+ public:
+  PassCounter() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount); }
+  ~PassCounter() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
+  size_t Total() const { return counts_->internal_delete_skipped_count + counts_->internal_key_skipped_count; }
+
+ private:
+  const rocksdb::PerfContext* const counts_ = rocksdb::get_perf_context();
+};
+
 struct arion_iter {
   std::string lower, upper;
   Slice lower_slice, upper_slice;  // RocksDB keeps pointers to these
   bool has_upper, reverse, started = false;
+  bool taken = true;  // the row at hand has been returned, or there is none yet
+  size_t passed = 0;  // entries in front of the row at hand, if they make a long run
   bool memory_only = false, missed = false;
   uint32_t value_prefix;
   std::unique_ptr<rocksdb::SstFileReader> table;  // if not of a database; outlives it
@@ -37,19 +55,21 @@ struct arion_iter {
     return upper_slice.starts_with(prefix) || IsSuccessor(prefix, upper_slice);
   }
 
-  void Start() {
-    if (started) return;
-    started = true;
-    if (reverse) {
+  // Goes to the next row only when it is wanted: a long run of deletes may lie in front of it.
+  void Advance(const PassCounter& counter) {
+    if (!std::exchange(taken, false)) return;
+    const size_t before = counter.Total();
+    if (std::exchange(started, true)) {
+      reverse ? it->Prev() : it->Next();
+    } else if (reverse) {
       it->SeekToLast();
     } else if (lower.empty()) {
       it->SeekToFirst();
     } else {
       it->Seek(lower_slice);
     }
+    if (const size_t run = counter.Total() - before; run >= kLongRun) passed = run;
   }
-
-  void Step() { reverse ? it->Prev() : it->Next(); }
 
   Slice Value() const {
     const Slice v = it->value();
@@ -80,7 +100,7 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
 
   d->CountReads(kLookupsPerSeek);
   rocksdb::ReadOptions o = d->Reads();
-  if (!i->lower.empty()) o.iterate_lower_bound = &i->lower_slice;
+  if (!i->lower.empty() || i->has_upper) o.iterate_lower_bound = &i->lower_slice;
   if (i->has_upper) o.iterate_upper_bound = &i->upper_slice;
   // Backwards RocksDB would ask the filter for the hash key of upper.
   o.prefix_same_as_start = !i->reverse && i->WithinHashKey();
@@ -121,14 +141,29 @@ arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out)
 
 void arion_iter_free(arion_iter* it) { delete it; }
 
+// RocksDB reads the bounds anew at each seek.
+void arion_iter_narrow(arion_iter* i, const char* lower, size_t lower_len, const char* upper, size_t upper_len) {
+  i->lower_slice = i->lower = View(lower, lower_len).ToString();
+  i->upper_slice = i->upper = View(upper, upper_len).ToString();
+  i->started = false;
+  i->taken = true;
+}
+
 arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, char* buf, size_t cap, arion_row* rows,
-                             size_t* bytes) {
+                             arion_filled* filled) {
   if (i->missed) return NotInMemory();
   const arion::ReadWatch watch(&i->failed);
   arion::MemoryOnly memory(i->memory_only);
-  i->Start();
+  const PassCounter counter;
+  *filled = {};
   size_t n = 0, used = 0;
-  for (; !memory.Missed() && i->failed.ok() && i->it->Valid() && n < max_rows && (n == 0 || used < max_bytes); i->Step(), n++) {
+  while (n < max_rows && (n == 0 || used < max_bytes) && filled->passed == 0) {
+    i->Advance(counter);
+    if (memory.Missed() || !i->failed.ok()) break;
+    if (!i->it->Valid()) {
+      *filled = {0, std::exchange(i->passed, 0), n};
+      break;
+    }
     const Slice key = i->it->key(), value = i->Value();
     const size_t need = key.size() + value.size();
     if (need > cap - used) {
@@ -137,11 +172,13 @@ arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, c
     }
     memcpy(buf + used, key.data(), key.size());
     memcpy(buf + used + key.size(), value.data(), value.size());
-    rows[n] = {static_cast<uint32_t>(used), static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size())};
+    *filled = {0, std::exchange(i->passed, 0), n};
+    rows[n++] = {static_cast<uint32_t>(used), static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size())};
     used += need;
+    i->taken = true;
   }
   i->missed = memory.Missed();
   if (i->missed) return NotInMemory();
-  *bytes = used;
+  filled->bytes = used;
   return Result(i->failed.ok() ? i->it->status() : i->failed, n);
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -26,6 +27,8 @@ type iter struct {
 	// room grows with the pages asked for, so that a short scan allocates
 	// little and a long one crosses rarely.
 	roomBytes, roomRows int
+	// pieces are the parts of the range that follow the one at hand; see engine.IterOptions.Skip.
+	pieces []kv.Span
 }
 
 // The buffer that an iterator offers to C starts at the first sizes, enough for a typical hash key,
@@ -45,10 +48,36 @@ func (s *store) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	defer s.leave()
 	o.Lower, o.Upper = bytes.Clone(o.Lower), bytes.Clone(o.Upper)
 	it := &iter{s: s, roomBytes: firstRoomBytes, roomRows: firstRoomRows}
+	skips := len(o.Skip) > 0 && o.Upper != nil
+	if skips {
+		if it.pieces = o.Pieces(); len(it.pieces) == 0 {
+			return noRows{}, nil
+		}
+	}
 	it.c = C.arion_iter_new(s.c, ptr(o.Lower), C.size_t(len(o.Lower)), ptr(o.Upper), C.size_t(len(o.Upper)),
 		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), C.uint32_t(max(o.ValuePrefix, 0)))
+	if skips {
+		it.nextPiece()
+	}
 	it.id = s.iters.Add(o, it.free)
 	return it, nil
+}
+
+// noRows is an iterator whose whole range is skipped.
+type noRows struct{}
+
+func (noRows) Next(_, _ int, p *engine.Page) error {
+	p.Reset()
+	return nil
+}
+
+func (noRows) Close() {}
+
+// nextPiece moves the iterator to the first of it.pieces, in the same view.
+func (it *iter) nextPiece() {
+	s := it.pieces[0]
+	it.pieces = it.pieces[1:]
+	C.arion_iter_narrow(it.c, ptr(s.Lower), C.size_t(len(s.Lower)), ptr(s.Upper), C.size_t(len(s.Upper)))
 }
 
 // Next implements engine.Iter.
@@ -61,11 +90,12 @@ func (it *iter) Next(maxRows, maxBytes int, p *engine.Page) error {
 	}
 	maxRows, maxBytes = max(maxRows, 1), max(maxBytes, 1)
 	room := min(maxBytes, it.roomBytes)
+	passed := 0 // in pieces without a row
 	for {
 		buf, rows := p.UnsafeReserve(room, min(maxRows, it.roomRows))
 		rows = rows[:min(len(rows), maxRows)]
-		var used C.size_t
-		r := C.arion_iter_next(it.c, C.size_t(len(rows)), C.size_t(maxBytes), ptr(buf), C.size_t(len(buf)), rowPtr(rows), &used)
+		var filled C.arion_filled
+		r := C.arion_iter_next(it.c, C.size_t(len(rows)), C.size_t(maxBytes), ptr(buf), C.size_t(len(buf)), rowPtr(rows), &filled)
 		if r.code == C.ARION_TOO_SMALL {
 			room = int(r.n)
 			continue
@@ -76,10 +106,18 @@ func (it *iter) Next(maxRows, maxBytes int, p *engine.Page) error {
 		if err := it.s.take("iterate", r); err != nil {
 			return err
 		}
-		p.UnsafeCommit(int(used), int(r.n))
+		if r.n == 0 && len(it.pieces) > 0 {
+			it.nextPiece()
+			passed += int(filled.passed)
+			continue
+		}
+		p.UnsafeCommit(int(filled.bytes), int(r.n))
+		if p.Passed = (engine.Passed{Entries: passed}); passed < int(filled.passed) {
+			p.Passed = engine.Passed{Entries: int(filled.passed), Before: int(filled.passed_before)}
+		}
 		// A page that has been used before has more room than asked for; the next one
 		// shall have more than that.
-		it.roomBytes = min(max(it.roomBytes, int(used))*roomGrowth, maxRoomBytes)
+		it.roomBytes = min(max(it.roomBytes, int(filled.bytes))*roomGrowth, maxRoomBytes)
 		it.roomRows = min(it.roomRows*roomGrowth, maxRoomRows)
 		return nil
 	}

@@ -183,10 +183,16 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
 // Walks one table file that another program has written. ARION_CORRUPTION if it has more than puts.
 arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out);
 void arion_iter_free(arion_iter* it);
-// Fills rows and buf; see engine.Iter.Next. n = rows, *bytes = bytes filled.
+// Begins anew in a part of the range, which must have an upper bound. The view stays the same.
+void arion_iter_narrow(arion_iter* it, const char* lower, size_t lower_len, const char* upper, size_t upper_len);
+typedef struct {
+  size_t bytes;
+  size_t passed, passed_before;  // engine.Passed
+} arion_filled;
+// Fills rows and buf; see engine.Iter.Next. n = rows.
 // ARION_TOO_SMALL: n = bytes that the next row needs, nothing was consumed.
 arion_result arion_iter_next(arion_iter* it, size_t max_rows, size_t max_bytes, char* buf, size_t cap, arion_row* rows,
-                             size_t* bytes);
+                             arion_filled* filled);
 
 // For tests: the filter's decision on one record.
 int arion_filter_foreign(const char* key, size_t key_len, uint32_t from, uint32_t to);

@@ -1,0 +1,57 @@
+package engine
+
+import (
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// Layer passes all calls on to the Engine below it, also those of the optional interfaces. An engine
+// that adds to another embeds a Layer, and overrides the methods that concern it.
+type Layer struct{ Engine }
+
+// GetFromMemory implements MemoryReader.
+func (l Layer) GetFromMemory(key, dst []byte) ([]byte, bool, error) {
+	return GetFromMemory(l.Engine, key, dst)
+}
+
+// MultiGetFromMemory implements MemoryReader.
+func (l Layer) MultiGetFromMemory(keys [][]byte, p *Page) error {
+	return MultiGetFromMemory(l.Engine, keys, p)
+}
+
+// GetCached implements RowCache.
+func (l Layer) GetCached(key, dst []byte) ([]byte, bool) {
+	value, ok, _ := GetCached(l.Engine, key, dst)
+	return value, ok
+}
+
+// Tune implements Tuner, if the engine does.
+func (l Layer) Tune(t setting.Tuning) error {
+	if tuner, ok := l.Engine.(Tuner); ok {
+		return tuner.Tune(t)
+	}
+	return nil
+}
+
+// SizeOf implements Sizer, if the engine does.
+func (l Layer) SizeOf(lower, upper []byte) uint64 {
+	if s, ok := l.Engine.(Sizer); ok {
+		return s.SizeOf(lower, upper)
+	}
+	return 0
+}
+
+// VerifyFile implements Verifier, if the engine does.
+func (l Layer) VerifyFile(path string) error {
+	if v, ok := l.Engine.(Verifier); ok {
+		return v.VerifyFile(path)
+	}
+	return nil
+}
+
+// Purge implements Purger, if the engine does.
+func (l Layer) Purge(owned key.Slots) {
+	if p, ok := l.Engine.(Purger); ok {
+		p.Purge(owned)
+	}
+}
