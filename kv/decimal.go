@@ -32,6 +32,9 @@ func (m *Mutate) ReleaseLevel() int32 { return levelOfDecimal(m.If.Decimal) }
 
 // ReleaseLevel implements version.Gated.
 func (t *Txn) ReleaseLevel() int32 {
+	if t.Lazy {
+		return LazyLevel
+	}
 	return levelOfDecimal(slices.ContainsFunc(t.If, func(c Condition) bool { return c.Decimal }))
 }
 

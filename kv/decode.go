@@ -47,7 +47,7 @@ var ErrMalformed = errors.New("malformed write")
 // The generation is there if mode compares or sets it, and the other fields of an operate as
 // far as has says so, except for the operations. It may also announce IfVersion, a u64 after the filter.
 // Kind 20 is an operate with MaxRecord, a u32, in front of its mode. In the keep of an add and the show
-// of a condition, the bit of value 2 stands for Decimal.
+// of a condition, the bit of value 2 stands for Decimal. Kinds 13 and 14 are a txn and an edit that are Lazy.
 //
 //	┌────────┬────────────────┬──────────────┬──────────┬────────────┬─────────────┬──────────────┐
 //	│ 9 wipe │ first slot u32 │ end slot u32 │ what u8  │ before u64 │ name, block │ spare, block │
@@ -100,9 +100,9 @@ func (d *Decoder) Decode(b []byte) (Write, error) {
 		return &d.remove, nil
 	case KindAdd:
 		return &d.add, nil
-	case KindTxn:
+	case KindTxn, KindLazyTxn:
 		return &d.txn, nil
-	case KindEdit:
+	case KindEdit, KindLazyEdit:
 		return &d.edit, nil
 	case KindOperate, KindLargeOperate:
 		return &d.operate, nil
@@ -148,10 +148,11 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 		valid = d.add.Valid()
 	case KindMutate:
 		valid = d.readMutate(&f, keep)
-	case KindTxn:
+	case KindTxn, KindLazyTxn:
 		valid = d.readTxn(&f, keep)
-	case KindEdit:
-		d.edit = Edit{MaxValue: f.u32(), HashKey: f.block(), Ops: f.all()}
+		d.txn.Lazy = kind == KindLazyTxn
+	case KindEdit, KindLazyEdit:
+		d.edit = Edit{MaxValue: f.u32(), HashKey: f.block(), Ops: f.all(), Lazy: kind == KindLazyEdit}
 		valid = d.edit.Valid()
 	case KindOperate, KindLargeOperate:
 		d.operate, valid = f.operateOf(kind)

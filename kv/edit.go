@@ -22,10 +22,17 @@ type Edit struct {
 	Ops []byte
 	// MaxValue is the length of the longest value that they may store. The gate sets it.
 	MaxValue uint32
+	// Lazy lets them delete or expire an object of any size; see UseLazy.
+	Lazy bool
 }
 
 // ReleaseLevel implements version.Gated.
-func (*Edit) ReleaseLevel() int32 { return EditLevel }
+func (e *Edit) ReleaseLevel() int32 {
+	if e.Lazy {
+		return LazyLevel
+	}
+	return EditLevel
+}
 
 // LimitValues sets MaxValue. The entry has to carry it, since apply knows no table settings.
 func (e *Edit) LimitValues(maxBytes int) { e.MaxValue = uint32(maxBytes) }
@@ -47,7 +54,7 @@ func (e *Edit) Size() int { return 1 + 4 + blockLen + len(e.HashKey) + len(e.Ops
 
 // AppendTo implements Write.
 func (e *Edit) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, byte(KindEdit)), e.MaxValue)
+	dst = binary.BigEndian.AppendUint32(append(dst, kindOf(e.Lazy, KindEdit, KindLazyEdit)), e.MaxValue)
 	return append(appendBlock(dst, e.HashKey), e.Ops...)
 }
 

@@ -19,6 +19,8 @@ type Txn struct {
 	// Mutations of a Txn may also be of KindRemoveRange, KindGet and KindExpire. Each sees
 	// what those before it have done.
 	Then, Else []Mutation
+	// Lazy lets a KindRemoveRange be of any size; see UseLazy.
+	Lazy bool
 }
 
 // Got is what a KindGet has found.
@@ -69,7 +71,7 @@ func (t *Txn) Size() int {
 
 // AppendTo implements Write.
 func (t *Txn) AppendTo(dst []byte) []byte {
-	dst = appendBlock(append(dst, byte(KindTxn)), t.HashKey)
+	dst = appendBlock(append(dst, kindOf(t.Lazy, KindTxn, KindLazyTxn)), t.HashKey)
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(t.If)))
 	for i := range t.If {
 		dst = t.If[i].appendTo(dst)

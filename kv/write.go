@@ -46,6 +46,9 @@ const (
 	KindTxnStep   Kind = 19
 	// KindLargeOperate is an Operate that has a MaxRecord.
 	KindLargeOperate Kind = 20
+	// KindLazyTxn and KindLazyEdit are a Txn and an Edit that are Lazy.
+	KindLazyTxn  Kind = 13
+	KindLazyEdit Kind = 14
 
 	// Of a Txn's mutations only. The first removes the sort keys from SortKey on and below
 	// Value; an empty Value is no end.
@@ -55,7 +58,7 @@ const (
 	KindExpire Kind = 10
 )
 
-var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step", KindLargeOperate: "large operate"}
+var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step", KindLargeOperate: "large operate", KindLazyTxn: "lazy txn", KindLazyEdit: "lazy edit"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {

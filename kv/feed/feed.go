@@ -18,7 +18,7 @@
 //	        0x40 = an origin follows the flags: time, table and version, each u64 BE,
 //	        0x80 = a cluster of Apache Pegasus has sent it
 //
-// A put with an exact expiry has a kind of its own; see exact.go.
+// A put with an exact expiry has a kind of its own; see exact.go. So have the notes of note.go, which Read passes over.
 package feed
 
 import (
@@ -252,7 +252,7 @@ func readItems(batch []byte, marks bool, visit func(*Change) error) error {
 		if rolled = (Txn{}); c.Kind == Mark && !c.Ends {
 			rolled = c.Txn
 		}
-		if c.Kind == Mark && !marks {
+		if c.Kind == Mark && !marks || c.Kind.isNote() {
 			continue
 		}
 		if err := visit(&c); err != nil {
@@ -306,7 +306,7 @@ func (c *Change) read(b []byte) (rest []byte, ok bool) {
 		return rest, ok
 	case exactPut:
 		return c.readExact(b)
-	case Remove:
+	case Remove, ruleBegins, ruleEnds:
 		return b, true
 	case Wipe:
 		return c.readSlots(b)

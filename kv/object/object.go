@@ -64,6 +64,13 @@ type Store interface {
 	Delete(name []byte)
 	// Fieldless may report that there are certainly no fields, which saves reads.
 	Fieldless() bool
+	// EagerLimit returns the number of records above which DeleteFields, or for an expiry ExpireFields, is to
+	// be used. With 0 it must not be.
+	EagerLimit(expiry bool) int
+	// DeleteFields deletes all fields, at a cost that does not depend on their number.
+	DeleteFields() error
+	// ExpireFields sets Expiry.KeyMS of all live fields likewise. Their versions stay.
+	ExpireFields(keyMS uint64) error
 }
 
 // ErrTooMuch may be returned by a Source that gives up. The operation then fails with TooMuch.
@@ -77,6 +84,11 @@ const (
 	MaxWork = 64 << 20
 	// recordCost is about what a record takes in memory beside its bytes.
 	recordCost = 64
+	// EagerRemoveBytes and eagerExpireBytes are like Store.EagerLimit, for the bytes of the records.
+	EagerRemoveBytes = 4 << 20
+	eagerExpireBytes = 1 << 20
+	// lazyCost is the work that DeleteFields and ExpireFields count for. It bounds their calls in one Run.
+	lazyCost = 1 << 20
 )
 
 // Env is all that operations depend on beside the records.

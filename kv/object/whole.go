@@ -41,26 +41,45 @@ func (r *run) fingerprint() int64 {
 	return int64(digest.Sum64())
 }
 
-// all returns copies of all records.
-func (r *run) all(values bool) (records []named) {
-	r.walk(nil, values, func(name []byte, rec Record) bool {
-		if !values {
+// all returns copies of all records, with their values for an expiry. If they are too many to be changed
+// one by one, it returns only the first ones, among them a field, and large is true.
+func (r *run) all(expiry bool) (records []named, large bool) {
+	limit, size, maxBytes := r.store.EagerLimit(expiry), 0, EagerRemoveBytes
+	if expiry {
+		maxBytes = eagerExpireBytes
+	}
+	r.walk(nil, expiry || limit > 0, func(name []byte, rec Record) bool {
+		if size += r.cost(name, len(rec.Value)); !expiry {
 			rec.Value = nil
 		}
 		records = append(records, keep(name, rec))
-		return true
+		large = limit > 0 && len(records) > 1 && (len(records) > limit || size > maxBytes)
+		return !large
 	})
-	return records
+	return records, large
 }
 
-// clear deletes all records, or none if there are too many. n is their number.
+// mayChangeAll is mayWrite for the result of all, whose walk has counted the records.
+func (r *run) mayChangeAll(large bool) bool {
+	if large {
+		return r.mayWrite(lazyCost)
+	}
+	return r.mayWrite(0)
+}
+
+// clear deletes all records, or none if there are too many. n is 0 only if there were none.
 func (r *run) clear() (n int, f Fault) {
-	records := r.all(false)
-	if !r.mayWrite(0) { // the walk has counted them
+	records, large := r.all(false)
+	if !r.mayChangeAll(large) {
 		return 0, TooMuch
 	}
+	if large {
+		r.err = r.store.DeleteFields()
+	}
 	for i := range records {
-		r.store.Delete(records[i].name)
+		if !large || len(records[i].name) == 0 {
+			r.store.Delete(records[i].name)
+		}
 	}
 	return len(records), None
 }
@@ -82,7 +101,8 @@ func (r *run) delete(op *Op) Fault {
 }
 
 // expire rewrites every record, because the readers of single records know of no other expiry than
-// the one in the record.
+// the one in the record. Of a large object it rewrites only the first two, which changes the
+// fingerprint, and leaves the others to the Store.
 func (r *run) expire(op *Op) Fault {
 	t, current := r.head()
 	at := op.at(r.NowMS)
@@ -94,9 +114,12 @@ func (r *run) expire(op *Op) Fault {
 		_, f := r.clear()
 		return f
 	}
-	records := r.all(true)
-	if !r.mayWrite(0) {
+	records, large := r.all(true)
+	if !r.mayChangeAll(large) {
 		return TooMuch
+	}
+	if large {
+		records, r.err = records[:2], r.store.ExpireFields(at)
 	}
 	for _, rec := range records {
 		if len(rec.name) == 0 {

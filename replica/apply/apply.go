@@ -34,6 +34,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -55,7 +56,7 @@ type Reader interface {
 }
 
 // Storage is the engine's content before the current run. engine.Engine implements it. Apply only
-// reads from it; all writes go to the batch.
+// reads from it; all writes go to the batch. It must show the rows as they are stored, and not be a deferred.View.
 type Storage interface {
 	Reader
 	MultiGet(keys [][]byte, p *engine.Page) error
@@ -77,11 +78,16 @@ type Applier struct {
 	locks   lockCount
 	edited  edited
 	fields  fieldSlots
+	limits  Limits
+	// storedRules is State.Deferred as of the last run.
+	storedRules *deferred.Rules
 }
 
 // New makes an Applier that continues from st, the state as Load found it.
 // After the engine's content was replaced (snapshot) a new one is needed.
-func New(id Identity, st State) *Applier { return &Applier{Identity: id, state: st} }
+func New(id Identity, st State) *Applier {
+	return &Applier{Identity: id, state: st, storedRules: st.Deferred, limits: EagerLimits}
+}
 
 // State is the shard's bookkeeping after everything applied so far,
 // including entries of a run not yet given to the engine.
@@ -91,6 +97,8 @@ func (a *Applier) State() State { return a.state }
 // written together with the data. The Applier lets go of the entries' bytes;
 // the next Apply must begin a run.
 func (a *Applier) AppendState(batch *engine.Batch) {
+	a.state.Deferred.Replace(a.storedRules, batch)
+	a.storedRules = a.state.Deferred
 	a.state.AppendTo(batch)
 	a.ended = true
 	a.run.reset()
@@ -202,6 +210,8 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 		err = o.sent(e.Body)
 	case command.KindRestamp:
 		err = o.correctTimes(e.Body)
+	case command.KindRewrite:
+		err = o.rewrite(e.Body)
 	case command.KindLoad:
 		o.bulkLoad(e)
 		o.fields = fieldSlots{} // its records do not pass putQuietly
@@ -223,6 +233,7 @@ func (o *op) put(key, value []byte, expire uint32) {
 	if expire > 0 && o.state.DeletesFrom > 0 {
 		expire = max(expire, o.nowSec) // one that has expired already is remembered as long as a delete
 	}
+	o.catchUp(key)
 	o.notePut(key, value, expire, object.Expiry{})
 	o.putQuietly(key, value, o.header(expire))
 }
@@ -235,6 +246,14 @@ func (o *op) header(expire uint32) record.Header {
 // putQuietly writes a row to the batch and the overlay, but not to the change feed. The overlay
 // keeps key and value without copying, so both must stay unchanged until the run ends.
 func (o *op) putQuietly(key, value []byte, h record.Header) {
+	if o.state.Deferred != nil {
+		o.beforePut(key, &h)
+	}
+	o.putRow(key, value, h)
+}
+
+// putRow is putQuietly for a row that only takes on what the deferred rules have made of it.
+func (o *op) putRow(key, value []byte, h record.Header) {
 	o.made += len(value)
 	o.fields.note(key)
 	o.batch.PutHeader(key, h, value)
@@ -245,7 +264,7 @@ func (o *op) putQuietly(key, value []byte, h record.Header) {
 //
 // In a duplicated table it leaves a tombstone; see KeepDeletesMS.
 func (o *op) erase(key []byte) {
-	if o.state.DeletesFrom > 0 {
+	if o.catchUp(key); o.state.DeletesFrom > 0 {
 		o.putTombstone(key)
 		return
 	}
@@ -291,19 +310,42 @@ func (o *op) lookup(key []byte) (rec found, ok bool, err error) {
 // that decide anything that clients can see.
 func (o *op) written(key []byte) (rec found, ok bool, err error) {
 	if p, hit := o.run.find(key); hit {
-		return p.found, !p.gone, nil
+		rec = p.found
+		ok = !p.gone && o.resolve(key, &rec)
+		return rec, ok, nil
 	}
-	stored, ok, err := o.storage.Get(key, o.buf[:0])
-	if err == nil && ok {
-		o.buf = stored
-		rec, err = decode(key, stored)
-	}
+	rec, ok, err = o.fromStorage(key)
+	ok = ok && o.resolve(key, &rec)
 	// A record that is read is usually written next, and the feed then needs to know whether it
 	// existed.
 	if err == nil && o.follow {
 		o.facts.swap(key, !ok || !o.visible(key, &rec), rec.Expire)
 	}
-	return rec, ok && err == nil, err
+	return rec, ok, err
+}
+
+// unresolved is written without regard to the deferred rules.
+func (o *op) unresolved(key []byte) (rec found, ok bool, err error) {
+	if p, hit := o.run.find(key); hit {
+		return p.found, !p.gone, nil
+	}
+	return o.fromStorage(key)
+}
+
+// fromStorage returns the row that the engine has, unless the run has deleted a range with it.
+func (o *op) fromStorage(key []byte) (rec found, ok bool, err error) {
+	stored, ok, err := o.storage.Get(key, o.buf[:0])
+	if err != nil || !ok || o.run.inRemovedRange(key) {
+		return found{}, false, err
+	}
+	o.buf = stored
+	rec, err = decode(key, stored)
+	return rec, err == nil, err
+}
+
+// resolve makes of a row what the deferred rules say. It returns false if one has deleted the record.
+func (o *op) resolve(key []byte, rec *found) bool {
+	return o.state.Deferred == nil || !o.state.Deferred.Resolve(key, &rec.Header).Removed
 }
 
 // corrupt wraps the error of a stored row that cannot be decoded. It must not become an outcome:
@@ -320,9 +362,9 @@ func decode(key, stored []byte) (found, error) {
 	return found{h, value}, nil
 }
 
-// decodeLive decodes the stored bytes of key. ok is false if the record has expired or was wiped.
+// decodeLive decodes the stored bytes of key. ok is false if the record has expired or was deleted with others.
 func (o *op) decodeLive(key, stored []byte) (rec found, ok bool, err error) {
-	if rec, err = decode(key, stored); err != nil || !o.visible(key, &rec) {
+	if rec, err = decode(key, stored); err != nil || o.run.inRemovedRange(key) || !o.resolve(key, &rec) || !o.visible(key, &rec) {
 		return found{}, false, err
 	}
 	return rec, true, nil
@@ -335,7 +377,10 @@ func (o *op) visible(key []byte, rec *found) bool {
 }
 
 // live tells whether a write of the run left a record that is still there.
-func (o *op) live(p *pending) bool { return !p.gone && o.visible(p.key, &p.found) }
+func (o *op) live(p *pending) bool {
+	rec := p.found
+	return !p.gone && o.resolve(p.key, &rec) && o.visible(p.key, &rec)
+}
 
 // keyOf builds the stored key of a record of a Mutate or Txn. It lives until the run ends.
 //

@@ -156,6 +156,7 @@ func (o *op) takeOver(c *feed.Change) error {
 	}
 	// Tombstones and expired records count only until a compaction could have removed them, or
 	// replicas would decide differently.
+	o.catchUp(c.Key)
 	before, stored, err := o.written(c.Key)
 	if err != nil || o.outdated(c) || stored && o.state.Remembers(before.Header) && o.compare(&h, &before.Header) <= 0 {
 		return err
@@ -179,6 +180,11 @@ func (o *op) takeOver(c *feed.Change) error {
 // that did not exist is no change.
 func (o *op) putForeign(key, value []byte, h record.Header, existed bool) {
 	o.putQuietly(key, value, h)
+	o.tell(key, value, h, existed)
+}
+
+// tell adds a record or tombstone to the feed, with the origin in its header if it has one.
+func (o *op) tell(key, value []byte, h record.Header, existed bool) {
 	if !o.follow {
 		return
 	}

@@ -14,19 +14,22 @@ import (
 
 // edit carries out the operations of w on the records of its hash key.
 func (o *op) edit(w *kv.Edit, out *kv.Outcome) error {
-	o.edited = edited{o: *o, hashKey: w.HashKey}
+	o.edited = edited{o: *o, hashKey: w.HashKey, lazy: w.Lazy, nowMS: o.stampMS}
 	env := object.Env{NowMS: o.stampMS, KeyLen: len(w.HashKey), MaxValue: int(w.MaxValue), DefaultTTL: o.defaultTTL}
 	results, work, err := object.Run(nil, &o.edited, w.Ops, env)
 	out.Results = results
-	o.made = max(o.edited.o.made, o.made+work)
+	o.edited.o.made = max(o.edited.o.made, o.made+work)
+	*o = o.edited.o
 	return err
 }
 
 // edited is the object.Store of an Edit. It has a copy of the op, which could not stay on the stack
-// of Apply if an interface pointed to it. Only op.made changes in the copy.
+// of Apply if an interface pointed to it.
 type edited struct {
 	o       op
 	hashKey []byte
+	lazy    bool
+	nowMS   uint64 // by which the operations judge expiry
 }
 
 func objectRecord(rec *found) object.Record {
@@ -44,7 +47,7 @@ func (*edited) Fetch(object.List) error { return nil }
 func (e *edited) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
 	span := kv.ObjectSpan(e.hashKey, from)
 	nameAt := len(span.Lower) - len(from)
-	return e.o.walkAt(e.o.stampMS, span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
+	return e.o.walkAt(e.nowMS, span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
 		if !values {
 			rec.value = nil
 		}
@@ -60,11 +63,27 @@ func (e *edited) Fieldless() bool { return e.o.fieldless() }
 
 func (e *edited) Delete(name []byte) { e.o.erase(e.o.keyOf(e.hashKey, name)) }
 
+func (e *edited) EagerLimit(expiry bool) int {
+	if !e.lazy {
+		return 0
+	}
+	e.o.probe = e.o.appendKey(e.o.probe[:0], e.hashKey, nil)
+	return e.o.eagerLimit(e.o.probe, expiry)
+}
+
+func (e *edited) DeleteFields() error { return e.o.removeAll(e.fields()) }
+
+func (e *edited) ExpireFields(keyMS uint64) error { return e.o.expireAll(e.fields(), keyMS) }
+
+// fields is the span of all records but the string.
+func (e *edited) fields() kv.Span { return kv.ObjectSpan(e.hashKey, []byte{0}) }
+
 // putExact is put for an expiry in milliseconds, which must not be over.
 func (o *op) putExact(key, value []byte, e object.Expiry) {
 	h := o.header(0)
 	h.SetExpiry(e)
 	o.state.NoteKeyExpiry(o.batch, e.KeyMS)
+	o.catchUp(key)
 	o.notePut(key, value, h.Expire, h.Exact)
 	o.putQuietly(key, value, h)
 }

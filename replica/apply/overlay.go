@@ -5,6 +5,8 @@ import (
 	"hash/maphash"
 
 	"github.com/google/btree"
+
+	"github.com/arionkv/arion/kv"
 )
 
 // maxIdleWrites and maxIdleArena bound the memory an Applier keeps between
@@ -28,6 +30,8 @@ type overlay struct {
 	ordered *btree.BTreeG[placed] // see order
 	placed  int                   // writes[:placed] are in ordered
 	cleared clearedSpans
+	// The engine's rows in these spans are deleted by the run: by a range tombstone, or by a deferred rule.
+	removed, hidden []kv.Span
 }
 
 // pending is one write of the run. The slices alias the entry or the arena.
@@ -53,6 +57,7 @@ func (v *overlay) reset() {
 	v.writes, v.arena, v.indexed = v.writes[:0], v.arena[:0], 0
 	v.ordered, v.placed = nil, 0
 	v.cleared.reset()
+	v.removed, v.hidden = nil, nil
 	clear(v.latest)
 }
 
@@ -72,6 +77,26 @@ func (v *overlay) clone(b []byte) []byte {
 }
 
 func (v *overlay) add(p pending) { v.writes = append(v.writes, p) }
+
+// removeRange notes that all rows of a span are deleted, also those that the run has written so far. The
+// bounds must stay unchanged until the run ends.
+func (v *overlay) removeRange(s kv.Span) {
+	v.order()
+	v.ordered.AscendRange(placed{key: s.Lower}, placed{key: s.Upper}, func(p placed) bool {
+		v.writes[p.write].found, v.writes[p.write].gone = found{}, true
+		return true
+	})
+	v.removed = append(v.removed, s)
+}
+
+func (v *overlay) inRemovedRange(key []byte) bool {
+	for _, s := range v.removed {
+		if s.Has(key) {
+			return true
+		}
+	}
+	return false
+}
 
 // find returns the latest write to key in this run, which may be a delete. The random hash seed
 // cannot make replicas diverge, because keys are compared in full.

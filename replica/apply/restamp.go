@@ -19,6 +19,7 @@ func (o *op) correctTimes(body []byte) error {
 		if !o.state.Slots.Owns(key) { // the shard that has it now goes on from an earlier cursor
 			continue
 		}
+		o.catchUp(key)
 		rec, stored, err := o.written(key)
 		if err != nil {
 			return err

@@ -24,7 +24,7 @@ func (s State) News(c command.Split) bool {
 // bases and not from others.
 func (s State) Child(slots key.Slots) State {
 	s.Base, s.AppliedIndex, s.Slots, s.SplitAttempt = s.Version(), 0, slots, 0
-	s.Cut = s.Base
+	s.Cut, s.Deferred = s.Base, s.Deferred.Within(slots)
 	return s
 }
 

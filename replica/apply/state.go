@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -65,6 +66,9 @@ type State struct {
 	// KeysExpireMS is a time, in Unix milliseconds, by which all hash keys that were given an expiry
 	// have expired; 0 if none ever was. Until then writes look for one to inherit. It is written like Drops.
 	KeysExpireMS uint64
+	// Deferred are the changes of large hash keys that have not reached the records yet. They have rows of
+	// their own, which are written when they change.
+	Deferred *deferred.Rules
 }
 
 // internalKey names a row of bookkeeping. These sort behind the keys of all records, so no scan of a
@@ -110,6 +114,9 @@ func Load(r Reader, made key.Slots) (State, error) {
 	}
 	if err == nil {
 		st.KeysExpireMS, err = loadRow(r, keysExpireKey, decodeTime)
+	}
+	if err == nil {
+		st.Deferred, err = deferred.Load(r.Get)
 	}
 	return st, err
 }
@@ -172,12 +179,17 @@ func (s State) ClockSec() uint32 { return record.SecondsAt(s.ClockMS) }
 
 // PurgeSec returns the second for engine.SetClock: compactions may drop what expired before it. It
 // is the shard's clock, or KeepDeletesMS behind it in a duplicated table. It does not fall below
-// DeletesFrom, because some replicas may have dropped what expired before duplication began.
+// DeletesFrom, because some replicas may have dropped what expired before duplication began. A deferred
+// rule that keeps records alive beyond their stored expiry holds it back.
 func (s State) PurgeSec() uint32 {
-	if s.DeletesFrom == 0 {
-		return s.ClockSec()
+	ms := s.ClockMS
+	if s.DeletesFrom != 0 {
+		ms = max(s.DeletesFrom, s.ClockMS-min(s.ClockMS, KeepDeletesMS))
 	}
-	return record.SecondsAt(max(s.DeletesFrom, s.ClockMS-min(s.ClockMS, KeepDeletesMS)))
+	if hold := s.Deferred.HoldMS(); hold != 0 {
+		ms = min(ms, hold)
+	}
+	return record.SecondsAt(ms)
 }
 
 // Remembers reports whether every replica still has a write, also if it has expired or is a delete; see

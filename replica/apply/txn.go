@@ -33,6 +33,9 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 		out.Status = kv.Invalid
 		return err
 	}
+	if w.Lazy && countRanges(branch) <= maxLazyRanges && o.eagerLimit(o.keyOf(w.HashKey, nil), false) > 0 {
+		return o.lazyBranch(w.HashKey, branch, out)
+	}
 	inRanges, fits, err := o.keysInRanges(w.HashKey, branch)
 	if !fits {
 		out.Status = kv.Invalid
@@ -54,6 +57,32 @@ func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
 		}
 	}
 	return nil
+}
+
+// maxLazyRanges is the most range deletes in a branch that is carried out lazily. It bounds the branch's work.
+const maxLazyRanges = 16
+
+func countRanges(branch []kv.Mutation) (n int) {
+	for i := range branch {
+		if branch[i].Kind == kv.KindRemoveRange {
+			n++
+		}
+	}
+	return n
+}
+
+// lazyBranch carries out a branch whose range deletes may be of any size.
+func (o *op) lazyBranch(hashKey []byte, branch []kv.Mutation, out *kv.Outcome) (err error) {
+	for i := 0; i < len(branch) && err == nil; i++ {
+		m, k := &branch[i], o.keyOf(hashKey, branch[i].SortKey)
+		if m.Kind == kv.KindRemoveRange {
+			err = o.removeLazily(kv.Span{Lower: k, Upper: o.rangeEnd(hashKey, m)})
+		} else {
+			err = o.mutation(k, m, out)
+		}
+		o.told.add(o.slot)
+	}
+	return err
 }
 
 // eraseAmong removes the live records in [lower, upper), in order, without reading the range again. keys

@@ -3,6 +3,7 @@ package apply
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/google/btree"
 
@@ -89,10 +90,24 @@ func (o *op) walk(lower, upper []byte, backwards bool, visit func(key []byte, re
 // walkAt is walk for a visitor that ignores the records which have expired at a millisecond of the
 // present second. Whether it is shown those differs between replicas.
 func (o *op) walkAt(ms uint64, lower, upper []byte, backwards bool, visit func(key []byte, rec found) (more bool, err error)) error {
+	options := engine.IterOptions{Lower: lower, Upper: upper, Reverse: backwards, GoneAtMS: ms, Skip: o.run.hidden}
+	o.state.Deferred.Prepare(&options)
+	return o.walkRows(options, func(k []byte, rec found) (bool, error) {
+		if !o.resolve(k, &rec) || !o.visible(k, &rec) {
+			return true, nil
+		}
+		return visit(k, rec)
+	})
+}
+
+// walkRows is walk for all rows as they are stored, whether or not they are alive.
+func (o *op) walkRows(options engine.IterOptions, visit func(key []byte, rec found) (more bool, err error)) error {
+	lower, upper, backwards := options.Lower, options.Upper, options.Reverse
 	if bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
-	it, err := o.storage.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Reverse: backwards, GoneAtMS: ms, Label: "apply"})
+	options.Skip, options.Label = slices.Concat(options.Skip, o.run.removed), "apply"
+	it, err := o.storage.NewIter(options)
 	if err != nil {
 		return fmt.Errorf("iterate: %w", err)
 	}
@@ -109,7 +124,7 @@ func (o *op) walkAt(ms uint64, lower, upper []byte, backwards bool, visit func(k
 		if !ok && written == nil {
 			return nil
 		}
-		k, rec, live, err := o.nearer(&below, written, backwards)
+		k, rec, there, err := nearer(&below, written, backwards)
 		if err != nil {
 			return err
 		}
@@ -118,7 +133,7 @@ func (o *op) walkAt(ms uint64, lower, upper []byte, backwards bool, visit func(k
 		} else {
 			lower = append(bytes.Clone(k), 0)
 		}
-		if !live {
+		if !there {
 			continue
 		}
 		if more, err := visit(k, rec); err != nil || !more {
@@ -129,16 +144,16 @@ func (o *op) walkAt(ms uint64, lower, upper []byte, backwards bool, visit func(k
 
 // nearer takes the stored row at hand or a write of the run, whichever the walk meets first. One of
 // them may be missing. Of the same key, the write replaces the row.
-func (o *op) nearer(below *stored, written *pending, backwards bool) (k []byte, rec found, live bool, err error) {
+func nearer(below *stored, written *pending, backwards bool) (k []byte, rec found, there bool, err error) {
 	if below.row < below.page.Len() {
 		switch k = below.page.Key(below.row); {
 		case written != nil && bytes.Equal(k, written.key):
 			below.row++
 		case written == nil || (bytes.Compare(k, written.key) < 0) != backwards:
-			rec, live, err = o.decodeLive(k, below.page.Value(below.row))
+			rec, err = decode(k, below.page.Value(below.row))
 			below.row++
-			return k, rec, live, err
+			return k, rec, true, err
 		}
 	}
-	return written.key, written.found, o.live(written), nil
+	return written.key, written.found, !written.gone, nil
 }

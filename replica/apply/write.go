@@ -9,8 +9,9 @@ import (
 
 // write carries out one operation on records.
 //
-// Two outcomes mean that it was not attempted: Foreign, if the shard does not own its keys, and
-// Postponed, if the entry has used up its memory budget. The leader queues a postponed write again.
+// Three outcomes mean that it was not attempted: Foreign, if the shard does not own its keys;
+// Postponed, if the entry has used up its memory budget; and Waits, if the feed is owed earlier changes
+// of its hash key. In the last two cases the leader queues the write again.
 func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	w, err := o.decoder.Decode(encoded)
 	if err != nil {
@@ -18,6 +19,9 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	}
 	if !o.owns(w) {
 		return kv.Outcome{Foreign: true}, nil
+	}
+	if o.state.Deferred != nil && o.state.Deferred.Owes(kv.HashKeyOf(w)) {
+		return kv.Outcome{Waits: true}, nil
 	}
 	if o.made > maxMade && amplifies(w) {
 		return kv.Outcome{Postponed: true}, nil
@@ -46,8 +50,10 @@ func (o *op) dispatch(w kv.Write, out *kv.Outcome) (err error) {
 		err = o.mutate(w, out)
 	case *kv.Txn:
 		err = o.txn(w, out)
+		out.Version = o.version // a deferred rule takes a new one
 	case *kv.Edit:
 		err = o.edit(w, out)
+		out.Version = o.version
 	case *kv.Operate:
 		err = o.operate(w, out)
 	case *kv.TxnStep:

@@ -40,7 +40,7 @@ const (
 
 // Source is a shard that this node leads.
 type Source interface {
-	MarkedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
+	ArchivedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
 	ChangesBegin() (cut uint64, from feed.Position)
 	PushClock(done func(error))
 	ReadBarrier(done func(error))
@@ -180,7 +180,7 @@ func (r *Runner) next(ctx context.Context, t Target, s backup.Series, head *back
 		return shard.Changes{}, errors.Join(errNotUpToDate, err)
 	}
 	for {
-		out, err := t.Source.MarkedChangesAfter(feed.Position{History: s.History, Version: head.Version}, pageBytes)
+		out, err := t.Source.ArchivedChangesAfter(feed.Position{History: s.History, Version: head.Version}, pageBytes)
 		_, begin := t.Source.ChangesBegin()
 		if !errors.Is(err, kv.ErrOutdated) || begin.History != s.History || head.Version >= begin.Version {
 			return out, err

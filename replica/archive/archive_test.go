@@ -53,7 +53,7 @@ func (s *shardOf) forget(below uint64) {
 	s.from, s.changed = below, slices.DeleteFunc(s.changed, func(v uint64) bool { return v < below })
 }
 
-func (s *shardOf) MarkedChangesAfter(at feed.Position, _ int) (shard.Changes, error) {
+func (s *shardOf) ArchivedChangesAfter(at feed.Position, _ int) (shard.Changes, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if at.Version+1 < s.from {
@@ -339,11 +339,11 @@ func (s *unfollowed) PushClock(done func(error)) {
 	s.shardOf.PushClock(done)
 }
 
-func (s *unfollowed) MarkedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
+func (s *unfollowed) ArchivedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
 	if s.from == 0 {
 		return shard.Changes{}, kv.ErrDenied
 	}
-	return s.shardOf.MarkedChangesAfter(at, maxBytes)
+	return s.shardOf.ArchivedChangesAfter(at, maxBytes)
 }
 
 func TestWhatPrecedesTheFeedIsNoGap(t *testing.T) {
@@ -368,9 +368,9 @@ type backlogged struct {
 	pages uint64
 }
 
-func (s *backlogged) MarkedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
+func (s *backlogged) ArchivedChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
 	if at.Version >= s.pages {
-		return s.shardOf.MarkedChangesAfter(at, maxBytes)
+		return s.shardOf.ArchivedChangesAfter(at, maxBytes)
 	}
 	at.Version++
 	c := feed.Change{Kind: feed.Put, Key: []byte("key"), Value: make([]byte, maxBytes), TimeMS: at.Version}

@@ -171,6 +171,8 @@ func (e Entry) check() (err error) {
 		_, err = DecodeLoad(e.Body)
 	case KindRestamp:
 		_, err = DecodeRestamp(e.Body)
+	case KindRewrite:
+		_, err = DecodeRewrite(e.Body)
 	case KindNoop, KindCompare, KindClockBack:
 		if len(e.Body) > 0 {
 			err = fmt.Errorf("%w: %v with %d bytes", ErrCorrupt, e.Kind, len(e.Body))

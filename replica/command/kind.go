@@ -35,11 +35,14 @@ const (
 	// KindRestamp gives records a new time of their last write; the body is that of Restamp.AppendTo.
 	// It needs release level 1.
 	KindRestamp Kind = 10
+	// KindRewrite is a step of the work that a lazy write has deferred; the body is that of Rewrite.AppendTo.
+	// Only such a write causes it, so it needs release level 4 too.
+	KindRewrite Kind = 11
 )
 
 var kindNames = [...]string{
 	KindWrites: "writes", KindNoop: "noop", KindSplit: "split", KindSweep: "sweep", KindCompare: "compare", KindClockBack: "clock_back",
-	KindForget: "forget", KindSent: "sent", KindLoad: "load", KindRestamp: "restamp",
+	KindForget: "forget", KindSent: "sent", KindLoad: "load", KindRestamp: "restamp", KindRewrite: "rewrite",
 }
 
 // String is the name for logs.

@@ -319,7 +319,7 @@ func (s *sending) follow(ctx context.Context) error {
 	}
 	caughtUp := len(out.Page) == 0
 	s.cursor.At, s.cursor.UntilMS = out.At, max(s.cursor.UntilMS, out.UntilMS)
-	if caughtUp {
+	if caughtUp && !out.Owed {
 		s.cursor.UntilMS = max(s.cursor.UntilMS, now)
 	}
 	s.news = s.news || !caughtUp
@@ -328,7 +328,11 @@ func (s *sending) follow(ctx context.Context) error {
 			return err
 		}
 	}
-	if !caughtUp {
+	switch {
+	case !caughtUp:
+		return nil
+	case out.Owed: // not everything has been sent
+		awaitEntry(ctx, applied)
 		return nil
 	}
 	return s.idle(ctx, applied)
@@ -342,12 +346,16 @@ func (s *sending) idle(ctx context.Context, applied <-chan struct{}) error {
 	}
 	s.tell(nil)
 	s.finish(ctx)
+	awaitEntry(ctx, applied)
+	return nil
+}
+
+func awaitEntry(ctx context.Context, applied <-chan struct{}) {
 	select {
 	case <-applied:
 	case <-time.After(look):
 	case <-ctx.Done():
 	}
-	return nil
 }
 
 // watch keeps the lag of a paused duplication up to date. It sends nothing, and writes no cursor down.
@@ -356,7 +364,7 @@ func (s *sending) watch(ctx context.Context) error {
 		now := uint64(s.runner.now().UnixMilli())
 		// After an error, as when the changes are gone, the lag grows from where it was.
 		switch out, err := s.Source.ChangesAfter(s.cursor.At, 1); {
-		case err == nil && len(out.Page) == 0:
+		case err == nil && len(out.Page) == 0 && !out.Owed:
 			s.cursor.UntilMS = now
 		case err == nil:
 			s.cursor.UntilMS = out.UntilMS // of the first change

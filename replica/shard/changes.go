@@ -57,6 +57,8 @@ type Changes struct {
 	// UntilMS says that all changes are there that were written before this time, by the
 	// clock of the shard.
 	UntilMS uint64
+	// Owed says that a write which has been applied has more changes to come; see deferred.Rule.Owed.
+	Owed bool
 	// Next is the key to go on with after a part of a copy, empty at its end.
 	Next []byte
 }
@@ -81,15 +83,52 @@ func (p *Shard) ChangesBegin() (cut uint64, from feed.Position) {
 // kv.ErrOutdated means that the consumer cannot continue from at, because the changes have been
 // deleted or the shard has a new history. kv.ErrDenied means that the table keeps no changes.
 func (p *Shard) ChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
-	return p.changesAfter(at, maxBytes, false)
+	return p.changesAfter(at, maxBytes, plainChanges)
 }
 
 // MarkedChangesAfter is ChangesAfter with the marks of transactions, for readers that know them.
 func (p *Shard) MarkedChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
-	return p.changesAfter(at, maxBytes, true)
+	return p.changesAfter(at, maxBytes, markedChanges)
 }
 
-func (p *Shard) changesAfter(at feed.Position, maxBytes int, marked bool) (Changes, error) {
+// ArchivedChangesAfter is MarkedChangesAfter with the notes of deferred rules, for a restore.
+func (p *Shard) ArchivedChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
+	return p.readChanges(at, maxBytes, storedChanges)
+}
+
+// detail is how much of the stored changes a reader is given.
+type detail int
+
+const (
+	plainChanges detail = iota
+	markedChanges
+	storedChanges
+)
+
+// reduce returns the part of a batch that is given with some detail, or nil.
+func (p *Shard) reduce(batch []byte, version uint64, d detail) (_ []byte, err error) {
+	if d < storedChanges {
+		batch = feed.WithoutNote(batch)
+	}
+	if d == plainChanges && batch != nil {
+		if batch, err = feed.Unmarked(batch); batch != nil {
+			return feed.Localised(batch, p.id.Number, version)
+		}
+	}
+	return batch, err
+}
+
+// changesAfter is readChanges for a reader that learns of a deferred rule only by the changes that follow it.
+func (p *Shard) changesAfter(at feed.Position, maxBytes int, d detail) (Changes, error) {
+	clock, owedMS := p.ClockMS(), p.machine.rules.Load().OwedSinceMS(p.Slots())
+	out, err := p.readChanges(at, maxBytes, d)
+	if out.UntilMS = min(out.UntilMS, clock); owedMS != 0 {
+		out.Owed, out.UntilMS = true, min(out.UntilMS, owedMS)
+	}
+	return out, err
+}
+
+func (p *Shard) readChanges(at feed.Position, maxBytes int, d detail) (Changes, error) {
 	// The clock is read before the applied index. Entries may be applied between the two reads, and
 	// UntilMS must not cover changes that lie beyond the returned position.
 	clock, k, applied := p.ClockMS(), p.machine.kept.Load(), p.AppliedIndex()
@@ -109,10 +148,8 @@ func (p *Shard) changesAfter(at feed.Position, maxBytes int, marked bool) (Chang
 	out := Changes{At: now, UntilMS: clock}
 	var malformed error
 	err := p.eachChange(at.Version+1, now.Version+1, func(version uint64, batch []byte) bool {
-		if !marked {
-			if batch, malformed = feed.Unmarked(batch); batch == nil {
-				return malformed == nil
-			}
+		if batch, malformed = p.reduce(batch, version, d); batch == nil {
+			return malformed == nil
 		}
 		out.Page = feed.AppendBatch(out.Page, version, batch)
 		if len(out.Page) < maxBytes {
@@ -123,7 +160,7 @@ func (p *Shard) changesAfter(at feed.Position, maxBytes int, marked bool) (Chang
 		return false
 	})
 	if from := p.machine.kept.Load().from; err == nil && (from == 0 || from > at.Version+1) { // deleted while it was read
-		return p.changesAfter(at, maxBytes, marked)
+		return p.readChanges(at, maxBytes, d)
 	}
 	return out, cmp.Or(err, malformed)
 }

@@ -49,10 +49,10 @@ func (m *machine) deleteExpiredIn(h *Handle, lower, upper []byte) error {
 		defer m.endBatch()
 		return m.store(h)
 	}
-	clock := m.applier.State().ClockSec()
-	headers := engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: record.HeaderLen, Bulk: true, Label: "clock"}
-	err := scanRecords(h, headers, func(k, _ []byte, head record.Header) error {
-		if head.ExpiredAt(clock) {
+	clock, rules := m.applier.State().ClockSec(), m.applier.State().Deferred
+	headers := engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: record.MaxHeaderLen, Bulk: true, Label: "clock"}
+	err := scanRecords(h.stored, headers, func(k, _ []byte, head record.Header) error {
+		if rules.Resolve(k, &head); head.ExpiredAt(clock) {
 			m.batch.Delete(k)
 		}
 		if m.batch.Size() < pageBytes {

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -108,6 +109,7 @@ func (m *machine) adoptRestored(replay Replay) error {
 			st = st.Reformed(m.dataDir.id.Group)
 		}
 		st.Slots, st.SplitAttempt = m.dataDir.id.Slots, 0
+		st.Deferred = st.Deferred.Within(st.Slots)
 		return st, err
 	})
 }
@@ -156,6 +158,7 @@ func (r *replayed) run(replay Replay) error {
 		}
 	}
 	if replay.Changes != nil {
+		r.state.Deferred = r.state.Deferred.Mixed()
 		if err := replay.Changes(feed.Position{History: r.state.History, Version: r.state.Version()}, r.take); err != nil {
 			return err
 		}
@@ -172,6 +175,9 @@ func (r *replayed) run(replay Replay) error {
 func (r *replayed) take(version uint64, batch []byte) error {
 	st := &r.state
 	st.AppliedIndex = max(st.AppliedIndex, version-min(version, st.Base))
+	if err := r.note(batch); err != nil {
+		return err
+	}
 	err := feed.Read(batch, func(c *feed.Change) error {
 		st.ClockMS = max(st.ClockMS, c.TimeMS)
 		switch {
@@ -190,6 +196,28 @@ func (r *replayed) take(version uint64, batch []byte) error {
 		return err
 	}
 	return r.endIfFull()
+}
+
+// note keeps the deferred rules that were in force at each point of the feed. The restored shard finishes
+// those that are left at the end.
+func (r *replayed) note(batch []byte) error {
+	encoded, begins := feed.NoteOf(batch)
+	if encoded == nil {
+		return nil
+	}
+	rule, _, err := deferred.CutRule(encoded)
+	st := &r.state
+	switch st.ClockMS = max(st.ClockMS, feed.Stamp(batch)); {
+	case err != nil:
+		return fmt.Errorf("%w: %w", feed.ErrMalformed, err)
+	case begins:
+		rule.Mixed = true
+		st.NoteKeyExpiry(&r.batch, rule.KeyMS)
+		st.Deferred = st.Deferred.Edit(rule.Lower, func(list []deferred.Rule) []deferred.Rule { return append(list, rule) })
+	default:
+		st.Deferred = st.Deferred.Without(&rule)
+	}
+	return nil
 }
 
 // clear replays a drop or wipe by deleting the affected records at once. A live shard would only

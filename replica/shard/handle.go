@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/internal/env/fsys"
 	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
 )
 
@@ -24,7 +25,10 @@ var ErrClosed = errors.New("shard closed")
 type Handle struct {
 	engine.Engine
 	dir   string
-	loads atomic.Pointer[apply.Loads] // that have brought records into the engine
+	loads *atomic.Pointer[apply.Loads] // that have brought records into the engine
+	// view is the Engine of a live replica. stored reads below it, for apply, which knows the rules itself.
+	view   *deferred.View
+	stored *Handle
 
 	refs atomic.Int64 // one for being live, one per Acquire; 0 is final
 	// idle is closed when refs reaches zero.
@@ -33,7 +37,10 @@ type Handle struct {
 }
 
 func newHandle(e engine.Engine, dir string, loads *apply.Loads) *Handle {
-	h := &Handle{Engine: e, dir: dir, idle: make(chan struct{})}
+	h := &Handle{Engine: e, dir: dir, idle: make(chan struct{}), loads: new(atomic.Pointer[apply.Loads])}
+	if v, ok := e.(*deferred.View); ok {
+		h.view, h.stored = v, &Handle{Engine: v.Engine, loads: h.loads}
+	}
 	h.refs.Store(1)
 	h.loads.Store(loads)
 	return h

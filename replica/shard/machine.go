@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/gaps"
 )
@@ -90,6 +91,9 @@ type machine struct {
 	tuneMu sync.Mutex
 	tuned  setting.Tuning
 	keeps  key.Slots // guarded by tuneMu, see Shard.Purge
+	// keepsFor is keeps for readers without the lock, or nil before the first Purge.
+	keepsFor atomic.Pointer[key.Slots]
+	hold     hold
 
 	damage      atomic.Pointer[error] // see Shard.NoteDamage
 	noteDamage  func(error)
@@ -106,6 +110,7 @@ type machine struct {
 	indexes   atomic.Pointer[kv.Indexes]
 	loadState atomic.Pointer[apply.State]
 	kept      atomic.Pointer[kept]
+	rules     atomic.Pointer[deferred.Rules]
 	// splits and changed are told before and after a split is applied. They must not block.
 	splits, changed func()
 	loaded          chan struct{} // see Shard.truncateLoad
@@ -146,7 +151,7 @@ func (m *machine) use(e engine.Engine, dir string, st apply.State) {
 	if st.History == 0 { // nothing was applied
 		st.History = uint64(m.dataDir.id.Group)
 	}
-	e = gaps.Over(e)
+	e = deferred.Over(gaps.Over(e), st.Deferred)
 	m.applier = apply.New(m.id, st)
 	m.applier.Remember(m.known)
 	m.setClock(e, st)
@@ -196,7 +201,7 @@ func (m *machine) tune(t setting.Tuning) error {
 // setClock tells e before which second compactions may drop expired records. The call is skipped if
 // neither the second nor the engine has changed.
 func (m *machine) setClock(e engine.Engine, st apply.State) {
-	if sec := st.PurgeSec(); sec != m.clockSec || m.clockOf != e {
+	if sec := m.hold.limit(st.Deferred.HoldMS(), st.PurgeSec()); sec != m.clockSec || m.clockOf != e {
 		e.SetClock(sec)
 		m.clockSec, m.clockOf = sec, e
 	}
@@ -209,6 +214,7 @@ func (m *machine) publish(st apply.State) {
 	m.publishChanges(st)
 	m.publishLoads(st)
 	m.applied.Store(st.AppliedIndex)
+	m.rules.Store(st.Deferred) // whoever finds a rule ended finds all its changes in the feed
 	m.clockMS.Store(st.ClockMS)
 	m.told.tell()
 }
@@ -311,7 +317,7 @@ func (m *machine) applyEntry(h *Handle, e raft.Command) error {
 		}
 	}
 	first := len(m.outcomes)
-	if m.outcomes, err = m.applier.Apply(h, entry, e.Index, m.batch, m.outcomes); err != nil {
+	if m.outcomes, err = m.applier.Apply(h.stored, entry, e.Index, m.batch, m.outcomes); err != nil {
 		return fmt.Errorf("entry %d: %w", e.Index, err)
 	}
 	m.pending = true
@@ -373,6 +379,7 @@ func (m *machine) endRun(h *Handle) error {
 	st := m.applier.State()
 	m.setClock(h.Engine, st)
 	m.publish(st)
+	m.liftHold()
 	m.endBatch()
 	m.answerMine(runTimes{began: m.began, stored: time.Now()})
 	return nil
@@ -397,7 +404,8 @@ func (m *machine) answerMine(run runTimes) {
 
 // store writes the run to the engine.
 func (m *machine) store(h *Handle) error {
-	if err := m.withSpace(func() error { return m.write(h) }); err != nil {
+	write := func() error { return m.write(h) }
+	if err := m.withSpace(func() error { return h.view.Switch(m.applier.State().Deferred, write) }); err != nil {
 		return fmt.Errorf("entries up to %d: %w", m.applier.State().AppliedIndex, err)
 	}
 	return nil

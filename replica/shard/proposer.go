@@ -33,12 +33,15 @@ import (
 //   - Each write is answered once, by whoever removes its flight from flights.
 //   - A write is refused only if it has changed nothing and never will, for clients repeat it. In
 //     any doubt the answer is kv.ErrTimeout, and the entry is not proposed again.
-//   - Writes enter the log in the order of their arrival; postpone is the one exception.
+//   - Writes enter the log in the order of their arrival; postpone is the one exception. Those that
+//     wait for their hash key keep their order within it.
 //   - A write aliases its request, and must not be read after its answer.
 type proposer struct {
 	p     *Shard
 	id    uint64 // in the envelopes
 	queue *queue
+	// waiting are the writes that have left the queue, and have to be proposed again.
+	waiting waiting
 
 	// turn is held by whoever proposes: run, or a lone writer. It guards this block.
 	turn     sync.Mutex
@@ -137,7 +140,7 @@ func (r *proposer) sendAlone(w write) bool {
 		return false
 	}
 	defer r.turn.Unlock()
-	if r.inWindow() > 0 || !r.queue.idle() || r.p.leadership.get().term != r.ledTerm || r.p.stall.pause(time.Now) > 0 {
+	if r.inWindow() > 0 || r.waiting.holdsBack() || !r.queue.idle() || r.p.leadership.get().term != r.ledTerm || r.p.stall.pause(time.Now) > 0 {
 		return false
 	}
 	f := newFlight()
@@ -170,6 +173,7 @@ func (r *proposer) step() bool {
 		r.queue.close(errRemoved)
 	}
 	r.enterTerm()
+	r.expireWaiting(!stopped && r.ledTerm != 0)
 	r.expire(stopped)
 	r.propose()
 	return !stopped
@@ -182,6 +186,7 @@ func (r *proposer) enterTerm() {
 	if l.mine && l.term == r.ledTerm {
 		return
 	}
+	r.waiting.barrier.Store(false) // a step of a former term is in front of all that follows
 	giveUp := time.Now().Add(r.p.o.uncertainTimeout)
 	r.mu.Lock()
 	for _, f := range r.flights {
@@ -242,7 +247,7 @@ func (r *proposer) wakeBy(deadline time.Time) {
 
 // propose sends entries until the queue is empty or the window full.
 func (r *proposer) propose() {
-	for r.ledTerm != 0 && r.room() && r.paced() && r.gathered() {
+	for r.ledTerm != 0 && r.resumed() && r.room() && r.paced() && r.gathered() {
 		maxBytes, ok := r.tablesTurn()
 		if !ok {
 			return
@@ -399,7 +404,9 @@ func (r *proposer) send(f *flight) {
 		r.refuse(f, fmt.Errorf("%w: it makes no log entry: %v", kv.ErrInvalid, err))
 		return
 	}
-	r.wakeBy(f.deadline)
+	if r.wakeBy(f.deadline); f.writes[0].kind == command.KindRewrite {
+		r.waiting.barrier.Store(true)
+	}
 	if f.window, f.bytes = f.writes[0].ticket.Window, len(cmd); f.window != nil {
 		f.window.Begin(f.bytes)
 	}
@@ -479,6 +486,8 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 		switch {
 		case outcomes[i].Foreign:
 			w.done(kv.Outcome{}, kv.ErrForeign)
+		case outcomes[i].Waits:
+			r.wait(w)
 		case outcomes[i].Postponed:
 			r.postpone(w)
 		default:

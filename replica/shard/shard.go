@@ -135,6 +135,7 @@ type Shard struct {
 	machine    *machine
 	leadership *leadership
 	proposer   *proposer
+	rewriter   rewriter
 	reader     *reader
 	members    memberCache
 	stall      stall
@@ -196,8 +197,11 @@ func newShard(o Options) *Shard {
 	p.machine = &machine{
 		engines: newEngines(p.log, enginePatience), opener: o.Opener, syncLog: o.Raft.SyncLog, id: p.id, known: o.Known, limiter: o.Limiter,
 		metrics: o.Metrics, log: p.log, proposer: proposerID,
-		answer:  func(seq uint64, outcomes []kv.Outcome, run runTimes) { p.proposer.applied(seq, outcomes, run) },
-		ended:   func() { p.proposer.ended() },
+		answer: func(seq uint64, outcomes []kv.Outcome, run runTimes) { p.proposer.applied(seq, outcomes, run) },
+		ended: func() {
+			p.rewriter.push()
+			p.proposer.ended()
+		},
 		splits:  p.announceCommit,
 		changed: func() { notify(p.members.wake) },
 		loaded:  make(chan struct{}, 1), compareRate: o.CompareRate, noteDamage: p.NoteDamage, yields: p.Yields,
@@ -208,6 +212,7 @@ func newShard(o Options) *Shard {
 	p.Skip(a.SkipEntries)
 	p.proposer = newProposer(p, proposerID)
 	p.reader = &reader{p: p}
+	p.rewriter.p = p
 	return p
 }
 

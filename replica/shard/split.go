@@ -143,6 +143,7 @@ func (p *Shard) Purge(end uint32) {
 	}
 	defer h.Release()
 	m.keeps = keeps
+	m.keepsFor.Store(&keeps)
 	m.repurge(h.Engine)
 }
 
@@ -303,11 +304,13 @@ func (m *machine) beginWith(first func(engine.Engine, apply.State) (apply.State,
 		return err
 	}
 	st, err := apply.Load(e, m.dataDir.id.Slots)
+	storedRules := st.Deferred
 	if err == nil {
 		st, err = first(e, st)
 	}
 	if err == nil {
 		var b engine.Batch
+		st.Deferred.Replace(storedRules, &b)
 		if st.ChangesFrom == 0 { // followers of what it was begin anew
 			b.DeleteRange(apply.ChangesRange(1, math.MaxUint64))
 		}

@@ -1,0 +1,395 @@
+package apply
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/deferred"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/gaps"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// tinyLimits make a hash key of a few records large.
+var tinyLimits = Limits{Records: 4, Expiries: 2}
+
+// shown is a record as readers see it.
+type shown struct {
+	value  string
+	expiry object.Expiry
+}
+
+// eachRow visits the rows of a range of an engine.
+func eachRow(t testing.TB, e engine.Engine, o engine.IterOptions, visit func(k, stored []byte)) {
+	it, err := e.NewIter(o)
+	require.NoError(t, err)
+	defer it.Close()
+	var p engine.Page
+	for it.Next(7, 1<<20, &p) == nil && p.Len() > 0 {
+		for i := range p.Len() {
+			visit(p.Key(i), p.Value(i))
+		}
+	}
+}
+
+// shownAt returns the live records by a walk, and checks that lookups agree with it.
+func (r *replica) shownAt(ms uint64, keys [][]byte) map[string]shown {
+	st, all := r.State(), map[string]shown{}
+	view := deferred.Over(r.engine, st.Deferred)
+	take := func(into map[string]shown, k, stored []byte) {
+		h, value, err := record.Decode(stored)
+		require.NoError(r.t, err)
+		if !h.Expiry().Over(ms) && !st.Drops.Wiped(k, h.Index, h.WriteTimeMS) {
+			into[string(k)] = shown{string(value), h.Expiry()}
+		}
+	}
+	eachRow(r.t, view, engine.IterOptions{Upper: engine.InternalPrefix, GoneAtMS: ms}, func(k, stored []byte) { take(all, k, stored) })
+	var p engine.Page
+	require.NoError(r.t, view.MultiGet(keys, &p))
+	looked := map[string]shown{}
+	for i, k := range keys {
+		stored, found, err := view.Get(k, []byte("x"))
+		if err != nil || found != p.Found(i) || string(stored[1:]) != string(p.Value(i)) {
+			r.t.Fatalf("Get and MultiGet differ on %q: %v", k, err)
+		}
+		if found {
+			take(looked, k, stored[1:])
+		}
+	}
+	require.Equal(r.t, all, looked)
+	return all
+}
+
+// lazyTwins gives the same random writes to a replica that carries them out eagerly, and to one that does so lazily.
+type lazyTwins struct {
+	t           *testing.T
+	rnd         *rand.Rand
+	eager, lazy *replica
+	log         [][]byte // of lazy
+	ms          uint64
+	follow      bool
+	duplicated  bool
+	keys        [][]byte
+
+	mirror map[string]shown // what a consumer makes of lazy's feed
+	read   uint64           // up to this version
+	rules  int              // entries after which there were rules
+}
+
+var twinKeys = []string{"a", "b"}
+
+const twinFields = 14
+
+func (w *lazyTwins) name() []byte { return fmt.Appendf(nil, "f%02d", w.rnd.IntN(twinFields)) }
+
+// expiry is the end of a second, or in a table that is not duplicated any millisecond.
+func (w *lazyTwins) expiry() int64 {
+	ms := int64(w.ms)/1000*1000 + 999 + 1000*w.rnd.Int64N(2)*w.rnd.Int64N(200)
+	if !w.duplicated {
+		ms += 10 * w.rnd.Int64N(100)
+	}
+	return ms
+}
+
+func (w *lazyTwins) op(ops []byte) []byte {
+	const timed = object.Timed | object.Absolute
+	switch w.rnd.IntN(16) {
+	case 0:
+		return object.AppendOp(ops, object.Delete, 0, 0)
+	case 1, 2, 3, 4:
+		return object.AppendOp(ops, object.Expire, timed, w.expiry())
+	case 5:
+		return object.AppendOp(ops, object.Expire, object.Persist, 0)
+	case 6:
+		return object.AppendOp(object.AppendOp(ops, object.SetString, 0, 0, []byte("s")), object.TakeString, object.Remove, 0)
+	case 7:
+		return object.AppendOp(ops, object.ExpireFields, timed, w.expiry(), w.name(), w.name())
+	case 8:
+		return object.AppendOp(ops, object.TakeFields, object.Remove, 0, w.name(), w.name(), w.name())
+	case 9:
+		return object.AppendOp(object.AppendOp(ops, object.AllFields, 0, 0), object.ExpiryOf, object.Absolute, 0)
+	}
+	var args [][]byte
+	for range 1 + w.rnd.IntN(2)*w.rnd.IntN(twinFields) {
+		args = append(args, w.name(), fmt.Append(nil, w.ms))
+	}
+	return object.AppendOp(ops, object.SetFields, 0, 0, args...)
+}
+
+func (w *lazyTwins) write() kv.Write {
+	hashKey := twinKeys[w.rnd.IntN(len(twinKeys))]
+	switch n := w.rnd.IntN(40); {
+	case n < 3:
+		return put(hashKey, string(w.name()), "p", 0)
+	case n < 4:
+		return remove(hashKey, string(w.name()))
+	case n < 8:
+		return &kv.Txn{HashKey: []byte(hashKey), Then: []kv.Mutation{
+			set(string(w.name()), "before", 0), {Kind: kv.KindRemoveRange, SortKey: w.name()[:w.rnd.IntN(4)], Value: w.name()[:3*w.rnd.IntN(2)]},
+			set(string(w.name()), "after", 0),
+		}[:2+w.rnd.IntN(2)]}
+	case n < 9:
+		return &kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeName, Name: w.name()}}
+	}
+	ops := w.op(nil)
+	for w.rnd.IntN(3) == 0 {
+		ops = w.op(ops)
+	}
+	return &kv.Edit{HashKey: []byte(hashKey), Ops: ops, MaxValue: 100}
+}
+
+// foreign is a write of another cluster that has been on its way for a while.
+func (w *lazyTwins) foreign() kv.Write {
+	c := feed.Change{Kind: feed.Put, Key: w.keys[w.rnd.IntN(len(w.keys))], Value: []byte("far"), TimeMS: w.ms - 5 - 100*w.rnd.Uint64N(10)}
+	if w.rnd.IntN(3) == 0 {
+		c.Exact.KeyMS = uint64(w.expiry())
+	}
+	return &kv.Duplicate{Table: 9, Slots: key.AllSlots, Page: c.AppendTo(nil, w.ms)}
+}
+
+func (w *lazyTwins) header(k command.Kind) command.Header {
+	return command.Header{Kind: k, StampMS: w.ms, Follow: w.follow}
+}
+
+func (w *lazyTwins) onLazy(e []byte) []kv.Outcome {
+	w.log = append(w.log, e)
+	return w.lazy.run(e)
+}
+
+func (w *lazyTwins) both(writes ...kv.Write) {
+	eager := make([][]byte, len(writes))
+	for i, x := range writes {
+		eager[i] = command.AppendWrite(nil, x)
+		kv.UseLazy(x, kv.LazyLevel)
+	}
+	var got []kv.Outcome
+	e := command.AppendHeader(nil, w.header(command.KindWrites))
+	for i, out := range w.onLazy(entry(w.header(command.KindWrites), writes...)) {
+		if !out.Waits {
+			e, got = append(e, eager[i]...), append(got, out)
+		}
+	}
+	if len(got) == 0 {
+		return
+	}
+	for i, want := range w.eager.run(e) {
+		require.Equal(w.t, want.Status, got[i].Status)
+		require.Equal(w.t, want.Results, got[i].Results)
+	}
+}
+
+func (w *lazyTwins) step(r *deferred.Rule) {
+	w.onLazy(command.Rewrite{Prefix: r.Prefix()}.AppendTo(command.AppendHeader(nil, w.header(command.KindRewrite))))
+}
+
+// consume brings the mirror up to date. Only a put may follow a record that is gone, and it must say so.
+func (w *lazyTwins) consume() {
+	st := w.lazy.State()
+	lower, upper := ChangesRange(w.read+1, st.Version()+1)
+	eachRow(w.t, w.lazy.engine, engine.IterOptions{Lower: lower, Upper: upper, Reverse: true}, func(_, batch []byte) {
+		require.NoError(w.t, feed.Read(batch, func(c *feed.Change) error {
+			old, had := w.mirror[string(c.Key)]
+			switch h := (record.Header{Expire: c.Expire, Exact: c.Exact}); c.Kind {
+			case feed.Put:
+				require.False(w.t, had && old.expiry.LastMS() == 0 && !c.Existed, "the remove of %q is missing", c.Key)
+				w.mirror[string(c.Key)] = shown{string(c.Value), h.Expiry()}
+			case feed.Remove:
+				delete(w.mirror, string(c.Key))
+			default:
+				rule, _ := kv.DecodeWipeRule(c.Key)
+				for _, hashKey := range twinKeys {
+					delete(w.mirror, string(enc(hashKey, string(rule.Name))))
+				}
+			}
+			return nil
+		}))
+	})
+	w.read = st.Version()
+}
+
+func (w *lazyTwins) compare() {
+	ms := w.ms + 50
+	want := w.eager.shownAt(ms, w.keys)
+	require.Equal(w.t, want, w.lazy.shownAt(ms, w.keys))
+	rules := w.lazy.State().Deferred
+	if rules != nil {
+		w.rules++
+	}
+	if !w.follow {
+		return
+	}
+	if w.consume(); rules.OwedSinceMS(key.AllSlots) == 0 {
+		live := map[string]shown{}
+		for k, s := range w.mirror {
+			if !s.expiry.Over(ms) {
+				live[k] = s
+			}
+		}
+		require.Equal(w.t, want, live, "the feed")
+	}
+}
+
+func (w *lazyTwins) next() {
+	w.ms += 100
+	if w.rnd.IntN(25) == 0 {
+		w.ms += 1000 * w.rnd.Uint64N(90)
+	}
+	due := w.lazy.State().Deferred.Due(w.ms)
+	switch n := w.rnd.IntN(100); {
+	case n < 55 && len(due) > 0:
+		w.step(due[w.rnd.IntN(len(due))])
+	case n > 85 && w.duplicated:
+		w.both(w.foreign())
+	case n == 60 && !w.follow && !w.duplicated:
+		w.follow, w.mirror, w.read = true, w.lazy.shownAt(w.ms, w.keys), w.lazy.State().Version()
+		w.onLazy(command.AppendHeader(nil, w.header(command.KindNoop)))
+	default:
+		w.both([]kv.Write{w.write(), w.write(), w.write()}[w.rnd.IntN(3):]...)
+	}
+	if w.compare(); w.rnd.IntN(40) == 0 && w.lazy.State().Deferred.OwedSinceMS(key.AllSlots) == 0 && !w.duplicated {
+		w.follow = false
+	}
+}
+
+// lasting returns the rows that every replica must have.
+func (r *replica) lasting() (rows []string) {
+	eachRow(r.t, r.engine, engine.IterOptions{}, func(k, stored []byte) {
+		if !engine.FilterDrop(k, stored, r.State().PurgeSec()) {
+			rows = append(rows, fmt.Sprintf("%q = %q", k, stored))
+		}
+	})
+	return rows
+}
+
+// replayRoughly applies the log in longer runs, with caches, compactions and restarts.
+func (w *lazyTwins) replayRoughly() *replica {
+	r, known := newReplica(w.t), NewKnown(1<<12)
+	index := gaps.Over(r.engine)
+	defer index.Wait()
+	r.engine, r.Number, r.limits = index, 1, tinyLimits
+	for log := w.log; len(log) > 0; {
+		n := min(len(log), 1+w.rnd.IntN(12))
+		r.Remember(known)
+		r.run(log[:n]...)
+		log = log[n:]
+		r.engine.SetClock(r.State().PurgeSec())
+		require.NoError(w.t, r.engine.Compact(w.t.Context(), engine.CompactOptions{}))
+		if w.rnd.IntN(4) == 0 {
+			st, err := Load(r.engine, key.AllSlots)
+			require.NoError(w.t, err)
+			r.Applier = New(r.Identity, st)
+			r.limits = tinyLimits
+		}
+	}
+	return r
+}
+
+func TestLazyWritesDoWhatEagerOnesDo(t *testing.T) {
+	for seed := range uint64(24) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			w := &lazyTwins{t: t, rnd: rand.New(rand.NewPCG(seed, 0)), eager: newReplica(t), lazy: newReplica(t), ms: stampAt(now)}
+			w.eager.Number, w.lazy.Number, w.lazy.limits = 1, 1, tinyLimits
+			for _, hashKey := range twinKeys {
+				for i := range twinFields {
+					w.keys = append(w.keys, enc(hashKey, fmt.Sprintf("f%02d", i)))
+				}
+			}
+			if w.duplicated = seed%3 == 0; w.duplicated {
+				w.follow, w.mirror = seed%2 == 0, map[string]shown{}
+				w.both(w.foreign())
+			}
+			for range 500 {
+				w.next()
+			}
+			require.Greater(t, w.rules, 50)
+			require.Equal(t, w.lazy.lasting(), w.replayRoughly().lasting())
+
+			for w.ms += 1_000_000; w.lazy.State().Deferred != nil; w.compare() {
+				w.step(w.lazy.State().Deferred.Due(w.ms)[0])
+			}
+		})
+	}
+}
+
+// writeCounter also counts the rows that are written.
+type writeCounter struct {
+	engine.Engine
+	read *rowCounter
+}
+
+func (c writeCounter) NewIter(o engine.IterOptions) (engine.Iter, error) { return c.read.NewIter(o) }
+
+func (c writeCounter) Apply(b *engine.Batch) error {
+	c.read.rows += b.Len()
+	return c.Engine.Apply(b)
+}
+
+func TestLazyWritesDoNotGrowWithTheHashKey(t *testing.T) {
+	const fields = 20_000
+	hset := func(ops []byte) []byte { return object.AppendOp(ops, object.SetFields, 0, 0, []byte("new"), nil) }
+	expire := object.AppendOp(nil, object.Expire, object.Timed, 5000)
+	lazily := func(ops ...[]byte) kv.Write {
+		return &kv.Edit{HashKey: []byte("h"), Ops: slices.Concat(ops...), MaxValue: 9, Lazy: true}
+	}
+	for name, writes := range map[string][]kv.Write{
+		"DEL":                {lazily(object.AppendOp(nil, object.Delete, 0, 0))},
+		"SET":                {lazily(object.AppendOp(nil, object.SetString, 0, 0, nil))},
+		"EXPIRE, PERSIST":    {lazily(expire), lazily(object.AppendOp(nil, object.Expire, object.Persist, 0))},
+		"HSET after expiry":  {lazily(expire), nil, lazily(hset(nil)), lazily(expire)},
+		"DEL, HSET, EXPIRE":  {lazily(hset(object.AppendOp(nil, object.Delete, 0, 0)), expire)},
+		"range, then a read": {&kv.Txn{HashKey: []byte("h"), Lazy: true, Then: []kv.Mutation{{Kind: kv.KindRemoveRange}, {Kind: kv.KindGet}}}},
+	} {
+		for _, follow := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " ", follow), func(t *testing.T) {
+				r, h := newReplica(t), command.Header{StampMS: stampAt(now), Follow: follow}
+				var b engine.Batch
+				for i := range fields {
+					b.PutHeader(enc("h", fmt.Sprint(i)), record.Header{}, nil)
+				}
+				require.NoError(t, r.engine.Apply(&b))
+				counted := &rowCounter{Storage: r.engine}
+				r.engine = writeCounter{r.engine, counted}
+				for _, w := range writes {
+					if counted.rows = 0; w == nil {
+						h.StampMS += 10_000
+						continue
+					}
+					require.Equal(t, kv.OK, r.run(entry(h, w))[0].Status)
+					require.Less(t, counted.rows, EagerLimits.Records+2*walkRows)
+				}
+			})
+		}
+	}
+}
+
+// A sliding expiry must not cost a pass for each renewal, and must not hold compactions back for long.
+func TestRenewedExpiryIsTakenOutOfTheRecordsOnce(t *testing.T) {
+	r := newReplica(t)
+	r.limits = tinyLimits
+	edit := func(sec uint32, ops []byte) {
+		r.at(sec, &kv.Edit{HashKey: []byte("h"), Ops: ops, MaxValue: 9, Lazy: true})
+	}
+	edit(now, object.AppendOp(object.AppendOp(nil, object.SetFields, 0, 0, []byte("a"), nil), object.Expire, object.Timed, 3_600_000))
+	for i := range 40 {
+		r.at(now, put("h", fmt.Sprint(i), "v", 0))
+	}
+	steps := 0
+	for sec := uint32(now); sec < now+3000; sec += 10 {
+		edit(sec, object.AppendOp(nil, object.Expire, object.Timed, 3_600_000))
+		for ; len(r.State().Deferred.Due(stampAt(sec))) > 0; steps++ {
+			r.run(other(command.KindRewrite, sec, command.Rewrite{Prefix: enc("h", "")}.AppendTo(nil)))
+		}
+		require.GreaterOrEqual(t, r.State().PurgeSec()+60, sec)
+	}
+	require.Equal(t, 11, steps)
+	require.Len(t, r.State().Deferred.Near(enc("h", "")), 1)
+}

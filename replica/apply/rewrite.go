@@ -1,0 +1,129 @@
+package apply
+
+import (
+	"bytes"
+
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/deferred"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// stepBytes ends a step before it has reached its number of records. It must never change; see EagerLimits.
+const stepBytes = 1 << 20
+
+// rewrite takes the oldest rule of a hash key one step further. A step for a rule that has ended does nothing.
+func (o *op) rewrite(body []byte) error {
+	c, err := command.DecodeRewrite(body)
+	st := &o.state
+	oldest, pressed := st.Deferred.Oldest(c.Prefix)
+	switch {
+	case err != nil || oldest == nil:
+		return err
+	case !st.Slots.Owns(c.Prefix): // until then, another attempt at the split needs the rule as it is
+		if c.Forget {
+			st.Deferred = st.Deferred.Without(oldest)
+		}
+		return nil
+	case o.dropIfEmpty(oldest):
+		return nil
+	case !oldest.Removes && !oldest.Owed && oldest.KeyMS == 0 && oldest.HoldMS == 0: // no record has an expiry to lose
+		st.Deferred = st.Deferred.Without(oldest)
+		return nil
+	}
+	r := *oldest
+	if len(r.Cursor) == 0 {
+		r.Cursor, r.NextHoldMS = r.Lower, 0
+		r.Final = pressed || r.Owed || r.Mixed || r.Removes || r.KeyMS < o.stampMS
+	}
+	if r.Cursor, err = o.step(&r); err != nil {
+		return err
+	}
+	if len(r.Cursor) == 0 && r.Final {
+		return o.endRule(&r)
+	}
+	if len(r.Cursor) == 0 {
+		r.HoldMS = r.NextHoldMS
+	}
+	st.Deferred = st.Deferred.Edit(r.Lower, func(list []deferred.Rule) []deferred.Rule {
+		for i := range list {
+			if list[i].Version == r.Version {
+				list[i] = r
+			}
+		}
+		return list
+	})
+	return nil
+}
+
+// step goes over the next records of a pass, and returns where to go on, or nil at the end. It passes over
+// the rows that a compaction may have dropped on another replica.
+func (o *op) step(r *deferred.Rule) (next []byte, err error) {
+	records, size := 0, 0
+	rest := engine.IterOptions{Lower: r.Cursor, Upper: r.Upper, GoneAtMS: record.StartMS(max(o.state.PurgeSec(), 1) - 1)}
+	err = o.walkRows(rest, func(k []byte, rec found) (bool, error) {
+		if !o.state.Remembers(rec.Header) {
+			return true, nil
+		}
+		if records >= o.limits.Records || size >= stepBytes {
+			next = bytes.Clone(k)
+			return false, nil
+		}
+		records, size = records+1, size+len(k)+len(rec.value)
+		switch {
+		case r.Final:
+			o.rewriteRecord(k, rec)
+		case rec.Exact.KeyMS != 0 && r.Covers(k, &rec.Header):
+			rec.SetExpiry(object.Expiry{OwnMS: rec.Exact.OwnMS})
+			o.putRow(o.run.clone(k), o.run.clone(rec.value), rec.Header)
+		}
+		return true, nil
+	})
+	return next, err
+}
+
+// rewriteRecord stores a record as all rules leave it, and tells the feed if one of them owes that. Readers see
+// no change, except for a new version where the feed is told.
+func (o *op) rewriteRecord(key []byte, rec found) {
+	before := rec.Header
+	e := o.state.Deferred.Resolve(key, &rec.Header)
+	if e.Owed == nil && !e.Removed && rec.Header == before {
+		return
+	}
+	key = o.run.clone(key)
+	gone, keepsDeletes := e.Removed || rec.ExpiredAt(o.nowSec), o.state.DeletesFrom > 0
+	switch {
+	case o.state.Drops.Wiped(key, rec.Index, rec.WriteTimeMS), e.Owed == nil && (e.Removed || gone && !keepsDeletes):
+		o.purge(key)
+		return
+	case e.Owed == nil:
+		o.putRow(key, o.run.clone(rec.value), rec.Header)
+		return
+	}
+	h := o.header(o.nowSec)
+	if keepsDeletes { // it must lose against what other clusters have written since the rule was made
+		h.WriteTimeMS, h.Origin = min(e.Owed.SinceMS, o.stampMS-1), record.Origin{Table: o.Number, Version: e.Owed.Version}
+	}
+	var value []byte
+	if !gone {
+		value, h.Expire, h.Exact = o.run.clone(rec.value), rec.Expire, rec.Exact
+	}
+	if gone && !keepsDeletes {
+		o.purge(key)
+	} else {
+		o.putRow(key, value, h)
+	}
+	o.tell(key, value, h, true)
+}
+
+// endRule drops a rule whose records have all been rewritten.
+func (o *op) endRule(r *deferred.Rule) error {
+	o.state.Deferred = o.state.Deferred.Without(r)
+	if !r.Owed || !o.follow {
+		return nil
+	}
+	err := o.nextVersion()
+	o.changes.feed.Note(r.AppendTo(nil), false)
+	return err
+}

@@ -1,0 +1,37 @@
+package command
+
+import (
+	"fmt"
+
+	"github.com/arionkv/arion/kv/key"
+)
+
+// Rewrite takes the oldest deferred change of a hash key one step further; see package deferred.
+//
+//	0           1
+//	┌───────────┬──────────────────────────────────┐
+//	│ forget u8 │ stored key of the empty sort key │
+//	└───────────┴──────────────────────────────────┘
+type Rewrite struct {
+	// Forget says that the hash key has left the shard for good, in a split. The change is dropped then.
+	Forget bool
+	Prefix []byte
+}
+
+// AppendTo appends the payload of a Rewrite.
+func (r Rewrite) AppendTo(dst []byte) []byte {
+	if r.Forget {
+		return append(append(dst, 1), r.Prefix...)
+	}
+	return append(append(dst, 0), r.Prefix...)
+}
+
+// DecodeRewrite reads the payload of a Rewrite, which aliases b. Errors wrap ErrCorrupt.
+func DecodeRewrite(b []byte) (Rewrite, error) {
+	if len(b) > 0 && b[0] <= 1 {
+		if _, _, sortKey, err := key.DecodeStored(b[1:]); err == nil && len(sortKey) == 0 {
+			return Rewrite{Forget: b[0] == 1, Prefix: b[1:]}, nil
+		}
+	}
+	return Rewrite{}, fmt.Errorf("%w: rewrite %.64x", ErrCorrupt, b)
+}

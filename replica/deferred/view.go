@@ -1,0 +1,204 @@
+package deferred
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// View is an engine that shows records as the rules leave them. Each read uses the rules that belong to the
+// state which it sees, so a batch and its rules appear together.
+type View struct {
+	engine.Layer
+	// current is nil during a Switch, and is a new value after it. A read takes no lock if it finds the
+	// same one before and after. Otherwise it is repeated under mu.
+	current atomic.Pointer[epoch]
+	mu      sync.RWMutex
+}
+
+type epoch struct{ rules *Rules }
+
+// Over returns a view of e, which has these rules stored, and takes e over.
+func Over(e engine.Engine, rules *Rules) *View {
+	v := &View{Layer: engine.Layer{Engine: e}}
+	v.current.Store(&epoch{rules})
+	return v
+}
+
+// Switch calls write, which stores a batch. If it succeeds, the rules are those from then on. Calls must not overlap.
+func (v *View) Switch(rules *Rules, write func() error) error {
+	next := v.current.Load().rules
+	if next == rules {
+		return write()
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.current.Store(nil)
+	defer func() { v.current.Store(&epoch{next}) }()
+	err := write()
+	if err == nil {
+		next = rules
+	}
+	return err
+}
+
+// steadily calls read once or twice. The rules of the last call were in force throughout that call.
+func (v *View) steadily(read func(*Rules)) {
+	if e := v.current.Load(); e != nil {
+		if read(e.rules); v.current.Load() == e {
+			return
+		}
+	}
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	read(v.current.Load().rules)
+}
+
+// Get implements engine.Engine.
+func (v *View) Get(key, dst []byte) ([]byte, bool, error) { return v.get(engine.Engine.Get, key, dst) }
+
+// GetFromMemory implements engine.MemoryReader.
+func (v *View) GetFromMemory(key, dst []byte) ([]byte, bool, error) {
+	return v.get(engine.GetFromMemory, key, dst)
+}
+
+// GetCached implements engine.RowCache. It never waits, and has no record that a rule may concern.
+func (v *View) GetCached(key, dst []byte) ([]byte, bool) {
+	e := v.current.Load()
+	if e == nil || mayCover(e.rules, key) {
+		return dst, false
+	}
+	if value, ok := v.Layer.GetCached(key, dst); ok && v.current.Load() == e {
+		return value, true
+	}
+	return dst, false
+}
+
+func (v *View) get(read func(e engine.Engine, key, dst []byte) ([]byte, bool, error), key, dst []byte) (value []byte, found bool, err error) {
+	var rules *Rules
+	v.steadily(func(rs *Rules) {
+		rules = rs
+		value, found, err = read(v.Engine, key, dst)
+	})
+	if !found || err != nil || !mayCover(rules, key) {
+		return value, found, err
+	}
+	shown, found := show(rules, key, value[len(dst):], nil)
+	return append(value[:len(dst)], shown...), found, nil
+}
+
+func mayCover(rs *Rules, key []byte) bool {
+	near := rs.Near(key)
+	for i := range near {
+		if near[i].Has(key) {
+			return true
+		}
+	}
+	return false
+}
+
+// show returns a stored record as the rules leave it: the same bytes, or new ones appended to scratch. A damaged
+// record is left to its reader.
+func show(rs *Rules, key, stored, scratch []byte) (shown []byte, found bool) {
+	h, value, err := record.Decode(stored)
+	if err != nil {
+		return stored, true
+	}
+	switch e := rs.Resolve(key, &h); {
+	case e.Removed:
+		return nil, false
+	case e.Covered:
+		return record.Append(scratch, h, value), true
+	}
+	return stored, true
+}
+
+// MultiGet implements engine.Engine.
+func (v *View) MultiGet(keys [][]byte, p *engine.Page) error {
+	return v.multiGet(engine.Engine.MultiGet, keys, p)
+}
+
+// MultiGetFromMemory implements engine.MemoryReader.
+func (v *View) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
+	return v.multiGet(engine.MultiGetFromMemory, keys, p)
+}
+
+func (v *View) multiGet(read func(engine.Engine, [][]byte, *engine.Page) error, keys [][]byte, p *engine.Page) (err error) {
+	var rules *Rules
+	v.steadily(func(rs *Rules) { rules, err = rs, read(v.Engine, keys, p) })
+	concerned := false
+	for i := 0; rules != nil && i < len(keys) && !concerned; i++ {
+		concerned = mayCover(rules, keys[i])
+	}
+	if err != nil || !concerned {
+		return err
+	}
+	stored := *p
+	*p = engine.Page{}
+	for i, k := range keys {
+		value, found := stored.Value(i), stored.Found(i)
+		if found {
+			value, found = show(rules, k, value, nil)
+		}
+		if found {
+			p.Append(nil, value)
+		} else {
+			p.AppendMissing()
+		}
+	}
+	return nil
+}
+
+// NewIter implements engine.Engine.
+func (v *View) NewIter(o engine.IterOptions) (it engine.Iter, err error) {
+	var rules *Rules
+	v.steadily(func(rs *Rules) {
+		if it != nil {
+			it.Close()
+		}
+		below := o
+		if rules = nil; rs.Prepare(&below) {
+			if rules = rs; o.ValuePrefix > 0 {
+				below.ValuePrefix += record.MaxHeaderLen // a header must be whole, and may shrink
+			}
+		}
+		it, err = v.Engine.NewIter(below)
+	})
+	if err != nil || rules == nil {
+		return it, err
+	}
+	return &iter{Iter: it, rules: rules, valuePrefix: o.ValuePrefix}, nil
+}
+
+// iter is a walk that may meet records which rules concern.
+type iter struct {
+	engine.Iter
+	rules       *Rules
+	valuePrefix int
+	stored      engine.Page
+	scratch     [record.MaxHeaderLen + 256]byte
+}
+
+// Next implements engine.Iter.
+func (it *iter) Next(maxRows, maxBytes int, p *engine.Page) error {
+	for p.Reset(); p.Len() == 0; {
+		if err := it.Iter.Next(maxRows, maxBytes, &it.stored); err != nil || it.stored.Len() == 0 {
+			return err
+		}
+		for i := range it.stored.Len() {
+			k, value, found := it.stored.Key(i), it.stored.Value(i), true
+			if mayCover(it.rules, k) {
+				value, found = show(it.rules, k, value, it.scratch[:0])
+			}
+			if it.valuePrefix > 0 {
+				value = value[:min(len(value), it.valuePrefix)]
+			}
+			if found {
+				p.Append(k, value)
+			}
+		}
+	}
+	return nil
+}
