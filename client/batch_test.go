@@ -105,6 +105,7 @@ func TestDelRangeCountsWhatWentBeforeAFailure(t *testing.T) {
 	for rpc, failure := range map[string]fakekv.Action{"MULTI_REMOVE": {Error: "ERR_ACL_DENY"}, "SCAN": {Silence: true}} {
 		simulate(t, func(t *testing.T, s *sim) {
 			fill(s.Cluster, "h", 350)
+			s.lackRangeDeletes()
 			s.Script(fakekv.Match{RPC: rpc}, 0, failure)
 			s.Script(fakekv.Match{RPC: rpc}, 1, fakekv.Action{})
 			n, err := s.tab.DelRange(within(t, time.Second), b("h"), client.Range{})

@@ -4,76 +4,170 @@ import (
 	"context"
 	"errors"
 	"io"
+
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
 )
 
-// DelRange deletes a range of the records of a hash key and gives the number of
-// records it found and deleted, also with an error. It reads the keys and deletes
-// them page by page: each page is one atomic step, the whole is not. A filter needs both
-// its type and a pattern that is not empty; without either it would select every record.
+// DelRange is ClearRange, and first counts the records of the range by reading their keys. It gives that
+// number, or with an error the number that is known to be deleted.
 func (t *Table) DelRange(ctx context.Context, hashKey []byte, r Range) (int64, error) {
 	return waitOrCancel(ctx, t.DelRangeAsync(ctx, hashKey, r))
 }
 
 // DelRangeAsync is DelRange without waiting.
 func (t *Table) DelRangeAsync(ctx context.Context, hashKey []byte, r Range) *Deferred[int64] {
-	if f := r.Filter; (f.Type == NoFilter) != (len(f.Pattern) == 0) {
-		return Fail[int64](invalid("del-range", t.name, "a filter needs a type and a pattern; to delete the whole range, give neither"))
+	d, err := t.newRangeDelete(hashKey, r)
+	if err != nil {
+		return Fail[int64](err)
 	}
-	ctx, stop := context.WithCancel(ctx)
-	w := &rangeDeleter{ctx: ctx, stop: stop, hashKey: clone(hashKey),
-		s: t.Scan(hashKey, r, ScanOptions{NoValue: true, PageSize: 100})}
-	w.d = &Deferred[int64]{exec: t.c.exec, source: stopper(stop)}
-	w.unwatch = context.AfterFunc(ctx, func() { w.s.Close() })
-	w.step()
-	return w.d
+	return inBackground(ctx, t, d.counted)
 }
 
-// rangeDeleter alternates between reading a page of keys and deleting them. The
-// steps follow each other; n needs no lock.
-type rangeDeleter struct {
-	ctx     context.Context
-	stop    context.CancelFunc
-	unwatch func() bool
-	s       *Scanner
-	d       *Deferred[int64]
-	hashKey []byte
-	n       int64
+// ClearRange deletes a range of the records of a hash key in one atomic step, whose time does not grow
+// with the range.
+//
+// A range with a filter is read and deleted page by page instead: each page is one atomic step, the whole is
+// not. So is any range on Apache Pegasus, and in a cluster below release level 4. A filter needs both its
+// type and a pattern that is not empty; without either it would select every record.
+func (t *Table) ClearRange(ctx context.Context, hashKey []byte, r Range) error {
+	d, err := t.newRangeDelete(hashKey, r)
+	if err != nil {
+		return err
+	}
+	_, err = d.clear(ctx, 0)
+	return err
 }
 
-func (w *rangeDeleter) step() {
-	w.s.NextPageAsync().AddBoth(func(rows []Row, err error) ([]Row, error) {
-		if err != nil {
-			w.end(err)
-			return rows, err
-		}
-		w.delete(rows)
-		return rows, nil
+// ClearRangeAsync is ClearRange without waiting.
+func (t *Table) ClearRangeAsync(ctx context.Context, hashKey []byte, r Range) *Deferred[struct{}] {
+	d, err := t.newRangeDelete(hashKey, r)
+	if err != nil {
+		return Fail[nothing](err)
+	}
+	return inBackground(ctx, t, func(ctx context.Context) (nothing, error) {
+		_, err := d.clear(ctx, 0)
+		return nothing{}, err
 	})
 }
 
-func (w *rangeDeleter) delete(rows []Row) {
+var opDelRange = opSpec{name: "del-range", class: classWrite, write: true}
+
+const (
+	// deletedAtOnce is the size of a page of keys that is deleted by naming them.
+	deletedAtOnce = 100
+	// countedAtOnce is the size of a page of keys that is only counted.
+	countedAtOnce = 3000
+)
+
+// rangeDelete is a range that is to be deleted. It owns its bytes.
+type rangeDelete struct {
+	t       *Table
+	hashKey []byte
+	r       Range
+	pin     *pin // of the first scan, so that all calls go to the same table
+}
+
+func (t *Table) newRangeDelete(hashKey []byte, r Range) (*rangeDelete, error) {
+	if f := r.Filter; (f.Type == NoFilter) != (len(f.Pattern) == 0) {
+		return nil, invalid(opDelRange.name, t.name, "a filter needs a type and a pattern; to delete the whole range, give neither")
+	}
+	r.Start, r.Stop, r.Filter.Pattern = clone(r.Start), clone(r.Stop), clone(r.Filter.Pattern)
+	return &rangeDelete{t: t, hashKey: clone(hashKey), r: r}, checkKey(opDelRange.name, t.name, hashKey, true)
+}
+
+// counted counts the range and deletes it. A short range is deleted by its keys, which any server can do.
+func (d *rangeDelete) counted(ctx context.Context) (int64, error) {
+	if d.r.Filter.Type != NoFilter {
+		return d.paged(ctx)
+	}
+	var n int64
+	var few []Row
+	err := d.eachPage(ctx, countedAtOnce, func(rows []Row) error {
+		if n += int64(len(rows)); n <= deletedAtOnce {
+			few = append(few, rows...)
+		}
+		return nil
+	})
+	switch {
+	case err != nil || n == 0:
+		return 0, err
+	case n > deletedAtOnce:
+		return d.clear(ctx, n)
+	}
+	if err := d.remove(ctx, few); err != nil {
+		return 0, err
+	}
+	return n, nil
+}
+
+// clear deletes the range with one write and returns n, or deletes it page by page and returns that count.
+func (d *rangeDelete) clear(ctx context.Context, n int64) (int64, error) {
+	if d.r.Filter.Type != NoFilter {
+		return d.paged(ctx)
+	}
+	from, to := d.r.Start, d.r.Stop
+	if d.r.StartExclusive {
+		from = append(clone(from), 0)
+	}
+	if d.r.StopInclusive && len(to) > 0 {
+		to = append(clone(to), 0)
+	}
+	// A server that would have to visit each record rejects a lazy write as invalid.
+	txn := kv.Txn{HashKey: d.hashKey, Lazy: true, Then: []kv.Mutation{{Kind: kv.KindRemoveRange, SortKey: from, Value: to}}}
+	request := &arion.TxnRequest{Txn: txn.AppendTo(nil)}
+	_, err := prepare(d.t, &opDelRange, key.Hash(d.hashKey, nil), frame.RPCArionTxn, request, decodeTxn).pinned(d.pin).wait(ctx)
+	switch {
+	case errors.Is(err, ErrNotSupported), errors.Is(err, ErrInvalidArgument):
+		return d.paged(ctx)
+	case err != nil:
+		return 0, err
+	}
+	return n, nil
+}
+
+// paged alternates between reading a page of keys and deleting them.
+func (d *rangeDelete) paged(ctx context.Context) (n int64, err error) {
+	err = d.eachPage(ctx, deletedAtOnce, func(rows []Row) error {
+		err := d.remove(ctx, rows)
+		if err == nil {
+			n += int64(len(rows))
+		}
+		return err
+	})
+	if n > 0 && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		err = &Error{Op: opDelRange.name, Table: d.t.name, Partition: -1, Kind: kindOfLocal(ctx.Err()), Cause: ctx.Err(), Unknown: true}
+	}
+	return n, err
+}
+
+func (d *rangeDelete) eachPage(ctx context.Context, size int, visit func([]Row) error) error {
+	s := d.t.Scan(d.hashKey, d.r, ScanOptions{NoValue: true, PageSize: size})
+	defer s.Close()
+	if d.pin == nil {
+		d.pin = s.pin
+	}
+	for {
+		rows, err := s.NextPage(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = visit(rows)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (d *rangeDelete) remove(ctx context.Context, rows []Row) error {
 	keys := make([][]byte, len(rows))
 	for i := range rows {
 		keys[i] = rows[i].SortKey
 	}
-	w.s.t.multiDel(w.hashKey, keys).pinned(w.s.pin).startPart(w.ctx, byClient, func(_ nothing, err error) {
-		if err != nil {
-			w.end(err)
-			return
-		}
-		w.n += int64(len(rows))
-		w.step()
-	})
-}
-
-func (w *rangeDeleter) end(err error) {
-	if errors.Is(err, io.EOF) {
-		err = nil
-	} else if errors.Is(err, ErrScannerClosed) && w.ctx.Err() != nil {
-		err = &Error{Op: "del-range", Table: w.s.t.name, Partition: -1, Kind: kindOfLocal(w.ctx.Err()), Cause: w.ctx.Err(), Unknown: w.n > 0}
-	}
-	w.unwatch()
-	w.stop()
-	w.s.Close()
-	w.d.fire(w.n, err)
+	_, err := d.t.multiDel(d.hashKey, keys).pinned(d.pin).wait(ctx)
+	return err
 }
