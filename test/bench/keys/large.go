@@ -1,0 +1,170 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/arionkv/arion/client"
+)
+
+// fillBatch is the number of fields that one command adds to a large key.
+const fillBatch = 5000
+
+// large is the single calls on large keys of one store, in their order.
+type large struct {
+	*store
+	ctx     context.Context
+	records int
+	err     error // the first; all later steps do nothing
+	names   []string
+	cells   map[string]string
+}
+
+func (l *large) fill(key string, fields int) {
+	for from := 0; from < fields && l.err == nil; from += fillBatch {
+		words := []string{"HSET", key}
+		for i := from; i < min(from+fillBatch, fields); i++ {
+			words = append(words, string(sortKey(i)), "v")
+		}
+		_, l.err = l.redis.do(words...)
+	}
+}
+
+// note makes a row of the report, with the median of so many calls.
+func (l *large) note(name string, times int, call func(i int) error) {
+	var all []time.Duration
+	for i := 0; i < times && l.err == nil; i++ {
+		if err := timed(&all, func() error { return call(i) }); err != nil {
+			l.err = fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	l.names, l.cells[name] = append(l.names, name), milliseconds(quantile(all, 0.5))
+}
+
+func (l *large) command(name, want string, words ...string) {
+	l.note(name, 1, func(int) error { return l.redis.expect(want, words...) })
+}
+
+// settle waits until a feed has been told of all records of a key, for which its next write waits.
+func (l *large) settle(key string) {
+	if l.err == nil {
+		_, l.err = l.redis.do("HDEL", key, "absent")
+	}
+}
+
+// afterwards measures what a key costs that has no fields, or had many.
+func (l *large) afterwards(key, what string) {
+	const times = 21
+	l.note("`HGET` "+what, times, func(int) error { return l.redis.expect("$-1", "HGET", key, "absent") })
+	l.note("`HSET` "+what, times, func(i int) error { return l.redis.expect(":1", "HSET", key, "new"+strconv.Itoa(i), "v") })
+}
+
+// beside runs steps while another connection writes another key, and notes how long that had to wait.
+func (l *large) beside(name string, steps func()) {
+	other, err := dial(l.address)
+	if l.err = errors.Join(l.err, err); err != nil {
+		return
+	}
+	defer other.Close()
+	var waits []time.Duration
+	var done atomic.Bool
+	ended := make(chan error)
+	go func() {
+		var err error
+		for err == nil && !done.Load() {
+			err = timed(&waits, func() error { return other.expect("+OK", "SET", "other", "v") })
+		}
+		ended <- err
+	}()
+	steps()
+	done.Store(true)
+	l.err = errors.Join(l.err, <-ended)
+	l.names, l.cells[name] = append(l.names, name), milliseconds(quantile(waits, 1))
+}
+
+func (l *large) run() {
+	l.afterwards("small", "of a new key")
+	l.fill("a", l.records)
+	l.beside("slowest write of another key meanwhile", func() {
+		l.command("`EXPIRE`", ":1", "EXPIRE", "a", "3600")
+		l.note("the key's next write", 1, func(int) error { return l.redis.expect(":0", "HDEL", "a", "absent") })
+		l.command("`PERSIST`", ":1", "PERSIST", "a")
+		l.settle("a")
+		l.command("`DEL`", ":1", "DEL", "a")
+		l.settle("a")
+	})
+	l.afterwards("a", "after `DEL`")
+
+	l.fill("b", l.records/10)
+	l.command("`PEXPIRE`, a tenth of the fields", ":1", "PEXPIRE", "b", "100")
+	time.Sleep(200 * time.Millisecond)
+	l.settle("b")
+	l.afterwards("b", "after they have expired")
+	l.fill("c", l.records/10)
+	l.command("`SET`, a tenth of the fields", "+OK", "SET", "c", "v")
+	l.settle("c")
+	if l.table != nil {
+		l.ranges()
+	}
+}
+
+// ranges deletes all but the last ten records with the Go client.
+func (l *large) ranges() {
+	all, first := client.Range{Stop: sortKey(l.records - read)}, client.RangeOptions{MultiGetOptions: client.MultiGetOptions{MaxCount: read}}
+	l.fill("d", l.records)
+	l.note("`ClearRange`", 1, func(int) error { return l.table.ClearRange(l.ctx, []byte("d"), all) })
+	l.note("the next read", 1, func(int) error {
+		got, err := l.table.MultiGetRange(l.ctx, []byte("d"), first)
+		if err == nil && (len(got.Records) != read || string(got.Records[0].SortKey) != string(all.Stop)) {
+			return errors.New("the range is not deleted")
+		}
+		return err
+	})
+	l.settle("d")
+	l.fill("e", l.records)
+	l.note("`DelRange`, which counts", 1, func(int) error {
+		n, err := l.table.DelRange(l.ctx, []byte("e"), all)
+		if err == nil && n != int64(l.records-read) {
+			return fmt.Errorf("it has counted %d records", n)
+		}
+		return err
+	})
+}
+
+func measureLarge(ctx context.Context, o *options, _ string) (report string, err error) {
+	var all []*large
+	measure := func(s *store) error {
+		l := &large{store: s, ctx: ctx, records: o.records, cells: map[string]string{}}
+		l.run()
+		all = append(all, l)
+		return l.err
+	}
+	const keepChanges = 3600
+	heads := "| | Arion | Arion with a feed |"
+	if err = withArion(ctx, o, 0, measure); err == nil {
+		err = withArion(ctx, o, keepChanges, measure)
+	}
+	if err == nil && o.kvrocks != "" {
+		heads, err = heads+" Kvrocks |", withKvrocks(o, measure)
+	}
+	if err != nil {
+		return "", err
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "## A key of %d records\n\n%s\n|---|%s\n", o.records, heads, strings.Repeat("--:|", len(all)))
+	for _, name := range all[0].names {
+		fmt.Fprintf(&b, "| %s |", name)
+		for _, l := range all {
+			fmt.Fprintf(&b, " %s |", l.cells[name])
+		}
+		b.WriteString("\n")
+	}
+	return b.String() + "\n", nil
+}
