@@ -68,6 +68,9 @@ func (s *site) checkFixture(want expected) {
 	s.checkClientFiles(c, want)
 	s.checkRestores(c, want)
 	s.checkCacheRestores(want)
+	if want.HasLazy {
+		s.checkLargeHashes()
+	}
 	s.shell("recall gone")
 	require.Equal(s.t, want.Dropped, s.records(c, "gone"))
 	s.shell("cluster finalize")

@@ -44,6 +44,7 @@ type expected struct {
 	Archived string   // a moment after the last write that the archive had reached
 	Token    string   // of the user ada
 	HasLarge bool     // a record of model bins above 1 MB
+	HasLazy  bool     // large hashes that rules have changed
 }
 
 // TestWriteFixtures is the tool behind scripts/make-fixture.sh.
@@ -86,6 +87,7 @@ func (s *site) writeFixture(ending syscall.Signal) {
 
 	want.Changed = s.writeRound(c, 2)
 	want.HasLarge = s.writeLargeRecord(c)
+	want.HasLazy = s.writeLargeHashes()
 	s.leaveWorkOpen(c)
 	want.AtEnd = s.settled(c)
 	want.Archived = time.Now().Add(time.Second).UTC().Format(time.RFC3339)

@@ -1,0 +1,44 @@
+package released
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Large hashes are deleted and given an expiry by rules, from release level 4 on. The table cache archives its
+// changes, and so the notes of those rules. The table wide has no feed, and keeps its rule.
+const (
+	wideDatabase = 4
+	wideFields   = 2100
+	wideExpiry   = "4102444800123"
+)
+
+// writeLargeHashes reports whether the build has such rules.
+func (s *site) writeLargeHashes() bool {
+	versions, _ := s.try("--meta", metaAddr, "-o", "json", "cluster", "versions") // the first release lacks the command
+	if !regexp.MustCompile(`"cluster_level":([4-9]|\d\d)`).MatchString(versions) {
+		return false
+	}
+	var fields strings.Builder
+	for i := range wideFields {
+		fmt.Fprintf(&fields, " n%d v", i)
+	}
+	s.shell(fmt.Sprintf("create wide -p 2 -e redis.database=%d", wideDatabase))
+	for _, database := range []int{1, wideDatabase} {
+		s.redis(database, "HSET expiring"+fields.String(), "PEXPIREAT expiring "+wideExpiry, "HSET expiring later v",
+			"HSET deleted"+fields.String(), "DEL deleted", "HSET deleted n5 again")
+	}
+	return true
+}
+
+// checkLargeHashes reads them, also in database 3, which checkCacheRestores has restored from the archive.
+func (s *site) checkLargeHashes() {
+	for _, database := range []int{1, 3, wideDatabase} {
+		got := s.redis(database, "HLEN expiring", "HDEL expiring later n0 n1 n10", "PEXPIRETIME expiring", "HGETALL deleted")
+		want := fmt.Sprintf("+OK :%d :4 :%s *2 $2 n5 $5 again +OK", wideFields+1, wideExpiry)
+		require.Equal(s.t, want, strings.Join(got, " "), "database %d", database)
+	}
+}
