@@ -174,6 +174,7 @@ func (p *Pass) decode() error {
 	if p.Model == setting.ModelBins {
 		kv.LimitRecords(p.write, kv.RecordLimit(p.table.Settings.MaxValueSize, p.gate.host.ReleaseLevel()))
 	}
+	kv.UseLazy(p.write, p.gate.host.ReleaseLevel())
 	return p.gate.checkReleaseLevel(p.write)
 }
 
