@@ -2,7 +2,7 @@
 // docs/design/0045-admission.md explains them.
 //
 //   - A Queue admits a request by how long it would wait, and Late drops one that has waited too long after all.
-//   - Workers serve one Queue for each table, in turn by running time.
+//   - Turns and Workers have one Queue for each table. They serve them in turn, by known cost and by running time.
 //   - A Window bounds what one table has in the log while others need the log too.
 //   - Transit tells how long a request was on its way, in buffers that the server cannot see.
 //

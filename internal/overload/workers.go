@@ -1,6 +1,7 @@
 package overload
 
 import (
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -8,12 +9,18 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// maxTasks bounds the waiting tasks of one table, for the time before their queue is seen to be slow.
-const maxTasks = 1 << 16
+const (
+	// maxTasks bounds the waiting tasks of one table, for the time before their queue is seen to be slow.
+	maxTasks = 1 << 16
+	// yieldEvery is how long a worker goes from task to task before it lets other goroutines run. Go would give
+	// each worker 10 ms, during which requests are neither read nor rejected, and replies are not sent.
+	yieldEvery = 500 * time.Microsecond
+)
 
 // Workers run tasks on a fixed number of goroutines. Each table has a Queue of its own, so a table that asks too much
 // has only its own requests rejected. The next task is taken from the table that has had the least running time
-// (start-time fair queueing). A running task cannot be interrupted, so one table never gets all of the goroutines.
+// (start-time fair queueing); Turns would have to know the cost of a task beforehand. A running task cannot be
+// interrupted, so one table never gets all of the goroutines.
 type Workers[T any] struct {
 	run      func(task T, now time.Time)
 	perTable int
@@ -21,18 +28,9 @@ type Workers[T any] struct {
 
 	mu     sync.Mutex
 	queued sync.Cond
-	tables []*turn[T]    // that have waiting or running tasks
-	spare  []*turn[T]    // to be used again
-	clock  time.Duration // the most running time with which a table has had its turn
+	tables tables[T] // that have waiting or running tasks; their service is running time in ns
+	clock  int64     // the most running time with which a table has had its turn
 	closed bool
-}
-
-// turn is the state of one table.
-type turn[T any] struct {
-	table   int32
-	queue   Queue[T]
-	running int
-	used    time.Duration
 }
 
 // NewWorkers starts workers that call run, for at most so many tasks of one table at once. Close ends them.
@@ -52,39 +50,24 @@ func (w *Workers[T]) Add(table int32, task T, ticket Ticket, now time.Time) erro
 	if w.closed {
 		return kv.ErrBusy
 	}
-	t := w.turnLocked(table)
-	if t.queue.Len() >= maxTasks || !t.queue.Admits(ticket, now) {
+	t := w.tables.open(uint64(table))
+	if t.Len() >= maxTasks || !t.Admits(ticket, now) {
 		return ErrOverloaded
 	}
-	if t.queue.Len() == 0 {
+	if t.Len() == 0 {
 		t.used = max(t.used, w.clock) // time that it has not asked for is not saved up
 	}
-	t.queue.Push(task, 1, now)
-	if t.running+t.queue.Len() <= w.perTable {
+	t.Push(task, 1, now)
+	if t.running+t.Len() <= w.perTable {
 		w.queued.Signal()
 	}
 	return nil
 }
 
-func (w *Workers[T]) turnLocked(table int32) *turn[T] {
-	for _, t := range w.tables {
-		if t.table == table {
-			return t
-		}
-	}
-	if len(w.spare) == 0 {
-		w.spare = append(w.spare, new(turn[T]))
-	}
-	t := w.spare[len(w.spare)-1]
-	w.spare, w.tables = w.spare[:len(w.spare)-1], append(w.tables, t)
-	t.table, t.used = table, 0
-	return t
-}
-
 // nextLocked returns the table whose turn it is, or nil if none may start a task.
-func (w *Workers[T]) nextLocked() (next *turn[T]) {
-	for _, t := range w.tables {
-		if t.queue.Len() > 0 && t.running < w.perTable && (next == nil || t.used < next.used) {
+func (w *Workers[T]) nextLocked() (next *tableQueue[T]) {
+	for _, t := range w.tables.active {
+		if t.Len() > 0 && t.running < w.perTable && (next == nil || t.used < next.used) {
 			next = t
 		}
 	}
@@ -93,8 +76,15 @@ func (w *Workers[T]) nextLocked() (next *turn[T]) {
 
 func (w *Workers[T]) work() {
 	w.mu.Lock()
-	for now := time.Now(); ; {
+	now := time.Now()
+	for yielded := now; ; {
 		switch t := w.nextLocked(); {
+		case t != nil && now.Sub(yielded) >= yieldEvery:
+			w.mu.Unlock()
+			runtime.Gosched()
+			now = time.Now()
+			yielded = now
+			w.mu.Lock()
 		case t != nil:
 			now = w.runAndRelock(t, now)
 		case w.closed:
@@ -103,23 +93,23 @@ func (w *Workers[T]) work() {
 		default:
 			w.queued.Wait()
 			now = time.Now()
+			yielded = now
 		}
 	}
 }
 
 // runAndRelock runs the oldest task of a table, and returns when that has ended.
-func (w *Workers[T]) runAndRelock(t *turn[T], began time.Time) (ended time.Time) {
-	task := t.queue.Pop(began)
+func (w *Workers[T]) runAndRelock(t *tableQueue[T], began time.Time) (ended time.Time) {
+	task := t.Pop(began)
 	t.running++
 	w.clock = max(w.clock, t.used)
 	w.mu.Unlock()
 	w.run(task, began)
 	ended = time.Now()
 	w.mu.Lock()
-	t.used += ended.Sub(began)
-	if t.running--; t.running == 0 && t.queue.Len() == 0 {
-		i := slices.Index(w.tables, t)
-		w.tables, w.spare = slices.Delete(w.tables, i, i+1), append(w.spare, t)
+	t.used += int64(ended.Sub(began))
+	if t.running--; t.running == 0 && t.Len() == 0 {
+		w.tables.close(slices.Index(w.tables.active, t))
 	}
 	return ended
 }

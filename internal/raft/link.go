@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/raft/core"
 	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/socket"
@@ -166,7 +167,7 @@ type link struct {
 	start int
 	open  bool
 	// waiting has the appends that came when buf was full.
-	waiting turns[proto.Message]
+	waiting overload.Turns[proto.Message]
 	// listed is the last batch that has added to buf.
 	listed *batch
 	// writing is set while a worker owns conn and spare.
@@ -181,10 +182,10 @@ func (l *link) add(table uint64, m *proto.Message, b *batch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case len(l.buf) > maxQueuedBytes, l.waiting.bytes > maxQueuedBytes && l.waiting.heavy(table):
+	case len(l.buf) > maxQueuedBytes, l.waiting.Cost() > maxQueuedBytes && l.waiting.Heavy(table):
 		return false
-	case m.Kind == proto.MsgAppend && (len(l.buf) >= writeBytes || !l.waiting.empty()):
-		l.waiting.add(table, *m, weightOf(m.Entries))
+	case m.Kind == proto.MsgAppend && (len(l.buf) >= writeBytes || !l.waiting.Empty()):
+		l.waiting.Add(table, *m, weightOf(m.Entries), time.Time{})
 	default:
 		l.encodeLocked(m)
 	}
@@ -284,7 +285,7 @@ func (l *link) take() (buf []byte, torn bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.buf) < writeBytes {
-		l.waiting.take(writeBytes-len(l.buf), maxIdleBuffer, func(m proto.Message) { l.encodeLocked(&m) })
+		l.waiting.Take(writeBytes-len(l.buf), maxIdleBuffer, time.Time{}, func(m proto.Message) { l.encodeLocked(&m) })
 	}
 	if l.writing = len(l.buf) > 0; !l.writing {
 		return nil, false
@@ -308,7 +309,7 @@ func (l *link) write(buf []byte) error {
 func (l *link) dropWaiting() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.waiting = turns[proto.Message]{}
+	l.waiting = overload.Turns[proto.Message]{}
 }
 
 // redial replaces the connection, or pauses if the peer cannot be reached.

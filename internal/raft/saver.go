@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/internal/raft/core"
 	"github.com/arionkv/arion/internal/raft/proto"
 )
@@ -28,7 +29,7 @@ type saver struct {
 	running atomic.Bool // changed only with mu held
 
 	mu    sync.Mutex
-	queue turns[queuedSave]
+	queue overload.Turns[queuedSave]
 
 	// The rest is the worker's.
 	size    writeSize
@@ -50,7 +51,7 @@ func (s *saver) refuses(table uint64) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.queue.heavy(table)
+	return s.queue.Heavy(table)
 }
 
 // add queues the saves of a locked group. start must follow.
@@ -64,7 +65,7 @@ func (s *saver) add(g *Group, saves []core.Save) {
 			g.host.sharing.note(g.table)
 		}
 		s.bytes.Add(int64(q.bytes))
-		s.queue.add(g.table, q, q.bytes)
+		s.queue.Add(g.table, q, q.bytes, time.Time{})
 	}
 }
 
@@ -72,7 +73,7 @@ func (s *saver) add(g *Group, saves []core.Save) {
 func (s *saver) start() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.queue.empty() && !s.running.Swap(true) {
+	if !s.queue.Empty() && !s.running.Swap(true) {
 		s.host.workers.run(s.saveQueued)
 	}
 }
@@ -111,7 +112,7 @@ func (s *saver) take() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.taken = s.taken[:0]
-	bytes := s.queue.take(enough, maxWriteBytes, func(q queuedSave) { s.taken = append(s.taken, q) })
+	bytes := s.queue.Take(enough, maxWriteBytes, time.Time{}, func(q queuedSave) { s.taken = append(s.taken, q) })
 	s.running.Store(bytes > 0)
 	return bytes
 }

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"math/rand/v2"
 	"net"
 	"testing"
 	"time"
@@ -11,35 +10,10 @@ import (
 	"github.com/arionkv/arion/internal/raft/core"
 )
 
-func TestTablesGetEqualBytesAndKeepTheirOrder(t *testing.T) {
-	type item struct{ table, number, bytes int }
-	sizes := []int{100, 32 << 10, 1 << 20}
-	var queue turns[item]
-	for table, size := range sizes {
-		for number := range (16 << 20) / size {
-			queue.add(uint64(table), item{table, number, size}, size)
-		}
-	}
-	var counts, bytes [3]int
-	for random := rand.New(rand.NewPCG(1, 1)); !queue.empty(); {
-		queue.take(1+random.IntN(1<<20), 2<<20, func(i item) {
-			if i.number != counts[i.table] {
-				t.Fatalf("item %d of table %d comes in place %d", i.number, i.table, counts[i.table])
-			}
-			counts[i.table]++
-			bytes[i.table] += i.bytes
-		})
-		require.InDelta(t, bytes[0], bytes[1], 2*turnBytes)
-		require.InDelta(t, bytes[0], bytes[2], 1<<20+turnBytes)
-	}
-	require.Zero(t, queue.bytes)
-	require.Empty(t, queue.byTable)
-}
-
 func TestHeaviestTableIsRefusedFirst(t *testing.T) {
 	var s saver
-	s.queue.add(1, queuedSave{}, heavyUnsavedBytes)
-	s.queue.add(2, queuedSave{}, 100)
+	s.queue.Add(1, queuedSave{}, heavyUnsavedBytes, time.Time{})
+	s.queue.Add(2, queuedSave{}, 100, time.Time{})
 	refused := func(bytes int64) [3]bool {
 		s.bytes.Store(bytes)
 		return [3]bool{s.refuses(1), s.refuses(2), s.refuses(3)}
