@@ -72,15 +72,24 @@ func (p *Pass) workers() *overload.Workers[*Pass] {
 func (p *Pass) readFromDisk(miss error) {
 	switch {
 	case errors.Is(miss, engine.ErrNotCached):
-		if p.deferred = true; !p.gate.coldGets.add(p) {
-			p.read()
-		}
+		p.deferLookup()
 	case !p.beginFetch(miss):
 		p.readBlocking()
 	case p.Alone && !p.deferred && p.gate.fetches.poll(p.fetch, p.begin):
 		p.read()
 	default:
 		p.awaitFetch()
+	}
+}
+
+// deferLookup leaves a get to the lookupQueue. One that would wait too long there or for its block is rejected
+// now, before it has asked anything of the disk.
+func (p *Pass) deferLookup() {
+	switch p.deferred = true; {
+	case !p.gate.coldGets.admits(p) || !p.gate.fetches.admits(p):
+		p.refuse(overload.ErrOverloaded)
+	case !p.gate.coldGets.add(p):
+		p.read()
 	}
 }
 

@@ -85,7 +85,7 @@ func (q *fetchQueue) add(p *Pass) bool {
 	if !q.pushLocked(p) {
 		return false
 	}
-	if len(q.passes) > 2*fetchBatch*q.workers {
+	if q.lenLocked() > 2*fetchBatch*q.workers {
 		q.startWaiterLocked()
 	} else {
 		q.watchLocked()
@@ -113,7 +113,7 @@ func (q *fetchQueue) watchLocked() {
 func (q *fetchQueue) check() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.watched = false; len(q.passes) == 0 {
+	if q.watched = false; q.passes.Empty() {
 		return
 	}
 	if !q.moved {

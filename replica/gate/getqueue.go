@@ -1,25 +1,40 @@
 package gate
 
-import "sync"
+import (
+	"sync"
+	"time"
 
-// getQueue is what lookupQueue and fetchQueue have in common: a bounded queue of gets, and the goroutines
-// that take them in batches until it is empty.
+	"github.com/arionkv/arion/internal/overload"
+)
+
+// getQueue is what lookupQueue and fetchQueue have in common: a bounded queue of gets in which tables take
+// turns, and the goroutines that take them in batches until it is empty.
 type getQueue struct {
 	wg sync.WaitGroup
 
 	mu      sync.Mutex
-	passes  []*Pass
+	passes  overload.Turns[*Pass] // each costs a whole turn
 	workers int
 	closed  bool
 	moved   bool // take has been called since the owner cleared this
 }
 
-// pushLocked queues a get, and returns false if the queue is full or closed.
+func (q *getQueue) lenLocked() int { return int(q.passes.Cost() / overload.Turn) }
+
+// admits reports whether a get would leave the queue in time.
+func (q *getQueue) admits(p *Pass) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.passes.Admits(uint64(p.table.ID), p.ticket(), p.queuedAt())
+}
+
+// pushLocked queues a get, and returns false if the queue is closed, or has no room for the get's table.
 func (q *getQueue) pushLocked(p *Pass) bool {
-	if q.closed || len(q.passes) >= maxQueuedForDisk {
+	table := uint64(p.table.ID)
+	if n := q.lenLocked(); q.closed || n >= maxQueuedForDisk || n >= maxQueuedForDisk/2 && q.passes.Heavy(table) {
 		return false
 	}
-	q.passes = append(q.passes, p)
+	q.passes.Add(table, p, overload.Turn, p.queuedAt())
 	return true
 }
 
@@ -30,12 +45,15 @@ func (q *getQueue) startLocked(work func()) {
 }
 
 // take fills a batch and returns its length. With 0 the caller is no worker any more.
-func (q *getQueue) take(batch []*Pass) int {
+func (q *getQueue) take(batch []*Pass) (n int) {
+	now, cost := time.Now(), len(batch)*overload.Turn
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n := copy(batch, q.passes)
-	clear(q.passes[:n])
-	if q.passes, q.moved = q.passes[n:], true; n == 0 {
+	q.passes.Take(cost, cost, now, func(p *Pass) {
+		batch[n] = p
+		n++
+	})
+	if q.moved = true; n == 0 {
 		q.workers--
 	}
 	return n

@@ -29,7 +29,7 @@ func (q *lookupQueue) add(p *Pass) bool {
 	if !q.pushLocked(p) {
 		return false
 	}
-	if q.workers == 0 || len(q.passes) >= fetchBatch && q.workers < machine.Processors() {
+	if q.workers == 0 || q.lenLocked() >= fetchBatch && q.workers < machine.Processors() {
 		q.startLocked(q.work)
 	}
 	return true

@@ -14,8 +14,8 @@ const (
 	// diskLookups and diskScans are how many reads may wait for the disk at once, each in a thread. The
 	// first fills the queue of an SSD. Scans also need the CPU, and the system reads ahead for them.
 	diskLookups, diskScans = 128, 16
-	// maxQueuedForDisk bounds a getQueue. Further gets go to the workers, which judge them by their wait.
-	maxQueuedForDisk = 16 << 10
+	// maxQueuedForDisk bounds a getQueue, and half of it the heaviest tables there. Further gets go to the workers.
+	maxQueuedForDisk = 32 << 10
 )
 
 // lane is the workers for one class of reads. See disk.go.
