@@ -10,6 +10,8 @@
 // Large requests are not copied. They wait in a queue of their own, and so many of
 // them leave as the server may have unanswered; small ones overtake them.
 //
+// A request that would be answered too late is not sent at all; see flow.go.
+//
 // A Pool has one Node per address, and a Node one Conn per lane. The Go client uses the package
 // directly, and servers through rpc.Pool. It never retries a request. Instead, every failure says
 // whether the request may have reached the server, which is what a caller needs to decide whether a
@@ -41,7 +43,7 @@ var (
 	ErrNotSent = errors.New("not sent")
 	// ErrBusy: as many requests wait as may.
 	ErrBusy = fmt.Errorf("%w: too many requests wait for the server", ErrNotSent)
-	// ErrSlow is why a large request was not sent; the connection goes on.
+	// ErrSlow is why a request that would have been late was not sent; the connection goes on.
 	ErrSlow = errors.New("server answers more slowly than the time that is left")
 	errIdle = errors.New("connection was idle")
 )
@@ -100,6 +102,7 @@ type Conn struct {
 	wbuf      []byte // appended and not yet handed to the kernel
 	handed    int64  // bytes of the stream handed over before wbuf
 	pending   ring
+	flows     flows
 	err       error    // set once it ended
 	nc        net.Conn // nil while dialling
 	direct    *socket.Direct
@@ -141,17 +144,23 @@ func (c *Conn) Send(frame []byte, sink Sink, attempt uint32, now wheel.Time) (in
 		c.mu.Unlock()
 		return 0, ErrBusy
 	}
+	at, ok := c.flows.join(sink, now)
+	if !ok {
+		c.mu.Unlock()
+		return 0, ErrSlow
+	}
 	if c.pending.n == 0 {
 		c.usedAt = now
 		c.expectLocked(now)
 	}
+	e := entry{sink: sink, attempt: attempt, place: at}
 	var seq int32
 	wake := false
 	if len(frame) >= BulkFrame {
-		seq = c.sendBulkLocked(frame, sink, attempt)
+		seq = c.sendBulkLocked(frame, e)
 		wake = !c.writing && c.bulks.ready() && c.wakeLocked()
 	} else {
-		seq = c.sendLocked(frame, sink, attempt)
+		seq = c.sendLocked(frame, e)
 		wake = c.forwardAndRelock(now)
 	}
 	c.wakeAndUnlock(wake)
@@ -242,20 +251,20 @@ func (c *Conn) recycle(buf []byte) {
 
 // sendLocked copies a request to wbuf and stamps it with a sequence number. With a nil sink the
 // number is 0, which matches no pending request.
-func (c *Conn) sendLocked(request []byte, sink Sink, attempt uint32) int32 {
+func (c *Conn) sendLocked(request []byte, e entry) int32 {
 	at := len(c.wbuf)
 	c.wbuf = append(c.wbuf, request...)
 	var seq int32
-	if sink != nil {
-		seq = c.pending.add(entry{sink: sink, attempt: attempt, start: c.handed + int64(at)}).seq
+	if e.start = c.handed + int64(at); e.sink != nil {
+		seq = c.pending.add(e).seq
 	}
 	frame.SetSeq(c.wbuf[at:], seq)
 	return seq
 }
 
-func (c *Conn) sendBulkLocked(frame []byte, sink Sink, attempt uint32) (seq int32) {
-	e := c.pending.add(entry{sink: sink, attempt: attempt})
-	e.bulk = newBulk(frame, sink, e.seq)
+func (c *Conn) sendBulkLocked(frame []byte, request entry) (seq int32) {
+	e := c.pending.add(request)
+	e.bulk = newBulk(frame, e.sink, e.seq)
 	c.bulks.waiting = append(c.bulks.waiting, e.bulk)
 	return e.seq
 }
@@ -282,7 +291,7 @@ func (c *Conn) SendOneway(frame []byte) {
 		c.mu.Unlock()
 		return
 	}
-	c.sendLocked(frame, nil, 0)
+	c.sendLocked(frame, entry{})
 	c.wakeAndUnlock(c.wakeLocked())
 }
 
@@ -295,6 +304,7 @@ func (c *Conn) Forget(seq int32) (sent bool) {
 	e, ok := c.pending.take(seq)
 	if ok {
 		c.forgotAt = c.node.pool.wheel.Now()
+		e.place.fail(c.forgotAt)
 	}
 	sent = !ok || c.sentLocked(&e)
 	if !sent && e.bulk == nil {
@@ -391,9 +401,11 @@ func (c *Conn) takeBulksLocked(bufs net.Buffers) (_ net.Buffers, refused []entry
 	if !c.bulks.ready() {
 		return bufs, nil
 	}
-	bufs = c.bulks.take(bufs, c.node.pool.wheel.Now())
+	now := c.node.pool.wheel.Now()
+	bufs = c.bulks.take(bufs, now)
 	for i, b := range c.bulks.refused {
 		if e, ok := c.pending.take(b.seq); ok {
+			e.place.fail(now)
 			refused = append(refused, e)
 		}
 		c.bulks.refused[i] = nil
@@ -484,6 +496,7 @@ func (c *Conn) Wake(now wheel.Time) {
 	if c.err == nil {
 		c.node.pool.wheel.Arm(&c.timer, now+wheel.Time(checkEvery))
 	}
+	c.flows.forgetIdle(now)
 	c.mu.Unlock()
 	for _, e := range c.stalled(now) {
 		if d, ok := e.sink.(SilenceSink); ok {
@@ -554,7 +567,7 @@ func (c *Conn) pingAdvancesLocked() bool {
 func (c *Conn) pingLocked(now wheel.Time) {
 	c.expectLocked(now)
 	c.pingAt, c.beforePing = now, c.handed+c.bulks.handed+int64(len(c.wbuf))
-	c.pingSeq = c.sendLocked(c.node.pool.ping, (*pinger)(c), 0)
+	c.pingSeq = c.sendLocked(c.node.pool.ping, entry{sink: (*pinger)(c)})
 	if c.wakeLocked() {
 		c.wake <- struct{}{} // has room: it was taken by the sleeper's last waking
 	}

@@ -73,7 +73,11 @@ func (c *Conn) match(in *input, batch []delivery, now wheel.Time) (_ []delivery,
 			return batch, false, err
 		}
 		if e, ok := c.pending.take(r.Seq); ok {
-			c.bulks.answered(e.bulk, now)
+			if c.bulks.answered(e.bulk, now); r.OK() {
+				e.place.succeed(now)
+			} else {
+				e.place.fail(now)
+			}
 			e.bulk = nil
 			batch = append(batch, delivery{e, Reply{r, own}})
 		}

@@ -9,6 +9,7 @@ type entry struct {
 	seq     int32
 	start   int64 // offset of the frame among those that were copied
 	bulk    *bulk // the frame, if it was not copied
+	place   place
 }
 
 // ring maps sequence numbers to pending requests without hashing: the slot is the number modulo the
