@@ -60,6 +60,7 @@ type conn struct {
 	idle       []byte   // spare buffer that becomes the next out
 	large      [][]byte // encoded large replies
 	largeBytes int
+	ahead      int    // so many buffers of large are sent before out
 	sending    []byte // what is being written
 	sent       int    // bytes of sending already written
 	writing    bool   // somebody writes, or will for certain
@@ -422,7 +423,7 @@ func (c *conn) abortLocked(reason closeReason) {
 	c.overdrawn.Store(true)
 	c.goOnLocked()
 	c.countLocked(int64(-c.waitingLocked()))
-	c.out, c.large, c.largeBytes = nil, nil, 0
+	c.out, c.large, c.largeBytes, c.ahead = nil, nil, 0, 0
 	c.srv.metrics.closes.WithLabelValues(string(reason)).Inc()
 	_ = socket.Raw(c.nc).Close() // nothing can be done about a failure, and nothing is lost
 	c.notifyLocked()

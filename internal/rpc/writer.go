@@ -28,6 +28,8 @@ import (
 //   - While an open connection has output, c.writing or c.burst is set: no reply is left behind.
 //   - Buffers hold whole replies and are sent to their end, so replies never interleave. Small
 //     ones overtake large ones; clients match them by sequence number.
+//   - No reply starves while the peer reads slowly: small ones keep their order, and take turns
+//     with large ones.
 //   - Output counts against the server's budget from endLocked until the socket has taken it or
 //     the connection is closed.
 
@@ -98,6 +100,7 @@ func (c *conn) makeRoomLocked(size int) {
 	}
 	if len(c.out) > 0 {
 		c.queueLocked(c.out)
+		c.ahead = len(c.large)
 	} else if c.idle == nil {
 		c.idle = c.out
 	}
@@ -213,16 +216,17 @@ func (c *conn) tryWriteAndRelock() bool {
 }
 
 // nextLocked selects the next buffer for c.sending: the rest of the current one, then the small
-// replies, then the oldest large one. It returns false if there is no output.
+// replies unless it is the turn of the oldest large one. It returns false if there is no output.
 func (c *conn) nextLocked() bool {
 	switch {
 	case len(c.sending) > 0: // what a write that did not wait has left
-	case len(c.out) > 0:
+	case len(c.out) > 0 && c.ahead == 0:
 		c.sending, c.out, c.idle = c.out, c.idle[:0], nil
+		c.ahead = min(len(c.large), 1)
 	case len(c.large) > 0:
 		c.sending = c.large[0]
 		c.large = slices.Delete(c.large, 0, 1)
-		c.largeBytes -= len(c.sending)
+		c.largeBytes, c.ahead = c.largeBytes-len(c.sending), max(c.ahead-1, 0)
 	default:
 		return false
 	}
