@@ -25,6 +25,7 @@ import (
 	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/socket"
 	"github.com/arionkv/arion/replica/gate"
 )
 
@@ -48,6 +49,7 @@ type Front struct {
 	o        Options
 	budget   *admission.Budget
 	throttle *obs.Throttle
+	spinners socket.Spinners
 	cursors  cursors
 	keyspace cached.Value[keyspace]
 	started  time.Time

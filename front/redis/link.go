@@ -28,6 +28,7 @@ var errBacklog = errors.New("the client sends commands without reading their rep
 type link struct {
 	nc     net.Conn
 	direct *socket.Direct
+	spin   *socket.Spinner
 	memory *memory
 	stall  *time.Timer
 
@@ -40,22 +41,25 @@ type link struct {
 	err      error    // what has ended it
 }
 
-func newLink(nc net.Conn, m *memory) *link {
-	l := &link{nc: nc, direct: socket.NewWriter(nc), memory: m}
+func newLink(nc net.Conn, spinners *socket.Spinners, m *memory) *link {
+	l := &link{nc: nc, direct: socket.NewWriter(nc), spin: spinners.New(nc), memory: m}
 	l.arrived.L = &l.mu
 	l.stall = time.AfterFunc(time.Hour, l.drain)
 	l.stall.Stop()
 	return l
 }
 
-func (l *link) Read(b []byte) (int, error) {
+func (l *link) Read(b []byte) (int, error) { return l.receive(b, false) }
+
+// receive is Read. soon says that the client is likely to send at once; see socket.Spinner.
+func (l *link) receive(b []byte, soon bool) (int, error) {
 	l.mu.Lock()
 	for l.draining && len(l.backlog) == 0 {
 		l.arrived.Wait()
 	}
 	if len(l.backlog) == 0 && l.err == nil {
 		l.mu.Unlock()
-		return l.nc.Read(b)
+		return l.spin.Read(b, soon)
 	}
 	defer l.mu.Unlock()
 	if len(l.backlog) == 0 {

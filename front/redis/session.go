@@ -69,7 +69,7 @@ func newSession(f *Front, nc net.Conn, first []byte) *session {
 		in: append(make([]byte, 0, idleBuffer), first...), who: f.o.Gate.Who(nc), database: "0",
 	}
 	s.memory.budget = f.budget
-	s.link = newLink(nc, &s.memory)
+	s.link = newLink(nc, &f.spinners, &s.memory)
 	s.batch.init(s)
 	return s
 }
@@ -197,7 +197,7 @@ func (s *session) receive() error {
 	if len(s.in) == 0 && !s.txn.open {
 		s.restingAt.Store(int64(time.Since(s.opened)) | 1)
 	}
-	n, err := s.link.Read(s.in[len(s.in):cap(s.in)])
+	n, err := s.link.receive(s.in[len(s.in):cap(s.in)], len(s.in) == 0)
 	s.restingAt.Store(0)
 	s.in, s.settings = s.in[:len(s.in)+n], nil
 	if n > 0 {
