@@ -25,47 +25,58 @@ var (
 type protocol struct {
 	name string
 	open func(ctx context.Context, t *trial, table string, k kind) (driver, error)
+	// confined is set if every call costs the generator its full price. A pool drops the excess for nothing.
+	confined bool
 }
 
-var protocols = []protocol{{"go", openGo}, {"redis", openRedis}, {"http", openHTTP}}
+var protocols = []protocol{{"go", openGo, true}, {"redis", openRedis, false}, {"http", openHTTP, false}}
 
-// goDriver calls through the Go client.
+// goDriver calls through Go clients, in turn.
 type goDriver struct {
-	table *client.Table
-	op    operation
-	keys  [][]byte
-	value []byte
+	tables []*client.Table // of one client each
+	op     operation
+	keys   [][]byte
+	value  []byte
 }
 
 func openGo(ctx context.Context, t *trial, table string, k kind) (driver, error) {
-	return t.openGoWithin(ctx, table, k, t.patience)
+	return t.openGoWithin(ctx, table, k, t.patience, t.goClients)
 }
 
 // openGoWithin sets the deadline by the client's timeouts, which cost less than a context for each call.
-func (t *trial) openGoWithin(ctx context.Context, table string, k kind, patience time.Duration) (driver, error) {
-	c, err := t.open(ctx, client.WithTimeouts(client.Timeouts{Read: patience, Write: patience}),
-		client.WithMaxInFlight(1<<20, 512<<20, client.FailFast), client.WithCallbackWorkers(0))
-	if err != nil {
-		return nil, err
+func (t *trial) openGoWithin(ctx context.Context, table string, k kind, patience time.Duration, clients int) (driver, error) {
+	g := &goDriver{op: k.op, keys: k.keys(), value: k.value()}
+	for range clients {
+		c, err := t.open(ctx, client.WithTimeouts(client.Timeouts{Read: patience, Write: patience}),
+			client.WithMaxInFlight(1<<20, 512<<20, client.FailFast), client.WithCallbackWorkers(0))
+		if err != nil {
+			g.close()
+			return nil, err
+		}
+		g.tables = append(g.tables, c.Table(table))
 	}
-	return &goDriver{table: c.Table(table), op: k.op, keys: k.keys(), value: k.value()}, nil
+	return g, nil
 }
 
 func (g *goDriver) start(n int, done func(error)) {
-	ctx, key := context.Background(), g.keys[n%len(g.keys)]
+	ctx, table, key := context.Background(), g.tables[n%len(g.tables)], g.keys[n%len(g.keys)]
 	switch g.op {
 	case opGet:
-		notify(g.table.GetAsync(ctx, key, firstSortKey), done)
+		notify(table.GetAsync(ctx, key, firstSortKey), done)
 	case opRange:
-		notify(g.table.MultiGetRangeAsync(ctx, key, client.RangeOptions{}), done)
+		notify(table.MultiGetRangeAsync(ctx, key, client.RangeOptions{}), done)
 	case opCount:
-		notify(g.table.SortKeyCountAsync(ctx, key), done)
+		notify(table.SortKeyCountAsync(ctx, key), done)
 	case opPut:
-		notify(g.table.SetAsync(ctx, key, firstSortKey, g.value), done)
+		notify(table.SetAsync(ctx, key, firstSortKey, g.value), done)
 	}
 }
 
-func (g *goDriver) close() { g.table.Client().Close() }
+func (g *goDriver) close() {
+	for _, table := range g.tables {
+		table.Client().Close()
+	}
+}
 
 func notify[T any](d *client.Deferred[T], done func(error)) {
 	d.AddBoth(func(v T, err error) (T, error) {

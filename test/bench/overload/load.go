@@ -16,7 +16,7 @@ const (
 	// because catching up would move the load of one step into the next.
 	maxLag = 50 * time.Millisecond
 	// warmUpCalls is how many answers each caller gets before the capacity is measured.
-	warmUpCalls = 20
+	warmUpCalls = 5
 )
 
 // offer calls start at a fixed rate per second until end, whatever becomes of the calls. The argument

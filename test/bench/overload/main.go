@@ -9,6 +9,8 @@
 //
 // The tables go to the standard output, and the charts to the directory -out. The generator shares the
 // machine with the servers, so it reports the rate that it really offered and its own processor time.
+// A call costs the Go client about as much as it costs a server. To offer four times the capacity all the same,
+// the cases of the Go client confine the servers to a part of a processor (-cpu), which needs root.
 package main
 
 import (
@@ -17,6 +19,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"math"
 	"os"
 	"os/signal"
 	"path"
@@ -39,23 +42,26 @@ type options struct {
 	pause         time.Duration
 	connections   int
 	clients       int
+	goClients     int
+	cpu           float64
 }
 
 // benchCase is one measurement on a cluster of its own.
 type benchCase struct {
-	name    string
-	servers int // replica servers, which is also the replica count of the tables
-	run     func(context.Context, *trial) error
+	name     string
+	servers  int  // replica servers, which is also the replica count of the tables
+	confined bool // they get only options.cpu
+	run      func(context.Context, *trial) error
 }
 
 func allCases() (cases []benchCase) {
 	for _, k := range kinds {
 		for _, p := range protocols {
-			cases = append(cases, benchCase{k.name + "/" + p.name, 3, func(ctx context.Context, t *trial) error { return t.ramp(ctx, k, p) }})
+			cases = append(cases, benchCase{k.name + "/" + p.name, 3, p.confined, func(ctx context.Context, t *trial) error { return t.ramp(ctx, k, p) }})
 		}
 	}
-	return append(cases, benchCase{"throttle", 3, throttle}, benchCase{"fairness", 3, fairness},
-		benchCase{"routes", 1, routes}, benchCase{"herd", 1, herd})
+	return append(cases, benchCase{"throttle", 3, false, throttle}, benchCase{"fairness", 3, false, fairness},
+		benchCase{"routes", 1, false, routes}, benchCase{"herd", 1, false, herd})
 }
 
 // choose returns the cases that match a list of patterns, or all if it is empty.
@@ -82,12 +88,14 @@ func main() {
 	var o options
 	flag.StringVar(&o.arion, "arion", "bin/arion", "the arion binary of the servers")
 	flag.StringVar(&o.memory, "memory", "1GB", "node.memory of each replica server")
-	flag.IntVar(&o.port, "port", 29780, "first of four ports")
+	flag.IntVar(&o.port, "port", 29780, "first of eight ports")
 	flag.DurationVar(&o.step, "step", 3*time.Second, "length of each of the four steps of a case, at least 1s")
 	flag.DurationVar(&o.patience, "patience", 250*time.Millisecond, "how long a caller waits for an answer")
 	flag.DurationVar(&o.pause, "pause", 10*time.Second, "how long the server is paused in the case herd")
 	flag.IntVar(&o.connections, "connections", 256, "connections of Redis's protocol and of HTTP, with one call at a time on each")
 	flag.IntVar(&o.clients, "clients", 2000, "clients in the case herd")
+	flag.IntVar(&o.goClients, "go-clients", 1, "Go clients that share the load of the cases KIND/go")
+	flag.Float64Var(&o.cpu, "cpu", 0.3, "processors for all replica servers together in the cases KIND/go; 0 = no limit")
 	patterns := flag.String("cases", "", "cases to run, separated by commas; * stands for any kind or protocol; empty = all")
 	out := flag.String("out", ".build/overload", "directory for the charts")
 	short := flag.Bool("short", false, "steps of 1.5 s, so that all cases take under four minutes")
@@ -99,8 +107,8 @@ func main() {
 	cases, err := choose(allCases(), *patterns)
 	switch {
 	case err != nil:
-	case o.step < time.Second || min(o.patience, o.pause) <= 0 || min(o.connections, o.clients) < 1:
-		err = errors.New("-step must be at least 1s, and -patience, -pause, -connections and -clients must be positive")
+	case o.step < time.Second || min(o.patience, o.pause) <= 0 || min(o.connections, o.clients, o.goClients) < 1 || o.cpu < 0:
+		err = errors.New("-step must be at least 1s, -patience, -pause, -connections, -clients and -go-clients must be positive, and -cpu not negative")
 	case *list:
 		for _, c := range cases {
 			fmt.Println(c.name)
@@ -147,12 +155,25 @@ func (c benchCase) measure(ctx context.Context, o options, r *report) (err error
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	t := &trial{options: o, report: r}
-	t.cluster, err = rig.Start(rig.Options{Arion: o.arion, Dir: dir, Port: o.port, Replicas: c.servers,
-		Settings: []string{"ARION_NODE_MEMORY=" + o.memory}})
+	settings, confined := []string{"ARION_NODE_MEMORY=" + o.memory}, c.confined && o.cpu > 0
+	if confined { // what Go would choose if the quota were there at the start
+		settings = append(settings, fmt.Sprint("GOMAXPROCS=", max(2, math.Ceil(o.cpu))))
+	}
+	t.cluster, err = rig.Start(rig.Options{Arion: o.arion, Dir: dir, Port: o.port, Replicas: c.servers, Settings: settings})
 	if err != nil {
 		return err
 	}
 	defer t.cluster.Kill()
+	if confined {
+		remove, failure := t.cluster.Confine(o.cpu)
+		if failure != nil {
+			return fmt.Errorf("%w; run as root, or with -cpu 0", failure)
+		}
+		defer func() {
+			t.cluster.Kill()
+			err = errors.Join(err, remove())
+		}()
+	}
 	if t.admin, err = admin.Open(ctx, []string{t.cluster.Meta()}); err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func TestTimelineCountsCallsWhereTheyWereOffered(t *testing.T) {
 		late(nil)
 
 		slots, failure := line.result()
-		require.Equal(t, []tally{{offered: 4, inTime: 1, busy: 1, untilBusy: slotLength}, {offered: 2, unsent: 1, failed: 1}}, slots)
+		require.Equal(t, []tally{{offered: 4, inTime: 1, busy: 1, late: 1, untilBusy: slotLength}, {offered: 2, unsent: 1, failed: 1}}, slots)
 		require.Equal(t, 2, sum(slots).timedOut())
 		require.ErrorIs(t, failure, io.EOF)
 	})

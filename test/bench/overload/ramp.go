@@ -56,7 +56,7 @@ func (t *trial) ramp(ctx context.Context, k kind, p protocol) error {
 		return err
 	}
 	r := &ramp{kind: k.name, protocol: p.name}
-	if r.capacity, err = capacity(ctx, d, k.callers, t.step/2); err != nil {
+	if r.capacity, err = t.bestCapacity(ctx, d, k.callers); err != nil {
 		return err
 	}
 	before, err := t.admin.QueryTable(ctx, tableName)
@@ -78,6 +78,17 @@ func (t *trial) ramp(ctx context.Context, k kind, p protocol) error {
 	}
 	t.report.ramps = append(t.report.ramps, r)
 	return nil
+}
+
+// bestCapacity measures the capacity twice, because more callers make larger batches. The second time there are
+// as many as are answered in a quarter of their patience.
+func (t *trial) bestCapacity(ctx context.Context, d driver, callers int) (float64, error) {
+	first, err := capacity(ctx, d, callers, t.step/3)
+	if err != nil {
+		return 0, err
+	}
+	second, err := capacity(ctx, d, min(max(callers, int(first*t.patience.Seconds()/4)), poolQueue), 2*t.step/3)
+	return max(first, second), err
 }
 
 func (t *trial) offerSteps(ctx context.Context, d driver, r *ramp) error {

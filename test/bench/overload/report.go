@@ -26,8 +26,11 @@ func (r *report) add(subject, format string, args ...any) {
 func (r *report) tables(o options) string {
 	var b strings.Builder
 	if len(r.ramps) > 0 {
-		fmt.Fprintf(&b, "\nSteps of %v; callers wait %v. Rates are multiples of the capacity.\n\n", o.step, o.patience)
-		b.WriteString("| case | step | offered | in time | busy | after | timed out | not sent | failed | generator's cores |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
+		fmt.Fprintf(&b, "\nSteps of %v; callers wait %v. Rates are multiples of the capacity.\n", o.step, o.patience)
+		if o.cpu > 0 {
+			fmt.Fprintf(&b, "In the cases of the Go client, the replica servers share %g processors.\n", o.cpu)
+		}
+		b.WriteString("\n| case | step | offered | in time | busy | after | timed out | of those, answered later | not sent | failed | generator's cores |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
 		for _, ramp := range r.ramps {
 			for i := range factors {
 				b.WriteString(ramp.stepRow(i))
@@ -58,8 +61,8 @@ func (r *ramp) stepRow(i int) string {
 	if t.busy > 0 {
 		untilBusy = milliseconds(t.untilBusy / time.Duration(t.busy))
 	}
-	return fmt.Sprintf("| %s | ×%g | %.2f | %.2f | %.2f | %s | %.2f | %.2f | %.2f | %.1f |\n", r.name(), factors[i],
-		of(t.offered), of(t.inTime), of(t.busy), untilBusy, of(t.timedOut()), of(t.unsent), of(t.failed), r.cores[i])
+	return fmt.Sprintf("| %s | ×%g | %.2f | %.2f | %.2f | %s | %.2f | %.2f | %.2f | %.2f | %.1f |\n", r.name(), factors[i],
+		of(t.offered), of(t.inTime), of(t.busy), untilBusy, of(t.timedOut()), of(t.late), of(t.unsent), of(t.failed), r.cores[i])
 }
 
 func (r *ramp) summaryRow() string {

@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/arionkv/arion/cmd/arion/bench"
 )
 
 // throttle sends a burst of puts to a table that delays them beyond their deadline, and counts those that
@@ -62,59 +64,86 @@ func throttle(ctx context.Context, t *trial) error {
 	return nil
 }
 
-// fairness compares the latency of a lightly used table with and without large puts on another table.
+// fairness compares the latency of a lightly used table with and without large puts on another table. The same
+// calls also go to a second cluster, which gets no large puts. What they lose there is lost to the machine's
+// processors and disk, which no order of requests within the first cluster can win back.
 func fairness(ctx context.Context, t *trial) error {
-	const (
-		lightTable   = "light"
-		heavyCallers = 512
-		patience     = 5 * time.Second
-	)
-	lightKinds := []kind{gets, ranges, puts}
-	table, err := t.createTable(ctx, lightTable)
-	if err != nil {
-		return err
-	}
-	if _, err := t.createTable(ctx, tableName); err != nil {
-		return err
-	}
-	heavy, err := t.openGoWithin(ctx, tableName, largePuts, patience)
-	if err != nil {
-		return err
-	}
-	defer heavy.close()
-	light := make([]driver, len(lightKinds))
-	for i, k := range lightKinds {
-		if light[i], err = t.openGoWithin(ctx, lightTable, k, patience); err != nil {
-			return err
-		}
-		defer light[i].close()
-		if err := errors.Join(k.fill(ctx, table), awaitServing(ctx, light[i])); err != nil {
-			return err
-		}
-	}
-	alone := t.latencies(ctx, light)
+	apart := t.options
+	apart.port += len(t.cluster.Replicas()) + 1
+	return benchCase{servers: len(t.cluster.Replicas()), run: func(ctx context.Context, other *trial) error {
+		return t.compareLightTables(ctx, other)
+	}}.measure(ctx, apart, t.report)
+}
 
-	loading, stop := context.WithCancel(ctx)
-	var load sync.WaitGroup
-	defer load.Wait()
-	defer stop()
-	var written atomic.Int64
-	load.Go(func() { saturate(loading, heavy, heavyCallers, &written) })
-	if err := sleep(ctx, t.step/3); err != nil {
+// openLight makes a table for light use, and a driver for each kind of call. The caller closes the drivers,
+// also after an error.
+func (t *trial) openLight(ctx context.Context, kinds []kind) (drivers []driver, err error) {
+	const name, patience = "light", 5 * time.Second
+	table, err := t.createTable(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range kinds {
+		d, err := t.openGoWithin(ctx, name, k, patience, 1)
+		if err != nil {
+			return drivers, err
+		}
+		drivers = append(drivers, d)
+		if err := errors.Join(k.fill(ctx, table), awaitServing(ctx, d)); err != nil {
+			return drivers, err
+		}
+	}
+	return drivers, nil
+}
+
+func (t *trial) compareLightTables(ctx context.Context, other *trial) error {
+	kinds := []kind{gets, ranges, puts}
+	here, errHere := t.openLight(ctx, kinds)
+	there, errThere := other.openLight(ctx, kinds)
+	light := slices.Concat(here, there)
+	for _, d := range light {
+		defer d.close()
+	}
+	_, err := t.createTable(ctx, tableName)
+	if err := errors.Join(errHere, errThere, err); err != nil {
 		return err
 	}
-	before, begin := written.Load(), time.Now()
-	beside := t.latencies(ctx, light)
-	rate := float64(written.Load()-before) / time.Since(begin).Seconds()
-	if ctx.Err() != nil {
-		return ctx.Err()
+	t.latencies(ctx, light, t.step/3) // the first calls wake shards and fill caches
+	alone := t.latencies(ctx, light, 2*t.step)
+	var beside []sample
+	rate, err := t.besideLargePuts(ctx, func() { beside = t.latencies(ctx, light, 2*t.step) })
+	if err != nil {
+		return err
 	}
-	for i, k := range lightKinds {
-		t.report.add("p99 of a light table's "+k.name+"s beside "+strconv.Itoa(heavyCallers)+" large puts", "%s → %s (×%.1f); %d failed",
-			milliseconds(alone[i].p99()), milliseconds(beside[i].p99()), float64(beside[i].p99())/float64(alone[i].p99()), beside[i].failed)
+	for i, k := range kinds {
+		t.report.add(fmt.Sprintf("a light table's %ss: alone, beside %d large puts, and in another cluster meanwhile", k.name, heavyCallers),
+			"%v; %v; %v", alone[i], beside[i], beside[len(kinds)+i])
 	}
 	t.report.add("large puts meanwhile", "%.0f a second", rate)
 	return nil
+}
+
+const heavyCallers = 512
+
+// besideLargePuts calls measure while large puts saturate the cluster, and returns their rate. They come from
+// another process, whose garbage collector therefore does not delay the measured calls.
+func (t *trial) besideLargePuts(ctx context.Context, measure func()) (rate float64, err error) {
+	loading, stop := context.WithCancel(ctx)
+	var load sync.WaitGroup
+	load.Go(func() {
+		var r *bench.Report
+		r, err = t.cluster.Bench(loading, tableName, "set", "--duration", "1h", "--sort-keys", "1", "--records", strconv.Itoa(largePuts.hashKeys),
+			"--value-size", strconv.Itoa(largePuts.valueSize), "--in-flight", strconv.Itoa(heavyCallers))
+		if err == nil {
+			rate = r.PerSecond
+		}
+	})
+	if sleep(ctx, time.Second) == nil {
+		measure()
+	}
+	stop()
+	load.Wait()
+	return rate, errors.Join(err, ctx.Err())
 }
 
 // sample holds the latencies of calls, including those that failed.
@@ -123,16 +152,26 @@ type sample struct {
 	failed int
 }
 
-func (s sample) p99() time.Duration { return slices.Sorted(slices.Values(s.took))[len(s.took)*99/100] }
+func (s sample) percentile(p int) time.Duration {
+	return slices.Sorted(slices.Values(s.took))[len(s.took)*p/100]
+}
 
-// latencies makes 200 calls a second with each driver, for two steps.
-func (t *trial) latencies(ctx context.Context, drivers []driver) []sample {
+func (s sample) String() string {
+	text := fmt.Sprintf("p50 %s, p99 %s", milliseconds(s.percentile(50)), milliseconds(s.percentile(99)))
+	if s.failed > 0 {
+		text += fmt.Sprintf(", %d failed", s.failed)
+	}
+	return text
+}
+
+// latencies makes 200 calls a second with each driver.
+func (t *trial) latencies(ctx context.Context, drivers []driver, length time.Duration) []sample {
 	const rate = 200
 	samples := make([]sample, len(drivers))
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	n := 0
-	offer(ctx, float64(rate*len(drivers)), time.Now().Add(2*t.step), func(now time.Time) {
+	offer(ctx, float64(rate*len(drivers)), time.Now().Add(length), func(now time.Time) {
 		s := &samples[n%len(drivers)]
 		calls.Add(1)
 		drivers[n%len(drivers)].start(n, func(err error) {

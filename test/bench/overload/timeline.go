@@ -16,6 +16,7 @@ const (
 // tally counts calls by their outcome.
 type tally struct {
 	offered, inTime, busy, unsent, failed int
+	late                                  int           // of the calls that timed out, those that were answered afterwards
 	untilBusy                             time.Duration // the sum over the busy calls
 }
 
@@ -25,7 +26,7 @@ func (t tally) timedOut() int { return t.offered - t.inTime - t.busy - t.unsent 
 func sum(slots []tally) (total tally) {
 	for _, t := range slots {
 		total = tally{total.offered + t.offered, total.inTime + t.inTime, total.busy + t.busy,
-			total.unsent + t.unsent, total.failed + t.failed, total.untilBusy + t.untilBusy}
+			total.unsent + t.unsent, total.failed + t.failed, total.late + t.late, total.untilBusy + t.untilBusy}
 	}
 	return total
 }
@@ -66,6 +67,8 @@ func (l *timeline) offered(at time.Time) func(error) {
 		case errors.Is(err, errBusy):
 			slot.busy++
 			slot.untilBusy += took
+		case took > l.patience && err == nil:
+			slot.late++
 		case took > l.patience || errors.Is(err, errTimedOut):
 		case err == nil:
 			slot.inTime++

@@ -1,0 +1,39 @@
+package rig
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+)
+
+// quotaPeriod is how often the kernel renews a quota. Servers that have used theirs up stand still until then, so
+// it is much shorter than the usual 100 ms.
+const quotaPeriod = 20 * time.Millisecond
+
+// Confine limits the replica servers together to a number of processors, which may be a fraction. It makes a control
+// group for them, which needs root. Call remove after the servers have ended.
+func (c *Cluster) Confine(processors float64) (remove func() error, err error) {
+	period := strconv.FormatInt(quotaPeriod.Microseconds(), 10)
+	quota := strconv.Itoa(int(processors * float64(quotaPeriod.Microseconds())))
+	root, writes := "/sys/fs/cgroup", [][2]string{{"cpu.max", quota + " " + period}}
+	if _, err := os.Stat(filepath.Join(root, "cgroup.controllers")); err != nil { // version 1
+		root, writes = "/sys/fs/cgroup/cpu", [][2]string{{"cpu.cfs_period_us", period}, {"cpu.cfs_quota_us", quota}}
+	}
+	dir, err := os.MkdirTemp(root, "arion-bench.")
+	if err != nil {
+		return nil, fmt.Errorf("make a control group: %w", err)
+	}
+	remove = func() error { return os.Remove(dir) }
+	for _, s := range c.replicas {
+		writes = append(writes, [2]string{"cgroup.procs", strconv.Itoa(s.PID())})
+	}
+	for _, w := range writes {
+		if err := os.WriteFile(filepath.Join(dir, w[0]), []byte(w[1]), 0o644); err != nil {
+			return nil, errors.Join(fmt.Errorf("set up the control group: %w", err), remove())
+		}
+	}
+	return remove, nil
+}
