@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,8 @@ const (
 	idleBuffer = 16 << 10
 	// flushAt is the length at which replies are sent although more commands are waiting.
 	flushAt = 64 << 10
+	// flushAfter is the same as a time, for slow commands. It also shows soon whether the client is still there.
+	flushAfter = 100 * time.Millisecond
 	// commandTimeout is how long a client may pause in the middle of a command that has outgrown idleBuffer.
 	commandTimeout = time.Minute
 	// findTimeout bounds the wait for the meta servers to say which table has a number.
@@ -53,6 +56,7 @@ type session struct {
 	out      resp.Writer
 	quit     bool // the connection ends once out is sent
 	sendErr  error
+	left     bool // the client has closed the connection, so only its writes are still worth running
 
 	who      *auth.Caller
 	slot     auth.Slot
@@ -129,6 +133,7 @@ func (s *session) linger() {
 // executeAll executes the whole commands that have been received, and sends their replies.
 func (s *session) executeAll() (err error) {
 	rest := s.in
+	var flushed time.Time
 	for n := 0; !s.quit; rest = rest[n:] {
 		limit := resp.MaxCommand
 		if s.guard.On() && s.guard.Stranger(s.who) {
@@ -137,10 +142,13 @@ func (s *session) executeAll() (err error) {
 		if s.args, n, err = s.parser.Parse(s.args[:0], rest, limit); n == 0 {
 			break
 		}
+		pipelined := len(rest) > n
 		if len(s.args) > 0 {
-			s.execute(s.args, len(rest) > n)
+			s.execute(s.args, pipelined)
 		}
-		s.flushIfLong()
+		if s.flushIfLong(); pipelined {
+			flushed = s.flushIfSlow(flushed)
+		}
 	}
 	s.batch.finish()
 	s.keep(rest)
@@ -169,11 +177,30 @@ func (s *session) flushIfLong() {
 	}
 }
 
-// flush sends the replies so far. After an error it discards them, and the session ends.
+// flushIfSlow sends the replies of a pipeline every flushAfter, and ends a slow one if the server is stopping. It takes
+// and returns the time from which that counts, which is zero at first.
+func (s *session) flushIfSlow(since time.Time) time.Time {
+	now := s.front.o.Now()
+	switch {
+	case since.IsZero():
+	case now.Sub(since) < flushAfter:
+		return since
+	default:
+		_ = s.flush()
+		s.quit = s.quit || s.stopped.Load()
+	}
+	return now
+}
+
+// flush sends the replies so far. It discards them if the client has left, and also after any other error,
+// which ends the session.
 func (s *session) flush() error {
-	if len(s.out.Buf) > 0 && s.sendErr == nil {
-		s.sendErr = s.link.send(s.out.Buf)
-		s.quit = s.quit || s.sendErr != nil
+	if len(s.out.Buf) > 0 && s.sendErr == nil && !s.left {
+		if err := s.link.send(s.out.Buf); errors.Is(err, errBacklog) || errors.Is(err, os.ErrDeadlineExceeded) {
+			s.sendErr, s.quit = err, true
+		} else {
+			s.left = err != nil
+		}
 	}
 	if s.out.Buf = s.out.Buf[:0]; cap(s.out.Buf) > 2*flushAt {
 		s.out.Buf = nil
@@ -235,6 +262,7 @@ func (s *session) execute(args [][]byte, pipelined bool) {
 		s.reject(c, refusal)
 	case s.txn.open && !c.is(immediate):
 		s.enqueue(c, args)
+	case s.left && c.plan != nil && !c.op.Write():
 	case c.plan != nil:
 		s.batch.submit(c, args, pipelined)
 	default:
