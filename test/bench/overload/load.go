@@ -86,10 +86,26 @@ func capacity(ctx context.Context, d driver, callers int, length time.Duration) 
 	return rate, err
 }
 
-// awaitServing waits until many calls in a row succeed, so that every server knows the table and its leaders.
-func awaitServing(ctx context.Context, d driver) error {
+// answersAt returns the answers per second while calls are offered at a fixed rate.
+func answersAt(ctx context.Context, d driver, rate float64, length time.Duration) float64 {
+	var answered atomic.Int64
+	done := func(err error) {
+		if err == nil {
+			answered.Add(1)
+		}
+	}
+	n, begin := 0, time.Now()
+	offer(ctx, rate, begin.Add(length), func(time.Time) {
+		d.start(n, done)
+		n++
+	})
+	return float64(answered.Load()) / time.Since(begin).Seconds()
+}
+
+// awaitServing waits until so many calls in a row succeed, so that every server knows the table and its leaders.
+func awaitServing(ctx context.Context, d driver, calls int) error {
 	return eventually(ctx, func() error {
-		for n := range 64 {
+		for n := range calls {
 			result := make(chan error, 1)
 			d.start(n, func(err error) { result <- err })
 			select {

@@ -52,7 +52,7 @@ func (t *trial) ramp(ctx context.Context, k kind, p protocol) error {
 		return err
 	}
 	defer d.close()
-	if err := awaitServing(ctx, d); err != nil {
+	if err := awaitServing(ctx, d, 64); err != nil {
 		return err
 	}
 	r := &ramp{kind: k.name, protocol: p.name}
@@ -80,15 +80,18 @@ func (t *trial) ramp(ctx context.Context, k kind, p protocol) error {
 	return nil
 }
 
-// bestCapacity measures the capacity twice, because more callers make larger batches. The second time there are
-// as many as are answered in a quarter of their patience.
+// bestCapacity returns the highest of three rates of answers, since too low a capacity would flatter every result:
+// with the usual callers, under an excess of calls, and with as many callers as are answered in a quarter of their
+// patience. More calls at once make larger batches, and a new server needs a moment to reach its speed.
 func (t *trial) bestCapacity(ctx context.Context, d driver, callers int) (float64, error) {
-	first, err := capacity(ctx, d, callers, t.step/3)
+	length := 2 * t.step / 3
+	best, err := capacity(ctx, d, callers, length/2)
 	if err != nil {
 		return 0, err
 	}
-	second, err := capacity(ctx, d, min(max(callers, int(first*t.patience.Seconds()/4)), poolQueue), 2*t.step/3)
-	return max(first, second), err
+	best = max(best, answersAt(ctx, d, 3*best, length))
+	last, err := capacity(ctx, d, min(max(callers, int(best*t.patience.Seconds()/4)), poolQueue), length)
+	return max(best, last), err
 }
 
 func (t *trial) offerSteps(ctx context.Context, d driver, r *ramp) error {

@@ -89,7 +89,7 @@ func (t *trial) openLight(ctx context.Context, kinds []kind) (drivers []driver, 
 			return drivers, err
 		}
 		drivers = append(drivers, d)
-		if err := errors.Join(k.fill(ctx, table), awaitServing(ctx, d)); err != nil {
+		if err := errors.Join(k.fill(ctx, table), awaitServing(ctx, d, min(k.hashKeys, gets.hashKeys))); err != nil {
 			return drivers, err
 		}
 	}
@@ -108,7 +108,7 @@ func (t *trial) compareLightTables(ctx context.Context, other *trial) error {
 	if err := errors.Join(errHere, errThere, err); err != nil {
 		return err
 	}
-	t.latencies(ctx, light, t.step/3) // the first calls wake shards and fill caches
+	t.latencies(ctx, light, t.step/3) // wakes the shards
 	alone := t.latencies(ctx, light, 2*t.step)
 	var beside []sample
 	rate, err := t.besideLargePuts(ctx, func() { beside = t.latencies(ctx, light, 2*t.step) })
