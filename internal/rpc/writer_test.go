@@ -130,3 +130,25 @@ func TestRepliesOfAllSizesArriveWholeAndOnce(t *testing.T) {
 		}
 	})
 }
+
+// The peer reads as fast as new replies come, with a backlog of 200 that never shrinks.
+func TestNoReplyStarvesBehindNewerOnes(t *testing.T) {
+	const backlog, medium = 200, 11 << 10
+	for _, sizes := range [][]int{{medium}, {largeOut, 10}, {medium, largeOut, 10}} {
+		piped(t, func(t *testing.T, r *rig, p *peer) {
+			for seq := range int32(4 * backlog) {
+				q := r.kept(p)
+				q.Seq = seq
+				q.Reply(sizedText{&base.String{V: strings.Repeat("v", sizes[int(seq)%len(sizes)])}})
+				if seq >= backlog {
+					h, _ := p.reply()
+					require.Less(t, seq-h.Seq, int32(backlog*len(sizes)+1), "sizes %v", sizes)
+				}
+			}
+			for range backlog {
+				h, _ := p.reply()
+				require.GreaterOrEqual(t, h.Seq, int32(4*backlog-backlog*len(sizes)), "sizes %v", sizes)
+			}
+		})
+	}
+}
