@@ -21,7 +21,7 @@ func holders(t *testing.T, want acl.Rights, tables string) string {
 	return strings.Join(roles, " ")
 }
 
-// The table is that of docs/operating/security.md.
+// The table is that of docs/reference/security.md.
 func TestRightsOfBuiltInRoles(t *testing.T) {
 	for right, want := range map[acl.Rights]string{
 		acl.List: "viewer reader writer owner operator admin", acl.Read: "reader writer owner admin", acl.Write: "writer owner admin",

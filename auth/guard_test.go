@@ -96,7 +96,7 @@ func TestRefusalSaysWhatIsMissing(t *testing.T) {
 	require.ErrorContains(t, g.May(&Caller{}, acl.Read, "shop"), "--cert")
 }
 
-// The model is docs/operating/security.md: a right holds of a key if some grant's patterns match, and those of
+// The model is docs/reference/security.md: a right holds of a key if some grant's patterns match, and those of
 // the role's privilege too.
 func TestGrantsAgainstModel(t *testing.T) {
 	patterns, names := []string{"*", "a*", "ab*", "a", "ab", "b"}, []string{"a", "ab", "abc", "b", "c"}

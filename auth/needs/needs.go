@@ -28,7 +28,7 @@ type Need struct {
 	Want  acl.Rights // 0 on a table: any right
 }
 
-// Calls is what every framed call needs. docs/operating/security.md shows the same table.
+// Calls is what every framed call needs. docs/reference/security.md shows the same table.
 //
 // A call that is missing here has the zero Need, which admits only the cluster's own servers and
 // root.

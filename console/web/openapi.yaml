@@ -430,7 +430,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        change: {type: object, description: "as in docs/guides/changes.md"}
+                        change: {type: object, description: "as in docs/reference/changes.md"}
                         bins: {type: object, description: "of a record of bins, decoded"}
                         key: {description: "of a record of bins, decoded"}
         "403": {description: "The caller may not read the table, or the cluster hides contents."}

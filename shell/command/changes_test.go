@@ -158,7 +158,7 @@ func TestInterruptHidesNoUnsavedCursor(t *testing.T) {
 	})
 }
 
-// feedMirror is a consumer of printed changes that knows nothing but docs/guides/changes.md. It holds
+// feedMirror is a consumer of printed changes that knows nothing but docs/reference/changes.md. It holds
 // the last put of each hash key.
 type feedMirror map[string]printedChange
 

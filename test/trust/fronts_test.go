@@ -26,7 +26,7 @@ func onTable(r acl.Rights) needs.Need { return needs.Need{Scope: needs.OnTable, 
 // loggedIn is needed by calls that show each user only what he may know of.
 const loggedIn needs.Scope = 255
 
-// frontCalls is what the calls of the other protocols need, for the table in docs/operating/security.md.
+// frontCalls is what the calls of the other protocols need, for the table in docs/reference/security.md.
 var frontCalls = map[needs.Need]map[string]string{
 	onTable(0):                                   {"Oxia": "GetShardAssignments"},
 	onTable(acl.Read):                            {"Oxia": "GetNotifications GetSequenceUpdates KeepAlive List RangeScan Read", "Aerospike": "aggregate batch get query scan"},
