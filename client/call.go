@@ -280,11 +280,15 @@ func (c *pendingCall) dispatchAndUnlock(now wheel.Time) {
 		c.retryAndUnlock(backoffRoute, errNoLeader, now)
 		return
 	}
-	if err := c.sendLocked(now); err != nil {
+	switch err := c.sendLocked(now); {
+	case err == nil:
+		c.mu.Unlock()
+	case errors.Is(err, mux.ErrSlow): // the connection rejects it in the server's place
+		c.lastCode = code.Busy
+		c.retryAndUnlock(backoffBusy, err, now)
+	default:
 		c.retryAndUnlock(backoffConnect, err, now)
-		return
 	}
-	c.mu.Unlock()
 }
 
 // sendLocked queues one attempt on a connection to c.node. The request was encoded only once; each
@@ -360,6 +364,9 @@ func (c *pendingCall) OnReply(attempt uint32, r mux.Reply) {
 
 // Deadline implements mux.DeadlineSink.
 func (c *pendingCall) Deadline() wheel.Time { return c.deadline }
+
+// Flow implements mux.FlowSink. Send calls it while c.mu is held.
+func (c *pendingCall) Flow() mux.Flow { return mux.Flow{Table: c.snap.TableID, Call: c.op.name} }
 
 // OnLost handles an attempt that will get no reply. sent reports whether the request may have
 // reached the server; if it cannot have, even a non-idempotent write is safe to retry.
