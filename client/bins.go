@@ -393,7 +393,11 @@ func (b *Bins) refusal(op string, result uint8, write bool) error {
 	if kind == nil {
 		kind = ErrInvalidArgument
 	}
-	return b.failure(op, kind, fmt.Errorf("result %d", result), write && result == aerospike.Timeout)
+	cause := fmt.Errorf("result %d", result)
+	if result == aerospike.TooBig && write {
+		cause = fmt.Errorf("%w: the record or the results exceed what the table's replica.max_value_size allows, which is 1MB unless it is raised, and at most 8MB", cause)
+	}
+	return b.failure(op, kind, cause, write && result == aerospike.Timeout)
 }
 
 // BinName names the record of a set whose key is a string.
