@@ -55,10 +55,3 @@ func TestGuardedDirectoryNeedsItsMark(t *testing.T) {
 		})
 	}
 }
-
-func TestBucketNeedsNoMount(t *testing.T) {
-	var s Store = new(bucket)
-	require.Empty(t, Directory(s))
-	require.NoError(t, CheckMount(t.Context(), s))
-	require.Same(t, s, Guard(s))
-}

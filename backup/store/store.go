@@ -57,6 +57,9 @@ type Options struct {
 	Key []byte
 }
 
+// OpenS3 opens s3:// URLs. Importing package s3 sets it.
+var OpenS3 = func(*url.URL) (Store, error) { return nil, errors.New("this program was built without S3") }
+
 // Open opens what a URL names:
 //
 //	file:///srv/backups/arion   a directory
@@ -74,7 +77,7 @@ func (o Options) Open(text string) (Store, error) {
 	case "file":
 		s, err = openDir(u, o.Dir)
 	case "s3":
-		s, err = openS3(u)
+		s, err = OpenS3(u)
 	default:
 		err = fmt.Errorf("%q: want file:NAME (below backup.dir), file:///DIR or s3://BUCKET/PREFIX", text)
 	}
@@ -95,9 +98,15 @@ func (o Options) Same(a, b string) bool {
 	return errX == nil && errY == nil && location(x) == location(y)
 }
 
+// Located is a Store that is opened anew for each URL, and so cannot be compared itself.
+type Located interface {
+	// Location is equal for stores of the same place.
+	Location() any
+}
+
 func location(s Store) any {
-	if b, ok := s.(*bucket); ok {
-		return [...]string{b.client.EndpointURL().Host, b.name, b.prefix}
+	if l, ok := s.(Located); ok {
+		return l.Location()
 	}
 	return s
 }

@@ -61,7 +61,7 @@ func TestOpenRefuses(t *testing.T) {
 	root := t.TempDir()
 	for url, why := range map[string]string{
 		"ftp://host/x": "s3://", "/srv": "file:///", "file:///etc": "backup.dir", "file:../x": "backup.dir", "file://srv/x": "three slashes",
-		"file://" + root + "-not": "backup.dir", "s3:///x": "bucket", "s3://b?endpoint=host": "endpoint", "s3://b?bucket=c": "unknown option", "://": "URL",
+		"file://" + root + "-not": "backup.dir", "://": "URL",
 	} {
 		_, err := Options{Dir: root}.Open(url)
 		require.ErrorContains(t, err, why, url)

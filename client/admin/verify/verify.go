@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/store"
+	_ "github.com/arionkv/arion/backup/store/s3" // backups may lie there
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 )

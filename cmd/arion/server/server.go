@@ -16,6 +16,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/auth/cert"
+	_ "github.com/arionkv/arion/backup/store/s3" // backups may lie there
 	wiring "github.com/arionkv/arion/cmd/arion/meta"
 	"github.com/arionkv/arion/cmd/arion/replica"
 	"github.com/arionkv/arion/config"

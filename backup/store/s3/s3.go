@@ -1,4 +1,6 @@
-package store
+// Package s3 lets package store open s3:// URLs. A program imports it for that effect alone, so that the
+// others need not link the S3 client.
+package s3
 
 import (
 	"bytes"
@@ -15,9 +17,13 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/arionkv/arion/backup/store"
 )
 
-// bucket is a Store in a bucket, below a prefix.
+func init() { store.OpenS3 = open }
+
+// bucket is a store.Store in a bucket, below a prefix.
 type bucket struct {
 	client *minio.Client // for the region of the URL; without one it asks the server
 	// local is for the region of the environment, until the bucket turns out to be elsewhere.
@@ -29,12 +35,12 @@ type bucket struct {
 
 const amazon = "https://s3.amazonaws.com"
 
-// openS3 opens s3://BUCKET/PREFIX, with the optional query parameters endpoint and region. It sends
+// open opens s3://BUCKET/PREFIX, with the optional query parameters endpoint and region. It sends
 // no request, so a wrong bucket shows only at first use.
 //
 // Credentials are not part of the URL. Each server looks for its own: in the AWS and then the MinIO
 // environment variables, in the AWS credentials file, and finally in its IAM role.
-func openS3(u *url.URL) (Store, error) {
+func open(u *url.URL) (store.Store, error) {
 	q := u.Query()
 	endpoint := cmp.Or(q.Get("endpoint"), amazon)
 	if u.User != nil || strings.Contains(endpoint, "@") {
@@ -75,15 +81,18 @@ func openS3(u *url.URL) (Store, error) {
 	return b, nil
 }
 
+// Location implements store.Located.
+func (b *bucket) Location() any { return [...]string{b.client.EndpointURL().Host, b.name, b.prefix} }
+
 // failed adds the object's URL to err, since S3's messages often lack it, and translates a missing
-// key to ErrNotExist. A denial also says which credentials were used. It returns nil for nil.
+// key to store.ErrNotExist. A denial also says which credentials were used. It returns nil for nil.
 func (b *bucket) failed(name string, err error) error {
 	if err == nil {
 		return nil
 	}
 	switch reply := minio.ToErrorResponse(err); {
 	case reply.Code == minio.NoSuchKey:
-		err = ErrNotExist
+		err = store.ErrNotExist
 	case reply.StatusCode == http.StatusForbidden || reply.StatusCode == http.StatusUnauthorized:
 		err = fmt.Errorf("%w (%s; backups need s3:ListBucket, GetObject, PutObject and DeleteObject)", err, b.keys.describe())
 	}
@@ -124,7 +133,7 @@ func (b *bucket) Put(ctx context.Context, name string, size int64, r io.Reader) 
 		return b.failed(name, put(cmp.Or(b.local.Load(), b.client), r))
 	}
 	content := make([]byte, max(size, 0))
-	if _, err := io.ReadFull(Stoppable(ctx, r), content); err != nil {
+	if _, err := io.ReadFull(store.Stoppable(ctx, r), content); err != nil {
 		return b.failed(name, err)
 	}
 	return b.failed(name, b.do(func(c *minio.Client) error { return put(c, bytes.NewReader(content)) }))
@@ -158,14 +167,14 @@ func (b *bucket) Has(ctx context.Context, name string) (bool, error) {
 	return err == nil, b.failed(name, err)
 }
 
-func (b *bucket) List(ctx context.Context, prefix string) (all []Object, err error) {
+func (b *bucket) List(ctx context.Context, prefix string) (all []store.Object, err error) {
 	err = b.do(func(c *minio.Client) error {
 		all = nil
 		for o := range c.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
 			if o.Err != nil {
 				return o.Err
 			}
-			all = append(all, Object{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Modified: o.LastModified})
+			all = append(all, store.Object{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Modified: o.LastModified})
 		}
 		return nil
 	})

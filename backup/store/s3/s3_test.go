@@ -1,4 +1,4 @@
-package store
+package s3
 
 import (
 	"context"
@@ -12,20 +12,22 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup/store"
 )
 
 // scriptedS3 opens a bucket whose requests are all answered by handle.
-func scriptedS3(t *testing.T, handle http.HandlerFunc) Store {
+func scriptedS3(t *testing.T, handle http.HandlerFunc) store.Store {
 	srv := httptest.NewServer(handle)
 	t.Cleanup(srv.Close)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	s, err := Options{}.Open("s3://backups/prefix?region=north&endpoint=" + srv.URL)
+	s, err := store.Options{}.Open("s3://backups/prefix?region=north&endpoint=" + srv.URL)
 	require.NoError(t, err)
 	return s
 }
 
-func names(t *testing.T, s Store, prefix string) (all []string) {
+func names(t *testing.T, s store.Store, prefix string) (all []string) {
 	objects, err := s.List(t.Context(), prefix)
 	require.NoError(t, err)
 	for _, o := range objects {
@@ -37,7 +39,7 @@ func names(t *testing.T, s Store, prefix string) (all []string) {
 // URLs are kept in the catalog and shown to everybody who lists the plans.
 func TestKeysInTheURLAreRefused(t *testing.T) {
 	for _, url := range []string{"s3://id:hunter2@backups/x", "s3://id:hunter2@/x", "s3://backups?endpoint=https://id:hunter2@host"} {
-		_, err := Options{}.Open(url)
+		_, err := store.Options{}.Open(url)
 		require.ErrorContains(t, err, "AWS_ACCESS_KEY_ID", url)
 		require.NotContains(t, err.Error(), "hunter2")
 	}
@@ -54,7 +56,7 @@ func TestDeniedAccessIsNotAbsence(t *testing.T) {
 	errPut := s.Put(t.Context(), "name", 1, strings.NewReader("x"))
 	for call, err := range []error{errHas, errList, errPut, readError(t, s, "name"), s.Remove(t.Context(), "name")} {
 		require.ErrorContains(t, err, "s3://backups/prefix/name", call)
-		require.NotErrorIs(t, err, ErrNotExist, call)
+		require.NotErrorIs(t, err, store.ErrNotExist, call)
 	}
 }
 
@@ -93,4 +95,33 @@ func TestInterruptedDownloadIsNotTheEndOfTheObject(t *testing.T) {
 		fmt.Fprint(w, "the beginning")
 	})
 	require.Error(t, readError(t, s, "name"))
+}
+
+func TestBucketNeedsNoMount(t *testing.T) {
+	var s store.Store = new(bucket)
+	require.Empty(t, store.Directory(s))
+	require.NoError(t, store.CheckMount(t.Context(), s))
+	require.Same(t, s, store.Guard(s))
+}
+
+func TestOpenRefuses(t *testing.T) {
+	for url, why := range map[string]string{"s3:///x": "bucket", "s3://b?endpoint=host": "endpoint", "s3://b?bucket=c": "unknown option"} {
+		_, err := store.Options{}.Open(url)
+		require.ErrorContains(t, err, why, url)
+	}
+}
+
+func TestSameBucketUnderTwoURLs(t *testing.T) {
+	require.True(t, store.Options{}.Same("s3://b/p", "s3://b/p/?region=north"))
+	require.False(t, store.Options{}.Same("s3://b/p", "s3://b/q"))
+}
+
+func readError(t *testing.T, s store.Store, name string) error {
+	r, err := s.Get(t.Context(), name)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = io.ReadAll(r)
+	return err
 }

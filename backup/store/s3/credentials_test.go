@@ -1,4 +1,4 @@
-package store
+package s3
 
 import (
 	"fmt"
@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/backup/store"
 )
 
 // withoutKeys clears every source of credentials and regions. The machine's role is turned off and
@@ -34,7 +36,7 @@ func withoutKeys(t *testing.T, role http.HandlerFunc) (roleURL string) {
 	return srv.URL
 }
 
-func openAt(t *testing.T, o Options, query string, handle http.HandlerFunc) Store {
+func openAt(t *testing.T, o store.Options, query string, handle http.HandlerFunc) store.Store {
 	srv := httptest.NewServer(handle)
 	t.Cleanup(srv.Close)
 	s, err := o.Open("s3://backups/prefix?endpoint=" + srv.URL + query)
@@ -59,7 +61,7 @@ func TestDenialSaysWhichCredentialsWereTried(t *testing.T) {
 			for i := 0; i < len(env); i += 2 {
 				t.Setenv(env[i], env[i+1])
 			}
-			_, err := openAt(t, Options{}, "&region=north", deny).Has(t.Context(), "name")
+			_, err := openAt(t, store.Options{}, "&region=north", deny).Has(t.Context(), "name")
 			require.Error(t, err)
 			require.Regexp(t, want, err.Error())
 			require.NotContains(t, err.Error(), "hunter2")
@@ -72,7 +74,7 @@ func TestRoleSignsRequests(t *testing.T) {
 		_, _ = fmt.Fprint(w, `{"AccessKeyId":"role","SecretAccessKey":"s","Expiration":"2100-01-01T00:00:00Z"}`)
 	})
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", role)
-	s := openAt(t, Options{}, "&region=north", func(_ http.ResponseWriter, r *http.Request) {
+	s := openAt(t, store.Options{}, "&region=north", func(_ http.ResponseWriter, r *http.Request) {
 		assert.Contains(t, r.Header.Get("Authorization"), "Credential=role/")
 	})
 	require.NoError(t, s.Put(t.Context(), "name", 0, strings.NewReader("")))
@@ -80,7 +82,7 @@ func TestRoleSignsRequests(t *testing.T) {
 
 func TestServerWithoutAuthenticationNeedsNoKeys(t *testing.T) {
 	withoutKeys(t, deny)
-	s := openAt(t, Options{}, "&region=north", func(_ http.ResponseWriter, r *http.Request) { assert.Empty(t, r.Header.Get("Authorization")) })
+	s := openAt(t, store.Options{}, "&region=north", func(_ http.ResponseWriter, r *http.Request) { assert.Empty(t, r.Header.Get("Authorization")) })
 	require.NoError(t, s.Put(t.Context(), "name", 1, strings.NewReader("x")))
 }
 
@@ -92,9 +94,9 @@ func withKeys(t *testing.T) {
 
 func TestThrottledPutIsRepeatedWhole(t *testing.T) {
 	withKeys(t)
-	for _, key := range [][]byte{nil, make([]byte, keyLen)} {
+	for _, key := range [][]byte{nil, make([]byte, 32)} {
 		sizes := make(chan int64, 10)
-		s := openAt(t, Options{Key: key}, "&region=north", func(w http.ResponseWriter, r *http.Request) {
+		s := openAt(t, store.Options{Key: key}, "&region=north", func(w http.ResponseWriter, r *http.Request) {
 			n, _ := io.Copy(io.Discard, r.Body)
 			if sizes <- n; len(sizes) == 1 {
 				w.WriteHeader(http.StatusServiceUnavailable)
@@ -116,7 +118,7 @@ func TestRegionOfTheEnvironment(t *testing.T) {
 		withKeys(t)
 		t.Setenv("AWS_REGION", "north")
 		var refusals atomic.Int32
-		s := openAt(t, Options{}, tc.query, func(w http.ResponseWriter, r *http.Request) {
+		s := openAt(t, store.Options{}, tc.query, func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			if r.URL.Query().Has("location") {
 				assert.Positive(t, tc.refusals, "asking for the region needs a further permission")
@@ -137,7 +139,7 @@ func TestStalledDownloadFails(t *testing.T) {
 	withKeys(t)
 	defer func(before time.Duration) { stallTimeout = before }(stallTimeout)
 	stallTimeout = 300 * time.Millisecond
-	s := openAt(t, Options{}, "&region=north", func(w http.ResponseWriter, r *http.Request) {
+	s := openAt(t, store.Options{}, "&region=north", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Length", "100")
 		w.Header().Set("Last-Modified", "Thu, 17 Dec 2026 03:00:00 GMT")
 		if r.Method == http.MethodGet {
