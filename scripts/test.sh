@@ -15,6 +15,10 @@ uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.
 # The linker and the tests spend less on garbage collection when their heaps may grow further.
 export GOGC=${GOGC:-300}
 
+# A test that looks up a program depends on PATH for Go's cache. So directories that are repeated or missing
+# are left out, whichever make has added them.
+PATH=$(tr : '\n' <<<"$PATH" | awk '!seen[$0]++' | while read -r dir; do [[ ! -d $dir ]] || echo "$dir"; done | paste -sd :)
+
 # What `quick` leaves out: whole clusters, RocksDB, and tests that wait for real sockets. With -short, the
 # other packages skip their longest generated tests.
 slow='/arion/(test/|cmd/|client/admin/clustercopy$|meta$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|httpapi|oxia|pegasus|redis)$|shell(/command)?$)'
@@ -34,12 +38,14 @@ run() {
 
 # build_program builds the program for the tests that start it, and prints its path. Go's test cache
 # sees neither its sources nor the scripts and charts that child processes read, but it sees ARION_BIN.
-# So the path holds a hash of all of these, and the program has no stamp of its commit.
+# So the path holds a hash of their contents, modes and names, and the program has no stamp of its commit.
+# The transcripts of the shell are left out, since the tests open them themselves.
 build_program() {
-  local built=.build/test/arion hash dir
+  local built=.build/test/arion files hash dir
   go build -trimpath -buildvcs=false -tags invariants -o "$built" ./cmd/arion || return
-  hash=$({ git ls-files -co --exclude-standard -- ':!*.md' ':!*_test.go' ':!docs' && echo "$built"; } |
-    while read -r file; do [[ ! -f $file ]] || echo "$file"; done | git hash-object --stdin-paths | git hash-object --stdin) || return
+  files=$({ git ls-files -co --exclude-standard -- ':!*.md' ':!*_test.go' ':!docs' ':!shell/testdata' && echo "$built"; } |
+    while read -r file; do [[ ! -f $file ]] || echo "$file"; done) || return
+  hash=$({ git hash-object --stdin-paths <<<"$files" && tr '\n' '\0' <<<"$files" | xargs -0 ls -ld | cut -c4 && echo "$files"; } | git hash-object --stdin) || return
   rm -rf .build/test/program-*
   dir=$PWD/.build/test/program-$hash
   # The cache also compares the time of a file that a test looks at.
