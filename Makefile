@@ -222,6 +222,13 @@ bench-disk: setup ## measure a table larger than memory beside fio and db_bench 
 	@scripts/bootstrap.sh fio rocksdb-tools
 	@scripts/bench-disk.sh $(DISK)
 
+# Flags of `make bench-kvrocks`, such as -cases small or -scale 0.25 -steady 1m.
+KVROCKS ?=
+
+.PHONY: bench-kvrocks
+bench-kvrocks: build ## measure Arion and Kvrocks on tables that outgrow the cache, with charts (70 minutes; needs kvrocks in PATH)
+	go run -trimpath ./test/bench/kvrocks -dir "$${BENCH_DIR:-$${TMPDIR:-/tmp}}" $(KVROCKS)
+
 # Flags of `make bench-overload`, such as -short or -cases count/go.
 OVERLOAD ?=
 

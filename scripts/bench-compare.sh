@@ -12,6 +12,7 @@
 # All servers run the whole time and only one is asked at a time. The clients are
 # equally lean: `arion bench` for Arion, test/bench/peer for the others. Redis has
 # one copy, etcd the number of members in its name, Arion the replicas in its name.
+# Kvrocks takes part if it is installed, with one copy that it syncs.
 # Each member and each replica server is a process of its own. Keys are alike, one
 # record to each; values are random, so that nobody gains by compression.
 set -euo pipefail
@@ -25,7 +26,7 @@ PORT=${PORT:-29700}
 LOADS=${LOADS:-1:1 50:50 4:512} # connections:calls in flight
 WORKLOADS=${WORKLOADS:-get set}
 FLOORS=${FLOORS-echo framed rocks}
-CONTESTANTS=${CONTESTANTS:-redis-always redis-everysec etcd-1 etcd-3 arion-1 arion-3}
+CONTESTANTS=${CONTESTANTS:-redis-always redis-everysec $(command -v kvrocks >/dev/null && echo kvrocks) etcd-1 etcd-3 arion-1 arion-3}
 work=$(mktemp -d "${BENCH_DIR:-${TMPDIR:-/tmp}}/arion-compare.XXXXXX")
 out=${1:-$work.runs}
 pids=()
@@ -72,6 +73,12 @@ start_redis() { # name port policy
   wait_for "$1" redis-cli -p "$2" ping
 }
 
+start_kvrocks() { # name port
+  mkdir "$work/$1"
+  background "$1" kvrocks --port "$2" --bind 127.0.0.1 --dir "$work/$1" --log-dir stdout --rocksdb.write_options.sync yes
+  wait_for "$1" redis-cli -p "$2" ping
+}
+
 start_etcd() { # name port members
   local cluster="" i
   for ((i = 0; i < $3; i++)); do cluster+="m$i=http://127.0.0.1:$(($2 + 2 * i + 1)),"; done
@@ -99,6 +106,7 @@ start_arion() { # name port replicas [flags of table create]
 start() {
   case $1 in
     redis-always) start_redis "$1" "$PORT" always ;;
+    kvrocks) start_kvrocks "$1" $((PORT + 2)) ;;
     redis-everysec) start_redis "$1" $((PORT + 1)) everysec ;;
     etcd-1) start_etcd "$1" $((PORT + 10)) 1 ;;
     etcd-3) start_etcd "$1" $((PORT + 20)) 3 ;;
@@ -116,6 +124,7 @@ run() {
   case $1 in
     redis-always) "$work/peer" -mode resp -addr "127.0.0.1:$PORT" "${common[@]}" ;;
     redis-everysec) "$work/peer" -mode resp -addr "127.0.0.1:$((PORT + 1))" "${common[@]}" ;;
+    kvrocks) "$work/peer" -mode resp -addr "127.0.0.1:$((PORT + 2))" "${common[@]}" ;;
     etcd-1) "$work/peer" -mode etcd -addr "127.0.0.1:$((PORT + 10))" "${common[@]}" ;;
     etcd-3) "$work/peer" -mode etcd -addr "127.0.0.1:$((PORT + 20)),127.0.0.1:$((PORT + 22)),127.0.0.1:$((PORT + 24))" "${common[@]}" ;;
     arion-1) run_arion $((PORT + 40)) "${@:2}" ;;

@@ -5,7 +5,7 @@
 //
 //	go run ./test/bench/kvrocks -arion bin/arion -kvrocks kvrocks -dir DIR
 //
-// scripts/bench-kvrocks.sh builds what it needs.
+// make bench-kvrocks runs it. Kvrocks is on conda-forge.
 package main
 
 import (
@@ -14,6 +14,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"strings"
 	"syscall"
@@ -69,6 +70,11 @@ func parseFlags(args []string) (*options, error) {
 	for _, p := range []program{{peer, *kvrocks}, {"Arion", *arion}, {"other Arion", *other}} {
 		if p.binary != "" {
 			o.programs = append(o.programs, p)
+		}
+	}
+	for _, p := range o.programs {
+		if _, err := exec.LookPath(p.binary); err != nil {
+			return nil, fmt.Errorf("%s is needed: %w", p.name, err)
 		}
 	}
 	if *scale <= 0 {
