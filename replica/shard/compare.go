@@ -28,8 +28,9 @@ const (
 	// its moment while compactions replace them, which can double the space of the shard.
 	compareLater = time.Hour
 	// A comparison gives way when it holds replaced files of more than 1/heldPart of the shard, and of
-	// at least heldBytes. It is then repeated, and the repetition runs to its end.
-	heldPart, heldBytes = 10, 64 << 20
+	// at least heldBytes. It is then repeated. The repetition has the wider bounds, unless writers are slowed.
+	heldPart, heldBytes         = 10, 64 << 20
+	repeatedPart, repeatedBytes = 3, 1 << 30
 )
 
 var errGaveWay = errors.New("it kept too many files that compactions have replaced, and is repeated later")
@@ -114,7 +115,7 @@ func (m *machine) compare(index uint64) {
 	last := m.compared.Load()
 	mine := &comparison{opened: last.opened, index: index, at: time.Now(), busy: true}
 	// The time tells every replica alike that this is a repetition, whichever of them gave way before.
-	mayGiveWay := last.index == 0 || mine.at.Sub(last.at) > compareEvery/2
+	repeated := last.index != 0 && mine.at.Sub(last.at) <= compareEvery/2
 	m.compared.Store(mine)
 	h, err := m.engines.acquire()
 	if err != nil {
@@ -131,9 +132,8 @@ func (m *machine) compare(index uint64) {
 		defer it.Close()
 		looked, inTheWay := mine.at, false
 		sum, err := m.digest(it, func(bytes int) bool {
-			if mayGiveWay && time.Since(looked) >= time.Second {
-				stats := h.Stats()
-				looked, inTheWay = time.Now(), stats.HeldBytes > max(stats.SizeBytes/heldPart, heldBytes)
+			if time.Since(looked) >= time.Second {
+				looked, inTheWay = time.Now(), holdsTooMuch(h.Stats(), repeated)
 			}
 			return !inTheWay && m.compared.Load() == mine && pace(m.compareRate, bytes, m.engines.closing)
 		})
@@ -142,6 +142,14 @@ func (m *machine) compare(index uint64) {
 		}
 		m.endComparison(mine, sum, err)
 	})
+}
+
+// holdsTooMuch reports whether a comparison is to give way.
+func holdsTooMuch(stats engine.Stats, repeated bool) bool {
+	if repeated && !stats.WriteDelayed {
+		return stats.HeldBytes > max(stats.SizeBytes/repeatedPart, repeatedBytes)
+	}
+	return stats.HeldBytes > max(stats.SizeBytes/heldPart, heldBytes)
 }
 
 // endComparison publishes the result of c, unless a newer marker or a new engine has superseded it.

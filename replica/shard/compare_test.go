@@ -167,10 +167,18 @@ func TestComparisonGivesWayToCompactionsOnce(t *testing.T) {
 		time.Sleep(compareAgain)
 		require.True(t, s.CompareDue(time.Now()))
 
-		require.NotEmpty(t, digest(), "the repetition runs to its end")
+		require.NotEmpty(t, digest(), "the repetition may hold more")
 		require.False(t, s.CompareDue(time.Now().Add(compareAgain)))
 
 		time.Sleep(compareEvery)
 		require.Empty(t, digest(), "that of the next day gives way again")
 	})
+}
+
+func TestNoComparisonHoldsFilesWithoutBound(t *testing.T) {
+	stats := engine.Stats{SizeBytes: 9 << 30, HeldBytes: 2 << 30}
+	require.False(t, holdsTooMuch(stats, true))
+	stats.WriteDelayed = true
+	require.True(t, holdsTooMuch(stats, true), "writers wait for space")
+	require.True(t, holdsTooMuch(engine.Stats{SizeBytes: 9 << 30, HeldBytes: 4 << 30}, true))
 }

@@ -38,7 +38,7 @@ const (
 func (f *figures) churning(now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return !f.churned.IsZero() && now.Sub(f.churned) < churnTime
+	return f.stats.WriteDelayed || !f.churned.IsZero() && now.Sub(f.churned) < churnTime
 }
 
 // size returns the shard's own bytes on disk plus its memtables, or 0 if the engine is closed.
