@@ -135,6 +135,8 @@ var All = []Setting{
 		into(size[uint64](16<<20, 512<<20), func(v *Values) *uint64 { return &v.Tuning.MemtableBytes })},
 	{BulkLoadName, "JSON object", "", "the bulk load that runs, or the last one; `bulk_load start` sets it",
 		into(ParseBulkLoad, func(v *Values) *BulkLoad { return &v.BulkLoad })},
+	{"storage.compression", "lz4 or zstd", "lz4", "how the oldest files are compressed when they are next written; zstd takes about a third less space for text, and doubles the cost of a get that misses the cache",
+		into(word[Compression]("lz4", "zstd"), func(v *Values) *Compression { return &v.Tuning.Compression })},
 	{KeyOrderName, "hierarchical or natural", "hierarchical", "order of the keys of an ordered table, at its creation only: fewer slashes first, or by bytes",
 		into(keyOrder, func(v *Values) *KeyOrder { return &v.KeyOrder })},
 	{ModelName, "records, ordered or bins", "records", "the kind of its records, at its creation only: bytes under a hash key and a sort key, keys in order, or named fields",

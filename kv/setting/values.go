@@ -128,7 +128,17 @@ type Tuning struct {
 	Scenario      Scenario
 	MemtableBytes uint64 // size at which a memtable is flushed, 0 = the server's
 	NoCacheFill   bool   // reads leave the caches as they are
+	Compression   Compression
 }
+
+// Compression is how the oldest files of a table are compressed. Newer ones always use LZ4.
+type Compression uint8
+
+// The compressions.
+const (
+	CompressionLZ4  Compression = iota
+	CompressionZSTD             // smaller files, slower reads and compactions
+)
 
 // Scenario is what a table is mostly used for.
 type Scenario uint8

@@ -129,7 +129,8 @@ type Engine interface {
 
 	// SetClock tells compactions the shard clock in seconds since
 	// record.EpochUnix: the largest stamp applied. Before it goes back, nothing may
-	// be stored that has expired by it. Until first set, nothing is dropped.
+	// be stored that has expired by it. Until first set, nothing is dropped. A time counts
+	// only once the writes before it are durable: a replay must find what they found.
 	SetClock(sec uint32)
 
 	// Stats is cheap enough for every few seconds, not for every request. After

@@ -23,7 +23,7 @@ var storageGauges = []storageGauge{
 	{tableDesc("live_bytes", "Estimated part of the stored bytes that is not expired, deleted or overwritten."), func(s *engine.Stats) uint64 { return s.LiveBytes }, false},
 	{tableDesc("estimated_records", "Estimated records of the table on this node, of leaders and followers."), func(s *engine.Stats) uint64 { return s.EstimatedRecords }, false},
 	{tableDesc("compaction_debt_bytes", "Input of the table's compactions that are due or under way."), func(s *engine.Stats) uint64 { return s.PendingCompactionBytes }, false},
-	{tableDesc("level0_files", "Most files in level 0 of a replica of the table. Writes are slowed above 36."), func(s *engine.Stats) uint64 { return s.Level0Files }, true},
+	{tableDesc("level0_files", "Most files in level 0 of a replica of the table. Writes are slowed above 12."), func(s *engine.Stats) uint64 { return s.Level0Files }, true},
 }
 
 // storageCollector reports storageGauges from the figures that replicas keep for their reports.

@@ -208,6 +208,11 @@ func (s *survey) bestGarbage(v *View, top int) (best []run) {
 	return best
 }
 
+// holdsGarbage reports whether any merge is due for the sake of space.
+func (s *survey) holdsGarbage(v *View) bool {
+	return s.level0HoldsGarbage(v) || s.bestGarbage(v, 1) != nil
+}
+
 // expiresAt returns the earliest clock at which expired records make a merge due, or 0 if they never will.
 func (s *survey) expiresAt(v View) uint32 {
 	var times []uint32
@@ -224,7 +229,7 @@ func (s *survey) expiresAt(v View) uint32 {
 	slices.Sort(times)
 	first := sort.Search(len(times), func(i int) bool {
 		v.Clock = times[i]
-		return s.level0HoldsGarbage(&v) || s.bestGarbage(&v, 1) != nil
+		return s.holdsGarbage(&v)
 	})
 	if first == len(times) {
 		return 0

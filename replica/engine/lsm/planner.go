@@ -12,15 +12,14 @@ const (
 	// ManyDeletes is how many deletes close together slow a range read by milliseconds.
 	ManyDeletes = 16 << 10
 
-	// Level 0 is merged at fullLevel0 tables, or from fewLevel0 on if they are small or much read. One
-	// job takes mostLevel0 at most.
-	fewLevel0, fullLevel0, mostLevel0 = 4, 24, 36
-	// quietLevel0 tables are merged when writing has stopped. The next reads would pay for that at once, and
-	// then have to share the processors with the merge.
-	quietLevel0 = 8
+	// Level 0 is merged at fullLevel0 tables, or from fewLevel0 on if they are small. One job takes
+	// mostLevel0 at most, so it lasts seconds.
+	fewLevel0, fullLevel0, mostLevel0 = 4, 8, 12
+	// crowdedLevel is the level at which runs are merged to make room. Level 1 takes new runs meanwhile.
+	crowdedLevel = 2
 	// bytesPerProbe is what may be merged for each look of a read into a run that the merge spares. A look
-	// takes as long as merging about 64 bytes; a client waits for it, hence the factor of four.
-	bytesPerProbe = 256
+	// takes as long as merging about 128 bytes; a client waits for it, hence the factor of four.
+	bytesPerProbe = 512
 	// readRatio: for the sake of reads, a run is merged only with newer ones of at least a quarter of its
 	// size. What is rewritten, and what a backup uploads, thus stays in proportion to what was written.
 	readRatio = 4
@@ -51,7 +50,7 @@ var Reasons = []Reason{ForWrites, ForReads, ForGarbage, ForDeletes, ForUpgrade, 
 type View struct {
 	// Tables has those of level 0 newest first. The Planner may keep the slice, which must not change.
 	Tables []*Table
-	// Clock and Owned are what the compaction filter goes by.
+	// Clock and Owned are what a job that begins now would drop records by.
 	Clock uint32
 	Owned key.Slots
 	// Reads counts lookups since the database was opened.
@@ -102,6 +101,7 @@ type Planner struct {
 	order        *sweep // until it is done; it becomes sweep once level 0 has no table up to orderUpTo
 	orderUpTo    uint64
 	deletesAfter time.Time
+	speed        speed
 
 	surveyed tables
 	survey   *survey
@@ -152,6 +152,9 @@ func (p *Planner) Done(j *Job, succeeded bool, now time.Time) {
 	} else {
 		p.lower = nil
 	}
+	if succeeded {
+		p.speed.add(tables(j.Inputs).bytes(), now.Sub(j.began))
+	}
 	if succeeded && j.sweep != nil {
 		j.sweep.cursor = j.resume
 	}
@@ -162,6 +165,16 @@ func (p *Planner) Done(j *Job, succeeded bool, now time.Time) {
 
 // PausedUntil returns when a merge that Next holds back at present may start.
 func (p *Planner) PausedUntil() time.Time { return p.deletesAfter }
+
+// AwaitsClock reports whether a merge that is not due in v would be due by a later clock.
+func (p *Planner) AwaitsClock(v View, clock uint32) bool {
+	if clock <= v.Clock || v.Scenario == setting.ScenarioBulkLoad {
+		return false
+	}
+	s, later := p.surveyOf(&v), v
+	later.Clock = clock
+	return !s.holdsGarbage(&v) && s.holdsGarbage(&later)
+}
 
 func (p *Planner) surveyOf(v *View) *survey {
 	if p.survey == nil || !slices.Equal(p.surveyed, v.Tables) {
@@ -222,7 +235,7 @@ func (p *Planner) level0Reason(v *View, level0 tables) Reason {
 		return ForOrder
 	case v.Scenario == setting.ScenarioBulkLoad:
 		return ""
-	case n >= fullLevel0 && !p.finishesLoad(v), n >= fewLevel0 && level0.bytes() <= p.smallBytes():
+	case n >= fullLevel0 && v.Scenario == setting.ScenarioNormal, n >= mostLevel0, n >= fewLevel0 && level0.bytes() <= p.smallBytes():
 		return ForWrites
 	case p.surveyOf(v).level0HoldsGarbage(v):
 		return ForGarbage
@@ -230,9 +243,10 @@ func (p *Planner) level0Reason(v *View, level0 tables) Reason {
 		return ForDeletes
 	case slices.ContainsFunc(level0, func(t *Table) bool { return t.outdated(v) }):
 		return ForUpgrade
-	case n >= quietLevel0 && v.Scenario == setting.ScenarioNormal && v.Quiet && p.sweep == nil:
+	case v.Scenario != setting.ScenarioNormal:
+	case v.Quiet && (n >= fewLevel0 || level0.bytes() > p.smallBytes()):
 		return ForReads
-	case n >= fewLevel0 && v.Scenario == setting.ScenarioNormal:
+	case n >= fewLevel0 || v.Quiet && n > 1:
 		var probes uint64
 		for _, t := range level0[:n-1] {
 			probes += v.Reads - t.ReadsBefore
@@ -242,12 +256,6 @@ func (p *Planner) level0Reason(v *View, level0 tables) Reason {
 		}
 	}
 	return ""
-}
-
-// finishesLoad reports whether levels are still being freed for writes that have stopped. Level 0 can wait for that.
-// A job keeps all tables of its beginning on the disk, so beside it the sweep would give no space back.
-func (p *Planner) finishesLoad(v *View) bool {
-	return v.Quiet && p.sweep != nil && p.sweep.reason == ForWrites
 }
 
 func (t *Table) outdated(v *View) bool { return !t.RewriteAt.IsZero() && !v.Now.Before(t.RewriteAt) }
@@ -277,15 +285,15 @@ type Figures struct {
 	DebtBytes uint64
 	// ExpiresAt is the clock at which expired records will make a merge due, or 0.
 	ExpiresAt uint32
-	// Backlog is the share of the tables that newer records have overwritten; see WriteRate.
-	Backlog float64
+	// Pressure is for the admission of writes.
+	Pressure Pressure
 }
 
 // Figures estimates them.
 func (p *Planner) Figures(v View) Figures {
 	s, all := p.surveyOf(&v), tables(v.Tables)
 	dead, _ := s.dead(&v)
-	f := Figures{LiveBytes: uint64(max(0, s.bytes-dead)), Records: uint64(s.records(&v) + 0.5), ExpiresAt: s.expiresAt(v), Backlog: p.backlog(&v)}
+	f := Figures{LiveBytes: uint64(max(0, s.bytes-dead)), Records: uint64(s.records(&v) + 0.5), ExpiresAt: s.expiresAt(v), Pressure: p.pressure(&v)}
 	if level0 := all.in(0, 0); p.upper != nil || len(level0) >= fullLevel0 {
 		f.DebtBytes = level0.bytes()
 	}

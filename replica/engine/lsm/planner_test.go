@@ -29,7 +29,7 @@ func (m *model) compact() uint64 {
 
 func ratio(a, b uint64) float64 { return float64(a) / float64(b) }
 
-func TestLoadIsMergedAboutTwiceInLittleRoom(t *testing.T) {
+func TestLoadIsMergedFewTimesInLittleRoom(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds; make test runs it")
 	}
@@ -37,7 +37,8 @@ func TestLoadIsMergedAboutTwiceInLittleRoom(t *testing.T) {
 	for size := 1; size <= 10; size++ {
 		m.write(gigabyte, func(i int) entry { return put((size-1)*gigabyte + i) })
 		t.Logf("%2d GB: merged %.2f, peak %.2f, %d runs", size, ratio(m.merged, m.flushed), ratio(m.peak, m.flushed), m.runs())
-		require.Less(t, ratio(m.merged, m.flushed), 1.9)
+		require.Less(t, ratio(m.merged, m.flushed), 4.0)
+		require.LessOrEqual(t, m.runs(), fullLevel0+LastLevel-crowdedLevel)
 		if size >= 4 {
 			require.Less(t, ratio(m.peak, m.flushed), 1.3)
 		}
@@ -50,6 +51,20 @@ func reasonsOf(m *model) []Reason {
 	return slices.DeleteFunc(slices.Clone(Reasons), func(r Reason) bool { return m.reasons[r] == 0 })
 }
 
+// It slows writers, so it must not wait for them to fill level 0.
+func TestLargeLevel1GoesDownByItself(t *testing.T) {
+	m := loaded(t, 2*gigabyte)
+	m.compact()
+	for _, table := range m.view.Tables {
+		table.Level = 1
+	}
+	m.planner = Planner{TableBytes: tableBytes}
+	require.Positive(t, m.planner.Figures(m.view).Pressure.Fill(0))
+	m.rest()
+	require.Negative(t, m.planner.Figures(m.view).Pressure.Fill(0))
+	m.requireRight()
+}
+
 func TestIdleDatabaseIsLeftAlone(t *testing.T) {
 	m := loaded(t, 3*gigabyte)
 	m.view.Now, m.view.Clock = m.view.Now.AddDate(10, 0, 0), 1<<31
@@ -57,31 +72,27 @@ func TestIdleDatabaseIsLeftAlone(t *testing.T) {
 	require.Zero(t, m.planner.Figures(m.view).ExpiresAt)
 }
 
-func TestLevel0IsMergedOnceWhenWritingStops(t *testing.T) {
-	m := loaded(t, gigabyte)
+func TestRunsAreMergedOnceWhenWritingStops(t *testing.T) {
+	m := loaded(t, gigabyte+100)
 	level0 := func() int { return len(tables(m.view.Tables).in(0, 0)) }
-	require.GreaterOrEqual(t, level0(), quietLevel0)
+	require.Positive(t, level0())
 	m.view.Quiet, m.view.Scenario = true, setting.ScenarioPreferWrite
 	require.Zero(t, m.rest())
 	m.view.Scenario = setting.ScenarioNormal
-	require.LessOrEqual(t, m.rest(), m.flushed)
+	require.LessOrEqual(t, ratio(m.rest(), m.flushed), 1.3)
 	require.Zero(t, level0())
+	require.LessOrEqual(t, m.runs(), 2)
 	require.Zero(t, m.rest())
 	m.requireRight()
 }
 
-func TestFullLevel0WaitsForASweepOnlyWhileNothingIsWritten(t *testing.T) {
-	level0 := make(tables, fullLevel0)
-	for i := range level0 {
-		level0[i] = &Table{Number: uint64(i + 1), Bytes: 64 << 20, Smallest: "a", Largest: "z"}
-	}
-	reason := func(quiet bool, s *sweep) Reason {
-		p := Planner{TableBytes: 64 << 20, sweep: s}
-		return p.level0Reason(&View{Tables: level0, Quiet: quiet}, level0)
-	}
-	require.Empty(t, reason(true, &sweep{reason: ForWrites}))
-	require.Equal(t, ForWrites, reason(false, &sweep{reason: ForWrites}))
-	require.Equal(t, ForWrites, reason(true, nil))
+func TestPlannerTellsWhenALaterClockMakesAMergeDue(t *testing.T) {
+	m := newModel(t)
+	m.write(200, func(i int) entry { return entry{key: keyOf(i), expiry: 1000} })
+	require.False(t, m.planner.AwaitsClock(m.view, 1000))
+	require.True(t, m.planner.AwaitsClock(m.view, 1001))
+	m.view.Clock = 1001
+	require.False(t, m.planner.AwaitsClock(m.view, 1002), "it is due already")
 }
 
 func TestFewChangesRewriteLittleHoweverMuchIsRead(t *testing.T) {
@@ -154,7 +165,7 @@ func TestReadsPayForFewerRuns(t *testing.T) {
 		m := loaded(t, 3*gigabyte+500)
 		m.view.Scenario = scenario
 		many := m.runs()
-		require.Greater(t, many, 10)
+		require.Greater(t, many, 2)
 		m.view.Reads += 1000
 		require.Zero(t, m.rest(), "few reads")
 		for range 2 {

@@ -1,53 +1,90 @@
 package lsm
 
 import (
+	"cmp"
 	"math"
+	"time"
 
 	"github.com/arionkv/arion/kv/setting"
 )
 
 // Writers are slowed by degrees when merges fall behind, and never stopped. There are two signs of that:
-// the tables in level 0, and the overwritten records that still take space. Between a first and a second
-// mark of either, the rate that a database asks for falls from any to LeastBytesPerSec, so that writing
-// settles at what the merges sustain.
+// the tables that wait in levels 0 and 1, and the overwritten records that still take space. Each has a first
+// and a second mark. Halfway between them, writes are admitted at the rate that the merges are measured to
+// sustain. Towards the first mark the rate grows without bound, and at the second it is a small part of that.
 const (
-	// SlowLevel0 is the first mark for the tables in level 0.
-	SlowLevel0 = 36
+	// SlowLevel0 is the first mark for the tables that wait.
+	SlowLevel0 = 12
 	// OverwhelmedLevel0 is the second.
-	OverwhelmedLevel0 = 72
-	// SlowBacklog and overwhelmedBacklog are the marks for Figures.Backlog. Merges that keep up hold it near garbageShare.
-	SlowBacklog, overwhelmedBacklog = 0.3, 0.5
+	OverwhelmedLevel0 = 36
+	// slowBacklog and overwhelmedBacklog are the marks for the overwritten share. Merges that keep up hold it
+	// below garbageShare. At the second mark, the tables take 1.6 times the size of the records.
+	slowBacklog, overwhelmedBacklog = 0.22, 0.38
 	// leastBacklogTables is the size, in tables, against which the backlog of a smaller database is measured.
 	// Level 0 alone would make most of it.
-	leastBacklogTables = 64
-	// halfwayBytesPerSec is the rate halfway between two marks.
-	halfwayBytesPerSec = 32 << 20
-	// LeastBytesPerSec is the lowest rate.
-	LeastBytesPerSec = 2 << 20
+	leastBacklogTables = 32
+	// readPerWritten is about how many bytes merges read for each that is overwritten.
+	readPerWritten = 6
+	// leastPart is the part of the sustained rate that is left at a second mark.
+	leastPart = 1.0 / 16
 )
 
-// WriteRate returns the bytes per second that a database asks for at most, or 0 for any. backlog is that of Figures.
-func WriteRate(level0 int64, backlog float64) uint64 {
-	rate := min(rateBetween(SlowLevel0, OverwhelmedLevel0, float64(level0)), rateBetween(SlowBacklog, overwhelmedBacklog, backlog))
-	if rate > math.MaxInt64 {
-		return 0
-	}
-	return uint64(rate)
+// Pressure says how far the merges of a database are behind.
+type Pressure struct {
+	level1  float64 // in tables of full size
+	backlog float64
+	speed   float64 // bytes that one job reads in a second
 }
 
-func rateBetween(first, second, now float64) float64 {
-	if now <= first {
-		return math.Inf(1)
+// Fill is 0 or less up to the first marks, and 1 or more from a second mark on. level0 counts the tables
+// of level 0, which change more often than the rest.
+func (p Pressure) Fill(level0 int64) float64 {
+	waiting := (float64(level0) + p.level1 - SlowLevel0) / (OverwhelmedLevel0 - SlowLevel0)
+	return max(waiting, (p.backlog-slowBacklog)/(overwhelmedBacklog-slowBacklog))
+}
+
+// WriteRate returns the bytes per second that the database asks for at most, or 0 for any. jobs is how many of
+// its jobs can run at a time; that is a fraction where databases take turns.
+func (p Pressure) WriteRate(level0 int64, jobs float64) uint64 {
+	fill := p.Fill(level0)
+	if fill <= 0 {
+		return 0
 	}
-	return max(halfwayBytesPerSec*(second-now)/(now-first), LeastBytesPerSec)
+	sustained := cmp.Or(p.speed, firstSpeed) * min(jobs, 2) / readPerWritten
+	return uint64(max(1, min(sustained*max((1-fill)/fill, leastPart), math.MaxInt64)))
+}
+
+// speed measures how fast jobs read their input.
+type speed struct{ bytes, seconds float64 }
+
+const (
+	// firstSpeed is assumed until jobs have run for some seconds.
+	firstSpeed = 100 << 20
+	// speedMemory is the time of jobs after which the earlier ones count a third.
+	speedMemory = 30 * time.Second
+)
+
+func (s *speed) add(bytes uint64, took time.Duration) {
+	kept := math.Exp(-took.Seconds() / speedMemory.Seconds())
+	s.bytes, s.seconds = kept*s.bytes+float64(bytes), kept*s.seconds+took.Seconds()
+}
+
+func (s *speed) bytesPerSec() float64 {
+	const assumed = 1 // seconds at firstSpeed
+	return (s.bytes + assumed*firstSpeed) / (s.seconds + assumed)
+}
+
+func (p *Planner) pressure(v *View) Pressure {
+	if v.Scenario == setting.ScenarioBulkLoad {
+		return Pressure{}
+	}
+	level1 := float64(tables(v.Tables).in(1, 1).bytes()) / float64(max(p.TableBytes, 1))
+	return Pressure{level1: level1, backlog: p.backlog(v), speed: p.speed.bytesPerSec()}
 }
 
 // backlog returns the share of the tables that newer records have overwritten. Expiry and deletes leave garbage
 // too, but slower writes would not lessen it. So no more counts than there is above the oldest runs.
 func (p *Planner) backlog(v *View) float64 {
-	if v.Scenario == setting.ScenarioBulkLoad {
-		return 0
-	}
 	s := p.surveyOf(v)
 	var hidden, upper float64
 	for _, r := range s.level0 {

@@ -3,6 +3,7 @@ package lsm
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -10,24 +11,26 @@ import (
 )
 
 // overwrite offers so many megabytes a second, and keeps the rate that the database asks for. It returns the
-// rate of each second. Merges take time: each does 60 MB a second, and together they get what the writer leaves of 110.
+// rate of each second. Merges take time: each does 150 MB a second, and together they get what the writer leaves of 300.
 func (m *model) overwrite(records, seconds int, offered float64) (rates []float64) {
-	const flushEntries, jobRate, diskRate = 38, 60.0, 110.0
+	const flushEntries, jobRate, diskRate = 60, 150.0, 300.0
 	type running struct {
 		job  *Job
 		left float64
 	}
 	var jobs []*running
-	var memtable, backlog float64
+	var memtable float64
+	var pressure Pressure
 	plan := func() {
 		for j := m.planner.Next(m.view); j != nil; j = m.planner.Next(m.view) {
 			jobs = append(jobs, &running{j, 0.9 * ratio(tables(j.Inputs).bytes(), entryBytes)})
 		}
-		backlog = m.planner.backlog(&m.view)
+		pressure = m.planner.pressure(&m.view)
 	}
 	for range seconds {
+		m.view.Now = m.view.Now.Add(time.Second)
 		rate := offered
-		if asked := WriteRate(int64(len(tables(m.view.Tables).in(0, 0))), backlog); asked > 0 {
+		if asked := pressure.WriteRate(int64(len(tables(m.view.Tables).in(0, 0))), 2); asked > 0 {
 			rate = min(rate, ratio(asked, entryBytes))
 		}
 		rates = append(rates, rate)
@@ -39,7 +42,7 @@ func (m *model) overwrite(records, seconds int, offered float64) (rates []float6
 			}
 			m.flush(entries...)
 		}
-		progress := min(jobRate, (diskRate-0.9*rate)/float64(max(len(jobs), 1)))
+		progress := min(jobRate, (diskRate-4*rate)/float64(max(len(jobs), 1)))
 		jobs = slices.DeleteFunc(jobs, func(r *running) bool {
 			if r.left -= progress; r.left <= 0 {
 				m.run(r.job)
@@ -63,12 +66,18 @@ func TestOverloadIsSlowedEvenly(t *testing.T) {
 	}
 	const size = 4 * gigabyte
 	m := loaded(t, size)
+	m.planner.speed = speed{} // the jobs of the load took no time
 	rates := m.overwrite(size, 420, 60)[180:]
-	t.Logf("%.1f to %.1f MB/s, peak %.2f", slices.Min(rates), slices.Max(rates), ratio(m.peak, size*entryBytes))
-	require.Greater(t, slices.Min(rates), 10.0)
-	require.Less(t, ratio(m.peak, size*entryBytes), 2.6)
+	var mean float64
+	for _, rate := range rates {
+		mean += rate / float64(len(rates))
+	}
+	t.Logf("%.1f to %.1f MB/s, mean %.1f, peak %.2f", slices.Min(rates), slices.Max(rates), mean, ratio(m.peak, size*entryBytes))
+	require.Greater(t, mean, 25.0)
+	require.Greater(t, slices.Min(rates), mean/2)
+	require.Less(t, ratio(m.peak, size*entryBytes), 1.8)
 	m.rest()
-	require.Less(t, m.planner.Figures(m.view).Backlog, SlowBacklog, "merges end the slowing by themselves")
+	require.Less(t, m.planner.backlog(&m.view), slowBacklog, "merges end the slowing by themselves")
 	m.requireRight()
 }
 
@@ -84,7 +93,7 @@ func TestOnlyOverwritesThatAwaitAMergeAreABacklog(t *testing.T) {
 		}
 		m.view.Tables = compacted
 		m.flush(entries...)
-		return m.planner.Figures(m.view).Backlog
+		return m.planner.Figures(m.view).Pressure.backlog
 	}
 	require.Zero(t, backlog(func(i int) entry { return put(size + i) }))
 	require.Less(t, backlog(func(i int) entry { return entry{key: keyOf(i), deleted: true} }), 0.05)
@@ -93,9 +102,27 @@ func TestOnlyOverwritesThatAwaitAMergeAreABacklog(t *testing.T) {
 	require.Zero(t, backlog(put))
 }
 
-func TestWriteRateFollowsTheWorseSign(t *testing.T) {
-	require.Zero(t, WriteRate(SlowLevel0, SlowBacklog))
-	require.InEpsilon(t, halfwayBytesPerSec, WriteRate(0, 0.4), 0.001)
-	require.InEpsilon(t, halfwayBytesPerSec, WriteRate(54, 0.31), 0.001)
-	require.EqualValues(t, LeastBytesPerSec, WriteRate(37, 0.9))
+func TestWriteRateFollowsTheWorseSignAndTheSpeedOfMerges(t *testing.T) {
+	const speed, sustained = 60 << 20, 10 << 20
+	rate := func(level0 int64, level1, backlog, jobs float64) uint64 {
+		return Pressure{level1: level1, backlog: backlog, speed: speed}.WriteRate(level0, jobs)
+	}
+	require.Zero(t, rate(SlowLevel0, 0, slowBacklog, 1))
+	require.InEpsilon(t, sustained, rate(0, 0, 0.3, 1), 0.001)
+	require.InEpsilon(t, sustained, rate(24, 0, 0.23, 1), 0.001)
+	require.InEpsilon(t, sustained, rate(4, 20, 0, 1), 0.001, "level 1 waits too")
+	require.InEpsilon(t, 2*sustained, rate(24, 0, 0, 8), 0.001, "a database runs two jobs at most")
+	require.InEpsilon(t, sustained/4, rate(24, 0, 0, 0.25), 0.001, "it shares a worker with three others")
+	require.EqualValues(t, sustained/16, rate(SlowLevel0+1, 0, 0.9, 1))
+}
+
+func TestSpeedFollowsTheRecentJobs(t *testing.T) {
+	var s speed
+	require.InDelta(t, firstSpeed, s.bytesPerSec(), 0)
+	for _, bytesPerSec := range []uint64{400 << 20, 30 << 20} {
+		for range 300 {
+			s.add(bytesPerSec, time.Second)
+		}
+		require.InEpsilon(t, bytesPerSec, s.bytesPerSec(), 0.1)
+	}
 }

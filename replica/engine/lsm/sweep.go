@@ -50,7 +50,7 @@ func (p *Planner) nextSweep(v *View, top int) *sweep {
 	case v.Scenario == setting.ScenarioBulkLoad:
 		return nil
 	}
-	if s := sweepForRoom(all, top); s != nil {
+	if s := p.sweepForRoom(all, top); s != nil {
 		return s
 	}
 	if runs := p.surveyOf(v).bestGarbage(v, top); runs != nil {
@@ -81,18 +81,22 @@ func sweepOf(reason Reason, runs []run) *sweep {
 	return s
 }
 
-// sweepForRoom frees levels once new runs have to wait in level 1. It merges as many runs from the top as
-// frees the most levels for each byte. So runs of like size are merged, and large ones seldom.
-func sweepForRoom(all tables, top int) *sweep {
-	sizes := all.levelBytes()
-	if sizes[1] == 0 || sizes[2] == 0 || top > 2 {
+// sweepForRoom frees levels once the runs have reached crowdedLevel. It merges as many runs from the top as
+// frees the most levels for each byte. So runs of like size are merged, and large ones seldom. Level 1 is
+// left to the next merge of level 0, unless that job would be long.
+func (p *Planner) sweepForRoom(all tables, top int) *sweep {
+	crowded := all.in(max(top, crowdedLevel), crowdedLevel)
+	if level1 := all.in(top, 1); len(crowded) == 0 && level1.bytes() > fullLevel0*p.TableBytes {
+		crowded = level1
+	}
+	if len(crowded) == 0 {
 		return nil
 	}
-	s := &sweep{reason: ForWrites, from: 2}
-	bytes, best := sizes[2], 0.0
-	for level := 3; level <= LastLevel; level++ {
+	s := &sweep{reason: ForWrites, from: crowded.levels()[0]}
+	sizes, bytes, best := all.levelBytes(), crowded.bytes(), 0.0
+	for level := crowdedLevel + 1; level <= LastLevel; level++ {
 		bytes += sizes[level]
-		if gain := float64(level-2) / float64(bytes); gain >= best {
+		if gain := float64(level-crowdedLevel) / float64(bytes); gain >= best {
 			s.to, best = level, gain
 		}
 	}
@@ -115,18 +119,19 @@ func (p *Planner) sweepForDeletes(v *View, top int) *sweep {
 	return nil
 }
 
-// sweepForReads merges as many runs from the top as the reads since their making have paid for.
+// sweepForReads merges as many runs from the top as the reads since their making have paid for. When
+// writing has stopped, it does not wait for reads, which would then share the processors with the merge.
 func sweepForReads(v *View, top int) (s *sweep) {
 	if v.Scenario != setting.ScenarioNormal {
 		return nil
 	}
 	all := tables(v.Tables)
-	levels := all.in(max(top, 2), LastLevel).levels()
+	levels := all.in(top, LastLevel).levels()
 	var above, probes uint64
 	for _, level := range levels {
 		own := all.in(level, level)
 		bytes := own.bytes()
-		if above > 0 && bytes <= readRatio*above && probes*bytesPerProbe >= above+bytes {
+		if above > 0 && bytes <= readRatio*above && (v.Quiet || probes*bytesPerProbe >= above+bytes) {
 			s = &sweep{reason: ForReads, from: levels[0], to: level}
 		}
 		above += bytes

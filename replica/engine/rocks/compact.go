@@ -49,15 +49,15 @@ func (s *store) compactInTurn(ctx context.Context, o engine.CompactOptions) erro
 	case <-ctx.Done():
 		return errCancelled
 	}
+	if err := s.take("flush", C.arion_flush(s.c, 1)); err != nil && !o.Gradual { // a gradual one is for a full disk
+		return err
+	}
 	if o.Gradual {
 		defer s.compactor.pause()()
 		f := &cancelFlag{c: C.arion_flag_new()}
 		defer f.free()
 		defer context.AfterFunc(ctx, f.set)()
 		return s.compactGradually(o, f)
-	}
-	if err := s.take("flush", C.arion_flush(s.c, 1)); err != nil {
-		return err
 	}
 	if bytes.Compare(o.From, o.To) >= 0 {
 		return nil

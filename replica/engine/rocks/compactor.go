@@ -104,7 +104,7 @@ func (c *compactor) noteQuiet(now time.Time) bool {
 
 // wakeIfDue is called every tick. The store must be entered.
 func (c *compactor) wakeIfDue(now time.Time) {
-	if c.noteQuiet(now) && c.level0.Load() > 0 {
+	if c.noteQuiet(now) {
 		c.wake()
 	}
 	look, state := c.look.Load(), C.arion_get_state(c.s.c)
@@ -121,7 +121,10 @@ func (c *compactor) work() {
 	defer c.s.leave()
 	ctx, cancel := context.WithCancel(c.s.life)
 	defer cancel()
-	j := c.begin(cancel)
+	j, flush := c.begin(cancel)
+	if flush && c.s.take("flush", C.arion_flush(c.s.c, 1)) == nil { // a failure is the database's background error
+		c.wake()
+	}
 	if j == nil {
 		return
 	}
@@ -137,26 +140,27 @@ func (c *compactor) viewLocked() lsm.View {
 	state := C.arion_get_state(c.s.c)
 	c.tables = c.s.listTables(c.tables, uint64(state.reads))
 	return lsm.View{
-		Tables: c.tables, Clock: uint32(state.clock), Owned: key.Slots{From: uint32(state.from_slot), To: uint32(state.to_slot)},
+		Tables: c.tables, Clock: uint32(state.durable_clock), Owned: key.Slots{From: uint32(state.from_slot), To: uint32(state.to_slot)},
 		Reads: uint64(state.reads), Quiet: c.quiet.Load(), Scenario: setting.Scenario(c.scenario.Load()), Now: time.Now(),
 	}
 }
 
-// begin returns the job that is due, or nil, and renews the figures.
-func (c *compactor) begin(cancel context.CancelFunc) *lsm.Job {
+// begin returns the job that is due, or nil, and renews the figures. flush says that records have expired
+// which no job may drop before the next flush; see clock.h.
+func (c *compactor) begin(cancel context.CancelFunc) (j *lsm.Job, flush bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	v := c.viewLocked()
 	defer c.publishLocked(v)
 	if c.paused > 0 || v.Now.Before(c.retryAt) {
-		return nil
+		return nil, false
 	}
 	// RocksDB would run a job after an error that has stopped its own.
 	if err := c.s.take("background", C.arion_background_error(c.s.c)); err != nil {
 		c.failLocked(err, v.Now)
-		return nil
+		return nil, false
 	}
-	j := c.planner.Next(v)
+	j = c.planner.Next(v)
 	if j != nil {
 		c.jobs[j] = cancel
 		c.begun++
@@ -165,10 +169,11 @@ func (c *compactor) begin(cancel context.CancelFunc) *lsm.Job {
 	if !c.planner.Ordered() {
 		c.answerLocked(nil)
 	}
-	return j
+	return j, j == nil && c.planner.AwaitsClock(v, c.s.clock())
 }
 
 func (c *compactor) publishLocked(v lsm.View) {
+	v.Clock = c.s.clock()
 	f := c.planner.Figures(v)
 	c.figures.Store(&f)
 	look := &nextLook{at: v.Now.Add(lookInterval), clock: f.ExpiresAt, reads: v.Reads + readsPerLook}

@@ -60,11 +60,11 @@ func settle(t *testing.T, s *store) {
 		for len(c.jobs) > 0 {
 			c.ended.Wait()
 		}
-		before := c.begun
+		before, durable := c.begun, c.viewLocked().Clock
 		c.mu.Unlock()
 		c.work()
 		c.mu.Lock()
-		rests := c.begun == before
+		rests := c.begun == before && !c.planner.AwaitsClock(c.viewLocked(), s.clock()) && c.viewLocked().Clock == durable
 		c.mu.Unlock()
 		if rests {
 			require.Zero(t, s.opener.failedJobs.Load())
@@ -81,11 +81,11 @@ func compacted(o *Opener) (bytes uint64) {
 	return bytes
 }
 
-func TestLoadIsCompactedLessThanTwiceAndThenRests(t *testing.T) {
+func TestLoadIsCompactedFewTimesAndThenRests(t *testing.T) {
 	const records = 160 * perFlush
 	s := openScaled(t)
 	load(t, s, records, 0)
-	require.Less(t, float64(compacted(s.opener))/float64(s.opener.Usage().FlushedBytes), 2.0)
+	require.Less(t, float64(compacted(s.opener))/float64(s.opener.Usage().FlushedBytes), 4.0)
 	require.Positive(t, compacted(s.opener))
 	stats := s.Stats()
 	require.InEpsilon(t, records, stats.EstimatedRecords, 0.01)
@@ -155,6 +155,38 @@ func TestGarbageIsFoundByTheSummaries(t *testing.T) {
 			require.InDelta(t, tc.left*records, stats.EstimatedRecords, 0.05*records)
 		})
 	}
+}
+
+// A write that has extended a record's life is applied again after a crash, and must find that record.
+func TestNoRecordExpiresByATimeThatIsNotDurable(t *testing.T) {
+	s := openScaled(t)
+	var b engine.Batch
+	b.PutHeader(spreadKey(0), record.Header{Expire: 10}, []byte("old"))
+	commit(t, s, &b)
+	b.PutHeader(spreadKey(0), record.Header{}, []byte("extended"))
+	require.NoError(t, s.Apply(&b))
+	s.SetClock(20)
+
+	defer s.compactor.pause()()
+	rewrite := func() {
+		_, err := s.merge(t.Context(), &lsm.Job{Inputs: s.listTables(nil, 0), Level: lsm.LastLevel})
+		require.NoError(t, err)
+	}
+	rewrite()
+	require.Zero(t, s.Stats().FilterDropped)
+	require.EqualValues(t, 1, s.Stats().TableFiles)
+
+	// Any flush makes the time count, also one that nobody waits for.
+	b.PutHeader(spreadKey(1), record.Header{Expire: 10}, nil)
+	require.NoError(t, s.Apply(&b))
+	require.NoError(t, s.flush(false))
+	require.Eventually(t, func() bool {
+		s.compactor.mu.Lock()
+		defer s.compactor.mu.Unlock()
+		return s.compactor.viewLocked().Clock == 20
+	}, time.Minute, time.Millisecond)
+	rewrite()
+	require.EqualValues(t, 1, s.Stats().FilterDropped)
 }
 
 func TestIngestedTablesExpireToo(t *testing.T) {

@@ -43,13 +43,12 @@ void arion_set_owned(arion_db* d, uint32_t from, uint32_t to) {
   d->filter->owned.store(uint64_t{to} << 32 | from, std::memory_order_release);
 }
 
-void arion_set_clock(arion_db* d, uint32_t sec) {
-  d->filter->clock.store(sec, std::memory_order_release);
-}
+void arion_set_clock(arion_db* d, uint32_t sec) { d->filter->clock->Set(sec); }
 
 arion_state arion_get_state(arion_db* d) {
   const uint64_t owned = d->filter->owned.load();
-  return {d->reads.load(), d->filter->clock.load(), static_cast<uint32_t>(owned), static_cast<uint32_t>(owned >> 32)};
+  const arion::Clock& clock = *d->filter->clock;
+  return {d->reads.load(), clock.Latest(), clock.Durable(), static_cast<uint32_t>(owned), static_cast<uint32_t>(owned >> 32)};
 }
 
 arion_result arion_background_error(arion_db* d) { return Result(d->errors->Get()); }
@@ -101,8 +100,11 @@ arion_result arion_flush(arion_db* d, int wait) {
   // Otherwise a flush first waits until compaction has caught up, and the caller
   // is raft's Sync.
   o.allow_write_stall = true;
-  const Status s = d->db->Flush(o);
-  return Result(s.ok() && o.wait && d->errors->EverFailed() ? AwaitFlushes(d) : s);
+  if (!o.wait) return Result(d->db->Flush(o));
+  return Result(d->filter->clock->During([&] {
+    const Status s = d->db->Flush(o);
+    return s.ok() && d->errors->EverFailed() ? AwaitFlushes(d) : s;
+  }));
 }
 
 // RocksDB's check leaves out the partitions of the filter. They are read when a table is opened to pin them.

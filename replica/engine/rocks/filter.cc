@@ -47,7 +47,7 @@ thread_local uint64_t left_out = 0;
 class Filter final : public CompactionFilter {
  public:
   explicit Filter(const FilterState& state)
-      : clock_(state.clock.load(std::memory_order_acquire)), owned_(state.owned.load(std::memory_order_acquire)) {
+      : clock_(state.clock->Durable()), owned_(state.owned.load(std::memory_order_acquire)) {
     left_out = 0;
   }
 

@@ -13,11 +13,13 @@
 #include <string>
 #include <vector>
 
+#include "clock.h"
+
 namespace arion {
 
 // What the threads of one database share with Go.
 struct FilterState {
-  std::atomic<uint32_t> clock{0};
+  const std::shared_ptr<Clock> clock = std::make_shared<Clock>();
   // The slots whose records stay: first in the lower half, end in the upper; 0: all.
   std::atomic<uint64_t> owned{0};
   std::atomic<uint64_t> dropped{0};

@@ -106,18 +106,21 @@ func (k *maintainer) run(ctx context.Context, o *Opener) {
 
 // look wakes the compactors that are due, and adapts the rate of merges.
 func (k *maintainer) look(o *Opener, now time.Time) {
-	behind := false
+	var behind int64
 	for _, s := range o.stores() {
 		if s.enter() == nil {
 			s.compactor.wakeIfDue(now)
-			behind = behind || s.compactor.level0.Load() >= hurryLevel0 || s.compactor.figures.Load().Backlog >= lsm.SlowBacklog
+			if s.fill() > hurryFill {
+				behind++
+			}
 			s.leave()
 		}
 	}
 	applied := o.applied.Load()
 	k.appliedRate = max(appliedDecay*k.appliedRate, float64(applied-k.applied)/tick.Seconds())
 	k.applied = applied
-	o.setMergeRate(mergeRate(o.cfg, k.appliedRate, behind))
+	o.behind.Store(behind)
+	o.setMergeRate(mergeRate(o.cfg, k.appliedRate, behind > 0))
 }
 
 // relieve flushes largest memtables until the pressure is gone. A database that

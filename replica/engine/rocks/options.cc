@@ -66,7 +66,7 @@ static void SetSizes(Options& o, const arion_config& c) {
   o.max_bytes_for_level_base = c.level_bytes;
   o.level_compaction_dynamic_level_bytes = true;
   o.compression = rocksdb::kLZ4Compression;
-  o.bottommost_compression = rocksdb::kZSTD;
+  o.bottommost_compression = rocksdb::kLZ4Compression;  // see Tune
   // Tables go to the disk as they are written, with no more than two megabytes under way. A burst at
   // their sync would hold up those of the raft log.
   o.bytes_per_sync = 1 << 20;
@@ -78,7 +78,7 @@ static void SetCompactions(Options& o) {
   o.disable_auto_compactions = true;
   o.periodic_compaction_seconds = 0;
   o.ttl = 0;
-  o.compaction_readahead_size = 512 << 10;  // for each input, of which a job may have forty
+  o.compaction_readahead_size = 512 << 10;  // for each input, of which a job may have twenty
 }
 
 // One writer per database and no log: the write path is kept in its plainest
@@ -104,9 +104,9 @@ static void SetFrugal(Options& o) {
 
 // The filter of a table file from an earlier release is one entry of the cache, of a megabyte or more
 // where records are small. One that does not fit into its shard of the cache is read again for each
-// lookup. RocksDB would make shards as small as 512 KB.
+// lookup. RocksDB would make shards as small as 512 KB. With few shards, readers wait for each other.
 static int CacheShardBits(uint64_t cache_bytes) {
-  constexpr uint64_t kMinShardBytes = 24 << 20;
+  constexpr uint64_t kMinShardBytes = 8 << 20;
   constexpr int kMaxBits = 6;  // as RocksDB
   int bits = 0;
   while (bits < kMaxBits && cache_bytes >> (bits + 1) >= kMinShardBytes) bits++;
@@ -161,7 +161,8 @@ arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int c
   Options o = opener->options;
   o.create_if_missing = create != 0;
   o.compaction_filter_factory = arion::NewFilterFactory(d->filter);
-  o.listeners = {opener->reserve.listener, d->errors, std::make_shared<FlushHook>(hook), arion::NewDropCounter(d->filter)};
+  o.listeners = {opener->reserve.listener, d->errors, d->filter->clock, std::make_shared<FlushHook>(hook),
+                 arion::NewDropCounter(d->filter)};
   o.memtable_factory = arion::SlotMemtables(d->unflushed_records);
   o.info_log = NewInfoLog(name);
   d->budget = o.write_buffer_manager;

@@ -78,10 +78,10 @@ typedef struct {
   uint64_t cache_hits, cache_misses, flushed_bytes, stall_micros;
 } arion_usage;
 
-// See lsm.View.
+// See lsm.View, and clock.h for the two clocks.
 typedef struct {
   uint64_t reads;
-  uint32_t clock, from_slot, to_slot;
+  uint32_t clock, durable_clock, from_slot, to_slot;
 } arion_state;
 
 char* arion_library_version(void);  // freed by the caller

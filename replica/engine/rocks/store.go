@@ -18,7 +18,6 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
 // store is one open database.
@@ -159,6 +158,9 @@ func (s *store) SetClock(sec uint32) {
 	C.arion_set_clock(s.c, C.uint32_t(sec))
 }
 
+// clock returns what SetClock was last told. The store must be entered.
+func (s *store) clock() uint32 { return uint32(C.arion_get_state(s.c).clock) }
+
 // Purge implements engine.Purger.
 func (s *store) Purge(owned key.Slots) {
 	if s.enter() != nil {
@@ -186,15 +188,14 @@ func (s *store) Stats() engine.Stats {
 	defer s.leave()
 	var c C.arion_stats
 	C.arion_get_stats(s.c, &c)
-	figures, level0 := s.compactor.figures.Load(), s.compactor.level0.Load()
-	rate := lsm.WriteRate(level0, figures.Backlog)
+	figures, rate := s.compactor.figures.Load(), s.writeRate()
 	return engine.Stats{
 		SizeBytes:              uint64(c.size_bytes),
 		HeldBytes:              uint64(c.held_bytes),
 		EstimatedKeys:          uint64(c.estimated_keys),
 		LiveBytes:              min(figures.LiveBytes, uint64(c.size_bytes)),
 		EstimatedRecords:       uint64(max(0, int64(figures.Records)+int64(c.unflushed_records))),
-		ExpiresIn:              figures.ExpiresAt - min(figures.ExpiresAt, uint32(C.arion_get_state(s.c).clock)),
+		ExpiresIn:              figures.ExpiresAt - min(figures.ExpiresAt, s.clock()),
 		MemtableBytes:          uint64(c.memtable_bytes),
 		MemtableKeys:           uint64(c.memtable_keys),
 		TableFiles:             uint64(c.table_files),
@@ -205,7 +206,7 @@ func (s *store) Stats() engine.Stats {
 		RunningFlushes:         uint64(c.running_flushes),
 		FilterDropped:          uint64(c.filter_dropped),
 		WriteDelayed:           c.write_delayed != 0 || rate > 0,
-		WriteStopped:           c.write_stopped != 0 || level0 >= lsm.OverwhelmedLevel0,
+		WriteStopped:           c.write_stopped != 0 || s.fill() >= 1,
 		WriteBytesPerSec:       rate,
 		OpenIters:              s.iters.Len(),
 		BackgroundError:        s.take("background", C.arion_background_error(s.c)),

@@ -26,8 +26,8 @@ using rocksdb::Status;
 constexpr uint64_t kFormat = 1;
 constexpr size_t kMaxSamples = 128;   // lsm.MaxSamples
 constexpr size_t kMaxLandmarks = 32;  // at least half of them are used
-constexpr size_t kLandmarkLen = 16;   // enough for the prefix and version of a row of the change feed
-constexpr size_t kMaxRanges = 16;
+constexpr size_t kLandmarkLen = 96;   // enough to tell whether a range of sort keys covers a record
+constexpr size_t kMaxRanges = 256;
 constexpr int64_t kEpochUnix = 1451606400;  // record.EpochUnix
 
 // Part of the format, since samples of different tables are compared.

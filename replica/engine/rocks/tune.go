@@ -23,6 +23,10 @@ func (s *store) Tune(t setting.Tuning) error {
 	}
 	defer s.leave()
 	s.compactor.setScenario(t.Scenario)
-	options := fmt.Appendf(nil, "write_buffer_size=%d", cmp.Or(t.MemtableBytes, s.opener.cfg.MemtableBytes))
+	last := "kLZ4Compression"
+	if t.Compression == setting.CompressionZSTD {
+		last = "kZSTD"
+	}
+	options := fmt.Appendf(nil, "write_buffer_size=%d;bottommost_compression=%s", cmp.Or(t.MemtableBytes, s.opener.cfg.MemtableBytes), last)
 	return s.take("tune", C.arion_tune(s.c, ptr(options), C.size_t(len(options)), flag(!t.NoCacheFill)))
 }

@@ -70,7 +70,7 @@ func optionsOf(t *testing.T, s *store) string {
 func TestZeroTuningUndoesEveryOther(t *testing.T) {
 	s := open(t, newOpener(t, DefaultConfig()), t.TempDir())
 	opened := optionsOf(t, s)
-	for _, tuning := range []setting.Tuning{{Scenario: setting.ScenarioBulkLoad, MemtableBytes: 32 << 20}, {MemtableBytes: 16 << 20}} {
+	for _, tuning := range []setting.Tuning{{Scenario: setting.ScenarioBulkLoad, MemtableBytes: 32 << 20}, {MemtableBytes: 16 << 20}, {Compression: setting.CompressionZSTD}} {
 		require.NoError(t, s.Tune(tuning))
 		require.NotEqual(t, opened, optionsOf(t, s), tuning)
 		require.NoError(t, s.Tune(setting.Tuning{}))
