@@ -64,7 +64,7 @@ func TestOverloadIsSlowedEvenly(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds; make test runs it")
 	}
-	const size = 4 * gigabyte
+	const size = 6 * gigabyte
 	m := loaded(t, size)
 	m.planner.speed = speed{} // the jobs of the load took no time
 	rates := m.overwrite(size, 420, 60)[180:]
