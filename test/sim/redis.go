@@ -12,8 +12,13 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/test/linear"
 )
+
+// With these limits a key of two cells counts as large, so DEL, EXPIRE and PERSIST leave rules, whose passes
+// take an entry for each cell. Every check then covers those.
+func init() { apply.EagerLimits = apply.Limits{Records: 1, Expiries: 1} }
 
 // openToRedis gives a table of records a database number. One of its clients then speaks Redis's
 // protocol, on the same keys as the others.
@@ -42,7 +47,7 @@ type redisDoor struct {
 }
 
 func (*redisDoor) kinds() []linear.Kind {
-	return []linear.Kind{linear.Get, linear.MultiGet, linear.Put, linear.Remove, linear.Incr, linear.MultiPut}
+	return []linear.Kind{linear.Get, linear.MultiGet, linear.Put, linear.Remove, linear.Incr, linear.MultiPut, linear.Clear}
 }
 
 func (d *redisDoor) close() {
@@ -62,6 +67,8 @@ func (d *redisDoor) call(ctx context.Context, in linear.Input) (out linear.Outpu
 		command = []string{"HGETALL", in.Hash}
 	case linear.Remove:
 		command = []string{"HDEL", in.Hash, cellName(in.Cell)}
+	case linear.Clear:
+		command = []string{"DEL", in.Hash}
 	case linear.Incr:
 		command = []string{"HINCRBY", in.Hash, cellName(in.Cell), strconv.FormatInt(in.By, 10)}
 	default:
@@ -78,6 +85,9 @@ func (d *redisDoor) call(ctx context.Context, in linear.Input) (out linear.Outpu
 		out.Row[cellNamed(texts[0])] = texts[1]
 	}
 	out.Value = out.Row[in.Cell]
+	if err == nil && command[0] == "HSET" { // these change no value, so their outcomes do not matter
+		_, _ = d.do(ctx, pick(d.random, [][]string{{"PERSIST", in.Hash}, {"EXPIRE", in.Hash, strconv.Itoa(int(lifetime.Seconds()))}})...)
+	}
 	return out, err
 }
 
