@@ -229,6 +229,13 @@ KVROCKS ?=
 bench-kvrocks: build ## measure Arion and Kvrocks on tables that outgrow the cache, with charts (70 minutes; needs kvrocks in PATH)
 	go run -trimpath ./test/bench/kvrocks -dir "$${BENCH_DIR:-$${TMPDIR:-/tmp}}" $(KVROCKS)
 
+# Flags of `make bench-keys`, such as -length 1m or -kvrocks PATH.
+KEYS ?=
+
+.PHONY: bench-keys
+bench-keys: build ## measure a queue, a feed, a time series and a key of a million records, draw charts in .build/keys (35 minutes)
+	go run -trimpath ./test/bench/keys $(KEYS)
+
 # Flags of `make bench-overload`, such as -short or -cases count/go.
 OVERLOAD ?=
 
