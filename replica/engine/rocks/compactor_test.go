@@ -82,7 +82,7 @@ func compacted(o *Opener) (bytes uint64) {
 }
 
 func TestLoadIsCompactedFewTimesAndThenRests(t *testing.T) {
-	const records = 160 * perFlush
+	const records = 165 * perFlush // five tables stay in level 0
 	s := openScaled(t)
 	load(t, s, records, 0)
 	require.Less(t, float64(compacted(s.opener))/float64(s.opener.Usage().FlushedBytes), 4.0)
