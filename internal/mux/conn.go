@@ -304,7 +304,7 @@ func (c *Conn) Forget(seq int32) (sent bool) {
 	e, ok := c.pending.take(seq)
 	if ok {
 		c.forgotAt = c.node.pool.wheel.Now()
-		e.place.fail(c.forgotAt)
+		e.place.abandon(c.forgotAt)
 	}
 	sent = !ok || c.sentLocked(&e)
 	if !sent && e.bulk == nil {

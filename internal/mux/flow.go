@@ -73,10 +73,10 @@ type place struct {
 // would still be answered. Once requests fail, it may wait for a third. That is less than a server allows, so the
 // excess then ends here, where that is cheapest.
 //
-// The rate is trusted only once answers have become slow. A burst, or a server that is silent, rejects nothing.
+// The rate is trusted only once requests have become slow, so a burst or a short pause rejects nothing.
 func (f *flow) admits(left, now wheel.Time) bool {
 	backlog := min(f.pending, f.sent-f.newest)
-	if backlog < minBacklog || f.newest == 0 {
+	if backlog < minBacklog || f.latency == 0 {
 		return true
 	}
 	spare := max(left-f.unloaded, 0)
@@ -105,11 +105,20 @@ func (f *flow) join(now wheel.Time) place {
 	return place{f, f.sent, f.succeeded, now}
 }
 
-// fail counts a request that was rejected or given up. That says nothing about the speed of the others.
+// fail counts a request that has ended without success. That says nothing about the speed of the others.
 func (p place) fail(now wheel.Time) {
 	if f := p.flow; f != nil {
 		f.pending, f.strictUntil = f.pending-1, now+strictFor
 	}
+}
+
+// abandon counts a request whose caller has stopped waiting. It has taken at least so long, and may be all that
+// shows it: a server with many busy connections can leave one unread until all of its callers have left.
+func (p place) abandon(now wheel.Time) {
+	if f := p.flow; f != nil && p.number > f.newest && now-p.sentAt > f.latency {
+		f.latency, f.meanwhile = now-p.sentAt, f.succeeded-p.before
+	}
+	p.fail(now)
 }
 
 // succeed counts a request that has been answered.

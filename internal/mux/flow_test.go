@@ -43,7 +43,7 @@ func (p *path) offer(perMS int, length wheel.Time) (o tally) {
 				at.succeed(p.now)
 				o.inTime++
 			} else {
-				at.fail(p.now)
+				at.abandon(p.now)
 				o.late++
 			}
 			p.queue = p.queue[1:]
@@ -93,11 +93,15 @@ func TestFlowRejectsNothingThatIsAnsweredInTime(t *testing.T) {
 	}
 }
 
-func TestSilentServerIsLeftToTheDeadlines(t *testing.T) {
+func TestUnreadConnectionGetsLittleOnceCallersHaveLeft(t *testing.T) {
 	p := path{trip: ms, patience: 250 * ms}
-	p.offer(pathCapacity/2, 1000*ms)
+	p.offer(1, 1000*ms)
 	p.paused = true
-	require.Zero(t, p.offer(pathCapacity/2, 5000*ms).rejected)
+	require.Zero(t, p.offer(4, p.patience).rejected)
+	p.queue[0].abandon(p.now)
+	require.Equal(t, 400, p.offer(4, 100*ms).rejected)
+	_, ok := p.flows.join(flowSink{deadline: p.now + 5000*ms}, p.now)
+	require.True(t, ok, "a patient caller")
 }
 
 func TestBacklogRejectsOnlyThoseWhoWouldWaitForIt(t *testing.T) {
