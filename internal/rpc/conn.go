@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -256,7 +257,8 @@ func (c *conn) beginBurst() {
 func (c *conn) admit(n, now int64) (paid bool, reason closeReason) {
 	c.mu.Lock()
 	waiting := c.waitingLocked()
-	due := waiting >= flushBytes || waiting >= flushAloneBytes && c.spin.Alone() || now-c.burstSince > int64(flushAfter)
+	long := now-c.burstSince > int64(flushAfter)
+	due := long || waiting >= flushBytes || waiting >= flushAloneBytes && c.spin.Alone()
 	if !due && c.hasRoomLocked(n) {
 		paid = c.enterLocked(n)
 		c.mu.Unlock()
@@ -264,7 +266,9 @@ func (c *conn) admit(n, now int64) (paid bool, reason closeReason) {
 	}
 	c.mu.Unlock()
 
-	c.flush()
+	if c.flush(); long {
+		runtime.Gosched() // Go would give each busy connection 10 ms, and raft's heartbeats would wait for them all
+	}
 	c.wait(func() bool { return c.hasRoomLocked(n) }, nil)
 	if reason = c.stopReason(); reason != "" {
 		return false, reason
