@@ -24,14 +24,15 @@ type kind struct {
 	hashKeys  int // the calls go to them in turn
 	records   int // that each hash key has beforehand
 	valueSize int
-	callers   int // calls in flight that saturate the servers
+	callers   int  // calls in flight that saturate the servers
+	cheap     bool // it costs a server little more than a client
 }
 
 var (
-	gets      = kind{name: "get", op: opGet, hashKeys: 1000, records: 1, valueSize: 100, callers: 512}
-	ranges    = kind{name: "range", op: opRange, hashKeys: 100, records: 100, valueSize: 100, callers: 64}
+	gets      = kind{name: "get", op: opGet, hashKeys: 1000, records: 1, valueSize: 100, callers: 512, cheap: true}
+	ranges    = kind{name: "range", op: opRange, hashKeys: 100, records: 100, valueSize: 100, callers: 64, cheap: true}
 	counts    = kind{name: "count", op: opCount, hashKeys: 1, records: 5000, valueSize: 100, callers: 16}
-	puts      = kind{name: "put", op: opPut, hashKeys: 10_000, valueSize: 100, callers: 512}
+	puts      = kind{name: "put", op: opPut, hashKeys: 10_000, valueSize: 100, callers: 512, cheap: true}
 	largePuts = kind{name: "large", op: opPut, hashKeys: 1000, valueSize: 32 << 10, callers: 64}
 
 	kinds = []kind{gets, ranges, counts, puts, largePuts}

@@ -9,8 +9,8 @@
 //
 // The tables go to the standard output, and the charts to the directory -out. The generator shares the
 // machine with the servers, so it reports the rate that it really offered and its own processor time.
-// A call costs the Go client about as much as it costs a server. To offer four times the capacity all the same,
-// the cases of the Go client confine the servers to a part of a processor (-cpu), which needs root.
+// Gets, ranges and small puts cost the Go client about as much as a server. To offer four times the capacity
+// all the same, their cases confine the servers to a part of a processor (-cpu), which needs root.
 package main
 
 import (
@@ -57,7 +57,7 @@ type benchCase struct {
 func allCases() (cases []benchCase) {
 	for _, k := range kinds {
 		for _, p := range protocols {
-			cases = append(cases, benchCase{k.name + "/" + p.name, 3, p.confined, func(ctx context.Context, t *trial) error { return t.ramp(ctx, k, p) }})
+			cases = append(cases, benchCase{k.name + "/" + p.name, 3, p.confined && k.cheap, func(ctx context.Context, t *trial) error { return t.ramp(ctx, k, p) }})
 		}
 	}
 	return append(cases, benchCase{"throttle", 3, false, throttle}, benchCase{"fairness", 3, false, fairness},
@@ -95,7 +95,7 @@ func main() {
 	flag.IntVar(&o.connections, "connections", 256, "connections of Redis's protocol and of HTTP, with one call at a time on each")
 	flag.IntVar(&o.clients, "clients", 2000, "clients in the case herd")
 	flag.IntVar(&o.goClients, "go-clients", 1, "Go clients that share the load of the cases KIND/go")
-	flag.Float64Var(&o.cpu, "cpu", 0.3, "processors for all replica servers together in the cases KIND/go; 0 = no limit")
+	flag.Float64Var(&o.cpu, "cpu", 0.3, "processors for all replica servers together in the cases get/go, range/go and put/go; 0 = no limit")
 	patterns := flag.String("cases", "", "cases to run, separated by commas; * stands for any kind or protocol; empty = all")
 	out := flag.String("out", ".build/overload", "directory for the charts")
 	short := flag.Bool("short", false, "steps of 1.5 s, so that all cases take under four minutes")

@@ -28,7 +28,7 @@ func (r *report) tables(o options) string {
 	if len(r.ramps) > 0 {
 		fmt.Fprintf(&b, "\nSteps of %v; callers wait %v. Rates are multiples of the capacity.\n", o.step, o.patience)
 		if o.cpu > 0 {
-			fmt.Fprintf(&b, "In the cases of the Go client, the replica servers share %g processors.\n", o.cpu)
+			fmt.Fprintf(&b, "In the cases get/go, range/go and put/go, the replica servers share %g processors.\n", o.cpu)
 		}
 		b.WriteString("\n| case | step | offered | in time | busy | after | timed out | of those, answered later | not sent | failed | generator's cores |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
 		for _, ramp := range r.ramps {
