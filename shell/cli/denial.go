@@ -15,7 +15,7 @@ var callOf = map[string]string{
 	"scan": frame.RPCScan, "range": frame.RPCArionRange, "changes": frame.RPCArionChanges,
 	"set": frame.RPCPut, "del": frame.RPCRemove, "multi-set": frame.RPCMultiPut, "multi-del": frame.RPCMultiRemove,
 	"update": frame.RPCArionUpdate, "wipe": frame.RPCArionWipe, "duplicate": frame.RPCArionDuplicate,
-	"incr": frame.RPCIncr, "txn": frame.RPCArionTxn,
+	"incr": frame.RPCIncr, "txn": frame.RPCArionTxn, "del-range": frame.RPCArionTxn,
 	"check-and-set": frame.RPCCheckAndSet, "compare-exchange": frame.RPCCheckAndSet, "check-and-mutate": frame.RPCCheckAndMutate,
 
 	"create-table": frame.RPCCreateApp, "drop-table": frame.RPCDropApp, "recall-table": frame.RPCRecallApp, "rename-table": frame.RPCRenameApp,

@@ -96,10 +96,10 @@ func TestFailedRangeDeletionSaysWhatIsGone(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		const records = 150 // more than one page
 		for i := range records {
-			s.kv.Put("temp", []byte("k"), fmt.Append(nil, i), nil)
+			s.kv.Put("temp", []byte("k"), fmt.Append(nil, "s", i), nil)
 		}
 		s.failCallAfter("MULTI_REMOVE", 1)
-		text := s.ends(ExitBusy, "multi_del_range k '' ''")
+		text := s.ends(ExitBusy, "multi_del_range k '' '' --prefix s") // without a filter, the range goes in one step
 		require.Contains(t, text, fmt.Sprint(records-s.kv.Len("temp"), " records done"))
 	})
 }

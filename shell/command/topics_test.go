@@ -57,3 +57,11 @@ func TestOneSetOfFilters(t *testing.T) {
 		require.Equal(t, "a2", s.cells("sort_key", "scan log"))
 	})
 }
+
+func TestRangeIsDeletedWithoutCounting(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set log a x b x c x")
+		require.Equal(t, "OK", s.ok("multi_del_range log a c --no_count"))
+		require.Equal(t, "c", s.cells("sort_key", "scan log"))
+	})
+}

@@ -44,9 +44,9 @@ func ScanVerbs() []cli.Verb {
 			Flags:   countFlags, Run: runCountData,
 		}, {
 			Use:     "multi_del_range <hash_key> <start_sort_key> <stop_sort_key>",
-			Short:   "delete a range of the records of one hash key, in steps",
+			Short:   "delete a range of the records of one hash key",
 			Example: "multi_del_range log 2023 2024\nmulti_del_range log '' '' --prefix tmp-",
-			Min:     3, Max: 3, Flags: rangeFlags, Run: runMultiDelRange, Deletes: true,
+			Min:     3, Max: 3, Flags: multiDelRangeFlags, Run: runMultiDelRange, Deletes: true,
 		},
 	}
 }
@@ -56,6 +56,11 @@ func hashScanFlags(f *pflag.FlagSet) {
 	walk.ValueFlags(f)
 	outputFlags(f)
 	oldScanFlags(f)
+}
+
+func multiDelRangeFlags(f *pflag.FlagSet) {
+	rangeFlags(f)
+	f.Bool("no_count", false, "do not count the records, so that a range of any size goes at once")
 }
 
 func fullScanFlags(f *pflag.FlagSet) {
@@ -275,8 +280,8 @@ func showTotals(c *cli.Run, t totals) error {
 	return p.Done()
 }
 
-// runMultiDelRange deletes page by page, so a failure may leave part of the range. Repeating the
-// command finishes it. The whole is not bounded by the session's timeout.
+// runMultiDelRange deletes in one step where client.Table.ClearRange does. Otherwise a failure may leave
+// part of the range, and repeating the command finishes it. The whole is not bounded by the session's timeout.
 func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.RangeSelection(c)
 	if err != nil {
@@ -285,6 +290,12 @@ func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 	t, err := c.Session.CurrentTable(ctx)
 	if err != nil {
 		return err
+	}
+	if c.FlagOn("no_count") {
+		if err := t.ClearRange(ctx, selected.HashKey, *selected.Within); err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: "OK"})
 	}
 	n, err := t.DelRange(ctx, selected.HashKey, *selected.Within)
 	if err != nil {
