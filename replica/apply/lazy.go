@@ -175,7 +175,7 @@ func (o *op) catchUp(key []byte) {
 	}
 	rec, ok, err := o.unresolved(key)
 	if ok && o.state.Remembers(rec.Header) {
-		o.rewriteRecord(key, rec)
+		o.rewriteRecord(o.run.clone(key), found{rec.Header, o.run.clone(rec.value)})
 	}
 	o.changes.err = errors.Join(o.changes.err, err)
 }

@@ -60,45 +60,46 @@ func (o *op) rewrite(body []byte) error {
 // step goes over the next records of a pass, and returns where to go on, or nil at the end. It passes over
 // the rows that a compaction may have dropped on another replica.
 func (o *op) step(r *deferred.Rule) (next []byte, err error) {
-	records, size := 0, 0
+	var rows []pending // written only after the walk, which would have to sort each write into the overlay
+	size := 0
 	rest := engine.IterOptions{Lower: r.Cursor, Upper: r.Upper, GoneAtMS: record.StartMS(max(o.state.PurgeSec(), 1) - 1)}
 	err = o.walkRows(rest, func(k []byte, rec found) (bool, error) {
-		if !o.state.Remembers(rec.Header) {
-			return true, nil
-		}
-		if records >= o.limits.Records || size >= stepBytes {
-			next = bytes.Clone(k)
-			return false, nil
-		}
-		records, size = records+1, size+len(k)+len(rec.value)
 		switch {
-		case r.Final:
-			o.rewriteRecord(k, rec)
-		case rec.Exact.KeyMS != 0 && r.Covers(k, &rec.Header):
-			rec.SetExpiry(object.Expiry{OwnMS: rec.Exact.OwnMS})
-			o.putRow(o.run.clone(k), o.run.clone(rec.value), rec.Header)
+		case !o.state.Remembers(rec.Header):
+		case len(rows) >= o.limits.Records || size >= stepBytes:
+			next = bytes.Clone(k)
+		default:
+			rows, size = append(rows, pending{key: o.run.clone(k), found: found{rec.Header, o.run.clone(rec.value)}}), size+len(k)+len(rec.value)
 		}
-		return true, nil
+		return next == nil, nil
 	})
+	for i := range rows {
+		switch row := &rows[i]; {
+		case r.Final:
+			o.rewriteRecord(row.key, row.found)
+		case row.Exact.KeyMS != 0 && r.Covers(row.key, &row.Header):
+			row.SetExpiry(object.Expiry{OwnMS: row.Exact.OwnMS})
+			o.putRow(row.key, row.value, row.Header)
+		}
+	}
 	return next, err
 }
 
 // rewriteRecord stores a record as all rules leave it, and tells the feed if one of them owes that. Readers see
-// no change, except for a new version where the feed is told.
+// no change, except for a new version where the feed is told. Key and value must stay unchanged until the run ends.
 func (o *op) rewriteRecord(key []byte, rec found) {
 	before := rec.Header
 	e := o.state.Deferred.Resolve(key, &rec.Header)
 	if e.Owed == nil && !e.Removed && rec.Header == before {
 		return
 	}
-	key = o.run.clone(key)
 	gone, keepsDeletes := e.Removed || rec.ExpiredAt(o.nowSec), o.state.DeletesFrom > 0
 	switch {
 	case o.state.Drops.Wiped(key, rec.Index, rec.WriteTimeMS), e.Owed == nil && (e.Removed || gone && !keepsDeletes):
 		o.purge(key)
 		return
 	case e.Owed == nil:
-		o.putRow(key, o.run.clone(rec.value), rec.Header)
+		o.putRow(key, rec.value, rec.Header)
 		return
 	}
 	h := o.header(o.nowSec)
@@ -107,7 +108,7 @@ func (o *op) rewriteRecord(key []byte, rec found) {
 	}
 	var value []byte
 	if !gone {
-		value, h.Expire, h.Exact = o.run.clone(rec.value), rec.Expire, rec.Exact
+		value, h.Expire, h.Exact = rec.value, rec.Expire, rec.Exact
 	}
 	if gone && !keepsDeletes {
 		o.purge(key)

@@ -29,8 +29,8 @@ type counter struct {
 	hash              uint32
 	deletes, expiring uint32
 	// These are set while it is due. The keys alias the batch.
-	prefix, lastDeleted []byte
-	nowMS               uint64
+	prefix, firstDeleted, lastDeleted []byte
+	nowMS                             uint64
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -67,7 +67,9 @@ func (t *tally) counterOf(stored []byte) (*counter, []byte) {
 func (t *tally) deleted(stored []byte, nowMS uint64) {
 	if c, prefix := t.counterOf(stored); c != nil {
 		if c.deletes++; c.deletes >= deletesPerSurvey {
-			c.lastDeleted = stored
+			if c.lastDeleted = stored; c.firstDeleted == nil {
+				c.firstDeleted = stored
+			}
 			t.makeDue(c, prefix, nowMS)
 		}
 	}
@@ -101,6 +103,9 @@ func (t *tally) makeDue(c *counter, prefix []byte, nowMS uint64) {
 func (t *tally) drain(clockMS uint64, ask func(request)) {
 	for _, c := range t.due {
 		bounds, nowMS := kv.Span{Lower: bytes.Clone(c.prefix), Upper: key.Successor(c.prefix)}, max(clockMS, c.nowMS)
+		if bytes.Compare(c.firstDeleted, c.lastDeleted) < 0 { // a walk forwards costs far less than the next survey's backwards
+			ask(request{kv.Span{Lower: bounds.Lower, Upper: after(c.lastDeleted)}, after(c.firstDeleted), nowMS})
+		}
 		if c.lastDeleted != nil {
 			ask(request{bounds, after(c.lastDeleted), nowMS})
 			c.deletes = 0
@@ -110,7 +115,7 @@ func (t *tally) drain(clockMS uint64, ask func(request)) {
 			ask(request{bounds, bounds.Upper, nowMS})
 			c.expiring = 0
 		}
-		c.prefix, c.lastDeleted, c.nowMS = nil, nil, 0
+		c.prefix, c.firstDeleted, c.lastDeleted, c.nowMS = nil, nil, nil, 0
 	}
 	t.due = t.due[:0]
 }

@@ -29,11 +29,15 @@ type large struct {
 
 func (l *large) fill(key string, fields int) {
 	for from := 0; from < fields && l.err == nil; from += fillBatch {
-		words := []string{"HSET", key}
+		words, records := []string{"HSET", key}, []client.Record(nil)
 		for i := from; i < min(from+fillBatch, fields); i++ {
-			words = append(words, string(sortKey(i)), "v")
+			words, records = append(words, string(sortKey(i)), "v"), append(records, client.Record{SortKey: sortKey(i), Value: []byte("v")})
 		}
-		_, l.err = l.redis.do(words...)
+		if l.table != nil { // which is quicker, since it does not count the new fields
+			l.err = l.table.MultiSet(l.ctx, []byte(key), records)
+		} else {
+			_, l.err = l.redis.do(words...)
+		}
 	}
 }
 
@@ -55,7 +59,16 @@ func (l *large) command(name, want string, words ...string) {
 // settle waits until a feed has been told of all records of a key, for which its next write waits.
 func (l *large) settle(key string) {
 	if l.err == nil {
-		_, l.err = l.redis.do("HDEL", key, "absent")
+		l.err = l.write(key)
+	}
+}
+
+// write changes nothing. It is repeated for as long as the key is busy.
+func (l *large) write(key string) error {
+	for {
+		if _, err := l.redis.do("HDEL", key, "absent"); err == nil || !strings.HasPrefix(err.Error(), "ERR busy") {
+			return err
+		}
 	}
 }
 
@@ -94,11 +107,11 @@ func (l *large) run() {
 	l.fill("a", l.records)
 	l.beside("slowest write of another key meanwhile", func() {
 		l.command("`EXPIRE`", ":1", "EXPIRE", "a", "3600")
-		l.note("the key's next write", 1, func(int) error { return l.redis.expect(":0", "HDEL", "a", "absent") })
+		l.note("the key's next write, after `EXPIRE`", 1, func(int) error { return l.write("a") })
 		l.command("`PERSIST`", ":1", "PERSIST", "a")
 		l.settle("a")
 		l.command("`DEL`", ":1", "DEL", "a")
-		l.settle("a")
+		l.note("the key's next write, after `DEL`", 1, func(int) error { return l.write("a") })
 	})
 	l.afterwards("a", "after `DEL`")
 
@@ -109,7 +122,7 @@ func (l *large) run() {
 	l.afterwards("b", "after they have expired")
 	l.fill("c", l.records/10)
 	l.command("`SET`, a tenth of the fields", "+OK", "SET", "c", "v")
-	l.settle("c")
+	l.note("the next `SET`", 1, func(int) error { return l.redis.expect("+OK", "SET", "c", "w") })
 	if l.table != nil {
 		l.ranges()
 	}
