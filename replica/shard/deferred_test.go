@@ -139,7 +139,7 @@ func TestFeedIsBehindWhileItIsOwedRecords(t *testing.T) {
 }
 
 // The records have an expiry of ten seconds stored, and a rule has lifted it.
-func TestPersistOutlastsCompactionsAndACrash(t *testing.T) {
+func TestPersistOutlastsCompactionsAndARestart(t *testing.T) {
 	s := newSolo(t)
 	s.write(&kv.Put{Key: key.AppendStored(nil, []byte("h"), []byte("0"))}, lazily("h", object.Expire, object.Timed, 10_000), fieldsOf("h"))
 	s.write(lazily("h", object.Expire, object.Persist, 0))
@@ -148,17 +148,10 @@ func TestPersistOutlastsCompactionsAndACrash(t *testing.T) {
 	s.compact()
 	require.Equal(t, map[uint32]int{0: manyFields}, expiries(t, s.Shard, "h"))
 
-	s.machine.hold.flushing = true // no flush ends
 	for s.step() {
+		require.Equal(t, s.machine.rules.Load() == nil, s.machine.clockSec == record.SecondsAt(s.stampMS), "the hold ends with the rule")
 	}
-	require.Nil(t, s.machine.rules.Load())
-	require.Equal(t, record.SecondsAt(soloStartMS), s.machine.clockSec, "the rewritten records are not durable yet")
-
-	s.machine.hold.flushing = false
-	eventually(t, "end of the hold", func() bool {
-		s.write(putOf("tick", ""))
-		return s.machine.clockSec == record.SecondsAt(s.stampMS)
-	})
+	require.NoError(t, s.machine.Sync())
 	s.restart()
 	s.compact()
 	require.Equal(t, map[uint32]int{0: manyFields}, expiries(t, s.Shard, "h"))

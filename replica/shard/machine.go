@@ -93,7 +93,6 @@ type machine struct {
 	keeps  key.Slots // guarded by tuneMu, see Shard.Purge
 	// keepsFor is keeps for readers without the lock, or nil before the first Purge.
 	keepsFor atomic.Pointer[key.Slots]
-	hold     hold
 
 	damage      atomic.Pointer[error] // see Shard.NoteDamage
 	noteDamage  func(error)
@@ -201,7 +200,7 @@ func (m *machine) tune(t setting.Tuning) error {
 // setClock tells e before which second compactions may drop expired records. The call is skipped if
 // neither the second nor the engine has changed.
 func (m *machine) setClock(e engine.Engine, st apply.State) {
-	if sec := m.hold.limit(st.Deferred.HoldMS(), st.PurgeSec()); sec != m.clockSec || m.clockOf != e {
+	if sec := st.PurgeSec(); sec != m.clockSec || m.clockOf != e {
 		e.SetClock(sec)
 		m.clockSec, m.clockOf = sec, e
 	}
@@ -379,7 +378,6 @@ func (m *machine) endRun(h *Handle) error {
 	st := m.applier.State()
 	m.setClock(h.Engine, st)
 	m.publish(st)
-	m.liftHold()
 	m.endBatch()
 	m.answerMine(runTimes{began: m.began, stored: time.Now()})
 	return nil
