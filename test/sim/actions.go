@@ -50,7 +50,7 @@ var events = []action{
 	{"crash-midway", 6, faultOn(aGroup, param{"kill", "power-off", "power-off"}), fault(crashMidway)},
 	{"stop", 2, faultOn(aGroup), fault(stop)},
 	{"cut", 8, faultOn(aServer, param{"both", "both", "in", "out", "clients-too"}), fault(cut)},
-	{"storm", 5, []param{aTable}, onTable((*run).storm)},
+	{"storm", 5, []param{aTable}, (*run).storms},
 	{"cut-sites", 1, faultOn(param{"all"}), fault(cutSites)},
 	{"slow", 4, faultOn(aGroup, param{"5ms", "50ms", "400ms"}), fault(slow)},
 	{"reset", 2, faultOn(aGroup), fault(reset)},

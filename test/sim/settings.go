@@ -17,7 +17,9 @@ var timings = []struct {
 	{100 * time.Millisecond, 5, 2},
 	{100 * time.Millisecond, 5, 2},
 	{100 * time.Millisecond, 5, 2},
+	{100 * time.Millisecond, 5, 2},
 	{70 * time.Millisecond, 4, 1},
+	{100 * time.Millisecond, 20, 2},
 	{100 * time.Millisecond, 40, 2},
 	{250 * time.Millisecond, 10, 3},
 }

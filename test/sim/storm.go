@@ -25,6 +25,16 @@ const (
 // giveUpTime exceeds the time for which a deposed leader waits to learn the outcome of its entries.
 const giveUpTime = 2500 * time.Millisecond
 
+// storms is a storm on the named table. Among unequal servers, where two leaders are likeliest to overlap, it
+// goes on with a table of records unless that was one, since only those have pinned clients.
+func (r *run) storms(a args) error {
+	err := onTable((*run).storm)(r, a)
+	if err == nil && r.unequal && r.tables[a[0]].model != records {
+		return onRecords((*run).storm)(r, a)
+	}
+	return err
+}
+
 // storm deposes a table's leaders again and again. A stale read or a lost answer needs a call in
 // the few milliseconds around a change of leader, which single faults bring too seldom.
 func (r *run) storm(t *table, _ args) error {
