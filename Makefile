@@ -240,7 +240,7 @@ bench-keys: build ## measure a queue, a feed, a time series and a key of a milli
 OVERLOAD ?=
 
 .PHONY: bench-overload
-bench-overload: build ## offer more than the cluster can serve, draw charts in .build/overload (6 minutes; OVERLOAD=-short: under 4)
+bench-overload: build ## offer more than the cluster can serve, draw charts in .build/overload (needs root; 8 minutes, with OVERLOAD=-short 4)
 	go run -trimpath ./test/bench/overload $(OVERLOAD)
 
 .PHONY: bench-backup
