@@ -108,7 +108,7 @@ func (i *Invocation) explain(v *Verb) {
 		_, _ = fmt.Fprintf(out, "also: %s\n", strings.Join(v.Aliases, ", "))
 	}
 	if v.Changes {
-		fmt.Fprintln(out, "changes the cluster: read-only at the prompt until enable or --yes")
+		_, _ = fmt.Fprintln(out, "changes the cluster: read-only at the prompt until enable or --yes")
 	}
 	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
 	v.AddFlags(flags)
@@ -124,16 +124,16 @@ func (i *Invocation) explain(v *Verb) {
 		}
 	})
 	if own.HasFlags() {
-		fmt.Fprintf(out, "\nflags:\n%s", own.FlagUsages())
+		_, _ = fmt.Fprintf(out, "\nflags:\n%s", own.FlagUsages())
 	}
 	_, _ = fmt.Fprintf(out, "\nexamples:\n%s\n", indent(v.Example))
 	if len(v.Related) > 0 {
 		_, _ = fmt.Fprintf(out, "\nrelated: %s\n", strings.Join(v.Related, ", "))
 	}
 	if v.takesBytes() {
-		fmt.Fprintln(out, bytesHelp)
+		_, _ = fmt.Fprintln(out, bytesHelp)
 	}
-	fmt.Fprintf(out, "common flags: %s\n%s\n", strings.Join(common, " "), exitHelp)
+	_, _ = fmt.Fprintf(out, "common flags: %s\n%s\n", strings.Join(common, " "), exitHelp)
 }
 
 func flagName(f *pflag.Flag) string {
