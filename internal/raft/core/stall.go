@@ -5,6 +5,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/arionkv/arion/internal/raft/proto"
 )
 
 // Replies to heartbeats keep a leader in office, but do not prove that it is of any use. Its entries may
@@ -83,7 +85,7 @@ func (c *Core) makeWayIfStalled() {
 	case c.transfers():
 	case lasted(&c.commitStall, c.unreached):
 		c.abstain("its entries do not reach a majority")
-		c.stepDown()
+		c.resign()
 	case lasted(&c.applyStall, c.overtaken):
 		c.abstain("it does not apply committed entries")
 		_ = c.Transfer(successor) // the successor is a voter, and fit
@@ -139,6 +141,24 @@ func (c *Core) abstain(reason string) {
 	}
 	c.abstention = min(max(2*c.abstention, firstAbstention), lastAbstention)
 	c.abstainUntil, c.abstainedIn, c.out.MakesWay = now.Add(c.abstention), c.state.Term, reason
+}
+
+// resign steps down, and orders the follower with the longest log to campaign. The library would hand over only to
+// one that has the whole log. Without the order, the shard would wait for the longest of its followers' timeouts.
+func (c *Core) resign() {
+	var heir, longest uint64
+	for i := range c.peers {
+		p := &c.peers[i]
+		if _, votes := c.members.Voting[p.id]; votes && !p.unfit && c.heardLately(p) && (heir == 0 || c.match(p.id) > longest) {
+			heir, longest = p.id, c.match(p.id)
+		}
+	}
+	c.barred = max(c.barred, c.state.Term)
+	c.revokeLease()
+	c.stepDown()
+	if heir != 0 {
+		c.send(proto.Message{Kind: proto.MsgTakeOver, To: heir, Term: c.state.Term})
+	}
 }
 
 // stepDown ends the leadership. The library has no call for that, but steps down when it has heard from
