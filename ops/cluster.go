@@ -114,6 +114,9 @@ type Table struct {
 	Places     []Placement
 	PlacesErr  error // why they are not known
 
+	// CountChanging is set until all shards have reached a new number of replicas.
+	CountChanging bool
+
 	PausedTo []string // meta servers of each cluster to which its duplication is paused
 	// IdleArchive is its changes.archive if nothing goes there, because it keeps no changes.
 	IdleArchive string
@@ -129,6 +132,8 @@ type Placement struct {
 	Replicas  int // wanted
 
 	FormerLeader string // the last leader known, if it serves no longer and Leader is therefore empty
+	// CountChanging is set while it may have fewer voters than Replicas, and so a smaller majority.
+	CountChanging bool
 }
 
 // PlacementsOf picks the shards of t from those of all tables and returns their placement. A leader
@@ -139,7 +144,7 @@ func PlacementsOf(t *Table, shards []Shard) (places []Placement) {
 		if !s.Of(t.ID) {
 			continue
 		}
-		p := Placement{Index: s.Number(), Leader: s.Leader, Followers: s.Followers, Replicas: t.Replicas}
+		p := Placement{Index: s.Number(), Leader: s.Leader, Followers: s.Followers, Replicas: t.Replicas, CountChanging: t.CountChanging}
 		// The former leader is a member too, even if fewer replicas are wanted by now.
 		members := max(t.Replicas, len(s.Followers)+1)
 		if s.Leaderless() && len(s.Followers) <= members/2 {
@@ -153,9 +158,11 @@ func PlacementsOf(t *Table, shards []Shard) (places []Placement) {
 // Whole tells whether it has a leader and all of its replicas.
 func (p Placement) Whole() bool { return p.Leader != "" && len(p.Followers)+1 >= p.Replicas }
 
-// Writable reports whether there is a leader and a majority of the wanted replicas. It is an
-// estimate while the replica count changes, since raft counts the actual members.
-func (p Placement) Writable() bool { return p.Leader != "" && len(p.Followers)+1 > p.Replicas/2 }
+// Writable reports whether there is a leader and a majority of the wanted replicas. While the replica
+// count changes, raft counts other members than the wanted ones, and a leader proves their majority.
+func (p Placement) Writable() bool {
+	return p.Leader != "" && (p.CountChanging || len(p.Followers)+1 > p.Replicas/2)
+}
 
 // Health counts the places with all replicas, with a leader and a majority, and
 // with a leader.

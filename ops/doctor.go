@@ -481,7 +481,11 @@ func (d *doctor) shards() {
 			d.find(Note, subject, "its shards cannot be split: each holds a single partition", fmt.Sprintf("%d shards, %d partitions", n, t.Partitions), "table double "+t.Name)
 		}
 		if t.Replicas < 3 {
-			d.find(Note, subject, "it would not survive the loss of a node", plural.Count(t.Replicas, "replica"), fmt.Sprintf("table replicas %s 3", t.Name))
+			next := fmt.Sprintf("table replicas %s 3", t.Name)
+			if d.now.deadNodes() > 0 && len(d.now.Nodes)-d.now.deadNodes() < 3 {
+				next = "once three nodes are alive: " + next
+			}
+			d.find(Note, subject, "it would not survive the loss of a node", plural.Count(t.Replicas, "replica"), next)
 		}
 	}
 }

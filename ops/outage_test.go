@@ -33,6 +33,14 @@ func TestDeadNodeIsOneFindingWithItsConsequences(t *testing.T) {
 	require.Len(t, found, 3, "one dead node does not explain two missing replicas")
 }
 
+func TestLosingANewReplicaIsNoOutage(t *testing.T) {
+	table := Table{ID: 1, Name: "users", Replicas: 3, CountChanging: true}
+	table.Places = PlacementsOf(&table, []Shard{{Name: "1.0", Leader: "a", State: "serving"}})
+	stopped, degraded := (&Cluster{Tables: []Table{table}}).damage()
+	require.Empty(t, stopped, "its only voter is a majority")
+	require.Len(t, degraded, 1)
+}
+
 func TestShardsAreNamedAsUsersTypeThem(t *testing.T) {
 	d := &doctor{now: &Cluster{Tables: []Table{{ID: 1, Name: "users"}, {ID: 2, Name: "7"}}}}
 	require.Equal(t, []string{"users.3", "2.3", "9.3"}, []string{d.shardName(1, 3), d.shardName(2, 3), d.shardName(9, 3)})

@@ -49,8 +49,12 @@ func (a *Admin) findTables(ctx context.Context, now *Snapshot) error {
 	return err
 }
 
+// countEnv is the setting that a table carries while its replica count changes.
+const countEnv = "max_replica_count.update"
+
 func (t Table) report() ops.Table {
 	out := ops.Table{ID: t.ID, Name: t.Name, Model: t.Model(), Partitions: t.Partitions, Replicas: t.Replicas, Created: t.Created}
+	out.CountChanging = t.Envs[countEnv] != ""
 	if v, _ := setting.Parse(t.Envs); v.Changes.Keep == 0 { // what does not parse is not in force
 		out.IdleArchive = v.Changes.Archive
 	} else {

@@ -130,6 +130,8 @@ func (cluster *clusterState) trouble(q *shardView, k Knobs, now int64) string {
 		switch {
 		case r.Leaving:
 			return fmt.Sprintf("replica %d on %s is being removed", r.ID, cluster.state.AddressOf(r.NodeID))
+		case !r.Voting && (!r.NodeUp || r.Doubted):
+			return fmt.Sprintf("replica %d is being added on %s (%s), but is %s", r.ID, cluster.state.AddressOf(r.NodeID), r.Why, cluster.condition(r))
 		case !r.Voting && r.Lag != nil:
 			return fmt.Sprintf("replica %d is being added on %s (%s): %s", r.ID, cluster.state.AddressOf(r.NodeID), r.Why, r.Lag)
 		case !r.Voting:
