@@ -95,7 +95,7 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 			return "", failure(ErrNoJob, "%s is not being drained", node)
 		case len(jobs) == 0:
 			return "", errCalledOff
-		case jobs[0].State == "moving":
+		case jobs[0].State == "moving", jobs[0].State == "relieved" && a.stillNeeded(ctx, node):
 			moving = time.Now()
 		case jobs[0].State != "stuck":
 			return status, nil
@@ -111,6 +111,15 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 			return "", err
 		}
 	}
+}
+
+// stillNeeded reports whether a shard needs a relieved node because another node has only just ended.
+func (a *Admin) stillNeeded(ctx context.Context, node string) bool {
+	if !a.nodeHasEnded(ctx) {
+		return false
+	}
+	needs, err := a.shardNeeds(ctx, node)
+	return err == nil && ops.Blocking(needs) != nil
 }
 
 // sayNeed explains a drain whose status counts shards that cannot spare the node.

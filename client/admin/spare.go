@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -81,14 +82,15 @@ func (a *Admin) metaNeeds(ctx context.Context, metas []string) ([]Need, error) {
 	})
 }
 
-// shardNeeds asks the meta leader or, if its release does not keep track of this, the nodes.
+// shardNeeds asks the meta leader. It asks the nodes if the meta leader's release does not keep track of this,
+// or if a node has ended so lately that the meta leader may still count on it.
 func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
 	var args []string
 	if addr != "" {
 		args = append(args, addr)
 	}
 	needs, err := metaJSON[[]Need](ctx, a, ops.NeededCommand, args...)
-	if !errors.Is(err, client.ErrNotSupported) {
+	if outdated := err == nil && ops.Blocking(needs) == nil && a.nodeHasEnded(ctx); !outdated && !errors.Is(err, client.ErrNotSupported) {
 		return needs, err
 	}
 	listed := new(Snapshot)
@@ -103,6 +105,15 @@ func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
 		return nodes, err
 	})
 	return slices.DeleteFunc(needs, func(n Need) bool { return addr != "" && n.Node != addr }), err
+}
+
+// nodeHasEnded reports whether a node that counts as alive refuses connections. Silence proves nothing,
+// since the caller may be unable to reach the nodes.
+func (a *Admin) nodeHasEnded(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, pollInterval)
+	defer cancel()
+	nodes, _ := a.NodeReports(ctx, Detail{}) // without a list, the meta leader's word stands
+	return slices.ContainsFunc(nodes, func(n *ops.Node) bool { return errors.Is(n.Err, syscall.ECONNREFUSED) })
 }
 
 // probeNeeds judges the shards of tables from the reports that ask collects. Under load a follower is

@@ -62,6 +62,19 @@ func TestWaitCanStop(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []Need{{Group: "single.0", Node: "n:1", Always: true}}, needs)
 	})
+	onFake(t, "a node has ended, and the meta leader does not know yet", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
+		answerEach(fake, map[string]string{"node.needed": `[]`})
+		reportAs(fake, 1, fake.Node).Store(100)
+		needs, err := a.CheckStop(t.Context(), fake.Node(1).Addr())
+		require.NoError(t, err)
+		require.Empty(t, needs)
+
+		fake.Node(2).Stop()
+		needs, err = a.CheckStop(t.Context(), fake.Node(1).Addr())
+		require.NoError(t, err)
+		require.Len(t, needs, 1)
+		require.False(t, needs[0].Always)
+	})
 	onFake(t, "no answer is no permission", func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
 		for i := range 3 {
 			fake.Meta(i).Stop()
