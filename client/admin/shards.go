@@ -143,7 +143,7 @@ func (p Placement) MoveLeader(node string) ([]Step, error) {
 	case p.Leader == node:
 		return nil, misuse(node+" leads it already", "")
 	case !slices.Contains(p.Followers, node):
-		return nil, misuse(node+" has no replica of it to lead with", "followers are "+strings.Join(p.Followers, ", "))
+		return nil, misuse(node+" has no replica of it to lead with, or one that has not caught up", "followers are "+strings.Join(p.Followers, ", "))
 	}
 	return []Step{{Kind: StepUnlead, Target: p.Leader, Node: p.Leader}, {Kind: StepLead, Target: node, Node: node}}, nil
 }

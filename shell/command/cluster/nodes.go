@@ -207,6 +207,9 @@ func runDrain(ctx context.Context, c *cli.Run) error {
 				return c.AfterStart(err, "drain:"+node+" has started, but was not seen to end", "job wait "+cli.AsWord("drain:"+node)+" goes on waiting")
 			}
 		}
+		if c.FlagOn("leaders") && !c.FlagOn("wait") {
+			c.Say("do not stop it yet: job wait %s ends when its leaders have left and every shard can spare it", cli.AsWord("drain:"+node))
+		}
 		summary := cli.SummaryWith(cli.Multiline(text), "message", text)
 		if sayStuck(c, text) { // who waited must not go on as if the node were empty
 			c.Exit, summary.Code, c.Session.Failed = cli.ExitNotFound, cli.CodeNotMet, true

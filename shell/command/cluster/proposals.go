@@ -168,7 +168,7 @@ func runBalance(ctx context.Context, c *cli.Run) error {
 		case kind != "copy_sec" && p.Leader != from:
 			return nil, cli.Usagef(from + " does not lead it; the leader is " + p.Leader)
 		case kind == "move_pri" && !slices.Contains(p.Followers, to):
-			return nil, cli.Usagef(to + " has no replica of it to lead with; followers are " + strings.Join(p.Followers, ", "))
+			return nil, cli.Usagef(to + " has no replica of it to lead with, or one that has not caught up; followers are " + strings.Join(p.Followers, ", "))
 		}
 		return steps, nil
 	})

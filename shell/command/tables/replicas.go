@@ -61,7 +61,7 @@ func runReplicaCount(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		return c.Done(render.Summary{
-			Text:   fmt.Sprintf("replicas of %s: from %d to %d; table partitions %s shows the progress", cli.Quoted(table), old, n, table),
+			Text:   fmt.Sprintf("replicas of %s: from %d to %d; cluster status shows the progress", cli.Quoted(table), old, n),
 			Fields: []render.Field{{Name: "from", Value: old}, {Name: "to", Value: n}},
 		})
 	})
