@@ -91,7 +91,9 @@ func (t *trial) start(ctx context.Context, dir string) (err error) {
 		return err
 	}
 	t.stores, t.addr = &c.Stores, c.Replicas()[0]
-	if err = c.CreateTableWith(ctx, "bench", admin.CreateOptions{Replicas: t.o.replicas, Envs: map[string]string{setting.RedisDatabase: "0"}}); err != nil {
+	// In strict order each write of a connection waits for the sync of the one before, which hides what storage can do.
+	envs := map[string]string{setting.RedisDatabase: "0", setting.RedisPipelines: "key_by_key"}
+	if err = c.CreateTableWith(ctx, "bench", admin.CreateOptions{Replicas: t.o.replicas, Envs: envs}); err != nil {
 		c.Kill()
 	}
 	return err
@@ -161,7 +163,7 @@ func (t *trial) steady(ctx context.Context) error {
 	if err := t.run(ctx, load{name: "gets, 8 × 8 in flight", connections: 8, depth: 8, length: t.o.duration}); err != nil || t.o.steady == 0 {
 		return err
 	}
-	if err := t.run(ctx, load{name: fullSpeed, set: true, connections: 64, depth: 4, length: t.o.steady}); err != nil {
+	if err := t.run(ctx, load{name: fullSpeed, set: true, connections: 64, depth: 16, length: t.o.steady}); err != nil {
 		return err
 	}
 	rate, length := steadyShare*t.outcomes[len(t.outcomes)-1].rate(), t.o.steady/4
