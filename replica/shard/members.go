@@ -129,6 +129,7 @@ func (p *Shard) Report() *arion.ReplicaReport {
 		FirstSlot: int32(owned.slots.From), EndSlot: int32(owned.slots.To), SplitAttempt: owned.attempt, BaseReady: owned.base,
 	}
 	r.SizeBytes = p.figures.size(p, owned.slots)
+	p.stall.lookAtFollowers(p.group)
 	r.EstimatedRecords = int64(p.Storage().EstimatedRecords)
 	p.reportComparison(r)
 	if m := p.members.known.Load(); mine && m != nil && !p.members.stale.Load() {

@@ -1,18 +1,29 @@
 package shard
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/arionkv/arion/internal/raft"
 	"github.com/arionkv/arion/replica/engine"
 )
 
 // stall passes the engine's back pressure on. While compactions are behind, the engine names a rate,
 // which the proposer keeps. Writes then wait in the queue, which refuses new ones when they age. A
-// follower's engine that is overwhelmed blocks apply, which is logged and counted. Both are sampled.
+// follower's engine that is overwhelmed blocks apply, which is logged and counted. Both are sampled, and
+// so is the pace of the followers.
 type stall struct {
 	stopped atomic.Bool
 	rate    atomic.Uint64 // bytes per second, 0 = any
+	// followersRate is like rate, for a majority that is behind.
+	followersRate atomic.Uint64
+	proposedBytes atomic.Uint64
+
+	followersMu   sync.Mutex
+	followers     followerPace
+	lookedAtBytes uint64
+
 	// next is when the next entry may be proposed. proposer.turn guards it.
 	next time.Time
 }
@@ -20,7 +31,11 @@ type stall struct {
 // proposed books an entry of so many bytes. A pause ends late, so a little of that is made up for.
 func (s *stall) proposed(bytes int, now time.Time) {
 	const slack = 5 * time.Millisecond
+	s.proposedBytes.Add(uint64(bytes))
 	rate := s.rate.Load()
+	if theirs := s.followersRate.Load(); rate == 0 || theirs > 0 && theirs < rate {
+		rate = theirs
+	}
 	if rate == 0 {
 		s.next = time.Time{}
 		return
@@ -58,6 +73,19 @@ func (s *stall) look(p *Shard, st engine.Stats) {
 		p.metrics.stalled.Dec()
 		p.log.Info("storage engine takes writes again")
 	}
+}
+
+// lookAtFollowers takes the progress of the followers, also with the report. A replica that proposes nothing asks nothing.
+func (s *stall) lookAtFollowers(g group) {
+	s.followersMu.Lock()
+	defer s.followersMu.Unlock()
+	var progress raft.Progress
+	proposed := s.proposedBytes.Load()
+	if proposed != s.lookedAtBytes || s.followersRate.Load() > 0 {
+		progress = g.Progress()
+	}
+	s.lookedAtBytes = proposed
+	s.followersRate.Store(s.followers.observe(time.Now(), progress, proposed))
 }
 
 // end takes a closing replica out of the count of stalled ones.

@@ -77,13 +77,13 @@ func TestBacklogIsBounded(t *testing.T) {
 			require.Equal(t, tc.obstacle == "", s.nodes[0].core.BacklogBytes() > 0)
 			finish()
 			require.Equal(t, tc.obstacle == "", s.counts["snapshots"] == 1)
-			require.Equal(t, Follower{ReplicaID: 3, Voting: true, Match: s.nodes[0].core.Committed()}, withoutSilence(s.follower(3)))
+			require.Equal(t, Follower{ReplicaID: 3, Voting: true, Match: s.nodes[0].core.Committed()}, withoutLastReply(s.follower(3)))
 		})
 	}
 }
 
-func withoutSilence(f Follower) Follower {
-	f.Silence = 0
+func withoutLastReply(f Follower) Follower {
+	f.Silence, f.Applied = 0, 0
 	return f
 }
 
@@ -104,7 +104,7 @@ func TestFollowerThatGainsNothingIsReported(t *testing.T) {
 	require.Empty(t, s.follower(2).Obstacle)
 	s.do("release-log", "3")
 	s.do("wait", "1")
-	require.Equal(t, Follower{ReplicaID: 3, Voting: true, Match: f.Match + 2}, withoutSilence(s.follower(3)))
+	require.Equal(t, Follower{ReplicaID: 3, Voting: true, Match: f.Match + 2}, withoutLastReply(s.follower(3)))
 }
 
 func TestStallsAreReported(t *testing.T) {

@@ -35,6 +35,8 @@ type Follower struct {
 	// Match is the index up to which it has acknowledged the log in this term, and Lag the number of
 	// committed entries beyond that.
 	Match, Lag uint64
+	// Applied is the index that it last said it had applied, or 0 if it has not said so.
+	Applied uint64
 	// Behind says that it has all that was committed this long ago. It counts from the election at most.
 	Behind time.Duration
 	// Silence is the time since its last reply, or the longest duration if there has been none.
@@ -74,7 +76,7 @@ func (c *Core) Progress(now time.Time) Progress {
 }
 
 func (c *Core) describe(now time.Time, p *peer, known *tracker.Progress) Follower {
-	f := Follower{ReplicaID: p.id, Voting: !known.IsLearner, Match: known.Match}
+	f := Follower{ReplicaID: p.id, Voting: !known.IsLearner, Match: known.Match, Applied: p.applied}
 	f.Silence, _ = c.Silence(now, p.id)
 	if f.Lag = c.state.Commit - min(f.Match, c.state.Commit); f.Lag > 0 && !p.pace.levelAt.IsZero() {
 		f.Behind = now.Sub(p.pace.levelAt)
