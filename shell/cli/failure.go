@@ -50,7 +50,7 @@ var remedies = []struct {
 	{client.ErrDiskFull, ExitBusy, "node disk shows the disks; free space or add a node"},
 	{client.ErrDenied, ExitRefused, askForRight},
 	{client.ErrDisabled, ExitRefused, "envs get shows what is switched off for the table; after dup switch, write to the other cluster"},
-	{client.ErrTimeout, ExitUnreachable, "node list shows which nodes are alive; timeout <ms> gives more time"},
+	{client.ErrTimeout, ExitUnreachable, "doctor shows whether a node is down or overloaded; timeout <ms> gives more time"},
 	{client.ErrUnavailable, ExitUnreachable, "node list shows which nodes are alive, and shard list which of them lead"},
 	{client.ErrNotSupported, ExitFailed, "server_info shows the versions: this server does not offer it"},
 	{client.ErrChangesLost, ExitFailed, "start again with --copy, and with new files for the output and the cursor"},
