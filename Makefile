@@ -233,7 +233,7 @@ bench-kvrocks: build ## measure Arion and Kvrocks on tables that outgrow the cac
 KEYS ?=
 
 .PHONY: bench-keys
-bench-keys: build ## measure a queue, a feed, a time series and a key of a million records, draw charts in .build/keys (35 minutes)
+bench-keys: build ## measure a queue, a feed, a time series and a key of a million records, draw charts in .build/keys (13 minutes)
 	go run -trimpath ./test/bench/keys $(KEYS)
 
 # Flags of `make bench-overload`, such as -short or -cases count/go.

@@ -192,12 +192,18 @@ func (c *course) move(ctx context.Context, s *store, do calls) error {
 
 func measureCourse(ctx context.Context, o *options, name string) (report string, err error) {
 	w, all := workloads[name], []*course{{name: "Arion"}}
-	err = withArion(ctx, o, 0, func(s *store) error { return all[0].run(ctx, o, s, w.arion) })
-	if err == nil && o.kvrocks != "" && w.kvrocks.add != nil {
-		all = append(all, &course{name: "Kvrocks"})
-		err = withKvrocks(o, func(s *store) error { return all[1].run(ctx, o, s, w.kvrocks) })
+	peerEnded := make(chan error, 1)
+	if o.kvrocks != "" && w.kvrocks.add != nil {
+		peer := &course{name: "Kvrocks"}
+		all = append(all, peer)
+		go func() {
+			peerEnded <- withKvrocks(o.shifted(1), func(s *store) error { return peer.run(ctx, o, s, w.kvrocks) })
+		}()
+	} else {
+		peerEnded <- nil
 	}
-	if err != nil {
+	err = withArion(ctx, o, 0, func(s *store) error { return all[0].run(ctx, o, s, w.arion) })
+	if err = errors.Join(err, <-peerEnded); err != nil {
 		return "", err
 	}
 	var b strings.Builder

@@ -151,7 +151,7 @@ func (l *large) ranges() {
 	})
 }
 
-func measureLarge(ctx context.Context, o *options, _ string) (report string, err error) {
+func measureLarge(ctx context.Context, o *options) (report string, err error) {
 	var all []*large
 	measure := func(s *store) error {
 		l := &large{store: s, ctx: ctx, records: o.records, cells: map[string]string{}}

@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -74,23 +75,34 @@ func run(ctx context.Context, o *options) error {
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
 	}
-	var report strings.Builder
-	for _, name := range o.cases {
-		measure := measureCourse
-		if name == largeCase {
-			measure = measureLarge
-		}
-		text, err := measure(ctx, o, name)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		fmt.Print(text)
-		report.WriteString(text)
-		if err := os.WriteFile(filepath.Join(o.out, "report.md"), []byte(report.String()), 0o644); err != nil {
-			return err
+	// The courses are light and long, so they run at the same time, each on servers of its own.
+	texts, errs := make([]string, len(o.cases)), make([]error, len(o.cases))
+	var courses sync.WaitGroup
+	for i, name := range o.cases {
+		if name != largeCase {
+			courses.Go(func() { texts[i], errs[i] = measureCourse(ctx, o.shifted(2*i), name) })
 		}
 	}
-	return nil
+	courses.Wait()
+	if i := slices.Index(o.cases, largeCase); i >= 0 {
+		texts[i], errs[i] = measureLarge(ctx, o)
+	}
+	report := strings.Join(texts, "")
+	fmt.Print(report)
+	for i, err := range errs {
+		if err != nil {
+			errs[i] = fmt.Errorf("%s: %w", o.cases[i], err)
+		}
+	}
+	return errors.Join(errors.Join(errs...), os.WriteFile(filepath.Join(o.out, "report.md"), []byte(report), 0o644))
+}
+
+// shifted returns the options of a store that runs beside so many others.
+func (o *options) shifted(stores int) *options {
+	const portsOfAStore = 20
+	own := *o
+	own.port += stores * portsOfAStore
+	return &own
 }
 
 // quantile returns a quantile of some durations, which it sorts, or 0 if there are none.
