@@ -166,7 +166,7 @@ func (p *Shard) truncateLoad() <-chan time.Time {
 // Get implements engine.Engine, with the times of bulk loads filled in.
 func (h *Handle) Get(key, dst []byte) ([]byte, bool, error) {
 	value, found, err := h.Engine.Get(key, dst)
-	if l := h.loads.Load(); l != nil && found {
+	if l := h.bulkLoads(); l != nil && found {
 		l.SetTime(key, value[len(dst):])
 	}
 	return value, found, err
@@ -175,7 +175,7 @@ func (h *Handle) Get(key, dst []byte) ([]byte, bool, error) {
 // MultiGet implements engine.Engine, with the times of bulk loads filled in.
 func (h *Handle) MultiGet(keys [][]byte, p *engine.Page) error {
 	err := h.Engine.MultiGet(keys, p)
-	if l := h.loads.Load(); l != nil && err == nil {
+	if l := h.bulkLoads(); l != nil && err == nil {
 		for i, key := range keys {
 			l.SetTime(key, p.Value(i))
 		}
@@ -186,7 +186,7 @@ func (h *Handle) MultiGet(keys [][]byte, p *engine.Page) error {
 // NewIter implements engine.Engine, with the times of bulk loads filled in.
 func (h *Handle) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	it, err := h.Engine.NewIter(o)
-	if l := h.loads.Load(); l != nil && err == nil {
+	if l := h.bulkLoads(); l != nil && err == nil {
 		return &loadedIter{it, l}, nil
 	}
 	return it, err

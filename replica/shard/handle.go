@@ -46,6 +46,14 @@ func newHandle(e engine.Engine, dir string, loads *apply.Loads) *Handle {
 	return h
 }
 
+// bulkLoads returns nil if there have been none, also for a Handle that only wraps an engine.
+func (h *Handle) bulkLoads() *apply.Loads {
+	if h.loads == nil {
+		return nil
+	}
+	return h.loads.Load()
+}
+
 // Release ends the use, once per Acquire.
 func (h *Handle) Release() {
 	if h.refs.Add(-1) == 0 {
