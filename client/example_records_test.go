@@ -105,3 +105,68 @@ func ExampleAsync() {
 	fmt.Printf("%s %v\n", v, err)
 	// Output: v <nil>
 }
+
+func ExampleTable_MultiSetTTL() {
+	t, done := table()
+	defer done()
+	ctx, session := context.Background(), []byte("session-1")
+	check(t.MultiSetTTL(ctx, session, []client.Record{{SortKey: []byte("user"), Value: []byte("ada")}, {SortKey: []byte("theme"), Value: []byte("dark")}}, time.Hour))
+	got, err := t.GetRecord(ctx, session, []byte("theme"))
+	check(err)
+	fmt.Println("expires:", !got.Expires.IsZero())
+	// Output: expires: true
+}
+
+// A counter for each minute, which vanishes by itself, limits a rate.
+func ExampleTable_IncrTTL() {
+	t, done := table()
+	defer done()
+	for range 3 {
+		calls, err := t.IncrTTL(context.Background(), []byte("ada"), []byte("12:07"), 1, 2*time.Minute)
+		check(err)
+		fmt.Println("allowed:", calls <= 2)
+	}
+	// Output:
+	// allowed: true
+	// allowed: true
+	// allowed: false
+}
+
+func ExampleTable_ClearRange() {
+	t, done := table()
+	defer done()
+	ctx, feed := context.Background(), []byte("feed")
+	for _, item := range []string{"001", "002", "003"} {
+		check(t.Set(ctx, feed, []byte(item), nil))
+	}
+	check(t.ClearRange(ctx, feed, client.Range{Stop: []byte("003")}))
+	left, err := t.SortKeyCount(ctx, feed)
+	fmt.Println(left, err)
+	// Output: 1 <nil>
+}
+
+func ExampleOrdered_Append() {
+	c, err := client.Open(context.Background(), []string{"127.0.0.1:34601"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	// The first call makes the key /jobs/job-00000000000000000001.
+	k, err := c.Table("default").Ordered().Append(context.Background(), "/jobs/job", []byte("build"), nil)
+	fmt.Println(k, err)
+}
+
+func ExampleOrdered_DeleteRange() {
+	o, done := orderedTable()
+	defer done()
+	ctx := context.Background()
+	for _, k := range []string{"a", "b", "c", "d"} {
+		_, err := o.Put(ctx, k, nil)
+		check(err)
+	}
+	check(o.Delete(ctx, "d"))
+	check(o.DeleteRange(ctx, "b", "d"))
+	last, err := o.Last(ctx, "")
+	fmt.Println(last.Key, err)
+	// Output: a <nil>
+}
