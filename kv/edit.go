@@ -37,12 +37,6 @@ func (e *Edit) ReleaseLevel() int32 {
 // LimitValues sets MaxValue. The entry has to carry it, since apply knows no table settings.
 func (e *Edit) LimitValues(maxBytes int) { e.MaxValue = uint32(maxBytes) }
 
-// FreesSpace reports whether the operations store no new value.
-func (e *Edit) FreesSpace() bool {
-	traits, _ := object.Check(e.Ops)
-	return !traits.Grows
-}
-
 // Valid implements Write.
 func (e *Edit) Valid() bool {
 	_, ok := object.Check(e.Ops)

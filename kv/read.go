@@ -17,7 +17,10 @@ type Record struct {
 // Query is a read of any number of records of one shard: a *Lookup, a *Range, a *Find, a *TxnGet,
 // an *Inspect or a Resume. It may alias the request buffer and is not used after it has been answered. A front
 // returns a nil Query for a request that is to be answered with the status Invalid.
-type Query interface{ query() }
+type Query interface {
+	Operation
+	query()
+}
 
 // Lookup asks for the records of some keys, in that order. Those that do not exist are
 // left out; a key that is there twice is answered twice.

@@ -69,6 +69,11 @@ const (
 // Writes reports whether the step has a Write.
 func (a TxnAction) Writes() bool { return a == TxnWrite || a == TxnFirstWrite }
 
+// Ends reports whether the step only carries out or forces the decision of a transaction.
+func (a TxnAction) Ends() bool {
+	return !a.Writes() && a != TxnOpen && a != TxnExtend && a != TxnCommit
+}
+
 // OnMonitor reports whether the step is about a monitor rather than a record.
 func (a TxnAction) OnMonitor() bool { return a >= TxnOpen }
 

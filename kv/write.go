@@ -16,6 +16,9 @@ import (
 // op.dispatch. Whatever Valid accepts must decode: an entry that does not stops the shard on every
 // replica.
 type Write interface {
+	Operation
+	// Space says what the operation needs of the disk.
+	Space() Space
 	// Valid reports whether the operation makes sense, whatever is stored. Only valid
 	// ones may be encoded.
 	Valid() bool
@@ -106,32 +109,6 @@ type Mutation struct {
 	SortKey []byte
 	Value   []byte // of a put
 	Expire  uint32 // of a put or an expire, as in Put
-}
-
-// HashKeyOf returns the hash key whose records w changes, or the digest in a table of model bins.
-// It is empty for writes that can concern many, such as an Update or a Wipe. It aliases w.
-func HashKeyOf(w Write) []byte {
-	var stored []byte
-	switch w := w.(type) {
-	case *Put:
-		stored = w.Key
-	case *Remove:
-		stored = w.Key
-	case *Add:
-		stored = w.Key
-	case *Mutate:
-		return w.HashKey
-	case *Txn:
-		return w.HashKey
-	case *Edit:
-		return w.HashKey
-	case *TxnStep:
-		return w.Key[min(key.SlotLen, len(w.Key)):]
-	case *Operate:
-		return w.Key[min(key.SlotLen, len(w.Key)):]
-	}
-	_, hashKey, _, _ := key.DecodeStored(stored)
-	return hashKey
 }
 
 // wellFormed reports whether stored has the layout of a stored key. It does not verify that the

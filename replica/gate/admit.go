@@ -16,7 +16,7 @@ import (
 
 // EndsTransaction reports whether a step decides a transaction or carries the decision out. To drop it
 // would leave records locked, and so add to the load.
-func EndsTransaction(s *kv.TxnStep) bool { return isEndStep(s) || s.Do == kv.TxnCommit }
+func EndsTransaction(s *kv.TxnStep) bool { return s.Do.Ends() || s.Do == kv.TxnCommit }
 
 // ticket returns the terms on which the request waits in queues.
 func (p *Pass) ticket() overload.Ticket {

@@ -64,22 +64,14 @@ var errSplitting = fmt.Errorf("%w: the shard is being split, and takes no wipe o
 // whether a split forbids it. A full disk still takes deletes, which are the way to free it.
 func (p *Pass) unfit() error {
 	switch limit := p.table.Settings.MaxValueSize; {
-	case p.write.Size() > limit && valueBytes(p.write) > limit: // the first is cheaper
+	case p.write.Size() > limit && p.write.Space().ValueBytes > limit: // the first is cheaper
 		return kv.ErrTooLarge
-	case p.replica.DiskFull() && (p.replica.DiskExhausted() || !freesSpace(p.write)):
+	case p.replica.DiskFull() && (p.replica.DiskExhausted() || !p.write.Space().Frees):
 		return kv.ErrNoSpace
-	case deletesByRule(p.write) && p.replica.HoldsChild():
+	case p.write.Place().Scope == kv.ByRule && p.replica.HoldsChild():
 		return errSplitting
 	}
 	return nil
-}
-
-func deletesByRule(w kv.Write) bool {
-	switch w.(type) {
-	case *kv.Wipe, *kv.Drop:
-		return true
-	}
-	return false
 }
 
 // denied reports whether the table's denial of reads or writes applies to the request.
@@ -98,11 +90,7 @@ func (p *Pass) endsTransaction() bool {
 	}
 	w, _ := p.caller.Write() // an undecodable write is denied
 	s, ok := w.(*kv.TxnStep)
-	return ok && isEndStep(s)
-}
-
-func isEndStep(s *kv.TxnStep) bool {
-	return !s.Do.Writes() && s.Do != kv.TxnOpen && s.Do != kv.TxnExtend && s.Do != kv.TxnCommit
+	return ok && s.Do.Ends()
 }
 
 // misplaced reports whether a get asks for a key outside the partition that the client addressed.

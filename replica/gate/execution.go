@@ -61,80 +61,18 @@ func (o *operands) slot(op load.Op) (slot uint16, err error) {
 	switch {
 	case op >= load.Ops:
 	case op.Write():
-		slot, ok = slotOfWrite(o.write)
+		if o.write != nil && o.write.Valid() {
+			slot, ok = o.write.Place().Slot()
+		}
 	case op.Point():
-		slot, ok = slotOfKey(o.key)
-	default:
-		slot, ok = slotOfQuery(o.query)
+		slot, ok = kv.SlotOfKey(o.key)
+	case o.query != nil:
+		slot, ok = o.query.Place().Slot()
 	}
 	if !ok {
 		return 0, errOperand
 	}
 	return slot, nil
-}
-
-func slotOfKey(stored []byte) (slot uint16, ok bool) {
-	if len(stored) < key.SlotLen {
-		return 0, false
-	}
-	return binary.BigEndian.Uint16(stored), true
-}
-
-func slotOfHashKey(hashKey []byte) uint16 { return key.SlotOf(key.Hash(hashKey, nil)) }
-
-func slotOfWrite(w kv.Write) (slot uint16, ok bool) {
-	if w == nil || !w.Valid() {
-		return 0, false
-	}
-	switch w := w.(type) {
-	case *kv.Put:
-		return slotOfKey(w.Key)
-	case *kv.Remove:
-		return slotOfKey(w.Key)
-	case *kv.Add:
-		return slotOfKey(w.Key)
-	case *kv.Mutate: // without a hash key, each sort key has a slot of its own
-		return slotOfHashKey(w.HashKey), len(w.HashKey) > 0
-	case *kv.Wipe:
-		return uint16(w.Slots.From), true
-	}
-	return slotOfHashKey(kv.HashKeyOf(w)), ofOneHashKey(w)
-}
-
-// ofOneHashKey reports whether w changes a table of records under the hash key that kv.HashKeyOf returns.
-// That is assumed of every kind that is not listed, so that a new one needs no change in this package.
-func ofOneHashKey(w kv.Write) bool {
-	switch w.(type) {
-	case nil, *kv.Wipe, *kv.Duplicate, *kv.Update, *kv.Operate, *kv.TxnStep, *kv.Drop, *kv.Index:
-		return false
-	}
-	return true
-}
-
-func slotOfQuery(q kv.Query) (slot uint16, ok bool) {
-	switch q := q.(type) {
-	case *kv.Range:
-		slots := q.Slots()
-		return uint16(slots.From), !q.Reverse || slots.To-slots.From <= 1
-	case *kv.Find: // it is of no hash key
-		return 0, false
-	case *kv.Lookup:
-		if len(q.Prefix) > 0 {
-			return slotOfKey(q.Prefix)
-		}
-		for i, k := range q.Keys {
-			s, ok := slotOfKey(k)
-			if !ok || i > 0 && s != slot {
-				return 0, false
-			}
-			slot = s
-		}
-		return slot, true
-	}
-	if want := kv.WantOf(q); want != nil {
-		return slotOfHashKey(want.HashKey), true
-	}
-	return 0, false
 }
 
 // Write implements Caller.

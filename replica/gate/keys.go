@@ -2,7 +2,6 @@ package gate
 
 import (
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -15,77 +14,66 @@ type operands struct {
 	query kv.Query // kept in case it is run again, after a split
 }
 
-// eachKey calls f with the keys of a request as people know them, for hot keys and the logs: hash
-// keys, the digests of a table of bins, or the keys of an ordered table. Scans, wipes and sessions
-// have none. f must not keep the bytes.
-func (o *operands) eachKey(m setting.Model, f func([]byte)) {
-	if m == setting.ModelOrdered {
-		o.eachOrderedKey(f)
-		return
-	}
-	named := func(hashKey []byte) {
-		if len(hashKey) > 0 {
-			f(hashKey)
-		}
-	}
-	stored := func(k []byte) {
-		hashKey, _, _ := m.SplitKey(k) // reads refuse what is no key
-		named(hashKey)
-	}
-	switch q := o.query.(type) {
-	case nil:
-		if d, ok := o.write.(*kv.Duplicate); ok {
-			_ = d.Each(func(_ uint64, c *feed.Change) error { // a malformed page is refused
-				if c.Kind == feed.Put || c.Kind == feed.Remove {
-					stored(c.Key)
-				}
-				return nil
-			})
-		} else if o.write != nil {
-			named(kv.HashKeyOf(o.write))
-		} else {
-			stored(o.key)
-		}
-	case *kv.TxnGet:
-		stored(q.Key)
-	case *kv.Range:
-		named(q.HashKey)
-	case *kv.Lookup:
-		if named(q.HashKey); len(q.HashKey)+len(q.Prefix) == 0 { // else the keys are parts of keys
-			for _, k := range q.Keys {
-				stored(k)
-			}
-		}
-	case *kv.Find:
+// visit shows v the keys and the reach of a request.
+func (o *operands) visit(v kv.Visitor) {
+	switch {
+	case o.query != nil:
+		o.query.Visit(v)
+	case o.write != nil:
+		o.write.Visit(v)
 	default:
-		if want := kv.WantOf(q); want != nil {
-			named(want.HashKey)
-		}
+		v.Key(kv.AsStored, o.key)
 	}
 }
 
-// eachOrderedKey undoes the encoding that makes keys sort. The removal of a range is shown by its
-// first key, and an append by the beginning that the keys of its sequence share.
-func (o *operands) eachOrderedKey(f func([]byte)) {
-	var buf []byte
-	named := func(ordered []byte) {
-		if buf = key.AppendUnordered(buf[:0], ordered); len(buf) > 0 {
-			f(buf)
+// plainKey returns a key as people know it, for hot keys and the logs: a hash key, the digest in a table of
+// bins, or the key in an ordered table. It is empty if k is none of these. It aliases k, or *buf, which it reuses.
+func plainKey(m setting.Model, form kv.KeyForm, k []byte, buf *[]byte) []byte {
+	ordered := m == setting.ModelOrdered
+	switch {
+	case !ordered && form == kv.AsHashKey:
+		return k
+	case !ordered && form == kv.AsStored:
+		hashKey, _, _ := m.SplitKey(k) // reads refuse what is no key
+		return hashKey
+	case !ordered || form == kv.AsHashKey:
+		return nil
+	case form == kv.AsStored:
+		var isRecord bool
+		if k, isRecord = key.RecordOf(k); !isRecord {
+			return nil
 		}
 	}
-	if ordered, ok := key.RecordOf(o.key); ok {
-		named(ordered)
-	}
-	if u, ok := o.write.(*kv.Update); ok {
-		for i := range u.Steps {
-			named(u.Steps[i].Key)
-		}
-	}
-	if q, ok := o.query.(*kv.Lookup); ok {
-		if rest, ok := key.RecordOf(q.Prefix); ok && len(rest) == 0 {
-			for _, k := range q.Keys {
-				named(k)
-			}
-		}
+	*buf = key.AppendUnordered((*buf)[:0], k)
+	return *buf
+}
+
+// eachKey calls f with the plain keys of a request. Scans, wipes and sessions have none. The removal of a range is
+// shown by its first key, and an append by the beginning that the keys of its sequence share. f must not keep the bytes.
+func (o *operands) eachKey(m setting.Model, f func([]byte)) { o.visit(&keyLister{model: m, each: f}) }
+
+// keyLister is the kv.Visitor of eachKey.
+type keyLister struct {
+	model setting.Model
+	each  func([]byte)
+	buf   []byte
+}
+
+func (l *keyLister) Key(form kv.KeyForm, k []byte) {
+	if k = plainKey(l.model, form, k, &l.buf); len(k) > 0 {
+		l.each(k)
 	}
 }
+
+func (*keyLister) Reach(kv.Reach) {}
+
+// keyObserver is a Pass as the kv.Visitor that shows its keys to a sketch. Unlike eachKey, it needs no allocation.
+type keyObserver Pass
+
+func (p *keyObserver) Key(form kv.KeyForm, k []byte) {
+	if k = plainKey(p.Model, form, k, &p.buf); len(k) > 0 {
+		sketchOf(p.replica.Load, p.Op.Write()).Observe(k, p.begin.Unix())
+	}
+}
+
+func (*keyObserver) Reach(kv.Reach) {}

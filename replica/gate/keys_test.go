@@ -3,9 +3,11 @@ package gate
 import (
 	"testing"
 
+	"github.com/sirupsen/logrus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -48,4 +50,25 @@ func TestLoggedKeys(t *testing.T) {
 	require.Equal(t, `ab\x00`, loggedKey(setting.ModelRecords, []byte("ab\x00"), 3))
 	require.Equal(t, "/a/...", loggedKey(setting.ModelOrdered, []byte("/a/b"), 3))
 	require.Equal(t, "digest:a1f1", loggedKey(setting.ModelBins, []byte{0xa1, 0xf1}, 3))
+}
+
+func TestReachInTheAuditLog(t *testing.T) {
+	ordered := func(k string) []byte { return key.AppendOrdered(nil, k) }
+	deletes := func(texts ...string) logrus.Fields { return logrus.Fields{"deletes": texts} }
+	page := (&feed.Change{Kind: feed.Drop, Key: []byte("s")}).AppendTo(nil, 1)
+	for i, tc := range []struct {
+		operands
+		want logrus.Fields
+	}{
+		{operands{write: &kv.Put{}}, nil},
+		{operands{query: &kv.Range{Span: kv.SpanOf([]byte("a"), nil), Want: kv.Want{HashKey: []byte("a")}}}, nil},
+		{operands{query: &kv.Find{Index: 7}}, logrus.Fields{"index": uint64(7)}},
+		{operands{query: kv.Resume(-7)}, logrus.Fields{"continues_scan": int64(-7)}},
+		{operands{write: &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeName, Name: []byte("n")}}}, deletes(`sort key "n"`)},
+		{operands{write: &kv.Drop{}}, deletes("all records")},
+		{operands{write: &kv.Update{Steps: []kv.Step{{Act: kv.ActPut}, {Act: kv.ActRemoveRange, Key: ordered("a"), End: ordered("b")}}}}, deletes(`keys from "a" to "b"`)},
+		{operands{write: &kv.Duplicate{Page: page}}, deletes(`set "s"`)},
+	} {
+		require.Equal(t, tc.want, tc.reach(setting.ModelRecords), "case %d", i)
+	}
 }

@@ -21,7 +21,7 @@ import (
 //
 // The admits methods check requests that name their keys, which are refused if any key is outside.
 // The shows methods filter the results of scans and feeds. Kinds of write and query that the fence
-// does not know are judged by their hash key.
+// does not know are admitted only if they report one hash key, and are judged by it.
 //
 // In a table of bins the fence relies on the front to name the set (Request.Set) and to touch no
 // record of another one.
@@ -59,9 +59,15 @@ func (f fence) admitsWrite(w kv.Write) bool {
 			}
 		}
 		return true
+	case nil:
+		return false
 	default:
-		return ofOneHashKey(w) && f.Has(kv.HashKeyOf(w))
+		return f.hasPlace(w.Place())
 	}
+}
+
+func (f fence) hasPlace(p kv.Place) bool {
+	return p.Scope == kv.OneHashKey && f.Has(p.HashKey)
 }
 
 // admitsStep checks one step of an update. It may modify s: a new session without an id gets one
@@ -113,13 +119,8 @@ func (f fence) admitsQuery(q kv.Query) bool {
 		return len(q.HashKey) == 0 || f.Has(q.HashKey)
 	case kv.Resume, nil:
 		return true
-	case *kv.Find:
-	default:
-		if want := kv.WantOf(q); want != nil && f.model == setting.ModelRecords {
-			return f.Has(want.HashKey)
-		}
 	}
-	return f.model == setting.ModelBins
+	return f.model == setting.ModelBins || f.model == setting.ModelRecords && f.hasPlace(q.Place())
 }
 
 // hasKey reports whether the caller may access a stored key in a table of records or an ordered

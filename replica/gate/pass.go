@@ -65,7 +65,7 @@ type Pass struct {
 	afforded bool // the memory for a large record is reserved
 
 	readSec uint32 // the time by which a query has judged expiry
-	buf     []byte // stored bytes of a get
+	buf     []byte // stored bytes of a get; before that, scratch space for observe
 	record  kv.Record
 
 	// Callbacks, bound once by Bind because creating a method value per request would allocate.
@@ -224,8 +224,7 @@ func (p *Pass) observe() {
 	if !p.Stale && !p.replica.Leading() {
 		return
 	}
-	sketch := sketchOf(p.replica.Load, p.Op.Write())
-	p.eachKey(p.Model, func(k []byte) { sketch.Observe(k, p.begin.Unix()) })
+	p.visit((*keyObserver)(p))
 }
 
 func sketchOf(l *load.Load, writes bool) *hotkey.Sketch {

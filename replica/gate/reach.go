@@ -6,7 +6,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -15,34 +14,43 @@ import (
 // the bounds of a scan or a range, or the rule of a wipe. It is nil for a request that names all its
 // keys.
 func (o *operands) reach(m setting.Model) logrus.Fields {
-	switch q := o.query.(type) {
-	case *kv.Range:
-		if len(q.HashKey) == 0 && len(q.Lower)+len(q.Upper) > 0 {
-			return spanFields(m, q.Span)
-		}
-	case *kv.Find:
-		return logrus.Fields{"index": q.Index}
-	case kv.Resume:
-		return logrus.Fields{"continues_scan": int64(q)}
+	d := reachDescriber{model: m}
+	if o.visit(&d); len(d.deletes) > 0 {
+		return logrus.Fields{"deletes": d.deletes[:min(len(d.deletes), keysPerLine)]}
 	}
-	switch w := o.write.(type) {
-	case *kv.Wipe:
-		return logrus.Fields{"deletes": []string{wipeText(&w.WipeRule)}}
-	case *kv.Drop:
-		return logrus.Fields{"deletes": []string{dropText(w.Set)}}
-	case *kv.Update:
-		return deletes(removedRanges(w))
-	case *kv.Duplicate:
-		return deletes(duplicatedRules(w))
-	}
-	return nil
+	return d.reads
 }
 
-func deletes(texts []string) logrus.Fields {
-	if len(texts) == 0 {
-		return nil
+// reachDescriber is the kv.Visitor of reach.
+type reachDescriber struct {
+	model   setting.Model
+	reads   logrus.Fields
+	deletes []string
+}
+
+func (*reachDescriber) Key(kv.KeyForm, []byte) {}
+
+func (d *reachDescriber) Reach(r kv.Reach) {
+	switch r.Kind {
+	case kv.ReadsSpan:
+		d.reads = spanFields(d.model, r.Span)
+	case kv.ReadsIndex:
+		d.reads = logrus.Fields{"index": r.ID}
+	case kv.ReadsCursor:
+		d.reads = logrus.Fields{"continues_scan": int64(r.ID)}
+	case kv.DeletesByRule:
+		d.deletes = append(d.deletes, wipeText(&r.Rule))
+	case kv.DeletesSet:
+		d.deletes = append(d.deletes, dropText(r.Set))
+	case kv.DeletesOrdered:
+		d.deletes = append(d.deletes, fmt.Sprintf("keys from %q to %q", orderedText(r.Span.Lower), orderedText(r.Span.Upper)))
+	case kv.DeletesMissing:
+		d.deletes = append(d.deletes, "what a copy lacks in slots "+r.Span.Slots().String())
 	}
-	return logrus.Fields{"deletes": texts[:min(len(texts), keysPerLine)]}
+}
+
+func orderedText(ordered []byte) string {
+	return loggedKey(setting.ModelOrdered, key.AppendUnordered(nil, ordered), auditKeyLen)
 }
 
 // spanFields shows the slots of a scan, and each bound that is a key. In an ordered table the slots
@@ -74,33 +82,4 @@ func dropText(set []byte) string {
 		return "all records"
 	}
 	return fmt.Sprintf("set %q", set[:min(len(set), auditKeyLen)])
-}
-
-func removedRanges(u *kv.Update) (texts []string) {
-	text := func(ordered []byte) string {
-		return loggedKey(setting.ModelOrdered, key.AppendUnordered(nil, ordered), auditKeyLen)
-	}
-	for i := range u.Steps {
-		if s := &u.Steps[i]; s.Act == kv.ActRemoveRange {
-			texts = append(texts, fmt.Sprintf("keys from %q to %q", text(s.Key), text(s.End)))
-		}
-	}
-	return texts
-}
-
-func duplicatedRules(d *kv.Duplicate) (texts []string) {
-	if len(d.Copied.To) > 0 {
-		texts = append(texts, "what a copy lacks in slots "+kv.Span{Lower: d.Copied.From, Upper: d.Copied.To}.Slots().String())
-	}
-	_ = d.Each(func(_ uint64, c *feed.Change) error { // a malformed page is refused
-		switch c.Kind {
-		case feed.Drop:
-			texts = append(texts, dropText(c.Key))
-		case feed.Wipe:
-			rule, _ := kv.DecodeWipeRule(c.Key)
-			texts = append(texts, wipeText(&rule))
-		}
-		return nil
-	})
-	return texts
 }

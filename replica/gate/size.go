@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -19,47 +18,4 @@ func maxRequestBytes(s *setting.Values) int {
 		return setting.LargestValue + keyRoom
 	}
 	return s.MaxValueSize + keyRoom
-}
-
-// valueBytes is the sum of the values that w stores as they are, which the table's
-// setting.MaxValueSize limits. Of a Txn only the larger branch counts, since only one is carried out.
-func valueBytes(w kv.Write) (n int) {
-	switch w := w.(type) {
-	case *kv.Put:
-		return len(w.Value)
-	case *kv.Mutate:
-		return putBytes(w.Mutations)
-	case *kv.Txn:
-		return max(putBytes(w.Then), putBytes(w.Else))
-	case *kv.Update:
-		for i := range w.Steps {
-			n += len(w.Steps[i].Value)
-		}
-	case *kv.Operate:
-		return binBytes(w.Ops)
-	case *kv.TxnStep:
-		return binBytes(w.Write.Ops)
-	case interface{ ValueBytes() int }:
-		return w.ValueBytes()
-	}
-	return n
-}
-
-func putBytes(mutations []kv.Mutation) (n int) {
-	for i := range mutations {
-		if m := &mutations[i]; m.Kind == kv.KindPut {
-			n += len(m.Value)
-		}
-	}
-	return n
-}
-
-// binBytes is the sum of the values that encoded operations write or add to bins.
-func binBytes(ops []byte) (n int) {
-	for op, rest, ok := kv.CutOp(ops); ok; op, rest, ok = kv.CutOp(rest) {
-		if op.Code == bins.OpWrite || op.Code == bins.OpAppend || op.Code == bins.OpPrepend {
-			n += len(op.Value)
-		}
-	}
-	return n
 }

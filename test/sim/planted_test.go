@@ -34,7 +34,7 @@ var planted = []mutant{
 		{"meta/reconcile/split.go", "\tif !parent.Cut() || parent.Child != 0 {\n\t\treturn \"\"", "\tif MUTANT || !parent.Cut() || parent.Child != 0 {\n\t\treturn \"\""},
 	}},
 	{"wipe-during-a-stuck-split", []edit{
-		{"replica/gate/allow.go", "case deletesByRule(p.write) &&", "case !MUTANT && deletesByRule(p.write) &&"},
+		{"replica/gate/allow.go", "case p.write.Place().Scope == kv.ByRule &&", "case !MUTANT && p.write.Place().Scope == kv.ByRule &&"},
 	}},
 	{"half-a-wipe-called-a-refusal", []edit{
 		{"client/wipe.go", "ok && slot > 0 {", "!MUTANT && ok && slot > 0 {"},
