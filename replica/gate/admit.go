@@ -60,13 +60,6 @@ func (p *Pass) queuedAt() time.Time {
 	return p.begin
 }
 
-// enqueue hands a read to the workers.
-func (p *Pass) enqueue() {
-	if err := p.workers().Add(p.table.ID, p, p.ticket(), p.queuedAt()); err != nil {
-		p.refuse(err)
-	}
-}
-
 // countWait records how long an answered request was in a queue, if it was in one.
 func (p *Pass) countWait() {
 	left := p.started

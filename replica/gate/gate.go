@@ -13,7 +13,7 @@
 //
 // Point reads run on the goroutine that brought them, if the record is in memory. Reads of
 // several records may take as long as their time limit, so they run on a bounded set of
-// workers. Reads that need the disk move to workers of their own (disk.go). Writes wait for
+// workers. Reads that need the disk move to workers of their own (package diskread). Writes wait for
 // raft and are answered from its goroutines.
 //
 // Such a front implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
@@ -37,6 +37,7 @@ import (
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/diskread"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -64,11 +65,7 @@ type Gate struct {
 	guard     *auth.Guard
 	tracer    *tracing.Tracer
 	log       *logrus.Entry
-	lookups   lane
-	scans     lane
-	coldGets  lookupQueue
-	fetches   fetchQueue
-	coldBytes atomic.Int64 // see maxColdBytes
+	reads     *diskread.Scheduler
 	parked    parked
 	windows   windows
 	retries   [retryBudgets]retry.Budget
@@ -92,7 +89,7 @@ type Gate struct {
 func New(o Options) *Gate {
 	g := &Gate{
 		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
-		lookups: newLane(diskLookups), scans: newLane(diskScans),
+		reads:     diskread.New(o.Registerer),
 		strangers: obs.NewThrottle(strangerInterval),
 		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
 		peers:     o.Peers, closing: make(chan struct{}),
@@ -110,10 +107,7 @@ func New(o Options) *Gate {
 func (g *Gate) Close() {
 	g.closeOnce.Do(func() { close(g.closing) })
 	g.parked.close()
-	g.coldGets.close()
-	g.fetches.close()
-	g.lookups.close()
-	g.scans.close()
+	g.reads.Close()
 }
 
 // Outdated reports whether a table id belongs to an earlier partition count. A table gets a further

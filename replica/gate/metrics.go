@@ -18,7 +18,6 @@ import (
 // kept by the replicas, where they need no lookup by label; see loads.
 type metrics struct {
 	forwarded prometheus.Counter
-	diskReads prometheus.Counter
 	failures  atomic.Uint64
 }
 
@@ -30,7 +29,6 @@ func newMetrics(o Options) *metrics {
 	reg := o.Registerer
 	m := &metrics{
 		forwarded: obs.Counter(reg, "arion_replica_forwarded_total", "Attempts to have another server carry out a request, of all protocols."),
-		diskReads: obs.Counter(reg, "arion_replica_disk_reads_total", "Read requests whose records were not in memory, and that waited for the disk."),
 	}
 	reg.MustRegister(newLoads(o.Host), prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/replica/diskread"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/hotkey"
 	"github.com/arionkv/arion/replica/load"
@@ -60,12 +61,13 @@ type Pass struct {
 	started  time.Time // taken from a queue
 	trace    shard.Trace
 
-	diskState
+	disk diskread.Read
 	splitState
 	afforded bool // the memory for a large record is reserved
 
-	readSec uint32 // the time by which a query has judged expiry
-	buf     []byte // stored bytes of a get; before that, scratch space for observe
+	readSec uint32    // the time by which a query, or a get of a batch, has judged expiry
+	status  kv.Status // of a get of a batch
+	buf     []byte    // stored bytes of a get; before that, scratch space for observe
 	record  kv.Record
 
 	// Callbacks, bound once by Bind because creating a method value per request would allocate.
@@ -79,7 +81,7 @@ const maxIdleBuf = 64 << 10
 
 // Bind makes a new Pass ready: once, before the first request.
 func (p *Pass) Bind(g *Gate, c Caller) {
-	p.gate, p.caller = g, c
+	p.gate, p.caller, p.disk = g, c, diskread.NewRead(g.reads, (*scheduled)(p))
 	p.onAccept, p.onRefuse, p.onTask = p.accept, p.throttled, p.readQueued
 	p.onBarrier, p.onWritten = p.afterBarrier, p.written
 }
@@ -313,7 +315,7 @@ func (p *Pass) dispatch(inline bool) {
 	case point && inline:
 		p.read()
 	default:
-		p.enqueue()
+		p.disk.Enqueue()
 	}
 }
 
@@ -398,12 +400,10 @@ func (p *Pass) conclude(slow *ops.SlowRequest) {
 // end resets the Pass for reuse and returns it to the front. p must not be touched afterwards.
 func (p *Pass) end() {
 	c := p.caller
-	if p.coldBytes > 0 {
-		p.gate.coldBytes.Add(-int64(p.coldBytes))
-	}
+	p.disk.Release()
 	*p = Pass{
 		gate: p.gate, caller: c, buf: p.buf[:0], onAccept: p.onAccept, onRefuse: p.onRefuse, onTask: p.onTask,
-		onBarrier: p.onBarrier, onWritten: p.onWritten,
+		onBarrier: p.onBarrier, onWritten: p.onWritten, disk: diskread.NewRead(p.gate.reads, (*scheduled)(p)),
 	}
 	if cap(p.buf) > maxIdleBuf {
 		p.buf = nil

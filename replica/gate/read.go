@@ -10,13 +10,17 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// readQueued is read for a request that has waited for a worker, or for its connection.
-func (p *Pass) readQueued() { p.readAt(time.Now()) }
-
-func (p *Pass) readAt(now time.Time) {
-	if p.start(now) {
+// readQueued is read for a request that has waited for its connection.
+func (p *Pass) readQueued() {
+	if p.start(time.Now()) {
 		p.read()
 	}
+}
+
+// start reports whether a read that was queued is still wanted. Otherwise it has been refused.
+func (p *Pass) start(now time.Time) bool {
+	p.started = now
+	return !p.rejectIfLate(now)
 }
 
 // read runs a read on the replica's engine and answers it. Leadership must have been confirmed,
@@ -35,7 +39,7 @@ func (p *Pass) read() {
 	}
 	defer eng.Release()
 	if p.Op.Point() {
-		v.Engine = p.source(eng.Engine)
+		v.Engine = p.disk.Source(eng.Engine, p.Repeatable)
 		p.get(v)
 	} else {
 		p.runQuery(v, eng.Engine)
@@ -105,7 +109,7 @@ func (p *Pass) runQuery(v read.View, e engine.Engine) {
 	if p.Wait { // before the read, so that no write falls in between
 		applied = p.replica.Applied()
 	}
-	v.Engine, p.readSec = p.source(e), v.NowSec
+	v.Engine, p.readSec = p.disk.Source(e, p.Repeatable), v.NowSec
 	rows, allowed, err := p.queryWithin(v)
 	if !allowed {
 		rows.Release()
@@ -154,7 +158,7 @@ func (p *Pass) unreadable(err error) bool {
 	case err == nil:
 		return false
 	case errors.Is(err, engine.ErrNotInMemory):
-		p.readFromDisk(err)
+		p.disk.Missed(err, p.Alone, p.begin)
 		return true
 	case errors.Is(err, kv.ErrForeign):
 		p.failed(err)

@@ -1,4 +1,4 @@
-package gate
+package diskread
 
 import (
 	"sync"
@@ -13,28 +13,30 @@ type getQueue struct {
 	wg sync.WaitGroup
 
 	mu      sync.Mutex
-	passes  overload.Turns[*Pass] // each costs a whole turn
+	reads   overload.Turns[*Read] // each costs a whole turn
 	workers int
 	closed  bool
 	moved   bool // take has been called since the owner cleared this
 }
 
-func (q *getQueue) lenLocked() int { return int(q.passes.Cost() / overload.Turn) }
+func (q *getQueue) lenLocked() int { return int(q.reads.Cost() / overload.Turn) }
 
 // admits reports whether a get would leave the queue in time.
-func (q *getQueue) admits(p *Pass) bool {
+func (q *getQueue) admits(r *Read) bool {
+	table, ticket, since := r.owner.Terms()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.passes.Admits(uint64(p.table.ID), p.ticket(), p.queuedAt())
+	return q.reads.Admits(uint64(table), ticket, since)
 }
 
 // pushLocked queues a get, and returns false if the queue is closed, or has no room for the get's table.
-func (q *getQueue) pushLocked(p *Pass) bool {
-	table := uint64(p.table.ID)
-	if n := q.lenLocked(); q.closed || n >= maxQueuedForDisk || n >= maxQueuedForDisk/2 && q.passes.Heavy(table) {
+func (q *getQueue) pushLocked(r *Read) bool {
+	id, _, since := r.owner.Terms()
+	table := uint64(id)
+	if n := q.lenLocked(); q.closed || n >= maxQueuedForDisk || n >= maxQueuedForDisk/2 && q.reads.Heavy(table) {
 		return false
 	}
-	q.passes.Add(table, p, overload.Turn, p.queuedAt())
+	q.reads.Add(table, r, overload.Turn, since)
 	return true
 }
 
@@ -45,12 +47,12 @@ func (q *getQueue) startLocked(work func()) {
 }
 
 // take fills a batch and returns its length. With 0 the caller is no worker any more.
-func (q *getQueue) take(batch []*Pass) (n int) {
+func (q *getQueue) take(batch []*Read) (n int) {
 	now, cost := time.Now(), len(batch)*overload.Turn
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.passes.Take(cost, cost, now, func(p *Pass) {
-		batch[n] = p
+	q.reads.Take(cost, cost, now, func(r *Read) {
+		batch[n] = r
 		n++
 	})
 	if q.moved = true; n == 0 {

@@ -1,4 +1,4 @@
-package gate
+package diskread
 
 import (
 	"runtime"
@@ -23,10 +23,10 @@ func (q *lookupQueue) busy() bool {
 }
 
 // add queues a get, and returns false if the queue is full or closed.
-func (q *lookupQueue) add(p *Pass) bool {
+func (q *lookupQueue) add(r *Read) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.pushLocked(p) {
+	if !q.pushLocked(r) {
 		return false
 	}
 	if q.workers == 0 || q.lenLocked() >= fetchBatch && q.workers < machine.Processors() {
@@ -38,12 +38,12 @@ func (q *lookupQueue) add(p *Pass) bool {
 // work answers gets until the queue is empty.
 func (q *lookupQueue) work() {
 	var b diskBatch
-	var taken [fetchBatch]*Pass
+	var taken [fetchBatch]*Read
 	for n := q.take(taken[:]); n > 0; n = q.take(taken[:]) {
 		overdue, now := len(b.fetching), time.Now()
-		for _, p := range taken[:n] {
-			if p.start(now) {
-				b.lookUp(p)
+		for _, r := range taken[:n] {
+			if r.owner.Start(now) {
+				b.lookUp(r)
 			}
 		}
 		b.collect(overdue)

@@ -1,4 +1,4 @@
-package gate
+package diskread
 
 import (
 	"time"
@@ -79,10 +79,10 @@ func (q *fetchQueue) busy() bool {
 }
 
 // add queues a get, and returns false if the queue is full or closed.
-func (q *fetchQueue) add(p *Pass) bool {
+func (q *fetchQueue) add(r *Read) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.pushLocked(p) {
+	if !q.pushLocked(r) {
 		return false
 	}
 	if q.lenLocked() > 2*fetchBatch*q.workers {
@@ -113,7 +113,7 @@ func (q *fetchQueue) watchLocked() {
 func (q *fetchQueue) check() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.watched = false; q.passes.Empty() {
+	if q.watched = false; q.reads.Empty() {
 		return
 	}
 	if !q.moved {
@@ -125,12 +125,12 @@ func (q *fetchQueue) check() {
 // wait answers gets until the queue is empty.
 func (q *fetchQueue) wait() {
 	var b diskBatch
-	var taken [fetchBatch]*Pass
+	var taken [fetchBatch]*Read
 	for n := q.take(taken[:]); n > 0; n = q.take(taken[:]) {
-		for _, p := range taken[:n] {
-			if p.start(time.Now()) {
-				p.fetch.Await()
-				b.lookUp(p)
+		for _, r := range taken[:n] {
+			if r.owner.Start(time.Now()) {
+				r.fetch.Await()
+				b.lookUp(r)
 			}
 		}
 		b.abandon()

@@ -1,4 +1,4 @@
-package gate
+package diskread
 
 import (
 	"runtime"
@@ -18,12 +18,12 @@ const (
 	maxQueuedForDisk = 32 << 10
 )
 
-// lane is the workers for one class of reads. See disk.go.
-type lane struct{ memory, disk *overload.Workers[*Pass] }
+// lane is the workers for one class of reads. See the package comment.
+type lane struct{ memory, disk *overload.Workers[*Read] }
 
 func newLane(onDisk int) lane {
 	memory := workersPerProc * runtime.GOMAXPROCS(0)
-	return lane{overload.NewWorkers(memory, (*Pass).readAt), overload.NewWorkers(max(onDisk, memory), (*Pass).readAt)}
+	return lane{overload.NewWorkers(memory, (*Read).runAt), overload.NewWorkers(max(onDisk, memory), (*Read).runAt)}
 }
 
 // close lets queued reads finish, also those that turn out to need the disk.

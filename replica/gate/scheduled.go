@@ -1,0 +1,65 @@
+package gate
+
+import (
+	"errors"
+	"time"
+
+	"github.com/arionkv/arion/internal/overload"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/diskread"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/read"
+)
+
+// scheduled is a Pass as the diskread.Owner of its read.
+type scheduled Pass
+
+func (s *scheduled) Shard() *read.Reader      { return s.replica.Reads }
+func (s *scheduled) Start(now time.Time) bool { return (*Pass)(s).start(now) }
+func (s *scheduled) Run()                     { (*Pass)(s).read() }
+func (s *scheduled) Reject(err error)         { (*Pass)(s).refuse(err) }
+func (s *scheduled) Answer(now time.Time)     { (*Pass)(s).found(s.status, &s.record, s.readSec, now) }
+
+func (s *scheduled) Kind() diskread.Kind {
+	switch {
+	case s.Op.Point():
+		return diskread.Get
+	case s.Op == load.GetScanner || s.Op == load.Scan:
+		return diskread.Scan
+	case s.Brief:
+		return diskread.BriefQuery
+	}
+	return diskread.Query
+}
+
+func (s *scheduled) Terms() (int32, overload.Ticket, time.Time) {
+	p := (*Pass)(s)
+	return p.table.ID, p.ticket(), p.queuedAt()
+}
+
+func (s *scheduled) LookUp(fetched bool) (found bool, miss error) {
+	p := (*Pass)(s)
+	_, large := p.replica.Reads.Large()
+	if large && !fetched { // which was not known when it was queued
+		p.caller.Queue(p.onTask)
+		return false, nil
+	}
+	if large || !p.Op.Point() || p.caller.Overdrawn() {
+		p.read()
+		return false, nil
+	}
+	v := p.view()
+	eng, err := p.replica.Acquire()
+	if err != nil {
+		p.refuse(kv.ErrUnknown) // the replica was closed a moment ago
+		return false, nil
+	}
+	defer eng.Release()
+	v.Engine, p.readSec = p.disk.Source(eng.Engine, p.Repeatable), v.NowSec
+	p.buf, p.status, err = p.replica.Reads.Get(v, p.key, p.buf[:0], &p.record)
+	if errors.Is(err, engine.ErrNotInMemory) {
+		return false, err
+	}
+	return !p.unreadable(err), nil
+}
