@@ -7,7 +7,7 @@ import (
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // aggregate runs a Lua stream function over this node's share of the records. Unless the request
@@ -34,7 +34,7 @@ func (s *session) aggregate(m *aerospike.Message) {
 // stream feeds the records of the partitions through a Lua stream function and sends its output. A
 // queryError carries a result code; any other error is reported as a failure of the function.
 func (s *session) stream(m *aerospike.Message, partitions []byte) error {
-	if !s.front.functions.scans.acquire(time.Now().Add(gate.Patience)) {
+	if !s.front.functions.scans.acquire(time.Now().Add(route.Patience)) {
 		return queryError(aerospike.Overload)
 	}
 	defer s.front.functions.scans.release()

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // command is an operation on one record: a request of its own or a row of a batch. It implements
@@ -174,7 +175,7 @@ func patience(timeoutMS uint32) time.Duration {
 	if timeoutMS == 0 {
 		return ownTimeout
 	}
-	return min(gate.Patience, time.Duration(timeoutMS)*time.Millisecond*9/10)
+	return min(route.Patience, time.Duration(timeoutMS)*time.Millisecond*9/10)
 }
 
 // runFor is run for commands of a client's message, whose timeout is their deadline. Clients send the time that they

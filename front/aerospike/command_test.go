@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -45,7 +45,7 @@ func TestReadTime(t *testing.T) {
 }
 
 func TestPatienceEndsBeforeTheClients(t *testing.T) {
-	for timeoutMS, want := range map[uint32]time.Duration{0: time.Second, 10: 9 * time.Millisecond, 5000: 4500 * time.Millisecond, math.MaxUint32: gate.Patience} {
+	for timeoutMS, want := range map[uint32]time.Duration{0: time.Second, 10: 9 * time.Millisecond, 5000: 4500 * time.Millisecond, math.MaxUint32: route.Patience} {
 		require.Equal(t, want, patience(timeoutMS))
 	}
 }

@@ -131,7 +131,7 @@ func (s *session) placements(v *view, t *mapped) []placement {
 			change(&all[p])
 		}
 	}
-	for _, shard := range s.front.o.Gate.Shards(t.ID) {
+	for _, shard := range s.front.o.Router.Shards(t.ID) {
 		if i := slices.IndexFunc(v.peers, func(p Peer) bool { return p.Address == shard.Leader }); i >= 0 {
 			each(shard.Slots, func(p *placement) { p.leader = v.peers[i].NodeID })
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // find is a secondary index query in progress. A shard has one index for all of its partitions, so
@@ -104,7 +104,7 @@ func (f *find) run() error {
 		case err != nil:
 			return err
 		case sent:
-			f.retry = gate.Retry{}
+			f.retry = route.Retry{}
 			f.cursors.forget(f.part)
 		case f.code == aerospike.OK && !f.again():
 			f.tellUnavailable()

@@ -5,26 +5,27 @@ import (
 	"errors"
 	"time"
 
+	weighted "golang.org/x/sync/semaphore"
+
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
-
-import weighted "golang.org/x/sync/semaphore"
 
 // forwardBytes bounds the writes of one batch that are on their way to other servers. All at once they could
 // be hundreds of times what the client sent, since rows that repeat another are written out.
 const forwardBytes = 4 << 20
 
 // unreached reports whether a request has changed nothing because no leader has taken it.
-func unreached(err error) bool { return gate.Elsewhere(err) || errors.Is(err, gate.ErrNoReply) }
+func unreached(err error) bool { return gate.Elsewhere(err) || errors.Is(err, route.ErrNoReply) }
 
 // again pauses before another attempt to reach a leader, or reports that there is to be none.
-func (s *session) again(r *gate.Retry) bool {
+func (s *session) again(r *route.Retry) bool {
 	return !s.stopping.Load() && r.Wait(context.Background())
 }
 
-// forward has the gate run commands at the leaders of their shards. Each then has an answer or a refusal.
-// The gate keeps no order, so the commands on one record go one after the other.
+// forward has the router run commands at the leaders of their shards. Each then has an answer or a refusal.
+// The router keeps no order, so the commands on one record go one after the other.
 func (s *session) forward(commands []*command, until time.Time) {
 	byRecord := map[string][]*command{}
 	for _, c := range commands {
@@ -55,8 +56,11 @@ func (s *session) forwardCommand(c *command, size int64, until time.Time) {
 	c.refusal = s.hop(c.gateRequest(), until, c)
 }
 
-// hop has the gate forward a request to the table that the client has named.
+// hop has the router forward a request to the table that the client has named.
 func (s *session) hop(r gate.Request, until time.Time, c gate.Caller) error {
 	r.Table = 0
-	return s.front.forward(context.Background(), &gate.Hop{Request: r, Until: until, Stopped: s.stopping.Load}, c)
+	call := s.front.o.Router.CallFor(r, c)
+	defer call.Release()
+	call.Until, call.Stopped = until, s.stopping.Load
+	return s.front.forward(context.Background(), call)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // intercept stands between a server and the leader. f gets the number of each call, from 1.
@@ -217,9 +217,9 @@ func TestForwardedQueriesGoOnBehindPagesWithoutAMatch(t *testing.T) {
 // A client that pages through a namespace names up to 4096 pieces.
 func TestPatienceOfAScanIsRenewedByProgressOnly(t *testing.T) {
 	leader, follower := pair(t)
-	exhausted := func(s *server) (*query, gate.Retry) {
+	exhausted := func(s *server) (*query, route.Retry) {
 		one, _ := s.detached()
-		q := &query{left: everyRecord, part: key.Slots{To: key.SlotCount / 2}, retry: gate.Retry{Until: time.Unix(1, 0)}}
+		q := &query{left: everyRecord, part: key.Slots{To: key.SlotCount / 2}, retry: route.Retry{Until: time.Unix(1, 0)}}
 		q.bind(one, &new(scan("s")).Message, q)
 		return q, q.retry
 	}

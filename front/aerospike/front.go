@@ -8,7 +8,7 @@
 //
 // These clients learn who leads from each node itself, once a second (view.go, info.go),
 // and no answer sends them elsewhere. A request for a partition that another node leads is
-// handed to the gate, which forwards it or holds it while nobody leads (forward.go).
+// handed to the router, which forwards it or holds it while nobody leads (forward.go).
 //
 // A connection has one request at a time. Its goroutine reads it (session.go), lets it or
 // the commands that it is made of through the gate (command.go, batch.go, query.go), and
@@ -52,11 +52,13 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Options of a Front. All fields are needed but TLS and Env.
 type Options struct {
 	Gate    *gate.Gate
+	Router  *route.Router
 	Guard   *auth.Guard
 	NodeID  int64
 	Address string // for clients, host:port
@@ -105,8 +107,8 @@ type Front struct {
 	throttle *obs.Throttle
 	commands sync.Pool // of *command
 	views    views
-	catalog  cached.Value[[]*gate.Description]                   // all tables of the cluster
-	forward  func(context.Context, *gate.Hop, gate.Caller) error // Gate.Forward, but in tests
+	catalog  cached.Value[[]*route.Description]       // all tables of the cluster
+	forward  func(context.Context, *route.Call) error // Router.Do, but in tests
 	// ask sends an info command to another server and returns its answer. It is askServer, but in tests.
 	ask      func(address, command string, until time.Time) (string, error)
 	watches  watches
@@ -148,8 +150,8 @@ func (p *perTable[T]) of(g *gate.Gate, table int32, create func() *T) *T {
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval), started: time.Now()}
 	f.views.node = nodeName(o.NodeID)
-	f.forward, f.ask = o.Gate.Forward, f.askServer
-	f.catalog.Fetch = func() ([]*gate.Description, error) { return o.Gate.AllTables(context.Background()) }
+	f.forward, f.ask = o.Router.Do, f.askServer
+	f.catalog.Fetch = func() ([]*route.Description, error) { return o.Router.AllTables(context.Background()) }
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
 	f.jobs.removeOldMarks()
 	f.plans.texts = map[planID]string{}
@@ -160,7 +162,7 @@ func New(o Options) *Front {
 		c.pass.Bind(o.Gate, c)
 		return c
 	}
-	o.Gate.Answer(infoTopic, f.answerServer)
+	o.Router.Answer(infoTopic, f.answerServer)
 	f.resolver = startResolver(f)
 	f.jobs.resume(f.restoreJob)
 	return f

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // A function is applied to a record in three steps: read it, run the function, write
@@ -136,9 +137,9 @@ func (s *session) inOrder(queue []*command, began time.Time, timeout time.Durati
 			c.refusal = kv.ErrBusy
 		case c.calls:
 			// The wait for a leader is out here, where it holds up no calls on other records.
-			retry := gate.Retry{Until: began.Add(timeout)}
-			for w.call(c, time.Now().Add(gate.Patience)); unreached(c.refusal) && s.again(&retry); {
-				w.call(c, time.Now().Add(gate.Patience))
+			retry := route.Retry{Until: began.Add(timeout)}
+			for w.call(c, time.Now().Add(route.Patience)); unreached(c.refusal) && s.again(&retry); {
+				w.call(c, time.Now().Add(route.Patience))
 			}
 		default:
 			c.session = w
@@ -232,7 +233,7 @@ func (s *session) step(c *command, m aerospike.Message, adjust func(*command)) {
 		adjust(plain)
 		s.enter([]*command{plain}, time.Now(), 0)
 		if s.running.Wait(); gate.Elsewhere(plain.refusal) {
-			s.forward([]*command{plain}, time.Time{})
+			s.forward([]*command{plain}, time.Now())
 		}
 	}
 	c.answer, c.refusal = append(c.answer[:0], plain.answer...), plain.refusal

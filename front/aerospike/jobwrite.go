@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -192,7 +192,7 @@ func (j *job) stillFound(step []target, search *bins.Search) (found []target, er
 			m := aerospike.Message{Info1: aerospike.Info1Read | aerospike.Info1GetAll}
 			reads[i] = j.parse(j.worker, m, step[i].digest(), []byte(step[i].set.Value()), nil)
 		}
-		j.worker.run(reads, time.Now(), gate.Patience)
+		j.worker.run(reads, time.Now(), route.Patience)
 		var again []target
 		for i, c := range reads {
 			switch code := c.result(); {
@@ -228,7 +228,7 @@ func storedBins(answer []byte) []byte {
 // write carries commands out, counts them, and returns those that are to be tried again.
 func (j *job) write(commands []*command, until time.Time) (again []*command) {
 	defer j.worker.settle()
-	j.worker.run(commands, time.Now(), gate.Patience)
+	j.worker.run(commands, time.Now(), route.Patience)
 	for _, c := range commands {
 		if j.repeats(c.result(), j.step != nil, until) {
 			c.answer, again = c.answer[:0], append(again, c)

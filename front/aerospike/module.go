@@ -16,7 +16,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/front/aerospike/udf"
 	"github.com/arionkv/arion/idl/aerospike"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -70,7 +70,7 @@ func (s *session) putModule(_ *view, q *question) string {
 	if err != nil {
 		return infoError(aerospike.Parameter, err)
 	}
-	if !s.front.functions.interpreters.acquire(time.Now().Add(gate.Patience)) {
+	if !s.front.functions.interpreters.acquire(time.Now().Add(route.Patience)) {
 		return infoError(aerospike.Overload, "all interpreters are busy, try again")
 	}
 	err = udf.Check(file, source)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // A view has the namespaces of which this node holds a replica. But clients ask any one node which namespaces there
@@ -59,5 +59,5 @@ func (s *session) withOtherNamespaces(v view) (view, error) {
 
 // settingsOf returns the settings of a namespace, whether or not this node holds a replica of it.
 func (f *Front) settingsOf(t *mapped) *setting.Values {
-	return &cmp.Or(t.elsewhere, f.o.Gate.Replicated(t.ID), new(gate.Description)).Settings
+	return &cmp.Or(t.elsewhere, f.o.Gate.Replicated(t.ID), new(route.Description)).Settings
 }

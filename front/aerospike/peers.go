@@ -14,7 +14,7 @@ const infoTopic = "aerospike info"
 func (f *Front) askServer(address, command string, until time.Time) (string, error) {
 	ctx, cancel := context.WithDeadline(context.Background(), until)
 	defer cancel()
-	answer, err := f.o.Gate.Ask(ctx, address, infoTopic, []byte(command))
+	answer, err := f.o.Router.Ask(ctx, address, infoTopic, []byte(command))
 	return string(answer), err
 }
 

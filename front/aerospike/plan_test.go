@@ -12,7 +12,7 @@ import (
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 func TestPlanCoversEachPartitionOnce(t *testing.T) {
@@ -99,7 +99,7 @@ func TestAgreementWaitsForANodeButNotForEver(t *testing.T) {
 		p.keeper("1")
 		_, code := s.agree(m.Fields)
 		require.Equal(t, aerospike.Unavailable, code)
-		require.Equal(t, gate.Patience, time.Since(began))
+		require.Equal(t, route.Patience, time.Since(began))
 
 		time.AfterFunc(time.Second+1, func() { p.keeper("3") })
 		got, code := s.agree(m.Fields)

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // query dispatches a multi-record request: a background job, an aggregation, an index query or a
@@ -78,7 +79,7 @@ type query struct {
 	resume  []byte // of a query by index: what goes with the digest when the client goes on
 
 	rows  kv.Rows
-	retry gate.Retry
+	retry route.Retry
 	code  uint8 // with which the query ends
 }
 
@@ -184,7 +185,7 @@ func (q *query) send(p piece) error {
 		case err != nil:
 			return err
 		case sent:
-			q.piece.From, q.last, q.retry = endOfPartition(q.part.To), q.last[:0], gate.Retry{}
+			q.piece.From, q.last, q.retry = endOfPartition(q.part.To), q.last[:0], route.Retry{}
 		case q.code == aerospike.OK && !q.again():
 			q.tellDone(p.slots.From, q.piece.From)
 			for p := q.piece.From / slotsPerPartition; p*slotsPerPartition < q.piece.To; p++ {
@@ -202,7 +203,7 @@ func (q *query) send(p piece) error {
 // retryUntil returns the time of the last attempt, counted from the first failure since the query last made progress.
 func (q *query) retryUntil() time.Time {
 	if q.retry.Until.IsZero() {
-		q.retry.Until = time.Now().Add(gate.Patience)
+		q.retry.Until = time.Now().Add(route.Patience)
 	}
 	return q.retry.Until
 }
@@ -213,9 +214,9 @@ func (q *query) again() bool {
 }
 
 // shardAt is the shard of the partition that begins at a slot; that partition alone if none is known.
-func (q *query) shardAt(slot uint16) gate.Shard {
+func (q *query) shardAt(slot uint16) route.Shard {
 	f := q.session.front
-	s := f.o.Gate.ShardAt(f.table(q.namespace), slot)
+	s := f.o.Router.ShardAt(f.table(q.namespace), slot)
 	s.Slots = cmp.Or(s.Slots, slotsOf(int(slot/slotsPerPartition)))
 	return s
 }
@@ -255,7 +256,7 @@ func (q *query) page() bool {
 	case q.rows.Status != kv.OK && q.rows.Status != kv.Incomplete:
 		q.code = aerospike.ServerError
 	case q.code == aerospike.OK:
-		q.retry = gate.Retry{}
+		q.retry = route.Retry{}
 		return true
 	}
 	q.rows.Release()

@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // statusCodes is what clients are told of each way in which a read ends.
@@ -45,7 +45,7 @@ func codeOf(err error) uint8 {
 	if errors.Is(err, auth.ErrQuota) {
 		return aerospike.QuotaExceeded
 	}
-	if errors.Is(err, gate.ErrNoReply) {
+	if errors.Is(err, route.ErrNoReply) {
 		return aerospike.Timeout
 	}
 	if code, ok := refusalCodes[kv.Class(err)]; ok {

@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 func TestGetDoesNotAllocate(t *testing.T) {
@@ -33,7 +34,7 @@ func TestGetDoesNotAllocate(t *testing.T) {
 func TestWhatBecomesOfEachRefusal(t *testing.T) {
 	for refusal, want := range map[error]uint8{
 		kv.ErrNotLeader: 0, kv.ErrForeign: 0, kv.ErrUnknown: 0,
-		kv.ErrTimeout: 9, gate.InDoubt(kv.ErrNotLeader): 9, kv.ErrBusy: 18, errors.Join(kv.ErrBusy, auth.ErrQuota): 83,
+		kv.ErrTimeout: 9, route.InDoubt(kv.ErrNotLeader): 9, kv.ErrBusy: 18, errors.Join(kv.ErrBusy, auth.ErrQuota): 83,
 		kv.ErrDenied: 10, gate.ErrStandby: 10, kv.ErrForbidden: 81, kv.ErrNoSpace: 8, kv.ErrTooLarge: 13, kv.ErrInvalid: 4, io.EOF: 1,
 	} {
 		c := new(command)

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -20,8 +21,8 @@ import (
 func scriptedLeader(s *server, result uint8) (heard func() []string) {
 	rows := make(chan string, 100)
 	var first atomic.Value
-	s.forward = func(_ context.Context, _ *gate.Hop, caller gate.Caller) error {
-		c := caller.(*command)
+	s.forward = func(_ context.Context, call *route.Call) error {
+		c := call.Caller.(*command)
 		what := map[byte]string{aerospike.Info4RollForward: "forward", aerospike.Info4RollBack: "back"}[c.request.Info4]
 		step := strings.TrimSpace(what + " " + string(c.set))
 		rows <- step

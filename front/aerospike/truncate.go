@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // truncateTimeout bounds a truncation. It leaves time for one leader election.
@@ -47,13 +48,13 @@ func (s *session) truncate(_ *view, q *question) string {
 	group.SetLimit(shardsAtOnce)
 	until, to := time.Now().Add(truncateTimeout), uint32(key.SlotCount)
 	// The known shards only divide the work. Where gossip misses one, the range before it is the longer.
-	for _, shard := range slices.Backward(append([]gate.Shard{{}}, s.front.o.Gate.Shards(s.front.table(r.Named))...)) {
+	for _, shard := range slices.Backward(append([]route.Shard{{}}, s.front.o.Router.Shards(s.front.table(r.Named))...)) {
 		slots := key.Slots{From: shard.Slots.From, To: to}
 		group.Go(func() error { return s.truncateSlots(r, slots, before, until) })
 		to = slots.From
 	}
 	switch err := group.Wait(); {
-	case err == nil, errors.Is(err, gate.ErrNoTable): // of a namespace that is not there a real server says so too
+	case err == nil, errors.Is(err, route.ErrNoTable): // of a namespace that is not there a real server says so too
 		return "ok"
 	case errors.Is(err, kv.ErrTimeout):
 		return infoError(aerospike.Timeout, "not all partitions have a leader, try again")
@@ -83,13 +84,13 @@ func beforeMS(lut string, now time.Time) (uint64, error) {
 // truncateSlots truncates the shards that begin in a range of slots, one after the other. A shard that is
 // done is not asked again, which would delete what has been written to it since.
 func (s *session) truncateSlots(r gate.Request, slots key.Slots, before uint64, until time.Time) error {
-	for retry := (gate.Retry{Until: until}); slots.Valid(); {
+	for retry := (route.Retry{Until: until}); slots.Valid(); {
 		d := &drop{anyCaller: anyCaller{session: s}, write: kv.Drop{Slots: slots, BeforeMS: before, Set: r.Set}}
 		r.Slots = slots
 		switch err := s.hop(r, until, d); {
 		case d.ok && d.write.Slots.To > slots.From:
 			slots.From = d.write.Slots.To
-		case errors.Is(err, gate.ErrNoTable), errors.Is(err, kv.ErrDenied), errors.Is(err, kv.ErrNoSpace), errors.Is(err, kv.ErrForbidden):
+		case errors.Is(err, route.ErrNoTable), errors.Is(err, kv.ErrDenied), errors.Is(err, kv.ErrNoSpace), errors.Is(err, kv.ErrForbidden):
 			return err
 		case !s.again(&retry):
 			return kv.ErrTimeout

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // slotsPerPartition is the number of slots that a partition stands for. Its records all use the first
@@ -51,7 +52,7 @@ type mapped struct {
 	// slots are in Led.
 	copies [][]key.Slots
 	// elsewhere is set if this node has no replica; see ofCluster.
-	elsewhere *gate.Description
+	elsewhere *route.Description
 }
 
 // views holds the latest view, against which the next is compared to advance the generations.
@@ -107,7 +108,7 @@ func (f *Front) mapped() (out []mapped) {
 // copies returns mapped.copies for the table of a replica.
 func (f *Front) copies(r gate.Held) [][]key.Slots {
 	copies := make([][]key.Slots, max(r.Copies, 1)-1)
-	for _, p := range f.o.Gate.Shards(r.Table) {
+	for _, p := range f.o.Router.Shards(r.Table) {
 		if n := p.Copy - 1; n >= 0 && n < len(copies) {
 			copies[n] = append(copies[n], p.Slots)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // maxRangeBytes bounds the keys and values of one reply to a range call.
@@ -51,7 +52,7 @@ func (f *Front) update(req *rpc.Request, arg *arion.UpdateRequest) {
 		return
 	}
 	if u.Partition = slotOf(req); u.Once != (kv.Once{}) && u.Once.UntilMS == 0 { // clients need not have the right time
-		u.Once.UntilMS = f.gate.ClockMS(req.AppID, req.PartitionIndex) + gate.OnceMS
+		u.Once.UntilMS = f.gate.ClockMS(req.AppID, req.PartitionIndex) + route.OnceMS
 	}
 	f.enterOrdered(&orderedRequest{Request: req, update: u}, gate.Request{Op: gate.OpOfUpdate(u.Steps)})
 }

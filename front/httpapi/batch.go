@@ -11,8 +11,8 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // batchConcurrency is how many operations of a batch are in flight, so that they share log entries.
@@ -72,7 +72,7 @@ func (r *request) batch(ctx context.Context) error {
 
 // runEach runs the operations independently. Those on the same record run in their order.
 func (r *request) runEach(ctx context.Context, ops []*operation, outcomes []outcome, errs []error) error {
-	if _, err := r.gate.FindTable(ctx, r.who, gate.Named(r.table)); err != nil {
+	if _, err := r.router.FindTable(ctx, r.who, route.Named(r.table)); err != nil {
 		return fromGate(err) // once, and as the status of the whole request
 	}
 	byRecord := map[string][]int{}
@@ -105,7 +105,7 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 		}
 		txn.If, txn.Then = append(txn.If, o.conditions...), append(txn.Then, o.mutation())
 	}
-	c := gate.Call{Op: load.Txn, Write: txn}
+	c := route.Call{Op: load.Txn, Write: txn}
 	switch err := r.call(ctx, &c); {
 	case err != nil:
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // failure is an error as the client gets it. Programs go by Code, and people by Message.
@@ -59,7 +59,7 @@ func fromGate(err error) error {
 	switch {
 	case errors.Is(err, kv.ErrTimeout):
 		return errOutcomeUnknown.because("the write may or may not have been applied: %v", err)
-	case errors.Is(err, gate.ErrNoTable):
+	case errors.Is(err, route.ErrNoTable):
 		f = errNoTable
 	case errors.Is(err, auth.ErrQuota):
 		f = errThrottled

@@ -26,7 +26,7 @@ type site struct {
 
 func newSite(t *testing.T, o gatetest.Options) *site {
 	n := gatetest.Start(t, o)
-	s := &site{Node: n, t: t, handler: New(Options{Gate: n.Gate, Now: n.Clock.Now}), client: &http.Client{Transport: &http.Transport{}}}
+	s := &site{Node: n, t: t, handler: New(Options{Gate: n.Gate, Router: n.Router, Now: n.Clock.Now}), client: &http.Client{Transport: &http.Transport{}}}
 	s.port = n.Port(rpc.NewMux(), listen.NewHTTP(s.handler.Before(http.NotFoundHandler())))
 	t.Cleanup(s.client.CloseIdleConnections)
 	return s.as("")

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // requestTimeout bounds a request, from its wait for memory to its last call of the gate. It
@@ -27,7 +28,8 @@ const requestTimeout = 30 * time.Second
 
 // Options are what a Handler needs of its server.
 type Options struct {
-	Gate *gate.Gate
+	Gate   *gate.Gate
+	Router *route.Router
 	// Now returns the cluster's time, from which TTLs count.
 	Now func() time.Time
 	// MaxBytes bounds the memory of all requests and answers in progress.
@@ -38,6 +40,7 @@ type Options struct {
 // which would redirect a path with an empty segment to that of another record.
 type Handler struct {
 	gate   *gate.Gate
+	router *route.Router
 	now    func() time.Time
 	memory *semaphore.Weighted
 }
@@ -45,7 +48,7 @@ type Handler struct {
 // New returns a Handler.
 func New(o Options) *Handler {
 	maxBytes := max(o.MaxBytes, 2*maxBody) // the largest request must fit
-	return &Handler{gate: o.Gate, now: o.Now, memory: semaphore.NewWeighted(maxBytes)}
+	return &Handler{gate: o.Gate, router: o.Router, now: o.Now, memory: semaphore.NewWeighted(maxBytes)}
 }
 
 // Before returns a handler that serves records and leaves all other paths to next.

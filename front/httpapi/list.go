@@ -7,8 +7,8 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -63,7 +63,7 @@ func (r *request) list(ctx context.Context) error {
 func (r *request) readPage(ctx context.Context, q *kv.Range, base64 bool) (page, error) {
 	p := page{Records: []recordJSON{}}
 	for calls := 1; ; calls++ {
-		c := gate.Call{Op: load.Scan, Query: q}
+		c := route.Call{Op: load.Scan, Query: q}
 		if len(q.HashKey) > 0 {
 			c.Op = load.MultiGet
 		}
@@ -93,7 +93,7 @@ func (r *request) readPage(ctx context.Context, q *kv.Range, base64 bool) (page,
 }
 
 // readSome runs c, whose query is q, and narrows q to what is left.
-func (r *request) readSome(ctx context.Context, c *gate.Call, q *kv.Range) (more bool, err error) {
+func (r *request) readSome(ctx context.Context, c *route.Call, q *kv.Range) (more bool, err error) {
 	q.MaxExamined = examinedPerCall
 	switch err := r.call(ctx, c); {
 	case err != nil:
@@ -107,7 +107,7 @@ func (r *request) readSome(ctx context.Context, c *gate.Call, q *kv.Range) (more
 	return false, nil
 }
 
-func recordOf(row *gate.Row, now uint32, keysOnly, base64 bool) (recordJSON, error) {
+func recordOf(row *route.Row, now uint32, keysOnly, base64 bool) (recordJSON, error) {
 	record := recordJSON{valueJSON: valueJSON{Version: row.Version, TTL: secondsLeft(&row.Record, now)}}
 	_, hashKey, sortKey, err := key.DecodeStored(row.Key)
 	record.HashKey, record.HashKeyBase64 = textOrBytes(hashKey, base64)
@@ -131,7 +131,7 @@ func (r *request) count(ctx context.Context) error {
 	}
 	var total countJSON
 	for more := true; more; {
-		c := gate.Call{Op: load.Scan, Query: q, CountOnly: true}
+		c := route.Call{Op: load.Scan, Query: q, CountOnly: true}
 		if len(q.HashKey) > 0 {
 			c.Op = load.SortKeyCount
 		}

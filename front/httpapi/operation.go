@@ -8,8 +8,8 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // maxTTL is the longest TTL in seconds, 50 years. Expiry times end in 2152.
@@ -98,23 +98,23 @@ func (r *request) run(ctx context.Context, o *operation) (outcome, error) {
 
 // call translates the operation. Most writes become a transaction. Even a plain put needs one for its ETag: puts
 // in the same log entry share a version, whereas a write that follows a transaction on its record gets a new one.
-func (o *operation) call() *gate.Call {
+func (o *operation) call() *route.Call {
 	switch {
 	case o.kind == kv.KindGet:
-		return &gate.Call{Op: load.Get, Key: o.storedKey()}
+		return &route.Call{Op: load.Get, Key: o.storedKey()}
 	case o.kind == kv.KindAdd:
-		return &gate.Call{Op: load.Incr, Write: &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.expire, KeepExpire: o.expire == 0}}
+		return &route.Call{Op: load.Incr, Write: &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.expire, KeepExpire: o.expire == 0}}
 	case o.kind == kv.KindRemove && len(o.conditions) == 0:
-		return &gate.Call{Op: load.Remove, Write: &kv.Remove{Key: o.storedKey()}}
+		return &route.Call{Op: load.Remove, Write: &kv.Remove{Key: o.storedKey()}}
 	case len(o.hashKey) == 0:
-		return &gate.Call{Op: load.Put, Write: &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.expire}}
+		return &route.Call{Op: load.Put, Write: &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.expire}}
 	}
 	txn := &kv.Txn{HashKey: o.hashKey, If: o.conditions, Then: []kv.Mutation{o.mutation()}}
 	switch {
 	case o.kind == kv.KindExpire:
 		txn.If = append([]kv.Condition{{Test: kv.IfExists, SortKey: o.sortKey}}, o.conditions...)
 	case len(o.conditions) == 0:
-		return &gate.Call{Op: load.Put, Needs: acl.Write, Write: txn}
+		return &route.Call{Op: load.Put, Needs: acl.Write, Write: txn}
 	}
-	return &gate.Call{Op: load.Txn, Write: txn}
+	return &route.Call{Op: load.Txn, Write: txn}
 }

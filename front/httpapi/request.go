@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -113,14 +113,14 @@ func (r *request) refuseBody() error {
 }
 
 // call runs c on the request's table in the name of its caller.
-func (r *request) call(ctx context.Context, c *gate.Call) error {
+func (r *request) call(ctx context.Context, c *route.Call) error {
 	if ctx.Err() != nil {
 		return errUnavailable.because("the request ran out of time before this step, which was not carried out")
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	c.Who, c.Peer, c.Table, c.Afford = r.who, r.http.RemoteAddr, gate.Named(r.table), r.afford
-	if err := r.gate.Do(ctx, c); err != nil {
+	c.Who, c.Peer, c.Table, c.Afford = r.who, r.http.RemoteAddr, route.Named(r.table), r.afford
+	if err := r.router.Do(ctx, c); err != nil {
 		return fromGate(err)
 	}
 	return fromStatus(c.Status)

@@ -16,7 +16,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -43,10 +43,10 @@ func (s *service) GetShardAssignments(q *wire.ShardAssignmentsRequest, stream gr
 		return ctx.Err()
 	}
 	var told assignment
-	way := detour{service: s, followers: s.gate.OtherHolders}
+	way := detour{service: s, followers: s.router.OtherHolders}
 	defer way.end()
 	bound := namesOneServer(strings.Join(metadata.ValueFromIncomingContext(ctx, ":authority"), ""), s.self)
-	for maxAge := time.Duration(0); ; maxAge = gate.RouteLife {
+	for maxAge := time.Duration(0); ; maxAge = route.RouteLife {
 		n, err := s.present(ctx, name, told.table, maxAge)
 		switch {
 		case errors.Is(err, errNoNamespace):
@@ -110,7 +110,7 @@ func (s *service) present(ctx context.Context, name string, known int32, maxAge 
 	leaders, others := make([]string, len(n.leaders)), make([][]string, len(n.leaders))
 	for i, named := range n.leaders {
 		shard := shardOf(n.table, int32(i))
-		if leaders[i] = cmp.Or(s.gate.ShardAt(n.table, shard.slot()).Leader, named); s.gate.Leads(n.table, int32(i)) {
+		if leaders[i] = cmp.Or(s.router.ShardAt(n.table, shard.slot()).Leader, named); s.gate.Leads(n.table, int32(i)) {
 			leaders[i] = s.self
 		}
 		others[i] = slices.DeleteFunc(append([]string{named}, n.others[i]...), func(a string) bool { return a == "" || a == leaders[i] })

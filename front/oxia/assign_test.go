@@ -66,7 +66,7 @@ func TestWhoIsReassigned(t *testing.T) {
 
 func TestProbeTellsHowAServerIs(t *testing.T) {
 	n, _ := alone(t)
-	p := &probes{gate: n.Gate}
+	p := &probes{router: n.Router}
 	require.Equal(t, serving, p.probe(n.address))
 	n.service.leaving.Store(true)
 	require.Equal(t, gone, p.probe(n.address))

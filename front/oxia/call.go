@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // shardID is what Oxia calls a shard: the table id shifted left by 16 bits, plus the partition
@@ -86,7 +87,7 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 		c.write.Once = kv.Once{ID: [2]uint64{rand.Uint64(), rand.Uint64()}, UntilMS: s.onceUntil(c)}
 		if err := s.run(ctx, c); err != nil {
 			if !first {
-				return gate.InDoubt(err)
+				return route.InDoubt(err)
 			}
 			return err
 		}
@@ -113,14 +114,14 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 // onceUntil returns the Unix millisecond until which a write may be repeated under its id. The
 // shard judges it by its own clock, which can be ahead of this node's, so the later of the two is used.
 func (s *service) onceUntil(c *shardRequest) uint64 {
-	return max(s.clock.UnixMS(time.Now()), s.gate.ClockMS(c.request.Table, c.request.Partition)) + gate.OnceMS
+	return max(s.clock.UnixMS(time.Now()), s.gate.ClockMS(c.request.Table, c.request.Partition)) + route.OnceMS
 }
 
 // maxForwardedReads limits the concurrent forwarded reads of one client connection. All clients
 // share the connection to a leader, so a higher limit lets one of them delay the others.
 const maxForwardedReads = 32
 
-// run executes the request here, or else has the gate take it to the leader of its partition. The gate
+// run executes the request here, or else has the router take it to the leader of its partition. The router
 // also waits while there is no leader or it is busy, because the Python and Node clients never retry.
 // A write must have an id (kv.Once), which makes it safe to repeat after a lost answer.
 //
@@ -138,9 +139,9 @@ func (s *service) run(ctx context.Context, c *shardRequest) error {
 	if c.restart != nil {
 		c.restart()
 	}
-	hop := gate.Hop{Request: c.request, Rejection: c.err, Until: time.Now().Add(gate.Patience), Stopped: s.isClosing, Once: true, Busy: true}
-	hop.Wait = c.wait
-	if turns := conn.forwarding; turns != nil && !hop.Op.Write() && !hop.Wait && !hop.Heartbeat {
+	r, until := c.request, time.Now().Add(route.Patience)
+	r.Wait = c.wait
+	if turns := conn.forwarding; turns != nil && !r.Op.Write() && !r.Wait && !r.Heartbeat {
 		select {
 		case turns <- struct{}{}:
 			defer func() { <-turns }()
@@ -148,9 +149,12 @@ func (s *service) run(ctx context.Context, c *shardRequest) error {
 			return kv.ErrBusy
 		}
 	}
-	err := s.forward(ctx, &hop, c)
-	if c.forwarded = hop.Leader != ""; errors.Is(err, gate.ErrNoTable) {
-		return s.gate.Hidden(hop.Who)
+	call := s.router.CallFor(r, c)
+	defer call.Release()
+	call.Rejection, call.Until, call.Stopped, call.Once, call.Busy = c.err, until, s.isClosing, true, true
+	err := s.forward(ctx, call)
+	if c.forwarded = call.Leader != ""; errors.Is(err, route.ErrNoTable) {
+		return s.gate.Hidden(r.Who)
 	}
 	return err
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -26,7 +26,8 @@ type scripted struct {
 	got      []*kv.Update
 }
 
-func (s *scripted) forward(_ context.Context, _ *gate.Hop, c gate.Caller) error {
+func (s *scripted) forward(_ context.Context, call *route.Call) error {
+	c := call.Caller
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.got) == len(s.outcomes) {

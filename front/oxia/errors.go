@@ -57,7 +57,7 @@ func (s *service) refusal(ctx context.Context, shard shardID, err error) error {
 	case kv.ErrNotLeader, kv.ErrUnknown, kv.ErrForeign:
 		about := map[string]string{"shard": strconv.FormatInt(int64(shard), 10)}
 		if n, err := s.namespaceAt(ctx, shard); err == nil && !shard.whole() && s.hides(ctx, n) == nil {
-			if leader := cmp.Or(s.gate.ShardAt(n.table, shard.slot()).Leader, n.leaders[shard.partition()]); leader != "" && leader != s.self {
+			if leader := cmp.Or(s.router.ShardAt(n.table, shard.slot()).Leader, n.leaders[shard.partition()]); leader != "" && leader != s.self {
 				about["leader"] = leader
 			}
 		}

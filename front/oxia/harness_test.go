@@ -20,7 +20,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -51,7 +51,7 @@ func serve(t *testing.T, o gatetest.Options) *node {
 	links := gatetest.NewLinks(t)
 	o.Peers, n.intercept = metas{links, n}, &links.Intercept
 	n.Node = gatetest.Start(t, o)
-	n.Server = New(Options{Gate: n.Gate, Clock: n.Clock, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
+	n.Server = New(Options{Gate: n.Gate, Router: n.Router, Clock: n.Clock, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
 	port := n.Port(n.Mux(), n.Server)
 	n.listen = func(user string) string { return n.Listen(port, user) }
 	n.address = n.listen(gatetest.Server)
@@ -76,13 +76,13 @@ func pair(t *testing.T, o gatetest.Options) (leader, other *node) {
 
 // metas plays the meta servers of a node.
 type metas struct {
-	gate.Peers
+	route.Peers
 	n *node
 }
 
 var errNoMeta = errors.New("no meta server answers")
 
-func (m metas) Tables() ([]*gate.Description, error) {
+func (m metas) Tables() ([]*route.Description, error) {
 	switch {
 	case m.n.metasDown.Load():
 		return nil, errNoMeta
@@ -90,22 +90,22 @@ func (m metas) Tables() ([]*gate.Description, error) {
 		return nil, nil
 	}
 	settings, err := setting.Parse(m.n.o.Envs)
-	return []*gate.Description{{ID: gatetest.Table, Name: gatetest.TableName, PartitionCount: m.n.o.Shards, Settings: settings}}, err
+	return []*route.Description{{ID: gatetest.Table, Name: gatetest.TableName, PartitionCount: m.n.o.Shards, Settings: settings}}, err
 }
 
-func (m metas) Routes(string) (gate.Routes, error) {
+func (m metas) Routes(string) (route.Routes, error) {
 	switch {
 	case m.n.metasDown.Load():
-		return gate.Routes{}, errNoMeta
+		return route.Routes{}, errNoMeta
 	case m.n.dropped.Load():
-		return gate.Routes{}, gate.ErrNoTable
+		return route.Routes{}, route.ErrNoTable
 	}
 	var leader string
 	if port := m.n.assigned.Load(); port != 0 {
 		leader = fmt.Sprint("127.0.0.1:", port)
 	}
 	shards := int(m.n.o.Shards)
-	return gate.Routes{RouteID: gatetest.Table, Leaders: slices.Repeat([]string{leader}, shards), Followers: make([][]string, shards)}, nil
+	return route.Routes{RouteID: gatetest.Table, Leaders: slices.Repeat([]string{leader}, shards), Followers: make([][]string, shards)}, nil
 }
 
 // client is a connection whose requests name one shard.

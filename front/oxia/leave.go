@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -48,8 +48,8 @@ const (
 
 // probes finds the conditions of other servers without the meta servers, once for all who ask.
 type probes struct {
-	gate *gate.Gate
-	env  env.Env
+	router *route.Router
+	env    env.Env
 
 	mu   sync.Mutex
 	last map[string]*cached.Value[condition] // by address
@@ -83,7 +83,7 @@ func (p *probes) probe(address string) condition {
 
 // ask makes one attempt at a probe.
 func (p *probes) ask(ctx context.Context, address string) condition {
-	switch leaving, err := p.gate.Ask(ctx, address, probeTopic, nil); {
+	switch leaving, err := p.router.Ask(ctx, address, probeTopic, nil); {
 	case len(leaving) > 0:
 		return gone
 	case !errors.Is(err, kv.ErrNotLeader) && !errors.Is(err, kv.ErrTimeout):
@@ -131,7 +131,7 @@ func (t *tenure) over() bool {
 	switch {
 	case t.gate.Leads(t.shard.table(), t.shard.partition()):
 		t.led, t.lost = true, time.Time{}
-	case t.led && t.lost.IsZero() && t.gate.ShardAt(t.shard.table(), t.shard.slot()).Leader != "":
+	case t.led && t.lost.IsZero() && t.router.ShardAt(t.shard.table(), t.shard.slot()).Leader != "":
 		t.lost = time.Now()
 	}
 	return !t.lost.IsZero() && time.Since(t.lost) > 2*assignmentsPause

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // namespace is a table as clients must know it.
@@ -24,22 +24,22 @@ var errNoNamespace = errors.New("there is no such namespace")
 // namespaceNamed returns a namespace as of now, give or take maxAge. Errors other than errNoNamespace mean that
 // no meta server answers, or are those of ctx.
 func (s *service) namespaceNamed(ctx context.Context, name string, maxAge time.Duration) (namespace, error) {
-	return namespaceOf(s.gate.RoutesByName(ctx, name, maxAge))
+	return namespaceOf(s.router.RoutesByName(ctx, name, maxAge))
 }
 
 // namespaceAt returns the namespace of a shard, or errNoNamespace if the table or the partition does
 // not exist. It accepts a cached route.
 func (s *service) namespaceAt(ctx context.Context, shard shardID) (namespace, error) {
-	n, err := namespaceOf(s.gate.RoutesByID(ctx, shard.table()))
+	n, err := namespaceOf(s.router.RoutesByID(ctx, shard.table()))
 	if err == nil && !shard.whole() && int(shard.partition()) >= len(n.leaders) {
 		return namespace{}, errNoNamespace
 	}
 	return n, err
 }
 
-func namespaceOf(r gate.Routes, err error) (namespace, error) {
+func namespaceOf(r route.Routes, err error) (namespace, error) {
 	switch {
-	case errors.Is(err, gate.ErrNoTable), err == nil && r.Table.Settings.Model != setting.ModelOrdered:
+	case errors.Is(err, route.ErrNoTable), err == nil && r.Table.Settings.Model != setting.ModelOrdered:
 		return namespace{}, errNoNamespace
 	case err != nil:
 		return namespace{}, err

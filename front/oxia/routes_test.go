@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -17,5 +17,5 @@ func TestOnlyPartitionsOfOrderedTablesAreShards(t *testing.T) {
 	require.Equal(t, gatetest.TableName, n.name)
 	require.ErrorIs(t, errorOf(r.namespaceAt(t.Context(), shardOf(gatetest.Table, 2))), errNoNamespace)
 	require.ErrorIs(t, errorOf(r.namespaceAt(t.Context(), shardOf(gatetest.Table+1, 0))), errNoNamespace)
-	require.ErrorIs(t, errorOf(namespaceOf(gate.Routes{Table: new(gate.Description)}, nil)), errNoNamespace, "a table of records")
+	require.ErrorIs(t, errorOf(namespaceOf(route.Routes{Table: new(route.Description)}, nil)), errNoNamespace, "a table of records")
 }

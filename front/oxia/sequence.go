@@ -182,7 +182,7 @@ func (s *service) candidates(ctx context.Context, shard shardID) (parts, error) 
 // readable returns the partitions of all namespaces on which the caller has a right. A namespace
 // whose routes cannot be fetched is left out, since findSequence asks again.
 func (s *service) readable(ctx context.Context) (all parts, err error) {
-	tables, err := s.gate.AllTables(ctx)
+	tables, err := s.router.AllTables(ctx)
 	if err != nil {
 		return nil, s.refusal(ctx, 0, kv.ErrBusy)
 	}

@@ -13,14 +13,16 @@ import (
 	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // service implements Oxia's client API. One instance serves all connections.
 type service struct {
 	wire.UnimplementedOxiaClientServer
 	gate    *gate.Gate
-	self    string                                              // address of this server
-	forward func(context.Context, *gate.Hop, gate.Caller) error // gate.Forward, but in tests
+	router  *route.Router
+	self    string                                   // address of this server
+	forward func(context.Context, *route.Call) error // router.Do, but in tests
 	clock   Clock
 	calls   sync.Pool
 	waiting *semaphore.Weighted // see maxWaiting
@@ -37,15 +39,15 @@ type service struct {
 }
 
 func newService(o Options) *service {
-	s := &service{gate: o.Gate, self: o.Self, forward: o.Gate.Forward, clock: o.Clock, closing: make(chan struct{})}
+	s := &service{gate: o.Gate, router: o.Router, self: o.Self, forward: o.Router.Do, clock: o.Clock, closing: make(chan struct{})}
 	s.calls.New = func() any {
 		c := &shardRequest{done: make(chan struct{}, 1)}
 		c.pass.Bind(o.Gate, c)
 		return c
 	}
 	s.waiting = semaphore.NewWeighted(maxWaiting)
-	s.probes = &probes{gate: o.Gate, env: o.Env, last: map[string]*cached.Value[condition]{}}
-	o.Gate.Answer(probeTopic, s.answerProbe)
+	s.probes = &probes{router: o.Router, env: o.Env, last: map[string]*cached.Value[condition]{}}
+	o.Router.Answer(probeTopic, s.answerProbe)
 	s.upgraded = func() bool { return o.Upgraded == nil || o.Upgraded() }
 	s.sessions = newSessions(s)
 	return s

@@ -12,7 +12,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // A write to a whole shard changes a record in the partition where it lies. Only a new record goes
@@ -77,7 +77,7 @@ func (p parts) put(put *wire.PutRequest) (out *wire.PutResponse, err error) {
 		return nil, r.ended(r.ctx)
 	}
 	own := p.of(cmp.Or(put.GetPartitionKey(), put.Key)) // to Python an empty partition key is none
-	for end := time.Now().Add(gate.Patience); time.Now().Before(end); time.Sleep(rand.N(maxRetryPause)) {
+	for end := time.Now().Add(route.Patience); time.Now().Before(end); time.Sleep(rand.N(maxRetryPause)) {
 		if len(put.SequenceKeyDelta) > 0 {
 			out, err = p.tryAppend(put, own, release)
 		} else {
@@ -165,7 +165,7 @@ func (p parts) confirm(own *reader, k string, out *wire.PutResponse) (*wire.PutR
 		}
 	}
 	if err != nil {
-		return nil, own.refusal(own.ctx, own.shard, gate.InDoubt(err))
+		return nil, own.refusal(own.ctx, own.shard, route.InDoubt(err))
 	}
 	return out, nil
 }

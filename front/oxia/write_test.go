@@ -11,6 +11,7 @@ import (
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 func TestStepsGoByOpIndex(t *testing.T) {
@@ -50,7 +51,7 @@ func TestWriteInDoubtIsNotRetried(t *testing.T) {
 	s := &service{gate: &gate.Gate{}}
 	require.NotEmpty(t, status.Convert(s.refusal(t.Context(), 0, kv.ErrBusy)).Details())
 	for _, last := range []error{kv.ErrBusy, kv.ErrNotLeader} {
-		got := status.Convert(s.refusal(t.Context(), 0, gate.InDoubt(last)))
+		got := status.Convert(s.refusal(t.Context(), 0, route.InDoubt(last)))
 		require.Equal(t, codes.DeadlineExceeded, got.Code())
 		require.Empty(t, got.Details())
 	}

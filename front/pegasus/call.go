@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // recordRequest adapts one RPC to gate.Caller. It is pooled together with its pass and scratch
@@ -28,7 +29,8 @@ type recordRequest struct {
 	reply  GetReply
 	multi  *MultiGet // of a multi_get
 	end    int32     // exclusive end slot of a scan that spans partitions
-	hop    *gate.Hop // if the request is forwarded
+
+	forwarding *route.Call // while the request is forwarded
 }
 
 func (s *Records) newCall(req *rpc.Request, k *kind) *recordRequest {
@@ -43,7 +45,7 @@ func (c *recordRequest) End() {
 		c.multi.Release()
 		c.multi = nil
 	}
-	c.Request, c.kind, c.key.Data, c.end, c.hop = nil, nil, nil, 0, nil
+	c.Request, c.kind, c.key.Data, c.end = nil, nil, nil, 0
 	if cap(c.stored) > maxIdleKey {
 		c.stored = nil
 	}
@@ -64,8 +66,8 @@ func (c *recordRequest) request() gate.Request {
 // origin returns the table, partition and server that replies name.
 func (c *recordRequest) origin() Origin {
 	o := Origin{TableID: c.AppID, PartitionIndex: c.PartitionIndex, Server: c.records.server}
-	if c.hop != nil && c.hop.Leader != "" {
-		o.Server = c.hop.Leader
+	if c.forwarding != nil && c.forwarding.Leader != "" {
+		o.Server = c.forwarding.Leader
 	}
 	return o
 }

@@ -96,7 +96,7 @@ func (s *Records) cursor(tableID int32, id kv.Resume) *kv.Range {
 	answers := make(chan *kv.Range, len(peers))
 	for _, addr := range peers {
 		go func() {
-			found, _ := s.gate.Ask(ctx, addr, findCursorTopic, appendCursorID(tableID, id)) // a silent server has none
+			found, _ := s.router.Ask(ctx, addr, findCursorTopic, appendCursorID(tableID, id)) // a silent server has none
 			answers <- decodeCursor(found)
 		}()
 	}
@@ -123,9 +123,9 @@ func (s *Records) HandOverScans(ctx context.Context) {
 		if ctx.Err() != nil {
 			break
 		}
-		to := cmp.Or(s.gate.ShardAt(open.TableID, uint16(open.Range.Slots().From)).Leader, peers[0])
+		to := cmp.Or(s.router.ShardAt(open.TableID, uint16(open.Range.Slots().From)).Leader, peers[0])
 		group.Go(func() error {
-			_, err := s.gate.Ask(ctx, to, keepCursorTopic, encodeCursor(open.TableID, open.ID, open.Range))
+			_, err := s.router.Ask(ctx, to, keepCursorTopic, encodeCursor(open.TableID, open.ID, open.Range))
 			return err
 		})
 	}

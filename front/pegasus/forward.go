@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // When leadership moves, the clients for Go and Python hand the refusals of the former leader to
@@ -34,31 +35,31 @@ func (c *recordRequest) followLeader(refusal error) bool {
 	if !keepsRoutes(c.Request) {
 		return false
 	}
-	hop, moved, ok := c.records.gate.Moved(c.request(), refusal)
+	move, ok := c.records.router.Moved(c.request(), refusal)
 	switch {
-	case !ok || c.Connected().After(moved):
+	case !ok || c.Connected().After(move.At):
 		return false
 	case !c.Afford(forwardBytes + len(c.Args)):
 		c.Fail(code.ObjectNotFound)
 	case c.kind.op == load.Scan: // relayScan has not found its cursor
 		c.replyNoCursor()
 	default:
-		c.records.newCall(c.Request, c.kind).startForward(hop) // c itself ends with its pass
+		c.records.newCall(c.Request, c.kind).startForward(move.Request, move.Table) // c itself ends with its pass
 	}
 	return true
 }
 
-// startForward has the gate forward the request in the background, and recycles c. Reads run
+// startForward has the router forward the request in the background, and recycles c. Reads run
 // concurrently. Writes queue in their lane, so that pipelined writes to a hash key stay in order.
-func (c *recordRequest) startForward(hop gate.Hop) {
-	c.hop, hop.Until = &hop, time.Now().Add(patience)
+func (c *recordRequest) startForward(r gate.Request, t *route.Description) {
+	until := time.Now().Add(patience)
 	task := func() {
 		defer c.End()
-		if err := c.forward(); err != nil {
+		if err := c.forward(r, t, until); err != nil {
 			c.failHop(err)
 		}
 	}
-	if !hop.Op.Write() {
+	if !r.Op.Write() {
 		go task()
 		return
 	}
@@ -71,17 +72,22 @@ func (c *recordRequest) startForward(hop gate.Hop) {
 }
 
 // forward answers the request, or returns an error.
-func (c *recordRequest) forward() error {
-	if time.Now().After(c.hop.Until) { // in its lane
+func (c *recordRequest) forward(r gate.Request, t *route.Description, until time.Time) error {
+	if time.Now().After(until) { // in its lane
 		return kv.ErrNotLeader
 	}
 	if c.kind.op == load.MultiGet {
-		if q, _ := c.Query(c.hop.Slots); q != nil && c.asksUnhashed() { // no single shard has its records
+		if q, _ := c.Query(r.Slots); q != nil && c.asksUnhashed() { // no single shard has its records
 			c.gather()
 			return nil
 		}
 	}
-	return c.records.gate.Forward(context.Background(), c.hop, c)
+	call := c.records.router.CallFor(r, c)
+	call.Known, call.Until, c.forwarding = t, until, call
+	err := c.records.router.Do(context.Background(), call)
+	c.forwarding = nil
+	call.Release()
+	return err
 }
 
 // failHop answers a request that was to be forwarded with its error.

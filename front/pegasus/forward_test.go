@@ -134,6 +134,6 @@ func TestForwardedAnswersCountForTheQuota(t *testing.T) {
 
 // Its client has given up by then, and may have written something newer at the leader.
 func TestWriteThatWaitedTooLongInItsLaneIsNotSent(t *testing.T) {
-	err := (&recordRequest{hop: &gate.Hop{Until: time.Unix(1, 0)}}).forward()
+	err := new(recordRequest).forward(gate.Request{}, nil, time.Unix(1, 0))
 	require.True(t, gate.Elsewhere(err), "it is known not to have been done")
 }

@@ -49,8 +49,8 @@ func (c *recordRequest) tellOfMove(refusal error) bool {
 	if !keepsRoutes(c.Request) || c.kind.wide && !d.leaving.Load() {
 		return false
 	}
-	_, moved, ok := c.records.gate.Moved(c.request(), refusal)
-	if !ok || c.Connected().After(moved) || time.Since(moved) < settleTime || !c.Due(c.AppID, remindEvery) {
+	move, ok := c.records.router.Moved(c.request(), refusal)
+	if !ok || c.Connected().After(move.At) || time.Since(move.At) < settleTime || !c.Due(c.AppID, remindEvery) {
 		return false
 	}
 	d.told.Store(time.Now().UnixNano())

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Records serves the calls that read and write records, through a gate.
@@ -25,6 +26,7 @@ type Records struct {
 	departure departure
 
 	gate   *gate.Gate
+	router *route.Router
 	writes wait.Queues[lane] // keeps forwarded writes in order
 	server string            // ip:port, for replies
 	limits Limits
@@ -32,8 +34,8 @@ type Records struct {
 }
 
 // NewRecords returns the handlers. server is the address that replies name.
-func NewRecords(g *gate.Gate, server string) *Records {
-	s := &Records{gate: g, server: server, limits: DefaultLimits(), Peers: func() []string { return nil }}
+func NewRecords(g *gate.Gate, router *route.Router, server string) *Records {
+	s := &Records{gate: g, router: router, server: server, limits: DefaultLimits(), Peers: func() []string { return nil }}
 	s.calls.New = func() any {
 		c := &recordRequest{records: s}
 		c.pass.Bind(g, c)
@@ -78,8 +80,8 @@ func (s *Records) Register(m *rpc.Mux) {
 	m.HandleBatch(frame.RPCGet, s.gets)
 	m.Handle(frame.RPCClearScanner, s.clearScanner)
 	m.Handle(frame.RPCDuplicate, s.duplicate)
-	s.gate.Answer(findCursorTopic, s.findCursor)
-	s.gate.Answer(keepCursorTopic, s.keepCursor)
+	s.router.Answer(findCursorTopic, s.findCursor)
+	s.router.Answer(keepCursorTopic, s.keepCursor)
 }
 
 func (s *Records) serve(req *rpc.Request, k *kind) {
@@ -136,7 +138,7 @@ func (s *Records) clearScanner(req *rpc.Request) {
 		return
 	}
 	s.gate.Drop(req.AppID, req.PartitionIndex, kv.Resume(id.V))
-	if t, ok := s.gate.Addressed(req.Who(), req.AppID); ok { // a relayed scan needs no replica here
+	if t, ok := s.router.Addressed(req.Who(), req.AppID); ok { // a relayed scan needs no replica here
 		s.gate.Scans().Forget(t.Table.ID, kv.Resume(id.V))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Python's client cannot reopen a scan, and every client keeps the partition with which it began one.
@@ -24,7 +25,7 @@ func (c *recordRequest) relayScan(refusal error) bool {
 	if !c.kind.scan || c.kind.onward || c.Reroutes || refusal != nil && !gate.Elsewhere(refusal) {
 		return false
 	}
-	t, ok := c.records.gate.Addressed(c.Who(), c.AppID)
+	t, ok := c.records.router.Addressed(c.Who(), c.AppID)
 	if !ok || !t.Slots(c.PartitionIndex).Valid() {
 		return false
 	}
@@ -54,7 +55,7 @@ func (c *recordRequest) detach(task func(*recordRequest)) {
 var errNoCursor = errors.New("no such scan")
 
 // relay answers with the next page, or returns an error and leaves the scan as it was.
-func (c *recordRequest) relay(t *gate.Addressed) error {
+func (c *recordRequest) relay(t *route.Addressed) error {
 	id, q := c.cursorAsked(t)
 	if q == nil {
 		return errNoCursor
@@ -78,7 +79,7 @@ func (c *recordRequest) relay(t *gate.Addressed) error {
 }
 
 // cursorAsked returns the rest of the scan that the request opens or continues, or nil. A new one has no id.
-func (c *recordRequest) cursorAsked(t *gate.Addressed) (kv.Resume, *kv.Range) {
+func (c *recordRequest) cursorAsked(t *route.Addressed) (kv.Resume, *kv.Range) {
 	partition := t.Slots(c.PartitionIndex)
 	q, err := c.kind.query(c, partition)
 	if err != nil {
@@ -96,10 +97,13 @@ func (c *recordRequest) cursorAsked(t *gate.Addressed) (kv.Resume, *kv.Range) {
 }
 
 // readPage has the leader of its first key read a page of an open range, and moves the range behind it.
-func (c *recordRequest) readPage(t *gate.Addressed, q *kv.Range) (kv.Rows, error) {
-	hop, p := gate.Hop{Request: c.request(), Known: t.Table, Until: time.Now().Add(patience)}, page{recordRequest: c, query: q}
-	hop.Op, hop.Table, hop.Onward, hop.Keyed = load.Scan, t.Table.ID, true, false
-	err := c.records.gate.Forward(context.Background(), &hop, &p)
+func (c *recordRequest) readPage(t *route.Addressed, q *kv.Range) (kv.Rows, error) {
+	r, p := c.request(), page{recordRequest: c, query: q}
+	r.Op, r.Table, r.Onward, r.Keyed = load.Scan, t.Table.ID, true, false
+	call := c.records.router.CallFor(r, &p)
+	defer call.Release()
+	call.Known, call.Until = t.Table, time.Now().Add(patience)
+	err := c.records.router.Do(context.Background(), call)
 	if p.rows.Status == kv.Incomplete {
 		q.Lower = p.rows.Next
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // A record with an empty hash key is placed by the hash of its sort key, so the records of that one hash
@@ -35,7 +35,7 @@ func (c *recordRequest) asksUnhashed() bool { return c.multi != nil && c.multi.H
 
 // gather answers a multi_get or sortkey_count of the empty hash key in the background.
 func (c *recordRequest) gather() {
-	t, ok := c.records.gate.Addressed(c.Who(), c.AppID)
+	t, ok := c.records.router.Addressed(c.Who(), c.AppID)
 	if !ok {
 		c.Fail(code.ObjectNotFound)
 		return
@@ -55,7 +55,7 @@ func (c *recordRequest) gather() {
 // gathering is one read of the empty hash key.
 type gathering struct {
 	*recordRequest
-	table *gate.Addressed
+	table *route.Addressed
 	until time.Time
 }
 
@@ -175,12 +175,12 @@ func (c *recordRequest) placeUnhashed(refusal error) bool {
 	if !ok || len(m.HashKey) > 0 || !m.Valid() {
 		return false
 	}
-	t, ok := c.records.gate.Addressed(c.Who(), c.AppID)
+	t, ok := c.records.router.Addressed(c.Who(), c.AppID)
 	if !ok {
 		return false
 	}
 	hash := key.Hash(nil, m.Mutations[0].SortKey)
-	shard := c.records.gate.ShardAt(t.Table.ID, key.SlotOf(hash)).Slots
+	shard := c.records.router.ShardAt(t.Table.ID, key.SlotOf(hash)).Slots
 	outside := func(sortKey []byte) bool { return !shard.Has(key.SlotOf(key.Hash(nil, sortKey))) }
 	switch {
 	case !shard.Valid():
@@ -192,8 +192,8 @@ func (c *recordRequest) placeUnhashed(refusal error) bool {
 		return false
 	}
 	c.PartitionIndex, c.PartitionHash = key.PartitionAt(key.SlotOf(hash), t.Partitions), hash
-	hop := gate.Hop{Request: c.request(), Known: t.Table}
-	hop.Table, hop.Slots = t.Table.ID, t.Slots(c.PartitionIndex)
-	c.records.newCall(c.Request, c.kind).startForward(hop)
+	r := c.request()
+	r.Table, r.Slots = t.Table.ID, t.Slots(c.PartitionIndex)
+	c.records.newCall(c.Request, c.kind).startForward(r, t.Table)
 	return true
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -36,20 +37,20 @@ type batch struct {
 
 	spareRequests []*request
 	spareUnits    []*unit
-	calls         []*gate.Call
+	calls         []*route.Call
 	running       atomic.Int32
 	finished      chan struct{}
 	replyBytes    atomic.Int64 // taken from the session's memory until the batch is answered
 
 	// Bound once, since a method value would allocate for each call.
-	onDone   func(*gate.Call)
+	onDone   func(*route.Call)
 	onAfford func(int) bool
 	nowMS    func() int64
 }
 
 // unit is the operations of a batch on one key. They are applied atomically.
 type unit struct {
-	call    gate.Call
+	call    route.Call
 	edit    kv.Edit
 	inspect kv.Inspect
 
@@ -63,7 +64,7 @@ type unit struct {
 
 func (b *batch) init(s *session) {
 	b.s, b.finished = s, make(chan struct{}, 1)
-	b.onDone = func(*gate.Call) {
+	b.onDone = func(*route.Call) {
 		if b.running.Add(-1) == 0 {
 			b.finished <- struct{}{}
 		}
@@ -218,7 +219,7 @@ func (b *batch) runAtOnce(units []*unit) (resultBytes int) {
 		b.calls = append(b.calls, b.prepare(u))
 	}
 	b.running.Store(int32(len(units)))
-	b.s.front.o.Gate.Start(b.calls...)
+	b.s.front.o.Router.Start(b.calls...)
 	<-b.finished
 	for _, u := range units {
 		b.conclude(u)
@@ -227,7 +228,7 @@ func (b *batch) runAtOnce(units []*unit) (resultBytes int) {
 	return resultBytes
 }
 
-func (b *batch) prepare(u *unit) *gate.Call {
+func (b *batch) prepare(u *unit) *route.Call {
 	c, s := &u.call, b.s
 	c.Who, c.Peer, c.Table, c.Done, c.Afford = s.who, s.peer, s.table(), b.onDone, b.onAfford
 	if c.Op.Write() {

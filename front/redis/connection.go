@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/auth/secrets"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // compatibleVersion is what clients are told. They decide by it which commands they may send.
@@ -68,7 +68,7 @@ func serveSelect(s *session, args [][]byte) {
 		return
 	}
 	switch _, err := s.findTable(string(args[1])); {
-	case errors.Is(err, gate.ErrNoTable):
+	case errors.Is(err, route.ErrNoTable):
 		s.out.Error(errRange)
 	case err != nil:
 		s.out.Error(s.errorText(err))

@@ -87,7 +87,7 @@ func (c *cursors) ask(id cursorID) []byte {
 		if serverOf(address) != id.cursor%(1<<serverBits) {
 			continue
 		}
-		if name, err := c.o.Gate.Ask(ctx, address, cursorTopic, question); err == nil && len(name) > 0 {
+		if name, err := c.o.Router.Ask(ctx, address, cursorTopic, question); err == nil && len(name) > 0 {
 			return name
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Clients match the texts of errors, so those that Redis has too are worded as there.
@@ -57,7 +57,7 @@ func (c *command) faultText(f object.Fault) string {
 }
 
 // callError is the reply for a call that has no result.
-func (s *session) callError(c *gate.Call) string {
+func (s *session) callError(c *route.Call) string {
 	switch {
 	case c.Err != nil:
 		return s.errorText(c.Err)
@@ -72,7 +72,7 @@ func (s *session) callError(c *gate.Call) string {
 // The codes TRYAGAIN, LOADING and READONLY are not used. Clients answer them by sending a whole
 // pipeline again, including the increments in it that have succeeded.
 func (s *session) errorText(err error) string {
-	if errors.Is(err, gate.ErrNoTable) {
+	if errors.Is(err, route.ErrNoTable) {
 		if s.guard.On() { // the gate does not reveal tables on which the user has no right
 			return fmt.Sprintf("ERR no table that this user may use has the setting %s=%s", setting.RedisDatabase, s.database)
 		}

@@ -27,11 +27,13 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/socket"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Options of a Front.
 type Options struct {
-	Gate *gate.Gate
+	Gate   *gate.Gate
+	Router *route.Router
 	// Self is the address of this server, and Peers returns those of the other replica servers that seem alive.
 	// Without them, a cursor of HSCAN goes on at this server only.
 	Self  string
@@ -82,7 +84,7 @@ func New(o Options) *Front {
 		f.calls[i].metric = calls.WithLabelValues(c.name)
 	}
 	f.cursors.o, f.keyspace.Fetch = &f.o, f.estimateKeyspace
-	o.Gate.Answer(cursorTopic, f.cursors.answer)
+	o.Router.Answer(cursorTopic, f.cursors.answer)
 	return f
 }
 

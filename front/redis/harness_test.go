@@ -21,8 +21,8 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/peer"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -43,7 +43,7 @@ func withDatabase(o gatetest.Options) (gatetest.Options, *atomic.Int64) {
 }
 
 func serveOn(t testing.TB, n *gatetest.Node, skew *atomic.Int64) *server {
-	f := New(Options{Gate: n.Gate, MaxBytes: 256 << 20, Now: n.Clock.Now, Log: obs.Discard()})
+	f := New(Options{Gate: n.Gate, Router: n.Router, MaxBytes: 256 << 20, Now: n.Clock.Now, Log: obs.Discard()})
 	return &server{Node: n, t: t, front: f, port: n.Port(n.Mux(), f), skew: skew}
 }
 
@@ -59,12 +59,12 @@ type metas struct {
 	address string
 }
 
-func (m metas) Tables() ([]*gate.Description, error) {
-	return []*gate.Description{m.leader.Gate.Replicated(gatetest.Table)}, nil
+func (m metas) Tables() ([]*route.Description, error) {
+	return []*route.Description{m.leader.Gate.Replicated(gatetest.Table)}, nil
 }
 
-func (m metas) Routes(string) (gate.Routes, error) {
-	return gate.Routes{Leaders: []string{m.address}}, nil
+func (m metas) Routes(string) (route.Routes, error) {
+	return route.Routes{Leaders: []string{m.address}}, nil
 }
 
 // startRemote is start for a node that has no replica, and forwards everything to another.
@@ -72,7 +72,7 @@ func startRemote(t testing.TB, o gatetest.Options) *server {
 	o, skew := withDatabase(o)
 	leader, mux, pool := gatetest.Start(t, o), rpc.NewMux(), rpc.NewPool(rpc.PoolOptions{})
 	t.Cleanup(pool.Close)
-	peer.Register(mux, leader.Gate)
+	peer.Register(mux, leader.Router)
 	address := leader.Listen(leader.Port(mux), gatetest.Server)
 	o.Follows, o.Peers = true, metas{peer.New(pool, nil), leader, address}
 	n := gatetest.Start(t, o)

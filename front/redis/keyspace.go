@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Shards keep no count of keys. But keys are spread evenly over the slots, so those of the first slots tell how
@@ -43,14 +43,14 @@ type databaseSize struct {
 }
 
 // numberOf returns the database number of a table, if it has one.
-func numberOf(t *gate.Description) (int, bool) {
+func numberOf(t *route.Description) (int, bool) {
 	n, err := strconv.Atoi(t.Envs[setting.RedisDatabase])
 	return n, err == nil && !t.Dropped
 }
 
 func (f *Front) estimateKeyspace() (k keyspace, err error) {
 	began := time.Now()
-	tables, err := f.o.Gate.AllTables(context.Background())
+	tables, err := f.o.Router.AllTables(context.Background())
 	for _, t := range tables {
 		if number, ok := numberOf(t); ok {
 			if size, ok := f.estimate(number, t.Name); ok {
@@ -106,7 +106,7 @@ func (s *session) databaseCount() int {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	count := 16
-	tables, _ := s.front.o.Gate.AllTables(ctx) // without the meta servers, the default is the best answer
+	tables, _ := s.front.o.Router.AllTables(ctx) // without the meta servers, the default is the best answer
 	for _, t := range tables {
 		if n, ok := numberOf(t); ok && s.guard.May(s.who, 0, t.Name) == nil {
 			count = max(count, n+1)

@@ -30,7 +30,7 @@ func (c *sentAhead) Write(b []byte) (int, error) { return len(b), c.onWrite() }
 func runSlowly(s *server, pipeline string, onWrite func(*session) error) (reads uint64) {
 	var ticks atomic.Int64
 	begin := time.Now()
-	f := New(Options{Gate: s.Gate, MaxBytes: 1 << 20, Log: obs.Discard(), Now: func() time.Time {
+	f := New(Options{Gate: s.Gate, Router: s.Router, MaxBytes: 1 << 20, Log: obs.Discard(), Now: func() time.Time {
 		return begin.Add(time.Duration(ticks.Add(1)) * flushAfter)
 	}})
 	near, far := net.Pipe()

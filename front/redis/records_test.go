@@ -12,25 +12,25 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
 // call runs an operation as the clients of other protocols do.
-func (s *server) call(c *gate.Call) *gate.Call {
-	c.Table = gate.Named(gatetest.TableName)
-	require.NoError(s.t, s.Gate.Do(s.t.Context(), c))
+func (s *server) call(c *route.Call) *route.Call {
+	c.Table = route.Named(gatetest.TableName)
+	require.NoError(s.t, s.Router.Do(s.t.Context(), c))
 	return c
 }
 
 func (s *server) put(hashKey, sortKey, value string) {
-	s.call(&gate.Call{Op: load.Put, Write: &kv.Put{Key: key.AppendStored(nil, []byte(hashKey), []byte(sortKey)), Value: []byte(value)}})
+	s.call(&route.Call{Op: load.Put, Write: &kv.Put{Key: key.AppendStored(nil, []byte(hashKey), []byte(sortKey)), Value: []byte(value)}})
 }
 
 // records lists the table as "hash key/sort key=value@expiry in Unix seconds".
 func (s *server) records() (all []string) {
-	for _, r := range s.call(&gate.Call{Op: load.Scan, Query: &kv.Range{Span: kv.Span{Upper: key.StoredEnd}}}).Rows {
+	for _, r := range s.call(&route.Call{Op: load.Scan, Query: &kv.Range{Span: kv.Span{Upper: key.StoredEnd}}}).Rows {
 		_, hashKey, sortKey, err := key.DecodeStored(r.Key)
 		require.NoError(s.t, err)
 		text := fmt.Sprintf("%s/%s=%s", hashKey, sortKey, r.Value)
@@ -56,7 +56,7 @@ func TestOtherProtocolsSeePlainRecords(t *testing.T) {
 		EXPIRETIME s -> :4000000001
 		EXPIRETIME h -> :4000000005`)
 	s.put("h", "other", "5")
-	s.call(&gate.Call{Op: load.Incr, Write: &kv.Add{Key: key.AppendStored(nil, []byte("h"), []byte("plain")), Delta: 1, KeepExpire: true}})
+	s.call(&route.Call{Op: load.Incr, Write: &kv.Add{Key: key.AppendStored(nil, []byte("h"), []byte("plain")), Delta: 1, KeepExpire: true}})
 	require.ElementsMatch(t, []string{
 		"s/=v@4000000001", "h/early=1@4000000002", "h/late=2@4000000006", "h/plain=4@4000000006", "h/new=4@4000000006", "h/other=5@4000000006",
 	}, s.records())

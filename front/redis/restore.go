@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/redis/resp"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -208,8 +208,8 @@ func (h *hashParts) finish(w *resp.Writer, q *request, _ result) {
 	for err == "" && len(h.left) > 0 {
 		// New fields inherit the key's expiry. If it has passed meanwhile, IfEarlier removes them again.
 		edit := &kv.Edit{HashKey: h.key, Ops: h.appendPart(nil, object.IfEarlier)}
-		c := gate.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: q.op, Write: edit}
-		if s.front.o.Gate.Do(context.Background(), &c) != nil || c.Status != kv.OK {
+		c := route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: q.op, Write: edit}
+		if s.front.o.Router.Do(context.Background(), &c) != nil || c.Status != kv.OK {
 			err = s.callError(&c)
 		} else {
 			err = q.cmd.firstFailure(c.Outcome.Results)

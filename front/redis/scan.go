@@ -11,8 +11,8 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -121,14 +121,14 @@ type listedKey struct {
 
 // page visits about count keys from a slot on, and returns the slot with which to go on.
 func (s *session) page(slot uint64, count int, visit func(listedKey)) (next uint64, err string) {
-	c := gate.Call{
+	c := route.Call{
 		Who: s.who, Peer: s.peer, Table: s.table(), Op: load.Scan,
 		Query: &kv.Range{
 			Span:   kv.Span{Lower: binary.BigEndian.AppendUint16(nil, uint16(slot)), Upper: key.StoredEnd},
 			Firsts: true, MaxExamined: maxPageKeys, Want: kv.Want{NoValues: true, MaxRows: count, MaxBytes: 1 << 20},
 		},
 	}
-	if s.front.o.Gate.Do(context.Background(), &c) != nil || c.Status != kv.OK && len(c.Next) < key.SlotLen {
+	if s.front.o.Router.Do(context.Background(), &c) != nil || c.Status != kv.OK && len(c.Next) < key.SlotLen {
 		return 0, s.callError(&c)
 	}
 	for i := range c.Rows {
@@ -206,8 +206,8 @@ func serveFlushDB(s *session, args [][]byte) {
 		s.out.Error(errSyntax)
 		return
 	}
-	c := gate.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.MultiRemove, Write: &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}}
-	switch err := s.front.o.Gate.Do(context.Background(), &c); {
+	c := route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.MultiRemove, Write: &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}}
+	switch err := s.front.o.Router.Do(context.Background(), &c); {
 	case err != nil:
 		s.out.Error(s.errorText(err))
 	case c.Status != kv.OK:

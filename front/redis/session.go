@@ -17,7 +17,7 @@ import (
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/socket"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 const (
@@ -295,13 +295,13 @@ func (s *session) unproven() bool {
 	return s.guard.On() && (s.guard.Stranger(s.who) || s.guard.Lapsed(s.who))
 }
 
-func (s *session) table() gate.TableRef { return gate.WithSetting(setting.RedisDatabase, s.database) }
+func (s *session) table() route.TableRef { return route.WithSetting(setting.RedisDatabase, s.database) }
 
 // findTable returns the table that has a database number.
-func (s *session) findTable(database string) (*gate.Description, error) {
+func (s *session) findTable(database string) (*route.Description, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), findTimeout)
 	defer cancel()
-	return s.front.o.Gate.FindTable(ctx, s.who, gate.WithSetting(setting.RedisDatabase, database))
+	return s.front.o.Router.FindTable(ctx, s.who, route.WithSetting(setting.RedisDatabase, database))
 }
 
 // tableSettings returns those of the selected table. After an error they are the defaults.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 var memoryCommands = subcommands{"usage": {-3, serveMemoryUsage}}
@@ -64,8 +64,8 @@ func (s *session) sizeOf(key []byte, samples int64) (size int64, found bool, err
 // inspect runs one operation that reads, outside of a batch.
 func (s *session) inspect(key []byte, code object.Code, flags object.Flags, number int64, args ...[]byte) (r result, err string) {
 	query := &kv.Inspect{Ops: object.AppendOp(nil, code, flags, number, args...), Want: kv.Want{HashKey: key}}
-	c := gate.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.MultiGet, Query: query}
-	if s.front.o.Gate.Do(context.Background(), &c) != nil || c.Status != kv.OK || len(c.Rows) != 1 {
+	c := route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.MultiGet, Query: query}
+	if s.front.o.Router.Do(context.Background(), &c) != nil || c.Status != kv.OK || len(c.Rows) != 1 {
 		return r, s.callError(&c)
 	}
 	r.items = c.Rows[0].Value

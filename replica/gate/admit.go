@@ -80,7 +80,7 @@ func (p *Pass) countBusy(err error) {
 		p.cause = load.Overload
 	case errors.Is(err, overload.ErrLate):
 		p.cause = load.Deadline
-	case errors.Is(err, errQuota):
+	case errors.Is(err, ErrQuota):
 		p.cause = load.Quota
 	}
 	p.replica.Load.Reject(p.Op, p.cause)

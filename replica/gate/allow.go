@@ -114,7 +114,7 @@ func (p *Pass) locate() error {
 	if !p.slots.Valid() {
 		return kv.ErrUnknown
 	}
-	p.slot = p.slotIn(p.slots)
+	p.slot = p.SlotIn(p.slots)
 	if p.replica = route.At(p.slot); p.replica == nil {
 		return kv.ErrUnknown
 	}

@@ -29,7 +29,7 @@ func (r *Request) access(peer, table string, o operands) access {
 // audit must run before the Caller is answered, because the keys alias its request.
 func (p *Pass) audit(refused error) {
 	switch t := p.table; {
-	case p.retries.covers(refused):
+	case p.retried(refused):
 	case t == nil && errors.Is(refused, kv.ErrForbidden): // after other refusals it is forwarded, or sent anew
 		if known := p.gate.host.Audited(p.Table, string(p.Named)); known.Audit.Covers(p.Op.Write()) {
 			p.decodeRefused(refused)
@@ -66,6 +66,13 @@ func (p *Pass) decodeRefused(refused error) {
 // log nothing themselves, since they also filter lists. The name counts if r.Table is 0.
 func (g *Gate) AuditRefusal(r Request, table string, refused error) {
 	g.auditRejection(&r, table, r.Who.Address(), operands{}, refused)
+}
+
+// RecordFailure counts and audits a request that has ended without the verdict of a Pass. Of w, storedKey and q at
+// most one is set. The table's name counts if r.Table is 0.
+func (g *Gate) RecordFailure(r *Request, table, peer string, w kv.Write, storedKey []byte, q kv.Query, err error) {
+	g.metrics.failures.Add(1)
+	g.auditRejection(r, table, peer, operands{w, storedKey, q}, err)
 }
 
 // auditRejection is Pass.audit for a request that has ended outside of a Pass.

@@ -68,7 +68,7 @@ func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
 func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 	meter := g.guard.Meter(f.Who)
 	if !meter.Take(false, 0, time.Now()) {
-		return Changes{}, errQuota
+		return Changes{}, ErrQuota
 	}
 	tick := time.NewTicker(clockEvery)
 	defer tick.Stop()

@@ -14,8 +14,8 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -57,10 +57,10 @@ func (f *fetch) Await() {
 	f.arrived.Add(1)
 }
 
-func newStalledDisk(t *testing.T) (*stalledDisk, pair) {
+func newStalledDisk(t *testing.T) (*stalledDisk, *gatetest.Node) {
 	d := &stalledDisk{released: make(chan struct{})}
 	d.release = sync.OnceFunc(func() { close(d.released) })
-	p := pair{origin: node(t, gatetest.Options{Engines: d})}
+	p := node(t, gatetest.Options{Engines: d})
 	t.Cleanup(d.release)
 	return d, p
 }
@@ -154,15 +154,15 @@ func (it *stalledIter) Next(_, maxBytes int, p *engine.Page) error {
 
 func TestColdReadsWaitTogetherAndHoldUpNobody(t *testing.T) {
 	const depth = 64
-	for name, read := range map[string]func(hashKey string) *gate.Call{
-		"get": func(hashKey string) *gate.Call { return getCall("bob", hashKey) },
-		"lookup": func(hashKey string) *gate.Call {
-			c := newCall("bob", load.MultiGet)
+	for name, read := range map[string]func(hashKey string) *route.Call{
+		"get": func(hashKey string) *route.Call { return gatetest.GetCall("bob", hashKey) },
+		"lookup": func(hashKey string) *route.Call {
+			c := gatetest.NewCall("bob", load.MultiGet)
 			c.Query = &kv.Lookup{Keys: [][]byte{stored(hashKey), key.AppendStored(nil, []byte(hashKey), []byte("none"))}}
 			return c
 		},
-		"range": func(hashKey string) *gate.Call {
-			c := newCall("bob", load.MultiGet)
+		"range": func(hashKey string) *route.Call {
+			c := gatetest.NewCall("bob", load.MultiGet)
 			c.Query = &kv.Range{Span: kv.SpanOf([]byte(hashKey), nil)}
 			return c
 		},
@@ -170,23 +170,23 @@ func TestColdReadsWaitTogetherAndHoldUpNobody(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk, p := newStalledDisk(t)
 			var hot, cold sync.WaitGroup
-			var calls []*gate.Call
+			var calls []*route.Call
 			var want []string
 			for i := range depth {
 				for prefix, group := range map[string]*sync.WaitGroup{"hot": &hot, "cold": &cold} {
 					hashKey := fmt.Sprint(prefix, i)
-					p.must(t, putCall("root", hashKey, hashKey))
+					p.Must(t, gatetest.PutCall("root", hashKey, hashKey))
 					c := read(hashKey)
-					c.Done = func(*gate.Call) { group.Done() }
+					c.Done = func(*route.Call) { group.Done() }
 					group.Add(1)
 					calls, want = append(calls, c), append(want, hashKey)
 				}
 			}
 			disk.stalled.Store(true)
-			p.origin.Gate.Start(calls...)
+			p.Router.Start(calls...)
 			hot.Wait()
-			p.origin.Await("all cold reads at the disk", func() bool { return disk.waiting.Load() == depth })
-			p.must(t, read("hot0"))
+			p.Await("all cold reads at the disk", func() bool { return disk.waiting.Load() == depth })
+			p.Must(t, read("hot0"))
 			disk.release()
 			cold.Wait()
 			for i, c := range calls {
@@ -207,21 +207,21 @@ func TestColdGetsFetchTheirBlocksWithoutAThreadEach(t *testing.T) {
 		t.Run(fmt.Sprint(blocks, " blocks"), func(t *testing.T) {
 			disk, p := newStalledDisk(t)
 			var done sync.WaitGroup
-			var calls []*gate.Call
+			var calls []*route.Call
 			for i := range gets {
 				hashKey := fmt.Sprint("cold", i)
 				if i%2 == 0 {
-					p.must(t, putCall("root", hashKey, hashKey))
+					p.Must(t, gatetest.PutCall("root", hashKey, hashKey))
 				}
-				c := getCall("bob", hashKey)
-				c.Done = func(*gate.Call) { done.Done() }
+				c := gatetest.GetCall("bob", hashKey)
+				c.Done = func(*route.Call) { done.Done() }
 				calls = append(calls, c)
 			}
 			disk.blocks.Store(blocks)
 			disk.stalled.Store(true)
 			disk.release()
 			done.Add(gets)
-			p.origin.Gate.Start(calls...)
+			p.Router.Start(calls...)
 			done.Wait()
 			for i, c := range calls {
 				require.NoError(t, c.Err)
@@ -239,12 +239,12 @@ func TestColdGetsFetchTheirBlocksWithoutAThreadEach(t *testing.T) {
 func TestSlowFetchHoldsUpNoLaterOne(t *testing.T) {
 	disk, p := newStalledDisk(t)
 	for _, hashKey := range []string{"cold and slow", "cold"} {
-		p.must(t, putCall("root", hashKey, hashKey))
+		p.Must(t, gatetest.PutCall("root", hashKey, hashKey))
 	}
 	disk.blocks.Store(1)
-	slow := p.start(getCall("bob", "cold and slow"))
-	p.origin.Await("the slow get at the disk", func() bool { return disk.waiting.Load() == 1 })
-	require.Equal(t, "cold", string(p.must(t, getCall("bob", "cold")).Record.Value))
+	slow := p.Begin(gatetest.GetCall("bob", "cold and slow"))
+	p.Await("the slow get at the disk", func() bool { return disk.waiting.Load() == 1 })
+	require.Equal(t, "cold", string(p.Must(t, gatetest.GetCall("bob", "cold")).Record.Value))
 	disk.release()
 	require.Equal(t, "cold and slow", string(slow().Record.Value))
 }
@@ -263,16 +263,16 @@ func TestReadThatMeetsTheDiskDeliversEachRecordOnce(t *testing.T) {
 	disk, p := newStalledDisk(t)
 	sortKeys := []string{"a", "cold", "z"}
 	for _, sortKey := range sortKeys {
-		p.must(t, writeCall("root", load.Put, &kv.Put{Key: key.AppendStored(nil, []byte("h"), []byte(sortKey)), Value: []byte(sortKey)}))
+		p.Must(t, gatetest.WriteCall("root", load.Put, &kv.Put{Key: key.AppendStored(nil, []byte("h"), []byte(sortKey)), Value: []byte(sortKey)}))
 	}
 	disk.stalled.Store(true)
 	disk.release()
 	span := kv.SpanOf([]byte("h"), nil)
-	require.Len(t, p.must(t, queryCall("bob", &kv.Range{Span: span})).Rows, len(sortKeys))
+	require.Len(t, p.Must(t, gatetest.QueryCall("bob", &kv.Range{Span: span})).Rows, len(sortKeys))
 	for from, want := range map[string][]string{"a": {"a"}, "cold": {"cold", "z"}, "z": {"z"}} {
 		seen := new(valueLog)
 		q := &kv.Range{Span: kv.Span{Lower: key.AppendStored(nil, []byte("h"), []byte(from)), Upper: span.Upper}, Want: kv.Want{As: seen}}
-		require.NoError(t, count("bob").but(func(p *probe) { p.query = q }).at(t, p.origin).err)
+		require.NoError(t, count("bob").but(func(p *probe) { p.query = q }).at(t, p).err)
 		require.Equal(t, want, seen.values, "the page ends where it meets the disk")
 	}
 }
@@ -280,15 +280,15 @@ func TestReadThatMeetsTheDiskDeliversEachRecordOnce(t *testing.T) {
 func TestColdLargeRecords(t *testing.T) {
 	disk, p := newStalledDisk(t)
 	value := strings.Repeat("v", 900<<10)
-	p.must(t, putCall("root", "cold", value))
-	p.must(t, getCall("bob", "cold")) // the shard learns that its records are large
+	p.Must(t, gatetest.PutCall("root", "cold", value))
+	p.Must(t, gatetest.GetCall("bob", "cold")) // the shard learns that its records are large
 	disk.stalled.Store(true)
 	disk.release()
-	var waits []func() *gate.Call
+	var waits []func() *route.Call
 	for range 20 {
-		c, reserved := getCall("bob", "cold"), 0
+		c, reserved := gatetest.GetCall("bob", "cold"), 0
 		c.Afford = func(bytes int) bool { reserved += bytes; return reserved < 2*len(value) }
-		waits = append(waits, p.start(c))
+		waits = append(waits, p.Begin(c))
 	}
 	for _, wait := range waits {
 		c := wait()

@@ -149,7 +149,7 @@ func (g *Gate) receiver(who *auth.Caller, table int32, slot uint16, size int) (*
 	case !parts.Whole():
 		err = g.refusal(parts.Refusal())
 	case !g.guard.Meter(who).Take(true, size, time.Now()):
-		err = errQuota
+		err = ErrQuota
 	}
 	return r, err
 }

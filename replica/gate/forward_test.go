@@ -1,7 +1,6 @@
 package gate_test
 
 import (
-	"bytes"
 	"context"
 	"strconv"
 	"testing"
@@ -9,38 +8,43 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
+
+// pair is the server that a client has reached, and the one that leads the table.
+type pair struct{ origin, leader *gatetest.Node }
 
 // linked starts a leader, and a server without a replica whose calls can be intercepted.
 func linked(t *testing.T, o gatetest.Options) (p pair, links *gatetest.Links) {
 	p.leader, links = node(t, o), gatetest.NewLinks(t)
-	p.address = p.leader.Listen(p.leader.Port(p.leader.Mux()), gatetest.Server)
-	o.Follows, o.Peers, o.Rules = true, links, rules
+	address := p.leader.Listen(p.leader.Port(p.leader.Mux()), gatetest.Server)
+	o.Follows, o.Peers, o.Rules = true, links, gatetest.Users
 	p.origin = gatetest.Start(t, o)
 	p.origin.Drain()
-	p.origin.SetLeader(p.address)
+	p.origin.SetLeader(address)
 	return p, links
 }
 
-// via forwards a request as a hop that change may adjust.
-func (p *probe) via(n *gatetest.Node, change ...func(*gate.Hop)) *probe {
-	h := gate.Hop{Request: p.Request, Until: time.Now().Add(gatetest.Patience)}
+// via forwards a request as a call that change may adjust.
+func (p *probe) via(n *gatetest.Node, change ...func(*route.Call)) *probe {
+	c := n.Router.CallFor(p.Request, p)
+	defer c.Release()
+	c.Until = time.Now().Add(gatetest.Patience)
 	for _, f := range change {
-		f(&h)
+		f(c)
 	}
-	p.err = n.Gate.Forward(context.Background(), &h, p)
+	p.err = n.Router.Do(context.Background(), c)
 	return p
 }
 
-// tryOnce returns the error of a hop that makes one attempt.
+// tryOnce returns the error of a call that makes one attempt.
 func (p *probe) tryOnce(n *gatetest.Node) error {
-	return n.Gate.Forward(context.Background(), &gate.Hop{Request: p.Request}, p)
+	own := *p // p may go through a Pass afterwards
+	return own.via(n, func(c *route.Call) { c.Until = time.Now() }).err
 }
 
 // fail makes the next attempts end with these errors, without being sent.
@@ -54,13 +58,13 @@ func fail(links *gatetest.Links, errs ...error) {
 	}))
 }
 
-func TestHopIsJudgedAndAuditedOnceByItsLeader(t *testing.T) {
+func TestForwardedRequestIsJudgedAndAuditedOnceByItsLeader(t *testing.T) {
 	p, links := linked(t, gatetest.Options{Envs: map[string]string{"audit": "all"}})
 	fail(links, kv.ErrNotLeader, kv.ErrForeign, kv.ErrUnknown)
 	require.NoError(t, put("ada", "apple", "red").via(p.origin).err)
 	require.ErrorIs(t, put("ada", "secret", "v").via(p.origin).err, kv.ErrForbidden)
 	require.Equal(t, "red", get("bob", "apple").via(p.origin).value)
-	require.ErrorIs(t, get("eve", "apple").via(p.origin).err, gate.ErrNoTable, "as if there were none")
+	require.ErrorIs(t, get("eve", "apple").via(p.origin).err, route.ErrNoTable, "as if there were none")
 	require.Equal(t, []string{"ada put apple: done", "ada put secret: not allowed", "bob get apple: done"}, p.leader.AuditLines())
 	require.Equal(t, []string{"eve get apple: not allowed"}, p.origin.AuditLines())
 
@@ -68,28 +72,28 @@ func TestHopIsJudgedAndAuditedOnceByItsLeader(t *testing.T) {
 	require.Equal(t, "1", count("ada").via(p.origin).value, "a query is confined to the caller's part")
 }
 
-func TestWhatAHopRetries(t *testing.T) {
+func TestWhatForwardingRetries(t *testing.T) {
 	p, links := linked(t, gatetest.Options{})
-	plain, once := func(*gate.Hop) {}, func(h *gate.Hop) { h.Once = true }
+	plain, once := func(*route.Call) {}, func(h *route.Call) { h.Once = true }
 	for name, tc := range map[string]struct {
 		request  *probe
-		change   func(*gate.Hop)
+		change   func(*route.Call)
 		failures []error
 		attempts int32
 		want     error
 	}{
 		"rejection is final":          {put("root", "a", "v"), once, []error{kv.ErrNotLeader, kv.ErrNoSpace}, 2, kv.ErrNoSpace},
 		"busy is for the client":      {get("root", "a"), plain, []error{kv.ErrBusy}, 1, kv.ErrBusy},
-		"busy is waited out":          {get("root", "a"), func(h *gate.Hop) { h.Busy = true }, []error{kv.ErrBusy}, 2, nil},
+		"busy is waited out":          {get("root", "a"), func(h *route.Call) { h.Busy = true }, []error{kv.ErrBusy}, 2, nil},
 		"read is repeated":            {get("root", "a"), plain, []error{kv.ErrTimeout}, 2, nil},
 		"write in doubt is not":       {put("root", "a", "v"), plain, []error{kv.ErrTimeout}, 1, kv.ErrTimeout},
 		"unless it has an id":         {put("root", "a", "v"), once, []error{kv.ErrTimeout, kv.ErrNotLeader}, 3, nil},
 		"rejection leaves the doubt":  {put("root", "a", "v"), once, []error{kv.ErrTimeout, kv.ErrDenied}, 2, kv.ErrTimeout},
-		"so it does after a Pass":     {put("root", "a", "v"), func(h *gate.Hop) { h.Once, h.Rejection = true, kv.ErrTimeout }, []error{kv.ErrDenied}, 1, kv.ErrTimeout},
-		"doubt of a Pass is final":    {put("root", "a", "v"), func(h *gate.Hop) { h.Rejection = kv.ErrTimeout }, nil, 0, kv.ErrTimeout},
+		"so it does after a Pass":     {put("root", "a", "v"), func(h *route.Call) { h.Once, h.Rejection = true, kv.ErrTimeout }, []error{kv.ErrDenied}, 1, kv.ErrTimeout},
+		"doubt of a Pass is final":    {put("root", "a", "v"), func(h *route.Call) { h.Rejection = kv.ErrTimeout }, nil, 0, kv.ErrTimeout},
 		"read leaves no doubt behind": {get("root", "a"), plain, []error{kv.ErrTimeout, kv.ErrDenied}, 2, kv.ErrDenied},
-		"unanswered read is busy":     {get("root", "a"), func(h *gate.Hop) { h.Until = time.Time{} }, []error{kv.ErrTimeout}, 1, kv.ErrBusy},
-		"front stops":                 {get("root", "a"), func(h *gate.Hop) { h.Stopped = func() bool { return true } }, []error{kv.ErrNotLeader}, 1, kv.ErrNotLeader},
+		"unanswered read is busy":     {get("root", "a"), func(h *route.Call) { h.Until = time.Now() }, []error{kv.ErrTimeout}, 1, kv.ErrBusy},
+		"front stops":                 {get("root", "a"), func(h *route.Call) { h.Stopped = func() bool { return true } }, []error{kv.ErrNotLeader}, 1, kv.ErrNotLeader},
 	} {
 		links.Sent.Store(0)
 		fail(links, tc.failures...)
@@ -98,15 +102,15 @@ func TestWhatAHopRetries(t *testing.T) {
 	}
 }
 
-func TestHopToWhatDoesNotExistEndsAtOnce(t *testing.T) {
+func TestForwardingToWhatDoesNotExistEndsAtOnce(t *testing.T) {
 	p, links := linked(t, gatetest.Options{})
-	for name, change := range map[string]func(*gate.Hop){
-		"id":        func(h *gate.Hop) { h.Table = 99 },
-		"name":      func(h *gate.Hop) { h.Table, h.Named = 0, []byte("none") },
-		"partition": func(h *gate.Hop) { h.Slots, h.Partition = key.Slots{}, 1 },
-		"model":     func(h *gate.Hop) { h.Model = setting.ModelBins },
+	for name, change := range map[string]func(*probe){
+		"id":        func(h *probe) { h.Table = 99 },
+		"name":      func(h *probe) { h.Table, h.Named = 0, []byte("none") },
+		"partition": func(h *probe) { h.Slots, h.Partition = key.Slots{}, 1 },
+		"model":     func(h *probe) { h.Model = setting.ModelBins },
 	} {
-		require.ErrorIs(t, get("root", "a").via(p.origin, change).err, gate.ErrNoTable, name)
+		require.ErrorIs(t, get("root", "a").but(change).via(p.origin).err, route.ErrNoTable, name)
 	}
 	require.Zero(t, links.Sent.Load())
 }
@@ -143,7 +147,7 @@ func TestForwardedQueryGivesWhatAPassGives(t *testing.T) {
 			<-r.ended
 		})
 		require.Equal(t, want, read(func(r *rowTaker) {
-			require.NoError(t, p.origin.Gate.Forward(t.Context(), &gate.Hop{Request: r.Request, Until: time.Now().Add(gatetest.Patience)}, r))
+			require.NoError(t, p.origin.Router.Do(t.Context(), p.origin.Router.CallFor(r.Request, r)))
 		}), name)
 	}
 }
@@ -157,36 +161,4 @@ type orderedEncoder struct {
 func (e *orderedEncoder) AppendRecord(dst, k []byte, r *kv.Record) []byte {
 	e.keys = append(e.keys, string(k))
 	return e.RowEncoder.AppendRecord(dst, k, r)
-}
-
-func TestServersAskEachOther(t *testing.T) {
-	p, _ := linked(t, gatetest.Options{})
-	p.leader.Gate.Answer("upper", bytes.ToUpper)
-	answer, err := p.origin.Gate.Ask(t.Context(), p.address, "upper", []byte("text"))
-	require.NoError(t, err)
-	require.Equal(t, "TEXT", string(answer))
-	_, err = p.origin.Gate.Ask(t.Context(), p.address, "lower", nil)
-	require.ErrorIs(t, err, kv.ErrInvalid)
-	_, err = p.origin.Gate.Ask(t.Context(), p.leader.Listen(p.leader.Port(p.leader.Mux()), "ada"), "upper", nil)
-	require.ErrorIs(t, err, kv.ErrForbidden, "a client may not ask")
-}
-
-func TestMovedKnowsTheTableByEachOfItsIDs(t *testing.T) {
-	n := node(t, gatetest.Options{Shards: 2})
-	n.Change(func(c *arion.TableConfig) {
-		c.PartitionCount, c.Routes = 4, append(c.Routes, &arion.TableRoute{ID: 9, PartitionCount: 4})
-	})
-	before := time.Now()
-	n.Drain()
-	r := gate.Request{Table: 9, Partition: 3, Who: gatetest.User("bob")}
-	h, at, ok := n.Gate.Moved(r, kv.ErrUnknown)
-	require.True(t, ok)
-	require.WithinRange(t, at, before, time.Now())
-	require.EqualValues(t, gatetest.Table, h.Table, "as gossip names it")
-	require.EqualValues(t, 0xc000, h.Slots.From)
-	_, _, ok = n.Gate.Moved(r, kv.ErrTimeout)
-	require.False(t, ok, "a write may have been done here")
-	r.Table = gatetest.Table
-	_, _, ok = n.Gate.Moved(r, kv.ErrUnknown)
-	require.False(t, ok, "there were two partitions under this id")
 }

@@ -24,7 +24,6 @@
 package gate
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +33,6 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/diskread"
@@ -48,10 +46,6 @@ const slowLogInterval = time.Second
 // Options of a Gate. All fields are needed but Tracer, and Guard, without which everybody may do everything.
 type Options struct {
 	Host       *host.Host
-	Node       int64  // id of this node
-	Address    string // of this node
-	Cluster    Cluster
-	Peers      Peers
 	Guard      *auth.Guard
 	Tracer     *tracing.Tracer // nil = no traces
 	Log        *logrus.Entry
@@ -68,14 +62,6 @@ type Gate struct {
 	reads     *diskread.Scheduler
 	parked    parked
 	windows   windows
-	retries   [retryBudgets]retry.Budget
-	directory directory
-	peers     Peers
-	tables    *catalog
-	delegates auth.Delegates
-	remotes   sync.Pool // of *remote
-	calls     sync.Pool // of *Call, for hops; they are reset when they are put back
-	topics    sync.Map  // see Answer
 	sessions  atomic.Pointer[Sessions]
 	closing   chan struct{}
 	closeOnce sync.Once
@@ -87,23 +73,15 @@ type Gate struct {
 
 // New makes a gate. Close it after the fronts.
 func New(o Options) *Gate {
-	g := &Gate{
+	return &Gate{
 		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
 		reads:     diskread.New(o.Registerer),
 		strangers: obs.NewThrottle(strangerInterval),
-		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
-		peers:     o.Peers, closing: make(chan struct{}),
+		closing:   make(chan struct{}),
 	}
-	g.tables = g.newCatalog(o.Address)
-	g.calls.New = func() any {
-		c := new(Call)
-		c.reset(context.Background(), g, true)
-		return c
-	}
-	return g
 }
 
-// Close waits for reads that run, and for requests that wait for a split. Calls are not retried any more.
+// Close waits for reads that run, and for requests that wait for a split.
 func (g *Gate) Close() {
 	g.closeOnce.Do(func() { close(g.closing) })
 	g.parked.close()

@@ -8,32 +8,33 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
+	"github.com/arionkv/arion/test/gatetest"
 )
 
 // coldShard stores a record under each hash key, whose value is that key. Its disk is fast, but one get
 // waits for it until the release. So later gets are batched even if they arrive one by one, as behind a read barrier.
-func coldShard(t *testing.T, blocks int32, hashKeys []string) (*stalledDisk, pair) {
+func coldShard(t *testing.T, blocks int32, hashKeys []string) (*stalledDisk, *gatetest.Node) {
 	disk, p := newStalledDisk(t)
 	for _, hashKey := range hashKeys {
-		p.must(t, putCall("root", hashKey, hashKey))
+		p.Must(t, gatetest.PutCall("root", hashKey, hashKey))
 	}
 	disk.blocks.Store(blocks)
-	p.start(getCall("bob", "the first cold and slow one"))
-	p.origin.Await("the first get at the disk", func() bool { return disk.waiting.Load() == 1 })
+	p.Begin(gatetest.GetCall("bob", "the first cold and slow one"))
+	p.Await("the first get at the disk", func() bool { return disk.waiting.Load() == 1 })
 	disk.fast.Store(true)
 	disk.awaited.Store(0)
 	return disk, p
 }
 
 // startGets begins the gets as one burst. The channel gives their values as they are answered.
-func startGets(t *testing.T, p pair, hashKeys []string) <-chan string {
+func startGets(t *testing.T, p *gatetest.Node, hashKeys []string) <-chan string {
 	values := make(chan string, len(hashKeys))
 	var answered sync.WaitGroup
-	var calls []*gate.Call
+	var calls []*route.Call
 	for _, hashKey := range hashKeys {
-		c := getCall("bob", hashKey)
-		c.Done = func(c *gate.Call) {
+		c := gatetest.GetCall("bob", hashKey)
+		c.Done = func(c *route.Call) {
 			defer answered.Done()
 			if c.Err != nil || string(c.Record.Value) != hashKey {
 				t.Errorf("%s: got %q, %v", hashKey, c.Record.Value, c.Err)
@@ -43,7 +44,7 @@ func startGets(t *testing.T, p pair, hashKeys []string) <-chan string {
 		calls = append(calls, c)
 	}
 	answered.Add(len(calls))
-	p.origin.Gate.Start(calls...)
+	p.Router.Start(calls...)
 	go func() {
 		answered.Wait()
 		close(values)

@@ -17,8 +17,7 @@ import (
 // metrics holds the counters that the gate increments itself. Those that every request touches are
 // kept by the replicas, where they need no lookup by label; see loads.
 type metrics struct {
-	forwarded prometheus.Counter
-	failures  atomic.Uint64
+	failures atomic.Uint64
 }
 
 // Failures counts the requests of all protocols that have ended with an error. Those that were only
@@ -27,9 +26,7 @@ func (g *Gate) Failures() uint64 { return g.metrics.failures.Load() }
 
 func newMetrics(o Options) *metrics {
 	reg := o.Registerer
-	m := &metrics{
-		forwarded: obs.Counter(reg, "arion_replica_forwarded_total", "Attempts to have another server carry out a request, of all protocols."),
-	}
+	m := new(metrics)
 	reg.MustRegister(newLoads(o.Host), prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",
 	}, func() float64 { return float64(m.failures.Load()) }))

@@ -67,7 +67,7 @@ func (p *Pass) flatten() {
 
 // updated checks the outcome of a write to an ordered table, and reports it to the Sessions.
 func (p *Pass) updated(out *kv.Outcome) error {
-	err := checkUpdate(p.write, out)
+	err := CheckUpdate(p.write, out)
 	u, ok := p.write.(*kv.Update)
 	if s := p.gate.sessions.Load(); ok && s != nil && err == nil {
 		(*s).Updated(p.Table, p.Partition, u.Steps, out.Steps)
@@ -81,10 +81,10 @@ func (p *Pass) renews(session *kv.Record) bool {
 	return s == nil || len(p.key) < key.RowPrefixLen || (*s).Renew(p.Table, p.Partition, p.key, session)
 }
 
-// checkUpdate returns the error of a kv.Update that has no usable outcome, and nil for any other write.
+// CheckUpdate returns the error of a kv.Update that has no usable outcome, and nil for any other write.
 // kv.Late means that its id was outside the window in which the shard remembers outcomes, so it is unknown
 // whether an earlier attempt was applied.
-func checkUpdate(w kv.Write, out *kv.Outcome) error {
+func CheckUpdate(w kv.Write, out *kv.Outcome) error {
 	switch u, ok := w.(*kv.Update); {
 	case !ok, out.Status == kv.OK && outcomesFit(u.Steps, out.Steps):
 		return nil

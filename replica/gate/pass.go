@@ -98,6 +98,15 @@ func (p *Pass) Enter(r Request, now time.Time) {
 	}
 }
 
+// NowSec returns the shard's clock, in seconds since key.EpochUnix. It may be called only from Caller.Written, or
+// from Caller.Rows, where it is the time by which the query has judged expiry.
+func (p *Pass) NowSec() uint32 {
+	if p.Op.Write() {
+		return p.replica.NowSec()
+	}
+	return p.readSec
+}
+
 // admit runs the checks that precede execution and asks the throttle. If it returns false, the
 // request has been answered and p must not be used.
 func (p *Pass) admit(r Request, now time.Time) bool {
@@ -204,7 +213,7 @@ func (p *Pass) charge() error {
 	}
 	meter := p.gate.meter(&p.Request)
 	if !meter.Take(p.Op.Write(), p.Bytes, p.begin) {
-		return errQuota
+		return ErrQuota
 	}
 	p.meter = meter
 	return nil
@@ -252,7 +261,7 @@ func (p *Pass) refuse(err error) {
 		p.held.Refund()
 		p.countBusy(err)
 	}
-	if !Elsewhere(err) && !p.retries.covers(err) {
+	if !Elsewhere(err) && !p.retried(err) {
 		p.gate.metrics.failures.Add(1)
 	}
 	p.audit(err)
@@ -261,6 +270,15 @@ func (p *Pass) refuse(err error) {
 	}
 	p.caller.Refuse(err)
 	p.end()
+}
+
+// retried reports whether the Caller is going to make another attempt after err.
+func (p *Pass) retried(err error) bool {
+	if err == nil {
+		return false
+	}
+	c, ok := p.caller.(Retrying)
+	return ok && c.Retries(err)
 }
 
 // proceed submits a request that has passed the throttle, unless it is a write that must wait for

@@ -25,18 +25,9 @@ import (
 	"github.com/arionkv/arion/test/gatetest"
 )
 
-const rules = `{
-	"roles": {"few": {"quota": {"bytes": 1}}},
-	"users": {
-		"ada": {"grants": [{"role": "writer", "tables": "t", "part": "a*"}]},
-		"bob": {"grants": [{"role": "reader", "tables": "t"}]},
-		"dan": {"grants": [{"role": "write", "tables": "t"}]},
-		"eve": {"grants": [{"role": "writer", "tables": "other"}]},
-		"fay": {"grants": [{"role": "writer", "tables": "t"}, {"role": "few", "tables": "t"}]}}}`
-
 func node(t *testing.T, o gatetest.Options) *gatetest.Node {
 	t.Parallel()
-	o.Rules = rules
+	o.Rules = gatetest.Users
 	return gatetest.Start(t, o)
 }
 

@@ -21,12 +21,9 @@ func (g *Gate) Leads(id, partition int32) bool {
 // ReleaseLevel is the level of the cluster, as this node knows it; see package version.
 func (g *Gate) ReleaseLevel() int32 { return g.host.ReleaseLevel() }
 
-// Description is what a front may know of a table.
-type Description = table.Table
-
 // Replicated returns a table of which this server has a replica, and nil for any other. It must not
 // be modified.
-func (g *Gate) Replicated(id int32) *Description {
+func (g *Gate) Replicated(id int32) *table.Table {
 	if r := g.host.Route(id); r != nil {
 		return r.Table
 	}

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"errors"
 	"time"
 
 	"github.com/arionkv/arion/auth"
@@ -37,7 +38,7 @@ type Request struct {
 	Set []byte
 	// AnySet marks a write to the monitor of a transaction, which lies in no set: a right on any will do.
 	AnySet bool
-	// Named is the table's name if the client gave that, for the audit log and for Forward when Table is not known.
+	// Named is the table's name if the client gave that, for the audit log and for forwarding when Table is not known.
 	Named []byte
 	// Heartbeat marks the read that keeps a session alive. To refuse it would delete the session's
 	// records, so it is exempt from the caller's quota and from the table's throttle and denial.
@@ -56,17 +57,14 @@ type Request struct {
 	Wait bool
 	// Paged says that a range is continued at kv.Rows.Next, so that a page may be empty.
 	Paged bool
-	// Routed marks a Call of a client that has no routes, and that may be shown kv.Rows.Next.
+	// Routed marks a request of a client that has no routes, and that may be shown kv.Rows.Next.
 	Routed bool
-
-	// retries are the failures after which its Call makes another attempt. They are not audited.
-	retries retryPolicy
 }
 
-// slotIn returns the slot by which the request is routed within a partition. The client's hash is
+// SlotIn returns the slot by which the request is routed within a partition. The client's hash is
 // used only if it falls into that partition. Otherwise, as for scans, the first slot stands for the
 // partition.
-func (r *Request) slotIn(partition key.Slots) uint16 {
+func (r *Request) SlotIn(partition key.Slots) uint16 {
 	if s := key.SlotOf(r.Hash); r.Keyed && partition.Has(s) {
 		return s
 	}
@@ -100,6 +98,10 @@ type Caller interface {
 	End()
 }
 
+// Retrying is a Caller that makes another attempt after some refusals. These are neither audited nor counted as
+// failures. If it gives up after all, it calls Gate.RecordFailure.
+type Retrying interface{ Retries(refusal error) bool }
+
 // Connection is what the gate asks of whoever waits for the answer.
 type Connection interface {
 	// Peer returns the client's address, for logs and statistics.
@@ -111,4 +113,9 @@ type Connection interface {
 	Afford(bytes int) bool
 	// Queue runs a task that makes a large answer once those before it are read.
 	Queue(task func())
+}
+
+// Elsewhere reports whether a request was not carried out, and another server may do so.
+func Elsewhere(err error) bool {
+	return errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrForeign) || errors.Is(err, kv.ErrUnknown)
 }

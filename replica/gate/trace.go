@@ -6,8 +6,8 @@ import (
 	"github.com/arionkv/arion/internal/tracing"
 )
 
-// traced is a Caller whose protocol can name the client's span.
-type traced interface{ TraceParent() *[24]byte }
+// Traced is a Caller whose protocol can name the client's span.
+type Traced interface{ TraceParent() *[24]byte }
 
 // export offers a finished request to the tracer, which must not be nil. Requests that were slow,
 // or that their client traces, are recorded up to the tracer's rate limit; the others are sampled.
@@ -17,7 +17,7 @@ type traced interface{ TraceParent() *[24]byte }
 // the client's span id.
 func (p *Pass) export(now time.Time, slow bool, refused error) {
 	var parent *[24]byte
-	if c, ok := p.caller.(traced); ok {
+	if c, ok := p.caller.(Traced); ok {
 		parent = c.TraceParent()
 	}
 	if !p.gate.tracer.Sample(slow || parent != nil, now) {

@@ -20,6 +20,7 @@ import (
 	exporter "github.com/arionkv/arion/internal/tracing/otlp"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -37,7 +38,7 @@ func spansOf(t *testing.T, n *gatetest.Node, requests func(*gate.Gate)) map[stri
 	tracer, err := exporter.FromEnvironment(t.Context(), "node")
 	require.NoError(t, err)
 	defer tracer.Close()
-	g := gate.New(gate.Options{Host: n.Host, Cluster: n, Peers: gatetest.NewLinks(t), Guard: n.Guard, Tracer: tracer, Log: obs.Discard(), Registerer: prometheus.NewRegistry()})
+	g := gate.New(gate.Options{Host: n.Host, Guard: n.Guard, Tracer: tracer, Log: obs.Discard(), Registerer: prometheus.NewRegistry()})
 	defer g.Close()
 	requests(g)
 	tracer.Record(tracing.Request{Operation: "last"}) // spans are sent in order
@@ -64,7 +65,7 @@ type tracedProbe struct {
 func (p tracedProbe) TraceParent() *[24]byte { return p.parent }
 
 func TestWhichRequestsAreTraced(t *testing.T) {
-	n := gatetest.Start(t, gatetest.Options{Rules: rules, Envs: map[string]string{"replica.slow_query_threshold": "600000"}})
+	n := gatetest.Start(t, gatetest.Options{Rules: gatetest.Users, Envs: map[string]string{"replica.slow_query_threshold": "600000"}})
 	parent := &[24]byte{0: 1, 16: 2}
 	run := func(p *probe, parent *[24]byte, age time.Duration) map[string]*otlp.Span {
 		return spansOf(t, n, func(g *gate.Gate) {
@@ -87,4 +88,16 @@ func TestWhichRequestsAreTraced(t *testing.T) {
 	spans = run(get("root", "secret").but(func(p *probe) { p.Table++ }), parent, time.Second)
 	require.Equal(t, kv.ErrUnknown.Error(), spans["gate get"].Status.Message)
 	require.ElementsMatch(t, []string{"gate get", "refused"}, slices.Collect(maps.Keys(spans)))
+}
+
+func TestForwardedCallKeepsItsTrace(t *testing.T) {
+	c := gatetest.PutCall("root", "a", "v")
+	c.Trace = &[24]byte{0: 1, 16: 2}
+	leader, origin := gatetest.Start(t, gatetest.Options{}), gatetest.Start(t, gatetest.Options{Follows: true})
+	span := spansOf(t, leader, func(g *gate.Gate) {
+		leader.Router = route.New(route.Options{Gate: g, Host: leader.Host, Cluster: leader, Registerer: prometheus.NewRegistry()})
+		origin.SetLeader(leader.Listen(leader.Port(leader.Mux()), gatetest.Server))
+		origin.Must(t, c)
+	})["gate put"]
+	require.Equal(t, c.Trace[:], slices.Concat(span.TraceId, span.ParentSpanId))
 }

@@ -18,8 +18,8 @@ const pastTenureMemory = 24 * time.Hour
 
 // Tenure says that this node has led a shard, so that clients may still come here for it.
 //
-// The gate uses it to forward the requests of clients whose routes are out of date; see
-// gate.Gate.Moved.
+// The router uses it to forward the requests of clients whose routes are out of date; see
+// route.Router.Moved.
 type Tenure struct {
 	Table   *table.Table
 	Route   Route // under the id that was asked for; without replicas

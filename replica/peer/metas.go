@@ -11,18 +11,18 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/replica/table"
 )
 
-// Tables implements gate.Peers.
-func (p *Peers) Tables() ([]*gate.Description, error) {
+// Tables implements route.Peers.
+func (p *Peers) Tables() ([]*route.Description, error) {
 	q, resp := admin.NewConfigurationListAppsRequest(), admin.NewConfigurationListAppsResponse()
 	q.Status = admin.AppStatus_AS_AVAILABLE
 	if err := p.askMetas(frame.RPCListApps, q, resp); err != nil {
 		return nil, err
 	}
-	tables := make([]*gate.Description, len(resp.Infos))
+	tables := make([]*route.Description, len(resp.Infos))
 	for i, t := range resp.Infos {
 		// A setting that does not parse keeps its default. Nodes with a replica warn of it.
 		tables[i], _ = table.New(&arion.TableConfig{
@@ -32,18 +32,18 @@ func (p *Peers) Tables() ([]*gate.Description, error) {
 	return tables, nil
 }
 
-// Routes implements gate.Peers.
-func (p *Peers) Routes(table string) (gate.Routes, error) {
+// Routes implements route.Peers.
+func (p *Peers) Routes(table string) (route.Routes, error) {
 	q, resp := admin.NewQueryCfgRequest(), admin.NewQueryCfgResponse()
 	q.AppName = table
 	if err := p.askMetas(frame.RPCQueryConfig, q, resp); err != nil {
-		return gate.Routes{}, err
+		return route.Routes{}, err
 	}
 	return routesOf(resp), nil
 }
 
-func routesOf(resp *admin.QueryCfgResponse) gate.Routes {
-	r := gate.Routes{RouteID: resp.AppID, Leaders: make([]string, resp.PartitionCount), Followers: make([][]string, resp.PartitionCount)}
+func routesOf(resp *admin.QueryCfgResponse) route.Routes {
+	r := route.Routes{RouteID: resp.AppID, Leaders: make([]string, resp.PartitionCount), Followers: make([][]string, resp.PartitionCount)}
 	for _, p := range resp.Partitions {
 		if p.Pid == nil || p.Pid.PartitionIndex < 0 || p.Pid.PartitionIndex >= resp.PartitionCount {
 			continue
@@ -78,7 +78,7 @@ type metaReply interface {
 	GetErr() *base.ErrorCode
 }
 
-// askMetas is CallMetas for a reply with an error code. The error is gate.ErrNoTable if there is no such table.
+// askMetas is CallMetas for a reply with an error code. The error is route.ErrNoTable if there is no such table.
 func (p *Peers) askMetas(name string, arg frame.Message, reply metaReply) error {
 	err := p.CallMetas(name, arg, reply, func() error {
 		if c := reply.GetErr().Code(); c != code.OK && c != code.ObjectNotFound {
@@ -87,7 +87,7 @@ func (p *Peers) askMetas(name string, arg frame.Message, reply metaReply) error 
 		return nil
 	})
 	if err == nil && reply.GetErr().Code() == code.ObjectNotFound {
-		return gate.ErrNoTable
+		return route.ErrNoTable
 	}
 	return err
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // answering returns Peers whose second meta server gives one reply, while the first is down. asked lists
@@ -62,6 +62,6 @@ func TestOnlyAMissingTableIsCalledSo(t *testing.T) {
 		p, _ := answering(&admin.QueryCfgResponse{Err: base.ErrorCodeOf(c)})
 		_, err := p.Routes("t")
 		require.Error(t, err)
-		require.Equal(t, missing, errors.Is(err, gate.ErrNoTable), "clients take that for final")
+		require.Equal(t, missing, errors.Is(err, route.ErrNoTable), "clients take that for final")
 	}
 }

@@ -1,5 +1,5 @@
-// Package peer connects a gate to the other servers. It carries forwarded calls in the frames of
-// internal/rpc, and asks the meta servers about tables, so that the gate itself knows no protocol.
+// Package peer connects a router to the other servers. It carries forwarded calls in the frames of
+// internal/rpc, and asks the meta servers about tables, so that the router itself knows no protocol.
 package peer
 
 import (
@@ -14,10 +14,10 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
-// Peers implements gate.Peers. It is safe for concurrent use.
+// Peers implements route.Peers. It is safe for concurrent use.
 type Peers struct {
 	// MetaTimeout bounds one call to one meta server. It may be changed before the first use.
 	MetaTimeout time.Duration
@@ -33,21 +33,21 @@ func New(pool *rpc.Pool, metas func() []string) *Peers {
 	return &Peers{MetaTimeout: time.Second, pool: pool, call: pool.Call, metas: metas}
 }
 
-// NewLink implements gate.Peers.
-func (p *Peers) NewLink(r gate.Receiver) gate.Link {
+// NewLink implements route.Peers.
+func (p *Peers) NewLink(r route.Receiver) route.Link {
 	l := &link{Receiver: r}
 	l.exchange = p.pool.NewExchange(l)
 	return l
 }
 
 type link struct {
-	gate.Receiver
+	route.Receiver
 	exchange *rpc.Exchange
 	address  string
 	arg      message
 }
 
-// Send implements gate.Link.
+// Send implements route.Link.
 func (l *link) Send(address string, request []byte, timeout time.Duration) {
 	l.address, l.arg.Data = address, request
 	l.exchange.Start(address, frame.RPCArionForward, &l.arg, timeout)
@@ -72,13 +72,13 @@ func classify(address string, err error) error {
 	return err
 }
 
-// message is the argument or the result of a forwarded call, which the gate encodes.
+// message is the argument or the result of a forwarded call, which the router encodes.
 type message struct{ base.Blob }
 
 // EncodedSize implements frame.Sized.
 func (m *message) EncodedSize() int { return len(m.Data) }
 
-// bytesOf returns the bytes of an encoded message, or nil if it is malformed, which the gate then reports.
+// bytesOf returns the bytes of an encoded message, or nil if it is malformed, which the router then reports.
 func bytesOf(payload []byte) []byte {
 	var r binproto.Reader
 	r.Reset(payload)
@@ -89,18 +89,18 @@ func bytesOf(payload []byte) []byte {
 	return b
 }
 
-// Register lets the other servers forward calls to g.
-func Register(m *rpc.Mux, g *gate.Gate) {
+// Register lets the other servers forward calls to rt.
+func Register(m *rpc.Mux, rt *route.Router) {
 	m.HandleBatch(frame.RPCArionForward, func(requests []*rpc.Request) {
-		batch := make([]gate.Forwarded, 0, 64) // on the stack
+		batch := make([]route.Forwarded, 0, 64) // on the stack
 		for _, r := range requests {
 			batch = append(batch, forwarded{r})
 		}
-		g.Serve(batch...)
+		rt.Serve(batch...)
 	})
 }
 
-// forwarded implements gate.Forwarded.
+// forwarded implements route.Forwarded.
 type forwarded struct{ *rpc.Request }
 
 func (f forwarded) Payload() []byte { return bytesOf(f.Args) }

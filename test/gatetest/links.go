@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/peer"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/replica/table"
 )
 
@@ -20,7 +20,7 @@ type Links struct {
 	*peer.Peers
 	// Sent counts the calls and questions.
 	Sent atomic.Int32
-	// Intercept, if set, stands between the gate and the other server. send makes the call and waits for its
+	// Intercept, if set, stands between the router and the other server. send makes the call and waits for its
 	// reply. An error of Intercept replaces the reply; it is one of package kv or of an rpc.Pool.
 	Intercept atomic.Pointer[func(send func() error) error]
 
@@ -37,27 +37,27 @@ func NewLinks(t testing.TB) *Links {
 // Mux returns the calls by which other nodes forward to this one.
 func (n *Node) Mux() *rpc.Mux {
 	mux := rpc.NewMux()
-	peer.Register(mux, n.Gate)
+	peer.Register(mux, n.Router)
 	return mux
 }
 
-// Tables implements gate.Peers.
-func (l *Links) Tables() ([]*gate.Description, error) {
+// Tables implements route.Peers.
+func (l *Links) Tables() ([]*route.Description, error) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
 	t, err := table.New(new(l.node.config))
-	return []*gate.Description{t}, err
+	return []*route.Description{t}, err
 }
 
-// Routes implements gate.Peers.
-func (l *Links) Routes(string) (gate.Routes, error) { return gate.Routes{RouteID: Table}, nil }
+// Routes implements route.Peers.
+func (l *Links) Routes(string) (route.Routes, error) { return route.Routes{RouteID: Table}, nil }
 
-// NewLink implements gate.Peers.
-func (l *Links) NewLink(r gate.Receiver) gate.Link { return link{l, r} }
+// NewLink implements route.Peers.
+func (l *Links) NewLink(r route.Receiver) route.Link { return link{l, r} }
 
 type link struct {
 	links *Links
-	to    gate.Receiver
+	to    route.Receiver
 }
 
 func (l link) Send(address string, request []byte, timeout time.Duration) {
@@ -83,7 +83,7 @@ func (l link) Send(address string, request []byte, timeout time.Duration) {
 
 // heldReply keeps a reply from its Receiver.
 type heldReply struct {
-	gate.Receiver
+	route.Receiver
 	reply []byte
 	err   chan error
 }

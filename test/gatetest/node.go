@@ -41,6 +41,7 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/read"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/replica/shard"
 	"github.com/arionkv/arion/replica/storage"
 	"github.com/arionkv/arion/replica/throttle"
@@ -76,8 +77,8 @@ type Options struct {
 	Faults *faulty.Plan
 	// Skew, if set, is added to the node's wall clock.
 	Skew func() time.Duration
-	// Peers, if set, lets the gate forward calls and find other tables.
-	Peers gate.Peers
+	// Peers, if set, lets the router forward calls and find other tables.
+	Peers route.Peers
 	// Engines, if set, replaces the engines in memory.
 	Engines engine.Opener
 }
@@ -85,6 +86,7 @@ type Options struct {
 // Node is a replica server without fronts.
 type Node struct {
 	Gate     *gate.Gate
+	Router   *route.Router
 	Host     *host.Host
 	Guard    *auth.Guard
 	Clock    *clock.Clock
@@ -124,8 +126,10 @@ func Start(t testing.TB, o Options) *Node {
 	n.Guard.Peer = n.identify
 	n.openHost(t.TempDir())
 	log, hook := test.NewNullLogger()
-	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
+	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
 	t.Cleanup(n.Gate.Close)
+	n.Router = route.New(route.Options{Gate: n.Gate, Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Registerer: n.Registry})
+	t.Cleanup(n.Router.Close)
 	for p := range o.Shards {
 		n.Await("a shard", func() bool {
 			r, ok := n.Host.Partition(Table, p)
@@ -236,9 +240,9 @@ func (n *Node) Split() {
 // OpenChild assigns the shard that a Split has made. It does not wait for it.
 func (n *Node) OpenChild() { n.Change(func(*arion.TableConfig) { n.child = true }) }
 
-// EachReport implements gate.Cluster.
-func (n *Node) EachReport(f func(gate.Report)) {
-	r := gate.Report{Table: Table, Node: self, Replica: self}
+// EachReport implements route.Cluster.
+func (n *Node) EachReport(f func(route.Report)) {
+	r := route.Report{Table: Table, Node: self, Replica: self}
 	if n.Address(other) != "" {
 		r.Node, r.Replica, r.Leader, r.Term = other, other, other, math.MaxInt64
 	}
@@ -248,7 +252,7 @@ func (n *Node) EachReport(f func(gate.Report)) {
 	}
 }
 
-// Address implements gate.Cluster.
+// Address implements route.Cluster.
 func (n *Node) Address(int64) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -268,7 +272,7 @@ func (n *Node) SetLeader(address string) {
 	n.mu.Lock()
 	n.leader = address
 	n.mu.Unlock()
-	n.Await("gossip", func() bool { return n.Gate.ShardAt(Table, 0).Leader == address })
+	n.Await("gossip", func() bool { return n.Router.ShardAt(Table, 0).Leader == address })
 }
 
 // Change alters the table, and returns once that is in force.

@@ -51,7 +51,7 @@ var rules = []rule{
 		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv", "internal/durable"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
-		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours}, allows: []string{"auth", "idl", "internal", "kv", "replica/gate", "replica/load"},
+		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours}, allows: []string{"auth", "idl", "internal", "kv", "replica/gate", "replica/load", "replica/route"},
 		instead: "a front translates between a protocol and kv, and asks replica/gate for the rest; what two fronts share goes there or into internal",
 	}, {
 		in: []string{"front/pegasus/admin"}, forbids: []string{ours}, allows: []string{"auth", "backup/plan", "idl", "internal", "kv", "ops", "meta/api", "meta/catalog", "meta/dispatch", "meta/events"},
@@ -64,7 +64,7 @@ var rules = []rule{
 		instead: "a front knows its own protocol, and the frames between our servers",
 	}, {
 		in: []string{"front/oxia"}, forbids: []string{"idl/pegasus"},
-		instead: "use kv, and reach other servers through replica/gate",
+		instead: "use kv, and reach other servers through replica/route",
 	}, {
 		in: []string{"internal/rpc"}, forbids: []string{"idl/pegasus"}, allows: []string{"idl/pegasus/code", "idl/pegasus/frame"},
 		instead: "the transport knows frames and their error codes, and no message; decode in a handler",

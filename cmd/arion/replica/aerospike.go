@@ -16,8 +16,8 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/peer"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // aerospike creates the front for Aerospike's clients. They know nothing of meta servers, and send
@@ -27,7 +27,7 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 	s.metas = peer.New(s.pool, s.host.Metas)
 	s.metas.MetaTimeout = changeTimeout
 	return aerospike.New(aerospike.Options{
-		Gate: s.gate, Guard: s.node.Guard, NodeID: endpoint.NodeID, Address: endpoint.RPCAddress, Cluster: s.cfg.Node.Cluster,
+		Gate: s.gate, Router: s.router, Guard: s.node.Guard, NodeID: endpoint.NodeID, Address: endpoint.RPCAddress, Cluster: s.cfg.Node.Cluster,
 		Peers: func() (peers []aerospike.Peer) {
 			others := s.others()
 			for _, id := range slices.Sorted(maps.Keys(others)) {
@@ -96,7 +96,7 @@ func (s *Server) tryIndexes(name string, edit func([]setting.Index) ([]setting.I
 	if err != nil {
 		return false, err
 	}
-	i := slices.IndexFunc(tables, func(t *gate.Description) bool { return t.Name == name && t.Settings.Model == setting.ModelBins })
+	i := slices.IndexFunc(tables, func(t *route.Description) bool { return t.Name == name && t.Settings.Model == setting.ModelBins })
 	if i < 0 {
 		return false, fmt.Errorf("%w %q", aerospike.ErrNoNamespace, name)
 	}

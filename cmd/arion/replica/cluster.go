@@ -5,18 +5,18 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
-// gossiped is the gate's view of the cluster, from which it guesses where to forward a request. It
+// gossiped is the router's view of the cluster, from which it guesses where to forward a request. It
 // may be out of date: a server that no longer leads refuses the request.
 type gossiped struct{ *Server }
 
-// EachReport implements gate.Cluster.
-func (s gossiped) EachReport(f func(gate.Report)) {
+// EachReport implements route.Cluster.
+func (s gossiped) EachReport(f func(route.Report)) {
 	s.gossip.EachReport(func(node int64, r *arion.ReplicaReport) {
 		if r.State == arion.ReplicaState_SERVING {
-			f(gate.Report{
+			f(route.Report{
 				Table: r.TableID, Shard: r.Shard, Node: node, Replica: r.ReplicaID, Leader: r.LeaderReplicaID, Term: r.Term,
 				Slots: key.Slots{From: uint32(r.FirstSlot), To: uint32(r.EndSlot)},
 			})
@@ -24,7 +24,7 @@ func (s gossiped) EachReport(f func(gate.Report)) {
 	})
 }
 
-// Address implements gate.Cluster. Only the metas are believed, see learn.
+// Address implements route.Cluster. Only the metas are believed, see learn.
 func (s gossiped) Address(node int64) string { return (*s.addresses.Load())[node] }
 
 // others returns the addresses of the other replica servers by node id, for Aerospike's list of

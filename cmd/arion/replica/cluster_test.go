@@ -8,7 +8,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/internal/gossip"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // gossiping returns server 1, whose gossip knows only one member. The metas have told it of the
@@ -54,7 +54,7 @@ func TestOnlyServingReplicasGuideTheGate(t *testing.T) {
 		{State: arion.ReplicaState_CLOSING, Group: 3, TableID: 3, Shard: 6, ReplicaID: 1},
 	})
 
-	var got []gate.Report
-	gossiped{s}.EachReport(func(r gate.Report) { got = append(got, r) })
-	require.Equal(t, []gate.Report{{Node: 2, Table: 3, Shard: 4, Replica: 5, Leader: 6, Term: 7, Slots: key.Slots{From: 8, To: 9}}}, got)
+	var got []route.Report
+	gossiped{s}.EachReport(func(r route.Report) { got = append(got, r) })
+	require.Equal(t, []route.Report{{Node: 2, Table: 3, Shard: 4, Replica: 5, Leader: 6, Term: 7, Slots: key.Slots{From: 8, To: 9}}}, got)
 }

@@ -43,6 +43,7 @@ import (
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/peer"
 	"github.com/arionkv/arion/replica/read"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/replica/saver"
 	"github.com/arionkv/arion/replica/service"
 	"github.com/arionkv/arion/replica/shard"
@@ -84,6 +85,7 @@ type Server struct {
 	console  *console.Console
 	history  *history.Recorder
 	gate     *gate.Gate
+	router   *route.Router
 	records  *pegasus.Records
 	ordered  *oxia.Server
 	linger   bool            // see Deps.Linger
@@ -218,7 +220,7 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	return err
 }
 
-// serve creates the gate and the fronts of all protocols, and starts to accept connections. The
+// serve creates the gate, the router and the fronts of all protocols, and starts to accept connections. The
 // host must be open.
 func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.openConsole(deps)
@@ -227,17 +229,20 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.node.OpenGuard(s.host.Rules)
 	s.forwards = s.node.Trust.Pool() // of its own, since many requests may wait for a leader
 	s.gate = gate.New(gate.Options{
-		Host: s.host, Node: s.self, Cluster: gossiped{s}, Tracer: s.tracer, Guard: s.node.Guard,
-		Address: endpoint.RPCAddress, Peers: peer.New(s.forwards, s.host.Metas),
+		Host: s.host, Tracer: s.tracer, Guard: s.node.Guard,
 		Log: deps.Log.WithField("component", "gate"), Registerer: deps.Registry,
+	})
+	s.router = route.New(route.Options{
+		Gate: s.gate, Host: s.host, Node: s.self, Address: endpoint.RPCAddress, Cluster: gossiped{s},
+		Peers: peer.New(s.forwards, s.host.Metas), Registerer: deps.Registry,
 	})
 	commands.Add(s.gate.SlowLog())
 	s.history = s.startHistory()
 	s.history.Register(commands)
 	mux := rpc.NewMux()
 	mux.CheckNames(func(r *rpc.Request) bool { return s.gate.Renamed(r.Who(), r.AppID, r.NameTag) })
-	peer.Register(mux, s.gate)
-	s.records, s.linger = pegasus.NewRecords(s.gate, endpoint.RPCAddress), deps.Linger
+	peer.Register(mux, s.router)
+	s.records, s.linger = pegasus.NewRecords(s.gate, s.router, endpoint.RPCAddress), deps.Linger
 	s.records.Peers = s.peers
 	s.records.Register(mux)
 	arionfront.New(s.gate).Register(mux)
@@ -251,12 +256,12 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	calls.AddCommands()
 	calls.Register(mux)
 	s.ordered = oxia.New(oxia.Options{
-		Gate: s.gate, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
+		Gate: s.gate, Router: s.router, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
 		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
 	})
 	redisFront := redis.New(redis.Options{
-		Gate: s.gate, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Now: s.clock.Now, Self: endpoint.RPCAddress, Peers: s.peers,
+		Gate: s.gate, Router: s.router, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Now: s.clock.Now, Self: endpoint.RPCAddress, Peers: s.peers,
 		Log: deps.Log.WithField("component", "redis"), Registerer: deps.Registry,
 	})
 	s.rpc = s.node.Port(mux, s.http(deps), s.aerospike(deps, endpoint), s.ordered, redisFront)
@@ -314,6 +319,7 @@ func (s *Server) close(ctx context.Context) error {
 	}
 	s.history.Close()
 	if s.gate != nil {
+		s.router.Close()
 		s.gate.Close()
 	}
 	s.tracer.Close()

@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 )
 
 // Some fronts have state of their own that concerns the whole cluster, such as open scans. They exchange
-// questions about it over the connections of forwarded calls. Only servers can ask, and the gate does not
+// questions about it over the connections of forwarded calls. Only servers can ask, and the router does not
 // read the questions.
 //
 //	question: questionFormat │ topic, field │ text
@@ -19,17 +19,17 @@ import (
 
 // Answer makes f answer the questions that other servers ask about a topic. It runs on a goroutine of its
 // own and may block. The question is valid until it returns.
-func (g *Gate) Answer(topic string, f func(question []byte) []byte) { g.topics.Store(topic, f) }
+func (rt *Router) Answer(topic string, f func(question []byte) []byte) { rt.topics.Store(topic, f) }
 
 // Ask sends a question to another server and waits for the answer, for AnswerTimeout unless ctx has a deadline.
 // The error wraps kv.ErrNotLeader if the question was not sent, and kv.ErrTimeout if no answer came.
-func (g *Gate) Ask(ctx context.Context, address, topic string, question []byte) ([]byte, error) {
+func (rt *Router) Ask(ctx context.Context, address, topic string, question []byte) ([]byte, error) {
 	timeout := AnswerTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = time.Until(deadline)
 	}
 	a := &asking{ctx: ctx, done: make(chan struct{})}
-	g.peers.NewLink(a).Send(address, append(appendField([]byte{questionFormat}, topic), question...), timeout)
+	rt.peers.NewLink(a).Send(address, append(appendField([]byte{questionFormat}, topic), question...), timeout)
 	select {
 	case <-a.done:
 		return a.answer, a.err
@@ -58,10 +58,10 @@ func (a *asking) Abandon() bool { return a.ctx.Err() != nil }
 
 func isQuestion(request []byte) bool { return len(request) > 0 && request[0] == questionFormat }
 
-func (g *Gate) answer(from Forwarded) {
+func (rt *Router) answer(from Forwarded) {
 	c := cursor{rest: from.Payload()[1:]}
 	topic := string(c.field())
-	if f, ok := g.topics.Load(topic); ok {
+	if f, ok := rt.topics.Load(topic); ok {
 		from.Answer(append([]byte{0}, f.(func([]byte) []byte)(c.rest)...), true)
 		return
 	}

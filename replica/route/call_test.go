@@ -1,7 +1,7 @@
-package gate_test
+package route_test
 
 import (
-	"context"
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,19 +24,28 @@ import (
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/peer"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
+
+func node(t *testing.T, o gatetest.Options) *gatetest.Node {
+	t.Parallel()
+	o.Rules = gatetest.Users
+	return gatetest.Start(t, o)
+}
+
+func stored(hashKey string) []byte { return key.AppendStored(nil, []byte(hashKey), nil) }
 
 // metas are real connections to other servers, with meta servers that the test plays.
 type metas struct {
 	*peer.Peers
 	mu     sync.Mutex
-	tables []*gate.Description
+	tables []*route.Description
 	leader string
 	down   bool
 }
 
-func newMetas(t testing.TB, tables ...*gate.Description) *metas {
+func newMetas(t testing.TB, tables ...*route.Description) *metas {
 	pool := rpc.NewPool(rpc.PoolOptions{})
 	t.Cleanup(pool.Close)
 	return &metas{Peers: peer.New(pool, nil), tables: tables}
@@ -44,7 +53,7 @@ func newMetas(t testing.TB, tables ...*gate.Description) *metas {
 
 var errMetasDown = errors.New("no meta server answers")
 
-func (m *metas) Tables() ([]*gate.Description, error) {
+func (m *metas) Tables() ([]*route.Description, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.down {
@@ -53,10 +62,10 @@ func (m *metas) Tables() ([]*gate.Description, error) {
 	return m.tables, nil
 }
 
-func (m *metas) Routes(string) (gate.Routes, error) {
+func (m *metas) Routes(string) (route.Routes, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return gate.Routes{RouteID: gatetest.Table, Leaders: []string{m.leader}}, nil
+	return route.Routes{RouteID: gatetest.Table, Leaders: []string{m.leader}}, nil
 }
 
 func (m *metas) change(f func()) {
@@ -76,7 +85,7 @@ type pair struct {
 func twoNodes(t testing.TB, o gatetest.Options) pair {
 	p := pair{leader: gatetest.Start(t, o)}
 	mux := rpc.NewMux()
-	peer.Register(mux, p.leader.Gate)
+	peer.Register(mux, p.leader.Router)
 	p.address = p.leader.Listen(p.leader.Port(mux), gatetest.Server)
 	p.metas = newMetas(t, p.leader.Gate.Replicated(gatetest.Table))
 	o.Follows, o.Peers, o.Engines = true, p.metas, nil
@@ -89,7 +98,7 @@ func twoNodes(t testing.TB, o gatetest.Options) pair {
 // bothWays runs a test on a leader, and through another server.
 func bothWays(t *testing.T, o gatetest.Options, test func(*testing.T, pair)) {
 	t.Parallel()
-	o.Rules = rules
+	o.Rules = gatetest.Users
 	t.Run("local", func(t *testing.T) {
 		t.Parallel()
 		n := gatetest.Start(t, o)
@@ -101,51 +110,11 @@ func bothWays(t *testing.T, o gatetest.Options, test func(*testing.T, pair)) {
 	})
 }
 
-func newCall(user string, op load.Op) *gate.Call {
-	return &gate.Call{Who: gatetest.User(user), Peer: "client:1", Table: gate.Named(gatetest.TableName), Op: op}
-}
-
-func getCall(user, hashKey string) *gate.Call {
-	c := newCall(user, load.Get)
-	c.Key = stored(hashKey)
-	return c
-}
-
-func writeCall(user string, op load.Op, w kv.Write) *gate.Call {
-	c := newCall(user, op)
-	c.Write = w
-	return c
-}
-
-func putCall(user, hashKey, value string) *gate.Call {
-	return writeCall(user, load.Put, &kv.Put{Key: stored(hashKey), Value: []byte(value)})
-}
-
-func queryCall(user string, q kv.Query) *gate.Call {
-	c := newCall(user, load.Scan)
-	c.Query = q
-	return c
-}
-
-// do runs a call with time to spare, unless it has a deadline.
-func (p pair) do(c *gate.Call) *gate.Call {
-	ctx, cancel := context.WithTimeout(context.Background(), gatetest.Patience)
-	defer cancel()
-	_ = p.origin.Gate.Do(ctx, c) // it is c.Err
-	return c
-}
-
-func (p pair) must(t testing.TB, c *gate.Call) *gate.Call {
-	t.Helper()
-	require.NoError(t, p.do(c).Err)
-	return c
-}
-
 // scan reads the whole table in pages, and returns the hash keys and the keys at which the pages have ended.
 func (p pair) scan(t *testing.T, user string, q kv.Range) (hashKeys []string, cursors [][]byte) {
 	q.Upper = key.StoredEnd
-	for c := queryCall(user, &q); ; q.Lower = slices.Clone(c.Next) {
-		for _, row := range p.must(t, c).Rows {
+	for c := gatetest.QueryCall(user, &q); ; q.Lower = slices.Clone(c.Next) {
+		for _, row := range p.origin.Must(t, c).Rows {
 			_, hashKey, _, err := key.DecodeStored(row.Key)
 			require.NoError(t, err)
 			hashKeys = append(hashKeys, string(hashKey))
@@ -160,38 +129,38 @@ func (p pair) scan(t *testing.T, user string, q kv.Range) (hashKeys []string, cu
 
 func TestCallsWriteAndRead(t *testing.T) {
 	bothWays(t, gatetest.Options{Shards: 2}, func(t *testing.T, p pair) {
-		written := p.must(t, writeCall("root", load.Put, &kv.Put{Key: stored("a"), Value: []byte("40"), Expire: 1 << 31}))
-		got := p.must(t, getCall("bob", "a"))
+		written := p.origin.Must(t, gatetest.WriteCall("root", load.Put, &kv.Put{Key: stored("a"), Value: []byte("40"), Expire: 1 << 31}))
+		got := p.origin.Must(t, gatetest.GetCall("bob", "a"))
 		require.Equal(t, kv.Record{Value: []byte("40"), Expire: 1 << 31, Version: written.Outcome.Version, WriteTimeMS: got.Record.WriteTimeMS}, got.Record)
 		require.InDelta(t, time.Now().Unix()-key.EpochUnix, got.NowSec, 600)
-		require.Equal(t, kv.NotFound, p.must(t, getCall("bob", "none")).Status)
-		require.EqualValues(t, -2, p.must(t, writeCall("root", load.Incr, &kv.Add{Key: stored("a"), Delta: -42})).Outcome.Sum)
+		require.Equal(t, kv.NotFound, p.origin.Must(t, gatetest.GetCall("bob", "none")).Status)
+		require.EqualValues(t, -2, p.origin.Must(t, gatetest.WriteCall("root", load.Incr, &kv.Add{Key: stored("a"), Delta: -42})).Outcome.Sum)
 
-		txn := p.must(t, writeCall("root", load.Txn, &kv.Txn{HashKey: []byte("a"), Then: []kv.Mutation{
+		txn := p.origin.Must(t, gatetest.WriteCall("root", load.Txn, &kv.Txn{HashKey: []byte("a"), Then: []kv.Mutation{
 			{Kind: kv.KindGet}, {Kind: kv.KindPut, SortKey: []byte("x"), Value: []byte("1")}, {Kind: kv.KindPut, SortKey: []byte("y"), Value: []byte("2")},
 		}}))
 		require.Equal(t, "-2", string(txn.Outcome.Got[0].Value))
 
 		span := kv.SpanOf([]byte("a"), nil)
-		lookup := p.must(t, queryCall("bob", &kv.Lookup{Prefix: span.Lower, Keys: [][]byte{[]byte("y"), []byte("z")}}))
+		lookup := p.origin.Must(t, gatetest.QueryCall("bob", &kv.Lookup{Prefix: span.Lower, Keys: [][]byte{[]byte("y"), []byte("z")}}))
 		require.Equal(t, []string{"y", "2"}, []string{string(lookup.Rows[0].Key), string(lookup.Rows[0].Value)})
 		require.Len(t, lookup.Rows, 1)
 
-		last := p.must(t, queryCall("bob", &kv.Range{Span: span, Reverse: true, KeyFrom: len(span.Lower), Want: kv.Want{MaxRows: 1}}))
+		last := p.origin.Must(t, gatetest.QueryCall("bob", &kv.Range{Span: span, Reverse: true, KeyFrom: len(span.Lower), Want: kv.Want{MaxRows: 1}}))
 		require.Equal(t, kv.Incomplete, last.Status)
 		require.Equal(t, "y", string(last.Rows[0].Key))
 
-		counted := queryCall("bob", &kv.Range{Span: span})
+		counted := gatetest.QueryCall("bob", &kv.Range{Span: span})
 		counted.CountOnly = true
-		require.Equal(t, 3, p.must(t, counted).Count)
+		require.Equal(t, 3, p.origin.Must(t, counted).Count)
 		require.Empty(t, counted.Rows)
 
 		large := string(make([]byte, 900<<10))
-		p.must(t, putCall("root", "large", large))
-		require.Equal(t, large, string(p.must(t, getCall("bob", "large")).Record.Value))
-		poor := getCall("bob", "large")
+		p.origin.Must(t, gatetest.PutCall("root", "large", large))
+		require.Equal(t, large, string(p.origin.Must(t, gatetest.GetCall("bob", "large")).Record.Value))
+		poor := gatetest.GetCall("bob", "large")
 		poor.Afford = func(int) bool { return false }
-		require.ErrorIs(t, p.do(poor).Err, kv.ErrBusy)
+		require.ErrorIs(t, p.origin.Do(poor).Err, kv.ErrBusy)
 	})
 }
 
@@ -202,7 +171,7 @@ func TestCallsScanAndWipeAWholeTable(t *testing.T) {
 			all, adas = append(all, fmt.Sprint("a", i), fmt.Sprint("secret", i)), append(adas, fmt.Sprint("a", i))
 		}
 		for _, k := range all {
-			p.must(t, putCall("root", k, "v"))
+			p.origin.Must(t, gatetest.PutCall("root", k, "v"))
 		}
 		found, _ := p.scan(t, "bob", kv.Range{Want: kv.Want{MaxRows: 3}})
 		require.ElementsMatch(t, all, found)
@@ -218,8 +187,8 @@ func TestCallsScanAndWipeAWholeTable(t *testing.T) {
 		}
 
 		wipe := &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}
-		require.ErrorIs(t, p.do(writeCall("ada", load.MultiRemove, wipe)).Err, kv.ErrForbidden)
-		p.must(t, writeCall("root", load.MultiRemove, wipe))
+		require.ErrorIs(t, p.origin.Do(gatetest.WriteCall("ada", load.MultiRemove, wipe)).Err, kv.ErrForbidden)
+		p.origin.Must(t, gatetest.WriteCall("root", load.MultiRemove, wipe))
 		found, _ = p.scan(t, "bob", kv.Range{})
 		require.Empty(t, found)
 	})
@@ -228,49 +197,49 @@ func TestCallsScanAndWipeAWholeTable(t *testing.T) {
 func TestCallsRejectWhatTheyCannotCarry(t *testing.T) {
 	p := pair{origin: node(t, gatetest.Options{})}
 	whole := kv.Span{Upper: key.StoredEnd}
-	for name, c := range map[string]*gate.Call{
-		"no key":            newCall("root", load.Get),
-		"no write":          newCall("root", load.Put),
-		"no query":          newCall("root", load.Scan),
-		"an invalid write":  writeCall("root", load.Put, &kv.Put{}),
-		"another model":     writeCall("root", load.Put, &kv.Drop{Slots: key.AllSlots, BeforeMS: 1}),
-		"two hash keys":     queryCall("root", &kv.Lookup{Keys: [][]byte{stored("a"), stored("b")}}),
-		"a reverse scan":    queryCall("root", &kv.Range{Span: whole, Reverse: true}),
-		"a function":        queryCall("root", &kv.Range{Span: whole, Where: func([]byte, *kv.Record) bool { return true }}),
-		"a cursor":          queryCall("root", kv.Resume(1)),
-		"too short a key":   queryCall("root", &kv.Lookup{Keys: [][]byte{stored("a")}, KeyFrom: 100}),
-		"an unknown op":     newCall("root", load.Ops),
-		"a wipe of no rule": writeCall("root", load.MultiRemove, &kv.Wipe{}),
+	for name, c := range map[string]*route.Call{
+		"no key":            gatetest.NewCall("root", load.Get),
+		"no write":          gatetest.NewCall("root", load.Put),
+		"no query":          gatetest.NewCall("root", load.Scan),
+		"an invalid write":  gatetest.WriteCall("root", load.Put, &kv.Put{}),
+		"another model":     gatetest.WriteCall("root", load.Put, &kv.Drop{Slots: key.AllSlots, BeforeMS: 1}),
+		"two hash keys":     gatetest.QueryCall("root", &kv.Lookup{Keys: [][]byte{stored("a"), stored("b")}}),
+		"a reverse scan":    gatetest.QueryCall("root", &kv.Range{Span: whole, Reverse: true}),
+		"a function":        gatetest.QueryCall("root", &kv.Range{Span: whole, Where: func([]byte, *kv.Record) bool { return true }}),
+		"a cursor":          gatetest.QueryCall("root", kv.Resume(1)),
+		"too short a key":   gatetest.QueryCall("root", &kv.Lookup{Keys: [][]byte{stored("a")}, KeyFrom: 100}),
+		"an unknown op":     gatetest.NewCall("root", load.Ops),
+		"a wipe of no rule": gatetest.WriteCall("root", load.MultiRemove, &kv.Wipe{}),
 	} {
-		require.ErrorIs(t, p.do(c).Err, kv.ErrInvalid, name)
+		require.ErrorIs(t, p.origin.Do(c).Err, kv.ErrInvalid, name)
 	}
 }
 
 func TestCallsAreCheckedAndAuditedOnce(t *testing.T) {
 	bothWays(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}}, func(t *testing.T, p pair) {
 		for _, tc := range []struct {
-			call *gate.Call
+			call *route.Call
 			want error
 			line string
 		}{
-			{putCall("ada", "a", "v"), nil, "ada put a: done"},
-			{getCall("bob", "a"), nil, "bob get a: done"},
-			{putCall("ada", "b", "v"), kv.ErrForbidden, "ada put b: not allowed"},
-			{putCall("bob", "a", "v"), kv.ErrForbidden, "bob put a: not allowed"},
-			{getCall("eve", "a"), kv.ErrForbidden, "eve get a: not allowed"},
-			{putCall("fay", "a", string(make([]byte, 1000))), nil, "fay put a: done"},
-			{putCall("fay", "a", "v"), auth.ErrQuota, "fay put a: busy"},
+			{gatetest.PutCall("ada", "a", "v"), nil, "ada put a: done"},
+			{gatetest.GetCall("bob", "a"), nil, "bob get a: done"},
+			{gatetest.PutCall("ada", "b", "v"), kv.ErrForbidden, "ada put b: not allowed"},
+			{gatetest.PutCall("bob", "a", "v"), kv.ErrForbidden, "bob put a: not allowed"},
+			{gatetest.GetCall("eve", "a"), kv.ErrForbidden, "eve get a: not allowed"},
+			{gatetest.PutCall("fay", "a", string(make([]byte, 1000))), nil, "fay put a: done"},
+			{gatetest.PutCall("fay", "a", "v"), auth.ErrQuota, "fay put a: busy"},
 		} {
-			require.ErrorIs(t, p.do(tc.call).Err, tc.want, tc.line)
+			require.ErrorIs(t, p.origin.Do(tc.call).Err, tc.want, tc.line)
 			if e := p.leader.Log.LastEntry(); e != nil {
 				require.Equal(t, "client:1", e.Data["remote"])
 			}
 			require.Equal(t, []string{tc.line}, append(p.origin.AuditLines(), p.leader.AuditLines()...))
 		}
-		require.EqualValues(t, 2, sum(t, p.leader, "requests_total", "put"))
+		require.EqualValues(t, 2, p.leader.Host.Route(gatetest.Table).At(0).Load.Totals().Requests[load.Put])
 		for _, denial := range []string{"timeout*write", "reconfig*all"} {
 			p.leader.Set(setting.DenyClients, denial)
-			err := p.do(putCall("root", "a", "v")).Err
+			err := p.origin.Do(gatetest.PutCall("root", "a", "v")).Err
 			require.ErrorIs(t, err, kv.ErrDenied)
 			require.ErrorContains(t, err, setting.DenyClients)
 		}
@@ -279,27 +248,27 @@ func TestCallsAreCheckedAndAuditedOnce(t *testing.T) {
 
 func TestCallHeldPastItsDeadlineIsNotApplied(t *testing.T) {
 	bothWays(t, gatetest.Options{Envs: map[string]string{"replica.write_throttling_by_size": "1*delay*400,100M*reject*0"}}, func(t *testing.T, p pair) {
-		p.must(t, putCall("root", "first", string(make([]byte, 1000))))
-		late := putCall("root", "late", "v")
+		p.origin.Must(t, gatetest.PutCall("root", "first", string(make([]byte, 1000))))
+		late := gatetest.PutCall("root", "late", "v")
 		late.Deadline = time.Now().Add(50 * time.Millisecond)
-		require.Error(t, p.do(late).Err)
-		p.must(t, putCall("root", "last", "v")) // held as long, so it ends later
-		require.Equal(t, kv.NotFound, p.must(t, getCall("bob", "late")).Status)
+		require.Error(t, p.origin.Do(late).Err)
+		p.origin.Must(t, gatetest.PutCall("root", "last", "v")) // held as long, so it ends later
+		require.Equal(t, kv.NotFound, p.origin.Must(t, gatetest.GetCall("bob", "late")).Status)
 	})
 }
 
 func TestPipelinedCalls(t *testing.T) {
 	bothWays(t, gatetest.Options{Shards: 2}, func(t *testing.T, p pair) {
 		var done sync.WaitGroup
-		calls := make([]*gate.Call, 3000) // more than one connection takes at a time
+		calls := make([]*route.Call, 3000) // more than one connection takes at a time
 		run := func() {
 			done.Add(len(calls))
-			p.origin.Gate.Start(calls...)
+			p.origin.Router.Start(calls...)
 			done.Wait()
 		}
 		for i := range calls {
-			calls[i] = putCall("root", strconv.Itoa(i), strconv.Itoa(i))
-			calls[i].Done, calls[i].Deadline = func(*gate.Call) { done.Done() }, time.Now().Add(gatetest.Patience)
+			calls[i] = gatetest.PutCall("root", strconv.Itoa(i), strconv.Itoa(i))
+			calls[i].Done, calls[i].Deadline = func(*route.Call) { done.Done() }, time.Now().Add(gatetest.Patience)
 		}
 		run()
 		for i, c := range calls {
@@ -316,66 +285,66 @@ func TestPipelinedCalls(t *testing.T) {
 
 func TestFindTable(t *testing.T) {
 	t.Parallel()
-	table := func(id int32, name, ttl string) *gate.Description {
-		return &gate.Description{ID: id, Name: name, Envs: map[string]string{"default_ttl": ttl}}
+	table := func(id int32, name, ttl string) *route.Description {
+		return &route.Description{ID: id, Name: name, Envs: map[string]string{"default_ttl": ttl}}
 	}
-	ttl := func(value string) gate.TableRef { return gate.WithSetting("default_ttl", value) }
+	ttl := func(value string) route.TableRef { return route.WithSetting("default_ttl", value) }
 	m := newMetas(t, table(2, "other", "7"), table(3, "twin", "8"), table(4, "twin2", "8"))
-	n := gatetest.Start(t, gatetest.Options{Rules: rules, Peers: m, Envs: map[string]string{"default_ttl": "5"}})
-	find := func(user string, ref gate.TableRef) (int32, error) {
-		found, err := n.Gate.FindTable(t.Context(), gatetest.User(user), ref)
+	n := gatetest.Start(t, gatetest.Options{Rules: gatetest.Users, Peers: m, Envs: map[string]string{"default_ttl": "5"}})
+	find := func(user string, ref route.TableRef) (int32, error) {
+		found, err := n.Router.FindTable(t.Context(), gatetest.User(user), ref)
 		if err != nil {
 			return 0, err
 		}
 		return found.ID, nil
 	}
-	check := func(user string, ref gate.TableRef, wantID int32, wantErr error) {
+	check := func(user string, ref route.TableRef, wantID int32, wantErr error) {
 		t.Helper()
 		id, err := find(user, ref)
 		require.ErrorIs(t, err, wantErr)
 		require.Equal(t, wantID, id)
 	}
 	m.change(func() { m.down = true })
-	check("root", gate.Named("t"), 1, nil)
+	check("root", route.Named("t"), 1, nil)
 	check("root", ttl("5"), 1, nil)
-	check("root", gate.Named("other"), 0, kv.ErrBusy)
+	check("root", route.Named("other"), 0, kv.ErrBusy)
 
 	m.change(func() { m.down = false })
-	check("eve", gate.Named("other"), 2, nil)
+	check("eve", route.Named("other"), 2, nil)
 	check("eve", ttl("7"), 2, nil)
 	check("root", ttl("8"), 0, kv.ErrInvalid)
-	check("root", gate.Named("none"), 0, gate.ErrNoTable)
-	check("root", gate.Named(""), 0, gate.ErrNoTable)
-	check("root", gate.WithSetting("unset", ""), 0, gate.ErrNoTable)
-	check("bob", gate.Named("other"), 0, kv.ErrForbidden)
-	check("bob", gate.Named("none"), 0, kv.ErrForbidden)
-	check("bob", ttl("7"), 0, gate.ErrNoTable)
+	check("root", route.Named("none"), 0, route.ErrNoTable)
+	check("root", route.Named(""), 0, route.ErrNoTable)
+	check("root", route.WithSetting("unset", ""), 0, route.ErrNoTable)
+	check("bob", route.Named("other"), 0, kv.ErrForbidden)
+	check("bob", route.Named("none"), 0, kv.ErrForbidden)
+	check("bob", ttl("7"), 0, route.ErrNoTable)
 	check("stranger", ttl("5"), 0, kv.ErrForbidden)
 
 	m.change(func() { m.tables = append(m.tables, table(5, "new", "9")) })
-	check("root", gate.Named("new"), 5, nil)
+	check("root", route.Named("new"), 5, nil)
 
 	m.change(func() { m.down = true })
-	check("root", gate.Named("none"), 0, kv.ErrBusy)
+	check("root", route.Named("none"), 0, kv.ErrBusy)
 	check("root", ttl("7"), 2, nil)
 }
 
 func TestCallFollowsItsTableRef(t *testing.T) {
 	t.Parallel()
 	p := twoNodes(t, gatetest.Options{Envs: map[string]string{"default_ttl": "500"}})
-	bySetting := putCall("root", "a", "v")
-	bySetting.Table = gate.WithSetting("default_ttl", "500")
-	p.must(t, bySetting)
+	bySetting := gatetest.PutCall("root", "a", "v")
+	bySetting.Table = route.WithSetting("default_ttl", "500")
+	p.origin.Must(t, bySetting)
 
 	p.metas.change(func() { p.metas.down = true })
-	p.must(t, bySetting)
+	p.origin.Must(t, bySetting)
 
 	p.leader.Change(func(c *arion.TableConfig) { c.Name, c.Envs["default_ttl"] = "renamed", "600" })
 	p.metas.change(func() {
-		p.metas.down, p.metas.tables = false, []*gate.Description{p.leader.Gate.Replicated(gatetest.Table)}
+		p.metas.down, p.metas.tables = false, []*route.Description{p.leader.Gate.Replicated(gatetest.Table)}
 	})
-	require.ErrorIs(t, p.do(bySetting).Err, gate.ErrNoTable, "the leader rejects what the origin has cached")
-	require.ErrorIs(t, p.do(putCall("root", "a", "v")).Err, gate.ErrNoTable)
+	require.ErrorIs(t, p.origin.Do(bySetting).Err, route.ErrNoTable, "the leader rejects what the origin has cached")
+	require.ErrorIs(t, p.origin.Do(gatetest.PutCall("root", "a", "v")).Err, route.ErrNoTable)
 }
 
 // serveWith has another server answer forwarded calls with handle, and returns its address and their number.
@@ -387,20 +356,13 @@ func (p pair) serveWith(handle rpc.Handler) (address string, calls *atomic.Int32
 	return p.leader.Listen(p.leader.Port(mux), gatetest.Server), calls
 }
 
-func (p pair) start(c *gate.Call) (wait func() *gate.Call) {
-	done := make(chan *gate.Call, 1)
-	c.Deadline, c.Done = time.Now().Add(gatetest.Patience), func(c *gate.Call) { done <- c }
-	p.origin.Gate.Start(c)
-	return func() *gate.Call { return <-done }
-}
-
 func TestCallWaitsThroughAnElection(t *testing.T) {
 	t.Parallel()
 	p := twoNodes(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})
-	incr := func() *gate.Call { return writeCall("root", load.Incr, &kv.Add{Key: stored("n"), Delta: 1}) }
+	incr := func() *route.Call { return gatetest.WriteCall("root", load.Incr, &kv.Add{Key: stored("n"), Delta: 1}) }
 	deposed, calls := p.serveWith(func(r *rpc.Request) { r.Fail(code.InvalidState) })
 	p.origin.SetLeader(deposed)
-	wait := p.start(incr())
+	wait := p.origin.Begin(incr())
 	p.origin.Await("retries", func() bool { return calls.Load() >= 3 })
 	p.origin.SetLeader("")
 	p.metas.change(func() { p.metas.leader = p.address }) // who know it before gossip does
@@ -412,7 +374,7 @@ func TestCallWaitsThroughAnElection(t *testing.T) {
 	p.origin.SetLeader(deposed)
 	c = incr()
 	c.Deadline = time.Now().Add(100 * time.Millisecond)
-	require.Error(t, p.do(c).Err)
+	require.Error(t, p.origin.Do(c).Err)
 	require.Len(t, p.origin.AuditLines(), 1)
 }
 
@@ -421,38 +383,38 @@ func TestUnansweredWriteIsNotRepeated(t *testing.T) {
 	p := twoNodes(t, gatetest.Options{})
 	silent, calls := p.serveWith(func(r *rpc.Request) { r.Ignore() })
 	p.origin.SetLeader(silent)
-	write, read := p.start(putCall("root", "a", "v")), p.start(getCall("root", "a"))
+	write, read := p.origin.Begin(gatetest.PutCall("root", "a", "v")), p.origin.Begin(gatetest.GetCall("root", "a"))
 	p.origin.Await("both calls", func() bool { return calls.Load() == 2 })
 	p.origin.SetLeader(p.address)
 	require.ErrorIs(t, write().Err, kv.ErrTimeout)
 	require.NoError(t, read().Err, "a read is repeated")
-	require.Equal(t, kv.NotFound, p.must(t, getCall("root", "a")).Status)
+	require.Equal(t, kv.NotFound, p.origin.Must(t, gatetest.GetCall("root", "a")).Status)
 
 	failing, calls := p.serveWith(func(r *rpc.Request) { r.Fail(code.Unknown) })
 	p.origin.SetLeader(failing)
-	require.ErrorIs(t, p.do(putCall("root", "a", "v")).Err, kv.ErrTimeout)
+	require.ErrorIs(t, p.origin.Do(gatetest.PutCall("root", "a", "v")).Err, kv.ErrTimeout)
 	require.EqualValues(t, 1, calls.Load())
 }
 
 func TestOnlyServersMayForward(t *testing.T) {
 	t.Parallel()
-	p := twoNodes(t, gatetest.Options{Rules: rules})
+	p := twoNodes(t, gatetest.Options{Rules: gatetest.Users})
 	mux := rpc.NewMux()
-	peer.Register(mux, p.leader.Gate)
+	peer.Register(mux, p.leader.Router)
 	p.origin.SetLeader(p.leader.Listen(p.leader.Port(mux), "ada"))
-	require.ErrorIs(t, p.do(putCall("root", "a", "v")).Err, kv.ErrForbidden)
+	require.ErrorIs(t, p.origin.Do(gatetest.PutCall("root", "a", "v")).Err, kv.ErrForbidden)
 }
 
-// direct is a Link to a gate in this process, and the Forwarded that it makes.
+// direct is a Link to a router in this process, and the Forwarded that it makes.
 type direct struct {
 	*metas
-	to       *gate.Gate
-	receiver gate.Receiver
+	to       *route.Router
+	receiver route.Receiver
 	request  []byte
 	sent     func(request []byte)
 }
 
-func (d direct) NewLink(r gate.Receiver) gate.Link { d.receiver = r; return &d }
+func (d direct) NewLink(r route.Receiver) route.Link { d.receiver = r; return &d }
 
 func (d *direct) Send(_ string, request []byte, _ time.Duration) {
 	d.request = slices.Clone(request)
@@ -466,8 +428,8 @@ func (d *direct) Overdrawn() bool             { return false }
 func (d *direct) Afford(int) bool             { return true }
 func (d *direct) Queue(task func())           { go task() }
 
-// through returns a server that forwards to a gate in this process, and shows each request to sent first.
-func through(t testing.TB, to *gate.Gate, sent func(request []byte)) pair {
+// through returns a server that forwards to a router in this process, and shows each request to sent first.
+func through(t testing.TB, to *route.Router, sent func(request []byte)) pair {
 	p := pair{origin: gatetest.Start(t, gatetest.Options{Follows: true, Peers: direct{metas: newMetas(t), to: to, sent: sent}})}
 	p.origin.SetLeader("leader")
 	return p
@@ -476,21 +438,14 @@ func through(t testing.TB, to *gate.Gate, sent func(request []byte)) pair {
 func TestWipeThatFailsHalfWaySaysSo(t *testing.T) {
 	t.Parallel()
 	leader, requests := gatetest.Start(t, gatetest.Options{Shards: 2}), 0
-	p := through(t, leader.Gate, func([]byte) {
+	p := through(t, leader.Router, func([]byte) {
 		if requests++; requests == 2 {
 			leader.Set(setting.DenyClients, "timeout*write")
 		}
 	})
-	err := p.do(writeCall("root", load.MultiRemove, &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}})).Err
+	err := p.origin.Do(gatetest.WriteCall("root", load.MultiRemove, &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}})).Err
 	require.Equal(t, kv.ErrTimeout, kv.Class(err))
 	require.ErrorContains(t, err, "the slots below 8000")
-}
-
-func TestForwardedCallKeepsItsTrace(t *testing.T) {
-	c := putCall("root", "a", "v")
-	c.Trace = &[24]byte{0: 1, 16: 2}
-	span := spansOf(t, gatetest.Start(t, gatetest.Options{}), func(g *gate.Gate) { through(t, g, func([]byte) {}).must(t, c) })["gate put"]
-	require.Equal(t, c.Trace[:], slices.Concat(span.TraceId, span.ParentSpanId))
 }
 
 func TestCallsGoOnThroughASplit(t *testing.T) {
@@ -500,9 +455,9 @@ func TestCallsGoOnThroughASplit(t *testing.T) {
 			hashKeys[i] = strconv.Itoa(i)
 		}
 		p.leader.Split()
-		var waits []func() *gate.Call
+		var waits []func() *route.Call
 		for _, k := range hashKeys {
-			waits = append(waits, p.start(writeCall("root", load.Incr, &kv.Add{Key: stored(k), Delta: 1})))
+			waits = append(waits, p.origin.Begin(gatetest.WriteCall("root", load.Incr, &kv.Add{Key: stored(k), Delta: 1})))
 		}
 		p.leader.OpenChild()
 		for _, wait := range waits {
@@ -524,21 +479,21 @@ func (r replies) Abandon() bool                 { return false }
 // FuzzServe sends any bytes to a leader, which must answer once and stay alive.
 func FuzzServe(f *testing.F) {
 	leader := gatetest.Start(f, gatetest.Options{Shards: 2})
-	p := through(f, leader.Gate, func(request []byte) { f.Add(request) })
-	for _, c := range []*gate.Call{
-		writeCall("root", load.MultiRemove, &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}),
-		putCall("ada", "a", "v"), getCall("bob", "a"),
-		writeCall("root", load.Txn, &kv.Txn{HashKey: []byte("a"), Then: []kv.Mutation{{Kind: kv.KindGet}}}),
-		queryCall("bob", &kv.Lookup{Keys: [][]byte{stored("a")}, KeyFrom: 2}),
-		queryCall("bob", &kv.Range{Span: kv.Span{Upper: key.StoredEnd}, KeyFrom: 100, Unhashed: &kv.SortKeys{}}),
-		queryCall("bob", &kv.Range{Span: kv.SpanOf([]byte("a"), nil), KeyFrom: 100}),
+	p := through(f, leader.Router, func(request []byte) { f.Add(request) })
+	for _, c := range []*route.Call{
+		gatetest.WriteCall("root", load.MultiRemove, &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}),
+		gatetest.PutCall("ada", "a", "v"), gatetest.GetCall("bob", "a"),
+		gatetest.WriteCall("root", load.Txn, &kv.Txn{HashKey: []byte("a"), Then: []kv.Mutation{{Kind: kv.KindGet}}}),
+		gatetest.QueryCall("bob", &kv.Lookup{Keys: [][]byte{stored("a")}, KeyFrom: 2}),
+		gatetest.QueryCall("bob", &kv.Range{Span: kv.Span{Upper: key.StoredEnd}, KeyFrom: 100, Unhashed: &kv.SortKeys{}}),
+		gatetest.QueryCall("bob", &kv.Range{Span: kv.SpanOf([]byte("a"), nil), KeyFrom: 100}),
 	} {
 		c.Trace = new([24]byte)
-		p.must(f, c)
+		p.origin.Must(f, c)
 	}
 	f.Fuzz(func(t *testing.T, request []byte) {
 		answer := make(replies, 1)
-		leader.Gate.Serve(&direct{receiver: answer, request: request})
+		leader.Router.Serve(&direct{receiver: answer, request: request})
 		require.NotEmpty(t, <-answer)
 	})
 }
@@ -548,18 +503,18 @@ func BenchmarkCall(b *testing.B) {
 	forwarded := twoNodes(b, gatetest.Options{})
 	for name, p := range map[string]pair{"local": {origin: forwarded.leader}, "forwarded": forwarded} {
 		b.Run(name, func(b *testing.B) {
-			p.must(b, putCall("root", "a", "value"))
+			p.origin.Must(b, gatetest.PutCall("root", "a", "value"))
 			var done sync.WaitGroup
-			calls := make([]*gate.Call, 64)
+			calls := make([]*route.Call, 64)
 			for i := range calls {
-				calls[i] = getCall("root", "a")
-				calls[i].Done = func(*gate.Call) { done.Done() }
+				calls[i] = gatetest.GetCall("root", "a")
+				calls[i].Done = func(*route.Call) { done.Done() }
 			}
 			b.ReportAllocs()
 			b.ResetTimer()
 			for n := 0; n < b.N; n += len(calls) {
 				done.Add(len(calls))
-				p.origin.Gate.Start(calls...)
+				p.origin.Router.Start(calls...)
 				done.Wait()
 			}
 			require.Equal(b, "value", string(calls[0].Record.Value))
@@ -569,10 +524,43 @@ func BenchmarkCall(b *testing.B) {
 
 func TestFailureIsCountedOnce(t *testing.T) {
 	bothWays(t, gatetest.Options{}, func(t *testing.T, p pair) {
-		p.must(t, getCall("bob", "a"))
+		p.origin.Must(t, gatetest.GetCall("bob", "a"))
 		require.Zero(t, p.leader.Gate.Failures())
-		require.ErrorIs(t, p.do(putCall("bob", "a", "v")).Err, kv.ErrForbidden)
+		require.ErrorIs(t, p.origin.Do(gatetest.PutCall("bob", "a", "v")).Err, kv.ErrForbidden)
 		require.EqualValues(t, 1, p.leader.Gate.Failures())
 		require.True(t, p.origin == p.leader || p.origin.Gate.Failures() == 0)
 	})
+}
+
+func TestServersAskEachOther(t *testing.T) {
+	t.Parallel()
+	p := twoNodes(t, gatetest.Options{Rules: gatetest.Users})
+	p.leader.Router.Answer("upper", bytes.ToUpper)
+	answer, err := p.origin.Router.Ask(t.Context(), p.address, "upper", []byte("text"))
+	require.NoError(t, err)
+	require.Equal(t, "TEXT", string(answer))
+	_, err = p.origin.Router.Ask(t.Context(), p.address, "lower", nil)
+	require.ErrorIs(t, err, kv.ErrInvalid)
+	_, err = p.origin.Router.Ask(t.Context(), p.leader.Listen(p.leader.Port(p.leader.Mux()), "ada"), "upper", nil)
+	require.ErrorIs(t, err, kv.ErrForbidden, "a client may not ask")
+}
+
+func TestMovedKnowsTheTableByEachOfItsIDs(t *testing.T) {
+	n := node(t, gatetest.Options{Shards: 2})
+	n.Change(func(c *arion.TableConfig) {
+		c.PartitionCount, c.Routes = 4, append(c.Routes, &arion.TableRoute{ID: 9, PartitionCount: 4})
+	})
+	before := time.Now()
+	n.Drain()
+	r := gate.Request{Table: 9, Partition: 3, Who: gatetest.User("bob")}
+	m, ok := n.Router.Moved(r, kv.ErrUnknown)
+	require.True(t, ok)
+	require.WithinRange(t, m.At, before, time.Now())
+	require.EqualValues(t, gatetest.Table, m.Request.Table, "as gossip names it")
+	require.EqualValues(t, 0xc000, m.Request.Slots.From)
+	_, ok = n.Router.Moved(r, kv.ErrTimeout)
+	require.False(t, ok, "a write may have been done here")
+	r.Table = gatetest.Table
+	_, ok = n.Router.Moved(r, kv.ErrUnknown)
+	require.False(t, ok, "there were two partitions under this id")
 }

@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"encoding/binary"
@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -36,7 +37,7 @@ const (
 var wireErrors = [...]error{
 	errors.New("the leader has failed"), // stands for an error without a class
 	kv.ErrNotLeader, kv.ErrBusy, kv.ErrTimeout, kv.ErrForeign, kv.ErrDenied, kv.ErrForbidden, kv.ErrNoSpace, kv.ErrTooLarge,
-	kv.ErrInvalid, kv.ErrUnknown, kv.ErrOutdated, ErrStandby, errQuota,
+	kv.ErrInvalid, kv.ErrUnknown, kv.ErrOutdated, gate.ErrStandby, gate.ErrQuota,
 }
 
 // leaderError is an error with a text of its own.
@@ -81,7 +82,7 @@ func (c *cursor) field() []byte {
 }
 
 // flagsOf lists the flags of a request in the order of their bits, so only append.
-func flagsOf(r *Request, countOnly *bool) [8]*bool {
+func flagsOf(r *gate.Request, countOnly *bool) [8]*bool {
 	return [...]*bool{countOnly, &r.Onward, &r.Keyed, &r.AnySet, &r.Heartbeat, &r.Wait, &r.Paged, &r.Routed}
 }
 
@@ -95,7 +96,7 @@ func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
 	}
 	for _, n := range [...]uint64{
 		requestFormat, uint64(r.Table), uint64(r.Partition), uint64(r.Slots.From), uint64(r.Slots.To), r.Hash, uint64(r.Bytes), uint64(r.Model),
-		uint64(r.Needs), uint64(r.retries), uint64(min(max(timeout.Milliseconds(), 1), math.MaxInt32)), flags,
+		uint64(r.Needs), uint64(s.retries), uint64(min(max(timeout.Milliseconds(), 1), math.MaxInt32)), flags,
 	} {
 		dst = binary.AppendUvarint(dst, n)
 	}
@@ -119,7 +120,8 @@ func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
 
 // requestHead is a forwarded request without its operand. It aliases the request.
 type requestHead struct {
-	Request
+	gate.Request
+	retries        retryPolicy
 	countOnly      bool
 	setting, value []byte // see TableRef
 	identity, peer []byte
@@ -131,13 +133,14 @@ func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err
 	if format := c.number(math.MaxUint8); format != requestFormat {
 		return nil, fmt.Errorf("%w: format %d", kv.ErrWire, format)
 	}
-	*h = requestHead{Request: Request{
+	*h = requestHead{Request: gate.Request{
 		Table: int32(c.number(math.MaxInt32)), Partition: int32(c.number(math.MaxInt32)),
 		Slots: key.Slots{From: uint32(c.number(key.SlotCount)), To: uint32(c.number(key.SlotCount))},
 		Hash:  c.number(math.MaxUint64), Bytes: int(c.number(math.MaxInt32)), Model: setting.Model(c.number(math.MaxUint8)),
-		Needs: acl.Rights(c.number(math.MaxUint16)), retries: retryPolicy(c.number(math.MaxUint8)),
-		Deadline: now.Add(time.Duration(c.number(math.MaxInt32)) * time.Millisecond),
+		Needs: acl.Rights(c.number(math.MaxUint16)),
 	}}
+	h.retries = retryPolicy(c.number(math.MaxUint8))
+	h.Deadline = now.Add(time.Duration(c.number(math.MaxInt32)) * time.Millisecond)
 	flags := c.number(math.MaxUint8)
 	for i, set := range flagsOf(&h.Request, &h.countOnly) {
 		*set = flags&(1<<i) != 0

@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 
 func TestRetryPolicy(t *testing.T) {
 	read, write := policyOf(load.Get), policyOf(load.Put)
-	once := (&Hop{Request: Request{Op: load.Put}, Once: true, Busy: true}).policy()
+	once := (&Call{Op: load.Put, Once: true, Busy: true}).policy()
 	for err, want := range map[error][3]bool{
 		kv.ErrNotLeader: {true, true, true}, kv.ErrForeign: {true, true, true}, kv.ErrUnknown: {true, true, true},
 		kv.ErrTimeout: {true, false, true}, kv.ErrBusy: {false, false, true}, ErrNoTable: {}, kv.ErrNoSpace: {}, kv.ErrDenied: {},
@@ -47,9 +47,9 @@ func TestRetryEnds(t *testing.T) {
 func TestRetriesBeyondTheBudgetBackOff(t *testing.T) {
 	attempts := func(failure error, deadline bool) (n int) {
 		synctest.Test(t, func(t *testing.T) {
-			c := &Call{state: callState{gate: new(Gate), ctx: t.Context(), table: &Description{ID: 1}}}
+			c := &Call{state: callState{router: new(Router), ctx: t.Context(), table: &Description{ID: 1}}}
 			for range retry.Burst {
-				require.True(t, c.state.gate.retryBudget(c.state.table).Take())
+				require.True(t, c.state.router.retryBudget(c.state.table).Take())
 			}
 			if c.state.retry.Until = time.Now().Add(Patience); deadline {
 				c.state.deadline = c.state.retry.Until

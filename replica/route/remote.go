@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"fmt"
@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
 )
 
-// Peers is the gate's way to the other servers. Package peer implements it.
+// Peers is the router's way to the other servers. Package peer implements it.
 type Peers interface {
 	// NewLink returns a Link whose results go to r.
 	NewLink(r Receiver) Link
@@ -19,7 +20,7 @@ type Peers interface {
 	Routes(table string) (Routes, error)
 }
 
-// Link carries requests to Gate.Serve of other servers, one at a time.
+// Link carries requests to Router.Serve of other servers, one at a time.
 type Link interface {
 	// Send does not wait, and does not keep the request.
 	Send(address string, request []byte, timeout time.Duration)
@@ -37,10 +38,10 @@ type Receiver interface {
 // forward sends the call to the leader of its shard. Gossip names it, or else the meta servers do.
 func (c *Call) forward(now time.Time) {
 	s := &c.state
-	g := s.gate
-	s.known = g.ShardAt(s.table.ID, s.slot).Leader
+	rt := s.router
+	s.known = rt.ShardAt(s.table.ID, s.slot).Leader
 	if s.leader = s.known; s.leader == "" {
-		s.leader = g.tables.leader(s.table.ID, s.slot)
+		s.leader = rt.tables.leader(s.table.ID, s.slot)
 	}
 	if s.leader == "" {
 		c.failed(kv.ErrNotLeader, false)
@@ -51,9 +52,9 @@ func (c *Call) forward(now time.Time) {
 		timeout = s.deadline.Sub(now)
 	}
 	if s.link == nil {
-		s.link = g.peers.NewLink((*receiver)(c))
+		s.link = rt.peers.NewLink((*receiver)(c))
 	}
-	g.metrics.forwarded.Inc()
+	rt.forwarded.Inc()
 	s.buf = c.appendRequest(s.buf[:0], timeout)
 	s.link.Send(s.leader, s.buf, timeout)
 }
@@ -82,7 +83,7 @@ func (r *receiver) Receive(reply []byte, err error) {
 // again would queue up behind itself.
 func (r *receiver) Abandon() bool {
 	s := &r.state
-	now := s.gate.ShardAt(s.table.ID, s.slot).Leader
+	now := s.router.ShardAt(s.table.ID, s.slot).Leader
 	return s.ctx.Err() != nil || now != s.known && now != s.leader
 }
 
@@ -103,18 +104,18 @@ type Forwarded interface {
 type timed interface{ Deadline() time.Time }
 
 // Serve runs forwarded requests that have arrived together. It does not wait, and forwards none again.
-func (g *Gate) Serve(requests ...Forwarded) {
+func (rt *Router) Serve(requests ...Forwarded) {
 	now := time.Now()
-	var b *Burst
+	var b *gate.Burst
 	if len(requests) > 1 {
-		b = NewBurst(now)
+		b = gate.NewBurst(now)
 		defer b.Answer()
 	}
 	for _, from := range requests {
 		if isQuestion(from.Payload()) {
-			go g.answer(from)
+			go rt.answer(from)
 		} else {
-			g.newRemote(from).serve(now, b)
+			rt.newRemote(from).serve(now, b)
 		}
 	}
 }
@@ -136,17 +137,17 @@ type sender struct {
 
 func (s *sender) Peer() string { return string(s.client) }
 
-func (g *Gate) newRemote(from Forwarded) *remote {
-	r, ok := g.remotes.Get().(*remote)
+func (rt *Router) newRemote(from Forwarded) *remote {
+	r, ok := rt.remotes.Get().(*remote)
 	if !ok {
-		r = &remote{pool: &g.remotes}
-		r.bind(g, &r.from, r.executed)
+		r = &remote{pool: &rt.remotes}
+		r.bind(rt, &r.from, r.executed)
 	}
 	r.from.Forwarded = from
 	return r
 }
 
-func (r *remote) serve(now time.Time, b *Burst) {
+func (r *remote) serve(now time.Time, b *gate.Burst) {
 	if err := r.decode(now); err != nil {
 		r.err, r.operands = err, operands{}
 		r.executed()
@@ -158,10 +159,10 @@ func (r *remote) serve(now time.Time, b *Burst) {
 
 // decode fills in the head and the execution.
 func (r *remote) decode(now time.Time) error {
-	g, h := r.pass.gate, &r.head
+	rt, h := r.router, &r.head
 	operand, err := h.decode(r.from.Payload(), now)
 	if err == nil {
-		h.Who, err = g.delegates.Caller(h.identity)
+		h.Who, err = rt.delegates.Caller(h.identity)
 	}
 	if err == nil {
 		err = r.decodeOperand(operand)
@@ -172,10 +173,10 @@ func (r *remote) decode(now time.Time) error {
 	if from, ok := r.from.Forwarded.(timed); ok && !from.Deadline().IsZero() {
 		h.Deadline = from.Deadline()
 	}
-	if route := g.host.Route(h.Table); route != nil && len(h.value) > 0 && !selects(route.Table, h.setting, h.value) {
+	if route := rt.host.Route(h.Table); route != nil && len(h.value) > 0 && !selects(route.Table, h.setting, h.value) {
 		return kv.ErrUnknown // the sender looks the table up again
 	}
-	if r.countOnly, r.trace = h.countOnly, h.trace; h.Routed {
+	if r.retries, r.countOnly, r.trace = h.retries, h.countOnly, h.trace; h.Routed {
 		_, err = r.slot(h.Op)
 	}
 	return err

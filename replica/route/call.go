@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"context"
@@ -11,12 +11,15 @@ import (
 	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
-// Call is one operation on a table of records, which the gate runs at the leader of its shard, on
+// Call is one operation on a table, which the router runs at the leader of its shard, on
 // this server or another. Rights, quota, throttling and the audit log apply once, at the leader and
 // in the client's name. See docs/design/0038-forwarding.md.
+//
+// A front fills in a Call for a table of records itself. For the other models it uses CallFor.
 //
 // A Call can be started again once it is done, and then reuses its memory. It must not be copied,
 // and neither it nor its operand may be modified in between. Calls that are in flight together have no
@@ -35,7 +38,7 @@ type Call struct {
 	// Write concerns one hash key. A *kv.Wipe is applied to the whole table, one shard after the other.
 	Write kv.Write
 	// Query concerns one hash key, or is a forward *kv.Range over any span. It must be one that
-	// kv.AppendQuery accepts. The gate ignores its Want.As and does not modify it.
+	// kv.AppendQuery accepts. The router ignores its Want.As and does not modify it.
 	Query kv.Query
 	// CountOnly asks for the number of a query's records instead of the records.
 	CountOnly bool
@@ -49,6 +52,24 @@ type Call struct {
 	Afford func(bytes int) bool
 	// Done is called once by Start, on any goroutine and perhaps before Start returns. It must not block.
 	Done func(*Call)
+
+	// Until, unless zero, is the time of the last attempt if that is before the Deadline. At least one is made.
+	Until time.Time
+	// Stopped, if set, ends the attempts early by returning true.
+	Stopped func() bool
+	// Once says that the write has an id (kv.Once), so that it is repeated when its outcome is unknown.
+	// The attempts are then extended to DoubtPatience.
+	Once bool
+	// Busy says to wait for room as well as for a leader, for clients that never try again.
+	Busy bool
+	// Rejection, if set, is the error of an attempt that the front has made itself. If it allows no
+	// retry, the call ends with it.
+	Rejection error
+	// Known, if set, is the table, which then need not be looked up.
+	Known *Description
+
+	// Caller is set by CallFor only. It supplies the operand, and is given the result.
+	Caller gate.Caller
 
 	Result
 
@@ -66,6 +87,8 @@ type Result struct {
 	Status kv.Status
 	// NowSec is the shard's clock, in seconds since key.EpochUnix.
 	NowSec uint32
+	// Leader is the address of the server that has answered, or "" for this one.
+	Leader string
 
 	Record  kv.Record  // of a point read
 	Outcome kv.Outcome // of a write
@@ -78,11 +101,11 @@ type Result struct {
 	Next  []byte
 }
 
-// callState is the gate's part of a Call. Like a Pass, it belongs to one goroutine at a time.
+// callState is the router's part of a Call. Like a Pass, it belongs to one goroutine at a time.
 type callState struct {
-	gate  *Gate
-	local execution
-	link  Link // made when the call is first forwarded
+	router *Router
+	local  execution
+	link   Link // made when the call is first forwarded
 
 	ctx      context.Context
 	blocking bool
@@ -93,8 +116,12 @@ type callState struct {
 	// that attempt may still take effect.
 	doubt bool
 
-	hop     *Hop    // that the call was made of, or nil
-	request Request // for the Pass at the leader
+	retries retryPolicy
+
+	request gate.Request // for the Pass at the leader
+	// header and callerQuery are those of a Caller. Call.Query is the part of callerQuery that can be sent.
+	header      gate.Request
+	callerQuery kv.Query
 
 	table  *Description
 	slot   uint16
@@ -107,45 +134,50 @@ type callState struct {
 
 // Start begins calls and returns without waiting. Gets that this server can answer itself are looked
 // up together, so a front should pass those of a pipeline at once.
-func (g *Gate) Start(calls ...*Call) {
+func (rt *Router) Start(calls ...*Call) {
 	now := time.Now()
-	var b *Burst
+	var b *gate.Burst
 	if len(calls) > 1 {
-		b = NewBurst(now)
+		b = gate.NewBurst(now)
 		defer b.Answer()
 	}
 	for _, c := range calls {
-		c.reset(context.Background(), g, false)
+		c.reset(context.Background(), rt, false)
 		c.begin(now, b)
 	}
 }
 
-// Do runs a call and returns its Err. It ignores Done. The deadline of ctx applies like the call's own,
-// and the end of ctx stops further attempts.
-func (g *Gate) Do(ctx context.Context, c *Call) error {
-	c.reset(ctx, g, true)
-	if err := ctx.Err(); err != nil {
+// Do runs a call and returns its Err. It ignores Done. The end of ctx stops further attempts. The deadline of ctx
+// applies like the call's own, except to a call with a Caller, whose request has the deadline.
+func (rt *Router) Do(ctx context.Context, c *Call) error {
+	c.reset(ctx, rt, true)
+	if err := ctx.Err(); err != nil && c.Caller == nil {
 		c.Err = fmt.Errorf("%w: %w", kv.ErrBusy, err)
 		return c.Err
 	}
 	c.begin(time.Now(), nil)
 	<-c.state.done
+	c.deliver()
 	return c.Err
 }
 
-func (c *Call) reset(ctx context.Context, g *Gate, blocking bool) {
-	s := &c.state
-	if s.gate != g {
-		s.gate, s.link = g, nil
-		s.local.bind(g, localClient{c}, c.executed)
+func (c *Call) bind(rt *Router) {
+	if s := &c.state; s.router != rt {
+		s.router, s.link = rt, nil
+		s.local.bind(rt, localClient{c}, c.executed)
 	}
+}
+
+func (c *Call) reset(ctx context.Context, rt *Router, blocking bool) {
+	s := &c.state
+	c.bind(rt)
 	if blocking && s.done == nil {
 		s.done = make(chan struct{}, 1)
 	}
 	s.ctx, s.blocking, s.deadline, s.table, s.slot = ctx, blocking, c.Deadline, nil, 0
-	s.hop, s.doubt = nil, false
-	s.request = Request{Op: c.Op, Who: c.Who, Needs: c.Needs, Onward: true, Paged: true, Routed: true, retries: policyOf(c.Op)}
-	if d, ok := ctx.Deadline(); ok && (s.deadline.IsZero() || d.Before(s.deadline)) {
+	s.doubt, s.retries, s.callerQuery = false, c.policy(), nil
+	s.request = gate.Request{Op: c.Op, Who: c.Who, Needs: c.Needs, Onward: true, Paged: true, Routed: true}
+	if d, ok := ctx.Deadline(); ok && c.Caller == nil && (s.deadline.IsZero() || d.Before(s.deadline)) {
 		s.deadline = d
 	}
 	s.buf, s.query = reuse(s.buf), reuse(s.query)
@@ -153,6 +185,9 @@ func (c *Call) reset(ctx context.Context, g *Gate, blocking bool) {
 	clear(c.Outcome.Got)
 	c.Result = Result{Rows: c.Rows[:0], Outcome: kv.Outcome{Got: c.Outcome.Got[:0]}}
 }
+
+// maxIdleBuf bounds the buffers that are kept for the next call.
+const maxIdleBuf = 64 << 10
 
 // reuse empties a buffer, and drops one that is too large to be kept.
 func reuse(b []byte) []byte {
@@ -162,8 +197,18 @@ func reuse(b []byte) []byte {
 	return b[:0]
 }
 
-func (c *Call) begin(now time.Time, b *Burst) {
+func (c *Call) begin(now time.Time, b *gate.Burst) {
 	s := &c.state
+	if c.Rejection != nil && !s.retries.covers(c.Rejection) {
+		c.end(c.Rejection)
+		return
+	}
+	if c.Caller != nil {
+		if ready, err := c.takeOperand(); !ready {
+			c.end(err)
+			return
+		}
+	}
 	c.renewRetry(now)
 	if err := c.prepare(); err != nil {
 		c.finish(err)
@@ -179,15 +224,13 @@ func (c *Call) begin(now time.Time, b *Burst) {
 
 func (c *Call) renewRetry(now time.Time) {
 	s := &c.state
-	switch s.retry = (Retry{Until: s.deadline, stop: s.gate.closing}); {
-	case s.hop != nil:
-		if s.deadline.IsZero() || s.hop.Until.Before(s.deadline) {
-			s.retry.Until = s.hop.Until
-		}
-		c.noteDoubt(s.hop.Rejection)
+	switch s.retry = (Retry{Until: s.deadline, stop: s.router.closing}); {
+	case !c.Until.IsZero() && (s.deadline.IsZero() || c.Until.Before(s.deadline)):
+		s.retry.Until = c.Until
 	case s.deadline.IsZero():
 		s.retry.Until = now.Add(Patience)
 	}
+	c.noteDoubt(c.Rejection)
 }
 
 // noteDoubt extends the attempts at a write, once, when one of them has gone unanswered.
@@ -205,17 +248,17 @@ func (c *Call) prepare() (err error) {
 	}
 	o := c.operands()
 	switch r := &s.request; {
-	case r.Onward && (s.hop == nil || o.write == nil):
+	case r.Onward && (c.Caller == nil || o.write == nil):
 		s.slot, err = o.slot(c.Op)
 	case r.Slots.Valid():
-		s.slot = r.slotIn(r.Slots)
+		s.slot = r.SlotIn(r.Slots)
 	default:
 		s.slot = uint16(key.PartitionSlots(r.Partition, 1).From)
 	}
 	if err == nil && o.query != nil {
 		s.query, err = kv.AppendQuery(s.query, o.query)
 	}
-	if err == nil && s.hop == nil {
+	if err == nil && c.Caller == nil {
 		if s.request.Bytes = len(o.key) + len(s.query); o.write != nil {
 			s.request.Bytes = o.write.Size()
 		}
@@ -241,11 +284,11 @@ func (c *Call) wipes() bool {
 }
 
 // attempt finds the table and dispatches the call. It does not block.
-func (c *Call) attempt(now time.Time, b *Burst) {
+func (c *Call) attempt(now time.Time, b *gate.Burst) {
 	s := &c.state
-	t, err := s.gate.knownTable(c.Who, c.Table, now)
-	if t == nil && s.hop != nil {
-		t = s.hop.Known
+	t, err := s.router.knownTable(c.Who, c.Table, now)
+	if t == nil {
+		t = c.Known
 	}
 	switch {
 	case err != nil:
@@ -257,17 +300,17 @@ func (c *Call) attempt(now time.Time, b *Burst) {
 	}
 }
 
-// lookupTime is how long a hop waits for the meta servers even if it has no time for a second attempt.
+// lookupTime is how long a call with an Until waits for the meta servers even if it has no time for a second attempt.
 const lookupTime = time.Second
 
 func (c *Call) awaitTable() {
 	s := &c.state
 	until := s.retry.Until
-	if s.hop != nil && time.Until(until) < lookupTime {
+	if !c.Until.IsZero() && time.Until(until) < lookupTime {
 		until = time.Now().Add(lookupTime)
 	}
 	ctx, cancel := context.WithDeadline(s.ctx, until)
-	t, err := s.gate.fetchTable(ctx, c.Who, c.Table)
+	t, err := s.router.fetchTable(ctx, c.Who, c.Table)
 	if cancel(); err != nil {
 		c.failed(err, false)
 		return
@@ -279,26 +322,26 @@ func (c *Call) awaitTable() {
 var errReplaced = fmt.Errorf("%w: another table has taken its place", kv.ErrOutdated)
 
 // dispatch runs the call here if this server leads its shard or is about to, and else forwards it.
-func (c *Call) dispatch(t *Description, now time.Time, b *Burst) {
+func (c *Call) dispatch(t *Description, now time.Time, b *gate.Burst) {
 	s := &c.state
 	if c.wipes() && s.slot > 0 && t.ID != s.table.ID {
 		c.failed(errReplaced, false)
 		return
 	}
 	r := &s.request
-	if s.hop != nil && (t.Settings.Model != r.Model || !r.Onward && !r.Slots.Valid() && uint32(r.Partition) >= uint32(t.PartitionCount)) {
+	if c.Caller != nil && (t.Settings.Model != r.Model || !r.Onward && !r.Slots.Valid() && uint32(r.Partition) >= uint32(t.PartitionCount)) {
 		c.failed(ErrNoTable, false)
 		return
 	}
 	if r.Table, r.Deadline = t.ID, s.deadline; r.Onward {
 		r.Slots = key.Slots{From: uint32(s.slot), To: uint32(s.slot) + 1}
 	}
-	if s.table, s.leader = t, ""; !s.gate.serves(t, c.Table, s.slot) {
+	if s.table, s.leader = t, ""; !s.router.serves(t, c.Table, s.slot) {
 		c.forward(now)
 		return
 	}
 	x := &s.local
-	x.operands, x.countOnly, x.trace = c.operands(), c.CountOnly, c.Trace
+	x.operands, x.retries, x.countOnly, x.trace = c.operands(), s.retries, c.CountOnly, c.Trace
 	if x.query != nil { // the execution modifies it
 		var err error
 		if x.query, err = x.queries.Decode(s.query); err != nil {
@@ -310,8 +353,8 @@ func (c *Call) dispatch(t *Description, now time.Time, b *Burst) {
 }
 
 // serves reports whether a call for a slot is to be run on this server. During a split it waits here.
-func (g *Gate) serves(t *Description, ref TableRef, slot uint16) bool {
-	route := g.host.Route(t.ID)
+func (rt *Router) serves(t *Description, ref TableRef, slot uint16) bool {
+	route := rt.host.Route(t.ID)
 	if route == nil || route.Table != t && !ref.selects(route.Table) {
 		return false
 	}
@@ -356,7 +399,7 @@ var errManyWipes = fmt.Errorf("%w: the shard holds too many wipes whose records 
 // audit log unless the call is to be retried.
 func (c *Call) failed(err error, byLeader bool) {
 	s := &c.state
-	if !s.request.retries.covers(err) {
+	if !s.retries.covers(err) {
 		if !byLeader {
 			c.audit(err)
 		}
@@ -365,14 +408,14 @@ func (c *Call) failed(err error, byLeader bool) {
 	}
 	c.noteDoubt(err)
 	go func() {
-		if Elsewhere(err) {
-			s.gate.tables.refresh() // the table may have been dropped or renamed
+		if gate.Elsewhere(err) {
+			s.router.tables.refresh() // the table may have been dropped or renamed
 		}
-		if (s.hop == nil || s.hop.Stopped == nil || !s.hop.Stopped()) && c.awaitRetry(err) {
+		if (c.Stopped == nil || !c.Stopped()) && c.awaitRetry(err) {
 			c.attempt(time.Now(), nil)
 			return
 		}
-		if Elsewhere(err) {
+		if gate.Elsewhere(err) {
 			err = fmt.Errorf("%w (last attempt: %v)", errNoLeader, err) //nolint:errorlint // an error has one class
 		}
 		if c.audit(err); !c.Op.Write() && errors.Is(err, kv.ErrTimeout) {
@@ -385,19 +428,19 @@ func (c *Call) failed(err error, byLeader bool) {
 // audit counts and logs a call that has ended without a verdict of its leader.
 func (c *Call) audit(err error) {
 	s := &c.state
-	s.gate.metrics.failures.Add(1)
 	r, name := s.request, ""
 	if s.table != nil {
 		r.Table = s.table.ID
-	} else if t, _ := s.gate.lookUp(c.Table, time.Now()); t != nil {
+	} else if t, _ := s.router.lookUp(c.Table, time.Now()); t != nil {
 		r.Table = t.ID
 	} else if c.Table.Setting == "" {
 		name = c.Table.Value
 	}
-	s.gate.auditRejection(&r, name, c.Peer, c.operands(), err)
+	o := c.operands()
+	s.router.gate.RecordFailure(&r, name, c.Peer, o.write, o.key, o.query, err)
 }
 
-// finish hands the call back to its owner.
+// finish ends a call after its last attempt.
 func (c *Call) finish(err error) {
 	s := &c.state
 	if err != nil && c.wipes() && s.slot > 0 {
@@ -407,12 +450,20 @@ func (c *Call) finish(err error) {
 		err = InDoubt(err)
 	}
 	if err == nil {
-		s.gate.retryBudget(s.table).Succeeded(s.retry.taken)
+		s.router.retryBudget(s.table).Succeeded(s.retry.taken)
+		c.Leader = s.leader
 	}
+	c.end(err)
+}
+
+// end hands the call back to its owner.
+func (c *Call) end(err error) {
+	s := &c.state
 	c.Err, s.ctx = err, nil
 	if s.blocking {
 		s.done <- struct{}{}
 	} else {
+		c.deliver()
 		c.Done(c)
 	}
 }

@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"cmp"
@@ -38,11 +38,11 @@ type Shard struct {
 }
 
 // Shards returns those of a table in the order of their slots. Do not modify them.
-func (g *Gate) Shards(table int32) []Shard { return g.directory.of(table) }
+func (rt *Router) Shards(table int32) []Shard { return rt.directory.of(table) }
 
 // ShardAt returns the shard that has a slot; the zero Shard if none is known.
-func (g *Gate) ShardAt(table int32, slot uint16) Shard {
-	for _, s := range g.Shards(table) {
+func (rt *Router) ShardAt(table int32, slot uint16) Shard {
+	for _, s := range rt.Shards(table) {
 		if s.Slots.Has(slot) {
 			return s
 		}
@@ -155,8 +155,8 @@ func (d *directory) describe(g *group) Shard {
 
 // OtherHolders returns the advertised addresses of the other servers that have a replica of a slot, sorted. It
 // goes through all gossip, so it is not for the path of a request.
-func (g *Gate) OtherHolders(table int32, slot uint16) []string {
-	return g.directory.otherHolders(table, slot)
+func (rt *Router) OtherHolders(table int32, slot uint16) []string {
+	return rt.directory.otherHolders(table, slot)
 }
 
 func (d *directory) otherHolders(table int32, slot uint16) (addresses []string) {

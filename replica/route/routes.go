@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"cmp"
@@ -27,20 +27,20 @@ const RouteLife = 250 * time.Millisecond
 
 // RoutesByName returns routes that are at most maxAge old, unless the meta servers are down. It checks no
 // rights. ErrNoTable is never taken from a cache, since clients treat it as final.
-func (g *Gate) RoutesByName(ctx context.Context, name string, maxAge time.Duration) (Routes, error) {
-	return g.tables.routesByName(ctx, name, maxAge)
+func (rt *Router) RoutesByName(ctx context.Context, name string, maxAge time.Duration) (Routes, error) {
+	return rt.tables.routesByName(ctx, name, maxAge)
 }
 
 // RoutesByID is RoutesByName for the path of requests, so it accepts cached routes and refreshes them in the
 // background. For a table with a replica here it never waits, and may name no servers at first.
-func (g *Gate) RoutesByID(ctx context.Context, id int32) (Routes, error) {
-	return g.tables.routesByID(ctx, id)
+func (rt *Router) RoutesByID(ctx context.Context, id int32) (Routes, error) {
+	return rt.tables.routesByID(ctx, id)
 }
 
 // AllTables asks the meta servers for all tables, in the order of their ids. While they are down it returns
 // their last answer. It checks no rights, and the result must not be modified.
-func (g *Gate) AllTables(ctx context.Context) ([]*Description, error) {
-	list, err := g.tables.all.Fresh(ctx, 0)
+func (rt *Router) AllTables(ctx context.Context) ([]*Description, error) {
+	list, err := rt.tables.all.Fresh(ctx, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"errors"
@@ -9,16 +9,17 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
 func TestErrorsSurviveForwarding(t *testing.T) {
-	for _, sent := range append([]error{ErrStandby, errQuota, errors.New("no class"), InDoubt(kv.ErrBusy)}, kv.Classes...) {
+	for _, sent := range append([]error{gate.ErrStandby, gate.ErrQuota, errors.New("no class"), InDoubt(kv.ErrBusy)}, kv.Classes...) {
 		sent = fmt.Errorf("%w: details", sent)
 		_, got := new(Result).decode(load.Put, appendError(nil, sent))
 		require.EqualError(t, got, sent.Error())
 		require.Equal(t, kv.Class(sent), kv.Class(got))
-		for _, special := range []error{ErrStandby, auth.ErrQuota} {
+		for _, special := range []error{gate.ErrStandby, auth.ErrQuota} {
 			require.Equal(t, errors.Is(sent, special), errors.Is(got, special))
 		}
 	}

@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -26,11 +27,6 @@ const (
 	// Without a retry budget they go on doubling up to this.
 	maxUnbudgetedPause = 400 * time.Millisecond
 )
-
-// Elsewhere reports whether a request was not carried out, and another server may do so.
-func Elsewhere(err error) bool {
-	return errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrForeign) || errors.Is(err, kv.ErrUnknown)
-}
 
 // InDoubt is the error of a write that may have been done, whatever refused its last attempt.
 func InDoubt(last error) error {
@@ -61,6 +57,17 @@ func policyOf(op load.Op) retryPolicy {
 	return retryMisrouted | retrySplit | retryUnanswered
 }
 
+func (c *Call) policy() retryPolicy {
+	p := policyOf(c.Op)
+	if c.Once {
+		p |= retryUnanswered
+	}
+	if c.Busy {
+		p |= retryBusy
+	}
+	return p
+}
+
 func (p retryPolicy) covers(err error) bool {
 	switch {
 	case p == 0 || err == nil || errors.Is(err, ErrNoTable):
@@ -72,7 +79,7 @@ func (p retryPolicy) covers(err error) bool {
 	case errors.Is(err, kv.ErrBusy):
 		return p&retryBusy != 0
 	}
-	return Elsewhere(err)
+	return gate.Elsewhere(err)
 }
 
 // Retry paces the attempts of one request. It is not safe for concurrent use.
@@ -84,13 +91,13 @@ type Retry struct {
 	taken int // from the retry budget
 }
 
-// retryBudgets is the number of a gate's retry budgets. Tables beyond it share one with another table, which
-// spares each call a lookup and the gate any tidying up.
+// retryBudgets is the number of a router's retry budgets. Tables beyond it share one with another table, which
+// spares each call a lookup and the router any tidying up.
 const retryBudgets = 256
 
 // retryBudget returns the budget of a table.
-func (g *Gate) retryBudget(t *Description) *retry.Budget {
-	return &g.retries[uint32(t.ID)%retryBudgets]
+func (rt *Router) retryBudget(t *Description) *retry.Budget {
+	return &rt.retries[uint32(t.ID)%retryBudgets]
 }
 
 // awaitRetry pauses before the next attempt of a call, or reports that there is to be none. Once its table's
@@ -102,14 +109,14 @@ func (c *Call) awaitRetry(failure error) bool {
 	if s.table == nil || s.leader == "" && !busy { // no other server has had any work with it
 		return s.retry.Wait(s.ctx)
 	}
-	if s.gate.retryBudget(s.table).Take() {
+	if s.router.retryBudget(s.table).Take() {
 		s.retry.taken++
 		return s.retry.Wait(s.ctx)
 	}
 	if busy && !s.deadline.IsZero() {
 		return false
 	}
-	return s.retry.backOff(s.ctx, func() bool { return s.leader != "" && s.gate.ShardAt(s.table.ID, s.slot).Leader != s.known })
+	return s.retry.backOff(s.ctx, func() bool { return s.leader != "" && s.router.ShardAt(s.table.ID, s.slot).Leader != s.known })
 }
 
 // Wait pauses before the next attempt, or reports that there is to be none.

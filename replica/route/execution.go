@@ -1,27 +1,36 @@
-package gate
+package route
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
 // maxPageBytes bounds the keys and values of one result, so that it fits into a reply between servers.
 const maxPageBytes = 16 << 20
 
+// operands are what a Call carries: a write, the stored key of a get, or a query. The others are nil.
+type operands struct {
+	write kv.Write
+	key   []byte
+	query kv.Query
+}
+
 // execution takes a Call through a Pass at the leader. It encodes the result also for a Call of this
 // server, which gives the Call memory of its own and makes both cases behave alike.
 type execution struct {
-	Connection // the Call itself, or the server that has forwarded it
-	pass       Pass
-	done       func()
+	gate.Connection // the Call itself, or the server that has forwarded it
+	pass            gate.Pass
+	router          *Router
+	done            func()
 
 	operands
+	retries   retryPolicy
 	countOnly bool
 	trace     *[24]byte
 	queries   kv.QueryDecoder
@@ -32,15 +41,15 @@ type execution struct {
 }
 
 // bind makes the execution ready. done is called at the end of each run, with reply or err set.
-func (x *execution) bind(g *Gate, c Connection, done func()) {
-	x.pass.Bind(g, x)
-	x.Connection, x.done = c, done
+func (x *execution) bind(rt *Router, c gate.Connection, done func()) {
+	x.pass.Bind(rt.gate, x)
+	x.router, x.Connection, x.done = rt, c, done
 }
 
 // enter runs the operands for which r is the header. b may be nil.
-func (x *execution) enter(r Request, now time.Time, b *Burst) {
+func (x *execution) enter(r gate.Request, now time.Time, b *gate.Burst) {
 	x.reply, x.err, x.shardEnd = reuse(x.reply), nil, nil
-	if route := x.pass.gate.host.Route(r.Table); route != nil && r.Onward {
+	if route := x.router.host.Route(r.Table); route != nil && r.Onward {
 		r.Partition = key.PartitionAt(uint16(r.Slots.From), route.Partitions)
 	}
 	brief, ok := x.query.(interface{ Brief() bool })
@@ -75,13 +84,13 @@ func (o *operands) slot(op load.Op) (slot uint16, err error) {
 	return slot, nil
 }
 
-// Write implements Caller.
+// Write implements gate.Caller.
 func (x *execution) Write() (kv.Write, error) { return x.write, nil }
 
-// Key implements Caller.
+// Key implements gate.Caller.
 func (x *execution) Key() ([]byte, error) { return x.key, nil }
 
-// Query implements Caller. It confines a range to the shard.
+// Query implements gate.Caller. It confines a range to the shard.
 func (x *execution) Query(shard key.Slots) (kv.Query, error) {
 	want := kv.WantOf(x.query)
 	if want != nil && !x.countOnly {
@@ -101,7 +110,7 @@ func (x *execution) Query(shard key.Slots) (kv.Query, error) {
 	return x.query, nil
 }
 
-// Written implements Caller.
+// Written implements gate.Caller.
 func (x *execution) Written(out kv.Outcome) {
 	var end uint32
 	switch w := x.write.(type) {
@@ -110,18 +119,18 @@ func (x *execution) Written(out kv.Outcome) {
 	case *kv.Drop:
 		end = w.Slots.To
 	}
-	x.reply = binary.AppendUvarint(appendReplyHead(x.reply, out.Status, x.pass.replica.NowSec()), uint64(end))
+	x.reply = binary.AppendUvarint(appendReplyHead(x.reply, out.Status, x.pass.NowSec()), uint64(end))
 	x.reply = kv.AppendOutcome(x.reply, &out)
 }
 
-// Found implements Caller.
+// Found implements gate.Caller.
 func (x *execution) Found(s kv.Status, r *kv.Record, nowSec uint32) {
 	if x.reply = appendReplyHead(x.reply, s, nowSec); s == kv.OK {
 		x.reply = kv.RowEncoder{}.AppendRecord(x.reply, nil, r)
 	}
 }
 
-// Rows implements Caller.
+// Rows implements gate.Caller.
 func (x *execution) Rows(rows kv.Rows) {
 	defer rows.Release()
 	if rows.Status == kv.OK && x.shardEnd != nil {
@@ -130,7 +139,7 @@ func (x *execution) Rows(rows kv.Rows) {
 	if q, ok := x.query.(*kv.Find); ok {
 		rows.Next = q.At
 	}
-	x.reply = appendReplyHead(x.reply, rows.Status, x.pass.readSec)
+	x.reply = appendReplyHead(x.reply, rows.Status, x.pass.NowSec())
 	x.reply = appendField(binary.AppendUvarint(x.reply, uint64(rows.Count)), rows.Next)
 	if q, ok := x.query.(*kv.TxnGet); ok {
 		x.reply = appendTxnGet(x.reply, q)
@@ -139,55 +148,21 @@ func (x *execution) Rows(rows kv.Rows) {
 	}
 }
 
-// Refuse implements Caller. An error without a class gives no assurance about a write.
+// Refuse implements gate.Caller. An error without a class gives no assurance about a write.
 func (x *execution) Refuse(err error) {
 	if x.err = err; kv.Class(err) == nil && x.write != nil {
 		x.err = InDoubt(err)
 	}
 }
 
-// End implements Caller.
+// End implements gate.Caller.
 func (x *execution) End() {
 	x.operands, x.trace = operands{}, nil
 	x.done()
 }
 
-// TraceParent implements traced.
+// Retries implements gate.Retrying.
+func (x *execution) Retries(refusal error) bool { return x.retries.covers(refusal) }
+
+// TraceParent implements gate.Traced.
 func (x *execution) TraceParent() *[24]byte { return x.trace }
-
-// pageFence filters the page of a Call for a caller who may read only a part of the table, and keeps the
-// key at which the page ends from revealing a hidden one.
-type pageFence struct {
-	fence
-	last []byte // the last key that was shown
-}
-
-func (f *pageFence) shows(stored []byte, r *kv.Record) bool {
-	shown := f.fence.shows(stored, r)
-	if shown {
-		f.last = append(f.last[:0], stored...)
-	}
-	return shown
-}
-
-// conceal replaces a hidden rows.Next by the key after the last one shown. A page without any has run out
-// of time, and continues at the shortest prefix of Next that makes progress, which is usually its slot.
-// It reports false for a reverse range, which cannot be continued in this way.
-func (f *pageFence) conceal(q kv.Query, rows *kv.Rows) bool {
-	r, ok := q.(*kv.Range)
-	switch {
-	case !ok || rows.Next == nil || f.hasKey(rows.Next):
-	case r.Reverse:
-		return false
-	case f.last != nil:
-		f.last = append(f.last, 0)
-		rows.Next = f.last
-	default:
-		n := key.SlotLen
-		for n < len(rows.Next) && bytes.Compare(rows.Next[:n], r.Lower) <= 0 {
-			n++
-		}
-		rows.Next = rows.Next[:n]
-	}
-	return true
-}

@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"bytes"
@@ -36,22 +36,6 @@ func withoutLocalParts(query kv.Query) (_ kv.Query, paged bool) {
 		return &f, true
 	}
 	return query, false
-}
-
-// deliver gives the result of a Call to the Caller of its hop.
-func (c *Call) deliver(query kv.Query, caller Caller) error {
-	switch {
-	case c.Op.Write():
-		if err := checkUpdate(c.Write, &c.Outcome); err != nil {
-			return err
-		}
-		caller.Written(c.Outcome)
-	case c.Op.Point():
-		caller.Found(c.Status, &c.Record, c.NowSec)
-	default:
-		caller.Rows(c.replay(query))
-	}
-	return nil
 }
 
 // replay returns what a Pass would have made of the query.

@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"fmt"
@@ -23,9 +23,9 @@ func (h *heard) EachReport(f func(Report)) {
 
 func (*heard) Address(node int64) string { return strings.TrimPrefix(fmt.Sprint(node), "0") }
 
-// seenBy is the gate of a node that goes by gossip alone.
-func (h *heard) seenBy(node int64) *Gate {
-	return &Gate{directory: directory{self: node, cluster: h, local: func(func(int32, int32, *host.Replica)) {}}}
+// seenBy is the router of a node that goes by gossip alone.
+func (h *heard) seenBy(node int64) *Router {
+	return &Router{directory: directory{self: node, cluster: h, local: func(func(int32, int32, *host.Replica)) {}}}
 }
 
 // says is a report of replica n, which lies on node 10n.

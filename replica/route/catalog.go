@@ -1,4 +1,4 @@
-package gate
+package route
 
 import (
 	"cmp"
@@ -15,7 +15,11 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/table"
 )
+
+// Description is what a front may know of a table.
+type Description = table.Table
 
 // TableRef selects a table by its name, or by the value of a setting that no other table has.
 type TableRef struct {
@@ -65,10 +69,10 @@ var ErrNoTable error = &leaderError{"there is no table", kv.ErrUnknown}
 //
 // Errors wrap ErrNoTable, kv.ErrForbidden, kv.ErrInvalid if several tables match, or kv.ErrBusy if it is
 // not known whether there is such a table. They do not reveal tables on which the caller has no right.
-func (g *Gate) FindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
-	t, err := g.knownTable(who, ref, time.Now())
+func (rt *Router) FindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
+	t, err := rt.knownTable(who, ref, time.Now())
 	if t == nil && err == nil {
-		t, err = g.fetchTable(ctx, who, ref)
+		t, err = rt.fetchTable(ctx, who, ref)
 	}
 	if policyOf(load.Get).covers(err) {
 		return nil, fmt.Errorf("%w: the server has not heard from a meta server yet", kv.ErrBusy)
@@ -77,31 +81,31 @@ func (g *Gate) FindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*
 }
 
 // knownTable is FindTable without waiting. It returns neither a table nor an error if fetchTable is needed.
-func (g *Gate) knownTable(who *auth.Caller, ref TableRef, now time.Time) (*Description, error) {
+func (rt *Router) knownTable(who *auth.Caller, ref TableRef, now time.Time) (*Description, error) {
 	switch {
-	case !g.guard.On():
-	case !g.guard.MayAnywhere(who, 0):
-		return nil, g.Hidden(who)
+	case !rt.gate.Guard().On():
+	case !rt.gate.Guard().MayAnywhere(who, 0):
+		return nil, rt.gate.Hidden(who)
 	case ref.Setting == "" && ref.Value != "":
-		if err := g.Knows(who, ref.Value); err != nil {
+		if err := rt.gate.Knows(who, ref.Value); err != nil {
 			return nil, err
 		}
 	}
-	t, err := g.lookUp(ref, now)
+	t, err := rt.lookUp(ref, now)
 	if t == nil || err != nil {
 		return nil, nil //nolint:nilerr,nilnil // an ambiguity may be over by now
 	}
-	return g.visible(who, ref, t)
+	return rt.visible(who, ref, t)
 }
 
 // visible returns t, unless the caller may not know of it.
-func (g *Gate) visible(who *auth.Caller, ref TableRef, t *Description) (*Description, error) {
+func (rt *Router) visible(who *auth.Caller, ref TableRef, t *Description) (*Description, error) {
 	if t != nil && ref.id != 0 {
-		if err := g.Knows(who, t.Name); errors.Is(err, kv.ErrForbidden) { // the text is for the audit log
+		if err := rt.gate.Knows(who, t.Name); errors.Is(err, kv.ErrForbidden) { // the text is for the audit log
 			return nil, &leaderError{err.Error(), ErrNoTable}
 		}
 	}
-	if t == nil || ref.Setting != "" && g.Knows(who, t.Name) != nil {
+	if t == nil || ref.Setting != "" && rt.gate.Knows(who, t.Name) != nil {
 		return nil, fmt.Errorf("%w %v", ErrNoTable, ref)
 	}
 	return t, nil
@@ -109,19 +113,19 @@ func (g *Gate) visible(who *auth.Caller, ref TableRef, t *Description) (*Descrip
 
 // lookUp finds a table in what this node knows, or returns nil. What the node has been told about its own
 // replicas goes before the list of all tables, because it is kept up to date.
-func (g *Gate) lookUp(ref TableRef, now time.Time) (*Description, error) {
+func (rt *Router) lookUp(ref TableRef, now time.Time) (*Description, error) {
 	if ref.id != 0 {
-		if t := g.Replicated(ref.id); t != nil && ref.selects(t) {
+		if t := rt.replicated(ref.id); t != nil && ref.selects(t) {
 			return t, nil
 		}
 	} else if ref.Setting == "" {
-		if t := g.host.Named([]byte(ref.Value)); t != nil {
+		if t := rt.host.Named([]byte(ref.Value)); t != nil {
 			return t, nil
 		}
 	}
-	t, err := g.tables.list(now).find(ref)
+	t, err := rt.tables.list(now).find(ref)
 	if t != nil {
-		if here := g.Replicated(t.ID); here != nil {
+		if here := rt.replicated(t.ID); here != nil {
 			t = here
 		}
 	}
@@ -130,10 +134,10 @@ func (g *Gate) lookUp(ref TableRef, now time.Time) (*Description, error) {
 	}
 	t = nil
 	if ref.Setting != "" {
-		g.host.Each(func(_, _ int32, r *host.Replica) {
+		rt.host.Each(func(_, _ int32, r *host.Replica) {
 			if here := r.Table(); here != nil && ref.selects(here) {
 				t = here
-				g.tables.refresh()
+				rt.tables.refresh()
 			}
 		})
 	}
@@ -141,10 +145,10 @@ func (g *Gate) lookUp(ref TableRef, now time.Time) (*Description, error) {
 }
 
 // fetchTable asks the meta servers. Only a list that was fetched during the call proves that there is no such table.
-func (g *Gate) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
-	list, err := g.tables.all.Fresh(ctx, 0)
+func (rt *Router) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
+	list, err := rt.tables.all.Fresh(ctx, 0)
 	if err == nil {
-		err = g.tables.all.Failure()
+		err = rt.tables.all.Failure()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: cannot look up the table %v: %v", kv.ErrBusy, ref, err) //nolint:errorlint // an error has one class
@@ -153,7 +157,7 @@ func (g *Gate) fetchTable(ctx context.Context, who *auth.Caller, ref TableRef) (
 	if err != nil {
 		return nil, err
 	}
-	return g.visible(who, ref, t)
+	return rt.visible(who, ref, t)
 }
 
 // listLife is the age at which the use of the list of tables starts another fetch.
@@ -179,9 +183,9 @@ type tableList struct {
 	tables  map[TableRef]*Description // nil where several match
 }
 
-func (g *Gate) newCatalog(self string) *catalog {
-	c := &catalog{peers: g.peers, self: self, replicated: g.Replicated}
-	c.named = func(name string) *Description { return g.host.Named([]byte(name)) }
+func (rt *Router) newCatalog(self string) *catalog {
+	c := &catalog{peers: rt.peers, self: self, replicated: rt.replicated}
+	c.named = func(name string) *Description { return rt.host.Named([]byte(name)) }
 	c.all.Fetch = c.fetch
 	return c
 }
@@ -234,4 +238,12 @@ func (l *tableList) find(ref TableRef) (*Description, error) {
 		return nil, fmt.Errorf("%w: there are several tables %v", kv.ErrInvalid, ref)
 	}
 	return t, nil
+}
+
+// replicated returns a table of which this server has a replica, and nil for any other.
+func (rt *Router) replicated(id int32) *Description {
+	if r := rt.host.Route(id); r != nil {
+		return r.Table
+	}
+	return nil
 }

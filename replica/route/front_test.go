@@ -1,4 +1,4 @@
-package gate_test
+package route_test
 
 import (
 	"bufio"
@@ -18,25 +18,29 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
 // lineFront is a complete front. Its requests are the lines "read TABLE KEY" and "save TABLE KEY VALUE".
-type lineFront struct{ gate *gate.Gate }
+type lineFront struct {
+	gate   *gate.Gate
+	router *route.Router
+}
 
 func (lineFront) Match(first []byte) bool { return string(first) == "read" || string(first) == "save" }
 
 func (lineFront) Close(context.Context) error { return nil }
 
 func (f lineFront) Open(nc net.Conn, first []byte) listen.Session {
-	call := &gate.Call{Who: f.gate.Who(nc), Peer: nc.RemoteAddr().String()}
-	return &lineSession{f.gate, &listen.Peeked{Conn: nc, First: first}, call}
+	call := &route.Call{Who: f.gate.Who(nc), Peer: nc.RemoteAddr().String()}
+	return &lineSession{f.router, &listen.Peeked{Conn: nc, First: first}, call}
 }
 
 type lineSession struct {
-	gate *gate.Gate
-	conn net.Conn
-	call *gate.Call
+	router *route.Router
+	conn   net.Conn
+	call   *route.Call
 }
 
 func (s *lineSession) Resting() time.Duration { return 0 }
@@ -64,8 +68,8 @@ func (s *lineSession) serve(words []string) string {
 	default:
 		return "error: syntax"
 	}
-	c.Table = gate.Named(words[1])
-	if err := s.gate.Do(context.Background(), c); err != nil {
+	c.Table = route.Named(words[1])
+	if err := s.router.Do(context.Background(), c); err != nil {
 		return "error: " + kv.Class(err).Error()
 	}
 	return strings.TrimSpace(fmt.Sprintf("%v %s", c.Status, c.Record.Value))
@@ -73,7 +77,7 @@ func (s *lineSession) serve(words []string) string {
 
 func TestAFrontNeedsNothingButCalls(t *testing.T) {
 	bothWays(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}}, func(t *testing.T, p pair) {
-		port := p.origin.Port(rpc.NewMux(), lineFront{p.origin.Gate})
+		port := p.origin.Port(rpc.NewMux(), lineFront{p.origin.Gate, p.origin.Router})
 		ask := func(user, request string) string {
 			conn, err := net.Dial("tcp", p.origin.Listen(port, user))
 			require.NoError(t, err)
