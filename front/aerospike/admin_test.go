@@ -237,7 +237,7 @@ func TestChangeOfRightsIsAcknowledgedWhenAllServersHaveIt(t *testing.T) {
 	require.Contains(t, node.dial("bob").ask(askRules), "ERROR:81")
 	for stale, want := range map[string]time.Duration{hashOf("old"): 5 * lookAgain, "ERROR:4:unrecognized command": 0} { //nolint:misspell // the protocol's text
 		withPeers(t, func(t *testing.T, p *fakePeers) {
-			p.o.Gate, p.o.Router, p.o.Guard, p.o.Rules, p.o.Refresh = node.Gate, node.Router, node.Guard, node.o.Rules, func() {}
+			p.o.Gate, p.o.Router, p.o.Inventory, p.o.Guard, p.o.Rules, p.o.Refresh = node.Gate, node.Router, node.Inventory, node.Guard, node.o.Rules, func() {}
 			began := time.Now()
 			p.restart("1", func(string) string {
 				if time.Since(began) < 5*lookAgain {

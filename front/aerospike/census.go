@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -45,7 +46,7 @@ func (a *amount) add(b amount) { a.objects, a.bytes = a.objects+b.objects, a.byt
 
 // counts is what a census has found in one replica. It is not changed afterwards.
 type counts struct {
-	of       gate.Held // as it was before
+	of       inventory.Held // as it was before
 	all      amount
 	expiring uint64
 	sets     map[string]amount // nil if there are more than maxCountedSets
@@ -103,12 +104,12 @@ func (f *Front) count(table int32, asked time.Time, wait time.Duration) ([]count
 	return all, nil
 }
 
-func (f *Front) held(table int32) []gate.Held {
-	return slices.DeleteFunc(f.o.Gate.Held(setting.ModelBins), func(r gate.Held) bool { return r.Table != table })
+func (f *Front) held(table int32) []inventory.Held {
+	return slices.DeleteFunc(f.o.Inventory.Held(setting.ModelBins), func(r inventory.Held) bool { return r.Table != table })
 }
 
 // of matches replicas with their counts. complete is false if one has none, as after a split.
-func (c *census) of(held []gate.Held) (all []countedReplica, complete bool) {
+func (c *census) of(held []inventory.Held) (all []countedReplica, complete bool) {
 	for _, r := range held {
 		found := countsOf(c.replicas, r)
 		if found == nil {
@@ -119,7 +120,7 @@ func (c *census) of(held []gate.Held) (all []countedReplica, complete bool) {
 	return all, true
 }
 
-func countsOf(all []*counts, r gate.Held) *counts {
+func countsOf(all []*counts, r inventory.Held) *counts {
 	if i := slices.IndexFunc(all, func(c *counts) bool { return c.of.Group == r.Group && c.of.Slots == r.Slots }); i >= 0 {
 		return all[i]
 	}
@@ -127,7 +128,7 @@ func countsOf(all []*counts, r gate.Held) *counts {
 }
 
 func (f *Front) censusOf(table int32) *cached.Value[census] {
-	return f.censuses.of(f.o.Gate, table, func() *cached.Value[census] {
+	return f.censuses.of(f.o.Inventory, table, func() *cached.Value[census] {
 		value := new(cached.Value[census])
 		value.Fetch = func() (census, error) {
 			began := time.Now()
@@ -139,7 +140,7 @@ func (f *Front) censusOf(table int32) *cached.Value[census] {
 }
 
 // takeCensus counts replicas, except for those that cannot have changed since they were counted before.
-func (f *Front) takeCensus(held []gate.Held, before []*counts) (all []*counts, err error) {
+func (f *Front) takeCensus(held []inventory.Held, before []*counts) (all []*counts, err error) {
 	f.censuses.working.RLock()
 	defer f.censuses.working.RUnlock()
 	worker := &session{front: f, who: auth.Server, remote: f.o.Address}
@@ -170,7 +171,7 @@ type counter struct {
 	damaged bool
 }
 
-func (c *counter) run(r gate.Held) error {
+func (c *counter) run(r inventory.Held) error {
 	f := c.session.front
 	c.counts = counts{of: r, sets: map[string]amount{}, ttls: newLinearHistogram(ttlBuckets, 1), sizes: newLinearHistogram(sizeBuckets, sizeStep)}
 	c.pass.Bind(f.o.Gate, c)

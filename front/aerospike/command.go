@@ -321,7 +321,7 @@ func (c *command) gateRequest() gate.Request {
 // table returns the table id of a namespace, or 0 if this node has no replica of it. Zero does not
 // mean that the namespace does not exist.
 func (f *Front) table(namespace []byte) int32 {
-	id, _ := f.o.Gate.Table(namespace, setting.ModelBins)
+	id, _ := f.o.Inventory.Table(namespace, setting.ModelBins)
 	return id
 }
 

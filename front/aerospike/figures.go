@@ -37,7 +37,7 @@ func (s *session) namespaceFigures(v *view, q *question) string {
 		}
 	}
 	fmt.Fprintf(&b, "ns_cluster_size=%d;effective_replication_factor=%d;unavailable_partitions=%d;stop_writes=%t;",
-		len(v.peers)+1, min(t.Copies, len(v.peers)+1), unavailable, s.front.o.Gate.StopsWrites(t.ID) || s.front.settingsOf(t).Deny.Writes)
+		len(v.peers)+1, min(t.Copies, len(v.peers)+1), unavailable, s.front.o.Inventory.StopsWrites(t.ID) || s.front.settingsOf(t).Deny.Writes)
 	if replicas, err := s.count(t); err == nil {
 		var all, led amount
 		var expiring uint64

@@ -50,7 +50,7 @@ func (f *find) readIndex(m *aerospike.Message) (code uint8) {
 	if t := m.Fields.Get(aerospike.FieldIndexType); len(t) == 1 {
 		of = bins.Part(t[0])
 	}
-	index := chooseIndex(f.session.front.o.Gate.Indexes(f.session.front.table(f.namespace)), string(m.Fields.Get(aerospike.FieldIndexName)), bins.Index{
+	index := chooseIndex(f.session.front.o.Inventory.Indexes(f.session.front.table(f.namespace)), string(m.Fields.Get(aerospike.FieldIndexName)), bins.Index{
 		Set: string(f.set), Bin: bin, Type: particle, Of: of,
 		Context: string(m.Fields.Get(aerospike.FieldIndexContext)), Expression: string(m.Fields.Get(aerospike.FieldIndexExpression)),
 	})

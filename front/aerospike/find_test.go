@@ -109,7 +109,7 @@ func TestEachKindOfIndexThroughAFollower(t *testing.T) {
 		require.Equal(t, "ok", c.ask(fmt.Sprintf("sindex-create:ns=t;set=s;type=numeric;indexname=x%d;%s", i, tc.definition)))
 	}
 	leader.Await("the indexes", func() bool { leader.Host.Poke(); return !strings.Contains(c.ask("sindex-list"), "state=WO") })
-	follower.Set(setting.IndexesName, setting.IndexesText(leader.Gate.Indexes(gatetest.Table)))
+	follower.Set(setting.IndexesName, setting.IndexesText(leader.Inventory.Indexes(gatetest.Table)))
 	c = follower.dial("ada")
 	for i, tc := range kinds {
 		require.ElementsMatch(t, tc.want, c.numbers(tc.request), tc.definition)

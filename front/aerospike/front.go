@@ -52,17 +52,19 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/route"
 )
 
 // Options of a Front. All fields are needed but TLS and Env.
 type Options struct {
-	Gate    *gate.Gate
-	Router  *route.Router
-	Guard   *auth.Guard
-	NodeID  int64
-	Address string // for clients, host:port
-	Cluster string
+	Gate      *gate.Gate
+	Router    *route.Router
+	Inventory *inventory.Inventory
+	Guard     *auth.Guard
+	NodeID    int64
+	Address   string // for clients, host:port
+	Cluster   string
 	// Peers are the other replica servers that seem alive.
 	Peers func() []Peer
 	// EditIndexes replaces the secondary indexes of a table by the result of edit, which must not
@@ -131,13 +133,13 @@ type perTable[T any] struct {
 }
 
 // of returns the value of a table. When it creates one, it forgets those of tables that have left the node.
-func (p *perTable[T]) of(g *gate.Gate, table int32, create func() *T) *T {
+func (p *perTable[T]) of(local *inventory.Inventory, table int32, create func() *T) *T {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byTable[table] == nil {
 		kept := map[int32]*T{table: create()}
 		for id, old := range p.byTable {
-			if g.Replicated(id) != nil {
+			if local.Replicated(id) != nil {
 				kept[id] = old
 			}
 		}

@@ -63,7 +63,7 @@ func serve(t *testing.T, o gatetest.Options) *server {
 	o.Peers = links
 	s := &server{Node: gatetest.Start(t, o), Links: links, t: t, sources: map[string]string{}, self: Peer{NodeID: nodeIDs.Add(1)}}
 	s.Front = New(Options{
-		Gate: s.Gate, Router: s.Router, Guard: s.Guard, NodeID: s.self.NodeID, Address: "10.0.0.1:3000", Cluster: "test", MaxBytes: testBudget,
+		Gate: s.Gate, Router: s.Router, Inventory: s.Inventory, Guard: s.Guard, NodeID: s.self.NodeID, Address: "10.0.0.1:3000", Cluster: "test", MaxBytes: testBudget,
 		JobsDir: t.TempDir(), Log: obs.Discard(), Refresh: func() {}, EditIndexes: s.editIndexes, Change: s.changeRules,
 		Peers:   func() (p []Peer) { s.locked(func() { p = slices.Clone(s.peers) }); return p },
 		Modules: func() (m map[string]string) { s.locked(func() { m = maps.Clone(s.sources) }); return m },
@@ -127,7 +127,7 @@ func (s *server) editIndexes(_ string, edit func([]setting.Index) ([]setting.Ind
 	if s.metasDown.Load() {
 		return errMetasDown
 	}
-	next, err := edit(slices.Clone(s.Gate.Indexes(gatetest.Table)))
+	next, err := edit(slices.Clone(s.Inventory.Indexes(gatetest.Table)))
 	if err == nil {
 		s.Set(setting.IndexesName, setting.IndexesText(next))
 	}

@@ -103,7 +103,7 @@ func indexAnswer(err error) string {
 
 // index finds the index that a command names, in a namespace that this node has.
 func (s *session) index(t *mapped, q *question) (x setting.Index, ok bool) {
-	all := s.front.o.Gate.Indexes(t.ID)
+	all := s.front.o.Inventory.Indexes(t.ID)
 	if i := slices.IndexFunc(all, func(x setting.Index) bool { return x.Name == q.indexName() }); i >= 0 {
 		return all[i], true
 	}
@@ -168,7 +168,7 @@ func (s *session) indexStat(v *view, q *question) string {
 		return infoError(aerospike.NoIndex, "no index")
 	}
 	percent := 0
-	if s.front.o.Gate.Indexed(t.ID, x.ID()) {
+	if s.front.o.Inventory.Indexed(t.ID, x.ID()) {
 		percent = 100
 	}
 	return fmt.Sprintf("load_pct=%d", percent)
@@ -192,7 +192,7 @@ func (s *session) describeIndexes(v *view, q *question) string {
 		}
 		for _, x := range s.front.settingsOf(t).Indexes {
 			state := "RW"
-			if !s.front.o.Gate.Indexed(t.ID, x.ID()) {
+			if !s.front.o.Inventory.Indexed(t.ID, x.ID()) {
 				state = "WO"
 			}
 			texts = append(texts, fmt.Sprintf("ns=%s:indexname=%s:set=%s:bin=%s:type=%s:indextype=%s:context=%s:exp=%s:state=%s",

@@ -52,7 +52,7 @@ func TestModuleIsAcknowledgedWhenAllServersHaveIt(t *testing.T) {
 	node, _ := alone(t)
 	for lag, want := range map[time.Duration]time.Duration{0: 0, 5 * lookAgain: 5 * lookAgain, time.Hour: spreadTimeout} {
 		withPeers(t, func(t *testing.T, p *fakePeers) {
-			p.o.Gate, p.o.Router, p.o.Modules, p.o.PutModule, p.o.Refresh = node.Gate, node.Router, node.o.Modules, node.putModule, func() {}
+			p.o.Gate, p.o.Router, p.o.Inventory, p.o.Modules, p.o.PutModule, p.o.Refresh = node.Gate, node.Router, node.Inventory, node.o.Modules, node.putModule, func() {}
 			var prompted atomic.Bool
 			began := time.Now()
 			p.restart("1", func(command string) string { // the other peer is dead, and not waited for

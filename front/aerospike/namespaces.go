@@ -59,5 +59,5 @@ func (s *session) withOtherNamespaces(v view) (view, error) {
 
 // settingsOf returns the settings of a namespace, whether or not this node holds a replica of it.
 func (f *Front) settingsOf(t *mapped) *setting.Values {
-	return &cmp.Or(t.elsewhere, f.o.Gate.Replicated(t.ID), new(route.Description)).Settings
+	return &cmp.Or(t.elsewhere, f.o.Inventory.Replicated(t.ID), new(route.Description)).Settings
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/bins/txn"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 )
 
 const (
@@ -51,7 +51,7 @@ func (r *resolver) run(ctx context.Context) {
 	f := r.worker.front
 	for pause := resolveInterval; wait.Sleep(ctx, pause); {
 		began := time.Now()
-		all, err := f.o.Gate.Overdue()
+		all, err := f.o.Inventory.Overdue()
 		if err != nil {
 			f.throttledError(err, "transactions cannot be listed")
 		}
@@ -75,7 +75,7 @@ type roll struct {
 // resolveLocks releases overdue locks. It first fences each transaction's monitor, which aborts the
 // transaction unless it has committed, and so yields a final decision. A missing monitor counts as
 // aborted. Locks whose monitor gave no decision are left for the next search.
-func (r *resolver) resolveLocks(o gate.Overdue) {
+func (r *resolver) resolveLocks(o inventory.Overdue) {
 	var ids []uint64
 	var fences, rolls []roll
 	for id := range o.Locks {
@@ -94,7 +94,7 @@ func (r *resolver) resolveLocks(o gate.Overdue) {
 
 // resolveMonitors fences the open monitors, and retires the committed ones whose records can all be
 // rolled forward. Only a monitor that was read as committed is known to list all its records.
-func (r *resolver) resolveMonitors(o gate.Overdue) {
+func (r *resolver) resolveMonitors(o inventory.Overdue) {
 	var ends []roll
 	for digest, m := range o.Monitors {
 		if m.State == txn.StateOpen {

@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -44,7 +44,7 @@ const fence, retire = "back " + aerospike.MonitorSet, "forward " + aerospike.Mon
 
 func TestLocksAreRolledOnlyByADecision(t *testing.T) {
 	t.Parallel()
-	s, o := serve(t, gatetest.Options{Follows: true}), gate.Overdue{Table: gatetest.TableName}
+	s, o := serve(t, gatetest.Options{Follows: true}), inventory.Overdue{Table: gatetest.TableName}
 	o.Locks = map[uint64][][]byte{7: {[]byte(digestOf("s", 1)), []byte(digestOf("s", 2))}}
 	for result, want := range map[uint8][]string{
 		txn.Committed:         {fence, "forward", "forward"},
@@ -63,7 +63,7 @@ func TestLocksAreRolledOnlyByADecision(t *testing.T) {
 // A lock that outlived its committed monitor would be rolled back.
 func TestMonitorIsRetiredOnlyAfterAllItsLocks(t *testing.T) {
 	t.Parallel()
-	s, o := serve(t, gatetest.Options{Follows: true}), gate.Overdue{Table: gatetest.TableName}
+	s, o := serve(t, gatetest.Options{Follows: true}), inventory.Overdue{Table: gatetest.TableName}
 	o.Monitors = map[[kv.DigestLen]byte]txn.Monitor{{1}: {State: txn.StateCommitted, ID: 7, Digests: []byte(digestOf("s", 1) + digestOf("s", 2))}}
 	for result, want := range map[uint8][]string{
 		aerospike.OK:         {"forward", "forward", retire},

@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 )
 
 // Scripts for rolling restarts wait for cluster-stable before they stop the next server. It therefore
@@ -28,7 +28,7 @@ const (
 // holdings is the answer to askReplicas.
 type holdings struct {
 	Key      string // see clusterKey
-	Replicas []gate.Held
+	Replicas []inventory.Held
 }
 
 // clusterKey returns the XOR of the ids of all visible nodes, which is equal on nodes that agree
@@ -42,7 +42,7 @@ func (f *Front) clusterKey(v *view) string {
 }
 
 func (s *session) tellReplicas(v *view, _ *question) string {
-	return asJSON(holdings{s.front.clusterKey(v), s.front.o.Gate.Held(setting.ModelBins)})
+	return asJSON(holdings{s.front.clusterKey(v), s.front.o.Inventory.Held(setting.ModelBins)})
 }
 
 // clusterStable answers with the cluster's key if the cluster has the given size and its replicas are complete.
@@ -92,7 +92,7 @@ func (s *session) awaitComplete(v *view, namespace string) error {
 }
 
 // allReplicas collects the replicas on all nodes.
-func (s *session) allReplicas(v *view, namespace string) (all []gate.Held, err error) {
+func (s *session) allReplicas(v *view, namespace string) (all []inventory.Held, err error) {
 	answers, complete := s.askPeers(askReplicas, time.Now().Add(watchTimeout/2))
 	if !complete {
 		return nil, errors.New("a server does not answer")
@@ -108,7 +108,7 @@ func (s *session) allReplicas(v *view, namespace string) (all []gate.Held, err e
 		all = append(all, h.Replicas...)
 	}
 	if namespace != "" {
-		if all = slices.DeleteFunc(all, func(r gate.Held) bool { return r.Name != namespace }); len(all) == 0 {
+		if all = slices.DeleteFunc(all, func(r inventory.Held) bool { return r.Name != namespace }); len(all) == 0 {
 			return nil, ErrNoNamespace
 		}
 	}
@@ -118,7 +118,7 @@ func (s *session) allReplicas(v *view, namespace string) (all []gate.Held, err e
 // completeness returns an error unless each slot of each table has one leader, and each shard all of its
 // replicas. goals has the position to be reached in each raft group; that of the leader is entered where
 // there is none yet.
-func completeness(all []gate.Held, goals map[int64]uint64) error {
+func completeness(all []inventory.Held, goals map[int64]uint64) error {
 	led, copies := map[int32][]key.Slots{}, map[int64]int{}
 	for _, r := range all {
 		copies[r.Group]++

@@ -8,7 +8,7 @@ import (
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 )
 
 func TestClusterIsStableOnlyAsAsked(t *testing.T) {
@@ -31,11 +31,11 @@ func TestClusterIsStableOnlyAsAsked(t *testing.T) {
 }
 
 func TestWhenReplicasAreComplete(t *testing.T) {
-	replica := func(group int64, slots key.Slots, leads bool, applied uint64) gate.Held {
-		return gate.Held{Table: 1, Copies: 2, Group: group, Slots: slots, Leads: leads, Applied: applied}
+	replica := func(group int64, slots key.Slots, leads bool, applied uint64) inventory.Held {
+		return inventory.Held{Table: 1, Copies: 2, Group: group, Slots: slots, Leads: leads, Applied: applied}
 	}
 	low, high := key.Slots{To: 16}, key.Slots{From: 16, To: key.SlotCount}
-	check := func(goals map[int64]uint64, upper ...gate.Held) error {
+	check := func(goals map[int64]uint64, upper ...inventory.Held) error {
 		return completeness(append(upper, replica(1, low, true, 5), replica(1, low, false, 5)), goals)
 	}
 	require.ErrorContains(t, check(map[int64]uint64{}), "no leader")

@@ -53,7 +53,7 @@ type latencySample struct {
 
 // tally returns the traffic that clients have sent to this node for a table.
 func (f *Front) tally(table int32) *tally {
-	return f.traffic.of(f.o.Gate, table, func() *tally {
+	return f.traffic.of(f.o.Inventory, table, func() *tally {
 		return &tally{sets: map[string]bool{}, older: latencySample{at: time.Now()}, recent: latencySample{at: time.Now()}}
 	})
 }

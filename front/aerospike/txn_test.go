@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -94,7 +94,7 @@ func TestMalformedTransactions(t *testing.T) {
 func TestResolverAsksTheMonitor(t *testing.T) {
 	s, c := alone(t)
 	c.fill(5)
-	o := gate.Overdue{Table: gatetest.TableName}
+	o := inventory.Overdue{Table: gatetest.TableName}
 	o.Locks = map[uint64][][]byte{}
 	for id := 1; id <= 3; id++ {
 		c.lock(id)
@@ -115,7 +115,7 @@ func TestResolverFinishesWhatMonitorsList(t *testing.T) {
 	leader, follower := pair(t)
 	c := leader.dial("root")
 	c.fill(3)
-	o := gate.Overdue{Table: gatetest.TableName}
+	o := inventory.Overdue{Table: gatetest.TableName}
 	o.Monitors = map[[kv.DigestLen]byte]txn.Monitor{}
 	for id, state := range map[int]txn.State{1: txn.StateCommitted, 2: txn.StateOpen} {
 		x := c.lock(id)

@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -93,7 +93,7 @@ func (f *Front) view() view {
 
 // mapped returns the namespaces in the order of their names.
 func (f *Front) mapped() (out []mapped) {
-	for _, r := range f.o.Gate.Held(setting.ModelBins) {
+	for _, r := range f.o.Inventory.Held(setting.ModelBins) {
 		if len(out) == 0 || out[len(out)-1].ID != r.Table {
 			out = append(out, mapped{ID: r.Table, Name: r.Name, Copies: r.Copies, DefaultTTL: r.DefaultTTL, copies: f.copies(r)})
 		}
@@ -106,7 +106,7 @@ func (f *Front) mapped() (out []mapped) {
 }
 
 // copies returns mapped.copies for the table of a replica.
-func (f *Front) copies(r gate.Held) [][]key.Slots {
+func (f *Front) copies(r inventory.Held) [][]key.Slots {
 	copies := make([][]key.Slots, max(r.Copies, 1)-1)
 	for _, p := range f.o.Router.Shards(r.Table) {
 		if n := p.Copy - 1; n >= 0 && n < len(copies) {

@@ -55,7 +55,7 @@ func TestTablesThatClientsCannotNameAreLeftOut(t *testing.T) {
 	c := s.dial("root")
 	for name, shown := range map[string]bool{strings.Repeat("n", 31): true, strings.Repeat("n", 32): false, "a:b": false, "a.b-c": true} {
 		s.Change(func(c *arion.TableConfig) { c.Name = name })
-		s.Await("the name", func() bool { return s.Gate.Held(setting.ModelBins)[0].Name == name })
+		s.Await("the name", func() bool { return s.Inventory.Held(setting.ModelBins)[0].Name == name })
 		require.Equal(t, shown, c.ask("replicas") != "", name)
 	}
 }

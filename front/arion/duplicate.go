@@ -11,7 +11,7 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inbound"
 )
 
 // duplicate applies a page of changes from another Arion cluster. A request without changes only
@@ -26,7 +26,7 @@ func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 			return
 		}
 	}
-	reply := func(d gate.Duplicated, err error) {
+	reply := func(d inbound.Duplicated, err error) {
 		switch {
 		case errors.Is(err, kv.ErrNotLeader), errors.Is(err, kv.ErrUnknown),
 			errors.Is(err, kv.ErrForeign) && w == nil: // the slot's shard is on another server: the routes are stale
@@ -46,10 +46,10 @@ func (f *Front) duplicate(req *rpc.Request, arg *arion.DuplicateRequest) {
 		}
 	}
 	if w == nil && len(arg.NotesTo) > 0 {
-		f.gate.DuplicateNotes(req.Who(), req.AppID, uint16(arg.Slot), bytes.Clone(arg.NotesFrom), bytes.Clone(arg.NotesTo), reply)
+		f.inbound.DuplicateNotes(req.Who(), req.AppID, uint16(arg.Slot), bytes.Clone(arg.NotesFrom), bytes.Clone(arg.NotesTo), reply)
 		return
 	}
-	f.gate.Duplicate(req.Who(), req.AppID, uint16(arg.Slot), uint64(arg.Table), w, reply)
+	f.inbound.Duplicate(req.Who(), req.AppID, uint16(arg.Slot), uint64(arg.Table), w, reply)
 }
 
 func refusedDuplicate(err error) *arion.DuplicateResponse {

@@ -4,7 +4,7 @@
 //
 // Gets, transactions and wipes pass through the gate as a nativeRequest (call.go). Writes arrive in
 // the encoding of package kv and need no translation. The change feed and incoming cross-cluster
-// replication (duplicate.go) have entry points of their own in the gate. Nothing is forwarded: a
+// replication (duplicate.go) go to the packages changefeed and inbound. Nothing is forwarded: a
 // client that reaches a follower refreshes its routes and retries.
 package arion
 
@@ -20,19 +20,24 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/replica/changefeed"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inbound"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/load"
 )
 
 // Front handles the calls. Make it with New, add it to a mux with Register.
 type Front struct {
-	gate  *gate.Gate
-	calls sync.Pool // of *nativeRequest
+	gate      *gate.Gate
+	inventory *inventory.Inventory
+	inbound   *inbound.Receiver
+	calls     sync.Pool // of *nativeRequest
 }
 
 // New makes a Front.
-func New(g *gate.Gate) *Front {
-	f := &Front{gate: g}
+func New(g *gate.Gate, local *inventory.Inventory, in *inbound.Receiver) *Front {
+	f := &Front{gate: g, inventory: local, inbound: in}
 	f.calls.New = func() any {
 		c := &nativeRequest{front: f}
 		c.pass.Bind(g, c)
@@ -81,7 +86,7 @@ func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), min(time.Duration(arg.WaitMs)*time.Millisecond, maxWait))
 		defer cancel()
-		got, err := f.gate.Changes(ctx, gate.Follow{
+		got, err := changefeed.Read(ctx, f.gate, changefeed.Follow{
 			Who: req.Who(), Table: req.AppID, Slot: uint16(arg.Slot),
 			After:    feed.Position{History: uint64(arg.History), Version: uint64(arg.Version)},
 			MaxBytes: min(int(arg.MaxBytes), maxPage), Afford: req.Afford, Copy: arg.Copy, From: arg.CopyFrom,

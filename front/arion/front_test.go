@@ -47,7 +47,7 @@ func TestFront(t *testing.T) {
 	s := &server{Node: gatetest.Start(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}}), pool: rpc.NewPool(rpc.PoolOptions{})}
 	defer s.pool.Close()
 	mux := rpc.NewMux()
-	New(s.Gate).Register(mux)
+	New(s.Gate, s.Inventory, s.Inbound).Register(mux)
 	s.addr = s.Listen(s.Port(mux), "")
 	require.Equal(t, code.OK, s.put(t))
 

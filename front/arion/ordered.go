@@ -52,7 +52,7 @@ func (f *Front) update(req *rpc.Request, arg *arion.UpdateRequest) {
 		return
 	}
 	if u.Partition = slotOf(req); u.Once != (kv.Once{}) && u.Once.UntilMS == 0 { // clients need not have the right time
-		u.Once.UntilMS = f.gate.ClockMS(req.AppID, req.PartitionIndex) + route.OnceMS
+		u.Once.UntilMS = f.inventory.ClockMS(req.AppID, req.PartitionIndex) + route.OnceMS
 	}
 	f.enterOrdered(&orderedRequest{Request: req, update: u}, gate.Request{Op: gate.OpOfUpdate(u.Steps)})
 }

@@ -30,7 +30,7 @@ func serveOrdered(t *testing.T, o gatetest.Options) ordered {
 	o.Rules = `{"users": {"ada": {"grants": [{"role": "writer", "tables": "t", "part": "a*"}]}}}`
 	n, pool, mux := gatetest.Start(t, o), rpc.NewPool(rpc.PoolOptions{}), rpc.NewMux()
 	t.Cleanup(pool.Close)
-	New(n.Gate).Register(mux)
+	New(n.Gate, n.Inventory, n.Inbound).Register(mux)
 	port := n.Port(mux)
 	return ordered{n, t, func(user string, h frame.Header, arg, result frame.Message) code.Code {
 		ctx, cancel := context.WithTimeout(t.Context(), gatetest.Patience)

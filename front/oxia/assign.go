@@ -110,7 +110,7 @@ func (s *service) present(ctx context.Context, name string, known int32, maxAge 
 	leaders, others := make([]string, len(n.leaders)), make([][]string, len(n.leaders))
 	for i, named := range n.leaders {
 		shard := shardOf(n.table, int32(i))
-		if leaders[i] = cmp.Or(s.router.ShardAt(n.table, shard.slot()).Leader, named); s.gate.Leads(n.table, int32(i)) {
+		if leaders[i] = cmp.Or(s.router.ShardAt(n.table, shard.slot()).Leader, named); s.inventory.Leads(n.table, int32(i)) {
 			leaders[i] = s.self
 		}
 		others[i] = slices.DeleteFunc(append([]string{named}, n.others[i]...), func(a string) bool { return a == "" || a == leaders[i] })

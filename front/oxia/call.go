@@ -114,7 +114,7 @@ func (s *service) update(ctx context.Context, c *shardRequest) error {
 // onceUntil returns the Unix millisecond until which a write may be repeated under its id. The
 // shard judges it by its own clock, which can be ahead of this node's, so the later of the two is used.
 func (s *service) onceUntil(c *shardRequest) uint64 {
-	return max(s.clock.UnixMS(time.Now()), s.gate.ClockMS(c.request.Table, c.request.Partition)) + route.OnceMS
+	return max(s.clock.UnixMS(time.Now()), s.inventory.ClockMS(c.request.Table, c.request.Partition)) + route.OnceMS
 }
 
 // maxForwardedReads limits the concurrent forwarded reads of one client connection. All clients

@@ -111,7 +111,7 @@ func TestReusedWriteIDEndsNoSessionOfAnother(t *testing.T) {
 		c.write.Once, c.write.Steps = kv.Once{ID: [2]uint64{1}, UntilMS: n.service.onceUntil(c)}, []kv.Step{s}
 		return c.runHere()
 	}
-	n.service.sessions.follow(n.Gate.Led(setting.ModelOrdered))
+	n.service.sessions.follow(n.Inventory.Led(setting.ModelOrdered))
 	require.NoError(t, update(putStep(&wire.PutRequest{Key: "a"})))
 	got := update(kv.Step{Act: kv.ActOpenSession, Timeout: 1})
 	require.Empty(t, n.service.sessions.silent(time.Now().Add(time.Second)))

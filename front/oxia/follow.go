@@ -37,7 +37,7 @@ func (r *reader) follow(look func() error) error {
 	t := time.NewTimer(0)
 	defer t.Stop()
 	for {
-		applied, pause := r.gate.Applied(r.shard.table(), r.shard.partition()), followPause
+		applied, pause := r.inventory.Applied(r.shard.table(), r.shard.partition()), followPause
 		if applied == nil {
 			pause = distantPause
 		}

@@ -51,7 +51,7 @@ func serve(t *testing.T, o gatetest.Options) *node {
 	links := gatetest.NewLinks(t)
 	o.Peers, n.intercept = metas{links, n}, &links.Intercept
 	n.Node = gatetest.Start(t, o)
-	n.Server = New(Options{Gate: n.Gate, Router: n.Router, Clock: n.Clock, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
+	n.Server = New(Options{Gate: n.Gate, Router: n.Router, Inventory: n.Inventory, Clock: n.Clock, Self: "self:1", MaxBytes: 64 << 20, Log: obs.Discard()})
 	port := n.Port(n.Mux(), n.Server)
 	n.listen = func(user string) string { return n.Listen(port, user) }
 	n.address = n.listen(gatetest.Server)

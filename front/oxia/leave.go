@@ -123,13 +123,13 @@ type tenure struct {
 }
 
 func (s *service) tenureOf(shard shardID) *tenure {
-	return &tenure{service: s, shard: shard, led: s.gate.Leads(shard.table(), shard.partition())}
+	return &tenure{service: s, shard: shard, led: s.inventory.Leads(shard.table(), shard.partition())}
 }
 
 // over reports whether another server has led long enough for the client to have been told.
 func (t *tenure) over() bool {
 	switch {
-	case t.gate.Leads(t.shard.table(), t.shard.partition()):
+	case t.inventory.Leads(t.shard.table(), t.shard.partition()):
 		t.led, t.lost = true, time.Time{}
 	case t.led && t.lost.IsZero() && t.router.ShardAt(t.shard.table(), t.shard.slot()).Leader != "":
 		t.lost = time.Now()

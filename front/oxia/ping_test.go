@@ -15,7 +15,7 @@ import (
 
 func TestClientThatAnswersNoPingIsDropped(t *testing.T) {
 	n, _ := alone(t)
-	front := New(Options{Gate: n.Gate, Router: n.Router, Clock: n.Clock, MaxBytes: 64 << 20, Log: obs.Discard(), pingAfter: time.Second})
+	front := New(Options{Gate: n.Gate, Router: n.Router, Inventory: n.Inventory, Clock: n.Clock, MaxBytes: 64 << 20, Log: obs.Discard(), pingAfter: time.Second})
 	c, err := net.Dial("tcp", n.Listen(n.Port(rpc.NewMux(), front), "root"))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })

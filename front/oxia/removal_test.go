@@ -44,7 +44,7 @@ func TestSessionsThatExpireTogetherEndSeparately(t *testing.T) {
 	c.own(second, "c")
 	notifications := c.subscribe(nil)
 
-	n.service.sessions.expire(n.Gate.Led(setting.ModelOrdered)[0], []int64{first, second})
+	n.service.sessions.expire(n.Inventory.Led(setting.ModelOrdered)[0], []int64{first, second})
 	require.Equal(t, []string{"a"}, keysOf(receive(t, notifications)))
 	require.Equal(t, []string{"b", "c"}, keysOf(receive(t, notifications)))
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/internal/socket"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -52,11 +53,12 @@ const (
 
 // Options of a Server. All fields are needed but Upgraded.
 type Options struct {
-	Gate   *gate.Gate
-	Router *route.Router
-	Env    env.Env // supplies the network; the zero value is the real one
-	Clock  Clock   // that of the cluster
-	Self   string  // address of this server, as clients are told
+	Gate      *gate.Gate
+	Router    *route.Router
+	Inventory *inventory.Inventory
+	Env       env.Env // supplies the network; the zero value is the real one
+	Clock     Clock   // that of the cluster
+	Self      string  // address of this server, as clients are told
 	// MaxBytes bounds the memory of requests and answers.
 	MaxBytes int64
 	Log      *logrus.Entry

@@ -13,19 +13,21 @@ import (
 	"github.com/arionkv/arion/internal/cached"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/route"
 )
 
 // service implements Oxia's client API. One instance serves all connections.
 type service struct {
 	wire.UnimplementedOxiaClientServer
-	gate    *gate.Gate
-	router  *route.Router
-	self    string                                   // address of this server
-	forward func(context.Context, *route.Call) error // router.Do, but in tests
-	clock   Clock
-	calls   sync.Pool
-	waiting *semaphore.Weighted // see maxWaiting
+	gate      *gate.Gate
+	router    *route.Router
+	inventory *inventory.Inventory
+	self      string                                   // address of this server
+	forward   func(context.Context, *route.Call) error // router.Do, but in tests
+	clock     Clock
+	calls     sync.Pool
+	waiting   *semaphore.Weighted // see maxWaiting
 
 	sessions *sessions
 	probes   *probes
@@ -39,7 +41,7 @@ type service struct {
 }
 
 func newService(o Options) *service {
-	s := &service{gate: o.Gate, router: o.Router, self: o.Self, forward: o.Router.Do, clock: o.Clock, closing: make(chan struct{})}
+	s := &service{gate: o.Gate, router: o.Router, inventory: o.Inventory, self: o.Self, forward: o.Router.Do, clock: o.Clock, closing: make(chan struct{})}
 	s.calls.New = func() any {
 		c := &shardRequest{done: make(chan struct{}, 1)}
 		c.pass.Bind(o.Gate, c)

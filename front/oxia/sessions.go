@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -101,7 +101,7 @@ func (x *sessions) close() {
 func (x *sessions) watch() {
 	defer close(x.done)
 	for x.pause(x.ctx, expiryPause) {
-		for _, shard := range x.follow(x.gate.Led(setting.ModelOrdered)) {
+		for _, shard := range x.follow(x.inventory.Led(setting.ModelOrdered)) {
 			x.load(shard)
 		}
 		var shards sync.WaitGroup
@@ -115,7 +115,7 @@ func (x *sessions) watch() {
 // follow reconciles x.led with the current leaderships and returns the partitions that still need
 // to be loaded. Deadlines from an earlier term are discarded, because another leader may have
 // received heartbeats in between.
-func (x *sessions) follow(led []gate.Led) (unknown []shardID) {
+func (x *sessions) follow(led []inventory.Led) (unknown []shardID) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	next := make(map[shardID]*live, len(led))
@@ -222,13 +222,13 @@ func (x *sessions) forget(shard shardID, id int64) {
 }
 
 // silent returns the sessions whose time is up.
-func (x *sessions) silent(now time.Time) map[gate.Led][]int64 {
+func (x *sessions) silent(now time.Time) map[inventory.Led][]int64 {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	out := map[gate.Led][]int64{}
+	out := map[inventory.Led][]int64{}
 	for shard, l := range x.led {
 		if ids := l.expired(now); len(ids) > 0 {
-			out[gate.Led{Table: shard.table(), Partition: shard.partition(), Term: l.term}] = ids
+			out[inventory.Led{Table: shard.table(), Partition: shard.partition(), Term: l.term}] = ids
 		}
 	}
 	return out
@@ -238,7 +238,7 @@ func (x *sessions) silent(now time.Time) map[gate.Led][]int64 {
 // timed out. The write is never forwarded: to a leader that was paused and replaced, all sessions
 // look dead because their heartbeats went to its successor. Sessions left over after an error or by
 // kv.MaxRemoved are retried in the next round.
-func (x *sessions) expire(led gate.Led, silent []int64) {
+func (x *sessions) expire(led inventory.Led, silent []int64) {
 	c := x.newUpdate(x.ctx, shardOf(led.Table, led.Partition))
 	defer x.free(c)
 	for some := range slices.Chunk(silent, maxClosed) {
@@ -247,7 +247,7 @@ func (x *sessions) expire(led gate.Led, silent []int64) {
 			// The boundary keeps the end of a session atomic, however much the others own.
 			c.write.Steps = append(c.write.Steps, kv.Step{Act: kv.ActCloseSession, Session: id}, kv.Step{Act: kv.ActBoundary})
 		}
-		if x.ctx.Err() != nil || !slices.Contains(x.gate.Led(setting.ModelOrdered), led) || c.runHere() != nil {
+		if x.ctx.Err() != nil || !slices.Contains(x.inventory.Led(setting.ModelOrdered), led) || c.runHere() != nil {
 			return
 		}
 	}

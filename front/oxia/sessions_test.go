@@ -18,7 +18,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -37,7 +37,7 @@ func TestExpiry(t *testing.T) {
 
 func TestSessionsAreProlongedOnceForEachHeartbeat(t *testing.T) {
 	x, shard, now := &sessions{}, shardOf(1, 0), time.Now()
-	x.follow([]gate.Led{{Table: 1}})
+	x.follow([]inventory.Led{{Table: 1}})
 	l := x.led[shard]
 	l.renew(1, now)
 	l.renew(2, now)
@@ -52,21 +52,21 @@ func TestSessionsAreProlongedOnceForEachHeartbeat(t *testing.T) {
 
 func TestSessionsBelongToTheirTerm(t *testing.T) {
 	x, shard, later := &sessions{}, shardOf(1, 0), time.Now().Add(time.Hour)
-	first := gate.Led{Table: 1, Term: 4}
-	require.Equal(t, []shardID{shard}, x.follow([]gate.Led{first}))
+	first := inventory.Led{Table: 1, Term: 4}
+	require.Equal(t, []shardID{shard}, x.follow([]inventory.Led{first}))
 	x.led[shard].loaded = true
 	for id := range int64(10 * maxClosed) {
 		x.renew(shard, id, time.Minute)
 	}
-	require.Empty(t, x.follow([]gate.Led{first}))
+	require.Empty(t, x.follow([]inventory.Led{first}))
 	require.Len(t, x.silent(later)[first], 10*maxClosed)
-	require.Equal(t, []shardID{shard}, x.follow([]gate.Led{{Table: 1, Term: 6}}), "they are loaded anew")
+	require.Equal(t, []shardID{shard}, x.follow([]inventory.Led{{Table: 1, Term: 6}}), "they are loaded anew")
 	require.Empty(t, x.silent(later))
 }
 
 func TestRequestsAreNoted(t *testing.T) {
 	x, later := &sessions{}, time.Now().Add(time.Hour)
-	x.follow([]gate.Led{{Table: 1}})
+	x.follow([]inventory.Led{{Table: 1}})
 	done := func(s kv.Step, out kv.StepOutcome) {
 		x.Updated(1, 0, []kv.Step{s}, []kv.StepOutcome{out})
 	}
@@ -134,7 +134,7 @@ func TestNewLeaderExpiresOnlyTheSilent(t *testing.T) {
 		defer x.mu.Unlock()
 		return x.led[shardID(c.shard)] != nil && len(x.led[shardID(c.shard)].expiry) == 2
 	})
-	x.expire(gate.Led{Table: gatetest.Table, Term: 0}, []int64{lively}) // the verdict of an earlier term
+	x.expire(inventory.Led{Table: gatetest.Table, Term: 0}, []int64{lively}) // the verdict of an earlier term
 	x.renew(shardID(c.shard), silent, -time.Second)
 	x.silent(time.Now())
 	require.Equal(t, noSession, infoOf(c.beat(silent)).GetReason(), "too late, though it may not be closed yet")
@@ -179,7 +179,7 @@ func TestMoreSessionsExpireThanOneWriteCloses(t *testing.T) {
 		ids, owned.Puts = append(ids, s.Session), append(owned.Puts, &wire.PutRequest{Key: fmt.Sprint(i), SessionId: &s.Session})
 	}
 	c.write(owned)
-	x.expire(n.Gate.Led(setting.ModelOrdered)[0], ids[1:])
+	x.expire(n.Inventory.Led(setting.ModelOrdered)[0], ids[1:])
 	require.Equal(t, []string{"0"}, c.list(bounds{}))
 }
 

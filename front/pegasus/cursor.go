@@ -67,7 +67,7 @@ func decodeCursor(b []byte) *kv.Range {
 // findCursor answers with an open scan, if it is here. It stays here, since the answer may be lost.
 func (s *Records) findCursor(question []byte) []byte {
 	tableID, id := cursorID(question)
-	if q, ok := s.gate.Scans().Peek(tableID, id); ok {
+	if q, ok := s.inventory.Scans().Peek(tableID, id); ok {
 		return encodeCursor(tableID, id, q)
 	}
 	return nil
@@ -76,7 +76,7 @@ func (s *Records) findCursor(question []byte) []byte {
 func (s *Records) keepCursor(cursor []byte) []byte {
 	tableID, id := cursorID(cursor)
 	if q := decodeCursor(cursor); q != nil && id > 0 {
-		s.gate.Scans().Keep(tableID, id, q)
+		s.inventory.Scans().Keep(tableID, id, q)
 	}
 	return nil
 }
@@ -84,7 +84,7 @@ func (s *Records) keepCursor(cursor []byte) []byte {
 // cursor returns the open scan with an id, from this server or else from the first other one that has
 // it; nil if none does. An id does not tell who holds it, because a server that stops passes its scans on.
 func (s *Records) cursor(tableID int32, id kv.Resume) *kv.Range {
-	if q, ok := s.gate.Scans().Peek(tableID, id); ok {
+	if q, ok := s.inventory.Scans().Peek(tableID, id); ok {
 		return &q
 	}
 	if id <= 0 { // Go's client asks for 0 after every error
@@ -119,7 +119,7 @@ func (s *Records) HandOverScans(ctx context.Context) {
 	}
 	var group errgroup.Group
 	group.SetLimit(cursorsAtOnce)
-	for _, open := range s.gate.Scans().All() {
+	for _, open := range s.inventory.Scans().All() {
 		if ctx.Err() != nil {
 			break
 		}

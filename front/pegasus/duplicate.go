@@ -33,7 +33,7 @@ func (s *Records) duplicate(req *rpc.Request) {
 		req.Reply(duplicateReply(code.StatusNotSupported, err))
 		return
 	}
-	s.gate.DuplicateFromPegasus(req.Who(), req.AppID, req.PartitionIndex, page, func(err error) {
+	s.inbound.DuplicateFromPegasus(req.Who(), req.AppID, req.PartitionIndex, page, func(err error) {
 		switch {
 		case err == nil:
 			req.Reply(duplicateReply(code.StatusOK, nil))

@@ -36,7 +36,7 @@ func serve(t *testing.T, name string, o gatetest.Options) *server {
 	s := &server{t: t, Links: gatetest.NewLinks(t)}
 	o.Peers = s.Links
 	s.Node = gatetest.Start(t, o)
-	s.records = NewRecords(s.Gate, s.Router, name)
+	s.records = NewRecords(Options{Gate: s.Gate, Router: s.Router, Inventory: s.Inventory, Inbound: s.Inbound, Server: name})
 	s.records.Peers = func() []string {
 		return slices.DeleteFunc([]string{s.Address(0)}, func(a string) bool { return a == "" })
 	}

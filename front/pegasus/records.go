@@ -13,6 +13,8 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inbound"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -25,20 +27,34 @@ type Records struct {
 
 	departure departure
 
-	gate   *gate.Gate
-	router *route.Router
-	writes wait.Queues[lane] // keeps forwarded writes in order
-	server string            // ip:port, for replies
-	limits Limits
-	calls  sync.Pool // of *recordRequest
+	gate      *gate.Gate
+	router    *route.Router
+	inventory *inventory.Inventory
+	inbound   *inbound.Receiver
+	writes    wait.Queues[lane] // keeps forwarded writes in order
+	server    string            // ip:port, for replies
+	limits    Limits
+	calls     sync.Pool // of *recordRequest
 }
 
-// NewRecords returns the handlers. server is the address that replies name.
-func NewRecords(g *gate.Gate, router *route.Router, server string) *Records {
-	s := &Records{gate: g, router: router, server: server, limits: DefaultLimits(), Peers: func() []string { return nil }}
+// Options of Records. All fields are needed.
+type Options struct {
+	Gate      *gate.Gate
+	Router    *route.Router
+	Inventory *inventory.Inventory
+	Inbound   *inbound.Receiver
+	Server    string // the address that replies name
+}
+
+// NewRecords returns the handlers.
+func NewRecords(o Options) *Records {
+	s := &Records{
+		gate: o.Gate, router: o.Router, inventory: o.Inventory, inbound: o.Inbound, server: o.Server,
+		limits: DefaultLimits(), Peers: func() []string { return nil },
+	}
 	s.calls.New = func() any {
 		c := &recordRequest{records: s}
-		c.pass.Bind(g, c)
+		c.pass.Bind(o.Gate, c)
 		return c
 	}
 	return s
@@ -137,9 +153,9 @@ func (s *Records) clearScanner(req *rpc.Request) {
 	if req.Decode(&id) != nil || s.gate.Allows(req.Who(), load.Scan, req.AppID) != nil {
 		return
 	}
-	s.gate.Drop(req.AppID, req.PartitionIndex, kv.Resume(id.V))
+	s.inventory.Drop(req.AppID, req.PartitionIndex, kv.Resume(id.V))
 	if t, ok := s.router.Addressed(req.Who(), req.AppID); ok { // a relayed scan needs no replica here
-		s.gate.Scans().Forget(t.Table.ID, kv.Resume(id.V))
+		s.inventory.Scans().Forget(t.Table.ID, kv.Resume(id.V))
 	}
 }
 

@@ -68,7 +68,7 @@ func (c *recordRequest) relay(t *route.Addressed) error {
 	if err != nil {
 		return err
 	}
-	scans := c.records.gate.Scans()
+	scans := c.records.inventory.Scans()
 	if scans.Forget(t.Table.ID, id); rows.Status == kv.Incomplete {
 		if rows.Status, rows.Open = kv.OK, scans.Keep(t.Table.ID, 0, q); rows.Open == 0 { // it is too large
 			rows = kv.Rows{Status: kv.Invalid}

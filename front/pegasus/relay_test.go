@@ -80,8 +80,8 @@ func TestScanGoesOnAtTheFormerLeader(t *testing.T) {
 	former.SetLeader(leader.address)
 	former.Drain()
 	require.Equal(t, want, s.finish(p))
-	require.Zero(t, former.Gate.Scans().Stats().Open)
-	require.Zero(t, leader.Gate.Scans().Stats().Open)
+	require.Zero(t, former.Inventory.Scans().Stats().Open)
+	require.Zero(t, leader.Inventory.Scans().Stats().Open)
 }
 
 func TestScanFollowsItsClientToTheNewLeader(t *testing.T) {
@@ -111,9 +111,9 @@ func TestStoppingServerHandsItsScansOver(t *testing.T) {
 	}
 	former.Await("the handover", func() bool { // a call may time out on a loaded machine
 		former.records.HandOverScans(context.Background())
-		return leader.Gate.Scans().Stats().Open > 0
+		return leader.Inventory.Scans().Stats().Open > 0
 	})
-	require.Equal(t, 1, leader.Gate.Scans().Stats().Open)
+	require.Equal(t, 1, leader.Inventory.Scans().Stats().Open)
 	require.Equal(t, want, s.finish(leader.dial("bob")))
 	require.Zero(t, leader.Sent.Load())
 }
@@ -193,7 +193,7 @@ func TestScanOfAPartitionFromBeforeADoublingSpansShards(t *testing.T) {
 			require.Equal(t, []string{hashKey + "/s"}, p.scan(q))
 		}
 	}
-	require.Zero(t, s.Gate.Scans().Stats().Open)
+	require.Zero(t, s.Inventory.Scans().Stats().Open)
 }
 
 func TestCursorKeepsAllOptionsOfAScan(t *testing.T) {
@@ -218,7 +218,7 @@ func TestMalformedCursorsAreIgnored(t *testing.T) {
 		require.Empty(t, s.records.findCursor(whole[:n]))
 	}
 	s.records.keepCursor(encodeCursor(gatetest.Table, 1, kv.Range{Span: kv.Span{Lower: []byte{1}}}))
-	require.Zero(t, s.Gate.Scans().Stats().Open)
+	require.Zero(t, s.Inventory.Scans().Stats().Open)
 	s.records.keepCursor(whole)
 	require.Equal(t, whole, s.records.findCursor(whole))
 }

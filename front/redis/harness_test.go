@@ -60,7 +60,7 @@ type metas struct {
 }
 
 func (m metas) Tables() ([]*route.Description, error) {
-	return []*route.Description{m.leader.Gate.Replicated(gatetest.Table)}, nil
+	return []*route.Description{m.leader.Inventory.Replicated(gatetest.Table)}, nil
 }
 
 func (m metas) Routes(string) (route.Routes, error) {

@@ -15,6 +15,8 @@ var errModel = fmt.Errorf("%w: the table is for clients of another protocol: `ta
 // with an error even if they leave other denied requests unanswered.
 var ErrStandby = fmt.Errorf("%w: it stands by for another cluster, see its "+setting.DenyClients, kv.ErrDenied)
 
+var errNoWipe = fmt.Errorf("%w: the table is duplicated to Apache Pegasus, which has no wipes; delete the records one by one", kv.ErrInvalid)
+
 var errDenied = fmt.Errorf("%w: see its "+setting.DenyClients, kv.ErrDenied)
 
 // RightsFor returns the rights that an operation requires. Writes whose result can reveal stored data

@@ -71,7 +71,7 @@ func (g *Gate) AuditRefusal(r Request, table string, refused error) {
 // RecordFailure counts and audits a request that has ended without the verdict of a Pass. Of w, storedKey and q at
 // most one is set. The table's name counts if r.Table is 0.
 func (g *Gate) RecordFailure(r *Request, table, peer string, w kv.Write, storedKey []byte, q kv.Query, err error) {
-	g.metrics.failures.Add(1)
+	g.failures.Add(1)
 	g.auditRejection(r, table, peer, operands{w, storedKey, q}, err)
 }
 
@@ -82,9 +82,9 @@ func (g *Gate) auditRejection(r *Request, table, peer string, o operands, err er
 	}
 }
 
-// auditDuplicate is Pass.audit for a page of a duplication. Every writer may send one, so its keys are
+// AuditDuplicate is Pass.audit for a page of a duplication. Every writer may send one, so its keys are
 // logged like those of a batch.
-func (g *Gate) auditDuplicate(tableID int32, who *auth.Caller, w *kv.Duplicate, refused error) {
+func (g *Gate) AuditDuplicate(tableID int32, who *auth.Caller, w *kv.Duplicate, refused error) {
 	if r := g.host.Route(tableID); r != nil && r.Table.Settings.Audit.Covers(true) {
 		a := access{who: who, peer: who.Address(), request: "duplicate", table: r.Table.Name, model: r.Table.Settings.Model}
 		a.write = w
@@ -92,14 +92,11 @@ func (g *Gate) auditDuplicate(tableID int32, who *auth.Caller, w *kv.Duplicate, 
 	}
 }
 
-// auditChanges is Pass.audit for a page of changes, which tells where it begins and ends.
-func (g *Gate) auditChanges(f *Follow, out *Changes, refused error) {
-	if r := g.host.Route(f.Table); r != nil && r.Table.Settings.Audit.Covers(false) {
-		more := logrus.Fields{"slot": f.Slot, "after_version": f.After.Version, "copy": f.Copy}
-		if refused == nil {
-			more["slots"], more["to_version"] = out.Slots.String(), out.At.Version
-		}
-		g.audit(access{who: f.Who, peer: f.Who.Address(), request: "changes", table: r.Table.Name, more: more}, outcomeOf(refused))
+// AuditChanges is Pass.audit for a page of changes. page tells where it begins and ends, and is called only if
+// the table's reads are audited.
+func (g *Gate) AuditChanges(tableID int32, who *auth.Caller, page func() logrus.Fields, refused error) {
+	if r := g.host.Route(tableID); r != nil && r.Table.Settings.Audit.Covers(false) {
+		g.audit(access{who: who, peer: who.Address(), request: "changes", table: r.Table.Name, more: page()}, outcomeOf(refused))
 	}
 }
 

@@ -12,25 +12,10 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/changefeed"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
-
-// pageOf has a put of each hash key, written at a time.
-func pageOf(written time.Time, value string, hashKeys ...string) []byte {
-	var w feed.Writer
-	w.Reset(uint64(written.UnixMilli()))
-	for _, k := range hashKeys {
-		w.Put(stored(k), []byte(value), 0, false)
-	}
-	return feed.AppendBatch(nil, 1, w.Bytes())
-}
-
-func fromPegasus(n *gatetest.Node, user string, partition int32, page []byte) error {
-	done := make(chan error, 1)
-	n.Gate.DuplicateFromPegasus(gatetest.User(user), gatetest.Table, partition, page, func(err error) { done <- err })
-	return <-done
-}
 
 // Every reader may follow the changes, and every writer may send what looks like a duplication.
 func TestNoWayToTheRecordsAvoidsTheAuditLog(t *testing.T) {
@@ -42,12 +27,12 @@ func TestNoWayToTheRecordsAvoidsTheAuditLog(t *testing.T) {
 		put("dan", "a", "v").at(t, n)
 		put("bob", "a", "v").at(t, n)
 		put("ada", "secret", "v").at(t, n)
-		require.NoError(t, fromPegasus(n, "dan", 0, pageOf(time.Now(), "v", "a")))
-		require.Error(t, fromPegasus(n, "ada", 0, pageOf(time.Now(), "v", "a")))
+		require.NoError(t, n.FromPegasus("dan", 0, gatetest.PageOf(time.Now(), "v", "a")))
+		require.Error(t, n.FromPegasus("ada", 0, gatetest.PageOf(time.Now(), "v", "a")))
 		get("bob", "a").at(t, n)
 		count("bob").at(t, n)
 		for _, user := range []string{"bob", "dan"} {
-			_, _ = n.Gate.Changes(t.Context(), follow(user, feed.Position{})) // the line has the outcome
+			_, _ = changefeed.Read(t.Context(), n.Gate, gatetest.Follow(user, feed.Position{})) // the line has the outcome
 		}
 		require.Equal(t, want, n.AuditLines(), level)
 	}

@@ -7,20 +7,19 @@
 //	                 └─► read: lease or barrier ─► engine
 //	    ─► statistics, audit log, slow log
 //
-// A front whose clients know neither tables nor leaders fills in a Call, and the gate finds both and
-// runs it here or at another server (call.go, catalog.go, remote.go). A front whose clients route
-// their own requests uses a Pass, and hands what is rejected to Forward, which makes a Call of it.
+// The gate admits requests to the replicas of this node and knows no other server. Package route, above it,
+// finds tables and leaders, and forwards what a Pass has rejected.
 //
 // Point reads run on the goroutine that brought them, if the record is in memory. Reads of
 // several records may take as long as their time limit, so they run on a bounded set of
 // workers. Reads that need the disk move to workers of their own (package diskread). Writes wait for
 // raft and are answered from its goroutines.
 //
-// Such a front implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
+// A front or a router implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
 // drives the request from there. allow.go holds the checks of the table, rights.go and parts.go
 // those of the user, admit.go rejects what cannot be answered in time, read.go and many.go run reads,
-// and split.go holds requests back during a split. The change feed (changes.go) and writes from other clusters (duplicate.go) have entry
-// points of their own and use no Pass.
+// and split.go holds requests back during a split. The change feed and writes from other clusters
+// (packages changefeed and inbound) use no Pass, and are admitted by shard.go.
 package gate
 
 import (
@@ -34,7 +33,6 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/tracing"
-	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/diskread"
 	"github.com/arionkv/arion/replica/host"
 )
@@ -65,7 +63,7 @@ type Gate struct {
 	sessions  atomic.Pointer[Sessions]
 	closing   chan struct{}
 	closeOnce sync.Once
-	metrics   *metrics
+	failures  atomic.Uint64
 	slow      *obs.Throttle
 	slowLog   slowLog
 	strangers *obs.Throttle // of their lines in the audit log
@@ -73,12 +71,16 @@ type Gate struct {
 
 // New makes a gate. Close it after the fronts.
 func New(o Options) *Gate {
-	return &Gate{
-		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
+	g := &Gate{
+		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, slow: obs.NewThrottle(slowLogInterval),
 		reads:     diskread.New(o.Registerer),
 		strangers: obs.NewThrottle(strangerInterval),
 		closing:   make(chan struct{}),
 	}
+	o.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",
+	}, func() float64 { return float64(g.Failures()) }))
+	return g
 }
 
 // Close waits for reads that run, and for requests that wait for a split.
@@ -104,10 +106,9 @@ func (g *Gate) Renamed(who *auth.Caller, table int32, nameTag uint32) bool {
 	return r != nil && r.Table.NameTag != nameTag && g.guard.MayAnywhere(who, 0)
 }
 
-// Drop releases the cursor of a scan that its client has abandoned. An unknown cursor is ignored.
-// It checks no rights; see Allows.
-func (g *Gate) Drop(table, partition int32, id kv.Resume) {
-	if r, ok := g.host.Partition(table, partition); ok {
-		r.Reads.Drop(id)
-	}
-}
+// ReleaseLevel is the level of the cluster, as this node knows it; see package version.
+func (g *Gate) ReleaseLevel() int32 { return g.host.ReleaseLevel() }
+
+// Failures counts the requests of all protocols that have ended with an error. Those that were only
+// redirected or retried are left out.
+func (g *Gate) Failures() uint64 { return g.failures.Load() }

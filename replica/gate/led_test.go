@@ -11,8 +11,8 @@ import (
 
 func TestWriteWakesThoseWhoWaitForItsPartition(t *testing.T) {
 	n := node(t, gatetest.Options{})
-	require.Nil(t, n.Gate.Applied(gatetest.Table, 1))
-	applied := n.Gate.Applied(gatetest.Table, 0)
+	require.Nil(t, n.Inventory.Applied(gatetest.Table, 1))
+	applied := n.Inventory.Applied(gatetest.Table, 0)
 	require.NoError(t, put("root", "a", "v").at(t, n).err)
 	select {
 	case <-applied:

@@ -29,7 +29,7 @@ func TestOverdueTransactionIsFoundAndEndedDespiteADenial(t *testing.T) {
 		Shards: 2, Envs: map[string]string{setting.ModelName: "bins"}, Faults: faults, Skew: func() time.Duration { return time.Duration(skew.Load()) },
 	})
 	requireNone := func() {
-		found, err := n.Gate.Overdue()
+		found, err := n.Inventory.Overdue()
 		require.NoError(t, err)
 		require.Empty(t, found)
 	}
@@ -38,7 +38,7 @@ func TestOverdueTransactionIsFoundAndEndedDespiteADenial(t *testing.T) {
 
 	skew.Store(int64(time.Hour))
 	undo := faults.Add(faulty.Fault{Op: faulty.NewIter, Dir: filepath.Join(n.Host.Route(gatetest.Table).At(0x8000).Dir(), "db-000001"), Err: io.ErrUnexpectedEOF})
-	found, err := n.Gate.Overdue()
+	found, err := n.Inventory.Overdue()
 	undo()
 	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
 	require.Len(t, found, 1, "one shard that fails does not keep the locks of the others")

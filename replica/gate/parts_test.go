@@ -14,7 +14,6 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/shard"
 )
 
 func TestFenceOfOrderedWrites(t *testing.T) {
@@ -50,36 +49,6 @@ func TestFenceOfSetsInFeeds(t *testing.T) {
 		require.Equal(t, shown, f.showsChange(&feed.Change{Kind: feed.Put, Value: (&row.Row{Set: []byte(set)}).AppendTo(nil)}))
 		require.Equal(t, shown, f.showsChange(&feed.Change{Kind: feed.Drop, Key: []byte(set)}))
 	}
-}
-
-// oneByOne copies sorted keys, one to a page.
-type oneByOne struct {
-	source
-	keys [][]byte
-}
-
-func (s oneByOne) CopyFrom(_ feed.Position, from []byte, _ int) (shard.Changes, error) {
-	i, _ := slices.BinarySearchFunc(s.keys, from, bytes.Compare)
-	if i == len(s.keys) {
-		return shard.Changes{}, nil
-	}
-	return shard.Changes{Page: (&feed.Change{Kind: feed.Put, Key: s.keys[i]}).AppendTo(nil, 1), Next: append(bytes.Clone(s.keys[i]), 0)}, nil
-}
-
-func TestCopyTellsNoHiddenKey(t *testing.T) {
-	var s oneByOne
-	for i := range 60 {
-		s.keys = append(s.keys, key.Append([]byte{0, byte(i / 7)}, []byte([]string{"hidden", "public", "secret"}[i%3]), []byte{byte(i)}))
-	}
-	slices.SortFunc(s.keys, bytes.Compare)
-	f, shown := Follow{Copy: true}, 0
-	for more := true; more; more = len(f.From) > 0 {
-		out, err := f.read(s, fence{Parts: readable("public")})
-		require.NoError(t, err)
-		require.NotRegexp(t, "hidden|secret", string(out.Page)+string(out.Next))
-		f.From, shown = out.Next, shown+bytes.Count(out.Page, []byte("public"))
-	}
-	require.Equal(t, 20, shown)
 }
 
 func TestFenceOfRecordWrites(t *testing.T) {

@@ -186,7 +186,7 @@ func (p *Pass) decode() error {
 		kv.LimitRecords(p.write, kv.RecordLimit(p.table.Settings.MaxValueSize, p.gate.host.ReleaseLevel()))
 	}
 	kv.UseLazy(p.write, p.gate.host.ReleaseLevel())
-	return p.gate.checkReleaseLevel(p.write)
+	return p.gate.CheckReleaseLevel(p.write)
 }
 
 // takeOperands asks the front for the write or the key. After an error neither is set, since a
@@ -221,8 +221,8 @@ func (p *Pass) charge() error {
 
 func (p *Pass) fence() fence { return p.gate.fence(p.Who, p.parts, p.Model) }
 
-// checkReleaseLevel refuses a kind of write that some replica might not be able to read yet.
-func (g *Gate) checkReleaseLevel(w kv.Write) error {
+// CheckReleaseLevel refuses a kind of write that some replica might not be able to read yet.
+func (g *Gate) CheckReleaseLevel(w kv.Write) error {
 	if err := version.Check(w, g.host.ReleaseLevel()); err != nil {
 		return fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 	}
@@ -262,7 +262,7 @@ func (p *Pass) refuse(err error) {
 		p.countBusy(err)
 	}
 	if !Elsewhere(err) && !p.retried(err) {
-		p.gate.metrics.failures.Add(1)
+		p.gate.failures.Add(1)
 	}
 	p.audit(err)
 	if p.gate.tracer != nil {

@@ -144,7 +144,7 @@ func TestWhatIsNotHere(t *testing.T) {
 	n.Rules.Store(known)
 	n.Change(func(c *arion.TableConfig) { c.Dropped = true })
 	require.ErrorIs(t, get("root", "a").but(stale).at(t, n).err, kv.ErrUnknown)
-	require.Empty(t, n.Gate.Held(setting.ModelRecords))
+	require.Empty(t, n.Inventory.Held(setting.ModelRecords))
 }
 
 func TestHashThatLiesStoresNothing(t *testing.T) {

@@ -11,7 +11,8 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/changefeed"
+	"github.com/arionkv/arion/replica/inbound"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -37,19 +38,19 @@ func TestRightsOfEveryOperation(t *testing.T) {
 func TestForbiddenTableLooksLikeAMissingOne(t *testing.T) {
 	n := node(t, gatetest.Options{Follows: true, DiskFull: true, Envs: map[string]string{setting.DenyClients: "standby*all"}})
 	answers := func(user string, table int32) []error {
-		who, f := gatetest.User(user), follow(user, feed.Position{})
+		who, f := gatetest.User(user), gatetest.Follow(user, feed.Position{})
 		f.Table = table
-		_, changes := n.Gate.Changes(t.Context(), f)
+		_, changes := changefeed.Read(t.Context(), n.Gate, f)
 		all := []error{changes, n.Gate.Allows(who, load.Get, table)}
 		for _, p := range []*probe{get(user, "a"), put(user, "a", "v"), count(user).but(func(p *probe) { p.Model = setting.ModelBins })} {
 			p.Table = table
 			all = append(all, p.at(t, n).err)
 		}
-		n.Gate.Duplicate(who, table, 0, 5, nil, func(d gate.Duplicated, err error) {
+		n.Inbound.Duplicate(who, table, 0, 5, nil, func(d inbound.Duplicated, err error) {
 			require.Zero(t, d)
 			all = append(all, err)
 		})
-		n.Gate.DuplicateFromPegasus(who, table, 0, nil, func(err error) { all = append(all, err) })
+		n.Inbound.DuplicateFromPegasus(who, table, 0, nil, func(err error) { all = append(all, err) })
 		return all
 	}
 	for user, want := range map[string]error{"eve": kv.ErrUnknown, "nobody": kv.ErrForbidden} {

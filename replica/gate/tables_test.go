@@ -9,21 +9,21 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
 func TestFrontsSeeOnlyLiveTablesOfTheirModel(t *testing.T) {
 	n := node(t, gatetest.Options{Shards: 2, Envs: map[string]string{"default_ttl": "60"}})
 	seen := func(name string, m setting.Model) []bool {
-		_, found := n.Gate.Table([]byte(name), m)
-		return []bool{found, len(n.Gate.Held(m)) > 0, len(n.Gate.Led(m)) > 0}
+		_, found := n.Inventory.Table([]byte(name), m)
+		return []bool{found, len(n.Inventory.Held(m)) > 0, len(n.Inventory.Led(m)) > 0}
 	}
-	held := n.Gate.Held(setting.ModelRecords)
+	held := n.Inventory.Held(setting.ModelRecords)
 	require.Len(t, held, 2)
 	for i, half := range []key.Slots{{To: 0x8000}, {From: 0x8000, To: 0x10000}} {
 		held[i].Group, held[i].Applied = 0, 0
-		require.Equal(t, gate.Held{Table: gatetest.Table, Name: "t", Slots: half, Leads: true, Copies: 3, DefaultTTL: 60}, held[i])
+		require.Equal(t, inventory.Held{Table: gatetest.Table, Name: "t", Slots: half, Leads: true, Copies: 3, DefaultTTL: 60}, held[i])
 	}
 	require.NotContains(t, seen("t", setting.ModelBins), true)
 
@@ -42,13 +42,13 @@ func TestLedHasEveryPartitionOfAShard(t *testing.T) {
 	n := node(t, gatetest.Options{Shards: 2})
 	n.Change(func(c *arion.TableConfig) { c.PartitionCount = 8 })
 	var partitions []int32
-	for _, led := range n.Gate.Led(setting.ModelRecords) {
+	for _, led := range n.Inventory.Led(setting.ModelRecords) {
 		require.Positive(t, led.Term)
 		partitions = append(partitions, led.Partition)
 	}
 	require.ElementsMatch(t, []int32{0, 1, 2, 3, 4, 5, 6, 7}, partitions)
 
 	follower := gatetest.Start(t, gatetest.Options{Follows: true})
-	require.Empty(t, follower.Gate.Led(setting.ModelRecords))
-	require.False(t, follower.Gate.Held(setting.ModelRecords)[0].Leads)
+	require.Empty(t, follower.Inventory.Led(setting.ModelRecords))
+	require.False(t, follower.Inventory.Held(setting.ModelRecords)[0].Leads)
 }

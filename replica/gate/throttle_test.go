@@ -8,6 +8,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/changefeed"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -53,18 +54,18 @@ func TestRequestRefusedAsBusyCostsTheTableNothing(t *testing.T) {
 
 func TestCopyIsThrottledAndChangesAreNot(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600", "replica.read_throttling_by_size": "1*reject*0"}})
-	begin, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	begin, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", feed.Position{}))
 	require.NoError(t, err)
 	require.NoError(t, put("root", "a", spree).at(t, n).err)
-	whole := follow("bob", begin.At)
+	whole := gatetest.Follow("bob", begin.At)
 	whole.Copy = true
-	got, err := n.Gate.Changes(t.Context(), whole)
+	got, err := changefeed.Read(t.Context(), n.Gate, whole)
 	require.NoError(t, err)
 	require.Contains(t, string(got.Page), spree)
-	_, err = n.Gate.Changes(t.Context(), whole)
+	_, err = changefeed.Read(t.Context(), n.Gate, whole)
 	require.Equal(t, kv.ErrBusy, err)
 	require.Equal(t, kv.ErrBusy, get("root", "a").at(t, n).err, "the copy has used up the rate")
-	got, err = n.Gate.Changes(t.Context(), follow("bob", begin.At))
+	got, err = changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", begin.At))
 	require.NoError(t, err)
 	require.Contains(t, string(got.Page), spree)
 }

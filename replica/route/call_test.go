@@ -87,7 +87,7 @@ func twoNodes(t testing.TB, o gatetest.Options) pair {
 	mux := rpc.NewMux()
 	peer.Register(mux, p.leader.Router)
 	p.address = p.leader.Listen(p.leader.Port(mux), gatetest.Server)
-	p.metas = newMetas(t, p.leader.Gate.Replicated(gatetest.Table))
+	p.metas = newMetas(t, p.leader.Inventory.Replicated(gatetest.Table))
 	o.Follows, o.Peers, o.Engines = true, p.metas, nil
 	p.origin = gatetest.Start(t, o)
 	p.origin.Drain()
@@ -341,7 +341,7 @@ func TestCallFollowsItsTableRef(t *testing.T) {
 
 	p.leader.Change(func(c *arion.TableConfig) { c.Name, c.Envs["default_ttl"] = "renamed", "600" })
 	p.metas.change(func() {
-		p.metas.down, p.metas.tables = false, []*route.Description{p.leader.Gate.Replicated(gatetest.Table)}
+		p.metas.down, p.metas.tables = false, []*route.Description{p.leader.Inventory.Replicated(gatetest.Table)}
 	})
 	require.ErrorIs(t, p.origin.Do(bySetting).Err, route.ErrNoTable, "the leader rejects what the origin has cached")
 	require.ErrorIs(t, p.origin.Do(gatetest.PutCall("root", "a", "v")).Err, route.ErrNoTable)

@@ -40,6 +40,8 @@ import (
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/inbound"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/replica/shard"
@@ -85,14 +87,16 @@ type Options struct {
 
 // Node is a replica server without fronts.
 type Node struct {
-	Gate     *gate.Gate
-	Router   *route.Router
-	Host     *host.Host
-	Guard    *auth.Guard
-	Clock    *clock.Clock
-	Log      *test.Hook // of the gate
-	Registry *prometheus.Registry
-	Rules    atomic.Pointer[acl.Rules]
+	Gate      *gate.Gate
+	Router    *route.Router
+	Inventory *inventory.Inventory
+	Inbound   *inbound.Receiver
+	Host      *host.Host
+	Guard     *auth.Guard
+	Clock     *clock.Clock
+	Log       *test.Hook // of the gate
+	Registry  *prometheus.Registry
+	Rules     atomic.Pointer[acl.Rules]
 
 	t     testing.TB
 	o     Options
@@ -130,6 +134,7 @@ func Start(t testing.TB, o Options) *Node {
 	t.Cleanup(n.Gate.Close)
 	n.Router = route.New(route.Options{Gate: n.Gate, Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Registerer: n.Registry})
 	t.Cleanup(n.Router.Close)
+	n.Inventory, n.Inbound = inventory.New(n.Host, n.Registry), inbound.New(n.Gate, n.Host)
 	for p := range o.Shards {
 		n.Await("a shard", func() bool {
 			r, ok := n.Host.Partition(Table, p)

@@ -51,8 +51,9 @@ var rules = []rule{
 		in: []string{"backup"}, forbids: []string{ours}, allows: []string{"backup", "kv", "internal/durable"},
 		instead: "backup has the form of backups, for servers and people alike; hand in what is needed as plain values",
 	}, {
-		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours}, allows: []string{"auth", "idl", "internal", "kv", "replica/gate", "replica/load", "replica/route"},
-		instead: "a front translates between a protocol and kv, and asks replica/gate for the rest; what two fronts share goes there or into internal",
+		in: []string{"front"}, except: []string{"front/pegasus/admin"}, forbids: []string{ours},
+		allows:  []string{"auth", "idl", "internal", "kv", "replica/changefeed", "replica/gate", "replica/inbound", "replica/inventory", "replica/load", "replica/route"},
+		instead: "a front translates between a protocol and kv, and asks replica/route and replica/gate for the rest; what two fronts share goes there or into internal",
 	}, {
 		in: []string{"front/pegasus/admin"}, forbids: []string{ours}, allows: []string{"auth", "backup/plan", "idl", "internal", "kv", "ops", "meta/api", "meta/catalog", "meta/dispatch", "meta/events"},
 		instead: "this front translates between Pegasus's protocol and meta/api; what decides or changes something goes there",
@@ -109,8 +110,24 @@ var rules = []rule{
 		in: []string{"replica/restore", "replica/storage", "replica/upkeep"}, forbids: []string{"replica/host", "replica/gate"},
 		instead: "the host drives these; hand in what is needed as a value or a function",
 	}, {
-		in: []string{"replica/gate", "replica/read", "replica/engine", "replica/record"}, forbids: []string{"idl", "front", "github.com/apache/thrift"},
-		instead: "the gate, storage and reads know no protocol: use kv, and translate in front",
+		in: []string{"replica"}, except: []string{"replica/peer"}, forbids: []string{"replica/route", "replica/peer"},
+		instead: "the router stands above the gate, and nothing below it knows of other servers' requests; fronts and cmd/arion/replica use it",
+	}, {
+		in: []string{"replica"}, forbids: []string{"replica/changefeed", "replica/inbound", "replica/inventory"},
+		instead: "these serve fronts only; ask replica/host or replica/gate",
+	}, {
+		in: []string{"replica"}, except: []string{"replica/route", "replica/changefeed", "replica/inbound"}, forbids: []string{"replica/gate"},
+		instead: "only fronts and what serves them enter the gate; hand in what is needed as a value or an interface",
+	}, {
+		in: []string{"replica/route"}, forbids: []string{"replica"}, allows: []string{"replica/gate", "replica/host", "replica/load", "replica/table"},
+		instead: "the router reaches records through a gate.Pass only",
+	}, {
+		in: []string{"replica/diskread"}, forbids: []string{ours}, allows: []string{"internal", "replica/engine", "replica/read"},
+		instead: "the scheduler of reads knows no request; ask its Owner",
+	}, {
+		in:      []string{"replica/gate", "replica/route", "replica/changefeed", "replica/inbound", "replica/inventory", "replica/read", "replica/engine", "replica/record"},
+		forbids: []string{"idl", "front", "github.com/apache/thrift"},
+		instead: "the router, the gate, storage and reads know no protocol: use kv, and translate in front",
 	}, {
 		except: []string{"test"}, forbids: []string{"test"},
 		instead: "only tests import test/",
@@ -216,6 +233,15 @@ func TestRulesFire(t *testing.T) {
 		{"replica/read/get_test.go", "C", true},
 		{"replica/engine/rocks/db.go", "C", false},
 		{"replica/host/host.go", module + "replica/engine/rocks", true},
+		{"replica/gate/pass.go", module + "replica/route", true},
+		{"replica/gate/pass.go", module + "replica/changefeed", true},
+		{"replica/gate/pass.go", module + "replica/diskread", false},
+		{"replica/inventory/inventory.go", module + "replica/gate", true},
+		{"replica/diskread/read.go", module + "replica/host", true},
+		{"replica/route/call.go", module + "replica/gate", false},
+		{"replica/route/call.go", module + "replica/shard", true},
+		{"replica/route/wire.go", module + "idl/pegasus/frame", true},
+		{"front/redis/scan.go", module + "replica/diskread", true},
 		{"replica/jobs/group.go", module + "replica/shard", true},
 		{"replica/upkeep/upkeep.go", module + "replica/host", true},
 		{"replica/service/node.go", module + "front/pegasus", true},

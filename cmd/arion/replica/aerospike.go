@@ -27,7 +27,7 @@ func (s *Server) aerospike(deps Deps, endpoint *arion.NodeEndpoint) *aerospike.F
 	s.metas = peer.New(s.pool, s.host.Metas)
 	s.metas.MetaTimeout = changeTimeout
 	return aerospike.New(aerospike.Options{
-		Gate: s.gate, Router: s.router, Guard: s.node.Guard, NodeID: endpoint.NodeID, Address: endpoint.RPCAddress, Cluster: s.cfg.Node.Cluster,
+		Gate: s.gate, Router: s.router, Inventory: s.local, Guard: s.node.Guard, NodeID: endpoint.NodeID, Address: endpoint.RPCAddress, Cluster: s.cfg.Node.Cluster,
 		Peers: func() (peers []aerospike.Peer) {
 			others := s.others()
 			for _, id := range slices.Sorted(maps.Keys(others)) {

@@ -40,6 +40,8 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/inbound"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/peer"
 	"github.com/arionkv/arion/replica/read"
@@ -86,6 +88,7 @@ type Server struct {
 	history  *history.Recorder
 	gate     *gate.Gate
 	router   *route.Router
+	local    *inventory.Inventory
 	records  *pegasus.Records
 	ordered  *oxia.Server
 	linger   bool            // see Deps.Linger
@@ -236,16 +239,18 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 		Gate: s.gate, Host: s.host, Node: s.self, Address: endpoint.RPCAddress, Cluster: gossiped{s},
 		Peers: peer.New(s.forwards, s.host.Metas), Registerer: deps.Registry,
 	})
+	s.local = inventory.New(s.host, deps.Registry)
+	duplicates := inbound.New(s.gate, s.host)
 	commands.Add(s.gate.SlowLog())
 	s.history = s.startHistory()
 	s.history.Register(commands)
 	mux := rpc.NewMux()
 	mux.CheckNames(func(r *rpc.Request) bool { return s.gate.Renamed(r.Who(), r.AppID, r.NameTag) })
 	peer.Register(mux, s.router)
-	s.records, s.linger = pegasus.NewRecords(s.gate, s.router, endpoint.RPCAddress), deps.Linger
-	s.records.Peers = s.peers
+	s.records = pegasus.NewRecords(pegasus.Options{Gate: s.gate, Router: s.router, Inventory: s.local, Inbound: duplicates, Server: endpoint.RPCAddress})
+	s.records.Peers, s.linger = s.peers, deps.Linger
 	s.records.Register(mux)
-	arionfront.New(s.gate).Register(mux)
+	arionfront.New(s.gate, s.local, duplicates).Register(mux)
 	s.saver = saver.New(saver.Options{
 		Open: s.stores.OpenGuarded, Key: s.stores.Key, Node: endpoint.RPCAddress,
 		Jobs: s.host.Jobs(), Log: deps.Log.WithField("component", "backup"),
@@ -256,7 +261,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	calls.AddCommands()
 	calls.Register(mux)
 	s.ordered = oxia.New(oxia.Options{
-		Gate: s.gate, Router: s.router, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
+		Gate: s.gate, Router: s.router, Inventory: s.local, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
 		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
 	})

@@ -1,4 +1,6 @@
-package gate
+// Package changefeed serves the pages of a shard's change feed to consumers whom the gate admits. Package kv/feed has
+// their format. See docs/design/0017-changes-and-backups.md.
+package changefeed
 
 import (
 	"bytes"
@@ -7,12 +9,15 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
@@ -55,31 +60,37 @@ const clockEvery = time.Second
 // changes.keep can cost a consumer its position.
 var errFeedDenied = fmt.Errorf("%w: the table denies reads, see its "+setting.DenyClients, kv.ErrBusy)
 
-// Changes returns the changes after a position. If there are none it waits for some until ctx is
+// Read returns the changes after a position. If there are none it waits for some until ctx is
 // done, which is no error. Only the leader answers, because another replica may be behind.
-func (g *Gate) Changes(ctx context.Context, f Follow) (Changes, error) {
-	out, err := g.awaitChanges(ctx, f)
-	g.auditChanges(&f, &out, err)
+func Read(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
+	out, err := awaitChanges(ctx, g, f)
+	g.AuditChanges(f.Table, f.Who, func() logrus.Fields {
+		page := logrus.Fields{"slot": f.Slot, "after_version": f.After.Version, "copy": f.Copy}
+		if err == nil {
+			page["slots"], page["to_version"] = out.Slots.String(), out.At.Version
+		}
+		return page
+	}, err)
 	return out, err
 }
 
 // awaitChanges checks rights and leadership anew after each wait, so a long poll outlasts neither.
 // The shard learns of changes.keep only with a log entry; if it has not yet, an empty one is made.
-func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
-	meter := g.guard.Meter(f.Who)
+func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
+	meter := g.Guard().Meter(f.Who)
 	if !meter.Take(false, 0, time.Now()) {
-		return Changes{}, ErrQuota
+		return Changes{}, gate.ErrQuota
 	}
 	tick := time.NewTicker(clockEvery)
 	defer tick.Stop()
 	for {
-		r, parts, err := g.followed(&f)
+		r, shows, err := f.admit(g)
 		if err != nil {
 			return Changes{}, err
 		}
 		// Taken before the read, so that a write between the read and the wait is not missed.
 		applied := r.Applied()
-		out, err := f.readThrottled(r, g.fence(f.Who, parts, r.Table().Settings.Model))
+		out, err := f.readThrottled(r, shows)
 		slots := r.Slots() // after it: what a split gave away meanwhile is not all there
 		if errors.Is(err, kv.ErrDenied) && r.Table().Settings.Changes.Keep > 0 {
 			r.PushClock(func(error) {}) // they are kept from the next entry on
@@ -102,24 +113,27 @@ func (g *Gate) awaitChanges(ctx context.Context, f Follow) (Changes, error) {
 	}
 }
 
-// followed returns the replica that f is to read, and the parts of the table that its caller may see.
-func (g *Gate) followed(f *Follow) (*host.Replica, acl.Parts, error) {
-	r, parts, err := g.leader(f.Who, acl.Read, f.Table, f.Slot)
+// filter selects the changes that a caller may see. It is nil for a caller who may see all.
+type filter func(*feed.Change) bool
+
+// admit returns the replica that f is to read, and the filter for its caller.
+func (f *Follow) admit(g *gate.Gate) (*host.Replica, filter, error) {
+	r, shows, err := g.AdmitToShard(f.Who, acl.Read, f.Table, f.Slot)
 	if err == nil && r.Table().Settings.Deny.Reads {
 		err = errFeedDenied
 	}
-	return r, parts, err
+	return r, shows, err
 }
 
 // readThrottled treats a page of a copy as the scan that it is: the table's limits on reads apply,
 // and it is counted. Changes are exempt. The limits on writes bound them already, and a consumer
 // that is held back too long loses its position and must copy everything.
-func (f *Follow) readThrottled(r *host.Replica, within fence) (shard.Changes, error) {
+func (f *Follow) readThrottled(r *host.Replica, shows filter) (shard.Changes, error) {
 	switch {
-	case !f.Copy && f.Marked && within.model == setting.ModelBins: // records would come with exact expiries
-		return f.read(marked{r}, within)
+	case !f.Copy && f.Marked && r.Table().Settings.Model == setting.ModelBins: // records would come with exact expiries
+		return f.read(marked{r}, shows)
 	case !f.Copy:
-		return f.read(r, within)
+		return f.read(r, shows)
 	}
 	held := r.Throttle.Read(false)
 	if !held.Free() {
@@ -129,7 +143,7 @@ func (f *Follow) readThrottled(r *host.Replica, within fence) (shard.Changes, er
 			return shard.Changes{}, kv.ErrBusy
 		}
 	}
-	out, err := f.read(r, within)
+	out, err := f.read(r, shows)
 	held.Size(len(out.Page))
 	r.Load.Count(load.Scan, len(out.Page))
 	return out, err
@@ -150,13 +164,13 @@ func (m marked) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, err
 
 // read returns one page of changes or copied records, reduced to what the caller may see. The
 // position advances past hidden changes too, so the page can be empty although there is progress.
-func (f *Follow) read(r source, within fence) (shard.Changes, error) {
+func (f *Follow) read(r source, shows filter) (shard.Changes, error) {
 	if f.Copy {
-		return f.copy(r, within)
+		return f.copy(r, shows)
 	}
 	out, err := r.ChangesAfter(f.After, f.MaxBytes)
-	if err == nil && !within.Whole() {
-		out.Page, err = feed.Filter(out.Page, within.showsChange)
+	if err == nil && shows != nil {
+		out.Page, err = feed.Filter(out.Page, shows)
 	}
 	return out, err
 }
@@ -165,15 +179,15 @@ func (f *Follow) read(r source, within fence) (shard.Changes, error) {
 // shard's continuation key could reveal a hidden key. It is replaced by the start of its slot or by
 // the key after the last visible record, whichever is later. If neither is past f.From, copy reads
 // further pages until it can report progress.
-func (f *Follow) copy(r source, within fence) (shard.Changes, error) {
+func (f *Follow) copy(r source, shows filter) (shard.Changes, error) {
 	for from := f.From; ; {
 		out, err := r.CopyFrom(f.After, from, f.MaxBytes)
-		if err != nil || within.Whole() {
+		if err != nil || shows == nil {
 			return out, err
 		}
 		next := f.From
 		out.Page, err = feed.Filter(out.Page, func(c *feed.Change) bool {
-			shown := within.showsChange(c)
+			shown := shows(c)
 			if shown {
 				next = append(bytes.Clone(c.Key), 0)
 			}
@@ -189,23 +203,4 @@ func (f *Follow) copy(r source, within fence) (shard.Changes, error) {
 			return out, nil
 		}
 	}
-}
-
-// leader returns the local replica that leads the shard of a slot, and the parts of the table on
-// which who has the wanted rights. It does not confirm leadership by a lease or a quorum.
-func (g *Gate) leader(who *auth.Caller, want acl.Rights, table int32, slot uint16) (r *host.Replica, parts acl.Parts, err error) {
-	if route := g.host.Route(table); route != nil {
-		r = route.At(slot)
-	}
-	if r == nil || r.Table() == nil || r.Table().Dropped {
-		return nil, parts, g.Hidden(who)
-	}
-	switch parts, err = g.parts(who, want, r.Table().Name); {
-	case err != nil:
-	case !r.Slots().Has(slot):
-		err = kv.ErrForeign
-	case !r.Leading():
-		err = kv.ErrNotLeader
-	}
-	return r, parts, err
 }

@@ -1,8 +1,9 @@
-package gate_test
+package changefeed_test
 
 import (
 	"bytes"
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -14,38 +15,34 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/changefeed"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
-func follow(user string, after feed.Position) gate.Follow {
-	return gate.Follow{Who: gatetest.User(user), Table: gatetest.Table, After: after, MaxBytes: 1 << 20, Afford: func(int) bool { return true }}
-}
-
 func TestChangesOfAPart(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
-	present, err := n.Gate.Changes(t.Context(), follow("ada", feed.Position{}))
+	present, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("ada", feed.Position{}))
 	require.NoError(t, err)
 	for _, hashKey := range []string{"secret", "apple"} {
 		var writer sync.WaitGroup
-		writer.Go(func() { put("root", hashKey, "v").at(t, n) })
-		got, err := n.Gate.Changes(t.Context(), follow("ada", present.At))
+		writer.Go(func() { n.Must(t, gatetest.PutCall("root", hashKey, "v")) })
+		got, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("ada", present.At))
 		writer.Wait()
 		require.NoError(t, err)
 		require.Greater(t, got.At.Version, present.At.Version, "also past what is hidden")
-		got, err = n.Gate.Changes(t.Context(), follow("ada", present.At))
+		got, err = changefeed.Read(t.Context(), n.Gate, gatetest.Follow("ada", present.At))
 		require.NoError(t, err)
 		require.Equal(t, hashKey == "apple", bytes.Contains(got.Page, []byte(hashKey)))
 		present = got
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	f := follow("ada", present.At)
-	got, err := n.Gate.Changes(ended, f)
+	f := gatetest.Follow("ada", present.At)
+	got, err := changefeed.Read(ended, n.Gate, f)
 	require.NoError(t, err, "to find nothing in time is no error")
 	require.Empty(t, got.Page)
 	f.Afford = func(int) bool { return false }
-	_, err = n.Gate.Changes(ended, f)
+	_, err = changefeed.Read(ended, n.Gate, f)
 	require.ErrorIs(t, err, kv.ErrBusy)
 }
 
@@ -53,76 +50,52 @@ func TestRefusedChanges(t *testing.T) {
 	leader, follower := node(t, gatetest.Options{}), gatetest.Start(t, gatetest.Options{Follows: true})
 	leader.Guard.Meter(gatetest.User("fay")).Answered(len(spree), time.Now())
 	for user, want := range map[string]error{"dan": kv.ErrForbidden, "eve": kv.ErrUnknown, "fay": auth.ErrQuota, "bob": kv.ErrDenied /* none are kept */} {
-		_, err := leader.Gate.Changes(t.Context(), follow(user, feed.Position{}))
+		_, err := changefeed.Read(t.Context(), leader.Gate, gatetest.Follow(user, feed.Position{}))
 		require.ErrorIs(t, err, want, user)
 	}
-	_, err := follower.Gate.Changes(t.Context(), follow("", feed.Position{}))
+	_, err := changefeed.Read(t.Context(), follower.Gate, gatetest.Follow("", feed.Position{}))
 	require.ErrorIs(t, err, kv.ErrNotLeader)
-}
-
-func TestWhatIsTakenFromAnotherCluster(t *testing.T) {
-	n := node(t, gatetest.Options{Envs: map[string]string{setting.DenyClients: "timeout*write"}}) // it stands by
-	for _, tc := range []struct {
-		user   string
-		sender kv.Sender
-		ahead  time.Duration
-		want   error
-	}{
-		{"bob", kv.SenderRecords, 0, kv.ErrForbidden},
-		{"ada", kv.SenderRecords, 0, kv.ErrForbidden},
-		{"dan", kv.SenderBins, 0, kv.ErrInvalid},
-		{"dan", kv.SenderRecords, time.Hour, kv.ErrBusy},
-		{"dan", kv.SenderRecords, 0, nil},
-	} {
-		var changes feed.Writer
-		changes.Reset(uint64(time.Now().Add(tc.ahead).UnixMilli()))
-		changes.Put(stored("apple"), []byte("v"), 0, false)
-		w, done := &kv.Duplicate{Sender: tc.sender, Table: 5, Slots: key.AllSlots, Page: feed.AppendBatch(nil, 1, changes.Bytes())}, make(chan error, 1)
-		n.Gate.Duplicate(gatetest.User(tc.user), gatetest.Table, 0, 5, w, func(_ gate.Duplicated, err error) { done <- err })
-		require.ErrorIs(t, <-done, tc.want, tc)
-		require.Equal(t, tc.want == nil, get("bob", "apple").at(t, n).value == "v", tc)
-	}
 }
 
 func TestQuotaCountsOnlyChangesThatAreSent(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
-	present, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	present, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", feed.Position{}))
 	require.NoError(t, err)
-	put("root", "a", spree).at(t, n)
+	n.Must(t, gatetest.PutCall("root", "a", spree))
 	for i, want := range []error{kv.ErrBusy, nil, auth.ErrQuota} {
-		f := follow("fay", present.At)
+		f := gatetest.Follow("fay", present.At)
 		f.Afford = func(int) bool { return i > 0 }
-		_, err := n.Gate.Changes(t.Context(), f)
+		_, err := changefeed.Read(t.Context(), n.Gate, f)
 		require.ErrorIs(t, err, want, i)
 	}
 }
 
 func TestFollowerOfChangesLearnsOfASplit(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
-	before, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	before, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", feed.Position{}))
 	require.NoError(t, err)
 	require.Equal(t, key.AllSlots, before.Slots)
 	n.Split()
-	f := follow("bob", before.At)
-	after, err := n.Gate.Changes(t.Context(), f)
+	f := gatetest.Follow("bob", before.At)
+	after, err := changefeed.Read(t.Context(), n.Gate, f)
 	require.NoError(t, err)
 	require.Equal(t, key.Slots{To: gatetest.SplitSlot}, after.Slots)
 	f.Slot = gatetest.SplitSlot
-	_, err = n.Gate.Changes(t.Context(), f)
+	_, err = changefeed.Read(t.Context(), n.Gate, f)
 	require.ErrorIs(t, err, kv.ErrForeign)
 }
 
 // The answer must not be kv.ErrDenied, from which an embedded reader concludes that the table is empty.
 func TestDenialOfReadsPausesTheFeed(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
-	before, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	before, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", feed.Position{}))
 	require.NoError(t, err)
-	put("root", "apple", "v").at(t, n)
+	n.Must(t, gatetest.PutCall("root", "apple", "v"))
 	for _, deny := range []string{"timeout*read", "reconfig*all", "standby*all", "standby*write", ""} {
 		n.Set(setting.DenyClients, deny)
-		f := follow("bob", before.At)
+		f := gatetest.Follow("bob", before.At)
 		for _, f.Copy = range []bool{false, true} {
-			got, err := n.Gate.Changes(t.Context(), f)
+			got, err := changefeed.Read(t.Context(), n.Gate, f)
 			if deny == "" || deny == "standby*write" {
 				require.NoError(t, err)
 				require.Contains(t, string(got.Page), "apple")
@@ -137,10 +110,10 @@ func TestDenialOfReadsPausesTheFeed(t *testing.T) {
 func TestFeedBeginsWithoutAWriteOnceItIsTurnedOn(t *testing.T) {
 	n := node(t, gatetest.Options{})
 	n.Set(setting.KeepChanges, "3600")
-	first, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	first, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", feed.Position{}))
 	require.NoError(t, err)
-	put("root", "apple", "v").at(t, n)
-	next, err := n.Gate.Changes(t.Context(), follow("bob", first.At))
+	n.Must(t, gatetest.PutCall("root", "apple", "v"))
+	next, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", first.At))
 	require.NoError(t, err)
 	require.Contains(t, string(next.Page), "apple")
 }
@@ -148,16 +121,25 @@ func TestFeedBeginsWithoutAWriteOnceItIsTurnedOn(t *testing.T) {
 // Embedded readers measure their lag by UntilMS. It has to advance while nobody writes.
 func TestTimeOfAnIdleFeedAdvances(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "3600"}})
-	first, err := n.Gate.Changes(t.Context(), follow("bob", feed.Position{}))
+	first, err := changefeed.Read(t.Context(), n.Gate, gatetest.Follow("bob", feed.Position{}))
 	require.NoError(t, err)
 	at := first.At
 	n.Await("a later time", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 1200*time.Millisecond)
 		defer cancel()
-		got, err := n.Gate.Changes(ctx, follow("bob", at))
+		got, err := changefeed.Read(ctx, n.Gate, gatetest.Follow("bob", at))
 		require.NoError(t, err, "the end of the wait is no error")
 		require.Empty(t, got.Page)
 		at = got.At
 		return got.UntilMS > first.UntilMS
 	})
 }
+
+func node(t *testing.T, o gatetest.Options) *gatetest.Node {
+	t.Parallel()
+	o.Rules = gatetest.Users
+	return gatetest.Start(t, o)
+}
+
+// spree uses up the quota of the user fay.
+var spree = strings.Repeat("x", 10_000)

@@ -1,30 +1,40 @@
-package gate
+// Package inventory tells fronts and monitoring about the tables and replicas on this node, and keeps the open
+// scans within their reach. It checks no rights: a front asks the gate before it shows any of this to a client.
+package inventory
 
 import (
 	"cmp"
 	"slices"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/table"
 )
 
-// This file tells fronts of the tables and replicas on this node. It checks no rights.
+// Inventory is a view of a host. It is safe for concurrent use.
+type Inventory struct{ host *host.Host }
+
+// New returns the inventory of a host, and registers its metrics.
+func New(h *host.Host, reg prometheus.Registerer) *Inventory {
+	register(h, reg)
+	return &Inventory{h}
+}
 
 // Leads reports whether this server leads the shard of a partition.
-func (g *Gate) Leads(id, partition int32) bool {
-	r, ok := g.host.Partition(id, partition)
+func (v *Inventory) Leads(id, partition int32) bool {
+	r, ok := v.host.Partition(id, partition)
 	return ok && r.Leading()
 }
 
-// ReleaseLevel is the level of the cluster, as this node knows it; see package version.
-func (g *Gate) ReleaseLevel() int32 { return g.host.ReleaseLevel() }
-
 // Replicated returns a table of which this server has a replica, and nil for any other. It must not
 // be modified.
-func (g *Gate) Replicated(id int32) *table.Table {
-	if r := g.host.Route(id); r != nil {
+func (v *Inventory) Replicated(id int32) *table.Table {
+	if r := v.host.Route(id); r != nil {
 		return r.Table
 	}
 	return nil
@@ -32,8 +42,8 @@ func (g *Gate) Replicated(id int32) *table.Table {
 
 // Table finds the id of a table of a model by its name. It is false if this node has nothing
 // of it.
-func (g *Gate) Table(name []byte, m setting.Model) (id int32, ok bool) {
-	t := g.host.Named(name)
+func (v *Inventory) Table(name []byte, m setting.Model) (id int32, ok bool) {
+	t := v.host.Named(name)
 	if t == nil || t.Settings.Model != m {
 		return 0, false
 	}
@@ -42,8 +52,8 @@ func (g *Gate) Table(name []byte, m setting.Model) (id int32, ok bool) {
 
 // Indexes returns the secondary indexes that a table's settings define, whether or not they are
 // built yet. It returns nil if this node has no route for the table.
-func (g *Gate) Indexes(tableID int32) []setting.Index {
-	if r := g.host.Route(tableID); r != nil {
+func (v *Inventory) Indexes(tableID int32) []setting.Index {
+	if r := v.host.Route(tableID); r != nil {
 		return r.Table.Settings.Indexes
 	}
 	return nil
@@ -51,9 +61,9 @@ func (g *Gate) Indexes(tableID int32) []setting.Index {
 
 // Indexed reports whether an index is fully built in every shard of the table that this node leads.
 // That is trivially true if it leads none.
-func (g *Gate) Indexed(tableID int32, index uint64) bool {
+func (v *Inventory) Indexed(tableID int32, index uint64) bool {
 	ready := true
-	g.host.Each(func(id, _ int32, r *host.Replica) {
+	v.host.Each(func(id, _ int32, r *host.Replica) {
 		if id == tableID && r.Leading() {
 			x := r.Indexes().Find(index)
 			ready = ready && x != nil && x.Ready
@@ -76,8 +86,8 @@ type Held struct {
 }
 
 // Held returns the replicas of the tables of a model, in the order of tables and slots.
-func (g *Gate) Held(m setting.Model) (all []Held) {
-	g.host.EachOf(m, func(table, _ int32, r *host.Replica) {
+func (v *Inventory) Held(m setting.Model) (all []Held) {
+	v.host.EachOf(m, func(table, _ int32, r *host.Replica) {
 		if t := r.Table(); t != nil {
 			all = append(all, Held{table, t.Name, int(t.ReplicaCount), r.Slots(), r.Leading(), r.Group(), r.AppliedIndex(), t.Settings.DefaultTTL})
 		}
@@ -90,9 +100,9 @@ func (g *Gate) Held(m setting.Model) (all []Held) {
 
 // StopsWrites reports whether this node refuses writes to a table, because its disk is full or the table
 // denies them.
-func (g *Gate) StopsWrites(table int32) bool {
-	r := g.host.Route(table)
-	return g.host.DiskFull() || r != nil && r.Table.Settings.Deny.Writes
+func (v *Inventory) StopsWrites(table int32) bool {
+	r := v.host.Route(table)
+	return v.host.DiskFull() || r != nil && r.Table.Settings.Deny.Writes
 }
 
 // Led is a partition that this node leads, in a term.
@@ -102,8 +112,8 @@ type Led struct {
 }
 
 // Led returns the partitions that this node leads in all tables of a model.
-func (g *Gate) Led(m setting.Model) (all []Led) {
-	g.host.EachOf(m, func(table, _ int32, r *host.Replica) {
+func (v *Inventory) Led(m setting.Model) (all []Led) {
+	v.host.EachOf(m, func(table, _ int32, r *host.Replica) {
 		t := r.Table()
 		_, term, leads := r.Leader()
 		if t == nil || !leads {
@@ -121,8 +131,8 @@ func (g *Gate) Led(m setting.Model) (all []Led) {
 // nil, which blocks for ever in a select, if the partition has no replica here. To miss no write,
 // take the channel first, then read, then wait. Writes to other partitions of the same shard close
 // it too.
-func (g *Gate) Applied(table, partition int32) <-chan struct{} {
-	if r, ok := g.host.Partition(table, partition); ok {
+func (v *Inventory) Applied(table, partition int32) <-chan struct{} {
+	if r, ok := v.host.Partition(table, partition); ok {
 		return r.Applied()
 	}
 	return nil
@@ -130,9 +140,21 @@ func (g *Gate) Applied(table, partition int32) <-chan struct{} {
 
 // ClockMS returns the later of the node's clock and the shard's, in Unix milliseconds rounded down
 // to a second, or 0 if the partition has no replica here.
-func (g *Gate) ClockMS(table, partition int32) uint64 {
-	if r, ok := g.host.Partition(table, partition); ok {
+func (v *Inventory) ClockMS(table, partition int32) uint64 {
+	if r, ok := v.host.Partition(table, partition); ok {
 		return (uint64(r.NowSec()) + key.EpochUnix) * 1000
 	}
 	return 0
+}
+
+// Scans returns the open scans of the node, for a front that continues them at other servers. It
+// checks no rights; the leader does so for each page.
+func (v *Inventory) Scans() *read.ContextTable { return v.host.Scans() }
+
+// Drop releases the cursor of a scan that its client has abandoned. An unknown cursor is ignored.
+// It checks no rights; see gate.Gate.Allows.
+func (v *Inventory) Drop(table, partition int32, id kv.Resume) {
+	if r, ok := v.host.Partition(table, partition); ok {
+		r.Reads.Drop(id)
+	}
 }

@@ -1,4 +1,4 @@
-package gate
+package inbound
 
 import (
 	"github.com/arionkv/arion/auth"
@@ -25,18 +25,15 @@ func tracked(w *kv.Duplicate, here *Duplicated) *kv.Duplicate {
 // DuplicateNotes reads a page of the notes that duplications have left in the shard of a slot; see
 // shard.Shard.Notes. They name records, so the caller needs the Read right on the whole table. done is
 // called once, perhaps from another goroutine.
-func (g *Gate) DuplicateNotes(who *auth.Caller, table int32, slot uint16, from, to []byte, done func(Duplicated, error)) {
-	r, parts, err := g.leader(who, acl.Read, table, slot)
-	if err == nil && !parts.Whole() {
-		err = g.refusal(parts.Refusal())
-	}
+func (in *Receiver) DuplicateNotes(who *auth.Caller, table int32, slot uint16, from, to []byte, done func(Duplicated, error)) {
+	r, err := in.gate.AdmitToWholeShard(who, acl.Read, table, slot)
 	if err != nil {
 		done(Duplicated{}, err)
 		return
 	}
 	r.ReadBarrier(func(err error) {
 		go func() {
-			out := Duplicated{NowMS: r.NowMS(), Tracks: g.host.ReleaseLevel() >= kv.TrackLevel}
+			out := Duplicated{NowMS: r.NowMS(), Tracks: in.host.ReleaseLevel() >= kv.TrackLevel}
 			if err == nil {
 				out.Notes, out.Next, err = r.Notes(from, to, notesBytes)
 			}

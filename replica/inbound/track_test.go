@@ -1,4 +1,4 @@
-package gate_test
+package inbound_test
 
 import (
 	"testing"
@@ -11,17 +11,17 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inbound"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
 func TestNotesClaimNoMoreThanHasArrived(t *testing.T) {
 	n := node(t, gatetest.Options{Envs: map[string]string{setting.ModelName: "bins"}})
-	var here gate.Duplicated
+	var here inbound.Duplicated
 	cannotTell := func() error {
 		done := make(chan error, 1)
 		from, to := txn.ProgressNotes()
-		n.Gate.DuplicateNotes(gatetest.User("root"), gatetest.Table, 0, from, to, func(d gate.Duplicated, err error) {
+		n.Inbound.DuplicateNotes(gatetest.User("root"), gatetest.Table, 0, from, to, func(d inbound.Duplicated, err error) {
 			here = d
 			done <- err
 		})

@@ -1,4 +1,4 @@
-package gate
+package inventory
 
 import (
 	"errors"
@@ -18,9 +18,9 @@ type Overdue struct {
 // Overdue lists the expired locks and monitors in the shards that this node leads. It takes no read
 // barrier, which would keep idle shards awake, so the result may be stale. An error concerns
 // individual shards; the findings of the others are still returned.
-func (g *Gate) Overdue() (all []Overdue, err error) {
+func (v *Inventory) Overdue() (all []Overdue, err error) {
 	led := map[*host.Replica]string{}
-	g.host.Each(func(_, _ int32, r *host.Replica) {
+	v.host.Each(func(_, _ int32, r *host.Replica) {
 		if t := r.Table(); t != nil && !t.Dropped && t.Settings.Model == setting.ModelBins && r.Leading() {
 			led[r] = t.Name
 		}

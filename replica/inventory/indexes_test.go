@@ -1,4 +1,4 @@
-package gate_test
+package inventory_test
 
 import (
 	"testing"
@@ -17,20 +17,26 @@ func TestIndexIsReadyWhenAllLedShardsHaveBuiltIt(t *testing.T) {
 	leader := node(t, o)
 	o.Follows = true
 	follower := gatetest.Start(t, o)
-	require.Empty(t, leader.Gate.Indexes(gatetest.Table))
-	require.False(t, leader.Gate.Indexed(gatetest.Table, index.ID()))
-	require.True(t, follower.Gate.Indexed(gatetest.Table, index.ID()), "it leads nothing that could be waited for")
-	require.True(t, leader.Gate.Indexed(gatetest.Table+1, index.ID()), "nor do the shards of other tables count")
+	require.Empty(t, leader.Inventory.Indexes(gatetest.Table))
+	require.False(t, leader.Inventory.Indexed(gatetest.Table, index.ID()))
+	require.True(t, follower.Inventory.Indexed(gatetest.Table, index.ID()), "it leads nothing that could be waited for")
+	require.True(t, leader.Inventory.Indexed(gatetest.Table+1, index.ID()), "nor do the shards of other tables count")
 
 	leader.Set(setting.IndexesName, setting.IndexesText([]setting.Index{index}))
 	leader.Await("the index", func() bool {
 		leader.Host.Poke()
-		return leader.Gate.Indexed(gatetest.Table, index.ID())
+		return leader.Inventory.Indexed(gatetest.Table, index.ID())
 	})
 	for partition := range int32(2) {
 		r, _ := leader.Host.Partition(gatetest.Table, partition)
 		require.True(t, r.Indexes().Find(index.ID()).Ready)
 	}
-	require.Equal(t, []setting.Index{index}, leader.Gate.Indexes(gatetest.Table))
-	require.Nil(t, leader.Gate.Indexes(gatetest.Table+1))
+	require.Equal(t, []setting.Index{index}, leader.Inventory.Indexes(gatetest.Table))
+	require.Nil(t, leader.Inventory.Indexes(gatetest.Table+1))
+}
+
+func node(t *testing.T, o gatetest.Options) *gatetest.Node {
+	t.Parallel()
+	o.Rules = gatetest.Users
+	return gatetest.Start(t, o)
 }

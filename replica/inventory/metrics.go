@@ -1,8 +1,7 @@
-package gate
+package inventory
 
 import (
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -10,35 +9,22 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/hotkey"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/throttle"
 )
 
-// metrics holds the counters that the gate increments itself. Those that every request touches are
-// kept by the replicas, where they need no lookup by label; see loads.
-type metrics struct {
-	failures atomic.Uint64
-}
-
-// Failures counts the requests of all protocols that have ended with an error. Those that were only
-// redirected or retried are left out.
-func (g *Gate) Failures() uint64 { return g.metrics.failures.Load() }
-
-func newMetrics(o Options) *metrics {
-	reg := o.Registerer
-	m := new(metrics)
-	reg.MustRegister(newLoads(o.Host), prometheus.NewCounterFunc(prometheus.CounterOpts{
-		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",
-	}, func() float64 { return float64(m.failures.Load()) }))
+// register adds the metrics of the replicas and of their node.
+func register(h *host.Host, reg prometheus.Registerer) {
+	reg.MustRegister(newLoads(h))
 	obs.GaugeFunc(reg, "arion_replica_disk_full", "1 while writes are refused because less than replica.disk_low_water is free.", func() float64 {
-		if o.Host.DiskFull() {
+		if h.DiskFull() {
 			return 1
 		}
 		return 0
 	})
 	obs.Gauge(reg, "arion_build_release_level", "The highest release level that this server knows.").Set(float64(version.Level))
-	obs.GaugeFunc(reg, "arion_cluster_release_level", "The release level that the cluster was finalized at.", func() float64 { return float64(o.Host.ReleaseLevel()) })
-	return m
+	obs.GaugeFunc(reg, "arion_cluster_release_level", "The release level that the cluster was finalized at.", func() float64 { return float64(h.ReleaseLevel()) })
 }
 
 // loads is a Prometheus collector that reads the counters of the open replicas at scrape time, so a
@@ -123,6 +109,7 @@ func (l *loads) table(out chan<- prometheus.Metric, name string, sums load.Sums,
 func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, index string) {
 	t, rates := r.Load.Totals(), r.Load.Rates(time.Now())
 	shed := [2]float64{rates.ShedReads, rates.ShedWrites}
+	sketches := [2]*hotkey.Sketch{&r.Load.Reads, &r.Load.Writes}
 	var requests, bytes [2]uint64
 	for o := range load.Ops {
 		kind := 0
@@ -136,7 +123,7 @@ func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, inde
 		out <- prometheus.MustNewConstMetric(l.requests, prometheus.CounterValue, float64(requests[kind]), table, index, name)
 		out <- prometheus.MustNewConstMetric(l.bytes, prometheus.CounterValue, float64(bytes[kind]), table, index, name)
 		share := 0.0 // while there are too few requests to tell
-		if hot, ok := sketchOf(r.Load, kind == 1).Hot(time.Now().Unix()); ok {
+		if hot, ok := sketches[kind].Hot(time.Now().Unix()); ok {
 			share = hot.Share
 		}
 		out <- prometheus.MustNewConstMetric(l.hot, prometheus.GaugeValue, share, table, index, name)

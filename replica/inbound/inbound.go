@@ -1,4 +1,6 @@
-package gate
+// Package inbound takes the writes that other clusters duplicate into this one, from senders whom the gate admits.
+// Package replica/duplicate is the sending side. See docs/design/0019-duplication.md.
+package inbound
 
 import (
 	"fmt"
@@ -11,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/shard"
@@ -20,6 +23,15 @@ import (
 // are resolved by last-writer-wins, so a write from the far future would beat all others until that
 // time. It is refused with kv.ErrBusy until the clocks are close enough.
 const maxAhead = 10 * time.Second
+
+// Receiver applies duplicated writes to the replicas of a node. It is safe for concurrent use.
+type Receiver struct {
+	gate *gate.Gate
+	host *host.Host
+}
+
+// New returns the Receiver of a host.
+func New(g *gate.Gate, h *host.Host) *Receiver { return &Receiver{g, h} }
 
 // Duplicated is a shard's reply to a cluster that duplicates into it.
 type Duplicated struct {
@@ -39,10 +51,10 @@ type Duplicated struct {
 // Duplicate applies changes of another cluster. It ignores the table's denial of writes, so that a
 // standby can refuse its clients and still be kept up to date. A nil w only asks which shard has the
 // slot. done is called once, perhaps from the shard's goroutine; w must stay unchanged until then.
-func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
-	g.duplicate(who, table, slot, sender, w, func(out Duplicated, err error) {
+func (in *Receiver) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
+	in.duplicate(who, table, slot, sender, w, func(out Duplicated, err error) {
 		if w != nil && (len(w.Page) > 0 || len(w.Copied.To) > 0 || !w.Track.On) { // a mere report touches no record
-			g.auditDuplicate(table, who, w, err)
+			in.gate.AuditDuplicate(table, who, w, err)
 		}
 		done(out, err)
 	})
@@ -51,19 +63,19 @@ func (g *Gate) Duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 // duplicate is Duplicate without the audit log. A page is validated before it is proposed, and one
 // that is refused here has changed nothing. It counts against the sender's quota, but the table's
 // throttle does not apply.
-func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
+func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender uint64, w *kv.Duplicate, done func(Duplicated, error)) {
 	size := 0
 	if w != nil {
 		size = len(w.Page)
 	}
-	r, err := g.receiver(who, table, slot, size)
+	r, err := in.admit(who, table, slot, size)
 	if err != nil {
 		done(Duplicated{}, err)
 		return
 	}
-	out := Duplicated{Destination: r.Destination(), Known: g.host.Known(r, sender), Restored: r.Table().Settings.Source != setting.Source{}}
-	out.NowMS, out.Tracks = r.NowMS(), g.host.ReleaseLevel() >= kv.TrackLevel
-	out.ExactExpiry = g.host.ReleaseLevel() >= kv.EditLevel
+	out := Duplicated{Destination: r.Destination(), Known: in.host.Known(r, sender), Restored: r.Table().Settings.Source != setting.Source{}}
+	out.NowMS, out.Tracks = r.NowMS(), in.host.ReleaseLevel() >= kv.TrackLevel
+	out.ExactExpiry = in.host.ReleaseLevel() >= kv.EditLevel
 	switch now := out.NowMS; {
 	case w == nil:
 		done(out, nil)
@@ -77,10 +89,10 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 	case w.LatestMS() > now+uint64(maxAhead.Milliseconds()):
 		err = fmt.Errorf("%w: the clock of the cluster that sends is ahead by %v, and more than %v is not taken; it goes on by itself once the clocks agree, or see docs/operating/duplication.md", kv.ErrBusy, time.Duration(w.LatestMS()-now)*time.Millisecond, maxAhead)
 	default:
-		err = g.checkReleaseLevel(w)
+		err = in.gate.CheckReleaseLevel(w)
 	}
 	if err != nil {
-		g.guard.Meter(who).Refund(true, size) // the sender will try again
+		in.gate.Guard().Meter(who).Refund(true, size) // the sender will try again
 		done(out, err)
 		return
 	}
@@ -96,16 +108,16 @@ func (g *Gate) duplicate(who *auth.Caller, table int32, slot uint16, sender uint
 
 // DuplicateFromPegasus atomically applies a page of puts and removes sent by Apache Pegasus. It
 // fails with kv.ErrInvalid unless all keys belong to the shard that holds the partition.
-func (g *Gate) DuplicateFromPegasus(who *auth.Caller, table, partition int32, page []byte, done func(error)) {
-	route := g.host.Route(table)
+func (in *Receiver) DuplicateFromPegasus(who *auth.Caller, table, partition int32, page []byte, done func(error)) {
+	route := in.host.Route(table)
 	if route == nil || !route.Slots(partition).Valid() {
-		done(g.Hidden(who))
+		done(in.gate.Hidden(who))
 		return
 	}
 	slot := uint16(route.Slots(partition).From)
-	r, _, err := g.leader(who, acl.Write, table, slot)
+	r, _, err := in.gate.AdmitToShard(who, acl.Write, table, slot)
 	if err != nil {
-		g.auditDuplicate(table, who, &kv.Duplicate{Page: page}, err)
+		in.gate.AuditDuplicate(table, who, &kv.Duplicate{Page: page}, err)
 		done(err)
 		return
 	}
@@ -114,13 +126,10 @@ func (g *Gate) DuplicateFromPegasus(who *auth.Caller, table, partition int32, pa
 		done(fmt.Errorf("%w: the records are not all of partition %d; the table needs the partition count that it has on Pegasus", kv.ErrInvalid, partition))
 		return
 	}
-	g.Duplicate(who, table, slot, 0, w, func(_ Duplicated, err error) { done(err) })
+	in.Duplicate(who, table, slot, 0, w, func(_ Duplicated, err error) { done(err) })
 }
 
-var (
-	errOtherModel = fmt.Errorf("%w: the two tables differ in their "+setting.ModelName, kv.ErrInvalid)
-	errNoWipe     = fmt.Errorf("%w: the table is duplicated to Apache Pegasus, which has no wipes; delete the records one by one", kv.ErrInvalid)
-)
+var errOtherModel = fmt.Errorf("%w: the two tables differ in their "+setting.ModelName, kv.ErrInvalid)
 
 // takes reports whether a table of a model can hold the records of a sender.
 func takes(m setting.Model, s kv.Sender) bool {
@@ -140,16 +149,12 @@ func checkRow(_ uint64, c *feed.Change) error {
 	return err
 }
 
-// receiver returns the local leader for a slot and charges size bytes to the sender's quota. The
+// admit returns the local leader for a slot and charges size bytes to the sender's quota. The
 // sender needs the Write right on the whole table.
-func (g *Gate) receiver(who *auth.Caller, table int32, slot uint16, size int) (*host.Replica, error) {
-	r, parts, err := g.leader(who, acl.Write, table, slot)
-	switch {
-	case err != nil:
-	case !parts.Whole():
-		err = g.refusal(parts.Refusal())
-	case !g.guard.Meter(who).Take(true, size, time.Now()):
-		err = ErrQuota
+func (in *Receiver) admit(who *auth.Caller, table int32, slot uint16, size int) (*host.Replica, error) {
+	r, err := in.gate.AdmitToWholeShard(who, acl.Write, table, slot)
+	if err == nil && !in.gate.Guard().Meter(who).Take(true, size, time.Now()) {
+		err = gate.ErrQuota
 	}
 	return r, err
 }

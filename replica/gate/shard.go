@@ -1,0 +1,50 @@
+package gate
+
+import (
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/replica/host"
+)
+
+// This file admits requests that concern a shard as a whole and use no Pass.
+
+// AdmitToShard returns the local replica that leads the shard of a slot, if who has the wanted rights on some part
+// of the table. shows selects the changes within those parts, and is nil if they are the whole table. Leadership is
+// not confirmed by a lease or a quorum.
+func (g *Gate) AdmitToShard(who *auth.Caller, want acl.Rights, table int32, slot uint16) (r *host.Replica, shows func(*feed.Change) bool, err error) {
+	r, parts, err := g.leader(who, want, table, slot)
+	if err == nil && !parts.Whole() {
+		shows = g.fence(who, parts, r.Table().Settings.Model).showsChange
+	}
+	return r, shows, err
+}
+
+// AdmitToWholeShard is AdmitToShard for a request that needs its rights on the whole table.
+func (g *Gate) AdmitToWholeShard(who *auth.Caller, want acl.Rights, table int32, slot uint16) (*host.Replica, error) {
+	r, parts, err := g.leader(who, want, table, slot)
+	if err == nil && !parts.Whole() {
+		err = g.refusal(parts.Refusal())
+	}
+	return r, err
+}
+
+// leader returns the local replica that leads the shard of a slot, and the parts of the table on
+// which who has the wanted rights. It does not confirm leadership by a lease or a quorum.
+func (g *Gate) leader(who *auth.Caller, want acl.Rights, table int32, slot uint16) (r *host.Replica, parts acl.Parts, err error) {
+	if route := g.host.Route(table); route != nil {
+		r = route.At(slot)
+	}
+	if r == nil || r.Table() == nil || r.Table().Dropped {
+		return nil, parts, g.Hidden(who)
+	}
+	switch parts, err = g.parts(who, want, r.Table().Name); {
+	case err != nil:
+	case !r.Slots().Has(slot):
+		err = kv.ErrForeign
+	case !r.Leading():
+		err = kv.ErrNotLeader
+	}
+	return r, parts, err
+}
