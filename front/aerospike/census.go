@@ -165,9 +165,9 @@ type counter struct {
 	anyCaller
 	counts
 	pass    gate.Pass
-	next    []byte // where the next page begins; nil at first
-	status  kv.Status
-	nowSec  int64 // since key.EpochUnix
+	rest    kv.Range // that is not counted yet
+	page    kv.Rows  // how the last page has ended
+	nowSec  int64    // since key.EpochUnix
 	damaged bool
 }
 
@@ -175,39 +175,38 @@ func (c *counter) run(r inventory.Held) error {
 	f := c.session.front
 	c.counts = counts{of: r, sets: map[string]amount{}, ttls: newLinearHistogram(ttlBuckets, 1), sizes: newLinearHistogram(sizeBuckets, sizeStep)}
 	c.pass.Bind(f.o.Gate, c)
-	for c.status = kv.Incomplete; c.status == kv.Incomplete; {
-		if f.censuses.closed.Load() {
-			return errStopped
-		}
-		c.nowSec = time.Now().Unix() - key.EpochUnix
-		c.session.running.Add(1)
-		c.pass.Enter(gate.Request{Op: load.Scan, Table: r.Table, Model: setting.ModelBins, Slots: r.Slots, Stale: true, Who: c.session.who}, time.Now())
-		c.session.running.Wait()
+	c.rest = kv.Range{Where: c.note}
+	c.rest.Lower, c.rest.Upper = r.Slots.Bounds()
+	for rows, err := range c.rest.Pages(c.readPage) {
 		switch {
-		case c.refusal != nil:
-			return c.refusal
+		case err != nil:
+			return err
 		case c.damaged:
 			return row.ErrMalformed
+		case rows.Status != kv.OK && rows.Status != kv.Incomplete:
+			return queryError(statusCodes[rows.Status])
 		}
-	}
-	if c.status != kv.OK {
-		return queryError(statusCodes[c.status])
 	}
 	return nil
 }
 
-// Query implements gate.Caller.
-func (c *counter) Query(slots key.Slots) (kv.Query, error) {
-	r := &kv.Range{Where: c.note}
-	if r.Lower, r.Upper = slots.Bounds(); c.next != nil {
-		r.Lower = c.next
+func (c *counter) readPage() (kv.Rows, error) {
+	if c.session.front.censuses.closed.Load() {
+		return kv.Rows{}, errStopped
 	}
-	return r, nil
+	c.nowSec = time.Now().Unix() - key.EpochUnix
+	c.session.running.Add(1)
+	c.pass.Enter(gate.Request{Op: load.Scan, Table: c.of.Table, Model: setting.ModelBins, Slots: c.of.Slots, Stale: true, Who: c.session.who}, time.Now())
+	c.session.running.Wait()
+	return c.page, c.refusal
 }
+
+// Query implements gate.Caller.
+func (c *counter) Query(key.Slots) (kv.Query, error) { return new(c.rest), nil }
 
 // Rows implements gate.Caller.
 func (c *counter) Rows(rows kv.Rows) {
-	c.status, c.next = rows.Status, slices.Clone(rows.Next)
+	c.page = kv.Rows{Status: rows.Status, Next: slices.Clone(rows.Next)}
 	rows.Release()
 }
 

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"iter"
 	"net/http"
 	"slices"
 
@@ -17,7 +18,7 @@ const (
 	maxLimit     = 10_000
 	// pageBytes of keys and values end a page; the record that crosses the line is still in it.
 	pageBytes = 512 << 10
-	// examinedPerCall bounds the work of one call of the gate when a filter passes few records.
+	// examinedPerCall bounds the work of one call when a filter passes few records.
 	examinedPerCall = 10_000
 	// callsPerPage bounds the work for one page, which may therefore be short or empty.
 	callsPerPage = 100
@@ -61,13 +62,12 @@ func (r *request) list(ctx context.Context) error {
 
 // readPage reads q, from as many shards as it takes to reach a limit.
 func (r *request) readPage(ctx context.Context, q *kv.Range, base64 bool) (page, error) {
-	p := page{Records: []recordJSON{}}
-	for calls := 1; ; calls++ {
-		c := route.Call{Op: load.Scan, Query: q}
-		if len(q.HashKey) > 0 {
-			c.Op = load.MultiGet
-		}
-		more, err := r.readSome(ctx, &c, q)
+	p, calls := page{Records: []recordJSON{}}, 0
+	c := route.Call{Op: load.Scan}
+	if len(q.HashKey) > 0 {
+		c.Op = load.MultiGet
+	}
+	for rows, err := range r.pages(ctx, &c, q) {
 		if err != nil {
 			return p, err
 		}
@@ -82,29 +82,25 @@ func (r *request) readPage(ctx context.Context, q *kv.Range, base64 bool) (page,
 			p.Records = append(p.Records, record)
 			q.MaxRows, q.MaxBytes = q.MaxRows-1, q.MaxBytes-len(c.Rows[i].Key)-len(c.Rows[i].Value)
 		}
-		if !more {
-			return p, nil
-		}
-		if q.MaxRows <= 0 || q.MaxBytes <= 0 || calls == callsPerPage {
-			p.Cursor = r.cursorFor(c.Next, q.Reverse)
-			return p, nil
+		if calls++; rows.Status == kv.Incomplete && (q.MaxRows <= 0 || q.MaxBytes <= 0 || calls == callsPerPage) {
+			p.Cursor = r.cursorFor(rows.Next, q.Reverse)
+			break
 		}
 	}
+	return p, nil
 }
 
-// readSome runs c, whose query is q, and narrows q to what is left.
-func (r *request) readSome(ctx context.Context, c *route.Call, q *kv.Range) (more bool, err error) {
+// pages runs c once for each page of q. The loop finds the page in c, and may keep its bytes.
+func (r *request) pages(ctx context.Context, c *route.Call, q *kv.Range) iter.Seq2[kv.Rows, error] {
 	q.MaxExamined = examinedPerCall
-	switch err := r.call(ctx, c); {
-	case err != nil:
-		return false, err
-	case c.Status == kv.Incomplete:
-		continueAt(q, c.Next)
-		return true, nil
-	case c.Status != kv.OK:
-		return false, errInvalid.because("the table does not accept this range")
-	}
-	return false, nil
+	return q.Pages(func() (kv.Rows, error) {
+		*c = route.Call{Op: c.Op, Query: q, CountOnly: c.CountOnly}
+		err := r.call(ctx, c)
+		if err == nil && c.Status != kv.OK && c.Status != kv.Incomplete {
+			err = errInvalid.because("the table does not accept this range")
+		}
+		return kv.Rows{Status: c.Status, Next: c.Next, Count: c.Count}, err
+	})
 }
 
 func recordOf(row *route.Row, now uint32, keysOnly, base64 bool) (recordJSON, error) {
@@ -130,17 +126,17 @@ func (r *request) count(ctx context.Context) error {
 		return err
 	}
 	var total countJSON
-	for more := true; more; {
-		c := route.Call{Op: load.Scan, Query: q, CountOnly: true}
-		if len(q.HashKey) > 0 {
-			c.Op = load.SortKeyCount
-		}
-		if more, err = r.readSome(ctx, &c, q); err != nil && ctx.Err() != nil {
+	c := route.Call{Op: load.Scan, CountOnly: true}
+	if len(q.HashKey) > 0 {
+		c.Op = load.SortKeyCount
+	}
+	for rows, err := range r.pages(ctx, &c, q) {
+		if err != nil && ctx.Err() != nil {
 			return errTooLarge.because("the records could not be counted within %v; narrow the range, or use arion count_data", requestTimeout)
 		} else if err != nil {
 			return err
 		}
-		total.Count += c.Count
+		total.Count += rows.Count
 	}
 	writeJSON(r.w, http.StatusOK, total)
 	return nil

@@ -72,15 +72,6 @@ func (p params) filter(on string) (f kv.Filter, err error) {
 	return f, nil
 }
 
-// continueAt narrows q to what has not been examined. next is the first such key in q's direction.
-func continueAt(q *kv.Range, next []byte) {
-	rest := kv.Span{Lower: next, Upper: q.Upper}
-	if q.Reverse {
-		rest = kv.Span{Lower: q.Lower, Upper: append(next[:len(next):len(next)], 0)}
-	}
-	q.Span = q.And(rest)
-}
-
 // A cursor is the stored key at which a listing goes on, after a checksum of that key and of the
 // listing. The server keeps nothing for it, so it is valid on every server and across splits. With
 // another listing it would skip records in silence, which the checksum prevents.
@@ -98,7 +89,7 @@ func (r *request) resume(q *kv.Range) error {
 	if err != nil || len(b) < crc32.Size || binary.BigEndian.Uint32(b) != r.checksum(b[crc32.Size:], q.Reverse) {
 		return errInvalid.because("the cursor is damaged, or comes from a request with another table, filter or direction")
 	}
-	continueAt(q, b[crc32.Size:])
+	q.ContinueAt(b[crc32.Size:])
 	return nil
 }
 

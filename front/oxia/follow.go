@@ -124,20 +124,18 @@ func (r *reader) changes(after uint64, send func(*wire.NotificationBatch) error)
 			defer r.waiting.Release(1)
 			r.stale = false
 		}
-		for more := true; more; {
-			var found []*wire.NotificationBatch
-			var err error
-			more, err = r.page(&rows, func(k []byte, rec *kv.Record) error {
-				batch, err := r.batch(k, rec)
-				found = append(found, batch)
-				return err
-			})
+		var found []*wire.NotificationBatch
+		for _, err := range r.pages(&rows, func(k []byte, rec *kv.Record) error {
+			batch, err := r.batch(k, rec)
+			found = append(found, batch)
+			return err
+		}) {
 			for _, b := range found {
 				if err == nil {
 					err = sendBatch(b, send)
 				}
 			}
-			if err != nil {
+			if found = nil; err != nil {
 				return err
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"google.golang.org/grpc"
@@ -289,6 +290,17 @@ func (r *reader) page(q *kv.Range, take func(k []byte, rec *kv.Record) error) (m
 		q.Lower = append(rest, 0)
 	}
 	return c.more, nil
+}
+
+// pages calls page until q is exhausted, and yields after each page. The first error is the last thing yielded.
+func (r *reader) pages(q *kv.Range, take func(k []byte, rec *kv.Record) error) iter.Seq2[kv.Rows, error] {
+	return q.Pages(func() (rows kv.Rows, _ error) {
+		more, err := r.page(q, take)
+		if more {
+			rows.Status = kv.Incomplete
+		}
+		return rows, err
+	})
 }
 
 // record reads the record with the order-encoded key k, and returns nil if there is none. If the

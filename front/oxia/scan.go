@@ -107,19 +107,21 @@ func (s scan[T]) query(r *reader) kv.Range {
 
 // direct scans the records of a single partition. Rows are converted inside the read callback, but
 // sent only after the page is complete, because the callback must not block.
-func (s scan[T]) direct(r *reader) (err error) {
+func (s scan[T]) direct(r *reader) error {
 	var items []T
-	for rows, more := s.query(r), true; more && err == nil; items = items[:0] {
-		more, err = r.page(&rows, func(k []byte, rec *kv.Record) error {
-			item, err := s.record(k, rec)
-			items = append(items, item)
-			return err
-		})
+	for _, err := range r.pages(new(s.query(r)), func(k []byte, rec *kv.Record) error {
+		item, err := s.record(k, rec)
+		items = append(items, item)
+		return err
+	}) {
 		if err == nil {
 			err = s.out.add(items...)
 		}
+		if items = items[:0]; err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // merged serves scans of a whole namespace and scans of an index. Unlike direct it copies the rows

@@ -212,14 +212,16 @@ func (r *reader) lastOf(name string) (last string, err error) {
 		Span: kv.Span{Lower: slices.Concat(prefix, lower), Upper: slices.Concat(prefix, upper)}, Reverse: true,
 		Want: kv.Want{NoValues: true, MaxRows: 1},
 	}
-	for more := true; more && last == ""; {
-		more, err = r.page(&q, func(k []byte, _ *kv.Record) error {
-			found := string(key.AppendUnordered(nil, k))
-			if _, ok := key.SequenceParts(name, found); ok {
-				last = found
-			}
-			return nil
-		})
+	for _, err = range r.pages(&q, func(k []byte, _ *kv.Record) error {
+		found := string(key.AppendUnordered(nil, k))
+		if _, ok := key.SequenceParts(name, found); ok {
+			last = found
+		}
+		return nil
+	}) {
+		if last != "" {
+			break
+		}
 	}
 	return last, err
 }

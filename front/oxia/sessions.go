@@ -140,14 +140,12 @@ func (x *sessions) load(shard shardID) {
 	r := &reader{service: x.service, ctx: x.ctx, shard: shard}
 	rows := kv.Range{Span: r.rows(key.RowSession)}
 	found := map[int64]time.Duration{}
-	for more := true; more; {
-		var err error
-		more, err = r.page(&rows, func(k []byte, rec *kv.Record) error {
-			if len(k) == 8 && len(rec.Value) >= 4 {
-				found[int64(binary.BigEndian.Uint64(k))] = timeoutOf(rec)
-			}
-			return nil
-		})
+	for _, err := range r.pages(&rows, func(k []byte, rec *kv.Record) error {
+		if len(k) == 8 && len(rec.Value) >= 4 {
+			found[int64(binary.BigEndian.Uint64(k))] = timeoutOf(rec)
+		}
+		return nil
+	}) {
 		if err != nil {
 			return
 		}

@@ -164,13 +164,18 @@ func (p parts) positions(offset *int64) (after []uint64, err error) {
 // if none is stored.
 func (r *reader) positionAt(unixMS uint64) (position uint64, err error) {
 	q := kv.Range{Span: r.rows(key.RowChange), Reverse: true, Want: kv.Want{MaxRows: messageRecords}}
-	for more := unixMS > 0; more && position == 0; {
-		more, err = r.page(&q, func(k []byte, rec *kv.Record) error {
-			if rec.WriteTimeMS+uint64(overlap.Milliseconds()) < unixMS {
-				position = max(position, numberOf(k))
-			}
-			return nil
-		})
+	if unixMS == 0 {
+		return 0, nil
+	}
+	for _, err = range r.pages(&q, func(k []byte, rec *kv.Record) error {
+		if rec.WriteTimeMS+uint64(overlap.Milliseconds()) < unixMS {
+			position = max(position, numberOf(k))
+		}
+		return nil
+	}) {
+		if position != 0 {
+			break
+		}
 	}
 	return position, err
 }

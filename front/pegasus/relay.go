@@ -3,6 +3,7 @@ package pegasus
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"github.com/arionkv/arion/internal/kvcode"
@@ -60,13 +61,15 @@ func (c *recordRequest) relay(t *route.Addressed) error {
 	if q == nil {
 		return errNoCursor
 	}
-	rows, err := c.readPage(t, q)
-	// Clients that lose their context after an empty page begin again, so a shard's end makes none.
-	for err == nil && rows.Count == 0 && !rows.CountOnly && len(rows.Next) == key.SlotLen {
-		rows, err = c.readPage(t, q)
-	}
-	if err != nil {
-		return err
+	var rows kv.Rows
+	for page, err := range c.pages(t, q) {
+		if err != nil {
+			return err
+		}
+		// Clients that lose their context after an empty page begin again, so a shard's end makes none.
+		if rows = page; rows.Count > 0 || rows.CountOnly || len(rows.Next) != key.SlotLen {
+			break
+		}
 	}
 	scans := c.records.inventory.Scans()
 	if scans.Forget(t.Table.ID, id); rows.Status == kv.Incomplete {
@@ -96,7 +99,11 @@ func (c *recordRequest) cursorAsked(t *route.Addressed) (kv.Resume, *kv.Range) {
 	return 0, nil
 }
 
-// readPage has the leader of its first key read a page of an open range, and moves the range behind it.
+// pages has each page of an open range read by the leader of its first key, and moves the range behind it.
+func (c *recordRequest) pages(t *route.Addressed, q *kv.Range) iter.Seq2[kv.Rows, error] {
+	return q.Pages(func() (kv.Rows, error) { return c.readPage(t, q) })
+}
+
 func (c *recordRequest) readPage(t *route.Addressed, q *kv.Range) (kv.Rows, error) {
 	r, p := c.request(), page{recordRequest: c, query: q}
 	r.Op, r.Table, r.Onward, r.Keyed = load.Scan, t.Table.ID, true, false
@@ -104,9 +111,6 @@ func (c *recordRequest) readPage(t *route.Addressed, q *kv.Range) (kv.Rows, erro
 	defer call.Release()
 	call.Known, call.Until = t.Table, time.Now().Add(patience)
 	err := c.records.router.Do(context.Background(), call)
-	if p.rows.Status == kv.Incomplete {
-		q.Lower = p.rows.Next
-	}
 	return p.rows, err
 }
 

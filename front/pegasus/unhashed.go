@@ -66,13 +66,18 @@ func (g *gathering) each(q kv.Range, f func(count int) error) (kv.Status, error)
 	if q.MaxRows = g.records.limits.ScanRows; q.As != nil {
 		q.MaxBytes = g.records.limits.ScanBytes
 	}
-	for time.Now().Before(g.until) {
-		rows, err := g.readPage(g.table, &q)
+	if !time.Now().Before(g.until) {
+		return kv.Late, nil
+	}
+	for rows, err := range g.pages(g.table, &q) {
 		if err == nil {
 			err = f(rows.Count)
 		}
 		if err != nil || rows.Status != kv.Incomplete {
 			return rows.Status, err
+		}
+		if !time.Now().Before(g.until) {
+			break
 		}
 	}
 	return kv.Late, nil

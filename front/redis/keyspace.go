@@ -67,15 +67,16 @@ func (f *Front) estimate(number int, table string) (size databaseSize, ok bool) 
 	reader := &session{front: f, guard: f.o.Gate.Guard(), who: auth.Server, peer: f.o.Self, database: strconv.Itoa(number)}
 	var keys, expiring, seconds, slot uint64
 	now := uint32(f.o.Now().Unix() - key.EpochUnix)
-	for slot < key.SlotCount && keys < sampledKeys {
-		var err string
-		slot, err = reader.page(slot, int(sampledKeys-keys), func(k listedKey) {
-			if keys++; k.expire != 0 {
-				expiring, seconds = expiring+1, seconds+uint64(max(k.expire, now)-now)
-			}
-		})
+	for next, err := range reader.pages(0, func() int { return int(sampledKeys - keys) }, func(k listedKey) {
+		if keys++; k.expire != 0 {
+			expiring, seconds = expiring+1, seconds+uint64(max(k.expire, now)-now)
+		}
+	}) {
 		if err != "" {
 			return size, false
+		}
+		if slot = next; keys >= sampledKeys {
+			break
 		}
 	}
 	scaled := func(n uint64) int64 { return int64(math.Round(float64(n) * key.SlotCount / float64(slot))) }

@@ -2,9 +2,12 @@ package redis
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"iter"
 	"strconv"
 
 	"github.com/arionkv/arion/idl/redis/resp"
@@ -25,6 +28,7 @@ const (
 	// maxPattern bounds the time that matching takes for each byte of a name.
 	maxPattern     = 1024
 	errLongPattern = "ERR a pattern may have 1024 bytes"
+	errStopping    = "ERR the server is stopping"
 )
 
 // scanOptions are those of SCAN and HSCAN.
@@ -85,17 +89,23 @@ func serveScan(s *session, args [][]byte) {
 	}
 	var o scanOptions
 	var keys [][]byte
-	err := o.parse(args[2:], false)
-	for seen, pages := int64(0), 0; err == "" && slot < key.SlotCount && seen < o.count && pages < maxPages; pages++ {
-		slot, err = s.page(slot, int(o.count-seen), func(k listedKey) {
-			if seen++; (o.pattern == nil || matches(o.pattern, k.name)) && (o.typeName == nil || is(o.typeName, typeNames[k.is])) {
-				keys = append(keys, bytes.Clone(k.name))
-			}
-		})
-	}
-	if err != "" {
+	if err := o.parse(args[2:], false); err != "" {
 		s.out.Error(err)
 		return
+	}
+	seen, pages := int64(0), 0
+	for next, err := range s.pages(slot, func() int { return int(o.count - seen) }, func(k listedKey) {
+		if seen++; (o.pattern == nil || matches(o.pattern, k.name)) && (o.typeName == nil || is(o.typeName, typeNames[k.is])) {
+			keys = append(keys, bytes.Clone(k.name))
+		}
+	}) {
+		if err != "" {
+			s.out.Error(err)
+			return
+		}
+		if slot, pages = next, pages+1; seen >= o.count || pages == maxPages {
+			break
+		}
 	}
 	if slot >= key.SlotCount {
 		slot = 0
@@ -119,17 +129,44 @@ type listedKey struct {
 	expire uint32 // see kv.Record
 }
 
-// page visits about count keys from a slot on, and returns the slot with which to go on.
-func (s *session) page(slot uint64, count int, visit func(listedKey)) (next uint64, err string) {
-	c := route.Call{
-		Who: s.who, Peer: s.peer, Table: s.table(), Op: load.Scan,
-		Query: &kv.Range{
+// pages visits the keys from a slot on, about count() of them in each page. After each page it yields the slot
+// with which to go on, or the text of an error.
+func (s *session) pages(slot uint64, count func() int, visit func(listedKey)) iter.Seq2[uint64, string] {
+	return func(yield func(next uint64, err string) bool) {
+		if slot >= key.SlotCount {
+			return
+		}
+		q := &kv.Range{
 			Span:   kv.Span{Lower: binary.BigEndian.AppendUint16(nil, uint16(slot)), Upper: key.StoredEnd},
-			Firsts: true, MaxExamined: maxPageKeys, Want: kv.Want{NoValues: true, MaxRows: count, MaxBytes: 1 << 20},
-		},
+			Firsts: true, MaxExamined: maxPageKeys, Want: kv.Want{NoValues: true, MaxBytes: 1 << 20},
+		}
+		c := route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.Scan, Query: q}
+		for rows, err := range q.Pages(func() (kv.Rows, error) {
+			q.MaxRows = count()
+			return s.readSlots(&c, visit)
+		}) {
+			if err != nil {
+				yield(0, s.callError(&c))
+				return
+			}
+			next := uint64(key.SlotCount)
+			if rows.Status == kv.Incomplete {
+				next = uint64(binary.BigEndian.Uint16(rows.Next))
+			}
+			if !yield(next, "") {
+				return
+			}
+		}
 	}
-	if s.front.o.Router.Do(context.Background(), &c) != nil || c.Status != kv.OK && len(c.Next) < key.SlotLen {
-		return 0, s.callError(&c)
+}
+
+// errNoPage says that a call has brought no page; callError gives the reason.
+var errNoPage = errors.New("no page")
+
+// readSlots visits the keys of one page. The Next of its result is a slot.
+func (s *session) readSlots(c *route.Call, visit func(listedKey)) (kv.Rows, error) {
+	if s.front.o.Router.Do(context.Background(), c) != nil || c.Status != kv.OK && len(c.Next) < key.SlotLen {
+		return kv.Rows{}, errNoPage
 	}
 	for i := range c.Rows {
 		if _, name, field, err := key.DecodeStored(c.Rows[i].Key); err == nil && len(field) == 0 {
@@ -139,32 +176,36 @@ func (s *session) page(slot uint64, count int, visit func(listedKey)) (next uint
 		}
 	}
 	if c.Status == kv.OK {
-		return key.SlotCount, ""
+		return kv.Rows{}, nil
 	}
-	next = uint64(binary.BigEndian.Uint16(c.Next))
+	next := uint64(binary.BigEndian.Uint16(c.Next))
 	if n := len(c.Rows); n > 0 { // a page has whole slots, but for a user with a part of the table Next may follow the last key
 		next = max(next, uint64(binary.BigEndian.Uint16(c.Rows[n-1].Key))+1)
 	}
-	return next, ""
+	if next == key.SlotCount {
+		return kv.Rows{}, nil
+	}
+	return kv.Rows{Status: kv.Incomplete, Next: binary.BigEndian.AppendUint16(nil, uint16(next))}, nil
 }
 
 // eachKey visits all keys of the table, until visit returns an error.
 func (s *session) eachKey(visit func(name []byte) (err string)) (err string) {
-	for slot := uint64(0); slot < key.SlotCount && err == ""; {
-		if s.stopped.Load() {
-			return "ERR the server is stopping"
+	if s.stopped.Load() {
+		return errStopping
+	}
+	for next, failed := range s.pages(0, func() int { return maxPageKeys }, func(k listedKey) {
+		if err == "" {
+			err = visit(k.name)
 		}
-		var failed string
-		slot, failed = s.page(slot, maxPageKeys, func(k listedKey) {
-			if err == "" {
-				err = visit(k.name)
-			}
-		})
-		if failed != "" {
-			return failed
+	}) {
+		switch {
+		case failed != "" || err != "":
+			return cmp.Or(failed, err)
+		case next < key.SlotCount && s.stopped.Load():
+			return errStopping
 		}
 	}
-	return err
+	return ""
 }
 
 func serveKeys(s *session, args [][]byte) {
