@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/cursor"
@@ -12,7 +13,6 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/route"
 )
 
 // find is a secondary index query in progress. A shard has one index for all of its partitions, so
@@ -98,15 +98,17 @@ func (f *find) run() error {
 		f.code = cmp.Or(f.readIndex(f.request), f.readCursors(f.request.Fields))
 	}
 	for f.cursors.count > 0 && f.left > 0 && f.code == aerospike.OK {
-		f.part = f.shardAt(f.cursors.first()).Slots
-		sent, err := f.sendShard()
+		sent, err := f.repeat(func() (bool, error) {
+			f.part = f.shardAt(f.cursors.first()).Slots
+			return f.sendShard()
+		})
 		switch {
 		case err != nil:
 			return err
 		case sent:
-			f.retry = route.Retry{}
+			f.until = time.Time{}
 			f.cursors.forget(f.part)
-		case f.code == aerospike.OK && !f.again():
+		case f.code == aerospike.OK:
 			f.tellUnavailable()
 		}
 	}

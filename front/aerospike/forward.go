@@ -19,9 +19,9 @@ const forwardBytes = 4 << 20
 // unreached reports whether a request has changed nothing because no leader has taken it.
 func unreached(err error) bool { return gate.Elsewhere(err) || errors.Is(err, route.ErrNoReply) }
 
-// again pauses before another attempt to reach a leader, or reports that there is to be none.
-func (s *session) again(r *route.Retry) bool {
-	return !s.stopping.Load() && r.Wait(context.Background())
+// repeat has the router repeat a step of several requests, until it is done or the time is up.
+func (s *session) repeat(until time.Time, step func() (done bool)) bool {
+	return route.Repeat(func() time.Time { return until }, s.stopping.Load, step)
 }
 
 // forward has the router run commands at the leaders of their shards. Each then has an answer or a refusal.

@@ -17,7 +17,6 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/route"
 )
 
 // intercept stands between a server and the leader. f gets the number of each call, from 1.
@@ -217,23 +216,23 @@ func TestForwardedQueriesGoOnBehindPagesWithoutAMatch(t *testing.T) {
 // A client that pages through a namespace names up to 4096 pieces.
 func TestPatienceOfAScanIsRenewedByProgressOnly(t *testing.T) {
 	leader, follower := pair(t)
-	exhausted := func(s *server) (*query, route.Retry) {
+	exhausted := func(s *server) (*query, time.Time) {
 		one, _ := s.detached()
-		q := &query{left: everyRecord, part: key.Slots{To: key.SlotCount / 2}, retry: route.Retry{Until: time.Unix(1, 0)}}
+		q := &query{left: everyRecord, part: key.Slots{To: key.SlotCount / 2}, until: time.Unix(1, 0)}
 		q.bind(one, &new(scan("s")).Message, q)
-		return q, q.retry
+		return q, q.until
 	}
 	leader.dial("root").fill(20)
 	for _, s := range []*server{leader, follower} {
 		q, _ := exhausted(s)
 		_, err := q.sendPart()
 		require.NoError(t, err)
-		assert.Zero(t, q.retry, "a long scan may meet a second election")
+		assert.Zero(t, q.until, "a long scan may meet a second election")
 	}
 	follower.SetLeader("")
 	q, before := exhausted(follower)
 	require.NoError(t, q.send(piece{slots: slotsOf(7)}))
-	require.Equal(t, before.Until, q.retry.Until, "the next piece does not wait anew")
+	require.Equal(t, before, q.until, "the next piece does not wait anew")
 }
 
 func TestRevokedRightStopsAForwardedScan(t *testing.T) {

@@ -137,10 +137,10 @@ func (s *session) inOrder(queue []*command, began time.Time, timeout time.Durati
 			c.refusal = kv.ErrBusy
 		case c.calls:
 			// The wait for a leader is out here, where it holds up no calls on other records.
-			retry := route.Retry{Until: began.Add(timeout)}
-			for w.call(c, time.Now().Add(route.Patience)); unreached(c.refusal) && s.again(&retry); {
+			s.repeat(began.Add(timeout), func() bool {
 				w.call(c, time.Now().Add(route.Patience))
-			}
+				return !unreached(c.refusal)
+			})
 		default:
 			c.session = w
 			w.run([]*command{c}, time.Now(), time.Until(began.Add(timeout)))

@@ -79,8 +79,8 @@ type query struct {
 	resume  []byte // of a query by index: what goes with the digest when the client goes on
 
 	rows  kv.Rows
-	retry route.Retry
-	code  uint8 // with which the query ends
+	until time.Time // see retryUntil
+	code  uint8     // with which the query ends
 }
 
 // piece is a run of consecutive partitions, or a single partition that the client resumes.
@@ -177,16 +177,12 @@ func pieces(f aerospike.Fields) (out []piece) {
 func (q *query) send(p piece) error {
 	q.piece, q.last = p.slots, append(q.last[:0], p.after...)
 	for q.left > 0 && q.piece.Valid() && q.code == aerospike.OK {
-		if len(q.last) > 0 {
-			q.piece.From = uint32(binary.BigEndian.Uint16(q.last))
-		}
-		q.part = key.Slots{From: q.piece.From, To: min(q.piece.To, q.shardAt(uint16(q.piece.From)).Slots.To)}
-		switch sent, err := q.sendPart(); {
+		switch sent, err := q.repeat(q.sendNextPart); {
 		case err != nil:
 			return err
 		case sent:
-			q.piece.From, q.last, q.retry = endOfPartition(q.part.To), q.last[:0], route.Retry{}
-		case q.code == aerospike.OK && !q.again():
+			q.piece.From, q.last, q.until = endOfPartition(q.part.To), q.last[:0], time.Time{}
+		case q.code == aerospike.OK:
 			q.tellDone(p.slots.From, q.piece.From)
 			for p := q.piece.From / slotsPerPartition; p*slotsPerPartition < q.piece.To; p++ {
 				q.session.unavailable(p)
@@ -202,15 +198,20 @@ func (q *query) send(p piece) error {
 
 // retryUntil returns the time of the last attempt, counted from the first failure since the query last made progress.
 func (q *query) retryUntil() time.Time {
-	if q.retry.Until.IsZero() {
-		q.retry.Until = time.Now().Add(route.Patience)
+	if q.until.IsZero() {
+		q.until = time.Now().Add(route.Patience)
 	}
-	return q.retry.Until
+	return q.until
 }
 
-func (q *query) again() bool {
-	q.retry.Until = q.retryUntil()
-	return q.session.again(&q.retry)
+// repeat has the router repeat an attempt at a shard until that has sent it or has failed the query. It reports
+// whether the shard was sent. If not, and q.code is OK, the shard stays unreachable.
+func (q *query) repeat(send func() (all bool, err error)) (sent bool, err error) {
+	route.Repeat(q.retryUntil, q.session.stopping.Load, func() bool {
+		sent, err = send()
+		return sent || err != nil || q.code != aerospike.OK
+	})
+	return sent, err
 }
 
 // shardAt is the shard of the partition that begins at a slot; that partition alone if none is known.
@@ -224,6 +225,15 @@ func (q *query) shardAt(slot uint16) route.Shard {
 // endOfPartition is the first slot of the first partition that begins there or later.
 func endOfPartition(slot uint32) uint32 {
 	return (slot + slotsPerPartition - 1) / slotsPerPartition * slotsPerPartition
+}
+
+// sendNextPart streams the rest of the piece as far as it lies in one shard; see sendPart.
+func (q *query) sendNextPart() (all bool, err error) {
+	if len(q.last) > 0 {
+		q.piece.From = uint32(binary.BigEndian.Uint16(q.last))
+	}
+	q.part = key.Slots{From: q.piece.From, To: min(q.piece.To, q.shardAt(uint16(q.piece.From)).Slots.To)}
+	return q.sendPart()
 }
 
 // sendPart streams q.part. all is true if the part is exhausted or the record limit is reached.
@@ -256,7 +266,7 @@ func (q *query) page() bool {
 	case q.rows.Status != kv.OK && q.rows.Status != kv.Incomplete:
 		q.code = aerospike.ServerError
 	case q.code == aerospike.OK:
-		q.retry = route.Retry{}
+		q.until = time.Time{}
 		return true
 	}
 	q.rows.Release()

@@ -84,19 +84,22 @@ func beforeMS(lut string, now time.Time) (uint64, error) {
 // truncateSlots truncates the shards that begin in a range of slots, one after the other. A shard that is
 // done is not asked again, which would delete what has been written to it since.
 func (s *session) truncateSlots(r gate.Request, slots key.Slots, before uint64, until time.Time) error {
-	for retry := (route.Retry{Until: until}); slots.Valid(); {
+	var err error
+	truncateFirst := func() (done bool) {
 		d := &drop{anyCaller: anyCaller{session: s}, write: kv.Drop{Slots: slots, BeforeMS: before, Set: r.Set}}
 		r.Slots = slots
-		switch err := s.hop(r, until, d); {
-		case d.ok && d.write.Slots.To > slots.From:
+		if err = s.hop(r, until, d); d.ok && d.write.Slots.To > slots.From {
 			slots.From = d.write.Slots.To
-		case errors.Is(err, route.ErrNoTable), errors.Is(err, kv.ErrDenied), errors.Is(err, kv.ErrNoSpace), errors.Is(err, kv.ErrForbidden):
-			return err
-		case !s.again(&retry):
+			return true
+		}
+		return errors.Is(err, route.ErrNoTable) || errors.Is(err, kv.ErrDenied) || errors.Is(err, kv.ErrNoSpace) || errors.Is(err, kv.ErrForbidden)
+	}
+	for slots.Valid() && err == nil {
+		if !s.repeat(until, truncateFirst) {
 			return kv.ErrTimeout
 		}
 	}
-	return nil
+	return err
 }
 
 // drop is a kv.Drop on its way, and the gate's Caller.

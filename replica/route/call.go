@@ -111,7 +111,7 @@ type callState struct {
 	blocking bool
 	done     chan struct{} // of a blocking call
 	deadline time.Time
-	retry    Retry
+	retry    pacer
 	// doubt is set once an attempt at a write went unanswered. Later rejections do not clear it, because
 	// that attempt may still take effect.
 	doubt bool
@@ -224,7 +224,7 @@ func (c *Call) begin(now time.Time, b *gate.Burst) {
 
 func (c *Call) renewRetry(now time.Time) {
 	s := &c.state
-	switch s.retry = (Retry{Until: s.deadline, stop: s.router.closing}); {
+	switch s.retry = (pacer{Until: s.deadline, stop: s.router.closing}); {
 	case !c.Until.IsZero() && (s.deadline.IsZero() || c.Until.Before(s.deadline)):
 		s.retry.Until = c.Until
 	case s.deadline.IsZero():

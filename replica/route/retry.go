@@ -82,8 +82,21 @@ func (p retryPolicy) covers(err error) bool {
 	return gate.Elsewhere(err)
 }
 
-// Retry paces the attempts of one request. It is not safe for concurrent use.
-type Retry struct {
+// Repeat makes attempts at a step that one Call cannot express, such as a read followed by a write, until one
+// returns true. It pauses between them as a Call does, and returns false if it has given up: at the time that until
+// returns after a failed attempt, or when stopped returns true.
+func Repeat(until func() time.Time, stopped func() bool, attempt func() (done bool)) bool {
+	var p pacer
+	for !attempt() {
+		if p.Until = until(); stopped() || !p.wait(context.Background()) {
+			return false
+		}
+	}
+	return true
+}
+
+// pacer spaces the attempts of one request. It is not safe for concurrent use.
+type pacer struct {
 	Until time.Time // no attempt begins later
 
 	stop  <-chan struct{} // closed when the server closes; may be nil
@@ -107,11 +120,11 @@ func (c *Call) awaitRetry(failure error) bool {
 	s := &c.state
 	busy := errors.Is(failure, kv.ErrBusy)
 	if s.table == nil || s.leader == "" && !busy { // no other server has had any work with it
-		return s.retry.Wait(s.ctx)
+		return s.retry.wait(s.ctx)
 	}
 	if s.router.retryBudget(s.table).Take() {
 		s.retry.taken++
-		return s.retry.Wait(s.ctx)
+		return s.retry.wait(s.ctx)
 	}
 	if busy && !s.deadline.IsZero() {
 		return false
@@ -119,14 +132,14 @@ func (c *Call) awaitRetry(failure error) bool {
 	return s.retry.backOff(s.ctx, func() bool { return s.leader != "" && s.router.ShardAt(s.table.ID, s.slot).Leader != s.known })
 }
 
-// Wait pauses before the next attempt, or reports that there is to be none.
-func (r *Retry) Wait(ctx context.Context) bool {
+// wait pauses before the next attempt, or reports that there is to be none.
+func (r *pacer) wait(ctx context.Context) bool {
 	r.pause = min(max(2*r.pause, minPause), maxPause)
 	return r.sleep(ctx, retry.Jitter(r.pause))
 }
 
-// backOff is Wait with longer pauses, which end early once changed returns true.
-func (r *Retry) backOff(ctx context.Context, changed func() bool) bool {
+// backOff is wait with longer pauses, which end early once changed returns true.
+func (r *pacer) backOff(ctx context.Context, changed func() bool) bool {
 	r.pause = min(2*max(r.pause, maxPause), maxUnbudgetedPause)
 	for left := retry.Jitter(r.pause); left > 0; left -= maxPause {
 		if !r.sleep(ctx, min(left, maxPause)) {
@@ -139,7 +152,7 @@ func (r *Retry) backOff(ctx context.Context, changed func() bool) bool {
 	return true
 }
 
-func (r *Retry) sleep(ctx context.Context, pause time.Duration) bool {
+func (r *pacer) sleep(ctx context.Context, pause time.Duration) bool {
 	if time.Until(r.Until) < pause {
 		return false
 	}

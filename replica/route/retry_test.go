@@ -28,7 +28,7 @@ func TestRetryEnds(t *testing.T) {
 	for doubt, after := range map[error]time.Duration{kv.ErrNotLeader: Patience, kv.ErrTimeout: DoubtPatience} {
 		synctest.Test(t, func(t *testing.T) {
 			begin, c := time.Now(), &Call{Op: load.Put}
-			for c.state.retry.Until = begin.Add(Patience); c.state.retry.Wait(t.Context()); {
+			for c.state.retry.Until = begin.Add(Patience); c.state.retry.wait(t.Context()); {
 				c.noteDoubt(doubt)
 			}
 			require.WithinRange(t, time.Now(), begin.Add(after-maxPause), begin.Add(after))
@@ -37,10 +37,10 @@ func TestRetryEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
-		r := Retry{Until: time.Now().Add(Patience)}
-		require.False(t, r.Wait(ended), "the client has gone")
+		r := pacer{Until: time.Now().Add(Patience)}
+		require.False(t, r.wait(ended), "the client has gone")
 		r.stop = ended.Done()
-		require.False(t, r.Wait(t.Context()), "the server closes")
+		require.False(t, r.wait(t.Context()), "the server closes")
 	})
 }
 
@@ -63,4 +63,17 @@ func TestRetriesBeyondTheBudgetBackOff(t *testing.T) {
 	require.Zero(t, attempts(kv.ErrBusy, true))
 	require.InDelta(t, 17, attempts(kv.ErrBusy, false), 3, "a patient caller goes on")
 	require.Greater(t, attempts(kv.ErrNotLeader, true), 190, "looking for a leader on this server costs nothing")
+}
+
+func TestRepeat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begin, attempts := time.Now(), 0
+		until, goOn := func() time.Time { return begin.Add(time.Second) }, func() bool { return false }
+		third := func() bool { attempts++; return attempts == 3 }
+		require.True(t, Repeat(until, goOn, third))
+		require.False(t, Repeat(until, func() bool { return true }, third))
+		require.Equal(t, 4, attempts, "a stopped caller makes one attempt")
+		require.False(t, Repeat(until, goOn, third))
+		require.WithinRange(t, time.Now(), until().Add(-2*maxPause), until())
+	})
 }
