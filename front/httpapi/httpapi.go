@@ -1,7 +1,7 @@
 // Package httpapi serves the records of hash-key/sort-key tables over plain HTTP, below
 // /api/v1/tables/. docs/reference/http.md is its manual, and console/web/openapi.yaml its description.
 //
-// Every request becomes one or more calls of the gate, which finds the table, forwards to the
+// Every request becomes one or more calls of the router, which finds the table, forwards to the
 // leader, and applies rights, quotas and the audit log as for any other protocol.
 package httpapi
 
@@ -22,7 +22,7 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// requestTimeout bounds a request, from its wait for memory to its last call of the gate. It
+// requestTimeout bounds a request, from its wait for memory to its last call of the router. It
 // leaves room for an election, and for counting a large hash key.
 const requestTimeout = 30 * time.Second
 

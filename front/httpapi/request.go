@@ -20,7 +20,7 @@ const (
 	answerReserve = 64 << 10
 	// bodyTimeout is how long a client may take to send its body, while it holds memory for it.
 	bodyTimeout = 10 * time.Second
-	// callTimeout is how long one call of the gate waits for a leader and its answer.
+	// callTimeout is how long one call of the router waits for a leader and its answer.
 	callTimeout = 10 * time.Second
 )
 

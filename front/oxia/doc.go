@@ -6,7 +6,7 @@
 //	hash      ─ its upper 16 bits are the slot
 //
 // Clients route by themselves, by the assignments that they are told, and name the shard
-// in each request. A server that does not lead it has the gate forward the operation.
+// in each request. A server that does not lead it has the router forward the operation.
 //
 // Note that "shard" has Oxia's meaning in this package: a partition, not a raft group.
 //
@@ -15,7 +15,7 @@
 // and handled by a method of service:
 //
 //	assign.go, audience.go      shard assignments, and what each client is told
-//	routes.go                   namespaces and their servers, as the gate finds them
+//	routes.go                   namespaces and their servers, as the router finds them
 //	leave.go                    moving clients off a server that stops or has ceased to lead
 //	write.go, stream.go         single writes and write streams
 //	read.go, scan.go, index.go  gets, lists and range scans

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxInFlight bounds the calls that a connection has at the gate, and the commands in a batch.
+	// maxInFlight bounds the calls that a connection has at the router, and the commands in a batch.
 	maxInFlight = 256
 	// maxJoined bounds the operations of commands that share a log entry, in bytes. It is below the
 	// size of a request that every table takes.
@@ -27,7 +27,7 @@ const (
 	unitCost = 1 << 10
 )
 
-// batch is the commands that run at the same time, grouped by key. Calls at the gate have no order, so a
+// batch is the commands that run at the same time, grouped by key. Calls at the router have no order, so a
 // command joins a batch only if that cannot be noticed, or if the table allows it; see admits.
 type batch struct {
 	s        *session

@@ -12,7 +12,7 @@ import (
 	"github.com/arionkv/arion/replica/command"
 )
 
-// The gate forwards for a while on behalf of a replica that has led. That time counts from the loss
+// The router forwards for a while on behalf of a replica that has led. That time counts from the loss
 // of leadership, whatever elections follow.
 func TestLedUntilStopsWhenLeadershipIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
