@@ -37,7 +37,7 @@ func (s *session) namespaceFigures(v *view, q *question) string {
 		}
 	}
 	fmt.Fprintf(&b, "ns_cluster_size=%d;effective_replication_factor=%d;unavailable_partitions=%d;stop_writes=%t;",
-		len(v.peers)+1, min(t.Copies, len(v.peers)+1), unavailable, s.front.o.Gate.StopsWrites(t.ID) || s.front.settingsOf(t).Deny.Writes)
+		len(v.peers)+1, min(t.Copies, len(v.peers)+1), unavailable, s.front.o.Inventory.StopsWrites(t.ID) || s.front.settingsOf(t).Deny.Writes)
 	if replicas, err := s.count(t); err == nil {
 		var all, led amount
 		var expiring uint64
@@ -131,7 +131,7 @@ func (s *session) placements(v *view, t *mapped) []placement {
 			change(&all[p])
 		}
 	}
-	for _, shard := range s.front.o.Gate.Shards(t.ID) {
+	for _, shard := range s.front.o.Router.Shards(t.ID) {
 		if i := slices.IndexFunc(v.peers, func(p Peer) bool { return p.Address == shard.Leader }); i >= 0 {
 			each(shard.Slots, func(p *placement) { p.leader = v.peers[i].NodeID })
 		}

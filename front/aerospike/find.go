@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"time"
 
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/internal/cursor"
@@ -12,7 +13,6 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
 )
 
 // find is a secondary index query in progress. A shard has one index for all of its partitions, so
@@ -50,7 +50,7 @@ func (f *find) readIndex(m *aerospike.Message) (code uint8) {
 	if t := m.Fields.Get(aerospike.FieldIndexType); len(t) == 1 {
 		of = bins.Part(t[0])
 	}
-	index := chooseIndex(f.session.front.o.Gate.Indexes(f.session.front.table(f.namespace)), string(m.Fields.Get(aerospike.FieldIndexName)), bins.Index{
+	index := chooseIndex(f.session.front.o.Inventory.Indexes(f.session.front.table(f.namespace)), string(m.Fields.Get(aerospike.FieldIndexName)), bins.Index{
 		Set: string(f.set), Bin: bin, Type: particle, Of: of,
 		Context: string(m.Fields.Get(aerospike.FieldIndexContext)), Expression: string(m.Fields.Get(aerospike.FieldIndexExpression)),
 	})
@@ -98,15 +98,17 @@ func (f *find) run() error {
 		f.code = cmp.Or(f.readIndex(f.request), f.readCursors(f.request.Fields))
 	}
 	for f.cursors.count > 0 && f.left > 0 && f.code == aerospike.OK {
-		f.part = f.shardAt(f.cursors.first()).Slots
-		sent, err := f.sendShard()
+		sent, err := f.repeat(func() (bool, error) {
+			f.part = f.shardAt(f.cursors.first()).Slots
+			return f.sendShard()
+		})
 		switch {
 		case err != nil:
 			return err
 		case sent:
-			f.retry = gate.Retry{}
+			f.until = time.Time{}
 			f.cursors.forget(f.part)
-		case f.code == aerospike.OK && !f.again():
+		case f.code == aerospike.OK:
 			f.tellUnavailable()
 		}
 	}

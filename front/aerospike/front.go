@@ -8,7 +8,7 @@
 //
 // These clients learn who leads from each node itself, once a second (view.go, info.go),
 // and no answer sends them elsewhere. A request for a partition that another node leads is
-// handed to the gate, which forwards it or holds it while nobody leads (forward.go).
+// handed to the router, which forwards it or holds it while nobody leads (forward.go).
 //
 // A connection has one request at a time. Its goroutine reads it (session.go), lets it or
 // the commands that it is made of through the gate (command.go, batch.go, query.go), and
@@ -52,15 +52,19 @@ import (
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Options of a Front. All fields are needed but TLS and Env.
 type Options struct {
-	Gate    *gate.Gate
-	Guard   *auth.Guard
-	NodeID  int64
-	Address string // for clients, host:port
-	Cluster string
+	Gate      *gate.Gate
+	Router    *route.Router
+	Inventory *inventory.Inventory
+	Guard     *auth.Guard
+	NodeID    int64
+	Address   string // for clients, host:port
+	Cluster   string
 	// Peers are the other replica servers that seem alive.
 	Peers func() []Peer
 	// EditIndexes replaces the secondary indexes of a table by the result of edit, which must not
@@ -105,8 +109,8 @@ type Front struct {
 	throttle *obs.Throttle
 	commands sync.Pool // of *command
 	views    views
-	catalog  cached.Value[[]*gate.Description]                   // all tables of the cluster
-	forward  func(context.Context, *gate.Hop, gate.Caller) error // Gate.Forward, but in tests
+	catalog  cached.Value[[]*route.Description]       // all tables of the cluster
+	forward  func(context.Context, *route.Call) error // Router.Do, but in tests
 	// ask sends an info command to another server and returns its answer. It is askServer, but in tests.
 	ask      func(address, command string, until time.Time) (string, error)
 	watches  watches
@@ -129,13 +133,13 @@ type perTable[T any] struct {
 }
 
 // of returns the value of a table. When it creates one, it forgets those of tables that have left the node.
-func (p *perTable[T]) of(g *gate.Gate, table int32, create func() *T) *T {
+func (p *perTable[T]) of(local *inventory.Inventory, table int32, create func() *T) *T {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byTable[table] == nil {
 		kept := map[int32]*T{table: create()}
 		for id, old := range p.byTable {
-			if g.Replicated(id) != nil {
+			if local.Replicated(id) != nil {
 				kept[id] = old
 			}
 		}
@@ -148,8 +152,8 @@ func (p *perTable[T]) of(g *gate.Gate, table int32, create func() *T) *T {
 func New(o Options) *Front {
 	f := &Front{o: o, budget: admission.NewBudget(o.MaxBytes), throttle: obs.NewThrottle(logInterval), started: time.Now()}
 	f.views.node = nodeName(o.NodeID)
-	f.forward, f.ask = o.Gate.Forward, f.askServer
-	f.catalog.Fetch = func() ([]*gate.Description, error) { return o.Gate.AllTables(context.Background()) }
+	f.forward, f.ask = o.Router.Do, f.askServer
+	f.catalog.Fetch = func() ([]*route.Description, error) { return o.Router.AllTables(context.Background()) }
 	f.jobs.dir, f.jobs.log = o.JobsDir, o.Log
 	f.jobs.removeOldMarks()
 	f.plans.texts = map[planID]string{}
@@ -160,7 +164,7 @@ func New(o Options) *Front {
 		c.pass.Bind(o.Gate, c)
 		return c
 	}
-	o.Gate.Answer(infoTopic, f.answerServer)
+	o.Router.Answer(infoTopic, f.answerServer)
 	f.resolver = startResolver(f)
 	f.jobs.resume(f.restoreJob)
 	return f

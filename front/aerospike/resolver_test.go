@@ -11,7 +11,8 @@ import (
 	"github.com/arionkv/arion/idl/aerospike"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inventory"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -20,8 +21,8 @@ import (
 func scriptedLeader(s *server, result uint8) (heard func() []string) {
 	rows := make(chan string, 100)
 	var first atomic.Value
-	s.forward = func(_ context.Context, _ *gate.Hop, caller gate.Caller) error {
-		c := caller.(*command)
+	s.forward = func(_ context.Context, call *route.Call) error {
+		c := call.Caller.(*command)
 		what := map[byte]string{aerospike.Info4RollForward: "forward", aerospike.Info4RollBack: "back"}[c.request.Info4]
 		step := strings.TrimSpace(what + " " + string(c.set))
 		rows <- step
@@ -43,7 +44,7 @@ const fence, retire = "back " + aerospike.MonitorSet, "forward " + aerospike.Mon
 
 func TestLocksAreRolledOnlyByADecision(t *testing.T) {
 	t.Parallel()
-	s, o := serve(t, gatetest.Options{Follows: true}), gate.Overdue{Table: gatetest.TableName}
+	s, o := serve(t, gatetest.Options{Follows: true}), inventory.Overdue{Table: gatetest.TableName}
 	o.Locks = map[uint64][][]byte{7: {[]byte(digestOf("s", 1)), []byte(digestOf("s", 2))}}
 	for result, want := range map[uint8][]string{
 		txn.Committed:         {fence, "forward", "forward"},
@@ -62,7 +63,7 @@ func TestLocksAreRolledOnlyByADecision(t *testing.T) {
 // A lock that outlived its committed monitor would be rolled back.
 func TestMonitorIsRetiredOnlyAfterAllItsLocks(t *testing.T) {
 	t.Parallel()
-	s, o := serve(t, gatetest.Options{Follows: true}), gate.Overdue{Table: gatetest.TableName}
+	s, o := serve(t, gatetest.Options{Follows: true}), inventory.Overdue{Table: gatetest.TableName}
 	o.Monitors = map[[kv.DigestLen]byte]txn.Monitor{{1}: {State: txn.StateCommitted, ID: 7, Digests: []byte(digestOf("s", 1) + digestOf("s", 2))}}
 	for result, want := range map[uint8][]string{
 		aerospike.OK:         {"forward", "forward", retire},

@@ -1,7 +1,7 @@
 // Package httpapi serves the records of hash-key/sort-key tables over plain HTTP, below
 // /api/v1/tables/. docs/reference/http.md is its manual, and console/web/openapi.yaml its description.
 //
-// Every request becomes one or more calls of the gate, which finds the table, forwards to the
+// Every request becomes one or more calls of the router, which finds the table, forwards to the
 // leader, and applies rights, quotas and the audit log as for any other protocol.
 package httpapi
 
@@ -19,15 +19,17 @@ import (
 	"github.com/arionkv/arion/auth/cert"
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 )
 
-// requestTimeout bounds a request, from its wait for memory to its last call of the gate. It
+// requestTimeout bounds a request, from its wait for memory to its last call of the router. It
 // leaves room for an election, and for counting a large hash key.
 const requestTimeout = 30 * time.Second
 
 // Options are what a Handler needs of its server.
 type Options struct {
-	Gate *gate.Gate
+	Gate   *gate.Gate
+	Router *route.Router
 	// Now returns the cluster's time, from which TTLs count.
 	Now func() time.Time
 	// MaxBytes bounds the memory of all requests and answers in progress.
@@ -38,6 +40,7 @@ type Options struct {
 // which would redirect a path with an empty segment to that of another record.
 type Handler struct {
 	gate   *gate.Gate
+	router *route.Router
 	now    func() time.Time
 	memory *semaphore.Weighted
 }
@@ -45,7 +48,7 @@ type Handler struct {
 // New returns a Handler.
 func New(o Options) *Handler {
 	maxBytes := max(o.MaxBytes, 2*maxBody) // the largest request must fit
-	return &Handler{gate: o.Gate, now: o.Now, memory: semaphore.NewWeighted(maxBytes)}
+	return &Handler{gate: o.Gate, router: o.Router, now: o.Now, memory: semaphore.NewWeighted(maxBytes)}
 }
 
 // Before returns a handler that serves records and leaves all other paths to next.

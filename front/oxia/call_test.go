@@ -15,7 +15,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -26,7 +26,8 @@ type scripted struct {
 	got      []*kv.Update
 }
 
-func (s *scripted) forward(_ context.Context, _ *gate.Hop, c gate.Caller) error {
+func (s *scripted) forward(_ context.Context, call *route.Call) error {
+	c := call.Caller
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.got) == len(s.outcomes) {
@@ -110,7 +111,7 @@ func TestReusedWriteIDEndsNoSessionOfAnother(t *testing.T) {
 		c.write.Once, c.write.Steps = kv.Once{ID: [2]uint64{1}, UntilMS: n.service.onceUntil(c)}, []kv.Step{s}
 		return c.runHere()
 	}
-	n.service.sessions.follow(n.Gate.Led(setting.ModelOrdered))
+	n.service.sessions.follow(n.Inventory.Led(setting.ModelOrdered))
 	require.NoError(t, update(putStep(&wire.PutRequest{Key: "a"})))
 	got := update(kv.Step{Act: kv.ActOpenSession, Timeout: 1})
 	require.Empty(t, n.service.sessions.silent(time.Now().Add(time.Second)))

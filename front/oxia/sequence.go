@@ -182,7 +182,7 @@ func (s *service) candidates(ctx context.Context, shard shardID) (parts, error) 
 // readable returns the partitions of all namespaces on which the caller has a right. A namespace
 // whose routes cannot be fetched is left out, since findSequence asks again.
 func (s *service) readable(ctx context.Context) (all parts, err error) {
-	tables, err := s.gate.AllTables(ctx)
+	tables, err := s.router.AllTables(ctx)
 	if err != nil {
 		return nil, s.refusal(ctx, 0, kv.ErrBusy)
 	}
@@ -212,14 +212,16 @@ func (r *reader) lastOf(name string) (last string, err error) {
 		Span: kv.Span{Lower: slices.Concat(prefix, lower), Upper: slices.Concat(prefix, upper)}, Reverse: true,
 		Want: kv.Want{NoValues: true, MaxRows: 1},
 	}
-	for more := true; more && last == ""; {
-		more, err = r.page(&q, func(k []byte, _ *kv.Record) error {
-			found := string(key.AppendUnordered(nil, k))
-			if _, ok := key.SequenceParts(name, found); ok {
-				last = found
-			}
-			return nil
-		})
+	for _, err = range r.pages(&q, func(k []byte, _ *kv.Record) error {
+		found := string(key.AppendUnordered(nil, k))
+		if _, ok := key.SequenceParts(name, found); ok {
+			last = found
+		}
+		return nil
+	}) {
+		if last != "" {
+			break
+		}
 	}
 	return last, err
 }

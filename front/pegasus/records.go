@@ -13,7 +13,10 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/inbound"
+	"github.com/arionkv/arion/replica/inventory"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Records serves the calls that read and write records, through a gate.
@@ -24,19 +27,34 @@ type Records struct {
 
 	departure departure
 
-	gate   *gate.Gate
-	writes wait.Queues[lane] // keeps forwarded writes in order
-	server string            // ip:port, for replies
-	limits Limits
-	calls  sync.Pool // of *recordRequest
+	gate      *gate.Gate
+	router    *route.Router
+	inventory *inventory.Inventory
+	inbound   *inbound.Receiver
+	writes    wait.Queues[lane] // keeps forwarded writes in order
+	server    string            // ip:port, for replies
+	limits    Limits
+	calls     sync.Pool // of *recordRequest
 }
 
-// NewRecords returns the handlers. server is the address that replies name.
-func NewRecords(g *gate.Gate, server string) *Records {
-	s := &Records{gate: g, server: server, limits: DefaultLimits(), Peers: func() []string { return nil }}
+// Options of Records. All fields are needed.
+type Options struct {
+	Gate      *gate.Gate
+	Router    *route.Router
+	Inventory *inventory.Inventory
+	Inbound   *inbound.Receiver
+	Server    string // the address that replies name
+}
+
+// NewRecords returns the handlers.
+func NewRecords(o Options) *Records {
+	s := &Records{
+		gate: o.Gate, router: o.Router, inventory: o.Inventory, inbound: o.Inbound, server: o.Server,
+		limits: DefaultLimits(), Peers: func() []string { return nil },
+	}
 	s.calls.New = func() any {
 		c := &recordRequest{records: s}
-		c.pass.Bind(g, c)
+		c.pass.Bind(o.Gate, c)
 		return c
 	}
 	return s
@@ -78,8 +96,8 @@ func (s *Records) Register(m *rpc.Mux) {
 	m.HandleBatch(frame.RPCGet, s.gets)
 	m.Handle(frame.RPCClearScanner, s.clearScanner)
 	m.Handle(frame.RPCDuplicate, s.duplicate)
-	s.gate.Answer(findCursorTopic, s.findCursor)
-	s.gate.Answer(keepCursorTopic, s.keepCursor)
+	s.router.Answer(findCursorTopic, s.findCursor)
+	s.router.Answer(keepCursorTopic, s.keepCursor)
 }
 
 func (s *Records) serve(req *rpc.Request, k *kind) {
@@ -135,9 +153,9 @@ func (s *Records) clearScanner(req *rpc.Request) {
 	if req.Decode(&id) != nil || s.gate.Allows(req.Who(), load.Scan, req.AppID) != nil {
 		return
 	}
-	s.gate.Drop(req.AppID, req.PartitionIndex, kv.Resume(id.V))
-	if t, ok := s.gate.Addressed(req.Who(), req.AppID); ok { // a relayed scan needs no replica here
-		s.gate.Scans().Forget(t.Table.ID, kv.Resume(id.V))
+	s.inventory.Drop(req.AppID, req.PartitionIndex, kv.Resume(id.V))
+	if t, ok := s.router.Addressed(req.Who(), req.AppID); ok { // a relayed scan needs no replica here
+		s.inventory.Scans().Forget(t.Table.ID, kv.Resume(id.V))
 	}
 }
 

@@ -3,6 +3,7 @@ package pegasus
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"github.com/arionkv/arion/internal/kvcode"
@@ -10,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // Python's client cannot reopen a scan, and every client keeps the partition with which it began one.
@@ -24,7 +26,7 @@ func (c *recordRequest) relayScan(refusal error) bool {
 	if !c.kind.scan || c.kind.onward || c.Reroutes || refusal != nil && !gate.Elsewhere(refusal) {
 		return false
 	}
-	t, ok := c.records.gate.Addressed(c.Who(), c.AppID)
+	t, ok := c.records.router.Addressed(c.Who(), c.AppID)
 	if !ok || !t.Slots(c.PartitionIndex).Valid() {
 		return false
 	}
@@ -54,20 +56,22 @@ func (c *recordRequest) detach(task func(*recordRequest)) {
 var errNoCursor = errors.New("no such scan")
 
 // relay answers with the next page, or returns an error and leaves the scan as it was.
-func (c *recordRequest) relay(t *gate.Addressed) error {
+func (c *recordRequest) relay(t *route.Addressed) error {
 	id, q := c.cursorAsked(t)
 	if q == nil {
 		return errNoCursor
 	}
-	rows, err := c.readPage(t, q)
-	// Clients that lose their context after an empty page begin again, so a shard's end makes none.
-	for err == nil && rows.Count == 0 && !rows.CountOnly && len(rows.Next) == key.SlotLen {
-		rows, err = c.readPage(t, q)
+	var rows kv.Rows
+	for page, err := range c.pages(t, q) {
+		if err != nil {
+			return err
+		}
+		// Clients that lose their context after an empty page begin again, so a shard's end makes none.
+		if rows = page; rows.Count > 0 || rows.CountOnly || len(rows.Next) != key.SlotLen {
+			break
+		}
 	}
-	if err != nil {
-		return err
-	}
-	scans := c.records.gate.Scans()
+	scans := c.records.inventory.Scans()
 	if scans.Forget(t.Table.ID, id); rows.Status == kv.Incomplete {
 		if rows.Status, rows.Open = kv.OK, scans.Keep(t.Table.ID, 0, q); rows.Open == 0 { // it is too large
 			rows = kv.Rows{Status: kv.Invalid}
@@ -78,7 +82,7 @@ func (c *recordRequest) relay(t *gate.Addressed) error {
 }
 
 // cursorAsked returns the rest of the scan that the request opens or continues, or nil. A new one has no id.
-func (c *recordRequest) cursorAsked(t *gate.Addressed) (kv.Resume, *kv.Range) {
+func (c *recordRequest) cursorAsked(t *route.Addressed) (kv.Resume, *kv.Range) {
 	partition := t.Slots(c.PartitionIndex)
 	q, err := c.kind.query(c, partition)
 	if err != nil {
@@ -95,14 +99,18 @@ func (c *recordRequest) cursorAsked(t *gate.Addressed) (kv.Resume, *kv.Range) {
 	return 0, nil
 }
 
-// readPage has the leader of its first key read a page of an open range, and moves the range behind it.
-func (c *recordRequest) readPage(t *gate.Addressed, q *kv.Range) (kv.Rows, error) {
-	hop, p := gate.Hop{Request: c.request(), Known: t.Table, Until: time.Now().Add(patience)}, page{recordRequest: c, query: q}
-	hop.Op, hop.Table, hop.Onward, hop.Keyed = load.Scan, t.Table.ID, true, false
-	err := c.records.gate.Forward(context.Background(), &hop, &p)
-	if p.rows.Status == kv.Incomplete {
-		q.Lower = p.rows.Next
-	}
+// pages has each page of an open range read by the leader of its first key, and moves the range behind it.
+func (c *recordRequest) pages(t *route.Addressed, q *kv.Range) iter.Seq2[kv.Rows, error] {
+	return q.Pages(func() (kv.Rows, error) { return c.readPage(t, q) })
+}
+
+func (c *recordRequest) readPage(t *route.Addressed, q *kv.Range) (kv.Rows, error) {
+	r, p := c.request(), page{recordRequest: c, query: q}
+	r.Op, r.Table, r.Onward, r.Keyed = load.Scan, t.Table.ID, true, false
+	call := c.records.router.CallFor(r, &p)
+	defer call.Release()
+	call.Known, call.Until = t.Table, time.Now().Add(patience)
+	err := c.records.router.Do(context.Background(), call)
 	return p.rows, err
 }
 

@@ -16,7 +16,7 @@ import (
 
 // EndsTransaction reports whether a step decides a transaction or carries the decision out. To drop it
 // would leave records locked, and so add to the load.
-func EndsTransaction(s *kv.TxnStep) bool { return isEndStep(s) || s.Do == kv.TxnCommit }
+func EndsTransaction(s *kv.TxnStep) bool { return s.Do.Ends() || s.Do == kv.TxnCommit }
 
 // ticket returns the terms on which the request waits in queues.
 func (p *Pass) ticket() overload.Ticket {
@@ -60,13 +60,6 @@ func (p *Pass) queuedAt() time.Time {
 	return p.begin
 }
 
-// enqueue hands a read to the workers.
-func (p *Pass) enqueue() {
-	if err := p.workers().Add(p.table.ID, p, p.ticket(), p.queuedAt()); err != nil {
-		p.refuse(err)
-	}
-}
-
 // countWait records how long an answered request was in a queue, if it was in one.
 func (p *Pass) countWait() {
 	left := p.started
@@ -87,7 +80,7 @@ func (p *Pass) countBusy(err error) {
 		p.cause = load.Overload
 	case errors.Is(err, overload.ErrLate):
 		p.cause = load.Deadline
-	case errors.Is(err, errQuota):
+	case errors.Is(err, ErrQuota):
 		p.cause = load.Quota
 	}
 	p.replica.Load.Reject(p.Op, p.cause)

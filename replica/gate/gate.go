@@ -7,24 +7,22 @@
 //	                 └─► read: lease or barrier ─► engine
 //	    ─► statistics, audit log, slow log
 //
-// A front whose clients know neither tables nor leaders fills in a Call, and the gate finds both and
-// runs it here or at another server (call.go, catalog.go, remote.go). A front whose clients route
-// their own requests uses a Pass, and hands what is rejected to Forward, which makes a Call of it.
+// The gate admits requests to the replicas of this node and knows no other server. Package route, above it,
+// finds tables and leaders, and forwards what a Pass has rejected.
 //
 // Point reads run on the goroutine that brought them, if the record is in memory. Reads of
 // several records may take as long as their time limit, so they run on a bounded set of
-// workers. Reads that need the disk move to workers of their own (disk.go). Writes wait for
+// workers. Reads that need the disk move to workers of their own (package diskread). Writes wait for
 // raft and are answered from its goroutines.
 //
-// Such a front implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
+// A front or a router implements Caller, keeps a Pass in its own request object, and calls Pass.Enter. pass.go
 // drives the request from there. allow.go holds the checks of the table, rights.go and parts.go
 // those of the user, admit.go rejects what cannot be answered in time, read.go and many.go run reads,
-// and split.go holds requests back during a split. The change feed (changes.go) and writes from other clusters (duplicate.go) have entry
-// points of their own and use no Pass.
+// and split.go holds requests back during a split. The change feed and writes from other clusters
+// (packages changefeed and inbound) use no Pass, and are admitted by shard.go.
 package gate
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,9 +32,8 @@ import (
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/tracing"
-	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/diskread"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -47,10 +44,6 @@ const slowLogInterval = time.Second
 // Options of a Gate. All fields are needed but Tracer, and Guard, without which everybody may do everything.
 type Options struct {
 	Host       *host.Host
-	Node       int64  // id of this node
-	Address    string // of this node
-	Cluster    Cluster
-	Peers      Peers
 	Guard      *auth.Guard
 	Tracer     *tracing.Tracer // nil = no traces
 	Log        *logrus.Entry
@@ -64,25 +57,13 @@ type Gate struct {
 	guard     *auth.Guard
 	tracer    *tracing.Tracer
 	log       *logrus.Entry
-	lookups   lane
-	scans     lane
-	coldGets  lookupQueue
-	fetches   fetchQueue
-	coldBytes atomic.Int64 // see maxColdBytes
+	reads     *diskread.Scheduler
 	parked    parked
 	windows   windows
-	retries   [retryBudgets]retry.Budget
-	directory directory
-	peers     Peers
-	tables    *catalog
-	delegates auth.Delegates
-	remotes   sync.Pool // of *remote
-	calls     sync.Pool // of *Call, for hops; they are reset when they are put back
-	topics    sync.Map  // see Answer
 	sessions  atomic.Pointer[Sessions]
 	closing   chan struct{}
 	closeOnce sync.Once
-	metrics   *metrics
+	failures  atomic.Uint64
 	slow      *obs.Throttle
 	slowLog   slowLog
 	strangers *obs.Throttle // of their lines in the audit log
@@ -91,29 +72,22 @@ type Gate struct {
 // New makes a gate. Close it after the fronts.
 func New(o Options) *Gate {
 	g := &Gate{
-		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, metrics: newMetrics(o), slow: obs.NewThrottle(slowLogInterval),
-		lookups: newLane(diskLookups), scans: newLane(diskScans),
+		host: o.Host, guard: o.Guard, tracer: o.Tracer, log: o.Log, slow: obs.NewThrottle(slowLogInterval),
+		reads:     diskread.New(o.Registerer),
 		strangers: obs.NewThrottle(strangerInterval),
-		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
-		peers:     o.Peers, closing: make(chan struct{}),
+		closing:   make(chan struct{}),
 	}
-	g.tables = g.newCatalog(o.Address)
-	g.calls.New = func() any {
-		c := new(Call)
-		c.reset(context.Background(), g, true)
-		return c
-	}
+	o.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",
+	}, func() float64 { return float64(g.Failures()) }))
 	return g
 }
 
-// Close waits for reads that run, and for requests that wait for a split. Calls are not retried any more.
+// Close waits for reads that run, and for requests that wait for a split.
 func (g *Gate) Close() {
 	g.closeOnce.Do(func() { close(g.closing) })
 	g.parked.close()
-	g.coldGets.close()
-	g.fetches.close()
-	g.lookups.close()
-	g.scans.close()
+	g.reads.Close()
 }
 
 // Outdated reports whether a table id belongs to an earlier partition count. A table gets a further
@@ -132,10 +106,9 @@ func (g *Gate) Renamed(who *auth.Caller, table int32, nameTag uint32) bool {
 	return r != nil && r.Table.NameTag != nameTag && g.guard.MayAnywhere(who, 0)
 }
 
-// Drop releases the cursor of a scan that its client has abandoned. An unknown cursor is ignored.
-// It checks no rights; see Allows.
-func (g *Gate) Drop(table, partition int32, id kv.Resume) {
-	if r, ok := g.host.Partition(table, partition); ok {
-		r.Reads.Drop(id)
-	}
-}
+// ReleaseLevel is the level of the cluster, as this node knows it; see package version.
+func (g *Gate) ReleaseLevel() int32 { return g.host.ReleaseLevel() }
+
+// Failures counts the requests of all protocols that have ended with an error. Those that were only
+// redirected or retried are left out.
+func (g *Gate) Failures() uint64 { return g.failures.Load() }

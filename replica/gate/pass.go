@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/replica/diskread"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/hotkey"
 	"github.com/arionkv/arion/replica/load"
@@ -60,12 +61,13 @@ type Pass struct {
 	started  time.Time // taken from a queue
 	trace    shard.Trace
 
-	diskState
+	disk diskread.Read
 	splitState
 	afforded bool // the memory for a large record is reserved
 
-	readSec uint32 // the time by which a query has judged expiry
-	buf     []byte // stored bytes of a get
+	readSec uint32    // the time by which a query, or a get of a batch, has judged expiry
+	status  kv.Status // of a get of a batch
+	buf     []byte    // stored bytes of a get; before that, scratch space for observe
 	record  kv.Record
 
 	// Callbacks, bound once by Bind because creating a method value per request would allocate.
@@ -79,7 +81,7 @@ const maxIdleBuf = 64 << 10
 
 // Bind makes a new Pass ready: once, before the first request.
 func (p *Pass) Bind(g *Gate, c Caller) {
-	p.gate, p.caller = g, c
+	p.gate, p.caller, p.disk = g, c, diskread.NewRead(g.reads, (*scheduled)(p))
 	p.onAccept, p.onRefuse, p.onTask = p.accept, p.throttled, p.readQueued
 	p.onBarrier, p.onWritten = p.afterBarrier, p.written
 }
@@ -94,6 +96,15 @@ func (p *Pass) Enter(r Request, now time.Time) {
 	default:
 		p.hold()
 	}
+}
+
+// NowSec returns the shard's clock, in seconds since key.EpochUnix. It may be called only from Caller.Written, or
+// from Caller.Rows, where it is the time by which the query has judged expiry.
+func (p *Pass) NowSec() uint32 {
+	if p.Op.Write() {
+		return p.replica.NowSec()
+	}
+	return p.readSec
 }
 
 // admit runs the checks that precede execution and asks the throttle. If it returns false, the
@@ -175,7 +186,7 @@ func (p *Pass) decode() error {
 		kv.LimitRecords(p.write, kv.RecordLimit(p.table.Settings.MaxValueSize, p.gate.host.ReleaseLevel()))
 	}
 	kv.UseLazy(p.write, p.gate.host.ReleaseLevel())
-	return p.gate.checkReleaseLevel(p.write)
+	return p.gate.CheckReleaseLevel(p.write)
 }
 
 // takeOperands asks the front for the write or the key. After an error neither is set, since a
@@ -202,7 +213,7 @@ func (p *Pass) charge() error {
 	}
 	meter := p.gate.meter(&p.Request)
 	if !meter.Take(p.Op.Write(), p.Bytes, p.begin) {
-		return errQuota
+		return ErrQuota
 	}
 	p.meter = meter
 	return nil
@@ -210,8 +221,8 @@ func (p *Pass) charge() error {
 
 func (p *Pass) fence() fence { return p.gate.fence(p.Who, p.parts, p.Model) }
 
-// checkReleaseLevel refuses a kind of write that some replica might not be able to read yet.
-func (g *Gate) checkReleaseLevel(w kv.Write) error {
+// CheckReleaseLevel refuses a kind of write that some replica might not be able to read yet.
+func (g *Gate) CheckReleaseLevel(w kv.Write) error {
 	if err := version.Check(w, g.host.ReleaseLevel()); err != nil {
 		return fmt.Errorf("%w: %w", kv.ErrInvalid, err)
 	}
@@ -224,8 +235,7 @@ func (p *Pass) observe() {
 	if !p.Stale && !p.replica.Leading() {
 		return
 	}
-	sketch := sketchOf(p.replica.Load, p.Op.Write())
-	p.eachKey(p.Model, func(k []byte) { sketch.Observe(k, p.begin.Unix()) })
+	p.visit((*keyObserver)(p))
 }
 
 func sketchOf(l *load.Load, writes bool) *hotkey.Sketch {
@@ -251,8 +261,8 @@ func (p *Pass) refuse(err error) {
 		p.held.Refund()
 		p.countBusy(err)
 	}
-	if !Elsewhere(err) && !p.retries.covers(err) {
-		p.gate.metrics.failures.Add(1)
+	if !Elsewhere(err) && !p.retried(err) {
+		p.gate.failures.Add(1)
 	}
 	p.audit(err)
 	if p.gate.tracer != nil {
@@ -260,6 +270,15 @@ func (p *Pass) refuse(err error) {
 	}
 	p.caller.Refuse(err)
 	p.end()
+}
+
+// retried reports whether the Caller is going to make another attempt after err.
+func (p *Pass) retried(err error) bool {
+	if err == nil {
+		return false
+	}
+	c, ok := p.caller.(Retrying)
+	return ok && c.Retries(err)
 }
 
 // proceed submits a request that has passed the throttle, unless it is a write that must wait for
@@ -314,7 +333,7 @@ func (p *Pass) dispatch(inline bool) {
 	case point && inline:
 		p.read()
 	default:
-		p.enqueue()
+		p.disk.Enqueue()
 	}
 }
 
@@ -399,12 +418,10 @@ func (p *Pass) conclude(slow *ops.SlowRequest) {
 // end resets the Pass for reuse and returns it to the front. p must not be touched afterwards.
 func (p *Pass) end() {
 	c := p.caller
-	if p.coldBytes > 0 {
-		p.gate.coldBytes.Add(-int64(p.coldBytes))
-	}
+	p.disk.Release()
 	*p = Pass{
 		gate: p.gate, caller: c, buf: p.buf[:0], onAccept: p.onAccept, onRefuse: p.onRefuse, onTask: p.onTask,
-		onBarrier: p.onBarrier, onWritten: p.onWritten,
+		onBarrier: p.onBarrier, onWritten: p.onWritten, disk: diskread.NewRead(p.gate.reads, (*scheduled)(p)),
 	}
 	if cap(p.buf) > maxIdleBuf {
 		p.buf = nil

@@ -1,0 +1,206 @@
+// Package changefeed serves the pages of a shard's change feed to consumers whom the gate admits. Package kv/feed has
+// their format. See docs/design/0017-changes-and-backups.md.
+package changefeed
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+// Follow asks for one page of a shard's change feed. The server keeps no state between pages: the
+// consumer passes the position of one answer as After of its next request, and may do so at a new
+// leader. The zero After asks for the current position.
+type Follow struct {
+	Who      *auth.Caller
+	Table    int32
+	Slot     uint16 // one that the shard has
+	After    feed.Position
+	MaxBytes int
+	Afford   func(bytes int) bool // takes memory for the answer
+	// Copy asks for the records as they are, from the stored key From on; see
+	// shard.Shard.CopyFrom.
+	Copy bool
+	From []byte
+	// Marked asks for the marks of transactions; see feed.Mark.
+	Marked bool
+}
+
+// Changes is one page of the feed. Slots are those that the shard held after the page was read. A
+// consumer that sees them shrink has met a split, and must follow the missing slots at the new
+// shard.
+type Changes struct {
+	shard.Changes
+	Slots key.Slots
+	Model setting.Model
+}
+
+// clockEvery is how often an empty entry advances the clock of a shard that is followed while nobody
+// writes. By that clock a consumer knows up to what time it has seen everything.
+const clockEvery = time.Second
+
+// errFeedDenied makes a consumer try again, so that it resumes when the denial is lifted. kv.ErrDenied
+// would tell it that the table keeps no changes. Duplication and archives are not affected: they read
+// their shard directly. The table goes on discarding old changes meanwhile, so a denial that outlasts
+// changes.keep can cost a consumer its position.
+var errFeedDenied = fmt.Errorf("%w: the table denies reads, see its "+setting.DenyClients, kv.ErrBusy)
+
+// Read returns the changes after a position. If there are none it waits for some until ctx is
+// done, which is no error. Only the leader answers, because another replica may be behind.
+func Read(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
+	out, err := awaitChanges(ctx, g, f)
+	g.AuditChanges(f.Table, f.Who, func() logrus.Fields {
+		page := logrus.Fields{"slot": f.Slot, "after_version": f.After.Version, "copy": f.Copy}
+		if err == nil {
+			page["slots"], page["to_version"] = out.Slots.String(), out.At.Version
+		}
+		return page
+	}, err)
+	return out, err
+}
+
+// awaitChanges checks rights and leadership anew after each wait, so a long poll outlasts neither.
+// The shard learns of changes.keep only with a log entry; if it has not yet, an empty one is made.
+func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
+	meter := g.Guard().Meter(f.Who)
+	if !meter.Take(false, 0, time.Now()) {
+		return Changes{}, gate.ErrQuota
+	}
+	tick := time.NewTicker(clockEvery)
+	defer tick.Stop()
+	for {
+		r, shows, err := f.admit(g)
+		if err != nil {
+			return Changes{}, err
+		}
+		// Taken before the read, so that a write between the read and the wait is not missed.
+		applied := r.Applied()
+		out, err := f.readThrottled(r, shows)
+		slots := r.Slots() // after it: what a split gave away meanwhile is not all there
+		if errors.Is(err, kv.ErrDenied) && r.Table().Settings.Changes.Keep > 0 {
+			r.PushClock(func(error) {}) // they are kept from the next entry on
+			if ctx.Err() != nil {
+				return Changes{}, kv.ErrBusy
+			}
+		} else if err != nil || f.Copy || out.At != f.After || ctx.Err() != nil {
+			if !f.Afford(len(out.Page)) {
+				return Changes{}, kv.ErrBusy
+			}
+			meter.Answered(len(out.Page), time.Now())
+			return Changes{out, slots, r.Table().Settings.Model}, err
+		}
+		select {
+		case <-applied:
+		case <-tick.C:
+			r.PushClock(func(error) {})
+		case <-ctx.Done():
+		}
+	}
+}
+
+// filter selects the changes that a caller may see. It is nil for a caller who may see all.
+type filter func(*feed.Change) bool
+
+// admit returns the replica that f is to read, and the filter for its caller.
+func (f *Follow) admit(g *gate.Gate) (*host.Replica, filter, error) {
+	r, shows, err := g.AdmitToShard(f.Who, acl.Read, f.Table, f.Slot)
+	if err == nil && r.Table().Settings.Deny.Reads {
+		err = errFeedDenied
+	}
+	return r, shows, err
+}
+
+// readThrottled treats a page of a copy as the scan that it is: the table's limits on reads apply,
+// and it is counted. Changes are exempt. The limits on writes bound them already, and a consumer
+// that is held back too long loses its position and must copy everything.
+func (f *Follow) readThrottled(r *host.Replica, shows filter) (shard.Changes, error) {
+	switch {
+	case !f.Copy && f.Marked && r.Table().Settings.Model == setting.ModelBins: // records would come with exact expiries
+		return f.read(marked{r}, shows)
+	case !f.Copy:
+		return f.read(r, shows)
+	}
+	held := r.Throttle.Read(false)
+	if !held.Free() {
+		admitted := make(chan bool, 1)
+		held.Hold(func() { admitted <- true }, func() { admitted <- false })
+		if !<-admitted {
+			return shard.Changes{}, kv.ErrBusy
+		}
+	}
+	out, err := f.read(r, shows)
+	held.Size(len(out.Page))
+	r.Load.Count(load.Scan, len(out.Page))
+	return out, err
+}
+
+// source is the part of a replica that a Follow reads. Tests substitute their own pages.
+type source interface {
+	ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error)
+	CopyFrom(at feed.Position, from []byte, maxBytes int) (shard.Changes, error)
+}
+
+// marked is a source whose changes have the marks of transactions.
+type marked struct{ *host.Replica }
+
+func (m marked) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
+	return m.MarkedChangesAfter(at, maxBytes)
+}
+
+// read returns one page of changes or copied records, reduced to what the caller may see. The
+// position advances past hidden changes too, so the page can be empty although there is progress.
+func (f *Follow) read(r source, shows filter) (shard.Changes, error) {
+	if f.Copy {
+		return f.copy(r, shows)
+	}
+	out, err := r.ChangesAfter(f.After, f.MaxBytes)
+	if err == nil && shows != nil {
+		out.Page, err = feed.Filter(out.Page, shows)
+	}
+	return out, err
+}
+
+// copy reads a page of existing records. For a caller who may see only part of the table, the
+// shard's continuation key could reveal a hidden key. It is replaced by the start of its slot or by
+// the key after the last visible record, whichever is later. If neither is past f.From, copy reads
+// further pages until it can report progress.
+func (f *Follow) copy(r source, shows filter) (shard.Changes, error) {
+	for from := f.From; ; {
+		out, err := r.CopyFrom(f.After, from, f.MaxBytes)
+		if err != nil || shows == nil {
+			return out, err
+		}
+		next := f.From
+		out.Page, err = feed.Filter(out.Page, func(c *feed.Change) bool {
+			shown := shows(c)
+			if shown {
+				next = append(bytes.Clone(c.Key), 0)
+			}
+			return shown
+		})
+		if err != nil || len(out.Next) == 0 {
+			return out, err
+		}
+		if from = out.Next; bytes.Compare(from[:key.SlotLen], next) > 0 {
+			next = from[:key.SlotLen]
+		}
+		if out.Next = next; !bytes.Equal(next, f.From) {
+			return out, nil
+		}
+	}
+}

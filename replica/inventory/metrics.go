@@ -1,0 +1,134 @@
+package inventory
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/version"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/hotkey"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/throttle"
+)
+
+// register adds the metrics of the replicas and of their node.
+func register(h *host.Host, reg prometheus.Registerer) {
+	reg.MustRegister(newLoads(h))
+	obs.GaugeFunc(reg, "arion_replica_disk_full", "1 while writes are refused because less than replica.disk_low_water is free.", func() float64 {
+		if h.DiskFull() {
+			return 1
+		}
+		return 0
+	})
+	obs.Gauge(reg, "arion_build_release_level", "The highest release level that this server knows.").Set(float64(version.Level))
+	obs.GaugeFunc(reg, "arion_cluster_release_level", "The release level that the cluster was finalized at.", func() float64 { return float64(h.ReleaseLevel()) })
+}
+
+// loads is a Prometheus collector that reads the counters of the open replicas at scrape time, so a
+// shard's series disappear with its replica, and those of a table with its last one. To limit the
+// number of series, individual operations are reported only per table.
+type loads struct {
+	host                                      *host.Host
+	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
+	throttled, hot, durations, slow           *prometheus.Desc
+	rejected, queued, shed                    *prometheus.Desc
+}
+
+func newLoads(h *host.Host) *loads {
+	desc := func(name, help string, labels ...string) *prometheus.Desc {
+		return prometheus.NewDesc("arion_replica_"+name, help, labels, nil)
+	}
+	return &loads{
+		host:      h,
+		requests:  desc("shard_requests_total", "Requests answered by a replica since it opened.", "table", "shard", "kind"),
+		bytes:     desc("shard_bytes_total", "User data moved by a replica since it opened.", "table", "shard", "kind"),
+		hot:       desc("shard_hottest_key_share", "Share of the hottest hash key in a shard's recent requests.", "table", "shard", "kind"),
+		byOp:      desc("requests_total", "Requests answered by the replicas of a table.", "table", "operation"),
+		bytesByOp: desc("bytes_total", "User data moved by the replicas of a table.", "table", "operation"),
+		throttled: desc("throttled_total", "Requests delayed or rejected by the rates of a table.", "table", "kind", "outcome"),
+		durations: desc("request_duration_seconds", "Time to answer requests on records, of all protocols.", "table", "kind"),
+		slow:      desc("slow_requests_total", "Requests that took longer than the table's slow query threshold.", "table"),
+		rejected:  desc("rejected_total", "Requests rejected as busy, with nothing done. The causes overload and deadline mean that the table is overloaded.", "table", "kind", "cause"),
+		queued:    desc("queue_duration_seconds", "Time that answered requests waited for a read worker or for the log.", "table", "kind"),
+		shed:      desc("shard_overload_rejections_per_second", "Requests that a replica rejected because of overload, over the last ten seconds. Absent while there are none.", "table", "shard", "kind"),
+		waiting:   desc("throttle_waiting", "Requests held back now."),
+	}
+}
+
+// Describe implements prometheus.Collector.
+func (l *loads) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(l, out) }
+
+// Collect implements prometheus.Collector.
+func (l *loads) Collect(out chan<- prometheus.Metric) {
+	out <- prometheus.MustNewConstMetric(l.waiting, prometheus.GaugeValue, float64(l.host.Throttles().Waiting()))
+	tables := map[string]*host.Replica{}
+	l.host.Each(func(_, index int32, r *host.Replica) {
+		if t := r.Table(); t != nil {
+			tables[t.Name] = r
+			l.shard(out, r, t.Name, strconv.Itoa(int(index)))
+		}
+	})
+	for name, r := range tables {
+		l.table(out, name, r.TableLoad.Sums(), &r.Throttle.Counts)
+	}
+}
+
+// table emits the series of one table, omitting empty histograms.
+func (l *loads) table(out chan<- prometheus.Metric, name string, sums load.Sums, c *throttle.Counts) {
+	counter := func(d *prometheus.Desc, v uint64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
+	}
+	counter(l.slow, sums.Slow, name)
+	for o := range load.Ops {
+		counter(l.byOp, sums.Requests[o], name, o.String())
+		counter(l.bytesByOp, sums.Bytes[o], name, o.String())
+	}
+	for kind, o := range map[string]*throttle.Outcome{"read": &c.Read, "write": &c.Write, "backup": &c.Backup} {
+		counter(l.throttled, o.Delayed.Load(), name, kind, "delayed")
+		counter(l.throttled, o.Rejected.Load(), name, kind, "rejected")
+	}
+	for kind := range load.Kinds {
+		for cause := range load.Causes {
+			counter(l.rejected, sums.Rejected[kind][cause], name, kind.String(), cause.String())
+		}
+		if h := sums.Queued[kind]; h.Count > 0 {
+			out <- prometheus.MustNewConstHistogram(l.queued, h.Count, h.Seconds, h.Buckets, name, kind.String())
+		}
+	}
+	for kind, h := range map[string]load.Histogram{"read": sums.Reads, "write": sums.Writes} {
+		if h.Count > 0 {
+			out <- prometheus.MustNewConstHistogram(l.durations, h.Count, h.Seconds, h.Buckets, name, kind)
+		}
+	}
+}
+
+// shard emits the read and write series of one replica.
+func (l *loads) shard(out chan<- prometheus.Metric, r *host.Replica, table, index string) {
+	t, rates := r.Load.Totals(), r.Load.Rates(time.Now())
+	shed := [2]float64{rates.ShedReads, rates.ShedWrites}
+	sketches := [2]*hotkey.Sketch{&r.Load.Reads, &r.Load.Writes}
+	var requests, bytes [2]uint64
+	for o := range load.Ops {
+		kind := 0
+		if o.Write() {
+			kind = 1
+		}
+		requests[kind] += t.Requests[o]
+		bytes[kind] += t.Bytes[o]
+	}
+	for kind, name := range []string{"read", "write"} {
+		out <- prometheus.MustNewConstMetric(l.requests, prometheus.CounterValue, float64(requests[kind]), table, index, name)
+		out <- prometheus.MustNewConstMetric(l.bytes, prometheus.CounterValue, float64(bytes[kind]), table, index, name)
+		share := 0.0 // while there are too few requests to tell
+		if hot, ok := sketches[kind].Hot(time.Now().Unix()); ok {
+			share = hot.Share
+		}
+		out <- prometheus.MustNewConstMetric(l.hot, prometheus.GaugeValue, share, table, index, name)
+		if shed[kind] > 0 {
+			out <- prometheus.MustNewConstMetric(l.shed, prometheus.GaugeValue, shed[kind], table, index, name)
+		}
+	}
+}

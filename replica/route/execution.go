@@ -1,0 +1,168 @@
+package route
+
+import (
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// maxPageBytes bounds the keys and values of one result, so that it fits into a reply between servers.
+const maxPageBytes = 16 << 20
+
+// operands are what a Call carries: a write, the stored key of a get, or a query. The others are nil.
+type operands struct {
+	write kv.Write
+	key   []byte
+	query kv.Query
+}
+
+// execution takes a Call through a Pass at the leader. It encodes the result also for a Call of this
+// server, which gives the Call memory of its own and makes both cases behave alike.
+type execution struct {
+	gate.Connection // the Call itself, or the server that has forwarded it
+	pass            gate.Pass
+	router          *Router
+	done            func()
+
+	operands
+	retries   retryPolicy
+	countOnly bool
+	trace     *[24]byte
+	queries   kv.QueryDecoder
+	shardEnd  []byte // the upper bound of a range that was cut short
+
+	reply []byte // see Result.decode
+	err   error
+}
+
+// bind makes the execution ready. done is called at the end of each run, with reply or err set.
+func (x *execution) bind(rt *Router, c gate.Connection, done func()) {
+	x.pass.Bind(rt.gate, x)
+	x.router, x.Connection, x.done = rt, c, done
+}
+
+// enter runs the operands for which r is the header. b may be nil.
+func (x *execution) enter(r gate.Request, now time.Time, b *gate.Burst) {
+	x.reply, x.err, x.shardEnd = reuse(x.reply), nil, nil
+	if route := x.router.host.Route(r.Table); route != nil && r.Onward {
+		r.Partition = key.PartitionAt(uint16(r.Slots.From), route.Partitions)
+	}
+	brief, ok := x.query.(interface{ Brief() bool })
+	_, movesCursor := x.query.(*kv.Find)
+	r.Brief, r.Repeatable = ok && brief.Brief(), !movesCursor
+	if b != nil && r.Op.Point() {
+		b.Enter(&x.pass, r)
+	} else {
+		x.pass.Enter(r, now)
+	}
+}
+
+var errOperand = fmt.Errorf("%w: the operation is malformed, or concerns more than one hash key", kv.ErrInvalid)
+
+// slot returns the slot by which the operand of a Call is routed. It rejects what a Call cannot carry.
+func (o *operands) slot(op load.Op) (slot uint16, err error) {
+	var ok bool
+	switch {
+	case op >= load.Ops:
+	case op.Write():
+		if o.write != nil && o.write.Valid() {
+			slot, ok = o.write.Place().Slot()
+		}
+	case op.Point():
+		slot, ok = kv.SlotOfKey(o.key)
+	case o.query != nil:
+		slot, ok = o.query.Place().Slot()
+	}
+	if !ok {
+		return 0, errOperand
+	}
+	return slot, nil
+}
+
+// Write implements gate.Caller.
+func (x *execution) Write() (kv.Write, error) { return x.write, nil }
+
+// Key implements gate.Caller.
+func (x *execution) Key() ([]byte, error) { return x.key, nil }
+
+// Query implements gate.Caller. It confines a range to the shard.
+func (x *execution) Query(shard key.Slots) (kv.Query, error) {
+	want := kv.WantOf(x.query)
+	if want != nil && !x.countOnly {
+		want.As = kv.RowEncoder{}
+		if want.MaxBytes <= 0 || want.MaxBytes > maxPageBytes {
+			want.MaxBytes = maxPageBytes
+		}
+	}
+	if q, ok := x.query.(*kv.Range); ok && x.pass.Onward && q.Slots().To > shard.To {
+		_, x.shardEnd = shard.Bounds()
+		q.Upper = x.shardEnd
+	}
+	if q, ok := x.query.(*kv.Find); ok {
+		entries := new(entryEncoder)
+		q.Where, q.As = entries.where, entries
+	}
+	return x.query, nil
+}
+
+// Written implements gate.Caller.
+func (x *execution) Written(out kv.Outcome) {
+	var end uint32
+	switch w := x.write.(type) {
+	case *kv.Wipe:
+		end = w.Slots.To
+	case *kv.Drop:
+		end = w.Slots.To
+	}
+	x.reply = binary.AppendUvarint(appendReplyHead(x.reply, out.Status, x.pass.NowSec()), uint64(end))
+	x.reply = kv.AppendOutcome(x.reply, &out)
+}
+
+// Found implements gate.Caller.
+func (x *execution) Found(s kv.Status, r *kv.Record, nowSec uint32) {
+	if x.reply = appendReplyHead(x.reply, s, nowSec); s == kv.OK {
+		x.reply = kv.RowEncoder{}.AppendRecord(x.reply, nil, r)
+	}
+}
+
+// Rows implements gate.Caller.
+func (x *execution) Rows(rows kv.Rows) {
+	defer rows.Release()
+	if rows.Status == kv.OK && x.shardEnd != nil {
+		rows.Status, rows.Next = kv.Incomplete, x.shardEnd
+	}
+	if q, ok := x.query.(*kv.Find); ok {
+		rows.Next = q.At
+	}
+	x.reply = appendReplyHead(x.reply, rows.Status, x.pass.NowSec())
+	x.reply = appendField(binary.AppendUvarint(x.reply, uint64(rows.Count)), rows.Next)
+	if q, ok := x.query.(*kv.TxnGet); ok {
+		x.reply = appendTxnGet(x.reply, q)
+	} else if rows.Encoded != nil {
+		x.reply = rows.Encoded.AppendTo(x.reply)
+	}
+}
+
+// Refuse implements gate.Caller. An error without a class gives no assurance about a write.
+func (x *execution) Refuse(err error) {
+	if x.err = err; kv.Class(err) == nil && x.write != nil {
+		x.err = InDoubt(err)
+	}
+}
+
+// End implements gate.Caller.
+func (x *execution) End() {
+	x.operands, x.trace = operands{}, nil
+	x.done()
+}
+
+// Retries implements gate.Retrying.
+func (x *execution) Retries(refusal error) bool { return x.retries.covers(refusal) }
+
+// TraceParent implements gate.Traced.
+func (x *execution) TraceParent() *[24]byte { return x.trace }

@@ -1,0 +1,222 @@
+package route
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// A forwarded Call and its reply. Numbers are unsigned varints, and a field is a length and as many
+// bytes. The last part runs to the end.
+//
+//	request: format │ table id │ partition │ first slot │ end slot │ hash │ bytes │ model │ rights │ retries │
+//	         timeout in ms │ flags │ name of the op, field │ set, field │ setting, field │ value or name, field │
+//	         identity, field │ peer, field │ trace, field │ key, write or query
+//	reply:   0 │ status │ the shard's clock │ and then one of
+//	           get:   the row, if it was found
+//	           write: end slot of a wipe or drop │ outcome
+//	           query: count │ next key, field │ rows
+//	error:   1 + its place in wireErrors │ text
+//
+// Package kv encodes the operations and their results, and auth the identity.
+const (
+	requestFormat  = 2
+	questionFormat = 3 // see ask.go
+)
+
+// wireErrors are the errors that keep their identity. The order is on the wire, so only append.
+var wireErrors = [...]error{
+	errors.New("the leader has failed"), // stands for an error without a class
+	kv.ErrNotLeader, kv.ErrBusy, kv.ErrTimeout, kv.ErrForeign, kv.ErrDenied, kv.ErrForbidden, kv.ErrNoSpace, kv.ErrTooLarge,
+	kv.ErrInvalid, kv.ErrUnknown, kv.ErrOutdated, gate.ErrStandby, gate.ErrQuota,
+}
+
+// leaderError is an error with a text of its own.
+type leaderError struct {
+	text string
+	is   error
+}
+
+func (e *leaderError) Error() string { return e.text }
+
+func (e *leaderError) Unwrap() error { return e.is }
+
+func appendField[T string | []byte](dst []byte, field T) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(field))), field...)
+}
+
+// cursor reads numbers and fields. After the first error it sets bad and returns zero values.
+type cursor struct {
+	rest []byte
+	bad  bool
+}
+
+func (c *cursor) number(most uint64) uint64 {
+	n, width := binary.Uvarint(c.rest)
+	if width <= 0 || n > most {
+		c.rest, c.bad = nil, true
+		return 0
+	}
+	c.rest = c.rest[width:]
+	return n
+}
+
+func (c *cursor) field() []byte {
+	n := c.number(math.MaxInt32)
+	if n > uint64(len(c.rest)) {
+		c.rest, c.bad = nil, true
+		return nil
+	}
+	b := c.rest[:n:n]
+	c.rest = c.rest[n:]
+	return b
+}
+
+// flagsOf lists the flags of a request in the order of their bits, so only append.
+func flagsOf(r *gate.Request, countOnly *bool) [8]*bool {
+	return [...]*bool{countOnly, &r.Onward, &r.Keyed, &r.AnySet, &r.Heartbeat, &r.Wait, &r.Paged, &r.Routed}
+}
+
+func (c *Call) appendRequest(dst []byte, timeout time.Duration) []byte {
+	s := &c.state
+	r, flags := &s.request, uint64(0)
+	for i, set := range flagsOf(r, &c.CountOnly) {
+		if *set {
+			flags |= 1 << i
+		}
+	}
+	for _, n := range [...]uint64{
+		requestFormat, uint64(r.Table), uint64(r.Partition), uint64(r.Slots.From), uint64(r.Slots.To), r.Hash, uint64(r.Bytes), uint64(r.Model),
+		uint64(r.Needs), uint64(s.retries), uint64(min(max(timeout.Milliseconds(), 1), math.MaxInt32)), flags,
+	} {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	dst = appendField(appendField(appendField(appendField(dst, c.Op.String()), r.Set), c.Table.Setting), c.Table.Value)
+	var identity [256]byte // keeps most of them off the heap
+	dst = appendField(appendField(dst, c.Who.AppendIdentity(identity[:0])), c.Peer)
+	if c.Trace != nil {
+		dst = appendField(dst, c.Trace[:])
+	} else {
+		dst = appendField(dst, "")
+	}
+	switch o := c.operands(); {
+	case o.write != nil:
+		return o.write.AppendTo(dst)
+	case o.query != nil:
+		return append(dst, s.query...)
+	default:
+		return append(dst, o.key...)
+	}
+}
+
+// requestHead is a forwarded request without its operand. It aliases the request.
+type requestHead struct {
+	gate.Request
+	retries        retryPolicy
+	countOnly      bool
+	setting, value []byte // see TableRef
+	identity, peer []byte
+	trace          *[24]byte
+}
+
+func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err error) {
+	c := cursor{rest: request}
+	if format := c.number(math.MaxUint8); format != requestFormat {
+		return nil, fmt.Errorf("%w: format %d", kv.ErrWire, format)
+	}
+	*h = requestHead{Request: gate.Request{
+		Table: int32(c.number(math.MaxInt32)), Partition: int32(c.number(math.MaxInt32)),
+		Slots: key.Slots{From: uint32(c.number(key.SlotCount)), To: uint32(c.number(key.SlotCount))},
+		Hash:  c.number(math.MaxUint64), Bytes: int(c.number(math.MaxInt32)), Model: setting.Model(c.number(math.MaxUint8)),
+		Needs: acl.Rights(c.number(math.MaxUint16)),
+	}}
+	h.retries = retryPolicy(c.number(math.MaxUint8))
+	h.Deadline = now.Add(time.Duration(c.number(math.MaxInt32)) * time.Millisecond)
+	flags := c.number(math.MaxUint8)
+	for i, set := range flagsOf(&h.Request, &h.countOnly) {
+		*set = flags&(1<<i) != 0
+	}
+	h.Op, h.Set, h.setting, h.value, h.identity, h.peer = opNamed(c.field()), c.field(), c.field(), c.field(), c.field(), c.field()
+	if trace := c.field(); len(trace) == len(h.trace) {
+		h.trace = (*[24]byte)(trace)
+	}
+	if c.bad || h.Op == load.Ops {
+		*h = requestHead{}
+		return nil, fmt.Errorf("%w: request of %d bytes", kv.ErrWire, len(request))
+	}
+	return c.rest, nil
+}
+
+// opNamed returns load.Ops for an unknown name. Names are sent because the numbers may change.
+func opNamed(name []byte) load.Op {
+	for op := range load.Ops {
+		if op.String() == string(name) {
+			return op
+		}
+	}
+	return load.Ops
+}
+
+func appendReplyHead(dst []byte, s kv.Status, nowSec uint32) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(append(dst, 0), uint64(s)), uint64(nowSec))
+}
+
+// appendError sends the class of err, or a more specific entry of wireErrors.
+func appendError(dst []byte, err error) []byte {
+	place, class := 0, kv.Class(err)
+	for i, e := range wireErrors {
+		if errors.Is(err, e) && errors.Is(e, class) {
+			place = i
+		}
+	}
+	return append(binary.AppendUvarint(dst, uint64(1+place)), err.Error()...)
+}
+
+// failure reads the beginning of a reply, and returns the error that it carries.
+func (c *cursor) failure() error {
+	switch place := c.number(uint64(len(wireErrors))); {
+	case c.bad:
+		return fmt.Errorf("%w: the reply of the other server cannot be read", kv.ErrTimeout)
+	case place > 0:
+		return &leaderError{string(c.rest), wireErrors[place-1]}
+	}
+	return nil
+}
+
+// decode reads the reply to an operation into r, which then aliases it, or returns the error that it
+// carries. wipedTo is the end slot of a wipe. An unreadable reply leaves the outcome unknown.
+func (r *Result) decode(op load.Op, reply []byte) (wipedTo uint32, err error) {
+	c := cursor{rest: reply}
+	if err := c.failure(); err != nil {
+		return 0, err
+	}
+	r.Status, r.NowSec = kv.Status(c.number(math.MaxUint8)), uint32(c.number(math.MaxUint32))
+	switch {
+	case op.Write():
+		wipedTo = uint32(c.number(key.SlotCount))
+		err = kv.DecodeOutcome(&r.Outcome, c.rest)
+		r.Outcome.Status = r.Status
+	case op.Point():
+		var one [1]Row
+		_, err = kv.DecodeRows(one[:0], c.rest)
+		r.Record = one[0].Record
+	default:
+		if r.Count, r.Next = int(c.number(math.MaxInt)), c.field(); len(r.Next) == 0 {
+			r.Next = nil
+		}
+		r.Rows, err = kv.DecodeRows(r.Rows[:0], c.rest)
+	}
+	if err != nil || c.bad {
+		return 0, fmt.Errorf("%w: the leader's reply of %d bytes cannot be read", kv.ErrTimeout, len(reply))
+	}
+	return wipedTo, nil
+}
