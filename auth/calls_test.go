@@ -35,7 +35,7 @@ func TestRightsOfBuiltInRoles(t *testing.T) {
 func TestWhoMayRunWhatShowsKeysOrMovesRecords(t *testing.T) {
 	for want, names := range map[string][]string{
 		"operator admin": {"replica.hot-keys", "replica.slow-log", "replica.checksum"},
-		"admin":          {"backup.create", "backup.restore", "backup.users", "bulk_load.start", "replica.ingest", "access.show", "access.change"},
+		"admin":          {"replica.ingest"},
 	} {
 		for _, name := range names {
 			require.Equal(t, want, holders(t, needs.Command(name), "*"), name)

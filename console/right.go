@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/hostname"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/command"
 )
 
@@ -130,14 +131,14 @@ func (v *visitor) maySeeRecords(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	hidden, err := cluster.MetaCommand(ctx, "console.hides-contents")
+	hidden, err := admin.Call(ctx, cluster, metacmd.HidesContents)
 	if refused, ok := errors.AsType[*admin.Refusal](err); ok && refused.Try != "" {
 		return nil // these servers have no such setting
 	}
 	if err != nil {
 		return fmt.Errorf("cannot tell whether this cluster hides records: %w", err)
 	}
-	if hidden != "false" {
+	if hidden {
 		return errHidden
 	}
 	return nil

@@ -19,6 +19,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/peer"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // Recovery (recover.go) runs in a command-line process, not in a server. The functions here find
@@ -173,7 +174,7 @@ func Merge(ctx context.Context, trust node.Trust, running string, from []string,
 	var text base.String
 	ctx, cancel := context.WithTimeout(ctx, holdingsTimeout)
 	defer cancel()
-	err := dialer{trust}.Call(ctx, running, frame.RPCCLICall, &admin.Command{Cmd: "catalog.merge", Arguments: from}, &text)
+	err := dialer{trust}.Call(ctx, running, frame.RPCCLICall, &admin.Command{Cmd: metacmd.CatalogMerge.Name, Arguments: from}, &text)
 	if failure, failed := strings.CutPrefix(text.V, "error: "); failed {
 		return "", fmt.Errorf("meta server %s: %s", running, failure)
 	}

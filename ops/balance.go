@@ -11,15 +11,6 @@ type Imbalance struct {
 	Level             string // of the cluster; it balances by itself at lively
 }
 
-// ParseImbalance reads the first line of balance.plan, and must be kept in step with meta/commands.
-// Any other text gives no imbalance.
-func ParseImbalance(text string) (b Imbalance) {
-	if _, err := fmt.Sscanf(text, "%d replicas and %d leaders would move; the meta level is %s", &b.Replicas, &b.Leaders, &b.Level); err != nil {
-		return Imbalance{}
-	}
-	return b
-}
-
 // spread has the fewest and the most of something on one node.
 type spread struct{ fewest, most int }
 

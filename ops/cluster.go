@@ -8,7 +8,7 @@
 // they matter most when servers are down.
 //
 // The package also defines reports that servers send as JSON, such as [Traffic], [Event] and
-// [ReplicaLoad]. Their tags are part of the protocol between servers and tools.
+// [NodeList]. Their tags are part of the protocol between servers and tools.
 package ops
 
 import (

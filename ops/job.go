@@ -3,7 +3,6 @@ package ops
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/arionkv/arion/backup/plan"
@@ -106,40 +105,34 @@ func Restores(tables []plan.Restore) (jobs []Job) {
 	return jobs
 }
 
-// Drains parses the output of node.drain-status, whose lines have the form "ADDRESS draining
-// leaders=2 replicas=8 … STATE". It must be kept in step with meta/commands.
-func Drains(text string) (jobs []Job) {
-	for line := range strings.Lines(text) {
-		fields := strings.Fields(line)
-		if !strings.Contains(line, "=") || fields[len(fields)-1] == "active" {
-			continue // nothing is being drained, or not this node
+// Jobs returns a job for each node that is out of service.
+func (l DrainList) Jobs() (jobs []Job) {
+	for _, d := range l {
+		if d.Progress != "active" {
+			jobs = append(jobs, Job{Kind: "drain", Object: d.Addr, State: d.Progress, Percent: Unknown, Left: d.left()})
 		}
-		var left []string
-		for _, f := range fields {
-			name, value, _ := strings.Cut(f, "=")
-			if n, err := strconv.Atoi(value); err == nil && name == "needed" {
-				left = append(left, plural.Count(n, "shard")+" that cannot spare it yet")
-			} else if err == nil && n > 0 {
-				left = append(left, fmt.Sprintf("%d %s", n, name))
-			}
-		}
-		jobs = append(jobs, Job{Kind: "drain", Object: fields[0], State: fields[len(fields)-1], Percent: Unknown, Left: strings.Join(left, ", ")})
 	}
 	return jobs
+}
+
+// left lists what remains to be done.
+func (d Drain) left() string {
+	var parts []string
+	add := func(count int, what string) {
+		if count > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", count, what))
+		}
+	}
+	add(d.Leaders, "leaders")
+	add(d.Replicas, "replicas")
+	add(d.Copies, "copies")
+	add(d.Stuck, "stuck")
+	if d.Needed > 0 {
+		parts = append(parts, plural.Count(d.Needed, "shard")+" that cannot spare it yet")
+	}
+	return strings.Join(parts, ", ")
 }
 
 // ConcernsCertificate reports whether the reason for which a node is refused is its certificate. The reason travels
 // as text, so these words are part of the protocol.
 func ConcernsCertificate(why string) bool { return strings.Contains(why, `the certificate of "`) }
-
-// Refusals parses the output of node.refused, whose lines have the form "ADDRESS waits: why" or
-// "ADDRESS refused …: why".
-func Refusals(text string) (all []Refusal) {
-	for line := range strings.Lines(text) {
-		addr, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if what, why, ok := strings.Cut(strings.TrimSpace(rest), ": "); ok {
-			all = append(all, Refusal{addr, what, why})
-		}
-	}
-	return all
-}

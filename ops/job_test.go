@@ -29,7 +29,7 @@ func TestDrains(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	require.Equal(t, []Refusal{{"n1:1", "refused, keeps 8 replicas", "the catalog is older: it ends earlier"}, {"n2:1", "waits", "it is empty"}},
+	require.Equal(t, RefusalList{{"n1:1", "refused, keeps 8 replicas", "the catalog is older: it ends earlier"}, {"n2:1", "waits", "it is empty"}},
 		Refusals("n1:1  refused, keeps 8 replicas: the catalog is older: it ends earlier\nn2:1  waits: it is empty"))
 	require.Empty(t, Refusals("no replica server is refused"))
 }

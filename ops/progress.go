@@ -13,9 +13,6 @@ import (
 // one that is lost, and a stall of a disk.
 const MaxLag = 5 * time.Second
 
-// ProgressCommand asks the meta leader for the Progress of the shards that lack some, as JSON.
-const ProgressCommand = "shard.progress"
-
 // Progress describes a shard whose leaders do not commit, or that has replicas that are behind.
 type Progress struct {
 	Table      int32  `json:"table"`

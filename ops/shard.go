@@ -18,7 +18,35 @@ type Shard struct {
 	Bytes      int64 // of one replica
 	Leader     string
 	Followers  []string
-	State      string
+	State      string // Condition in words
+	Condition  ShardCondition
+}
+
+// ShardCondition says what a shard is doing.
+type ShardCondition struct {
+	Phase    ShardPhase
+	Obstacle string // what holds up its split, as a clause; may be empty
+	NoLeader bool   // it has no leader; not set once its split is decided
+}
+
+// ShardPhase is the stage of a shard's life. Its values are the first words of Shard.State.
+type ShardPhase string
+
+// The phases of a shard.
+const (
+	ShardServing     ShardPhase = "serves"
+	ShardLeaderless  ShardPhase = "no leader"
+	ShardAwaitsSplit ShardPhase = "is to split" // a split is requested, and can still be cancelled
+	ShardSplitting   ShardPhase = "splits"      // the split is decided
+	ShardStarting    ShardPhase = "begins"      // it is the child of an unfinished split
+)
+
+// String returns the condition as Shard.State has it.
+func (c ShardCondition) String() string {
+	if c.Obstacle == "" {
+		return string(c.Phase)
+	}
+	return string(c.Phase) + ", but " + c.Obstacle
 }
 
 // Of tells whether the shard is of a table.
@@ -46,51 +74,32 @@ func ShardOf(all []Shard, table, partition int32) int32 {
 // Slots are those of the shard, as people write them.
 func (s *Shard) Slots() string { return fmt.Sprintf("%04x-%04x", s.FirstSlot, s.LastSlot) }
 
+// condition returns Condition, or derives it from State for a program that has filled in only State.
+func (s *Shard) condition() ShardCondition {
+	if s.Condition.Phase == "" {
+		return parseCondition(s.State)
+	}
+	return s.Condition
+}
+
 // Splitting reports whether the shard is the parent of a wanted or running split, or a child that
-// does not serve yet. It depends on the wording of the states in shard.list.
-func (s *Shard) Splitting() bool { return strings.Contains(s.State, "split") || s.State == "begins" }
+// does not serve yet.
+func (s *Shard) Splitting() bool {
+	phase := s.condition().Phase
+	return phase == ShardAwaitsSplit || phase == ShardSplitting || phase == ShardStarting
+}
 
 // Leaderless reports whether no leader serves the shard. Leader may still name the last one known,
 // since clients are routed to it until there is a successor.
-func (s *Shard) Leaderless() bool { return strings.HasSuffix(s.State, "no leader") }
+func (s *Shard) Leaderless() bool { return s.condition().NoLeader }
 
 // Unserved says which slots a stuck split has left to nobody, and why; "" if there are none.
 func (s *Shard) Unserved() string {
-	if why, stuck := strings.CutPrefix(s.State, "splits, but "); stuck {
-		return why
+	if c := s.condition(); c.Phase == ShardSplitting {
+		return c.Obstacle
 	}
 	return ""
 }
 
 // AwaitsSplit says that a split is wanted and has not begun, so that it can still be cancelled.
-func (s *Shard) AwaitsSplit() bool { return strings.HasPrefix(s.State, "is to split") }
-
-// Shards parses the output of shard.list, and must be kept in step with meta/commands. It skips the
-// header and any line that it does not understand. Both ends of a slot range are included.
-//
-//	shard  slots      partitions  bytes  leader  followers  state
-//	1.0    0000-7fff  128         4096   a:1     b:1,c:1    serves
-//	1.1    8000-ffff  128         0      -       -          begins
-func Shards(text string) (all []Shard) {
-	_, rows, _ := strings.Cut(text, "\n")
-	for line := range strings.Lines(rows) {
-		f := strings.Fields(line)
-		if len(f) < 7 {
-			continue
-		}
-		s := Shard{Name: f[0], State: strings.Join(f[6:], " ")}
-		if _, err := fmt.Sscanf(f[1], "%x-%x", &s.FirstSlot, &s.LastSlot); err != nil {
-			continue
-		}
-		s.Partitions, _ = strconv.Atoi(f[2])
-		s.Bytes, _ = strconv.ParseInt(f[3], 10, 64)
-		if f[4] != "-" {
-			s.Leader = f[4]
-		}
-		if f[5] != "-" {
-			s.Followers = strings.Split(f[5], ",")
-		}
-		all = append(all, s)
-	}
-	return all
-}
+func (s *Shard) AwaitsSplit() bool { return s.condition().Phase == ShardAwaitsSplit }

@@ -12,9 +12,10 @@ func TestShards(t *testing.T) {
 	text := "shard  slots      partitions  bytes  leader  followers  state\n" +
 		"1.0    0000-7fff  8           12     a:1     b:1,c:1    is to split, but a copy is under way\n" +
 		"1.2    8000-ffff  8           0      -       -          begins\n"
-	require.Equal(t, []Shard{
-		{Name: "1.0", LastSlot: 0x7fff, Partitions: 8, Bytes: 12, Leader: "a:1", Followers: []string{"b:1", "c:1"}, State: "is to split, but a copy is under way"},
-		{Name: "1.2", FirstSlot: 0x8000, LastSlot: 0xffff, Partitions: 8, State: "begins"},
+	require.Equal(t, ShardList{
+		{Name: "1.0", LastSlot: 0x7fff, Partitions: 8, Bytes: 12, Leader: "a:1", Followers: []string{"b:1", "c:1"}, State: "is to split, but a copy is under way",
+			Condition: ShardCondition{Phase: ShardAwaitsSplit, Obstacle: "a copy is under way"}},
+		{Name: "1.2", FirstSlot: 0x8000, LastSlot: 0xffff, Partitions: 8, State: "begins", Condition: ShardCondition{Phase: ShardStarting}},
 	}, Shards(text))
 	require.Empty(t, Shards("no such table"))
 }
@@ -33,6 +34,7 @@ func TestStatesOfASplit(t *testing.T) {
 		shard := Shards("header\n1.0 0000-00ff 1 0 - - " + state)[0]
 		require.Equal(t, want.splitting, shard.Splitting(), state)
 		require.Equal(t, want.awaits, shard.AwaitsSplit(), state)
+		require.Equal(t, want.splitting, (&Shard{State: state}).Splitting(), "a program may fill in only State: %s", state)
 	}
 }
 

@@ -14,10 +14,6 @@ import (
 // MetaGroup is the Group.Name of the meta servers' own group.
 const MetaGroup = "meta"
 
-// NeededCommand asks the meta leader for the Needs of all shards as JSON, or with an address for those
-// that concern one node.
-const NeededCommand = "node.needed"
-
 // leastRedundant is the size of the smallest group that keeps a majority without one of its voters.
 const leastRedundant = 3
 
@@ -133,7 +129,7 @@ func reportsOf(table int32, nodes []*Node) map[int32][]placedReport {
 
 // GroupsOf judges the shards of a table from two rounds of reports, which may be the same. It serves
 // where no meta leader keeps track of the replicas: for the meta servers themselves, which report as
-// table 0, and under meta servers that do not know NeededCommand. A replica has caught up if it now has
+// table 0, and under meta servers that do not know node.needed. A replica has caught up if it now has
 // what its leader had applied before.
 func GroupsOf(t Table, before, now []*Node) (groups []Group) {
 	earlier, present := reportsOf(t.ID, before), reportsOf(t.ID, now)

@@ -97,7 +97,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"replica.remove-disk":  "0",
 		"replica.move-to-disk": "0",
 		"server-stat":          "replicas: 8, leaders: 3, disk: 60000 of 258019 MB free",
-		"setting":              "copies  16  replicas copied at once in the whole cluster",
+		"setting":              "copies  16  replicas copied at once in the whole cluster\n",
 	}
 	answers := map[string]func(*fakekv.Node, []byte) frame.Message{
 		"RPC_CLI_CLI_CALL": w.command, "RPC_ARION_STATUS": w.nodeStatus, "RPC_QUERY_DISK_INFO": w.disks,

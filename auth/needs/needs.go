@@ -123,23 +123,16 @@ var Calls = map[string]Need{
 	frame.RPCArionForward:      {ForNodes, 0},
 }
 
-// commands lists the remote commands that require something other than the default, Control on the
-// cluster.
+// commands lists the remote commands of single servers that require something other than the default,
+// Control on the cluster. The commands of the meta leader are declared with their rights in ops/metacmd.
 var commands = map[string]acl.Rights{
-	"help": acl.List, "server-info": acl.List, "server-stat": acl.List, "config-dump": acl.List, "meta.live_percentage": acl.List,
+	"help": acl.List, "server-info": acl.List, "server-stat": acl.List, "config-dump": acl.List,
 	"perf-counters": acl.List, "perf-counters-by-substr": acl.List, "perf-counters-by-prefix": acl.List, "perf-counters-by-postfix": acl.List,
 	"replica.query-compact": acl.List, "replica.query-app-envs": acl.List, "replica.rates": acl.List, "replica.duplications": acl.List, "replica.clock": acl.List,
-	"event.list": acl.List, "upgrade.status": acl.List, "console.hides-contents": acl.List, "replica.heat": acl.List, "replica.history": acl.List, "replica.history-copy": acl.List,
+	"replica.heat": acl.List, "replica.history": acl.List, "replica.history-copy": acl.List,
 	"replica.compactions-waiting": acl.List, "replica.jobs": acl.List,
-	"node.list": acl.List, "node.drain-status": acl.List, "node.refused": acl.List, "repair.status": acl.List, "balance.plan": acl.List,
-	"meta.list": acl.List, "clock.list": acl.List, "shard.list": acl.List, "node.needed": acl.List, "shard.progress": acl.List,
-	// Backups take records to places that the caller names, and bring them back under other names.
-	"backup.create": acl.Control | acl.Read, "backup.restore": acl.Control | acl.Read | acl.Create,
-	"backup.plans": acl.List, "backup.restores": acl.List, "backup.unprotected": acl.List, "access.show": acl.Grant, "access.change": acl.Grant,
-	"udf.put":      acl.Metadata,
-	"backup.users": acl.Grant,
 	// A load reads any folder that the servers see, and writes any table.
-	"bulk_load.start": acl.Control | acl.Read | acl.Write, "replica.ingest": acl.Control | acl.Read | acl.Write, "bulk_load.list": acl.List, "replica.bulk-loads": acl.List,
+	"replica.ingest": acl.Control | acl.Read | acl.Write, "replica.bulk-loads": acl.List,
 }
 
 // Command is the right on the cluster that a remote command needs. It goes by the name alone, so

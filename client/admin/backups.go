@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // The servers make backups; a client only registers a named plan with the meta servers and polls it. A
@@ -47,7 +48,7 @@ func (a *Admin) StartBackup(ctx context.Context, o BackupOptions) (id string, er
 		return "", misuse(fmt.Sprintf("a backup every %v is too often: a minute is the least", o.Every), "")
 	}
 	args := []string{cmp.Or(o.Plan, DefaultPlan), o.To, orDash("every", int64(o.Every.Seconds())), orDash("keep", o.Keep)}
-	id, err = a.MetaCommand(ctx, "backup.create", append(args, o.Tables...)...)
+	id, err = Call(ctx, a, metacmd.BackupCreate, append(args, o.Tables...)...)
 	return id, blameURL(err, o.To)
 }
 
@@ -107,16 +108,16 @@ func (a *Admin) lastBackup(ctx context.Context, name, id string) (BackupResult, 
 
 // BackupPlans lists the plans. CancelJob ends one.
 func (a *Admin) BackupPlans(ctx context.Context) ([]BackupPlan, error) {
-	return metaJSON[[]BackupPlan](ctx, a, "backup.plans")
+	return Call(ctx, a, metacmd.BackupPlans)
 }
 
 // Backups lists the backups in a store, the oldest first.
 func (a *Admin) Backups(ctx context.Context, url string) ([]Backup, error) {
-	all, err := metaJSON[[]Backup](ctx, a, "backup.list", url)
+	all, err := Call(ctx, a, metacmd.BackupList, url)
 	return all, blameURL(err, url)
 }
 
 // Restores lists the tables that are being restored.
 func (a *Admin) Restores(ctx context.Context) ([]RestoreProgress, error) {
-	return metaJSON[[]RestoreProgress](ctx, a, "backup.restores")
+	return Call(ctx, a, metacmd.BackupRestores)
 }

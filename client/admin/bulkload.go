@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // LoadOrder is what an operator tells a running bulk load.
@@ -44,13 +45,13 @@ type BulkLoad = ops.TableLoad
 // WaitStarted waits for the load. After an unknown outcome, look at BulkLoads before starting again: a
 // second load would overwrite what has been written since the first.
 func (a *Admin) StartBulkLoad(ctx context.Context, table, url string, dataVersion int) error {
-	_, err := a.MetaCommand(ctx, "bulk_load.start", table, setting.BulkLoad{URL: url, DataVersion: dataVersion}.String())
+	_, err := Call(ctx, a, metacmd.BulkLoadStart, table, setting.BulkLoad{URL: url, DataVersion: dataVersion}.String())
 	return blameURL(err, url)
 }
 
 // BulkLoads lists the last bulk load of each table.
 func (a *Admin) BulkLoads(ctx context.Context) ([]BulkLoad, error) {
-	return metaJSON[[]BulkLoad](ctx, a, "bulk_load.list")
+	return Call(ctx, a, metacmd.BulkLoadList)
 }
 
 // loadJob gives the running load of a table, or nil. It is an error that the last one did not succeed,

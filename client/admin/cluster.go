@@ -2,10 +2,10 @@ package admin
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // MetaServers returns the addresses that the cluster gives for its meta servers. It never fails:
@@ -35,9 +35,8 @@ type MetaServer struct {
 
 // MetaGroup lists the meta servers.
 func (a *Admin) MetaGroup(ctx context.Context) ([]MetaServer, error) {
-	text, err := a.MetaCommand(ctx, "meta.list")
-	group := rowsOf(text, 0, 5, func(c []string) MetaServer { return MetaServer{c[0], c[3], c[4]} })
-	return slices.DeleteFunc(group, func(m MetaServer) bool { return m.State == "state" }), err // the header
+	reply, err := Call(ctx, a, metacmd.MetaList)
+	return converted(reply, func(m ops.MetaEntry) MetaServer { return MetaServer{m.Addr, m.State, m.Role} }), err
 }
 
 // VotingMetas returns the addresses of the meta servers that vote, or else MetaServers.
@@ -56,13 +55,13 @@ func (a *Admin) VotingMetas(ctx context.Context) (voting []string) {
 
 // AddMeta makes a place in the group for a meta server, which is then started with meta.join.
 func (a *Admin) AddMeta(ctx context.Context, addr string) (report string, err error) {
-	return a.MetaCommand(ctx, "meta.add", addr)
+	return Call(ctx, a, metacmd.MetaAdd, addr)
 }
 
 // RemoveMeta takes a meta server out of the group, alive or dead, unless the rest would lack a working
 // majority. MetaGroup shows when it is removed.
 func (a *Admin) RemoveMeta(ctx context.Context, addr string) (report string, err error) {
-	return a.MetaCommand(ctx, "meta.remove", addr)
+	return Call(ctx, a, metacmd.MetaRemove, addr)
 }
 
 // Version is the release that a server runs.
@@ -76,14 +75,14 @@ type Version struct {
 
 // Versions lists every server that an upgrade has to include.
 func (a *Admin) Versions(ctx context.Context) ([]Version, error) {
-	text, err := a.MetaCommand(ctx, "upgrade.status")
-	return rowsOf(text, 1, 6, func(c []string) Version { return Version{c[0], c[1], c[2] == "true", c[3], number(c[4]), number(c[5])} }), err
+	reply, err := Call(ctx, a, metacmd.UpgradeStatus)
+	return converted(reply, func(v ops.Version) Version { return Version(v) }), err
 }
 
 // FinalizeUpgrade raises the release level to what all servers support. No server can go back to its
 // former release afterwards.
 func (a *Admin) FinalizeUpgrade(ctx context.Context) (report string, err error) {
-	return a.MetaCommand(ctx, "upgrade.finalize")
+	return Call(ctx, a, metacmd.UpgradeFinalize)
 }
 
 // Setting is a setting of the whole cluster, with the value in force.
@@ -91,13 +90,14 @@ type Setting struct{ Name, Value, Meaning string }
 
 // Settings lists the settings of repair and balancing.
 func (a *Admin) Settings(ctx context.Context) ([]Setting, error) {
-	text, err := a.MetaCommand(ctx, "setting")
-	return rowsOf(text, 0, 3, func(c []string) Setting { return Setting{c[0], c[1], c[2]} }), err
+	reply, err := Call(ctx, a, metacmd.Setting)
+	return converted(reply, func(s ops.Setting) Setting { return Setting(s) }), err
 }
 
 // SetSetting changes one of Settings. The value "default" resets it.
 func (a *Admin) SetSetting(ctx context.Context, name, value string) (report string, err error) {
-	return a.MetaCommand(ctx, "setting", name, value)
+	changed, err := Call(ctx, a, metacmd.Setting, name, value)
+	return changed.Text(), err
 }
 
 // Event is a line of the cluster's timeline.
@@ -105,5 +105,5 @@ type Event = ops.Event
 
 // Events returns the timeline, newest first: who failed, what moved, and who changed what.
 func (a *Admin) Events(ctx context.Context) ([]Event, error) {
-	return metaJSON[[]Event](ctx, a, "event.list")
+	return Call(ctx, a, metacmd.EventList)
 }

@@ -3,10 +3,8 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/apache/thrift/lib/go/thrift"
@@ -17,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // Refusal is a server's rejection of a text command, as opposed to a failure to reach the server. With
@@ -50,8 +49,13 @@ var refusalKinds = map[fault.Code]error{
 
 // Command is RemoteCommand with a *Refusal as the error of a command that is unknown or fails.
 func (a *Admin) Command(ctx context.Context, addr, command string, args ...string) (string, error) {
+	return a.send(ctx, addr, commandRequest{Command: &wire.Command{Cmd: command, Arguments: args}})
+}
+
+// send runs a command on one server, and returns its reply as it was sent.
+func (a *Admin) send(ctx context.Context, addr string, q commandRequest) (string, error) {
 	var reply base.String
-	if err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, askingForCodes{&wire.Command{Cmd: command, Arguments: args}}, &reply); err != nil {
+	if err := a.c.NodeCall(ctx, addr, frame.RPCCLICall, q, &reply); err != nil {
 		return "", operation{op: "remote-command", target: addr}.wrap(err)
 	}
 	if problem, failed := strings.CutPrefix(reply.V, "error: "); failed {
@@ -64,20 +68,41 @@ func (a *Admin) Command(ctx context.Context, addr, command string, args ...strin
 	return reply.V, nil
 }
 
-// askingForCodes is a text command with fault.AskField in front of its own fields.
-type askingForCodes struct{ *wire.Command }
-
-func (q askingForCodes) Write(ctx context.Context, p thrift.TProtocol) error {
-	return errors.Join(p.WriteFieldBegin(ctx, "codes", thrift.BOOL, fault.AskField), p.WriteBool(ctx, true), q.Command.Write(ctx, p))
+// commandRequest is a command with fault.AskField, and if typed is set metacmd.TypedField, in front of its own fields.
+type commandRequest struct {
+	*wire.Command
+	typed bool
 }
 
-// MetaCommand runs a text command on a meta server, the leader if it is known; any other passes it
-// on.
+func (q commandRequest) Write(ctx context.Context, p thrift.TProtocol) error {
+	err := errors.Join(p.WriteFieldBegin(ctx, "codes", thrift.BOOL, fault.AskField), p.WriteBool(ctx, true))
+	if q.typed {
+		err = errors.Join(err, p.WriteFieldBegin(ctx, "typed", thrift.BOOL, metacmd.TypedField), p.WriteBool(ctx, true))
+	}
+	return errors.Join(err, q.Command.Write(ctx, p))
+}
+
+// Call runs a declared command on the meta servers as MetaCommand does, and returns its typed reply. The
+// methods of Admin are built on it; use it for a command or a field that they do not offer.
+func Call[T any](ctx context.Context, a *Admin, command metacmd.Command[T], args ...string) (reply T, err error) {
+	sent, err := a.sendToMetas(ctx, commandRequest{Command: &wire.Command{Cmd: command.Name, Arguments: args}, typed: true})
+	if err != nil {
+		return reply, err
+	}
+	return command.Decode(sent)
+}
+
+// MetaCommand runs a command on a meta server, the leader if it is known; any other passes it
+// on. It returns the text for people. A program that needs the contents of a reply uses Call.
 //
 // A command that can be repeated without harm is sent to the next server if there is no reply within a
 // third of Options.Timeout. If that server refuses it, IsUnknownOutcome is true of the error. Any other
 // command is carried out at most once, and has the whole timeout for its reply.
 func (a *Admin) MetaCommand(ctx context.Context, command string, args ...string) (string, error) {
+	return a.sendToMetas(ctx, commandRequest{Command: &wire.Command{Cmd: command, Arguments: args}})
+}
+
+func (a *Admin) sendToMetas(ctx context.Context, q commandRequest) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout()) // that of the caller may be the wait for a job
 	defer cancel()
 	servers, err := a.metasByUse(ctx)
@@ -87,10 +112,10 @@ func (a *Admin) MetaCommand(ctx context.Context, command string, args ...string)
 	var last error
 	for i, addr := range servers {
 		one, stop := ctx, func() {}
-		if i < len(servers)-1 && ops.Repeatable(command) {
+		if i < len(servers)-1 && metacmd.Repeatable(q.Cmd) {
 			one, stop = context.WithTimeout(ctx, a.timeout()/3)
 		}
-		text, err := a.Command(one, addr, command, args...)
+		text, err := a.send(one, addr, q)
 		stop()
 		refusal, refused := errors.AsType[*Refusal](err)
 		if refused && IsUnknownOutcome(last) { // perhaps because the first attempt was carried out
@@ -103,7 +128,7 @@ func (a *Admin) MetaCommand(ctx context.Context, command string, args ...string)
 		if !IsUnknownOutcome(last) {
 			last = err
 		}
-		if ctx.Err() != nil || IsUnknownOutcome(err) && !ops.Repeatable(command) {
+		if ctx.Err() != nil || IsUnknownOutcome(err) && !metacmd.Repeatable(q.Cmd) {
 			break
 		}
 	}
@@ -138,35 +163,10 @@ func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	return servers, nil
 }
 
-// metaJSON runs a command of the meta servers that answers with JSON.
-func metaJSON[T any](ctx context.Context, a *Admin, command string, args ...string) (out T, err error) {
-	text, err := a.MetaCommand(ctx, command, args...)
-	if err == nil {
-		err = json.Unmarshal([]byte(text), &out)
-	}
-	return out, err
-}
-
-// rowsOf converts the lines of an answer that follow its first skip lines. Each is split at blanks into
-// exactly n cells, of which the last takes the rest. A dash and a missing cell are empty.
-func rowsOf[T any](text string, skip, n int, convert func(cells []string) T) (all []T) {
-	lines := slices.Collect(strings.Lines(text))
-	for _, line := range lines[min(skip, len(lines)):] {
-		cells := make([]string, n)
-		for i, cell := range strings.Fields(line) {
-			if i >= n {
-				cells[n-1] += " " + cell
-			} else if cell != "-" {
-				cells[i] = cell
-			}
-		}
-		all = append(all, convert(cells))
+// converted returns the entries of a reply as a type of this package.
+func converted[From, To any](entries []From, convert func(From) To) (all []To) {
+	for _, entry := range entries {
+		all = append(all, convert(entry))
 	}
 	return all
-}
-
-// number reads a cell that a server has written as one; an empty cell is 0.
-func number(cell string) int {
-	n, _ := strconv.Atoi(cell)
-	return n
 }

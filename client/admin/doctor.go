@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // Finding is one thing that is wrong with a cluster, with its evidence and what to do next.
@@ -188,15 +188,11 @@ func releaseOf(info string) string {
 func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	calls.Go(func() {
-		if text, err := a.MetaCommand(ctx, "node.refused"); err == nil {
-			now.Refusals = ops.Refusals(text)
-		}
-	})
-	calls.Go(func() { now.Progress, _ = metaJSON[[]ops.Progress](ctx, a, ops.ProgressCommand) })
+	calls.Go(func() { now.Refusals, _ = Call(ctx, a, metacmd.NodeRefused) })
+	calls.Go(func() { now.Progress, _ = Call(ctx, a, metacmd.ShardProgress) })
 	calls.Go(func() { now.Drains, _ = a.Drains(ctx) })
 	calls.Go(func() { now.Backups, _ = a.BackupPlans(ctx) })
-	calls.Go(func() { now.Unprotected, _ = metaJSON[[]plan.Unprotected](ctx, a, "backup.unprotected") })
+	calls.Go(func() { now.Unprotected, _ = Call(ctx, a, metacmd.BackupUnprotected) })
 	calls.Go(func() {
 		if level, err := a.Level(ctx); err == nil && level < LevelSteady {
 			now.NoRepair = level.String()
@@ -220,8 +216,8 @@ func (a *Admin) askLeader(ctx context.Context, now *Snapshot) {
 		now.Unreported = notYet.Text
 	}
 	if now.Unreported == "" && now.LooksUneven() {
-		moves, _ := a.MetaCommand(ctx, "balance.plan")
-		now.Imbalance = ops.ParseImbalance(moves)
+		moves, _ := Call(ctx, a, metacmd.BalancePlan)
+		now.Imbalance = moves.Imbalance
 	}
 }
 

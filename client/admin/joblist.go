@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // The cluster has no registry of jobs. A job is a view of other state: a shard that is splitting, a
@@ -260,9 +261,9 @@ func (a *Admin) CancelJob(ctx context.Context, kind, object string) (report stri
 	case JobDrain:
 		return a.ResumeNode(ctx, object)
 	case JobRestore:
-		return a.MetaCommand(ctx, "backup.abandon", object)
+		return Call(ctx, a, metacmd.BackupAbandon, object)
 	case JobBackup:
-		return a.MetaCommand(ctx, "backup.cancel", object)
+		return Call(ctx, a, metacmd.BackupCancel, object)
 	}
 	return "", misuse(fmt.Sprintf("a job of the kind %q cannot be cancelled so", kind), "")
 }

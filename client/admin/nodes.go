@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // Server is a replica server as the catalog has it.
@@ -23,9 +24,9 @@ type Server struct {
 
 // Servers lists the replica servers with their zones and what they carry.
 func (a *Admin) Servers(ctx context.Context) ([]Server, error) {
-	text, err := a.MetaCommand(ctx, "node.list")
-	return rowsOf(text, 1, 9, func(c []string) Server {
-		return Server{c[0], c[1], c[2] == "true", c[3], c[4], number(c[5]), number(c[6])}
+	reply, err := Call(ctx, a, metacmd.NodeList)
+	return converted(reply, func(n ops.NodeEntry) Server {
+		return Server{n.Addr, n.ID, n.Alive, n.State, n.Zone, n.Replicas, n.Leaders}
 	}), err
 }
 
@@ -45,25 +46,25 @@ func (a *Admin) Zones(ctx context.Context) (map[string]string, error) {
 // leadersOnly it keeps its replicas, which is enough before a restart.
 func (a *Admin) DrainNode(ctx context.Context, node string, leadersOnly bool) (report string, err error) {
 	if leadersOnly {
-		return a.MetaCommand(ctx, "node.drain", node, "leaders")
+		return Call(ctx, a, metacmd.NodeDrain, node, "leaders")
 	}
-	return a.MetaCommand(ctx, "node.drain", node)
+	return Call(ctx, a, metacmd.NodeDrain, node)
 }
 
 // ResumeNode takes a drained node back into service.
 func (a *Admin) ResumeNode(ctx context.Context, node string) (report string, err error) {
-	return a.MetaCommand(ctx, "node.resume", node)
+	return Call(ctx, a, metacmd.NodeResume, node)
 }
 
 // ReplaceNode gives up the lost disk of a server that has started empty, so that what it held is rebuilt
 // now and not after the repair delay.
 func (a *Admin) ReplaceNode(ctx context.Context, node string) (report string, err error) {
-	return a.MetaCommand(ctx, "node.replace", node)
+	return Call(ctx, a, metacmd.NodeReplace, node)
 }
 
 // ForgetNode removes a node that is dead and holds nothing from the catalog.
 func (a *Admin) ForgetNode(ctx context.Context, node string) (report string, err error) {
-	return a.MetaCommand(ctx, "node.forget", node)
+	return Call(ctx, a, metacmd.NodeForget, node)
 }
 
 // Drains lists the nodes that are out of service. The state of each job is one of:
@@ -73,8 +74,8 @@ func (a *Admin) ForgetNode(ctx context.Context, node string) (report string, err
 //	relieved  it leads nothing, as was asked, and can be restarted
 //	drained   it holds nothing
 func (a *Admin) Drains(ctx context.Context) ([]Job, error) {
-	text, err := a.MetaCommand(ctx, "node.drain-status")
-	return ops.Drains(text), err
+	drains, err := Call(ctx, a, metacmd.NodeDrainStatus)
+	return drains.Jobs(), err
 }
 
 // stuckAfter is how long a drain must be stuck to be believed: a node that has just come back gets
@@ -87,10 +88,12 @@ var errCalledOff = failure(ErrJobFailed, "the drain was called off: the node is 
 // with the status, if no other node can take what is left, and ErrNoJob if the node is not being drained.
 func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, err error) {
 	for moving, said := time.Now(), ""; ; {
-		if status, err = a.MetaCommand(ctx, "node.drain-status", node); err != nil {
+		drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
+		if err != nil {
 			return "", err
 		}
-		switch jobs := ops.Drains(status); {
+		status = drains.Text()
+		switch jobs := drains.Jobs(); {
 		case len(jobs) == 0 && said == "":
 			return "", failure(ErrNoJob, "%s is not being drained", node)
 		case len(jobs) == 0:
@@ -105,7 +108,7 @@ func (a *Admin) WaitDrained(ctx context.Context, node string) (status string, er
 		if status != said {
 			said = status
 			a.say("%s", strings.TrimSpace(status))
-			a.sayNeed(ctx, node, status)
+			a.sayNeed(ctx, node, drains)
 		}
 		if err := sleep(ctx, pollInterval); err != nil {
 			return "", err
@@ -122,9 +125,11 @@ func (a *Admin) stillNeeded(ctx context.Context, node string) bool {
 	return err == nil && ops.Blocking(needs) != nil
 }
 
+func isNeeded(d ops.Drain) bool { return d.Needed > 0 }
+
 // sayNeed explains a drain whose status counts shards that cannot spare the node.
-func (a *Admin) sayNeed(ctx context.Context, node, status string) {
-	if !strings.Contains(status, "needed=") {
+func (a *Admin) sayNeed(ctx context.Context, node string, drains ops.DrainList) {
+	if !slices.ContainsFunc(drains, isNeeded) {
 		return
 	}
 	if needs, _ := a.shardNeeds(ctx, node); ops.Blocking(needs) != nil { // the wait goes on without a reason, too
@@ -164,8 +169,8 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 	}
 	if err == nil {
 		err = a.until(ctx, "waiting until every shard can spare "+node, func(ctx context.Context) bool {
-			status, err := a.MetaCommand(ctx, "node.drain-status", node)
-			return err == nil && !strings.Contains(status, "needed=")
+			drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
+			return err == nil && !slices.ContainsFunc(drains, isNeeded)
 		})
 	}
 	if err == nil {
@@ -184,8 +189,8 @@ func (a *Admin) RestartNode(ctx context.Context, node string, restart func() err
 // and works even after ctx is cancelled. A node that an operator had taken out of service before is
 // left as it is by both.
 func (a *Admin) relieve(ctx context.Context, node string) (resume func(), err error) {
-	status, err := a.MetaCommand(ctx, "node.drain-status", node)
-	if err != nil || jobOf(ops.Drains(status), node) != nil {
+	drains, err := Call(ctx, a, metacmd.NodeDrainStatus, node)
+	if err != nil || jobOf(drains.Jobs(), node) != nil {
 		return func() {}, err
 	}
 	_, err = a.DrainNode(ctx, node, true)

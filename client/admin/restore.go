@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // RestoreOptions say what to restore. Either Table or All is set.
@@ -156,7 +157,7 @@ func momentText(unixMS int64) string { return time.UnixMilli(unixMS).UTC().Forma
 // readPlace reads what has become of the tables since their backups. Servers of the first release
 // cannot tell, and a damaged record must not stand in the way of the backups themselves.
 func (r *restore) readPlace(ctx context.Context) (err error) {
-	r.place, err = metaJSON[plan.Place](ctx, r.a, "backup.place", r.From)
+	r.place, err = Call(ctx, r.a, metacmd.BackupPlace, r.From)
 	if _, refused := errors.AsType[*Refusal](err); !refused {
 		return err
 	}
@@ -219,7 +220,7 @@ func (r *restore) check(ctx context.Context, p *pick) (dropped bool, err error) 
 }
 
 func (r *restore) ask(ctx context.Context, p *pick) (err error) {
-	p.preview, err = metaJSON[plan.Preview](ctx, r.a, "backup.check", r.arguments(p)...)
+	p.preview, err = Call(ctx, r.a, metacmd.BackupCheck, r.arguments(p)...)
 	return err
 }
 
@@ -341,7 +342,7 @@ func (a *Admin) Restore(ctx context.Context, p *RestorePlan, wait bool) error {
 }
 
 func (r *restore) one(ctx context.Context, p *pick, wait bool) error {
-	if _, err := r.a.MetaCommand(ctx, "backup.restore", r.arguments(p)...); err != nil {
+	if _, err := Call(ctx, r.a, metacmd.BackupRestore, r.arguments(p)...); err != nil {
 		return err
 	}
 	if r.a.say("table %s is being restored as %s", p.Name, p.name); !wait {
@@ -360,5 +361,5 @@ func (r *restore) one(ctx context.Context, p *pick, wait bool) error {
 // savedUsers divides the users and roles of the backup by whether their names are free in this
 // cluster. If do is "add" rather than "look", it also creates the free ones.
 func (r *restore) savedUsers(ctx context.Context, do string) (plan.Users, error) {
-	return metaJSON[plan.Users](ctx, r.a, "backup.users", r.From, r.usersFrom, do)
+	return Call(ctx, r.a, metacmd.BackupUsers, r.From, r.usersFrom, do)
 }

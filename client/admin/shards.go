@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // Shard is a part of a table that one raft group stores. Its Name is TABLE_ID.NUMBER, such as 2.7. The
@@ -25,8 +26,7 @@ func (a *Admin) Shards(ctx context.Context, table string) ([]Shard, error) {
 	if table != "" {
 		args = append(args, table)
 	}
-	text, err := a.MetaCommand(ctx, "shard.list", args...)
-	return ops.Shards(text), err
+	return Call(ctx, a, metacmd.ShardList, args...)
 }
 
 // Shard looks one shard up. Table names may contain dots, so the last one separates the number.
@@ -55,7 +55,7 @@ func (a *Admin) SplitShard(ctx context.Context, shard string, at uint16) (report
 // splitCommand runs shard.split. The servers have one code for every name that is not a shard's, which
 // is refined here to the kind that Shard gives.
 func (a *Admin) splitCommand(ctx context.Context, shard string, args ...string) (string, error) {
-	report, err := a.MetaCommand(ctx, "shard.split", append([]string{shard}, args...)...)
+	report, err := Call(ctx, a, metacmd.ShardSplit, append([]string{shard}, args...)...)
 	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Code == fault.NotFound {
 		switch _, why := a.Shard(ctx, shard); {
 		case errors.Is(why, client.ErrTableNotFound):
@@ -90,9 +90,9 @@ func (a *Admin) WaitSplit(ctx context.Context, shard string) (now Shard, ran boo
 // restored to a moment after the recovery.
 func (a *Admin) RecoverShards(ctx context.Context, which string, really bool) (report string, err error) {
 	if really {
-		return a.MetaCommand(ctx, "shard.recover", which, "yes")
+		return Call(ctx, a, metacmd.ShardRecover, which, "yes")
 	}
-	return a.MetaCommand(ctx, "shard.recover", which)
+	return Call(ctx, a, metacmd.ShardRecover, which)
 }
 
 // Repair is a shard that lacks a replica or a leader, and what is done about it.
@@ -100,8 +100,8 @@ type Repair struct{ Shard, Text string }
 
 // Repairs lists at most 200 of the shards that are not as they should be.
 func (a *Admin) Repairs(ctx context.Context) ([]Repair, error) {
-	text, err := a.MetaCommand(ctx, "repair.status")
-	return rowsOf(text, 1, 2, func(c []string) Repair { return Repair{c[0], c[1]} }), err
+	reply, err := Call(ctx, a, metacmd.RepairStatus)
+	return converted(reply.Repairs, func(r ops.Repair) Repair { return Repair(r) }), err
 }
 
 // Move is a step of balancing. What is "replica" or "leader".
@@ -109,8 +109,8 @@ type Move struct{ What, Shard, From, To string }
 
 // BalancePlan lists what LevelLively would move, at most 200 of each kind, and moves nothing.
 func (a *Admin) BalancePlan(ctx context.Context) ([]Move, error) {
-	text, err := a.MetaCommand(ctx, "balance.plan")
-	return rowsOf(text, 1, 5, func(c []string) Move { return Move{c[0], c[1], c[2], c[4]} }), err
+	reply, err := Call(ctx, a, metacmd.BalancePlan)
+	return converted(reply.Moves, func(m ops.Move) Move { return Move(m) }), err
 }
 
 // Placement is where the replicas of a shard are. Its methods check a change against it, and return the

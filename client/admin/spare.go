@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // Need says that a shard, or the group of the meta servers, cannot commit without a server.
@@ -89,7 +90,7 @@ func (a *Admin) shardNeeds(ctx context.Context, addr string) ([]Need, error) {
 	if addr != "" {
 		args = append(args, addr)
 	}
-	needs, err := metaJSON[[]Need](ctx, a, ops.NeededCommand, args...)
+	needs, err := Call(ctx, a, metacmd.NodeNeeded, args...)
 	if outdated := err == nil && ops.Blocking(needs) == nil && a.nodeHasEnded(ctx); !outdated && !errors.Is(err, client.ErrNotSupported) {
 		return needs, err
 	}

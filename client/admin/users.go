@@ -2,10 +2,10 @@ package admin
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/secrets"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // Users, roles and grants form one document, which the meta servers keep. A change is sent as such, and
@@ -22,21 +22,13 @@ type (
 // Rules fetches the users, roles and grants, without the hashes of credentials. Rules with unknown
 // fields are an error, since ignoring a field could give a wrong answer about somebody's rights.
 func (a *Admin) Rules(ctx context.Context) (*Rules, error) {
-	text, err := a.MetaCommand(ctx, "access.show")
-	if err != nil {
-		return nil, err
-	}
-	rules, err := acl.ParseRules(text)
-	if err != nil {
-		return nil, fmt.Errorf("the rules are not understood, is this program older than the servers? %w", err)
-	}
-	return rules, nil
+	return Call(ctx, a, metacmd.AccessShow)
 }
 
 // ChangeAccess makes any change of the Rules, also of roles, quotas, networks and the OpenID Connect
 // provider. Replica servers enforce it from their next sync on.
 func (a *Admin) ChangeAccess(ctx context.Context, change AccessChange) error {
-	_, err := a.MetaCommand(ctx, "access.change", change.Text())
+	_, err := Call(ctx, a, metacmd.AccessChange, change.Text())
 	return err
 }
 
@@ -98,5 +90,6 @@ type Identity struct {
 // WhoAmI asks the servers, because the identity may come from a certificate, a token, a password or the
 // client's network, and only they know which one counted.
 func (a *Admin) WhoAmI(ctx context.Context) (Identity, error) {
-	return metaJSON[Identity](ctx, a, "whoami")
+	who, err := Call(ctx, a, metacmd.WhoAmI)
+	return Identity{User: who.User, Checked: who.Checked}, err
 }

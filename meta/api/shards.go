@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
 	"github.com/arionkv/arion/meta/track"
+	"github.com/arionkv/arion/ops"
 )
 
 // Shard is where a shard is served, as far as this server has heard.
@@ -50,27 +51,19 @@ func PartitionsIn(t *catalog.Table, slots key.Slots) uint32 {
 	return (slots.To - slots.From) / (key.SlotCount / uint32(t.PartitionCount))
 }
 
-// ShardState says what a shard is doing. "is to split" means that a split is requested
-// and can still be cancelled, "splits" that it is decided, and "begins" that the shard is the child
-// of an unfinished split.
-func (s *Service) ShardState(t *catalog.Table, shard int32) string {
-	switch p := &t.Shards[shard]; {
+// ShardCondition says what a shard is doing.
+func (s *Service) ShardCondition(t *catalog.Table, shard int32) ops.ShardCondition {
+	switch p, view := &t.Shards[shard], s.Tracker.Shard(t, shard); {
 	case t.Unborn(shard):
-		return "begins"
+		return ops.ShardCondition{Phase: ops.ShardStarting}
 	case p.Cut():
-		if why := reconcile.Unserved(p, s.Tracker.Shard(t, shard)); why != "" {
-			return "splits, but " + why
-		}
-		return "splits"
+		return ops.ShardCondition{Phase: ops.ShardSplitting, Obstacle: reconcile.Unserved(p, view)}
 	case p.SplitAt != 0:
-		if why := reconcile.SplitTrouble(t, shard, s.Tracker); why != "" {
-			return "is to split, but " + why
-		}
-		return "is to split"
-	case !s.Tracker.Shard(t, shard).LeaderUp:
-		return "no leader"
+		return ops.ShardCondition{Phase: ops.ShardAwaitsSplit, Obstacle: reconcile.SplitTrouble(t, shard, s.Tracker), NoLeader: !view.LeaderUp}
+	case !view.LeaderUp:
+		return ops.ShardCondition{Phase: ops.ShardLeaderless, NoLeader: true}
 	}
-	return "serves"
+	return ops.ShardCondition{Phase: ops.ShardServing}
 }
 
 // FindShard returns the shard that an operator calls TABLE.SHARD, where TABLE is as for FindTable and

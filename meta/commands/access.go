@@ -2,26 +2,24 @@ package commands
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"strconv"
 
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/admin"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
-const hidesContentsCommand = "console.hides-contents"
-
-func hidesContents(_ context.Context, r request) (string, error) {
-	return strconv.FormatBool(r.Knobs.With(r.state).HideContents), nil
+func hidesContents(_ context.Context, r request) (bool, error) {
+	return r.Knobs.With(r.state).HideContents, nil
 }
 
 // showAccess omits the hashes of credentials, which would allow offline guessing.
-func showAccess(_ context.Context, r request) (string, error) {
-	return r.state.Rules().Shown().Text(), nil
+func showAccess(_ context.Context, r request) (*acl.Rules, error) {
+	return r.state.Rules().Shown(), nil
 }
 
 func changeAccess(ctx context.Context, r request) (string, error) {
@@ -32,17 +30,16 @@ func changeAccess(ctx context.Context, r request) (string, error) {
 	return "", r.ChangeAccess(ctx, change)
 }
 
-// whoami returns, as JSON, the caller's user name, whether it is a server of the cluster, and
-// whether access control is on ("asked").
+// whoami returns the encoded reply to metacmd.WhoAmI.
 func (s *Server) whoami(who *auth.Caller) string {
-	b, _ := json.Marshal(map[string]any{"user": s.Guard.Name(who), "node": who.Node(), "asked": s.Guard.On()}) // cannot fail
-	return string(b)
+	text, _ := metacmd.WhoAmI.Encode(ops.Identity{Checked: s.Guard.On(), Node: who.Node(), User: s.Guard.Name(who)}, false) // cannot fail
+	return text
 }
 
 // audited is what the audit log says of a command. Arguments may be secret, and stay out of it unless
 // they are understood.
 func audited(q *admin.Command) string {
-	if q.Cmd == "access.change" && len(q.Arguments) == 1 {
+	if q.Cmd == metacmd.AccessChange.Name && len(q.Arguments) == 1 {
 		if c, err := acl.ParseChange(q.Arguments[0]); err == nil {
 			return q.Cmd + " " + c.Redacted()
 		}
@@ -50,15 +47,23 @@ func audited(q *admin.Command) string {
 	return q.Cmd
 }
 
+// Rights returns the rights on the cluster that a meta server requires for the command with this name.
+func Rights(name string) acl.Rights {
+	if c := named(name); c != nil {
+		return c.Rights
+	}
+	return needs.Command(name)
+}
+
 // commandRefusal returns an error if who may not run q. Text commands need rights on the cluster as a whole.
 func (s *Server) commandRefusal(who *auth.Caller, q *admin.Command) error {
-	if q.Cmd == hidesContentsCommand && s.Guard.MayAnywhere(who, acl.Read) {
+	if q.Cmd == metacmd.HidesContents.Name && s.Guard.MayAnywhere(who, acl.Read) {
 		return nil // the console asks for users of single tables, too
 	}
-	if err := s.Guard.May(who, needs.Command(q.Cmd), ""); err != nil {
+	if err := s.Guard.May(who, Rights(q.Cmd), ""); err != nil {
 		return err
 	}
-	if q.Cmd == "backup.create" && len(q.Arguments) == planArguments {
+	if q.Cmd == metacmd.BackupCreate.Name && len(q.Arguments) == metacmd.BackupCreate.Min {
 		if err := s.Guard.May(who, acl.Grant, ""); err != nil {
 			return fmt.Errorf("%w; a backup of all tables holds the hashes of passwords: name the tables to leave them out", err)
 		}

@@ -14,6 +14,8 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // amount parses an argument of the form name=N, with N from 1 to most. It returns 0 for name=-,
@@ -30,34 +32,31 @@ func amount(text, name string, most int64) (int64, error) {
 	return n, nil
 }
 
-// planArguments is the number of arguments of backup.create that come before the tables.
-const planArguments = 4
-
 func createBackup(ctx context.Context, r request) (string, error) {
 	every, err := amount(r.args[2], "every", api.MostEvery)
 	keep, err2 := amount(r.args[3], "keep", math.MaxInt32)
 	if err := errors.Join(err, err2); err != nil {
 		return "", err
 	}
-	return r.CreateBackup(ctx, r.state, plan.Plan{Name: r.args[0], To: r.args[1], Every: every, Keep: int(keep), Tables: r.args[planArguments:]})
+	return r.CreateBackup(ctx, r.state, plan.Plan{Name: r.args[0], To: r.args[1], Every: every, Keep: int(keep), Tables: r.args[metacmd.BackupCreate.Min:]})
 }
 
-func backupPlans(_ context.Context, r request) (string, error) { return asJSON(r.Plans(r.state)) }
+func backupPlans(_ context.Context, r request) ([]plan.Status, error) { return r.Plans(r.state) }
 
 func cancelBackup(ctx context.Context, r request) (string, error) {
 	return fmt.Sprintf("plan %q is ended; what it made stays", r.args[0]), r.CancelPlan(ctx, r.state, r.args[0])
 }
 
-func listBackups(ctx context.Context, r request) (string, error) {
-	return asJSON(r.ListBackups(ctx, r.args[0]))
+func listBackups(ctx context.Context, r request) ([]plan.Summary, error) {
+	return r.ListBackups(ctx, r.args[0])
 }
 
-func describePlace(ctx context.Context, r request) (string, error) {
-	return asJSON(r.Backups.Place(ctx, r.args[0]))
+func describePlace(ctx context.Context, r request) (plan.Place, error) {
+	return r.Backups.Place(ctx, r.args[0])
 }
 
-func unprotected(ctx context.Context, r request) (string, error) {
-	return asJSON(r.Backups.Unprotected(ctx), nil)
+func unprotected(ctx context.Context, r request) ([]plan.Unprotected, error) {
+	return r.Backups.Unprotected(ctx), nil
 }
 
 // prepareRestore reads the arguments of backup.restore and backup.check.
@@ -72,30 +71,30 @@ func prepareRestore(ctx context.Context, r request) (_ *api.Restore, replicas in
 }
 
 // restoreTable returns the id of the new table.
-func restoreTable(ctx context.Context, r request) (string, error) {
+func restoreTable(ctx context.Context, r request) (int32, error) {
 	restore, replicas, err := prepareRestore(ctx, r)
 	if err != nil {
-		return "", err
+		return 0, err
 	}
-	return asJSON(r.StartRestore(ctx, restore, replicas))
+	return r.StartRestore(ctx, restore, replicas)
 }
 
-func checkRestore(ctx context.Context, r request) (string, error) {
+func checkRestore(ctx context.Context, r request) (plan.Preview, error) {
 	restore, replicas, err := prepareRestore(ctx, r)
 	if err != nil {
-		return "", err
+		return plan.Preview{}, err
 	}
-	return asJSON(r.PreviewRestore(ctx, r.state, restore, replicas))
+	return r.PreviewRestore(ctx, r.state, restore, replicas)
 }
 
-func restoreUsers(ctx context.Context, r request) (string, error) {
+func restoreUsers(ctx context.Context, r request) (plan.Users, error) {
 	if r.args[2] != "look" && r.args[2] != "add" {
-		return "", errArguments
+		return plan.Users{}, errArguments
 	}
-	return asJSON(r.RestoreUsers(ctx, r.state, r.args[0], r.args[1], r.args[2] == "add"))
+	return r.RestoreUsers(ctx, r.state, r.args[0], r.args[1], r.args[2] == "add")
 }
 
-func restores(_ context.Context, r request) (string, error) { return asJSON(r.Restores(r.state), nil) }
+func restores(_ context.Context, r request) ([]plan.Restore, error) { return r.Restores(r.state), nil }
 
 func abandonRestore(ctx context.Context, r request) (string, error) {
 	return fmt.Sprintf("table %q is given up", r.args[0]), r.AbandonRestore(ctx, r.state, r.args[0])
@@ -119,6 +118,6 @@ func startLoad(ctx context.Context, r request) (string, error) {
 	return "OK", r.BeginLoad(ctx, t, l)
 }
 
-func listLoads(ctx context.Context, r request) (string, error) {
-	return asJSON(r.Loads(ctx, r.state), nil)
+func listLoads(ctx context.Context, r request) ([]ops.TableLoad, error) {
+	return r.Loads(ctx, r.state), nil
 }

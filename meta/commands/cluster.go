@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/reconcile"
+	"github.com/arionkv/arion/ops"
 )
 
 // status is the answer to server-stat. A follower receives no SYNC, and so does not say how many
@@ -30,27 +32,26 @@ func (s *Server) status() string {
 
 // clusterSetting shows all cluster settings or one, after changing it if a value is given. It shows
 // the values in force, with defaults filled in.
-func clusterSetting(ctx context.Context, r request) (string, error) {
+func clusterSetting(ctx context.Context, r request) (all ops.SettingList, _ error) {
 	if len(r.args) == 2 {
 		if err := r.SetClusterSetting(ctx, r.args[0], r.args[1]); err != nil {
-			return "", err
+			return nil, err
 		}
 		r.state = r.Group.State()
 	}
-	var rows [][]string
 	for _, o := range reconcile.AllOptions() {
 		if len(r.args) == 0 || r.args[0] == o.Name {
-			rows = append(rows, []string{o.Name, o.Text(r.Knobs.With(r.state)), o.Help})
+			all = append(all, ops.Setting{Name: o.Name, Value: o.Text(r.Knobs.With(r.state)), Meaning: o.Help})
 		}
 	}
-	if len(rows) == 0 {
-		return "", fault.Errorf(fault.NotFound, "there is no setting %q", r.args[0])
+	if len(all) == 0 {
+		return nil, fault.Errorf(fault.NotFound, "there is no setting %q", r.args[0])
 	}
-	return lines(rows), nil
+	return all, nil
 }
 
-func listEvents(_ context.Context, r request) (string, error) {
-	return asJSON(api.Events(r.state), nil)
+func listEvents(_ context.Context, r request) ([]ops.Event, error) {
+	return api.Events(r.state), nil
 }
 
 func putModule(ctx context.Context, r request) (string, error) {
@@ -74,16 +75,15 @@ func mergeCatalog(_ context.Context, r request) (string, error) {
 	return strings.Join(append(report, last), "\n"), err
 }
 
-func upgradeStatus(ctx context.Context, r request) (string, error) {
-	rows := [][]string{{"address", "role", "alive", "version", "knows_level", "cluster_level"}}
+func upgradeStatus(ctx context.Context, r request) (all ops.VersionList, _ error) {
 	for _, b := range r.Builds(ctx, r.state) {
-		knows := "-"
+		v := ops.Version{Addr: b.Address, Role: b.Role, Alive: b.Answers, Release: b.Version, ClusterLevel: int(r.state.Settings.ReleaseLevel)}
 		if b.Version != "" {
-			knows = fmt.Sprint(b.Level)
+			v.KnownLevel = int(b.Level)
 		}
-		rows = append(rows, []string{b.Address, b.Role, fmt.Sprint(b.Answers), orDash(b.Version), knows, fmt.Sprint(r.state.Settings.ReleaseLevel)})
+		all = append(all, v)
 	}
-	return lines(rows), nil
+	return all, nil
 }
 
 func finalizeUpgrade(ctx context.Context, r request) (string, error) {
@@ -94,12 +94,11 @@ func finalizeUpgrade(ctx context.Context, r request) (string, error) {
 	return fmt.Sprintf("the release level is now %d", level), err
 }
 
-func metaList(ctx context.Context, r request) (string, error) {
-	rows := [][]string{{"address", "replica", "node", "state", "role"}}
+func metaList(ctx context.Context, r request) (all ops.MetaList, _ error) {
 	for _, m := range r.MetaGroup(ctx, r.state) {
-		rows = append(rows, []string{m.Address, fmt.Sprint(m.ReplicaID), fmt.Sprintf("%016x", m.NodeID), m.State.String(), orDash(m.Role)})
+		all = append(all, ops.MetaEntry{Addr: m.Address, ReplicaID: m.ReplicaID, NodeID: fmt.Sprintf("%016x", m.NodeID), State: m.State.String(), Role: m.Role})
 	}
-	return lines(rows), nil
+	return all, nil
 }
 
 func metaAdd(ctx context.Context, r request) (string, error) {
@@ -120,18 +119,15 @@ func metaRemove(ctx context.Context, r request) (string, error) {
 
 // clockList goes by the readings that servers have recently sent to this leader. A server that is
 // down, or refused, is missing from it.
-func clockList(_ context.Context, r request) (string, error) {
-	clocks := r.Clocks.Ahead()
-	var rows [][]string
-	for id, by := range clocks {
-		rows = append(rows, []string{r.state.AddressOf(id), by.Round(time.Millisecond).String()})
+func clockList(_ context.Context, r request) (ops.ClockList, error) {
+	var clocks []ops.Clock
+	for id, by := range r.Clocks.Ahead() {
+		clocks = append(clocks, ops.Clock{Addr: r.state.AddressOf(id), AheadMS: by.Round(time.Millisecond).Milliseconds()})
 	}
-	slices.SortFunc(rows, slices.Compare)
-	text := lines(append([][]string{{"address", "ahead"}}, rows...))
-	if len(clocks) < clock.Enough {
-		text += fmt.Sprintf("only %d clocks: if they differ, nobody can tell which is right\n", len(clocks))
-	}
-	return text, nil
+	slices.SortFunc(clocks, func(a, b ops.Clock) int {
+		return cmp.Or(cmp.Compare(a.Addr, b.Addr), cmp.Compare(a.AheadMS, b.AheadMS))
+	})
+	return ops.ClockList{Clocks: clocks, TooFew: len(clocks) < clock.Enough}, nil
 }
 
 // clockFollow acts on this leader's memory and commits nothing.

@@ -1,22 +1,16 @@
-// Package commands serves the text commands of a meta server, such as node.drain. Each parses its
-// arguments, calls package api, and formats the result as a sentence, as columns or as JSON.
+// Package commands serves the commands that package metacmd declares, such as node.drain. A handler
+// parses its arguments, calls package api, and returns a value of the declared type.
 //
-// client/admin and released shells read these answers, so their form is an interface. The reply is
-// a plain string, in which the prefix "error: " marks a failure.
+// The RPC returns a plain string: the reply in the form that the client asked for, or an error behind
+// the prefix "error: ".
 package commands
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"math"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/arionkv/arion/auth"
-	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/admin"
 	"github.com/arionkv/arion/idl/pegasus/base"
@@ -27,25 +21,23 @@ import (
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/dispatch"
 	"github.com/arionkv/arion/meta/events"
-	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
-
-// command is a text command that any meta server takes and the leader carries out. A forwarded one that
-// is not answered is sent again, so that must be harmless unless ops.Repeatable excludes the command.
-type command struct {
-	name, args, help string
-	min, max         int // arguments
-	run              func(context.Context, request) (string, error)
-}
-
-// unlimited is the max of a command that takes, or ignores, any number of arguments.
-const unlimited = math.MaxInt
 
 // request is one run of a command on the leader.
 type request struct {
 	*dispatch.Dispatcher
 	state *catalog.State
 	args  []string
+	typed bool // the client reads the typed form of the reply
+}
+
+// form says what the client of a command can read.
+type form struct{ codes, typed bool }
+
+func formOf(req *rpc.Request) form {
+	e := dispatch.EnvelopeOf(req)
+	return form{e.Codes, e.Typed}
 }
 
 var errArguments = fault.Errorf(fault.Invalid, "wrong arguments, see help")
@@ -61,8 +53,8 @@ func New(d *dispatch.Dispatcher, registry *remotecmd.Registry) *Server {
 	s := &Server{d, registry}
 	registry.Add(remotecmd.Command{Name: "server-stat", Help: "short status of this server", Run: func([]string) (string, error) { return s.status(), nil }})
 	for _, c := range table {
-		registry.Add(remotecmd.Command{Name: c.name, Args: c.args, Help: c.help, Run: func(args []string) (string, error) {
-			return remotecmd.Unwrap(s.call(d.Context(), &admin.Command{Cmd: c.name, Arguments: args}, false))
+		registry.Add(remotecmd.Command{Name: c.Name, Args: c.Args, Help: c.Help, Run: func(args []string) (string, error) {
+			return remotecmd.Unwrap(s.call(d.Context(), &admin.Command{Cmd: c.Name, Arguments: args}, form{}))
 		}})
 	}
 	return s
@@ -80,18 +72,18 @@ func (s *Server) accept(req *rpc.Request) {
 	if !req.DecodeOrFail(q) {
 		return
 	}
-	if q.Cmd == "whoami" { // which everybody may ask
+	if q.Cmd == metacmd.WhoAmI.Name { // which everybody may ask
 		req.Reply(&base.String{V: s.whoami(req.Who())})
 		return
 	}
-	e, codes := auth.Event{Remote: req.Remote, Call: audited(q), Want: needs.Command(q.Cmd)}, dispatch.EnvelopeOf(req).Codes
+	e, f := auth.Event{Remote: req.Remote, Call: audited(q), Want: Rights(q.Cmd)}, formOf(req)
 	if e.Err = s.commandRefusal(req.Who(), q); e.Err != nil {
 		s.Guard.Audit(req.Who(), e)
-		req.Reply(&base.String{V: answerOf("", fault.Wrap(fault.Denied, e.Err), codes)})
+		req.Reply(&base.String{V: answerOf("", fault.Wrap(fault.Denied, e.Err), f.codes)})
 		return
 	}
 	if !s.Go(func(ctx context.Context) {
-		answer := s.call(dispatch.WithPatience(events.WithActor(ctx, s.ActorOf(req)), &req.Header), q, codes)
+		answer := s.call(dispatch.WithPatience(events.WithActor(ctx, s.ActorOf(req)), &req.Header), q, f)
 		e.Err = remotecmd.Outcome(answer)
 		s.Guard.Audit(req.Who(), e)
 		req.Reply(&base.String{V: answer})
@@ -102,7 +94,7 @@ func (s *Server) accept(req *rpc.Request) {
 
 // call has the leader carry a command out, and returns the answer for the client. If an attempt got
 // no reply and a later one fails, the error says so, because the earlier one may have taken effect.
-func (s *Server) call(ctx context.Context, q *admin.Command, codes bool) string {
+func (s *Server) call(ctx context.Context, q *admin.Command, f form) string {
 	c := named(q.Cmd)
 	if c == nil {
 		return s.local.Call(q.Cmd, q.Arguments)
@@ -111,13 +103,13 @@ func (s *Server) call(ctx context.Context, q *admin.Command, codes bool) string 
 	defer cancel()
 	var answer base.String
 	lost, err := s.OnLeader(ctx, dispatch.Call{
-		Name: frame.RPCCLICall, Arg: &dispatch.Envelope{Request: q, Codes: codes}, Repeatable: ops.Repeatable(c.name),
-		Serve: s.serve(c, q.Arguments, &answer.V), NewReply: func() frame.Message { return &answer },
+		Name: frame.RPCCLICall, Arg: &dispatch.Envelope{Request: q, Codes: f.codes, Typed: f.typed}, Repeatable: !c.Once,
+		Serve: s.serve(c, q.Arguments, f, &answer.V), NewReply: func() frame.Message { return &answer },
 	})
 	if lost && fault.Of(err) == fault.Unavailable {
-		return answerOf("", dispatch.ErrUnanswered, codes)
+		return answerOf("", dispatch.ErrUnanswered, f.codes)
 	}
-	text := answerOf(answer.V, err, codes)
+	text := answerOf(answer.V, err, f.codes)
 	if lost && remotecmd.Outcome(text) != nil {
 		text += "; before that, " + dispatch.ErrUnanswered.Error()
 	}
@@ -130,23 +122,23 @@ func (s *Server) acceptForwarded(req *rpc.Request) {
 	if !req.DecodeOrFail(q) {
 		return
 	}
-	c, codes := named(q.Cmd), dispatch.EnvelopeOf(req).Codes
+	c, f := named(q.Cmd), formOf(req)
 	if c == nil {
 		req.Fail(code.Busy)
 		return
 	}
-	s.ServeForwarded(req, dispatch.WriteTimeout, s.serve(c, q.Arguments, &text), func(err error) frame.Message {
-		return &base.String{V: answerOf(text, err, codes)}
+	s.ServeForwarded(req, dispatch.WriteTimeout, s.serve(c, q.Arguments, f, &text), func(err error) frame.Message {
+		return &base.String{V: answerOf(text, err, f.codes)}
 	})
 }
 
 // serve returns the function that runs c on this server and stores its result in text.
-func (s *Server) serve(c *command, args []string, text *string) func(context.Context, *catalog.State) error {
+func (s *Server) serve(c *command, args []string, f form, text *string) func(context.Context, *catalog.State) error {
 	return func(ctx context.Context, state *catalog.State) (err error) {
-		if len(args) < c.min || len(args) > c.max {
+		if len(args) < c.Min || len(args) > c.Max {
 			return errArguments
 		}
-		*text, err = c.run(ctx, request{s.Dispatcher, state, args})
+		*text, err = c.run(ctx, request{s.Dispatcher, state, args, f.typed})
 		return err
 	}
 }
@@ -173,27 +165,4 @@ func withStatus(err error) error {
 		return err
 	}
 	return &fault.Error{Code: e.Code, Hint: strings.Replace(err.Error(), e.Error(), dispatch.WireError(e).Error(), 1)}
-}
-
-// lines aligns rows in columns, with at least two blanks between them. Package ops parses several
-// of these texts for the shell and the console, so their columns are an interface.
-func lines(rows [][]string) string {
-	var b strings.Builder
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	for _, r := range rows {
-		_, _ = fmt.Fprintln(w, strings.Join(r, "\t"))
-	}
-	_ = w.Flush() // a strings.Builder takes everything
-	return b.String()
-}
-
-func orDash(text string) string { return cmp.Or(text, "-") }
-
-// asJSON formats the result of a call.
-func asJSON[T any](v T, err error) (string, error) {
-	if err != nil {
-		return "", err
-	}
-	b, err := json.Marshal(v)
-	return string(b), err
 }

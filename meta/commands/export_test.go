@@ -8,7 +8,7 @@ var Audited = audited
 
 func Names() (names []string) {
 	for _, c := range table {
-		names = append(names, c.name)
+		names = append(names, c.Name)
 	}
 	return names
 }

@@ -1,30 +1,26 @@
 package commands
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
-	"github.com/arionkv/arion/meta/reconcile"
 	"github.com/arionkv/arion/ops"
 )
 
-func nodeList(_ context.Context, r request) (string, error) {
-	rows := [][]string{{"address", "id", "alive", "state", "zone", "replicas", "leaders", "copies", "away"}}
+func nodeList(_ context.Context, r request) (all ops.NodeList, _ error) {
 	for _, n := range r.Nodes(r.state) {
-		away := "-"
+		entry := ops.NodeEntry{Addr: n.RPCAddress, ID: fmt.Sprintf("%016x", n.ID), Alive: n.Alive, State: n.State.String(), Zone: n.Zone,
+			Replicas: n.Replicas, Leaders: n.Leaders, Copies: n.Copies}
 		if n.AwaySinceUnixSec != 0 { // perhaps stamped by a leader whose clock was ahead
-			away = (time.Duration(max(0, r.Now().Unix()-n.AwaySinceUnixSec)) * time.Second).String()
+			entry.AwaySec = new(max(0, r.Now().Unix()-n.AwaySinceUnixSec))
 		}
-		rows = append(rows, []string{n.RPCAddress, fmt.Sprintf("%016x", n.ID), fmt.Sprint(n.Alive), n.State.String(), orDash(n.Zone),
-			fmt.Sprint(n.Replicas), fmt.Sprint(n.Leaders), fmt.Sprint(n.Copies), away})
+		all = append(all, entry)
 	}
-	return lines(rows), nil
+	return all, nil
 }
 
 // nodeDrain with "leaders" leaves the node its replicas, which avoids copying data for a short absence.
@@ -54,63 +50,53 @@ func setNodeState(ctx context.Context, r request, to catalog.NodeState) (string,
 	return text, r.SetNodeState(ctx, n, to)
 }
 
-// drainStatus ends each line with a word that scripts can wait for: drained, relieved, moving or stuck.
-func drainStatus(_ context.Context, r request) (string, error) {
+// drainStatus lists the nodes that are out of service, or the named node in any state.
+func drainStatus(_ context.Context, r request) (all ops.DrainList, _ error) {
 	only := int64(0)
 	if len(r.args) > 0 {
 		n, err := api.FindNode(r.state, r.args[0])
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		only = n.ID
 	}
-	var rows [][]string
 	for _, n := range r.Nodes(r.state) {
 		if only == n.ID || only == 0 && n.State != catalog.NodeActive {
-			rows = append(rows, drainRow(n))
+			all = append(all, ops.Drain{Addr: n.RPCAddress, State: n.State.String(), Leaders: n.Leaders, Replicas: n.Replicas,
+				Copies: n.Copies, Stuck: api.Stuck(n), Needed: n.Needed, Progress: api.DrainProgress(n)})
 		}
 	}
-	return cmp.Or(lines(rows), "no node is being drained"), nil
-}
-
-func drainRow(n reconcile.NodeStatus) []string {
-	counts := fmt.Sprintf("stuck=%d", api.Stuck(n))
-	if n.Needed > 0 {
-		counts += fmt.Sprintf("  needed=%d", n.Needed)
-	}
-	return []string{n.RPCAddress, n.State.String(), fmt.Sprintf("leaders=%d", n.Leaders), fmt.Sprintf("replicas=%d", n.Replicas),
-		fmt.Sprintf("copies=%d", n.Copies), counts, api.DrainProgress(n)}
+	return all, nil
 }
 
 // nodeNeeded shows the first maxShown needs, which begin with those that a restart has to wait for.
-func nodeNeeded(_ context.Context, r request) (_ string, err error) {
+func nodeNeeded(_ context.Context, r request) (_ []ops.Need, err error) {
 	var only *catalog.Node
 	if len(r.args) > 0 {
 		if only, err = api.FindNode(r.state, r.args[0]); err != nil {
-			return "", err
+			return nil, err
 		}
 	}
 	needs, err := r.Needs(r.state, only)
-	return asJSON(append([]ops.Need{}, needs[:min(len(needs), maxShown)]...), err)
+	return append([]ops.Need{}, needs[:min(len(needs), maxShown)]...), err
 }
 
 // nodeRefused lists the servers whose SYNC is rejected, and those that started with an empty
-// directory and wait in case the old disk returns. Each line begins with the address.
-func nodeRefused(_ context.Context, r request) (string, error) {
-	var rows [][]string
+// directory and wait in case the old disk returns.
+func nodeRefused(_ context.Context, r request) (all ops.RefusalList, _ error) {
 	for _, refusal := range r.Tracker.Refusals() {
-		rows = append(rows, []string{refusal.Node.RPCAddress, fmt.Sprintf("refused, keeps %d replicas: %s", refusal.Replicas, refusal.Why)})
+		all = append(all, ops.Refusal{Addr: refusal.Node.RPCAddress, What: fmt.Sprintf("refused, keeps %d replicas", refusal.Replicas), Why: refusal.Why})
 	}
 	wrong := r.Tracker.WrongCertificates()
 	for _, addr := range slices.Sorted(maps.Keys(wrong)) {
-		rows = append(rows, []string{addr, "refused: " + wrong[addr]})
+		all = append(all, ops.Refusal{Addr: addr, What: "refused", Why: wrong[addr]})
 	}
 	for _, n := range r.Servers(r.state) {
 		if old := r.Predecessor(r.state, n.Node); old != nil {
-			rows = append(rows, []string{n.RPCAddress, "waits: " + r.Unmounted(n.RPCAddress, old)})
+			all = append(all, ops.Refusal{Addr: n.RPCAddress, What: "waits", Why: r.Unmounted(n.RPCAddress, old)})
 		}
 	}
-	return cmp.Or(lines(rows), "no replica server is refused"), nil
+	return all, nil
 }
 
 func nodeReplace(ctx context.Context, r request) (string, error) {
@@ -130,10 +116,10 @@ func nodeForget(ctx context.Context, r request) (string, error) {
 	return addr + " is forgotten", err
 }
 
-func livePercentage(_ context.Context, r request) (string, error) {
+func livePercentage(_ context.Context, r request) (int, error) {
 	alive, all := r.CountServers(r.state)
 	if all == 0 {
-		return "100", nil
+		return 100, nil
 	}
-	return fmt.Sprint(100 * alive / all), nil
+	return 100 * alive / all, nil
 }

@@ -16,24 +16,24 @@ import (
 
 // shardList has the shards in the order of their numbers, which after a split is not that of their
 // slots. Tables that are still being created are left out.
-func shardList(_ context.Context, r request) (string, error) {
+func shardList(_ context.Context, r request) (all ops.ShardList, _ error) {
 	tables := r.state.Tables()
 	if len(r.args) == 1 {
 		t, err := api.FindTable(r.state, r.args[0])
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		tables = []*catalog.Table{t}
 	}
-	rows := [][]string{{"shard", "slots", "partitions", "bytes", "leader", "followers", "state"}}
 	for _, t := range tables {
 		for i := int32(0); t.Made() && int(i) < len(t.Shards); i++ {
-			s, slots := r.Shard(r.state, t, i), t.Shards[i].Slots
-			rows = append(rows, []string{fmt.Sprintf("%d.%d", t.ID, i), slots.String(), fmt.Sprint(api.PartitionsIn(t, slots)), fmt.Sprint(s.SizeBytes),
-				orDash(s.Leader), orDash(strings.Join(s.Followers, ",")), r.ShardState(t, i)})
+			s, slots, condition := r.Shard(r.state, t, i), t.Shards[i].Slots, r.ShardCondition(t, i)
+			all = append(all, ops.Shard{Name: fmt.Sprintf("%d.%d", t.ID, i), FirstSlot: uint16(slots.From), LastSlot: uint16(slots.To - 1),
+				Partitions: int(api.PartitionsIn(t, slots)), Bytes: s.SizeBytes, Leader: s.Leader, Followers: s.Followers,
+				State: condition.String(), Condition: condition})
 		}
 	}
-	return lines(rows), nil
+	return all, nil
 }
 
 // shardSplit takes the slot in hexadecimal.
@@ -54,40 +54,35 @@ func shardSplit(ctx context.Context, r request) (string, error) {
 	return fmt.Sprintf("%s.%d will split at slot %04x; shard.list shows how far it is", t.Name, shard, slot), err
 }
 
-// maxShown bounds the rows of a list of shards or moves. The first line still gives the full count.
+// maxShown bounds the rows of a list of shards or moves. The reply still gives the full count.
 const maxShown = 200
 
-func repairStatus(_ context.Context, r request) (string, error) {
+func repairStatus(_ context.Context, r request) (ops.RepairStatus, error) {
 	troubles, err := r.Troubles(r.state)
-	if len(troubles) == 0 {
-		return "every shard has all of its replicas at work", err
-	}
-	rows := [][]string{{fmt.Sprintf("%d shards are not as they should be; the meta level is %s", len(troubles), r.state.Settings.Level)}}
-	if refused := r.Tracker.Refusals(); len(refused) > 0 {
-		rows[0][0] += fmt.Sprintf("; %d replica servers do not obey these metas, which comes first: `doctor` says why, and what to do", len(refused))
-	}
+	status := ops.RepairStatus{Unhealthy: len(troubles), Level: r.state.Settings.Level.String(), Refused: len(r.Tracker.Refusals())}
 	for _, t := range troubles[:min(len(troubles), maxShown)] {
-		rows = append(rows, []string{fmt.Sprintf("%d.%d", t.TableID, t.Shard), t.Text})
+		status.Repairs = append(status.Repairs, ops.Repair{Shard: fmt.Sprintf("%d.%d", t.TableID, t.Shard), Text: t.Text})
 	}
-	return lines(rows), nil
+	return status, err
 }
 
-func shardProgress(_ context.Context, r request) (string, error) {
-	return asJSON(append([]ops.Progress{}, r.Progress(r.state)...), nil)
+func shardProgress(_ context.Context, r request) ([]ops.Progress, error) {
+	return append([]ops.Progress{}, r.Progress(r.state)...), nil
 }
 
-func balancePlan(_ context.Context, r request) (string, error) {
+func balancePlan(_ context.Context, r request) (ops.BalancePlan, error) {
 	replicas, leaders := r.BalancePlan(r.state)
-	rows := [][]string{{fmt.Sprintf("%d replicas and %d leaders would move; the meta level is %s", len(replicas), len(leaders), r.state.Settings.Level)}}
-	return lines(slices.Concat(rows, moveRows(r.state, "replica", replicas), moveRows(r.state, "leader", leaders))), nil
+	return ops.BalancePlan{
+		Imbalance: ops.Imbalance{Replicas: len(replicas), Leaders: len(leaders), Level: r.state.Settings.Level.String()},
+		Moves:     slices.Concat(firstMoves(r.state, "replica", replicas), firstMoves(r.state, "leader", leaders)),
+	}, nil
 }
 
-func moveRows(state *catalog.State, what string, moves []placement.Move) [][]string {
-	var rows [][]string
+func firstMoves(state *catalog.State, what string, moves []placement.Move) (first []ops.Move) {
 	for _, m := range moves[:min(len(moves), maxShown)] {
-		rows = append(rows, []string{what, fmt.Sprintf("%d.%d", m.Table, m.Index), state.Node(m.From).RPCAddress, "->", state.Node(m.To).RPCAddress})
+		first = append(first, ops.Move{What: what, Shard: fmt.Sprintf("%d.%d", m.Table, m.Index), From: state.Node(m.From).RPCAddress, To: state.Node(m.To).RPCAddress})
 	}
-	return rows
+	return first
 }
 
 // recoverShards returns a line for each shard. Without `yes` it is a dry run. With it, it fails only
@@ -105,17 +100,17 @@ func recoverShards(ctx context.Context, r request) (string, error) {
 	if len(all) == 0 {
 		return "no shard of these is without a leader", err
 	}
-	var rows [][]string
+	var rows [][]any
 	for _, one := range all {
-		rows = append(rows, []string{fmt.Sprintf("%d.%d", one.Table.ID, one.Shard), recoveryText(one)})
+		rows = append(rows, []any{fmt.Sprintf("%d.%d", one.Table.ID, one.Shard), recoveryText(one)})
 	}
 	switch possible := slices.ContainsFunc(all, func(one api.Recovery) bool { return one.Err == nil }); {
 	case really && !possible:
-		return "", fault.Errorf(fault.Of(all[len(all)-1].Err), "%s", strings.TrimSpace(lines(rows)))
+		return "", fault.Errorf(fault.Of(all[len(all)-1].Err), "%s", strings.TrimSpace(ops.Aligned(rows)))
 	case possible && !really:
-		rows = append(rows, []string{"nothing was changed; add `yes` (in the shell, --yes) to do it"})
+		rows = append(rows, []any{"nothing was changed; add `yes` (in the shell, --yes) to do it"})
 	}
-	return lines(rows), nil
+	return ops.Aligned(rows), nil
 }
 
 func recoveryText(r api.Recovery) string {

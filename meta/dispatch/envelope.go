@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 // The timeline names the actor of each change, as user@host. Only the server that the client called
@@ -24,6 +25,7 @@ type Envelope struct {
 	Request frame.Message
 	Actor   string
 	Codes   bool // the sender reads the codes of a text command's errors; see fault.AskField
+	Typed   bool // the sender reads the typed form of a command's reply; see metacmd.TypedField
 }
 
 // EnvelopeOf returns the additional fields of a request, which are zero if it has none. A client could
@@ -41,21 +43,31 @@ func (e *Envelope) Write(ctx context.Context, p thrift.TProtocol) (err error) {
 	if e.Codes {
 		err = errors.Join(err, p.WriteFieldBegin(ctx, "codes", thrift.BOOL, fault.AskField), p.WriteBool(ctx, true))
 	}
+	if e.Typed {
+		err = errors.Join(err, p.WriteFieldBegin(ctx, "typed", thrift.BOOL, metacmd.TypedField), p.WriteBool(ctx, true))
+	}
 	return errors.Join(err, e.Request.Write(ctx, p))
 }
 
 // Read takes the additional fields alone.
 func (e *Envelope) Read(ctx context.Context, p thrift.TProtocol) error {
-	_, kind, id, err := p.ReadFieldBegin(ctx)
-	if err == nil && kind == thrift.STRING && id == actorField {
-		if e.Actor, err = p.ReadString(ctx); err == nil {
-			_, kind, id, err = p.ReadFieldBegin(ctx)
+	for {
+		_, kind, id, err := p.ReadFieldBegin(ctx)
+		switch {
+		case err != nil:
+		case kind == thrift.STRING && id == actorField:
+			e.Actor, err = p.ReadString(ctx)
+		case kind == thrift.BOOL && id == fault.AskField:
+			e.Codes, err = p.ReadBool(ctx)
+		case kind == thrift.BOOL && id == metacmd.TypedField:
+			e.Typed, err = p.ReadBool(ctx)
+		default:
+			return nil // the request's own fields begin
+		}
+		if err != nil {
+			return err
 		}
 	}
-	if err == nil && kind == thrift.BOOL && id == fault.AskField {
-		e.Codes, err = p.ReadBool(ctx)
-	}
-	return err
 }
 
 // ActorOf names the sender of a request for the timeline.

@@ -32,37 +32,6 @@ var InShell = strings.NewReplacer("meta.list", "cluster metas", "node.list", "no
 	"node.drain", "node drain", "node.resume", "node resume", "node.forget", "node forget", "node.replace", "node replace", "repair.status", "cluster status",
 	"shard.recover", "shard recover", "shard.list", "shard list", "shard.split", "shard split", "balance.plan", "cluster plan")
 
-// Cells splits a line of a text command's answer at its blanks into count cells. The last takes the rest of
-// the line. A dash and a missing cell are nil.
-func Cells(line string, count int) []any {
-	cells := make([]any, count)
-	for i, cell := range strings.Fields(line) {
-		if i >= count {
-			cells[count-1] = fmt.Sprint(cells[count-1], " ", cell)
-		} else if cell != "-" {
-			cells[i] = cell
-		}
-	}
-	return cells
-}
-
-// MetaText shows the answer to a text command. If header is set and there are several lines, the
-// first names the columns. Any other answer becomes a single message.
-func (c *Run) MetaText(text string, header bool) error {
-	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	if !header || len(lines) < 2 {
-		c.Open(render.Columns("message"), func(_ *render.Printer, row []any) string { return Multiline(fmt.Sprint(row[0])) })
-		c.Row(strings.TrimRight(text, "\n"))
-		return c.Done(render.Summary{})
-	}
-	names := strings.Fields(lines[0])
-	c.Columns(names...)
-	for _, line := range lines[1:] {
-		c.Row(Cells(line, len(names))...)
-	}
-	return c.Done(render.Summary{})
-}
-
 // Message ends the result with the report of a change, unless that has failed. People get it in the
 // words of the shell, and programs the original.
 func (c *Run) Message(text string, err error) error {

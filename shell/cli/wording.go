@@ -56,10 +56,7 @@ func (c *Run) ShardNames(ctx context.Context, a *admin.Admin) func(string) strin
 	}
 }
 
-var countOfOne = regexp.MustCompile(`(^|[ ,;])(1 (?:shard|replica server|replica|leader))s\b`)
+var countOfOne = regexp.MustCompile(`(^|[ ,;])(1 (?:shard|replica|leader))s\b`)
 
-// Singulars corrects counts of one in a text from the servers, whose form programs rely on.
-func Singulars(text string) string {
-	text = strings.Replace(countOfOne.ReplaceAllString(text, "$1$2"), "shard are not as they", "shard is not as it", 1)
-	return strings.Replace(text, "server do not", "server does not", 1)
-}
+// Singulars corrects counts of one in the Left of a job, whose form programs rely on.
+func Singulars(text string) string { return countOfOne.ReplaceAllString(text, "$1$2") }

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	drainMoving = node2 + " draining leaders=1 replicas=4 moving"
-	drainStuck  = node2 + " draining leaders=0 replicas=4 stuck"
-	drainDone   = node2 + " draining leaders=0 replicas=0 drained"
+	drainMoving = node2 + "  draining  leaders=1  replicas=4  copies=0  stuck=0  moving"
+	drainStuck  = node2 + "  draining  leaders=0  replicas=4  copies=0  stuck=4  stuck"
+	drainDone   = node2 + "  draining  leaders=0  replicas=0  copies=0  stuck=0  drained"
 )
 
 // After a wait that ends with 0, a script switches the node off or deletes an older backup.

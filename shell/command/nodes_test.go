@@ -170,7 +170,7 @@ func TestProgressOfADrain(t *testing.T) {
 		require.Equal(t, drainMoving+"\n"+further+"\n", s.errs.String())
 		var result struct{ Message string }
 		require.NoError(t, json.Unmarshal(s.out.Bytes(), &result))
-		require.Equal(t, drainDone, result.Message)
+		require.Equal(t, drainDone+"\n", result.Message)
 		require.Equal(t, []string{node2}, s.asked("node.drain"), "all replicas, not only leaders")
 	})
 }
@@ -191,7 +191,7 @@ func TestRelievedNodeEndsTheWait(t *testing.T) {
 func TestStatusOfSeveralDrains(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Printer.Quiet = false
-		both := node1 + " draining replicas=2 moving\n" + drainStuck
+		both := node1 + "  draining  leaders=0  replicas=2  copies=0  stuck=0  moving\n" + drainStuck
 		s.says("node.drain-status", both)
 		s.ok("node drain_status")
 		require.Equal(t, both+"\n", s.out.String(), "the first line is no header")

@@ -46,10 +46,10 @@ func TestOneServerFailsACommandForAll(t *testing.T) {
 	})
 }
 
-func TestTextsOfMetaServersBecomeRows(t *testing.T) {
+func TestTextsOfOlderMetaServersBecomeRows(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		s.says("meta.list", "address role note\na leader two words\nb -\n")
-		require.Equal(t, "a,leader,two words b,,", s.cells("address,role,note", "cluster metas"))
+		s.says("meta.list", "address replica node state role\na 1 01 voting two words\nb 2 02 joining -\n")
+		require.Equal(t, "a,1,two words b,2,", s.cells("address,replica,role", "cluster metas"))
 		s.says("balance.plan", "2 would move\nleader  1.0  a  ->  b\nreplica 1.1")
 		require.Equal(t, "1.0,a,b 1.1,,", s.cells("shard,from,to", "cluster plan"))
 	})
@@ -86,7 +86,7 @@ func TestChangesByTextCommand(t *testing.T) {
 			name, args, _ := strings.Cut(sent, " ")
 			s.hasBackup("{}")
 			s.says("shard.list", twoShards)
-			s.says(name, "OK", "error: not now", "error: "+ops.OutcomeUnknown)
+			s.says(name, "7", "error: not now", "error: "+ops.OutcomeUnknown)
 			s.Interactive = true
 			s.ends(ExitRefused, line)
 			s.Yes = true

@@ -18,10 +18,10 @@ import (
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/auth/cert"
-	"github.com/arionkv/arion/auth/needs"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/meta/commands"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -48,7 +48,7 @@ func TestCommandsAndPaths(t *testing.T) {
 			text, err := admin.New(nobody).RemoteCommand(ctx, addr, name)
 			require.NoError(t, err)
 			require.Contains(t, text, "error: the user nobody lacks the right", name)
-			if needs.Command(name) != acl.List {
+			if commands.Rights(name) != acl.List {
 				text, err = admin.New(reader).RemoteCommand(ctx, addr, name)
 				require.NoError(t, err)
 				require.Contains(t, text, "error: the user reader lacks the right", name)

@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/node"
-	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 )
 
 const (
@@ -34,15 +34,19 @@ func Drain(ctx context.Context, cfg *config.Config) (status string, err error) {
 	}
 	defer conn.Close()
 	addr := cfg.RPCAddress()
-	if status, err = cluster.MetaCommand(ctx, "node.drain-status", addr); err != nil || len(ops.Drains(status)) > 0 {
-		return status, err
+	drains, err := admin.Call(ctx, cluster, metacmd.NodeDrainStatus, addr)
+	if err != nil {
+		return "", err
+	}
+	if len(drains.Jobs()) > 0 {
+		return drains.Text(), nil
 	}
 	defer func() { // also after a failure: the mark may have been set all the same
-		if _, failed := cluster.MetaCommand(context.WithoutCancel(ctx), "node.resume", addr); failed != nil {
+		if _, failed := cluster.ResumeNode(context.WithoutCancel(ctx), addr); failed != nil {
 			err = errors.Join(err, fmt.Errorf("the node may get no leaders until `arion node resume %s`: %w", addr, failed))
 		}
 	}()
-	if _, err := cluster.MetaCommand(ctx, "node.drain", addr, "leaders"); err != nil {
+	if _, err := cluster.DrainNode(ctx, addr, true); err != nil {
 		return "", err
 	}
 	return awaitDrain(ctx, cluster, addr)
@@ -83,9 +87,13 @@ func administer(ctx context.Context, cfg *config.Config, say func(string)) (*adm
 // awaitDrain waits until every leader that can move has moved, and the shards can spare the node.
 func awaitDrain(ctx context.Context, cluster *admin.Admin, addr string) (string, error) {
 	for {
-		status, err := cluster.MetaCommand(ctx, "node.drain-status", addr)
-		if jobs := ops.Drains(status); err != nil || len(jobs) == 0 || jobs[0].State != "moving" {
-			return status, err
+		drains, err := admin.Call(ctx, cluster, metacmd.NodeDrainStatus, addr)
+		if err != nil {
+			return "", err
+		}
+		status := drains.Text()
+		if len(drains) == 0 || drains[0].Progress != "moving" {
+			return status, nil
 		}
 		select {
 		case <-ctx.Done():

@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -29,11 +30,11 @@ func Verbs() []cli.Verb {
 		}, {
 			Use: "cluster plan", Short: "show the moves that balancing would make, without making them",
 			Example: "cluster plan\ncluster plan -o json",
-			Aliases: []string{"balance_plan"}, Run: metaReport("balance.plan", "what", "shard", "from", "to"), Related: []string{"cluster level", "balance"},
+			Aliases: []string{"balance_plan"}, Run: cli.Inspect(runPlan), Related: []string{"cluster level", "balance"},
 		}, {
 			Use: "cluster status", Short: "show the unhealthy shards, and what their repair waits for",
 			Example: "cluster status\nwatch 2s cluster status -n 1",
-			Run:     metaReport("repair.status", "shard", "trouble"), Related: []string{"doctor"},
+			Run:     cli.Inspect(runStatus), Related: []string{"doctor"},
 		}, {
 			Use: "cluster settings [name] [value]", Short: "show or change the settings of repair and balancing",
 			Example: "cluster settings\ncluster settings copies 16 --dry-run",
@@ -112,32 +113,25 @@ func runLevel(ctx context.Context, c *cli.Run) error {
 	})
 }
 
-// metaVerb shows what the meta servers say to a text command.
-func metaVerb(command string) func(context.Context, *cli.Run) error {
-	return cli.Inspect(func(ctx context.Context, c *cli.Run, a *admin.Admin) error {
-		text, err := a.MetaCommand(ctx, command)
-		if err != nil {
-			return err
-		}
-		return c.MetaText(text, true)
-	})
-}
-
 // runSettings shows or changes the cluster-wide settings, which live in the catalog and not in the
 // servers' files. A dry run checks the name but not the value.
 func runSettings(ctx context.Context, c *cli.Run) error {
 	args := c.Texts(0)
 	if len(args) < 2 {
 		return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-			text, err := a.MetaCommand(ctx, "setting", args...)
+			settings, err := admin.Call(ctx, a, metacmd.Setting, args...)
 			if err != nil {
 				return err
 			}
-			return c.MetaText("setting value meaning\n"+text, true)
+			c.Columns("setting", "value", "meaning")
+			for _, s := range settings {
+				c.Row(s.Name, s.Value, s.Meaning)
+			}
+			return c.Done(render.Summary{})
 		})
 	}
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
-		_, err := a.MetaCommand(ctx, "setting", args[0])
+		_, err := admin.Call(ctx, a, metacmd.Setting, args[0])
 		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1]), Unchecked: "whether the setting takes that value"}, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.SetSetting(ctx, args[0], args[1])) })

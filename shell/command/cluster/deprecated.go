@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 )
 
@@ -51,7 +52,7 @@ func recoverShards(ctx context.Context, c *cli.Run, a *admin.Admin, really bool)
 	case !namesPartition(c):
 		return a.RecoverShards(ctx, c.Text(0), really)
 	case really:
-		return a.MetaCommand(ctx, "partition.recover", c.Text(0), "yes")
+		return admin.Call(ctx, a, metacmd.PartitionRecover, c.Text(0), "yes")
 	}
-	return a.MetaCommand(ctx, "partition.recover", c.Text(0))
+	return admin.Call(ctx, a, metacmd.PartitionRecover, c.Text(0))
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 )
 
@@ -47,8 +47,8 @@ func (d dryRun) isRefused(ctx context.Context, a *admin.Admin) bool {
 	if d.Verb != "node forget" {
 		return false
 	}
-	text, err := a.MetaCommand(ctx, "node.refused")
-	return err == nil && strings.Contains(text, d.Text(0))
+	refusals, err := admin.Call(ctx, a, metacmd.NodeRefused)
+	return err == nil && slices.ContainsFunc(refusals, func(r ops.Refusal) bool { return r.Addr == d.Text(0) })
 }
 
 func (d dryRun) replace(p *cli.Plan, named admin.Server, all []admin.Server) error {

@@ -3,10 +3,13 @@ package cluster
 import (
 	"context"
 	"errors"
+	"strconv"
 	"strings"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
 )
 
 // MetaVerbs ask the meta servers about the cluster, and change their group.
@@ -19,7 +22,7 @@ func MetaVerbs() []cli.Verb {
 		}, {
 			Use: "cluster versions", Short: "show the version and release level of every server",
 			Example: "cluster versions\ncluster versions -o json",
-			Run:     metaVerb("upgrade.status"), Related: []string{"cluster finalize", "cluster restart"},
+			Run:     cli.Inspect(runVersions), Related: []string{"cluster finalize", "cluster restart"},
 		}, {
 			Use: "cluster finalize", Short: "finish an upgrade by turning on new formats; no server can be downgraded afterwards",
 			Example: "cluster finalize --dry-run\ncluster finalize --dry-run -o json",
@@ -27,7 +30,7 @@ func MetaVerbs() []cli.Verb {
 		}, {
 			Use: "cluster metas", Short: "list the meta servers, and which one leads",
 			Example: "cluster metas\ncluster metas -o json",
-			Run:     metaVerb("meta.list"), Related: []string{"cluster add_meta", "cluster remove_meta"},
+			Run:     cli.Inspect(runMetas), Related: []string{"cluster add_meta", "cluster remove_meta"},
 		}, {
 			Use: "cluster add_meta <address>", Short: "add a meta server to the group; then start it with meta.join = true",
 			Example: "cluster add_meta 10.0.0.4:34601 --dry-run\ncluster add_meta 10.0.0.4:34601 --dry-run -o json",
@@ -38,6 +41,35 @@ func MetaVerbs() []cli.Verb {
 			Min:     1, Max: 1, Run: runRemoveMeta, Changes: true,
 		},
 	}
+}
+
+// runVersions writes numbers and booleans as strings, because programs that read its JSON expect strings.
+func runVersions(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	versions, err := a.Versions(ctx)
+	if err != nil {
+		return err
+	}
+	c.Columns("address", "role", "alive", "version", "knows_level", "cluster_level")
+	for _, v := range versions {
+		var known any
+		if v.Release != "" {
+			known = strconv.Itoa(v.KnownLevel)
+		}
+		c.Row(v.Addr, v.Role, strconv.FormatBool(v.Alive), cli.OrNil(v.Release), known, strconv.Itoa(v.ClusterLevel))
+	}
+	return c.Done(render.Summary{})
+}
+
+func runMetas(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	metas, err := admin.Call(ctx, a, metacmd.MetaList)
+	if err != nil {
+		return err
+	}
+	c.Columns("address", "replica", "node", "state", "role")
+	for _, m := range metas {
+		c.Row(m.Addr, strconv.FormatUint(m.ReplicaID, 10), m.NodeID, m.State, cli.OrNil(m.Role))
+	}
+	return c.Done(render.Summary{})
 }
 
 func runFinalize(ctx context.Context, c *cli.Run) error {

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -211,23 +213,17 @@ func runDrain(ctx context.Context, c *cli.Run) error {
 			c.Say("do not stop it yet: job wait %s ends when its leaders have left and every shard can spare it", cli.AsWord("drain:"+node))
 		}
 		summary := cli.SummaryWith(cli.Multiline(text), "message", text)
-		if sayStuck(c, text) { // who waited must not go on as if the node were empty
+		if errors.Is(err, admin.ErrStuck) { // who waited must not go on as if the node were empty
+			sayStuck(c, node)
 			c.Exit, summary.Code, c.Session.Failed = cli.ExitNotFound, cli.CodeNotMet, true
 		}
 		return c.Done(summary)
 	})
 }
 
-// sayStuck tells a person what to do about drains that cannot go on, and whether
-// there are any.
-func sayStuck(c *cli.Run, text string) (found bool) {
-	for _, j := range ops.Drains(text) {
-		if j.State == "stuck" {
-			found = true
-			c.Say("%s is stuck: no other node in service can take its replicas. Add a node, or lower the replica count with table replicas. Before a restart, node drain --leaders is enough. node resume cancels the drain", j.Object)
-		}
-	}
-	return found
+// sayStuck tells a person what to do about a drain that cannot go on.
+func sayStuck(c *cli.Run, node string) {
+	c.Say("%s is stuck: no other node in service can take its replicas. Add a node, or lower the replica count with table replicas. Before a restart, node drain --leaders is enough. node resume cancels the drain", node)
 }
 
 // nodeVerb returns the run function of a change that takes only the node, and whose result is a report.
@@ -237,15 +233,21 @@ func nodeVerb(act string, asking bool, check nodeCheck, change func(*admin.Admin
 	}
 }
 
-// runDrainStatus shows the lines of the meta servers as they are. Each ends with a state of admin.Drains,
+// runDrainStatus shows the text form of the reply. Each line ends with a state of admin.Drains,
 // or with "active". Unlike a wait, it succeeds even if a drain is stuck.
 func runDrainStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
-	text, err := a.MetaCommand(ctx, "node.drain-status", c.Texts(0)...)
+	drains, err := admin.Call(ctx, a, metacmd.NodeDrainStatus, c.Texts(0)...)
 	if err != nil {
 		return err
 	}
-	sayStuck(c, text)
-	return c.MetaText(text, false)
+	for _, d := range drains {
+		if d.Progress == "stuck" {
+			sayStuck(c, d.Addr)
+		}
+	}
+	c.Open(render.Columns("message"), func(_ *render.Printer, row []any) string { return cli.Multiline(fmt.Sprint(row[0])) })
+	c.Row(strings.TrimRight(drains.Text(), "\n"))
+	return c.Done(render.Summary{})
 }
 
 func diskFlags(f *pflag.FlagSet) {

@@ -3,31 +3,75 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// metaReport shows the answer of a meta command that begins with a sentence, with a line for each shard
-// below it. The last column takes the rest of a line.
-func metaReport(command string, columns ...string) func(context.Context, *cli.Run) error {
-	return cli.Inspect(func(ctx context.Context, c *cli.Run, a *admin.Admin) error {
-		text, err := a.MetaCommand(ctx, command)
-		if err != nil {
-			return err
-		}
-		sentence, found, _ := strings.Cut(strings.TrimSpace(text), "\n")
-		named, shard := c.ShardNames(ctx, a), slices.Index(columns, "shard")
-		c.ColumnsWithFormer([]string{"message"}, columns...)
-		var whole any = strings.TrimSpace(text) // in the first row only
-		for line := range strings.Lines(found) {
-			cells := cli.Cells(strings.Replace(line, " -> ", " ", 1), len(columns))
-			cells[shard] = named(fmt.Sprint(cells[shard]))
-			c.Row(append(cells, whole)...)
-			whole = nil
-		}
-		return c.Done(cli.SummaryWith(cli.Singulars(sentence), "message", sentence))
-	})
+func runStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	status, err := admin.Call(ctx, a, metacmd.RepairStatus)
+	if err != nil {
+		return err
+	}
+	named := c.ShardNames(ctx, a)
+	var rows [][]any
+	for _, r := range status.Repairs {
+		rows = append(rows, []any{named(r.Shard), r.Text})
+	}
+	return showReport(c, status, describeRepairs(status), []string{"shard", "trouble"}, rows)
+}
+
+// describeRepairs is the headline of a status for people.
+func describeRepairs(s ops.RepairStatus) string {
+	if s.Unhealthy == 0 {
+		return s.Headline()
+	}
+	shards, servers := fmt.Sprintf("%d shards are not as they", s.Unhealthy), fmt.Sprintf("%d replica servers do", s.Refused)
+	if s.Unhealthy == 1 {
+		shards = "1 shard is not as it"
+	}
+	if s.Refused == 1 {
+		servers = "1 replica server does"
+	}
+	text := shards + " should be; the meta level is " + s.Level
+	if s.Refused > 0 {
+		text += "; " + servers + " not obey these metas, which comes first: `doctor` says why, and what to do"
+	}
+	return text
+}
+
+func runPlan(ctx context.Context, c *cli.Run, a *admin.Admin) error {
+	plan, err := admin.Call(ctx, a, metacmd.BalancePlan)
+	if err != nil {
+		return err
+	}
+	named, total := c.ShardNames(ctx, a), plan.Imbalance
+	var rows [][]any
+	for _, m := range plan.Moves {
+		rows = append(rows, []any{m.What, named(m.Shard), m.From, m.To})
+	}
+	summary := fmt.Sprintf("%s and %s would move; the meta level is %s", plural.Count(total.Replicas, "replica"), plural.Count(total.Leaders, "leader"), total.Level)
+	return showReport(c, plan, summary, []string{"what", "shard", "from", "to"}, rows)
+}
+
+// report is a reply whose text has a headline, and a line for each shard below it.
+type report interface {
+	Headline() string
+	Text() string
+}
+
+// showReport shows the rows of a report, and a summary for people. Programs written for the first release
+// find the whole text of the report in the first row, and its headline in the summary.
+func showReport(c *cli.Run, r report, summary string, columns []string, rows [][]any) error {
+	c.ColumnsWithFormer([]string{"message"}, columns...)
+	var whole any = strings.TrimSpace(r.Text())
+	for _, row := range rows {
+		c.Row(append(row, whole)...)
+		whole = nil
+	}
+	return c.Done(cli.SummaryWith(summary, "message", r.Headline()))
 }

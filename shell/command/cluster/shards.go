@@ -7,6 +7,7 @@ import (
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -68,7 +69,7 @@ func runShardSplit(ctx context.Context, c *cli.Run) error {
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
 		slot, err := strconv.ParseUint(c.Optional(1, "0"), 16, 16)
 		if len(c.Args) > 1 && (err != nil || slot == 0) { // the word cancel, or a mistake that the meta servers explain
-			return c.Message(a.MetaCommand(ctx, "shard.split", c.Texts(0)...))
+			return c.Message(admin.Call(ctx, a, metacmd.ShardSplit, c.Texts(0)...))
 		}
 		return c.Message(a.SplitShard(ctx, c.Text(0), uint16(slot)))
 	})

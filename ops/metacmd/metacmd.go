@@ -1,0 +1,107 @@
+// Package metacmd declares the commands of the meta servers: for each its name, the rights that it
+// requires, whether it may be repeated, and the type of its reply. Package meta/commands serves these
+// declarations, and package client/admin calls them.
+//
+// A reply travels as a string, in one of two forms. The text form is for people, scripts and clients of
+// earlier releases. The typed form is JSON, which a client requests with TypedField.
+package metacmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/auth/acl"
+)
+
+// TypedField is the id of a boolean Thrift field with which a client requests the typed form. It follows
+// fault.AskField, in front of the request's own fields. Servers that do not know the field skip it.
+const TypedField = 32002
+
+// typedMark begins a reply in the typed form. It is the record separator of JSON text sequences (RFC 7464),
+// with which no text form begins.
+const typedMark = "\x1e"
+
+// Unlimited is the Spec.Max of a command that takes, or ignores, any number of arguments.
+const Unlimited = math.MaxInt
+
+// Spec is the part of a command's declaration that does not depend on the type of its reply.
+type Spec struct {
+	Name, Args, Help string // as the command help prints them
+	Min, Max         int    // bounds on the number of arguments
+	// Rights are required on the cluster as a whole. A command that requires only acl.List must change
+	// nothing, whatever its arguments.
+	Rights acl.Rights
+	// Once forbids sending the command again when its outcome is unknown.
+	Once bool
+}
+
+// Command is a command whose reply is a T.
+type Command[T any] struct {
+	Spec
+	render func(T) string          // writes the text form; nil if the text form is the JSON of T
+	parse  func(string) (T, error) // reads the text form; nil if render is nil
+	exact  bool                    // the text form loses nothing, so it serves as the typed form too
+}
+
+// Encode returns a reply as it is sent: in the typed form if the client requested it, and otherwise as text.
+func (c Command[T]) Encode(reply T, typed bool) (string, error) {
+	typed = typed && !c.exact
+	if !typed && c.render != nil {
+		return c.render(reply), nil
+	}
+	encoded, err := json.Marshal(reply)
+	if typed {
+		return typedMark + string(encoded), err
+	}
+	return string(encoded), err
+}
+
+// Decode reads a reply in either form. A client that requests the typed form still gets text if the
+// server that it called, or the leader behind that server, is of an earlier release.
+func (c Command[T]) Decode(sent string) (reply T, err error) {
+	encoded, typed := strings.CutPrefix(sent, typedMark)
+	if !typed && c.parse != nil {
+		return c.parse(sent)
+	}
+	if err := json.Unmarshal([]byte(encoded), &reply); err != nil {
+		return reply, fmt.Errorf("cannot read the reply to %s: %w", c.Name, err)
+	}
+	return reply, nil
+}
+
+// declared has the commands that the leader carries out, by name. It does not change after initialization.
+var declared = map[string]Spec{}
+
+// Names lists the commands that the leader carries out, in alphabetical order.
+func Names() []string { return slices.Sorted(maps.Keys(declared)) }
+
+// Repeatable reports whether the command with this name may be sent again when its outcome is unknown.
+// Undeclared commands concern only the server that is called, and may be.
+func Repeatable(name string) bool { return !declared[name].Once }
+
+func declare[T any](c Command[T]) Command[T] {
+	declared[c.Name] = c.Spec
+	return c
+}
+
+// document declares a command whose text form is JSON. New commands that return data are declared so.
+func document[T any](s Spec) Command[T] { return declare(Command[T]{Spec: s, exact: true}) }
+
+// message declares a command whose reply is a string that clients pass on unread, usually a sentence for people.
+func message(s Spec) Command[string] {
+	same := func(text string) string { return text }
+	return declare(Command[string]{Spec: s, render: same, parse: infallible(same)})
+}
+
+// listing declares a command whose text form has columns. parse is from ops/legacy.go.
+func listing[T interface{ Text() string }](s Spec, parse func(string) T) Command[T] {
+	return declare(Command[T]{Spec: s, render: T.Text, parse: infallible(parse)})
+}
+
+func infallible[T any](parse func(string) T) func(string) (T, error) {
+	return func(text string) (T, error) { return parse(text), nil }
+}
