@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/replica/compact"
+	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/hotkey"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -204,3 +205,19 @@ func (c *Console) duplication(w http.ResponseWriter, r *http.Request) {
 
 // asText turns the result of an encoder into that of a command.
 func asText(b []byte, err error) (string, error) { return string(b), err }
+
+func (c *Console) stat([]string) (string, error) {
+	held, led := 0, 0
+	c.o.Host.Each(func(_, _ int32, r *host.Replica) {
+		held++
+		if r.Leading() {
+			led++
+		}
+	})
+	capacity, available := c.o.Host.Space()
+	return fmt.Sprintf("replicas: %d, leaders: %d, disk: %d of %d MB free", held, led, available>>20, capacity>>20), nil
+}
+
+func (c *Console) jobs([]string) (string, error) {
+	return asText(json.Marshal(c.o.Host.Jobs().Status()))
+}

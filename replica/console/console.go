@@ -5,7 +5,8 @@
 // There are three views of the same figures. counters.go serves rates under the names that
 // Pegasus's admin-cli reads, entities.go serves running totals in the JSON form of its C++ shell,
 // and commands.go has the commands behind Arion's shell and web console. All of them describe this
-// node only, and the tools add up the nodes.
+// node only, and the tools add up the nodes. table.go lists the remote commands, including those that
+// change replicas and disks.
 //
 // Nothing here checks rights. That is done before a command or path is dispatched; see needs.Command
 // and needs.Path. The web console is the top-level package console.
@@ -24,7 +25,6 @@ import (
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/obs"
-	"github.com/arionkv/arion/internal/remotecmd"
 	"github.com/arionkv/arion/internal/settings"
 	"github.com/arionkv/arion/replica/host"
 )
@@ -48,29 +48,6 @@ type Console struct{ o Options }
 
 // New makes a Console.
 func New(o Options) *Console { return &Console{o} }
-
-// Register adds the remote commands.
-func (c *Console) Register(r *remotecmd.Registry) {
-	for _, cmd := range []remotecmd.Command{
-		{Name: "perf-counters", Help: "all counters as JSON", Run: c.counters(func(string, string) bool { return true })},
-		{Name: "perf-counters-by-substr", Args: "text...", Help: "counters with one of the texts in their name", Run: c.counters(strings.Contains)},
-		{Name: "perf-counters-by-prefix", Args: "text...", Help: "counters whose name begins so", Run: c.counters(strings.HasPrefix)},
-		{Name: "perf-counters-by-postfix", Args: "text...", Help: "counters whose name ends so", Run: c.counters(strings.HasSuffix)},
-		{Name: "flush-log", Help: "write out the log, which is never held back here", Run: func([]string) (string, error) { return "Flush done.", nil }},
-		{Name: "reset-log-start-level", Args: "[debug|info|warning|error]", Help: "change the log level; without one, back to the configured", Run: c.resetLogLevel},
-		{Name: "replica.query-compact", Args: "[table[.shard]...]", Help: "state of manual compactions", Run: c.onReplicas(c.queryCompact)},
-		{Name: "replica.query-app-envs", Args: "[table[.shard]...]", Help: "envs in force, per replica", Run: c.onReplicas(queryEnvs)},
-		{Name: "replica.hot-clients", Args: "[table[.shard]...]", Help: "machines that sent most requests in the last seconds, per replica", Run: c.onReplicas(hotClients)},
-		{Name: "replica.hot-keys", Args: "[table[.shard]...]", Help: "hottest hash keys of the last seconds, per replica", Run: c.onReplicas(hotKeys)},
-		{Name: "replica.bulk-loads", Help: "how far the replicas here are with their bulk loads", Run: c.bulkLoads},
-		{Name: "replica.ingest", Args: "JSON", Help: "for meta servers: the shards that have staged a bulk load", Run: c.ingest},
-		{Name: "replica.duplications", Help: "how far the shards led here are that are sent to other clusters", Run: c.duplications},
-		{Name: "replica.rates", Args: "[table[.shard]...]", Help: "requests and bytes per second of replicas, busiest first", Run: c.onReplicas(rates)},
-		{Name: "replica.heat", Args: "minutes [table]", Help: "requests of the last minutes, up to a day, by table, or by ranges of one", Run: c.heat},
-	} {
-		r.Add(cmd)
-	}
-}
 
 // HTTP registers the console's paths with h and returns the handler to serve. That handler
 // delegates to h, except for /metrics requests with the parameters of Pegasus's C++ shell, which

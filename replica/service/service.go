@@ -4,7 +4,7 @@
 // Handlers are called on the goroutine that reads the connection, so those that wait for raft, the
 // disk or a backup store start their own. The RPC server has checked the caller against needs.Calls
 // by then. Only remote commands are authorized here, because their rights depend on the command's
-// name.
+// name. The commands themselves are in replica/console.
 package service
 
 import (
@@ -31,3 +31,6 @@ type Service struct{ o Options }
 
 // New makes a Service.
 func New(o Options) *Service { return &Service{o} }
+
+// AddCommands does nothing, because console.Console.Register adds the remote commands.
+func (s *Service) AddCommands() {}

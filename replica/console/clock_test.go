@@ -1,4 +1,4 @@
-package service
+package console
 
 import (
 	"encoding/json"
@@ -23,7 +23,7 @@ func write(t *testing.T, n *gatetest.Node, shard int32, w kv.Write) {
 }
 
 // sums are the lines of replica.checksum.
-func sums(t *testing.T, s *Service) (lines []checksumLine) {
+func sums(t *testing.T, s *Console) (lines []checksumLine) {
 	text, err := s.checksum(nil)
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal([]byte(text), &lines))

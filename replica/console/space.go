@@ -1,4 +1,4 @@
-package service
+package console
 
 import (
 	"errors"
@@ -10,11 +10,11 @@ import (
 )
 
 // emptyTrash serves replica.empty-trash.
-func (s *Service) emptyTrash(args []string) (string, error) {
+func (c *Console) emptyTrash(args []string) (string, error) {
 	if !slices.Equal(args, []string{"yes"}) {
 		return "", errors.New("this deletes the replicas in trash/ for good; to do so, run replica.empty-trash yes")
 	}
-	deleted, err := s.o.Host.EmptyTrash()
+	deleted, err := c.o.Host.EmptyTrash()
 	if err != nil {
 		return "", fmt.Errorf("%d replicas deleted, and others not: %w", deleted, err)
 	}
@@ -22,10 +22,10 @@ func (s *Service) emptyTrash(args []string) (string, error) {
 }
 
 // waitingCompactions serves ops.WaitingCompactionsCommand.
-func (s *Service) waitingCompactions([]string) (string, error) {
+func (c *Console) waitingCompactions([]string) (string, error) {
 	var lines []string
-	s.o.Host.Each(func(_, _ int32, r *host.Replica) {
-		if requested, why := s.o.Host.CompactionWaits(r); requested {
+	c.o.Host.Each(func(_, _ int32, r *host.Replica) {
+		if requested, why := c.o.Host.CompactionWaits(r); requested {
 			lines = append(lines, r.Name()+": "+why.Error())
 		}
 	})

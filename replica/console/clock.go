@@ -1,4 +1,4 @@
-package service
+package console
 
 import (
 	"context"
@@ -22,24 +22,24 @@ const (
 )
 
 // showClocks answers replica.clock.
-func (s *Service) showClocks(args []string) (string, error) {
+func (c *Console) showClocks(args []string) (string, error) {
 	if len(args) > 0 {
 		return "", errors.New("want no arguments; replica.set-clock-back changes clocks")
 	}
-	return s.eachClockAhead(nil, func(r *host.Replica, ahead time.Duration) string {
+	return c.eachClockAhead(nil, func(r *host.Replica, ahead time.Duration) string {
 		return fmt.Sprintf("%s is %v ahead", r.Name(), ahead)
 	})
 }
 
 // setClocksBack answers replica.set-clock-back. It wants a confirmation because it deletes records.
-func (s *Service) setClocksBack(args []string) (string, error) {
+func (c *Console) setClocksBack(args []string) (string, error) {
 	if len(args) != 2 || args[1] != "yes" {
 		return "", errors.New("want `all yes`, or a shard such as `2.0 yes`")
 	}
 	if args[0] == "all" {
 		args = nil
 	}
-	return s.eachClockAhead(args, func(r *host.Replica, ahead time.Duration) string {
+	return c.eachClockAhead(args, func(r *host.Replica, ahead time.Duration) string {
 		if err := setClockBack(r); err != nil {
 			return fmt.Sprintf("%s: %v", r.Name(), err)
 		}
@@ -49,8 +49,8 @@ func (s *Service) setClocksBack(args []string) (string, error) {
 
 // eachClockAhead calls visit for the selected shards that are led here and whose clock is ahead,
 // and joins the lines that it returns.
-func (s *Service) eachClockAhead(args []string, visit func(*host.Replica, time.Duration) string) (string, error) {
-	replicas, err := s.selected(args)
+func (c *Console) eachClockAhead(args []string, visit func(*host.Replica, time.Duration) string) (string, error) {
+	replicas, err := c.selected(args)
 	if err != nil {
 		return "", err
 	}

@@ -1,4 +1,4 @@
-package service
+package console
 
 import (
 	"context"
@@ -29,8 +29,8 @@ type checksumLine struct {
 // checksum answers replica.checksum with a JSON list. While writes go on, the
 // replicas of a shard are at different indexes and nothing follows from
 // different sums: ask again.
-func (s *Service) checksum(args []string) (string, error) {
-	replicas, err := s.selected(args)
+func (c *Console) checksum(args []string) (string, error) {
+	replicas, err := c.selected(args)
 	if err != nil {
 		return "", err
 	}
@@ -51,8 +51,8 @@ func (s *Service) checksum(args []string) (string, error) {
 
 // compare starts a comparison of each selected shard that this node leads. It does not wait; the
 // replicas report their digests to the meta servers.
-func (s *Service) compare(args []string) (string, error) {
-	replicas, err := s.selected(args)
+func (c *Console) compare(args []string) (string, error) {
+	replicas, err := c.selected(args)
 	if err != nil {
 		return "", err
 	}
@@ -67,17 +67,17 @@ func (s *Service) compare(args []string) (string, error) {
 }
 
 // selected gives the open replicas that a command is about, by the names of their shards.
-func (s *Service) selected(args []string) (map[string]*host.Replica, error) {
+func (c *Console) selected(args []string) (map[string]*host.Replica, error) {
 	replicas := map[string]*host.Replica{}
 	if len(args) == 0 {
-		s.o.Host.Each(func(_, _ int32, r *host.Replica) { replicas[r.Name()] = r })
+		c.o.Host.Each(func(_, _ int32, r *host.Replica) { replicas[r.Name()] = r })
 		return replicas, nil
 	}
 	table, index, ok := parseShard(args[0])
 	if !ok {
 		return nil, fmt.Errorf("'%s' is no shard, want table.shard, for example 2.0", args[0])
 	}
-	r, ok := s.o.Host.Lookup(table, index)
+	r, ok := c.o.Host.Lookup(table, index)
 	if !ok {
 		return nil, fmt.Errorf("no open replica of shard %s on this node", args[0])
 	}
