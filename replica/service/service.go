@@ -31,6 +31,3 @@ type Service struct{ o Options }
 
 // New makes a Service.
 func New(o Options) *Service { return &Service{o} }
-
-// AddCommands does nothing, because console.Console.Register adds the remote commands.
-func (s *Service) AddCommands() {}

@@ -85,7 +85,7 @@ var rules = []rule{
 		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
 	}, {
-		in: []string{"ops"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "backup/plan", "idl/arion", "idl/pegasus/frame", "internal/plural", "kv"},
+		in: []string{"ops"}, forbids: []string{ours, "net", "os"}, allows: []string{"ops", "auth/acl", "backup/plan", "idl/arion", "idl/pegasus/frame", "internal/plural", "kv"},
 		instead: "ops judges reports for whoever asked for them; hand in what the servers said as plain values",
 	}, {
 		in: []string{"console"}, forbids: []string{ours}, allows: []string{"console", "client", "idl", "kv", "ops", "shell", "internal/hostname"},

@@ -258,7 +258,6 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	calls := service.New(service.Options{
 		Host: s.host, Guard: s.node.Guard, Endpoint: endpoint, Commands: commands, Saver: s.saver, Stores: s.stores,
 	})
-	calls.AddCommands()
 	calls.Register(mux)
 	s.ordered = oxia.New(oxia.Options{
 		Gate: s.gate, Router: s.router, Inventory: s.local, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
