@@ -128,9 +128,12 @@ func (x *terminal) waits(texts ...string) {
 func (x *terminal) line(line, text string) {
 	x.t.Helper()
 	x.types(line + "\r")
-	x.waits(text)
-	x.waits("temp")
+	x.waits(text, editing, "temp")
 }
+
+// editing is what the shell sends before each new prompt, and not when it draws a line again. Until that
+// prompt the terminal is not in raw mode, and would itself take control keys.
+const editing = "\x1b[?2004h"
 
 const (
 	ctrlC = "\x03"
@@ -175,19 +178,18 @@ func TestPromptInATerminal(t *testing.T) {
 	x.line(" get user1 secretly", "Not found")
 	x.types(ctrlR + "Ad")
 	x.waits("set user1 name ")
-	x.types("\r")
-	x.waits("OK")
+	x.line("", "OK")
 
 	// What is pasted is one line, run when Enter is pressed.
 	x.types("\x1b[200~get user1 name\rget user1 note\r\x1b[201~")
 	x.waits("⏎")
-	x.types("\r")
+	x.line("", `"two\nlines"`)
 	x.waits(`"Ada"`)
-	x.waits(`"two\nlines"`)
 
 	// Administration needs enable; what destroys asks.
 	x.line("drop warehouse", "READ_ONLY")
-	x.line("enable", "!")
+	x.types("enable\r")
+	x.waits(editing, "!")
 	x.types("drop warehouse\r")
 	x.waits("repeat warehouse to go on: ")
 	x.line("warehouse", "is dropped")
@@ -209,10 +211,10 @@ func TestRandomBytesPastedInATerminal(t *testing.T) {
 		cluster.Put("temp", hashKey, []byte("s"), value)
 		key, want := string(render.AppendQuoted(nil, hashKey)), string(render.AppendQuoted(nil, value))
 		x.types("\x1b[200~get " + key + " s\x1b[201~\r")
-		x.waits(want + "\r\n")
+		x.waits(want+"\r\n", editing, "temp")
 		copied := fmt.Sprintf("copy%d", i)
 		x.types("\x1b[200~set " + copied + " s " + want + "\x1b[201~\r")
-		x.waits("OK\r\n") // what was typed may have the letters, but no line's end
+		x.waits("OK\r\n", editing, "temp") // what was typed may have the letters, but no line's end
 		got, found := cluster.Value("temp", []byte(copied), []byte("s"))
 		require.True(t, found)
 		require.Equal(t, value, got)
