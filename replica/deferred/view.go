@@ -1,8 +1,11 @@
 package deferred
 
 import (
-	"sync"
+	"context"
+	"math"
 	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -13,16 +16,23 @@ import (
 type View struct {
 	engine.Layer
 	// current is nil during a Switch, and is a new value after it. A read takes no lock if it finds the
-	// same one before and after. Otherwise it is repeated under mu.
+	// same one before and after. Otherwise it is repeated under the lock.
 	current atomic.Pointer[epoch]
-	mu      sync.RWMutex
+	// lock is held while a batch is stored, which may take time. Unlike a mutex, it lets virtual time pass.
+	lock *semaphore.Weighted
 }
+
+// The weights with which the lock is taken.
+const (
+	shared    = 1
+	exclusive = math.MaxInt32
+)
 
 type epoch struct{ rules *Rules }
 
 // Over returns a view of e, which has these rules stored, and takes e over.
 func Over(e engine.Engine, rules *Rules) *View {
-	v := &View{Layer: engine.Layer{Engine: e}}
+	v := &View{Layer: engine.Layer{Engine: e}, lock: semaphore.NewWeighted(exclusive)}
 	v.current.Store(&epoch{rules})
 	return v
 }
@@ -33,8 +43,8 @@ func (v *View) Switch(rules *Rules, write func() error) error {
 	if next == rules {
 		return write()
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
+	v.acquire(exclusive)
+	defer v.lock.Release(exclusive)
 	v.current.Store(nil)
 	defer func() { v.current.Store(&epoch{next}) }()
 	err := write()
@@ -51,9 +61,13 @@ func (v *View) steadily(read func(*Rules)) {
 			return
 		}
 	}
-	v.mu.RLock()
-	defer v.mu.RUnlock()
+	v.acquire(shared)
+	defer v.lock.Release(shared)
 	read(v.current.Load().rules)
+}
+
+func (v *View) acquire(weight int64) {
+	_ = v.lock.Acquire(context.Background(), weight) // only the end of its context makes it fail
 }
 
 // Get implements engine.Engine.
