@@ -118,9 +118,7 @@ test-quick: setup ## run the tests that need no cluster, without the race detect
 lint: setup ## formatting, vet, tidy modules, and the linters on code added after the first release
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r gofmt -l); \
 	  test -z "$$bad" || { echo "not formatted, run gofmt -w on:"; echo "$$bad"; exit 1; }
-	@# stdmethods: Thrift's protocol has a ReadByte of its own.
-	@# trimpath: as in build, or everything would be compiled once more.
-	go vet -trimpath -stdmethods=false -tags $(TEST_TAGS) work
+	scripts/vet.sh -tags $(TEST_TAGS) work
 	scripts/tidy.sh -diff
 	scripts/lint.sh
 
