@@ -151,7 +151,7 @@ func TestUpdateThatFails(t *testing.T) {
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		requireValue(t, numbers, 1)
 
-		cluster.Script(fakekv.Match{RPC: frame.RPCArionTxn}, 1, fakekv.Action{Apply: true, Disconnect: true})
+		cluster.Script(fakekv.Match{RPC: "TXN"}, 1, fakekv.Action{Apply: true, Disconnect: true})
 		_, err = numbers.Update(ctx, "h", "s", increment)
 		require.True(t, client.IsUnknownOutcome(err))
 		requireValue(t, numbers, 2)

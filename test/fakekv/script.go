@@ -15,7 +15,9 @@ func unprompted(rpc string) bool { return rpc == pingRPC || rpc == frame.RPCArio
 
 // Match selects calls. Zero fields match everything.
 type Match struct {
-	RPC       string // "GET", "SCAN" or a full name
+	// RPC is a full name, or a short one such as "GET", "PUT", "INCR", "SCAN" or "TXN". GetRecord has only
+	// its full name, "RPC_ARION_GET". A misspelt name matches nothing, so check Rule.Hits.
+	RPC       string
 	Table     string
 	Partition int // 1-based, so that zero can mean any: partition 0 is 1
 	Node      *Node
@@ -112,5 +114,10 @@ func (m *Match) covers(c *Cluster, n *Node, h *frame.Header) bool {
 
 func matchName(want, name string) bool {
 	return want == "" || want == name || name == "RPC_RRDB_RRDB_"+strings.ToUpper(want) ||
-		name == "RPC_CM_"+strings.ToUpper(want)
+		name == "RPC_CM_"+strings.ToUpper(want) || name == arionNames[strings.ToUpper(want)]
+}
+
+// arionNames are the short names of Arion's own calls, except for those that also name a call of Pegasus.
+var arionNames = map[string]string{
+	"TXN": frame.RPCArionTxn, "CHANGES": frame.RPCArionChanges, "UPDATE": frame.RPCArionUpdate, "RANGE": frame.RPCArionRange,
 }
