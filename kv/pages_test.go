@@ -33,7 +33,8 @@ func readTwo(q *kv.Range, got *string) func() (kv.Rows, error) {
 func TestPagesCoverARangeOnceAndCanBeResumed(t *testing.T) {
 	for reverse, want := range map[bool]string{false: "ab cd|e|", true: "ed cb|a|"} {
 		q, got := &kv.Range{Span: kv.Span{Upper: []byte("z")}, Reverse: reverse}, ""
-		for range q.Pages(readTwo(q, &got)) {
+		for _, err := range q.Pages(readTwo(q, &got)) {
+			require.NoError(t, err)
 			if got += " "; len(got) > 0 {
 				break
 			}

@@ -70,7 +70,7 @@ func TestNamesSurviveEveryListing(t *testing.T) {
 				l.Must(&catalog.RegisterNode{Node: nodes[i]})
 			}
 			meta := awkwardName(r)
-			l.Service.Address = func(uint64) string { return meta }
+			l.Address = func(uint64) string { return meta }
 			l.Answer = func(string, string, frame.Message, frame.Message) error { return rpc.ErrUnreachable }
 			l.Must(&catalog.RecordMeta{ReplicaID: 1, NodeID: 100, Address: meta})
 			l.Create("a", 1, 2, 3)
