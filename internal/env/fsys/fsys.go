@@ -163,7 +163,7 @@ func Readlink(path string) (string, error) {
 }
 
 // Space returns the size in bytes of the file system that holds path, and how much of it is free.
-// Blocks that are reserved for root do not count as free.
+// Free blocks that are reserved for root count as neither.
 func Space(path string) (capacity, available int64, _ error) {
 	if m := at(path); m != nil {
 		capacity, available = m.Space()

@@ -12,8 +12,15 @@ func realSpace(path string) (capacity, available int64, _ error) {
 	if err := syscall.Statfs(path, &st); err != nil {
 		return 0, 0, &fs.PathError{Op: "statfs", Path: path, Err: err}
 	}
+	capacity, available = spaceOf(&st)
+	return capacity, available, nil
+}
+
+// spaceOf counts as df does, so that both show the same percentage.
+func spaceOf(st *syscall.Statfs_t) (capacity, available int64) {
 	block := int64(st.Bsize) //nolint:unconvert // the types differ between systems
-	return int64(st.Blocks) * block, int64(st.Bavail) * block, nil
+	used, free := int64(st.Blocks-st.Bfree), int64(st.Bavail)
+	return (used + free) * block, free * block
 }
 
 func realDevice(path string) any {
