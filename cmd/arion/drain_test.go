@@ -18,8 +18,9 @@ func TestDrainHookNamesTheAdvertisedAddress(t *testing.T) {
 	t.Setenv("ARION_RPC_LISTEN", "0.0.0.0:34801")
 	t.Setenv("ARION_RPC_ADVERTISE", "10.0.0.7:34801")
 
-	commands := commandsTo(t, c, c.Meta(0), "10.0.0.7:34801 leaders=0 drained")
-	expect(t, "replica drain", 0, "leaders=0 drained")
+	const status = "10.0.0.7:34801  draining  leaders=0  replicas=0  copies=0  stuck=0  drained"
+	commands := commandsTo(t, c, c.Meta(0), status)
+	expect(t, "replica drain", 0, status)
 	require.NotEmpty(t, commands)
 	require.Equal(t, "node.drain-status 10.0.0.7:34801", <-commands)
 	require.NoDirExists(t, "data", "the directory and its lock are the running server's")

@@ -79,12 +79,12 @@ func TestExpiryOfALargeHash(t *testing.T) {
 	t.Parallel()
 	s := start(t, gatetest.Options{Envs: map[string]string{setting.MaxValueSize: "2MB"}})
 	c := s.dial()
-	c.script("HSET g a 1 -> :1\nEXPIRE g 25 -> :1")
+	c.script("HSET g a 1 -> :1\nEXPIRE g 1800 -> :1")
 	for i := range 70 { // more than one command may rewrite
 		require.Equal(t, ":1", c.do("HSET", "g", strconv.Itoa(i), strings.Repeat("x", 1_000_000)).String())
 	}
 	c.script("PERSIST g -> :1\nTTL g -> :-1")
-	s.pass(time.Minute)
+	s.pass(time.Hour)
 	c.script("HLEN g -> :71\nEXPIRE g 3600 -> :1\nHSET g b 2 -> :1\nEXPIRE g 7200 -> :1")
 	s.pass(90 * time.Minute)
 	c.script("HLEN g -> :72\nHGET g b -> $2")

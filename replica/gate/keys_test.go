@@ -55,7 +55,7 @@ func TestLoggedKeys(t *testing.T) {
 func TestReachInTheAuditLog(t *testing.T) {
 	ordered := func(k string) []byte { return key.AppendOrdered(nil, k) }
 	deletes := func(texts ...string) logrus.Fields { return logrus.Fields{"deletes": texts} }
-	page := (&feed.Change{Kind: feed.Drop, Key: []byte("s")}).AppendTo(nil, 1)
+	page := (&feed.Change{Kind: feed.Drop, Key: []byte("s"), Slots: key.AllSlots}).AppendTo(nil, 1)
 	for i, tc := range []struct {
 		operands
 		want logrus.Fields
