@@ -5,9 +5,11 @@
 // The user of the package brings trusted chunks. They share a table, the host, which they get
 // as their argument and scripts cannot see:
 //
-//	host.load(source, name)      compiles a script, or raises an error
-//	host.wrap(metatable, value)  makes a userdata that hides a value; host.unwrap returns that
-//	host.metatable(value)        is the real metatable of a value
+//	host.load(source, name[, globals])  compiles a script, or raises an error
+//	host.wrap(metatable, value)         makes a userdata that hides a value; host.unwrap returns that
+//	host.metatable(value)               is the real metatable of a value; host.set_metatable sets it
+//	host.coroutine, host.getinfo        are Lua's own, to suspend a script and to find its line
+//	host.find, host.gsub                are those of the C library, for patterns that take linear time
 //
 // They add the functions to it that State.Call calls.
 //
@@ -121,8 +123,14 @@ func open(l Limits, chunks []Chunk) (*State, error) {
 // Each call gets the full allowance of steps and processor time. It occupies an operating system
 // thread and cannot be cancelled. After an error the state remains usable, with whatever the script
 // had changed until then.
-func (s *State) Call(name string, arg []byte) ([]byte, error) {
-	return result(C.arion_lua_call(s.c, chars([]byte(name)), C.size_t(len(name)), chars(arg), C.size_t(len(arg))))
+func (s *State) Call(name string, arg []byte) ([]byte, error) { return s.call(name, arg, 1) }
+
+// Continue is Call with the steps and the processor time that the last call has left. It is for a
+// script that has suspended itself in order to ask Go for something.
+func (s *State) Continue(name string, arg []byte) ([]byte, error) { return s.call(name, arg, 0) }
+
+func (s *State) call(name string, arg []byte, fresh C.int) ([]byte, error) {
+	return result(C.arion_lua_call(s.c, chars([]byte(name)), C.size_t(len(name)), chars(arg), C.size_t(len(arg)), fresh))
 }
 
 // Close frees the state.

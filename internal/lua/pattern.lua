@@ -145,6 +145,10 @@ local function scan(pattern, s, i, previous)
   end
 end
 
+-- barred is where the match after this one may not end. A chunk that sets host.empty_after_match gets
+-- the rule of Lua 5.1, by which an empty match may follow one that is not empty.
+local function barred(first, after) return (first == after or not host.empty_after_match) and after end
+
 -- integer converts an argument as the C library does: 2.0 and "2" are taken, 1.5 is an error.
 local function integer(n) return (n + 0) | 0 end
 
@@ -178,14 +182,15 @@ function string.gmatch(s, p, i)
   s, p, i = arguments(s, p, i)
   local pattern, previous = compile(p, false), nil
   return function()
-    local first, after, values = scan(pattern, s, previous or i, previous)
+    local first, after, values = scan(pattern, s, i, previous)
     if not first then return nil end
-    previous = after
+    i, previous = after, barred(first, after)
     return unpack(values)
   end
 end
 
 local c_gsub = string.gsub
+host.find, host.gsub = c_find, c_gsub
 
 local function replacement(by, whole, values)
   if type(by) == "function" then return by(unpack(values)) or whole end
@@ -198,14 +203,14 @@ end
 function string.gsub(s, p, by, most)
   s, p = arguments(s, p)
   most = most and integer(most)
-  local pattern, parts, count, previous = compile(p, true), {}, 0, nil
+  local pattern, parts, count, i, previous = compile(p, true), {}, 0, 1, nil
   while not most or count < most do
-    local first, after, values = scan(pattern, s, previous or 1, previous)
+    local first, after, values = scan(pattern, s, i, previous)
     if not first then break end
-    parts[#parts + 1] = sub(s, previous or 1, first - 1)
+    parts[#parts + 1] = sub(s, i, first - 1)
     parts[#parts + 1] = replacement(by, sub(s, first, after - 1), values)
-    count, previous = count + 1, after
+    count, i, previous = count + 1, after, barred(first, after)
     if pattern.anchored then break end
   end
-  return concat(parts) .. sub(s, previous or 1), count
+  return concat(parts) .. sub(s, i), count
 end

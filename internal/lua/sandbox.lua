@@ -4,14 +4,15 @@ local host = ...
 local load, pcall, rawget, rawset, select, type = load, pcall, rawget, rawset, select, type
 local rep, sort, set_metatable, metatable = string.rep, table.sort, debug.setmetatable, debug.getmetatable
 
-host.unwrap, host.metatable = debug.getuservalue, metatable
+host.unwrap, host.metatable, host.set_metatable = debug.getuservalue, metatable, set_metatable
+host.coroutine, host.getinfo = coroutine, debug.getinfo
 
-function host.load(source, name)
-  local chunk, problem = load(source, "@" .. name, "t") -- never bytecode, which Lua does not verify
+function host.load(source, name, globals)
+  local chunk, problem = load(source, "@" .. name, "t", globals or _ENV) -- never bytecode, which Lua does not verify
   return chunk or error(problem, 0)
 end
 
-_G.load, dofile, loadfile, debug, warn, string.dump = nil
+_G.load, dofile, loadfile, debug, coroutine, warn, string.dump = nil
 function print() end
 function collectgarbage() return 0 end
 

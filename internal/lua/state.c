@@ -35,7 +35,7 @@ struct arion_lua {
   size_t bytes;
 
   // Of the current call.
-  int64_t steps_left, cpu_deadline_ns, last_tick_ns;
+  int64_t steps_left, cpu_left_ns, cpu_deadline_ns, last_tick_ns;
   int exceeded; // the status for the limit that was reached, or 0
   const char *name, *arg;
   size_t name_len, arg_len;
@@ -114,11 +114,12 @@ static int search(lua_State *L) {
   return 1;
 }
 
-// The libraries io, os, package and coroutine are not even linked. sandbox.lua takes away more.
+// The libraries io, os and package are not even linked. sandbox.lua takes away more.
 static int open_libraries(lua_State *L) {
   static const luaL_Reg libraries[] = {
       {LUA_GNAME, luaopen_base}, {"string", luaopen_string}, {"table", luaopen_table},
-      {"math", luaopen_math},    {"utf8", luaopen_utf8},     {"debug", luaopen_debug}, {NULL, NULL}};
+      {"math", luaopen_math},    {"utf8", luaopen_utf8},     {"debug", luaopen_debug},
+      {"coroutine", luaopen_coroutine}, {NULL, NULL}};
   static const luaL_Reg host[] = {{"wrap", wrap}, {"search", search}, {NULL, NULL}};
   for (const luaL_Reg *l = libraries; l->name; l++) luaL_requiref(L, l->name, l->func, 1);
   luaL_newlib(L, host);
@@ -144,17 +145,18 @@ static int call_host(lua_State *L) {
   return 1;
 }
 
-// protect runs f with fresh limits. Nothing outside of lua_pcall allocates.
-static arion_lua_result protect(arion_lua *s, lua_CFunction f) {
+// protect runs f with fresh limits, or with what the last call has left of them. Nothing outside of
+// lua_pcall allocates.
+static arion_lua_result protect(arion_lua *s, lua_CFunction f, int fresh) {
   arion_lua_result r = {0};
-  s->exceeded = 0;
-  s->steps_left = s->limits.steps;
-  s->cpu_deadline_ns = now_ns(CLOCK_THREAD_CPUTIME_ID) + s->limits.cpu_ns;
+  if (fresh) s->exceeded = 0, s->steps_left = s->limits.steps, s->cpu_left_ns = s->limits.cpu_ns;
+  s->cpu_deadline_ns = now_ns(CLOCK_THREAD_CPUTIME_ID) + s->cpu_left_ns;
   lua_sethook(s->L, hook, LUA_MASKCOUNT | LUA_MASKCALL, STEPS_PER_HOOK);
   lua_settop(s->L, 0);
   lua_pushcfunction(s->L, f);
   int status = lua_pcall(s->L, 0, 1, 0);
   s->name = s->arg = NULL; // Go's memory
+  s->cpu_left_ns = s->cpu_deadline_ns - now_ns(CLOCK_THREAD_CPUTIME_ID); // the next call may have another thread
   if (s->exceeded) r.status = s->exceeded;
   else if (status == LUA_ERRMEM) r.status = ARION_LUA_MEMORY;
   else if (status != LUA_OK) r.status = ARION_LUA_ERROR;
@@ -167,7 +169,7 @@ arion_lua *arion_lua_open(arion_lua_limits limits) {
   if (!s) return NULL;
   s->limits = limits;
   s->L = lua_newstate(allocate, s);
-  if (s->L && protect(s, open_libraries).status == ARION_LUA_OK) return s;
+  if (s->L && protect(s, open_libraries, 1).status == ARION_LUA_OK) return s;
   arion_lua_close(s);
   return NULL;
 }
@@ -179,11 +181,11 @@ void arion_lua_close(arion_lua *s) {
 
 arion_lua_result arion_lua_run(arion_lua *s, const char *chunk, size_t len) {
   s->arg = chunk, s->arg_len = len;
-  return protect(s, run_chunk);
+  return protect(s, run_chunk, 1);
 }
 
-arion_lua_result arion_lua_call(arion_lua *s, const char *name, size_t name_len, const char *arg, size_t arg_len) {
+arion_lua_result arion_lua_call(arion_lua *s, const char *name, size_t name_len, const char *arg, size_t arg_len, int fresh) {
   s->name = name, s->name_len = name_len;
   s->arg = arg, s->arg_len = arg_len;
-  return protect(s, call_host);
+  return protect(s, call_host, fresh);
 }

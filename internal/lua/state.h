@@ -30,5 +30,6 @@ void arion_lua_close(arion_lua *s);
 // Runs a trusted chunk, source or compiled, with the host table as its argument.
 arion_lua_result arion_lua_run(arion_lua *s, const char *chunk, size_t len);
 
-// Calls a function of the host table with one string.
-arion_lua_result arion_lua_call(arion_lua *s, const char *name, size_t name_len, const char *arg, size_t arg_len);
+// Calls a function of the host table with one string. Unless fresh is set, it has only the steps and
+// the time that the last call has left.
+arion_lua_result arion_lua_call(arion_lua *s, const char *name, size_t name_len, const char *arg, size_t arg_len, int fresh);
