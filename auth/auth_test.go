@@ -15,7 +15,7 @@ import (
 )
 
 // all has every right.
-const all = acl.Grant<<1 - 1
+const all = acl.Script<<1 - 1
 
 // with applies changes that must succeed.
 func with(t testing.TB, changes ...acl.Change) *acl.Rules {

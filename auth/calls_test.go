@@ -26,6 +26,7 @@ func TestRightsOfBuiltInRoles(t *testing.T) {
 	for right, want := range map[acl.Rights]string{
 		acl.List: "viewer reader writer owner operator admin", acl.Read: "reader writer owner admin", acl.Write: "writer owner admin",
 		acl.Create: "owner admin", acl.Drop: "owner admin", acl.Metadata: "owner operator admin", acl.Control: "operator admin", acl.Grant: "admin",
+		acl.Script: "admin",
 	} {
 		require.Equal(t, want, holders(t, right, "*"), right)
 		require.Empty(t, holders(t, right, "shop*"), "only a star alone is the cluster")

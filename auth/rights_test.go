@@ -22,7 +22,7 @@ func TestEverySetOfRightsSurvivesTheCatalog(t *testing.T) {
 }
 
 func TestNoRightImpliesAnother(t *testing.T) {
-	for missing := acl.Read; missing <= acl.Grant; missing <<= 1 {
+	for missing := acl.Read; missing <= acl.Script; missing <<= 1 {
 		g, ada := guardOf(new(with(t, acl.Change{Do: acl.DoSetRole, Role: "app", Rights: all &^ missing}, grantOf("ada", "app", "*")))), &Caller{name: "ada"}
 		for _, table := range []string{"", "t"} {
 			require.NoError(t, g.May(ada, all&^missing, table))
@@ -30,5 +30,15 @@ func TestNoRightImpliesAnother(t *testing.T) {
 			require.ErrorIs(t, g.May(ada, all, table), acl.ErrRefused, missing)
 		}
 		require.False(t, g.MayAnywhere(ada, missing))
+	}
+}
+
+func TestRolesWithTheRightScriptWaitForTheirReleaseLevel(t *testing.T) {
+	for rights, want := range map[acl.Rights]int32{all &^ acl.Script: 0, acl.Read | acl.Script: acl.ScriptLevel} {
+		set := acl.Change{Do: acl.DoSetRole, Role: "app", Rights: rights}
+		restored := acl.Change{Do: acl.DoAdd, Rules: &acl.Rules{Roles: map[string]acl.Role{"app": {Rights: rights}}}}
+		for _, c := range []acl.Change{set, restored, {Do: acl.DoAll, Steps: []acl.Change{set, grantOf("ada", "app", "*")}}} {
+			require.Equal(t, want, c.ReleaseLevel(), c.Text())
+		}
 	}
 }

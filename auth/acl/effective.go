@@ -75,7 +75,7 @@ func (s *Effective) add(g Granted, role Role) {
 
 // on returns the rights that hold on all of a table, and those that hold on at least a part of it.
 // The table "" is the cluster, on which a grant for a part gives nothing. On a table,
-// such a grant gives no more than List and partRights, whatever its role.
+// such a grant gives no more than List, Script and partRights, whatever its role.
 func (s *Effective) on(table string) (whole, some Rights) {
 	for i := range s.grants {
 		switch g := &s.grants[i]; {
@@ -84,7 +84,7 @@ func (s *Effective) on(table string) (whole, some Rights) {
 			whole |= g.rights
 		case table != "":
 			some |= g.rights & partRights
-			whole |= g.rights & List // a table cannot be listed in part
+			whole |= g.rights & (List | Script) // neither concerns a part
 		}
 	}
 	return whole, whole | some

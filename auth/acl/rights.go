@@ -19,11 +19,32 @@ const (
 	Metadata                    // change a table's settings, partitions and replicas
 	Control                     // run the cluster: nodes, repair, remote commands
 	Grant                       // users, roles and grants
+	Script                      // run the Lua scripts of Redis's clients
 
-	all = Grant<<1 - 1
+	all = Script<<1 - 1
 )
 
-var rightNames = []string{"read", "write", "create", "drop", "list", "metadata", "control", "grant"}
+var rightNames = []string{"read", "write", "create", "drop", "list", "metadata", "control", "grant", "script"}
+
+// ScriptLevel is the release level from which a role may have the right Script.
+const ScriptLevel = 4
+
+// ReleaseLevel is the level that a cluster needs for a change, since earlier builds reject rights that they do not know.
+func (c Change) ReleaseLevel() (level int32) {
+	named := c.Rights
+	if c.Rules != nil {
+		for _, role := range c.Rules.Roles {
+			named |= role.Rights
+		}
+	}
+	if named&Script != 0 {
+		level = ScriptLevel
+	}
+	for _, step := range c.Steps {
+		level = max(level, step.ReleaseLevel())
+	}
+	return level
+}
 
 // String lists the names.
 func (r Rights) String() string {

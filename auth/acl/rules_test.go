@@ -158,7 +158,7 @@ func TestSettingsOfAProviderAreBounded(t *testing.T) {
 
 // The names of the rights are stored.
 func TestRightNames(t *testing.T) {
-	require.Equal(t, "read,write,create,drop,list,metadata,control,grant", all.String())
+	require.Equal(t, "read,write,create,drop,list,metadata,control,grant,script", all.String())
 	require.True(t, slices.IsSorted([]Rights{Read, Write, Create, Drop, List, Metadata, Control, Grant}))
 }
 

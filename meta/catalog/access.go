@@ -14,6 +14,9 @@ func (c *ChangeAccess) fields(f *codec) {
 	embedded(f, &c.Change, acl.Change.Text, acl.ParseChange)
 }
 
+// ReleaseLevel implements version.Gated.
+func (c *ChangeAccess) ReleaseLevel() int32 { return c.Change.ReleaseLevel() }
+
 func (c *ChangeAccess) apply(s *State) Result {
 	rules, err := s.rules.With(c.Change)
 	if err != nil {
