@@ -29,10 +29,25 @@ const (
 	immediate                    // is not queued by MULTI
 	noMulti                      // may not be
 	light                        // see request.joins
+	scripted                     // runs a script; its keys are counted by its second argument
+	byDigest                     // names the script by its digest
+	noWrites                     // lets the script only read
 )
 
 func (c *command) is(t traits) bool    { return c.traits&t != 0 }
 func (c *command) takes(args int) bool { return fitsArity(c.arity, args) }
+
+// keys returns the keys among the arguments, which c must take. It returns none if a script's count is wrong.
+func (c *command) keys(args [][]byte) (keys [][]byte) {
+	if c.is(scripted) {
+		keys, _, _ = scriptArguments(args)
+		return keys
+	}
+	for i := 1; c.step > 0 && i < len(args) && (c.last < 0 || i <= c.last); i += c.step {
+		keys = append(keys, args[i])
+	}
+	return keys
+}
 
 func fitsArity(arity, args int) bool { return args == arity || arity < 0 && args >= -arity }
 
@@ -51,7 +66,7 @@ func findCommand(name []byte) *command {
 
 // init fills the table, to which COMMAND refers.
 func init() {
-	for _, group := range [][]*command{stringCommands(), hashCommands(), keyCommands(), sessionCommands()} {
+	for _, group := range [][]*command{stringCommands(), hashCommands(), keyCommands(), sessionCommands(), scriptCommands()} {
 		for _, c := range group {
 			c.index, byName[c.name] = len(commands), c
 			commands = append(commands, c)

@@ -7,7 +7,8 @@
 // One goroutine serves a connection. The commands on keys (strings.go, hashes.go, keys.go) only
 // translate arguments into operations of package kv/object, and their results into replies; what the
 // operations do is decided at the shard's leader. batch.go says which commands run together, and
-// multi.go has the transactions. The other commands are answered by the session itself.
+// multi.go has the transactions. Scripts (scripts.go) run their commands on a copy of their key (view.go).
+// The other commands are answered by the session itself.
 package redis
 
 import (
@@ -35,7 +36,7 @@ type Options struct {
 	Gate   *gate.Gate
 	Router *route.Router
 	// Self is the address of this server, and Peers returns those of the other replica servers that seem alive.
-	// Without them, a cursor of HSCAN goes on at this server only.
+	// Without them, a cursor of HSCAN goes on at this server only, and a script is known only where it was loaded.
 	Self  string
 	Peers func() []string
 	// MaxBytes bounds the memory that the commands and replies of all connections take.
@@ -53,6 +54,9 @@ type Front struct {
 	throttle *obs.Throttle
 	spinners socket.Spinners
 	cursors  cursors
+	scripts  scriptCache
+	queues   jobQueues
+	turns    turns
 	keyspace cached.Value[keyspace]
 	started  time.Time
 
@@ -85,6 +89,9 @@ func New(o Options) *Front {
 	}
 	f.cursors.o, f.keyspace.Fetch = &f.o, f.estimateKeyspace
 	o.Router.Answer(cursorTopic, f.cursors.answer)
+	f.scripts.init(&f.o)
+	f.queues.init()
+	f.turns.init(&f.o)
 	return f
 }
 

@@ -133,16 +133,12 @@ func serveGetKeys(s *session, args [][]byte) {
 	switch c := findCommand(args[0]); {
 	case c == nil:
 		s.out.Error("ERR Invalid command specified")
-	case c.step == 0:
+	case c.step == 0 && !c.is(scripted):
 		s.out.Error("ERR The command has no key arguments")
 	case !c.takes(len(args)):
 		s.out.Error("ERR Invalid number of arguments specified for command")
 	default:
-		keys := [][]byte{args[1]}
-		for i := 1 + c.step; c.last < 0 && i < len(args); i += c.step {
-			keys = append(keys, args[i])
-		}
-		writeStrings(&s.out, keys)
+		writeStrings(&s.out, c.keys(args))
 	}
 }
 
@@ -153,8 +149,11 @@ func (c *command) describe(w *resp.Writer) {
 	switch {
 	case c.op.Write():
 		flags = append(flags, "write")
-	case c.op != 0:
+	case c.op != 0 || c.is(noWrites):
 		flags = append(flags, "readonly")
+	}
+	if c.is(scripted) {
+		flags = append(flags, "movablekeys")
 	}
 	if c.is(noAuth) {
 		flags = append(flags, "no_auth")

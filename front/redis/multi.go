@@ -162,6 +162,10 @@ func serveExec(s *session, _ [][]byte) {
 		s.out.Error("EXECABORT Transaction discarded because of previous errors.")
 		return
 	}
+	if slices.ContainsFunc(txn.queue, func(q queued) bool { return q.cmd.is(scripted) }) {
+		s.execOnView(&txn)
+		return
+	}
 	guard := b.guard(txn.watch)
 	requests := make([]*request, len(txn.queue)) // nil for what the session answers itself
 	for i, c := range txn.queue {

@@ -1,0 +1,221 @@
+// Package script runs the Lua scripts of Redis's clients in the sandbox of package lua. They are written for
+// Lua 5.1, which translate.go and lua51.lua provide on top of it. The other .lua files are Redis's libraries.
+//
+// It stores nothing and knows no command: redis.call suspends the script, and the caller of Run answers it.
+// Every run has an interpreter of its own. See docs/design/0048-redis-scripts.md.
+//
+// Between Go and Lua numbers are big-endian, a block is its length, u32, and its bytes, and a list is a
+// count, u32, and that many blocks:
+//
+//	start:   version of RESP u8 │ seed i64 │ digest, block │ source, block │ KEYS, list │ ARGV, list
+//	request: '2' or '3' │ a block for each word of a command; answered in that version of RESP
+//	         'H' │ bytes; answered with their digest
+//	         'T' │ source; answered with its translation
+//	         'R' │ the script's reply, which ends the run
+package script
+
+import (
+	"crypto/sha1"
+	"embed"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/internal/lua"
+)
+
+// MaxSource bounds the length of a script, which is compiled for each run.
+const MaxSource = 1 << 20
+
+// limits hold for each run. A string has room for the largest value.
+var limits = lua.Limits{Steps: 50_000_000, CPU: 2 * time.Second, Bytes: 64 << 20, StringBytes: 17 << 20}
+
+// maxDuration bounds a run together with its commands, whose time the interpreter does not count.
+const maxDuration = 5 * time.Second
+
+var (
+	errDuration = fmt.Errorf("the script and its commands have run for more than %v", maxDuration)
+	errRequest  = errors.New("the script has made a malformed request")
+)
+
+//go:embed *.lua
+var files embed.FS
+
+// chunks are the compiled .lua files by their names.
+var chunks = sync.OnceValue(func() map[string]lua.Chunk {
+	all := map[string]lua.Chunk{}
+	entries, _ := files.ReadDir(".") // embedded
+	for _, e := range entries {
+		source, _ := files.ReadFile(e.Name())
+		all[strings.TrimSuffix(e.Name(), ".lua")] = lua.MustCompile(string(source))[0]
+	}
+	return all
+})
+
+// Script is a script that compiles. It is safe for concurrent use.
+type Script struct {
+	Digest string
+	Source string
+	// ReadOnly says that its first line has the flag no-writes.
+	ReadOnly bool
+
+	translated string
+	chunks     []lua.Chunk
+}
+
+// Digest is the name by which clients know a script: its SHA-1 in lower case.
+func Digest(source []byte) string {
+	sum := sha1.Sum(source)
+	return hex.EncodeToString(sum[:])
+}
+
+// Compile checks a source without running it. Its errors are worded as clients know them from Redis.
+func Compile(source []byte) (*Script, error) {
+	if len(source) > MaxSource {
+		return nil, fmt.Errorf("a script may have %d bytes", MaxSource)
+	}
+	s := &Script{Digest: Digest(source), Source: string(source)}
+	body, problem := s.readHeader()
+	if problem != "" {
+		return nil, errors.New(problem)
+	}
+	// The variable prevents tail calls, after which an error would have no line.
+	s.translated, s.chunks = "local _<close> = nil "+translate(body), librariesFor(body)
+	state, err := lua.Open(limits, s.chunks)
+	if err != nil {
+		return nil, err
+	}
+	defer state.Close()
+	if _, err = state.Call("check", []byte(s.translated)); err != nil {
+		return nil, fmt.Errorf("%s: %w", "Error compiling script (new function)", err)
+	}
+	return s, nil
+}
+
+// Size is about the memory that the script takes.
+func (s *Script) Size() int { return 512 + len(s.Source) + len(s.translated) }
+
+// readHeader reads a first line such as "#!lua flags=no-writes", and returns the source without its text.
+func (s *Script) readHeader() (body, problem string) {
+	if !strings.HasPrefix(s.Source, "#!") {
+		return s.Source, ""
+	}
+	line, _, whole := strings.Cut(s.Source, "\n")
+	words := strings.Fields(line)
+	switch {
+	case !whole:
+		return "", "Invalid script shebang"
+	case words[0] != "#!lua":
+		return "", fmt.Sprintf("Unexpected engine in script shebang: %.128s", words[0])
+	}
+	for _, word := range words[1:] {
+		flags, ok := strings.CutPrefix(word, "flags=")
+		if !ok {
+			return "", fmt.Sprintf("Unknown lua shebang option: %.128s", word)
+		}
+		for flag := range strings.SplitSeq(flags, ",") {
+			switch flag {
+			case "no-writes":
+				s.ReadOnly = true
+			case "", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys":
+			default:
+				return "", fmt.Sprintf("Unexpected flag in script shebang: %.128s", flag)
+			}
+		}
+	}
+	return s.Source[len(line):], ""
+}
+
+// librariesFor leaves out the libraries that a source cannot reach, since loading them takes longer than most scripts.
+func librariesFor(source string) []lua.Chunk {
+	all := chunks()
+	needed := []lua.Chunk{all["lua51"], all["redis"], all["tables"]}
+	for _, name := range []string{"bit", "cjson", "cmsgpack", "struct"} {
+		if slices.ContainsFunc([]string{name, "_G", "loadstring"}, func(word string) bool { return strings.Contains(source, word) }) {
+			needed = append(needed, all[name])
+		}
+	}
+	return needed
+}
+
+// Call is what a run of a script is given.
+type Call struct {
+	Keys, Args [][]byte
+	// V3 selects RESP3 for the script's reply.
+	V3 bool
+	// Command returns the reply to a command, in RESP3 if v3 is set. It may keep args. An error ends the run.
+	Command func(args [][]byte, v3 bool) ([]byte, error)
+}
+
+// Run runs the script and returns its reply, which is an error reply if the script has raised one. The error
+// is that of a limit or of c.Command.
+func (s *Script) Run(c Call) (reply []byte, err error) {
+	state, err := lua.Open(limits, s.chunks)
+	if err != nil {
+		return nil, err
+	}
+	defer state.Close()
+	began := time.Now()
+	request, err := state.Call("start", s.input(&c))
+	for err == nil {
+		if len(request) > 0 && request[0] == 'R' {
+			return request[1:], nil
+		}
+		if time.Since(began) > maxDuration {
+			return nil, errDuration
+		}
+		if reply, err = c.answer(request); err == nil {
+			request, err = state.Continue("resume", reply)
+		}
+	}
+	return nil, err
+}
+
+func (s *Script) input(c *Call) []byte {
+	b := []byte{2}
+	if c.V3 {
+		b[0] = 3
+	}
+	b = appendBlock(appendBlock(binary.BigEndian.AppendUint64(b, rand.Uint64()), s.Digest), s.translated)
+	for _, list := range [][][]byte{c.Keys, c.Args} {
+		b = binary.BigEndian.AppendUint32(b, uint32(len(list)))
+		for _, item := range list {
+			b = appendBlock(b, item)
+		}
+	}
+	return b
+}
+
+func appendBlock[T string | []byte](dst []byte, b T) []byte {
+	return append(binary.BigEndian.AppendUint32(dst, uint32(len(b))), b...)
+}
+
+func (c *Call) answer(request []byte) ([]byte, error) {
+	if len(request) == 0 {
+		return nil, errRequest
+	}
+	kind, b := request[0], request[1:]
+	switch {
+	case kind == 'H':
+		return []byte(Digest(b)), nil
+	case kind == 'T' && len(b) <= MaxSource:
+		return []byte(translate(string(b))), nil
+	case kind != '2' && kind != '3' || len(b) == 0:
+		return nil, errRequest
+	}
+	var args [][]byte
+	for len(b) > 0 {
+		if len(b) < 4 || int64(binary.BigEndian.Uint32(b)) > int64(len(b)-4) {
+			return nil, errRequest
+		}
+		end := 4 + binary.BigEndian.Uint32(b)
+		args, b = append(args, b[4:end:end]), b[end:]
+	}
+	return c.Command(args, kind == '3')
+}

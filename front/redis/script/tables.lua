@@ -1,0 +1,26 @@
+-- What cjson.lua and cmsgpack.lua want to know of a table.
+local host = ...
+
+-- host.extent returns the number of entries of a table, and the highest key if all are positive integers.
+function host.extent(t)
+  local count, last = 0, 0
+  for key in next, t do
+    count = count + 1
+    last = last and math.type(key) == "integer" and key > 0 and (key > last and key or last)
+  end
+  return count, last
+end
+
+local function before(a, b)
+  local kind = type(a)
+  if kind ~= type(b) then return kind < type(b) end
+  return (kind == "string" or kind == "number") and a < b
+end
+
+-- host.sorted_keys makes equal tables encode alike. The order of next differs between interpreters.
+function host.sorted_keys(t)
+  local keys = {}
+  for key in next, t do keys[#keys + 1] = key end
+  table.sort(keys, before)
+  return keys
+end

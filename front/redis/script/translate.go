@@ -1,0 +1,111 @@
+package script
+
+import "strings"
+
+// translate rewrites a source of Lua 5.1 so that Lua 5.4 gives it the same meaning, and keeps its lines:
+//
+//   - A numeral becomes a float, since 5.1 has no integers.
+//   - a .. b becomes a & __join << b, since 5.4 would write 5 as "5.0"; see lua51.lua.
+//   - A backslash is dropped before a character that 5.1 does not know as an escape.
+//
+// What is malformed is copied, and the compiler reports it. Safety does not depend on any of this.
+func translate(source string) string {
+	var out strings.Builder
+	for rest := source; rest != ""; {
+		token := rest[:tokenLen(rest)]
+		rest = rest[len(token):]
+		switch {
+		case token == "..":
+			out.WriteString(" & __join << ")
+		case token[0] == '"' || token[0] == '\'':
+			writeString(&out, token)
+		case only(token, digits):
+			out.WriteString(token + ".0")
+		case len(token) > 2 && strings.EqualFold(token[:2], "0x") && only(token[2:], digits+"abcdefABCDEF"):
+			out.WriteString(token + "p0")
+		default:
+			out.WriteString(token)
+		}
+	}
+	return out.String()
+}
+
+const (
+	digits    = "0123456789"
+	wordBytes = digits + "_abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+)
+
+// span is the length of the beginning of s that consists of the bytes in set.
+func span(s, set string) (n int) {
+	for n < len(s) && strings.IndexByte(set, s[n]) >= 0 {
+		n++
+	}
+	return n
+}
+
+func only(s, set string) bool { return span(s, set) == len(s) }
+
+// tokenLen is the length of the comment, string, numeral, name or run of dots with which s begins, or else 1.
+func tokenLen(s string) int {
+	switch {
+	case strings.HasPrefix(s, "--"):
+		if n := longStringLen(s[2:]); n > 0 {
+			return 2 + n
+		}
+		if n := strings.IndexAny(s, "\r\n"); n >= 0 {
+			return n
+		}
+		return len(s)
+	case s[0] == '"' || s[0] == '\'':
+		return stringLen(s)
+	case s[0] == '[':
+		return max(longStringLen(s), 1)
+	case strings.HasPrefix(s, "..."):
+		return 3
+	case strings.HasPrefix(s, ".."):
+		return 2
+	case span(strings.TrimPrefix(s, "."), digits) > 0:
+		n := span(s, digits+".")
+		if len(s) > n+1 && (s[n] == 'e' || s[n] == 'E') && (s[n+1] == '+' || s[n+1] == '-') {
+			n += 2
+		}
+		return n + span(s[n:], wordBytes)
+	}
+	return max(span(s, wordBytes), 1)
+}
+
+// longStringLen is the length of the string in long brackets with which s begins, or 0.
+func longStringLen(s string) int {
+	if !strings.HasPrefix(s, "[") {
+		return 0
+	}
+	level := span(s[1:], "=")
+	if !strings.HasPrefix(s[1+level:], "[") {
+		return 0
+	}
+	_, after, _ := strings.Cut(s, "]"+s[1:1+level]+"]")
+	return len(s) - len(after)
+}
+
+func stringLen(s string) int {
+	for i := 1; i < len(s); i++ {
+		switch s[i] {
+		case '\\':
+			i++
+		case s[0]:
+			return i + 1
+		}
+	}
+	return len(s)
+}
+
+func writeString(out *strings.Builder, literal string) {
+	for i := 0; i < len(literal); i++ {
+		if literal[i] == '\\' && i+1 < len(literal) {
+			if i++; span(literal[i:i+1], digits+"abfnrtv\\\"'\r\n") > 0 {
+				out.WriteByte('\\')
+			}
+		}
+		out.WriteByte(literal[i])
+	}
+}

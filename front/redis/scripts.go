@@ -1,0 +1,210 @@
+package redis
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/front/redis/script"
+	"github.com/arionkv/arion/idl/redis/resp"
+	"github.com/arionkv/arion/kv/object"
+)
+
+const errNoScript = "NOSCRIPT No matching script. Please use EVAL."
+
+func scriptCommands() []*command {
+	eval := func(name string, t traits) *command {
+		c := &command{name: name, arity: -3, traits: scripted | t}
+		c.serve = func(s *session, args [][]byte) { s.serveEval(c, args) }
+		return c
+	}
+	return []*command{
+		eval("eval", 0), eval("evalsha", byDigest), eval("eval_ro", noWrites), eval("evalsha_ro", byDigest|noWrites),
+		(&command{name: "script", arity: -2}).withSubcommands(subcommands{
+			"load":   {3, withScriptRight(serveScriptLoad)},
+			"exists": {-3, withScriptRight(serveScriptExists)},
+			"flush":  {-2, withScriptRight(serveScriptFlush)},
+			// Redis takes it once a script has run for five seconds. Here the script has been ended by then.
+			"kill": {2, func(s *session, _ [][]byte) { s.out.Error("NOTBUSY No scripts in execution right now.") }},
+			"help": {2, serveScriptHelp},
+		}),
+	}
+}
+
+func (s *session) serveEval(c *command, args [][]byte) {
+	j, err := s.newJob([]queued{{c, args}}, nil)
+	if err == "" {
+		err = j.steps[0].eval.err
+	}
+	if err != "" {
+		s.out.Error(err)
+		return
+	}
+	defer s.batch.clear()
+	if s.front.queues.run(j); j.err != nil {
+		s.out.Error(errorReply(j.err))
+	} else {
+		s.out.Buf = append(s.out.Buf, j.steps[0].reply...)
+	}
+}
+
+// eval is a call of a script.
+type eval struct {
+	s          *session
+	script     *script.Script
+	keys, args [][]byte
+	readOnly   bool
+	err        string // the reply if it cannot run
+
+	// unsupported is the reply to the run's last command that Redis might have carried out, and Arion has not.
+	unsupported []byte
+}
+
+// scriptArguments splits the arguments of EVAL or one of its relatives.
+func scriptArguments(args [][]byte) (keys, others [][]byte, err string) {
+	switch n, ok := object.ParseInteger(args[2]); {
+	case !ok:
+		return nil, nil, errInteger
+	case n < 0:
+		return nil, nil, "ERR Number of keys can't be negative"
+	case n > int64(len(args)-3):
+		return nil, nil, "ERR Number of keys can't be greater than number of args"
+	default:
+		return args[3 : 3+n], args[3+n:], ""
+	}
+}
+
+func (s *session) newEval(c *command, args [][]byte) *eval {
+	e, cache := &eval{s: s}, &s.front.scripts
+	if e.keys, e.args, e.err = scriptArguments(args); e.err != "" {
+		return e
+	}
+	var err error
+	if c.is(byDigest) {
+		ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+		defer cancel()
+		e.script = cache.find(ctx, string(bytes.ToLower(args[1])))
+	} else {
+		e.script, err = cache.add(&cache.evaluated, args[1])
+	}
+	switch {
+	case err != nil:
+		e.err = "ERR " + err.Error()
+	case e.script == nil:
+		e.err = errNoScript
+	default:
+		e.readOnly = c.is(noWrites) || e.script.ReadOnly
+	}
+	return e
+}
+
+// run writes the script's reply. As in Redis, an error of its own leaves its earlier writes in place. They are
+// taken back if it ends by a limit or a refusal that Redis does not have.
+func (e *eval) run(v *view, w *resp.Writer) {
+	if e.err != "" {
+		w.Error(e.err)
+		return
+	}
+	restore := v.save()
+	e.unsupported = nil
+	reply, err := e.script.Run(script.Call{Keys: e.keys, Args: e.args, V3: w.V3, Command: func(args [][]byte, v3 bool) ([]byte, error) {
+		w := resp.Writer{V3: v3}
+		err := e.command(v, args, &w)
+		return w.Buf, err
+	}})
+	if err != nil || e.unsupported != nil && bytes.HasPrefix(reply, e.unsupported) {
+		restore()
+	}
+	if w.Buf = append(w.Buf, reply...); err != nil {
+		w.Error(errorReply(err))
+	}
+}
+
+// command answers redis.call.
+func (e *eval) command(v *view, args [][]byte, w *resp.Writer) error {
+	refuse := func(format string, subject []byte) {
+		w.Error(fmt.Sprintf(format, quoted(subject)))
+		e.unsupported = bytes.TrimSpace(w.Buf)
+	}
+	switch c := findCommand(args[0]); {
+	case c == nil:
+		refuse("ERR Unknown Redis command called from script: '%s' is not supported by Arion", args[0])
+	case !c.takes(len(args)):
+		w.Error("ERR Wrong number of args calling Redis command from script")
+	case c.name == "time" || c.name == "ping" || c.name == "echo":
+		own := session{front: e.s.front, out: *w}
+		c.serve(&own, args)
+		*w = own.out
+	case c.plan == nil || c.is(noMulti):
+		refuse("ERR This Redis command is not allowed from script: '%s'", args[0])
+	case e.readOnly && c.op.Write():
+		w.Error("ERR Write commands are not allowed from read-only scripts.")
+	default:
+		for _, key := range c.keys(args) {
+			if len(e.keys) == 0 || !bytes.Equal(key, v.key) {
+				refuse("ERR Script attempted to access the key '%s', which is not among its KEYS", key)
+				return nil
+			}
+		}
+		return v.execute(e.s, c, args, w)
+	}
+	return nil
+}
+
+// scriptRefusal is the reply for a user who lacks the right to run scripts. tables is what to grant it on.
+func (s *session) scriptRefusal(where, tables string) string {
+	return fmt.Sprintf("NOPERM the user %[1]s lacks the right %[2]v on %[3]s; `role set scripts %[2]v` and `grant %[1]s scripts %[4]s` give it",
+		s.guard.Name(s.who), acl.Script, where, tables)
+}
+
+// withScriptRight wraps a subcommand of SCRIPT. All tables share the scripts, so the right on any will do.
+func withScriptRight(serve func(context.Context, *session, [][]byte)) func(*session, [][]byte) {
+	return func(s *session, args [][]byte) {
+		if !s.guard.MayAnywhere(s.who, acl.Script) {
+			s.out.Error(s.scriptRefusal("any table", "TABLE"))
+			return
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+		defer cancel()
+		serve(ctx, s, args[2:])
+	}
+}
+
+func serveScriptLoad(_ context.Context, s *session, args [][]byte) {
+	cache := &s.front.scripts
+	if loaded, err := cache.add(&cache.loaded, args[0]); err != nil {
+		s.out.Error("ERR " + err.Error())
+	} else {
+		s.out.String(loaded.Digest)
+	}
+}
+
+func serveScriptExists(ctx context.Context, s *session, digests [][]byte) {
+	s.out.Array(len(digests))
+	for _, digest := range digests {
+		writeBool(&s.out, s.front.scripts.find(ctx, string(bytes.ToLower(digest))) != nil)
+	}
+}
+
+func serveScriptFlush(ctx context.Context, s *session, args [][]byte) {
+	if len(args) > 1 || len(args) == 1 && !is(args[0], "sync") && !is(args[0], "async") {
+		s.out.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
+		return
+	}
+	s.front.scripts.flush(ctx)
+	s.out.OK()
+}
+
+func serveScriptHelp(s *session, _ [][]byte) {
+	lines := []string{
+		"SCRIPT LOAD source: compiles a script, and returns the digest by which EVALSHA runs it at any server.",
+		"SCRIPT EXISTS digest [digest ...]: tells for each digest whether a server has the script.",
+		"SCRIPT FLUSH [SYNC|ASYNC]: makes all servers forget all scripts.",
+		"SCRIPT KILL: answers NOTBUSY, since a script that runs for too long is ended by its limits.",
+	}
+	s.out.Array(len(lines))
+	for _, line := range lines {
+		s.out.Status(line)
+	}
+}

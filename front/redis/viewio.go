@@ -1,0 +1,144 @@
+package redis
+
+import (
+	"context"
+	"errors"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// replyError is an error whose text is a whole error reply, with its code.
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+
+const (
+	errKeyTooLarge replyError = "ERR the key is too large for a script, which works on a copy of it; nothing was applied"
+	errDiverged    replyError = "PARTIAL a write of the script has failed at the leader, and the others were applied"
+)
+
+// errConflict says that a key has changed since it was read, and that nothing was written.
+var errConflict = errors.New("a key has changed")
+
+// errorReply words an error of a view or of a script's limits.
+func errorReply(err error) string {
+	if reply, ok := errors.AsType[replyError](err); ok {
+		return string(reply)
+	}
+	return "ERR " + err.Error() + "; nothing was applied"
+}
+
+// callKey runs operations at the leader of a key. The error is errConflict if a guard fails.
+func (s *session) callKey(op load.Op, key, ops []byte) (object.Results, error) {
+	c := &route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: op, Afford: s.batch.onAfford}
+	if op.Write() {
+		c.Write = &kv.Edit{HashKey: key, Ops: ops}
+	} else {
+		c.Query = &kv.Inspect{Ops: ops, Want: kv.Want{HashKey: key}}
+	}
+	if s.front.o.Router.Do(context.Background(), c) != nil || c.Status != kv.OK {
+		return nil, replyError(s.callError(c))
+	}
+	results := object.Results(c.Outcome.Results)
+	if len(c.Rows) == 1 {
+		results = c.Rows[0].Value
+	}
+	return results, failureIn(results, op.Write())
+}
+
+// failureIn returns the error for results that begin with a guard or a fingerprint.
+func failureIn(results object.Results, wrote bool) error {
+	switch fault := results.Next().Fault; fault {
+	case object.None:
+	case object.Changed:
+		return errConflict
+	case object.TooMuch:
+		return errKeyTooLarge
+	default:
+		return replyError(fingerprintCommand.faultText(fault))
+	}
+	for len(results) > 0 {
+		switch fault := results.Next().Fault; {
+		case fault != object.None && wrote:
+			return errDiverged
+		case fault != object.None && fault != object.WrongType:
+			return errKeyTooLarge
+		}
+	}
+	return nil
+}
+
+// readView copies the key of a job. The memory that it takes is held until the session's batch is cleared.
+func (j *job) readView() (*view, error) {
+	v := newView(j.key, object.Env{MaxValue: j.table.Settings.MaxValueSize, DefaultTTL: j.table.Settings.DefaultTTL})
+	if !j.keyed {
+		return v, nil
+	}
+	return v, j.s.readKey(v)
+}
+
+// readOps read all of a key but the expiries of single fields.
+var readOps = func() (ops []byte) {
+	ops = object.AppendOp(ops, object.Fingerprint, 0, 0)
+	ops = object.AppendOp(ops, object.ExpiryOf, object.Absolute, 0)
+	ops = object.AppendOp(ops, object.ExpiryOf, 0, 0)
+	ops = object.AppendOp(ops, object.GetString, 0, 0)
+	return object.AppendOp(ops, object.AllFields, 0, 0)
+}()
+
+func (s *session) readKey(v *view) error {
+	results, err := s.callKey(reads, v.key, readOps)
+	if err != nil {
+		return err
+	}
+	v.fingerprint, v.env.NowMS = results.Next().Int, uint64(s.batch.nowMS())
+	var keyMS uint64
+	if atMS, leftMS := results.Next().Int, results.Next().Int; atMS > 0 {
+		keyMS, v.env.NowMS = uint64(atMS), uint64(atMS-leftMS) // the leader's time
+	}
+	if r := results.Next(); r.Kind == object.Text {
+		v.Put(nil, r.Text, object.Expiry{OwnMS: keyMS})
+	}
+	fields := result{Result: results.Next()}
+	if fields.items = results; fields.Int == 0 {
+		return nil
+	}
+	const fieldCost = 160
+	if !s.batch.onAfford(int(fields.Int) / 2 * fieldCost) {
+		return replyError(errReplyMemory)
+	}
+	return s.addFields(v, fields.fields(fields.Int, 0), keyMS)
+}
+
+// addFields reads the expiries of fields, and puts them into the copy.
+func (s *session) addFields(v *view, fields [][2][]byte, keyMS uint64) error {
+	names := make([][]byte, len(fields))
+	for i, f := range fields {
+		names[i] = f[0]
+	}
+	guard := object.AppendOp(nil, object.Guard, 0, v.fingerprint)
+	results, err := s.callKey(reads, v.key, object.AppendOp(guard, object.FieldExpiries, object.Absolute, 0, names...))
+	if err != nil {
+		return err
+	}
+	_, _ = results.Next(), results.Next() // of the guard, and the head of the array
+	for _, f := range fields {
+		ownMS := uint64(max(results.Next().Int, 0))
+		if v.Put(f[0], f[1], object.Expiry{OwnMS: ownMS, KeyMS: keyMS}); ownMS != 0 {
+			v.env.NowMS = min(v.env.NowMS, ownMS) // the leader has seen it alive
+		}
+	}
+	return nil
+}
+
+// commit makes the changes of a view, if its key is as it was read. Without changes there is nothing to
+// do, since a view is the key at one moment.
+func (s *session) commit(v *view) (err error) {
+	if len(v.ops) > 0 {
+		_, err = s.callKey(load.Txn, v.key, v.commitOps())
+	}
+	return err
+}
