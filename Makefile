@@ -74,7 +74,7 @@ test-asan: setup ## run the C++ of the engine under the address sanitizer
 .PHONY: test-clients
 test-clients: build ## test a secured cluster with the real clients of Aerospike and Redis, which it downloads
 	@command -v npm >/dev/null || scripts/bootstrap.sh npm
-	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-requests
+	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-flask-limiter python3-requests
 	scripts/test-clients.sh
 
 .PHONY: setup-console

@@ -54,9 +54,13 @@ func checkCounts(t *testing.T, name, report string, final int) {
 	t.Logf("%s counted to %d, with %d unknown outcomes and %d other errors", name, final, strings.Count(report, "UNKNOWN"), strings.Count(report, "ERR"))
 }
 
+func leaderOfCounters(t *testing.T) string {
+	return regexp.MustCompile(`"leader": ?"([^"]+)"`).FindStringSubmatch(arion(t, "shard", "list", "counters", "-o", "json"))[1]
+}
+
 func TestAllClientsCountThroughTheDeathOfTheLeader(t *testing.T) {
 	ctx := t.Context()
-	leader := regexp.MustCompile(`"leader": ?"([^"]+)"`).FindStringSubmatch(arion(t, "shard", "list", "counters", "-o", "json"))[1]
+	leader := leaderOfCounters(t)
 	o, names := options(t, 2), servers(t)
 	for address := range names {
 		if address != leader {
