@@ -3,6 +3,7 @@
 local host = ...
 local load, pcall, rawget, rawset, select, type = load, pcall, rawget, rawset, select, type
 local rep, sort, set_metatable, metatable = string.rep, table.sort, debug.setmetatable, debug.getmetatable
+local yield = coroutine.yield
 
 host.unwrap, host.metatable, host.set_metatable = debug.getuservalue, metatable, set_metatable
 host.coroutine, host.getinfo = coroutine, debug.getinfo
@@ -53,6 +54,10 @@ function setmetatable(t, given)
   for i = 1, #events do real[events[i]] = rawget(given, events[i]) end
   local call = real.__call -- Lua follows a chain of callable tables without a step
   if call then real.__call = function(...) return call(...) end end
+  -- Debian's Lua 5.4.4 goes on with a freed stack if a __concat has made the stack grow. After a yield
+  -- it finishes the operation in other code, which does not have this fault.
+  local concat = real.__concat
+  if concat then real.__concat = function(a, b) return yield((concat(a, b))) end end
   return set_metatable(t, real)
 end
 

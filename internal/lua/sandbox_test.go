@@ -158,3 +158,12 @@ function host.echo(s) return (host.unwrap(host.wrap({}, s))) end`)...)
 	s.Close()
 	require.Equal(t, want, got)
 }
+
+func TestConcatThatGrowsTheStack(t *testing.T) {
+	got, err := sandboxed(t, small).Call("eval", []byte(`
+		local function deep(n) return n == 0 and "<" or deep(n - 1) .. "" end
+		local t = setmetatable({}, {__concat = function(_, b) return deep(150) .. b end})
+		return "a" .. "b" .. t .. "c" .. "d"`))
+	require.NoError(t, err)
+	require.Contains(t, string(got), "ab<cd")
+}

@@ -18,10 +18,6 @@
 #define CLOCK_MONOTONIC_COARSE CLOCK_MONOTONIC
 #endif
 
-#if LUA_VERSION_NUM != 504
-#error "Lua 5.4 is needed: see scripts/bootstrap.sh"
-#endif
-
 // Instructions between two looks at the limits.
 #define STEPS_PER_HOOK 100
 // What malloc needs for a block beyond its size.
@@ -135,14 +131,22 @@ static int run_chunk(lua_State *L) {
   return 0;
 }
 
+// The function runs in a coroutine, which gets back at once whatever it yields: see __concat in sandbox.lua.
 static int call_host(lua_State *L) {
   arion_lua *s = owner(L);
+  lua_State *thread = lua_newthread(L);
   lua_getfield(L, LUA_REGISTRYINDEX, HOST);
   lua_pushlstring(L, s->name, s->name_len);
   lua_rawget(L, -2);
   lua_pushlstring(L, s->arg, s->arg_len);
-  lua_call(L, 1, 1);
-  return 1;
+  lua_xmove(L, thread, 2);
+  int status, values = 1;
+  do status = lua_resume(thread, L, values, &values);
+  while (status == LUA_YIELD);
+  if (status == LUA_OK && values == 0) return 0;
+  if (status == LUA_OK) lua_pop(thread, values - 1);
+  lua_xmove(thread, L, 1);
+  return status == LUA_OK ? 1 : lua_error(L);
 }
 
 // protect runs f with fresh limits, or with what the last call has left of them. Nothing outside of
