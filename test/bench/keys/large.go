@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -49,7 +50,13 @@ func (l *large) note(name string, times int, call func(i int) error) {
 			l.err = fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	l.names, l.cells[name] = append(l.names, name), milliseconds(quantile(all, 0.5))
+	l.row(name, quantile(all, 0.5))
+}
+
+// row also prints the figure at once, since the whole takes minutes.
+func (l *large) row(name string, d time.Duration) {
+	l.names, l.cells[name] = append(l.names, name), milliseconds(d)
+	log.Printf("%s: %s", name, l.cells[name])
 }
 
 func (l *large) command(name, want string, words ...string) {
@@ -99,7 +106,7 @@ func (l *large) beside(name string, steps func()) {
 	steps()
 	done.Store(true)
 	l.err = errors.Join(l.err, <-ended)
-	l.names, l.cells[name] = append(l.names, name), milliseconds(quantile(waits, 1))
+	l.row(name, quantile(waits, 1))
 }
 
 func (l *large) run() {
