@@ -276,6 +276,8 @@ func (f *fields) mutation() Mutation {
 		m.Value = f.block()
 	case KindExpire:
 		m.Expire = f.u32()
+	case KindAdd:
+		m.Expire, m.Delta = f.u32(), int64(f.u64())
 	}
 	return m
 }

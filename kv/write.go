@@ -109,6 +109,9 @@ type Mutation struct {
 	SortKey []byte
 	Value   []byte // of a put
 	Expire  uint32 // of a put or an expire, as in Put
+	// Delta is what a KindAdd, which only a Transaction has, adds to a decimal number. An absent or empty record
+	// counts as 0. Unless Expire is set, the record keeps its expiry.
+	Delta int64
 }
 
 // wellFormed reports whether stored has the layout of a stored key. It does not verify that the
@@ -211,6 +214,8 @@ func (m *Mutation) size() int {
 		n += blockLen + len(m.Value)
 	case KindExpire:
 		n += 4
+	case KindAdd:
+		n += 4 + 8
 	}
 	return n
 }
@@ -224,6 +229,8 @@ func (m *Mutation) appendTo(dst []byte) []byte {
 		return appendBlock(dst, m.Value)
 	case KindExpire:
 		return binary.BigEndian.AppendUint32(dst, m.Expire)
+	case KindAdd:
+		return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, m.Expire), uint64(m.Delta))
 	}
 	return dst
 }

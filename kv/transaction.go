@@ -1,0 +1,200 @@
+package kv
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+)
+
+// TransactionLevel is the release level from which tables of model records have transactions across hash keys.
+const TransactionLevel = 4
+
+// The limits of a Transaction.
+const (
+	MaxTransactionKeys = 100
+	// MaxPipelineKeys takes the place of MaxTransactionKeys for a Transaction that is a Pipeline.
+	MaxPipelineKeys = 256
+	// MaxTransactionBytes bounds the encoded parts, with a hash key counted once for each record that it names.
+	MaxTransactionBytes = 4 << 20
+	// MaxTransactionResults bounds what a transaction returns, in bytes. It decides outcomes in apply.
+	MaxTransactionResults = 16 << 20
+	MaxTransactionIDLen   = 128
+	// KeepReceiptSec is for how long the outcome of a transaction with an id is remembered.
+	KeepReceiptSec = 10 * 60
+)
+
+// The errors of transactions. After each of them nothing has been changed.
+var (
+	ErrTransactionLevel = fmt.Errorf("%w: transactions across hash keys need release level %d: upgrade all servers, then run cluster finalize",
+		ErrInvalid, TransactionLevel)
+	ErrContended = fmt.Errorf("%w: other transactions have held the hash key for too long", ErrBusy)
+	ErrIDReused  = fmt.Errorf("%w: the id has been used for a different transaction", ErrInvalid)
+)
+
+// Transaction reads and changes several hash keys of one table of model records at one instant, if all its
+// conditions hold. It is no Write: a server divides it into steps. See docs/design/0048-transactions-on-records.md.
+type Transaction struct {
+	// ID, unless it is empty, gives the transaction one outcome, however often its user sends it within
+	// KeepReceiptSec. Any text will do, but NewTransactionID saves a step. It is ignored if no part writes.
+	ID string
+	// Parts have different hash keys.
+	Parts []Part
+	// Pipeline marks independent commands that a front has joined; see MaxPipelineKeys.
+	Pipeline bool
+}
+
+// Part is what a Transaction does with one hash key. It has either Ops, or If and Do.
+type Part struct {
+	// HashKey may be empty only without If and Do.
+	HashKey []byte
+	// If is evaluated before Do. Condition.Show is ignored, and integers are always decimal.
+	If []Condition
+	// Do is carried out in order, as a branch of a Txn is. It may also have a KindAdd.
+	Do []Mutation
+	// Ops are those of an Edit. A failed object.Guard among them ends the transaction as Unmet. Any other
+	// fault is only the result of its operation.
+	Ops []byte
+	// Blind says that the results of Ops reveal no stored data, so that the right to write suffices.
+	Blind bool
+}
+
+// Writes reports whether the part may change records.
+func (p *Part) Writes() bool {
+	if len(p.Ops) > 0 {
+		traits, _ := object.Check(p.Ops)
+		return traits.Writes
+	}
+	return slices.ContainsFunc(p.Do, func(m Mutation) bool { return m.Kind != KindGet })
+}
+
+// Reads reports whether the part needs the right to read.
+func (p *Part) Reads() bool {
+	if len(p.Ops) > 0 {
+		return !p.Blind || !p.Writes()
+	}
+	return len(p.If) > 0 || len(p.Do) == 0 || slices.ContainsFunc(p.Do, func(m Mutation) bool { return m.Kind == KindGet || m.Kind == KindAdd })
+}
+
+// Slot returns the slot of the part's hash key.
+func (p *Part) Slot() uint16 { return key.SlotOf(key.Hash(p.HashKey, nil)) }
+
+// Writes reports whether any part may change records.
+func (t *Transaction) Writes() bool { return anyWrites(t.Parts) }
+
+func anyWrites(parts []Part) bool {
+	for i := range parts {
+		if parts[i].Writes() {
+			return true
+		}
+	}
+	return false
+}
+
+// Check returns an error that names what is wrong with the transaction, and wraps ErrTooLarge or ErrInvalid.
+func (t *Transaction) Check() error {
+	limit := MaxTransactionKeys
+	if t.Pipeline {
+		limit = MaxPipelineKeys
+	}
+	switch {
+	case len(t.Parts) == 0:
+		return fmt.Errorf("%w: the transaction is empty", ErrInvalid)
+	case len(t.Parts) > limit:
+		return fmt.Errorf("%w: the transaction has %d hash keys, and the limit is %d", ErrTooLarge, len(t.Parts), limit)
+	case len(t.ID) > MaxTransactionIDLen:
+		return fmt.Errorf("%w: the id of the transaction has %d bytes, and the limit is %d", ErrInvalid, len(t.ID), MaxTransactionIDLen)
+	}
+	size, seen := 0, make(map[string]bool, len(t.Parts))
+	for i := range t.Parts {
+		p := &t.Parts[i]
+		if defect := p.defect(); defect != "" {
+			return fmt.Errorf("%w: hash key %.64q of the transaction %s", ErrInvalid, p.HashKey, defect)
+		}
+		if seen[string(p.HashKey)] {
+			return fmt.Errorf("%w: hash key %.64q has two parts in the transaction", ErrInvalid, p.HashKey)
+		}
+		seen[string(p.HashKey)] = true
+		size += p.size() + len(p.HashKey)*(len(p.If)+len(p.Do))
+	}
+	if size > MaxTransactionBytes {
+		return fmt.Errorf("%w: the transaction has %d bytes, and the limit is %d", ErrTooLarge, size, MaxTransactionBytes)
+	}
+	return nil
+}
+
+// defect says what makes the part invalid, or returns "".
+func (p *Part) defect() string {
+	switch records := len(p.If)+len(p.Do) > 0; {
+	case len(p.HashKey) > key.MaxHashKeyLen:
+		return "is too long"
+	case records && len(p.HashKey) == 0:
+		return "must not be empty"
+	case records && len(p.Ops) > 0:
+		return "has operations of both kinds"
+	case slices.ContainsFunc(p.If, func(c Condition) bool { return !c.validInTxn() }):
+		return "has a malformed condition"
+	case slices.ContainsFunc(p.Do, func(m Mutation) bool { return !m.validInTxn() && m.Kind != KindAdd }):
+		return "has an unknown kind of write"
+	}
+	if _, ok := object.Check(p.Ops); !ok && len(p.Ops) > 0 {
+		return "has a malformed operation"
+	}
+	return ""
+}
+
+// NewTransactionID returns a random id for a transaction with these parts. It begins with their highest slot, so
+// that the outcome is kept in a shard which the transaction visits anyway.
+func NewTransactionID(parts []Part) string {
+	var slot uint16
+	for i := range parts {
+		slot = max(slot, parts[i].Slot())
+	}
+	return fmt.Sprintf("%04x.%s", slot, rand.Text())
+}
+
+// SlotOfID returns the slot in which the outcome of a transaction is kept.
+func SlotOfID(id string) uint16 {
+	if len(id) > 4 && id[4] == '.' {
+		if b, err := hex.DecodeString(id[:4]); err == nil {
+			return binary.BigEndian.Uint16(b)
+		}
+	}
+	return key.SlotOf(key.Hash([]byte(id), nil))
+}
+
+// Verdict is how a Transaction has ended.
+type Verdict struct {
+	// Status is OK if all of it was done. Otherwise nothing was, and it is
+	//   - Unmet if condition Index of Part does not hold, or a Guard of that part has failed;
+	//   - Invalid, with a Fault;
+	//   - Late if a question about its id has arrived first, and so has cancelled it.
+	Status      Status
+	Part, Index int
+	// Fault is NotInteger or Overflow for the item Index of Part, counted through If and then Do. It is
+	// TooMuch if the transaction reads or changes too many bytes.
+	Fault object.Fault
+	// Repeated says that this is the remembered outcome of an earlier request with the same id.
+	Repeated bool
+	// Number is that of its changes in the feed; see feed.Txn.ID.
+	Number uint64
+	// Results has one element for each part if the Status is OK. It is nil if the verdict is Repeated and
+	// the results were larger than MaxReceiptResults.
+	Results []PartResult
+}
+
+// MaxReceiptResults bounds the results that are remembered with an id, in bytes.
+const MaxReceiptResults = 16 << 10
+
+// PartResult is what a Part has read.
+type PartResult struct {
+	// Got has the record of each KindGet, and the record after each KindAdd, in their order. One that the
+	// transaction has written itself has version 0.
+	Got []Got
+	// Results are those of Ops; see object.Results.
+	Results []byte
+}

@@ -1,0 +1,129 @@
+package kv
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/arionkv/arion/kv/object"
+)
+
+// Parts are encoded alike in a request and in the log. A count is a u32; see Decoder for the other terms.
+//
+//	transaction: pipeline u8 │ id, block │ count │ parts
+//	part:        hash key, block │ blind u8 │ count │ conditions │ count │ mutations │ operations, block
+//	mutation:    3 add │ sort key, block │ expire u32 │ delta i64, or one of a Txn
+
+// AppendTo appends the encoded transaction, which must have passed Check.
+func (t *Transaction) AppendTo(dst []byte) []byte {
+	return AppendParts(appendBlock(appendBool(dst, t.Pipeline), []byte(t.ID)), t.Parts)
+}
+
+// DecodeTransaction reads what Transaction.AppendTo wrote, and aliases b. It does not call Check. Errors wrap ErrWire.
+func DecodeTransaction(b []byte) (Transaction, error) {
+	f := fields{rest: b}
+	t := Transaction{Pipeline: f.flag(), ID: string(f.block()), Parts: f.parts()}
+	if f.bad || len(f.rest) > 0 {
+		return Transaction{}, fmt.Errorf("%w: transaction of %d bytes", ErrWire, len(b))
+	}
+	return t, nil
+}
+
+// AppendParts appends encoded parts with their count.
+func AppendParts(dst []byte, parts []Part) []byte {
+	be := binary.BigEndian
+	dst = be.AppendUint32(dst, uint32(len(parts)))
+	for i := range parts {
+		p := &parts[i]
+		dst = be.AppendUint32(appendBool(appendBlock(dst, p.HashKey), p.Blind), uint32(len(p.If)))
+		for j := range p.If {
+			dst = p.If[j].appendTo(dst)
+		}
+		dst = be.AppendUint32(dst, uint32(len(p.Do)))
+		for j := range p.Do {
+			dst = p.Do[j].appendTo(dst)
+		}
+		dst = appendBlock(dst, p.Ops)
+	}
+	return dst
+}
+
+func (p *Part) size() int {
+	n := blockLen + len(p.HashKey) + 1 + 4 + 4 + blockLen + len(p.Ops)
+	for i := range p.If {
+		n += p.If[i].size()
+	}
+	for i := range p.Do {
+		n += p.Do[i].size()
+	}
+	return n
+}
+
+// parts reads what AppendParts wrote. It gives up on more items than a valid transaction can have, since each
+// takes far more memory than bytes.
+func (f *fields) parts() (parts []Part) {
+	const maxItems = MaxTransactionBytes / (1 + blockLen)
+	items := 0
+	count := func() uint32 {
+		n := f.u32()
+		items += int(n)
+		f.bad = f.bad || items > maxItems
+		return n
+	}
+	for n := count(); n > 0 && !f.bad; n-- {
+		p := Part{HashKey: f.block(), Blind: f.flag()}
+		for n := count(); n > 0 && !f.bad; n-- {
+			p.If = append(p.If, f.condition())
+		}
+		for n := count(); n > 0 && !f.bad; n-- {
+			p.Do = append(p.Do, f.mutation())
+		}
+		p.Ops = f.block()
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+// AppendTo appends the encoded verdict. Receipts store it. Numbers are unsigned varints.
+//
+//	status u8 │ fault u8 │ repeated u8 │ part │ index │ number │ count │ results
+//	result: count │ for each: exists u8 and a record as in a row │ length │ results of the operations
+func (v *Verdict) AppendTo(dst []byte) []byte {
+	dst = appendCount(appendCount(appendBool(append(dst, byte(v.Status), byte(v.Fault)), v.Repeated), v.Part), v.Index)
+	dst = appendCount(binary.AppendUvarint(dst, v.Number), len(v.Results))
+	for _, r := range v.Results {
+		dst = appendCount(dst, len(r.Got))
+		for i := range r.Got {
+			dst = appendRecord(appendBool(dst, r.Got[i].Exists), &r.Got[i].Record)
+		}
+		dst = appendText(dst, r.Results)
+	}
+	return dst
+}
+
+// DecodeVerdict reads what Verdict.AppendTo wrote, and aliases b. Errors wrap ErrWire.
+func DecodeVerdict(b []byte) (Verdict, error) {
+	f := fields{rest: b}
+	v := Verdict{Status: Status(f.u8()), Fault: object.Fault(f.u8()), Repeated: f.flag(), Part: f.limit(), Index: f.limit(), Number: f.uvarint()}
+	for n := f.limit(); n > 0 && !f.bad; n-- {
+		var r PartResult
+		for n := f.limit(); n > 0 && !f.bad; n-- {
+			r.Got = append(r.Got, Got{Exists: f.flag(), Record: f.record()})
+		}
+		r.Results = f.text()
+		v.Results = append(v.Results, r)
+	}
+	if f.bad || len(f.rest) > 0 {
+		return Verdict{}, fmt.Errorf("%w: verdict of %d bytes", ErrWire, len(b))
+	}
+	return v, nil
+}
+
+// Size is about the bytes that the result takes; see MaxTransactionResults.
+func (r *PartResult) Size() int {
+	const perRecord = 32
+	n := len(r.Results)
+	for i := range r.Got {
+		n += perRecord + len(r.Got[i].Value)
+	}
+	return n
+}
