@@ -1,0 +1,82 @@
+package kv
+
+import (
+	"slices"
+	"strings"
+)
+
+// TransactionBuilder makes a Transaction of conditions and mutations that come in any order of their hash keys, and
+// translates its Verdict back into that order. It keeps the slices that it is given. The zero value is ready.
+type TransactionBuilder struct {
+	Transaction
+	partOf                map[string]int
+	conditions, mutations []itemPlace // in the order in which they were added
+}
+
+// itemPlace is where a condition is in the If of a part, or a mutation in its Do.
+type itemPlace struct{ part, index int }
+
+// If adds a condition.
+func (b *TransactionBuilder) If(hashKey []byte, c Condition) {
+	i := b.part(hashKey)
+	b.conditions = append(b.conditions, itemPlace{i, len(b.Parts[i].If)})
+	b.Parts[i].If = append(b.Parts[i].If, c)
+}
+
+// Do adds a mutation.
+func (b *TransactionBuilder) Do(hashKey []byte, m Mutation) {
+	i := b.part(hashKey)
+	b.mutations = append(b.mutations, itemPlace{i, len(b.Parts[i].Do)})
+	b.Parts[i].Do = append(b.Parts[i].Do, m)
+}
+
+func (b *TransactionBuilder) part(hashKey []byte) int {
+	i, ok := b.partOf[string(hashKey)]
+	if !ok {
+		if b.partOf == nil {
+			b.partOf = map[string]int{}
+		}
+		i = len(b.Parts)
+		b.partOf[string(hashKey)], b.Parts = i, append(b.Parts, Part{HashKey: hashKey})
+	}
+	return i
+}
+
+// FailedCondition returns the number of the condition, counted from 0, at which the transaction has ended, or -1.
+func (b *TransactionBuilder) FailedCondition(v *Verdict) int {
+	return slices.Index(b.conditions, itemPlace{v.Part, v.Index})
+}
+
+// FailedMutation is FailedCondition for the mutations.
+func (b *TransactionBuilder) FailedMutation(v *Verdict) int {
+	if v.Part < 0 || v.Part >= len(b.Parts) {
+		return -1
+	}
+	return slices.Index(b.mutations, itemPlace{v.Part, v.Index - len(b.Parts[v.Part].If)})
+}
+
+// Records returns the record of each KindGet and KindAdd of a transaction that was done, in their order. ok is false
+// if the verdict lacks any.
+func (b *TransactionBuilder) Records(v *Verdict) (records []Got, ok bool) {
+	taken := make([]int, len(b.Parts))
+	for _, at := range b.mutations {
+		if kind := b.Parts[at.part].Do[at.index].Kind; kind != KindGet && kind != KindAdd {
+			continue
+		}
+		if at.part >= len(v.Results) || taken[at.part] == len(v.Results[at.part].Got) {
+			return nil, false
+		}
+		records = append(records, v.Results[at.part].Got[taken[at.part]])
+		taken[at.part]++
+	}
+	return records, true
+}
+
+// Detail returns the text of an error without the name of its class in front, for a front that states the class in
+// the terms of its own protocol.
+func Detail(err error) string {
+	if class := Class(err); class != nil {
+		return strings.TrimPrefix(err.Error(), class.Error()+": ")
+	}
+	return err.Error()
+}
