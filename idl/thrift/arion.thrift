@@ -450,6 +450,26 @@ struct txn_response {
   4: list<versioned_record> got
 }
 
+// RPC_ARION_TRANSACT: a transaction across hash keys, see kv.Transaction. Any replica server
+// coordinates it, also one without a replica of the table, so the table is given by its name.
+struct transact_request {
+  1: string table
+  2: binary transaction
+}
+
+// RPC_ARION_OUTCOME: how the transaction with an id has ended. It cancels one that has not.
+struct outcome_request {
+  1: string table
+  2: binary id
+}
+
+// The reply to both. Errors after which a client may retry are in the frame's header instead.
+struct transact_response {
+  1: dsn.error_code err          // ERR_NOT_IMPLEMENTED: the release level is too low
+  2: string hint
+  3: binary verdict              // see kv.Verdict; empty after an error
+}
+
 // RPC_ARION_WIPE: records of the shard vanish by their sort keys, see package kv.
 struct wipe_request {
   1: binary rule

@@ -91,6 +91,8 @@ var All = map[string]Call{
 	frame.RPCNegotiation:        make2[admin.NegotiationRequest, admin.NegotiationResponse](),
 	frame.RPCArionGet:           make2[arion.GetRequest, arion.GetResponse](),
 	frame.RPCArionTxn:           make2[arion.TxnRequest, arion.TxnResponse](),
+	frame.RPCArionTransact:      make2[arion.TransactRequest, arion.TransactResponse](),
+	frame.RPCArionOutcome:       make2[arion.OutcomeRequest, arion.TransactResponse](),
 	frame.RPCArionWipe:          make2[arion.WipeRequest, arion.WipeResponse](),
 	frame.RPCArionChanges:       make2[arion.ChangesRequest, arion.ChangesResponse](),
 	frame.RPCArionDuplicate:     make2[arion.DuplicateRequest, arion.DuplicateResponse](),

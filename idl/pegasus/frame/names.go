@@ -93,6 +93,8 @@ const (
 	RPCArionGet       = "RPC_ARION_GET"
 	RPCArionScan      = "RPC_ARION_SCAN" // as RPCGetScanner, but goes on behind the partition, as far as the shard does
 	RPCArionTxn       = "RPC_ARION_TXN"
+	RPCArionTransact  = "RPC_ARION_TRANSACT"
+	RPCArionOutcome   = "RPC_ARION_OUTCOME"
 	RPCArionWipe      = "RPC_ARION_WIPE"
 	RPCArionChanges   = "RPC_ARION_CHANGES"
 	RPCArionDuplicate = "RPC_ARION_DUPLICATE"
@@ -123,6 +125,7 @@ var knownNames = func() map[string]string {
 		RPCQueryAppInfo, RPCNegotiation, RPCArionSync, RPCArionPoke, RPCArionChangeMember, RPCArionStatus, RPCArionHoldings,
 		RPCArionMetaList, RPCArionMetaLife, RPCArionClock, RPCArionPing, RPCArionBackup, RPCArionGet, RPCArionScan, RPCArionTxn, RPCArionWipe, RPCArionChanges, RPCArionDuplicate,
 		RPCArionUpdate, RPCArionRange, RPCArionLogin, RPCArionMetas, RPCArionReadCursor, RPCArionFindCursor, RPCArionKeepCursors, RPCArionForward,
+		RPCArionTransact, RPCArionOutcome,
 	} {
 		m[name] = name
 	}
