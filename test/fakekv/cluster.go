@@ -56,6 +56,7 @@ type table struct {
 	dropped  bool
 	term     int64
 	decree   int64
+	receipts map[string]receipt // by the id of their transaction
 }
 
 type partition struct {

@@ -66,6 +66,8 @@ var dataCalls = map[string]func(*request) frame.Message{
 	"RPC_RRDB_RRDB_CLEAR_SCANNER":    (*request).clearScanner,
 	frame.RPCArionGet:                (*request).getRecord,
 	frame.RPCArionTxn:                (*request).txn,
+	frame.RPCArionTransact:           (*request).transact,
+	frame.RPCArionOutcome:            (*request).outcome,
 }
 
 func (n *Node) data(h *frame.Header, args []byte) result {

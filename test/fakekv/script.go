@@ -120,4 +120,5 @@ func matchName(want, name string) bool {
 // arionNames are the short names of Arion's own calls, except for those that also name a call of Pegasus.
 var arionNames = map[string]string{
 	"TXN": frame.RPCArionTxn, "CHANGES": frame.RPCArionChanges, "UPDATE": frame.RPCArionUpdate, "RANGE": frame.RPCArionRange,
+	"TRANSACT": frame.RPCArionTransact, "OUTCOME": frame.RPCArionOutcome,
 }

@@ -39,7 +39,7 @@ func (r *request) txn() frame.Message {
 		return nil
 	}
 	out, branch := &arion.TxnResponse{Held: true, Version: r.t.store.version, Got: []*arion.VersionedRecord{}}, txn.Then
-	switch status := r.checkAll(txn); status {
+	switch status, _ := r.checkAll(txn.HashKey, txn.If); status {
 	case code.StatusOK:
 	case code.StatusTryAgain:
 		out.Held, branch = false, txn.Else
@@ -65,19 +65,19 @@ func putBytes(mutations []kv.Mutation) (n int) {
 	return n
 }
 
-// checkAll returns the status of the first condition that does not hold.
-func (r *request) checkAll(txn *kv.Txn) code.Status {
-	for _, c := range txn.If {
-		rec := r.t.store.get(key.Append(nil, txn.HashKey, c.SortKey), r.now)
+// checkAll returns the status and the index of the first condition that does not hold.
+func (r *request) checkAll(hashKey []byte, conditions []kv.Condition) (code.Status, int) {
+	for i, c := range conditions {
+		rec := r.t.store.get(key.Append(nil, hashKey, c.SortKey), r.now)
 		if c.Test == kv.IfVersion {
 			if !bytes.Equal(c.Operand, binary.BigEndian.AppendUint64(nil, uint64(versioned(rec).Version))) {
-				return code.StatusTryAgain
+				return code.StatusTryAgain, i
 			}
 		} else if status := check(int(c.Test-kv.IfAny), rec, c.Operand); status != code.StatusOK { // both count in the same order
-			return status
+			return status, i
 		}
 	}
-	return code.StatusOK
+	return code.StatusOK, 0
 }
 
 func (r *request) mutate(hashKey []byte, m kv.Mutation) {
