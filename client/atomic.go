@@ -72,11 +72,12 @@ type Put struct {
 	TTL            time.Duration
 }
 
-// Mutation is one step of a CheckAndMutate or a Txn.
+// Mutation is one step of a CheckAndMutate, a Txn or a Transaction.
 type Mutation struct {
 	put     Put
 	kind    kv.Kind
 	expires time.Time // if set, in place of put.TTL
+	delta   int64     // of an increment
 }
 
 // PutMutation writes a record; ttl 0 is none.
@@ -183,7 +184,7 @@ func (t *Table) checkAndMutate(hashKey []byte, c Check, mutations []Mutation) pr
 		case kv.KindRemove:
 			step.Operation = rrdb.MutateOperation_MO_DELETE
 		default:
-			return prepared[CheckResult]{err: invalid(spec.name, t.name, "%v is a mutation for a Txn", m.kind)}
+			return prepared[CheckResult]{err: invalid(spec.name, t.name, "%v is a mutation for a Txn or a Transaction", m.kind)}
 		}
 		req.MutateList = append(req.MutateList, step)
 	}

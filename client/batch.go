@@ -62,7 +62,7 @@ func (e *BatchError) Unwrap() error { return e.First }
 // BatchGet reads records of any hash keys: one call per partition, all at the
 // same time. Results come in the order of keys. The error is a *BatchError if an
 // item failed for another reason than ErrNotFound. The reads are not one atomic
-// step.
+// step, as those of a Transaction are.
 func (t *Table) BatchGet(ctx context.Context, keys []Key) ([]GetResult, error) {
 	return waitOrCancel(ctx, t.BatchGetAsync(ctx, keys))
 }

@@ -48,6 +48,8 @@ type opSpec struct {
 	// single disables all retries, even of a request that was never sent. Scanners set it when they
 	// continue a scan, because they recover by reopening the scan instead.
 	single bool
+	// longest, unless 0, bounds the time of a call whatever its context allows.
+	longest time.Duration
 }
 
 // timeoutClass selects the field of Timeouts that applies if the context has no deadline.
@@ -117,6 +119,8 @@ type pendingCall struct {
 	sameCount int32
 	// pin is set if the call is one of several that must go to the same table.
 	pin *pin
+	// transactionID is set for a Transaction that writes.
+	transactionID string
 
 	start    wheel.Time
 	deadline wheel.Time
@@ -186,6 +190,9 @@ func (c *pendingCall) begin(ctx context.Context, watch, force bool) {
 	c.deadline = c.start + min(wheel.Time(cl.cfg.timeouts.of(c.op.class)), wheel.Never-c.start)
 	if at, ok := ctx.Deadline(); ok {
 		c.deadline = cl.wheel.At(at)
+	}
+	if c.op.longest > 0 {
+		c.deadline = min(c.deadline, c.start+wheel.Time(c.op.longest))
 	}
 	c.size = int64(len(c.frame))
 	err := ctx.Err()

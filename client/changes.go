@@ -89,8 +89,8 @@ type Change struct {
 	Slots key.Slots
 	// Wipe says which of them a wipe is about; Wipes applies it.
 	Wipe Wipe
-	// Transaction is the id of the transaction over several records that made the change, and 0 for
-	// any other change and for a copied record. The changes of one arrive shard by shard.
+	// Transaction is shared by the changes of one Transaction (see TransactionResult.Number) or BinTxn. It is
+	// 0 for any other change and for a copied record. The changes of one arrive shard by shard.
 	Transaction uint64
 	copied      []copied
 }

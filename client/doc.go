@@ -9,7 +9,7 @@
 //
 // A record is addressed by a hash key, which chooses the partition, and a sort
 // key, which orders the records of one hash key. What is done under one hash key
-// in one call is atomic.
+// in one call is atomic. [Table.Transaction] and [Table.Transact] are atomic across hash keys.
 //
 // Calls that fail in ways that pass (a leader moves, a server is busy, a
 // connection breaks) are repeated within their deadline. A call that may have

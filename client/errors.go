@@ -24,7 +24,7 @@ var (
 	// ErrInvalidArgument: the request makes no sense, to this client or the server.
 	ErrInvalidArgument = errors.New("invalid argument")
 	// ErrTooLarge: the table takes no values of this size: 1 MiB, unless its setting
-	// replica.max_value_size says otherwise.
+	// replica.max_value_size says otherwise. Or a transaction is beyond its limits.
 	ErrTooLarge = errors.New("write too large")
 	// ErrTimeout: no success within the time given. It also matches
 	// context.DeadlineExceeded.
@@ -55,6 +55,8 @@ var (
 	ErrServer = errors.New("server error")
 	// ErrConflict: a record is locked by a transaction, or has changed since this one read it.
 	ErrConflict = errors.New("conflict with a transaction")
+	// ErrConditionFailed: a condition of a Transaction does not hold, so nothing was written. A ConditionError names it.
+	ErrConditionFailed = errors.New("condition failed")
 	// ErrTxnExpired: the transaction is past its timeout.
 	ErrTxnExpired = errors.New("transaction expired")
 	// ErrClosed: the client was closed.
@@ -83,6 +85,8 @@ type Error struct {
 	Kind error
 	// Cause is the underlying error, if there is one.
 	Cause error
+	// TransactionID is set if a Transaction that writes was sent; see Table.TransactionOutcome.
+	TransactionID string
 }
 
 // Error reads `set users/2.7 on 10.0.0.3:34801: server busy: ERR_BUSY (3 attempts)`.
@@ -110,6 +114,9 @@ func (e *Error) Error() string {
 	}
 	if e.Attempts > 1 {
 		fmt.Fprintf(&b, " (%d attempts)", e.Attempts)
+	}
+	if e.Unknown && e.TransactionID != "" {
+		fmt.Fprintf(&b, " (id %q)", e.TransactionID)
 	}
 	if e.Unknown {
 		b.WriteString(" (outcome unknown)")
@@ -236,7 +243,7 @@ func kindOfLocal(err error) error {
 // describe starts an Error with what is known about the call. It is called
 // when nobody else moves the call: with mu held, or after the end.
 func (c *pendingCall) describe() *Error {
-	e := &Error{Op: c.op.name, Table: c.t.name, Partition: c.placed, Node: addrOf(c.node), Attempts: int(c.attempts)}
+	e := &Error{Op: c.op.name, Table: c.t.name, Partition: c.placed, Node: addrOf(c.node), Attempts: int(c.attempts), TransactionID: c.transactionID}
 	if c.snap != nil {
 		e.TableID = c.snap.TableID
 	}
@@ -261,6 +268,9 @@ func (c *pendingCall) errorLocked(err error) *Error {
 		}
 		if refused.Code == code.InvalidParameters && e.Cause == nil {
 			e.Cause = c.wrongModel()
+		}
+		if refused.Code == code.HandlerNotFound && e.Cause == nil && c.node != nil {
+			e.Cause = c.unsupportedCause()
 		}
 		if e.Kind == ErrTooLarge {
 			e.Cause = fmt.Errorf("the request has %d bytes, and the table's %s is smaller", len(c.frame), setting.MaxValueSize)

@@ -21,7 +21,7 @@ import (
 //		Else(client.GetMutation(balance)).
 //		Commit(ctx)
 //
-// It is made by Table.Txn and used once.
+// It is made by Table.Txn and used once. A [Transaction] may name several hash keys.
 //
 // The builder methods do not copy the sort keys, operands and values passed to them, which must
 // stay unchanged until Commit. The first invalid argument is reported by Commit.
@@ -39,7 +39,7 @@ func (t *Table) Txn(hashKey []byte) *Txn {
 }
 
 // HasVersion is the check that a record has not been written since; 0 is that there is
-// none. It is for a Txn.
+// none. It is for a Txn or a Transaction.
 func HasVersion(sortKey []byte, version uint64) Check {
 	return Check{SortKey: sortKey, Type: versionEqual, Operand: binary.BigEndian.AppendUint64(nil, version)}
 }
@@ -47,7 +47,7 @@ func HasVersion(sortKey []byte, version uint64) Check {
 // versionEqual is no test that Pegasus has.
 const versionEqual CheckType = -1
 
-// GetMutation reads a record, as it is at this place of a Txn.
+// GetMutation reads a record, as it is at this place of a Txn or a Transaction.
 func GetMutation(sortKey []byte) Mutation {
 	return Mutation{put: Put{SortKey: sortKey}, kind: kv.KindGet}
 }
@@ -67,7 +67,7 @@ func (m *Mutation) expiry(op, table string) (int32, error) {
 }
 
 // ExpireMutation gives a record another TTL, 0 being none, and leaves its value. That there
-// is no record is fine. It is for a Txn.
+// is no record is fine. It is for a Txn or a Transaction.
 func ExpireMutation(sortKey []byte, ttl time.Duration) Mutation {
 	return Mutation{put: Put{SortKey: sortKey, TTL: ttl}, kind: kv.KindExpire}
 }
@@ -76,6 +76,12 @@ func ExpireMutation(sortKey []byte, ttl time.Duration) Mutation {
 // another; an empty end is that of the hash key.
 func DeleteRangeMutation(from, to []byte) Mutation {
 	return Mutation{put: Put{SortKey: from, Value: to}, kind: kv.KindRemoveRange}
+}
+
+// IncrMutation adds to a record that holds a decimal number, as Incr does, and returns the record with the sum. It
+// is for a Transaction.
+func IncrMutation(sortKey []byte, by int64) Mutation {
+	return Mutation{put: Put{SortKey: sortKey}, kind: kv.KindAdd, delta: by}
 }
 
 // TxnResult is what a Txn did.
@@ -108,6 +114,9 @@ func (x *Txn) Else(list ...Mutation) *Txn { return x.add(&x.txn.Else, list) }
 func (x *Txn) add(to *[]kv.Mutation, list []Mutation) *Txn {
 	for _, m := range list {
 		at, err := m.expiry(opTxn.name, x.t.name)
+		if m.kind == kv.KindAdd {
+			err = invalid(opTxn.name, x.t.name, "IncrMutation is for a Transaction")
+		}
 		x.err = cmp.Or(x.err, err)
 		*to = append(*to, kv.Mutation{Kind: m.kind, SortKey: m.put.SortKey, Value: m.put.Value, Expire: uint32(at)})
 	}

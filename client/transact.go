@@ -1,0 +1,139 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/arionkv/arion/idl/pegasus/code"
+)
+
+// maxConflicts bounds the runs of a Transact. With the pauses between them, that takes about twelve seconds.
+const maxConflicts = 100
+
+// Transact runs f, and then commits its writes as one [Transaction], on the condition that nothing it has read has
+// changed since. Otherwise it runs f again, so f should have no other effects. After 100 conflicts the error is
+// ErrConflict. No locks are held while f runs.
+//
+// If f fails, nothing is written and its error is returned as it is. The reads of a run need not fit together, so
+// Transact checks them before it returns such an error, and runs f again if they have changed.
+//
+// Other errors are those of [Transaction.Commit]. After an unknown outcome, Error.TransactionID is the id to ask for.
+func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
+	for run, pause := 1, firstTxnPause; ; run, pause = run+1, min(2*pause, lastTxnPause) {
+		tx := &Tx{t: t, seen: map[txKey]Versioned{}, txn: t.Transaction()}
+		conflict, err := tx.finish(ctx, f(tx))
+		if conflict == nil {
+			return err
+		}
+		if run == maxConflicts {
+			return &Error{Op: opTransaction.name, Table: t.name, Partition: -1, Class: code.ClassRetryHere, Kind: ErrConflict,
+				Cause: fmt.Errorf("others have changed its records %d times, most recently %.64q %.64q", run, conflict.HashKey, conflict.Check.SortKey)}
+		}
+		select {
+		case <-time.After(rand.N(pause)):
+		case <-ctx.Done(): // the next call reports it
+		}
+	}
+}
+
+// TransactAsync is Transact without waiting. f runs on a goroutine of its own.
+func (t *Table) TransactAsync(ctx context.Context, f func(tx *Tx) error) *Deferred[struct{}] {
+	return inBackground(ctx, t, func(ctx context.Context) (nothing, error) { return nothing{}, t.Transact(ctx, f) })
+}
+
+// Tx is one run of the function of [Table.Transact], and is valid until that returns. It reads from the servers at
+// once, and collects the writes for the commit. It belongs to one goroutine, and copies keys and values.
+type Tx struct {
+	t   *Table
+	txn *Transaction // has a condition for each record read, and the writes
+	// seen has the records as this run has read or left them. The Value of a record that does not exist is nil.
+	seen map[txKey]Versioned
+	err  error // see Abort
+}
+
+type txKey struct{ hashKey, sortKey string }
+
+// Table returns the table on which the transaction runs. Calls on it are not part of the transaction.
+func (tx *Tx) Table() *Table { return tx.t }
+
+// Get reads a value, or returns ErrNotFound. It sees the transaction's own writes, and otherwise gives the same answer
+// each time. Any other error aborts the transaction.
+func (tx *Tx) Get(ctx context.Context, hashKey, sortKey []byte) ([]byte, error) {
+	r, err := tx.GetRecord(ctx, hashKey, sortKey)
+	return r.Value, err
+}
+
+// GetRecord is Get with the record's version and times. A record that the transaction has written has only its Value
+// and Expires.
+func (tx *Tx) GetRecord(ctx context.Context, hashKey, sortKey []byte) (Versioned, error) {
+	k := txKey{string(hashKey), string(sortKey)}
+	r, ok := tx.seen[k]
+	if !ok {
+		err := checkKey(opTransaction.name, tx.t.name, hashKey, true)
+		if err == nil {
+			r, err = tx.t.GetRecord(ctx, hashKey, sortKey)
+		}
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			tx.Abort(err)
+			return Versioned{}, err
+		}
+		tx.seen[k] = r
+		tx.txn.If(hashKey, HasVersion(sortKey, r.Version))
+	}
+	if r.Value == nil {
+		return Versioned{}, &Error{Op: opGet.name, Table: tx.t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrNotFound}
+	}
+	r.Value = append([]byte{}, r.Value...)
+	return r, nil
+}
+
+// Set writes a value that never expires, unless the table has a default TTL.
+func (tx *Tx) Set(hashKey, sortKey, value []byte) { tx.SetTTL(hashKey, sortKey, value, 0) }
+
+// SetTTL writes a value that expires after ttl, counted from this call.
+func (tx *Tx) SetTTL(hashKey, sortKey, value []byte, ttl time.Duration) {
+	at, err := checkTTL(opTransaction.name, tx.t.name, ttl)
+	tx.Abort(err)
+	tx.SetUntil(hashKey, sortKey, value, expiresAt(uint32(at)))
+}
+
+// SetUntil writes a value that expires at a given time. Pass the Expires of GetRecord to keep a record's expiry.
+func (tx *Tx) SetUntil(hashKey, sortKey, value []byte, expires time.Time) {
+	tx.seen[txKey{string(hashKey), string(sortKey)}] = Versioned{Value: append([]byte{}, value...), Expires: expires}
+	tx.txn.Then(hashKey, PutUntilMutation(sortKey, value, expires))
+}
+
+// Del deletes a record; one that does not exist is fine.
+func (tx *Tx) Del(hashKey, sortKey []byte) {
+	tx.seen[txKey{string(hashKey), string(sortKey)}] = Versioned{}
+	tx.txn.Then(hashKey, DeleteMutation(sortKey))
+}
+
+// Abort makes sure that nothing is written. Transact returns the first such err, unless the function returns an error
+// of its own. A nil err has no effect.
+func (tx *Tx) Abort(err error) { tx.err = cmp.Or(tx.err, err) }
+
+// finish ends a run whose function has returned result. It returns the read that is out of date, or else the result
+// of Transact.
+func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionError, _ error) {
+	if tx.err != nil {
+		return nil, cmp.Or(result, tx.err)
+	}
+	x := tx.txn
+	if result != nil || len(x.mutated) == 0 {
+		if len(x.conditions) < 2 { // a single read is consistent by itself
+			return nil, result
+		}
+		x = tx.t.Transaction()
+		for _, c := range tx.txn.conditions {
+			x.If(c.HashKey, c.Check)
+		}
+	}
+	_, err := x.Commit(ctx)
+	conflict, _ = errors.AsType[*ConditionError](err)
+	return conflict, cmp.Or(result, err)
+}

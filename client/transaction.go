@@ -1,0 +1,286 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/arionkv/arion/client/internal/wire"
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+)
+
+const (
+	// MaxTransactionKeys is the most hash keys that a Transaction may name.
+	MaxTransactionKeys = kv.MaxTransactionKeys
+	// TransactionIDLifetime is how long the servers remember the outcome of a Transaction.
+	TransactionIDLifetime = kv.KeepReceiptSec * time.Second
+)
+
+// Transaction reads and changes records of several hash keys at one instant, if all its conditions hold:
+//
+//	r, err := t.Transaction().
+//		If(ada, client.IsAtLeast(balance, 10)).
+//		Then(ada, client.IncrMutation(balance, -10)).
+//		Then(bob, client.IncrMutation(balance, 10)).
+//		Commit(ctx)
+//
+// It is one request, and is strictly serializable with all other reads and writes of records. Use [Table.Transact]
+// to compute the writes from what was read. For one hash key, a [Txn] is cheaper and also has an Else.
+//
+// A Transaction belongs to one goroutine. Its methods copy their arguments, and Commit reports the first invalid one.
+// It must not be changed after Commit.
+type Transaction struct {
+	t       *Table
+	builder kv.TransactionBuilder
+	// The conditions and the records of the mutations, in the caller's order, are kept for error messages.
+	conditions []ConditionError
+	mutated    []Key
+	err        error
+	// inDoubt says that the last Commit had an unknown outcome, which only a verdict can settle.
+	inDoubt atomic.Bool
+}
+
+// TransactionResult is the result of a Transaction that was done.
+type TransactionResult struct {
+	// Records has the record of each GetMutation, and the record after each IncrMutation, in the order in which
+	// they were added. The Value of a record that does not exist is nil. A record that the transaction itself has
+	// written has no Version yet.
+	Records []Versioned
+	// Repeated says that an earlier request with the same id did the work, and this is its result.
+	Repeated bool
+	// RecordsLost says that Records is nil although the transaction has reads. It happens only with Repeated,
+	// because the servers remember at most 16 KiB of results.
+	RecordsLost bool
+	// Number is the Change.Transaction of its changes in the feed.
+	Number uint64
+}
+
+// Transaction begins a transaction across hash keys, none of which may be empty. It does no I/O.
+func (t *Table) Transaction() *Transaction { return &Transaction{t: t} }
+
+// If adds conditions on records of a hash key. All conditions see the records as they were before the transaction.
+func (x *Transaction) If(hashKey []byte, checks ...Check) *Transaction {
+	hashKey = clone(hashKey)
+	for _, c := range checks {
+		test, ok := tests[c.Type]
+		if !ok {
+			x.reject("check of type %d", c.Type)
+		} else if c.ReturnValue {
+			x.reject("a check cannot have ReturnValue; read with GetMutation")
+		}
+		c.SortKey, c.Operand = clone(c.SortKey), clone(c.Operand)
+		x.builder.If(hashKey, kv.Condition{Test: test, SortKey: c.SortKey, Operand: c.Operand})
+		x.conditions = append(x.conditions, ConditionError{Index: len(x.conditions), HashKey: hashKey, Check: c})
+	}
+	return x
+}
+
+// Then adds reads and writes of records of a hash key. Each sees what those before it have done.
+func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
+	hashKey = clone(hashKey)
+	for _, m := range mutations {
+		at, err := m.expiry(opTransaction.name, x.t.name)
+		x.err = cmp.Or(x.err, err)
+		sortKey := clone(m.put.SortKey)
+		x.builder.Do(hashKey, kv.Mutation{Kind: m.kind, SortKey: sortKey, Value: clone(m.put.Value), Expire: uint32(at), Delta: m.delta})
+		x.mutated = append(x.mutated, Key{hashKey, sortKey})
+	}
+	return x
+}
+
+// WithID replaces the random id by the caller's own, such as the number of a payment. For TransactionIDLifetime,
+// all requests of one user with this id share one outcome, even a failed condition. Another transaction under the
+// same id is ErrInvalidArgument. An error other than ErrConditionFailed says nothing about earlier Transactions with the
+// id. The id has 1 to 128 bytes, and is ignored if the transaction only reads.
+func (x *Transaction) WithID(id string) *Transaction {
+	if x.builder.ID = id; id == "" {
+		x.reject("the id is empty")
+	}
+	return x
+}
+
+// ID returns the id, for [Table.TransactionOutcome]. A program that must learn the outcome even after its own crash
+// stores it before Commit.
+func (x *Transaction) ID() string {
+	if x.builder.ID == "" {
+		x.builder.ID = kv.NewTransactionID(x.builder.Parts)
+	}
+	return x.builder.ID
+}
+
+func (x *Transaction) reject(format string, args ...any) {
+	x.err = cmp.Or[error](x.err, invalid(opTransaction.name, x.t.name, format, args...))
+}
+
+var (
+	// The attempts at a transaction end long before the servers forget its id.
+	opTransaction     = opSpec{name: "transaction", class: classWrite, write: true, longest: TransactionIDLifetime / 2}
+	opReadTransaction = opSpec{name: "read-transaction", class: classRead}
+	opOutcome         = opSpec{name: "transaction-outcome", class: classWrite}
+)
+
+// Commit runs the transaction. If a reply is lost, the client asks again under the same id, so that the writes are
+// applied once. After an error nothing has been written, unless IsUnknownOutcome: then call Commit again, or
+// [Table.TransactionOutcome], within TransactionIDLifetime.
+//
+// If a condition does not hold, the error matches ErrConditionFailed and has a *ConditionError. A transaction beyond
+// the limits is ErrTooLarge. Apache Pegasus, older servers and a cluster that is not finalized give ErrNotSupported.
+func (x *Transaction) Commit(ctx context.Context) (TransactionResult, error) {
+	return x.prepare().wait(ctx)
+}
+
+// CommitAsync is Commit without waiting.
+func (x *Transaction) CommitAsync(ctx context.Context) *Deferred[TransactionResult] {
+	return x.prepare().async(ctx)
+}
+
+func (x *Transaction) prepare() prepared[TransactionResult] {
+	if err := cmp.Or(x.err, x.check()); err != nil {
+		return prepared[TransactionResult]{err: err}
+	}
+	spec, id := &opReadTransaction, ""
+	if x.builder.Writes() {
+		spec, id = &opTransaction, x.ID()
+	}
+	var slot uint16 // the leader of the highest slot coordinates with the fewest hops
+	for i := range x.builder.Parts {
+		slot = max(slot, x.builder.Parts[i].Slot())
+	}
+	request := &arion.TransactRequest{Table: x.t.name, Transaction: x.builder.AppendTo(nil)}
+	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode)
+	p.op.c.transactionID, p.op.c.maybe = id, x.inDoubt.Load()
+	p.op.then = func(r TransactionResult, err error) {
+		x.inDoubt.Store(IsUnknownOutcome(err))
+		p.op.d.fire(r, err)
+	}
+	return p
+}
+
+// check applies the servers' own rules, so that a request which they would reject is not sent.
+func (x *Transaction) check() error {
+	err := x.builder.Check()
+	if err == nil {
+		return nil
+	}
+	e := invalid(opTransaction.name, x.t.name, "%s", kv.Detail(err))
+	if errors.Is(err, kv.ErrTooLarge) {
+		e.Kind = ErrTooLarge
+	}
+	return e
+}
+
+func (x *Transaction) decode(c *pendingCall, body []byte) (TransactionResult, error) {
+	v, err := decodeVerdict(c, body)
+	if err != nil {
+		return TransactionResult{}, err
+	}
+	if v.Status != kv.OK {
+		return TransactionResult{}, x.failure(c, &v)
+	}
+	got, whole := x.builder.Records(&v)
+	if !whole && !v.Repeated {
+		return TransactionResult{}, c.badDecode(errNoField)
+	}
+	r := TransactionResult{Repeated: v.Repeated, RecordsLost: !whole, Number: v.Number}
+	for _, g := range got {
+		var record Versioned
+		if g.Exists {
+			record = Versioned{Value: append([]byte{}, g.Value...), Version: g.Version, Expires: expiresAt(g.Expire), Written: time.UnixMilli(int64(g.WriteTimeMS))}
+		}
+		r.Records = append(r.Records, record)
+	}
+	return r, nil
+}
+
+// failure explains a verdict other than OK. An id has one verdict, so the outcome is known even if an earlier attempt
+// went unanswered.
+func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
+	e := c.describe()
+	e.Class, e.Kind = code.ClassPermanent, ErrInvalidArgument
+	switch condition, mutation := x.builder.FailedCondition(v), x.builder.FailedMutation(v); {
+	case v.Status == kv.Late:
+		e.Kind, e.Cause = ErrCanceled, errors.New("a question about the outcome of its id has arrived first")
+	case v.Status == kv.Unmet && condition >= 0:
+		e.Kind, e.Cause = ErrConditionFailed, new(x.conditions[condition])
+	case v.Status == kv.Invalid && v.Fault == object.TooMuch:
+		e.Kind, e.Cause = ErrTooLarge, errors.New("the transaction reads or changes too many bytes")
+	case v.Status == kv.Invalid && condition >= 0:
+		e.Cause = fmt.Errorf("%s, but the value or the operand is no 64-bit integer", x.conditions[condition].Error())
+	case v.Status == kv.Invalid && mutation >= 0:
+		k := x.mutated[mutation]
+		e.Cause = fmt.Errorf("the value of %.64q %.64q is no 64-bit integer, or the sum would overflow", k.HashKey, k.SortKey)
+	default:
+		return c.badDecode(fmt.Errorf("the verdict is %v at item %d of part %d", v.Status, v.Index, v.Part))
+	}
+	return e
+}
+
+// decodeVerdict returns a verdict that aliases body, or the reason for which the server has rejected the request.
+func decodeVerdict(c *pendingCall, body []byte) (kv.Verdict, error) {
+	resp := arion.NewTransactResponse()
+	if err := wire.Decode(body, resp); err != nil {
+		return kv.Verdict{}, c.badDecode(err)
+	}
+	if resp.Err == nil {
+		return kv.Verdict{}, c.badDecode(errNoField)
+	}
+	if rejection := resp.Err.Code(); rejection != code.OK {
+		e := c.describe()
+		e.Code, e.Kind, e.Class = rejection, kindOfCode(rejection, true), code.ClassPermanent
+		if e.Cause = c.wrongModel(); e.Cause == nil && resp.Hint != "" {
+			e.Cause = errors.New(resp.Hint)
+		}
+		if c.maybe {
+			e.Unknown, e.Class = true, code.ClassUnknownOutcome
+		}
+		return kv.Verdict{}, e
+	}
+	v, err := kv.DecodeVerdict(resp.Verdict)
+	if err != nil {
+		return kv.Verdict{}, c.badDecode(err)
+	}
+	return v, nil
+}
+
+// TransactionOutcome reports whether the caller's transaction with this id was done. The answer is final: a
+// transaction that has not been decided yet is cancelled, and a Commit with its id then fails with ErrCanceled.
+//
+// Ask within TransactionIDLifetime of the first Commit. After that time the answer is false for every id.
+func (t *Table) TransactionOutcome(ctx context.Context, id string) (done bool, err error) {
+	return t.outcome(id).wait(ctx)
+}
+
+// TransactionOutcomeAsync is TransactionOutcome without waiting.
+func (t *Table) TransactionOutcomeAsync(ctx context.Context, id string) *Deferred[bool] {
+	return t.outcome(id).async(ctx)
+}
+
+func (t *Table) outcome(id string) prepared[bool] {
+	if id == "" || len(id) > kv.MaxTransactionIDLen {
+		return prepared[bool]{err: invalid(opOutcome.name, t.name, "the id has %d bytes, and must have 1 to %d", len(id), kv.MaxTransactionIDLen)}
+	}
+	request := &arion.OutcomeRequest{Table: t.name, ID: []byte(id)}
+	return prepare(t, &opOutcome, key.HashIn(kv.SlotOfID(id)), frame.RPCArionOutcome, request, func(c *pendingCall, body []byte) (bool, error) {
+		v, err := decodeVerdict(c, body)
+		return err == nil && v.Status == kv.OK, err
+	})
+}
+
+var errNoTransactions = errors.New("the server has no transactions across hash keys: it is one of Apache Pegasus, or of an older Arion")
+
+// unsupportedCause explains why a server does not know the call, if there is more to say than its name.
+func (c *pendingCall) unsupportedCause() error {
+	switch c.op {
+	case &opTransaction, &opReadTransaction, &opOutcome:
+		return errNoTransactions
+	}
+	return nil
+}
