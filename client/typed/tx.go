@@ -1,0 +1,89 @@
+package typed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/arionkv/arion/client"
+)
+
+// Tx is the view that a Table has of a transaction. Views with different types may share one transaction:
+//
+//	err := t.Transact(ctx, func(tx *client.Tx) error {
+//		users.In(tx).Set("user:7", "profile", user)
+//		emails.In(tx).Set("email:"+user.Email, "user", "user:7")
+//		return nil
+//	})
+//
+// A write that is invalid, such as one of a value that cannot be encoded, aborts the transaction with its error.
+type Tx[V any] struct {
+	t   *Table[V]
+	raw *client.Tx
+	err error // the transaction is on another table
+}
+
+// In returns the table's view of tx. If tx is on another table or client, it is aborted.
+func (t *Table[V]) In(tx *client.Tx) Tx[V] {
+	view := Tx[V]{t: t, raw: tx}
+	if other := tx.Table(); other.Name() != t.raw.Name() || other.Client() != t.raw.Client() {
+		view.err = fmt.Errorf("transaction %s: %w: it cannot include %s, which is another table or belongs to another client",
+			other.Name(), client.ErrInvalidArgument, t.raw.Name())
+		tx.Abort(view.err)
+	}
+	return view
+}
+
+// Transact is client.Table.Transact for a function that needs only values of this type.
+func (t *Table[V]) Transact(ctx context.Context, f func(tx Tx[V]) error) error {
+	return t.raw.Transact(ctx, func(tx *client.Tx) error { return f(t.In(tx)) })
+}
+
+// Get reads a value, and sees the transaction's own writes. A record that does not exist is client.ErrNotFound.
+func (tx Tx[V]) Get(ctx context.Context, hashKey, sortKey string) (V, error) {
+	value, _, err := tx.get(ctx, hashKey, sortKey)
+	return value, err
+}
+
+func (tx Tx[V]) get(ctx context.Context, hashKey, sortKey string) (value V, expires time.Time, err error) {
+	if tx.err != nil {
+		return value, expires, tx.err
+	}
+	r, err := tx.raw.GetRecord(ctx, []byte(hashKey), []byte(sortKey))
+	if err == nil {
+		value, err = tx.t.decode(hashKey, sortKey, r.Value)
+	}
+	return value, r.Expires, err
+}
+
+// Set writes a value that never expires, unless the table has a default TTL.
+func (tx Tx[V]) Set(hashKey, sortKey string, value V) { tx.SetTTL(hashKey, sortKey, value, 0) }
+
+// SetTTL writes a value that expires after ttl, rounded up to whole seconds.
+func (tx Tx[V]) SetTTL(hashKey, sortKey string, value V, ttl time.Duration) {
+	data, err := tx.t.encode(hashKey, sortKey, value)
+	tx.raw.Abort(err)
+	tx.raw.SetTTL([]byte(hashKey), []byte(sortKey), data, ttl)
+}
+
+// Del deletes a record. It is no error if there is none.
+func (tx Tx[V]) Del(hashKey, sortKey string) { tx.raw.Del([]byte(hashKey), []byte(sortKey)) }
+
+// Update is Table.Update as a part of the transaction. The record keeps its expiry time.
+func (tx Tx[V]) Update(ctx context.Context, hashKey, sortKey string, change func(old V, found bool) (V, error)) (zero V, _ error) {
+	value, expires, err := tx.get(ctx, hashKey, sortKey)
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return zero, err
+	}
+	if value, err = change(value, err == nil); err != nil {
+		return zero, err
+	}
+	data, err := tx.t.encode(hashKey, sortKey, value)
+	if err != nil {
+		tx.raw.Abort(err)
+		return zero, err
+	}
+	tx.raw.SetUntil([]byte(hashKey), []byte(sortKey), data, expires)
+	return value, nil
+}
