@@ -87,7 +87,7 @@ const (
 	readVerbs = `get, exist, ttl, multi_get, multi_get_range, multi_get_sortkeys, sortkey_count, batch_get, scan, hash_scan, full_scan, count_data,
 		bins get, bins scan`
 	writeVerbs = `set, del, incr, expire, persist, multi_set, multi_del, multi_del_range, check_and_set, check_and_mutate, batch_set, batch_del, compare_exchange,
-		bins operate, bins del`
+		transaction, transaction_outcome, bins operate, bins del`
 )
 
 func commands(names string) map[string]bool {

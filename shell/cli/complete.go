@@ -89,20 +89,25 @@ func (s *Session) completeArgument(v *Verb, words []string, last string) []strin
 		}
 		return nameParts(words, last)
 	}
+	if v.Next != nil {
+		return v.Next(positionalWords(flags, words))
+	}
 	return s.candidates(placeholder(v, positional(flags, words)), last)
 }
 
 // positional counts the words that are no flags.
-func positional(flags *pflag.FlagSet, words []string) int {
-	n := 0
+func positional(flags *pflag.FlagSet, words []string) int { return len(positionalWords(flags, words)) }
+
+// positionalWords returns the words that are no flags. A negative number is one of them.
+func positionalWords(flags *pflag.FlagSet, words []string) (args []string) {
 	for i := 0; i < len(words); i++ {
-		if !strings.HasPrefix(words[i], "-") || words[i] == "-" {
-			n++
+		if rest, dashed := strings.CutPrefix(words[i], "-"); !dashed || rest == "" || IsNumber(rest) {
+			args = append(args, words[i])
 		} else if f := flagOf(flags, words[i]); f != nil && f.NoOptDefVal == "" && !strings.Contains(words[i], "=") {
 			i++ // its value
 		}
 	}
-	return n
+	return args
 }
 
 // placeholder is what the synopsis calls argument n; the last one repeats.

@@ -17,6 +17,7 @@ var callOf = map[string]string{
 	"update": frame.RPCArionUpdate, "wipe": frame.RPCArionWipe, "duplicate": frame.RPCArionDuplicate,
 	"incr": frame.RPCIncr, "txn": frame.RPCArionTxn, "del-range": frame.RPCArionTxn,
 	"check-and-set": frame.RPCCheckAndSet, "compare-exchange": frame.RPCCheckAndSet, "check-and-mutate": frame.RPCCheckAndMutate,
+	"transaction": frame.RPCArionTransact, "read-transaction": frame.RPCArionGet, "transaction-outcome": frame.RPCArionOutcome,
 
 	"create-table": frame.RPCCreateApp, "drop-table": frame.RPCDropApp, "recall-table": frame.RPCRecallApp, "rename-table": frame.RPCRenameApp,
 	"list-tables": frame.RPCListApps, "set-envs": frame.RPCUpdateAppEnv, "del-envs": frame.RPCUpdateAppEnv, "clear-envs": frame.RPCUpdateAppEnv,

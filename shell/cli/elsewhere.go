@@ -33,7 +33,7 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 	{Words: `lpush rpush lpop rpop lrange sadd srem smembers sismember zadd zrem zrange zscore xadd`,
 		Reason: "there are no lists and sets: a hash key holds records in the order of their sort keys; multi_set, multi_get_range and multi_del work on them"},
 	{Words: "subscribe psubscribe publish", Reason: "the command changes prints each change of a table"},
-	{Words: "multi exec watch_keys", Here: "check_and_mutate"},
+	{Words: "multi exec watch_keys begin commit txn transact", Here: "transaction"},
 	{Words: "keys", Here: "scan --no_value"},
 	{Words: "dbsize", Here: "count_data"},
 	{Words: "truncate truncate_table flushall flushdb", Here: "clear_data"},

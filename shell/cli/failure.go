@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 	"strings"
@@ -109,6 +110,9 @@ func interrupted(err error, verb string) render.Failure {
 	if client.IsUnknownOutcome(err) || admin.IsUnknownOutcome(err) && Changes(strings.Fields(verb)) {
 		f.Cause = "the request had been sent: it may have been executed"
 	}
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Unknown && e.TransactionID != "" {
+		f.Try = askForOutcome(e.TransactionID)
+	}
 	return f
 }
 
@@ -134,8 +138,19 @@ func failureOfCall(e *client.Error) render.Failure {
 		f.Cause += "; the request had been sent, so it may or may not have been executed"
 		f.Try = "read the record back before repeating"
 	}
+	if e.Unknown && e.TransactionID != "" {
+		f.Try = askForOutcome(e.TransactionID)
+	}
 	return f
 }
+
+// askForOutcome is the advice after a transaction whose outcome is unknown.
+func askForOutcome(id string) string {
+	return fmt.Sprintf("within %.0f minutes, transaction_outcome %s tells whether it was done", client.TransactionIDLifetime.Minutes(), AsWord(id))
+}
+
+// isTransaction reports whether e belongs to a transaction across hash keys, whose errors come with their cause.
+func isTransaction(e *client.Error) bool { return strings.Contains(e.Op, "transaction") }
 
 // NotMeta is the advice for an address at which another kind of server answers.
 const NotMeta = "check --meta: it must name meta servers, not replica servers"
@@ -143,6 +158,9 @@ const NotMeta = "check --meta: it must name meta servers, not replica servers"
 // refusedBecause says what a server may have meant by an invalid argument: its
 // answer is a number without words.
 func refusedBecause(e *client.Error) string {
+	if isTransaction(e) && e.Cause != nil {
+		return e.Cause.Error()
+	}
 	if e.Op == "incr" {
 		return "the value is not a decimal number, or the sum does not fit into 64 bits"
 	}

@@ -28,7 +28,7 @@ Put untrusted input after --literal, as in: arion set k s --literal "$INPUT")`
 
 // takesBytes tells the verbs that work on keys or values.
 func (v *Verb) takesBytes() bool {
-	return strings.Contains(v.Use, "_key>") || strings.Contains(v.Use, "[hash_key]")
+	return strings.Contains(v.Use+v.Details, "_key>") || strings.Contains(v.Use, "[hash_key]")
 }
 
 // exitHelp is the same for all verbs: the statuses are a property of the outcome.
@@ -109,6 +109,9 @@ func (i *Invocation) explain(v *Verb) {
 	}
 	if v.Changes {
 		_, _ = fmt.Fprintln(out, "changes the cluster: read-only at the prompt until enable or --yes")
+	}
+	if v.Details != "" {
+		_, _ = fmt.Fprintf(out, "\n%s\n", v.Details)
 	}
 	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
 	v.AddFlags(flags)

@@ -115,6 +115,9 @@ func (s *Session) adviseOnSize(err error) string {
 	if !errors.As(err, &refused) || s.Client == nil {
 		return split
 	}
+	if isTransaction(refused) {
+		return "divide the work among several transactions"
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	defer cancel()
 	limits, err := s.SettingsOf(ctx, refused.Table)

@@ -16,6 +16,7 @@ type Verb struct {
 	// offers (see Session.candidates).
 	Use     string
 	Short   string
+	Details string // for the help, if the synopsis cannot show the arguments
 	Example string // two or three lines that work as they stand
 	// Aliases are other names, among them those of the Pegasus tools.
 	Aliases []string
@@ -23,6 +24,8 @@ type Verb struct {
 	Max     int // unlimited when below min
 	Flags   func(*pflag.FlagSet)
 	Run     func(ctx context.Context, c *Run) error
+	// Next, if set, returns the words that may follow the given arguments, for completion.
+	Next func(args []string) []string
 	// Changes marks an administrative verb and gives it the flags --yes and --dry-run. It does not
 	// enforce anything: run must call verbRun.proceed or verbRun.change before it acts. Verbs such
 	// as set and del, which only write records, do not set it.

@@ -16,7 +16,7 @@ import (
 
 func init() {
 	cli.Register([]cli.Group{
-		cli.NewGroup("Records", cli.OnModel(cli.ModelRecords, records.RecordVerbs(), records.ExpiryVerbs(), records.MultiVerbs(), records.CheckVerbs(), records.BatchVerbs())),
+		cli.NewGroup("Records", cli.OnModel(cli.ModelRecords, records.RecordVerbs(), records.ExpiryVerbs(), records.MultiVerbs(), records.CheckVerbs(), records.BatchVerbs(), records.TransactionVerbs())),
 		cli.NewGroup("Scans", cli.OnModel(cli.ModelRecords, records.ScanVerbs())),
 		cli.NewGroup("Data in bulk", bulk.Verbs(), bulk.CopyClusterVerbs(), bulk.OxiaVerbs(), bulk.AerospikeVerbs(), bulk.RedisVerbs(), bulk.LoadVerbs(), changes.Verbs()),
 		cli.NewGroup("Tables of the model bins", cli.OnModel(cli.ModelBins, records.BinVerbs(), bulk.BinFileVerbs())),

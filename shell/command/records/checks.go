@@ -93,12 +93,7 @@ func readCheck(c *cli.Run) (check client.Check, err error) {
 		return check, err
 	}
 	name := c.FlagText("check_type")
-	for _, t := range checkTypes {
-		if t.name == name {
-			check.Type = t.kind
-		}
-	}
-	if check.Type == client.NoCheck {
+	if check.Type = checkNamed(name); check.Type == client.NoCheck {
 		return check, cli.Usagef(fmt.Sprintf("--check_type is %q; the choices are %s", name, checkTypeNames()))
 	}
 	check.Operand, err = c.FlagBytes("check_operand")

@@ -1,0 +1,181 @@
+package records
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/parse"
+)
+
+// stepForm is a kind of step of the command transaction. Each begins with its name, a hash key and a sort key.
+type stepForm struct {
+	name  string
+	rest  string // the synopsis of what follows the keys
+	words int    // how many of those are required
+	reads bool   // it gives a row
+}
+
+var stepForms = []stepForm{
+	{name: "if", rest: " <check> [operand]", words: 1},
+	{name: "get", reads: true},
+	{name: "set", rest: " <value> [ttl_in_seconds]", words: 1},
+	{name: "del"},
+	{name: "incr", rest: " <increment>", words: 1, reads: true},
+	{name: "expire", rest: " <ttl_in_seconds>", words: 1},
+}
+
+const (
+	// stepHead counts the name and the keys of a step.
+	stepHead = 3
+	// versionCheck is the check that only a transaction has. Version 0 means that the record does not exist.
+	versionCheck = "version"
+)
+
+func (f stepForm) usage() string { return f.name + " <hash_key> <sort_key>" + f.rest }
+
+func stepNames() []string { return cli.Mapped(stepForms, func(f stepForm) string { return f.name }) }
+
+func stepChecks() []string { return append(strings.Split(checkTypeNames(), ", "), versionCheck) }
+
+func stepsHelp() string {
+	return "steps (conditions are checked first; end a line with \\ to go on in the next):\n  " +
+		strings.Join(cli.Mapped(stepForms, stepForm.usage), "\n  ") + `
+checks:
+  exist, not_exist, not_empty, not_exist_or_empty; the others take an operand:
+  version, match_anywhere, match_prefix, match_postfix, and bytes_ or int_ followed by
+  less, less_or_equal, equal, greater_or_equal or greater`
+}
+
+// checkNamed returns NoCheck for a name that is not among the checkTypes.
+func checkNamed(name string) client.CheckType {
+	for _, t := range checkTypes {
+		if t.name == name {
+			return t.kind
+		}
+	}
+	return client.NoCheck
+}
+
+// measureStep returns the form of the step with which args begin, and its length in words, which is more than
+// len(args) if it is incomplete. The length is 0 if there is no such form.
+func measureStep(args []string) (form stepForm, length int) {
+	i := slices.Index(stepNames(), parse.Text(args[0]))
+	if i < 0 {
+		return form, 0
+	}
+	form = stepForms[i]
+	length = stepHead + form.words
+	switch {
+	case form.name == "if" && len(args) >= length:
+		if check := parse.Text(args[stepHead]); check == versionCheck || checkNamed(check) > client.ValueNotEmpty {
+			length++
+		}
+	case form.name == "set" && len(args) > length: // no name of a step begins with a digit, and every TTL does
+		if next := parse.Text(args[length]); next != "" && cli.IsNumber(next[:1]) {
+			length++
+		}
+	}
+	return form, length
+}
+
+// nextInSteps implements cli.Verb.Next.
+func nextInSteps(args []string) []string {
+	for len(args) > 0 {
+		form, length := measureStep(args)
+		if form.name == "if" && len(args) == stepHead {
+			return stepChecks()
+		}
+		if length == 0 || length > len(args) {
+			return nil
+		}
+		args = args[length:]
+	}
+	return stepNames()
+}
+
+// step has a check if its form is "if", and otherwise a mutation.
+type step struct {
+	form stepForm
+	client.Key
+	check    client.Check
+	mutation client.Mutation
+}
+
+func parseSteps(c *cli.Run) (steps []step, err error) {
+	for args := c.Args; len(args) > 0; {
+		form, length := measureStep(args)
+		switch {
+		case length == 0:
+			return nil, &cli.UsageError{Text: fmt.Sprintf("step %d begins with %s", len(steps)+1, cli.Quoted(parse.Text(args[0]))),
+				Try: "the steps are " + strings.Join(stepNames(), ", ") + "; help transaction shows their arguments"}
+		case length > len(args):
+			return nil, &cli.UsageError{Text: fmt.Sprintf("step %d is not complete", len(steps)+1), Try: "usage: " + form.usage()}
+		}
+		s, err := parseStep(c, form, args[:length])
+		if err != nil {
+			return nil, err
+		}
+		steps, args = append(steps, s), args[length:]
+	}
+	return steps, nil
+}
+
+// parseStep reads a step whose length measureStep has found.
+func parseStep(c *cli.Run, form stepForm, args []string) (s step, err error) {
+	hashKey, hashErr := c.Decode(args[1])
+	sortKey, sortErr := c.Decode(args[2])
+	s = step{form: form, Key: client.Key{HashKey: hashKey, SortKey: sortKey}}
+	if form.name == "if" {
+		s.check, err = parseCondition(c, sortKey, args[stepHead:])
+	} else {
+		s.mutation, err = parseStepMutation(c, form.name, sortKey, args[stepHead:])
+	}
+	return s, cmp.Or(hashErr, sortErr, err)
+}
+
+func parseCondition(c *cli.Run, sortKey []byte, args []string) (check client.Check, err error) {
+	name := parse.Text(args[0])
+	if name == versionCheck {
+		version, err := strconv.ParseUint(parse.Text(args[1]), 10, 64)
+		if err != nil {
+			return check, cli.Usagef("the version is " + cli.Quoted(parse.Text(args[1])) + "; give the number that get --detailed shows, or 0 for no record")
+		}
+		return client.HasVersion(sortKey, version), nil
+	}
+	if check = (client.Check{SortKey: sortKey, Type: checkNamed(name)}); check.Type == client.NoCheck {
+		return check, cli.Usagef("the check is " + cli.Quoted(name) + "; the choices are " + strings.Join(stepChecks(), ", "))
+	}
+	if len(args) > 1 {
+		check.Operand, err = c.Decode(args[1])
+	}
+	return check, err
+}
+
+func parseStepMutation(c *cli.Run, name string, sortKey []byte, args []string) (client.Mutation, error) {
+	switch name {
+	case "get":
+		return client.GetMutation(sortKey), nil
+	case "del":
+		return client.DeleteMutation(sortKey), nil
+	case "expire":
+		ttl, err := cli.Seconds("ttl_in_seconds", parse.Text(args[0]))
+		return client.ExpireMutation(sortKey, ttl), err
+	case "incr":
+		by, err := strconv.ParseInt(parse.Text(args[0]), 10, 64)
+		if err != nil {
+			return client.Mutation{}, cli.Usagef("the increment is " + cli.Quoted(parse.Text(args[0])) + "; give a whole number")
+		}
+		return client.IncrMutation(sortKey, by), nil
+	}
+	value, err := c.Decode(args[0])
+	if err != nil || len(args) == 1 {
+		return client.PutMutation(sortKey, value, 0), err
+	}
+	ttl, err := cli.Seconds("ttl_in_seconds", parse.Text(args[1]))
+	return client.PutMutation(sortKey, value, ttl), err
+}

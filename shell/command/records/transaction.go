@@ -1,0 +1,122 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// TransactionVerbs work atomically on records of several hash keys. All steps are arguments of one command, which
+// backslashes may spread over several lines. Steps on lines of their own would be valid commands by themselves, and a
+// script that goes on after a mistake would run them without their conditions.
+func TransactionVerbs() []cli.Verb {
+	return []cli.Verb{
+		{
+			Use:     "transaction <step> [step ...]",
+			Short:   "check, read and write records of several hash keys, all or nothing",
+			Details: stepsHelp(),
+			Example: "transaction if ada balance int_greater_or_equal 10 incr ada balance -10 incr bob balance 10\n" +
+				"transaction --id signup-7 if email:ada user not_exist set email:ada user 7 set user:7 name Ada\n" +
+				"transaction get ada balance get bob balance",
+			Min: 1, Max: cli.Unlimited, Flags: transactionFlags, Run: runTransaction, Next: nextInSteps, Related: []string{"transaction_outcome"},
+		}, {
+			Use: "transaction_outcome <id>", Short: "tell whether a recent transaction was done, and cancel it if not",
+			Example: "transaction_outcome signup-7\ntransaction_outcome signup-7 -o json",
+			Min:     1, Max: 1, Run: runTransactionOutcome, Related: []string{"transaction"},
+		},
+	}
+}
+
+func transactionFlags(f *pflag.FlagSet) {
+	f.String("id", "", fmt.Sprintf("a name under which it is done only once, however often it is sent within %.0f minutes", client.TransactionIDLifetime.Minutes()))
+}
+
+func runTransaction(ctx context.Context, c *cli.Run) error {
+	steps, err := parseSteps(c)
+	if err := cmp.Or(c.RefuseEmpty("id"), err); err != nil {
+		return err
+	}
+	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
+		txn := t.Transaction()
+		if c.Flags.Changed("id") {
+			txn.WithID(c.FlagText("id"))
+		}
+		var read []client.Key
+		for _, s := range steps {
+			if s.form.name == "if" {
+				txn.If(s.HashKey, s.check)
+			} else {
+				txn.Then(s.HashKey, s.mutation)
+			}
+			if s.form.reads {
+				read = append(read, s.Key)
+			}
+		}
+		result, err := txn.Commit(ctx)
+		if failed, ok := errors.AsType[*client.ConditionError](err); ok {
+			text := fmt.Sprintf("Condition %d did not hold, so nothing was written: %v", failed.Index+1, failed)
+			return c.Negative(cli.CodeNotMet, cli.SummaryWith(text, "failed_condition", failed.Index+1))
+		}
+		if errors.Is(err, client.ErrCanceled) && ctx.Err() == nil { // not by Ctrl-C
+			return &cli.Refusal{Code: "CANCELLED", What: "transaction: not done", Cause: "transaction_outcome has cancelled this id", Try: "give another --id", Exit: cli.ExitFailed}
+		}
+		if err != nil {
+			return err
+		}
+		return showTransaction(c, read, result)
+	})
+}
+
+// showTransaction prints a row for each get and incr, also for a record that does not exist.
+func showTransaction(c *cli.Run, read []client.Key, result client.TransactionResult) error {
+	c.Open(render.Columns("hash_key", "sort_key", "value", "version"), func(p *render.Printer, row []any) string {
+		if row[2] == nil {
+			return p.Text(row[0]) + " : " + p.Text(row[1]) + " not found"
+		}
+		return p.Text(row[0]) + " : " + p.Text(row[1]) + " => " + p.Text(row[2])
+	})
+	for i, r := range result.Records {
+		var value, version any
+		if r.Value != nil {
+			value = render.Bytes(r.Value)
+		}
+		if r.Value == nil || r.Version != 0 { // 0 would be taken for a record that does not exist
+			version = int64(r.Version)
+		}
+		c.Row(render.Bytes(read[i].HashKey), render.Bytes(read[i].SortKey), value, version)
+	}
+	s := cli.SummaryWith("OK", "repeated", result.Repeated)
+	if result.Repeated {
+		s.Text = "OK, done by an earlier request with this id"
+	}
+	if result.RecordsLost {
+		s.Text += "; what it read was too large to be remembered"
+		s.Fields = append(s.Fields, render.Field{Name: "rows_lost", Value: true})
+	}
+	if result.Number != 0 { // as the command changes prints it
+		s.Fields = append(s.Fields, render.Field{Name: "transaction", Value: strconv.FormatUint(result.Number, 16)})
+	}
+	return c.Done(s)
+}
+
+func runTransactionOutcome(ctx context.Context, c *cli.Run) error {
+	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
+		done, err := t.TransactionOutcome(ctx, c.Text(0))
+		if err != nil {
+			return err
+		}
+		if !done {
+			text := fmt.Sprintf("Not done in the last %.0f minutes, and now cancelled", client.TransactionIDLifetime.Minutes())
+			return c.Negative(cli.CodeNotFound, cli.SummaryWith(text, "done", false))
+		}
+		return c.Answered(cli.SummaryWith("Done", "done", true))
+	})
+}
