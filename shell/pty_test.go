@@ -171,7 +171,8 @@ func TestPromptInATerminal(t *testing.T) {
 	x.line("get user1 note", `"two\nlines"`)
 	x.line(`get user1 \q`, "^")
 	x.line("gte user1 name", "did you mean: get")
-	x.line("use nowhere", "no table \"nowhere\" was there")
+	x.types("use nowhere\r")
+	x.waits("no table \"nowhere\" was there", editing, "nowhere")
 	x.line("use temp", "OK")
 
 	// History: search, and lines with a leading blank are not kept.
