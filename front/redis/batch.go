@@ -28,12 +28,15 @@ const (
 )
 
 // batch is the commands that run at the same time, grouped by key. Calls at the router have no order, so a
-// command joins a batch only if that cannot be noticed, or if the table allows it; see admits.
+// command joins a batch only if that cannot be noticed, or if the table allows it; see admits. Otherwise
+// writes can still be an ordered batch; see mayFollow.
 type batch struct {
 	s        *session
 	requests []*request
 	units    []*unit
-	byKey    map[string]*unit // all units, if there are several
+	byKey    map[string]*unit // all units, if there are several and they have no order
+	ordered  bool             // the units are applied in their order, and a key may have several
+	opBytes  int              // of all units
 
 	spareRequests []*request
 	spareUnits    []*unit
@@ -110,7 +113,11 @@ func reuse[T any](spare *[]*T) *T {
 // submit adds a command outside a transaction. Its arguments must stay unchanged until finish.
 func (b *batch) submit(c *command, args [][]byte, pipelined bool) {
 	q := b.plan(c, args)
-	if !b.admits(q) {
+	switch {
+	case b.admits(q):
+	case b.mayFollow(q):
+		b.ordered = true
+	default:
 		b.finish()
 	}
 	if b.add(q); !pipelined {
@@ -127,9 +134,12 @@ func (b *batch) admits(q *request) bool {
 	if len(b.units) == 0 || len(q.steps) == 0 {
 		return true
 	}
+	if b.ordered {
+		return false
+	}
 	for i := range q.steps {
 		u := b.unitOf(q.steps[i].key)
-		if u != nil && (!u.joins || !q.joins() || u.call.Op != q.op || len(u.ops)+len(q.ops) > maxJoined) {
+		if u != nil && !u.takes(q) {
 			return false
 		}
 		if u == nil || len(b.units) > 1 {
@@ -145,6 +155,11 @@ func (b *batch) admits(q *request) bool {
 // of one object.Run.
 func (q *request) joins() bool { return q.cmd.is(light) && q.op == q.cmd.op }
 
+// takes reports whether a pipelined command on the unit's key may be added to it.
+func (u *unit) takes(q *request) bool {
+	return u.joins && q.joins() && u.call.Op == q.op && len(u.ops)+len(q.ops) <= maxJoined
+}
+
 func (b *batch) unitOf(key []byte) *unit {
 	if len(b.units) == 1 && bytes.Equal(b.units[0].key, key) {
 		return b.units[0]
@@ -154,10 +169,13 @@ func (b *batch) unitOf(key []byte) *unit {
 
 // add appends the steps of q to the units of their keys.
 func (b *batch) add(q *request) {
-	b.requests = append(b.requests, q)
+	b.requests, b.opBytes = append(b.requests, q), b.opBytes+len(q.ops)
 	for i := range q.steps {
 		s := &q.steps[i]
 		u := b.unitOf(s.key)
+		if b.ordered {
+			u = b.lastUnitFor(q)
+		}
 		switch {
 		case u == nil:
 			u = b.newUnit(s.key, q)
@@ -175,9 +193,9 @@ func (b *batch) newUnit(key []byte, q *request) *unit {
 	u.key, u.ops, u.joins, u.err, u.unknown = key, u.ops[:0], q.joins(), "", false
 	u.call.Op, u.call.Needs = q.op, 0
 	b.units = append(b.units, u)
-	switch len(b.units) {
-	case 1:
-	case 2:
+	switch {
+	case b.ordered || len(b.units) == 1:
+	case len(b.units) == 2:
 		b.byKey = map[string]*unit{string(b.units[0].key): b.units[0], string(key): u}
 	default:
 		b.byKey[string(key)] = u
@@ -190,12 +208,20 @@ func (b *batch) finish() {
 	if len(b.requests) == 0 {
 		return
 	}
-	b.run()
-	for _, q := range b.requests {
+	if b.ordered {
+		b.finishInOrder()
+	} else {
+		b.run()
+		b.answer(b.requests)
+	}
+	b.clear()
+}
+
+func (b *batch) answer(requests []*request) {
+	for _, q := range requests {
 		q.answer(&b.s.out)
 		b.s.flushIfLong()
 	}
-	b.clear()
 }
 
 // run sends all units to the gate, and waits for them. It sends no more once their results have used up
@@ -274,6 +300,7 @@ func (b *batch) clear() {
 		b.s.memory.release(int(b.replyBytes.Swap(0)))
 	}
 	b.requests, b.units, b.byKey = emptied(b.requests), emptied(b.units), nil
+	b.ordered, b.opBytes = false, 0
 }
 
 // small reports whether the call holds little memory.

@@ -191,8 +191,22 @@ func (g *generator) command() (args []string) {
 	return args
 }
 
-// sequence returns a command, or a transaction on one key.
+// writes returns consecutive commands of the kinds that share log entries.
+func (g *generator) writes() (all [][]string) {
+	for n := 2 + g.IntN(20); len(all) < n; {
+		args := g.command()
+		if c := findCommand([]byte(args[0])); c.op.Write() && c.op != swaps {
+			all = append(all, args)
+		}
+	}
+	return all
+}
+
+// sequence returns a command, several writes, or a transaction on one key.
 func (g *generator) sequence() [][]string {
+	if g.IntN(25) == 0 {
+		return g.writes()
+	}
 	if g.IntN(12) > 0 {
 		return [][]string{g.command()}
 	}
@@ -303,10 +317,11 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 	servers := []*server{
 		start(t, gatetest.Options{Shards: 4}),
 		startRemote(t, gatetest.Options{Envs: map[string]string{setting.RedisPipelines: "key_by_key"}}),
+		startRemote(t, gatetest.Options{}),
 	}
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			s := servers[seed/2%2]
+			s := servers[seed/2%uint64(len(servers))]
 			redis, arion := dial(t, "unix", socket), dial(t, "tcp", s.Listen(s.port, ""))
 			for _, c := range []*conn{redis, arion} {
 				c.script("FLUSHDB -> +OK")

@@ -26,6 +26,13 @@ type sentAhead struct {
 func (c *sentAhead) Read(b []byte) (int, error)  { return c.commands.Read(b) }
 func (c *sentAhead) Write(b []byte) (int, error) { return len(b), c.onWrite() }
 
+// runAhead serves a pipeline that has arrived as a whole, and discards the replies.
+func runAhead(s *server, pipeline string) {
+	near, far := net.Pipe()
+	defer far.Close()
+	newSession(s.front, &sentAhead{Conn: near, commands: strings.NewReader(pipeline), onWrite: func() error { return nil }}, nil).Run()
+}
+
 // runSlowly serves a pipeline by a clock on which every command is slow, and returns the number of reads that have run.
 func runSlowly(s *server, pipeline string, onWrite func(*session) error) (reads uint64) {
 	var ticks atomic.Int64

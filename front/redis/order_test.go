@@ -1,0 +1,154 @@
+package redis
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/test/gatetest"
+)
+
+// orderKeys is the number of keys that countInTurn counts up.
+const orderKeys = 20
+
+// countInTurn is a pipeline that increments each key in turn.
+func countInTurn(rounds int) string {
+	var round string
+	for k := range orderKeys {
+		round += encode("INCR", strconv.Itoa(k))
+	}
+	return strings.Repeat(round, rounds)
+}
+
+func (c *conn) requireCounts(from, to int) {
+	c.t.Helper()
+	for i := from * orderKeys; i < to*orderKeys; i++ {
+		require.Equal(c.t, ":"+strconv.Itoa(i/orderKeys+1), c.read().String())
+	}
+}
+
+// watchOrder reads the keys from the last to the first, until they have been counted to the end. No key may be
+// behind one that is written after it.
+func (c *conn) watchOrder(end int) {
+	c.t.Helper()
+	for last := 0; last < end; {
+		later := 0
+		for k := orderKeys - 1; k >= 0; k-- {
+			n, _ := strconv.Atoi(c.do("GET", strconv.Itoa(k)).text)
+			require.GreaterOrEqual(c.t, n, later, "key %d", k)
+			if later = n; k == orderKeys-1 {
+				last = n
+			}
+		}
+	}
+}
+
+func TestOthersSeeTheWritesOfAPipelineInOrder(t *testing.T) {
+	t.Parallel()
+	const rounds = 30
+	for _, s := range []*server{
+		start(t, gatetest.Options{}),
+		start(t, gatetest.Options{Shards: 2}),
+		startRemote(t, gatetest.Options{Shards: 2}),
+		start(t, gatetest.Options{Envs: map[string]string{"replica.write_throttling": "300*delay*1"}}),
+	} {
+		writer := s.dial()
+		writer.send(countInTurn(rounds))
+		s.dial().watchOrder(rounds)
+		writer.requireCounts(0, rounds)
+	}
+}
+
+func TestAPipelineKeepsItsOrderInASplit(t *testing.T) {
+	t.Parallel()
+	const rounds = 100
+	s := start(t, gatetest.Options{})
+	writer := s.dial()
+	writer.send(countInTurn(rounds))
+	writer.requireCounts(0, 1)
+	s.Split()
+	s.OpenChild()
+	s.dial().watchOrder(rounds)
+	writer.requireCounts(1, rounds)
+}
+
+func TestWritesThatArriveTogetherShareAnEntry(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{})
+	entries := func() (n uint64) {
+		s.Host.Each(func(_, _ int32, r *host.Replica) { n += r.AppliedIndex() })
+		return n
+	}
+	before := entries()
+	runAhead(s, countInTurn(10))
+	require.Less(t, entries()-before, uint64(5))
+	s.dial().script("MGET 0 19 -> *[$10 $10]")
+}
+
+func TestAFailedWriteSparesTheRestOfItsPipeline(t *testing.T) {
+	t.Parallel()
+	o, _ := secured(t)
+	o.Envs[setting.MaxValueSize] = "1KB"
+	for _, s := range []*server{start(t, o), startRemote(t, o)} {
+		c, pipeline := s.dialAs("cy"), ""
+		commands := [][2]string{
+			{"SET cy:a 1", "+OK"},
+			{"SET other 1", "-NOPERM "},
+			{"HSET cy:h f v", ":1"},
+			{"INCR cy:h", "-WRONGTYPE "},
+			{"SET cy:a " + strings.Repeat("v", 2000), "-ERR string exceeds"},
+			{"SET cy:b 1 EX 0", "-ERR invalid expire time"},
+			{"EXPIRE cy:h 1000", ":1"},
+			{"INCR cy:a", ":2"},
+			{"DEL cy:h", ":1"},
+			{"MGET cy:a cy:b cy:h", "*[$2 nil nil]"},
+		}
+		for _, command := range commands {
+			pipeline += encode(strings.Fields(command[0])...)
+		}
+		c.send(pipeline)
+		for i, command := range commands {
+			got := c.read().String()
+			require.True(t, strings.HasPrefix(got, command[1]), "command %d: %s", i, got)
+		}
+	}
+}
+
+func TestSlowWritesDoNotHoldUpAShutdown(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{Shards: 4})
+	runSlowly(s, countInTurn(5), func(s *session) error {
+		s.Stop()
+		return nil
+	})
+	s.dial().script("MGET 0 19 -> *[$1 nil]")
+}
+
+func TestARejectedWriteOfAPipelineIsNeverApplied(t *testing.T) {
+	t.Parallel()
+	const rounds = 50
+	o := gatetest.Options{Envs: map[string]string{"replica.write_throttling": "10*reject*0"}}
+	for _, s := range []*server{start(t, o), startRemote(t, o)} {
+		c, rejected := s.dial(), 0
+		c.send(countInTurn(rounds))
+		var counts [orderKeys]int
+		for i := range rounds * orderKeys {
+			if r := c.read(); r.kind == '-' {
+				require.Contains(t, r.text, "busy")
+				rejected++
+			} else {
+				counts[i%orderKeys]++
+				require.Equal(t, strconv.Itoa(counts[i%orderKeys]), r.text)
+			}
+		}
+		require.Positive(t, rejected)
+		for k, want := range counts {
+			got, _ := strconv.Atoi(c.do("GET", strconv.Itoa(k)).text)
+			require.Equal(t, want, got)
+		}
+	}
+}
