@@ -21,6 +21,7 @@ type options struct {
 	mode        string
 	addrs       []string
 	workload    string // get or set
+	database    int    // of Redis
 	records     int
 	valueSize   int
 	connections int
@@ -50,6 +51,7 @@ func main() {
 	flag.StringVar(&o.mode, "mode", "", "resp, etcd, echo (frames alone), framed (frames and RocksDB), rocks, iterate or sync")
 	flag.StringVar(&addrs, "addr", "", "servers, host:port, separated by commas")
 	flag.StringVar(&o.workload, "workload", "get", "load, get or set")
+	flag.IntVar(&o.database, "database", 0, "Redis's database")
 	flag.IntVar(&o.records, "records", 100_000, "size of the key space")
 	flag.IntVar(&o.valueSize, "value-size", 128, "bytes")
 	flag.IntVar(&o.connections, "connections", 1, "connections")

@@ -9,17 +9,23 @@ import (
 
 // resp speaks to Redis.
 type resp struct {
-	set   bool
-	value []byte
-	key   []byte
+	set      bool
+	value    []byte
+	key      []byte
+	database int  // that is still to be selected, unless it is 0
+	selects  bool // the next reply is that of SELECT
 }
 
 func runRESP(o options) (*result, error) {
 	value := payload(o.valueSize)
-	return runPipelines(o, func() protocol { return &resp{set: o.workload != "get", value: value} })
+	return runPipelines(o, func() protocol { return &resp{set: o.workload != "get", value: value, database: o.database} })
 }
 
 func (r *resp) request(dst []byte, n int) []byte {
+	if r.database != 0 {
+		dst = bulk(append(dst, "*2\r\n$6\r\nSELECT\r\n"...), []byte(strconv.Itoa(r.database)))
+		r.database, r.selects = 0, true
+	}
 	r.key = key(r.key[:0], n)
 	if !r.set {
 		return bulk(append(dst, "*2\r\n$3\r\nGET\r\n"...), r.key)
@@ -38,6 +44,12 @@ func (r *resp) reply(in *bufio.Reader) (bool, error) {
 	line, err := in.ReadSlice('\n')
 	if err != nil {
 		return false, err
+	}
+	if r.selects {
+		if r.selects = false; line[0] != '+' {
+			return false, fmt.Errorf("SELECT: %q", line)
+		}
+		return r.reply(in)
 	}
 	switch line[0] {
 	case '+':
