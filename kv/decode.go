@@ -82,6 +82,7 @@ type Decoder struct {
 	wipe    Wipe
 	txnStep TxnStep
 	edit    Edit
+	keyStep *KeyStep
 
 	duplicate Duplicate
 }
@@ -114,6 +115,8 @@ func (d *Decoder) Decode(b []byte) (Write, error) {
 		return &d.index, nil
 	case KindTxnStep:
 		return &d.txnStep, nil
+	case KindKeyStep:
+		return d.keyStep, nil
 	case KindWipe:
 		return &d.wipe, nil
 	case KindDuplicate:
@@ -163,6 +166,8 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 		valid = d.drop.Valid()
 	case KindTxnStep:
 		d.txnStep, valid = f.txnStep()
+	case KindKeyStep:
+		d.keyStep, valid = f.keyStep()
 	case KindIndex:
 		d.index = Index{Slots: f.slots(), Do: IndexStep(f.u8()), Def: f.indexDef(), From: f.block(), To: f.all()}
 		valid = d.index.Valid()

@@ -7,7 +7,7 @@
 // every replica by a [Decoder], and answered with an [Outcome]. The writes that a table accepts
 // depend on its data model:
 //
-//	records   Put, Remove, Add, Mutate, Txn, Edit, Wipe, Duplicate
+//	records   Put, Remove, Add, Mutate, Txn, Edit, KeyStep, Wipe, Duplicate
 //	ordered   Update
 //	bins      Operate, TxnStep, Drop, Index, Duplicate
 //

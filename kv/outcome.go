@@ -11,8 +11,8 @@ type Outcome struct {
 	// Postponed is set if earlier writes have used up the memory budget of the log entry. Nothing
 	// was written, and the leader proposes the write again, so fronts never see this.
 	Postponed bool
-	// Waits is like Postponed, but the leader keeps the write until the change feed has been told of an earlier,
-	// large change to its hash key.
+	// Waits is like Postponed, but the leader keeps the write until a transaction has unlocked its hash key, or
+	// the change feed has been told of an earlier, large change to it.
 	Waits bool
 	// Version is that of the records written. It is higher for each log entry of a shard, and
 	// for each write of a record that follows a Txn on it.

@@ -10,7 +10,7 @@ import (
 // TrackLevel is the release level from which a duplication keeps track of transactions.
 const TrackLevel = 1
 
-// Track is what a Duplicate of model bins says about the transactions of the sending table. The
+// Track is what a Duplicate says about the transactions of the sending table. The
 // receiving shard keeps it as notes; see txn.Arrivals. Times are the sender's, in Unix milliseconds.
 type Track struct {
 	// On says that the other fields count, and that the page may have the marks of transactions.
@@ -39,6 +39,8 @@ func (d *Duplicate) ReleaseLevel() int32 {
 		return nil
 	})
 	switch {
+	case d.Track.On && d.Sender == SenderRecords:
+		return TransactionLevel
 	case exact:
 		return EditLevel
 	case d.Track.On:
@@ -65,7 +67,7 @@ func (d *Duplicate) EachMark(visit func(stored []byte, mark feed.Txn) error) err
 // validTrack reports whether the Track and the marks stay within the slots of d.
 func (d *Duplicate) validTrack() bool {
 	t := &d.Track
-	if t.On && (d.Sender != SenderBins || t.SettledMS > 0 && (!t.Slots.Valid() || !d.Slots.Holds(t.Slots))) {
+	if t.On && (d.Sender == SenderPegasus || t.SettledMS > 0 && (!t.Slots.Valid() || !d.Slots.Holds(t.Slots))) {
 		return false
 	}
 	return d.EachMark(func(stored []byte, _ feed.Txn) error {

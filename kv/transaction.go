@@ -37,7 +37,7 @@ var (
 )
 
 // Transaction reads and changes several hash keys of one table of model records at one instant, if all its
-// conditions hold. It is no Write: a server divides it into steps. See docs/design/0048-transactions-on-records.md.
+// conditions hold. It is no Write: a server divides it into steps. See docs/design/0049-transactions-on-records.md.
 type Transaction struct {
 	// ID, unless it is empty, gives the transaction one outcome, however often its user sends it within
 	// KeepReceiptSec. Any text will do, but NewTransactionID saves a step. It is ignored if no part writes.

@@ -9,8 +9,8 @@ import (
 // Txn reads and changes records of one hash key as one step: Then if all conditions hold,
 // else Else. Either may be empty.
 //
-// A Txn is a single write to one shard. It is unrelated to TxnStep, which implements transactions
-// across shards for tables of model bins.
+// A Txn is a single write to one shard. It is unrelated to TxnStep and KeyStep, which implement
+// transactions across shards.
 type Txn struct {
 	HashKey []byte
 	// If is evaluated in order, up to the first condition that does not hold. Condition.Show is

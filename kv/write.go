@@ -52,6 +52,7 @@ const (
 	// KindLazyTxn and KindLazyEdit are a Txn and an Edit that are Lazy.
 	KindLazyTxn  Kind = 13
 	KindLazyEdit Kind = 14
+	KindKeyStep  Kind = 15 // of tables of model records
 
 	// Of a Txn's mutations only. The first removes the sort keys from SortKey on and below
 	// Value; an empty Value is no end.
@@ -61,7 +62,7 @@ const (
 	KindExpire Kind = 10
 )
 
-var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step", KindLargeOperate: "large operate", KindLazyTxn: "lazy txn", KindLazyEdit: "lazy edit"}
+var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step", KindLargeOperate: "large operate", KindLazyTxn: "lazy txn", KindLazyEdit: "lazy edit", KindKeyStep: "key step"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {
@@ -244,6 +245,10 @@ func RepeatedKeyBytes(w Write) (n int) {
 		return len(w.HashKey) * len(w.Mutations)
 	case *Txn:
 		return len(w.HashKey) * (len(w.If) + max(len(w.Then), len(w.Else)))
+	case *KeyStep:
+		for i := range w.Parts {
+			n += len(w.Parts[i].HashKey) * (len(w.Parts[i].If) + len(w.Parts[i].Do))
+		}
 	case *Update:
 		for i := range w.Steps {
 			s := &w.Steps[i]

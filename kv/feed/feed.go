@@ -97,6 +97,8 @@ var ErrMalformed = errors.New("malformed changes")
 type Writer struct {
 	buf  []byte
 	last int // place of the flags of the last change, 0 = none
+	// lastShown is last without regard to marks, which most readers pass over.
+	lastShown int
 
 	from   Origin // of the next change
 	fromMS uint64
@@ -107,7 +109,7 @@ type Writer struct {
 
 // Reset begins a batch whose entry has a stamp.
 func (w *Writer) Reset(stampMS uint64) {
-	w.buf, w.last = binary.BigEndian.AppendUint64(w.buf[:0], stampMS), 0
+	w.buf, w.last, w.lastShown = binary.BigEndian.AppendUint64(w.buf[:0], stampMS), 0, 0
 }
 
 // From gives the next change, and only that one, the origin and time that it has in another table.
@@ -152,6 +154,9 @@ func (w *Writer) End() {
 	if w.last > 0 {
 		w.buf[w.last] |= ends
 	}
+	if w.lastShown > 0 {
+		w.buf[w.lastShown] |= ends
+	}
 }
 
 // Bytes is the batch, valid until the next Reset; nil if nothing has changed.
@@ -171,7 +176,9 @@ func (w *Writer) Shrink(keep int) {
 
 // change appends what all kinds begin with: the flags, the origin if From has set one, and the key.
 func (w *Writer) change(k Kind, key []byte, was bool) {
-	w.last = len(w.buf)
+	if w.last = len(w.buf); k != Mark {
+		w.lastShown = w.last
+	}
 	flags := byte(k)
 	if was {
 		flags |= existed
@@ -249,7 +256,10 @@ func readItems(batch []byte, marks bool, visit func(*Change) error) error {
 		if c.Kind == Drop { // what follows in the entry was written after it
 			stamp = max(stamp, c.TimeMS)
 		}
-		if rolled = (Txn{}); c.Kind == Mark && !c.Ends {
+		switch {
+		case c.Ends:
+			rolled = Txn{}
+		case c.Kind == Mark:
 			rolled = c.Txn
 		}
 		if c.Kind == Mark && !marks || c.Kind.isNote() {

@@ -22,8 +22,8 @@ type Step uint8
 const (
 	// Locked says that the transaction has locked the record.
 	Locked Step = iota + 1
-	// RolledForward says that its write has taken effect. The change follows in the same atomic
-	// write, unless it deleted a record that did not exist.
+	// RolledForward says that its write has taken effect. Its changes follow, up to the next mark
+	// or the end of the atomic write. In a table of model records, the key stands for its whole hash key.
 	RolledForward
 	// RolledBack says that it has given up the lock.
 	RolledBack

@@ -111,3 +111,20 @@ func (w *Writer) filter(batch []byte, pass func(*Change) bool) error {
 		return nil
 	})
 }
+
+// FilterMarked is FilterBatch for a filter that has to see the marks too, in their order. The result has none.
+func FilterMarked(batch []byte, pass func(*Change) bool) ([]byte, error) {
+	var w Writer
+	w.Reset(Stamp(batch))
+	err := readItems(batch, true, func(c *Change) error {
+		if pass(c) && c.Kind != Mark {
+			w.FromPegasus = c.FromPegasus
+			w.add(c)
+		}
+		if c.Ends {
+			w.End()
+		}
+		return nil
+	})
+	return w.Bytes(), err
+}

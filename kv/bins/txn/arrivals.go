@@ -56,7 +56,7 @@ type arrival struct {
 type Torn struct {
 	ID uint64
 	// Arrived are the stored keys of all records that it has changed here. Missing are those that it
-	// is known to have locked, and has not changed here.
+	// is known to have locked, and has not changed here. In a table of model records, each is a slot and a hash key.
 	Arrived, Missing []string
 	// AllNamed says that it has no other records. Otherwise Missing may lack some, of which nothing
 	// has arrived.
@@ -71,8 +71,8 @@ func (a *Arrivals) Take(shard key.Slots, name, value []byte) error {
 	switch {
 	case len(value) == 8 && len(name) == progressNameLen && (name[0] == unmarkedNote || name[0] == settledNote):
 		a.takeProgress(shard, name, binary.BigEndian.Uint64(value))
-	case len(value) == 8 && len(name) == markNameLen && name[0] == markNote:
-		a.takeMark(shard, name, binary.BigEndian.Uint64(value))
+	case len(value) >= 8 && len(name) == markNameLen && name[0] == markNote:
+		a.takeMark(shard, name, binary.BigEndian.Uint64(value), value[8:])
 	default:
 		return fmt.Errorf("%w: note %x", ErrMalformed, name)
 	}
@@ -97,11 +97,14 @@ func (a *Arrivals) takeProgress(shard key.Slots, name []byte, ms uint64) {
 	}
 }
 
-func (a *Arrivals) takeMark(shard key.Slots, name []byte, records uint64) {
+func (a *Arrivals) takeMark(shard key.Slots, name []byte, records uint64, hashKey []byte) {
 	be := binary.BigEndian
 	id, step, stored := arrivalID{be.Uint64(name[5:]), be.Uint64(name[13:])}, feed.Step(name[21]), name[22:]
 	if !shard.Owns(stored) {
 		return
+	}
+	if len(hashKey) > 0 {
+		stored = slices.Concat(stored[:key.SlotLen], hashKey)
 	}
 	t := a.txns[id]
 	if t == nil {

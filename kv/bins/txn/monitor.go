@@ -32,6 +32,8 @@ type Monitor struct {
 	State    State
 	ID       uint64
 	Digests  []byte // of the records that it may have locked, in order
+	// Key takes the place of Digests in a table of model records; see keylock.go.
+	Key *KeyMonitor
 }
 
 const (
@@ -42,18 +44,26 @@ const (
 
 // AppendTo appends the stored form.
 func (m Monitor) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, format), m.Deadline)
+	dst = binary.BigEndian.AppendUint32(append(dst, formatOf(m.Key != nil)), m.Deadline)
 	dst = binary.BigEndian.AppendUint64(append(dst, byte(m.State)), m.ID)
+	if m.Key != nil {
+		return m.Key.appendTo(dst)
+	}
 	return append(dst, m.Digests...)
 }
 
 // DecodeMonitor reads a monitor, which aliases b.
 func DecodeMonitor(b []byte) (Monitor, error) {
-	if len(b) < monitorHeadLen || b[0] != format {
+	if len(b) < monitorHeadLen || b[0] != format && b[0] != keyFormat {
 		return Monitor{}, ErrMalformed
 	}
 	m := Monitor{Deadline: binary.BigEndian.Uint32(b[1:]), State: State(b[5]), ID: binary.BigEndian.Uint64(b[6:]), Digests: b[monitorHeadLen:]}
-	if m.State < StateOpen || m.State > StateAborted || len(m.Digests)%kv.DigestLen != 0 {
+	ok := true
+	if b[0] == keyFormat {
+		m.Key, ok = decodeKeyMonitor(m.Digests)
+		m.Digests = nil
+	}
+	if !ok || m.State < StateOpen || m.State > StateAborted || len(m.Digests)%kv.DigestLen != 0 {
 		return Monitor{}, ErrMalformed
 	}
 	return m, nil

@@ -53,6 +53,15 @@ func MarkNote(sender uint64, stored []byte, mark feed.Txn) []byte {
 	return append(append(name, byte(mark.Step)), stored...)
 }
 
+// NoteKey returns what takes the place of a stored key in the MarkNote of a table of model records, and the hash key,
+// which follows the number in the note's value. stored is the key of the mark, and must be well formed.
+func NoteKey(stored []byte) (name, hashKey []byte) {
+	_, hashKey, _, _ = key.DecodeStored(stored)
+	name = LockName(hashKey)
+	copy(name, stored[:key.SlotLen]) // the mark of a commit has a slot and no hash key
+	return name, hashKey
+}
+
 func marksFrom(deadline uint32) []byte {
 	return binary.BigEndian.AppendUint32([]byte{markNote}, deadline)
 }

@@ -1,8 +1,10 @@
 package txn
 
 import (
+	"encoding/hex"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
@@ -42,6 +44,16 @@ type Incomplete struct {
 	Records []string
 	// SinceMS is the time of the earliest of those writes.
 	SinceMS uint64
+	// HashKeys says that each of Records stands for a hash key; see MarkKey.
+	HashKeys bool
+}
+
+// Name returns one of Records as people know it: a quoted hash key, or a digest in hexadecimal.
+func (in *Incomplete) Name(stored string) string {
+	if _, hashKey, _, err := key.DecodeStored([]byte(stored)); in.HashKeys && err == nil {
+		return strconv.Quote(string(hashKey))
+	}
+	return hex.EncodeToString([]byte(stored[min(key.SlotLen, len(stored)):]))
 }
 
 // NewTracker returns a Tracker for the moment untilMS. finished are transactions that count as
@@ -115,6 +127,7 @@ func (k *Tracker) note(stored []byte, mark feed.Txn, stampMS uint64) {
 		delete(t.locks, name)
 	case mark.Step == feed.Locked || stampMS > k.untilMS:
 		t.locks[name] = true
+	case k.last[name] == t: // the mark of a hash key is repeated if its changes take several batches
 	default:
 		delete(t.locks, name)
 		if len(t.written) == 0 {

@@ -1,5 +1,6 @@
 // Package txn is what shards store for transactions over several records: locks, monitors, and the
-// versions by which reads are verified. See docs/design/0021-transactions.md.
+// versions by which reads are verified. Tables of the models bins and records share them; see
+// docs/design/0021-transactions.md and docs/design/0049-transactions-on-records.md.
 //
 // It is pure, since replicas run it when they apply the log. Times are seconds since key.EpochUnix.
 package txn
@@ -71,6 +72,8 @@ type Lock struct {
 	ID       uint64
 	Expire   uint32 // of the provisional version; 0 = never
 	Row      []byte // the provisional version; empty = the record is deleted
+	// Key is set for the lock on a hash key; see keylock.go.
+	Key *KeyLock
 }
 
 const (
@@ -81,18 +84,35 @@ const (
 
 // AppendTo appends the stored form.
 func (l *Lock) AppendTo(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, format), l.Deadline)
-	dst = binary.BigEndian.AppendUint64(dst, l.ID)
-	return append(binary.BigEndian.AppendUint32(dst, l.Expire), l.Row...)
+	dst = binary.BigEndian.AppendUint32(append(dst, formatOf(l.Key != nil)), l.Deadline)
+	dst = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(dst, l.ID), l.Expire)
+	if l.Key != nil {
+		dst = l.Key.appendTo(dst)
+	}
+	return append(dst, l.Row...)
+}
+
+func formatOf(hashKeys bool) byte {
+	if hashKeys {
+		return keyFormat
+	}
+	return format
 }
 
 // DecodeLock reads a lock, which aliases b.
 func DecodeLock(b []byte) (Lock, error) {
-	if len(b) < LockHeadLen || b[0] != format {
+	if len(b) < LockHeadLen || b[0] != format && b[0] != keyFormat {
 		return Lock{}, ErrMalformed
 	}
 	be := binary.BigEndian
-	return Lock{Deadline: be.Uint32(b[1:]), ID: be.Uint64(b[5:]), Expire: be.Uint32(b[13:]), Row: b[LockHeadLen:]}, nil
+	l := Lock{Deadline: be.Uint32(b[1:]), ID: be.Uint64(b[5:]), Expire: be.Uint32(b[13:]), Row: b[LockHeadLen:]}
+	if b[0] == keyFormat {
+		var ok bool
+		if l.Key, l.Row, ok = cutKeyLock(l.Row); !ok {
+			return Lock{}, ErrMalformed
+		}
+	}
+	return l, nil
 }
 
 // Live reports whether the provisional version is a record that exists at a time.

@@ -1,0 +1,155 @@
+package txn
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+)
+
+// In a table of model records, a lock covers a hash key, and a monitor lists hash keys. Both have the heads of
+// their kinds with another format. A string is a length, as a uvarint, and as many bytes.
+//
+//	lock:    head │ home u16 BE │ hold u8 │ writes u8 │ hash key, string │ effects
+//	effect:  kind u8 │ sort key, string │ value, string │ expire │ own expiry │ key's expiry, uvarints
+//	monitor: head │ verdict, string │ hash keys, strings
+const keyFormat = 2
+
+// LockName takes the place of a stored key for the lock on a hash key: its slot, and a digest of fixed length.
+func LockName(hashKey []byte) []byte {
+	digest := sha256.Sum256(hashKey)
+	name := binary.BigEndian.AppendUint16(make([]byte, 0, kv.MonitorNameLen), key.SlotOf(key.Hash(hashKey, nil)))
+	return append(name, digest[:kv.DigestLen]...)
+}
+
+// MarkKey returns the key by which marks name a hash key: the stored key of its record with the empty sort key.
+func MarkKey(hashKey []byte) []byte { return key.AppendStored(nil, hashKey, nil) }
+
+// MarkKeyOf returns the MarkKey that covers a stored key, and aliases it. A record without a hash key is its own.
+func MarkKeyOf(stored []byte) []byte {
+	if _, hashKey, sortKey, err := key.DecodeStored(stored); err == nil && len(hashKey) > 0 {
+		return stored[:len(stored)-len(sortKey)]
+	}
+	return stored
+}
+
+// KeyLock is the part of a Lock on a hash key. Lock.Row has its encoded effects.
+type KeyLock struct {
+	HashKey []byte
+	// Home and HoldSec are those of the kv.KeyStep.
+	Home    uint16
+	HoldSec uint8
+	// Writes is false if the transaction only reads the hash key, so that readers need not care.
+	Writes bool
+}
+
+func (k *KeyLock) appendTo(dst []byte) []byte {
+	dst = append(binary.BigEndian.AppendUint16(dst, k.Home), k.HoldSec, 0)
+	if k.Writes {
+		dst[len(dst)-1] = 1
+	}
+	return appendString(dst, k.HashKey)
+}
+
+func cutKeyLock(b []byte) (k *KeyLock, rest []byte, ok bool) {
+	const fixed = 4
+	if len(b) < fixed || b[3] > 1 {
+		return nil, nil, false
+	}
+	k = &KeyLock{Home: binary.BigEndian.Uint16(b), HoldSec: b[2], Writes: b[3] == 1}
+	k.HashKey, rest, ok = cutString(b[fixed:])
+	return k, rest, ok && len(k.HashKey) <= key.MaxHashKeyLen
+}
+
+// KeyMonitor is the part of a Monitor in a table of model records.
+type KeyMonitor struct {
+	// Verdict is the encoded outcome of the commit, for a coordinator that has missed the answer.
+	Verdict []byte
+	// HashKeys are those that may still have to be rolled forward.
+	HashKeys [][]byte
+}
+
+func (k *KeyMonitor) appendTo(dst []byte) []byte {
+	dst = appendString(dst, k.Verdict)
+	for _, hashKey := range k.HashKeys {
+		dst = appendString(dst, hashKey)
+	}
+	return dst
+}
+
+func decodeKeyMonitor(b []byte) (k *KeyMonitor, ok bool) {
+	k = new(KeyMonitor)
+	for k.Verdict, b, ok = cutString(b); ok && len(b) > 0; {
+		var hashKey []byte
+		hashKey, b, ok = cutString(b)
+		k.HashKeys = append(k.HashKeys, hashKey)
+	}
+	return k, ok
+}
+
+// Effect is a provisional change within a hash key. It depends neither on the time nor on other records, so it
+// means the same whenever the lock is rolled forward.
+type Effect struct {
+	// Kind is kv.KindPut, kv.KindRemove, or kv.KindRemoveRange with the end as its Value.
+	Kind           kv.Kind
+	SortKey, Value []byte
+	// Expire is final: 0 means never. It is ignored if Exact is set.
+	Expire uint32
+	Exact  object.Expiry
+}
+
+// Span returns the stored keys that a kv.KindRemoveRange deletes.
+func (e *Effect) Span(hashKey []byte) kv.Span {
+	s := kv.ObjectSpan(hashKey, e.SortKey)
+	if len(e.Value) > 0 {
+		s.Upper = key.AppendStored(nil, hashKey, e.Value)
+	}
+	return s
+}
+
+// AppendEffects appends the stored form of effects.
+func AppendEffects(dst []byte, effects []Effect) []byte {
+	for i := range effects {
+		e := &effects[i]
+		dst = appendString(appendString(append(dst, byte(e.Kind)), e.SortKey), e.Value)
+		dst = binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(dst, uint64(e.Expire)), e.Exact.OwnMS), e.Exact.KeyMS)
+	}
+	return dst
+}
+
+// DecodeEffects reads what AppendEffects wrote, and aliases b.
+func DecodeEffects(b []byte) (effects []Effect, _ error) {
+	for len(b) > 0 {
+		e, ok := Effect{Kind: kv.Kind(b[0])}, false
+		if e.SortKey, b, ok = cutString(b[1:]); ok {
+			e.Value, b, ok = cutString(b)
+		}
+		var times [3]uint64
+		for i := 0; ok && i < len(times); i++ {
+			var width int
+			times[i], width = binary.Uvarint(b)
+			b, ok = b[max(width, 0):], width > 0
+		}
+		if !ok || e.Kind != kv.KindPut && e.Kind != kv.KindRemove && e.Kind != kv.KindRemoveRange {
+			return nil, ErrMalformed
+		}
+		e.Expire, e.Exact = uint32(times[0]), object.Expiry{OwnMS: times[1], KeyMS: times[2]}
+		effects = append(effects, e)
+	}
+	return effects, nil
+}
+
+func appendString(dst, s []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
+}
+
+func cutString(b []byte) (s, rest []byte, ok bool) {
+	n, width := binary.Uvarint(b)
+	if width <= 0 || n > uint64(len(b)-width) {
+		return nil, nil, false
+	}
+	end := width + int(n)
+	return b[width:end:end], b[end:], true
+}
