@@ -97,7 +97,9 @@ type Shard struct {
 	Node    string        // that it comes from
 	UntilMS uint64        // nothing in it was written later, by the clock of the shard
 	At      feed.Position // everything up to here is in it
-	Files   []File
+	// Transacts says that a shard of model records has had transactions across hash keys.
+	Transacts bool `json:",omitempty"`
+	Files     []File
 }
 
 // File describes one file of a shard's RocksDB checkpoint. Size and hash are those of the

@@ -1,10 +1,12 @@
 package backup
 
 import (
+	"cmp"
 	"container/heap"
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/backup/store"
@@ -43,10 +45,15 @@ type Held struct {
 	Cut
 }
 
-// HasTransactions reports whether the table's model has transactions over several records.
+// HasTransactions reports whether the table needs a Cut: its model is bins, or a saved shard has had a transaction.
 func (t *Table) HasTransactions() bool {
+	return t.Model() == setting.ModelBins || slices.ContainsFunc(t.Shards, func(s Shard) bool { return s.Transacts })
+}
+
+// Model returns the table's model.
+func (t *Table) Model() setting.Model {
 	values, _ := setting.Parse(t.Envs) // it keeps what it can read
-	return values.Model == setting.ModelBins
+	return values.Model
 }
 
 // LookAhead is how far beyond the moment of a restore the archive can say anything about the
@@ -55,7 +62,7 @@ const LookAhead = (txn.MaxTimeoutSec + 2) * time.Second
 
 // Incomplete finds the transactions that a restore to untilMS has to leave out. It reads the archive
 // of all shards up to horizonMS, which must not be earlier, and depends on nothing beyond that. The
-// table must have a Cut.
+// table must have a Cut, unless its transactions began after the backup.
 func (t *Table) Incomplete(ctx context.Context, at store.Store, untilMS, horizonMS uint64) (txn.Incomplete, error) {
 	all, err := seriesOf(ctx, at, t.Number)
 	if err != nil {
@@ -75,11 +82,14 @@ func (t *Table) Incomplete(ctx context.Context, at store.Store, untilMS, horizon
 			return txn.Incomplete{}, err
 		}
 	}
-	tracker := txn.NewTracker(untilMS, t.Cut.Committed, t.Cut.Locks)
+	cut := cmp.Or(t.Cut, new(Cut))
+	tracker := txn.NewTracker(untilMS, cut.Committed, cut.Locks)
 	if err := m.each(tracker.Take); err != nil {
 		return txn.Incomplete{}, err
 	}
-	return tracker.End(horizonMS), nil
+	left := tracker.End(horizonMS)
+	left.HashKeys = t.Model() == setting.ModelRecords
+	return left, nil
 }
 
 // Without returns a visitor for Shard.Changes that passes the batches on to visit. It leaves out the
@@ -95,6 +105,32 @@ func Without(left txn.Incomplete, visit func(version uint64, batch []byte) error
 				stopped[string(c.Key)] = true
 			}
 			return c.Kind == feed.Drop || c.Kind == feed.Wipe || !stopped[string(c.Key)]
+		})
+		if err != nil || kept == nil {
+			return err
+		}
+		return visit(version, kept)
+	}
+}
+
+// WithoutHashKeys is Without for a table of model records, where later changes of the whole hash key are left out.
+// keyOfRule returns a stored key that the rule in a note of the feed concerns.
+func WithoutHashKeys(left txn.Incomplete, keyOfRule func(rule []byte) []byte, visit func(version uint64, batch []byte) error) func(uint64, []byte) error {
+	stopped := map[string]bool{}
+	return func(version uint64, batch []byte) error {
+		if rule, begins := feed.NoteOf(batch); rule != nil && !stopped[string(txn.MarkKeyOf(keyOfRule(rule)))] {
+			var note feed.Writer
+			note.Reset(feed.Stamp(batch))
+			note.Note(rule, begins)
+			if err := visit(version, note.Bytes()); err != nil {
+				return err
+			}
+		}
+		kept, err := feed.FilterMarked(batch, func(c *feed.Change) bool {
+			if c.Kind == feed.Mark && c.Txn.Step == feed.RolledForward && left.IDs[c.Txn.ID] {
+				stopped[string(c.Key)] = true
+			}
+			return c.Kind == feed.Wipe || !stopped[string(txn.MarkKeyOf(c.Key))]
 		})
 		if err != nil || kept == nil {
 			return err

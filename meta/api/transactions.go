@@ -2,13 +2,11 @@ package api
 
 import (
 	"context"
-	"encoding/hex"
 	"time"
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/backup/plan"
 	"github.com/arionkv/arion/backup/store"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
 )
@@ -18,7 +16,10 @@ import (
 // name is that of the new table: if its restore is under way, a repeated request has to come to the
 // same source although the archive has grown.
 func keepWhole(ctx context.Context, state *catalog.State, at store.Store, t *backup.Table, from setting.Source, name string) (setting.Source, error) {
-	if from.Whole = len(t.Shards) > 0 && state.Settings.ReleaseLevel >= backup.CutLevel; !from.Whole || t.Cut == nil || from.UntilMS == 0 {
+	if from.Whole = len(t.Shards) > 0 && state.Settings.ReleaseLevel >= backup.CutLevel; !from.Whole || from.UntilMS == 0 {
+		return from, nil
+	}
+	if t.Cut == nil && !transactsLater(ctx, at, t) {
 		return from, nil
 	}
 	if old := state.TableNamed(name); old != nil && old.Status == catalog.StatusCreating {
@@ -30,6 +31,16 @@ func keepWhole(ctx context.Context, state *catalog.State, at store.Store, t *bac
 	reach, err := t.Reach(ctx, at)
 	from.HorizonMS = max(from.UntilMS, min(uint64(reach.UntilMS), from.UntilMS+uint64(backup.LookAhead.Milliseconds())))
 	return from, err
+}
+
+// transactsLater reports whether the first transactions of a table of records came after its backup. Damage to the
+// archive is left for the restore to report.
+func transactsLater(ctx context.Context, at store.Store, t *backup.Table) bool {
+	if t.Model() != setting.ModelRecords {
+		return false
+	}
+	reach, _ := t.Reach(ctx, at)
+	return reach.Transactions
 }
 
 const (
@@ -52,7 +63,7 @@ func incomplete(ctx context.Context, at store.Store, t *backup.Table, from setti
 	}
 	out := &plan.Incomplete{Transactions: len(left.IDs), Records: len(left.Records), SinceMS: int64(left.SinceMS)}
 	for _, stored := range left.Records[:min(len(left.Records), maxNamedRecords)] {
-		out.Digests = append(out.Digests, hex.EncodeToString([]byte(stored[min(key.SlotLen, len(stored)):])))
+		out.Digests = append(out.Digests, left.Name(stored))
 	}
 	return out, nil
 }

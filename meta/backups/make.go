@@ -48,7 +48,7 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Mani
 	if len(p.Tables) == 0 {
 		m.Rules = state.Rules().Text()
 	}
-	homes := k.homes(ctx, at)
+	homes, transacting := k.homes(ctx, at)
 	for _, t := range state.Tables() {
 		if t.Status != catalog.StatusAvailable || !covers(p, t.Name) {
 			continue
@@ -64,11 +64,13 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Mani
 	}
 	whole := m.Tables[:0]
 	for _, t := range m.Tables {
-		save := k.table
-		if needsCut(state, &t) {
-			save = k.wholeTable
+		var err error
+		if !needsCut(state, &t) && !transacting[t.Number] {
+			err = k.table(ctx, p, r, &t, homes)
 		}
-		err := save(ctx, p, r, &t, homes)
+		if err == nil && (needsCut(state, &t) || transacting[t.Number]) { // a table of records shows it by its copies
+			err = k.wholeTable(ctx, p, r, &t, homes)
+		}
 		switch {
 		case errors.Is(err, errDropped): // the others are worth no less
 			r.missing = append(r.missing, t.Name)
@@ -100,11 +102,12 @@ type home struct {
 // homes returns the node from which each shard was last backed up. Using it again keeps the backup
 // incremental, since replicas do not have the same files. This is only an optimization, so errors
 // are ignored.
-func (k *Scheduler) homes(ctx context.Context, at store.Store) map[home]string {
-	out := map[home]string{}
+// transacting has the numbers of the tables of records that are known to have had transactions.
+func (k *Scheduler) homes(ctx context.Context, at store.Store) (out map[home]string, transacting map[int64]bool) {
+	out, transacting = map[home]string{}, map[int64]bool{}
 	ids, err := backup.IDs(ctx, at)
 	if err != nil {
-		return out
+		return out, transacting
 	}
 	for _, id := range ids[max(0, len(ids)-homesFrom):] { // later ones win
 		m, err := backup.Read(ctx, at, id)
@@ -114,10 +117,11 @@ func (k *Scheduler) homes(ctx context.Context, at store.Store) map[home]string {
 		for _, t := range m.Tables {
 			for _, s := range t.Shards {
 				out[home{t.Number, s.Number}] = s.Node
+				transacting[t.Number] = transacting[t.Number] || s.Transacts
 			}
 		}
 	}
-	return out
+	return out, transacting
 }
 
 // homesFrom is how many recent backups homes reads. The last one is not enough, because plans for

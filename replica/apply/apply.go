@@ -13,7 +13,7 @@
 // depend on where runs end.
 //
 // Package shard calls Applier.Apply for each committed entry and Applier.AppendState at the end of
-// each run. write.go dispatches the operations. Those of model records are there and in txn.go,
+// each run. write.go dispatches the operations. Those of model records are there, in txn.go and in keystep.go,
 // those of model ordered in ordered.go, and those of model bins in operate.go, txnstep.go and
 // index.go. They read through op.lookup and op.walk, and write through op.put and op.erase, which
 // keep the batch, the overlay and the change feed in step.
@@ -76,6 +76,7 @@ type Applier struct {
 	changes changes
 	facts   knowledge
 	locks   lockCount
+	txns    transactions
 	edited  edited
 	fields  fieldSlots
 	limits  Limits
@@ -154,6 +155,11 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 		a.ended = false
 	case a.ended:
 		return nil, fmt.Errorf("apply %v: entry %d joins a run that has ended", a.Identity, index)
+	}
+	if !a.txns.loaded {
+		if err := a.LoadTransactions(storage); err != nil {
+			return nil, fmt.Errorf("apply %v: %w", a.Identity, err)
+		}
 	}
 	// Stamps of successive leaders may go back: the clock is part of the state,
 	// and what compaction purged under it must stay expired.

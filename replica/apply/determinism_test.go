@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -58,6 +59,31 @@ func (h *history) ofRecords() kv.Write {
 		return txnOf(kv.Mutation{Kind: oneOf(h, kv.KindGet, kv.KindExpire, kv.KindRemoveRange), SortKey: []byte(sortKey), Expire: h.expiry()})
 	}
 	return put("h", sortKey, "1", h.expiry())
+}
+
+// ofTransactions mixes the steps of a few attempts, in any order, with the other writes of a table of records.
+func (h *history) ofTransactions() kv.Write {
+	do := oneOf(h, kv.KeyLock, kv.KeyLock, kv.KeyCommit, kv.KeyRollForward, kv.KeyRollForward, kv.KeyAction(1+h.IntN(int(kv.KeyClose))))
+	s := &kv.KeyStep{Do: do, ID: 1 + h.Uint64N(2), Deadline: h.sec() + 5, MaxValue: 100, MaxResults: 1000, Alone: do == kv.KeyCommit && h.IntN(2) == 0}
+	s.Monitors, s.Verdict = kv.MonitorName(0, s.ID), new(kv.Verdict).AppendTo(nil)
+	if do == kv.KeySettle || h.IntN(4) == 0 {
+		s.Receipt = fmt.Appendf(nil, "%020d", h.IntN(8))
+	}
+	for i, hashKey := range []string{"h", "i"} {
+		sortKey, p := []byte(oneOf(h, "a", "ab", "b")), kv.Part{HashKey: []byte(hashKey)}
+		for range 2 {
+			kind := oneOf(h, kv.KindPut, kv.KindAdd, kv.KindGet, kv.KindExpire, kv.KindRemove, kv.KindRemoveRange)
+			p.Do = append(p.Do, kv.Mutation{Kind: kind, SortKey: sortKey, Expire: h.expiry(), Delta: 1})
+		}
+		if h.IntN(3) == 0 {
+			p.Do, p.Ops = nil, oneOf(h, object.AppendOp(nil, object.SetString, 0, 0, sortKey), object.AppendOp(nil, object.Expire, object.Timed, 1500))
+			p.Ops = object.AppendOp(object.AppendOp(p.Ops, object.SetFields, 0, 0, sortKey, sortKey), object.AllFields, 0, 0)
+		}
+		if do <= kv.KeyCommit || do.Rolls() {
+			s.Parts, s.Places = append(s.Parts, p), append(s.Places, uint16(i))
+		}
+	}
+	return oneOf[kv.Write](h, s, s, h.ofRecords())
 }
 
 var indexOfN = bins.Index{Bin: "n", Type: bins.ParticleInteger}
@@ -158,7 +184,9 @@ func (r *replica) restart() {
 // One replica applies entry by entry, caches nothing and keeps all that has expired. The other has a
 // cache, applies in runs, and is compacted and restarted in between.
 func TestReplicasAgreeWhateverTheyHaveCached(t *testing.T) {
-	for model, write := range map[string]func(*history) kv.Write{"records": (*history).ofRecords, "bins": (*history).ofBins, "ordered": (*history).ofOrdered} {
+	for model, write := range map[string]func(*history) kv.Write{
+		"records": (*history).ofRecords, "transactions": (*history).ofTransactions, "bins": (*history).ofBins, "ordered": (*history).ofOrdered,
+	} {
 		t.Run(model, func(t *testing.T) {
 			for seed := range uint64(histories) {
 				h, plain, cached := &history{Rand: rand.New(rand.NewPCG(seed, 0)), ms: stampAt(now)}, newReplica(t), newReplica(t)

@@ -63,7 +63,7 @@ func (o *op) wipe(w *kv.Wipe, out *kv.Outcome) error {
 		o.changes.feed.Wipe(w.WipeRule.AppendTo(nil), st.Slots)
 	}
 	o.setDrops(next)
-	return nil
+	return o.wipeProvisional(&w.WipeRule)
 }
 
 // forgetDrops removes the rules up to a version, once a sweep has deleted all that they hide. A

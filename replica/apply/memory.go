@@ -28,7 +28,7 @@ const (
 // records. Only such writes are ever postponed.
 func amplifies(w kv.Write) bool {
 	switch w := w.(type) {
-	case *kv.Operate, *kv.TxnStep, *kv.Txn, *kv.Edit:
+	case *kv.Operate, *kv.TxnStep, *kv.KeyStep, *kv.Txn, *kv.Edit:
 		return true
 	case *kv.Mutate:
 		return w.If.Show

@@ -67,6 +67,7 @@ func (o *op) split(body []byte) error {
 	}
 	if st := &o.state; st.News(c) {
 		st.Slots.To, st.SplitAttempt = c.At, c.Attempt
+		o.txns.confine(st.Slots)
 	}
 	return nil
 }
@@ -97,6 +98,8 @@ func (o *op) owns(w kv.Write) bool {
 		return slots.Owns(w.Key)
 	case *kv.TxnStep:
 		return slots.Owns(w.Key)
+	case *kv.KeyStep:
+		return w.Within(slots)
 	case *kv.Update:
 		return slots.Has(w.Partition)
 	case *kv.Wipe:

@@ -69,6 +69,8 @@ type State struct {
 	// Deferred are the changes of large hash keys that have not reached the records yet. They have rows of
 	// their own, which are written when they change.
 	Deferred *deferred.Rules
+	// Transacts says that a shard of model records has had a transaction across hash keys. It is written like Drops.
+	Transacts bool
 }
 
 // internalKey names a row of bookkeeping. These sort behind the keys of all records, so no scan of a
@@ -117,6 +119,9 @@ func Load(r Reader, made key.Slots) (State, error) {
 	}
 	if err == nil {
 		st.Deferred, err = deferred.Load(r.Get)
+	}
+	if err == nil {
+		_, st.Transacts, err = r.Get(transactsKey, nil)
 	}
 	return st, err
 }

@@ -34,7 +34,11 @@ func (o *op) trackUnmarked(w *kv.Duplicate) error {
 // trackArrived notes the marks and the progress of w, once all its changes are applied.
 func (o *op) trackArrived(w *kv.Duplicate) error {
 	err := w.EachMark(func(stored []byte, mark feed.Txn) error {
-		o.putNote(txn.MarkNote(w.Table, stored, mark), uint64(mark.Records), txn.KeepMarksSec)
+		var hashKey []byte
+		if w.Sender == kv.SenderRecords {
+			stored, hashKey = txn.NoteKey(stored)
+		}
+		o.putNote(txn.MarkNote(w.Table, stored, mark), uint64(mark.Records), txn.KeepMarksSec, hashKey...)
 		return nil
 	})
 	if t := &w.Track; err == nil && t.SettledMS > 0 && t.Table == o.Number && t.History == o.state.History {
@@ -56,6 +60,6 @@ func (o *op) raiseNote(name []byte, ms uint64, keepSec uint32) error {
 	return nil
 }
 
-func (o *op) putNote(name []byte, value uint64, keepSec uint32) {
-	o.putQuietly(NoteRow.Key(name), binary.BigEndian.AppendUint64(nil, value), o.header(o.nowSec+keepSec))
+func (o *op) putNote(name []byte, value uint64, keepSec uint32, hashKey ...byte) {
+	o.putRow(NoteRow.Key(name), append(binary.BigEndian.AppendUint64(nil, value), hashKey...), o.header(o.nowSec+keepSec))
 }

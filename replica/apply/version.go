@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"slices"
+
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -29,6 +31,9 @@ func (t *toldSlots) has(slot uint16) bool {
 // outdatesTold reports whether w may change a record whose version was told. A write without a hash key of
 // its own, such as a Duplicate, may change any.
 func (o *op) outdatesTold(w kv.Write) bool {
+	if s, ok := w.(*kv.KeyStep); ok {
+		return slices.ContainsFunc(s.Parts, func(p kv.Part) bool { return o.told.has(p.Slot()) })
+	}
 	hashKey := kv.HashKeyOf(w)
 	return len(hashKey) == 0 || o.told.has(key.SlotOf(key.Hash(hashKey, nil)))
 }

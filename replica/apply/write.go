@@ -10,8 +10,8 @@ import (
 // write carries out one operation on records.
 //
 // Three outcomes mean that it was not attempted: Foreign, if the shard does not own its keys;
-// Postponed, if the entry has used up its memory budget; and Waits, if the feed is owed earlier changes
-// of its hash key. In the last two cases the leader queues the write again.
+// Postponed, if the entry has used up its memory budget; and Waits, if its hash key is locked or the feed
+// is owed earlier changes of it. In the last two cases the leader queues the write again.
 func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	w, err := o.decoder.Decode(encoded)
 	if err != nil {
@@ -20,7 +20,7 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	if !o.owns(w) {
 		return kv.Outcome{Foreign: true}, nil
 	}
-	if o.state.Deferred != nil && o.state.Deferred.Owes(kv.HashKeyOf(w)) {
+	if (o.state.Deferred != nil || len(o.txns.Locks) > 0) && o.mustWait(w) {
 		return kv.Outcome{Waits: true}, nil
 	}
 	if o.made > maxMade && amplifies(w) {
@@ -58,6 +58,8 @@ func (o *op) dispatch(w kv.Write, out *kv.Outcome) (err error) {
 		err = o.operate(w, out)
 	case *kv.TxnStep:
 		err = o.transact(w, out)
+	case *kv.KeyStep:
+		err = o.keyStep(w, out)
 	case *kv.Update:
 		err = o.update(w, out)
 	case *kv.Wipe:

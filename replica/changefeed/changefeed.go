@@ -130,8 +130,10 @@ func (f *Follow) admit(g *gate.Gate) (*host.Replica, filter, error) {
 // that is held back too long loses its position and must copy everything.
 func (f *Follow) readThrottled(r *host.Replica, shows filter) (shard.Changes, error) {
 	switch {
-	case !f.Copy && f.Marked && r.Table().Settings.Model == setting.ModelBins: // records would come with exact expiries
+	case !f.Copy && f.Marked && r.Table().Settings.Model == setting.ModelBins:
 		return f.read(marked{r}, shows)
+	case !f.Copy && f.Marked: // all marks would come with exact expiries
+		return f.read(tagged{r}, shows)
 	case !f.Copy:
 		return f.read(r, shows)
 	}
@@ -160,6 +162,13 @@ type marked struct{ *host.Replica }
 
 func (m marked) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
 	return m.MarkedChangesAfter(at, maxBytes)
+}
+
+// tagged is a source whose changes tell which transaction has made them.
+type tagged struct{ *host.Replica }
+
+func (t tagged) ChangesAfter(at feed.Position, maxBytes int) (shard.Changes, error) {
+	return t.TaggedChangesAfter(at, maxBytes)
 }
 
 // read returns one page of changes or copied records, reduced to what the caller may see. The

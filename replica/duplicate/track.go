@@ -12,7 +12,7 @@ import (
 )
 
 // The shards of a table send independently, so the other cluster may hold part of a transaction. To let
-// it tell which, a sender of model bins passes on the marks of transactions with their changes, and
+// it tell which, a sender passes on the marks of transactions with their changes, and
 // reports at intervals up to when all its locks have had their effect there; see kv.Track.
 
 // settleEvery is the interval of those reports.
@@ -25,7 +25,7 @@ func (s *sending) tracks() bool { return s.cursor.MarkedMS > 0 }
 // the next full copy.
 func (s *sending) beginTracking(ctx context.Context) error {
 	s.askAgainForExact()
-	if s.tracks() || s.Model != setting.ModelBins || s.To.ToPegasus() || s.runner.level.Load() < kv.TrackLevel {
+	if s.tracks() || s.To.ToPegasus() || s.runner.level.Load() < s.trackLevel() {
 		return nil
 	}
 	if s.runner.now().Sub(s.settledAt) >= settleEvery { // the other cluster may have been upgraded
@@ -35,13 +35,21 @@ func (s *sending) beginTracking(ctx context.Context) error {
 		return err
 	}
 	for i := range s.places {
-		if !s.places[i].Tracks {
+		if p := &s.places[i]; !p.Tracks || s.Model == setting.ModelRecords && !p.TracksKeys {
 			return nil
 		}
 	}
 	// Steps that were admitted before this node knew the level have no marks.
 	s.cursor.MarkedMS, s.news = uint64(s.runner.now().Add(letIn).UnixMilli()), true
 	return nil
+}
+
+// trackLevel returns the release level from which the table's model is tracked.
+func (s *sending) trackLevel() int32 {
+	if s.Model == setting.ModelRecords {
+		return kv.TransactionLevel
+	}
+	return kv.TrackLevel
 }
 
 // askAgainForExact lets a busy sender learn that the other cluster has come to take exact expiries.
@@ -57,7 +65,7 @@ func (s *sending) askAgainForExact() {
 // read returns the next page of the feed, and the kv.Track.SettledMS that goes with it, or 0. nowMS was
 // taken before the read barrier. The locks are read first, so the page has the end of all the others.
 func (s *sending) read(nowMS uint64) (out shard.Changes, settledMS uint64, err error) {
-	if s.Model == setting.ModelRecords { // for the exact expiries; such a table has no marks
+	if s.Model == setting.ModelRecords && !s.tracks() { // for the exact expiries
 		out, err = s.Source.MarkedChangesAfter(s.cursor.At, pageBytes)
 		return out, 0, err
 	}

@@ -20,10 +20,11 @@ func EndsTransaction(s *kv.TxnStep) bool { return s.Do.Ends() || s.Do == kv.TxnC
 
 // ticket returns the terms on which the request waits in queues.
 func (p *Pass) ticket() overload.Ticket {
-	if step, ok := p.write.(*kv.TxnStep); p.Heartbeat || ok && EndsTransaction(step) {
+	if step, ok := p.write.(*kv.TxnStep); p.Heartbeat || ok && EndsTransaction(step) || p.endsKeys() {
 		return overload.Ticket{Vital: true}
 	}
-	return overload.Ticket{Deadline: p.Deadline}
+	step, ok := p.write.(*kv.KeyStep) // to drop a commit would waste the locks of other shards
+	return overload.Ticket{Deadline: p.Deadline, Vital: ok && step.Do == kv.KeyCommit && !step.Alone}
 }
 
 // rejectIfLate ends a request whose client no longer waits, and reports whether it has done so.

@@ -50,7 +50,7 @@ func (p *Pass) forbidden() error {
 		return ErrStandby
 	case denied:
 		return kv.ErrDenied
-	case write && p.Bytes > maxRequestBytes(&p.table.Settings):
+	case write && p.Bytes > maxRequestBytes(&p.table.Settings) && p.keyStep() == nil: // a transaction has limits of its own
 		return kv.ErrTooLarge
 	case !write && p.caller.Overdrawn():
 		return kv.ErrBusy
@@ -78,10 +78,19 @@ func (p *Pass) unfit() error {
 
 // denied reports whether the table's denial of reads or writes applies to the request.
 func (p *Pass) denied() bool {
-	if p.Op.Write() {
-		return p.table.Settings.Deny.Writes && !p.endsTransaction()
+	deny := &p.table.Settings.Deny
+	if !deny.Reads && !deny.Writes {
+		return false
 	}
-	return p.table.Settings.Deny.Reads && !p.Heartbeat
+	switch s := p.keyStep(); {
+	case s != nil && s.Do.Ends():
+		return false
+	case s != nil && !s.Writes():
+		return deny.Reads
+	case p.Op.Write():
+		return deny.Writes && !p.endsTransaction()
+	}
+	return deny.Reads && !p.Heartbeat
 }
 
 // endsTransaction reports whether a write only carries out or forces the decision of a transaction. A

@@ -29,7 +29,7 @@ func (r *Request) access(peer, table string, o operands) access {
 // audit must run before the Caller is answered, because the keys alias its request.
 func (p *Pass) audit(refused error) {
 	switch t := p.table; {
-	case p.retried(refused):
+	case p.retried(refused) || p.endsKeys():
 	case t == nil && errors.Is(refused, kv.ErrForbidden): // after other refusals it is forwarded, or sent anew
 		if known := p.gate.host.Audited(p.Table, string(p.Named)); known.Audit.Covers(p.Op.Write()) {
 			p.decodeRefused(refused)

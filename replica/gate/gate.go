@@ -61,6 +61,7 @@ type Gate struct {
 	parked    parked
 	windows   windows
 	sessions  atomic.Pointer[Sessions]
+	resolver  atomic.Pointer[Resolver]
 	closing   chan struct{}
 	closeOnce sync.Once
 	failures  atomic.Uint64

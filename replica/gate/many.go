@@ -93,8 +93,10 @@ func (b *Burst) Answer() {
 
 // read answers b.group, whose gets are all for r, with one batched lookup.
 func (b *Burst) read(r *host.Replica) {
-	if len(b.group) == 1 {
-		b.group[0].read()
+	if len(b.group) == 1 || r.HasLocks() {
+		for _, p := range b.group {
+			p.read()
+		}
 		return
 	}
 	b.ended, b.view = time.Time{}, b.group[0].view()

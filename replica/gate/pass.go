@@ -51,6 +51,10 @@ type Pass struct {
 	cause   load.Cause   // of a rejection whose error does not tell it
 	parts   acl.Parts    // the subsets of the table that the caller may access
 	meter   *quota.Meter // the quota that was charged, for refunds
+	// partsMeter takes the place of meter for a kv.KeyStep.
+	partsMeter   *quota.Meter
+	partsCharged int
+	resolved     *host.Replica // whose locks the read has waited for
 
 	operands
 
@@ -126,9 +130,11 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 	if p.observe(); p.rejectIfLate(now) {
 		return false
 	}
-	if p.Op.Write() {
+	switch {
+	case p.endsKeys():
+	case p.Op.Write():
 		p.held = p.replica.Throttle.Write(p.Bytes)
-	} else if !p.Heartbeat {
+	case !p.Heartbeat:
 		p.held = p.replica.Throttle.Read(p.Stale)
 	}
 	return true
@@ -208,6 +214,9 @@ func (p *Pass) takeOperands() (err error) {
 // charge checks that a decoded request stays within the caller's parts of the table, and charges it
 // to the caller's quota.
 func (p *Pass) charge() error {
+	if s, ok := p.write.(*kv.KeyStep); ok {
+		return p.chargeParts(s)
+	}
 	if !p.parts.Whole() && !p.fence().admits(&p.Request, p.write, p.key) {
 		return p.gate.refusal(p.parts.Refusal())
 	}
@@ -257,6 +266,7 @@ func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
 // refuse answers with err, refunds any quota that was charged, and ends the Pass.
 func (p *Pass) refuse(err error) {
 	p.meter.Refund(p.Op.Write(), p.Bytes) // it is tried again, here or elsewhere
+	p.refundParts()
 	if errors.Is(err, kv.ErrBusy) {
 		p.held.Refund()
 		p.countBusy(err)

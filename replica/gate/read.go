@@ -27,6 +27,9 @@ func (p *Pass) start(now time.Time) bool {
 // unless the request accepts stale data. The reference from Acquire keeps the engine open if the
 // replica is closed meanwhile.
 func (p *Pass) read() {
+	if p.heldUp() {
+		return
+	}
 	if !p.affords() {
 		p.busy()
 		return
@@ -95,15 +98,8 @@ func (p *Pass) found(s kv.Status, r *kv.Record, nowSec uint32, now time.Time) {
 // The caller's parts of the table restrict it twice: keys that the query names must lie inside
 // them, and rows that it comes across are filtered.
 func (p *Pass) runQuery(v read.View, e engine.Engine) {
-	if p.query == nil {
-		q, err := p.caller.Query(p.slots)
-		if err != nil {
-			p.refuse(err)
-			return
-		}
-		p.query = q
-		p.flatten()
-		p.observe()
+	if !p.takeQuery() {
+		return
 	}
 	var applied <-chan struct{}
 	if p.Wait { // before the read, so that no write falls in between
@@ -127,6 +123,22 @@ func (p *Pass) runQuery(v read.View, e engine.Engine) {
 	slow := p.account(rows.Bytes, time.Now())
 	p.caller.Rows(rows)
 	p.conclude(slow)
+}
+
+// takeQuery decodes the query unless that is done. If it returns false, the request has been refused.
+func (p *Pass) takeQuery() bool {
+	if p.query != nil {
+		return true
+	}
+	q, err := p.caller.Query(p.slots)
+	if err != nil {
+		p.refuse(err)
+		return false
+	}
+	p.query = q
+	p.flatten()
+	p.observe()
+	return true
 }
 
 // queryWithin runs the query within the caller's parts of the table.

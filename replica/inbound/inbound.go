@@ -46,6 +46,8 @@ type Duplicated struct {
 	Notes    []byte // see DuplicateNotes
 	// ExactExpiry says that the cluster takes puts with a feed.Change.Exact.
 	ExactExpiry bool
+	// TracksKeys says that it takes a kv.Track for a table of model records too.
+	TracksKeys bool
 }
 
 // Duplicate applies changes of another cluster. It ignores the table's denial of writes, so that a
@@ -76,6 +78,7 @@ func (in *Receiver) duplicate(who *auth.Caller, table int32, slot uint16, sender
 	out := Duplicated{Destination: r.Destination(), Known: in.host.Known(r, sender), Restored: r.Table().Settings.Source != setting.Source{}}
 	out.NowMS, out.Tracks = r.NowMS(), in.host.ReleaseLevel() >= kv.TrackLevel
 	out.ExactExpiry = in.host.ReleaseLevel() >= kv.EditLevel
+	out.TracksKeys = in.host.ReleaseLevel() >= kv.TransactionLevel
 	switch now := out.NowMS; {
 	case w == nil:
 		done(out, nil)

@@ -34,6 +34,7 @@ func (in *Receiver) DuplicateNotes(who *auth.Caller, table int32, slot uint16, f
 	r.ReadBarrier(func(err error) {
 		go func() {
 			out := Duplicated{NowMS: r.NowMS(), Tracks: in.host.ReleaseLevel() >= kv.TrackLevel}
+			out.TracksKeys = in.host.ReleaseLevel() >= kv.TransactionLevel
 			if err == nil {
 				out.Notes, out.Next, err = r.Notes(from, to, notesBytes)
 			}

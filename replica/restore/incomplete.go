@@ -2,13 +2,13 @@ package restore
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/kv/bins/txn"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/deferred"
 )
 
 // incompleteFor is how long the result of incomplete is kept for the other replicas of the restore.
@@ -17,7 +17,7 @@ const incompleteFor = 10 * time.Minute
 // incomplete returns the transactions that a restore leaves out, and logs their records. All nodes
 // find the same.
 func (r *Restorer) incomplete(ctx context.Context, from setting.Source, src *source) (txn.Incomplete, error) {
-	if !from.Whole || src.table.Cut == nil {
+	if !from.Whole || src.table.Cut == nil && from.HorizonMS == 0 {
 		return txn.Incomplete{}, nil
 	}
 	search, _ := r.searches.LoadOrStore(from, sync.OnceValues(func() (txn.Incomplete, error) {
@@ -27,11 +27,26 @@ func (r *Restorer) incomplete(ctx context.Context, from setting.Source, src *sou
 			return left, err
 		}
 		time.AfterFunc(incompleteFor, func() { r.searches.Delete(from) })
+		field := "digest"
+		if left.HashKeys {
+			field = "hash_key"
+		}
 		for _, stored := range left.Records {
-			r.Log.WithField("backup", from.Backup).WithField("table", from.Table).WithField("digest", fmt.Sprintf("%x", stored[min(key.SlotLen, len(stored)):])).
+			r.Log.WithField("backup", from.Backup).WithField("table", from.Table).WithField(field, left.Name(stored)).
 				Info("record is restored as it was before a transaction that was under way")
 		}
 		return left, nil
 	}))
 	return search.(func() (txn.Incomplete, error))()
+}
+
+// without returns a visitor that keeps the changes of incomplete transactions from visit.
+func without(left txn.Incomplete, visit func(uint64, []byte) error) func(uint64, []byte) error {
+	if !left.HashKeys || len(left.IDs) == 0 {
+		return backup.Without(left, visit)
+	}
+	return backup.WithoutHashKeys(left, func(encoded []byte) []byte {
+		rule, _, _ := deferred.CutRule(encoded) // visit reports a malformed one
+		return rule.Lower
+	}, visit)
 }

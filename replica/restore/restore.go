@@ -79,7 +79,7 @@ func (r *Restorer) Fetch(ctx context.Context, to Target) error {
 // transactions, and for a point-in-time restore the archived changes.
 func (r *Restorer) Replay(ctx context.Context, from setting.Source, slots key.Slots, model setting.Model) shard.Replay {
 	steps := &shard.ReplaySteps{OwnVersions: from.Whole}
-	if from.Whole && model == setting.ModelBins {
+	if from.Whole && model != setting.ModelOrdered {
 		steps.Committed = func() ([]uint64, bool, error) {
 			src, err := r.sourceOf(ctx, from, slots)
 			if err != nil || src.table.Cut == nil {
@@ -100,7 +100,7 @@ func (r *Restorer) Replay(ctx context.Context, from setting.Source, slots key.Sl
 		if err != nil {
 			return err
 		}
-		return src.Changes(ctx, src.store, src.table.Number, after, from.UntilMS, backup.Without(left, visit))
+		return src.Changes(ctx, src.store, src.table.Number, after, from.UntilMS, without(left, visit))
 	}
 	return steps
 }

@@ -73,7 +73,8 @@ type Call struct {
 
 	Result
 
-	state callState
+	onlyTable int32 // unless 0, the id that Table must stand for
+	state     callState
 }
 
 // Row is a record that a query has found.
@@ -318,13 +319,13 @@ func (c *Call) awaitTable() {
 	c.dispatch(t, time.Now(), nil)
 }
 
-// errReplaced ends a wipe whose table has been replaced by another one half way.
+// errReplaced ends a wipe or a transaction whose table has been replaced by another one half way.
 var errReplaced = fmt.Errorf("%w: another table has taken its place", kv.ErrOutdated)
 
 // dispatch runs the call here if this server leads its shard or is about to, and else forwards it.
 func (c *Call) dispatch(t *Description, now time.Time, b *gate.Burst) {
 	s := &c.state
-	if c.wipes() && s.slot > 0 && t.ID != s.table.ID {
+	if c.wipes() && s.slot > 0 && t.ID != s.table.ID || c.onlyTable != 0 && t.ID != c.onlyTable {
 		c.failed(errReplaced, false)
 		return
 	}

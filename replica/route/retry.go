@@ -62,6 +62,9 @@ func (c *Call) policy() retryPolicy {
 	if c.Once {
 		p |= retryUnanswered
 	}
+	if c.Op == load.Txn && spansSlots(c.Write) {
+		p &^= retrySplit
+	}
 	if c.Busy {
 		p |= retryBusy
 	}

@@ -10,7 +10,8 @@
 //
 // catalog.go and routes.go find tables, leaders.go finds leaders, and retry.go decides on further attempts.
 // remote.go and wire.go carry a Call to another server, and execution.go takes it through the gate there or here.
-// Fronts exchange questions of their own over the same links (ask.go). See docs/design/0038-forwarding.md.
+// Fronts exchange questions of their own over the same links (ask.go). A transaction across hash keys is a
+// series of Calls (transact.go). See docs/design/0038-forwarding.md.
 package route
 
 import (
@@ -52,6 +53,8 @@ type Router struct {
 	closing   chan struct{}
 	closeOnce sync.Once
 	forwarded prometheus.Counter
+
+	coordinator *coordinator
 }
 
 // New makes a router. Close it after the fronts and before the gate.
@@ -68,8 +71,12 @@ func New(o Options) *Router {
 		c.bind(rt)
 		return c
 	}
+	startCoordinator(rt, o.Registerer)
 	return rt
 }
 
 // Close ends the retries of calls. It does not wait for them.
-func (rt *Router) Close() { rt.closeOnce.Do(func() { close(rt.closing) }) }
+func (rt *Router) Close() {
+	rt.coordinator.cancel()
+	rt.closeOnce.Do(func() { close(rt.closing) })
+}

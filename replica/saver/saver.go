@@ -194,7 +194,7 @@ func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
-	return &backup.Shard{Slots: db.slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Files: files}, nil
+	return &backup.Shard{Slots: db.slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Transacts: db.Transacts, Files: files}, nil
 }
 
 func (t *task) release() {

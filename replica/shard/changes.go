@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/row"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -91,6 +92,11 @@ func (p *Shard) MarkedChangesAfter(at feed.Position, maxBytes int) (Changes, err
 	return p.changesAfter(at, maxBytes, markedChanges)
 }
 
+// TaggedChangesAfter is ChangesAfter with those marks that tell which transaction has made a change.
+func (p *Shard) TaggedChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
+	return p.changesAfter(at, maxBytes, taggedChanges)
+}
+
 // ArchivedChangesAfter is MarkedChangesAfter with the notes of deferred rules, for a restore.
 func (p *Shard) ArchivedChangesAfter(at feed.Position, maxBytes int) (Changes, error) {
 	return p.readChanges(at, maxBytes, storedChanges)
@@ -101,6 +107,7 @@ type detail int
 
 const (
 	plainChanges detail = iota
+	taggedChanges
 	markedChanges
 	storedChanges
 )
@@ -110,12 +117,21 @@ func (p *Shard) reduce(batch []byte, version uint64, d detail) (_ []byte, err er
 	if d < storedChanges {
 		batch = feed.WithoutNote(batch)
 	}
-	if d == plainChanges && batch != nil {
-		if batch, err = feed.Unmarked(batch); batch != nil {
-			return feed.Localised(batch, p.id.Number, version)
-		}
+	switch {
+	case batch == nil || d >= markedChanges:
+		return batch, nil
+	case d == taggedChanges && feed.HasMarks(batch):
+		batch, err = feed.FilterBatch(batch, func(c *feed.Change) bool {
+			c.Exact = object.Expiry{}
+			return true
+		})
+	default:
+		batch, err = feed.Unmarked(batch)
 	}
-	return batch, err
+	if batch == nil {
+		return nil, err
+	}
+	return feed.Localised(batch, p.id.Number, version)
 }
 
 // changesAfter is readChanges for a reader that learns of a deferred rule only by the changes that follow it.

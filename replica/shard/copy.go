@@ -31,7 +31,9 @@ type Copy struct {
 	UntilMS uint64
 	// At says that everything up to there is in the copy.
 	At feed.Position
-	m  *machine
+	// Transacts is false only if the copy has no part of a transaction across hash keys.
+	Transacts bool
+	m         *machine
 }
 
 // behind is how long a copy waits for a replica to catch up. Another one may be faster.
@@ -56,7 +58,8 @@ func (p *Shard) Copy(ctx context.Context, index uint64) (*Copy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Copy{Dir: dir, UntilMS: p.ClockMS(), At: feed.Position{History: k.history, Version: k.base + applied}, m: p.machine}, nil
+	at := feed.Position{History: k.history, Version: k.base + applied}
+	return &Copy{Dir: dir, UntilMS: p.ClockMS(), At: at, Transacts: p.machine.locks.used.Load(), m: p.machine}, nil
 }
 
 // Release removes the copy.

@@ -35,8 +35,13 @@ type commitHold struct {
 }
 
 func commits(op kv.Write) bool {
-	step, ok := op.(*kv.TxnStep)
-	return ok && step.Do == kv.TxnCommit
+	switch step := op.(type) {
+	case *kv.TxnStep:
+		return step.Do == kv.TxnCommit
+	case *kv.KeyStep: // without locks in other shards, it is whole in any checkpoint
+		return step.Do == kv.KeyCommit && len(step.Locked) > 0
+	}
+	return false
 }
 
 // enqueueCommit is enqueue for a write that commits a transaction.

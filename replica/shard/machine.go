@@ -110,6 +110,7 @@ type machine struct {
 	loadState atomic.Pointer[apply.State]
 	kept      atomic.Pointer[kept]
 	rules     atomic.Pointer[deferred.Rules]
+	locks     lockTable
 	// splits and changed are told before and after a split is applied. They must not block.
 	splits, changed func()
 	loaded          chan struct{} // see Shard.truncateLoad
@@ -145,23 +146,32 @@ func (m *machine) openEngine() error {
 	return m.switchTo(m.dataDir.live, true)
 }
 
-// use makes e, whose state is st, the live engine.
-func (m *machine) use(e engine.Engine, dir string, st apply.State) {
+// use makes e, whose state is st, the live engine. After an error nothing has changed.
+func (m *machine) use(e engine.Engine, name string, st apply.State) error {
 	if st.History == 0 { // nothing was applied
 		st.History = uint64(m.dataDir.id.Group)
 	}
-	e = deferred.Over(gaps.Over(e), st.Deferred)
-	m.applier = apply.New(m.id, st)
+	applier := apply.New(m.id, st)
+	err := applier.LoadTransactions(e)
+	if err == nil && name != m.dataDir.live {
+		err = m.dataDir.setLive(name)
+	}
+	if err != nil {
+		return err
+	}
+	e, m.applier = deferred.Over(gaps.Over(e), st.Deferred), applier
 	m.applier.Remember(m.known)
+	m.locks.used.Store(st.Transacts)
 	m.setClock(e, st)
 	m.retractChanges(st)
 	m.tuneMu.Lock()
 	m.retune(e)
 	m.repurge(e)
-	m.engines.replace(e, dir, st.Loads)
+	m.engines.replace(e, m.dataDir.path(name), st.Loads)
 	m.tuneMu.Unlock()
 	m.compared.Store(&comparison{opened: st.AppliedIndex, at: time.Now()})
 	m.publish(st)
+	return nil
 }
 
 // retune gives a new engine the settings of the replica. It serves without them
@@ -212,6 +222,7 @@ func (m *machine) publish(st apply.State) {
 	m.publishOwned(st)
 	m.publishChanges(st)
 	m.publishLoads(st)
+	m.locks.publish(m.applier.TakeTransactionNews())
 	m.applied.Store(st.AppliedIndex)
 	m.rules.Store(st.Deferred) // whoever finds a rule ended finds all its changes in the feed
 	m.clockMS.Store(st.ClockMS)
@@ -366,6 +377,7 @@ func (m *machine) endRun(h *Handle) error {
 		return nil
 	}
 	m.applier.AppendState(m.batch)
+	m.locks.used.Store(m.applier.State().Transacts) // before a checkpoint can have the run
 	m.retractChanges(m.applier.State())
 	if err := m.store(h); err != nil {
 		return err
@@ -461,13 +473,12 @@ func (m *machine) switchTo(name string, mustExist bool) error {
 // changes only after its state has been read, so an unusable database leaves the old one in place.
 func (m *machine) install(e engine.Engine, name string) error {
 	st, err := apply.Load(e, m.dataDir.id.Slots)
-	if err == nil && name != m.dataDir.live {
-		err = m.dataDir.setLive(name)
+	if err == nil {
+		err = m.use(e, name, st)
 	}
 	if err != nil {
 		return errors.Join(err, e.Close())
 	}
-	m.use(e, m.dataDir.path(name), st)
 	return nil
 }
 

@@ -33,8 +33,8 @@ import (
 //   - Each write is answered once, by whoever removes its flight from flights.
 //   - A write is refused only if it has changed nothing and never will, for clients repeat it. In
 //     any doubt the answer is kv.ErrTimeout, and the entry is not proposed again.
-//   - Writes enter the log in the order of their arrival; postpone is the one exception. Those that
-//     wait for their hash key keep their order within it.
+//   - Writes enter the log in the order of their arrival; postpone and arrange are the exceptions. Those
+//     that wait for their hash key keep their order within it.
 //   - A write aliases its request, and must not be read after its answer.
 type proposer struct {
 	p     *Shard
@@ -74,6 +74,7 @@ type flight struct {
 	deadline time.Time // when it fails, unless it has been applied
 	former   bool      // it was proposed in an earlier term, and does not count for the window
 	replaced bool      // it is certain never to be applied
+	barrier  bool      // nothing is proposed before it is answered; see waiting
 
 	window *overload.Window // of its table, if that counts it
 	bytes  int
@@ -234,6 +235,7 @@ func (r *proposer) expire(all bool) {
 		}
 		r.p.metrics.unknown.Add(float64(len(f.writes)))
 		f.fail(kv.ErrTimeout)
+		r.pass(f)
 	}
 }
 
@@ -259,7 +261,7 @@ func (r *proposer) propose() {
 		for _, w := range late {
 			r.p.refuse(w.done, overload.ErrLate)
 		}
-		if len(f.writes) > 0 {
+		if f.writes = r.inTurn(f.writes); len(f.writes) > 0 {
 			r.send(f)
 			continue
 		}
@@ -395,6 +397,7 @@ func (r *proposer) oldestFlight() time.Duration {
 
 // send proposes the writes of f as one entry, or refuses them all.
 func (r *proposer) send(f *flight) {
+	r.arrange(f)
 	r.sequence++
 	sequence, writes, now := r.sequence, len(f.writes), time.Now()
 	f.sequence, f.proposed, f.deadline = sequence, now, now.Add(r.p.o.proposalTimeout)
@@ -404,7 +407,7 @@ func (r *proposer) send(f *flight) {
 		r.refuse(f, fmt.Errorf("%w: it makes no log entry: %v", kv.ErrInvalid, err))
 		return
 	}
-	if r.wakeBy(f.deadline); f.writes[0].kind == command.KindRewrite {
+	if r.wakeBy(f.deadline); f.barrier || f.writes[0].kind == command.KindRewrite {
 		r.waiting.barrier.Store(true)
 	}
 	if f.window, f.bytes = f.writes[0].ticket.Window, len(cmd); f.window != nil {
@@ -459,6 +462,7 @@ func (r *proposer) encode(f *flight, now time.Time) []byte {
 func (r *proposer) refuse(f *flight, err error) {
 	r.p.metrics.refuse(err, len(f.writes))
 	f.fail(err)
+	r.pass(f)
 }
 
 // proposeError translates an error of Propose: the entry was not taken.
@@ -496,6 +500,7 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 			w.done(outcomes[i], nil)
 		}
 	}
+	r.pass(f)
 	f.recycle()
 }
 

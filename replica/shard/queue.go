@@ -30,6 +30,8 @@ type write struct {
 	ticket overload.Ticket
 	// inSequence marks the writes of SubmitInOrder, and follows all but the first of them.
 	inSequence, follows bool
+	// rank is its place among the writes that have left the queue, or 0; see waiting.
+	rank uint64
 }
 
 // queue holds the writes not yet proposed. It is open while this replica leads;

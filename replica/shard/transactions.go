@@ -27,13 +27,17 @@ func (p *Shard) CommittedTransactions() (ids []uint64, err error) {
 	return ids, err
 }
 
-// Locks returns the stored keys of the locked records, by transaction.
+// Locks returns the locked records or hash keys as marks name them, by transaction.
 func (p *Shard) Locks() (map[uint64][][]byte, error) {
 	locks := map[uint64][][]byte{}
 	err := p.eachTxnRow(apply.LockRow, func(stored, value []byte, _ record.Header) error {
 		l, err := txn.DecodeLock(value)
-		if err == nil {
+		switch {
+		case err != nil:
+		case l.Key == nil:
 			locks[l.ID] = append(locks[l.ID], bytes.Clone(stored))
+		case l.Key.Writes:
+			locks[l.ID] = append(locks[l.ID], txn.MarkKey(l.Key.HashKey))
 		}
 		return err
 	})
@@ -66,13 +70,18 @@ func (r *replayed) finish(ids []uint64) error {
 	for _, id := range ids {
 		committed[id] = true
 	}
+	if r.state.Transacts {
+		r.state.Deferred = r.state.Deferred.Mixed()
+	}
 	return scanTxnRows(r.engine, apply.LockRow, r.slots, func(stored, value []byte, h record.Header) error {
 		l, err := txn.DecodeLock(value)
 		if err != nil || !committed[l.ID] {
 			return err
 		}
+		if r.batch.Delete(apply.LockRow.Key(stored)); l.Key != nil {
+			return r.finishKey(&l, h)
+		}
 		apply.ForgetIndexes(&r.batch, &r.state)
-		r.batch.Delete(apply.LockRow.Key(stored))
 		if h.Expire = l.Expire; len(l.Row) > 0 {
 			r.batch.PutHeader(stored, h, l.Row)
 		} else {
@@ -80,4 +89,27 @@ func (r *replayed) finish(ids []uint64) error {
 		}
 		return r.endIfFull()
 	})
+}
+
+// finishKey carries out the effects of a lock on a hash key. h is the header of the lock.
+func (r *replayed) finishKey(l *txn.Lock, h record.Header) error {
+	effects, err := txn.DecodeEffects(l.Row)
+	if err != nil {
+		return err
+	}
+	for i := range effects {
+		e := &effects[i]
+		switch stored := key.AppendStored(nil, l.Key.HashKey, e.SortKey); e.Kind {
+		case kv.KindPut:
+			r.batch.PutHeader(stored, apply.HeaderAfter(e, h), e.Value)
+			r.state.NoteKeyExpiry(&r.batch, e.Exact.KeyMS)
+		case kv.KindRemove:
+			r.batch.Delete(stored)
+		default:
+			if s := e.Span(l.Key.HashKey); !s.Empty() {
+				r.batch.DeleteRange(s.Lower, s.Upper)
+			}
+		}
+	}
+	return r.endIfFull()
 }

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -11,18 +12,23 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// waiting holds the writes that apply has turned back, until the change feed has been told of all records of
-// their hash keys; see deferred.Rule.Owed.
+// waiting holds the writes that apply has turned back, until their hash keys are unlocked and the change feed has
+// been told of all their records; see deferred.Rule.Owed.
 //
-// They keep their order, also against the writes that come later. Only a step of the rule's pass can let them go,
-// and the proposer sends nothing behind such a step before it has been applied. By then every earlier write has
+// They keep their order, also against the writes that come later. Only a roll or a step of the rule's pass can let them
+// go, and the proposer sends nothing behind such a step before it has been applied. By then every earlier write has
 // been turned back, and those that are free are proposed in front of the queue.
+//
+// A transaction needs all its hash keys at once. So that others cannot lock them by turns for ever, no later one is
+// proposed that would lock a hash key for which it waits.
 type waiting struct {
 	barrier atomic.Bool  // such a step is in flight
 	count   atomic.Int32 // len(writes)
 
 	mu     sync.Mutex
-	writes []waiter
+	writes []waiter // by rank
+
+	ranked uint64 // the last write.rank; guarded by proposer.turn
 }
 
 type waiter struct {
@@ -55,6 +61,10 @@ func (w *waiting) take(choose func(*waiter) bool) (taken []write) {
 
 // wait keeps a write that apply has turned back.
 func (r *proposer) wait(w write) {
+	if s, ok := w.op.(*kv.KeyStep); ok && (s.Hasty || s.Holds) {
+		w.done(kv.Outcome{}, kv.ErrContended)
+		return
+	}
 	giveUp := time.Now().Add(r.p.o.proposalTimeout)
 	if d := w.ticket.Deadline; !d.IsZero() && d.Before(giveUp) {
 		giveUp = d
@@ -62,14 +72,107 @@ func (r *proposer) wait(w write) {
 	r.waiting.mu.Lock()
 	room := len(r.waiting.writes) < maxWaiters
 	if room {
-		r.waiting.writes = append(r.waiting.writes, waiter{w, giveUp})
+		at, _ := slices.BinarySearchFunc(r.waiting.writes, w.rank, func(x waiter, rank uint64) int { return cmp.Compare(x.rank, rank) })
+		r.waiting.writes = slices.Insert(r.waiting.writes, at, waiter{w, giveUp})
 		r.waiting.count.Add(1)
 	}
 	r.waiting.mu.Unlock()
 	if !room {
-		r.p.refuse(w.done, errOwed)
+		r.p.refuse(w.done, r.obstacle(w.op))
 	}
 	r.queue.signal()
+}
+
+// obstacle returns the error for a write that cannot wait any longer.
+func (r *proposer) obstacle(op kv.Write) error {
+	if kv.AnyHashKey(op, r.p.machine.rules.Load().Owes) {
+		return errOwed
+	}
+	return kv.ErrContended
+}
+
+// wanted is a set of hash keys that transactions wait for, or are about to lock.
+type wanted map[string]bool
+
+// add enters the hash keys of op if it is a step of a transaction.
+func (w wanted) add(op kv.Write) {
+	if s, ok := op.(*kv.KeyStep); ok {
+		for i := range s.Parts {
+			w[string(s.Parts[i].HashKey)] = true
+		}
+	}
+}
+
+// keepsBack reports whether op would lock one of the hash keys.
+func (w wanted) keepsBack(op kv.Write) bool {
+	return len(w) > 0 && takesLocks(op) && kv.AnyHashKey(op, func(hashKey []byte) bool { return w[string(hashKey)] })
+}
+
+func takesLocks(op kv.Write) bool {
+	s, ok := op.(*kv.KeyStep)
+	return ok && s.Do == kv.KeyLock && !s.Holds
+}
+
+func unlocks(op kv.Write) bool {
+	s, ok := op.(*kv.KeyStep)
+	return ok && s.Unlocks()
+}
+
+// rank notes the order of writes that have just left the queue.
+func (w *waiting) rank(writes []write) {
+	for i := range writes {
+		if writes[i].rank == 0 {
+			w.ranked++
+			writes[i].rank = w.ranked
+		}
+	}
+}
+
+// inTurn returns the writes from the queue that may be proposed. Those that would overtake a waiting transaction wait too.
+func (r *proposer) inTurn(writes []write) []write {
+	if r.waiting.count.Load() == 0 || !slices.ContainsFunc(writes, func(w write) bool { return takesLocks(w.op) }) {
+		return writes
+	}
+	keys := wanted{}
+	r.waiting.mu.Lock()
+	for i := range r.waiting.writes {
+		keys.add(r.waiting.writes[i].op)
+	}
+	r.waiting.mu.Unlock()
+	r.waiting.rank(writes)
+	return slices.DeleteFunc(writes, func(w write) bool {
+		behind := keys.keepsBack(w.op)
+		if behind {
+			r.wait(w)
+		}
+		return behind
+	})
+}
+
+// arrange ranks the writes of an entry. It moves those that unlock behind the others, and makes such an entry a barrier.
+func (r *proposer) arrange(f *flight) {
+	writes := f.writes
+	if r.waiting.rank(writes); !slices.ContainsFunc(writes, func(w write) bool { return unlocks(w.op) }) {
+		return
+	}
+	if f.barrier = true; movesClock(writes[len(writes)-1].op) { // it stays last, and waits for no lock
+		writes = writes[:len(writes)-1]
+	}
+	var last []write
+	others := slices.DeleteFunc(writes, func(w write) bool {
+		if unlocks(w.op) {
+			last = append(last, w)
+		}
+		return unlocks(w.op)
+	})
+	copy(writes[len(others):], last)
+}
+
+// pass follows the answers to all writes of an entry.
+func (r *proposer) pass(f *flight) {
+	if f.barrier {
+		r.liftBarrier()
+	}
 }
 
 // liftBarrier follows the answer to a step.
@@ -84,10 +187,7 @@ func (r *proposer) expireWaiting(leads bool) {
 	if r.waiting.count.Load() == 0 {
 		return
 	}
-	now, reason := time.Now(), errOwed
-	if !leads {
-		reason = kv.ErrNotLeader
-	}
+	now := time.Now()
 	over := r.waiting.take(func(w *waiter) bool {
 		if leads && now.Before(w.giveUp) {
 			r.wakeBy(w.giveUp)
@@ -96,34 +196,52 @@ func (r *proposer) expireWaiting(leads bool) {
 		return true
 	})
 	for _, w := range over {
+		reason := kv.ErrNotLeader
+		if leads {
+			reason = r.obstacle(w.op)
+		}
 		r.p.refuse(w.done, reason)
 	}
 }
 
 // resumed proposes the waiting writes that are free, and reports whether those in the queue may follow.
 func (r *proposer) resumed() bool {
-	if r.waiting.barrier.Load() {
-		return false
-	}
-	for r.waiting.count.Load() > 0 {
+	for !r.waiting.barrier.Load() && r.waiting.count.Load() > 0 {
 		if !r.room() {
 			return false
 		}
-		rules, slots, ops, bytes := r.p.machine.rules.Load(), r.p.Slots(), 0, 0
-		free := r.waiting.take(func(w *waiter) bool {
-			hashKey := kv.HashKeyOf(w.op)
-			if ops >= r.p.o.entryOps || bytes >= entryBytes || rules.Owes(hashKey) && slots.Has(key.SlotOf(key.Hash(hashKey, nil))) {
-				return false
-			}
-			ops, bytes = ops+1, bytes+w.size
-			return ops == 1 || bytes <= entryBytes
-		})
+		free := r.takeFree()
 		if len(free) == 0 {
 			break
 		}
 		f := newFlight()
 		f.writes = append(f.writes, free...)
+		// Those behind a lock would be proposed in vain before it shows.
+		f.barrier = slices.ContainsFunc(free, func(w write) bool { return takesLocks(w.op) })
 		r.send(f)
 	}
-	return true
+	return !r.waiting.barrier.Load()
+}
+
+// takeFree removes the writes that need not wait any longer, as many as fit an entry.
+func (r *proposer) takeFree() []write {
+	m, slots, keys, ops, bytes := r.p.machine, r.p.Slots(), wanted{}, 0, 0
+	rules := m.rules.Load()
+	held := func(hashKey []byte) bool {
+		return m.locks.locked(hashKey) || rules.Owes(hashKey) && slots.Has(key.SlotOf(key.Hash(hashKey, nil)))
+	}
+	return r.waiting.take(func(w *waiter) bool {
+		if ops >= r.p.o.entryOps || bytes >= entryBytes {
+			return false
+		}
+		blocked := keys.keepsBack(w.op) || kv.AnyHashKey(w.op, held)
+		if blocked || takesLocks(w.op) {
+			keys.add(w.op)
+		}
+		if blocked {
+			return false
+		}
+		ops, bytes = ops+1, bytes+w.size
+		return ops == 1 || bytes <= entryBytes
+	})
 }

@@ -1,0 +1,337 @@
+package apply
+
+import (
+	"bytes"
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// This file applies the steps of transactions in tables of model records. They use the rows and marks of txnstep.go,
+// but a monitor is written only when its attempt is decided. No monitor expires, so no clock can undo a decision.
+
+// receiptRow holds the outcome of a transaction that has an id: its fingerprint, a u64, and its verdict.
+const receiptRow TxnRow = 'r'
+
+// keyStep applies a step, none of whose hash keys another transaction has locked unless it is a roll.
+func (o *op) keyStep(s *kv.KeyStep, out *kv.Outcome) (err error) {
+	switch s.Do {
+	case kv.KeyLock:
+		return o.lockKeys(s, out)
+	case kv.KeyCommit:
+		return o.commit(s, out)
+	case kv.KeySettle:
+		if known, err := o.readReceipt(s, out); known || err != nil {
+			return err
+		}
+		out.Results = bytes.Clone(s.Verdict)
+		o.putReceipt(s, s.Verdict)
+	case kv.KeyRollForward, kv.KeyRollBack:
+		for i := 0; i < len(s.Parts) && err == nil; i++ {
+			err = o.rollKey(s, s.Parts[i].HashKey)
+		}
+	case kv.KeyFence, kv.KeyPeek:
+		return o.fence(s, out)
+	case kv.KeyRetire, kv.KeyClose:
+		for name := range slices.Chunk(s.Monitors, kv.MonitorNameLen) {
+			if err := o.endMonitor(name, s.Do == kv.KeyClose); err != nil {
+				return err
+			}
+		}
+	}
+	return err
+}
+
+func (o *op) lockKeys(s *kv.KeyStep, out *kv.Outcome) error {
+	if o.nowSec > s.Deadline {
+		out.Status = kv.Late
+		return nil
+	}
+	parts, v, err := o.stageAll(s)
+	if err != nil {
+		return err
+	}
+	for i := range parts {
+		p := &s.Parts[i]
+		l := txn.Lock{ID: s.ID, Deadline: s.Deadline, Row: txn.AppendEffects(nil, parts[i].effects)}
+		l.Key = &txn.KeyLock{HashKey: p.HashKey, Home: s.Home, HoldSec: s.HoldSec, Writes: p.Writes()}
+		o.putLock(&l, o.header(0))
+		if l.Key.Writes {
+			o.markKey(p.HashKey, feed.Txn{ID: s.ID, Step: feed.Locked, Deadline: s.Deadline})
+		}
+		v.Results = append(v.Results, parts[i].result)
+	}
+	out.Results = v.AppendTo(nil)
+	return nil
+}
+
+func (o *op) putLock(l *txn.Lock, h record.Header) {
+	o.noteTransacts()
+	o.putRow(LockRow.Key(txn.LockName(l.Key.HashKey)), o.run.keep(l.AppendTo), h)
+	o.txns.setLock(l.Key.HashKey, heldOf(l))
+}
+
+func (o *op) unlock(hashKey []byte) {
+	o.purge(LockRow.Key(txn.LockName(hashKey)))
+	o.txns.setLock(hashKey, Held{})
+}
+
+func (o *op) markKey(hashKey []byte, t feed.Txn) {
+	if o.follow {
+		o.changes.feed.Mark(txn.MarkKey(hashKey), t)
+	}
+}
+
+// commit is the decision. If it fails, it leaves no monitor: the coordinator sends it only once.
+func (o *op) commit(s *kv.KeyStep, out *kv.Outcome) error {
+	if known, err := o.readReceipt(s, out); known || err != nil {
+		return err
+	}
+	if _, fenced := o.txns.Monitors[s.ID]; fenced || s.AtHome() && o.nowSec > s.Deadline {
+		out.Status = kv.Late
+		return nil
+	}
+	parts, v, err := o.stageAll(s)
+	if err != nil {
+		return err
+	}
+	v.Number = s.ID
+	for i := range parts {
+		v.Results = append(v.Results, parts[i].result)
+	}
+	out.Results = v.AppendTo(nil)
+	if len(s.Receipt) > 0 {
+		o.putReceipt(s, receiptOf(s, v))
+	}
+	if v.Status != kv.OK {
+		return nil
+	}
+	if !s.Alone {
+		if len(out.Results) > kv.MaxReceiptResults {
+			v.Results = nil
+		}
+		o.putMonitor(s.Home, &txn.Monitor{ID: s.ID, Deadline: s.Deadline, State: txn.StateCommitted, Key: &txn.KeyMonitor{Verdict: v.AppendTo(nil), HashKeys: s.Locked}})
+	}
+	if len(s.Parts) > 1 { // a backup without a cut could have the halves of a split from before and after it
+		o.noteTransacts()
+	}
+	return o.carryOutAll(s, parts)
+}
+
+// carryOutAll writes the parts of a commit, as if they had been locked and rolled forward.
+func (o *op) carryOutAll(s *kv.KeyStep, parts []staged) error {
+	mark := feed.Txn{ID: s.ID, Step: feed.Committed, Deadline: max(s.Deadline, o.nowSec), Records: uint32(len(s.Locked))}
+	for i := 0; i < len(s.Parts) && o.follow; i++ {
+		if s.Parts[i].Writes() {
+			mark.Records++
+		}
+	}
+	if o.follow && mark.Records > 0 {
+		slot, _ := s.Place().Slot()
+		o.changes.feed.Mark(key.Append(binary.BigEndian.AppendUint16(nil, slot), nil, nil), mark)
+	}
+	mark.Step, mark.Records = feed.RolledForward, 0
+	for i := range s.Parts {
+		p := &s.Parts[i]
+		if _, locked := o.txns.Locks[string(p.HashKey)]; locked {
+			o.unlock(p.HashKey)
+		}
+		if len(parts[i].effects) > 0 || o.follow && p.Writes() {
+			if err := o.carryOut(p.HashKey, parts[i].effects, mark); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// carryOut makes the effects of a hash key its records. Their bytes must stay unchanged until the run ends.
+func (o *op) carryOut(hashKey []byte, effects []txn.Effect, mark feed.Txn) error {
+	o.slot = key.SlotOf(key.Hash(hashKey, nil))
+	o.markKey(hashKey, mark)
+	for i := range effects {
+		switch e := &effects[i]; {
+		case e.Kind == kv.KindRemoveRange:
+			before := o.version
+			if err := o.removeLazily(e.Span(hashKey)); err != nil {
+				return err
+			}
+			if o.version != before { // a rule has begun another batch of the feed
+				o.markKey(hashKey, mark)
+			}
+		case e.Kind == kv.KindRemove || e.Exact.Over(o.stampMS):
+			o.erase(o.keyOf(hashKey, e.SortKey))
+		case e.Exact != object.Expiry{}:
+			o.putExact(o.keyOf(hashKey, e.SortKey), e.Value, e.Exact)
+		default:
+			o.put(o.keyOf(hashKey, e.SortKey), e.Value, e.Expire)
+		}
+	}
+	return nil
+}
+
+// rollKey releases the attempt's lock on a hash key, if it has one, and so may be repeated.
+func (o *op) rollKey(s *kv.KeyStep, hashKey []byte) error {
+	h, locked := o.txns.Locks[string(hashKey)]
+	if !locked || h.ID != s.ID {
+		return nil
+	}
+	mark := feed.Txn{ID: h.ID, Step: feed.RolledBack, Deadline: h.Deadline}
+	if !h.Writes || s.Do == kv.KeyRollBack {
+		if o.unlock(hashKey); h.Writes {
+			o.markKey(hashKey, mark)
+		}
+		return nil
+	}
+	_, effects, _, err := o.readLock(hashKey)
+	if err != nil {
+		return err
+	}
+	o.unlock(hashKey)
+	mark.Step = feed.RolledForward
+	return o.carryOut(hashKey, effects, mark)
+}
+
+// readLock returns a lock that is known to exist. It lives until the run ends.
+func (o *op) readLock(hashKey []byte) (l txn.Lock, effects []txn.Effect, h record.Header, err error) {
+	name := txn.LockName(hashKey)
+	rec, _, err := o.unresolved(LockRow.Key(name))
+	if err != nil {
+		return l, nil, h, err
+	}
+	if l, err = txn.DecodeLock(o.run.clone(rec.value)); err == nil {
+		effects, err = txn.DecodeEffects(l.Row)
+	}
+	if err != nil {
+		err = corrupt("lock", name, err)
+	}
+	return l, effects, rec.Header, err
+}
+
+// wipeProvisional is dropProvisional for a wipe: a transaction that has its lock counts as earlier.
+func (o *op) wipeProvisional(rule *kv.WipeRule) error {
+	for _, hashKey := range slices.Sorted(maps.Keys(o.txns.Locks)) {
+		l, effects, h, err := o.readLock([]byte(hashKey))
+		if err != nil {
+			return err
+		}
+		for i, e := range effects {
+			if e.Kind == kv.KindPut && rule.Matches(e.SortKey, h.WriteTimeMS) {
+				effects[i] = txn.Effect{Kind: kv.KindRemove, SortKey: e.SortKey}
+			}
+		}
+		l.Row = txn.AppendEffects(nil, effects)
+		o.putLock(&l, h)
+	}
+	return nil
+}
+
+func (o *op) fence(s *kv.KeyStep, out *kv.Outcome) error {
+	switch state := o.txns.Monitors[s.ID].State; {
+	case state == txn.StateCommitted || state == txn.StateRetired:
+		m, err := o.readMonitor(kv.MonitorName(s.Home, s.ID))
+		if err == nil {
+			out.Results = bytes.Clone(m.Key.Verdict)
+		}
+		return err
+	case state == txn.StateNone && s.Do == kv.KeyPeek:
+		out.Status = kv.NotFound
+		return nil
+	case state == txn.StateNone:
+		o.putMonitor(s.Home, &txn.Monitor{ID: s.ID, Deadline: s.Deadline, State: txn.StateAborted, Key: new(txn.KeyMonitor)})
+	}
+	out.Status = kv.Late
+	return nil
+}
+
+// readMonitor returns a monitor that is known to exist. It is valid until the next lookup.
+func (o *op) readMonitor(name []byte) (txn.Monitor, error) {
+	rec, _, err := o.unresolved(MonitorRow.Key(name))
+	if err != nil {
+		return txn.Monitor{}, err
+	}
+	m, err := txn.DecodeMonitor(rec.value)
+	if err != nil || m.Key == nil {
+		return m, corrupt("monitor", name, txn.ErrMalformed)
+	}
+	return m, nil
+}
+
+func (o *op) putMonitor(home uint16, m *txn.Monitor) {
+	o.noteTransacts()
+	o.putRow(MonitorRow.Key(kv.MonitorName(home, m.ID)), o.run.keep(m.AppendTo), o.header(0))
+	o.txns.setMonitor(home, m)
+}
+
+// endMonitor retires or deletes a monitor. It passes over one that a split has taken away.
+func (o *op) endMonitor(name []byte, remove bool) error {
+	d, exists := o.txns.Monitors[binary.BigEndian.Uint64(name[key.SlotLen:])]
+	switch name = kv.MonitorName(d.Home, d.ID); {
+	case !exists:
+	case remove:
+		o.purge(MonitorRow.Key(name))
+		o.txns.endMonitor(d.ID)
+	case d.State == txn.StateCommitted:
+		m, err := o.readMonitor(name)
+		if err != nil {
+			return err
+		}
+		m.State, m.Key.HashKeys = txn.StateRetired, nil
+		o.putMonitor(d.Home, &m)
+	}
+	return nil
+}
+
+func receiptKey(s *kv.KeyStep) []byte {
+	return receiptRow.Key(append(binary.BigEndian.AppendUint16(nil, s.Home), s.Receipt...))
+}
+
+// readReceipt answers a step whose transaction has an outcome already.
+func (o *op) readReceipt(s *kv.KeyStep, out *kv.Outcome) (exists bool, _ error) {
+	if len(s.Receipt) == 0 {
+		return false, nil
+	}
+	rec, ok, err := o.unresolved(receiptKey(s))
+	if err != nil || !ok || rec.ExpiredAt(o.nowSec) {
+		return false, err
+	}
+	const fingerprintLen = 8
+	v, err := kv.DecodeVerdict(rec.value[min(fingerprintLen, len(rec.value)):])
+	if err != nil {
+		return false, corrupt("receipt", s.Receipt, err)
+	}
+	v.Repeated = true
+	out.Seen, out.Results = binary.BigEndian.Uint64(rec.value), v.AppendTo(nil)
+	return true, nil
+}
+
+func (o *op) putReceipt(s *kv.KeyStep, verdict []byte) {
+	value := append(binary.BigEndian.AppendUint64(nil, s.Fingerprint), verdict...)
+	o.putRow(receiptKey(s), value, o.header(o.nowSec+kv.KeepReceiptSec))
+}
+
+// receiptOf returns the verdict of the whole transaction, given that of its commit.
+func receiptOf(s *kv.KeyStep, v kv.Verdict) []byte {
+	own := v.Results
+	others, _ := kv.DecodeVerdict(s.Verdict) // without any, the results are not kept
+	if v.Results = others.Results; v.Status != kv.OK {
+		v.Results = nil
+	}
+	for i := range own {
+		if place := int(s.Places[i]); place < len(v.Results) {
+			v.Results[place] = own[i]
+		}
+	}
+	if encoded := v.AppendTo(nil); len(encoded) <= kv.MaxReceiptResults {
+		return encoded
+	}
+	v.Results = nil
+	return v.AppendTo(nil)
+}

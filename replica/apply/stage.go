@@ -1,0 +1,359 @@
+package apply
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// A transaction must know that all its parts succeed before it writes any, and a lock must hold changes that mean
+// the same later on. So each part first runs on a stage, which shows it the records of its hash key and collects
+// its changes as effects.
+
+// These limits of one step decide outcomes, so they must never change.
+const (
+	maxStagedWork  = object.MaxWork
+	maxEffectBytes = 32 << 20
+)
+
+// stage is the object.Store on which the parts of a step run, one after the other. Like edited, it has a copy of the op.
+type stage struct {
+	o                 op
+	work, effectBytes int // of all parts so far
+
+	hashKey []byte
+	effects []txn.Effect
+	fields  bool // one of them puts a record with a sort key
+	ranges  []int
+	latest  map[string]int // the last put or remove of each sort key among effects[:indexed]
+	indexed int
+}
+
+// staged is a part that has run.
+type staged struct {
+	effects []txn.Effect
+	result  kv.PartResult
+}
+
+// stageAll runs the parts of a step and changes nothing. Unless the verdict is OK, it names the part that has failed.
+func (o *op) stageAll(s *kv.KeyStep) ([]staged, kv.Verdict, error) {
+	st, parts, results := &stage{o: *o}, make([]staged, len(s.Parts)), 0
+	defer func() { o.made += st.work }()
+	for i := range s.Parts {
+		p := &s.Parts[i]
+		st.begin(p)
+		if p.Reads() {
+			o.told.add(st.o.slot)
+		}
+		v, err := st.run(p, int(s.MaxValue), &parts[i].result)
+		if results += parts[i].result.Size(); v.Status == kv.OK && (st.exhausted() || results > int(s.MaxResults)) {
+			v = tooMuch
+		}
+		if v.Part = int(s.Places[i]); err != nil || v.Status != kv.OK {
+			return nil, v, err
+		}
+		parts[i].effects = st.effects
+	}
+	return parts, kv.Verdict{}, nil
+}
+
+var tooMuch = kv.Verdict{Status: kv.Invalid, Fault: object.TooMuch}
+
+func (s *stage) begin(p *kv.Part) {
+	s.hashKey, s.o.slot = p.HashKey, p.Slot()
+	s.effects, s.fields, s.ranges, s.latest, s.indexed = nil, false, nil, nil, 0
+}
+
+func (s *stage) exhausted() bool { return s.work > maxStagedWork || s.effectBytes > maxEffectBytes }
+
+func (s *stage) run(p *kv.Part, maxValue int, out *kv.PartResult) (kv.Verdict, error) {
+	if len(p.Ops) > 0 {
+		return s.runOps(p.Ops, maxValue, out)
+	}
+	for i := range p.If {
+		c := p.If[i]
+		rec, exists, err := s.lookup(c.SortKey)
+		c.Decimal, s.work = true, s.work+len(rec.value)
+		switch status := holds(&c, rec, exists); {
+		case err != nil || s.exhausted():
+			return tooMuch, err
+		case status == kv.Invalid:
+			return kv.Verdict{Status: status, Index: i, Fault: object.NotInteger}, nil
+		case status != kv.OK:
+			return kv.Verdict{Status: status, Index: i}, nil
+		}
+	}
+	for i := range p.Do {
+		fault, err := s.mutate(&p.Do[i], out)
+		if fault == object.None && (s.exhausted() || len(s.ranges) > maxLazyRanges) {
+			fault = object.TooMuch
+		}
+		if err != nil || fault != object.None {
+			return kv.Verdict{Status: kv.Invalid, Index: len(p.If) + i, Fault: fault}, err
+		}
+	}
+	return kv.Verdict{}, nil
+}
+
+func (s *stage) runOps(ops []byte, maxValue int, out *kv.PartResult) (kv.Verdict, error) {
+	env := object.Env{NowMS: s.o.stampMS, KeyLen: len(s.hashKey), MaxValue: maxValue, DefaultTTL: s.o.defaultTTL}
+	encoded, work, err := object.Run(nil, s, ops, env)
+	out.Results, s.work = encoded, s.work+work
+	for i, results := 0, object.Results(encoded); len(results) > 0; i++ {
+		r := results.Next()
+		if r.Kind == object.Failure && r.Fault == object.Changed {
+			return kv.Verdict{Status: kv.Unmet, Index: i}, err
+		}
+		for n := r.Int; r.Kind == object.Array && n > 0; n-- {
+			results.Next()
+		}
+	}
+	return kv.Verdict{}, err
+}
+
+// mutate is op.mutation on the stage.
+func (s *stage) mutate(m *kv.Mutation, out *kv.PartResult) (object.Fault, error) {
+	switch m.Kind {
+	case kv.KindPut:
+		return object.None, s.store(m.SortKey, m.Value, m.Expire)
+	case kv.KindRemove, kv.KindRemoveRange:
+		s.add(txn.Effect{Kind: m.Kind, SortKey: m.SortKey, Value: m.Value})
+		return object.None, nil
+	}
+	rec, exists, err := s.lookup(m.SortKey)
+	rec.value, s.work = bytes.Clone(rec.value), s.work+overhead+len(rec.value)
+	switch {
+	case err != nil:
+	case m.Kind == kv.KindAdd:
+		return s.increment(m, rec, exists, out)
+	case m.Kind == kv.KindGet:
+		got := kv.Record{Value: rec.value, Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
+		out.Got = append(out.Got, kv.Got{Exists: exists, Record: got})
+	case exists:
+		err = s.store(m.SortKey, rec.value, m.Expire)
+	}
+	return object.None, err
+}
+
+// increment is op.add on the stage.
+func (s *stage) increment(m *kv.Mutation, rec found, exists bool, out *kv.PartResult) (_ object.Fault, err error) {
+	sum, status := add(rec.value, m.Delta, parseDecimal)
+	if status != kv.OK {
+		if _, isInteger := parseDecimal(rec.value); isInteger {
+			return object.Overflow, nil
+		}
+		return object.NotInteger, nil
+	}
+	switch text := strconv.AppendInt(nil, sum, 10); {
+	case !exists || m.Expire != 0:
+		err = s.store(m.SortKey, text, m.Expire)
+	case rec.Exact != object.Expiry{} && !rec.Exact.Over(s.o.stampMS):
+		s.Put(m.SortKey, text, rec.Exact)
+	default:
+		s.add(txn.Effect{Kind: kv.KindPut, SortKey: m.SortKey, Value: text, Expire: rec.Expire})
+	}
+	if err == nil {
+		after := s.recordOf(&s.effects[len(s.effects)-1])
+		out.Got = append(out.Got, kv.Got{Exists: true, Record: kv.Record{Value: after.value, Expire: after.Expire, WriteTimeMS: after.WriteTimeMS}})
+	}
+	return object.None, err
+}
+
+// store is op.store on the stage.
+func (s *stage) store(sortKey, value []byte, expire uint32) (err error) {
+	e := txn.Effect{Kind: kv.KindPut, SortKey: sortKey, Value: value, Expire: s.o.expiry(expire)}
+	if s.o.stampMS < s.o.state.KeysExpireMS && len(sortKey) > 0 && (expire == 0 || expire > s.o.nowSec) {
+		e.Exact.KeyMS, err = s.keyExpiry()
+	}
+	if e.Exact.KeyMS != 0 {
+		e.Exact.OwnMS = record.LastMS(expire)
+	}
+	s.add(e)
+	return err
+}
+
+// keyExpiry returns the expiry of the hash key, which its first live field has, or 0.
+func (s *stage) keyExpiry() (ms uint64, err error) {
+	take := func(_ []byte, r object.Record) bool {
+		over := r.Over(s.o.stampMS)
+		if !over {
+			ms = r.KeyMS
+		}
+		return over
+	}
+	for i := len(s.effects) - 1; i >= 0 && s.fields; i-- { // all fields agree, and this one needs no walk
+		if e := &s.effects[i]; e.Kind == kv.KindPut && len(e.SortKey) > 0 {
+			if rec, ok := s.shows(s.lastEffect(e.SortKey)); ok && !take(nil, objectRecord(&rec)) {
+				return ms, nil
+			}
+			break
+		}
+		s.work += overhead
+	}
+	err = s.Walk([]byte{0}, false, take)
+	return ms, err
+}
+
+func (s *stage) add(e txn.Effect) {
+	if e.Kind == kv.KindRemoveRange {
+		s.ranges, s.work = append(s.ranges, len(s.effects)), s.work+rangeCost
+	}
+	s.fields = s.fields || e.Kind == kv.KindPut && len(e.SortKey) > 0
+	s.effects, s.effectBytes = append(s.effects, e), s.effectBytes+overhead+len(s.hashKey)+len(e.SortKey)+len(e.Value)
+}
+
+// rangeCost is the work that the removal of a range counts for. It is done only after the commit.
+const rangeCost = 128 << 10
+
+// lastEffect returns the index of the last effect that concerns a sort key, or none.
+func (s *stage) lastEffect(sortKey []byte) int {
+	if len(s.effects) == 0 {
+		return none
+	}
+	s.index()
+	last, ok := s.latest[string(sortKey)]
+	if !ok {
+		last = none
+	}
+	return max(last, s.lastRange(sortKey))
+}
+
+func (s *stage) index() {
+	if s.latest == nil {
+		s.latest = map[string]int{}
+	}
+	for ; s.indexed < len(s.effects); s.indexed++ {
+		if e := &s.effects[s.indexed]; e.Kind != kv.KindRemoveRange {
+			s.latest[string(e.SortKey)] = s.indexed
+		}
+	}
+}
+
+// lastRange is lastEffect for the removals of ranges alone.
+func (s *stage) lastRange(sortKey []byte) int {
+	for _, i := range slices.Backward(s.ranges) {
+		if e := &s.effects[i]; bytes.Compare(e.SortKey, sortKey) <= 0 && (len(e.Value) == 0 || bytes.Compare(sortKey, e.Value) < 0) {
+			return i
+		}
+	}
+	return none
+}
+
+func (s *stage) recordOf(e *txn.Effect) found {
+	return found{HeaderAfter(e, record.Header{WriteTimeMS: s.o.stampMS}), e.Value}
+}
+
+// HeaderAfter returns h with the expiry that a put among the effects of a lock gives its record.
+func HeaderAfter(e *txn.Effect, h record.Header) record.Header {
+	if h.Expire, h.Exact = e.Expire, (object.Expiry{}); e.Exact != (object.Expiry{}) {
+		h.SetExpiry(e.Exact)
+	}
+	return h
+}
+
+// shows returns the live record that an effect leaves.
+func (s *stage) shows(effect int) (found, bool) {
+	if e := &s.effects[effect]; e.Kind == kv.KindPut {
+		if rec := s.recordOf(e); !rec.ExpiredAt(s.o.nowSec) {
+			return rec, true
+		}
+	}
+	return found{}, false
+}
+
+// lookup is op.lookup on the stage.
+func (s *stage) lookup(sortKey []byte) (found, bool, error) {
+	if i := s.lastEffect(sortKey); i != none {
+		rec, ok := s.shows(i)
+		return rec, ok, nil
+	}
+	s.o.probe = s.o.appendKey(s.o.probe[:0], s.hashKey, sortKey)
+	return s.o.lookup(s.o.probe)
+}
+
+func (s *stage) Get(name []byte) (object.Record, bool, error) {
+	rec, ok, err := s.lookup(name)
+	return objectRecord(&rec), ok, err
+}
+
+func (*stage) Fetch(object.List) error { return nil }
+
+// Walk merges the stored records with those of the effects. It steps over a removed range at once.
+func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool) error {
+	if s.work += overhead * len(s.effects); s.exhausted() {
+		return nil // the part fails, whatever it is shown
+	}
+	own, more := s.putFrom(from), true
+	visitOwn := func(below []byte, all bool) {
+		for ; more && len(own) > 0 && (all || bytes.Compare(s.effects[own[0]].SortKey, below) < 0); own = own[1:] {
+			if rec, ok := s.shows(own[0]); ok {
+				more = visit(s.effects[own[0]].SortKey, objectRecord(&rec))
+			}
+		}
+	}
+	nameAt := key.SlotLen + len(key.Append(nil, s.hashKey, nil))
+	for again := true; again; {
+		span := kv.ObjectSpan(s.hashKey, from)
+		again = false
+		err := s.o.walkAt(s.o.stampMS, span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
+			name := k[nameAt:]
+			if r := s.lastRange(name); r != none {
+				from = s.effects[r].Value
+				again = len(from) > 0
+				return false, nil
+			}
+			if visitOwn(name, false); more && s.lastEffect(name) == none {
+				more = visit(name, objectRecord(&rec))
+			}
+			return more, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	visitOwn(nil, true)
+	return nil
+}
+
+// putFrom returns the puts that are in force from a sort key on, in the order of their keys.
+func (s *stage) putFrom(from []byte) (puts []int) {
+	for i := range s.effects {
+		if e := &s.effects[i]; e.Kind == kv.KindPut && bytes.Compare(e.SortKey, from) >= 0 && s.lastEffect(e.SortKey) == i {
+			puts = append(puts, i)
+		}
+	}
+	slices.SortFunc(puts, func(a, b int) int { return bytes.Compare(s.effects[a].SortKey, s.effects[b].SortKey) })
+	return puts
+}
+
+func (s *stage) Put(name, value []byte, expiry object.Expiry) {
+	s.add(txn.Effect{Kind: kv.KindPut, SortKey: bytes.Clone(name), Value: value, Exact: expiry})
+}
+
+func (s *stage) Delete(name []byte) {
+	s.add(txn.Effect{Kind: kv.KindRemove, SortKey: bytes.Clone(name)})
+}
+
+// Fieldless leaves the work that Walk counts alone: replicas may differ in what they know of a slot.
+func (s *stage) Fieldless() bool { return len(s.effects) == 0 && s.o.fieldless() }
+
+// EagerLimit has an expiry rewrite each record, since a rule could not revive those that expire before the roll.
+func (s *stage) EagerLimit(expiry bool) int {
+	if expiry {
+		return 0
+	}
+	return s.o.limits.Records
+}
+
+func (s *stage) DeleteFields() error {
+	s.add(txn.Effect{Kind: kv.KindRemoveRange, SortKey: []byte{0}})
+	return nil
+}
+
+func (*stage) ExpireFields(uint64) error { return object.ErrTooMuch }

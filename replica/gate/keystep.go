@@ -1,0 +1,75 @@
+package gate
+
+import (
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/load"
+)
+
+// A step of a transaction on hash keys is judged part by part: each needs its own rights, and counts as a request.
+
+// keyStep returns the request's write if that is such a step, also before it has been decoded. Only a router sends any.
+func (p *Pass) keyStep() *kv.KeyStep {
+	if p.Op != load.Txn || !p.Routed {
+		return nil
+	}
+	w, _ := p.caller.Write() // its error is reported when it is decoded
+	s, _ := w.(*kv.KeyStep)
+	return s
+}
+
+// RightsForPart returns the rights that a part of a transaction requires on its hash key.
+func RightsForPart(part *kv.Part) (rights acl.Rights) {
+	if part.Reads() {
+		rights |= acl.Read
+	}
+	if part.Writes() {
+		rights |= acl.Write
+	}
+	return rights
+}
+
+// chargeParts is charge for a step.
+func (p *Pass) chargeParts(s *kv.KeyStep) error {
+	if s.Do.Ends() {
+		return nil
+	}
+	for i := range s.Parts {
+		parts, err := p.gate.parts(p.Who, RightsForPart(&s.Parts[i]), p.table.Name)
+		if err != nil {
+			return err
+		}
+		if !parts.Whole() && !parts.Has(s.Parts[i].HashKey) {
+			return p.gate.refusal(parts.Refusal())
+		}
+	}
+	p.partsMeter = p.gate.meter(&p.Request)
+	for ; p.partsCharged < len(s.Parts); p.partsCharged++ {
+		if write, bytes := p.costOf(s, p.partsCharged); !p.partsMeter.Take(write, bytes, p.begin) {
+			return ErrQuota
+		}
+	}
+	return nil
+}
+
+// refundParts takes back what chargeParts has charged.
+func (p *Pass) refundParts() {
+	for i := range p.partsCharged {
+		p.partsMeter.Refund(p.costOf(p.keyStep(), i))
+	}
+}
+
+// costOf returns what a part is charged as. The first pays for the bytes of all.
+func (p *Pass) costOf(s *kv.KeyStep, part int) (write bool, bytes int) {
+	if part == 0 {
+		bytes = p.Bytes
+	}
+	return s.Parts[part].Writes(), bytes
+}
+
+// endsKeys reports whether the decoded request only finds out or carries out the decision of a transaction on
+// hash keys. Such a step is neither throttled nor audited.
+func (o *operands) endsKeys() bool {
+	s, ok := o.write.(*kv.KeyStep)
+	return ok && s.Do.Ends()
+}

@@ -1,0 +1,314 @@
+package route
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// An attempt locks the hash keys of all shards but the last, and commits in that one. The client is answered then,
+// and the locks are rolled forward afterwards:
+//
+//	lock ─┐
+//	lock ─┼─► commit ─► answer ─► roll forward ─► close the monitor
+//	lock ─┘
+//
+// Invariants:
+//   - An attempt waits for a hash key only while all its locks are in lower shards, so there is no deadlock.
+//   - It never commits after a lock step went unanswered, which might arrive after the roll and lock again.
+//   - It sends its commit once. If that goes unanswered, a fence finds out the decision, or makes it.
+
+const (
+	// attemptLifeSec gives the deadline of an attempt. It has room for clocks that differ, and holds up nobody.
+	attemptLifeSec = 30
+	// holdSec is for how long the locks of an attempt are left alone. It is doubled, up to maxHoldDoublings
+	// times, after an attempt that was too slow.
+	holdSec          = 2
+	maxHoldDoublings = 2
+)
+
+var (
+	errFenced      = fmt.Errorf("%w: an attempt at the transaction took too long and was aborted", kv.ErrBusy)
+	errResultsLost = fmt.Errorf("%w: the transaction was done, but its results were lost with the answer of a leader", kv.ErrTimeout)
+)
+
+// attempt is one try at a transaction, under an id of its own.
+type attempt struct {
+	*coordination
+	apply.Attempt
+	to target
+
+	parts  []kv.Part // those of the coordination, or the planned ones
+	places []uint16
+	// shares are locked, and last is carried out by the commit. It is empty if the home is in another shard.
+	shares  []share
+	last    share
+	results []kv.PartResult
+	room    int // bytes of results
+}
+
+// share is the parts in one shard.
+type share struct {
+	from, to int
+	locked   bool // or may be
+}
+
+func (co *coordination) attempt(ctx context.Context) (kv.Verdict, error) {
+	to, err := co.rt.targetOf(ctx, co.client)
+	if err != nil {
+		return kv.Verdict{}, err
+	}
+	nowSec := max(record.SecondsAt(uint64(time.Now().UnixMilli())), co.clockSec)
+	a := &attempt{
+		coordination: co, Attempt: apply.Attempt{ID: max(rand.Uint64(), 1), Home: co.home, Deadline: nowSec + attemptLifeSec}, to: to,
+		parts: co.parts, places: co.places, results: make([]kv.PartResult, len(co.parts)), room: kv.MaxTransactionResults,
+	}
+	a.divide()
+	shown, v, err := a.prepare(ctx)
+	switch {
+	case err != nil:
+		a.release(kv.KeyRollBack)
+	case v.Status != kv.OK:
+		a.release(kv.KeyRollBack)
+		v, err = a.settle(ctx, v)
+	default:
+		v, err = a.commit(ctx)
+	}
+	if len(v.Results) > shown && a.plan != nil {
+		v.Results = v.Results[:shown]
+	}
+	return v, err
+}
+
+// divide groups the parts by what this server knows of the shards. If that is out of date, a step is refused.
+func (a *attempt) divide() {
+	shards := a.rt.Shards(a.to.table)
+	var slots key.Slots
+	for i, slot := range a.slots {
+		if !slots.Has(slot) {
+			slots, a.shares = slotsAround(shards, slot), append(a.shares, share{from: i})
+		}
+		a.shares[len(a.shares)-1].to = i + 1
+	}
+	if n := len(a.shares) - 1; slots.Has(a.Home) {
+		a.shares, a.last = a.shares[:n], a.shares[n]
+	}
+}
+
+// prepare takes the locks. shown is the number of parts that the client knows of.
+func (a *attempt) prepare(ctx context.Context) (shown int, v kv.Verdict, err error) {
+	var todo []*share
+	for i := range a.shares {
+		todo = append(todo, &a.shares[i])
+	}
+	if a.plan == nil {
+		v, err = a.lockAll(ctx, todo)
+		return len(a.parts), v, err
+	}
+	if v, err = a.lockAll(ctx, append(todo, &a.last)); err != nil || v.Status != kv.OK {
+		return 0, v, err
+	}
+	if shown, err = a.planned(); err != nil {
+		return 0, v, err
+	}
+	v, err = a.lockAll(ctx, slices.DeleteFunc(todo, func(g *share) bool { return int(slices.Min(a.places[g.from:g.to])) >= shown }))
+	return shown, v, err
+}
+
+// lockAll first tries all shards at once without waiting. Later attempts wait for one shard after the other.
+func (a *attempt) lockAll(ctx context.Context, shares []*share) (kv.Verdict, error) {
+	if len(shares) > 1 && !a.patient {
+		return a.lockAtOnce(ctx, shares)
+	}
+	for _, g := range shares {
+		r, err := a.lock(ctx, g, false, a.room)
+		if v, err := a.took(g, r, err); err != nil || v.Status != kv.OK {
+			return v, err
+		}
+	}
+	return kv.Verdict{}, nil
+}
+
+func (a *attempt) lockAtOnce(ctx context.Context, shares []*share) (kv.Verdict, error) {
+	replies, errs := make([]reply, len(shares)), make([]error, len(shares))
+	var work sync.WaitGroup
+	for i, g := range shares {
+		work.Go(func() { replies[i], errs[i] = a.lock(ctx, g, true, a.room/len(shares)) })
+	}
+	work.Wait()
+	var failure error
+	for i, g := range shares {
+		var retry *again
+		switch v, err := a.took(g, replies[i], errs[i]); {
+		case v.Fault == object.TooMuch: // perhaps only for its share
+			failure = &again{fmt.Errorf("%w: the results did not fit", kv.ErrBusy)}
+		case errors.As(err, &retry):
+			failure = err
+		case err != nil || v.Status != kv.OK:
+			return v, err
+		}
+	}
+	return kv.Verdict{}, failure
+}
+
+func (a *attempt) step(do kv.KeyAction, g *share) *kv.KeyStep {
+	return &kv.KeyStep{
+		Do: do, ID: a.ID, Home: a.Home, Deadline: a.Deadline, HoldSec: holdSec << min(a.fenced, maxHoldDoublings), MaxResults: uint32(max(a.room, 0)),
+		Holds: g.locked, Parts: a.parts[g.from:g.to], Places: a.places[g.from:g.to],
+	}
+}
+
+// send runs a step that evaluates parts in the client's name.
+func (a *attempt) send(ctx context.Context, s *kv.KeyStep) (reply, error) {
+	if len(s.Parts) == 0 {
+		return a.to.send(ctx, s)
+	}
+	return a.to.sendAs(ctx, &a.client, gate.RightsForPart(&s.Parts[0]), s)
+}
+
+func (a *attempt) lock(ctx context.Context, g *share, hasty bool, room int) (reply, error) {
+	s := a.step(kv.KeyLock, g)
+	s.Hasty, s.MaxResults = hasty, uint32(max(room, 0))
+	r, err := a.send(ctx, s)
+	g.locked = g.locked || errors.Is(err, kv.ErrTimeout) || err == nil && r.status == kv.OK && r.Status == kv.OK
+	return r, err
+}
+
+// took evaluates the answer to a lock or a commit, and keeps its results.
+func (a *attempt) took(g *share, r reply, err error) (kv.Verdict, error) {
+	switch {
+	case errors.Is(err, kv.ErrTimeout), errors.Is(err, kv.ErrForeign), errors.Is(err, kv.ErrContended), errors.Is(err, kv.ErrOutdated):
+		return kv.Verdict{}, &again{err}
+	case err != nil:
+		return kv.Verdict{}, err
+	case r.status == kv.Late:
+		if r.nowSec > a.Deadline {
+			a.clockSec = r.nowSec
+		} else {
+			a.fenced++
+		}
+		return kv.Verdict{}, &again{errFenced}
+	case r.Repeated:
+		return a.remembered(r)
+	}
+	for i := range min(len(r.Results), g.to-g.from) {
+		a.results[a.places[g.from+i]], a.room = r.Results[i], a.room-r.Results[i].Size()
+	}
+	return r.Verdict, nil
+}
+
+// remembered returns the verdict of a receipt. One that a question has left fits any transaction.
+func (a *attempt) remembered(r reply) (kv.Verdict, error) {
+	if r.Repeated && r.Status != kv.Late && r.fingerprint != a.fingerprint {
+		return kv.Verdict{}, kv.ErrIDReused
+	}
+	return r.Verdict, nil
+}
+
+// settle makes a failure the outcome of the id, unless that has one. Its own earlier success may be what has failed it.
+func (a *attempt) settle(ctx context.Context, v kv.Verdict) (kv.Verdict, error) {
+	if a.receipt == nil {
+		return v, nil
+	}
+	r, err := a.to.send(ctx, &kv.KeyStep{Do: kv.KeySettle, Home: a.Home, Receipt: a.receipt, Fingerprint: a.fingerprint, Verdict: v.AppendTo(nil)})
+	if err != nil {
+		return a.took(nil, r, err)
+	}
+	return a.remembered(r)
+}
+
+func (a *attempt) commitStep() *kv.KeyStep {
+	s := a.step(kv.KeyCommit, &a.last)
+	s.Alone, s.Receipt, s.Fingerprint = len(a.shares) == 0 && a.plan == nil, a.receipt, a.fingerprint
+	for _, g := range a.shares {
+		for i := g.from; i < g.to; i++ {
+			if a.parts[i].Writes() {
+				s.Locked = append(s.Locked, a.parts[i].HashKey)
+			}
+		}
+	}
+	if a.receipt != nil && kv.MaxTransactionResults-a.room <= kv.MaxReceiptResults {
+		s.Verdict = (&kv.Verdict{Results: a.results}).AppendTo(nil)
+	}
+	return s
+}
+
+func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
+	s := a.commitStep()
+	r, err := a.send(ctx, s)
+	switch {
+	case !errors.Is(err, kv.ErrTimeout) || !s.Writes():
+	case s.Alone && a.receipt == nil:
+		return kv.Verdict{}, err
+	case s.Alone: // the next attempt finds the receipt
+		a.doubtful = append(a.doubtful, a.ID)
+	default:
+		if r, err = a.to.fence(ctx, a.Attempt); err != nil {
+			a.abandon()
+			return kv.Verdict{}, InDoubt(err)
+		}
+	}
+	v, err := a.took(&a.last, r, err)
+	if err != nil || v.Repeated || v.Status != kv.OK {
+		a.release(kv.KeyRollBack)
+		return v, err
+	}
+	if a.last.locked = false; !s.Alone {
+		a.release(kv.KeyRollForward)
+	}
+	switch {
+	case len(v.Results) == len(s.Parts):
+		v.Results = a.results
+	case a.receipt == nil:
+		return kv.Verdict{}, errResultsLost
+	default:
+		v.Repeated = true
+	}
+	return v, nil
+}
+
+// lockedKeys returns copies of the hash keys that may be locked, by shard.
+func (a *attempt) lockedKeys() (byShard [][][]byte) {
+	for _, g := range append(slices.Clip(a.shares), a.last) {
+		if !g.locked {
+			continue
+		}
+		hashKeys := make([][]byte, 0, g.to-g.from)
+		for i := g.from; i < g.to; i++ {
+			hashKeys = append(hashKeys, bytes.Clone(a.parts[i].HashKey))
+		}
+		byShard = append(byShard, hashKeys)
+	}
+	return byShard
+}
+
+// release rolls the locks in the background. What fails is left to the leaders of their shards.
+func (a *attempt) release(do kv.KeyAction) {
+	to, attempt, byShard := a.to, a.Attempt, a.lockedKeys()
+	if len(byShard) == 0 && do == kv.KeyRollBack {
+		return
+	}
+	go func() {
+		if to.rollAll(do, attempt, byShard) && do == kv.KeyRollForward {
+			to.rt.coordinator.closeLater(to.table, attempt)
+		}
+	}()
+}
+
+// abandon goes on in the background with an attempt whose decision is not known.
+func (a *attempt) abandon() {
+	to, attempt, byShard := a.to, a.Attempt, a.lockedKeys()
+	go to.finish(attempt, byShard)
+}

@@ -1,0 +1,154 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/arionkv/arion/internal/obs"
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/shard"
+)
+
+const (
+	// resolveInterval is the time between two looks at the locks and monitors of the shards, which are in memory.
+	resolveInterval = 500 * time.Millisecond
+	// maxResolving bounds the attempts that are finished at a time for one shard.
+	maxResolving = 256
+)
+
+// coordinator is what the transactions of a router share. In the background it closes their monitors, and finishes
+// the attempts that have been abandoned in the shards which this server leads. All its steps may be repeated, so what
+// fails is left to the next look.
+type coordinator struct {
+	rt     *Router
+	ctx    context.Context // ends when the router closes
+	cancel context.CancelFunc
+
+	outcomes, recovered *prometheus.CounterVec
+	retries             prometheus.Counter
+
+	mu        sync.Mutex
+	closable  map[int32][]apply.Attempt // by table
+	resolving map[*host.Replica]bool
+}
+
+func startCoordinator(rt *Router, reg prometheus.Registerer) {
+	c := &coordinator{
+		rt: rt, resolving: map[*host.Replica]bool{},
+		outcomes: obs.Counters(reg, "arion_replica_transactions_total",
+			"Transactions across hash keys that this server has coordinated: done, not_done, refused or unknown.", "outcome"),
+		retries: obs.Counter(reg, "arion_replica_transaction_retries_total", "Further attempts at transactions, after a conflict, a split or a lost answer."),
+		recovered: obs.Counters(reg, "arion_replica_transactions_recovered_total",
+			"Abandoned attempts at transactions whose locks this server has released: committed or aborted.", "outcome"),
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	rt.coordinator = c
+	rt.gate.SetResolver(c)
+	go c.run()
+}
+
+func (c *coordinator) count(v *kv.Verdict, err error) {
+	outcome := "done"
+	switch {
+	case errors.Is(err, kv.ErrTimeout):
+		outcome = "unknown"
+	case err != nil:
+		outcome = "refused"
+	case v.Status != kv.OK:
+		outcome = "not_done"
+	}
+	c.outcomes.WithLabelValues(outcome).Inc()
+}
+
+// closeLater takes an attempt whose locks are all rolled forward.
+func (c *coordinator) closeLater(table int32, a apply.Attempt) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closable == nil {
+		c.closable = map[int32][]apply.Attempt{}
+	}
+	c.closable[table] = append(c.closable[table], a)
+}
+
+func (c *coordinator) run() {
+	for wait.Sleep(c.ctx, resolveInterval) {
+		c.mu.Lock()
+		for table, attempts := range c.closable {
+			go target{c.rt, table}.endMonitors(kv.KeyClose, attempts)
+		}
+		c.closable = nil
+		c.mu.Unlock()
+		if c.rt.Transacts() {
+			c.rt.host.EachOf(setting.ModelRecords, c.look)
+		}
+	}
+}
+
+// look starts to finish what is abandoned in a shard, unless that is under way.
+func (c *coordinator) look(table, _ int32, r *host.Replica) {
+	if !r.Leading() {
+		return
+	}
+	left := r.Abandoned()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if left == nil || c.resolving[r] {
+		return
+	}
+	c.resolving[r] = true
+	go func() {
+		target{c.rt, table}.resolve(left)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.resolving, r)
+	}()
+}
+
+func (t target) resolve(left *shard.Abandoned) {
+	var work sync.WaitGroup
+	turns := make(chan struct{}, maxResolving)
+	start := func(task func()) {
+		turns <- struct{}{}
+		work.Go(func() {
+			defer func() { <-turns }()
+			task()
+		})
+	}
+	for a, hashKeys := range left.Locks {
+		start(func() { t.finish(a, [][][]byte{hashKeys}) })
+	}
+	rolled := make([]apply.Attempt, len(left.Committed))
+	for i, m := range left.Committed {
+		start(func() {
+			if t.rollAll(kv.KeyRollForward, m.Attempt, slices.Collect(slices.Chunk(m.HashKeys, 1))) {
+				rolled[i] = m.Attempt
+			}
+		})
+	}
+	work.Wait()
+	t.endMonitors(kv.KeyRetire, slices.DeleteFunc(rolled, func(a apply.Attempt) bool { return a.ID == 0 }))
+	var finished []apply.Attempt
+	for _, m := range left.Finished {
+		finished = append(finished, m.Attempt)
+	}
+	t.endMonitors(kv.KeyClose, finished)
+}
+
+// Uncommitted implements gate.Resolver.
+func (c *coordinator) Uncommitted(ctx context.Context, table int32, l *shard.Lock) bool {
+	to := target{c.rt, table}
+	r, err := to.send(ctx, &kv.KeyStep{Do: kv.KeyPeek, ID: l.ID, Home: l.Home})
+	if err == nil && r.status == kv.OK {
+		_ = to.roll(ctx, kv.KeyRollForward, l.Attempt, [][]byte{[]byte(l.HashKey)}) // the reader asks again
+	}
+	return err == nil && r.status != kv.OK
+}

@@ -1,0 +1,233 @@
+package route
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/kv"
+)
+
+// This file has the entrances to transactions across hash keys. attempt.go has their protocol, steps.go turns its
+// steps into Calls, and resolver.go finishes what other servers have left. See
+// docs/design/0049-transactions-on-records.md.
+
+// Client is on whose behalf a transaction runs, and on which table. The fields are those of a Call.
+type Client struct {
+	Who   *auth.Caller
+	Peer  string
+	Table TableRef
+	Trace *[24]byte
+}
+
+// Transacts reports whether the cluster's release level allows transactions across hash keys.
+func (rt *Router) Transacts() bool { return rt.host.ReleaseLevel() >= kv.TransactionLevel }
+
+// Transact runs a transaction on a table of model records, with this server as its coordinator. It tries until ctx
+// ends, or for Patience if ctx has no deadline. The transaction is not used after it has returned.
+//
+// The error wraps kv.ErrTimeout if the outcome is unknown. After any other, this call has changed nothing.
+func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv.Verdict, error) {
+	co := &coordination{rt: rt, client: c}
+	if err := t.Check(); err != nil {
+		return kv.Verdict{}, err
+	}
+	if co.setParts(t.Parts); t.ID != "" && t.Writes() {
+		co.home, co.receipt, co.fingerprint = kv.SlotOfID(t.ID), rt.receiptName(c.Who, t.ID), fingerprintOf(t.Parts)
+	}
+	return co.run(ctx)
+}
+
+// TransactLocked is Transact for changes that depend on what is stored. It waits its turn for the locks on some hash
+// keys, which must differ, calls plan, and commits the parts that plan returns. These may be about any of the hash
+// keys. With none, the verdict only confirms that nothing has changed while plan ran.
+//
+// plan reads by ordinary calls. If the locks are lost, which they are after some seconds, it is called again.
+// Its error is returned as it is.
+func (rt *Router) TransactLocked(ctx context.Context, c Client, hashKeys [][]byte, plan func() ([]kv.Part, error)) (kv.Verdict, error) {
+	t := kv.Transaction{Parts: bareParts(hashKeys)}
+	if err := t.Check(); err != nil {
+		return kv.Verdict{}, err
+	}
+	co := &coordination{rt: rt, client: c, plan: plan}
+	co.setParts(t.Parts)
+	return co.run(ctx)
+}
+
+// TransactionOutcome returns the verdict of the caller's transaction with an id. If none is remembered, the
+// status is kv.Late: that transaction was not done within the last kv.KeepReceiptSec, and for as long it will not be.
+// The caller needs the right to write to some part of the table.
+func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (kv.Verdict, error) {
+	if id == "" || len(id) > kv.MaxTransactionIDLen {
+		return kv.Verdict{}, fmt.Errorf("%w: the id of a transaction has 1 to %d bytes", kv.ErrInvalid, kv.MaxTransactionIDLen)
+	}
+	ctx, cancel := withPatience(ctx)
+	defer cancel()
+	to, err := rt.targetOf(ctx, c)
+	if err != nil {
+		return kv.Verdict{}, err
+	}
+	cancelled := kv.Verdict{Status: kv.Late}
+	step := &kv.KeyStep{Do: kv.KeySettle, Home: kv.SlotOfID(id), Receipt: rt.receiptName(c.Who, id), Verdict: cancelled.AppendTo(nil)}
+	r, err := to.sendAs(ctx, &c, acl.Write, step)
+	return r.Verdict, err
+}
+
+func withPatience(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, Patience)
+}
+
+// targetOf finds the table of a client's transaction.
+func (rt *Router) targetOf(ctx context.Context, c Client) (target, error) {
+	t, err := rt.FindTable(ctx, c.Who, c.Table)
+	switch {
+	case err != nil:
+		return target{}, err
+	case t == nil:
+		return target{}, ErrNoTable
+	case !rt.Transacts():
+		return target{}, kv.ErrTransactionLevel
+	}
+	return target{rt, t.ID}, nil
+}
+
+// receiptName digests an id together with its user, so that nobody learns the results of another.
+func (rt *Router) receiptName(who *auth.Caller, id string) []byte {
+	digest := sha256.Sum256(append(appendField(nil, rt.gate.Guard().Name(who)), id...))
+	return digest[:kv.DigestLen]
+}
+
+// fingerprintOf tells the repetition of a transaction from another one. It leaves out when records expire, which a
+// client may derive from its clock each time.
+func fingerprintOf(parts []kv.Part) uint64 {
+	parts = slices.Clone(parts)
+	for i := range parts {
+		parts[i].Do = slices.Clone(parts[i].Do)
+		for j := range parts[i].Do {
+			parts[i].Do[j].Expire = min(parts[i].Do[j].Expire, 1)
+		}
+	}
+	digest := sha256.Sum256(kv.AppendParts(nil, parts))
+	return binary.BigEndian.Uint64(digest[:])
+}
+
+// bareParts returns parts that only name their hash keys.
+func bareParts(hashKeys [][]byte) []kv.Part {
+	parts := make([]kv.Part, len(hashKeys))
+	for i, k := range hashKeys {
+		parts[i].HashKey = k
+	}
+	return parts
+}
+
+// coordination is a transaction at its coordinator, through all attempts.
+type coordination struct {
+	rt     *Router
+	client Client
+	plan   func() ([]kv.Part, error)
+
+	// parts are in the order of their slots, in which locks are awaited. places has their indexes for the client.
+	parts         []kv.Part
+	places, slots []uint16
+	home          uint16
+	receipt       []byte
+	fingerprint   uint64
+
+	// What the attempts so far have taught.
+	patient  bool   // shards are locked one after the other
+	fenced   int    // attempts that were too slow
+	clockSec uint32 // of a shard that is ahead of this server
+	doubtful []uint64
+}
+
+func (co *coordination) setParts(parts []kv.Part) {
+	n := len(parts)
+	slots := make([]uint16, n)
+	co.parts, co.places, co.slots = make([]kv.Part, n), make([]uint16, n), make([]uint16, n)
+	for i := range parts {
+		co.places[i], slots[i] = uint16(i), parts[i].Slot()
+	}
+	slices.SortStableFunc(co.places, func(a, b uint16) int { return cmp.Compare(slots[a], slots[b]) })
+	for i, place := range co.places {
+		co.parts[i], co.slots[i] = parts[place], slots[place]
+	}
+	co.home = co.slots[n-1]
+}
+
+// again is the error of an attempt that is to be followed by another. It has changed nothing, unless it has been
+// added to coordination.doubtful.
+type again struct{ cause error }
+
+func (e *again) Error() string { return e.cause.Error() }
+
+// run makes attempts until one has a verdict.
+func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
+	ctx, cancel := withPatience(ctx)
+	defer cancel()
+	pace := pacer{stop: co.rt.closing}
+	pace.Until, _ = ctx.Deadline()
+	for first := true; ; first = false {
+		var retry *again
+		if v, err = co.attempt(ctx); !errors.As(err, &retry) {
+			break
+		}
+		if co.patient = true; !first && !pace.wait(ctx) || ctx.Err() != nil || time.Now().After(pace.Until) {
+			err = gaveUp(retry.cause)
+			break
+		}
+		co.rt.coordinator.retries.Inc()
+	}
+	if err != nil && len(co.doubtful) > 0 {
+		err = InDoubt(err)
+	}
+	if v.Repeated && slices.Contains(co.doubtful, v.Number) && (v.Status != kv.OK || v.Results != nil) {
+		v.Repeated = false
+	}
+	co.rt.coordinator.count(&v, err)
+	return v, err
+}
+
+func gaveUp(cause error) error {
+	if errors.Is(cause, kv.ErrBusy) {
+		return cause
+	}
+	return fmt.Errorf("%w: the transaction could not be done in time (last attempt: %v)", kv.ErrBusy, cause) //nolint:errorlint // an error has one class
+}
+
+// planned replaces the bare parts of an attempt by those that plan returns, and gives their number. The others take
+// the places behind them.
+func (a *attempt) planned() (int, error) {
+	parts, err := a.plan()
+	if err == nil && len(parts) > 0 {
+		err = (&kv.Transaction{Parts: parts}).Check()
+	}
+	if err != nil {
+		return 0, err
+	}
+	a.parts, a.places = slices.Clone(a.parts), make([]uint16, len(a.parts))
+	next := len(parts)
+	for i := range a.parts {
+		place := slices.IndexFunc(parts, func(p kv.Part) bool { return bytes.Equal(p.HashKey, a.parts[i].HashKey) })
+		if place >= 0 {
+			a.parts[i] = parts[place]
+		} else {
+			place, next = next, next+1
+		}
+		a.places[i] = uint16(place)
+	}
+	if next != len(a.parts) {
+		return 0, fmt.Errorf("%w: the transaction uses a hash key that it has not locked", kv.ErrInvalid)
+	}
+	return len(parts), nil
+}
