@@ -32,6 +32,8 @@ type Duplicated struct {
 	Tracks bool
 	// ExactExpiry says that it takes puts with a feed.Change.Exact.
 	ExactExpiry bool
+	// TracksKeys says that it takes a kv.Track for a table of model records too.
+	TracksKeys bool
 	// Notes is the page that DuplicateNotes has asked for.
 	Notes []byte
 }
@@ -70,8 +72,8 @@ func decodeDuplicated(c *pendingCall, body []byte) (Duplicated, error) {
 	case code.OK:
 		return Duplicated{
 			NowMS: uint64(*cmp.Or(resp.NowMs, new(int64))), Tracks: resp.Tracks != nil && *resp.Tracks, Notes: clone(resp.Notes),
-			ExactExpiry: resp.ExactExpiry != nil && *resp.ExactExpiry,
-			Table:       uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},
+			ExactExpiry: resp.ExactExpiry != nil && *resp.ExactExpiry, TracksKeys: resp.TracksKeys != nil && *resp.TracksKeys,
+			Table: uint64(resp.Table), Slots: key.Slots{From: uint32(resp.FirstSlot), To: uint32(resp.EndSlot)},
 			History: uint64(resp.History), Known: uint64(resp.Known), Next: clone(resp.CopyNext), Restored: resp.Restored != nil && *resp.Restored,
 		}, nil
 	case code.ChildRegistered:

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv"
@@ -13,32 +14,37 @@ import (
 // TornTransaction is a transaction that a duplication may have delivered only in part.
 type TornTransaction struct {
 	ID uint64
-	// Arrived and Missing are the digests of its records, by whether their writes are here.
+	// Arrived and Missing are the digests of its records, by whether their writes are here. If HashKeys is set, as
+	// for a table of model records, they are its hash keys.
 	Arrived, Missing [][]byte
 	// AllNamed is false if it may have written further records, whose names have not arrived either.
 	AllNamed bool
+	HashKeys bool
 }
 
 // TornTransactions lists the transactions that may have arrived in part at a table of this cluster. It
 // asks only this cluster, since the sending one may be lost.
 func (a *Admin) TornTransactions(ctx context.Context, table string) (all []TornTransaction, err error) {
 	t, err := a.GetTable(ctx, table)
-	if err != nil || t.Model() != "bins" { // no other model has transactions over several shards
+	if err != nil || t.Model() == "ordered" { // which has no transactions over several shards
 		return nil, err
 	}
-	notes := arrivalNotes{table: a.c.Table(t.Name)}
+	notes := arrivalNotes{table: a.c.Table(t.Name), hashKeys: t.Model() != "bins"}
 	from, to := txn.ProgressNotes()
 	if err := notes.read(ctx, from, to); err != nil {
 		return nil, err
 	}
-	if from, to, err = notes.Marks(notes.nowMS); err != nil {
+	switch from, to, err = notes.Marks(notes.nowMS); {
+	case notes.hashKeys && errors.Is(err, txn.ErrNoNotes): // one of the clusters is below kv.TransactionLevel
+		return nil, nil
+	case err != nil:
 		return nil, cannotTellTorn(err.Error())
 	}
 	if err := notes.read(ctx, from, to); err != nil {
 		return nil, err
 	}
 	for _, torn := range notes.Torn() {
-		all = append(all, TornTransaction{torn.ID, digestsOf(torn.Arrived), digestsOf(torn.Missing), torn.AllNamed})
+		all = append(all, TornTransaction{torn.ID, digestsOf(torn.Arrived), digestsOf(torn.Missing), torn.AllNamed, notes.hashKeys})
 	}
 	return all, nil
 }
@@ -61,6 +67,8 @@ type arrivalNotes struct {
 	table  *client.Table
 	number uint64 // of the table that has answered so far
 	nowMS  uint64
+	// hashKeys is set for a table of model records.
+	hashKeys bool
 }
 
 // read takes the notes with names in [from, to).
@@ -70,7 +78,7 @@ func (n *arrivalNotes) read(ctx context.Context, from, to []byte) error {
 		switch {
 		case err != nil:
 			return err
-		case !d.Tracks:
+		case !d.Tracks && !n.hashKeys:
 			return cannotTellTorn("this cluster keeps track of transactions only from release level 1 on, see cluster finalize")
 		case n.number != 0 && n.number != d.Table:
 			return client.ErrTableReplaced

@@ -14413,6 +14413,7 @@ func (p *DuplicateRequest) String() string {
 //   - Tracks
 //   - Notes
 //   - ExactExpiry
+//   - TracksKeys
 type DuplicateResponse struct {
 	Err       *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
 	Hint      string          `thrift:"hint,2" db:"hint" json:"hint"`
@@ -14428,6 +14429,7 @@ type DuplicateResponse struct {
 	Tracks      *bool  `thrift:"tracks,12" db:"tracks" json:"tracks,omitempty"`
 	Notes       []byte `thrift:"notes,13" db:"notes" json:"notes,omitempty"`
 	ExactExpiry *bool  `thrift:"exact_expiry,14" db:"exact_expiry" json:"exact_expiry,omitempty"`
+	TracksKeys  *bool  `thrift:"tracks_keys,15" db:"tracks_keys" json:"tracks_keys,omitempty"`
 }
 
 func NewDuplicateResponse() *DuplicateResponse {
@@ -14477,6 +14479,10 @@ func (p *DuplicateResponse) IsSetNotes() bool {
 
 func (p *DuplicateResponse) IsSetExactExpiry() bool {
 	return p.ExactExpiry != nil
+}
+
+func (p *DuplicateResponse) IsSetTracksKeys() bool {
+	return p.TracksKeys != nil
 }
 
 func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -14623,6 +14629,16 @@ func (p *DuplicateResponse) Read(ctx context.Context, iprot thrift.TProtocol) er
 					return err
 				}
 			}
+		case 15:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField15(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -14754,6 +14770,15 @@ func (p *DuplicateResponse) ReadField14(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
+func (p *DuplicateResponse) ReadField15(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 15: ", err)
+	} else {
+		p.TracksKeys = &v
+	}
+	return nil
+}
+
 func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "duplicate_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -14796,6 +14821,9 @@ func (p *DuplicateResponse) Write(ctx context.Context, oprot thrift.TProtocol) e
 			return err
 		}
 		if err := p.writeField14(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField15(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -14982,6 +15010,21 @@ func (p *DuplicateResponse) writeField14(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 14:exact_expiry: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *DuplicateResponse) writeField15(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetTracksKeys() {
+		if err := oprot.WriteFieldBegin(ctx, "tracks_keys", thrift.BOOL, 15); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 15:tracks_keys: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.TracksKeys)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.tracks_keys (15) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 15:tracks_keys: ", p), err)
 		}
 	}
 	return err

@@ -529,6 +529,7 @@ struct duplicate_response {
   12: optional bool tracks       // the cluster keeps notes of the sender's transactions
   13: optional binary notes      // a page of puts, see package kv/bins/txn
   14: optional bool exact_expiry // the cluster takes puts with an expiry in milliseconds, see package kv/feed
+  15: optional bool tracks_keys  // as tracks, for a table of model records
 }
 
 // What follows is about a partition of an ordered table. Servers that do not lead it pass

@@ -243,12 +243,16 @@ func runTornDup(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	if err != nil {
 		return err
 	}
-	c.Columns("transaction", "digest", "write", "all_named")
+	column, show := "digest", func(digest []byte) any { return hex.EncodeToString(digest) }
+	if len(all) > 0 && all[0].HashKeys {
+		column, show = "hash_key", func(hashKey []byte) any { return hashKey }
+	}
+	c.Columns("transaction", column, "write", "all_named")
 	unnamed := 0
 	for _, t := range all {
 		rows := func(write string, records [][]byte) {
 			for _, digest := range records {
-				c.Row(strconv.FormatUint(t.ID, 10), hex.EncodeToString(digest), write, t.AllNamed)
+				c.Row(strconv.FormatUint(t.ID, 10), show(digest), write, t.AllNamed)
 			}
 		}
 		rows("arrived", t.Arrived)
