@@ -31,6 +31,8 @@ type KeyStep struct {
 	Hasty bool
 	// Holds says that the attempt has locked the hash keys before. Such a step never waits.
 	Holds bool
+	// Pipeline is that of the Transaction. Its parts fail with object.TooMuch rather than rewrite a large hash key.
+	Pipeline bool
 
 	// Parts have only their hash keys in a roll. Places has the index of each in the Transaction.
 	Parts  []Part
@@ -167,7 +169,7 @@ func (s *KeyStep) Valid() bool {
 
 // Size implements Write.
 func (s *KeyStep) Size() int {
-	const fixed = 1 + 1 + 3 + 1 + 2 + 8 + 4 + 4 + 4 + 8 + 3*blockLen + 4 + 4
+	const fixed = 1 + 1 + 4 + 1 + 2 + 8 + 4 + 4 + 4 + 8 + 3*blockLen + 4 + 4
 	n := fixed + len(s.Receipt) + len(s.Verdict) + len(s.Monitors) + 2*len(s.Places)
 	for i := range s.Parts {
 		n += s.Parts[i].size()
@@ -180,12 +182,13 @@ func (s *KeyStep) Size() int {
 
 // AppendTo implements Write.
 //
-//	15 │ action u8 │ alone u8 │ hasty u8 │ holds u8 │ hold u8 │ home u16 │ id u64 │ deadline u32 │ max value u32 │
-//	max results u32 │ fingerprint u64 │ receipt, block │ verdict, block │ monitors, block │
+//	15 │ action u8 │ alone u8 │ hasty u8 │ holds u8 │ pipeline u8 │ hold u8 │ home u16 │ id u64 │ deadline u32 │
+//	max value u32 │ max results u32 │ fingerprint u64 │ receipt, block │ verdict, block │ monitors, block │
 //	count u32 │ parts │ a place u16 for each │ count u32 │ locked hash keys, blocks
 func (s *KeyStep) AppendTo(dst []byte) []byte {
 	be := binary.BigEndian
-	dst = appendBool(appendBool(appendBool(append(dst, byte(KindKeyStep), byte(s.Do)), s.Alone), s.Hasty), s.Holds)
+	dst = append(dst, byte(KindKeyStep), byte(s.Do))
+	dst = appendBool(appendBool(appendBool(appendBool(dst, s.Alone), s.Hasty), s.Holds), s.Pipeline)
 	dst = be.AppendUint32(be.AppendUint64(be.AppendUint16(append(dst, s.HoldSec), s.Home), s.ID), s.Deadline)
 	dst = be.AppendUint64(be.AppendUint32(be.AppendUint32(dst, s.MaxValue), s.MaxResults), s.Fingerprint)
 	dst = AppendParts(appendBlock(appendBlock(appendBlock(dst, s.Receipt), s.Verdict), s.Monitors), s.Parts)
@@ -202,8 +205,9 @@ func (s *KeyStep) AppendTo(dst []byte) []byte {
 // keyStep reads a KeyStep behind its kind.
 func (f *fields) keyStep() (s *KeyStep, valid bool) {
 	s = &KeyStep{
-		Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Holds: f.flag(), HoldSec: f.u8(), Home: f.u16(), ID: f.u64(), Deadline: f.u32(),
-		MaxValue: f.u32(), MaxResults: f.u32(), Fingerprint: f.u64(), Receipt: f.block(), Verdict: f.block(), Monitors: f.block(), Parts: f.parts(),
+		Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Holds: f.flag(), Pipeline: f.flag(), HoldSec: f.u8(),
+		Home: f.u16(), ID: f.u64(), Deadline: f.u32(), MaxValue: f.u32(), MaxResults: f.u32(), Fingerprint: f.u64(),
+		Receipt: f.block(), Verdict: f.block(), Monitors: f.block(), Parts: f.parts(),
 	}
 	for range s.Parts {
 		s.Places = append(s.Places, f.u16())

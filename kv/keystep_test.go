@@ -22,7 +22,7 @@ func sampleParts() []Part {
 
 func TestAKeyStepIsDecodedWholeOrNotAtAll(t *testing.T) {
 	s := &KeyStep{
-		Do: KeyCommit, ID: 1, Home: 2, Deadline: 3, HoldSec: 4, MaxValue: 5, MaxResults: 6, Holds: true, Parts: sampleParts(), Places: []uint16{7, 0},
+		Do: KeyCommit, ID: 1, Home: 2, Deadline: 3, HoldSec: 4, MaxValue: 5, MaxResults: 6, Holds: true, Pipeline: true, Parts: sampleParts(), Places: []uint16{7, 0},
 		Locked: [][]byte{[]byte("c")}, Receipt: make([]byte, DigestLen), Fingerprint: 8, Verdict: new(Verdict).AppendTo(nil), Monitors: MonitorName(9, 10),
 	}
 	encoded := s.AppendTo(nil)

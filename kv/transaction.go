@@ -44,7 +44,9 @@ type Transaction struct {
 	ID string
 	// Parts have different hash keys.
 	Parts []Part
-	// Pipeline marks independent commands that a front has joined; see MaxPipelineKeys.
+	// Pipeline marks independent commands that a front has joined, and can run one by one instead. It may have
+	// MaxPipelineKeys. It ends with ErrContended rather than queue for locks, and with object.TooMuch rather than
+	// change the expiry of a large hash key.
 	Pipeline bool
 }
 
@@ -56,8 +58,8 @@ type Part struct {
 	If []Condition
 	// Do is carried out in order, as a branch of a Txn is. It may also have a KindAdd.
 	Do []Mutation
-	// Ops are those of an Edit. A failed object.Guard among them ends the transaction as Unmet. Any other
-	// fault is only the result of its operation.
+	// Ops are those of an Edit. A failed object.Guard among them ends the transaction as Unmet, and
+	// object.TooMuch as Invalid. Any other fault is only the result of its operation.
 	Ops []byte
 	// Blind says that the results of Ops reveal no stored data, so that the right to write suffices.
 	Blind bool

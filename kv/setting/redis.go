@@ -21,7 +21,7 @@ type Redis struct {
 	Database string
 	// Pipelines says whether commands on different keys may overtake each other.
 	Pipelines Across
-	// Transactions says whether one over several keys runs without being atomic, or is rejected.
+	// Transactions says whether one over several keys is atomic as a whole, or only for each key.
 	Transactions Across
 }
 

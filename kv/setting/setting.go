@@ -101,9 +101,9 @@ var All = []Setting{
 
 	{RedisDatabase, "a number from 0 to 9999", "", "serve a table of model records to Redis's clients as this database; no two tables may have the same",
 		into(databaseNumber, func(v *Values) *string { return &v.Redis.Database })},
-	{RedisPipelines, "strict or key_by_key", "strict", "run the commands of a connection one after another, or those on different keys at the same time",
+	{RedisPipelines, "strict or key_by_key", "strict", "apply the commands of a connection in their order, or only those on the same key",
 		into(across, func(v *Values) *Across { return &v.Redis.Pipelines })},
-	{RedisTransactions, "strict or key_by_key", "strict", "reject a MULTI over several keys, or run it atomically for each key alone",
+	{RedisTransactions, "strict or key_by_key", "strict", "run MULTI, MSET and DEL atomically over all their keys, or for each key alone",
 		into(across, func(v *Values) *Across { return &v.Redis.Transactions })},
 
 	{"replica.backup_request_throttling", throttleForm, "", "limit of hedged reads per second, which go to a follower and may be stale",

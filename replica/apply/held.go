@@ -54,6 +54,7 @@ type transactions struct {
 	Transactions
 	loaded bool
 	news   TransactionNews
+	slots  []uint16 // see TakeChangedSlots
 }
 
 // transactsKey is there if State.Transacts is set.
@@ -108,6 +109,14 @@ func (a *Applier) TakeTransactionNews() *TransactionNews {
 		news.Transactions = Transactions{maps.Clone(t.Locks), maps.Clone(t.Monitors)}
 	}
 	return &news
+}
+
+// TakeChangedSlots returns the slots whose records transactions have changed since its last call. They are valid
+// until the next entry is applied.
+func (a *Applier) TakeChangedSlots() []uint16 {
+	slots := a.txns.slots
+	a.txns.slots = slots[:0]
+	return slots
 }
 
 func heldOf(l *txn.Lock) Held {

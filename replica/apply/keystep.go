@@ -155,12 +155,13 @@ func (o *op) carryOutAll(s *kv.KeyStep, parts []staged) error {
 // carryOut makes the effects of a hash key its records. Their bytes must stay unchanged until the run ends.
 func (o *op) carryOut(hashKey []byte, effects []txn.Effect, mark feed.Txn) error {
 	o.slot = key.SlotOf(key.Hash(hashKey, nil))
+	o.txns.slots = append(o.txns.slots, o.slot)
 	o.markKey(hashKey, mark)
 	for i := range effects {
 		switch e := &effects[i]; {
 		case e.Kind == kv.KindRemoveRange:
 			before := o.version
-			if err := o.removeLazily(e.Span(hashKey)); err != nil {
+			if err := o.removeSpan(e.Span(hashKey)); err != nil {
 				return err
 			}
 			if o.version != before { // a rule has begun another batch of the feed
@@ -175,6 +176,18 @@ func (o *op) carryOut(hashKey []byte, effects []txn.Effect, mark feed.Txn) error
 		}
 	}
 	return nil
+}
+
+// removeSpan is removeLazily for a step, which may have hundreds of ranges. Once the entry has done its share of
+// work, each further range takes a fixed cost.
+func (o *op) removeSpan(s kv.Span) error {
+	switch {
+	case s.Empty():
+		return nil
+	case o.made > maxMade && o.eagerLimit(s.Lower, false) > 0:
+		return o.removeAll(s)
+	}
+	return o.removeLazily(s)
 }
 
 // rollKey releases the attempt's lock on a hash key, if it has one, and so may be repeated.
@@ -234,9 +247,10 @@ func (o *op) wipeProvisional(rule *kv.WipeRule) error {
 }
 
 func (o *op) fence(s *kv.KeyStep, out *kv.Outcome) error {
-	switch state := o.txns.Monitors[s.ID].State; {
+	d := o.txns.Monitors[s.ID]
+	switch state := d.State; {
 	case state == txn.StateCommitted || state == txn.StateRetired:
-		m, err := o.readMonitor(kv.MonitorName(s.Home, s.ID))
+		m, err := o.readMonitor(kv.MonitorName(d.Home, d.ID))
 		if err == nil {
 			out.Results = bytes.Clone(m.Key.Verdict)
 		}

@@ -20,12 +20,14 @@ import (
 const (
 	maxStagedWork  = object.MaxWork
 	maxEffectBytes = 32 << 20
+	maxEffects     = 1 << 17 // which take a few tenths of a second
 )
 
 // stage is the object.Store on which the parts of a step run, one after the other. Like edited, it has a copy of the op.
 type stage struct {
-	o                 op
-	work, effectBytes int // of all parts so far
+	o                              op
+	pipeline                       bool
+	work, effectCount, effectBytes int // of all parts so far
 
 	hashKey []byte
 	effects []txn.Effect
@@ -43,7 +45,7 @@ type staged struct {
 
 // stageAll runs the parts of a step and changes nothing. Unless the verdict is OK, it names the part that has failed.
 func (o *op) stageAll(s *kv.KeyStep) ([]staged, kv.Verdict, error) {
-	st, parts, results := &stage{o: *o}, make([]staged, len(s.Parts)), 0
+	st, parts, results := &stage{o: *o, pipeline: s.Pipeline}, make([]staged, len(s.Parts)), 0
 	defer func() { o.made += st.work }()
 	for i := range s.Parts {
 		p := &s.Parts[i]
@@ -70,7 +72,9 @@ func (s *stage) begin(p *kv.Part) {
 	s.effects, s.fields, s.ranges, s.latest, s.indexed = nil, false, nil, nil, 0
 }
 
-func (s *stage) exhausted() bool { return s.work > maxStagedWork || s.effectBytes > maxEffectBytes }
+func (s *stage) exhausted() bool {
+	return s.work > maxStagedWork || s.effectCount > maxEffects || s.effectBytes > maxEffectBytes
+}
 
 func (s *stage) run(p *kv.Part, maxValue int, out *kv.PartResult) (kv.Verdict, error) {
 	if len(p.Ops) > 0 {
@@ -107,8 +111,12 @@ func (s *stage) runOps(ops []byte, maxValue int, out *kv.PartResult) (kv.Verdict
 	out.Results, s.work = encoded, s.work+work
 	for i, results := 0, object.Results(encoded); len(results) > 0; i++ {
 		r := results.Next()
-		if r.Kind == object.Failure && r.Fault == object.Changed {
+		switch {
+		case r.Kind != object.Failure:
+		case r.Fault == object.Changed:
 			return kv.Verdict{Status: kv.Unmet, Index: i}, err
+		case r.Fault == object.TooMuch:
+			return kv.Verdict{Status: kv.Invalid, Index: i, Fault: r.Fault}, err
 		}
 		for n := r.Int; r.Kind == object.Array && n > 0; n-- {
 			results.Next()
@@ -205,6 +213,7 @@ func (s *stage) add(e txn.Effect) {
 		s.ranges, s.work = append(s.ranges, len(s.effects)), s.work+rangeCost
 	}
 	s.fields = s.fields || e.Kind == kv.KindPut && len(e.SortKey) > 0
+	s.effectCount++
 	s.effects, s.effectBytes = append(s.effects, e), s.effectBytes+overhead+len(s.hashKey)+len(e.SortKey)+len(e.Value)
 }
 
@@ -344,9 +353,15 @@ func (s *stage) Delete(name []byte) {
 func (s *stage) Fieldless() bool { return len(s.effects) == 0 && s.o.fieldless() }
 
 // EagerLimit has an expiry rewrite each record, since a rule could not revive those that expire before the roll.
+// Once a step has many effects, it deletes further hash keys as ranges.
 func (s *stage) EagerLimit(expiry bool) int {
-	if expiry {
+	switch {
+	case expiry && s.pipeline:
+		return s.o.limits.Expiries
+	case expiry:
 		return 0
+	case s.effectCount > maxEffects/2:
+		return 1
 	}
 	return s.o.limits.Records
 }

@@ -67,6 +67,14 @@ func (p *Pass) costOf(s *kv.KeyStep, part int) (write bool, bytes int) {
 	return s.Parts[part].Writes(), bytes
 }
 
+// requests returns the number of requests that the decoded one counts as.
+func (o *operands) requests() int {
+	if s, ok := o.write.(*kv.KeyStep); ok && !s.Do.Ends() {
+		return max(len(s.Parts), 1)
+	}
+	return 1
+}
+
 // endsKeys reports whether the decoded request only finds out or carries out the decision of a transaction on
 // hash keys. Such a step is neither throttled nor audited.
 func (o *operands) endsKeys() bool {

@@ -88,7 +88,7 @@ func (p *Pass) resolve(locks []shard.Lock) {
 			return
 		}
 	}
-	p.resolved = resolved
+	p.resolved, p.admitted, p.barrier = resolved, time.Now(), time.Time{} // the wait was in no queue
 	p.submit(false)
 }
 

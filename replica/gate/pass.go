@@ -133,7 +133,7 @@ func (p *Pass) admit(r Request, now time.Time) bool {
 	switch {
 	case p.endsKeys():
 	case p.Op.Write():
-		p.held = p.replica.Throttle.Write(p.Bytes)
+		p.held = p.replica.Throttle.Writes(p.requests(), p.Bytes)
 	case !p.Heartbeat:
 		p.held = p.replica.Throttle.Read(p.Stale)
 	}
@@ -395,6 +395,9 @@ func (p *Pass) log() *logrus.Entry {
 func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 	l := p.replica.Load
 	l.Count(p.Op, bytes)
+	if n := p.requests(); n > 1 {
+		l.CountMore(p.Op, n-1)
+	}
 	p.countWait()
 	l.Heat.Count(p.slot, p.Op.Write())
 	if l.Latency(p.Op).Observe(now.Sub(p.begin)) {

@@ -100,6 +100,9 @@ func (l *Load) Count(o Op, bytes int) {
 	l.ops[o].bytes.Add(uint64(bytes))
 }
 
+// CountMore adds to the last Count, for a request that stands for n further ones.
+func (l *Load) CountMore(o Op, n int) { l.ops[o].requests.Add(uint64(n)) }
+
 // Latency is the histogram that an operation belongs to.
 func (l *Load) Latency(o Op) *Latency {
 	if o.Write() {

@@ -1,6 +1,7 @@
 package read
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync"
@@ -16,7 +17,7 @@ import (
 // client may have many of them at once.
 const affordFrom = 32 << 10
 
-// inspect answers a kv.Inspect.
+// inspect answers a kv.Inspect. In place of a version, the row has the microseconds of View.Recent.
 func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	traits, ok := object.Check(q.Ops)
 	if !ok || traits.Writes || len(q.HashKey) > key.MaxHashKeyLen {
@@ -45,7 +46,9 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 		return out.answer(true, nil)
 	}
 	if err == nil {
-		out.rec = kv.Record{Value: in.results}
+		if out.rec = (kv.Record{Value: in.results}); v.Recent != nil {
+			out.rec.Version = uint64(v.Recent.Quiet(binary.BigEndian.Uint16(in.prefix)).Microseconds())
+		}
 		out.add(nil)
 	}
 	return out.answer(false, err)

@@ -65,6 +65,10 @@ type View struct {
 	Drops *kv.Drops
 	// Indexes are those of the shard.
 	Indexes *kv.Indexes
+	// Recent, if set, tells for how long transactions have left a slot alone.
+	Recent interface {
+		Quiet(slot uint16) time.Duration
+	}
 	// Shows, if set, hides records of a range from this caller, whoever has opened it. It may
 	// replace the record's value.
 	Shows func(stored []byte, r *kv.Record) bool

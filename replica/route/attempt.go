@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/apply"
@@ -41,6 +43,7 @@ const (
 
 var (
 	errFenced      = fmt.Errorf("%w: an attempt at the transaction took too long and was aborted", kv.ErrBusy)
+	errForgotten   = errors.New("its decision is too old to be found out")
 	errResultsLost = fmt.Errorf("%w: the transaction was done, but its results were lost with the answer of a leader", kv.ErrTimeout)
 )
 
@@ -57,6 +60,8 @@ type attempt struct {
 	last    share
 	results []kv.PartResult
 	room    int // bytes of results
+
+	mu sync.Mutex // guards coordination.splits while shards are locked at once
 }
 
 // share is the parts in one shard.
@@ -99,11 +104,36 @@ func (a *attempt) divide() {
 	for i, slot := range a.slots {
 		if !slots.Has(slot) {
 			slots, a.shares = slotsAround(shards, slot), append(a.shares, share{from: i})
+			for _, at := range a.splits {
+				if slot >= at {
+					slots.From = max(slots.From, uint32(at))
+				} else {
+					slots.To = min(slots.To, uint32(at))
+				}
+			}
 		}
 		a.shares[len(a.shares)-1].to = i + 1
 	}
 	if n := len(a.shares) - 1; slots.Has(a.Home) {
 		a.shares, a.last = a.shares[:n], a.shares[n]
+	}
+}
+
+// noteSplit learns from a step that its shard has refused as foreign. Shards are split in halves, so if its slots
+// have been parted, then at the highest bit in which they differ.
+func (a *attempt) noteSplit(s *kv.KeyStep, err error) {
+	if !errors.Is(err, kv.ErrForeign) || len(s.Parts) == 0 {
+		return
+	}
+	low, high := s.Parts[0].Slot(), s.Parts[len(s.Parts)-1].Slot()
+	if s.AtHome() {
+		low, high = min(low, s.Home), max(high, s.Home)
+	}
+	if low != high {
+		shift := bits.Len16(low^high) - 1
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.splits = append(a.splits, high>>shift<<shift)
 	}
 }
 
@@ -133,7 +163,7 @@ func (a *attempt) lockAll(ctx context.Context, shares []*share) (kv.Verdict, err
 		return a.lockAtOnce(ctx, shares)
 	}
 	for _, g := range shares {
-		r, err := a.lock(ctx, g, false, a.room)
+		r, err := a.lock(ctx, g, a.pipeline, a.room)
 		if v, err := a.took(g, r, err); err != nil || v.Status != kv.OK {
 			return v, err
 		}
@@ -152,7 +182,7 @@ func (a *attempt) lockAtOnce(ctx context.Context, shares []*share) (kv.Verdict, 
 	for i, g := range shares {
 		var retry *again
 		switch v, err := a.took(g, replies[i], errs[i]); {
-		case v.Fault == object.TooMuch: // perhaps only for its share
+		case v.Fault == object.TooMuch && !a.pipeline: // perhaps only for its share
 			failure = &again{fmt.Errorf("%w: the results did not fit", kv.ErrBusy)}
 		case errors.As(err, &retry):
 			failure = err
@@ -166,7 +196,7 @@ func (a *attempt) lockAtOnce(ctx context.Context, shares []*share) (kv.Verdict, 
 func (a *attempt) step(do kv.KeyAction, g *share) *kv.KeyStep {
 	return &kv.KeyStep{
 		Do: do, ID: a.ID, Home: a.Home, Deadline: a.Deadline, HoldSec: holdSec << min(a.fenced, maxHoldDoublings), MaxResults: uint32(max(a.room, 0)),
-		Holds: g.locked, Parts: a.parts[g.from:g.to], Places: a.places[g.from:g.to],
+		Holds: g.locked, Pipeline: a.pipeline, Parts: a.parts[g.from:g.to], Places: a.places[g.from:g.to],
 	}
 }
 
@@ -175,7 +205,9 @@ func (a *attempt) send(ctx context.Context, s *kv.KeyStep) (reply, error) {
 	if len(s.Parts) == 0 {
 		return a.to.send(ctx, s)
 	}
-	return a.to.sendAs(ctx, &a.client, gate.RightsForPart(&s.Parts[0]), s)
+	r, err := a.to.sendAs(ctx, &a.client, gate.RightsForPart(&s.Parts[0]), s)
+	a.noteSplit(s, err)
+	return r, err
 }
 
 func (a *attempt) lock(ctx context.Context, g *share, hasty bool, room int) (reply, error) {
@@ -232,6 +264,7 @@ func (a *attempt) settle(ctx context.Context, v kv.Verdict) (kv.Verdict, error) 
 func (a *attempt) commitStep() *kv.KeyStep {
 	s := a.step(kv.KeyCommit, &a.last)
 	s.Alone, s.Receipt, s.Fingerprint = len(a.shares) == 0 && a.plan == nil, a.receipt, a.fingerprint
+	s.Hasty = a.pipeline && !s.Alone
 	for _, g := range a.shares {
 		for i := g.from; i < g.to; i++ {
 			if a.parts[i].Writes() {
@@ -246,7 +279,7 @@ func (a *attempt) commitStep() *kv.KeyStep {
 }
 
 func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
-	s := a.commitStep()
+	s, sent := a.commitStep(), time.Now()
 	r, err := a.send(ctx, s)
 	switch {
 	case !errors.Is(err, kv.ErrTimeout) || !s.Writes():
@@ -258,6 +291,13 @@ func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 		if r, err = a.to.fence(ctx, a.Attempt); err != nil {
 			a.abandon()
 			return kv.Verdict{}, InDoubt(err)
+		}
+		if r.status != kv.OK && (time.Since(sent) > maxPatience || txn.Overdue(a.Deadline, r.nowSec)) {
+			a.doubtful = append(a.doubtful, a.ID) // its monitor may have come and gone
+			if a.receipt == nil {
+				a.release(kv.KeyRollBack)
+				return kv.Verdict{}, errForgotten
+			}
 		}
 	}
 	v, err := a.took(&a.last, r, err)

@@ -102,6 +102,15 @@ type Result struct {
 	Next  []byte
 }
 
+// Quiet returns a time for which no transaction had changed the hash key of a kv.Inspect when that was answered.
+// It is 0 if the leader is of a release without transactions.
+func (r *Result) Quiet() time.Duration {
+	if len(r.Rows) != 1 {
+		return 0
+	}
+	return time.Duration(r.Rows[0].Version) * time.Microsecond
+}
+
 // callState is the router's part of a Call. Like a Pass, it belongs to one goroutine at a time.
 type callState struct {
 	router *Router

@@ -21,8 +21,9 @@ import (
 const (
 	// resolveInterval is the time between two looks at the locks and monitors of the shards, which are in memory.
 	resolveInterval = 500 * time.Millisecond
-	// maxResolving bounds the attempts that are finished at a time for one shard.
-	maxResolving = 256
+	// maxTasks bounds the tasks of a server, and maxRolling the attempts that the task for a shard's monitors rolls at a time.
+	maxTasks   = 1 << 14
+	maxRolling = 256
 )
 
 // coordinator is what the transactions of a router share. In the background it closes their monitors, and finishes
@@ -36,14 +37,20 @@ type coordinator struct {
 	outcomes, recovered *prometheus.CounterVec
 	retries             prometheus.Counter
 
-	mu        sync.Mutex
-	closable  map[int32][]apply.Attempt // by table
-	resolving map[*host.Replica]bool
+	mu       sync.Mutex
+	closable map[int32][]apply.Attempt // by table
+	running  map[task]bool
+}
+
+// task names the work on the locks of an attempt in a shard, or with the id 0 on the monitors there.
+type task struct {
+	shard *host.Replica
+	id    uint64
 }
 
 func startCoordinator(rt *Router, reg prometheus.Registerer) {
 	c := &coordinator{
-		rt: rt, resolving: map[*host.Replica]bool{},
+		rt: rt, running: map[task]bool{},
 		outcomes: obs.Counters(reg, "arion_replica_transactions_total",
 			"Transactions across hash keys that this server has coordinated: done, not_done, refused or unknown.", "outcome"),
 		retries: obs.Counter(reg, "arion_replica_transaction_retries_total", "Further attempts at transactions, after a conflict, a split or a lost answer."),
@@ -93,43 +100,50 @@ func (c *coordinator) run() {
 	}
 }
 
-// look starts to finish what is abandoned in a shard, unless that is under way.
+// look starts to finish what is abandoned in a shard. Each attempt that has locks is a task of its own, so that a
+// shard which does not answer holds up only the transactions that need it.
 func (c *coordinator) look(table, _ int32, r *host.Replica) {
 	if !r.Leading() {
 		return
 	}
-	left := r.Abandoned()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if left == nil || c.resolving[r] {
+	left, to := r.Abandoned(), target{c.rt, table}
+	if left == nil {
 		return
 	}
-	c.resolving[r] = true
+	for a, hashKeys := range left.Locks {
+		c.start(task{r, a.ID}, func() { to.finish(a, [][][]byte{hashKeys}) })
+	}
+	if len(left.Committed)+len(left.Finished) > 0 {
+		c.start(task{shard: r}, func() { to.tidyMonitors(left) })
+	}
+}
+
+// start runs a task in the background, unless it is under way or too many others are.
+func (c *coordinator) start(t task, run func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.running[t] || len(c.running) >= maxTasks {
+		return
+	}
+	c.running[t] = true
 	go func() {
-		target{c.rt, table}.resolve(left)
+		run()
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		delete(c.resolving, r)
+		delete(c.running, t)
 	}()
 }
 
-func (t target) resolve(left *shard.Abandoned) {
+// tidyMonitors rolls the committed attempts forward and retires their monitors, and closes the finished ones.
+func (t target) tidyMonitors(left *shard.Abandoned) {
 	var work sync.WaitGroup
-	turns := make(chan struct{}, maxResolving)
-	start := func(task func()) {
+	turns := make(chan struct{}, maxRolling)
+	rolled := make([]apply.Attempt, len(left.Committed))
+	for i, m := range left.Committed {
 		turns <- struct{}{}
 		work.Go(func() {
 			defer func() { <-turns }()
-			task()
-		})
-	}
-	for a, hashKeys := range left.Locks {
-		start(func() { t.finish(a, [][][]byte{hashKeys}) })
-	}
-	rolled := make([]apply.Attempt, len(left.Committed))
-	for i, m := range left.Committed {
-		start(func() {
-			if t.rollAll(kv.KeyRollForward, m.Attempt, slices.Collect(slices.Chunk(m.HashKeys, 1))) {
+			if t.rollAll(kv.KeyRollForward, m.Attempt, t.byShard(m.HashKeys)) {
 				rolled[i] = m.Attempt
 			}
 		})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -78,6 +79,16 @@ func slotsAround(shards []Shard, slot uint16) key.Slots {
 		end = s.Slots.From
 	}
 	return key.Slots{From: uint32(slot), To: uint32(slot) + 1}
+}
+
+// byShard groups hash keys by what this server knows of the shards.
+func (t target) byShard(hashKeys [][]byte) [][][]byte {
+	shards, groups := t.rt.Shards(t.table), map[key.Slots][][]byte{}
+	for _, hashKey := range hashKeys {
+		slots := slotsAround(shards, key.SlotOf(key.Hash(hashKey, nil)))
+		groups[slots] = append(groups[slots], hashKey)
+	}
+	return slices.Collect(maps.Values(groups))
 }
 
 // fence returns the final decision on an attempt: the status is kv.OK if it has committed, and otherwise kv.Late.

@@ -32,11 +32,11 @@ type Client struct {
 func (rt *Router) Transacts() bool { return rt.host.ReleaseLevel() >= kv.TransactionLevel }
 
 // Transact runs a transaction on a table of model records, with this server as its coordinator. It tries until ctx
-// ends, or for Patience if ctx has no deadline. The transaction is not used after it has returned.
+// ends, for a minute at most, or for Patience if ctx has no deadline. The transaction is not used after it has returned.
 //
 // The error wraps kv.ErrTimeout if the outcome is unknown. After any other, this call has changed nothing.
 func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv.Verdict, error) {
-	co := &coordination{rt: rt, client: c}
+	co := &coordination{rt: rt, client: c, pipeline: t.Pipeline}
 	if err := t.Check(); err != nil {
 		return kv.Verdict{}, err
 	}
@@ -81,11 +81,17 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 	return r.Verdict, err
 }
 
+// maxPatience keeps all attempts well within the time for which receipts and finished monitors are kept.
+const maxPatience = time.Minute
+
 func withPatience(ctx context.Context) (context.Context, context.CancelFunc) {
-	if _, ok := ctx.Deadline(); ok {
-		return ctx, func() {}
+	switch deadline, ok := ctx.Deadline(); {
+	case !ok:
+		return context.WithTimeout(ctx, Patience)
+	case time.Until(deadline) > maxPatience:
+		return context.WithTimeout(ctx, maxPatience)
 	}
-	return context.WithTimeout(ctx, Patience)
+	return ctx, func() {}
 }
 
 // targetOf finds the table of a client's transaction.
@@ -133,9 +139,10 @@ func bareParts(hashKeys [][]byte) []kv.Part {
 
 // coordination is a transaction at its coordinator, through all attempts.
 type coordination struct {
-	rt     *Router
-	client Client
-	plan   func() ([]kv.Part, error)
+	rt       *Router
+	client   Client
+	plan     func() ([]kv.Part, error)
+	pipeline bool
 
 	// parts are in the order of their slots, in which locks are awaited. places has their indexes for the client.
 	parts         []kv.Part
@@ -145,10 +152,12 @@ type coordination struct {
 	fingerprint   uint64
 
 	// What the attempts so far have taught.
-	patient  bool   // shards are locked one after the other
-	fenced   int    // attempts that were too slow
-	clockSec uint32 // of a shard that is ahead of this server
-	doubtful []uint64
+	patient   bool   // shards are locked one after the other
+	fenced    int    // attempts that were too slow
+	clockSec  uint32 // of a shard that is ahead of this server
+	contended int    // attempts that have met a lock
+	doubtful  []uint64
+	splits    []uint16 // slots at which a shard seems to begin, though gossip may not say so yet
 }
 
 func (co *coordination) setParts(parts []kv.Part) {
@@ -171,6 +180,9 @@ type again struct{ cause error }
 
 func (e *again) Error() string { return e.cause.Error() }
 
+// pipelineTries is how often a kv.Transaction that is a Pipeline may meet a lock.
+const pipelineTries = 2
+
 // run makes attempts until one has a verdict.
 func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 	ctx, cancel := withPatience(ctx)
@@ -182,7 +194,12 @@ func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 		if v, err = co.attempt(ctx); !errors.As(err, &retry) {
 			break
 		}
-		if co.patient = true; !first && !pace.wait(ctx) || ctx.Err() != nil || time.Now().After(pace.Until) {
+		if errors.Is(retry.cause, kv.ErrContended) {
+			co.contended++
+		}
+		co.patient = !co.pipeline
+		pauses := !first || co.pipeline // which would meet its own locks
+		if co.pipeline && co.contended >= pipelineTries || pauses && !pace.wait(ctx) || ctx.Err() != nil || time.Now().After(pace.Until) {
 			err = gaveUp(retry.cause)
 			break
 		}

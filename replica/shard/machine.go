@@ -111,6 +111,7 @@ type machine struct {
 	kept      atomic.Pointer[kept]
 	rules     atomic.Pointer[deferred.Rules]
 	locks     lockTable
+	recent    recent
 	// splits and changed are told before and after a split is applied. They must not block.
 	splits, changed func()
 	loaded          chan struct{} // see Shard.truncateLoad
@@ -161,6 +162,7 @@ func (m *machine) use(e engine.Engine, name string, st apply.State) error {
 	}
 	e, m.applier = deferred.Over(gaps.Over(e), st.Deferred), applier
 	m.applier.Remember(m.known)
+	m.recent.reset()
 	m.locks.used.Store(st.Transacts)
 	m.setClock(e, st)
 	m.retractChanges(st)
@@ -379,9 +381,12 @@ func (m *machine) endRun(h *Handle) error {
 	m.applier.AppendState(m.batch)
 	m.locks.used.Store(m.applier.State().Transacts) // before a checkpoint can have the run
 	m.retractChanges(m.applier.State())
+	changed := m.applier.TakeChangedSlots()
+	m.recent.note(changed, storing)
 	if err := m.store(h); err != nil {
 		return err
 	}
+	m.recent.note(changed, m.recent.now())
 	m.pending = false
 	if m.marker != 0 { // before anybody hears that it is applied
 		m.compare(m.marker)

@@ -512,10 +512,10 @@ func (r *proposer) postpone(w write) {
 	}
 }
 
-// ended wakes run if it is waiting for room in the window. The state machine calls it once per run
-// of entries, so that the waiting writes go into one entry instead of several.
+// ended wakes run if it is waiting for room in the window, or if writes wait for hash keys, which a split may have
+// taken away. The state machine calls it once per run of entries, so that the writes go into one entry instead of several.
 func (r *proposer) ended() {
-	if r.full.Load() && r.full.CompareAndSwap(true, false) {
+	if r.full.Load() && r.full.CompareAndSwap(true, false) || r.waiting.count.Load() > 0 {
 		r.queue.signal()
 	}
 }

@@ -20,7 +20,8 @@ import (
 // been turned back, and those that are free are proposed in front of the queue.
 //
 // A transaction needs all its hash keys at once. So that others cannot lock them by turns for ever, no later one is
-// proposed that would lock a hash key for which it waits.
+// proposed that would lock a hash key for which it waits. A step that must not wait stays only for the rolls that
+// have been proposed already.
 type waiting struct {
 	barrier atomic.Bool  // such a step is in flight
 	count   atomic.Int32 // len(writes)
@@ -61,10 +62,6 @@ func (w *waiting) take(choose func(*waiter) bool) (taken []write) {
 
 // wait keeps a write that apply has turned back.
 func (r *proposer) wait(w write) {
-	if s, ok := w.op.(*kv.KeyStep); ok && (s.Hasty || s.Holds) {
-		w.done(kv.Outcome{}, kv.ErrContended)
-		return
-	}
 	giveUp := time.Now().Add(r.p.o.proposalTimeout)
 	if d := w.ticket.Deadline; !d.IsZero() && d.Before(giveUp) {
 		giveUp = d
@@ -111,6 +108,11 @@ func (w wanted) keepsBack(op kv.Write) bool {
 func takesLocks(op kv.Write) bool {
 	s, ok := op.(*kv.KeyStep)
 	return ok && s.Do == kv.KeyLock && !s.Holds
+}
+
+func mustNotWait(op kv.Write) bool {
+	s, ok := op.(*kv.KeyStep)
+	return ok && (s.Hasty || s.Holds)
 }
 
 func unlocks(op kv.Write) bool {
@@ -210,7 +212,10 @@ func (r *proposer) resumed() bool {
 		if !r.room() {
 			return false
 		}
-		free := r.takeFree()
+		free, contended := r.takeFree()
+		for _, w := range contended {
+			w.done(kv.Outcome{}, kv.ErrContended)
+		}
 		if len(free) == 0 {
 			break
 		}
@@ -223,25 +228,33 @@ func (r *proposer) resumed() bool {
 	return !r.waiting.barrier.Load()
 }
 
-// takeFree removes the writes that need not wait any longer, as many as fit an entry.
-func (r *proposer) takeFree() []write {
+// takeFree removes the writes that need not wait any longer, as many as fit an entry, and those that must not.
+func (r *proposer) takeFree() (free, contended []write) {
 	m, slots, keys, ops, bytes := r.p.machine, r.p.Slots(), wanted{}, 0, 0
 	rules := m.rules.Load()
 	held := func(hashKey []byte) bool {
 		return m.locks.locked(hashKey) || rules.Owes(hashKey) && slots.Has(key.SlotOf(key.Hash(hashKey, nil)))
 	}
-	return r.waiting.take(func(w *waiter) bool {
+	r.waiting.take(func(w *waiter) bool {
 		if ops >= r.p.o.entryOps || bytes >= entryBytes {
 			return false
 		}
 		blocked := keys.keepsBack(w.op) || kv.AnyHashKey(w.op, held)
+		if blocked && mustNotWait(w.op) {
+			contended = append(contended, w.write)
+			return true
+		}
 		if blocked || takesLocks(w.op) {
 			keys.add(w.op)
 		}
 		if blocked {
 			return false
 		}
-		ops, bytes = ops+1, bytes+w.size
-		return ops == 1 || bytes <= entryBytes
+		if ops, bytes = ops+1, bytes+w.size; ops > 1 && bytes > entryBytes {
+			return false
+		}
+		free = append(free, w.write)
+		return true
 	})
+	return free, contended
 }

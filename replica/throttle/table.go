@@ -157,9 +157,9 @@ type Pass struct {
 	wait    time.Duration
 	limiter *limiter // of the wait
 	outcome *Outcome
-	// What was charged at share: one request, and size bytes, which for a read is a guess.
-	requests, bytes *limiter
-	size, share     float64
+	// What was charged at share: count requests, and size bytes, which for a read is a guess.
+	requests, bytes    *limiter
+	count, size, share float64
 }
 
 // Free reports that the request may go on at once.
@@ -174,11 +174,14 @@ func (p *Pass) Delay() time.Duration {
 }
 
 // Write admits a write of size bytes.
-func (t *Table) Write(size int) Pass {
+func (t *Table) Write(size int) Pass { return t.Writes(1, size) }
+
+// Writes admits a request that counts as n writes, with size bytes in all.
+func (t *Table) Writes(n, size int) Pass {
 	if !t.active.Load() {
 		return Pass{}
 	}
-	return t.admit(&t.Counts.Write, limitWrite, leaderShare, t.limiters[limitWriteBytes].Load(), float64(size))
+	return t.admit(&t.Counts.Write, limitWrite, leaderShare, t.limiters[limitWriteBytes].Load(), float64(n), float64(size))
 }
 
 // Read admits a read. Its size is not known yet, so the byte limit is charged with the recent
@@ -189,17 +192,17 @@ func (t *Table) Read(backup bool) Pass {
 	}
 	bytes := t.limiters[limitReadBytes].Load()
 	if backup {
-		return t.admit(&t.Counts.Backup, limitBackup, backupShare, bytes, bytes.guess())
+		return t.admit(&t.Counts.Backup, limitBackup, backupShare, bytes, 1, bytes.guess())
 	}
-	return t.admit(&t.Counts.Read, limitRead, leaderShare, bytes, bytes.guess())
+	return t.admit(&t.Counts.Read, limitRead, leaderShare, bytes, 1, bytes.guess())
 }
 
 // admit charges a request to the limits on both requests and bytes. It waits for the longer of the two
 // delays. If the second refuses it, the first is refunded.
-func (t *Table) admit(outcome *Outcome, requests, share int, bytes *limiter, size float64) Pass {
-	p := Pass{table: t, outcome: outcome, requests: t.limiters[requests].Load(), bytes: bytes, size: size, share: t.share(share)}
-	if now := time.Now(); p.through(p.requests, 1, now) && !p.through(bytes, size, now) {
-		p.requests.leave(1, p.share)
+func (t *Table) admit(outcome *Outcome, requests, share int, bytes *limiter, count, size float64) Pass {
+	p := Pass{table: t, outcome: outcome, requests: t.limiters[requests].Load(), bytes: bytes, count: count, size: size, share: t.share(share)}
+	if now := time.Now(); p.through(p.requests, count, now) && !p.through(bytes, size, now) {
+		p.requests.leave(count, p.share)
 	}
 	switch {
 	case p.refused:
@@ -236,7 +239,7 @@ func (p *Pass) Size(n int) {
 // at most once, and not after Size.
 func (p *Pass) Refund() {
 	if !p.refused {
-		p.requests.leave(1, p.share)
+		p.requests.leave(p.count, p.share)
 		p.bytes.leave(p.size, p.share)
 	}
 }
