@@ -52,6 +52,8 @@ var Calls = map[string]Need{
 	frame.RPCArionGet:       {OnTable, acl.Read},
 	frame.RPCArionScan:      {OnTable, acl.Read},
 	frame.RPCArionTxn:       {OnTable, acl.Read | acl.Write},
+	frame.RPCArionTransact:  {OnTable, acl.Read | acl.Write}, // at most: each hash key needs only what is done with it
+	frame.RPCArionOutcome:   {OnTable, acl.Write},
 	frame.RPCArionWipe:      {OnTable, acl.Write},
 	frame.RPCArionChanges:   {OnTable, acl.Read},
 	frame.RPCArionDuplicate: {OnTable, acl.Write},

@@ -38,6 +38,7 @@ func connect(t *testing.T, o gatetest.Options) (root, ada peer) {
 	o.Rules, o.Envs = testRules, map[string]string{setting.KeepChanges: "3600"}
 	n, mux, pool := gatetest.Start(t, o), rpc.NewMux(), rpc.NewPool(rpc.PoolOptions{})
 	New(n.Gate, n.Inventory, n.Inbound).Register(mux)
+	RegisterTransactions(mux, n.Router)
 	port, h := n.Port(mux), frame.Header{AppID: gatetest.Table}
 	t.Cleanup(pool.Close)
 	return peer{n, h, t, pool, n.Listen(port, "root")}, peer{n, h, t, pool, n.Listen(port, "ada")}

@@ -4,8 +4,9 @@
 //
 // Gets, transactions and wipes pass through the gate as a nativeRequest (call.go). Writes arrive in
 // the encoding of package kv and need no translation. The change feed and incoming cross-cluster
-// replication (duplicate.go) go to the packages changefeed and inbound. Nothing is forwarded: a
-// client that reaches a follower refreshes its routes and retries.
+// replication (duplicate.go) go to the packages changefeed and inbound. Only transactions across
+// hash keys (transaction.go) go through the router. With any other call, a client that reaches a
+// follower refreshes its routes and retries.
 package arion
 
 import (

@@ -251,6 +251,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.records.Peers, s.linger = s.peers, deps.Linger
 	s.records.Register(mux)
 	arionfront.New(s.gate, s.local, duplicates).Register(mux)
+	arionfront.RegisterTransactions(mux, s.router)
 	s.saver = saver.New(saver.Options{
 		Open: s.stores.OpenGuarded, Key: s.stores.Key, Node: endpoint.RPCAddress,
 		Jobs: s.host.Jobs(), Log: deps.Log.WithField("component", "backup"),
