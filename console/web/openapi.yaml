@@ -52,8 +52,11 @@ components:
             properties:
               code: &code
                 enum: [invalid, unauthenticated, forbidden, denied_by_table, no_resource, no_table, no_record, wrong_method, not_a_number,
-                  precondition_failed, too_large, unsupported_encoding, wrong_server, throttled, internal, unavailable, outcome_unknown, no_space]
+                  precondition_failed, too_large, unsupported_encoding, wrong_server, throttled, internal, unavailable, outcome_unknown, no_space,
+                  cancelled, not_supported]
               error: {type: string, description: "The cause, for people."}
+              at: {type: string, description: "For a transaction, the JSON pointer of the condition or operation at which it has ended."}
+              id: {type: string, description: "For a transaction with the status 504, the id by which to repeat it or to ask for its outcome."}
     value: &value
       description: The value.
       headers:
@@ -98,7 +101,7 @@ components:
             required: [failed, results]
             properties:
               failed: {type: integer, description: A get that finds no record does not count.}
-              results:
+              results: &operationResults
                 type: array
                 items:
                   type: object
@@ -186,7 +189,7 @@ paths:
         default: *error
   /tables/{table}/batch:
     post:
-      summary: Run several operations, independently or as one transaction.
+      summary: Run several operations, independently, or atomically on one hash key.
       parameters: [*table, *base64]
       requestBody:
         content:
@@ -197,7 +200,7 @@ paths:
               additionalProperties: false
               properties:
                 atomic: {type: boolean, description: "All or nothing. The operations must have one hash key, and cannot be increments."}
-                operations:
+                operations: &operations
                   type: array
                   minItems: 1
                   maxItems: 1000
@@ -218,6 +221,60 @@ paths:
                       by: {type: integer, format: int64, default: 1, description: Of an increment.}
                       if_version: {type: string, description: 'For a put or a delete: the version that the record must have, or "0" if it must not exist.'}
       responses: {"200": *results, "207": *results, default: *error}
+  /tables/{table}/transaction:
+    post:
+      summary: Run operations on up to 100 hash keys at one instant, if all conditions hold.
+      parameters: [*table, *base64]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [operations]
+              additionalProperties: false
+              properties:
+                id: {type: string, minLength: 1, maxLength: 128, description: "For ten minutes, all requests of one user with this id share one outcome."}
+                conditions:
+                  type: array
+                  minItems: 1
+                  maxItems: 1000
+                  items:
+                    type: object
+                    additionalProperties: false
+                    description: Both keys are required, each either as text or in base64, and at least one test. All tests must pass.
+                    properties:
+                      hash_key: {type: string, minLength: 1}
+                      hash_key_base64: *bytes
+                      sort_key: {type: string}
+                      sort_key_base64: *bytes
+                      exists: {type: boolean}
+                      version: {type: string, description: 'The version that the record must have, or "0" if it must not exist.'}
+                      value: {type: string, description: The record must exist and have this value.}
+                      value_base64: *bytes
+                      at_least: {type: integer, format: int64, description: The record must exist and hold an integer of this size or more.}
+                      at_most: {type: integer, format: int64, description: The record must exist and hold an integer of this size or less.}
+                operations: *operations
+      responses:
+        "200":
+          description: All of it was done.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  results: *operationResults
+                  repeated: {type: boolean, description: "An earlier request with this id did the work. The results are absent if they exceeded 16 KiB."}
+                  transaction: {type: string, description: The member of this name that its changes have in the feed.}
+        default: *error
+  /tables/{table}/transaction/outcome:
+    post:
+      summary: Tell whether the transaction with an id was done in the last ten minutes, and cancel it if not.
+      parameters: [*table, {name: id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 128}}]
+      responses:
+        "200":
+          description: The answer, which is final.
+          content: {application/json: {schema: {type: object, required: [done], properties: {done: {type: boolean}}}}}
+        default: *error
   /login:
     post:
       summary: Gives a browser a cookie, by which the next calls are made in the name of a user.
@@ -430,7 +487,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        change: {type: object, description: "as in docs/reference/changes.md"}
+                        change: {type: object, description: "as in docs/reference/changes.md; the changes of one transaction share the member transaction"}
                         bins: {type: object, description: "of a record of bins, decoded"}
                         key: {description: "of a record of bins, decoded"}
         "403": {description: "The caller may not read the table, or the cluster hides contents."}

@@ -99,9 +99,9 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 	for _, o := range ops {
 		switch {
 		case len(o.hashKey) == 0 || !bytes.Equal(o.hashKey, txn.HashKey):
-			return errInvalid.because("all operations of an atomic batch must have the same hash key, which must not be empty")
+			return errInvalid.because("all operations of an atomic batch must have the same hash key, which must not be empty; POST transaction takes several")
 		case o.kind == kv.KindAdd:
-			return errInvalid.because("an atomic batch cannot increment; use a put with if_version")
+			return errInvalid.because("an atomic batch cannot increment; use POST transaction")
 		}
 		txn.If, txn.Then = append(txn.If, o.conditions...), append(txn.Then, o.mutation())
 	}

@@ -16,8 +16,8 @@ const maxOperations = 1000
 
 // batchJSON is the body of a batch.
 type batchJSON struct {
-	Atomic     bool          `json:"atomic"`
-	Operations operationList `json:"operations"`
+	Atomic     bool                       `json:"atomic"`
+	Operations boundedList[operationJSON] `json:"operations"`
 }
 
 // operationJSON is one operation of a batch. See recordJSON for the pairs of members.
@@ -34,19 +34,20 @@ type operationJSON struct {
 	IfVersion     *string `json:"if_version"`
 }
 
-type operationList []operationJSON
+// boundedList is an array of at most maxOperations elements. It is nil only if its member is absent.
+type boundedList[T any] []T
 
 // UnmarshalJSONFrom stops at maxOperations, since a body of empty objects would otherwise take
 // thirty times its size in memory.
-func (l *operationList) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+func (l *boundedList[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if start, err := d.ReadToken(); err != nil || start.Kind() != '[' {
 		return errors.Join(err, errors.New("an array is expected"))
 	}
-	for d.PeekKind() != ']' {
+	for *l = (boundedList[T]{}); d.PeekKind() != ']'; {
 		if len(*l) == maxOperations {
-			return errTooLarge.because("a batch holds at most %d operations", maxOperations)
+			return errTooLarge.because("a request holds at most %d operations, and as many conditions", maxOperations)
 		}
-		*l = append(*l, operationJSON{})
+		*l = append(*l, *new(T))
 		if err := jsonv2.UnmarshalDecode(d, &(*l)[len(*l)-1]); err != nil {
 			return err
 		}
@@ -55,22 +56,29 @@ func (l *operationList) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return err
 }
 
-// parseBatch reads a body. Unlike encoding/json, the parser refuses repeated members and invalid
+// unmarshal reads a body. Unlike encoding/json, the parser refuses repeated members and invalid
 // Unicode, either of which would store something other than what was sent.
-func (r *request) parseBatch(body []byte) (ops []*operation, atomic bool, err error) {
-	var b batchJSON
-	err = jsonv2.Unmarshal(body, &b, jsonv2.RejectUnknownMembers(true))
+func unmarshal(body []byte, into any) error {
+	err := jsonv2.Unmarshal(body, into, jsonv2.RejectUnknownMembers(true))
 	if f, ok := errors.AsType[failure](err); ok {
-		return nil, false, f
+		return f
 	}
 	if e, ok := errors.AsType[*jsonv2.SemanticError](err); ok { // its own text names Go's types
 		if errors.Is(e, jsonv2.ErrUnknownName) {
-			return nil, false, errInvalid.because("the body has an unknown member at %s", e.JSONPointer)
+			return errInvalid.because("the body has an unknown member at %s", e.JSONPointer)
 		}
-		return nil, false, errInvalid.because("the body has a value of the wrong type or form at %q; see /api/v1/openapi.yaml", e.JSONPointer)
+		return errInvalid.because("the body has a value of the wrong type or form at %q; see /api/v1/openapi.yaml", e.JSONPointer)
 	}
 	if err != nil {
-		return nil, false, errInvalid.because("the body is not valid JSON: %v", err)
+		return errInvalid.because("the body is not valid JSON: %v", err)
+	}
+	return nil
+}
+
+func (r *request) parseBatch(body []byte) (ops []*operation, atomic bool, err error) {
+	var b batchJSON
+	if err := unmarshal(body, &b); err != nil {
+		return nil, false, err
 	}
 	if len(b.Operations) == 0 {
 		return nil, false, errInvalid.because(`the batch has no "operations"`)
@@ -82,25 +90,25 @@ func (r *request) parseBatch(body []byte) (ops []*operation, atomic bool, err er
 		}
 		ops = append(ops, o)
 	}
-	if at, found := findNull(body); found {
-		return nil, false, errInvalid.because("the body has null at %q; give a value, or leave the member out", at)
+	if err := rejectNull(body); err != nil {
+		return nil, false, err
 	}
 	return ops, b.Atomic, nil
 }
 
-// findNull returns the place of the first null in valid JSON. The parser takes null for a member that is left
+// rejectNull names the place of the first null in valid JSON. The parser takes null for a member that is left
 // out, so a version that a program has failed to read would make a write unconditional.
-func findNull(body []byte) (at jsontext.Pointer, found bool) {
+func rejectNull(body []byte) error {
 	if !bytes.Contains(body, []byte("null")) {
-		return "", false
+		return nil
 	}
 	d := jsontext.NewDecoder(bytes.NewBuffer(body))
 	for token, err := d.ReadToken(); err == nil; token, err = d.ReadToken() {
 		if token.Kind() == 'n' {
-			return d.StackPointer(), true
+			return errInvalid.because("the body has null at %q; give a value, or leave the member out", d.StackPointer())
 		}
 	}
-	return "", false
+	return nil
 }
 
 var kindOfOp = map[string]kv.Kind{"get": kv.KindGet, "put": kv.KindPut, "delete": kv.KindRemove, "increment": kv.KindAdd}

@@ -16,6 +16,10 @@ type failure struct {
 	Status  int    `json:"-"`
 	Code    string `json:"code"`
 	Message string `json:"error"`
+	// At is the JSON pointer of the condition or operation at which a transaction has ended.
+	At string `json:"at,omitempty"`
+	// ID is the id of a transaction whose outcome is unknown.
+	ID string `json:"id,omitempty"`
 }
 
 func (f failure) Error() string { return f.Message }
@@ -37,11 +41,13 @@ var (
 	errNoRecord        = failure{Status: http.StatusNotFound, Code: "no_record", Message: "there is no such record"}
 	errMethod          = failure{Status: http.StatusMethodNotAllowed, Code: "wrong_method"}
 	errNotANumber      = failure{Status: http.StatusConflict, Code: "not_a_number", Message: "the value is not an integer, or the sum does not fit in 64 bits"}
+	errCancelled       = failure{Status: http.StatusConflict, Code: "cancelled", Message: "a question about its outcome has cancelled this id; use another"}
 	errPrecondition    = failure{Status: http.StatusPreconditionFailed, Code: "precondition_failed", Message: "a condition on a record's version does not hold"}
 	errTooLarge        = failure{Status: http.StatusRequestEntityTooLarge, Code: "too_large"}
 	errEncoding        = failure{Status: http.StatusUnsupportedMediaType, Code: "unsupported_encoding"}
 	errThrottled       = failure{Status: http.StatusTooManyRequests, Code: "throttled"}
 	errInternal        = failure{Status: http.StatusInternalServerError, Code: "internal"}
+	errNotSupported    = failure{Status: http.StatusNotImplemented, Code: "not_supported"}
 	errUnavailable     = failure{Status: http.StatusServiceUnavailable, Code: "unavailable"}
 	errOutcomeUnknown  = failure{Status: http.StatusGatewayTimeout, Code: "outcome_unknown"}
 	errNoSpace         = failure{Status: http.StatusInsufficientStorage, Code: "no_space"}

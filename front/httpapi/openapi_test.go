@@ -52,13 +52,17 @@ func TestOpenAPIHasEveryEndpointParameterAndMember(t *testing.T) {
 			require.ElementsMatch(t, want, names, "%s %s", method, path)
 		}
 	}
-	batch := api.Paths[table+"batch"]["post"]
+	batch, transaction := api.Paths[table+"batch"]["post"], api.Paths[table+"transaction"]["post"]
 	for of, c := range map[reflect.Type]content{
 		reflect.TypeFor[page]():        api.Paths[table+"records"]["get"].Responses["200"],
 		reflect.TypeFor[countJSON]():   api.Paths[table+"count"]["get"].Responses["200"],
 		reflect.TypeFor[batchJSON]():   batch.RequestBody,
 		reflect.TypeFor[resultsJSON](): batch.Responses["207"],
 		reflect.TypeFor[failure]():     batch.Responses["default"],
+
+		reflect.TypeFor[transactionJSON](): transaction.RequestBody,
+		reflect.TypeFor[committedJSON]():   transaction.Responses["200"],
+		reflect.TypeFor[doneJSON]():        api.Paths[table+"transaction/outcome"]["post"].Responses["200"],
 	} {
 		requireMembers(t, of, c.Content["application/json"].Schema)
 	}

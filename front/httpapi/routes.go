@@ -44,8 +44,10 @@ var resources = map[string]resource{
 	"records/{hash_key}":            manyRecords,
 	"records/{hash_key}/{sort_key}": oneRecord,
 	"records/{hash_key}/{sort_key}/increment": oneCounter,
-	"count": {"GET": {(*request).count, filterParams}},
-	"batch": {"POST": {(*request).batch, []string{"base64"}}},
+	"count":               {"GET": {(*request).count, filterParams}},
+	"batch":               {"POST": {(*request).batch, []string{"base64"}}},
+	"transaction":         {"POST": {(*request).transaction, []string{"base64"}}},
+	"transaction/outcome": {"POST": {(*request).transactionOutcome, []string{"id"}}},
 }
 
 // parseURL sets r.table and r.params, and returns the resource that the path names.
@@ -68,7 +70,7 @@ func (r *request) parseURL() (resource, error) {
 			return res, r.params.addFromPath(keys)
 		}
 	}
-	return nil, errNoResource.because("there is no such resource; a table has record, records, count and batch (see /api/v1/openapi.yaml), and a slash within a key is written %%2F")
+	return nil, errNoResource.because("there is no such resource; a table has record, records, count, batch and transaction (see /api/v1/openapi.yaml), and a slash within a key is written %%2F")
 }
 
 // match returns the segments that stand for the parameters of a pattern, by name and still escaped.

@@ -1,0 +1,155 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// committedJSON is the reply to a transaction that was done.
+type committedJSON struct {
+	// Results is absent only if Repeated is set and they were too large to be remembered, or if the server has no
+	// memory for them.
+	Results  []resultJSON `json:"results,omitempty"`
+	Repeated bool         `json:"repeated,omitempty"`
+	// Transaction is the number of its changes in the feed, in hexadecimal.
+	Transaction string `json:"transaction,omitempty"`
+}
+
+// doneJSON is the reply to a question about an id.
+type doneJSON struct {
+	Done bool `json:"done"`
+}
+
+// transaction runs conditions and operations on several hash keys at one instant.
+func (r *request) transaction(ctx context.Context) error {
+	base64, err := r.params.flag("base64")
+	if err != nil {
+		return err
+	}
+	if has(r.http, "If-Match") || has(r.http, "If-None-Match") || has(r.http, "Idempotency-Key") {
+		return errInvalid.because("a transaction takes its conditions and its id in the body, not as headers")
+	}
+	body, err := r.body()
+	if err != nil {
+		return err
+	}
+	t, err := r.parseTransaction(body)
+	if err != nil {
+		return err
+	}
+	if t.ID == "" && t.Writes() { // so that an unknown outcome can be settled
+		t.ID = kv.NewTransactionID(t.Parts)
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	v, err := r.router.Transact(ctx, r.client(), &t.Transaction)
+	if err != nil {
+		return fromCoordinator(err, &t.Transaction)
+	}
+	if v.Status != kv.OK {
+		return t.failure(&v)
+	}
+	return r.replyCommitted(t, &v, base64)
+}
+
+func (r *request) replyCommitted(t *transaction, v *kv.Verdict, base64 bool) error {
+	reply, size := committedJSON{Repeated: v.Repeated}, 0
+	if v.Number != 0 {
+		reply.Transaction = strconv.FormatUint(v.Number, 16)
+	}
+	for i := range v.Results {
+		size += v.Results[i].Size()
+	}
+	if records, whole := t.Records(v); whole && r.afford(size) {
+		reply.Results = t.results(records, uint32(r.now().Unix()-key.EpochUnix), base64)
+	} else if !t.Writes() {
+		return errUnavailable.because("the server's memory for replies is in use; try again")
+	}
+	writeJSON(r.w, http.StatusOK, reply)
+	return nil
+}
+
+// results has an element for each operation. records are those of the gets and increments.
+func (t *transaction) results(records []kv.Got, now uint32, base64 bool) (results []resultJSON) {
+	for _, o := range t.operations {
+		out := outcome{now: now}
+		var err error
+		if o.kind == kv.KindGet || o.kind == kv.KindAdd {
+			if !records[0].Exists {
+				err = errNoRecord
+			}
+			out.Record, records = records[0].Record, records[1:]
+		}
+		if o.kind == kv.KindAdd {
+			out.sum, _ = strconv.ParseInt(string(out.Value), 10, 64) // the increment has written it
+		}
+		results = append(results, resultOf(o, &out, err, base64))
+	}
+	return results
+}
+
+// failure explains a verdict other than OK, and points to its cause in the body.
+func (t *transaction) failure(v *kv.Verdict) error {
+	switch {
+	case v.Status == kv.Late:
+		return errCancelled
+	case v.Status == kv.Invalid && v.Fault == object.TooMuch:
+		return errTooLarge.because("the transaction reads or changes too many bytes; nothing was written")
+	}
+	f := errNotANumber
+	if i := t.FailedCondition(v); i >= 0 {
+		f.At = t.conditionAt[i]
+	} else if i := t.FailedMutation(v); i >= 0 {
+		f.At = fmt.Sprint("/operations/", i)
+	}
+	if v.Status == kv.Unmet {
+		f.Status, f.Code, f.Message = errPrecondition.Status, errPrecondition.Code, "a condition does not hold, so nothing was written"
+	}
+	return f
+}
+
+// transactionOutcome tells whether the transaction with an id was done. It is no GET, since it cancels one that was not.
+func (r *request) transactionOutcome(ctx context.Context) error {
+	if err := r.refuseBody(); err != nil {
+		return err
+	}
+	id := r.params["id"]
+	if err := checkTransactionID(id); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	v, err := r.router.TransactionOutcome(ctx, r.client(), id)
+	if err != nil {
+		return fromCoordinator(err, &kv.Transaction{})
+	}
+	writeJSON(r.w, http.StatusOK, doneJSON{v.Status == kv.OK})
+	return nil
+}
+
+func (r *request) client() route.Client {
+	return route.Client{Who: r.who, Peer: r.http.RemoteAddr, Table: route.Named(r.table)}
+}
+
+// fromCoordinator translates what kept t from reaching a verdict.
+func fromCoordinator(err error, t *kv.Transaction) error {
+	switch {
+	case errors.Is(err, kv.ErrTransactionLevel):
+		return errNotSupported.because("%s", kv.Detail(err))
+	case errors.Is(err, kv.ErrTimeout) && t.Writes():
+		f := errOutcomeUnknown
+		f.ID = t.ID
+		return f.because("the transaction may or may not have been done; send it again with this id, or ask for its outcome: %v", err)
+	case errors.Is(err, kv.ErrTimeout):
+		return errUnavailable.because("%v", err)
+	}
+	return fromGate(err)
+}

@@ -1,0 +1,149 @@
+package httpapi
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/arionkv/arion/kv"
+)
+
+// transactionJSON is the body of a transaction.
+type transactionJSON struct {
+	ID         *string                    `json:"id"`
+	Conditions boundedList[conditionJSON] `json:"conditions"`
+	Operations boundedList[operationJSON] `json:"operations"`
+}
+
+// conditionJSON has one or more tests of a record. See recordJSON for the pairs of members.
+type conditionJSON struct {
+	HashKey       *string `json:"hash_key"`
+	HashKeyBase64 *[]byte `json:"hash_key_base64"`
+	SortKey       *string `json:"sort_key"`
+	SortKeyBase64 *[]byte `json:"sort_key_base64"`
+	Exists        *bool   `json:"exists"`
+	Version       *string `json:"version"`
+	Value         *string `json:"value"`
+	ValueBase64   *[]byte `json:"value_base64"`
+	AtLeast       *int64  `json:"at_least"`
+	AtMost        *int64  `json:"at_most"`
+}
+
+// transaction is a parsed body.
+type transaction struct {
+	kv.TransactionBuilder
+	conditionAt []string // the JSON pointer of each condition
+	operations  []*operation
+}
+
+func (r *request) parseTransaction(body []byte) (*transaction, error) {
+	var j transactionJSON
+	if err := unmarshal(body, &j); err != nil {
+		return nil, err
+	}
+	if err := rejectNull(body); err != nil {
+		return nil, err
+	}
+	switch {
+	case len(j.Operations) == 0:
+		return nil, errInvalid.because(`the transaction has no "operations"`)
+	case j.Conditions != nil && len(j.Conditions) == 0:
+		return nil, errInvalid.because(`"conditions" is empty; give at least one, or leave the member out`)
+	}
+	t := new(transaction)
+	if j.ID != nil {
+		if err := checkTransactionID(*j.ID); err != nil {
+			return nil, err
+		}
+		t.ID = *j.ID
+	}
+	for i := range j.Conditions {
+		if err := t.addCondition(&j.Conditions[i], fmt.Sprint("/conditions/", i)); err != nil {
+			return nil, errInvalid.because("/conditions/%d: %v", i, err)
+		}
+	}
+	for i := range j.Operations {
+		o, err := r.operationOf(&j.Operations[i])
+		if err != nil {
+			return nil, errInvalid.because("/operations/%d: %v", i, err)
+		}
+		t.addOperation(o)
+	}
+	switch err := t.Check(); {
+	case errors.Is(err, kv.ErrTooLarge):
+		return nil, errTooLarge.because("%s", kv.Detail(err))
+	case err != nil:
+		return nil, errInvalid.because("%s", kv.Detail(err))
+	}
+	return t, nil
+}
+
+func checkTransactionID(id string) error {
+	if id == "" || len(id) > kv.MaxTransactionIDLen {
+		return errInvalid.because("the id has %d bytes, and must have 1 to %d", len(id), kv.MaxTransactionIDLen)
+	}
+	return nil
+}
+
+func (t *transaction) addOperation(o *operation) {
+	for _, c := range o.conditions {
+		t.If(o.hashKey, c)
+		t.conditionAt = append(t.conditionAt, fmt.Sprintf("/operations/%d/if_version", len(t.operations)))
+	}
+	m := o.mutation()
+	if o.kind == kv.KindAdd {
+		m.Delta = o.by
+	}
+	t.Do(o.hashKey, m)
+	t.operations = append(t.operations, o)
+}
+
+// addCondition adds each test of j, which has the JSON pointer at.
+func (t *transaction) addCondition(j *conditionJSON, at string) error {
+	hashKey, hasHashKey, hashKeyErr := fromMembers("hash_key", j.HashKey, j.HashKeyBase64)
+	sortKey, hasSortKey, sortKeyErr := fromMembers("sort_key", j.SortKey, j.SortKeyBase64)
+	conditions, testErr := j.tests()
+	switch err := errors.Join(hashKeyErr, sortKeyErr, testErr); {
+	case err != nil:
+		return err
+	case !hasHashKey || !hasSortKey:
+		return errInvalid.because(`hash_key and sort_key must both be given; the empty sort key is ""`)
+	case len(conditions) == 0:
+		return errInvalid.because("a condition needs exists, version, value, at_least or at_most")
+	}
+	for _, c := range conditions {
+		c.SortKey = sortKey
+		t.If(hashKey, c)
+		t.conditionAt = append(t.conditionAt, at)
+	}
+	return nil
+}
+
+// tests returns the conditions of j without their sort key.
+func (j *conditionJSON) tests() (all []kv.Condition, err error) {
+	add := func(test kv.Test, operand []byte) { all = append(all, kv.Condition{Test: test, Operand: operand}) }
+	if j.Exists != nil && *j.Exists {
+		add(kv.IfExists, nil)
+	} else if j.Exists != nil {
+		add(kv.IfAbsent, nil)
+	}
+	if j.Version != nil {
+		version, err := strconv.ParseUint(*j.Version, 10, 64)
+		if err != nil {
+			return nil, errInvalid.because(`version must be a record's version, or "0" for a record that must not exist`)
+		}
+		add(kv.IfVersion, binary.BigEndian.AppendUint64(nil, version))
+	}
+	value, hasValue, err := fromMembers("value", j.Value, j.ValueBase64)
+	if hasValue {
+		add(kv.IfEqual, value)
+	}
+	if j.AtLeast != nil {
+		add(kv.IfIntGreaterOrEqual, strconv.AppendInt(nil, *j.AtLeast, 10))
+	}
+	if j.AtMost != nil {
+		add(kv.IfIntLessOrEqual, strconv.AppendInt(nil, *j.AtMost, 10))
+	}
+	return all, err
+}
