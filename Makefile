@@ -249,6 +249,13 @@ bench-backup: build ## compare the p99 of gets with and without a backup (2 minu
 bench-split: build ## measure the longest call while a shard splits (1 minute)
 	go run -trimpath ./test/bench/split
 
+# Flags of `make bench-transfer`, such as -accounts 16.
+TRANSFER ?=
+
+.PHONY: bench-transfer
+bench-transfer: build ## compare transactions between two shards with plain puts, and audit the balances (30 seconds)
+	go run -trimpath ./test/bench/transfer $(TRANSFER)
+
 .PHONY: bench-guard
 bench-guard: setup ## compare throughput with the last release
 	@scripts/bench-guard.sh

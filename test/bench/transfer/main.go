@@ -1,5 +1,7 @@
 // Command transfer measures transactions between two hash keys on different shards against plain puts, in turn on the
-// same three replica servers. It fails if the accounts do not add up afterwards.
+// same three replica servers. It fails unless each account then holds what the transfers that were done have left there.
+//
+// With -meta it uses a running cluster instead, whose servers may be killed or paused meanwhile.
 package main
 
 import (
@@ -8,35 +10,28 @@ import (
 	"flag"
 	"fmt"
 	"log"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/client/typed"
-	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/bench/rig"
 )
 
-const (
-	shards = 8
-	// opening is the first balance of each account, which no run can use up.
-	opening = 1_000_000_000
-)
-
-var balance = []byte("balance")
+const table = "bench_transfer"
 
 type trial struct {
 	rig.Options
+	metas                     string
 	accounts, callers, rounds int
 	length                    time.Duration
-
-	table   *client.Table
-	byShard [shards][][]byte // the hash keys of the accounts
 }
 
 // workload is one kind of call, with the rates and latencies of its rounds.
@@ -45,6 +40,7 @@ type workload struct {
 	call      func(context.Context) error
 	rates     []float64
 	latencies []time.Duration
+	failed    atomic.Int64 // calls that have changed no balance
 }
 
 func main() {
@@ -52,7 +48,8 @@ func main() {
 	t := trial{Options: rig.Options{Replicas: 3}}
 	flag.StringVar(&t.Arion, "arion", "bin/arion", "the arion binary")
 	flag.IntVar(&t.Port, "port", 29780, "first of some ports")
-	flag.IntVar(&t.accounts, "accounts", 10_000, "accounts; fewer make more transfers contend")
+	flag.StringVar(&t.metas, "meta", "", "the meta servers of a running cluster, in which the table "+table+" is created and left")
+	flag.IntVar(&t.accounts, "accounts", 10_000, "accounts; fewer make more transfers contend, and up to 100 are also summed during the run")
 	flag.IntVar(&t.callers, "callers", 50, "callers, each with one call at a time")
 	flag.IntVar(&t.rounds, "rounds", 3, "measurements of each workload")
 	flag.DurationVar(&t.length, "length", 3*time.Second, "length of a measurement")
@@ -60,12 +57,16 @@ func main() {
 	if t.accounts < shards || t.callers < 1 || t.rounds < 1 || t.length <= 0 {
 		log.Fatalf("error: -accounts must be at least %d, and -callers, -rounds and -length positive", shards)
 	}
-	if err := t.run(context.Background()); err != nil {
+	run := t.run
+	if t.metas == "" {
+		run = t.startAndRun
+	}
+	if err := run(context.Background()); err != nil {
 		log.Fatal("error: ", err)
 	}
 }
 
-func (t *trial) run(ctx context.Context) (err error) {
+func (t *trial) startAndRun(ctx context.Context) (err error) {
 	if t.Dir, err = os.MkdirTemp(os.Getenv("BENCH_DIR"), "arion-transfer."); err != nil {
 		return err
 	}
@@ -75,116 +76,85 @@ func (t *trial) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer cluster.Stop()
-	if err := cluster.CreateTable(ctx, "bank", shards, 3); err != nil {
-		return err
-	}
-	c, err := client.Open(ctx, []string{cluster.Meta()})
+	t.metas = cluster.Meta()
+	return t.run(ctx)
+}
+
+func (t *trial) run(ctx context.Context) error {
+	c, err := client.Open(ctx, strings.Split(t.metas, ","))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	t.table = c.Table("bank")
-	if err := t.openAccounts(ctx); err != nil {
+	if err := createTable(ctx, admin.New(c)); err != nil {
 		return err
 	}
-	workloads := []*workload{{name: "put", call: t.put}, {name: "transfer by `Transaction`", call: t.transfer}, {name: "transfer by `Transact`", call: t.readAndTransfer}}
+	b, err := openBank(ctx, c.Table(table), t.accounts)
+	if err != nil {
+		return err
+	}
+	workloads := []*workload{{name: "put", call: b.put}, {name: "transfer by `Transaction`", call: b.transfer}, {name: "transfer by `Transact`", call: b.readAndTransfer}}
 	for range t.rounds {
 		for _, w := range workloads {
-			if err := t.measure(ctx, w); err != nil {
+			if err := t.measure(ctx, b, w); err != nil {
 				return fmt.Errorf("%s: %w", w.name, err)
 			}
 		}
 	}
 	report(workloads)
-	return t.audit(ctx)
+	return b.audit(ctx)
 }
 
-// openAccounts gives each shard the same number of accounts. The shards of a new table have equal ranges of slots.
-func (t *trial) openAccounts(ctx context.Context) error {
-	t.accounts -= t.accounts % shards
-	var entries []client.Entry
-	for i := 0; len(entries) < t.accounts; i++ {
-		name := fmt.Append(nil, "account:", i)
-		if of := &t.byShard[int(key.SlotOf(key.Hash(name, nil)))*shards/key.SlotCount]; len(*of) < t.accounts/shards {
-			*of = append(*of, name)
-			entries = append(entries, client.Entry{HashKey: name, SortKey: balance, Value: strconv.AppendInt(nil, opening, 10)})
-		}
+func createTable(ctx context.Context, a *admin.Admin) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	o := admin.CreateOptions{FailIfExists: true, Envs: map[string]string{setting.Shards: strconv.Itoa(shards)}}
+	if _, err := a.CreateTable(ctx, table, o); err != nil {
+		return err
 	}
-	_, err := t.table.BatchSet(ctx, entries)
-	return err
-}
-
-// pair returns two accounts on different shards.
-func (t *trial) pair() (from, to []byte) {
-	first, perShard := rand.N(shards), t.accounts/shards
-	return t.byShard[first][rand.N(perShard)], t.byShard[(first+1+rand.N(shards-1))%shards][rand.N(perShard)]
-}
-
-func (t *trial) put(ctx context.Context) error {
-	account, _ := t.pair()
-	return t.table.Set(ctx, account, []byte("other"), []byte("0"))
-}
-
-func (t *trial) transfer(ctx context.Context) error {
-	from, to := t.pair()
-	_, err := t.table.Transaction().If(from, client.IsAtLeast(balance, 1)).
-		Then(from, client.IncrMutation(balance, -1)).Then(to, client.IncrMutation(balance, 1)).Commit(ctx)
-	return err
-}
-
-func (t *trial) readAndTransfer(ctx context.Context) error {
-	from, to := t.pair()
-	return typed.New(t.table, typed.JSON[int64]()).Transact(ctx, func(tx typed.Tx[int64]) error {
-		_, fromErr := tx.Update(ctx, string(from), string(balance), func(n int64, _ bool) (int64, error) { return n - 1, nil })
-		_, toErr := tx.Update(ctx, string(to), string(balance), func(n int64, _ bool) (int64, error) { return n + 1, nil })
-		return errors.Join(fromErr, toErr)
-	})
+	return a.WaitReady(ctx, table)
 }
 
 // measure adds a round to w.
-func (t *trial) measure(ctx context.Context, w *workload) error {
-	callers, ctx := errgroup.WithContext(ctx)
+func (t *trial) measure(ctx context.Context, b *bank, w *workload) error {
+	callers, callCtx := errgroup.WithContext(ctx)
 	began, latencies := time.Now(), make([][]time.Duration, t.callers)
 	for i := range latencies {
 		callers.Go(func() error {
 			for at := time.Now(); at.Sub(began) < t.length; at = time.Now() {
-				if err := w.call(ctx); err != nil {
+				switch err := w.call(callCtx); {
+				case err == nil:
+					latencies[i] = append(latencies[i], time.Since(at))
+				case harmless(err):
+					w.failed.Add(1)
+				default:
 					return err
 				}
-				latencies[i] = append(latencies[i], time.Since(at))
 			}
 			return nil
 		})
 	}
+	callers.Go(func() error { return b.watchTotal(callCtx, began.Add(t.length)) })
 	err := callers.Wait()
 	all := slices.Concat(latencies...)
+	if err == nil && len(all) == 0 {
+		err = errors.New("no call has succeeded in a whole round")
+	}
 	w.rates, w.latencies = append(w.rates, float64(len(all))/time.Since(began).Seconds()), append(w.latencies, all...)
 	return err
 }
 
 // report compares the workloads with the first.
 func report(workloads []*workload) {
-	fmt.Println("| call | per second, median | against puts | p50 | p99 |\n|---|--:|--:|--:|--:|")
+	fmt.Println("| call | per second, median | against puts | p50 | p99 | longest | failed |\n|---|--:|--:|--:|--:|--:|--:|")
 	for _, w := range workloads {
 		slices.Sort(w.rates)
 		slices.Sort(w.latencies)
-		percentile := func(p int) time.Duration { return w.latencies[len(w.latencies)*p/100].Round(100 * time.Microsecond) }
-		median := len(w.rates) / 2
-		fmt.Printf("| %s | %.0f | ×%.2f | %v | %v |\n", w.name, w.rates[median], w.rates[median]/workloads[0].rates[median], percentile(50), percentile(99))
-	}
-}
-
-// audit checks that no money has been made or lost.
-func (t *trial) audit(ctx context.Context) error {
-	var sum int64
-	for r, err := range typed.New(t.table, typed.JSON[int64]()).All(ctx) {
-		if err != nil {
-			return err
+		percentile := func(p int) time.Duration {
+			return w.latencies[(len(w.latencies)-1)*p/100].Round(100 * time.Microsecond)
 		}
-		sum += r.Value
+		median := len(w.rates) / 2
+		fmt.Printf("| %s | %.0f | ×%.2f | %v | %v | %v | %d |\n", w.name, w.rates[median], w.rates[median]/workloads[0].rates[median],
+			percentile(50), percentile(99), percentile(100), w.failed.Load())
 	}
-	if want := int64(t.accounts) * opening; sum != want {
-		return fmt.Errorf("the accounts hold %d, and should hold %d", sum, want)
-	}
-	return nil
 }
