@@ -52,6 +52,7 @@ const (
 	// KindLazyTxn and KindLazyEdit are a Txn and an Edit that are Lazy.
 	KindLazyTxn  Kind = 13
 	KindLazyEdit Kind = 14
+	KindKeyStep  Kind = 15 // of tables of model records
 
 	// Of a Txn's mutations only. The first removes the sort keys from SortKey on and below
 	// Value; an empty Value is no end.
@@ -61,7 +62,7 @@ const (
 	KindExpire Kind = 10
 )
 
-var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step", KindLargeOperate: "large operate", KindLazyTxn: "lazy txn", KindLazyEdit: "lazy edit"}
+var kindNames = [...]string{"unknown", "put", "remove", "add", "mutate", "txn", KindRemoveRange: "remove range", KindGet: "get", KindUpdate: "update", KindWipe: "wipe", KindExpire: "expire", KindDuplicate: "duplicate", KindEdit: "edit", KindOperate: "operate", KindDrop: "drop", KindIndex: "index", KindTxnStep: "txn step", KindLargeOperate: "large operate", KindLazyTxn: "lazy txn", KindLazyEdit: "lazy edit", KindKeyStep: "key step"}
 
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && kindNames[k] != "" {
@@ -109,6 +110,9 @@ type Mutation struct {
 	SortKey []byte
 	Value   []byte // of a put
 	Expire  uint32 // of a put or an expire, as in Put
+	// Delta is what a KindAdd, which only a Transaction has, adds to a decimal number. An absent or empty record
+	// counts as 0. Unless Expire is set, the record keeps its expiry.
+	Delta int64
 }
 
 // wellFormed reports whether stored has the layout of a stored key. It does not verify that the
@@ -211,6 +215,8 @@ func (m *Mutation) size() int {
 		n += blockLen + len(m.Value)
 	case KindExpire:
 		n += 4
+	case KindAdd:
+		n += 4 + 8
 	}
 	return n
 }
@@ -224,6 +230,8 @@ func (m *Mutation) appendTo(dst []byte) []byte {
 		return appendBlock(dst, m.Value)
 	case KindExpire:
 		return binary.BigEndian.AppendUint32(dst, m.Expire)
+	case KindAdd:
+		return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, m.Expire), uint64(m.Delta))
 	}
 	return dst
 }
@@ -237,6 +245,10 @@ func RepeatedKeyBytes(w Write) (n int) {
 		return len(w.HashKey) * len(w.Mutations)
 	case *Txn:
 		return len(w.HashKey) * (len(w.If) + max(len(w.Then), len(w.Else)))
+	case *KeyStep:
+		for i := range w.Parts {
+			n += len(w.Parts[i].HashKey) * (len(w.Parts[i].If) + len(w.Parts[i].Do))
+		}
 	case *Update:
 		for i := range w.Steps {
 			s := &w.Steps[i]

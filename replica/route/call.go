@@ -73,7 +73,8 @@ type Call struct {
 
 	Result
 
-	state callState
+	onlyTable int32 // unless 0, the id that Table must stand for
+	state     callState
 }
 
 // Row is a record that a query has found.
@@ -99,6 +100,15 @@ type Result struct {
 	Rows  []Row
 	Count int
 	Next  []byte
+}
+
+// Quiet returns a time for which no transaction had changed the hash key of a kv.Inspect when that was answered.
+// It is 0 if the leader is of a release without transactions.
+func (r *Result) Quiet() time.Duration {
+	if len(r.Rows) != 1 {
+		return 0
+	}
+	return time.Duration(r.Rows[0].Version) * time.Microsecond
 }
 
 // callState is the router's part of a Call. Like a Pass, it belongs to one goroutine at a time.
@@ -318,13 +328,13 @@ func (c *Call) awaitTable() {
 	c.dispatch(t, time.Now(), nil)
 }
 
-// errReplaced ends a wipe whose table has been replaced by another one half way.
+// errReplaced ends a wipe or a transaction whose table has been replaced by another one half way.
 var errReplaced = fmt.Errorf("%w: another table has taken its place", kv.ErrOutdated)
 
 // dispatch runs the call here if this server leads its shard or is about to, and else forwards it.
 func (c *Call) dispatch(t *Description, now time.Time, b *gate.Burst) {
 	s := &c.state
-	if c.wipes() && s.slot > 0 && t.ID != s.table.ID {
+	if c.wipes() && s.slot > 0 && t.ID != s.table.ID || c.onlyTable != 0 && t.ID != c.onlyTable {
 		c.failed(errReplaced, false)
 		return
 	}
