@@ -132,6 +132,7 @@ type op struct {
 	slot       uint16 // of the hash key of a Mutate or Txn
 	made       int    // bytes written, deleted and returned so far, see maxMade
 	told       toldSlots
+	heritage   heritage
 	// restamp is set once a Duplicate has moved the clock. It may have left no change that shows this, so
 	// the next write begins a new version, whose row in the feed has the new time.
 	restamp bool
@@ -228,7 +229,7 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 // store writes a record that expires at expire, 0 meaning the table's default.
 // key must stay unchanged until the run ends. If its hash key has an expiry, the record inherits it.
 func (o *op) store(key, value []byte, expire uint32) {
-	if o.stampMS >= o.state.KeysExpireMS || !o.storeInheriting(key, value, expire) {
+	if o.stampMS >= o.state.KeysExpireMS || !o.storeField(key, value, expire) {
 		o.put(key, value, o.expiry(expire))
 	}
 }

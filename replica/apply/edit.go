@@ -108,16 +108,38 @@ func decodeTime(b []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(b), nil
 }
 
-// storeInheriting stores a field of a hash key that has an expiry. It does nothing and returns false
+// heritage is the expiry that a write has last found for a hash key. A field that inherits it does not change it, so a
+// write of many fields looks for it once.
+type heritage struct {
+	prefix []byte // of the hash key's stored keys
+	atMS   uint64 // a Duplicate can move the clock
+	keyMS  uint64
+	rows   int // in the batch after the last such field. Any other change may have removed the fields that have the expiry
+}
+
+// storeField stores a field, which inherits the expiry of its hash key if that has one. It does nothing and returns false
 // for any other record. A failed read is saved for endChanges.
-func (o *op) storeInheriting(stored, value []byte, expire uint32) bool {
+func (o *op) storeField(stored, value []byte, expire uint32) bool {
 	_, hashKey, sortKey, err := key.DecodeStored(stored)
 	if err != nil || len(hashKey) == 0 || len(sortKey) == 0 || expire != 0 && expire <= o.nowSec {
 		return false
 	}
-	prefix := stored[:len(stored)-len(sortKey)]
-	var keyMS uint64
-	err = o.walkAt(o.stampMS, append(bytes.Clone(prefix), 0), key.Successor(prefix), false, func(_ []byte, rec found) (bool, error) {
+	h := &o.heritage
+	if prefix := stored[:len(stored)-len(sortKey)]; h.rows != o.batch.Len() || h.atMS != o.stampMS || !bytes.Equal(h.prefix, prefix) {
+		*h = heritage{prefix: prefix, atMS: o.stampMS, keyMS: o.keyExpiry(prefix)}
+	}
+	if h.keyMS != 0 {
+		o.putExact(stored, value, object.Expiry{OwnMS: record.LastMS(expire), KeyMS: h.keyMS})
+	} else {
+		o.put(stored, value, o.expiry(expire))
+	}
+	h.rows = o.batch.Len()
+	return true
+}
+
+// keyExpiry returns the expiry of a hash key, which its first live field has, or 0.
+func (o *op) keyExpiry(prefix []byte) (keyMS uint64) {
+	err := o.walkAt(o.stampMS, append(bytes.Clone(prefix), 0), key.Successor(prefix), false, func(_ []byte, rec found) (bool, error) {
 		if rec.Exact.Over(o.stampMS) {
 			return true, nil
 		}
@@ -125,8 +147,5 @@ func (o *op) storeInheriting(stored, value []byte, expire uint32) bool {
 		return false, nil
 	})
 	o.changes.err = errors.Join(o.changes.err, err)
-	if keyMS != 0 {
-		o.putExact(stored, value, object.Expiry{OwnMS: record.LastMS(expire), KeyMS: keyMS})
-	}
-	return keyMS != 0
+	return keyMS
 }

@@ -59,6 +59,22 @@ func TestFieldsInheritTheExpiryOfTheirKeyWhileItLives(t *testing.T) {
 	r.requireStored("h", "c", "7", 0)
 }
 
+func TestAWriteOfManyFieldsLooksForTheirExpiryOnce(t *testing.T) {
+	r := newReplica(t)
+	r.editAt(0, edit("h", object.SetFields, 0, 0, "a", "1"))
+	r.editAt(0, edit("h", object.Expire, object.Timed, 10_000))
+	var many []kv.Mutation
+	for i := range 100 {
+		many = append(many, set(fmt.Sprint("f", i), "v", 0))
+	}
+	require.Equal(t, r.rowsReadBy(mutate("h", many[0])), r.rowsReadBy(mutate("h", many...)))
+
+	r.do(mutate("h", set("b", "2", 0), set("c", "3", 0)))
+	r.requireStored("h", "c", "3", now+11)
+	r.do(mutate("h", set("b", "4", 0), drop("a"), drop("b"), drop("c"), set("d", "5", 0)))
+	r.requireStored("h", "d", "5", 0)
+}
+
 func TestAnEditThatIsTooLargeChangesNothing(t *testing.T) {
 	r, large := newReplica(t), strings.Repeat("x", 13<<20)
 	for i := range 5 {

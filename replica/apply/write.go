@@ -31,7 +31,7 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 			return out, err
 		}
 	}
-	out.Version = o.version
+	out.Version, o.heritage = o.version, heritage{}
 	err = o.dispatch(w, &out)
 	return out, err
 }
