@@ -121,19 +121,24 @@ func (c *cut) prepare(ctx context.Context, number int32, part *cutPart, before s
 // pin has all checkpoints taken while all leaders hold their commits. Whatever fails, every leader
 // is asked to release them.
 func (c *cut) pin(ctx context.Context) error {
-	err := c.each(ctx, func(ctx context.Context, number int32, part *cutPart) (err error) {
-		part.index, err = c.askLeader(ctx, number, backup.StepHold, &part.held)
-		return err
+	err := c.each(ctx, func(ctx context.Context, number int32, part *cutPart) error {
+		return c.askLeader(ctx, number, backup.StepHold, &part.held)
 	})
 	if err == nil {
 		err = c.each(ctx, func(ctx context.Context, number int32, part *cutPart) error {
-			_, err := c.k.ask(ctx, part.node, c.request(number, backup.StepPin))
+			// A monitor may have been closed just before its shard listed the committed ones, and after another
+			// shard was held. The checkpoint must have that transaction's roll, so the index is asked for only now.
+			resp, err := c.k.ask(ctx, part.leader, &arion.BackupRequest{TableID: c.t.ID, Shard: number})
+			if err != nil {
+				return fmt.Errorf("leader %s: %w", part.leader, err)
+			}
+			part.index = resp.Index
+			_, err = c.k.ask(ctx, part.node, c.request(number, backup.StepPin))
 			return part.failed(ctx, err)
 		})
 	}
 	released := c.each(ctx, func(ctx context.Context, number int32, part *cutPart) error {
-		_, err := c.askLeader(context.WithoutCancel(ctx), number, backup.StepRelease, &part.released)
-		return err
+		return c.askLeader(context.WithoutCancel(ctx), number, backup.StepRelease, &part.released)
 	})
 	if err != nil {
 		return err
@@ -162,14 +167,14 @@ func (c *cut) request(number int32, step string) *arion.BackupRequest {
 	return &arion.BackupRequest{URL: c.p.To, Backup: c.p.Run, TableID: c.t.ID, Shard: number, Index: c.parts[number].index, Step: &step, Cut: &c.id}
 }
 
-func (c *cut) askLeader(ctx context.Context, number int32, step string, answer *backup.Held) (index int64, err error) {
+func (c *cut) askLeader(ctx context.Context, number int32, step string, answer *backup.Held) error {
 	leader := c.parts[number].leader
 	resp, err := c.k.ask(ctx, leader, c.request(number, step))
 	if err != nil {
-		return 0, fmt.Errorf("leader %s: %w", leader, err)
+		return fmt.Errorf("leader %s: %w", leader, err)
 	}
 	*answer = backup.Held{}
-	return resp.Index, json.Unmarshal(resp.Manifest, answer)
+	return json.Unmarshal(resp.Manifest, answer)
 }
 
 // failed counts an error against the copied node, unless the attempt had ended already.

@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"math"
 	"slices"
 	"sync"
@@ -150,7 +151,10 @@ func (c *cutNodes) Call(ctx context.Context, addr, name string, arg, result fram
 	if *q.Step == "" {
 		return c.nodes.Call(ctx, addr, name, arg, result)
 	}
-	r.Err, r.Index = base.ErrorCodeOf(code.OK), leaderIndex
+	if *q.Step == backup.StepPin && q.Index != leaderIndex {
+		return errors.New("the checkpoint may lack a roll that came after the hold")
+	}
+	r.Err, r.Index = base.ErrorCodeOf(code.OK), leaderIndex-1
 	r.Manifest, err = json.Marshal(backup.Held{Slots: key.AllSlots, Cut: backup.Cut{Committed: []uint64{uint64(*q.Cut)}}})
 	return err
 }
