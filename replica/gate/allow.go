@@ -83,7 +83,7 @@ func (p *Pass) denied() bool {
 		return false
 	}
 	switch s := p.keyStep(); {
-	case s != nil && s.Do.Ends():
+	case s != nil && (s.Do.Ends() || s.Do == kv.KeySettle): // a caller may ask for an outcome just then
 		return false
 	case s != nil && !s.Writes():
 		return deny.Reads

@@ -267,6 +267,29 @@ func TestLeadersFinishWhatACoordinatorLeaves(t *testing.T) {
 	require.Equal(t, kv.Late, b.step(&kv.KeyStep{Do: kv.KeyCommit, ID: 1, Home: home, Locked: [][]byte{[]byte(lost)}}))
 }
 
+// The transaction that has the lock may be held in another shard, so the hold cannot wait for it.
+func TestABackupHoldsACommitThatWaitsForALock(t *testing.T) {
+	b := newBank(t, gatetest.Options{})
+	x, y := keyIn(0, "x"), keyIn(3, "y")
+	home := b.Host.Route(gatetest.Table).At(slotOf(y))
+	b.step(&kv.KeyStep{Do: kv.KeyLock, ID: 7, HoldSec: forever, Parts: []kv.Part{doing(y)}})
+	before := home.AppliedIndex()
+	commit := &kv.KeyStep{
+		Do: kv.KeyCommit, ID: 8, Home: slotOf(y), Deadline: math.MaxUint32, MaxResults: 1000,
+		Parts: []kv.Part{adding(y, 1)}, Places: []uint16{0}, Locked: [][]byte{[]byte(x)},
+	}
+	committed := b.Begin(gatetest.WriteCall("", load.Txn, commit))
+	b.Await("the commit to be turned back", func() bool { return home.AppliedIndex() > before })
+
+	require.NoError(t, home.HoldCommits(b.context(), 1))
+	b.step(&kv.KeyStep{Do: kv.KeyRollBack, ID: 7, Parts: []kv.Part{doing(y)}})
+	b.Must(t, gatetest.PutCall("", keyIn(3, "later"), "v"))
+	require.Empty(t, b.get(y))
+	require.NoError(t, home.ReleaseCommits(b.context(), 1))
+	require.NoError(t, committed().Err)
+	require.Equal(t, "1", b.get(y))
+}
+
 func TestAWipeTakesProvisionalRecords(t *testing.T) {
 	b := newBank(t, gatetest.Options{})
 	x := keyIn(0, "x")
@@ -447,6 +470,9 @@ func TestATableThatDeniesWritesServesTransactionsThatRead(t *testing.T) {
 	_, err := b.try("", getting(x), adding(y, 1))
 	require.ErrorIs(t, err, kv.ErrDenied)
 	require.Equal(t, kv.OK, b.run("", getting(x), getting(y)).Status)
+	v, err := b.Router.TransactionOutcome(b.context(), b.client(), "id")
+	require.NoError(t, err)
+	require.Equal(t, kv.Late, v.Status)
 	b.awaitUnlocked()
 }
 

@@ -44,6 +44,13 @@ func commits(op kv.Write) bool {
 	return false
 }
 
+// active reports whether commits are being held.
+func (h *commitHold) active() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.id != 0
+}
+
 // enqueueCommit is enqueue for a write that commits a transaction.
 func (p *Shard) enqueueCommit(w write) {
 	h := &p.hold
@@ -85,11 +92,13 @@ func (p *Shard) HoldCommits(ctx context.Context, id int64) error {
 	h.id, h.term, h.limit = id, l.term, time.AfterFunc(holdLimit, func() { p.endHold(id) })
 	h.mu.Unlock()
 	// A commit that was answered with a timeout may still be applied, and one that was postponed
-	// goes back into the queue. So the empty entry counts only if all were answered before it.
+	// goes back into the queue. So the empty entry counts only if all were answered before it. Those that wait
+	// for a lock stay where they are: its transaction may be held in another shard.
 	for {
 		h.mu.Lock()
-		answered := h.underWay == 0
+		underWay := h.underWay
 		h.mu.Unlock()
+		answered := underWay == p.proposer.waiting.commits() // in this order, since underWay can only fall
 		if err := wait.Callback(ctx, p.PushClock); err != nil {
 			p.endHold(id)
 			return err
@@ -127,5 +136,6 @@ func (p *Shard) endHold(id int64) (term uint64, held bool) {
 	for _, w := range delayed {
 		p.enqueueCommit(w)
 	}
+	p.proposer.queue.signal() // for those that have waited for a lock
 	return term, true
 }

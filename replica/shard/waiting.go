@@ -60,6 +60,18 @@ func (w *waiting) take(choose func(*waiter) bool) (taken []write) {
 	return taken
 }
 
+// commits returns the number of writes that would commit a transaction; see commitHold.
+func (w *waiting) commits() (n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i := range w.writes {
+		if commits(w.writes[i].op) {
+			n++
+		}
+	}
+	return n
+}
+
 // wait keeps a write that apply has turned back.
 func (r *proposer) wait(w write) {
 	giveUp := time.Now().Add(r.p.o.proposalTimeout)
@@ -239,7 +251,7 @@ func (r *proposer) takeFree() (free, contended []write) {
 		if ops >= r.p.o.entryOps || bytes >= entryBytes {
 			return false
 		}
-		blocked := keys.keepsBack(w.op) || kv.AnyHashKey(w.op, held)
+		blocked := keys.keepsBack(w.op) || kv.AnyHashKey(w.op, held) || commits(w.op) && r.p.hold.active()
 		if blocked && mustNotWait(w.op) {
 			contended = append(contended, w.write)
 			return true
