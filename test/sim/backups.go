@@ -64,6 +64,7 @@ func (r *run) rollBack(t *table, a args) error {
 		return err
 	}
 	next := r.newTable(t.place, t.model, held)
+	next.bank.wiped.Store(t.bank.wiped.Load())
 	next.archived = t.archived
 	return r.adopt(a[0], next, t.place)
 }
@@ -164,7 +165,7 @@ func (r *run) judgeRestore(t *table, restored place, printed, due time.Time) (he
 	if err := t.admits(held, when); err != nil {
 		return nil, violated("restore", "%v, restored from %v: %v", restored, t.place, err)
 	}
-	if err := held.whole(); err != nil {
+	if err := t.bank.whole(held); err != nil {
 		return nil, violated("transactions", "%v, restored from %v: %v", restored, t.place, err)
 	}
 	return held, nil

@@ -11,7 +11,7 @@ import (
 	kvbins "github.com/arionkv/arion/kv/bins"
 )
 
-// Each table of bins has accounts, between which transactions move money. All begin with nothing,
+// Each table of bins or records has accounts, between which transactions move money. All begin with nothing,
 // so the balances add up to zero wherever transactions are whole.
 var accounts = []string{"a0", "a1", "a2", "a3", "a4", "a5"}
 
@@ -22,7 +22,27 @@ const (
 )
 
 // bank counts the changes of accounts that were acknowledged, and those that are in doubt.
-type bank struct{ sure, doubtful atomic.Int64 }
+type bank struct {
+	sure, doubtful atomic.Int64
+	// wiped is set before a wipe reaches the accounts, which it does shard by shard. They prove nothing from then on.
+	wiped atomic.Bool
+}
+
+func (b *bank) count(changes int64, err error) {
+	if err == nil {
+		b.sure.Add(changes)
+	} else if client.IsUnknownOutcome(err) {
+		b.doubtful.Add(changes)
+	}
+}
+
+// whole is content.whole, unless the accounts have been wiped.
+func (b *bank) whole(c content) error {
+	if b.wiped.Load() {
+		return nil
+	}
+	return c.whole()
+}
 
 func (b *bank) open(first content) { b.sure.Store(first.total(changesCell)) }
 
@@ -39,15 +59,18 @@ func (c content) whole() error {
 	if sum := c.total(balanceCell); sum != 0 {
 		return fmt.Errorf("the balances add up to %d", sum)
 	}
+	if first, second := c[twins[0]][changesCell], c[twins[1]][changesCell]; first != second {
+		return fmt.Errorf("the twins are %q and %q", first, second)
+	}
 	return nil
 }
 
 // holds checks that c has every transfer that was committed, and none that was aborted.
 func (b *bank) holds(c content) error {
-	if n, sure, doubtful := c.total(changesCell), b.sure.Load(), b.doubtful.Load(); n < sure || n > sure+doubtful {
+	if n, sure, doubtful := c.total(changesCell), b.sure.Load(), b.doubtful.Load(); !b.wiped.Load() && (n < sure || n > sure+doubtful) {
 		return fmt.Errorf("the accounts have %d changes; %d were acknowledged, and %d more are in doubt", n, sure, doubtful)
 	}
-	return c.whole()
+	return b.whole(c)
 }
 
 // runBank makes transfers, and now and then reads all accounts in one transaction.
@@ -80,11 +103,7 @@ func (b *bank) transfer(ctx context.Context, conn *client.Bins, random *rand.Ran
 		}
 		return nil
 	})
-	if err == nil {
-		b.sure.Add(2)
-	} else if client.IsUnknownOutcome(err) {
-		b.doubtful.Add(2)
-	}
+	b.count(2, err)
 }
 
 // audit returns an error if a transaction that reads all accounts commits with a wrong sum.

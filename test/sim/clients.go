@@ -80,6 +80,9 @@ func (r *run) startClients(t *table) {
 		if number == hasty {
 			c.timeout = hastyTimeout
 		}
+		if plain, ok := c.door.(recordsDoor); ok && !t.archived && number != reader {
+			c.door = transactionDoor{plain, c.random}
+		}
 		if t.database != 0 && number == connections-1 {
 			c.door = &redisDoor{site: at.site, database: t.database, random: c.random}
 		}
@@ -92,6 +95,10 @@ func (r *run) startClients(t *table) {
 	}
 	if random := r.newRandom(); t.model == bins {
 		t.clients.Go(func() { r.runBank(ctx, t, at, random) })
+	}
+	for i := 0; i < ledgerClients && t.model == records; i++ {
+		random := r.newRandom()
+		t.clients.Go(func() { r.runLedger(ctx, t, at, random) })
 	}
 	t.clients.Go(func() { r.watchDoctor(ctx, at, t.model) })
 }

@@ -8,7 +8,7 @@
 //	storm.go, progress.go, pressure.go faults and loads with checks of their own
 //	tables.go, bulkload.go, backups.go what the operator does, through the shell (shell.go)
 //	duplicates.go, nodes.go
-//	clients.go, bank.go                what clients do meanwhile, through records.go, redis.go, bins.go and ordered.go
+//	clients.go, bank.go, ledger.go     what clients do meanwhile, through records.go, redis.go, bins.go and ordered.go
 //	pinned.go                          clients that choose their server, on both sides of a fault
 //	copies.go                          the change feed and the embedded copy that follow each table
 //

@@ -48,7 +48,7 @@ func (r *run) redirect(sender place, receiver *site) error {
 // pause may leave the standby with parts of transactions. Then `dup torn` must not call it whole.
 func (r *run) pause(t *table) error {
 	t.paused, t.metasAtPause = true, t.standby.site.Metas()
-	if err := r.must(t.site, "dup pause %s", t.name); err != nil || t.model != bins {
+	if err := r.must(t.site, "dup pause %s", t.name); err != nil || t.model == ordered {
 		return err
 	}
 	if err := r.calm(); err != nil {
@@ -56,7 +56,7 @@ func (r *run) pause(t *table) error {
 	}
 	r.sleep(archiveLag) // the last changes arrive
 	held, err := t.standby.read(r.ctx, t.model)
-	if torn := held.whole(); err == nil && torn != nil && r.shell(t.standby.site, "dup torn %s", t.standby.name).ok() {
+	if torn := t.bank.whole(held); err == nil && torn != nil && r.shell(t.standby.site, "dup torn %s", t.standby.name).ok() {
 		return violated("transactions", "dup torn finds nothing in %v, but %v", t.standby, torn)
 	}
 	return nil

@@ -42,6 +42,15 @@ var planted = []mutant{
 	{"backups-tear-transactions", []edit{
 		{"meta/backups/cut.go", "return state.Settings.ReleaseLevel >= backup.CutLevel", "return !MUTANT && state.Settings.ReleaseLevel >= backup.CutLevel"},
 	}},
+	{"commit-ignores-a-fence", []edit{
+		{"replica/apply/keystep.go", "o.txns.Monitors[s.ID]; fenced ||", "o.txns.Monitors[s.ID]; !MUTANT && fenced ||"},
+	}},
+	{"recovery-rolls-a-commit-back", []edit{
+		{"replica/route/steps.go", "\tif r.status == kv.OK {\n", "\tif !MUTANT && r.status == kv.OK {\n"},
+	}},
+	{"reads-ignore-locks", []edit{
+		{"replica/gate/locks.go", "\tif !p.replica.HasLocks() ||", "\tif MUTANT || !p.replica.HasLocks() ||"},
+	}},
 	{"lease-by-the-leaders-own-timeout", []edit{
 		{"internal/raft/core/lease.go", "lease = min(lease, o.lease)", "if !MUTANT {\n\t\t\tlease = min(lease, o.lease)\n\t\t}"},
 	}},

@@ -196,6 +196,7 @@ func (r *run) wipe(t *table, _ args) error {
 		r.note("  truncate: %v", err)
 		done, inDoubt = err == nil, client.IsUnknownOutcome(err)
 	} else {
+		t.bank.wiped.Store(true)
 		said := r.shell(t.site, "clear_data --table %s", t.name)
 		done, inDoubt = said.ok(), said.inDoubt()
 	}
