@@ -28,15 +28,14 @@ const (
 )
 
 // batch is the commands that run at the same time, grouped by key. Calls at the router have no order, so a
-// command joins a batch only if that cannot be noticed, or if the table allows it; see admits. Otherwise
-// writes can still be an ordered batch; see mayFollow.
+// command joins a batch only if that cannot be noticed, or if the table allows it; see admits. A batch can
+// also run as a transaction (atomic.go).
 type batch struct {
 	s        *session
 	requests []*request
 	units    []*unit
-	byKey    map[string]*unit // all units, if there are several and they have no order
-	ordered  bool             // the units are applied in their order, and a key may have several
-	opBytes  int              // of all units
+	byKey    map[string]*unit // all units, if there are several
+	pipeline pipeline         // the commands behind the requests
 
 	spareRequests []*request
 	spareUnits    []*unit
@@ -110,18 +109,16 @@ func reuse[T any](spare *[]*T) *T {
 	return v
 }
 
-// submit adds a command outside a transaction. Its arguments must stay unchanged until finish.
-func (b *batch) submit(c *command, args [][]byte, pipelined bool) {
-	q := b.plan(c, args)
-	switch {
-	case b.admits(q):
-	case b.mayFollow(q):
-		b.ordered = true
-	default:
-		b.finish()
+// place adds a request behind those of the batch, and first finishes these if it has to.
+func (b *batch) place(q *request) {
+	atomically := len(q.steps) > 1 && b.s.atomicAcrossKeys()
+	if atomically || !b.admits(q) {
+		b.finishUnits()
 	}
-	if b.add(q); !pipelined {
-		b.finish()
+	if b.add(q); atomically {
+		b.runAtomically(q.op.Write())
+		b.answer()
+		b.clear()
 	}
 }
 
@@ -134,16 +131,13 @@ func (b *batch) admits(q *request) bool {
 	if len(b.units) == 0 || len(q.steps) == 0 {
 		return true
 	}
-	if b.ordered {
-		return false
-	}
 	for i := range q.steps {
 		u := b.unitOf(q.steps[i].key)
 		if u != nil && !u.takes(q) {
 			return false
 		}
 		if u == nil || len(b.units) > 1 {
-			if settings, _ := b.s.tableSettings(); settings.Pipelines != setting.KeyByKey { // the call will report an error
+			if t, err := b.s.selectedTable(); err != nil || t.Settings.Redis.Pipelines != setting.KeyByKey { // the call will report an error
 				return false
 			}
 		}
@@ -169,13 +163,10 @@ func (b *batch) unitOf(key []byte) *unit {
 
 // add appends the steps of q to the units of their keys.
 func (b *batch) add(q *request) {
-	b.requests, b.opBytes = append(b.requests, q), b.opBytes+len(q.ops)
+	b.requests = append(b.requests, q)
 	for i := range q.steps {
 		s := &q.steps[i]
 		u := b.unitOf(s.key)
-		if b.ordered {
-			u = b.lastUnitFor(q)
-		}
 		switch {
 		case u == nil:
 			u = b.newUnit(s.key, q)
@@ -193,9 +184,9 @@ func (b *batch) newUnit(key []byte, q *request) *unit {
 	u.key, u.ops, u.joins, u.err, u.unknown = key, u.ops[:0], q.joins(), "", false
 	u.call.Op, u.call.Needs = q.op, 0
 	b.units = append(b.units, u)
-	switch {
-	case b.ordered || len(b.units) == 1:
-	case len(b.units) == 2:
+	switch len(b.units) {
+	case 1:
+	case 2:
 		b.byKey = map[string]*unit{string(b.units[0].key): b.units[0], string(key): u}
 	default:
 		b.byKey[string(key)] = u
@@ -203,22 +194,18 @@ func (b *batch) newUnit(key []byte, q *request) *unit {
 	return u
 }
 
-// finish runs the batch, writes its replies and leaves it empty.
-func (b *batch) finish() {
+// finishUnits runs the batch, writes its replies and leaves it empty.
+func (b *batch) finishUnits() {
 	if len(b.requests) == 0 {
 		return
 	}
-	if b.ordered {
-		b.finishInOrder()
-	} else {
-		b.run()
-		b.answer(b.requests)
-	}
+	b.run()
+	b.answer()
 	b.clear()
 }
 
-func (b *batch) answer(requests []*request) {
-	for _, q := range requests {
+func (b *batch) answer() {
+	for _, q := range b.requests {
 		q.answer(&b.s.out)
 		b.s.flushIfLong()
 	}
@@ -300,7 +287,6 @@ func (b *batch) clear() {
 		b.s.memory.release(int(b.replyBytes.Swap(0)))
 	}
 	b.requests, b.units, b.byKey = emptied(b.requests), emptied(b.units), nil
-	b.ordered, b.opBytes = false, 0
 }
 
 // small reports whether the call holds little memory.

@@ -5,7 +5,7 @@ import (
 	"github.com/arionkv/arion/replica/load"
 )
 
-// command is one of Redis's commands that Arion serves. It has either plan or serve.
+// command is one of Redis's commands that Arion serves. It has either plan or serve, or compose with or without plan.
 type command struct {
 	name  string // in lower case
 	arity int    // number of arguments with the name; if negative, the least number
@@ -16,6 +16,7 @@ type command struct {
 	traits     traits
 
 	plan        planner
+	compose     composer
 	serve       func(s *session, args [][]byte)
 	subcommands subcommands
 	faults      map[object.Fault]string // errors that are worded differently for this command
@@ -56,7 +57,7 @@ var (
 	byName   = map[string]*command{}
 
 	// fingerprintCommand is the read behind WATCH.
-	fingerprintCommand = command{name: "watch", last: 1, step: 1, op: load.MultiGet, plan: simple(object.Fingerprint, 0, nil)}
+	fingerprintCommand = command{name: "watch", last: -1, step: 1, op: load.MultiGet, plan: planEach(object.Fingerprint)}
 )
 
 func findCommand(name []byte) *command {
@@ -118,7 +119,7 @@ func stringCommands() []*command {
 		onKey("setex", 4, load.Put, planSetEx(seconds)).with(light),
 		onKey("psetex", 4, load.Put, planSetEx(millis)).with(light),
 		onKeys("mset", 2, load.Put, planMSet),
-		onKeys("msetnx", 2, load.Put, planMSetNX),
+		{name: "msetnx", arity: -3, last: -1, step: 2, op: load.Put, plan: planMSetNX, compose: composeMSetNX},
 		onKey("getset", 3, swaps, simple(object.SetString, object.Return, nil)),
 		onKey("getdel", 2, swaps, simple(object.TakeString, object.Remove, nil)),
 		onKey("getex", -2, swaps, planGetEx),
@@ -172,6 +173,9 @@ func keyCommands() []*command {
 		onKeys("unlink", 1, load.Remove, planEach(object.Delete)),
 		onKeys("exists", 1, reads, planEach(object.TypeOf)),
 		onKeys("touch", 1, reads, planEach(object.TypeOf)),
+		{name: "rename", arity: 3, last: 2, step: 1, op: load.Txn, compose: composeRename},
+		{name: "renamenx", arity: 3, last: 2, step: 1, op: load.Txn, compose: composeRenameNX},
+		{name: "copy", arity: -3, last: 2, step: 1, op: load.Txn, compose: composeCopy},
 		onKey("type", 2, reads, simple(object.TypeOf, 0, replyType)),
 		onKey("expire", -3, expires, planExpire(seconds)),
 		onKey("pexpire", -3, expires, planExpire(millis)),

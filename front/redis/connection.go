@@ -49,7 +49,7 @@ func serveQuit(s *session, _ [][]byte) {
 
 func serveReset(s *session, _ [][]byte) {
 	s.endTransaction()
-	s.who, s.database, s.settings, s.client.name, s.out.V3 = s.front.o.Gate.Who(s.nc), "0", nil, "", false
+	s.who, s.database, s.selected, s.client.name, s.out.V3 = s.front.o.Gate.Who(s.nc), "0", nil, "", false
 	s.out.Status("RESET")
 }
 
@@ -73,7 +73,7 @@ func serveSelect(s *session, args [][]byte) {
 	case err != nil:
 		s.out.Error(s.errorText(err))
 	default:
-		s.database, s.settings = string(args[1]), nil
+		s.database, s.selected = string(args[1]), nil
 		s.out.OK()
 	}
 }
@@ -125,7 +125,7 @@ func (s *session) login(user, secret string) (failure string) {
 		s.guard.Audit(who, auth.Event{Remote: s.peer, Call: "login", Err: acl.ErrRefused})
 		return "NOPERM this user has no rights from this address"
 	}
-	s.who, s.settings = who, nil
+	s.who, s.selected = who, nil
 	return ""
 }
 

@@ -82,7 +82,8 @@ var allForms = slices.Concat(
 		HINCRBYFLOAT key field float, HRANDFIELD key, HRANDFIELD key offset WITHVALUES?,
 		DEL key key?, UNLINK key, EXISTS key key? key?, TOUCH key key?, TYPE key, EXPIRE key seconds cond? cond?,
 		PEXPIRE key millis cond?, EXPIREAT key at cond?, PEXPIREAT key atms cond?, PERSIST key, TTL key, PTTL key,
-		EXPIRETIME key, PEXPIRETIME key, PING value?, ECHO value`),
+		EXPIRETIME key, PEXPIRETIME key, PING value?, ECHO value, MSETNX key value, MSETNX key value key value, RENAME key key,
+		RENAMENX key key, COPY key key REPLACE?, COPY key key DB 0 REPLACE?`),
 	forms(700, 9999, `HSCAN key 0 match?, KEYS glob, DBSIZE, SCAN 0 COUNT 1000 match? type?`),
 	forms(704, 808, `HEXPIRE key seconds cond? fields, HPEXPIRE key millis cond? fields, HEXPIREAT key at cond? fields,
 		HPEXPIREAT key atms cond? fields, HPERSIST key fields, HTTL key fields, HPTTL key fields, HEXPIRETIME key fields,
@@ -97,7 +98,7 @@ var allForms = slices.Concat(
 type generator struct {
 	*rand.Rand
 	version int
-	key     string // if set, the only one
+	keys    []string // if set, the only ones
 	times   int
 }
 
@@ -124,8 +125,8 @@ func (g *generator) word(kind string) []string {
 	one := func(words ...string) []string { return []string{g.pick(words...)} }
 	switch kind {
 	case "key":
-		if g.key != "" {
-			return one(g.key)
+		if g.keys != nil {
+			return one(g.keys...)
 		}
 		return one("a", "b", "c", "ab", "k\x00\xff")
 	case "field":
@@ -173,7 +174,7 @@ func (g *generator) word(kind string) []string {
 // command returns a command, of which one in ten has an argument too many or too few.
 func (g *generator) command() (args []string) {
 	f := allForms[g.IntN(len(allForms))]
-	if f.since > g.version || g.key != "" && !strings.Contains(f.pattern, " key") {
+	if f.since > g.version || g.keys != nil && !strings.Contains(f.pattern, " key") {
 		return g.command()
 	}
 	for _, w := range strings.Fields(f.pattern) {
@@ -182,7 +183,7 @@ func (g *generator) command() (args []string) {
 		}
 	}
 	switch damage := g.IntN(20); {
-	case g.version < f.strict || g.key != "":
+	case g.version < f.strict || g.keys != nil:
 	case damage == 0 && len(args) > 1:
 		args = args[:len(args)-1]
 	case damage == 1:
@@ -191,18 +192,27 @@ func (g *generator) command() (args []string) {
 	return args
 }
 
-// writes returns consecutive commands of the kinds that share log entries.
+// writes returns consecutive commands that are likely to share a transaction.
 func (g *generator) writes() (all [][]string) {
 	for n := 2 + g.IntN(20); len(all) < n; {
 		args := g.command()
-		if c := findCommand([]byte(args[0])); c.op.Write() && c.op != swaps {
+		if c := findCommand([]byte(args[0])); c.op.Write() && c.compose == nil || g.IntN(8) == 0 {
 			all = append(all, args)
 		}
 	}
 	return all
 }
 
-// sequence returns a command, several writes, or a transaction on one key.
+// someKeys returns up to four keys, of which some may be the same.
+func (g *generator) someKeys() (keys []string) {
+	g.keys = nil
+	for range 1 + g.IntN(4) {
+		keys = append(keys, g.word("key")...)
+	}
+	return keys
+}
+
+// sequence returns a command, several writes, or a transaction.
 func (g *generator) sequence() [][]string {
 	if g.IntN(25) == 0 {
 		return g.writes()
@@ -210,15 +220,18 @@ func (g *generator) sequence() [][]string {
 	if g.IntN(12) > 0 {
 		return [][]string{g.command()}
 	}
-	g.key = g.word("key")[0]
-	defer func() { g.key = "" }()
+	g.keys = g.someKeys()
+	defer func() { g.keys = nil }()
 	var all [][]string
 	if g.IntN(2) == 0 {
-		all = append(all, []string{"WATCH", g.key}, append(g.word(g.pick("APPEND", "GET", "HGET")), g.key, "x"))
+		all = append(all, append([]string{"WATCH"}, g.keys...), []string{g.pick("APPEND", "GET", "HGET"), g.pick("a", "b", "c"), "x"})
 	}
 	all = append(all, []string{"MULTI"})
 	for range g.IntN(6) {
 		all = append(all, g.command())
+	}
+	if g.IntN(10) == 0 {
+		all = append(all, []string{"EVAL", "return {redis.pcall('append', KEYS[1], 's'), redis.pcall('get', KEYS[2])}", "2", g.pick(g.keys...), g.pick(g.keys...)})
 	}
 	if g.IntN(10) == 0 {
 		all = append(all, []string{g.pick("MULTI", "GET")})
@@ -317,7 +330,7 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 	servers := []*server{
 		start(t, gatetest.Options{Shards: 4}),
 		startRemote(t, gatetest.Options{Envs: map[string]string{setting.RedisPipelines: "key_by_key"}}),
-		startRemote(t, gatetest.Options{}),
+		startRemote(t, gatetest.Options{Shards: 2}),
 	}
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -37,6 +37,10 @@ func (c *command) faultText(f object.Fault) string {
 	if text, ok := c.faults[f]; ok {
 		return text
 	}
+	return faultText(f)
+}
+
+func faultText(f object.Fault) string {
 	switch f {
 	case object.WrongType:
 		return errWrongType

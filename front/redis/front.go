@@ -6,8 +6,9 @@
 //
 // One goroutine serves a connection. The commands on keys (strings.go, hashes.go, keys.go) only
 // translate arguments into operations of package kv/object, and their results into replies; what the
-// operations do is decided at the shard's leader. batch.go says which commands run together, and
-// multi.go has the transactions. Scripts (scripts.go) run their commands on a copy of their key (view.go).
+// operations do is decided at the shard's leader. batch.go says which commands run together. Those on
+// several keys, EXEC (multi.go) and pipelines (pipeline.go) run as a kv.Transaction (atomic.go). Scripts
+// (scripts.go) and commands like RENAME (rename.go) run on copies of their keys (view.go).
 // The other commands are answered by the session itself.
 package redis
 
@@ -56,7 +57,6 @@ type Front struct {
 	cursors  cursors
 	scripts  scriptCache
 	queues   jobQueues
-	turns    turns
 	keyspace cached.Value[keyspace]
 	started  time.Time
 
@@ -91,7 +91,6 @@ func New(o Options) *Front {
 	o.Router.Answer(cursorTopic, f.cursors.answer)
 	f.scripts.init(&f.o)
 	f.queues.init()
-	f.turns.init(&f.o)
 	return f
 }
 

@@ -33,7 +33,7 @@ var largeForms = []string{
 func (g *generator) largeCommand() (args []string) {
 	form := g.pick(largeForms...)
 	if form == "fill" {
-		return fillCommand(g.key, largeHash)
+		return fillCommand(g.keys[0], largeHash)
 	}
 	for _, w := range strings.Fields(form) {
 		args = append(args, g.word(w)...)
@@ -49,12 +49,12 @@ func TestRepliesOnLargeHashesAreThoseOfRedis(t *testing.T) {
 		s := start(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: keep}})
 		redis, arion := dial(t, "unix", socket), s.dial()
 		redis.script("FLUSHDB -> +OK")
-		g := &generator{Rand: rand.New(rand.NewPCG(*firstSeed, 0)), version: version, key: "large"}
+		g := &generator{Rand: rand.New(rand.NewPCG(*firstSeed, 0)), version: version, keys: []string{"large"}}
 		var history []string
 		for range 40 * *seeds {
 			commands := [][]string{g.largeCommand()}
 			if g.IntN(4) == 0 {
-				commands = [][]string{{"WATCH", g.key}, g.largeCommand(), {"MULTI"}, {"HSET", g.key, "f", "v"}, {"EXEC"}}
+				commands = [][]string{{"WATCH", g.keys[0]}, g.largeCommand(), {"MULTI"}, {"HSET", g.keys[0], "f", "v"}, {"EXEC"}}
 				if g.IntN(2) == 0 || commands[1][0] != "EXPIRE" {
 					commands = [][]string{{"MULTI"}, g.largeCommand(), g.largeCommand(), g.largeCommand(), {"EXEC"}}
 				}
@@ -90,4 +90,19 @@ func TestExpiryOfALargeHash(t *testing.T) {
 	c.script("HLEN g -> :72\nHGET g b -> $2")
 	s.pass(time.Hour)
 	c.script("EXISTS g -> :0\nHSET g 5 new -> :1\nTTL g -> :-1\nHGETALL g -> *[$5 $new]")
+}
+
+func TestALargeHashAmongOtherKeys(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{Shards: 2, Envs: map[string]string{setting.MaxValueSize: "2MB"}})
+	c := s.dial()
+	for i := range 40 { // more than a transaction may rewrite
+		require.Equal(t, ":1", c.do("HSET", "g", strconv.Itoa(i), strings.Repeat("x", 1_000_000)).String())
+	}
+	c.send(countInTurn(1) + encode("EXPIRE", "g", "3600"))
+	c.requireCounts(0, 1)
+	require.Equal(t, ":1", c.read().String())
+	c.transaction("HSET g a 1, INCR 0, HEXISTS g 7", "*[:1 :2 :1]")
+	c.transaction("INCR 0, PERSIST g", "-"+errAborted+errTooMuch.Error()+keyByKeyHint)
+	c.script("RENAME g h -> -" + string(errKeyTooLarge) + "\nGET 0 -> $2\nEXISTS g h 0 -> :2\nDEL g 0 1 -> :3\nEXISTS g 0 1 2 -> :1")
 }

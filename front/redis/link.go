@@ -28,6 +28,7 @@ var errBacklog = errors.New("the client sends commands without reading their rep
 type link struct {
 	nc     net.Conn
 	direct *socket.Direct
+	reader *socket.Direct // for poll
 	spin   *socket.Spinner
 	memory *memory
 	stall  *time.Timer
@@ -42,7 +43,7 @@ type link struct {
 }
 
 func newLink(nc net.Conn, spinners *socket.Spinners, m *memory) *link {
-	l := &link{nc: nc, direct: socket.NewWriter(nc), spin: spinners.New(nc), memory: m}
+	l := &link{nc: nc, direct: socket.NewWriter(nc), reader: socket.NewReader(nc), spin: spinners.New(nc), memory: m}
 	l.arrived.L = &l.mu
 	l.stall = time.AfterFunc(time.Hour, l.drain)
 	l.stall.Stop()
@@ -73,6 +74,16 @@ func (l *link) receive(b []byte, soon bool) (int, error) {
 	l.memory.release(n)
 	return n, nil
 }
+
+// polls reports whether poll may be called now.
+func (l *link) polls() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.reader.Usable() && !l.draining && len(l.backlog) == 0 && l.err == nil
+}
+
+// poll is Read without waiting. An error shows at the next Read.
+func (l *link) poll(b []byte) int { return l.reader.Do(b) }
 
 // send writes all of b.
 func (l *link) send(b []byte) (err error) {

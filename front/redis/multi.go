@@ -2,7 +2,10 @@ package redis
 
 import (
 	"bytes"
+	"errors"
 	"slices"
+
+	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
@@ -12,10 +15,9 @@ import (
 const maxQueued = 64 << 20
 
 const (
-	errAborted    = "EXECABORT Transaction discarded because of: "
-	errAcrossKeys = errAborted + "Arion is atomic for one key only. To run such transactions key by key, give the table the setting " +
-		setting.RedisTransactions + "=key_by_key"
-	errWatchedKeys = errAborted + "Arion is atomic for one key only, so a transaction may use no other key than the one that it watches"
+	errAborted = "EXECABORT Transaction discarded because of: "
+	// keyByKeyHint follows the reason why a transaction cannot be atomic.
+	keyByKeyHint = ". To run such transactions key by key, give the table the setting " + setting.RedisTransactions + "=key_by_key"
 )
 
 // transaction is the state of MULTI and WATCH. Commands are queued here, and sent as one batch by EXEC.
@@ -24,8 +26,7 @@ type transaction struct {
 	spoilt  bool // a command could not be queued
 	queue   []queued
 	bytes   int // taken from the session's memory
-	watch   *watch
-	several bool // more keys than one are watched
+	watches watches
 }
 
 type queued struct {
@@ -33,15 +34,8 @@ type queued struct {
 	args [][]byte
 }
 
-// watch is a key as WATCH has seen it. It holds nothing at the leader, and survives a change of leaders.
-type watch struct {
-	database    string
-	key         []byte
-	fingerprint int64
-	failure     string // why there is none
-}
-
 func (s *session) endTransaction() {
+	s.unwatch()
 	s.memory.release(s.txn.bytes)
 	s.txn = transaction{}
 }
@@ -100,73 +94,36 @@ func serveDiscard(s *session, _ [][]byte) {
 	s.out.OK()
 }
 
-func serveUnwatch(s *session, _ [][]byte) {
-	s.txn.watch, s.txn.several = nil, false
-	s.out.OK()
-}
-
-func serveWatch(s *session, args [][]byte) {
-	if s.txn.open {
-		s.out.Error("ERR WATCH inside MULTI is not allowed")
-		return
-	}
-	if s.txn.watch == nil {
-		s.txn.watch = s.look(args[1])
-	}
-	w := s.txn.watch
-	if w.database != s.database || slices.ContainsFunc(args[1:], func(key []byte) bool { return !bytes.Equal(key, w.key) }) {
-		s.txn.several = true
-	}
-	if w.failure != "" {
-		s.out.Error(w.failure)
-	} else {
-		s.out.OK()
-	}
-}
-
-// look takes the fingerprint of a key.
-func (s *session) look(key []byte) *watch {
-	w, b := &watch{database: s.database, key: bytes.Clone(key)}, &s.batch
-	defer b.clear()
-	q := b.plan(&fingerprintCommand, [][]byte{nil, key})
-	b.add(q)
-	b.run()
-	w.fingerprint, w.failure = q.integer()
-	return w
-}
-
-// integer returns the result of a request that is not answered to the client.
-func (q *request) integer() (n int64, err string) {
-	switch {
-	case q.err != "":
-		return 0, q.err
-	case q.steps[0].unit.err != "":
-		return 0, q.steps[0].unit.err
-	}
-	r := q.steps[0].next()
-	if r.Kind == object.Failure {
-		return 0, q.cmd.faultText(r.Fault)
-	}
-	return r.Int, ""
-}
-
 func serveExec(s *session, _ [][]byte) {
-	txn, b := s.txn, &s.batch
+	txn := s.txn
 	if !txn.open {
 		s.out.Error("ERR EXEC without MULTI")
 		return
 	}
 	defer s.endTransaction()
-	defer b.clear()
-	if txn.spoilt {
+	defer s.batch.clear()
+	switch obstacle := txn.watches.check(s.database); {
+	case txn.spoilt:
 		s.out.Error("EXECABORT Transaction discarded because of previous errors.")
-		return
+	case obstacle != "":
+		s.abort(obstacle)
+	case slices.ContainsFunc(txn.queue, func(q queued) bool { return q.cmd.is(scripted) || q.cmd.composes(q.args) }):
+		s.execOnViews(&txn)
+	default:
+		s.execAsBatch(&txn)
 	}
-	if slices.ContainsFunc(txn.queue, func(q queued) bool { return q.cmd.is(scripted) }) {
-		s.execOnView(&txn)
-		return
-	}
-	guard := b.guard(txn.watch)
+}
+
+// abort answers an EXEC that Redis would have run. Some caches swallow the error, so the operator is told too.
+func (s *session) abort(reason string) {
+	s.out.Error(errAborted + reason)
+	log := s.front.o.Log.WithFields(logrus.Fields{"remote": s.peer, "database": s.database, "reason": reason})
+	s.front.throttle.Log(log, logrus.WarnLevel, "exec", "transaction of a Redis client rejected")
+}
+
+func (s *session) execAsBatch(txn *transaction) {
+	b := &s.batch
+	guard := b.guard(txn.watches.keys)
 	requests := make([]*request, len(txn.queue)) // nil for what the session answers itself
 	for i, c := range txn.queue {
 		if c.cmd.plan != nil {
@@ -174,73 +131,58 @@ func serveExec(s *session, _ [][]byte) {
 			b.add(requests[i])
 		}
 	}
-	if err := s.unfit(&txn); err != "" {
-		s.out.Error(err)
-		return
-	}
-	if b.run(); !s.passed(guard) {
-		return
-	}
-	s.out.Array(len(requests))
-	for i, q := range requests {
-		if q != nil {
-			q.answer(&s.out)
-		} else {
-			txn.queue[i].cmd.serve(s, txn.queue[i].args)
+	switch err := b.runGuarded(guard); {
+	case errors.Is(err, errConflict):
+		s.out.NullArray()
+	case isLimit(err) && len(guard.steps) == 0:
+		s.abort(err.Error() + keyByKeyHint)
+	case isLimit(err):
+		s.abort(err.Error())
+	case err != nil:
+		s.out.Error(errorReply(err))
+	default:
+		s.out.Array(len(requests))
+		for i, q := range requests {
+			if q != nil {
+				q.answer(&s.out)
+			} else {
+				txn.queue[i].cmd.serve(s, txn.queue[i].args)
+			}
+			s.flushIfLong()
 		}
-		s.flushIfLong()
 	}
 }
 
-// guard adds the step that compares a watched key, and returns its request. It returns nil without a watch.
-func (b *batch) guard(w *watch) *request {
-	if w == nil {
+// runGuarded runs the batch of a transaction. Unless it returns an error, the commands have replies of their own.
+func (b *batch) runGuarded(guard *request) error {
+	if len(b.units) <= 1 {
+		if b.run(); len(b.units) == 1 && b.units[0].err != "" {
+			return replyError(b.units[0].err)
+		}
+		return guard.verdict()
+	}
+	switch t, err := b.s.selectedTable(); {
+	case err != nil:
+		return replyError(b.s.errorText(err))
+	case len(guard.steps) == 0 && t.Settings.Redis.Transactions == setting.KeyByKey:
+		b.run()
 		return nil
 	}
-	q := reuse(&b.spareRequests)
-	*q = request{cmd: &fingerprintCommand, op: fingerprintCommand.op}
-	q.do(w.key, object.Guard, 0, w.fingerprint)
-	b.add(q)
-	return q
+	if err := b.transact(false); err != nil {
+		return err
+	}
+	return guard.verdict()
 }
 
-// unfit returns the error for a transaction that cannot be run as promised, whose batch has been made.
-func (s *session) unfit(txn *transaction) string {
-	keys := len(s.batch.units)
-	switch w := txn.watch; {
-	case w != nil && w.failure != "":
-		return errAborted + "WATCH has failed: " + w.failure
-	case w != nil && (txn.several || keys > 1 || w.database != s.database):
-		return errWatchedKeys
-	case keys <= 1:
-		return ""
+// verdict takes the results of a request of guards.
+func (q *request) verdict() error {
+	for i := range q.steps {
+		switch r := q.steps[i].next(); {
+		case r.Fault == object.Changed:
+			return errConflict
+		case r.Kind == object.Failure:
+			return replyError(faultText(r.Fault))
+		}
 	}
-	switch settings, err := s.tableSettings(); {
-	case err != nil:
-		return s.errorText(err)
-	case settings.Transactions != setting.KeyByKey:
-		return errAcrossKeys
-	}
-	return ""
-}
-
-// passed reports whether the commands of a transaction have replies of their own. If not, it has
-// answered EXEC.
-func (s *session) passed(guard *request) bool {
-	if units := s.batch.units; len(units) == 1 && units[0].err != "" {
-		s.out.Error(units[0].err)
-		return false
-	}
-	if guard == nil {
-		return true
-	}
-	switch r := guard.steps[0].next(); {
-	case r.Kind != object.Failure:
-		return true
-	case r.Fault == object.Changed:
-		s.out.NullArray()
-	default:
-		s.out.Error(guard.cmd.faultText(r.Fault))
-	}
-	return false
+	return nil
 }

@@ -1,44 +1,174 @@
 package redis
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
+// transaction sends commands, which commas separate, between MULTI and EXEC. want is as in a script.
+func (c *conn) transaction(commands, want string) {
+	c.t.Helper()
+	c.script("MULTI -> +OK\n" + strings.ReplaceAll(commands, ", ", " -> +QUEUED\n") + " -> +QUEUED\nEXEC -> " + want)
+}
+
+// numbered repeats a pattern for the numbers below n.
+func numbered(n int, pattern string) (text string) {
+	for i := range n {
+		text += fmt.Sprintf(pattern, i)
+	}
+	return text
+}
+
 func TestTransactionsOverSeveralKeys(t *testing.T) {
 	t.Parallel()
-	s := start(t, gatetest.Options{})
-	c := s.dial()
-	const twoKeys = "MULTI -> +OK\nINCR a -> +QUEUED\nPING -> +QUEUED\nINCR b -> +QUEUED\nINCR a -> +QUEUED\n"
-	c.script(twoKeys + `EXEC -> -` + errAcrossKeys + `
-		MULTI -> +OK
-		MSET a 1 b 2 -> +QUEUED
-		EXEC -> -EXECABORT ...
-		MSETNX a 1 b 2 -> -ERR MSETNX of several keys is not supported...
-		EXISTS a b -> :0`)
-	s.Set(setting.RedisTransactions, "key_by_key")
-	c.script(twoKeys + `EXEC -> *[:1 +PONG :1 :2]
-		WATCH a -> +OK
-		MULTI -> +OK
-		DEL b -> +QUEUED
-		EXEC -> -` + errWatchedKeys + `
-		WATCH a b -> +OK
-		MULTI -> +OK
-		DEL a -> +QUEUED
-		EXEC -> -` + errWatchedKeys + `
+	s := start(t, gatetest.Options{Shards: 4})
+	c, other := s.dial(), s.dial()
+	c.transaction(`INCR a, PING, INCR b, HGET a f, SET c 1 EX 0, INCR a, SET "" e, MGET a b ""`,
+		"*[:1 +PONG :1 -"+errWrongType+" -ERR invalid expire time in 'set' command :2 +OK *[$2 $1 $e]]")
+	for _, commands := range []string{"DEL a b", "RENAME a b"} {
+		c.script("WATCH a absent -> +OK\nWATCH b a -> +OK")
+		other.script("SET absent 1 -> +OK")
+		c.transaction(commands, "*-1")
+		other.script("DEL absent -> :1\nMGET a b -> *[$2 $1]")
+	}
+	c.script("WATCH a absent -> +OK")
+	c.transaction("INCR b", "*[:2]")
+	c.script(`
 		MULTI -> +OK
 		DEL a -> +QUEUED
 		FLUSHDB -> -ERR Command not allowed inside a transaction
 		EXEC -> -EXECABORT Transaction discarded because of previous errors.
 		EXISTS a b -> :2`)
+}
+
+func TestBeyondTheLimitsOfATransaction(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{Shards: 2})
+	c, most, tooMany := s.dial(), numbered(kv.MaxTransactionKeys, " k%d"), numbered(kv.MaxTransactionKeys+1, " k%d")
+	large := numbered(5, " big%d "+strings.Repeat("v", 1<<20))
+	c.transaction("DEL"+most, "*[:0]")
+	c.transaction("MSET"+tooMany+tooMany, "-"+errAborted+errManyKeys.Error()+keyByKeyHint)
+	c.transaction("MSET"+large, "-"+errAborted+"...")
+	c.script("WATCH" + tooMany + " -> +OK")
+	c.transaction("SET k0 1", "-"+errAborted+errManyKeys.Error())
+	c.script(`
+		MSETNX` + numbered(kv.MaxTransactionKeys+1, " k%d v") + ` -> -ERR ` + errManyKeys.Error() + `...
+		DBSIZE -> :0
+		MSET` + numbered(kv.MaxTransactionKeys+1, " k%d v") + ` -> +OK
+		MSET` + large + ` -> +OK
+		EXISTS` + tooMany + ` -> :101
+		DEL big0 big4` + tooMany + ` -> :103`)
+	c.transaction("SET a 1"+strings.Repeat(", GET big1", 17), "-"+errAborted+errTooMuch.Error()+keyByKeyHint)
+	c.script("EXISTS a -> :0")
+
+	s.Set(setting.RedisTransactions, "key_by_key")
+	c.transaction("INCR a, DEL"+tooMany+", INCR a", "*[:1 :0 :2]")
+	c.script("MSET a 1 b " + strings.Repeat("v", 1<<20+1) + " -> -PARTIAL the command was applied to 1 of 2 keys...\nWATCH a b -> +OK")
+	s.dial().script("SET b 1 -> +OK")
+	c.transaction("INCR a", "*-1")
+}
+
+func TestEachKeyOfATransactionNeedsItsRights(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{Shards: 2, Rules: `{"roles": {"blind": {"rights": "write"}}, "users": {
+		"blind": {"grants": [{"role": "blind", "tables": "*"}]},
+		"reader": {"grants": [{"role": "reader", "tables": "*"}]},
+		"part": {"grants": [{"role": "writer", "tables": "*", "part": "a*"}]}}}`})
+	blind, reader, part := s.dialAs("blind"), s.dialAs("reader"), s.dialAs("part")
+	blind.script("MSET a 1 b 2 c 3 d 4 -> +OK\nDEL c d -> :2\nRENAME a c -> -NOPERM ...")
+	blind.transaction("SET a 1, EXPIRE b 1000", "*[+OK :1]")
+	blind.transaction("SET a 5, GET b", "-NOPERM ...")
+	part.script("MSET a 5 b 5 -> -NOPERM ...\nDEL a b -> -NOPERM ...\nRENAME a b -> -NOPERM ...\nCOPY b ab -> -NOPERM ...\nCOPY a ab -> :1")
+	reader.script("WATCH a b -> +OK\nCOPY a c -> -NOPERM ...")
+	reader.transaction("GET a, GET b, GET ab, GET c", "*[$1 $2 $1 nil]")
+}
+
+// All keys always have the same value or none, whichever way they are written and read.
+func TestNobodySeesAPartOfAWrite(t *testing.T) {
+	t.Parallel()
+	for _, s := range []*server{start(t, gatetest.Options{}), startRemote(t, gatetest.Options{Shards: 4})} {
+		var writing, reading sync.WaitGroup
+		var over atomic.Bool
+		for w := range 2 {
+			c := s.dial()
+			writing.Go(func() {
+				for i := range 40 {
+					value := fmt.Sprint(w, "-", i)
+					c.script("MSET" + numbered(6, " k%d "+value) + " -> +OK")
+					c.transaction(numbered(6, "APPEND k%d x, ")+"PING", "*[...")
+					assert.Contains(t, []string{":0", ":6"}, c.do(strings.Fields("DEL"+numbered(6, " k%d"))...).String())
+				}
+			})
+		}
+		for range 3 {
+			c := s.dial()
+			reading.Go(func() {
+				for !over.Load() {
+					values := c.do(strings.Fields("MGET" + numbered(6, " k%d"))...)
+					assert.Len(t, slices.CompactFunc(slices.Clone(values.items), func(a, b reply) bool { return a.text == b.text }), 1, values)
+					assert.Contains(t, []string{":0", ":6"}, c.do(strings.Fields("EXISTS"+numbered(6, " k%d"))...).String())
+				}
+			})
+		}
+		writing.Wait()
+		over.Store(true)
+		reading.Wait()
+	}
+}
+
+func TestReadsOfSeveralKeysTakeNoLogEntry(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{})
+	c := s.dial()
+	c.script("MSET a 1 b 2 -> +OK")
+	before := s.entries()
+	for range 50 {
+		c.script("MGET a b c -> *[$1 $2 nil]\nEXISTS a b c -> :2")
+	}
+	require.Less(t, s.entries()-before, uint64(5))
+}
+
+// Each client takes one from its own key if the sum allows it, which needs the watch of the others.
+func TestWatchesOfSeveralKeysPreventWriteSkew(t *testing.T) {
+	t.Parallel()
+	s := startRemote(t, gatetest.Options{Shards: 4})
+	s.dial().script("MSET a 10 b 10 c 10 -> +OK")
+	var clients sync.WaitGroup
+	var taken atomic.Int64
+	for _, own := range []string{"a", "b", "c"} {
+		c := s.dial()
+		clients.Go(func() {
+			for {
+				sum := 0
+				c.do("WATCH", "a", "b", "c")
+				for _, value := range c.do("MGET", "a", "b", "c").items {
+					n, _ := strconv.Atoi(value.text)
+					sum += n
+				}
+				if sum <= 0 {
+					return
+				}
+				c.do("MULTI")
+				if c.do("DECR", own); c.do("EXEC").items != nil {
+					taken.Add(1)
+				}
+			}
+		})
+	}
+	clients.Wait()
+	require.EqualValues(t, 30, taken.Load())
 }
 
 func TestWatchNoticesEveryKindOfChange(t *testing.T) {
@@ -122,6 +252,6 @@ func TestATransactionThatReadsFieldsDoesNotCopyTheHash(t *testing.T) {
 		"HGET s a, GET s":                           "*[-" + errWrongType + " $1]",
 		"HGET none a, TYPE none":                    "*[nil +none]",
 	} {
-		c.script("MULTI -> +OK\n" + strings.ReplaceAll(commands, ", ", " -> +QUEUED\n") + " -> +QUEUED\nEXEC -> " + want)
+		c.transaction(commands, want)
 	}
 }

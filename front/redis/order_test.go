@@ -3,8 +3,10 @@ package redis
 import (
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/setting"
@@ -76,17 +78,65 @@ func TestAPipelineKeepsItsOrderInASplit(t *testing.T) {
 	writer.requireCounts(1, rounds)
 }
 
-func TestWritesThatArriveTogetherShareAnEntry(t *testing.T) {
+// entries returns the number of log entries that the shards have applied.
+func (s *server) entries() (n uint64) {
+	s.Host.Each(func(_, _ int32, r *host.Replica) { n += r.AppliedIndex() })
+	return n
+}
+
+func TestCommandsThatArriveTogetherShareEntries(t *testing.T) {
 	t.Parallel()
-	s := start(t, gatetest.Options{})
-	entries := func() (n uint64) {
-		s.Host.Each(func(_, _ int32, r *host.Replica) { n += r.AppliedIndex() })
-		return n
+	for _, shards := range []int32{1, 4} {
+		s, pipeline := start(t, gatetest.Options{Shards: shards}), ""
+		for i := range 60 {
+			k := strconv.Itoa(i)
+			pipeline += encode("HSET", k, "f", k) + encode("EXPIRE", k, "1000") + encode("HGET", k, "f")
+		}
+		before := s.entries()
+		runAhead(s, pipeline)
+		require.Less(t, s.entries()-before, uint64(2*shards+3))
+		s.dial().script("HGET 59 f -> $59\nDBSIZE -> :60")
 	}
-	before := entries()
-	runAhead(s, countInTurn(10))
-	require.Less(t, entries()-before, uint64(5))
-	s.dial().script("MGET 0 19 -> *[$10 $10]")
+}
+
+func TestPipelinesThatContendForKeysKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	const writers, rounds = 4, 30
+	s := startRemote(t, gatetest.Options{Shards: 4})
+	var running sync.WaitGroup
+	for range writers {
+		c := s.dial()
+		running.Go(func() {
+			for range rounds {
+				c.send(countInTurn(1))
+				for range orderKeys {
+					r := c.read()
+					assert.Equal(t, byte(':'), r.kind, r)
+				}
+			}
+		})
+	}
+	s.dial().watchOrder(writers * rounds)
+	running.Wait()
+	s.dial().script("MGET 0 19 -> *[$120 $120]")
+}
+
+func TestLargeRepliesDoNotFailAPipeline(t *testing.T) {
+	t.Parallel()
+	c, value := start(t, gatetest.Options{}).dial(), strings.Repeat("v", 1<<20)
+	c.do("SET", "large", value)
+	c.send(strings.Repeat(encode("INCR", "n")+encode("GET", "large"), 20))
+	for i := range 20 {
+		require.Equal(t, ":"+strconv.Itoa(i+1), c.read().String())
+		require.Len(t, c.read().text, len(value))
+	}
+}
+
+func TestAPipelineObeysTheDenialOfReads(t *testing.T) {
+	t.Parallel()
+	c := start(t, gatetest.Options{Envs: map[string]string{"replica.deny_client_request": "reconfig*read"}}).dial()
+	c.send(encode("SET", "a", "1") + encode("GET", "a") + encode("SET", "b", "1"))
+	require.Equal(t, "+-+", string([]byte{c.read().kind, c.read().kind, c.read().kind}))
 }
 
 func TestAFailedWriteSparesTheRestOfItsPipeline(t *testing.T) {
@@ -120,12 +170,13 @@ func TestAFailedWriteSparesTheRestOfItsPipeline(t *testing.T) {
 
 func TestSlowWritesDoNotHoldUpAShutdown(t *testing.T) {
 	t.Parallel()
-	s := start(t, gatetest.Options{Shards: 4})
-	runSlowly(s, countInTurn(5), func(s *session) error {
+	s := start(t, gatetest.Options{DiskFull: true}) // which rejects the transaction
+	before := s.entries()
+	runSlowly(s, encode("SET", "k", "v")+strings.Repeat(encode("DEL", "k"), 100), func(s *session) error {
 		s.Stop()
 		return nil
 	})
-	s.dial().script("MGET 0 19 -> *[$1 nil]")
+	require.Less(t, s.entries()-before, uint64(10))
 }
 
 func TestARejectedWriteOfAPipelineIsNeverApplied(t *testing.T) {

@@ -1,68 +1,169 @@
 package redis
 
 import (
-	"bytes"
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// This file lets the writes of a pipeline to different keys be one batch, which the router applies in order.
+// Commands that have arrived together must take effect in their order. One by one, each write would wait for the
+// disks. As one transaction they wait once or twice, and other clients see all of them at once, as they may with
+// Redis. If the transaction is rejected, for whatever reason, they run one by one and get their own replies.
+const (
+	// maxSharedBytes bounds the keys and operations of such a transaction.
+	maxSharedBytes = 256 << 10
+	// manyWrites are worth a transaction, however many shards it has to lock.
+	manyWrites = 8
+	// maxPause bounds pipeline.pause.
+	maxPause = 63
+)
 
-// maxOrdered bounds the operations of such a batch, in bytes.
-const maxOrdered = 256 << 10
+// pipeline is the commands that are held back so that they can share a transaction. The first is a write.
+type pipeline struct {
+	requests    []*request
+	keys, bytes int // a key counts each time that it is named
+	writes      int // the log entries that the requests would take one by one
 
-// isPlainWrite reports whether q writes one key, returns no value, and has a reply that writes nothing more.
-func (q *request) isPlainWrite() bool {
-	return len(q.steps) == 1 && q.op.Write() && q.op != swaps && !q.cmd.is(noMulti)
+	// pause is the number of transactions that are not tried after one has failed, and skips those that are left of
+	// it. It grows with each failure, so that connections which contend for a key do not keep locking it.
+	pause, skips int
 }
 
-// mayFollow reports whether the batch can take q if its units are applied in order.
-func (b *batch) mayFollow(q *request) bool {
-	if !q.isPlainWrite() || len(b.requests) >= maxInFlight || b.opBytes+len(q.ops) > maxOrdered {
-		return false
+// submit adds a command outside a transaction. Its arguments must stay unchanged until finish.
+func (b *batch) submit(c *command, args [][]byte, pipelined bool) {
+	q, p := b.plan(c, args), &b.pipeline
+	if len(p.requests) > 0 && (!p.hasRoom(q) || !b.mayShare(q)) {
+		b.finish()
 	}
-	if b.ordered {
+	if len(p.requests) > 0 || pipelined && q.writes() && p.hasRoom(q) && b.mayShare(q) {
+		p.add(q)
+	} else {
+		b.place(q)
+	}
+	if !pipelined {
+		b.finish()
+	}
+}
+
+// finish runs all commands that have been submitted, and writes their replies.
+func (b *batch) finish() {
+	b.finishUnits()
+	p := &b.pipeline
+	if len(p.requests) == 0 {
+		return
+	}
+	if !b.worthSharing() || !b.share() {
+		b.runOneByOne(p.requests)
+	}
+	p.requests, p.keys, p.bytes, p.writes = emptied(p.requests), 0, 0, 0
+}
+
+func (q *request) writes() bool { return len(q.steps) > 0 && q.op.Write() }
+
+func (q *request) size() int {
+	n := len(q.ops)
+	for i := range q.steps {
+		n += len(q.steps[i].key)
+	}
+	return n
+}
+
+func (p *pipeline) hasRoom(q *request) bool {
+	return len(p.requests) < maxInFlight && p.keys+len(q.steps) <= kv.MaxPipelineKeys && p.bytes+q.size() <= maxSharedBytes
+}
+
+func (p *pipeline) add(q *request) {
+	if q.writes() && (len(p.requests) == 0 || !q.joinsWith(p.requests[len(p.requests)-1])) {
+		p.writes++
+	}
+	p.requests, p.keys, p.bytes = append(p.requests, q), p.keys+len(q.steps), p.bytes+q.size()
+}
+
+// joinsWith reports whether q shares an entry with the request before it even without a transaction; see unit.takes.
+func (q *request) joinsWith(before *request) bool {
+	return q.joins() && before.joins() && q.op == before.op && len(before.steps) == 1 && slices.Equal(q.steps[0].key, before.steps[0].key)
+}
+
+// mayShare reports whether q may be in the transaction of a pipeline. A read must be brief, since every replica
+// runs it, and must not escape a rule of the table for reads.
+func (b *batch) mayShare(q *request) bool {
+	t, err := b.s.selectedTable()
+	switch {
+	case err != nil || t.Settings.Redis.Pipelines == setting.KeyByKey || q.cmd.is(noMulti) || !b.s.front.o.Router.Transacts():
+		return false
+	case len(q.steps) == 0 || q.op.Write():
 		return true
 	}
-	settings, _ := b.s.tableSettings() // the call will report an error
-	return settings.Pipelines != setting.KeyByKey && len(b.units) == 1 &&
-		!slices.ContainsFunc(b.requests, func(q *request) bool { return len(q.steps) > 0 && !q.isPlainWrite() })
+	traits, _ := object.Check(q.ops[:q.steps[0].to])
+	limits, none := &t.Settings.Throttling, setting.Throttle{}
+	return traits.Brief && !t.Settings.Deny.Reads && limits.Read == none && limits.ReadBytes == none
 }
 
-// lastUnitFor returns the last unit of an ordered batch if q can join it, or else nil.
-func (b *batch) lastUnitFor(q *request) *unit {
-	if u := b.units[len(b.units)-1]; bytes.Equal(u.key, q.steps[0].key) && u.takes(q) {
-		return u
+// worthSharing reports whether a transaction is to be tried. It takes up to two entries in each shard.
+func (b *batch) worthSharing() bool {
+	p := &b.pipeline
+	switch {
+	case p.writes < 2 || p.writes < manyWrites && p.writes < 2*b.shardsOf(p.requests):
+		return false
+	case p.skips > 0:
+		p.skips--
+		return false
 	}
-	return nil
+	return true
 }
 
-// finishInOrder runs an ordered batch, and writes the replies as they come. If the session ends meanwhile, the
-// remaining commands are rejected.
-func (b *batch) finishInOrder() {
-	b.calls = b.calls[:0]
-	for _, u := range b.units {
-		b.calls = append(b.calls, b.prepare(u))
+// shardsOf returns the number of shards that requests seem to be for.
+func (b *batch) shardsOf(requests []*request) int {
+	t, err := b.s.selectedTable()
+	if err != nil {
+		return len(requests)
 	}
-	units, requests := b.units, b.requests // which are not done
+	shards := map[key.Slots]bool{}
+	for _, q := range requests {
+		for i := range q.steps {
+			shards[b.s.front.o.Router.ShardAt(t.ID, key.SlotOf(key.Hash(q.steps[i].key, nil))).Slots] = true
+		}
+	}
+	return len(shards)
+}
+
+// share runs the pipeline as a transaction, and reports whether it has answered it. If not, nothing was applied.
+func (b *batch) share() bool {
+	p := &b.pipeline
+	for _, q := range p.requests {
+		b.add(q)
+	}
+	defer b.clear()
+	switch err := b.transact(true); {
+	case err == nil:
+		p.pause /= 2
+	case isUnknown(err):
+		b.fail(err)
+	default:
+		p.pause = min(2*p.pause+1, maxPause)
+		p.skips, b.requests = p.pause, emptied(b.requests) // which are not to be reused yet
+		return false
+	}
+	b.answer()
+	return true
+}
+
+// runOneByOne writes the replies as they come. If the session ends meanwhile, the remaining commands are rejected.
+func (b *batch) runOneByOne(requests []*request) {
 	var flushed time.Time
-	for done := range b.s.front.o.Router.InOrder(b.calls) {
-		for _, u := range units[:done] {
-			b.conclude(u)
+	for _, q := range requests {
+		if b.s.left && !q.op.Write() {
+			continue
 		}
-		if units = units[done:]; len(units) == 0 {
-			break
+		if b.s.quit {
+			q.err, q.steps = errStopping, q.steps[:0]
 		}
-		next := slices.IndexFunc(requests, func(q *request) bool { return len(q.steps) > 0 && q.steps[0].unit == units[0] })
-		b.answer(requests[:next])
-		if requests, flushed = requests[next:], b.s.flushIfSlow(flushed); b.s.quit {
-			break
-		}
+		b.place(q)
+		flushed = b.s.flushIfSlow(flushed)
 	}
-	for _, u := range units {
-		u.err = errStopping
-	}
-	b.answer(requests)
+	b.finishUnits()
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/front/redis/script"
@@ -16,7 +17,7 @@ const errNoScript = "NOSCRIPT No matching script. Please use EVAL."
 func scriptCommands() []*command {
 	eval := func(name string, t traits) *command {
 		c := &command{name: name, arity: -3, traits: scripted | t}
-		c.serve = func(s *session, args [][]byte) { s.serveEval(c, args) }
+		c.serve = func(s *session, args [][]byte) { s.serveJob(c, args) }
 		return c
 	}
 	return []*command{
@@ -29,23 +30,6 @@ func scriptCommands() []*command {
 			"kill": {2, func(s *session, _ [][]byte) { s.out.Error("NOTBUSY No scripts in execution right now.") }},
 			"help": {2, serveScriptHelp},
 		}),
-	}
-}
-
-func (s *session) serveEval(c *command, args [][]byte) {
-	j, err := s.newJob([]queued{{c, args}}, nil)
-	if err == "" {
-		err = j.steps[0].eval.err
-	}
-	if err != "" {
-		s.out.Error(err)
-		return
-	}
-	defer s.batch.clear()
-	if s.front.queues.run(j); j.err != nil {
-		s.out.Error(errorReply(j.err))
-	} else {
-		s.out.Buf = append(s.out.Buf, j.steps[0].reply...)
 	}
 }
 
@@ -101,16 +85,16 @@ func (s *session) newEval(c *command, args [][]byte) *eval {
 
 // run writes the script's reply. As in Redis, an error of its own leaves its earlier writes in place. They are
 // taken back if it ends by a limit or a refusal that Redis does not have.
-func (e *eval) run(v *view, w *resp.Writer) {
+func (e *eval) run(vs views, w *resp.Writer) {
 	if e.err != "" {
 		w.Error(e.err)
 		return
 	}
-	restore := v.save()
+	restore := vs.save()
 	e.unsupported = nil
 	reply, err := e.script.Run(script.Call{Keys: e.keys, Args: e.args, V3: w.V3, Command: func(args [][]byte, v3 bool) ([]byte, error) {
 		w := resp.Writer{V3: v3}
-		err := e.command(v, args, &w)
+		err := e.command(vs, args, &w)
 		return w.Buf, err
 	}})
 	if err != nil || e.unsupported != nil && bytes.HasPrefix(reply, e.unsupported) {
@@ -122,7 +106,7 @@ func (e *eval) run(v *view, w *resp.Writer) {
 }
 
 // command answers redis.call.
-func (e *eval) command(v *view, args [][]byte, w *resp.Writer) error {
+func (e *eval) command(vs views, args [][]byte, w *resp.Writer) error {
 	refuse := func(format string, subject []byte) {
 		w.Error(fmt.Sprintf(format, quoted(subject)))
 		e.unsupported = bytes.TrimSpace(w.Buf)
@@ -136,18 +120,18 @@ func (e *eval) command(v *view, args [][]byte, w *resp.Writer) error {
 		own := session{front: e.s.front, out: *w}
 		c.serve(&own, args)
 		*w = own.out
-	case c.plan == nil || c.is(noMulti):
+	case c.plan == nil && c.compose == nil || c.is(noMulti):
 		refuse("ERR This Redis command is not allowed from script: '%s'", args[0])
 	case e.readOnly && c.op.Write():
 		w.Error("ERR Write commands are not allowed from read-only scripts.")
 	default:
 		for _, key := range c.keys(args) {
-			if len(e.keys) == 0 || !bytes.Equal(key, v.key) {
+			if !slices.ContainsFunc(e.keys, func(declared []byte) bool { return bytes.Equal(key, declared) }) {
 				refuse("ERR Script attempted to access the key '%s', which is not among its KEYS", key)
 				return nil
 			}
 		}
-		return v.execute(e.s, c, args, w)
+		return vs.execute(e.s, c, args, w)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -90,7 +91,7 @@ func TestScriptsAnswerAsInRedis(t *testing.T) {
 	}
 }
 
-// Each script runs random commands on a key that the earlier ones have left.
+// Each script runs random commands on the keys that the earlier ones have left.
 func TestCommandsInScriptsAnswerAsInRedis(t *testing.T) {
 	t.Parallel()
 	const source = `local replies, at = {}, 1
@@ -100,18 +101,19 @@ func TestCommandsInScriptsAnswerAsInRedis(t *testing.T) {
 		end
 		return replies`
 	socket, version := startRedis(t)
-	redis, arion := dial(t, "unix", socket), startRemote(t, gatetest.Options{}).dial()
-	g := &generator{Rand: rand.New(rand.NewPCG(*firstSeed, 0)), version: version, key: "k"}
+	redis, arion := dial(t, "unix", socket), startRemote(t, gatetest.Options{Shards: 4}).dial()
+	g := &generator{Rand: rand.New(rand.NewPCG(*firstSeed, 0)), version: version}
 	for range 300 {
-		args, names := []string{"EVAL", source, "1", "k"}, []string(nil)
+		g.keys = g.someKeys()
+		args, names := slices.Concat([]string{"EVAL", source, strconv.Itoa(len(g.keys))}, g.keys), []string(nil)
 		for range 1 + g.IntN(5) {
 			c := g.command()
 			args, names = slices.Concat(args, []string{strconv.Itoa(len(c))}, c), append(names, c[0])
 		}
 		want, got := redis.do(args...), arion.do(args...)
-		require.Len(t, got.items, len(names), "%q: %v", args[4:], got)
+		require.Len(t, got.items, len(names), "%q: %v", args[2:], got)
 		for i, name := range names {
-			require.True(t, alike(name, want.items[i], got.items[i]), "%q: %q, not %q", args[4:], got, want)
+			require.True(t, alike(name, want.items[i], got.items[i]), "%q: %q, not %q", args[2:], got, want)
 		}
 	}
 }
@@ -128,10 +130,10 @@ func TestAScriptThatIsStoppedWritesNothing(t *testing.T) {
 		`redis.call('zadd', KEYS[1], 1, 'a')`:                            "'zadd' is not supported",
 		`redis.call('flushdb')`:                                          "not allowed from script",
 	} {
-		require.Contains(t, c.do("EVAL", "redis.call('set', KEYS[1], 1) "+source, "1", "k").String(), want)
-		c.script("EXISTS k -> :0")
+		require.Contains(t, c.do("EVAL", "redis.call('mset', KEYS[1], 1, KEYS[2], 1) "+source, "2", "k", "l").String(), want)
+		c.script("EXISTS k l -> :0")
 	}
-	c.script("EVAL return(1) 2 a b -> -" + errSeveralKeys + "\n EVAL return(1) 2 a a -> :1")
+	c.script("EVAL return(1) 101" + numbered(101, " k%d") + " -> -ERR " + errManyKeys.Error() + "...\n EVAL return(1) 2 a a -> :1")
 	for _, name := range []string{"io", "os", "debug", "require", "load", "dofile"} {
 		require.Contains(t, c.do("EVAL", "return "+name, "0").text, "nonexistent global variable")
 	}
@@ -185,27 +187,49 @@ func TestScriptsInTransactions(t *testing.T) {
 		EXEC -> *[+OK $` + digest + ` :4 -` + errNoScript + ` :5]
 		MULTI -> +OK
 		DEL other -> +QUEUED
-		EVALSHA ` + digest + ` 1 k -> +QUEUED
-		EXEC -> -EXECABORT Transaction discarded because of: Arion is atomic for one key only...
+		COPY k other -> +QUEUED
+		EVALSHA ` + digest + ` 1 other -> +QUEUED
+		EXEC -> *[:0 :1 :10]
 		WATCH k -> +OK`)
 	other.script("INCR k -> :6")
 	watched := "MULTI -> +OK \n EVALSHA " + digest + " 1 k -> +QUEUED \n EXEC -> "
 	c.script(watched + "*-1 \n WATCH k -> +OK \n" + watched + "*[:12]")
 }
 
-func TestTurnsAreGivenInOrder(t *testing.T) {
+// The scripts are slow enough to lose every race with the plain writes, and each front has a queue of its own.
+func TestScriptsOnSeveralKeysDoNotStarve(t *testing.T) {
 	t.Parallel()
-	all := turns{lines: map[string][]*ticket{}}
-	first, second, third := all.join("k", "1"), all.join("k", "2"), all.join("k", "3")
-	<-first
-	<-all.join("other", "4")
-	all.leave("k", "1")
-	<-second
-	all.leave("k", "2")
-	<-third
-	all.leave("k", "3")
-	all.leave("other", "4")
-	require.Empty(t, all.lines)
+	const fronts, callers, calls = 3, 12, 5
+	const source = `local n = redis.call('get', KEYS[1]) for i = 1, 1e5 do end
+		redis.call('set', KEYS[1], n - 1) return redis.call('incr', KEYS[#KEYS])`
+	s := start(t, gatetest.Options{Shards: 4})
+	servers := []*server{s, serveOn(t, s.Node, s.skew), serveOn(t, s.Node, s.skew)}
+	s.dial().script("SET from 0 -> +OK")
+	var scripts, writers sync.WaitGroup
+	var over atomic.Bool
+	var added atomic.Int64
+	for range 3 {
+		c := s.dial()
+		writers.Go(func() {
+			for ; !over.Load(); added.Add(1) {
+				c.script("INCR from -> :...")
+			}
+		})
+	}
+	for i := range callers {
+		c, keys := servers[i%fronts].dial(), [][]string{{"2", "from", "to"}, {"1", "from"}}[i%2]
+		scripts.Go(func() {
+			for range calls {
+				r := c.do(append([]string{"EVAL", source}, keys...)...)
+				assert.Equal(t, byte(':'), r.kind, r)
+			}
+		})
+	}
+	scripts.Wait()
+	over.Store(true)
+	writers.Wait()
+	const moved = callers / 2 * calls
+	s.dial().script(fmt.Sprintf("MGET from to -> *[$%d $%d]", added.Load()-moved, moved))
 }
 
 func TestRunningAScriptNeedsARight(t *testing.T) {

@@ -23,6 +23,8 @@ import (
 const (
 	// idleBuffer is the size of the buffers of a connection between large commands.
 	idleBuffer = 16 << 10
+	// pipelineBuffer is the size of the buffer for commands that arrive faster than they run.
+	pipelineBuffer = 64 << 10
 	// flushAt is the length at which replies are sent although more commands are waiting.
 	flushAt = 64 << 10
 	// flushAfter is the same as a time, for slow commands. It also shows soon whether the client is still there.
@@ -61,7 +63,7 @@ type session struct {
 	who      *auth.Caller
 	slot     auth.Slot
 	database string
-	settings *setting.Redis // of its table, until the next read; nil if not looked up
+	selected *route.Description // its table, until the next read; nil if not looked up
 	client   struct{ name, library, version string }
 	batch    batch
 	txn      transaction
@@ -226,11 +228,21 @@ func (s *session) receive() error {
 	}
 	n, err := s.link.receive(s.in[len(s.in):cap(s.in)], len(s.in) == 0)
 	s.restingAt.Store(0)
-	s.in, s.settings = s.in[:len(s.in)+n], nil
+	s.in, s.selected = s.in[:len(s.in)+n], nil
 	if n > 0 {
+		s.receiveMore()
 		return nil
 	}
 	return err
+}
+
+// receiveMore follows a read. If that has filled the small buffer, it adds what else has arrived, so that more commands
+// can share a transaction.
+func (s *session) receiveMore() {
+	if len(s.in) == idleBuffer && cap(s.in) == idleBuffer && s.link.polls() && s.memory.take(pipelineBuffer-idleBuffer) {
+		s.in = append(make([]byte, 0, pipelineBuffer), s.in...)
+		s.in = s.in[:len(s.in)+s.link.poll(s.in[len(s.in):cap(s.in)])]
+	}
 }
 
 // setDeadline limits the wait for a client that has not logged in, or that ties up memory.
@@ -262,6 +274,9 @@ func (s *session) execute(args [][]byte, pipelined bool) {
 		s.reject(c, refusal)
 	case s.txn.open && !c.is(immediate):
 		s.enqueue(c, args)
+	case c.composes(args):
+		s.batch.finish()
+		s.serveJob(c, args)
 	case s.left && c.plan != nil && !c.op.Write():
 	case c.plan != nil:
 		s.batch.submit(c, args, pipelined)
@@ -304,16 +319,15 @@ func (s *session) findTable(database string) (*route.Description, error) {
 	return s.front.o.Router.FindTable(ctx, s.who, route.WithSetting(setting.RedisDatabase, database))
 }
 
-// tableSettings returns those of the selected table. After an error they are the defaults.
-func (s *session) tableSettings() (setting.Redis, error) {
-	if s.settings == nil {
-		t, err := s.findTable(s.database)
-		if err != nil {
-			return setting.Redis{}, err
+// selectedTable returns the table of the session's database.
+func (s *session) selectedTable() (t *route.Description, err error) {
+	if s.selected == nil {
+		if t, err = s.findTable(s.database); err != nil {
+			return nil, err
 		}
-		s.settings = &t.Settings.Redis
+		s.selected = t
 	}
-	return *s.settings, nil
+	return s.selected, nil
 }
 
 // Resting implements listen.Session.

@@ -1,10 +1,10 @@
 package redis
 
 import (
-	"bytes"
 	"math"
 
 	"github.com/arionkv/arion/idl/redis/resp"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -231,20 +231,22 @@ func planMSet(q *request, args [][]byte) string {
 	if len(args)%2 == 0 {
 		return errArity(q.cmd.name)
 	}
+	largest := 0
 	for i := 1; i < len(args); i += 2 {
 		q.do(args[i], object.SetString, 0, 0, args[i+1])
+		largest = max(largest, len(args[i+1]))
+	}
+	// At the leader, a value that is too large would fail alone.
+	if s := q.session; len(q.steps) > 1 && len(q.steps) <= kv.MaxTransactionKeys && s.atomicAcrossKeys() && largest > s.selected.Settings.MaxValueSize {
+		return faultText(object.TooLarge)
 	}
 	return ""
 }
 
+// planMSetNX is for one key, which may be repeated.
 func planMSetNX(q *request, args [][]byte) string {
 	if len(args)%2 == 0 {
 		return errArity(q.cmd.name)
-	}
-	for i := 3; i < len(args); i += 2 {
-		if !bytes.Equal(args[i], args[1]) {
-			return "ERR MSETNX of several keys is not supported by Arion, because it would not be atomic"
-		}
 	}
 	q.do(args[1], object.SetString, object.IfAbsent, 0, args[len(args)-1])
 	return ""

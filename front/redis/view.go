@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -29,10 +30,10 @@ type namedRecord struct {
 	object.Record
 }
 
-// maxViewWork bounds view.work. It keeps the leader's run within object.MaxWork and object.MaxResults.
+// maxViewWork bounds view.work, also for all views together. It keeps the leader's run within object.MaxWork and object.MaxResults.
 const maxViewWork = 16 << 20
 
-var errViewWork = fmt.Errorf("the script writes or deletes more than %d MB", maxViewWork>>20)
+var errViewWork = fmt.Errorf("the command writes or deletes more than %d MB", maxViewWork>>20)
 
 func newView(key []byte, env object.Env) *view {
 	const degree = 8
@@ -40,16 +41,67 @@ func newView(key []byte, env object.Env) *view {
 	return &view{key: key, env: env, records: btree.NewG(degree, func(a, b namedRecord) bool { return bytes.Compare(a.name, b.name) < 0 })}
 }
 
-// save returns a function that takes back all later changes.
-func (v *view) save() (restore func()) {
-	saved := *v
-	v.records = v.records.Clone() // which copies nodes only when they change
-	return func() { *v = saved }
+// views are those of a job, in the order of their keys.
+type views []*view
+
+// of returns the view of a key that is among them.
+func (vs views) of(key []byte) *view {
+	i, _ := slices.BinarySearchFunc(vs, key, func(v *view, key []byte) int { return bytes.Compare(v.key, key) })
+	return vs[i]
 }
 
-// execute runs a command that names no other key, and writes its reply. After an error the
-// view must be restored.
-func (v *view) execute(s *session, c *command, args [][]byte, w *resp.Writer) error {
+// save returns a function that takes back all later changes.
+func (vs views) save() (restore func()) {
+	saved := make([]view, len(vs))
+	for i, v := range vs {
+		saved[i] = *v
+		v.records = v.records.Clone() // which copies nodes only when they change
+	}
+	return func() {
+		for i, v := range vs {
+			*v = saved[i]
+		}
+	}
+}
+
+// opBytes returns the size of their changes.
+func (vs views) opBytes() (n int) {
+	for _, v := range vs {
+		n += len(v.ops)
+	}
+	return n
+}
+
+// execute runs a command that names no other keys, and writes its reply. After an error the
+// views must be restored.
+func (vs views) execute(s *session, c *command, args [][]byte, w *resp.Writer) (err error) {
+	if c.composes(args) {
+		err = vs.compose(s, c, args, w)
+	} else {
+		err = vs.runSteps(s, c, args, w)
+	}
+	work := 0
+	for _, v := range vs {
+		work += v.work
+	}
+	if err == nil && work > maxViewWork {
+		return errViewWork
+	}
+	return err
+}
+
+func (vs views) compose(s *session, c *command, args [][]byte, w *resp.Writer) error {
+	restore := vs.save()
+	err := c.compose(s, vs, args, w)
+	if reply, own := errors.AsType[replyError](err); own {
+		restore()
+		w.Error(string(reply))
+		return nil
+	}
+	return err
+}
+
+func (vs views) runSteps(s *session, c *command, args [][]byte, w *resp.Writer) error {
 	q := &request{cmd: c, op: c.op, nowMS: s.batch.nowMS, reply: replyPlain, session: s}
 	if q.err = c.plan(q, args); q.err != "" {
 		q.steps = nil
@@ -57,7 +109,7 @@ func (v *view) execute(s *session, c *command, args [][]byte, w *resp.Writer) er
 	size := 0
 	for i := range q.steps {
 		step := &q.steps[i]
-		results, err := v.run(q.ops[step.from:step.to])
+		results, err := vs.of(step.key).run(q.ops[step.from:step.to])
 		if err != nil {
 			return err
 		}
@@ -85,12 +137,37 @@ func (v *view) run(op []byte) (object.Results, error) {
 	return results, nil
 }
 
+// write runs operations whose results do not matter. The first that fails ends them with a replyError.
+func (v *view) write(ops ...[]byte) error {
+	for _, op := range ops {
+		results, err := v.run(op)
+		if err != nil {
+			return err
+		}
+		switch fault := results.Next().Fault; fault {
+		case object.None:
+		case object.TooMuch:
+			return errViewWork
+		default:
+			return replyError(faultText(fault))
+		}
+	}
+	return nil
+}
+
+// integer returns the result of an operation that reads a number.
+func (v *view) integer(code object.Code, flags object.Flags) int64 {
+	results, _ := v.run(object.AppendOp(nil, code, flags, 0)) // a copy can always be read
+	return results.Next().Int
+}
+
+func (v *view) exists() bool { return object.Type(v.integer(object.TypeOf, 0)) != object.Absent }
+
 // commitOps are the operations for the leader: a guard, and the changes.
 func (v *view) commitOps() []byte {
 	ops := slices.Concat(object.AppendOp(nil, object.Guard, 0, v.fingerprint), v.ops)
 	// An absolute expiry may be over when the leader sets it. The next operation would then make the key anew, for good.
-	results, _, _ := object.Run(nil, v, object.AppendOp(nil, object.ExpiryOf, object.Absolute, 0), v.env) // a copy never fails
-	if atMS := (*object.Results)(&results).Next().Int; atMS > 0 {
+	if atMS := v.integer(object.ExpiryOf, object.Absolute); atMS > 0 && len(v.ops) > 0 {
 		ops = object.AppendOp(ops, object.Expire, object.Timed|object.Absolute|object.IfAbsent, atMS)
 	}
 	return ops

@@ -1,8 +1,11 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"sync"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
@@ -16,14 +19,14 @@ type replyError string
 func (e replyError) Error() string { return string(e) }
 
 const (
-	errKeyTooLarge replyError = "ERR the key is too large for a script, which works on a copy of it; nothing was applied"
-	errDiverged    replyError = "PARTIAL a write of the script has failed at the leader, and the others were applied"
+	errKeyTooLarge replyError = "ERR the key is too large for a script or a command like RENAME, which work on a copy of it; nothing was applied"
+	errDiverged    replyError = "PARTIAL a write has failed at the leader, and the others were applied"
 )
 
 // errConflict says that a key has changed since it was read, and that nothing was written.
 var errConflict = errors.New("a key has changed")
 
-// errorReply words an error of a view or of a script's limits.
+// errorReply words an error of a transaction, of a view or of a script's limits.
 func errorReply(err error) string {
 	if reply, ok := errors.AsType[replyError](err); ok {
 		return string(reply)
@@ -58,7 +61,7 @@ func failureIn(results object.Results, wrote bool) error {
 	case object.TooMuch:
 		return errKeyTooLarge
 	default:
-		return replyError(fingerprintCommand.faultText(fault))
+		return replyError(faultText(fault))
 	}
 	for len(results) > 0 {
 		switch fault := results.Next().Fault; {
@@ -71,13 +74,21 @@ func failureIn(results object.Results, wrote bool) error {
 	return nil
 }
 
-// readView copies the key of a job. The memory that it takes is held until the session's batch is cleared.
-func (j *job) readView() (*view, error) {
-	v := newView(j.key, object.Env{MaxValue: j.table.Settings.MaxValueSize, DefaultTTL: j.table.Settings.DefaultTTL})
-	if !j.keyed {
-		return v, nil
+// readViews copies the keys of a job, each at its own moment. The memory that they take is held until the session's
+// batch is cleared.
+func (j *job) readViews() (views, error) {
+	vs, errs := make(views, len(j.keys)), make([]error, len(j.keys))
+	var reading sync.WaitGroup
+	for i, key := range j.keys {
+		vs[i] = newView(key, object.Env{MaxValue: j.table.Settings.MaxValueSize, DefaultTTL: j.table.Settings.DefaultTTL})
+		if read := func() { errs[i] = j.s.readKey(vs[i]) }; i < len(j.keys)-1 {
+			reading.Go(read)
+		} else {
+			read()
+		}
 	}
-	return v, j.s.readKey(v)
+	reading.Wait()
+	return vs, cmp.Or(errs...)
 }
 
 // readOps read all of a key but the expiries of single fields.
@@ -134,11 +145,53 @@ func (s *session) addFields(v *view, fields [][2][]byte, keyMS uint64) error {
 	return nil
 }
 
-// commit makes the changes of a view, if its key is as it was read. Without changes there is nothing to
-// do, since a view is the key at one moment.
-func (s *session) commit(v *view) (err error) {
-	if len(v.ops) > 0 {
-		_, err = s.callKey(load.Txn, v.key, v.commitOps())
+// planViews reads views and changes them.
+type planViews func() (views, error)
+
+// commit makes the changes of views, if all their keys are as they were read.
+func (s *session) commit(plan planViews) error {
+	vs, err := plan()
+	switch {
+	case err != nil:
+		return err
+	case len(vs) > 1:
+		return s.committed(s.front.o.Router.Transact(context.Background(), s.asClient(), &kv.Transaction{Parts: vs.parts()}))
+	case vs.opBytes() > 0: // otherwise there is nothing to confirm, since one view is its key at one moment
+		_, err = s.callKey(load.Txn, vs[0].key, vs[0].commitOps())
+	}
+	return err
+}
+
+// commitLocked is commit with locks on the keys, for which it waits its turn. plan may be called more than once.
+// A conflict is still possible, since locks do not stop an expiry or FLUSHDB.
+func (s *session) commitLocked(ctx context.Context, keys [][]byte, plan planViews) error {
+	var failure error
+	v, err := s.front.o.Router.TransactLocked(ctx, s.asClient(), keys, func() ([]kv.Part, error) {
+		var vs views
+		if vs, failure = plan(); failure != nil {
+			return nil, failure
+		}
+		return slices.DeleteFunc(vs, func(v *view) bool { return len(v.ops) == 0 }).parts(), nil
+	})
+	if failure != nil {
+		return failure
+	}
+	return s.committed(v, err)
+}
+
+func (vs views) parts() []kv.Part {
+	parts := make([]kv.Part, len(vs))
+	for i, v := range vs {
+		parts[i] = kv.Part{HashKey: v.key, Ops: v.commitOps()}
+	}
+	return parts
+}
+
+// committed returns the error of a transaction whose parts are those of views.
+func (s *session) committed(v kv.Verdict, err error) error {
+	err = s.failureOf(v, err)
+	for i := 0; i < len(v.Results) && err == nil; i++ {
+		err = failureIn(v.Results[i].Results, true)
 	}
 	return err
 }

@@ -1,8 +1,8 @@
 package redis
 
 import (
-	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/redis/resp"
@@ -10,22 +10,19 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-const errSeveralKeys = "ERR Arion is atomic for one key only, so a script and the transaction around it may name only one"
-
-// job is commands that run atomically on a view: a script, or a transaction that has one. Its session waits until
-// it is done, so another goroutine may run it.
+// job is commands that run atomically on views: a script, a command like RENAME, or a transaction that has one of
+// these. Its session waits until it is done, so another goroutine may run it.
 type job struct {
-	s      *session
-	table  *route.Description
-	steps  []jobStep
-	watch  *watch // may be nil
-	key    []byte
-	keyed  bool // it has a key, which may be empty
-	writes bool // it may
+	s        *session
+	table    *route.Description
+	steps    []jobStep
+	watches  []watch
+	keys     [][]byte // sorted, and each once
+	scripted bool     // a step is
 
 	// The outcome, beside the replies of the steps.
 	err     error
-	changed bool // the watched key
+	changed bool // a watched key
 }
 
 type jobStep struct {
@@ -34,52 +31,48 @@ type jobStep struct {
 	reply []byte // nil for a command that the session answers itself
 }
 
-// newJob checks commands as far as that needs no records. The error is a reply.
-func (s *session) newJob(queue []queued, w *watch) (j *job, err string) {
-	table, failure := s.findTable(s.database)
-	if failure != nil {
-		return nil, s.errorText(failure)
+// newJob checks commands as far as that needs no records. The error is a limitError or a replyError.
+func (s *session) newJob(queue []queued, watches []watch) (*job, error) {
+	table, err := s.selectedTable()
+	if err != nil {
+		return nil, replyError(s.errorText(err))
 	}
-	if s.guard.May(s.who, acl.Script, table.Name) != nil {
-		return nil, s.scriptRefusal("table "+table.Name, table.Name)
+	j := &job{s: s, table: table, watches: watches, steps: make([]jobStep, len(queue))}
+	j.scripted = slices.ContainsFunc(queue, func(q queued) bool { return q.cmd.is(scripted) })
+	if j.scripted && s.guard.May(s.who, acl.Script, table.Name) != nil {
+		return nil, replyError(s.scriptRefusal("table "+table.Name, table.Name))
 	}
-	j = &job{s: s, table: table, watch: w, steps: make([]jobStep, len(queue))}
-	var keys [][]byte
-	if w != nil {
-		keys = append(keys, w.key)
+	for _, w := range watches {
+		j.keys = append(j.keys, w.key)
 	}
 	for i, q := range queue {
 		if j.steps[i].queued = q; q.cmd.is(scripted) {
 			j.steps[i].eval = s.newEval(q.cmd, q.args)
-		} else if q.cmd.name == "script" && is(q.args[1], "load") {
+		} else if j.scripted && q.cmd.name == "script" && is(q.args[1], "load") {
 			_, _ = s.front.scripts.add(&s.front.scripts.loaded, q.args[2]) // for the steps behind it; it is answered later
 		}
-		keys = append(keys, q.cmd.keys(q.args)...)
-		j.writes = j.writes || q.cmd.op.Write() || q.cmd.is(scripted) && !q.cmd.is(noWrites)
+		j.keys = append(j.keys, q.cmd.keys(q.args)...)
 	}
-	switch keys = slices.CompactFunc(keys, bytes.Equal); {
-	case len(keys) == 0:
-	case len(keys) > 1:
-		return nil, errSeveralKeys
-	case len(keys[0]) > key.MaxHashKeyLen:
-		return nil, errLongKey
-	default:
-		j.key, j.keyed = keys[0], true
+	if j.keys = sortedKeys(j.keys); slices.ContainsFunc(j.keys, func(k []byte) bool { return len(k) > key.MaxHashKeyLen }) {
+		return nil, replyError(errLongKey)
 	}
-	return j, ""
+	return j, s.checkKeyCount(len(j.keys))
 }
 
-// run carries out the steps. If it sets err or changed, it leaves the view as it was.
-func (j *job) run(v *view) (replyBytes int) {
-	restore := v.save()
-	j.err, j.changed = nil, j.watch != nil && (v.fingerprint != j.watch.fingerprint || len(v.ops) > 0)
+// run carries out the steps. If it sets err or changed, it leaves the views as they were.
+func (j *job) run(vs views) (replyBytes int) {
+	restore := vs.save()
+	j.err, j.changed = nil, slices.ContainsFunc(j.watches, func(w watch) bool {
+		v := vs.of(w.key)
+		return v.fingerprint != w.fingerprint || len(v.ops) > 0
+	})
 	for i := 0; i < len(j.steps) && j.err == nil && !j.changed; i++ {
 		step, w := &j.steps[i], resp.Writer{V3: j.s.out.V3}
 		switch {
 		case step.eval != nil:
-			step.eval.run(v, &w)
-		case step.cmd.plan != nil:
-			j.err = v.execute(j.s, step.cmd, step.args, &w)
+			step.eval.run(vs, &w)
+		case step.cmd.plan != nil || step.cmd.compose != nil:
+			j.err = vs.execute(j.s, step.cmd, step.args, &w)
 		}
 		if step.reply, replyBytes = w.Buf, replyBytes+len(w.Buf); len(w.Buf) > idleBuffer && !j.s.batch.onAfford(len(w.Buf)) {
 			j.err = replyError(errReplyMemory)
@@ -91,18 +84,35 @@ func (j *job) run(v *view) (replyBytes int) {
 	return replyBytes
 }
 
-// execOnView answers an EXEC that has a script among its commands.
-func (s *session) execOnView(txn *transaction) {
-	if err := s.unfit(txn); err != "" {
-		s.out.Error(err)
-		return
+// serveJob answers a command that runs on views, outside a transaction.
+func (s *session) serveJob(c *command, args [][]byte) {
+	defer s.batch.clear()
+	j, err := s.newJob([]queued{{c, args}}, nil)
+	switch {
+	case err != nil:
+	case j.scripted && j.steps[0].eval.err != "":
+		err = replyError(j.steps[0].eval.err)
+	default:
+		s.front.queues.run(j)
+		err = j.err
 	}
-	j, err := s.newJob(txn.queue, txn.watch)
-	if err != "" {
-		s.out.Error(errAborted + string(bytes.TrimPrefix([]byte(err), []byte("ERR "))))
+	if err != nil {
+		s.out.Error(errorReply(err))
+	} else {
+		s.out.Buf = append(s.out.Buf, j.steps[0].reply...)
+	}
+}
+
+// execOnViews answers an EXEC that has such a command.
+func (s *session) execOnViews(txn *transaction) {
+	j, err := s.newJob(txn.queue, txn.watches.keys)
+	if err != nil {
+		s.abort(strings.TrimPrefix(err.Error(), "ERR "))
 		return
 	}
 	switch s.front.queues.run(j); {
+	case isLimit(j.err):
+		s.abort(j.err.Error())
 	case j.err != nil:
 		s.out.Error(errorReply(j.err))
 	case j.changed:

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"runtime"
@@ -12,8 +13,9 @@ import (
 	"github.com/arionkv/arion/replica/route"
 )
 
-// Jobs on the same key would undo each other's attempts. So they wait in a queue, whose head runs all that
-// have arrived on one view, and commits them with one write. The heads of different servers take turns (turns.go).
+// Jobs on the same keys would undo each other's attempts. So they wait in a queue, whose head runs all that have
+// arrived on the same views, and commits them with one write. If others have changed a key meanwhile, it tries
+// again with locks, for which all writers of the keys take turns.
 const (
 	// groupTime and groupReplyBytes end a group, so that its first jobs are not kept waiting.
 	groupTime       = 50 * time.Millisecond
@@ -21,8 +23,8 @@ const (
 	// jobPatience is for how long a job waits in queues and is tried again.
 	jobPatience = 2 * route.Patience
 
-	errContended   replyError = "ERR other commands keep changing the script's key; nothing was applied"
-	errScriptsBusy replyError = "ERR too many scripts are waiting; nothing was applied"
+	errContended   replyError = "ERR other commands keep changing the keys; nothing was applied"
+	errScriptsBusy replyError = "ERR too many scripts are waiting, or too many commands on these keys; nothing was applied"
 )
 
 // jobQueues are the queues of a server.
@@ -44,15 +46,15 @@ func (q *jobQueues) init() {
 	q.interpreters, q.queues = make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 16)), map[string][]*waitingJob{}
 }
 
-// queueName is the same for jobs that may share a view. A group reads and writes in the name of its head, so they
+// queueName is the same for jobs that may share views. A group reads and writes in the name of its head, so they
 // must be of one user, and have all the rights that it may use.
 func (j *job) queueName() string {
 	s := j.s
 	parts, err := s.guard.Parts(s.who, acl.Read|acl.Write, j.table.Name)
-	if err != nil || !j.keyed || !parts.Has(j.key) {
+	if err != nil || len(j.keys) == 0 || slices.ContainsFunc(j.keys, func(key []byte) bool { return !parts.Has(key) }) {
 		return fmt.Sprint(s.id)
 	}
-	return fmt.Sprintf("%s %s %s", s.database, s.guard.Name(s.who), j.key)
+	return fmt.Sprintf("%s %q %q", s.database, s.guard.Name(s.who), j.keys)
 }
 
 // run returns once j has its outcome.
@@ -86,43 +88,37 @@ func (q *jobQueues) runGroup(name string, head *waitingJob) (done int) {
 		head.err = errScriptsBusy
 		return 1
 	}
-	if head.writes && head.keyed {
-		defer s.front.turns.take(head.table.ID, head.key)()
-	}
-	for {
+	var group []*waitingJob // those that the last plan has run, or has failed
+	plan := func() (views, error) {
+		s.batch.clear()
 		q.mu.Lock()
-		group := slices.Clone(q.queues[name]) // before the read, which must not be older than any of them
+		group = slices.Clone(q.queues[name]) // before the read, which must not be older than any of them
 		q.mu.Unlock()
-		done, err := q.attempt(group)
-		if errors.Is(err, errConflict) {
-			if time.Now().Before(head.deadline) && !s.stopped.Load() {
-				s.batch.clear()
-				continue
-			}
-			done, err = 1, errContended
+		vs, err := head.readViews()
+		if err == nil {
+			group, err = q.runJobs(vs, group)
 		}
-		for _, j := range group[:done] {
-			if err != nil {
-				j.err = err
-			}
+		return vs, err
+	}
+	err := s.commit(plan)
+	for errors.Is(err, errConflict) {
+		switch {
+		case time.Now().After(head.deadline) || s.stopped.Load():
+			group, err = group[:1], errContended
+		case s.front.o.Router.Transacts():
+			ctx, cancel := context.WithDeadline(context.Background(), head.deadline)
+			err = s.commitLocked(ctx, head.keys, plan)
+			cancel()
+		default:
+			err = s.commit(plan)
 		}
-		return done
 	}
-}
-
-// attempt runs the first jobs of a group, at least one, and commits them. The error concerns all of those.
-func (q *jobQueues) attempt(group []*waitingJob) (done int, err error) {
-	head := group[0]
-	v, err := head.readView()
-	if err != nil {
-		return len(group), err
+	for _, j := range group {
+		if err != nil {
+			j.err = err
+		}
 	}
-	if !q.acquire(head.deadline) {
-		return 1, errScriptsBusy
-	}
-	done = runJobs(v, group)
-	<-q.interpreters
-	return done, head.s.commit(v)
+	return len(group)
 }
 
 func (q *jobQueues) acquire(deadline time.Time) bool {
@@ -134,18 +130,25 @@ func (q *jobQueues) acquire(deadline time.Time) bool {
 	}
 }
 
-// runJobs runs jobs for as long as they fit into a write that every table takes. The first may be of any size.
-func runJobs(v *view, group []*waitingJob) (done int) {
-	began, replyBytes := time.Now(), 0
+// runJobs runs the first jobs of a group for as long as they fit into a write that every table takes, and returns
+// those. The first may be of any size.
+func (q *jobQueues) runJobs(vs views, group []*waitingJob) ([]*waitingJob, error) {
+	if slices.ContainsFunc(group, func(j *waitingJob) bool { return j.scripted }) {
+		if !q.acquire(group[0].deadline) {
+			return group[:1], errScriptsBusy
+		}
+		defer func() { <-q.interpreters }()
+	}
+	began, replyBytes, done := time.Now(), 0, 0
 	for _, j := range group {
-		restore := v.save()
-		if replyBytes += j.run(v); done > 0 && len(v.ops) > maxJoined {
+		restore := vs.save()
+		if replyBytes += j.run(vs); done > 0 && vs.opBytes() > maxJoined {
 			restore()
 			break
 		}
-		if done++; len(v.ops) > maxJoined || replyBytes > groupReplyBytes || time.Since(began) > groupTime {
+		if done++; vs.opBytes() > maxJoined || replyBytes > groupReplyBytes || time.Since(began) > groupTime {
 			break
 		}
 	}
-	return done
+	return group[:done], nil
 }

@@ -1,0 +1,138 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// This file runs the units of a batch at one instant, as a kv.Transaction.
+
+// limitError says why commands cannot be a transaction. Nothing has been applied.
+type limitError string
+
+func (e limitError) Error() string { return string(e) }
+
+var (
+	errManyKeys = limitError(fmt.Sprintf("a transaction or a script may use at most %d keys", kv.MaxTransactionKeys))
+	errLevel    = limitError(fmt.Sprintf("to be atomic for several keys, the cluster needs release level %d: upgrade all servers, then run `cluster finalize`",
+		kv.TransactionLevel))
+)
+
+const errTooMuch limitError = "the commands read or change too much to be one transaction"
+
+// checkKeyCount returns the limitError for a transaction on that many keys, or nil.
+func (s *session) checkKeyCount(keys int) error {
+	switch {
+	case keys > kv.MaxTransactionKeys:
+		return errManyKeys
+	case keys > 1 && !s.front.o.Router.Transacts():
+		return errLevel
+	}
+	return nil
+}
+
+func (s *session) asClient() route.Client {
+	return route.Client{Who: s.who, Peer: s.peer, Table: s.table()}
+}
+
+// failureOf returns why a transaction is not known to be done, or nil. That is errConflict for a guard, a limitError
+// or a replyError.
+func (s *session) failureOf(v kv.Verdict, err error) error {
+	switch {
+	case errors.Is(err, kv.ErrTooLarge):
+		return limitError(err.Error())
+	case err != nil:
+		return replyError(s.errorText(err))
+	case v.Status == kv.Unmet:
+		return errConflict
+	case v.Status != kv.OK:
+		return errTooMuch
+	}
+	return nil
+}
+
+func isLimit(err error) bool {
+	_, is := errors.AsType[limitError](err)
+	return is
+}
+
+func isUnknown(err error) bool { return strings.HasPrefix(err.Error(), errUnknown) }
+
+// transact is run for units that must all be applied at one instant, or not at all. An error leaves them as they were.
+func (b *batch) transact(pipeline bool) error {
+	if err := b.s.checkKeyCount(len(b.units)); err != nil && !pipeline {
+		return err
+	}
+	t := kv.Transaction{Parts: make([]kv.Part, len(b.units)), Pipeline: pipeline}
+	for i, u := range b.units {
+		t.Parts[i] = kv.Part{HashKey: u.key, Ops: u.ops, Blind: u.call.Needs&acl.Read == 0}
+	}
+	v, err := b.s.front.o.Router.Transact(context.Background(), b.s.asClient(), &t)
+	if err := b.s.failureOf(v, err); err != nil {
+		return err
+	}
+	size := 0
+	for i, u := range b.units {
+		u.results, size = v.Results[i].Results, size+len(v.Results[i].Results)
+	}
+	if size > idleBuffer {
+		b.onAfford(size) // it is too late to refuse, but others are to make room
+	}
+	return nil
+}
+
+// fail gives all units the error of their transaction.
+func (b *batch) fail(err error) {
+	for _, u := range b.units {
+		u.err, u.unknown = errorReply(err), isUnknown(err)
+	}
+}
+
+// atomicAcrossKeys reports whether a command on several keys is to be atomic, if it is within the limits.
+func (s *session) atomicAcrossKeys() bool {
+	t, err := s.selectedTable()
+	return err == nil && t.Settings.Redis.Transactions != setting.KeyByKey && s.front.o.Router.Transacts()
+}
+
+// runAtomically is run for the units of one command. Beyond the limits of a transaction it works key by key.
+func (b *batch) runAtomically(writes bool) {
+	if n := len(b.units); n == 1 || n > kv.MaxTransactionKeys {
+		b.run()
+		return
+	}
+	if !writes && b.readUndisturbed() {
+		return
+	}
+	switch err := b.transact(false); {
+	case err == nil:
+	case !isLimit(err):
+		b.fail(err)
+	case writes:
+		b.run()
+	}
+}
+
+// readUndisturbed reads the units by plain calls, which need no log entry. It reports false if they may have seen
+// a part of a transaction. That takes one which has changed a key since the first call began.
+func (b *batch) readUndisturbed() bool {
+	const tries = 2 // the first often meets the connection's own last transaction
+	for range tries {
+		began := time.Now()
+		b.run()
+		took := time.Since(began)
+		if slices.ContainsFunc(b.units, func(u *unit) bool { return u.err != "" }) ||
+			!slices.ContainsFunc(b.units, func(u *unit) bool { return u.call.Quiet() <= took }) {
+			return true
+		}
+	}
+	return false
+}

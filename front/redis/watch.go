@@ -1,0 +1,111 @@
+package redis
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
+)
+
+// watches are the keys as WATCH has seen them. They hold nothing at the leaders, and survive a change of leaders.
+type watches struct {
+	database string
+	keys     []watch
+	bytes    int    // taken from the session's memory
+	obstacle string // why EXEC cannot keep the promise of some WATCH
+}
+
+type watch struct {
+	key         []byte
+	fingerprint int64
+}
+
+const errWatchedDatabase = "a transaction and its watched keys must be in one database"
+
+func (s *session) unwatch() {
+	s.memory.release(s.txn.watches.bytes)
+	s.txn.watches = watches{}
+}
+
+func serveUnwatch(s *session, _ [][]byte) {
+	s.unwatch()
+	s.out.OK()
+}
+
+func serveWatch(s *session, args [][]byte) {
+	if s.txn.open {
+		s.out.Error("ERR WATCH inside MULTI is not allowed")
+		return
+	}
+	w := &s.txn.watches
+	var fresh [][]byte
+	for _, key := range sortedKeys(args[1:]) {
+		if !slices.ContainsFunc(w.keys, func(w watch) bool { return bytes.Equal(w.key, key) }) {
+			fresh = append(fresh, key)
+		}
+	}
+	switch {
+	case len(w.keys) > 0 && w.database != s.database:
+		w.obstacle = errWatchedDatabase
+	case len(w.keys)+len(fresh) > kv.MaxTransactionKeys:
+		w.obstacle = errManyKeys.Error()
+	case len(fresh) > 0:
+		if err := s.look(fresh); err != "" {
+			w.obstacle = "WATCH has failed: " + err
+			s.out.Error(err)
+			return
+		}
+	}
+	s.out.OK()
+}
+
+// sortedKeys returns each key once, in a new slice.
+func sortedKeys(keys [][]byte) [][]byte {
+	return slices.CompactFunc(slices.SortedFunc(slices.Values(keys), bytes.Compare), bytes.Equal)
+}
+
+// look takes the fingerprints of keys, and watches them.
+func (s *session) look(keys [][]byte) (err string) {
+	w, b := &s.txn.watches, &s.batch
+	defer b.clear()
+	q := b.plan(&fingerprintCommand, append([][]byte{nil}, keys...))
+	if q.err != "" {
+		return q.err
+	}
+	b.add(q)
+	b.run()
+	for i := range q.steps {
+		step := &q.steps[i]
+		switch r := step.next(); {
+		case step.unit.err != "":
+			return step.unit.err
+		case r.Kind == object.Failure:
+			return q.cmd.faultText(r.Fault)
+		case !s.memory.take(len(step.key)):
+			return "OOM " + errNoMemory.Error()
+		default:
+			w.database, w.keys, w.bytes = s.database, append(w.keys, watch{bytes.Clone(step.key), r.Int}), w.bytes+len(step.key)
+		}
+	}
+	return ""
+}
+
+// check returns why a transaction in a database cannot depend on the watches, or "".
+func (w *watches) check(database string) string {
+	if w.obstacle == "" && len(w.keys) > 0 && w.database != database {
+		return errWatchedDatabase
+	}
+	return w.obstacle
+}
+
+// guard adds the steps that compare watched keys, and returns their request.
+func (b *batch) guard(watched []watch) *request {
+	q := reuse(&b.spareRequests)
+	*q = request{cmd: &fingerprintCommand, op: fingerprintCommand.op}
+	for _, w := range watched {
+		q.do(w.key, object.Guard, 0, w.fingerprint)
+	}
+	b.add(q)
+	return q
+}
