@@ -6,8 +6,10 @@
 //
 // One goroutine serves a connection. The commands on keys (strings.go, hashes.go, keys.go) only
 // translate arguments into operations of package kv/object, and their results into replies; what the
-// operations do is decided at the shard's leader. batch.go says which commands run together, and
-// multi.go has the transactions. The other commands are answered by the session itself.
+// operations do is decided at the shard's leader. batch.go says which commands run together. Those on
+// several keys, EXEC (multi.go) and pipelines (pipeline.go) run as a kv.Transaction (atomic.go). Scripts
+// (scripts.go) and commands like RENAME (rename.go) run on copies of their keys (view.go).
+// The other commands are answered by the session itself.
 package redis
 
 import (
@@ -35,7 +37,7 @@ type Options struct {
 	Gate   *gate.Gate
 	Router *route.Router
 	// Self is the address of this server, and Peers returns those of the other replica servers that seem alive.
-	// Without them, a cursor of HSCAN goes on at this server only.
+	// Without them, a cursor of HSCAN goes on at this server only, and a script is known only where it was loaded.
 	Self  string
 	Peers func() []string
 	// MaxBytes bounds the memory that the commands and replies of all connections take.
@@ -53,6 +55,8 @@ type Front struct {
 	throttle *obs.Throttle
 	spinners socket.Spinners
 	cursors  cursors
+	scripts  scriptCache
+	queues   jobQueues
 	keyspace cached.Value[keyspace]
 	started  time.Time
 
@@ -85,6 +89,8 @@ func New(o Options) *Front {
 	}
 	f.cursors.o, f.keyspace.Fetch = &f.o, f.estimateKeyspace
 	o.Router.Answer(cursorTopic, f.cursors.answer)
+	f.scripts.init(&f.o)
+	f.queues.init()
 	return f
 }
 

@@ -1,0 +1,154 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// Jobs on the same keys would undo each other's attempts. So they wait in a queue, whose head runs all that have
+// arrived on the same views, and commits them with one write. If others have changed a key meanwhile, it tries
+// again with locks, for which all writers of the keys take turns.
+const (
+	// groupTime and groupReplyBytes end a group, so that its first jobs are not kept waiting.
+	groupTime       = 50 * time.Millisecond
+	groupReplyBytes = 1 << 20
+	// jobPatience is for how long a job waits in queues and is tried again.
+	jobPatience = 2 * route.Patience
+
+	errContended   replyError = "ERR other commands keep changing the keys; nothing was applied"
+	errScriptsBusy replyError = "ERR too many scripts are waiting, or too many commands on these keys; nothing was applied"
+)
+
+// jobQueues are the queues of a server.
+type jobQueues struct {
+	// interpreters has a token for each script that runs. It bounds their memory and their threads.
+	interpreters chan struct{}
+
+	mu     sync.Mutex
+	queues map[string][]*waitingJob // none is empty; a connection has at most one job
+}
+
+type waitingJob struct {
+	*job
+	deadline time.Time
+	wake     chan bool // true if the job has become the head, false if it is done
+}
+
+func (q *jobQueues) init() {
+	q.interpreters, q.queues = make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 16)), map[string][]*waitingJob{}
+}
+
+// queueName is the same for jobs that may share views. A group reads and writes in the name of its head, so they
+// must be of one user, and have all the rights that it may use.
+func (j *job) queueName() string {
+	s := j.s
+	parts, err := s.guard.Parts(s.who, acl.Read|acl.Write, j.table.Name)
+	if err != nil || len(j.keys) == 0 || slices.ContainsFunc(j.keys, func(key []byte) bool { return !parts.Has(key) }) {
+		return fmt.Sprint(s.id)
+	}
+	return fmt.Sprintf("%s %q %q", s.database, s.guard.Name(s.who), j.keys)
+}
+
+// run returns once j has its outcome.
+func (q *jobQueues) run(j *job) {
+	name, self := j.queueName(), &waitingJob{j, time.Now().Add(jobPatience), make(chan bool, 1)}
+	q.mu.Lock()
+	q.queues[name] = append(q.queues[name], self)
+	head := len(q.queues[name]) == 1
+	q.mu.Unlock()
+	if !head && !<-self.wake {
+		return
+	}
+	done := q.runGroup(name, self)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	queue := q.queues[name]
+	for _, other := range queue[1:done] {
+		other.wake <- false
+	}
+	if q.queues[name] = slices.Delete(queue, 0, done); done == len(queue) {
+		delete(q.queues, name)
+	} else {
+		queue[0].wake <- true
+	}
+}
+
+// runGroup gives an outcome to the head of a queue and to some of the jobs behind it, and returns their number.
+func (q *jobQueues) runGroup(name string, head *waitingJob) (done int) {
+	s := head.s
+	if time.Now().After(head.deadline) {
+		head.err = errScriptsBusy
+		return 1
+	}
+	var group []*waitingJob // those that the last plan has run, or has failed
+	plan := func() (views, error) {
+		s.batch.clear()
+		q.mu.Lock()
+		group = slices.Clone(q.queues[name]) // before the read, which must not be older than any of them
+		q.mu.Unlock()
+		vs, err := head.readViews()
+		if err == nil {
+			group, err = q.runJobs(vs, group)
+		}
+		return vs, err
+	}
+	err := s.commit(plan)
+	for errors.Is(err, errConflict) {
+		switch {
+		case time.Now().After(head.deadline) || s.stopped.Load():
+			group, err = group[:1], errContended
+		case s.front.o.Router.Transacts():
+			ctx, cancel := context.WithDeadline(context.Background(), head.deadline)
+			err = s.commitLocked(ctx, head.keys, plan)
+			cancel()
+		default:
+			err = s.commit(plan)
+		}
+	}
+	for _, j := range group {
+		if err != nil {
+			j.err = err
+		}
+	}
+	return len(group)
+}
+
+func (q *jobQueues) acquire(deadline time.Time) bool {
+	select {
+	case q.interpreters <- struct{}{}:
+		return true
+	case <-time.After(time.Until(deadline)):
+		return false
+	}
+}
+
+// runJobs runs the first jobs of a group for as long as they fit into a write that every table takes, and returns
+// those. The first may be of any size.
+func (q *jobQueues) runJobs(vs views, group []*waitingJob) ([]*waitingJob, error) {
+	if slices.ContainsFunc(group, func(j *waitingJob) bool { return j.scripted }) {
+		if !q.acquire(group[0].deadline) {
+			return group[:1], errScriptsBusy
+		}
+		defer func() { <-q.interpreters }()
+	}
+	began, replyBytes, done := time.Now(), 0, 0
+	for _, j := range group {
+		restore := vs.save()
+		if replyBytes += j.run(vs); done > 0 && vs.opBytes() > maxJoined {
+			restore()
+			break
+		}
+		if done++; vs.opBytes() > maxJoined || replyBytes > groupReplyBytes || time.Since(began) > groupTime {
+			break
+		}
+	}
+	return group[:done], nil
+}
