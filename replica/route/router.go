@@ -65,7 +65,6 @@ func New(o Options) *Router {
 		forwarded: obs.Counter(o.Registerer, "arion_replica_forwarded_total", "Attempts to have another server carry out a request, of all protocols."),
 	}
 	rt.tables = rt.newCatalog(o.Address)
-	rt.Answer(sequenceTopic, rt.answerSequence)
 	rt.calls.New = func() any {
 		c := new(Call)
 		c.bind(rt)

@@ -333,7 +333,7 @@ func (r *proposer) gathered() bool {
 // callers that return at once would be counted twice.
 func (r *proposer) note(f *flight) {
 	now, mean := time.Now(), r.entryTime.Load()
-	callers, took := f.callers()+r.queue.size(), int64(now.Sub(f.proposed))
+	callers, took := len(f.writes)+r.queue.size(), int64(now.Sub(f.proposed))
 	r.callers.Store(int64(callers))
 	r.answered.Store(now.UnixNano())
 	r.entryTime.Store(mean + (took-mean)/8)
@@ -490,8 +490,6 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 		switch {
 		case outcomes[i].Foreign:
 			w.done(kv.Outcome{}, kv.ErrForeign)
-		case w.inSequence && (outcomes[i].Waits || outcomes[i].Postponed):
-			w.done(kv.Outcome{}, ErrOutOfTurn)
 		case outcomes[i].Waits:
 			r.wait(w)
 		case outcomes[i].Postponed:

@@ -28,8 +28,6 @@ type write struct {
 	trace *Trace
 	// ticket has the terms on which it waits for the log.
 	ticket overload.Ticket
-	// inSequence marks the writes of SubmitInOrder, and follows all but the first of them.
-	inSequence, follows bool
 	// rank is its place among the writes that have left the queue, or 0; see waiting.
 	rank uint64
 }
@@ -47,8 +45,6 @@ type queue struct {
 	// ahead is for how long the oldest entry had been in flight when writes were last taken, in ns. The next
 	// entry will take as long, so a write needs that much time left when it leaves the queue.
 	ahead atomic.Int64
-	// splits counts the split entries that are queued or in flight; see putAll.
-	splits atomic.Int32
 
 	mu      sync.Mutex
 	refusal error // why it is closed; nil = open
@@ -76,8 +72,14 @@ const writeCost = 512
 func (q *queue) put(w write) error {
 	now := q.now()
 	q.mu.Lock()
-	err := q.refusalLocked(&w, 1, now)
-	if err == nil {
+	err := q.refusal
+	switch {
+	case err != nil:
+	case q.writes.Len() >= q.maxOps || !q.writes.Admits(q.terms(&w), now):
+		err = errBusy
+	case q.writes.Stalled(now) >= q.maxStall && !w.ticket.Vital:
+		err = errSlow
+	default:
 		q.writes.Push(w, w.size+writeCost, now)
 	}
 	enough := err == nil && q.writes.Len() == max(q.wanted, 1)
@@ -86,19 +88,6 @@ func (q *queue) put(w write) error {
 		q.signal()
 	}
 	return err
-}
-
-// refusalLocked returns why the queue does not take n writes that begin with w, or nil.
-func (q *queue) refusalLocked(w *write, n int, now time.Time) error {
-	switch {
-	case q.refusal != nil:
-		return q.refusal
-	case q.writes.Len()+n > q.maxOps || !q.writes.Admits(q.terms(w), now):
-		return errBusy
-	case q.writes.Stalled(now) >= q.maxStall && !w.ticket.Vital:
-		return errSlow
-	}
-	return nil
 }
 
 // terms returns the ticket of a write, with the deadline by which it has to be proposed.
@@ -137,23 +126,19 @@ func (q *queue) signal() { notify(q.wake) }
 // whose callers have left are returned as late, and must be answered.
 //
 // It takes at least one write if there is any in time, whatever its size. A command of another kind than
-// KindWrites is always taken alone, because a log entry has only one kind. A sequence is taken whole, even
-// beyond the limits.
+// KindWrites is always taken alone, because a log entry has only one kind.
 func (q *queue) take(dst []write, maxOps, maxBytes int) (taken, late []write) {
 	now := q.now()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for n, bytes := 0, 0; q.writes.Len() > 0; {
+	for n, bytes := 0, 0; q.writes.Len() > 0 && n < maxOps; {
 		w, since := q.writes.Peek()
-		if n >= maxOps && !w.follows {
-			break
-		}
 		if q.terms(w).Late(since, now) {
 			late = append(late, q.writes.Pop(now))
 			continue
 		}
 		alone := w.kind != command.KindWrites
-		if n > 0 && !w.follows && (alone || bytes+w.size > maxBytes) {
+		if n > 0 && (alone || bytes+w.size > maxBytes) {
 			break
 		}
 		n, bytes = n+1, bytes+w.size

@@ -74,12 +74,7 @@ func (p *Shard) Indexes() *kv.Indexes { return p.machine.indexes.Load() }
 // on another leader, does no harm. done is told when this replica has applied the
 // entry or why that is not known.
 func (p *Shard) Split(s command.Split, done func(error)) {
-	splits := &p.proposer.queue.splits
-	splits.Add(1)
-	p.propose(command.KindSplit, s.AppendTo(nil), func(err error) {
-		splits.Add(-1)
-		done(err)
-	})
+	p.propose(command.KindSplit, s.AppendTo(nil), done)
 }
 
 // announceCommit has a leader tell its followers now what is committed. Otherwise the news waits for
