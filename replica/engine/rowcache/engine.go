@@ -1,6 +1,7 @@
 package rowcache
 
 import (
+	"bytes"
 	"sync"
 	"sync/atomic"
 
@@ -74,9 +75,10 @@ func (e *cached) get(read func(e engine.Engine, key, dst []byte) ([]byte, bool, 
 }
 
 // keep offers the cache a value that was read from the engine. state is e.state from before that
-// read. The value is discarded if a write was in progress then or has begun since.
+// read. The value is discarded if a write was in progress then or has begun since. So is a row of a
+// transaction, which is mostly read once, just before it is deleted.
 func (e *cached) keep(s *shard, h uint64, id uint32, key, value []byte, state uint64) {
-	if len(key)+len(value) > maxRecord || state&writers != 0 {
+	if len(key)+len(value) > maxRecord || state&writers != 0 || bytes.HasPrefix(key, engine.TxnPrefix) {
 		return
 	}
 	if !e.used.Load() {
