@@ -67,22 +67,42 @@ func isLimit(err error) bool {
 
 func isUnknown(err error) bool { return strings.HasPrefix(err.Error(), errUnknown) }
 
+// transact returns the results of a transaction, or an error as failureOf does.
+func (s *session) transact(t *kv.Transaction) ([]kv.PartResult, error) {
+	v, err := s.front.o.Router.Transact(context.Background(), s.asClient(), t)
+	return v.Results, s.failureOf(v, err)
+}
+
+// purpose is that of a transaction.
+type purpose uint8
+
+const (
+	unconditional purpose = iota
+	guarded
+	sharedByPipeline
+)
+
 // transact is run for units that must all be applied at one instant, or not at all. An error leaves them as they were.
-func (b *batch) transact(pipeline bool) error {
-	if err := b.s.checkKeyCount(len(b.units)); err != nil && !pipeline {
+func (b *batch) transact(p purpose) (err error) {
+	if err := b.s.checkKeyCount(len(b.units)); err != nil && p != sharedByPipeline {
 		return err
 	}
-	t := kv.Transaction{Parts: make([]kv.Part, len(b.units)), Pipeline: pipeline}
+	parts := make([]kv.Part, len(b.units))
 	for i, u := range b.units {
-		t.Parts[i] = kv.Part{HashKey: u.key, Ops: u.ops, Blind: u.call.Needs&acl.Read == 0}
+		parts[i] = kv.Part{HashKey: u.key, Ops: u.ops, Blind: u.call.Needs&acl.Read == 0}
 	}
-	v, err := b.s.front.o.Router.Transact(context.Background(), b.s.asClient(), &t)
-	if err := b.s.failureOf(v, err); err != nil {
+	var results []kv.PartResult
+	if p == unconditional {
+		results, err = b.s.front.convoys.transact(b.s, parts)
+	} else {
+		results, err = b.s.transact(&kv.Transaction{Parts: parts, Pipeline: p == sharedByPipeline})
+	}
+	if err != nil {
 		return err
 	}
 	size := 0
 	for i, u := range b.units {
-		u.results, size = v.Results[i].Results, size+len(v.Results[i].Results)
+		u.results, size = results[i].Results, size+len(results[i].Results)
 	}
 	if size > idleBuffer {
 		b.onAfford(size) // it is too late to refuse, but others are to make room
@@ -112,7 +132,7 @@ func (b *batch) runAtomically(writes bool) {
 	if !writes && b.readUndisturbed() {
 		return
 	}
-	switch err := b.transact(false); {
+	switch err := b.transact(unconditional); {
 	case err == nil:
 	case !isLimit(err):
 		b.fail(err)

@@ -57,6 +57,7 @@ type Front struct {
 	cursors  cursors
 	scripts  scriptCache
 	queues   jobQueues
+	convoys  convoys
 	keyspace cached.Value[keyspace]
 	started  time.Time
 

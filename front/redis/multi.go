@@ -164,11 +164,14 @@ func (b *batch) runGuarded(guard *request) error {
 	switch t, err := b.s.selectedTable(); {
 	case err != nil:
 		return replyError(b.s.errorText(err))
-	case len(guard.steps) == 0 && t.Settings.Redis.Transactions == setting.KeyByKey:
+	case len(guard.steps) > 0:
+	case t.Settings.Redis.Transactions == setting.KeyByKey:
 		b.run()
 		return nil
+	default:
+		return b.transact(unconditional)
 	}
-	if err := b.transact(false); err != nil {
+	if err := b.transact(guarded); err != nil {
 		return err
 	}
 	return guard.verdict()

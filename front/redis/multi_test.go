@@ -8,11 +8,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -138,6 +140,68 @@ func TestReadsOfSeveralKeysTakeNoLogEntry(t *testing.T) {
 		c.script("MGET a b c -> *[$1 $2 nil]\nEXISTS a b c -> :2")
 	}
 	require.Less(t, s.entries()-before, uint64(5))
+}
+
+// One client is rejected each time, and must not take the others with it.
+func TestTransactionsOnABusyKeyGetTheirOwnReplies(t *testing.T) {
+	t.Parallel()
+	const clients, each = 20, 15
+	s := start(t, gatetest.Options{Shards: 4, Rules: `{"users": {"part": {"grants": [{"role": "writer", "tables": "*", "part": "a*"}]}}}`})
+	var running sync.WaitGroup
+	var seen sync.Map
+	for i := range clients {
+		c, own := s.dialAs("part"), fmt.Sprint("a", i)
+		running.Go(func() {
+			for n := range each {
+				if i == 0 && n%5 == 0 {
+					c.transaction("INCR all, INCR b", "-NOPERM ...")
+				}
+				c.send(encode("MULTI") + encode("INCR", "all") + encode("HMGET", "ah", "x", "y") + encode("INCR", own) + encode("GET", "all") + encode("EXEC"))
+				for range 5 {
+					c.read()
+				}
+				r := c.read()
+				count := r.items[0].text
+				_, twice := seen.LoadOrStore(count, true)
+				assert.False(t, twice)
+				assert.Equal(t, fmt.Sprintf("*[:%s *[nil nil] :%d $%[1]s]", count, n+1), r.String())
+			}
+		})
+	}
+	running.Wait()
+	s.dialAs("part").script(fmt.Sprint("GET all -> $", clients*each))
+	require.Empty(t, s.front.convoys.byKey)
+}
+
+func TestTransactionsThatHaveWaitedGoOnTogether(t *testing.T) {
+	t.Parallel()
+	var all convoys
+	get := object.AppendOp(nil, object.GetString, 0, 0)
+	join := func(class, keys string) (p *passenger, c *convoy) {
+		p = &passenger{wake: make(chan *convoy, 1), deadline: time.Now().Add(time.Hour)}
+		for _, key := range strings.Fields(keys) {
+			p.parts = append(p.parts, kv.Part{HashKey: []byte(key), Ops: get})
+		}
+		return p, all.join(class, p)
+	}
+	_, first := join("ada", "a b")
+	_, unrelated := join("ada", "c d")
+	_, otherUser := join("bob", "a b")
+	require.NotNil(t, unrelated)
+	require.NotNil(t, otherUser)
+	late, _ := join("ada", "a e")
+	late.deadline = time.Time{}
+	second, _ := join("ada", "b e")
+	third, _ := join("ada", "a e")
+	tooMany, _ := join("ada", "a"+numbered(kv.MaxTransactionKeys-1, " k%d"))
+	all.handOver(first)
+	require.Nil(t, <-late.wake)
+	require.Equal(t, errContended, late.err)
+	next := <-second.wake
+	require.Equal(t, []*passenger{second, third}, next.members)
+	require.Len(t, next.parts, 3)
+	all.handOver(next)
+	require.Len(t, (<-tooMany.wake).members, 1)
 }
 
 // Each client takes one from its own key if the sum allows it, which needs the watch of the others.

@@ -138,7 +138,7 @@ func (b *batch) share() bool {
 		b.add(q)
 	}
 	defer b.clear()
-	switch err := b.transact(true); {
+	switch err := b.transact(sharedByPipeline); {
 	case err == nil:
 		p.pause /= 2
 	case isUnknown(err):

@@ -61,8 +61,10 @@ func (q *request) failAfterLookup(key []byte, code object.Code, err string, args
 }
 
 // next takes the result of a step. Steps must be asked in the order in which they were added to their unit.
-func (s *step) next() (r result) {
-	results := &s.unit.results
+func (s *step) next() result { return nextResult(&s.unit.results) }
+
+// nextResult takes the result of one operation.
+func nextResult(results *object.Results) (r result) {
 	r.Result = results.Next()
 	if r.items = *results; r.Kind == object.Array {
 		for range r.Int {

@@ -155,7 +155,7 @@ func (s *session) commit(plan planViews) error {
 	case err != nil:
 		return err
 	case len(vs) > 1:
-		return s.committed(s.front.o.Router.Transact(context.Background(), s.asClient(), &kv.Transaction{Parts: vs.parts()}))
+		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
 	case vs.opBytes() > 0: // otherwise there is nothing to confirm, since one view is its key at one moment
 		_, err = s.callKey(load.Txn, vs[0].key, vs[0].commitOps())
 	}
@@ -176,7 +176,7 @@ func (s *session) commitLocked(ctx context.Context, keys [][]byte, plan planView
 	if failure != nil {
 		return failure
 	}
-	return s.committed(v, err)
+	return committed(v.Results, s.failureOf(v, err))
 }
 
 func (vs views) parts() []kv.Part {
@@ -188,10 +188,9 @@ func (vs views) parts() []kv.Part {
 }
 
 // committed returns the error of a transaction whose parts are those of views.
-func (s *session) committed(v kv.Verdict, err error) error {
-	err = s.failureOf(v, err)
-	for i := 0; i < len(v.Results) && err == nil; i++ {
-		err = failureIn(v.Results[i].Results, true)
+func committed(results []kv.PartResult, err error) error {
+	for i := 0; i < len(results) && err == nil; i++ {
+		err = failureIn(results[i].Results, true)
 	}
 	return err
 }
