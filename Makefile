@@ -74,7 +74,8 @@ test-asan: setup ## run the C++ of the engine under the address sanitizer
 .PHONY: test-clients
 test-clients: build ## test a secured cluster with the real clients of Aerospike and Redis, which it downloads
 	@command -v npm >/dev/null || scripts/bootstrap.sh npm
-	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-flask-limiter python3-requests
+	@scripts/bootstrap.sh redis-tools python3-redis python3-django python3-django-redis python3-flask-limiter python3-flask-session python3-requests \
+	  php-cli php-redis ruby-redis ruby-activesupport
 	scripts/test-clients.sh
 
 .PHONY: setup-console

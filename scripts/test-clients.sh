@@ -4,8 +4,9 @@
 #
 #   test-clients.sh [go | node | redis]...
 #
-# go and node are Aerospike's clients. redis is all of Redis's, and also needs redis-cli, redis-benchmark,
-# and a Python ($PYTHON, by default the system's) with redis-py, requests, Flask-Limiter, Django and, before Django 4, django-redis.
+# go and node are Aerospike's clients. redis is all of Redis's, and also needs redis-cli, redis-benchmark, PHP with phpredis,
+# Ruby with redis and activesupport, and a Python ($PYTHON, by default the system's) with redis-py, requests, Flask-Limiter,
+# Flask-Session, Django and, before Django 4, django-redis.
 #
 # It needs bin/arion (or $ARION), Go, and Node 20 or later with npm. PORT is the first of the ports
 # that it takes; the default is 35601. After a failure the logs of the servers are kept.
@@ -43,9 +44,9 @@ test_redis() {
   export REDIS_PORT=$((port + 200)) REDIS_USER=app REDIS_PASSWORD=a-password-for-tests REDIS_NODE_DIR=$work/redis PYTHON=${PYTHON:-/usr/bin/python3}
   as_root grant app writer '*'
   as_root role set scripts script
-  as_root grant app scripts counters
+  as_root grant app scripts '*'
   ARION_NEW_PASSWORD=$REDIS_PASSWORD as_root user passwd app
-  as_root table create cache --envs redis.database=0,redis.transactions=key_by_key
+  as_root table create cache --envs redis.database=0
   as_root table create counters --envs redis.database=2,storage.shards=1
   mkdir "$REDIS_NODE_DIR"
   cp "$tests"/{package.json,package-lock.json,*.js} "$REDIS_NODE_DIR"

@@ -37,9 +37,10 @@ func TestGoRedis(t *testing.T) {
 		require.Contains(t, arion(t, "--table", "counters", "get", "user", "name"), "Ada")
 
 		_, err := c.TxPipelined(ctx, func(p goredis.Pipeliner) error { return errors.Join(p.Incr(ctx, "a").Err(), p.Incr(ctx, "b").Err()) })
-		require.ErrorContains(t, err, "redis.transactions=key_by_key")
+		require.NoError(t, err)
+		require.NoError(t, c.Rename(ctx, "a", "c").Err())
 		keys := slices.Collect(c.Scan(ctx, 0, "*", 1).Iterator().Vals(ctx))
-		require.ElementsMatch(t, []string{"lock", "user"}, keys)
+		require.ElementsMatch(t, []string{"b", "c", "lock", "user"}, keys)
 		require.EqualValues(t, 2, c.Command(ctx).Val()["get"].Arity)
 	}
 }

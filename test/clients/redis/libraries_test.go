@@ -3,6 +3,8 @@ package redis
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -14,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-redis/cache/v9"
 	redisrate "github.com/go-redis/redis_rate/v10"
 	"github.com/go-redsync/redsync/v4"
 	pool "github.com/go-redsync/redsync/v4/redis/goredis/v9"
@@ -27,7 +30,7 @@ const (
 )
 
 // user is a program that uses a library. It is told "take" or "release", and answers "yes", "no" or an error.
-// library.py and library.js do that with lines. Their arguments are the library, and lockLife in seconds or the limit.
+// library.py and its like do that with lines. Their arguments are the library, the database, and lockLife in seconds or the limit.
 type user func(action string) string
 
 func startProgram(t *testing.T, address string, args ...string) user {
@@ -60,10 +63,21 @@ func answer(done bool, err error) string {
 	return "no"
 }
 
-// library is a lock or a rate limiter, and what its users have seen.
+type purpose int
+
+const (
+	lock purpose = iota
+	limiter
+	// A store is told "take" to write and read again, and answers "no" if it has read something wrong. One that writes
+	// several keys gives them the same value, and shares them with the other users.
+	store
+)
+
+// library is what the users of one have seen.
 type library struct {
-	name   string
-	isLock bool
+	name     string
+	purpose  purpose
+	database int // 2 has one shard, whose leader dies; 0 has several
 
 	granted, released, denied, failed atomic.Int64
 
@@ -72,10 +86,11 @@ type library struct {
 }
 
 func (l *library) newUser(t *testing.T, address string) user {
-	o, number := options(t, 2), strconv.Itoa(limit)
-	if o.Addr = address; l.isLock {
+	o, number := options(t, l.database), strconv.Itoa(limit)
+	if o.Addr = address; l.purpose == lock {
 		number = fmt.Sprint(lockLife.Seconds())
 	}
+	program := []string{"node", filepath.Join(os.Getenv("REDIS_NODE_DIR"), "library.js")}
 	switch l.name {
 	case "redsync":
 		m := redsync.New(pool.NewPool(connect(t, o))).NewMutex(l.name)
@@ -86,28 +101,39 @@ func (l *library) newUser(t *testing.T, address string) user {
 			return answer(m.TryLock() == nil, nil)
 		}
 	case "redis_rate":
-		limiter := redisrate.NewLimiter(connect(t, o))
+		rate := redisrate.NewLimiter(connect(t, o))
 		return func(string) string {
-			r, err := limiter.Allow(t.Context(), l.name, redisrate.Limit{Rate: 1, Period: time.Hour, Burst: limit})
+			r, err := rate.Allow(t.Context(), l.name, redisrate.Limit{Rate: 1, Period: time.Hour, Burst: limit})
 			return answer(err == nil && r.Allowed > 0, err)
 		}
-	case "redis-py", "Flask-Limiter":
-		return startProgram(t, address, os.Getenv("PYTHON"), "-B", "library.py", l.name, number)
+	case "go-redis/cache":
+		c := cache.New(&cache.Options{Redis: connect(t, o)})
+		return func(string) string {
+			got, item := "", &cache.Item{Key: "cached at " + address, Value: rand.Text()}
+			err := errors.Join(c.Set(item), c.Get(t.Context(), item.Key, &got))
+			return answer(got == item.Value, err)
+		}
+	case "redis-py lock", "redis-py pipeline", "Django", "Flask-Limiter", "Flask-Session":
+		program = []string{os.Getenv("PYTHON"), "-B", "library.py"}
+	case "PHP lock", "PHP session":
+		program = []string{"php", "-d", "openssl.cafile=" + os.Getenv("CLUSTER_DIR") + "/certs/clients/root/ca.crt", "library.php"}
+	case "Rails":
+		program = []string{"ruby", "library.rb"}
 	}
-	return startProgram(t, address, "node", filepath.Join(os.Getenv("REDIS_NODE_DIR"), "library.js"), l.name, number)
+	return startProgram(t, address, append(program, l.name, strconv.Itoa(l.database), number)...)
 }
 
-// use makes attempts until ctx ends. A limiter is not used up before the leader has died.
+// use makes attempts until ctx ends. Only a lock is used much before the leader has died.
 func (l *library) use(ctx context.Context, t *testing.T, u user, died *atomic.Bool) {
 	const pause = 20 * time.Millisecond
 	for ; ctx.Err() == nil; time.Sleep(pause) {
-		if !l.isLock && !died.Load() && l.granted.Load() > limit/2 {
+		if l.purpose != lock && !died.Load() && l.granted.Load() > limit/2 {
 			continue
 		}
 		began := time.Now()
 		switch said := u("take"); said {
 		case "yes":
-			if l.granted.Add(1); l.isLock {
+			if l.granted.Add(1); l.purpose == lock {
 				l.hold(t, began, pause)
 				if u("release") == "yes" {
 					l.released.Add(1)
@@ -137,12 +163,19 @@ func (l *library) hold(t *testing.T, began time.Time, while time.Duration) {
 	l.mu.Unlock()
 }
 
-func TestLocksAndRateLimitersThroughTheDeathOfTheLeader(t *testing.T) {
-	libraries := []*library{
-		{name: "redis-py", isLock: true}, {name: "redsync", isLock: true}, {name: "redlock", isLock: true},
-		{name: "rate-limiter-flexible"}, {name: "rate-limit-redis"}, {name: "Flask-Limiter"}, {name: "redis_rate"},
+func TestLibrariesThroughTheDeathOfTheLeader(t *testing.T) {
+	var libraries []*library
+	add := func(p purpose, database int, names ...string) {
+		for _, name := range names {
+			libraries = append(libraries, &library{name: name, purpose: p, database: database})
+		}
+		require.NoError(t, connect(t, options(t, database)).FlushDB(t.Context()).Err())
 	}
-	require.NoError(t, connect(t, options(t, 2)).FlushDB(t.Context()).Err())
+	add(lock, 2, "redis-py lock", "redsync", "redlock", "PHP lock")
+	add(lock, 0, "redlock on two resources")
+	add(limiter, 2, "rate-limiter-flexible", "rate-limit-redis", "Flask-Limiter", "redis_rate")
+	add(store, 0, "redis-py pipeline", "Django", "keyv", "cache-manager")
+	add(store, 2, "Flask-Session", "PHP session", "Rails", "go-redis/cache")
 	leader, names := leaderOfCounters(t), servers(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -160,12 +193,12 @@ func TestLocksAndRateLimitersThroughTheDeathOfTheLeader(t *testing.T) {
 	awaitProgress := func() {
 		for _, l := range libraries {
 			progress := &l.granted
-			if l.isLock {
+			if l.purpose == lock {
 				progress = &l.released
 			}
 			from := progress.Load()
 			require.Eventually(t, func() bool {
-				return progress.Load() > from+5 || !l.isLock && progress.Load() > limit/2
+				return progress.Load() > from+5 || l.purpose != lock && progress.Load() > limit/2 && !died.Load() || l.purpose == limiter && l.denied.Load() > 0
 			}, patience, 20*time.Millisecond, l.name)
 		}
 	}
@@ -175,13 +208,16 @@ func TestLocksAndRateLimitersThroughTheDeathOfTheLeader(t *testing.T) {
 	died.Store(true)
 	awaitProgress()
 	for _, l := range libraries {
-		require.Eventually(t, func() bool { return l.denied.Load() > 0 || l.isLock }, patience, 20*time.Millisecond, l.name)
+		require.Eventually(t, func() bool { return l.denied.Load() > 0 || l.purpose != limiter }, patience, 20*time.Millisecond, l.name)
 	}
 	stop()
 	running.Wait()
 	for _, l := range libraries {
 		t.Logf("%s: %d granted, %d released, %d denied, %d failed", l.name, l.granted.Load(), l.released.Load(), l.denied.Load(), l.failed.Load())
-		if !l.isLock {
+		if l.purpose == store {
+			require.Zero(t, l.denied.Load(), l.name)
+		}
+		if l.purpose == limiter {
 			require.LessOrEqual(t, l.granted.Load(), int64(limit), l.name)
 			require.Greater(t, l.granted.Load(), int64(limit/2), l.name)
 		}

@@ -1,34 +1,64 @@
-// Takes a lock or asks a rate limiter for libraries_test.go, which describes the arguments and the lines.
+// Uses a library for libraries_test.go, which describes the arguments and the lines.
 'use strict'
 
+const { randomUUID } = require('node:crypto')
 const { once } = require('node:events')
 const readline = require('node:readline')
+const { default: KeyvRedis } = require('@keyv/redis')
+const { createCache } = require('cache-manager')
 const express = require('express')
 const { rateLimit } = require('express-rate-limit')
+const { Keyv } = require('keyv')
 const { RedisStore } = require('rate-limit-redis')
 const { RateLimiterRedis } = require('rate-limiter-flexible')
 const Redlock = require('redlock')
 const connect = require('./connect')
 
-const libraries = {
-  async redlock (name, seconds) {
-    const redlock = new Redlock([await connect.ioredis(2)])
-    let lock
-    return {
-      take: async () => Boolean(lock = await redlock.lock(name, seconds * 1000).catch(() => null)),
-      release: () => lock.unlock().then(() => true)
-    }
-  },
+const [name, database, number] = [process.argv[2], ...process.argv.slice(3).map(Number)]
+const keys = [1, 2, 3, 4, 5].map(n => `${name} ${n}`)
 
-  async 'rate-limiter-flexible' (name, points) {
-    const limiter = new RateLimiterRedis({ storeClient: await connect.ioredis(2), points, duration: 3600 })
+async function redlock (resources) {
+  const locks = new Redlock([await connect.ioredis(database)])
+  let lock
+  return {
+    take: async () => Boolean(lock = await locks.lock(resources, number * 1000).catch(() => null)),
+    release: () => lock.unlock().then(() => true)
+  }
+}
+
+// Keyv reports errors only as events.
+async function severalKeys (methodsOf) {
+  const keyv = new Keyv(new KeyvRedis(await connect['node-redis'](database)))
+  const { write, read } = methodsOf(keyv)
+  let failure
+  keyv.on('error', error => { failure = error })
+  return {
+    async take () {
+      const value = randomUUID()
+      failure = null
+      await write(keys.map(key => ({ key, value })))
+      const values = await read(keys)
+      if (failure) throw failure
+      return values.length === keys.length && values.every(v => v && v === values[0])
+    }
+  }
+}
+
+const libraries = {
+  redlock: () => redlock(name),
+  'redlock on two resources': () => redlock(keys.slice(0, 2)),
+  keyv: () => severalKeys(keyv => ({ write: entries => keyv.setMany(entries), read: keys => keyv.getMany(keys) })),
+  'cache-manager': () => severalKeys(keyv => ({ write: createCache({ stores: [keyv] }).mset, read: keys => keyv.getMany(keys) })),
+
+  async 'rate-limiter-flexible' () {
+    const limiter = new RateLimiterRedis({ storeClient: await connect.ioredis(database), points: number, duration: 3600 })
     return { take: () => limiter.consume(name).then(() => true, why => why instanceof Error ? Promise.reject(why) : false) }
   },
 
-  async 'rate-limit-redis' (name, limit) {
-    const client = await connect['node-redis'](2)
+  async 'rate-limit-redis' () {
+    const client = await connect['node-redis'](database)
     const store = new RedisStore({ sendCommand: (...words) => client.sendCommand(words) })
-    const app = express().use(rateLimit({ windowMs: 3_600_000, limit, store })).get('/', (request, response) => response.end())
+    const app = express().use(rateLimit({ windowMs: 3_600_000, limit: number, store })).get('/', (request, response) => response.end())
     const server = app.use((error, request, response, next) => response.status(500).end(error.message)).listen(0, '127.0.0.1')
     await once(server, 'listening')
     return {
@@ -42,12 +72,12 @@ const libraries = {
   }
 }
 
-async function serve (name, number) {
-  const actions = await libraries[name](name, Number(number))
+async function serve () {
+  const actions = await libraries[name]()
   for await (const line of readline.createInterface({ input: process.stdin })) {
     console.log(await actions[line]().then(done => done ? 'yes' : 'no', error => error.message))
   }
   process.exit()
 }
 
-serve(...process.argv.slice(2))
+serve()
