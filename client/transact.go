@@ -19,7 +19,8 @@ const maxConflicts = 100
 // ErrConflict. No locks are held while f runs.
 //
 // If f fails, nothing is written and its error is returned as it is. The reads of a run need not fit together, so
-// Transact checks them before it returns such an error, and runs f again if they have changed.
+// Transact checks them before it returns such an error, and runs f again if they have changed. If that check fails,
+// its error is returned instead.
 //
 // Other errors are those of [Transaction.Commit]. After an unknown outcome, Error.TransactionID is the id to ask for.
 func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
@@ -135,5 +136,5 @@ func (tx *Tx) finish(ctx context.Context, result error) (conflict *ConditionErro
 	}
 	_, err := x.Commit(ctx)
 	conflict, _ = errors.AsType[*ConditionError](err)
-	return conflict, cmp.Or(result, err)
+	return conflict, cmp.Or(err, result)
 }

@@ -227,6 +227,12 @@ func TestTransactWritesNothingAfterAFailure(t *testing.T) {
 				readNumber(ctx, tx, "z")
 				return errOwn
 			},
+			client.ErrDisabled: func(tx *client.Tx) error {
+				readNumber(ctx, tx, "y")
+				readNumber(ctx, tx, "z")
+				s.refuse("TRANSACT", 1, code.OperationDisabled)
+				return errOwn // it may rest on reads that do not fit together
+			},
 			client.ErrDenied: func(tx *client.Tx) error {
 				s.refuse("RPC_ARION_GET", 1, code.ACLDeny)
 				readNumber(ctx, tx, "y")
