@@ -36,7 +36,8 @@ const (
 // to compute the writes from what was read. For one hash key, a [Txn] is cheaper and also has an Else.
 //
 // A Transaction belongs to one goroutine. Its methods copy their arguments, and Commit reports the first invalid one.
-// It must not be changed after Commit.
+// It must not be changed after Commit. A further Commit returns the same outcome, so build a new Transaction to try
+// a failed condition again.
 type Transaction struct {
 	t       *Table
 	builder kv.TransactionBuilder
@@ -59,7 +60,7 @@ type TransactionResult struct {
 	// RecordsLost says that Records is nil although the transaction has reads. It happens only with Repeated,
 	// because the servers remember at most 16 KiB of results.
 	RecordsLost bool
-	// Number is the Change.Transaction of its changes in the feed.
+	// Number is the Change.Transaction of its changes in the feed, or 0 if it only reads.
 	Number uint64
 }
 
@@ -189,7 +190,10 @@ func (x *Transaction) decode(c *pendingCall, body []byte) (TransactionResult, er
 	if !whole && !v.Repeated {
 		return TransactionResult{}, c.badDecode(errNoField)
 	}
-	r := TransactionResult{Repeated: v.Repeated, RecordsLost: !whole, Number: v.Number}
+	r := TransactionResult{Repeated: v.Repeated, RecordsLost: !whole}
+	if c.op.write {
+		r.Number = v.Number
+	}
 	for _, g := range got {
 		var record Versioned
 		if g.Exists {

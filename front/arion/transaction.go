@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -62,6 +63,9 @@ func coordinate(req *rpc.Request, table string, writes bool, run func(context.Co
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	v, err := run(ctx, route.Client{Who: req.Who(), Peer: req.Remote, Table: route.Named(table), Trace: req.TraceParent()})
+	if errors.Is(err, kv.ErrTooLarge) { // Check has tested the other limits, and a leader's refusal comes without a text
+		err = fmt.Errorf("%w: the values for one hash key exceed the table's %s", kv.ErrTooLarge, setting.MaxValueSize)
+	}
 	if err != nil {
 		reject(req, err)
 		return

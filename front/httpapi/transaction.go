@@ -62,7 +62,7 @@ func (r *request) transaction(ctx context.Context) error {
 
 func (r *request) replyCommitted(t *transaction, v *kv.Verdict, base64 bool) error {
 	reply, size := committedJSON{Repeated: v.Repeated}, 0
-	if v.Number != 0 {
+	if t.Writes() {
 		reply.Transaction = strconv.FormatUint(v.Number, 16)
 	}
 	for i := range v.Results {

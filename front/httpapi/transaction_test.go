@@ -28,6 +28,8 @@ func TestTransactionRunsItsOperationsInOrder(t *testing.T) {
 	require.Equal(t, version, fmt.Sprintf(`"%d"`, got.Results[1].Version))
 	require.InDelta(t, 970, *got.Results[1].TTL, 30)
 	require.ElementsMatch(t, []string{"a/b", "bob/n"}, s.keys("records?"))
+	require.NotEmpty(t, got.Transaction)
+	require.Empty(t, decoded[committedJSON](t, s.ok("POST transaction", `{"operations": [{"op": "get", "hash_key": "a", "sort_key": "b"}]}`)).Transaction)
 }
 
 func TestTransactionPointsToWhatFailed(t *testing.T) {

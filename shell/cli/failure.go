@@ -130,6 +130,9 @@ func failureOfCall(e *client.Error) render.Failure {
 	if e.Code == code.HandlerNotFound && e.Node == "" {
 		f.Try = NotMeta
 	}
+	if e.Code == code.NotImplemented && isTransaction(e) {
+		f.Try = "cluster versions shows the release level, and the version of each server"
+	}
 	if errors.Is(e, client.ErrInvalidArgument) && e.Node != "" {
 		f.Exit, f.Cause = ExitFailed, refusedBecause(e)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
@@ -115,7 +116,7 @@ func (s *Session) adviseOnSize(err error) string {
 	if !errors.As(err, &refused) || s.Client == nil {
 		return split
 	}
-	if isTransaction(refused) {
+	if isTransaction(refused) && refused.Code != code.InvalidData { // that code stands for the limit on values
 		return "divide the work among several transactions"
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)

@@ -44,7 +44,7 @@ func TestTransactionInDoubtCanBeSettled(t *testing.T) {
 	})
 }
 
-func TestMistakeInATransactionSendsNothing(t *testing.T) {
+func TestMistakeInATransactionIsExplained(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		const valid = "transaction set a s v "
 		var many strings.Builder
@@ -66,6 +66,7 @@ func TestMistakeInATransactionSendsNothing(t *testing.T) {
 			valid + many.String():               "101 hash keys",
 		})
 		require.Zero(t, s.kv.Count("TRANSACT"))
+		require.Contains(t, s.ends(ExitUsage, valid+"set b s "+strings.Repeat("v", 1<<20+1)), "envs set replica.max_value_size")
 		s.refuse("TRANSACT", "ERR_HANDLER_NOT_FOUND")
 		require.Contains(t, s.ends(ExitFailed, valid), "no transactions across hash keys")
 	})
