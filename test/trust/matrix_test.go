@@ -127,6 +127,11 @@ func about(name string) frame.Message {
 		return &arion.UpdateRequest{Update: (&kv.Update{Steps: []kv.Step{{Act: kv.ActRemove, Key: key.AppendOrdered(nil, "k")}}}).AppendTo(nil)}
 	case frame.RPCArionRange:
 		return &arion.RangeRequest{Lower: key.AppendRow(nil, 0, key.RowCounters)}
+	case frame.RPCArionTransact:
+		count := kv.Transaction{Parts: []kv.Part{{HashKey: []byte("k"), Do: []kv.Mutation{{Kind: kv.KindAdd, Delta: 1}}}}}
+		return &arion.TransactRequest{Table: "temp", Transaction: count.AppendTo(nil)}
+	case frame.RPCArionOutcome:
+		return &arion.OutcomeRequest{Table: "temp", ID: []byte("id")}
 	}
 	arg := calls.All[unforwarded(name)].Arg()
 	v := reflect.ValueOf(arg).Elem()

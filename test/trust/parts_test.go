@@ -47,6 +47,9 @@ func (w *world) hashKeys(t *testing.T) {
 		"count":  func(k []byte) error { return second(own.SortKeyCount(ctx, k)) },
 		"set":    func(k []byte) error { return own.Set(ctx, k, nil, k) },
 		"delete": func(k []byte) error { return own.MultiDel(ctx, k, [][]byte{k}) },
+		"transaction": func(k []byte) error {
+			return second(own.Transaction().If(k, client.IsPresent(nil)).Then([]byte("eu:2"), client.PutMutation(nil, k, 0)).Commit(ctx))
+		},
 	} {
 		require.NoError(t, call(eu), name)
 		require.ErrorIs(t, call(us), client.ErrDenied, name)
