@@ -270,6 +270,12 @@ func number(b []byte) (int64, bool) {
 	return v, err == nil
 }
 
+// decimal reads an integer for the calls that only Arion has, where 010 is ten.
+func decimal(b []byte) (int64, bool) {
+	v, err := strconv.ParseInt(strings.TrimLeft(string(b), " \t\n\v\f\r"), 10, 64)
+	return v, err == nil
+}
+
 func (r *request) incr() frame.Message {
 	var q rrdb.IncrRequest
 	if !r.into(&q) {
@@ -308,7 +314,7 @@ func (r *request) checkAndSet() frame.Message {
 	if out.CheckValueReturned = q.ReturnCheckValue; q.ReturnCheckValue && rec != nil {
 		out.CheckValueExist, out.CheckValue = true, base.BlobOf(rec.value)
 	}
-	status := check(int(q.CheckType), rec, q.CheckOperand.Bytes())
+	status := check(int(q.CheckType), rec, q.CheckOperand.Bytes(), number)
 	out.Error = int32(status)
 	if status == 0 {
 		to := q.CheckSortKey
@@ -338,7 +344,7 @@ func (r *request) checkAndMutate() frame.Message {
 	if out.CheckValueReturned = q.ReturnCheckValue; q.ReturnCheckValue && rec != nil {
 		out.CheckValueExist, out.CheckValue = true, base.BlobOf(bytes.Clone(rec.value))
 	}
-	status := check(int(q.CheckType), rec, q.CheckOperand.Bytes())
+	status := check(int(q.CheckType), rec, q.CheckOperand.Bytes(), number)
 	if len(q.MutateList) == 0 {
 		status = code.StatusInvalidArgument
 	}
@@ -357,8 +363,8 @@ func (r *request) checkAndMutate() frame.Message {
 	return out
 }
 
-// check evaluates the condition of a conditional write.
-func check(kind int, rec *record, operand []byte) code.Status {
+// check evaluates the condition of a conditional write. It reads integers with parse.
+func check(kind int, rec *record, operand []byte, parse func([]byte) (int64, bool)) code.Status {
 	verdict := func(ok bool) code.Status {
 		if ok {
 			return code.StatusOK
@@ -385,8 +391,8 @@ func check(kind int, rec *record, operand []byte) code.Status {
 	case kind <= 12:
 		return verdict(holds(kind-8, bytes.Compare(rec.value, operand)))
 	}
-	a, ok1 := number(rec.value)
-	b, ok2 := number(operand)
+	a, ok1 := parse(rec.value)
+	b, ok2 := parse(operand)
 	if !ok1 || !ok2 {
 		return code.StatusInvalidArgument
 	}

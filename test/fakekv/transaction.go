@@ -159,7 +159,7 @@ func (r *request) add(k []byte, m kv.Mutation) object.Fault {
 	var old int64
 	if rec := r.t.store.get(k, r.now); rec != nil {
 		var ok bool
-		if old, ok = number(rec.value); !ok && len(rec.value) > 0 {
+		if old, ok = decimal(rec.value); !ok && len(rec.value) > 0 {
 			return object.NotInteger
 		}
 		if m.Expire == 0 {

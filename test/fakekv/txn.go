@@ -73,7 +73,7 @@ func (r *request) checkAll(hashKey []byte, conditions []kv.Condition) (code.Stat
 			if !bytes.Equal(c.Operand, binary.BigEndian.AppendUint64(nil, uint64(versioned(rec).Version))) {
 				return code.StatusTryAgain, i
 			}
-		} else if status := check(int(c.Test-kv.IfAny), rec, c.Operand); status != code.StatusOK { // both count in the same order
+		} else if status := check(int(c.Test-kv.IfAny), rec, c.Operand, decimal); status != code.StatusOK { // both count in the same order
 			return status, i
 		}
 	}
