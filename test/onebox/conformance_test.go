@@ -25,6 +25,7 @@ func TestConformance(t *testing.T) {
 	for server, c := range map[string]*client.Client{"fake": fakeClient, "real": onebox.Start(t, onebox.Options{Binary: cluster.Binary(t)}).Client()} {
 		for name, test := range map[string]func(hashKey){
 			"versions": versions, "branches": branches, "checks": checks, "mutations": mutations, "limits": limits, "reverse": reverse, "update": update,
+			"steps": transactionSteps, "conditions": transactionConditions, "faults": transactionFaults, "ids": transactionIDs, "transact": transact,
 		} {
 			t.Run(server+"/"+name, func(t *testing.T) { test(hashKey{t, c.Table("temp"), b(name)}) })
 		}
