@@ -32,7 +32,7 @@ func startTemp(t *testing.T) string {
 var (
 	// shellExchange is a command after a dollar sign, with the lines that it prints.
 	shellExchange = regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)")
-	anyVersion    = regexp.MustCompile(`"version":"\d+"`)
+	anyVersion    = regexp.MustCompile(`"(version|transaction)":"[0-9a-f]+"`)
 )
 
 func TestCurlPrintsWhatIsShown(t *testing.T) {
