@@ -83,6 +83,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.clocks()
 		d.shardClocks()
 		d.overloads()
+		d.throttles()
 		d.metaCalls()
 		d.logSyncs()
 		d.slowNodes("read")

@@ -87,6 +87,17 @@ func (d *doctor) overloads() {
 	}
 }
 
+// throttles reports the tables whose own limits reject requests, since a limit that was set in an emergency is easily forgotten.
+func (d *doctor) throttles() {
+	services := TableServices(d.before, d.now)
+	for _, t := range d.now.Tables {
+		if rate := services[t.Name].Rejections["throttle"]; rate >= leastOverload {
+			d.find(Note, "table "+t.Name, "its throttle rejects requests", fmt.Sprintf("%.0f requests/s are rejected as busy", rate),
+				"if the limit is no longer wanted, delete it; envs get "+t.Name)
+		}
+	}
+}
+
 // rejectionRates returns the rejections a second by cause, leaving out the causes that did not occur.
 func rejectionRates(before, now metrics.Set) map[string]float64 {
 	rates := map[string]float64{}

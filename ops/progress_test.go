@@ -82,3 +82,14 @@ func TestRejectionsAreCountedByCause(t *testing.T) {
 	before.Nodes[0].Metrics, now.Nodes[0].Metrics = measured(t, before.At, counters, 10), measured(t, now.At, counters, 30)
 	require.Equal(t, map[string]float64{"overload": 40}, TableServices(before, now)["temp"].Rejections)
 }
+
+func TestAThrottleThatRejectsIsNoted(t *testing.T) {
+	const counter = rejections + `{table="temp",kind="write",cause="throttle"} %d` + "\n"
+	before, now := healthy(t, end.Add(-1e9)), healthy(t, end)
+	before.Nodes[0].Metrics, now.Nodes[0].Metrics = measured(t, before.At, counter, 10), measured(t, now.At, counter, 30)
+	d := doctor{before: before, now: now}
+	d.throttles()
+	require.Len(t, d.found, 1)
+	require.Equal(t, Note, d.found[0].Severity)
+	require.Equal(t, "20 requests/s are rejected as busy", d.found[0].Evidence)
+}
