@@ -170,8 +170,10 @@ func (r *redisCopy) conclude() error {
 	verified := fmt.Sprintf("%s: %s verified", r.Verb, plural.Count(r.equal, "key"))
 	if r.different.Total() > 0 {
 		try := "stop the writers of the source and repeat the command, which copies it again"
-		if r.cursor.Verified || r.FlagOn("compare_only") {
+		if r.FlagOn("compare_only") {
 			try = "if no client writes the table yet, copy again without --compare_only and with a new --cursor_file"
+		} else if r.cursor.Verified {
+			try = "the cursor file is of a finished copy, so this run only compared; if no client writes the table yet, copy again with a new --cursor_file"
 		} else if r.cursor.Copied, r.cursor.Servers = false, nil; r.saveCursor() != nil {
 			try += "; delete the cursor file first"
 		}
