@@ -98,8 +98,8 @@ func (x *Transaction) Then(hashKey []byte, mutations ...Mutation) *Transaction {
 }
 
 // WithID replaces the random id by the caller's own, such as the number of a payment. For TransactionIDLifetime,
-// all requests of one user with this id share one outcome, even a failed condition. Another transaction under the
-// same id is ErrInvalidArgument. An error other than ErrConditionFailed says nothing about earlier Transactions with the
+// all requests of one user to this table with this id share one outcome, even a failed condition. Another transaction
+// under the same id is ErrInvalidArgument. An error other than ErrConditionFailed says nothing about earlier Transactions with the
 // id. The id has 1 to 128 bytes, and is ignored if the transaction only reads.
 func (x *Transaction) WithID(id string) *Transaction {
 	if x.builder.ID = id; id == "" {

@@ -233,7 +233,7 @@ paths:
               required: [operations]
               additionalProperties: false
               properties:
-                id: {type: string, minLength: 1, maxLength: 128, description: "For ten minutes, all requests of one user with this id share one outcome."}
+                id: {type: string, minLength: 1, maxLength: 128, description: "For ten minutes, all requests of one user to this table with this id share one outcome."}
                 conditions:
                   type: array
                   minItems: 1

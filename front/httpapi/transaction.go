@@ -106,7 +106,7 @@ func (t *transaction) failure(v *kv.Verdict) error {
 	}
 	f := errNotANumber
 	if i := t.FailedCondition(v); i >= 0 {
-		f.At = t.conditionAt[i]
+		f.At, f.Message = t.conditionAt[i], "the value is not a decimal integer of 64 bits, so it cannot be compared; nothing was written"
 	} else if i := t.FailedMutation(v); i >= 0 {
 		f.At = fmt.Sprint("/operations/", i)
 	}

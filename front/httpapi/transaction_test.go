@@ -49,7 +49,9 @@ func TestTransactionPointsToWhatFailed(t *testing.T) {
 	} {
 		failsAt(errPrecondition, "/conditions/1", `{"conditions": [`+holds+`, {"hash_key": "eve", "sort_key": "n", `+test+`}], `+moveTen+`}`)
 	}
-	failsAt(errNotANumber, "/conditions/0", `{"conditions": [{"hash_key": "eve", "sort_key": "text", "at_least": 0}], `+moveTen+`}`)
+	const comparesText = `{"conditions": [{"hash_key": "eve", "sort_key": "text", "at_least": 0}], ` + moveTen + `}`
+	failsAt(errNotANumber, "/conditions/0", comparesText)
+	require.Contains(t, s.fails(errNotANumber, "POST transaction", comparesText), "cannot be compared")
 	failsAt(errPrecondition, "/operations/1/if_version", `{"operations": [`+putAB+`, {"op": "delete", "hash_key": "eve", "sort_key": "n", "if_version": "0"}]}`)
 	failsAt(errNotANumber, "/operations/1", `{"conditions": [`+holds+`], "operations": [`+putAB+`, {"op": "increment", "hash_key": "eve", "sort_key": "text"}]}`)
 	require.ElementsMatch(t, []string{"ada/n", "eve/n", "eve/text"}, s.keys("records?"))

@@ -135,6 +135,9 @@ func failureOfCall(e *client.Error) render.Failure {
 	}
 	if errors.Is(e, client.ErrInvalidArgument) && e.Node != "" {
 		f.Exit, f.Cause = ExitFailed, refusedBecause(e)
+		if isTransaction(e) { // its arguments have been checked, and the cause names the stored value or the id
+			f.Try = ""
+		}
 	}
 	if e.Unknown {
 		f.Exit = ExitInDoubt

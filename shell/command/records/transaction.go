@@ -114,7 +114,7 @@ func runTransactionOutcome(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		if !done {
-			text := fmt.Sprintf("Not done in the last %.0f minutes, and now cancelled", client.TransactionIDLifetime.Minutes())
+			text := fmt.Sprintf("Not done on table %q in the last %.0f minutes, and now cancelled", t.Name(), client.TransactionIDLifetime.Minutes())
 			return c.Negative(cli.CodeNotFound, cli.SummaryWith(text, "done", false))
 		}
 		return c.Answered(cli.SummaryWith("Done", "done", true))
