@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/shard"
 )
 
@@ -13,11 +14,21 @@ import (
 // once the lock has ended, or once its monitor has said that it is not committed. It need not look again: a lock that
 // is taken later belongs to a transaction that commits after the read began.
 
+// What a Resolver is told of the transactions in a shard.
+type (
+	// Attempt names an attempt at a transaction.
+	Attempt = apply.Attempt
+	// Lock is a lock on a hash key.
+	Lock = shard.Lock
+	// Abandoned is what coordinators have left unfinished.
+	Abandoned = shard.Abandoned
+)
+
 // Resolver finds out about the transactions of other shards.
 type Resolver interface {
 	// Uncommitted reports whether the lock's transaction was not committed at some time during the call. If it was
 	// committed, the lock is rolled forward.
-	Uncommitted(ctx context.Context, table int32, l *shard.Lock) bool
+	Uncommitted(ctx context.Context, table int32, l *Lock) bool
 }
 
 // SetResolver must be called before the first transaction.
@@ -53,7 +64,7 @@ func (p *Pass) heldUp() bool {
 
 // resolve submits the read again when the locks allow it. That takes it through the read barrier once more: a monitor
 // that is gone says "not committed" too, and a former leader may have missed the roll.
-func (p *Pass) resolve(locks []shard.Lock) {
+func (p *Pass) resolve(locks []Lock) {
 	deadline := p.Deadline
 	if deadline.IsZero() {
 		deadline = p.begin.Add(maxLockWait)
@@ -92,7 +103,7 @@ func (p *Pass) resolve(locks []shard.Lock) {
 	p.submit(false)
 }
 
-func (g *Gate) uncommitted(ctx context.Context, table int32, l *shard.Lock) bool {
+func (g *Gate) uncommitted(ctx context.Context, table int32, l *Lock) bool {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	r := g.resolver.Load()

@@ -15,9 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/gate"
-	"github.com/arionkv/arion/replica/record"
 )
 
 // An attempt locks the hash keys of all shards but the last, and commits in that one. The client is answered then,
@@ -50,7 +48,7 @@ var (
 // attempt is one try at a transaction, under an id of its own.
 type attempt struct {
 	*coordination
-	apply.Attempt
+	gate.Attempt
 	to target
 
 	parts  []kv.Part // those of the coordination, or the planned ones
@@ -75,9 +73,9 @@ func (co *coordination) attempt(ctx context.Context) (kv.Verdict, error) {
 	if err != nil {
 		return kv.Verdict{}, err
 	}
-	nowSec := max(record.SecondsAt(uint64(time.Now().UnixMilli())), co.clockSec)
+	nowSec := max(uint32(max(time.Now().Unix()-key.EpochUnix, 0)), co.clockSec)
 	a := &attempt{
-		coordination: co, Attempt: apply.Attempt{ID: max(rand.Uint64(), 1), Home: co.home, Deadline: nowSec + attemptLifeSec}, to: to,
+		coordination: co, Attempt: gate.Attempt{ID: max(rand.Uint64(), 1), Home: co.home, Deadline: nowSec + attemptLifeSec}, to: to,
 		parts: co.parts, places: co.places, results: make([]kv.PartResult, len(co.parts)), room: kv.MaxTransactionResults,
 	}
 	a.divide()

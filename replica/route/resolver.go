@@ -13,9 +13,8 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
-	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
-	"github.com/arionkv/arion/replica/shard"
 )
 
 const (
@@ -38,14 +37,14 @@ type coordinator struct {
 	retries             prometheus.Counter
 
 	mu       sync.Mutex
-	closable map[int32][]apply.Attempt // by table
+	closable map[int32][]gate.Attempt // by table
 	running  map[task]bool
 }
 
 // task names the work on the locks of an attempt in a shard, or with the id 0 on the monitors there.
 type task struct {
-	shard *host.Replica
-	id    uint64
+	replica *host.Replica
+	id      uint64
 }
 
 func startCoordinator(rt *Router, reg prometheus.Registerer) {
@@ -77,11 +76,11 @@ func (c *coordinator) count(v *kv.Verdict, err error) {
 }
 
 // closeLater takes an attempt whose locks are all rolled forward.
-func (c *coordinator) closeLater(table int32, a apply.Attempt) {
+func (c *coordinator) closeLater(table int32, a gate.Attempt) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closable == nil {
-		c.closable = map[int32][]apply.Attempt{}
+		c.closable = map[int32][]gate.Attempt{}
 	}
 	c.closable[table] = append(c.closable[table], a)
 }
@@ -114,7 +113,7 @@ func (c *coordinator) look(table, _ int32, r *host.Replica) {
 		c.start(task{r, a.ID}, func() { to.finish(a, [][][]byte{hashKeys}) })
 	}
 	if len(left.Committed)+len(left.Finished) > 0 {
-		c.start(task{shard: r}, func() { to.tidyMonitors(left) })
+		c.start(task{replica: r}, func() { to.tidyMonitors(left) })
 	}
 }
 
@@ -135,10 +134,10 @@ func (c *coordinator) start(t task, run func()) {
 }
 
 // tidyMonitors rolls the committed attempts forward and retires their monitors, and closes the finished ones.
-func (t target) tidyMonitors(left *shard.Abandoned) {
+func (t target) tidyMonitors(left *gate.Abandoned) {
 	var work sync.WaitGroup
 	turns := make(chan struct{}, maxRolling)
-	rolled := make([]apply.Attempt, len(left.Committed))
+	rolled := make([]gate.Attempt, len(left.Committed))
 	for i, m := range left.Committed {
 		turns <- struct{}{}
 		work.Go(func() {
@@ -149,8 +148,8 @@ func (t target) tidyMonitors(left *shard.Abandoned) {
 		})
 	}
 	work.Wait()
-	t.endMonitors(kv.KeyRetire, slices.DeleteFunc(rolled, func(a apply.Attempt) bool { return a.ID == 0 }))
-	var finished []apply.Attempt
+	t.endMonitors(kv.KeyRetire, slices.DeleteFunc(rolled, func(a gate.Attempt) bool { return a.ID == 0 }))
+	var finished []gate.Attempt
 	for _, m := range left.Finished {
 		finished = append(finished, m.Attempt)
 	}
@@ -158,7 +157,7 @@ func (t target) tidyMonitors(left *shard.Abandoned) {
 }
 
 // Uncommitted implements gate.Resolver.
-func (c *coordinator) Uncommitted(ctx context.Context, table int32, l *shard.Lock) bool {
+func (c *coordinator) Uncommitted(ctx context.Context, table int32, l *gate.Lock) bool {
 	to := target{c.rt, table}
 	r, err := to.send(ctx, &kv.KeyStep{Do: kv.KeyPeek, ID: l.ID, Home: l.Home})
 	if err == nil && r.status == kv.OK {

@@ -14,7 +14,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
 
@@ -92,12 +92,12 @@ func (t target) byShard(hashKeys [][]byte) [][][]byte {
 }
 
 // fence returns the final decision on an attempt: the status is kv.OK if it has committed, and otherwise kv.Late.
-func (t target) fence(ctx context.Context, a apply.Attempt) (reply, error) {
+func (t target) fence(ctx context.Context, a gate.Attempt) (reply, error) {
 	return t.send(ctx, &kv.KeyStep{Do: kv.KeyFence, ID: a.ID, Home: a.Home, Deadline: a.Deadline})
 }
 
 // roll ends the locks on some hash keys, which are expected to be in one shard.
-func (t target) roll(ctx context.Context, do kv.KeyAction, a apply.Attempt, hashKeys [][]byte) error {
+func (t target) roll(ctx context.Context, do kv.KeyAction, a gate.Attempt, hashKeys [][]byte) error {
 	_, err := t.send(ctx, &kv.KeyStep{Do: do, ID: a.ID, Parts: bareParts(hashKeys), Places: make([]uint16, len(hashKeys))})
 	if !errors.Is(err, kv.ErrForeign) || len(hashKeys) == 1 {
 		return err
@@ -109,7 +109,7 @@ func (t target) roll(ctx context.Context, do kv.KeyAction, a apply.Attempt, hash
 }
 
 // rollAll rolls in several shards at once, and reports whether all have confirmed it.
-func (t target) rollAll(do kv.KeyAction, a apply.Attempt, byShard [][][]byte) bool {
+func (t target) rollAll(do kv.KeyAction, a gate.Attempt, byShard [][][]byte) bool {
 	if len(byShard) == 1 {
 		return t.roll(t.rt.coordinator.ctx, do, a, byShard[0]) == nil
 	}
@@ -127,7 +127,7 @@ func (t target) rollAll(do kv.KeyAction, a apply.Attempt, byShard [][][]byte) bo
 }
 
 // finish decides an attempt unless it is decided, and rolls its locks accordingly.
-func (t target) finish(a apply.Attempt, byShard [][][]byte) {
+func (t target) finish(a gate.Attempt, byShard [][][]byte) {
 	r, err := t.fence(t.rt.coordinator.ctx, a)
 	if err != nil {
 		return
@@ -145,8 +145,8 @@ func (t target) finish(a apply.Attempt, byShard [][][]byte) {
 const maxMonitorsPerStep = 1000
 
 // endMonitors retires or closes the monitors of attempts, with one step for many.
-func (t target) endMonitors(do kv.KeyAction, attempts []apply.Attempt) {
-	shards, byShard := t.rt.Shards(t.table), map[key.Slots][]apply.Attempt{}
+func (t target) endMonitors(do kv.KeyAction, attempts []gate.Attempt) {
+	shards, byShard := t.rt.Shards(t.table), map[key.Slots][]gate.Attempt{}
 	for _, a := range attempts {
 		slots := slotsAround(shards, a.Home)
 		byShard[slots] = append(byShard[slots], a)
