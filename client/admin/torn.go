@@ -31,7 +31,10 @@ func (a *Admin) TornTransactions(ctx context.Context, table string) (all []TornT
 	}
 	notes := arrivalNotes{table: a.c.Table(t.Name), hashKeys: t.Model() != "bins"}
 	from, to := txn.ProgressNotes()
-	if err := notes.read(ctx, from, to); err != nil {
+	switch err := notes.read(ctx, from, to); {
+	case notes.hashKeys && errors.Is(err, client.ErrNotSupported): // such a server has no transactions either
+		return nil, nil
+	case err != nil:
 		return nil, err
 	}
 	switch from, to, err = notes.Marks(notes.nowMS); {
