@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -241,7 +242,9 @@ func TestFiftyCallersOfOneScriptAtAllServers(t *testing.T) {
 		o := options(t, 2)
 		o.Addr = addresses[i%len(addresses)]
 		c := connect(t, o)
-		require.Eventually(t, func() bool { return c.Exists(ctx, "n").Err() == nil }, patience, 50*time.Millisecond)
+		require.Eventually(t, func() bool { // a server that has just come back is not asked for scripts at once
+			return c.Exists(ctx, "n").Err() == nil && slices.Contains(c.ScriptExists(ctx, digest).Val(), true)
+		}, patience, 50*time.Millisecond)
 		running.Go(func() {
 			<-start
 			for range calls {
