@@ -107,8 +107,8 @@ func (g *Gate) Renamed(who *auth.Caller, table int32, nameTag uint32) bool {
 	return r != nil && r.Table.NameTag != nameTag && g.guard.MayAnywhere(who, 0)
 }
 
-// ReleaseLevel is the level of the cluster, as this node knows it; see package version.
-func (g *Gate) ReleaseLevel() int32 { return g.host.ReleaseLevel() }
+// ReleaseLevel is the level of the cluster, for fronts; see package version and host.Host.LevelForRequests.
+func (g *Gate) ReleaseLevel() int32 { return g.host.LevelForRequests() }
 
 // Failures counts the requests of all protocols that have ended with an error. Those that were only
 // redirected or retried are left out.

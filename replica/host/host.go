@@ -140,7 +140,7 @@ type Host struct {
 	work     *upkeep.Work
 	restorer *restore.Restorer
 
-	releaseLevel atomic.Int32
+	level releaseLevel
 
 	o    Options
 	log  *logrus.Entry
@@ -267,6 +267,7 @@ func Open(o Options) (*Host, error) {
 		tables:    map[int32]*table.Table{},
 		openQueue: make(chan struct{}, maxOpening),
 		moves:     make(chan struct{}, 1),
+		level:     releaseLevel{asked: make(chan struct{})},
 	}
 	h.serving.Store(&serving{})
 	h.Set = storage.Set{Dir: o.Dir, Layout: o.Layout, LogDisk: o.Disk, RemoveLog: o.RemoveLog, Changed: h.rescan, Active: h.activeOn, Log: o.Log}
@@ -429,6 +430,7 @@ func (h *Host) round() {
 		h.diskEvents.pending = nil
 		err = h.obey(resp)
 	}
+	h.level.endWait()
 	if err != nil && h.ctx.Err() == nil {
 		h.complain(err)
 		h.converge()
@@ -505,7 +507,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 		h.Poke() // whoever made the change waits to hear that it is known here
 	}
 	h.version = resp.Version
-	h.releaseLevel.Store(resp.ReleaseLevel)
+	h.level.set(resp.ReleaseLevel)
 	h.acceptRules(resp.Rules)
 	h.modules.Store(new(resp.Modules))
 	h.audited.Store(newAuditedTables(resp.Audited))
@@ -514,10 +516,6 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 	h.acceptAssignmentsLocked(resp.Replicas)
 	h.publishLocked()
 }
-
-// ReleaseLevel returns the level at which the cluster was last finalized, which all of its servers
-// support. It is 0 until a meta server has answered.
-func (h *Host) ReleaseLevel() int32 { return h.releaseLevel.Load() }
 
 // acceptRules installs new access rules. If they cannot be parsed, the previous ones stay in force.
 func (h *Host) acceptRules(text string) {

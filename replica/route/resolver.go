@@ -93,7 +93,7 @@ func (c *coordinator) run() {
 		}
 		c.closable = nil
 		c.mu.Unlock()
-		if c.rt.Transacts() {
+		if c.rt.host.ReleaseLevel() >= kv.TransactionLevel {
 			c.rt.host.EachOf(setting.ModelRecords, c.look)
 		}
 	}

@@ -28,8 +28,9 @@ type Client struct {
 	Trace *[24]byte
 }
 
-// Transacts reports whether the cluster's release level allows transactions across hash keys.
-func (rt *Router) Transacts() bool { return rt.host.ReleaseLevel() >= kv.TransactionLevel }
+// Transacts reports whether the cluster's release level allows transactions across hash keys. Just after the start
+// of the server it may wait for a moment.
+func (rt *Router) Transacts() bool { return rt.gate.ReleaseLevel() >= kv.TransactionLevel }
 
 // Transact runs a transaction on a table of model records, with this server as its coordinator. It tries until ctx
 // ends, for a minute at most, or for Patience if ctx has no deadline. The transaction is not used after it has returned.

@@ -263,7 +263,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.ordered = oxia.New(oxia.Options{
 		Gate: s.gate, Router: s.router, Inventory: s.local, Env: deps.Env, Clock: s.clock, Self: endpoint.RPCAddress,
 		MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Log: deps.Log.WithField("component", "oxia"),
-		Upgraded: func() bool { return s.host.ReleaseLevel() >= 1 },
+		Upgraded: func() bool { return s.host.LevelForRequests() >= 1 },
 	})
 	redisFront := redis.New(redis.Options{
 		Gate: s.gate, Router: s.router, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes), Now: s.clock.Now, Self: endpoint.RPCAddress, Peers: s.peers,
