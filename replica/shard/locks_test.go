@@ -33,6 +33,7 @@ func TestLocksOnHashKeysSurviveARestartAndAreFinishedByARestore(t *testing.T) {
 	s.write(keyStepOf(1, kv.KeyLock, "b"), keyStepOf(1, kv.KeyCommit, "a"), keyStepOf(2, kv.KeyLock, "c"))
 	require.True(t, transacts())
 
+	require.NoError(t, s.machine.Sync())
 	s.restart()
 	require.Len(t, s.WriteLocks(nil), 2)
 	committed, err := s.CommittedTransactions()
