@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/gate"
 )
 
 // Transactions on a busy key, such as a counter that each of them increments, would take its lock one after the
@@ -46,6 +47,9 @@ type passenger struct {
 
 // transact runs parts that have no guards. The error is as that of session.transact.
 func (cs *convoys) transact(s *session, parts []kv.Part) ([]kv.PartResult, error) {
+	if !s.hasRightsFor(parts) {
+		return s.transact(&kv.Transaction{Parts: parts}) // which is refused, and audited, at a leader
+	}
 	p := &passenger{parts: parts, wake: make(chan *convoy, 1), deadline: time.Now().Add(jobPatience)}
 	class := fmt.Sprintf("%s %q %t", s.database, s.guard.Name(s.who), (&kv.Transaction{Parts: parts}).Writes())
 	c := cs.join(class, p)
@@ -61,6 +65,16 @@ func (cs *convoys) transact(s *session, parts []kv.Part) ([]kv.PartResult, error
 		return s.transact(&kv.Transaction{Parts: parts})
 	}
 	return p.results, p.err
+}
+
+// hasRightsFor reports whether the connection may run parts. A convoy runs with the credentials of its first member,
+// and those of one user may differ in their rights.
+func (s *session) hasRightsFor(parts []kv.Part) bool {
+	t, err := s.selectedTable()
+	return err == nil && !slices.ContainsFunc(parts, func(p kv.Part) bool {
+		allowed, err := s.guard.Parts(s.who, gate.RightsForPart(&p), t.Name)
+		return err != nil || !allowed.Has(p.HashKey)
+	})
 }
 
 // join returns a new convoy with p, or nil if p has to wait.

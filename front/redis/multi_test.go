@@ -142,7 +142,7 @@ func TestReadsOfSeveralKeysTakeNoLogEntry(t *testing.T) {
 	require.Less(t, s.entries()-before, uint64(5))
 }
 
-// One client is rejected each time, and must not take the others with it.
+// Some transactions of one client are rejected, and must not take those of the others with them.
 func TestTransactionsOnABusyKeyGetTheirOwnReplies(t *testing.T) {
 	t.Parallel()
 	const clients, each = 20, 15
@@ -170,6 +170,8 @@ func TestTransactionsOnABusyKeyGetTheirOwnReplies(t *testing.T) {
 	}
 	running.Wait()
 	s.dialAs("part").script(fmt.Sprint("GET all -> $", clients*each))
+	s.front.convoys.mu.Lock()
+	defer s.front.convoys.mu.Unlock()
 	require.Empty(t, s.front.convoys.byKey)
 }
 
@@ -201,6 +203,9 @@ func TestTransactionsThatHaveWaitedGoOnTogether(t *testing.T) {
 	require.Equal(t, []*passenger{second, third}, next.members)
 	require.Len(t, next.parts, 3)
 	all.handOver(next)
+	next.distribute(nil, errTooMuch)
+	require.Nil(t, <-third.wake)
+	require.True(t, second.alone && third.alone)
 	require.Len(t, (<-tooMany.wake).members, 1)
 }
 
