@@ -2,7 +2,7 @@ package redis
 
 import (
 	"bytes"
-	"maps"
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -109,34 +109,54 @@ func (c *command) composes(args [][]byte) bool {
 
 const errStringAndFields replyError = "ERR the key has both a string and fields, which only other kinds of clients can write"
 
-// copyTo replaces another key by this one, with all expiries.
+// copyTo replaces another key by this one, which must exist, with all expiries.
 func (v *view) copyTo(to *view) error {
-	var (
-		ops    = [][]byte{object.AppendOp(nil, object.Delete, 0, 0)}
-		fields = map[int64][][]byte{} // names and values, by the fields' own expiry
-		keyMS  int64
-	)
+	var records []namedRecord
 	v.records.Ascend(func(r namedRecord) bool {
-		switch ownMS := int64(r.OwnMS); {
-		case r.Over(v.env.NowMS):
-		case len(r.name) == 0:
-			ops, keyMS = append(ops, object.AppendOp(nil, object.SetString, expiring(ownMS), ownMS, r.Value)), ownMS
-		default:
-			fields[ownMS], keyMS = append(fields[ownMS], r.name, r.Value), int64(r.KeyMS)
+		if !r.Over(v.env.NowMS) {
+			records = append(records, r)
 		}
 		return true
 	})
-	if len(ops) > 1 && len(fields) > 0 {
+	remove := object.AppendOp(nil, object.Delete, 0, 0)
+	switch first, ownMS := records[0], int64(records[0].OwnMS); {
+	case len(first.name) > 0:
+		if err := to.write(remove); err != nil {
+			return err
+		}
+		return to.writeFields(records)
+	case len(records) > 1:
 		return errStringAndFields
+	default:
+		return to.write(remove, object.AppendOp(nil, object.SetString, expiring(ownMS), ownMS, first.Value), expiryOp(ownMS, object.IfAbsent))
 	}
-	for _, ownMS := range slices.Sorted(maps.Keys(fields)) {
-		ops = append(ops, object.AppendOp(nil, object.SetFields, expiring(ownMS), ownMS, fields[ownMS]...))
+}
+
+// expiryOp gives a key an expiry, on a condition. With 0 it removes the one that a default_ttl has given it.
+func expiryOp(atMS int64, condition object.Flags) []byte {
+	if atMS == 0 {
+		return object.AppendOp(nil, object.Expire, object.Persist, 0)
 	}
-	switch {
-	case keyMS == 0: // the new key has got the table's default_ttl
-		ops = append(ops, object.AppendOp(nil, object.Expire, object.Persist, 0))
-	case len(fields) > 0:
-		ops = append(ops, object.AppendOp(nil, object.Expire, unixMillis.flags, keyMS))
+	return object.AppendOp(nil, object.Expire, unixMillis.flags|condition, atMS)
+}
+
+// writeFields fills an empty key. Setting its expiry rewrites all fields, so that is done after the first, and
+// the others inherit it. The first is one that lives longest.
+func (v *view) writeFields(fields []namedRecord) error {
+	slices.SortStableFunc(fields, func(a, b namedRecord) int { return cmp.Compare(b.OwnMS-1, a.OwnMS-1) }) // 0 wraps around
+	keyMS := int64(fields[0].KeyMS)
+	var ops, args [][]byte
+	for i, f := range fields {
+		if args = append(args, f.name, f.Value); i == 0 || i == len(fields)-1 || fields[i+1].OwnMS != f.OwnMS {
+			ops, args = append(ops, object.AppendOp(nil, object.SetFields, expiring(int64(f.OwnMS)), int64(f.OwnMS), args...)), args[:0]
+		}
+		if i == 0 {
+			ops = append(ops, expiryOp(keyMS, 0))
+		}
 	}
-	return to.write(ops...)
+	// If the expiry has passed by the time that it is set, this removes the other fields again.
+	last := expiryOp(keyMS, object.IfEarlier)
+	err := v.write(append(ops, last)...)
+	v.ops = append(v.ops, last...) // also if it has had no effect here
+	return err
 }

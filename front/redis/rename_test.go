@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -31,9 +33,12 @@ func TestRenameAndCopyKeepExpiries(t *testing.T) {
 		PEXPIRETIME h2 -> :4102444800456
 		TTL kept2 -> :-1
 		EXISTS s kept -> :0
-		HLEN h2 -> :2`)
+		HLEN h2 -> :2
+		HSET e a 1 b 2 -> :2
+		HEXPIRE e 600 FIELDS 2 a b -> *[:1 :1]
+		RENAME e e2 -> +OK`)
 	s.pass(2 * time.Hour)
-	c.script("GET s2 -> $v\nHGETALL h2 -> *[$b $2]\nHGETALL kept2 -> *[$f $v]")
+	c.script("GET s2 -> $v\nHGETALL h2 -> *[$b $2]\nHGETALL kept2 -> *[$f $v]\nEXISTS e2 -> :0")
 }
 
 func TestARenameThatFailsLosesNothing(t *testing.T) {
@@ -54,4 +59,25 @@ func TestARenameThatFailsLosesNothing(t *testing.T) {
 		COPY h to DB 1 REPLACE -> -ERR COPY to another database...`)
 	c.transaction(`RENAME h "", RENAME none h, COPY h h2`, "*[-"+faultText(object.Unnamed)+" -ERR no such key :1]")
 	c.script("MGET \"\" to -> *[$empty $old]\nEXISTS h h2 both -> :3\nHLEN large -> :5")
+}
+
+func TestRenameAndCopyOfTheLargestHash(t *testing.T) {
+	t.Parallel()
+	const fields, each = 100_000, 10_000
+	c, value := start(t, gatetest.Options{Shards: 2}).dial(), strings.Repeat("v", 30)
+	from, to := strings.Repeat("f", 32), strings.Repeat("t", 32)
+	for n := 0; n < fields; n += each {
+		args := []string{"HSET", from}
+		for i := range each {
+			args = append(args, strconv.Itoa(n+i), value)
+		}
+		c.do(args...)
+	}
+	c.script(fmt.Sprintf(`
+		EXPIREAT %[1]s 4102444800 -> :1
+		COPY %[1]s %[2]s -> :1
+		RENAME %[1]s %[2]s -> +OK
+		EXISTS %[1]s -> :0
+		HLEN %[2]s -> :100000
+		EXPIRETIME %[2]s -> :4102444800`, from, to))
 }

@@ -19,6 +19,7 @@ type view struct {
 	fingerprint int64 // of the records as they were read
 	env         object.Env
 	records     *btree.BTreeG[namedRecord]
+	lazy        bool // the leader deletes a large hash at a fixed cost
 
 	changes int    // counts the calls of Put and Delete
 	ops     []byte // the operations that have made them
@@ -35,10 +36,10 @@ const maxViewWork = 16 << 20
 
 var errViewWork = fmt.Errorf("the command writes or deletes more than %d MB", maxViewWork>>20)
 
-func newView(key []byte, env object.Env) *view {
+func newView(key []byte, env object.Env, lazy bool) *view {
 	const degree = 8
 	env.KeyLen = len(key)
-	return &view{key: key, env: env, records: btree.NewG(degree, func(a, b namedRecord) bool { return bytes.Compare(a.name, b.name) < 0 })}
+	return &view{key: key, env: env, lazy: lazy, records: btree.NewG(degree, func(a, b namedRecord) bool { return bytes.Compare(a.name, b.name) < 0 })}
 }
 
 // views are those of a job, in the order of their keys.
@@ -131,7 +132,7 @@ func (v *view) run(op []byte) (object.Results, error) {
 	if err != nil || v.changes == before {
 		return results, err
 	}
-	if v.ops, v.work = append(v.ops, op...), v.work+work+len(op)+len(results); v.work > maxViewWork {
+	if v.ops, v.work = append(v.ops, op...), v.work+max(work, len(op))+len(results); v.work > maxViewWork {
 		return nil, errViewWork
 	}
 	return results, nil
@@ -197,8 +198,22 @@ func (v *view) Delete(name []byte) {
 
 func (*view) Fieldless() bool { return false }
 
-// EagerLimit is 0, so DeleteFields and ExpireFields are never called.
-func (*view) EagerLimit(bool) int { return 0 }
+// EagerLimit is 0 for an expiry, which a transaction writes into each field. So ExpireFields is never called.
+func (v *view) EagerLimit(expiry bool) int {
+	const records = 1024
+	if expiry || !v.lazy {
+		return 0
+	}
+	return records
+}
 
-func (*view) DeleteFields() error       { return object.ErrTooMuch }
+func (v *view) DeleteFields() error {
+	str, found := v.records.Get(namedRecord{})
+	if v.records.Clear(false); found {
+		v.records.ReplaceOrInsert(str)
+	}
+	v.changes++
+	return nil
+}
+
 func (*view) ExpireFields(uint64) error { return object.ErrTooMuch }

@@ -78,9 +78,11 @@ func failureIn(results object.Results, wrote bool) error {
 // batch is cleared.
 func (j *job) readViews() (views, error) {
 	vs, errs := make(views, len(j.keys)), make([]error, len(j.keys))
+	env := object.Env{MaxValue: j.table.Settings.MaxValueSize, DefaultTTL: j.table.Settings.DefaultTTL}
+	lazy := j.s.front.o.Gate.ReleaseLevel() >= kv.LazyLevel
 	var reading sync.WaitGroup
 	for i, key := range j.keys {
-		vs[i] = newView(key, object.Env{MaxValue: j.table.Settings.MaxValueSize, DefaultTTL: j.table.Settings.DefaultTTL})
+		vs[i] = newView(key, env, lazy)
 		if read := func() { errs[i] = j.s.readKey(vs[i]) }; i < len(j.keys)-1 {
 			reading.Go(read)
 		} else {
