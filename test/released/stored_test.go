@@ -71,6 +71,9 @@ func (s *site) checkFixture(want expected) {
 	if want.HasLazy {
 		s.checkLargeHashes()
 	}
+	if want.HasLedger {
+		s.checkLedger(c, want)
+	}
 	s.shell("recall gone")
 	require.Equal(s.t, want.Dropped, s.records(c, "gone"))
 	s.shell("cluster finalize")

@@ -36,15 +36,16 @@ const (
 
 // expected is the file expected.json of a fixture: what the build that wrote it answered.
 type expected struct {
-	AtBackup contents // when the backup, the exports, the cursor and the embedded copy were made
-	AtEnd    contents
-	Dropped  []string // the records of the dropped table
-	Changed  []string // the hash keys that were written or deleted after the cursor, in the order of their names
-	Backup   string   // its id
-	Archived string   // a moment after the last write that the archive had reached
-	Token    string   // of the user ada
-	HasLarge bool     // a record of model bins above 1 MB
-	HasLazy  bool     // large hashes that rules have changed
+	AtBackup  contents // when the backup, the exports, the cursor and the embedded copy were made
+	AtEnd     contents
+	Dropped   []string // the records of the dropped table
+	Changed   []string // the hash keys that were written or deleted after the cursor, in the order of their names
+	Backup    string   // its id
+	Archived  string   // a moment after the last write that the archive had reached
+	Token     string   // of the user ada
+	HasLarge  bool     // a record of model bins above 1 MB
+	HasLazy   bool     // large hashes that rules have changed
+	HasLedger bool     // transactions across hash keys
 }
 
 // TestWriteFixtures is the tool behind scripts/make-fixture.sh.
@@ -80,6 +81,9 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	end = s.start(onebox...)
 	c = s.connect()
 	s.writeRound(c, 1)
+	if want.HasLedger = s.createLedger(c); want.HasLedger {
+		s.writeLedger(c)
+	}
 	s.shell("shard split users.1; job wait split:users.1; backup create file:nightly --name nightly --every 350400h --keep 2 --wait")
 	want.Backup = strings.TrimPrefix(strings.TrimSpace(s.rows("backup list file:nightly", "backup")[0]), "backup=")
 	want.AtBackup = s.settled(c)
@@ -88,6 +92,9 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	want.Changed = s.writeRound(c, 2)
 	want.HasLarge = s.writeLargeRecord(c)
 	want.HasLazy = s.writeLargeHashes()
+	if want.HasLedger {
+		s.writeLedger(c)
+	}
 	s.leaveWorkOpen(c)
 	want.AtEnd = s.settled(c)
 	want.Archived = time.Now().Add(time.Second).UTC().Format(time.RFC3339)
@@ -95,11 +102,17 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	if s.hasCache {
 		archived = append(archived, "cache")
 	}
+	if want.HasLedger {
+		archived = append(archived, "ledger")
+	}
 	for _, table := range archived {
 		s.eventually("the archive to catch up", func() error {
 			_, err := s.try("--meta", metaAddr, "backup", "restore", "file:nightly", table, "--as", "probe", "--until", want.Archived, "--dry-run")
 			return err
 		})
+	}
+	if want.HasLedger {
+		defer s.keepMoving(c)()
 	}
 	end(ending)
 
