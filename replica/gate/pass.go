@@ -308,8 +308,10 @@ func (p *Pass) proceed(inline bool) {
 func (p *Pass) submit(inline bool) {
 	switch {
 	case p.Op.Write():
-		if p.handover = p.replica.Handover(p.slot); p.handover != nil {
-			p.handover.Submitted.Add(1)
+		if p.keepsOrder() {
+			if p.handover = p.replica.Handover(p.slot); p.handover != nil {
+				p.handover.Submitted.Add(1)
+			}
 		}
 		ticket := p.ticket()
 		ticket.Window = p.gate.windows.of(p.gate.host, p.table.ID, p.begin)

@@ -45,7 +45,7 @@ type parked struct {
 
 // splitState is the part of a Pass for a request that meets a split.
 type splitState struct {
-	handover *shard.Handover // that counts the write, as submitted or as parked; nil for a read
+	handover *shard.Handover // that counts the write, as submitted or as parked; nil unless it keepsOrder
 	rank     uint64          // its place among the parked requests; 0 until it is parked
 }
 
@@ -62,7 +62,14 @@ func (p *Pass) mustFollow() bool {
 		return true
 	}
 	h := p.lastHandover()
-	return h != nil && h.Pending()
+	return h != nil && h.Pending() && p.keepsOrder()
+}
+
+// keepsOrder reports whether the request is a write that must not overtake others. The step of a transaction on hash
+// keys may, and must: an earlier write may be waiting at the parent for a lock that only this step can end.
+func (p *Pass) keepsOrder() bool {
+	_, isStep := p.write.(*kv.KeyStep)
+	return p.Op.Write() && !isStep
 }
 
 // lastHandover returns the counts of the split that has moved the request's slot on this server, or nil.
@@ -105,7 +112,7 @@ func (q *parked) add(p *Pass, refusal error) bool {
 			p.rank += afterReturned
 		}
 	}
-	if p.Op.Write() {
+	if p.keepsOrder() {
 		if p.handover = p.lastHandover(); p.handover != nil {
 			p.handover.Parked.Add(1)
 		}

@@ -316,6 +316,47 @@ func TestASplitDividesLocksAndTransactions(t *testing.T) {
 	require.Equal(t, []string{"1", "11"}, []string{b.get(x), b.get(y)})
 }
 
+func TestAStepThatASplitDividesWaitsNoLonger(t *testing.T) {
+	b := newBank(t, gatetest.Options{Shards: 1})
+	x, y := keyIn(0, "x"), keyIn(3, "y")
+	b.step(&kv.KeyStep{Do: kv.KeyLock, ID: 7, HoldSec: forever, Parts: []kv.Part{doing(x)}})
+	divided := b.waitingLock(8, x, y)
+	b.Split()
+	require.ErrorIs(t, divided().Err, kv.ErrForeign)
+}
+
+func TestAStepReachesTheChildWhileAWriteWaitsAtTheParent(t *testing.T) {
+	b := newBank(t, gatetest.Options{Shards: 1})
+	x, y := keyIn(0, "x"), keyIn(3, "y")
+	b.step(&kv.KeyStep{Do: kv.KeyLock, ID: 7, Home: slotOf(y), HoldSec: forever, Parts: []kv.Part{adding(x, 10)}})
+	waiting := b.Begin(gatetest.WriteCall("", load.Incr, &kv.Add{Key: stored(x), Delta: 1}))
+	b.Split()
+	b.OpenChild()
+	b.step(&kv.KeyStep{Do: kv.KeyCommit, ID: 7, Home: slotOf(y), Parts: []kv.Part{adding(y, -10)}, Locked: [][]byte{[]byte(x)}})
+	b.step(&kv.KeyStep{Do: kv.KeyRollForward, ID: 7, Parts: []kv.Part{doing(x)}})
+	require.NoError(t, waiting().Err)
+	require.Equal(t, []string{"11", "-10"}, []string{b.get(x), b.get(y)})
+}
+
+func TestAnAttemptIsNotKeptBackForThoseWhoWaitForIt(t *testing.T) {
+	b := newBank(t, gatetest.Options{Shards: 1})
+	x, y := keyIn(0, "x"), keyIn(3, "y")
+	b.step(&kv.KeyStep{Do: kv.KeyLock, ID: 7, HoldSec: forever, Parts: []kv.Part{doing(x)}})
+	second := b.waitingLock(8, x, y)
+	b.step(&kv.KeyStep{Do: kv.KeyLock, ID: 7, HoldSec: forever, Parts: []kv.Part{doing(y)}})
+	b.step(&kv.KeyStep{Do: kv.KeyRollBack, ID: 7, Parts: []kv.Part{doing(x), doing(y)}})
+	require.NoError(t, second().Err)
+}
+
+// waitingLock begins a step that locks two hash keys, and returns once it has been turned back.
+func (b bank) waitingLock(id uint64, x, y string) func() *route.Call {
+	before := b.entries()
+	s := &kv.KeyStep{Do: kv.KeyLock, ID: id, Deadline: math.MaxUint32, Parts: []kv.Part{doing(x), doing(y)}, Places: []uint16{0, 1}}
+	wait := b.Begin(gatetest.WriteCall("", load.Txn, s))
+	b.Await("the step to be turned back", func() bool { return b.entries() > before })
+	return wait
+}
+
 // transfer moves money between random accounts, beside plain increments and audits. It returns what each has received.
 func (b bank) transfer(callers, rounds int) map[string]int {
 	var accounts []string

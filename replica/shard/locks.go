@@ -108,6 +108,18 @@ func (t *lockTable) locked(hashKey []byte) bool {
 	return locked
 }
 
+// anyOf reports whether an attempt has any lock.
+func (t *lockTable) anyOf(id uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range t.locks {
+		if l.ID == id {
+			return true
+		}
+	}
+	return false
+}
+
 // HasLocks reports whether any hash key is locked. It costs one atomic load.
 func (p *Shard) HasLocks() bool { return p.machine.locks.lockCount.Load() > 0 }
 

@@ -112,9 +112,11 @@ func (w wanted) add(op kv.Write) {
 	}
 }
 
-// keepsBack reports whether op would lock one of the hash keys.
-func (w wanted) keepsBack(op kv.Write) bool {
-	return len(w) > 0 && takesLocks(op) && kv.AnyHashKey(op, func(hashKey []byte) bool { return w[string(hashKey)] })
+// keepsBack reports whether op would lock one of the hash keys. An attempt that has locks here already goes on, since
+// the others may be waiting for those: its coordinator can take one shard for two around a split.
+func (w wanted) keepsBack(op kv.Write, locks *lockTable) bool {
+	return len(w) > 0 && takesLocks(op) && kv.AnyHashKey(op, func(hashKey []byte) bool { return w[string(hashKey)] }) &&
+		!locks.anyOf(op.(*kv.KeyStep).ID)
 }
 
 func takesLocks(op kv.Write) bool {
@@ -155,7 +157,7 @@ func (r *proposer) inTurn(writes []write) []write {
 	r.waiting.mu.Unlock()
 	r.waiting.rank(writes)
 	return slices.DeleteFunc(writes, func(w write) bool {
-		behind := keys.keepsBack(w.op)
+		behind := keys.keepsBack(w.op, &r.p.machine.locks)
 		if behind {
 			r.wait(w)
 		}
@@ -251,7 +253,10 @@ func (r *proposer) takeFree() (free, contended []write) {
 		if ops >= r.p.o.entryOps || bytes >= entryBytes {
 			return false
 		}
-		blocked := keys.keepsBack(w.op) || kv.AnyHashKey(w.op, held) || commits(w.op) && r.p.hold.active()
+		blocked := kv.AnyHashKey(w.op, held) || keys.keepsBack(w.op, &m.locks) || commits(w.op) && r.p.hold.active()
+		if s, ok := w.op.(*kv.KeyStep); ok && !s.Within(slots) {
+			blocked = false // apply will refuse it, and its coordinator then divides it
+		}
 		if blocked && mustNotWait(w.op) {
 			contended = append(contended, w.write)
 			return true
