@@ -100,6 +100,10 @@ func (r *run) startClients(t *table) {
 		random := r.newRandom()
 		t.clients.Go(func() { r.runLedger(ctx, t, at, random) })
 	}
+	for i := 0; i < flurryClients && t.model == records; i++ {
+		random := r.newRandom()
+		t.clients.Go(func() { r.runFlurries(ctx, t, at, random) })
+	}
 	t.clients.Go(func() { r.watchDoctor(ctx, at, t.model) })
 }
 
@@ -198,6 +202,32 @@ type pace struct {
 	mu    sync.Mutex
 	until time.Time
 	wake  chan struct{}
+	// warning is closed just before a fault; see run.flurry.
+	warning chan struct{}
+}
+
+func (p *pace) warn() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.warning != nil {
+		close(p.warning)
+		p.warning = nil
+	}
+}
+
+// awaitWarning waits for the next call of warn, and reports whether ctx has lasted.
+func (p *pace) awaitWarning(ctx context.Context) bool {
+	p.mu.Lock()
+	if p.warning == nil {
+		p.warning = make(chan struct{})
+	}
+	warning := p.warning
+	p.mu.Unlock()
+	select {
+	case <-ctx.Done():
+	case <-warning:
+	}
+	return ctx.Err() == nil
 }
 
 func (p *pace) hurry(d time.Duration) {

@@ -37,6 +37,7 @@ func fault(begin func(strike) (end func() error)) func(*run, args) error {
 				t.pace.hurry(faultRush)
 			}
 			r.sleep(time.Duration(random.Int64N(int64(faultRush / 20))))
+			r.flurry(tables...)
 			r.note("  a fault of %s begins on %v of %s", a[3], victims, s.name)
 			end := begin(strike{s, other, r, random, victims, a[len(a)-1]})
 			r.sleep(a.duration(3))

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/test/linear"
@@ -38,6 +39,32 @@ func (r *run) runLedger(ctx context.Context, t *table, at place, random *rand.Ra
 			r.fail(violated("transactions", "%v: %v", at, err))
 		}
 		cancel()
+	}
+}
+
+// A transaction is under way for a few milliseconds, so few faults would meet one by chance. Therefore flurryClients
+// further clients make transfers without a pause, from flurryLead before a fault until it begins.
+const (
+	flurryClients = 6
+	flurryLead    = 10 * time.Millisecond
+)
+
+// flurry tells the tables that a fault is about to begin, and returns when it may.
+func (r *run) flurry(tables ...*table) {
+	for _, t := range tables {
+		t.pace.warn()
+	}
+	r.sleep(flurryLead)
+}
+
+func (r *run) runFlurries(ctx context.Context, t *table, at place, random *rand.Rand) {
+	l := ledger{at.site.clients[operator].Table(at.name), &t.bank, random}
+	for t.pace.awaitWarning(ctx) {
+		for end := time.Now().Add(flurryLead); time.Now().Before(end); time.Sleep(time.Duration(1 + random.Int64N(int64(flurryLead/10)))) {
+			ctx, cancel := context.WithTimeout(context.Background(), patientTimeout)
+			_ = l.transfer(ctx) // which judges nothing
+			cancel()
+		}
 	}
 }
 

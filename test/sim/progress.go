@@ -145,6 +145,7 @@ func (r *run) outage(t *table, a args) error {
 	}
 	t.pace.hurry(faultRush)
 	straddler := r.straddleLeader(t, victim)
+	r.flurry(t)
 	began, end := time.Now(), r.inflict(t.site, outages[a[1]].begin, outages[a[1]].detail, victim)
 	err = r.writesResume(t, "writes resume", fmt.Sprintf("the fault %s of %s", a[1], victim))
 	if err == nil {
