@@ -33,7 +33,7 @@ func TestRequestsAfterARestartAreNotGivenLevelZero(t *testing.T) {
 	o.Pool = metas
 	h, err := Open(o)
 	require.NoError(t, err)
-	defer h.Close()
+	defer func() { require.NoError(t, h.Close()) }()
 	require.Zero(t, h.ReleaseLevel())
 	close(metas.open)
 	<-h.level.asked

@@ -558,7 +558,7 @@ func TestPartsEqualPlainWrites(t *testing.T) {
 			require.True(t, bytes.Equal(want.Results, got.Results), "round %d", round)
 			require.Len(t, got.Got, len(want.Got))
 			for j := range got.Got {
-				require.Equal(t, fmt.Sprint(want.Got[j].Exists, want.Got[j].Value, want.Got[j].Expire), fmt.Sprint(got.Got[j].Exists, got.Got[j].Value, got.Got[j].Expire))
+				require.Equal(t, fmt.Sprint(want.Got[j].Exists, string(want.Got[j].Value), want.Got[j].Expire), fmt.Sprint(got.Got[j].Exists, string(got.Got[j].Value), got.Got[j].Expire))
 			}
 			require.Equal(t, contents(plain), contents([]string{locked, direct}[i]), "round %d", round)
 		}
