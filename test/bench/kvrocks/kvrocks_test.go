@@ -31,6 +31,13 @@ func TestWorstRateIsThatOfTheWorstWindow(t *testing.T) {
 	require.Equal(t, []float64{7, 0, 2, 7}, []float64{o.rate(), o.worstRate(1), o.worstRate(2), o.worstRate(10)})
 }
 
+func TestTurnsAddUp(t *testing.T) {
+	joined := joinTurns([][]*outcome{{outcomeOf("gets", 10), outcomeOf("sets", 1)}, {outcomeOf("gets", 30), outcomeOf("sets", 5)}})
+	require.Equal(t, []float64{20, 10, 3}, []float64{joined[0].rate(), joined[0].worstRate(1), joined[1].rate()})
+	require.Equal(t, "sets", joined[1].name)
+	require.Equal(t, 2*time.Millisecond, joined[0].cpu)
+}
+
 func TestALoadWritesEachRecordOnce(t *testing.T) {
 	seen := map[string]bool{}
 	for number := range 3 {

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Command kvrocks measures Arion and Kvrocks one after the other, with the same memory and the same
+// Command kvrocks measures Arion and Kvrocks in alternation, with the same memory and the same
 // generator, on tables that outgrow the cache. It writes report.md and pictures of each second.
 //
 //	go run ./test/bench/kvrocks -arion bin/arion -kvrocks kvrocks -dir DIR
@@ -62,7 +62,7 @@ func parseFlags(args []string) (*options, error) {
 	f.IntVar(&o.port, "port", 29600, "first of the ports")
 	f.IntVar(&o.replicas, "replicas", 1, "replica servers of Arion")
 	f.IntVar(&o.busy, "busy", 0, "threads that only take processor time, as a neighbour would")
-	f.DurationVar(&o.duration, "duration", 10*time.Second, "length of each run of gets")
+	f.DurationVar(&o.duration, "duration", 10*time.Second, "length of each run of gets, which the programs have in turns of a second")
 	f.DurationVar(&o.steady, "steady", 20*time.Minute, "length of the overwrites at full speed; those at 60 % take a quarter of it")
 	if err := f.Parse(args); err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func parseFlags(args []string) (*options, error) {
 	return o, nil
 }
 
-// run measures each program in each case, and writes the report anew after each, also after one that fails.
+// run measures the cases, and writes the report anew after each, also after one that fails.
 func run(ctx context.Context, o *options) error {
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
@@ -100,14 +100,10 @@ func run(ctx context.Context, o *options) error {
 	}
 	var all results
 	for _, c := range o.cases {
-		all = append(all, caseResult{benchCase: c})
-		last := &all[len(all)-1]
-		for _, p := range o.programs {
-			t := &trial{o: o, benchCase: c, program: p}
-			last.trials = append(last.trials, t)
-			if err := errors.Join(t.measure(ctx), all.write(o.out)); err != nil {
-				return fmt.Errorf("%s, %s: %w", c.name, p.name, err)
-			}
+		last := &contest{benchCase: c}
+		all = append(all, last)
+		if err := errors.Join(last.measure(ctx, o), all.write(o.out)); err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
 		}
 	}
 	fmt.Print(all.report())

@@ -12,12 +12,7 @@ import (
 	"github.com/arionkv/arion/test/bench/chart"
 )
 
-type results []caseResult
-
-type caseResult struct {
-	benchCase
-	trials []*trial
-}
+type results []*contest
 
 func (all results) write(dir string) error {
 	files := map[string]string{"report.md": all.report()}
@@ -63,7 +58,7 @@ func (t *trial) outcomeOf(name string) *outcome {
 	return nil
 }
 
-func (c caseResult) report(b *strings.Builder) {
+func (c *contest) report(b *strings.Builder) {
 	fmt.Fprintf(b, "\n## %s records of %d bytes, %s of memory\n\n", chart.Count(float64(c.records)), c.valueBytes, chart.Bytes(float64(c.memory)))
 	row := func(name string, cell func(*trial) string) {
 		b.WriteString("| " + name + " |")
@@ -122,7 +117,7 @@ type picture struct {
 }
 
 // pictures show each second of each program.
-func (c caseResult) pictures() []picture {
+func (c *contest) pictures() []picture {
 	x := chart.Axis{Title: "time; the runs follow each other as in the table", Format: chart.Seconds}
 	rate := chart.Chart{Title: "Calls in each second", X: x, Y: chart.Axis{Title: "calls", Format: chart.Count}}
 	p99 := chart.Chart{Title: "p99 in each second", X: x, Y: chart.Axis{Title: "latency (log)", Format: chart.Milliseconds, Log: true}}

@@ -20,8 +20,10 @@ type benchCase struct {
 	name                string
 	records, valueBytes int
 	memory              int64
-	uncached            bool // its files are kept out of the page cache
-	steps               func(*trial, context.Context) error
+	uncached            bool     // its files are kept out of the page cache
+	afterLoad           []load   // before compactions have come to rest
+	inTurn              [][]load // at rest; those of one element run together
+	overwritten         bool     // at last
 }
 
 const keyBytes = 18
@@ -30,13 +32,28 @@ func (c benchCase) bytes() float64 { return float64(c.records) * float64(keyByte
 
 func caseOf(name string, scale float64) (benchCase, bool) {
 	const gigabyte = 1 << 30
+	gets := func(name string, connections, depth int) load {
+		return load{name: name, connections: connections, depth: depth}
+	}
 	switch name {
 	case "cached":
-		return benchCase{name, 100_000, 100, gigabyte, false, (*trial).cachedGets}, true
+		return benchCase{name: name, records: 100_000, valueBytes: 100, memory: gigabyte, inTurn: [][]load{
+			{gets("gets of one caller", 1, 1)}, {gets("gets of 50 callers", 50, 1)}, {gets("gets, 8 × 64 in flight", 8, 64)},
+		}}, true
 	case "small":
-		return benchCase{name, int(10e6 * scale), 100, int64(gigabyte * scale), false, (*trial).gets}, true
+		return benchCase{
+			name: name, records: int(10e6 * scale), valueBytes: 100, memory: int64(gigabyte * scale),
+			afterLoad: []load{gets("gets straight after the load", 8, 64)},
+			inTurn: [][]load{
+				{gets("gets at rest", 8, 64)},
+				{gets("gets beside 16 writers", 8, 64), {name: "those writers", set: true, connections: 16, depth: 1}},
+			},
+		}, true
 	case "large":
-		return benchCase{name, int(6 << 20 * scale), 1 << 10, int64(gigabyte * scale), true, (*trial).steady}, true
+		return benchCase{
+			name: name, records: int(6 << 20 * scale), valueBytes: 1 << 10, memory: int64(gigabyte * scale), uncached: true,
+			inTurn: [][]load{{gets("gets, 8 × 8 in flight", 8, 8)}}, overwritten: true,
+		}, true
 	}
 	return benchCase{}, false
 }
@@ -46,6 +63,7 @@ type trial struct {
 	o *options
 	benchCase
 	program program
+	dir     string
 	stores  *rig.Stores
 	addr    string
 	watch   *rig.Watch
@@ -56,98 +74,88 @@ type trial struct {
 	peakMemory int64
 }
 
-// measure leaves in t what was measured, also after an error.
-func (t *trial) measure(ctx context.Context) (err error) {
-	dir, err := os.MkdirTemp(t.o.dir, "arion-kvrocks-")
-	if err != nil {
+// prepare starts the server, loads it, and waits until its compactions are over.
+func (t *trial) prepare(ctx context.Context, port int) (err error) {
+	if t.dir, err = os.MkdirTemp(t.o.dir, "arion-kvrocks-"); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if err := t.start(ctx, dir); err != nil {
+	if err := t.start(ctx, port); err != nil {
 		return err
 	}
-	defer t.stores.Kill()
 	t.watch = t.stores.Watch(t.uncached)
-	defer func() { t.course = t.watch.Stop() }()
 	if err := t.run(ctx, load{name: "load", set: true, once: true, connections: 64, depth: 16}); err != nil {
 		return err
 	}
-	if err := t.steps(t, ctx); err != nil {
-		return err
+	for _, l := range t.afterLoad {
+		l.length = t.o.duration
+		if err := t.run(ctx, l); err != nil {
+			return err
+		}
 	}
-	t.peakMemory, err = t.stores.PeakMemory()
+	const quiet = 5 * time.Second
+	err = t.watch.AwaitRest(ctx, quiet)
+	t.rested = t.watch.Latest()
 	return err
 }
 
-func (t *trial) start(ctx context.Context, dir string) (err error) {
+// close ends the server and removes its files. It may be repeated.
+func (t *trial) close() (err error) {
+	if t.stores != nil {
+		t.course = t.watch.Stop()
+		t.peakMemory, err = t.stores.PeakMemory()
+		t.stores.Kill()
+		t.stores = nil
+	}
+	return errors.Join(err, os.RemoveAll(t.dir))
+}
+
+func (t *trial) start(ctx context.Context, port int) (err error) {
 	if t.program.name == peer { // its cache is the share that Arion gives to its own
-		t.stores, t.addr, err = rig.StartKvrocks(t.program.binary, dir, t.o.port, t.memory*2/5)
+		t.stores, t.addr, err = rig.StartKvrocks(t.program.binary, t.dir, port, t.memory*2/5)
 		return err
 	}
 	c, err := rig.Start(rig.Options{
-		Arion: t.program.binary, Dir: dir, Port: t.o.port, Replicas: t.o.replicas, Settings: []string{fmt.Sprintf("ARION_NODE_MEMORY=%dMB", t.memory>>20)},
+		Arion: t.program.binary, Dir: t.dir, Port: port, Replicas: t.o.replicas, Settings: []string{fmt.Sprintf("ARION_NODE_MEMORY=%dMB", t.memory>>20)},
 	})
 	if err != nil {
 		return err
 	}
-	t.stores, t.addr = &c.Stores, c.Replicas()[0]
 	// In strict order each write of a connection waits for the sync of the one before, which hides what storage can do.
 	envs := map[string]string{setting.RedisDatabase: "0", setting.RedisPipelines: "key_by_key"}
 	if err = c.CreateTableWith(ctx, "bench", admin.CreateOptions{Replicas: t.o.replicas, Envs: envs}); err != nil {
 		c.Kill()
+		return err
+	}
+	t.stores, t.addr = &c.Stores, c.Replicas()[0]
+	return nil
+}
+
+// run drives some loads, and keeps their outcomes.
+func (t *trial) run(ctx context.Context, loads ...load) error {
+	outcomes, err := t.drive(ctx, loads)
+	if err == nil {
+		t.keep(outcomes)
 	}
 	return err
 }
 
-// run drives some loads at the same time.
-func (t *trial) run(ctx context.Context, loads ...load) error {
+// drive runs some loads at the same time. The outcome of the first has the processor time of all.
+func (t *trial) drive(ctx context.Context, loads []load) ([]*outcome, error) {
 	outcomes, errs, before := make([]*outcome, len(loads)), make([]error, len(loads)), t.stores.CPU()
 	var wg sync.WaitGroup
 	for i, l := range loads {
 		wg.Go(func() { outcomes[i], errs[i] = l.run(ctx, t.addr, t.benchCase) })
 	}
 	wg.Wait()
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
 	outcomes[0].cpu = t.stores.CPU() - before
+	return outcomes, errors.Join(errs...)
+}
+
+func (t *trial) keep(outcomes []*outcome) {
 	for _, o := range outcomes {
 		fmt.Fprintf(os.Stderr, "%s, %s: %s: %s\n", t.name, t.program.name, o.name, o.summary())
 	}
 	t.outcomes = append(t.outcomes, outcomes...)
-	return nil
-}
-
-// rest waits until the compactions of the load are over.
-func (t *trial) rest(ctx context.Context) error {
-	const quiet = 5 * time.Second
-	err := t.watch.AwaitRest(ctx, quiet)
-	t.rested = t.watch.Latest()
-	return err
-}
-
-func (t *trial) cachedGets(ctx context.Context) error {
-	if err := t.run(ctx, load{name: "gets, 8 × 64 in flight", connections: 8, depth: 64, length: t.o.duration}); err != nil {
-		return err
-	}
-	if err := t.run(ctx, load{name: "gets of one caller", connections: 1, depth: 1, length: t.o.duration}); err != nil {
-		return err
-	}
-	return t.run(ctx, load{name: "gets of 50 callers", connections: 50, depth: 1, length: t.o.duration})
-}
-
-func (t *trial) gets(ctx context.Context) error {
-	gets := func(name string) load { return load{name: name, connections: 8, depth: 64, length: t.o.duration} }
-	if err := t.run(ctx, gets("gets straight after the load")); err != nil {
-		return err
-	}
-	if err := t.rest(ctx); err != nil {
-		return err
-	}
-	if err := t.run(ctx, gets("gets at rest")); err != nil {
-		return err
-	}
-	return t.run(ctx, gets("gets beside 16 writers"), load{name: "those writers", set: true, connections: 16, depth: 1, length: t.o.duration})
 }
 
 const (
@@ -156,13 +164,7 @@ const (
 	steadyShare, getsBeside = 0.6, 1000
 )
 
-func (t *trial) steady(ctx context.Context) error {
-	if err := t.rest(ctx); err != nil {
-		return err
-	}
-	if err := t.run(ctx, load{name: "gets, 8 × 8 in flight", connections: 8, depth: 8, length: t.o.duration}); err != nil || t.o.steady == 0 {
-		return err
-	}
+func (t *trial) overwrite(ctx context.Context) error {
 	if err := t.run(ctx, load{name: fullSpeed, set: true, connections: 64, depth: 16, length: t.o.steady}); err != nil {
 		return err
 	}

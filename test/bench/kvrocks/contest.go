@@ -1,0 +1,98 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// contest is all programs in one case. Their servers run at the same time, and only one is under load.
+type contest struct {
+	benchCase
+	trials []*trial
+}
+
+const (
+	// turn is for how long one program has a load before the next gets it.
+	turn = time.Second
+	// portsEach is the distance between the first ports of two programs.
+	portsEach = 40
+)
+
+// measure leaves in the trials what was measured, also after an error.
+func (c *contest) measure(ctx context.Context, o *options) (err error) {
+	defer func() {
+		for _, t := range c.trials {
+			err = errors.Join(err, t.close())
+		}
+	}()
+	for i, p := range o.programs {
+		t := &trial{o: o, benchCase: c.benchCase, program: p}
+		c.trials = append(c.trials, t)
+		if err := t.prepare(ctx, o.port+i*portsEach); err != nil {
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+	}
+	for _, loads := range c.inTurn {
+		if err := c.alternate(ctx, o.duration, loads); err != nil {
+			return err
+		}
+	}
+	if !c.overwritten || o.steady == 0 {
+		return nil
+	}
+	// Compactions go on between turns, so overwrites cannot alternate.
+	for _, t := range c.trials {
+		if err := errors.Join(t.overwrite(ctx), t.close()); err != nil {
+			return fmt.Errorf("%s: %w", t.program.name, err)
+		}
+	}
+	return nil
+}
+
+// alternate gives the programs some loads in turns, each for length in all, so that changes in the machine's speed
+// affect them alike. Half as many turns come first to fill the caches, and do not count.
+func (c *contest) alternate(ctx context.Context, length time.Duration, loads []load) error {
+	loads, order := slices.Clone(loads), slices.Clone(c.trials)
+	for i := range loads {
+		loads[i].length = turn
+	}
+	turns := max(int(length/turn), 1)
+	measured := map[*trial][][]*outcome{}
+	for round := -turns / 2; round < turns; round++ {
+		for _, t := range order {
+			outcomes, err := t.drive(ctx, loads)
+			if err != nil {
+				return fmt.Errorf("%s: %w", t.program.name, err)
+			}
+			if round >= 0 {
+				measured[t] = append(measured[t], outcomes)
+			}
+		}
+		slices.Reverse(order)
+	}
+	for _, t := range c.trials {
+		t.keep(joinTurns(measured[t]))
+	}
+	return nil
+}
+
+// joinTurns returns one outcome for each load, in which each turn stands for a second.
+func joinTurns(turns [][]*outcome) []*outcome {
+	var joined []*outcome
+	for i, first := range turns[0] {
+		o := &outcome{name: first.name, began: first.began, latency: newHistogram()}
+		for _, outcomes := range turns {
+			part := outcomes[i]
+			o.seconds, o.failed, o.cpu = o.seconds+part.seconds, o.failed+part.failed, o.cpu+part.cpu
+			o.bySeconds = append(o.bySeconds, part.latency)
+			o.latency.Merge(part.latency)
+		}
+		joined = append(joined, o)
+	}
+	return joined
+}
