@@ -45,19 +45,19 @@ func levelOfDecimal(used bool) int32 {
 	return 0
 }
 
-// isDecimal is a bit of the byte that has Add.KeepExpire or Condition.Show as its lowest.
-const isDecimal = 2
+// secondFlag is a bit of a byte whose lowest is an older flag, such as Add.KeepExpire or Condition.Show.
+const secondFlag = 2
 
-func appendFlags(dst []byte, lowest, decimal bool) []byte {
-	if dst = appendBool(dst, lowest); decimal {
-		dst[len(dst)-1] |= isDecimal
+func appendFlags(dst []byte, lowest, second bool) []byte {
+	if dst = appendBool(dst, lowest); second {
+		dst[len(dst)-1] |= secondFlag
 	}
 	return dst
 }
 
 // flags reads what appendFlags has appended.
-func (f *fields) flags() (lowest, decimal bool) {
+func (f *fields) flags() (lowest, second bool) {
 	b := f.u8()
-	f.bad = f.bad || b > 1|isDecimal
-	return b&1 != 0, b&isDecimal != 0
+	f.bad = f.bad || b > 1|secondFlag
+	return b&1 != 0, b&secondFlag != 0
 }

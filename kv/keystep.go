@@ -33,6 +33,9 @@ type KeyStep struct {
 	Holds bool
 	// Pipeline is that of the Transaction. Its parts fail with object.TooMuch rather than rewrite a large hash key.
 	Pipeline bool
+	// Metered has each walk over a hash key's records count as the work that it does. Otherwise a walk counts all
+	// changes of the key so far, which rejects a step that adds some 1,400 fields one by one.
+	Metered bool
 
 	// Parts have only their hash keys in a roll. Places has the index of each in the Transaction.
 	Parts  []Part
@@ -110,8 +113,16 @@ func (s *KeyStep) Within(slots key.Slots) bool {
 	return !s.AtHome() || slots.Has(s.Home)
 }
 
+// MeteredLevel is the release level from which a KeyStep can be Metered.
+const MeteredLevel = 5
+
 // ReleaseLevel implements version.Gated.
-func (*KeyStep) ReleaseLevel() int32 { return TransactionLevel }
+func (s *KeyStep) ReleaseLevel() int32 {
+	if s.Metered {
+		return MeteredLevel
+	}
+	return TransactionLevel
+}
 
 // LimitValues sets MaxValue; see Edit.LimitValues.
 func (s *KeyStep) LimitValues(maxBytes int) { s.MaxValue = uint32(maxBytes) }
@@ -182,13 +193,13 @@ func (s *KeyStep) Size() int {
 
 // AppendTo implements Write.
 //
-//	15 │ action u8 │ alone u8 │ hasty u8 │ holds u8 │ pipeline u8 │ hold u8 │ home u16 │ id u64 │ deadline u32 │
+//	15 │ action u8 │ alone u8 │ hasty u8 │ holds u8 │ pipeline (1) and metered (2) u8 │ hold u8 │ home u16 │ id u64 │ deadline u32 │
 //	max value u32 │ max results u32 │ fingerprint u64 │ receipt, block │ verdict, block │ monitors, block │
 //	count u32 │ parts │ a place u16 for each │ count u32 │ locked hash keys, blocks
 func (s *KeyStep) AppendTo(dst []byte) []byte {
 	be := binary.BigEndian
 	dst = append(dst, byte(KindKeyStep), byte(s.Do))
-	dst = appendBool(appendBool(appendBool(appendBool(dst, s.Alone), s.Hasty), s.Holds), s.Pipeline)
+	dst = appendFlags(appendBool(appendBool(appendBool(dst, s.Alone), s.Hasty), s.Holds), s.Pipeline, s.Metered)
 	dst = be.AppendUint32(be.AppendUint64(be.AppendUint16(append(dst, s.HoldSec), s.Home), s.ID), s.Deadline)
 	dst = be.AppendUint64(be.AppendUint32(be.AppendUint32(dst, s.MaxValue), s.MaxResults), s.Fingerprint)
 	dst = AppendParts(appendBlock(appendBlock(appendBlock(dst, s.Receipt), s.Verdict), s.Monitors), s.Parts)
@@ -204,11 +215,11 @@ func (s *KeyStep) AppendTo(dst []byte) []byte {
 
 // keyStep reads a KeyStep behind its kind.
 func (f *fields) keyStep() (s *KeyStep, valid bool) {
-	s = &KeyStep{
-		Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Holds: f.flag(), Pipeline: f.flag(), HoldSec: f.u8(),
-		Home: f.u16(), ID: f.u64(), Deadline: f.u32(), MaxValue: f.u32(), MaxResults: f.u32(), Fingerprint: f.u64(),
-		Receipt: f.block(), Verdict: f.block(), Monitors: f.block(), Parts: f.parts(),
-	}
+	s = &KeyStep{Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Holds: f.flag()}
+	s.Pipeline, s.Metered = f.flags()
+	s.HoldSec, s.Home, s.ID, s.Deadline = f.u8(), f.u16(), f.u64(), f.u32()
+	s.MaxValue, s.MaxResults, s.Fingerprint = f.u32(), f.u32(), f.u64()
+	s.Receipt, s.Verdict, s.Monitors, s.Parts = f.block(), f.block(), f.block(), f.parts()
 	for range s.Parts {
 		s.Places = append(s.Places, f.u16())
 	}

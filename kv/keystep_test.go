@@ -22,7 +22,8 @@ func sampleParts() []Part {
 
 func TestAKeyStepIsDecodedWholeOrNotAtAll(t *testing.T) {
 	s := &KeyStep{
-		Do: KeyCommit, ID: 1, Home: 2, Deadline: 3, HoldSec: 4, MaxValue: 5, MaxResults: 6, Holds: true, Pipeline: true, Parts: sampleParts(), Places: []uint16{7, 0},
+		Do: KeyCommit, ID: 1, Home: 2, Deadline: 3, HoldSec: 4, MaxValue: 5, MaxResults: 6, Holds: true, Pipeline: true, Metered: true,
+		Parts: sampleParts(), Places: []uint16{7, 0},
 		Locked: [][]byte{[]byte("c")}, Receipt: make([]byte, DigestLen), Fingerprint: 8, Verdict: new(Verdict).AppendTo(nil), Monitors: MonitorName(9, 10),
 	}
 	encoded := s.AppendTo(nil)
@@ -30,6 +31,7 @@ func TestAKeyStepIsDecodedWholeOrNotAtAll(t *testing.T) {
 	decoded, err := new(Decoder).Decode(encoded)
 	require.NoError(t, err)
 	require.Equal(t, encoded, decoded.AppendTo(nil))
+	require.EqualValues(t, MeteredLevel, decoded.(*KeyStep).ReleaseLevel())
 	require.Equal(t, s.Parts[0].Do, decoded.(*KeyStep).Parts[0].Do)
 	for n := range encoded {
 		require.ErrorIs(t, Check(encoded[:n]), ErrMalformed)

@@ -82,6 +82,16 @@ func TestBeyondTheLimitsOfATransaction(t *testing.T) {
 	c.transaction("INCR a", "*-1")
 }
 
+func TestATransactionAddsManyFieldsOneByOne(t *testing.T) {
+	t.Parallel()
+	const fields = 3000
+	c := start(t, gatetest.Options{Shards: 4}).dial()
+	c.transaction(numbered(fields, "HSET h f%d v, ")+"INCR other", "*["+strings.Repeat(":1 ", fields)+":1]")
+	const source = `for i = 1, ARGV[1] do redis.call('hincrby', KEYS[1], i, 1) end return redis.call('incr', KEYS[2])`
+	require.Equal(t, ":2", c.do("EVAL", source, "2", "g", "other", strconv.Itoa(fields)).String())
+	c.script(fmt.Sprintf("HLEN h -> :%d\nHLEN g -> :%[1]d", fields))
+}
+
 func TestEachKeyOfATransactionNeedsItsRights(t *testing.T) {
 	t.Parallel()
 	s := start(t, gatetest.Options{Shards: 2, Rules: `{"roles": {"blind": {"rights": "write"}}, "users": {

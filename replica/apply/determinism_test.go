@@ -65,7 +65,7 @@ func (h *history) ofRecords() kv.Write {
 func (h *history) ofTransactions() kv.Write {
 	do := oneOf(h, kv.KeyLock, kv.KeyLock, kv.KeyCommit, kv.KeyRollForward, kv.KeyRollForward, kv.KeyAction(1+h.IntN(int(kv.KeyClose))))
 	s := &kv.KeyStep{Do: do, ID: 1 + h.Uint64N(2), Deadline: h.sec() + 5, MaxValue: 100, MaxResults: 1000, Alone: do == kv.KeyCommit && h.IntN(2) == 0}
-	s.Monitors, s.Verdict = kv.MonitorName(0, s.ID), new(kv.Verdict).AppendTo(nil)
+	s.Monitors, s.Verdict, s.Metered = kv.MonitorName(0, s.ID), new(kv.Verdict).AppendTo(nil), h.IntN(2) == 0
 	if do == kv.KeySettle || h.IntN(4) == 0 {
 		s.Receipt = fmt.Appendf(nil, "%020d", h.IntN(8))
 	}

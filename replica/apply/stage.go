@@ -5,9 +5,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/google/btree"
+
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins/txn"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -26,7 +27,7 @@ const (
 // stage is the object.Store on which the parts of a step run, one after the other. Like edited, it has a copy of the op.
 type stage struct {
 	o                              op
-	pipeline                       bool
+	pipeline, metered              bool
 	work, effectCount, effectBytes int // of all parts so far
 
 	hashKey []byte
@@ -35,6 +36,8 @@ type stage struct {
 	ranges  []int
 	latest  map[string]int // the last put or remove of each sort key among effects[:indexed]
 	indexed int
+	puts    *btree.BTreeG[placed] // those in force among effects[:ordered], by sort key
+	ordered int
 }
 
 // staged is a part that has run.
@@ -45,7 +48,7 @@ type staged struct {
 
 // stageAll runs the parts of a step and changes nothing. Unless the verdict is OK, it names the part that has failed.
 func (o *op) stageAll(s *kv.KeyStep) ([]staged, kv.Verdict, error) {
-	st, parts, results := &stage{o: *o, pipeline: s.Pipeline}, make([]staged, len(s.Parts)), 0
+	st, parts, results := &stage{o: *o, pipeline: s.Pipeline, metered: s.Metered}, make([]staged, len(s.Parts)), 0
 	defer func() { o.made += st.work }()
 	for i := range s.Parts {
 		p := &s.Parts[i]
@@ -70,6 +73,7 @@ var tooMuch = kv.Verdict{Status: kv.Invalid, Fault: object.TooMuch}
 func (s *stage) begin(p *kv.Part) {
 	s.hashKey, s.o.slot = p.HashKey, p.Slot()
 	s.effects, s.fields, s.ranges, s.latest, s.indexed = nil, false, nil, nil, 0
+	s.puts, s.ordered = nil, 0
 }
 
 func (s *stage) exhausted() bool {
@@ -292,54 +296,6 @@ func (s *stage) Get(name []byte) (object.Record, bool, error) {
 }
 
 func (*stage) Fetch(object.List) error { return nil }
-
-// Walk merges the stored records with those of the effects. It steps over a removed range at once.
-func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool) error {
-	if s.work += overhead * len(s.effects); s.exhausted() {
-		return nil // the part fails, whatever it is shown
-	}
-	own, more := s.putFrom(from), true
-	visitOwn := func(below []byte, all bool) {
-		for ; more && len(own) > 0 && (all || bytes.Compare(s.effects[own[0]].SortKey, below) < 0); own = own[1:] {
-			if rec, ok := s.shows(own[0]); ok {
-				more = visit(s.effects[own[0]].SortKey, objectRecord(&rec))
-			}
-		}
-	}
-	nameAt := key.SlotLen + len(key.Append(nil, s.hashKey, nil))
-	for again := true; again; {
-		span := kv.ObjectSpan(s.hashKey, from)
-		again = false
-		err := s.o.walkAt(s.o.stampMS, span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
-			name := k[nameAt:]
-			if r := s.lastRange(name); r != none {
-				from = s.effects[r].Value
-				again = len(from) > 0
-				return false, nil
-			}
-			if visitOwn(name, false); more && s.lastEffect(name) == none {
-				more = visit(name, objectRecord(&rec))
-			}
-			return more, nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	visitOwn(nil, true)
-	return nil
-}
-
-// putFrom returns the puts that are in force from a sort key on, in the order of their keys.
-func (s *stage) putFrom(from []byte) (puts []int) {
-	for i := range s.effects {
-		if e := &s.effects[i]; e.Kind == kv.KindPut && bytes.Compare(e.SortKey, from) >= 0 && s.lastEffect(e.SortKey) == i {
-			puts = append(puts, i)
-		}
-	}
-	slices.SortFunc(puts, func(a, b int) int { return bytes.Compare(s.effects[a].SortKey, s.effects[b].SortKey) })
-	return puts
-}
 
 func (s *stage) Put(name, value []byte, expiry object.Expiry) {
 	s.add(txn.Effect{Kind: kv.KindPut, SortKey: bytes.Clone(name), Value: value, Exact: expiry})

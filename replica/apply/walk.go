@@ -17,13 +17,15 @@ type placed struct {
 	write int32 // the last one of the key
 }
 
+func (p placed) before(other placed) bool { return bytes.Compare(p.key, other.key) < 0 }
+
 const placedDegree = 16 // of the tree; as good as any near it
 
 // order brings the sorted index up to date with v.writes. It is built lazily, so runs without range
 // reads do not pay for it.
 func (v *overlay) order() {
 	if v.ordered == nil {
-		v.ordered = btree.NewG(placedDegree, func(a, b placed) bool { return bytes.Compare(a.key, b.key) < 0 })
+		v.ordered = btree.NewG(placedDegree, placed.before)
 	}
 	for ; v.placed < len(v.writes); v.placed++ {
 		v.ordered.ReplaceOrInsert(placed{v.writes[v.placed].key, int32(v.placed)})

@@ -188,6 +188,9 @@ func (p *Pass) decode() error {
 	if step, ok := p.write.(*kv.TxnStep); ok { // marks are written once every replica can read them
 		step.Marked = p.gate.host.ReleaseLevel() >= 1
 	}
+	if step, ok := p.write.(*kv.KeyStep); ok {
+		step.Metered = p.gate.host.ReleaseLevel() >= kv.MeteredLevel
+	}
 	if p.Model == setting.ModelBins {
 		kv.LimitRecords(p.write, kv.RecordLimit(p.table.Settings.MaxValueSize, p.gate.host.ReleaseLevel()))
 	}
