@@ -172,6 +172,26 @@ func TestCallersOfOneScriptQueue(t *testing.T) {
 	s.dial().script(fmt.Sprint("GET n -> $", callers*calls))
 }
 
+// Each script rewrites a large value by a small operation, so that a group of them would be beyond the limit of one.
+func TestScriptsOfAGroupHaveTheirOwnLimits(t *testing.T) {
+	t.Parallel()
+	const callers, size = 12, 1_000_000
+	const source = `for i = 1, 5 do redis.call('append', KEYS[1], 'x') end return 1`
+	s := start(t, gatetest.Options{})
+	require.Equal(t, "+OK", s.dial().do("SET", "k", strings.Repeat("x", size)).String())
+	var conns []*conn
+	for range callers {
+		conns = append(conns, s.dial())
+	}
+	for _, c := range conns {
+		c.send(encode("EVAL", source, "1", "k"))
+	}
+	for _, c := range conns {
+		require.Equal(t, ":1", c.read().String())
+	}
+	s.dial().script(fmt.Sprint("STRLEN k -> :", size+5*callers))
+}
+
 func TestScriptsInTransactions(t *testing.T) {
 	t.Parallel()
 	s := start(t, gatetest.Options{})

@@ -23,7 +23,7 @@ type view struct {
 
 	changes int    // counts the calls of Put and Delete
 	ops     []byte // the operations that have made them
-	work    int    // about what these cost the leader
+	work    int    // about what those of the present job cost the leader
 }
 
 type namedRecord struct {
@@ -31,7 +31,7 @@ type namedRecord struct {
 	object.Record
 }
 
-// maxViewWork bounds view.work, also for all views together. It keeps the leader's run within object.MaxWork and object.MaxResults.
+// maxViewWork bounds view.work, also for all views and all jobs of a group together. It keeps the leader's run within object.MaxWork and object.MaxResults.
 const maxViewWork = 16 << 20
 
 var errViewWork = fmt.Errorf("the command writes or deletes more than %d MB", maxViewWork>>20)
@@ -73,6 +73,14 @@ func (vs views) opBytes() (n int) {
 	return n
 }
 
+// work returns what the changes of the present job cost the leader.
+func (vs views) work() (n int) {
+	for _, v := range vs {
+		n += v.work
+	}
+	return n
+}
+
 // execute runs a command that names no other keys, and writes its reply. After an error the
 // views must be restored.
 func (vs views) execute(s *session, c *command, args [][]byte, w *resp.Writer) (err error) {
@@ -81,11 +89,7 @@ func (vs views) execute(s *session, c *command, args [][]byte, w *resp.Writer) (
 	} else {
 		err = vs.runSteps(s, c, args, w)
 	}
-	work := 0
-	for _, v := range vs {
-		work += v.work
-	}
-	if err == nil && work > maxViewWork {
+	if err == nil && vs.work() > maxViewWork {
 		return errViewWork
 	}
 	return err

@@ -61,6 +61,9 @@ func (s *session) newJob(queue []queued, watches []watch) (*job, error) {
 
 // run carries out the steps. If it sets err or changed, it leaves the views as they were.
 func (j *job) run(vs views) (replyBytes int) {
+	for _, v := range vs {
+		v.work = 0
+	}
 	restore := vs.save()
 	j.err, j.changed = nil, slices.ContainsFunc(j.watches, func(w watch) bool {
 		v := vs.of(w.key)

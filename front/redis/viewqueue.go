@@ -89,11 +89,15 @@ func (q *jobQueues) runGroup(name string, head *waitingJob) (done int) {
 		return 1
 	}
 	var group []*waitingJob // those that the last plan has run, or has failed
+	alone := false
 	plan := func() (views, error) {
 		s.batch.clear()
 		q.mu.Lock()
 		group = slices.Clone(q.queues[name]) // before the read, which must not be older than any of them
 		q.mu.Unlock()
+		if alone {
+			group = group[:1]
+		}
 		vs, err := head.readViews()
 		if err == nil {
 			group, err = q.runJobs(vs, group)
@@ -101,8 +105,11 @@ func (q *jobQueues) runGroup(name string, head *waitingJob) (done int) {
 		return vs, err
 	}
 	err := s.commit(plan)
-	for errors.Is(err, errConflict) {
+	for errors.Is(err, errConflict) || len(group) > 1 && (isLimit(err) || errors.Is(err, errKeyTooLarge)) {
 		switch {
+		case !errors.Is(err, errConflict): // the head alone may be within the limit
+			alone = true
+			err = s.commit(plan)
 		case time.Now().After(head.deadline) || s.stopped.Load():
 			group, err = group[:1], errContended
 		case s.front.o.Router.Transacts():
@@ -139,10 +146,11 @@ func (q *jobQueues) runJobs(vs views, group []*waitingJob) ([]*waitingJob, error
 		}
 		defer func() { <-q.interpreters }()
 	}
-	began, replyBytes, done := time.Now(), 0, 0
+	began, replyBytes, work, done := time.Now(), 0, 0, 0
 	for _, j := range group {
 		restore := vs.save()
-		if replyBytes += j.run(vs); done > 0 && vs.opBytes() > maxJoined {
+		replyBytes += j.run(vs)
+		if work += vs.work(); done > 0 && (vs.opBytes() > maxJoined || work > maxViewWork) {
 			restore()
 			break
 		}
