@@ -4,6 +4,8 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
+
+	"github.com/arionkv/arion/kv/key"
 )
 
 // recent tells when transactions have last changed a slot. With that, separate reads of several hash keys can tell
@@ -12,15 +14,13 @@ import (
 type recent struct {
 	start  time.Time    // of the monotonic clock that the others use; set before the first read
 	opened atomic.Int64 // nothing is known of earlier changes
-	// changed is made for the first transaction. Slots share its elements.
-	changed atomic.Pointer[[recentSlots]atomic.Int64]
+	// changed is made for the first transaction. It has an element for each slot of the shard, so a table takes
+	// 512 KB at most. Slots that shared one would make reads of untouched keys take log entries.
+	changed atomic.Pointer[[]atomic.Int64]
 }
 
-const (
-	recentSlots = 4096
-	// storing stands for the time of changes that are becoming visible.
-	storing = time.Duration(math.MaxInt64)
-)
+// storing stands for the time of changes that are becoming visible.
+const storing = time.Duration(math.MaxInt64)
 
 func (r *recent) now() time.Duration { return time.Since(r.start) }
 
@@ -33,21 +33,26 @@ func (r *recent) reset() {
 }
 
 // note is called by one goroutine at a time.
-func (r *recent) note(slots []uint16, at time.Duration) {
+func (r *recent) note(owned key.Slots, slots []uint16, at time.Duration) {
 	if len(slots) > 0 && r.changed.Load() == nil {
-		r.changed.Store(new([recentSlots]atomic.Int64))
+		r.changed.Store(new(make([]atomic.Int64, owned.To-owned.From)))
 	}
 	for _, slot := range slots {
-		r.changed.Load()[slot%recentSlots].Store(int64(at))
+		r.element(slot).Store(int64(at))
 	}
+}
+
+func (r *recent) element(slot uint16) *atomic.Int64 {
+	changed := *r.changed.Load()
+	return &changed[int(slot)%len(changed)]
 }
 
 // Quiet returns a time for which no transaction has changed the records of a slot. Call it after reading them.
 func (p *Shard) Quiet(slot uint16) time.Duration {
 	r := &p.machine.recent
 	now, last := r.now(), r.opened.Load()
-	if changed := r.changed.Load(); changed != nil {
-		last = max(last, changed[slot%recentSlots].Load())
+	if r.changed.Load() != nil {
+		last = max(last, r.element(slot).Load())
 	}
 	return now - min(now, time.Duration(last))
 }
