@@ -167,8 +167,10 @@ func (s *KeyStep) Valid() bool {
 	case s.Do != KeyCommit && (s.Alone || (n > 0) != (s.Do == KeyLock || s.Do.Rolls())):
 		return false
 	}
-	if _, err := DecodeVerdict(s.Verdict); err != nil && (len(s.Verdict) > 0 || s.Do == KeySettle) {
-		return false
+	if len(s.Verdict) > 0 || s.Do == KeySettle {
+		if _, err := DecodeVerdict(s.Verdict); err != nil {
+			return false
+		}
 	}
 	for i := range s.Parts {
 		if s.Parts[i].defect() != "" {
