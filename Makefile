@@ -254,7 +254,7 @@ bench-split: build ## measure the longest call while a shard splits (1 minute)
 TRANSFER ?=
 
 .PHONY: bench-transfer
-bench-transfer: build ## compare transactions between two shards with plain puts, and audit the balances (30 seconds)
+bench-transfer: build ## compare transactions between two shards with plain puts, and audit the balances (40 seconds)
 	go run -trimpath ./test/bench/transfer $(TRANSFER)
 
 .PHONY: bench-guard

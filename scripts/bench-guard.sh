@@ -5,14 +5,14 @@
 # it again before believing either.
 #
 # Usage: scripts/bench-guard.sh [OLD]     OLD: a commit; default the last tag, or
-#   ROUNDS=3 DURATION=2 PORT=29800        without one the commit 50 before this
+#   ROUNDS=9 DURATION=1 PORT=29800        without one the commit 50 before this
 #   RECORDS=100000 BENCH_DIR=DIR          some three minutes with these
 #   FORMER=BINARY                         OLD, if it is built already
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-ROUNDS=${ROUNDS:-3}
-DURATION=${DURATION:-2}
+ROUNDS=${ROUNDS:-9}
+DURATION=${DURATION:-1}
 PORT=${PORT:-29800}
 RECORDS=${RECORDS:-100000}
 old=${1:-$(git describe --tags --abbrev=0 2>/dev/null || git rev-list --first-parent --max-count=51 HEAD | tail -n 1)}

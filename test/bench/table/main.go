@@ -103,6 +103,19 @@ func median(x []float64) float64 {
 	return x[(len(x)-1)/2]
 }
 
+// ratio is the median of the ratios within each round, in which a change of the machine's speed cancels out.
+// Without the same number of rounds it is the ratio of the medians.
+func ratio(rates, to []float64) float64 {
+	if len(rates) != len(to) {
+		return median(rates) / median(to)
+	}
+	ratios := make([]float64, len(rates))
+	for i := range rates {
+		ratios[i] = rates[i] / to[i]
+	}
+	return median(ratios)
+}
+
 // write prints operations per second with p50 and p99 in milliseconds, the ratio
 // to the first contestant, and the servers' CPU of a call where it is known.
 func (t *table) write(out io.Writer) error {
@@ -130,7 +143,7 @@ func (t *table) text(contestant, load string) string {
 	}
 	text := fmt.Sprintf("%s/s, %s / %s ms", thousands(median(c.perSecond)), ms(median(c.p50)), ms(median(c.p99)))
 	if first := t.cells[[2]string{t.contestants[0], load}]; first != nil && first != c {
-		text += fmt.Sprintf(", ×%.2f", median(c.perSecond)/median(first.perSecond))
+		text += fmt.Sprintf(", ×%.2f", ratio(c.perSecond, first.perSecond))
 	}
 	if cpu := median(c.perCall); cpu > 0 {
 		text += fmt.Sprintf(", CPU %.1f us", cpu)

@@ -26,3 +26,7 @@ func TestTable(t *testing.T) {
 	_, err = read(strings.NewReader("nonsense"))
 	require.Error(t, err)
 }
+
+func TestRatiosAreTakenWithinRounds(t *testing.T) {
+	require.InDelta(t, 1.0, ratio([]float64{100, 20, 30}, []float64{100, 20, 90}), 1e-9)
+}

@@ -51,8 +51,8 @@ func main() {
 	flag.StringVar(&t.metas, "meta", "", "the meta servers of a running cluster, in which the table "+table+" is created and left")
 	flag.IntVar(&t.accounts, "accounts", 10_000, "accounts; fewer make more transfers contend, and up to 100 are also summed during the run")
 	flag.IntVar(&t.callers, "callers", 50, "callers, each with one call at a time")
-	flag.IntVar(&t.rounds, "rounds", 3, "measurements of each workload")
-	flag.DurationVar(&t.length, "length", 3*time.Second, "length of a measurement")
+	flag.IntVar(&t.rounds, "rounds", 7, "measurements of each workload")
+	flag.DurationVar(&t.length, "length", 1500*time.Millisecond, "length of a measurement")
 	flag.Parse()
 	if t.accounts < shards || t.callers < 1 || t.rounds < 1 || t.length <= 0 {
 		log.Fatalf("error: -accounts must be at least %d, and -callers, -rounds and -length positive", shards)
@@ -94,6 +94,10 @@ func (t *trial) run(ctx context.Context) error {
 		return err
 	}
 	workloads := []*workload{{name: "put", call: b.put}, {name: "transfer by `Transaction`", call: b.transfer}, {name: "transfer by `Transact`", call: b.readAndTransfer}}
+	// The first reads make the servers touch the memory of their caches, which a virtual machine can take a second for.
+	if err := t.measure(ctx, b, &workload{call: b.transfer}); err != nil {
+		return fmt.Errorf("warm-up: %w", err)
+	}
 	for range t.rounds {
 		for _, w := range workloads {
 			if err := t.measure(ctx, b, w); err != nil {
