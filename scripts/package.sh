@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Makes the .deb, the .rpm, the container image and an archive of the static program in
 # bin/packages, with an SBOM and checksums.
+#
+#   ROCKSDB=VERSION|system    the RocksDB in them; without micromamba, the default is the system's
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -13,7 +15,11 @@ VERSION=$(sed -n 's/^const Release = "\(.*\)"/\1/p' internal/version/version.go)
 ARCH=$(go env GOARCH)
 # Whoever publishes packages answers for them.
 MAINTAINER=${MAINTAINER:-'The Arion project <https://github.com/arionkv/arion/issues>'}
-export VERSION ARCH MAINTAINER
+# Debian builds its RocksDB with assertions. Run `make test-rocksdb ROCKSDB=VERSION` before you change this version.
+if [[ -z ${ROCKSDB:-} ]] && command -v micromamba >/dev/null; then ROCKSDB=11.8.1; fi
+ROCKSDB=${ROCKSDB:-system}
+echo "The packages get RocksDB: $ROCKSDB"
+export VERSION ARCH MAINTAINER ROCKSDB
 out=bin/packages
 rm -rf "$out"
 mkdir -p "$out"
@@ -42,5 +48,7 @@ tar -czf "$out/$top.tar.gz" --owner=0 --group=0 --sort=name -C "$out" "$top"
 rm -r "${out:?}/$top"
 # What the program is made of, for those who watch over it.
 CGO_ENABLED=0 GOFLAGS= go run "$cyclonedx" bin -version "v$VERSION" -json -output "$out/arion.cdx.json" bin/static/arion
-scripts/sbom-native.py "$out/arion.cdx.json"
+prefix=()
+[[ $ROCKSDB == system ]] || prefix=("$(scripts/fetch-rocksdb.sh "$ROCKSDB")")
+scripts/sbom-native.py "$out/arion.cdx.json" "${prefix[@]}"
 (cd "$out" && sha256sum -- * >SHA256SUMS && cat SHA256SUMS)

@@ -38,12 +38,7 @@ libraries() {
 build system ""
 for version; do
   prefix=$version
-  if [[ ! -d $prefix ]]; then
-    command -v micromamba >/dev/null || { echo "RocksDB $version comes from conda-forge: install micromamba" >&2; exit 1; }
-    prefix=$work/$version wanted=rocksdb=$version
-    [[ $version != newest ]] || wanted='rocksdb=*=*default'
-    [[ -d $prefix ]] || micromamba create -y -q -p "$prefix" -c conda-forge "$wanted"
-  fi
+  [[ -d $prefix ]] || prefix=$(scripts/fetch-rocksdb.sh "$version")
   build "$(basename "$prefix")" "$prefix"
 done
 

@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# Prints the directory that has a RocksDB of conda-forge, with the C++ library that it was built for. It is
+# downloaded once, which needs micromamba.
+#
+#   scripts/fetch-rocksdb.sh VERSION|newest
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+prefix=$PWD/.build/rocksdb/$1 wanted="rocksdb=${1/newest/*}=*default"
+case $(uname -m) in
+x86_64) platform=linux-64 ;;
+*) platform=linux-$(uname -m) ;;
+esac
+if [[ ! -f $prefix/lib/librocksdb.a ]]; then
+  command -v micromamba >/dev/null || { echo "error: RocksDB $1 comes from conda-forge: install micromamba" >&2 && exit 1; }
+  micromamba create -y -q -p "$prefix" -c conda-forge "$wanted" "libstdcxx-devel_$platform" >&2
+fi
+echo "$prefix"
