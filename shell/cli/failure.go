@@ -419,6 +419,8 @@ func failureOfServer(e *admin.Refusal, verb string) render.Failure {
 		f.Try = logIn
 	case errors.Is(e, admin.ErrNotReady):
 		f.Try = "repeat the command in a moment; cluster metas shows which meta server leads"
+	case errors.Is(e, admin.ErrBusy):
+		f.Try = cmp.Or(f.Try, "repeat the command when the work that is under way has ended")
 	}
 	if verb != "remote_command" {
 		f.Cause = InShell.Replace(f.Cause)

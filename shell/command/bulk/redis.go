@@ -199,10 +199,12 @@ func (r *redisCopy) conclude() error {
 }
 
 func (r *redisCopy) summary() render.Summary {
-	return render.Summary{
-		Text:   fmt.Sprintf("%s copied to %s, %s verified", plural.Count(r.written, "record"), cli.Quoted(r.table.Name()), plural.Count(r.equal, "key")),
-		Fields: []render.Field{{Name: "copied", Value: r.written}, {Name: "verified", Value: r.equal}},
+	table, verified := cli.Quoted(r.table.Name()), plural.Count(r.equal, "key")
+	text := fmt.Sprintf("%s copied to %s, %s verified", plural.Count(r.written, "record"), table, verified)
+	if r.FlagOn("compare_only") {
+		text = fmt.Sprintf("%s verified in %s", verified, table)
 	}
+	return render.Summary{Text: text, Fields: []render.Field{{Name: "copied", Value: r.written}, {Name: "verified", Value: r.equal}}}
 }
 
 // redisSource reads the flags that describe the source. The password comes from a file, which keeps it out of the
