@@ -19,12 +19,13 @@ import (
 
 const module = "github.com/arionkv/arion/"
 
-// output runs a program in the directory of the module.
+// output runs a program in the directory of this package. Starting it in the module's directory would make Go's
+// test cache depend on the time of that directory, which changes with the README.
 func output(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	var errs strings.Builder
 	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Dir, cmd.Stderr = Root(t), &errs
+	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	require.NoError(t, err, errs.String())
 	return string(out)
@@ -39,7 +40,7 @@ func readFile(t *testing.T, path ...string) string {
 
 func TestReleasedGoAPI(t *testing.T) {
 	exports, public := map[string]string{}, []string{}
-	list := output(t, "go", "list", "-trimpath", "-e", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.DepOnly}} {{.Export}}",
+	list := output(t, "go", "-C", Root(t), "list", "-trimpath", "-e", "-export", "-deps", "-f", "{{.ImportPath}} {{.Name}} {{.DepOnly}} {{.Export}}",
 		"./client/...", "./config", "./idl/code", "./idl/pegasus/code")
 	for line := range strings.Lines(list) {
 		f := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 4)
@@ -205,6 +206,6 @@ func TestReleasedReaders(t *testing.T) {
 	for _, declaration := range cDeclaration.FindAllString(header, -1) {
 		entries = append(entries, "C "+strings.Join(strings.Fields(declaration), " "))
 	}
-	python := output(t, "python3", "test/released/python_api.py", "clients/python-ikv/ikvpy")
+	python := output(t, "python3", "python_api.py", filepath.Join(Root(t), "clients/python-ikv/ikvpy"))
 	Check(t, "readers", slices.AppendSeq(entries, strings.SplitSeq(strings.TrimSpace(python), "\n")))
 }

@@ -40,7 +40,7 @@ func TestStoredDataOpens(t *testing.T) {
 
 func unpackFixture(t *testing.T, archive string) (s *site, want expected) {
 	s = newSite(t, t.TempDir(), cluster.Binary(t))
-	output(t, "tar", "-xzf", filepath.Join("test/released", archive), "--no-same-owner", "-C", s.dir)
+	output(t, "tar", "-xzf", archive, "--no-same-owner", "-C", s.dir)
 	require.NoError(t, json.Unmarshal([]byte(readFile(t, s.path("expected.json"))), &want))
 	return s, want
 }
