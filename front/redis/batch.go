@@ -23,6 +23,8 @@ const (
 	maxJoined = 64 << 10
 	// maxIdle is the number of requests and units that a connection keeps for reuse.
 	maxIdle = 32
+	// fewUnits are searched one by one, which is faster than making a map.
+	fewUnits = 16
 	// unitCost is about the memory that a key of a command takes until the command is answered.
 	unitCost = 1 << 10
 )
@@ -34,13 +36,13 @@ type batch struct {
 	s        *session
 	requests []*request
 	units    []*unit
-	byKey    map[string]*unit // all units, if there are several
+	byKey    map[string]*unit // all units, if there are more than fewUnits
 	pipeline pipeline         // the commands behind the requests
 
 	spareRequests []*request
 	spareUnits    []*unit
 	calls         []*route.Call
-	running       atomic.Int32
+	running       atomic.Int32 // calls at the router, and one more until await
 	finished      chan struct{}
 	replyBytes    atomic.Int64 // taken from the session's memory until the batch is answered
 
@@ -58,6 +60,7 @@ type unit struct {
 
 	key     []byte
 	ops     []byte
+	started bool // by startEarly
 	joins   bool // further writes of the same kind may be added
 	results object.Results
 	err     string // the reply if there are no results
@@ -66,6 +69,7 @@ type unit struct {
 
 func (b *batch) init(s *session) {
 	b.s, b.finished = s, make(chan struct{}, 1)
+	b.running.Store(1)
 	b.onDone = func(*route.Call) {
 		if b.running.Add(-1) == 0 {
 			b.finished <- struct{}{}
@@ -115,11 +119,32 @@ func (b *batch) place(q *request) {
 	if atomically || !b.admits(q) {
 		b.finishUnits()
 	}
-	if b.add(q); atomically {
+	switch b.add(q); {
+	case atomically:
 		b.runAtomically(q.op.Write())
 		b.answer()
 		b.clear()
+	case len(b.requests) == 1 && len(q.steps) == 1 && !q.op.Write():
+		b.startEarly(b.units[0])
 	}
+}
+
+// startEarly starts a read that is first in its batch, and finishes the batch if the answer comes at once, as it
+// does from memory. A pipeline of such reads thus keeps using one unit, which stays in the processor's cache.
+func (b *batch) startEarly(u *unit) {
+	u.started, u.joins = true, false
+	b.running.Add(1)
+	if b.s.front.o.Router.Start(b.prepare(u)); b.running.Load() == 1 {
+		b.finishUnits()
+	}
+}
+
+// await returns when all calls that were started are done.
+func (b *batch) await() {
+	if b.running.Add(-1) > 0 {
+		<-b.finished
+	}
+	b.running.Store(1)
 }
 
 // admits reports whether q may run together with the commands before it. It may if it follows writes
@@ -155,10 +180,15 @@ func (u *unit) takes(q *request) bool {
 }
 
 func (b *batch) unitOf(key []byte) *unit {
-	if len(b.units) == 1 && bytes.Equal(b.units[0].key, key) {
-		return b.units[0]
+	if b.byKey != nil {
+		return b.byKey[string(key)]
 	}
-	return b.byKey[string(key)]
+	for _, u := range b.units {
+		if bytes.Equal(u.key, key) {
+			return u
+		}
+	}
+	return nil
 }
 
 // add appends the steps of q to the units of their keys.
@@ -182,14 +212,15 @@ func (b *batch) add(q *request) {
 func (b *batch) newUnit(key []byte, q *request) *unit {
 	u := reuse(&b.spareUnits)
 	u.key, u.ops, u.joins, u.err, u.unknown = key, u.ops[:0], q.joins(), "", false
-	u.call.Op, u.call.Needs = q.op, 0
+	u.call.Op, u.call.Needs, u.started = q.op, 0, false
 	b.units = append(b.units, u)
-	switch len(b.units) {
-	case 1:
-	case 2:
-		b.byKey = map[string]*unit{string(b.units[0].key): b.units[0], string(key): u}
-	default:
+	if b.byKey != nil {
 		b.byKey[string(key)] = u
+	} else if len(b.units) > fewUnits {
+		b.byKey = make(map[string]*unit, 4*fewUnits)
+		for _, each := range b.units {
+			b.byKey[string(each.key)] = each
+		}
 	}
 	return u
 }
@@ -229,11 +260,15 @@ func (b *batch) run() {
 func (b *batch) runAtOnce(units []*unit) (resultBytes int) {
 	b.calls = b.calls[:0]
 	for _, u := range units {
-		b.calls = append(b.calls, b.prepare(u))
+		if !u.started {
+			b.calls = append(b.calls, b.prepare(u))
+		}
 	}
-	b.running.Store(int32(len(units)))
-	b.s.front.o.Router.Start(b.calls...)
-	<-b.finished
+	if len(b.calls) > 0 {
+		b.running.Add(int32(len(b.calls)))
+		b.s.front.o.Router.Start(b.calls...)
+	}
+	b.await()
 	for _, u := range units {
 		b.conclude(u)
 		resultBytes += len(u.results)

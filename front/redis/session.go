@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,8 @@ const (
 	findTimeout = 5 * time.Second
 )
 
+var pipelineBuffers = sync.Pool{New: func() any { return new([pipelineBuffer]byte) }}
+
 var errNoMemory = errors.New("the server has no memory for so large a command now")
 
 // session is one connection. Only the methods of listen.Session are for other goroutines than Run's.
@@ -52,6 +55,7 @@ type session struct {
 	restingAt atomic.Int64 // since when it waits for a command, in nanoseconds after opened; 0 while it works
 
 	in       []byte // received and not yet executed
+	small    []byte // the buffer of in between large commands
 	deadline bool   // one is set for reads
 	parser   resp.Parser
 	args     [][]byte
@@ -74,7 +78,7 @@ func newSession(f *Front, nc net.Conn, first []byte) *session {
 		front: f, guard: f.o.Gate.Guard(), nc: nc, id: f.lastID.Add(1), peer: nc.RemoteAddr().String(), opened: time.Now(),
 		in: append(make([]byte, 0, idleBuffer), first...), who: f.o.Gate.Who(nc), database: "0",
 	}
-	s.memory.budget = f.budget
+	s.small, s.memory.budget = s.in[:0], f.budget
 	s.link = newLink(nc, &f.spinners, &s.memory)
 	s.batch.init(s)
 	return s
@@ -166,7 +170,10 @@ func (s *session) keep(rest []byte) {
 	case len(rest) == len(s.in):
 	case cap(s.in) > idleBuffer && len(rest) < idleBuffer:
 		s.memory.release(cap(s.in) - idleBuffer)
-		s.in, s.args = append(make([]byte, 0, idleBuffer), rest...), nil
+		large := s.in[:cap(s.in)]
+		if s.in, s.args = append(s.small[:0], rest...), nil; len(large) == pipelineBuffer {
+			pipelineBuffers.Put((*[pipelineBuffer]byte)(large))
+		}
 	default:
 		s.in = s.in[:copy(s.in, rest)]
 	}
@@ -240,7 +247,7 @@ func (s *session) receive() error {
 // can share a transaction.
 func (s *session) receiveMore() {
 	if len(s.in) == idleBuffer && cap(s.in) == idleBuffer && s.link.polls() && s.memory.take(pipelineBuffer-idleBuffer) {
-		s.in = append(make([]byte, 0, pipelineBuffer), s.in...)
+		s.in = append(pipelineBuffers.Get().(*[pipelineBuffer]byte)[:0], s.in...)
 		s.in = s.in[:len(s.in)+s.link.poll(s.in[len(s.in):cap(s.in)])]
 	}
 }
