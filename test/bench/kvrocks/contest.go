@@ -38,6 +38,9 @@ func (c *contest) measure(ctx context.Context, o *options) (err error) {
 		}
 	}
 	for _, loads := range c.inTurn {
+		for _, t := range c.trials {
+			t.warm()
+		}
 		if err := c.alternate(ctx, o.duration, loads); err != nil {
 			return err
 		}

@@ -26,6 +26,8 @@ type load struct {
 	length time.Duration
 	// rate is calls a second, whose latency counts from when they were due. With 0 they go at full speed.
 	rate float64
+	// burst calls of a connection are due at the same time. 0 stands for 1.
+	burst int
 }
 
 // outcome is what a load has measured.
@@ -165,7 +167,9 @@ func (c *caller) next(now time.Time) (due time.Time, more bool) {
 		return now, c.position() < c.records
 	}
 	if due = now; c.rate > 0 {
-		due = c.outcome.began.Add(time.Duration(float64(c.position()) / c.rate * float64(time.Second)))
+		burst := max(c.burst, 1)
+		before := (c.sent/burst*c.connections + c.number) * burst
+		due = c.outcome.began.Add(time.Duration(float64(before) / c.rate * float64(time.Second)))
 	}
 	return due, due.Sub(c.outcome.began) < c.length
 }

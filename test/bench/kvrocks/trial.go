@@ -87,6 +87,7 @@ func (t *trial) prepare(ctx context.Context, port int) (err error) {
 		return err
 	}
 	for _, l := range t.afterLoad {
+		t.warm()
 		l.length = t.o.duration
 		if err := t.run(ctx, l); err != nil {
 			return err
@@ -96,6 +97,13 @@ func (t *trial) prepare(ctx context.Context, port int) (err error) {
 	err = t.watch.AwaitRest(ctx, quiet)
 	t.rested = t.watch.Latest()
 	return err
+}
+
+// warm brings the files into the page cache, if the case has them there.
+func (t *trial) warm() {
+	if !t.uncached {
+		t.stores.CacheTables()
+	}
 }
 
 // close ends the server and removes its files. It may be repeated.
@@ -162,13 +170,15 @@ const (
 	fullSpeed = "overwrites at full speed"
 	// steadyShare of the mean rate at full speed is where latency is judged, with getsBeside gets a second.
 	steadyShare, getsBeside = 0.6, 1000
+	// writeBurst overwrites are sent together in both runs, so that the share is of the same work.
+	writeBurst = 16
 )
 
 func (t *trial) overwrite(ctx context.Context) error {
-	if err := t.run(ctx, load{name: fullSpeed, set: true, connections: 64, depth: 16, length: t.o.steady}); err != nil {
+	if err := t.run(ctx, load{name: fullSpeed, set: true, connections: 64, depth: writeBurst, length: t.o.steady}); err != nil {
 		return err
 	}
 	rate, length := steadyShare*t.outcomes[len(t.outcomes)-1].rate(), t.o.steady/4
-	return t.run(ctx, load{name: "overwrites at 60 % of that", set: true, connections: 64, depth: 64, rate: rate, length: length},
+	return t.run(ctx, load{name: "overwrites at 60 % of that", set: true, connections: 64, depth: 4 * writeBurst, burst: writeBurst, rate: rate, length: length},
 		load{name: "gets beside them", connections: 8, depth: 64, rate: getsBeside, length: length})
 }

@@ -5,6 +5,7 @@ package rig
 import (
 	"context"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -140,14 +141,24 @@ func (w *Watch) AwaitRest(ctx context.Context, quiet time.Duration) error {
 	}
 }
 
-// evictTables drops the table files below dir from the page cache. They come and go meanwhile, so errors are ignored.
+// evictTables drops the table files below dir from the page cache.
 func evictTables(dir string) {
+	eachTable(dir, func(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) })
+}
+
+// CacheTables reads the servers' table files into the page cache. Some hosts take back pages that lie idle for a minute.
+func (c *Stores) CacheTables() {
+	eachTable(c.Dir, func(f *os.File) { _, _ = io.Copy(io.Discard, f) })
+}
+
+// eachTable visits the table files below dir. They come and go meanwhile, so errors are ignored.
+func eachTable(dir string, visit func(*os.File)) {
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
 		if filepath.Ext(path) != ".sst" {
 			return nil
 		}
 		if f, err := os.Open(path); err == nil {
-			_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+			visit(f)
 			_ = f.Close()
 		}
 		return nil
