@@ -1,0 +1,138 @@
+package sst
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"sync/atomic"
+)
+
+// A table ends with its footer:
+//
+//	kind of checksum │ handles of the list of meta blocks and of the index, padded to 40 bytes │ version u32 │ magic u64
+const (
+	footerLen, versionAt, magicAt = 53, 41, 45
+
+	checksumXXH3  = 4
+	formatVersion = 5
+	magic         = 0x88e241b785f4cff7
+)
+
+// The names of meta blocks.
+const (
+	propertiesBlock = "rocksdb.properties"
+	filterBlock     = "partitionedfilter.rocksdb.BuiltinBloomFilter"
+	rangesBlock     = "rocksdb.range_del"
+	dictionaryBlock = "rocksdb.compression_dict"
+)
+
+// wantedProperties are what lookups rely on. An index of user keys means that no key continues in a second block.
+var wantedProperties = map[string]string{
+	"rocksdb.comparator":                            "leveldb.BytewiseComparator",
+	"rocksdb.block.based.table.index.type":          "\x02\x00\x00\x00", // partitioned
+	"rocksdb.block.based.table.whole.key.filtering": "1",
+	"rocksdb.index.key.is.user.key":                 "\x01",
+	"rocksdb.index.value.is.delta.encoded":          "\x01",
+}
+
+// maxMetaBytes bounds the blocks that hold no records. RocksDB 7.8 may make a partition of a filter far larger than 4 KB.
+const maxMetaBytes = 1 << 20
+
+var errNoRoom = fmt.Errorf("%w: too many tables are open", ErrUndecided)
+
+// Open reads what every lookup needs of a file of so many bytes, and waits for the disk. It takes f over, also if it fails.
+func (c *Cache) Open(f File, size uint64) (*Table, error) {
+	t, err := &Table{file: f, cache: c}, errNoRoom
+	if c.hasRoom() {
+		err = t.open(size)
+	}
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	c.addTable(t)
+	return t, nil
+}
+
+func (t *Table) open(size uint64) error {
+	list, indexes, err := t.readFooter(size)
+	if err != nil {
+		return err
+	}
+	meta := map[string]handle{}
+	if err := t.readEntries(list, func(name, value []byte) { meta[string(name)] = (&cursor{rest: value}).handle() }); err != nil {
+		return err
+	}
+	if meta[filterBlock].size == 0 || meta[dictionaryBlock].size > 0 {
+		return ErrFormat
+	}
+	if err := t.checkProperties(meta[propertiesBlock]); err != nil {
+		return err
+	}
+	if h, ok := meta[rangesBlock]; ok {
+		if err := t.readEntries(h, t.deletedRanges.add); err != nil {
+			return err
+		}
+		t.deletedRanges.join()
+	}
+	if t.filters, err = t.readDirectory(meta[filterBlock]); err == nil {
+		t.indexes, err = t.readDirectory(indexes)
+	}
+	return err
+}
+
+func (t *Table) readFooter(size uint64) (list, indexes handle, err error) {
+	if size < footerLen {
+		return list, indexes, ErrFormat
+	}
+	footer := make([]byte, footerLen)
+	if err := t.file.Read(footer, size-footerLen, false); err != nil {
+		return list, indexes, err
+	}
+	c := cursor{rest: footer[1:versionAt]}
+	list, indexes = c.handle(), c.handle()
+	if c.bad || footer[0] != checksumXXH3 || binary.LittleEndian.Uint32(footer[versionAt:]) != formatVersion || binary.LittleEndian.Uint64(footer[magicAt:]) != magic {
+		err = ErrFormat
+	}
+	return list, indexes, err
+}
+
+func (t *Table) checkProperties(h handle) error {
+	met, compression := 0, ""
+	err := t.readEntries(h, func(name, value []byte) {
+		if wanted, ok := wantedProperties[string(name)]; ok && wanted == string(value) {
+			met++
+		} else if string(name) == "rocksdb.compression" {
+			compression = string(value)
+		}
+	})
+	if err == nil && (met != len(wantedProperties) || compression != "LZ4" && compression != "NoCompression") {
+		return ErrFormat
+	}
+	return err
+}
+
+// readEntries visits the entries of a meta block.
+func (t *Table) readEntries(h handle, visit func(key, value []byte)) error {
+	content, err := new(scratch).read(t.file, h, maxMetaBytes, false)
+	if err != nil {
+		return err
+	}
+	b, err := parseBlock(content)
+	var key, value []byte
+	for c := (cursor{rest: b.entries}); len(c.rest) > 0; visit(key, value) {
+		if key, value = c.entry(key); c.bad {
+			return ErrFormat
+		}
+	}
+	return err
+}
+
+func (t *Table) readDirectory(h handle) (directory, error) {
+	content, err := new(scratch).read(t.file, h, maxMetaBytes, false)
+	if err != nil {
+		return directory{}, err
+	}
+	x, err := parseIndex(bytes.Clone(content))
+	return directory{x, make([]atomic.Pointer[partition], len(x.slots))}, err
+}

@@ -1,0 +1,50 @@
+package sst
+
+import "sort"
+
+// View is the tables of a database at one moment. Once they are added, it is safe for concurrent use.
+type View struct {
+	cache *Cache
+	runs  [][]Member // newest first
+}
+
+// NewView returns a view without tables, for those that c opens.
+func (c *Cache) NewView() View { return View{cache: c} }
+
+// Member is a table in a View.
+type Member struct {
+	// Table is nil if it could not be opened. The keys that it may have are then undecided.
+	Table *Table
+	Level int
+	// Smallest and Largest bound its keys and range deletions, both inclusive.
+	Smallest, Largest string
+}
+
+// Add takes the tables in RocksDB's order: level 0 from the newest on, and then each level by its keys.
+func (v *View) Add(m Member) {
+	if last := len(v.runs) - 1; last >= 0 && m.Level > 0 && v.runs[last][0].Level == m.Level {
+		v.runs[last] = append(v.runs[last], m)
+	} else {
+		v.runs = append(v.runs, []Member{m})
+	}
+}
+
+// Get appends the newest value of a key to dst. hash is RocksDB's 64-bit hash of the key. Get never waits for
+// the disk. It fails with ErrUndecided, or with the error of a File.
+func (v *View) Get(key []byte, hash uint64, dst []byte) (value []byte, found bool, err error) {
+	s := scratches.Get().(*scratch)
+	defer v.cache.end(s)
+	for n, run := range v.runs {
+		// A range deletion may end at the first key of the next table, so two tables can reach a key.
+		i := sort.Search(len(run), func(i int) bool { return run[i].Largest >= string(key) })
+		for ; i < len(run) && run[i].Smallest <= string(key); i++ {
+			if run[i].Table == nil {
+				return dst, false, ErrUndecided
+			}
+			if value, o, err := run[i].Table.get(s, key, hash, n == len(v.runs)-1); err != nil || o != absent {
+				return append(dst, value...), o == present, err
+			}
+		}
+	}
+	return dst, false, nil
+}
