@@ -29,6 +29,7 @@ import (
 type Batch struct {
 	repr  []byte
 	count uint32
+	kinds uint16 // a bit for each Kind of Deletes
 }
 
 // Kind is the kind of a record in a Batch. The numbers are RocksDB's ValueType.
@@ -88,7 +89,10 @@ func (b *Batch) Len() int { return int(b.count) }
 func (b *Batch) Size() int { return max(len(b.repr), batchHeaderLen) }
 
 // Reset empties the batch and keeps its memory.
-func (b *Batch) Reset() { b.repr, b.count = b.repr[:0], 0 }
+func (b *Batch) Reset() { *b = Batch{repr: b.repr[:0]} }
+
+// Deletes reports whether the batch has a KindDelete or KindDeleteRange of keys that are not internal.
+func (b *Batch) Deletes(kind Kind) bool { return b.kinds&(1<<kind) != 0 }
 
 // Repr returns the batch in RocksDB's layout, valid until the next change.
 func (b *Batch) Repr() []byte {
@@ -110,14 +114,14 @@ func ParseBatch(repr []byte) (*Batch, error) {
 	if len(repr) < batchHeaderLen {
 		return nil, fmt.Errorf("%w: %d bytes", ErrBadBatch, len(repr))
 	}
-	var n uint32
-	if err := eachRecord(repr, func(Kind, []byte, []byte) { n++ }); err != nil {
+	b := &Batch{repr: repr}
+	if err := eachRecord(repr, func(k Kind, key, _ []byte) { b.note(k, key) }); err != nil {
 		return nil, err
 	}
-	if want := binary.LittleEndian.Uint32(repr[batchCountOffset:]); n != want {
-		return nil, fmt.Errorf("%w: %d records, header says %d", ErrBadBatch, n, want)
+	if want := binary.LittleEndian.Uint32(repr[batchCountOffset:]); b.count != want {
+		return nil, fmt.Errorf("%w: %d records, header says %d", ErrBadBatch, b.count, want)
 	}
-	return &Batch{repr: repr, count: n}, nil
+	return b, nil
 }
 
 func (b *Batch) start() {
@@ -128,9 +132,15 @@ func (b *Batch) start() {
 
 func (b *Batch) record(k Kind, key []byte) {
 	b.start()
-	b.count++
+	b.note(k, key)
 	b.repr = append(b.repr, byte(k))
 	b.bytes(key)
+}
+
+func (b *Batch) note(k Kind, key []byte) {
+	if b.count++; k != KindPut && !bytes.HasPrefix(key, InternalPrefix) {
+		b.kinds |= 1 << k
+	}
 }
 
 func (b *Batch) bytes(s []byte) {

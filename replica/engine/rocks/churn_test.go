@@ -3,6 +3,7 @@ package rocks
 import (
 	"bytes"
 	"context"
+	"errors"
 	goflag "flag"
 	"fmt"
 	"maps"
@@ -41,6 +42,7 @@ func TestNoOldValueShowsThroughMerges(t *testing.T) {
 	t.Logf("seed %d", seed)
 	cfg := tiny()
 	cfg.TableBytes, cfg.CompactionBytesPerSec = 8<<10, 4<<20
+	cfg.DirectAfter = 1
 	c := &churn{t: t, s: open(t, newOpener(t, cfg), t.TempDir()), rnd: rand.New(rand.NewPCG(seed, 0)), want: map[string][]byte{}, clock: 1}
 	together, levels := 0, map[int]bool{}
 	for step := range *churnSteps {
@@ -61,6 +63,7 @@ func TestNoOldValueShowsThroughMerges(t *testing.T) {
 			c.s = open(t, c.s.opener, c.s.dir)
 			c.s.SetClock(c.clock)
 		}
+		c.getFromMemory()
 		if c.s.compactor.running.Load() == 2 {
 			together++
 		}
@@ -153,6 +156,29 @@ func (c *churn) getSome() {
 		got, found, err := c.s.Get(k, nil)
 		require.NoError(c.t, err)
 		c.check(k, got, found)
+	}
+}
+
+// getFromMemory reads directly, by a view that may be older than the latest merges.
+func (c *churn) getFromMemory() {
+	if c.rnd.IntN(2) == 0 {
+		c.s.direct.renew()
+	}
+	var keys [][]byte
+	for range 30 {
+		k := c.key()
+		keys = append(keys, k)
+		if got, found, err := c.s.GetFromMemory(k, nil); !errors.Is(err, engine.ErrNotInMemory) {
+			require.NoError(c.t, err)
+			c.check(k, got, found)
+		}
+	}
+	var p engine.Page
+	if err := c.s.MultiGetFromMemory(keys, &p); !errors.Is(err, engine.ErrNotInMemory) {
+		require.NoError(c.t, err)
+		for i, k := range keys {
+			c.check(k, p.Value(i), p.Found(i))
+		}
 	}
 }
 

@@ -54,6 +54,7 @@ func (s *store) compactInTurn(ctx context.Context, o engine.CompactOptions) erro
 	}
 	if o.Gradual {
 		defer s.compactor.pause()()
+		defer s.direct.suspend()() // each step needs the space of the tables that the last has replaced
 		f := &cancelFlag{c: C.arion_flag_new()}
 		defer f.free()
 		defer context.AfterFunc(ctx, f.set)()

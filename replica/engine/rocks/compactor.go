@@ -131,6 +131,7 @@ func (c *compactor) work() {
 	c.wake() // another one may run beside it
 	written, err := c.s.merge(ctx, j)
 	c.s.opener.compacted[j.Reason].Add(written)
+	c.s.direct.merged()
 	c.end(j, err)
 	c.wake()
 }

@@ -71,12 +71,15 @@ arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, 
   return Ok(value.size());
 }
 
-arion_result arion_apply(arion_db* d, const char* repr, size_t len) {
+arion_result arion_apply(arion_db* d, const char* repr, size_t len, int ranges) {
   rocksdb::WriteBatch batch(std::string(repr, len));
   arion::Lookahead ahead(batch);
   rocksdb::WriteOptions o;
   o.disableWAL = true;
-  return Result(d->db->Write(o, &batch), d->budget->mutable_memtable_memory_usage());
+  if (ranges) d->unflushed->BeginRanges();
+  const Status s = d->db->Write(o, &batch);
+  if (ranges) d->unflushed->EndRanges();
+  return Result(s, d->budget->mutable_memtable_memory_usage());
 }
 
 static uint64_t IntProperty(DB* db, const std::string& name) {
@@ -199,7 +202,7 @@ void arion_get_stats(arion_db* d, arion_stats* out) {
   out->table_files = 0;
   for (int level = 0; level < db->NumberLevels(); level++) out->table_files += FilesAt(db, level);
   out->table_reader_bytes = IntProperty(db, P::kEstimateTableReadersMem);
-  out->unflushed_records = d->unflushed_records->load();
+  out->unflushed_records = d->unflushed->records.load();
   out->running_compactions = IntProperty(db, P::kNumRunningCompactions);
   out->running_flushes = IntProperty(db, P::kNumRunningFlushes);
   out->filter_dropped = d->filter->dropped.load(std::memory_order_relaxed);

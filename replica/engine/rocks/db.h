@@ -14,6 +14,7 @@
 #include "filter.h"
 #include "library.h"
 #include "shim.h"
+#include "unflushed.h"
 
 // Remembers the error that stopped background work until RocksDB recovers.
 class ErrorKeeper final : public rocksdb::EventListener {
@@ -53,7 +54,7 @@ struct arion_db {
   std::shared_ptr<arion::FilterState> filter = std::make_shared<arion::FilterState>();
   std::shared_ptr<ErrorKeeper> errors = std::make_shared<ErrorKeeper>();
   std::shared_ptr<rocksdb::WriteBufferManager> budget;
-  std::shared_ptr<std::atomic<int64_t>> unflushed_records = std::make_shared<std::atomic<int64_t>>(0);
+  std::shared_ptr<arion::Unflushed> unflushed = std::make_shared<arion::Unflushed>();
   std::atomic<bool> fill_cache{true};
   alignas(64) std::atomic<uint64_t> reads{0};
 

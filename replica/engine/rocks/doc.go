@@ -5,6 +5,7 @@
 // are C++, too. Nothing there calls back into Go, except for hook.go.
 //
 // RocksDB starts no compaction by itself. Package lsm plans them, and compactor.go runs them.
+// Most gets of clients read the tables without RocksDB; see direct.go.
 //
 // Why what survives a crash is a prefix of the Apply order: a database has one
 // column family and no write-ahead log, writes go into one memtable at a time,

@@ -55,6 +55,7 @@ func (s *store) Ingest(paths []string) error {
 		s.beforeFlush()
 	}
 	defer s.compactor.pause()() // RocksDB chooses the levels of the files, perhaps one that a job is about to fill
+	defer s.direct.suspend()()
 	list := []byte(strings.Join(paths, "\x00") + "\x00")
 	return s.take("ingest", C.arion_ingest(s.c, ptr(list), C.size_t(len(list))))
 }

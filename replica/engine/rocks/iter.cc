@@ -23,10 +23,10 @@ static constexpr size_t kLookupsPerSeek = 4;
 // Stepping over so many entries takes about as long as a seek.
 static constexpr size_t kLongRun = 32;
 
-// While one lives, RocksDB counts the entries that the iterators of its thread step over.
+// While one lives and is on, RocksDB counts the entries that the iterators of its thread step over.
 class PassCounter {
  public:
-  PassCounter() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount); }
+  explicit PassCounter(bool on) { rocksdb::SetPerfLevel(on ? rocksdb::PerfLevel::kEnableCount : rocksdb::PerfLevel::kDisable); }
   ~PassCounter() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
   size_t Total() const { return counts_->internal_delete_skipped_count + counts_->internal_key_skipped_count; }
 
@@ -40,7 +40,7 @@ struct arion_iter {
   bool has_upper, reverse, started = false;
   bool taken = true;  // the row at hand has been returned, or there is none yet
   size_t passed = 0;  // entries in front of the row at hand, if they make a long run
-  bool memory_only = false, missed = false;
+  bool memory_only = false, missed = false, count_passed = false;
   uint32_t value_prefix;
   std::unique_ptr<rocksdb::SstFileReader> table;  // if not of a database; outlives it
   std::unique_ptr<rocksdb::Iterator> it;
@@ -87,7 +87,7 @@ struct arion_iter {
 };
 
 arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
-                           int has_upper, int reverse, int bulk, int memory_only, uint32_t value_prefix) {
+                           int has_upper, int reverse, int bulk, int memory_only, int count_passed, uint32_t value_prefix) {
   auto* i = new arion_iter;
   i->lower = View(lower, lower_len).ToString();
   i->upper = View(upper, upper_len).ToString();
@@ -97,6 +97,7 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
   i->reverse = reverse != 0;
   i->value_prefix = value_prefix;
   i->memory_only = memory_only != 0;
+  i->count_passed = count_passed != 0;
 
   d->CountReads(kLookupsPerSeek);
   rocksdb::ReadOptions o = d->Reads();
@@ -154,7 +155,7 @@ arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, c
   if (i->missed) return NotInMemory();
   const arion::ReadWatch watch(&i->failed);
   arion::MemoryOnly memory(i->memory_only);
-  const PassCounter counter;
+  const PassCounter counter(i->count_passed);
   *filled = {};
   size_t n = 0, used = 0;
   while (n < max_rows && (n == 0 || used < max_bytes) && filled->passed == 0) {

@@ -2,8 +2,6 @@ package rocks
 
 // #cgo noescape arion_iter_next
 // #cgo nocallback arion_iter_next
-// #cgo noescape arion_multi_get
-// #cgo nocallback arion_multi_get
 // #include "shim.h"
 import "C"
 
@@ -55,12 +53,19 @@ func (s *store) NewIter(o engine.IterOptions) (engine.Iter, error) {
 		}
 	}
 	it.c = C.arion_iter_new(s.c, ptr(o.Lower), C.size_t(len(o.Lower)), ptr(o.Upper), C.size_t(len(o.Upper)),
-		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), C.uint32_t(max(o.ValuePrefix, 0)))
+		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), flag(s.mayHoldDeletes()), C.uint32_t(max(o.ValuePrefix, 0)))
 	if skips {
 		it.nextPiece()
 	}
 	it.id = s.iters.Add(o, it.free)
 	return it, nil
+}
+
+// mayHoldDeletes reports whether an iterator can meet a long run of deletes. Counting what it steps over costs a scan
+// a tenth of its time, which a database without deletes is spared.
+func (s *store) mayHoldDeletes() bool {
+	figures := s.compactor.figures.Load() // nil if the database is read-only
+	return s.deleted.Load() || figures == nil || !figures.OnlyPuts
 }
 
 // noRows is an iterator whose whole range is skipped.
@@ -136,46 +141,6 @@ func (it *iter) free() {
 		C.arion_iter_free(it.c)
 		it.c = nil
 	}
-}
-
-// valueGuess is the room MultiGet reserves per key before it knows.
-const valueGuess = 128
-
-// MultiGet implements engine.Engine.
-func (s *store) MultiGet(keys [][]byte, p *engine.Page) error { return s.multiGet(keys, p, false) }
-
-// MultiGetFromMemory implements engine.MemoryReader.
-func (s *store) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
-	return s.multiGet(keys, p, true)
-}
-
-func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
-	p.Reset()
-	if err := s.enter(); err != nil {
-		return err
-	}
-	defer s.leave()
-	if len(keys) == 0 {
-		return nil
-	}
-	packed, lens := p.UnsafePack(keys)
-	buf, rows := p.UnsafeReserve(valueGuess*len(keys), len(keys))
-	// If the buffer is too small, C keeps the values in held, and the lookup is not repeated.
-	var held *C.arion_values
-	r := C.arion_multi_get(s.c, ptr(packed), (*C.uint32_t)(unsafe.SliceData(lens)), C.size_t(len(keys)),
-		ptr(buf), C.size_t(len(buf)), rowPtr(rows), flag(memoryOnly), &held) //nolint:gocritic // about the code that cgo generates
-	if r.code == C.ARION_NOT_IN_MEMORY {
-		return engine.ErrNotInMemory
-	}
-	if err := s.take("multi-get", r); err != nil {
-		return err
-	}
-	if r.code == C.ARION_TOO_SMALL {
-		buf, rows = p.UnsafeReserve(int(r.n), len(keys))
-		C.arion_values_copy(held, ptr(buf), rowPtr(rows))
-	}
-	p.UnsafeCommit(int(r.n), len(keys))
-	return nil
 }
 
 // rowPtr relies on engine.Row and arion_row having one layout.

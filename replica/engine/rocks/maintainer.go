@@ -19,7 +19,8 @@ import (
 // Memory: RocksDB's write buffer manager, over its limit, makes whichever
 // database writes next flush its own memtable, however small, while idle
 // databases hold the memory; many shards then write thousands of tiny
-// files. maintainer flushes the largest memtable before that limit is reached.
+// files. maintainer flushes the largest memtable before that limit is reached. It also
+// takes the memory of direct gets out of the block cache.
 //
 // Garbage: deleted and expired records are found by the summaries of tables, and a
 // memtable has none. maintainer flushes one with many deletes, which slow range reads,
@@ -85,6 +86,8 @@ func (k *maintainer) run(ctx context.Context, o *Opener) {
 	defer ticks.Stop()
 	deletes := time.NewTicker(deletesInterval)
 	defer deletes.Stop()
+	idle := time.NewTicker(directIdle)
+	defer idle.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -95,8 +98,13 @@ func (k *maintainer) run(ctx context.Context, o *Opener) {
 			for _, s := range o.stores() {
 				s.flushIfDue(&s.unflushed, now)
 			}
+		case <-idle.C:
+			for _, s := range o.stores() {
+				s.direct.dropIfIdle()
+			}
 		case now := <-ticks.C:
 			k.look(o, now)
+			C.arion_resize_cache(o.c, C.uint64_t(o.cfg.BlockCacheBytes-min(uint64(o.partitions.Bytes()), o.cfg.partitionBytes())))
 			for fd := C.arion_take_deleted(o.c); fd >= 0; fd = C.arion_take_deleted(o.c) {
 				k.deleted.Add(os.NewFile(uintptr(fd), "deleted table"))
 			}

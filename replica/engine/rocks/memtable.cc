@@ -15,6 +15,7 @@
 #include <cstring>
 #include <new>
 #include <random>
+#include <string_view>
 #include <utility>
 
 #include "filter.h"
@@ -65,12 +66,41 @@ struct Key {
 };
 
 // A node is the address of its entry. Its links lie in front of it, the lowest last. The
-// head of a list is a node of full height without an entry.
+// head of a list is a node of full height, with a ListFilter in place of an entry.
 using Node = const char*;
 using Link = std::atomic<Node>;
 
 Link& LinkOf(Node n, int level) { return reinterpret_cast<Link*>(const_cast<char*>(n))[-1 - level]; }
 Node NextOf(Node n, int level) { return LinkOf(n, level).load(std::memory_order_acquire); }
+
+// A bloom filter of the keys in a list. Most gets of a large table find nothing in the memtable, and
+// learn that here from one cache line. With twenty keys it passes one in fifty others.
+class ListFilter {
+ public:
+  static ListFilter& Of(Node head) { return *reinterpret_cast<ListFilter*>(const_cast<char*>(head)); }
+
+  // Readers learn of the key by RocksDB's sequence number, which is published later.
+  void Add(const Slice& key) {
+    const auto [word, bits] = Place(key);
+    words_[word].store(words_[word].load(std::memory_order_relaxed) | bits, std::memory_order_relaxed);
+  }
+
+  bool MayHave(const Slice& key) const {
+    const auto [word, bits] = Place(key);
+    return (words_[word].load(std::memory_order_relaxed) & bits) == bits;
+  }
+
+ private:
+  static constexpr size_t kWords = 4;
+
+  static std::pair<size_t, uint64_t> Place(const Slice& key) {
+    const size_t h = std::hash<std::string_view>()({key.data(), key.size()});
+    const auto bit = [h](int shift) { return uint64_t{1} << (h >> shift & 63); };
+    return {h % kWords, bit(8) | bit(14) | bit(20)};
+  }
+
+  std::atomic<uint64_t> words_[kWords] = {};
+};
 
 // Asks for the links and the key of a node, which often lie in two cache lines.
 void Prefetch(Node n) {
@@ -128,13 +158,24 @@ class KeyCatcher final : public MemTableRep::Iterator {
 // What GetIterator returns next on this thread, if set.
 thread_local KeyCatcher* catcher = nullptr;
 
-class SlotTable final : public MemTableRep {
+class SlotTable final : public MemTableRep, public Unflushed::Member {
  public:
-  SlotTable(rocksdb::Allocator* arena, std::shared_ptr<std::atomic<int64_t>> records)
-      : MemTableRep(arena), all_records_(std::move(records)) {}
-  ~SlotTable() override { MarkFlushed(); }
+  SlotTable(rocksdb::Allocator* arena, std::shared_ptr<Unflushed> unflushed)
+      : MemTableRep(arena), unflushed_(std::move(unflushed)) {
+    unflushed_->Add(this);
+  }
 
-  void MarkFlushed() override { all_records_->fetch_sub(std::exchange(records_, 0), std::memory_order_relaxed); }
+  ~SlotTable() override {
+    unflushed_->Remove(this);
+    MarkFlushed();
+  }
+
+  bool Has(const Slice& key) const override {
+    const Node n = Find(Key(key, UINT64_MAX));
+    return n != nullptr && Key::Of(n).user == key;
+  }
+
+  void MarkFlushed() override { unflushed_->records.fetch_sub(std::exchange(records_, 0), std::memory_order_relaxed); }
 
   // RocksDB fills the entry and inserts it before it asks for another.
   rocksdb::KeyHandle Allocate(const size_t len, char** buf) override {
@@ -149,7 +190,9 @@ class SlotTable final : public MemTableRep {
     }
     const auto node = static_cast<Node>(handle);
     const Key key = Key::Of(node);
-    const Gap gap(MakeHead(key.List()), &key);
+    const Node head = MakeHead(key.List());
+    ListFilter::Of(head).Add(key.user);
+    const Gap gap(head, &key);
     Count(key, gap.after[0]);
     for (int level = 0; level < height_; level++) {  // from below: a reader may go down anywhere
       LinkOf(node, level).store(gap.after[level], std::memory_order_relaxed);
@@ -167,7 +210,7 @@ class SlotTable final : public MemTableRep {
     const char* sought = nullptr;
     catcher = new (room) KeyCatcher(&sought);
     MemTableRep::Get(lookup, arg, more);
-    for (Node n = SeekInList(Key::Of(sought)); n != nullptr && more(arg, n);) n = NextOf(n, 0);
+    for (Node n = Find(Key::Of(sought)); n != nullptr && more(arg, n);) n = NextOf(n, 0);
   }
 
   size_t ApproximateMemoryUsage() override { return 0; }  // beyond the arena, which RocksDB counts
@@ -222,13 +265,19 @@ class SlotTable final : public MemTableRep {
   }
 
  private:
+  // SeekInList, but it may return null if the list has no version of the key.
+  Node Find(const Key& key) const {
+    const Node head = Head(key.List());
+    return head == nullptr || !ListFilter::Of(head).MayHave(key.user) ? nullptr : Gap(head, &key).after[0];
+  }
+
   // next is the node behind the key, and so its former version if it has one here.
   void Count(const Key& key, Node next) {
     if (IsInternal(key.user)) return;
     const bool again = next != nullptr && Key::Of(next).user == key.user;
     const int change = again ? key.Put() - Key::Of(next).Put() : key.Put() ? 1 : -1;
     records_ += change;
-    all_records_->fetch_add(change, std::memory_order_relaxed);
+    unflushed_->records.fetch_add(change, std::memory_order_relaxed);
   }
 
   // Brings the nodes on the way to some keys into the cache, and changes nothing. A search
@@ -243,6 +292,7 @@ class SlotTable final : public MemTableRep {
     for (int i = 0; i < n; i++) {
       const Node head = Head(Key(keys[i], 0).List());
       if (head == nullptr) continue;
+      __builtin_prefetch(head + sizeof(ListFilter) - 1);
       __builtin_prefetch(&LinkOf(head, 0));
       __builtin_prefetch(&LinkOf(head, kMaxHeight - 1));
       searches[open++] = {keys[i], head, nullptr, kMaxHeight - 1};
@@ -271,7 +321,7 @@ class SlotTable final : public MemTableRep {
   Node MakeHead(int list) {
     if (const Node head = Head(list); head != nullptr) return head;
     if (Page(list) == nullptr) pages_[list / kFanout].store(NewLinks(kFanout, 0), std::memory_order_release);
-    const auto head = reinterpret_cast<Node>(NewLinks(kMaxHeight, 0) + kMaxHeight);
+    const auto head = reinterpret_cast<Node>(new (NewLinks(kMaxHeight, sizeof(ListFilter)) + kMaxHeight) ListFilter);
     Page(list)[list % kFanout].store(head, std::memory_order_release);
     return head;
   }
@@ -289,7 +339,7 @@ class SlotTable final : public MemTableRep {
   int height_ = 0;  // of the node that was allocated last
   std::minstd_rand random_;
   int64_t records_ = 0;
-  const std::shared_ptr<std::atomic<int64_t>> all_records_;
+  const std::shared_ptr<Unflushed> unflushed_;
 };
 
 class SlotIterator final : public MemTableRep::Iterator {
@@ -362,18 +412,18 @@ MemTableRep::Iterator* SlotTable::GetIterator(rocksdb::Arena* arena) {
 
 class Factory final : public rocksdb::MemTableRepFactory {
  public:
-  explicit Factory(std::shared_ptr<std::atomic<int64_t>> records) : records_(std::move(records)) {}
+  explicit Factory(std::shared_ptr<Unflushed> unflushed) : unflushed_(std::move(unflushed)) {}
 
   const char* Name() const override { return "arion.Slots"; }
 
   using MemTableRepFactory::CreateMemTableRep;
   MemTableRep* CreateMemTableRep(const MemTableRep::KeyComparator&, rocksdb::Allocator* arena,
                                  const rocksdb::SliceTransform*, rocksdb::Logger*) override {
-    return new SlotTable(arena, records_);
+    return new SlotTable(arena, unflushed_);
   }
 
  private:
-  const std::shared_ptr<std::atomic<int64_t>> records_;
+  const std::shared_ptr<Unflushed> unflushed_;
 };
 
 }  // namespace
@@ -387,8 +437,8 @@ Lookahead::Lookahead(const rocksdb::WriteBatch& batch) {
 
 Lookahead::~Lookahead() { lookahead = nullptr; }
 
-std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<std::atomic<int64_t>> records) {
-  return std::make_shared<Factory>(std::move(records));
+std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<Unflushed> unflushed) {
+  return std::make_shared<Factory>(std::move(unflushed));
 }
 
 }  // namespace arion

@@ -3,15 +3,16 @@
 #include <rocksdb/memtablerep.h>
 #include <rocksdb/write_batch.h>
 
-#include <atomic>
 #include <memory>
 #include <vector>
+
+#include "unflushed.h"
 
 namespace arion {
 
 // Memtables for databases with one writer and keys in bytewise order; quick if they begin with a hash.
-// *records is the keys that they have put, less those that they have deleted, until they are flushed.
-std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<std::atomic<int64_t>> records);
+// Each is a member of unflushed while it lives.
+std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<Unflushed> unflushed);
 
 // While one lives, these memtables know which keys its thread is about to insert, and fetch
 // their surroundings ahead. It is a hint only. The batch must outlive it.

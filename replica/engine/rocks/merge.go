@@ -17,19 +17,27 @@ import (
 // tables rewrote them at that age too, so an upgrade adds no load.
 const upgradeAge = 24 * time.Hour
 
-// listTables returns the live tables, those of level 0 newest first. Entries of known are reused, so that
+// liveTables returns the tables by level, without summaries: level 0 newest first, and the others in the order of their keys.
+func (s *store) liveTables() (all []*lsm.Table) {
+	var text *C.char
+	r := C.arion_list_tables(s.c, &text) //nolint:gocritic // about the code that cgo generates
+	for d := takeEncoded(text, r); len(d.Rest) > 0; {
+		all = append(all, &lsm.Table{Number: d.Number(), Level: int(d.Number()), Bytes: d.Number(), Smallest: d.Text(), Largest: d.Text()})
+	}
+	return all
+}
+
+// listTables returns the live tables with their summaries. Entries of known are reused, so that
 // an unchanged database gives an equal list. The store must be entered.
 func (s *store) listTables(known []*lsm.Table, reads uint64) []*lsm.Table {
 	byNumber := make(map[uint64]*lsm.Table, len(known))
 	for _, t := range known {
 		byNumber[t.Number] = t
 	}
-	var text *C.char
-	r := C.arion_list_tables(s.c, &text) //nolint:gocritic // about the code that cgo generates
 	var all []*lsm.Table
 	fresh := map[uint64]*lsm.Table{}
-	for d := takeEncoded(text, r); len(d.Rest) > 0; {
-		t := &lsm.Table{Number: d.Number(), Level: int(d.Number()), Bytes: d.Number(), Smallest: d.Text(), Largest: d.Text(), ReadsBefore: reads}
+	for _, t := range s.liveTables() {
+		t.ReadsBefore = reads
 		old := byNumber[t.Number]
 		if old != nil && old.Level == t.Level && (old.Summary != nil || !old.RewriteAt.IsZero()) {
 			t = old

@@ -7,14 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/lsm"
+	"github.com/arionkv/arion/replica/engine/sst"
 )
 
 // Config holds what the databases of one Opener share, and the sizes each of
@@ -27,7 +30,8 @@ type Config struct {
 	// it, the largest memtable is flushed: less means smaller files and more
 	// compaction. It is exceeded only while flushes cannot keep up.
 	MemtablesBytes uint64
-	// MemtableBytes bounds the memtable of one database.
+	// MemtableBytes bounds the memtable of one database. By default it holds the 64 MB after which raft
+	// flushes anyway. A memtable that filled just before would leave a tiny table for each full one.
 	MemtableBytes uint64
 	// TableBytes is the target size of a file. LevelBytes is that of the first level in a gradual compaction.
 	TableBytes, LevelBytes uint64
@@ -42,6 +46,18 @@ type Config struct {
 	CompactionBytesPerSec uint64
 	// QuietAfter is how long after its last write a database tidies up for reads. With 0 it never does.
 	QuietAfter time.Duration
+	// DirectAfter is the number of gets within a minute from which a database reads its tables directly. With 0 it never does.
+	DirectAfter int
+}
+
+// partitionBytes is how much of the block cache direct gets may take for filters and indexes.
+func (c Config) partitionBytes() uint64 { return (c.BlockCacheBytes - c.MemtablesBytes) / 4 * 3 }
+
+// directFiles is how many files direct gets may keep open: an eighth of the process's limit.
+func directFiles() int {
+	var limit syscall.Rlimit
+	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) // after a failure RocksDB answers all gets
+	return int(min(limit.Cur, math.MaxInt32) / 8)
 }
 
 // DefaultConfig suits tens of shards on a small machine. What operators can set has its default in
@@ -51,12 +67,13 @@ func DefaultConfig() Config {
 	return Config{
 		BlockCacheBytes: uint64(c.BlockCache),
 		MemtablesBytes:  uint64(c.WriteBuffer),
-		MemtableBytes:   64 << 20,
+		MemtableBytes:   96 << 20,
 		TableBytes:      64 << 20,
 		LevelBytes:      256 << 20,
 		OpenFiles:       1024,
 		Threads:         c.BackgroundJobs,
 		QuietAfter:      3 * time.Second,
+		DirectAfter:     1024,
 	}
 }
 
@@ -90,6 +107,7 @@ type Opener struct {
 	c          *C.arion_opener
 	maintainer maintainer
 	workers    workers
+	partitions *sst.Cache
 
 	// For metrics and the rate of merges.
 	applied, failedJobs, mergeRate atomic.Uint64
@@ -117,6 +135,7 @@ func NewOpener(cfg Config) (*Opener, error) {
 		memtable_bytes: C.uint64_t(cfg.MemtableBytes), table_bytes: C.uint64_t(cfg.TableBytes), level_bytes: C.uint64_t(cfg.LevelBytes),
 		open_files: C.int32_t(cfg.OpenFiles), threads: C.int32_t(cfg.Threads),
 	})}
+	o.partitions = sst.NewCache(int(cfg.partitionBytes()), directFiles())
 	o.compacted = map[lsm.Reason]*atomic.Uint64{}
 	for _, reason := range lsm.Reasons {
 		o.compacted[reason] = new(atomic.Uint64)
@@ -134,7 +153,7 @@ func (o *Opener) setMergeRate(bytesPerSec uint64) {
 
 // Usage is memory shared by the databases of an Opener, in bytes, and counts of what they have done.
 type Usage struct {
-	// BlockCacheBytes includes the charge of memtables; of it, PinnedBytes are in
+	// BlockCacheBytes includes the charges of memtables and direct gets; of it, PinnedBytes are in
 	// use by readers right now and cannot be evicted.
 	BlockCacheBytes, PinnedBytes uint64
 	MemtableBytes                uint64
@@ -154,10 +173,11 @@ func (o *Opener) Usage() Usage {
 		return Usage{}
 	}
 	u := C.arion_get_usage(o.c)
+	hits, misses := o.partitions.Blocks()
 	return Usage{
-		BlockCacheBytes: uint64(u.block_cache_bytes), PinnedBytes: uint64(u.pinned_bytes),
+		BlockCacheBytes: uint64(u.block_cache_bytes) + uint64(o.partitions.Bytes()), PinnedBytes: uint64(u.pinned_bytes),
 		MemtableBytes: uint64(u.memtable_bytes), Databases: len(o.open),
-		CacheHits: uint64(u.cache_hits), CacheMisses: uint64(u.cache_misses), FlushedBytes: uint64(u.flushed_bytes),
+		CacheHits: uint64(u.cache_hits) + hits, CacheMisses: uint64(u.cache_misses) + misses, FlushedBytes: uint64(u.flushed_bytes),
 		Stalled: time.Duration(u.stall_micros) * time.Microsecond,
 	}
 }

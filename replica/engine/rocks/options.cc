@@ -139,6 +139,8 @@ uint64_t arion_active_bytes(arion_opener* o) {
   return o->options.write_buffer_manager->mutable_memtable_memory_usage();
 }
 
+void arion_resize_cache(arion_opener* o, uint64_t bytes) { o->cache->SetCapacity(bytes); }
+
 void arion_set_reserve(arion_opener* o, uint64_t bytes) { o->reserve.bytes.store(bytes); }
 
 void arion_hold_deleted(arion_opener* o, arion_reclaim limits) { o->reserve.deleted.limits = limits; }
@@ -163,7 +165,7 @@ arion_result arion_open(arion_opener* opener, const char* dir, size_t len, int c
   o.compaction_filter_factory = arion::NewFilterFactory(d->filter);
   o.listeners = {opener->reserve.listener, d->errors, d->filter->clock, std::make_shared<FlushHook>(hook),
                  arion::NewDropCounter(d->filter)};
-  o.memtable_factory = arion::SlotMemtables(d->unflushed_records);
+  o.memtable_factory = arion::SlotMemtables(d->unflushed);
   o.info_log = NewInfoLog(name);
   d->budget = o.write_buffer_manager;
   const Status s = arion::OpenInto(&d->db, [&](auto db) { return rocksdb::DB::Open(o, name, db); });

@@ -131,6 +131,19 @@ arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, 
                        arion_fetch* fetch);
 int arion_finish_fetch(arion_fetch f, int wait);  // whether it has arrived; needs no open database
 
+// For gets that read the tables directly. The epoch of a probe is 0 if a memtable may decide the key; see unflushed.h.
+typedef struct {
+  uint64_t epoch, hash;
+} arion_probe;
+uint64_t arion_epoch(arion_db* d);
+arion_probe arion_probe_key(arion_db* d, const char* key, size_t key_len);
+typedef struct arion_file arion_file;
+arion_result arion_file_open(const char* path, size_t len, arion_file** out);
+// Returns whether all n bytes were read. Otherwise *fetch has bytes if the disk has been asked for them.
+int arion_file_read(arion_file* f, uint64_t offset, char* buf, size_t n, int memory_only, arion_fetch* fetch);
+void arion_file_close(arion_file* f);
+void arion_resize_cache(arion_opener* o, uint64_t bytes);
+
 // keys lie back to back. rows must have room for n. n of the result = bytes of
 // all values; if they do not fit, ARION_TOO_SMALL and *held keeps them for
 // arion_values_copy, which frees it. All keys are seen at one moment.
@@ -139,8 +152,8 @@ arion_result arion_multi_get(arion_db* d, const char* keys, const uint32_t* lens
 void arion_values_copy(arion_values* held, char* buf, arion_row* rows);
 
 // n of the result = bytes held by memtables of the whole budget that are still
-// written to.
-arion_result arion_apply(arion_db* d, const char* repr, size_t len);
+// written to. ranges says that the batch deletes a range of keys that are not internal.
+arion_result arion_apply(arion_db* d, const char* repr, size_t len, int ranges);
 arion_result arion_flush(arion_db* d, int wait);
 
 // These check the checksum of every block: of all live tables, and of one table file.
@@ -179,7 +192,7 @@ arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int lev
 arion_result arion_tune(arion_db* d, const char* options, size_t len, int fill_cache);
 
 arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
-                           int has_upper, int reverse, int bulk, int memory_only, uint32_t value_prefix);
+                           int has_upper, int reverse, int bulk, int memory_only, int count_passed, uint32_t value_prefix);
 // Walks one table file that another program has written. ARION_CORRUPTION if it has more than puts.
 arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out);
 void arion_iter_free(arion_iter* it);

@@ -18,6 +18,7 @@ import (
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/sst"
 )
 
 // store is one open database.
@@ -30,6 +31,9 @@ type store struct {
 
 	beforeFlush func()
 	compactor   compactor
+	direct      direct
+	deleted     atomic.Bool   // a record was deleted since the database was opened
+	clockSec    atomic.Uint32 // the last of SetClock
 	compacting  chan struct{} // holds a token during Compact
 	unflushed   unflushed
 
@@ -80,6 +84,11 @@ func (s *store) get(key, dst []byte, memoryOnly bool) ([]byte, bool, error) {
 		return dst, false, err
 	}
 	defer s.leave()
+	if memoryOnly {
+		if value, found, err := s.direct.get(s.direct.current(1), key, dst); !errors.Is(err, sst.ErrUndecided) {
+			return value, found, err
+		}
+	}
 	if cap(dst)-len(dst) < getRoom/8 {
 		dst = slices.Grow(dst, getRoom)
 	}
@@ -129,7 +138,11 @@ func (s *store) Apply(b *engine.Batch) error {
 	s.holdBack(len(repr))
 	s.compactor.noteWrite()
 	s.opener.applied.Add(uint64(len(repr)))
-	r := C.arion_apply(s.c, ptr(repr), C.size_t(len(repr)))
+	ranges := b.Deletes(engine.KindDeleteRange)
+	if ranges || b.Deletes(engine.KindDelete) {
+		s.deleted.Store(true)
+	}
+	r := C.arion_apply(s.c, ptr(repr), C.size_t(len(repr)), flag(ranges))
 	if err := s.take("apply", r); err != nil {
 		return err
 	}
@@ -156,6 +169,9 @@ func (s *store) SetClock(sec uint32) {
 	}
 	defer s.leave()
 	C.arion_set_clock(s.c, C.uint32_t(sec))
+	if s.clockSec.Swap(sec) > sec { // records that a merge has just dropped must not live again
+		s.direct.drop()
+	}
 }
 
 // clock returns what SetClock was last told. The store must be entered.
@@ -224,6 +240,7 @@ func (s *store) Close() error {
 	defer s.mu.Unlock()
 	// 2. Iterators would outlive what they point to.
 	itersErr := s.iters.CloseAll(s.dir)
+	s.direct.drop()
 	// 3. RocksDB would flush too, but swallow the error.
 	flushErr := s.take("close: flush", C.arion_flush(s.c, 1))
 	// 4. The database waits for its background work, which may still call the hook.

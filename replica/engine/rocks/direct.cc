@@ -1,0 +1,44 @@
+// What gets need of RocksDB when they read its tables directly. See direct.go.
+#include "db.h"
+#include "tablefile.h"
+
+namespace rocksdb {
+// The hash of the filters. It is part of the table format, but not of the installed headers.
+uint64_t Hash64(const char* data, size_t n);
+}  // namespace rocksdb
+
+// RocksDB's look into a run takes about so many times as long as a direct one, so merges pay off that much later.
+static constexpr unsigned kProbesPerLookup = 4;
+
+uint64_t arion_epoch(arion_db* d) { return d->unflushed->Epoch(); }
+
+arion_probe arion_probe_key(arion_db* d, const char* key, size_t key_len) {
+  const rocksdb::Slice k = View(key, key_len);
+  thread_local unsigned probes = 0;
+  if (++probes % kProbesPerLookup == 0) d->CountReads(1);
+  return {arion::IsInternal(k) ? 0 : d->unflushed->EpochWithout(k), rocksdb::Hash64(k.data(), k.size())};
+}
+
+struct arion_file {
+  std::unique_ptr<rocksdb::FSRandomAccessFile> file;
+};
+
+arion_result arion_file_open(const char* path, size_t len, arion_file** out) {
+  auto f = std::make_unique<arion_file>();
+  const rocksdb::Status s = arion::TableFiles()->NewRandomAccessFile(std::string(path, len), {}, &f->file, nullptr);
+  if (!s.ok()) return Result(s);
+  f->file->Hint(rocksdb::FSRandomAccessFile::kRandom);
+  *out = f.release();
+  return Ok();
+}
+
+int arion_file_read(arion_file* f, uint64_t offset, char* buf, size_t n, int memory_only, arion_fetch* fetch) {
+  static const auto* const options = new rocksdb::IOOptions;  // threads may outlive static destructors
+  arion::MemoryOnly memory(memory_only != 0);
+  rocksdb::Slice got;
+  const bool whole = f->file->Read(offset, n, *options, &got, buf, nullptr).ok() && got.size() == n;
+  *fetch = memory.Fetch();
+  return whole;
+}
+
+void arion_file_close(arion_file* f) { delete f; }

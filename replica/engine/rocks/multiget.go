@@ -1,0 +1,136 @@
+package rocks
+
+// #cgo noescape arion_multi_get
+// #cgo nocallback arion_multi_get
+// #include "shim.h"
+import "C"
+
+import (
+	"bytes"
+	"errors"
+	"sync"
+	"unsafe"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/sst"
+)
+
+// MultiGet implements engine.Engine.
+func (s *store) MultiGet(keys [][]byte, p *engine.Page) error { return s.multiGet(keys, p, false) }
+
+// MultiGetFromMemory implements engine.MemoryReader.
+func (s *store) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
+	return s.multiGet(keys, p, true)
+}
+
+func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
+	p.Reset()
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.leave()
+	if memoryOnly && scattered(keys) {
+		err := s.multiGetDirectly(keys, p)
+		if err == nil {
+			return nil
+		}
+		if p.Reset(); errors.Is(err, engine.ErrNotInMemory) {
+			return engine.ErrNotInMemory
+		}
+	}
+	return s.multiGetByRocksDB(keys, p, memoryOnly)
+}
+
+// scattered reports whether keys seem to lie in different blocks. RocksDB reads a block once for all its keys.
+func scattered(keys [][]byte) bool {
+	return len(keys) == 1 || len(keys) > 1 && !bytes.HasPrefix(keys[len(keys)-1], keys[0][:min(len(keys[0]), key.SlotLen)])
+}
+
+// splitLookup is the memory of multiGetDirectly.
+type splitLookup struct {
+	recent [][]byte    // the keys that memtables may decide
+	page   engine.Page // their values
+	direct []bool      // for each of all keys
+	value  []byte
+}
+
+var splitLookups = sync.Pool{New: func() any { return new(splitLookup) }}
+
+func (l *splitLookup) release() {
+	if clear(l.recent); l.page.Bytes() <= maxRoomBytes {
+		l.recent, l.direct = l.recent[:0], l.direct[:0]
+		splitLookups.Put(l)
+	}
+}
+
+// multiGetDirectly first asks RocksDB for the keys that memtables may decide. The others must still be unchanged
+// afterwards, so all values are of that moment.
+func (s *store) multiGetDirectly(keys [][]byte, p *engine.Page) error {
+	v := s.direct.current(len(keys))
+	if v == nil {
+		return sst.ErrUndecided
+	}
+	l := splitLookups.Get().(*splitLookup)
+	defer l.release()
+	for _, k := range keys {
+		_, decides := s.direct.probe(v, k)
+		if l.direct = append(l.direct, decides); !decides {
+			l.recent = append(l.recent, k)
+		}
+	}
+	if err := s.multiGetByRocksDB(l.recent, &l.page, true); err != nil {
+		return err
+	}
+	row := 0
+	for i, k := range keys {
+		var found bool
+		var err error
+		if l.direct[i] {
+			l.value, found, err = s.direct.get(v, k, l.value[:0])
+		} else if found, row = l.page.Found(row), row+1; found {
+			l.value = append(l.value[:0], l.page.Value(row-1)...)
+		}
+		switch {
+		case err != nil:
+			return err
+		case !found:
+			p.AppendMissing()
+		case p.Bytes()+len(l.value) > engine.MaxLookup:
+			return sst.ErrUndecided
+		default:
+			p.Append(nil, l.value)
+		}
+	}
+	if s.direct.view.Load() != v { // an ingest, which no memtable shows, may have come in between
+		return sst.ErrUndecided
+	}
+	return nil
+}
+
+// valueGuess is the room MultiGet reserves per key before it knows.
+const valueGuess = 128
+
+func (s *store) multiGetByRocksDB(keys [][]byte, p *engine.Page, memoryOnly bool) error {
+	if p.Reset(); len(keys) == 0 {
+		return nil
+	}
+	packed, lens := p.UnsafePack(keys)
+	buf, rows := p.UnsafeReserve(valueGuess*len(keys), len(keys))
+	// If the buffer is too small, C keeps the values in held, and the lookup is not repeated.
+	var held *C.arion_values
+	r := C.arion_multi_get(s.c, ptr(packed), (*C.uint32_t)(unsafe.SliceData(lens)), C.size_t(len(keys)),
+		ptr(buf), C.size_t(len(buf)), rowPtr(rows), flag(memoryOnly), &held) //nolint:gocritic // about the code that cgo generates
+	if r.code == C.ARION_NOT_IN_MEMORY {
+		return engine.ErrNotInMemory
+	}
+	if err := s.take("multi-get", r); err != nil {
+		return err
+	}
+	if r.code == C.ARION_TOO_SMALL {
+		buf, rows = p.UnsafeReserve(int(r.n), len(keys))
+		C.arion_values_copy(held, ptr(buf), rowPtr(rows))
+	}
+	p.UnsafeCommit(int(r.n), len(keys))
+	return nil
+}
