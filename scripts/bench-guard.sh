@@ -5,14 +5,16 @@
 # it again before believing either.
 #
 # Usage: scripts/bench-guard.sh [OLD]     OLD: a commit; default the last tag, or
-#   ROUNDS=9 DURATION=1 PORT=29800        without one the commit 50 before this
-#   RECORDS=100000 BENCH_DIR=DIR          some three minutes with these
+#   ROUNDS=9 DURATION=2 PORT=29800        without one the commit 50 before this
+#   RECORDS=100000 BENCH_DIR=DIR          some six minutes with these
 #   FORMER=BINARY                         OLD, if it is built already
+#   ARION=BINARY                          likewise for this tree
+#   ONLY=PATTERN                          the loads that match, such as 'scan|set 512'
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 ROUNDS=${ROUNDS:-9}
-DURATION=${DURATION:-1}
+DURATION=${DURATION:-2}
 PORT=${PORT:-29800}
 RECORDS=${RECORDS:-100000}
 old=${1:-$(git describe --tags --abbrev=0 2>/dev/null || git rev-list --first-parent --max-count=51 HEAD | tail -n 1)}
@@ -35,7 +37,7 @@ else
   tags=$(sed -n 's/^TAGS *:= *//p' "$work/old/Makefile") # it may need some
   (cd "$work/old" && go build -trimpath -tags "$tags" -o "$work/arion-old" ./cmd/arion)
 fi
-go build -trimpath -o "$work/arion-new" ./cmd/arion
+if [[ -n ${ARION:-} ]]; then cp "$ARION" "$work/arion-new"; else go build -trimpath -o "$work/arion-new" ./cmd/arion; fi
 go build -trimpath -o "$work/table" ./test/bench/table
 
 start() { # version port
@@ -63,6 +65,7 @@ for ((round = 1; round <= ROUNDS; round++)); do
   echo "round $round of $ROUNDS" >&2
   for load in "bench1 get 1" "bench1 get 512" "bench1 multi_get 16" "bench1 scan 8" "bench1 set 1" "bench1 set 512" \
     "bench3 set 1" "bench3 set 512" "bench3 mixed 128"; do
+    [[ $load =~ ${ONLY:-.} ]] || continue
     read -r table workload window <<<"$load"
     for version in "${order[@]}"; do
       printf '%s\t%s, %s in flight, %s replicas\t%s\n' "$version" "$workload" "$window" "${table#bench}" \
