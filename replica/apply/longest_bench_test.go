@@ -1,0 +1,121 @@
+//go:build cgo
+
+package apply
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/gaps"
+	"github.com/arionkv/arion/replica/engine/rocks"
+	"github.com/arionkv/arion/replica/engine/rowcache"
+)
+
+// costlyRequests concern n fields, up to about the most that default settings allow. The hash key "old" has that many,
+// and "new" has none. Each write is an entry of its own.
+var costlyRequests = []struct {
+	name   string
+	most   int
+	writes func(n int) []kv.Write
+}{
+	{"rename", 100_000, func(n int) []kv.Write {
+		return commitOf(partOf("new", copying(n)), partOf("old", bareOp(object.Delete)))
+	}},
+	{"copy-across-shards", 100_000, func(n int) []kv.Write { return lockAndRoll(partOf("new", copying(n))) }},
+	{"puts", maxEffects, func(n int) []kv.Write { return commitOf(mutating("new", kv.KindPut, n)) }},
+	{"increments", maxEffects, func(n int) []kv.Write { return commitOf(mutating("old", kv.KindAdd, n)) }},
+	{"expire", maxEffects, func(int) []kv.Write {
+		return commitOf(partOf("old", object.AppendOp(nil, object.Expire, object.Timed, 60_000)))
+	}},
+	{"hsets", 50_000, func(n int) []kv.Write { return commitOf(partOf("new", settingEach(shuffledNames(0, n)))) }},
+	{"hlen", 800_000, func(int) []kv.Write { return commitOf(partOf("old", settingAndCounting())) }},
+	{"one-key-hlen", 800_000, func(int) []kv.Write { return editOf("old", settingAndCounting()) }},
+	{"one-key-hset", 100_000, func(n int) []kv.Write { return editOf("new", settingAll(shuffledNames(0, n))) }},
+	{"one-key-hdel", 100_000, func(n int) []kv.Write { return editOf("old", deleting(shuffledNames(0, n))) }},
+	{"one-key-refill", 40_000, func(n int) []kv.Write { return editOf("old", refilling(n)) }},
+}
+
+// BenchmarkLongestApply reports for how long the costliest requests hold up a shard on RocksDB: the median time of
+// their longest entry, and the part of it that the engine takes to store the batch. Run it with -benchtime 5x.
+func BenchmarkLongestApply(b *testing.B) {
+	for _, request := range costlyRequests {
+		for _, size := range []struct {
+			name   string
+			fields int
+		}{{"tenth", request.most / 10}, {"most", request.most}} {
+			for _, follow := range []bool{false, true} {
+				b.Run(fmt.Sprintf("%s/%s=%d/feed=%t", request.name, size.name, size.fields, follow), func(b *testing.B) {
+					var whole, stored []float64
+					for b.Loop() {
+						w, s := longestApply(b, size.fields, follow, request.writes(size.fields))
+						whole, stored = append(whole, w.Seconds()), append(stored, s.Seconds())
+					}
+					slices.Sort(whole)
+					slices.Sort(stored)
+					b.ReportMetric(0, "ns/op")
+					b.ReportMetric(1000*whole[len(whole)/2], "apply-ms")
+					b.ReportMetric(1000*stored[len(stored)/2], "engine-ms")
+				})
+			}
+		}
+	}
+}
+
+func longestApply(b *testing.B, fields int, follow bool, writes []kv.Write) (whole, stored time.Duration) {
+	base, err := rocks.NewOpener(rocks.DefaultConfig())
+	require.NoError(b, err)
+	opener, err := rowcache.NewOpener(base, 16<<20)
+	require.NoError(b, err)
+	defer func() { require.NoError(b, opener.Close()) }()
+	e, err := opener.Open(b.TempDir(), engine.Options{})
+	require.NoError(b, err)
+	r := &replica{t: b, Applier: New(Identity{}, State{Slots: key.AllSlots}), engine: gaps.Over(e)}
+	defer func() { require.NoError(b, r.engine.Close()) }()
+	r.Remember(NewKnown(16 << 20))
+	r.fill("old", fields)
+	require.NoError(b, r.engine.Flush())
+	header := command.Header{StampMS: stampAt(now), Follow: follow}
+	r.run(entry(header, put("other", "", "", 0)))
+	for _, w := range writes {
+		raw := entry(header, w)
+		runtime.GC()
+		if all, part := r.timed(raw); all > whole {
+			whole, stored = all, part
+		}
+	}
+	return whole, stored
+}
+
+// timed is run for an entry that must change something.
+func (r *replica) timed(raw []byte) (whole, stored time.Duration) {
+	began, batch := time.Now(), new(engine.Batch)
+	e, err := command.Decode(raw)
+	require.NoError(r.t, err)
+	_, err = r.Apply(r.engine, e, r.State().AppliedIndex+1, batch, nil)
+	require.NoError(r.t, err)
+	require.NotZero(r.t, batch.Len())
+	r.AppendState(batch)
+	evaluated := time.Now()
+	require.NoError(r.t, r.engine.Apply(batch))
+	return time.Since(began), time.Since(evaluated)
+}
+
+// copying is what Redis's RENAME and COPY do to their destination.
+func copying(fields int) []byte {
+	all, persist := fieldNames(0, fields), object.AppendOp(nil, object.Expire, object.Persist, 0)
+	return slices.Concat(bareOp(object.Delete), settingAll(all[:1]), persist, settingAll(all[1:]), persist)
+}
+
+func settingAndCounting() []byte {
+	return append(settingAll(fieldNames(0, 1)), bareOp(object.CountFields)...)
+}
