@@ -78,6 +78,7 @@ type Applier struct {
 	locks   lockCount
 	txns    transactions
 	edited  edited
+	ahead   readAhead
 	fields  fieldSlots
 	limits  Limits
 	// storedRules is State.Deferred as of the last run.
@@ -172,6 +173,9 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 	// call a record live that has expired and was deleted.
 	if !e.Follow || stamp < a.state.ClockMS {
 		a.facts.forget()
+	}
+	if e.Kind != command.KindWrites { // it may change the times by which records were found dead
+		a.run.vacant.reset()
 	}
 	previous := a.state.AppliedIndex
 	a.state.AppliedIndex, a.state.ClockMS = index, stamp
@@ -341,7 +345,7 @@ func (o *op) unresolved(key []byte) (rec found, ok bool, err error) {
 
 // fromStorage returns the row that the engine has, unless the run has deleted a range with it.
 func (o *op) fromStorage(key []byte) (rec found, ok bool, err error) {
-	stored, ok, err := o.storage.Get(key, o.buf[:0])
+	stored, ok, err := o.ahead.get(o.storage, key, o.buf[:0])
 	if err != nil || !ok || o.run.inRemovedRange(key) {
 		return found{}, false, err
 	}

@@ -139,7 +139,7 @@ func (o *op) known(key []byte, gone bool, expire uint32) (existed, known bool) {
 // stored reports whether the engine has a live record for key, ignoring the run's writes. It has
 // its own buffer, so the result of an earlier lookup stays valid. An error is saved for endChanges.
 func (o *op) stored(key []byte) (live bool) {
-	stored, found, err := o.storage.Get(key, o.changes.buf[:0])
+	stored, found, err := o.ahead.get(o.storage, key, o.changes.buf[:0])
 	if err == nil && found {
 		o.changes.buf = stored
 		_, live, err = o.decodeLive(key, stored)

@@ -9,8 +9,8 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// clearedSpans is the set of key ranges in which the current run has deleted every record. Without it
-// each range delete would step over all that those before it have deleted, which takes quadratic time.
+// clearedSpans is a set of key ranges that the current run knows to have no live record. Without it each
+// range delete or walk would step over all that the run has deleted, which takes quadratic time.
 // It only saves work and never changes an outcome, so replicas may differ in it.
 type clearedSpans struct {
 	spans *btree.BTreeG[kv.Span] // disjoint and not empty, ordered by their upper bounds
@@ -31,6 +31,18 @@ func (c *clearedSpans) claim(s kv.Span, writes []pending) (parts []kv.Span) {
 	}
 	c.insert(s)
 	return slices.DeleteFunc(append(parts, rest), kv.Span.Empty)
+}
+
+// endOf returns the upper bound of the span that has key, or nil.
+func (c *clearedSpans) endOf(key []byte, writes []pending) (upper []byte) {
+	c.catchUp(writes)
+	c.spans.AscendGreaterOrEqual(kv.Span{Upper: key}, func(known kv.Span) bool {
+		if known.Has(key) {
+			upper = known.Upper
+		}
+		return bytes.Equal(known.Upper, key)
+	})
+	return upper
 }
 
 // catchUp takes the keys out that were put since the last claim.

@@ -14,6 +14,7 @@ import (
 
 // edit carries out the operations of w on the records of its hash key.
 func (o *op) edit(w *kv.Edit, out *kv.Outcome) error {
+	o.ahead.focus(w.HashKey)
 	o.edited = edited{o: *o, hashKey: w.HashKey, lazy: w.Lazy, nowMS: o.stampMS}
 	env := object.Env{NowMS: o.stampMS, KeyLen: len(w.HashKey), MaxValue: int(w.MaxValue), DefaultTTL: o.defaultTTL}
 	results, work, err := object.Run(nil, &o.edited, w.Ops, env)
@@ -47,11 +48,11 @@ func (*edited) Fetch(object.List) error { return nil }
 func (e *edited) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
 	span := kv.ObjectSpan(e.hashKey, from)
 	nameAt := len(span.Lower) - len(from)
-	return e.o.walkAt(e.nowMS, span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
+	return e.o.walkAt(e.o.exactly(e.nowMS), span, func(k []byte, rec object.Record) bool {
 		if !values {
-			rec.value = nil
+			rec.Value = nil
 		}
-		return visit(k[nameAt:], objectRecord(&rec)), nil
+		return visit(k[nameAt:], rec)
 	})
 }
 
@@ -139,12 +140,10 @@ func (o *op) storeField(stored, value []byte, expire uint32) bool {
 
 // keyExpiry returns the expiry of a hash key, which its first live field has, or 0.
 func (o *op) keyExpiry(prefix []byte) (keyMS uint64) {
-	err := o.walkAt(o.stampMS, append(bytes.Clone(prefix), 0), key.Successor(prefix), false, func(_ []byte, rec found) (bool, error) {
-		if rec.Exact.Over(o.stampMS) {
-			return true, nil
-		}
-		keyMS = rec.Exact.KeyMS
-		return false, nil
+	fields := kv.Span{Lower: append(bytes.Clone(prefix), 0), Upper: key.Successor(prefix)}
+	err := o.walkAt(o.exactly(o.stampMS), fields, func(_ []byte, rec object.Record) bool {
+		keyMS = rec.KeyMS
+		return false
 	})
 	o.changes.err = errors.Join(o.changes.err, err)
 	return keyMS

@@ -155,6 +155,8 @@ func (o *op) carryOutAll(s *kv.KeyStep, parts []staged) error {
 // carryOut makes the effects of a hash key its records. Their bytes must stay unchanged until the run ends.
 func (o *op) carryOut(hashKey []byte, effects []txn.Effect, mark feed.Txn) error {
 	o.slot = key.SlotOf(key.Hash(hashKey, nil))
+	o.ahead.focus(hashKey)
+	o.run.writes = slices.Grow(o.run.writes, len(effects))
 	o.txns.slots = append(o.txns.slots, o.slot)
 	o.markKey(hashKey, mark)
 	for i := range effects {

@@ -1,9 +1,6 @@
 package apply
 
 import (
-	"bytes"
-	"hash/maphash"
-
 	"github.com/google/btree"
 
 	"github.com/arionkv/arion/kv"
@@ -21,15 +18,13 @@ const (
 // and indexed by the first lookup.
 type overlay struct {
 	writes  []pending
-	indexed int // writes[:indexed] are in latest
-	// latest maps the hash of a key to the newest write with that hash. Older writes, including
-	// those of colliding keys, are chained through pending.older.
-	latest  map[uint64]int32
-	seed    maphash.Seed
+	latest  keyIndex
 	arena   []byte                // what was built during the run
 	ordered *btree.BTreeG[placed] // see order
 	placed  int                   // writes[:placed] are in ordered
-	cleared clearedSpans
+	glances int                   // see maxGlances
+	cleared clearedSpans          // by range deletes of model ordered
+	vacant  clearedSpans          // see op.walkAt
 	// The engine's rows in these spans are deleted by the run: by a range tombstone, or by a deferred rule.
 	removed, hidden []kv.Span
 }
@@ -38,8 +33,7 @@ type overlay struct {
 type pending struct {
 	key []byte
 	found
-	gone  bool  // the write is a delete, and found is zero
-	older int32 // previous write with the same hash, or none
+	gone bool // the write is a delete, and found is zero
 }
 
 const none = -1
@@ -48,24 +42,31 @@ const none = -1
 // becomes invalid; outcomes must never alias it.
 func (v *overlay) reset() {
 	if cap(v.writes) > maxIdleWrites {
-		v.writes, v.latest = nil, nil
+		v.writes, v.latest = nil, keyIndex{}
 	}
 	if cap(v.arena) > maxIdleArena {
 		v.arena = nil
 	}
 	clear(v.writes) // let go of the entries' bytes
-	v.writes, v.arena, v.indexed = v.writes[:0], v.arena[:0], 0
-	v.ordered, v.placed = nil, 0
+	v.writes, v.arena = v.writes[:0], v.arena[:0]
+	v.ordered, v.placed, v.glances = nil, 0, 0
+	v.vacant.reset()
 	v.cleared.reset()
 	v.removed, v.hidden = nil, nil
-	clear(v.latest)
+	v.latest.reset()
 }
+
+// arenaFull is the length at which an arena is followed by a new one. It leaves room for a usual key.
+const arenaFull = maxIdleArena - 1<<10
 
 // keep returns what build appends. It lives until the run ends.
 //
 // build must only append. If the arena is reallocated, earlier results remain valid in the old
 // array.
 func (v *overlay) keep(build func([]byte) []byte) []byte {
+	if len(v.arena) > arenaFull { // to grow it would copy all of it
+		v.arena = make([]byte, 0, maxIdleArena)
+	}
 	n := len(v.arena)
 	v.arena = build(v.arena)
 	return v.arena[n:len(v.arena):len(v.arena)]
@@ -76,12 +77,12 @@ func (v *overlay) clone(b []byte) []byte {
 	return v.keep(func(dst []byte) []byte { return append(dst, b...) })
 }
 
-func (v *overlay) add(p pending) { v.writes = append(v.writes, p) }
+func (v *overlay) add(p pending) { v.writes = appendDoubling(v.writes, p) }
 
 // removeRange notes that all rows of a span are deleted, also those that the run has written so far. The
 // bounds must stay unchanged until the run ends.
 func (v *overlay) removeRange(s kv.Span) {
-	v.order()
+	v.order(s)
 	v.ordered.AscendRange(placed{key: s.Lower}, placed{key: s.Upper}, func(p placed) bool {
 		v.writes[p.write].found, v.writes[p.write].gone = found{}, true
 		return true
@@ -98,33 +99,14 @@ func (v *overlay) inRemovedRange(key []byte) bool {
 	return false
 }
 
-// find returns the latest write to key in this run, which may be a delete. The random hash seed
-// cannot make replicas diverge, because keys are compared in full.
+// find returns the latest write to key in this run, which may be a delete.
 func (v *overlay) find(key []byte) (*pending, bool) {
 	if len(v.writes) == 0 {
 		return nil, false
 	}
-	v.index()
-	i, ok := v.latest[maphash.Bytes(v.seed, key)]
-	for ; ok && i != none; i = v.writes[i].older {
-		if bytes.Equal(v.writes[i].key, key) {
-			return &v.writes[i], true
-		}
+	i := v.latest.last(key, len(v.writes), func(i int) ([]byte, bool) { return v.writes[i].key, true })
+	if i == none {
+		return nil, false
 	}
-	return nil, false
-}
-
-func (v *overlay) index() {
-	if v.latest == nil {
-		v.latest, v.seed = make(map[uint64]int32), maphash.MakeSeed()
-	}
-	for ; v.indexed < len(v.writes); v.indexed++ {
-		p := &v.writes[v.indexed]
-		h := maphash.Bytes(v.seed, p.key)
-		p.older = none
-		if i, ok := v.latest[h]; ok {
-			p.older = i
-		}
-		v.latest[h] = int32(v.indexed)
-	}
+	return &v.writes[i], true
 }

@@ -12,23 +12,20 @@ import (
 	"github.com/arionkv/arion/kv"
 )
 
-// Real collisions cannot be found with a random seed, so the chain is made by hand.
+// Real collisions cannot be found with a random seed, so a key is changed after it has been hashed.
 func TestOverlayTellsCollidingKeysApart(t *testing.T) {
 	var v overlay
+	v.add(pending{key: []byte("a")})
+	_, hit := v.find([]byte("a"))
+	require.True(t, hit)
+	v.writes[0].key = []byte("b")
+	_, hit = v.find([]byte("a"))
+	require.False(t, hit)
+
 	v.add(pending{key: []byte("a"), gone: true})
-	v.add(pending{key: []byte("b")})
-	v.index()
-	v.writes[1].older = 0
-	for hash := range v.latest {
-		v.latest[hash] = 1
-	}
 	p, hit := v.find([]byte("a"))
 	require.True(t, hit)
 	require.True(t, p.gone)
-
-	v.writes[1].older = none
-	_, hit = v.find([]byte("a"))
-	require.False(t, hit)
 }
 
 func TestKeptBytesSurviveGrowthAndAppends(t *testing.T) {

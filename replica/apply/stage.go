@@ -21,7 +21,7 @@ import (
 const (
 	maxStagedWork  = object.MaxWork
 	maxEffectBytes = 32 << 20
-	maxEffects     = 1 << 17 // which take a few tenths of a second
+	maxEffects     = 1 << 17
 )
 
 // stage is the object.Store on which the parts of a step run, one after the other. Like edited, it has a copy of the op.
@@ -29,13 +29,14 @@ type stage struct {
 	o                              op
 	pipeline, metered              bool
 	work, effectCount, effectBytes int // of all parts so far
+	vacant                         clearedSpans
 
 	hashKey []byte
 	effects []txn.Effect
 	fields  bool // one of them puts a record with a sort key
 	ranges  []int
-	latest  map[string]int // the last put or remove of each sort key among effects[:indexed]
-	indexed int
+	latest  keyIndex              // of the puts and removes, by sort key
+	lowest  int                   // no put so far has a lower sort key than this one; none if there is no put
 	puts    *btree.BTreeG[placed] // those in force among effects[:ordered], by sort key
 	ordered int
 }
@@ -72,7 +73,8 @@ var tooMuch = kv.Verdict{Status: kv.Invalid, Fault: object.TooMuch}
 
 func (s *stage) begin(p *kv.Part) {
 	s.hashKey, s.o.slot = p.HashKey, p.Slot()
-	s.effects, s.fields, s.ranges, s.latest, s.indexed = nil, false, nil, nil, 0
+	s.effects, s.fields, s.ranges, s.latest, s.lowest = nil, false, nil, keyIndex{}, none
+	s.o.ahead.focus(p.HashKey)
 	s.puts, s.ordered = nil, 0
 }
 
@@ -97,6 +99,7 @@ func (s *stage) run(p *kv.Part, maxValue int, out *kv.PartResult) (kv.Verdict, e
 			return kv.Verdict{Status: status, Index: i}, nil
 		}
 	}
+	s.effects = slices.Grow(s.effects, len(p.Do))
 	for i := range p.Do {
 		fault, err := s.mutate(&p.Do[i], out)
 		if fault == object.None && (s.exhausted() || len(s.ranges) > maxLazyRanges) {
@@ -217,8 +220,11 @@ func (s *stage) add(e txn.Effect) {
 		s.ranges, s.work = append(s.ranges, len(s.effects)), s.work+rangeCost
 	}
 	s.fields = s.fields || e.Kind == kv.KindPut && len(e.SortKey) > 0
+	if e.Kind == kv.KindPut && (s.lowest == none || bytes.Compare(e.SortKey, s.effects[s.lowest].SortKey) <= 0) {
+		s.lowest = len(s.effects)
+	}
 	s.effectCount++
-	s.effects, s.effectBytes = append(s.effects, e), s.effectBytes+overhead+len(s.hashKey)+len(e.SortKey)+len(e.Value)
+	s.effects, s.effectBytes = appendDoubling(s.effects, e), s.effectBytes+overhead+len(s.hashKey)+len(e.SortKey)+len(e.Value)
 }
 
 // rangeCost is the work that the removal of a range counts for. It is done only after the commit.
@@ -229,23 +235,10 @@ func (s *stage) lastEffect(sortKey []byte) int {
 	if len(s.effects) == 0 {
 		return none
 	}
-	s.index()
-	last, ok := s.latest[string(sortKey)]
-	if !ok {
-		last = none
-	}
+	last := s.latest.last(sortKey, len(s.effects), func(i int) ([]byte, bool) {
+		return s.effects[i].SortKey, s.effects[i].Kind != kv.KindRemoveRange
+	})
 	return max(last, s.lastRange(sortKey))
-}
-
-func (s *stage) index() {
-	if s.latest == nil {
-		s.latest = map[string]int{}
-	}
-	for ; s.indexed < len(s.effects); s.indexed++ {
-		if e := &s.effects[s.indexed]; e.Kind != kv.KindRemoveRange {
-			s.latest[string(e.SortKey)] = s.indexed
-		}
-	}
 }
 
 // lastRange is lastEffect for the removals of ranges alone.
@@ -298,11 +291,11 @@ func (s *stage) Get(name []byte) (object.Record, bool, error) {
 func (*stage) Fetch(object.List) error { return nil }
 
 func (s *stage) Put(name, value []byte, expiry object.Expiry) {
-	s.add(txn.Effect{Kind: kv.KindPut, SortKey: bytes.Clone(name), Value: value, Exact: expiry})
+	s.add(txn.Effect{Kind: kv.KindPut, SortKey: s.o.run.clone(name), Value: value, Exact: expiry})
 }
 
 func (s *stage) Delete(name []byte) {
-	s.add(txn.Effect{Kind: kv.KindRemove, SortKey: bytes.Clone(name)})
+	s.add(txn.Effect{Kind: kv.KindRemove, SortKey: s.o.run.clone(name)})
 }
 
 // Fieldless leaves the work that Walk counts alone: replicas may differ in what they know of a slot.

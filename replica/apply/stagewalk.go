@@ -6,14 +6,13 @@ import (
 	"github.com/google/btree"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 )
 
 // maxWalkCost bounds the work that the start of a walk counts for in a metered step. It decides outcomes, so it must never change.
 const maxWalkCost = 1 << 10
 
-// Walk merges the stored records with those of the effects. It steps over a removed range at once.
+// Walk merges the stored records with those of the effects. It steps over a removed range at once. visit must not write.
 func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool) error {
 	cost := overhead * len(s.effects)
 	if s.metered {
@@ -22,44 +21,41 @@ func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool
 	if s.work += cost; s.exhausted() {
 		return nil // the part fails, whatever it is shown
 	}
-	own, ownFrom, more := s.putsInForce(), from, true
+	own, more := s.firstPut(from), true
 	// visitOwn goes on among the puts, to the end if below is nil.
 	visitOwn := func(below []byte) {
-		own.AscendGreaterOrEqual(placed{key: ownFrom}, func(p placed) bool {
-			if !more || below != nil && bytes.Compare(p.key, below) >= 0 {
-				return false
-			}
-			if rec, ok := s.shows(int(p.write)); ok {
-				more = visit(p.key, objectRecord(&rec))
+		for more && own != none && (below == nil || bytes.Compare(s.effects[own].SortKey, below) < 0) {
+			name := s.effects[own].SortKey
+			if rec, ok := s.shows(own); ok {
+				more = visit(name, objectRecord(&rec))
 			} else {
 				more = s.stepOver()
 			}
-			return true
-		})
-		ownFrom = append(ownFrom[:0:0], below...)
+			if more {
+				own = s.nextPut(name, own)
+			}
+		}
 	}
-	nameAt := key.SlotLen + len(key.Append(nil, s.hashKey, nil))
+	at := sight{ms: s.o.stampMS, vacant: &s.vacant} // stepOver also counts what has expired within this second
 	for again := true; again; {
 		span := kv.ObjectSpan(s.hashKey, from)
+		nameAt := len(span.Lower) - len(from)
 		again = false
-		err := s.o.walkAt(s.o.stampMS, span.Lower, span.Upper, false, func(k []byte, rec found) (bool, error) {
+		err := s.o.walkAt(at, span, func(k []byte, rec object.Record) bool {
 			name := k[nameAt:]
 			if r := s.lastRange(name); r != none {
 				from = s.effects[r].Value
 				again = len(from) > 0
-				return false, nil
+				return false
 			}
-			if own.Len() > 0 {
-				visitOwn(name)
-			}
-			switch {
+			switch visitOwn(name); {
 			case !more:
 			case s.lastEffect(name) == none:
-				more = visit(name, objectRecord(&rec))
+				more = visit(name, rec)
 			default:
 				more = s.stepOver()
 			}
-			return more, nil
+			return more
 		})
 		if err != nil {
 			return err
@@ -67,6 +63,30 @@ func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool
 	}
 	visitOwn(nil)
 	return nil
+}
+
+// firstPut returns the first put in force from a sort key on, or none. Most walks end at their first record, and so
+// need not have the puts sorted.
+func (s *stage) firstPut(from []byte) int {
+	if s.lowest == none {
+		return none
+	}
+	if name := s.effects[s.lowest].SortKey; bytes.Compare(from, name) <= 0 && s.lastEffect(name) == s.lowest {
+		return s.lowest
+	}
+	return s.nextPut(from, none)
+}
+
+// nextPut is firstPut among all but one.
+func (s *stage) nextPut(from []byte, except int) int {
+	next := none
+	s.putsInForce().AscendGreaterOrEqual(placed{key: from}, func(p placed) bool {
+		if int(p.write) != except {
+			next = int(p.write)
+		}
+		return next == none
+	})
+	return next
 }
 
 // stepOver counts a record that a walk does not show, and reports whether the walk may go on.
@@ -78,7 +98,7 @@ func (s *stage) stepOver() bool {
 	return !s.exhausted()
 }
 
-// putsInForce returns the puts that no later effect has undone. Further effects do not change the result.
+// putsInForce returns the puts that no later effect has undone.
 func (s *stage) putsInForce() *btree.BTreeG[placed] {
 	if s.puts == nil {
 		s.puts = btree.NewG(placedDegree, placed.before)
@@ -93,7 +113,7 @@ func (s *stage) putsInForce() *btree.BTreeG[placed] {
 			s.removePuts(e.SortKey, e.Value)
 		}
 	}
-	return s.puts.Clone()
+	return s.puts
 }
 
 // removePuts forgets those in a range of sort keys, which has no end if upper is empty.

@@ -12,6 +12,7 @@ import (
 // it runs w.Else and the status is Unmet. With status Invalid, for a condition that cannot be
 // evaluated or a branch that is too large, nothing has been written.
 func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
+	o.ahead.focus(w.HashKey)
 	for i := range w.If {
 		rec, exists, err := o.lookup(o.keyOf(w.HashKey, w.If[i].SortKey))
 		if err != nil {

@@ -2,11 +2,12 @@ package apply
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
 	"github.com/google/btree"
 
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -21,63 +22,52 @@ func (p placed) before(other placed) bool { return bytes.Compare(p.key, other.ke
 
 const placedDegree = 16 // of the tree; as good as any near it
 
-// order brings the sorted index up to date with v.writes. It is built lazily, so runs without range
+// A large write is often followed by a few walks of other hash keys. To see that more than manyUnplaced writes lie
+// outside a span is far cheaper than to sort them, and a run does so up to maxGlances times.
+const (
+	manyUnplaced = 256
+	maxGlances   = 8
+)
+
+// order brings the sorted index up to date with the writes in a span. It is built lazily, so runs without range
 // reads do not pay for it.
-func (v *overlay) order() {
+func (v *overlay) order(s kv.Span) {
 	if v.ordered == nil {
 		v.ordered = btree.NewG(placedDegree, placed.before)
+	}
+	if unplaced := v.writes[v.placed:]; len(unplaced) > manyUnplaced && v.glances < maxGlances {
+		if v.glances++; !slices.ContainsFunc(unplaced, func(p pending) bool { return s.Has(p.key) }) {
+			return
+		}
 	}
 	for ; v.placed < len(v.writes); v.placed++ {
 		v.ordered.ReplaceOrInsert(placed{v.writes[v.placed].key, int32(v.placed)})
 	}
 }
 
-// next returns the latest write to the lowest key in [lower, upper), or to the highest key if
+// next returns the latest write to the lowest key in a span, or to the highest key if
 // backwards. It returns nil if the run has written nothing there.
-func (v *overlay) next(lower, upper []byte, backwards bool) *pending {
-	v.order()
+func (v *overlay) next(s kv.Span, backwards bool) *pending {
+	if len(v.writes) == 0 {
+		return nil
+	}
+	v.order(s)
 	var out *pending
 	take := func(p placed) bool {
 		out = &v.writes[p.write]
 		return false
 	}
 	if backwards {
-		v.ordered.DescendLessOrEqual(placed{key: upper}, func(p placed) bool {
-			return bytes.Equal(p.key, upper) || take(p)
+		v.ordered.DescendLessOrEqual(placed{key: s.Upper}, func(p placed) bool {
+			return bytes.Equal(p.key, s.Upper) || take(p)
 		})
 	} else {
-		v.ordered.AscendGreaterOrEqual(placed{key: lower}, take)
+		v.ordered.AscendGreaterOrEqual(placed{key: s.Lower}, take)
 	}
-	if out == nil || bytes.Compare(out.key, lower) < 0 || bytes.Compare(out.key, upper) >= 0 {
+	if out == nil || !s.Has(out.key) {
 		return nil
 	}
 	return out
-}
-
-// The most rows and bytes that a walk fetches from the engine at once.
-const (
-	walkRows  = 256
-	walkBytes = 1 << 20
-)
-
-// stored is a cursor over the engine's rows in a range. Most walks stop early, so pages start small
-// and double up to walkRows.
-type stored struct {
-	iter engine.Iter
-	page engine.Page
-	row  int
-	rows int // of the next page: few walks go far
-}
-
-// fill loads the next page if the current one is used up. It returns false at the end of the range.
-func (s *stored) fill() (ok bool, err error) {
-	if s.row < s.page.Len() {
-		return true, nil
-	}
-	s.row = 0
-	err = s.iter.Next(s.rows, walkBytes, &s.page)
-	s.rows = min(2*s.rows, walkRows)
-	return s.page.Len() > 0, err
 }
 
 // walk calls visit for each live record in [lower, upper) until it returns false. It merges the
@@ -86,14 +76,8 @@ func (s *stored) fill() (ok bool, err error) {
 // visit may write. The walk sees writes to keys that it has yet to reach, and never returns to a
 // key that it has passed. Key and value are valid only during the call.
 func (o *op) walk(lower, upper []byte, backwards bool, visit func(key []byte, rec found) (more bool, err error)) error {
-	return o.walkAt(record.StartMS(o.nowSec), lower, upper, backwards, visit)
-}
-
-// walkAt is walk for a visitor that ignores the records which have expired at a millisecond of the
-// present second. Whether it is shown those differs between replicas.
-func (o *op) walkAt(ms uint64, lower, upper []byte, backwards bool, visit func(key []byte, rec found) (more bool, err error)) error {
-	options := engine.IterOptions{Lower: lower, Upper: upper, Reverse: backwards, GoneAtMS: ms, Skip: o.run.hidden}
-	o.state.Deferred.Prepare(&options)
+	options := o.liveOptions(record.StartMS(o.nowSec), kv.Span{Lower: lower, Upper: upper})
+	options.Reverse = backwards
 	return o.walkRows(options, func(k []byte, rec found) (bool, error) {
 		if !o.resolve(k, &rec) || !o.visible(k, &rec) {
 			return true, nil
@@ -102,60 +86,74 @@ func (o *op) walkAt(ms uint64, lower, upper []byte, backwards bool, visit func(k
 	})
 }
 
-// walkRows is walk for all rows as they are stored, whether or not they are alive.
-func (o *op) walkRows(options engine.IterOptions, visit func(key []byte, rec found) (more bool, err error)) error {
-	lower, upper, backwards := options.Lower, options.Upper, options.Reverse
-	if bytes.Compare(lower, upper) >= 0 {
-		return nil
-	}
-	options.Skip, options.Label = slices.Concat(options.Skip, o.run.removed), "apply"
-	it, err := o.storage.NewIter(options)
-	if err != nil {
-		return fmt.Errorf("iterate: %w", err)
-	}
-	defer it.Close()
-	below := stored{iter: it, rows: 1}
-	for {
-		ok, err := below.fill()
-		if err != nil {
-			return fmt.Errorf("iterate: %w", err)
-		}
-		// The overlay is searched anew for each row, since visit may have written to it. The bounds
-		// shrink as the walk proceeds, and serve as its cursor there.
-		written := o.run.next(lower, upper, backwards)
-		if !ok && written == nil {
-			return nil
-		}
-		k, rec, there, err := nearer(&below, written, backwards)
-		if err != nil {
-			return err
-		}
-		if backwards {
-			upper = bytes.Clone(k)
-		} else {
-			lower = append(bytes.Clone(k), 0)
-		}
-		if !there {
-			continue
-		}
-		if more, err := visit(k, rec); err != nil || !more {
-			return err
-		}
-	}
+// liveOptions let the engine leave out the records of a span that are gone at a time. Whether it does differs
+// between replicas.
+func (o *op) liveOptions(ms uint64, s kv.Span) engine.IterOptions {
+	options := engine.IterOptions{Lower: s.Lower, Upper: s.Upper, GoneAtMS: ms, Skip: o.run.hidden}
+	o.state.Deferred.Prepare(&options)
+	return options
 }
 
-// nearer takes the stored row at hand or a write of the run, whichever the walk meets first. One of
-// them may be missing. Of the same key, the write replaces the row.
-func nearer(below *stored, written *pending, backwards bool) (k []byte, rec found, there bool, err error) {
-	if below.row < below.page.Len() {
-		switch k = below.page.Key(below.row); {
-		case written != nil && bytes.Equal(k, written.key):
-			below.row++
-		case written == nil || (bytes.Compare(k, written.key) < 0) != backwards:
-			rec, err = decode(k, below.page.Value(below.row))
-			below.row++
-			return k, rec, true, err
+// walkRows is walk for all rows as they are stored, whether or not they are alive.
+func (o *op) walkRows(options engine.IterOptions, visit func(key []byte, rec found) (more bool, err error)) error {
+	c := o.openCursor(options)
+	defer c.close()
+	for c.next() {
+		if c.gone {
+			continue
+		}
+		if more, err := visit(c.key, c.rec); err != nil || !more {
+			return err
 		}
 	}
-	return written.key, written.found, !written.gone, nil
+	return c.err
+}
+
+// deadRun is the number of dead rows in succession that cost about as much as a seek.
+const deadRun = 8
+
+// sight says which records a walk shows, at a time within the present second.
+type sight struct {
+	// It never shows those that have expired at hidesMS. Whether it shows those that have by ms differs between replicas.
+	ms, hidesMS uint64
+	// vacant is where earlier walks have found nothing to show. Their times must not have been later.
+	vacant *clearedSpans
+}
+
+// exactly is the sight of the records that are alive at a millisecond.
+func (o *op) exactly(ms uint64) sight { return sight{ms, ms, &o.run.vacant} }
+
+// walkAt is a walk forwards for a visitor that does not write.
+//
+// Each field that is added walks to the first live one. So that they do not all step over the same deleted fields,
+// it notes long runs of dead rows as vacant, and seeks across those that are.
+func (o *op) walkAt(at sight, s kv.Span, visit func(key []byte, rec object.Record) (more bool)) error {
+	c := o.openCursor(o.liveOptions(at.ms, s))
+	defer c.close()
+	var vacantFrom []byte
+	for dead := 0; c.next(); {
+		if !c.gone && o.resolve(c.key, &c.rec) && o.visible(c.key, &c.rec) && !c.rec.Expiry().Over(at.hidesMS) {
+			if dead > deadRun {
+				at.vacant.claim(kv.Span{Lower: vacantFrom, Upper: bytes.Clone(c.key)}, o.run.writes)
+			}
+			if dead, vacantFrom = 0, nil; !visit(c.key, objectRecord(&c.rec)) {
+				return nil
+			}
+			continue
+		}
+		if dead++; dead%deadRun != 0 {
+			continue
+		}
+		if vacantFrom == nil {
+			vacantFrom = bytes.Clone(c.key)
+		}
+		if end := at.vacant.endOf(c.key, o.run.writes); end != nil {
+			c.close()
+			c = o.openCursor(o.liveOptions(at.ms, kv.Span{Lower: end, Upper: s.Upper}))
+		}
+	}
+	if vacantFrom != nil && c.err == nil {
+		at.vacant.claim(kv.Span{Lower: vacantFrom, Upper: bytes.Clone(s.Upper)}, o.run.writes)
+	}
+	return c.err
 }

@@ -33,6 +33,7 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	}
 	out.Version, o.heritage = o.version, heritage{}
 	err = o.dispatch(w, &out)
+	o.ahead.focus(nil)
 	return out, err
 }
 
@@ -118,6 +119,7 @@ func add(stored []byte, delta int64, parse integerParser) (int64, kv.Status) {
 // mutate applies the puts and removes of w in order, or none of them if its condition does not
 // hold.
 func (o *op) mutate(w *kv.Mutate, out *kv.Outcome) error {
+	o.ahead.focus(w.HashKey)
 	if w.If.Test != kv.NoTest {
 		if err := o.check(w, out); err != nil || out.Status != kv.OK {
 			return err
