@@ -57,6 +57,7 @@ func (p *Pass) heldUp() bool {
 	}
 	locks := p.replica.WriteLocks(hashKey)
 	if len(locks) > 0 {
+		p.replica.HurryRolls()
 		go p.resolve(locks)
 	}
 	return len(locks) > 0

@@ -142,6 +142,9 @@ func (p *Shard) WriteLocks(hashKey []byte) (locks []Lock) {
 	return locks
 }
 
+// HurryRolls tells the shard that a read waits for one of its locks.
+func (p *Shard) HurryRolls() { p.proposer.hurryRolls() }
+
 // How long a monitor is left to its coordinator. These times are monotonic, so no change of a clock shortens them.
 const (
 	rollPatience = 5 * time.Second

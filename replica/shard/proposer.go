@@ -52,10 +52,12 @@ type proposer struct {
 	alarmAt  time.Time   // zero = it is not set
 	linger   *time.Timer // ends the wait for more writes
 
-	full atomic.Bool // run waits for room in the window
+	full      atomic.Bool // run waits for room in the window
+	answering atomic.Bool // applied has taken a flight, whose writes may yet have to wait
+	readWaits atomic.Bool // a read has met a lock since the last entry that unlocks
 
 	// Of the last entry that was applied, for gathered: its writes and those that
-	// waited meanwhile; when it was answered; how long entries take on average.
+	// waited meanwhile, without rolls; when it was answered; how long entries take on average.
 	callers   atomic.Int64
 	answered  atomic.Int64 // Unix ns
 	entryTime atomic.Int64 // ns
@@ -137,7 +139,7 @@ func (r *proposer) put(w write) error {
 // sendAlone proposes a write at once if there is nothing before it and nothing to wait for, which
 // saves waking run. It reports whether it has done so.
 func (r *proposer) sendAlone(w write) bool {
-	if r.callers.Load() > 1 || !r.turn.TryLock() {
+	if r.callers.Load() > 1 || isRoll(w) || !r.turn.TryLock() {
 		return false
 	}
 	defer r.turn.Unlock()
@@ -249,7 +251,7 @@ func (r *proposer) wakeBy(deadline time.Time) {
 
 // propose sends entries until the queue is empty or the window full.
 func (r *proposer) propose() {
-	for r.ledTerm != 0 && r.resumed() && r.room() && r.paced() && r.gathered() {
+	for r.ledTerm != 0 && r.resumed() && r.room() && r.paced() && !r.rollsLinger() && r.gathered() {
 		maxBytes, ok := r.tablesTurn()
 		if !ok {
 			return
@@ -321,7 +323,7 @@ func (r *proposer) gathered() bool {
 	callers := min(int(r.callers.Load()), worthwhile)
 	wait := min(2*time.Duration(r.entryTime.Load()), maxLinger)
 	left := wait - time.Since(time.Unix(0, r.answered.Load()))
-	if callers > 1 && left > 0 && r.queue.want(callers) < callers {
+	if writes := callers + int(r.queue.rolls.Load()); callers > 1 && left > 0 && r.queue.want(writes) < writes {
 		r.linger.Reset(left)
 		return false
 	}
@@ -334,7 +336,7 @@ func (r *proposer) gathered() bool {
 func (r *proposer) note(f *flight) {
 	now, mean := time.Now(), r.entryTime.Load()
 	callers, took := len(f.writes)+r.queue.size(), int64(now.Sub(f.proposed))
-	r.callers.Store(int64(callers))
+	r.callers.Store(int64(callers - countRolls(f.writes) - int(r.queue.rolls.Load())))
 	r.answered.Store(now.UnixNano())
 	r.entryTime.Store(mean + (took-mean)/8)
 	// A busy server is slow too, and smaller entries would make it busier. So only a lone writer can
@@ -480,8 +482,10 @@ func proposeError(err error) error {
 
 // applied answers the writes of an entry. Called by the state machine.
 func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes) {
+	r.answering.Store(true)
 	f := r.take(sequence)
 	if f == nil {
+		r.answering.Store(false)
 		return // given up meanwhile
 	}
 	r.note(f)
@@ -498,6 +502,7 @@ func (r *proposer) applied(sequence uint64, outcomes []kv.Outcome, run runTimes)
 			w.done(outcomes[i], nil)
 		}
 	}
+	r.answering.Store(false)
 	r.pass(f)
 	f.recycle()
 }

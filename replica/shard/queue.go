@@ -45,6 +45,8 @@ type queue struct {
 	// ahead is for how long the oldest entry had been in flight when writes were last taken, in ns. The next
 	// entry will take as long, so a write needs that much time left when it leaves the queue.
 	ahead atomic.Int64
+	// rolls is the number of those among the writes. It changes under mu.
+	rolls atomic.Int32
 
 	mu      sync.Mutex
 	refusal error // why it is closed; nil = open
@@ -81,6 +83,9 @@ func (q *queue) put(w write) error {
 		err = errSlow
 	default:
 		q.writes.Push(w, w.size+writeCost, now)
+		if isRoll(w) {
+			q.rolls.Add(1)
+		}
 	}
 	enough := err == nil && q.writes.Len() == max(q.wanted, 1)
 	q.mu.Unlock()
@@ -134,7 +139,7 @@ func (q *queue) take(dst []write, maxOps, maxBytes int) (taken, late []write) {
 	for n, bytes := 0, 0; q.writes.Len() > 0 && n < maxOps; {
 		w, since := q.writes.Peek()
 		if q.terms(w).Late(since, now) {
-			late = append(late, q.writes.Pop(now))
+			late = append(late, q.popLocked(now))
 			continue
 		}
 		alone := w.kind != command.KindWrites
@@ -143,11 +148,19 @@ func (q *queue) take(dst []write, maxOps, maxBytes int) (taken, late []write) {
 		}
 		n, bytes = n+1, bytes+w.size
 		last := alone || movesClock(w.op)
-		if dst = append(dst, q.writes.Pop(now)); last {
+		if dst = append(dst, q.popLocked(now)); last {
 			break
 		}
 	}
 	return dst, late
+}
+
+func (q *queue) popLocked(now time.Time) write {
+	w := q.writes.Pop(now)
+	if isRoll(w) {
+		q.rolls.Add(-1)
+	}
+	return w
 }
 
 // window returns the one that the oldest write is to keep to, or nil.
@@ -189,6 +202,7 @@ func (q *queue) close(reason error) {
 	}
 	left := q.writes
 	q.writes = overload.Queue[write]{}
+	q.rolls.Store(0)
 	q.mu.Unlock()
 	for left.Len() > 0 {
 		left.Pop(time.Time{}).done(kv.Outcome{}, reason)

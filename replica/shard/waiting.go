@@ -165,7 +165,7 @@ func (r *proposer) inTurn(writes []write) []write {
 	})
 }
 
-// arrange ranks the writes of an entry. It moves those that unlock behind the others, and makes such an entry a barrier.
+// arrange ranks the writes of an entry. If some of them unlock, it places those and makes the entry a barrier.
 func (r *proposer) arrange(f *flight) {
 	writes := f.writes
 	if r.waiting.rank(writes); !slices.ContainsFunc(writes, func(w write) bool { return unlocks(w.op) }) {
@@ -174,14 +174,8 @@ func (r *proposer) arrange(f *flight) {
 	if f.barrier = true; movesClock(writes[len(writes)-1].op) { // it stays last, and waits for no lock
 		writes = writes[:len(writes)-1]
 	}
-	var last []write
-	others := slices.DeleteFunc(writes, func(w write) bool {
-		if unlocks(w.op) {
-			last = append(last, w)
-		}
-		return unlocks(w.op)
-	})
-	copy(writes[len(others):], last)
+	r.readWaits.Store(false)
+	r.placeUnlocks(writes)
 }
 
 // pass follows the answers to all writes of an entry.

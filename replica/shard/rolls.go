@@ -1,0 +1,85 @@
+package shard
+
+import (
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+)
+
+// A roll comes after its transaction has been answered, so usually nobody waits for it. In an entry of its own it
+// would cost a sync on each replica, and hold up the client's next transaction for as long. So it stays in the queue
+// until another write comes, a read or a write waits for a lock, or maxLinger has passed.
+
+func isRoll(w write) bool {
+	s, ok := w.op.(*kv.KeyStep)
+	return ok && s.Do.Rolls()
+}
+
+func countRolls(writes []write) (n int) {
+	for i := range writes {
+		if isRoll(writes[i]) {
+			n++
+		}
+	}
+	return n
+}
+
+// hurryRolls says that a read waits for a lock.
+func (r *proposer) hurryRolls() {
+	if !r.readWaits.Swap(true) {
+		r.queue.signal()
+	}
+}
+
+// rollsLinger reports whether the queue has only rolls, which are to stay there. If so, it arranges for run to be woken.
+func (r *proposer) rollsLinger() bool {
+	if r.queue.rolls.Load() == 0 || r.readWaits.Load() || r.waiting.count.Load() > 0 {
+		return false
+	}
+	left := r.queue.rollsMayStay()
+	if left > 0 {
+		r.linger.Reset(left)
+	}
+	return left > 0
+}
+
+// rollsMayStay returns for how much longer the queued writes may wait, which is 0 unless they are a few rolls. In that
+// case the next write wakes the proposer.
+func (q *queue) rollsMayStay() time.Duration {
+	now := q.now()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	n := q.writes.Len()
+	if n == 0 || n >= worthwhile || n > int(q.rolls.Load()) {
+		return 0
+	}
+	_, since := q.writes.Peek()
+	q.wanted = n + 1
+	return maxLinger - now.Sub(since)
+}
+
+// nothingAhead reports whether all writes that were proposed so far have their answers. The order of the tests is that
+// in which a write passes these states.
+func (r *proposer) nothingAhead() bool {
+	r.mu.Lock()
+	landed := len(r.flights) == 0
+	r.mu.Unlock()
+	return landed && !r.answering.Load() && r.waiting.count.Load() == 0
+}
+
+// placeUnlocks moves the writes of an entry that unlock behind the others, which would otherwise overtake earlier
+// writes that apply has turned back. If there can be none, the rolls go first, so that the others need not wait.
+func (r *proposer) placeUnlocks(writes []write) {
+	rollsFirst := r.nothingAhead()
+	place := func(w write) int {
+		switch {
+		case rollsFirst && isRoll(w):
+			return -1
+		case unlocks(w.op):
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(writes, func(a, b write) int { return place(a) - place(b) })
+}
