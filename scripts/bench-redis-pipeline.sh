@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures SETs of different keys that one connection sends 128 at a time, with default settings, in about a minute.
 #
-#   ROUNDS=3 DURATION=3 SIZE=128 PORT=29900 BENCH_DIR=DIR ARION=BINARY TOOLS=DIR
+#   ROUNDS=3 DURATION=3 SIZE=128 PORT=29900 BENCH_DIR=DIR ARION=BINARY FORMER=BINARY TOOLS=DIR
 #
 # The contestants take turns, and all sync every write:
 #
@@ -9,9 +9,9 @@
 #   one       Arion with three replicas and one shard, at its leader
 #   forwarded the same table, at another server
 #   eight     a table of eight shards, at the first server
+#   former    the same as eight on a cluster of the build FORMER, if that is given: FORMER=$(scripts/build-commit.sh COMMIT)
 #
-# To compare releases, run it once with each as ARION. TOOLS has the programs of test/bench/peer and
-# test/bench/table, which are built if it is not given.
+# TOOLS has the programs of test/bench/peer and test/bench/table, which are built if it is not given.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -25,6 +25,7 @@ redis-server --port "$PORT" --bind 127.0.0.1 --dir "$work" --save "" --appendonl
 redis_pid=$!
 cleanup() {
   if [[ -d $work/cluster ]]; then scripts/cluster.sh --dir "$work/cluster" stop; fi
+  if [[ -d $work/former ]]; then ARION=$FORMER scripts/cluster.sh --dir "$work/former" stop; fi
   kill "$redis_pid" && wait "$redis_pid"
   rm -rf "$work"
 }
@@ -40,9 +41,16 @@ scripts/cluster.sh start --dir "$work/cluster" --metas 1 --meta-port $((PORT + 1
 "$ARION" --meta "$meta" table create eight --envs redis.database=2,storage.shards=8 >&2
 leader=$("$ARION" --meta "$meta" shard list one -o json | sed -n 's/.*"leader": *"\([^"]*\)".*/\1/p')
 follower=127.0.0.1:$((first + (${leader##*:} - first + 1) % 3))
+contestants=("redis 127.0.0.1:$PORT 0" "one $leader 1" "forwarded $follower 1" "eight 127.0.0.1:$first 2")
+
+if [[ -n ${FORMER:-} ]]; then
+  ARION=$FORMER scripts/cluster.sh start --dir "$work/former" --metas 1 --meta-port $((PORT + 30)) --replica-port $((PORT + 40)) >&2
+  "$FORMER" --meta "127.0.0.1:$((PORT + 30))" table create eight --envs redis.database=2,storage.shards=8 >&2
+  contestants+=("former 127.0.0.1:$((PORT + 40)) 2")
+fi
 
 for ((round = 1; round <= ROUNDS; round++)); do
-  for contestant in "redis 127.0.0.1:$PORT 0" "one $leader 1" "forwarded $follower 1" "eight 127.0.0.1:$first 2"; do
+  for contestant in "${contestants[@]}"; do
     read -r name address database <<<"$contestant"
     result=$("$TOOLS/peer" -mode resp -addr "$address" -database "$database" -workload set -in-flight 128 -value-size "$SIZE" -duration "${DURATION}s")
     printf '%s\tset\t%s\n' "$name" "$result" >>"$work/runs"
@@ -52,3 +60,7 @@ done
 echo "$(nproc) processors, load $(cut -d' ' -f1-3 /proc/loadavg), $(redis-server --version | cut -d' ' -f1-3), $("$ARION" version | head -n 1)"
 echo "Operations per second, p50 / p99, ratio to the first column; medians of $ROUNDS runs."
 "$TOOLS/table" <"$work/runs"
+if [[ -n ${FORMER:-} ]]; then
+  echo
+  { grep '^former' "$work/runs" && grep '^eight' "$work/runs"; } | "$TOOLS/table"
+fi
