@@ -222,6 +222,7 @@ func (f *fields) keyStep() (s *KeyStep, valid bool) {
 	s.HoldSec, s.Home, s.ID, s.Deadline = f.u8(), f.u16(), f.u64(), f.u32()
 	s.MaxValue, s.MaxResults, s.Fingerprint = f.u32(), f.u32(), f.u64()
 	s.Receipt, s.Verdict, s.Monitors, s.Parts = f.block(), f.block(), f.block(), f.parts()
+	s.Places = slices.Grow(s.Places, len(s.Parts))
 	for range s.Parts {
 		s.Places = append(s.Places, f.u16())
 	}

@@ -3,6 +3,7 @@ package kv
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/kv/object"
 )
@@ -63,18 +64,22 @@ func (p *Part) size() int {
 func (f *fields) parts() (parts []Part) {
 	const maxItems = MaxTransactionBytes / (1 + blockLen)
 	items := 0
-	count := func() uint32 {
+	count := func() int {
 		n := f.u32()
 		items += int(n)
-		f.bad = f.bad || items > maxItems
-		return n
+		if f.bad = f.bad || items > maxItems || uint64(n) > uint64(len(f.rest)/(1+blockLen)); f.bad {
+			return 0
+		}
+		return int(n)
 	}
-	for n := count(); n > 0 && !f.bad; n-- {
+	n := count()
+	for parts = slices.Grow(parts, min(n, MaxPipelineKeys)); n > 0 && !f.bad; n-- {
 		p := Part{HashKey: f.block(), Blind: f.flag()}
 		for n := count(); n > 0 && !f.bad; n-- {
 			p.If = append(p.If, f.condition())
 		}
-		for n := count(); n > 0 && !f.bad; n-- {
+		left := count()
+		for p.Do = slices.Grow(p.Do, left); left > 0 && !f.bad; left-- {
 			p.Do = append(p.Do, f.mutation())
 		}
 		p.Ops = f.block()

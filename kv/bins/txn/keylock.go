@@ -3,6 +3,7 @@ package txn
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -111,6 +112,12 @@ func (e *Effect) Span(hashKey []byte) kv.Span {
 
 // AppendEffects appends the stored form of effects.
 func AppendEffects(dst []byte, effects []Effect) []byte {
+	const usualRest = 12 // of an effect with one expiry
+	size := 0
+	for i := range effects {
+		size += len(effects[i].SortKey) + len(effects[i].Value) + usualRest
+	}
+	dst = slices.Grow(dst, size)
 	for i := range effects {
 		e := &effects[i]
 		dst = appendString(appendString(append(dst, byte(e.Kind)), e.SortKey), e.Value)
@@ -136,6 +143,9 @@ func DecodeEffects(b []byte) (effects []Effect, _ error) {
 			return nil, ErrMalformed
 		}
 		e.Expire, e.Exact = uint32(times[0]), object.Expiry{OwnMS: times[1], KeyMS: times[2]}
+		if len(effects) == cap(effects) { // append would copy a long list five times over
+			effects = slices.Grow(effects, len(effects)+1)
+		}
 		effects = append(effects, e)
 	}
 	return effects, nil
