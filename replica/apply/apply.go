@@ -233,7 +233,7 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 // store writes a record that expires at expire, 0 meaning the table's default.
 // key must stay unchanged until the run ends. If its hash key has an expiry, the record inherits it.
 func (o *op) store(key, value []byte, expire uint32) {
-	if o.stampMS >= o.state.KeysExpireMS || !o.storeField(key, value, expire) {
+	if !o.mayInherit(expire) || !o.storeField(key, value, expire) {
 		o.put(key, value, o.expiry(expire))
 	}
 }
@@ -303,6 +303,11 @@ func (o *op) expiry(expire uint32) uint32 {
 type found struct {
 	record.Header
 	value []byte // valid until the next lookup
+}
+
+// got returns the record as a client reads it. The value is not copied.
+func (f *found) got(exists bool) kv.Got {
+	return kv.Got{Exists: exists, Record: kv.Record{Value: f.value, Expire: f.Expire, Version: f.Index, WriteTimeMS: f.WriteTimeMS}}
 }
 
 // lookup returns the record of key if it is live at the entry's time.

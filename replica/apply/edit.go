@@ -118,11 +118,16 @@ type heritage struct {
 	rows   int // in the batch after the last such field. Any other change may have removed the fields that have the expiry
 }
 
+// mayInherit reports whether a field that is stored with this expiry has to look for that of its hash key.
+func (o *op) mayInherit(expire uint32) bool {
+	return o.stampMS < o.state.KeysExpireMS && (expire == 0 || expire > o.nowSec)
+}
+
 // storeField stores a field, which inherits the expiry of its hash key if that has one. It does nothing and returns false
 // for any other record. A failed read is saved for endChanges.
 func (o *op) storeField(stored, value []byte, expire uint32) bool {
 	_, hashKey, sortKey, err := key.DecodeStored(stored)
-	if err != nil || len(hashKey) == 0 || len(sortKey) == 0 || expire != 0 && expire <= o.nowSec {
+	if err != nil || len(hashKey) == 0 || len(sortKey) == 0 {
 		return false
 	}
 	h := &o.heritage

@@ -148,8 +148,7 @@ func (s *stage) mutate(m *kv.Mutation, out *kv.PartResult) (object.Fault, error)
 	case m.Kind == kv.KindAdd:
 		return s.increment(m, rec, exists, out)
 	case m.Kind == kv.KindGet:
-		got := kv.Record{Value: rec.value, Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
-		out.Got = append(out.Got, kv.Got{Exists: exists, Record: got})
+		out.Got = appendDoubling(out.Got, rec.got(exists))
 	case exists:
 		err = s.store(m.SortKey, rec.value, m.Expire)
 	}
@@ -168,14 +167,14 @@ func (s *stage) increment(m *kv.Mutation, rec found, exists bool, out *kv.PartRe
 	switch text := strconv.AppendInt(nil, sum, 10); {
 	case !exists || m.Expire != 0:
 		err = s.store(m.SortKey, text, m.Expire)
-	case rec.Exact != object.Expiry{} && !rec.Exact.Over(s.o.stampMS):
+	case s.o.keepsExact(&rec):
 		s.Put(m.SortKey, text, rec.Exact)
 	default:
 		s.add(txn.Effect{Kind: kv.KindPut, SortKey: m.SortKey, Value: text, Expire: rec.Expire})
 	}
 	if err == nil {
 		after := s.recordOf(&s.effects[len(s.effects)-1])
-		out.Got = append(out.Got, kv.Got{Exists: true, Record: kv.Record{Value: after.value, Expire: after.Expire, WriteTimeMS: after.WriteTimeMS}})
+		out.Got = appendDoubling(out.Got, after.got(true))
 	}
 	return object.None, err
 }
@@ -183,7 +182,7 @@ func (s *stage) increment(m *kv.Mutation, rec found, exists bool, out *kv.PartRe
 // store is op.store on the stage.
 func (s *stage) store(sortKey, value []byte, expire uint32) (err error) {
 	e := txn.Effect{Kind: kv.KindPut, SortKey: sortKey, Value: value, Expire: s.o.expiry(expire)}
-	if s.o.stampMS < s.o.state.KeysExpireMS && len(sortKey) > 0 && (expire == 0 || expire > s.o.nowSec) {
+	if s.o.mayInherit(expire) && len(sortKey) > 0 {
 		e.Exact.KeyMS, err = s.keyExpiry()
 	}
 	if e.Exact.KeyMS != 0 {

@@ -116,8 +116,8 @@ func (o *op) mutation(k []byte, m *kv.Mutation, out *kv.Outcome) error {
 		if err != nil {
 			return err
 		}
-		got := kv.Record{Value: bytes.Clone(rec.value), Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
-		out.Got = append(out.Got, kv.Got{Exists: exists, Record: got})
+		rec.value = bytes.Clone(rec.value)
+		out.Got = append(out.Got, rec.got(exists))
 	}
 	return nil
 }

@@ -91,12 +91,17 @@ func (o *op) add(w *kv.Add, out *kv.Outcome) error {
 	switch {
 	case !exists || !w.KeepExpire:
 		o.store(w.Key, text, w.Expire)
-	case rec.Exact != object.Expiry{} && !rec.Exact.Over(o.stampMS):
+	case o.keepsExact(&rec):
 		o.putExact(w.Key, text, rec.Exact)
 	default:
 		o.store(w.Key, text, rec.Expire)
 	}
 	return nil
+}
+
+// keepsExact reports whether a counter that keeps its expiry does so to the millisecond.
+func (o *op) keepsExact(rec *found) bool {
+	return rec.Exact != object.Expiry{} && !rec.Exact.Over(o.stampMS)
 }
 
 // add adds delta to a stored number. The status is Invalid if the value is not an integer, with
