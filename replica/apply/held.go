@@ -55,7 +55,15 @@ type transactions struct {
 	loaded bool
 	news   TransactionNews
 	slots  []uint16 // see TakeChangedSlots
+	// effects has those of some locks, as they are stored, which saves their rolls a read. Replicas may differ in it.
+	effects map[string][]byte
 }
+
+// These bound transactions.effects to 1 MB. A larger lock takes longer to carry out than to read.
+const (
+	maxKeptLocks       = 1 << 10
+	maxKeptEffectBytes = 1 << 10
+)
 
 // transactsKey is there if State.Transacts is set.
 var transactsKey = internalKey("transacts")
@@ -125,10 +133,18 @@ func heldOf(l *txn.Lock) Held {
 
 func (t *transactions) setLock(hashKey []byte, h Held) {
 	k := string(hashKey)
+	delete(t.effects, k)
 	if enter(&t.news.Locks, k, h); h == (Held{}) {
 		delete(t.Locks, k)
 	} else {
 		enter(&t.Locks, k, h)
+	}
+}
+
+// keepEffects follows setLock, and takes over the encoded effects.
+func (t *transactions) keepEffects(hashKey, effects []byte) {
+	if len(hashKey)+len(effects) <= maxKeptEffectBytes && len(t.effects) < maxKeptLocks {
+		enter(&t.effects, string(hashKey), effects)
 	}
 }
 
@@ -157,7 +173,7 @@ func enter[K comparable, V any](m *map[K]V, k K, v V) {
 func (t *transactions) confine(slots key.Slots) {
 	maps.DeleteFunc(t.Locks, func(hashKey string, _ Held) bool { return !slots.Has(key.SlotOf(key.Hash([]byte(hashKey), nil))) })
 	maps.DeleteFunc(t.Monitors, func(_ uint64, d Decided) bool { return !slots.Has(d.Home) })
-	t.news.All = true
+	t.news.All, t.effects = true, nil
 }
 
 // noteTransacts sets State.Transacts.

@@ -58,6 +58,7 @@ func (o *op) lockKeys(s *kv.KeyStep, out *kv.Outcome) error {
 	if err != nil {
 		return err
 	}
+	v.Results = slices.Grow(v.Results, len(parts))
 	for i := range parts {
 		p := &s.Parts[i]
 		l := txn.Lock{ID: s.ID, Deadline: s.Deadline, Row: txn.AppendEffects(nil, parts[i].effects)}
@@ -76,6 +77,7 @@ func (o *op) putLock(l *txn.Lock, h record.Header) {
 	o.noteTransacts()
 	o.putRow(LockRow.Key(txn.LockName(l.Key.HashKey)), o.run.keep(l.AppendTo), h)
 	o.txns.setLock(l.Key.HashKey, heldOf(l))
+	o.txns.keepEffects(l.Key.HashKey, l.Row)
 }
 
 func (o *op) unlock(hashKey []byte) {
@@ -205,13 +207,22 @@ func (o *op) rollKey(s *kv.KeyStep, hashKey []byte) error {
 		}
 		return nil
 	}
-	_, effects, _, err := o.readLock(hashKey)
+	effects, err := o.effectsOf(hashKey)
 	if err != nil {
 		return err
 	}
 	o.unlock(hashKey)
 	mark.Step = feed.RolledForward
 	return o.carryOut(hashKey, effects, mark)
+}
+
+// effectsOf is readLock for the effects alone.
+func (o *op) effectsOf(hashKey []byte) ([]txn.Effect, error) {
+	if encoded, kept := o.txns.effects[string(hashKey)]; kept {
+		return txn.DecodeEffects(encoded)
+	}
+	_, effects, _, err := o.readLock(hashKey)
+	return effects, err
 }
 
 // readLock returns a lock that is known to exist. It lives until the run ends.

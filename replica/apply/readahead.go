@@ -28,6 +28,7 @@ type readAhead struct {
 	hashKey []byte // empty if nothing is to be read ahead
 	reads   int
 	rows    *engine.Page // only ever appended to, since cursors share it
+	byKey   keyIndex     // of rows
 	covered kv.Span      // by rows
 }
 
@@ -53,7 +54,7 @@ func (a *readAhead) get(storage Storage, key, dst []byte) (value []byte, found b
 		}
 		return storage.Get(key, dst)
 	}
-	if i := a.search(key); i < a.rows.Len() && bytes.Equal(a.rows.Key(i), key) {
+	if i := a.byKey.last(key, a.rows.Len(), func(i int) ([]byte, bool) { return a.rows.Key(i), true }); i != none {
 		return append(dst, a.rows.Value(i)...), true, nil
 	}
 	return dst, false, nil

@@ -61,3 +61,18 @@ func TestNewFieldsDoNotAllStepOverTheDeletedOnes(t *testing.T) {
 	r.at(now, writes...)
 	require.Less(t, counter.rows, 4*deadRun*fields)
 }
+
+func TestARollReadsItsLockOnlyAfterARestart(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		r, steps := newReplica(t), lockAndRoll(mutating("h", kv.KindPut, 1))
+		if r.do(steps[0]); restarts {
+			r.restart()
+		}
+		counter := &readCounter{Engine: r.engine}
+		r.engine = counter
+		r.do(steps[1])
+		require.Equal(t, restarts, counter.reads > 0)
+		require.Empty(t, r.txns.effects)
+		r.requireStored("h", "f000000", "1", 0)
+	}
+}

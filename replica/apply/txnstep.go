@@ -223,6 +223,7 @@ func (o *op) roll(s *kv.TxnStep, l *heldLock) error {
 // dropProvisional turns the provisional versions that a truncation covers into deletes. It cannot wait
 // for the commit: by then the drop may be swept and forgotten.
 func (o *op) dropProvisional() error {
+	o.txns.effects = nil // the rows may change
 	return o.eachLock(func(k []byte, l *heldLock) {
 		if o.dropped(k[len(k)-engine.IndexedLen:], &l.provisional) {
 			l.Row = nil
