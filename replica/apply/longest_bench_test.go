@@ -52,7 +52,7 @@ func BenchmarkLongestApply(b *testing.B) {
 		for _, size := range []struct {
 			name   string
 			fields int
-		}{{"tenth", request.most / 10}, {"most", request.most}} {
+		}{{"some", request.most / 25}, {"most", request.most}} {
 			for _, follow := range []bool{false, true} {
 				b.Run(fmt.Sprintf("%s/%s=%d/feed=%t", request.name, size.name, size.fields, follow), func(b *testing.B) {
 					var whole, stored []float64
