@@ -57,7 +57,7 @@ type proposer struct {
 	readWaits atomic.Bool // a read has met a lock since the last entry that unlocks
 
 	// Of the last entry that was applied, for gathered: its writes and those that
-	// waited meanwhile, without rolls; when it was answered; how long entries take on average.
+	// waited meanwhile (see callersAmong); when it was answered; how long entries take on average.
 	callers   atomic.Int64
 	answered  atomic.Int64 // Unix ns
 	entryTime atomic.Int64 // ns
@@ -336,7 +336,7 @@ func (r *proposer) gathered() bool {
 func (r *proposer) note(f *flight) {
 	now, mean := time.Now(), r.entryTime.Load()
 	callers, took := len(f.writes)+r.queue.size(), int64(now.Sub(f.proposed))
-	r.callers.Store(int64(callers - countRolls(f.writes) - int(r.queue.rolls.Load())))
+	r.callers.Store(int64(callersAmong(callers, countRolls(f.writes)+int(r.queue.rolls.Load()))))
 	r.answered.Store(now.UnixNano())
 	r.entryTime.Store(mean + (took-mean)/8)
 	// A busy server is slow too, and smaller entries would make it busier. So only a lone writer can

@@ -25,6 +25,15 @@ func countRolls(writes []write) (n int) {
 	return n
 }
 
+// callersAmong returns the number of callers that an entry should wait for after so many writes. A lone caller must not
+// wait because of its own rolls. Among several, each roll stands for one whose transaction has just been answered.
+func callersAmong(writes, rolls int) int {
+	if others := writes - rolls; others <= 1 {
+		return others
+	}
+	return writes
+}
+
 // hurryRolls says that a read waits for a lock.
 func (r *proposer) hurryRolls() {
 	if !r.readWaits.Swap(true) {

@@ -81,3 +81,9 @@ func TestAWriteBesideARollDoesNotOvertakeOneInFlight(t *testing.T) {
 		require.EqualValues(t, 2, p.holder())
 	})
 }
+
+func TestRollsCountAsCallersOnlyAmongSeveral(t *testing.T) {
+	require.Equal(t, 0, callersAmong(2, 2))
+	require.Equal(t, 1, callersAmong(3, 2))
+	require.Equal(t, 4, callersAmong(4, 2))
+}
