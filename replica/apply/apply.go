@@ -78,6 +78,7 @@ type Applier struct {
 	locks   lockCount
 	txns    transactions
 	edited  edited
+	ahead   readAhead
 	fields  fieldSlots
 	limits  Limits
 	// storedRules is State.Deferred as of the last run.
@@ -173,6 +174,9 @@ func (a *Applier) Apply(storage Storage, e command.Entry, index uint64, batch *e
 	if !e.Follow || stamp < a.state.ClockMS {
 		a.facts.forget()
 	}
+	if e.Kind != command.KindWrites { // it may change the times by which records were found dead
+		a.run.vacant.reset()
+	}
 	previous := a.state.AppliedIndex
 	a.state.AppliedIndex, a.state.ClockMS = index, stamp
 	o := op{
@@ -229,7 +233,7 @@ func (o *op) apply(e command.Entry, outcomes []kv.Outcome) ([]kv.Outcome, error)
 // store writes a record that expires at expire, 0 meaning the table's default.
 // key must stay unchanged until the run ends. If its hash key has an expiry, the record inherits it.
 func (o *op) store(key, value []byte, expire uint32) {
-	if o.stampMS >= o.state.KeysExpireMS || !o.storeField(key, value, expire) {
+	if !o.mayInherit(expire) || !o.storeField(key, value, expire) {
 		o.put(key, value, o.expiry(expire))
 	}
 }
@@ -301,6 +305,11 @@ type found struct {
 	value []byte // valid until the next lookup
 }
 
+// got returns the record as a client reads it. The value is not copied.
+func (f *found) got(exists bool) kv.Got {
+	return kv.Got{Exists: exists, Record: kv.Record{Value: f.value, Expire: f.Expire, Version: f.Index, WriteTimeMS: f.WriteTimeMS}}
+}
+
 // lookup returns the record of key if it is live at the entry's time.
 //
 // It sees the earlier writes of the run. The value may alias a buffer that the next lookup
@@ -341,7 +350,7 @@ func (o *op) unresolved(key []byte) (rec found, ok bool, err error) {
 
 // fromStorage returns the row that the engine has, unless the run has deleted a range with it.
 func (o *op) fromStorage(key []byte) (rec found, ok bool, err error) {
-	stored, ok, err := o.storage.Get(key, o.buf[:0])
+	stored, ok, err := o.ahead.get(o.storage, key, o.buf[:0])
 	if err != nil || !ok || o.run.inRemovedRange(key) {
 		return found{}, false, err
 	}

@@ -12,6 +12,7 @@ import (
 // it runs w.Else and the status is Unmet. With status Invalid, for a condition that cannot be
 // evaluated or a branch that is too large, nothing has been written.
 func (o *op) txn(w *kv.Txn, out *kv.Outcome) error {
+	o.ahead.focus(w.HashKey)
 	for i := range w.If {
 		rec, exists, err := o.lookup(o.keyOf(w.HashKey, w.If[i].SortKey))
 		if err != nil {
@@ -115,8 +116,8 @@ func (o *op) mutation(k []byte, m *kv.Mutation, out *kv.Outcome) error {
 		if err != nil {
 			return err
 		}
-		got := kv.Record{Value: bytes.Clone(rec.value), Expire: rec.Expire, Version: rec.Index, WriteTimeMS: rec.WriteTimeMS}
-		out.Got = append(out.Got, kv.Got{Exists: exists, Record: got})
+		rec.value = bytes.Clone(rec.value)
+		out.Got = append(out.Got, rec.got(exists))
 	}
 	return nil
 }

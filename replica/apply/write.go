@@ -33,6 +33,7 @@ func (o *op) write(encoded []byte) (out kv.Outcome, err error) {
 	}
 	out.Version, o.heritage = o.version, heritage{}
 	err = o.dispatch(w, &out)
+	o.ahead.focus(nil)
 	return out, err
 }
 
@@ -90,12 +91,17 @@ func (o *op) add(w *kv.Add, out *kv.Outcome) error {
 	switch {
 	case !exists || !w.KeepExpire:
 		o.store(w.Key, text, w.Expire)
-	case rec.Exact != object.Expiry{} && !rec.Exact.Over(o.stampMS):
+	case o.keepsExact(&rec):
 		o.putExact(w.Key, text, rec.Exact)
 	default:
 		o.store(w.Key, text, rec.Expire)
 	}
 	return nil
+}
+
+// keepsExact reports whether a counter that keeps its expiry does so to the millisecond.
+func (o *op) keepsExact(rec *found) bool {
+	return rec.Exact != object.Expiry{} && !rec.Exact.Over(o.stampMS)
 }
 
 // add adds delta to a stored number. The status is Invalid if the value is not an integer, with
@@ -118,6 +124,7 @@ func add(stored []byte, delta int64, parse integerParser) (int64, kv.Status) {
 // mutate applies the puts and removes of w in order, or none of them if its condition does not
 // hold.
 func (o *op) mutate(w *kv.Mutate, out *kv.Outcome) error {
+	o.ahead.focus(w.HashKey)
 	if w.If.Test != kv.NoTest {
 		if err := o.check(w, out); err != nil || out.Status != kv.OK {
 			return err
