@@ -6,13 +6,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // readCounter counts lookups and iterators.
 type readCounter struct {
 	engine.Engine
-	reads int
+	reads    int
+	goneAtMS uint64 // the latest of any iterator
 }
 
 func (c *readCounter) Get(key, dst []byte) ([]byte, bool, error) {
@@ -22,6 +26,7 @@ func (c *readCounter) Get(key, dst []byte) ([]byte, bool, error) {
 
 func (c *readCounter) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	c.reads++
+	c.goneAtMS = max(c.goneAtMS, o.GoneAtMS)
 	return c.Engine.NewIter(o)
 }
 
@@ -60,6 +65,16 @@ func TestNewFieldsDoNotAllStepOverTheDeletedOnes(t *testing.T) {
 	r.engine = writeCounter{r.engine, counter}
 	r.at(now, writes...)
 	require.Less(t, counter.rows, 4*deadRun*fields)
+}
+
+// A step counts such records as work, and replicas differ in which expired records their engines can leave out.
+func TestAStepSeesTheRecordsThatHaveExpiredWithinItsSecond(t *testing.T) {
+	r := newReplica(t)
+	r.fill("h", 10)
+	counter := &readCounter{Engine: r.engine}
+	r.engine = counter
+	r.run(entry(command.Header{StampMS: record.StartMS(now+1) + 500}, commitOf(partOf("h", bareOp(object.AllFields)))...))
+	require.Equal(t, record.StartMS(now+1), counter.goneAtMS)
 }
 
 func TestARollReadsItsLockOnlyAfterARestart(t *testing.T) {

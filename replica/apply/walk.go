@@ -114,7 +114,7 @@ const deadRun = 8
 
 // sight says which records a walk shows, at a time within the present second.
 type sight struct {
-	// It never shows those that have expired at hidesMS. Whether it shows those that have by ms differs between replicas.
+	// It shows those that are alive at hidesMS, unless a deferred rule has ended their hash key by ms.
 	ms, hidesMS uint64
 	// vacant is where earlier walks have found nothing to show. Their times must not have been later.
 	vacant *clearedSpans
@@ -123,12 +123,19 @@ type sight struct {
 // exactly is the sight of the records that are alive at a millisecond.
 func (o *op) exactly(ms uint64) sight { return sight{ms, ms, &o.run.vacant} }
 
+// openCursorAt lets the engine leave out only what the sight hides, so all replicas show the same records.
+func (o *op) openCursorAt(at sight, s kv.Span) cursor {
+	options := o.liveOptions(at.ms, s)
+	options.GoneAtMS = min(options.GoneAtMS, max(at.hidesMS, record.StartMS(o.nowSec)))
+	return o.openCursor(options)
+}
+
 // walkAt is a walk forwards for a visitor that does not write.
 //
 // Each field that is added walks to the first live one. So that they do not all step over the same deleted fields,
 // it notes long runs of dead rows as vacant, and seeks across those that are.
 func (o *op) walkAt(at sight, s kv.Span, visit func(key []byte, rec object.Record) (more bool)) error {
-	c := o.openCursor(o.liveOptions(at.ms, s))
+	c := o.openCursorAt(at, s)
 	defer c.close()
 	var vacantFrom []byte
 	for dead := 0; c.next(); {
@@ -149,7 +156,7 @@ func (o *op) walkAt(at sight, s kv.Span, visit func(key []byte, rec object.Recor
 		}
 		if end := at.vacant.endOf(c.key, o.run.writes); end != nil {
 			c.close()
-			c = o.openCursor(o.liveOptions(at.ms, kv.Span{Lower: end, Upper: s.Upper}))
+			c = o.openCursorAt(at, kv.Span{Lower: end, Upper: s.Upper})
 		}
 	}
 	if vacantFrom != nil && c.err == nil {
