@@ -78,7 +78,7 @@ func newSession(f *Front, nc net.Conn, first []byte) *session {
 		front: f, guard: f.o.Gate.Guard(), nc: nc, id: f.lastID.Add(1), peer: nc.RemoteAddr().String(), opened: time.Now(),
 		in: append(make([]byte, 0, idleBuffer), first...), who: f.o.Gate.Who(nc), database: "0",
 	}
-	s.small, s.memory.budget = s.in[:0], f.budget
+	s.small, s.memory.budget = s.in[:idleBuffer], f.budget
 	s.link = newLink(nc, &f.spinners, &s.memory)
 	s.batch.init(s)
 	return s
@@ -171,7 +171,7 @@ func (s *session) keep(rest []byte) {
 	case cap(s.in) > idleBuffer && len(rest) < idleBuffer:
 		s.memory.release(cap(s.in) - idleBuffer)
 		large := s.in[:cap(s.in)]
-		if s.in, s.args = append(s.small[:0], rest...), nil; len(large) == pipelineBuffer {
+		if s.in, s.args = s.small[:copy(s.small, rest)], nil; len(large) == pipelineBuffer {
 			pipelineBuffers.Put((*[pipelineBuffer]byte)(large))
 		}
 	default:
