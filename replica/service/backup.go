@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/internal/rpc"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/saver"
 )
@@ -58,8 +59,21 @@ func (s *Service) answerBackup(arg *arion.BackupRequest, resp *arion.BackupRespo
 //
 // Only the leader can answer, since it takes a read barrier. Any replica can then make the copy.
 func acknowledgedIndex(r *host.Replica) (int64, error) {
+	if err := startFeed(r); err != nil {
+		return 0, err
+	}
 	err := wait.Callback(context.Background(), r.ReadBarrier)
 	return int64(r.AppliedIndex()), err
+}
+
+// startFeed proposes an entry if the table keeps changes and the shard has had no entry since it does. The feed begins
+// with that entry, so no archive could go on from an earlier copy.
+func startFeed(r *host.Replica) error {
+	t := r.Table()
+	if _, err := r.ChangesAfter(feed.Position{}, 0); errors.Is(err, kv.ErrDenied) && t != nil && t.Settings.Changes.Keep > 0 {
+		return wait.Callback(context.Background(), r.PushClock)
+	}
+	return nil
 }
 
 func copyID(arg *arion.BackupRequest) saver.ID {

@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -54,6 +55,17 @@ func TestProbeRemovesNothingOutsideTheBackupDirectory(t *testing.T) {
 		require.NotEqual(t, code.OK, s.backup(q).Err.Code(), q)
 		require.FileExists(t, filepath.Join(outside, "precious"))
 	}
+}
+
+func TestCopyOfAnIdleShardReachesTheStartOfItsFeed(t *testing.T) {
+	s := serve(t, gatetest.Options{})
+	s.Set(setting.KeepChanges, "600")
+	index := s.backup(arion.BackupRequest{}).Index
+	_, at := s.replica(0).ChangesBegin()
+	at.Version = uint64(index)
+	_, err := s.replica(0).ChangesAfter(at, 1)
+	require.NoError(t, err, "an archive can go on from the copy")
+	require.Equal(t, index, s.backup(arion.BackupRequest{}).Index, "later backups write nothing")
 }
 
 func TestCopyHoldsWhatWasAcknowledged(t *testing.T) {
