@@ -23,10 +23,13 @@ import (
 	"github.com/arionkv/arion/replica/engine/sst"
 )
 
-// openDirect opens a database that merges only by order, and makes its first view only when the test does.
-func openDirect(t *testing.T, dir string) *store {
+// openDirect creates a database that merges only by order, and makes its first view only when the test does.
+func openDirect(t *testing.T) *store { return openDirectIn(t, t.TempDir(), 512<<10) }
+
+// openDirectIn is openDirect in any directory. A merge that is due by tableBytes may start before it returns.
+func openDirectIn(t *testing.T, dir string, tableBytes uint64) *store {
 	c := DefaultConfig()
-	c.TableBytes, c.DirectAfter = 512<<10, 0
+	c.TableBytes, c.DirectAfter, c.QuietAfter = tableBytes, 0, 0
 	s := open(t, newOpener(t, c), dir)
 	require.NoError(t, s.Tune(setting.Tuning{Scenario: setting.ScenarioBulkLoad}))
 	f, err := os.Open(filepath.Join(dir, "CURRENT"))
@@ -84,7 +87,7 @@ func TestDirectGetsDecideEveryFlushedKey(t *testing.T) {
 		"keys of all lengths": func(n int) []byte { return append(spreadKey(n/300), make([]byte, n%300)...) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, rnd, want := openDirect(t, t.TempDir()), rand.New(rand.NewPCG(1, 2)), map[int]string{}
+			s, rnd, want := openDirect(t), rand.New(rand.NewPCG(1, 2)), map[int]string{}
 			for round := range 4 {
 				var b engine.Batch
 				var n int
@@ -139,7 +142,7 @@ func TestDirectGetsLeaveToRocksDBWhatTheirViewCannotKnow(t *testing.T) {
 		}, "old", "new"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := openDirect(t, t.TempDir())
+			s := openDirect(t)
 			change(t, s, func(b *engine.Batch) { b.Put(k, []byte("old")); b.Put(other, []byte("old")) })
 			flushForView(t, s, k)
 			older := s.direct.view.Load()
@@ -157,7 +160,7 @@ func TestDirectGetsLeaveToRocksDBWhatTheirViewCannotKnow(t *testing.T) {
 }
 
 func TestDirectGetsFollowIngestsAndTheLastLevelsCompression(t *testing.T) {
-	s, k := openDirect(t, t.TempDir()), spreadKey(1)
+	s, k := openDirect(t), spreadKey(1)
 	change(t, s, func(b *engine.Batch) { b.Put(k, []byte("old")) })
 	flushForView(t, s, k)
 	var b engine.Batch
@@ -178,7 +181,7 @@ func TestDirectGetsFollowIngestsAndTheLastLevelsCompression(t *testing.T) {
 
 func TestDirectGetsOfADamagedTableAreRightOrUndecided(t *testing.T) {
 	l := newLayered(t)
-	s := openDirect(t, l.dir)
+	s := openDirectIn(t, l.dir, l.opener.cfg.TableBytes)
 	countUndecided := func(what string) (n int) {
 		s.direct.drop()
 		s.direct.renew()
@@ -211,7 +214,7 @@ func TestDirectGetsOfADamagedTableAreRightOrUndecided(t *testing.T) {
 
 func TestDirectGetsKeepTheirLimitsAndLetGo(t *testing.T) {
 	const keys, maxBytes = 40_000, 24 << 10
-	s := openDirect(t, t.TempDir())
+	s := openDirect(t)
 	cache := s.opener.partitions
 	change(t, s, func(b *engine.Batch) {
 		for n := range keys {
