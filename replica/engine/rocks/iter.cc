@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "db.h"
+#include "memtable.h"
 #include "readwatch.h"
 #include "tablefile.h"
 
@@ -114,7 +115,7 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
   }
   const arion::ReadWatch watch(&i->failed);
   arion::MemoryOnly memory(i->memory_only);
-  i->it.reset(d->db->NewIterator(o));
+  i->it.reset(i->reverse ? d->db->NewIterator(o) : arion::NewForwardIterator(d->db.get(), o));
   i->missed = memory.Missed();
   return i;
 }

@@ -65,13 +65,17 @@ struct Key {
   }
 };
 
-// A node is the address of its entry. Its links lie in front of it, the lowest last. The
-// head of a list is a node of full height, with a ListFilter in place of an entry.
+// A node is the address of its entry. Its links lie in front of it, the lowest last, and then
+// OldestOf. The head of a list is a node of full height, with a ListFilter in place of an entry.
 using Node = const char*;
 using Link = std::atomic<Node>;
 
-Link& LinkOf(Node n, int level) { return reinterpret_cast<Link*>(const_cast<char*>(n))[-1 - level]; }
+Link& LinkOf(Node n, int level) { return reinterpret_cast<Link*>(const_cast<char*>(n))[-2 - level]; }
 Node NextOf(Node n, int level) { return LinkOf(n, level).load(std::memory_order_acquire); }
+
+// The oldest version of the node's key in this memtable, if that is another node. It never changes.
+constexpr int kOldestLink = -1;
+Node OldestOf(Node n) { return NextOf(n, kOldestLink); }
 
 // A bloom filter of the keys in a list. Most gets of a large table find nothing in the memtable, and
 // learn that here from one cache line. With twenty keys it passes one in fifty others.
@@ -105,8 +109,15 @@ class ListFilter {
 // Asks for the links and the key of a node, which often lie in two cache lines.
 void Prefetch(Node n) {
   if (n == nullptr) return;
-  __builtin_prefetch(n - 2 * sizeof(Link));
-  __builtin_prefetch(n + 48);
+  __builtin_prefetch(n - 3 * sizeof(Link));
+  __builtin_prefetch(n + 40);
+}
+
+// Also asks for the start of the value, which a walk copies.
+void PrefetchWithValue(Node n) {
+  if (n == nullptr) return;
+  Prefetch(n);
+  Prefetch(n + 128);
 }
 
 // Where a key belongs in a list, on each level. before may be the head, after null.
@@ -134,6 +145,9 @@ constexpr int kAhead = 16;  // searches side by side: about the cache misses tha
 
 // Of the batch that this thread is writing, if any.
 thread_local Lookahead* lookahead = nullptr;
+
+// The iterator that this thread is creating sees all writes up to this sequence number; see NewForwardIterator.
+thread_local uint64_t visible = 0;
 
 // The installed headers only name LookupKey. RocksDB's own Get takes it apart, and seeks the key with
 // an iterator that it never frees. It is given this one, which lives on the stack and only notes the key.
@@ -180,7 +194,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
   // RocksDB fills the entry and inserts it before it asks for another.
   rocksdb::KeyHandle Allocate(const size_t len, char** buf) override {
     for (height_ = 1; height_ < kMaxHeight && random_() % 4 == 0;) height_++;
-    return *buf = reinterpret_cast<char*>(NewLinks(height_, len) + height_);
+    return *buf = NewNode(height_, len);
   }
 
   void Insert(rocksdb::KeyHandle handle) override {
@@ -193,7 +207,11 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     const Node head = MakeHead(key.List());
     ListFilter::Of(head).Add(key.user);
     const Gap gap(head, &key);
-    Count(key, gap.after[0]);
+    const Node former = gap.after[0] != nullptr && Key::Of(gap.after[0]).user == key.user ? gap.after[0] : nullptr;
+    Count(key, former);
+    if (former != nullptr) {
+      LinkOf(node, kOldestLink).store(OldestOf(former) != nullptr ? OldestOf(former) : former, std::memory_order_relaxed);
+    }
     for (int level = 0; level < height_; level++) {  // from below: a reader may go down anywhere
       LinkOf(node, level).store(gap.after[level], std::memory_order_relaxed);
       LinkOf(gap.before[level], level).store(node, std::memory_order_release);
@@ -271,11 +289,10 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     return head == nullptr || !ListFilter::Of(head).MayHave(key.user) ? nullptr : Gap(head, &key).after[0];
   }
 
-  // next is the node behind the key, and so its former version if it has one here.
-  void Count(const Key& key, Node next) {
+  // former is the key's last version here, or null.
+  void Count(const Key& key, Node former) {
     if (IsInternal(key.user)) return;
-    const bool again = next != nullptr && Key::Of(next).user == key.user;
-    const int change = again ? key.Put() - Key::Of(next).Put() : key.Put() ? 1 : -1;
+    const int change = former != nullptr ? key.Put() - Key::Of(former).Put() : key.Put() ? 1 : -1;
     records_ += change;
     unflushed_->records.fetch_add(change, std::memory_order_relaxed);
   }
@@ -321,10 +338,12 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
   Node MakeHead(int list) {
     if (const Node head = Head(list); head != nullptr) return head;
     if (Page(list) == nullptr) pages_[list / kFanout].store(NewLinks(kFanout, 0), std::memory_order_release);
-    const auto head = reinterpret_cast<Node>(new (NewLinks(kMaxHeight, sizeof(ListFilter)) + kMaxHeight) ListFilter);
+    const auto head = reinterpret_cast<Node>(new (NewNode(kMaxHeight, sizeof(ListFilter))) ListFilter);
     Page(list)[list % kFanout].store(head, std::memory_order_release);
     return head;
   }
+
+  char* NewNode(int height, size_t room) { return reinterpret_cast<char*>(NewLinks(height + 1, room) + height + 1); }
 
   // Null links with room behind them, from the arena, which aligns nothing.
   Link* NewLinks(int count, size_t room) {
@@ -366,9 +385,10 @@ class SlotIterator final : public MemTableRep::Iterator {
   }
 
   void Next() override {
-    const Node next = NextOf(at_, 0);
+    const Node next = NextOf(HidesOlder() ? OldestOf(at_) : at_, 0);
     at_ = next != nullptr ? next : FirstAfter(Key::Of(at_).List());
-    if (at_ != nullptr) Prefetch(NextOf(at_, 0));
+    if (at_ == nullptr) return;
+    HidesOlder() ? Prefetch(OldestOf(at_)) : PrefetchWithValue(NextOf(at_, 0));
   }
 
   void Prev() override {
@@ -389,6 +409,14 @@ class SlotIterator final : public MemTableRep::Iterator {
   }
 
  private:
+  // Whether the node at hand has older versions that the reader has no use for. Those of a delete
+  // are shown, since they count towards engine.Page.Passed.
+  bool HidesOlder() const {
+    if (OldestOf(at_) == nullptr) return false;
+    const Key key = Key::Of(at_);
+    return key.Put() && key.sequence >> 8 <= visible_;
+  }
+
   Node FirstAfter(int list) {
     if (list + 1 >= cold_from_) {
       table_->WarmLists(list + 1);
@@ -399,6 +427,7 @@ class SlotIterator final : public MemTableRep::Iterator {
 
   const SlotTable* const table_;
   const bool frees_itself_;
+  const uint64_t visible_ = visible;
   Node at_ = nullptr;
   // The first list that has not been warmed. Only a walk from the start, as by a flush, warms any: a
   // range read would mostly end before it came to them.
@@ -436,6 +465,13 @@ Lookahead::Lookahead(const rocksdb::WriteBatch& batch) {
 }
 
 Lookahead::~Lookahead() { lookahead = nullptr; }
+
+rocksdb::Iterator* NewForwardIterator(rocksdb::DB* db, const rocksdb::ReadOptions& o) {
+  visible = db->GetLatestSequenceNumber();  // the iterator's own is no lower
+  rocksdb::Iterator* it = db->NewIterator(o);
+  visible = 0;
+  return it;
+}
 
 std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<Unflushed> unflushed) {
   return std::make_shared<Factory>(std::move(unflushed));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <rocksdb/db.h>
 #include <rocksdb/memtablerep.h>
 #include <rocksdb/write_batch.h>
 
@@ -25,5 +26,9 @@ struct Lookahead final : rocksdb::WriteBatch::Handler {
   std::vector<rocksdb::Slice> keys;
   size_t inserted = 0;
 };
+
+// Returns an iterator that passes all overwritten versions of a key in a memtable in one step. It must
+// not go backwards, and o must name no snapshot.
+rocksdb::Iterator* NewForwardIterator(rocksdb::DB* db, const rocksdb::ReadOptions& o);
 
 }  // namespace arion

@@ -3,11 +3,13 @@
 
 #include <algorithm>
 #include <cstring>
+#include <functional>
 #include <numeric>
 #include <string>
 #include <vector>
 
 #include "db.h"
+#include "memtable.h"
 #include "readwatch.h"
 #include "tablefile.h"
 
@@ -83,11 +85,13 @@ class Walk {
   // False if the keys are not for walking, or the walk has found out so: nothing
   // is known then.
   bool Run() {
-    if (keys_.size() < kLeastKeys || !OneHashKey()) return false;
+    if (keys_.size() < kLeastKeys || !SameHashKey(keys_.front(), keys_.back())) return false;
     order_.resize(keys_.size());
     std::iota(order_.begin(), order_.end(), 0);
     const auto less = [this](uint32_t a, uint32_t b) { return keys_[a].compare(keys_[b]) < 0; };
-    if (!std::is_sorted(order_.begin(), order_.end(), less)) std::sort(order_.begin(), order_.end(), less);
+    distinct_ = std::adjacent_find(order_.begin(), order_.end(), std::not_fn(less)) == order_.end();
+    if (!distinct_) std::sort(order_.begin(), order_.end(), less);
+    if (!SameHashKey(keys_[order_.front()], keys_[order_.back()])) return false;
 
     // The iterator keeps a pointer to its bound, and goes before MultiGet begins.
     const std::string upper = keys_[order_.back()].ToString() + '\0';
@@ -123,20 +127,19 @@ class Walk {
     o.prefix_same_as_start = true;
     o.max_skippable_internal_keys = kMostDeleted;
     o.background_purge_on_iterator_cleanup = true;
-    it_.reset(d_->db->NewIterator(o));
+    it_.reset(arion::NewForwardIterator(d_->db.get(), o));
     it_->Seek(keys_[order_[0]]);
+    bool there = false;
     for (size_t n = 0; n < order_.size(); n++) {
-      bool there;
+      if (there && distinct_) it_->Next();
       if (!Reach(keys_[order_[n]], n, &there) || !Take(order_[n], there)) return false;
     }
     return true;
   }
 
-  bool OneHashKey() const {
+  static bool SameHashKey(const Slice& a, const Slice& b) {
     const auto& transform = *arion::HashKeyPrefix();
-    if (!transform.InDomain(keys_[0])) return false;
-    const Slice prefix = transform.Transform(keys_[0]);
-    return std::all_of(keys_.begin(), keys_.end(), [&](const Slice& k) { return k.starts_with(prefix); });
+    return transform.InDomain(a) && b.starts_with(transform.Transform(a));
   }
 
   // Moves to the first record at or behind key, the n-th; there says that it is at
@@ -189,6 +192,7 @@ class Walk {
   arion_row* const rows_;
 
   std::vector<uint32_t> order_;  // indexes of keys_, ascending by key
+  bool distinct_ = false;        // it is known that no key is repeated
   std::unique_ptr<rocksdb::Iterator> it_;
   size_t seeks_ = 0, used_ = 0;
   bool spilled_ = false;
