@@ -143,16 +143,19 @@ func (r *Reader) check(v *View, stored []byte) (kv.Status, error) {
 // decodeLive decodes the stored value of the key encoded. For a live record it fills rec, whose Value
 // then aliases stored. An expired or dropped record is NotFound, and leaves rec unchanged.
 func decodeLive(encoded, stored []byte, now moment, rec *kv.Record) (kv.Status, error) {
-	h, value, err := record.Decode(stored) // directly: passing the header on again costs a scan 5 %
-	switch {
-	case err != nil:
-		err = corrupt(encoded, err)
+	var value []byte
+	var err error
+	if record.Plain(stored) {
+		value = stored[record.HeaderLen:]
+	} else if _, value, err = decodeRecord(encoded, stored); err != nil {
 		return statusOf(err), err
-	case h.ExpiredAt(now.sec), row.Dropped(now.drops, encoded, value, h.Index, h.WriteTimeMS):
+	}
+	expire, version, writtenMS := record.ExpireOf(stored), record.IndexOf(stored), record.WriteTimeOf(stored)
+	if expire > 0 && expire <= now.sec || now.drops != nil && row.Dropped(now.drops, encoded, value, version, writtenMS) {
 		return kv.NotFound, nil
 	}
 	// One by one: a copied structure costs more than all of the above.
-	rec.Value, rec.Expire, rec.Version, rec.WriteTimeMS = value, h.Expire, h.Index, h.WriteTimeMS
+	rec.Value, rec.Expire, rec.Version, rec.WriteTimeMS = value, expire, version, writtenMS
 	return kv.OK, nil
 }
 
@@ -196,6 +199,11 @@ const replyCopies = 2
 
 // covers reports whether a reply of so many bytes may grow.
 func (r *room) covers(bytes int) bool {
+	return !r.denied && (bytes < r.granted+pageBytes || r.ask(bytes))
+}
+
+// ask is the rare part of covers, which can thus be inlined.
+func (r *room) ask(bytes int) bool {
 	for r.afford != nil && !r.denied && bytes >= r.granted+pageBytes {
 		r.denied = !r.afford(replyCopies * pageBytes)
 		r.granted += pageBytes

@@ -163,12 +163,12 @@ func hasExpired(stored []byte, now moment) bool {
 func (w *walk) examine(p *engine.Page) (more bool, err error) {
 	w.out.reserve(p)
 	for i := range p.Len() {
-		k := p.Key(i)
+		k, stored := p.Key(i), p.Value(i)
 		if w.full() {
 			w.next = bytes.Clone(k)
 			return true, nil
 		}
-		status, err := decodeLive(k, p.Value(i), w.now, &w.out.rec)
+		status, err := decodeLive(k, stored, w.now, &w.out.rec)
 		if err != nil {
 			return false, err
 		}
@@ -176,7 +176,7 @@ func (w *walk) examine(p *engine.Page) (more bool, err error) {
 			(w.Where == nil || w.Where(k, &w.out.rec)) {
 			w.out.add(k[min(w.KeyFrom, len(k)):])
 		}
-		w.charge(p.Value(i), status == kv.OK)
+		w.charge(stored, status == kv.OK)
 	}
 	return false, nil
 }

@@ -132,10 +132,7 @@ func Decode(b []byte) (h Header, value []byte, err error) {
 	if b[0]&^(foreign|exact) != Format {
 		return Header{}, nil, fmt.Errorf("%w: format %d", ErrMalformed, b[0])
 	}
-	h.Expire = binary.BigEndian.Uint32(b[expireOffset:])
-	h.Index = binary.BigEndian.Uint64(b[indexOffset:])
-	h.WriteTimeMS = uint64(binary.BigEndian.Uint16(b[timeOffset:]))<<32 |
-		uint64(binary.BigEndian.Uint32(b[timeOffset+2:]))
+	h.Expire, h.Index, h.WriteTimeMS = ExpireOf(b), IndexOf(b), WriteTimeOf(b)
 	value = b[HeaderLen:]
 	if b[0] == Format || len(value) == 0 {
 		return h, value, nil
@@ -155,6 +152,18 @@ func Decode(b []byte) (h Header, value []byte, err error) {
 		value = value[exactLen:]
 	}
 	return h, value, nil
+}
+
+// Plain reports whether stored is a record whose value begins at HeaderLen. Loops over many records
+// read the fields of these one by one, which takes a fraction of the time of Decode.
+func Plain(stored []byte) bool { return len(stored) >= HeaderLen && stored[0] == Format }
+
+// ExpireOf is Header.Expire of stored bytes, at least HeaderLen of them.
+func ExpireOf(stored []byte) uint32 { return binary.BigEndian.Uint32(stored[expireOffset:]) }
+
+// WriteTimeOf is Header.WriteTimeMS of stored bytes, at least HeaderLen of them.
+func WriteTimeOf(stored []byte) uint64 {
+	return uint64(binary.BigEndian.Uint16(stored[timeOffset:]))<<32 | uint64(binary.BigEndian.Uint32(stored[timeOffset+2:]))
 }
 
 // IndexOf is Header.Index of stored bytes, at least HeaderLen of them.

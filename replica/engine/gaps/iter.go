@@ -39,7 +39,11 @@ func (w *watched) Next(maxRows, maxBytes int, p *engine.Page) error {
 		w.report(p, p.Passed.Before)
 	}
 	for i := 0; w.goneAtMS > 0 && i < p.Len(); i++ {
-		if lastMS := record.LastMSOf(p.Value(i)); lastMS == 0 || lastMS >= w.goneAtMS {
+		var lastMS uint64
+		if stored := p.Value(i); !record.Plain(stored) || record.ExpireOf(stored) != 0 {
+			lastMS = record.LastMSOf(stored)
+		}
+		if lastMS == 0 || lastMS >= w.goneAtMS {
 			w.expired = 0
 		} else if w.expired++; w.expired == minWeight {
 			w.report(p, i)
