@@ -98,7 +98,7 @@ type Machine interface {
 type Checkpoint interface {
 	// Size returns about how many bytes Send writes.
 	Size() uint64
-	// Send writes the state. It ends early when stop is closed.
+	// Send writes the state, and is called at most once. It ends early when stop is closed.
 	Send(w io.Writer, stop <-chan struct{}) error
 	// Release is called once, with or without a Send before.
 	Release()

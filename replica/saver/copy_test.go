@@ -105,6 +105,20 @@ func (b *bench) restored(s Status) map[string]string {
 	return files
 }
 
+func TestUploadedFilesAreNoLongerPinned(t *testing.T) {
+	onBench(t, nil, func(b *bench) {
+		b.write("2.sst", "three")
+		var pinned []int
+		b.saver.wait = func(int, <-chan struct{}) bool {
+			files, _ := os.ReadDir(b.copies[0])
+			pinned = append(pinned, len(files))
+			return true
+		}
+		require.Len(b, b.restored(b.save("a")), 3)
+		require.Equal(b, []int{3, 2, 1}, pinned)
+	})
+}
+
 func TestCopyCanBeRestored(t *testing.T) {
 	for _, secret := range [][]byte{nil, make([]byte, 32)} {
 		onBench(t, secret, func(b *bench) {

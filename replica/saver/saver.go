@@ -193,6 +193,7 @@ func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 		if err := t.send(ctx, to, db.Dir, f); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
+		_ = fsys.Remove(filepath.Join(db.Dir, f.Name)) // to pin it no longer; release tries again
 	}
 	return &backup.Shard{Slots: db.slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Transacts: db.Transacts, Files: files}, nil
 }

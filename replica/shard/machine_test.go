@@ -257,6 +257,14 @@ func TestSnapshotThatCannotBeSent(t *testing.T) {
 	require.ErrorIs(t, send(io.Discard), errStopped)
 }
 
+func TestSnapshotPinsOnlyWhatIsStillToBeSent(t *testing.T) {
+	dir := checkpointDir(t, map[string]int{"a": 1, "b": 1, "c": 1})
+	withinB := len(streamOf(1, "a"))
+	require.ErrorIs(t, pin{newSolo(t).machine, dir}.Send(&shortWriter{withinB}, nil), errInjected)
+	require.NoFileExists(t, filepath.Join(dir, "a"))
+	require.FileExists(t, filepath.Join(dir, "c"))
+}
+
 // recording opens engines that note their settings.
 type recording struct {
 	engine.Engine

@@ -47,11 +47,18 @@ func (p pin) Size() (bytes uint64) {
 	return bytes
 }
 
-// Send streams the checkpoint.
+// Send streams the checkpoint, and pins only the files that are still to be sent.
 func (p pin) Send(w io.Writer, stop <-chan struct{}) error {
 	m, start := p.m, time.Now()
 	out := &countingWriter{w: w}
-	err := writeStream(out, p.dir, func(n int) bool { return pace(m.limiter, n, stop) }, m.checkSent)
+	var previous string
+	err := writeStream(out, p.dir, func(n int) bool { return pace(m.limiter, n, stop) }, func(path string) error {
+		if previous != "" {
+			_ = fsys.Remove(previous) // Release tries again
+		}
+		previous = path
+		return m.checkSent(path)
+	})
 	m.metrics.snapshotSent.Add(float64(out.n))
 	if err == nil {
 		m.log.WithFields(logrus.Fields{"bytes": out.n, "duration": time.Since(start).String()}).Info("snapshot sent to a replica that was behind")

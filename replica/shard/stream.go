@@ -54,7 +54,7 @@ type throttle func(bytes int) bool
 
 // writeStream encodes the files of dir in name order. dir must contain only regular files, which
 // must not change meanwhile. It returns errStopped if more aborts the transfer.
-// check sees each file before it is sent, and ends the stream with its error.
+// check sees each file before it is sent, and ends the stream with its error. It may remove earlier files.
 func writeStream(w io.Writer, dir string, more throttle, check func(path string) error) error {
 	files, err := fsys.ReadDir(dir)
 	if err != nil {
