@@ -17,7 +17,7 @@ func (d *doctor) engines() {
 		}
 		if slowed := n.Metrics.Sum("arion_shard_write_slowed"); slowed > 0 {
 			d.find(Warning, "node "+n.Addr, "its compactions are behind, so writes are slowed", plural.Count(int(slowed), "replica"),
-				"table rates; if it lasts, raise replica.background_jobs or add a node")
+				"table rates; if it lasts, and no backup or snapshot pins old files, raise replica.background_jobs or add a node")
 		}
 	}
 	if len(nodes) < 2 {

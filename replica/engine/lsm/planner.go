@@ -28,6 +28,9 @@ const (
 	piecesWanted, piecesLeast = 16, 6
 	// deletesPause is how many times the duration of a merge for dense deletes passes before the next.
 	deletesPause = 10
+	// One of compressionTrial jobs compresses tables that have not shrunk so far, since merging may bring similar
+	// records together. It has no factor in common with piecesWanted, so that each piece gets its turn.
+	compressionTrial = 11
 )
 
 // Reason says why tables are merged. The values are labels of metrics.
@@ -50,6 +53,8 @@ var Reasons = []Reason{ForWrites, ForReads, ForGarbage, ForDeletes, ForUpgrade, 
 type View struct {
 	// Tables has those of level 0 newest first. The Planner may keep the slice, which must not change.
 	Tables []*Table
+	// HeldBytes is the size of the other table files: unfinished output, and replaced tables that are still pinned.
+	HeldBytes uint64
 	// Clock and Owned are what a job that begins now would drop records by.
 	Clock uint32
 	Owned key.Slots
@@ -68,6 +73,8 @@ type Job struct {
 	Level  int
 	Cuts   []string
 	Reason Reason
+	// Incompressible says that an attempt to compress the output is not worth its time.
+	Incompressible bool
 
 	began  time.Time
 	sweep  *sweep // that it is a step of, if any
@@ -102,6 +109,7 @@ type Planner struct {
 	orderUpTo    uint64
 	deletesAfter time.Time
 	speed        speed
+	jobs         uint64 // planned so far
 
 	surveyed tables
 	survey   *survey
@@ -139,7 +147,9 @@ func (p *Planner) Next(v View) *Job {
 	} else {
 		return nil
 	}
+	p.jobs++
 	j.began = v.Now
+	j.Incompressible = j.Reason != ForOrder && p.jobs%compressionTrial != 0 && !slices.ContainsFunc(j.Inputs, (*Table).mayCompress)
 	j.Cuts = append(j.Cuts, tables(v.Tables).seams(p.pieceBytes(&v)*2/3)...)
 	slices.Sort(j.Cuts)
 	return j

@@ -272,3 +272,32 @@ func FuzzParseSummary(f *testing.F) {
 		}
 	})
 }
+
+func TestCompressionIsSkippedOnlyWhereNoInputHasShrunk(t *testing.T) {
+	table := func(bytes uint64) *Table {
+		return &Table{Bytes: bytes, Smallest: "a", Largest: "z", Summary: &Summary{Bytes: 1000, Records: 10}}
+	}
+	for name, c := range map[string]struct {
+		last    *Table
+		ordered bool
+		skipped int
+	}{
+		"none has shrunk":    {last: table(1100), skipped: compressionTrial - 1},
+		"one has shrunk":     {last: table(1050)},
+		"one has no summary": {last: &Table{Bytes: 1100, Smallest: "a", Largest: "z"}},
+		"by order":           {last: table(1100), ordered: true},
+	} {
+		p, v := Planner{TableBytes: 1 << 20}, View{Tables: tables{table(1100), table(1100), table(1100), c.last}}
+		if c.ordered {
+			p.Order(v, "", "", true)
+		}
+		skipped := 0
+		for range compressionTrial {
+			j := p.Next(v)
+			if p.Done(j, false, v.Now); j.Incompressible {
+				skipped++
+			}
+		}
+		require.Equal(t, c.skipped, skipped, name)
+	}
+}

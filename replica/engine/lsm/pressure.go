@@ -12,6 +12,7 @@ import (
 // the tables that wait in levels 0 and 1, and the overwritten records that still take space. Each has a first
 // and a second mark. Halfway between them, writes are admitted at the rate that the merges are measured to
 // sustain. Towards the first mark the rate grows without bound, and at the second it is a small part of that.
+// A third sign adds View.HeldBytes to the overwritten records. It slows writers too, but faster merges would not lessen it.
 const (
 	// SlowLevel0 is the first mark for the tables that wait.
 	SlowLevel0 = 12
@@ -20,11 +21,15 @@ const (
 	// slowBacklog and overwhelmedBacklog are the marks for the overwritten share. Merges that keep up hold it
 	// below garbageShare. At the second mark, the tables take 1.6 times the size of the records.
 	slowBacklog, overwhelmedBacklog = 0.22, 0.38
+	// slowExcess and mostExcess are the marks of the third sign. At the second, all files take 1.9 times the size of the records.
+	slowExcess, mostExcess = 0.40, 0.48
 	// leastBacklogTables is the size, in tables, against which the backlog of a smaller database is measured.
 	// Level 0 alone would make most of it.
 	leastBacklogTables = 32
 	// readPerWritten is about how many bytes merges read for each that is overwritten.
 	readPerWritten = 6
+	// busyJobs is how many jobs a database keeps running: one below level 0, and one for level 0 half of the time.
+	busyJobs = 1.5
 	// leastPart is the part of the sustained rate that is left at a second mark.
 	leastPart = 1.0 / 16
 )
@@ -33,6 +38,7 @@ const (
 type Pressure struct {
 	level1  float64 // in tables of full size
 	backlog float64
+	held    float64 // in the unit of backlog
 	speed   float64 // bytes that one job reads in a second
 }
 
@@ -46,12 +52,15 @@ func (p Pressure) Fill(level0 int64) float64 {
 // WriteRate returns the bytes per second that the database asks for at most, or 0 for any. jobs is how many of
 // its jobs can run at a time; that is a fraction where databases take turns.
 func (p Pressure) WriteRate(level0 int64, jobs float64) uint64 {
-	fill := p.Fill(level0)
+	excess := (p.backlog + p.held) / (1 + p.held)
+	fill := max(p.Fill(level0), (excess-slowExcess)/(mostExcess-slowExcess))
 	if fill <= 0 {
 		return 0
 	}
-	sustained := cmp.Or(p.speed, firstSpeed) * min(jobs, 2) / readPerWritten
-	return uint64(max(1, min(sustained*max((1-fill)/fill, leastPart), math.MaxInt64)))
+	sustained := cmp.Or(p.speed, firstSpeed) * min(jobs, busyJobs) / readPerWritten
+	// The signs rise and fall with each job. The root keeps the rate from falling far below its mean each time.
+	room := max(0, 1-fill) / fill
+	return uint64(max(1, min(sustained*max(room, math.Sqrt(room), leastPart), math.MaxInt64)))
 }
 
 // speed measures how fast jobs read their input.
@@ -79,7 +88,7 @@ func (p *Planner) pressure(v *View) Pressure {
 		return Pressure{}
 	}
 	level1 := float64(tables(v.Tables).in(1, 1).bytes()) / float64(max(p.TableBytes, 1))
-	return Pressure{level1: level1, backlog: p.backlog(v), speed: p.speed.bytesPerSec()}
+	return Pressure{level1: level1, backlog: p.backlog(v), held: p.shareOfTables(v, float64(v.HeldBytes)), speed: p.speed.bytesPerSec()}
 }
 
 // backlog returns the share of the tables that newer records have overwritten. Expiry and deletes leave garbage
@@ -97,5 +106,9 @@ func (p *Planner) backlog(v *View) float64 {
 			}
 		}
 	}
-	return min(hidden, upper) / max(s.bytes, float64(leastBacklogTables*p.TableBytes))
+	return p.shareOfTables(v, min(hidden, upper))
+}
+
+func (p *Planner) shareOfTables(v *View, bytes float64) float64 {
+	return bytes / max(p.surveyOf(v).bytes, float64(leastBacklogTables*p.TableBytes))
 }

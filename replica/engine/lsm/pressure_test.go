@@ -111,9 +111,22 @@ func TestWriteRateFollowsTheWorseSignAndTheSpeedOfMerges(t *testing.T) {
 	require.InEpsilon(t, sustained, rate(0, 0, 0.3, 1), 0.001)
 	require.InEpsilon(t, sustained, rate(24, 0, 0.23, 1), 0.001)
 	require.InEpsilon(t, sustained, rate(4, 20, 0, 1), 0.001, "level 1 waits too")
-	require.InEpsilon(t, 2*sustained, rate(24, 0, 0, 8), 0.001, "a database runs two jobs at most")
+	require.InEpsilon(t, 1.5*sustained, rate(24, 0, 0, 8), 0.001, "a database cannot use more workers")
+	require.InEpsilon(t, 4*sustained, rate(0, 0, 0.252, 1), 0.001)
+	require.InEpsilon(t, sustained/2, rate(0, 0, 0.348, 1), 0.001, "it falls less steeply than it rises")
 	require.InEpsilon(t, sustained/4, rate(24, 0, 0, 0.25), 0.001, "it shares a worker with three others")
 	require.EqualValues(t, sustained/16, rate(SlowLevel0+1, 0, 0.9, 1))
+}
+
+func TestHeldFilesCountTowardsTheCeiling(t *testing.T) {
+	const speed, sustained = 60 << 20, 10 << 20
+	rate := func(backlog, held float64) uint64 {
+		return Pressure{backlog: backlog, held: held, speed: speed}.WriteRate(0, 1)
+	}
+	require.Zero(t, rate(0, 0.6))
+	require.Zero(t, rate(0.2, 0.3))
+	require.InEpsilon(t, sustained, rate(0.16, 0.5), 0.001)
+	require.EqualValues(t, sustained/16, rate(0.2, 0.6), "at twice the size of the records")
 }
 
 func TestSpeedFollowsTheRecentJobs(t *testing.T) {

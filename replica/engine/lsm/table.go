@@ -31,6 +31,12 @@ func (t *Table) overlaps(u *Table) bool { return t.Smallest <= u.Largest && u.Sm
 // straddles reports whether the table has keys on both sides of a cut in front of key.
 func (t *Table) straddles(key string) bool { return t.Smallest < key && key <= t.Largest }
 
+// mayCompress is false if the table is no smaller than its entries. Each flush tries to compress its table.
+func (t *Table) mayCompress() bool {
+	const sequenceBytes = 8 // which RocksDB adds to each key
+	return t.Summary == nil || t.Bytes < t.Summary.Bytes+sequenceBytes*t.Summary.Records
+}
+
 // tables is a list of them.
 type tables []*Table
 

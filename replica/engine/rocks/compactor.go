@@ -108,7 +108,8 @@ func (c *compactor) wakeIfDue(now time.Time) {
 		c.wake()
 	}
 	look, state := c.look.Load(), C.arion_get_state(c.s.c)
-	if !now.Before(look.at) || look.clock != 0 && uint32(state.clock) >= look.clock || uint64(state.reads) >= look.reads {
+	slowed := c.s.writeRate() > 0 // perhaps by pinned tables, whose release nothing announces
+	if !now.Before(look.at) || look.clock != 0 && uint32(state.clock) >= look.clock || uint64(state.reads) >= look.reads || slowed {
 		c.wake()
 	}
 }
@@ -143,6 +144,7 @@ func (c *compactor) viewLocked() lsm.View {
 	return lsm.View{
 		Tables: c.tables, Clock: uint32(state.durable_clock), Owned: key.Slots{From: uint32(state.from_slot), To: uint32(state.to_slot)},
 		Reads: uint64(state.reads), Quiet: c.quiet.Load(), Scenario: setting.Scenario(c.scenario.Load()), Now: time.Now(),
+		HeldBytes: c.s.heldBytes(c.tables),
 	}
 }
 

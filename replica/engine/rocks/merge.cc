@@ -71,8 +71,13 @@ static void RunNicer([[maybe_unused]] int niceness, const std::function<void()>&
   work();
 }
 
+// The option is deprecated. A RocksDB without it only takes longer.
+static void SkipCompression(auto& options) {
+  if constexpr (requires { options.compression; }) options.compression = rocksdb::kNoCompression;
+}
+
 arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int level, const char* cuts,
-                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, int niceness,
+                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, int compress, int niceness,
                          arion_flag* cancel) {
   std::vector<std::string> names, keys;
   for (size_t i = 0; i < n; i++) {
@@ -81,12 +86,14 @@ arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int lev
     names.emplace_back(name);
   }
   for (size_t i = 0; i < n_cuts; cuts += cut_lens[i], i++) keys.push_back(View(cuts, cut_lens[i]).ToString());
+  rocksdb::CompactionOptions options = arion::MergeOptions(table_bytes);
+  if (!compress) SkipCompression(options);
   Status s;
   uint64_t written = 0;
   RunNicer(niceness, [&] {
     const arion::CutsAt cut(&keys);
     arion::Merging merging(&cancel->set);
-    s = d->db->CompactFiles(arion::MergeOptions(table_bytes), names, level);
+    s = d->db->CompactFiles(options, names, level);
     written = merging.written;
   });
   if (!s.ok() && cancel->set.load()) return Result(Status::Incomplete(Status::SubCode::kManualCompactionPaused));

@@ -98,7 +98,8 @@ func (s *store) merge(ctx context.Context, j *lsm.Job) (uint64, error) {
 	for i, cut := range j.Cuts {
 		cuts, lens[i] = append(cuts, cut...), C.uint32_t(len(cut))
 	}
+	compress := !j.Incompressible || s.zstd.Load() // which also shrinks what LZ4 cannot
 	r := C.arion_merge(s.c, unsafe.SliceData(numbers), C.size_t(len(numbers)), C.int(j.Level),
-		ptr(cuts), unsafe.SliceData(lens), C.size_t(len(lens)), C.uint64_t(s.opener.cfg.TableBytes), C.int(s.opener.mergeNiceness()), f.c)
+		ptr(cuts), unsafe.SliceData(lens), C.size_t(len(lens)), C.uint64_t(s.opener.cfg.TableBytes), flag(compress), C.int(s.opener.mergeNiceness()), f.c)
 	return uint64(r.n), s.take("compact", r)
 }

@@ -96,6 +96,7 @@ func (s *store) Checkpoint(dir string) error {
 	if err != nil {
 		return err
 	}
+	s.checkpoints.add(dir)
 	return durable.SyncDir(filepath.Dir(dir))
 }
 

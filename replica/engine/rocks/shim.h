@@ -184,7 +184,7 @@ arion_result arion_list_tables(arion_db* d, char** out);
 arion_result arion_table_properties(arion_db* d, uint64_t least_number, char** out);
 // Runs an lsm.Job and waits for it; cuts lie back to back. n = bytes written.
 arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int level, const char* cuts,
-                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, int niceness,
+                         const uint32_t* cut_lens, size_t n_cuts, uint64_t table_bytes, int compress, int niceness,
                          arion_flag* cancel);
 
 // Changes options of an open database, "name=value;…", and whether reads fill

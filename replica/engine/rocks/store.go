@@ -32,7 +32,9 @@ type store struct {
 	beforeFlush func()
 	compactor   compactor
 	direct      direct
+	checkpoints checkpoints
 	deleted     atomic.Bool   // a record was deleted since the database was opened
+	zstd        atomic.Bool   // the last level is compressed with ZSTD
 	clockSec    atomic.Uint32 // the last of SetClock
 	compacting  chan struct{} // holds a token during Compact
 	unflushed   unflushed

@@ -18,6 +18,8 @@
 #include <unordered_map>
 #include <utility>
 
+#include "reserve.h"
+
 namespace arion {
 namespace {
 
@@ -27,6 +29,8 @@ using rocksdb::IOStatus;
 using rocksdb::Slice;
 
 thread_local MemoryOnly* memory_only = nullptr;  // of the thread, if that is on
+
+constexpr size_t kLeastRefillBytes = 256 << 10;  // see compaction_readahead_size
 
 struct Descriptor {
   explicit Descriptor(int fd) : fd(fd) {}
@@ -131,6 +135,8 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
         return Failure("While reading ", path_, errno);
       }
     }
+    // RocksDB refills the buffer of a merge's input only when it is empty, and would wait for the disk each time.
+    if (done >= kLeastRefillBytes && Merging::Current() != nullptr) ReadAhead(fd_, offset + done, done);
     *result = Slice(scratch, done);
     return IOStatus::OK();
   }

@@ -23,6 +23,7 @@ func (s *store) Tune(t setting.Tuning) error {
 	}
 	defer s.leave()
 	s.compactor.setScenario(t.Scenario)
+	s.zstd.Store(t.Compression == setting.CompressionZSTD)
 	last := "kLZ4Compression"
 	if t.Compression == setting.CompressionZSTD {
 		last = "kZSTD"
