@@ -28,6 +28,8 @@ type ConditionError struct {
 	Index   int // counts the checks of all calls of If, from 0
 	HashKey []byte
 	Check   Check
+	// Repeated says that it has failed for an earlier request with the same id, and was not checked again.
+	Repeated bool
 }
 
 // Error reads `"ada" "balance" must be at least 10`.

@@ -213,7 +213,9 @@ func (x *Transaction) failure(c *pendingCall, v *kv.Verdict) error {
 	case v.Status == kv.Late:
 		e.Kind, e.Cause = ErrCanceled, errors.New("a question about the outcome of its id has arrived first")
 	case v.Status == kv.Unmet && condition >= 0:
-		e.Kind, e.Cause = ErrConditionFailed, new(x.conditions[condition])
+		failed := x.conditions[condition]
+		failed.Repeated = v.Repeated
+		e.Kind, e.Cause = ErrConditionFailed, &failed
 	case v.Status == kv.Invalid && v.Fault == object.TooMuch:
 		e.Kind, e.Cause = ErrTooLarge, errors.New("the transaction reads or changes too many bytes")
 	case v.Status == kv.Invalid && condition >= 0:
