@@ -22,7 +22,7 @@ type limitError string
 func (e limitError) Error() string { return string(e) }
 
 var (
-	errManyKeys = limitError(fmt.Sprintf("a transaction or a script may use at most %d keys", kv.MaxTransactionKeys))
+	errManyKeys = limitError(fmt.Sprintf("an atomic command, a transaction or a script may use at most %d keys", kv.MaxTransactionKeys))
 	errLevel    = limitError(fmt.Sprintf("to be atomic for several keys, the cluster needs release level %d: upgrade all servers, then run `cluster finalize`",
 		kv.TransactionLevel))
 )
