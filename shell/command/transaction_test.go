@@ -86,3 +86,11 @@ func TestStepsOfATransactionAreCompleted(t *testing.T) {
 		require.Contains(t, s.ok("help transaction"), "if <hash_key> <sort_key> <check> [operand]")
 	})
 }
+
+func TestRememberedFailureSaysSo(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		require.NotContains(t, s.ends(ExitNotFound, transferTen+" --id once"), "earlier request")
+		s.ok("set ada n 15")
+		require.Contains(t, s.ends(ExitNotFound, transferTen+" --id once"), "earlier request; give another --id")
+	})
+}

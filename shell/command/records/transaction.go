@@ -63,6 +63,9 @@ func runTransaction(ctx context.Context, c *cli.Run) error {
 		result, err := txn.Commit(ctx)
 		if failed, ok := errors.AsType[*client.ConditionError](err); ok {
 			text := fmt.Sprintf("Condition %d did not hold, so nothing was written: %v", failed.Index+1, failed)
+			if failed.Repeated {
+				text += ". That is the outcome of an earlier request; give another --id to check again"
+			}
 			return c.Negative(cli.CodeNotMet, cli.SummaryWith(text, "failed_condition", failed.Index+1))
 		}
 		if errors.Is(err, client.ErrCanceled) && ctx.Err() == nil { // not by Ctrl-C
