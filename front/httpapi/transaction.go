@@ -113,6 +113,9 @@ func (t *transaction) failure(v *kv.Verdict) error {
 	if v.Status == kv.Unmet {
 		f.Status, f.Code, f.Message = errPrecondition.Status, errPrecondition.Code, "a condition does not hold, so nothing was written"
 	}
+	if v.Repeated {
+		f.Message += "; this is the outcome of an earlier request, so use another id to try again"
+	}
 	return f
 }
 

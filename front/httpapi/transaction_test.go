@@ -131,3 +131,11 @@ func FuzzParseTransaction(f *testing.F) {
 		}
 	})
 }
+
+func TestRememberedFailureSaysSo(t *testing.T) {
+	s := newSite(t, gatetest.Options{Shards: 4})
+	body := `{"id": "once", "conditions": [{"hash_key": "ada", "sort_key": "n", "exists": true}], ` + moveTen + `}`
+	require.NotContains(t, s.fails(errPrecondition, "POST transaction", body), "earlier request")
+	s.ok("PUT records/ada/n", "15")
+	require.Contains(t, s.fails(errPrecondition, "POST transaction", body), "earlier request")
+}
