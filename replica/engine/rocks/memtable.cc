@@ -6,6 +6,9 @@
 // are hashes, so a list here holds some twenty records. The lists follow each other in the
 // order of keys; where all keys have one slot, this is an ordinary skip list.
 //
+// A list holds only the first version of each key, its anchor. Later versions hang from the anchor
+// in a chain, so overwrites make neither searches nor walks longer.
+//
 // One thread writes (see SetWritePath) while any number read without a lock: whatever is
 // linked in is complete by then, and nothing is freed before the memtable.
 #include "memtable.h"
@@ -65,17 +68,30 @@ struct Key {
   }
 };
 
-// A node is the address of its entry. Its links lie in front of it, the lowest last, and then
-// OldestOf. The head of a list is a node of full height, with a ListFilter in place of an entry.
+// A node is the address of its entry. Its links lie in front of it, the lowest last. The
+// head of a list is a node of full height, with a ListFilter in place of an entry.
 using Node = const char*;
 using Link = std::atomic<Node>;
 
-Link& LinkOf(Node n, int level) { return reinterpret_cast<Link*>(const_cast<char*>(n))[-2 - level]; }
+// Below its levels a node has two links for the chain, which are null until it is overwritten. Only an anchor uses
+// kNewest. A later version is in no list, and has the version before it in place of level 0.
+constexpr int kOlder = 0, kNewest = -1, kNewer = -2, kChainLinks = 2;
+
+Link& LinkOf(Node n, int level) { return reinterpret_cast<Link*>(const_cast<char*>(n))[-1 - kChainLinks - level]; }
 Node NextOf(Node n, int level) { return LinkOf(n, level).load(std::memory_order_acquire); }
 
-// The oldest version of the node's key in this memtable, if that is another node. It never changes.
-constexpr int kOldestLink = -1;
-Node OldestOf(Node n) { return NextOf(n, kOldestLink); }
+Node NewestOf(Node anchor) {
+  const Node newest = NextOf(anchor, kNewest);
+  return newest != nullptr ? newest : anchor;
+}
+
+// The newest version at an anchor that is not before key, or null.
+Node VersionFor(Node anchor, const Key& key) {
+  if (Key::Of(anchor) < key) return nullptr;
+  Node n = NewestOf(anchor);
+  while (n != anchor && Key::Of(n) < key) n = NextOf(n, kOlder);
+  return n;
+}
 
 // A bloom filter of the keys in a list. Most gets of a large table find nothing in the memtable, and
 // learn that here from one cache line. With twenty keys it passes one in fifty others.
@@ -109,13 +125,12 @@ class ListFilter {
 // Asks for the links and the key of a node, which often lie in two cache lines.
 void Prefetch(Node n) {
   if (n == nullptr) return;
-  __builtin_prefetch(n - 3 * sizeof(Link));
-  __builtin_prefetch(n + 40);
+  __builtin_prefetch(n - 4 * sizeof(Link));
+  __builtin_prefetch(n + 32);
 }
 
 // Also asks for the start of the value, which a walk copies.
 void PrefetchWithValue(Node n) {
-  if (n == nullptr) return;
   Prefetch(n);
   Prefetch(n + 128);
 }
@@ -123,16 +138,21 @@ void PrefetchWithValue(Node n) {
 // Where a key belongs in a list, on each level. before may be the head, after null.
 struct Gap {
   Node before[kMaxHeight], after[kMaxHeight];
+  Node anchor = nullptr;  // the key's own, if the search has ended there
 
-  // Without a key it is the end of the list.
-  Gap(Node head, const Key* key) {
+  enum Until { kBottom, kAnchor };
+
+  // Without a key it is the end of the list. A search that ends at the anchor leaves the lower levels unset.
+  Gap(Node head, const Slice* key, Until until) {
     Node at = head, bound = nullptr;
-    for (int level = kMaxHeight - 1; level >= 0; level--) {
+    for (int level = kMaxHeight - 1; level >= 0 && anchor == nullptr; level--) {
       Node next = NextOf(at, level);
       for (; next != bound; next = NextOf(at, level)) {
         Prefetch(next);
         if (level > 0) Prefetch(NextOf(at, level - 1));  // in case next is too far
-        if (key != nullptr && !(Key::Of(next) < *key)) break;
+        const int order = key != nullptr ? Key::Of(next).user.compare(*key) : -1;
+        if (order == 0 && until == kAnchor) anchor = next;
+        if (order >= 0) break;
         at = next;
       }
       before[level] = at;
@@ -184,10 +204,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     MarkFlushed();
   }
 
-  bool Has(const Slice& key) const override {
-    const Node n = Find(Key(key, UINT64_MAX));
-    return n != nullptr && Key::Of(n).user == key;
-  }
+  bool Has(const Slice& key) const override { return Find(Key(key, 0)) != nullptr; }
 
   void MarkFlushed() override { unflushed_->records.fetch_sub(std::exchange(records_, 0), std::memory_order_relaxed); }
 
@@ -206,12 +223,16 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     const Key key = Key::Of(node);
     const Node head = MakeHead(key.List());
     ListFilter::Of(head).Add(key.user);
-    const Gap gap(head, &key);
-    const Node former = gap.after[0] != nullptr && Key::Of(gap.after[0]).user == key.user ? gap.after[0] : nullptr;
-    Count(key, former);
-    if (former != nullptr) {
-      LinkOf(node, kOldestLink).store(OldestOf(former) != nullptr ? OldestOf(former) : former, std::memory_order_relaxed);
+    const Gap gap(head, &key.user, Gap::kAnchor);
+    if (const Node anchor = gap.anchor; anchor != nullptr) {
+      const Node former = NewestOf(anchor);
+      Count(key, former);
+      LinkOf(node, kOlder).store(former, std::memory_order_relaxed);
+      LinkOf(anchor, kNewest).store(node, std::memory_order_release);
+      LinkOf(former, kNewer).store(node, std::memory_order_release);
+      return;
     }
+    Count(key, nullptr);
     for (int level = 0; level < height_; level++) {  // from below: a reader may go down anywhere
       LinkOf(node, level).store(gap.after[level], std::memory_order_relaxed);
       LinkOf(gap.before[level], level).store(node, std::memory_order_release);
@@ -219,8 +240,9 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
   }
 
   bool Contains(const char* entry) const override {
-    const Node n = SeekInList(Key::Of(entry));
-    return n != nullptr && !(Key::Of(entry) < Key::Of(n));
+    const Key key = Key::Of(entry);
+    const Node anchor = Find(key), n = anchor != nullptr ? VersionFor(anchor, key) : nullptr;
+    return n != nullptr && !(key < Key::Of(n));
   }
 
   void Get(const rocksdb::LookupKey& lookup, void* arg, bool (*more)(void*, const char*)) override {
@@ -228,17 +250,20 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     const char* sought = nullptr;
     catcher = new (room) KeyCatcher(&sought);
     MemTableRep::Get(lookup, arg, more);
-    for (Node n = Find(Key::Of(sought)); n != nullptr && more(arg, n);) n = NextOf(n, 0);
+    const Key key = Key::Of(sought);
+    const Node anchor = Find(key);
+    if (anchor == nullptr) return;
+    for (Node n = VersionFor(anchor, key); n != nullptr && more(arg, n) && n != anchor;) n = NextOf(n, kOlder);
   }
 
   size_t ApproximateMemoryUsage() override { return 0; }  // beyond the arena, which RocksDB counts
 
   Iterator* GetIterator(rocksdb::Arena* arena) override;
 
-  // The first node that is not before key, as far as its own list goes.
+  // The anchor of key or else the next one, as far as its own list goes.
   Node SeekInList(const Key& key) const {
     const Node head = Head(key.List());
-    return head == nullptr ? nullptr : Gap(head, &key).after[0];
+    return head == nullptr ? nullptr : Gap(head, &key.user, Gap::kBottom).after[0];
   }
 
   // The first node of this list or a later one.
@@ -270,23 +295,24 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     }
   }
 
-  // The last node before key, or of all.
+  // The last anchor before key's own, or of all.
   Node LastBefore(const Key* key) const {
     for (int list = key == nullptr ? kLists - 1 : key->List(); list >= 0; list--) {
       if (Page(list) == nullptr) {
         list -= list % kFanout;
       } else if (const Node head = Head(list); head != nullptr) {
-        if (const Node last = Gap(head, key).before[0]; last != head) return last;
+        if (const Node last = Gap(head, key != nullptr ? &key->user : nullptr, Gap::kBottom).before[0]; last != head) return last;
       }
     }
     return nullptr;
   }
 
  private:
-  // SeekInList, but it may return null if the list has no version of the key.
+  // The anchor of key, or null.
   Node Find(const Key& key) const {
     const Node head = Head(key.List());
-    return head == nullptr || !ListFilter::Of(head).MayHave(key.user) ? nullptr : Gap(head, &key).after[0];
+    if (head == nullptr || !ListFilter::Of(head).MayHave(key.user)) return nullptr;
+    return Gap(head, &key.user, Gap::kAnchor).anchor;
   }
 
   // former is the key's last version here, or null.
@@ -317,7 +343,12 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     while (open > 0) {
       for (int i = open - 1; i >= 0; i--) {
         Search& s = searches[i];
-        if (s.next != nullptr && Key::Of(s.next).user.compare(s.key) < 0) s.at = s.next;
+        const int order = s.next != nullptr ? Key::Of(s.next).user.compare(s.key) : 1;
+        if (order < 0) s.at = s.next;
+        if (order == 0) {
+          Prefetch(NextOf(s.next, kNewest));
+          s.level = -1;
+        }
         while (s.level >= 0 && (NextOf(s.at, s.level) == nullptr || NextOf(s.at, s.level) == s.next)) s.level--;
         if (s.level < 0) {
           s = searches[--open];
@@ -343,7 +374,10 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     return head;
   }
 
-  char* NewNode(int height, size_t room) { return reinterpret_cast<char*>(NewLinks(height + 1, room) + height + 1); }
+  char* NewNode(int height, size_t room) {
+    const int links = height + kChainLinks;
+    return reinterpret_cast<char*>(NewLinks(links, room) + links);
+  }
 
   // Null links with room behind them, from the arena, which aligns nothing.
   Link* NewLinks(int count, size_t room) {
@@ -377,44 +411,64 @@ class SlotIterator final : public MemTableRep::Iterator {
 
   bool Valid() const override { return at_ != nullptr; }
   const char* key() const override { return at_; }
-  void SeekToLast() override { at_ = table_->LastBefore(nullptr); }
+  void SeekToLast() override { at_ = anchor_ = table_->LastBefore(nullptr); }
 
   void SeekToFirst() override {
-    at_ = table_->FirstFrom(0);
+    Enter(table_->FirstFrom(0));
     cold_from_ = 0;
   }
 
   void Next() override {
-    const Node next = NextOf(HidesOlder() ? OldestOf(at_) : at_, 0);
-    at_ = next != nullptr ? next : FirstAfter(Key::Of(at_).List());
-    if (at_ == nullptr) return;
-    HidesOlder() ? Prefetch(OldestOf(at_)) : PrefetchWithValue(NextOf(at_, 0));
+    if (at_ == anchor_ || HidesOlder()) return NextKey();
+    at_ = NextOf(at_, kOlder);
+    Prefetch(NextOf(at_, kOlder));
   }
 
   void Prev() override {
-    const Key key = Key::Of(at_);
-    at_ = table_->LastBefore(&key);
+    at_ = NextOf(at_, kNewer);
+    if (at_ != nullptr) return;
+    const Key key = Key::Of(anchor_);
+    at_ = anchor_ = table_->LastBefore(&key);
   }
 
   void Seek(const Slice& internal, const char* entry) override {
     const Key key = entry != nullptr ? Key::Of(entry) : Key(internal);
-    at_ = table_->SeekInList(key);
-    if (at_ == nullptr) at_ = table_->FirstFrom(key.List() + 1);
+    anchor_ = table_->SeekInList(key);
+    if (anchor_ == nullptr) return Enter(table_->FirstFrom(key.List() + 1));
+    at_ = VersionFor(anchor_, key);
+    if (at_ == nullptr) NextKey();
   }
 
   void SeekForPrev(const Slice& internal, const char* entry) override {
     const Key key = entry != nullptr ? Key::Of(entry) : Key(internal);
-    at_ = table_->SeekInList(key);
-    if (at_ == nullptr || key < Key::Of(at_)) at_ = table_->LastBefore(&key);
+    at_ = anchor_ = table_->SeekInList(key);
+    if (anchor_ == nullptr || Key::Of(anchor_).user != key.user) {
+      at_ = anchor_ = table_->LastBefore(&key);
+    } else if (const Node version = VersionFor(anchor_, key); version != nullptr) {
+      for (at_ = version; at_ != nullptr && key < Key::Of(at_);) Prev();
+    }
   }
 
  private:
-  // Whether the node at hand has older versions that the reader has no use for. Those of a delete
+  // Whether the reader has no use for the versions before the one at hand. Those of a delete
   // are shown, since they count towards engine.Page.Passed.
   bool HidesOlder() const {
-    if (OldestOf(at_) == nullptr) return false;
     const Key key = Key::Of(at_);
     return key.Put() && key.sequence >> 8 <= visible_;
+  }
+
+  void Enter(Node anchor) {
+    anchor_ = anchor;
+    at_ = anchor != nullptr ? NewestOf(anchor) : nullptr;
+  }
+
+  void NextKey() {
+    const Node next = NextOf(anchor_, 0);
+    Enter(next != nullptr ? next : FirstAfter(Key::Of(anchor_).List()));
+    if (const Node ahead = anchor_ != nullptr ? NextOf(anchor_, 0) : nullptr; ahead != nullptr) {
+      Prefetch(NextOf(ahead, 0));
+      PrefetchWithValue(NewestOf(ahead));
+    }
   }
 
   Node FirstAfter(int list) {
@@ -428,7 +482,7 @@ class SlotIterator final : public MemTableRep::Iterator {
   const SlotTable* const table_;
   const bool frees_itself_;
   const uint64_t visible_ = visible;
-  Node at_ = nullptr;
+  Node anchor_ = nullptr, at_ = nullptr;
   // The first list that has not been warmed. Only a walk from the start, as by a flush, warms any: a
   // range read would mostly end before it came to them.
   int cold_from_ = kLists + 1;
