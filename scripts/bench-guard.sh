@@ -5,16 +5,16 @@
 # it again before believing either.
 #
 # Usage: scripts/bench-guard.sh [OLD]     OLD: a commit; default the last tag, or
-#   ROUNDS=9 DURATION=2 PORT=29800        without one the commit 50 before this
-#   RECORDS=100000 BENCH_DIR=DIR          some six minutes with these
+#   ROUNDS=30 DURATION=0.5 PORT=29800     without one the commit 50 before this
+#   RECORDS=100000 BENCH_DIR=DIR          some eight minutes with these
 #   FORMER=BINARY                         OLD, if it is built already
 #   ARION=BINARY                          likewise for this tree
 #   ONLY=PATTERN                          the loads that match, such as 'scan|set 512'
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-ROUNDS=${ROUNDS:-9}
-DURATION=${DURATION:-2}
+ROUNDS=${ROUNDS:-30}
+DURATION=${DURATION:-0.5}
 PORT=${PORT:-29800}
 RECORDS=${RECORDS:-100000}
 old=${1:-$(git describe --tags --abbrev=0 2>/dev/null || git rev-list --first-parent --max-count=51 HEAD | tail -n 1)}
@@ -55,6 +55,18 @@ bench() { # version table workload in-flight
     --duration "${DURATION}s" --sort-keys 100 --batch 100 --quiet --output json
 }
 
+ticks() { cat "/proc/${pids[old]}/stat" "/proc/${pids[new]}/stat" 2>/dev/null | awk '{ n += $14 + $15 } END { print n + 0 }' || true; }
+
+# Waits up to five seconds for flushes and compactions, which would otherwise slow the other build's run.
+await_rest() {
+  local before
+  for _ in $(seq 50); do
+    before=$(ticks)
+    sleep 0.1
+    (($(ticks) - before > 1)) || return 0
+  done
+}
+
 declare -A ports=([old]=$PORT [new]=$((PORT + 20)))
 for version in old new; do start $version "${ports[$version]}"; done
 for table in bench1 bench3; do
@@ -68,12 +80,13 @@ for ((round = 1; round <= ROUNDS; round++)); do
     [[ $load =~ ${ONLY:-.} ]] || continue
     read -r table workload window <<<"$load"
     for version in "${order[@]}"; do
+      await_rest
       printf '%s\t%s, %s in flight, %s replicas\t%s\n' "$version" "$workload" "$window" "${table#bench}" \
         "$(bench $version "$table" "$workload" "$window")" >>"$work/runs"
     done
-    # Who comes second finds the disk and the caches as the first left them.
-    order=("${order[1]}" "${order[0]}")
   done
+  # Who comes second finds the disk and the caches as the first left them.
+  order=("${order[1]}" "${order[0]}")
 done
 echo "old is $(git rev-parse --short "$old"), new is $(git rev-parse --short HEAD) and what is not committed"
 echo "medians of $ROUNDS runs of $DURATION s, load $(cut -d' ' -f1-3 /proc/loadavg)"
