@@ -55,10 +55,13 @@ arion_result arion_background_error(arion_db* d) { return Result(d->errors->Get(
 
 arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only,
                        arion_fetch* fetch) {
+  const rocksdb::Slice k = View(key, key_len);
+  arion_row row;
+  if (memory_only && d->CopyRecent({&k, 1}, buf, cap, &row)) return Ok(row.value_len);
   arion::MemoryOnly memory(memory_only != 0);
   d->CountReads(1);
   PinnableSlice value;
-  const Status s = d->db->Get(d->Reads(), d->db->DefaultColumnFamily(), View(key, key_len), &value);
+  const Status s = d->db->Get(d->Reads(), d->db->DefaultColumnFamily(), k, &value);
   if (memory.Missed()) {
     d->CountReads(kLookupsPerMiss);
     *fetch = memory.Fetch();

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -63,6 +64,9 @@ struct arion_db {
     thread_local size_t uncounted = 0;
     if ((uncounted += n) >= 64) reads.fetch_add(std::exchange(uncounted, 0), std::memory_order_relaxed);
   }
+
+  // Copies the values of keys, if the newest memtable has them all and they fit. Returns their bytes.
+  std::optional<size_t> CopyRecent(std::span<const rocksdb::Slice> keys, char* buf, size_t cap, arion_row* rows) const;
 
   rocksdb::ReadOptions Reads() const {
     // By default each thread counts its comparisons and steps for a profile that nobody reads.

@@ -1,4 +1,6 @@
 // What gets need of RocksDB when they read its tables directly. See direct.go.
+#include <algorithm>
+
 #include "db.h"
 #include "tablefile.h"
 
@@ -17,6 +19,22 @@ arion_probe arion_probe_key(arion_db* d, const char* key, size_t key_len) {
   thread_local unsigned probes = 0;
   if (++probes % kProbesPerLookup == 0) d->CountReads(1);
   return {arion::IsInternal(k) ? 0 : d->unflushed->EpochWithout(k), rocksdb::Hash64(k.data(), k.size())};
+}
+
+std::optional<size_t> arion_db::CopyRecent(std::span<const rocksdb::Slice> keys, char* buf, size_t cap, arion_row* rows) const {
+  const uint64_t sequence = db->GetLatestSequenceNumber();  // first, so that no later memtable has writes up to it
+  size_t used = 0;
+  const bool all = unflushed->ReadNewest([&](const arion::Unflushed::Member& memtable) {
+    for (const rocksdb::Slice& key : keys) {
+      const auto value = arion::IsInternal(key) ? std::nullopt : memtable.ValueAt(key, sequence);
+      if (!value || value->size() > cap - used) return false;
+      std::copy_n(value->data(), value->size(), buf + used);
+      *rows++ = {static_cast<uint32_t>(used), 0, static_cast<uint32_t>(value->size())};
+      used += value->size();
+    }
+    return true;
+  });
+  return all ? std::optional(used) : std::nullopt;
 }
 
 struct arion_file {

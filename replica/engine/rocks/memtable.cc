@@ -33,6 +33,16 @@ constexpr int kFanout = 128;  // of each level of the directory: 1 KB, all that 
 constexpr int kLists = kFanout * kFanout;
 constexpr int kMaxHeight = 11;  // each level has a quarter of the one below: for 4M records in a list
 
+// An entry has two fields, its key and its value. Each begins with its length, as a varint.
+Slice FieldAt(const char* at) {
+  size_t len = 0;
+  for (int shift = 0;; shift += 7) {
+    const auto byte = static_cast<uint8_t>(*at++);
+    len |= size_t{byte & 0x7fu} << shift;
+    if (byte < 0x80) return Slice(at, len);
+  }
+}
+
 // RocksDB's internal key: ours, and eight bytes of sequence number and kind.
 struct Key {
   Slice user;
@@ -44,15 +54,7 @@ struct Key {
 
   Key(const Slice& user, uint64_t sequence) : user(user), sequence(sequence) {}
 
-  // An entry begins with the length of its key, as a varint.
-  static Key Of(const char* entry) {
-    size_t len = 0;
-    for (int shift = 0;; shift += 7) {
-      const auto byte = static_cast<uint8_t>(*entry++);
-      len |= size_t{byte & 0x7fu} << shift;
-      if (byte < 0x80) return Key(Slice(entry, len));
-    }
-  }
+  static Key Of(const char* entry) { return Key(FieldAt(entry)); }
 
   // The newer of two versions comes first.
   bool operator<(const Key& other) const {
@@ -204,7 +206,18 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     MarkFlushed();
   }
 
-  bool Has(const Slice& key) const override { return Find(Key(key, 0)) != nullptr; }
+  bool Has(const Slice& key) const override {
+    const Node anchor = Find(Key(key, 0));
+    if (anchor != nullptr) PrefetchWithValue(NewestOf(anchor));  // a get follows
+    return anchor != nullptr;
+  }
+
+  std::optional<Slice> ValueAt(const Slice& key, uint64_t sequence) const override {
+    const Node n = FindVersion(Key(key, sequence << 8 | 0xff));
+    if (n == nullptr || !Key::Of(n).Put()) return std::nullopt;
+    const Slice first = FieldAt(n);
+    return FieldAt(first.data() + first.size());
+  }
 
   void MarkFlushed() override { unflushed_->records.fetch_sub(std::exchange(records_, 0), std::memory_order_relaxed); }
 
@@ -240,9 +253,8 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
   }
 
   bool Contains(const char* entry) const override {
-    const Key key = Key::Of(entry);
-    const Node anchor = Find(key), n = anchor != nullptr ? VersionFor(anchor, key) : nullptr;
-    return n != nullptr && !(key < Key::Of(n));
+    const Node n = FindVersion(Key::Of(entry));
+    return n != nullptr && !(Key::Of(entry) < Key::Of(n));
   }
 
   void Get(const rocksdb::LookupKey& lookup, void* arg, bool (*more)(void*, const char*)) override {
@@ -313,6 +325,11 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     const Node head = Head(key.List());
     if (head == nullptr || !ListFilter::Of(head).MayHave(key.user)) return nullptr;
     return Gap(head, &key.user, Gap::kAnchor).anchor;
+  }
+
+  Node FindVersion(const Key& key) const {
+    const Node anchor = Find(key);
+    return anchor != nullptr ? VersionFor(anchor, key) : nullptr;
   }
 
   // former is the key's last version here, or null.

@@ -212,6 +212,9 @@ arion_result arion_multi_get(arion_db* d, const char* packed, const uint32_t* le
   const bool walked = walk.Run();
   if (memory.Missed()) return NotInMemory();
   if (walked) return walk.Finish(held);
+  if (memory_only) {
+    if (const auto bytes = d->CopyRecent(keys, buf, std::min<uint64_t>(cap, kMaxLookup), rows)) return Ok(*bytes);
+  }
 
   auto v = std::make_unique<arion_values>();
   const Status s = v->Load(d->db.get(), d->Reads(), keys);

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,5 +60,45 @@ func TestReadersOfOftenOverwrittenKeysSeeTheirOwnMoment(t *testing.T) {
 		}
 		it.Close()
 		require.Equal(t, want, got)
+	}
+}
+
+func TestRecentRecordsAreCopiedOnlyWhileNothingHidesThem(t *testing.T) {
+	k, other := spreadKey(1), spreadKey(2)
+	for name, c := range map[string]struct {
+		fill   func(*engine.Batch)
+		ingest bool
+		want   string
+	}{
+		"put":          {fill: func(b *engine.Batch) { b.Put(k, []byte("new")) }, want: "new"},
+		"large put":    {fill: func(b *engine.Batch) { b.Put(k, make([]byte, 9000)) }, want: string(make([]byte, 9000))},
+		"delete":       {fill: func(b *engine.Batch) { b.Delete(k) }},
+		"range delete": {fill: func(b *engine.Batch) { b.DeleteRange(k, append(spreadKey(1), 0)) }},
+		"ingest":       {fill: func(b *engine.Batch) { b.Put(k, []byte("loaded")) }, ingest: true, want: "loaded"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := openScaled(t)
+			var first, second engine.Batch
+			first.Put(k, []byte("old"))
+			first.Put(other, []byte("other"))
+			require.NoError(t, s.Apply(&first))
+			keepsMemtable, err := s.NewIter(engine.IterOptions{})
+			require.NoError(t, err)
+			defer keepsMemtable.Close()
+			if c.fill(&second); c.ingest {
+				path := filepath.Join(t.TempDir(), "load.sst")
+				require.NoError(t, engine.WriteTable(s, path, &second))
+				require.NoError(t, s.Ingest([]string{path}))
+			} else {
+				require.NoError(t, s.Apply(&second))
+			}
+			var p engine.Page
+			require.NoError(t, s.MultiGet([][]byte{other, k}, &p)) // which caches any blocks
+			require.NoError(t, s.MultiGetFromMemory([][]byte{other, k}, &p))
+			value, found, err := s.GetFromMemory(k, nil)
+			require.NoError(t, err)
+			require.Equal(t, []string{"other", c.want, c.want}, []string{string(p.Value(0)), string(p.Value(1)), string(value)})
+			require.Equal(t, []bool{c.want != "", c.want != ""}, []bool{found, p.Found(1)})
+		})
 	}
 }

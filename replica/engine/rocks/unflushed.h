@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <shared_mutex>
 #include <vector>
 
@@ -20,6 +21,8 @@ class Unflushed {
   class Member {
    public:
     virtual bool Has(const rocksdb::Slice& key) const = 0;
+    // The value of a key as of a sequence number, if its newest version here up to then is a put.
+    virtual std::optional<rocksdb::Slice> ValueAt(const rocksdb::Slice& key, uint64_t sequence) const = 0;
 
    protected:
     ~Member() = default;
@@ -63,6 +66,12 @@ class Unflushed {
     const std::shared_lock lock(mu_);
     const auto decides = [&](const Member* m) { return m->ranges_ || m->Has(key); };
     return std::any_of(members_.begin(), members_.end(), decides) ? 0 : epoch_;
+  }
+
+  // Returns what read makes of the newest memtable, or false if a range deletion may hide its records.
+  bool ReadNewest(auto read) const {
+    const std::shared_lock lock(mu_);
+    return !members_.empty() && !members_.back()->ranges_ && read(*members_.back());
   }
 
   // The keys that the memtables have put, less those that they have deleted, until they are flushed.
