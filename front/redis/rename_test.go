@@ -63,7 +63,11 @@ func TestARenameThatFailsLosesNothing(t *testing.T) {
 
 func TestRenameAndCopyOfTheLargestHash(t *testing.T) {
 	t.Parallel()
-	const fields, each = 100_000, 10_000
+	const each = 10_000
+	fields := 100_000
+	if raceDetector { // which makes the largest copy outlast the server's timeout; the run without it has the full size
+		fields = each
+	}
 	c, value := start(t, gatetest.Options{Shards: 2}).dial(), strings.Repeat("v", 30)
 	from, to := strings.Repeat("f", 32), strings.Repeat("t", 32)
 	for n := 0; n < fields; n += each {
@@ -78,6 +82,6 @@ func TestRenameAndCopyOfTheLargestHash(t *testing.T) {
 		COPY %[1]s %[2]s -> :1
 		RENAME %[1]s %[2]s -> +OK
 		EXISTS %[1]s -> :0
-		HLEN %[2]s -> :100000
-		EXPIRETIME %[2]s -> :4102444800`, from, to))
+		HLEN %[2]s -> :%[3]d
+		EXPIRETIME %[2]s -> :4102444800`, from, to, fields))
 }
