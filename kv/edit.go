@@ -53,7 +53,7 @@ func (e *Edit) AppendTo(dst []byte) []byte {
 }
 
 // Inspect is an Edit whose operations only read, and which therefore needs no log entry. They all see
-// the same moment. The answer is one row, whose value is the results.
+// the same moment. The answer is one row, whose value is the results. Ops may also be an object.Rehearsal.
 type Inspect struct {
 	Ops []byte
 	Want

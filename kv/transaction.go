@@ -63,6 +63,22 @@ type Part struct {
 	Ops []byte
 	// Blind says that the results of Ops reveal no stored data, so that the right to write suffices.
 	Blind bool
+	// Large tells the coordinator that Ops walk over more than object.LargeFields records, which it then keeps out
+	// of apply. It is not encoded.
+	Large bool
+}
+
+// VerdictOn returns what the results of a part's Ops mean for its transaction.
+func VerdictOn(results object.Results) Verdict {
+	for i := 0; len(results) > 0; i++ {
+		switch _, fault := results.Cut(); fault {
+		case object.Changed:
+			return Verdict{Status: Unmet, Index: i}
+		case object.TooMuch:
+			return Verdict{Status: Invalid, Index: i, Fault: fault}
+		}
+	}
+	return Verdict{}
 }
 
 // Writes reports whether the part may change records.

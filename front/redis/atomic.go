@@ -78,7 +78,7 @@ type purpose uint8
 
 const (
 	unconditional purpose = iota
-	guarded
+	alone                 // it has guards or a large hash, and so joins no convoy
 	sharedByPipeline
 )
 
@@ -89,7 +89,7 @@ func (b *batch) transact(p purpose) (err error) {
 	}
 	parts := make([]kv.Part, len(b.units))
 	for i, u := range b.units {
-		parts[i] = kv.Part{HashKey: u.key, Ops: u.ops, Blind: u.call.Needs&acl.Read == 0}
+		parts[i] = kv.Part{HashKey: u.key, Ops: u.ops, Blind: u.call.Needs&acl.Read == 0, Large: u.large}
 	}
 	var results []kv.PartResult
 	if p == unconditional {

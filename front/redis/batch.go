@@ -62,6 +62,7 @@ type unit struct {
 	ops     []byte
 	started bool // by startEarly
 	joins   bool // further writes of the same kind may be added
+	large   bool // see findLarge
 	results object.Results
 	err     string // the reply if there are no results
 	unknown bool   // they may have been applied nevertheless
@@ -212,7 +213,7 @@ func (b *batch) add(q *request) {
 func (b *batch) newUnit(key []byte, q *request) *unit {
 	u := reuse(&b.spareUnits)
 	u.key, u.ops, u.joins, u.err, u.unknown = key, u.ops[:0], q.joins(), "", false
-	u.call.Op, u.call.Needs, u.started = q.op, 0, false
+	u.call.Op, u.call.Needs, u.started, u.large = q.op, 0, false, false
 	b.units = append(b.units, u)
 	if b.byKey != nil {
 		b.byKey[string(key)] = u

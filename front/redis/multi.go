@@ -156,25 +156,44 @@ func (s *session) execAsBatch(txn *transaction) {
 // runGuarded runs the batch of a transaction. Unless it returns an error, the commands have replies of their own.
 func (b *batch) runGuarded(guard *request) error {
 	if len(b.units) <= 1 {
-		if b.run(); len(b.units) == 1 && b.units[0].err != "" {
-			return replyError(b.units[0].err)
+		if err := b.runOnOneKey(); err != nil {
+			return err
 		}
 		return guard.verdict()
 	}
 	switch t, err := b.s.selectedTable(); {
 	case err != nil:
 		return replyError(b.s.errorText(err))
-	case len(guard.steps) > 0:
-	case t.Settings.Redis.Transactions == setting.KeyByKey:
+	case len(guard.steps) == 0 && t.Settings.Redis.Transactions == setting.KeyByKey:
 		b.run()
 		return nil
-	default:
+	}
+	if err := b.s.checkKeyCount(len(b.units)); err != nil {
+		return err
+	}
+	if !b.findLarge() && len(guard.steps) == 0 {
 		return b.transact(unconditional)
 	}
-	if err := b.transact(guarded); err != nil {
+	if err := b.transact(alone); err != nil {
 		return err
 	}
 	return guard.verdict()
+}
+
+// runOnOneKey runs a batch of at most one unit. A kv.Edit has wider limits than a transaction, and takes over at those.
+func (b *batch) runOnOneKey() error {
+	if len(b.units) == 0 {
+		return nil
+	}
+	if b.s.mayLockFor(b.units[0].ops) && b.findLarge() {
+		if err := b.transact(alone); !isLimit(err) {
+			return err
+		}
+	}
+	if b.run(); b.units[0].err != "" {
+		return replyError(b.units[0].err)
+	}
+	return nil
 }
 
 // verdict takes the results of a request of guards.

@@ -119,6 +119,7 @@ func (s *session) readKey(v *view) error {
 	if fields.items = results; fields.Int == 0 {
 		return nil
 	}
+	v.large = fields.Int/2 > object.LargeFields
 	const fieldCost = 160
 	if !s.batch.onAfford(int(fields.Int) / 2 * fieldCost) {
 		return replyError(errReplyMemory)
@@ -158,9 +159,14 @@ func (s *session) commit(plan planViews) error {
 		return err
 	case len(vs) > 1:
 		return committed(s.transact(&kv.Transaction{Parts: vs.parts()}))
-	case vs.opBytes() > 0: // otherwise there is nothing to confirm, since one view is its key at one moment
-		_, err = s.callKey(load.Txn, vs[0].key, vs[0].commitOps())
+	case vs.opBytes() == 0: // there is nothing to confirm, since one view is its key at one moment
+		return nil
+	case vs[0].large && s.mayLockFor(vs[0].ops):
+		if err := committed(s.transact(&kv.Transaction{Parts: vs.parts()})); !isLimit(err) {
+			return err
+		}
 	}
+	_, err = s.callKey(load.Txn, vs[0].key, vs[0].commitOps())
 	return err
 }
 
@@ -184,7 +190,7 @@ func (s *session) commitLocked(ctx context.Context, keys [][]byte, plan planView
 func (vs views) parts() []kv.Part {
 	parts := make([]kv.Part, len(vs))
 	for i, v := range vs {
-		parts[i] = kv.Part{HashKey: v.key, Ops: v.commitOps()}
+		parts[i] = kv.Part{HashKey: v.key, Ops: v.commitOps(), Large: v.large}
 	}
 	return parts
 }

@@ -154,10 +154,12 @@ func cutOp(b []byte) (op Op, rest []byte, ok bool) {
 
 // Traits are what can be said of a list of operations without running them.
 type Traits struct {
-	Ops    int  // their number
-	Writes bool // one of them may change records
-	Grows  bool // one of them may store a new value
-	Brief  bool // there is only one, and it reads a record or two
+	Ops     int  // their number
+	Writes  bool // one of them may change records
+	Grows   bool // one of them may store a new value
+	Brief   bool // there is only one, and it reads a record or two
+	Walks   bool // one of them reads all records, however many there are
+	Expires bool // one of them may change the expiry of the object
 }
 
 // Check reports whether ops is a list of one or more well-formed operations, and what they are like.
@@ -174,6 +176,7 @@ func Check(ops []byte) (t Traits, ok bool) {
 		t.Ops++
 		t.Writes = t.Writes || op.Code >= endOfReads
 		t.Brief = t.Ops == 1 && op.brief(n)
+		t.Walks, t.Expires = t.Walks || op.walks(), t.Expires || op.Code == Expire
 		switch op.Code {
 		case SetString, Overwrite, AddInteger, AddFloat, SetFields:
 			t.Grows = true

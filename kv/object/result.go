@@ -54,6 +54,16 @@ func (r *Results) Next() Result {
 	return Result{Kind: Failure, Fault: Malformed}
 }
 
+// Cut takes the next result together with its elements, and returns them as they are encoded.
+func (r *Results) Cut() (encoded []byte, f Fault) {
+	before := *r
+	first := r.Next()
+	for n := first.Int; first.Kind == Array && n > 0; n-- {
+		r.Next()
+	}
+	return before[:len(before)-len(*r)], first.Fault
+}
+
 func cutResult(kind Kind, b []byte) (res Result, rest []byte, ok bool) {
 	switch res.Kind = kind; {
 	case kind == Nil:

@@ -116,20 +116,7 @@ func (s *stage) runOps(ops []byte, maxValue int, out *kv.PartResult) (kv.Verdict
 	env := object.Env{NowMS: s.o.stampMS, KeyLen: len(s.hashKey), MaxValue: maxValue, DefaultTTL: s.o.defaultTTL}
 	encoded, work, err := object.Run(nil, s, ops, env)
 	out.Results, s.work = encoded, s.work+work
-	for i, results := 0, object.Results(encoded); len(results) > 0; i++ {
-		r := results.Next()
-		switch {
-		case r.Kind != object.Failure:
-		case r.Fault == object.Changed:
-			return kv.Verdict{Status: kv.Unmet, Index: i}, err
-		case r.Fault == object.TooMuch:
-			return kv.Verdict{Status: kv.Invalid, Index: i, Fault: r.Fault}, err
-		}
-		for n := r.Int; r.Kind == object.Array && n > 0; n-- {
-			results.Next()
-		}
-	}
-	return kv.Verdict{}, err
+	return kv.VerdictOn(encoded), err
 }
 
 // mutate is op.mutation on the stage.

@@ -19,8 +19,9 @@ const affordFrom = 32 << 10
 
 // inspect answers a kv.Inspect. In place of a version, the row has the microseconds of View.Recent.
 func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
-	traits, ok := object.Check(q.Ops)
-	if !ok || traits.Writes || len(q.HashKey) > key.MaxHashKeyLen {
+	ops, rehearses := object.CutRehearsal(q.Ops)
+	traits, ok := object.Check(ops)
+	if !ok || traits.Writes && !rehearses || len(q.HashKey) > key.MaxHashKeyLen {
 		return kv.Rows{Status: kv.Invalid}, nil
 	}
 	in := inspections.Get().(*inspected)
@@ -32,14 +33,11 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	if !traits.Brief {
 		in.timer = r.timer(v.Time)
 	}
-	var src object.Source = in
 	var err error
-	env := object.Env{NowMS: v.NowMS, KeyLen: len(q.HashKey)}
-	if traits.Ops > 1 {
-		src, err = object.SnapshotFor(in, q.Ops, env)
-	}
-	if err == nil {
-		in.results, _, err = object.Run(in.results[:0], src, q.Ops, env)
+	if env := (object.Env{NowMS: v.NowMS, KeyLen: len(q.HashKey)}); rehearses {
+		err = in.rehearse(ops, env)
+	} else {
+		err = in.run(ops, traits, env)
 	}
 	out := newRows(&q.Want, false, v.Afford)
 	if n := len(in.results); err == nil && n >= affordFrom && v.Afford != nil && !v.Afford(replyCopies*n) {
@@ -73,6 +71,25 @@ func (in *inspected) release() {
 		*in = inspected{prefix: in.prefix, key: in.key, stored: in.stored, results: in.results}
 		inspections.Put(in)
 	}
+}
+
+func (in *inspected) run(ops []byte, traits object.Traits, env object.Env) (err error) {
+	var src object.Source = in
+	if traits.Ops > 1 {
+		if src, err = object.SnapshotFor(in, ops, env); err != nil {
+			return err
+		}
+	}
+	in.results, _, err = object.Run(in.results[:0], src, ops, env)
+	return err
+}
+
+// rehearse needs no snapshot, since the hash key is locked. At a limit it leaves no results.
+func (in *inspected) rehearse(ops []byte, env object.Env) (err error) {
+	if in.results, err = object.Rehearse(in.results[:0], in, newDraft(in), ops, env); errors.Is(err, object.ErrTooMuch) {
+		return nil
+	}
+	return err
 }
 
 func (in *inspected) Get(name []byte) (object.Record, bool, error) {

@@ -53,7 +53,8 @@ type attempt struct {
 
 	parts  []kv.Part // those of the coordination, or the planned ones
 	places []uint16
-	// shares are locked, and last is carried out by the commit. It is empty if the home is in another shard.
+	// shares are locked, and last is carried out by the commit. It is empty if the home is in another shard, and
+	// when walks are rehearsed.
 	shares  []share
 	last    share
 	results []kv.PartResult
@@ -137,22 +138,29 @@ func (a *attempt) noteSplit(s *kv.KeyStep, err error) {
 
 // prepare takes the locks. shown is the number of parts that the client knows of.
 func (a *attempt) prepare(ctx context.Context) (shown int, v kv.Verdict, err error) {
-	var todo []*share
-	for i := range a.shares {
-		todo = append(todo, &a.shares[i])
+	if shown = len(a.parts); a.plan != nil {
+		if v, err = a.lockAll(ctx, append(a.sharesWith(shown), &a.last)); err != nil || v.Status != kv.OK {
+			return 0, v, err
+		}
+		if shown, err = a.planned(); err != nil {
+			return 0, v, err
+		}
 	}
-	if a.plan == nil {
-		v, err = a.lockAll(ctx, todo)
-		return len(a.parts), v, err
+	large := a.setWalksAside()
+	if v, err = a.lockAll(ctx, a.sharesWith(shown)); err == nil && v.Status == kv.OK {
+		v, err = a.rehearse(ctx, large)
 	}
-	if v, err = a.lockAll(ctx, append(todo, &a.last)); err != nil || v.Status != kv.OK {
-		return 0, v, err
-	}
-	if shown, err = a.planned(); err != nil {
-		return 0, v, err
-	}
-	v, err = a.lockAll(ctx, slices.DeleteFunc(todo, func(g *share) bool { return int(slices.Min(a.places[g.from:g.to])) >= shown }))
 	return shown, v, err
+}
+
+// sharesWith returns the shares that have a part whose place is below a number.
+func (a *attempt) sharesWith(places int) (shares []*share) {
+	for i := range a.shares {
+		if g := &a.shares[i]; int(slices.Min(a.places[g.from:g.to])) < places {
+			shares = append(shares, g)
+		}
+	}
+	return shares
 }
 
 // lockAll first tries all shards at once without waiting. Later attempts wait for one shard after the other.

@@ -159,6 +159,8 @@ type coordination struct {
 	contended int    // attempts that have met a lock
 	doubtful  []uint64
 	splits    []uint16 // slots at which a shard seems to begin, though gossip may not say so yet
+	// walksInApply says that a rehearsal has not worked.
+	walksInApply bool
 }
 
 func (co *coordination) setParts(parts []kv.Part) {

@@ -1,0 +1,39 @@
+package redis
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/arionkv/arion/kv/object"
+)
+
+// A transaction that reads a whole hash, as WATCH and HLEN do, would hold up its shard for as long as that takes.
+// So the front finds the large hashes first, and the router reads them under their locks; see kv.Part.Large.
+
+// probeOps give the name of the field that follows the first object.LargeFields, or nil.
+var probeOps = object.AppendOp(nil, object.ScanFields, object.NoNames|object.NoValues, object.LargeFields, nil)
+
+// isLarge is false after an error, which is left to the transaction.
+func (s *session) isLarge(key []byte) bool {
+	results, err := s.callKey(reads, key, probeOps)
+	return err == nil && results.Next().Kind == object.Array && results.Next().Kind == object.Text
+}
+
+// findLarge sets unit.large, and reports whether any unit is large.
+func (b *batch) findLarge() bool {
+	var probes sync.WaitGroup
+	for _, u := range b.units {
+		if traits, _ := object.Check(u.ops); traits.Walks {
+			probes.Go(func() { u.large = b.s.isLarge(u.key) })
+		}
+	}
+	probes.Wait()
+	return slices.ContainsFunc(b.units, func(u *unit) bool { return u.large })
+}
+
+// mayLockFor reports whether operations on one large hash are better run as a transaction than as a kv.Edit. They are
+// not if they change its expiry, which only an Edit does at a fixed cost.
+func (s *session) mayLockFor(ops []byte) bool {
+	traits, _ := object.Check(ops)
+	return traits.Writes && !traits.Expires && s.front.o.Router.Transacts()
+}

@@ -1,0 +1,108 @@
+package object
+
+// An operation that walks over all records of a large object must not run in apply. A transaction therefore locks
+// the object with its other operations, and has the leader work out the walks by a read: a rehearsal. That read repeats
+// the writes in memory, so that each walk sees the object as it is at its place among the operations.
+
+// LargeFields is the number of fields above which the walks of an object are rehearsed.
+const LargeFields = 16 << 10
+
+// rehearsalMark begins a rehearsal. It is no Code, so Check rejects a rehearsal, as does a server of an earlier release.
+const rehearsalMark = 0
+
+// walks reports whether the operation may read more than LargeFields records without naming them.
+func (op *Op) walks() bool {
+	switch op.Code {
+	case Fingerprint, Guard, AllFields, CountFields:
+		return true
+	}
+	return op.Code == ScanFields && op.Number > LargeFields
+}
+
+// eachOp visits operations that have passed Check, together with their encoded forms.
+func eachOp(ops []byte, visit func(op *Op, encoded []byte)) {
+	for len(ops) > 0 {
+		op, rest, _ := cutOp(ops)
+		visit(&op, ops[:len(ops)-len(rest)])
+		ops = rest
+	}
+}
+
+// WithoutWalks returns ops with a cheap read in the place of each walk.
+func WithoutWalks(ops []byte) (cheap []byte) {
+	eachOp(ops, func(op *Op, encoded []byte) {
+		if op.walks() {
+			cheap = AppendOp(cheap, TypeOf, 0, 0)
+		} else {
+			cheap = append(cheap, encoded...)
+		}
+	})
+	return cheap
+}
+
+// Rehearsal returns the walks among ops, with the writes before them that have succeeded. results are what
+// WithoutWalks(ops) has given.
+func Rehearsal(ops []byte, results Results) []byte {
+	rehearsal, end := []byte{rehearsalMark}, 0
+	eachOp(ops, func(op *Op, encoded []byte) {
+		switch _, fault := results.Cut(); {
+		case op.walks():
+			rehearsal = append(rehearsal, encoded...)
+			end = len(rehearsal)
+		case op.Code >= endOfReads && fault == None:
+			rehearsal = append(rehearsal, encoded...)
+		}
+	})
+	return rehearsal[:end]
+}
+
+// CutRehearsal returns the operations of a Rehearsal, or b itself if it is none.
+func CutRehearsal(b []byte) (ops []byte, isRehearsal bool) {
+	if len(b) == 0 || b[0] != rehearsalMark {
+		return b, false
+	}
+	return b[1:], true
+}
+
+// Rehearse runs the operations of a Rehearsal, and appends the results of the walks to dst. draft shows src, and keeps
+// its changes to itself. The operations must have passed Check.
+//
+// It appends nothing if src has no field at the end. An expiry or a wipe, which ignore locks, may then have come
+// between the other operations and the walks.
+func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded []byte, err error) {
+	env.MaxValue = MaxResults // the writes have passed the table's limit
+	out := results{b: dst, limit: len(dst) + MaxResults}
+	eachOp(ops, func(op *Op, one []byte) {
+		switch {
+		case err != nil:
+		case out.full():
+			err = ErrTooMuch
+		case op.walks(): // which only count as work on a Store
+			out.b, _, err = Run(out.b, struct{ Source }{draft}, one, env)
+		default:
+			var result Results
+			if result, _, err = Run(nil, draft, one, env); result.Next().Fault == TooMuch {
+				err = ErrTooMuch
+			}
+		}
+	})
+	if err != nil {
+		return dst, err
+	}
+	if head, err := copyHead(src, env.NowMS); err != nil || !head.hasField() {
+		return dst, err
+	}
+	return out.b, nil
+}
+
+// WithWalks puts the results of Rehearse into their places among the results of WithoutWalks(ops).
+func WithWalks(ops []byte, results, walked Results) (all Results) {
+	eachOp(ops, func(op *Op, _ []byte) {
+		result, _ := results.Cut()
+		if op.walks() {
+			result, _ = walked.Cut()
+		}
+		all = append(all, result...)
+	})
+	return all
+}
