@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,8 +17,16 @@ import (
 // This file keeps the walks of large hash keys out of apply. The attempt locks all its keys with the other
 // operations, has the walks rehearsed (object.Rehearsal), and then commits without any part.
 
-// rehearsalsAtOnce bounds the memory of results that turn out not to fit.
-const rehearsalsAtOnce = 4
+const (
+	// rehearsalsAtOnce bounds the memory of results that turn out not to fit.
+	rehearsalsAtOnce = 4
+	// largePatience takes the place of Patience. It allows for an attempt with each length of the locks.
+	largePatience = 20 * time.Second
+)
+
+func anyLarge(parts []kv.Part) bool {
+	return slices.ContainsFunc(parts, func(p kv.Part) bool { return p.Large })
+}
 
 var errNoRehearsal = fmt.Errorf("%w: a large hash key could not be read under its lock", kv.ErrBusy)
 
@@ -29,10 +38,11 @@ type largePart struct {
 
 // setWalksAside takes the walks out of the parts that are Large, and returns those parts.
 func (a *attempt) setWalksAside() (large []largePart) {
-	if a.walksInApply || !slices.ContainsFunc(a.parts, func(p kv.Part) bool { return p.Large }) {
+	if a.walksInApply || !anyLarge(a.parts) {
 		return nil
 	}
 	a.parts = slices.Clone(a.parts)
+	a.fenced = max(a.fenced, 1) // for longer locks: a walk of a million fields can take a second
 	for i, p := range a.parts {
 		if p.Large {
 			large = append(large, largePart{p, int(a.places[i])})

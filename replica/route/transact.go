@@ -33,13 +33,19 @@ type Client struct {
 func (rt *Router) Transacts() bool { return rt.gate.ReleaseLevel() >= kv.TransactionLevel }
 
 // Transact runs a transaction on a table of model records, with this server as its coordinator. It tries until ctx
-// ends, for a minute at most, or for Patience if ctx has no deadline. The transaction is not used after it has returned.
+// ends, for a minute at most, or for Patience if ctx has no deadline (longer with a Large part). The transaction is not
+// used after it has returned.
 //
 // The error wraps kv.ErrTimeout if the outcome is unknown. After any other, this call has changed nothing.
 func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv.Verdict, error) {
 	co := &coordination{rt: rt, client: c, pipeline: t.Pipeline}
 	if err := t.Check(); err != nil {
 		return kv.Verdict{}, err
+	}
+	if _, bounded := ctx.Deadline(); !bounded && anyLarge(t.Parts) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, largePatience)
+		defer cancel()
 	}
 	if co.setParts(t.Parts); t.ID != "" && t.Writes() {
 		co.home, co.receipt, co.fingerprint = kv.SlotOfID(t.ID), rt.receiptName(c.Who, t.ID), fingerprintOf(t.Parts)

@@ -109,9 +109,18 @@ func (l *large) beside(name string, steps func()) {
 	l.row(name, quantile(waits, 1))
 }
 
+// countInTransaction reads all fields of a key for WATCH, and twice more in a transaction that writes.
+func (l *large) countInTransaction(key string) error {
+	return errors.Join(l.redis.expect("+OK", "WATCH", key), l.redis.expect("+OK", "MULTI"),
+		l.redis.expect("+QUEUED", "HSET", key, string(sortKey(0)), "w"), l.redis.expect("+QUEUED", "HLEN", key), l.redis.expect("*2", "EXEC"))
+}
+
 func (l *large) run() {
 	l.afterwards("small", "of a new key")
 	l.fill("a", l.records)
+	l.beside("slowest write of another key during that", func() {
+		l.note("`WATCH`, and a `MULTI` of `HSET` and `HLEN`", 3, func(int) error { return l.countInTransaction("a") })
+	})
 	l.beside("slowest write of another key meanwhile", func() {
 		l.command("`EXPIRE`", ":1", "EXPIRE", "a", "3600")
 		l.note("the key's next write, after `EXPIRE`", 1, func(int) error { return l.write("a") })
