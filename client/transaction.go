@@ -151,9 +151,11 @@ func (x *Transaction) prepare() prepared[TransactionResult] {
 	if x.builder.Writes() {
 		spec, id = &opTransaction, x.ID()
 	}
-	var slot uint16 // the leader of the highest slot coordinates with the fewest hops
+	// The highest slot takes one step, the commit, and the others a lock and a roll. So the leader of the lowest
+	// slot forwards the fewest steps.
+	slot := uint16(key.SlotCount - 1)
 	for i := range x.builder.Parts {
-		slot = max(slot, x.builder.Parts[i].Slot())
+		slot = min(slot, x.builder.Parts[i].Slot())
 	}
 	request := &arion.TransactRequest{Table: x.t.name, Transaction: x.builder.AppendTo(nil)}
 	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode)

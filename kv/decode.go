@@ -167,7 +167,7 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 	case KindTxnStep:
 		d.txnStep, valid = f.txnStep()
 	case KindKeyStep:
-		d.keyStep, valid = f.keyStep()
+		valid = d.readKeyStep(&f, keep)
 	case KindIndex:
 		d.index = Index{Slots: f.slots(), Do: IndexStep(f.u8()), Def: f.indexDef(), From: f.block(), To: f.all()}
 		valid = d.index.Valid()

@@ -3,6 +3,7 @@ package kv
 import (
 	"encoding/binary"
 	"slices"
+	"sync"
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
@@ -168,7 +169,7 @@ func (s *KeyStep) Valid() bool {
 		return false
 	}
 	if len(s.Verdict) > 0 || s.Do == KeySettle {
-		if _, err := DecodeVerdict(s.Verdict); err != nil {
+		if _, err := readVerdict(s.Verdict, false); err != nil {
 			return false
 		}
 	}
@@ -215,13 +216,30 @@ func (s *KeyStep) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// keyStep reads a KeyStep behind its kind.
-func (f *fields) keyStep() (s *KeyStep, valid bool) {
-	s = &KeyStep{Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Holds: f.flag()}
+// checkedSteps are for the steps that are only validated, as each is on every replica before it is applied.
+var checkedSteps = sync.Pool{New: func() any { return new(KeyStep) }}
+
+// readKeyStep reads a KeyStep behind its kind. See Decoder.read for keep.
+func (d *Decoder) readKeyStep(f *fields, keep bool) (valid bool) {
+	const maxPooledBytes = 4 << 10
+	if !keep && len(f.rest) <= maxPooledBytes {
+		s := checkedSteps.Get().(*KeyStep)
+		defer checkedSteps.Put(s)
+		return f.keyStepInto(s)
+	}
+	if d.keyStep == nil {
+		d.keyStep = new(KeyStep)
+	}
+	return f.keyStepInto(d.keyStep)
+}
+
+// keyStepInto reuses the lists of s.
+func (f *fields) keyStepInto(s *KeyStep) (valid bool) {
+	*s = KeyStep{Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Holds: f.flag(), Parts: s.Parts, Places: s.Places[:0], Locked: s.Locked[:0]}
 	s.Pipeline, s.Metered = f.flags()
 	s.HoldSec, s.Home, s.ID, s.Deadline = f.u8(), f.u16(), f.u64(), f.u32()
 	s.MaxValue, s.MaxResults, s.Fingerprint = f.u32(), f.u32(), f.u64()
-	s.Receipt, s.Verdict, s.Monitors, s.Parts = f.block(), f.block(), f.block(), f.parts()
+	s.Receipt, s.Verdict, s.Monitors, s.Parts = f.block(), f.block(), f.block(), f.parts(s.Parts)
 	s.Places = slices.Grow(s.Places, len(s.Parts))
 	for range s.Parts {
 		s.Places = append(s.Places, f.u16())
@@ -229,7 +247,7 @@ func (f *fields) keyStep() (s *KeyStep, valid bool) {
 	for n := f.u32(); n > 0 && !f.bad && len(s.Locked) <= MaxPipelineKeys; n-- {
 		s.Locked = append(s.Locked, f.block())
 	}
-	return s, len(f.rest) == 0 && s.Valid()
+	return len(f.rest) == 0 && s.Valid()
 }
 
 // AnyHashKey reports whether f is true for one of the hash keys on which a write to a table of model records depends.

@@ -33,7 +33,7 @@ var (
 	ErrTransactionLevel = fmt.Errorf("%w: transactions across hash keys need release level %d: upgrade all servers, then run cluster finalize",
 		ErrInvalid, TransactionLevel)
 	ErrContended = fmt.Errorf("%w: other transactions have held the hash key for too long", ErrBusy)
-	ErrIDReused  = fmt.Errorf("%w: the id has been used for a different transaction", ErrInvalid)
+	ErrIDReused  = fmt.Errorf("%w: the id has been used for a different transaction, so this one needs another id", ErrInvalid)
 )
 
 // Transaction reads and changes several hash keys of one table of model records at one instant, if all its

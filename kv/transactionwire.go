@@ -22,7 +22,7 @@ func (t *Transaction) AppendTo(dst []byte) []byte {
 // DecodeTransaction reads what Transaction.AppendTo wrote, and aliases b. It does not call Check. Errors wrap ErrWire.
 func DecodeTransaction(b []byte) (Transaction, error) {
 	f := fields{rest: b}
-	t := Transaction{Pipeline: f.flag(), ID: string(f.block()), Parts: f.parts()}
+	t := Transaction{Pipeline: f.flag(), ID: string(f.block()), Parts: f.parts(nil)}
 	if f.bad || len(f.rest) > 0 {
 		return Transaction{}, fmt.Errorf("%w: transaction of %d bytes", ErrWire, len(b))
 	}
@@ -60,8 +60,8 @@ func (p *Part) size() int {
 }
 
 // parts reads what AppendParts wrote. It gives up on more items than a valid transaction can have, since each
-// takes far more memory than bytes.
-func (f *fields) parts() (parts []Part) {
+// takes far more memory than bytes. It reuses the memory of spare.
+func (f *fields) parts(spare []Part) (parts []Part) {
 	const maxItems = MaxTransactionBytes / (1 + blockLen)
 	items := 0
 	count := func() int {
@@ -73,8 +73,11 @@ func (f *fields) parts() (parts []Part) {
 		return int(n)
 	}
 	n := count()
-	for parts = slices.Grow(parts, min(n, MaxPipelineKeys)); n > 0 && !f.bad; n-- {
+	for parts = slices.Grow(spare[:0], min(n, MaxPipelineKeys)); n > 0 && !f.bad; n-- {
 		p := Part{HashKey: f.block(), Blind: f.flag()}
+		if i := len(parts); i < len(spare) {
+			p.If, p.Do = spare[i].If[:0], spare[i].Do[:0]
+		}
 		for n := count(); n > 0 && !f.bad; n-- {
 			p.If = append(p.If, f.condition())
 		}
@@ -93,6 +96,11 @@ func (f *fields) parts() (parts []Part) {
 //	status u8 │ fault u8 │ repeated u8 │ part │ index │ number │ count │ results
 //	result: count │ for each: exists u8 and a record as in a row │ length │ results of the operations
 func (v *Verdict) AppendTo(dst []byte) []byte {
+	size := 3 * binary.MaxVarintLen64
+	for i := range v.Results {
+		size += v.Results[i].Size()
+	}
+	dst = slices.Grow(dst, size)
 	dst = appendCount(appendCount(appendBool(append(dst, byte(v.Status), byte(v.Fault)), v.Repeated), v.Part), v.Index)
 	dst = appendCount(binary.AppendUvarint(dst, v.Number), len(v.Results))
 	for _, r := range v.Results {
@@ -106,16 +114,22 @@ func (v *Verdict) AppendTo(dst []byte) []byte {
 }
 
 // DecodeVerdict reads what Verdict.AppendTo wrote, and aliases b. Errors wrap ErrWire.
-func DecodeVerdict(b []byte) (Verdict, error) {
+func DecodeVerdict(b []byte) (Verdict, error) { return readVerdict(b, true) }
+
+// readVerdict validates the results without collecting them, unless keep is set.
+func readVerdict(b []byte, keep bool) (Verdict, error) {
 	f := fields{rest: b}
 	v := Verdict{Status: Status(f.u8()), Fault: object.Fault(f.u8()), Repeated: f.flag(), Part: f.limit(), Index: f.limit(), Number: f.uvarint()}
 	for n := f.limit(); n > 0 && !f.bad; n-- {
 		var r PartResult
 		for n := f.limit(); n > 0 && !f.bad; n-- {
-			r.Got = append(r.Got, Got{Exists: f.flag(), Record: f.record()})
+			if got := (Got{Exists: f.flag(), Record: f.record()}); keep {
+				r.Got = append(r.Got, got)
+			}
 		}
-		r.Results = f.text()
-		v.Results = append(v.Results, r)
+		if r.Results = f.text(); keep {
+			v.Results = append(slices.Grow(v.Results, min(n, MaxTransactionKeys)), r)
+		}
 	}
 	if f.bad || len(f.rest) > 0 {
 		return Verdict{}, fmt.Errorf("%w: verdict of %d bytes", ErrWire, len(b))

@@ -30,8 +30,10 @@ func RegisterTransactions(m *rpc.Mux, router *route.Router) {
 			reject(req, err)
 			return
 		}
-		go coordinate(req, arg.Table, t.Writes(), func(ctx context.Context, c route.Client) (kv.Verdict, error) {
-			return router.Transact(ctx, c, &t)
+		router.Go(func() {
+			coordinate(req, arg.Table, t.Writes(), func(ctx context.Context, c route.Client) (kv.Verdict, error) {
+				return router.Transact(ctx, c, &t)
+			})
 		})
 	}))
 	m.Handle(frame.RPCArionOutcome, rpc.Decoding(arion.NewOutcomeRequest, func(req *rpc.Request, arg *arion.OutcomeRequest) {

@@ -37,7 +37,7 @@ func (g *Group) enqueueLocked(t task) {
 	if !g.applying {
 		g.applying = true
 		g.users.Add(1)
-		g.host.workers.run(g.applier)
+		g.host.workers.Go(g.applier)
 	}
 }
 

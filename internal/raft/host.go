@@ -20,6 +20,7 @@ import (
 	"github.com/arionkv/arion/internal/raft/core"
 	"github.com/arionkv/arion/internal/raft/proto"
 	"github.com/arionkv/arion/internal/raft/wal"
+	"github.com/arionkv/arion/internal/workers"
 )
 
 // Options of a Host. All that do not say otherwise are needed.
@@ -95,7 +96,7 @@ type Host struct {
 	links       links
 	connections connections
 	saver       saver
-	workers     workers
+	workers     workers.Pool
 	commits     heldCommits
 	sendSlot    chan struct{} // has an element for each snapshot being sent
 
@@ -307,6 +308,7 @@ func (h *Host) stop() error {
 	for _, g := range groups {
 		<-g.Done()
 	}
-	h.workers.close()
+	h.workers.Close()
+	h.workers.Wait()
 	return h.wal.Close()
 }

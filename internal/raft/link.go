@@ -239,7 +239,7 @@ func (l *link) flush(direct bool) {
 		l.torn = n > 0
 	}
 	l.writing = true
-	l.host.workers.run(func() {
+	l.host.workers.Go(func() {
 		if !direct {
 			runtime.Gosched() // other groups are about to add their messages
 		}

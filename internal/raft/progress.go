@@ -84,7 +84,7 @@ func (h *Host) noteBacklogs(bytes uint64, now time.Time) {
 		return
 	}
 	r.lookedAt = now
-	h.workers.run(func() {
+	h.workers.Go(func() {
 		defer r.looking.Store(false)
 		_, available, err := fsys.Space(h.o.Dir)
 		r.cramped.Store(err == nil && bytes+h.o.ReserveBytes > uint64(available))

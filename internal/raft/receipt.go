@@ -104,7 +104,7 @@ func (p *peerLinks) connect(ctx context.Context, kind byte, patience int32) (*ou
 		}
 		_ = socket.Raw(conn).Close()
 	})
-	h.workers.run(func() { c.close(c.readReplies()) })
+	h.workers.Go(func() { c.close(c.readReplies()) })
 	return c, nil
 }
 
@@ -217,7 +217,7 @@ func (r *receiver) round() {
 		return
 	}
 	r.told = received
-	r.host.workers.run(func() {
+	r.host.workers.Go(func() {
 		defer r.replying.Store(false)
 		if r.reply(binary.BigEndian.AppendUint64([]byte{replyReceipt}, received)) != nil {
 			_ = socket.Raw(r.conn).Close() // a part of the receipt may have been sent

@@ -74,7 +74,7 @@ func (s *saver) start() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.queue.Empty() && !s.running.Swap(true) {
-		s.host.workers.run(s.saveQueued)
+		s.host.workers.Go(s.saveQueued)
 	}
 }
 

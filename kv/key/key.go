@@ -72,9 +72,23 @@ var crcTable = crc64.MakeTable(0x9a6c9329ac4bc9b5)
 // empty, of the sort key.
 func Hash(hashKey, sortKey []byte) uint64 {
 	if len(hashKey) > 0 {
-		return crc64.Checksum(hashKey, crcTable)
+		return checksum(hashKey)
 	}
-	return crc64.Checksum(sortKey, crcTable)
+	return checksum(sortKey)
+}
+
+// checksum is crc64.Checksum. That function is faster only for long keys, and its frame of 16 KB makes each
+// new goroutine grow its stack.
+func checksum(b []byte) uint64 {
+	const long = 2048
+	if len(b) >= long {
+		return crc64.Checksum(b, crcTable)
+	}
+	crc := ^uint64(0)
+	for _, c := range b {
+		crc = crcTable[byte(crc)^c] ^ crc>>8
+	}
+	return ^crc
 }
 
 // HashOf is Hash of an encoded key.

@@ -78,6 +78,7 @@ type Applier struct {
 	locks   lockCount
 	txns    transactions
 	edited  edited
+	stage   stage
 	ahead   readAhead
 	fields  fieldSlots
 	limits  Limits

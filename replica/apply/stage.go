@@ -49,8 +49,9 @@ type staged struct {
 
 // stageAll runs the parts of a step and changes nothing. Unless the verdict is OK, it names the part that has failed.
 func (o *op) stageAll(s *kv.KeyStep) ([]staged, kv.Verdict, error) {
-	st, parts, results := &stage{o: *o, pipeline: s.Pipeline, metered: s.Metered}, make([]staged, len(s.Parts)), 0
-	defer func() { o.made += st.work }()
+	st, parts, results := &o.stage, make([]staged, len(s.Parts)), 0
+	*st = stage{o: *o, pipeline: s.Pipeline, metered: s.Metered}
+	defer func() { o.made, *st = o.made+st.work, stage{} }()
 	for i := range s.Parts {
 		p := &s.Parts[i]
 		st.begin(p)

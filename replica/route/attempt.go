@@ -346,11 +346,11 @@ func (a *attempt) release(do kv.KeyAction) {
 	if len(byShard) == 0 && do == kv.KeyRollBack {
 		return
 	}
-	go func() {
+	a.rt.Go(func() {
 		if to.rollAll(do, attempt, byShard) && do == kv.KeyRollForward {
 			to.rt.coordinator.closeLater(to.table, attempt)
 		}
-	}()
+	})
 }
 
 // abandon goes on in the background with an attempt whose decision is not known.

@@ -22,6 +22,7 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/internal/retry"
+	"github.com/arionkv/arion/internal/workers"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
 )
@@ -55,6 +56,7 @@ type Router struct {
 	forwarded prometheus.Counter
 
 	coordinator *coordinator
+	workers     workers.Pool
 }
 
 // New makes a router. Close it after the fronts and before the gate.
@@ -74,8 +76,12 @@ func New(o Options) *Router {
 	return rt
 }
 
+// Go runs a task that coordinates a transaction, on a goroutine whose stack has grown to that size already.
+func (rt *Router) Go(task func()) { rt.workers.Go(task) }
+
 // Close ends the retries of calls. It does not wait for them.
 func (rt *Router) Close() {
 	rt.coordinator.cancel()
+	rt.workers.Close()
 	rt.closeOnce.Do(func() { close(rt.closing) })
 }

@@ -1,20 +1,23 @@
-package raft
+// Package workers runs tasks on goroutines that it reuses.
+package workers
 
 import "sync"
 
 // maxIdleWorkers bounds the goroutines that wait for more work.
 const maxIdleWorkers = 64
 
-// workers runs each task on a goroutine of its own, so that one which blocks holds up no other. It
+// Pool runs each task on a goroutine of its own, so that one which blocks holds up no other. It
 // reuses goroutines, because a new one has to grow its stack, which takes as long as applying a put.
-type workers struct {
+// The zero value is ready for use.
+type Pool struct {
 	mu     sync.Mutex
 	idle   []chan func()
 	closed bool
 	all    sync.WaitGroup
 }
 
-func (w *workers) run(task func()) {
+// Go starts a task, also after Close.
+func (w *Pool) Go(task func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch n := len(w.idle); {
@@ -28,7 +31,7 @@ func (w *workers) run(task func()) {
 	}
 }
 
-func (w *workers) work(task func()) {
+func (w *Pool) work(task func()) {
 	for next := make(chan func(), 1); task != nil; task = <-next {
 		task()
 		if !w.rest(next) {
@@ -38,7 +41,7 @@ func (w *workers) work(task func()) {
 }
 
 // rest reports whether a worker may wait for its next task.
-func (w *workers) rest(next chan func()) bool {
+func (w *Pool) rest(next chan func()) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.closed || len(w.idle) >= maxIdleWorkers {
@@ -48,13 +51,15 @@ func (w *workers) rest(next chan func()) bool {
 	return true
 }
 
-// close waits for the tasks that are running.
-func (w *workers) close() {
+// Close ends the idle goroutines, and each other one after its task.
+func (w *Pool) Close() {
 	w.mu.Lock()
 	for _, next := range w.idle {
 		close(next)
 	}
 	w.idle, w.closed = nil, true
 	w.mu.Unlock()
-	w.all.Wait()
 }
+
+// Wait returns when the tasks that were started before Close have ended.
+func (w *Pool) Wait() { w.all.Wait() }
