@@ -28,9 +28,10 @@ type stall struct {
 	next time.Time
 }
 
-// proposed books an entry of so many bytes. A pause ends late, so a little of that is made up for.
+// proposed books an entry of so many bytes. Time that has gone unused is made up for, up to a bound, so that the
+// queue behind a slow sync drains at once.
 func (s *stall) proposed(bytes int, now time.Time) {
-	const slack = 5 * time.Millisecond
+	const slack = 250 * time.Millisecond
 	s.proposedBytes.Add(uint64(bytes))
 	rate := s.rate.Load()
 	if theirs := s.followersRate.Load(); rate == 0 || theirs > 0 && theirs < rate {
@@ -40,7 +41,9 @@ func (s *stall) proposed(bytes int, now time.Time) {
 		s.next = time.Time{}
 		return
 	}
-	if earliest := now.Add(-slack); s.next.Before(earliest) {
+	if earliest := now.Add(-slack); s.next.IsZero() {
+		s.next = now
+	} else if s.next.Before(earliest) {
 		s.next = earliest
 	}
 	s.next = s.next.Add(time.Duration(uint64(bytes) * uint64(time.Second) / rate))

@@ -25,7 +25,7 @@ const (
 	readRatio = 4
 	// piecesWanted is how many pieces a large database is cut into, and piecesLeast the number at
 	// which a piece needs too much room and is cut again.
-	piecesWanted, piecesLeast = 16, 6
+	piecesWanted, piecesLeast = 24, 8
 	// deletesPause is how many times the duration of a merge for dense deletes passes before the next.
 	deletesPause = 10
 	// One of compressionTrial jobs compresses tables that have not shrunk so far, since merging may bring similar
@@ -193,9 +193,11 @@ func (p *Planner) surveyOf(v *View) *survey {
 	return p.survey
 }
 
-// pieceBytes is the input that a step of a sweep aims at.
+// pieceBytes is the input that a step of a sweep aims at. It leaves the backlog out: a piece that has just been
+// merged has none, and would be joined to its neighbour for being small.
 func (p *Planner) pieceBytes(v *View) uint64 {
-	return max(tables(v.Tables).bytes()/piecesWanted, p.TableBytes)
+	s := p.surveyOf(v)
+	return max(uint64(s.bytes-s.backlog())/piecesWanted, p.TableBytes)
 }
 
 // smallBytes is so little that it is merged without weighing the cost.

@@ -24,7 +24,7 @@ const (
 	// slowExcess and mostExcess are the marks of the third sign. At the second, all files take 1.9 times the size of the records.
 	slowExcess, mostExcess = 0.40, 0.48
 	// leastBacklogTables is the size, in tables, against which the backlog of a smaller database is measured.
-	// Level 0 alone would make most of it.
+	// Level 0 alone would make most of it. Such databases on one disk also count together, as a pool.
 	leastBacklogTables = 32
 	// readPerWritten is about how many bytes merges read for each that is overwritten.
 	readPerWritten = 6
@@ -34,33 +34,71 @@ const (
 	leastPart = 1.0 / 16
 )
 
+// Space is the use of a disk by one database or by several, in bytes.
+type Space struct {
+	Tables float64
+	// Backlog is the part of Tables that newer records have overwritten, and Held is View.HeldBytes.
+	Backlog, Held float64
+}
+
+// Plus returns the sum.
+func (s Space) Plus(other Space) Space {
+	return Space{s.Tables + other.Tables, s.Backlog + other.Backlog, s.Held + other.Held}
+}
+
+// backlogFill and excessFill are the second and third sign, for tables of at least some size.
+func (s Space) backlogFill(least float64) float64 {
+	return between(share(s.Backlog, max(s.Tables, least)), slowBacklog, overwhelmedBacklog)
+}
+
+func (s Space) excessFill(least float64) float64 {
+	return between(share(s.Backlog+s.Held, max(s.Tables, least)+s.Held), slowExcess, mostExcess)
+}
+
+// between is 0 at the first mark and 1 at the second.
+func between(sign, first, second float64) float64 { return (sign - first) / (second - first) }
+
 // Pressure says how far the merges of a database are behind.
 type Pressure struct {
-	level1  float64 // in tables of full size
-	backlog float64
-	held    float64 // in the unit of backlog
-	speed   float64 // bytes that one job reads in a second
+	// Pool is for the caller to fill in: the sum of Pooled over the databases of the same disk.
+	Pool Space
+
+	own    Space
+	least  float64 // leastBacklogTables in bytes
+	level1 float64 // in tables of full size
+	speed  float64 // bytes that one job reads in a second
+}
+
+// Pooled returns the space of a database that is too small for a ceiling of its own, and otherwise nothing.
+func (p Pressure) Pooled() Space {
+	if p.own.Tables >= p.least {
+		return Space{}
+	}
+	return p.own
+}
+
+// ofSpace returns a sign of space. A small database is judged by its true size as far as its pool shows the sign too.
+func (p Pressure) ofSpace(sign func(Space, float64) float64) float64 {
+	return max(sign(p.own, p.least), min(sign(p.own, 0), sign(p.Pool, p.least)))
 }
 
 // Fill is 0 or less up to the first marks, and 1 or more from a second mark on. level0 counts the tables
 // of level 0, which change more often than the rest.
 func (p Pressure) Fill(level0 int64) float64 {
-	waiting := (float64(level0) + p.level1 - SlowLevel0) / (OverwhelmedLevel0 - SlowLevel0)
-	return max(waiting, (p.backlog-slowBacklog)/(overwhelmedBacklog-slowBacklog))
+	return max(between(float64(level0)+p.level1, SlowLevel0, OverwhelmedLevel0), p.ofSpace(Space.backlogFill))
 }
 
 // WriteRate returns the bytes per second that the database asks for at most, or 0 for any. jobs is how many of
 // its jobs can run at a time; that is a fraction where databases take turns.
 func (p Pressure) WriteRate(level0 int64, jobs float64) uint64 {
-	excess := (p.backlog + p.held) / (1 + p.held)
-	fill := max(p.Fill(level0), (excess-slowExcess)/(mostExcess-slowExcess))
+	fill := max(p.Fill(level0), p.ofSpace(Space.excessFill))
 	if fill <= 0 {
 		return 0
 	}
 	sustained := cmp.Or(p.speed, firstSpeed) * min(jobs, busyJobs) / readPerWritten
-	// The signs rise and fall with each job. The root keeps the rate from falling far below its mean each time.
+	// The signs rise and fall with each job. The fourth root keeps the rate from falling far below its mean each time.
 	room := max(0, 1-fill) / fill
-	return uint64(max(1, min(sustained*max(room, math.Sqrt(room), leastPart), math.MaxInt64)))
+	return uint64(max(1, min(sustained*max(room, math.Sqrt(math.Sqrt(room)), leastPart), math.MaxInt64)))
 }
 
 // speed measures how fast jobs read their input.
@@ -88,13 +126,13 @@ func (p *Planner) pressure(v *View) Pressure {
 		return Pressure{}
 	}
 	level1 := float64(tables(v.Tables).in(1, 1).bytes()) / float64(max(p.TableBytes, 1))
-	return Pressure{level1: level1, backlog: p.backlog(v), held: p.shareOfTables(v, float64(v.HeldBytes)), speed: p.speed.bytesPerSec()}
+	s := p.surveyOf(v)
+	return Pressure{own: Space{s.bytes, s.backlog(), float64(v.HeldBytes)}, least: float64(leastBacklogTables * p.TableBytes), level1: level1, speed: p.speed.bytesPerSec()}
 }
 
-// backlog returns the share of the tables that newer records have overwritten. Expiry and deletes leave garbage
+// backlog returns the bytes that newer records have overwritten. Expiry and deletes leave garbage
 // too, but slower writes would not lessen it. So no more counts than there is above the oldest runs.
-func (p *Planner) backlog(v *View) float64 {
-	s := p.surveyOf(v)
+func (s *survey) backlog() float64 {
 	var hidden, upper float64
 	for _, r := range s.level0 {
 		hidden, upper = hidden+r.bytes*r.hiddenByAll, upper+r.bytes
@@ -106,9 +144,5 @@ func (p *Planner) backlog(v *View) float64 {
 			}
 		}
 	}
-	return p.shareOfTables(v, min(hidden, upper))
-}
-
-func (p *Planner) shareOfTables(v *View, bytes float64) float64 {
-	return bytes / max(p.surveyOf(v).bytes, float64(leastBacklogTables*p.TableBytes))
+	return min(hidden, upper)
 }

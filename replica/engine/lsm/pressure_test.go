@@ -74,10 +74,11 @@ func TestOverloadIsSlowedEvenly(t *testing.T) {
 	}
 	t.Logf("%.1f to %.1f MB/s, mean %.1f, peak %.2f", slices.Min(rates), slices.Max(rates), mean, ratio(m.peak, size*entryBytes))
 	require.Greater(t, mean, 25.0)
-	require.Greater(t, slices.Min(rates), mean/2)
+	require.Greater(t, slices.Min(rates), 0.6*mean)
+	require.GreaterOrEqual(t, len(m.planner.surveyOf(&m.view).pieces), piecesWanted*2/3, "pieces do not grow together")
 	require.Less(t, ratio(m.peak, size*entryBytes), 1.8)
 	m.rest()
-	require.Less(t, m.planner.backlog(&m.view), slowBacklog, "merges end the slowing by themselves")
+	require.Negative(t, m.planner.pressure(&m.view).Fill(0), "merges end the slowing by themselves")
 	m.requireRight()
 }
 
@@ -93,7 +94,8 @@ func TestOnlyOverwritesThatAwaitAMergeAreABacklog(t *testing.T) {
 		}
 		m.view.Tables = compacted
 		m.flush(entries...)
-		return m.planner.Figures(m.view).Pressure.backlog
+		own := m.planner.Figures(m.view).Pressure.own
+		return share(own.Backlog, own.Tables)
 	}
 	require.Zero(t, backlog(func(i int) entry { return put(size + i) }))
 	require.Less(t, backlog(func(i int) entry { return entry{key: keyOf(i), deleted: true} }), 0.05)
@@ -105,7 +107,7 @@ func TestOnlyOverwritesThatAwaitAMergeAreABacklog(t *testing.T) {
 func TestWriteRateFollowsTheWorseSignAndTheSpeedOfMerges(t *testing.T) {
 	const speed, sustained = 60 << 20, 10 << 20
 	rate := func(level0 int64, level1, backlog, jobs float64) uint64 {
-		return Pressure{level1: level1, backlog: backlog, speed: speed}.WriteRate(level0, jobs)
+		return Pressure{level1: level1, own: Space{1, backlog, 0}, speed: speed}.WriteRate(level0, jobs)
 	}
 	require.Zero(t, rate(SlowLevel0, 0, slowBacklog, 1))
 	require.InEpsilon(t, sustained, rate(0, 0, 0.3, 1), 0.001)
@@ -113,7 +115,7 @@ func TestWriteRateFollowsTheWorseSignAndTheSpeedOfMerges(t *testing.T) {
 	require.InEpsilon(t, sustained, rate(4, 20, 0, 1), 0.001, "level 1 waits too")
 	require.InEpsilon(t, 1.5*sustained, rate(24, 0, 0, 8), 0.001, "a database cannot use more workers")
 	require.InEpsilon(t, 4*sustained, rate(0, 0, 0.252, 1), 0.001)
-	require.InEpsilon(t, sustained/2, rate(0, 0, 0.348, 1), 0.001, "it falls less steeply than it rises")
+	require.InEpsilon(t, sustained/2, rate(0, 0, 0.3706, 1), 0.001, "it falls less steeply than it rises")
 	require.InEpsilon(t, sustained/4, rate(24, 0, 0, 0.25), 0.001, "it shares a worker with three others")
 	require.EqualValues(t, sustained/16, rate(SlowLevel0+1, 0, 0.9, 1))
 }
@@ -121,12 +123,25 @@ func TestWriteRateFollowsTheWorseSignAndTheSpeedOfMerges(t *testing.T) {
 func TestHeldFilesCountTowardsTheCeiling(t *testing.T) {
 	const speed, sustained = 60 << 20, 10 << 20
 	rate := func(backlog, held float64) uint64 {
-		return Pressure{backlog: backlog, held: held, speed: speed}.WriteRate(0, 1)
+		return Pressure{own: Space{1, backlog, held}, speed: speed}.WriteRate(0, 1)
 	}
 	require.Zero(t, rate(0, 0.6))
 	require.Zero(t, rate(0.2, 0.3))
 	require.InEpsilon(t, sustained, rate(0.16, 0.5), 0.001)
 	require.EqualValues(t, sustained/16, rate(0.2, 0.6), "at twice the size of the records")
+}
+
+func TestSmallDatabasesOfADiskShareACeiling(t *testing.T) {
+	const least = 2000
+	behind, tidy := Pressure{own: Space{100, 40, 0}, least: least}, Pressure{own: Space{100, 5, 0}, least: least}
+	for n := 1; n <= 20; n++ {
+		behind.Pool = behind.Pool.Plus(behind.Pooled())
+		require.Equal(t, 40*n > slowBacklog*least, behind.WriteRate(0, 1) > 0, "%d databases", n)
+	}
+	require.GreaterOrEqual(t, behind.Fill(0), 1.0)
+	tidy.Pool = behind.Pool
+	require.Zero(t, tidy.WriteRate(0, 1), "it has no part in the backlog")
+	require.Zero(t, Pressure{own: Space{least, 700, 0}, least: least}.Pooled(), "a large database slows only itself")
 }
 
 func TestSpeedFollowsTheRecentJobs(t *testing.T) {

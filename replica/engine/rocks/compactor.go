@@ -8,6 +8,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/arionkv/arion/kv/key"
@@ -18,18 +19,20 @@ import (
 // compactor is the part of a store that merges its tables. RocksDB starts no compaction by itself: an
 // lsm.Planner chooses the jobs, and the workers of the Opener run them.
 type compactor struct {
-	s *store
+	s      *store
+	device uint64 // of its directory, or 0 if that is not known
 	// queued: the store waits for a worker. The mutex of workers guards it.
 	queued bool
 
 	// For Apply and Stats, which must not wait for the planner.
-	level0   atomic.Int64 // tables in level 0, or 0 if they may pile up
-	scenario atomic.Int32
-	running  atomic.Int64
-	figures  atomic.Pointer[lsm.Figures]
-	// written is set by each write, and cleared by each tick. quiet is lsm.View.Quiet.
-	written, quiet atomic.Bool
-	writtenAt      time.Time // of the maintainer alone
+	level0    atomic.Int64 // tables in level 0, or 0 if they may pile up
+	scenario  atomic.Int32
+	running   atomic.Int64
+	figures   atomic.Pointer[lsm.Figures]
+	allotted  atomic.Pointer[allotment]
+	written   atomic.Uint64 // bytes since the last tick
+	quiet     atomic.Bool   // lsm.View.Quiet
+	writtenAt time.Time     // of the maintainer alone
 	// look says when to plan again although no table has changed.
 	look atomic.Pointer[nextLook]
 
@@ -65,6 +68,10 @@ func (c *compactor) init(s *store) {
 	c.planner.TableBytes = s.opener.cfg.TableBytes
 	c.figures.Store(new(lsm.Figures))
 	c.look.Store(new(nextLook))
+	c.allotted.Store(&allotment{jobs: float64(s.opener.cfg.Threads)})
+	if st := new(syscall.Stat_t); syscall.Stat(s.dir, st) == nil {
+		c.device = uint64(st.Dev) //nolint:unconvert // its type differs between systems
+	}
 }
 
 // wake has a worker plan soon. It does not block.
@@ -85,16 +92,18 @@ func (c *compactor) setScenario(s setting.Scenario) {
 	}
 }
 
-// noteWrite is called for each write.
-func (c *compactor) noteWrite() {
-	if !c.written.Load() {
-		c.written.Store(true)
+// tick wakes the compactor if that is due, and returns its demand. The store must be entered.
+func (c *compactor) tick(now time.Time) demand {
+	d := demand{c.device, c.figures.Load().Pressure, c.level0.Load(), c.written.Swap(0)}
+	if c.noteQuiet(now, d.written > 0) || c.due(now) {
+		c.wake()
 	}
+	return d
 }
 
 // noteQuiet is called every tick, and reports whether writing has just been found to have stopped.
-func (c *compactor) noteQuiet(now time.Time) bool {
-	if c.written.Swap(false) || c.writtenAt.IsZero() {
+func (c *compactor) noteQuiet(now time.Time, written bool) bool {
+	if written || c.writtenAt.IsZero() {
 		c.writtenAt = now
 	}
 	after := c.s.opener.cfg.QuietAfter
@@ -102,16 +111,11 @@ func (c *compactor) noteQuiet(now time.Time) bool {
 	return !c.quiet.Swap(quiet) && quiet
 }
 
-// wakeIfDue is called every tick. The store must be entered.
-func (c *compactor) wakeIfDue(now time.Time) {
-	if c.noteQuiet(now) {
-		c.wake()
-	}
+// due reports whether to plan again although no table has changed.
+func (c *compactor) due(now time.Time) bool {
 	look, state := c.look.Load(), C.arion_get_state(c.s.c)
 	slowed := c.s.writeRate() > 0 // perhaps by pinned tables, whose release nothing announces
-	if !now.Before(look.at) || look.clock != 0 && uint32(state.clock) >= look.clock || uint64(state.reads) >= look.reads || slowed {
-		c.wake()
-	}
+	return !now.Before(look.at) || look.clock != 0 && uint32(state.clock) >= look.clock || uint64(state.reads) >= look.reads || slowed
 }
 
 // work runs the next job, if one is due.

@@ -34,7 +34,6 @@ type maintainer struct {
 	limit    uint64
 	deleted  reclaim.Queue
 
-	applied     uint64  // Opener.applied at the last tick
 	appliedRate float64 // bytes per second
 }
 
@@ -112,23 +111,27 @@ func (k *maintainer) run(ctx context.Context, o *Opener) {
 	}
 }
 
-// look wakes the compactors that are due, and adapts the rate of merges.
+// look wakes the compactors that are due, renews their allotments, and adapts the rate of merges.
 func (k *maintainer) look(o *Opener, now time.Time) {
-	var behind int64
+	var compactors []*compactor
+	var demands []demand
 	for _, s := range o.stores() {
 		if s.enter() == nil {
-			s.compactor.wakeIfDue(now)
-			if s.fill() > hurryFill {
-				behind++
-			}
+			compactors, demands = append(compactors, &s.compactor), append(demands, s.compactor.tick(now))
 			s.leave()
 		}
 	}
-	applied := o.applied.Load()
-	k.appliedRate = max(appliedDecay*k.appliedRate, float64(applied-k.applied)/tick.Seconds())
-	k.applied = applied
+	allotments, behind := allot(demands, o.cfg.Threads)
+	written, quiet := uint64(0), true
+	for i, c := range compactors {
+		c.allotted.Store(&allotments[i])
+		written, quiet = written+demands[i].written, quiet && c.quiet.Load()
+	}
+	if k.appliedRate = max(appliedDecay*k.appliedRate, float64(written)/tick.Seconds()); quiet {
+		k.appliedRate = 0
+	}
 	o.behind.Store(behind)
-	o.setMergeRate(mergeRate(o.cfg, k.appliedRate, behind > 0))
+	o.setMergeRate(mergeRate(o.cfg, k.appliedRate, behind))
 }
 
 // relieve flushes largest memtables until the pressure is gone. A database that

@@ -1,6 +1,10 @@
 package rocks
 
-import "time"
+import (
+	"time"
+
+	"github.com/arionkv/arion/replica/engine/lsm"
+)
 
 // The engine asks for the rate of lsm.Pressure, and the leader of a shard keeps it by pausing before it
 // proposes. A follower has no say in what it is sent, so from a second mark on Apply itself waits.
@@ -8,15 +12,52 @@ import "time"
 // heldBytesPerSec is the rate of Apply then.
 const heldBytesPerSec = 2 << 20
 
-// fill is lsm.Pressure.Fill.
-func (s *store) fill() float64 {
-	return s.compactor.figures.Load().Pressure.Fill(s.compactor.level0.Load())
+// allotment is what the admission of one database takes from the state of the others.
+type allotment struct {
+	pool lsm.Space // see lsm.Pressure.Pool
+	jobs float64   // its share of the workers
 }
 
-// writeRate is engine.Stats.WriteBytesPerSec. The databases that are behind share the workers.
+// demand is the state of a database at a tick.
+type demand struct {
+	device   uint64
+	pressure lsm.Pressure
+	level0   int64
+	written  uint64 // bytes since the last tick
+}
+
+// allot returns an allotment for each demand, and whether any database is behind. Those that are share the workers
+// equally. One that has written more than the others gets more, so that idle databases do not slow it.
+func allot(demands []demand, workers int) (all []allotment, anyBehind bool) {
+	pools := map[uint64]lsm.Space{}
+	for _, d := range demands {
+		pools[d.device] = pools[d.device].Plus(d.pressure.Pooled())
+	}
+	var behind, written float64
+	for _, d := range demands {
+		if d.pressure.Pool = pools[d.device]; d.pressure.Fill(d.level0) > hurryFill {
+			behind, written = behind+1, written+float64(d.written)
+		}
+	}
+	for _, d := range demands {
+		part := max(1/max(behind, 1), min(1, float64(d.written)/max(written, 1)))
+		all = append(all, allotment{pools[d.device], part * float64(workers)})
+	}
+	return all, behind > 0
+}
+
+func (s *store) pressure() lsm.Pressure {
+	p := s.compactor.figures.Load().Pressure
+	p.Pool = s.compactor.allotted.Load().pool
+	return p
+}
+
+// fill is lsm.Pressure.Fill.
+func (s *store) fill() float64 { return s.pressure().Fill(s.compactor.level0.Load()) }
+
+// writeRate is engine.Stats.WriteBytesPerSec.
 func (s *store) writeRate() uint64 {
-	jobs := float64(s.opener.cfg.Threads) / float64(max(1, s.opener.behind.Load()))
-	return s.compactor.figures.Load().Pressure.WriteRate(s.compactor.level0.Load(), jobs)
+	return s.pressure().WriteRate(s.compactor.level0.Load(), s.compactor.allotted.Load().jobs)
 }
 
 // holdBack delays a write of so many bytes if the database is overwhelmed. The store must be entered.
@@ -62,7 +103,7 @@ const pacedNiceness = 5
 // mergeNiceness returns how much a merge that begins now lowers its priority. It does so unless a
 // database is behind.
 func (o *Opener) mergeNiceness() int {
-	if o.behind.Load() > 0 {
+	if o.behind.Load() {
 		return 0
 	}
 	return pacedNiceness

@@ -138,7 +138,7 @@ func (s *store) Apply(b *engine.Batch) error {
 	}
 	repr := b.Repr()
 	s.holdBack(len(repr))
-	s.compactor.noteWrite()
+	s.compactor.written.Add(uint64(len(repr)))
 	s.opener.applied.Add(uint64(len(repr)))
 	ranges := b.Deletes(engine.KindDeleteRange)
 	if ranges || b.Deletes(engine.KindDelete) {
