@@ -173,7 +173,9 @@ func (e Entry) check() (err error) {
 		_, err = DecodeRestamp(e.Body)
 	case KindRewrite:
 		_, err = DecodeRewrite(e.Body)
-	case KindNoop, KindCompare, KindClockBack:
+	case KindCompare:
+		_, err = DecodePiece(e.Body)
+	case KindNoop, KindClockBack:
 		if len(e.Body) > 0 {
 			err = fmt.Errorf("%w: %v with %d bytes", ErrCorrupt, e.Kind, len(e.Body))
 		}

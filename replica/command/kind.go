@@ -19,7 +19,7 @@ const (
 	// the table's rules; the body is that of Sweep.AppendTo.
 	KindSweep Kind = 4
 	// KindCompare writes nothing. Each replica digests what it holds below and with the
-	// entry, so that all can be compared at one index.
+	// entry, so that all can be compared at one index. See DecodePiece for the body.
 	KindCompare Kind = 5
 	// KindClockBack sets the shard clock to the stamp of its entry, back too, once
 	// all that had expired by the clock is deleted.

@@ -47,7 +47,7 @@ func (p *Shard) Checksum(ctx context.Context) (sum Checksum, err error) {
 		return Checksum{}, err
 	}
 	defer it.Close()
-	sum, err = p.machine.digest(it, func(int) bool { return ctx.Err() == nil })
+	sum, err = p.machine.digest(p.machine.newSummer(), it, func(int) bool { return ctx.Err() == nil })
 	if ctx.Err() != nil {
 		return Checksum{}, ctx.Err()
 	}
@@ -56,10 +56,9 @@ func (p *Shard) Checksum(ctx context.Context) (sum Checksum, err error) {
 
 var errGivenUp = errors.New("given up")
 
-// digest computes the checksum from it, which must iterate over the whole engine in reverse. goOn
+// digest computes the checksum from it, which must iterate over the whole engine in reverse unless sum has its state. goOn
 // is called with the size of each page and may block to limit the rate; false yields errGivenUp.
-func (m *machine) digest(it engine.Iter, goOn func(bytes int) bool) (Checksum, error) {
-	sum := summer{digest: sha256.New(), made: m.dataDir.id.Slots, internal: internalRows{}}
+func (m *machine) digest(sum *summer, it engine.Iter, goOn func(bytes int) bool) (Checksum, error) {
 	var page engine.Page
 	for {
 		err := it.Next(pageRows, pageBytes, &page)
@@ -78,7 +77,17 @@ func (m *machine) digest(it engine.Iter, goOn func(bytes int) bool) (Checksum, e
 	}
 }
 
-// summer digests rows that come in descending order of keys.
+func (m *machine) newSummer() *summer {
+	return &summer{digest: sha256.New(), made: m.dataDir.id.Slots, internal: internalRows{}}
+}
+
+// chainSums returns a sum that stands for two.
+func chainSums(first, second string) string {
+	both := sha256.Sum256([]byte(first + second))
+	return hex.EncodeToString(both[:checksumLen])
+}
+
+// summer digests rows. Unless its state is loaded, they must come in descending order of keys.
 type summer struct {
 	digest   hash.Hash
 	made     key.Slots // that the shard was made with

@@ -7,6 +7,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
 )
@@ -28,7 +29,7 @@ const (
 	// its moment while compactions replace them, which can double the space of the shard.
 	compareLater = time.Hour
 	// A comparison gives way when it holds replaced files of more than 1/heldPart of the shard, and of
-	// at least heldBytes. It is then repeated. The repetition has the wider bounds, unless writers are slowed.
+	// at least heldBytes. It is then repeated. A piece has the wider bounds, and so has a repetition unless writers are slowed.
 	heldPart, heldBytes         = 10, 64 << 20
 	repeatedPart, repeatedBytes = 3, 1 << 30
 )
@@ -40,15 +41,23 @@ type comparison struct {
 	opened uint64    // applied when the engine was opened: markers up to there are unknown
 	index  uint64    // of the marker, 0 = none since
 	at     time.Time // of the marker, or of the opening
+	began  time.Time // of the comparison's first marker
 	sum    string    // "" = not known, or not yet
 	busy   bool      // the digest is being made
 	// gaveWay says that the digest was ended to free the files that it held.
 	gaveWay bool
+	failed  bool   // for that or any other reason
+	piece   *piece // nil if the marker is for the whole shard
 }
 
-// Compare has the replicas digest what they hold at one index. Only the leader can.
+// Compare begins a comparison. Only the leader can.
 func (p *Shard) Compare(done func(error)) {
-	p.propose(command.KindCompare, nil, done)
+	p.propose(command.KindCompare, p.markerFrom(0), done)
+}
+
+// ResumeComparison goes on with the comparison that is under way, and otherwise begins one.
+func (p *Shard) ResumeComparison(done func(error)) {
+	p.propose(command.KindCompare, p.markerFrom(p.machine.compared.Load().resumesAt()), done)
 }
 
 // CompareDue reports whether this replica leads and its shard should be compared
@@ -72,9 +81,11 @@ func (p *Shard) CompareDue(now time.Time) bool {
 	switch {
 	case last.index == 0:
 		return age >= compareSoon
-	case last.gaveWay:
+	case last.gaveWay || last.unfinished() && last.failed:
 		return age >= compareAgain
-	case p.absence.After(last.at):
+	case last.unfinished():
+		return !last.busy
+	case p.absence.After(last.began):
 		return age >= compareAgain && now.Sub(p.absence) >= compareSoon
 	}
 	return age >= compareEvery
@@ -106,47 +117,71 @@ func (p *Shard) reportComparison(r *arion.ReplicaReport) {
 	r.OpenedIndex, r.MarkerIndex, r.MarkerSum = int64(c.opened), int64(c.index), c.sum
 }
 
-// compare digests what the engine holds now, in the background; a newer marker ends
-// it. A digest that fails says nothing, but for damage.
+// compare digests what the engine holds now, in the background: a piece if the slots are valid, and otherwise
+// everything. A digest that fails says nothing, but for damage.
 //
 // The caller has ended the run at the marker. The iterator is created before compare returns, so it
 // shows the state at exactly that index while later entries are applied.
-func (m *machine) compare(index uint64) {
-	last := m.compared.Load()
-	mine := &comparison{opened: last.opened, index: index, at: time.Now(), busy: true}
+func (m *machine) compare(index uint64, slots key.Slots) {
+	last, now := m.compared.Load(), time.Now()
+	mine := &comparison{opened: last.opened, index: index, at: now, began: now, busy: true}
 	// The time tells every replica alike that this is a repetition, whichever of them gave way before.
-	repeated := last.index != 0 && mine.at.Sub(last.at) <= compareEvery/2
+	repeated := last.index != 0 && now.Sub(last.at) <= compareEvery/2
+	sum, options := m.newSummer(), engine.IterOptions{Reverse: !slots.Valid(), Bulk: true, Label: "comparison"}
+	if slots.Valid() {
+		sum.state, sum.loaded = m.applier.State(), true
+		options.Lower, options.Upper = slots.Bounds()
+		if mine.piece = newPiece(slots, sum.state.Slots, last.piece); !mine.piece.first {
+			mine.began = last.began
+		}
+	}
 	m.compared.Store(mine)
+	if mine.piece != nil && !mine.piece.first && (mine.piece.orphaned() || m.digests.Load() >= maxDigests) {
+		m.endComparison(mine, Checksum{}, errMissedPiece)
+		return
+	}
 	h, err := m.engines.acquire()
 	if err != nil {
-		return // closing
+		m.endComparison(mine, Checksum{}, err)
+		return
 	}
-	it, err := h.NewIter(engine.IterOptions{Reverse: true, Bulk: true, Label: "comparison"})
+	it, err := h.NewIter(options)
 	if err != nil {
 		h.Release()
 		m.endComparison(mine, Checksum{}, err)
 		return
 	}
+	m.digests.Add(1)
 	m.engines.wg.Go(func() {
-		defer h.Release()
-		defer it.Close()
-		looked, inTheWay := mine.at, false
-		sum, err := m.digest(it, func(bytes int) bool {
+		defer m.digests.Add(-1)
+		looked, inTheWay := now, false
+		checksum, err := m.digest(sum, it, func(bytes int) bool {
 			if time.Since(looked) >= time.Second {
-				looked, inTheWay = time.Now(), holdsTooMuch(h.Stats(), repeated)
+				looked, inTheWay = time.Now(), mine.holdsTooMuch(h.Stats(), repeated)
 			}
-			return !inTheWay && m.compared.Load() == mine && pace(m.compareRate, bytes, m.engines.closing)
+			return !inTheWay && m.goesOn(mine, bytes)
 		})
 		if inTheWay {
 			err = errGaveWay
 		}
-		m.endComparison(mine, sum, err)
+		it.Close()
+		h.Release()
+		m.endComparison(mine, checksum, err)
 	})
 }
 
+// goesOn paces the digest of c, and reports whether it is still wanted. It hurries once a later piece waits for it.
+func (m *machine) goesOn(c *comparison, bytes int) bool {
+	latest := m.compared.Load()
+	if latest == c {
+		return pace(m.compareRate, bytes, m.engines.closing)
+	}
+	return latest.piece.needs(c.piece) && !isClosed(m.engines.closing)
+}
+
 // holdsTooMuch reports whether a comparison is to give way.
-func holdsTooMuch(stats engine.Stats, repeated bool) bool {
-	if repeated && !stats.WriteDelayed {
+func (c *comparison) holdsTooMuch(stats engine.Stats, repeated bool) bool {
+	if c.piece != nil || repeated && !stats.WriteDelayed {
 		return stats.HeldBytes > max(stats.SizeBytes/repeatedPart, repeatedBytes)
 	}
 	return stats.HeldBytes > max(stats.SizeBytes/heldPart, heldBytes)
@@ -154,9 +189,15 @@ func holdsTooMuch(stats engine.Stats, repeated bool) bool {
 
 // endComparison publishes the result of c, unless a newer marker or a new engine has superseded it.
 func (m *machine) endComparison(c *comparison, sum Checksum, err error) {
+	if c.piece != nil {
+		sum.Sum, err = c.piece.end(sum.Sum, err)
+	}
 	done := *c
-	done.busy, done.sum, done.gaveWay = false, sum.Sum, errors.Is(err, errGaveWay)
+	done.busy, done.sum, done.gaveWay, done.failed = false, sum.Sum, errors.Is(err, errGaveWay), err != nil
 	m.compared.CompareAndSwap(c, &done)
+	if errors.Is(err, errMissedPiece) && c.unfinished() {
+		return // it is logged once, at the last piece
+	}
 	log := m.log.WithField("index", c.index)
 	if err != nil {
 		log.WithError(err).Info("replica takes no part in a comparison")

@@ -177,8 +177,8 @@ func TestComparisonGivesWayToCompactionsOnce(t *testing.T) {
 
 func TestNoComparisonHoldsFilesWithoutBound(t *testing.T) {
 	stats := engine.Stats{SizeBytes: 9 << 30, HeldBytes: 2 << 30}
-	require.False(t, holdsTooMuch(stats, true))
+	require.False(t, new(comparison).holdsTooMuch(stats, true))
 	stats.WriteDelayed = true
-	require.True(t, holdsTooMuch(stats, true), "writers wait for space")
-	require.True(t, holdsTooMuch(engine.Stats{SizeBytes: 9 << 30, HeldBytes: 4 << 30}, true))
+	require.True(t, new(comparison).holdsTooMuch(stats, true), "writers wait for space")
+	require.True(t, new(comparison).holdsTooMuch(engine.Stats{SizeBytes: 9 << 30, HeldBytes: 4 << 30}, true))
 }

@@ -99,7 +99,9 @@ type machine struct {
 	yields      func() bool // see Shard.Yields
 	compared    atomic.Pointer[comparison]
 	compareRate Pacer
-	marker      uint64 // of the run, 0 = none
+	marker      uint64       // of the run, 0 = none
+	marked      key.Slots    // the piece that it names, if any
+	digests     atomic.Int32 // under way
 	// The state as of the last stored run. Any goroutine may read it; see publish.
 	applied   atomic.Uint64
 	clockMS   atomic.Uint64
@@ -335,6 +337,7 @@ func (m *machine) applyEntry(h *Handle, e raft.Command) error {
 	m.pending = true
 	if entry.Kind == command.KindCompare {
 		m.marker = e.Index
+		m.marked, _ = command.DecodePiece(entry.Body) // decodeEntry has checked it
 	}
 	if env.proposer == m.proposer {
 		m.mine = append(m.mine, answered{env.sequence, m.outcomes[first:]})
@@ -389,7 +392,7 @@ func (m *machine) endRun(h *Handle) error {
 	m.recent.note(owned, changed, m.recent.now())
 	m.pending = false
 	if m.marker != 0 { // before anybody hears that it is applied
-		m.compare(m.marker)
+		m.compare(m.marker, m.marked)
 		m.marker = 0
 	}
 	st := m.applier.State()

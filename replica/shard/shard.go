@@ -153,13 +153,14 @@ type Shard struct {
 	// yielded is when yield last tried to hand leadership over. The watch goroutine owns it.
 	yielded time.Time
 	// absence is when CompareDue, which owns it, last found a voter silent.
-	absence   time.Time
-	removed   atomic.Bool // from the group
-	failure   atomic.Pointer[error]
-	closing   chan struct{} // closed: loops end
-	closeOnce sync.Once
-	closeErr  error
-	wg        sync.WaitGroup
+	absence      time.Time
+	releaseLevel atomic.Int32
+	removed      atomic.Bool // from the group
+	failure      atomic.Pointer[error]
+	closing      chan struct{} // closed: loops end
+	closeOnce    sync.Once
+	closeErr     error
+	wg           sync.WaitGroup
 }
 
 // Open opens the replica of an assignment and returns when it takes part in its

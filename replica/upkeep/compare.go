@@ -19,6 +19,6 @@ func compare(serving []*Replica, now time.Time) {
 		}
 	}
 	if next != nil && !busy {
-		next.Compare(func(error) {}) // if it fails it stays due
+		next.ResumeComparison(func(error) {}) // if it fails it stays due
 	}
 }

@@ -95,6 +95,7 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	if want.HasLedger {
 		s.writeLedger(c)
 	}
+	s.shell("remote_command -t replica-server replica.compare") // leaves a marker in each log
 	s.leaveWorkOpen(c)
 	want.AtEnd = s.settled(c)
 	want.Archived = time.Now().Add(time.Second).UTC().Format(time.RFC3339)

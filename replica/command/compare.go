@@ -1,0 +1,30 @@
+package command
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/arionkv/arion/kv/key"
+)
+
+// PieceLevel is the release level from which an entry of KindCompare may name a piece of its shard.
+const PieceLevel = 6
+
+// AppendPiece appends the body of such an entry.
+//
+//	first slot u32 BE │ end of the slots u32 BE
+func AppendPiece(dst []byte, s key.Slots) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(dst, s.From), s.To)
+}
+
+// DecodePiece reads the body of an entry of KindCompare. An empty body stands for the whole shard, and gives
+// no slots. Errors wrap ErrCorrupt.
+func DecodePiece(b []byte) (s key.Slots, err error) {
+	if len(b) == 8 {
+		s = key.Slots{From: binary.BigEndian.Uint32(b), To: binary.BigEndian.Uint32(b[4:])}
+	}
+	if len(b) > 0 && !s.Valid() {
+		return key.Slots{}, fmt.Errorf("%w: compare with %d bytes that are no range of slots", ErrCorrupt, len(b))
+	}
+	return s, nil
+}
