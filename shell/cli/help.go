@@ -32,7 +32,7 @@ func (v *Verb) takesBytes() bool {
 }
 
 // exitHelp is the same for all verbs: the statuses are a property of the outcome.
-const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
+const exitHelp = "exit status: 0 done, 1 failed, 2 usage, 3 not reached, 4 not found or not met, 5 refused, 6 busy, 7 in doubt, 130 interrupted"
 
 // runHelp explains a verb, lists the verbs of a noun or topic, or lists the topics. Everything comes
 // from the registry, so it works while the cluster is down.

@@ -33,9 +33,9 @@ func runScan(ctx context.Context, c *cli.Run) error {
 	switch err = cmp.Or(err, fromErr, toErr); {
 	case err != nil:
 	case len(c.Args) == 0 && c.FlagOn("reverse"):
-		err = cli.Usagef("--reverse needs a hash key; a table is not ordered as a whole")
+		err = cli.Usagef("--reverse needs a hash key, since a table is not ordered as a whole; scan <hash_key> --reverse")
 	case len(c.Args) == 0 && (from != nil || to != nil):
-		err = cli.Usagef("--from and --to need a hash key; a table is not ordered as a whole")
+		err = cli.Usagef("--from and --to need a hash key, since a table is not ordered as a whole; scan <hash_key> --from <sort_key>")
 	case len(c.Args) == 0:
 	case s.HashKeys.Type != client.NoFilter || c.FlagInt("partition") >= 0:
 		err = cli.Usagef("a hash key and a filter on hash keys or partitions exclude each other")

@@ -46,7 +46,7 @@ func TableVerbs() []cli.Verb {
 			Aliases: []string{"table_partitions"}, Max: 1, Run: inspectTable(showPartitions),
 		}, {
 			Use: "table create <table>", Short: "create a table and wait until it is complete",
-			Example: "table create users -p 16\ncreate accounts -p 8 -r 1 -e default_ttl=86400",
+			Example: "table create users -p 16\ncreate accounts -p 8 -r 1 -e default_ttl=86400\ntable create ledger -e storage.shards=4",
 			Aliases: []string{"create"}, Min: 1, Max: 1, Flags: createFlags, Run: runCreate, Changes: true,
 		}, {
 			Use: "table drop <table>", Short: "drop a table; it can be recalled for a while",
