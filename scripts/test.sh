@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# These mostly wait for real servers. They start first, so that packages which only compute run
+# These mostly wait for real servers. They start first in their stage, so that other packages run
 # beside them; at the end of the list they would leave the processors idle.
 waiting=(./test/chaos ./test/split ./test/released)
 
@@ -52,22 +52,31 @@ build_program() {
   mkdir "$dir" && cp "$built" "$dir" && touch -t 200001010000 "$dir/arion" && echo "$dir/arion"
 }
 
+# run_stage NAME PLAIN RACE FLAG... runs one list of packages without the race detector and one with it, and sets status.
+# shellcheck disable=SC2086 # one word for each package
+run_stage() {
+  local began=$SECONDS
+  [[ -z $2 ]] || run "$1-plain" "${@:4}" $2 || status=$?
+  # Without atexit_sleep_ms, each test program would sleep for a second before it exits.
+  GORACE=atexit_sleep_ms=0 run "$1-race" "${@:4}" -race "${uninstrumented[@]}" $3 || status=$?
+  echo "The tests of the $1 took $((SECONDS - began)) s."
+}
+
 mode=${1:-}
 shift || true
 case $mode in
   all)
     status=0
+    plain=$(go run -trimpath ./test/plan plain)
+    race=$({ printf '%s\n' "${waiting[@]}" && go run -trimpath ./test/plan race; } | awk '!seen[$0]++')
+    program=$(go run -trimpath ./test/plan program)
+    # Nearly every change reaches the tests that start the program. The others come first, for an early answer.
+    run_stage parts "$(grep -vxF "$program" <<<"$plain")" "$(grep -vxF "$program" <<<"$race")" "$@"
     ARION_BIN=$(build_program)
     export ARION_BIN
-    plain=$(go run -trimpath ./test/plan plain)
-    race=$(go run -trimpath ./test/plan race | grep -vxF "$(printf '%s\n' "${waiting[@]}")")
-    # shellcheck disable=SC2086 # one word for each package
-    run plain "$@" $plain || status=$?
-    # Without atexit_sleep_ms, each test program would sleep for a second before it exits.
-    # shellcheck disable=SC2086
-    GORACE=atexit_sleep_ms=0 run race "$@" -race "${uninstrumented[@]}" "${waiting[@]}" $race || status=$?
+    run_stage program "$(grep -xF "$program" <<<"$plain")" "$(grep -xF "$program" <<<"$race")" "$@"
     echo 'The slowest tests, with the times of their last real run:'
-    cat "$events/plain" "$events/race" | scripts/tool.sh gotestsum tool slowest --num 20
+    cat "$events"/{parts,program}-* | scripts/tool.sh gotestsum tool slowest --num 20
     exit "$status"
     ;;
   quick)

@@ -119,8 +119,7 @@ func (t tree) plan() (race, plain []string) {
 		}
 		concurrent := p.source.starts || p.tests.starts
 		if !slices.Contains(sequential, dir) {
-			seen := map[string]bool{}
-			concurrent = t.concurrent(p.source, seen) || t.concurrent(p.tests, seen)
+			concurrent = t.links(p, func(f files) bool { return f.starts || f.foreign })
 		}
 		if concurrent || p.raceTagged {
 			race = append(race, dir)
@@ -132,13 +131,28 @@ func (t tree) plan() (race, plain []string) {
 	return race, plain
 }
 
-// concurrent reports whether the files, or any package that they import, may start a goroutine.
-func (t tree) concurrent(f files, seen map[string]bool) bool {
-	return f.starts || f.foreign || slices.ContainsFunc(f.imports, func(dir string) bool {
-		if seen[dir] {
-			return false
-		}
-		seen[dir] = true
-		return t[dir] == nil || t.concurrent(t[dir].source, seen)
+// wiring is the package that makes the program's servers. It links every front, and the shell through the console.
+const wiring = "cmd/arion/server"
+
+// withProgram returns the directories whose tests link the wiring, as the harness for processes does too.
+func (t tree) withProgram() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(t)), func(dir string) bool {
+		return !t[dir].hasTests || !t.links(t[dir], func(f files) bool { return slices.Contains(f.imports, wiring) })
 	})
+}
+
+// links reports whether any files in the test program of a package match. A package that is not known matches.
+func (t tree) links(p *pkg, matches func(files) bool) bool {
+	seen := map[string]bool{}
+	var reaches func(files) bool
+	reaches = func(f files) bool {
+		return matches(f) || slices.ContainsFunc(f.imports, func(dir string) bool {
+			if seen[dir] {
+				return false
+			}
+			seen[dir] = true
+			return t[dir] == nil || reaches(t[dir].source)
+		})
+	}
+	return reaches(p.source) || reaches(p.tests)
 }

@@ -35,3 +35,15 @@ func TestPlan(t *testing.T) {
 	require.Equal(t, []string{"allocations", "importer", "library", "replica/engine/lsm", "server", "timer"}, race)
 	require.Equal(t, []string{"allocations", "pure", "replica/apply", "usestimer"}, plain)
 }
+
+func TestPackagesThatStartTheProgram(t *testing.T) {
+	importing := func(dir string) files { return files{imports: []string{dir}} }
+	all := tree{
+		wiring:    {source: importing("front")},
+		"front":   {hasTests: true},
+		"harness": {source: importing(wiring)},
+		"chaos":   {hasTests: true, tests: importing("harness")},
+		"other":   {hasTests: true, tests: importing("chaos")},
+	}
+	require.Equal(t, []string{"chaos"}, all.withProgram())
+}
