@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -23,12 +24,13 @@ const hugeHash = object.LargeFields + 100
 // applyRows opens engines in memory, and counts the rows that apply walks over.
 type applyRows struct {
 	engine.Opener
-	rows atomic.Int64
+	rows       atomic.Int64
+	atNextWalk atomic.Pointer[func()]
 }
 
 type countedEngine struct {
 	engine.Engine
-	rows *atomic.Int64
+	counts *applyRows
 }
 
 type countedIter struct {
@@ -38,7 +40,7 @@ type countedIter struct {
 
 func (a *applyRows) Open(dir string, o engine.Options) (engine.Engine, error) {
 	e, err := a.Opener.Open(dir, o)
-	return countedEngine{e, &a.rows}, err
+	return countedEngine{e, a}, err
 }
 
 func (e countedEngine) NewIter(o engine.IterOptions) (engine.Iter, error) {
@@ -46,7 +48,10 @@ func (e countedEngine) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	if err != nil || o.Label != "apply" {
 		return it, err
 	}
-	return countedIter{it, e.rows}, nil
+	if hook := e.counts.atNextWalk.Swap(nil); hook != nil {
+		(*hook)()
+	}
+	return countedIter{it, &e.counts.rows}, nil
 }
 
 func (it countedIter) Next(rows, bytes int, p *engine.Page) error {
@@ -121,5 +126,28 @@ func TestTransactionsOnAHugeHashAgreeWithRedis(t *testing.T) {
 		same(strings.Fields(last)...)
 		same("HLEN", "h")
 		same("EXEC")
+	}
+}
+
+func TestAFieldThatExpiresBetweenTheLockAndTheWalk(t *testing.T) {
+	t.Parallel()
+	engines := &applyRows{Opener: mem.Opener{}}
+	s := start(t, gatetest.Options{Engines: engines})
+	c := s.dial()
+	c.do(fillCommand("h", hugeHash)...)
+	for commands, want := range map[string]string{
+		"HINCRBY h a 1, HLEN h":               fmt.Sprintf("*[:1 :%d]", hugeHash+1),
+		"HSETNX h a new, HLEN h":              fmt.Sprintf("*[:1 :%d]", hugeHash+1),
+		"HLEN h, HPERSIST h FIELDS 1 a":       fmt.Sprintf("*[:%d *[:-2]]", hugeHash),
+		"HTTL h FIELDS 1 a, HLEN h, HDEL h b": fmt.Sprintf("*[*[:-2] :%d :0]", hugeHash),
+		"HEXISTS h a, HLEN h, HDEL h b":       fmt.Sprintf("*[:0 :%d :0]", hugeHash),
+	} {
+		c.do("HSET", "h", "a", "100")
+		c.script("HEXPIRE h 20 FIELDS 1 a -> *[:1]")
+		engines.rows.Store(0)
+		expire := func() { s.pass(21 * time.Second) } // within the life of an attempt
+		engines.atNextWalk.Store(&expire)
+		c.transaction(commands, want)
+		require.Less(t, engines.rows.Load(), int64(hugeHash/10), commands)
 	}
 }

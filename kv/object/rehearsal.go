@@ -1,8 +1,13 @@
 package object
 
+import "bytes"
+
 // An operation that walks over all records of a large object must not run in apply. A transaction therefore locks
 // the object with its other operations, and has the leader work out the walks by a read: a rehearsal. That read repeats
 // the writes in memory, so that each walk sees the object as it is at its place among the operations.
+//
+// Records may expire between the lock and the rehearsal. So the rehearsal repeats the other reads too, and counts only
+// if all repeated operations give what they gave before.
 
 // LargeFields is the number of fields above which the walks of an object are rehearsed.
 const LargeFields = 16 << 10
@@ -40,20 +45,16 @@ func WithoutWalks(ops []byte) (cheap []byte) {
 	return cheap
 }
 
-// Rehearsal returns the walks among ops, with the writes before them that have succeeded. results are what
+// Rehearsal returns ops without those that have failed for the table's limit on values. results are what
 // WithoutWalks(ops) has given.
 func Rehearsal(ops []byte, results Results) []byte {
-	rehearsal, end := []byte{rehearsalMark}, 0
-	eachOp(ops, func(op *Op, encoded []byte) {
-		switch _, fault := results.Cut(); {
-		case op.walks():
-			rehearsal = append(rehearsal, encoded...)
-			end = len(rehearsal)
-		case op.Code >= endOfReads && fault == None:
+	rehearsal := []byte{rehearsalMark}
+	eachOp(ops, func(_ *Op, encoded []byte) {
+		if _, fault := results.Cut(); fault != TooLarge {
 			rehearsal = append(rehearsal, encoded...)
 		}
 	})
-	return rehearsal[:end]
+	return rehearsal
 }
 
 // CutRehearsal returns the operations of a Rehearsal, or b itself if it is none.
@@ -64,7 +65,7 @@ func CutRehearsal(b []byte) (ops []byte, isRehearsal bool) {
 	return b[1:], true
 }
 
-// Rehearse runs the operations of a Rehearsal, and appends the results of the walks to dst. draft shows src, and keeps
+// Rehearse runs the operations of a Rehearsal, and appends their results to dst. draft shows src, and keeps
 // its changes to itself. The operations must have passed Check.
 //
 // It appends nothing if src has no field at the end. An expiry or a wipe, which ignore locks, may then have come
@@ -80,10 +81,7 @@ func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded
 		case op.walks(): // which only count as work on a Store
 			out.b, _, err = Run(out.b, struct{ Source }{draft}, one, env)
 		default:
-			var result Results
-			if result, _, err = Run(nil, draft, one, env); result.Next().Fault == TooMuch {
-				err = ErrTooMuch
-			}
+			out.b, _, err = Run(out.b, draft, one, env)
 		}
 	})
 	if err != nil {
@@ -95,14 +93,33 @@ func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded
 	return out.b, nil
 }
 
-// WithWalks puts the results of Rehearse into their places among the results of WithoutWalks(ops).
-func WithWalks(ops []byte, results, walked Results) (all Results) {
+// WithWalks puts the walks among the results of Rehearse into their places among the results of WithoutWalks(ops).
+// It also reports whether the two agree on all other operations.
+func WithWalks(ops []byte, results, rehearsed Results) (all Results, agree bool) {
+	agree = true
 	eachOp(ops, func(op *Op, _ []byte) {
-		result, _ := results.Cut()
-		if op.walks() {
-			result, _ = walked.Cut()
+		result, fault := results.Cut()
+		if fault != TooLarge {
+			again, _ := rehearsed.Cut()
+			if op.walks() {
+				result = again
+			}
+			agree = agree && op.agree(result, again)
 		}
 		all = append(all, result...)
 	})
-	return all
+	return all, agree
+}
+
+// agree compares two results of the operation. Expiries, which depend on the time, need only be of the same records.
+func (op *Op) agree(first, second Results) bool {
+	if op.Code != ExpiryOf && op.Code != FieldExpiries {
+		return bytes.Equal(first, second)
+	}
+	for len(first)+len(second) > 0 {
+		if a, b := first.Next(), second.Next(); a.Kind != b.Kind || (a.Int == Missing) != (b.Int == Missing) {
+			return false
+		}
+	}
+	return true
 }

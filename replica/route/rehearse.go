@@ -20,6 +20,8 @@ import (
 const (
 	// rehearsalsAtOnce bounds the memory of results that turn out not to fit.
 	rehearsalsAtOnce = 4
+	// After maxRehearsals have failed, apply takes over.
+	maxRehearsals = 2
 	// largePatience takes the place of Patience. It allows for an attempt with each length of the locks.
 	largePatience = 20 * time.Second
 )
@@ -38,7 +40,7 @@ type largePart struct {
 
 // setWalksAside takes the walks out of the parts that are Large, and returns those parts.
 func (a *attempt) setWalksAside() (large []largePart) {
-	if a.walksInApply || !anyLarge(a.parts) {
+	if a.failedRehearsals >= maxRehearsals || !anyLarge(a.parts) {
 		return nil
 	}
 	a.parts = slices.Clone(a.parts)
@@ -91,16 +93,21 @@ func (a *attempt) rehearsePart(ctx context.Context, p largePart) error {
 	if c.Status != kv.OK || len(c.Rows) != 1 || len(c.Rows[0].Value) == 0 {
 		return errNoRehearsal
 	}
-	result.Results = object.WithWalks(p.Ops, result.Results, c.Rows[0].Value)
+	var agree bool
+	if result.Results, agree = object.WithWalks(p.Ops, result.Results, c.Rows[0].Value); !agree {
+		return errNoRehearsal
+	}
 	return nil
 }
 
-// rehearsalError decides how the transaction goes on. Apply takes over if the leader is of an earlier release, if the
-// hash key has gone, or if the read has met a limit. A read that times out leaves nothing in doubt.
+// rehearsalError decides how the transaction goes on. A rehearsal fails if the leader is of an earlier release, if
+// records have gone since the lock, or if the read has met a limit. A read that times out leaves nothing in doubt.
 func (a *attempt) rehearsalError(err error) error {
-	a.walksInApply = errors.Is(err, errNoRehearsal) || errors.Is(err, kv.ErrTooLarge)
-	if a.walksInApply || errors.Is(err, kv.ErrTimeout) {
-		return &again{err}
+	switch {
+	case errors.Is(err, errNoRehearsal), errors.Is(err, kv.ErrTooLarge):
+		a.failedRehearsals++
+	case !errors.Is(err, kv.ErrTimeout):
+		return err
 	}
-	return err
+	return &again{err}
 }

@@ -165,8 +165,8 @@ type coordination struct {
 	contended int    // attempts that have met a lock
 	doubtful  []uint64
 	splits    []uint16 // slots at which a shard seems to begin, though gossip may not say so yet
-	// walksInApply says that a rehearsal has not worked.
-	walksInApply bool
+
+	failedRehearsals int
 }
 
 func (co *coordination) setParts(parts []kv.Part) {

@@ -199,6 +199,9 @@ func (m *machine) endComparison(c *comparison, sum Checksum, err error) {
 		return // it is logged once, at the last piece
 	}
 	log := m.log.WithField("index", c.index)
+	if c.piece != nil {
+		log = log.WithField("piece", c.piece.slots)
+	}
 	if err != nil {
 		log.WithError(err).Info("replica takes no part in a comparison")
 		m.noteDamage(err)
