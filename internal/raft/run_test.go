@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/raft/core"
+	"github.com/arionkv/arion/internal/workers"
 )
 
 func TestLeaderSendsWhileItSyncs(t *testing.T) {
@@ -55,7 +56,7 @@ func TestNewsOfACommitWaitsUnlessItIsAnnounced(t *testing.T) {
 func TestStalledMachineDelaysNoOtherGroup(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		var writes []pending
-		for shard := range uint64(maxIdleWorkers + 1) {
+		for shard := range uint64(workers.MaxIdle + 1) {
 			stalled := c.found(Spec{ShardID: 2 + shard}, c.nodes...)[0]
 			stalled.hold(atApply)
 			writes = append(writes, stalled.propose(number(1)))

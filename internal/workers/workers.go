@@ -3,8 +3,8 @@ package workers
 
 import "sync"
 
-// maxIdleWorkers bounds the goroutines that wait for more work.
-const maxIdleWorkers = 64
+// MaxIdle bounds the goroutines that wait for more work.
+const MaxIdle = 64
 
 // Pool runs each task on a goroutine of its own, so that one which blocks holds up no other. It
 // reuses goroutines, because a new one has to grow its stack, which takes as long as applying a put.
@@ -44,7 +44,7 @@ func (w *Pool) work(task func()) {
 func (w *Pool) rest(next chan func()) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.closed || len(w.idle) >= maxIdleWorkers {
+	if w.closed || len(w.idle) >= MaxIdle {
 		return false
 	}
 	w.idle = append(w.idle, next)

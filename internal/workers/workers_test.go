@@ -17,17 +17,17 @@ func TestNoTaskWaitsForAnother(t *testing.T) {
 				p.Close()
 			}
 			release := make(chan struct{})
-			for range 2 * maxIdleWorkers {
+			for range 2 * MaxIdle {
 				p.Go(func() {
 					begun.Add(1)
 					<-release
 				})
 			}
 			synctest.Wait()
-			require.EqualValues(t, 2*maxIdleWorkers, begun.Swap(0))
+			require.EqualValues(t, 2*MaxIdle, begun.Swap(0))
 			close(release)
 			synctest.Wait()
-			require.LessOrEqual(t, len(p.idle), maxIdleWorkers)
+			require.LessOrEqual(t, len(p.idle), MaxIdle)
 		}
 		p.Wait()
 	})
