@@ -142,12 +142,13 @@ func TestAFieldThatExpiresBetweenTheLockAndTheWalk(t *testing.T) {
 		"HTTL h FIELDS 1 a, HLEN h, HDEL h b": fmt.Sprintf("*[*[:-2] :%d :0]", hugeHash),
 		"HEXISTS h a, HLEN h, HDEL h b":       fmt.Sprintf("*[:0 :%d :0]", hugeHash),
 	} {
-		c.do("HSET", "h", "a", "100")
+		c.do("HSET", "h", "a", "0")
 		c.script("HEXPIRE h 20 FIELDS 1 a -> *[:1]")
 		engines.rows.Store(0)
 		expire := func() { s.pass(21 * time.Second) } // within the life of an attempt
 		engines.atNextWalk.Store(&expire)
 		c.transaction(commands, want)
 		require.Less(t, engines.rows.Load(), int64(hugeHash/10), commands)
+		require.Equal(t, strings.HasPrefix(want, "*[:1 "), c.do("HEXISTS", "h", "a").String() == ":1", "%s: a field that is set anew has no expiry", commands)
 	}
 }

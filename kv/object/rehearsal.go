@@ -33,8 +33,22 @@ func eachOp(ops []byte, visit func(op *Op, encoded []byte)) {
 	}
 }
 
-// WithoutWalks returns ops with a cheap read in the place of each walk.
-func WithoutWalks(ops []byte) (cheap []byte) {
+// witness returns a read that goes before ops, under the lock and in the rehearsal. It tells which of the fields that
+// they increment exist. A sum alone does not tell a missing field from a 0, whose expiry it would keep.
+func witness(ops []byte) []byte {
+	names := [][]byte{nil} // the read needs at least one
+	eachOp(ops, func(op *Op, _ []byte) {
+		if op.Code == AddInteger || op.Code == AddFloat {
+			name, _, _ := op.Args.two()
+			names = append(names, name)
+		}
+	})
+	return AppendOp(nil, GetFields, Lengths, 0, names...)
+}
+
+// WithoutWalks returns the witness of ops, and ops with a cheap read in the place of each walk.
+func WithoutWalks(ops []byte) []byte {
+	cheap := witness(ops)
 	eachOp(ops, func(op *Op, encoded []byte) {
 		if op.walks() {
 			cheap = AppendOp(cheap, TypeOf, 0, 0)
@@ -45,11 +59,11 @@ func WithoutWalks(ops []byte) (cheap []byte) {
 	return cheap
 }
 
-// Rehearsal returns ops without those that have failed for the table's limit on values. results are what
+// Rehearsal returns the witness, and ops without those that have failed for the table's limit on values. results are what
 // WithoutWalks(ops) has given.
 func Rehearsal(ops []byte, results Results) []byte {
 	rehearsal := []byte{rehearsalMark}
-	eachOp(ops, func(_ *Op, encoded []byte) {
+	eachOp(append(witness(ops), ops...), func(_ *Op, encoded []byte) {
 		if _, fault := results.Cut(); fault != TooLarge {
 			rehearsal = append(rehearsal, encoded...)
 		}
@@ -96,7 +110,9 @@ func Rehearse(dst []byte, src Source, draft Store, ops []byte, env Env) (encoded
 // WithWalks puts the walks among the results of Rehearse into their places among the results of WithoutWalks(ops).
 // It also reports whether the two agree on all other operations.
 func WithWalks(ops []byte, results, rehearsed Results) (all Results, agree bool) {
-	agree = true
+	before, _ := results.Cut() // of the witness
+	after, _ := rehearsed.Cut()
+	agree = bytes.Equal(before, after)
 	eachOp(ops, func(op *Op, _ []byte) {
 		result, fault := results.Cut()
 		if fault != TooLarge {
