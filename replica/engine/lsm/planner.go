@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -139,6 +140,9 @@ func (p *Planner) Withdraw() {
 // Next returns a job to start now, or nil. It is worth asking again after a job has started or ended.
 func (p *Planner) Next(v View) *Job {
 	p.endSweep(&v)
+	if running := cmp.Or(p.upper, p.lower); running != nil && p.runsAlone(&v, running) {
+		return nil
+	}
 	j := p.nextUpper(&v)
 	if j != nil {
 		p.upper = j

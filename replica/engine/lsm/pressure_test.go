@@ -131,6 +131,27 @@ func TestHeldFilesCountTowardsTheCeiling(t *testing.T) {
 	require.EqualValues(t, sustained/16, rate(0.2, 0.6), "at twice the size of the records")
 }
 
+func TestNoJobStartsBesideOneThatPinsTooMuch(t *testing.T) {
+	const size = 2 * gigabyte
+	m := loaded(t, size)
+	m.compact()
+	m.planner.Order(m.view, "", "", true)
+	first := m.planner.Next(m.view)
+	require.NotNil(t, first)
+	for i := range fullLevel0 {
+		m.flush(put(i))
+	}
+	m.view.HeldBytes = size * entryBytes
+	require.Nil(t, m.planner.Next(m.view))
+	m.view.HeldBytes /= 4
+	second := m.planner.Next(m.view)
+	require.NotNil(t, second)
+	m.run(first)
+	m.run(second)
+	m.view.HeldBytes = size * entryBytes
+	require.NotNil(t, m.planner.Next(m.view), "one job runs, whatever a backup pins")
+}
+
 func TestSmallDatabasesOfADiskShareACeiling(t *testing.T) {
 	const least = 2000
 	behind, tidy := Pressure{own: Space{100, 40, 0}, least: least}, Pressure{own: Space{100, 5, 0}, least: least}
