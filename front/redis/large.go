@@ -10,12 +10,14 @@ import (
 // A transaction that reads a whole hash, as WATCH and HLEN do, would hold up its shard for as long as that takes.
 // So the front finds the large hashes first, and the router reads them under their locks; see kv.Part.Large.
 
-// probeOps give the name of the field that follows the first object.LargeFields, or nil.
-var probeOps = object.AppendOp(nil, object.ScanFields, object.NoNames|object.NoValues, object.LargeFields, nil)
+// LargeFields is the number of fields above which a hash is large. Only the simulation lowers it, before any
+// server starts.
+var LargeFields int64 = object.LargeFields
 
 // isLarge is false after an error, which is left to the transaction.
 func (s *session) isLarge(key []byte) bool {
-	results, err := s.callKey(reads, key, probeOps)
+	// The scan gives the name of the field that follows the first LargeFields, or nil.
+	results, err := s.callKey(reads, key, object.AppendOp(nil, object.ScanFields, object.NoNames|object.NoValues, LargeFields, nil))
 	return err == nil && results.Next().Kind == object.Array && results.Next().Kind == object.Text
 }
 

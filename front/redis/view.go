@@ -20,7 +20,7 @@ type view struct {
 	env         object.Env
 	records     *btree.BTreeG[namedRecord]
 	lazy        bool // the leader deletes a large hash at a fixed cost
-	large       bool // it had more than object.LargeFields when it was read
+	large       bool // it had more than LargeFields when it was read
 
 	changes int    // counts the calls of Put and Delete
 	ops     []byte // the operations that have made them

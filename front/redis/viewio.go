@@ -119,7 +119,7 @@ func (s *session) readKey(v *view) error {
 	if fields.items = results; fields.Int == 0 {
 		return nil
 	}
-	v.large = fields.Int/2 > object.LargeFields
+	v.large = fields.Int/2 > LargeFields
 	const fieldCost = 160
 	if !s.batch.onAfford(int(fields.Int) / 2 * fieldCost) {
 		return replyError(errReplyMemory)

@@ -48,6 +48,9 @@ var planted = []mutant{
 	{"recovery-rolls-a-commit-back", []edit{
 		{"replica/route/steps.go", "\tif r.status == kv.OK {\n", "\tif !MUTANT && r.status == kv.OK {\n"},
 	}},
+	{"rehearsals-miss-their-own-writes", []edit{
+		{"replica/read/draft.go", "\tnext, pending := d.firstChange(from)\n", "\tnext, pending := d.firstChange(from)\n\tpending = pending && !MUTANT\n"},
+	}},
 	{"reads-ignore-locks", []edit{
 		{"replica/gate/locks.go", "\tif !p.replica.HasLocks() ||", "\tif MUTANT || !p.replica.HasLocks() ||"},
 	}},

@@ -12,13 +12,14 @@ import (
 	"strings"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/front/redis"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/test/linear"
 )
 
 // With these limits a key of two cells counts as large, so DEL, EXPIRE and PERSIST leave rules, whose passes
-// take an entry for each cell. Every check then covers those.
-func init() { apply.EagerLimits = apply.Limits{Records: 1, Expiries: 1} }
+// take an entry for each cell, and a transaction reads the key under its lock. Every check then covers those.
+func init() { apply.EagerLimits, redis.LargeFields = apply.Limits{Records: 1, Expiries: 1}, 1 }
 
 // openToRedis gives a table of records a database number. One of its clients then speaks Redis's
 // protocol, on the same keys as the others.
@@ -47,7 +48,7 @@ type redisDoor struct {
 }
 
 func (*redisDoor) kinds() []linear.Kind {
-	return []linear.Kind{linear.Get, linear.MultiGet, linear.Put, linear.Remove, linear.Incr, linear.MultiPut, linear.Clear}
+	return []linear.Kind{linear.Get, linear.MultiGet, linear.Put, linear.Remove, linear.Incr, linear.CheckAndSet, linear.MultiPut, linear.Clear}
 }
 
 func (d *redisDoor) close() {
@@ -65,12 +66,17 @@ func (d *redisDoor) call(ctx context.Context, in linear.Input) (out linear.Outpu
 	switch in.Kind {
 	case linear.Get, linear.MultiGet:
 		command = []string{"HGETALL", in.Hash}
+	case linear.CheckAndSet:
+		return d.checkAndSet(ctx, in)
 	case linear.Remove:
 		command = []string{"HDEL", in.Hash, cellName(in.Cell)}
 	case linear.Clear:
 		command = []string{"DEL", in.Hash}
 	case linear.Incr:
 		command = []string{"HINCRBY", in.Hash, cellName(in.Cell), strconv.FormatInt(in.By, 10)}
+		if in.By%2 == 0 {
+			return d.incrementAndRead(ctx, in, command)
+		}
 	default:
 		command = []string{"HSET", in.Hash}
 		for cell, value := range effects(in) {
@@ -81,14 +87,68 @@ func (d *redisDoor) call(ctx context.Context, in linear.Input) (out linear.Outpu
 	if len(texts) == 1 {
 		out.Number, _ = strconv.ParseInt(texts[0], 10, 64) // only that of HINCRBY counts
 	}
-	for ; len(texts) >= 2; texts = texts[2:] {
-		out.Row[cellNamed(texts[0])] = texts[1]
-	}
+	out.Row = rowOfFields(texts)
 	out.Value = out.Row[in.Cell]
 	if err == nil && command[0] == "HSET" { // these change no value, so their outcomes do not matter
 		_, _ = d.do(ctx, pick(d.random, [][]string{{"PERSIST", in.Hash}, {"EXPIRE", in.Hash, strconv.Itoa(int(lifetime.Seconds()))}})...)
 	}
 	return out, err
+}
+
+// rowOfFields takes the reply of HGETALL.
+func rowOfFields(texts []string) (row linear.Row) {
+	for ; len(texts) >= 2; texts = texts[2:] {
+		row[cellNamed(texts[0])] = texts[1]
+	}
+	return row
+}
+
+// incrementAndRead takes the sum from a read of the whole key in the same transaction.
+func (d *redisDoor) incrementAndRead(ctx context.Context, in linear.Input, increment []string) (out linear.Output, err error) {
+	texts, err := d.exec(ctx, increment, []string{"HGETALL", in.Hash})
+	if err == nil {
+		out.Number, _ = strconv.ParseInt(rowOfFields(texts[1:])[in.Cell], 10, 64) // the history rejects a 0
+	}
+	return out, err
+}
+
+// checkAndSet uses WATCH. It is refused if any cell of the key changes meanwhile.
+func (d *redisDoor) checkAndSet(ctx context.Context, in linear.Input) (out linear.Output, err error) {
+	texts, err := d.prepare(ctx, []string{"WATCH", in.Hash}, []string{"HGETALL", in.Hash})
+	if err != nil {
+		return out, err
+	}
+	out.Value = rowOfFields(texts)[in.Cell]
+	if out.Passed = out.Value == in.Expect; out.Passed {
+		_, err = d.exec(ctx, []string{"HSET", in.Hash, cellName(in.Cell), in.Value})
+	} else {
+		_, err = d.prepare(ctx, []string{"UNWATCH"})
+	}
+	return out, err
+}
+
+// prepare sends commands that change no record, and returns the last reply. After a failure nothing is in doubt,
+// and the connection is closed with its watches and its queue.
+func (d *redisDoor) prepare(ctx context.Context, commands ...[]string) (texts []string, err error) {
+	for _, command := range commands {
+		if texts, err = d.do(ctx, command...); err != nil {
+			d.close()
+			return nil, errors.New(err.Error())
+		}
+	}
+	return texts, nil
+}
+
+// exec runs commands as a transaction.
+func (d *redisDoor) exec(ctx context.Context, commands ...[]string) ([]string, error) {
+	if _, err := d.prepare(ctx, append([][]string{{"MULTI"}}, commands...)...); err != nil {
+		return nil, err
+	}
+	texts, err := d.do(ctx, "EXEC")
+	if err == nil && len(texts) == 0 {
+		err = redisRefusal("a watched key has changed")
+	}
+	return texts, err
 }
 
 func (d *redisDoor) connect(ctx context.Context) error {
