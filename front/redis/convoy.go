@@ -50,7 +50,7 @@ func (cs *convoys) transact(s *session, parts []kv.Part) ([]kv.PartResult, error
 	if !s.hasRightsFor(parts) {
 		return s.transact(&kv.Transaction{Parts: parts}) // which is refused, and audited, at a leader
 	}
-	p := &passenger{parts: parts, wake: make(chan *convoy, 1), deadline: time.Now().Add(jobPatience)}
+	p := &passenger{parts: parts, wake: make(chan *convoy, 1), deadline: s.front.jobDeadline()}
 	class := fmt.Sprintf("%s %q %t", s.database, s.guard.Name(s.who), (&kv.Transaction{Parts: parts}).Writes())
 	c := cs.join(class, p)
 	if c == nil {
@@ -166,7 +166,7 @@ func (c *convoy) distribute(results []kv.PartResult, err error) {
 func skipResults(results object.Results, ops []byte) object.Results {
 	traits, _ := object.Check(ops)
 	for range traits.Ops {
-		nextResult(&results)
+		results.Cut()
 	}
 	return results
 }

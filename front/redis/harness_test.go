@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -39,6 +40,7 @@ func withDatabase(o gatetest.Options) (gatetest.Options, *atomic.Int64) {
 	envs, skew := map[string]string{setting.RedisDatabase: "0"}, new(atomic.Int64)
 	maps.Copy(envs, o.Envs)
 	o.Envs, o.Skew = envs, func() time.Duration { return time.Duration(skew.Load()) }
+	o.Patience = cmp.Or(o.Patience, gatetest.Patience) // so that the speed of the machine decides no reply
 	return o, skew
 }
 

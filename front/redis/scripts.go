@@ -92,7 +92,7 @@ func (e *eval) run(vs views, w *resp.Writer) {
 	}
 	restore := vs.save()
 	e.unsupported = nil
-	reply, err := e.script.Run(script.Call{Keys: e.keys, Args: e.args, V3: w.V3, Command: func(args [][]byte, v3 bool) ([]byte, error) {
+	reply, err := e.script.Run(script.Call{Keys: e.keys, Args: e.args, V3: w.V3, MaxDuration: e.s.front.o.Router.Patience(), Command: func(args [][]byte, v3 bool) ([]byte, error) {
 		w := resp.Writer{V3: v3}
 		err := e.command(vs, args, &w)
 		return w.Buf, err

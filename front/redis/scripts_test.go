@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -190,6 +191,31 @@ func TestScriptsOfAGroupHaveTheirOwnLimits(t *testing.T) {
 		require.Equal(t, ":1", c.read().String())
 	}
 	s.dial().script(fmt.Sprint("STRLEN k -> :", size+5*callers))
+}
+
+func TestAScriptThatHasWaitedTooLongIsRefused(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{Patience: time.Millisecond})
+	for range cap(s.front.queues.interpreters) {
+		s.front.queues.interpreters <- struct{}{}
+	}
+	s.dial().script("EVAL return(redis.call('incr',KEYS[1])) 1 k -> -" + string(errScriptsBusy) + "\nEXISTS k -> :0")
+}
+
+func TestTheCommandsOfAScriptCountTowardsItsDuration(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		endless, err := script.Compile([]byte("while true do redis.call('ping') end"))
+		require.NoError(t, err)
+		commands := 0
+		_, err = endless.Run(script.Call{MaxDuration: 5 * time.Second, Command: func([][]byte, bool) ([]byte, error) {
+			commands++
+			time.Sleep(2 * time.Second)
+			return []byte("+PONG\r\n"), nil
+		}})
+		require.ErrorContains(t, err, "have run for more than 5s")
+		require.Equal(t, 3, commands)
+	})
 }
 
 func TestScriptsInTransactions(t *testing.T) {

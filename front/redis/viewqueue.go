@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
-	"github.com/arionkv/arion/replica/route"
 )
 
 // Jobs on the same keys would undo each other's attempts. So they wait in a queue, whose head runs all that have
@@ -20,12 +19,13 @@ const (
 	// groupTime and groupReplyBytes end a group, so that its first jobs are not kept waiting.
 	groupTime       = 50 * time.Millisecond
 	groupReplyBytes = 1 << 20
-	// jobPatience is for how long a job waits in queues and is tried again.
-	jobPatience = 2 * route.Patience
 
 	errContended   replyError = "ERR other commands keep changing the keys; nothing was applied"
 	errScriptsBusy replyError = "ERR too many scripts are waiting, or too many commands on these keys; nothing was applied"
 )
+
+// jobDeadline returns until when a job that arrives now waits in queues and is tried again.
+func (f *Front) jobDeadline() time.Time { return time.Now().Add(2 * f.o.Router.Patience()) }
 
 // jobQueues are the queues of a server.
 type jobQueues struct {
@@ -59,7 +59,7 @@ func (j *job) queueName() string {
 
 // run returns once j has its outcome.
 func (q *jobQueues) run(j *job) {
-	name, self := j.queueName(), &waitingJob{j, time.Now().Add(jobPatience), make(chan bool, 1)}
+	name, self := j.queueName(), &waitingJob{j, j.s.front.jobDeadline(), make(chan bool, 1)}
 	q.mu.Lock()
 	q.queues[name] = append(q.queues[name], self)
 	head := len(q.queues[name]) == 1

@@ -47,7 +47,7 @@ func (c *Call) forward(now time.Time) {
 		c.failed(kv.ErrNotLeader, false)
 		return
 	}
-	timeout := AnswerTimeout
+	timeout := max(AnswerTimeout, rt.patience)
 	if !s.deadline.IsZero() {
 		timeout = s.deadline.Sub(now)
 	}

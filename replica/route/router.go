@@ -15,7 +15,9 @@
 package route
 
 import (
+	"cmp"
 	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -36,6 +38,9 @@ type Options struct {
 	Cluster    Cluster
 	Peers      Peers
 	Registerer prometheus.Registerer
+	// Patience is for how long a transaction without a deadline is tried, and a leader's answer is awaited at
+	// least. 0 stands for the constant of that name.
+	Patience time.Duration
 }
 
 // Router runs the calls of all fronts of a replica server, and those that other servers forward to it. It is safe
@@ -54,6 +59,7 @@ type Router struct {
 	closing   chan struct{}
 	closeOnce sync.Once
 	forwarded prometheus.Counter
+	patience  time.Duration
 
 	coordinator *coordinator
 	workers     workers.Pool
@@ -62,7 +68,7 @@ type Router struct {
 // New makes a router. Close it after the fronts and before the gate.
 func New(o Options) *Router {
 	rt := &Router{
-		gate: o.Gate, host: o.Host, peers: o.Peers, closing: make(chan struct{}),
+		gate: o.Gate, host: o.Host, peers: o.Peers, closing: make(chan struct{}), patience: cmp.Or(o.Patience, Patience),
 		directory: directory{self: o.Node, cluster: o.Cluster, local: o.Host.Each},
 		forwarded: obs.Counter(o.Registerer, "arion_replica_forwarded_total", "Attempts to have another server carry out a request, of all protocols."),
 	}
@@ -75,6 +81,9 @@ func New(o Options) *Router {
 	startCoordinator(rt, o.Registerer)
 	return rt
 }
+
+// Patience returns for how long a transaction without a deadline is tried.
+func (rt *Router) Patience() time.Duration { return rt.patience }
 
 // Go runs a task that coordinates a transaction, on a goroutine whose stack has grown to that size already.
 func (rt *Router) Go(task func()) { rt.workers.Go(task) }

@@ -42,11 +42,6 @@ func (rt *Router) Transact(ctx context.Context, c Client, t *kv.Transaction) (kv
 	if err := t.Check(); err != nil {
 		return kv.Verdict{}, err
 	}
-	if _, bounded := ctx.Deadline(); !bounded && anyLarge(t.Parts) {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, largePatience)
-		defer cancel()
-	}
 	if co.setParts(t.Parts); t.ID != "" && t.Writes() {
 		co.home, co.receipt, co.fingerprint = kv.SlotOfID(t.ID), rt.receiptName(c.Who, t.ID), fingerprintOf(t.Parts)
 	}
@@ -76,7 +71,7 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 	if id == "" || len(id) > kv.MaxTransactionIDLen {
 		return kv.Verdict{}, fmt.Errorf("%w: the id of a transaction has 1 to %d bytes", kv.ErrInvalid, kv.MaxTransactionIDLen)
 	}
-	ctx, cancel := withPatience(ctx)
+	ctx, cancel := withPatience(ctx, rt.patience)
 	defer cancel()
 	to, err := rt.targetOf(ctx, c)
 	if err != nil {
@@ -91,10 +86,10 @@ func (rt *Router) TransactionOutcome(ctx context.Context, c Client, id string) (
 // maxPatience keeps all attempts well within the time for which receipts and finished monitors are kept.
 const maxPatience = time.Minute
 
-func withPatience(ctx context.Context) (context.Context, context.CancelFunc) {
+func withPatience(ctx context.Context, patience time.Duration) (context.Context, context.CancelFunc) {
 	switch deadline, ok := ctx.Deadline(); {
 	case !ok:
-		return context.WithTimeout(ctx, Patience)
+		return context.WithTimeout(ctx, min(patience, maxPatience))
 	case time.Until(deadline) > maxPatience:
 		return context.WithTimeout(ctx, maxPatience)
 	}
@@ -194,7 +189,11 @@ const pipelineTries = 2
 
 // run makes attempts until one has a verdict.
 func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
-	ctx, cancel := withPatience(ctx)
+	patience := co.rt.patience
+	if anyLarge(co.parts) {
+		patience = max(patience, largePatience)
+	}
+	ctx, cancel := withPatience(ctx, patience)
 	defer cancel()
 	pace := pacer{stop: co.rt.closing}
 	pace.Until, _ = ctx.Deadline()

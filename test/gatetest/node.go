@@ -83,6 +83,8 @@ type Options struct {
 	Peers route.Peers
 	// Engines, if set, replaces the engines in memory.
 	Engines engine.Opener
+	// Patience is route.Options.Patience.
+	Patience time.Duration
 }
 
 // Node is a replica server without fronts.
@@ -132,7 +134,7 @@ func Start(t testing.TB, o Options) *Node {
 	log, hook := test.NewNullLogger()
 	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
 	t.Cleanup(n.Gate.Close)
-	n.Router = route.New(route.Options{Gate: n.Gate, Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Registerer: n.Registry})
+	n.Router = route.New(route.Options{Gate: n.Gate, Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Registerer: n.Registry, Patience: o.Patience})
 	t.Cleanup(n.Router.Close)
 	n.Inventory, n.Inbound = inventory.New(n.Host, n.Registry), inbound.New(n.Gate, n.Host)
 	for p := range o.Shards {

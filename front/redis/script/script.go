@@ -36,13 +36,7 @@ const MaxSource = 1 << 20
 // limits hold for each run. A string has room for the largest value.
 var limits = lua.Limits{Steps: 50_000_000, CPU: 2 * time.Second, Bytes: 64 << 20, StringBytes: 17 << 20}
 
-// maxDuration bounds a run together with its commands, whose time the interpreter does not count.
-const maxDuration = 5 * time.Second
-
-var (
-	errDuration = fmt.Errorf("the script and its commands have run for more than %v", maxDuration)
-	errRequest  = errors.New("the script has made a malformed request")
-)
+var errRequest = errors.New("the script has made a malformed request")
 
 //go:embed *.lua
 var files embed.FS
@@ -149,6 +143,8 @@ type Call struct {
 	Keys, Args [][]byte
 	// V3 selects RESP3 for the script's reply.
 	V3 bool
+	// MaxDuration bounds the run together with its commands, whose time the interpreter does not count.
+	MaxDuration time.Duration
 	// Command returns the reply to a command, in RESP3 if v3 is set. It may keep args. An error ends the run.
 	Command func(args [][]byte, v3 bool) ([]byte, error)
 }
@@ -167,8 +163,8 @@ func (s *Script) Run(c Call) (reply []byte, err error) {
 		if len(request) > 0 && request[0] == 'R' {
 			return request[1:], nil
 		}
-		if time.Since(began) > maxDuration {
-			return nil, errDuration
+		if time.Since(began) > c.MaxDuration {
+			return nil, fmt.Errorf("the script and its commands have run for more than %v", c.MaxDuration)
 		}
 		if reply, err = c.answer(request); err == nil {
 			request, err = state.Continue("resume", reply)
