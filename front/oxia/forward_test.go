@@ -97,7 +97,14 @@ func TestForwardedRequestsAreAuditedInTheClientsName(t *testing.T) {
 
 func TestForwardedBatchIsAuditedWithItsKeys(t *testing.T) {
 	leader, other := pair(t, gatetest.Options{Envs: map[string]string{setting.AuditName: "all"}})
-	require.NoError(t, errorOf(other.dial("bob").tryRead(gets("a/b", "secret")...)))
+	c, x := other.dial("bob"), leader.service.sessions
+	leader.Await("the leader's own read of its sessions, which is audited too", func() bool {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		return x.led[shardID(c.shard)] != nil && x.led[shardID(c.shard)].loaded
+	})
+	leader.Log.Reset()
+	require.NoError(t, errorOf(c.tryRead(gets("a/b", "secret")...)))
 	require.Equal(t, []string{"secret"}, leader.Log.LastEntry().Data["more_keys"])
 	require.Equal(t, []string{"bob batch_get a/b: done"}, leader.AuditLines())
 }

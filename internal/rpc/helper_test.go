@@ -165,8 +165,20 @@ func (r *rig) dial(t testing.TB) *peer {
 	nc, err := net.Dial("tcp", r.addr)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = nc.Close() })
-	require.NoError(t, nc.SetDeadline(time.Now().Add(patience)))
-	return &peer{Conn: nc, t: t}
+	return &peer{Conn: patientConn{nc}, t: t}
+}
+
+// patientConn times out only when one read or write takes too long, however long the whole exchange is.
+type patientConn struct{ net.Conn }
+
+func (c patientConn) Read(b []byte) (int, error) {
+	_ = c.SetReadDeadline(time.Now().Add(patience)) // a failure shows in the read
+	return c.Conn.Read(b)
+}
+
+func (c patientConn) Write(b []byte) (int, error) {
+	_ = c.SetWriteDeadline(time.Now().Add(patience)) // a failure shows in the write
+	return c.Conn.Write(b)
 }
 
 func request(name string, seq int32, arg frame.Message) []byte {

@@ -330,7 +330,7 @@ func TestHalfClosedPeerGetsItsReplies(t *testing.T) {
 	r := newRig(t, nil)
 	p := r.dial(t)
 	p.send(request(rpcHold, 1, text("x")))
-	require.NoError(t, p.Conn.(*net.TCPConn).CloseWrite())
+	require.NoError(t, p.Conn.(patientConn).Conn.(*net.TCPConn).CloseWrite())
 	eventually(t, "held", func() bool { return r.heldCount() == 1 })
 	r.release()
 	_, got := p.reply()
