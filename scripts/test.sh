@@ -41,7 +41,7 @@ run() {
 # So the path holds a hash of their contents, modes and names, and the program has no stamp of its commit.
 # The transcripts of the shell are left out, since the tests open them themselves.
 build_program() {
-  local built=.build/test/arion files hash dir
+  local built=.build/test/unstamped/arion files hash dir
   go build -trimpath -buildvcs=false -tags invariants -o "$built" ./cmd/arion || return
   files=$({ git ls-files -co --exclude-standard -- ':!*.md' ':!*_test.go' ':!docs' ':!shell/testdata' && echo "$built"; } |
     while read -r file; do [[ ! -f $file ]] || echo "$file"; done) || return
