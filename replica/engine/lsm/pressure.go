@@ -132,6 +132,11 @@ func (p *Planner) pressure(v *View) Pressure {
 	return Pressure{own: Space{s.bytes, s.backlog(), float64(v.HeldBytes)}, least: float64(leastBacklogTables * p.TableBytes), level1: level1, speed: p.speed.bytesPerSec()}
 }
 
+// behind reports whether writes go on, and a first mark has been passed.
+func (p *Planner) behind(v *View) bool {
+	return !v.Quiet && p.pressure(v).Fill(int64(len(tables(v.Tables).in(0, 0)))) > 0
+}
+
 // runsAlone reports whether there is no room for another job beside a running one. A job pins all tables of its
 // beginning, so the other would add its output and free nothing. Slower writes would not prevent that.
 func (p *Planner) runsAlone(v *View, running *Job) bool {

@@ -152,6 +152,30 @@ func TestNoJobStartsBesideOneThatPinsTooMuch(t *testing.T) {
 	require.NotNil(t, m.planner.Next(m.view), "one job runs, whatever a backup pins")
 }
 
+func TestASweepForReadsGivesWayToSlowedWriters(t *testing.T) {
+	const size = 2 * gigabyte
+	m := loaded(t, size)
+	m.view.Quiet = true
+	for m.planner.sweep == nil {
+		m.run(m.planner.Next(m.view))
+	}
+	begun := m.planner.sweep
+	require.Equal(t, ForReads, begun.reason)
+	m.view.Quiet = false
+	for i := range SlowLevel0 + 1 {
+		m.planner.endSweep(&m.view)
+		require.Same(t, begun, m.planner.sweep)
+		m.flush(put(size + i))
+	}
+	j := m.planner.Next(m.view)
+	require.Nil(t, m.planner.sweep)
+	m.run(j)
+	m.view.Quiet = true
+	m.rest()
+	require.LessOrEqual(t, len(tables(m.view.Tables).in(1, LastLevel).levels()), 2, "it is taken up again")
+	m.requireRight()
+}
+
 func TestSmallDatabasesOfADiskShareACeiling(t *testing.T) {
 	const least = 2000
 	behind, tidy := Pressure{own: Space{100, 40, 0}, least: least}, Pressure{own: Space{100, 5, 0}, least: least}

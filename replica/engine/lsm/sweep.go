@@ -25,12 +25,13 @@ func (p *Planner) nextLower(v *View) *Job {
 	return p.step(v, p.sweep)
 }
 
-// endSweep forgets the sweep if nothing is left of it, or if the scenario forbids it.
+// endSweep forgets the sweep if nothing is left of it, or if the scenario forbids it. A sweep for reads may take
+// minutes, in which no room is made and no newer garbage goes. So it gives way once writers are slowed.
 func (p *Planner) endSweep(v *View) {
 	s := p.sweep
 	switch {
 	case s == nil || p.lower != nil:
-	case s != p.order && v.Scenario == setting.ScenarioBulkLoad:
+	case s != p.order && v.Scenario == setting.ScenarioBulkLoad, s.reason == ForReads && p.behind(v):
 		p.sweep = nil
 	case !s.wants(tables(v.Tables).in(s.from, s.to)):
 		if p.sweep = nil; s == p.order {
