@@ -55,3 +55,10 @@ func TestPingTellsAFrozenServerFromADeadOne(t *testing.T) {
 	require.NoError(t, frozen.Close())
 	require.Equal(t, gone, n.service.ping(t.Context(), frozen.Addr().String()))
 }
+
+func TestAFailedLookupDoesNotProveAServerGone(t *testing.T) {
+	dialing := func(lookup net.DNSError) error { return &net.OpError{Op: "dial", Err: &lookup} }
+	require.True(t, provesGone(dialing(net.DNSError{IsNotFound: true})))
+	require.False(t, provesGone(dialing(net.DNSError{IsTimeout: true})))
+	require.False(t, provesGone(dialing(net.DNSError{IsTemporary: true})))
+}

@@ -89,8 +89,7 @@ func (p *probes) ask(ctx context.Context, address string) condition {
 	case !errors.Is(err, kv.ErrNotLeader) && !errors.Is(err, kv.ErrTimeout):
 		return serving
 	// The gate avoids a server after failures of either kind, so only a connection of our own tells them apart.
-	// Without time left, a name would seem unknown.
-	case ctx.Err() == nil && p.refusesConnections(ctx, address):
+	case p.refusesConnections(ctx, address):
 		return gone
 	}
 	return silent
@@ -109,8 +108,14 @@ func (p *probes) refusesConnections(ctx context.Context, address string) bool {
 	if err == nil {
 		_ = c.Close() // nothing was sent
 	}
-	_, unnamed := errors.AsType[*net.DNSError](err)
-	return unnamed || errors.Is(err, syscall.ECONNREFUSED)
+	return provesGone(err)
+}
+
+// provesGone reports whether the error of a dial says that there is no such server. A lookup of its name that has
+// failed or run out of time says nothing about it.
+func provesGone(err error) bool {
+	lookup, ok := errors.AsType[*net.DNSError](err)
+	return ok && lookup.IsNotFound || errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // tenure notices that the leadership of a stream's partition has left this server. Such a stream is
