@@ -208,7 +208,7 @@ func TestTheCommandsOfAScriptCountTowardsItsDuration(t *testing.T) {
 		endless, err := script.Compile([]byte("while true do redis.call('ping') end"))
 		require.NoError(t, err)
 		commands := 0
-		_, err = endless.Run(script.Call{MaxDuration: 5 * time.Second, Command: func([][]byte, bool) ([]byte, error) {
+		_, err = endless.Run(script.Call{Command: func([][]byte, bool) ([]byte, error) {
 			commands++
 			time.Sleep(2 * time.Second)
 			return []byte("+PONG\r\n"), nil

@@ -15,6 +15,7 @@
 package script
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"embed"
 	"encoding/binary"
@@ -143,11 +144,13 @@ type Call struct {
 	Keys, Args [][]byte
 	// V3 selects RESP3 for the script's reply.
 	V3 bool
-	// MaxDuration bounds the run together with its commands, whose time the interpreter does not count.
+	// MaxDuration bounds the run together with its commands, whose time the interpreter does not count. 0 stands for 5 seconds.
 	MaxDuration time.Duration
 	// Command returns the reply to a command, in RESP3 if v3 is set. It may keep args. An error ends the run.
 	Command func(args [][]byte, v3 bool) ([]byte, error)
 }
+
+const defaultDuration = 5 * time.Second
 
 // Run runs the script and returns its reply, which is an error reply if the script has raised one. The error
 // is that of a limit or of c.Command.
@@ -157,14 +160,14 @@ func (s *Script) Run(c Call) (reply []byte, err error) {
 		return nil, err
 	}
 	defer state.Close()
-	began := time.Now()
+	began, limit := time.Now(), cmp.Or(c.MaxDuration, defaultDuration)
 	request, err := state.Call("start", s.input(&c))
 	for err == nil {
 		if len(request) > 0 && request[0] == 'R' {
 			return request[1:], nil
 		}
-		if time.Since(began) > c.MaxDuration {
-			return nil, fmt.Errorf("the script and its commands have run for more than %v", c.MaxDuration)
+		if time.Since(began) > limit {
+			return nil, fmt.Errorf("the script and its commands have run for more than %v", limit)
 		}
 		if reply, err = c.answer(request); err == nil {
 			request, err = state.Continue("resume", reply)
