@@ -399,7 +399,9 @@ func (m *machine) endRun(h *Handle) error {
 	m.setClock(h.Engine, st)
 	m.publish(st)
 	m.endBatch()
-	m.answerMine(runTimes{began: m.began, stored: time.Now()})
+	run := runTimes{began: m.began, stored: time.Now()}
+	m.answerMine(run)
+	m.metrics.applyTime.Observe(run.stored.Sub(run.began).Seconds())
 	return nil
 }
 

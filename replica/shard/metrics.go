@@ -13,6 +13,7 @@ import (
 type Metrics struct {
 	entries      prometheus.Counter
 	entryOps     prometheus.Histogram
+	applyTime    prometheus.Histogram
 	refused      *prometheus.CounterVec
 	unknown      prometheus.Counter
 	readIndexes  prometheus.Counter
@@ -34,6 +35,11 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 			Name:    "arion_shard_entry_writes",
 			Help:    "Writes per proposed log entry.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 11),
+		}),
+		applyTime: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name:    "arion_shard_apply_seconds",
+			Help:    "Time in which a replica applies and stores one batch of log entries, while later writes wait.",
+			Buckets: []float64{0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5},
 		}),
 		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "arion_shard_writes_refused_total",
@@ -58,7 +64,7 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 	}
 	var errs []error
 	for _, c := range []prometheus.Collector{
-		m.entries, m.entryOps, m.refused, m.unknown, m.readIndexes, m.leases, m.snapshotSent, m.stalls, m.stalled, m.slowed,
+		m.entries, m.entryOps, m.applyTime, m.refused, m.unknown, m.readIndexes, m.leases, m.snapshotSent, m.stalls, m.stalled, m.slowed,
 	} {
 		errs = append(errs, r.Register(c))
 	}
