@@ -37,6 +37,8 @@ type KeyStep struct {
 	// Metered has each walk over a hash key's records count as the work that it does. Otherwise a walk counts all
 	// changes of the key so far, which rejects a step that adds some 1,400 fields one by one.
 	Metered bool
+	// Lazy lets the step change the expiry of a large hash key at a fixed cost, as a lazy Edit does.
+	Lazy bool
 
 	// Parts have only their hash keys in a roll. Places has the index of each in the Transaction.
 	Parts  []Part
@@ -117,9 +119,15 @@ func (s *KeyStep) Within(slots key.Slots) bool {
 // MeteredLevel is the release level from which a KeyStep can be Metered.
 const MeteredLevel = 5
 
+// LazyStepLevel is the release level from which a KeyStep can be Lazy.
+const LazyStepLevel = 7
+
 // ReleaseLevel implements version.Gated.
 func (s *KeyStep) ReleaseLevel() int32 {
-	if s.Metered {
+	switch {
+	case s.Lazy:
+		return LazyStepLevel
+	case s.Metered:
 		return MeteredLevel
 	}
 	return TransactionLevel
@@ -196,13 +204,13 @@ func (s *KeyStep) Size() int {
 
 // AppendTo implements Write.
 //
-//	15 │ action u8 │ alone u8 │ hasty u8 │ holds u8 │ pipeline (1) and metered (2) u8 │ hold u8 │ home u16 │ id u64 │ deadline u32 │
+//	15 │ action u8 │ alone u8 │ hasty u8 │ holds (1) and lazy (2) u8 │ pipeline (1) and metered (2) u8 │ hold u8 │ home u16 │ id u64 │ deadline u32 │
 //	max value u32 │ max results u32 │ fingerprint u64 │ receipt, block │ verdict, block │ monitors, block │
 //	count u32 │ parts │ a place u16 for each │ count u32 │ locked hash keys, blocks
 func (s *KeyStep) AppendTo(dst []byte) []byte {
 	be := binary.BigEndian
 	dst = append(dst, byte(KindKeyStep), byte(s.Do))
-	dst = appendFlags(appendBool(appendBool(appendBool(dst, s.Alone), s.Hasty), s.Holds), s.Pipeline, s.Metered)
+	dst = appendFlags(appendFlags(appendBool(appendBool(dst, s.Alone), s.Hasty), s.Holds, s.Lazy), s.Pipeline, s.Metered)
 	dst = be.AppendUint32(be.AppendUint64(be.AppendUint16(append(dst, s.HoldSec), s.Home), s.ID), s.Deadline)
 	dst = be.AppendUint64(be.AppendUint32(be.AppendUint32(dst, s.MaxValue), s.MaxResults), s.Fingerprint)
 	dst = AppendParts(appendBlock(appendBlock(appendBlock(dst, s.Receipt), s.Verdict), s.Monitors), s.Parts)
@@ -235,7 +243,8 @@ func (d *Decoder) readKeyStep(f *fields, keep bool) (valid bool) {
 
 // keyStepInto reuses the lists of s.
 func (f *fields) keyStepInto(s *KeyStep) (valid bool) {
-	*s = KeyStep{Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Holds: f.flag(), Parts: s.Parts, Places: s.Places[:0], Locked: s.Locked[:0]}
+	*s = KeyStep{Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Parts: s.Parts, Places: s.Places[:0], Locked: s.Locked[:0]}
+	s.Holds, s.Lazy = f.flags()
 	s.Pipeline, s.Metered = f.flags()
 	s.HoldSec, s.Home, s.ID, s.Deadline = f.u8(), f.u16(), f.u64(), f.u32()
 	s.MaxValue, s.MaxResults, s.Fingerprint = f.u32(), f.u32(), f.u64()

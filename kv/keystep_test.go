@@ -37,6 +37,12 @@ func TestAKeyStepIsDecodedWholeOrNotAtAll(t *testing.T) {
 		require.ErrorIs(t, Check(encoded[:n]), ErrMalformed)
 	}
 	require.ErrorIs(t, Check(append(encoded, 0)), ErrMalformed)
+
+	s.Holds, s.Lazy = false, true
+	decoded, err = new(Decoder).Decode(s.AppendTo(nil))
+	require.NoError(t, err)
+	require.False(t, decoded.(*KeyStep).Holds)
+	require.EqualValues(t, LazyStepLevel, decoded.(*KeyStep).ReleaseLevel())
 }
 
 func TestAnAddIsNoMutationOfATxn(t *testing.T) {

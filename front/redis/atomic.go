@@ -83,12 +83,14 @@ const (
 )
 
 // transact is run for units that must all be applied at one instant, or not at all. An error leaves them as they were.
-func (b *batch) transact(p purpose) (err error) {
-	if err := b.s.checkKeyCount(len(b.units)); err != nil && p != sharedByPipeline {
+func (b *batch) transact(p purpose) error { return b.transactOn(b.units, p) }
+
+func (b *batch) transactOn(units []*unit, p purpose) (err error) {
+	if err := b.s.checkKeyCount(len(units)); err != nil && p != sharedByPipeline {
 		return err
 	}
-	parts := make([]kv.Part, len(b.units))
-	for i, u := range b.units {
+	parts := make([]kv.Part, len(units))
+	for i, u := range units {
 		parts[i] = kv.Part{HashKey: u.key, Ops: u.ops, Blind: u.call.Needs&acl.Read == 0, Large: u.large}
 	}
 	var results []kv.PartResult
@@ -101,7 +103,7 @@ func (b *batch) transact(p purpose) (err error) {
 		return err
 	}
 	size := 0
-	for i, u := range b.units {
+	for i, u := range units {
 		u.results, size = results[i].Results, size+len(results[i].Results)
 	}
 	if size > idleBuffer {
@@ -113,9 +115,11 @@ func (b *batch) transact(p purpose) (err error) {
 // fail gives all units the error of their transaction.
 func (b *batch) fail(err error) {
 	for _, u := range b.units {
-		u.err, u.unknown = errorReply(err), isUnknown(err)
+		u.fail(err)
 	}
 }
+
+func (u *unit) fail(err error) { u.err, u.unknown = errorReply(err), isUnknown(err) }
 
 // atomicAcrossKeys reports whether a command on several keys is to be atomic, if it is within the limits.
 func (s *session) atomicAcrossKeys() bool {

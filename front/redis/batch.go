@@ -245,11 +245,14 @@ func (b *batch) answer() {
 
 // run sends all units to the gate, and waits for them. It sends no more once their results have used up
 // the connection's memory.
-func (b *batch) run() {
+func (b *batch) run() { b.runWith((*batch).runAtOnce) }
+
+// runWith gives the units to runSome in groups, for as long as there is memory for their results.
+func (b *batch) runWith(runSome func(*batch, []*unit) (resultBytes int)) {
 	resultBytes, exhausted := 0, false
 	for units := range slices.Chunk(b.units, maxInFlight) {
 		if exhausted = exhausted || resultBytes > 0 && !b.onAfford(resultBytes); !exhausted {
-			resultBytes = b.runAtOnce(units)
+			resultBytes = runSome(b, units)
 			continue
 		}
 		for _, u := range units {

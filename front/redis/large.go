@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
 )
 
@@ -22,20 +23,42 @@ func (s *session) isLarge(key []byte) bool {
 }
 
 // findLarge sets unit.large, and reports whether any unit is large.
-func (b *batch) findLarge() bool {
+func (b *batch) findLarge(units []*unit) bool {
 	var probes sync.WaitGroup
-	for _, u := range b.units {
+	for _, u := range units {
 		if traits, _ := object.Check(u.ops); traits.Walks {
 			probes.Go(func() { u.large = b.s.isLarge(u.key) })
 		}
 	}
 	probes.Wait()
-	return slices.ContainsFunc(b.units, func(u *unit) bool { return u.large })
+	return slices.ContainsFunc(units, func(u *unit) bool { return u.large })
 }
 
-// mayLockFor reports whether operations on one large hash are better run as a transaction than as a kv.Edit. They are
-// not if they change its expiry, which only an Edit does at a fixed cost.
+// mayLockFor reports whether operations on one large hash are better run as a transaction than as a kv.Edit. Below
+// kv.LazyStepLevel they are not if they change its expiry, since the transaction would rewrite each field.
 func (s *session) mayLockFor(ops []byte) bool {
 	traits, _ := object.Check(ops)
-	return traits.Writes && !traits.Expires && s.front.o.Router.Transacts()
+	return traits.Writes && s.front.o.Router.Transacts() && (!traits.Expires || s.front.o.Gate.ReleaseLevel() >= kv.LazyStepLevel)
+}
+
+// runLockingLarge is runAtOnce, except that each large hash has a transaction of its own. A kv.Edit has wider limits,
+// and takes over at those.
+func (b *batch) runLockingLarge(units []*unit) (resultBytes int) {
+	if !b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !b.s.mayLockFor(u.ops) })) {
+		return b.runAtOnce(units)
+	}
+	var rest []*unit
+	for i, u := range units {
+		if !u.large {
+			rest = append(rest, u)
+			continue
+		}
+		switch err := b.transactOn(units[i:i+1], alone); {
+		case isLimit(err):
+			rest = append(rest, u)
+		case err != nil:
+			u.fail(err)
+		}
+	}
+	return b.runAtOnce(rest)
 }

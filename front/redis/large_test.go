@@ -103,6 +103,8 @@ func TestALargeHashAmongOtherKeys(t *testing.T) {
 	c.requireCounts(0, 1)
 	require.Equal(t, ":1", c.read().String())
 	c.transaction("HSET g a 1, INCR 0, HEXISTS g 7", "*[:1 :2 :1]")
-	c.transaction("INCR 0, PERSIST g", "-"+errAborted+errTooMuch.Error()+keyByKeyHint)
+	c.transaction("GET 0, PERSIST g, INCR 1, TTL g", "*[$2 :1 :2 :-1]")
+	s.pass(2 * time.Hour)
+	c.script("HLEN g -> :41")
 	c.script("RENAME g h -> -" + string(errKeyTooLarge) + "\nGET 0 -> $2\nEXISTS g h 0 -> :2\nDEL g 0 1 -> :3\nEXISTS g 0 1 2 -> :1")
 }

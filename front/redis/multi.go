@@ -165,13 +165,13 @@ func (b *batch) runGuarded(guard *request) error {
 	case err != nil:
 		return replyError(b.s.errorText(err))
 	case len(guard.steps) == 0 && t.Settings.Redis.Transactions == setting.KeyByKey:
-		b.run()
+		b.runWith((*batch).runLockingLarge)
 		return nil
 	}
 	if err := b.s.checkKeyCount(len(b.units)); err != nil {
 		return err
 	}
-	if !b.findLarge() && len(guard.steps) == 0 {
+	if !b.findLarge(b.units) && len(guard.steps) == 0 {
 		return b.transact(unconditional)
 	}
 	if err := b.transact(alone); err != nil {
@@ -185,7 +185,7 @@ func (b *batch) runOnOneKey() error {
 	if len(b.units) == 0 {
 		return nil
 	}
-	if b.s.mayLockFor(b.units[0].ops) && b.findLarge() {
+	if b.s.mayLockFor(b.units[0].ops) && b.findLarge(b.units) {
 		if err := b.transact(alone); !isLimit(err) {
 			return err
 		}

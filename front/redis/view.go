@@ -203,7 +203,7 @@ func (v *view) Delete(name []byte) {
 
 func (*view) Fieldless() bool { return false }
 
-// EagerLimit is 0 for an expiry, which a transaction writes into each field. So ExpireFields is never called.
+// EagerLimit is 0 for an expiry, since the copy has all fields anyway. So ExpireFields is never called.
 func (v *view) EagerLimit(expiry bool) int {
 	const records = 1024
 	if expiry || !v.lazy {

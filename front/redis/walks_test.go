@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/mem"
 	"github.com/arionkv/arion/test/gatetest"
@@ -90,6 +91,27 @@ func TestWalksOfAHugeHashStayOutOfApply(t *testing.T) {
 	}
 }
 
+func TestWalksStayOutOfApplyWithAnExpiryAndKeyByKey(t *testing.T) {
+	t.Parallel()
+	for _, envs := range []map[string]string{nil, {setting.RedisTransactions: "key_by_key"}} {
+		engines := &applyRows{Opener: mem.Opener{}}
+		s := start(t, gatetest.Options{Engines: engines, Shards: 2, Envs: envs})
+		c := s.dial()
+		c.do(fillCommand("h", hugeHash)...)
+		for _, txn := range [][2]string{
+			{"HSET h a 1, EXPIREAT h 4102444800, HDEL h a n0 n1, EXPIRETIME h, HLEN h", "*[:1 :1 :3 :4102444800 :%d]"},
+			{"INCR 0, EXPIRE h 3600 LT, INCR 1, HLEN h", "*[:1 :1 :1 :%d]"},
+		} {
+			engines.rows.Store(0)
+			c.transaction(txn[0], fmt.Sprintf(txn[1], hugeHash-2))
+			require.Less(t, engines.rows.Load(), int64(hugeHash/2), txn[0])
+		}
+		c.script("HGET h n9999 -> $v")
+		s.pass(2 * time.Hour)
+		c.script("HLEN h -> :0")
+	}
+}
+
 func TestEachCountOfAHugeHashSeesOneMoreField(t *testing.T) {
 	t.Parallel()
 	const callers = 3
@@ -116,6 +138,7 @@ func TestTransactionsOnAHugeHashAgreeWithRedis(t *testing.T) {
 	}
 	same(fillCommand("h", hugeHash)...)
 	commands := []string{"HLEN h", "HSET h a 1 z 1", "HSETNX h n0 2", "HDEL h a n0 n77", "HINCRBY h n77 1", "INCR h", "INCR other", "HGET h n0", "HDEL h z"}
+	commands = append(commands, "EXPIREAT h 4102444800", "EXPIREAT h 4102444900", "PERSIST h")
 	random := rand.New(rand.NewPCG(*firstSeed, 0))
 	for _, last := range []string{"HLEN h", "HLEN other", "TYPE h", "HDEL h n1", "EXISTS h", "PERSIST h", "SET h string"} {
 		same("WATCH", "h")

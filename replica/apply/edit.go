@@ -72,12 +72,9 @@ func (e *edited) EagerLimit(expiry bool) int {
 	return e.o.eagerLimit(e.o.probe, expiry)
 }
 
-func (e *edited) DeleteFields() error { return e.o.removeAll(e.fields()) }
+func (e *edited) DeleteFields() error { return e.o.removeAll(fieldsOf(e.hashKey)) }
 
-func (e *edited) ExpireFields(keyMS uint64) error { return e.o.expireAll(e.fields(), keyMS) }
-
-// fields is the span of all records but the string.
-func (e *edited) fields() kv.Span { return kv.ObjectSpan(e.hashKey, []byte{0}) }
+func (e *edited) ExpireFields(keyMS uint64) error { return e.o.expireAll(fieldsOf(e.hashKey), keyMS) }
 
 // putExact is put for an expiry in milliseconds, which must not be over.
 func (o *op) putExact(key, value []byte, e object.Expiry) {

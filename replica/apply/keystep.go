@@ -64,6 +64,7 @@ func (o *op) lockKeys(s *kv.KeyStep, out *kv.Outcome) error {
 		l := txn.Lock{ID: s.ID, Deadline: s.Deadline, Row: txn.AppendEffects(nil, parts[i].effects)}
 		l.Key = &txn.KeyLock{HashKey: p.HashKey, Home: s.Home, HoldSec: s.HoldSec, Writes: p.Writes()}
 		o.putLock(&l, o.header(0))
+		o.reserveFields(p.HashKey, parts[i].effects)
 		if l.Key.Writes {
 			o.markKey(p.HashKey, feed.Txn{ID: s.ID, Step: feed.Locked, Deadline: s.Deadline})
 		}
@@ -83,6 +84,7 @@ func (o *op) putLock(l *txn.Lock, h record.Header) {
 func (o *op) unlock(hashKey []byte) {
 	o.purge(LockRow.Key(txn.LockName(hashKey)))
 	o.txns.setLock(hashKey, Held{})
+	o.releaseFields(hashKey)
 }
 
 func (o *op) markKey(hashKey []byte, t feed.Txn) {
@@ -162,22 +164,29 @@ func (o *op) carryOut(hashKey []byte, effects []txn.Effect, mark feed.Txn) error
 	o.txns.slots = append(o.txns.slots, o.slot)
 	o.markKey(hashKey, mark)
 	for i := range effects {
-		switch e := &effects[i]; {
-		case e.Kind == kv.KindRemoveRange:
-			before := o.version
-			if err := o.removeSpan(e.Span(hashKey)); err != nil {
-				return err
-			}
-			if o.version != before { // a rule has begun another batch of the feed
-				o.markKey(hashKey, mark)
-			}
-		case e.Kind == kv.KindRemove || e.Exact.Over(o.stampMS):
-			o.erase(o.keyOf(hashKey, e.SortKey))
-		case e.Exact != object.Expiry{}:
-			o.putExact(o.keyOf(hashKey, e.SortKey), e.Value, e.Exact)
-		default:
-			o.put(o.keyOf(hashKey, e.SortKey), e.Value, e.Expire)
+		before := o.version
+		if err := o.carryOutEffect(&effects[i], hashKey); err != nil {
+			return err
 		}
+		if o.version != before { // a rule has begun another batch of the feed
+			o.markKey(hashKey, mark)
+		}
+	}
+	return nil
+}
+
+func (o *op) carryOutEffect(e *txn.Effect, hashKey []byte) error {
+	switch {
+	case e.Kind == kv.KindRemoveRange:
+		return o.removeSpan(e.Span(hashKey))
+	case e.Kind == kv.KindExpire:
+		return o.carryOutExpiry(e, hashKey)
+	case e.Kind == kv.KindRemove || e.Exact.Over(o.stampMS):
+		o.erase(o.keyOf(hashKey, e.SortKey))
+	case e.Exact != object.Expiry{}:
+		o.putExact(o.keyOf(hashKey, e.SortKey), e.Value, e.Exact)
+	default:
+		o.put(o.keyOf(hashKey, e.SortKey), e.Value, e.Expire)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -97,9 +98,9 @@ func (o *op) expireAll(s kv.Span, keyMS uint64) error {
 }
 
 // addRule puts a rule in force for all that has been written so far. What follows in the entry has a higher
-// version, so that it is not concerned.
+// version, so that it is not concerned. The rule dates from now, unless it has a time.
 func (o *op) addRule(r deferred.Rule) error {
-	r.SinceMS, r.Owed = o.stampMS, o.owes()
+	r.SinceMS, r.Owed = cmp.Or(r.SinceMS, o.stampMS), o.owes()
 	if o.state.DeletesFrom > 0 { // other clusters rank the rule by its time, and all that follows above it
 		o.advance(r.SinceMS + 1)
 	}
@@ -160,8 +161,8 @@ func (o *op) beforePut(key []byte, h *record.Header) {
 
 // dropIfEmpty ends a rule by deleting its whole span, if nothing there is alive and nobody needs the rows.
 func (o *op) dropIfEmpty(r *deferred.Rule) bool {
-	owed := func(other deferred.Rule) bool { return other.Owed && !other.And(r.Span).Empty() }
-	if !r.EmptyAt(o.stampMS) || o.state.DeletesFrom > 0 || slices.ContainsFunc(o.state.Deferred.Near(r.Lower), owed) {
+	needs := func(other deferred.Rule) bool { return (other.Owed || other.Reserves()) && !other.And(r.Span).Empty() }
+	if !r.EmptyAt(o.stampMS) || o.state.DeletesFrom > 0 || slices.ContainsFunc(o.state.Deferred.Near(r.Lower), needs) {
 		return false
 	}
 	o.deleteRange(r.Span)

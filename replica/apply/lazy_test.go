@@ -78,6 +78,7 @@ type lazyTwins struct {
 	ms          uint64
 	follow      bool
 	duplicated  bool
+	isolated    bool // no further write comes from another cluster
 	keys        [][]byte
 
 	mirror map[string]shown // what a consumer makes of lazy's feed
@@ -170,6 +171,9 @@ func (w *lazyTwins) both(writes ...kv.Write) {
 	for i, x := range writes {
 		eager[i] = command.AppendWrite(nil, x)
 		kv.UseLazy(x, kv.LazyLevel)
+		if step, ok := x.(*kv.KeyStep); ok {
+			step.Lazy = true
+		}
 	}
 	var got []kv.Outcome
 	e := command.AppendHeader(nil, w.header(command.KindWrites))
@@ -188,7 +192,7 @@ func (w *lazyTwins) both(writes ...kv.Write) {
 }
 
 func (w *lazyTwins) step(r *deferred.Rule) {
-	w.onLazy(command.Rewrite{Prefix: r.Prefix()}.AppendTo(command.AppendHeader(nil, w.header(command.KindRewrite))))
+	w.onLazy(command.Rewrite{Short: len(w.log)%5 == 0, Prefix: r.Prefix()}.AppendTo(command.AppendHeader(nil, w.header(command.KindRewrite))))
 }
 
 // consume brings the mirror up to date. Only a put may follow a record that is gone, and it must say so.
@@ -247,7 +251,7 @@ func (w *lazyTwins) next() {
 	switch n := w.rnd.IntN(100); {
 	case n < 55 && len(due) > 0:
 		w.step(due[w.rnd.IntN(len(due))])
-	case n > 85 && w.duplicated:
+	case n > 85 && w.duplicated && !w.isolated:
 		w.both(w.foreign())
 	case n == 60 && !w.follow && !w.duplicated:
 		w.follow, w.mirror, w.read = true, w.lazy.shownAt(w.ms, w.keys), w.lazy.State().Version()
@@ -275,7 +279,7 @@ func (w *lazyTwins) replayRoughly() *replica {
 	r, known := newReplica(w.t), NewKnown(1<<12)
 	index := gaps.Over(r.engine)
 	defer index.Wait()
-	r.engine, r.Number, r.limits = index, 1, tinyLimits
+	r.engine, r.Number, r.limits = index, 1, w.lazy.limits
 	for log := w.log; len(log) > 0; {
 		n := min(len(log), 1+w.rnd.IntN(12))
 		r.Remember(known)
@@ -287,22 +291,36 @@ func (w *lazyTwins) replayRoughly() *replica {
 			st, err := Load(r.engine, key.AllSlots)
 			require.NoError(w.t, err)
 			r.Applier = New(r.Identity, st)
-			r.limits = tinyLimits
+			r.limits = w.lazy.limits
 		}
 	}
 	return r
 }
 
+func newLazyTwins(t *testing.T, rnd *rand.Rand) *lazyTwins {
+	w := &lazyTwins{t: t, rnd: rnd, eager: newReplica(t), lazy: newReplica(t), ms: stampAt(now)}
+	w.eager.Number, w.lazy.Number, w.lazy.limits = 1, 1, tinyLimits
+	for _, hashKey := range twinKeys {
+		for i := range twinFields {
+			w.keys = append(w.keys, enc(hashKey, fmt.Sprintf("f%02d", i)))
+		}
+	}
+	return w
+}
+
+// finish checks that another replica stores the same, and that all rules end.
+func (w *lazyTwins) finish() {
+	require.Equal(w.t, w.lazy.lasting(), w.replayRoughly().lasting())
+
+	for w.ms += 1_000_000; w.lazy.State().Deferred != nil; w.compare() {
+		w.step(w.lazy.State().Deferred.Due(w.ms)[0])
+	}
+}
+
 func TestLazyWritesDoWhatEagerOnesDo(t *testing.T) {
 	for seed := range uint64(24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := &lazyTwins{t: t, rnd: rand.New(rand.NewPCG(seed, 0)), eager: newReplica(t), lazy: newReplica(t), ms: stampAt(now)}
-			w.eager.Number, w.lazy.Number, w.lazy.limits = 1, 1, tinyLimits
-			for _, hashKey := range twinKeys {
-				for i := range twinFields {
-					w.keys = append(w.keys, enc(hashKey, fmt.Sprintf("f%02d", i)))
-				}
-			}
+			w := newLazyTwins(t, rand.New(rand.NewPCG(seed, 0)))
 			if w.duplicated = seed%3 == 0; w.duplicated {
 				w.follow, w.mirror = seed%2 == 0, map[string]shown{}
 				w.both(w.foreign())
@@ -311,11 +329,7 @@ func TestLazyWritesDoWhatEagerOnesDo(t *testing.T) {
 				w.next()
 			}
 			require.Greater(t, w.rules, 50)
-			require.Equal(t, w.lazy.lasting(), w.replayRoughly().lasting())
-
-			for w.ms += 1_000_000; w.lazy.State().Deferred != nil; w.compare() {
-				w.step(w.lazy.State().Deferred.Due(w.ms)[0])
-			}
+			w.finish()
 		})
 	}
 }
@@ -340,10 +354,18 @@ func TestLazyWritesDoNotGrowWithTheHashKey(t *testing.T) {
 	lazily := func(ops ...[]byte) kv.Write {
 		return &kv.Edit{HashKey: []byte("h"), Ops: slices.Concat(ops...), MaxValue: 9, Lazy: true}
 	}
+	step := func(do kv.KeyAction, ops []byte) kv.Write {
+		s := keyStepOf(do, partOf("h", ops))
+		s.Lazy = true
+		return s
+	}
+	persist := object.AppendOp(nil, object.Expire, object.Persist, 0)
 	for name, writes := range map[string][]kv.Write{
+		"EXPIRE in a commit": {step(kv.KeyCommit, hset(expire))},
+		"PERSIST in a lock":  {lazily(expire), step(kv.KeyLock, persist), nil, step(kv.KeyRollForward, nil)},
 		"DEL":                {lazily(object.AppendOp(nil, object.Delete, 0, 0))},
 		"SET":                {lazily(object.AppendOp(nil, object.SetString, 0, 0, nil))},
-		"EXPIRE, PERSIST":    {lazily(expire), lazily(object.AppendOp(nil, object.Expire, object.Persist, 0))},
+		"EXPIRE, PERSIST":    {lazily(expire), lazily(persist)},
 		"HSET after expiry":  {lazily(expire), nil, lazily(hset(nil)), lazily(expire)},
 		"DEL, HSET, EXPIRE":  {lazily(hset(object.AppendOp(nil, object.Delete, 0, 0)), expire)},
 		"range, then a read": {&kv.Txn{HashKey: []byte("h"), Lazy: true, Then: []kv.Mutation{{Kind: kv.KindRemoveRange}, {Kind: kv.KindGet}}}},
@@ -364,7 +386,11 @@ func TestLazyWritesDoNotGrowWithTheHashKey(t *testing.T) {
 						continue
 					}
 					require.Equal(t, kv.OK, r.run(entry(h, w))[0].Status)
-					require.Less(t, counted.rows, EagerLimits.Records+2*walkRows)
+					most := EagerLimits.Records + 2*walkRows
+					if _, ok := w.(*kv.KeyStep); ok {
+						most *= 2
+					}
+					require.Less(t, counted.rows, most)
 				}
 			})
 		}

@@ -35,7 +35,9 @@ var costlyRequests = []struct {
 	{"puts", maxEffects, func(n int) []kv.Write { return commitOf(mutating("new", kv.KindPut, n)) }},
 	{"increments", maxEffects, func(n int) []kv.Write { return commitOf(mutating("old", kv.KindAdd, n)) }},
 	{"expire", maxEffects, func(int) []kv.Write {
-		return commitOf(partOf("old", object.AppendOp(nil, object.Expire, object.Timed, 60_000)))
+		step := keyStepOf(kv.KeyCommit, partOf("old", object.AppendOp(nil, object.Expire, object.Timed, 60_000)))
+		step.Lazy = true
+		return []kv.Write{step}
 	}},
 	{"hsets", 50_000, func(n int) []kv.Write { return commitOf(partOf("new", settingEach(shuffledNames(0, n)))) }},
 	{"hlen", 800_000, func(int) []kv.Write { return commitOf(partOf("old", settingAndCounting())) }},

@@ -10,8 +10,13 @@ import (
 	"github.com/arionkv/arion/replica/record"
 )
 
-// stepBytes ends a step before it has reached its number of records. It must never change; see EagerLimits.
-const stepBytes = 1 << 20
+// These must never change; see EagerLimits.
+const (
+	// stepBytes ends a step before it has reached its number of records.
+	stepBytes = 1 << 20
+	// shortSteps take as many records as one step that is not short.
+	shortSteps = 4
+)
 
 // rewrite takes the oldest rule of a hash key one step further. A step for a rule that has ended does nothing.
 func (o *op) rewrite(body []byte) error {
@@ -26,6 +31,11 @@ func (o *op) rewrite(body []byte) error {
 			st.Deferred = st.Deferred.Without(oldest)
 		}
 		return nil
+	case oldest.Reserves():
+		if _, locked := o.txns.Locks[string(oldest.HashKey())]; !locked {
+			st.Deferred = st.Deferred.Without(oldest)
+		}
+		return nil
 	case o.dropIfEmpty(oldest):
 		return nil
 	case !oldest.Removes && !oldest.Owed && oldest.KeyMS == 0 && oldest.HoldMS == 0: // no record has an expiry to lose
@@ -37,7 +47,11 @@ func (o *op) rewrite(body []byte) error {
 		r.Cursor, r.NextHoldMS = r.Lower, 0
 		r.Final = pressed || r.Owed || r.Mixed || r.Removes || r.KeyMS < o.stampMS
 	}
-	if r.Cursor, err = o.step(&r); err != nil {
+	records := o.limits.Records
+	if c.Short {
+		records = max(records/shortSteps, 1)
+	}
+	if r.Cursor, err = o.step(&r, records); err != nil {
 		return err
 	}
 	if len(r.Cursor) == 0 && r.Final {
@@ -59,14 +73,14 @@ func (o *op) rewrite(body []byte) error {
 
 // step goes over the next records of a pass, and returns where to go on, or nil at the end. It passes over
 // the rows that a compaction may have dropped on another replica.
-func (o *op) step(r *deferred.Rule) (next []byte, err error) {
+func (o *op) step(r *deferred.Rule, records int) (next []byte, err error) {
 	var rows []pending // written only after the walk, which would have to sort each write into the overlay
 	size := 0
 	rest := engine.IterOptions{Lower: r.Cursor, Upper: r.Upper, GoneAtMS: record.StartMS(max(o.state.PurgeSec(), 1) - 1)}
 	err = o.walkRows(rest, func(k []byte, rec found) (bool, error) {
 		switch {
 		case !o.state.Remembers(rec.Header):
-		case len(rows) >= o.limits.Records || size >= stepBytes:
+		case len(rows) >= records || size >= stepBytes:
 			next = bytes.Clone(k)
 		default:
 			rows, size = append(rows, pending{key: o.run.clone(k), found: found{rec.Header, o.run.clone(rec.value)}}), size+len(k)+len(rec.value)

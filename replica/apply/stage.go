@@ -27,13 +27,14 @@ const (
 // stage is the object.Store on which the parts of a step run, one after the other. Like edited, it has a copy of the op.
 type stage struct {
 	o                              op
-	pipeline, metered              bool
+	pipeline, metered, lazy        bool
 	work, effectCount, effectBytes int // of all parts so far
 	vacant                         clearedSpans
 
 	hashKey []byte
 	effects []txn.Effect
-	fields  bool // one of them puts a record with a sort key
+	expiry  *txn.Effect // of the stored fields, if it has changed; see ExpireFields
+	fields  bool        // one of them puts a record with a sort key
 	ranges  []int
 	latest  keyIndex              // of the puts and removes, by sort key
 	lowest  int                   // no put so far has a lower sort key than this one; none if there is no put
@@ -50,7 +51,7 @@ type staged struct {
 // stageAll runs the parts of a step and changes nothing. Unless the verdict is OK, it names the part that has failed.
 func (o *op) stageAll(s *kv.KeyStep) ([]staged, kv.Verdict, error) {
 	st, parts, results := &o.stage, make([]staged, len(s.Parts)), 0
-	*st = stage{o: *o, pipeline: s.Pipeline, metered: s.Metered}
+	*st = stage{o: *o, pipeline: s.Pipeline, metered: s.Metered, lazy: s.Lazy}
 	defer func() { o.made, *st = o.made+st.work, stage{} }()
 	for i := range s.Parts {
 		p := &s.Parts[i]
@@ -65,7 +66,7 @@ func (o *op) stageAll(s *kv.KeyStep) ([]staged, kv.Verdict, error) {
 		if v.Part = int(s.Places[i]); err != nil || v.Status != kv.OK {
 			return nil, v, err
 		}
-		parts[i].effects = st.effects
+		parts[i].effects = st.allEffects()
 	}
 	return parts, kv.Verdict{}, nil
 }
@@ -76,7 +77,7 @@ func (s *stage) begin(p *kv.Part) {
 	s.hashKey, s.o.slot = p.HashKey, p.Slot()
 	s.effects, s.fields, s.ranges, s.latest, s.lowest = nil, false, nil, keyIndex{}, none
 	s.o.ahead.focus(p.HashKey)
-	s.puts, s.ordered = nil, 0
+	s.expiry, s.puts, s.ordered = nil, nil, 0
 }
 
 func (s *stage) exhausted() bool {
@@ -267,7 +268,11 @@ func (s *stage) lookup(sortKey []byte) (found, bool, error) {
 		return rec, ok, nil
 	}
 	s.o.probe = s.o.appendKey(s.o.probe[:0], s.hashKey, sortKey)
-	return s.o.lookup(s.o.probe)
+	rec, ok, err := s.o.lookup(s.o.probe)
+	if ok && s.expiry != nil {
+		rec.SetExpiry(s.expiryOf(sortKey, rec.Expiry()))
+	}
+	return rec, ok, err
 }
 
 func (s *stage) Get(name []byte) (object.Record, bool, error) {
@@ -288,12 +293,14 @@ func (s *stage) Delete(name []byte) {
 // Fieldless leaves the work that Walk counts alone: replicas may differ in what they know of a slot.
 func (s *stage) Fieldless() bool { return len(s.effects) == 0 && s.o.fieldless() }
 
-// EagerLimit has an expiry rewrite each record, since a rule could not revive those that expire before the roll.
+// EagerLimit has an expiry rewrite each record, unless the step is lazy.
 // Once a step has many effects, it deletes further hash keys as ranges.
 func (s *stage) EagerLimit(expiry bool) int {
 	switch {
 	case expiry && s.pipeline:
 		return s.o.limits.Expiries
+	case expiry && s.lazy && !s.o.state.Deferred.Full(fieldsOf(s.hashKey).Lower):
+		return 2 * s.o.limits.Records // with less, rules would use up a step's work sooner than rewrites use up its effects
 	case expiry:
 		return 0
 	case s.effectCount > maxEffects/2:
@@ -306,5 +313,3 @@ func (s *stage) DeleteFields() error {
 	s.add(txn.Effect{Kind: kv.KindRemoveRange, SortKey: []byte{0}})
 	return nil
 }
-
-func (*stage) ExpireFields(uint64) error { return object.ErrTooMuch }

@@ -51,6 +51,7 @@ func (s *stage) Walk(from []byte, _ bool, visit func([]byte, object.Record) bool
 			switch visitOwn(name); {
 			case !more:
 			case s.lastEffect(name) == none:
+				rec.Expiry = s.expiryOf(name, rec.Expiry)
 				more = visit(name, rec)
 			default:
 				more = s.stepOver()

@@ -10,27 +10,38 @@ import (
 //
 //	0           1
 //	┌───────────┬──────────────────────────────────┐
-//	│ forget u8 │ stored key of the empty sort key │
+//	│ flags u8  │ stored key of the empty sort key │
 //	└───────────┴──────────────────────────────────┘
 type Rewrite struct {
 	// Forget says that the hash key has left the shard for good, in a split. The change is dropped then.
 	Forget bool
+	// Short has the step take fewer records, so that the writes behind it wait less.
+	Short  bool
 	Prefix []byte
 }
 
+// ShortLevel is the release level from which a Rewrite can be Short.
+const ShortLevel = 7
+
+const forgetFlag, shortFlag = 1, 2
+
 // AppendTo appends the payload of a Rewrite.
 func (r Rewrite) AppendTo(dst []byte) []byte {
+	var flags byte
 	if r.Forget {
-		return append(append(dst, 1), r.Prefix...)
+		flags |= forgetFlag
 	}
-	return append(append(dst, 0), r.Prefix...)
+	if r.Short {
+		flags |= shortFlag
+	}
+	return append(append(dst, flags), r.Prefix...)
 }
 
 // DecodeRewrite reads the payload of a Rewrite, which aliases b. Errors wrap ErrCorrupt.
 func DecodeRewrite(b []byte) (Rewrite, error) {
-	if len(b) > 0 && b[0] <= 1 {
+	if len(b) > 0 && b[0] <= forgetFlag|shortFlag {
 		if _, _, sortKey, err := key.DecodeStored(b[1:]); err == nil && len(sortKey) == 0 {
-			return Rewrite{Forget: b[0] == 1, Prefix: b[1:]}, nil
+			return Rewrite{Forget: b[0]&forgetFlag != 0, Short: b[0]&shortFlag != 0, Prefix: b[1:]}, nil
 		}
 	}
 	return Rewrite{}, fmt.Errorf("%w: rewrite %.64x", ErrCorrupt, b)

@@ -52,6 +52,12 @@ func (r *Rule) Prefix() []byte {
 	return r.Lower[:len(r.Lower)-len(sortKey)]
 }
 
+// HashKey returns the rule's hash key.
+func (r *Rule) HashKey() []byte {
+	_, hashKey, _, _ := key.DecodeStored(r.Lower)
+	return hashKey
+}
+
 // Covers reports whether the rule concerns a record.
 func (r *Rule) Covers(stored []byte, h *record.Header) bool {
 	switch {
@@ -100,7 +106,7 @@ const atOnce = 1
 
 // dueMS returns when a pass should begin for the sake of this rule alone.
 func (r *Rule) dueMS() uint64 {
-	if r.Owed || r.Removes || len(r.Cursor) > 0 || r.KeyMS == 0 && r.HoldMS == 0 {
+	if r.Owed || r.Removes || r.Reserves() || len(r.Cursor) > 0 || r.KeyMS == 0 && r.HoldMS == 0 {
 		return atOnce
 	}
 	var held, expired uint64

@@ -190,6 +190,7 @@ func (p *Pass) decode() error {
 	}
 	if step, ok := p.write.(*kv.KeyStep); ok {
 		step.Metered = p.gate.host.ReleaseLevel() >= kv.MeteredLevel
+		step.Lazy = p.gate.host.ReleaseLevel() >= kv.LazyStepLevel
 	}
 	if p.Model == setting.ModelBins {
 		kv.LimitRecords(p.write, kv.RecordLimit(p.table.Settings.MaxValueSize, p.gate.host.ReleaseLevel()))

@@ -12,7 +12,9 @@ import (
 type draft struct {
 	stored  object.Source
 	changes *btree.BTreeG[change]
-	cleared bool // all stored fields are deleted
+	cleared bool    // all stored fields are deleted
+	keyMS   *uint64 // the expiry of the hash key in its stored fields, if it has changed
+	nowMS   uint64
 }
 
 type change struct {
@@ -21,9 +23,9 @@ type change struct {
 	deleted bool
 }
 
-func newDraft(stored object.Source) *draft {
+func newDraft(stored object.Source, nowMS uint64) *draft {
 	const degree = 16
-	return &draft{stored: stored, changes: btree.NewG(degree, func(a, b change) bool { return bytes.Compare(a.name, b.name) < 0 })}
+	return &draft{stored: stored, nowMS: nowMS, changes: btree.NewG(degree, func(a, b change) bool { return bytes.Compare(a.name, b.name) < 0 })}
 }
 
 func (d *draft) hides(name []byte) bool { return d.cleared && len(name) > 0 }
@@ -32,7 +34,16 @@ func (d *draft) Get(name []byte) (object.Record, bool, error) {
 	if c, changed := d.changes.Get(change{name: name}); changed || d.hides(name) {
 		return c.record, changed && !c.deleted, nil
 	}
-	return d.stored.Get(name)
+	r, found, err := d.stored.Get(name)
+	return d.withKeyExpiry(name, r), found, err
+}
+
+// withKeyExpiry returns a record as the last ExpireFields leaves it.
+func (d *draft) withKeyExpiry(name []byte, r object.Record) object.Record {
+	if d.keyMS != nil && len(name) > 0 && !r.Over(d.nowMS) {
+		r.KeyMS = *d.keyMS
+	}
+	return r
 }
 
 func (*draft) Fetch(object.List) error { return nil }
@@ -62,7 +73,7 @@ func (d *draft) Walk(from []byte, values bool, visit func([]byte, object.Record)
 			replaced = bytes.Equal(next.name, name)
 			visitChange()
 		}
-		more = more && (replaced || visit(name, r))
+		more = more && (replaced || visit(name, d.withKeyExpiry(name, r)))
 		return more
 	})
 	for err == nil && more && pending {
@@ -81,13 +92,7 @@ func (d *draft) Delete(name []byte) {
 
 func (*draft) Fieldless() bool { return false }
 
-// EagerLimit is 0 for an expiry, as in the transaction itself. So ExpireFields is never called.
-func (*draft) EagerLimit(expiry bool) int {
-	if expiry {
-		return 0
-	}
-	return 1
-}
+func (*draft) EagerLimit(bool) int { return 1 }
 
 func (d *draft) DeleteFields() error {
 	str, changed := d.changes.Get(change{})
@@ -98,4 +103,12 @@ func (d *draft) DeleteFields() error {
 	return nil
 }
 
-func (*draft) ExpireFields(uint64) error { return object.ErrTooMuch }
+func (d *draft) ExpireFields(keyMS uint64) error {
+	d.keyMS = &keyMS
+	d.changes.Clone().Ascend(func(c change) bool {
+		c.record = d.withKeyExpiry(c.name, c.record)
+		d.changes.ReplaceOrInsert(c)
+		return true
+	})
+	return nil
+}

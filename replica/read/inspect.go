@@ -86,7 +86,7 @@ func (in *inspected) run(ops []byte, traits object.Traits, env object.Env) (err 
 
 // rehearse needs no snapshot, since the hash key is locked. At a limit it leaves no results.
 func (in *inspected) rehearse(ops []byte, env object.Env) (err error) {
-	if in.results, err = object.Rehearse(in.results[:0], in, newDraft(in), ops, env); errors.Is(err, object.ErrTooMuch) {
+	if in.results, err = object.Rehearse(in.results[:0], in, newDraft(in, env.NowMS), ops, env); errors.Is(err, object.ErrTooMuch) {
 		return nil
 	}
 	return err

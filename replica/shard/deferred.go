@@ -36,7 +36,7 @@ func (r *rewriter) push() {
 
 func (r *rewriter) stepOf(rule *deferred.Rule) command.Rewrite {
 	keeps := r.p.machine.keepsFor.Load()
-	return command.Rewrite{Forget: keeps != nil && !keeps.Owns(rule.Lower), Prefix: rule.Prefix()}
+	return command.Rewrite{Forget: keeps != nil && !keeps.Owns(rule.Lower), Short: r.p.releaseLevel.Load() >= command.ShortLevel, Prefix: rule.Prefix()}
 }
 
 // next chooses among the rules that are due, in turn, or returns nil. Those that are owed get three steps of
@@ -44,7 +44,10 @@ func (r *rewriter) stepOf(rule *deferred.Rule) command.Rewrite {
 func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 	slots, keeps := r.p.Slots(), r.p.machine.keepsFor.Load()
 	all := slices.DeleteFunc(rules.Due(max(r.p.NowMS(), r.p.ClockMS())), func(rule *deferred.Rule) bool {
-		return !slots.Owns(rule.Lower) && (keeps == nil || keeps.Owns(rule.Lower)) // the split may be tried again
+		if !slots.Owns(rule.Lower) {
+			return keeps == nil || keeps.Owns(rule.Lower) // the split may be tried again
+		}
+		return r.awaitsRoll(rules, rule)
 	})
 	if len(all) == 0 {
 		return nil
@@ -54,4 +57,13 @@ func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 		all = slices.DeleteFunc(all, func(rule *deferred.Rule) bool { return !rule.Owed })
 	}
 	return all[r.turn/4%len(all)]
+}
+
+// awaitsRoll reports whether a lock has reserved the records of a rule's hash key, so that a step would do nothing.
+func (r *rewriter) awaitsRoll(rules *deferred.Rules, rule *deferred.Rule) bool {
+	if !r.p.machine.locks.locked(rule.HashKey()) {
+		return false
+	}
+	first, _ := rules.Oldest(rule.Prefix())
+	return first.Reserves()
 }

@@ -257,3 +257,45 @@ func TestWritesThatWaitForAPassKeepTheirOrder(t *testing.T) {
 		answers.Wait()
 	})
 }
+
+func TestALockKeepsTheFieldsWhoseExpiryItRemoves(t *testing.T) {
+	s := newSolo(t)
+	s.write(fieldsOf("h"), lazily("h", object.Expire, object.Timed, 5000))
+	lock := keyStepOf(1, kv.KeyLock, "h")
+	lock.Lazy, lock.MaxResults, lock.Parts[0].Do, lock.Parts[0].Ops = true, 100, nil, object.AppendOp(nil, object.Expire, object.Persist, 0)
+	s.write(lock)
+	s.stampMS += 3_600_000
+	s.write(&kv.Put{Key: recordKey("p")})
+	require.False(t, s.step(), "no pass runs under the lock")
+	s.compact()
+
+	check := func(s *solo, want map[uint32]int) {
+		for more := true; more; more = s.step() {
+			s.compact()
+			require.Equal(t, want, expiries(t, s.Shard, "h"))
+		}
+		require.Zero(t, s.machine.rules.Load().HoldMS())
+	}
+	for committed, want := range map[uint64]map[uint32]int{1: {0: manyFields}, 2: {}} {
+		restored := s.restoring()
+		require.NoError(t, restored.machine.adoptRestored(&ReplaySteps{Committed: func() ([]uint64, bool, error) { return []uint64{committed}, true, nil }}))
+		restored.restart()
+		check(restored, want)
+	}
+	s.write(keyStepOf(1, kv.KeyRollForward, "h"))
+	check(s, map[uint32]int{0: manyFields})
+}
+
+func TestStepsAreShortOnceAllServersKnowThem(t *testing.T) {
+	for level, want := range map[int32]int{command.ShortLevel - 1: 3, command.ShortLevel: 10} {
+		s := newSolo(t)
+		s.SetReleaseLevel(level)
+		s.KeepChanges(true)
+		s.write(fieldsOf("h"), lazily("h", object.Delete, 0, 0))
+		steps := 0
+		for s.step() {
+			steps++
+		}
+		require.Equal(t, want, steps)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
+	"github.com/arionkv/arion/replica/deferred"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -105,6 +106,8 @@ func (r *replayed) finishKey(l *txn.Lock, h record.Header) error {
 			r.state.NoteKeyExpiry(&r.batch, e.Exact.KeyMS)
 		case kv.KindRemove:
 			r.batch.Delete(stored)
+		case kv.KindExpire:
+			h.Index = r.expire(e, l.Key.HashKey) // the other effects follow it
 		default:
 			if s := e.Span(l.Key.HashKey); !s.Empty() {
 				r.batch.DeleteRange(s.Lower, s.Upper)
@@ -112,4 +115,16 @@ func (r *replayed) finishKey(l *txn.Lock, h record.Header) error {
 		}
 	}
 	return r.endIfFull()
+}
+
+// expire adds the rule for an effect of kind kv.KindExpire, and returns its version. It concerns the records of the backup,
+// and no archived change. It is stored in the batch that removes the lock.
+func (r *replayed) expire(e *txn.Effect, hashKey []byte) (version uint64) {
+	st := &r.state
+	rule := apply.ExpiryRule(e, hashKey, st.ClockMS)
+	rule.Version, rule.Mixed = st.Version()+1, true
+	st.Deferred = st.Deferred.Release(rule.Span).Edit(rule.Lower, func(list []deferred.Rule) []deferred.Rule { return append(list, rule) })
+	st.Deferred.Replace(nil, &r.batch)
+	st.NoteKeyExpiry(&r.batch, rule.KeyMS)
+	return rule.Version
 }

@@ -13,6 +13,7 @@ import (
 const (
 	wideDatabase = 4
 	wideFields   = 2100
+	renewedParts = 8 // of wideFields each
 	wideExpiry   = "4102444800123"
 )
 
@@ -30,6 +31,12 @@ func (s *site) writeLargeHashes() bool {
 	for _, database := range []int{1, wideDatabase} {
 		s.redis(database, "HSET expiring"+fields.String(), "PEXPIREAT expiring "+wideExpiry, "HSET expiring later v",
 			"HSET deleted"+fields.String(), "DEL deleted", "HSET deleted n5 again")
+		// From release level 7 on, this hash is large enough for a rule in a transaction. Its walk has it locked.
+		s.redis(database, "HSET renewed"+strings.ReplaceAll(fields.String(), " n", " m"), "EXPIRE renewed 3600")
+		for i := range renewedParts - 1 {
+			s.redis(database, "HSET renewed"+strings.ReplaceAll(fields.String(), " n", fmt.Sprintf(" %d:", i)))
+		}
+		s.redis(database, "MULTI", "PEXPIREAT renewed "+wideExpiry, "HLEN renewed", "EXEC")
 	}
 	return true
 }
@@ -40,5 +47,13 @@ func (s *site) checkLargeHashes() {
 		got := s.redis(database, "HLEN expiring", "HDEL expiring later n0 n1 n10", "PEXPIRETIME expiring", "HGETALL deleted")
 		want := fmt.Sprintf("+OK :%d :4 :%s *2 $2 n5 $5 again +OK", wideFields+1, wideExpiry)
 		require.Equal(s.t, want, strings.Join(got, " "), "database %d", database)
+	}
+}
+
+// checkRenewedHash reads the hash whose expiry a transaction has extended.
+func (s *site) checkRenewedHash() {
+	for _, database := range []int{1, 3, wideDatabase} {
+		got := s.redis(database, "HLEN renewed", "HDEL renewed 0:0 0:1", "PEXPIRETIME renewed")
+		require.Equal(s.t, fmt.Sprintf("+OK :%d :2 :%s +OK", renewedParts*wideFields, wideExpiry), strings.Join(got, " "), "database %d", database)
 	}
 }

@@ -71,6 +71,9 @@ func (s *site) checkFixture(want expected) {
 	if want.HasLazy {
 		s.checkLargeHashes()
 	}
+	if want.HasRenewed {
+		s.checkRenewedHash()
+	}
 	if want.HasLedger {
 		s.checkLedger(c, want)
 	}

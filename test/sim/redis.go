@@ -90,9 +90,14 @@ func (d *redisDoor) call(ctx context.Context, in linear.Input) (out linear.Outpu
 	out.Row = rowOfFields(texts)
 	out.Value = out.Row[in.Cell]
 	if err == nil && command[0] == "HSET" { // these change no value, so their outcomes do not matter
-		_, _ = d.do(ctx, pick(d.random, [][]string{{"PERSIST", in.Hash}, {"EXPIRE", in.Hash, strconv.Itoa(int(lifetime.Seconds()))}})...)
+		_, _ = d.do(ctx, d.changeOfExpiry(in.Hash)...)
 	}
 	return out, err
+}
+
+// changeOfExpiry returns a command after which the key outlives the run.
+func (d *redisDoor) changeOfExpiry(key string) []string {
+	return pick(d.random, [][]string{{"PERSIST", key}, {"EXPIRE", key, strconv.Itoa(int(lifetime.Seconds()))}})
 }
 
 // rowOfFields takes the reply of HGETALL.
@@ -105,9 +110,9 @@ func rowOfFields(texts []string) (row linear.Row) {
 
 // incrementAndRead takes the sum from a read of the whole key in the same transaction.
 func (d *redisDoor) incrementAndRead(ctx context.Context, in linear.Input, increment []string) (out linear.Output, err error) {
-	texts, err := d.exec(ctx, increment, []string{"HGETALL", in.Hash})
+	texts, err := d.exec(ctx, increment, d.changeOfExpiry(in.Hash), []string{"HGETALL", in.Hash})
 	if err == nil {
-		out.Number, _ = strconv.ParseInt(rowOfFields(texts[1:])[in.Cell], 10, 64) // the history rejects a 0
+		out.Number, _ = strconv.ParseInt(rowOfFields(texts[2:])[in.Cell], 10, 64) // the history rejects a 0
 	}
 	return out, err
 }

@@ -93,12 +93,30 @@ func decodeKeyMonitor(b []byte) (k *KeyMonitor, ok bool) {
 // Effect is a provisional change within a hash key. It depends neither on the time nor on other records, so it
 // means the same whenever the lock is rolled forward.
 type Effect struct {
-	// Kind is kv.KindPut, kv.KindRemove, or kv.KindRemoveRange with the end as its Value.
+	// Kind is kv.KindPut, kv.KindRemove, kv.KindRemoveRange with the end as its Value, or kv.KindExpire; see ExpiryEffect.
 	Kind           kv.Kind
 	SortKey, Value []byte
 	// Expire is final: 0 means never. It is ignored if Exact is set.
 	Expire uint32
 	Exact  object.Expiry
+}
+
+// ExpiryEffect returns the effect that replaces the expiry of a hash key in all its stored fields. Times are Unix
+// milliseconds, or 0 for never. Exact.KeyMS is the new expiry, and Exact.OwnMS holds the result of ExtendsMS.
+func ExpiryEffect(formerMS, keyMS uint64) *Effect {
+	e := &Effect{Kind: kv.KindExpire, Exact: object.Expiry{KeyMS: keyMS}}
+	if keyMS == 0 || formerMS < keyMS {
+		e.Exact.OwnMS = formerMS
+	}
+	return e
+}
+
+// ExtendsMS returns the expiry that an ExpiryEffect postpones or removes, and otherwise 0.
+func (e *Effect) ExtendsMS() uint64 {
+	if e.Kind != kv.KindExpire {
+		return 0
+	}
+	return e.Exact.OwnMS
 }
 
 // Span returns the stored keys that a kv.KindRemoveRange deletes.
@@ -139,7 +157,7 @@ func DecodeEffects(b []byte) (effects []Effect, _ error) {
 			times[i], width = binary.Uvarint(b)
 			b, ok = b[max(width, 0):], width > 0
 		}
-		if !ok || e.Kind != kv.KindPut && e.Kind != kv.KindRemove && e.Kind != kv.KindRemoveRange {
+		if !ok || e.Kind != kv.KindPut && e.Kind != kv.KindRemove && e.Kind != kv.KindRemoveRange && e.Kind != kv.KindExpire {
 			return nil, ErrMalformed
 		}
 		e.Expire, e.Exact = uint32(times[0]), object.Expiry{OwnMS: times[1], KeyMS: times[2]}

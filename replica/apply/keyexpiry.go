@@ -1,0 +1,93 @@
+package apply
+
+import (
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins/txn"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/deferred"
+)
+
+// A lazy step of a transaction changes the expiry of a large hash key by one effect, which becomes a deferred rule when
+// it is carried out. The effect goes before all others of its key, so it concerns only the stored fields.
+//
+// The former expiry may pass between a lock and its roll. A lock that extends the expiry therefore reserves the
+// fields, and a late roll revives them.
+
+// ExpireFields changes the puts so far, and notes the effect for the stored fields, if any of them are left.
+func (s *stage) ExpireFields(keyMS uint64) error {
+	if s.pipeline {
+		return object.ErrTooMuch
+	}
+	for i := range s.effects {
+		if e := &s.effects[i]; e.Kind == kv.KindPut && len(e.SortKey) > 0 {
+			e.Exact.KeyMS = keyMS
+		}
+	}
+	if len(s.ranges) > 0 { // operations remove all fields or no range
+		return nil
+	}
+	return s.o.walkAt(s.o.exactly(s.o.stampMS), fieldsOf(s.hashKey), func(_ []byte, first object.Record) bool {
+		s.expiry = txn.ExpiryEffect(first.KeyMS, keyMS)
+		return false
+	})
+}
+
+// expiryOf returns what the part has made of the expiry of a stored record.
+func (s *stage) expiryOf(sortKey []byte, stored object.Expiry) object.Expiry {
+	if s.expiry != nil && len(sortKey) > 0 && !stored.Over(s.o.stampMS) {
+		stored.KeyMS = s.expiry.Exact.KeyMS
+	}
+	return stored
+}
+
+// allEffects ends a part.
+func (s *stage) allEffects() []txn.Effect {
+	if s.expiry == nil || len(s.ranges) > 0 {
+		return s.effects
+	}
+	return slices.Insert(s.effects, 0, *s.expiry)
+}
+
+// fieldsOf returns the span of all records of a hash key but its string.
+func fieldsOf(hashKey []byte) kv.Span { return kv.ObjectSpan(hashKey, []byte{0}) }
+
+// reserveFields keeps the fields stored whose expiry the effects of a lock would extend.
+func (o *op) reserveFields(hashKey []byte, effects []txn.Effect) {
+	if len(effects) > 0 && effects[0].ExtendsMS() != 0 {
+		o.state.Deferred = o.state.Deferred.Reserve(fieldsOf(hashKey), effects[0].ExtendsMS())
+	}
+}
+
+// releaseFields undoes reserveFields.
+func (o *op) releaseFields(hashKey []byte) {
+	if o.state.Deferred != nil {
+		o.state.Deferred = o.state.Deferred.Release(fieldsOf(hashKey))
+	}
+}
+
+// ExpiryRule returns the rule, without a version, that carries out an effect of kind kv.KindExpire at a time. If
+// the fields have expired since their lock, it dates from their last moment.
+func ExpiryRule(e *txn.Effect, hashKey []byte, nowMS uint64) deferred.Rule {
+	sinceMS := nowMS
+	if next := (object.Expiry{KeyMS: e.Exact.KeyMS}); !next.Over(nowMS) {
+		sinceMS = deferred.Earlier(nowMS, e.ExtendsMS())
+	}
+	return deferred.Rule{Span: fieldsOf(hashKey), KeyMS: e.Exact.KeyMS, SinceMS: sinceMS, HoldMS: sinceMS}
+}
+
+// carryOutExpiry carries out an effect of kind kv.KindExpire. A rule that revives the fields is followed by a rule
+// of the present time, by which other clusters rank the changes.
+func (o *op) carryOutExpiry(e *txn.Effect, hashKey []byte) error {
+	r := ExpiryRule(e, hashKey, o.stampMS)
+	if o.heritage = (heritage{}); r.SinceMS < o.stampMS {
+		o.run.vacant.reset()
+		if err := o.addRule(r); err != nil {
+			return err
+		}
+	}
+	err := o.expireAll(r.Span, r.KeyMS)
+	o.state.NoteKeyExpiry(o.batch, r.KeyMS)
+	return err
+}
