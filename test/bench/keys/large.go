@@ -106,7 +106,8 @@ func (l *large) beside(name string, steps func()) {
 	steps()
 	done.Store(true)
 	l.err = errors.Join(l.err, <-ended)
-	l.row(name, quantile(waits, 1))
+	l.row("p99 of "+name, quantile(waits, 0.99))
+	l.row("slowest of "+name, quantile(waits, 1))
 }
 
 // countInTransaction reads all fields of a key for WATCH, and twice more in a transaction that writes.
@@ -115,15 +116,23 @@ func (l *large) countInTransaction(key string) error {
 		l.redis.expect("+QUEUED", "HSET", key, string(sortKey(0)), "w"), l.redis.expect("+QUEUED", "HLEN", key), l.redis.expect("*2", "EXEC"))
 }
 
+// expireInTransaction changes the expiry of a key together with another key.
+func (l *large) expireInTransaction(key string) error {
+	return errors.Join(l.redis.expect("+OK", "MULTI"), l.redis.expect("+QUEUED", "INCR", "renewals"),
+		l.redis.expect("+QUEUED", "EXPIRE", key, "7200"), l.redis.expect("*2", "EXEC"))
+}
+
 func (l *large) run() {
 	l.afterwards("small", "of a new key")
 	l.fill("a", l.records)
-	l.beside("slowest write of another key during that", func() {
+	l.beside("the writes of another key during that", func() {
 		l.note("`WATCH`, and a `MULTI` of `HSET` and `HLEN`", 3, func(int) error { return l.countInTransaction("a") })
 	})
-	l.beside("slowest write of another key meanwhile", func() {
+	l.beside("the writes of another key meanwhile", func() {
 		l.command("`EXPIRE`", ":1", "EXPIRE", "a", "3600")
 		l.note("the key's next write, after `EXPIRE`", 1, func(int) error { return l.write("a") })
+		l.note("`EXPIRE` in a `MULTI` on two keys", 1, func(int) error { return l.expireInTransaction("a") })
+		l.settle("a")
 		l.command("`PERSIST`", ":1", "PERSIST", "a")
 		l.settle("a")
 		l.command("`DEL`", ":1", "DEL", "a")

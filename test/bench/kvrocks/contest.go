@@ -91,7 +91,8 @@ func joinTurns(turns [][]*outcome) []*outcome {
 		o := &outcome{name: first.name, began: first.began, latency: newHistogram()}
 		for _, outcomes := range turns {
 			part := outcomes[i]
-			o.seconds, o.failed, o.cpu = o.seconds+part.seconds, o.failed+part.failed, o.cpu+part.cpu
+			o.seconds, o.cpu = o.seconds+part.seconds, o.cpu+part.cpu
+			o.fail(part.failed, part.failure)
 			o.bySeconds = append(o.bySeconds, part.latency)
 			o.latency.Merge(part.latency)
 		}

@@ -19,7 +19,7 @@ func outcomeOf(name string, calls ...int) *outcome {
 	for second, n := range calls {
 		now := o.began.Add(time.Duration(second) * time.Second)
 		for range n {
-			o.add(now, []time.Time{now.Add(-time.Millisecond)}, 0)
+			o.add(now, []time.Time{now.Add(-time.Millisecond)})
 		}
 	}
 	o.end(o.began.Add(time.Duration(len(calls)) * time.Second))
@@ -54,10 +54,10 @@ func TestALoadWritesEachRecordOnce(t *testing.T) {
 
 func TestErrorsAndMissingRecordsAreNoSuccess(t *testing.T) {
 	in := bufio.NewReader(strings.NewReader("+OK\r\n-BUSY\r\n$2\r\nab\r\n$-1\r\n:1\r\n"))
-	for _, want := range []bool{true, false, true, false} {
-		ok, err := readReply(in)
+	for _, want := range []string{"", "-BUSY", "", "no such record"} {
+		failure, err := readReply(in)
 		require.NoError(t, err)
-		require.Equal(t, want, ok)
+		require.Equal(t, want, failure)
 	}
 	_, err := readReply(in)
 	require.ErrorContains(t, err, "unexpected reply")

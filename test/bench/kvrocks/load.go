@@ -4,6 +4,8 @@ package main
 
 import (
 	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +38,7 @@ type outcome struct {
 	began   time.Time
 	seconds float64
 	failed  int64
+	failure string        // the reply to the first call that has failed
 	cpu     time.Duration // of the servers
 
 	mu        sync.Mutex
@@ -48,17 +51,23 @@ const longestMicros = int64(10 * time.Minute / time.Microsecond)
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(1, longestMicros, 2) }
 
 // add counts calls that have been answered now, and that were due at the given times.
-func (o *outcome) add(now time.Time, due []time.Time, failed int64) {
+func (o *outcome) add(now time.Time, due []time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	second := int(now.Sub(o.began) / time.Second)
 	for len(o.bySeconds) <= second {
 		o.bySeconds = append(o.bySeconds, newHistogram())
 	}
-	o.failed += failed
 	for _, at := range due {
 		_ = o.bySeconds[second].RecordValue(min(max(now.Sub(at).Microseconds(), 1), longestMicros)) // clamped, so it cannot fail
 	}
+}
+
+// fail counts calls that have failed.
+func (o *outcome) fail(calls int64, firstReply string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.failed, o.failure = o.failed+calls, cmp.Or(o.failure, firstReply)
 }
 
 func (o *outcome) end(now time.Time) {
@@ -142,19 +151,18 @@ func (c *caller) run(ctx context.Context, addr string) error {
 			time.Sleep(due.Sub(now))
 			continue
 		}
-		var failed int64
 		answered = answered[:0]
 		for first := true; len(waiting) > 0 && (first || in.Buffered() > 0); first, waiting = false, waiting[1:] {
-			switch ok, err := readReply(in); {
+			switch failure, err := readReply(in); {
 			case err != nil:
 				return err
-			case ok:
+			case failure == "":
 				answered = append(answered, waiting[0])
 			default:
-				failed++
+				c.outcome.fail(1, failure)
 			}
 		}
-		c.outcome.add(time.Now(), answered, failed)
+		c.outcome.add(time.Now(), answered)
 	}
 }
 
@@ -197,22 +205,24 @@ func (c *caller) appendCall(out []byte) []byte {
 	return append(append(out, value...), "\r\n"...)
 }
 
-// readReply reports whether the reply is a success or a value. An error and a missing record are neither.
-func readReply(in *bufio.Reader) (bool, error) {
+// readReply returns the text of an error or says that the record is missing. For a success or a value it returns "".
+func readReply(in *bufio.Reader) (failure string, _ error) {
 	line, err := in.ReadSlice('\n')
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	switch line[0] {
-	case '+', '-':
-		return line[0] == '+', nil
+	case '+':
+		return "", nil
+	case '-':
+		return string(bytes.TrimSpace(line)), nil
 	case '$':
 		n, err := strconv.Atoi(string(line[1:max(1, len(line)-2)]))
 		if err != nil || n < 0 {
-			return false, err
+			return "no such record", err
 		}
 		_, err = in.Discard(n + 2)
-		return true, err
+		return "", err
 	}
-	return false, fmt.Errorf("unexpected reply %q", line)
+	return "", fmt.Errorf("unexpected reply %q", line)
 }

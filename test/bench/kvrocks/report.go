@@ -45,7 +45,7 @@ func (o *outcome) summary() string {
 		text += fmt.Sprintf(", %.1f µs", float64(o.cpu.Microseconds())/float64(o.latency.TotalCount()))
 	}
 	if o.failed > 0 {
-		text += fmt.Sprintf(", %d failed", o.failed)
+		text += fmt.Sprintf(", %d failed (the first: %s)", o.failed, o.failure)
 	}
 	return text
 }

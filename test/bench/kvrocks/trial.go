@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/bench/rig"
@@ -179,6 +181,16 @@ func (t *trial) overwrite(ctx context.Context) error {
 		return err
 	}
 	rate, length := steadyShare*t.outcomes[len(t.outcomes)-1].rate(), t.o.steady/4
-	return t.run(ctx, load{name: "overwrites at 60 % of that", set: true, connections: 64, depth: 4 * writeBurst, burst: writeBurst, rate: rate, length: length},
-		load{name: "gets beside them", connections: 8, depth: 64, rate: getsBeside, length: length})
+	var floor []*outcome
+	var beside errgroup.Group
+	beside.Go(func() (err error) {
+		floor, err = measureFloor(ctx, t.o.dir, length)
+		return err
+	})
+	err := t.run(ctx, load{name: "overwrites at 60 % of that", set: true, connections: 64, depth: 4 * writeBurst, burst: writeBurst, rate: rate, length: length},
+		load{name: "gets beside them", connections: 64, depth: 8, rate: getsBeside, length: length})
+	if err = errors.Join(err, beside.Wait()); err == nil {
+		t.keep(floor)
+	}
+	return err
 }
