@@ -108,3 +108,17 @@ func TestALargeHashAmongOtherKeys(t *testing.T) {
 	c.script("HLEN g -> :41")
 	c.script("RENAME g h -> -" + string(errKeyTooLarge) + "\nGET 0 -> $2\nEXISTS g h 0 -> :2\nDEL g 0 1 -> :3\nEXISTS g 0 1 2 -> :1")
 }
+
+// WATCH gives up on the feed after some seconds. So on a machine of any speed, it either holds or has waited that long.
+func TestWatchWaitsUntilTheFeedHasTheExpiryOfALargeHash(t *testing.T) {
+	t.Parallel()
+	c := start(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "60"}}).dial()
+	c.do(fillCommand("h", 3*largeHash)...)
+	began := time.Now()
+	c.script("EXPIRE h 900 -> :1\nWATCH h -> +OK")
+	waited := time.Since(began)
+	c.script("MULTI -> +OK\nPERSIST h -> +QUEUED")
+	if reply := c.do("EXEC").String(); reply != "*[:1]" {
+		require.Greater(t, waited, 2*time.Second, reply)
+	}
+}

@@ -185,7 +185,7 @@ func (rs *Rules) HoldMS() uint64 {
 
 // OwedSinceMS returns when the oldest rule within some slots was made that is Owed, or 0.
 func (rs *Rules) OwedSinceMS(slots key.Slots) (ms uint64) {
-	if rs == nil || rs.owedMS == 0 {
+	if !rs.OwesAny() {
 		return 0
 	}
 	for _, b := range rs.buckets {
@@ -198,9 +198,12 @@ func (rs *Rules) OwedSinceMS(slots key.Slots) (ms uint64) {
 	return ms
 }
 
+// OwesAny reports whether some rule is Owed.
+func (rs *Rules) OwesAny() bool { return rs != nil && rs.owedMS != 0 }
+
 // Owes reports whether a hash key has a rule that is Owed.
 func (rs *Rules) Owes(hashKey []byte) bool {
-	if rs == nil || rs.owedMS == 0 || len(hashKey) == 0 {
+	if !rs.OwesAny() || len(hashKey) == 0 {
 		return false
 	}
 	prefix := key.AppendStored(nil, hashKey, nil)

@@ -100,7 +100,13 @@ func (p *Pass) resolve(locks []Lock) {
 			return
 		}
 	}
-	p.resolved, p.admitted, p.barrier = resolved, time.Now(), time.Time{} // the wait was in no queue
+	p.resolved = resolved
+	p.resume()
+}
+
+// resume submits a read again that has waited in no queue.
+func (p *Pass) resume() {
+	p.admitted, p.barrier = time.Now(), time.Time{}
 	p.submit(false)
 }
 

@@ -27,7 +27,7 @@ func (p *Pass) start(now time.Time) bool {
 // unless the request accepts stale data. The reference from Acquire keeps the engine open if the
 // replica is closed meanwhile.
 func (p *Pass) read() {
-	if p.heldUp() {
+	if p.heldUp() || p.awaitsFeed() {
 		return
 	}
 	if !p.affords() {

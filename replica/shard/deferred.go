@@ -67,3 +67,9 @@ func (r *rewriter) awaitsRoll(rules *deferred.Rules, rule *deferred.Rule) bool {
 	first, _ := rules.Oldest(rule.Prefix())
 	return first.Reserves()
 }
+
+// OwesChanges reports whether the feed has yet to be told of all records of some large write.
+func (p *Shard) OwesChanges() bool { return p.machine.rules.Load().OwesAny() }
+
+// OwesChangesOf is OwesChanges for one hash key.
+func (p *Shard) OwesChangesOf(hashKey []byte) bool { return p.machine.rules.Load().Owes(hashKey) }
