@@ -10,8 +10,8 @@ import (
 
 // Writers are slowed by degrees when merges fall behind, and never stopped. There are two signs of that:
 // the tables that wait in levels 0 and 1, and the overwritten records that still take space. Each has a first
-// and a second mark. Halfway between them, writes are admitted at the rate that the merges are measured to
-// sustain. Towards the first mark the rate grows without bound, and at the second it is a small part of that.
+// and a second mark. A third of the way between them, writes are admitted at the rate that the merges are measured
+// to sustain. Towards the first mark the rate grows without bound, and at the second it is a small part of that.
 // A third sign adds View.HeldBytes to the overwritten records. It slows writers too, but faster merges would not lessen it.
 const (
 	// SlowLevel0 is the first mark for the tables that wait.
@@ -29,7 +29,7 @@ const (
 	// Level 0 alone would make most of it. Such databases on one disk also count together, as a pool.
 	leastBacklogTables = 32
 	// readPerWritten is about how many bytes merges read for each that is overwritten.
-	readPerWritten = 6
+	readPerWritten = 4
 	// busyJobs is how many jobs a database keeps running: one below level 0, and one for level 0 half of the time.
 	busyJobs = 1.5
 	// leastPart is the part of the sustained rate that is left at a second mark.
@@ -98,9 +98,10 @@ func (p Pressure) WriteRate(level0 int64, jobs float64) uint64 {
 		return 0
 	}
 	sustained := cmp.Or(p.speed, firstSpeed) * min(jobs, busyJobs) / readPerWritten
-	// The signs rise and fall with each job. The fourth root keeps the rate from falling far below its mean each time.
-	room := max(0, 1-fill) / fill
-	return uint64(max(1, min(sustained*max(room, math.Sqrt(math.Sqrt(room)), leastPart), math.MaxInt64)))
+	// The signs rise and fall with each job and each sweep. The curve has a plateau, so that space absorbs these swings
+	// and writers do not feel them.
+	rise, plateau := (1-fill)/(2*fill), 1-fill*fill*fill
+	return uint64(max(1, min(sustained*max(rise, plateau, leastPart), math.MaxInt64)))
 }
 
 // speed measures how fast jobs read their input.
@@ -110,7 +111,7 @@ const (
 	// firstSpeed is assumed until jobs have run for some seconds.
 	firstSpeed = 100 << 20
 	// speedMemory is the time of jobs after which the earlier ones count a third.
-	speedMemory = 30 * time.Second
+	speedMemory = 2 * time.Minute
 )
 
 func (s *speed) add(bytes uint64, took time.Duration) {

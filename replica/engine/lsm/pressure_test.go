@@ -105,29 +105,30 @@ func TestOnlyOverwritesThatAwaitAMergeAreABacklog(t *testing.T) {
 }
 
 func TestWriteRateFollowsTheWorseSignAndTheSpeedOfMerges(t *testing.T) {
-	const speed, sustained = 60 << 20, 10 << 20
+	const speed, sustained = 40 << 20, 10 << 20
 	rate := func(level0 int64, level1, backlog, jobs float64) uint64 {
 		return Pressure{level1: level1, own: Space{1, backlog, 0}, speed: speed}.WriteRate(level0, jobs)
 	}
 	require.Zero(t, rate(SlowLevel0, 0, slowBacklog, 1))
-	require.InEpsilon(t, sustained, rate(0, 0, 0.3, 1), 0.001)
-	require.InEpsilon(t, sustained, rate(24, 0, 0.23, 1), 0.001)
-	require.InEpsilon(t, sustained, rate(4, 20, 0, 1), 0.001, "level 1 waits too")
-	require.InEpsilon(t, 1.5*sustained, rate(24, 0, 0, 8), 0.001, "a database cannot use more workers")
-	require.InEpsilon(t, 4*sustained, rate(0, 0, 0.252, 1), 0.001)
-	require.InEpsilon(t, sustained/2, rate(0, 0, 0.3706, 1), 0.001, "it falls less steeply than it rises")
-	require.InEpsilon(t, sustained/4, rate(24, 0, 0, 0.25), 0.001, "it shares a worker with three others")
+	require.InEpsilon(t, sustained, rate(0, 0, 0.27333, 1), 0.001)
+	require.InEpsilon(t, sustained, rate(20, 0, 0.23, 1), 0.001)
+	require.InEpsilon(t, sustained, rate(4, 16, 0, 1), 0.001, "level 1 waits too")
+	require.InEpsilon(t, 1.5*sustained, rate(20, 0, 0, 8), 0.001, "a database cannot use more workers")
+	require.InEpsilon(t, 2*sustained, rate(0, 0, 0.252, 1), 0.001)
+	require.InEpsilon(t, 0.875*sustained, rate(24, 0, 0, 1), 0.001, "it falls less steeply than it rises")
+	require.InEpsilon(t, sustained/2, rate(0, 0, 0.347, 1), 0.001)
+	require.InEpsilon(t, sustained/4, rate(20, 0, 0, 0.25), 0.001, "it shares a worker with three others")
 	require.EqualValues(t, sustained/16, rate(SlowLevel0+1, 0, 0.9, 1))
 }
 
 func TestHeldFilesCountTowardsTheCeiling(t *testing.T) {
-	const speed, sustained = 60 << 20, 10 << 20
+	const speed, sustained = 40 << 20, 10 << 20
 	rate := func(backlog, held float64) uint64 {
 		return Pressure{own: Space{1, backlog, held}, speed: speed}.WriteRate(0, 1)
 	}
 	require.Zero(t, rate(0, 0.6))
 	require.Zero(t, rate(0.2, 0.3))
-	require.InEpsilon(t, sustained, rate(0.16, 0.5), 0.001)
+	require.InEpsilon(t, sustained, rate(0.14, 0.5), 0.001)
 	require.EqualValues(t, sustained/16, rate(0.2, 0.6), "at twice the size of the records")
 }
 
@@ -193,7 +194,7 @@ func TestSpeedFollowsTheRecentJobs(t *testing.T) {
 	var s speed
 	require.InDelta(t, firstSpeed, s.bytesPerSec(), 0)
 	for _, bytesPerSec := range []uint64{400 << 20, 30 << 20} {
-		for range 300 {
+		for range 10 * speedMemory / time.Second {
 			s.add(bytesPerSec, time.Second)
 		}
 		require.InEpsilon(t, bytesPerSec, s.bytesPerSec(), 0.1)

@@ -122,15 +122,16 @@ func (k *maintainer) look(o *Opener, now time.Time) {
 		}
 	}
 	allotments, behind := allot(demands, o.cfg.Threads)
-	written, quiet := uint64(0), true
+	written, quiet, urgent := uint64(0), true, false
 	for i, c := range compactors {
 		c.allotted.Store(&allotments[i])
 		written, quiet = written+demands[i].written, quiet && c.quiet.Load()
+		urgent = urgent || demands[i].urgent(allotments[i])
 	}
 	if k.appliedRate = max(appliedDecay*k.appliedRate, float64(written)/tick.Seconds()); quiet {
 		k.appliedRate = 0
 	}
-	o.behind.Store(behind)
+	o.urgent.Store(urgent)
 	o.setMergeRate(mergeRate(o.cfg, k.appliedRate, behind))
 }
 

@@ -112,7 +112,7 @@ type Opener struct {
 	// For metrics and the rate of merges.
 	applied, failedJobs, mergeRate atomic.Uint64
 	heldBack                       atomic.Int64 // nanoseconds
-	behind                         atomic.Bool  // the merges of some database are
+	urgent                         atomic.Bool  // the merges of some database are
 	compacted                      map[lsm.Reason]*atomic.Uint64
 
 	mu     sync.Mutex

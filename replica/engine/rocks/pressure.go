@@ -46,6 +46,16 @@ func allot(demands []demand, workers int) (all []allotment, anyBehind bool) {
 	return all, behind > 0
 }
 
+// Merges are urgent from urgentFill on, or when a database is written at urgentShare of the rate that it admits.
+const urgentFill, urgentShare = 0.5, 0.8
+
+// urgent reports whether writers wait for the merges of a database, or soon will.
+func (d demand) urgent(a allotment) bool {
+	d.pressure.Pool = a.pool
+	rate := d.pressure.WriteRate(d.level0, a.jobs)
+	return d.pressure.Fill(d.level0) > urgentFill || rate > 0 && float64(d.written) >= urgentShare*float64(rate)*tick.Seconds()
+}
+
 func (s *store) pressure() lsm.Pressure {
 	p := s.compactor.figures.Load().Pressure
 	p.Pool = s.compactor.allotted.Load().pool
@@ -100,10 +110,10 @@ func mergeRate(cfg Config, appliedPerSec float64, behind bool) uint64 {
 // where they compete for it.
 const pacedNiceness = 5
 
-// mergeNiceness returns how much a merge that begins now lowers its priority. It does so unless a
-// database is behind.
+// mergeNiceness returns how much a merge that begins now lowers its priority. It does so unless merges
+// are urgent: a backlog that holds up nobody is no reason to make clients wait for a processor.
 func (o *Opener) mergeNiceness() int {
-	if o.behind.Load() {
+	if o.urgent.Load() {
 		return 0
 	}
 	return pacedNiceness

@@ -24,3 +24,12 @@ func TestIdleDatabasesTakeNoWorkersFromABusyOne(t *testing.T) {
 	require.True(t, behind)
 	require.Equal(t, []allotment{{jobs: 2}, {jobs: 2}, {jobs: 1}, {jobs: 1}}, all)
 }
+
+func TestMergesAreUrgentOnlyWhenWritersDependOnThem(t *testing.T) {
+	const behind = lsm.SlowLevel0 + 4
+	worker, admitted := allotment{jobs: 1}, lsm.Pressure{}.WriteRate(behind, 1)
+	require.False(t, demand{level0: lsm.SlowLevel0, written: 1 << 30}.urgent(worker))
+	require.False(t, demand{level0: behind, written: admitted / 2}.urgent(worker))
+	require.True(t, demand{level0: behind, written: admitted}.urgent(worker))
+	require.True(t, demand{level0: lsm.OverwhelmedLevel0}.urgent(worker))
+}
