@@ -57,8 +57,8 @@ func TestPingTellsAFrozenServerFromADeadOne(t *testing.T) {
 }
 
 func TestAFailedLookupDoesNotProveAServerGone(t *testing.T) {
-	dialing := func(lookup net.DNSError) error { return &net.OpError{Op: "dial", Err: &lookup} }
-	require.True(t, provesGone(dialing(net.DNSError{IsNotFound: true})))
-	require.False(t, provesGone(dialing(net.DNSError{IsTimeout: true})))
-	require.False(t, provesGone(dialing(net.DNSError{IsTemporary: true})))
+	dialling := func(lookup net.DNSError) error { return &net.OpError{Op: "dial", Err: &lookup} }
+	require.True(t, provesGone(dialling(net.DNSError{IsNotFound: true})))
+	require.False(t, provesGone(dialling(net.DNSError{IsTimeout: true})))
+	require.False(t, provesGone(dialling(net.DNSError{IsTemporary: true})))
 }

@@ -60,7 +60,7 @@ func uncachedFile(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.Remove(f.Name())
+	defer func() { _ = os.Remove(f.Name()) }()
 	_, err = f.Write(noise())
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return nil, err
