@@ -83,11 +83,17 @@ const (
 )
 
 // transact is run for units that must all be applied at one instant, or not at all. An error leaves them as they were.
-func (b *batch) transact(p purpose) error { return b.transactOn(b.units, p) }
+func (b *batch) transact(p purpose) error {
+	resultBytes, err := b.transactOn(b.units, p)
+	if resultBytes > idleBuffer {
+		b.onAfford(resultBytes) // it is too late to refuse, but others are to make room
+	}
+	return err
+}
 
-func (b *batch) transactOn(units []*unit, p purpose) (err error) {
+func (b *batch) transactOn(units []*unit, p purpose) (resultBytes int, err error) {
 	if err := b.s.checkKeyCount(len(units)); err != nil && p != sharedByPipeline {
-		return err
+		return 0, err
 	}
 	parts := make([]kv.Part, len(units))
 	for i, u := range units {
@@ -100,16 +106,12 @@ func (b *batch) transactOn(units []*unit, p purpose) (err error) {
 		results, err = b.s.transact(&kv.Transaction{Parts: parts, Pipeline: p == sharedByPipeline})
 	}
 	if err != nil {
-		return err
+		return 0, err
 	}
-	size := 0
 	for i, u := range units {
-		u.results, size = results[i].Results, size+len(results[i].Results)
+		u.results, resultBytes = results[i].Results, resultBytes+len(results[i].Results)
 	}
-	if size > idleBuffer {
-		b.onAfford(size) // it is too late to refuse, but others are to make room
-	}
-	return nil
+	return resultBytes, nil
 }
 
 // fail gives all units the error of their transaction.

@@ -41,8 +41,8 @@ func (s *session) mayLockFor(ops []byte) bool {
 	return traits.Writes && s.front.o.Router.Transacts() && (!traits.Expires || s.front.o.Gate.ReleaseLevel() >= kv.LazyStepLevel)
 }
 
-// runLockingLarge is runAtOnce, except that each large hash has a transaction of its own. A kv.Edit has wider limits,
-// and takes over at those.
+// runLockingLarge is runAtOnce, except that each large hash has a transaction of its own, for as long as there is
+// memory for their results. A kv.Edit has wider limits, and takes over at those.
 func (b *batch) runLockingLarge(units []*unit) (resultBytes int) {
 	if !b.findLarge(slices.DeleteFunc(slices.Clone(units), func(u *unit) bool { return !b.s.mayLockFor(u.ops) })) {
 		return b.runAtOnce(units)
@@ -53,12 +53,17 @@ func (b *batch) runLockingLarge(units []*unit) (resultBytes int) {
 			rest = append(rest, u)
 			continue
 		}
-		switch err := b.transactOn(units[i:i+1], alone); {
+		if resultBytes > 0 && !b.onAfford(resultBytes) {
+			u.err = errReplyMemory
+			continue
+		}
+		var err error
+		switch resultBytes, err = b.transactOn(units[i:i+1], alone); {
 		case isLimit(err):
 			rest = append(rest, u)
 		case err != nil:
 			u.fail(err)
 		}
 	}
-	return b.runAtOnce(rest)
+	return resultBytes + b.runAtOnce(rest)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/internal/admission"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
@@ -110,6 +111,28 @@ func TestWalksStayOutOfApplyWithAnExpiryAndKeyByKey(t *testing.T) {
 		s.pass(2 * time.Hour)
 		c.script("HLEN h -> :0")
 	}
+}
+
+func TestKeyByKeyStopsLockingHugeHashesWhenMemoryIsUsedUp(t *testing.T) {
+	t.Parallel()
+	s := start(t, gatetest.Options{Envs: map[string]string{setting.RedisTransactions: "key_by_key"}})
+	s.front.budget = admission.NewBudget(4 << 20)
+	c, keys := s.dial(), []string{"a", "b", "c", "d"}
+	for _, k := range keys {
+		c.do(fillCommand(k, hugeHash)...)
+		for field := range 5 {
+			require.Equal(t, ":1", c.do("HSET", k, strconv.Itoa(field), strings.Repeat("x", 1_000_000)).String())
+		}
+	}
+	c.do("MULTI")
+	for _, k := range keys {
+		c.do("HSET", k, "new", "1")
+		c.do("HVALS", k)
+	}
+	replies := c.do("EXEC").items
+	require.Len(t, replies[1].items, hugeHash+6)
+	require.Equal(t, "-"+errReplyMemory, replies[6].String())
+	c.script("HEXISTS a new -> :1\nHEXISTS d new -> :0")
 }
 
 func TestEachCountOfAHugeHashSeesOneMoreField(t *testing.T) {
