@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -109,16 +110,20 @@ func TestALargeHashAmongOtherKeys(t *testing.T) {
 	c.script("RENAME g h -> -" + string(errKeyTooLarge) + "\nGET 0 -> $2\nEXISTS g h 0 -> :2\nDEL g 0 1 -> :3\nEXISTS g 0 1 2 -> :1")
 }
 
-// WATCH gives up on the feed after some seconds. So on a machine of any speed, it either holds or has waited that long.
+func TestBeforeLazyStepsATransactionRefusesTheExpiryOfALargeHash(t *testing.T) {
+	t.Parallel()
+	c := start(t, gatetest.Options{Shards: 2, ReleaseLevel: kv.LazyStepLevel - 1}).dial()
+	for i := range 40 {
+		require.Equal(t, ":1", c.do("HSET", "g", strconv.Itoa(i), strings.Repeat("x", 1_000_000)).String())
+	}
+	c.transaction("INCR 0, EXPIRE g 3600", "-"+errAborted+errTooMuch.Error()+keyByKeyHint)
+	c.script("EXISTS 0 -> :0\nTTL g -> :-1")
+}
+
 func TestWatchWaitsUntilTheFeedHasTheExpiryOfALargeHash(t *testing.T) {
 	t.Parallel()
 	c := start(t, gatetest.Options{Envs: map[string]string{setting.KeepChanges: "60"}}).dial()
 	c.do(fillCommand("h", 3*largeHash)...)
-	began := time.Now()
 	c.script("EXPIRE h 900 -> :1\nWATCH h -> +OK")
-	waited := time.Since(began)
-	c.script("MULTI -> +OK\nPERSIST h -> +QUEUED")
-	if reply := c.do("EXEC").String(); reply != "*[:1]" {
-		require.Greater(t, waited, 2*time.Second, reply)
-	}
+	c.transaction("PERSIST h", "*[:1]")
 }

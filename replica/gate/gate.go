@@ -23,6 +23,7 @@
 package gate
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,6 +49,8 @@ type Options struct {
 	Tracer     *tracing.Tracer // nil = no traces
 	Log        *logrus.Entry
 	Registerer prometheus.Registerer
+	// FeedPatience is for how long the read of a fingerprint waits for a feed; 0 = the default.
+	FeedPatience time.Duration
 }
 
 // Gate admits the requests of all fronts of a replica server and dispatches them to the local
@@ -68,6 +71,8 @@ type Gate struct {
 	slow      *obs.Throttle
 	slowLog   slowLog
 	strangers *obs.Throttle // of their lines in the audit log
+
+	feedPatience time.Duration
 }
 
 // New makes a gate. Close it after the fronts.
@@ -77,6 +82,8 @@ func New(o Options) *Gate {
 		reads:     diskread.New(o.Registerer),
 		strangers: obs.NewThrottle(strangerInterval),
 		closing:   make(chan struct{}),
+
+		feedPatience: cmp.Or(o.FeedPatience, defaultFeedPatience),
 	}
 	o.Registerer.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "arion_replica_failed_requests_total", Help: "Requests of all protocols that ended with an error other than a redirection.",

@@ -12,8 +12,8 @@ import (
 // would fail its guard although nobody has written since. So a read of the fingerprint alone, as for Redis's WATCH, waits
 // for the feed as a write would. If that takes long, it goes on.
 
-// feedPatience bounds that wait. A read also keeps half of its time for itself.
-const feedPatience = 3 * time.Second
+// defaultFeedPatience bounds that wait. A read also keeps half of its time for itself.
+const defaultFeedPatience = 3 * time.Second
 
 var fingerprintOps = object.AppendOp(nil, object.Fingerprint, 0, 0)
 
@@ -29,7 +29,7 @@ func (p *Pass) awaitsFeed() bool {
 	if !ok || !bytes.Equal(q.Ops, fingerprintOps) || !p.replica.OwesChangesOf(q.HashKey) {
 		return false
 	}
-	patience := feedPatience
+	patience := p.gate.feedPatience
 	if !p.Deadline.IsZero() {
 		patience = min(patience, p.Deadline.Sub(p.begin)/2)
 	}

@@ -3,6 +3,7 @@
 package gatetest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -83,8 +84,10 @@ type Options struct {
 	Peers route.Peers
 	// Engines, if set, replaces the engines in memory.
 	Engines engine.Opener
-	// Patience is route.Options.Patience.
+	// Patience is route.Options.Patience and gate.Options.FeedPatience.
 	Patience time.Duration
+	// ReleaseLevel, if set, is the cluster's level instead of the highest.
+	ReleaseLevel int32
 }
 
 // Node is a replica server without fronts.
@@ -132,7 +135,7 @@ func Start(t testing.TB, o Options) *Node {
 	n.Guard.Peer = n.identify
 	n.openHost(t.TempDir())
 	log, hook := test.NewNullLogger()
-	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry})
+	n.Log, n.Gate = hook, gate.New(gate.Options{Host: n.Host, Guard: n.Guard, Log: logrus.NewEntry(log), Registerer: n.Registry, FeedPatience: o.Patience})
 	t.Cleanup(n.Gate.Close)
 	n.Router = route.New(route.Options{Gate: n.Gate, Host: n.Host, Node: self, Cluster: n, Peers: o.Peers, Registerer: n.Registry, Patience: o.Patience})
 	t.Cleanup(n.Router.Close)
@@ -204,7 +207,7 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	resp := result.(*arion.SyncResponse)
-	resp.Err, resp.Version, resp.ReleaseLevel = base.ErrorCodeOf(code.OK), n.config.Version, version.Level
+	resp.Err, resp.Version, resp.ReleaseLevel = base.ErrorCodeOf(code.OK), n.config.Version, cmp.Or(n.o.ReleaseLevel, version.Level)
 	resp.Position, resp.Judged = &arion.CatalogPosition{}, arg.(*arion.SyncRequest).Obeyed
 	if level, ok := n.config.Envs[setting.AuditName]; ok {
 		resp.Audited = []*arion.AuditedTable{{TableID: Table, Name: n.config.Name, Audit: level}}
