@@ -45,8 +45,6 @@ type cutPart struct {
 // wholeTable is table for one that needs a cut.
 func (k *Scheduler) wholeTable(ctx context.Context, p plan.Plan, r *run, t *backup.Table, homes map[home]string) (err error) {
 	c := &cut{k: k, p: p, t: t}
-	var before plan.Progress
-	k.note(r, func(p *plan.Progress) { before = *p })
 	for range maxTries {
 		now := k.o.Group.State().Table(t.ID)
 		if now == nil || now.Status != catalog.StatusAvailable {
@@ -56,9 +54,7 @@ func (k *Scheduler) wholeTable(ctx context.Context, p plan.Plan, r *run, t *back
 			c.parts = append(c.parts, cutPart{failures: map[string]int{}})
 		}
 		c.id, t.Partitions = catalog.DrawNumber(), now.PartitionCount
-		k.note(r, func(p *plan.Progress) {
-			p.Shards, p.Finished, p.Done, p.Total, p.Moved = before.Shards+len(c.parts), before.Finished, before.Done, before.Total, before.Moved
-		})
+		k.countAnew(r, len(c.parts))
 		if err = c.attempt(ctx, r, homes); err == nil || errors.Is(err, errDropped) {
 			return err
 		}

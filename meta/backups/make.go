@@ -56,6 +56,7 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Mani
 		m.Tables = append(m.Tables, backup.Table{
 			Name: t.Name, ID: t.ID, Number: t.Number, Partitions: t.PartitionCount, Replicas: t.ReplicaCount, Envs: t.Envs,
 		})
+		k.note(r, func(p *plan.Progress) { p.Shards += len(t.Shards) })
 	}
 	for _, name := range p.Tables {
 		if m.Table(name) == nil {
@@ -65,6 +66,8 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Mani
 	whole := m.Tables[:0]
 	for _, t := range m.Tables {
 		var err error
+		k.note(r, func(p *plan.Progress) { r.others = *p })
+		r.others.Shards -= len(state.Table(t.ID).Shards)
 		if !needsCut(state, &t) && !transacting[t.Number] {
 			err = k.table(ctx, p, r, &t, homes)
 		}
@@ -74,6 +77,7 @@ func (k *Scheduler) make(ctx context.Context, p plan.Plan, r *run) (*backup.Mani
 		switch {
 		case errors.Is(err, errDropped): // the others are worth no less
 			r.missing = append(r.missing, t.Name)
+			k.countAnew(r, 0)
 		case err != nil:
 			return nil, fmt.Errorf("table %s: %w", t.Name, err)
 		default:
@@ -153,7 +157,7 @@ func (k *Scheduler) table(ctx context.Context, p plan.Plan, r *run, t *backup.Ta
 		var work sync.WaitGroup
 		var mu sync.Mutex
 		var errs []error
-		k.note(r, func(p *plan.Progress) { p.Shards += len(missing) })
+		k.note(r, func(p *plan.Progress) { p.Shards = r.others.Shards + len(now.Shards) })
 		for _, i := range missing {
 			work.Go(func() {
 				s, err := k.shard(ctx, p, r, t, i, homes[home{t.Number, i}])
@@ -199,6 +203,13 @@ func (k *Scheduler) note(r *run, change func(*plan.Progress)) {
 	k.mu.Lock()
 	change(&r.Progress)
 	k.mu.Unlock()
+}
+
+// countAnew forgets the progress of the present table, except for the bytes that were sent.
+func (k *Scheduler) countAnew(r *run, shards int) {
+	k.note(r, func(p *plan.Progress) {
+		p.Shards, p.Finished, p.Done, p.Total, p.Moved = r.others.Shards+shards, r.others.Finished, r.others.Done, r.others.Total, r.others.Moved
+	})
 }
 
 // shard backs up one shard, making up to maxTries attempts on different replicas. before is the

@@ -180,3 +180,16 @@ func TestCutBeginsAnewAfterAnyFailure(t *testing.T) {
 		})
 	}
 }
+
+func TestATableThatIsCopiedAgainForItsTransactionsCountsOnce(t *testing.T) {
+	atLevelOne(t, func(t *testing.T, n *nodes) {
+		n.scheduler.o.Caller = &cutNodes{nodes: n, fail: "nothing"}
+		n.copying = func(addr string, _ *arion.BackupRequest, r *arion.BackupResponse) (err error) {
+			r.Manifest, err = json.Marshal(backup.Shard{Node: addr, Slots: key.AllSlots, Transacts: true})
+			return err
+		}
+		_, r, err := n.backUp(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, plan.Progress{Shards: 2, Finished: 2, Done: 200, Total: 200, Sent: 400}, r.Progress)
+	})
+}

@@ -70,6 +70,8 @@ type run struct {
 	cancel context.CancelFunc
 	plan.Progress
 	missing []string // tables that were dropped; of the run's goroutine
+	// others is the progress without the table that is being copied.
+	others plan.Progress
 }
 
 // New makes a Scheduler.

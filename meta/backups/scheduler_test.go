@@ -172,7 +172,7 @@ func TestNextLeaderMakesTheBackupUnderTheSameID(t *testing.T) {
 		n.scheduler.o.Group = g
 		p := n.runSlowly(plan.Plan{})
 		progress, _ := n.scheduler.Progress("p")
-		require.Equal(t, []int{1, 0}, []int{progress.Shards, progress.Finished})
+		require.Equal(t, []int{2, 0}, []int{progress.Shards, progress.Finished}, "both tables count from the start")
 
 		g.follows.Store(true)
 		time.Sleep(time.Minute)

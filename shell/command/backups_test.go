@@ -38,6 +38,7 @@ func TestWaitingForABackup(t *testing.T) {
 		plans, shows string
 		exit         int
 	}{
+		"repeated":          {`[{"Name":"once","Last":{"ID":"b2","Bytes":9,"Sent":12}}]`, "sent more than once", ExitOK},
 		"whole":             {`[{"Name":"once","Last":{"ID":"b2","Bytes":9,"Sent":4}}]`, "9 bytes, 4 of them sent", ExitOK},
 		"failed":            {`[{"Name":"once","Last":{"ID":"b2","Error":"store is full"}}]`, "store is full", ExitFailed},
 		"plan is gone":      {`[]`, "cancelled", ExitFailed},

@@ -118,7 +118,11 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
-		return c.Done(render.Summary{Text: fmt.Sprintf("backup %s is complete: %d bytes, %d of them sent", id, made.Bytes, made.Sent),
+		text := fmt.Sprintf("backup %s is complete: %d bytes, %d of them sent", id, made.Bytes, made.Sent)
+		if made.Sent > made.Bytes {
+			text += ", counting what was sent more than once"
+		}
+		return c.Done(render.Summary{Text: text,
 			Fields: append(fields, render.Field{Name: "bytes", Value: made.Bytes}, render.Field{Name: "sent", Value: made.Sent})})
 	})
 }
