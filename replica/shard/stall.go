@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,14 +29,21 @@ type stall struct {
 	next time.Time
 }
 
-// proposed books an entry of so many bytes. Time that has gone unused is made up for, up to a bound, so that the
-// queue behind a slow sync drains at once.
+// Time that has gone unused is made up for, up to a bound.
+const (
+	// engineSlack carries writers that stay below the engine's mean rate through the dips of that rate. It costs
+	// about one table of space.
+	engineSlack = 5 * time.Second
+	// followersSlack only lets the queue behind a slow sync drain, since more would add to the followers' lag.
+	followersSlack = 250 * time.Millisecond
+)
+
+// proposed books an entry of so many bytes.
 func (s *stall) proposed(bytes int, now time.Time) {
-	const slack = 250 * time.Millisecond
 	s.proposedBytes.Add(uint64(bytes))
-	rate := s.rate.Load()
-	if theirs := s.followersRate.Load(); rate == 0 || theirs > 0 && theirs < rate {
-		rate = theirs
+	rate, slack := s.rate.Load(), engineSlack
+	if theirs := s.followersRate.Load(); theirs > 0 {
+		rate, slack = min(cmp.Or(rate, theirs), theirs), followersSlack
 	}
 	if rate == 0 {
 		s.next = time.Time{}

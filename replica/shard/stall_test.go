@@ -131,13 +131,17 @@ func TestEntriesAreSpacedByTheRateOfTheEngine(t *testing.T) {
 	}
 	require.InDelta(t, 10, now.Sub(began).Seconds(), 0.01)
 
-	now = now.Add(time.Minute)
-	s.proposed(1<<20/4, now)
-	require.Zero(t, s.pause(clock), "it makes up for a delay")
-	s.proposed(1<<20/4, now)
-	require.Equal(t, time.Second/4, s.pause(clock), "but not for a long one")
+	for followersRate, credit := range map[uint64]int{0: 5 << 20, 2 << 20: 1 << 20 / 4} {
+		s.followersRate.Store(followersRate)
+		now = now.Add(time.Minute)
+		s.proposed(credit, now)
+		require.Zero(t, s.pause(clock), "it makes up for a delay")
+		s.proposed(1<<20/4, now)
+		require.Equal(t, time.Second/4, s.pause(clock), "but not for a long one")
+	}
 
 	s.rate.Store(0)
+	s.followersRate.Store(0)
 	s.proposed(1<<20, now)
 	require.Zero(t, s.pause(clock))
 }
