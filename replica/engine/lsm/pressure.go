@@ -23,8 +23,9 @@ const (
 	slowBacklog, overwhelmedBacklog = 0.22, 0.38
 	// slowExcess and mostExcess are the marks of the third sign. At the second, all files take 1.9 times the size of the records.
 	slowExcess, mostExcess = 0.40, 0.48
-	// aloneFill is the third sign from which a job that pins tables runs alone. It leaves room for the output of two jobs.
-	aloneFill = -0.5
+	// A job runs alone if its output would take the third sign beyond aloneFill. That leaves room for flushes, and
+	// for a job that has begun already.
+	aloneFill = 0.25
 	// leastBacklogTables is the size, in tables, against which the backlog of a smaller database is measured.
 	// Level 0 alone would make most of it. Such databases on one disk also count together, as a pool.
 	leastBacklogTables = 32
@@ -141,7 +142,9 @@ func (p *Planner) behind(v *View) bool {
 // runsAlone reports whether there is no room for another job beside a running one. A job pins all tables of its
 // beginning, so the other would add its output and free nothing. Slower writes would not prevent that.
 func (p *Planner) runsAlone(v *View, running *Job) bool {
-	return v.HeldBytes > tables(running.Inputs).bytes() && p.pressure(v).ofSpace(Space.excessFill) > aloneFill
+	atItsEnd := p.pressure(v)
+	atItsEnd.own.Held += float64(tables(running.Inputs).bytes())
+	return atItsEnd.ofSpace(Space.excessFill) > aloneFill
 }
 
 // backlog returns the bytes that newer records have overwritten. Expiry and deletes leave garbage

@@ -10,20 +10,40 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
+// running is a job of the model that takes time.
+type running struct {
+	job        *Job
+	pinned     tables
+	done, left float64 // megabytes
+}
+
+// noteHeld counts the output of unfinished jobs, and the replaced tables that they pin.
+func (m *model) noteHeld(jobs []*running) {
+	m.view.HeldBytes = 0
+	counted := map[*Table]bool{}
+	for _, r := range jobs {
+		m.view.HeldBytes += uint64(r.done * entryBytes)
+		for _, t := range r.pinned {
+			if m.content[t] == nil && !counted[t] {
+				counted[t] = true
+				m.view.HeldBytes += t.Bytes
+			}
+		}
+	}
+	m.peak = max(m.peak, m.bytes()+m.view.HeldBytes)
+}
+
 // overwrite offers so many megabytes a second, and keeps the rate that the database asks for. It returns the
 // rate of each second. Merges take time: each does 150 MB a second, and together they get what the writer leaves of 300.
+// As in RocksDB, a job pins all tables of its beginning.
 func (m *model) overwrite(records, seconds int, offered float64) (rates []float64) {
 	const flushEntries, jobRate, diskRate = 60, 150.0, 300.0
-	type running struct {
-		job  *Job
-		left float64
-	}
 	var jobs []*running
 	var memtable float64
 	var pressure Pressure
 	plan := func() {
 		for j := m.planner.Next(m.view); j != nil; j = m.planner.Next(m.view) {
-			jobs = append(jobs, &running{j, 0.9 * ratio(tables(j.Inputs).bytes(), entryBytes)})
+			jobs = append(jobs, &running{job: j, pinned: m.view.Tables, left: 0.9 * ratio(tables(j.Inputs).bytes(), entryBytes)})
 		}
 		pressure = m.planner.pressure(&m.view)
 	}
@@ -34,7 +54,6 @@ func (m *model) overwrite(records, seconds int, offered float64) (rates []float6
 			rate = min(rate, ratio(asked, entryBytes))
 		}
 		rates = append(rates, rate)
-		before := m.last
 		for memtable += rate; memtable >= flushEntries; memtable -= flushEntries {
 			entries := make([]entry, flushEntries)
 			for i := range entries {
@@ -44,18 +63,19 @@ func (m *model) overwrite(records, seconds int, offered float64) (rates []float6
 		}
 		progress := min(jobRate, (diskRate-4*rate)/float64(max(len(jobs), 1)))
 		jobs = slices.DeleteFunc(jobs, func(r *running) bool {
+			r.done += progress
 			if r.left -= progress; r.left <= 0 {
 				m.run(r.job)
 			}
 			return r.left <= 0
 		})
-		if m.last != before {
-			plan()
-		}
+		m.noteHeld(jobs)
+		plan()
 	}
 	for _, r := range jobs {
 		m.run(r.job)
 	}
+	m.noteHeld(nil)
 	return rates
 }
 
@@ -151,6 +171,15 @@ func TestNoJobStartsBesideOneThatPinsTooMuch(t *testing.T) {
 	m.run(second)
 	m.view.HeldBytes = size * entryBytes
 	require.NotNil(t, m.planner.Next(m.view), "one job runs, whatever a backup pins")
+}
+
+func TestALargeJobRunsAloneFromItsBeginning(t *testing.T) {
+	const size = 2 * gigabyte
+	m := loaded(t, size)
+	m.compact()
+	all := m.view.Tables
+	require.False(t, m.planner.runsAlone(&m.view, &Job{Inputs: all[:len(all)/2]}))
+	require.True(t, m.planner.runsAlone(&m.view, &Job{Inputs: all}), "though it holds nothing yet")
 }
 
 func TestASweepForReadsGivesWayToSlowedWriters(t *testing.T) {
