@@ -31,6 +31,9 @@ type Cut struct {
 // CutLevel is the release level from which on servers make cuts, and changes have marks.
 const CutLevel = 1
 
+// RepeatsLevel is the release level from which on all servers know setting.Source.AwaitRepeats.
+const RepeatsLevel = 7
+
 // The steps of a cut, as the meta server asks replica servers for them.
 const (
 	StepFlush   = "flush"   // write the memtables out
@@ -60,10 +63,10 @@ func (t *Table) Model() setting.Model {
 // transactions that were under way then.
 const LookAhead = (txn.MaxTimeoutSec + 2) * time.Second
 
-// Incomplete finds the transactions that a restore to untilMS has to leave out. It reads the archive
-// of all shards up to horizonMS, which must not be earlier, and depends on nothing beyond that. The
+// Incomplete finds the transactions that a restore has to leave out. It reads the archive
+// of all shards up to from.HorizonMS, and depends on nothing beyond that. The
 // table must have a Cut, unless its transactions began after the backup.
-func (t *Table) Incomplete(ctx context.Context, at store.Store, untilMS, horizonMS uint64) (txn.Incomplete, error) {
+func (t *Table) Incomplete(ctx context.Context, at store.Store, from setting.Source) (txn.Incomplete, error) {
 	all, err := seriesOf(ctx, at, t.Number)
 	if err != nil {
 		return txn.Incomplete{}, err
@@ -72,10 +75,10 @@ func (t *Table) Incomplete(ctx context.Context, at store.Store, untilMS, horizon
 	defer m.close()
 	for i := range t.Shards {
 		s := &t.Shards[i]
-		line, err := s.reaching(all, horizonMS)
+		line, err := s.reaching(all, from.HorizonMS)
 		for j := 0; err == nil && j < len(line); j++ {
 			if line[j].Transactions {
-				err = m.add(line[j].Shard, line[j].batches(ctx, at, s.At.Version, horizonMS))
+				err = m.add(line[j].Shard, line[j].batches(ctx, at, s.At.Version, from.HorizonMS))
 			}
 		}
 		if err != nil {
@@ -83,11 +86,12 @@ func (t *Table) Incomplete(ctx context.Context, at store.Store, untilMS, horizon
 		}
 	}
 	cut := cmp.Or(t.Cut, new(Cut))
-	tracker := txn.NewTracker(untilMS, cut.Committed, cut.Locks)
+	tracker := txn.NewTracker(from.UntilMS, cut.Committed, cut.Locks)
+	tracker.AwaitRepeats = from.AwaitRepeats
 	if err := m.each(tracker.Take); err != nil {
 		return txn.Incomplete{}, err
 	}
-	left := tracker.End(horizonMS)
+	left := tracker.End(from.HorizonMS)
 	left.HashKeys = t.Model() == setting.ModelRecords
 	return left, nil
 }

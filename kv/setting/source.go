@@ -23,9 +23,11 @@ type Source struct {
 	// far all replicas read the archive to learn which transactions are complete.
 	Whole     bool
 	HorizonMS uint64
+	// AwaitRepeats is the option of txn.Tracker. It is stored, since replicas of earlier releases would decide otherwise.
+	AwaitRepeats bool
 }
 
-const skipBad = "skip-bad"
+const skipBad, awaitRepeats = "skip-bad", "/repeats"
 
 // String is the value of the setting: URL, id of the backup, moment, and name of the table,
 // which may have blanks.
@@ -38,6 +40,9 @@ func (s Source) String() string {
 		until = skipBad
 	} else if s.Whole {
 		until += "/" + strconv.FormatUint(s.HorizonMS, 10)
+		if s.AwaitRepeats {
+			until += awaitRepeats
+		}
 	}
 	return fmt.Sprintf("%s %s %s %s", escapeBlanks(s.URL), escapeBlanks(s.Backup), until, s.Table)
 }
@@ -63,6 +68,7 @@ func source(text string) (s Source, err error) {
 	until, horizon, whole := strings.Cut(parts[2], "/")
 	if s.UntilMS, err = strconv.ParseUint(until, 10, 64); err == nil && whole {
 		s.Whole = true
+		horizon, s.AwaitRepeats = strings.CutSuffix(horizon, awaitRepeats)
 		s.HorizonMS, err = strconv.ParseUint(horizon, 10, 64)
 	}
 	return s, err

@@ -21,7 +21,11 @@ func TestWrittenSettingsParseBack(t *testing.T) {
 	}
 	duplications := []Duplication{{ID: math.MaxUint64, Metas: []string{"a:1", "b:1"}, Table: "t", PegasusID: maxPegasusID, NoCopy: true}}
 	load := BulkLoad{ID: 2, State: LoadFailed, Error: "a \"file\"\nis damaged"}
-	for _, from := range []Source{{}, {URL: "s3://b/p", Backup: "7", UntilMS: 9, Table: " two words"}, {URL: "/d", Backup: "7", Table: "t", SkipBad: true}} {
+	for _, from := range []Source{
+		{}, {URL: "s3://b/p", Backup: "7", UntilMS: 9, Table: " two words"}, {URL: "/d", Backup: "7", Table: "t", SkipBad: true},
+		{URL: "/d", Backup: "7", UntilMS: 9, Table: "t", Whole: true, HorizonMS: 10},
+		{URL: "/d", Backup: "7", UntilMS: 9, Table: "t", Whole: true, HorizonMS: 10, AwaitRepeats: true},
+	} {
 		v, err := Parse(map[string]string{
 			IndexesName: IndexesText(indexes), DuplicateTo: DuplicationsText(duplications), BulkLoadName: load.String(), RestoredFrom: from.String(),
 		})

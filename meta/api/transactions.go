@@ -24,10 +24,11 @@ func keepWhole(ctx context.Context, state *catalog.State, at store.Store, t *bac
 	}
 	if old := state.TableNamed(name); old != nil && old.Status == catalog.StatusCreating {
 		values, _ := setting.Parse(old.Envs) // they were checked when it was created
-		if from.HorizonMS = values.Source.HorizonMS; from == values.Source {
+		if from.HorizonMS, from.AwaitRepeats = values.Source.HorizonMS, values.Source.AwaitRepeats; from == values.Source {
 			return from, nil
 		}
 	}
+	from.AwaitRepeats = t.Model() == setting.ModelRecords && state.Settings.ReleaseLevel >= backup.RepeatsLevel
 	reach, err := t.Reach(ctx, at)
 	from.HorizonMS = max(from.UntilMS, min(uint64(reach.UntilMS), from.UntilMS+uint64(backup.LookAhead.Milliseconds())))
 	return from, err
@@ -54,7 +55,7 @@ const (
 func incomplete(ctx context.Context, at store.Store, t *backup.Table, from setting.Source) (*plan.Incomplete, error) {
 	search, cancel := context.WithTimeout(ctx, incompleteTimeout)
 	defer cancel()
-	left, err := t.Incomplete(search, at, from.UntilMS, from.HorizonMS)
+	left, err := t.Incomplete(search, at, from)
 	switch {
 	case err != nil && search.Err() != nil:
 		return &plan.Incomplete{Unknown: true}, ctx.Err()

@@ -21,7 +21,7 @@ func (r *Restorer) incomplete(ctx context.Context, from setting.Source, src *sou
 		return txn.Incomplete{}, nil
 	}
 	search, _ := r.searches.LoadOrStore(from, sync.OnceValues(func() (txn.Incomplete, error) {
-		left, err := src.table.Incomplete(ctx, src.store, from.UntilMS, from.HorizonMS)
+		left, err := src.table.Incomplete(ctx, src.store, from)
 		if err != nil {
 			r.searches.Delete(from)
 			return left, err

@@ -18,6 +18,10 @@ import (
 // every shard. Nothing here assumes that the clocks of shards agree. A transaction is settled, and
 // forgotten, once it is complete and all are settled that wrote its records before it.
 type Tracker struct {
+	// AwaitRepeats keeps a transaction for a second after its last mark. The mark of a hash key is repeated
+	// behind each rule, and would otherwise begin a second transaction, which lacks a commit.
+	AwaitRepeats bool
+
 	untilMS  uint64
 	nowSec   uint32 // all marks of earlier seconds have been taken
 	finished map[uint64]bool
@@ -29,6 +33,7 @@ type Tracker struct {
 type tracked struct {
 	id       uint64
 	deadline uint32
+	keepSec  uint32          // it is not settled before this second
 	listed   int             // records that its commit lists; 0 before that
 	locks    map[string]bool // not rolled forward by the moment
 	written  []string
@@ -86,6 +91,10 @@ func (k *Tracker) Take(batch []byte) error {
 // End returns the result, given that all batches stamped up to horizonMS have been taken.
 func (k *Tracker) End(horizonMS uint64) Incomplete {
 	k.advance(horizonMS)
+	for _, t := range k.open {
+		t.keepSec = 0
+		k.settle(t)
+	}
 	out := Incomplete{IDs: map[uint64]bool{}, Records: slices.Sorted(maps.Keys(k.last))}
 	for id, t := range k.open {
 		if len(t.written) == 0 {
@@ -98,7 +107,7 @@ func (k *Tracker) End(horizonMS uint64) Incomplete {
 	return out
 }
 
-// advance settles the transactions that have only waited for their deadline.
+// advance settles the transactions that have only waited for time to pass.
 func (k *Tracker) advance(unixMS uint64) {
 	sec := uint32(max(int64(unixMS/1000)-key.EpochUnix, 0))
 	if sec <= k.nowSec {
@@ -120,6 +129,9 @@ func (k *Tracker) note(stored []byte, mark feed.Txn, stampMS uint64) {
 		k.open[mark.ID] = t
 	}
 	t.deadline = max(t.deadline, mark.Deadline)
+	if k.AwaitRepeats {
+		t.keepSec = k.nowSec + 2 // a rule can move the shard's clock into the next second
+	}
 	switch name := string(stored); {
 	case mark.Step == feed.Committed:
 		t.listed = int(mark.Records)
@@ -150,7 +162,7 @@ func (k *Tracker) complete(t *tracked) bool {
 func (k *Tracker) settle(first *tracked) {
 	for todo := []*tracked{first}; len(todo) > 0; {
 		t := todo[len(todo)-1]
-		if todo = todo[:len(todo)-1]; k.open[t.id] != t || t.waitsFor > 0 || !k.complete(t) {
+		if todo = todo[:len(todo)-1]; k.open[t.id] != t || t.waitsFor > 0 || k.nowSec < t.keepSec || !k.complete(t) {
 			continue
 		}
 		delete(k.open, t.id)

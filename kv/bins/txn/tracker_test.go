@@ -65,6 +65,22 @@ func TestWhichTransactionsAreIncomplete(t *testing.T) {
 	}
 }
 
+func awaitingRepeats(until uint64) *Tracker {
+	k := NewTracker(startMS+until, nil, nil)
+	k.AwaitRepeats = true
+	return k
+}
+
+func TestRepeatedMarkBelongsToItsTransaction(t *testing.T) {
+	for _, first := range []uint64{5, 999} {
+		for _, repeated := range []uint64{first, first + 1} {
+			marks := []marked{{first, 1, feed.Committed, "", 1}, {first, 1, feed.RolledForward, "a", 0}, {repeated, 1, feed.RolledForward, "a", 0}}
+			require.Empty(t, track(t, awaitingRepeats(repeated), repeated, marks...).IDs)
+			require.Equal(t, first < repeated, track(t, awaitingRepeats(first), 20_000, marks...).IDs[1], "a moment between the two")
+		}
+	}
+}
+
 // transfers runs interleaved transactions over accounts whose clocks differ. It returns their marks
 // in the order of those clocks, and the balance that each roll forward leaves.
 func transfers(r *rand.Rand) (marks []marked, balances map[marked]int) {
@@ -106,6 +122,7 @@ func TestSumIsRightAtEveryMoment(t *testing.T) {
 		marks, balances := transfers(rand.New(rand.NewPCG(seed, 0)))
 		for until := range uint64(400) {
 			left := track(t, NewTracker(startMS+until, nil, nil), until+seed%2*50, marks...)
+			require.Equal(t, left, track(t, awaitingRepeats(until), until+seed%2*50, marks...))
 			restored, kept := map[string]int{}, 0
 			for _, m := range marks {
 				if m.step == feed.RolledForward && m.ms <= until && !left.IDs[m.id] {
