@@ -15,6 +15,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/replica/apply"
 )
 
 // transfer moves money between 30 accounts until ctx ends, and counts the commits.
@@ -113,4 +114,26 @@ func TestBank(t *testing.T) {
 		require.Zero(t, sum, name)
 		require.GreaterOrEqual(t, writes, 2*acknowledged, name)
 	}
+}
+
+// The delete of a large range takes several batches of the feed, and so has several marks.
+func TestRestoreKeepsATransactionThatDeletesALargeRange(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	f.shell(0, "create inbox -e changes.keep=600,changes.archive=file:x")
+	table, large := f.admin.Client().Table("inbox"), []byte("large")
+	records := make([]client.Record, 2*apply.EagerLimits.Records)
+	for i := range records {
+		records[i].SortKey = fmt.Append(nil, i)
+	}
+	require.NoError(t, table.MultiSet(f.ctx, large, records))
+	f.shell(0, "backup create file:x inbox --wait")
+
+	_, err := table.Transaction().Then(large, client.DeleteRangeMutation(nil, nil)).Commit(f.ctx)
+	require.NoError(t, err)
+	require.NoError(t, table.Set(f.ctx, large, []byte("later"), []byte("v")))
+
+	moment := time.Now().UTC().Format(time.RFC3339Nano)
+	require.NotContains(t, f.shell(0, "backup restore file:x inbox --wait -r 1 --as restored --until "+moment), "left out")
+	require.Equal(t, map[string]string{"large/later": "v"}, f.records(f.admin.Client().Table("restored")))
 }
