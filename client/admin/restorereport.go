@@ -93,8 +93,8 @@ func (r *restore) noteTransactions(p *pick) {
 		if left.Records > len(left.Digests) {
 			digests += ", and others that the replica servers log"
 		}
-		r.note("%d transactions of %s were under way or built on such, and are left out; %d records lack their writes from %s on at the earliest: %s",
-			left.Transactions, p.name, left.Records, momentText(left.SinceMS), digests)
+		r.note("the transactions of %s that had not reached all their shards are left out, with those that depend on them (%d in all); records that lack writes from %s or later (%d): %s",
+			p.name, left.Transactions, momentText(left.SinceMS), left.Records, digests)
 	}
 }
 

@@ -45,9 +45,9 @@ type tracked struct {
 // Incomplete describes the transactions that a Tracker has found, with those that build on them.
 type Incomplete struct {
 	IDs map[uint64]bool
-	// Records are the stored keys of the records that they had written by the moment, in order.
+	// Records are the stored keys of the records that they had written by the moment or had yet to write, in order.
 	Records []string
-	// SinceMS is the time of the earliest of those writes.
+	// SinceMS is the time of their earliest write.
 	SinceMS uint64
 	// HashKeys says that each of Records stands for a hash key; see MarkKey.
 	HashKeys bool
@@ -95,7 +95,7 @@ func (k *Tracker) End(horizonMS uint64) Incomplete {
 		t.keepSec = 0
 		k.settle(t)
 	}
-	out := Incomplete{IDs: map[uint64]bool{}, Records: slices.Sorted(maps.Keys(k.last))}
+	out := Incomplete{IDs: map[uint64]bool{}, Records: slices.Collect(maps.Keys(k.last))}
 	for id, t := range k.open {
 		if len(t.written) == 0 {
 			continue
@@ -103,7 +103,10 @@ func (k *Tracker) End(horizonMS uint64) Incomplete {
 		if out.IDs[id] = true; out.SinceMS == 0 || t.sinceMS < out.SinceMS {
 			out.SinceMS = t.sinceMS
 		}
+		out.Records = slices.AppendSeq(out.Records, maps.Keys(t.locks))
 	}
+	slices.Sort(out.Records)
+	out.Records = slices.Compact(out.Records)
 	return out
 }
 

@@ -65,6 +65,12 @@ func TestWhichTransactionsAreIncomplete(t *testing.T) {
 	}
 }
 
+func TestRecordsThatWereStillLockedAreNamed(t *testing.T) {
+	left := track(t, NewTracker(startMS+100, nil, nil), 100,
+		marked{1, 1, feed.Locked, "a", 0}, marked{2, 1, feed.Committed, "", 2}, marked{2, 1, feed.RolledForward, "b", 0}, marked{3, 2, feed.Locked, "undecided", 0})
+	require.Equal(t, []string{"a", "b"}, left.Records)
+}
+
 func awaitingRepeats(until uint64) *Tracker {
 	k := NewTracker(startMS+until, nil, nil)
 	k.AwaitRepeats = true
