@@ -131,7 +131,7 @@ func (s *Service) Plans(state *catalog.State) ([]plan.Status, error) {
 			return nil, fault.Wrap(fault.Corrupt, err)
 		}
 		status := plan.Status{Plan: p}
-		if now, ok := s.Backups.Progress(name); ok && p.Run != "" {
+		if now, ok := s.Backups.Progress(p); ok {
 			status.Now = &now
 		}
 		out = append(out, status)

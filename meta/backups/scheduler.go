@@ -197,10 +197,10 @@ func (k *Scheduler) change(ctx context.Context, was, now plan.Plan) bool {
 }
 
 // Progress tells how far the backup of a plan is; false if none is under way here.
-func (k *Scheduler) Progress(name string) (plan.Progress, bool) {
+func (k *Scheduler) Progress(p plan.Plan) (plan.Progress, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if r := k.runs[name]; r != nil {
+	if r := k.runs[p.Name]; r != nil && r.id == p.Run {
 		return r.Progress, true
 	}
 	return plan.Progress{}, false

@@ -171,7 +171,7 @@ func TestNextLeaderMakesTheBackupUnderTheSameID(t *testing.T) {
 		g := &deposable{group: n.group}
 		n.scheduler.o.Group = g
 		p := n.runSlowly(plan.Plan{})
-		progress, _ := n.scheduler.Progress("p")
+		progress, _ := n.scheduler.Progress(p)
 		require.Equal(t, []int{2, 0}, []int{progress.Shards, progress.Finished}, "both tables count from the start")
 
 		g.follows.Store(true)
@@ -182,6 +182,8 @@ func TestNextLeaderMakesTheBackupUnderTheSameID(t *testing.T) {
 		g.follows.Store(false)
 		require.Empty(t, n.ended(t, "p").Last.Error)
 		require.Equal(t, []string{p.Run}, n.ids())
+		_, begun := n.scheduler.Progress(plan.Plan{Name: "p", Run: "next"})
+		require.False(t, begun, "the finished backup is not taken for the next one")
 	})
 }
 
