@@ -47,7 +47,7 @@ func registerLog(r prometheus.Registerer, log *wal.Store, d *delays) {
 		func() float64 { return float64(log.Stats().WrittenBytes) }))
 	obs.GaugeFunc(r, "arion_raft_log_segments", "Files of the raft log.",
 		func() float64 { return float64(log.Stats().Segments) })
-	obs.GaugeFunc(r, "arion_raft_log_bytes", "Disk space of the files of the raft log.",
+	obs.GaugeFunc(r, "arion_raft_log_bytes", "Disk space of the files of the raft log, without up to two that are kept for reuse.",
 		func() float64 { return float64(log.Stats().Bytes) })
 	obs.GaugeFunc(r, "arion_raft_log_live_bytes", "Bytes of entries in the raft log that are still needed.",
 		func() float64 { return float64(log.Stats().LiveBytes) })

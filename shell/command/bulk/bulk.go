@@ -38,7 +38,7 @@ func Verbs() []cli.Verb {
 			Example: "clear_data --dry-run\nclear_data --hash_prefix tmp- --dry-run\nclear_data --before 30d -f",
 			Flags:   clearDataFlags, Run: runClearData, Changes: true, Deletes: true,
 		}, {
-			Use: "data_size [table]", Short: "show the disk space of tables, or with -d that of each shard",
+			Use: "data_size [table]", Short: "show the size of files and memtables, by table or with -d by shard",
 			Example: "data_size\ndata_size temp -d --sort -bytes",
 			Aliases: []string{"app_disk", "table disk"}, Max: 1, Flags: dataSizeFlags, Run: cli.Inspect(runDataSize), Related: []string{"table stat", "count_data"},
 		},
