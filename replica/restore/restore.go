@@ -129,7 +129,7 @@ func (r *Restorer) copyFiles(ctx context.Context, to Target) error {
 			return err
 		}
 		done += f.Size
-		to.progress(ctx, done, total, fmt.Sprintf("%d MB", total>>20))
+		to.progress(ctx, done, total, fmt.Sprintf("%d MB", (total+1<<20-1)>>20))
 	}
 	log.WithField("bytes", total).Info("files of the backup are here")
 	return nil
