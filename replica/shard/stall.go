@@ -25,8 +25,9 @@ type stall struct {
 	followers     followerPace
 	lookedAtBytes uint64
 
-	// next is when the next entry may be proposed. proposer.turn guards it.
-	next time.Time
+	// next is when the next entry may be proposed. proposer.turn guards it, and batching.
+	next     time.Time
+	batching batching
 }
 
 // Time that has gone unused is made up for, up to a bound.
@@ -62,7 +63,8 @@ func (s *stall) pause(now func() time.Time) time.Duration {
 	if s.next.IsZero() {
 		return 0
 	}
-	return max(0, s.next.Sub(now()))
+	at := now()
+	return max(0, s.next.Sub(at), s.batching.until.Sub(at))
 }
 
 // look takes the engine's word, once a second with the replica's report.

@@ -47,7 +47,7 @@ func allot(demands []demand, workers int) (all []allotment, anyBehind bool) {
 }
 
 // Merges are urgent from urgentFill on, or when a database is written at urgentShare of the rate that it admits.
-const urgentFill, urgentShare = 0.5, 0.8
+const urgentFill, urgentShare = 0.5, 0.6
 
 // urgent reports whether writers wait for the merges of a database, or soon will.
 func (d demand) urgent(a allotment) bool {
