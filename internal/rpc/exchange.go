@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"sync"
@@ -20,18 +21,33 @@ const (
 	abandonEvery = 25 * time.Millisecond
 )
 
+// Class chooses the connections of a call. A server stops reading a connection that holds too much of its
+// memory, so reads do not share one with writes, which may wait for seconds.
+type Class int
+
+// The classes of calls.
+const (
+	Reads Class = iota
+	Writes
+	classes
+)
+
+// lanesPerClass bounds the connections of a class to one server. A call takes the first that has room. It thus
+// reaches the queues of that server, which keep tables apart and know how long it would wait.
+const lanesPerClass = 16
+
 // Receiver takes the results of an Exchange. Its methods must not block.
 type Receiver interface {
 	// Receive is called once for each call, on any goroutine. payload is the encoded result, valid until
-	// Receive returns. ErrUnreachable means that the call was not sent, and a *code.Error is the server's
-	// rejection. After any other error it is unknown whether the server has acted.
+	// Receive returns. ErrUnreachable means that the call was not sent, and a *code.Error that it was
+	// rejected. After any other error it is unknown whether the server has acted.
 	Receive(payload []byte, err error)
 	// Abandon reports whether to stop waiting for a slow call before its deadline.
 	Abandon() bool
 }
 
 // Exchange makes calls one after the other, without a goroutine or an allocation for each. The calls
-// of all exchanges to one server share a connection, and those made together share a write to it.
+// of all exchanges to one server share connections, and those made together share a write.
 type Exchange struct {
 	pool     *Pool
 	receiver Receiver
@@ -55,18 +71,18 @@ func (p *Pool) NewExchange(r Receiver) *Exchange {
 
 // Start sends a call and returns without waiting. arg is encoded by then. The previous call must have
 // been received; Receive may start the next.
-func (e *Exchange) Start(addr, name string, arg frame.Message, timeout time.Duration) {
-	if err := e.send(addr, name, arg, timeout); err != nil {
+func (e *Exchange) Start(addr, name string, class Class, arg frame.Message, timeout time.Duration) {
+	switch err := e.send(addr, name, class, arg, timeout); {
+	case errors.Is(err, mux.ErrBusy):
+		e.receiver.Receive(nil, code.Errorf(code.Busy, "%d calls to %s wait already", lanesPerClass*e.pool.opts.maxCalls, addr))
+	case err != nil:
 		e.receiver.Receive(nil, fmt.Errorf("%w: %s: %w", ErrUnreachable, addr, err))
 	}
 }
 
 // send holds e.mu throughout, so a reply cannot overtake the bookkeeping.
-func (e *Exchange) send(addr, name string, arg frame.Message, timeout time.Duration) error {
-	conn, err := e.pool.conns.Node(addr).Conn(0)
-	if err != nil {
-		return err
-	}
+func (e *Exchange) send(addr, name string, class Class, arg frame.Message, timeout time.Duration) error {
+	node := e.pool.conns.Node(addr)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := e.pool.wheel.Now()
@@ -79,12 +95,21 @@ func (e *Exchange) send(addr, name string, arg frame.Message, timeout time.Durat
 		e.frame = nil // the connection does not copy it
 	}
 	e.attempt++
-	if e.seq, err = conn.Send(request, (*exchangeSink)(e), e.attempt, now); err != nil {
-		return err
+	for lane := range uint64(lanesPerClass) {
+		conn, err := node.Conn(uint64(class)*lanesPerClass + lane)
+		if err != nil {
+			return err
+		}
+		switch e.seq, err = conn.Send(request, (*exchangeSink)(e), e.attempt, now); {
+		case err == nil:
+			e.conn, e.deadline = conn, now+wheel.Time(timeout)
+			e.armLocked(now + wheel.Time(abandonAfter))
+			return nil
+		case !errors.Is(err, mux.ErrBusy):
+			return err
+		}
 	}
-	e.conn, e.deadline = conn, now+wheel.Time(timeout)
-	e.armLocked(now + wheel.Time(abandonAfter))
-	return nil
+	return mux.ErrBusy
 }
 
 func (e *Exchange) armLocked(at wheel.Time) {

@@ -34,9 +34,9 @@ var (
 const (
 	// callTimeout bounds calls whose context has no deadline.
 	callTimeout = 10 * time.Second
-	// defaultMaxCalls bounds unanswered calls to one server; more than a few
-	// hundred between servers means it does not answer.
-	defaultMaxCalls = 1024
+	// defaultMaxCalls bounds the unanswered calls of a connection. It is below the default of
+	// rpc.max_in_flight, so that the other server goes on reading, and answers pings.
+	defaultMaxCalls = 1000
 )
 
 // peerOptions configures connections between servers. Breaker pauses are short, so that a restarted
@@ -44,7 +44,7 @@ const (
 // a busy server leaves the outcome of its calls unknown. A dead connection is still replaced within
 // five seconds, and an unused one before a call is lost on it.
 var peerOptions = mux.Options{
-	Lanes:       1,
+	Lanes:       int(classes) * lanesPerClass,
 	DialTimeout: 2 * time.Second,
 	PingAfter:   500 * time.Millisecond, PingTimeout: 3 * time.Second,
 	IdlePing: 3 * time.Second, IdleTimeout: 10 * time.Minute,
@@ -56,14 +56,14 @@ var peerOptions = mux.Options{
 type PoolOptions struct {
 	Log        *logrus.Entry
 	Registerer prometheus.Registerer
-	maxCalls   int // per server
+	maxCalls   int // per connection
 
 	TLS *tls.Config // nil: plain
 	// Dial replaces the TCP dialer, for tests.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Pool calls other servers over one multiplexed connection per address. Safe for
+// Pool calls other servers over multiplexed connections; Call uses one per address. Safe for
 // concurrent use. Its memory grows with the number of addresses ever called,
 // which is the number of nodes.
 type Pool struct {

@@ -50,7 +50,11 @@ type link struct {
 // Send implements route.Link.
 func (l *link) Send(address string, request []byte, timeout time.Duration) {
 	l.address, l.arg.Data = address, request
-	l.exchange.Start(address, frame.RPCArionForward, &l.arg, timeout)
+	class := rpc.Reads
+	if r, ok := l.Receiver.(route.CallReceiver); ok && r.Writes() {
+		class = rpc.Writes
+	}
+	l.exchange.Start(address, frame.RPCArionForward, class, &l.arg, timeout)
 }
 
 // Receive implements rpc.Receiver.

@@ -22,7 +22,7 @@ import (
 func (rt *Router) Answer(topic string, f func(question []byte) []byte) { rt.topics.Store(topic, f) }
 
 // Ask sends a question to another server and waits for the answer, for AnswerTimeout unless ctx has a deadline.
-// The error wraps kv.ErrNotLeader if the question was not sent, and kv.ErrTimeout if no answer came.
+// The error wraps kv.ErrNotLeader or kv.ErrBusy if the question was not sent, and kv.ErrTimeout if no answer came.
 func (rt *Router) Ask(ctx context.Context, address, topic string, question []byte) ([]byte, error) {
 	timeout := AnswerTimeout
 	if deadline, ok := ctx.Deadline(); ok {

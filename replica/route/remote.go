@@ -29,10 +29,18 @@ type Link interface {
 // Receiver takes the results of a Link. Its methods must not block.
 type Receiver interface {
 	// Receive is called once for each request. The reply is valid during the call only. An error wraps
-	// kv.ErrTimeout if the request may have been run, and kv.ErrNotLeader if it was not sent.
+	// kv.ErrTimeout if the request may have been run, kv.ErrNotLeader if the server was not reached, and
+	// kv.ErrBusy if too many requests wait for it.
 	Receive(reply []byte, err error)
 	// Abandon reports whether to stop waiting for a slow reply.
 	Abandon() bool
+}
+
+// CallReceiver is the Receiver of a forwarded Call. A Link uses it to keep reads from waiting behind writes.
+type CallReceiver interface {
+	Receiver
+	// Writes reports whether the present request is a write.
+	Writes() bool
 }
 
 // forward sends the call to the leader of its shard. Gossip names it, or else the meta servers do.
@@ -78,6 +86,9 @@ func (r *receiver) Receive(reply []byte, err error) {
 		c.answered(s.buf)
 	}
 }
+
+// Writes implements CallReceiver.
+func (r *receiver) Writes() bool { return r.Op.Write() }
 
 // Abandon implements Receiver. A leader that is only slow is waited for, since a request that was sent
 // again would queue up behind itself.
