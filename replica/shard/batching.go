@@ -24,13 +24,13 @@ const (
 )
 
 // proposed books an entry. queued counts the writes that are left, and admitted is the engine's rate, or 0 for any.
-func (b *batching) proposed(writes, bytes, queued int, admitted uint64, now time.Time) {
+func (b *batching) proposed(writes, bytes int, queued func() int, admitted uint64, now time.Time) {
 	if admitted == 0 {
 		*b = batching{}
 		return
 	}
 	b.bytesPerSec, b.last = b.bytesPerSec*math.Exp(-now.Sub(b.last).Seconds())+float64(bytes), now
-	if b.until = now; queued >= writes { // the next entry is as large without a wait
+	if b.until = now; queued() >= writes { // the next entry is as large without a wait
 		return
 	}
 	full := min(float64(min(batchingWrites*bytes/writes, batchingBytes))/float64(admitted), longestBatching.Seconds())

@@ -28,7 +28,7 @@ func TestWritesAreCollectedOnlyNearTheAdmittedRate(t *testing.T) {
 		for range 10_000 {
 			now = now.Add(time.Millisecond)
 			s.proposed(tc.bytes, now)
-			s.batching.proposed(tc.writes, tc.bytes, tc.queued, tc.admitted, now)
+			s.batching.proposed(tc.writes, tc.bytes, func() int { return tc.queued }, tc.admitted, now)
 		}
 		require.InDelta(t, tc.want, s.pause(func() time.Time { return now }), float64(time.Millisecond/4), name)
 	}

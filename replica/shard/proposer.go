@@ -423,7 +423,7 @@ func (r *proposer) send(f *flight) {
 		return
 	}
 	r.p.stall.proposed(len(cmd), now)
-	r.p.stall.batching.proposed(writes, len(cmd), r.queue.size(), r.p.stall.rate.Load(), now)
+	r.p.stall.batching.proposed(writes, len(cmd), r.queue.size, r.p.stall.rate.Load(), now)
 	r.p.metrics.entries.Inc()
 	r.p.metrics.entryOps.Observe(float64(writes))
 }
