@@ -93,7 +93,8 @@ func (r *restore) noteTransactions(p *pick) {
 		if left.Records > len(left.Digests) {
 			digests += ", and others that the replica servers log"
 		}
-		r.note("the transactions of %s that had not reached all their shards are left out, with those that depend on them (%d in all); records that lack writes from %s or later (%d): %s",
+		r.note("some transactions of %s are left out (%d): they had not reached all their shards at that moment, or depend on one that had not. "+
+			"A restore to a later moment may include them. These records lack their writes since %s (%d): %s",
 			p.name, left.Transactions, momentText(left.SinceMS), left.Records, digests)
 	}
 }

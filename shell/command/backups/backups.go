@@ -120,7 +120,7 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 		}
 		text := fmt.Sprintf("backup %s is complete: %d bytes, %d of them sent", id, made.Bytes, made.Sent)
 		if made.Sent > made.Bytes {
-			text += ", counting what was sent more than once"
+			text = fmt.Sprintf("backup %s is complete: %d bytes; the transfer took %d, since some were sent more than once", id, made.Bytes, made.Sent)
 		}
 		return c.Done(render.Summary{Text: text,
 			Fields: append(fields, render.Field{Name: "bytes", Value: made.Bytes}, render.Field{Name: "sent", Value: made.Sent})})
