@@ -182,11 +182,9 @@ func (p *Planner) step(v *View, s *sweep) *Job {
 // of earlier releases and of bulk loads, and for small runs. A range deletion cannot be parted, so each
 // cut is tried once.
 func (s *sweep) divide(piece tables, bytes uint64) *Job {
-	sizes := piece.levelBytes()
-	largest := slices.Index(sizes[:], slices.Max(sizes[:]))
 	// Only the largest run decides, so the cut stays where it is while the others are divided.
-	aim, before := share(bytes, piece.bytes())*float64(sizes[largest]), 0.0
-	own := piece.in(largest, largest)
+	own := piece.largestRun()
+	aim, before := share(bytes, piece.bytes())*float64(own.bytes()), 0.0
 	at := slices.IndexFunc(own, func(t *Table) bool {
 		found := before >= aim
 		before += float64(t.Bytes)

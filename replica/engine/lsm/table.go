@@ -104,7 +104,8 @@ func (ts tables) pieces() (all []tables) {
 }
 
 // seams returns keys at which all runs begin a new table, at least so many bytes apart. Runs smaller
-// than that are not considered, since they are cheap to cut when it is needed.
+// than that are not considered, since they are cheap to cut when it is needed. A piece that has grown too large
+// gets new seams, and falls apart there once its runs have been rewritten.
 func (ts tables) seams(apart uint64) (keys []string) {
 	sizes := ts.levelBytes()
 	var bytes uint64
@@ -113,6 +114,32 @@ func (ts tables) seams(apart uint64) (keys []string) {
 			keys, bytes = append(keys, piece[0].Smallest), 0
 		}
 		bytes += piece.bytes()
+		run := piece.largestRun()
+		keys = append(keys, run.halvings(uint64(overgrown*float64(apart)*share(run.bytes(), piece.bytes())))...)
 	}
 	return keys
+}
+
+// overgrown is how many times the least distance of seams a piece may have.
+const overgrown = 3
+
+// largestRun returns the tables of the level with the most bytes.
+func (ts tables) largestRun() tables {
+	sizes := ts.levelBytes()
+	level := slices.Index(sizes[:], slices.Max(sizes[:]))
+	return ts.in(level, level)
+}
+
+// halvings returns the boundaries between the sorted tables of a run that halve it, again and again, until no part
+// has more than most bytes. A lower limit only adds keys, so successive jobs agree on them.
+func (ts tables) halvings(most uint64) []string {
+	all := ts.bytes()
+	if len(ts) < 2 || all <= most {
+		return nil
+	}
+	at := 1
+	for before := ts[0].Bytes; at < len(ts)-1 && before+ts[at].Bytes/2 < all/2; at++ {
+		before += ts[at].Bytes
+	}
+	return slices.Concat(ts[:at].halvings(most), []string{ts[at].Smallest}, ts[at:].halvings(most))
 }
