@@ -21,7 +21,9 @@ func TestExchangesAreBusyOnlyWhenTheirClassIsFull(t *testing.T) {
 	r := newRig(t, nil)
 	p := newTestPool(t, func(o *PoolOptions) { o.maxCalls = perLane })
 	ended := make(outcomes, room)
-	start := func(name string, class Class) { p.NewExchange(ended).Start(r.addr, name, class, text("x"), time.Minute) }
+	start := func(name string, class Class) {
+		p.NewExchange(ended).Start(r.addr, name, class, text("x"), time.Minute)
+	}
 
 	for range room {
 		start(rpcEcho, Writes)
