@@ -107,7 +107,7 @@ func settings(t *testing.T, p *page) {
 		}
 		key, value, isSetting := strings.Cut(line, " = ")
 		if derived, ok := strings.CutPrefix(key, "#"); ok && isSetting {
-			p.row(section+"."+derived, "[by the machine](../operating/tuning.md#memory-and-threads)", comment)
+			p.row(section+"."+derived, "[by the machine](resources.md#memory-and-threads)", comment)
 		} else if isSetting {
 			p.row(section+"."+key, "`"+value+"`", comment)
 		} else if line != "" {
