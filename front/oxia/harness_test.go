@@ -41,6 +41,7 @@ type node struct {
 	assigned  atomic.Uint32 // port of the leader that the meta servers name; 0: none
 	dropped   atomic.Bool
 	metasDown atomic.Bool
+	unrouted  atomic.Bool                                    // a second namespace is listed, whose routes cannot be fetched
 	intercept *atomic.Pointer[func(send func() error) error] // see gatetest.Links
 }
 
@@ -90,12 +91,18 @@ func (m metas) Tables() ([]*route.Description, error) {
 		return nil, nil
 	}
 	settings, err := setting.Parse(m.n.o.Envs)
-	return []*route.Description{{ID: gatetest.Table, Name: gatetest.TableName, PartitionCount: m.n.o.Shards, Settings: settings}}, err
+	all := []*route.Description{{ID: gatetest.Table, Name: gatetest.TableName, PartitionCount: m.n.o.Shards, Settings: settings}}
+	if m.n.unrouted.Load() {
+		all = append(all, &route.Description{ID: gatetest.Table + 1, Name: unroutedName, PartitionCount: 1, Settings: settings})
+	}
+	return all, err
 }
 
-func (m metas) Routes(string) (route.Routes, error) {
+const unroutedName = "unrouted"
+
+func (m metas) Routes(name string) (route.Routes, error) {
 	switch {
-	case m.n.metasDown.Load():
+	case m.n.metasDown.Load(), name == unroutedName:
 		return route.Routes{}, errNoMeta
 	case m.n.dropped.Load():
 		return route.Routes{}, route.ErrNoTable

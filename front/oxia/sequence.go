@@ -3,6 +3,7 @@ package oxia
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -181,8 +182,8 @@ func (s *service) candidates(ctx context.Context, shard shardID) (parts, error) 
 	return parts{r}, err
 }
 
-// readable returns the partitions of all namespaces on which the caller has a right. A namespace
-// whose routes cannot be fetched is left out, since findSequence asks again.
+// readable returns the partitions of all namespaces on which the caller has a right. It fails if the routes of one
+// cannot be fetched: without that namespace, findSequence might settle on the wrong one for good.
 func (s *service) readable(ctx context.Context) (all parts, err error) {
 	tables, err := s.router.AllTables(ctx)
 	if err != nil {
@@ -198,12 +199,12 @@ func (s *service) readable(ctx context.Context) (all parts, err error) {
 			continue
 		}
 		whole := shardOf(t.ID, wholePartition)
-		n, err := s.namespaceAt(ctx, whole)
-		if err != nil {
-			continue
-		}
-		if p, err := s.parts(ctx, whole.in(n.generation)); err == nil {
-			all = append(all, p...)
+		switch n, err := s.namespaceAt(ctx, whole); {
+		case errors.Is(err, errNoNamespace): // it has just been dropped
+		case err != nil:
+			return nil, s.refusal(ctx, 0, kv.ErrBusy)
+		default:
+			all = append(all, s.partsOf(ctx, n, whole.in(n.generation))...)
 		}
 	}
 	if len(all) == 0 && forbidden != nil {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	wire "github.com/arionkv/arion/idl/oxia"
 	"github.com/arionkv/arion/kv/setting"
@@ -88,4 +90,15 @@ func TestUpdatesOfSeveralSequencesWithOneNameAreRefused(t *testing.T) {
 		require.ErrorContains(t, errorOf(s.Recv()), `"q" exists under several partition keys`, "stream %d", i)
 	}
 	require.Equal(t, numbered(1), receive(t, c.at(1).sequence("q")).HighestSequenceKey)
+}
+
+func TestSearchForASequenceSkipsNoNamespace(t *testing.T) {
+	n, c := alone(t)
+	c.write(nextOf("q"))
+	unnamed := n.dial("root") // as the Go client asks
+	unnamed.shard = 0
+	n.unrouted.Store(true)
+	require.Equal(t, codes.Unavailable, status.Code(errorOf(unnamed.sequence("q").Recv())), "the other namespace may be meant")
+	n.unrouted.Store(false)
+	require.Equal(t, numbered(1), receive(t, unnamed.sequence("q")).HighestSequenceKey)
 }

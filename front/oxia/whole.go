@@ -45,11 +45,16 @@ func (s *service) parts(ctx context.Context, whole shardID) (parts, error) {
 	case err != nil:
 		return nil, s.refusal(ctx, whole, kv.ErrBusy)
 	}
+	return s.partsOf(ctx, n, whole), nil
+}
+
+// partsOf is parts for a namespace that has been looked up, and that the caller may see.
+func (s *service) partsOf(ctx context.Context, n namespace, whole shardID) parts {
 	all := make(parts, len(n.leaders))
 	for i := range all {
 		all[i] = &reader{service: s, ctx: ctx, shard: whole.sibling(int32(i)), order: n.order}
 	}
-	return all, nil
+	return all
 }
 
 // nearer compares two results in the table's key order, by secondary key and then by primary key.
