@@ -62,6 +62,7 @@ type attempt struct {
 	room    int // bytes of results
 
 	admitted atomic.Bool // a shard has taken a step, so no limit refuses the others
+	taken    []uint8     // for each part, how many steps with it the shards have taken
 
 	mu sync.Mutex // guards coordination.splits while shards are locked at once
 }
@@ -82,6 +83,7 @@ func (co *coordination) attempt(ctx context.Context) (kv.Verdict, error) {
 	a := &attempt{
 		coordination: co, Attempt: gate.Attempt{ID: max(rand.Uint64(), 1), Home: co.home, Deadline: nowSec + attemptLifeSec}, to: to,
 		parts: co.parts, places: co.places, results: make([]kv.PartResult, len(co.parts)), room: kv.MaxTransactionResults,
+		taken: make([]uint8, len(co.parts)),
 	}
 	a.divide()
 	shown, v, err := a.prepare(ctx)
@@ -233,14 +235,14 @@ func (a *attempt) step(do kv.KeyAction, g *share) *kv.KeyStep {
 	}
 }
 
-// send runs a step that evaluates parts in the client's name.
-func (a *attempt) send(ctx context.Context, s *kv.KeyStep) (reply, error) {
+// send runs a step that evaluates the parts of a share in the client's name.
+func (a *attempt) send(ctx context.Context, s *kv.KeyStep, g *share) (reply, error) {
 	if len(s.Parts) == 0 {
 		return a.to.send(ctx, s)
 	}
 	as := a.client
 	switch {
-	case a.contended > 0: // an earlier attempt has been counted, and waiting costs nothing
+	case a.contended > 0 && a.paidFor(g): // waiting costs nothing
 		as.stage = gate.Free
 	case a.admitted.Load():
 		as.stage = gate.Locking
@@ -248,15 +250,30 @@ func (a *attempt) send(ctx context.Context, s *kv.KeyStep) (reply, error) {
 	r, err := a.to.sendAs(ctx, &as, gate.RightsForPart(&s.Parts[0]), s)
 	if err == nil {
 		a.admitted.Store(true)
+		for i := g.from; i < g.to; i++ {
+			a.taken[i]++
+			a.paid[i] = max(a.paid[i], a.taken[i])
+		}
 	}
 	a.noteSplit(s, err)
 	return r, err
 }
 
+// paidFor reports whether the limits have counted the next step of a share in an earlier attempt. They refund a step
+// that is refused, as one that meets a lock is.
+func (a *attempt) paidFor(g *share) bool {
+	for i := g.from; i < g.to; i++ {
+		if a.taken[i] >= a.paid[i] {
+			return false
+		}
+	}
+	return true
+}
+
 func (a *attempt) lock(ctx context.Context, g *share, hasty bool, room int) (reply, error) {
 	s := a.step(kv.KeyLock, g)
 	s.Hasty, s.MaxResults = hasty, uint32(max(room, 0))
-	r, err := a.send(ctx, s)
+	r, err := a.send(ctx, s, g)
 	g.locked = g.locked || errors.Is(err, kv.ErrTimeout) || err == nil && r.succeeded()
 	return r, err
 }
@@ -347,7 +364,7 @@ func (a *attempt) commitStep() *kv.KeyStep {
 
 func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 	s, sent := a.commitStep(), time.Now()
-	r, err := a.send(ctx, s)
+	r, err := a.send(ctx, s, &a.last)
 	switch {
 	case !errors.Is(err, kv.ErrTimeout) || !s.Writes():
 	case s.Alone && a.receipt == nil:

@@ -2,8 +2,12 @@ package route_test
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -88,4 +92,44 @@ func TestATransactionIsNotRefusedForItsOwnCost(t *testing.T) {
 	require.Equal(t, kv.OK, b.run("id", parts...).Status)
 	_, err := b.try("", parts...)
 	require.ErrorIs(t, err, kv.ErrBusy, "the next one pays")
+}
+
+// interrupted returns a leader, and a server whose nth attempt to reach it is answered by failures[n].
+func interrupted(t *testing.T, o gatetest.Options, failures map[int32]error) (leader, origin bank) {
+	leader, links := newBank(t, o), gatetest.NewLinks(t)
+	origin = bank{Node: gatetest.Start(t, gatetest.Options{Shards: bankShards, Follows: true, Peers: links}), t: t}
+	origin.SetLeader(leader.Listen(leader.Port(leader.Mux()), gatetest.Server))
+	var attempts atomic.Int32
+	links.Intercept.Store(new(func(send func() error) error {
+		failure := failures[attempts.Add(1)]
+		if failure == nil || errors.Is(failure, kv.ErrTimeout) { // only the reply is lost
+			return cmp.Or(send(), failure)
+		}
+		return failure
+	}))
+	return leader, origin
+}
+
+func TestATransactionThatHasMetALockPaysOnce(t *testing.T) {
+	var many []kv.Part
+	for i := range kv.MaxTransactionKeys - 1 {
+		many = append(many, adding(keyIn(2, fmt.Sprint(i, "-")), 1))
+	}
+	for name, c := range map[string]struct {
+		parts     []kv.Part
+		contended int32 // the step
+	}{
+		"one shard":                   {many, 1},
+		"at a lock":                   {append(slices.Clip(many), adding(keyIn(3, "commit"), 1)), 1},
+		"at the commit":               {append(slices.Clip(many), adding(keyIn(0, "lock"), 1)), 2},
+		"after it has paid for locks": {append(slices.Clip(many), adding(keyIn(3, "commit"), 1)), 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			limited := gatetest.Options{Envs: map[string]string{"replica.write_throttling": "1*reject*0"}}
+			_, b := interrupted(t, limited, map[int32]error{c.contended: kv.ErrContended})
+			require.Equal(t, kv.OK, b.run("", c.parts...).Status)
+			_, err := b.try("", many...)
+			require.ErrorIs(t, err, kv.ErrBusy, "the next one waits for its cost")
+		})
+	}
 }

@@ -193,6 +193,7 @@ type coordination struct {
 	contended int    // attempts that have met a lock
 	doubtful  []uint64
 	splits    []uint16 // slots at which a shard seems to begin, though gossip may not say so yet
+	paid      []uint8  // for each part, the highest attempt.taken
 
 	failedRehearsals int
 }
@@ -210,7 +211,7 @@ func (co *coordination) setParts(parts []kv.Part) {
 	for i, place := range co.places {
 		co.parts[i], co.slots[i] = parts[place], slots[place]
 	}
-	co.home = co.slots[n-1]
+	co.home, co.paid = co.slots[n-1], make([]uint8, n)
 }
 
 // again is the error of an attempt that is to be followed by another. It has changed nothing, unless it has been
