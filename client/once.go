@@ -51,6 +51,18 @@ func (c *pendingCall) setTermsLocked(now wheel.Time) {
 // identifiedLocked reports whether the servers would recognise a retry.
 func (c *pendingCall) identifiedLocked() bool { return !c.terms.ID.IsZero() }
 
+// outwaitsLocked reports whether a write that may have been applied goes on after a refusal that would end a first
+// attempt. A full disk or a denial says nothing about the earlier attempt, and may end while the servers know the id.
+func (c *pendingCall) outwaitsLocked(refusal code.Code, now wheel.Time) bool {
+	switch {
+	case !c.maybe || refusal != code.DiskInsufficient && refusal != code.OperationDisabled:
+		return false
+	case c.op == &opTransaction: // whose deadline is within the life of its id
+		return true
+	}
+	return c.identifiedLocked() && c.clock.UnixMS(now) < c.terms.ID.UntilMS()
+}
+
 var errIDTooOld = &code.Error{Code: code.Timeout, Hint: "the servers no longer know whether the write was applied"}
 
 // untimelyAndUnlock follows the refusal of an id by the shard's clock, which the body tells.

@@ -35,7 +35,11 @@ func (c *pendingCall) refusedAndUnlock(e *code.Error) {
 		c.maybe = c.maybe || c.op.write
 		c.retryAndUnlock(backoffBusy, e, now)
 	default:
-		c.failAndUnlock(e)
+		if c.outwaitsLocked(e.Code, now) {
+			c.retryAndUnlock(backoffBusy, e, now)
+		} else {
+			c.failAndUnlock(e)
+		}
 	}
 }
 

@@ -63,9 +63,10 @@ func TestUnknownOutcomeLastsUntilAVerdict(t *testing.T) {
 			for _, rejection := range []fakekv.Action{
 				{Error: code.DiskInsufficient.String()}, {Reply: &arion.TransactResponse{Err: base.ErrorCodeOf(code.ACLDeny)}},
 			} {
-				s.Script(transactCalls, 1, rejection)
+				lasting := s.Script(transactCalls, 0, rejection)
 				_, err = txn.Commit(t.Context())
 				require.True(t, client.IsUnknownOutcome(err), "%v says nothing about the first Commit", err)
+				lasting.Remove()
 			}
 
 			require.Equal(t, applied, must(s.tab.TransactionOutcomeAsync(t.Context(), txn.ID()).Wait(t.Context())))

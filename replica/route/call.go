@@ -428,7 +428,7 @@ var errManyWipes = fmt.Errorf("%w: the shard holds too many wipes whose records 
 // audit log unless the call is to be retried.
 func (c *Call) failed(err error, byLeader bool) {
 	s := &c.state
-	if !s.retries.covers(err) && !c.retime(err) {
+	if !s.retries.covers(err) && !c.retime(err) && !c.outwaits(err) {
 		if !byLeader {
 			c.audit(err)
 		}

@@ -133,3 +133,18 @@ func TestATransactionThatHasMetALockPaysOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestAWriteInDoubtOutlastsAFullDiskAndADenial(t *testing.T) {
+	for _, refusal := range []error{kv.ErrNoSpace, kv.ErrDenied, gate.ErrStandby} {
+		t.Run(refusal.Error(), func(t *testing.T) {
+			leader, origin := interrupted(t, gatetest.Options{}, map[int32]error{1: refusal, 2: kv.ErrTimeout, 3: refusal, 4: refusal})
+			add := func() error {
+				w := &kv.Txn{HashKey: []byte("a"), Then: []kv.Mutation{{Kind: kv.KindAdd, Delta: 1}}}
+				return origin.Do(gatetest.WriteCall("", load.Txn, w)).Err
+			}
+			require.ErrorIs(t, add(), refusal, "a first attempt ends at once")
+			require.NoError(t, add())
+			require.Equal(t, "1", leader.get("a"))
+		})
+	}
+}

@@ -53,6 +53,13 @@ func (c *Call) retime(refusal error) bool {
 	return true
 }
 
+// outwaits reports whether a write that may have been done goes on after a refusal that would end a first attempt. A
+// full disk or a denial says nothing about the earlier attempt, and may end before the call's time does.
+func (c *Call) outwaits(refusal error) bool {
+	s := &c.state
+	return s.doubt && s.retries&retryBusy != 0 && (errors.Is(refusal, kv.ErrNoSpace) || errors.Is(refusal, kv.ErrDenied))
+}
+
 // noteDoubt follows each failed attempt. Once one at a write has gone unanswered, the attempts are extended, and stay
 // with the table that may have the outcome.
 func (c *Call) noteDoubt(err error) {

@@ -186,6 +186,37 @@ func TestRetriesFindTheOutcomeOrSayUnknown(t *testing.T) {
 	})
 }
 
+func TestRetriesOutlastAStandby(t *testing.T) {
+	onStage(t, cluster.Options{Metas: 1, Replicas: 3}, func(t *testing.T, s *stage) {
+		// refused returns the result of a write whose reply is lost, and whose retries meet a standby.
+		refused := func(write func(context.Context, *client.Table) error) <-chan error {
+			finish, result := interrupted(t.Context(), s.Cluster, "t", write), make(chan error, 1)
+			s.do("envs set replica.deny_client_request standby*write --table t")
+			time.Sleep(3 * time.Second)
+			require.ErrorIs(t, s.table.Set(t.Context(), aHashKey, aSortKey, nil), client.ErrDisabled, "a first attempt ends at once")
+			go func() { result <- finish() }()
+			return result
+		}
+		transaction := func(ctx context.Context, t *client.Table) error {
+			_, err := t.Transaction().Then(aHashKey, client.IncrMutation(aSortKey, 1)).Commit(ctx)
+			return err
+		}
+		for i, write := range []func(context.Context, *client.Table) error{incrementTo(aHashKey, 1), transaction} {
+			result := refused(write)
+			time.Sleep(5 * time.Second)
+			s.do("envs del replica.deny_client_request --table t")
+			require.NoError(t, <-result)
+			require.Equal(t, fmt.Sprint(i+1), s.value())
+			time.Sleep(3 * time.Second)
+		}
+
+		began := time.Now()
+		require.True(t, client.IsUnknownOutcome(<-refused(incrementTo(aHashKey, 3))))
+		require.Less(t, time.Since(began), 11*time.Minute, "the retries end with the life of the id")
+		require.Equal(t, "3", s.value())
+	})
+}
+
 // request returns the status and the body of the answer to an HTTP request.
 func request(ctx context.Context, dial mishap.Dial, method, url, idempotencyKey string) string {
 	req, err := http.NewRequestWithContext(ctx, method, url, nil)
@@ -347,9 +378,11 @@ func TestTTLsBeginAfterTheWaitForALeader(t *testing.T) {
 // plantOutcome leaves a client without the reply to an increment. Its retry stays with the table that it has begun with.
 func (x *crossing) plantOutcome() func(fate) {
 	k := lowKeys("once", 1)[1]
-	finish := interrupted(x.ctx, x.from.records.site.Cluster, x.from.records.name, incrementTo([]byte(k), 1))
+	ctx, cancel := context.WithCancel(x.ctx)
+	finish := interrupted(ctx, x.from.records.site.Cluster, x.from.records.name, incrementTo([]byte(k), 1))
 	same := x.sameFields(k)
 	return func(f fate) {
+		time.AfterFunc(10*time.Second, cancel) // at a standby it would go on until the other states have expired
 		if err := finish(); f == kept {
 			x.succeeds(err)
 		} else {
