@@ -277,7 +277,7 @@ func TestNotes(t *testing.T) {
 	r := rebuild([]*arion.HoldingsResponse{one, two})
 	require.Equal(t, []Kind{MissingServer, NoMajority}, kinds(r.Notes))
 	require.Contains(t, r.Notes[0].Text, address(3))
-	require.Contains(t, r.Notes[1].Text, "alone")
+	require.Contains(t, r.Notes[1].Text, "`shard recover alone`", "as the shell spells it")
 
 	two.Held[0].Sound = false
 	r = rebuild([]*arion.HoldingsResponse{one, two})

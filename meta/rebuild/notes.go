@@ -126,7 +126,7 @@ func (m *merger) minorities(t *catalog.Table, sound map[arion.ReplicaRef]bool) {
 	}
 	if len(without) > 0 {
 		m.note(NoMajority, "table %s: too few replicas of %d shards were reached to elect a leader: %s. Bring the missing servers back; "+
-			"if that is impossible, `shard.recover %s` forms them anew once the metas run", t.Name, len(without), some(without), t.Name)
+			"if that is impossible, `shard recover %s` forms them anew once the metas run", t.Name, len(without), some(without), t.Name)
 	}
 	if len(unheld) > 0 {
 		m.note(Unheld, "table %s: nobody reached knows who holds %d shards: %s. Bring the missing servers back", t.Name, len(unheld), some(unheld))

@@ -39,3 +39,13 @@ func TestDryRunOfARecoveryNeedsAnAnswer(t *testing.T) {
 		require.NotEqual(t, ExitOK, s.run("shard recover all --dry-run"))
 	})
 }
+
+func TestRecoveryOfSeveralShardsHasALineForEach(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("shard.recover", "1.0  would be formed anew\n1.1  refused: its nodes answer\nnothing was changed\n")
+		require.Contains(t, s.ok("shard recover all --dry-run"), "\nnote: temp.0 would be formed anew\nnote: temp.1 refused: its nodes answer\n")
+		require.Contains(t, s.ok("shard recover all --dry-run -o json"), `"radius":"1.0 would be formed anew 1.1 refused: its nodes answer nothing was changed"`)
+		s.says("shard.recover", "1.0  is formed anew from 10.0.0.1:1\n1.1  is formed anew from 10.0.0.2:1\n")
+		require.Contains(t, s.ok("shard recover all --yes"), "temp.0  is formed anew from 10.0.0.1:1\ntemp.1  is formed anew")
+	})
+}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -92,10 +93,18 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 		if _, refused := errors.AsType[*admin.Refusal](err); refused && c.FlagOn("dry_run") {
 			text, err = err.Error(), nil
 		}
-		return cli.Plan{Act: "recover " + c.Text(0), Radius: strings.Join(strings.Fields(text), " "), Object: c.Text(0), Lost: true}, err
+		p := cli.Plan{Act: "recover " + c.Text(0), Object: c.Text(0), Lost: true}
+		if err == nil {
+			p.Radius, p.Notes = describeRecovery(withShardNames(ctx, c, a, text), c.Session.Printer.People())
+		}
+		return p, err
 	}
 	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
-		err := c.Message(recoverShards(ctx, c, a, true))
+		text, err := recoverShards(ctx, c, a, true)
+		if err == nil {
+			text = withShardNames(ctx, c, a, text)
+		}
+		err = c.Message(text, err)
 		if refused, ok := errors.AsType[*admin.Refusal](err); ok { // for each shard on a line of its own
 			refused.Text = strings.ReplaceAll(strings.TrimSpace(refused.Text), "\n", "; ")
 			refused.Try = "doctor tells what each waits for"
@@ -105,6 +114,25 @@ func runRecover(ctx context.Context, c *cli.Run) error {
 		}
 		return err
 	})
+}
+
+// withShardNames gives people the table's name in place of its id, in each line that begins with a shard.
+func withShardNames(ctx context.Context, c *cli.Run, a *admin.Admin, text string) string {
+	return leadingShard.ReplaceAllStringFunc(text, c.ShardNames(ctx, a))
+}
+
+var leadingShard = regexp.MustCompile(`(?m)^\d+\.\d+\b`)
+
+// describeRecovery turns the servers' preview, which has a line for each shard and a closing one, into the parts of a
+// plan. People get the lines of several shards one by one, since they must read them all before they agree.
+func describeRecovery(preview string, people bool) (radius string, notes []string) {
+	for line := range strings.Lines(strings.TrimSpace(preview)) {
+		notes = append(notes, strings.Join(strings.Fields(line), " "))
+	}
+	if !people || len(notes) <= 2 {
+		return strings.Join(notes, " "), nil
+	}
+	return "several shards have no leader", notes
 }
 
 // runAddMeta also prints the meta.servers that the new one must be started with: the present voters and itself.
