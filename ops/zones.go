@@ -42,6 +42,25 @@ const (
 	Electing = "that is a majority, an election is under way"
 )
 
+// Hazards describes the links that are cut, and the zones that the cluster could not lose.
+func (t *Topology) Hazards() (all []string) {
+	for _, l := range t.Links {
+		if l.Cut {
+			all = append(all, l.describeCut())
+		}
+	}
+	for _, zone := range slices.Sorted(maps.Keys(t.Indispensable)) {
+		if n := t.Indispensable[zone]; n > 0 {
+			all = append(all, fmt.Sprintf("the loss of zone %s would leave %s without a majority", zone, plural.Count(n, "shard")))
+		}
+	}
+	return all
+}
+
+func (l ZoneLink) describeCut() string {
+	return fmt.Sprintf("the link between zones %s and %s is cut", l.Zones[0], l.Zones[1])
+}
+
 func (t *Topology) hasCut() bool {
 	return slices.ContainsFunc(t.Links, func(l ZoneLink) bool { return l.Cut })
 }
@@ -71,7 +90,7 @@ func (d *doctor) cutLinks() {
 	}
 	for _, l := range d.now.Topology.Links {
 		if l.Cut {
-			d.find(severity, "cluster", fmt.Sprintf("the link between zones %s and %s is cut", l.Zones[0], l.Zones[1]), evidence,
+			d.find(severity, "cluster", l.describeCut(), evidence,
 				"repair the network; the servers at both ends run, so do not replace them")
 		}
 	}
@@ -83,7 +102,7 @@ func (d *doctor) zones() {
 	for _, zone := range slices.Sorted(maps.Keys(all)) {
 		if all[zone] > 0 {
 			d.find(Warning, "zone "+zone, "its loss would leave shards without a majority", plural.Count(all[zone], "shard"),
-				"cluster status; repair spreads the replicas once three zones have nodes in service with room")
+				"node list; shard list; repair spreads the replicas once three zones have nodes in service with room")
 		}
 	}
 	exists := func(zone string) bool {

@@ -49,3 +49,12 @@ func TestRecoveryOfSeveralShardsHasALineForEach(t *testing.T) {
 		require.Contains(t, s.ok("shard recover all --yes"), "temp.0  is formed anew from 10.0.0.1:1\ntemp.1  is formed anew")
 	})
 }
+
+func TestStatusNamesTheHazardsOfZones(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.says("repair.status", "every shard has all of its replicas at work")
+		s.says("zone.status", `{"indispensable":{"a":7,"b":0},"links":[{"zones":["a","b"]},{"zones":["a","c"],"cut":true}]}`)
+		require.Contains(t, s.ok("cluster status"), "every shard has all of its replicas at work; "+
+			"the link between zones a and c is cut; the loss of zone a would leave 7 shards without a majority")
+	})
+}

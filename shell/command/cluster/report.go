@@ -22,7 +22,12 @@ func runStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	for _, r := range status.Repairs {
 		rows = append(rows, []any{named(r.Shard), r.Text})
 	}
-	return showReport(c, status, describeRepairs(status), []string{"shard", "trouble"}, rows)
+	summary := describeRepairs(status)
+	if c.Session.Printer.People() {
+		topology, _ := admin.Call(ctx, a, metacmd.ZoneStatus) // older servers have none, and doctor checks it too
+		summary = strings.Join(append([]string{summary}, topology.Hazards()...), "; ")
+	}
+	return showReport(c, status, summary, []string{"shard", "trouble"}, rows)
 }
 
 // describeRepairs is the headline of a status for people.
