@@ -154,6 +154,9 @@ func (a *Admin) metasByUse(ctx context.Context) ([]string, error) {
 	if errors.Is(err, client.ErrNotSupported) {
 		return nil, err // these are no meta servers
 	}
+	if err != nil && ctx.Err() != nil {
+		return nil, err // no time is left to try one, and the first on the list would get the blame
+	}
 	// After any other error there are no facts, which leaves the servers known at first.
 	var servers []string
 	for _, addr := range slices.Concat([]string{facts.Get("primary_meta_server")}, known, strings.Split(facts.Get("meta_servers"), ",")) {

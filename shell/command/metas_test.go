@@ -58,3 +58,11 @@ func TestStatusNamesTheHazardsOfZones(t *testing.T) {
 			"the link between zones a and c is cut; the loss of zone a would leave 7 shards without a majority")
 	})
 }
+
+func TestCommandWithoutMetaServersBlamesNoSingleOne(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("ls")
+		s.kv.Meta(0).Stop()
+		require.Contains(t, s.ends(ExitUnreachable, "cluster status"), "no meta server answered")
+	})
+}
