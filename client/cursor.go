@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
@@ -12,6 +13,8 @@ import (
 // Cursor is the place of a scanner, behind the last record delivered, with what
 // it was asked to deliver. It is printable text and may be kept for as long as the
 // table lives.
+//
+// Whoever can edit a Cursor chooses what is read. Give untrusted callers a Scanner.PageToken instead.
 type Cursor string
 
 // cursorFormat begins every cursor; another number is another layout.
@@ -84,11 +87,50 @@ func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
 	if err := decodeCursor(string(c), t.name, &d); err != nil {
 		return nil, invalid("scan", t.name, "cursor: %w", err)
 	}
+	return t.scannerAt(&d), nil
+}
+
+// Resume is Table.ResumeScan for a cursor that must agree with s. Its hash key, bounds, filters, direction and partition must
+// be those of s, as far as s has any. The new scanner delivers values and expiry times if s does.
+func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
+	var d cursorData
+	if err := decodeCursor(string(c), s.t.name, &d); err != nil {
+		return nil, invalid("scan", s.t.name, "cursor: %w", err)
+	}
+	if what := d.conflictWith(s); what != "" {
+		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with another %s", what)
+	}
+	d.Options.NoValue, d.Options.Expiry = s.o.NoValue, s.o.Expiry
+	return s.t.scannerAt(&d), nil
+}
+
+// conflictWith names something that s asks for and the cursor does not, or returns "".
+func (d *cursorData) conflictWith(s *Scanner) string {
+	differs := func(asked, held Filter) bool {
+		return asked.Type != NoFilter && (asked.Type != held.Type || !bytes.Equal(asked.Pattern, held.Pattern))
+	}
+	switch asked, held := &s.bounds, &d.Bounds; {
+	case s.ordered && (!d.ordered() || !bytes.Equal(s.hashKey, d.HashKey)):
+		return "hash key"
+	case len(asked.Start) > 0 && (!bytes.Equal(asked.Start, held.Start) || asked.StartExclusive != held.StartExclusive),
+		len(asked.Stop) > 0 && (!bytes.Equal(asked.Stop, held.Stop) || asked.StopInclusive != held.StopInclusive):
+		return "range"
+	case differs(s.o.SortKeys, d.Options.SortKeys), differs(s.o.HashKeys, d.Options.HashKeys):
+		return "filter"
+	case s.o.Reverse && !d.Options.Reverse:
+		return "direction"
+	case !s.ordered && s.slots != key.AllSlots && s.slots != d.Slots:
+		return "partition"
+	}
+	return ""
+}
+
+func (t *Table) scannerAt(d *cursorData) *Scanner {
 	s := &Scanner{t: t, pin: new(pin), o: d.Options, ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.pin.number.Store(d.Number)
 	s.beginAt(d.Place)
 	s.at.over = d.Ended
-	return s, nil
+	return s
 }
 
 func (d *cursorData) ordered() bool { return d.Ordered || d.Options.Reverse && len(d.HashKey) > 0 }

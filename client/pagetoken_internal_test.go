@@ -1,0 +1,34 @@
+package client
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv/key"
+)
+
+// Anybody can compute the checksum, so the place itself must not lead out of the scan.
+func FuzzForgedPageToken(f *testing.F) {
+	for _, at := range []string{"", "a", "m", "z", "\x00\x05otherkey", "\x00\x00\x00\x01"} {
+		f.Add(byte(tokenAfterKey), []byte(at))
+		f.Add(byte(tokenAtSlot), []byte(at))
+	}
+	f.Fuzz(func(t *testing.T, kind byte, at []byte) {
+		table := &Table{name: "temp"}
+		forge := func(s *Scanner) (*Scanner, error) {
+			b := slices.Concat([]byte{kind}, make([]byte, tokenHeadLen-1), at)
+			return s.ContinueAt(base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, s.tokenSum(b))))
+		}
+		if s, err := forge(table.Scan([]byte("h"), Range{Start: []byte("k"), Stop: []byte("p")}, ScanOptions{})); err == nil && len(s.at.After) > 0 {
+			require.GreaterOrEqual(t, string(s.at.After), "\x00\x01hk")
+			require.LessOrEqual(t, string(s.at.After), "\x00\x01hp")
+		}
+		if s, err := forge(table.scanSlots(key.Slots{From: 256, To: 512}, ScanOptions{})); err == nil {
+			require.EqualValues(t, 1, s.at.slot()/256)
+		}
+	})
+}
