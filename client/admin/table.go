@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -90,11 +91,14 @@ type CreateOptions struct {
 // CreateTable makes a table and gives its id. The servers answer when every
 // partition exists; WaitReady tells when every replica does.
 //
+// A table that exists is a success unless it has Differences, so a program may create its tables at every start.
+//
 // Without FailIfExists the call is idempotent and is repeated after a lost reply. With it, a
 // repetition could fail on the table that the first attempt created, so the outcome is reported as
 // unknown instead.
 func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (int32, error) {
 	c := operation{op: "create-table", target: name, rpc: frame.RPCCreateApp, repeatable: !o.FailIfExists, changes: true}
+	given := o
 	o.Partitions, o.Replicas = cmp.Or(o.Partitions, DefaultPartitions), cmp.Or(o.Replicas, 3)
 	if o.Model != "" {
 		if other := o.Envs[setting.ModelName]; other != "" && other != o.Model {
@@ -121,26 +125,45 @@ func (a *Admin) CreateTable(ctx context.Context, name string, o CreateOptions) (
 	reply := wire.NewConfigurationCreateAppResponse()
 	err := a.meta(ctx, c, arg, reply)
 	if code.Of(err) == code.InvalidParameters {
-		err = a.existing(ctx, c, o, explain(err, fmt.Sprintf("too few replica servers are in service for %d replicas", o.Replicas)))
+		return a.existing(ctx, c, given, explain(err, fmt.Sprintf("too few replica servers are in service for %d replicas", o.Replicas)))
 	}
 	return reply.Appid, err
 }
 
-// existing turns refusal into ErrTableExists if there is a table of that name. Servers use the same
-// code for invalid options and for a table that exists with other options, so it takes a second
-// call to tell the two apart.
-func (a *Admin) existing(ctx context.Context, c operation, o CreateOptions, refusal error) error {
+// existing decides a refused creation by the table of that name, if there is one. Servers use the same
+// code for invalid options and for a table that differs in any way, so it takes a second call to tell.
+func (a *Admin) existing(ctx context.Context, c operation, o CreateOptions, refusal error) (int32, error) {
 	t, err := a.GetTable(ctx, c.target)
 	if err != nil {
-		return refusal
+		return 0, refusal
 	}
-	hint := fmt.Sprintf("the table exists with %d partitions of %d replicas", t.Partitions, t.Replicas)
-	if wanted := (Table{Envs: o.Envs}).Model(); t.Model() != wanted {
-		hint = fmt.Sprintf("the table exists with the model %s, which cannot be changed to %s", t.Model(), wanted)
-	} else if t.Partitions == o.Partitions && t.Replicas == o.Replicas {
-		hint = "the table exists with other settings"
+	hint := "the table exists"
+	if differences := o.Differences(t); len(differences) > 0 {
+		hint += " with " + strings.Join(differences, "; ")
+	} else if !o.FailIfExists {
+		return t.ID, nil
 	}
-	return &Error{Op: c.op, Target: c.target, Kind: ErrTableExists, Code: code.InvalidParameters, Hint: hint}
+	return 0, &Error{Op: c.op, Target: c.target, Kind: ErrTableExists, Code: code.InvalidParameters, Hint: hint}
+}
+
+// Differences describes where t is not what o asks for. It compares the model, and of the rest only what o gives.
+func (o CreateOptions) Differences(t Table) (all []string) {
+	if wanted := cmp.Or(o.Model, Table{Envs: o.Envs}.Model()); t.Model() != wanted {
+		all = append(all, fmt.Sprintf("the model %s, which cannot be changed to %s", t.Model(), wanted))
+	}
+	if cmp.Or(o.Partitions, t.Partitions) != t.Partitions || cmp.Or(o.Replicas, t.Replicas) != t.Replicas {
+		all = append(all, fmt.Sprintf("%d partitions of %d replicas", t.Partitions, t.Replicas))
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.Envs)) {
+		value, set := t.Envs[name]
+		if s := setting.Find(name); !set && s != nil {
+			value = s.Default
+		}
+		if value != o.Envs[name] && name != setting.ModelName {
+			all = append(all, fmt.Sprintf("%s=%q instead of %q", name, value, o.Envs[name]))
+		}
+	}
+	return all
 }
 
 // DropOptions of dropping a table.

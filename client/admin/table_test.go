@@ -85,7 +85,15 @@ func TestRefusedCreateIsExplainedOnlyByATableThatExists(t *testing.T) {
 		refusal := &wire.ConfigurationCreateAppResponse{Err: base.ErrorCodeOf(code.InvalidParameters), HintMessage: new("too few nodes")}
 		c.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 0, fakekv.Action{Reply: refusal})
 		require.Regexp(t, "^create-table new: invalid argument.*too few nodes$", errOf(a.CreateTable(t.Context(), "new", admin.CreateOptions{})))
-		require.ErrorContains(t, errOf(a.CreateTable(t.Context(), "temp", admin.CreateOptions{Partitions: 2})), "exists with other settings")
+		require.NoError(t, a.SetEnvs(t.Context(), "temp", map[string]string{"changes.keep": "60"}))
+		for _, o := range []admin.CreateOptions{{}, {Partitions: 2, Model: "records"}, {Envs: map[string]string{"changes.keep": "60", "default_ttl": "0"}}} {
+			id, err := a.CreateTable(t.Context(), "temp", o)
+			require.NoError(t, err, "only what is given is compared")
+			require.EqualValues(t, 1, id)
+		}
+		require.ErrorIs(t, errOf(a.CreateTable(t.Context(), "temp", admin.CreateOptions{FailIfExists: true})), admin.ErrTableExists)
+		longer := admin.CreateOptions{Envs: map[string]string{"changes.keep": "90"}}
+		require.ErrorContains(t, errOf(a.CreateTable(t.Context(), "temp", longer)), `exists with changes.keep="60" instead of "90"`)
 		ordered := admin.CreateOptions{Partitions: 2, Envs: map[string]string{"storage.model": "ordered"}}
 		require.ErrorContains(t, errOf(a.CreateTable(t.Context(), "temp", ordered)), "the model records, which cannot be changed to ordered")
 	})
