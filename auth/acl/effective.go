@@ -75,7 +75,7 @@ func (s *Effective) add(g Granted, role Role) {
 
 // on returns the rights that hold on all of a table, and those that hold on at least a part of it.
 // The table "" is the cluster, on which a grant for a part gives nothing. On a table,
-// such a grant gives no more than List, Script and partRights, whatever its role.
+// such a grant gives no more than List and partRights, whatever its role.
 func (s *Effective) on(table string) (whole, some Rights) {
 	for i := range s.grants {
 		switch g := &s.grants[i]; {
@@ -84,14 +84,14 @@ func (s *Effective) on(table string) (whole, some Rights) {
 			whole |= g.rights
 		case table != "":
 			some |= g.rights & partRights
-			whole |= g.rights & (List | Script) // neither concerns a part
+			whole |= g.rights & List // it concerns no part
 		}
 	}
 	return whole, whole | some
 }
 
 // partRights are those that make sense on a part. Drop truncates a set.
-const partRights = Read | Write | Drop
+const partRights = Read | Write | Drop | Script
 
 // Parts returns where in the table the wanted rights hold, and false if they are certain to hold
 // nowhere. The rights may come from grants on different parts, so Parts.Has has the last word.
@@ -112,3 +112,6 @@ func (r *Rules) May(user string, want Rights, table, part string) bool {
 
 // QuotaOf is what the roles of a user add up to.
 func (r *Rules) QuotaOf(user string) Quota { return r.ofUser(user).Quota }
+
+// LostOnPart returns those of the rights that a grant on a part of a table does not give.
+func (r Rights) LostOnPart() Rights { return r &^ (partRights | List) }

@@ -305,10 +305,12 @@ func TestRunningAScriptNeedsARight(t *testing.T) {
 	s := start(t, gatetest.Options{Rules: `{"roles": {"scripts": {"rights": "script"}}, "users": {
 		"plain": {"grants": [{"role": "writer", "tables": "*"}]},
 		"reader": {"grants": [{"role": "reader", "tables": "*"}, {"role": "scripts", "tables": "*"}]},
+		"locker": {"grants": [{"role": "writer", "tables": "*"}, {"role": "scripts", "tables": "*", "part": "lock:*"}]},
 		"part": {"grants": [{"role": "writer", "tables": "*", "part": "a*"}, {"role": "scripts", "tables": "*"}]}}}`})
 	const incr, get = "return(redis.call('incr',KEYS[1]))", "return(redis.call('get',KEYS[1]))"
 	s.dialAs("plain").script("EVAL return(1) 0 -> -NOPERM the user plain lacks the right script on table ...\n SCRIPT FLUSH -> -NOPERM ...")
 	s.dialAs("part").script("EVAL " + incr + " 1 a -> :1 \n EVAL " + get + " 1 b -> -NOPERM ...")
+	s.dialAs("locker").script("EVAL " + incr + " 1 lock:1 -> :1 \n EVAL " + incr + " 2 lock:1 b -> -NOPERM ...\n INCR b -> :1")
 	s.dialAs("reader").script("EVAL " + get + " 1 a -> $1 \n EVAL " + incr + " 1 a -> -NOPERM ...")
 }
 
