@@ -22,14 +22,14 @@ import (
 	"github.com/arionkv/arion/test/ports"
 )
 
-// Options of a cluster. The zero value is one replica server with the table temp.
+// Options of a cluster. The zero value is three replica servers with the table temp.
 type Options struct {
 	// Binary is the program. The default is what the variable ARION_BIN names, or else arion in the PATH.
 	Binary string
 	// Tables are created before Start returns. Each is a name, or NAME:PARTITIONS. client/admin can
 	// create others, with any settings.
 	Tables []string
-	// Replicas is the number of replica servers; 0 = 1.
+	// Replicas is the number of replica servers; 0 = 3, which a table needs by default.
 	Replicas int
 }
 
@@ -49,7 +49,7 @@ func Start(tb testing.TB, o Options) *Box {
 	if o.Replicas < 0 {
 		tb.Fatalf("onebox: Replicas is %d", o.Replicas)
 	}
-	replicas, dir := cmp.Or(o.Replicas, 1), tb.TempDir()
+	replicas, dir := cmp.Or(o.Replicas, 3), tb.TempDir()
 	b := &Box{port: ports.Reserve(tb, 1+replicas)}
 	cmd := exec.Command(program, launch.OneboxArgs(filepath.Join(dir, "data"), b.port, "--replicas", strconv.Itoa(replicas))...)
 	for _, table := range o.Tables {

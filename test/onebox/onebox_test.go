@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/onebox"
 )
@@ -17,7 +18,9 @@ import (
 func TestBoxServesUntilItsTestEnds(t *testing.T) {
 	var addr string
 	t.Run("running", func(t *testing.T) {
-		box := onebox.Start(t, onebox.Options{Binary: cluster.Binary(t), Tables: []string{"users", "small:2"}, Replicas: 3})
+		box := onebox.Start(t, onebox.Options{Binary: cluster.Binary(t), Tables: []string{"users", "small:2"}})
+		_, err := admin.New(box.Client()).CreateTable(t.Context(), "plain", admin.CreateOptions{})
+		require.NoError(t, err, "the defaults of both packages fit each other")
 		require.NoError(t, box.Client().Table("users").Set(t.Context(), []byte("h"), []byte("s"), nil))
 		partitions, err := box.Client().Table("small").Partitions(t.Context())
 		require.NoError(t, err)
