@@ -173,12 +173,21 @@ paths:
       parameters: [*table, *maxAge, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *sortKeySuffix, *sortKeyContains,
         *limit, *cursor, *reverse, *keysOnly, *base64]
       responses: &ofList {"200": *page, default: *error}
+    delete:
+      summary: Delete a range of the records of a hash key, or all of them, in one atomic step.
+      parameters: [*table, *idempotencyKey, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix,
+        &all {name: all, in: query, schema: {type: boolean}, description: Required in place of a range to delete every record of the hash key.}]
+      responses: &ofDeleteRange {"204": {description: The range is empty now.}, default: *error}
   /tables/{table}/records:
     get:
       summary: Scan the table, or list the records of any hash key.
       parameters: [*table, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
         *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *limit, *cursor, *reverse, *keysOnly, *base64]
       responses: *ofList
+    delete:
+      summary: Delete a range of the records of any hash key but the empty one.
+      parameters: [*table, *idempotencyKey, *hashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *all]
+      responses: *ofDeleteRange
   /tables/{table}/count:
     get:
       summary: Count the records of a hash key or of the table.

@@ -33,7 +33,10 @@ var (
 		"DELETE": {(*request).delete, []string{"hash_key", "sort_key"}},
 	}
 	oneCounter  = resource{"POST": {(*request).increment, []string{"hash_key", "sort_key", "by", "ttl"}}}
-	manyRecords = resource{"GET": {(*request).list, append([]string{"limit", "cursor", "reverse", "keys_only", "base64", "max_age_ms"}, filterParams...)}}
+	manyRecords = resource{
+		"GET":    {(*request).list, append([]string{"limit", "cursor", "reverse", "keys_only", "base64", "max_age_ms"}, filterParams...)},
+		"DELETE": {(*request).deleteRange, append([]string{"hash_key", "all"}, rangeParams...)},
+	}
 )
 
 // resources are the paths below that of a table. A segment in braces is a parameter. Paths without

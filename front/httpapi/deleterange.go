@@ -1,0 +1,68 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// rangeParams are the filters that select one span of sort keys.
+var rangeParams = []string{"sort_key_from", "sort_key_below", "sort_key_prefix"}
+
+// deleteRange deletes records of one hash key in one atomic step, whose time does not grow with their number.
+func (r *request) deleteRange(ctx context.Context) error {
+	if err := cmp.Or(r.refuseBody(), r.checkDeletedRange()); err != nil {
+		return err
+	}
+	q, err := r.params.selection()
+	if err != nil {
+		return err
+	}
+	if bytes.Compare(q.Lower, q.Upper) >= 0 {
+		return errInvalid.because("no sort key can lie in this range")
+	}
+	head := key.AppendStored(nil, q.HashKey, nil)
+	m := kv.Mutation{Kind: kv.KindRemoveRange, SortKey: q.Lower[len(head):]}
+	if below, within := bytes.CutPrefix(q.Upper, head); within {
+		m.Value = below
+	}
+	c := route.Call{Op: load.Txn, Needs: acl.Write, Write: &kv.Txn{HashKey: q.HashKey, Then: []kv.Mutation{m}}, ID: r.writeID(q.HashKey, 0)}
+	kv.UseLazy(c.Write, r.gate.ReleaseLevel())
+	if err := r.call(ctx, &c); err != nil {
+		return err
+	}
+	if c.Status != kv.OK {
+		return errTooLarge.because("this table cannot delete so many records in one step, so none were deleted; narrow the range, or use arion multi_del_range")
+	}
+	r.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// checkDeletedRange refuses what would delete more than was meant, such as the URL of a record that has lost its sort key.
+func (r *request) checkDeletedRange() error {
+	switch all, err := r.params.flag("all"); {
+	case err != nil:
+		return err
+	case r.params["hash_key"] == "":
+		return errInvalid.because("a range is deleted within one hash_key, which must not be empty; arion clear_data clears a table")
+	case has(r.http, "If-Match") || has(r.http, "If-None-Match") || has(r.http, "If-Unmodified-Since"):
+		return errInvalid.because("a range has no version, so its deletion cannot have a condition")
+	case all == slices.ContainsFunc(rangeParams, r.params.has):
+		return errInvalid.because("give either all=true, to delete every record of the hash key, or some of %s", strings.Join(rangeParams, ", "))
+	}
+	for _, name := range rangeParams {
+		if r.params.has(name) && r.params[name] == "" {
+			return errInvalid.because("%s is empty; give it a value, or leave it out", name)
+		}
+	}
+	return nil
+}
