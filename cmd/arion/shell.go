@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -15,6 +14,7 @@ import (
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/shell"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command"
 	"github.com/arionkv/arion/shell/profile"
 	"github.com/arionkv/arion/shell/render"
@@ -83,7 +83,7 @@ func (s *shellFlags) options() (shell.Options, error) {
 		return o, usageError{err}
 	}
 	text := s.resolve("timeout", &s.timeout, p.Timeout, o.Origins)
-	if o.Timeout, err = time.ParseDuration(text); err != nil || o.Timeout <= 0 {
+	if o.Timeout, err = cli.Duration(text); err != nil || o.Timeout <= 0 {
 		return o, usageError{fmt.Errorf("--timeout is %q; use a form such as 500ms, 10s or 1m", text)}
 	}
 	if o.Bytes, err = s.byteForm(); err != nil {
@@ -301,7 +301,7 @@ const shellVerb = "shell"
 // promptOnly lists commands that are hidden from the binary's help, mostly because they only affect
 // later commands of the same shell.
 var promptOnly = map[string]bool{
-	"use": true, "enable": true, "disable": true, "timeout": true, "escape_all": true, "exit": true, "cc": true,
+	"use": true, "more": true, "enable": true, "disable": true, "timeout": true, "escape_all": true, "exit": true, "cc": true,
 	"enable_atomic_idempotent": true, "disable_atomic_idempotent": true,
 }
 

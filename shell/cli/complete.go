@@ -156,7 +156,12 @@ var flagValues = map[string][]string{
 }
 
 func (s *Session) completeValue(f *pflag.Flag, last string) []string {
+	if values := f.Annotations[ValuesMark]; values != nil {
+		return values
+	}
 	switch f.Name {
+	case "envs":
+		return s.candidates("env", last)
 	case "table", "app_name", "target_app_name", "table_name":
 		return s.candidates("table", last)
 	case "node", "from", "to", "target", "node_list", "address":
@@ -165,9 +170,6 @@ func (s *Session) completeValue(f *pflag.Flag, last string) []string {
 		return s.files(last)
 	case "target_cluster_name":
 		return s.candidates("context", last)
-	}
-	if values := f.Annotations[ValuesMark]; values != nil {
-		return values
 	}
 	return flagValues[f.Name]
 }

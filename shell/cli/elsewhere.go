@@ -34,6 +34,7 @@ var Elsewhere = []struct{ Words, Here, Reason string }{
 		Reason: "there are no lists and sets: a hash key holds records in the order of their sort keys; multi_set, multi_get_range and multi_del work on them"},
 	{Words: "subscribe psubscribe publish", Reason: "the command changes prints each change of a table"},
 	{Words: "multi exec watch_keys begin commit txn transact", Here: "transaction"},
+	{Words: "it next", Here: "more"},
 	{Words: "keys", Here: "scan --no_value"},
 	{Words: "dbsize", Here: "count_data"},
 	{Words: "truncate truncate_table flushall flushdb", Here: "clear_data"},

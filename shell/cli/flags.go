@@ -25,9 +25,10 @@ var commonFlags = []struct {
 	{"hex", "", "print keys and values as hex:…", false},
 	{"b64", "", "print keys and values as b64:…", false},
 	{"escape_all", "", "print every byte as \\xHH", false},
+	{"raw", "", "print keys and values as they are, except to a terminal", false},
 	{"bytes", "", "print sizes in bytes, without units", false},
 	{"trace", "", "log routing, connections, attempts and answers to standard error", false},
-	{"columns", "", "columns to show, separated by commas", true},
+	{"columns", "", "columns to show, separated by commas; value.NAME is a member of a JSON value", true},
 	{"sort", "", "column to sort by; -column from high to low", true},
 	{"like", "", "rows with a cell that matches a regular expression", true},
 }
@@ -39,7 +40,7 @@ const commonMark = "common"
 func addCommonFlags(flags *pflag.FlagSet, v *Verb) {
 	if v.Changes {
 		flags.Bool("yes", false, "do not ask for confirmation")
-		flags.Bool("dry_run", false, "show what would be done, and change nothing")
+		DryRunFlag(flags)
 	}
 	if v.AnyReplica {
 		flags.String("max_age", "", "let the nearest replica answer if it is so fresh, such as 5s")
@@ -130,6 +131,9 @@ func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 	if on, _ := flags.GetBool("json"); on {
 		p.Format = render.JSON
 	}
+	if commonSwitch(flags, "raw") && p.Screen == nil { // a terminal obeys control bytes
+		p.Bytes = render.Raw
+	}
 	for _, form := range []render.ByteForm{render.Hex, render.Base64, render.EscapeAll} {
 		if commonSwitch(flags, string(form)) {
 			p.Bytes = form
@@ -154,7 +158,7 @@ func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 // ParseDuration reads 500ms, 2s, 1m; a plain number is milliseconds, as the
 // Pegasus shell has them.
 func ParseDuration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
+	d, err := Duration(text)
 	if err != nil {
 		d, err = time.ParseDuration(text + "ms")
 	}

@@ -36,6 +36,10 @@ type Invocation struct {
 	// Exit is the status if the verb returns no error. It is not 0 after a negative answer, or
 	// after an import with rejects.
 	Exit int
+	// Position is what the verb has passed to OfferMore, if this run continues its result.
+	Position string
+	// rest is nil unless the result is shown in pages.
+	rest *rest
 }
 
 // Open starts the result. columns are the JSON names of a row's values; line
@@ -232,14 +236,6 @@ func (c *Run) DecodeArgs(to ...*[]byte) (err error) {
 	return err
 }
 
-// Ttl reads argument n, a number of seconds; absent means none.
-func (c *Run) Ttl(n int) (time.Duration, error) {
-	if n >= len(c.Args) {
-		return 0, nil
-	}
-	return Seconds("ttl_in_seconds", c.Text(n))
-}
-
 // Seconds parses a TTL: a number of seconds, a Go duration, or whole days or weeks such as 7d. Only
 // a plain 0 yields zero, which means no expiry; a duration below one second is refused rather than
 // rounded to it. The upper bound is that of the protocol's 32-bit field.
@@ -247,14 +243,7 @@ func Seconds(name, text string) (time.Duration, error) {
 	if n, err := strconv.ParseInt(text, 10, 32); err == nil && n >= 0 {
 		return time.Duration(n) * time.Second, nil
 	}
-	d, err := time.ParseDuration(text)
-	for unit, days := range map[string]time.Duration{"d": 1, "w": 7} {
-		if digits, ok := strings.CutSuffix(text, unit); ok {
-			var n uint64
-			n, err = strconv.ParseUint(digits, 10, 16)
-			d = min(time.Duration(n)*days, math.MaxUint16) * 24 * time.Hour // too long, where more would overflow
-		}
-	}
+	d, err := Duration(text)
 	if err != nil || d < time.Second || d > math.MaxInt32*time.Second {
 		return 0, Usagef(fmt.Sprintf("%s is %q; give seconds, or a form such as 90s, 15m, 2h, 7d, 4w", name, text))
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"time"
 
 	"github.com/arionkv/arion/shell/profile"
 )
@@ -35,7 +34,7 @@ func (s *Session) Adopt(p *profile.Profile) {
 	s.Origins.Set("meta", "profile "+p.Name)
 	s.Origins.Set("table", "profile "+p.Name)
 	s.Origins.Set("cert", "profile "+p.Name)
-	if d, err := time.ParseDuration(p.Timeout); err == nil {
+	if d, err := Duration(p.Timeout); err == nil {
 		s.Timeout = d
 		s.Origins.Set("timeout", "profile "+p.Name)
 	}

@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,6 +64,19 @@ type properties struct {
 	Local  bool // no server was asked
 }
 
+// Lines is a property that people see with a line for each item.
+type Lines []string
+
+func (l Lines) String() string { return render.SafeText(strings.Join(l, "; ")) }
+
+// MayAddColumns reports whether a result may have more than released scripts expect: a person reads it, it is wide, or its
+// values are taken by name.
+func (c *Run) MayAddColumns() bool {
+	p := c.Session.Printer
+	return p.Screen != nil || c.Session.Allow != nil || len(p.View.Columns) > 0 ||
+		slices.Contains([]render.Format{render.Wide, render.JSON, render.JSONL, render.YAML}, p.Format)
+}
+
 // Properties starts a result of names and values.
 func (c *Run) Properties() *properties { return &properties{c: c} }
 
@@ -78,7 +93,11 @@ func (p *properties) Done() error {
 		}
 		lines := make([]string, len(row))
 		for i, value := range row {
-			lines[i] = fmt.Sprintf("%-*s : %s", width, p.names[i], printer.Text(value))
+			text := printer.Text(value)
+			if list, ok := value.(Lines); ok {
+				text = cmp.Or(strings.Join(Mapped(list, render.SafeText), "\n"+strings.Repeat(" ", width+len(" : "))), "none")
+			}
+			lines[i] = fmt.Sprintf("%-*s : %s", width, p.names[i], text)
 		}
 		return strings.Join(lines, "\n")
 	})

@@ -70,6 +70,8 @@ type Session struct {
 	trace    trace
 	names    names
 	models   map[string]knownModel // by table
+	rest     *rest                 // of the last long result
+	paging   bool                  // a command that shows pages is running
 	Quitting bool
 	Failed   bool // the last command; see Stops
 	// What timeout and escape_all choose. The flags of a command are for the command

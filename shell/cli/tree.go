@@ -18,7 +18,7 @@ import (
 // set, so that no value carries over to the next command.
 func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
-	misuse := v.ParseArgs(flags, args)
+	warnings, misuse := v.parse(flags, args)
 	if help, _ := flags.GetBool("help"); help {
 		i.explain(v)
 		return ExitOK
@@ -28,6 +28,9 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	c := &Run{Invocation: i, Args: flags.Args(), Flags: flags, Deletes: v.Deletes}
 	// An empty --resume, as from an unset variable, would start anew and without the filters of the first run.
 	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume")); err == nil {
+		c.PrintWarnings(warnings)
+		c.adoptTable(v)
+		defer c.startPage(v, args)()
 		err = v.Run(ctx, c)
 	}
 	if err != nil {
@@ -39,14 +42,19 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 // ParseArgs parses the words after the verb's name into an empty flag set. After an error, the
 // flags before the faulty one are still set, so that the error is printed in the chosen format.
 func (v *Verb) ParseArgs(flags *pflag.FlagSet, args []string) error {
+	_, err := v.parse(flags, args)
+	return err
+}
+
+func (v *Verb) parse(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
 	if v.AddFlags(flags); len(args) == 1 && args[0] == "-h" { // also where -h is a filter, which would need a value
 		args = []string{"--help"}
 	}
-	if err := flags.ParseAll(args, func(f *pflag.Flag, arg string) error { return setFlag(flags, f, arg) }); err != nil {
+	if warnings, err = parseFlags(flags, args); err != nil {
 		_ = flags.Set("help", "false") // a word such as -hello begins with -h, but is a mistake
-		return &UsageError{Text: err.Error(), Try: "usage: " + v.Use}
+		return nil, &UsageError{Text: err.Error(), Try: cmp.Or(adviseOnFlag(flags, err), "usage: "+v.Use)}
 	}
-	return v.checkArgs(flags.Args())
+	return warnings, v.checkArgs(flags.Args())
 }
 
 // flagForms say what flags take, by their type.
@@ -63,7 +71,7 @@ func setFlag(flags *pflag.FlagSet, f *pflag.Flag, arg string) error {
 	}
 	text, form := parse.Text(arg), flagForms[f.Value.Type()]
 	negative := form != "" && strings.HasPrefix(text, "-") && text != f.DefValue
-	if negative || flags.Set(f.Name, text) != nil {
+	if negative || flags.Set(f.Name, withoutUnits(f, text)) != nil {
 		return fmt.Errorf("--%s is %s; it takes %s", f.Name, Quoted(text), form)
 	}
 	return nil
@@ -77,6 +85,7 @@ func (v *Verb) AddFlags(flags *pflag.FlagSet) {
 	if v.Flags != nil {
 		v.Flags(flags)
 	}
+	addStandardNames(flags)
 	addCommonFlags(flags, v)
 	if flags.ShorthandLookup("h") == nil {
 		flags.BoolP("help", "h", false, "show this help")

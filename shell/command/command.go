@@ -28,7 +28,7 @@ func init() {
 		cli.NewGroup("Cluster", cluster.Verbs(), cluster.NodeVerbs(), cluster.MetaVerbs(), cluster.JobVerbs()),
 		cli.NewGroup("Access", access.UserVerbs(), access.RoleVerbs()),
 		cli.NewGroup("Diagnosis", diagnose.DiagnosisVerbs(), diagnose.LiveVerbs()),
-		cli.NewGroup("Session", local.SessionVerbs(), local.ProfileVerbs(), records.KeyVerbs()),
+		cli.NewGroup("Session", local.SessionVerbs(), []cli.Verb{cli.MoreVerb()}, local.ProfileVerbs(), records.KeyVerbs()),
 	}, formerVerbs(), orderedForms())
 }
 

@@ -84,7 +84,7 @@ func TestMistakesAboutTables(t *testing.T) {
 			"create t -e default_tll=1":                 "did you mean default_ttl",
 			"envs set default_ttl 5 write_throttling 1": "did you mean replica.write_throttling",
 			"envs set default_ttl 5 changes.keep soon":  "envs list changes.keep",
-			"envs set temp default_ttl 5":               "has no value",
+			"envs set temp default_ttl":                 "has no value",
 			"envs clear":                                "--all",
 			"envs clear -p ''":                          "--all",
 			"envs clear -a -p replica":                  "--all",

@@ -58,7 +58,9 @@ type Printer struct {
 	Width int
 	// Screen measures the terminal, which may change its size; nil = it is none.
 	Screen func() (width, height int)
-	View   View
+	// Pager, unless nil, gets the rows for people in place of Out.
+	Pager *Pager
+	View  View
 	// MaxSorted bounds the bytes of the rows that View.Sort holds in memory; 0 = no bound.
 	MaxSorted int
 }
@@ -164,7 +166,7 @@ func (p *Printer) Begin(shape Shape) Result {
 		if len(p.View.Columns) > 0 {
 			shape.Line = nil // it is written for all of them
 		}
-		return &pickedResult{p: p, shape: shape}
+		return p.pick(shape)
 	}
 	return p.begin(shape)
 }
@@ -181,6 +183,10 @@ func (p *Printer) begin(shape Shape) Result {
 
 // Quote writes a key or value in the chosen form, cut when it is long.
 func (p *Printer) Quote(b []byte) string {
+	if compact, ok := p.asJSON(b); ok {
+		head, note := Cut(compact, p.Cut)
+		return string(head) + note
+	}
 	head, note := Cut(b, p.Cut)
 	return string(p.Bytes.Append(nil, head)) + note
 }

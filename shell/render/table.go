@@ -1,6 +1,7 @@
 package render
 
 import (
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"strings"
@@ -23,7 +24,7 @@ func (r *tableResult) Row(values ...any) error {
 		r.rows = append(r.rows, values)
 		return nil
 	}
-	_, err := fmt.Fprintln(r.p.Out, r.shape.Line(r.p, values))
+	_, err := fmt.Fprintln(r.p.rowsOut(), r.shape.Line(r.p, values))
 	return err
 }
 
@@ -84,7 +85,7 @@ func (r *tableResult) upright(columns []int, cells [][]string, widths []int) err
 		if n == 0 {
 			text = r.p.styled(bold, text)
 		}
-		if _, err := fmt.Fprintln(r.p.Out, text); err != nil {
+		if _, err := fmt.Fprintln(r.p.rowsOut(), text); err != nil {
 			return err
 		}
 	}
@@ -98,11 +99,11 @@ func (r *tableResult) onSide(cells [][]string) error {
 		width = max(width, utf8.RuneCountInString(name))
 	}
 	for n, row := range cells[1:] {
-		if _, err := fmt.Fprintf(r.p.Out, "--- row %d\n", n+1); err != nil {
+		if _, err := fmt.Fprintf(r.p.rowsOut(), "--- row %d\n", n+1); err != nil {
 			return err
 		}
 		for i, cell := range row {
-			if _, err := fmt.Fprintf(r.p.Out, "%-*s : %s\n", width, cells[0][i], cell); err != nil {
+			if _, err := fmt.Fprintf(r.p.rowsOut(), "%-*s : %s\n", width, cells[0][i], cell); err != nil {
 				return err
 			}
 		}
@@ -151,7 +152,10 @@ func (r *tableResult) numeric(column int) bool {
 
 // number converts a value of one of the types that are aligned and sorted as numbers.
 func number(value any) (float64, bool) {
-	switch value.(type) {
+	switch v := value.(type) {
+	case json.Number:
+		n, err := v.Float64()
+		return n, err == nil
 	case int, int32, int64, uint16, uint32, uint64, float64, Size, Rate, time.Duration:
 		return reflect.ValueOf(value).Convert(reflect.TypeFor[float64]()).Float(), true
 	}

@@ -19,12 +19,14 @@ type pickedResult struct {
 	inner  Result  // of the format; nil before the first pass
 	held   int     // bytes of rows, counted only with MaxSorted
 	picked []int   // the columns that it gets
+	// members are the last columns of shape, which the command does not give.
+	members []memberColumn
 }
 
 // CheckView returns the error that the View would cause in a result with these columns. It writes
 // nothing, so a command can call it before it changes data.
 func (p *Printer) CheckView(columns []Column) error {
-	return (&pickedResult{p: p, shape: Shape{Columns: columns}}).pass()
+	return p.pick(Shape{Columns: columns}).pass()
 }
 
 // Row applies View.Like to all values of a row, including those in columns that are not shown.
@@ -39,7 +41,7 @@ func (r *pickedResult) Row(values ...any) error {
 			return nil
 		}
 	}
-	r.rows = append(r.rows, values)
+	r.rows = append(r.rows, r.withMembers(values))
 	switch {
 	case r.p.View.Sort == "":
 		return r.pass()
@@ -143,7 +145,7 @@ func (r *pickedResult) columns() ([]int, error) {
 		picked = append(picked, i)
 	}
 	if len(picked) == 0 {
-		for i, c := range r.shape.Columns {
+		for i, c := range r.shape.Columns[:len(r.shape.Columns)-len(r.members)] {
 			if !slices.Contains(r.p.View.Without, c.Name) {
 				picked = append(picked, i)
 			}

@@ -52,3 +52,13 @@ func (m *mapper) ttlOf(r *row, text string) (time.Duration, error) {
 	}
 	return ttl, err
 }
+
+// DoubtsOnTTL returns a warning if a time to live that somebody has typed is probably a Unix time.
+func DoubtsOnTTL(text string) []string {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || !IsMistakenTime(text) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the TTL %d looks like the date %s, but means %d years from now; give the time that is left, such as 3600 or 7d",
+		n, time.Unix(n, 0).UTC().Format(time.DateOnly), n/(365*86400))}
+}

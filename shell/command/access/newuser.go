@@ -23,6 +23,9 @@ func doubts(ctx context.Context, a *admin.Admin, change acl.Change) (warnings []
 	}
 	if rules, err := a.Rules(ctx); err == nil {
 		warnings = newUser(change.User, rules)
+		if role, _ := rules.Role(change.Role); change.Part != "" && role.Rights.LostOnPart() != 0 {
+			warnings = append(warnings, fmt.Sprintf("with --part the grant does not give %v, which concern whole tables", role.Rights.LostOnPart()))
+		}
 	}
 	if change.Tables == "" || strings.HasSuffix(change.Tables, "*") {
 		return warnings

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -51,7 +52,7 @@ func runRoleFrom(ctx context.Context, c *cli.Run) error {
 func quotaFlags(f *pflag.FlagSet) {
 	f.String("reads", "", "read requests a second")
 	f.String("writes", "", "write requests a second")
-	f.String("bytes", "", "bytes a second, read and written")
+	f.String("bytes", "", "bytes a second, read and written, such as 65536 or 10MB")
 	f.String("connections", "", "connections at once")
 }
 
@@ -62,6 +63,9 @@ func runQuota(ctx context.Context, c *cli.Run) (err error) {
 		text := c.FlagText(flag)
 		if text == "" {
 			return nil
+		}
+		if size, bad := config.ParseSize(text); flag == "bytes" && bad == nil {
+			text = strconv.FormatInt(int64(size), 10)
 		}
 		n, bad := strconv.ParseUint(text, 10, 31)
 		if bad != nil {

@@ -78,7 +78,7 @@ func runBackup(ctx context.Context, c *cli.Run) error {
 	every := time.Duration(0)
 	if text := c.FlagText("every"); text != "" {
 		var err error
-		if every, err = time.ParseDuration(text); err != nil || every < time.Minute {
+		if every, err = cli.Duration(text); err != nil || every < time.Minute {
 			return cli.Usagef("--every " + cli.Quoted(text) + " is not an interval of a minute or more, such as 24h")
 		}
 	}

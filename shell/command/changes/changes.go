@@ -70,10 +70,7 @@ type sink interface {
 // runChanges follows a table's feed. Only a file has a default cursor file. Without a cursor the
 // feed starts at the present, or with --copy at the existing records.
 func runChanges(ctx context.Context, c *cli.Run) error {
-	if len(c.Args) > 0 {
-		defer func(used string) { c.Session.Table = used }(c.Session.Table)
-		c.Session.Table = c.Text(0)
-	}
+	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
 	t, err := c.Session.CurrentTable(ctx)
 	if err != nil {
 		return err

@@ -21,9 +21,9 @@ const starts = "now, oldest (the oldest change that is kept) or copy (all existi
 // GroupVerbs returns the commands for the consumer groups of the table in use.
 func GroupVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use: "group list", Short: "list the consumer groups of the table's change feed, with their lag and failures",
+		Use: "group list [table]", Short: "list the consumer groups of the table's change feed, with their lag and failures",
 		Example: "group list\ngroup list -o wide",
-		Run:     listGroups, Related: []string{"group reset", "group delete", "changes"},
+		Max:     1, Run: listGroups, Related: []string{"group reset", "group delete", "changes"},
 	}, {
 		Use: "group create <name>", Short: "create a consumer group before its workers run, unless it exists",
 		Example: "group create mailer\ngroup create search --start copy",
@@ -50,6 +50,7 @@ func groupsOf(ctx context.Context, c *cli.Run) (groups []client.GroupStatus, err
 }
 
 func listGroups(ctx context.Context, c *cli.Run) error {
+	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
 	groups, err := groupsOf(ctx, c)
 	if err != nil {
 		return err

@@ -33,7 +33,7 @@ func BatchVerbs() []cli.Verb {
 		}, {
 			Use: "compare_exchange <hash_key> <sort_key> <expected> <desired> [ttl_in_seconds]", Short: "replace a value only if it equals the expected one",
 			Example: "compare_exchange user1 state new active\ncompare_exchange user1 state active idle 3600",
-			Min:     4, Max: 5, Run: runExchange, Related: []string{"check_and_set"},
+			Min:     4, Max: 5, Flags: ttlFlag, Run: runExchange, Related: []string{"check_and_set"},
 		},
 	}
 }
@@ -89,14 +89,16 @@ func batchError(errs []error, err error) error {
 	return cli.AfterRecords(int64(done), err)
 }
 
-func batchSetFlags(f *pflag.FlagSet) { f.String("ttl", "0", "TTL of the records in seconds; 0 = none") }
+func batchSetFlags(f *pflag.FlagSet) {
+	f.String("ttl", "0", "time to live, such as 3600, 12h or 7d; 0 = none")
+}
 
 func runBatchSet(ctx context.Context, c *cli.Run) error {
 	words, err := tuples(c, 3)
 	if err != nil {
 		return err
 	}
-	ttl, err := cli.Seconds("--ttl", c.FlagText("ttl"))
+	ttl, err := parseTTL(c, "--ttl", c.FlagText("ttl"))
 	if err != nil {
 		return err
 	}
@@ -132,7 +134,7 @@ func runExchange(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	ttl, err := c.Ttl(4)
+	ttl, err := ttlOf(c, 4)
 	if err != nil {
 		return err
 	}

@@ -225,7 +225,7 @@ func runBinsOperate(ctx context.Context, c *cli.Run) error {
 	case "never":
 		w.TTL = -1
 	default:
-		if w.TTL, err = cli.Seconds("ttl", text); err != nil {
+		if w.TTL, err = parseTTL(c, "ttl", text); err != nil {
 			return err
 		}
 	}

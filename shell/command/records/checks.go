@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -17,8 +18,8 @@ import (
 )
 
 // CheckVerbs write if a condition holds. The server evaluates the check and applies the writes in
-// one atomic step. Their -o is the operand, as in the Pegasus shell, so the output format has to be
-// given as --output.
+// one atomic step. Their -o is the operand, as in the Pegasus shell. It is the output format only
+// where the check has its operand already, or takes none.
 func CheckVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
@@ -72,7 +73,7 @@ func checkTypeNames() string {
 func checkFlags(f *pflag.FlagSet) {
 	f.StringP("check_sort_key", "c", "", "sort key of the record to check (required)")
 	f.StringP("check_type", "t", "", "the check (required): "+checkTypeNames())
-	f.Lookup("check_type").Annotations = map[string][]string{cli.ValuesMark: strings.Split(checkTypeNames(), ", ")}
+	cli.Choices(f, "check_type", strings.Split(checkTypeNames(), ", ")...)
 	f.StringP("check_operand", "o", "", "what the value is compared with")
 	f.BoolP("return_check_value", "r", false, "show the value that was checked")
 }
@@ -81,7 +82,7 @@ func checkAndSetFlags(f *pflag.FlagSet) {
 	checkFlags(f)
 	f.StringP("set_sort_key", "s", "", "sort key of the record to write (required)")
 	f.StringP("set_value", "v", "", "value to write (required)")
-	f.StringP("set_value_ttl_seconds", "l", "0", "TTL of the value in seconds; 0 = none")
+	f.StringP("set_value_ttl_seconds", "l", "0", "time to live, such as 3600, 12h or 7d; 0 = none")
 }
 
 // readCheck reads the flags that both commands share.
@@ -98,6 +99,13 @@ func readCheck(c *cli.Run) (check client.Check, err error) {
 	}
 	check.Operand, err = c.FlagBytes("check_operand")
 	check.ReturnValue = c.FlagOn("return_check_value")
+	switch format := render.Format(check.Operand); {
+	case check.Type > client.ValueNotEmpty || format == "":
+	case slices.Contains(render.Formats, format) && !c.Flags.Changed("output"):
+		c.Session.Printer.Format = format // the printer is this command's own
+	default:
+		c.PrintWarnings([]string{"the check " + name + " takes no operand, so --check_operand has no effect"})
+	}
 	return check, err
 }
 
@@ -122,7 +130,7 @@ func runCheckAndSet(ctx context.Context, c *cli.Run) error {
 func putFlags(c *cli.Run) (client.Put, error) {
 	sortKey, keyErr := c.FlagBytes("set_sort_key")
 	value, valueErr := c.FlagBytes("set_value")
-	ttl, ttlErr := cli.Seconds("--set_value_ttl_seconds", c.FlagText("set_value_ttl_seconds"))
+	ttl, ttlErr := parseTTL(c, "--set_value_ttl_seconds", c.FlagText("set_value_ttl_seconds"))
 	return client.Put{SortKey: sortKey, Value: value, TTL: ttl}, cmp.Or(c.Need("set_sort_key", "set_value"), keyErr, valueErr, ttlErr)
 }
 
@@ -173,7 +181,7 @@ func parseMutations(c *cli.Run, args []string) ([]client.Mutation, error) {
 }
 
 // parseMutation parses one mutation from the start of args and returns how many arguments it used. The
-// word after the value of a set is its TTL only if it is a number.
+// word after the value of a set is its TTL only if it begins with a digit.
 func parseMutation(c *cli.Run, args []string) (m client.Mutation, used int, err error) {
 	const form = "a mutation is: set <sort_key> <value> [ttl], or del <sort_key>"
 	switch verb := parse.Text(args[0]); {
@@ -186,10 +194,10 @@ func parseMutation(c *cli.Run, args []string) (m client.Mutation, used int, err 
 			return m, 0, err
 		}
 		value, err := c.Decode(args[2])
-		if err != nil || len(args) == 3 || !cli.IsNumber(parse.Text(args[3])) {
+		if err != nil || len(args) == 3 || !isTTL(args[3]) {
 			return client.PutMutation(sortKey, value, 0), 3, err
 		}
-		ttl, err := cli.Seconds("ttl", parse.Text(args[3]))
+		ttl, err := parseTTL(c, "ttl", parse.Text(args[3]))
 		return client.PutMutation(sortKey, value, ttl), 4, err
 	}
 	return m, 0, cli.Usagef(form)

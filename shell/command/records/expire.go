@@ -29,7 +29,7 @@ func ExpiryVerbs() []cli.Verb {
 // runExpire refuses a TTL of 0. The protocol reads it as "no expiry", the opposite of what the
 // command would seem to say.
 func runExpire(ctx context.Context, c *cli.Run) error {
-	ttl, err := c.Ttl(2)
+	ttl, err := ttlOf(c, 2)
 	if err != nil {
 		return err
 	}

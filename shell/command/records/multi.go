@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -22,17 +23,17 @@ func MultiVerbs() []cli.Verb {
 			Use:     "multi_set <hash_key> <sort_key> <value> [sort_key value ...]",
 			Short:   "write several records of one hash key atomically",
 			Example: "multi_set user1 name Ada age 36\nmulti_set user1 photo file:ada.jpg note 'two words'",
-			Min:     3, Max: cli.Unlimited, Run: runMultiSet,
+			Min:     3, Max: cli.Unlimited, Flags: ttlFlag, Run: runMultiSet,
 		}, {
 			Use:     "multi_get <hash_key> [sort_key ...]",
 			Short:   "read some or all records of one hash key",
 			Example: "multi_get user1 name age\nmulti_get user1",
 			Min:     1, Max: cli.Unlimited, AnyReplica: true, Run: runMultiGet,
 		}, {
-			Use:     "multi_get_range <hash_key> <start_sort_key> <stop_sort_key>",
+			Use:     "multi_get_range <hash_key> [start_sort_key stop_sort_key]",
 			Short:   "read a range of the records of one hash key",
-			Example: "multi_get_range log 2024 2025 --max_count 10 --reverse\nmulti_get_range log \"\" \"\" --prefix 2024-",
-			Min:     3, Max: 3, Flags: multiGetRangeFlags, AnyReplica: true, Run: runMultiGetRange,
+			Example: "multi_get_range log 2024 2025 --limit 10 --reverse\nmulti_get_range log --prefix 2024-",
+			Min:     1, Max: 3, Flags: multiGetRangeFlags, AnyReplica: true, Run: runMultiGetRange,
 		}, {
 			Use:     "multi_get_sortkeys <hash_key>",
 			Short:   "read the sort keys of one hash key",
@@ -60,7 +61,8 @@ func runMultiSet(ctx context.Context, c *cli.Run) error {
 		return &cli.UsageError{Text: "the last sort key has no value", Try: "usage: " + cli.Usage(c.Verb)}
 	}
 	fields, err := c.Keys(1)
-	if err != nil {
+	ttl, ttlErr := ttlOf(c, len(c.Args))
+	if err := cmp.Or(err, ttlErr); err != nil {
 		return err
 	}
 	var records []client.Record
@@ -73,7 +75,7 @@ func runMultiSet(ctx context.Context, c *cli.Run) error {
 		records = append(records, client.Record{SortKey: fields[i], Value: fields[i+1]})
 	}
 	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
-		if err := t.MultiSet(ctx, hashKey, records); err != nil {
+		if err := t.MultiSetTTL(ctx, hashKey, records, ttl); err != nil {
 			return err
 		}
 		return c.Answered(cli.SummaryWith("OK", "written", len(records)))
@@ -110,6 +112,7 @@ func multiGetRangeFlags(f *pflag.FlagSet) {
 // strings because the Pegasus shell takes their value as a separate word, as in "-a false", which
 // pflag does not allow for a boolean flag.
 func rangeFlags(f *pflag.FlagSet) {
+	walk.BoundFlags(f)
 	f.StringP("start_inclusive", "a", "true", "whether the start belongs to the range")
 	f.StringP("stop_inclusive", "b", "false", "whether the stop belongs to the range")
 	walk.SortKeyFlags(f)

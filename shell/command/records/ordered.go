@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
 )
 
@@ -38,21 +40,38 @@ func OrderedVerbs() []cli.Verb {
 			},
 		}, {
 			Use: "count_data [from] [to]", Short: "count the records in a range of keys, which excludes its end",
-			Example: "count_data\ncount_data /jobs/ /jobs//", Max: 2, Run: runOrderedCount,
+			Example: "count_data\ncount_data /jobs/ /jobs//", Max: 2, Flags: orderedBoundFlags, Run: runOrderedCount,
 		}, {
 			Use: "exist <key>", Short: "tell whether a record exists", Example: "exist /jobs/7\nexist /jobs/7 -o json", Min: 1, Max: 1, Flags: partitionKeyFlag, Run: runOrderedExist,
 		}, {
 			Use: "del <key> [end]", Short: "delete a record, or a range of keys, which excludes its end",
-			Example: "del /jobs/7 --if_version 12\ndel /jobs/ /jobs//", Min: 1, Max: 2, Flags: writeFlags, Run: runOrderedDel,
+			Example: "del /jobs/7 --if_version 12\ndel /jobs/ /jobs//", Min: 1, Max: 2, Run: runOrderedDel, Deletes: true, Flags: func(f *pflag.FlagSet) {
+				writeFlags(f)
+				cli.DryRunFlag(f)
+			},
 		}, {
 			Use: "scan [from] [to]", Short: "list the records in a range of keys, which excludes its end",
 			Example: "scan /jobs/ /jobs//\nscan --index state waits waitt", Max: 2, Run: runOrderedScan, Flags: func(f *pflag.FlagSet) {
+				orderedBoundFlags(f)
 				f.String("index", "", "by the keys of this index")
 				f.Int("limit", 0, "stop after so many records; 0 = all")
 				f.BoolP("no_value", "i", false, "show keys only")
 			},
 		},
 	}
+}
+
+func orderedBoundFlags(f *pflag.FlagSet) {
+	f.String("from", "", "first key of the range")
+	f.String("below", "", "key before which the range ends")
+}
+
+// orderedBounds reads a range from the arguments or from the flags.
+func orderedBounds(c *cli.Run) (from, below string, err error) {
+	if len(c.Args) > 0 && walk.HasBounds(c) {
+		return "", "", cli.Usagef("the range is given twice; use either arguments, or --from and --below")
+	}
+	return c.Optional(0, c.FlagText("from")), c.Optional(1, c.FlagText("below")), c.RefuseEmpty("below")
 }
 
 func partitionKeyFlag(f *pflag.FlagSet) {
@@ -166,20 +185,28 @@ func getOrdered(ctx context.Context, c *cli.Run, o *client.Ordered) (client.Orde
 	return o.Get(ctx, c.Text(0))
 }
 
-// runOrderedCount counts by scanning the range, values included, so it costs as much as a scan.
 func runOrderedCount(ctx context.Context, c *cli.Run) error {
-	o, err := OrderedTable(ctx, c)
+	n, err := countOrdered(ctx, c)
 	if err != nil {
 		return err
 	}
-	n := 0
-	for _, err := range o.Scan(ctx, c.Optional(0, ""), c.Optional(1, "")) {
+	return c.Done(cli.SummaryWith(strconv.Itoa(n), "count", n))
+}
+
+// countOrdered counts by scanning the range, values included, so it costs as much as a scan.
+func countOrdered(ctx context.Context, c *cli.Run) (n int, _ error) {
+	from, below, boundsErr := orderedBounds(c)
+	o, err := OrderedTable(ctx, c)
+	if err := cmp.Or(boundsErr, err); err != nil {
+		return 0, err
+	}
+	for _, err := range o.Scan(ctx, from, below) {
 		if err != nil {
-			return err
+			return 0, err
 		}
 		n++
 	}
-	return c.Done(cli.SummaryWith(strconv.Itoa(n), "count", n))
+	return n, nil
 }
 
 func runOrderedGet(ctx context.Context, c *cli.Run) error {
@@ -192,7 +219,7 @@ func runOrderedGet(ctx context.Context, c *cli.Run) error {
 			if c.Flags.Changed("nearest") {
 				return p.Text(row[0]) + " => " + p.Text(row[1])
 			}
-			return p.Text(row[1])
+			return p.Indented(row[1])
 		})
 		if err := show(r); err != nil {
 			return err
@@ -221,6 +248,16 @@ func runOrderedDel(ctx context.Context, c *cli.Run) error {
 	if len(c.Args) == 2 && len(options) > 0 {
 		return cli.Usagef("--if_version is about one record; a range is deleted whatever its versions are, and whatever its --partition_key")
 	}
+	if c.FlagOn("dry_run") {
+		if len(c.Args) == 1 {
+			return cli.Usagef("--dry-run counts the records of a range; exist tells whether one record is there")
+		}
+		n, err := countOrdered(ctx, c)
+		if err != nil {
+			return err
+		}
+		return previewDelete(c, n)
+	}
 	return onOrdered(ctx, c, func(ctx context.Context, o *client.Ordered) error {
 		if len(c.Args) == 2 {
 			return c.Acknowledge(o.DeleteRange(ctx, c.Text(0), c.Text(1)))
@@ -236,7 +273,11 @@ func runOrderedScan(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	from, to := c.Optional(0, ""), c.Optional(1, "")
+	from, to, err := orderedBounds(c)
+	if err != nil {
+		return err
+	}
+	from = cmp.Or(c.Position, from)
 	records := t.Ordered().Scan(ctx, from, to)
 	if index := c.FlagText("index"); index != "" {
 		records = t.Ordered().Index(index).Scan(ctx, from, to)
@@ -248,13 +289,17 @@ func runOrderedScan(ctx context.Context, c *cli.Run) error {
 		return p.Text(row[0]) + " => " + p.Text(row[1])
 	}), 0
 	for r, err := range records {
+		if err == nil && c.FlagText("index") == "" && c.PageFull(n) {
+			c.OfferMore(r.Key)
+			break
+		}
 		if err == nil {
 			err = show(r)
 		}
 		if err != nil {
 			return err
 		}
-		if n++; n == scanLimit(c) {
+		if n++; n == c.FlagInt("limit") {
 			break
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -46,30 +45,19 @@ func RecordVerbs() []cli.Verb {
 			Use:     "incr <hash_key> <sort_key> [increment]",
 			Short:   "add to a record that holds a decimal number",
 			Example: "incr user1 visits\nincr user1 visits -5",
-			Min:     2, Max: 3, Run: runIncr,
+			Min:     2, Max: 3, Flags: ttlFlag, Run: runIncr,
 		},
 	}
 }
 
 func setFlags(f *pflag.FlagSet) {
 	versionFlag(f)
-	f.String("ttl", "", "the same as ttl_in_seconds, such as 3600, 12h or 7d")
-}
-
-// ttlOfSet reads the TTL from the last argument or from --ttl.
-func ttlOfSet(c *cli.Run) (time.Duration, error) {
-	switch {
-	case !c.Flags.Changed("ttl"):
-		return c.Ttl(3)
-	case len(c.Args) > 3:
-		return 0, cli.Usagef("give the TTL either as the last argument or with --ttl")
-	}
-	return cli.Seconds("--ttl", c.FlagText("ttl"))
+	ttlFlag(f)
 }
 
 func runSet(ctx context.Context, c *cli.Run) error {
 	var hashKey, sortKey, value []byte
-	ttl, err := ttlOfSet(c)
+	ttl, err := ttlOf(c, 3)
 	if err := cmp.Or(c.DecodeArgs(&hashKey, &sortKey, &value), err); err != nil {
 		return err
 	}
@@ -97,7 +85,7 @@ func runGet(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 		shape := render.Shape{Verb: c.Verb, Columns: render.Columns("hash_key", "sort_key", "value"), Alone: 3}
-		shape.Line = func(p *render.Printer, row []any) string { return p.Text(row[2]) }
+		shape.Line = func(p *render.Printer, row []any) string { return p.Indented(row[2]) }
 		c.Result = c.Session.Printer.Begin(shape)
 		c.Row(render.Bytes(hashKey), render.Bytes(sortKey), render.Bytes(value))
 		return c.Answered(render.Summary{})
@@ -154,8 +142,12 @@ func runIncr(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return cli.Usagef(fmt.Sprintf("increment is %q, not a whole number of 64 bits", c.Text(2)))
 	}
+	ttl, err := ttlOf(c, len(c.Args))
+	if err != nil {
+		return err
+	}
 	return onRecord(ctx, c, func(ctx context.Context, t *client.Table, hashKey, sortKey []byte) error {
-		sum, err := t.Incr(ctx, hashKey, sortKey, by)
+		sum, err := t.IncrTTL(ctx, hashKey, sortKey, by, ttl)
 		if err != nil {
 			return err
 		}

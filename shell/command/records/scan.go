@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -14,8 +15,7 @@ import (
 
 // scanFlags name the filters by what they do, as pegic has them.
 func scanFlags(f *pflag.FlagSet) {
-	f.String("from", "", "first sort key; with a hash key only")
-	f.String("to", "", "last sort key, part of the range; with a hash key only")
+	walk.BoundFlags(f)
 	f.Bool("reverse", false, "highest sort key first, which is newest first for times; with a hash key only")
 	walk.NamedFilterFlags(f)
 	outputFlags(f)
@@ -28,19 +28,18 @@ func scanFlags(f *pflag.FlagSet) {
 // --to, whereas hash_scan excludes its stop key by default.
 func runScan(ctx context.Context, c *cli.Run) error {
 	s, err := walk.ReadSelection(c, walk.PegicFilter)
-	from, fromErr := c.FlagBytes("from")
-	to, toErr := c.FlagBytes("to")
-	switch err = cmp.Or(err, fromErr, toErr); {
+	within, boundsErr := walk.ReadBounds(c)
+	switch err = cmp.Or(err, boundsErr); {
 	case err != nil:
 	case len(c.Args) == 0 && c.FlagOn("reverse"):
 		err = cli.Usagef("--reverse needs a hash key, since a table is not ordered as a whole; scan <hash_key> --reverse")
-	case len(c.Args) == 0 && (from != nil || to != nil):
-		err = cli.Usagef("--from and --to need a hash key, since a table is not ordered as a whole; scan <hash_key> --from <sort_key>")
+	case len(c.Args) == 0 && walk.HasBounds(c):
+		err = cli.Usagef("--from, --to and --below need a hash key, since a table is not ordered as a whole; scan <hash_key> --from <sort_key>")
 	case len(c.Args) == 0:
 	case s.HashKeys.Type != client.NoFilter || c.FlagInt("partition") >= 0:
 		err = cli.Usagef("a hash key and a filter on hash keys or partitions exclude each other")
 	default:
-		s.Within = &client.Range{Start: from, Stop: to, StopInclusive: to != nil, Filter: s.SortKeys}
+		s.Within = within
 		s.Reverse = c.FlagOn("reverse")
 		s.HashKey, err = c.Bytes(0)
 	}
@@ -64,19 +63,39 @@ func showScan(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	return showRows(ctx, c, s, selected)
 }
 
-// openScanner starts a scan, or resumes the one of --cursor. A cursor carries its own range, key
-// filters and options, which then take the place of those in s.
-func openScanner(ctx context.Context, c *cli.Run, s walk.Selection) (*client.Scanner, error) {
+// cursorStart begins every client.Cursor, which is a JSON object in base64, and no page token.
+const cursorStart = "ey"
+
+// positionOf returns where a listing goes on, after more or with --cursor. It is empty for the beginning.
+func positionOf(c *cli.Run) (string, error) {
+	if c.Position != "" {
+		return c.Position, nil
+	}
 	cursor, err := c.FlagBytes("cursor")
+	return string(bytes.TrimSpace(cursor)), err // a file may end with a newline
+}
+
+// openScanner starts or continues a scan. People get a page token to continue from. Programs get a client.Cursor, which
+// supplies the range and the key filters that the command leaves out.
+func openScanner(ctx context.Context, c *cli.Run, selected walk.Selection) (*client.Scanner, error) {
+	position, err := positionOf(c)
 	if err != nil {
 		return nil, err
 	}
-	cursor = bytes.TrimSpace(cursor) // a file may end with a newline
+	switch s, err := newScanner(ctx, c, selected); {
+	case err != nil:
+		return nil, err
+	case strings.HasPrefix(position, cursorStart):
+		return s.Resume(client.Cursor(position))
+	default:
+		return s.ContinueAt(position)
+	}
+}
+
+func newScanner(ctx context.Context, c *cli.Run, s walk.Selection) (*client.Scanner, error) {
 	switch t, err := c.Session.CurrentTable(ctx); {
 	case err != nil:
 		return nil, err
-	case len(cursor) > 0:
-		return t.ResumeScan(client.Cursor(cursor))
 	case s.Within != nil:
 		return t.Scan(s.HashKey, *s.Within, s.Options()), nil
 	}
@@ -90,8 +109,11 @@ func openScanner(ctx context.Context, c *cli.Run, s walk.Selection) (*client.Sca
 // countScan serves scan --count. It ignores --limit, and offers no cursor after a failure, because
 // a cursor does not carry the count so far. count_data can be resumed.
 func countScan(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection) error {
+	if c.FlagInt("limit") > 0 {
+		c.PrintWarnings([]string{"--limit has no effect on --count"})
+	}
 	n := 0
-	err := eachRow(ctx, c, s, 0, func(row client.Row) error {
+	err := eachRow(ctx, c, s, false, func(row client.Row) error {
 		if selected.Passes(row) {
 			n++
 		}
@@ -104,6 +126,3 @@ func countScan(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk
 	p.Add("count", n)
 	return p.Done()
 }
-
-// scanLimit is the bound of a scan, under either of its names.
-func scanLimit(c *cli.Run) int { return max(c.FlagInt("max_count"), c.FlagInt("limit")) }

@@ -28,10 +28,10 @@ func ScanVerbs() []cli.Verb {
 			Example: "scan user1 --prefix n\nscan --hash_prefix user --contains nam --limit 10\nscan --value_contains Ada --no_value",
 			Max:     1, Flags: scanFlags, Run: runScan, Related: []string{"hash_scan", "full_scan", "count_data"},
 		}, {
-			Use:     "hash_scan <hash_key> <start_sort_key> <stop_sort_key>",
+			Use:     "hash_scan <hash_key> [start_sort_key stop_sort_key]",
 			Short:   "list the records of one hash key, in order",
-			Example: "hash_scan log 2024 2025\nhash_scan log '' '' --prefix 2024- -n 100",
-			Min:     3, Max: 3, Flags: hashScanFlags, Run: runHashScan,
+			Example: "hash_scan log 2024 2025\nhash_scan log --prefix 2024- --limit 100",
+			Min:     1, Max: 3, Flags: hashScanFlags, Run: runHashScan,
 		}, {
 			Use:     "full_scan",
 			Short:   "list the records of the table",
@@ -43,16 +43,17 @@ func ScanVerbs() []cli.Verb {
 			Example: "count_data\ncount_data -d --hash_prefix user\ncount_data -a --rate 20000",
 			Flags:   countFlags, Run: runCountData,
 		}, {
-			Use:     "multi_del_range <hash_key> <start_sort_key> <stop_sort_key>",
+			Use:     "multi_del_range <hash_key> [start_sort_key stop_sort_key]",
 			Short:   "delete a range of the records of one hash key",
-			Example: "multi_del_range log 2023 2024\nmulti_del_range log '' '' --prefix tmp-",
-			Min:     3, Max: 3, Flags: multiDelRangeFlags, Run: runMultiDelRange, Deletes: true,
+			Example: "multi_del_range log 2023 2024\nmulti_del_range log '' '' --prefix tmp-\nmulti_del_range log --below 2024 --dry-run",
+			Min:     1, Max: 3, Flags: multiDelRangeFlags, Run: runMultiDelRange, Deletes: true,
 		},
 	}
 }
 
 func hashScanFlags(f *pflag.FlagSet) {
 	rangeFlags(f)
+	f.Bool("reverse", false, "highest sort key first")
 	walk.ValueFlags(f)
 	outputFlags(f)
 	oldScanFlags(f)
@@ -60,6 +61,7 @@ func hashScanFlags(f *pflag.FlagSet) {
 
 func multiDelRangeFlags(f *pflag.FlagSet) {
 	rangeFlags(f)
+	cli.DryRunFlag(f)
 	f.Bool("no_count", false, "do not count the records, so that a range of any size goes at once")
 }
 
@@ -76,8 +78,7 @@ func oldScanFlags(f *pflag.FlagSet) {
 }
 
 func outputFlags(f *pflag.FlagSet) {
-	f.Int("limit", 0, "stop after so many records; 0 = all")
-	f.IntP("max_count", "n", 0, "the same as --limit")
+	f.IntP("max_count", "n", 0, "stop after so many records; 0 = all")
 	f.BoolP("no_value", "i", false, "show keys only")
 	f.String("cursor", "", "continue from a cursor that an earlier scan printed; file:PATH reads it from a file")
 }
@@ -115,19 +116,19 @@ var errEnough = errors.New("enough records")
 // summary when the limit is reached, and in the advice of the error otherwise. A scan that reaches
 // its limit is reported as incomplete even if no record follows, because it does not look ahead.
 func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection) error {
-	limit, shown := scanLimit(c), 0
+	limit, shown := c.FlagInt("limit"), 0
 	rows, err := scanRows(ctx, c, selected.NoValue)
 	if err != nil {
 		return err
 	}
-	err = eachRow(ctx, c, s, limit, func(row client.Row) error {
+	err = eachRow(ctx, c, s, limit > 0 || c.Session.Printer.Pager != nil, func(row client.Row) error {
 		if !selected.Passes(row) {
 			return nil
 		}
 		if err := rows(row); err != nil {
 			return err
 		}
-		if shown++; shown == limit {
+		if shown++; shown == limit || c.PageFull(shown) {
 			return errEnough
 		}
 		return nil
@@ -142,12 +143,13 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	}
 	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
 	if !complete {
-		cursor := string(s.Cursor())
-		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
-		if len(cursor) > cli.LongestCursor {
-			cursor = "too long for a screen; -o json shows it"
+		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: string(s.Cursor())})
+		if token := s.PageToken(); !c.OfferMore(token) {
+			if len(token) > cli.LongestCursor { // it holds a whole key
+				token = "too long for a screen; -o json shows it"
+			}
+			c.Say("cursor: %s", token)
 		}
-		c.Say("cursor: %s", cursor)
 	}
 	return c.Done(summary)
 }
@@ -178,14 +180,18 @@ func scanRows(ctx context.Context, c *cli.Run, noValue bool) (func(client.Row) e
 // eachRow passes every row of a scanner to f until f returns an error, and closes the scanner. The
 // session's timeout applies to each page.
 //
-// With a limit it takes the rows from the scanner singly, so that the cursor is exactly after the
+// With singly it takes the rows from the scanner one by one, so that the cursor is exactly after the
 // last row shown. That does not change the size of the pages fetched from the server.
-func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, limit int, f func(client.Row) error) error {
+func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, singly bool, f func(client.Row) error) error {
 	defer s.Close()
+	most := 0
+	if singly {
+		most = 1
+	}
 	for {
 		begin := s.Cursor()
 		pageCtx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
-		rows, err := s.NextPageOf(pageCtx, min(limit, 1))
+		rows, err := s.NextPageOf(pageCtx, most)
 		cancel()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -291,6 +297,14 @@ func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	if c.FlagOn("dry_run") {
+		n := 0
+		keys := t.Scan(selected.HashKey, *selected.Within, client.ScanOptions{NoValue: true})
+		if err := eachRow(ctx, c, keys, false, func(client.Row) error { n++; return nil }); err != nil {
+			return err
+		}
+		return previewDelete(c, n)
+	}
 	if c.FlagOn("no_count") {
 		if err := t.ClearRange(ctx, selected.HashKey, *selected.Within); err != nil {
 			return err
@@ -302,4 +316,10 @@ func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 		return cli.AfterRecords(n, err)
 	}
 	return c.Done(cli.SummaryWith(c.Wording(plural.Count(n, "record")+" deleted", fmt.Sprintf("OK, %d sort keys deleted.", n)), "deleted", n))
+}
+
+// previewDelete ends the dry run of a verb that deletes a range.
+func previewDelete(c *cli.Run, records int) error {
+	_, err := c.Proceed(cli.Plan{Act: "delete the range", Radius: plural.Count(records, "record")})
+	return err
 }

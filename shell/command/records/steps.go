@@ -75,10 +75,8 @@ func measureStep(args []string) (form stepForm, length int) {
 		if check := parse.Text(args[stepHead]); check == versionCheck || checkNamed(check) > client.ValueNotEmpty {
 			length++
 		}
-	case form.name == "set" && len(args) > length: // no name of a step begins with a digit, and every TTL does
-		if next := parse.Text(args[length]); next != "" && cli.IsNumber(next[:1]) {
-			length++
-		}
+	case form.name == "set" && len(args) > length && isTTL(args[length]):
+		length++
 	}
 	return form, length
 }
@@ -163,7 +161,7 @@ func parseStepMutation(c *cli.Run, name string, sortKey []byte, args []string) (
 	case "del":
 		return client.DeleteMutation(sortKey), nil
 	case "expire":
-		ttl, err := cli.Seconds("ttl_in_seconds", parse.Text(args[0]))
+		ttl, err := parseTTL(c, "ttl_in_seconds", parse.Text(args[0]))
 		return client.ExpireMutation(sortKey, ttl), err
 	case "incr":
 		by, err := strconv.ParseInt(parse.Text(args[0]), 10, 64)
@@ -176,6 +174,6 @@ func parseStepMutation(c *cli.Run, name string, sortKey []byte, args []string) (
 	if err != nil || len(args) == 1 {
 		return client.PutMutation(sortKey, value, 0), err
 	}
-	ttl, err := cli.Seconds("ttl_in_seconds", parse.Text(args[1]))
+	ttl, err := parseTTL(c, "ttl_in_seconds", parse.Text(args[1]))
 	return client.PutMutation(sortKey, value, ttl), err
 }

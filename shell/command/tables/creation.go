@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -32,15 +33,27 @@ func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o 
 		p.Unchecked = "whether the name is allowed, and whether enough nodes are in service"
 		return nil
 	}
-	if t.Replicas == 1 && !c.Flags.Changed("replica_count") && standalone(ctx, c) {
-		o.Replicas = 1 // as in createToFit
-	}
+	o = onlyAsGiven(c, o, t)
 	shape := plural.Count(t.Partitions, "partition") + " of " + plural.Count(t.Replicas, "replica")
 	if o.FailIfExists || !isAsAsked(t, o) {
 		return c.WouldFail(fmt.Sprintf("table %s exists with %s and the model %s", cli.Quoted(name), shape, t.Model()), "table show "+cli.AsWord(name)+" describes it")
 	}
-	p.Act, p.Unchecked = fmt.Sprintf("leave table %s as it is, which exists with %s", cli.Quoted(name), shape), "whether its settings are those asked for"
+	if differences := o.Differences(*t); len(differences) > 0 {
+		return c.WouldFail("table "+cli.Quoted(name)+" exists with "+strings.Join(differences, "; "), "envs set changes its settings")
+	}
+	p.Act = fmt.Sprintf("leave table %s as it is, which exists with %s", cli.Quoted(name), shape)
 	return nil
+}
+
+// onlyAsGiven replaces the defaults in o by what the existing table has, if there is one.
+func onlyAsGiven(c *cli.Run, o admin.CreateOptions, existing *admin.Table) admin.CreateOptions {
+	if existing != nil && !c.Flags.Changed("partition_count") && existing.Model() == cmp.Or(o.Envs[setting.ModelName], cli.ModelRecords) {
+		o.Partitions = existing.Partitions
+	}
+	if existing != nil && !c.Flags.Changed("replica_count") {
+		o.Replicas = existing.Replicas
+	}
+	return o
 }
 
 // createToFit is create, but settles for one replica on a cluster that cannot have more, unless the

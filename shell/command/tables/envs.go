@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
 )
 
 // EnvVerbs change the settings of the current table.
@@ -27,21 +28,38 @@ func EnvVerbs() []cli.Verb {
 		}, {
 			Use: "envs set <env> <value> [env value ...]", Short: "change settings of the table; user_specified_compaction and a one-time compaction can remove existing records",
 			Example: "envs set default_ttl 86400 --dry-run\nset_app_envs business.info 'team blue' --dry-run",
-			Aliases: []string{"set_app_envs", "table_env set"}, Min: 2, Max: cli.Unlimited, Run: runSetEnvs, Changes: true,
+			Aliases: []string{"set_app_envs", "table_env set"}, Min: 2, Max: cli.Unlimited, Details: tableFirst, Run: afterTable(runSetEnvs), Changes: true,
 			Related: []string{"envs list"},
 		}, {
 			Use: "envs del <env> [env ...]", Short: "delete settings of the table, which restores their defaults",
 			Example: "envs del default_ttl --dry-run\ndel_app_envs default_ttl business.info --dry-run",
-			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited, Run: runDelEnvs, Changes: true,
+			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited, Details: tableFirst, Run: afterTable(runDelEnvs), Changes: true,
 		}, {
-			Use: "envs clear", Short: "delete all settings of the table, or those with a prefix",
+			Use: "envs clear [table]", Short: "delete all settings of the table, or those with a prefix",
 			Example: "envs clear -p replica --dry-run\nclear_app_envs -a --dry-run",
-			Aliases: []string{"clear_app_envs", "table_env clear"}, Flags: clearFlags, Run: runClearEnvs, Changes: true,
+			Aliases: []string{"clear_app_envs", "table_env clear"}, Max: 1, Flags: clearFlags, Run: runClearEnvs, Changes: true,
 		}, {
 			Use: "envs list [env]", Short: "list every setting that a table can have, with its meaning",
 			Example: "envs list\nenvs list default_ttl\nenvs list --like throttling",
 			Max:     1, Run: runKnownEnvs,
 		},
+	}
+}
+
+const tableFirst = "The name of a table may stand before the settings."
+
+// afterTable lets a table precede the settings that are the arguments of a verb.
+func afterTable(run func(context.Context, *cli.Run) error) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		if len(c.Args) == 1 || setting.Find(c.Text(0)) != nil {
+			return run(ctx, c)
+		}
+		// Before a known setting, a word without a dot is a table even if there is none: a misspelt one must not mean the table in use.
+		if setting.Find(c.Text(1)) != nil && !strings.Contains(c.Text(0), ".") || underway(ctx, c, c.Text(0)) != nil {
+			defer c.Session.UseTable(c.Text(0))()
+			c.Args = c.Args[1:]
+		}
+		return run(ctx, c)
 	}
 }
 
@@ -63,12 +81,15 @@ func runGetEnvs(ctx context.Context, c *cli.Run, a *admin.Admin, table string) e
 // none.
 func runSetEnvs(ctx context.Context, c *cli.Run) error {
 	if len(c.Args)%2 != 0 {
-		return cli.Usagef(fmt.Sprintf("setting %q has no value; usage: envs set <env> <value> ...: the table is that of use or --table", c.Text(len(c.Args)-1)))
+		return cli.Usagef(fmt.Sprintf("setting %q has no value; usage: envs set [table] <env> <value> ...", c.Text(len(c.Args)-1)))
 	}
 	envs := make(map[string]string)
 	for i := 0; i < len(c.Args); i += 2 {
-		envs[c.Text(i)] = c.Text(i + 1)
+		if err := addEnv(envs, c.Text(i), c.Text(i+1)); err != nil {
+			return err
+		}
 	}
+	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName]))
 	if err := checkEnvs(envs); err != nil {
 		return err
 	}
@@ -110,6 +131,7 @@ func clearFlags(f *pflag.FlagSet) {
 // runClearEnvs needs exactly one of --all and --prefix. To the servers an empty prefix means all
 // settings, which an unset variable must not bring about.
 func runClearEnvs(ctx context.Context, c *cli.Run) error {
+	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
 	prefix := c.FlagText("prefix")
 	if c.FlagOn("all") == (prefix != "") {
 		return cli.Usagef("give either --all or --prefix; help envs clear")

@@ -2,10 +2,12 @@ package tables
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
@@ -44,20 +46,35 @@ func unknownEnv(name string) error {
 	return &cli.UsageError{Text: "there is no env " + cli.Quoted(name), Try: advice}
 }
 
-// checkEnvs validates table settings before they are sent. It also modifies envs: a default_ttl
-// with a unit, such as 7d, is converted to the seconds that the servers expect.
+// checkEnvs validates table settings before they are sent. It also modifies envs: a duration
+// with a unit, such as 7d, is converted to the number that the servers expect.
 func checkEnvs(envs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(envs)) {
-		if setting.Find(name) == nil {
+		switch s := setting.Find(name); {
+		case s == nil:
 			return unknownEnv(name)
-		}
-		if ttl, err := cli.Seconds(name, envs[name]); name == "default_ttl" && err == nil {
-			envs[name] = strconv.Itoa(int(ttl.Seconds()))
+		case name == setting.DefaultTTLName:
+			if ttl, err := cli.Seconds(name, envs[name]); err == nil {
+				envs[name] = strconv.Itoa(int(ttl.Seconds()))
+			}
+		case strings.HasPrefix(s.Form, "seconds,"):
+			envs[name] = cli.InUnits(envs[name], time.Second)
+		case strings.HasPrefix(s.Form, "milliseconds"):
+			envs[name] = cli.InUnits(envs[name], time.Millisecond)
 		}
 		if err := setting.Check(name, envs[name]); err != nil {
 			return &cli.UsageError{Text: err.Error(), Try: "envs list " + name + " explains it"}
 		}
 	}
+	return nil
+}
+
+// addEnv refuses a second value for a setting, since one of the two would be lost.
+func addEnv(envs map[string]string, name, value string) error {
+	if first, given := envs[name]; given && first != value {
+		return cli.Usagef(fmt.Sprintf("%s is given twice, as %s and as %s", name, cli.Quoted(first), cli.Quoted(value)))
+	}
+	envs[name] = value
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
+	"github.com/arionkv/arion/shell/transfer"
 )
 
 // createTimeout bounds the wait for a new table's partitions: each elects a
@@ -37,9 +38,9 @@ func TableVerbs() []cli.Verb {
 			Aliases: []string{"ls", "list_tables"}, Flags: lsFlags, Run: runLs,
 			Related: []string{"table show", "table stat"},
 		}, {
-			Use: "table show <table>", Short: "show a table; -d with its partitions",
+			Use: "table show [table]", Short: "show a table's size, shards, settings, indexes, groups and last backup",
 			Example: "table show temp\napp temp -d",
-			Aliases: []string{"app"}, Min: 1, Max: 1, Flags: appFlags, Run: cli.Inspect(runApp),
+			Aliases: []string{"app", "describe"}, Max: 1, Flags: appFlags, Run: inspectTable(showTable),
 			Related: []string{"table partitions", "envs get"},
 		}, {
 			Use: "table partitions [table]", Short: "show the partitions of a table: leader, followers, term",
@@ -47,11 +48,11 @@ func TableVerbs() []cli.Verb {
 			Aliases: []string{"table_partitions"}, Max: 1, Run: inspectTable(showPartitions),
 		}, {
 			Use: "table create <table>", Short: "create a table and wait until it is complete",
-			Example: "table create users -p 16\ncreate accounts -p 8 -r 1 -e default_ttl=86400\ntable create ledger -e storage.shards=4",
+			Example: "table create users -p 16\ncreate accounts -p 8 -r 1 -e default_ttl=86400\ntable create ledger --shards 4",
 			Aliases: []string{"create"}, Min: 1, Max: 1, Flags: createFlags, Run: runCreate, Changes: true,
 		}, {
 			Use: "table drop <table>", Short: "drop a table; it can be recalled for a while",
-			Example: "table drop users --dry-run\ndrop users -r 3600",
+			Example: "table drop users --dry-run\ndrop users --reserve 1d",
 			Aliases: []string{"drop"}, Min: 1, Max: 1, Flags: dropFlags, Run: runDrop, Changes: true,
 			Related: []string{"table recall"},
 		}, {
@@ -154,6 +155,9 @@ func nameFilter(c *cli.Run) (func(string) bool, error) {
 	if kind != "all" && cli.Matchers[kind] == nil {
 		return nil, cli.Usagef(fmt.Sprintf("--match_type is %q; the choices are all, exact, anywhere, prefix and postfix", kind))
 	}
+	if kind == "all" && len(pattern) > 0 {
+		c.PrintWarnings([]string{"--app_name_pattern has no effect without --match_type"})
+	}
 	return func(name string) bool { return kind == "all" || cli.Matchers[kind]([]byte(name), pattern) }, nil
 }
 
@@ -184,27 +188,6 @@ func appFlags(f *pflag.FlagSet) {
 	f.BoolP("detailed", "d", false, "show the partitions: term, leader, followers")
 }
 
-func runApp(ctx context.Context, c *cli.Run, a *admin.Admin) error {
-	t, err := a.GetTable(ctx, c.Text(0))
-	if err != nil {
-		return err
-	}
-	if c.FlagOn("detailed") {
-		return showPartitions(ctx, c, a, t.Name)
-	}
-	p := c.Properties()
-	p.Add("table", t.Name)
-	p.Add("table_id", t.ID)
-	p.Add("status", t.Status.String())
-	p.Add("partitions", t.Partitions)
-	p.Add("replicas", t.Replicas)
-	p.Add("envs", len(t.Envs))
-	p.Add("created", cli.OptionalTime(t.Created))
-	p.Add("model", t.Model())
-	defer mentionTroubles(ctx, c, a, t)
-	return p.Done()
-}
-
 func showPartitions(ctx context.Context, c *cli.Run, a *admin.Admin, table string) error {
 	routing, err := a.QueryServing(ctx, table)
 	if err != nil {
@@ -227,22 +210,21 @@ func createFlags(f *pflag.FlagSet) {
 	f.IntP("replica_count", "r", 3, "number of replicas; 1 by default if the only replica server listens on loopback")
 	f.BoolP("fail_if_exist", "f", false, "fail when the table is there already")
 	f.String("model", "", "the kind of its records, which cannot be changed later: records (the default), ordered or bins")
+	cli.Choices(f, "model", cli.ModelRecords, cli.ModelOrdered, cli.ModelBins)
+	f.Int("shards", 0, "number of shards to begin with, a power of two; by default the servers choose")
 	f.String("ikv", "", "make it a store for IKV's clients, whose documents have this `field` as their primary key")
-	f.StringP("envs", "e", "", "settings of the table, k1=v1,k2=v2")
+	f.StringP("envs", "e", "", "settings of the table, k1=v1,k2=v2; may be repeated")
 }
 
-// runCreate creates a table. An existing one of the same shape is a success unless --fail_if_exist
+// runCreate creates a table. An existing one that has what the flags ask for is a success unless --fail_if_exist
 // is given, so that a setup script can run again.
 func runCreate(ctx context.Context, c *cli.Run) error {
-	envs, err := parseEnvs(c.FlagText("envs"))
+	envs, err := parseEnvs(c)
 	if err != nil {
 		return err
 	}
-	if c.Flags.Changed("model") {
-		if err := setting.Check(setting.ModelName, c.FlagText("model")); err != nil {
-			return cli.Usagef(err.Error())
-		}
-		envs[setting.ModelName] = c.FlagText("model")
+	if err := cmp.Or(addEnvOfFlag(c, envs, "model", setting.ModelName), addEnvOfFlag(c, envs, "shards", setting.Shards)); err != nil {
+		return err
 	}
 	if err := addStoreEnvs(c, envs); err != nil {
 		return err
@@ -263,7 +245,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	before := underway(ctx, c, name) // the servers' reply does not say whether they have made the table
-	id, whole, err := createToFit(ctx, c, name, o)
+	id, whole, err := createToFit(ctx, c, name, onlyAsGiven(c, o, before))
 	if err != nil {
 		return err
 	}
@@ -275,6 +257,17 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		state, fields = " existed already, and is ready", append(fields, render.Field{Name: "existed", Value: true})
 	}
 	return c.Done(render.Summary{Text: c.Wording("table "+cli.Quoted(name)+state, fmt.Sprintf("create table %s succeed", cli.Quoted(name))), Fields: fields})
+}
+
+// addEnvOfFlag adds the setting that a flag stands for, if that is given.
+func addEnvOfFlag(c *cli.Run, envs map[string]string, flag, name string) error {
+	if !c.Flags.Changed(flag) {
+		return nil
+	}
+	if err := setting.Check(name, c.FlagText(flag)); err != nil {
+		return cli.Usagef(err.Error())
+	}
+	return addEnv(envs, name, c.FlagText(flag))
 }
 
 // addStoreEnvs adds the settings that --ikv stands for. Those of --envs take precedence.
@@ -293,8 +286,8 @@ func addStoreEnvs(c *cli.Run, envs map[string]string) error {
 
 // parseEnvs reads and validates k1=v1,k2=v2. A value may contain commas, as long as the text after
 // them has no equals sign.
-func parseEnvs(text string) (map[string]string, error) {
-	envs := make(map[string]string)
+func parseEnvs(c *cli.Run) (map[string]string, error) {
+	text, envs := c.FlagText("envs"), make(map[string]string)
 	if text == "" {
 		return envs, nil
 	}
@@ -302,18 +295,22 @@ func parseEnvs(text string) (map[string]string, error) {
 	for pair := range strings.SplitSeq(text, ",") {
 		switch name, value, ok := strings.Cut(pair, "="); {
 		case ok && name != "":
-			envs[name], last = value, name
+			if err := addEnv(envs, name, value); err != nil {
+				return nil, err
+			}
+			last = name
 		case !ok && last != "": // the comma belongs to the value, as in 3:00,21:00
 			envs[last] += "," + pair
 		default:
 			return nil, cli.Usagef(fmt.Sprintf("--envs has %q, which is not key=value", pair))
 		}
 	}
+	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName]))
 	return envs, checkEnvs(envs)
 }
 
 func dropFlags(f *pflag.FlagSet) {
-	f.Int64P("reserve_seconds", "r", 0, "seconds for which it can be recalled; 0 = the meta servers' meta.drop_reserve")
+	f.Int64P("reserve_seconds", "r", 0, "how long it can be recalled, such as 3600 or 2d; 0 = the meta servers' meta.drop_reserve")
 }
 
 // runDrop drops a table. Its data is kept for the reserve time, so the drop does not count as

@@ -1,7 +1,6 @@
 package walk
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -106,17 +105,6 @@ func PegicFilter(c *cli.Run, part string) (kind string, pattern []byte, err erro
 	}
 	pattern, err = c.FlagBytes(given)
 	return kind, pattern, err
-}
-
-// RangeSelection reads the arguments <hash_key> <start_sort_key> <stop_sort_key> and their flags.
-// An empty stop key means the end of the hash key.
-func RangeSelection(c *cli.Run) (Selection, error) {
-	s, filterErr := ReadSelection(c, PegasusFilter)
-	withStart, startErr := c.FlagBool("start_inclusive")
-	withStop, stopErr := c.FlagBool("stop_inclusive")
-	s.Within = &client.Range{StartExclusive: !withStart, StopInclusive: withStop, Filter: s.SortKeys}
-	err := c.DecodeArgs(&s.HashKey, &s.Within.Start, &s.Within.Stop)
-	return s, cmp.Or(err, startErr, stopErr, filterErr)
 }
 
 // TableFilterFlags adds the filters of the commands that read a whole table.

@@ -1,0 +1,163 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// This file has the rules by which all verbs read their flags: one name for one thing, and no value dropped in silence.
+
+// standardNames are what flags are called everywhere, by the name and type that they have in some verbs, mostly from
+// the Pegasus tools. Such a verb takes both names.
+var standardNames = map[string]string{
+	"max_count int": "limit", "count int": "limit", "set_value_ttl_seconds string": "ttl", "reserve_seconds int64": "reserve",
+	"partition_count int": "partitions", "new_partition_count int": "partitions", "replica_count int": "replicas",
+}
+
+// aliasMark is the annotation of a flag that stands for the one that it names.
+const aliasMark = "alias"
+
+func addStandardNames(flags *pflag.FlagSet) {
+	var added []*pflag.Flag
+	flags.VisitAll(func(f *pflag.Flag) {
+		if name := standardNames[f.Name+" "+f.Value.Type()]; name != "" {
+			added = append(added, &pflag.Flag{Name: name, Usage: f.Usage, Value: f.Value, DefValue: f.DefValue, Annotations: map[string][]string{aliasMark: {f.Name}}})
+			f.Usage = "the same as --" + name
+		}
+	})
+	for _, f := range added {
+		flags.AddFlag(f)
+	}
+}
+
+// listFlags take a list with commas. If one is repeated, its lists are joined.
+var listFlags = []string{"envs", "columns", "node_list"}
+
+// givenFlag is a flag with each value that the command line has for it.
+type givenFlag struct {
+	*pflag.Flag
+	args []string
+}
+
+// parseFlags sets the flags that args give, also those before a mistake.
+func parseFlags(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
+	var given []givenFlag
+	err = flags.ParseAll(args, func(f *pflag.Flag, arg string) error {
+		if names := f.Annotations[aliasMark]; names != nil {
+			f = flags.Lookup(names[0])
+		}
+		if i := slices.IndexFunc(given, func(g givenFlag) bool { return g.Flag == f }); i >= 0 {
+			given[i].args = append(given[i].args, arg)
+		} else {
+			given = append(given, givenFlag{f, []string{arg}})
+		}
+		return nil
+	})
+	for _, g := range given {
+		err = cmp.Or(err, g.yieldFormat(flags))
+		warning, conflict := g.merge()
+		if err = cmp.Or(err, conflict); warning != "" {
+			warnings = append(warnings, warning)
+		}
+		for _, arg := range g.args {
+			err = cmp.Or(err, setFlag(flags, g.Flag, arg))
+		}
+	}
+	return warnings, err
+}
+
+// yieldFormat serves the verbs in which -o is an operand. Of two values, the one that names an output format is taken as that.
+func (g *givenFlag) yieldFormat(flags *pflag.FlagSet) error {
+	if g.Shorthand != "o" || g.Name == "output" || len(g.args) != 2 {
+		return nil
+	}
+	isFormat := func(arg string) bool { return slices.Contains(render.Formats, render.Format(arg)) }
+	operand, format := g.args[0], g.args[1]
+	if isFormat(operand) {
+		operand, format = format, operand
+	}
+	if !isFormat(format) || isFormat(operand) && operand != format {
+		return nil
+	}
+	g.args = []string{operand}
+	return flags.Set("output", format)
+}
+
+// merge decides what a repeated flag means. Different keys, filters or names are refused. Of a number, a switch or a
+// common flag the last value counts, since scripts override their own defaults in that way.
+func (g *givenFlag) merge() (warning string, err error) {
+	texts := slices.Compact(Mapped(g.args, parse.Text))
+	_, collects := g.Value.(pflag.SliceValue)
+	_, common := g.Annotations[commonMark]
+	switch {
+	case collects || len(texts) == 1:
+	case slices.Contains(listFlags, g.Name):
+		g.args = []string{strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ",")}
+	case g.Value.Type() == "string" && !common:
+		return "", fmt.Errorf("--%s is given more than once, and takes one value", g.Name)
+	default:
+		warning = fmt.Sprintf("--%s is given more than once, and only %s counts", g.Name, Quoted(texts[len(texts)-1]))
+	}
+	return warning, nil
+}
+
+// withoutUnits rewrites a duration to what the flag's own parser takes.
+func withoutUnits(f *pflag.Flag, text string) string {
+	switch d, err := Duration(text); {
+	case err != nil:
+	case f.Value.Type() == "duration":
+		return d.String()
+	case strings.HasSuffix(f.Name, "_seconds"):
+		return InUnits(text, time.Second)
+	case strings.HasSuffix(f.Name, "_ms"):
+		return InUnits(text, time.Millisecond)
+	}
+	return text
+}
+
+// adviseOnFlag suggests flags that resemble an unknown one. It returns "" if there are none, and for other errors.
+func adviseOnFlag(flags *pflag.FlagSet, err error) string {
+	typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: ")
+	if near := Nearest([]string{typed}, flagNames(flags)); unknown && len(near) > 0 {
+		return "did you mean: " + strings.Join(near, ", ")
+	}
+	return ""
+}
+
+// adoptTable lets --table stand for the argument of a verb that has an optional table as its first. A verb that requires
+// the argument gets no such help: in "table drop $UNSET" the mistake must remain one.
+func (c *Run) adoptTable(v *Verb) {
+	table, given := commonFlag(c.Flags, "table")
+	switch first := placeholder(v, 0); {
+	case !given || table == "" || first != "table" && !strings.HasPrefix(first, "table["):
+	case len(c.Args) == 0:
+		c.Args = []string{table}
+	case c.Text(0) != table && !strings.HasPrefix(c.Text(0), table+"."):
+		c.PrintWarnings([]string{"--table has no effect, since the command names " + Quoted(c.Text(0))})
+	}
+}
+
+// UseTable makes a table the current one until the returned function is called.
+func (s *Session) UseTable(table string) (restore func()) {
+	used := s.Table
+	s.Table = table
+	return func() { s.Table = used }
+}
+
+// Choices lists the words that a flag takes, for completion.
+func Choices(f *pflag.FlagSet, name string, words ...string) {
+	f.Lookup(name).Annotations = map[string][]string{ValuesMark: words}
+}
+
+// DryRunFlag adds --dry-run to a verb that is not marked with Changes. The verb passes its plan to Run.Proceed.
+func DryRunFlag(f *pflag.FlagSet) {
+	f.Bool("dry_run", false, "show what would be done, and change nothing")
+}

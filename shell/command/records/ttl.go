@@ -1,0 +1,39 @@
+package records
+
+import (
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/parse"
+	"github.com/arionkv/arion/shell/transfer"
+)
+
+func ttlFlag(f *pflag.FlagSet) { f.String("ttl", "", "time to live, such as 3600, 12h or 7d") }
+
+// ttlOf reads the TTL from argument n or from --ttl. It is 0 if neither is given.
+func ttlOf(c *cli.Run, n int) (time.Duration, error) {
+	switch flagged := c.Flags.Changed("ttl"); {
+	case flagged && n < len(c.Args):
+		return 0, cli.Usagef("give the TTL either as the last argument or with --ttl")
+	case flagged:
+		return parseTTL(c, "--ttl", c.FlagText("ttl"))
+	}
+	return parseTTL(c, "ttl_in_seconds", c.Optional(n, "0"))
+}
+
+// parseTTL is cli.Seconds with a warning for a number that is probably the time of expiry.
+func parseTTL(c *cli.Run, name, text string) (time.Duration, error) {
+	ttl, err := cli.Seconds(name, text)
+	if err == nil {
+		c.PrintWarnings(transfer.DoubtsOnTTL(text))
+	}
+	return ttl, err
+}
+
+// isTTL tells an optional TTL from the name of the next step: no name begins with a digit, and every TTL does.
+func isTTL(arg string) bool {
+	text := parse.Text(arg)
+	return text != "" && cli.IsNumber(text[:1])
+}

@@ -1,0 +1,75 @@
+package walk
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// BoundFlags adds the bounds of a range of sort keys.
+func BoundFlags(f *pflag.FlagSet) {
+	f.String("from", "", "first sort key of the range")
+	f.String("to", "", "last sort key of the range")
+	f.String("below", "", "sort key before which the range ends")
+}
+
+// HasBounds reports whether one of the BoundFlags is given.
+func HasBounds(c *cli.Run) bool {
+	return slices.ContainsFunc([]string{"from", "to", "below"}, c.Flags.Changed)
+}
+
+// ReadBounds reads the BoundFlags. An empty key means no bound, so a verb that deletes refuses it.
+func ReadBounds(c *cli.Run) (*client.Range, error) {
+	from, fromErr := c.FlagBytes("from")
+	to, toErr := c.FlagBytes("to")
+	below, belowErr := c.FlagBytes("below")
+	empty := func(bound []byte) bool { return bound != nil && len(bound) == 0 }
+	switch err := cmp.Or(fromErr, toErr, belowErr); {
+	case err != nil:
+		return nil, err
+	case to != nil && below != nil:
+		return nil, cli.Usagef("--to and --below exclude each other; --to includes its key, and --below does not")
+	case empty(below) || c.Deletes && (empty(from) || empty(to)):
+		return nil, cli.Usagef("a bound of the range is empty; give it a key, or leave it out")
+	case below != nil:
+		return &client.Range{Start: from, Stop: below}, nil
+	}
+	return &client.Range{Start: from, Stop: to, StopInclusive: to != nil}, nil
+}
+
+// RangeSelection reads a hash key, its filters, and a range that is given by the BoundFlags or by two more arguments.
+// An empty stop key means the end of the hash key.
+func RangeSelection(c *cli.Run) (Selection, error) {
+	s, err := ReadSelection(c, PegasusFilter)
+	switch positional := len(c.Args) > 1 || c.Flags.Changed("start_inclusive") || c.Flags.Changed("stop_inclusive"); {
+	case err != nil:
+	case positional && HasBounds(c):
+		err = cli.Usagef("the range is given twice; use either a start and a stop key, or --from with --to or --below")
+	case len(c.Args) == 3:
+		s.Within, err = rangeOfArguments(c)
+	case positional || c.Deletes && !HasBounds(c):
+		err = cli.Usagef("the range is missing or incomplete; give a start and a stop key, where '' means no bound, or use --from, --to or --below")
+	default:
+		s.Within, err = ReadBounds(c)
+	}
+	if err != nil {
+		return s, err
+	}
+	s.Within.Filter, s.Reverse = s.SortKeys, c.FlagOn("reverse")
+	s.HashKey, err = c.Bytes(0)
+	return s, err
+}
+
+func rangeOfArguments(c *cli.Run) (*client.Range, error) {
+	withStart, startErr := c.FlagBool("start_inclusive")
+	withStop, stopErr := c.FlagBool("stop_inclusive")
+	keys, err := c.Keys(1)
+	if err := cmp.Or(err, startErr, stopErr); err != nil {
+		return nil, err
+	}
+	return &client.Range{Start: keys[0], Stop: keys[1], StartExclusive: !withStart, StopInclusive: withStop}, nil
+}
