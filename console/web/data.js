@@ -28,7 +28,9 @@ async function find(table, model, before) {
   return {filter, cursor: result.cursor, rows: cursor ? [...rows, ...found] : found, more: !(result.completed ?? found.length < limit)};
 }
 
-const Fields = ({labels, values, set, placeholder}) => labels.map((label, i) => html`
+const Fields = ({labels, values, set, placeholder, choices}) => labels.map((label, i) => choices?.[label] ? html`
+  <label>${label} <select value=${values[i]} onChange=${e => set(values.with(i, e.target.value))}>
+    ${Object.entries(choices[label]).map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select></label>` : html`
   <label>${label} <input placeholder=${placeholder} spellcheck="false" value=${values[i]} onInput=${e => set(values.with(i, e.target.value))} /></label>`);
 
 // In an address, a filter is named by its label, and each part of the open record's key is a parameter key.
@@ -71,7 +73,7 @@ function Records({table, model, keyOrder, cluster, query}) {
   return html`
     <form class="choices stacked" onSubmit=${e => { e.preventDefault(); narrow(filter); }}>
       <${TableChoice} page="data" tables=${cluster.tables} name=${table} />
-      <${Fields} labels=${model.filters} values=${filter} set=${setFilter} placeholder="any" />
+      <${Fields} labels=${model.filters} values=${filter} set=${setFilter} choices=${model.choices} placeholder="any" />
       <button class="main">Search</button>
       <button type="button" disabled=${cluster.may_change} title=${cluster.may_change} onClick=${() => choose({})}>New record</button>
     </form>

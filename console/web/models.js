@@ -20,11 +20,15 @@ const openInGo = (table, metas) => `c, err := client.Open(ctx, []string{${metas}
 
 const records = {
   keys: ['Hash key', 'Sort key'],
-  filters: ['Hash key is', 'Hash key contains', 'Sort key begins', 'Value contains'],
+  filters: ['Hash key is', 'Hash key contains', 'Sort key begins', 'Value contains', 'Sort key from', 'Sort key below', 'Order'],
+  choices: {Order: {'': 'lowest first', reverse: 'highest (newest) first'}},
   forms: ['text', 'json', 'hex'], version: 'Version', expires: true,
-  group: ({hash_key: key}) => key.b64 === undefined && /^[^\r\n]+$/.test(key.utf8) && [key.utf8, '', '', ''],
-  scan: ([is, contains, prefix, value]) =>
-    'scan --detailed' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value),
+  group: ({hash_key: key}) => key.b64 === undefined && /^[^\r\n]+$/.test(key.utf8) && records.filters.map((_, i) => (i ? '' : key.utf8)),
+  scan: ([is, contains, prefix, value, from, below, reverse]) => {
+    if (!is && (from || below || reverse)) throw new Error('Only the records of one hash key are in order: fill in "Hash key is".');
+    return 'scan --detailed' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value) +
+      flag('--from', from) + flag('--below', below) + (reverse ? ' --reverse' : '');
+  },
   record: r => ({...r, key: [r.hash_key, r.sort_key].map(rawOf), name: [r.hash_key, r.sort_key].map(readable)}),
   open: (table, metas, node) => ({Go: openInGo(table, metas), ...http.open(table, node)}),
   get: key => ({

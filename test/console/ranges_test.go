@@ -1,0 +1,35 @@
+package console_test
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+)
+
+// listed returns the sort keys on the Data page, in their order.
+func (s *stage) listed() string {
+	return evaluate[string](s, `[...document.querySelectorAll('.records button[aria-pressed] b')].map(e => e.innerText).join(' ')`)
+}
+
+func TestRangeNewestFirst(t *testing.T) {
+	s := newStage(t)
+	s.table("log")
+	s.run("log", "multi_set ada 2021 a 2022 b 2023 c 2024 d")
+	s.open("data/log")
+	s.shows("4 records")
+	s.fill("Sort key from", "2022")
+	s.fill("Sort key below", "2024")
+	s.do(chromedp.SendKeys(`//label[contains(., "Order")]/select`, "h"))
+	s.press("Search")
+	s.shows("Only the records of one hash key are in order")
+	s.fill("Hash key is", "ada")
+	s.press("Search")
+	s.shows("2 records")
+	require.Equal(t, "2023 2022", s.listed())
+	require.Contains(t, s.reopen(), "order=reverse")
+	s.shows("2 records")
+	require.Equal(t, "2023 2022", s.listed())
+	s.accessible()
+	s.keep("range")
+}
