@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -159,11 +160,21 @@ func (o CreateOptions) Differences(t Table) (all []string) {
 		if s := setting.Find(name); !set && s != nil {
 			value = s.Default
 		}
-		if value != o.Envs[name] && name != setting.ModelName {
+		if !sameValue(name, value, o.Envs[name]) && name != setting.ModelName {
 			all = append(all, fmt.Sprintf("%s=%q instead of %q", name, value, o.Envs[name]))
 		}
 	}
 	return all
+}
+
+// sameValue reports whether two texts mean the same for a setting, as 1MB and 1048576 do.
+func sameValue(name, a, b string) bool {
+	if s := setting.Find(name); a == b || s == nil || !strings.HasPrefix(s.Form, "bytes") {
+		return a == b
+	}
+	first, errA := setting.Parse(map[string]string{name: a})
+	second, errB := setting.Parse(map[string]string{name: b})
+	return errA == nil && errB == nil && reflect.DeepEqual(first, second)
 }
 
 // DropOptions of dropping a table.

@@ -86,7 +86,7 @@ func TestRefusedCreateIsExplainedOnlyByATableThatExists(t *testing.T) {
 		c.Script(fakekv.Match{RPC: frame.RPCCreateApp}, 0, fakekv.Action{Reply: refusal})
 		require.Regexp(t, "^create-table new: invalid argument.*too few nodes$", errOf(a.CreateTable(t.Context(), "new", admin.CreateOptions{})))
 		require.NoError(t, a.SetEnvs(t.Context(), "temp", map[string]string{"changes.keep": "60"}))
-		for _, o := range []admin.CreateOptions{{}, {Partitions: 2, Model: "records"}, {Envs: map[string]string{"changes.keep": "60", "default_ttl": "0"}}} {
+		for _, o := range []admin.CreateOptions{{}, {Partitions: 2, Model: "records"}, {Envs: map[string]string{"changes.keep": "60", "default_ttl": "0", "replica.max_value_size": "1MB"}}} {
 			id, err := a.CreateTable(t.Context(), "temp", o)
 			require.NoError(t, err, "only what is given is compared")
 			require.EqualValues(t, 1, id)
