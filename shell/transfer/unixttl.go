@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"time"
+
+	"github.com/arionkv/arion/internal/plural"
 )
 
 // Many stores call the time at which a record expires its TTL, DynamoDB among them. Read as a duration,
@@ -53,12 +55,17 @@ func (m *mapper) ttlOf(r *row, text string) (time.Duration, error) {
 	return ttl, err
 }
 
-// DoubtsOnTTL returns a warning if a time to live that somebody has typed is probably a Unix time.
+// DoubtsOnTTL returns a warning if a time to live that somebody has typed is probably a Unix time, or a date such as 20270131.
 func DoubtsOnTTL(text string) []string {
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || !IsMistakenTime(text) {
+	n, err := strconv.ParseInt(text, 10, 32)
+	date, notDate := time.Parse("20060102", text)
+	meant := plural.Count(n/86400, "day")
+	switch {
+	case err == nil && IsMistakenTime(text):
+		date, meant = time.Unix(n, 0).UTC(), plural.Count(n/(365*86400), "year")
+	case notDate != nil || date.Year()/100 != 20:
 		return nil
 	}
-	return []string{fmt.Sprintf("the TTL %d looks like the date %s, but means %d years from now; give the time that is left, such as 3600 or 7d",
-		n, time.Unix(n, 0).UTC().Format(time.DateOnly), n/(365*86400))}
+	return []string{fmt.Sprintf("the TTL %d looks like the date %s, but means %s from now; give the time that is left, such as 3600 or 7d",
+		n, date.Format(time.DateOnly), meant)}
 }
