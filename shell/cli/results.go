@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -64,10 +65,16 @@ type properties struct {
 	Local  bool // no server was asked
 }
 
-// Lines is a property that people see with a line for each item.
-type Lines []string
+// Listing is a property with several items. People see a line for each, and JSON has Data.
+type Listing struct {
+	Lines []string
+	Data  any
+}
 
-func (l Lines) String() string { return render.SafeText(strings.Join(l, "; ")) }
+func (l Listing) String() string { return render.SafeText(strings.Join(l.Lines, "; ")) }
+
+// MarshalJSON implements json.Marshaler.
+func (l Listing) MarshalJSON() ([]byte, error) { return json.Marshal(l.Data) }
 
 // MayAddColumns reports whether a result may have more than released scripts expect: a person reads it, it is wide, or its
 // values are taken by name.
@@ -94,8 +101,8 @@ func (p *properties) Done() error {
 		lines := make([]string, len(row))
 		for i, value := range row {
 			text := printer.Text(value)
-			if list, ok := value.(Lines); ok {
-				text = cmp.Or(strings.Join(Mapped(list, render.SafeText), "\n"+strings.Repeat(" ", width+len(" : "))), "none")
+			if list, ok := value.(Listing); ok {
+				text = cmp.Or(strings.Join(Mapped(list.Lines, render.SafeText), "\n"+strings.Repeat(" ", width+len(" : "))), "none")
 			}
 			lines[i] = fmt.Sprintf("%-*s : %s", width, p.names[i], text)
 		}

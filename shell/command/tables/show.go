@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/client/admin"
@@ -64,29 +65,54 @@ func shardsOf(ctx context.Context, a *admin.Admin, t admin.Table) (count, size a
 	return len(shards), render.Size(sum)
 }
 
-func settingsOf(t admin.Table) cli.Lines {
-	lines := cli.Lines{}
+// settingsOf leaves out the settings that indexesOf explains.
+func settingsOf(t admin.Table) cli.Listing {
+	envs := make(map[string]string)
+	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(t.Envs)) {
-		if name != setting.IndexesName {
-			lines = append(lines, name+" = "+t.Envs[name])
+		if name != setting.IndexesName && name != setting.RecordIndexesName {
+			envs[name], lines = t.Envs[name], append(lines, name+" = "+t.Envs[name])
 		}
 	}
-	return lines
+	return cli.Listing{Lines: lines, Data: envs}
 }
 
-func indexesOf(t admin.Table) cli.Lines {
+// items collects the lines of a cli.Listing, and an object for each.
+type items struct {
+	lines   []string
+	objects []any
+}
+
+func (i *items) add(line string, object any) {
+	i.lines, i.objects = append(i.lines, line), append(i.objects, object)
+}
+
+func (i *items) listing() cli.Listing {
+	return cli.Listing{Lines: i.lines, Data: append([]any{}, i.objects...)} // never null, which means unknown
+}
+
+func indexesOf(t admin.Table) cli.Listing {
 	values, _ := setting.Parse(t.Envs) // what does not parse is not in force
-	lines := cli.Lines{}
-	for _, x := range values.Indexes {
-		lines = append(lines, x.Name+" on "+x.Bin)
+	var all items
+	for _, x := range values.IndexesInForce() {
+		if x.Fields == nil {
+			all.add(x.Name+" on "+x.Bin, map[string]string{"name": x.Name, "bin": x.Bin})
+			continue
+		}
+		d := setting.DeclarationOf(x)
+		line := d.Name + " on " + strings.Join(d.Paths, ", ")
+		if d.SortKeyPrefix != "" {
+			line += ", for sort keys that begin with " + cli.Quoted(d.SortKeyPrefix)
+		}
+		all.add(line, d)
 	}
-	return lines
+	return all.listing()
 }
 
 func groupsOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
-	lines := cli.Lines{}
+	var all items
 	if values, _ := setting.Parse(t.Envs); values.Changes.Keep == 0 {
-		return lines
+		return all.listing()
 	}
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
@@ -95,12 +121,13 @@ func groupsOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
 		return nil
 	}
 	for _, g := range groups {
-		lines = append(lines, fmt.Sprintf("%s: %s, %v behind", g.Name, plural.Count(len(g.Workers), "worker"), g.Lag.Round(time.Second)))
+		all.add(fmt.Sprintf("%s: %s, %v behind", g.Name, plural.Count(len(g.Workers), "worker"), g.Lag.Round(time.Second)),
+			map[string]any{"name": g.Name, "workers": len(g.Workers), "lag_ms": g.Lag.Milliseconds()})
 	}
-	return lines
+	return all.listing()
 }
 
-// lastBackupOf has a line for each plan that covers the table and has run since its creation.
+// lastBackupOf has an item for each plan that covers the table, and has failed or has run since the table's creation.
 func lastBackupOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
@@ -108,15 +135,21 @@ func lastBackupOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
 	if err != nil {
 		return nil
 	}
-	lines := cli.Lines{}
+	var all items
 	for _, p := range plans {
-		switch began := time.Unix(p.Last.Whole, 0).UTC(); {
-		case len(p.Tables) > 0 && !slices.Contains(p.Tables, t.Name), slices.Contains(p.Last.Missing, t.Name):
-		case p.Failed():
-			lines = append(lines, fmt.Sprintf("failed in plan %s: %s", p.Name, p.Last.Error))
-		case p.Last.Whole > 0 && !began.Before(t.Created):
-			lines = append(lines, fmt.Sprintf("%s to %s, plan %s", began.Format(time.RFC3339), p.To, p.Name))
+		if len(p.Tables) > 0 && !slices.Contains(p.Tables, t.Name) || slices.Contains(p.Last.Missing, t.Name) {
+			continue
+		}
+		object, when := map[string]any{"plan": p.Name, "to": p.To, "time": nil, "error": cli.OrNil(p.Last.Error)}, "none"
+		if p.Last.Whole > 0 && p.Last.Whole >= t.Created.Unix() {
+			when = time.Unix(p.Last.Whole, 0).UTC().Format(time.RFC3339)
+			object["time"] = when
+		}
+		if line := fmt.Sprintf("%s to %s, plan %s", when, p.To, p.Name); p.Failed() {
+			all.add(line+"; its last attempt failed: "+p.Last.Error, object)
+		} else if object["time"] != nil {
+			all.add(line, object)
 		}
 	}
-	return lines
+	return all.listing()
 }
