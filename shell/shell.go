@@ -46,7 +46,8 @@ type Options struct {
 	File      string // -f
 	Variables map[string]string
 	KeepGoing bool
-	Encoding  string // of a script; empty = detected
+	Encoding  string   // of a script; empty = detected
+	Warnings  []string // about the command line, printed before anything runs
 }
 
 // longestShown is what a terminal shows of one value; pipes get all of it.
@@ -104,6 +105,7 @@ func screenSize() (width, height int) {
 func Run(ctx context.Context, o Options) int {
 	s := session(o)
 	defer s.Close()
+	s.PrintWarnings(o.Warnings)
 	if err := login(s); err != nil {
 		return s.Complain(err.Error(), "")
 	}
@@ -136,6 +138,7 @@ func Run(ctx context.Context, o Options) int {
 func RunWords(ctx context.Context, o Options, words []string) int {
 	s := session(o)
 	defer s.Close()
+	s.PrintWarnings(o.Warnings)
 	if err := login(s); err != nil {
 		return s.Complain(err.Error(), "")
 	}

@@ -30,6 +30,7 @@ type shellFlags struct {
 	ctx, metas, cert, user               string
 	table, output, timeout               string
 	quiet, yes, hex, b64, raw, escapeAll bool
+	overrides
 }
 
 func (s *shellFlags) add(f *pflag.FlagSet) {
@@ -48,6 +49,7 @@ func (s *shellFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&s.b64, "b64", false, "print keys and values as b64:…")
 	f.BoolVar(&s.escapeAll, "escape-all", false, "print every byte as \\xHH")
 	f.BoolVar(&s.raw, "raw", false, "print keys and values as they are (not to a terminal)")
+	s.noteOverrides(f)
 }
 
 const certHelp = "`directory` of the certificate to connect with, as arion cert client makes it; or ca.crt, for --user"
@@ -59,7 +61,7 @@ var defaultMeta = config.Default().Meta.Servers[0]
 //
 // Passwords and tokens have no flag, since other users of a machine can read command lines.
 func (s *shellFlags) options() (shell.Options, error) {
-	o := shell.Options{Profiles: profile.Default(), Version: version.Line(), Quiet: s.quiet, Yes: s.yes, Origins: command.Origins{}}
+	o := shell.Options{Profiles: profile.Default(), Version: version.Line(), Quiet: s.quiet, Yes: s.yes, Origins: command.Origins{}, Warnings: s.warnings}
 	p, err := s.chosen(&o)
 	if err != nil {
 		return o, usageError{err}
@@ -83,7 +85,7 @@ func (s *shellFlags) options() (shell.Options, error) {
 		return o, usageError{err}
 	}
 	text := s.resolve("timeout", &s.timeout, p.Timeout, o.Origins)
-	if o.Timeout, err = cli.Duration(text); err != nil || o.Timeout <= 0 {
+	if o.Timeout, err = cli.ParseDuration(text); err != nil {
 		return o, usageError{fmt.Errorf("--timeout is %q; use a form such as 500ms, 10s or 1m", text)}
 	}
 	if o.Bytes, err = s.byteForm(); err != nil {
@@ -169,8 +171,8 @@ func (s *shellFlags) byteForm() (render.ByteForm, error) {
 }
 
 func newShell(s *shellFlags) *cobra.Command {
-	var run, file string
-	var variables []string
+	var file string
+	var run, variables []string
 	var keepGoing bool
 	var encoding string
 	cmd := &cobra.Command{
@@ -194,7 +196,7 @@ out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
 			if err != nil {
 				return err
 			}
-			o.Command, o.File, o.KeepGoing, o.Encoding = run, file, keepGoing, encoding
+			o.Command, o.File, o.KeepGoing, o.Encoding = strings.Join(run, "\n"), file, keepGoing, encoding
 			if o.Variables, err = parseVariables(variables); err != nil {
 				return err
 			}
@@ -204,11 +206,12 @@ out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
 	}
 	f := cmd.Flags()
 	s.add(f)
-	f.StringVarP(&run, "execute", "e", "", "commands to run, separated by semicolons")
+	f.StringArrayVarP(&run, "execute", "e", nil, "commands to run, separated by semicolons; repeatable")
 	f.StringVarP(&file, "file", "f", "", "file of commands to run")
 	f.StringArrayVar(&variables, "var", nil, "what ${name} stands for in a script, name=value; repeatable")
 	f.BoolVar(&keepGoing, "keep-going", false, "go on after an error; the first one is the exit status")
 	f.StringVar(&encoding, "encoding", "", "encoding of a script, such as windows-1251, or raw to keep its bytes; default: detected")
+	s.noteOverrides(f)
 	cmd.MarkFlagsMutuallyExclusive("execute", "file")
 	return cmd
 }

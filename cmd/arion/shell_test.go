@@ -54,6 +54,16 @@ func TestClusterFlagsAreTakenFromAnywhereButData(t *testing.T) {
 	require.Equal(t, []string{"a:1", "x=y"}, []string{s.metas, s.cert})
 }
 
+func TestRepeatedFlagsOfTheProgram(t *testing.T) {
+	isolate(t)
+	o, err := parsedFlags(t, "--table a --table b --timeout 500 --meta a:1 --meta a:1").options()
+	require.NoError(t, err)
+	require.Equal(t, "b 500ms", fmt.Sprint(o.Table, " ", o.Timeout))
+	require.Equal(t, []string{"--table is given more than once, and only the last value counts"}, o.Warnings)
+	expect(t, "-o csv shell -o json -e version", 0, "--output is given more than once")
+	expect(t, "shell -e no_such_command -e version", statusUsage, "no_such_command")
+}
+
 func TestFlagsAndStatusOfScripts(t *testing.T) {
 	isolate(t)
 	cluster := fakekv.Start(t, fakekv.Options{})

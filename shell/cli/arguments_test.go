@@ -10,14 +10,14 @@ import (
 
 func TestSeconds(t *testing.T) {
 	for text, want := range map[string]time.Duration{
-		"0": 0, "90": 90 * time.Second, "1500ms": time.Second, "1h30m": 90 * time.Minute, "2d": 48 * time.Hour, "1w": 168 * time.Hour,
+		"0": 0, "90": 90 * time.Second, "1500ms": time.Second, "1h30m": 90 * time.Minute, "1.5d": 36 * time.Hour, "1w": 168 * time.Hour,
 	} {
 		got, err := Seconds("ttl", text)
 		require.NoError(t, err)
 		require.Equal(t, want, got, text)
 	}
 	// 30501 weeks are three days more than 2^64 nanoseconds.
-	for _, text := range []string{"", "-1", "999ms", "0d", "1.5d", "d", "2147483648", "30000d", "30501w"} {
+	for _, text := range []string{"", "-1", "999ms", "0d", "d", "2147483648", "30000d", "30501w"} {
 		_, err := Seconds("ttl", text)
 		require.True(t, IsUsage(err), text)
 	}

@@ -156,7 +156,7 @@ var flagValues = map[string][]string{
 }
 
 func (s *Session) completeValue(f *pflag.Flag, last string) []string {
-	if values := f.Annotations[ValuesMark]; values != nil {
+	if values, listed := f.Annotations[ValuesMark]; listed {
 		return values
 	}
 	switch f.Name {

@@ -1,29 +1,26 @@
 package cli
 
 import (
-	"fmt"
+	"math"
 	"regexp"
 	"strconv"
 	"time"
 )
 
-var leadingDays = regexp.MustCompile(`^(\d+)([dw])(\d.*)?$`)
+var daysOrWeeks = regexp.MustCompile(`[\d.]+[dw]`)
 
 // Duration parses a length of time that has a unit. It takes what time.ParseDuration does, and also days and weeks, as in
-// 7d, 1d12h or 4w. Every duration that the shell takes is read here.
+// 7d, 1d12h, 1.5d or 4w.
 func Duration(text string) (time.Duration, error) {
-	m := leadingDays.FindStringSubmatch(text)
-	if m == nil {
-		return time.ParseDuration(text)
-	}
-	days, err := strconv.ParseUint(m[1], 10, 32)
-	if err != nil {
-		return 0, err
-	}
-	if m[2] == "w" {
-		days *= 7
-	}
-	return time.ParseDuration(fmt.Sprintf("%dh%s", 24*days, m[3]))
+	return time.ParseDuration(daysOrWeeks.ReplaceAllStringFunc(text, func(part string) string {
+		number, unit := part[:len(part)-1], part[len(part)-1]
+		days, err := time.ParseDuration(number + "h") // an hour for each, which is exact where a float is not
+		hours := map[byte]time.Duration{'d': 24, 'w': 7 * 24}[unit]
+		if err != nil || days > math.MaxInt64/hours {
+			return part
+		}
+		return (days * hours).String()
+	}))
 }
 
 // InUnits converts a duration such as 2h to a plain number of units, for a flag or setting that takes one. Any other

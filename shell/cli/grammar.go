@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,23 +42,35 @@ func addStandardNames(flags *pflag.FlagSet) {
 // listFlags take a list with commas. If one is repeated, its lists are joined.
 var listFlags = []string{"envs", "columns", "node_list"}
 
+// operandFlags say which records are read, tested, written or granted. Whoever repeats one means both values, so going on
+// with one of them would give a wrong result.
+var operandFlags = regexp.MustCompile(`^((hash_|value_)?(prefix|suffix|contains|equals)|\w+_filter_(type|pattern)|check_\w+|set_sort_key|set_value|part|set|match)$`)
+
+// outranked lists flags that have no effect beside another, which is named first.
+var outranked = [][2]string{
+	{"json", "output"}, {"timeout_ms", "timeout"}, {"key_column", "hash_key_column"},
+	{"escape_all", "b64"}, {"escape_all", "hex"}, {"escape_all", "raw"}, {"b64", "hex"}, {"b64", "raw"}, {"hex", "raw"},
+}
+
 // givenFlag is a flag with each value that the command line has for it.
 type givenFlag struct {
 	*pflag.Flag
-	args []string
+	typed string // its name on the command line, which may be an alias
+	args  []string
 }
 
 // parseFlags sets the flags that args give, also those before a mistake.
 func parseFlags(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
 	var given []givenFlag
 	err = flags.ParseAll(args, func(f *pflag.Flag, arg string) error {
+		typed := f.Name
 		if names := f.Annotations[aliasMark]; names != nil {
 			f = flags.Lookup(names[0])
 		}
 		if i := slices.IndexFunc(given, func(g givenFlag) bool { return g.Flag == f }); i >= 0 {
 			given[i].args = append(given[i].args, arg)
 		} else {
-			given = append(given, givenFlag{f, []string{arg}})
+			given = append(given, givenFlag{f, typed, []string{arg}})
 		}
 		return nil
 	})
@@ -68,7 +81,12 @@ func parseFlags(flags *pflag.FlagSet, args []string) (warnings []string, err err
 			warnings = append(warnings, warning)
 		}
 		for _, arg := range g.args {
-			err = cmp.Or(err, setFlag(flags, g.Flag, arg))
+			err = cmp.Or(err, setFlag(flags, g.Flag, g.typed, arg))
+		}
+	}
+	for _, pair := range outranked {
+		if flags.Changed(pair[0]) && flags.Changed(pair[1]) {
+			warnings = append(warnings, fmt.Sprintf("--%s has no effect beside --%s", pair[1], pair[0]))
 		}
 	}
 	return warnings, err
@@ -91,22 +109,34 @@ func (g *givenFlag) yieldFormat(flags *pflag.FlagSet) error {
 	return flags.Set("output", format)
 }
 
-// merge decides what a repeated flag means. Different keys, filters or names are refused. Of a number, a switch or a
-// common flag the last value counts, since scripts override their own defaults in that way.
+// merge decides what a repeated flag means. Unless it is a list or an operand, the last value counts, since scripts
+// override their own defaults in that way.
 func (g *givenFlag) merge() (warning string, err error) {
 	texts := slices.Compact(Mapped(g.args, parse.Text))
-	_, collects := g.Value.(pflag.SliceValue)
-	_, common := g.Annotations[commonMark]
-	switch {
+	switch _, collects := g.Value.(pflag.SliceValue); {
 	case collects || len(texts) == 1:
 	case slices.Contains(listFlags, g.Name):
 		g.args = []string{strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ",")}
-	case g.Value.Type() == "string" && !common:
-		return "", fmt.Errorf("--%s is given more than once, and takes one value", g.Name)
+	case g.Value.Type() == "string" && operandFlags.MatchString(g.Name):
+		return "", fmt.Errorf("--%s is given more than once, and takes one value", g.typed)
 	default:
-		warning = fmt.Sprintf("--%s is given more than once, and only %s counts", g.Name, Quoted(texts[len(texts)-1]))
+		warning = Overridden("--" + g.typed)
 	}
 	return warning, nil
+}
+
+// Overridden is the warning about something that was given several values. It does not show them, as they may be secrets.
+func Overridden(what string) string {
+	return what + " is given more than once, and only the last value counts"
+}
+
+// ArgumentOrFlag returns argument n, or else the flag that stands for it or its default. Two different values are refused.
+func (c *Run) ArgumentOrFlag(n int, flag string) (string, error) {
+	text := c.Optional(n, c.FlagText(flag))
+	if c.Flags.Changed(flag) && text != c.FlagText(flag) {
+		return "", Usagef(fmt.Sprintf("--%s %s stands for the argument that is given as %s; leave out one of them", flag, Quoted(c.FlagText(flag)), Quoted(text)))
+	}
+	return text, nil
 }
 
 // withoutUnits rewrites a duration to what the flag's own parser takes.
@@ -138,10 +168,19 @@ func (c *Run) adoptTable(v *Verb) {
 	table, given := commonFlag(c.Flags, "table")
 	switch first := placeholder(v, 0); {
 	case !given || table == "" || first != "table" && !strings.HasPrefix(first, "table["):
-	case len(c.Args) == 0:
+	case len(c.Args) > 0:
+		c.NamesTable(c.Text(0))
+	case c.Flags.Changed("table_name"), c.Flags.Changed("app_name"):
+		c.NamesTable(c.FlagText("table_name") + c.FlagText("app_name")) // no verb has both
+	case v.Name() != "use": // which would have no lasting effect
 		c.Args = []string{table}
-	case c.Text(0) != table && !strings.HasPrefix(c.Text(0), table+"."):
-		c.PrintWarnings([]string{"--table has no effect, since the command names " + Quoted(c.Text(0))})
+	}
+}
+
+// NamesTable warns if --table is not the table that the command itself names, perhaps with a shard.
+func (c *Run) NamesTable(named string) {
+	if table, given := commonFlag(c.Flags, "table"); given && named != table && !strings.HasPrefix(named, table+".") {
+		c.PrintWarnings([]string{"--table has no effect, since the command names " + Quoted(named)})
 	}
 }
 

@@ -236,7 +236,7 @@ func (c *Run) DecodeArgs(to ...*[]byte) (err error) {
 	return err
 }
 
-// Seconds parses a TTL: a number of seconds, a Go duration, or whole days or weeks such as 7d. Only
+// Seconds parses a TTL: a number of seconds, or a Duration. Only
 // a plain 0 yields zero, which means no expiry; a duration below one second is refused rather than
 // rounded to it. The upper bound is that of the protocol's 32-bit field.
 func Seconds(name, text string) (time.Duration, error) {

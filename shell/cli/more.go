@@ -43,7 +43,7 @@ func (c *Run) startPage(v *Verb, args []string) (end func()) {
 		return func() {}
 	}
 	c.rest = &rest{pager: render.NewPager(p.Out), verb: v, args: args, table: s.Table, metas: s.Metas}
-	if !c.Flags.Changed("limit") && !c.Flags.Changed("max_count") { // a limit says how much is wanted
+	if !slices.ContainsFunc([]string{"limit", "max_count", "count"}, c.Flags.Changed) { // a limit says how much is wanted
 		p.Pager = c.rest.pager
 		_ = c.turnPage(p.Pager) // it holds nothing yet, so it writes nothing
 	}

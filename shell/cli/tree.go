@@ -18,7 +18,7 @@ import (
 // set, so that no value carries over to the next command.
 func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
-	warnings, misuse := v.parse(flags, args)
+	warnings, misuse := v.Parse(flags, args)
 	if help, _ := flags.GetBool("help"); help {
 		i.explain(v)
 		return ExitOK
@@ -42,11 +42,12 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 // ParseArgs parses the words after the verb's name into an empty flag set. After an error, the
 // flags before the faulty one are still set, so that the error is printed in the chosen format.
 func (v *Verb) ParseArgs(flags *pflag.FlagSet, args []string) error {
-	_, err := v.parse(flags, args)
+	_, err := v.Parse(flags, args)
 	return err
 }
 
-func (v *Verb) parse(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
+// Parse is ParseArgs, and also returns warnings about values that have no effect.
+func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
 	if v.AddFlags(flags); len(args) == 1 && args[0] == "-h" { // also where -h is a filter, which would need a value
 		args = []string{"--help"}
 	}
@@ -65,14 +66,14 @@ var flagForms = map[string]string{
 
 // setFlag parses the value of a flag. A number may be negative only if it equals the default. Verbs
 // read a negative partition as "all", so a miscalculated one would widen the command.
-func setFlag(flags *pflag.FlagSet, f *pflag.Flag, arg string) error {
+func setFlag(flags *pflag.FlagSet, f *pflag.Flag, typed, arg string) error {
 	if f.Value.Type() == "string" { // flagBytes has to know whether it was quoted
 		return flags.Set(f.Name, arg)
 	}
 	text, form := parse.Text(arg), flagForms[f.Value.Type()]
 	negative := form != "" && strings.HasPrefix(text, "-") && text != f.DefValue
 	if negative || flags.Set(f.Name, withoutUnits(f, text)) != nil {
-		return fmt.Errorf("--%s is %s; it takes %s", f.Name, Quoted(text), form)
+		return fmt.Errorf("--%s is %s; it takes %s", typed, Quoted(text), form)
 	}
 	return nil
 }

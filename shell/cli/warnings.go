@@ -20,13 +20,16 @@ func (c *Run) DoneWithWarnings(s render.Summary, warnings []string) error {
 }
 
 // PrintWarnings writes to standard error, even with --quiet.
-func (c *Run) PrintWarnings(warnings []string) {
+func (c *Run) PrintWarnings(warnings []string) { c.Session.PrintWarnings(warnings) }
+
+// PrintWarnings is Run.PrintWarnings for what concerns no command.
+func (s *Session) PrintWarnings(warnings []string) {
 	for _, text := range warnings {
 		line := []byte("warning: " + render.SafeText(text))
-		if c.Session.Printer.Format == render.JSONL { // its standard error has only objects
+		if s.Printer.Format == render.JSONL { // its standard error has only objects
 			line, _ = json.Marshal(map[string]string{"warning": text}) // a string always encodes
 			line = render.AppendSafeJSON(nil, line)
 		}
-		_, _ = fmt.Fprintf(c.Session.Printer.Err, "%s\n", line)
+		_, _ = fmt.Fprintf(s.Printer.Err, "%s\n", line)
 	}
 }

@@ -28,6 +28,8 @@ func TestNamesOfTheCluster(t *testing.T) {
 			"shard lead temp.0 ": node0 + " " + node1 + " " + node2,
 			"grant a":            "ada", "grant ada au": "auditor", "can ada wr": "write",
 			"import dump/o": "dump/old/ dump/one.csv", "import nowhere/": "", "check_and_set k -t int_e": "int_equal",
+			"table create t --model ": "bins ordered records", "table create t --sh": "--shards", "envs set temp default_": "default_ttl",
+			"scan k --from ": "", "group reset g --to ": "copy now oldest",
 		} {
 			assert.Equal(t, want, complete(s, line), line)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
 )
 
@@ -35,14 +36,14 @@ func parsed(v *cli.Verb, args ...string) (*pflag.FlagSet, error) {
 // A command whose name, synopsis, purpose or flags match a pattern must have the standard flags for that.
 func TestAllCommandsSpellAlike(t *testing.T) {
 	rules := map[string]string{
-		`--(max_count|count|max_rows|max|num):int|^(\w+[_ ])?scan |--cursor:`: "limit",
-		`\[ttl_in_seconds\]|ttl\w*_seconds:|^(\w*set|incr) <hash_key>`:        "ttl",
-		`start_sort_key|\[hash_key\]`:                                         "from to below",
-		`\[from\] \[to\]`:                                                     "from below",
-		`delete .*range|--yes:`:                                               "dry_run",
-		`partition_count:`:                                                    "partitions",
-		`replica_count:`:                                                      "replicas",
-		`.`:                                                                   "table output timeout raw columns",
+		`--(max_count|count|max_rows|max|num):int|^(\w+[_ ])?scan |^multi_get|--cursor:`: "limit",
+		`\[ttl_in_seconds\]|ttl\w*_seconds:|^(\w*set|incr) <hash_key>`:                   "ttl",
+		`start_sort_key|\[hash_key\]`:                                                    "from to below",
+		`\[from\] \[to\]`:                                                                "from to below",
+		`delete .*range|--yes:`:                                                          "dry_run",
+		`partition_count:`:                                                               "partitions",
+		`replica_count:`:                                                                 "replicas",
+		`.`:                                                                              "table output timeout raw columns",
 	}
 	for pattern, wanted := range rules {
 		applies, matched := regexp.MustCompile(pattern), 0
@@ -61,21 +62,32 @@ func TestAllCommandsSpellAlike(t *testing.T) {
 	}
 }
 
-func TestAllFlagsTakeUnitsAndKeepTheirValues(t *testing.T) {
+func TestAllDurationsTakeDays(t *testing.T) {
 	eachForm(func(v *cli.Verb, flags *pflag.FlagSet) {
 		flags.VisitAll(func(f *pflag.Flag) {
-			name := "--" + f.Name
-			switch kind := f.Value.Type(); {
-			case strings.HasPrefix(kind, "string") && f.Annotations == nil:
-				if got, err := parsed(v, name, "one", name, "two"); err == nil {
-					assert.Contains(t, got.Lookup(f.Name).Value.String(), "one,two", "%s %s", v.Use, name)
-				} else {
-					assert.ErrorContains(t, err, "more than once", v.Use)
-				}
-			case kind == "duration" || strings.HasSuffix(name, "_seconds") || strings.HasSuffix(name, "_ms"):
+			kind, name := f.Value.Type(), "--"+f.Name
+			if kind == "duration" || kind != "string" && (strings.HasSuffix(name, "_seconds") || strings.HasSuffix(name, "_ms")) {
 				got, err := parsed(v, name, "1d")
 				require.NoError(t, err, v.Use)
 				assert.Contains(t, []string{"24h0m0s", "86400", "86400000"}, got.Lookup(f.Name).Value.String(), "%s %s", v.Use, name)
+			}
+		})
+	})
+}
+
+// Each value of a repeated flag is kept, or the user is told.
+func TestNoRepeatedFlagIsDroppedInSilence(t *testing.T) {
+	values := map[string][2]string{"bool": {"true", "false"}, "duration": {"3s", "4s"}}
+	eachForm(func(v *cli.Verb, flags *pflag.FlagSet) {
+		flags.VisitAll(func(f *pflag.Flag) {
+			pair, special := values[f.Value.Type()]
+			if !special {
+				pair = [2]string{"3", "4"}
+			}
+			got := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
+			warnings, err := v.Parse(got, append([]string{"--" + f.Name + "=" + pair[0], "--" + f.Name + "=" + pair[1]}, slices.Repeat([]string{"x"}, v.Min)...))
+			if !strings.Contains(got.Lookup(f.Name).Value.String(), "3,4") {
+				assert.Contains(t, fmt.Sprint(warnings, err), "--"+f.Name+" is given more than once", v.Use)
 			}
 		})
 	})
@@ -110,20 +122,76 @@ func TestNothingTypedIsDropped(t *testing.T) {
 			require.Contains(t, s.ok("check_and_set d -s z -v 2 -c "+check), `"passed":true`)
 		}
 		require.Equal(t, "Set succeed.", s.ok("check_and_set d -s z -v 2 -c b -t bytes_equal -o json"))
-		require.Contains(t, s.ok("scan -n 3 --limit 1"), `only "1" counts`)
 
 		cursor := " --cursor " + s.object("scan d --limit 1")["cursor"].(string)
 		s.rejects(map[string]string{
-			"scan u" + cursor:                                "another hash key",
-			"scan d --below c" + cursor:                      "another range",
-			"scan d --prefix c" + cursor:                     "another filter",
-			"scan d --reverse" + cursor:                      "another direction",
-			"scan --prefix a --prefix b":                     "more than once",
-			"scan --limt 3":                                  "did you mean: --limit",
-			"envs set audit all audit none":                  "given twice",
-			"create u --model bins -e storage.model=ordered": "given twice",
+			"scan u" + cursor:                                         "another hash key",
+			"scan d --below c" + cursor:                               "another range",
+			"scan d --prefix c" + cursor:                              "another filter",
+			"scan d --reverse" + cursor:                               "another direction",
+			"scan --prefix a --prefix b":                              "more than once",
+			"scan --limt 3":                                           "did you mean: --limit",
+			"check_and_set d -c a -t exist -s x -v 1 -s y -v 2":       "more than once",
+			"check_and_set d -c a -t bytes_equal -o 1 -o 2 -s x -v 1": "more than once",
+			"grant ada reader t --part a --part b":                    "more than once",
+			"compact start t -a other":                                "stands for the argument",
+			"table double t 8 -p 16":                                  "stands for the argument",
+			"table stat t -a other":                                   "stands for the argument",
+			"node disk a:1 -n b:1":                                    "stands for the argument",
 		})
 	})
+}
+
+// Scripts override their own defaults, so the command runs as it always did.
+func TestValueThatIsOverriddenGetsAWarning(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for line, want := range map[string]string{
+			"scan -n 3 --limit 1":                                      "--max_count is given more than once",
+			"set k s v --ttl 5 --ttl 1d":                               "--ttl is given more than once",
+			"envs set business.info a business.info b":                 "business.info is given more than once",
+			"create u --model bins -e storage.model=ordered --dry-run": "storage.model is given more than once",
+			"create u --ikv id -e ikv.primary_key=other --dry-run":     "--ikv has no effect",
+			"batch_set a b 1 a b 2":                                    "keeps only one value",
+			"table list -j -o csv":                                     "--output has no effect beside --json",
+			"scan --hex --b64":                                         "--hex has no effect beside --b64",
+			"full_scan -t 900 --timeout 2s":                            "--timeout has no effect beside --timeout_ms",
+			"envs get temp --table other":                              "--table has no effect",
+			"envs set temp audit none --table other":                   "--table has no effect",
+			"table list -p te":                                         "no effect without --match_type",
+		} {
+			assert.Contains(t, s.ok(line), want, line)
+		}
+		require.InDelta(t, 86400, s.object("ttl k s")["ttl_seconds"], 1)
+		require.Contains(t, s.ok("envs get"), "business.info = b")
+		require.NotContains(t, s.ok("scan --prefix s --prefix s -n 5 --limit 5"), "warning")
+	})
+}
+
+func TestTableMayBeNamedByFlag(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("envs set other business.info mine")
+		for _, verb := range []string{"table show", "describe"} {
+			require.Equal(t, "other", s.cells("table", verb+" --table other"))
+			require.Equal(t, "temp", s.cells("table", verb))
+		}
+		require.Equal(t, "mine", s.cells("value", "envs get --table other"))
+		s.ok("envs del other business.info")
+		require.Empty(t, s.cells("value", "envs get other"))
+		s.rejects(map[string]string{"table drop --table other": "missing"})
+	})
+}
+
+func TestClusterSettingsTakeUnits(t *testing.T) {
+	for typed, sent := range map[string]string{
+		"replica_repair_delay 1d": "replica_repair_delay 24h0m0s", "replica_repair_delay default": "replica_repair_delay default",
+		"shard_size 32GB": "shard_size 32", "shard_size 1073741824": "shard_size 1073741824", "shard_size 512MB": "shard_size 512MB",
+	} {
+		scenario(t, typed, func(t *testing.T, s *testShell) {
+			s.says(metacmd.Setting.Name, "[]")
+			s.ok("cluster settings " + typed)
+			require.Contains(t, s.asked(metacmd.Setting.Name), sent)
+		})
+	}
 }
 
 func TestEveryTTLTakesUnitsAndDoubtsADate(t *testing.T) {
@@ -133,6 +201,8 @@ func TestEveryTTLTakesUnitsAndDoubtsADate(t *testing.T) {
 			"check_and_set k -c s -t exist -s s -v 1 --ttl", "check_and_mutate k -c s -t exist set s 1", "transaction set k s 1", "transaction expire k s",
 		} {
 			require.Contains(t, s.ok(line+" 1500000000"), "looks like the date 2017-07-14", line)
+			require.Contains(t, s.ok(line+" 20270131"), "looks like the date 2027-01-31, but means 234 days", line)
+			require.NotContains(t, s.ok(line+" 20736000"), "warning", line)
 			require.NotContains(t, s.ok(line+" 1d"), "warning", line)
 			require.InDelta(t, 86400, s.object("ttl k s")["ttl_seconds"], 1, line)
 		}
@@ -147,6 +217,9 @@ func TestBoundsMeanTheSameEverywhere(t *testing.T) {
 			for _, verb := range []string{"scan", "hash_scan", "multi_get_range"} {
 				require.Equal(t, want, s.cells("sort_key", verb+" k "+bounds), verb)
 			}
+		}
+		for _, verb := range []string{"scan", "hash_scan", "multi_get_range", "multi_get", "multi_get_sortkeys"} {
+			require.Equal(t, "a b", s.cells("sort_key", verb+" k --limit 2"), verb)
 		}
 		s.rejects(map[string]string{
 			"multi_del_range k": "missing", "multi_del_range k a": "incomplete", "multi_del_range k --to ''": "empty",

@@ -14,15 +14,17 @@ import (
 func TestSlipsInAGrantAreWarnedOf(t *testing.T) {
 	t.Setenv(passwordEnv, "correct horse")
 	for line, want := range map[string]string{
-		"grant shop writer temp":    "",
-		"grant shop writer later":   "",
-		"grant anonymous reader":    "",
-		"grant group:sre operator":  "",
-		"grant olga operator":       "warning: the user olga is new\n",
-		"grant shpo writer 'shop*'": "if you meant shop, undo this with: user drop shpo",
-		"token create shpo":         "if you meant shop",
-		"user from shpo 10.0.0.1":   "if you meant shop",
-		"grant shop writer tmep":    "there is no table tmep; did you mean temp?",
+		"grant shop writer temp":          "",
+		"grant shop writer later":         "",
+		"grant anonymous reader":          "",
+		"grant group:sre operator":        "",
+		"grant olga operator":             "warning: the user olga is new\n",
+		"grant shpo writer 'shop*'":       "if you meant shop, undo this with: user drop shpo",
+		"token create shpo":               "if you meant shop",
+		"user from shpo 10.0.0.1":         "if you meant shop",
+		"grant shop writer temp --part a": "",
+		"grant shop admin temp --part a":  "with --part the grant does not give create,metadata,control,grant",
+		"grant shop writer tmep":          "there is no table tmep; did you mean temp?",
 	} {
 		scenario(t, line, func(t *testing.T, s *testShell) {
 			s.says("access.show", `{"users":{"shop":{}}}`)

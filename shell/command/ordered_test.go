@@ -79,12 +79,16 @@ func TestOrderedReads(t *testing.T) {
 		s.useOrdered("/j/1", "/j/3", "/j/5", "/j/1/deep", "/k")
 		for line, want := range map[string]string{
 			"scan": "/k /j/1 /j/3 /j/5 /j/1/deep", "scan /j/ /j//": "/j/1 /j/3 /j/5", "scan /j/3 --limit 2": "/j/3 /j/5",
+			"scan --from /j/1 --to /j/3": "/j/1 /j/3", "scan --from /j/1 --below /j/3": "/j/1",
 			"get /j/3 --nearest floor": "/j/3", "get /j/4 --nearest floor": "/j/3", "get /j/3 --nearest lower": "/j/1",
 			"get /j/3 --nearest ceiling": "/j/3", "get /j/2 --nearest ceiling": "/j/3", "get /j/3 --nearest higher": "/j/5",
 		} {
 			assert.Equal(t, want, s.cells("key", line), line)
 		}
 		require.Equal(t, "2", s.ok("count_data /j/1 /j/5"))
+		s.rejects(map[string]string{"scan /j/ --to /k": "twice", "scan --to /j//": "--below", "scan --to a --below b": "exclude"})
+		require.Contains(t, s.ok("del /j/ /j// --dry-run"), "3 records")
+		require.Equal(t, "5", s.ok("count_data"))
 		s.ok("del /j/ /j//")
 		require.Equal(t, "/k\n/j/1/deep", s.ok("scan --no_value"))
 

@@ -43,6 +43,42 @@ func TestMoreShowsEachRowOnce(t *testing.T) {
 	}
 }
 
+func TestMoreOnAnOrderedTable(t *testing.T) {
+	for _, line := range []string{"scan", "scan --limit 7"} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			var want []string
+			for i := range 25 {
+				want = append(want, fmt.Sprint("row", 10+i))
+			}
+			s.useOrdered(want...)
+			s.onScreen()
+			require.Equal(t, want, s.pages(line, `row\d+`))
+		})
+	}
+}
+
+// A cursor of -o json supplies the hash key that the command leaves out, also on later pages.
+func TestMoreAfterACursor(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("batch_set k a row1 k b row2 k c row3 other a row4")
+		cursor := s.object("scan k --limit 1")["cursor"].(string)
+		s.onScreen()
+		require.Equal(t, []string{"row2", "row3"}, s.pages("scan --limit 1 --cursor "+cursor, `row\d`))
+	})
+}
+
+func TestShortCursorBelongsToItsScan(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a 1 b 2 c 3")
+		s.Printer.Quiet = false
+		cursor := " --cursor " + regexp.MustCompile(`cursor: (\S{1,30})\b`).FindStringSubmatch(s.ok("scan k --limit 1"))[1]
+		require.Equal(t, "b c", s.cells("sort_key", "scan k -q"+cursor))
+		for _, other := range []string{"scan", "scan u", "scan k --reverse", "scan k --to b", "scan k --prefix b", "scan k --table other"} {
+			s.rejects(map[string]string{other + cursor: "comes from a scan with another"})
+		}
+	})
+}
+
 func TestDocumentsAreShownAsJSON(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok(`multi_set k a '{"n":9007199254740993,"to":[{"city":"Oslo"}]}' b '{"n": 10}' c '{broken' d "[\"\u202e\"]"`)
@@ -63,8 +99,12 @@ func TestTableShowHasAllOnOneScreen(t *testing.T) {
 		s.says("shard.list", twoShards)
 		s.says("backup.plans", fmt.Sprintf(`[{"Name":"all","To":"file:b","Last":{"Whole":%d}},{"Name":"few","Tables":["other"],"Last":{"Error":"full"}}]`, time.Now().Unix()))
 		s.ok("envs set changes.keep 1h default_ttl 5")
+		s.ok(`envs set records.indexes '[{"name":"by_city","paths":["city","age"]}]'`)
 		s.ok("group create mailer")
 		require.NotContains(t, s.ok("table show"), "shards", "a pipe gets what it always got")
-		require.Regexp(t, `(?s)shards +: 2\nsize_bytes +: 200 B\nsettings +: changes.keep = 3600\n +default_ttl = 5\n.*mailer: 0 workers.*to file:b, plan all$`, s.ok("describe -o wide"))
+		require.Regexp(t, `(?s)shards +: 2\nsize_bytes +: 200 B\nsettings +: changes.keep = 3600\n +default_ttl = 5\nindexes +: by_city on city, age\n.*mailer: 0 workers.*to file:b, plan all$`, s.ok("describe -o wide"))
+		require.Regexp(t, `"settings":{"changes.keep":"3600","default_ttl":"5"},"indexes":\[{"name":"by_city","paths":\["city","age"\]}\],`+
+			`"groups":\[{"lag_ms":\d+,"name":"mailer","workers":0}\],"last_backup":\[{"error":null,"plan":"all","time":"2.*Z","to":"file:b"}\]`, s.ok("table show -o json"))
+		require.Contains(t, s.ok("table show other -o wide"), "plan few; its last attempt failed: full")
 	})
 }

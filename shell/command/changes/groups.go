@@ -18,6 +18,11 @@ import (
 
 const starts = "now, oldest (the oldest change that is kept) or copy (all existing records)"
 
+func addStartFlag(f *pflag.FlagSet, name string, preset client.GroupStart, purpose string) {
+	f.String(name, string(preset), purpose+": "+starts)
+	cli.Choices(f, name, "now", "oldest", "copy")
+}
+
 // GroupVerbs returns the commands for the consumer groups of the table in use.
 func GroupVerbs() []cli.Verb {
 	return []cli.Verb{{
@@ -28,12 +33,12 @@ func GroupVerbs() []cli.Verb {
 		Use: "group create <name>", Short: "create a consumer group before its workers run, unless it exists",
 		Example: "group create mailer\ngroup create search --start copy",
 		Min:     1, Max: 1, Changes: true, Run: createGroup, Related: []string{"group list"},
-		Flags: func(f *pflag.FlagSet) { f.String("start", string(client.StartNow), "where it begins: "+starts) },
+		Flags: func(f *pflag.FlagSet) { addStartFlag(f, "start", client.StartNow, "where it begins") },
 	}, {
 		Use: "group reset <name>", Short: "move a consumer group to a new beginning",
 		Example: "group reset mailer --to now --yes\ngroup reset search --to copy --yes",
 		Min:     1, Max: 1, Changes: true, Run: resetGroup, Related: []string{"group list"},
-		Flags: func(f *pflag.FlagSet) { f.String("to", "", "where it goes on: "+starts) },
+		Flags: func(f *pflag.FlagSet) { addStartFlag(f, "to", "", "where it goes on") },
 	}, {
 		Use: "group delete <name>", Short: "delete a consumer group, which ends its workers",
 		Example: "group delete mailer --yes\ngroup delete search --yes",

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops/metacmd"
 	"github.com/arionkv/arion/shell/cli"
@@ -134,7 +135,22 @@ func runSettings(ctx context.Context, c *cli.Run) error {
 		_, err := admin.Call(ctx, a, metacmd.Setting, args[0])
 		return cli.Plan{Act: fmt.Sprintf("change setting %s to %s", args[0], args[1]), Unchecked: "whether the setting takes that value"}, err
 	}
-	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error { return c.Message(a.SetSetting(ctx, args[0], args[1])) })
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		return c.Message(a.SetSetting(ctx, args[0], inServersForm(args[0], args[1])))
+	})
+}
+
+// inServersForm converts the value of a cluster setting from the shell's grammar: the servers know no days, and count
+// shard_size in gigabytes.
+func inServersForm(name, value string) string {
+	const gigabyte = 1 << 30
+	if size, err := config.ParseSize(value); name == "shard_size" && err == nil && !cli.IsNumber(value) && size%gigabyte == 0 {
+		return fmt.Sprint(int64(size / gigabyte))
+	}
+	if d, err := cli.Duration(value); err == nil && strings.ContainsAny(value, "dw") {
+		return d.String()
+	}
+	return value
 }
 
 func restartFlags(f *pflag.FlagSet) {

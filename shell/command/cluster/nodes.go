@@ -260,7 +260,10 @@ func diskFlags(f *pflag.FlagSet) {
 
 // runDisks leaves a node that does not answer out of the list of all, like a dead one.
 func runDisks(ctx context.Context, c *cli.Run, a *admin.Admin) error {
-	only := c.Optional(0, c.FlagText("node"))
+	only, err := c.ArgumentOrFlag(0, "node")
+	if err != nil {
+		return err
+	}
 	if c.FlagOn("shards") {
 		return showDiskReplicas(ctx, c, a, only)
 	}

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -103,7 +104,13 @@ func runBatchSet(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	var entries []client.Entry
+	values := make(map[[2]string][]byte)
 	for i := 0; i < len(words); i += 3 {
+		record := [2]string{string(words[i]), string(words[i+1])}
+		if first, given := values[record]; given && !bytes.Equal(first, words[i+2]) {
+			c.PrintWarnings([]string{fmt.Sprintf("the record %s : %s is given more than once, and keeps only one value", cli.Quoted(record[0]), cli.Quoted(record[1]))})
+		}
+		values[record] = words[i+2]
 		entries = append(entries, client.Entry{HashKey: words[i], SortKey: words[i+1], Value: words[i+2], TTL: ttl})
 	}
 	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {

@@ -28,7 +28,7 @@ func MultiVerbs() []cli.Verb {
 			Use:     "multi_get <hash_key> [sort_key ...]",
 			Short:   "read some or all records of one hash key",
 			Example: "multi_get user1 name age\nmulti_get user1",
-			Min:     1, Max: cli.Unlimited, AnyReplica: true, Run: runMultiGet,
+			Min:     1, Max: cli.Unlimited, Flags: limitFlag, AnyReplica: true, Run: runMultiGet,
 		}, {
 			Use:     "multi_get_range <hash_key> [start_sort_key stop_sort_key]",
 			Short:   "read a range of the records of one hash key",
@@ -38,7 +38,7 @@ func MultiVerbs() []cli.Verb {
 			Use:     "multi_get_sortkeys <hash_key>",
 			Short:   "read the sort keys of one hash key",
 			Example: "multi_get_sortkeys user1\nmulti_get_sortkeys user1 --hex",
-			Min:     1, Max: 1, AnyReplica: true, Run: runMultiGetSortKeys,
+			Min:     1, Max: 1, Flags: limitFlag, AnyReplica: true, Run: runMultiGetSortKeys,
 		}, {
 			Use:     "multi_del <hash_key> <sort_key> [sort_key ...]",
 			Short:   "delete several records of one hash key atomically",
@@ -82,6 +82,10 @@ func runMultiSet(ctx context.Context, c *cli.Run) error {
 	})
 }
 
+func limitFlag(f *pflag.FlagSet) {
+	f.Int("limit", 0, "maximum number of records; 0 = the server's limit")
+}
+
 func runMultiGet(ctx context.Context, c *cli.Run) error {
 	sortKeys, err := c.Keys(1)
 	if err != nil {
@@ -89,10 +93,11 @@ func runMultiGet(ctx context.Context, c *cli.Run) error {
 	}
 	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
 		var got client.Records
+		options := client.MultiGetOptions{MaxCount: c.FlagInt("limit")}
 		if len(sortKeys) > 0 {
-			got, err = t.MultiGet(ctx, hashKey, sortKeys, client.MultiGetOptions{})
+			got, err = t.MultiGet(ctx, hashKey, sortKeys, options)
 		} else {
-			got, err = t.MultiGetRange(ctx, hashKey, client.RangeOptions{})
+			got, err = t.MultiGetRange(ctx, hashKey, client.RangeOptions{MultiGetOptions: options})
 		}
 		if err != nil {
 			return err
@@ -143,7 +148,7 @@ func runMultiGetRange(ctx context.Context, c *cli.Run) error {
 
 func runMultiGetSortKeys(ctx context.Context, c *cli.Run) error {
 	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
-		got, err := t.GetSortKeys(ctx, hashKey, client.MultiGetOptions{})
+		got, err := t.GetSortKeys(ctx, hashKey, client.MultiGetOptions{MaxCount: c.FlagInt("limit")})
 		if err != nil {
 			return err
 		}

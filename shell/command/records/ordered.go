@@ -63,15 +63,24 @@ func OrderedVerbs() []cli.Verb {
 
 func orderedBoundFlags(f *pflag.FlagSet) {
 	f.String("from", "", "first key of the range")
+	f.String("to", "", "last key of the range")
 	f.String("below", "", "key before which the range ends")
 }
 
 // orderedBounds reads a range from the arguments or from the flags.
 func orderedBounds(c *cli.Run) (from, below string, err error) {
-	if len(c.Args) > 0 && walk.HasBounds(c) {
-		return "", "", cli.Usagef("the range is given twice; use either arguments, or --from and --below")
+	below = c.FlagText("below")
+	switch to := c.FlagText("to"); {
+	case len(c.Args) > 0 && walk.HasBounds(c):
+		return "", "", cli.Usagef("the range is given twice; use either arguments, or --from with --to or --below")
+	case to != "" && below != "":
+		return "", "", walk.ErrTwoEnds
+	case strings.HasSuffix(to, "//"): // such a key sorts as if it had a slash less, unlike its successor
+		return "", "", cli.Usagef("--to cannot end in //; use --below")
+	case to != "":
+		below = to + "\x00"
 	}
-	return c.Optional(0, c.FlagText("from")), c.Optional(1, c.FlagText("below")), c.RefuseEmpty("below")
+	return c.Optional(0, c.FlagText("from")), c.Optional(1, below), c.RefuseEmpty("to", "below")
 }
 
 func partitionKeyFlag(f *pflag.FlagSet) {
@@ -288,8 +297,10 @@ func runOrderedScan(ctx context.Context, c *cli.Run) error {
 		}
 		return p.Text(row[0]) + " => " + p.Text(row[1])
 	}), 0
+	// The keys of records are no places in an index. Elsewhere the scan looks one record ahead, at which more goes on.
+	limit, resumable := cmp.Or(c.FlagInt("limit"), -1), c.FlagText("index") == ""
 	for r, err := range records {
-		if err == nil && c.FlagText("index") == "" && c.PageFull(n) {
+		if err == nil && resumable && (c.PageFull(n) || n == limit) {
 			c.OfferMore(r.Key)
 			break
 		}
@@ -299,7 +310,7 @@ func runOrderedScan(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
-		if n++; n == c.FlagInt("limit") {
+		if n++; n == limit && !resumable {
 			break
 		}
 	}

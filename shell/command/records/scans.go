@@ -143,8 +143,10 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	}
 	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
 	if !complete {
-		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: string(s.Cursor())})
-		if token := s.PageToken(); !c.OfferMore(token) {
+		cursor := string(s.Cursor())
+		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
+		if !c.OfferMore(cursor) {
+			token := s.PageToken()
 			if len(token) > cli.LongestCursor { // it holds a whole key
 				token = "too long for a screen; -o json shows it"
 			}

@@ -26,10 +26,10 @@ func doubleFlags(f *pflag.FlagSet) {
 // onTable returns the run function of a verb whose table is -a, argument 0, or the table in use.
 func onTable(run func(ctx context.Context, c *cli.Run, table string) error) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
-		if c.Flags.Changed("table_name") {
-			return run(ctx, c, c.FlagText("table_name"))
-		}
 		table, err := c.TableArgument(0)
+		if c.Flags.Changed("table_name") {
+			table, err = c.ArgumentOrFlag(0, "table_name")
+		}
 		if err != nil {
 			return err
 		}
@@ -49,9 +49,13 @@ func numberArgument(c *cli.Run, n int, flag string) (int, error) {
 	if n >= len(c.Args) {
 		return c.FlagInt(flag), nil
 	}
-	value, err := strconv.Atoi(c.Text(n))
+	text, err := c.ArgumentOrFlag(n, flag)
 	if err != nil {
-		return 0, cli.Usagef(cli.Quoted(c.Text(n)) + " is not a number")
+		return 0, err
+	}
+	value, err := strconv.Atoi(text)
+	if err != nil {
+		return 0, cli.Usagef(cli.Quoted(text) + " is not a number")
 	}
 	return value, nil
 }

@@ -29,7 +29,7 @@ func EnvVerbs() []cli.Verb {
 			Use: "envs set <env> <value> [env value ...]", Short: "change settings of the table; user_specified_compaction and a one-time compaction can remove existing records",
 			Example: "envs set default_ttl 86400 --dry-run\nset_app_envs business.info 'team blue' --dry-run",
 			Aliases: []string{"set_app_envs", "table_env set"}, Min: 2, Max: cli.Unlimited, Details: tableFirst, Run: afterTable(runSetEnvs), Changes: true,
-			Related: []string{"envs list"},
+			Next: nextInSetEnvs, Related: []string{"envs list"},
 		}, {
 			Use: "envs del <env> [env ...]", Short: "delete settings of the table, which restores their defaults",
 			Example: "envs del default_ttl --dry-run\ndel_app_envs default_ttl business.info --dry-run",
@@ -48,6 +48,14 @@ func EnvVerbs() []cli.Verb {
 
 const tableFirst = "The name of a table may stand before the settings."
 
+// nextInSetEnvs completes the name of a setting wherever no value is due.
+func nextInSetEnvs(args []string) []string {
+	if len(args) > 0 && setting.Find(args[len(args)-1]) != nil {
+		return nil
+	}
+	return cli.Mapped(setting.All, func(s setting.Setting) string { return s.Name })
+}
+
 // afterTable lets a table precede the settings that are the arguments of a verb.
 func afterTable(run func(context.Context, *cli.Run) error) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
@@ -56,6 +64,7 @@ func afterTable(run func(context.Context, *cli.Run) error) func(context.Context,
 		}
 		// Before a known setting, a word without a dot is a table even if there is none: a misspelt one must not mean the table in use.
 		if setting.Find(c.Text(1)) != nil && !strings.Contains(c.Text(0), ".") || underway(ctx, c, c.Text(0)) != nil {
+			c.NamesTable(c.Text(0))
 			defer c.Session.UseTable(c.Text(0))()
 			c.Args = c.Args[1:]
 		}
@@ -85,9 +94,7 @@ func runSetEnvs(ctx context.Context, c *cli.Run) error {
 	}
 	envs := make(map[string]string)
 	for i := 0; i < len(c.Args); i += 2 {
-		if err := addEnv(envs, c.Text(i), c.Text(i+1)); err != nil {
-			return err
-		}
+		addEnv(c, envs, c.Text(i), c.Text(i+1))
 	}
 	c.PrintWarnings(transfer.DoubtsOnTTL(envs[setting.DefaultTTLName]))
 	if err := checkEnvs(envs); err != nil {

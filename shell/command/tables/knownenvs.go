@@ -2,7 +2,6 @@ package tables
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -69,13 +68,12 @@ func checkEnvs(envs map[string]string) error {
 	return nil
 }
 
-// addEnv refuses a second value for a setting, since one of the two would be lost.
-func addEnv(envs map[string]string, name, value string) error {
+// addEnv adds a setting, with a warning if that replaces another value.
+func addEnv(c *cli.Run, envs map[string]string, name, value string) {
 	if first, given := envs[name]; given && first != value {
-		return cli.Usagef(fmt.Sprintf("%s is given twice, as %s and as %s", name, cli.Quoted(first), cli.Quoted(value)))
+		c.PrintWarnings([]string{cli.Overridden(name)})
 	}
 	envs[name] = value
-	return nil
 }
 
 func describeEnvs(envs map[string]string) string {

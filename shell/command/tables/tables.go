@@ -267,7 +267,8 @@ func addEnvOfFlag(c *cli.Run, envs map[string]string, flag, name string) error {
 	if err := setting.Check(name, c.FlagText(flag)); err != nil {
 		return cli.Usagef(err.Error())
 	}
-	return addEnv(envs, name, c.FlagText(flag))
+	addEnv(c, envs, name, c.FlagText(flag))
+	return nil
 }
 
 // addStoreEnvs adds the settings that --ikv stands for. Those of --envs take precedence.
@@ -279,7 +280,9 @@ func addStoreEnvs(c *cli.Run, envs map[string]string) error {
 		return cli.Usagef("--ikv needs the name of a field, and a table of model records")
 	}
 	for name, value := range setting.OfStore(c.FlagText("ikv")) {
-		envs[name] = cmp.Or(envs[name], value)
+		if envs[name] = cmp.Or(envs[name], value); name == setting.PrimaryKey && envs[name] != value {
+			c.PrintWarnings([]string{"the field of --ikv has no effect beside " + name})
+		}
 	}
 	return nil
 }
@@ -295,9 +298,7 @@ func parseEnvs(c *cli.Run) (map[string]string, error) {
 	for pair := range strings.SplitSeq(text, ",") {
 		switch name, value, ok := strings.Cut(pair, "="); {
 		case ok && name != "":
-			if err := addEnv(envs, name, value); err != nil {
-				return nil, err
-			}
+			addEnv(c, envs, name, value)
 			last = name
 		case !ok && last != "": // the comma belongs to the value, as in 3:00,21:00
 			envs[last] += "," + pair

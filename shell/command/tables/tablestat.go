@@ -34,7 +34,10 @@ func statFlags(f *pflag.FlagSet) {
 // runTableStat compares two snapshots of the replicas' reports. Its write rates come from the
 // applied index of each leader, so they count log entries and not requests.
 func runTableStat(ctx context.Context, c *cli.Run) error {
-	only := c.Optional(0, c.FlagText("app_name"))
+	only, err := c.ArgumentOrFlag(0, "app_name")
+	if err != nil {
+		return err
+	}
 	between := time.Duration(max(1, c.FlagInt("sample_interval_ms"))) * time.Millisecond
 	return c.AdministerFor(ctx, c.Session.Timeout+between, func(ctx context.Context, a *admin.Admin) error {
 		before, err := a.Snapshot(ctx, admin.Detail{})

@@ -10,16 +10,24 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
+var boundNames = []string{"from", "to", "below"}
+
 // BoundFlags adds the bounds of a range of sort keys.
 func BoundFlags(f *pflag.FlagSet) {
 	f.String("from", "", "first sort key of the range")
 	f.String("to", "", "last sort key of the range")
 	f.String("below", "", "sort key before which the range ends")
+	for _, name := range boundNames {
+		cli.Choices(f, name) // unlike other flags of these names, they take no nodes
+	}
 }
+
+// ErrTwoEnds refuses a range that has both --to and --below.
+var ErrTwoEnds = cli.Usagef("--to and --below exclude each other; --to includes its key, and --below does not")
 
 // HasBounds reports whether one of the BoundFlags is given.
 func HasBounds(c *cli.Run) bool {
-	return slices.ContainsFunc([]string{"from", "to", "below"}, c.Flags.Changed)
+	return slices.ContainsFunc(boundNames, c.Flags.Changed)
 }
 
 // ReadBounds reads the BoundFlags. An empty key means no bound, so a verb that deletes refuses it.
@@ -32,7 +40,7 @@ func ReadBounds(c *cli.Run) (*client.Range, error) {
 	case err != nil:
 		return nil, err
 	case to != nil && below != nil:
-		return nil, cli.Usagef("--to and --below exclude each other; --to includes its key, and --below does not")
+		return nil, ErrTwoEnds
 	case empty(below) || c.Deletes && (empty(from) || empty(to)):
 		return nil, cli.Usagef("a bound of the range is empty; give it a key, or leave it out")
 	case below != nil:

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// overrides collects a warning for each flag of the shell that is given different values. The shell's commands check
+// their own flags.
+type overrides struct {
+	values   map[string]string
+	warnings []string
+}
+
+// noteOverrides watches the flags of a set that take one text.
+func (o *overrides) noteOverrides(flags *pflag.FlagSet) {
+	if o.values == nil {
+		o.values = make(map[string]string)
+	}
+	flags.VisitAll(func(f *pflag.Flag) {
+		if _, watched := f.Value.(watchedValue); !watched && f.Value.Type() == "string" {
+			f.Value = watchedValue{f.Value, f.Name, o}
+		}
+	})
+}
+
+type watchedValue struct {
+	pflag.Value
+	name string
+	by   *overrides
+}
+
+func (w watchedValue) Set(text string) error {
+	warning := cli.Overridden("--" + w.name)
+	if first, given := w.by.values[w.name]; given && first != text && !slices.Contains(w.by.warnings, warning) {
+		w.by.warnings = append(w.by.warnings, warning)
+	}
+	w.by.values[w.name] = text
+	return w.Value.Set(text)
+}
