@@ -57,6 +57,15 @@ func TestMoreOnAnOrderedTable(t *testing.T) {
 	}
 }
 
+func TestLiveScreensAreNotPaged(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Interactive, s.Printer.Screen = true, func() (int, int) { return 200, 9 }
+		for _, line := range []string{"top -n 3", "watch 1s table list -n 3"} {
+			require.NotContains(t, s.ok(line), "type more", line)
+		}
+	})
+}
+
 // A cursor of -o json supplies the hash key that the command leaves out, also on later pages.
 func TestMoreAfterACursor(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {

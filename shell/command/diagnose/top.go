@@ -90,6 +90,7 @@ func takeLook(ctx context.Context, c *cli.Run) (now *ops.Cluster, err error) {
 func PageOf(printer render.Printer, before, after *ops.Cluster) (title, text string) {
 	var out bytes.Buffer
 	printer.Out, printer.Err, printer.Terminal, printer.Quiet, printer.View = &out, &out, false, true, render.View{}
+	printer.Pager = nil // which would get the rows in place of Out
 	if printer.Format != render.Wide {
 		printer.Format = render.Table
 	}
