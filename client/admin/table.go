@@ -17,6 +17,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
@@ -147,13 +148,13 @@ func (a *Admin) existing(ctx context.Context, c operation, o CreateOptions, refu
 	return 0, &Error{Op: c.op, Target: c.target, Kind: ErrTableExists, Code: code.InvalidParameters, Hint: hint}
 }
 
-// Differences describes where t is not what o asks for. It compares the model, and of the rest only what o gives.
+// Differences describes where t is not what o asks for. It compares the model, and if that agrees, only what o gives.
 func (o CreateOptions) Differences(t Table) (all []string) {
 	if wanted := cmp.Or(o.Model, Table{Envs: o.Envs}.Model()); t.Model() != wanted {
-		all = append(all, fmt.Sprintf("the model %s, which cannot be changed to %s", t.Model(), wanted))
+		return []string{fmt.Sprintf("the model %s, which cannot be changed to %s", t.Model(), wanted)}
 	}
 	if cmp.Or(o.Partitions, t.Partitions) != t.Partitions || cmp.Or(o.Replicas, t.Replicas) != t.Replicas {
-		all = append(all, fmt.Sprintf("%d partitions of %d replicas", t.Partitions, t.Replicas))
+		all = append(all, plural.Count(t.Partitions, "partition")+" of "+plural.Count(t.Replicas, "replica"))
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Envs)) {
 		value, set := t.Envs[name]

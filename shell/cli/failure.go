@@ -55,7 +55,7 @@ var remedies = []struct {
 	{client.ErrUnavailable, ExitUnreachable, "node list shows which nodes are alive, and shard list which of them lead"},
 	{client.ErrNotSupported, ExitFailed, "server_info shows the versions: this server does not offer it"},
 	{client.ErrChangesLost, ExitFailed, "start again with --copy, and with new files for the output and the cursor"},
-	{admin.ErrTableExists, ExitFailed, "table show <table> shows its partitions and replicas"},
+	{admin.ErrTableExists, ExitFailed, "table show <table> shows its partitions, replicas and settings"},
 	{admin.ErrBusy, ExitBusy, "repeat the command in a moment"},
 	{admin.ErrFrozen, ExitBusy, "node list shows whether enough nodes are alive"},
 	{admin.ErrNotReady, ExitUnreachable, "cluster metas lists the meta servers; a majority of them must be running"},

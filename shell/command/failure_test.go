@@ -21,7 +21,7 @@ func TestFailureOfAdmin(t *testing.T) {
 		cause, try string
 	}{
 		"words of the server": {admin.Error{Op: "rename-table", Kind: admin.ErrTableExists, Code: code.AppExist, Hint: "the name is taken"}, "",
-			ExitFailed, "the name is taken", "table show <table> shows its partitions and replicas"},
+			ExitFailed, "the name is taken", "table show <table> shows its partitions, replicas and settings"},
 		"no table":            {admin.Error{Op: "get-table", Target: "t", Kind: client.ErrTableNotFound}, "", ExitNotFound, "there is no such table", "table list shows the tables"},
 		"not offered":         {admin.Error{Op: "diagnose", Kind: admin.ErrNotReady, Code: code.ServiceNotActive}, "", ExitFailed, "", "does not offer it"},
 		"no leader":           {admin.Error{Op: "list-tables", Kind: admin.ErrNotReady, Code: code.ServiceNotActive}, "", ExitUnreachable, "", "cluster metas lists the meta servers"},
