@@ -2,6 +2,7 @@ package docs
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -34,6 +35,16 @@ func TestManualIsShort(t *testing.T) {
 		}
 	}
 	require.LessOrEqual(t, words, maxWords, "merge pages, or move exceptions to docs/reference")
+}
+
+// A new cluster has every feature, so only those who upgrade need the numbers of levels.
+func TestLevelsStayOnTheirPage(t *testing.T) {
+	numbered := regexp.MustCompile(`(?i)release\s+level(\]\(\S+\))?\s+\d`)
+	for _, page := range pages(t, "start", "guides", "operating", "reference") {
+		if page != "reference/release-levels.md" {
+			assert.Empty(t, numbered.FindAllString(read(t, root+"docs/"+page), -1), "%s: move this to release-levels.md", page)
+		}
+	}
 }
 
 func TestIndexListsEveryPage(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io/fs"
 	"maps"
 	"os"
 	"regexp"
@@ -77,12 +78,19 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
+var (
+	helpFlag    = regexp.MustCompile(`(?m)^  (?:-\w, |    )(--[\w-]+)`)
+	helpAliases = regexp.MustCompile(`(?m)^also: (.*)$`)
+)
+
+// commands writes a row for each command. The shell's help explains the flags.
 func commands(t *testing.T, p *page) {
-	p.printf("\nEach works in the [shell](shell.md) and as `arion COMMAND`. For servers and tools see `arion --help`.\n")
+	p.printf("\nEach works in the [shell](shell.md) and as `arion COMMAND`. `arion help COMMAND` explains its flags and gives examples, also without a cluster.\n" +
+		"Commands marked † can change the cluster, and take `--yes` and `--dry-run`. For servers and tools see `arion --help`.\n")
 	last := ""
-	command.Each(func(group, name, _, _, _ string) {
+	command.Each(func(group, name, use, short, _ string) {
 		if group != last {
-			p.printf("\n## %s\n", group)
+			p.table(group, "command", "what it does, and its flags")
 			last = group
 		}
 		var out strings.Builder
@@ -90,8 +98,24 @@ func commands(t *testing.T, p *page) {
 		require.NoError(t, err)
 		s := command.Session{Printer: &render.Printer{Out: &out, Err: &out, Format: render.Table}}
 		require.Zero(t, s.Run(t.Context(), words[0]))
-		help, _, _ := strings.Cut(out.String(), "common flags:")
-		p.printf("\n### %s\n\n```\n%s\n```\n", name, strings.TrimSpace(help))
+		help := out.String()
+		changes := strings.Contains(help, "\nchanges the cluster")
+		if changes {
+			short += " †"
+		}
+		if m := helpAliases.FindStringSubmatch(help); m != nil {
+			short += " (also `" + m[1] + "`)"
+		}
+		var flags []string
+		for _, m := range helpFlag.FindAllStringSubmatch(help, -1) {
+			if !changes || !slices.Contains([]string{"--yes", "--dry_run", "--dry-run"}, m[1]) {
+				flags = append(flags, m[1])
+			}
+		}
+		if len(flags) > 0 {
+			short += "<br>`" + strings.Join(flags, " ") + "`"
+		}
+		p.row(strings.ReplaceAll(use, "|", `\|`), short)
 	})
 }
 
@@ -126,11 +150,45 @@ func failures(t *testing.T, p *page) {
 	p.table("Exit status of the shell", "status", "meaning")
 	declared(t, "shell/cli/failure.go", "Exit", func(_ string, v *ast.ValueSpec) { p.row(v.Values[0].(*ast.BasicLit).Value, v.Comment.Text()) })
 	p.table("Errors of the Go client", "error", "meaning")
-	declared(t, "client/errors.go", "Err", func(name string, v *ast.ValueSpec) { p.row(name, strings.TrimPrefix(v.Doc.Text(), name+":")) })
-	p.table("Codes of the Pegasus protocol", "code", "class", "meaning")
-	for c := code.OK; c == code.Unknown || c.String() != code.Unknown.String(); c++ {
-		p.row(c.String(), c.Class().String(), c.Text())
+	for _, dir := range [][2]string{{"client", ""}, {"client/typed", "typed."}, {"client/admin", "admin."}} {
+		for _, path := range sources(t, dir[0]+"/*.go") {
+			declared(t, path, "Err", func(name string, v *ast.ValueSpec) {
+				lead := regexp.MustCompile(`^` + name + `(:| means that| is)`)
+				p.row(dir[1]+name, lead.ReplaceAllString(v.Doc.Text(), ""))
+			})
+		}
 	}
+	p.table("Codes of the Pegasus protocol", "code", "class", "meaning")
+	used, c := usedCodes(t), code.OK
+	declared(t, "idl/pegasus/code/table.go", "", func(name string, _ *ast.ValueSpec) { // in the order of their values
+		if used[name] {
+			p.row(c.String(), c.Class().String(), c.Text())
+		}
+		c++
+	})
+	p.printf("\nThese are the codes that Arion uses. `idl/pegasus/code/table.go` explains the others.\n")
+}
+
+// usedCodes returns the Go names of the codes that the servers or the client mention.
+func usedCodes(t *testing.T) map[string]bool {
+	mention, used := regexp.MustCompile(`\bcode\.([A-Z]\w+)`), map[string]bool{}
+	for _, dir := range []string{"auth", "client", "cmd", "front", "idl/arion", "internal", "meta", "replica"} {
+		for _, pattern := range []string{"/*.go", "/*/*.go", "/*/*/*.go"} {
+			for _, path := range sources(t, dir+pattern) {
+				for _, m := range mention.FindAllStringSubmatch(read(t, root+path), -1) {
+					used[m[1]] = true
+				}
+			}
+		}
+	}
+	return used
+}
+
+// sources returns the files that match a pattern below the root, without tests.
+func sources(t *testing.T, pattern string) []string {
+	paths, err := fs.Glob(os.DirFS(root), pattern)
+	require.NoError(t, err)
+	return slices.DeleteFunc(paths, func(path string) bool { return strings.HasSuffix(path, "_test.go") })
 }
 
 // declared calls f for the constants and variables of a file whose names have a prefix.
@@ -138,6 +196,11 @@ func declared(t *testing.T, path, prefix string, f func(string, *ast.ValueSpec))
 	file, err := parser.ParseFile(token.NewFileSet(), root+path, nil, parser.ParseComments)
 	require.NoError(t, err)
 	for n := range ast.Preorder(file) {
+		if d, ok := n.(*ast.GenDecl); ok && d.Tok == token.VAR && !d.Lparen.IsValid() {
+			if v, ok := d.Specs[0].(*ast.ValueSpec); ok {
+				v.Doc = d.Doc // the comment of a lone variable belongs to its declaration
+			}
+		}
 		if v, ok := n.(*ast.ValueSpec); ok && strings.HasPrefix(v.Names[0].Name, prefix) {
 			f(v.Names[0].Name, v)
 		}
