@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -21,8 +22,12 @@ func (o *overrides) noteOverrides(flags *pflag.FlagSet) {
 		o.values = make(map[string]string)
 	}
 	flags.VisitAll(func(f *pflag.Flag) {
-		if _, watched := f.Value.(watchedValue); !watched && f.Value.Type() == "string" {
-			f.Value = watchedValue{f.Value, f.Name, o}
+		switch f.Value.(type) {
+		case watchedValue, *scriptLines:
+		default:
+			if f.Value.Type() == "string" {
+				f.Value = watchedValue{f.Value, f.Name, o}
+			}
 		}
 	})
 }
@@ -41,3 +46,10 @@ func (w watchedValue) Set(text string) error {
 	w.by.values[w.name] = text
 	return w.Value.Set(text)
 }
+
+// scriptLines is a flag that takes a text, to which each repetition adds a line.
+type scriptLines []string
+
+func (l *scriptLines) Set(text string) error { *l = append(*l, text); return nil }
+func (l *scriptLines) String() string        { return strings.Join(*l, "\n") }
+func (l *scriptLines) Type() string          { return "string" }

@@ -171,8 +171,9 @@ func (s *shellFlags) byteForm() (render.ByteForm, error) {
 }
 
 func newShell(s *shellFlags) *cobra.Command {
+	var run scriptLines
 	var file string
-	var run, variables []string
+	var variables []string
 	var keepGoing bool
 	var encoding string
 	cmd := &cobra.Command{
@@ -196,7 +197,7 @@ out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
 			if err != nil {
 				return err
 			}
-			o.Command, o.File, o.KeepGoing, o.Encoding = strings.Join(run, "\n"), file, keepGoing, encoding
+			o.Command, o.File, o.KeepGoing, o.Encoding = run.String(), file, keepGoing, encoding
 			if o.Variables, err = parseVariables(variables); err != nil {
 				return err
 			}
@@ -206,7 +207,7 @@ out, 4 not found or condition not met, 5 refused, 6 busy, 7 in doubt,
 	}
 	f := cmd.Flags()
 	s.add(f)
-	f.StringArrayVarP(&run, "execute", "e", nil, "commands to run, separated by semicolons; repeatable")
+	f.VarP(&run, "execute", "e", "commands to run, separated by semicolons; repeatable")
 	f.StringVarP(&file, "file", "f", "", "file of commands to run")
 	f.StringArrayVar(&variables, "var", nil, "what ${name} stands for in a script, name=value; repeatable")
 	f.BoolVar(&keepGoing, "keep-going", false, "go on after an error; the first one is the exit status")

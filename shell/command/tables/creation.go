@@ -41,7 +41,7 @@ func checkCreation(ctx context.Context, c *cli.Run, p *cli.Plan, name string, o 
 	if differences := o.Differences(*t); len(differences) > 0 {
 		return c.WouldFail("table "+cli.Quoted(name)+" exists with "+strings.Join(differences, "; "), "envs set changes its settings")
 	}
-	p.Act = fmt.Sprintf("leave table %s as it is, which exists with %s", cli.Quoted(name), shape)
+	p.Act, p.Unchecked = fmt.Sprintf("leave table %s as it is, which exists with %s", cli.Quoted(name), shape), "whether it serves"
 	return nil
 }
 
