@@ -21,7 +21,7 @@ const openInGo = (table, metas) => `c, err := client.Open(ctx, []string{${metas}
 const records = {
   keys: ['Hash key', 'Sort key'],
   filters: ['Hash key is', 'Hash key contains', 'Sort key begins', 'Value contains', 'Sort key from', 'Sort key below', 'Order'],
-  choices: {Order: {'': 'lowest first', reverse: 'highest (newest) first'}},
+  choices: {Order: {'': 'lowest first', reverse: 'highest first'}},
   forms: ['text', 'json', 'hex'], version: 'Version', expires: true,
   group: ({hash_key: key}) => key.b64 === undefined && /^[^\r\n]+$/.test(key.utf8) && records.filters.map((_, i) => (i ? '' : key.utf8)),
   scan: ([is, contains, prefix, value, from, below, reverse]) => {

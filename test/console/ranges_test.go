@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -12,18 +13,24 @@ func (s *stage) listed() string {
 	return evaluate[string](s, `[...document.querySelectorAll('.records button[aria-pressed] b')].map(e => e.innerText).join(' ')`)
 }
 
+// filter writes into a field of the search.
+func (s *stage) filter(label, text string) {
+	s.Helper()
+	s.do(chromedp.SendKeys(fmt.Sprintf(`//form//label[normalize-space()=%q]/input`, label), text))
+}
+
 func TestRangeNewestFirst(t *testing.T) {
 	s := newStage(t)
 	s.table("log")
 	s.run("log", "multi_set ada 2021 a 2022 b 2023 c 2024 d")
 	s.open("data/log")
 	s.shows("4 records")
-	s.fill("Sort key from", "2022")
-	s.fill("Sort key below", "2024")
+	s.filter("Sort key from", "2022")
+	s.filter("Sort key below", "2024")
 	s.do(chromedp.SendKeys(`//label[contains(., "Order")]/select`, "h"))
 	s.press("Search")
 	s.shows("Only the records of one hash key are in order")
-	s.fill("Hash key is", "ada")
+	s.filter("Hash key is", "ada")
 	s.press("Search")
 	s.shows("2 records")
 	require.Equal(t, "2023 2022", s.listed())
