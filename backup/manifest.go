@@ -106,7 +106,9 @@ type Shard struct {
 	At      feed.Position // everything up to here is in it
 	// Transacts says that a shard of model records has had transactions across hash keys.
 	Transacts bool `json:",omitempty"`
-	Files     []File
+	// Indexed says that the files may have an index of records, even if the table's settings no longer name one.
+	Indexed bool `json:",omitempty"`
+	Files   []File
 }
 
 // File describes one file of a shard's RocksDB checkpoint. Size and hash are those of the

@@ -139,6 +139,11 @@ func (x *Indexes) Find(id uint64) *IndexState {
 	return nil
 }
 
+// HasFields reports whether one of the indexes is of model records.
+func (x *Indexes) HasFields() bool {
+	return x != nil && slices.ContainsFunc(x.All, func(s IndexState) bool { return s.Fields != nil })
+}
+
 // After returns the indexes as a step leaves them, without modifying x. It returns x and false if
 // the step does not fit: it is repeated or late, as can happen after a change of leader, or it
 // would exceed MaxIndexes.

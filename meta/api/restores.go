@@ -43,7 +43,7 @@ func (s *Service) PrepareRestore(ctx context.Context, state *catalog.State, from
 	if err != nil {
 		return nil, readError(err)
 	}
-	if err := checkRestorable(r.Saved.Envs, state.Settings.ReleaseLevel); err != nil {
+	if err := checkRestorable(r.Saved, state.Settings.ReleaseLevel); err != nil {
 		return nil, err
 	}
 	r.from, r.name = keepWhole(state, r.Saved, r.reach, from, name), name

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/idl/arion/fault"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
@@ -94,9 +95,10 @@ func dropUnreleased(envs map[string]string, level int32) {
 }
 
 // checkRestorable refuses a saved table whose files some servers may be unable to open. Dropping the setting would leave
-// its indexes in the files.
-func checkRestorable(envs map[string]string, level int32) error {
-	if envs[setting.RecordIndexesName] != "" && !release.Queries.In(level) {
+// its indexes in the files, and the shards may have had an index that the setting lacked.
+func checkRestorable(t *backup.Table, level int32) error {
+	indexed := t.Envs[setting.RecordIndexesName] != "" || slices.ContainsFunc(t.Shards, func(s backup.Shard) bool { return s.Indexed })
+	if indexed && !release.Queries.In(level) {
 		return invalid("the saved table has indexes, which need release level %d: upgrade all servers, and run `cluster finalize`", release.Queries.Level())
 	}
 	return nil

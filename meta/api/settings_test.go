@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
@@ -49,8 +50,11 @@ func TestSettingsOfHigherLevelsAreDropped(t *testing.T) {
 }
 
 func TestIndexedTablesAreRestoredOnlyAtTheirLevel(t *testing.T) {
-	indexed := map[string]string{setting.RecordIndexesName: `[{"name":"x","paths":["a"]}]`}
-	require.ErrorContains(t, checkRestorable(indexed, 8), "cluster finalize")
-	require.NoError(t, checkRestorable(indexed, 9))
-	require.NoError(t, checkRestorable(nil, 8))
+	declared := &backup.Table{Envs: map[string]string{setting.RecordIndexesName: `[{"name":"x","paths":["a"]}]`}}
+	beingDropped := &backup.Table{Shards: []backup.Shard{{}, {Indexed: true}}}
+	for _, indexed := range []*backup.Table{declared, beingDropped} {
+		require.ErrorContains(t, checkRestorable(indexed, 8), "cluster finalize")
+		require.NoError(t, checkRestorable(indexed, 9))
+	}
+	require.NoError(t, checkRestorable(&backup.Table{Shards: []backup.Shard{{}}}, 8))
 }

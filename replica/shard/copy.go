@@ -34,7 +34,9 @@ type Copy struct {
 	At feed.Position
 	// Transacts is false only if the copy has no part of a transaction across hash keys.
 	Transacts bool
-	m         *machine
+	// Indexed is false only if the copy has no index of records.
+	Indexed bool
+	m       *machine
 }
 
 // behind is how long a copy waits for a replica to catch up. Another one may be faster.
@@ -60,7 +62,17 @@ func (p *Shard) Copy(ctx context.Context, index uint64) (*Copy, error) {
 		return nil, err
 	}
 	at := feed.Position{History: k.history, Version: k.base + applied}
-	return &Copy{Dir: dir, UntilMS: p.ClockMS(), At: at, Transacts: p.machine.locks.used.Load(), m: p.machine}, nil
+	m := p.machine
+	return &Copy{Dir: dir, UntilMS: p.ClockMS(), At: at, Transacts: m.locks.used.Load(), Indexed: applied < m.indexedBelow.Load(), m: m}, nil
+}
+
+// noteForCopies notes what a Copy says of its contents. It must be called before a checkpoint can have the state.
+func (m *machine) noteForCopies(st apply.State) {
+	if m.locks.used.Store(st.Transacts); st.Indexes.HasFields() {
+		m.indexedBelow.Store(math.MaxUint64)
+	} else if m.indexedBelow.Load() == math.MaxUint64 {
+		m.indexedBelow.Store(st.AppliedIndex)
+	}
 }
 
 // Release removes the copy.

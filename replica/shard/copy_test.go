@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/faulty"
 )
@@ -165,6 +166,26 @@ func TestIndexesSurviveARestoreOnlyWithoutAReplay(t *testing.T) {
 		restored.restart()
 		require.Equal(t, replay == nil, restored.Indexes().Find(def.ID()) != nil)
 	}
+}
+
+func TestCopyTellsOfIndexesOfRecords(t *testing.T) {
+	s := newSolo(t)
+	indexed := func() bool {
+		c, err := s.Copy(t.Context(), s.AppliedIndex())
+		require.NoError(t, err)
+		defer c.Release()
+		return c.Indexed
+	}
+	x, err := setting.ParseRecordIndex(setting.RecordIndex{Name: "x", Paths: []string{"a"}})
+	require.NoError(t, err)
+	require.False(t, indexed())
+	s.write(&kv.Index{Slots: key.AllSlots, Do: kv.IndexAdd, Fields: x.Fields})
+	require.True(t, indexed())
+	require.NoError(t, s.machine.Sync())
+	s.restart()
+	require.True(t, indexed())
+	s.write(&kv.Index{Slots: key.AllSlots, Do: kv.IndexDrop, Fields: x.Fields})
+	require.False(t, indexed())
 }
 
 func TestReplayedTruncateSparesOtherSetsAndLaterWrites(t *testing.T) {

@@ -102,6 +102,9 @@ type machine struct {
 	marker      uint64       // of the run, 0 = none
 	marked      key.Slots    // the piece that it names, if any
 	digests     atomic.Int32 // under way
+	// indexedBelow is the first entry from which on the shard has had no index of records; see noteForCopies.
+	indexedBelow atomic.Uint64
+
 	// The state as of the last stored run. Any goroutine may read it; see publish.
 	applied   atomic.Uint64
 	version   atomic.Uint64 // the last of that entry, which may have several
@@ -167,7 +170,7 @@ func (m *machine) use(e engine.Engine, name string, st apply.State) error {
 	e, m.applier = deferred.Over(gaps.Over(e), st.Deferred, st.Wipes()), applier
 	m.applier.Remember(m.known)
 	m.recent.reset()
-	m.locks.used.Store(st.Transacts)
+	m.noteForCopies(st)
 	m.setClock(e, st)
 	m.retractChanges(st)
 	m.tuneMu.Lock()
@@ -385,7 +388,7 @@ func (m *machine) endRun(h *Handle) error {
 		return nil
 	}
 	m.applier.AppendState(m.batch)
-	m.locks.used.Store(m.applier.State().Transacts) // before a checkpoint can have the run
+	m.noteForCopies(m.applier.State())
 	m.retractChanges(m.applier.State())
 	owned, changed := m.applier.State().Slots, m.applier.TakeChangedSlots()
 	written := m.applier.TakeWritten(m.recent.asked.Load())
