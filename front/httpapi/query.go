@@ -79,11 +79,14 @@ func (r *request) prepareQuery(ctx context.Context, q query.Query) (_ *query.Run
 	if err != nil {
 		return nil, fromGate(err)
 	}
-	return query.New(query.Table{Name: r.table, Layout: r.layouts.of(t.ID), Ask: r.askShard}, q)
+	ask := func(ctx context.Context, s *kv.Select) (query.Answer, error) { return r.askShard(ctx, t.ID, s) }
+	return query.New(query.Table{Name: r.table, Layout: r.layouts.of(t.ID), Ask: ask}, q)
 }
 
-func (r *request) askShard(ctx context.Context, q *kv.Select) (a query.Answer, err error) {
+// askShard fails if the name has passed to another table, so that no answer mixes the records of two.
+func (r *request) askShard(ctx context.Context, table int32, q *kv.Select) (a query.Answer, err error) {
 	c := route.Call{Op: load.Scan, Stage: gate.Resumed, Query: q}
+	c.OnlyTable(table)
 	if err := r.call(ctx, &c); err != nil {
 		return a, err
 	}

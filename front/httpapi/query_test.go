@@ -1,13 +1,20 @@
 package httpapi
 
 import (
+	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/route"
+	"github.com/arionkv/arion/replica/table"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -56,4 +63,24 @@ func TestQueriesAndUpdates(t *testing.T) {
 	}
 	changes := decoded[struct{ Changes []changeJSON }](t, s.ok(withParams("POST changes", "start", "oldest", "where", `status = "paid"`), ""))
 	require.Len(t, changes.Changes, 1)
+}
+
+// successor lists another table under the name of the node's.
+type successor struct{ *gatetest.Links }
+
+func (successor) Tables() ([]*route.Description, error) {
+	t, err := table.New(&arion.TableConfig{TableID: gatetest.Table + 1, Name: gatetest.TableName, PartitionCount: 1})
+	return []*route.Description{t}, err
+}
+
+func TestQueryStaysWithItsTableDuringASwap(t *testing.T) {
+	s := newSite(t, gatetest.Options{Peers: successor{gatetest.NewLinks(t)}, Patience: 100 * time.Millisecond})
+	r := &request{Handler: s.handler, http: new(http.Request), who: gatetest.User(""), table: gatetest.TableName, params: params{"scan": "true"}}
+	run, err := r.prepareQuery(t.Context(), query.Query{})
+	require.NoError(t, err)
+	s.Change(func(c *arion.TableConfig) { c.Name = "former" })
+	_, err = run.Count(t.Context())
+	f, _ := errors.AsType[failure](err)
+	require.Equal(t, errUnavailable.Code, f.Code)
+	require.Contains(t, f.Message, "another table has taken its place")
 }

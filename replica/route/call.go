@@ -343,7 +343,7 @@ func (c *Call) awaitTable() {
 	c.dispatch(t, time.Now(), nil)
 }
 
-// errReplaced ends a wipe, a transaction or an unanswered write whose table has been replaced by another one half way.
+// errReplaced ends a wipe, a query, a transaction or an unanswered write whose table has been replaced by another one half way.
 var errReplaced = fmt.Errorf("%w: another table has taken its place", kv.ErrOutdated)
 
 // dispatch runs the call here if this server leads its shard or is about to, and else forwards it.

@@ -39,6 +39,10 @@ func (rt *Router) CallFor(r gate.Request, caller gate.Caller) *Call {
 // leader checks it, so a server that has not heard of a swap cannot take a client to the wrong table.
 func (c *Call) WhileNamed(name string) { c.Table, c.onlyTable = Named(name), c.state.header.Table }
 
+// OnlyTable makes a Call fail with kv.ErrOutdated if its Table no longer stands for the one with this id. It keeps the
+// calls of one operation with one table.
+func (c *Call) OnlyTable(id int32) { c.onlyTable = id }
+
 // Release returns a Call of CallFor to its pool, without anything that belongs to its request.
 func (c *Call) Release() {
 	s := &c.state
