@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
 )
 
 // Index declares a secondary index of a table of model records; see client.Query.
@@ -123,15 +126,41 @@ func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
 	return &Job{Kind: JobIndex, Object: object, State: "building", Percent: percent}, nil
 }
 
-// indexJobs returns the builds of a table's indexes, as far as its shards tell this caller of them.
-func (a *Admin) indexJobs(ctx context.Context, t *Table) (jobs []Job) {
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
-	defer cancel()
-	all, _ := setting.ParseRecordIndexes(t.Envs[setting.RecordIndexesName]) // the meta server has checked it
-	for _, x := range all {
-		if j, _ := a.indexJob(ctx, indexObject(t.Name, x.Name)); j != nil {
+// indexProbes bounds the indexes whose shards are asked at once.
+const indexProbes = 16
+
+// indexJobs returns the indexes of some tables that are being built, and those of which a shard does not say. It leaves out
+// the tables that the caller may not read, or such a caller's list would never become empty.
+func (a *Admin) indexJobs(ctx context.Context, tables []Table) (jobs []Job) {
+	var objects []string
+	for i := range tables {
+		all, _ := setting.ParseRecordIndexes(tables[i].Envs[setting.RecordIndexesName]) // the meta server has checked it
+		for _, x := range all {
+			objects = append(objects, indexObject(tables[i].Name, x.Name))
+		}
+	}
+	found := make([]*Job, len(objects))
+	var probes errgroup.Group
+	probes.SetLimit(indexProbes)
+	for i, object := range objects {
+		probes.Go(func() error { found[i] = a.probeIndex(ctx, object); return nil })
+	}
+	_ = probes.Wait() // none fails
+	for _, j := range found {
+		if j != nil {
 			jobs = append(jobs, *j)
 		}
 	}
 	return jobs
+}
+
+func (a *Admin) probeIndex(ctx context.Context, object string) *Job {
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	j, err := a.indexJob(ctx, object)
+	dropped := errors.Is(err, client.ErrNoIndex) || errors.Is(err, client.ErrTableNotFound)
+	if err == nil || dropped || errors.Is(err, client.ErrDenied) {
+		return j
+	}
+	return &Job{Kind: JobIndex, Object: object, State: "unknown", Percent: ops.Unknown, Left: "a shard does not tell its progress: " + err.Error()}
 }

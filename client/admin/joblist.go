@@ -43,7 +43,8 @@ var (
 	ErrStuck = errors.New("it cannot go on")
 )
 
-// Jobs lists all jobs in progress. Each kind is queried separately, and compactions once per table.
+// Jobs lists all jobs in progress. Each kind is queried separately, and compactions once per table. An index
+// whose shards do not answer is listed in the state "unknown".
 func (a *Admin) Jobs(ctx context.Context) ([]Job, error) {
 	tables, err := a.ListTables(ctx, StatusAvailable)
 	if err != nil {
@@ -53,9 +54,8 @@ func (a *Admin) Jobs(ctx context.Context) ([]Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	jobs := ops.Splits(shards)
+	jobs := append(ops.Splits(shards), a.indexJobs(ctx, tables)...)
 	for _, t := range tables {
-		jobs = append(jobs, a.indexJobs(ctx, &t)...)
 		if j, err := a.compaction(ctx, t.Name); j != nil {
 			jobs = append(jobs, *j)
 		} else if err != nil && !errors.Is(err, client.ErrTableNotFound) { // dropped since it was listed

@@ -57,3 +57,27 @@ func TestNoListOfJobsWithoutTheCompactions(t *testing.T) {
 		})
 	}
 }
+
+func TestIndexWhoseShardsDoNotAnswerIsListed(t *testing.T) {
+	for name, c := range map[string]struct {
+		answer fakekv.Action
+		want   string
+	}{
+		"built": {}, "denied": {answer: fakekv.Action{Error: "ERR_ACL_DENY"}}, "silent": {fakekv.Action{Silence: true}, "index:temp/x unknown"},
+	} {
+		onFake(t, name, func(t *testing.T, fake *fakekv.Cluster, a *Admin) {
+			require.NoError(t, a.StartIndex(t.Context(), "temp", Index{Name: "x", Paths: []string{"a"}}))
+			answerEach(fake, map[string]string{"shard.list": "header"})
+			fake.Script(fakekv.Match{RPC: frame.RPCQueryManualCompactStatus}, 0,
+				fakekv.Action{Reply: &wire.QueryAppManualCompactResponse{Err: base.ErrorCodeOf(code.OK), Progress: new(int32(100))}})
+			fake.Script(fakekv.Match{RPC: frame.RPCArionSelect, Partition: 2}, 0, c.answer)
+			jobs, err := a.Jobs(t.Context())
+			require.NoError(t, err)
+			got := ""
+			for _, j := range jobs {
+				got += j.Name() + " " + j.State
+			}
+			require.Equal(t, c.want, got)
+		})
+	}
+}
