@@ -77,8 +77,12 @@ type cursorData struct {
 func (s *Scanner) Cursor() Cursor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Cursor(encodeCursor(cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
-		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended, Number: s.pin.number.Load()}))
+	return Cursor(encodeCursor(s.cursorLocked()))
+}
+
+func (s *Scanner) cursorLocked() cursorData {
+	return cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
+		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended, Number: s.pin.number.Load()}
 }
 
 // ResumeScan makes a scanner that goes on at a cursor of this table.
@@ -101,7 +105,14 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with another %s", what)
 	}
 	d.Options.NoValue, d.Options.Expiry = s.o.NoValue, s.o.Expiry
-	return s.t.scannerAt(&d), nil
+	return s.siblingAt(&d), nil
+}
+
+// siblingAt is Table.scannerAt with the filter of s, which no cursor holds.
+func (s *Scanner) siblingAt(d *cursorData) *Scanner {
+	other := s.t.scannerAt(d)
+	other.where = s.where
+	return other
 }
 
 // conflictWith names something that s asks for and the cursor does not, or returns "".

@@ -41,6 +41,10 @@ func (s *Scanner) fetch() {
 		return
 	}
 	s.mu.Unlock()
+	if s.where != nil && !s.at.testsHere {
+		go s.fetchFiltered()
+		return
+	}
 	if s.o.Reverse {
 		go s.fetchReverse()
 		return
@@ -246,7 +250,7 @@ func (s *Scanner) openRequest() (*rrdb.GetScannerRequest, error) {
 	}
 	full := !s.ordered
 	req := &rrdb.GetScannerRequest{
-		StartInclusive: true, BatchSize: clamp(s.pageSize()), NoValue: s.o.NoValue,
+		StartInclusive: true, BatchSize: clamp(s.pageSize()), NoValue: s.asked().NoValue,
 		HashKeyFilterType: rrdb.FilterType(s.o.HashKeys.Type), HashKeyFilterPattern: base.BlobOf(s.o.HashKeys.Pattern),
 		SortKeyFilterType: rrdb.FilterType(s.o.SortKeys.Type), SortKeyFilterPattern: base.BlobOf(s.o.SortKeys.Pattern),
 		ValidatePartitionHash: &full, FullScan: &full,
@@ -309,6 +313,9 @@ func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 
 // deliver ends a fetch with a page, or fetches again if that is empty and not the last.
 func (s *Scanner) deliver(p *page) {
+	if s.at.testsHere {
+		p.rows = s.passing(p.rows)
+	}
 	s.mu.Lock()
 	if s.closed {
 		s.fetching = false

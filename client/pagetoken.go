@@ -49,7 +49,7 @@ func (s *Scanner) PageToken() string {
 func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 	d := cursorData{Ordered: s.ordered, HashKey: s.hashKey, Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: place{Slot: s.slots.From}}
 	if token == "" {
-		return s.t.scannerAt(&d), nil
+		return s.siblingAt(&d), nil
 	}
 	b, err := base64.RawURLEncoding.DecodeString(token)
 	end := len(b) - crc32.Size
@@ -57,7 +57,7 @@ func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 		return nil, invalid("scan", s.t.name, "the cursor is damaged, or comes from a scan with another table, hash key, range, filter or direction")
 	}
 	d.Number = int64(binary.BigEndian.Uint64(b[1:]))
-	return s.t.scannerAt(&d), nil
+	return s.siblingAt(&d), nil
 }
 
 func (s *Scanner) tokenSum(token []byte) uint32 {

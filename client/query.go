@@ -94,15 +94,15 @@ func matchOf(r *query.Record) Match {
 func queryCall[T any](t *Table, q Query, read func(context.Context, *query.Run) (T, error)) func(context.Context) (T, error) {
 	sameTable := new(pin)
 	r, err := query.New(query.Table{Name: t.name, Layout: t.layout, Ask: func(ctx context.Context, s *kv.Select) (query.Answer, error) {
-		return t.selectPage(s).pinned(sameTable).wait(ctx)
+		return t.selectPage(&opQuery, s).pinned(sameTable).wait(ctx)
 	}}, q)
 	return func(ctx context.Context) (none T, _ error) {
 		if err != nil {
-			return none, t.queryError(err)
+			return none, t.queryError(&opQuery, err)
 		}
 		v, err := read(ctx, r)
 		if err != nil {
-			return none, t.queryError(err)
+			return none, t.queryError(&opQuery, err)
 		}
 		return v, nil
 	}
@@ -112,24 +112,24 @@ var kindOfRefusal = map[error]error{
 	query.ErrInvalid: ErrInvalidArgument, query.ErrNoIndex: ErrNoIndex, query.ErrIndexNotReady: ErrIndexNotReady, query.ErrHidden: ErrIncomplete,
 }
 
-func (t *Table) queryError(err error) error {
+func (t *Table) queryError(spec *opSpec, err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
-	e := &Error{Op: opQuery.name, Table: t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrProtocol, Cause: err}
+	e := &Error{Op: spec.name, Table: t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrProtocol, Cause: err}
 	if refusal, ok := errors.AsType[*query.Refusal](err); ok {
 		e.Kind, e.Cause = kindOfRefusal[refusal.Reason], refusal.Cause
 	}
 	return e
 }
 
-func (t *Table) selectPage(s *kv.Select) prepared[query.Answer] {
+func (t *Table) selectPage(spec *opSpec, s *kv.Select) prepared[query.Answer] {
 	var buf [256]byte // keeps most requests off the heap
 	request, err := kv.AppendQuery(buf[:0], s)
 	if err != nil {
 		return prepared[query.Answer]{err: err}
 	}
-	o := newOp(t, &opQuery, key.HashIn(uint16(s.Slots.From)), decodeSelected)
+	o := newOp(t, spec, key.HashIn(uint16(s.Slots.From)), decodeSelected)
 	o.c.frame = wire.AppendBlobRequest(o.into(), frame.RPCArionSelect, request)
 	return prepared[query.Answer]{op: o}
 }

@@ -49,7 +49,7 @@ func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
 	}
 	filtered := len(s.o.SortKeys.Pattern) > 0 && (s.o.SortKeys.Type == MatchAnywhere || s.o.SortKeys.Type == MatchPostfix)
 	if !filtered && !s.o.Expiry {
-		return s.lastRows(rest, MultiGetOptions{MaxCount: s.pageSize(), NoValue: s.o.NoValue})
+		return s.lastRows(rest, MultiGetOptions{MaxCount: s.pageSize(), NoValue: s.asked().NoValue})
 	}
 	keys := MultiGetOptions{NoValue: true}
 	if !filtered {
@@ -61,7 +61,7 @@ func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
 	if len(below) > 0 {
 		rest.Start, rest.StartExclusive = below, false
 	}
-	rows, more, err := s.scanForLast(rest, s.o)
+	rows, more, err := s.scanForLast(rest, s.asked())
 	if more {
 		below = rows[0].SortKey
 	}

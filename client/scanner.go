@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -74,6 +75,8 @@ type Scanner struct {
 
 	// slots are those that an unordered scanner goes through, in order.
 	slots key.Slots
+	// where is the filter of Where, or nil.
+	where *expr.Filter
 
 	mu sync.Mutex
 	// delivered is the position after the last row given to a caller. Cursor saves it.
@@ -111,6 +114,10 @@ type position struct {
 	to               uint32 // first slot behind the partition
 	context          int64  // live at the server, or 0
 	over             bool   // nothing is left to fetch
+
+	// With Where, unexamined holds the stored keys that no server has tested yet. testsHere says that the servers cannot filter.
+	unexamined expr.Span
+	testsHere  bool
 }
 
 // page is records that were fetched, and what follows them.

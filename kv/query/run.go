@@ -38,6 +38,30 @@ type Answer struct {
 	Rows []kv.Row
 }
 
+// Check returns the error of an answer to q that has an obstacle, or comes from the wrong shard.
+func (a *Answer) Check(q *kv.Select) error {
+	if a.Obstacle == kv.NoObstacle && q.Settled && q.Chosen != a.IndexID {
+		a.Obstacle = kv.IndexChanged
+	}
+	if err := refusalOf(q, &a.Selected); err != nil {
+		return err
+	}
+	if !a.Shard.Has(uint16(q.Slots.From)) {
+		return fmt.Errorf("%w: the shard %v has answered for the slots %v", kv.ErrWire, a.Shard, q.Slots)
+	}
+	return nil
+}
+
+// Left returns those of the positions that a page with a Next has not examined.
+func (a *Answer) Left(positions expr.Span, reverse bool) expr.Span {
+	if reverse {
+		positions.To = above(a.Next)
+	} else {
+		positions.From = bytes.Clone(a.Next)
+	}
+	return positions
+}
+
 // Record is a record that a query has found.
 type Record struct {
 	HashKey, SortKey []byte
@@ -181,15 +205,10 @@ func (r *Run) shareOf(l *lane, wanted int) int {
 
 // take moves a lane on by its answer. Slots that the shard does not have become new lanes.
 func (r *Run) take(l *lane, a *Answer) error {
-	q := &r.request
-	if a.Obstacle == kv.NoObstacle && q.Settled && q.Chosen != a.IndexID {
-		a.Obstacle = kv.IndexChanged
-	}
-	if err := refusalOf(q, &a.Selected); err != nil {
+	q, asked := &r.request, r.request
+	asked.Slots = l.slots
+	if err := a.Check(&asked); err != nil {
 		return err
-	}
-	if !a.Shard.Has(uint16(l.slots.From)) {
-		return fmt.Errorf("%w: the shard %v has answered for the slots %v", kv.ErrWire, a.Shard, l.slots)
 	}
 	q.Settled, q.Chosen, r.Index = true, a.IndexID, a.Index
 	r.table.Layout.learn(a.Shard)
@@ -199,11 +218,7 @@ func (r *Run) take(l *lane, a *Answer) error {
 	}
 	r.Examined, r.count = r.Examined+int64(a.Examined), r.count+int64(a.Count)
 	r.built += min(max(a.Built, l.slots.From), l.slots.To) - l.slots.From
-	if l.rows, l.asked, l.ended = a.Rows, true, len(a.Next) == 0; q.Reverse {
-		l.left.To = above(a.Next)
-	} else {
-		l.left.From = bytes.Clone(a.Next)
-	}
+	l.rows, l.asked, l.ended, l.left = a.Rows, true, len(a.Next) == 0, a.Left(l.left, q.Reverse)
 	return nil
 }
 
