@@ -8,6 +8,25 @@ import (
 	"strconv"
 )
 
+// Parameters returns how many a filter or an update takes: its question marks outside quotes.
+func Parameters(text string) (n int) {
+	var quote byte
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case quote != 0 && c == '\\':
+			i++
+		case c == quote:
+			quote = 0
+		case quote != 0:
+		case c == '"' || c == '\'':
+			quote = c
+		case c == '?':
+			n++
+		}
+	}
+	return n
+}
+
 // parameter takes a ? that stands for one value.
 func (p *parser) parameter() constant { return nextParameter(p, constantOf) }
 

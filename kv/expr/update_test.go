@@ -72,3 +72,13 @@ func BenchmarkUpdate(b *testing.B) {
 		u.Apply(r)
 	}
 }
+
+func TestParametersAreCountedAsTheParserTakesThem(t *testing.T) {
+	for text, want := range map[string]int{
+		`a = 1`: 0, `a[?] = ?, b += ?`: 3, `a = "?\"?", b = ?`: 1, `a = '"?', b = "'\\", c = ?`: 1, `a = {"?": ["?"]} append ? to b`: 1,
+	} {
+		require.Equal(t, want, Parameters(text), text)
+		_, err := ParseUpdate(text, []any{1, 1, 1}[:want]...)
+		require.NoError(t, err, text)
+	}
+}
