@@ -101,7 +101,7 @@ func (r *Run) merge(ctx context.Context, wanted int, visit func(Record) bool) (c
 				return "", nil
 			}
 			return r.cursorBehind(at), nil
-		case fetched && l.asked && r.patience > 0 && time.Since(began) > r.patience:
+		case fetched && r.mayPauseAt(l) && r.patience > 0 && time.Since(began) > r.patience:
 			return r.cursorAt(at), nil
 		}
 		lanes := []*lane{l} // a scan needs no later shard before this one has ended
@@ -113,6 +113,10 @@ func (r *Run) merge(ctx context.Context, wanted int, visit func(Record) bool) (c
 	}
 	return "", err
 }
+
+// mayPauseAt reports whether a cursor at the foremost lane is further on than the one with which the page began. In a forward
+// scan that also holds between two shards, so that a page need not wait for many small ones.
+func (r *Run) mayPauseAt(l *lane) bool { return l.asked || !r.byIndex() && !r.request.Reverse }
 
 // foremost returns the lane whose next record may come before all others, and the position or bound of that record.
 func (r *Run) foremost() (first *lane, at []byte) {
