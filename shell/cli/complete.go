@@ -76,7 +76,9 @@ func (s *Session) completeArgument(v *Verb, words []string, last string) []strin
 		return flagNames(flags)
 	}
 	if n := len(words); n > 0 && strings.HasPrefix(words[n-1], "-") {
-		if f := flagOf(flags, words[n-1]); f != nil && f.NoOptDefVal == "" {
+		if f := flagOf(flags, words[n-1]); f != nil && f.Name == "index" && placeholder(v, 0) == "table" {
+			return s.completeIndex(flags, words)
+		} else if f != nil && f.NoOptDefVal == "" {
 			return s.completeValue(f, last)
 		}
 	}
@@ -88,6 +90,9 @@ func (s *Session) completeArgument(v *Verb, words []string, last string) []strin
 			return append(nameParts(words, last), TopicNames()...)
 		}
 		return nameParts(words, last)
+	}
+	if placeholder(v, positional(flags, words)) == "index" {
+		return s.completeIndex(flags, words)
 	}
 	if v.Next != nil {
 		return v.Next(positionalWords(flags, words))

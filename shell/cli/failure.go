@@ -55,6 +55,9 @@ var remedies = []struct {
 	{client.ErrUnavailable, ExitUnreachable, "node list shows which nodes are alive, and shard list which of them lead"},
 	{client.ErrNotSupported, ExitFailed, "server_info shows the versions: this server does not offer it"},
 	{client.ErrChangesLost, ExitFailed, "start again with --copy, and with new files for the output and the cursor"},
+	{client.ErrNoIndex, ExitFailed, "index list shows the indexes, and index create makes one; query --scan reads the whole table"},
+	{client.ErrIndexNotReady, ExitBusy, "index list shows the progress; job wait index:TABLE/INDEX waits for it"},
+	{admin.ErrIndexExists, ExitFailed, "index list shows the indexes"},
 	{admin.ErrTableExists, ExitFailed, "table show <table> shows its partitions, replicas and settings"},
 	{admin.ErrBusy, ExitBusy, "repeat the command in a moment"},
 	{admin.ErrFrozen, ExitBusy, "node list shows whether enough nodes are alive"},
@@ -135,7 +138,7 @@ func failureOfCall(e *client.Error) render.Failure {
 	}
 	if errors.Is(e, client.ErrInvalidArgument) && e.Node != "" {
 		f.Exit, f.Cause = ExitFailed, refusedBecause(e)
-		if isTransaction(e) { // its arguments have been checked, and the cause names the stored value or the id
+		if isExplained(e) { // its arguments have been checked, and the cause names the stored value or the id
 			f.Try = ""
 		}
 	}
@@ -162,13 +165,16 @@ func askForOutcome(id string) string {
 // isTransaction reports whether e belongs to a transaction across hash keys, whose errors come with their cause.
 func isTransaction(e *client.Error) bool { return strings.Contains(e.Op, "transaction") }
 
+// isExplained reports whether a server's refusal of e's arguments comes with its cause.
+func isExplained(e *client.Error) bool { return isTransaction(e) || e.Op == "update" && e.Cause != nil }
+
 // NotMeta is the advice for an address at which another kind of server answers.
 const NotMeta = "check --meta: it must name meta servers, not replica servers"
 
 // refusedBecause says what a server may have meant by an invalid argument: its
 // answer is a number without words.
 func refusedBecause(e *client.Error) string {
-	if isTransaction(e) && e.Cause != nil {
+	if isExplained(e) && e.Cause != nil {
 		return e.Cause.Error()
 	}
 	if e.Op == "incr" {

@@ -44,7 +44,7 @@ var listFlags = []string{"envs", "columns", "node_list"}
 
 // operandFlags say which records are read, tested, written or granted. Whoever repeats one means both values, so going on
 // with one of them would give a wrong result.
-var operandFlags = regexp.MustCompile(`^((hash_|value_)?(prefix|suffix|contains|equals)|\w+_filter_(type|pattern)|check_\w+|set_sort_key|set_value|part|set|match)$`)
+var operandFlags = regexp.MustCompile(`^((hash_|value_)?(prefix|suffix|contains|equals)|\w+_filter_(type|pattern)|check_\w+|set_sort_key|set_value|part|set|match|where|if|remove|append|args|hash_key)$`)
 
 // outranked lists flags that have no effect beside another, which is named first.
 var outranked = [][2]string{

@@ -123,6 +123,11 @@ func (i *Invocation) blameModel(ctx context.Context, v *Verb, err error) error {
 	return err
 }
 
+// BlameModel is for a verb that names its own table, and so has no Model. Call it while that table is in use.
+func (i *Invocation) BlameModel(ctx context.Context, needed string, err error) error {
+	return i.blameModel(ctx, &Verb{Model: needed}, err)
+}
+
 // WrongModel returns the error for a table of another model, or nil if model is the needed one or
 // unknown.
 func (i *Invocation) WrongModel(needed, model string, exit int) error {

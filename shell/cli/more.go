@@ -49,7 +49,7 @@ func (c *Run) startPage(v *Verb, args []string) (end func()) {
 	}
 	s.paging = true
 	return func() {
-		if s.paging = false; !c.offer(c.rest) && v.Model != "" && c.Flags.Lookup("limit") != nil {
+		if s.paging = false; !c.offer(c.rest) && (v.Model != "" || c.Flags.Lookup("cursor") != nil) && c.Flags.Lookup("limit") != nil {
 			s.rest = nil // more would seem to continue this listing
 		}
 	}

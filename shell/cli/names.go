@@ -23,7 +23,8 @@ type Known struct {
 	Cluster string
 	Tables  []string
 	Nodes   []string
-	Stale   bool // the meta servers did not answer lately
+	Indexes map[string][]string // by table
+	Stale   bool                // the meta servers did not answer lately
 }
 
 const (
@@ -102,6 +103,7 @@ func askNames(ctx context.Context, metas []string, options []client.Option) (Kno
 	for _, t := range tables {
 		known.Tables = append(known.Tables, t.Name)
 	}
+	known.Indexes = indexNames(tables)
 	nodes, err := a.ListNodes(ctx)
 	for _, n := range nodes {
 		known.Nodes = append(known.Nodes, n.Addr)

@@ -21,7 +21,7 @@ const AllTopics = "all"
 func Topics() []Topic {
 	return []Topic{
 		{"records", "get, set, del, incr, their forms for many, transactions", []string{"Records"}},
-		{"scans", "list and count records, with filters", []string{"Scans"}},
+		{"scans", "list, count and query records; indexes", []string{"Scans"}},
 		{"data", "import, export, copy from other stores, follow changes", []string{"Data in bulk"}},
 		{"models", "tables of the models bins and ordered", []string{"Tables of the model bins", "Ordered tables"}},
 		{"tables", "create and drop tables; their settings, load and shards", []string{"Tables", "Shards"}},

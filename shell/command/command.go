@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/shell/command/cluster"
 	"github.com/arionkv/arion/shell/command/diagnose"
 	"github.com/arionkv/arion/shell/command/duplication"
+	"github.com/arionkv/arion/shell/command/indexes"
 	"github.com/arionkv/arion/shell/command/local"
 	"github.com/arionkv/arion/shell/command/records"
 	"github.com/arionkv/arion/shell/command/tables"
@@ -16,8 +17,8 @@ import (
 
 func init() {
 	cli.Register([]cli.Group{
-		cli.NewGroup("Records", cli.OnModel(cli.ModelRecords, records.RecordVerbs(), records.ExpiryVerbs(), records.MultiVerbs(), records.CheckVerbs(), records.BatchVerbs(), records.TransactionVerbs())),
-		cli.NewGroup("Scans", cli.OnModel(cli.ModelRecords, records.ScanVerbs())),
+		cli.NewGroup("Records", cli.OnModel(cli.ModelRecords, records.RecordVerbs(), records.UpdateVerbs(), records.ExpiryVerbs(), records.MultiVerbs(), records.CheckVerbs(), records.BatchVerbs(), records.TransactionVerbs())),
+		cli.NewGroup("Scans", cli.OnModel(cli.ModelRecords, records.ScanVerbs()), records.QueryVerbs(), indexes.Verbs()),
 		cli.NewGroup("Data in bulk", bulk.Verbs(), bulk.CopyClusterVerbs(), bulk.OxiaVerbs(), bulk.AerospikeVerbs(), bulk.RedisVerbs(), bulk.LoadVerbs(), changes.Verbs(), changes.GroupVerbs()),
 		cli.NewGroup("Tables of the model bins", cli.OnModel(cli.ModelBins, records.BinVerbs(), bulk.BinFileVerbs())),
 		cli.NewGroup("Ordered tables", records.LockVerbs()),

@@ -10,7 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/kv"
 )
 
 // Filters on different parts of a record must all hold, for each verb that takes them.
@@ -74,6 +77,18 @@ func TestEmptyPatternIsRefusedOnlyForDeletion(t *testing.T) {
 
 func TestValuesAreFetchedOnlyIfNeeded(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
+		selects := capture(s, frame.RPCArionSelect, func() *base.Blob { return new(base.Blob) }, nil)
+		for line, fetched := range map[string]bool{
+			"scan --value_prefix v": true, "scan -i --value_prefix v": false, "scan -i --value_suffix v": true, "count_data --where a=1": false, "clear_data -f -v exact -z v": false,
+		} {
+			s.ok(line + " -p 0")
+			require.Len(t, selects, 1, line)
+			q, err := kv.DecodeSelect((<-selects).Data)
+			require.NoError(t, err)
+			require.Equal(t, fetched, !q.NoValues, line)
+		}
+
+		s.refuse(frame.RPCArionSelect, "ERR_HANDLER_NOT_FOUND")
 		requests := capture(s, "GET_SCANNER", rrdb.NewGetScannerRequest, nil)
 		for line, fetched := range map[string]bool{
 			"scan": true, "scan -i": false, "scan --count": false, "scan -i --value_prefix v": true,

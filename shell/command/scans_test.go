@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -80,12 +81,12 @@ func TestFiltersThatExcludeEachOther(t *testing.T) {
 	})
 }
 
-// The advice of a scan that failed has to work as it stands, and keep the shell's own filter.
+// The advice of a scan that failed has to work as it stands, and keep the filter on values.
 func TestFailedScanGoesOn(t *testing.T) {
 	for _, line := range []string{"scan k --value_equals 2", "hash_scan k '' '' -v exact -z 2", "full_scan -v exact -z 2"} {
 		scenario(t, line, func(t *testing.T, s *testShell) {
 			s.ok("multi_set k a 1 b 2")
-			busy := s.refuse("GET_SCANNER", "ERR_DISK_INSUFFICIENT")
+			busy := s.refuse(frame.RPCArionSelect, "ERR_DISK_INSUFFICIENT")
 			_, cursor, advised := strings.Cut(s.ends(ExitBusy, line), "the same with")
 			require.True(t, advised, s.errs.String())
 			busy.Remove()
@@ -175,7 +176,7 @@ func TestHashKeyIsNotCountedAgain(t *testing.T) {
 	})
 }
 
-// A filter on values fetches them in spite of --no_value. They must still not be printed.
+// A filter on values may fetch them in spite of --no_value. They must still not be printed.
 func TestValuesThatWereOnlyTestedStayHidden(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("set user password secret")

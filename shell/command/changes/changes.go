@@ -44,6 +44,7 @@ func changesFlags(f *pflag.FlagSet) {
 	f.Bool("copy", false, "begin with a copy of all existing records")
 	f.Bool("details", false, "add old values and expiries, if the table has changes.old_values or changes.expiries")
 	f.IntP("count", "n", 0, "stop after this many changes, or with a cursor file at the end of their page; 0 = never")
+	cli.WhereFlags(f)
 	natsFlags(f)
 }
 
@@ -71,6 +72,10 @@ type sink interface {
 // feed starts at the present, or with --copy at the existing records.
 func runChanges(ctx context.Context, c *cli.Run) error {
 	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
+	where, mistake := c.Where()
+	if mistake != nil {
+		return mistake
+	}
 	t, err := c.Session.CurrentTable(ctx)
 	if err != nil {
 		return err
@@ -90,7 +95,7 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	defer out.Close()
 	ctx, stop := c.UntilQuit(ctx)
 	defer stop()
-	follower, err := t.Changes(ctx, client.ChangesOptions{Cursor: from.Cursor, Copy: c.FlagOn("copy"), Details: c.FlagOn("details")})
+	follower, err := t.Changes(ctx, client.ChangesOptions{Cursor: from.Cursor, Copy: c.FlagOn("copy"), Details: c.FlagOn("details"), Filter: where.String()})
 	if errors.Is(err, client.ErrDisabled) {
 		return &cli.Refusal{Code: "NOT_FOLLOWED", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(t.Name()) + " keeps no changes",
 			Try: "envs set " + setting.KeepChanges + " 86400, which keeps them for a day"}

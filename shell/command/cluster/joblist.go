@@ -55,8 +55,8 @@ func showJobs(ctx context.Context, c *cli.Run, a *admin.Admin, jobs ...admin.Job
 func onJob(run func(ctx context.Context, c *cli.Run, kind, object string) error) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		kind, object, _ := strings.Cut(c.Text(0), ":")
-		if object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore", "bulk_load"}, kind) {
-			return cli.Usagef(cli.Quoted(c.Text(0)) + " names no job; say split:TABLE.SHARD, compact:TABLE, drain:NODE, backup:PLAN, restore:TABLE or bulk_load:TABLE, as job list shows them")
+		if object == "" || !slices.Contains([]string{"split", "compact", "drain", "backup", "restore", "bulk_load", "index"}, kind) {
+			return cli.Usagef(cli.Quoted(c.Text(0)) + " names no job; say split:TABLE.SHARD, compact:TABLE, drain:NODE, backup:PLAN, restore:TABLE, bulk_load:TABLE or index:TABLE/INDEX, as job list shows them")
 		}
 		return run(ctx, c, kind, object)
 	}
@@ -123,6 +123,8 @@ func runJobCancel(ctx context.Context, c *cli.Run, kind, object string) error {
 	switch kind {
 	case admin.JobBulkLoad:
 		return cli.Usagef("bulk_load cancel " + object + " ends it")
+	case admin.JobIndex:
+		return cli.Usagef("index drop " + strings.Replace(object, "/", " ", 1) + " ends it")
 	case admin.JobCompact:
 		return cli.Usagef("a compaction cannot be cancelled; it ends by itself, and job wait " + c.Text(0) + " waits for it")
 	case admin.JobBackup:

@@ -49,7 +49,7 @@ func MultiVerbs() []cli.Verb {
 			Short:   "count the records of one hash key",
 			Example: "sortkey_count user1\ncount user1 -o json",
 			Aliases: []string{"count"},
-			Min:     1, Max: 1, AnyReplica: true, Run: runSortKeyCount,
+			Min:     1, Max: 1, Flags: cli.WhereFlags, AnyReplica: true, Run: runSortKeyCount,
 		},
 	}
 }
@@ -111,6 +111,7 @@ func multiGetRangeFlags(f *pflag.FlagSet) {
 	f.IntP("max_count", "n", 0, "maximum number of records; 0 = the server's limit")
 	f.BoolP("no_value", "i", false, "read keys only")
 	f.BoolP("reverse", "r", false, "take records from the end of the range")
+	cli.WhereFlags(f)
 }
 
 // rangeFlags are those of every command on a range of sort keys. The two booleans are declared as
@@ -129,6 +130,9 @@ func runMultiGetRange(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.RangeSelection(c)
 	if err != nil {
 		return err
+	}
+	if selected.HasWhere() {
+		return showFilteredRange(ctx, c, selected)
 	}
 	options := client.RangeOptions{
 		Range: *selected.Within,
@@ -175,8 +179,12 @@ func runMultiDel(ctx context.Context, c *cli.Run) error {
 }
 
 func runSortKeyCount(ctx context.Context, c *cli.Run) error {
+	where, err := c.Where()
+	if err != nil {
+		return err
+	}
 	return onHashKey(ctx, c, func(ctx context.Context, t *client.Table, hashKey []byte) error {
-		n, err := t.SortKeyCount(ctx, hashKey)
+		n, err := countRecords(ctx, t, hashKey, where)
 		if err != nil {
 			return err
 		}

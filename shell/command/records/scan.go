@@ -53,7 +53,7 @@ func runScan(ctx context.Context, c *cli.Run) error {
 // full_scan, which differ only in how they spell a selection.
 func showScan(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	selected.NoValue, selected.Expiry = c.FlagOn("no_value") || c.FlagOn("count"), c.FlagOn("detailed")
-	s, err := openScanner(ctx, c, selected)
+	s, err := selected.Narrow(openScanner(ctx, c, selected))
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func countScan(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk
 		c.PrintWarnings([]string{"--limit has no effect on --count"})
 	}
 	n := 0
-	err := eachRow(ctx, c, s, false, func(row client.Row) error {
+	err := eachRow(ctx, c, s, selected, false, func(row client.Row) error {
 		if selected.Passes(row) {
 			n++
 		}

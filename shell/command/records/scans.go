@@ -121,7 +121,7 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	if err != nil {
 		return err
 	}
-	err = eachRow(ctx, c, s, limit > 0 || c.Session.Printer.Pager != nil, func(row client.Row) error {
+	err = eachRow(ctx, c, s, selected, limit > 0 || c.Session.Printer.Pager != nil, func(row client.Row) error {
 		if !selected.Passes(row) {
 			return nil
 		}
@@ -145,15 +145,20 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	if !complete {
 		cursor := string(s.Cursor())
 		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
-		if !c.OfferMore(cursor) {
-			token := s.PageToken()
-			if len(token) > cli.LongestCursor { // it holds a whole key
-				token = "too long for a screen; -o json shows it"
-			}
-			c.Say("cursor: %s", token)
-		}
+		offerPosition(c, cursor, s.PageToken())
 	}
 	return c.Done(summary)
+}
+
+// offerPosition has the command more go on at a position, or else tells people the token for --cursor.
+func offerPosition(c *cli.Run, position, token string) {
+	if c.OfferMore(position) {
+		return
+	}
+	if len(token) > cli.LongestCursor { // it holds a whole key
+		token = "too long for a screen; -o json shows it"
+	}
+	c.Say("cursor: %s", token)
 }
 
 // scanRows opens the result and returns the function that prints a record. With --detailed, the
@@ -179,12 +184,11 @@ func scanRows(ctx context.Context, c *cli.Run, noValue bool) (func(client.Row) e
 	}, nil
 }
 
-// eachRow passes every row of a scanner to f until f returns an error, and closes the scanner. The
-// session's timeout applies to each page.
+// eachRow passes every row of a scanner to f until f returns an error, and closes the scanner.
 //
 // With singly it takes the rows from the scanner one by one, so that the cursor is exactly after the
 // last row shown. That does not change the size of the pages fetched from the server.
-func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, singly bool, f func(client.Row) error) error {
+func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.Selection, singly bool, f func(client.Row) error) error {
 	defer s.Close()
 	most := 0
 	if singly {
@@ -192,9 +196,7 @@ func eachRow(ctx context.Context, c *cli.Run, s *client.Scanner, singly bool, f 
 	}
 	for {
 		begin := s.Cursor()
-		pageCtx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
-		rows, err := s.NextPageOf(pageCtx, most)
-		cancel()
+		rows, err := selected.NextPage(ctx, c, s, most)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -232,7 +234,7 @@ type totals struct {
 }
 
 // runCountData counts by scanning, so on a table that is being written the result is not that of
-// any one moment. Values are fetched only for --stat_size or a filter on them.
+// any one moment. Values are fetched only for --stat_size or a filter that the shell tests.
 func runCountData(ctx context.Context, c *cli.Run) error {
 	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
 	if err != nil {
@@ -302,7 +304,7 @@ func runMultiDelRange(ctx context.Context, c *cli.Run) error {
 	if c.FlagOn("dry_run") {
 		n := 0
 		keys := t.Scan(selected.HashKey, *selected.Within, client.ScanOptions{NoValue: true})
-		if err := eachRow(ctx, c, keys, false, func(client.Row) error { n++; return nil }); err != nil {
+		if err := eachRow(ctx, c, keys, selected, false, func(client.Row) error { n++; return nil }); err != nil {
 			return err
 		}
 		return previewDelete(c, n)

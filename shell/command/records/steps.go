@@ -24,6 +24,7 @@ var stepForms = []stepForm{
 	{name: "if", rest: " <check> [operand]", words: 1},
 	{name: "get", reads: true},
 	{name: "set", rest: " <value> [ttl_in_seconds]", words: 1},
+	{name: "update", rest: " <changes>", words: 1},
 	{name: "del"},
 	{name: "incr", rest: " <increment>", words: 1, reads: true},
 	{name: "expire", rest: " <ttl_in_seconds>", words: 1},
@@ -34,13 +35,17 @@ const (
 	stepHead = 3
 	// versionCheck is the check that only a transaction has. Version 0 means that the record does not exist.
 	versionCheck = "version"
+	// whereCheck has a filter as its operand.
+	whereCheck = "where"
 )
 
 func (f stepForm) usage() string { return f.name + " <hash_key> <sort_key>" + f.rest }
 
 func stepNames() []string { return cli.Mapped(stepForms, func(f stepForm) string { return f.name }) }
 
-func stepChecks() []string { return append(strings.Split(checkTypeNames(), ", "), versionCheck) }
+func stepChecks() []string {
+	return append(strings.Split(checkTypeNames(), ", "), versionCheck, whereCheck)
+}
 
 func stepsHelp() string {
 	return "steps (conditions are checked first; end a line with \\ to go on in the next):\n  " +
@@ -48,7 +53,9 @@ func stepsHelp() string {
 checks:
   exist, not_exist, not_empty, not_exist_or_empty; the others take an operand:
   version, match_anywhere, match_prefix, match_postfix, and bytes_ or int_ followed by
-  less, less_or_equal, equal, greater_or_equal or greater`
+  less, less_or_equal, equal, greater_or_equal or greater;
+  where takes a filter, such as 'status = "open"'
+changes are those of update --set, such as 'stock -= 1'; a record that does not exist starts as {}`
 }
 
 // checkNamed returns NoCheck for a name that is not among the checkTypes.
@@ -72,7 +79,7 @@ func measureStep(args []string) (form stepForm, length int) {
 	length = stepHead + form.words
 	switch {
 	case form.name == "if" && len(args) >= length:
-		if check := parse.Text(args[stepHead]); check == versionCheck || checkNamed(check) > client.ValueNotEmpty {
+		if check := parse.Text(args[stepHead]); check == versionCheck || check == whereCheck || checkNamed(check) > client.ValueNotEmpty {
 			length++
 		}
 	case form.name == "set" && len(args) > length && isTTL(args[length]):
@@ -105,6 +112,10 @@ type step struct {
 }
 
 func parseSteps(c *cli.Run) (steps []step, err error) {
+	parameters, err := c.Parameters()
+	if err != nil {
+		return nil, err
+	}
 	for args := c.Args; len(args) > 0; {
 		form, length := measureStep(args)
 		switch {
@@ -114,23 +125,28 @@ func parseSteps(c *cli.Run) (steps []step, err error) {
 		case length > len(args):
 			return nil, &cli.UsageError{Text: fmt.Sprintf("step %d is not complete", len(steps)+1), Try: "usage: " + form.usage()}
 		}
-		s, err := parseStep(c, form, args[:length])
+		s, err := parseStep(c, parameters, len(steps)+1, form, args[:length])
 		if err != nil {
 			return nil, err
 		}
 		steps, args = append(steps, s), args[length:]
 	}
-	return steps, nil
+	return steps, parameters.Done()
 }
 
 // parseStep reads a step whose length measureStep has found.
-func parseStep(c *cli.Run, form stepForm, args []string) (s step, err error) {
+func parseStep(c *cli.Run, p *cli.Parameters, number int, form stepForm, args []string) (s step, err error) {
 	hashKey, hashErr := c.Decode(args[1])
 	sortKey, sortErr := c.Decode(args[2])
 	s = step{form: form, Key: client.Key{HashKey: hashKey, SortKey: sortKey}}
-	if form.name == "if" {
+	switch place := fmt.Sprint("step ", number); {
+	case form.name == "if" && parse.Text(args[stepHead]) == whereCheck:
+		s.check, err = filterCheck(p, place, sortKey, args[stepHead+1])
+	case form.name == "if":
 		s.check, err = parseCondition(c, sortKey, args[stepHead:])
-	} else {
+	case form.name == "update":
+		s.mutation, err = updateMutation(p, place, sortKey, args[stepHead])
+	default:
 		s.mutation, err = parseStepMutation(c, form.name, sortKey, args[stepHead:])
 	}
 	return s, cmp.Or(hashErr, sortErr, err)

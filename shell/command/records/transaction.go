@@ -36,6 +36,7 @@ func TransactionVerbs() []cli.Verb {
 }
 
 func transactionFlags(f *pflag.FlagSet) {
+	cli.ParameterFlags(f)
 	f.String("id", "", fmt.Sprintf("a name under which it is done only once, however often it is sent within %.0f minutes", client.TransactionIDLifetime.Minutes()))
 }
 

@@ -7,28 +7,30 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 )
 
 // Filters have two spellings. The Pegasus shell gives a type and a pattern, as in
 // "--sort_key_filter_type prefix --sort_key_filter_pattern a", and scan follows pegic with
-// "--prefix a". Servers apply the filters on keys, and a cursor remembers them. The protocol has no
-// filter on values, so the shell fetches the values and tests them itself.
+// "--prefix a". Servers apply the filters on keys, and a cursor remembers them. Filters on values
+// and --where become one expression, which no cursor has; see where.go.
 
 // Selection is the set of records that a command has asked for. A pattern may come from standard
 // input, so a command reads its selection only once.
 type Selection struct {
 	client.ScanOptions
-	value func([]byte) bool // nil if values are not filtered
+	where *expr.Filter      // what the servers test, or nil
+	value func([]byte) bool // what the shell tests, or nil
 	// Within confines a scan to a range of hashKey. It is nil for a scan of the table.
 	Within  *client.Range
 	HashKey []byte
 }
 
-// Passes reports whether row passes the filter on values.
+// Passes reports whether row passes what the servers have not tested.
 func (s *Selection) Passes(row client.Row) bool { return s.value == nil || s.value(row.Value) }
 
-// Options returns what to ask the servers for. A filter on values needs them in spite of NoValue.
+// Options returns what to ask the servers for. A test in the shell needs values in spite of NoValue.
 func (s *Selection) Options() client.ScanOptions {
 	o := s.ScanOptions
 	o.NoValue = o.NoValue && s.value == nil
@@ -42,6 +44,9 @@ var filterTypes = map[string]client.FilterType{
 
 // ReadSelection reads the filters in one of the two spellings. Parts without flags are not filtered.
 func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind string, pattern []byte, err error)) (s Selection, err error) {
+	if s.where, err = c.Where(); err != nil {
+		return s, err
+	}
 	for _, part := range []string{"hash_key", "sort_key", "value"} {
 		switch kind, pattern, err := spelling(c, part); {
 		case err != nil:
@@ -51,7 +56,7 @@ func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind stri
 		case part == "sort_key":
 			s.SortKeys = client.Filter{Type: filterTypes[kind], Pattern: pattern}
 		case kind != "":
-			s.value = func(v []byte) bool { return cli.Matchers[kind](v, pattern) }
+			s.filterValues(c, kind, pattern)
 		}
 	}
 	return s, nil
@@ -133,7 +138,7 @@ func hashKeyFlags(f *pflag.FlagSet) {
 	pegasusFlags(f, "hash_key", "h", "x")
 }
 
-// ValueFlags are filters of the shell's own: the server knows none on values.
+// ValueFlags adds the filters on values.
 func ValueFlags(f *pflag.FlagSet) {
 	namedValueFlags(f)
 	pegasusFlags(f, "value", "v", "z")
@@ -142,6 +147,7 @@ func ValueFlags(f *pflag.FlagSet) {
 func namedValueFlags(f *pflag.FlagSet) {
 	namedFlags(f, "value_", "value")
 	f.String("value_equals", "", "value is it")
+	cli.WhereFlags(f)
 }
 
 // namedFlags adds the filters on one part that are named by what they do, such as --hash_prefix.

@@ -81,7 +81,7 @@ func ResumeFile(c *cli.Run, table string) string {
 var ScopeFlags = []string{
 	"hash_key_filter_type", "hash_key_filter_pattern", "sort_key_filter_type", "sort_key_filter_pattern", "value_filter_type", "value_filter_pattern",
 	"prefix", "suffix", "contains", "hash_prefix", "hash_suffix", "hash_contains", "value_prefix", "value_suffix", "value_contains", "value_equals",
-	"partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format", "stat_size",
+	"where", "arg", "args", "partition", "target_cluster_name", "target_app_name", "no_overwrite", "no_ttl", "format", "stat_size",
 	"hash_key_column", "sort_key_column", "value_column", "spread", "escapes", "no_escapes",
 }
 
@@ -209,15 +209,15 @@ func Checkpoint(path string, state any, records int64, err error) error {
 }
 
 // partition runs scanner i from its saved cursor to its end. Despite the name, a scanner may cover
-// several partitions. The rate limit counts rows before the value filter is applied.
+// several partitions. The rate limit counts the rows that the servers send.
 func (w *Walk) partition(ctx context.Context, i int, f func(context.Context, []client.Row) error) error {
-	s, err := w.Table.ResumeScan(w.State.Cursors[i])
+	s, err := w.selected.Narrow(w.Table.ResumeScan(w.State.Cursors[i]))
 	if err != nil {
 		return cli.Usagef("--resume: " + err.Error())
 	}
 	defer s.Close()
 	for {
-		rows, err := w.page(ctx, s)
+		rows, err := w.selected.NextPage(ctx, w.Command, s, 0)
 		if errors.Is(err, io.EOF) {
 			w.finished(i)
 			return nil
@@ -235,12 +235,6 @@ func (w *Walk) partition(ctx context.Context, i int, f func(context.Context, []c
 		}
 		w.advance(i, s.Cursor(), int64(len(rows)))
 	}
-}
-
-func (w *Walk) page(ctx context.Context, s *client.Scanner) ([]client.Row, error) {
-	ctx, cancel := context.WithTimeout(ctx, w.Command.Session.Timeout)
-	defer cancel()
-	return s.NextPage(ctx)
 }
 
 func (w *Walk) advance(i int, at client.Cursor, records int64) {

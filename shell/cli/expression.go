@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/kv/expr"
+)
+
+// FilterHelp summarises the language of --where and --if, for Verb.Details.
+const FilterHelp = `filters (put them in single quotes):
+  status = "open" and (total > 100 or not exists(address.city))
+  items[0].sku in ("a", "b"), total between 5 and 9, begins_with(name, "A"), contains(tags, "new")
+  $hash_key, $sort_key and $value name the keys and the whole value
+  each ? stands for the next --arg, or the next element of --args`
+
+// WhereFlags adds a filter that the servers test, and its parameters. Run.Where reads them.
+func WhereFlags(f *pflag.FlagSet) {
+	f.String("where", "", `only records that pass a filter, such as 'status = "open" and total > 100'`)
+	ParameterFlags(f)
+}
+
+// ParameterFlags adds the values of the question marks in a command's expressions. Run.Parameters reads them.
+func ParameterFlags(f *pflag.FlagSet) {
+	f.StringArray("arg", nil, "text for the next ? in an expression, taken as it stands; may be repeated")
+	f.String("args", "", `values for all ? as a JSON array, such as '["open", 100]'`)
+}
+
+// Parameters are the values that the expressions of a command have not taken yet. Parse the expressions in the order in
+// which they were typed, and then call Done.
+type Parameters struct{ left []any }
+
+// Parameters reads the ParameterFlags. An --arg has no forms such as file:, so that any user's text is safe in it.
+func (c *Run) Parameters() (*Parameters, error) {
+	p := new(Parameters)
+	if c.Flags.Changed("arg") {
+		for _, text := range c.Flags.Lookup("arg").Value.(pflag.SliceValue).GetSlice() {
+			p.left = append(p.left, text)
+		}
+	}
+	var values []json.RawMessage
+	switch {
+	case !c.Flags.Changed("args"):
+	case c.Flags.Changed("arg"):
+		return nil, Usagef("--arg and --args exclude each other; put all values into --args")
+	case json.Unmarshal([]byte(c.FlagText("args")), &values) != nil:
+		return nil, Usagef(`--args is not a JSON array; write it as in --args '["open", 100]'`)
+	}
+	for _, v := range values {
+		p.left = append(p.left, v)
+	}
+	return p, nil
+}
+
+// Filter parses a filter. place names it in an error, as "--where" does.
+func (p *Parameters) Filter(place, text string) (*expr.Filter, error) {
+	return parseExpression(p, place, text, expr.ParseFilter)
+}
+
+// Update parses the actions of an update.
+func (p *Parameters) Update(place, text string) (*expr.Update, error) {
+	return parseExpression(p, place, text, expr.ParseUpdate)
+}
+
+func parseExpression[T any](p *Parameters, place, text string, parser func(string, ...any) (*T, error)) (*T, error) {
+	if text == "" { // as from a variable that is not set
+		return nil, Usagef(place + " is empty; give it an expression, or leave it out")
+	}
+	n := expr.Parameters(text)
+	if n > len(p.left) {
+		return nil, Usagef(place + " has a ? without a value; give an --arg for each")
+	}
+	parsed, err := parser(text, p.left[:n]...)
+	if p.left = p.left[n:]; err != nil {
+		return nil, &UsageError{Text: place + ": " + err.Error(), Try: "help query shows the forms of filters, and help update those of changes"}
+	}
+	return parsed, nil
+}
+
+// Done refuses parameters that no expression has taken.
+func (p *Parameters) Done() error {
+	if len(p.left) > 0 {
+		return Usagef(fmt.Sprintf("there are more values than question marks, by %d; write a ? without quotes for each --arg", len(p.left)))
+	}
+	return nil
+}
+
+// Where reads the WhereFlags. The filter is nil without --where, and its String has the parameters filled in.
+func (c *Run) Where() (where *expr.Filter, _ error) {
+	p, err := c.Parameters()
+	if err == nil && c.Flags.Changed("where") {
+		where, err = p.Filter("--where", c.FlagText("where"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return where, p.Done()
+}

@@ -1,0 +1,2 @@
+// Package indexes has the commands on the secondary indexes of tables of model records.
+package indexes

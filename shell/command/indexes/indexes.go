@@ -1,0 +1,190 @@
+package indexes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/tables"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// Verbs returns the commands.
+func Verbs() []cli.Verb {
+	return []cli.Verb{{
+		Use: "index create <table> <name> <path> [path ...]", Short: "index a table by up to four fields of its JSON values, and wait until that is done",
+		Details: "A query needs equal values of the leading paths, and then takes a range or the order of the next one.\n" +
+			"A record that lacks the first path is not in the index. The path $value is the whole value.",
+		Example: "index create orders by_status status placed_at\nindex create orders by_city address.city --prefix profile --no_wait",
+		Min:     3, Max: cli.Unlimited, Changes: true, Flags: createFlags, Run: runCreate, Related: []string{"query", "index list", "job wait"},
+	}, {
+		Use: "index list [table]", Short: "list the indexes of a table, and how far they are built",
+		Example: "index list\nindex list orders -o json",
+		Max:     1, Run: runList, Related: []string{"index create", "index verify"},
+	}, {
+		Use: "index drop <table> <index>", Short: "remove an index, or give up its build",
+		Example: "index drop orders by_status --yes\nindex drop orders by_city --yes",
+		Min:     2, Max: 2, Changes: true, Run: runDrop, Related: []string{"index list"},
+	}, {
+		Use: "index verify <table> <index>", Short: "compare an index with all records of its table",
+		Example: "index verify orders by_status\nindex verify orders by_status -o json",
+		Min:     2, Max: 2, Run: runVerify, Related: []string{"index list"},
+	}}
+}
+
+func createFlags(f *pflag.FlagSet) {
+	f.String("prefix", "", "index only the records whose sort keys begin with it")
+	f.Bool("no_wait", false, "return once the build has started")
+}
+
+// describe returns a table, which must be of model records, and its indexes.
+func describe(ctx context.Context, c *cli.Run, a *admin.Admin, table string) (admin.Table, []admin.Index, error) {
+	t, err := a.GetTable(ctx, table)
+	if err != nil {
+		return t, nil, err
+	}
+	defer c.Session.UseTable(table)()
+	if err := c.WrongModel(cli.ModelRecords, t.Envs[setting.ModelName], cli.ExitFailed); err != nil {
+		return t, nil, err
+	}
+	all, err := a.Indexes(ctx, table)
+	return t, all, err
+}
+
+func named(name string) func(admin.Index) bool {
+	return func(x admin.Index) bool { return x.Name == name }
+}
+
+func titleOf(table, name string) string {
+	return fmt.Sprintf("index %s of table %s", cli.Quoted(name), cli.Quoted(table))
+}
+
+// runCreate succeeds if the same index exists, so that a script can be run again.
+func runCreate(ctx context.Context, c *cli.Run) error {
+	prefix, err := c.FlagBytes("prefix")
+	if err != nil {
+		return err
+	}
+	table, x := c.Text(0), admin.Index{Name: c.Text(1), Paths: c.Texts(2), SortKeyPrefix: string(prefix)}
+	if _, err := setting.ParseRecordIndex(x); err != nil {
+		return &cli.UsageError{Text: err.Error(), Try: "usage: " + cli.Usage(c.Verb)}
+	}
+	title := titleOf(table, x.Name)
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		t, all, err := describe(ctx, c, a, table)
+		if err != nil {
+			return cli.Plan{}, err
+		}
+		p := cli.Plan{Act: "build the " + title + " on " + strings.Join(x.Paths, ", "), Radius: tables.Radius(ctx, a, t)}
+		if slices.ContainsFunc(all, named(x.Name)) {
+			p.Unchecked = "whether the existing index of that name is the same"
+		}
+		return p, nil
+	}
+	return c.ChangeFor(ctx, cli.JobWait, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := c.Brief(ctx, func(ctx context.Context) error { return a.StartIndex(ctx, table, x) }); err != nil {
+			return err
+		}
+		job := jobOf(table, x.Name)
+		if c.FlagOn("no_wait") {
+			return c.Done(cli.SummaryWith(fmt.Sprintf("%s is being built; job wait %s waits for it", title, job.Name()), "job", job.Name()))
+		}
+		if err := a.WaitStarted(ctx, job.Kind, job.Object); err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: title + " is ready"})
+	})
+}
+
+func jobOf(table, name string) admin.Job {
+	return admin.Job{Kind: admin.JobIndex, Object: table + "/" + name}
+}
+
+// runList shows the definitions even if no shard tells how far they are built.
+func runList(ctx context.Context, c *cli.Run) error {
+	table, err := c.TableArgument(0)
+	if err != nil {
+		return err
+	}
+	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		_, all, err := describe(ctx, c, a, table)
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, admin.ProbeTimeout)
+		defer cancel()
+		c.Columns("index", "paths", "prefix", "state", "percent")
+		var warnings []string
+		for _, x := range all {
+			state, percent := "ready", any(100)
+			if j, err := a.Job(ctx, admin.JobIndex, jobOf(table, x.Name).Object); err != nil {
+				state, percent, warnings = "unknown", nil, []string{"a shard does not tell its progress: " + err.Error()}
+			} else if j != nil {
+				state, percent = j.State, j.Percent
+			}
+			c.Row(x.Name, strings.Join(x.Paths, " "), cli.OrNil(x.SortKeyPrefix), state, percent)
+		}
+		return c.DoneWithWarnings(render.Summary{Text: plural.Count(len(all), "index")}, warnings)
+	})
+}
+
+func runDrop(ctx context.Context, c *cli.Run) error {
+	table, name := c.Text(0), c.Text(1)
+	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
+		_, all, err := describe(ctx, c, a, table)
+		if err == nil && !slices.ContainsFunc(all, named(name)) {
+			err = &cli.Refusal{Code: "NO_INDEX", Exit: cli.ExitNotFound, What: c.Verb + ": there is no " + titleOf(table, name), Try: "index list " + cli.AsWord(table)}
+		}
+		return cli.Plan{Act: "drop the " + titleOf(table, name), Radius: "queries that need it will fail", Object: name}, err
+	}
+	return c.Change(ctx, look, func(ctx context.Context, a *admin.Admin) error {
+		if err := a.DropIndex(ctx, table, name); err != nil {
+			return err
+		}
+		return c.Done(render.Summary{Text: "OK"})
+	})
+}
+
+// runVerify reads the whole table, so the timeout bounds only each request.
+func runVerify(ctx context.Context, c *cli.Run) error {
+	defer c.Session.UseTable(c.Text(0))()
+	t, err := c.Session.CurrentTable(ctx)
+	if err := cmp.Or(err, needName(c)); err != nil {
+		return err
+	}
+	r, err := t.VerifyIndex(ctx, c.Text(1))
+	if err != nil {
+		return c.BlameModel(ctx, cli.ModelRecords, err)
+	}
+	c.Columns("indexed", "missing", "unused")
+	if c.Row(r.Indexed, r.Missing, r.Unused); r.Missing > 0 {
+		return incomplete(c, r)
+	}
+	return c.Done(render.Summary{Text: "the index has every record that belongs into it"})
+}
+
+func needName(c *cli.Run) error {
+	if c.Text(1) == "" {
+		return cli.Usagef("the name of the index is empty; index list shows the names")
+	}
+	return nil
+}
+
+func incomplete(c *cli.Run, r client.IndexReport) error {
+	examples := cli.Mapped(r.Examples, func(m client.Match) string {
+		return cli.Quoted(string(m.HashKey)) + " : " + cli.Quoted(string(m.SortKey))
+	})
+	return &cli.Refusal{
+		Code: "INCOMPLETE", Exit: cli.ExitFailed, What: c.Verb + ": the index lacks " + plural.Count(r.Missing, "record"),
+		Cause: "among them " + strings.Join(examples, ", "), Try: "index drop and index create build it anew",
+	}
+}
