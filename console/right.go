@@ -68,7 +68,7 @@ func sameMachine(r *http.Request, from netip.Addr) bool {
 // touches files of the machine, belongs to a terminal, or takes longer than a page waits.
 var (
 	looking = commands(readVerbs + `,
-		cluster events, cluster versions, hot_clients, group list,
+		cluster events, cluster versions, hot_clients, group list, index list,
 		table list, table show, table partitions, table stat, table rates, hot_keys, slow_log, envs get, envs list,
 		shard list, compact status, cluster info, cluster plan, cluster status, cluster metas, node list, node drain_status, node check_stop, node disk,
 		backup plans, bulk_load status, dup ls, job list, job show, doctor, ddd_diagnose, server_info, server_stat, help, use, hash, version, key encode, key decode`)
@@ -76,7 +76,7 @@ var (
 		table create, table drop, table recall, table rename, table swap, table double, table replicas, table idempotent, envs set, envs del, envs clear,
 		shard split, shard lead, shard add, shard remove, shard recover, balance, compact start, cluster level, cluster settings,
 		node drain, node resume, node replace, node forget, node add_disk, node remove_disk, node move_to_disk,
-		cluster add_meta, cluster remove_meta, cluster finalize, job cancel, detect_hotkey, group create, group reset, group delete`)
+		cluster add_meta, cluster remove_meta, cluster finalize, job cancel, detect_hotkey, group create, group reset, group delete, index create, index drop`)
 	// onRecords are refused while contents are hidden. Writes too: their conditions and answers tell values.
 	onRecords = commands(readVerbs + "," + writeVerbs + ", detect_hotkey")
 	// namingKeys still run then, without the keys: these are often names or tokens.
@@ -85,9 +85,9 @@ var (
 
 const (
 	readVerbs = `get, exist, ttl, multi_get, multi_get_range, multi_get_sortkeys, sortkey_count, batch_get, scan, hash_scan, full_scan, count_data,
-		bins get, bins scan`
+		query, bins get, bins scan`
 	writeVerbs = `set, del, incr, expire, persist, multi_set, multi_del, multi_del_range, check_and_set, check_and_mutate, batch_set, batch_del, compare_exchange,
-		transaction, transaction_outcome, bins operate, bins del`
+		update, transaction, transaction_outcome, bins operate, bins del`
 )
 
 func commands(names string) map[string]bool {

@@ -1,10 +1,10 @@
 // Browse the records of a table, look at one, and edit it.
 import {html, useEffect, useState} from './lib/preact.js';
 import {addressOf, keyFromText, keyToText, remember} from './address.js';
-import {runLine} from './api.js';
+import {run, runLine} from './api.js';
 import {agree, Loading, Problem, TableChoice, Tabs} from './parts.js';
 import {bytesOf, clock, day, estimate, hex, parseExactly, plural, rawOf, textOf} from './format.js';
-import {Groups, Tree} from './listing.js';
+import {Groups, Sequence, Tree} from './listing.js';
 import {models} from './models.js';
 
 const page = 50;
@@ -28,10 +28,10 @@ async function find(table, model, before) {
   return {filter, cursor: result.cursor, rows: cursor ? [...rows, ...found] : found, more: !(result.completed ?? found.length < limit)};
 }
 
-const Fields = ({labels, values, set, placeholder, choices}) => labels.map((label, i) => choices?.[label] ? html`
+const Fields = ({labels, values, set, placeholder, choices, examples}) => labels.map((label, i) => choices?.[label] ? html`
   <label>${label} <select value=${values[i]} onChange=${e => set(values.with(i, e.target.value))}>
-    ${Object.entries(choices[label]).map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select></label>` : html`
-  <label>${label} <input placeholder=${placeholder} spellcheck="false" value=${values[i]} onInput=${e => set(values.with(i, e.target.value))} /></label>`);
+    ${[...choices[label]].map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select></label>` : html`
+  <label class=${examples?.[label] && 'long'}>${label} <input placeholder=${examples?.[label] ?? placeholder} spellcheck="false" value=${values[i]} onInput=${e => set(values.with(i, e.target.value))} /></label>`);
 
 // In an address, a filter is named by its label, and each part of the open record's key is a parameter key.
 const parameterOf = label => label.toLowerCase().replaceAll(' ', '_');
@@ -51,12 +51,24 @@ function linkedRecord(model, query) {
   }
 }
 
+// useIndexChoices gives the options of the field Index. The chosen one is among them even if the table lacks it, and a search then says so.
+function useIndexChoices(table, model, chosen) {
+  const [indexes, setIndexes] = useState([]);
+  useEffect(() => {
+    if (model.indexOf) run(['index', 'list'], table).then(listed => setIndexes(listed.rows ?? []), () => {}); // a search reports what is wrong with the table
+  }, []);
+  const choices = new Map([['', 'none: scan'], ...indexes.map(x => [x.index, `${x.index} (${x.paths})${x.state === 'building' ? ', being built' : ''}`])]);
+  return chosen && !choices.has(chosen) ? choices.set(chosen, chosen) : choices;
+}
+
 function Records({table, model, keyOrder, cluster, query}) {
   const [filter, setFilter] = useState(model.filters.map(label => query.get(parameterOf(label)) ?? ''));
   const [found, setFound] = useState(null);
   const [problem, setProblem] = useState('');
   const [chosen, setChosen] = useState(() => linkedRecord(model, query));
   const [done, setDone] = useState(() => chosen && model.get(chosen.key)); // the last action, in each language
+  const choices = {...model.choices, Index: useIndexChoices(table, model, model.indexOf?.(filter))};
+  const byIndex = found && model.indexOf?.(found.filter);
   const search = before => {
     setProblem('');
     find(table, model, before).then(setFound, e => setProblem(e.message));
@@ -73,16 +85,16 @@ function Records({table, model, keyOrder, cluster, query}) {
   return html`
     <form class="choices stacked" onSubmit=${e => { e.preventDefault(); narrow(filter); }}>
       <${TableChoice} page="data" tables=${cluster.tables} name=${table} />
-      <${Fields} labels=${model.filters} values=${filter} set=${setFilter} choices=${model.choices} placeholder="any" />
+      <${Fields} labels=${model.filters} values=${filter} set=${setFilter} choices=${choices} examples=${model.examples} placeholder="any" />
       <button class="main">Search</button>
       <button type="button" disabled=${cluster.may_change} title=${cluster.may_change} onClick=${() => choose({})}>New record</button>
     </form>
     <${Problem} text=${problem} />
     ${!found ? !problem && html`<${Loading} />` : html`<div class="split">
       <div>
-        <${model.group ? Groups : Tree} rows=${found.rows} model=${model} keyOrder=${keyOrder} chosen=${chosen} choose=${choose} narrow=${narrow} />
+        <${byIndex ? Sequence : model.group ? Groups : Tree} rows=${found.rows} model=${model} keyOrder=${keyOrder} chosen=${chosen} choose=${choose} narrow=${narrow} />
         ${found.more && html`<button onClick=${() => search(found)}>More</button> `}
-        <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No record was found.'}${found.more && (keyOrder === 'hierarchical' ? ' so far; keys with more slashes come later' : ' so far')}</span>
+        <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No record was found.'}${found.more && (keyOrder === 'hierarchical' ? ' so far; keys with more slashes come later' : ' so far')}${byIndex && found.rows.length > 0 && `, in the order of ${byIndex}`}</span>
       </div>
       <div class="side">
         ${chosen && html`<${Record} key=${chosen} table=${table} model=${model} chosen=${chosen} refusal=${cluster.may_change} written=${written} />`}

@@ -1,4 +1,4 @@
-// The list of the records that a search has found: grouped by hash key or set, or as a tree of keys.
+// The list of the records that a search has found: grouped by hash key or set, in the order of an index, or as a tree of keys.
 // narrow starts a search with other filters.
 import {html} from './lib/preact.js';
 import {duration, hex, plural, readable} from './format.js';
@@ -25,6 +25,10 @@ export function Groups({rows, model, narrow, ...rest}) {
       ${members.map(r => html`<${Row} record=${r} name=${r.name[1]} life=${lifeOf(r)} ...${rest} />`)}<//>`;
   })}</ul>`;
 }
+
+// Sequence lists records as they have come, since groups would hide the order of an index.
+export const Sequence = ({rows, chosen, choose}) => html`<ul class="records" aria-label="Records">${rows.map(r => html`
+  <${Row} record=${r} name=${r.name.join(' : ')} life=${lifeOf(r)} chosen=${chosen} choose=${choose} />`)}</ul>`;
 
 // maxDepth bounds the nesting. The rest of a deeper key is shown as one name.
 const maxDepth = 8;

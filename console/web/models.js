@@ -4,6 +4,7 @@
 // to do in each language; the page itself runs the one of the shell. old is the record as it
 // was read, null for a new one: every write is on the condition that it is still that.
 // group gives the filters that find a record's hash key or set, if a field can hold it; a model without it is listed as a tree.
+// indexOf gives the index that some filters choose, in a model whose indexes the shell lists.
 // open gives the code that comes before these, from the quoted table, the quoted meta servers and one node.
 import * as aerospike from './aerospike.js';
 import * as http from './http.js';
@@ -18,17 +19,27 @@ const versionOf = old => JSON.stringify(old ? old.version : 0);
 const string = raw => JSON.stringify(textOf(raw));
 const openInGo = (table, metas) => `c, err := client.Open(ctx, []string{${metas}})\ntable := c.Table(${table})`;
 
+// whereWith gives the flags for a filter and for texts that some paths must contain. The texts are parameters, so they need no escapes.
+function whereWith(where, contained) {
+  const texts = Object.entries(contained).filter(([, text]) => text);
+  const tests = [where && texts.length ? `(${where})` : where, ...texts.map(([path]) => `contains(${path}, ?)`)];
+  return flag('--where', tests.filter(Boolean).join(' and ')) + each(texts, ([, text]) => flag('--arg', text), '');
+}
+
 const records = {
   keys: ['Hash key', 'Sort key'],
-  filters: ['Hash key is', 'Hash key contains', 'Sort key begins', 'Value contains', 'Sort key from', 'Sort key below', 'Order'],
-  choices: {Order: {'': 'lowest first', reverse: 'highest first'}},
+  filters: ['Hash key is', 'Hash key contains', 'Sort key begins', 'Value contains', 'Sort key from', 'Sort key below', 'Order', 'Where', 'Index'],
+  examples: {Where: 'status = "open" and total > 100'},
+  choices: {Order: new Map([['', 'lowest first'], ['reverse', 'highest first']])},
   forms: ['text', 'json', 'hex'], version: 'Version', expires: true,
   group: ({hash_key: key}) => key.b64 === undefined && /^[^\r\n]+$/.test(key.utf8) && records.filters.map((_, i) => (i ? '' : key.utf8)),
-  scan: ([is, contains, prefix, value, from, below, reverse]) => {
-    if (!is && (from || below || reverse)) throw new Error('Only the records of one hash key are in order: fill in "Hash key is".');
-    return 'scan --detailed' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--prefix', prefix) + flag('--value_contains', value) +
-      flag('--from', from) + flag('--below', below) + (reverse ? ' --reverse' : '');
+  scan: ([is, contains, prefix, value, from, below, reverse, where, index]) => {
+    const range = flag('--prefix', prefix) + flag('--from', from) + flag('--below', below) + (reverse ? ' --reverse' : '');
+    if (index) return 'query --detailed' + flag('--index', index) + flag('--hash_key', is) + range + whereWith(where, {$hash_key: !is && contains, $value: value});
+    if (!is && (from || below || reverse)) throw new Error('Only the records of one hash key are in order: fill in "Hash key is", or choose an index.');
+    return 'scan --detailed' + (is ? ' ' + word(is) : flag('--hash_contains', contains)) + flag('--value_contains', value) + range + flag('--where', where);
   },
+  indexOf: filter => filter.at(-1),
   record: r => ({...r, key: [r.hash_key, r.sort_key].map(rawOf), name: [r.hash_key, r.sort_key].map(readable)}),
   open: (table, metas, node) => ({Go: openInGo(table, metas), ...http.open(table, node)}),
   get: key => ({

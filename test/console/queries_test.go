@@ -1,0 +1,52 @@
+package console_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client/admin"
+)
+
+func TestQueryByFilterAndIndex(t *testing.T) {
+	s := newStage(t)
+	s.table("orders")
+	for i := range 120 {
+		order := fmt.Appendf(nil, `{"status":%q,"total":%d,"note":"no. \"%d\""}`, []string{"open", "paid"}[i%2], i, i)
+		require.NoError(t, s.client.Table("orders").Set(t.Context(), fmt.Append(nil, "customer:", i%7), fmt.Append(nil, "order/", i), order))
+	}
+	require.NoError(t, admin.New(s.client).CreateIndex(t.Context(), "orders", admin.Index{Name: "by_status", Paths: []string{"status", "total"}}))
+
+	s.open("data/orders")
+	s.filter("Where", "status = open")
+	s.press("Search")
+	s.shows("at position 10")
+
+	s.open("data/orders")
+	s.filter("Where", `status = "open" and total > 9`)
+	s.press("Search")
+	s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("paid")`))
+	s.press("More")
+	s.shows("55 records")
+
+	s.do(chromedp.WaitReady(`//option[.="by_status (status total)"]`), chromedp.SendKeys(`//label[contains(., "Index")]/select`, "b"))
+	s.do(chromedp.SendKeys(`//label[contains(., "Order")]/select`, "h"))
+	s.press("Search")
+	s.shows("50 records so far, in the order of by_status")
+	s.press("More")
+	s.shows("55 records, in the order of by_status")
+	require.Regexp(t, `^customer:6 : order/118 customer:4 : order/116 .* customer:3 : order/10$`, s.listed())
+
+	s.filter("Value contains", `\"11`)
+	s.press("Search")
+	s.shows("5 records, in the order")
+	s.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("55 records")`))
+	require.Contains(t, s.reopen(), "index=by_status")
+	s.shows("5 records, in the order of by_status")
+	s.do(chromedp.Click(`.records button[aria-pressed]`))
+	s.shows("bytes · written")
+	s.accessible()
+	s.keep("query")
+}
