@@ -30,7 +30,7 @@ func TestExamplesPrintWhatIsShown(t *testing.T) {
 	s := &command.Session{Metas: metas, Table: "temp", Timeout: time.Minute, Printer: &render.Printer{Out: &out, Err: &out, Format: render.Table, Quiet: true}}
 	s.Printer.Screen = func() (int, int) { return 200, 50 } // the pages show a terminal
 	defer s.Close()
-	for _, page := range []string{"README.md", "docs/start/concepts.md", "docs/guides/data-modelling.md", "docs/guides/transactions.md"} {
+	for _, page := range []string{"README.md", "docs/start/concepts.md", "docs/guides/data-modelling.md", "docs/guides/transactions.md", "docs/guides/queries.md"} {
 		examples := exchange.FindAllStringSubmatch(read(t, root+page), -1)
 		require.NotEmpty(t, examples, page)
 		for _, example := range examples {

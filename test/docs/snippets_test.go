@@ -105,7 +105,7 @@ func TestGoExamplesRun(t *testing.T) {
 		require.NoError(t, a.WaitReady(t.Context(), table))
 	}
 	var calls strings.Builder
-	for _, page := range []string{"README.md", "docs/guides/go.md", "docs/guides/async.md", "docs/guides/tables.md", "docs/reference/go-client.md", "docs/guides/changes.md", "docs/guides/embedded.md", "docs/guides/transactions.md"} {
+	for _, page := range []string{"README.md", "docs/guides/go.md", "docs/guides/async.md", "docs/guides/tables.md", "docs/reference/go-client.md", "docs/guides/changes.md", "docs/guides/embedded.md", "docs/guides/transactions.md", "docs/guides/queries.md"} {
 		for _, block := range goBlock.FindAllStringSubmatch(read(t, root+page), -1) {
 			if !strings.Contains(block[1], "fakekv.") { // that one belongs into a test
 				fmt.Fprintf(&calls, "run(%q, func() error {\n%sreturn nil\n})\n", page, strict(t, block[1]))
@@ -123,7 +123,7 @@ func TestGoExamplesRun(t *testing.T) {
 	require.NoError(t, os.WriteFile(program, []byte(source), 0o600))
 	out, err := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "-tags", "invariants", program).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	for _, line := range []string{"Ada lives nowhere", "100 stored", "/jobs/7 runs", "/jobs/7 <nil>", "name is Ada", "Alice city Paris", "Ada has 5, Bob 10", "the address is taken"} {
+	for _, line := range []string{"Ada lives nowhere", "100 stored", "/jobs/7 runs", "/jobs/7 <nil>", "name is Ada", "Alice city Paris", "Ada has 5, Bob 10", "the address is taken", `{"status":"open","total":250}`} {
 		require.Contains(t, string(out), line)
 	}
 }
