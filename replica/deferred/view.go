@@ -185,6 +185,7 @@ func (v *View) NewIter(o engine.IterOptions) (it engine.Iter, err error) {
 		}
 		below := o
 		if rules = nil; rs.Prepare(&below) {
+			below.Counts = false // the rules decide which records are alive
 			if rules = rs; o.ValuePrefix > 0 {
 				below.ValuePrefix += record.MaxHeaderLen // a header must be whole, and may shrink
 			}

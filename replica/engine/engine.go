@@ -202,6 +202,14 @@ type IterOptions struct {
 	// GoneAtMS, unless it is 0, allows the walk to leave out records that have expired at this Unix
 	// millisecond. It may still show them.
 	GoneAtMS uint64
+	// Cached allows a cache to answer. It may show expired and foreign records that compactions have dropped.
+	Cached bool
+	// Counts says that the caller only counts the records that are alive at GoneAtMS. A cache may then report them
+	// in Page.Counted instead, except for one with an empty sort key. Skip must hide no such record, and
+	// ValuePrefix must leave headers whole.
+	Counts bool
+	// MaxPassed, if positive, allows Next to fail with ErrTooMuch at a longer run of deleted and overwritten entries.
+	MaxPassed int
 	// Label names the iterator in errors of Close.
 	Label string
 }

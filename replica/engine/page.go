@@ -12,6 +12,9 @@ import "slices"
 type Page struct {
 	// Passed is set by Iter.Next if it has stepped over a long run of deleted and overwritten entries.
 	Passed Passed
+	// Counted is the number of live records that Iter.Next has left out since the page before: up to the last row,
+	// or for an empty page up to the end. See IterOptions.Counts.
+	Counted int
 
 	buf     []byte
 	rows    []Row
@@ -67,7 +70,7 @@ func (p *Page) Bytes() int { return len(p.buf) }
 func (p *Page) Reset() {
 	p.buf = p.buf[:0]
 	p.rows = p.rows[:0]
-	p.Passed = Passed{}
+	p.Passed, p.Counted = Passed{}, 0
 }
 
 // Append adds a row, copying key and value. It is for engines.

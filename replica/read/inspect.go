@@ -1,6 +1,7 @@
 package read
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -63,8 +64,15 @@ type inspected struct {
 	key     []byte
 	stored  []byte // what the last Get has read
 	results []byte
+	counts  bool              // the only operation is countFields
 	fetched map[string][]byte // stored bytes by name, nil for none; see Fetch
 }
+
+// countFields is the operation that needs nothing of a field but that it is there. anyField stands for one.
+var (
+	countFields = object.AppendOp(nil, object.CountFields, 0, 0)
+	anyField    = []byte{0}
+)
 
 var inspections = sync.Pool{New: func() any { return new(inspected) }}
 
@@ -77,6 +85,7 @@ func (in *inspected) release() {
 
 func (in *inspected) run(ops []byte, traits object.Traits, env object.Env) (err error) {
 	var src object.Source = in
+	in.counts = bytes.Equal(ops, countFields)
 	if traits.Ops > 1 {
 		if src, err = object.SnapshotFor(in, ops, env); err != nil {
 			return err
@@ -151,19 +160,23 @@ func (in *inspected) Fetch(names object.List) error {
 }
 
 func (in *inspected) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
-	late := false
-	err := in.v.walkRows(kv.ObjectSpan(in.hashKey, from), values, func(k, stored []byte) (bool, error) {
-		rec, live, err := in.v.objectRecord(k, stored)
-		if err != nil || live && !visit(k[len(in.prefix):], rec) {
-			return false, err
+	o := in.v.walkOptions(kv.ObjectSpan(in.hashKey, from), values)
+	o.Counts = in.counts && in.v.Drops == nil
+	return in.v.walkPages(o, func(p *engine.Page) (bool, error) {
+		for i := range p.Len() {
+			rec, live, err := in.v.objectRecord(p.Key(i), p.Value(i))
+			if err != nil || live && !visit(p.Key(i)[len(in.prefix):], rec) {
+				return false, err
+			}
 		}
-		late = in.timer.late()
-		return !late, nil
+		for range p.Counted {
+			visit(anyField, object.Record{})
+		}
+		if p.Len() > 0 && in.timer.late() {
+			return false, object.ErrTooMuch
+		}
+		return true, nil
 	})
-	if late {
-		return object.ErrTooMuch
-	}
-	return err
 }
 
 // objectRecord decodes a row, and reports whether it is alive in this millisecond.
@@ -175,15 +188,31 @@ func (v *View) objectRecord(k, stored []byte) (rec object.Record, live bool, err
 	return object.Record{Value: value, Expiry: h.Expiry(), Version: h.Index}, true, nil
 }
 
-// walkRows visits the rows of a span until visit returns false. Most such walks end at once, so the
-// pages begin small. Unless values is set, only the headers are whole.
+// walkRows visits the rows of a span until visit returns false. Unless values is set, only the headers are whole.
 func (v *View) walkRows(span kv.Span, values bool, visit func(k, stored []byte) (more bool, err error)) error {
-	if span.Empty() {
-		return nil
-	}
-	o := engine.IterOptions{Lower: span.Lower, Upper: span.Upper, GoneAtMS: v.NowMS, Label: "read"}
+	return v.walkPages(v.walkOptions(span, values), func(p *engine.Page) (bool, error) {
+		for i := range p.Len() {
+			if more, err := visit(p.Key(i), p.Value(i)); err != nil || !more {
+				return false, err
+			}
+		}
+		return true, nil
+	})
+}
+
+func (v *View) walkOptions(span kv.Span, values bool) engine.IterOptions {
+	o := engine.IterOptions{Lower: span.Lower, Upper: span.Upper, GoneAtMS: v.NowMS, Cached: true, Label: "read"}
 	if !values {
 		o.ValuePrefix = record.MaxHeaderLen
+	}
+	return o
+}
+
+// walkPages visits pages until visit returns false or has seen the empty one. Most such walks end at once, so the
+// pages begin small.
+func (v *View) walkPages(o engine.IterOptions, visit func(*engine.Page) (more bool, err error)) error {
+	if bytes.Compare(o.Lower, o.Upper) >= 0 {
+		return nil
 	}
 	it, err := v.Engine.NewIter(o)
 	if err != nil {
@@ -196,13 +225,9 @@ func (v *View) walkRows(span kv.Span, values bool, visit func(k, stored []byte) 
 		if err := it.Next(rows, pageBytes, &s.page); err != nil {
 			return fmt.Errorf("iterate: %w", err)
 		}
-		if s.filled(); s.page.Len() == 0 {
-			return nil
-		}
-		for i := range s.page.Len() {
-			if more, err := visit(s.page.Key(i), s.page.Value(i)); err != nil || !more {
-				return err
-			}
+		s.filled()
+		if more, err := visit(&s.page); err != nil || !more || s.page.Len() == 0 {
+			return err
 		}
 	}
 }

@@ -53,7 +53,11 @@ func (w *walk) run(s *scratch) (more bool, err error) {
 	if w.Empty() {
 		return false, nil
 	}
-	it, err := w.src.NewIter(w.options())
+	o := w.options()
+	if o.Counts {
+		w.out.MaxBytes = 0 // it returns none
+	}
+	it, err := w.src.NewIter(o)
 	if err != nil {
 		return false, fmt.Errorf("iterate: %w", err)
 	}
@@ -69,7 +73,7 @@ func (w *walk) run(s *scratch) (more bool, err error) {
 			}
 			return false, fmt.Errorf("iterate: %w", err)
 		}
-		if s.page.Len() == 0 {
+		if w.out.count += s.page.Counted; s.page.Len() == 0 {
 			return false, nil
 		}
 		s.filled()
@@ -93,15 +97,23 @@ func (w *walk) hasEffects() bool {
 func (w *walk) options() engine.IterOptions {
 	// The longest header, and the beginning of the value up to the end of the longest set name.
 	const headerAndSet = 512
-	o := engine.IterOptions{Lower: w.Lower, Upper: w.Upper, Reverse: w.Reverse, GoneAtMS: record.StartMS(w.now.sec), Label: "read"}
+	o := engine.IterOptions{Lower: w.Lower, Upper: w.Upper, Reverse: w.Reverse, GoneAtMS: record.StartMS(w.now.sec), Cached: true, Label: "read"}
 	switch {
 	case w.As != nil && !w.NoValues, w.Where != nil: // all of it
 	case w.now.drops != nil:
 		o.ValuePrefix = headerAndSet
+	case w.onlyCounts():
+		o.Counts, o.ValuePrefix = true, record.MaxHeaderLen
 	default:
 		o.ValuePrefix = record.HeaderLen
 	}
 	return o
+}
+
+// onlyCounts reports whether the walk counts every live record. No limit may end it within a page, since
+// Page.Counted does not tell where its records lie.
+func (w *walk) onlyCounts() bool {
+	return w.As == nil && w.keep == nil && w.shows == nil && w.MaxRows <= 0 && w.MaxExamined <= 0 && len(w.HashKey) > 0
 }
 
 // want sizes the next page: the rows still allowed and one to look ahead.

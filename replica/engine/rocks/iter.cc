@@ -88,7 +88,8 @@ struct arion_iter {
 };
 
 arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
-                           int has_upper, int reverse, int bulk, int memory_only, int count_passed, uint32_t value_prefix) {
+                           int has_upper, int reverse, int bulk, int memory_only, int count_passed, uint32_t value_prefix,
+                           size_t max_passed) {
   auto* i = new arion_iter;
   i->lower = View(lower, lower_len).ToString();
   i->upper = View(upper, upper_len).ToString();
@@ -102,6 +103,7 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
 
   d->CountReads(kLookupsPerSeek);
   rocksdb::ReadOptions o = d->Reads();
+  o.max_skippable_internal_keys = max_passed;
   if (!i->lower.empty() || i->has_upper) o.iterate_lower_bound = &i->lower_slice;
   if (i->has_upper) o.iterate_upper_bound = &i->upper_slice;
   // Backwards RocksDB would ask the filter for the hash key of upper.
@@ -181,6 +183,7 @@ arion_result arion_iter_next(arion_iter* i, size_t max_rows, size_t max_bytes, c
   }
   i->missed = memory.Missed();
   if (i->missed) return NotInMemory();
+  if (i->failed.ok() && i->it->status().IsIncomplete()) return {0, strdup("a long run of deletes"), ARION_TOO_MUCH};
   filled->bytes = used;
   return Result(i->failed.ok() ? i->it->status() : i->failed, n);
 }

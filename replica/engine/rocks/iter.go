@@ -53,7 +53,8 @@ func (s *store) NewIter(o engine.IterOptions) (engine.Iter, error) {
 		}
 	}
 	it.c = C.arion_iter_new(s.c, ptr(o.Lower), C.size_t(len(o.Lower)), ptr(o.Upper), C.size_t(len(o.Upper)),
-		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), flag(s.mayHoldDeletes()), C.uint32_t(max(o.ValuePrefix, 0)))
+		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), flag(s.mayHoldDeletes()), C.uint32_t(max(o.ValuePrefix, 0)),
+		C.size_t(max(o.MaxPassed, 0)))
 	if skips {
 		it.nextPiece()
 	}

@@ -192,7 +192,8 @@ arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int lev
 arion_result arion_tune(arion_db* d, const char* options, size_t len, int fill_cache);
 
 arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
-                           int has_upper, int reverse, int bulk, int memory_only, int count_passed, uint32_t value_prefix);
+                           int has_upper, int reverse, int bulk, int memory_only, int count_passed, uint32_t value_prefix,
+                           size_t max_passed);
 // Walks one table file that another program has written. ARION_CORRUPTION if it has more than puts.
 arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out);
 void arion_iter_free(arion_iter* it);

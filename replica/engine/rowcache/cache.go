@@ -17,6 +17,8 @@ type cache struct {
 	memory []byte
 	shards []shard // a power of two
 	ids    atomic.Uint32
+
+	sectionRows int // the constant, except in tests
 }
 
 const (
@@ -44,7 +46,7 @@ func newCache(bytes int64) (*cache, error) {
 	if err != nil {
 		return nil, fmt.Errorf("row cache of %d bytes: %w", bytes, err)
 	}
-	c := &cache{memory: memory, shards: make([]shard, n)}
+	c := &cache{memory: memory, shards: make([]shard, n), sectionRows: sectionRows}
 	for i := range c.shards {
 		c.shards[i].init(memory[i*each : (i+1)*each])
 	}
@@ -92,7 +94,7 @@ func (c *cache) stats() (total Stats) {
 		total.Hits += s.hits
 		total.Misses += s.misses
 		total.Records += s.records
-		total.Bytes += uint64(s.chunks) * chunkBytes
+		total.Bytes += uint64(s.chunks)*chunkBytes + uint64(s.tallied)
 		s.mu.Unlock()
 	}
 	return total

@@ -19,6 +19,13 @@
 // Reads of several keys are one consistent view in the same way: if the word moved
 // between, they are repeated in the engine.
 //
+// # Hash keys
+//
+// For ranges the cache holds all rows of small hash keys (bundle.go), and for counts the number of
+// records (tally.go, counter.go). These reads take too long to fall between two writes of a busy
+// engine, so only writes that may concern their own key keep them out of the cache (hashkeys.go).
+// See docs/design/0070-ranges-and-counts.md.
+//
 // # Memory
 //
 // The cache is divided into shards, each a table of small slots and chunks of bytes

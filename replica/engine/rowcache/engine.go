@@ -23,6 +23,8 @@ type cached struct {
 	bypass atomic.Bool // the table asks to leave caches alone
 	closed atomic.Bool
 	clock  atomic.Uint32 // the last of SetClock
+
+	hashKeys hashKeys
 }
 
 // The two counters in cached.state: writeBegun is one unit of the upper, and writers masks the
@@ -32,7 +34,16 @@ const (
 	writers    = writeBegun - 1
 )
 
-// newID makes everything cached for the engine unreachable.
+// beginWrite announces a write, and returns its number. endWrite must follow.
+func (e *cached) beginWrite() uint64 { return e.state.Add(writeBegun+1) / writeBegun }
+
+func (e *cached) endWrite() {
+	if state := e.state.Add(^uint64(0)); state&writers == 0 {
+		e.hashKeys.settled.raise(state / writeBegun)
+	}
+}
+
+// newID makes the single records cached for the engine unreachable.
 func (e *cached) newID() { e.id.Store(e.cache.ids.Add(1)) }
 
 // Get implements engine.Engine.
@@ -225,19 +236,21 @@ func (e *cached) keepMissed(l *lookup, id uint32, keys [][]byte, p *engine.Page,
 // The write is announced in e.state before its keys are evicted, so that a concurrent read cannot
 // put an old value back.
 func (e *cached) Apply(b *engine.Batch) error {
-	e.state.Add(writeBegun + 1)
+	write := e.beginWrite()
+	defer e.endWrite()
 	if e.used.Load() {
 		e.takeOut(b)
 	}
-	err := e.Engine.Apply(b)
-	e.state.Add(^uint64(0))
-	return err
+	if e.hashKeys.watched.Load() {
+		e.takeOutHashKeys(b, write)
+	}
+	return e.Engine.Apply(b)
 }
 
 // Ingest implements engine.Engine. Any record may change, as by a delete of a range.
 func (e *cached) Ingest(paths []string) error {
-	e.state.Add(writeBegun + 1)
-	defer e.state.Add(^uint64(0))
+	e.forgetHashKeys(e.beginWrite())
+	defer e.endWrite()
 	e.newID()
 	return e.Engine.Ingest(paths)
 }
@@ -264,6 +277,8 @@ func (e *cached) takeOut(b *engine.Batch) {
 func (e *cached) SetClock(sec uint32) {
 	e.Engine.SetClock(sec)
 	if e.clock.Swap(sec) > sec {
+		e.forgetHashKeys(e.beginWrite())
+		defer e.endWrite()
 		e.newID()
 	}
 }

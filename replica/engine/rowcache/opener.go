@@ -45,6 +45,7 @@ func (o *Opener) Open(dir string, options engine.Options) (engine.Engine, error)
 		return nil, err
 	}
 	e.newID()
+	e.forgetHashKeys(0)
 	return e, nil
 }
 

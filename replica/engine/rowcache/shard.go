@@ -69,6 +69,10 @@ type shard struct {
 	ends   []int // of each chunk, in bytes
 	closed bool
 
+	candidates []uint64          // hashes of hash keys whose ranges have missed
+	tallies    map[uint64]*tally // by the hash of their hash key
+	tallied    int               // their bytes
+
 	hits, misses, records uint64
 }
 
@@ -85,6 +89,7 @@ func (s *shard) init(memory []byte) {
 	n := setsFor(len(memory)) * ways
 	s.slots, s.memory = make([]slot, n), memory
 	s.doubts, s.ends = make([]byte, 2*n), make([]int, len(memory)/chunkBytes)
+	s.candidates, s.tallies = make([]uint64, len(memory)/candidateBytes), map[uint64]*tally{}
 }
 
 // fetchSet prefetches the set of a hash without the lock. A lookup costs little more than two CPU
@@ -167,6 +172,10 @@ func (s *shard) readLocked(hash uint64, id uint32, key, dst []byte) ([]byte, boo
 func (s *shard) remove(hash uint64, id uint32, key []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.removeLocked(hash, id, key)
+}
+
+func (s *shard) removeLocked(hash uint64, id uint32, key []byte) {
 	if at, _ := s.findLocked(hash, id, key); at != nil {
 		at.store(0)
 		s.records--
@@ -178,7 +187,13 @@ func (s *shard) remove(hash uint64, id uint32, key []byte) {
 func (s *shard) put(hash uint64, id uint32, key, value []byte, valid func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed || !valid() || !s.wantedLocked(hash) {
+	if valid() && s.wantedLocked(hash) {
+		s.addLocked(hash, id, key, value)
+	}
+}
+
+func (s *shard) addLocked(hash uint64, id uint32, key, value []byte) {
+	if s.closed {
 		return
 	}
 	if at, _ := s.findLocked(hash, id, key); at != nil {
@@ -279,6 +294,7 @@ func (s *shard) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed, s.records, s.chunks = true, 0, 0
+	s.tallies, s.tallied = nil, 0
 	for i := range s.slots {
 		s.slots[i].store(0)
 	}

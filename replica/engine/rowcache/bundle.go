@@ -1,0 +1,185 @@
+package rowcache
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"math/rand/v2"
+	"sort"
+	"sync"
+
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
+)
+
+const (
+	// maxBundle bounds a bundle in bytes. With its key it fits the half of a chunk that eviction frees.
+	maxBundle = 24 << 10
+	// maxPassed is the longest run of deleted entries that is stepped over for a bundle, which nobody has asked for.
+	maxPassed = 256
+	// retryLarge says at one in how many chances a hash key is tried again that was too large.
+	retryLarge = 1024
+	// candidateBytes of the cache give room to remember one hash key that has missed. So a key gets in only if it
+	// comes back well before it would be evicted, and even reads of a large table seldom pay for a bundle.
+	candidateBytes = 32 << 10
+)
+
+// bundle is all rows of a small hash key as they are stored, so readers judge expiry, wipes and rules as ever.
+//
+//	┌───────────────────────┬───────────────────────────────────────────────────────┐
+//	│ key, value, key, …    │ u16 LE: where each key and value begins, and their end │
+//	└───────────────────────┴───────────────────────────────────────────────────────┘
+type bundle []byte
+
+const offsetBytes = 2
+
+func (b bundle) number(at int) int { return int(binary.LittleEndian.Uint16(b[at:])) }
+
+func (b bundle) offsets() int { return b.number(len(b) - offsetBytes) }
+
+func (b bundle) rows() int { return (len(b) - b.offsets()) / (2 * offsetBytes) }
+
+func (b bundle) row(i int) (stored, value []byte) {
+	at := b.offsets() + 2*offsetBytes*i
+	middle := b.number(at + offsetBytes)
+	return b[b.number(at):middle], b[middle:b.number(at+2*offsetBytes)]
+}
+
+// search returns the first row whose key is not below bound.
+func (b bundle) search(bound []byte) int {
+	return sort.Search(b.rows(), func(i int) bool {
+		stored, _ := b.row(i)
+		return bytes.Compare(stored, bound) >= 0
+	})
+}
+
+// bundleBuffer holds a reader's own copy of a bundle.
+type bundleBuffer struct {
+	bundle
+	starts []byte
+	page   engine.Page
+}
+
+var bundleBuffers = sync.Pool{New: func() any { return new(bundleBuffer) }}
+
+// fromBundle returns an iterator over a cached bundle, or over one that it caches now. With nil the read is left to
+// the engine, which also reports any failure.
+func (e *cached) fromBundle(k *hashKey, o *engine.IterOptions) engine.Iter {
+	b := bundleBuffers.Get().(*bundleBuffer)
+	var hit bool
+	if b.bundle, hit = k.shard.get(k.hash, k.id+rowsEntry, k.prefix, b.bundle[:0]); !hit && !e.admit(k, b, o.MemoryOnly) {
+		bundleBuffers.Put(b)
+		return nil
+	}
+	return &bundleIter{e: e, b: b, from: b.search(o.Lower), to: b.search(o.Upper), reverse: o.Reverse, valuePrefix: o.ValuePrefix}
+}
+
+// admit reads a hash key into b and caches it, if that is worthwhile. It reports whether b has it.
+func (e *cached) admit(k *hashKey, b *bundleBuffer, memoryOnly bool) bool {
+	if !k.deservesBundle() {
+		return false
+	}
+	err := b.read(e.Engine, k.prefix, memoryOnly)
+	k.shard.mu.Lock()
+	defer k.shard.mu.Unlock()
+	switch {
+	case err == nil && k.unchanged():
+		k.shard.addLocked(k.hash, k.id+rowsEntry, k.prefix, b.bundle)
+	case errors.Is(err, engine.ErrTooMuch):
+		k.shard.addLocked(k.hash, k.id+largeEntry, k.prefix, nil)
+	}
+	return err == nil
+}
+
+// deservesBundle notes a miss, and reports whether the hash key has had another shortly before, and no write since.
+func (k *hashKey) deservesBundle() bool {
+	s := k.shard
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if candidate := s.candidateLocked(k.hash); *candidate != k.hash {
+		*candidate = k.hash
+		return false
+	}
+	if rand.IntN(retryLarge) == 0 {
+		s.removeLocked(k.hash, k.id+largeEntry, k.prefix)
+	}
+	large, _ := s.findLocked(k.hash, k.id+largeEntry, k.prefix)
+	return large == nil && k.unchanged()
+}
+
+func (s *shard) candidateLocked(hash uint64) *uint64 {
+	return &s.candidates[uint32(hash)%uint32(len(s.candidates))]
+}
+
+// read makes the bundle of a hash key, or fails with engine.ErrTooMuch.
+func (b *bundleBuffer) read(e engine.Engine, prefix []byte, memoryOnly bool) error {
+	it, err := e.NewIter(engine.IterOptions{
+		Lower: prefix, Upper: key.Successor(prefix), ValuePrefix: maxBundle, MaxPassed: maxPassed, MemoryOnly: memoryOnly, Label: "row cache",
+	})
+	if err != nil {
+		return err
+	}
+	defer it.Close()
+	b.bundle, b.starts = b.bundle[:0], b.starts[:0]
+	for {
+		if err := it.Next(maxBundle, maxBundle-len(b.bundle), &b.page); err != nil {
+			return err
+		}
+		if len(b.bundle)+len(b.starts)+b.page.Bytes()+2*offsetBytes*b.page.Len() >= maxBundle {
+			return engine.ErrTooMuch
+		}
+		if b.page.Len() == 0 {
+			b.add(nil)
+			b.bundle = append(b.bundle, b.starts...)
+			return nil
+		}
+		for i := range b.page.Len() {
+			b.add(b.page.Key(i))
+			b.add(b.page.Value(i))
+		}
+	}
+}
+
+func (b *bundleBuffer) add(field []byte) {
+	b.starts = binary.LittleEndian.AppendUint16(b.starts, uint16(len(b.bundle)))
+	b.bundle = append(b.bundle, field...)
+}
+
+// bundleIter walks over some rows of a bundle.
+type bundleIter struct {
+	e           *cached
+	b           *bundleBuffer // nil once closed
+	from, to    int           // the rows that are left
+	reverse     bool
+	valuePrefix int
+}
+
+// Next implements engine.Iter.
+func (it *bundleIter) Next(maxRows, maxBytes int, p *engine.Page) error {
+	if p.Reset(); it.b == nil || it.e.closed.Load() {
+		return engine.ErrClosed
+	}
+	for it.from < it.to && (p.Len() == 0 || p.Len() < maxRows && p.Bytes() < maxBytes) {
+		i := it.from
+		if it.reverse {
+			it.to--
+			i = it.to
+		} else {
+			it.from++
+		}
+		stored, value := it.b.row(i)
+		if it.valuePrefix > 0 {
+			value = value[:min(len(value), it.valuePrefix)]
+		}
+		p.Append(stored, value)
+	}
+	return nil
+}
+
+// Close implements engine.Iter.
+func (it *bundleIter) Close() {
+	if it.b != nil {
+		bundleBuffers.Put(it.b)
+		it.b = nil
+	}
+}

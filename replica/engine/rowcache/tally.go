@@ -1,0 +1,190 @@
+package rowcache
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+	"sort"
+	"unsafe"
+
+	"github.com/arionkv/arion/replica/record"
+)
+
+const (
+	// tallyShare is the part of the cache's size that tallies may take in the Go heap.
+	tallyShare = 16
+	// sectionRows is how many rows are counted again after a write to one of them: a third of a millisecond.
+	sectionRows = 1024
+)
+
+// count is the number of live records among some rows. It holds from one Unix millisecond to another, both inclusive.
+type count struct{ live, fromMS, toMS uint64 }
+
+const countBytes = 24
+
+func (c count) holdsAt(ms uint64) bool { return c.fromMS <= ms && ms <= c.toMS }
+
+// add counts a stored record as of nowMS.
+func (c *count) add(stored []byte, nowMS uint64) {
+	switch lastMS := record.LastMSOf(stored); {
+	case lastMS == 0:
+		c.live++
+	case lastMS >= nowMS:
+		c.live, c.toMS = c.live+1, min(c.toMS, lastMS)
+	default:
+		c.fromMS = max(c.fromMS, lastMS+1)
+	}
+}
+
+// void makes the count hold at no time.
+func (c *count) void() { c.fromMS = math.MaxUint64 }
+
+func (c count) appendTo(dst []byte) []byte {
+	order := binary.LittleEndian
+	return order.AppendUint64(order.AppendUint64(order.AppendUint64(dst, c.live), c.fromMS), c.toMS)
+}
+
+func decodeCount(b []byte) count {
+	order := binary.LittleEndian
+	return count{order.Uint64(b), order.Uint64(b[8:]), order.Uint64(b[16:])}
+}
+
+// section is the rows of a hash key from lower on, up to the next section.
+type section struct {
+	lower []byte
+	rows  int
+	count
+}
+
+// tally is the count of a large hash key in sections, all from one view of the engine. A write marks its section, and
+// reads nothing. The next count then walks only over the sections that were marked, or in which a record has expired.
+type tally struct {
+	id       uint32
+	sections []section // the first begins at the key's prefix
+	asOf     uint64    // the view had all writes up to this one
+	bytes    int
+	// written has the last write to each section, or a later one. Nothing else changes, and shard.mu guards it.
+	written []uint64
+}
+
+// find returns the section of a key that is not below the first.
+func (t *tally) find(stored []byte) int {
+	return sort.Search(len(t.sections), func(i int) bool { return bytes.Compare(t.sections[i].lower, stored) > 0 }) - 1
+}
+
+// mark notes a write to the keys from first to last.
+func (t *tally) mark(first, last []byte, write uint64) {
+	for i := t.find(first); i < len(t.sections) && bytes.Compare(t.sections[i].lower, last) <= 0; i++ {
+		t.written[i] = max(t.written[i], write)
+	}
+}
+
+// stale returns the sections that must be counted again, and the live records of the others.
+func (t *tally) stale(nowMS uint64) (sections []int, others uint64) {
+	for i := range t.sections {
+		if s := &t.sections[i]; t.written[i] > t.asOf || !s.holdsAt(nowMS) {
+			sections = append(sections, i)
+		} else {
+			others += s.live
+		}
+	}
+	return sections, others
+}
+
+// inherit takes over the marks of the writes that t may not have seen.
+func (t *tally) inherit(old *tally) {
+	for i, write := range old.written {
+		if write <= t.asOf {
+			continue
+		}
+		for j := t.find(old.sections[i].lower); j < len(t.sections); j++ {
+			if i+1 < len(old.sections) && bytes.Compare(t.sections[j].lower, old.sections[i+1].lower) >= 0 {
+				break
+			}
+			t.written[j] = max(t.written[j], write)
+		}
+	}
+}
+
+// join merges neighbours in place that have at most so many rows together.
+func join(sections []section, rows int) []section {
+	joined := sections[:1]
+	for _, s := range sections[1:] {
+		if last := &joined[len(joined)-1]; last.rows+s.rows <= rows {
+			last.rows += s.rows
+			last.count = count{last.live + s.live, max(last.fromMS, s.fromMS), min(last.toMS, s.toMS)}
+		} else {
+			joined = append(joined, s)
+		}
+	}
+	return joined
+}
+
+func tallyBytes(sections []section) int {
+	const fixed, each = 128, int(unsafe.Sizeof(section{})) + 8
+	total := fixed
+	for i := range sections {
+		total += each + cap(sections[i].lower)
+	}
+	return total
+}
+
+func (s *shard) tallyBudget() int { return len(s.memory) / tallyShare }
+
+func (k *hashKey) tallyLocked() *tally {
+	if t := k.shard.tallies[k.hash]; t != nil && t.id == k.id && bytes.Equal(t.sections[0].lower, k.prefix) {
+		return t
+	}
+	return nil
+}
+
+// keepCount caches the sections of a whole hash key, which were counted since it was located. A single one is an
+// entry like a record. Too many are joined, so the largest keys have longer sections.
+func (k *hashKey) keepCount(sections []section, rows int) {
+	s := k.shard
+	for sections = join(sections, rows); len(sections) > 1 && tallyBytes(sections) > s.tallyBudget()/2; {
+		rows *= 2
+		sections = join(sections, rows)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old := k.tallyLocked()
+	if s.closed || k.of.all.Load() > k.asOf || old != nil && old.asOf > k.asOf {
+		return
+	}
+	s.dropTallyLocked(k.hash)
+	s.removeLocked(k.hash, k.id+countEntry, k.prefix)
+	if len(sections) > 1 {
+		k.addTallyLocked(sections, old)
+	} else if k.unchanged() && s.wantedLocked(k.hash) {
+		s.addLocked(k.hash, k.id+countEntry, k.prefix, sections[0].appendTo(make([]byte, 0, countBytes)))
+	}
+}
+
+// addTallyLocked evicts other tallies at random until the new one fits.
+func (k *hashKey) addTallyLocked(sections []section, old *tally) {
+	s := k.shard
+	t := &tally{id: k.id, sections: slices.Clone(sections), asOf: k.asOf, bytes: tallyBytes(sections)}
+	if old == nil { // nobody has noted where the writes during the walk went
+		t.written = slices.Repeat([]uint64{k.lastWrite()}, len(sections))
+	} else {
+		t.written = make([]uint64, len(sections))
+		t.inherit(old)
+	}
+	for other := range s.tallies {
+		if s.tallied+t.bytes <= s.tallyBudget() {
+			break
+		}
+		s.dropTallyLocked(other)
+	}
+	s.tallies[k.hash] = t
+	s.tallied += t.bytes
+}
+
+func (s *shard) dropTallyLocked(hash uint64) {
+	if t := s.tallies[hash]; t != nil {
+		s.tallied -= t.bytes
+		delete(s.tallies, hash)
+	}
+}
