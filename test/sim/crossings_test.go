@@ -59,6 +59,7 @@ var stateKinds = []stateKind{
 	{"index entries", []string{"indexesKey", "IndexPrefix"}, (*crossing).plantIndex, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
 	{"indexes of records", []string{"FieldIndexPrefix"}, (*crossing).plantRecordIndex, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
 	{"load times", []string{"loadsKey"}, (*crossing).plantLoad, []fate{kept, kept, kept, kept, kept, kept, kept, kept, kept}},
+	{"cached ranges", nil, (*crossing).plantCachedRanges, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
 	// A position means nothing in another table's feed. In a swap, a group stays with its records.
 	{"consumer groups", []string{"GroupKey"}, (*crossing).plantGroup, []fate{kept, kept, left, left, left, left, kept, kept, kept}},
 	{"timers", []string{"timerPrefix", "detailsKey"}, (*crossing).plantTimer, []fate{kept, kept, kept, kept, kept, kept, kept, kept, kept}},
