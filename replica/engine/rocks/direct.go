@@ -68,12 +68,20 @@ func (d *direct) probe(v *directView, key []byte) (hash uint64, decides bool) {
 
 // get is GetFromMemory, but may fail with sst.ErrUndecided. v may be nil.
 func (d *direct) get(v *directView, key, dst []byte) ([]byte, bool, error) {
-	if v != nil {
-		if hash, decides := d.probe(v, key); decides {
-			value, found, err := v.Get(key, hash, dst)
-			if err != nil || d.confirmed(v, key, value[len(dst):], found) {
-				return value, found, err
-			}
+	if v == nil {
+		return dst, false, sst.ErrUndecided
+	}
+	lookup := v.Begin()
+	defer lookup.End()
+	return d.getWith(v, lookup, key, dst)
+}
+
+// getWith is get as a part of a lookup in v.
+func (d *direct) getWith(v *directView, lookup sst.Lookup, key, dst []byte) ([]byte, bool, error) {
+	if hash, decides := d.probe(v, key); decides {
+		value, found, err := lookup.Get(key, hash, dst)
+		if err != nil || d.confirmed(v, key, value[len(dst):], found) {
+			return value, found, err
 		}
 	}
 	return dst, false, sst.ErrUndecided

@@ -255,7 +255,9 @@ func TestDirectGetsKeepTheirLimitsAndLetGo(t *testing.T) {
 	require.Zero(t, small.Bytes())
 
 	require.NoError(t, s.Compact(t.Context(), engine.CompactOptions{}))
-	_, _, err = v.Get(spreadKey(0), 0, nil)
+	lookup := v.Begin()
+	defer lookup.End()
+	_, _, err = lookup.Get(spreadKey(0), 0, nil)
 	require.ErrorIs(t, err, sst.ErrUndecided, "the replaced table is closed")
 	require.Eventually(t, func() bool {
 		s.direct.dropIfIdle()

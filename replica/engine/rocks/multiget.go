@@ -30,7 +30,7 @@ func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
 		return err
 	}
 	defer s.leave()
-	if memoryOnly && scattered(keys) {
+	if memoryOnly && !dense(keys) {
 		err := s.multiGetDirectly(keys, p)
 		if err == nil {
 			return nil
@@ -42,9 +42,10 @@ func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
 	return s.multiGetByRocksDB(keys, p, memoryOnly)
 }
 
-// scattered reports whether keys seem to lie in different blocks. RocksDB reads a block once for all its keys.
-func scattered(keys [][]byte) bool {
-	return len(keys) == 1 || len(keys) > 1 && !bytes.HasPrefix(keys[len(keys)-1], keys[0][:min(len(keys[0]), key.SlotLen)])
+// dense reports whether there are many keys that seem to lie together. RocksDB finds those by one walk (multiget.cc).
+func dense(keys [][]byte) bool {
+	const many = 16
+	return len(keys) >= many && bytes.HasPrefix(keys[len(keys)-1], keys[0][:min(len(keys[0]), key.SlotLen)])
 }
 
 // splitLookup is the memory of multiGetDirectly.
@@ -82,12 +83,13 @@ func (s *store) multiGetDirectly(keys [][]byte, p *engine.Page) error {
 	if err := s.multiGetByRocksDB(l.recent, &l.page, true); err != nil {
 		return err
 	}
-	row := 0
+	row, lookup := 0, v.Begin()
+	defer lookup.End()
 	for i, k := range keys {
 		var found bool
 		var err error
 		if l.direct[i] {
-			l.value, found, err = s.direct.get(v, k, l.value[:0])
+			l.value, found, err = s.direct.getWith(v, lookup, k, l.value[:0])
 		} else if found, row = l.page.Found(row), row+1; found {
 			l.value = append(l.value[:0], l.page.Value(row-1)...)
 		}

@@ -68,6 +68,11 @@ func (c *cursor) entry(before []byte) (key, value []byte) {
 type scratch struct {
 	stored, content, key []byte
 	hits, misses         uint64 // see Cache.Blocks
+
+	// The block of records that was read last, unless table is nil.
+	table  *Table
+	handle handle
+	block  block
 }
 
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
@@ -77,7 +82,7 @@ func (s *scratch) read(f File, h handle, limit uint64, memoryOnly bool) ([]byte,
 	if h.size > limit {
 		return nil, ErrFormat
 	}
-	s.stored = resize(s.stored, h.size+trailerLen)
+	s.stored, s.table = resize(s.stored, h.size+trailerLen), nil
 	if err := f.Read(s.stored, h.offset, memoryOnly); err != nil {
 		return nil, err
 	}

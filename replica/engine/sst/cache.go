@@ -37,7 +37,7 @@ func (c *Cache) Blocks() (hits, misses uint64) { return c.hits.Load(), c.misses.
 func (c *Cache) end(s *scratch) {
 	c.hits.Add(s.hits)
 	c.misses.Add(s.misses)
-	s.hits, s.misses = 0, 0
+	s.hits, s.misses, s.table = 0, 0, nil
 	scratches.Put(s)
 }
 

@@ -61,15 +61,17 @@ func (t *Table) search(s *scratch, key []byte) ([]byte, outcome, error) {
 	if err != nil {
 		return nil, absent, err
 	}
-	content, err := s.read(t.file, p.index.handle(p.index.search(key)), maxBlockBytes, true)
-	if err != nil {
-		return nil, absent, err
+	if h := p.index.handle(p.index.search(key)); s.table != t || s.handle != h {
+		content, err := s.read(t.file, h, maxBlockBytes, true)
+		if err != nil {
+			return nil, absent, err
+		}
+		if s.block, err = parseBlock(content); err != nil {
+			return nil, absent, err
+		}
+		s.table, s.handle = t, h
 	}
-	b, err := parseBlock(content)
-	if err != nil {
-		return nil, absent, err
-	}
-	return s.find(&b, key)
+	return s.find(&s.block, key)
 }
 
 // partition returns the partition of an entry of d, from the Cache or the page cache.

@@ -29,11 +29,22 @@ func (v *View) Add(m Member) {
 	}
 }
 
+// Lookup is some gets in a row, by one goroutine. Those that need the same block read it once.
+type Lookup struct {
+	view    *View
+	scratch *scratch
+}
+
+// Begin starts a lookup. End must follow.
+func (v *View) Begin() Lookup { return Lookup{v, scratches.Get().(*scratch)} }
+
+// End releases the lookup's memory.
+func (l Lookup) End() { l.view.cache.end(l.scratch) }
+
 // Get appends the newest value of a key to dst. hash is RocksDB's 64-bit hash of the key. Get never waits for
 // the disk. It fails with ErrUndecided, or with the error of a File.
-func (v *View) Get(key []byte, hash uint64, dst []byte) (value []byte, found bool, err error) {
-	s := scratches.Get().(*scratch)
-	defer v.cache.end(s)
+func (l Lookup) Get(key []byte, hash uint64, dst []byte) (value []byte, found bool, err error) {
+	v, s := l.view, l.scratch
 	for n, run := range v.runs {
 		// A range deletion may end at the first key of the next table, so two tables can reach a key.
 		i := sort.Search(len(run), func(i int) bool { return run[i].Largest >= string(key) })
