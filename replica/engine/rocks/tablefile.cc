@@ -31,6 +31,7 @@ using rocksdb::Slice;
 thread_local MemoryOnly* memory_only = nullptr;  // of the thread, if that is on
 
 constexpr size_t kLeastRefillBytes = 256 << 10;  // see compaction_readahead_size
+constexpr size_t kLongWalkBytes = 16 << 10;      // see Prefetch
 
 struct Descriptor {
   explicit Descriptor(int fd) : fd(fd) {}
@@ -159,8 +160,11 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   }
 
 #ifdef POSIX_FADV_WILLNEED
+  // An iterator that reads blocks in a row asks for twice as much each time. Once it is refused, it reads many
+  // blocks at once into a buffer, which saves most system calls of a long walk over the page cache.
   IOStatus Prefetch(uint64_t offset, size_t n, const IOOptions&, IODebugContext*) override {
-    if (memory_only == nullptr) ReadAhead(fd_, offset, n);
+    if (memory_only != nullptr) return n < kLongWalkBytes ? IOStatus::OK() : IOStatus::NotSupported();
+    ReadAhead(fd_, offset, n);
     return IOStatus::OK();
   }
 
