@@ -188,6 +188,9 @@ func (s *Scanner) open() {
 	if onward {
 		end := int32(s.slots.To)
 		call, req.EndSlot = frame.RPCArionScan, &end
+		if s.o.PageSize <= 0 {
+			req.BatchSize = longPage
+		}
 	}
 	o.c.frame = wire.AppendRequest(o.into(), call, req)
 	prepared[*arrival]{op: o}.startPart(context.Background(), byClient, func(got *arrival, err error) {

@@ -22,12 +22,13 @@ import (
 // ErrScannerClosed is given by a scanner after Close.
 var ErrScannerClosed = errors.New("scanner closed")
 
-// defaultPage is the number of records fetched at a time; servers cap it at 1000.
-const defaultPage = 500
+// The numbers of records fetched at a time. Servers cap them at 1,000, except that Arion's give an unordered
+// scanner up to 8,000 within 512 KB.
+const defaultPage, longPage = 500, 4000
 
 // ScanOptions says what a scanner delivers. The zero value delivers everything.
 type ScanOptions struct {
-	PageSize   int // records fetched at a time; 0 = 500
+	PageSize   int // records fetched at a time; 0 = 500, or 4,000 for an unordered scanner on Arion
 	NoValue    bool
 	SortKeys   Filter
 	HashKeys   Filter // unordered scanners only

@@ -23,6 +23,16 @@ func DefaultLimits() Limits {
 	return Limits{Rows: 3000, Examined: 3000, Bytes: 30 << 20, ScanRows: 1000, ScanBytes: 4 << 20}
 }
 
+// forLongScan returns the limits of Arion's own scan. Its batches may have more rows than Pegasus allows, so that
+// small records need fewer round trips. Such batches get fewer bytes.
+func (l Limits) forLongScan(batch int32) Limits {
+	const moreRows, fewerBytes = 8, 8
+	if int(batch) > l.ScanRows {
+		l.ScanRows, l.ScanBytes = l.ScanRows*moreRows, l.ScanBytes/fewerBytes
+	}
+	return l
+}
+
 // multiGetLimits returns the limits as the table of the request has raised them.
 func (c *recordRequest) multiGetLimits() Limits {
 	l, t := c.records.limits, c.records.inventory.Replicated(c.AppID)

@@ -198,11 +198,12 @@ func getScanner(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	if err := c.Decode(req); err != nil {
 		return nil, err
 	}
+	limits := c.records.limits
 	if c.kind.onward {
 		partition.To = min(partition.To, uint32(max(req.GetEndSlot(), 1)))
-		c.end = int32(partition.To)
+		c.end, limits = int32(partition.To), limits.forLongScan(req.BatchSize)
 	}
-	return GetScannerQuery(req, c.records.limits, partition)
+	return GetScannerQuery(req, limits, partition)
 }
 
 func scan(c *recordRequest, _ key.Slots) (kv.Query, error) {
