@@ -57,7 +57,8 @@ func (c *contest) takesPart(name string, chosen []string) bool {
 type heat struct {
 	title   string
 	entries []entry
-	once    bool // a run covers the whole table, so there is one, without a warm-up
+	whole   bool // a run covers the whole table, so it needs no warm-up
+	once    bool // there is only one run
 	writes  bool // a run leaves background work, which must not delay the next store
 	latency bool // the cells show the time of a call
 	memory  bool // a further row shows the peak memory of the servers under test
@@ -79,7 +80,7 @@ func (c *contest) measure(ctx context.Context, h heat) error {
 	runs := make([][]*load.Result, len(h.entries))
 	for round := range rounds {
 		for i, e := range load.Turns(round, h.entries) {
-			r, err := c.runEntry(ctx, h, e, round == 0 && !h.once)
+			r, err := c.runEntry(ctx, h, e, round == 0 && !h.whole)
 			if err != nil {
 				return fmt.Errorf("%s, %s: %w", h.title, e.column, err)
 			}

@@ -83,7 +83,7 @@ func (o ordersContest) run(ctx context.Context, rows []ordersRow, stores []*orde
 		}
 	}
 	for _, r := range rows {
-		h := heat{title: r.title, once: r.call == nil, writes: r.writes, memory: r.name == buildRow}
+		h := heat{title: r.title, whole: r.call == nil, once: r.name == buildRow, writes: r.writes, memory: r.name == buildRow}
 		for _, s := range stores {
 			if s.plain && (r.indexed || r.call == nil) {
 				continue

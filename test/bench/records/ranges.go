@@ -93,11 +93,17 @@ func (f *feedsContest) run(ctx context.Context, stores []*feedStore) error {
 		}
 	}
 	for _, r := range f.rows {
-		h := heat{title: r.title, once: r.op == opScan, latency: r.when == largeKeyGrowing, writes: r.op == opPut || r.op == opIncrement || r.when == besideWriters}
+		h := heat{title: r.title, whole: r.op == opScan, latency: r.when == largeKeyGrowing, writes: r.op == opPut || r.op == opIncrement || r.when == besideWriters}
 		for _, s := range stores {
-			if !slices.Contains(s.lacks, r.op) && (s.main == nil || r.when == allKeys) {
-				h.entries = append(h.entries, entry{s.title, s.server, func(length time.Duration) (*load.Result, error) { return f.runRow(ctx, r, s, length) }})
+			if slices.Contains(s.lacks, r.op) || s.main != nil && r.when != allKeys {
+				continue
 			}
+			if r.when == knownKeys {
+				if err := f.visitAll(ctx, r.op, s); err != nil {
+					return fmt.Errorf("%s, %s: %w", r.title, s.title, err)
+				}
+			}
+			h.entries = append(h.entries, entry{s.title, s.server, func(length time.Duration) (*load.Result, error) { return f.runRow(ctx, r, s, length) }})
 		}
 		if err := f.measure(ctx, h); err != nil {
 			return err

@@ -22,6 +22,7 @@ type circumstance int
 const (
 	allKeys circumstance = iota
 	hotKeys
+	knownKeys // all keys, after each has been read once
 	besideWriters
 	largeKeyGrowing
 )
@@ -62,6 +63,7 @@ func feedsRows() []feedsRow {
 		beside = append(beside, feedsRow{"mixed-" + r.name, "beside writers: " + r.title, r.op, besideWriters})
 	}
 	return slices.Concat(reads, hot, []feedsRow{
+		{"recount", "count, of keys that were counted before", opCount, knownKeys},
 		{"scan", "records of a full scan", opScan, allKeys},
 		{"large", "time to count a large, growing key", opCount, largeKeyGrowing},
 	}, beside, []feedsRow{{"put", "put", opPut, allKeys}, {"increment", "increment", opIncrement, allKeys}})
@@ -100,6 +102,12 @@ func (f *feedsContest) drive(ctx context.Context, plan load.Plan, op operation, 
 		var r reading
 		return c.Repeat(func(n int) error { return call(calling, clients[c.Number], &r, op, n*(f.feeds/plan.Records)) })
 	})
+}
+
+// visitAll makes one call on each feed.
+func (f *feedsContest) visitAll(ctx context.Context, op operation, s *feedStore) error {
+	_, err := load.Flawless(f.drive(ctx, load.Plan{Callers: f.callers, Records: f.feeds, Calls: f.feeds}, op, s.clients))
+	return err
 }
 
 // scanFeeds reads a whole table, and checks that every record of the feeds comes once.
