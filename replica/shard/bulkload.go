@@ -118,7 +118,11 @@ func (m *machine) write(h *Handle) error {
 	if err := fsys.RemoveAll(state); err != nil { // the engine may have a link to that of a failed attempt
 		return err
 	}
-	if err := engine.WriteTable(h, state, m.batch); err != nil {
+	puts, err := applyRangeDeletes(h, m.batch)
+	if err != nil {
+		return err
+	}
+	if err := engine.WriteTable(h, state, puts); err != nil {
 		return err
 	}
 	h.loads.Store(m.applier.State().Loads) // before anybody can read the records
@@ -128,6 +132,27 @@ func (m *machine) write(h *Handle) error {
 	m.ingesting = nil
 	m.log.WithField("records", l.Records).WithField("duration", time.Since(m.began).String()).Info("bulk load is ingested")
 	return nil
+}
+
+// applyRangeDeletes stores the range deletes of a load's run, which a table cannot hold, and returns the rest. Any entry
+// may delete the outcomes of writes whose time is over. A crash before the ingestion does no harm: the same entry is applied
+// next, and reads none of them.
+func applyRangeDeletes(h *Handle, run *engine.Batch) (*engine.Batch, error) {
+	var ranges, rest engine.Batch
+	run.Each(func(kind engine.Kind, key, value []byte) {
+		switch kind {
+		case engine.KindDeleteRange:
+			ranges.DeleteRange(key, value)
+		case engine.KindDelete: // WriteTable refuses it
+			rest.Delete(key)
+		case engine.KindPut:
+			rest.Put(key, value)
+		}
+	})
+	if ranges.Len() == 0 {
+		return run, nil
+	}
+	return &rest, h.Apply(&ranges)
 }
 
 // publishLoads updates what LoadState returns and wakes truncateLong, if the loads or the plan for

@@ -13,6 +13,8 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/command"
 	"github.com/arionkv/arion/replica/engine"
@@ -105,6 +107,34 @@ func TestLoadIsFedAndSurvivesACrash(t *testing.T) {
 		c.put(0, "n", "3")
 		c.ingest(l, 1)
 		n.awaitCounter("3")
+	})
+}
+
+// While compactions are held back, the first entry of each minute or so deletes a range of old outcomes.
+func TestLoadDeletesTheOutcomesThatAreDue(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := newCluster(t, mem.Opener{}, 1)
+		n := c.nodes[0]
+		p := n.open(0)
+		p.SetReleaseLevel(release.Latest)
+		p.KeepChanges(true)
+		p.KeepDetails(setting.Changes{Keep: time.Hour, Expiries: true})
+		c.put(0, "n", "1")
+		h, err := p.Acquire()
+		require.NoError(t, err)
+		defer h.Release()
+		var b engine.Batch
+		outcome := apply.OutcomeRow.Key([]byte{0, 0, 0, 1})
+		b.PutHeader(outcome, record.Header{}, nil)
+		require.NoError(t, h.Apply(&b))
+		l := stageCounter(t, n)
+
+		time.Sleep(2 * time.Minute)
+		require.NoError(t, wait.Callback(t.Context(), func(done func(error)) { p.Ingest(l, []int64{1}, done) }))
+		n.awaitCounter("100")
+		_, found, err := h.Get(outcome, nil)
+		require.NoError(t, err)
+		require.False(t, found)
 	})
 }
 
