@@ -30,7 +30,7 @@ func TestBuildLeavesHalfOfTheTimeToClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r, began := slowShard{newShard(t, stepRows+1)}, newRunner(), time.Now()
 		defer r.Close()
-		r.Tick([]Target{{s, []setting.Index{on("a")}}})
+		r.Tick([]Target{{Shard: s, Want: []setting.Index{on("a")}}})
 		r.jobs.Wait()
 		require.Equal(t, (1+3*2)*time.Second, time.Since(began), "one step adds the index, and three build it")
 	})
@@ -39,14 +39,14 @@ func TestBuildLeavesHalfOfTheTimeToClients(t *testing.T) {
 // An operator who drops an index because its build hurts must not have to wait for the end of that build.
 func TestBuildEndsWhenItIsNotWantedAnyMore(t *testing.T) {
 	for name, end := range map[string]func(runner, Shard){
-		"index dropped": func(r runner, s Shard) { r.Tick([]Target{{s, nil}}) },
+		"index dropped": func(r runner, s Shard) { r.Tick([]Target{{Shard: s, Want: nil}}) },
 		"table dropped": func(r runner, _ Shard) { r.Tick(nil) },
 		"closed":        func(r runner, _ Shard) { r.Close() },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, r := slowShard{newShard(t, stepRows+1)}, newRunner()
 			defer r.Close()
-			r.Tick([]Target{{s, []setting.Index{on("a")}}})
+			r.Tick([]Target{{Shard: s, Want: []setting.Index{on("a")}}})
 			time.Sleep(2500 * time.Millisecond) // into the pause behind the first page
 			end(r, s)
 			r.jobs.Wait()
@@ -54,6 +54,27 @@ func TestBuildEndsWhenItIsNotWantedAnyMore(t *testing.T) {
 			require.Len(t, builds, 1, name)
 		})
 	}
+}
+
+// A build must never be the reason why writes are refused. Dropping an index is a way to make room.
+func TestBuildWaitsForDiskSpace(t *testing.T) {
+	s, r := newShard(t, 3*stepRows), newRunner()
+	defer r.Close()
+	lowFrom := 2 // steps
+	tick := func(want ...setting.Index) {
+		r.Tick([]Target{{Shard: s, Want: want, DiskLow: func() bool { return len(s.steps) >= lowFrom }}})
+		r.jobs.Wait()
+	}
+	for range 2 {
+		tick(on("a"))
+		require.Len(t, s.steps, 2, "the index is added, and one page is built")
+	}
+	tick(on("b"))
+	require.Len(t, s.steps, 4, "one is dropped, and the other added")
+	require.False(t, s.indexes.All[0].Ready)
+	lowFrom = math.MaxInt
+	tick(on("b"))
+	require.True(t, s.indexes.All[0].Ready)
 }
 
 func TestStepsOverLargeRecordsAreShort(t *testing.T) {
@@ -99,7 +120,7 @@ func TestSilentShardDoesNotHoldUpOthers(t *testing.T) {
 		silent, s, r := &fakeShard{leadsFor: 100, hangs: true}, newShard(t, 1), newRunner()
 		defer r.Close()
 		want := []setting.Index{on("a")}
-		r.Tick([]Target{{silent, want}, {s, want}})
+		r.Tick([]Target{{Shard: silent, Want: want}, {Shard: s, Want: want}})
 		time.Sleep(time.Second)
 		synctest.Wait()
 		require.True(t, s.indexes.All[0].Ready)
@@ -111,9 +132,9 @@ func TestUnchangedListLeavesABuildAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := slowShard{newShard(t, 1)}, newRunner()
 		defer r.Close()
-		r.Tick([]Target{{s, []setting.Index{on("a")}}})
+		r.Tick([]Target{{Shard: s, Want: []setting.Index{on("a")}}})
 		time.Sleep(1500 * time.Millisecond)
-		r.Tick([]Target{{s, []setting.Index{on("a")}}})
+		r.Tick([]Target{{Shard: s, Want: []setting.Index{on("a")}}})
 		r.jobs.Wait()
 		require.True(t, s.indexes.All[0].Ready)
 	})

@@ -15,6 +15,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -52,6 +53,8 @@ type Shard interface {
 type Target struct {
 	Shard
 	Want []setting.Index
+	// DiskLow, unless it is nil, reports whether the space that is left belongs to the writes of clients. Builds wait then.
+	DiskLow func() bool
 }
 
 // Runner proposes the steps for the shards that a node leads. Shards are worked on concurrently,
@@ -59,6 +62,8 @@ type Target struct {
 type Runner struct {
 	log  *logrus.Entry
 	jobs *jobs.Group[Shard, []setting.Index] // the indexes that the job works towards
+	// waits says that the last Tick has found a build without disk space.
+	waits atomic.Bool
 }
 
 // NewRunner makes a Runner. A step that was proposed may still be applied after s is closed.
@@ -72,8 +77,14 @@ func (r *Runner) Tick(targets []Target) {
 	r.jobs.Keep(func(s Shard, want []setting.Index, finished bool) bool {
 		return !finished && slices.ContainsFunc(targets, func(t Target) bool { return t.Shard == s && slices.EqualFunc(t.Want, want, same) })
 	})
+	waiting := 0
 	for _, t := range targets {
-		if t.next() == nil {
+		step := t.next()
+		if step == nil {
+			continue
+		}
+		if t.lacksSpace(step) {
+			waiting++
 			continue
 		}
 		r.jobs.Start(t.Shard, fmt.Sprintf("group %d", t.Group()), t.Want, func(ctx context.Context) {
@@ -82,6 +93,14 @@ func (r *Runner) Tick(targets []Target) {
 			}
 		})
 	}
+	if waited := r.waits.Swap(waiting > 0); waiting > 0 && !waited {
+		r.log.WithField("shards", waiting).Warn("builds of indexes wait until twice replica.disk_low_water is free")
+	}
+}
+
+// lacksSpace reports whether a step has to wait. Steps do not pass the gate, which guards the disk against other writes.
+func (t *Target) lacksSpace(step *kv.Index) bool {
+	return step.Do == kv.IndexBuild && t.DiskLow != nil && t.DiskLow()
 }
 
 func same(a, b setting.Index) bool { return a.Same(b) }
@@ -91,10 +110,10 @@ func (t *Target) wants(id uint64) bool {
 	return slices.ContainsFunc(t.Want, func(x setting.Index) bool { return x.ID() == id })
 }
 
-// work proposes steps until the shard's indexes match t.Want or a step fails. After each build step
+// work proposes steps until the shard's indexes match t.Want, or a step fails or lacks space. After each build step
 // it pauses at least as long as the step took.
 func (t *Target) work(ctx context.Context) error {
-	for step := t.next(); step != nil && ctx.Err() == nil; step = t.next() {
+	for step := t.next(); step != nil && ctx.Err() == nil && !t.lacksSpace(step); step = t.next() {
 		began := time.Now()
 		if step.Do == kv.IndexBuild {
 			var err error

@@ -72,7 +72,7 @@ func (s *fakeShard) Write(w kv.Write, done shard.Done) {
 func (s *fakeShard) run(want ...setting.Index) {
 	r := newRunner()
 	defer r.Close()
-	r.Tick([]Target{{s, want}})
+	r.Tick([]Target{{Shard: s, Want: want}})
 	r.jobs.Wait()
 }
 
@@ -126,7 +126,7 @@ func TestOneStepAtATime(t *testing.T) {
 		s, r := &fakeShard{leadsFor: 100, hangs: true}, newRunner()
 		defer r.Close()
 		for _, steps := range []int{1, 1, 2} {
-			r.Tick([]Target{{s, []setting.Index{on("a")}}})
+			r.Tick([]Target{{Shard: s, Want: []setting.Index{on("a")}}})
 			time.Sleep(stepTimeout * 2 / 3)
 			synctest.Wait()
 			require.Len(t, s.steps, steps)

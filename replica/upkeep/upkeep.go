@@ -179,7 +179,8 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 		r.ForgetChanges(changes.Keep, changes.MaxBytes)
 	}
 	if want := t.Settings.IndexesInForce(); t.Settings.Model == setting.ModelBins || len(want) > 0 || r.Indexes() != nil {
-		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: want})
+		low := func() bool { return r.Disk.Low() || w.o.LogDisk.Low() }
+		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: want, DiskLow: low})
 	}
 	rules := t.Settings.RulesAt(int64(r.NowSec()) + key.EpochUnix)
 	if (!rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {

@@ -120,6 +120,9 @@ func TestBackgroundWorkOfALeader(t *testing.T) {
 	s.Changes.Keep, s.Model, s.Duplicates = time.Hour, setting.ModelBins, []setting.Duplication{{ID: 1}, {ID: 2}}
 	all := work()
 	require.Equal(t, []int{1, 2, 1}, []int{len(all.archives), len(all.duplicates), len(all.indexes)})
+	require.False(t, all.indexes[0].DiskLow())
+	r.Disk.SetLowWater(1 << 60)
+	require.True(t, all.indexes[0].DiskLow())
 	require.False(t, all.duplicates[0].Ends)
 	s.Deny.Writes = true
 	require.True(t, work().duplicates[0].Ends)
