@@ -2,7 +2,6 @@ package read
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 
 	"github.com/arionkv/arion/kv"
@@ -63,12 +62,13 @@ func (f *finding) run(src Source) (more bool, err error) {
 	}
 	defer it.Close()
 	var page, records engine.Page
+	examine := func(first int) (bool, error) { return f.examine(first, &records) }
 	for {
 		if err := it.Next(findEntries, pageBytes, &page); err != nil || page.Len() == 0 {
 			return false, err
 		}
 		f.choose(&page)
-		if more, err := f.examine(src, f.entries, f.keys, &records); more || err != nil {
+		if more, err := lookUpInParts(src, f.keys, &records, examine); more || err != nil {
 			return more, err
 		}
 		last, stored, _ := apply.CutIndexEntry(page.Key(page.Len() - 1))
@@ -93,24 +93,11 @@ func (f *finding) choose(page *engine.Page) {
 	}
 }
 
-// examine looks up the records of index entries and adds those that match. It halves the batch if
-// the engine finds it too large. When the result is full, f.At stays before the record that did not
-// fit.
-func (f *finding) examine(src Source, values, keys [][]byte, p *engine.Page) (more bool, err error) {
-	if len(keys) == 0 {
-		return false, nil
-	}
-	err = src.MultiGet(keys, p)
-	if n := len(keys) / 2; errors.Is(err, engine.ErrTooMuch) && n > 0 {
-		if more, err := f.examine(src, values[:n], keys[:n], p); more || err != nil {
-			return more, err
-		}
-		return f.examine(src, values[n:], keys[n:], p)
-	}
-	if err != nil {
-		return false, fmt.Errorf("find %d records: %w", len(keys), err)
-	}
-	for i, stored := range keys {
+// examine adds the records in p that match. They belong to the chosen entries from first on. When the result is
+// full, f.At stays before the record that did not fit.
+func (f *finding) examine(first int, p *engine.Page) (more bool, err error) {
+	values := f.entries[first:]
+	for i, stored := range f.keys[first : first+p.Len()] {
 		if p.Found(i) {
 			status, err := decodeLive(stored, p.Value(i), f.now, &f.out.rec)
 			if err != nil {

@@ -3,7 +3,6 @@ package read
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 
 	"github.com/arionkv/arion/kv"
@@ -201,27 +200,20 @@ func (s *selection) examineEntries(page *engine.Page) error {
 	return nil
 }
 
-// lookUp examines the records of some entries. It halves a batch that the engine finds too large.
+// lookUp examines the records of some entries.
 func (s *selection) lookUp(positions, keys [][]byte) error {
-	if len(keys) == 0 || s.stopped() {
-		return nil
-	}
 	page := &s.records.page
-	err := s.view.Engine.MultiGet(keys, page)
-	if n := len(keys) / 2; errors.Is(err, engine.ErrTooMuch) && n > 0 {
-		if err := s.lookUp(positions[:n], keys[:n]); err != nil {
-			return err
+	_, err := lookUpInParts(s.view.Engine, keys, page, func(first int) (stop bool, err error) {
+		s.records.filled()
+		for i := 0; i < page.Len() && err == nil && !s.stopsAt(positions[first+i]); i++ {
+			if s.work += lookupWork; page.Found(i) {
+				err = s.examine(positions[first+i], keys[first+i], page.Value(i))
+			} else {
+				s.Answer.Examined++
+			}
 		}
-		return s.lookUp(positions[n:], keys[n:])
-	}
-	s.records.filled()
-	for i := 0; i < len(keys) && err == nil && !s.stopsAt(positions[i]); i++ {
-		if s.work += lookupWork; page.Found(i) {
-			err = s.examine(positions[i], keys[i], page.Value(i))
-		} else {
-			s.Answer.Examined++
-		}
-	}
+		return s.stopped(), err
+	})
 	return err
 }
 

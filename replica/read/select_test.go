@@ -254,3 +254,14 @@ func TestLatePageOfLargeValuesHidesNothing(t *testing.T) {
 	o.view.Time = 1
 	require.Equal(t, []int{1}, o.pages(query.Query{Scan: true}, func() {}))
 }
+
+func TestRecordsOfAnIndexAreLookedUpInParts(t *testing.T) {
+	o := newOrderTable(t, 300)
+	q := query.Query{Index: "total", Limit: 70}
+	want := o.pages(q, func() {})
+	require.Len(t, want, 300)
+	for _, most := range []int{1, 3} {
+		o.view.Engine = narrow{o.engine, most}
+		require.Equal(t, want, o.pages(q, func() {}))
+	}
+}
