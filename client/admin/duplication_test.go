@@ -112,6 +112,25 @@ func TestSwitchIsHalfDoneOnlyIfWritesAreDenied(t *testing.T) {
 	})
 }
 
+func TestSwitchNamesTheIndexesThatAreMissingThere(t *testing.T) {
+	onTwoClusters(t, func(t *testing.T, s twoClusters) {
+		ctx := t.Context()
+		far := must(admin.Open(ctx, s.far.Metas(), s.dial))
+		defer func() { require.NoError(t, far.Close()) }()
+		const both = `[{"name":"both","paths":["a"]},`
+		require.NoError(t, far.SetEnvs(ctx, "temp", map[string]string{setting.RecordIndexesName: both + `{"name":"unlike","paths":["b"]}]`}))
+		require.NoError(t, s.SetEnvs(ctx, "temp", map[string]string{
+			setting.RecordIndexesName: both + `{"name":"unlike","paths":["c"]},{"name":"later","paths":["d"]}]`,
+		}))
+		said := ""
+		s.Admin = s.With(admin.Options{Progress: func(text string) { said += text + "\n" }})
+		require.ErrorIs(t, s.switchWithin(ctx, time.Minute), admin.ErrCannotTakeOver)
+		require.Contains(t, said, `lacks the index "unlike"`)
+		require.Contains(t, said, `lacks the index "later"`)
+		require.NotContains(t, said, `"both"`)
+	})
+}
+
 func TestArgumentsThatCannotBeRight(t *testing.T) {
 	onTwoClusters(t, func(t *testing.T, s twoClusters) {
 		ctx := t.Context()

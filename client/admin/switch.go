@@ -161,7 +161,9 @@ func (h *handover) reachOther(ctx context.Context) error {
 			_, err = h.there.c.Table(h.to.Table).Partitions(ctx)
 			return err
 		}
-		if _, _, err = h.planTakeOver(ctx); err == nil {
+		var there Table
+		if there, _, err = h.planTakeOver(ctx); err == nil {
+			h.sayMissingIndexes(&there)
 			h.number, err = tableNumber(ctx, h.there.c, h.to.Table)
 		}
 		return err
@@ -173,6 +175,17 @@ func (h *handover) reachOther(ctx context.Context) error {
 		return errors.Join(err, h.there.Close())
 	}
 	return nil
+}
+
+// sayMissingIndexes warns of the indexes that the table there lacks, since duplication sends only records.
+func (h *handover) sayMissingIndexes(there *Table) {
+	own, _ := setting.Parse(h.from.Envs) // the meta servers have checked both
+	other, _ := setting.Parse(there.Envs)
+	for _, x := range own.IndexesInForce() {
+		if !slices.ContainsFunc(other.IndexesInForce(), x.Same) {
+			h.here.say("the table there lacks the index %q as it is defined here: queries that need it fail until you create it there", x.Name)
+		}
+	}
 }
 
 // connect opens h.there, to the meta servers of the setting or, if none answers, to those that the senders know.
