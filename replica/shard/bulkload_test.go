@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
@@ -36,7 +37,9 @@ func stageCounter(t *testing.T, nodes ...*node) command.Load {
 	}
 	for _, n := range nodes {
 		require.NoError(t, n.shard(0).Staging().Stage(func(dir string) (command.Load, error) {
-			e := new(mem.Engine)
+			e, err := n.shard(0).Acquire()
+			require.NoError(t, err)
+			defer e.Release()
 			return l, errors.Join(engine.WriteTable(e, filepath.Join(dir, StagedRecords), &records), engine.WriteTable(e, filepath.Join(dir, StagedChanges), &changes))
 		}))
 	}
@@ -135,6 +138,46 @@ func TestLoadDeletesTheOutcomesThatAreDue(t *testing.T) {
 		_, found, err := h.Get(outcome, nil)
 		require.NoError(t, err)
 		require.False(t, found)
+	})
+}
+
+func TestLoadHasIndexesBuiltAgain(t *testing.T) {
+	declared, err := setting.ParseRecordIndexes(`[{"name":"value","paths":["$value"]}]`)
+	require.NoError(t, err)
+	x := declared[0].Fields
+	onEngines(t, func(t *testing.T, o engine.Opener) {
+		c := newCluster(t, o, 1)
+		n := c.nodes[0]
+		p := n.open(0)
+		p.SetReleaseLevel(release.Latest)
+		p.KeepChanges(true)
+		p.KeepDetails(setting.Changes{Keep: time.Hour, Expiries: true}) // whose row is ingested too
+		step := func(kind kv.IndexStep) {
+			require.NoError(t, c.atLeader(0, func(p *Shard) error {
+				_, err := do(p, &kv.Index{Slots: key.AllSlots, Do: kind, Fields: x})
+				return err
+			}))
+		}
+		hasEntry := func(value string) bool {
+			h, err := p.Acquire()
+			require.NoError(t, err)
+			defer h.Release()
+			entry, _ := x.AppendPosition(apply.AppendFieldEntry(nil, x.ID(), nil), recordKey("n"), []byte(value))
+			_, found, err := h.Get(entry, nil)
+			require.NoError(t, err)
+			return found
+		}
+		c.put(0, "n", "1")
+		step(kv.IndexAdd)
+		step(kv.IndexBuild)
+		require.True(t, hasEntry("1"))
+
+		c.ingest(stageCounter(t, n), 1)
+		require.False(t, p.Indexes().All[0].Ready)
+		step(kv.IndexBuild)
+		require.True(t, p.Indexes().All[0].Ready)
+		require.True(t, hasEntry("100"))
+		require.False(t, hasEntry("1"))
 	})
 }
 
