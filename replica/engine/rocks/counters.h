@@ -6,7 +6,6 @@
 
 #include <atomic>
 
-#include "admission.h"
 #include "reserve.h"
 #include "tablefile.h"
 
@@ -33,9 +32,6 @@ class Counters final : public rocksdb::Statistics {
         return AddRead(kCacheHits, count);
       case rocksdb::BLOCK_CACHE_MISS:
         return AddRead(kCacheMisses, count);
-      case rocksdb::BLOCK_CACHE_INDEX_MISS:
-      case rocksdb::BLOCK_CACHE_FILTER_MISS:
-        return Admission::MissedPartition();
       case rocksdb::FLUSH_WRITE_BYTES:
         return Add(kFlushedBytes, count);
       case rocksdb::STALL_MICROS:

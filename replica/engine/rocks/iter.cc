@@ -7,7 +7,6 @@
 #include <cstring>
 #include <utility>
 
-#include "admission.h"
 #include "db.h"
 #include "memtable.h"
 #include "readwatch.h"
@@ -112,7 +111,6 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
   o.total_order_seek = !o.prefix_same_as_start;
   // Obsolete files are deleted by a background thread, not by the reader.
   o.background_purge_on_iterator_cleanup = true;
-  if (memory_only && !arion::Admission::FillsCache()) o.fill_cache = false;
   if (bulk) {
     o.fill_cache = false;
     o.readahead_size = kBulkReadahead;
