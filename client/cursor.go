@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -70,6 +71,8 @@ type cursorData struct {
 	Place   place
 	Ended   bool  `json:",omitempty"`
 	Number  int64 `json:",omitempty"` // of the table, see pin
+	// Where is the encoded filter of Scanner.Where. Older clients neither write nor read it.
+	Where []byte `json:",omitempty"`
 }
 
 // Cursor gives the present place. Records that were fetched and not delivered yet
@@ -82,10 +85,10 @@ func (s *Scanner) Cursor() Cursor {
 
 func (s *Scanner) cursorLocked() cursorData {
 	return cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
-		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended, Number: s.pin.number.Load()}
+		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended, Number: s.pin.number.Load(), Where: s.where.Encoded()}
 }
 
-// ResumeScan makes a scanner that goes on at a cursor of this table.
+// ResumeScan makes a scanner that goes on at a cursor of this table, with the cursor's range and filters.
 func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
 	var d cursorData
 	if err := decodeCursor(string(c), t.name, &d); err != nil {
@@ -108,10 +111,12 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 	return s.siblingAt(&d), nil
 }
 
-// siblingAt is Table.scannerAt with the filter of s, which no cursor holds.
+// siblingAt is Table.scannerAt with the filter of s, if that has one.
 func (s *Scanner) siblingAt(d *cursorData) *Scanner {
 	other := s.t.scannerAt(d)
-	other.where = s.where
+	if s.where != nil {
+		other.where, other.whereOfCursor = s.where, s.whereOfCursor
+	}
 	return other
 }
 
@@ -126,7 +131,8 @@ func (d *cursorData) conflictWith(s *Scanner) string {
 	case len(asked.Start) > 0 && (!bytes.Equal(asked.Start, held.Start) || asked.StartExclusive != held.StartExclusive),
 		len(asked.Stop) > 0 && (!bytes.Equal(asked.Stop, held.Stop) || asked.StopInclusive != held.StopInclusive):
 		return "range"
-	case differs(s.o.SortKeys, d.Options.SortKeys), differs(s.o.HashKeys, d.Options.HashKeys):
+	case differs(s.o.SortKeys, d.Options.SortKeys), differs(s.o.HashKeys, d.Options.HashKeys),
+		s.where != nil && len(d.Where) > 0 && !bytes.Equal(s.where.Encoded(), d.Where):
 		return "filter"
 	case s.o.Reverse && !d.Options.Reverse:
 		return "direction"
@@ -139,6 +145,8 @@ func (d *cursorData) conflictWith(s *Scanner) string {
 func (t *Table) scannerAt(d *cursorData) *Scanner {
 	s := &Scanner{t: t, pin: new(pin), o: d.Options, ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.pin.number.Store(d.Number)
+	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it
+	s.whereOfCursor = s.where != nil
 	s.beginAt(d.Place)
 	s.at.over = d.Ended
 	return s
@@ -149,6 +157,9 @@ func (d *cursorData) ordered() bool { return d.Ordered || d.Options.Reverse && l
 func (d *cursorData) check() error {
 	if !d.ordered() && (!d.Slots.Valid() || d.Place.Slot > d.Slots.To) {
 		return fmt.Errorf("slot %d of %v", d.Place.Slot, d.Slots)
+	}
+	if _, err := expr.DecodeFilter(d.Where); err != nil {
+		return err
 	}
 	if len(d.Place.After) == 0 {
 		return nil

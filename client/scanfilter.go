@@ -19,10 +19,11 @@ import (
 // Where returns a scanner that goes on where s stands, and delivers only the records that also pass a filter; see
 // docs/reference/expressions.md. The servers test it, or the client if they cannot. It uses no index, as a Query may.
 //
-// Next waits until a record passes, however many do not. A Cursor does not keep the filter: call Where again after ResumeScan.
+// Next waits until a record passes, however many do not. A Cursor keeps the filter, and a PageToken does not.
+// On a scanner that has its filter from a Cursor, Where replaces that filter.
 func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	f, err := expr.ParseFilter(filter, args...)
-	if err == nil {
+	if err == nil && !s.whereOfCursor {
 		f, err = expr.And(s.where, f)
 	}
 	if err != nil {
@@ -33,7 +34,7 @@ func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	d := s.cursorLocked()
 	d.Place.After = clone(d.Place.After)
 	filtered := s.t.scannerAt(&d)
-	filtered.where, filtered.pin = f, s.pin
+	filtered.where, filtered.whereOfCursor, filtered.pin = f, false, s.pin
 	return filtered, nil
 }
 

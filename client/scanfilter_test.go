@@ -65,6 +65,8 @@ func TestFilteredScansFindWhatPlainOnesDo(t *testing.T) {
 						filtered = must(must(s.tab.ResumeScan(old.Cursor())).Where("n = 0"))
 					case 3:
 						filtered = must(old.Resume(old.Cursor()))
+					case 4:
+						filtered = must(s.tab.ResumeScan(old.Cursor()))
 					}
 				}
 				require.NotEmpty(t, want, name)
@@ -93,5 +95,32 @@ func TestFilteredScanPassesOverPagesWithoutAMatch(t *testing.T) {
 		require.Greater(t, s.Count(frame.RPCArionSelect), 4)
 		require.Zero(t, s.Count(frame.RPCGetScanner)+s.Count(frame.RPCMultiGet))
 		require.ErrorIs(t, errOf(s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{}).Where("")), client.ErrInvalidArgument)
+	})
+}
+
+func TestCursorKeepsItsFilter(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for i := range 6 {
+			s.Put("temp", b("h"), fmt.Append(nil, i), fmt.Append(nil, i))
+		}
+		values := func(scanner *client.Scanner) (all string) {
+			for row, err := range scanner.Rows(t.Context()) {
+				require.NoError(t, err)
+				all += string(row.Value)
+			}
+			return all
+		}
+		plain := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
+		cursor := must(plain.Where("$value > 3")).Cursor()
+		require.Equal(t, "45", values(must(s.tab.ResumeScan(cursor))))
+		require.Equal(t, "45", values(must(plain.Resume(cursor))))
+
+		other := must(plain.Where("$value < 2"))
+		require.ErrorIs(t, errOf(other.Resume(cursor)), client.ErrInvalidArgument)
+		require.Equal(t, "01", values(must(other.Resume(plain.Cursor()))), "an older client's cursor has no filter")
+
+		require.Equal(t, cursor, must(must(s.tab.ResumeScan(cursor)).Where("$value > 3")).Cursor(), "a repeated filter does not pile up")
+		replaced := must(must(s.tab.ResumeScan(cursor)).Where("$value < 3"))
+		require.Equal(t, "12", values(must(replaced.Where("$value > 0"))))
 	})
 }

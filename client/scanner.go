@@ -78,6 +78,9 @@ type Scanner struct {
 	slots key.Slots
 	// where is the filter of Where, or nil.
 	where *expr.Filter
+	// whereOfCursor is set if where has come from a cursor. Where then replaces it, so that a program which gives its
+	// filter again for each page does not pile up copies.
+	whereOfCursor bool
 
 	mu sync.Mutex
 	// delivered is the position after the last row given to a caller. Cursor saves it.
