@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -237,5 +238,28 @@ func TestIndexesAreCompleted(t *testing.T) {
 			assert.Equal(t, want, strings.Join(s.Complete(strings.Fields(line), ""), " "), line)
 		}
 		require.Equal(t, []string{"--where"}, s.Complete([]string{"scan"}, "--wh"))
+	})
+}
+
+func TestScanCursorKeepsItsFilterOrIsRefused(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a 1x b 2 c 3x d x4 e 5x")
+		for filter, rest := range map[string]string{` --where 'contains($value, "x")'`: "c d e", " --value_contains x": "c d e", " --value_suffix x": "c e"} {
+			first := "scan k --limit 1" + filter
+			cursor := " --cursor " + s.object(first)["cursor"].(string)
+			s.Printer.Quiet = false
+			token := " --cursor " + regexp.MustCompile(`cursor: (\S+)`).FindStringSubmatch(s.ok(first))[1]
+			s.Printer.Quiet = true
+			for _, position := range []string{cursor, token} {
+				assert.Equal(t, rest, s.cells("sort_key", "scan k"+filter+position), filter)
+				s.rejects(map[string]string{"scan k --where '$value = 2'" + position: "another filter"})
+			}
+			s.rejects(map[string]string{"scan k" + token: "another filter"})
+			if strings.Contains(filter, "suffix") { // the shell tests it, so no cursor can keep it
+				s.rejects(map[string]string{"scan k" + cursor: "another filter"})
+			} else {
+				assert.Equal(t, rest, s.cells("sort_key", "scan k"+cursor), filter)
+			}
+		}
 	})
 }

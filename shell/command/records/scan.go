@@ -53,7 +53,7 @@ func runScan(ctx context.Context, c *cli.Run) error {
 // full_scan, which differ only in how they spell a selection.
 func showScan(ctx context.Context, c *cli.Run, selected walk.Selection) error {
 	selected.NoValue, selected.Expiry = c.FlagOn("no_value") || c.FlagOn("count"), c.FlagOn("detailed")
-	s, err := selected.Narrow(openScanner(ctx, c, selected))
+	s, err := openScanner(ctx, c, selected)
 	if err != nil {
 		return err
 	}
@@ -76,13 +76,16 @@ func positionOf(c *cli.Run) (string, error) {
 }
 
 // openScanner starts or continues a scan. People get a page token to continue from. Programs get a client.Cursor, which
-// supplies the range and the key filters that the command leaves out.
+// supplies the range and the filters that the command leaves out.
 func openScanner(ctx context.Context, c *cli.Run, selected walk.Selection) (*client.Scanner, error) {
 	position, err := positionOf(c)
+	if err == nil {
+		position, err = selected.Unmark(position)
+	}
 	if err != nil {
 		return nil, err
 	}
-	switch s, err := newScanner(ctx, c, selected); {
+	switch s, err := selected.Narrow(newScanner(ctx, c, selected)); {
 	case err != nil:
 		return nil, err
 	case strings.HasPrefix(position, cursorStart):

@@ -139,13 +139,13 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 		if cut, ok := errors.AsType[*midPage](err); ok {
 			cursor = cut.begin
 		}
-		return &cli.StoppedScan{Err: err, Cursor: cursor, Verb: c.Verb, NoFiles: c.Session.Allow != nil}
+		return &cli.StoppedScan{Err: err, Cursor: selected.MarkCursor(cursor), Verb: c.Verb, NoFiles: c.Session.Allow != nil}
 	}
 	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
 	if !complete {
-		cursor := string(s.Cursor())
+		cursor := string(selected.MarkCursor(s.Cursor()))
 		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
-		offerPosition(c, cursor, s.PageToken())
+		offerPosition(c, cursor, selected.MarkToken(s.PageToken()))
 	}
 	return c.Done(summary)
 }

@@ -22,6 +22,8 @@ type Selection struct {
 	client.ScanOptions
 	where *expr.Filter      // what the servers test, or nil
 	value func([]byte) bool // what the shell tests, or nil
+	// valueText describes value, by its type and pattern.
+	valueText string
 	// Within confines a scan to a range of hashKey. It is nil for a scan of the table.
 	Within  *client.Range
 	HashKey []byte

@@ -2,6 +2,9 @@ package walk
 
 import (
 	"context"
+	"fmt"
+	"hash/crc32"
+	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
@@ -28,6 +31,7 @@ func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 	}
 	if !atServers || kind == "postfix" {
 		s.value = func(v []byte) bool { return cli.Matchers[kind](v, pattern) }
+		s.valueText = kind + " " + string(pattern)
 	}
 }
 
@@ -51,4 +55,37 @@ func (s *Selection) NextPage(ctx context.Context, c *cli.Run, scanner *client.Sc
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
 	return scanner.NextPageOf(ctx, limit)
+}
+
+// markSign divides a position from the mark of its filters. It is not in the alphabet of cursors and page tokens.
+const markSign = "."
+
+// mark is a checksum of the filters on values.
+func (s *Selection) mark() string {
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", s.where.Encoded(), s.valueText)))
+}
+
+// MarkToken ties a page token to the filters on values, of which it knows nothing.
+func (s *Selection) MarkToken(token string) string {
+	if s.where == nil && s.value == nil {
+		return token
+	}
+	return token + markSign + s.mark()
+}
+
+// MarkCursor ties a cursor to a filter that the shell tests. It keeps the other filters by itself.
+func (s *Selection) MarkCursor(cursor client.Cursor) client.Cursor {
+	if s.value == nil {
+		return cursor
+	}
+	return cursor + client.Cursor(markSign+s.mark())
+}
+
+// Unmark returns a cursor or page token without its mark, and refuses one that was marked for other filters.
+func (s *Selection) Unmark(position string) (string, error) {
+	position, mark, marked := strings.Cut(position, markSign)
+	if marked && mark != s.mark() {
+		return "", cli.Usagef("the cursor is damaged, or comes from a scan with another filter on values; repeat that scan's --where and --value flags")
+	}
+	return position, nil
 }
