@@ -55,7 +55,7 @@ func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []string, er
 		_ = flags.Set("help", "false") // a word such as -hello begins with -h, but is a mistake
 		return nil, &UsageError{Text: err.Error(), Try: cmp.Or(adviseOnFlag(flags, err), "usage: "+v.Use)}
 	}
-	return warnings, v.checkArgs(flags.Args())
+	return warnings, v.checkArgs(flags)
 }
 
 // flagForms say what flags take, by their type.
@@ -107,7 +107,8 @@ var keyHints = map[string]string{
 	"del": `del user1 name; for a single key: del greeting ""; for all records of a hash key: multi_del_range user1 "" ""`,
 }
 
-func (v *Verb) checkArgs(args []string) error {
+func (v *Verb) checkArgs(flags *pflag.FlagSet) error {
+	args := flags.Args()
 	switch {
 	case len(args) == v.Min-1 && keyHints[v.Name()] != "" && strings.Contains(v.Use, "<sort_key>"):
 		return &UsageError{Text: "1 argument is missing: a record has two keys, a hash key and a sort key", Try: keyHints[v.Name()]}
@@ -116,6 +117,11 @@ func (v *Verb) checkArgs(args []string) error {
 	case len(args) < v.Min:
 		return &UsageError{Text: argumentsAre(v.Min-len(args)) + " missing", Try: "usage: " + v.Use}
 	case v.Max >= v.Min && len(args) > v.Max:
+		for _, name := range []string{"where", "if", "set"} {
+			if f := flags.Lookup(name); f != nil && f.Changed && f.NoOptDefVal == "" && !strings.Contains(f.Value.String(), " ") {
+				return &UsageError{Text: argumentsAre(len(args)-v.Max) + " too many", Try: "put an expression in single quotes, as in --" + name + " 'total = 100'; usage: " + v.Use}
+			}
+		}
 		return &UsageError{Text: argumentsAre(len(args)-v.Max) + " too many", Try: "usage: " + v.Use}
 	}
 	return nil

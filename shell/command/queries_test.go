@@ -263,3 +263,14 @@ func TestScanCursorKeepsItsFilterOrIsRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestUnquotedExpressionGetsAdvice(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{
+			"query temp --where total = 1":            "single quotes, as in --where",
+			"update k s --set total = 1":              "single quotes, as in --set",
+			"update k s --set 'a = 1' --if total = 1": "single quotes, as in --if",
+		})
+		require.NotContains(t, s.ends(ExitUsage, "query temp other --where 'total = 1'"), "single quotes")
+	})
+}
