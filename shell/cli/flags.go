@@ -156,13 +156,21 @@ func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 }
 
 // ParseDuration reads 500ms, 2s, 1m; a plain number is milliseconds, as the
-// Pegasus shell has them.
+// Pegasus shell has them. It refuses zero.
 func ParseDuration(text string) (time.Duration, error) {
+	d, err := parseDurationOrZero(text)
+	if err == nil && d == 0 {
+		return 0, Usagef(Quoted(text) + " is not a duration above zero; use a form such as 500ms, 10s or 1m")
+	}
+	return d, err
+}
+
+func parseDurationOrZero(text string) (time.Duration, error) {
 	d, err := Duration(text)
 	if err != nil {
 		d, err = time.ParseDuration(text + "ms")
 	}
-	if err != nil || d <= 0 {
+	if err != nil || d < 0 {
 		return 0, Usagef(Quoted(text) + " is not a duration; use a form such as 500ms, 10s or 1m")
 	}
 	return d, nil

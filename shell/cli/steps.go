@@ -26,7 +26,7 @@ func Sleep(ctx context.Context, d time.Duration) error {
 // on standard input does not count.
 func (c *Run) OnTable(ctx context.Context, f func(context.Context, *client.Table) error) error {
 	if c.Flags.Changed("max_age") {
-		maxAge, err := ParseDuration(c.FlagText("max_age"))
+		maxAge, err := parseDurationOrZero(c.FlagText("max_age"))
 		if err != nil {
 			return err
 		}

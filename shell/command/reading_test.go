@@ -117,3 +117,13 @@ func TestTableShowHasAllOnOneScreen(t *testing.T) {
 		require.Contains(t, s.ok("table show other -o wide"), "plan few; its last attempt failed: full")
 	})
 }
+
+func TestMaxAgeMayBeZero(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("set k s v")
+		for _, zero := range []string{"0", "0s"} {
+			require.Equal(t, s.ok("get k s"), s.ok("get k s --max_age "+zero))
+		}
+		s.rejects(map[string]string{"get k s --max_age=-1s": "not a duration", "get k s --timeout 0": "above zero"})
+	})
+}
