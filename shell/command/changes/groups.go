@@ -104,7 +104,13 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	plan := cli.Plan{Act: "create the consumer group " + cli.Quoted(c.Text(0)) + ", unless it exists"}
-	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error { return t.CreateGroup(ctx, c.Text(0), start) })
+	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
+		groups, _ := t.Groups(ctx) // it serves only the warning; CreateGroup reports what is wrong
+		if slices.ContainsFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }) {
+			c.PrintWarnings([]string{"the group " + cli.Quoted(c.Text(0)) + " exists already and keeps its place; group reset moves it"})
+		}
+		return t.CreateGroup(ctx, c.Text(0), start)
+	})
 }
 
 func resetGroup(ctx context.Context, c *cli.Run) error {
