@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -95,4 +96,32 @@ func TestFullScanBetweenAnyTwoKeys(t *testing.T) {
 		}
 		require.Equal(t, want, p.scan(q), q)
 	}
+}
+
+func TestOnlyArionsScanHasLongBatches(t *testing.T) {
+	t.Parallel()
+	batch := func(p *peer, call string, size int32) int {
+		q, got := everything(), rrdb.NewScanResponse()
+		q.EndSlot, q.BatchSize = new(int32(math.MaxInt32)), size
+		require.Equal(t, code.OK, p.call(call, q, got))
+		return len(got.Kvs)
+	}
+	fill := func(records, valueBytes int) *peer {
+		p := serve(t, "here", gatetest.Options{}).dial("")
+		put := &rrdb.MultiPutRequest{HashKey: bytesOf("h")}
+		for i := range records {
+			put.Kvs = append(put.Kvs, &rrdb.KeyValue{Key: bytesOf(strconv.Itoa(10_000 + i)), Value: base.BlobOf(make([]byte, valueBytes))})
+		}
+		require.Equal(t, code.OK, p.call(frame.RPCMultiPut, put, nil))
+		return p
+	}
+	small := fill(9000, 1)
+	require.Equal(t, 1000, batch(small, frame.RPCGetScanner, 4000))
+	require.Equal(t, 1000, batch(small, frame.RPCArionScan, 0))
+	require.Equal(t, 4000, batch(small, frame.RPCArionScan, 4000))
+	require.Equal(t, 8000, batch(small, frame.RPCArionScan, 9000))
+
+	large := fill(600, 1016) // 1 KB with the key
+	require.Equal(t, 600, batch(large, frame.RPCArionScan, 1000))
+	require.Equal(t, 512, batch(large, frame.RPCArionScan, 4000))
 }

@@ -123,6 +123,39 @@ func TestDirectGetsDecideEveryFlushedKey(t *testing.T) {
 	}
 }
 
+func TestDirectLookupReadsASharedBlockOnce(t *testing.T) {
+	s := openDirect(t)
+	keyOf := func(n int) []byte { return fmt.Appendf(nil, "\x12\x34\x00\x01h%04d", n) }
+	change(t, s, func(b *engine.Batch) {
+		for n := range 2000 {
+			b.Put(keyOf(n), fmt.Appendf(nil, "%0100d", n))
+		}
+	})
+	flushForView(t, s, keyOf(0))
+	blocksFor := func(numbers ...int) uint64 {
+		var keys [][]byte
+		for _, n := range numbers {
+			keys = append(keys, keyOf(n))
+		}
+		var p engine.Page
+		var before uint64
+		require.Eventually(t, func() bool { // the first lookups also load partitions
+			if s.multiGetDirectly(keys, &p) != nil {
+				return false
+			}
+			_, before = s.opener.partitions.Blocks()
+			return s.multiGetDirectly(keys, &p) == nil
+		}, time.Minute, time.Millisecond)
+		for i, n := range numbers {
+			require.Equal(t, fmt.Sprintf("%0100d", n), string(p.Value(i)))
+		}
+		_, after := s.opener.partitions.Blocks()
+		return after - before
+	}
+	require.EqualValues(t, 1, blocksFor(0, 3, 1))
+	require.EqualValues(t, 3, blocksFor(0, 1, 1999, 2, 3))
+}
+
 func TestDirectGetsLeaveToRocksDBWhatTheirViewCannotKnow(t *testing.T) {
 	k, other := spreadKey(1), spreadKey(2)
 	put := func(b *engine.Batch) { b.Put(k, []byte("new")) }
