@@ -26,12 +26,13 @@ type kind struct {
 	valueSize int
 	callers   int  // calls in flight that saturate the servers
 	cheap     bool // it costs a server little more than a client
+	uncached  bool // the row cache would make it cheap
 }
 
 var (
 	gets      = kind{name: "get", op: opGet, hashKeys: 1000, records: 1, valueSize: 100, callers: 512, cheap: true}
 	ranges    = kind{name: "range", op: opRange, hashKeys: 100, records: 100, valueSize: 100, callers: 64, cheap: true}
-	counts    = kind{name: "count", op: opCount, hashKeys: 1, records: 5000, valueSize: 100, callers: 16}
+	counts    = kind{name: "count", op: opCount, hashKeys: 1, records: 5000, valueSize: 100, callers: 16, uncached: true}
 	puts      = kind{name: "put", op: opPut, hashKeys: 10_000, valueSize: 100, callers: 512, cheap: true}
 	largePuts = kind{name: "large", op: opPut, hashKeys: 1000, valueSize: 32 << 10, callers: 64}
 

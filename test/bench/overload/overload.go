@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log"
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/arionkv/arion/client"
@@ -139,9 +140,20 @@ func (t *trial) open(ctx context.Context, opts ...client.Option) (*client.Client
 	return client.Open(ctx, []string{t.cluster.Meta}, opts...)
 }
 
-// createTable makes a table of four shards, with replicas on every server.
+const tableShards = 4
+
+// createTable makes a table with replicas on every server.
 func (t *trial) createTable(ctx context.Context, name string) (*client.Table, error) {
-	return t.cluster.Admin.Client().Table(name), t.cluster.CreateTable(ctx, rig.Table{Name: name, Shards: 4})
+	return t.cluster.Admin.Client().Table(name), t.cluster.CreateTable(ctx, rig.Table{Name: name, Shards: tableShards})
+}
+
+// createFilled makes the table for a kind of call, with its records.
+func (t *trial) createFilled(ctx context.Context, k kind) error {
+	envs := map[string]string{"replica.rocksdb_block_cache_enabled": strconv.FormatBool(!k.uncached)}
+	if err := t.cluster.CreateTable(ctx, rig.Table{Name: tableName, Shards: tableShards, Envs: envs}); err != nil {
+		return err
+	}
+	return k.fill(ctx, t.cluster.Admin.Client().Table(tableName))
 }
 
 // eventually calls f until it succeeds, for a change that takes a moment to reach all servers.

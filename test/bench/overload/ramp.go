@@ -41,11 +41,7 @@ func (r *ramp) step(i int) []tally {
 }
 
 func (t *trial) ramp(ctx context.Context, k kind, p protocol) error {
-	table, err := t.createTable(ctx, tableName)
-	if err != nil {
-		return err
-	}
-	if err := k.fill(ctx, table); err != nil {
+	if err := t.createFilled(ctx, k); err != nil {
 		return err
 	}
 	d, err := p.open(ctx, t, tableName, k)

@@ -135,11 +135,7 @@ func besideCounts(ctx context.Context, t *trial) error {
 	for _, d := range light {
 		defer d.close()
 	}
-	table, err := t.createTable(ctx, tableName)
-	if err := errors.Join(errLight, err); err != nil {
-		return err
-	}
-	if err := counts.fill(ctx, table); err != nil {
+	if err := errors.Join(errLight, t.createFilled(ctx, counts)); err != nil {
 		return err
 	}
 	heavy, err := openGo(ctx, t, tableName, counts)
