@@ -286,3 +286,16 @@ func TestTalliesKeepTheirBudget(t *testing.T) {
 		require.LessOrEqual(t, s.tallied, SmallestBytes/tallyShare)
 	}
 }
+
+func TestFullCacheTakesACountAtItsFirstMiss(t *testing.T) {
+	o := newOpener(t, mem.Opener{}, SmallestBytes)
+	e, s := open(t, o), &o.cache.shards[0]
+	for i := 0; s.chunks < len(s.ends); i++ {
+		s.put(uint64(i), 0, fmt.Append(nil, i), make([]byte, maxRecord), func() bool { return true })
+	}
+	putRows(t, e, "counted", 1, 50)
+	require.Len(t, walk(t, e, wholeKey("counted", true)).rows, 50)
+	again := walk(t, e, wholeKey("counted", true))
+	require.Equal(t, 50, again.live)
+	require.Empty(t, again.rows)
+}

@@ -157,7 +157,7 @@ func (k *hashKey) keepCount(sections []section, rows int) {
 	s.removeLocked(k.hash, k.id+countEntry, k.prefix)
 	if len(sections) > 1 {
 		k.addTallyLocked(sections, old)
-	} else if k.unchanged() && s.wantedLocked(k.hash) {
+	} else if k.unchanged() { // at its first miss, since it saves a whole walk for a few bytes
 		s.addLocked(k.hash, k.id+countEntry, k.prefix, sections[0].appendTo(make([]byte, 0, countBytes)))
 	}
 }
