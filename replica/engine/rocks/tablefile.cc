@@ -150,7 +150,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
                           ReadCached(fd_, r.scratch, r.len, static_cast<off_t>(r.offset)) == static_cast<ssize_t>(r.len);
       r.result = Slice(r.scratch, cached ? r.len : 0);
       r.status = IOStatus::OK();
-      if (!cached && n > 1) Prefetch(r.offset, r.len, o, dbg).PermitUncheckedError();
+      if (!cached && n > 1 && memory_only == nullptr) ReadAhead(fd_, r.offset, r.len);
     }
     for (size_t i = 0; i < n; i++) {
       rocksdb::FSReadRequest& r = reads[i];
@@ -161,10 +161,10 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
 #ifdef POSIX_FADV_WILLNEED
   // An iterator that reads blocks in a row asks for twice as much each time. Once it is refused, it reads many
-  // blocks at once into a buffer, which saves most system calls of a long walk over the page cache.
+  // blocks at once into a buffer, which saves most system calls of a long walk. Merges have a buffer already.
   IOStatus Prefetch(uint64_t offset, size_t n, const IOOptions&, IODebugContext*) override {
-    if (memory_only != nullptr) return n < kLongWalkBytes ? IOStatus::OK() : IOStatus::NotSupported();
-    ReadAhead(fd_, offset, n);
+    if (n >= kLongWalkBytes && Merging::Current() == nullptr) return IOStatus::NotSupported();
+    if (memory_only == nullptr) ReadAhead(fd_, offset, n);
     return IOStatus::OK();
   }
 
