@@ -83,8 +83,9 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 	}{
 		{want: errInvalid, line: "DELETE records/a/", says: "empty segment"}, // what a client makes of the sort key "."
 		{want: errInvalid, line: "DELETE records//b", says: "empty segment"},
-		{want: errMethod, line: "DELETE records/a", says: "takes GET"},
-		{want: errMethod, line: "DELETE records", says: "takes GET"},
+		{want: errInvalid, line: "DELETE records/a", says: "all=true"},
+		{want: errInvalid, line: "DELETE records", says: "within one hash_key"},
+		{want: errMethod, line: "DELETE count", says: "takes GET"},
 		{want: errInvalid, line: "DELETE record?hash_key=a", says: "sort_key is missing"},
 		{want: errInvalid, line: "DELETE records/a/b?sort_key=c", says: "both"},
 		{want: errInvalid, line: "DELETE records/a/b", body: "{}", says: "no body"},
