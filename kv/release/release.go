@@ -86,10 +86,22 @@ const (
 	LeaderZones Feature = 9
 	// Queries brings expressions to model records: filters, conditions, updates of fields, and secondary indexes.
 	Queries Feature = 9
+	// Scans lets a select have filters on keys, an order, aggregates and several shards.
+	Scans Feature = 10
+	// Arrays adds the elements of arrays, sizes and comparisons without case to filters, updates and indexes.
+	Arrays Feature = 10
+	// ExactChanges has the feed judge expiries as the write did, and treat joined commands as separate writes.
+	ExactChanges Feature = 10
+	// GroupOwners lets a consumer group have an owner, and report that it does not advance.
+	GroupOwners Feature = 10
+	// ReadyIndexes keeps the indexes of a shard ready when a bulk load brings it no records.
+	ReadyIndexes Feature = 10
+	// DiskReserve has background work wait while the disk of any replica is low.
+	DiskReserve Feature = 10
 )
 
 // Latest is the highest level of this build.
-const Latest = 9
+const Latest = 10
 
 // In reports whether a cluster at a level has the feature.
 func (f Feature) In(level int32) bool { return level >= int32(f) }
