@@ -121,7 +121,7 @@ type Daily struct {
 // Bottom is what a compaction does with the last level, where most records lie.
 type Bottom uint8
 
-// The choices of Bottom. replica/engine/rocks/db.cc has them in the same order.
+// The choices of Bottom. replica/engine/rocks/native/src/db.cc has them in the same order.
 const (
 	BottomOnce  Bottom = iota // rewritten, but for what this compaction put there
 	BottomForce               // rewritten, all of it

@@ -31,7 +31,7 @@ type Passed struct {
 }
 
 // Row locates one row in the buffer of a Page: key bytes at Off, value bytes
-// right behind. The layout is shared with struct arion_row of rocks/shim.h.
+// right behind. The layout is shared with struct arion_row of rocks/native/src/shim.h.
 type Row struct {
 	Off, KeyLen, ValueLen uint32
 }

@@ -18,7 +18,7 @@
 //	│ own u64 BE │ key u64 BE │
 //	┴────────────┴────────────┴
 //
-// The compaction filter in replica/engine/rocks/filter.cc reads fmt and expire
+// The compaction filter in replica/engine/rocks/native/src/filter.cc reads fmt and expire
 // at these offsets: change both or neither, and only under a new Format.
 package record
 

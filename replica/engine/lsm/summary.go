@@ -7,7 +7,7 @@ import (
 )
 
 // Summary describes the content of a table in about a kilobyte. It is stored as a table property.
-// rocks/summary.cc writes it, and has the layout.
+// rocks/native/src/summary.cc writes it, and has the layout.
 type Summary struct {
 	// Records counts the puts of keys that are not internal.
 	Records uint64
@@ -99,7 +99,7 @@ func share[N uint64 | int | float64](part, whole N) float64 {
 	return min(1, float64(part)/float64(whole))
 }
 
-// Decoder reads what rocks/encode.h writes. After the first malformed field, all read as zero.
+// Decoder reads what rocks/native/src/encode.h writes. After the first malformed field, all read as zero.
 type Decoder struct {
 	Rest   []byte
 	Failed bool

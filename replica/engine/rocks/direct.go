@@ -2,7 +2,7 @@ package rocks
 
 // #cgo noescape arion_probe_key
 // #cgo nocallback arion_probe_key
-// #include "shim.h"
+// #include "native/src/shim.h"
 import "C"
 
 import (

@@ -1,6 +1,6 @@
 package rocks
 
-// #include "shim.h"
+// #include "native/src/shim.h"
 import "C"
 
 import (

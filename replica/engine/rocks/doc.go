@@ -1,6 +1,6 @@
 // Package rocks keeps shards in RocksDB, one database each.
 //
-// All of it goes through a few C++ files of our own (shim.h) and costs one crossing
+// All of it goes through a few C++ files of our own (package native) and costs one crossing
 // per page of rows, batch or multi-get. The compaction filter and the prefix extractor
 // are C++, too. Nothing there calls back into Go, except for hook.go.
 //

@@ -2,7 +2,7 @@ package rocks
 
 // #cgo noescape arion_iter_next
 // #cgo nocallback arion_iter_next
-// #include "shim.h"
+// #include "native/src/shim.h"
 import "C"
 
 import (

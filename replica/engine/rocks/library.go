@@ -1,7 +1,7 @@
 package rocks
 
 // #include <stdlib.h>
-// #include "shim.h"
+// #include "native/src/shim.h"
 import "C"
 
 import (

@@ -2,7 +2,7 @@ package rocks
 
 // #cgo noescape arion_multi_get
 // #cgo nocallback arion_multi_get
-// #include "shim.h"
+// #include "native/src/shim.h"
 import "C"
 
 import (

@@ -5,7 +5,7 @@ package rocks
 // #cgo nocallback arion_finish_fetch
 // #cgo noescape arion_apply
 // #cgo nocallback arion_apply
-// #include "shim.h"
+// #include "native/src/shim.h"
 import "C"
 
 import (

@@ -2,7 +2,7 @@ package rocks
 
 // #cgo noescape arion_file_read
 // #cgo nocallback arion_file_read
-// #include "shim.h"
+// #include "native/src/shim.h"
 import "C"
 
 import (

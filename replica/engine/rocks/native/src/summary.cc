@@ -23,7 +23,7 @@ namespace {
 using rocksdb::Slice;
 using rocksdb::Status;
 
-constexpr uint64_t kFormat = 1;
+constexpr uint64_t kSummaryFormat = 1;
 constexpr size_t kMaxSamples = 128;   // lsm.MaxSamples
 constexpr size_t kMaxLandmarks = 32;  // at least half of them are used
 constexpr size_t kLandmarkLen = 96;   // enough to tell whether a range of sort keys covers a record
@@ -70,7 +70,7 @@ class Collector final : public rocksdb::TablePropertiesCollector {
   Status Finish(rocksdb::UserCollectedProperties* properties) override {
     EndSlot();
     Encoder e;
-    for (const uint64_t n : {kFormat, records_, bytes_, delete_bytes_, dense_deletes_}) e.Number(n);
+    for (const uint64_t n : {kSummaryFormat, records_, bytes_, delete_bytes_, dense_deletes_}) e.Number(n);
     e.Number(expiries_.size());
     for (const auto& [bucket, expiry] : expiries_) {
       e.Number(expiry.latest);
@@ -170,7 +170,7 @@ class Collector final : public rocksdb::TablePropertiesCollector {
   uint64_t slot_puts_ = 0, slot_deletes_ = 0;
 };
 
-class Factory final : public rocksdb::TablePropertiesCollectorFactory {
+class CollectorFactory final : public rocksdb::TablePropertiesCollectorFactory {
  public:
   const char* Name() const override { return kSummaryProperty; }
   rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override { return new Collector; }
@@ -178,6 +178,6 @@ class Factory final : public rocksdb::TablePropertiesCollectorFactory {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> Summaries() { return std::make_shared<Factory>(); }
+std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> Summaries() { return std::make_shared<CollectorFactory>(); }
 
 }  // namespace arion

@@ -179,9 +179,9 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   const std::string path_;
 };
 
-class Files final : public rocksdb::FileSystemWrapper {
+class TableFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  Files() : FileSystemWrapper(FileSystem::Default()) {}
+  TableFileSystem() : FileSystemWrapper(FileSystem::Default()) {}
 
   const char* Name() const override { return "arion.TableFiles"; }
 
@@ -200,7 +200,7 @@ class Files final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> TableFiles() { return std::make_shared<Files>(); }
+std::shared_ptr<rocksdb::FileSystem> TableFiles() { return std::make_shared<TableFileSystem>(); }
 
 MemoryOnly::MemoryOnly(bool on) { memory_only = on ? this : nullptr; }
 bool MemoryOnly::Refusing() { return memory_only != nullptr && memory_only->missed_; }

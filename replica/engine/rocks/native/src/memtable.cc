@@ -510,9 +510,9 @@ MemTableRep::Iterator* SlotTable::GetIterator(rocksdb::Arena* arena) {
   return new SlotIterator(this, arena != nullptr);
 }
 
-class Factory final : public rocksdb::MemTableRepFactory {
+class MemtableFactory final : public rocksdb::MemTableRepFactory {
  public:
-  explicit Factory(std::shared_ptr<Unflushed> unflushed) : unflushed_(std::move(unflushed)) {}
+  explicit MemtableFactory(std::shared_ptr<Unflushed> unflushed) : unflushed_(std::move(unflushed)) {}
 
   const char* Name() const override { return "arion.Slots"; }
 
@@ -545,7 +545,7 @@ rocksdb::Iterator* NewForwardIterator(rocksdb::DB* db, const rocksdb::ReadOption
 }
 
 std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<Unflushed> unflushed) {
-  return std::make_shared<Factory>(std::move(unflushed));
+  return std::make_shared<MemtableFactory>(std::move(unflushed));
 }
 
 }  // namespace arion

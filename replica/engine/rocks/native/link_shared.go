@@ -1,6 +1,6 @@
 //go:build !static
 
-package rocks
+package native
 
 // The system's shared RocksDB brings its compression libraries along.
 

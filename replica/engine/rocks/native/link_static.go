@@ -1,6 +1,6 @@
 //go:build static
 
-package rocks
+package native
 
 // With the tag "static", RocksDB and what it is built on are part of the program, which then needs
 // only libc and libm. This takes a linker for ELF. readwatch.cc explains the two wrapped functions.
