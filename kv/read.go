@@ -124,8 +124,13 @@ type Rows struct {
 	Status Status
 	// Open is the number for a Resume, 0 if there is nothing to go on with.
 	Open Resume
-	// Next is the first stored key that an Incomplete Range has not examined.
+	// Next is the first position that a read has not examined, and Stop says why. For a Range it is a stored key.
 	Next []byte
+	Stop Stop
+	// Work is what the read has cost.
+	Work Work
+	// Selected describes the page of a Select.
+	Selected *Selected
 	// Count is the number of records.
 	Count int
 	// CountOnly says that nobody asked for the records themselves.
@@ -134,6 +139,35 @@ type Rows struct {
 	// and values.
 	Encoded Encoded
 	Bytes   int
+}
+
+// Stop says why a page has ended. The numbers are on the wire.
+type Stop uint8
+
+// The reasons.
+const (
+	StopAtEnd   Stop = iota // nothing is left
+	StopAtRows              // Want.MaxRows
+	StopAtBytes             // Want.MaxBytes, or the memory for answers
+	StopAtWork              // the limit on what a page examines
+	StopAtTime              // the table's limit on the time of a read
+	StopAtDisk              // the rest is not in memory, and the read cannot begin again
+)
+
+// Work is what a read has examined, whatever it has returned.
+type Work struct {
+	// Rows counts the records and index entries that were walked, and Lookups the records that were fetched by key.
+	Rows, Lookups int
+	// Bytes is what the engine has delivered for them.
+	Bytes int
+	// Filtered is the bytes of values that expressions have gone through, once for each pass.
+	Filtered int
+}
+
+// Cost weighs the work. Its unit is one pass over one byte of a value, which takes about a nanosecond.
+func (w *Work) Cost() int {
+	const rowCost, lookupCost = 256, 4 << 10
+	return w.Rows*rowCost + w.Lookups*lookupCost + w.Bytes + w.Filtered
 }
 
 // Encoded is records as an Encoder wrote them.

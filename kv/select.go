@@ -1,18 +1,15 @@
 package kv
 
 import (
-	"encoding/binary"
-	"fmt"
-
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 )
 
-// Select is a Query for one page of the records that pass a filter, in one shard of a table of model records. Package
-// query plans it, and merges the pages of all shards.
+// Select is a Query for one page of the records that pass a filter, in a table of model records. Package query plans
+// it, and merges the pages of all shards. Each shard answers from one moment. See docs/formats/select.md.
 //
-// The key of each returned row is its position: the stored key, or the record's position in the index that was used; see
-// package fieldindex. Rows come in the order of the walk, and Rows.Next holds an encoded Selected.
+// The key of each returned row is its position: the stored key, or the record's position in the index that was used;
+// see package fieldindex. Rows come in the order of the walk, and Rows.Selected describes the page.
 type Select struct {
 	Mode SelectMode
 	// Slots are read as far as the shard of the first slot has them.
@@ -26,7 +23,59 @@ type Select struct {
 	Positions expr.Span
 	Reverse   bool
 	Want
+
+	// Servers before release.Scans refuse a request with any of the following fields.
+
+	// Tests must all hold, besides Where. There are at most MaxPartTests.
+	Tests []PartTest
+	// Order and Fold are the order and the aggregates, as package query encodes them.
+	Order, Fold []byte
+	Hints
 }
+
+// Hints change what a Select costs, and never what the whole query returns.
+type Hints struct {
+	Turn Turn
+	// Also has the slots of further shards, at most MaxAlso, which the same server is believed to lead. They are read
+	// from the same Positions and merged into the page, if the server can answer for them at once.
+	Also []key.Slots
+	// Strict ends the page before a record that would exceed MaxBytes, even if that is the first.
+	Strict bool
+}
+
+// The limits of a Select.
+const (
+	MaxPartTests = 16
+	MaxAlso      = 63
+)
+
+// Turn says where a request stands in its query, so that a query counts once against a limit on requests. The numbers
+// are on the wire.
+type Turn uint8
+
+// The turns.
+const (
+	TurnUnknown Turn = iota // the server judges by the slots and positions
+	TurnFirst               // the first request of a query without a cursor
+	TurnResumed             // the first request of a query with a cursor
+	TurnFurther             // any other request
+)
+
+// PartTest is a Filter on one part of a record.
+type PartTest struct {
+	Of RecordPart
+	Filter
+}
+
+// RecordPart names a part of a record. The numbers are on the wire.
+type RecordPart uint8
+
+// The parts.
+const (
+	OfHashKey RecordPart = iota
+	OfSortKey
+	OfValue
+)
 
 // Choice says by which index a Select may read.
 type Choice struct {
@@ -44,12 +93,15 @@ type Choice struct {
 // SelectMode says what a Select returns. The numbers are on the wire.
 type SelectMode uint8
 
-// The modes.
+// The modes. Those from SelectPlan on came with release.Scans.
 const (
 	SelectRecords  SelectMode = iota
 	SelectCount               // only Selected.Count
 	SelectMissing             // the records that the named index lacks, by their stored keys
 	SelectProgress            // only Selected.Built
+	SelectPlan                // only the choice of index, and what else Selected tells without a read
+	SelectFold                // one row for each group of the records that the page has examined
+	endOfSelectModes
 )
 
 // Selected describes the page that answers a Select.
@@ -62,10 +114,25 @@ type Selected struct {
 	IndexID uint64
 	// Built is the slot up to which the shard has built that index.
 	Built uint32
-	// Count is the number of records that have passed, and Examined the number of records or index entries that were tested.
+	// Count is the number of records that have passed, and Examined the number of records or index entries that were
+	// tested.
 	Count, Examined int
 	// Next is the first position that was not examined, or empty at the end.
 	Next []byte
+
+	// Extended says that the request was, and that the following fields are sent.
+	Extended bool
+	Stop     Stop
+	// Also has all slots of the shard for each element of Hints.Also, or no slots if that was not read. It may be
+	// shorter, which says the same of the rest.
+	Also []key.Slots
+	// Reason explains the choice of index, or the obstacle Unanswerable.
+	Reason string
+	// Ordering tells package query how the rows are ordered.
+	Ordering []byte
+	// Secret is the same in all shards of the table for all its life, and only its readers learn it. It is the key
+	// that seals cursors.
+	Secret []byte
 }
 
 // Obstacle says why a Select has read nothing. The numbers are on the wire.
@@ -79,7 +146,19 @@ const (
 	IndexChanged           // since the earlier pages
 	IndexNotReady          // it is being built
 	TooMuchHidden          // the time ran out among records that the caller may not see
+	Unanswerable           // see Selected.Reason
 )
+
+// NeedsScans reports whether q asks for something that servers before release.Scans cannot do.
+func (q *Select) NeedsScans() bool {
+	return q.Mode >= SelectPlan || len(q.Tests)+len(q.Order)+len(q.Fold) > 0
+}
+
+// Extended reports whether q is sent in the form that servers before release.Scans refuse. Unless q.NeedsScans, they
+// accept it without its Hints.
+func (q *Select) Extended() bool {
+	return q.NeedsScans() || q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict
+}
 
 func (*Select) query() {}
 
@@ -88,70 +167,9 @@ func (q *Select) Place() Place { return placeAt(uint16(q.Slots.From), q.Slots.Va
 
 // Visit implements Operation.
 func (q *Select) Visit(v Visitor) {
-	if v.Key(AsHashKey, q.HashKey); len(q.HashKey) == 0 {
+	v.Key(AsHashKey, q.HashKey)
+	if len(q.HashKey) == 0 {
 		lower, upper := q.Slots.Bounds()
 		v.Reach(Reach{Kind: ReadsSpan, Span: Span{Lower: lower, Upper: upper}})
 	}
-}
-
-func (q *Select) appendTo(dst []byte) []byte {
-	dst = appendSlots(append(q.Want.appendTo(dst), byte(q.Mode)), q.Slots)
-	dst = appendOpenSpan(appendOpenSpan(dst, expr.Span(q.SortKeys)), q.Positions)
-	dst = appendBool(appendText(appendText(dst, q.Where.Encoded()), q.Fields.Encoded()), q.Reverse)
-	dst = appendBool(appendBool(appendText(dst, []byte(q.Index)), q.MayScan), q.Settled)
-	return binary.AppendUvarint(binary.AppendUvarint(dst, q.OlderThan), q.Chosen)
-}
-
-// DecodeSelect reads a Select that AppendQuery wrote, and aliases b. Errors wrap ErrWire.
-func DecodeSelect(b []byte) (*Select, error) {
-	f := fields{rest: b}
-	if kind, q := f.u8(), f.selection(); kind == wireSelect && !f.bad && len(f.rest) == 0 {
-		return q, nil
-	}
-	return nil, fmt.Errorf("%w: query of %d bytes", ErrWire, len(b))
-}
-
-func (f *fields) selection() *Select {
-	q := &Select{Want: f.want(), Mode: SelectMode(f.u8()), Slots: f.slots(), SortKeys: SortKeys(f.openSpan()), Positions: f.openSpan()}
-	where, badFilter := expr.DecodeFilter(f.text())
-	paths, badPaths := expr.DecodePaths(f.text())
-	q.Where, q.Fields, q.Reverse = where, paths, f.flag()
-	q.Choice = Choice{Index: string(f.text()), MayScan: f.flag(), Settled: f.flag(), OlderThan: f.uvarint(), Chosen: f.uvarint()}
-	f.bad = f.bad || badFilter != nil || badPaths != nil || q.Mode > SelectProgress || !q.Slots.Valid() || len(q.HashKey) > key.MaxHashKeyLen ||
-		q.Mode >= SelectMissing && q.Index == ""
-	return q
-}
-
-func appendOpenSpan(dst []byte, s expr.Span) []byte {
-	return appendBool(appendText(appendText(dst, s.From), s.To), s.To == nil)
-}
-
-func (f *fields) openSpan() expr.Span {
-	s := expr.Span{From: f.text(), To: f.text()}
-	if f.flag() {
-		s.To = nil
-	} else if s.To == nil {
-		s.To = []byte{}
-	}
-	return s
-}
-
-// AppendTo appends the encoded description.
-func (s *Selected) AppendTo(dst []byte) []byte {
-	dst = appendText(append(appendSlots(dst, s.Shard), byte(s.Obstacle)), []byte(s.Index))
-	dst = binary.BigEndian.AppendUint32(binary.AppendUvarint(dst, s.IndexID), s.Built)
-	return appendText(appendCount(appendCount(dst, s.Count), s.Examined), s.Next)
-}
-
-// CutSelected takes a Selected off b, and aliases b. Errors wrap ErrWire.
-func CutSelected(b []byte) (s Selected, rest []byte, _ error) {
-	f := fields{rest: b}
-	s = Selected{
-		Shard: f.slots(), Obstacle: Obstacle(f.u8()), Index: string(f.text()), IndexID: f.uvarint(), Built: f.u32(),
-		Count: f.limit(), Examined: f.limit(), Next: f.text(),
-	}
-	if f.bad || !s.Shard.Valid() {
-		return s, nil, fmt.Errorf("%w: page of %d bytes", ErrWire, len(b))
-	}
-	return s, f.rest, nil
 }

@@ -42,6 +42,7 @@ func (r *Reader) selectRows(v View, q *kv.Select) (kv.Rows, error) {
 	r.Examined.Add(uint64(s.Answer.Examined))
 	s.Answer.Count = s.out.count
 	rows, err := s.out.answer(false, err)
+	s.Answer.Extended = q.Extended()
 	rows.Next = s.Answer.AppendTo(nil)
 	return rows, err
 }

@@ -1,0 +1,171 @@
+package kv
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// This file encodes a Select and its answer. See docs/formats/select.md.
+
+// extendedPage is the bit of the obstacle's byte that stands for Selected.Extended.
+const extendedPage = 0x80
+
+func (q *Select) appendTo(dst []byte) []byte {
+	dst = appendSlots(append(q.Want.appendTo(dst), byte(q.Mode)), q.Slots)
+	dst = appendOpenSpan(appendOpenSpan(dst, expr.Span(q.SortKeys)), q.Positions)
+	dst = appendBool(appendText(appendText(dst, q.Where.Encoded()), q.Fields.Encoded()), q.Reverse)
+	dst = appendBool(appendBool(appendText(dst, []byte(q.Index)), q.MayScan), q.Settled)
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, q.OlderThan), q.Chosen)
+	if !q.Extended() {
+		return dst
+	}
+	dst = appendBool(append(dst, byte(q.Turn)), q.Strict)
+	dst = appendShards(dst, q.Also)
+	dst = appendCount(dst, len(q.Tests))
+	for _, t := range q.Tests {
+		dst = t.appendTo(append(dst, byte(t.Of)))
+	}
+	return appendText(appendText(dst, q.Order), q.Fold)
+}
+
+// DecodeSelect reads a Select that AppendQuery wrote, and aliases b. Errors wrap ErrWire.
+func DecodeSelect(b []byte) (*Select, error) {
+	f := fields{rest: b}
+	kind, q := f.u8(), f.selection()
+	if kind != wireSelect || f.bad || len(f.rest) > 0 {
+		return nil, fmt.Errorf("%w: query of %d bytes", ErrWire, len(b))
+	}
+	return q, nil
+}
+
+func (f *fields) selection() *Select {
+	q := &Select{
+		Want: f.want(), Mode: SelectMode(f.u8()), Slots: f.slots(),
+		SortKeys: SortKeys(f.openSpan()), Positions: f.openSpan(),
+	}
+	var badFilter, badPaths error
+	q.Where, badFilter = expr.DecodeFilter(f.text())
+	q.Fields, badPaths = expr.DecodePaths(f.text())
+	q.Reverse = f.flag()
+	q.Choice = Choice{
+		Index: string(f.text()), MayScan: f.flag(), Settled: f.flag(), OlderThan: f.uvarint(), Chosen: f.uvarint(),
+	}
+	extended := len(f.rest) > 0
+	if extended {
+		q.Hints = Hints{Turn: Turn(f.u8()), Strict: f.flag(), Also: f.shards()}
+		for range f.atMost(MaxPartTests) {
+			q.Tests = append(q.Tests, PartTest{Of: RecordPart(f.u8()), Filter: f.filter()})
+		}
+		q.Order = f.optional()
+		q.Fold = f.optional()
+	}
+	f.bad = f.bad || badFilter != nil || badPaths != nil || extended != q.Extended() || !q.valid()
+	return q
+}
+
+func (q *Select) valid() bool {
+	for _, t := range q.Tests {
+		if t.Of > OfValue || t.Match > MatchSuffix {
+			return false
+		}
+	}
+	for _, slots := range q.Also {
+		if !slots.Valid() {
+			return false
+		}
+	}
+	if (q.Mode == SelectMissing || q.Mode == SelectProgress) && q.Index == "" {
+		return false
+	}
+	return q.Mode < endOfSelectModes && q.Turn <= TurnFurther && q.Slots.Valid() && len(q.HashKey) <= key.MaxHashKeyLen
+}
+
+// atMost reads the length of a list.
+func (f *fields) atMost(most int) int {
+	n := f.limit()
+	if n > most {
+		f.bad = true
+		return 0
+	}
+	return n
+}
+
+// optional reads a byte string, and returns nil for an empty one.
+func (f *fields) optional() []byte {
+	b := f.text()
+	if len(b) == 0 {
+		return nil
+	}
+	return b
+}
+
+func appendShards(dst []byte, shards []key.Slots) []byte {
+	dst = appendCount(dst, len(shards))
+	for _, slots := range shards {
+		dst = appendSlots(dst, slots)
+	}
+	return dst
+}
+
+func (f *fields) shards() (shards []key.Slots) {
+	for range f.atMost(MaxAlso) {
+		shards = append(shards, f.slots())
+	}
+	return shards
+}
+
+func appendOpenSpan(dst []byte, s expr.Span) []byte {
+	return appendBool(appendText(appendText(dst, s.From), s.To), s.To == nil)
+}
+
+func (f *fields) openSpan() expr.Span {
+	s := expr.Span{From: f.text(), To: f.text()}
+	endless := f.flag()
+	if endless {
+		s.To = nil
+	} else if s.To == nil {
+		s.To = []byte{}
+	}
+	return s
+}
+
+// AppendTo appends the encoded description.
+func (s *Selected) AppendTo(dst []byte) []byte {
+	obstacle := byte(s.Obstacle)
+	if s.Extended {
+		obstacle |= extendedPage
+	}
+	dst = appendText(append(appendSlots(dst, s.Shard), obstacle), []byte(s.Index))
+	dst = binary.BigEndian.AppendUint32(binary.AppendUvarint(dst, s.IndexID), s.Built)
+	dst = appendText(appendCount(appendCount(dst, s.Count), s.Examined), s.Next)
+	if !s.Extended {
+		return dst
+	}
+	dst = appendShards(append(dst, byte(s.Stop)), s.Also)
+	return appendText(appendText(appendText(dst, []byte(s.Reason)), s.Ordering), s.Secret)
+}
+
+// CutSelected takes a Selected off b, and aliases b. Errors wrap ErrWire.
+func CutSelected(b []byte) (s Selected, rest []byte, _ error) {
+	f := fields{rest: b}
+	s = Selected{
+		Shard: f.slots(), Obstacle: Obstacle(f.u8()), Index: string(f.text()), IndexID: f.uvarint(), Built: f.u32(),
+		Count: f.limit(), Examined: f.limit(), Next: f.text(),
+	}
+	if s.Obstacle&extendedPage != 0 {
+		s.Obstacle &^= extendedPage
+		s.Extended = true
+		s.Stop = Stop(f.u8())
+		s.Also = f.shards()
+		s.Reason = string(f.text())
+		s.Ordering = f.optional()
+		s.Secret = f.optional()
+	}
+	if f.bad || !s.Shard.Valid() {
+		return s, nil, fmt.Errorf("%w: page of %d bytes", ErrWire, len(b))
+	}
+	return s, f.rest, nil
+}
