@@ -99,6 +99,9 @@ func (co *coordination) attempt(ctx context.Context) (kv.Verdict, error) {
 	default:
 		v, err = a.commit(ctx)
 	}
+	if len(co.doubtful) > 0 { // only this table can have the receipt
+		co.client.OnlyTable = to.table
+	}
 	if len(v.Results) > shown && a.plan != nil {
 		v.Results = v.Results[:shown]
 	}
@@ -325,7 +328,7 @@ func (a *attempt) preferUnmet(ctx context.Context, failure kv.Verdict) (kv.Verdi
 		return failure, nil
 	}
 	as := a.client
-	as.stage = gate.Further
+	as.stage, as.OnlyTable = gate.Further, a.to.table
 	v, err := a.rt.Transact(ctx, as, &tests)
 	if err != nil || v.Status != kv.Unmet {
 		return failure, err

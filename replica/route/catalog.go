@@ -80,6 +80,21 @@ func (rt *Router) FindTable(ctx context.Context, who *auth.Caller, ref TableRef)
 	return t, err
 }
 
+// RefindTable is FindTable for a caller who suspects that its result is out of date. It asks the meta servers.
+func (rt *Router) RefindTable(ctx context.Context, who *auth.Caller, ref TableRef) (*Description, error) {
+	if _, err := rt.knownTable(who, ref, time.Now()); err != nil {
+		return nil, err
+	}
+	return rt.fetchTable(ctx, who, ref)
+}
+
+// IsReplaced reports whether a call or a transaction has changed nothing because its TableRef has passed to another
+// table than the one that it had to stay with.
+func IsReplaced(err error) bool { return errors.Is(err, errReplaced) }
+
+// TableID returns the id of the table that has answered a successful call.
+func (c *Call) TableID() int32 { return c.state.table.ID }
+
 // knownTable is FindTable without waiting. It returns neither a table nor an error if fetchTable is needed.
 func (rt *Router) knownTable(who *auth.Caller, ref TableRef, now time.Time) (*Description, error) {
 	switch {

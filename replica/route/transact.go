@@ -31,6 +31,8 @@ type Client struct {
 	Trace *[24]byte
 	// Riders, if set, go along with the commit of a transaction on one hash key. A plan may still change them.
 	Riders *kv.Riders
+	// OnlyTable, unless 0, is the id that Table must stand for; see IsReplaced.
+	OnlyTable int32
 
 	stage gate.Stage
 }
@@ -137,6 +139,8 @@ func (rt *Router) targetOf(ctx context.Context, c Client) (target, error) {
 		return target{}, err
 	case t == nil:
 		return target{}, ErrNoTable
+	case c.OnlyTable != 0 && t.ID != c.OnlyTable:
+		return target{}, errReplaced
 	case !rt.Transacts():
 		return target{}, kv.ErrTransactionLevel
 	}
