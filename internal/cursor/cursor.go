@@ -73,11 +73,42 @@ func (c *Cursor) Int() int64 {
 // 0 for one that is cut off or too large.
 func (c *Cursor) skip(n int) {
 	if n <= 0 {
-		c.Fail("number")
+		c.Fail("number cut short or too large")
 		return
 	}
 	c.buf = c.buf[n:]
 }
+
+// UpTo reads an unsigned varint. A number above the limit is a fault.
+func (c *Cursor) UpTo(limit uint64) uint64 {
+	v := c.Uint()
+	if v > limit {
+		c.Fail("number out of range")
+		return 0
+	}
+	return v
+}
+
+// Bytes returns the next n bytes without copying them. Their capacity is clipped, so that
+// appending to them cannot overwrite the next field.
+func (c *Cursor) Bytes(n uint64) []byte {
+	if n > uint64(len(c.buf)) {
+		c.Fail("cut short")
+		return nil
+	}
+	b := c.buf[:n:n]
+	c.buf = c.buf[n:]
+	return b
+}
+
+// Field reads a length as an unsigned varint, and then that many bytes.
+func (c *Cursor) Field() []byte { return c.Bytes(c.Uint()) }
+
+// Rest reads all remaining bytes.
+func (c *Cursor) Rest() []byte { return c.Bytes(uint64(len(c.buf))) }
+
+// Unread returns the remaining bytes, and stays before them.
+func (c *Cursor) Unread() []byte { return c.buf }
 
 // Text reads n bytes.
 func (c *Cursor) Text(n int) string {

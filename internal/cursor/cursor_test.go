@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/arionkv/arion/internal/cursor"
 )
 
@@ -83,6 +85,25 @@ func ExampleCursor() {
 	}
 	// Output:
 	// hi 7 <nil>
-	// hi 0 bad greeting: number
+	// hi 0 bad greeting: number cut short or too large
 	// hi 7 bad greeting: trailing bytes
+}
+
+func TestFieldsAreReadInPlaceAndCannotGrow(t *testing.T) {
+	c := cursor.New([]byte("\x02ab\x07cd"), errMessage)
+	field := c.Field()
+	require.Equal(t, "ab", string(field))
+	require.Equal(t, 2, cap(field))
+	require.EqualValues(t, 7, c.UpTo(7))
+	require.Equal(t, "cd", string(c.Unread()))
+	require.Equal(t, "cd", string(c.Rest()))
+	require.NoError(t, c.Finish())
+
+	c = cursor.New([]byte("\x03ab"), errMessage)
+	require.Nil(t, c.Field())
+	require.ErrorIs(t, c.Finish(), errMessage)
+
+	c = cursor.New([]byte{8}, errMessage)
+	require.Zero(t, c.UpTo(7))
+	require.ErrorIs(t, c.Finish(), errMessage)
 }

@@ -73,12 +73,6 @@ const (
 	firstOfValkey     = 80
 )
 
-// HasMagic reports whether head is the beginning of an RDB file. It needs nine bytes.
-func HasMagic(head []byte) bool {
-	_, ok := versionOf(head)
-	return ok
-}
-
 func versionOf(head []byte) (version uint64, ok bool) {
 	for _, magic := range []string{"REDIS00", "VALKEY0"} {
 		if len(head) >= magicLen && bytes.HasPrefix(head, []byte(magic)) {

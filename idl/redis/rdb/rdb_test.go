@@ -168,7 +168,8 @@ func FuzzReader(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		if _, err := contents(strings.NewReader(text)); err == nil {
-			require.True(t, HasMagic([]byte(text)))
+			_, known := versionOf([]byte(text))
+			require.True(t, known)
 		}
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/arionkv/arion/internal/cursor"
 )
 
 // Numbers are unsigned varints, a flag or a kind is one byte, a target is its length and its bytes,
@@ -25,10 +27,10 @@ func (e *Entry) AppendTo(dst []byte) []byte {
 
 // DecodeEntry is the inverse of Entry.AppendTo. The command of the result is a part of data.
 func DecodeEntry(data []byte) (Entry, error) {
-	f := fields{rest: data}
-	e := Entry{Kind: EntryKind(f.byteUpTo(byte(EntryChange))), Index: f.number(), Term: f.number()}
-	e.Cmd = f.bytes(uint64(len(f.rest)))
-	return decoded(e, "entry", f.end())
+	f := fieldsOf(data)
+	e := Entry{Kind: EntryKind(f.byteUpTo(byte(EntryChange))), Index: f.Uint(), Term: f.Uint()}
+	e.Cmd = f.bytes(uint64(f.Len()))
+	return decoded(e, "entry", f.Finish())
 }
 
 // AppendTo appends the encoding of c.
@@ -41,9 +43,9 @@ func (c Change) AppendTo(dst []byte) []byte {
 
 // DecodeChange is the inverse of Change.AppendTo.
 func DecodeChange(data []byte) (Change, error) {
-	f := fields{rest: data}
-	c := Change{Kind: ChangeKind(f.byteUpTo(byte(AddNonVoter))), Founding: f.flag(), ReplicaID: f.number(), After: f.number(), Target: f.target()}
-	return decoded(c, "change of members", f.end())
+	f := fieldsOf(data)
+	c := Change{Kind: ChangeKind(f.byteUpTo(byte(AddNonVoter))), Founding: f.flag(), ReplicaID: f.Uint(), After: f.Uint(), Target: f.target()}
+	return decoded(c, "change of members", f.Finish())
 }
 
 // AppendTo appends the encoding of s.
@@ -60,10 +62,10 @@ func (s Snapshot) AppendTo(dst []byte) []byte {
 
 // DecodeSnapshot is the inverse of Snapshot.AppendTo.
 func DecodeSnapshot(data []byte) (Snapshot, error) {
-	f := fields{rest: data}
-	s := Snapshot{Index: f.number(), Term: f.number(), DataIndex: f.number(), Received: f.flag()}
-	s.Members = Members{Index: f.number(), Voting: readMap(&f, f.target), NonVoting: readMap(&f, f.target), Removed: readMap(&f, f.flag)}
-	return decoded(s, "snapshot record", f.end())
+	f := fieldsOf(data)
+	s := Snapshot{Index: f.Uint(), Term: f.Uint(), DataIndex: f.Uint(), Received: f.flag()}
+	s.Members = Members{Index: f.Uint(), Voting: readMap(&f, f.target), NonVoting: readMap(&f, f.target), Removed: readMap(&f, f.flag)}
+	return decoded(s, "snapshot record", f.Finish())
 }
 
 // AppendTo appends the encoding of b.
@@ -73,9 +75,9 @@ func (b Bootstrap) AppendTo(dst []byte) []byte {
 
 // DecodeBootstrap is the inverse of Bootstrap.AppendTo.
 func DecodeBootstrap(data []byte) (Bootstrap, error) {
-	f := fields{rest: data}
+	f := fieldsOf(data)
 	b := Bootstrap{Join: f.flag(), Members: readMap(&f, f.target)}
-	return decoded(b, "bootstrap record", f.end())
+	return decoded(b, "bootstrap record", f.Finish())
 }
 
 func appendFlag(dst []byte, set bool) []byte {
@@ -106,75 +108,41 @@ func decoded[T any](v T, what string, err error) (T, error) {
 	return v, nil
 }
 
-var errCutShort = errors.New("it is cut short")
+var errMalformed = errors.New("malformed")
 
-// fields reads one value after another. After the first error all reads return zero, and end reports it.
-type fields struct {
-	rest []byte
-	err  error
-}
+// fields reads the values of this package's encodings.
+type fields struct{ cursor.Cursor }
 
-func (f *fields) fail(err error) {
-	if f.err == nil {
-		f.rest, f.err = nil, err
-	}
-}
-
-// end returns the first error. Bytes that were not read are one too.
-func (f *fields) end() error {
-	if len(f.rest) > 0 {
-		return fmt.Errorf("%d bytes follow its end", len(f.rest))
-	}
-	return f.err
-}
+func fieldsOf(data []byte) fields { return fields{cursor.New(data, errMalformed)} }
 
 // bytes returns the next n bytes without copying them, or nil if n is 0.
 func (f *fields) bytes(n uint64) []byte {
-	if n > uint64(len(f.rest)) {
-		f.fail(errCutShort)
-		return nil
-	}
 	if n == 0 {
 		return nil
 	}
-	b := f.rest[:n:n]
-	f.rest = f.rest[n:]
-	return b
+	return f.Bytes(n)
 }
 
 func (f *fields) byteUpTo(limit byte) byte {
-	b := f.bytes(1)
-	if b == nil {
+	b := f.Byte()
+	if b > limit {
+		f.Fail(fmt.Sprintf("it has the unknown kind or flag %d", b))
 		return 0
 	}
-	if b[0] > limit {
-		f.fail(fmt.Errorf("it has the unknown kind or flag %d", b[0]))
-		return 0
-	}
-	return b[0]
+	return b
 }
 
 func (f *fields) flag() bool { return f.byteUpTo(1) == 1 }
 
-func (f *fields) number() uint64 {
-	v, n := binary.Uvarint(f.rest)
-	if n <= 0 {
-		f.fail(errors.New("a number is cut short or too large"))
-		return 0
-	}
-	f.rest = f.rest[n:]
-	return v
-}
-
-func (f *fields) target() Target { return Target(f.bytes(f.number())) }
+func (f *fields) target() Target { return Target(f.Field()) }
 
 // readMap grows the map item by item, so a false size allocates nothing.
 func readMap[V any](f *fields, readValue func() V) (m map[uint64]V) {
 	var previous uint64
-	for n := f.number(); n > 0 && f.err == nil; n-- {
-		id := f.number()
+	for n := f.Uint(); n > 0 && f.OK(); n-- {
+		id := f.Uint()
 		if m != nil && id <= previous {
-			f.fail(errors.New("its replica ids are not in ascending order"))
+			f.Fail("its replica ids are not in ascending order")
 		}
 		m, previous = withItem(m, id, readValue()), id
 	}

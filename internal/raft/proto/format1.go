@@ -32,28 +32,28 @@ const (
 // DecodeFormat1Entry decodes an entry of format 1. A change of members is translated to the present
 // encoding; any other command is a part of data.
 func DecodeFormat1Entry(data []byte) (Entry, error) {
-	f := fields{rest: data}
+	f := fieldsOf(data)
 	var numbers [format1Command]uint64
 	var cmd []byte
-	for f.err == nil {
+	for f.OK() {
 		tag := f.byteUpTo(math.MaxUint8)
 		if tag == format1End {
 			break
 		}
 		switch field := tag &^ format1Wide; {
 		case tag == format1Command:
-			cmd = f.bytes(f.number())
+			cmd = f.bytes(f.Uint())
 		case tag < format1Command:
-			numbers[field] = f.number()
+			numbers[field] = f.Uint()
 		case field < format1Command && field != format1Type:
 			if b := f.bytes(8); b != nil {
 				numbers[field] = binary.BigEndian.Uint64(b)
 			}
 		default:
-			f.fail(fmt.Errorf("it has the unknown field %#x", tag))
+			f.Fail(fmt.Sprintf("it has the unknown field %#x", tag))
 		}
 	}
-	e, err := Entry{Index: numbers[format1Index], Term: numbers[format1Term]}, f.end()
+	e, err := Entry{Index: numbers[format1Index], Term: numbers[format1Term]}, f.Finish()
 	if err == nil {
 		e.Kind, e.Cmd, err = format1Content(numbers[format1Type], cmd)
 	}
