@@ -69,6 +69,7 @@ func (t *Table) BatchGet(ctx context.Context, keys []Key) ([]GetResult, error) {
 
 // BatchGetAsync is BatchGet without waiting.
 func (t *Table) BatchGetAsync(ctx context.Context, keys []Key) *Deferred[[]GetResult] {
+	t = t.Pinned()
 	b := newBatch(ctx, t, "batch-get", make([]GetResult, len(keys)),
 		func(r *GetResult) error {
 			if errors.Is(r.Err, ErrNotFound) {
@@ -283,6 +284,7 @@ func (t *Table) BatchSetAsync(ctx context.Context, entries []Entry) *Deferred[[]
 		hashKey string
 		ttl     time.Duration
 	}
+	t = t.Pinned()
 	b := newWriteBatch(ctx, t, "batch-set", len(entries))
 	groups := groupBy(len(entries), func(i int) (group, bool) {
 		return group{string(entries[i].HashKey), entries[i].TTL}, len(entries[i].HashKey) > 0
@@ -310,6 +312,7 @@ func (t *Table) BatchDel(ctx context.Context, keys []Key) ([]error, error) {
 
 // BatchDelAsync is BatchDel without waiting.
 func (t *Table) BatchDelAsync(ctx context.Context, keys []Key) *Deferred[[]error] {
+	t = t.Pinned()
 	b := newWriteBatch(ctx, t, "batch-del", len(keys))
 	groups := groupBy(len(keys), func(i int) (string, bool) {
 		return string(keys[i].HashKey), len(keys[i].HashKey) > 0

@@ -141,7 +141,7 @@ func TestScanAllocations(t *testing.T) {
 	}
 	r, err := frame.SplitReply(frame.AppendReply(nil, &frame.Header{}, "ERR_OK", resp))
 	require.NoError(t, err)
-	s := (*client.Table)(nil).Scan([]byte("hash"), client.Range{}, client.ScanOptions{Reuse: true})
+	s := new(client.Table).Scan([]byte("hash"), client.Range{}, client.ScanOptions{Reuse: true})
 	perPage := testing.AllocsPerRun(100, func() {
 		n, err := s.DecodeForTest(r.Body)
 		if n != 1000 || err != nil {

@@ -120,8 +120,6 @@ type pendingCall struct {
 	// sameCount, if not 0, is the partition count for which the request was built. If the routing
 	// shows another count, the call fails with errRecount instead of being misrouted.
 	sameCount int32
-	// pin is set if the call is one of several that must go to the same table.
-	pin *pin
 	// transactionID is set for a Transaction that writes.
 	transactionID string
 
@@ -146,6 +144,8 @@ type pendingCall struct {
 	// suspected is set once the call has reported its leader to the routing.
 	suspected  bool
 	atFollower bool // the last attempt went to one; see WithMaxAge
+	claimed    bool // it counts in the claims of the table's pin
+	rerouted   bool // it has asked for routing because its pin names another table
 	// terms stand in frame from termsAt on, or nowhere if that is 0. clock dates their id.
 	terms   kv.Terms
 	termsAt int
@@ -271,19 +271,17 @@ func (c *pendingCall) dispatchAndUnlock(now wheel.Time) {
 	}
 	snap := c.t.route.Current()
 	if snap == nil {
-		c.state, c.atFollower = stateRouting, false
-		c.t.c.wheel.Arm(&c.timer, c.deadline)
-		if !c.t.route.Refresh(nil, c) {
-			c.dispatchAndUnlock(now) // known since a moment ago
-			return
-		}
-		c.mu.Unlock()
+		c.awaitRoutingAndUnlock(nil, now)
+		return
+	}
+	if !c.t.pin.claim(c, snap.Number) {
+		c.holdBackAndUnlock(snap, now)
 		return
 	}
 	// Only the table that may have applied a write knows its id.
 	replaced := c.maybe && c.snap != nil && c.snap.Number != snap.Number && (c.identifiedLocked() || c.transactionID != "")
 	c.snap = snap
-	if replaced || !c.pin.admits(snap.Number) {
+	if replaced {
 		c.failAndUnlock(ErrTableReplaced)
 		return
 	}
@@ -310,6 +308,17 @@ func (c *pendingCall) dispatchAndUnlock(now wheel.Time) {
 	default:
 		c.retryAndUnlock(backoffConnect, err, now)
 	}
+}
+
+// awaitRoutingAndUnlock dispatches the call again once there is routing newer than stale, which may be nil.
+func (c *pendingCall) awaitRoutingAndUnlock(stale *route.Snapshot, now wheel.Time) {
+	c.state, c.atFollower = stateRouting, false
+	c.t.c.wheel.Arm(&c.timer, c.deadline)
+	if !c.t.route.Refresh(stale, c) {
+		c.dispatchAndUnlock(now) // known since a moment ago
+		return
+	}
+	c.mu.Unlock()
 }
 
 // sendLocked queues one attempt on a connection to c.node. The request was encoded only once; each
@@ -367,7 +376,8 @@ func (c *pendingCall) OnReply(attempt uint32, r mux.Reply) {
 	} else {
 		c.primary.conn = nil
 	}
-	if r.OK() && !c.pin.answered(c.snap.Number) { // a parallel call was answered by another table
+	if r.OK() && !c.t.pin.settle(c.snap.Number) { // a cursor of another table was resumed meanwhile
+		c.maybe = c.op.write
 		c.failAndUnlock(ErrTableReplaced)
 		return
 	}
@@ -527,6 +537,7 @@ func (c *pendingCall) finishAndUnlock(body []byte, err *Error) {
 	began := c.state != stateNew
 	c.state = stateDone
 	c.forgetLocked()
+	c.t.pin.release(c)
 	if began {
 		c.t.c.wheel.Disarm(&c.timer)
 	}

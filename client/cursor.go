@@ -85,7 +85,8 @@ func (s *Scanner) Cursor() Cursor {
 
 func (s *Scanner) cursorLocked() cursorData {
 	return cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
-		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended, Number: s.pin.number.Load(), Where: s.where.Encoded()}
+		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended,
+		Number: s.t.pin.number.Load(), Where: s.where.Encoded()}
 }
 
 // ResumeScan makes a scanner that goes on at a cursor of this table, with the cursor's range and filters.
@@ -97,8 +98,9 @@ func (t *Table) ResumeScan(c Cursor) (*Scanner, error) {
 	return t.scannerAt(&d), nil
 }
 
-// Resume is Table.ResumeScan for a cursor that must agree with s. Its hash key, bounds, filters, direction and partition must
-// be those of s, as far as s has any. The new scanner delivers values and expiry times if s does.
+// Resume is Table.ResumeScan for a cursor that must agree with s. Its hash key, filters, direction and partition must
+// be those of s, as far as s has any. The bounds of s replace the cursor's, and must include its place, so that a bound
+// such as the present time may move between pages. The new scanner delivers values and expiry times if s does.
 func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 	var d cursorData
 	if err := decodeCursor(string(c), s.t.name, &d); err != nil {
@@ -107,13 +109,16 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 	if what := d.conflictWith(s); what != "" {
 		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with another %s", what)
 	}
+	if !d.moveBounds(&s.bounds) {
+		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with another range, and lies outside this one")
+	}
 	d.Options.NoValue, d.Options.Expiry = s.o.NoValue, s.o.Expiry
 	return s.siblingAt(&d), nil
 }
 
 // siblingAt is Table.scannerAt with the filter of s, if that has one.
 func (s *Scanner) siblingAt(d *cursorData) *Scanner {
-	other := s.t.scannerAt(d)
+	other := s.origin.scannerAt(d)
 	if s.where != nil {
 		other.where, other.whereOfCursor = s.where, s.whereOfCursor
 	}
@@ -125,12 +130,9 @@ func (d *cursorData) conflictWith(s *Scanner) string {
 	differs := func(asked, held Filter) bool {
 		return asked.Type != NoFilter && (asked.Type != held.Type || !bytes.Equal(asked.Pattern, held.Pattern))
 	}
-	switch asked, held := &s.bounds, &d.Bounds; {
+	switch {
 	case s.ordered && (!d.ordered() || !bytes.Equal(s.hashKey, d.HashKey)):
 		return "hash key"
-	case len(asked.Start) > 0 && (!bytes.Equal(asked.Start, held.Start) || asked.StartExclusive != held.StartExclusive),
-		len(asked.Stop) > 0 && (!bytes.Equal(asked.Stop, held.Stop) || asked.StopInclusive != held.StopInclusive):
-		return "range"
 	case differs(s.o.SortKeys, d.Options.SortKeys), differs(s.o.HashKeys, d.Options.HashKeys),
 		s.where != nil && len(d.Where) > 0 && !bytes.Equal(s.where.Encoded(), d.Where):
 		return "filter"
@@ -142,9 +144,25 @@ func (d *cursorData) conflictWith(s *Scanner) string {
 	return ""
 }
 
+// moveBounds takes the bounds that r has, and reports whether the cursor's place lies within them.
+func (d *cursorData) moveBounds(r *Range) bool {
+	if len(r.Start) > 0 {
+		d.Bounds.Start, d.Bounds.StartExclusive = r.Start, r.StartExclusive
+	}
+	if len(r.Stop) > 0 {
+		d.Bounds.Stop, d.Bounds.StopInclusive = r.Stop, r.StopInclusive
+	}
+	if len(d.Place.After) == 0 {
+		return true
+	}
+	within := r.sortKeys()
+	_, sortKey, err := key.Decode(d.Place.After)
+	return err == nil && within.Has(sortKey)
+}
+
 func (t *Table) scannerAt(d *cursorData) *Scanner {
-	s := &Scanner{t: t, pin: new(pin), o: d.Options, ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
-	s.pin.number.Store(d.Number)
+	s := &Scanner{t: t.pinnedTo(d.Number), origin: t, o: d.Options,
+		ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it
 	s.whereOfCursor = s.where != nil
 	s.beginAt(d.Place)

@@ -67,7 +67,6 @@ type rangeDelete struct {
 	t       *Table
 	hashKey []byte
 	r       Range
-	pin     *pin // of the first scan, so that all calls go to the same table
 }
 
 func (t *Table) newRangeDelete(hashKey []byte, r Range) (*rangeDelete, error) {
@@ -75,7 +74,7 @@ func (t *Table) newRangeDelete(hashKey []byte, r Range) (*rangeDelete, error) {
 		return nil, invalid(opDelRange.name, t.name, "a filter needs a type and a pattern; to delete the whole range, give neither")
 	}
 	r.Start, r.Stop, r.Filter.Pattern = clone(r.Start), clone(r.Stop), clone(r.Filter.Pattern)
-	return &rangeDelete{t: t, hashKey: clone(hashKey), r: r}, checkKey(opDelRange.name, t.name, hashKey, true)
+	return &rangeDelete{t: t.Pinned(), hashKey: clone(hashKey), r: r}, checkKey(opDelRange.name, t.name, hashKey, true)
 }
 
 // counted counts the range and deletes it. A short range is deleted by its keys, which any server can do.
@@ -118,7 +117,7 @@ func (d *rangeDelete) clear(ctx context.Context, n int64) (int64, error) {
 	// A server that would have to visit each record rejects a lazy write as invalid.
 	txn := kv.Txn{HashKey: d.hashKey, Lazy: true, Then: []kv.Mutation{{Kind: kv.KindRemoveRange, SortKey: from, Value: to}}}
 	request := &arion.TxnRequest{Txn: txn.AppendTo(nil)}
-	_, err := prepare(d.t, &opDelRange, key.Hash(d.hashKey, nil), frame.RPCArionTxn, request, decodeTxn).pinned(d.pin).wait(ctx)
+	_, err := prepare(d.t, &opDelRange, key.Hash(d.hashKey, nil), frame.RPCArionTxn, request, decodeTxn).wait(ctx)
 	switch {
 	case errors.Is(err, ErrNotSupported), errors.Is(err, ErrInvalidArgument):
 		return d.paged(ctx)
@@ -146,9 +145,6 @@ func (d *rangeDelete) paged(ctx context.Context) (n int64, err error) {
 func (d *rangeDelete) eachPage(ctx context.Context, size int, visit func([]Row) error) error {
 	s := d.t.Scan(d.hashKey, d.r, ScanOptions{NoValue: true, PageSize: size})
 	defer s.Close()
-	if d.pin == nil {
-		d.pin = s.pin
-	}
 	for {
 		rows, err := s.NextPage(ctx)
 		if errors.Is(err, io.EOF) {
@@ -168,6 +164,6 @@ func (d *rangeDelete) remove(ctx context.Context, rows []Row) error {
 	for i := range rows {
 		keys[i] = rows[i].SortKey
 	}
-	_, err := d.t.multiDel(d.hashKey, keys).pinned(d.pin).wait(ctx)
+	_, err := d.t.multiDel(d.hashKey, keys).wait(ctx)
 	return err
 }

@@ -17,7 +17,7 @@ func (t *Table) Expire(ctx context.Context, hashKey, sortKey []byte, ttl time.Du
 	r, err := t.Txn(hashKey).If(Check{SortKey: sortKey, Type: ValueExist}).Then(ExpireMutation(sortKey, ttl)).Commit(ctx)
 	switch {
 	case errors.Is(err, ErrNotSupported):
-		return t.exchangeTTL(ctx, hashKey, sortKey, ttl)
+		return t.Pinned().exchangeTTL(ctx, hashKey, sortKey, ttl)
 	case err == nil && !r.Held:
 		return &Error{Op: "expire", Table: t.name, Partition: -1, Kind: ErrNotFound}
 	}

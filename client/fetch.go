@@ -88,7 +88,6 @@ func (r routed) OnRoute(err error) {
 // addresses a partition by index, which is valid only for the current partition count.
 func (s *Scanner) newOp(spec *opSpec) *op[*arrival] {
 	o := newOp(s.t, spec, key.Hash(s.hashKey, nil), s.decode)
-	o.c.pin = s.pin
 	if !s.ordered {
 		o.c.fixed, o.c.hash, o.c.sameCount = s.at.partition, uint64(s.at.partition), s.at.count
 	}

@@ -37,6 +37,8 @@ type Ordered struct{ t *Table }
 // Ordered is the table as one of the model `ordered`. No other methods of t work then.
 func (t *Table) Ordered() *Ordered { return &Ordered{t} }
 
+func (o *Ordered) pinned() *Ordered { return o.t.Pinned().Ordered() }
+
 var (
 	// ErrVersion: the record has another version than the write asks for.
 	ErrVersion = errors.New("another version")
@@ -146,6 +148,7 @@ func (o *Ordered) write(ctx context.Context, k string, s kv.Step, options []Writ
 // DeleteRange deletes the records with keys in [from, to). It is not atomic: after an error, part
 // of the range may have been deleted.
 func (o *Ordered) DeleteRange(ctx context.Context, from, to string) error {
+	o = o.pinned()
 	step := kv.Step{Act: kv.ActRemoveRange, Key: key.AppendOrdered(nil, from), End: key.AppendOrdered(nil, to)}
 	return o.everywhere(ctx, func(p placement) error {
 		_, err := o.update(ctx, p, step)
@@ -157,6 +160,7 @@ func (o *Ordered) DeleteRange(ctx context.Context, from, to string) error {
 // records with Keeping calls it, so that their versions are never assigned again. It fails with
 // ErrInvalidArgument while the cluster is below release level 2.
 func (o *Ordered) SkipVersions(ctx context.Context, next int64) error {
+	o = o.pinned()
 	return o.everywhere(ctx, func(p placement) error {
 		_, err := o.update(ctx, p, kv.Step{Act: kv.ActSkipVersions, Version: next})
 		return err
@@ -336,6 +340,7 @@ func (o *Ordered) Last(ctx context.Context, below string) (OrderedRecord, error)
 
 // edge reads the first or the last record of a range, of all partitions.
 func (o *Ordered) edge(ctx context.Context, lower, upper []byte, last bool) (OrderedRecord, error) {
+	o = o.pinned()
 	var best *arion.RangeRow
 	err := o.everywhere(ctx, func(p placement) error {
 		resp, err := o.rows(ctx, p, &arion.RangeRequest{Lower: lower, Upper: upper, Reverse: last, MaxRows: 1, MaxBytes: pageBytes})
@@ -391,11 +396,12 @@ func (x Index) Scan(ctx context.Context, from, to string) iter.Seq2[OrderedRecor
 		upper = key.AppendIndex(nil, 0, x.name, key.AppendOrdered(nil, to))
 	}
 	return func(yield func(OrderedRecord, error) bool) {
-		x.o.merge(ctx, lower, upper, func(p placement, row *arion.RangeRow) bool {
+		o := x.o.pinned()
+		o.merge(ctx, lower, upper, func(p placement, row *arion.RangeRow) bool {
 			by, k, err := key.DecodeIndex(row.Key)
 			var r OrderedRecord
 			if err == nil {
-				r, err = x.o.get(ctx, p, k)
+				r, err = o.get(ctx, p, k)
 			}
 			entry := IndexEntry{x.name, string(key.AppendUnordered(nil, by))}
 			if errors.Is(err, ErrNotFound) || err == nil && !slices.Contains(r.Indexes, entry) {
@@ -418,6 +424,7 @@ type pages struct {
 // It buffers one page per partition, and so has to read from every partition before it can deliver
 // the first row. fail is called at most once and ends the merge.
 func (o *Ordered) merge(ctx context.Context, lower, upper []byte, take func(placement, *arion.RangeRow) bool, fail func(error)) {
+	o = o.pinned()
 	var all []*pages
 	if err := o.everywhere(ctx, func(p placement) error {
 		all = append(all, &pages{placement: p, next: lower})

@@ -29,7 +29,7 @@ const (
 func (s *Scanner) PageToken() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := binary.BigEndian.AppendUint64([]byte{tokenAfterKey}, uint64(s.pin.number.Load()))
+	b := binary.BigEndian.AppendUint64([]byte{tokenAfterKey}, uint64(s.t.pin.number.Load()))
 	switch after := s.delivered.After; {
 	case s.ended:
 		b[0] = tokenAtEnd

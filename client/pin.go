@@ -2,39 +2,117 @@ package client
 
 import (
 	"errors"
+	"sync"
 	"sync/atomic"
+
+	"github.com/arionkv/arion/client/internal/route"
+	"github.com/arionkv/arion/internal/mux/wheel"
 )
 
 // ErrTableReplaced is the cause of an ErrTableNotFound: the table's name has passed to another table
 // in the middle of an operation that takes several calls, such as a scan. Begin it anew.
 var ErrTableReplaced = errors.New("its name has passed to another table meanwhile")
 
-// pin keeps the calls of one operation with the table that has answered the first of them. A Table
-// follows its name, so a scan would otherwise deliver half of one table and half of another, and a
-// wipe delete half of each. Tables are told apart by their numbers; 0 is one that is not known.
-type pin struct{ number atomic.Int64 }
+// Pinned returns a handle that stays with one table, whereas t follows its name through swaps, drops and renames.
+// That table is the one which answers the handle's first call, or the table of the first cursor that it resumes.
+// While the name belongs to another table, calls fail with ErrTableReplaced.
+//
+// Scans, queries, batches and other methods that take several requests pin themselves. Use Pinned for a job of several
+// methods, such as a scan that decides what to delete. It does no I/O, and returns t if that is pinned already.
+// It has no effect on Bins, or with Apache Pegasus.
+func (t *Table) Pinned() *Table {
+	if t.pin != nil {
+		return t
+	}
+	return t.withNewPin()
+}
 
-// admits reports whether a call may go to the table with that number. A nil pin admits all.
-func (p *pin) admits(number int64) bool {
+func (t *Table) withNewPin() *Table {
+	pinned := *t
+	pinned.pin = new(pin)
+	return &pinned
+}
+
+// pinnedTo is Pinned for the table of a cursor. If t is pinned to another table, all calls of the result fail.
+func (t *Table) pinnedTo(number int64) *Table {
+	t = t.Pinned()
+	if !t.pin.settle(number) {
+		t = t.withNewPin()
+		t.pin.settle(noTableNumber)
+	}
+	return t
+}
+
+// noTableNumber stands for a table that does not exist. Real numbers are random.
+const noTableNumber = -1
+
+// pin keeps the calls of a handle with one table. Tables are told apart by their numbers; 0 is one that is not known.
+//
+// The cached routing may be of a table that lost the name long ago, so only an answer settles a pin. Until then all
+// calls in flight go to one candidate. Otherwise the parts of a batch could be applied to two tables.
+type pin struct {
+	number atomic.Int64 // 0 until the pin is settled
+
+	mu        sync.Mutex
+	candidate int64
+	claims    int // calls that may be on their way to the candidate
+}
+
+// settle ties the pin to a table unless it is settled, and reports whether that is the pin's table.
+func (p *pin) settle(number int64) bool {
 	if p == nil || number == 0 {
 		return true
 	}
-	held := p.number.Load()
-	return held == 0 || held == number
+	return p.number.CompareAndSwap(0, number) || p.number.Load() == number
 }
 
-// answered notes that a table has served a call, and reports whether it is the operation's.
-func (p *pin) answered(number int64) bool {
-	if p != nil {
-		p.number.CompareAndSwap(0, number)
+// claim reports whether the call may be sent to a table now.
+func (p *pin) claim(c *pendingCall, number int64) bool {
+	if p == nil || number == 0 || p.number.Load() == number {
+		return true
 	}
-	return p.admits(number)
+	p.release(c)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	settled := p.number.Load()
+	if settled != 0 {
+		return settled == number
+	}
+	if p.claims > 0 && p.candidate != number {
+		return false
+	}
+	p.candidate = number
+	p.claims++
+	c.claimed = true
+	return true
 }
 
-// pinned makes the call a part of the operation that to belongs to.
-func (p prepared[T]) pinned(to *pin) prepared[T] {
-	if p.err == nil {
-		p.op.c.pin = to
+// release ends the call's claim, if it has one. A write that may have been applied counts as answered.
+func (p *pin) release(c *pendingCall) {
+	if !c.claimed {
+		return
 	}
-	return p
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if c.maybe {
+		p.settle(p.candidate)
+	}
+	p.claims--
+	c.claimed = false
+}
+
+// holdBackAndUnlock handles a call whose pin does not admit the table of the cached routing.
+func (c *pendingCall) holdBackAndUnlock(snap *route.Snapshot, now wheel.Time) {
+	settled := c.t.pin.number.Load()
+	switch {
+	case settled == 0 || settled == snap.Number: // the calls to the former candidate decide
+		c.state, c.kind = stateWaiting, backoffRoute
+		c.t.c.wheel.Arm(&c.timer, now+wheel.Time(wheel.Tick))
+		c.mu.Unlock()
+	case !c.rerouted: // a cursor may be newer than the routing
+		c.rerouted = true
+		c.awaitRoutingAndUnlock(snap, now)
+	default:
+		c.failAndUnlock(ErrTableReplaced)
+	}
 }

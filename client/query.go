@@ -92,10 +92,7 @@ func matchOf(r *query.Record) Match {
 
 // queryCall copies q at once, and returns the function that runs it.
 func queryCall[T any](t *Table, q Query, read func(context.Context, *query.Run) (T, error)) func(context.Context) (T, error) {
-	sameTable := new(pin)
-	r, err := query.New(query.Table{Name: t.name, Layout: t.layout, Ask: func(ctx context.Context, s *kv.Select) (query.Answer, error) {
-		return t.selectPage(&opQuery, s).pinned(sameTable).wait(ctx)
-	}}, q)
+	r, err := query.New(t.queryTable(), q)
 	return func(ctx context.Context) (none T, _ error) {
 		if err != nil {
 			return none, t.queryError(&opQuery, err)
@@ -106,6 +103,14 @@ func queryCall[T any](t *Table, q Query, read func(context.Context, *query.Run) 
 		}
 		return v, nil
 	}
+}
+
+// queryTable returns the table for the requests of one query.
+func (t *Table) queryTable() query.Table {
+	t = t.Pinned()
+	return query.Table{Name: t.name, Layout: t.layout, Ask: func(ctx context.Context, s *kv.Select) (query.Answer, error) {
+		return t.selectPage(&opQuery, s).wait(ctx)
+	}}
 }
 
 var kindOfRefusal = map[error]error{
@@ -119,6 +124,8 @@ func (t *Table) queryError(spec *opSpec, err error) error {
 	e := &Error{Op: spec.name, Table: t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrProtocol, Cause: err}
 	if refusal, ok := errors.AsType[*query.Refusal](err); ok {
 		e.Kind, e.Cause = kindOfRefusal[refusal.Reason], refusal.Cause
+	} else if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		e.Kind = kindOfLocal(err)
 	}
 	return e
 }

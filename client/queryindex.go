@@ -25,6 +25,7 @@ const maxIndexExamples = 10
 
 // VerifyIndex has the leaders compare an index with all records, in both directions. Writes may go on meanwhile.
 func (t *Table) VerifyIndex(ctx context.Context, index string) (IndexReport, error) {
+	t = t.Pinned()
 	q := Query{Index: index, NoValue: true}
 	report, err := queryCall(t, q, func(ctx context.Context, r *query.Run) (IndexReport, error) {
 		n, err := r.Count(ctx)

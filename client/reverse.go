@@ -70,7 +70,7 @@ func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
 
 // lastRows returns the last records of a range, with results like those of readReverse.
 func (s *Scanner) lastRows(r Range, o MultiGetOptions) (rows []Row, below []byte, err error) {
-	got, err := s.t.multiGetRange(&opOpenScan, s.hashKey, RangeOptions{Range: r, MultiGetOptions: o, Reverse: true}).pinned(s.pin).wait(context.Background())
+	got, err := s.t.multiGetRange(&opOpenScan, s.hashKey, RangeOptions{Range: r, MultiGetOptions: o, Reverse: true}).wait(context.Background())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -90,7 +90,6 @@ func (s *Scanner) lastRows(r Range, o MultiGetOptions) (rows []Row, below []byte
 // scanForLast scans a range forwards and keeps a page of its last records. more says that others precede them.
 func (s *Scanner) scanForLast(r Range, o ScanOptions) (rows []Row, more bool, err error) {
 	forward := s.t.Scan(s.hashKey, r, ScanOptions{NoValue: o.NoValue, SortKeys: o.SortKeys, Expiry: o.Expiry})
-	forward.pin = s.pin
 	defer forward.Close()
 	for !s.isClosed() {
 		next, err := forward.NextPage(context.Background())

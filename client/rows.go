@@ -24,6 +24,7 @@ func (t *Table) SetRowsAsync(ctx context.Context, rows []Row) *Deferred[[]error]
 		hashKey string
 		expires int64
 	}
+	t = t.Pinned()
 	b := newWriteBatch(ctx, t, "set-rows", len(rows))
 	groups := groupBy(len(rows), func(i int) (group, bool) {
 		return group{string(rows[i].HashKey), rows[i].Expires.Unix()}, len(rows[i].HashKey) > 0

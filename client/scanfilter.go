@@ -34,7 +34,8 @@ func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	d := s.cursorLocked()
 	d.Place.After = clone(d.Place.After)
 	filtered := s.t.scannerAt(&d)
-	filtered.where, filtered.whereOfCursor, filtered.pin = f, false, s.pin
+	filtered.where, filtered.whereOfCursor = f, false
+	filtered.origin = s.origin
 	return filtered, nil
 }
 
@@ -57,7 +58,7 @@ func (s *Scanner) readFiltered() (rows []Row, _ error) {
 		return nil, err
 	}
 	q := s.selection()
-	a, err := s.t.selectPage(&opOpenScan, q).pinned(s.pin).wait(context.Background())
+	a, err := s.t.selectPage(&opOpenScan, q).wait(context.Background())
 	if err == nil {
 		err = a.Check(q)
 	}

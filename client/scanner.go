@@ -65,10 +65,10 @@ type Row struct {
 // An error from Next is not the end: the next call tries again from the same
 // place. A scanner may be used from several goroutines; each record goes to one.
 type Scanner struct {
-	t *Table
+	t *Table // pinned, and shared by the scanners that are made together
 	o ScanOptions
-	// pin is shared by the scanners that are made together.
-	pin *pin
+	// origin is the handle that has made the scanner. Resume and ContinueAt begin from it anew.
+	origin *Table
 	// hashKey and bounds are set for an ordered scanner.
 	ordered bool
 	hashKey []byte
@@ -145,7 +145,7 @@ func (t *Table) Scan(hashKey []byte, r Range, o ScanOptions) *Scanner {
 	if o.SortKeys.Type == NoFilter {
 		o.SortKeys = r.Filter
 	}
-	return &Scanner{t: t, pin: new(pin), o: o.owned(), ordered: true, hashKey: clone(hashKey),
+	return &Scanner{t: t.Pinned(), origin: t, o: o.owned(), ordered: true, hashKey: clone(hashKey),
 		bounds: Range{Start: clone(r.Start), Stop: clone(r.Stop), StartExclusive: r.StartExclusive, StopInclusive: r.StopInclusive}}
 }
 
@@ -166,7 +166,7 @@ func (t *Table) UnorderedScanners(ctx context.Context, maxSplit int, o ScanOptio
 	for i := range n {
 		const all = key.SlotCount
 		scanners[i] = t.scanSlots(key.Slots{From: uint32(i * count / n * (all / count)), To: uint32((i + 1) * count / n * (all / count))}, o)
-		scanners[i].pin = scanners[0].pin
+		scanners[i].t = scanners[0].t
 	}
 	return scanners, nil
 }
@@ -184,7 +184,7 @@ func (t *Table) PartitionScanner(ctx context.Context, index int, o ScanOptions) 
 }
 
 func (t *Table) scanSlots(slots key.Slots, o ScanOptions) *Scanner {
-	s := &Scanner{t: t, pin: new(pin), o: o.owned(), slots: slots}
+	s := &Scanner{t: t.Pinned(), origin: t, o: o.owned(), slots: slots}
 	s.beginAt(place{Slot: slots.From})
 	return s
 }

@@ -205,8 +205,9 @@ func (s *Session) Lock(ctx context.Context, k string, value []byte) (*Lock, erro
 		_, err := s.o.Get(ctx, k) // a put that is refused would cost a log entry each time
 		if errors.Is(err, ErrNotFound) {
 			var version int64
-			if version, err = s.o.Put(ctx, k, value, IfNew, OwnedBy(s)); err == nil {
-				return &Lock{o: s.o, s: s, Key: k, Version: version}, nil
+			o := s.o.pinned() // in another table, the same version may be another owner's
+			if version, err = o.Put(ctx, k, value, IfNew, OwnedBy(s)); err == nil {
+				return &Lock{o: o, s: s, Key: k, Version: version}, nil
 			}
 		}
 		if err != nil && !errors.Is(err, ErrVersion) {

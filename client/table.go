@@ -28,6 +28,7 @@ type Table struct {
 	name   string
 	route  *route.Table
 	layout *query.Layout
+	pin    *pin // nil if the handle follows its name; see Pinned
 }
 
 // Name is the table's name.

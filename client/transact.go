@@ -13,7 +13,7 @@ import (
 
 // Transact runs f, and then commits its writes as one [Transaction], on the condition that nothing it has read has
 // changed since. Otherwise it runs f again, so f should have no other effects. After 100 conflicts the error is
-// ErrConflict. No locks are held while f runs.
+// ErrConflict. No locks are held while f runs. If the table is swapped meanwhile, f runs again on the new one.
 //
 // If f fails, nothing is written and its error is returned as it is. The reads of a run need not fit together, so
 // Transact checks them before it returns such an error, and runs f again if they have changed. If that check fails,
@@ -23,8 +23,12 @@ import (
 func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
 	backoff := retry.Conflicts()
 	for run := 1; ; run++ {
-		tx := &Tx{t: t, seen: map[txKey]Versioned{}, txn: t.Transaction()}
+		pinned := t.Pinned() // a version means nothing in another table
+		tx := &Tx{t: pinned, origin: t, seen: map[txKey]Versioned{}, txn: pinned.Transaction()}
 		conflict, err := tx.finish(ctx, f(tx))
+		if pinned != t && pinned.wasReplaced(err) && run < retry.MaxConflicts {
+			continue
+		}
 		if conflict == nil {
 			return err
 		}
@@ -36,6 +40,12 @@ func (t *Table) Transact(ctx context.Context, f func(tx *Tx) error) error {
 	}
 }
 
+// wasReplaced reports whether err says that the table of this pinned handle has lost its name, with nothing written.
+func (t *Table) wasReplaced(err error) bool {
+	now := t.route.Current()
+	return errors.Is(err, ErrTableReplaced) && !IsUnknownOutcome(err) && now != nil && now.Number != t.pin.number.Load()
+}
+
 // TransactAsync is Transact without waiting. f runs on a goroutine of its own.
 func (t *Table) TransactAsync(ctx context.Context, f func(tx *Tx) error) *Deferred[struct{}] {
 	return inBackground(ctx, t, func(ctx context.Context) (nothing, error) { return nothing{}, t.Transact(ctx, f) })
@@ -44,8 +54,9 @@ func (t *Table) TransactAsync(ctx context.Context, f func(tx *Tx) error) *Deferr
 // Tx is one run of the function of [Table.Transact], and is valid until that returns. It reads from the servers at
 // once, and collects the writes for the commit. It belongs to one goroutine, and copies keys and values.
 type Tx struct {
-	t   *Table
-	txn *Transaction // has a condition for each record read, and the writes
+	t      *Table       // pinned
+	origin *Table       // on which Transact was called
+	txn    *Transaction // has a condition for each record read, and the writes
 	// seen has the records as this run has read or left them. The Value of a record that does not exist is nil.
 	seen map[txKey]Versioned
 	// computed has the records whose values only the commit will tell.
@@ -57,7 +68,7 @@ type Tx struct {
 type txKey struct{ hashKey, sortKey string }
 
 // Table returns the table on which the transaction runs. Calls on it are not part of the transaction.
-func (tx *Tx) Table() *Table { return tx.t }
+func (tx *Tx) Table() *Table { return tx.origin }
 
 // Get reads a value, or returns ErrNotFound. It sees the transaction's own writes, and otherwise gives the same answer
 // each time. Any other error aborts the transaction.

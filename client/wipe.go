@@ -67,9 +67,10 @@ func (t *Table) Wipe(ctx context.Context, w Wipe) error {
 	if prefix, name := len(w.Prefix) > 0, len(w.SortKey) > 0; w.All == (prefix || name) || prefix && name {
 		return invalid(opWipe.name, t.name, "it takes exactly one of All, SortKey and Prefix")
 	}
-	arg, same := &arion.WipeRequest{Rule: rule.AppendTo(nil)}, new(pin)
+	t = t.Pinned()
+	arg := &arion.WipeRequest{Rule: rule.AppendTo(nil)}
 	for slot := uint32(0); slot < key.SlotCount; {
-		end, err := prepare(t, &opWipe, key.HashIn(uint16(slot)), frame.RPCArionWipe, arg, decodeWipe).pinned(same).wait(ctx)
+		end, err := prepare(t, &opWipe, key.HashIn(uint16(slot)), frame.RPCArionWipe, arg, decodeWipe).wait(ctx)
 		if e, ok := errors.AsType[*Error](err); ok && slot > 0 {
 			return partlyWiped(*e)
 		}

@@ -20,8 +20,11 @@ func (t *Table[V]) Update(ctx context.Context, hashKey, sortKey string, change f
 	var zero V
 	backoff := retry.Conflicts()
 	for attempt := 1; ; attempt++ {
-		value, written, err := t.tryUpdate(ctx, hashKey, sortKey, change)
+		pinned := New(t.raw.Pinned(), t.codec) // a version means nothing in another table
+		value, written, err := pinned.tryUpdate(ctx, hashKey, sortKey, change)
+		replaced := errors.Is(err, client.ErrTableReplaced) && !client.IsUnknownOutcome(err)
 		switch {
+		case replaced && pinned.raw != t.raw && attempt < retry.MaxConflicts:
 		case err != nil:
 			return zero, err
 		case written:

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
 )
 
 const (
@@ -24,7 +25,14 @@ const (
 // copyRecords runs the scans that have not ended. A cursor advances only when its page is written,
 // so an interrupted page is written again, which does no harm.
 func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error {
-	from, to := c.From.Client().Table(table), c.To.Client().Table(table)
+	from, err := pin(ctx, c.From, table, p.Source)
+	if err != nil {
+		return fmt.Errorf("the source: %w", err)
+	}
+	to, err := pin(ctx, c.To, table, p.Target)
+	if err != nil {
+		return err
+	}
 	lanes, ctx := errgroup.WithContext(ctx)
 	lanes.SetLimit(cmp.Or(c.Lanes, 8))
 	for i, cursor := range slices.Clone(p.Cursors) {
@@ -55,6 +63,15 @@ func (c *Copy) copyRecords(ctx context.Context, table string, p *Progress) error
 		})
 	}
 	return lanes.Wait()
+}
+
+// pin returns a handle that stays with the table of an identity.
+func pin(ctx context.Context, a *admin.Admin, name string, want identity) (*client.Table, error) {
+	t := a.Client().Table(name).Pinned()
+	if _, err := t.Exist(ctx, []byte(name), nil); err != nil { // any answer ties the handle to its table
+		return nil, err
+	}
+	return t, checkIdentity(ctx, a, name, want)
 }
 
 // eachPage reads a scanner to its end and closes it.
