@@ -1,0 +1,124 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/idl/pegasus/rrdb"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
+)
+
+// A delete whose condition is on its own record may be repeated, also at servers without write ids.
+var opBatchDelIf = opSpec{name: "batch-del-if", class: classWrite, write: true}
+
+// BatchDelIf deletes each of the records that passes all checks at the moment of its delete. It is for keys that a scan
+// has chosen by their values; use a Pinned handle for both. Results and errors are those of DeleteWhere.
+//
+// The checks have no sort keys. They may be Matches, or of the types BytesEqual, ValueContains, ValueHasPrefix and
+// ValueHasPostfix. All of them also work with Apache Pegasus and older servers.
+func (t *Table) BatchDelIf(ctx context.Context, keys []Key, checks ...Check) (BulkResult, error) {
+	return t.batchDelIf(keys, checks)(ctx)
+}
+
+// BatchDelIfAsync is BatchDelIf without waiting.
+func (t *Table) BatchDelIfAsync(ctx context.Context, keys []Key, checks ...Check) *Deferred[BulkResult] {
+	return inBackground(ctx, t, t.batchDelIf(keys, checks))
+}
+
+func (t *Table) batchDelIf(keys []Key, checks []Check) bulkCall {
+	conditions, err := t.valueConditions(checks)
+	if err != nil {
+		return failingBulk(err)
+	}
+	own := make([]query.Key, len(keys))
+	for i, k := range cloneKeys(keys) {
+		if err := checkKey(opBatchDelIf.name, t.name, k.HashKey, false); err != nil {
+			return failingBulk(err)
+		}
+		own[i] = query.Key(k)
+	}
+	w := &guardedWriter{t: t.Pinned(), spec: &opBatchDelIf}
+	return func(ctx context.Context) (BulkResult, error) {
+		var tally query.Tally
+		err := tally.WriteEach(ctx, own, func(ctx context.Context, k query.Key) (query.Outcome, error) {
+			return w.write(ctx, query.GuardedWrite(k, nil, conditions...))
+		})
+		return w.result(&tally, err)
+	}
+}
+
+// valueConditions copies checks that the client could also test by itself.
+func (t *Table) valueConditions(checks []Check) (conditions []kv.Condition, _ error) {
+	op := opBatchDelIf.name
+	if len(checks) == 0 {
+		return nil, invalid(op, t.name, "no checks; BatchDel deletes without any")
+	}
+	for _, check := range checks {
+		c, err := check.condition(op, t.name)
+		switch {
+		case err != nil:
+			return nil, err
+		case len(c.SortKey) > 0:
+			return nil, invalid(op, t.name, "a check has a sort key, but applies to each of the records")
+		case c.Test != kv.IfMatch && valueTests[c.Test] == nil:
+			return nil, invalid(op, t.name, "check of type %d", check.Type)
+		}
+		c.Operand = clone(c.Operand)
+		conditions = append(conditions, c)
+	}
+	return conditions, nil
+}
+
+var valueTests = map[kv.Test]func(value, operand []byte) bool{
+	kv.IfExists:    func(_, _ []byte) bool { return true },
+	kv.IfEqual:     bytes.Equal,
+	kv.IfContains:  bytes.Contains,
+	kv.IfHasPrefix: bytes.HasPrefix,
+	kv.IfHasSuffix: bytes.HasSuffix,
+}
+
+func passesAll(conditions []kv.Condition, row expr.Row) bool {
+	for _, c := range conditions {
+		if c.Test == kv.IfMatch {
+			filter, err := expr.DecodeFilter(c.Operand)
+			if err != nil || !filter.Match(row) {
+				return false
+			}
+		} else if !valueTests[c.Test](row.Value, c.Operand) {
+			return false
+		}
+	}
+	return true
+}
+
+// deleteByValue is for an empty hash key, and for servers that lack txn's conditions. It tests them on the present
+// value, and deletes the record if it still has that value.
+func (w *guardedWriter) deleteByValue(ctx context.Context, txn *kv.Txn) (deleted bool, err error) {
+	row := expr.Row{HashKey: txn.HashKey, SortKey: txn.Then[0].SortKey}
+	for {
+		row.Value, err = w.t.Get(WithMaxAge(ctx, 0), row.HashKey, row.SortKey)
+		if errors.Is(err, ErrNotFound) {
+			return false, nil
+		}
+		if err != nil || !passesAll(txn.If, row) {
+			return false, err
+		}
+		sortKey := base.BlobOf(row.SortKey)
+		request := &rrdb.CheckAndMutateRequest{
+			HashKey: base.BlobOf(row.HashKey), CheckSortKey: sortKey,
+			CheckType: rrdb.CasCheckType(BytesEqual), CheckOperand: base.BlobOf(row.Value),
+			MutateList: []*rrdb.Mutate{{Operation: rrdb.MutateOperation_MO_DELETE, SortKey: sortKey, Value: base.BlobOf(nil)}},
+		}
+		hash := key.Hash(row.HashKey, row.SortKey)
+		r, err := prepare(w.t, w.spec, hash, frame.RPCCheckAndMutate, request, decodeCheck).wait(ctx)
+		if err != nil || r.Passed {
+			return r.Passed, err
+		}
+	}
+}

@@ -1,0 +1,190 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/arionkv/arion/internal/retry"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/query"
+)
+
+// BulkOptions adjust DeleteWhere and UpdateWhere.
+type BulkOptions struct {
+	// DryRun changes nothing, and only counts the records that match.
+	DryRun bool
+	// Progress, unless nil, gets the totals after every few hundred records. It may wait in order to limit the rate.
+	// Its error ends the run, and is returned as it is.
+	Progress func(BulkResult) error
+}
+
+// BulkResult counts the records of DeleteWhere, UpdateWhere or BatchDelIf. It is also valid with an error.
+type BulkResult struct {
+	// Matched is the sum of the four counts below. In a dry run, it counts the records that would be tried.
+	Matched int64
+	Changed int64 // deleted or updated
+	Skipped int64 // left alone, because they no longer matched or existed
+	Failed  int64 // left alone because of an error
+	Unknown int64 // whose writes have an unknown outcome
+	// Index is the name of the index that was used, if any.
+	Index string
+}
+
+var (
+	opDeleteWhere = opSpec{name: "delete-where", class: classWrite, write: true, once: true}
+	opUpdateWhere = opSpec{name: "update-where", class: classWrite, write: true, once: true}
+)
+
+// DeleteWhere deletes the records of a query, which must have a filter. q.Limit bounds the matches. The server tests
+// the filter again as it deletes each record, so a record that has stopped matching stays. The whole is not atomic.
+//
+// A failure that concerns one record, such as a missing right on it, does not end the run. The error is then a
+// *BatchError. Any other failure ends the run, and the result says how far it has come.
+func (t *Table) DeleteWhere(ctx context.Context, q Query, o BulkOptions) (BulkResult, error) {
+	return t.changeWhere(&opDeleteWhere, q, nil, o)(ctx)
+}
+
+// DeleteWhereAsync is DeleteWhere without waiting.
+func (t *Table) DeleteWhereAsync(ctx context.Context, q Query, o BulkOptions) *Deferred[BulkResult] {
+	return inBackground(ctx, t, t.changeWhere(&opDeleteWhere, q, nil, o))
+}
+
+// UpdateWhere applies u.Set to the records of a query, and is otherwise like DeleteWhere. It updates each record at
+// most once, through failovers and splits, and also if the update moves the record within the index.
+//
+// A second call updates the records again. To make a run safe to repeat, let the update make the filter false.
+func (t *Table) UpdateWhere(ctx context.Context, q Query, u Update, o BulkOptions) (BulkResult, error) {
+	return t.changeWhere(&opUpdateWhere, q, &u, o)(ctx)
+}
+
+// UpdateWhereAsync is UpdateWhere without waiting.
+func (t *Table) UpdateWhereAsync(ctx context.Context, q Query, u Update, o BulkOptions) *Deferred[BulkResult] {
+	return inBackground(ctx, t, t.changeWhere(&opUpdateWhere, q, &u, o))
+}
+
+// bulkCall runs a change whose arguments have been copied.
+type bulkCall = func(context.Context) (BulkResult, error)
+
+func failingBulk(err error) bulkCall {
+	return func(context.Context) (BulkResult, error) { return BulkResult{}, err }
+}
+
+func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bulkCall {
+	w := &guardedWriter{t: t.Pinned(), spec: spec}
+	change := &query.Change{DryRun: o.DryRun, Write: w.write}
+	q, err := ownedQuery(q)
+	if err == nil && u != nil {
+		change.Update, err = u.onlyActions()
+	}
+	if err != nil {
+		return failingBulk(invalid(spec.name, t.name, "%w", err))
+	}
+	var stopped error
+	if o.Progress != nil {
+		change.Progress = func(tally query.Tally) error {
+			stopped = o.Progress(bulkResultOf(&tally))
+			return stopped
+		}
+	}
+	return func(ctx context.Context) (BulkResult, error) {
+		tally, err := change.Run(ctx, w.t.queryTable(), q)
+		if stopped != nil {
+			return bulkResultOf(&tally), stopped
+		}
+		return w.result(&tally, err)
+	}
+}
+
+// ownedQuery returns a copy of q that shares no memory with it. Its filter has the parameters written in.
+func ownedQuery(q Query) (Query, error) {
+	for _, b := range []*[]byte{&q.HashKey, &q.SortKeyPrefix, &q.SortKeyFrom, &q.SortKeyBelow} {
+		*b = slices.Clone(*b)
+	}
+	if len(q.Args) == 0 {
+		return q, nil
+	}
+	filter, err := expr.ParseFilter(q.Where, q.Args...)
+	if err != nil {
+		return q, err
+	}
+	q.Where, q.Args = filter.String(), nil
+	return q, nil
+}
+
+func (u *Update) onlyActions() (*expr.Update, error) {
+	if u.If != "" || len(u.IfArgs) > 0 || u.Create || u.Return {
+		return nil, errors.New("an update by filter takes only Set and Args; its condition is the query's filter")
+	}
+	return expr.ParseUpdate(u.Set, u.Args...)
+}
+
+func bulkResultOf(t *query.Tally) BulkResult {
+	return BulkResult{
+		Matched: t.Matched, Changed: t.Changed, Skipped: t.Skipped, Failed: t.Failed, Unknown: t.Unknown, Index: t.Index,
+	}
+}
+
+// guardedWriter carries out the writes of query.GuardedWrite.
+type guardedWriter struct {
+	t    *Table // pinned
+	spec *opSpec
+}
+
+// bulkWriteTimeout is the least time that the write of one record gets. A long run must outlast a failover or a
+// throttle, since it cannot always be repeated.
+const bulkWriteTimeout = 30 * time.Second
+
+func (w *guardedWriter) write(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(bulkWriteTimeout, w.t.c.cfg.timeouts.Write))
+	defer cancel()
+	backoff := retry.Conflicts()
+	held, err := w.try(ctx, txn)
+	for errors.Is(err, ErrOverloaded) && backoff.Wait(ctx) { // the run's own writes may fill the client
+		held, err = w.try(ctx, txn)
+	}
+	switch {
+	case err == nil && held:
+		return query.Changed, nil
+	case err == nil:
+		return query.Skipped, nil
+	case IsUnknownOutcome(err):
+		return query.Unknown, err
+	case errors.Is(err, ErrInvalidArgument), errors.Is(err, ErrTooLarge), errors.Is(err, ErrDenied),
+		errors.Is(err, ErrConflict):
+		return query.Rejected, err
+	}
+	return query.Failed, err
+}
+
+func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ error) {
+	deletes := txn.Then[0].Kind == kv.KindRemove
+	switch {
+	case len(txn.HashKey) > 0:
+	case deletes:
+		return w.deleteByValue(ctx, txn)
+	default:
+		return false, invalid(w.spec.name, w.t.name, "a record with an empty hash key takes no updates of fields")
+	}
+	r, err := prepareTxn(w.t, w.spec, txn, decodeTxn).wait(ctx)
+	if deletes && errors.Is(err, ErrNotSupported) {
+		return w.deleteByValue(ctx, txn)
+	}
+	return r.Held, err
+}
+
+// result returns the counts and the error of a run that err, unless nil, has ended.
+func (w *guardedWriter) result(tally *query.Tally, err error) (BulkResult, error) {
+	_, ofCall := errors.AsType[*Error](err)
+	switch {
+	case err != nil && !ofCall:
+		err = w.t.queryError(w.spec, err)
+	case err == nil && tally.Failed > 0:
+		err = &BatchError{
+			Op: w.spec.name, Table: w.t.name, Failed: int(tally.Failed), Total: int(tally.Matched), First: tally.FirstFailure,
+		}
+	}
+	return bulkResultOf(tally), err
+}

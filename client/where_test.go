@@ -1,0 +1,133 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+)
+
+// putCarts stores n records with one value, under the hash keys "0", "1" and so on.
+func (s *sim) putCarts(n int, value string) {
+	for i := range n {
+		s.Put("temp", b(fmt.Sprint(i)), b("cart"), b(value))
+	}
+}
+
+func TestDeleteWhereSparesRecordsThatStopMatching(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putCarts(300, `{"status":"abandoned"}`)
+		q := client.Query{Where: "status = ?", Args: []any{"abandoned"}, Scan: true}
+		dry := must(s.tab.DeleteWhere(t.Context(), q, client.BulkOptions{DryRun: true}))
+		require.Equal(t, client.BulkResult{Matched: 300}, dry)
+
+		pay := func(client.BulkResult) error {
+			_, err := s.tab.UpdateWhere(t.Context(), q, client.Update{Set: `status = "paid"`}, client.BulkOptions{})
+			return err
+		}
+		r := must(s.tab.DeleteWhereAsync(t.Context(), q, client.BulkOptions{Progress: pay}).Wait(t.Context()))
+		require.Equal(t, client.BulkResult{Matched: 300, Changed: 256, Skipped: 44}, r)
+		require.Equal(t, 44, s.Len("temp"))
+
+		r = must(s.tab.DeleteWhere(t.Context(), client.Query{Where: "exists($value)", Scan: true, Limit: 4}, client.BulkOptions{}))
+		require.EqualValues(t, 4, r.Changed)
+		require.Equal(t, 40, s.Len("temp"))
+	})
+}
+
+func TestUpdateWhereMovesEachRecordOnceWithinItsIndex(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putCarts(1100, `{"n":0}`)
+		index := admin.Index{Name: "by_n", Paths: []string{"n"}}
+		require.NoError(t, admin.New(s.tab.Client()).CreateIndex(t.Context(), "temp", index))
+		r := must(s.tab.UpdateWhere(t.Context(), client.Query{Where: "n >= 0"}, client.Update{Set: "n += 1"}, client.BulkOptions{}))
+		require.Equal(t, client.BulkResult{Matched: 1100, Changed: 1100, Index: "by_n"}, r)
+		require.EqualValues(t, 1100, must(s.tab.QueryCount(t.Context(), client.Query{Where: "n = 1"})))
+	})
+}
+
+func TestUpdateWhereSaysWhichPartItDid(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putCarts(300, `{"n":0}`)
+		q, u := client.Query{Where: "exists(n)", Scan: true}, client.Update{Set: "n += 1"}
+		enough := errors.New("enough")
+		r, err := s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{Progress: func(client.BulkResult) error { return enough }})
+		require.Equal(t, enough, err)
+		require.EqualValues(t, 256, r.Changed)
+
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		r, err = s.tab.UpdateWhere(ctx, q, u, client.BulkOptions{Progress: func(client.BulkResult) error {
+			cancel()
+			return nil
+		}})
+		require.ErrorIs(t, err, client.ErrCanceled)
+		require.Equal(t, client.BulkResult{Matched: 256, Changed: 256}, r)
+
+		s.Put("temp", b("7"), b("cart"), b(`{"n":"seven"}`))
+		r, err = s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{})
+		require.ErrorIs(t, err, client.ErrInvalidArgument)
+		require.ErrorContains(t, err, `1 of 300 failed, first: record "7" "cart"`)
+		require.Equal(t, client.BulkResult{Matched: 300, Changed: 299, Failed: 1}, r)
+
+		full := s.refuse(frame.RPCArionTxn, 0, code.DiskInsufficient)
+		r, err = s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{})
+		require.ErrorIs(t, err, client.ErrDiskFull)
+		require.Equal(t, r.Matched, r.Failed)
+		require.LessOrEqual(t, r.Failed, int64(64), "only the writes in flight")
+		full.Remove()
+
+		s.refuse(frame.RPCArionTxn, 0, code.Timeout)
+		r, err = s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{})
+		require.True(t, client.IsUnknownOutcome(err), "%v", err)
+		require.Equal(t, r.Matched, r.Unknown)
+	})
+}
+
+func TestChangesByFilterRefuseWhatTheyWouldIgnore(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putCarts(1, `{"n":0}`)
+		ctx, keys := t.Context(), []client.Key{{HashKey: b("0"), SortKey: b("cart")}}
+		var o client.BulkOptions
+		for cause, err := range map[string]error{
+			"needs a filter": errOf(s.tab.DeleteWhere(ctx, client.Query{Scan: true}, o)),
+			"negative":       errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Scan: true, Limit: -1}, o)),
+			"no fields":      errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Fields: []string{"n"}}, o)),
+			"only Set":       errOf(s.tab.UpdateWhere(ctx, client.Query{Where: "n = 0"}, client.Update{Set: "n = 1", If: "a = 1"}, o)),
+			"no checks":      errOf(s.tab.BatchDelIf(ctx, keys)),
+			"has a sort key": errOf(s.tab.BatchDelIf(ctx, keys, client.HasValue(b("other"), nil))),
+			"check of type":  errOf(s.tab.BatchDelIf(ctx, keys, client.IsAtLeast(nil, 1))),
+		} {
+			require.ErrorIs(t, err, client.ErrInvalidArgument, cause)
+			require.ErrorContains(t, err, cause)
+		}
+		require.Equal(t, 1, s.Len("temp"))
+	})
+}
+
+func TestBatchDelIfWithAndWithoutTransactions(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		for range 2 {
+			keys := []client.Key{{HashKey: b("absent")}}
+			for _, hashKey := range []string{"", "h"} {
+				for _, value := range []string{"old junk", "new junk", "old gold"} {
+					s.Put("temp", b(hashKey), b(value), b(value))
+					keys = append(keys, client.Key{HashKey: b(hashKey), SortKey: b(value)})
+				}
+			}
+			junk := client.Check{Type: client.ValueHasPostfix, Operand: b("junk")}
+			r := must(s.tab.BatchDelIf(t.Context(), keys, client.Matches(nil, `begins_with($value, "old")`), junk))
+			require.Equal(t, client.BulkResult{Matched: 7, Changed: 2, Skipped: 5}, r)
+			require.Equal(t, 4, s.Len("temp"))
+			require.False(t, must(s.tab.Exist(t.Context(), nil, b("old junk"))))
+			s.refuse(frame.RPCArionTxn, 0, code.HandlerNotFound)
+		}
+	})
+}

@@ -1,0 +1,250 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+)
+
+const (
+	// changeBatch is the number of records between two reports of progress.
+	changeBatch = 256
+	// maxWrites bounds the writes of a Change that are in flight.
+	maxWrites = 64
+	// writeGrace is the time that writes in flight get after their context has ended, so that their outcomes are known.
+	writeGrace = 2 * time.Second
+)
+
+// Change deletes or updates the records of a query. Each record gets a write of its own, whose condition is the query's
+// filter, so a record that has stopped matching since it was read stays as it is.
+type Change struct {
+	// Update is nil to delete.
+	Update *expr.Update
+	// DryRun only counts the records that match.
+	DryRun bool
+	// Write applies the write of one record at most once, to the table that was read. It is called concurrently.
+	Write func(context.Context, *kv.Txn) (Outcome, error)
+	// Progress, unless nil, gets the totals after each batch. Its error ends the run.
+	Progress func(Tally) error
+	// Timeout, unless 0, pauses the run after about that time with a Tally.Cursor. A query with a limit never pauses.
+	Timeout time.Duration
+}
+
+// Outcome is what has become of the write of one record.
+type Outcome uint8
+
+// The outcomes. The last three come with an error, and the last two end the run.
+const (
+	Changed  Outcome = iota
+	Skipped          // the record no longer matches
+	Rejected         // not applied, for a reason that concerns only this record
+	Failed           // not applied
+	Unknown          // perhaps applied
+)
+
+// Tally counts the records of a Change. Except in a dry run, Matched is the sum of the other counts.
+type Tally struct {
+	Matched, Changed, Skipped, Failed, Unknown int64
+	// Index is the name of the index that was used, if any.
+	Index string
+	// Cursor is set if the run has paused, and continues it as Query.Cursor.
+	Cursor string
+	// FirstFailure is the error of the first rejected record, and names it.
+	FirstFailure error
+}
+
+// Key names a record.
+type Key struct{ HashKey, SortKey []byte }
+
+// changeRun is a Change under way.
+type changeRun struct {
+	*Change
+	table  Table
+	query  Query
+	filter *expr.Filter
+	began  time.Time
+	tally  Tally
+}
+
+// Run carries the change out, for at most q.Limit matches. The tally is also valid with an error.
+// Rejected records alone cause no error.
+func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
+	switch {
+	case q.Where == "":
+		return Tally{}, refuse(ErrInvalid, "a change by filter needs a filter; exists($value) matches every record")
+	case len(q.Fields) > 0:
+		return Tally{}, refuse(ErrInvalid, "a change by filter returns no fields")
+	}
+	filter, err := expr.ParseFilter(q.Where, q.Args...)
+	if err != nil {
+		return Tally{}, &Refusal{ErrInvalid, err}
+	}
+	q.NoValue = true
+	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
+	if c.DryRun {
+		err = r.count(ctx)
+	} else {
+		err = r.byPages(ctx)
+	}
+	return r.tally, err
+}
+
+func (r *changeRun) count(ctx context.Context) error {
+	run, err := New(r.table, r.query)
+	if err != nil {
+		return err
+	}
+	r.tally.Matched, err = run.Count(ctx)
+	r.tally.Index = run.Index
+	return err
+}
+
+// byPages alternates between reading a page and changing its records.
+func (r *changeRun) byPages(ctx context.Context) error {
+	q := r.query
+	q.Patience = r.Timeout
+	for left := cmp.Or(q.Limit, math.MaxInt); ; {
+		q.Limit = min(left, defaultPage)
+		run, err := New(r.table, q)
+		if err != nil {
+			return err
+		}
+		records, cursor, err := run.Page(ctx)
+		if err != nil {
+			return err
+		}
+		r.tally.Index = run.Index
+		left -= len(records)
+		last := cursor == "" || left == 0
+		if r.Update != nil && run.Index != "" {
+			return r.byKeys(ctx)
+		}
+		keys := make([]Key, len(records))
+		for i := range records {
+			keys[i] = Key{records[i].HashKey, records[i].SortKey}
+		}
+		if err := r.change(ctx, keys); err != nil || last {
+			return err
+		}
+		if r.shouldPause() {
+			r.tally.Cursor = cursor
+			return nil
+		}
+		q.Cursor = cursor
+	}
+}
+
+func (r *changeRun) shouldPause() bool {
+	return r.Timeout > 0 && r.query.Limit == 0 && time.Since(r.began) >= r.Timeout
+}
+
+func (r *changeRun) change(ctx context.Context, keys []Key) error {
+	for batch := range slices.Chunk(keys, changeBatch) {
+		err := r.tally.WriteEach(ctx, batch, r.write)
+		if err == nil && r.Progress != nil {
+			err = r.Progress(r.tally)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *changeRun) write(ctx context.Context, k Key) (Outcome, error) {
+	return r.Write(ctx, GuardedWrite(k, r.Update, kv.Condition{Test: kv.IfMatch, Operand: r.filter.Encoded()}))
+}
+
+// GuardedWrite returns the write that updates a record, or deletes it if update is nil, provided that the record exists
+// and passes the conditions. Their sort keys are ignored.
+func GuardedWrite(k Key, update *expr.Update, conditions ...kv.Condition) *kv.Txn {
+	mutation := kv.Mutation{Kind: kv.KindRemove, SortKey: k.SortKey}
+	if update != nil {
+		mutation.Kind, mutation.Value = kv.KindPatch, update.Encoded()
+	}
+	conditions = append([]kv.Condition{{Test: kv.IfExists}}, conditions...)
+	for i := range conditions {
+		conditions[i].SortKey = k.SortKey
+	}
+	return &kv.Txn{HashKey: k.HashKey, If: conditions, Then: []kv.Mutation{mutation}}
+}
+
+// WriteEach calls write for the keys, several at a time, and counts the outcomes. It starts no further write once ctx
+// or an outcome has ended the run, and returns that error. The error of an unknown outcome takes precedence.
+func (t *Tally) WriteEach(ctx context.Context, keys []Key, write func(context.Context, Key) (Outcome, error)) error {
+	writing, cancel := withGrace(ctx)
+	defer cancel()
+	w := &writeQueue{tally: t, keys: keys}
+	var workers sync.WaitGroup
+	for range min(len(keys), maxWrites) {
+		workers.Go(func() {
+			for k, ok := w.take(ctx); ok; k, ok = w.take(ctx) {
+				outcome, err := write(writing, k)
+				w.record(k, outcome, err)
+			}
+		})
+	}
+	workers.Wait()
+	return w.err
+}
+
+// withGrace returns a context that ends writeGrace after ctx.
+func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(writeGrace, cancel) })
+	return longer, func() {
+		stop()
+		cancel()
+	}
+}
+
+// writeQueue hands keys to the workers of WriteEach, and takes their outcomes.
+type writeQueue struct {
+	mu    sync.Mutex
+	tally *Tally
+	keys  []Key
+	err   error // that has ended the run
+}
+
+func (w *writeQueue) take(ctx context.Context) (k Key, ok bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.keys) == 0 {
+		return k, false
+	}
+	w.err = cmp.Or(w.err, ctx.Err())
+	k, w.keys = w.keys[0], w.keys[1:]
+	return k, w.err == nil
+}
+
+func (w *writeQueue) record(k Key, outcome Outcome, err error) {
+	if err != nil {
+		err = fmt.Errorf("record %.64q %.64q: %w", k.HashKey, k.SortKey, err)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	t := w.tally
+	t.Matched++
+	switch outcome {
+	case Changed:
+		t.Changed++
+	case Skipped:
+		t.Skipped++
+	case Rejected:
+		t.Failed++
+		t.FirstFailure = cmp.Or(t.FirstFailure, err)
+	case Failed:
+		t.Failed++
+		w.err = cmp.Or(w.err, err)
+	case Unknown:
+		t.Unknown++
+		w.err = err
+	}
+}

@@ -1,0 +1,111 @@
+package query
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/arionkv/arion/kv/key"
+)
+
+// An update can move a record ahead in the index that is being read, where it would be found and updated again. So can
+// other writers. An update by an index therefore collects the keys first, and changes the records in the order of their
+// keys, which never change. If the keys do not fit in memory, it takes the lowest, and then runs the query again for
+// those above them.
+
+const (
+	// maxKeyBytes bounds the memory of the collected keys.
+	maxKeyBytes = 64 << 20
+	// keyOverhead is the memory of a key beside its bytes.
+	keyOverhead = 32
+)
+
+// byKeys changes the records of the query in the order of their keys.
+func (r *changeRun) byKeys(ctx context.Context) error {
+	var from []byte
+	for {
+		set, err := r.collect(ctx, from)
+		if err != nil {
+			return err
+		}
+		for batch := range slices.Chunk(set.keys, changeBatch) {
+			if err := r.change(ctx, decodeKeys(batch)); err != nil {
+				return err
+			}
+		}
+		if set.below == nil {
+			return nil
+		}
+		from = set.below
+	}
+}
+
+// collect runs the query, and returns the lowest of its stored keys from a bound on.
+func (r *changeRun) collect(ctx context.Context, from []byte) (*keySet, error) {
+	run, err := New(r.table, r.query)
+	if err != nil {
+		return nil, err
+	}
+	set := &keySet{from: from, maxBytes: maxKeyBytes}
+	err = run.Each(ctx, func(record Record) bool {
+		set.add(key.AppendStored(nil, record.HashKey, record.SortKey))
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	if set.below != nil && r.query.Limit > 0 { // another run would find other records within the limit
+		return nil, refuse(ErrInvalid, "the keys of %d records exceed %d MiB; lower the limit or leave it out",
+			r.query.Limit, set.maxBytes>>20)
+	}
+	r.tally.Index = run.Index
+	set.sort()
+	return set, nil
+}
+
+func decodeKeys(stored [][]byte) []Key {
+	keys := make([]Key, len(stored))
+	for i := range stored {
+		_, keys[i].HashKey, keys[i].SortKey, _ = key.DecodeStored(stored[i]) // collect has encoded them
+	}
+	return keys
+}
+
+// keySet keeps all added keys within [from, below), and lowers below to stay within maxBytes.
+type keySet struct {
+	from, below []byte // below is nil while every key has fitted
+	maxBytes    int
+	keys        [][]byte
+	bytes       int
+}
+
+func (s *keySet) add(k []byte) {
+	if bytes.Compare(k, s.from) < 0 || s.below != nil && bytes.Compare(k, s.below) >= 0 {
+		return
+	}
+	s.keys = append(s.keys, k)
+	s.bytes += len(k) + keyOverhead
+	if s.bytes > s.maxBytes {
+		s.shrink()
+	}
+}
+
+// shrink drops the highest keys to free a quarter of the memory. It keeps at least one key.
+func (s *keySet) shrink() {
+	s.sort()
+	s.bytes = 0
+	for i, k := range s.keys {
+		if s.bytes > s.maxBytes/4*3 {
+			s.below = k
+			s.keys = slices.Delete(s.keys, i, len(s.keys))
+			return
+		}
+		s.bytes += len(k) + keyOverhead
+	}
+}
+
+// sort puts the keys in order, each once.
+func (s *keySet) sort() {
+	slices.SortFunc(s.keys, bytes.Compare)
+	s.keys = slices.CompactFunc(s.keys, bytes.Equal)
+}
