@@ -10,18 +10,14 @@
 package arion
 
 import (
-	"context"
 	"sync"
 	"time"
 
 	"github.com/arionkv/arion/idl/arion"
-	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
-	"github.com/arionkv/arion/kv/feed"
-	"github.com/arionkv/arion/replica/changefeed"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/inbound"
 	"github.com/arionkv/arion/replica/inventory"
@@ -83,37 +79,4 @@ func (f *Front) enter(op load.Op) rpc.Handler {
 			Deadline: req.Deadline(), Terms: terms, Stage: stage, Repeatable: true,
 		}, time.Now())
 	}
-}
-
-const (
-	// maxPage bounds the changes of one answer, and maxWait how long one is waited for.
-	maxPage = 4 << 20
-	maxWait = 30 * time.Second
-)
-
-// changes serves a long poll of the change feed. It waits on a goroutine of its own so that the
-// connection can go on with other requests.
-func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), min(time.Duration(arg.WaitMs)*time.Millisecond, maxWait))
-		defer cancel()
-		got, err := changefeed.Read(ctx, f.gate, changefeed.Follow{
-			Who: req.Who(), Table: req.AppID, Slot: uint16(arg.Slot),
-			After:    feed.Position{History: uint64(arg.History), Version: uint64(arg.Version)},
-			MaxBytes: min(int(arg.MaxBytes), maxPage), Afford: req.Afford, Copy: arg.Copy, From: arg.CopyFrom,
-			Marked:  arg.Transactions != nil && *arg.Transactions,
-			Details: arg.GetDetails(), End: uint32(arg.GetEndSlot()), Oldest: arg.GetOldest(), Filter: arg.Filter,
-		})
-		switch c := kvcode.CodeOf(err); {
-		case err == nil:
-			req.Reply(&arion.ChangesResponse{
-				Err: base.ErrorCodeOf(code.OK), Page: got.Page, History: int64(got.At.History), Version: int64(got.At.Version),
-				UntilMs: int64(got.UntilMS), EndSlot: int32(got.Slots.To), CopyNext: got.Next, Model: int32(got.Model), Filtered: &got.Filtered,
-			})
-		case c == code.InvalidVersion || c == code.OperationDisabled || c == code.InvalidParameters && len(arg.Filter) > 0:
-			req.Reply(&arion.ChangesResponse{Err: base.ErrorCodeOf(c), Hint: err.Error(), Page: []byte{}, CopyNext: []byte{}})
-		default:
-			req.Fail(c)
-		}
-	}()
 }

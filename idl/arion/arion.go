@@ -14094,6 +14094,8 @@ func (p *WipeResponse) String() string {
 //   - EndSlot
 //   - Oldest
 //   - Filter
+//   - Place
+//   - Departures
 type ChangesRequest struct {
 	Slot         int32  `thrift:"slot,1" db:"slot" json:"slot"`
 	History      int64  `thrift:"history,2" db:"history" json:"history"`
@@ -14107,6 +14109,8 @@ type ChangesRequest struct {
 	EndSlot      *int32 `thrift:"end_slot,10" db:"end_slot" json:"end_slot,omitempty"`
 	Oldest       *bool  `thrift:"oldest,11" db:"oldest" json:"oldest,omitempty"`
 	Filter       []byte `thrift:"filter,12" db:"filter" json:"filter,omitempty"`
+	Place        *int32 `thrift:"place,13" db:"place" json:"place,omitempty"`
+	Departures   *bool  `thrift:"departures,14" db:"departures" json:"departures,omitempty"`
 }
 
 func NewChangesRequest() *ChangesRequest {
@@ -14144,6 +14148,23 @@ func (p *ChangesRequest) GetOldest() bool {
 	return *p.Oldest
 }
 
+var ChangesRequest_Place_DEFAULT int32
+
+func (p *ChangesRequest) GetPlace() int32 {
+	if !p.IsSetPlace() {
+		return ChangesRequest_Place_DEFAULT
+	}
+	return *p.Place
+}
+
+var ChangesRequest_Departures_DEFAULT bool
+
+func (p *ChangesRequest) GetDepartures() bool {
+	if !p.IsSetDepartures() {
+		return ChangesRequest_Departures_DEFAULT
+	}
+	return *p.Departures
+}
 func (p *ChangesRequest) IsSetTransactions() bool {
 	return p.Transactions != nil
 }
@@ -14162,6 +14183,14 @@ func (p *ChangesRequest) IsSetOldest() bool {
 
 func (p *ChangesRequest) IsSetFilter() bool {
 	return p.Filter != nil
+}
+
+func (p *ChangesRequest) IsSetPlace() bool {
+	return p.Place != nil
+}
+
+func (p *ChangesRequest) IsSetDepartures() bool {
+	return p.Departures != nil
 }
 
 func (p *ChangesRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -14298,6 +14327,26 @@ func (p *ChangesRequest) Read(ctx context.Context, iprot thrift.TProtocol) error
 					return err
 				}
 			}
+		case 13:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField13(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 14:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField14(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -14421,6 +14470,24 @@ func (p *ChangesRequest) ReadField12(ctx context.Context, iprot thrift.TProtocol
 	return nil
 }
 
+func (p *ChangesRequest) ReadField13(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 13: ", err)
+	} else {
+		p.Place = &v
+	}
+	return nil
+}
+
+func (p *ChangesRequest) ReadField14(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 14: ", err)
+	} else {
+		p.Departures = &v
+	}
+	return nil
+}
+
 func (p *ChangesRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "changes_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -14460,6 +14527,12 @@ func (p *ChangesRequest) Write(ctx context.Context, oprot thrift.TProtocol) erro
 			return err
 		}
 		if err := p.writeField12(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField13(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField14(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -14638,6 +14711,36 @@ func (p *ChangesRequest) writeField12(ctx context.Context, oprot thrift.TProtoco
 	return err
 }
 
+func (p *ChangesRequest) writeField13(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetPlace() {
+		if err := oprot.WriteFieldBegin(ctx, "place", thrift.I32, 13); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 13:place: ", p), err)
+		}
+		if err := oprot.WriteI32(ctx, int32(*p.Place)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.place (13) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 13:place: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *ChangesRequest) writeField14(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetDepartures() {
+		if err := oprot.WriteFieldBegin(ctx, "departures", thrift.BOOL, 14); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 14:departures: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.Departures)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.departures (14) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 14:departures: ", p), err)
+		}
+	}
+	return err
+}
+
 func (p *ChangesRequest) String() string {
 	if p == nil {
 		return "<nil>"
@@ -14656,6 +14759,7 @@ func (p *ChangesRequest) String() string {
 //   - CopyNext
 //   - Model
 //   - Filtered
+//   - Place
 type ChangesResponse struct {
 	Err      *base.ErrorCode `thrift:"err,1" db:"err" json:"err"`
 	Hint     string          `thrift:"hint,2" db:"hint" json:"hint"`
@@ -14667,6 +14771,7 @@ type ChangesResponse struct {
 	CopyNext []byte          `thrift:"copy_next,8" db:"copy_next" json:"copy_next"`
 	Model    int32           `thrift:"model,9" db:"model" json:"model"`
 	Filtered *bool           `thrift:"filtered,10" db:"filtered" json:"filtered,omitempty"`
+	Place    *int32          `thrift:"place,11" db:"place" json:"place,omitempty"`
 }
 
 func NewChangesResponse() *ChangesResponse {
@@ -14698,12 +14803,24 @@ func (p *ChangesResponse) GetModel() int32 {
 	return p.Model
 }
 
+var ChangesResponse_Place_DEFAULT int32
+
+func (p *ChangesResponse) GetPlace() int32 {
+	if !p.IsSetPlace() {
+		return ChangesResponse_Place_DEFAULT
+	}
+	return *p.Place
+}
 func (p *ChangesResponse) IsSetErr() bool {
 	return p.Err != nil
 }
 
 func (p *ChangesResponse) IsSetFiltered() bool {
 	return p.Filtered != nil
+}
+
+func (p *ChangesResponse) IsSetPlace() bool {
+	return p.Place != nil
 }
 
 func (p *ChangesResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -14820,6 +14937,16 @@ func (p *ChangesResponse) Read(ctx context.Context, iprot thrift.TProtocol) erro
 					return err
 				}
 			}
+		case 11:
+			if fieldTypeId == thrift.I32 {
+				if err := p.ReadField11(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -14924,6 +15051,15 @@ func (p *ChangesResponse) ReadField10(ctx context.Context, iprot thrift.TProtoco
 	return nil
 }
 
+func (p *ChangesResponse) ReadField11(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI32(ctx); err != nil {
+		return thrift.PrependError("error reading field 11: ", err)
+	} else {
+		p.Place = &v
+	}
+	return nil
+}
+
 func (p *ChangesResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "changes_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -14957,6 +15093,9 @@ func (p *ChangesResponse) Write(ctx context.Context, oprot thrift.TProtocol) err
 			return err
 		}
 		if err := p.writeField10(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField11(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -15096,6 +15235,21 @@ func (p *ChangesResponse) writeField10(ctx context.Context, oprot thrift.TProtoc
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 10:filtered: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *ChangesResponse) writeField11(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetPlace() {
+		if err := oprot.WriteFieldBegin(ctx, "place", thrift.I32, 11); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 11:place: ", p), err)
+		}
+		if err := oprot.WriteI32(ctx, int32(*p.Place)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.place (11) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 11:place: ", p), err)
 		}
 	}
 	return err

@@ -517,6 +517,9 @@ struct changes_request {
   10: optional i32 end_slot      // with details: only the slots from slot on and below this one are wanted
   11: optional bool oldest       // the position 0 and 0 asks for the earliest one that is kept
   12: optional binary filter     // only the changes that pass it are wanted, see package kv/expr
+  // The last change that the consumer has of the next version. If it is set, a page may end within a version.
+  13: optional i32 place
+  14: optional bool departures   // with a filter: also the puts by which a record stops passing it
 }
 
 struct changes_response {
@@ -530,6 +533,7 @@ struct changes_response {
   8: binary copy_next            // empty: all records are copied
   9: i32 model                   // of the table, as package kv/setting has it: what keys and values are
   10: optional bool filtered     // the filter was applied; earlier releases do not know it
+  11: optional i32 place         // the page ends with this change of the next version, or 0; earlier releases do not set it
 }
 
 // RPC_ARION_CONSUMERS: about the consumer groups of a table, to the shard of slot 0.
