@@ -1,8 +1,10 @@
 package deferred
 
 import (
+	"bytes"
 	"context"
 	"math"
+	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
@@ -107,11 +109,19 @@ func (v *View) get(read func(e engine.Engine, key, dst []byte) ([]byte, bool, er
 		rules = rs
 		value, found, err = read(v.Engine, key, dst)
 	})
-	if !found || err != nil || !mayCover(rules, key) {
-		return value, found, err
+	if found && err == nil {
+		value, found = rules.showValue(key, value, len(dst))
 	}
-	shown, found := show(rules, key, value[len(dst):], nil)
-	return append(value[:len(dst)], shown...), found, nil
+	return value, found, err
+}
+
+// showValue applies the rules to the stored record that lies in buf from an offset on.
+func (rs *epoch) showValue(key, buf []byte, offset int) (value []byte, found bool) {
+	if !mayCover(rs, key) {
+		return buf, true
+	}
+	shown, found := show(rs, key, buf[offset:], nil)
+	return append(buf[:offset], shown...), found
 }
 
 func mayCover(rs *epoch, key []byte) bool {
@@ -153,19 +163,23 @@ func (v *View) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
 func (v *View) multiGet(read func(engine.Engine, [][]byte, *engine.Page) error, keys [][]byte, p *engine.Page) (err error) {
 	var rules *epoch
 	v.steadily(func(rs *epoch) { rules, err = rs, read(v.Engine, keys, p) })
-	concerned := false
-	for i := 0; rules.Rules != nil && i < len(keys) && !concerned; i++ {
-		concerned = mayCover(rules, keys[i])
+	if err == nil {
+		rules.showPage(keys, p)
 	}
-	if err != nil || !concerned {
-		return err
+	return err
+}
+
+// showPage applies the rules to the result of a MultiGet.
+func (rs *epoch) showPage(keys [][]byte, p *engine.Page) {
+	if rs.Rules == nil || !slices.ContainsFunc(keys, func(key []byte) bool { return mayCover(rs, key) }) {
+		return
 	}
 	stored := *p
 	*p = engine.Page{}
 	for i, k := range keys {
 		value, found := stored.Value(i), stored.Found(i)
 		if found {
-			value, found = show(rules, k, value, nil)
+			value, found = show(rs, k, value, nil)
 		}
 		if found {
 			p.Append(nil, value)
@@ -173,29 +187,37 @@ func (v *View) multiGet(read func(engine.Engine, [][]byte, *engine.Page) error, 
 			p.AppendMissing()
 		}
 	}
-	return nil
 }
 
 // NewIter implements engine.Engine.
 func (v *View) NewIter(o engine.IterOptions) (it engine.Iter, err error) {
-	var rules *epoch
 	v.steadily(func(rs *epoch) {
 		if it != nil {
 			it.Close()
 		}
-		below := o
-		if rules = nil; rs.Prepare(&below) {
-			below.Counts = false // the rules decide which records are alive
-			if rules = rs; o.ValuePrefix > 0 {
-				below.ValuePrefix += record.MaxHeaderLen // a header must be whole, and may shrink
-			}
-		}
-		it, err = v.Engine.NewIter(below)
+		it, err = rs.newIter(v.Engine, o)
 	})
-	if err != nil || rules == nil {
-		return it, err
+	return it, err
+}
+
+// newIter returns an iterator over r, to whose state the rules must belong.
+func (rs *epoch) newIter(r engine.Reader, o engine.IterOptions) (engine.Iter, error) {
+	if rs.Rules != nil && bytes.HasPrefix(o.Lower, engine.FieldIndexPrefix) {
+		o.GoneAtMS = 0 // a rule may keep the record of an expired entry alive
 	}
-	return &iter{Iter: it, rules: rules, valuePrefix: o.ValuePrefix}, nil
+	if !rs.Prepare(&o) {
+		return r.NewIter(o)
+	}
+	valuePrefix := o.ValuePrefix
+	if valuePrefix > 0 {
+		o.ValuePrefix += record.MaxHeaderLen // a header must be whole, and may shrink
+	}
+	o.Counts = false // the rules decide which records are alive
+	it, err := r.NewIter(o)
+	if err != nil {
+		return nil, err
+	}
+	return &iter{Iter: it, rules: rs, valuePrefix: valuePrefix}, nil
 }
 
 // iter is a walk that may meet records which rules concern.

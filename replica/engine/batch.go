@@ -29,7 +29,8 @@ import (
 type Batch struct {
 	repr  []byte
 	count uint32
-	kinds uint16 // a bit for each Kind of Deletes
+	// Whether it deletes a range of records, and a range of index entries.
+	recordRanges, entryRanges bool
 }
 
 // Kind is the kind of a record in a Batch. The numbers are RocksDB's ValueType.
@@ -80,6 +81,7 @@ func (b *Batch) DeleteRange(from, to []byte) {
 	}
 	b.record(KindDeleteRange, from)
 	b.bytes(to)
+	b.noteRange(from, to)
 }
 
 // Len is the number of records.
@@ -91,8 +93,8 @@ func (b *Batch) Size() int { return max(len(b.repr), batchHeaderLen) }
 // Reset empties the batch and keeps its memory.
 func (b *Batch) Reset() { *b = Batch{repr: b.repr[:0]} }
 
-// Deletes reports whether the batch has a KindDelete or KindDeleteRange of keys that are not internal.
-func (b *Batch) Deletes(kind Kind) bool { return b.kinds&(1<<kind) != 0 }
+// DeletesRanges reports whether the batch has a KindDeleteRange of records, and one of index entries.
+func (b *Batch) DeletesRanges() (records, entries bool) { return b.recordRanges, b.entryRanges }
 
 // Repr returns the batch in RocksDB's layout, valid until the next change.
 func (b *Batch) Repr() []byte {
@@ -115,7 +117,13 @@ func ParseBatch(repr []byte) (*Batch, error) {
 		return nil, fmt.Errorf("%w: %d bytes", ErrBadBatch, len(repr))
 	}
 	b := &Batch{repr: repr}
-	if err := eachRecord(repr, func(k Kind, key, _ []byte) { b.note(k, key) }); err != nil {
+	err := eachRecord(repr, func(k Kind, key, end []byte) {
+		b.count++
+		if k == KindDeleteRange {
+			b.noteRange(key, end)
+		}
+	})
+	if err != nil {
 		return nil, err
 	}
 	if want := binary.LittleEndian.Uint32(repr[batchCountOffset:]); b.count != want {
@@ -132,14 +140,17 @@ func (b *Batch) start() {
 
 func (b *Batch) record(k Kind, key []byte) {
 	b.start()
-	b.note(k, key)
+	b.count++
 	b.repr = append(b.repr, byte(k))
 	b.bytes(key)
 }
 
-func (b *Batch) note(k Kind, key []byte) {
-	if b.count++; k != KindPut && !bytes.HasPrefix(key, InternalPrefix) {
-		b.kinds |= 1 << k
+func (b *Batch) noteRange(from, to []byte) {
+	if bytes.Compare(from, InternalPrefix) < 0 {
+		b.recordRanges = true
+	}
+	if bytes.Compare(from, IndexesEnd) < 0 && bytes.Compare(to, IndexPrefix) > 0 {
+		b.entryRanges = true
 	}
 }
 

@@ -96,9 +96,8 @@ var (
 // they are, and hundreds may be under way.
 const MaxLookup = 4 << 20
 
-// Engine stores one shard. All methods may be called from any goroutine,
-// but the order of concurrent Apply calls is then undefined.
-type Engine interface {
+// Reader has the reads of an Engine or a Snapshot.
+type Reader interface {
 	// Get appends the stored bytes of key to dst, as append does. found tells
 	// an absent key from an empty value. The result belongs to the caller.
 	Get(key, dst []byte) (value []byte, found bool, err error)
@@ -111,6 +110,15 @@ type Engine interface {
 	// NewIter opens a view of everything applied so far; later writes do not
 	// change it. It pins storage until closed, so callers bound its life.
 	NewIter(o IterOptions) (Iter, error)
+}
+
+// Engine stores one shard. All methods may be called from any goroutine,
+// but the order of concurrent Apply calls is then undefined.
+type Engine interface {
+	Reader
+
+	// NewSnapshot returns a view of everything applied so far, for several reads that must see one moment.
+	NewSnapshot(o SnapshotOptions) (Snapshot, error)
 
 	// Apply makes all of b visible at once. It is not durable before a Flush.
 	// b may be reused after return. After an error from here or Flush the
@@ -204,6 +212,9 @@ type IterOptions struct {
 	GoneAtMS uint64
 	// Cached allows a cache to answer. It may show expired and foreign records that compactions have dropped.
 	Cached bool
+	// Direct allows the engine to read its files by a shortcut. Only clients' reads set it: apply, backups and
+	// verification do not. Such an iterator reads a Snapshot, and must be as short-lived.
+	Direct bool
 	// Counts says that the caller only counts the records that are alive at GoneAtMS. A cache may then report them
 	// in Page.Counted instead, except for one with an empty sort key. Skip must hide no such record, and
 	// ValuePrefix must leave headers whole.

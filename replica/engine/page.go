@@ -79,6 +79,12 @@ func (p *Page) Append(key, value []byte) {
 	p.buf = append(append(p.buf, key...), value...)
 }
 
+// RemoveLast takes back the last Append. It is for engines.
+func (p *Page) RemoveLast() {
+	last := len(p.rows) - 1
+	p.buf, p.rows = p.buf[:p.rows[last].Off], p.rows[:last]
+}
+
 // AppendMissing adds a row of a key that was not found. It is for engines.
 func (p *Page) AppendMissing() {
 	p.rows = append(p.rows, Row{Off: uint32(len(p.buf)), ValueLen: Missing})

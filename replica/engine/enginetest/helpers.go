@@ -29,7 +29,7 @@ func put(t testing.TB, e engine.Engine, kv ...string) {
 }
 
 // all walks o to its end and renders rows as key=value.
-func all(t testing.TB, e engine.Engine, o engine.IterOptions) (out []string) {
+func all(t testing.TB, e engine.Reader, o engine.IterOptions) (out []string) {
 	t.Helper()
 	it, err := e.NewIter(o)
 	require.NoError(t, err)

@@ -38,6 +38,8 @@ func Run(t *testing.T, o engine.Opener) {
 		{"IteratePaging", testIteratePaging},
 		{"IterateFrozen", testIterateFrozen},
 		{"IterateHashKey", testIterateHashKey},
+		{"Snapshot", testSnapshot},
+		{"CloseNamesSnapshots", testCloseNamesSnapshots},
 		{"Reopen", testReopen},
 		{"MustExist", testMustExist},
 		{"BeforeFlush", testBeforeFlush},

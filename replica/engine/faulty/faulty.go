@@ -170,10 +170,12 @@ type faulty struct {
 
 func (f *faulty) do(op Op, call func() error) error { return f.plan.do(op, f.dir, call) }
 
-func (f *faulty) Get(key, dst []byte) (value []byte, found bool, err error) {
+func (f *faulty) Get(key, dst []byte) ([]byte, bool, error) { return f.get(f.Engine, key, dst) }
+
+func (f *faulty) get(r engine.Reader, key, dst []byte) (value []byte, found bool, err error) {
 	value = dst
 	err = f.do(Get, func() (err error) {
-		value, found, err = f.Engine.Get(key, dst)
+		value, found, err = r.Get(key, dst)
 		return err
 	})
 	if err != nil {
@@ -215,10 +217,12 @@ func (f *faulty) Tune(t setting.Tuning) error {
 
 func (f *faulty) Close() error { return f.do(Close, f.Engine.Close) }
 
-func (f *faulty) NewIter(o engine.IterOptions) (engine.Iter, error) {
+func (f *faulty) NewIter(o engine.IterOptions) (engine.Iter, error) { return f.newIter(f.Engine, o) }
+
+func (f *faulty) newIter(r engine.Reader, o engine.IterOptions) (engine.Iter, error) {
 	var it engine.Iter
 	err := f.do(NewIter, func() (err error) {
-		it, err = f.Engine.NewIter(o)
+		it, err = r.NewIter(o)
 		return err
 	})
 	if err != nil {
@@ -237,4 +241,30 @@ type faultyIter struct {
 
 func (it *faultyIter) Next(maxRows, maxBytes int, p *engine.Page) error {
 	return it.f.do(Next, func() error { return it.Iter.Next(maxRows, maxBytes, p) })
+}
+
+// NewSnapshot has no Op of its own. The snapshot's reads are subject to the same faults as the engine's.
+func (f *faulty) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
+	s, err := f.Engine.NewSnapshot(o)
+	if err != nil {
+		return nil, err
+	}
+	return &faultySnapshot{Snapshot: s, f: f}, nil
+}
+
+type faultySnapshot struct {
+	engine.Snapshot
+	f *faulty
+}
+
+func (s *faultySnapshot) Get(key, dst []byte) ([]byte, bool, error) {
+	return s.f.get(s.Snapshot, key, dst)
+}
+
+func (s *faultySnapshot) MultiGet(keys [][]byte, p *engine.Page) error {
+	return s.f.do(MultiGet, func() error { return s.Snapshot.MultiGet(keys, p) })
+}
+
+func (s *faultySnapshot) NewIter(o engine.IterOptions) (engine.Iter, error) {
+	return s.f.newIter(s.Snapshot, o)
 }

@@ -2,7 +2,8 @@
 //
 // Deleted and expired records stay in the engine until a compaction drops them, and every walk over their
 // keys reads them. At the head of a queue that is nearly all that a walk does. So each replica keeps an
-// index of gaps: spans of keys in which no record is alive. Iterators seek across them.
+// index of gaps: spans of keys in which no record is alive. Iterators seek across them. The entries of
+// indexes on fields count as records here, since an index may serve as a queue too.
 //
 // A background survey finds a gap (survey.go). It is asked for by an iterator that has met a long run of
 // dead entries (iter.go), and by writes that delete or expire many records of one hash key (tally.go). The
@@ -68,6 +69,9 @@ func (e *Engine) before(b *engine.Batch) (ranges bool) {
 	defer e.mu.Unlock()
 	b.Each(func(kind engine.Kind, key, value []byte) {
 		switch {
+		case kind == engine.KindPut && bytes.HasPrefix(key, engine.FieldIndexPrefix):
+			e.cutLocked(key)
+			e.fence.put(key)
 		case bytes.HasPrefix(key, engine.InternalPrefix):
 		case kind == engine.KindDeleteRange:
 			ranges = true
@@ -124,26 +128,35 @@ func (e *Engine) SetClock(sec uint32) {
 	e.Engine.SetClock(sec)
 }
 
-// NewIter implements engine.Engine.
-func (e *Engine) NewIter(o engine.IterOptions) (engine.Iter, error) {
-	if o.Upper == nil || bytes.Compare(o.Lower, engine.InternalPrefix) >= 0 {
-		return e.Engine.NewIter(o)
+// domainOf returns the part of a walk's range in which gaps are kept.
+func domainOf(o *engine.IterOptions) kv.Span {
+	walk := kv.Span{Lower: o.Lower, Upper: o.Upper}
+	if bytes.HasPrefix(o.Lower, engine.FieldIndexPrefix) {
+		return walk.And(kv.Span{Upper: engine.IndexesEnd})
 	}
-	it, err := e.open(o)
-	if err != nil || o.Bulk { // bulk walks do not come again
-		return it, err
-	}
-	return watch(e, it, &o), nil
+	return walk.And(kv.Span{Upper: engine.InternalPrefix})
 }
 
-// maxTries bounds the attempts to open an iterator between two cuts.
+// NewIter implements engine.Engine.
+func (e *Engine) NewIter(o engine.IterOptions) (engine.Iter, error) {
+	if domainOf(&o).Empty() {
+		return e.Engine.NewIter(o)
+	}
+	it, skipped, err := e.open(o)
+	if err != nil {
+		return nil, err
+	}
+	return watch(e, it, &o, skipped), nil
+}
+
+// maxTries bounds the attempts to open an iterator or a snapshot between two cuts.
 const maxTries = 8
 
-// open returns an iterator of the engine below that skips the known gaps.
-func (e *Engine) open(o engine.IterOptions) (engine.Iter, error) {
+// open returns an iterator of the engine below, and the known gaps that it skips.
+func (e *Engine) open(o engine.IterOptions) (engine.Iter, []kv.Span, error) {
 	for try := 0; try < maxTries && !e.index.empty(); try++ {
 		e.mu.RLock()
-		known, cuts := e.index.within(kv.Span{Lower: o.Lower, Upper: o.Upper}, o.Reverse, o.GoneAtMS), e.cuts.Load()
+		known, cuts := e.index.within(domainOf(&o), o.Reverse, o.GoneAtMS), e.cuts.Load()
 		e.mu.RUnlock()
 		if len(known) == 0 {
 			break
@@ -152,11 +165,12 @@ func (e *Engine) open(o engine.IterOptions) (engine.Iter, error) {
 		skipping.Skip = slices.Concat(known, o.Skip)
 		it, err := e.Engine.NewIter(skipping)
 		if err != nil || e.cuts.Load() == cuts {
-			return it, err
+			return it, known, err
 		}
 		it.Close()
 	}
-	return e.Engine.NewIter(o)
+	it, err := e.Engine.NewIter(o)
+	return it, nil, err
 }
 
 // Close implements engine.Engine.

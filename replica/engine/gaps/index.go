@@ -58,6 +58,7 @@ type index struct {
 	// lostMS is the latest lastMS of the gaps that were cut or evicted since a survey has reset it. The
 	// survey may have skipped those, and has then not seen their records.
 	lostMS uint64
+	frozen atomic.Pointer[index] // see Engine.frozenIndex; nil after a change
 }
 
 func (x *index) empty() bool { return x.count.Load() == 0 }
@@ -65,6 +66,7 @@ func (x *index) empty() bool { return x.count.Load() == 0 }
 func (x *index) clear() {
 	x.tree, x.groups, x.bytes, x.wide = nil, nil, 0, 0
 	x.count.Store(0)
+	x.frozen.Store(nil)
 }
 
 func groupOf(key []byte) int {
@@ -95,6 +97,7 @@ func (x *index) lose(g *gap) {
 }
 
 func (x *index) account(g *gap, sign int) {
+	x.frozen.Store(nil)
 	x.count.Add(int32(sign))
 	x.bytes += sign * g.bytes()
 	if len(g.Lower) >= 2 && bytes.HasPrefix(g.Upper, g.Lower[:2]) {

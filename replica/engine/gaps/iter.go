@@ -15,19 +15,37 @@ type watched struct {
 	bounds   kv.Span
 	reverse  bool
 	goneAtMS uint64
+	skipped  []kv.Span // until the first page
 
 	last    []byte // key of the last row of the pages so far; empty before the first
 	expired int    // rows since the last live one
 }
 
-func watch(e *Engine, it engine.Iter, o *engine.IterOptions) *watched {
+// manyGaps is the number of gaps in front of the first row at which a survey tries to join them. They are the pieces
+// that are left where records have come and gone within a gap, and each costs a seek.
+const manyGaps = 4
+
+// watch adds the requests for surveys to an iterator that skips some gaps, which are in the order of the walk.
+func watch(e *Engine, it engine.Iter, o *engine.IterOptions, skipped []kv.Span) engine.Iter {
+	if o.Bulk { // such walks do not come again
+		return it
+	}
 	const roomForLast = 16 // beyond the length of a bound
-	keys := append(append(make([]byte, 0, 2*len(o.Lower)+len(o.Upper)+roomForLast), o.Lower...), o.Upper...)
-	n, end := len(o.Lower), len(keys)
+	s := domainOf(o)
+	keys := append(append(make([]byte, 0, 2*len(s.Lower)+len(s.Upper)+roomForLast), s.Lower...), s.Upper...)
+	n, end := len(s.Lower), len(keys)
 	return &watched{
-		Iter: it, e: e, reverse: o.Reverse, goneAtMS: o.GoneAtMS,
+		Iter: it, e: e, reverse: o.Reverse, goneAtMS: o.GoneAtMS, skipped: skipped,
 		bounds: kv.Span{Lower: keys[:n:n], Upper: keys[n:end:end]}, last: keys[end:],
 	}
+}
+
+// passedManyGaps reports whether manyGaps lie in front of the first page.
+func (w *watched) passedManyGaps(p *engine.Page) bool {
+	if len(w.skipped) < manyGaps {
+		return false
+	}
+	return p.Len() == 0 || (bytes.Compare(p.Key(0), w.skipped[manyGaps-1].Lower) < 0) == w.reverse
 }
 
 // Next implements engine.Iter.
@@ -35,6 +53,10 @@ func (w *watched) Next(maxRows, maxBytes int, p *engine.Page) error {
 	if err := w.Iter.Next(maxRows, maxBytes, p); err != nil {
 		return err
 	}
+	if w.passedManyGaps(p) {
+		w.report(p, 0)
+	}
+	w.skipped = nil
 	if p.Passed.Entries > 0 {
 		w.report(p, p.Passed.Before)
 	}
@@ -61,7 +83,7 @@ func (w *watched) report(p *engine.Page, row int) {
 	if row > 0 {
 		previous = p.Key(row - 1)
 	}
-	r := request{bounds: w.bounds.And(kv.Span{Upper: engine.InternalPrefix}), nowMS: w.goneAtMS}
+	r := request{bounds: w.bounds, nowMS: w.goneAtMS}
 	switch {
 	case len(previous) > 0 && w.reverse:
 		r.at = bytes.Clone(previous)

@@ -145,7 +145,7 @@ func (e *Engine) reach(r *request, side kv.Span, reverse bool, found *findings) 
 	if side.Empty() {
 		return r.at, nil
 	}
-	it, err := e.open(engine.IterOptions{
+	it, _, err := e.open(engine.IterOptions{
 		Lower: side.Lower, Upper: side.Upper, Reverse: reverse, ValuePrefix: record.MaxHeaderLen, GoneAtMS: r.nowMS, Label: "survey",
 	})
 	if err != nil {

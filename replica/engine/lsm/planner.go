@@ -303,8 +303,6 @@ type Figures struct {
 	ExpiresAt uint32
 	// Pressure is for the admission of writes.
 	Pressure Pressure
-	// OnlyPuts says that no table holds a delete.
-	OnlyPuts bool
 }
 
 // Figures estimates them.
@@ -312,7 +310,6 @@ func (p *Planner) Figures(v View) Figures {
 	s, all := p.surveyOf(&v), tables(v.Tables)
 	dead, _ := s.dead(&v)
 	f := Figures{LiveBytes: uint64(max(0, s.bytes-dead)), Records: uint64(s.records(&v) + 0.5), ExpiresAt: s.expiresAt(v), Pressure: p.pressure(&v)}
-	f.OnlyPuts = !slices.ContainsFunc(all, func(t *Table) bool { return t.Summary == nil || t.Summary.DeleteBytes > 0 })
 	if level0 := all.in(0, 0); p.upper != nil || len(level0) >= fullLevel0 {
 		f.DebtBytes = level0.bytes()
 	}

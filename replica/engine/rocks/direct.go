@@ -73,11 +73,11 @@ func (d *direct) get(v *directView, key, dst []byte) ([]byte, bool, error) {
 	}
 	lookup := v.Begin()
 	defer lookup.End()
-	return d.getWith(v, lookup, key, dst)
+	return d.getWith(v, &lookup, key, dst)
 }
 
 // getWith is get as a part of a lookup in v.
-func (d *direct) getWith(v *directView, lookup sst.Lookup, key, dst []byte) ([]byte, bool, error) {
+func (d *direct) getWith(v *directView, lookup *sst.Lookup, key, dst []byte) ([]byte, bool, error) {
 	if hash, decides := d.probe(v, key); decides {
 		value, found, err := lookup.Get(key, hash, dst)
 		if err != nil || d.confirmed(v, key, value[len(dst):], found) {

@@ -140,11 +140,11 @@ func TestDirectLookupReadsASharedBlockOnce(t *testing.T) {
 		var p engine.Page
 		var before uint64
 		require.Eventually(t, func() bool { // the first lookups also load partitions
-			if s.multiGetDirectly(keys, &p) != nil {
+			if s.multiGetDirectly(s.direct.view.Load(), nil, keys, &p) != nil {
 				return false
 			}
 			_, before = s.opener.partitions.Blocks()
-			return s.multiGetDirectly(keys, &p) == nil
+			return s.multiGetDirectly(s.direct.view.Load(), nil, keys, &p) == nil
 		}, time.Minute, time.Millisecond)
 		for i, n := range numbers {
 			require.Equal(t, fmt.Sprintf("%0100d", n), string(p.Value(i)))

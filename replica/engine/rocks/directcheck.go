@@ -18,7 +18,7 @@ func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	if n, every := o.directGets.Add(1), o.cfg.DirectCheckEvery; every == 0 || (n-1)%every != 0 {
 		return true
 	}
-	want, exists, err := d.s.getByRocksDB(k, nil, true)
+	want, exists, err := d.s.getByRocksDB(nil, k, nil, true)
 	if err != nil { // a comparison is not worth a wait for the disk
 		return true
 	}

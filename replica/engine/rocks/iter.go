@@ -44,29 +44,26 @@ func (s *store) NewIter(o engine.IterOptions) (engine.Iter, error) {
 		return nil, err
 	}
 	defer s.leave()
+	return s.iterByRocksDB(nil, o), nil
+}
+
+func (s *store) iterByRocksDB(at *C.arion_snapshot, o engine.IterOptions) engine.Iter {
 	o.Lower, o.Upper = bytes.Clone(o.Lower), bytes.Clone(o.Upper)
 	it := &iter{s: s, roomBytes: firstRoomBytes, roomRows: firstRoomRows}
 	skips := len(o.Skip) > 0 && o.Upper != nil
 	if skips {
 		if it.pieces = o.Pieces(); len(it.pieces) == 0 {
-			return noRows{}, nil
+			return noRows{}
 		}
 	}
-	it.c = C.arion_iter_new(s.c, ptr(o.Lower), C.size_t(len(o.Lower)), ptr(o.Upper), C.size_t(len(o.Upper)),
-		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), flag(s.mayHoldDeletes()), C.uint32_t(max(o.ValuePrefix, 0)),
+	it.c = C.arion_iter_new(s.c, at, ptr(o.Lower), C.size_t(len(o.Lower)), ptr(o.Upper), C.size_t(len(o.Upper)),
+		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), C.uint32_t(max(o.ValuePrefix, 0)),
 		C.size_t(max(o.MaxPassed, 0)))
 	if skips {
 		it.nextPiece()
 	}
 	it.id = s.iters.Add(o, it.free)
-	return it, nil
-}
-
-// mayHoldDeletes reports whether an iterator can meet a long run of deletes. Counting what it steps over costs a scan
-// a tenth of its time, which a database without deletes is spared.
-func (s *store) mayHoldDeletes() bool {
-	figures := s.compactor.figures.Load() // nil if the database is read-only
-	return s.deleted.Load() || figures == nil || !figures.OnlyPuts
+	return it
 }
 
 // noRows is an iterator whose whole range is skipped.

@@ -30,16 +30,25 @@ func (s *store) multiGet(keys [][]byte, p *engine.Page, memoryOnly bool) error {
 		return err
 	}
 	defer s.leave()
-	if memoryOnly && !dense(keys) {
-		err := s.multiGetDirectly(keys, p)
+	if memoryOnly {
+		return s.multiGetFromMemory(s.direct.current(len(keys)), nil, keys, p)
+	}
+	return s.multiGetByRocksDB(nil, keys, p, false)
+}
+
+// multiGetFromMemory tries v first, which may be nil. It must be no newer than at.
+func (s *store) multiGetFromMemory(v *directView, at *C.arion_snapshot, keys [][]byte, p *engine.Page) error {
+	if v != nil && !dense(keys) {
+		err := s.multiGetDirectly(v, at, keys, p)
 		if err == nil {
 			return nil
 		}
-		if p.Reset(); errors.Is(err, engine.ErrNotInMemory) {
+		p.Reset()
+		if errors.Is(err, engine.ErrNotInMemory) {
 			return engine.ErrNotInMemory
 		}
 	}
-	return s.multiGetByRocksDB(keys, p, memoryOnly)
+	return s.multiGetByRocksDB(at, keys, p, true)
 }
 
 // dense reports whether there are many keys that seem to lie together. RocksDB finds those by one walk (multiget.cc).
@@ -67,11 +76,7 @@ func (l *splitLookup) release() {
 
 // multiGetDirectly first asks RocksDB for the keys that memtables may decide. The others must still be unchanged
 // afterwards, so all values are of that moment.
-func (s *store) multiGetDirectly(keys [][]byte, p *engine.Page) error {
-	v := s.direct.current(len(keys))
-	if v == nil {
-		return sst.ErrUndecided
-	}
+func (s *store) multiGetDirectly(v *directView, at *C.arion_snapshot, keys [][]byte, p *engine.Page) error {
 	l := splitLookups.Get().(*splitLookup)
 	defer l.release()
 	for _, k := range keys {
@@ -80,7 +85,7 @@ func (s *store) multiGetDirectly(keys [][]byte, p *engine.Page) error {
 			l.recent = append(l.recent, k)
 		}
 	}
-	if err := s.multiGetByRocksDB(l.recent, &l.page, true); err != nil {
+	if err := s.multiGetByRocksDB(at, l.recent, &l.page, true); err != nil {
 		return err
 	}
 	row, lookup := 0, v.Begin()
@@ -89,7 +94,7 @@ func (s *store) multiGetDirectly(keys [][]byte, p *engine.Page) error {
 		var found bool
 		var err error
 		if l.direct[i] {
-			l.value, found, err = s.direct.getWith(v, lookup, k, l.value[:0])
+			l.value, found, err = s.direct.getWith(v, &lookup, k, l.value[:0])
 		} else if found, row = l.page.Found(row), row+1; found {
 			l.value = append(l.value[:0], l.page.Value(row-1)...)
 		}
@@ -113,7 +118,7 @@ func (s *store) multiGetDirectly(keys [][]byte, p *engine.Page) error {
 // valueGuess is the room MultiGet reserves per key before it knows.
 const valueGuess = 128
 
-func (s *store) multiGetByRocksDB(keys [][]byte, p *engine.Page, memoryOnly bool) error {
+func (s *store) multiGetByRocksDB(at *C.arion_snapshot, keys [][]byte, p *engine.Page, memoryOnly bool) error {
 	if p.Reset(); len(keys) == 0 {
 		return nil
 	}
@@ -121,7 +126,7 @@ func (s *store) multiGetByRocksDB(keys [][]byte, p *engine.Page, memoryOnly bool
 	buf, rows := p.UnsafeReserve(valueGuess*len(keys), len(keys))
 	// If the buffer is too small, C keeps the values in held, and the lookup is not repeated.
 	var held *C.arion_values
-	r := C.arion_multi_get(s.c, ptr(packed), (*C.uint32_t)(unsafe.SliceData(lens)), C.size_t(len(keys)),
+	r := C.arion_multi_get(s.c, at, ptr(packed), (*C.uint32_t)(unsafe.SliceData(lens)), C.size_t(len(keys)),
 		ptr(buf), C.size_t(len(buf)), rowPtr(rows), flag(memoryOnly), &held) //nolint:gocritic // about the code that cgo generates
 	if r.code == C.ARION_NOT_IN_MEMORY {
 		return engine.ErrNotInMemory

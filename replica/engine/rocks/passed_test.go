@@ -10,7 +10,7 @@ import (
 	"github.com/arionkv/arion/replica/engine"
 )
 
-func TestIteratorsCountOnlyWhereThereAreDeletes(t *testing.T) {
+func TestIteratorsReportLongRunsOfDeletes(t *testing.T) {
 	const rows, deleted = 1000, 50
 	s := openScaled(t)
 	require.NoError(t, s.Tune(setting.Tuning{Scenario: setting.ScenarioBulkLoad}))
@@ -28,7 +28,7 @@ func TestIteratorsCountOnlyWhereThereAreDeletes(t *testing.T) {
 		b.Put(keyOf(n), nil)
 	}
 	commit(t, s, &b)
-	require.False(t, s.mayHoldDeletes())
+	require.Zero(t, passed())
 
 	for n := range deleted {
 		b.Delete(keyOf(n))

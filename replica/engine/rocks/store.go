@@ -33,7 +33,6 @@ type store struct {
 	compactor   compactor
 	direct      direct
 	checkpoints checkpoints
-	deleted     atomic.Bool   // a record was deleted since the database was opened
 	zstd        atomic.Bool   // the last level is compressed with ZSTD
 	clockSec    atomic.Uint32 // the last of SetClock
 	compacting  chan struct{} // holds a token during Compact
@@ -89,19 +88,19 @@ func (s *store) get(key, dst []byte, memoryOnly bool) ([]byte, bool, error) {
 			return value, found, err
 		}
 	}
-	return s.getByRocksDB(key, dst, memoryOnly)
+	return s.getByRocksDB(nil, key, dst, memoryOnly)
 }
 
 // getByRocksDB loops because a value that did not fit may have been replaced by a still larger one before the
-// next lookup.
-func (s *store) getByRocksDB(key, dst []byte, memoryOnly bool) ([]byte, bool, error) {
+// next lookup. Here and in other reads, a nil at is the present.
+func (s *store) getByRocksDB(at *C.arion_snapshot, key, dst []byte, memoryOnly bool) ([]byte, bool, error) {
 	if cap(dst)-len(dst) < getRoom/8 {
 		dst = slices.Grow(dst, getRoom)
 	}
 	var fetch C.arion_fetch
 	for {
 		free := dst[len(dst):cap(dst)]
-		r := C.arion_get(s.c, ptr(key), C.size_t(len(key)), ptr(free), C.size_t(len(free)), flag(memoryOnly), &fetch) //nolint:gocritic // about the code that cgo generates
+		r := C.arion_get(s.c, at, ptr(key), C.size_t(len(key)), ptr(free), C.size_t(len(free)), flag(memoryOnly), &fetch) //nolint:gocritic // about the code that cgo generates
 		switch r.code {
 		case C.ARION_OK:
 			return dst[:len(dst)+int(r.n)], true, nil
@@ -144,13 +143,14 @@ func (s *store) Apply(b *engine.Batch) error {
 	s.holdBack(len(repr))
 	s.compactor.written.Add(uint64(len(repr)))
 	s.opener.applied.Add(uint64(len(repr)))
-	ranges := b.Deletes(engine.KindDeleteRange)
-	if ranges || b.Deletes(engine.KindDelete) {
-		s.deleted.Store(true)
-	}
-	r := C.arion_apply(s.c, ptr(repr), C.size_t(len(repr)), flag(ranges))
+	recordRanges, entryRanges := b.DeletesRanges()
+	r := C.arion_apply(s.c, ptr(repr), C.size_t(len(repr)), flag(recordRanges || entryRanges))
 	if err := s.take("apply", r); err != nil {
 		return err
+	}
+	if entryRanges {
+		// An index is begun or dropped. Until the flush there are no direct reads, and no space comes back.
+		_ = s.take("flush", C.arion_flush(s.c, 0)) // later writes report a failure
 	}
 	s.opener.maintainer.noteActive(uint64(r.n))
 	return nil

@@ -67,7 +67,7 @@ var bundleBuffers = sync.Pool{New: func() any { return new(bundleBuffer) }}
 func (e *cached) fromBundle(k *hashKey, o *engine.IterOptions) engine.Iter {
 	b := bundleBuffers.Get().(*bundleBuffer)
 	var hit bool
-	if b.bundle, hit = k.shard.get(k.hash, k.id+rowsEntry, k.prefix, b.bundle[:0]); !hit && !e.admit(k, b, o.MemoryOnly) {
+	if b.bundle, hit = k.shard.get(k.hash, k.id+rowsEntry, k.prefix, b.bundle[:0]); !hit && !e.admit(k, b, o) {
 		bundleBuffers.Put(b)
 		return nil
 	}
@@ -75,11 +75,11 @@ func (e *cached) fromBundle(k *hashKey, o *engine.IterOptions) engine.Iter {
 }
 
 // admit reads a hash key into b and caches it, if that is worthwhile. It reports whether b has it.
-func (e *cached) admit(k *hashKey, b *bundleBuffer, memoryOnly bool) bool {
+func (e *cached) admit(k *hashKey, b *bundleBuffer, o *engine.IterOptions) bool {
 	if !k.deservesBundle() {
 		return false
 	}
-	err := b.read(e.Engine, k.prefix, memoryOnly)
+	err := b.read(e.Engine, k.prefix, o)
 	k.shard.mu.Lock()
 	defer k.shard.mu.Unlock()
 	switch {
@@ -112,9 +112,10 @@ func (s *shard) candidateLocked(hash uint64) *uint64 {
 }
 
 // read makes the bundle of a hash key, or fails with engine.ErrTooMuch.
-func (b *bundleBuffer) read(e engine.Engine, prefix []byte, memoryOnly bool) error {
+func (b *bundleBuffer) read(e engine.Engine, prefix []byte, o *engine.IterOptions) error {
 	it, err := e.NewIter(engine.IterOptions{
-		Lower: prefix, Upper: key.Successor(prefix), ValuePrefix: maxBundle, MaxPassed: maxPassed, MemoryOnly: memoryOnly, Label: "row cache",
+		Lower: prefix, Upper: key.Successor(prefix), ValuePrefix: maxBundle, MaxPassed: maxPassed,
+		MemoryOnly: o.MemoryOnly, Direct: o.Direct, Label: "row cache",
 	})
 	if err != nil {
 		return err

@@ -133,20 +133,22 @@ func (l *lookup) end() {
 
 // MultiGet implements engine.Engine.
 func (e *cached) MultiGet(keys [][]byte, p *engine.Page) error {
-	return e.multiGet(engine.Engine.MultiGet, keys, p)
+	return e.multiGet(engine.Engine.MultiGet, e.state.Load(), keys, p)
 }
 
 // MultiGetFromMemory implements engine.MemoryReader.
 func (e *cached) MultiGetFromMemory(keys [][]byte, p *engine.Page) error {
-	return e.multiGet(engine.MultiGetFromMemory, keys, p)
+	return e.multiGet(engine.MultiGetFromMemory, e.state.Load(), keys, p)
 }
+
+type multiGetFunc = func(engine.Engine, [][]byte, *engine.Page) error
 
 // multiGet asks the cache, and then the engine by way of read.
 //
-// All rows must come from one state of the engine. If a write began while cached and stored rows
-// were being combined, the whole lookup is repeated in the engine.
-func (e *cached) multiGet(read func(engine.Engine, [][]byte, *engine.Page) error, keys [][]byte, p *engine.Page) error {
-	state, id := e.state.Load(), e.id.Load() // in this order: a new id then shows as a new state
+// All rows must come from one state of the engine. If a write has begun since e.state was state,
+// the whole lookup is repeated in the engine.
+func (e *cached) multiGet(read multiGetFunc, state uint64, keys [][]byte, p *engine.Page) error {
+	id := e.id.Load() // after the state: a new id then shows as a new state
 	if len(keys) > mostKeys || state&writers != 0 || e.bypass.Load() || e.closed.Load() {
 		return read(e.Engine, keys, p)
 	}

@@ -32,18 +32,25 @@ func (v *View) Add(m Member) {
 // Lookup is some gets in a row, by one goroutine. Those that need the same block read it once.
 type Lookup struct {
 	view    *View
-	scratch *scratch
+	scratch *scratch // nil before the first get
 }
 
 // Begin starts a lookup. End must follow.
-func (v *View) Begin() Lookup { return Lookup{v, scratches.Get().(*scratch)} }
+func (v *View) Begin() Lookup { return Lookup{view: v} }
 
 // End releases the lookup's memory.
-func (l Lookup) End() { l.view.cache.end(l.scratch) }
+func (l *Lookup) End() {
+	if l.scratch != nil {
+		l.view.cache.end(l.scratch)
+	}
+}
 
 // Get appends the newest value of a key to dst. hash is RocksDB's 64-bit hash of the key. Get never waits for
 // the disk. It fails with ErrUndecided, or with the error of a File.
-func (l Lookup) Get(key []byte, hash uint64, dst []byte) (value []byte, found bool, err error) {
+func (l *Lookup) Get(key []byte, hash uint64, dst []byte) (value []byte, found bool, err error) {
+	if l.scratch == nil {
+		l.scratch = scratches.Get().(*scratch)
+	}
 	v, s := l.view, l.scratch
 	for n, run := range v.runs {
 		// A range deletion may end at the first key of the next table, so two tables can reach a key.

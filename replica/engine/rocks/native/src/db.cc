@@ -53,15 +53,23 @@ arion_state arion_get_state(arion_db* d) {
 
 arion_result arion_background_error(arion_db* d) { return Result(d->errors->Get()); }
 
-arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only,
-                       arion_fetch* fetch) {
+arion_moment arion_snapshot_new(arion_db* d) {
+  const auto* snapshot = reinterpret_cast<const arion_snapshot*>(d->db->GetSnapshot());
+  const arion::Unflushed::State now = d->unflushed->Now();
+  return {snapshot, now.epoch, now.memtables, now.ranges};
+}
+
+void arion_snapshot_free(arion_db* d, const arion_snapshot* at) { d->db->ReleaseSnapshot(SnapshotOf(at)); }
+
+arion_result arion_get(arion_db* d, const arion_snapshot* at, const char* key, size_t key_len, char* buf, size_t cap,
+                       int memory_only, arion_fetch* fetch) {
   const rocksdb::Slice k = View(key, key_len);
   arion_row row;
-  if (memory_only && d->CopyRecent({&k, 1}, buf, cap, &row)) return Ok(row.value_len);
+  if (memory_only && d->CopyRecent(at, {&k, 1}, buf, cap, &row)) return Ok(row.value_len);
   arion::MemoryOnly memory(memory_only != 0);
   d->CountReads(1);
   PinnableSlice value;
-  const Status s = d->db->Get(d->Reads(), d->db->DefaultColumnFamily(), k, &value);
+  const Status s = d->db->Get(d->Reads(at), d->db->DefaultColumnFamily(), k, &value);
   if (memory.Missed()) {
     d->CountReads(kLookupsPerMiss);
     *fetch = memory.Fetch();

@@ -48,6 +48,12 @@ class FlushHook final : public rocksdb::EventListener {
 
 std::shared_ptr<rocksdb::Logger> NewInfoLog(const std::string& dir);
 
+constexpr uint32_t kMissing = ~uint32_t{0};  // engine.Missing
+
+inline const rocksdb::Snapshot* SnapshotOf(const arion_snapshot* at) {
+  return reinterpret_cast<const rocksdb::Snapshot*>(at);
+}
+
 struct arion_db {
   ~arion_db() { db.reset(); }  // first: its threads use the other members
 
@@ -66,12 +72,14 @@ struct arion_db {
   }
 
   // Copies the values of keys, if the newest memtable has them all and they fit. Returns their bytes.
-  std::optional<size_t> CopyRecent(std::span<const rocksdb::Slice> keys, char* buf, size_t cap, arion_row* rows) const;
+  std::optional<size_t> CopyRecent(const arion_snapshot* at, std::span<const rocksdb::Slice> keys, char* buf,
+                                   size_t cap, arion_row* rows) const;
 
-  rocksdb::ReadOptions Reads() const {
+  rocksdb::ReadOptions Reads(const arion_snapshot* at) const {
     // By default each thread counts its comparisons and steps for a profile that nobody reads.
     rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
     rocksdb::ReadOptions o;
+    o.snapshot = SnapshotOf(at);
     o.fill_cache = fill_cache.load(std::memory_order_relaxed);
     return o;
   }

@@ -1,4 +1,4 @@
-// What gets need of RocksDB when they read its tables directly. See direct.go.
+// What gets and walks need of RocksDB when they read its tables directly. See direct.go.
 #include <algorithm>
 
 #include "db.h"
@@ -12,7 +12,7 @@ uint64_t Hash64(const char* data, size_t n);
 // RocksDB's look into a run takes about so many times as long as a direct one, so merges pay off that much later.
 static constexpr unsigned kProbesPerLookup = 4;
 
-uint64_t arion_epoch(arion_db* d) { return d->unflushed->Epoch(); }
+uint64_t arion_epoch(arion_db* d) { return d->unflushed->Now().epoch; }
 
 arion_probe arion_probe_key(arion_db* d, const char* key, size_t key_len) {
   const rocksdb::Slice k = View(key, key_len);
@@ -21,8 +21,10 @@ arion_probe arion_probe_key(arion_db* d, const char* key, size_t key_len) {
   return {arion::IsInternal(k) ? 0 : d->unflushed->EpochWithout(k), rocksdb::Hash64(k.data(), k.size())};
 }
 
-std::optional<size_t> arion_db::CopyRecent(std::span<const rocksdb::Slice> keys, char* buf, size_t cap, arion_row* rows) const {
-  const uint64_t sequence = db->GetLatestSequenceNumber();  // first, so that no later memtable has writes up to it
+std::optional<size_t> arion_db::CopyRecent(const arion_snapshot* at, std::span<const rocksdb::Slice> keys, char* buf,
+                                           size_t cap, arion_row* rows) const {
+  // First, so that no later memtable has writes up to it.
+  const uint64_t sequence = at != nullptr ? SnapshotOf(at)->GetSequenceNumber() : db->GetLatestSequenceNumber();
   size_t used = 0;
   const bool all = unflushed->ReadNewest([&](const arion::Unflushed::Member& memtable) {
     for (const rocksdb::Slice& key : keys) {
@@ -35,6 +37,37 @@ std::optional<size_t> arion_db::CopyRecent(std::span<const rocksdb::Slice> keys,
     return true;
   });
   return all ? std::optional(used) : std::nullopt;
+}
+
+// A direct walk reads a block of each run, which takes about as long as so many of RocksDB's looks into one.
+static constexpr size_t kLookupsPerWalk = 3;
+
+arion_copied arion_copy_memtable(arion_db* d, arion_moment at, size_t memtable, const char* lower, size_t lower_len,
+                                 const char* upper, size_t upper_len, int reverse, size_t value_prefix, char* buf,
+                                 size_t cap, arion_row* rows, size_t max_rows) {
+  d->CountReads(kLookupsPerWalk);
+  arion_copied c = {0, 0, ARION_OK, false};
+  const auto copy = [&](const rocksdb::Slice& key, const std::optional<rocksdb::Slice>& value) {
+    const size_t value_len = value ? std::min(value->size(), value_prefix) : 0;
+    const size_t need = key.size() + value_len;
+    c.more = c.rows == max_rows || need > cap - c.bytes;
+    if (c.more) {
+      if (c.rows == 0) c = {0, need, ARION_TOO_SMALL, true};
+      return false;
+    }
+    std::copy_n(key.data(), key.size(), buf + c.bytes);
+    if (value) std::copy_n(value->data(), value_len, buf + c.bytes + key.size());
+    rows[c.rows++] = {static_cast<uint32_t>(c.bytes), static_cast<uint32_t>(key.size()),
+                      value ? static_cast<uint32_t>(value_len) : kMissing};
+    c.bytes += need;
+    return true;
+  };
+  const uint64_t sequence = SnapshotOf(at.snapshot)->GetSequenceNumber();
+  const bool current = d->unflushed->ReadAtLength(at.epoch, memtable, [&](const arion::Unflushed::Member& m) {
+    m.Visit(View(lower, lower_len), View(upper, upper_len), reverse != 0, sequence, std::cref(copy));
+  });
+  if (!current) c.code = ARION_NOT_FOUND;
+  return c;
 }
 
 struct arion_file {

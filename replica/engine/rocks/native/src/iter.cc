@@ -87,9 +87,9 @@ struct arion_iter {
   }
 };
 
-arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
-                           int has_upper, int reverse, int bulk, int memory_only, int count_passed, uint32_t value_prefix,
-                           size_t max_passed) {
+arion_iter* arion_iter_new(arion_db* d, const arion_snapshot* at, const char* lower, size_t lower_len,
+                           const char* upper, size_t upper_len, int has_upper, int reverse, int bulk, int memory_only,
+                           uint32_t value_prefix, size_t max_passed) {
   auto* i = new arion_iter;
   i->lower = View(lower, lower_len).ToString();
   i->upper = View(upper, upper_len).ToString();
@@ -99,10 +99,10 @@ arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, con
   i->reverse = reverse != 0;
   i->value_prefix = value_prefix;
   i->memory_only = memory_only != 0;
-  i->count_passed = count_passed != 0;
+  i->count_passed = bulk == 0;  // it takes a tenth of a walk's time
 
   d->CountReads(kLookupsPerSeek);
-  rocksdb::ReadOptions o = d->Reads();
+  rocksdb::ReadOptions o = d->Reads(at);
   o.max_skippable_internal_keys = max_passed;
   if (!i->lower.empty() || i->has_upper) o.iterate_lower_bound = &i->lower_slice;
   if (i->has_upper) o.iterate_upper_bound = &i->upper_slice;

@@ -95,6 +95,13 @@ Node VersionFor(Node anchor, const Key& key) {
   return n;
 }
 
+// The value of a version, unless that is a delete.
+std::optional<Slice> ValueOf(Node version) {
+  const Slice key = FieldAt(version);
+  if (!Key(key).Put()) return std::nullopt;
+  return FieldAt(key.data() + key.size());
+}
+
 // A bloom filter of the keys in a list. Most gets of a large table find nothing in the memtable, and
 // learn that here from one cache line. With twenty keys it passes one in fifty others.
 class ListFilter {
@@ -201,10 +208,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     unflushed_->Add(this);
   }
 
-  ~SlotTable() override {
-    unflushed_->Remove(this);
-    MarkFlushed();
-  }
+  ~SlotTable() override { MarkFlushed(); }
 
   bool Has(const Slice& key) const override {
     const Node anchor = Find(Key(key, 0));
@@ -214,12 +218,29 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
 
   std::optional<Slice> ValueAt(const Slice& key, uint64_t sequence) const override {
     const Node n = FindVersion(Key(key, sequence << 8 | 0xff));
-    if (n == nullptr || !Key::Of(n).Put()) return std::nullopt;
-    const Slice first = FieldAt(n);
-    return FieldAt(first.data() + first.size());
+    return n != nullptr ? ValueOf(n) : std::nullopt;
   }
 
-  void MarkFlushed() override { unflushed_->records.fetch_sub(std::exchange(records_, 0), std::memory_order_relaxed); }
+  void Visit(const Slice& lower, const Slice& upper, bool reverse, uint64_t sequence,
+             const Visitor& visit) const override {
+    const Key from(lower, 0), to(upper, 0);
+    const auto or_later = [&](Node n, const Key& at) { return n != nullptr ? n : FirstFrom(at.List() + 1, to.List()); };
+    Node anchor = reverse ? LastBefore(&to, from.List()) : or_later(SeekInList(from), from);
+    while (anchor != nullptr) {
+      const Key key(Key::Of(anchor).user, sequence << 8 | 0xff);
+      if (reverse ? key.user.compare(lower) < 0 : key.user.compare(upper) >= 0) return;
+      Prefetch(NextOf(anchor, 0));
+      const Node version = VersionFor(anchor, key);
+      if (version != nullptr && !visit(key.user, ValueOf(version))) return;
+      anchor = reverse ? LastBefore(&key, from.List()) : or_later(NextOf(anchor, 0), key);
+    }
+  }
+
+  // RocksDB calls this once the table is live. Iterators may keep the memtable for much longer.
+  void MarkFlushed() override {
+    unflushed_->Remove(this);
+    unflushed_->records.fetch_sub(std::exchange(records_, 0), std::memory_order_relaxed);
+  }
 
   // RocksDB fills the entry and inserts it before it asks for another.
   rocksdb::KeyHandle Allocate(const size_t len, char** buf) override {
@@ -278,9 +299,9 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     return head == nullptr ? nullptr : Gap(head, &key.user, Gap::kBottom).after[0];
   }
 
-  // The first node of this list or a later one.
-  Node FirstFrom(int list) const {
-    for (; list < kLists; list++) {
+  // The first node of this list or a later one, up to last_list.
+  Node FirstFrom(int list, int last_list = kLists - 1) const {
+    for (; list <= last_list; list++) {
       if (Page(list) == nullptr) {
         list |= kFanout - 1;
       } else if (const Node head = Head(list); head != nullptr && NextOf(head, 0) != nullptr) {
@@ -307,9 +328,9 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     }
   }
 
-  // The last anchor before key's own, or of all.
-  Node LastBefore(const Key* key) const {
-    for (int list = key == nullptr ? kLists - 1 : key->List(); list >= 0; list--) {
+  // The last anchor before key's own, or of all, from first_list on.
+  Node LastBefore(const Key* key, int first_list = 0) const {
+    for (int list = key == nullptr ? kLists - 1 : key->List(); list >= first_list; list--) {
       if (Page(list) == nullptr) {
         list -= list % kFanout;
       } else if (const Node head = Head(list); head != nullptr) {
@@ -538,7 +559,8 @@ Lookahead::Lookahead(const rocksdb::WriteBatch& batch) {
 Lookahead::~Lookahead() { lookahead = nullptr; }
 
 rocksdb::Iterator* NewForwardIterator(rocksdb::DB* db, const rocksdb::ReadOptions& o) {
-  visible = db->GetLatestSequenceNumber();  // the iterator's own is no lower
+  // The iterator's own sequence number is no lower.
+  visible = o.snapshot != nullptr ? o.snapshot->GetSequenceNumber() : db->GetLatestSequenceNumber();
   rocksdb::Iterator* it = db->NewIterator(o);
   visible = 0;
   return it;

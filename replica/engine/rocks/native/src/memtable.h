@@ -12,7 +12,7 @@
 namespace arion {
 
 // Memtables for databases with one writer and keys in bytewise order; quick if they begin with a hash.
-// Each is a member of unflushed while it lives.
+// Each is a member of unflushed until it is flushed.
 std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<Unflushed> unflushed);
 
 // While one lives, these memtables know which keys its thread is about to insert, and fetch
@@ -28,7 +28,7 @@ struct Lookahead final : rocksdb::WriteBatch::Handler {
 };
 
 // Returns an iterator that passes all overwritten versions of a key in a memtable in one step. It must
-// not go backwards, and o must name no snapshot.
+// not go backwards.
 rocksdb::Iterator* NewForwardIterator(rocksdb::DB* db, const rocksdb::ReadOptions& o);
 
 }  // namespace arion

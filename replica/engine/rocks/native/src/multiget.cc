@@ -18,7 +18,6 @@ using rocksdb::PinnableSlice;
 using rocksdb::Slice;
 using rocksdb::Status;
 
-static constexpr uint32_t kMissing = ~uint32_t{0};       // engine.Missing
 static constexpr uint64_t kMaxLookup = uint64_t{4} << 20;  // engine.MaxLookup
 
 // Values found, held back until the caller has room for them: pinned as RocksDB
@@ -79,8 +78,8 @@ class Walk {
   // Fewer keys do not make up for creating the iterator.
   static constexpr size_t kLeastKeys = 8;
 
-  Walk(arion_db* d, const std::vector<Slice>& keys, char* buf, size_t cap, arion_row* rows)
-      : d_(d), keys_(keys), buf_(buf), cap_(cap), rows_(rows) {}
+  Walk(arion_db* d, const arion_snapshot* at, const std::vector<Slice>& keys, char* buf, size_t cap, arion_row* rows)
+      : d_(d), at_(at), keys_(keys), buf_(buf), cap_(cap), rows_(rows) {}
 
   // False if the keys are not for walking, or the walk has found out so: nothing
   // is known then.
@@ -122,7 +121,7 @@ class Walk {
   static constexpr uint64_t kMostDeleted = 64;
 
   bool FindAll(const Slice* upper) {
-    rocksdb::ReadOptions o = d_->Reads();
+    rocksdb::ReadOptions o = d_->Reads(at_);
     o.iterate_upper_bound = upper;
     o.prefix_same_as_start = true;
     o.max_skippable_internal_keys = kMostDeleted;
@@ -186,6 +185,7 @@ class Walk {
   }
 
   arion_db* const d_;
+  const arion_snapshot* const at_;
   const std::vector<Slice>& keys_;
   char* const buf_;
   const size_t cap_;
@@ -201,23 +201,23 @@ class Walk {
 
 }  // namespace
 
-arion_result arion_multi_get(arion_db* d, const char* packed, const uint32_t* lens, size_t n, char* buf, size_t cap,
-                             arion_row* rows, int memory_only, arion_values** held) {
+arion_result arion_multi_get(arion_db* d, const arion_snapshot* at, const char* packed, const uint32_t* lens, size_t n,
+                             char* buf, size_t cap, arion_row* rows, int memory_only, arion_values** held) {
   arion::MemoryOnly memory(memory_only != 0);
   d->CountReads(n);
   std::vector<Slice> keys;
   keys.reserve(n);
   for (size_t i = 0; i < n; packed += lens[i], i++) keys.push_back(View(packed, lens[i]));
-  Walk walk(d, keys, buf, cap, rows);
+  Walk walk(d, at, keys, buf, cap, rows);
   const bool walked = walk.Run();
   if (memory.Missed()) return NotInMemory();
   if (walked) return walk.Finish(held);
   if (memory_only) {
-    if (const auto bytes = d->CopyRecent(keys, buf, std::min<uint64_t>(cap, kMaxLookup), rows)) return Ok(*bytes);
+    if (const auto bytes = d->CopyRecent(at, keys, buf, std::min<uint64_t>(cap, kMaxLookup), rows)) return Ok(*bytes);
   }
 
   auto v = std::make_unique<arion_values>();
-  const Status s = v->Load(d->db.get(), d->Reads(), keys);
+  const Status s = v->Load(d->db.get(), d->Reads(at), keys);
   if (memory.Missed()) return NotInMemory();
   if (s.IsAborted()) return {0, strdup(s.ToString().c_str()), ARION_TOO_MUCH};
   if (!s.ok()) return Result(s);

@@ -17,6 +17,7 @@ extern "C" {
 typedef struct arion_opener arion_opener;  // what databases share
 typedef struct arion_db arion_db;          // one open database
 typedef struct arion_iter arion_iter;      // one frozen view
+typedef struct arion_snapshot arion_snapshot;  // a rocksdb::Snapshot
 typedef struct arion_values arion_values;  // results of a multi-get held back
 typedef struct arion_table arion_table;    // a table file being written
 typedef struct arion_flag arion_flag;      // cancels one compaction
@@ -125,10 +126,19 @@ uint64_t arion_active_memtable_deletes(arion_db* d);
 uint64_t arion_size_of(arion_db* d, const char* from, size_t from_len, const char* to, size_t to_len);
 arion_state arion_get_state(arion_db* d);
 
+// A snapshot, and the memtables just after it was taken. The reads below take one as at; null is the present.
+typedef struct {
+  const arion_snapshot* snapshot;
+  uint64_t epoch, memtables;
+  int32_t ranges;  // a memtable may have a range deletion of records or index entries
+} arion_moment;
+arion_moment arion_snapshot_new(arion_db* d);
+void arion_snapshot_free(arion_db* d, const arion_snapshot* at);
+
 // n = length of the value, copied to buf if it fits in cap. With memory_only, here and below,
 // ARION_NOT_IN_MEMORY takes the place of a wait for the disk; *fetch is then set.
-arion_result arion_get(arion_db* d, const char* key, size_t key_len, char* buf, size_t cap, int memory_only,
-                       arion_fetch* fetch);
+arion_result arion_get(arion_db* d, const arion_snapshot* at, const char* key, size_t key_len, char* buf, size_t cap,
+                       int memory_only, arion_fetch* fetch);
 int arion_finish_fetch(arion_fetch f, int wait);  // whether it has arrived; needs no open database
 
 // For gets that read the tables directly. The epoch of a probe is 0 if a memtable may decide the key; see unflushed.h.
@@ -137,6 +147,15 @@ typedef struct {
 } arion_probe;
 uint64_t arion_epoch(arion_db* d);
 arion_probe arion_probe_key(arion_db* d, const char* key, size_t key_len);
+// For direct walks: the first keys of a range in one memtable, counted from the oldest, as of a moment. A deleted key
+// has the value_len of a missing one. ARION_NOT_FOUND: the epoch has ended. ARION_TOO_SMALL: the first row needs bytes.
+typedef struct {
+  size_t rows, bytes;
+  int32_t code, more;
+} arion_copied;
+arion_copied arion_copy_memtable(arion_db* d, arion_moment at, size_t memtable, const char* lower, size_t lower_len,
+                                 const char* upper, size_t upper_len, int reverse, size_t value_prefix, char* buf,
+                                 size_t cap, arion_row* rows, size_t max_rows);
 typedef struct arion_file arion_file;
 arion_result arion_file_open(const char* path, size_t len, arion_file** out);
 // Returns whether all n bytes were read. Otherwise *fetch has bytes if the disk has been asked for them.
@@ -147,12 +166,12 @@ void arion_resize_cache(arion_opener* o, uint64_t bytes);
 // keys lie back to back. rows must have room for n. n of the result = bytes of
 // all values; if they do not fit, ARION_TOO_SMALL and *held keeps them for
 // arion_values_copy, which frees it. All keys are seen at one moment.
-arion_result arion_multi_get(arion_db* d, const char* keys, const uint32_t* lens, size_t n, char* buf, size_t cap,
-                             arion_row* rows, int memory_only, arion_values** held);
+arion_result arion_multi_get(arion_db* d, const arion_snapshot* at, const char* keys, const uint32_t* lens, size_t n,
+                             char* buf, size_t cap, arion_row* rows, int memory_only, arion_values** held);
 void arion_values_copy(arion_values* held, char* buf, arion_row* rows);
 
 // n of the result = bytes held by memtables of the whole budget that are still
-// written to. ranges says that the batch deletes a range of keys that are not internal.
+// written to. ranges says that the batch deletes a range of records or index entries.
 arion_result arion_apply(arion_db* d, const char* repr, size_t len, int ranges);
 arion_result arion_flush(arion_db* d, int wait);
 
@@ -191,9 +210,9 @@ arion_result arion_merge(arion_db* d, const uint64_t* numbers, size_t n, int lev
 // the block cache.
 arion_result arion_tune(arion_db* d, const char* options, size_t len, int fill_cache);
 
-arion_iter* arion_iter_new(arion_db* d, const char* lower, size_t lower_len, const char* upper, size_t upper_len,
-                           int has_upper, int reverse, int bulk, int memory_only, int count_passed, uint32_t value_prefix,
-                           size_t max_passed);
+arion_iter* arion_iter_new(arion_db* d, const arion_snapshot* at, const char* lower, size_t lower_len,
+                           const char* upper, size_t upper_len, int has_upper, int reverse, int bulk, int memory_only,
+                           uint32_t value_prefix, size_t max_passed);
 // Walks one table file that another program has written. ARION_CORRUPTION if it has more than puts.
 arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out);
 void arion_iter_free(arion_iter* it);

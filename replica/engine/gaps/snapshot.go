@@ -1,0 +1,66 @@
+package gaps
+
+import (
+	"slices"
+
+	"github.com/arionkv/arion/replica/engine"
+)
+
+// snapshot has the gaps of its own moment. A later gap may cover records that were alive then.
+type snapshot struct {
+	engine.Snapshot
+	e    *Engine
+	gaps *index
+}
+
+// noGaps is never changed.
+var noGaps index
+
+// NewSnapshot implements engine.Engine.
+func (e *Engine) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
+	for try := 0; ; try++ {
+		cuts, gaps := e.cuts.Load(), &noGaps
+		if try < maxTries && !e.index.empty() {
+			gaps = e.frozenIndex()
+		}
+		s, err := e.Engine.NewSnapshot(o)
+		if err != nil {
+			return nil, err
+		}
+		if gaps.empty() || e.cuts.Load() == cuts {
+			return &snapshot{s, e, gaps}, nil
+		}
+		s.Close()
+	}
+}
+
+// frozenIndex returns a copy of the index that serves only for within. Snapshots share it until the index changes.
+func (e *Engine) frozenIndex() *index {
+	if frozen := e.index.frozen.Load(); frozen != nil {
+		return frozen
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.index.empty() {
+		return &noGaps
+	}
+	frozen := &index{tree: e.index.tree.Clone(), age: e.index.age} // the trees share their nodes
+	frozen.count.Store(e.index.count.Load())
+	e.index.frozen.Store(frozen)
+	return frozen
+}
+
+// NewIter implements engine.Snapshot.
+func (s *snapshot) NewIter(o engine.IterOptions) (engine.Iter, error) {
+	domain := domainOf(&o)
+	if domain.Empty() {
+		return s.Snapshot.NewIter(o)
+	}
+	known := s.gaps.within(domain, o.Reverse, o.GoneAtMS)
+	o.Skip = slices.Concat(known, o.Skip)
+	it, err := s.Snapshot.NewIter(o)
+	if err != nil {
+		return nil, err
+	}
+	return watch(s.e, it, &o, known), nil
+}

@@ -1,0 +1,27 @@
+package mem
+
+import "github.com/arionkv/arion/replica/engine"
+
+// snapshot reads a copy of an engine that nobody writes to.
+type snapshot struct {
+	engine.Reader
+	close func()
+}
+
+// NewSnapshot implements engine.Engine.
+func (e *Engine) NewSnapshot(engine.SnapshotOptions) (engine.Snapshot, error) {
+	view, err := e.view()
+	if err != nil {
+		return nil, err
+	}
+	frozen := &Engine{dir: e.dir, tree: view}
+	id := e.iters.Add(engine.IterOptions{Label: "snapshot"}, frozen.Crash)
+	return &snapshot{frozen, func() {
+		frozen.Crash()
+		e.iters.Remove(id)
+	}}, nil
+}
+
+func (*snapshot) Verbatim() bool { return true }
+
+func (s *snapshot) Close() { s.close() }
