@@ -98,6 +98,8 @@ const (
 	ReadyIndexes Feature = 10
 	// DiskReserve has background work wait while the disk of any replica is low.
 	DiskReserve Feature = 10
+	// RecordKeys has the Idempotency-Key of a single write belong to its record, instead of its hash key.
+	RecordKeys Feature = 10
 )
 
 // Latest is the highest level of this build.
