@@ -172,6 +172,17 @@ func TestIngestsOnlyWhenOrdered(t *testing.T) {
 	})
 }
 
+func TestShardWithoutRecordsIngestsNothing(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		for p := range uint64(4) {
+			f.partition(p)
+		}
+		f.losesEntries.Store(true) // so Ingest cannot end the load
+		f.loadAll()
+		require.Empty(t, f.folders())
+	})
+}
+
 func TestFeedTellsWhatIsStored(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
 		rows := rowsOf(1)

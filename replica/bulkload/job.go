@@ -85,12 +85,22 @@ func (j *job) step(ctx context.Context) error {
 	select {
 	case order := <-j.orders:
 		if order.Staged == digest(staged) {
-			return wait.Callback(ctx, func(done func(error)) { j.Shard.Ingest(staged, order.Replicas, done) })
+			return wait.Callback(ctx, func(done func(error)) { j.ingest(staged, order.Replicas, done) })
 		}
 	case <-time.After(lookEvery):
 	case <-ctx.Done():
 	}
 	return nil
+}
+
+// ingest ends the load in the shard. Ingesting makes a shard build its indexes again, so a shard that gets no records
+// only notes that the load has ended.
+func (j *job) ingest(l command.Load, staged []int64, done func(error)) {
+	if l.Records == 0 {
+		j.Shard.GiveUpLoad(l.Plan.ID, done)
+		return
+	}
+	j.Shard.Ingest(l, staged, done)
 }
 
 func digest(l command.Load) ops.Staged { return ops.Staged{Plan: l.Plan.String(), Sum: l.Sum} }
