@@ -25,6 +25,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/internal/route"
@@ -108,9 +109,10 @@ func IsUnknownOutcome(err error) bool {
 
 // Admin administers one cluster. It is safe for concurrent use.
 type Admin struct {
-	c   *client.Client
-	own bool
-	o   *Options // a pointer, which keeps Admin comparable
+	c    *client.Client
+	own  bool
+	o    *Options  // a pointer, which keeps Admin comparable
+	pins *sync.Map // ids of tables by name, or nil; see Pinned
 }
 
 // New uses a client that is open already. Closing the Admin leaves it open.

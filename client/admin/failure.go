@@ -90,7 +90,9 @@ func unfinished(err error, what, advice string) error {
 	transient := slices.ContainsFunc([]error{
 		context.DeadlineExceeded, client.ErrTimeout, client.ErrUnavailable, ErrNotReady, ErrBusy, ErrFrozen, ErrUnfinished,
 	}, func(kind error) bool { return errors.Is(err, kind) })
-	if _, answered := errors.AsType[*Refusal](err); !IsUnknownOutcome(err) && (answered || !transient) || isCanceled(err) {
+	_, answered := errors.AsType[*Refusal](err)
+	denied := errors.Is(err, client.ErrDenied) // which would say that nothing was done
+	if !denied && !IsUnknownOutcome(err) && (answered || !transient) || isCanceled(err) {
 		return err
 	}
 	return &Failure{Kind: ErrUnfinished, What: what, Why: err.Error(), Advice: advice, Cause: err}

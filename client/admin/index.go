@@ -21,11 +21,16 @@ type Index = setting.RecordIndex
 var ErrIndexExists = errors.New("index exists")
 
 // Indexes lists the indexes of a table in the order of their creation. client.Table has IndexProgress and VerifyIndex.
-func (a *Admin) Indexes(ctx context.Context, table string) (declared []Index, _ error) {
+func (a *Admin) Indexes(ctx context.Context, table string) ([]Index, error) {
 	t, err := a.GetTable(ctx, table)
 	if err != nil {
 		return nil, err
 	}
+	return t.Indexes()
+}
+
+// Indexes lists the indexes that the table had when it was read.
+func (t Table) Indexes() (declared []Index, _ error) {
 	all, err := setting.ParseRecordIndexes(t.Envs[setting.RecordIndexesName])
 	for _, x := range all {
 		declared = append(declared, setting.DeclarationOf(x))
@@ -38,7 +43,11 @@ func (a *Admin) CreateIndex(ctx context.Context, table string, x Index) error {
 	if err := a.StartIndex(ctx, table, x); err != nil {
 		return err
 	}
-	return a.WaitIndex(ctx, table, x.Name)
+	err := a.WaitIndex(ctx, table, x.Name)
+	if errors.Is(err, client.ErrDenied) {
+		return afterJobStart(JobIndex, IndexJob(table, x.Name).Object, err)
+	}
+	return err
 }
 
 // StartIndex declares an index, which the servers then build beside the table's traffic. It succeeds if the same index
@@ -63,7 +72,7 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 
 // WaitIndex waits until an index answers queries. Cancelling ctx stops the waiting but not the build.
 func (a *Admin) WaitIndex(ctx context.Context, table, name string) error {
-	return a.WaitJob(ctx, JobIndex, indexObject(table, name))
+	return a.WaitJob(ctx, JobIndex, IndexJob(table, name).Object)
 }
 
 // DropIndex removes an index, built or not. It fails with client.ErrNoIndex if there is none.
@@ -106,7 +115,31 @@ func (a *Admin) editIndexes(ctx context.Context, table, name string, edit func(a
 	}
 }
 
-func indexObject(table, name string) string { return table + "/" + name }
+// IndexJob names the build of an index.
+func IndexJob(table, name string) Job { return Job{Kind: JobIndex, Object: table + "/" + name} }
+
+// awaitIndexes waits for the indexes that a table builds again after a job of that kind.
+func (a *Admin) awaitIndexes(ctx context.Context, kind, table string) error {
+	if kind != JobBulkLoad && kind != JobRestore {
+		return nil
+	}
+	var all []Index
+	err := a.step(ctx, func(ctx context.Context) (err error) {
+		all, err = a.Indexes(ctx, table)
+		return err
+	})
+	for i := 0; err == nil && i < len(all); i++ {
+		_, err = a.follow(ctx, JobIndex, IndexJob(table, all[i].Name).Object)
+		if errors.Is(err, client.ErrNoIndex) { // dropped meanwhile
+			err = nil
+		}
+	}
+	if errors.Is(err, client.ErrDenied) { // the job itself has succeeded
+		a.say("the indexes of %s may still be being built: %v", table, err)
+		return nil
+	}
+	return err
+}
 
 // indexJob returns the build of an index, or nil if the index is ready.
 func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
@@ -130,13 +163,13 @@ func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
 const indexProbes = 16
 
 // indexJobs returns the indexes of some tables that are being built, and those of which a shard does not say. It leaves out
-// the tables that the caller may not read, or such a caller's list would never become empty.
+// the tables that the caller may not list, or such a caller's list would never become empty.
 func (a *Admin) indexJobs(ctx context.Context, tables []Table) (jobs []Job) {
 	var objects []string
 	for i := range tables {
 		all, _ := setting.ParseRecordIndexes(tables[i].Envs[setting.RecordIndexesName]) // the meta server has checked it
 		for _, x := range all {
-			objects = append(objects, indexObject(tables[i].Name, x.Name))
+			objects = append(objects, IndexJob(tables[i].Name, x.Name).Object)
 		}
 	}
 	found := make([]*Job, len(objects))

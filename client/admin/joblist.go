@@ -156,6 +156,7 @@ func (a *Admin) CompactionWaits(ctx context.Context, table string) string {
 // WaitJob waits for a job, and fails unless it has succeeded. A short job may end before the first poll,
 // so one that is not running is looked for by what it left behind; without that the error is ErrNoJob.
 // A split leaves nothing, so one that has already ended is ErrNoJob too; WaitSplit accepts that.
+// A bulk load or a restore ends when the indexes of its table are ready.
 // Cancelling ctx stops the waiting but not the job.
 func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
 	if kind == JobSplit {
@@ -169,7 +170,10 @@ func (a *Admin) WaitJob(ctx context.Context, kind, object string) error {
 	if err != nil {
 		return err
 	}
-	return a.step(ctx, func(ctx context.Context) error { return a.outcome(ctx, kind, object, ran) })
+	if err := a.step(ctx, func(ctx context.Context) error { return a.outcome(ctx, kind, object, ran) }); err != nil {
+		return err
+	}
+	return a.awaitIndexes(ctx, kind, object)
 }
 
 // outcome checks the effect of a job that is not running. ran says that it was seen to run. A missing
@@ -203,6 +207,9 @@ func (a *Admin) outcome(ctx context.Context, kind, object string, ran bool) erro
 // stops answering, the error has the kind ErrUnfinished, since the job goes on.
 func (a *Admin) WaitStarted(ctx context.Context, kind, object string) error {
 	_, err := a.follow(ctx, kind, object)
+	if err == nil {
+		err = a.awaitIndexes(ctx, kind, object)
+	}
 	return afterJobStart(kind, object, err)
 }
 

@@ -27,7 +27,7 @@ const (
 )
 
 // With returns an Admin on the same client with other options. Closing it does nothing.
-func (a *Admin) With(o Options) *Admin { return &Admin{c: a.c, o: &o} }
+func (a *Admin) With(o Options) *Admin { return &Admin{c: a.c, o: &o, pins: a.pins} }
 
 func (a *Admin) timeout() time.Duration { return cmp.Or(a.o.Timeout, defaultTimeout) }
 

@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/bins/txn"
 	"github.com/arionkv/arion/ops"
 	"github.com/arionkv/arion/ops/metacmd"
@@ -43,8 +45,27 @@ func (a *Admin) PlanSwap(ctx context.Context, first, second string) (Swap, error
 	}
 	for _, name := range plan.Names {
 		plan.Notes = append(plan.Notes, a.incomingNotes(ctx, name)...)
+		plan.Notes = append(plan.Notes, a.indexNotes(ctx, name)...)
 	}
 	return plan, nil
+}
+
+// indexNotes warns of the indexes of a table that would refuse queries after the swap.
+func (a *Admin) indexNotes(ctx context.Context, table string) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout()/8)
+	defer cancel()
+	t, err := a.GetTable(ctx, table)
+	if errors.Is(err, client.ErrTableNotFound) { // the swap will fail
+		return nil
+	}
+	if err != nil {
+		return []string{fmt.Sprintf("it is not known whether the indexes of %s are ready: %v", table, err)}
+	}
+	for _, j := range a.indexJobs(ctx, []Table{t}) {
+		state := cmp.Or(j.Left, fmt.Sprintf("%d %% built", j.Percent))
+		notes = append(notes, fmt.Sprintf("queries that need the index %s fail until it is ready (%s)", j.Object, state))
+	}
+	return notes
 }
 
 // incomingNotes warns of duplications into a table. The catalog does not know them, so it asks the shards. A table

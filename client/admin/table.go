@@ -263,7 +263,7 @@ func (a *Admin) GetTable(ctx context.Context, name string) (Table, error) {
 	}
 	for _, t := range tables {
 		if t.Name == name {
-			return t, nil
+			return t, a.pin(&t)
 		}
 	}
 	return Table{}, &Error{Op: "get-table", Target: name, Kind: client.ErrTableNotFound}
@@ -273,7 +273,7 @@ func (a *Admin) GetTable(ctx context.Context, name string) (Table, error) {
 func (a *Admin) reread(ctx context.Context, t *Table) (Table, error) {
 	now, err := a.GetTable(ctx, t.Name)
 	if err == nil && now.ID != t.ID {
-		return now, &Error{Op: "get-table", Target: t.Name, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced}
+		return now, replaced(t.Name)
 	}
 	return now, err
 }
@@ -460,6 +460,7 @@ func (a *Admin) ClearEnvs(ctx context.Context, table, prefix string) (string, er
 }
 
 func (a *Admin) updateEnvs(ctx context.Context, op string, arg *wire.ConfigurationUpdateAppEnvRequest) (string, error) {
+	arg.TableID = cmp.Or(arg.TableID, a.pinnedID(arg.AppName))
 	reply := wire.NewConfigurationUpdateAppEnvResponse()
 	err := a.meta(ctx, operation{op: op, target: arg.AppName, rpc: frame.RPCUpdateAppEnv, repeatable: true, changes: true}, arg, reply)
 	return reply.HintMessage, err
