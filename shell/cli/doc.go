@@ -7,6 +7,7 @@
 //   - The flags are parsed (tree.go), and the common ones applied (flags.go).
 //   - The verb's function reads arguments and writes rows through a Run (invocation.go). It either
 //     ends the result with Done or returns an error, never both.
+//   - It stays with one table (scope.go), and ignores no flag in silence (unused.go).
 //   - A verb that administers first makes a Plan, which may need confirmation (safety.go).
 //   - An error becomes a message, advice and an exit status in one place (failure.go).
 //

@@ -42,6 +42,7 @@ var remedies = []struct {
 	exit int
 	try  string
 }{
+	{client.ErrTableReplaced, ExitNotFound, "cluster events shows the swap or rename; check the name, and start again"},
 	{client.ErrTableNotFound, ExitNotFound, "table list shows the tables; table create <table> makes one"},
 	{client.ErrNotFound, ExitNotFound, ""},
 	{client.ErrInvalidArgument, ExitUsage, "help <command> shows the arguments"},
@@ -268,6 +269,8 @@ func causeOf(e *admin.Error) string {
 		return e.Hint
 	case e.Code == code.ACLDeny:
 		return missingRight(e.Op, e.Target)
+	case errors.Is(e, client.ErrTableReplaced):
+		return client.ErrTableReplaced.Error()
 	case errors.Is(e, client.ErrTableNotFound):
 		return "there is no such table"
 	case e.Code != code.OK:
@@ -404,11 +407,12 @@ func ExitHalfDone(err error) int {
 }
 
 // AfterStart corrects the exit status of an error that came after the verb had changed something.
-// ExitUnreachable and ExitBusy would tell a script that nothing was applied and that it may repeat
-// the command. They become ExitInDoubt, with what has happened and the advice try. Errors that
+// ExitUnreachable, ExitBusy and ExitRefused would tell a script that nothing was applied.
+// They become ExitInDoubt, with what has happened and the advice try. Errors that
 // state an outcome, and nil, are returned as they are.
 func (c *Run) AfterStart(err error, what, try string) error {
-	if err == nil || !slices.Contains([]int{ExitUnreachable, ExitBusy, ExitInDoubt}, failureOf(err, c.Verb).Exit) {
+	misleading := []int{ExitUnreachable, ExitBusy, ExitRefused, ExitInDoubt}
+	if err == nil || !slices.Contains(misleading, failureOf(err, c.Verb).Exit) {
 		return err
 	}
 	return &Refusal{Code: "UNFINISHED", What: what, Cause: err.Error(), Try: try, Exit: ExitInDoubt}

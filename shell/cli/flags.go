@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -43,7 +44,7 @@ func addCommonFlags(flags *pflag.FlagSet, v *Verb) {
 		DryRunFlag(flags)
 	}
 	if v.AnyReplica {
-		flags.String("max_age", "", "let the nearest replica answer if it is so fresh, such as 5s")
+		flags.String("max_age", "", "let the nearest replica answer if its data is at most this old, such as 5s")
 	}
 	for _, f := range commonFlags {
 		if flags.Lookup(f.name) != nil {
@@ -111,7 +112,10 @@ func (i *Invocation) override(flags *pflag.FlagSet) (restore func(), err error) 
 func commonFlag(flags *pflag.FlagSet, name string) (text string, given bool) {
 	f := flags.Lookup(name)
 	_, common := f.Annotations[commonMark]
-	return parse.Text(f.Value.String()), common && f.Changed
+	if !common {
+		return "", false
+	}
+	return parse.Text(f.Value.String()), f.Changed
 }
 
 func commonSwitch(flags *pflag.FlagSet, name string) bool {
@@ -139,8 +143,9 @@ func applyOutputFlags(p *render.Printer, flags *pflag.FlagSet) (err error) {
 			p.Bytes = form
 		}
 	}
-	p.Quiet = p.Quiet || commonSwitch(flags, "quiet")
-	p.Exact = p.Exact || commonSwitch(flags, "bytes")
+	p.View.Effect = new(render.Effect)
+	p.Quiet = commonSwitch(flags, "quiet") || p.Quiet
+	p.Exact = commonSwitch(flags, "bytes") || p.Exact
 	if text, ok := commonFlag(flags, "columns"); ok {
 		p.View.Columns = strings.Split(text, ",")
 	}
@@ -192,4 +197,16 @@ func JSONFlag(f *pflag.FlagSet) { f.BoolP("json", "j", false, "the same as -o js
 // Matchers are the tests of the filters that the shell applies itself, by their names in flags.
 var Matchers = map[string]func(b, pattern []byte) bool{
 	"anywhere": bytes.Contains, "prefix": bytes.HasPrefix, "postfix": bytes.HasSuffix, "exact": bytes.Equal,
+}
+
+// Matcher returns the test of a filter that the shell applies itself, by its name in flags, or nil for an unknown name.
+func Matcher(kind string, pattern []byte) func([]byte) bool {
+	if kind == "exact" {
+		return func(b []byte) bool { return bytes.Equal(b, pattern) }
+	}
+	places := map[string]kv.Match{"anywhere": kv.MatchAnywhere, "prefix": kv.MatchPrefix, "postfix": kv.MatchSuffix}
+	if place, ok := places[kind]; ok {
+		return kv.Filter{Match: place, Pattern: pattern}.Passes
+	}
+	return nil
 }

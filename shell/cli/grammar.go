@@ -44,7 +44,10 @@ var listFlags = []string{"envs", "columns", "node_list"}
 
 // operandFlags say which records are read, tested, written or granted. Whoever repeats one means both values, so going on
 // with one of them would give a wrong result.
-var operandFlags = regexp.MustCompile(`^((hash_|value_)?(prefix|suffix|contains|equals)|\w+_filter_(type|pattern)|check_\w+|set_sort_key|set_value|part|set|match|where|if|remove|append|args|hash_key)$`)
+var operandFlags = regexp.MustCompile(`^(check_\w+|set_sort_key|set_value|part|set|where|if|remove|append|args|hash_key)$`)
+
+// filterFlags choose records. Scripts override their own defaults for them, so only a verb that deletes refuses two.
+var filterFlags = regexp.MustCompile(`^((hash_|value_)?(prefix|suffix|contains|equals)|\w+_filter_(type|pattern)|match)$`)
 
 // outranked lists flags that have no effect beside another, which is named first.
 var outranked = [][2]string{
@@ -60,7 +63,7 @@ type givenFlag struct {
 }
 
 // parseFlags sets the flags that args give, also those before a mistake.
-func parseFlags(flags *pflag.FlagSet, args []string) (warnings []string, err error) {
+func parseFlags(flags *pflag.FlagSet, args []string, deletes bool) (warnings []string, err error) {
 	var given []givenFlag
 	err = flags.ParseAll(args, func(f *pflag.Flag, arg string) error {
 		typed := f.Name
@@ -76,7 +79,7 @@ func parseFlags(flags *pflag.FlagSet, args []string) (warnings []string, err err
 	})
 	for _, g := range given {
 		err = cmp.Or(err, g.yieldFormat(flags))
-		warning, conflict := g.merge()
+		warning, conflict := g.merge(deletes)
 		if err = cmp.Or(err, conflict); warning != "" {
 			warnings = append(warnings, warning)
 		}
@@ -111,18 +114,29 @@ func (g *givenFlag) yieldFormat(flags *pflag.FlagSet) error {
 
 // merge decides what a repeated flag means. Unless it is a list or an operand, the last value counts, since scripts
 // override their own defaults in that way.
-func (g *givenFlag) merge() (warning string, err error) {
+func (g *givenFlag) merge(deletes bool) (warning string, err error) {
 	texts := slices.Compact(Mapped(g.args, parse.Text))
+	overridesValue := strings.Join(texts[:len(texts)-1], "") != ""
+	isOperand := operandFlags.MatchString(g.Name) || deletes && overridesValue && filterFlags.MatchString(g.Name)
 	switch _, collects := g.Value.(pflag.SliceValue); {
 	case collects || len(texts) == 1:
+	case g.Name == "columns" && repeatsItem(texts):
+		warning = Overridden("--" + g.typed)
 	case slices.Contains(listFlags, g.Name):
 		g.args = []string{strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ",")}
-	case g.Value.Type() == "string" && operandFlags.MatchString(g.Name):
+	case g.Value.Type() == "string" && isOperand:
 		return "", fmt.Errorf("--%s is given more than once, and takes one value", g.typed)
 	default:
 		warning = Overridden("--" + g.typed)
 	}
 	return warning, nil
+}
+
+// repeatsItem reports whether lists with commas have an item in common, and so were not meant to be joined.
+func repeatsItem(lists []string) bool {
+	items := strings.Split(strings.Join(lists, ","), ",")
+	slices.Sort(items)
+	return len(slices.Compact(items)) < len(items)
 }
 
 // Overridden is the warning about something that was given several values. It does not show them, as they may be secrets.
@@ -173,13 +187,14 @@ func (c *Run) adoptTable(v *Verb) {
 	case c.Flags.Changed("table_name"), c.Flags.Changed("app_name"):
 		c.NamesTable(c.FlagText("table_name") + c.FlagText("app_name")) // no verb has both
 	case v.Name() != "use": // which would have no lasting effect
-		c.Args = []string{table}
+		c.Args = []string{c.TableInUse()}
 	}
 }
 
 // NamesTable warns if --table is not the table that the command itself names, perhaps with a shard.
 func (c *Run) NamesTable(named string) {
-	if table, given := commonFlag(c.Flags, "table"); given && named != table && !strings.HasPrefix(named, table+".") {
+	table := c.TableInUse()
+	if _, given := commonFlag(c.Flags, "table"); given && named != table && !strings.HasPrefix(named, table+".") {
 		c.PrintWarnings([]string{"--table has no effect, since the command names " + Quoted(named)})
 	}
 }

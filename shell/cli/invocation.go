@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -40,6 +41,8 @@ type Invocation struct {
 	Position string
 	// rest is nil unless the result is shown in pages.
 	rest *rest
+	// previewed is set by a dry run, and incomplete by a listing that has stopped at a limit.
+	previewed, incomplete bool
 }
 
 // Open starts the result. columns are the JSON names of a row's values; line
@@ -69,6 +72,7 @@ func (i *Invocation) Done(s render.Summary) error {
 	if i.Result == nil {
 		i.Open(nil, nil)
 	}
+	i.incomplete = slices.Contains(s.Fields, render.Field{Name: "completed", Value: false})
 	s.Took = time.Since(i.begin)
 	return i.Result.Done(s)
 }
@@ -282,6 +286,14 @@ func (c *Run) FlagText(name string) string {
 	return parse.Text(f.Value.String())
 }
 
+// FlagList returns the values of a flag that may be repeated, and nil for a verb without the flag.
+func (c *Run) FlagList(name string) []string {
+	if f := c.Flags.Lookup(name); f != nil {
+		return f.Value.(pflag.SliceValue).GetSlice()
+	}
+	return nil
+}
+
 // FlagBool reads a flag that takes true or false as its own word, as the
 // Pegasus shell has it (-a false).
 func (c *Run) FlagBool(name string) (bool, error) {
@@ -331,7 +343,7 @@ func IsNumber(arg string) bool {
 
 // TableArgument is argument n, or the table in use.
 func (c *Run) TableArgument(n int) (string, error) {
-	table := c.Optional(n, c.Session.Table)
+	table := c.Optional(n, c.TableInUse())
 	if table == "" {
 		return "", Usagef("no table is in use; choose one: use <table>, or name one")
 	}

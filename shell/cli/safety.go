@@ -108,6 +108,7 @@ func (c *Run) Proceed(p Plan) (bool, error) {
 	s := c.Session
 	switch {
 	case c.FlagOn("dry_run"):
+		c.previewed = true
 		return false, c.Done(p.preview())
 	case s.Allow == nil && (s.Yes || c.FlagOn("yes") || p.Agreed): // the console always shows the plan first
 		return true, nil
@@ -148,6 +149,11 @@ func (c *Run) ChangeFor(ctx context.Context, limit time.Duration, look func(cont
 	}
 	if allowed, err := c.Proceed(p); !allowed {
 		return err
+	}
+	if p.Object != "" && (c.Session.Interactive || c.Session.Ask != nil) {
+		if err := c.checkTables(ctx, p); err != nil {
+			return err
+		}
 	}
 	return c.AdministerFor(ctx, limit, act)
 }

@@ -66,6 +66,7 @@ type Session struct {
 	Ask func(prompt string) (string, error)
 
 	Client   *client.Client
+	scope    *scope // nil between commands
 	last     lastCall
 	trace    trace
 	names    names
@@ -263,17 +264,12 @@ func (p Proof) Options() (all []client.Option) {
 	return all
 }
 
-// CurrentTable returns a handle of the current table, connecting if necessary. It does not check that the
-// table exists; the first request does.
+// CurrentTable is TableNamed for the current table.
 func (s *Session) CurrentTable(ctx context.Context) (*client.Table, error) {
 	if s.Table == "" {
 		return nil, Usagef("no table is in use; choose one: add --table <table>, or at the prompt: use <table>")
 	}
-	c, err := s.Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return c.Table(s.Table), nil
+	return s.TableNamed(ctx, s.Table)
 }
 
 // ExistingTable is like table, but asks the meta servers for its partition count. That reports a

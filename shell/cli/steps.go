@@ -25,13 +25,6 @@ func Sleep(ctx context.Context, d time.Duration) error {
 // retries. Verbs decode their arguments first, so that a usage error sends no write and time spent
 // on standard input does not count.
 func (c *Run) OnTable(ctx context.Context, f func(context.Context, *client.Table) error) error {
-	if c.Flags.Changed("max_age") {
-		maxAge, err := parseDurationOrZero(c.FlagText("max_age"))
-		if err != nil {
-			return err
-		}
-		ctx = client.WithMaxAge(ctx, maxAge)
-	}
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
 	t, err := c.Session.CurrentTable(ctx)
@@ -58,9 +51,22 @@ func (c *Run) Administer(ctx context.Context, f func(context.Context, *admin.Adm
 func (c *Run) AdministerFor(ctx context.Context, limit time.Duration, f func(context.Context, *admin.Admin) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	conn, err := c.Session.Connect(ctx)
+	a, err := c.Session.pinnedAdmin(ctx)
 	if err != nil {
 		return err
 	}
-	return f(ctx, admin.New(conn).With(admin.Options{Timeout: c.Session.Timeout, Metas: c.Session.Metas, Progress: func(text string) { c.Say("%s", text) }}))
+	say := func(text string) { c.Say("%s", text) }
+	return f(ctx, a.With(admin.Options{Timeout: c.Session.Timeout, Metas: c.Session.Metas, Progress: say}))
+}
+
+// run calls the verb's function, with the --max_age of all its reads.
+func (c *Run) run(ctx context.Context, v *Verb) error {
+	if v.AnyReplica && c.Flags.Changed("max_age") {
+		maxAge, err := parseDurationOrZero(c.FlagText("max_age"))
+		if err != nil {
+			return err
+		}
+		ctx = client.WithMaxAge(ctx, maxAge)
+	}
+	return v.Run(ctx, c)
 }

@@ -23,19 +23,23 @@ func (i *Invocation) execute(ctx context.Context, v *Verb, args []string) int {
 		i.explain(v)
 		return ExitOK
 	}
+	unread := watchFlags(flags)
+	defer i.Session.beginScope()()
 	restore, err := i.override(flags) // for a failure as well: who asks for JSON gets it
 	defer restore()
 	c := &Run{Invocation: i, Args: flags.Args(), Flags: flags, Deletes: v.Deletes}
 	// An empty --resume, as from an unset variable, would start anew and without the filters of the first run.
-	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume")); err == nil {
+	if err = cmp.Or(misuse, err, c.RefuseEmpty("resume"), c.refuseViewFlags(v)); err == nil {
 		c.PrintWarnings(warnings)
 		c.adoptTable(v)
 		defer c.startPage(v, args)()
-		err = v.Run(ctx, c)
+		err = c.run(ctx, v)
 	}
 	if err != nil {
 		return i.fail(i.blameModel(ctx, v, err))
 	}
+	c.warnOfUnused(v, unread())
+	c.warnOfPartialView()
 	return i.Exit
 }
 
@@ -51,7 +55,7 @@ func (v *Verb) Parse(flags *pflag.FlagSet, args []string) (warnings []string, er
 	if v.AddFlags(flags); len(args) == 1 && args[0] == "-h" { // also where -h is a filter, which would need a value
 		args = []string{"--help"}
 	}
-	if warnings, err = parseFlags(flags, args); err != nil {
+	if warnings, err = parseFlags(flags, args, v.Deletes); err != nil {
 		_ = flags.Set("help", "false") // a word such as -hello begins with -h, but is a mistake
 		return nil, &UsageError{Text: err.Error(), Try: cmp.Or(adviseOnFlag(flags, err), "usage: "+v.Use)}
 	}

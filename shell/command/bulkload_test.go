@@ -2,7 +2,9 @@ package command
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -37,6 +39,25 @@ func TestBulkLoadStart(t *testing.T) {
 			"other " + setting.BulkLoad{URL: "s3://old"}.String(),
 		}, s.asked("bulk_load.start"))
 	})
+}
+
+func TestLoadsAndSwapsWaitForIndexes(t *testing.T) {
+	for line, waits := range map[string]bool{
+		"bulk_load start temp s3://b --wait": true, "job wait bulk_load:temp": true, "table swap other temp": true,
+		"table swap other temp --no_wait": false, "table swap other temp --dry-run": false,
+	} {
+		scenario(t, line, func(t *testing.T, s *testShell) {
+			s.orders()
+			s.says("bulk_load.start", "OK")
+			s.says("bulk_load.list", bulkLoadsWith(setting.LoadSucceeded, ""))
+			s.says("table.swap-plan", `{"names":["other","temp"],"token":"1"}`)
+			s.says("table.swap", `{"names":["other","temp"],"token":"1"}`)
+			ready := s.buildsFor(10 * time.Second)
+			out := s.ok(line)
+			require.Equal(t, !waits, time.Now().Before(ready))
+			require.Equal(t, !waits, strings.Contains(out, "temp/by_status fail until it is ready"), out)
+		})
+	}
 }
 
 func TestWaitingForABulkLoad(t *testing.T) {

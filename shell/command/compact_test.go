@@ -96,7 +96,9 @@ func TestDoublingSendsTheCountThatWasConfirmed(t *testing.T) {
 		sent := capture(s, frame.RPCStartPartitionSplit, wire.NewStartPartitionSplitRequest, &wire.StartPartitionSplitResponse{Err: codeOK})
 		s.Interactive, s.Enabled = true, true
 		s.More = func(string) (string, error) {
-			s.kv.Split("temp")
+			doubled := &wire.ConfigurationListAppsResponse{Err: codeOK}
+			doubled.Infos = append(doubled.Infos, &wire.AppInfo{AppName: "temp", AppID: 1, PartitionCount: 8})
+			capture(s, frame.RPCListApps, wire.NewConfigurationListAppsRequest, doubled)
 			return "temp", nil
 		}
 		require.Contains(t, s.ok("table double"), "8 partitions instead of 4")

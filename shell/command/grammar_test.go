@@ -115,7 +115,7 @@ func TestNothingTypedIsDropped(t *testing.T) {
 		require.Equal(t, "600 60 2", s.cells("value", "envs get t"))
 		require.Contains(t, s.ok("table create t -e default_ttl=1m"), "existed already")
 		require.Contains(t, s.ends(ExitFailed, "table create t -e default_ttl=5 --dry-run"), `default_ttl="60" instead of "5"`)
-		s.ends(ExitNotFound, "envs del misspelt default_ttl")
+		require.Contains(t, s.ok("envs del misspelt default_ttl"), "is taken for a setting")
 
 		s.ok("multi_set d a 1 b json c 3")
 		for _, check := range []string{"a -t bytes_equal -o 1 -o json", "a -o json -t bytes_equal -o 1", "b -t bytes_equal -o json -o json", "a -t exist -o json"} {
@@ -126,10 +126,10 @@ func TestNothingTypedIsDropped(t *testing.T) {
 		cursor := " --cursor " + s.object("scan d --limit 1")["cursor"].(string)
 		s.rejects(map[string]string{
 			"scan u" + cursor:                                         "another hash key",
-			"scan d --below c" + cursor:                               "another range",
+			"scan d --below a" + cursor:                               "another range",
 			"scan d --prefix c" + cursor:                              "another filter",
 			"scan d --reverse" + cursor:                               "another direction",
-			"scan --prefix a --prefix b":                              "more than once",
+			"clear_data --prefix a --prefix b":                        "more than once",
 			"scan --limt 3":                                           "did you mean: --limit",
 			"check_and_set d -c a -t exist -s x -v 1 -s y -v 2":       "more than once",
 			"check_and_set d -c a -t bytes_equal -o 1 -o 2 -s x -v 1": "more than once",
@@ -175,7 +175,7 @@ func TestTableMayBeNamedByFlag(t *testing.T) {
 			require.Equal(t, "temp", s.cells("table", verb))
 		}
 		require.Equal(t, "mine", s.cells("value", "envs get --table other"))
-		s.ok("envs del other business.info")
+		s.ok("envs del business.info --table other")
 		require.Empty(t, s.cells("value", "envs get other"))
 		s.rejects(map[string]string{"table drop --table other": "missing"})
 	})

@@ -214,6 +214,18 @@ func TestBuildOfAnIndexShowsItsProgress(t *testing.T) {
 	})
 }
 
+// buildsFor has every index unfinished for a while, and returns when that ends.
+func (s *testShell) buildsFor(d time.Duration) time.Time {
+	ready := time.Now().Add(d)
+	s.selects(kv.SelectProgress, func(*kv.Select) (kv.Selected, []byte) {
+		if time.Now().Before(ready) {
+			return kv.Selected{}, nil
+		}
+		return kv.Selected{Built: key.SlotCount}, nil
+	})
+	return ready
+}
+
 func TestVerifyFailsOnAMissingRecord(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.orders()

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -71,6 +72,14 @@ type View struct {
 	Without []string       // names left out
 	Sort    string         // column name, with - in front from high to low
 	Like    *regexp.Regexp // one of the cells must match
+	Effect  *Effect        // unless nil, is told what the view has done
+}
+
+// Effect is what a View has done to the results of a command.
+type Effect struct {
+	Applied bool // a result had columns
+	Rows    int  // that the command has given
+	Hidden  int  // by View.Like
 }
 
 func (v View) empty() bool {
@@ -166,7 +175,10 @@ func (p *Printer) Begin(shape Shape) Result {
 		if len(p.View.Columns) > 0 {
 			shape.Line = nil // it is written for all of them
 		}
-		return p.pick(shape)
+		r := p.pick(shape)
+		r.effect = cmp.Or(p.View.Effect, new(Effect))
+		r.effect.Applied = true
+		return r
 	}
 	return p.begin(shape)
 }

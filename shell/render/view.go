@@ -15,6 +15,7 @@ import (
 type pickedResult struct {
 	p      *Printer
 	shape  Shape
+	effect *Effect
 	rows   [][]any // not passed on yet: only sorting holds them back
 	inner  Result  // of the format; nil before the first pass
 	held   int     // bytes of rows, counted only with MaxSorted
@@ -36,8 +37,10 @@ func (r *pickedResult) Row(values ...any) error {
 			return err
 		}
 	}
+	r.effect.Rows++
 	if like := r.p.View.Like; like != nil {
 		if !slices.ContainsFunc(values, func(v any) bool { return v != nil && like.MatchString(r.searched(v)) }) {
+			r.effect.Hidden++
 			return nil
 		}
 	}

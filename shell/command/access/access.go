@@ -140,6 +140,9 @@ func partFlag(f *pflag.FlagSet) {
 func runGrant(do, word string) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		g := acl.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}
+		if do == acl.DoGrant && len(c.Args) < 3 && c.Flags.Changed("table") {
+			return cli.Usagef("--table would leave the grant on all tables; name the table after the role, or '*' for all")
+		}
 		if g.Part == "" && c.Flags.Changed("part") {
 			return cli.Usagef("--part is empty; for whole tables, leave the flag out")
 		}

@@ -39,7 +39,7 @@ func Verbs() []cli.Verb {
 		}, {
 			Use: "cluster settings [name] [value]", Short: "show or change the settings of repair and balancing",
 			Example: "cluster settings\ncluster settings copies 16 --dry-run",
-			Max:     2, Run: runSettings, Changes: true,
+			Max:     2, Run: runSettings, Changes: true, ShowsRows: cli.Always,
 		}, {
 			Use: "cluster restart", Short: "guide a rolling restart: drain each node's leaders, wait until you have restarted it, and resume it",
 			Example: "cluster restart --dry-run\ncluster restart --node 127.0.0.1:34801 --dry-run",

@@ -76,7 +76,7 @@ func runNodes(ctx context.Context, c *cli.Run) error {
 		return cli.Usagef(fmt.Sprintf("--status is %q; the choices are all, alive and dead", status))
 	}
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		if c.FlagOn("detailed") || c.FlagOn("resource_usage") {
+		if cmp.Or(c.FlagOn("detailed"), c.FlagOn("resource_usage")) {
 			return showNodes(ctx, c, a, status)
 		}
 		nodes, err := a.ListNodes(ctx)

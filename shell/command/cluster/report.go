@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/ops"
@@ -24,7 +26,10 @@ func runStatus(ctx context.Context, c *cli.Run, a *admin.Admin) error {
 	}
 	summary := describeRepairs(status)
 	if c.Session.Printer.People() {
-		topology, _ := admin.Call(ctx, a, metacmd.ZoneStatus) // older servers have none, and doctor checks it too
+		topology, err := admin.Call(ctx, a, metacmd.ZoneStatus)
+		if err != nil && !errors.Is(err, client.ErrNotSupported) { // older servers have no zones
+			c.PrintWarnings([]string{"the zones were not checked: " + err.Error()})
+		}
 		summary = strings.Join(append([]string{summary}, topology.Hazards()...), "; ")
 	}
 	return showReport(c, status, summary, []string{"shard", "trouble"}, rows)

@@ -25,7 +25,8 @@ func Verbs() []cli.Verb {
 		Details: "A query needs equal values of the leading paths, and then takes a range or the order of the next one.\n" +
 			"A record that lacks the first path is not in the index. The path $value is the whole value.",
 		Example: "index create orders by_status status placed_at\nindex create orders by_city address.city --prefix profile --no_wait",
-		Min:     3, Max: cli.Unlimited, Changes: true, Flags: createFlags, Run: runCreate, Related: []string{"query", "index list", "job wait"},
+		Min:     3, Max: cli.Unlimited, Changes: true, Writes: true, Flags: createFlags, Run: runCreate,
+		Related: []string{"query", "index list", "job wait"},
 	}, {
 		Use: "index list [table]", Short: "list the indexes of a table, and how far they are built",
 		Example: "index list\nindex list orders -o json",
@@ -56,7 +57,7 @@ func describe(ctx context.Context, c *cli.Run, a *admin.Admin, table string) (ad
 	if err := c.WrongModel(cli.ModelRecords, t.Envs[setting.ModelName], cli.ExitFailed); err != nil {
 		return t, nil, err
 	}
-	all, err := a.Indexes(ctx, table)
+	all, err := t.Indexes()
 	return t, all, err
 }
 
@@ -94,7 +95,7 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		if err := c.Brief(ctx, func(ctx context.Context) error { return a.StartIndex(ctx, table, x) }); err != nil {
 			return err
 		}
-		job := jobOf(table, x.Name)
+		job := admin.IndexJob(table, x.Name)
 		if c.FlagOn("no_wait") {
 			return c.Done(cli.SummaryWith(fmt.Sprintf("%s is being built; job wait %s waits for it", title, job.Name()), "job", job.Name()))
 		}
@@ -103,10 +104,6 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		}
 		return c.Done(render.Summary{Text: title + " is ready"})
 	})
-}
-
-func jobOf(table, name string) admin.Job {
-	return admin.Job{Kind: admin.JobIndex, Object: table + "/" + name}
 }
 
 // runList shows the definitions even if no shard tells how far they are built.
@@ -126,7 +123,7 @@ func runList(ctx context.Context, c *cli.Run) error {
 		var warnings []string
 		for _, x := range all {
 			state, percent := "ready", any(100)
-			if j, err := a.Job(ctx, admin.JobIndex, jobOf(table, x.Name).Object); err != nil {
+			if j, err := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object); err != nil {
 				state, percent, warnings = "unknown", nil, []string{"a shard does not tell its progress: " + err.Error()}
 			} else if j != nil {
 				state, percent = j.State, j.Percent

@@ -114,7 +114,7 @@ func runHash(ctx context.Context, c *cli.Run) error {
 	hash := key.Hash(hashKey, sortKey)
 	properties := c.Properties()
 	properties.Add("key_hash", strconv.FormatUint(hash, 10))
-	if c.Session.Table == "" {
+	if c.TableInUse() == "" {
 		return properties.Done()
 	}
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {

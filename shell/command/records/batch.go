@@ -26,15 +26,15 @@ func BatchVerbs() []cli.Verb {
 		}, {
 			Use: "batch_set <hash_key> <sort_key> <value> [hash_key sort_key value ...]", Short: "write records of several hash keys at once",
 			Example: "batch_set user1 name Ada user2 name Bob\nbatch_set user1 seen now user2 seen now --ttl 60",
-			Min:     3, Max: cli.Unlimited, Flags: batchSetFlags, Run: runBatchSet,
+			Min:     3, Max: cli.Unlimited, Flags: batchSetFlags, Writes: true, Run: runBatchSet,
 		}, {
 			Use: "batch_del <hash_key> <sort_key> [hash_key sort_key ...]", Short: "delete records of several hash keys at once",
 			Example: "batch_del user1 seen user2 seen\nbatch_del user1 seen",
-			Min:     2, Max: cli.Unlimited, Run: runBatchDel,
+			Min:     2, Max: cli.Unlimited, Writes: true, Run: runBatchDel,
 		}, {
 			Use: "compare_exchange <hash_key> <sort_key> <expected> <desired> [ttl_in_seconds]", Short: "replace a value only if it equals the expected one",
 			Example: "compare_exchange user1 state new active\ncompare_exchange user1 state active idle 3600",
-			Min:     4, Max: 5, Flags: ttlFlag, Run: runExchange, Related: []string{"check_and_set"},
+			Min:     4, Max: 5, Flags: ttlFlag, Writes: true, Run: runExchange, Related: []string{"check_and_set"},
 		},
 	}
 }

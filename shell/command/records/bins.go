@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,7 +34,9 @@ func BinVerbs() []cli.Verb {
 			Use:     "bins operate <set> <key> <operation>...",
 			Short:   "change and read values of a record: write, add, append, prepend NAME=VALUE, read, remove NAME, touch",
 			Example: "bins operate users ada write name=Ada\nbins operate users ada add visits=1 read visits\nbins operate users ada write 'tags=[\"a\", 1]' --ttl 1d",
-			Min:     3, Max: cli.Unlimited, Run: runBinsOperate,
+			Min:     3, Max: cli.Unlimited, Writes: true, Run: runBinsOperate,
+			ShowsRows: func(c *cli.Run) bool { return slices.Contains(c.Texts(0), "read") },
+
 			Flags: func(f *pflag.FlagSet) {
 				f.String("ttl", "", "seconds to live; never; default: as the table has it")
 				generationFlag(f)
@@ -42,7 +45,7 @@ func BinVerbs() []cli.Verb {
 			Use:     "bins del <set> <key>",
 			Short:   "delete a record of a table of the model bins",
 			Example: "bins del users ada\nbins del users int:7",
-			Min:     2, Max: 2, Flags: generationFlag, Run: runBinsDel,
+			Min:     2, Max: 2, Flags: generationFlag, Writes: true, Run: runBinsDel,
 		}, {
 			Use:     "bins scan [set]",
 			Short:   "show the records of a set, or of all",

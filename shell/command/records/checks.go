@@ -27,13 +27,13 @@ func CheckVerbs() []cli.Verb {
 			Short: "write a record if a record of the same hash key passes a check",
 			Example: "check_and_set user1 -c state -t bytes_equal -o new -s state -v active\n" +
 				"check_and_set user1 -c lock -t not_exist -s lock -v me -l 30",
-			Min: 1, Max: 1, Flags: checkAndSetFlags, Run: runCheckAndSet,
+			Min: 1, Max: 1, Flags: checkAndSetFlags, Writes: true, Run: runCheckAndSet,
 		}, {
 			Use:   "check_and_mutate <hash_key> [set <sort_key> <value> [ttl] | del <sort_key>] ...",
 			Short: "write and delete records if a record of the same hash key passes a check",
 			Example: "check_and_mutate user1 -c state -t exist set name Ada del draft\n" +
 				"check_and_mutate user1 -c state -t exist    # then lines of set and del, ended by ok or abort",
-			Min: 1, Max: cli.Unlimited, Flags: checkFlags, Run: runCheckAndMutate,
+			Min: 1, Max: cli.Unlimited, Flags: checkFlags, Writes: true, Run: runCheckAndMutate,
 		},
 	}
 }

@@ -16,12 +16,12 @@ func ExpiryVerbs() []cli.Verb {
 			Short:   "change the TTL of a record without rewriting its value",
 			Example: "expire user1 token 3600\nexpire user1 token 2h",
 			Aliases: []string{"touch"},
-			Min:     3, Max: 3, Run: runExpire, Related: []string{"persist", "ttl"},
+			Min:     3, Max: 3, Writes: true, Run: runExpire, Related: []string{"persist", "ttl"},
 		}, {
 			Use:     "persist <hash_key> <sort_key>",
 			Short:   "remove the TTL of a record; the table's default_ttl then applies, if it has one",
 			Example: "persist user1 token\npersist user1 token -o json",
-			Min:     2, Max: 2, Run: runPersist, Related: []string{"expire", "ttl"},
+			Min:     2, Max: 2, Writes: true, Run: runPersist, Related: []string{"expire", "ttl"},
 		},
 	}
 }

@@ -23,7 +23,7 @@ func MultiVerbs() []cli.Verb {
 			Use:     "multi_set <hash_key> <sort_key> <value> [sort_key value ...]",
 			Short:   "write several records of one hash key atomically",
 			Example: "multi_set user1 name Ada age 36\nmulti_set user1 photo file:ada.jpg note 'two words'",
-			Min:     3, Max: cli.Unlimited, Flags: ttlFlag, Run: runMultiSet,
+			Min:     3, Max: cli.Unlimited, Flags: ttlFlag, Writes: true, Run: runMultiSet,
 		}, {
 			Use:     "multi_get <hash_key> [sort_key ...]",
 			Short:   "read some or all records of one hash key",
@@ -43,7 +43,7 @@ func MultiVerbs() []cli.Verb {
 			Use:     "multi_del <hash_key> <sort_key> [sort_key ...]",
 			Short:   "delete several records of one hash key atomically",
 			Example: "multi_del user1 name age\nmulti_del user1 hex:00FF",
-			Min:     2, Max: cli.Unlimited, Run: runMultiDel,
+			Min:     2, Max: cli.Unlimited, Writes: true, Run: runMultiDel,
 		}, {
 			Use:     "sortkey_count <hash_key>",
 			Short:   "count the records of one hash key",

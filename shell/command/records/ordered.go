@@ -24,7 +24,7 @@ func OrderedVerbs() []cli.Verb {
 		{
 			Use: "set <key> <value>", Short: "write a record, and show its version",
 			Example: "set /jobs/7 waits --new --index state=waits\nset /jobs/7 runs --if_version 12\nset /events done --next",
-			Min:     2, Max: 2, Run: runOrderedSet, Flags: func(f *pflag.FlagSet) {
+			Min:     2, Max: 2, Writes: true, Run: runOrderedSet, Flags: func(f *pflag.FlagSet) {
 				writeFlags(f)
 				f.Duration("ephemeral", 0, "store it in a session without heartbeats, so that it disappears after this time, 2s to 5m")
 				identityFlag(f)
@@ -118,6 +118,9 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	if c.Flags.Changed("identity") && !c.Flags.Changed("ephemeral") {
+		return cli.Usagef("--identity names the session of --ephemeral; give both, or neither")
+	}
 	options := writeOptions(c)
 	if c.FlagOn("new") {
 		if c.Flags.Changed("if_version") {
@@ -160,13 +163,14 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 // orderedRecords prints records: a line for people, all of it for programs. See render.Shape
 // for alone and line.
 func orderedRecords(c *cli.Run, alone int, line func(p *render.Printer, row []any) string) (show func(client.OrderedRecord) error) {
+	noValue := c.FlagOn("no_value")
 	c.Result = c.Session.Printer.Begin(render.Shape{
 		Verb: c.Verb, Line: line, Alone: alone,
 		Columns: render.Columns("key", "value", "version", "modifications", "written", "identity", "ephemeral"),
 	})
 	return func(r client.OrderedRecord) error {
 		value := any(render.Bytes(r.Value))
-		if c.FlagOn("no_value") {
+		if noValue {
 			value = nil
 		}
 		if c.Session.Printer.Format == render.CSV { // as import reads it

@@ -20,7 +20,7 @@ func RecordVerbs() []cli.Verb {
 			Use:     "set <hash_key> <sort_key> <value> [ttl_in_seconds]",
 			Short:   "write a record",
 			Example: "set user1 name Ada\nset user1 token hex:00FF 3600\nset user1 photo file:ada.jpg",
-			Min:     3, Max: 4, Flags: setFlags, Run: runSet,
+			Min:     3, Max: 4, Flags: setFlags, Writes: true, Run: runSet,
 		}, {
 			Use:     "get <hash_key> <sort_key>",
 			Short:   "read a record",
@@ -30,7 +30,7 @@ func RecordVerbs() []cli.Verb {
 			Use:     "del <hash_key> <sort_key>",
 			Short:   "delete a record",
 			Example: "del user1 name\ndel \"user 1\" hex:00FF",
-			Min:     2, Max: 2, Flags: versionFlag, Run: runDel,
+			Min:     2, Max: 2, Flags: versionFlag, Writes: true, Run: runDel,
 		}, {
 			Use:     "exist <hash_key> <sort_key>",
 			Short:   "tell whether a record exists",
@@ -45,7 +45,8 @@ func RecordVerbs() []cli.Verb {
 			Use:     "incr <hash_key> <sort_key> [increment]",
 			Short:   "add to a record that holds a decimal number",
 			Example: "incr user1 visits\nincr user1 visits -5",
-			Min:     2, Max: 3, Flags: ttlFlag, Run: runIncr,
+			Min:     2, Max: 3, Flags: ttlFlag, Writes: true, Run: runIncr,
+			ShowsRows: func(c *cli.Run) bool { return c.FlagText("columns") == "value" }, // which is all that it prints
 		},
 	}
 }

@@ -240,6 +240,7 @@ func runCountData(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	c.FlagOn("precise") // every count is, so the flag needs no warning
 	selected.NoValue = !c.FlagOn("stat_size")
 	sum := totals{Last: map[uint64][]byte{}}
 	w, err := walk.New(ctx, c, selected, &sum)

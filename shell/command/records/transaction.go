@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/pflag"
@@ -26,7 +27,8 @@ func TransactionVerbs() []cli.Verb {
 			Example: "transaction if ada balance int_greater_or_equal 10 incr ada balance -10 incr bob balance 10\n" +
 				"transaction --id signup-7 if email:ada user not_exist set email:ada user 7 set user:7 name Ada\n" +
 				"transaction get ada balance get bob balance",
-			Min: 1, Max: cli.Unlimited, Flags: transactionFlags, Run: runTransaction, Next: nextInSteps, Related: []string{"transaction_outcome"},
+			Min: 1, Max: cli.Unlimited, Flags: transactionFlags, Writes: true, Run: runTransaction, Next: nextInSteps,
+			ShowsRows: hasReadingStep, Related: []string{"transaction_outcome"},
 		}, {
 			Use: "transaction_outcome <id>", Short: "tell whether a recent transaction was done, and cancel it if not",
 			Example: "transaction_outcome signup-7\ntransaction_outcome signup-7 -o json",
@@ -40,9 +42,15 @@ func transactionFlags(f *pflag.FlagSet) {
 	f.String("id", "", fmt.Sprintf("a name under which it is done only once, however often it is sent within %.0f minutes", client.TransactionIDLifetime.Minutes()))
 }
 
+var transactionColumns = render.Columns("hash_key", "sort_key", "value", "version")
+
+func hasReadingStep(c *cli.Run) bool {
+	return slices.Contains(c.Texts(0), "get") || slices.Contains(c.Texts(0), "incr")
+}
+
 func runTransaction(ctx context.Context, c *cli.Run) error {
 	steps, err := parseSteps(c)
-	if err := cmp.Or(c.RefuseEmpty("id"), err); err != nil {
+	if err := cmp.Or(c.RefuseEmpty("id"), err, c.Session.Printer.CheckView(transactionColumns)); err != nil {
 		return err
 	}
 	return c.OnTable(ctx, func(ctx context.Context, t *client.Table) error {
@@ -81,7 +89,7 @@ func runTransaction(ctx context.Context, c *cli.Run) error {
 
 // showTransaction prints a row for each get and incr, also for a record that does not exist.
 func showTransaction(c *cli.Run, read []client.Key, result client.TransactionResult) error {
-	c.Open(render.Columns("hash_key", "sort_key", "value", "version"), func(p *render.Printer, row []any) string {
+	c.Open(transactionColumns, func(p *render.Printer, row []any) string {
 		if row[2] == nil {
 			return p.Text(row[0]) + " : " + p.Text(row[1]) + " not found"
 		}

@@ -28,7 +28,8 @@ func UpdateVerbs() []cli.Verb {
 		Details: updateHelp + cli.FilterHelp,
 		Example: "update customer:17 order/1042 --set 'status = \"paid\"' --if 'status = \"open\"'\n" +
 			"update customer:17 profile --set 'visits += 1' --append '? to tags' --arg new --create --show",
-		Min: 2, Max: 2, Flags: updateFlags, Run: runUpdate, Related: []string{"query", "transaction"},
+		Min: 2, Max: 2, Flags: updateFlags, Writes: true, Run: runUpdate, Related: []string{"query", "transaction"},
+		ShowsRows: func(c *cli.Run) bool { return c.FlagOn("show") },
 	}}
 }
 

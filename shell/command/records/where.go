@@ -1,13 +1,14 @@
 package records
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"io"
 	"slices"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/parse"
@@ -15,11 +16,16 @@ import (
 
 // This file gives expressions to the verbs on one hash key, whose plain requests cannot carry a filter, and to transactions.
 
-// The bounds of a filtered multi_get_range, which are the servers' for a plain one.
-const (
-	rangeRecords = 3000
-	rangeBytes   = 30 << 20
-)
+// rangeLimit is the number of records that the servers would give a plain multi_get_range.
+func rangeLimit(ctx context.Context, c *cli.Run) int {
+	if limit := c.FlagInt("max_count"); limit > 0 {
+		return limit
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+	defer cancel()
+	values, _ := c.Session.SettingsOf(ctx, c.Session.Table) // without them, the result says whether it is complete
+	return max(values.MultiGetRows, setting.DefaultMultiGetRows)
+}
 
 // showFilteredRange shows what a plain multi_get_range would, of the records that pass the selection's expression.
 func showFilteredRange(ctx context.Context, c *cli.Run, selected walk.Selection) error {
@@ -29,9 +35,9 @@ func showFilteredRange(ctx context.Context, c *cli.Run, selected walk.Selection)
 		return err
 	}
 	var got client.Records
-	limit, size := cmp.Or(c.FlagInt("limit"), rangeRecords), 0
+	limit, size := rangeLimit(ctx, c), 0
 	err = eachRow(ctx, c, s, selected, false, func(row client.Row) error {
-		if len(got.Records) == limit || size >= rangeBytes {
+		if len(got.Records) == limit || size >= setting.MultiGetBytes {
 			return errEnough
 		}
 		got.Records = append(got.Records, client.Record{SortKey: row.SortKey, Value: row.Value})
@@ -52,7 +58,27 @@ func countRecords(ctx context.Context, t *client.Table, hashKey []byte, where *e
 	if where == nil {
 		return t.SortKeyCount(ctx, hashKey)
 	}
-	return t.QueryCount(ctx, client.Query{HashKey: append([]byte{}, hashKey...), Where: where.String()}) // nil would be the whole table
+	hashKey = append([]byte{}, hashKey...) // nil would be the whole table
+	n, err := t.QueryCount(ctx, client.Query{HashKey: hashKey, Where: where.String()})
+	if !errors.Is(err, client.ErrNotSupported) {
+		return n, err
+	}
+	// A scanner tests the values itself if the servers are too old.
+	s, err := t.Scan(hashKey, client.Range{}, client.ScanOptions{NoValue: true}).Where(where.String())
+	if err != nil {
+		return 0, err
+	}
+	defer s.Close()
+	for {
+		rows, err := s.NextPageOf(ctx, 0)
+		if errors.Is(err, io.EOF) {
+			return n, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+		n += int64(len(rows))
+	}
 }
 
 // filterCheck reads the operand of a transaction's check "where".

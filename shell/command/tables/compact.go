@@ -120,7 +120,7 @@ func runCompact(ctx context.Context, c *cli.Run, table string) error {
 	look := cli.TablePlan(table, func(ctx context.Context, a *admin.Admin, t admin.Table) cli.Plan {
 		settings, _ = setting.Parse(t.Envs) // what does not parse is not in force
 		plan = cli.Plan{Act: "compact table " + cli.Quoted(table), Radius: Radius(ctx, a, t) + "; disks will be busy"}
-		if givesDefaultTTL(&settings) && !c.FlagOn("keep_permanent") {
+		if !c.FlagOn("keep_permanent") && givesDefaultTTL(&settings) {
 			plan.Object, plan.Removes = table, permanentRecordsExpire(settings.DefaultTTL)+"; --keep_permanent compacts without that"
 		}
 		return plan

@@ -33,7 +33,7 @@ func EnvVerbs() []cli.Verb {
 		}, {
 			Use: "envs del <env> [env ...]", Short: "delete settings of the table, which restores their defaults",
 			Example: "envs del default_ttl --dry-run\ndel_app_envs default_ttl business.info --dry-run",
-			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited, Details: tableFirst, Run: afterTable(runDelEnvs), Changes: true,
+			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited, Details: tableFirst, Run: runDelEnvs, Changes: true,
 		}, {
 			Use: "envs clear [table]", Short: "delete all settings of the table, or those with a prefix",
 			Example: "envs clear -p replica --dry-run\nclear_app_envs -a --dry-run",
@@ -112,7 +112,6 @@ func switchedOff(envs map[string]string) func(key string) bool {
 		setting.KeepChanges:    v.Changes.Keep == 0,
 		setting.ArchiveChanges: v.Changes.Archive == "",
 		setting.DuplicateTo:    len(v.Duplicates) == 0,
-		setting.IndexesName:    len(v.Indexes) == 0,
 		setting.AuditName:      !v.Audit.Covers(true),
 	}
 	return func(key string) bool {
@@ -121,8 +120,42 @@ func switchedOff(envs map[string]string) func(key string) bool {
 	}
 }
 
+// settingsToDelete decides whether the first argument is a table. Unknown settings can be deleted too, so while a table
+// is in use the word has two readings, and neither table is changed on a guess.
+func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []string, _ error) {
+	table, keys = c.TableInUse(), c.Texts(0)
+	first := keys[0]
+	switch {
+	case len(keys) == 1 || setting.Find(first) != nil:
+		return table, keys, nil
+	case table == "" || table == first:
+		return first, keys[1:], nil
+	}
+	tables, err := listTables(ctx, c, admin.StatusAvailable)
+	if err != nil {
+		return "", nil, err
+	}
+	has := func(name string, keys []string) bool {
+		i := slices.IndexFunc(tables, func(t admin.Table) bool { return t.Name == name })
+		return i >= 0 && slices.ContainsFunc(keys, func(key string) bool { return tables[i].Envs[key] != "" })
+	}
+	switch {
+	case has(table, keys[:1]):
+	case has(first, keys[1:]) && !c.Flags.Changed("table"):
+		return "", nil, cli.Usagef(fmt.Sprintf("%q is a table, but %q is in use; say which to change: --table %s or --table %s",
+			first, table, cli.AsWord(first), cli.AsWord(table)))
+	default:
+		c.PrintWarnings([]string{fmt.Sprintf("%q is taken for a setting of table %q, which has no such setting", first, table)})
+	}
+	return table, keys, nil
+}
+
 func runDelEnvs(ctx context.Context, c *cli.Run) error {
-	keys := c.Texts(0)
+	table, keys, err := settingsToDelete(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer c.Session.UseTable(table)()
 	named := func(key string) bool { return slices.Contains(keys, key) }
 	return onEnvs(ctx, c, "delete "+strings.Join(keys, ", "), nil, named, false, func(ctx context.Context, a *admin.Admin, table string) (string, error) {
 		hint, err := a.DelEnvs(ctx, table, keys...)
@@ -170,7 +203,7 @@ func envsGone(text, hint string) string {
 func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string, deletes func(key string) bool, naming bool,
 	f func(ctx context.Context, a *admin.Admin, table string) (string, error),
 ) error {
-	table := c.Session.Table
+	table := c.TableInUse()
 	if table == "" {
 		return cli.Usagef("no table is in use; choose one: use <table>")
 	}
@@ -178,7 +211,8 @@ func onEnvs(ctx context.Context, c *cli.Run, what string, sets map[string]string
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		t, err := a.GetTable(ctx, table)
 		p := cli.Plan{Act: what + " of table " + cli.Quoted(table), Radius: plural.Count(t.Partitions, "partition")}
-		if ends = strings.Join(endsWith(t.Envs, deletes), "; "); ends != "" {
+		ends = strings.Join(append(endsWith(t.Envs, deletes), endedIndexes(t.Envs, sets, deletes)...), "; ")
+		if ends != "" {
 			p.Radius += "; this ends " + ends
 		}
 		if removes = removedBy(t.Envs, sets, deletes); naming || removes != "" {
@@ -213,16 +247,23 @@ func endsWith(envs map[string]string, goes func(key string) bool) (ends []string
 	if v.Changes.Keep > 0 && goes(setting.KeepChanges) {
 		ends = append(ends, "the change feed")
 	}
-	for _, index := range v.Indexes {
-		if goes(setting.IndexesName) {
-			ends = append(ends, "the index "+cli.Quoted(index.Name))
-		}
-	}
 	if rule := envs[setting.DenyClients]; rule != "" && goes(setting.DenyClients) {
 		ends = append(ends, "the denial "+rule)
 	}
 	if v.Audit.Covers(true) && goes(setting.AuditName) {
 		ends = append(ends, "the audit log")
+	}
+	return ends
+}
+
+// endedIndexes names the indexes that a change of the settings drops, or defines anew.
+func endedIndexes(envs, sets map[string]string, deletes func(key string) bool) (ends []string) {
+	before, after := beforeAndAfter(envs, sets, deletes)
+	kept := slices.Concat(after.Indexes, after.RecordIndexes)
+	for _, index := range slices.Concat(before.Indexes, before.RecordIndexes) {
+		if !slices.ContainsFunc(kept, index.Same) {
+			ends = append(ends, "the index "+cli.Quoted(index.Name))
+		}
 	}
 	return ends
 }

@@ -25,16 +25,21 @@ func permanentRecordsExpire(ttlSeconds uint32) string {
 	return "all permanent records get the default_ttl, and expire after " + (time.Duration(ttlSeconds) * time.Second).String()
 }
 
-// removedBy says which existing records vanish if a table with the settings envs gets those of sets, and
-// loses those that deletes selects. It returns "" if none do.
-func removedBy(envs, sets map[string]string, deletes func(key string) bool) string {
+// beforeAndAfter parses the settings of a table as they are, and as a change would leave them.
+func beforeAndAfter(envs, sets map[string]string, deletes func(key string) bool) (before, after setting.Values) {
 	changed := map[string]string{}
 	maps.Copy(changed, envs)
 	maps.DeleteFunc(changed, func(key, _ string) bool { return deletes(key) })
 	maps.Copy(changed, sets)
-	before, _ := setting.Parse(envs) // what does not parse is not in force
-	after, _ := setting.Parse(changed)
+	before, _ = setting.Parse(envs) // what does not parse is not in force
+	after, _ = setting.Parse(changed)
+	return before, after
+}
 
+// removedBy says which existing records vanish if a table with the settings envs gets those of sets, and
+// loses those that deletes selects. It returns "" if none do.
+func removedBy(envs, sets map[string]string, deletes func(key string) bool) string {
+	before, after := beforeAndAfter(envs, sets, deletes)
 	var effects []string
 	if !after.Rules.None() && (before.Rules.None() || before.Rules.Digest != after.Rules.Digest) {
 		effects = append(effects, "existing records that match the rules are deleted or get another TTL, soon and then daily")

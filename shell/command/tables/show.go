@@ -49,14 +49,17 @@ func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) err
 	return p.Done()
 }
 
-// shardsOf returns the number of shards and the size of one replica of each. Like the other facts, they are nil if the
+// unknown is a fact that could not be found out. Programs get null.
+func unknown(err error) cli.Listing { return cli.Listing{Lines: []string{"unknown: " + err.Error()}} }
+
+// shardsOf returns the number of shards and the size of one replica of each. Like the other facts, they are unknown if the
 // servers do not tell, or the user may not ask.
 func shardsOf(ctx context.Context, a *admin.Admin, t admin.Table) (count, size any) {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()
 	shards, err := a.Shards(ctx, t.Name)
 	if err != nil {
-		return nil, nil
+		return unknown(err), unknown(err)
 	}
 	var sum int64
 	for _, s := range shards {
@@ -118,7 +121,7 @@ func groupsOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
 	defer cancel()
 	groups, err := a.Client().Table(t.Name).Groups(ctx)
 	if err != nil {
-		return nil
+		return unknown(err)
 	}
 	for _, g := range groups {
 		all.add(fmt.Sprintf("%s: %s, %v behind", g.Name, plural.Count(len(g.Workers), "worker"), g.Lag.Round(time.Second)),
@@ -133,7 +136,7 @@ func lastBackupOf(ctx context.Context, a *admin.Admin, t admin.Table) any {
 	defer cancel()
 	plans, err := a.BackupPlans(ctx)
 	if err != nil {
-		return nil
+		return unknown(err)
 	}
 	var all items
 	for _, p := range plans {

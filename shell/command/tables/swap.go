@@ -17,7 +17,11 @@ import (
 // swapTimeout is beyond the time after which admin.ApplySwap gives up by itself.
 const swapTimeout = 2 * time.Minute
 
+// buildTimeout bounds the wait for indexes, since a build may be held up for good, as by a full disk.
+const buildTimeout = 5 * time.Minute
+
 func swapFlags(fs *pflag.FlagSet) {
+	fs.Bool("no_wait", false, "swap at once, also while an index of either table is being built")
 	fs.String("token", "", "make the swap with this token unless it is made already; --dry-run and errors print it")
 }
 
@@ -36,6 +40,11 @@ func runSwap(ctx context.Context, c *cli.Run) error {
 		radius := "the clients of each get the other's records; token " + swap.Token
 		return cli.Plan{Act: "swap " + both, Radius: radius, Object: c.Text(0), Notes: swap.Notes}, err
 	}
+	if !c.FlagOn("no_wait") && !c.Previews() && !c.Flags.Changed("token") {
+		if err := awaitBuilds(ctx, c); err != nil {
+			return err
+		}
+	}
 	return c.ChangeFor(ctx, swapTimeout, look, func(ctx context.Context, a *admin.Admin) error {
 		_, err := a.ApplySwap(ctx, swap)
 		if admin.IsUnknownOutcome(err) || errors.Is(err, admin.ErrUnfinished) {
@@ -48,4 +57,38 @@ func runSwap(ctx context.Context, c *cli.Run) error {
 		}
 		return c.Done(cli.WithNotes(render.Summary{Text: both + " are swapped", Fields: []render.Field{{Name: "token", Value: swap.Token}}}, swap.Notes))
 	})
+}
+
+// awaitBuilds waits for the indexes of both tables that are known to be unfinished. A table that does not answer must
+// not hold up the swap that replaces it, so the plan's notes report such an index.
+func awaitBuilds(ctx context.Context, c *cli.Run) error {
+	var builds []admin.Job
+	for _, table := range c.Texts(0) {
+		builds = append(builds, buildsOf(ctx, c, table)...)
+	}
+	deadline := time.Now().Add(buildTimeout)
+	for _, job := range builds {
+		c.Say("waiting for %s; --no_wait swaps without it", job.Name())
+		err := c.AdministerFor(ctx, time.Until(deadline), func(ctx context.Context, a *admin.Admin) error {
+			return a.WaitJob(ctx, job.Kind, job.Object)
+		})
+		if ctx.Err() != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func buildsOf(ctx context.Context, c *cli.Run, table string) (builds []admin.Job) {
+	_ = c.AdministerFor(ctx, admin.ProbeTimeout, func(ctx context.Context, a *admin.Admin) error { // see awaitBuilds
+		all, err := a.Indexes(ctx, table)
+		for _, x := range all {
+			job, _ := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object)
+			if job != nil {
+				builds = append(builds, *job)
+			}
+		}
+		return err
+	})
+	return builds
 }

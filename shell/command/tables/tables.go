@@ -78,10 +78,12 @@ func TableVerbs() []cli.Verb {
 			Use: "table replicas <table> [count]", Short: "show or change how many replicas a table has",
 			Example: "table replicas temp\nset_replica_count temp 3 --dry-run",
 			Aliases: []string{"get_replica_count", "set_replica_count"}, Min: 1, Max: 2, Run: runReplicaCount, Changes: true,
+			ShowsRows: func(c *cli.Run) bool { return len(c.Args) == 1 },
 		}, {
 			Use: "table idempotent <table> [true|false]", Short: "show or change whether atomic writes are logged as plain ones",
 			Example: "table idempotent temp\ntable idempotent temp true --dry-run",
 			Aliases: []string{"get_atomic_idempotent"}, Min: 1, Max: 2, Run: runIdempotent, Changes: true,
+			ShowsRows: func(c *cli.Run) bool { return len(c.Args) == 1 },
 		}, {
 			Use: "enable_atomic_idempotent <table>", Short: "the same as table idempotent <table> true",
 			Example: "enable_atomic_idempotent temp --dry-run\nenable_atomic_idempotent temp --dry-run -o json",
@@ -152,13 +154,14 @@ func runLs(ctx context.Context, c *cli.Run) error {
 // "all".
 func nameFilter(c *cli.Run) (func(string) bool, error) {
 	kind, pattern := c.FlagText("match_type"), []byte(c.FlagText("app_name_pattern"))
-	if kind != "all" && cli.Matchers[kind] == nil {
+	matches := cli.Matcher(kind, pattern)
+	if kind != "all" && matches == nil {
 		return nil, cli.Usagef(fmt.Sprintf("--match_type is %q; the choices are all, exact, anywhere, prefix and postfix", kind))
 	}
 	if kind == "all" && len(pattern) > 0 {
 		c.PrintWarnings([]string{"--app_name_pattern has no effect without --match_type"})
 	}
-	return func(name string) bool { return kind == "all" || cli.Matchers[kind]([]byte(name), pattern) }, nil
+	return func(name string) bool { return kind == "all" || matches([]byte(name)) }, nil
 }
 
 // showHealth counts the partitions of each available table that lack a replica (unhealthy), a

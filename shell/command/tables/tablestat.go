@@ -56,7 +56,7 @@ func runTableStat(ctx context.Context, c *cli.Run) error {
 		}
 		for _, t := range now.Tables {
 			if t.Name == only {
-				return shardStats(c, ops.EntryRates(before, now)[t.ID], ops.Sizes(now.Nodes)[t.ID])
+				return shardStats(c, &t, ops.EntryRates(before, now)[t.ID], ops.Sizes(now.Nodes)[t.ID])
 			}
 		}
 		// The table is not in the snapshot. Asking for it yields the usual error for a missing one.
@@ -69,23 +69,31 @@ func tableStats(c *cli.Run, before, now *ops.Cluster) error {
 	rates, sizes := ops.EntryRates(before, now), ops.Sizes(now.Nodes)
 	c.ColumnsWithFormer([]string{"partitions"}, "table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag")
 	for _, t := range now.Tables {
-		sum, hottest := sizes[t.ID].Total(), any(nil)
-		if index, rate := rates[t.ID].Hottest(); rate > 0 {
-			hottest = fmt.Sprintf("%d (%.0f/s)", index, rate)
-		}
+		sum, hottest := sizes[t.ID].Total(), hottestOf(rates[t.ID])
 		c.Row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest, render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag, t.Partitions)
 	}
 	return c.Done(render.Summary{Text: "writes are log entries per second; an entry holds the writes that came together"})
 }
 
-func shardStats(c *cli.Run, rates ops.Rates, size ops.TableSize) error {
-	c.ColumnsWithFormer([]string{"partition"}, "shard", "leader", "replicas", "writes", "bytes", "applied", "lag")
+// shardStats repeats the members of tableStats in each row, for scripts that give --table and read those.
+func shardStats(c *cli.Run, t *ops.Table, rates ops.Rates, size ops.TableSize) error {
+	former := []string{"partition", "table", "shards", "partitions", "led", "all_replicas_bytes", "hottest"}
+	sum := size.Total()
+	c.ColumnsWithFormer(former, "shard", "leader", "replicas", "writes", "bytes", "applied", "lag")
 	for _, i := range slices.Sorted(maps.Keys(size)) {
 		p, lag := size[i], any(nil)
 		if p.Leader != "" {
 			lag = p.Lag()
 		}
-		c.Row(i, cli.OrNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag, i)
+		c.Row(i, cli.OrNil(p.Leader), p.Replicas, render.Rate(rates[i]), render.Size(p.Bytes), p.Applied, lag,
+			i, t.Name, len(size), t.Partitions, sum.Led, render.Size(sum.AllBytes), hottestOf(rates))
 	}
 	return c.Done(render.Summary{})
+}
+
+func hottestOf(rates ops.Rates) any {
+	if index, rate := rates.Hottest(); rate > 0 {
+		return fmt.Sprintf("%d (%.0f/s)", index, rate)
+	}
+	return nil
 }

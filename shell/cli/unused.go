@@ -1,0 +1,156 @@
+package cli
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/internal/plural"
+)
+
+// No command ignores a flag in silence. The framework notes which flags a verb reads, and warns of the others when the
+// verb has succeeded. That is too late for a verb that changes data, so such a verb refuses them before it acts.
+
+// watchedValue is the value of a given flag. All getters of pflag go through String.
+type watchedValue struct {
+	pflag.Value
+	read atomic.Bool
+}
+
+func (v *watchedValue) String() string {
+	v.read.Store(true)
+	return v.Value.String()
+}
+
+// watchedList is a watchedValue that may be repeated.
+type watchedList struct {
+	*watchedValue
+	pflag.SliceValue
+}
+
+func (v watchedList) GetSlice() []string {
+	v.read.Store(true)
+	return v.SliceValue.GetSlice()
+}
+
+// watchFlags returns a function that names the given flags which have not been read since.
+func watchFlags(flags *pflag.FlagSet) (unread func() []string) {
+	watched := map[string]*watchedValue{}
+	flags.Visit(func(f *pflag.Flag) {
+		value := &watchedValue{Value: f.Value}
+		watched[f.Name] = value
+		f.Value = value
+		if list, ok := value.Value.(pflag.SliceValue); ok {
+			f.Value = watchedList{value, list}
+		}
+	})
+	flags.VisitAll(func(f *pflag.Flag) {
+		if names := f.Annotations[aliasMark]; names != nil {
+			f.Value = flags.Lookup(names[0]).Value
+		}
+	})
+	return func() []string {
+		names := slices.Sorted(maps.Keys(watched))
+		return slices.DeleteFunc(names, func(name string) bool { return watched[name].read.Load() })
+	}
+}
+
+// viewFlags are the common flags that work on the printed rows.
+var viewFlags = []string{"like", "sort", "columns"}
+
+// consentFlags allow a change, and are right also if there was nothing to confirm.
+var consentFlags = []string{"yes", "force", "overwrite"}
+
+// Always is the Verb.ShowsRows of a verb whose result always has rows.
+func Always(*Run) bool { return true }
+
+// refuses reports whether a user could take a common flag for a limit on what the verb changes.
+func (v *Verb) refuses(flag string) bool {
+	return (v.Writes || v.Deletes) && slices.Contains(viewFlags, flag) || v.Changes && flag == "like"
+}
+
+func (c *Run) refuseViewFlags(v *Verb) error {
+	for _, name := range viewFlags {
+		_, given := commonFlag(c.Flags, name)
+		if !given || !v.refuses(name) || v.ShowsRows != nil && v.ShowsRows(c) {
+			continue
+		}
+		mistake := &UsageError{
+			Text: "--" + name + " works only on printed rows, and would not limit what this command changes",
+			Try:  "leave it out",
+		}
+		if filters := c.filterNames(); name == "like" && len(filters) > 0 {
+			mistake.Try = "choose the records with " + strings.Join(filters, " or ")
+		}
+		return mistake
+	}
+	return nil
+}
+
+func (c *Run) filterNames() (names []string) {
+	for _, name := range []string{"where", "value_contains", "contains"} {
+		if c.Flags.Lookup(name) != nil {
+			names = append(names, "--"+name)
+		}
+	}
+	return names
+}
+
+// RefuseFlags returns a usage error for the first of the named flags that is given. The reason follows the flag's name.
+func (c *Run) RefuseFlags(reason string, names ...string) error {
+	for _, name := range names {
+		if c.Flags.Changed(name) {
+			return Usagef("--" + name + " " + reason)
+		}
+	}
+	return nil
+}
+
+// warnOfUnused runs after a verb has succeeded. A preview stops before the verb has read all its flags.
+func (c *Run) warnOfUnused(v *Verb, unread []string) {
+	if c.previewed || c.Exit != ExitOK {
+		return
+	}
+	for _, name := range viewFlags {
+		if _, given := commonFlag(c.Flags, name); given && !c.Session.Printer.View.Effect.Applied {
+			unread = append(unread, name)
+		}
+	}
+	if _, given := commonFlag(c.Flags, "table"); given && !c.usesTable(v) {
+		unread = append(unread, "table")
+	}
+	for _, name := range unread {
+		if !slices.Contains(consentFlags, name) {
+			c.PrintWarnings([]string{"--" + name + " has no effect on this command"})
+		}
+	}
+}
+
+// usesTable reports whether the verb has worked on the current table, or has compared it with the table that it names.
+func (c *Run) usesTable(v *Verb) bool {
+	return v.Model != "" || v.Deletes || c.Session.scope.usesTable
+}
+
+// warnOfPartialView says that --sort or --like has seen only the rows before a limit.
+func (c *Run) warnOfPartialView() {
+	view := c.Session.Printer.View
+	if view.Effect == nil {
+		return
+	}
+	rows := plural.Count(view.Effect.Rows, "row")
+	if view.Effect.Hidden > 0 && c.Session.Printer.People() {
+		c.Say("--like hides %d of %s", view.Effect.Hidden, rows)
+	}
+	limit := c.FlagInt("limit")
+	cut := c.incomplete && c.Session.Printer.Pager == nil || limit > 0 && view.Effect.Rows >= limit
+	if cut && view.Sort != "" {
+		c.PrintWarnings([]string{"--sort has ordered only the " + rows + " before the limit, so this is no top list; " +
+			"raise --limit, or use query --order_by"})
+	}
+	if cut && view.Like != nil {
+		c.PrintWarnings([]string{"--like has searched only the " + rows + " before the limit; raise --limit"})
+	}
+}

@@ -1,0 +1,118 @@
+package command
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+func TestWritesRefuseFlagsThatLookLikeFilters(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set g a keep b junk")
+		before := s.records("temp")
+		s.rejects(map[string]string{
+			"multi_del_range g '' '' --like junk":    "--contains",
+			"clear_data --yes --like junk":           "--value_contains",
+			"multi_del g a b --like junk":            "--like",
+			"del g a --columns value.x":              "--columns",
+			"transaction del g a --like junk":        "--like",
+			"transaction incr g n 1 --sort nothing":  "no column",
+			"envs clear --all --like ttl":            "--like",
+			"grant ada reader --table temp":          "all tables",
+			"clear_data --yes --prefix a --prefix b": "more than once",
+		})
+		require.Equal(t, before, s.records("temp"))
+	})
+}
+
+func TestReadsWarnOfFlagsWithoutTheirEffect(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok(`multi_set h a '{"n":1}' b '{"n":2}' c '{"n":9}'`)
+		for line, want := range map[string]string{
+			"scan h --sort -value.n --limit 1":             "no top list",
+			"multi_get h --sort -value.n --limit 1":        "no top list",
+			"query --hash_key h --sort -value.n --limit 1": "no top list",
+			"scan h --like 9 --limit 1":                    "searched only",
+			"count h --like 9":                             "--like has no effect",
+			"query --scan --count --detailed":              "--detailed has no effect",
+			"table list --table temp":                      "--table has no effect",
+			"scan h --prefix a --prefix b":                 "only the last value",
+		} {
+			assert.Contains(t, s.ok(line), want, line)
+		}
+		for _, line := range []string{
+			"scan h --sort -value.n --limit 4", "count_data -c", "hash h --table temp", "envs set audit none --table temp",
+			"index list --table temp", "multi_get_range h --where 'n > 1' --max_age 1s", "clear_data -f --table other",
+		} {
+			assert.NotContains(t, s.ok(line), "warning", line)
+		}
+	})
+}
+
+func TestWrapperOverridesItsOwnDefaults(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a 1 b 2")
+		s.ok("multi_del_range k '' '' --prefix '' --prefix a")
+		s.ok("scan k -o raw --columns sort_key,value --columns value")
+		require.Equal(t, "2\n", s.out.String())
+	})
+}
+
+func TestEnvsDelNeverGuessesAnotherTable(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("envs set other default_ttl 60")
+		for _, line := range []string{"other default_ttl --table temp", "old_note default_ttl", "temp default_ttl"} {
+			s.ok("envs set default_ttl 70")
+			s.ok("envs del " + line)
+			require.Empty(t, s.cells("value", "envs get temp"), line)
+		}
+		s.rejects(map[string]string{"envs del other default_ttl": "--table other"})
+		require.Equal(t, "60", s.cells("value", "envs get other"))
+		s.Table = ""
+		s.ok("envs del other default_ttl")
+		require.Empty(t, s.cells("value", "envs get other"))
+	})
+}
+
+func TestPreviewsNameTheIndexesThatEnd(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.orders()
+		const name = setting.RecordIndexesName
+		for _, line := range []string{"clear -a", "del " + name, "set " + name + ` '[{"name":"x","paths":["a"]}]'`} {
+			assert.Contains(t, s.ok("envs "+line+" --dry-run"), `ends the index "by_status"`, line)
+		}
+		require.NotContains(t, s.ok("envs del default_ttl --dry-run"), "index")
+	})
+}
+
+func TestConfirmationIsForTheTableThatWasShown(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("envs set other default_ttl 60")
+		s.Interactive, s.Enabled = true, true
+		s.More = func(string) (string, error) {
+			a := admin.New(s.Client)
+			return "temp", errors.Join(a.RenameTable(s.ctx, "temp", "old"), a.RenameTable(s.ctx, "other", "temp"))
+		}
+		require.Contains(t, s.ends(ExitNotFound, "envs clear --all"), "passed to another table")
+		require.Equal(t, "60", s.cells("value", "envs get temp"))
+	})
+}
+
+func TestOlderServersCountByAFilterAndHideProgress(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.orders()
+		s.kv.Script(fakekv.Match{RPC: frame.RPCArionSelect}, 0, fakekv.Action{Error: "ERR_HANDLER_NOT_FOUND"})
+		require.Equal(t, "2", s.ok("count c1 --where 'total < 90'"))
+	})
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.refuse(frame.RPCArionSelect, "ERR_ACL_DENY")
+		require.Contains(t, s.ends(ExitInDoubt, "index create temp x a"), "has started")
+	})
+}
