@@ -18,5 +18,5 @@ if [[ ${ROCKSDB:-system} != system ]]; then
 fi
 # netgo and osusergo have Go look up hosts and users itself: glibc would load libraries for that.
 GOWORK=off go build -trimpath -tags static,netgo,osusergo \
-  -ldflags "-w -linkmode external -extldflags -static -X github.com/arionkv/arion/internal/version.linked=$(scripts/commit.sh)" \
+  -ldflags "-w -linkmode external -extldflags -static $(scripts/link-flags.sh) -X github.com/arionkv/arion/internal/version.linked=$(scripts/commit.sh)" \
   -o bin/static/arion ./cmd/arion

@@ -1,43 +1,61 @@
 #!/usr/bin/env bash
-# Puts the static Lua 5.4 of Debian 14 into .build/lua, where internal/lua looks first. Earlier releases of Debian have
-# a Lua with known faults. apt checks the signature, and works on lists of its own, so the system stays as it is.
+# Builds a pinned release of Lua into .build/lua, where internal/lua looks first. Debian 13 and Ubuntu 24.04, and
+# their predecessors, have a Lua with known faults. The system stays as it is.
 #
-#   DEBIAN_MIRROR=URL    where Debian's packages are; the default is where this system gets them
+#   fetch-lua.sh [--daily]    with --daily, a failed download is not tried again for a day
+#   DEBIAN_MIRROR=URL         where Debian's packages are; the default is where this system gets them
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-suite=forky
-keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-[[ ! -f .build/lua/liblua5.4.a ]] || exit 0
+version=5.4.9
+sha256=2335b6c582a52654f94612bf10d2f4672805d05329aa6568b1d8cd9e5c6fb8e6
+failed=.build/lua-download-failed
 
-mirror=${DEBIAN_MIRROR:-}
-if [[ -z $mirror && -f $keyring ]]; then
-  # shellcheck disable=SC2016 # apt expands it
-  mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' "Release: $(. /etc/os-release && echo "${VERSION_CODENAME:-}")" 'Component: main' |
-    grep -E '/debian(/|\.list/?)$' | sed -n 1p) || mirror=
-fi
-if [[ -z $mirror || ! -f $keyring ]]; then
-  echo "Lua cannot be fetched without apt, the package debian-archive-keyring, and a mirror of Debian in DEBIAN_MIRROR." >&2
+[[ ! -f .build/lua/version || $(<.build/lua/version) != "$version" ]] || exit 0
+if [[ ${1:-} == --daily && -f $failed && -n $(find "$failed" -mtime -1) ]]; then
+  echo "Lua $version could not be downloaded earlier today. Run scripts/fetch-lua.sh to try again." >&2
   exit 1
 fi
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mkdir -p "$work/lists/partial"
-((EUID != 0)) || chown _apt "$work" # as whom apt downloads
-echo "deb [signed-by=$keyring target=Packages] $mirror $suite main" >"$work/sources.list"
-own=(-qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$work/lists"
-  -o "Dir::Cache=$work" -o Dir::State::Status=/dev/null -o Acquire::Retries=3)
-echo "fetching Lua from Debian $suite"
-apt-get "${own[@]}" update
-(cd "$work" && apt-get "${own[@]}" download liblua5.4-dev)
-dpkg-deb -x "$work"/*.deb "$work/files"
-# A later build may need a newer C library than this system has, and would then break every build of Arion.
-echo 'int main(void) { return 0; }' >"$work/probe.c"
-if ! gcc -o "$work/probe" "$work/probe.c" -Wl,-u,luaL_openlibs "$work"/files/usr/lib/*/liblua5.4.a -lm -ldl; then
-  echo "The Lua of Debian $suite cannot be linked on this system." >&2
+
+# download URL fetches the sources, and checks that they are the pinned ones. apt knows the system's proxy.
+download() {
+  rm -f "$work/lua.tar.gz"
+  if [[ -x /usr/lib/apt/apt-helper ]]; then
+    ((EUID != 0)) || chown _apt "$work" # as whom apt downloads
+    /usr/lib/apt/apt-helper -qq -o Acquire::Retries=0 -o Acquire::http::Timeout=15 \
+      download-file "$1" "$work/lua.tar.gz" || return
+  else
+    curl --fail --silent --show-error --location --connect-timeout 15 --output "$work/lua.tar.gz" "$1" || return
+  fi
+  sha256sum --check --quiet <<<"$sha256  $work/lua.tar.gz"
+}
+
+from_debian() {
+  local mirror=${DEBIAN_MIRROR:-}
+  if [[ -z $mirror ]]; then
+    # shellcheck disable=SC2016 # apt expands it
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Component: main' 2>/dev/null |
+      grep -E '/debian(/|\.list/?)$' | sed -n 1p) || return
+  fi
+  download "${mirror%/}/pool/main/l/lua5.4/lua5.4_$version.orig.tar.gz"
+}
+
+echo "fetching Lua $version"
+mkdir -p .build
+# Debian drops a release once it has a newer one. Lua's own site keeps them all.
+if ! from_debian && ! download "https://www.lua.org/ftp/lua-$version.tar.gz"; then
+  touch "$failed"
   exit 1
 fi
-mkdir -p .build/lua
-dpkg-deb -f "$work"/*.deb Version >.build/lua/version
-cp "$work/files/usr/share/doc/liblua5.4-dev/copyright" "$work"/files/usr/lib/*/liblua5.4.a .build/lua
+tar -xzf "$work/lua.tar.gz" --strip-components=1 --no-same-owner -C "$work"
+MAKEFLAGS='' make --silent --jobs "$(getconf _NPROCESSORS_ONLN)" -C "$work/src" liblua.a AR='ar rc' \
+  SYSCFLAGS=-DLUA_USE_POSIX MYCFLAGS='-fPIE -fstack-protector-strong'
+
+rm -rf .build/lua "$failed"
+mkdir .build/lua
+cp "$work/src/liblua.a" .build/lua/liblua5.4.a
+sed -n '/^\* Copyright/,/^\*\*\*/s/^\*\+[ /]\?//p' "$work/src/lua.h" >.build/lua/copyright
+echo "$version" >.build/lua/version

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-DEBIAN = "librocksdb-dev libsnappy-dev liblz4-dev libzstd-dev libbz2-dev zlib1g-dev liblua5.4-dev libc6-dev libstdc++-12-dev".split()
+DEBIAN = "librocksdb-dev libsnappy-dev liblz4-dev libzstd-dev libbz2-dev zlib1g-dev libc6-dev libstdc++-12-dev".split()
 # What conda-forge's packages replace.
 REPLACED = {"librocksdb-dev": "rocksdb", "libstdc++-12-dev": "libstdcxx"}
 NPM = {"htm": "3.1.1", "uplot": "1.6.32"}  # see console/web/lib/LICENSE.txt
@@ -19,8 +19,6 @@ def library(kind, name, version):
 
 
 def installed(name):
-    if name == "liblua5.4-dev":  # see fetch-lua.sh
-        return Path(".build/lua/version").read_text().strip()
     return subprocess.check_output(["dpkg-query", "-W", "-f=${Version}", name], text=True)
 
 
@@ -34,6 +32,7 @@ def native(name: str) -> dict[str, str]:
 with open(sys.argv[1]) as file:
     sbom = json.load(file)
 sbom["components"] += [native(name) for name in DEBIAN]
+sbom["components"].append(library("generic", "lua", Path(".build/lua/version").read_text().strip()))
 sbom["components"] += [library("npm", name, version) for name, version in NPM.items()]
 with open(sys.argv[1], "w") as file:
     json.dump(sbom, file, indent=2)
