@@ -18,6 +18,9 @@ since() {
   git ls-files --others --exclude-standard -- "$2"
 }
 
+# The rules against packed statements hold from this release on.
+git diff --unified=0 --no-ext-diff --dst-prefix=b/ --find-renames 292bae56 -- '*.go' | go run -trimpath ./test/lint/density
+
 # Only packages with new lines are analysed. Those of go.work are linted in one run, which loads their
 # dependencies once, and those of other modules from their own root.
 declare -A packages=()
@@ -36,6 +39,6 @@ for module in "${!packages[@]}"; do
 done
 
 mapfile -t python < <(since A '*.py')
-mapfile -t source < <(since A '*.py' | grep -Ev '(^|/)test_[^/]*$')
+mapfile -t source < <(since A '*.py' | grep -Ev '(^|/)(tests/|test_[^/]*$)')
 if ((${#python[@]})); then scripts/tool.sh ruff check --no-cache --select E,F,W,I,B,UP --line-length 160 "${python[@]}"; fi
 if ((${#source[@]})); then scripts/tool.sh mypy --strict --follow-imports=silent --allow-untyped-calls --cache-dir=.build/mypy "${source[@]}"; fi

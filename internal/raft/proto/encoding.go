@@ -44,7 +44,13 @@ func (c Change) AppendTo(dst []byte) []byte {
 // DecodeChange is the inverse of Change.AppendTo.
 func DecodeChange(data []byte) (Change, error) {
 	f := fieldsOf(data)
-	c := Change{Kind: ChangeKind(f.byteUpTo(byte(AddNonVoter))), Founding: f.flag(), ReplicaID: f.Uint(), After: f.Uint(), Target: f.target()}
+	c := Change{
+		Kind:      ChangeKind(f.byteUpTo(byte(AddNonVoter))),
+		Founding:  f.flag(),
+		ReplicaID: f.Uint(),
+		After:     f.Uint(),
+		Target:    f.target(),
+	}
 	return decoded(c, "change of members", f.Finish())
 }
 
@@ -64,7 +70,12 @@ func (s Snapshot) AppendTo(dst []byte) []byte {
 func DecodeSnapshot(data []byte) (Snapshot, error) {
 	f := fieldsOf(data)
 	s := Snapshot{Index: f.Uint(), Term: f.Uint(), DataIndex: f.Uint(), Received: f.flag()}
-	s.Members = Members{Index: f.Uint(), Voting: readMap(&f, f.target), NonVoting: readMap(&f, f.target), Removed: readMap(&f, f.flag)}
+	s.Members = Members{
+		Index:     f.Uint(),
+		Voting:    readMap(&f, f.target),
+		NonVoting: readMap(&f, f.target),
+		Removed:   readMap(&f, f.flag),
+	}
 	return decoded(s, "snapshot record", f.Finish())
 }
 
