@@ -60,7 +60,24 @@ func TestReleasedGoAPI(t *testing.T) {
 			a.object(a.scope(path).Lookup(name))
 		}
 	}
+	requireNoNewInternalTypes(t, a.seen)
 	Check(t, "go", a.entries)
+}
+
+// requireNoNewInternalTypes fails if the public API exposes a further type of the servers, which could then never
+// change. The types that earlier releases have exposed stay promised.
+func requireNoNewInternalTypes(t *testing.T, exposed map[types.Object]bool) {
+	recorded := readFile(t, "lists", "go.txt")
+	internal := regexp.MustCompile(`^(kv|replica|meta|internal)[./]`)
+	var added []string
+	for o := range exposed {
+		_, isType := o.(*types.TypeName)
+		name := shortPath(o.Pkg()) + "." + o.Name()
+		if isType && internal.MatchString(name) && !strings.Contains(recorded, "\n"+name+" ") {
+			added = append(added, name)
+		}
+	}
+	require.Empty(t, added, "declare types of the client's own in place of these")
 }
 
 // api collects the exported declarations of packages, and those of every type of the module that they expose.

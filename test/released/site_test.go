@@ -37,11 +37,20 @@ type site struct {
 	hasCache bool
 }
 
-func newSite(t *testing.T, dir, program string) *site {
+// ownNetworkVariable is set in a test process that has a network namespace to itself.
+const ownNetworkVariable = "ARION_TEST_OWN_NETWORK"
+
+func lockPorts(t *testing.T) {
 	lock, err := os.OpenFile(filepath.Join(os.TempDir(), "arion-test-fixture-ports"), os.O_CREATE|os.O_RDWR, 0o666)
 	require.NoError(t, err)
 	t.Cleanup(func() { lock.Close() })
 	require.NoError(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+}
+
+func newSite(t *testing.T, dir, program string) *site {
+	if os.Getenv(ownNetworkVariable) == "" {
+		lockPorts(t)
+	}
 	s := &site{t: t, dir: dir, program: program}
 	s.env = []string{"ARION_PROFILES=" + s.path("profiles.json"), "ARION_BACKUP_DIR=" + s.path("backups"), launch.SmallDisk}
 	return s

@@ -25,15 +25,38 @@ import (
 
 var errDifferent = errors.New("the records differ")
 
-// TestStoredDataOpens gives this build everything that released builds have stored.
+// alwaysRestored are the fixtures on which make test runs all checks: the oldest one, and the last release's.
+var alwaysRestored = []string{"0b606ae2/killed", "292bae56/killed"}
+
+// TestStoredDataOpens gives this build everything that released builds have stored, and compares every record.
 func TestStoredDataOpens(t *testing.T) {
+	forEachFixture(t, func(t *testing.T, name, archive string) {
+		s, want := unpackFixture(t, archive)
+		if slices.Contains(alwaysRestored, name) {
+			s.checkFixture(want)
+			return
+		}
+		_, end := s.openFixture(want)
+		end(syscall.SIGKILL)
+	})
+}
+
+// TestEveryFixtureRestores also restores the backups, imports the files, and goes on working with the old data.
+func TestEveryFixtureRestores(t *testing.T) {
+	forEachFixture(t, func(t *testing.T, _, archive string) {
+		s, want := unpackFixture(t, archive)
+		s.checkFixture(want)
+	})
+}
+
+func forEachFixture(t *testing.T, check func(t *testing.T, name, archive string)) {
 	archives, err := filepath.Glob("testdata/*/*.tar.gz")
 	require.NoError(t, err)
 	require.Subset(t, archives, []string{"testdata/0b606ae2/killed.tar.gz", "testdata/0b606ae2/stopped.tar.gz", "testdata/8b1512bd/killed.tar.gz", "testdata/b1cd5b32/killed.tar.gz"})
 	for _, archive := range archives {
-		t.Run(strings.TrimSuffix(strings.TrimPrefix(archive, "testdata/"), ".tar.gz"), func(t *testing.T) {
-			s, want := unpackFixture(t, archive)
-			s.checkFixture(want)
+		name := strings.TrimSuffix(strings.TrimPrefix(archive, "testdata/"), ".tar.gz")
+		t.Run(name, func(t *testing.T) {
+			inOwnNetwork(t, func() { check(t, name, archive) })
 		})
 	}
 }
@@ -45,7 +68,8 @@ func unpackFixture(t *testing.T, archive string) (s *site, want expected) {
 	return s, want
 }
 
-func (s *site) checkFixture(want expected) {
+// openFixture verifies the files, starts the onebox, and compares its contents.
+func (s *site) openFixture(want expected) (*client.Client, func(syscall.Signal)) {
 	for _, node := range []string{"meta1", "replica1", "replica2", "replica3"} {
 		require.Contains(s.t, s.run("offline", "verify", "onebox/"+node), " 0 problems")
 	}
@@ -61,6 +85,11 @@ func (s *site) checkFixture(want expected) {
 	for part, lines := range want.AtEnd {
 		require.Equal(s.t, lines, got[part], part)
 	}
+	return c, end
+}
+
+func (s *site) checkFixture(want expected) {
+	c, end := s.openFixture(want)
 	s.checkDisks()
 	if want.HasLarge {
 		s.checkLargeRecord(c)
