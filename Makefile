@@ -5,16 +5,19 @@ SHELL       := /bin/bash
 .DEFAULT_GOAL := help
 
 # A Go that the set-up fetched comes first; one unpacked to the usual place is found
-# even when PATH lacks it.
-export PATH := $(CURDIR)/.build/go/bin:$(PATH):/usr/local/go/bin
+# even when PATH lacks it. The last directory has the servers of scripts/unpack-servers.sh.
+export PATH := $(CURDIR)/.build/go/bin:$(PATH):/usr/local/go/bin:$(CURDIR)/.build/servers/bin
 # Where the set-up links a library that this system calls by another name.
 export LIBRARY_PATH := $(CURDIR)/.build/lib$(if $(LIBRARY_PATH),:$(LIBRARY_PATH))
+# Only a debugger reads DWARF, which takes a tenth of a build; stack traces and profiles do without. DEBUG=1 keeps it.
+NO_DWARF := -gcflags=all=-dwarf=false
+export GOFLAGS := $(filter-out $(NO_DWARF),$(or $(GOFLAGS),$(shell go env GOFLAGS 2>/dev/null))) $(if $(DEBUG),,$(NO_DWARF))
 # Tells the program its commit, also where Go is set not to.
-STAMP = -ldflags "-X github.com/arionkv/arion/internal/version.linked=$$(scripts/commit.sh)"
+STAMP = -ldflags "$(if $(DEBUG),,-w) $$(scripts/link-flags.sh) -X github.com/arionkv/arion/internal/version.linked=$$(scripts/commit.sh)"
 
 # Tests also check the costly invariants.
 TEST_TAGS := invariants
-# Longest time of one package's tests. The fixtures of test/released open in turn, in ten minutes on a busy machine.
+# Longest time of one package's tests.
 TEST_TIMEOUT ?= 25m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
 # the machine idle; many more starve their elections.
@@ -48,7 +51,8 @@ package: setup ## make a static program, a tar file, a .deb, an .rpm and a conta
 
 .PHONY: test-package
 test-package: package ## try the tar file, the .deb and docs/start/three-machines.md in fresh Debian trees under systemd (as root)
-	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps prometheus systemd-container
+	@scripts/bootstrap.sh curl iproute2 mmdebstrap procps systemd-container
+	@scripts/unpack-servers.sh prometheus
 	test/deploy/package.sh
 	test/deploy/machines.sh
 
@@ -82,7 +86,8 @@ test-clients: build ## test a secured cluster with the real clients of Aerospike
 
 .PHONY: setup-console
 setup-console:
-	@scripts/bootstrap.sh chromium fonts-inter prometheus $$(command -v npm >/dev/null || echo npm)
+	@scripts/bootstrap.sh chromium fonts-inter $$(command -v npm >/dev/null || echo npm)
+	@scripts/unpack-servers.sh prometheus
 	@scripts/fetch-axe.sh
 
 .PHONY: test-console
@@ -102,28 +107,42 @@ wheel: setup ## make the Python package for IKV's programs in bin/packages
 run: build ## start a onebox with table `temp` and open the shell on it
 	@PORT=$(PORT) scripts/run.sh $(DIR)
 
-.PHONY: test
-test: ## run everything that CI runs; skipped tests are listed with their reasons, and the slowest at the end
-	@scripts/record-tested.sh $(MAKE) --no-print-directory build lint purego test-all
+TEST_FLAGS = -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
 
-.PHONY: test-all
-test-all: setup-console
-	@scripts/bootstrap.sh krb5-kdc krb5-admin-server redis-server python3-redis curl iproute2 nftables $$(command -v node >/dev/null || echo nodejs)
-	@scripts/bootstrap.sh python3 python3-setuptools python3-wheel
+.PHONY: setup-test
+setup-test: setup
+	@scripts/bootstrap.sh curl iproute2 mold procps python3 python3-httptools python3-pip python3-pytest python3-redis \
+	  python3-setuptools python3-twisted python3-wheel $$(command -v node >/dev/null || echo nodejs)
+	@scripts/unpack-servers.sh redis-server redis-tools
+
+.PHONY: test
+test: build setup-test ## run the tests of every package once, with clusters, a failover and every stored format
+	@scripts/test.sh first $(TEST_FLAGS)
+
+.PHONY: test-deep
+test-deep: lint purego test-race ## run the linters, the race detector, the long fault runs, and the tests that need large installations
+
+.PHONY: test-race
+test-race: setup-test setup-console
+	@scripts/bootstrap.sh nftables
+	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server
 	@scripts/tool.sh helm version --short
 	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
-	scripts/test.sh all -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
+	@scripts/test.sh deep $(TEST_FLAGS)
+
+.PHONY: test-all
+test-all: test test-race
 
 .PHONY: test-quick
 test-quick: setup ## run the tests that need no cluster, without the race detector and the linters
-	scripts/test.sh quick -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
+	scripts/test.sh quick $(TEST_FLAGS)
 
 # The branch or commit with which `make check` compares.
 BASE ?= $(shell git rev-parse --verify --quiet origin/main || echo main)
 
 .PHONY: check
 check: setup ## format, lint and test the packages that have changed since BASE (origin/main)
-	@scripts/check.sh $(BASE) -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
+	@scripts/check.sh $(BASE) $(TEST_FLAGS)
 
 .PHONY: hooks
 hooks: ## have git check the formatting at each commit
@@ -146,7 +165,7 @@ test-migration: build ## build commit 849759f, and copy a stopped and a killed c
 	go test -trimpath -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
 
 # The release from which `make test-upgrade` starts.
-LAST_RELEASE ?= 0cb6701f
+LAST_RELEASE ?= 292bae56
 
 .PHONY: test-upgrade
 test-upgrade: setup ## upgrade a cluster of LAST_RELEASE one server at a time under load, take one server back, and finalize
@@ -215,18 +234,18 @@ BENCH_NEEDS := $(if $(ARION),setup,build)
 
 .PHONY: bench-compare
 bench-compare: $(BENCH_NEEDS) ## run Arion beside redis-server and etcd, print a table
-	@command -v redis-server >/dev/null || scripts/bootstrap.sh redis-server
-	@command -v etcd >/dev/null || scripts/bootstrap.sh etcd-server
+	@scripts/unpack-servers.sh redis-server redis-tools
+	@command -v etcd >/dev/null || scripts/unpack-servers.sh etcd-server
 	$(BENCH) compare
 
 .PHONY: bench-redis
 bench-redis: $(BENCH_NEEDS) ## run redis-benchmark on Arion and on redis-server (2 minutes)
-	@scripts/bootstrap.sh redis-server redis-tools
+	@scripts/unpack-servers.sh redis-server redis-tools
 	$(BENCH) redis
 
 .PHONY: bench-targets
 bench-targets: $(BENCH_NEEDS) ## measure a onebox against the speed of its parts
-	@command -v redis-server >/dev/null || scripts/bootstrap.sh redis-server
+	@scripts/unpack-servers.sh redis-server redis-tools
 	$(BENCH) targets
 
 .PHONY: bench-pegasus

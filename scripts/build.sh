@@ -4,10 +4,12 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 export GOWORK=off
+# The compiler spends less on garbage collection when its heap may grow further.
+export GOGC=${GOGC:-400}
 
 total=$(go list -trimpath -deps -f '{{if .Stale}}{{.ImportPath}}{{end}}' ./cmd/arion | wc -l)
 echo "Building bin/arion; packages to compile: $((total))."
-((total < 100)) || echo "A first build takes about five minutes on two processors, including the engine's C++. Later builds reuse it."
+((total < 100)) || echo "A first build takes about three minutes on two processors, including the engine's C++. Later builds reuse it."
 log=$(mktemp)
 while sleep 10 &>/dev/null; do echo "  $SECONDS s: [$(grep -c . "$log")/$((total))] $(tail -1 "$log")"; done &
 # At the end, the log is shown without the names of packages.

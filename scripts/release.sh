@@ -21,6 +21,6 @@ echo "$version can be released from $(git rev-parse --short HEAD)"
 
 make released
 [[ -z $(git status --porcelain) ]] || fail 'the lists in test/released/lists lacked new entries, which are now added: commit them'
-make test test-migration test-console test-package test-helm test-install cross
+make test test-deep test-migration test-console test-package test-helm test-install cross
 printf 'Arion %s\n%s\n' "$version" "$notes" >bin/packages/NOTES.md
 echo "To release: git tag -s v$version -F bin/packages/NOTES.md, push the tag, and publish bin/packages."

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Runs the tests for `make test` (all), `make test-quick` (quick) and `make check` (short, which takes packages too).
+# Runs the tests for `make test` (first), `make test-deep` (deep), `make test-quick` (quick) and `make check` (short,
+# which takes packages too).
 #
-#   test.sh all|quick|short [FLAG]...      the flags go to go test
+#   test.sh first|deep|quick|short [FLAG]...      the flags go to go test
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# These mostly wait for real servers. They start first in their stage, so that other packages run
+# These mostly wait for real servers. They start first, so that other packages run
 # beside them; at the end of the list they would leave the processors idle.
 waiting=(./test/chaos ./test/split ./test/released)
 
@@ -23,17 +24,23 @@ PATH=$(tr : '\n' <<<"$PATH" | awk '!seen[$0]++' | while read -r dir; do [[ ! -d 
 # other packages skip their longest generated tests.
 slow='/arion/(test/|cmd/|client/admin/clustercopy$|meta$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|httpapi|oxia|pegasus|redis)$|shell(/command)?$)'
 
-# Gold links a test program that has RocksDB in four fifths of the time.
-linker=()
-if command -v ld.gold >/dev/null; then linker=(-ldflags=-extldflags=-fuse-ld=gold); fi
+# Linking is most of the work for a test program that has RocksDB, so the fastest linker that is installed does it.
+linker="-ldflags=-w $(scripts/link-flags.sh)"
+for name in mold gold; do
+  if "${CC:-cc}" "-fuse-ld=$name" -Wl,--version &>/dev/null; then
+    linker+=" -extldflags=-fuse-ld=$name"
+    break
+  fi
+done
 
-# The events of the last run, for the list of its slowest tests.
+# The events of the last runs, and the times of their steps, for scripts/test-times.py.
 events=.build/test/events
 
 # run NAME FLAG... With -trimpath all checkouts share their builds and results, also with make build.
 run() {
   mkdir -p "$events"
-  scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$events/$1" -- -vet=off -trimpath "${linker[@]}" "${@:2}"
+  scripts/tool.sh gotestsum --format pkgname --format-hide-empty-pkg --format-icons text --jsonfile "$events/$1" -- \
+    -debug-actiongraph="$events/$1.actions" -vet=off -trimpath "$linker" "${@:2}"
 }
 
 # What the tests' child processes read: scripts, charts, and the clients and small programs that they compile.
@@ -44,7 +51,7 @@ read_by_children=(scripts deploy client clients idl/code 'test/*.cc' 'test/*.py'
 # So the path holds a hash of their contents, modes and names, and the program has no stamp of its commit.
 build_program() {
   local built=.build/test/unstamped/arion files hash dir
-  go build -trimpath -buildvcs=false -tags invariants -o "$built" ./cmd/arion || return
+  go build -trimpath -buildvcs=false -tags invariants "$linker" -o "$built" ./cmd/arion || return
   files=$({ git ls-files -co --exclude-standard -- "${read_by_children[@]}" && echo "$built"; } |
     while read -r file; do [[ ! -f $file ]] || echo "$file"; done) || return
   hash=$({ git hash-object --stdin-paths <<<"$files" && tr '\n' '\0' <<<"$files" | xargs -0 ls -ld | cut -c4 && echo "$files"; } | git hash-object --stdin) || return
@@ -54,32 +61,31 @@ build_program() {
   mkdir "$dir" && cp "$built" "$dir" && touch -t 200001010000 "$dir/arion" && echo "$dir/arion"
 }
 
-# run_stage NAME PLAIN RACE FLAG... runs one list of packages without the race detector and one with it, and sets status.
-# shellcheck disable=SC2086 # one word for each package
-run_stage() {
-  local began=$SECONDS
-  [[ -z $2 ]] || run "$1-plain" "${@:4}" $2 || status=$?
-  # Without atexit_sleep_ms, each test program would sleep for a second before it exits.
-  GORACE=atexit_sleep_ms=0 run "$1-race" "${@:4}" -race "${uninstrumented[@]}" $3 || status=$?
-  echo "The tests of the $1 took $((SECONDS - began)) s."
+plan() { go run -trimpath ./test/plan "$1"; }
+
+# run_tier LIST FLAG... tests the packages of a list of test/plan.
+run_tier() {
+  local packages
+  echo 'Building the program with the checks of its invariants.'
+  ARION_BIN=$(build_program)
+  export ARION_BIN
+  packages=$({ printf '%s\n' "${waiting[@]}" && plan "$1"; } | awk '!seen[$0]++')
+  echo "Testing $(wc -l <<<"$packages") packages. Each prints a line when it is done."
+  # shellcheck disable=SC2086 # one word for each package
+  run "$@" $packages
 }
 
 mode=${1:-}
 shift || true
 case $mode in
-  all)
-    status=0
-    plain=$(go run -trimpath ./test/plan plain)
-    race=$({ printf '%s\n' "${waiting[@]}" && go run -trimpath ./test/plan race; } | awk '!seen[$0]++')
-    program=$(go run -trimpath ./test/plan program)
-    # Nearly every change reaches the tests that start the program. The others come first, for an early answer.
-    run_stage parts "$(grep -vxF "$program" <<<"$plain")" "$(grep -vxF "$program" <<<"$race")" "$@"
-    ARION_BIN=$(build_program)
-    export ARION_BIN
-    run_stage program "$(grep -xF "$program" <<<"$plain")" "$(grep -xF "$program" <<<"$race")" "$@"
-    echo 'The slowest tests, with the times of their last real run:'
-    cat "$events"/{parts,program}-* | scripts/tool.sh gotestsum tool slowest --num 20
-    exit "$status"
+  first)
+    deep_tests=$(plan skip)
+    run_tier first "$@" -skip "$deep_tests"
+    ;;
+  deep)
+    # Without this, each test program would sleep for a second before it exits.
+    export GORACE=atexit_sleep_ms=0
+    run_tier race "$@" -race "${uninstrumented[@]}"
     ;;
   quick)
     # shellcheck disable=SC2046 # one word for each package
@@ -87,7 +93,7 @@ case $mode in
     ;;
   short) run short -short "$@" ;;
   *)
-    echo "usage: test.sh all|quick|short [FLAG]..." >&2
+    echo "usage: test.sh first|deep|quick|short [FLAG]..." >&2
     exit 2
     ;;
 esac

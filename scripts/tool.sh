@@ -6,11 +6,12 @@
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 
-declare -A versions=([golangci-lint]=v2.15.0 [gotestsum]=v1.13.0 [helm]=4.2.0 [minio]=2025.01.20.14.49.07 [ruff]=0.16.9 [mypy]=2.3.0
+declare -A versions=([golangci-lint]=2.12.2 [gotestsum]=1.13.0 [helm]=4.2.0 [minio]=2025.01.20.14.49.07 [ruff]=0.16.9 [mypy]=2.3.0
   [etcd]=3.4.16 [kube-apiserver]=1.34.3)
 declare -A go_packages=(
   [golangci-lint]=github.com/golangci/golangci-lint/v2/cmd/golangci-lint
   [gotestsum]=gotest.tools/gotestsum
+  [helm]=helm.sh/helm/v4/cmd/helm
 )
 declare -A conda_packages=([helm]=kubernetes-helm [minio]=minio-server [etcd]=etcd [kube-apiserver]=kubernetes-server)
 
@@ -25,14 +26,13 @@ version=${versions[$name]:-}
 shift
 dir=$root/.build/tools/$name-$version
 
+# conda-forge has the tools ready. Building one takes minutes, except for gotestsum.
 # -trimpath: as in make build, with which the tools share the standard library.
 install() {
-  if [[ -n ${go_packages[$name]:-} ]]; then
-    GOBIN=$dir/bin go install -trimpath "${go_packages[$name]}@$version"
-  elif command -v micromamba >/dev/null; then
+  if [[ $name != gotestsum ]] && command -v micromamba >/dev/null; then
     micromamba create --yes --quiet --prefix "$dir" --channel conda-forge "${conda_packages[$name]:-$name}=$version"
-  elif [[ $name == helm ]]; then # takes minutes
-    GOBIN=$dir/bin go install -trimpath "helm.sh/helm/v4/cmd/helm@v$version"
+  elif [[ -n ${go_packages[$name]:-} ]]; then
+    GOBIN=$dir/bin go install -trimpath "${go_packages[$name]}@v$version"
   elif [[ -n ${conda_packages[$name]:-} ]]; then
     echo "$name comes from conda-forge, which needs micromamba"
     return 1

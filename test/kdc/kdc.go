@@ -39,6 +39,7 @@ func Start(t testing.TB, realm string, principals ...string) *KDC {
 	k := &KDC{t: t, realm: realm, dir: t.TempDir()}
 	address := ports.Address(t)
 	conf := strings.NewReplacer("REALM", realm, "ADDRESS", address, "DIR", k.dir).Replace(settings)
+	conf += unpackedModules()
 	require.NoError(t, os.WriteFile(k.conf(), []byte(conf), 0o600))
 	k.run("kdb5_util", "-r", realm, "-P", "of this test only", "create", "-s")
 	for _, name := range append(principals, Service) {
@@ -68,6 +69,19 @@ const settings = `[libdefaults]
 [logging]
  default = FILE:DIR/log
 `
+
+// unpackedModules returns the setting by which a KDC from scripts/unpack-servers.sh finds its database module.
+func unpackedModules() string {
+	launcher, err := exec.LookPath("krb5kdc")
+	if err != nil {
+		return ""
+	}
+	dirs, err := filepath.Glob(filepath.Join(launcher, "../../root/usr/lib/*/krb5/plugins/kdb"))
+	if err != nil || len(dirs) == 0 {
+		return ""
+	}
+	return "[dbmodules]\n db_module_dir = " + dirs[0] + "\n"
+}
 
 func (k *KDC) conf() string { return filepath.Join(k.dir, "krb5.conf") }
 

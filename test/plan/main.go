@@ -1,8 +1,10 @@
-// Command plan prints the packages that `make test` runs with the race detector, or those that it
-// runs without. It derives both lists from the code, so that no test is left out of both. A third list
-// has the packages that start the program's servers, as processes or within the test.
+// Command plan says what `make test` and `make test-deep` run. It derives the lists from the code, so that no test
+// is left out of both.
 //
-//	go run ./test/plan race|plain|program
+//	go run ./test/plan first      the packages of make test
+//	go run ./test/plan skip       a pattern of the tests that make test leaves to make test-deep
+//	go run ./test/plan race       the packages that make test-deep tests whole, with the race detector
+//	go run ./test/plan program    the packages that start the program's servers, as processes or within the test
 package main
 
 import (
@@ -18,11 +20,22 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	race, plain := tree.plan()
-	dirs, known := map[string][]string{"race": race, "plain": plain, "program": tree.withProgram()}[strings.Join(os.Args[1:], " ")]
-	if !known {
-		log.Fatal("usage: plan race|plain|program")
+	first, skip := tree.firstTier()
+	switch strings.Join(os.Args[1:], " ") {
+	case "first":
+		printPackages(first)
+	case "skip":
+		fmt.Println(skip)
+	case "race":
+		printPackages(tree.withDetector())
+	case "program":
+		printPackages(tree.withProgram())
+	default:
+		log.Fatal("usage: plan first|skip|race|program")
 	}
+}
+
+func printPackages(dirs []string) {
 	for _, dir := range dirs {
 		fmt.Println("./" + dir)
 	}

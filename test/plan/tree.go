@@ -29,6 +29,8 @@ var (
 	passiveImport    = regexp.MustCompile(`^(github\.com/(apache/thrift|cespare/xxhash|sirupsen/logrus|spf13/pflag|stretchr/testify)|golang\.org/x/(crypto|sys|text))/?`)
 )
 
+var testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
+
 var raceConstraint = regexp.MustCompile(`^//go:build .*\brace\b`)
 
 // files describes the source files of a package, or its test files.
@@ -42,6 +44,9 @@ type pkg struct {
 	source, tests files
 	hasTests      bool
 	raceTagged    bool // a file is built only with the detector, or only without
+
+	testNames       []string // with fuzz targets and examples
+	raceTaggedTests []string
 }
 
 // tree has the packages of the workspace by directory.
@@ -78,11 +83,15 @@ func (t tree) add(name string, file *ast.File) {
 		t[dir] = new(pkg)
 	}
 	p, part := t[dir], &t[dir].source
+	var tests []string
 	if strings.HasSuffix(name, "_test.go") {
 		p.hasTests, part = true, &p.tests
+		tests = testsOf(file)
 	}
-	for _, group := range file.Comments {
-		p.raceTagged = p.raceTagged || slices.ContainsFunc(group.List, func(c *ast.Comment) bool { return raceConstraint.MatchString(c.Text) })
+	p.testNames = append(p.testNames, tests...)
+	if isRaceTagged(file) {
+		p.raceTagged = true
+		p.raceTaggedTests = append(p.raceTaggedTests, tests...)
 	}
 	for _, spec := range file.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
@@ -93,6 +102,22 @@ func (t tree) add(name string, file *ast.File) {
 		}
 	}
 	part.starts = part.starts || startsGoroutine(file)
+}
+
+func testsOf(file *ast.File) (names []string) {
+	for _, declaration := range file.Decls {
+		f, ok := declaration.(*ast.FuncDecl)
+		if ok && f.Recv == nil && f.Name.Name != "TestMain" && testName.MatchString(f.Name.Name) {
+			names = append(names, f.Name.Name)
+		}
+	}
+	return names
+}
+
+func isRaceTagged(file *ast.File) bool {
+	return slices.ContainsFunc(file.Comments, func(group *ast.CommentGroup) bool {
+		return slices.ContainsFunc(group.List, func(c *ast.Comment) bool { return raceConstraint.MatchString(c.Text) })
+	})
 }
 
 func startsGoroutine(file *ast.File) bool {
@@ -109,9 +134,8 @@ func startsGoroutine(file *ast.File) bool {
 	return false
 }
 
-// plan returns the directories to test with the detector and without. A package whose code depends
-// on the detector is in both lists.
-func (t tree) plan() (race, plain []string) {
+// withDetector returns the directories to test with the race detector.
+func (t tree) withDetector() (race []string) {
 	for _, dir := range slices.Sorted(maps.Keys(t)) {
 		p := t[dir]
 		if !p.hasTests {
@@ -124,11 +148,8 @@ func (t tree) plan() (race, plain []string) {
 		if concurrent || p.raceTagged {
 			race = append(race, dir)
 		}
-		if !concurrent || p.raceTagged {
-			plain = append(plain, dir)
-		}
 	}
-	return race, plain
+	return race
 }
 
 // wiring is the package that makes the program's servers. It links every front, and the shell through the console.

@@ -31,9 +31,11 @@ func TestPlan(t *testing.T) {
 	}
 	tree, err := readTree(root)
 	require.NoError(t, err)
-	race, plain := tree.plan()
+	race := tree.withDetector()
 	require.Equal(t, []string{"allocations", "importer", "library", "replica/engine/lsm", "server", "timer"}, race)
-	require.Equal(t, []string{"allocations", "pure", "replica/apply", "usestimer"}, plain)
+	first, _ := tree.firstTier()
+	require.Subset(t, first, []string{"allocations", "pure", "replica/apply", "usestimer"})
+	require.NotContains(t, first, "untested")
 }
 
 func TestPackagesThatStartTheProgram(t *testing.T) {

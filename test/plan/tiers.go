@@ -1,0 +1,56 @@
+package main
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// deepTests are left to `make test-deep`, by directory. `make test` runs all others.
+var deepTests = map[string]selection{
+	// These need a browser or another large installation.
+	"auth/kerberos": only("TestTicketsOfARealKDC"),
+	"internal/rpc":  only("TestKerberosPrincipalBecomesAUser"),
+	"test/backup":   only("TestRealS3Server"),
+	"test/console":  allBut(),
+	"test/deploy":   only("TestAlertsAreValid", "TestDashboardAgainstPrometheus"),
+	"test/helm":     allBut(),
+
+	// These are long runs, most of them under faults.
+	"test/chaos": allBut(
+		"TestDamagedFiles", "TestLinearizableUnderKills", "TestMutantsFit", "TestOneboxKilled", "TestSumsInOrder",
+	),
+	"test/released": only("TestEveryFixtureRestores"),
+	"test/sim":      only("TestTwins", "TestRegressions"),
+}
+
+// selection is some of the tests of a package.
+type selection struct {
+	names    []string
+	inverted bool
+}
+
+func only(names ...string) selection { return selection{names: names} }
+
+func allBut(names ...string) selection { return selection{names: names, inverted: true} }
+
+func (s selection) has(test string) bool { return slices.Contains(s.names, test) != s.inverted }
+
+// firstTier returns the directories that `make test` tests, and its pattern for go test -skip.
+func (t tree) firstTier() (dirs []string, skip string) {
+	var skipped []string
+	for _, dir := range slices.Sorted(maps.Keys(t)) {
+		var deep []string
+		for _, test := range t[dir].testNames {
+			if deepTests[dir].has(test) {
+				deep = append(deep, test)
+			}
+		}
+		allDeep := len(deep) > 0 && len(deep) == len(t[dir].testNames)
+		if t[dir].hasTests && !allDeep {
+			dirs = append(dirs, dir)
+			skipped = append(skipped, deep...)
+		}
+	}
+	return dirs, "^(" + strings.Join(skipped, "|") + ")$"
+}
