@@ -39,3 +39,6 @@ func (p *Pass) repeated(out *kv.Outcome) {
 		*end = max(*end, uint32(out.Sum))
 	}
 }
+
+// MayHaveReceiptsOf reports whether receipts that were named by the rules of a release level may still be kept.
+func (g *Gate) MayHaveReceiptsOf(level int32) bool { return g.host.HadLevel(level, kv.MaxIDLife) }

@@ -15,12 +15,16 @@ const levelPatience = 2 * time.Second
 type releaseLevel struct {
 	value atomic.Int32
 	known atomic.Bool
+	left  sync.Map // the time.Time at which the node saw the cluster leave a level, by that level
 	// asked is closed once the first round has asked the meta servers, or a request has waited in vain.
 	asked chan struct{}
 	once  sync.Once
 }
 
 func (l *releaseLevel) set(level int32) {
+	if former := l.value.Load(); former != level {
+		l.left.Store(former, time.Now())
+	}
 	l.value.Store(level)
 	l.known.Store(true)
 }
@@ -48,4 +52,13 @@ func (h *Host) LevelForRequests() int32 {
 		return version.Level
 	}
 	return l.value.Load()
+}
+
+// HadLevel reports whether the node has seen the cluster at a release level within some time.
+func (h *Host) HadLevel(level int32, within time.Duration) bool {
+	if h.ReleaseLevel() == level {
+		return true
+	}
+	left, ok := h.level.left.Load(level)
+	return ok && time.Since(left.(time.Time)) < within
 }

@@ -49,6 +49,8 @@ type Call struct {
 	MaxAge time.Duration
 	// ID, unless zero, replaces the id that the router gives a write.
 	ID kv.WriteID
+	// FixedID forbids correcting the time of ID, since a client may send that id again.
+	FixedID bool
 	// Riders go along with the write.
 	Riders kv.Riders
 

@@ -46,7 +46,7 @@ func settlesItself(w kv.Write) bool {
 func (c *Call) retime(refusal error) bool {
 	s := &c.state
 	untimely, ok := errors.AsType[*kv.UntimelyError](refusal)
-	if !ok || s.doubt {
+	if !ok || s.doubt || c.FixedID {
 		return false
 	}
 	s.request.ID.SentMS = untimely.RetryMS()

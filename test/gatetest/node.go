@@ -253,6 +253,11 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	return nil
 }
 
+// Finalize raises the release level to the highest, and returns once that is in force.
+func (n *Node) Finalize() {
+	n.Change(func(*arion.TableConfig) { n.o.ReleaseLevel = version.Level })
+}
+
 // SplitSlot is the first that Split takes away.
 const SplitSlot = 0x8000
 
