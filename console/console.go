@@ -63,6 +63,7 @@ func Following(metas func() []string, authority string) *Console {
 	pages, _ := fs.Sub(web, "web") // fails for a malformed name only
 	c.mux.Handle("GET "+Path, http.StripPrefix(Path, fresh(http.FileServerFS(pages))))
 	c.mux.Handle("GET "+API+"openapi.yaml", http.StripPrefix(API, fresh(http.FileServerFS(pages))))
+	c.mux.HandleFunc(API+"tables", misdirected)
 	c.mux.HandleFunc(API+"tables/", misdirected)
 	for _, r := range c.routes() {
 		c.mux.HandleFunc(r.method+" "+API+r.name, r.serve)

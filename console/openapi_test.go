@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/test/openapi"
 )
 
 type schema struct {
@@ -23,15 +23,14 @@ type body struct {
 
 // The description has every call, and every field of what they take and answer.
 func TestOpenAPI(t *testing.T) {
-	text, err := web.ReadFile("web/openapi.yaml")
-	require.NoError(t, err)
 	type call struct {
 		RequestBody body `yaml:"requestBody"`
 		Responses   map[string]body
 	}
 	var api struct{ Paths map[string]map[string]call }
-	require.NoError(t, yaml.Unmarshal(text, &api))
-	maps.DeleteFunc(api.Paths, func(path string, _ map[string]call) bool { return strings.HasPrefix(path, "/tables/") }) // see front/httpapi
+	openapi.Load(t, &api)
+	all := maps.Clone(api.Paths)
+	maps.DeleteFunc(api.Paths, func(path string, _ map[string]call) bool { return strings.HasPrefix(path, "/tables") }) // see front/httpapi
 	calls := New(nil, "").routes()
 	require.Len(t, api.Paths, len(calls))
 	for _, c := range calls {
@@ -43,6 +42,11 @@ func TestOpenAPI(t *testing.T) {
 		&changesView{}: api.Paths["/changes"]["get"].Responses["200"],
 		&runAnswer{}:   api.Paths["/run"]["post"].Responses["200"],
 		&runRequest{}:  api.Paths["/run"]["post"].RequestBody,
+
+		&tableJSON{}:       all["/tables/{table}"]["get"].Responses["200"],
+		&tableDefinition{}: all["/tables/{table}"]["put"].RequestBody,
+		&indexJSON{}:       all["/tables/{table}/indexes/{index}"]["get"].Responses["200"],
+		&indexDefinition{}: all["/tables/{table}/indexes/{index}"]["put"].RequestBody,
 	} {
 		requireDescribed(t, reflect.TypeOf(value), described.Content["application/json"].Schema)
 	}

@@ -17,6 +17,11 @@ components:
   parameters:
     table: &table {name: table, in: path, required: true, schema: {type: string}}
     idempotencyKey: &idempotencyKey {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1, maxLength: 128}, description: "For ten minutes, the same request with this key is applied once, and gets the first answer."}
+    tableID: &tableID {name: table_id, in: query, schema: {type: integer, minimum: 1}, description: Fail with table_replaced if the name stands for a table with another id.}
+    writeID: &writeID {name: write_id, in: query, schema: {type: string}, description: "SENDER.SEQUENCE.TIME_MS.SECONDS, which client libraries send in place of an Idempotency-Key."}
+    retry: &retry {name: retry, in: query, schema: {type: boolean}, description: This write_id has been sent before.}
+    documents: &documents {name: documents, in: query, schema: {type: boolean}, description: Return values that are JSON in the member document.}
+    decimal: &decimal {name: decimal, in: query, schema: {type: boolean}, description: Read a stored 010 as ten instead of eight.}
     maxAge: &maxAge {name: max_age_ms, in: query, schema: {type: integer, minimum: 0}, description: "The nearest replica answers if it has all writes that are older than this."}
     hashKeyInPath: &hashKeyInPath {name: hash_key, in: path, required: true, schema: {type: string}, description: 'Percent-encoded bytes, other than "", "." and "..".'}
     sortKeyInPath: &sortKeyInPath {name: sort_key, in: path, required: true, schema: {type: string}, description: 'Percent-encoded bytes, other than "", "." and "..".'}
@@ -48,23 +53,13 @@ components:
       description: Nothing was written, unless the status is 500 or 504.
       content:
         application/json:
-          schema:
-            type: object
-            required: [code, error]
-            properties:
-              code: &code
-                enum: [invalid, unauthenticated, forbidden, denied_by_table, no_resource, no_table, no_record, no_group, no_index, index_not_ready, not_updated, fenced, changes_lost, wrong_method, not_a_number,
-                  precondition_failed, too_large, unsupported_encoding, wrong_server, throttled, internal, unavailable, outcome_unknown, no_space,
-                  cancelled, not_supported, key_reused, results_lost]
-              error: {type: string, description: "The cause, for people."}
-              at: {type: string, description: "For a transaction, the JSON pointer of the condition or operation at which it has ended."}
-              id: {type: string, description: "For a transaction with the status 504, the id by which to repeat it or to ask for its outcome."}
+          schema: {$ref: "#/components/schemas/Failure"}
     value: &value
       description: The value.
       headers:
         ETag: *etag
         Arion-TTL: {schema: {type: integer}, description: "Whole seconds until the record expires; absent if it does not."}
-      content: {application/octet-stream: {}}
+      content: {application/octet-stream: {schema: {type: string, format: binary}}}
     written: &written
       description: A majority of the replicas has the write on disk.
       headers: {ETag: *etag}
@@ -75,131 +70,605 @@ components:
       description: A page of records. It may be short or empty before the end.
       content:
         application/json:
-          schema:
-            type: object
-            required: [records]
-            properties:
-              cursor: {type: string, description: Absent on the last page.}
-              records:
-                type: array
-                items:
-                  type: object
-                  description: Each key and value is present either as UTF-8 text or in base64.
-                  properties:
-                    hash_key: {type: string}
-                    hash_key_base64: &bytes {type: string, contentEncoding: base64}
-                    sort_key: {type: string}
-                    sort_key_base64: *bytes
-                    value: {type: string}
-                    value_base64: *bytes
-                    version: &version {type: string, description: A decimal number.}
-                    ttl: &secondsLeft {type: integer, description: "Whole seconds until the record expires; absent if it does not."}
+          schema: {$ref: "#/components/schemas/Page"}
     results: &results
       description: A result for each operation, in their order. The status is 207 if any has failed.
       content:
         application/json:
-          schema:
-            type: object
-            required: [failed, results]
-            properties:
-              failed: {type: integer, description: A get that finds no record does not count.}
-              results: &operationResults
-                type: array
-                items:
-                  type: object
-                  required: [status]
-                  properties:
-                    status: {type: integer, description: The one that a request of its own would have had.}
-                    code: *code
-                    error: {type: string}
-                    value: {type: string, description: "Of a get, or the sum of an increment."}
-                    value_base64: *bytes
-                    version: *version
-                    ttl: *secondsLeft
+          schema: {$ref: "#/components/schemas/BatchResults"}
   requestBodies:
     value: &newValue
       description: The value. It is stored as it is, whatever its Content-Type.
-      content: {application/octet-stream: {}}
+      content: {application/octet-stream: {schema: {type: string, format: binary}}}
+  schemas:
+    Base64: {type: string, contentEncoding: base64}
+    Version: {type: string, description: A decimal number of 64 bits.}
+    SecondsLeft: {type: integer, description: "Whole seconds until the record expires; absent if it does not."}
+    Document: {description: A value as JSON.}
+    ErrorCode:
+      enum: [invalid, unauthenticated, forbidden, denied_by_table, no_resource, no_table, no_record, no_group, no_index, index_not_ready, not_updated, fenced, changes_lost, wrong_method, not_a_number,
+        precondition_failed, too_large, unsupported_encoding, wrong_server, throttled, internal, unavailable, outcome_unknown, no_space,
+        cancelled, not_supported, key_reused, results_lost, table_replaced, untimely, exists]
+    Failure:
+      type: object
+      required: [code, error]
+      properties:
+        code: {$ref: "#/components/schemas/ErrorCode"}
+        error: {type: string, description: "The cause, for people."}
+        at: {type: string, description: "For a transaction, the JSON pointer of the condition or operation at which it has ended."}
+        id: {type: string, description: "For a transaction with the status 504, the id by which to repeat it or to ask for its outcome."}
+    StoredRecord:
+      type: object
+      description: Each key and value is present either as UTF-8 text or in base64.
+      properties:
+        hash_key: {type: string}
+        hash_key_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key: {type: string}
+        sort_key_base64: {$ref: "#/components/schemas/Base64"}
+        value: {type: string}
+        value_base64: {$ref: "#/components/schemas/Base64"}
+        version: {$ref: "#/components/schemas/Version"}
+        document: {$ref: "#/components/schemas/Document"}
+        ttl: {$ref: "#/components/schemas/SecondsLeft"}
+    Page:
+      type: object
+      required: [records]
+      properties:
+        cursor: {type: string, description: Absent on the last page.}
+        records:
+          type: array
+          items: {$ref: "#/components/schemas/StoredRecord"}
+    Result:
+      type: object
+      required: [status]
+      properties:
+        status: {type: integer, description: The one that a request of its own would have had.}
+        code: {$ref: "#/components/schemas/ErrorCode"}
+        error: {type: string}
+        value: {type: string, description: "Of a get, or the sum of an increment."}
+        value_base64: {$ref: "#/components/schemas/Base64"}
+        version: {$ref: "#/components/schemas/Version"}
+        document: {$ref: "#/components/schemas/Document"}
+        ttl: {$ref: "#/components/schemas/SecondsLeft"}
+    BatchResults:
+      type: object
+      required: [failed, results]
+      properties:
+        failed: {type: integer, description: A get that finds no record does not count.}
+        results:
+          type: array
+          items: {$ref: "#/components/schemas/Result"}
+    Operation:
+      type: object
+      required: [op]
+      additionalProperties: false
+      description: Both keys are required, each either as text or in base64.
+      properties:
+        op: {enum: [get, put, delete, increment, update]}
+        hash_key: {type: string}
+        hash_key_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key: {type: string}
+        sort_key_base64: {$ref: "#/components/schemas/Base64"}
+        value: {type: string, description: Of a put.}
+        value_base64: {$ref: "#/components/schemas/Base64"}
+        ttl: {type: integer, minimum: 1, description: "Seconds, for a put or an increment."}
+        document: {$ref: "#/components/schemas/Document"}
+        by: {type: integer, format: int64, description: What an increment adds; 1 if it is left out.}
+        decimal: {type: boolean, description: An increment reads a stored 010 as ten instead of eight.}
+        create: {type: boolean, description: An update lets a missing record start as an empty object.}
+        return: {type: boolean, description: An update returns the updated value.}
+        set: {type: string, description: The actions of an update.}
+        args: {type: array, items: {}, description: The parameters of set.}
+        if: {type: string, description: A filter that the record must pass.}
+        if_args: {type: array, items: {}, description: The parameters of if.}
+        if_version: {type: string, description: 'For a put or a delete: the version that the record must have, or "0" if it must not exist.'}
+    Operations:
+      type: array
+      minItems: 1
+      maxItems: 1000
+      items: {$ref: "#/components/schemas/Operation"}
+    Batch:
+      type: object
+      required: [operations]
+      additionalProperties: false
+      properties:
+        atomic: {type: boolean, description: "All or nothing. The operations must have one hash key, and cannot be increments."}
+        operations: {$ref: "#/components/schemas/Operations"}
+    Condition:
+      type: object
+      additionalProperties: false
+      description: Both keys are required, each either as text or in base64, and at least one test. All tests must pass.
+      properties:
+        hash_key: {type: string, minLength: 1}
+        hash_key_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key: {type: string}
+        sort_key_base64: {$ref: "#/components/schemas/Base64"}
+        exists: {type: boolean}
+        version: {type: string, description: 'The version that the record must have, or "0" if it must not exist.'}
+        value: {type: string, description: The record must exist and have this value.}
+        value_base64: {$ref: "#/components/schemas/Base64"}
+        at_least: {type: integer, format: int64, description: The record must exist and hold an integer of this size or more.}
+        where: {type: string, description: A filter that the record must pass.}
+        args: {type: array, items: {}, description: The parameters of where.}
+        at_most: {type: integer, format: int64, description: The record must exist and hold an integer of this size or less.}
+    Transaction:
+      type: object
+      required: [operations]
+      additionalProperties: false
+      properties:
+        id: {type: string, minLength: 1, maxLength: 128, description: "For ten minutes, all requests of one user to this table with this id share one outcome."}
+        conditions:
+          type: array
+          minItems: 1
+          maxItems: 1000
+          items: {$ref: "#/components/schemas/Condition"}
+        operations: {$ref: "#/components/schemas/Operations"}
+    Committed:
+      type: object
+      properties:
+        results: {type: array, items: {$ref: "#/components/schemas/Result"}}
+        repeated: {type: boolean, description: "An earlier request with this id did the work. The results are absent if they exceeded 16 KiB."}
+        transaction: {type: string, description: The member of this name that its changes have in the feed.}
+    FeedProgress:
+      type: object
+      properties:
+        cursor: {type: string, description: From the last answer whose changes are all handled.}
+        failure: {type: string, description: "Why a worker cannot go on, for operators."}
+    Wipe:
+      type: object
+      properties:
+        all: {type: boolean}
+        sort_key: {type: string}
+        sort_key_base64: {$ref: "#/components/schemas/Base64"}
+        prefix: {type: string}
+        prefix_base64: {$ref: "#/components/schemas/Base64"}
+        spare: {type: string}
+        spare_base64: {$ref: "#/components/schemas/Base64"}
+        before: {type: string, format: date-time}
+    Change:
+      type: object
+      properties:
+        id: {type: string, description: The same in each delivery.}
+        change: {type: string, enum: [put, delete, expire, wipe]}
+        hash_key: {type: string}
+        hash_key_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key: {type: string}
+        sort_key_base64: {$ref: "#/components/schemas/Base64"}
+        value: {type: string}
+        value_base64: {$ref: "#/components/schemas/Base64"}
+        old_value: {type: string}
+        old_value_base64: {$ref: "#/components/schemas/Base64"}
+        existed: {type: boolean}
+        version: {$ref: "#/components/schemas/Version"}
+        place: {type: integer}
+        ends: {type: boolean}
+        written: {type: string, format: date-time}
+        expires: {type: string, format: date-time}
+        transaction: {type: string}
+        slot: {type: integer}
+        slots: {type: object, properties: {from: {type: integer}, to: {type: integer}}}
+        wipe: {$ref: "#/components/schemas/Wipe"}
+    Changes:
+      type: object
+      required: [changes, cursor]
+      properties:
+        cursor: {type: string}
+        until: {type: string, format: date-time, description: "Without a group: all changes before this time have been delivered."}
+        fenced: {type: boolean, description: "The worker had lost its share, so the changes of its last answer may come again."}
+        changes:
+          type: array
+          items: {$ref: "#/components/schemas/Change"}
+    Finding:
+      type: object
+      properties:
+        severity: {enum: [critical, warning, note]}
+        subject: {type: string, description: "such as: node 10.0.0.1:34801"}
+        what: {type: string}
+        evidence: {type: string}
+        next: {type: array, items: {type: object, properties: {text: {type: string}, command: {type: boolean, description: run takes it as a line}}}}
+    NodeStatus:
+      type: object
+      properties:
+        address: {type: string}
+        state: {type: string, description: "alive, silent or dead"}
+        error: {type: string}
+        version: {type: string}
+        zone: {type: string}
+        started: {type: integer, description: "Unix second at which its process began; 0 if it is not known"}
+        reads_per_sec: {type: [number, "null"]}
+        writes_per_sec: {type: [number, "null"]}
+        scans_per_sec: {type: [number, "null"]}
+        read_p99_ms: {type: [number, "null"], description: "upper bound of its bucket"}
+        write_p99_ms: {type: [number, "null"]}
+        failed_per_sec: {type: [number, "null"]}
+        cpus: {type: [number, "null"], description: "processors in use"}
+        memory_bytes: {type: [number, "null"]}
+        free_bytes: {type: integer}
+        capacity_bytes: {type: integer}
+        disks:
+          type: array
+          items:
+            type: object
+            properties:
+              tag: {type: string}
+              directory: {type: string}
+              state: {type: string, description: "ok, full, failed or removing."}
+              trouble: {type: string}
+              capacity_bytes: {type: integer}
+              free_bytes: {type: integer}
+        leaders: {type: integer}
+        replicas: {type: integer}
+        catching_up: {type: integer, description: "voting replicas that are behind their leaders"}
+        slowed_replicas: {type: integer, description: "replicas whose writes are slowed or stopped until compactions catch up"}
+    TableStatus:
+      type: object
+      properties:
+        id: {type: integer}
+        name: {type: string}
+        model: {type: string, description: "records, ordered or bins"}
+        partitions: {type: integer}
+        shards: {type: integer}
+        whole: {type: integer, description: "shards with all replicas"}
+        writable: {type: integer, description: "shards with a leader and a majority"}
+        replicas: {type: integer}
+        key_order: {type: string, description: "of an ordered table: hierarchical or natural"}
+        troubles:
+          type: array
+          description: The shards that lack a leader or a replica, and what their repair waits for.
+          items: {type: object, properties: {shard: {type: integer}, text: {type: string}}}
+        bytes: {type: integer, description: "of the largest replica of each shard"}
+        estimated_records: {type: integer}
+        backup:
+          type: object
+          description: The most recent state that a backup plan could restore; absent if there is none.
+          properties:
+            plan: {type: string}
+            archived: {type: boolean, description: the archive of changes continues the backup}
+            age_seconds: {type: number}
+        reads_per_sec: {type: [number, "null"]}
+        writes_per_sec: {type: [number, "null"]}
+        scans_per_sec: {type: [number, "null"]}
+        read_p99_ms: {type: [number, "null"], description: "upper bound of its bucket"}
+        write_p99_ms: {type: [number, "null"]}
+        delayed_per_sec: {type: [number, "null"], description: "by throttling"}
+        rejected_per_sec: {type: [number, "null"], description: "by throttling"}
+        queue_p99_ms: {type: [number, "null"], description: "of the requests that had to wait for a worker or the log"}
+        busy_per_sec: {type: object, additionalProperties: {type: number}, description: "requests rejected as busy, by cause: overload, deadline, throttle, quota or other"}
+        overload_per_sec: {type: number, description: "requests rejected for lack of capacity, in the mean of ten seconds; 0 below one a second"}
+        catching_up: {type: integer, description: "voting replicas that are behind their leaders"}
+    Cluster:
+      type: object
+      properties:
+        at: {type: string, format: date-time}
+        state: {enum: [well, warning, critical, limited], description: "limited: the caller has rights on single tables, and gets only those"}
+        summary: {type: string, description: one sentence}
+        findings:
+          type: array
+          items: {$ref: "#/components/schemas/Finding"}
+        metas:
+          type: array
+          items:
+            type: object
+            properties:
+              address: {type: string}
+              error: {type: string, description: "empty if it answers"}
+              leads: {type: boolean}
+        known: {type: boolean, description: the meta servers told of nodes and tables}
+        nodes:
+          type: array
+          items: {$ref: "#/components/schemas/NodeStatus"}
+        tables:
+          type: array
+          items: {$ref: "#/components/schemas/TableStatus"}
+        zones:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              indispensable: {type: integer, description: "shards that would have no majority without the zone"}
+              links:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    to: {type: string}
+                    trip_ms: {type: number}
+                    cut: {type: boolean}
+        drains:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              state: {type: string}
+              percent: {type: [number, "null"]}
+              left: {type: string}
+        user: {type: string, description: "who has logged in; empty where nobody is asked to"}
+        may_change: {type: string, description: "empty, or why the caller may only look"}
+    History:
+      type: object
+      properties:
+        first: {type: integer, description: Unix second at which the first column begins}
+        last: {type: integer, description: "Unix second at which the last column begins, which is still filling"}
+        step: {type: integer, description: seconds of a column}
+        points:
+          type: array
+          items:
+            type: object
+            properties:
+              time: {type: integer, description: Unix second at which the column begins}
+              reads_per_sec: {type: number}
+              writes_per_sec: {type: number}
+              failed_per_sec: {type: number}
+              read_p99_ms: {type: number, description: "the highest of any node and minute; 0 without requests"}
+              write_p99_ms: {type: number}
+              cpus: {type: number, description: processors in use on the busiest node}
+              disk_percent: {type: number, description: disk space in use on the fullest node}
+              missing: {type: array, items: {type: string}, description: nodes whose figures the column lacks}
+    Heat:
+      type: object
+      properties:
+        now: {type: integer, description: second since 1970 up to which the last column is counted}
+        maps:
+          type: array
+          items:
+            type: object
+            properties:
+              table: {type: string}
+              first: {type: integer, description: minute since 1970 at which the first column begins}
+              step: {type: integer, description: minutes of a column}
+              reads: {type: array, items: {type: array, items: {type: number}}, description: "requests by row, then by column"}
+              writes: {type: array, items: {type: array, items: {type: number}}}
+    ConsoleChanges:
+      type: object
+      properties:
+        cursor: {type: string}
+        more: {type: boolean, description: a limit has ended the call}
+        changes:
+          type: array
+          items:
+            type: object
+            properties:
+              change: {type: object, description: "as in docs/reference/changes.md; the changes of one transaction share the member transaction"}
+              bins: {type: object, description: "of a record of bins, decoded"}
+              key: {description: "of a record of bins, decoded"}
+    Command:
+      type: object
+      properties:
+        line: {type: string, description: the command as it is typed}
+        words: {type: array, items: {type: string}, description: "or its words, parted already; hex:00ff and b64:… stand for bytes"}
+        table: {type: string, description: the table in use}
+        text: {type: boolean, description: answer as the shell does to people}
+        width: {type: integer, description: columns for text}
+        confirm: {type: string, description: "the word that the plan asks for, perhaps empty"}
+    CommandResult:
+      type: object
+      properties:
+        exit: {type: integer, description: the exit status of the shell}
+        table: {type: string, description: the table in use now}
+        result: {type: object, description: "what the shell prints with -o json, see docs/reference/shell.md"}
+        text: {type: string}
+        plan:
+          type: object
+          properties: {would: {type: string}, radius: {type: string}, confirm: {type: string, description: what to repeat}}
+    Count: {type: object, required: [count], properties: {count: {type: integer}}}
+    TransactionOutcome: {type: object, required: [done], properties: {done: {type: boolean}}}
+    Login: {type: object, properties: {user: {type: string}, password: {type: string}, token: {type: string}}}
+    PartialLine: {type: object, properties: {line: {type: string}, table: {type: string}}}
+    Update:
+      type: object
+      additionalProperties: false
+      description: Any of the parameters that the URL does not have.
+      properties:
+        hash_key: {type: string}
+        hash_key_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key: {type: string}
+        sort_key_base64: {$ref: "#/components/schemas/Base64"}
+        set: {type: string, description: "The actions, such as status = ?, payments += 1."}
+        args: {type: array, items: {}, description: The parameters of set.}
+        if: {type: string, description: A filter that the record must pass.}
+        if_args: {type: array, items: {}, description: The parameters of if.}
+        create: {type: boolean, description: A missing record starts as an empty object.}
+        return: {type: boolean, description: Answer with the updated value.}
+    Identity:
+      type: object
+      required: [table_id, time_ms]
+      properties:
+        table_id: {type: integer}
+        time_ms: {type: integer, description: "The cluster's time, in Unix milliseconds."}
+    TableDefinition:
+      type: object
+      additionalProperties: false
+      properties:
+        partitions: {type: integer, description: A power of two; 256 if it is left out.}
+        replicas: {type: integer, description: 3 if it is left out.}
+        settings: {type: object, additionalProperties: {type: string}}
+    Table:
+      type: object
+      required: [name, id, model, partitions, replicas, settings]
+      properties:
+        name: {type: string}
+        id: {type: integer}
+        model: {type: string}
+        partitions: {type: integer}
+        replicas: {type: integer}
+        settings: {type: object, additionalProperties: {type: string}}
+    Tables: {type: object, required: [tables], properties: {tables: {type: array, items: {$ref: "#/components/schemas/Table"}}}}
+    IndexDefinition:
+      type: object
+      required: [paths]
+      additionalProperties: false
+      properties:
+        paths: {type: array, items: {type: string}, minItems: 1, maxItems: 4}
+        sort_key_prefix: {type: string, description: Only records whose sort keys begin with this are indexed.}
+    Index:
+      type: object
+      required: [name, paths, ready, percent]
+      properties:
+        name: {type: string}
+        paths: {type: array, items: {type: string}}
+        sort_key_prefix: {type: string}
+        ready: {type: boolean, description: The index answers queries.}
+        percent: {type: number, description: How much of the index is built.}
+    Indexes: {type: object, required: [indexes], properties: {indexes: {type: array, items: {$ref: "#/components/schemas/Index"}}}}
 paths:
+  /tables:
+    get:
+      operationId: listTables
+      summary: List the tables.
+      responses:
+        "200": {description: The tables., content: {application/json: {schema: {$ref: "#/components/schemas/Tables"}}}}
+        default: *error
+  /tables/{table}:
+    get:
+      operationId: getTable
+      summary: Describe a table.
+      parameters: [*table]
+      responses:
+        "200": {description: The table., content: {application/json: {schema: {$ref: "#/components/schemas/Table"}}}}
+        default: *error
+    put:
+      operationId: createTable
+      summary: Create a table, unless it exists as described.
+      parameters: [*table]
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/TableDefinition"}}}}
+      responses: {"204": {description: It is done.}, default: *error}
+    delete:
+      operationId: dropTable
+      summary: Drop a table. The shell can recall it for seven days.
+      parameters: [*table, {name: confirm, in: query, required: true, schema: {type: string}, description: The name of the table once more.}]
+      responses: {"204": {description: It is done.}, default: *error}
+  /tables/{table}/identity:
+    get:
+      operationId: getIdentity
+      summary: Get what the parameters table_id and write_id need.
+      parameters: [*table]
+      responses:
+        "200": {description: The id and the time., content: {application/json: {schema: {$ref: "#/components/schemas/Identity"}}}}
+        default: *error
+  /tables/{table}/indexes:
+    get:
+      operationId: listIndexes
+      summary: List the indexes.
+      parameters: [*table]
+      responses:
+        "200": {description: The indexes., content: {application/json: {schema: {$ref: "#/components/schemas/Indexes"}}}}
+        default: *error
+  /tables/{table}/indexes/{index}:
+    get:
+      operationId: getIndex
+      summary: Describe an index and its progress.
+      parameters: [*table, &indexInPath {name: index, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200": {description: The index., content: {application/json: {schema: {$ref: "#/components/schemas/Index"}}}}
+        default: *error
+    put:
+      operationId: createIndex
+      summary: Start to build an index, unless it exists as described.
+      parameters: [*table, *indexInPath]
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/IndexDefinition"}}}}
+      responses: {"204": {description: It is done.}, default: *error}
+    delete:
+      operationId: dropIndex
+      summary: Drop an index.
+      parameters: [*table, *indexInPath]
+      responses: {"204": {description: It is done.}, default: *error}
   /tables/{table}/records/{hash_key}/{sort_key}:
     get:
+      operationId: getRecordByPath
       summary: Read a record.
-      parameters: [*table, *maxAge, *hashKeyInPath, *sortKeyInPath, *ifMatch, *ifNoneMatch]
+      parameters: [*table, *tableID, *maxAge, *hashKeyInPath, *sortKeyInPath, *ifMatch, *ifNoneMatch]
       responses: &ofGet {"200": *value, "304": {description: The record has not changed.}, default: *error}
     put:
+      operationId: putRecordByPath
       summary: Write a record.
-      parameters: [*table, *idempotencyKey, *hashKeyInPath, *sortKeyInPath, *ttl, *ifMatch, *ifNoneMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *ttl, *ifMatch, *ifNoneMatch]
       requestBody: *newValue
       responses: &ofWrite {"204": *written, default: *error}
     patch:
+      operationId: setTTLByPath
       summary: Change the TTL of a record.
-      parameters: [*table, *idempotencyKey, *hashKeyInPath, *sortKeyInPath, *newTTL, *ifMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *newTTL, *ifMatch]
       responses: *ofWrite
     delete:
+      operationId: deleteRecordByPath
       summary: Delete a record, if there is one.
-      parameters: [*table, *idempotencyKey, *hashKeyInPath, *sortKeyInPath, *ifMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *ifMatch]
       responses: *ofWrite
   /tables/{table}/records/{hash_key}/{sort_key}/increment:
     post:
+      operationId: incrementByPath
       summary: Add to a number, which starts at 0. Without ttl the record keeps its own.
-      parameters: [*table, *idempotencyKey, *hashKeyInPath, *sortKeyInPath, *by, *ttl]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *by, *decimal, *ttl]
       responses: &ofIncrement {"200": *sum, default: *error}
   /tables/{table}/record:
     get:
+      operationId: getRecord
       summary: Read a record with any keys.
-      parameters: [*table, *maxAge, *hashKey, *sortKey, *ifMatch, *ifNoneMatch]
+      parameters: [*table, *tableID, *maxAge, *hashKey, *sortKey, *ifMatch, *ifNoneMatch]
       responses: *ofGet
     put:
+      operationId: putRecord
       summary: Write a record with any keys.
-      parameters: [*table, *idempotencyKey, *hashKey, *sortKey, *ttl, *ifMatch, *ifNoneMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *ttl, *ifMatch, *ifNoneMatch]
       requestBody: *newValue
       responses: *ofWrite
     patch:
+      operationId: setTTL
       summary: Change the TTL of a record with any keys.
-      parameters: [*table, *idempotencyKey, *hashKey, *sortKey, *newTTL, *ifMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *newTTL, *ifMatch]
       responses: *ofWrite
     delete:
+      operationId: deleteRecord
       summary: Delete a record with any keys.
-      parameters: [*table, *idempotencyKey, *hashKey, *sortKey, *ifMatch]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *ifMatch]
       responses: *ofWrite
   /tables/{table}/record/increment:
     post:
+      operationId: increment
       summary: Add to a number with any keys.
-      parameters: [*table, *idempotencyKey, *hashKey, *sortKey, *by, *ttl]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKey, *by, *decimal, *ttl]
       responses: *ofIncrement
   /tables/{table}/records/{hash_key}:
     get:
+      operationId: listRecordsByPath
       summary: List the records of a hash key, in the order of their sort keys.
-      parameters: [*table, *maxAge, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *sortKeySuffix, *sortKeyContains,
-        *limit, *cursor, *reverse, *keysOnly, *base64]
+      parameters: [*table, *tableID, *maxAge, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *sortKeySuffix, *sortKeyContains,
+        *limit, *cursor, *reverse, *keysOnly, *base64, *documents]
       responses: &ofList {"200": *page, default: *error}
     delete:
+      operationId: deleteRangeByPath
       summary: Delete a range of the records of a hash key, or all of them, in one atomic step.
-      parameters: [*table, *idempotencyKey, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix,
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix,
         &all {name: all, in: query, schema: {type: boolean}, description: Required in place of a range to delete every record of the hash key.}]
       responses: &ofDeleteRange {"204": {description: The range is empty now.}, default: *error}
   /tables/{table}/records:
     get:
+      operationId: listRecords
       summary: Scan the table, or list the records of any hash key.
-      parameters: [*table, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
-        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *limit, *cursor, *reverse, *keysOnly, *base64]
+      parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *limit, *cursor, *reverse, *keysOnly, *base64, *documents]
       responses: *ofList
     delete:
+      operationId: deleteRange
       summary: Delete a range of the records of any hash key but the empty one.
-      parameters: [*table, *idempotencyKey, *hashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *all]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *all]
       responses: *ofDeleteRange
   /tables/{table}/count:
     get:
+      operationId: countRecords
       summary: Count the records of a hash key or of the table.
-      parameters: [*table, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
+      parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
         *sortKeyPrefix, *sortKeySuffix, *sortKeyContains]
       responses: &ofCount
         "200":
           description: The whole count, never a part of it.
-          content: {application/json: {schema: {type: object, required: [count], properties: {count: {type: integer}}}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/Count"}}}
         default: *error
   /tables/{table}/query:
     get:
+      operationId: queryByURL
       summary: Find records by a filter, in one hash key, by an index or by a scan.
       parameters: [*table, *maxAge, *onlyHashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *limit, *cursor, *reverse, *keysOnly, *base64,
         &where {name: where, in: query, schema: {type: string}, description: "A filter, such as status = ? and total > 100."},
@@ -210,118 +679,72 @@ paths:
       responses: *ofList
   /tables/{table}/query/count:
     get:
+      operationId: countQueryByURL
       summary: Count the records that a query finds.
       parameters: [*table, *maxAge, *onlyHashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *where, *args, *index, *scan]
       responses: *ofCount
   /tables/{table}/records/{hash_key}/{sort_key}/update:
     post:
+      operationId: updateRecordByPath
       summary: Change fields of a JSON value atomically.
-      parameters: [*table, *idempotencyKey, *hashKeyInPath, *sortKeyInPath, *args,
-        &set {name: set, in: query, required: true, schema: {type: string}, description: "The actions, such as status = ?, payments += 1."},
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *hashKeyInPath, *sortKeyInPath, *args,
+        &set {name: set, in: query, schema: {type: string}, description: "The actions, such as status = ?, payments += 1."},
         &if {name: if, in: query, schema: {type: string}, description: A filter that the record must pass.},
-        &ifArgs {name: if_args, in: query, schema: {type: string}, description: A JSON array with the parameters of if.}]
-      responses: &ofUpdate {"204": {description: The record is updated.}, default: *error}
+        &ifArgs {name: if_args, in: query, schema: {type: string}, description: A JSON array with the parameters of if.},
+        &create {name: create, in: query, schema: {type: boolean}, description: A missing record starts as an empty object.},
+        &return {name: return, in: query, schema: {type: boolean}, description: Answer with the updated value.}]
+      requestBody: &update {content: {application/json: {schema: {$ref: "#/components/schemas/Update"}}}}
+      responses: &ofUpdate
+        "200": {description: The updated value., headers: {ETag: *etag}, content: {application/json: {schema: {$ref: "#/components/schemas/Document"}}}}
+        "204": *written
+        default: *error
   /tables/{table}/record/update:
     post:
-      summary: Change fields of a record whose keys are given in the query.
-      parameters: [*table, *idempotencyKey, *hashKey, *sortKey, *args, *set, *if, *ifArgs]
+      operationId: updateRecord
+      summary: Change fields of a record whose keys are given in the query or in the body.
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *args, *set, *if, *ifArgs, *create, *return,
+        {name: hash_key, in: query, schema: {type: string}}, {name: sort_key, in: query, allowEmptyValue: true, schema: {type: string}}]
+      requestBody: *update
       responses: *ofUpdate
   /tables/{table}/batch:
     post:
+      operationId: batch
       summary: Run several operations, independently, or atomically on one hash key.
-      parameters: [*table, *idempotencyKey, *maxAge, *base64]
+      parameters: [*table, *tableID, *idempotencyKey, *writeID, *retry, *maxAge, *base64, *documents]
       requestBody:
         content:
           application/json:
-            schema:
-              type: object
-              required: [operations]
-              additionalProperties: false
-              properties:
-                atomic: {type: boolean, description: "All or nothing. The operations must have one hash key, and cannot be increments."}
-                operations: &operations
-                  type: array
-                  minItems: 1
-                  maxItems: 1000
-                  items:
-                    type: object
-                    required: [op]
-                    additionalProperties: false
-                    description: Both keys are required, each either as text or in base64.
-                    properties:
-                      op: {enum: [get, put, delete, increment, update]}
-                      hash_key: {type: string}
-                      hash_key_base64: *bytes
-                      sort_key: {type: string}
-                      sort_key_base64: *bytes
-                      value: {type: string, description: Of a put.}
-                      value_base64: *bytes
-                      ttl: {type: integer, minimum: 1, description: "Seconds, for a put or an increment."}
-                      by: {type: integer, format: int64, default: 1, description: Of an increment.}
-                      set: {type: string, description: The actions of an update.}
-                      args: {type: array, items: {}, description: The parameters of set.}
-                      if: {type: string, description: A filter that the record must pass.}
-                      if_args: {type: array, items: {}, description: The parameters of if.}
-                      if_version: {type: string, description: 'For a put or a delete: the version that the record must have, or "0" if it must not exist.'}
+            schema: {$ref: "#/components/schemas/Batch"}
       responses: {"200": *results, "207": *results, default: *error}
   /tables/{table}/transaction:
     post:
+      operationId: transaction
       summary: Run operations on up to 100 hash keys at one instant, if all conditions hold.
-      parameters: [*table, *idempotencyKey, *base64]
+      parameters: [*table, *tableID, *idempotencyKey, *base64, *documents]
       requestBody:
         content:
           application/json:
-            schema:
-              type: object
-              required: [operations]
-              additionalProperties: false
-              properties:
-                id: {type: string, minLength: 1, maxLength: 128, description: "For ten minutes, all requests of one user to this table with this id share one outcome."}
-                conditions:
-                  type: array
-                  minItems: 1
-                  maxItems: 1000
-                  items:
-                    type: object
-                    additionalProperties: false
-                    description: Both keys are required, each either as text or in base64, and at least one test. All tests must pass.
-                    properties:
-                      hash_key: {type: string, minLength: 1}
-                      hash_key_base64: *bytes
-                      sort_key: {type: string}
-                      sort_key_base64: *bytes
-                      exists: {type: boolean}
-                      version: {type: string, description: 'The version that the record must have, or "0" if it must not exist.'}
-                      value: {type: string, description: The record must exist and have this value.}
-                      value_base64: *bytes
-                      at_least: {type: integer, format: int64, description: The record must exist and hold an integer of this size or more.}
-                      where: {type: string, description: A filter that the record must pass.}
-                      args: {type: array, items: {}, description: The parameters of where.}
-                      at_most: {type: integer, format: int64, description: The record must exist and hold an integer of this size or less.}
-                operations: *operations
+            schema: {$ref: "#/components/schemas/Transaction"}
       responses:
         "200":
           description: All of it was done.
           content:
             application/json:
-              schema:
-                type: object
-                properties:
-                  results: *operationResults
-                  repeated: {type: boolean, description: "An earlier request with this id did the work. The results are absent if they exceeded 16 KiB."}
-                  transaction: {type: string, description: The member of this name that its changes have in the feed.}
+              schema: {$ref: "#/components/schemas/Committed"}
         default: *error
   /tables/{table}/transaction/outcome:
     post:
+      operationId: transactionOutcome
       summary: Tell whether the transaction with an id was done in the last ten minutes, and cancel it if not.
-      parameters: [*table, {name: id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 128}}]
+      parameters: [*table, *tableID, {name: id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 128}}]
       responses:
         "200":
           description: The answer, which is final.
-          content: {application/json: {schema: {type: object, required: [done], properties: {done: {type: boolean}}}}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/TransactionOutcome"}}}
         default: *error
   /tables/{table}/changes:
     post:
+      operationId: readChanges
       summary: Read the table's changes after a cursor. It changes nothing.
       parameters:
         - *table
@@ -334,61 +757,17 @@ paths:
       requestBody: &progress
         content:
           application/json:
-            schema:
-              type: object
-              properties:
-                cursor: {type: string, description: From the last answer whose changes are all handled.}
-                failure: {type: string, description: "Why a worker cannot go on, for operators."}
+            schema: {$ref: "#/components/schemas/FeedProgress"}
       responses: &ofPoll
         "200":
           description: The next changes, perhaps none.
           content:
             application/json:
-              schema:
-                type: object
-                required: [changes, cursor]
-                properties:
-                  cursor: {type: string}
-                  until: {type: string, format: date-time, description: "Without a group: all changes before this time have been delivered."}
-                  fenced: {type: boolean, description: "The worker had lost its share, so the changes of its last answer may come again."}
-                  changes:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        id: {type: string, description: The same in each delivery.}
-                        change: {type: string, enum: [put, delete, expire, wipe]}
-                        hash_key: {type: string}
-                        hash_key_base64: *bytes
-                        sort_key: {type: string}
-                        sort_key_base64: *bytes
-                        value: {type: string}
-                        value_base64: *bytes
-                        old_value: {type: string}
-                        old_value_base64: *bytes
-                        existed: {type: boolean}
-                        version: *version
-                        place: {type: integer}
-                        ends: {type: boolean}
-                        written: {type: string, format: date-time}
-                        expires: {type: string, format: date-time}
-                        transaction: {type: string}
-                        slot: {type: integer}
-                        slots: {type: object, properties: {from: {type: integer}, to: {type: integer}}}
-                        wipe:
-                          type: object
-                          properties:
-                            all: {type: boolean}
-                            sort_key: {type: string}
-                            sort_key_base64: *bytes
-                            prefix: {type: string}
-                            prefix_base64: *bytes
-                            spare: {type: string}
-                            spare_base64: *bytes
-                            before: {type: string, format: date-time}
+              schema: {$ref: "#/components/schemas/Changes"}
         default: *error
   /tables/{table}/groups/{group}/poll:
     post:
+      operationId: pollGroup
       summary: Commit a worker's cursor, and get the next changes of its share. The first poll creates the group.
       parameters:
         - *table
@@ -404,166 +783,48 @@ paths:
       responses: *ofPoll
   /tables/{table}/groups/{group}/commit:
     post:
+      operationId: commitGroup
       summary: Renew a worker's lease of ten seconds, and commit its cursor if one is given.
       parameters: [*table, *consumerGroup, *worker]
       requestBody: *progress
       responses: &ofCommit {"204": {description: It is stored.}, default: *error}
   /tables/{table}/groups/{group}/leave:
     post:
+      operationId: leaveGroup
       summary: Commit a worker's cursor, and hand its share to the others.
       parameters: [*table, *consumerGroup, *worker]
       requestBody: *progress
       responses: *ofCommit
   /login:
     post:
+      operationId: login
       summary: Gives a browser a cookie, by which the next calls are made in the name of a user.
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {user: {type: string}, password: {type: string}, token: {type: string}}}
+            schema: {$ref: "#/components/schemas/Login"}
       responses:
         "200": {description: The cookie is set.}
         "401": {description: "Wrong user, password or token."}
   /logout:
     post:
+      operationId: logout
       summary: Ends what login began.
       responses:
         "200": {description: The cookie is gone.}
   /cluster:
     get:
+      operationId: getCluster
       summary: How the cluster is, with findings, nodes, tables and drains.
       responses:
         "200":
           description: A look that is two seconds old at most.
           content:
             application/json:
-              schema:
-                type: object
-                properties:
-                  at: {type: string, format: date-time}
-                  state: {enum: [well, warning, critical, limited], description: "limited: the caller has rights on single tables, and gets only those"}
-                  summary: {type: string, description: one sentence}
-                  findings:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        severity: {enum: [critical, warning, note]}
-                        subject: {type: string, description: "such as: node 10.0.0.1:34801"}
-                        what: {type: string}
-                        evidence: {type: string}
-                        next: {type: array, items: {type: object, properties: {text: {type: string}, command: {type: boolean, description: run takes it as a line}}}}
-                  metas:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        address: {type: string}
-                        error: {type: string, description: "empty if it answers"}
-                        leads: {type: boolean}
-                  known: {type: boolean, description: the meta servers told of nodes and tables}
-                  nodes:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        address: {type: string}
-                        state: {type: string, description: "alive, silent or dead"}
-                        error: {type: string}
-                        version: {type: string}
-                        zone: {type: string}
-                        started: {type: integer, description: "Unix second at which its process began; 0 if it is not known"}
-                        reads_per_sec: {type: [number, "null"]}
-                        writes_per_sec: {type: [number, "null"]}
-                        scans_per_sec: {type: [number, "null"]}
-                        read_p99_ms: {type: [number, "null"], description: "upper bound of its bucket"}
-                        write_p99_ms: {type: [number, "null"]}
-                        failed_per_sec: {type: [number, "null"]}
-                        cpus: {type: [number, "null"], description: "processors in use"}
-                        memory_bytes: {type: [number, "null"]}
-                        free_bytes: {type: integer}
-                        capacity_bytes: {type: integer}
-                        disks:
-                          type: array
-                          items:
-                            type: object
-                            properties:
-                              tag: {type: string}
-                              directory: {type: string}
-                              state: {type: string, description: "ok, full, failed or removing."}
-                              trouble: {type: string}
-                              capacity_bytes: {type: integer}
-                              free_bytes: {type: integer}
-                        leaders: {type: integer}
-                        replicas: {type: integer}
-                        catching_up: {type: integer, description: "voting replicas that are behind their leaders"}
-                        slowed_replicas: {type: integer, description: "replicas whose writes are slowed or stopped until compactions catch up"}
-                  tables:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        id: {type: integer}
-                        name: {type: string}
-                        model: {type: string, description: "records, ordered or bins"}
-                        partitions: {type: integer}
-                        shards: {type: integer}
-                        whole: {type: integer, description: "shards with all replicas"}
-                        writable: {type: integer, description: "shards with a leader and a majority"}
-                        replicas: {type: integer}
-                        key_order: {type: string, description: "of an ordered table: hierarchical or natural"}
-                        troubles:
-                          type: array
-                          description: The shards that lack a leader or a replica, and what their repair waits for.
-                          items: {type: object, properties: {shard: {type: integer}, text: {type: string}}}
-                        bytes: {type: integer, description: "of the largest replica of each shard"}
-                        estimated_records: {type: integer}
-                        backup:
-                          type: object
-                          description: The most recent state that a backup plan could restore; absent if there is none.
-                          properties:
-                            plan: {type: string}
-                            archived: {type: boolean, description: the archive of changes continues the backup}
-                            age_seconds: {type: number}
-                        reads_per_sec: {type: [number, "null"]}
-                        writes_per_sec: {type: [number, "null"]}
-                        scans_per_sec: {type: [number, "null"]}
-                        read_p99_ms: {type: [number, "null"], description: "upper bound of its bucket"}
-                        write_p99_ms: {type: [number, "null"]}
-                        delayed_per_sec: {type: [number, "null"], description: "by throttling"}
-                        rejected_per_sec: {type: [number, "null"], description: "by throttling"}
-                        queue_p99_ms: {type: [number, "null"], description: "of the requests that had to wait for a worker or the log"}
-                        busy_per_sec: {type: object, additionalProperties: {type: number}, description: "requests rejected as busy, by cause: overload, deadline, throttle, quota or other"}
-                        overload_per_sec: {type: number, description: "requests rejected for lack of capacity, in the mean of ten seconds; 0 below one a second"}
-                        catching_up: {type: integer, description: "voting replicas that are behind their leaders"}
-                  zones:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        name: {type: string}
-                        indispensable: {type: integer, description: "shards that would have no majority without the zone"}
-                        links:
-                          type: array
-                          items:
-                            type: object
-                            properties:
-                              to: {type: string}
-                              trip_ms: {type: number}
-                              cut: {type: boolean}
-                  drains:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        name: {type: string}
-                        state: {type: string}
-                        percent: {type: [number, "null"]}
-                        left: {type: string}
-                  user: {type: string, description: "who has logged in; empty where nobody is asked to"}
-                  may_change: {type: string, description: "empty, or why the caller may only look"}
+              schema: {$ref: "#/components/schemas/Cluster"}
   /history:
     get:
+      operationId: getHistory
       summary: Requests, latency, errors, processor and disk over time, of the last day at most.
       parameters:
         - {name: minutes, in: query, required: true, schema: {type: integer, minimum: 1, maximum: 1440}}
@@ -574,29 +835,11 @@ paths:
           description: At most 120 columns. Those for which no node has figures are left out.
           content:
             application/json:
-              schema:
-                type: object
-                properties:
-                  first: {type: integer, description: Unix second at which the first column begins}
-                  last: {type: integer, description: "Unix second at which the last column begins, which is still filling"}
-                  step: {type: integer, description: seconds of a column}
-                  points:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        time: {type: integer, description: Unix second at which the column begins}
-                        reads_per_sec: {type: number}
-                        writes_per_sec: {type: number}
-                        failed_per_sec: {type: number}
-                        read_p99_ms: {type: number, description: "the highest of any node and minute; 0 without requests"}
-                        write_p99_ms: {type: number}
-                        cpus: {type: number, description: processors in use on the busiest node}
-                        disk_percent: {type: number, description: disk space in use on the fullest node}
-                        missing: {type: array, items: {type: string}, description: nodes whose figures the column lacks}
+              schema: {$ref: "#/components/schemas/History"}
         "400": {description: A parameter is missing or out of range.}
   /heat:
     get:
+      operationId: getHeat
       summary: Requests by time and place, of the last day at most.
       parameters:
         - {name: minutes, in: query, required: true, schema: {type: integer, minimum: 1, maximum: 1440}}
@@ -606,22 +849,10 @@ paths:
           description: Tables that were asked nothing are missing.
           content:
             application/json:
-              schema:
-                type: object
-                properties:
-                  now: {type: integer, description: second since 1970 up to which the last column is counted}
-                  maps:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        table: {type: string}
-                        first: {type: integer, description: minute since 1970 at which the first column begins}
-                        step: {type: integer, description: minutes of a column}
-                        reads: {type: array, items: {type: array, items: {type: number}}, description: "requests by row, then by column"}
-                        writes: {type: array, items: {type: array, items: {type: number}}}
+              schema: {$ref: "#/components/schemas/Heat"}
   /changes:
     get:
+      operationId: getConsoleChanges
       summary: The changes of a table after a cursor, collected for a second.
       parameters:
         - {name: table, in: query, required: true, schema: {type: string}}
@@ -631,29 +862,19 @@ paths:
           description: Those of one key are in their order.
           content:
             application/json:
-              schema:
-                type: object
-                properties:
-                  cursor: {type: string}
-                  more: {type: boolean, description: a limit has ended the call}
-                  changes:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        change: {type: object, description: "as in docs/reference/changes.md; the changes of one transaction share the member transaction"}
-                        bins: {type: object, description: "of a record of bins, decoded"}
-                        key: {description: "of a record of bins, decoded"}
+              schema: {$ref: "#/components/schemas/ConsoleChanges"}
         "403": {description: "The caller may not read the table, or the cluster hides contents."}
         "409": {description: The table keeps no changes.}
         "410": {description: The changes after the cursor are no longer kept.}
   /settings:
     get:
+      operationId: listSettings
       summary: What can be set for a table.
       responses:
         "200": {description: "Name, form, default and meaning of each, and the input with which the console edits it."}
   /run:
     post:
+      operationId: runCommand
       summary: Run a command of the shell.
       description: >-
         A command that changes the cluster is only planned at first: the answer has plan. It is
@@ -665,37 +886,21 @@ paths:
       requestBody:
         content:
           application/json:
-            schema:
-              type: object
-              properties:
-                line: {type: string, description: the command as it is typed}
-                words: {type: array, items: {type: string}, description: "or its words, parted already; hex:00ff and b64:… stand for bytes"}
-                table: {type: string, description: the table in use}
-                text: {type: boolean, description: answer as the shell does to people}
-                width: {type: integer, description: columns for text}
-                confirm: {type: string, description: "the word that the plan asks for, perhaps empty"}
+            schema: {$ref: "#/components/schemas/Command"}
             example: {line: get user1 name, table: temp}
       responses:
         "200":
           description: The command ran, or is planned.
           content:
             application/json:
-              schema:
-                type: object
-                properties:
-                  exit: {type: integer, description: the exit status of the shell}
-                  table: {type: string, description: the table in use now}
-                  result: {type: object, description: "what the shell prints with -o json, see docs/reference/shell.md"}
-                  text: {type: string}
-                  plan:
-                    type: object
-                    properties: {would: {type: string}, radius: {type: string}, confirm: {type: string, description: what to repeat}}
+              schema: {$ref: "#/components/schemas/CommandResult"}
   /complete:
     post:
+      operationId: completeCommand
       summary: What the last word of a line may become.
       requestBody:
         content:
           application/json:
-            schema: {type: object, properties: {line: {type: string}, table: {type: string}}}
+            schema: {$ref: "#/components/schemas/PartialLine"}
       responses:
         "200": {description: "The last word, and the words that fit."}

@@ -7,16 +7,10 @@ import (
 	"net/http"
 	"strconv"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 )
-
-// batchConcurrency is how many operations of a batch are in flight, so that they share log entries.
-const batchConcurrency = 128
 
 // resultsJSON is the answer to a batch.
 type resultsJSON struct {
@@ -36,10 +30,6 @@ type resultJSON struct {
 
 // batch runs several operations. All of them are checked before the first one runs.
 func (r *request) batch(ctx context.Context) error {
-	base64, err := r.params.flag("base64")
-	if err != nil {
-		return err
-	}
 	if has(r.http, "If-Match") || has(r.http, "If-None-Match") {
 		return errInvalid.because("a batch takes its conditions as if_version in its operations, not as headers")
 	}
@@ -59,48 +49,15 @@ func (r *request) batch(ctx context.Context) error {
 	if err := run(ctx, ops, outcomes, errs); err != nil {
 		return err
 	}
-	answer, status := resultsJSON{}, http.StatusOK
+	answer, status := resultsJSON{Results: make([]resultJSON, 0, len(ops))}, http.StatusOK
 	for i, o := range ops {
-		answer.Results = append(answer.Results, resultOf(o, &outcomes[i], errs[i], base64))
-		if errs[i] != nil && !errors.Is(errs[i], errNoRecord) {
+		answer.Results = append(answer.Results, resultOf(o, &outcomes[i], errs[i], r.form))
+		if errs[i] != nil && (o.kind != kv.KindGet || !errors.Is(errs[i], errNoRecord)) {
 			answer.Failed, status = answer.Failed+1, http.StatusMultiStatus
 		}
 	}
 	writeJSON(r.w, status, answer)
 	return nil
-}
-
-// runEach runs the operations independently. Those on the same record run in their order.
-func (r *request) runEach(ctx context.Context, ops []*operation, outcomes []outcome, errs []error) error {
-	if _, err := r.router.FindTable(ctx, r.who, route.Named(r.table)); err != nil {
-		return fromGate(err) // once, and as the status of the whole request
-	}
-	byRecord, writes := map[string][]int{}, map[string]int{}
-	for i, o := range ops {
-		if o.kind != kv.KindGet {
-			o.place = writes[string(o.hashKey)]
-			writes[string(o.hashKey)]++
-		}
-		stored := string(o.storedKey())
-		byRecord[stored] = append(byRecord[stored], i)
-	}
-	var running errgroup.Group
-	running.SetLimit(batchConcurrency)
-	for _, indexes := range byRecord {
-		running.Go(func() error {
-			var held error
-			for _, i := range indexes {
-				if errs[i] = held; held != nil {
-					continue
-				}
-				if outcomes[i], errs[i] = r.run(ctx, ops[i]); ops[i].kind != kv.KindGet {
-					held = r.holdsUp(errs[i])
-				}
-			}
-			return nil
-		})
-	}
-	return running.Wait()
 }
 
 // runAtomically runs the operations as one transaction, if all their conditions hold before it.
@@ -115,9 +72,9 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 		case o.kind == kv.KindAdd:
 			return errInvalid.because("an atomic batch cannot increment; use POST transaction")
 		}
-		txn.If, txn.Then = append(txn.If, o.conditions...), append(txn.Then, o.mutation())
+		txn.If, txn.Then = append(txn.If, o.conditions...), append(txn.Then, o.mutations()...)
 	}
-	c := route.Call{Op: load.Txn, Write: txn, ID: r.writeID(txn.HashKey, 0)}
+	c := route.Call{Op: load.Txn, Write: txn, ID: r.writeID(txn.HashKey, 0, 0)}
 	switch err := r.call(ctx, &c); {
 	case err != nil:
 		return err
@@ -125,8 +82,10 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 		return unmet(txn.If)
 	case c.Status != kv.OK:
 		return errTooLarge.because("the batch reads or writes more than one transaction may; nothing was written")
+	case len(c.Outcome.Got) != kv.CountKind(txn.Then, kv.KindGet):
+		return errIDReused
 	}
-	got, now := c.Outcome.Got, uint32(r.now().Unix()-key.EpochUnix)
+	got, now := c.Outcome.Got, r.nowSec()
 	for i, o := range ops {
 		switch o.kind {
 		case kv.KindGet:
@@ -141,18 +100,18 @@ func (r *request) runAtomically(ctx context.Context, ops []*operation, outcomes 
 	return nil
 }
 
-func resultOf(o *operation, out *outcome, err error, base64 bool) resultJSON {
+func resultOf(o *operation, out *outcome, err error, f form) resultJSON {
 	if err != nil {
-		f := asFailure(err)
-		return resultJSON{Status: f.Status, Code: f.Code, Error: f.Message}
+		failed := asFailure(err)
+		return resultJSON{Status: failed.Status, Code: failed.Code, Error: failed.Message}
 	}
 	result := resultJSON{Status: http.StatusOK, valueJSON: valueJSON{Version: out.Version}}
-	switch o.kind {
-	case kv.KindGet:
-		result.Value, result.ValueBase64 = textOrBytes(out.Value, base64)
+	switch {
+	case o.kind == kv.KindGet || o.returns:
+		result.setValue(out.Value, f)
 		result.TTL = secondsLeft(&out.Record, out.now)
-	case kv.KindAdd:
-		result.Value, result.ValueBase64 = textOrBytes(strconv.AppendInt(nil, out.sum, 10), base64)
+	case o.kind == kv.KindAdd:
+		result.Value, result.ValueBase64 = textOrBytes(strconv.AppendInt(nil, out.sum, 10), f.base64)
 	default:
 		result.Status = http.StatusNoContent
 	}

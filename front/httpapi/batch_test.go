@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -126,4 +127,25 @@ func TestANullOrEmptyMemberDropsNoCondition(t *testing.T) {
 	}
 	require.Equal(t, "null", s.ok("GET records/a/b", "").body)
 	s.ok("POST batch", `{"operations": [{"op": "put", "hash_key": "null", "sort_key": "b", "value": "null"}]}`)
+}
+
+func TestOnlyAGetMayFindNoRecord(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	a := s.do("POST batch", `{"operations": [{"op": "get", "hash_key": "a", "sort_key": "b"},
+		{"op": "update", "hash_key": "a", "sort_key": "b", "set": "n = 1"}]}`)
+	require.Equal(t, http.StatusMultiStatus, a.status)
+	require.Equal(t, 1, decoded[resultsJSON](t, a).Failed)
+}
+
+func TestLargeBatchRunsEveryOperation(t *testing.T) {
+	s := newSite(t, gatetest.Options{Shards: 4})
+	const records = maxOperations / 2
+	var ops []string
+	for i := range maxOperations {
+		ops = append(ops, fmt.Sprintf(`{"op": "increment", "hash_key": "%d", "sort_key": "", "by": %[1]d}`, i%records))
+	}
+	got := decoded[resultsJSON](t, s.ok("POST batch", `{"operations": [`+strings.Join(ops, ",")+`]}`))
+	for i := range maxOperations {
+		require.Equal(t, fmt.Sprint(i%records*(1+i/records)), *got.Results[i].Value)
+	}
 }

@@ -37,6 +37,11 @@ type operationJSON struct {
 	Args   *jsontext.Value `json:"args"`
 	If     *string         `json:"if"`
 	IfArgs *jsontext.Value `json:"if_args"`
+	Create bool            `json:"create"`
+	Return bool            `json:"return"`
+
+	Document *jsontext.Value `json:"document"`
+	Decimal  bool            `json:"decimal"`
 }
 
 // boundedList is an array of at most maxOperations elements. It is nil only if its member is absent.
@@ -72,6 +77,9 @@ func unmarshal(body []byte, into any) error {
 		if errors.Is(e, jsonv2.ErrUnknownName) {
 			return errInvalid.because("the body has an unknown member at %s", e.JSONPointer)
 		}
+		if e.JSONPointer.LastToken() == "value" {
+			return errInvalid.because(`%s must be a string; a put takes any JSON as "document"`, e.JSONPointer)
+		}
 		return errInvalid.because("the body has a value of the wrong type or form at %q; see /api/v1/openapi.yaml", e.JSONPointer)
 	}
 	if err != nil {
@@ -101,6 +109,9 @@ func (r *request) parseBatch(body []byte) (ops []*operation, atomic bool, err er
 	return ops, b.Atomic, nil
 }
 
+// memberDepth is the depth of the members of an operation or a condition. Documents and parameters lie deeper.
+const memberDepth = 3
+
 // rejectNull names the place of the first null in valid JSON. The parser takes null for a member that is left
 // out, so a version that a program has failed to read would make a write unconditional.
 func rejectNull(body []byte) error {
@@ -109,11 +120,24 @@ func rejectNull(body []byte) error {
 	}
 	d := jsontext.NewDecoder(bytes.NewBuffer(body))
 	for token, err := d.ReadToken(); err == nil; token, err = d.ReadToken() {
-		if token.Kind() == 'n' {
+		if token.Kind() == 'n' && d.StackDepth() <= memberDepth {
 			return errInvalid.because("the body has null at %q; give a value, or leave the member out", d.StackPointer())
 		}
 	}
 	return nil
+}
+
+// value returns the value of a put. A document is stored without its white space.
+func (j *operationJSON) value() (value []byte, given bool, _ error) {
+	value, given, err := fromMembers("value", j.Value, j.ValueBase64)
+	if j.Document == nil {
+		return value, given, err
+	}
+	if given {
+		return nil, true, errInvalid.because("give a value or a document, not both")
+	}
+	err = j.Document.Compact()
+	return *j.Document, true, err
 }
 
 var kindOfOp = map[string]kv.Kind{"get": kv.KindGet, "put": kv.KindPut, "delete": kv.KindRemove, "increment": kv.KindAdd, "update": kv.KindPatch}
@@ -121,8 +145,11 @@ var kindOfOp = map[string]kv.Kind{"get": kv.KindGet, "put": kv.KindPut, "delete"
 func (r *request) operationOf(j *operationJSON) (*operation, error) {
 	hashKey, hasHashKey, hashKeyErr := fromMembers("hash_key", j.HashKey, j.HashKeyBase64)
 	sortKey, hasSortKey, sortKeyErr := fromMembers("sort_key", j.SortKey, j.SortKeyBase64)
-	value, hasValue, valueErr := fromMembers("value", j.Value, j.ValueBase64)
-	o := &operation{kind: kindOfOp[j.Op], hashKey: hashKey, sortKey: sortKey, value: value, by: 1}
+	value, hasValue, valueErr := j.value()
+	o := &operation{
+		kind: kindOfOp[j.Op], hashKey: hashKey, sortKey: sortKey, value: value, by: 1,
+		decimal: j.Decimal, creates: j.Create, returns: j.Return,
+	}
 	switch err := errors.Join(hashKeyErr, sortKeyErr, valueErr); {
 	case err != nil:
 		return nil, err
@@ -131,9 +158,11 @@ func (r *request) operationOf(j *operationJSON) (*operation, error) {
 	case !hasHashKey || !hasSortKey:
 		return nil, errInvalid.because(`hash_key and sort_key must both be given; the empty key is ""`)
 	case hasValue != (o.kind == kv.KindPut):
-		return nil, errInvalid.because("a put needs a value, and no other operation takes one")
-	case j.By != nil && o.kind != kv.KindAdd:
-		return nil, errInvalid.because("only an increment takes by")
+		return nil, errInvalid.because("a put needs a value or a document, and no other operation takes one")
+	case (j.By != nil || j.Decimal) && o.kind != kv.KindAdd:
+		return nil, errInvalid.because("only an increment takes by and decimal")
+	case (j.Create || j.Return) && o.kind != kv.KindPatch:
+		return nil, errInvalid.because("only an update takes create and return")
 	case j.TTL != nil && o.kind != kv.KindPut && o.kind != kv.KindAdd:
 		return nil, errInvalid.because("only a put or an increment takes a ttl")
 	case j.TTL != nil && (*j.TTL < 1 || *j.TTL > maxTTL):

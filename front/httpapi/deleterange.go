@@ -35,7 +35,11 @@ func (r *request) deleteRange(ctx context.Context) error {
 	if below, within := bytes.CutPrefix(q.Upper, head); within {
 		m.Value = below
 	}
-	c := route.Call{Op: load.Txn, Needs: acl.Write, Write: &kv.Txn{HashKey: q.HashKey, Then: []kv.Mutation{m}}, ID: r.writeID(q.HashKey, 0)}
+	id, err := r.soleWriteID(ctx, q.HashKey, string(m.SortKey), string(m.Value))
+	if err != nil {
+		return err
+	}
+	c := route.Call{Op: load.Txn, Needs: acl.Write, Write: &kv.Txn{HashKey: q.HashKey, Then: []kv.Mutation{m}}, ID: id}
 	kv.UseLazy(c.Write, r.gate.ReleaseLevel())
 	if err := r.call(ctx, &c); err != nil {
 		return err

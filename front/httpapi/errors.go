@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
@@ -45,6 +46,7 @@ var (
 	errNotUpdated      = failure{Status: http.StatusConflict, Code: "not_updated"}
 	errFenced          = failure{Status: http.StatusConflict, Code: "fenced", Message: "the worker has lost its share, and its changes will come again; poll for a new share"}
 	errChangesLost     = failure{Status: http.StatusGone, Code: "changes_lost"}
+	errUntimely        = failure{Status: http.StatusConflict, Code: "untimely"}
 	errMethod          = failure{Status: http.StatusMethodNotAllowed, Code: "wrong_method"}
 	errNotANumber      = failure{Status: http.StatusConflict, Code: "not_a_number", Message: "the value is not an integer, or the sum does not fit in 64 bits"}
 	errCancelled       = failure{Status: http.StatusConflict, Code: "cancelled", Message: "a question about its outcome has cancelled this id; use another"}
@@ -58,6 +60,9 @@ var (
 	errOutcomeUnknown  = failure{Status: http.StatusGatewayTimeout, Code: "outcome_unknown"}
 	errNoSpace         = failure{Status: http.StatusInsufficientStorage, Code: "no_space"}
 )
+
+var errTableReplaced = failure{Status: http.StatusConflict, Code: "table_replaced",
+	Message: "the table has been swapped, renamed or dropped, and another table has taken its place; begin anew"}
 
 var failureOfClass = map[error]failure{
 	kv.ErrNotLeader: errUnavailable, kv.ErrBusy: errUnavailable, kv.ErrForeign: errUnavailable, kv.ErrOutdated: errUnavailable,
@@ -75,6 +80,8 @@ func fromGate(err error) error {
 		return errKeyReused
 	case errors.Is(err, kv.ErrResultsLost):
 		return errResultsLost
+	case route.IsReplaced(err):
+		return errTableReplaced
 	case errors.Is(err, route.ErrNoTable):
 		f = errNoTable
 	case errors.Is(err, auth.ErrQuota):
@@ -108,8 +115,13 @@ func asFailure(err error) failure {
 	return f
 }
 
+// releaseHeader comes with every error. Servers up to 0.11 lack it, by which a client can tell that a request was
+// refused for being too new.
+const releaseHeader = "Arion-Release"
+
 func writeError(w http.ResponseWriter, err error) {
 	f := asFailure(err)
+	w.Header().Set(releaseHeader, version.Release)
 	switch f.Status {
 	case http.StatusUnauthorized:
 		w.Header().Set("WWW-Authenticate", `Basic realm="arion", Bearer realm="arion"`)

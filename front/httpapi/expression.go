@@ -62,7 +62,7 @@ func encode[T interface{ Encoded() []byte }](e expression, parse func(string, ..
 	return parsed.Encoded(), nil
 }
 
-// takeExpressions gives an operation its update and its condition. An update needs a record.
+// takeExpressions gives an operation its update and its condition.
 func (o *operation) takeExpressions(set, condition expression) error {
 	update, err := encode(set, expr.ParseUpdate)
 	switch {
@@ -72,7 +72,9 @@ func (o *operation) takeExpressions(set, condition expression) error {
 		return errInvalid.because("an update needs set, and no other operation takes it")
 	case update != nil:
 		o.value = update
-		o.require(kv.IfExists)
+		if !o.creates {
+			o.require(kv.IfExists)
+		}
 	}
 	filter, err := encode(condition, expr.ParseFilter)
 	if filter != nil {
@@ -84,19 +86,29 @@ func (o *operation) takeExpressions(set, condition expression) error {
 // update changes fields of a JSON value.
 func (r *request) update(ctx context.Context) error {
 	o, err := r.operation(kv.KindPatch)
-	if err == nil {
-		err = o.takeExpressions(r.params.expression("set", "args"), r.params.expression("if", "if_args"))
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = o.check()
+	if o.creates, err = r.params.flag("create"); err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = r.run(ctx, o)
+	if o.returns, err = r.params.flag("return"); err != nil {
+		return err
 	}
-	if err == nil {
+	if err := o.takeExpressions(r.params.expression("set", "args"), r.params.expression("if", "if_args")); err != nil {
+		return err
+	}
+	updated, err := r.run(ctx, o)
+	if err != nil {
+		return err
+	}
+	r.describe(&updated)
+	if o.returns {
+		writeBody(r.w, http.StatusOK, "application/json", updated.Value)
+	} else {
 		r.w.WriteHeader(http.StatusNoContent)
 	}
-	return err
+	return nil
 }
 
 // failureOfUpdate explains why an update does not apply to its record.

@@ -36,6 +36,8 @@ type Options struct {
 	Now func() time.Time
 	// MaxBytes bounds the memory of all requests and answers in progress.
 	MaxBytes int64
+	// Admin, if set, answers the requests that create, list and drop tables and indexes.
+	Admin http.Handler
 }
 
 // Handler answers the requests for records. It must get them before any http.ServeMux does,
@@ -45,6 +47,7 @@ type Handler struct {
 	router *route.Router
 	now    func() time.Time
 	memory *semaphore.Weighted
+	admin  http.Handler
 
 	layouts   layouts
 	delegates auth.Delegates // the clients for whom other servers ask
@@ -53,7 +56,7 @@ type Handler struct {
 // New returns a Handler.
 func New(o Options) *Handler {
 	maxBytes := max(o.MaxBytes, 2*maxBody) // the largest request must fit
-	h := &Handler{gate: o.Gate, router: o.Router, now: o.Now, memory: semaphore.NewWeighted(maxBytes)}
+	h := &Handler{gate: o.Gate, router: o.Router, now: o.Now, admin: o.Admin, memory: semaphore.NewWeighted(maxBytes)}
 	o.Router.Answer(feedTopic, h.answerFeedCall)
 	return h
 }
@@ -61,7 +64,7 @@ func New(o Options) *Handler {
 // Before returns a handler that serves records and leaves all other paths to next.
 func (h *Handler) Before(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, listen.RecordsPath) {
+		if strings.HasPrefix(r.URL.Path, listen.RecordsPath) || r.URL.Path == tablesPath {
 			h.ServeHTTP(w, r)
 			return
 		}
@@ -106,15 +109,36 @@ func (r *request) serve(ctx context.Context) error {
 	if err := r.params.allowOnly(e.params); err != nil {
 		return err
 	}
-	maxAge, err := r.params.integer("max_age_ms", 0, 0, math.MaxInt32)
-	if err := cmp.Or(err, r.takeIdempotencyKey()); err != nil {
+	if err := r.takeIdempotencyKey(); err != nil {
 		return err
 	}
-	r.maxAge = time.Duration(maxAge) * time.Millisecond
 	if err := r.reserveMemory(ctx); err != nil {
 		return err
 	}
+	if e.members != nil {
+		if err := r.takeMembers(e.members); err != nil {
+			return err
+		}
+	}
+	if err := r.takeCommonParams(); err != nil {
+		return err
+	}
 	return e.serve(r, ctx)
+}
+
+// takeCommonParams reads the parameters that mean the same for every endpoint that has them.
+func (r *request) takeCommonParams() error {
+	maxAge, maxAgeErr := r.params.integer("max_age_ms", 0, 0, math.MaxInt32)
+	tableID, tableIDErr := r.params.integer("table_id", 0, 1, math.MaxInt32)
+	base64, base64Err := r.params.flag("base64")
+	documents, documentsErr := r.params.flag("documents")
+	if err := cmp.Or(maxAgeErr, tableIDErr, base64Err, documentsErr); err != nil {
+		return err
+	}
+	r.maxAge = time.Duration(maxAge) * time.Millisecond
+	r.tableID = int32(tableID)
+	r.form = form{base64: base64, documents: documents}
+	return r.takeWriteID()
 }
 
 // authenticate sets r.who. An Authorization header takes precedence over the connection's

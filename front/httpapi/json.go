@@ -1,10 +1,13 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/http"
 	"strconv"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/arionkv/arion/kv"
 )
@@ -25,9 +28,28 @@ type recordJSON struct {
 type valueJSON struct {
 	Value       *string `json:"value,omitempty"`
 	ValueBase64 *[]byte `json:"value_base64,omitempty"`
+	// Document takes the place of the other two; see form.
+	Document json.RawMessage `json:"document,omitempty"`
 	// Version is a string, because JavaScript rounds large numbers.
 	Version uint64  `json:"version,omitempty,string"`
 	TTL     *uint32 `json:"ttl,omitempty"`
+}
+
+// form is how a client wants keys and values written.
+type form struct {
+	base64    bool // also text is written in base64
+	documents bool // a value that is JSON is written as it is, in the member "document"
+}
+
+func (f form) isDocument(value []byte) bool { return f.documents && jsontext.Value(value).IsValid() }
+
+// setValue copies a value into the member that suits it.
+func (v *valueJSON) setValue(value []byte, f form) {
+	if f.isDocument(value) {
+		v.Document = bytes.Clone(value)
+		return
+	}
+	v.Value, v.ValueBase64 = textOrBytes(value, f.base64)
 }
 
 // textOrBytes returns b for one of the two members. base64 selects the second even for text.

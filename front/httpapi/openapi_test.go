@@ -2,14 +2,14 @@ package httpapi
 
 import (
 	"maps"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
+
+	"github.com/arionkv/arion/test/openapi"
 )
 
 type schema struct {
@@ -22,6 +22,7 @@ type content struct {
 }
 
 type described struct {
+	OperationID string `yaml:"operationId"`
 	Parameters  []struct{ Name, In string }
 	RequestBody content `yaml:"requestBody"`
 	Responses   map[string]content
@@ -29,19 +30,21 @@ type described struct {
 
 func TestOpenAPIHasEveryEndpointParameterAndMember(t *testing.T) {
 	const table = "/tables/{table}/"
-	text, err := os.ReadFile("../../console/web/openapi.yaml")
-	require.NoError(t, err)
 	var api struct {
 		Paths map[string]map[string]described
 	}
-	require.NoError(t, yaml.Unmarshal(text, &api))
-	maps.DeleteFunc(api.Paths, func(path string, _ map[string]described) bool { return !strings.HasPrefix(path, table) })
-	require.Len(t, api.Paths, len(resources))
-	for path, methods := range resources {
-		require.Len(t, api.Paths[table+path], len(methods), path)
+	openapi.Load(t, &api)
+	served := map[string]resource{"/tables": allTables}
+	for _, p := range patterns {
+		served[strings.TrimSuffix(table+strings.Join(p.segments, "/"), "/")] = p.resource
+	}
+	maps.DeleteFunc(api.Paths, func(path string, _ map[string]described) bool { return !strings.HasPrefix(path, "/tables") })
+	require.ElementsMatch(t, slices.Collect(maps.Keys(served)), slices.Collect(maps.Keys(api.Paths)))
+	for path, methods := range served {
+		require.Len(t, api.Paths[path], len(methods), path)
 		for method, e := range methods {
 			var names []string
-			for _, p := range api.Paths[table+path][strings.ToLower(method)].Parameters {
+			for _, p := range api.Paths[path][strings.ToLower(method)].Parameters {
 				if p.In != "header" && p.Name != "table" {
 					names = append(names, p.Name)
 				}
@@ -50,6 +53,9 @@ func TestOpenAPIHasEveryEndpointParameterAndMember(t *testing.T) {
 				return strings.Contains(path, "{hash_key}") && strings.HasPrefix(name, "hash_key_")
 			})
 			require.ElementsMatch(t, want, names, "%s %s", method, path)
+			if e.members != nil {
+				requireBody(t, e.members, api.Paths[path][strings.ToLower(method)].RequestBody)
+			}
 		}
 	}
 	batch, transaction := api.Paths[table+"batch"]["post"], api.Paths[table+"transaction"]["post"]
@@ -62,6 +68,7 @@ func TestOpenAPIHasEveryEndpointParameterAndMember(t *testing.T) {
 
 		reflect.TypeFor[transactionJSON](): transaction.RequestBody,
 		reflect.TypeFor[committedJSON]():   transaction.Responses["200"],
+		reflect.TypeFor[identityJSON]():    api.Paths[table+"identity"]["get"].Responses["200"],
 		reflect.TypeFor[doneJSON]():        api.Paths[table+"transaction/outcome"]["post"].Responses["200"],
 	} {
 		requireMembers(t, of, c.Content["application/json"].Schema)
@@ -69,7 +76,7 @@ func TestOpenAPIHasEveryEndpointParameterAndMember(t *testing.T) {
 }
 
 func requireMembers(t *testing.T, of reflect.Type, s *schema) {
-	if of.Kind() == reflect.Slice {
+	if of.Kind() == reflect.Slice && of.Elem().Kind() != reflect.Uint8 {
 		requireMembers(t, of.Elem(), s.Items)
 	}
 	if of.Kind() != reflect.Struct {
@@ -84,5 +91,29 @@ func requireMembers(t *testing.T, of reflect.Type, s *schema) {
 	require.ElementsMatch(t, slices.Collect(maps.Keys(members)), slices.Collect(maps.Keys(s.Properties)), of.Name())
 	for name, member := range members {
 		requireMembers(t, member, s.Properties[name])
+	}
+}
+
+func requireBody(t *testing.T, members []string, body content) {
+	want := slices.Clone(members)
+	for _, name := range members {
+		if isKeyParam(name) {
+			want = append(want, name+"_base64")
+		}
+	}
+	require.ElementsMatch(t, want, slices.Collect(maps.Keys(body.Content["application/json"].Schema.Properties)))
+}
+
+func TestEveryOperationHasAnIDOfItsOwn(t *testing.T) {
+	var api struct {
+		Paths map[string]map[string]described
+	}
+	openapi.Load(t, &api)
+	taken := map[string]bool{"": true}
+	for path, methods := range api.Paths {
+		for method, operation := range methods {
+			require.False(t, taken[operation.OperationID], "%s %s", method, path)
+			taken[operation.OperationID] = true
+		}
 	}
 }

@@ -1,8 +1,10 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
+	"sync"
 
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/kv"
@@ -22,7 +24,9 @@ type operation struct {
 	expire, ttl      uint32 // see kv.Put
 	by               int64
 	conditions       []kv.Condition // all on this record
-	place            int            // among the writes of its hash key in a batch
+	id               kv.WriteID
+	decimal          bool // an increment reads no octal or hexadecimal numbers
+	creates, returns bool // an update creates a missing record; it returns the record
 }
 
 // outcome is what an operation that succeeded has found or left.
@@ -51,8 +55,16 @@ func (o *operation) requireVersion(version uint64) {
 	o.conditions = append(o.conditions, kv.Condition{Test: kv.IfVersion, SortKey: o.sortKey, Operand: binary.BigEndian.AppendUint64(nil, version)})
 }
 
-func (o *operation) mutation() kv.Mutation {
-	return kv.Mutation{Kind: o.kind, SortKey: o.sortKey, Value: o.value, Expire: o.expire, TTL: o.ttl}
+// mutations returns the operation as the steps of a transaction.
+func (o *operation) mutations() []kv.Mutation {
+	m := kv.Mutation{Kind: o.kind, SortKey: o.sortKey, Value: o.value, Expire: o.expire, TTL: o.ttl}
+	if o.kind == kv.KindAdd {
+		m.Delta = o.by
+	}
+	if o.returns {
+		return []kv.Mutation{m, {Kind: kv.KindGet, SortKey: o.sortKey}}
+	}
+	return []kv.Mutation{m}
 }
 
 func (o *operation) storedKey() []byte { return key.AppendStored(nil, o.hashKey, o.sortKey) }
@@ -69,23 +81,35 @@ func (o *operation) check() error {
 	switch {
 	case len(o.conditions) > 0 && (o.kind == kv.KindAdd || o.kind == kv.KindGet):
 		return errInvalid.because("a condition is possible only for a put, an update, a delete or a change of the TTL")
-	case len(o.hashKey) == 0 && (len(o.conditions) > 0 || o.kind == kv.KindExpire):
-		return errInvalid.because("a condition or a change of the TTL needs a hash key that is not empty")
+	case len(o.hashKey) == 0 && (len(o.conditions) > 0 || o.kind == kv.KindExpire || o.kind == kv.KindPatch):
+		return errInvalid.because("an update, a condition or a change of the TTL needs a hash key that is not empty")
 	}
 	return checkHashKey(o.hashKey)
 }
 
-// run carries out an operation that has passed check.
-func (r *request) run(ctx context.Context, o *operation) (outcome, error) {
-	c := o.call()
-	if c.Op.Write() {
-		c.ID = r.writeID(o.hashKey, o.place)
+// operationCalls has calls for operation.prepare. They are large, and keep their buffers.
+var operationCalls = sync.Pool{New: func() any { return new(route.Call) }}
+
+// run carries out the only operation of a request. It must have passed check.
+func (r *request) run(ctx context.Context, o *operation) (_ outcome, err error) {
+	if o.kind != kv.KindGet {
+		if o.id, err = r.soleWriteID(ctx, o.hashKey, string(o.sortKey)); err != nil {
+			return outcome{}, err
+		}
 	}
-	kv.UseKeepPermanent(c.Write, r.gate.ReleaseLevel())
-	switch err := r.call(ctx, c); {
-	case err != nil:
+	c := operationCalls.Get().(*route.Call)
+	defer operationCalls.Put(c)
+	o.prepare(c, r.gate.ReleaseLevel())
+	if err := r.call(ctx, c); err != nil {
 		return outcome{}, err
-	case c.Status == kv.NotFound, c.Status == kv.Unmet && (len(o.conditions) == 0 || o.kind == kv.KindPatch && len(o.conditions) == 1):
+	}
+	return r.outcomeOf(o, c)
+}
+
+// outcomeOf interprets a call that was carried out. The result shares no memory with it.
+func (r *request) outcomeOf(o *operation, c *route.Call) (outcome, error) {
+	switch {
+	case c.Status == kv.NotFound, c.Status == kv.Unmet && !o.conditional():
 		return outcome{}, errNoRecord
 	case c.Status == kv.Unmet:
 		return outcome{}, unmet(o.conditions)
@@ -96,31 +120,63 @@ func (r *request) run(ctx context.Context, o *operation) (outcome, error) {
 	case c.Status != kv.OK:
 		return outcome{}, errInvalid.because("the table does not accept this operation")
 	}
-	if _, isTxn := c.Write.(*kv.Txn); isTxn && o.kind != kv.KindRemove {
-		c.Record.Version = c.Outcome.Version
+	out := outcome{Record: c.Record, now: c.NowSec, sum: c.Outcome.Sum}
+	if o.returns {
+		if len(c.Outcome.Got) != 1 {
+			return outcome{}, errIDReused
+		}
+		out.Record, out.now = c.Outcome.Got[0].Record, r.nowSec()
 	}
-	return outcome{Record: c.Record, now: c.NowSec, sum: c.Outcome.Sum}, nil
+	if _, ok := c.Write.(*kv.Txn); ok && o.kind != kv.KindRemove {
+		out.Version = c.Outcome.Version
+	}
+	out.Value = bytes.Clone(out.Value)
+	return out, nil
 }
 
-// call translates the operation. Most writes become a transaction. Even a plain put needs one for its ETag: puts
-// in the same log entry share a version, whereas a write that follows a transaction on its record gets a new one.
-func (o *operation) call() *route.Call {
+// nowSec returns the cluster's time in seconds since key.EpochUnix.
+func (r *request) nowSec() uint32 { return uint32(r.now().Unix() - key.EpochUnix) }
+
+// conditional reports whether the client has given a condition. An update may also have the one that its record exists.
+func (o *operation) conditional() bool {
+	if o.kind == kv.KindPatch && !o.creates {
+		return len(o.conditions) > 1
+	}
+	return len(o.conditions) > 0
+}
+
+// prepare translates the operation into c, which may have been used for another.
+//
+// Most writes become a transaction. Even a plain put needs one for its ETag: puts in the same log entry share a
+// version, whereas a write that follows a transaction on its record gets a new one.
+func (o *operation) prepare(c *route.Call, level int32) {
+	c.ID, c.Needs = o.id, 0
+	c.Key, c.Write = nil, nil
 	switch {
 	case o.kind == kv.KindGet:
-		return &route.Call{Op: load.Get, Key: o.storedKey()}
+		c.Op, c.Key = load.Get, o.storedKey()
 	case o.kind == kv.KindAdd:
-		return &route.Call{Op: load.Incr, Write: &kv.Add{Key: o.storedKey(), Delta: o.by, Expire: o.expire, TTL: o.ttl, KeepExpire: o.expire == 0}}
+		c.Op = load.Incr
+		c.Write = &kv.Add{
+			Key: o.storedKey(), Delta: o.by, Decimal: o.decimal, Expire: o.expire, TTL: o.ttl, KeepExpire: o.expire == 0,
+		}
 	case o.kind == kv.KindRemove && len(o.conditions) == 0:
-		return &route.Call{Op: load.Remove, Write: &kv.Remove{Key: o.storedKey()}}
+		c.Op, c.Write = load.Remove, &kv.Remove{Key: o.storedKey()}
 	case len(o.hashKey) == 0:
-		return &route.Call{Op: load.Put, Write: &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.expire, TTL: o.ttl}}
+		c.Op, c.Write = load.Put, &kv.Put{Key: o.storedKey(), Value: o.value, Expire: o.expire, TTL: o.ttl}
+	case o.kind == kv.KindPut && len(o.conditions) == 0:
+		c.Op, c.Write = load.Put, o.txn()
+		c.Needs = acl.Write
+	default:
+		c.Op, c.Write = load.Txn, o.txn()
 	}
-	txn := &kv.Txn{HashKey: o.hashKey, If: o.conditions, Then: []kv.Mutation{o.mutation()}}
-	switch {
-	case o.kind == kv.KindExpire:
+	kv.UseKeepPermanent(c.Write, level)
+}
+
+func (o *operation) txn() *kv.Txn {
+	txn := &kv.Txn{HashKey: o.hashKey, If: o.conditions, Then: o.mutations()}
+	if o.kind == kv.KindExpire {
 		txn.If = append([]kv.Condition{{Test: kv.IfExists, SortKey: o.sortKey}}, o.conditions...)
-	case len(o.conditions) == 0:
-		return &route.Call{Op: load.Put, Needs: acl.Write, Write: txn}
 	}
-	return &route.Call{Op: load.Txn, Write: txn}
+	return txn
 }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"maps"
 	"net/url"
 	"slices"
@@ -27,9 +28,13 @@ func parseQuery(query string) (params, error) {
 	return p, nil
 }
 
-// addFromPath adds the escaped segments of a path.
-func (p params) addFromPath(segments map[string]string) (err error) {
-	for name, segment := range segments {
+// addFromPath adds the escaped segments of a path that stand for the parameters of its pattern.
+func (p params) addFromPath(pattern, segments []string) (err error) {
+	for i, segment := range segments {
+		if !isParameter(pattern[i]) {
+			continue
+		}
+		name := strings.Trim(pattern[i], "{}")
 		if p.has(name) {
 			return errInvalid.because("%s is given in both the path and the query", name)
 		}
@@ -45,7 +50,8 @@ func (p params) addFromPath(segments map[string]string) (err error) {
 func (p params) allowOnly(known []string) error {
 	for _, name := range slices.Sorted(maps.Keys(p)) {
 		if !slices.Contains(known, name) {
-			return errInvalid.because("unknown parameter %q; this request takes %s", name, strings.Join(known, ", "))
+			return errInvalid.because("unknown parameter %q; this request takes %s",
+				name, cmp.Or(strings.Join(known, ", "), "none"))
 		}
 	}
 	return nil

@@ -79,6 +79,7 @@ func (r *request) prepareQuery(ctx context.Context, q query.Query) (_ *query.Run
 	if err != nil {
 		return nil, fromGate(err)
 	}
+	r.tableID = t.ID
 	ask := func(ctx context.Context, s *kv.Select) (query.Answer, error) { return r.askShard(ctx, t.ID, s) }
 	return query.New(query.Table{Name: r.table, Layout: r.layouts.of(t.ID), Ask: ask}, q)
 }

@@ -81,6 +81,6 @@ func TestQueryStaysWithItsTableDuringASwap(t *testing.T) {
 	s.Change(func(c *arion.TableConfig) { c.Name = "former" })
 	_, err = run.Count(t.Context())
 	f, _ := errors.AsType[failure](err)
-	require.Equal(t, errUnavailable.Code, f.Code)
+	require.Equal(t, errTableReplaced.Code, f.Code)
 	require.Contains(t, f.Message, "another table has taken its place")
 }

@@ -26,7 +26,7 @@ func (r *request) operation(kind kv.Kind) (*operation, error) {
 	o := &operation{kind: kind, hashKey: []byte(r.params["hash_key"]), sortKey: []byte(r.params["sort_key"])}
 	if kind == kv.KindPut {
 		o.value, err = r.body()
-	} else {
+	} else if kind != kv.KindPatch { // the body of an update has become parameters
 		err = r.refuseBody()
 	}
 	if err == nil && kind != kv.KindGet {
@@ -49,10 +49,7 @@ func (r *request) get(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.w.Header().Set("ETag", etag(found.Version))
-	if left := secondsLeft(&found.Record, found.now); left != nil {
-		r.w.Header().Set(ttlHeader, strconv.FormatUint(uint64(*left), 10))
-	}
+	r.describe(&found)
 	switch ifMatch := entityTags(r.http.Header, "If-Match"); {
 	case len(ifMatch) > 0 && !matches(ifMatch, found.Version):
 		return errPrecondition
@@ -62,6 +59,14 @@ func (r *request) get(ctx context.Context) error {
 		writeBody(r.w, http.StatusOK, "application/octet-stream", found.Value)
 	}
 	return nil
+}
+
+// describe sets the headers with a record's version and TTL.
+func (r *request) describe(record *outcome) {
+	r.w.Header().Set("ETag", etag(record.Version))
+	if left := secondsLeft(&record.Record, record.now); left != nil {
+		r.w.Header().Set(ttlHeader, strconv.FormatUint(uint64(*left), 10))
+	}
 }
 
 func (r *request) put(ctx context.Context) error { return r.write(ctx, kv.KindPut) }
@@ -102,6 +107,9 @@ func (r *request) increment(ctx context.Context) error {
 		return err
 	}
 	if o.by, err = r.params.integer("by", 1, math.MinInt64, math.MaxInt64); err != nil {
+		return err
+	}
+	if o.decimal, err = r.params.flag("decimal"); err != nil {
 		return err
 	}
 	added, err := r.run(ctx, o)

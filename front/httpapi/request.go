@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -33,6 +34,10 @@ type request struct {
 	table  string
 	params params
 	maxAge time.Duration // of its reads
+	form   form
+
+	tableID  int32      // unless 0, the id that table must stand for
+	writeIDs kv.WriteID // unless zero, the client's id for the first operation
 
 	key         string // see idempotencyHeader
 	fingerprint uint64
@@ -118,17 +123,40 @@ func (r *request) refuseBody() error {
 	return err
 }
 
+var errOutOfTime = errUnavailable.because("the request ran out of time before this step, which was not carried out")
+
 // call runs c on the request's table in the name of its caller.
 func (r *request) call(ctx context.Context, c *route.Call) error {
 	if ctx.Err() != nil {
-		return errUnavailable.because("the request ran out of time before this step, which was not carried out")
+		return errOutOfTime
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	c.Who, c.Peer, c.Table, c.Afford = r.who, r.http.RemoteAddr, route.Named(r.table), r.afford
+	r.address(ctx, c)
+	_ = r.router.Do(ctx, c) // c has the error too
+	return failureOf(c)
+}
+
+// address fills in what all calls of the request have in common.
+func (r *request) address(ctx context.Context, c *route.Call) {
+	c.Who = r.who
+	c.Peer = r.http.RemoteAddr
+	c.Table = route.Named(r.table)
+	c.OnlyTable(r.tableID)
+	c.Afford = r.afford
 	c.MaxAge = r.maxAge
-	if err := r.router.Do(ctx, c); err != nil {
-		return fromGate(err)
+	c.FixedID = !r.writeIDs.IsZero()
+	c.Deadline = time.Now().Add(callTimeout)
+	if end, ok := ctx.Deadline(); ok && end.Before(c.Deadline) {
+		c.Deadline = end
 	}
-	return fromStatus(c.Status)
+}
+
+// failureOf returns what has kept a finished call from being carried out, or nil.
+func failureOf(c *route.Call) error {
+	switch {
+	case c.Err == nil:
+		return fromStatus(c.Status)
+	case c.FixedID && errors.Is(c.Err, kv.ErrUntimely):
+		return errUntimely.because("the time of write_id is too far from the cluster's; GET identity tells that time")
+	}
+	return fromGate(c.Err)
 }

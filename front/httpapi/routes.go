@@ -3,65 +3,101 @@ package httpapi
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/internal/listen"
 )
 
+// tablesPath lists the tables.
+var tablesPath = strings.TrimSuffix(listen.RecordsPath, "/")
+
 // endpoint is one method of a resource.
 type endpoint struct {
-	serve  func(*request, context.Context) error
-	params []string // all that it takes, in the path or in the query
+	serve   func(*request, context.Context) error
+	params  []string // all that it takes, in the path or in the query
+	members []string // the parameters that it takes in a JSON body
+}
+
+// takes returns an endpoint with some lists of parameters.
+func takes(serve func(*request, context.Context) error, params ...[]string) endpoint {
+	return endpoint{serve: serve, params: slices.Concat(params...)}
+}
+
+func (e endpoint) withBody(members ...[]string) endpoint {
+	e.members = slices.Concat(members...)
+	return e
 }
 
 // resource has the endpoints of one path, by method.
 type resource map[string]endpoint
 
+// Lists of parameters.
 var (
+	keyParams   = []string{"hash_key", "sort_key"}
+	tableParams = []string{"table_id"}
+	readParams  = []string{"table_id", "max_age_ms"}
+	writeParams = []string{"table_id", "write_id", "retry"}
+	formParams  = []string{"base64", "documents"}
+	pageParams  = []string{"limit", "cursor", "reverse", "keys_only"}
+
+	updateParams = []string{"hash_key", "sort_key", "set", "args", "if", "if_args", "create", "return"}
 	filterParams = []string{
 		"hash_key", "hash_key_prefix", "hash_key_suffix", "hash_key_contains",
 		"sort_key_from", "sort_key_below", "sort_key_prefix", "sort_key_suffix", "sort_key_contains",
 	}
-
-	oneUpdate = resource{"POST": {(*request).update, []string{"hash_key", "sort_key", "set", "args", "if", "if_args"}}}
-	oneRecord = resource{
-		"GET":    {(*request).get, []string{"hash_key", "sort_key", "max_age_ms"}},
-		"PUT":    {(*request).put, []string{"hash_key", "sort_key", "ttl"}},
-		"PATCH":  {(*request).patch, []string{"hash_key", "sort_key", "ttl"}},
-		"DELETE": {(*request).delete, []string{"hash_key", "sort_key"}},
-	}
-	oneCounter  = resource{"POST": {(*request).increment, []string{"hash_key", "sort_key", "by", "ttl"}}}
-	manyRecords = resource{
-		"GET":    {(*request).list, append([]string{"limit", "cursor", "reverse", "keys_only", "base64", "max_age_ms"}, filterParams...)},
-		"DELETE": {(*request).deleteRange, append([]string{"hash_key", "all"}, rangeParams...)},
-	}
 )
 
-// resources are the paths below that of a table. A segment in braces is a parameter. Paths without
+var (
+	oneRecord = resource{
+		"GET":    takes((*request).get, keyParams, readParams),
+		"PUT":    takes((*request).put, keyParams, []string{"ttl"}, writeParams),
+		"PATCH":  takes((*request).patch, keyParams, []string{"ttl"}, writeParams),
+		"DELETE": takes((*request).delete, keyParams, writeParams),
+	}
+	oneUpdate   = resource{"POST": takes((*request).update, updateParams, writeParams).withBody(updateParams)}
+	oneCounter  = resource{"POST": takes((*request).increment, keyParams, []string{"by", "ttl", "decimal"}, writeParams)}
+	manyRecords = resource{
+		"GET":    takes((*request).list, filterParams, pageParams, formParams, readParams),
+		"DELETE": takes((*request).deleteRange, []string{"hash_key", "all"}, rangeParams, writeParams),
+	}
+
+	allTables = resource{"GET": administers(acl.List)}
+)
+
+// resources are the paths below a table's. A segment in braces is a parameter. Paths without
 // one take the keys in the query, since clients rewrite a path segment that is empty, "." or "..".
 var resources = map[string]resource{
-	"record":                        oneRecord,
-	"record/increment":              oneCounter,
-	"records":                       manyRecords,
-	"records/{hash_key}":            manyRecords,
-	"records/{hash_key}/{sort_key}": oneRecord,
+	"record":           oneRecord,
+	"record/increment": oneCounter,
+	"record/update":    oneUpdate,
+
+	"records":            manyRecords,
+	"records/{hash_key}": manyRecords,
+
+	"records/{hash_key}/{sort_key}":           oneRecord,
 	"records/{hash_key}/{sort_key}/increment": oneCounter,
-	"count":               {"GET": {(*request).count, append([]string{"max_age_ms"}, filterParams...)}},
-	"batch":               {"POST": {(*request).batch, []string{"base64", "max_age_ms"}}},
-	"transaction":         {"POST": {(*request).transaction, []string{"base64"}}},
-	"transaction/outcome": {"POST": {(*request).transactionOutcome, []string{"id"}}},
+	"records/{hash_key}/{sort_key}/update":    oneUpdate,
 
-	"record/update":                        oneUpdate,
-	"records/{hash_key}/{sort_key}/update": oneUpdate,
-	"query":                                {"GET": {(*request).query, append([]string{"fields", "limit", "cursor", "reverse", "keys_only", "base64"}, queryParams...)}},
-	"query/count":                          {"GET": {(*request).queryCount, queryParams}},
+	"batch":               {"POST": takes((*request).batch, formParams, []string{"max_age_ms"}, writeParams)},
+	"transaction":         {"POST": takes((*request).transaction, formParams, tableParams)},
+	"transaction/outcome": {"POST": takes((*request).transactionOutcome, []string{"id"}, tableParams)},
+	"identity":            {"GET": takes((*request).identity)},
 
-	"changes":               {"POST": onFeed((*feedRequest).follow, "start", "limit", "wait", "base64", "where", "args")},
-	"groups/{group}/poll":   {"POST": onFeed((*feedRequest).poll, "group", "worker", "start", "limit", "wait", "base64", "where", "args")},
-	"groups/{group}/commit": {"POST": onFeed((*feedRequest).commit, "group", "worker")},
-	"groups/{group}/leave":  {"POST": onFeed((*feedRequest).leave, "group", "worker")},
+	"count":       {"GET": takes((*request).count, filterParams, readParams)},
+	"query":       {"GET": takes((*request).query, queryParams, pageParams, []string{"fields", "base64"})},
+	"query/count": {"GET": takes((*request).queryCount, queryParams)},
+
+	"":        {"GET": administers(acl.List), "PUT": administers(acl.Create), "DELETE": administers(acl.Drop, "confirm")},
+	"indexes": {"GET": administers(acl.List)},
+	"indexes/{index}": {
+		"GET":    administers(acl.List, "index"),
+		"PUT":    administers(acl.Metadata, "index"),
+		"DELETE": administers(acl.Metadata, "index"),
+	},
 }
 
 // parseURL sets r.table and r.params, and returns the resource that the path names.
@@ -69,6 +105,9 @@ func (r *request) parseURL() (resource, error) {
 	var err error
 	if r.params, err = parseQuery(r.http.URL.RawQuery); err != nil {
 		return nil, err
+	}
+	if r.http.URL.Path == tablesPath {
+		return allTables, nil
 	}
 	// EscapedPath alone would turn %2F into a separator if the path also has a byte that should have been escaped.
 	path := cmp.Or(r.http.URL.RawPath, r.http.URL.EscapedPath())
@@ -79,26 +118,31 @@ func (r *request) parseURL() (resource, error) {
 	if r.table, err = url.PathUnescape(segments[0]); err != nil {
 		return nil, errInvalid.because("the table's name: %v", err)
 	}
-	for pattern, res := range resources {
-		if keys, ok := match(strings.Split(pattern, "/"), segments[1:]); ok {
-			return res, r.params.addFromPath(keys)
+	for _, p := range patterns {
+		if slices.EqualFunc(p.segments, segments[1:], matchesSegment) {
+			return p.resource, r.params.addFromPath(p.segments, segments[1:])
 		}
 	}
-	return nil, errNoResource.because("there is no such resource; a table has record, records, count, query, batch, transaction, changes and groups/GROUP/poll (see /api/v1/openapi.yaml), and a slash within a key is written %%2F")
+	return nil, errNoResource.because("there is no such resource; a table has record, records, count, query, " +
+		"batch, transaction, indexes, changes and groups (see /api/v1/openapi.yaml), " +
+		"and a slash within a key is written %%2F")
 }
 
-// match returns the segments that stand for the parameters of a pattern, by name and still escaped.
-func match(pattern, segments []string) (map[string]string, bool) {
-	if len(pattern) != len(segments) {
-		return nil, false
-	}
-	keys := map[string]string{}
-	for i, want := range pattern {
-		if name := strings.Trim(want, "{}"); name != want {
-			keys[name] = segments[i]
-		} else if want != segments[i] {
-			return nil, false
-		}
-	}
-	return keys, true
+// pattern is an entry of resources or feedResources whose path is split into segments.
+type pattern struct {
+	segments []string
+	resource resource
 }
+
+var patterns = func() (all []pattern) {
+	paths := maps.Clone(resources)
+	maps.Copy(paths, feedResources)
+	for path, methods := range paths {
+		all = append(all, pattern{strings.FieldsFunc(path, func(c rune) bool { return c == '/' }), methods})
+	}
+	return all
+}()
+
+func isParameter(segment string) bool { return segment[0] == '{' }
+
+func matchesSegment(pattern, segment string) bool { return isParameter(pattern) || pattern == segment }

@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -31,10 +30,6 @@ type doneJSON struct {
 
 // transaction runs conditions and operations on several hash keys at one instant.
 func (r *request) transaction(ctx context.Context) error {
-	base64, err := r.params.flag("base64")
-	if err != nil {
-		return err
-	}
 	if has(r.http, "If-Match") || has(r.http, "If-None-Match") {
 		return errInvalid.because("a transaction takes its conditions in the body, not as headers")
 	}
@@ -64,10 +59,10 @@ func (r *request) transaction(ctx context.Context) error {
 	if v.Status != kv.OK {
 		return t.failure(&v)
 	}
-	return r.replyCommitted(t, &v, base64)
+	return r.replyCommitted(t, &v)
 }
 
-func (r *request) replyCommitted(t *transaction, v *kv.Verdict, base64 bool) error {
+func (r *request) replyCommitted(t *transaction, v *kv.Verdict) error {
 	reply, size := committedJSON{Repeated: v.Repeated}, 0
 	if t.Writes() {
 		reply.Transaction = strconv.FormatUint(v.Number, 16)
@@ -76,7 +71,7 @@ func (r *request) replyCommitted(t *transaction, v *kv.Verdict, base64 bool) err
 		size += v.Results[i].Size()
 	}
 	if records, whole := t.Records(v); whole && r.afford(size) {
-		reply.Results = t.results(records, uint32(r.now().Unix()-key.EpochUnix), base64)
+		reply.Results = t.results(records, r.nowSec(), r.form)
 	} else if !t.Writes() {
 		return errUnavailable.because("the server's memory for replies is in use; try again")
 	}
@@ -84,12 +79,12 @@ func (r *request) replyCommitted(t *transaction, v *kv.Verdict, base64 bool) err
 	return nil
 }
 
-// results has an element for each operation. records are those of the gets and increments.
-func (t *transaction) results(records []kv.Got, now uint32, base64 bool) (results []resultJSON) {
+// results has an element for each operation. records are those that the operations return.
+func (t *transaction) results(records []kv.Got, now uint32, f form) (results []resultJSON) {
 	for _, o := range t.operations {
 		out := outcome{now: now}
 		var err error
-		if o.kind == kv.KindGet || o.kind == kv.KindAdd {
+		if o.kind == kv.KindGet || o.kind == kv.KindAdd || o.returns {
 			if !records[0].Exists {
 				err = errNoRecord
 			}
@@ -98,7 +93,7 @@ func (t *transaction) results(records []kv.Got, now uint32, base64 bool) (result
 		if o.kind == kv.KindAdd {
 			out.sum, _ = strconv.ParseInt(string(out.Value), 10, 64) // the increment has written it
 		}
-		results = append(results, resultOf(o, &out, err, base64))
+		results = append(results, resultOf(o, &out, err, f))
 	}
 	return results
 }
@@ -115,10 +110,10 @@ func (t *transaction) failure(v *kv.Verdict) error {
 	if i := t.FailedCondition(v); i >= 0 {
 		f.At, f.Message = t.conditionAt[i], "the value is not a decimal integer of 64 bits, so it cannot be compared; nothing was written"
 	} else if i := t.FailedMutation(v); i >= 0 {
-		if t.operations[i].kind == kv.KindPatch {
+		if t.operations[t.operationOf[i]].kind == kv.KindPatch {
 			f = failureOfUpdate(v.Fault)
 		}
-		f.At = fmt.Sprint("/operations/", i)
+		f.At = fmt.Sprint("/operations/", t.operationOf[i])
 	}
 	if v.Status == kv.Unmet {
 		f.Status, f.Code, f.Message = errPrecondition.Status, errPrecondition.Code, "a condition does not hold, so nothing was written"
@@ -149,7 +144,7 @@ func (r *request) transactionOutcome(ctx context.Context) error {
 }
 
 func (r *request) client() route.Client {
-	return route.Client{Who: r.who, Peer: r.http.RemoteAddr, Table: route.Named(r.table)}
+	return route.Client{Who: r.who, Peer: r.http.RemoteAddr, Table: route.Named(r.table), OnlyTable: r.tableID}
 }
 
 // fromCoordinator translates what kept t from reaching a verdict.

@@ -40,6 +40,7 @@ type conditionJSON struct {
 type transaction struct {
 	kv.TransactionBuilder
 	conditionAt []string // the JSON pointer of each condition
+	operationOf []int    // the index in operations of each mutation
 	operations  []*operation
 }
 
@@ -98,11 +99,10 @@ func (t *transaction) addOperation(o *operation) {
 		member := map[kv.Test]string{kv.IfVersion: "/if_version", kv.IfMatch: "/if"}[c.Test]
 		t.conditionAt = append(t.conditionAt, fmt.Sprintf("/operations/%d%s", len(t.operations), member))
 	}
-	m := o.mutation()
-	if o.kind == kv.KindAdd {
-		m.Delta = o.by
+	for _, m := range o.mutations() {
+		t.Do(o.hashKey, m)
+		t.operationOf = append(t.operationOf, len(t.operations))
 	}
-	t.Do(o.hashKey, m)
 	t.operations = append(t.operations, o)
 }
 

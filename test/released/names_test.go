@@ -13,13 +13,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/config"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/reconcile"
 	"github.com/arionkv/arion/test/cluster"
+	"github.com/arionkv/arion/test/openapi"
 )
 
 func TestReleasedSettings(t *testing.T) {
@@ -122,7 +122,7 @@ func TestReleasedRoutes(t *testing.T) {
 // documentedCalls lists the calls of /api/v1 with their parameters and members. A test of the console holds the description true.
 func documentedCalls(t *testing.T) (entries []string) {
 	var description struct{ Paths map[string]map[string]any }
-	require.NoError(t, yaml.Unmarshal([]byte(readFile(t, Root(t), "console/web/openapi.yaml")), &description))
+	openapi.Load(t, &description)
 	for path, methods := range description.Paths {
 		for method, call := range methods {
 			name := strings.ToUpper(method) + " /api/v1" + path

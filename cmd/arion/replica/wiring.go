@@ -86,7 +86,13 @@ func (s *Server) http(deps Deps) http.Handler {
 		h.RouteConsole(deps.Console)
 	}
 	h.Route("/replica/data_version", "data version of a table's shards here: ?app_id=N", http.HandlerFunc(s.dataVersion))
-	records := httpapi.New(httpapi.Options{Gate: s.gate, Router: s.router, Now: s.clock.Now, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes)})
+	options := httpapi.Options{
+		Gate: s.gate, Router: s.router, Now: s.clock.Now, MaxBytes: int64(s.cfg.RPC.MaxInFlightBytes),
+	}
+	if pages, ok := deps.Console.(interface{ TableAPI() http.Handler }); ok {
+		options.Admin = pages.TableAPI()
+	}
+	records := httpapi.New(options)
 	h.Route(listen.RecordsPath, "the records of tables, described at /api/v1/openapi.yaml", records)
 	return records.Before(s.console.HTTP(h))
 }

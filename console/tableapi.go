@@ -1,0 +1,124 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	jsonv2 "github.com/go-json-experiment/json"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+)
+
+// TableAPI returns the handler of the requests that create, list and drop tables and indexes. They
+// belong to the HTTP interface for records, which must have checked the URL and refused web pages. They are served here
+// because they need a client that is logged in as the caller.
+func (c *Console) TableAPI() http.Handler {
+	const table = API + "tables/{table}"
+	mux := http.NewServeMux()
+	for pattern, serve := range map[string]tableEndpoint{
+		"GET " + API + "tables": (*tableCall).listTables,
+		"GET " + table:          (*tableCall).getTable,
+		"PUT " + table:          (*tableCall).createTable,
+		"DELETE " + table:       (*tableCall).dropTable,
+
+		"GET " + table + "/indexes":            (*tableCall).listIndexes,
+		"GET " + table + "/indexes/{index}":    (*tableCall).getIndex,
+		"PUT " + table + "/indexes/{index}":    (*tableCall).createIndex,
+		"DELETE " + table + "/indexes/{index}": (*tableCall).dropIndex,
+	} {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			result, err := c.callTableAPI(r, serve)
+			switch {
+			case err != nil:
+				status, code := classify(err)
+				answer(w, status, map[string]string{"code": code, "error": err.Error()})
+			case result == nil:
+				w.WriteHeader(http.StatusNoContent)
+			default:
+				answer(w, http.StatusOK, result)
+			}
+		})
+	}
+	return mux
+}
+
+// tableEndpoint returns what is to be sent as JSON, or nil.
+type tableEndpoint func(*tableCall, context.Context) (any, error)
+
+// tableCall is a request of the TableAPI.
+type tableCall struct {
+	http         *http.Request
+	admin        *admin.Admin
+	client       *client.Client
+	table, index string
+}
+
+func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (any, error) {
+	v, err := c.logins.who(r)
+	if errors.Is(err, errNoLogin) {
+		return nil, fmt.Errorf("%w, with a password or a token: this request takes no client certificate", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	conn, err := v.connect(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	call := &tableCall{http: r, client: conn, admin: admin.New(conn)}
+	call.table, call.index = r.PathValue("table"), r.PathValue("index")
+	return serve(call, r.Context())
+}
+
+// maxDefinition bounds the body that describes a table or an index.
+const maxDefinition = 1 << 20
+
+// decode reads the body, which may be empty.
+func (c *tableCall) decode(into any) error {
+	body, err := io.ReadAll(http.MaxBytesReader(nil, c.http.Body, maxDefinition))
+	if err == nil && len(body) > 0 {
+		err = jsonv2.Unmarshal(body, into, jsonv2.RejectUnknownMembers(true))
+	}
+	if wrong, ok := errors.AsType[*jsonv2.SemanticError](err); ok { // its own text names Go's types
+		err = fmt.Errorf("the member %q is unknown or has the wrong type; see %sopenapi.yaml", wrong.JSONPointer, API)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: the body: %w", client.ErrInvalidArgument, err)
+	}
+	return nil
+}
+
+var tableFailures = []struct {
+	kind   error
+	status int
+	code   string
+}{
+	{errNoLogin, http.StatusUnauthorized, "unauthenticated"},
+	{admin.ErrTableExists, http.StatusConflict, "exists"},
+	{admin.ErrIndexExists, http.StatusConflict, "exists"},
+	{client.ErrTableReplaced, http.StatusConflict, "table_replaced"},
+	{client.ErrTableNotFound, http.StatusNotFound, "no_table"},
+	{client.ErrNoIndex, http.StatusNotFound, "no_index"},
+	{client.ErrDenied, http.StatusForbidden, "forbidden"},
+	{client.ErrDisabled, http.StatusForbidden, "denied_by_table"},
+	{client.ErrInvalidArgument, http.StatusBadRequest, "invalid"},
+	{client.ErrNotSupported, http.StatusNotImplemented, "not_supported"},
+	{client.ErrDiskFull, http.StatusInsufficientStorage, "no_space"},
+}
+
+// classify returns the status and the code that the HTTP interface has for an error.
+func classify(err error) (status int, code string) {
+	if admin.IsUnknownOutcome(err) || client.IsUnknownOutcome(err) {
+		return http.StatusGatewayTimeout, "outcome_unknown"
+	}
+	for _, f := range tableFailures {
+		if errors.Is(err, f.kind) {
+			return f.status, f.code
+		}
+	}
+	return http.StatusServiceUnavailable, "unavailable"
+}

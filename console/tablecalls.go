@@ -1,0 +1,124 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+)
+
+type tableDefinition struct {
+	Partitions int               `json:"partitions"`
+	Replicas   int               `json:"replicas"`
+	Settings   map[string]string `json:"settings"`
+}
+
+type tableJSON struct {
+	Name  string `json:"name"`
+	ID    int32  `json:"id"`
+	Model string `json:"model"`
+	tableDefinition
+}
+
+func tableJSONOf(t admin.Table) tableJSON {
+	d := tableDefinition{Partitions: t.Partitions, Replicas: t.Replicas, Settings: map[string]string{}}
+	maps.Copy(d.Settings, t.Envs)
+	return tableJSON{Name: t.Name, ID: t.ID, Model: t.Model(), tableDefinition: d}
+}
+
+func (c *tableCall) listTables(ctx context.Context) (any, error) {
+	tables, err := c.admin.ListTables(ctx, admin.StatusAvailable)
+	list := []tableJSON{}
+	for _, t := range tables {
+		list = append(list, tableJSONOf(t))
+	}
+	return map[string]any{"tables": list}, err
+}
+
+func (c *tableCall) getTable(ctx context.Context) (any, error) {
+	t, err := c.admin.GetTable(ctx, c.table)
+	return tableJSONOf(t), err
+}
+
+func (c *tableCall) createTable(ctx context.Context) (any, error) {
+	var d tableDefinition
+	if err := c.decode(&d); err != nil {
+		return nil, err
+	}
+	options := admin.CreateOptions{Partitions: d.Partitions, Replicas: d.Replicas, Envs: d.Settings}
+	_, err := c.admin.CreateTable(ctx, c.table, options)
+	return nil, err
+}
+
+// dropTable wants the name twice, since the URL of a record can become the URL of its table: clients resolve "..".
+func (c *tableCall) dropTable(ctx context.Context) (any, error) {
+	name := c.table
+	if c.http.URL.Query().Get("confirm") != name {
+		return nil, fmt.Errorf("%w: to drop the whole table, add confirm=%s", client.ErrInvalidArgument, name)
+	}
+	return nil, c.admin.DropTable(ctx, name, admin.DropOptions{FailIfMissing: true})
+}
+
+type indexDefinition struct {
+	Paths         []string `json:"paths"`
+	SortKeyPrefix string   `json:"sort_key_prefix,omitempty"`
+}
+
+type indexJSON struct {
+	Name string `json:"name"`
+	indexDefinition
+	Ready   bool `json:"ready"`
+	Percent int  `json:"percent"`
+}
+
+func (c *tableCall) describeIndex(ctx context.Context, x admin.Index) (indexJSON, error) {
+	percent, err := c.client.Table(c.table).IndexProgress(ctx, x.Name)
+	if errors.Is(err, client.ErrNoIndex) { // a shard has not heard of it yet
+		percent, err = 0, nil
+	}
+	d := indexDefinition{Paths: x.Paths, SortKeyPrefix: x.SortKeyPrefix}
+	return indexJSON{Name: x.Name, indexDefinition: d, Ready: percent == 100, Percent: percent}, err
+}
+
+func (c *tableCall) listIndexes(ctx context.Context) (any, error) {
+	indexes, err := c.admin.Indexes(ctx, c.table)
+	if err != nil {
+		return nil, err
+	}
+	list := make([]indexJSON, len(indexes))
+	for i, x := range indexes {
+		if list[i], err = c.describeIndex(ctx, x); err != nil {
+			return nil, err
+		}
+	}
+	return map[string]any{"indexes": list}, nil
+}
+
+func (c *tableCall) getIndex(ctx context.Context) (any, error) {
+	indexes, err := c.admin.Indexes(ctx, c.table)
+	if err != nil {
+		return nil, err
+	}
+	for _, x := range indexes {
+		if x.Name == c.index {
+			return c.describeIndex(ctx, x)
+		}
+	}
+	return nil, fmt.Errorf("the table has %w %q", client.ErrNoIndex, c.index)
+}
+
+func (c *tableCall) createIndex(ctx context.Context) (any, error) {
+	var d indexDefinition
+	if err := c.decode(&d); err != nil {
+		return nil, err
+	}
+	x := admin.Index{Name: c.index, Paths: d.Paths, SortKeyPrefix: d.SortKeyPrefix}
+	return nil, c.admin.StartIndex(ctx, c.table, x)
+}
+
+func (c *tableCall) dropIndex(ctx context.Context) (any, error) {
+	return nil, c.admin.DropIndex(ctx, c.table, c.index)
+}

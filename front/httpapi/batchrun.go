@@ -1,0 +1,117 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// batchConcurrency is how many operations of a batch are in flight, so that they share log entries and lookups.
+const batchConcurrency = 128
+
+// runEach runs the operations independently, all on one table. Those on the same record run in their order.
+func (r *request) runEach(ctx context.Context, ops []*operation, outcomes []outcome, errs []error) error {
+	writes := map[string]int{} // by hash key
+	for i, o := range ops {
+		if o.kind != kv.KindGet {
+			o.id = r.writeID(o.hashKey, i, writes[string(o.hashKey)])
+			writes[string(o.hashKey)]++
+		}
+	}
+	return r.onOneTable(ctx, func(*route.Description) error {
+		b := batchRun{request: r, ops: ops, outcomes: outcomes, errs: errs}
+		b.runAll(ctx)
+		if slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, errTableReplaced) }) {
+			return nil
+		}
+		return errTableReplaced
+	})
+}
+
+// batchRun is a batch in progress. It names operations by their indexes.
+type batchRun struct {
+	*request
+	ops      []*operation
+	outcomes []outcome
+	errs     []error
+
+	next     []int // the following operation on the same record, or 0
+	ready    []int // operations that may start
+	inFlight map[*route.Call]int
+	done     chan *route.Call
+}
+
+func (b *batchRun) runAll(ctx context.Context) {
+	b.chainByRecord()
+	b.done = make(chan *route.Call, min(len(b.ops), batchConcurrency))
+	b.inFlight = make(map[*route.Call]int, cap(b.done))
+	for b.startReady(ctx); len(b.inFlight) > 0; b.startReady(ctx) {
+		b.collect(<-b.done)
+		for len(b.done) > 0 {
+			b.collect(<-b.done)
+		}
+	}
+}
+
+func (b *batchRun) chainByRecord() {
+	b.next = make([]int, len(b.ops))
+	last := make(map[[2]string]int, len(b.ops))
+	for i, o := range b.ops {
+		record := [2]string{string(o.hashKey), string(o.sortKey)}
+		if previous, ok := last[record]; ok {
+			b.next[previous] = i
+		} else {
+			b.ready = append(b.ready, i)
+		}
+		last[record] = i
+	}
+}
+
+// startReady starts as many operations as there is room for, together.
+func (b *batchRun) startReady(ctx context.Context) {
+	var calls []*route.Call
+	done := b.done
+	report := func(c *route.Call) { done <- c }
+	for len(b.ready) > 0 && len(b.inFlight) < cap(done) {
+		i := b.ready[0]
+		b.ready = b.ready[1:]
+		if ctx.Err() != nil {
+			b.finish(i, errOutOfTime)
+			continue
+		}
+		c := operationCalls.Get().(*route.Call)
+		b.ops[i].prepare(c, b.gate.ReleaseLevel())
+		b.address(ctx, c)
+		c.Done = report
+		b.inFlight[c] = i
+		calls = append(calls, c)
+	}
+	b.router.Start(calls...)
+}
+
+func (b *batchRun) collect(c *route.Call) {
+	i := b.inFlight[c]
+	delete(b.inFlight, c)
+	err := failureOf(c)
+	if err == nil {
+		b.outcomes[i], err = b.outcomeOf(b.ops[i], c)
+	}
+	operationCalls.Put(c)
+	b.finish(i, err)
+}
+
+// finish ends an operation, and lets the next one on its record start unless it is held up.
+func (b *batchRun) finish(i int, err error) {
+	b.errs[i] = err
+	for later := b.next[i]; later != 0; later = b.next[later] {
+		held := b.holdsUp(err)
+		if held == nil || b.ops[i].kind == kv.KindGet {
+			b.ready = append(b.ready, later)
+			return
+		}
+		b.errs[later] = held
+	}
+}

@@ -1,0 +1,99 @@
+package httpapi
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	jsonv2 "github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// Queries and updates take their parameters in the URL, or as the members of a JSON object in the body. Members are
+// turned into parameters, so that each has one parser.
+
+// takeMembers adds the members of the body, if there is one, to the parameters.
+func (r *request) takeMembers(known []string) error {
+	body, err := r.body()
+	if err != nil || len(body) == 0 {
+		return err
+	}
+	var members boundedObject
+	if err := unmarshal(body, &members); err != nil {
+		return err
+	}
+	for _, member := range slices.Sorted(maps.Keys(members)) {
+		name, inBase64 := strings.CutSuffix(member, "_base64")
+		if !slices.Contains(known, name) || inBase64 && !isKeyParam(name) {
+			return errInvalid.because("unknown member %.80q; the body takes %s", member, strings.Join(known, ", "))
+		}
+		if r.params.has(name) {
+			return errInvalid.because("%s is given twice", name)
+		}
+		if r.params[name], err = parameterOf(member, members[member]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isKeyParam reports whether a parameter holds any bytes, so that its member has a twin in base64.
+func isKeyParam(name string) bool { return name == "sort_key" || slices.Contains(filterParams, name) }
+
+// maxMembers is more than any request takes.
+const maxMembers = 64
+
+// boundedObject is an object of at most maxMembers members.
+type boundedObject map[string]jsontext.Value
+
+// UnmarshalJSONFrom stops at maxMembers, since a body of tiny members would take many times its size in memory.
+func (o *boundedObject) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	if start, err := d.ReadToken(); err != nil || start.Kind() != '{' {
+		return errInvalid.because("the body must be a JSON object")
+	}
+	*o = boundedObject{}
+	for d.PeekKind() != '}' {
+		if len(*o) == maxMembers {
+			return errInvalid.because("the body has more than %d members", maxMembers)
+		}
+		token, err := d.ReadToken()
+		if err != nil {
+			return err
+		}
+		name := token.String()
+		value, err := d.ReadValue()
+		if err != nil {
+			return err
+		}
+		(*o)[name] = value.Clone()
+	}
+	_, err := d.ReadToken()
+	return err
+}
+
+// parameterOf returns a member as a URL would have it.
+func parameterOf(member string, value jsontext.Value) (string, error) {
+	if value.Kind() == 'n' {
+		return "", errInvalid.because("%s is null; give a value, or leave the member out", member)
+	}
+	switch member {
+	case "args", "if_args", "set_args", "limit", "part", "parts", "max_age_ms",
+		"scan", "reverse", "keys_only", "create", "return", "dry_run":
+		return string(value), nil // their parsers refuse other types
+	case "fields", "order_by", "group_by", "aggregates":
+		list, err := memberAs[boundedList[string]](member, value, "an array of strings")
+		return strings.Join(list, ","), err
+	}
+	if strings.HasSuffix(member, "_base64") {
+		decoded, err := memberAs[[]byte](member, value, "a string in base64")
+		return string(decoded), err
+	}
+	return memberAs[string](member, value, "a string")
+}
+
+func memberAs[T any](member string, value jsontext.Value, form string) (decoded T, _ error) {
+	if jsonv2.Unmarshal(value, &decoded) != nil {
+		return decoded, errInvalid.because("%s must be %s", member, form)
+	}
+	return decoded, nil
+}

@@ -1,0 +1,77 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/release"
+)
+
+// An Idempotency-Key costs a lookup and a row for each write, which doubles the cost of a batch. Client libraries can
+// instead number their writes as the Go client does. The id is a parameter and no header, so that a server which does
+// not know it refuses the request.
+
+// identityJSON is what a client needs in order to make ids.
+type identityJSON struct {
+	TableID int32  `json:"table_id"`
+	TimeMS  uint64 `json:"time_ms"`
+}
+
+// identity answers with the id of the table and the cluster's time.
+func (r *request) identity(ctx context.Context) error {
+	t, err := r.findTable(ctx)
+	if err != nil {
+		return err
+	}
+	writeJSON(r.w, http.StatusOK, identityJSON{TableID: t.ID, TimeMS: r.router.NowMS()})
+	return nil
+}
+
+// takeWriteID reads the parameters write_id and retry.
+func (r *request) takeWriteID() (err error) {
+	switch {
+	case !r.params.has("write_id") && !r.params.has("retry"):
+		return nil
+	case r.key != "":
+		return errInvalid.because("give write_id or an %s, not both", idempotencyHeader)
+	case r.tableID == 0:
+		return errInvalid.because("write_id needs table_id, since only one table knows whether the write was applied")
+	case !release.WriteIDs.In(r.gate.ReleaseLevel()):
+		return errNotSupported.because("write_id needs release level %d: upgrade all servers, then run cluster finalize",
+			release.WriteIDs.Level())
+	}
+	if r.writeIDs, err = parseWriteID(r.params["write_id"]); err != nil {
+		return err
+	}
+	r.writeIDs.Retry, err = r.params.flag("retry")
+	return err
+}
+
+// errIDReused follows a stored outcome that does not fit its request.
+var errIDReused = errKeyReused.because("this write_id has been used for a different request")
+
+var errWriteID = errInvalid.because("write_id must be four whole numbers, SENDER.SEQUENCE.TIME_MS.SECONDS, "+
+	"with at most %d seconds", kv.KeepReceiptSec)
+
+func parseWriteID(text string) (id kv.WriteID, err error) {
+	const timeBits = 48 // see kv.WriteID.AppendTo
+	var seconds uint64
+	numbers := [...]*uint64{&id.Sender, &id.Sequence, &id.SentMS, &seconds}
+	parts := strings.Split(text, ".")
+	if len(parts) != len(numbers) {
+		return id, errWriteID
+	}
+	for i, part := range parts {
+		if *numbers[i], err = strconv.ParseUint(part, 10, 64); err != nil {
+			return id, errWriteID
+		}
+	}
+	if id.SentMS>>timeBits != 0 || seconds > kv.KeepReceiptSec {
+		return id, errWriteID
+	}
+	id.LifeSec = uint16(seconds + kv.MaxIDBehindMS/1000)
+	return id, nil
+}
