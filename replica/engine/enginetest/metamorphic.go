@@ -174,7 +174,7 @@ func (r *run) advanceIter() {
 }
 
 func (r *run) openPair() pair {
-	o := engine.IterOptions{Reverse: r.rnd.IntN(3) == 0, Bulk: r.rnd.IntN(4) == 0}
+	o := engine.IterOptions{Reverse: r.rnd.IntN(3) == 0, Bulk: r.rnd.IntN(4) == 0, Direct: r.rnd.IntN(2) == 0}
 	o.Lower, o.Upper = r.bounds()
 	if r.rnd.IntN(4) == 0 {
 		o.Lower = nil

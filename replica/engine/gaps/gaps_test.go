@@ -96,7 +96,7 @@ func (f *fixture) remove(e engine.Engine, from, to int) {
 }
 
 // live returns the keys of the first live records of a span at a second.
-func live(t *testing.T, e engine.Engine, s kv.Span, reverse bool, sec uint32, most int) (keys []string) {
+func live(t *testing.T, e engine.Reader, s kv.Span, reverse bool, sec uint32, most int) (keys []string) {
 	it, err := e.NewIter(engine.IterOptions{Lower: s.Lower, Upper: s.Upper, Reverse: reverse, GoneAtMS: record.StartMS(sec)})
 	if !assert.NoError(t, err) {
 		return nil

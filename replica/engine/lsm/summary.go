@@ -1,9 +1,10 @@
 package lsm
 
 import (
-	"encoding/binary"
 	"errors"
 	"math"
+
+	"github.com/arionkv/arion/internal/cursor"
 )
 
 // Summary describes the content of a table in about a kilobyte. It is stored as a table property.
@@ -57,16 +58,16 @@ var errBadSummary = errors.New("malformed summary of a table")
 
 // ParseSummary decodes the property of a table. Later releases may append fields, which it ignores.
 func ParseSummary(b []byte) (*Summary, error) {
-	d := Decoder{Rest: b}
-	if d.Number() != summaryFormat {
+	d := cursor.New(b, errBadSummary)
+	if d.Uint() != summaryFormat {
 		return nil, errBadSummary
 	}
-	s := &Summary{Records: d.Number(), Bytes: d.Number(), DeleteBytes: d.Number(), DenseDeletes: d.Number()}
-	s.Expiries = list(&d, func() Expiry { return Expiry{uint32(d.Number()), d.Number()} })
-	s.Samples = list(&d, func() Sample { return Sample{uint32(d.Number()), uint32(d.Number())} })
-	s.Landmarks = list(&d, func() Landmark { return Landmark{d.Text(), uint32(d.Number())} })
-	s.Ranges = list(&d, func() Range { return Range{d.Text(), d.Text()} })
-	if d.Failed {
+	s := &Summary{Records: d.Uint(), Bytes: d.Uint(), DeleteBytes: d.Uint(), DenseDeletes: d.Uint()}
+	s.Expiries = list(&d, func() Expiry { return Expiry{uint32(d.Uint()), d.Uint()} })
+	s.Samples = list(&d, func() Sample { return Sample{uint32(d.Uint()), uint32(d.Uint())} })
+	s.Landmarks = list(&d, func() Landmark { return Landmark{string(d.Field()), uint32(d.Uint())} })
+	s.Ranges = list(&d, func() Range { return Range{string(d.Field()), string(d.Field())} })
+	if !d.OK() {
 		return nil, errBadSummary
 	}
 	return s, nil
@@ -99,43 +100,8 @@ func share[N uint64 | int | float64](part, whole N) float64 {
 	return min(1, float64(part)/float64(whole))
 }
 
-// Decoder reads what rocks/native/src/encode.h writes. After the first malformed field, all read as zero.
-type Decoder struct {
-	Rest   []byte
-	Failed bool
-}
-
-// Number reads a varint.
-func (d *Decoder) Number() uint64 {
-	v, n := binary.Uvarint(d.Rest)
-	if n <= 0 {
-		d.Rest, d.Failed = nil, true
-		return 0
-	}
-	d.Rest = d.Rest[n:]
-	return v
-}
-
-// Text reads a length and as many bytes.
-func (d *Decoder) Text() string {
-	n := d.length()
-	text := string(d.Rest[:n])
-	d.Rest = d.Rest[n:]
-	return text
-}
-
-// length reads a count of things that take at least a byte each.
-func (d *Decoder) length() int {
-	n := d.Number()
-	if n > uint64(len(d.Rest)) {
-		d.Rest, d.Failed = nil, true
-		return 0
-	}
-	return int(n)
-}
-
-func list[T any](d *Decoder, item func() T) []T {
-	all := make([]T, d.length())
+func list[T any](d *cursor.Cursor, item func() T) []T {
+	all := make([]T, d.Count(1))
 	for i := range all {
 		all[i] = item()
 	}

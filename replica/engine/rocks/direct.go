@@ -19,7 +19,8 @@ import (
 
 // direct is the part of a store that answers gets from the table files, through package sst. It does so for keys
 // that no memtable has, while its list of tables is of the present epoch (unflushed.h). A merge leaves an older
-// list true, since open files stay readable. See docs/design/0050-direct-gets.md.
+// list true, since open files stay readable. Walks use the same list (walk.go).
+// See docs/design/0050-direct-gets.md.
 //
 // The store must be entered for all methods, or be closing.
 type direct struct {
@@ -121,7 +122,9 @@ func (d *direct) renewLocked() {
 	if d.suspended > 0 {
 		return
 	}
-	v, tables := &directView{d.s.opener.partitions.NewView(), C.arion_epoch(d.s.c)}, map[uint64]*sst.Table{} // the epoch before the list
+	epoch := C.arion_epoch(d.s.c) // before the list
+	tables := map[uint64]*sst.Table{}
+	var members []sst.Member
 	for _, live := range d.s.liveTables() {
 		t, settled := d.tables[live.Number]
 		if !settled && d.s.life.Err() == nil {
@@ -132,9 +135,11 @@ func (d *direct) renewLocked() {
 		if settled {
 			tables[live.Number] = t
 		}
-		v.Add(sst.Member{Table: t, Level: live.Level, Smallest: live.Smallest, Largest: live.Largest})
+		members = append(members, sst.Member{
+			Table: t, Level: live.Level, Smallest: live.Smallest, Largest: live.Largest,
+		})
 	}
-	d.replaceLocked(v, tables)
+	d.replaceLocked(&directView{d.s.opener.partitions.NewView(members...), epoch}, tables)
 }
 
 func (d *direct) open(t *lsm.Table) (*sst.Table, error) {

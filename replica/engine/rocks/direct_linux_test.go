@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -29,7 +30,12 @@ func openDirect(t *testing.T) *store { return openDirectIn(t, t.TempDir(), 512<<
 // openDirectIn is openDirect in any directory. A merge that is due by tableBytes may start before it returns.
 func openDirectIn(t *testing.T, dir string, tableBytes uint64) *store {
 	c := DefaultConfig()
-	c.TableBytes, c.DirectAfter, c.QuietAfter = tableBytes, 0, 0
+	c.TableBytes = tableBytes
+	return openDirectWith(t, dir, c)
+}
+
+func openDirectWith(t *testing.T, dir string, c Config) *store {
+	c.DirectAfter, c.QuietAfter = math.MaxInt, 0
 	s := open(t, newOpener(t, c), dir)
 	require.NoError(t, s.Tune(setting.Tuning{Scenario: setting.ScenarioBulkLoad}))
 	f, err := os.Open(filepath.Join(dir, "CURRENT"))
@@ -280,8 +286,8 @@ func TestDirectGetsKeepTheirLimitsAndLetGo(t *testing.T) {
 	require.NoError(t, err)
 	_, err = openSmall()
 	require.ErrorContains(t, err, "too many tables")
-	cramped := &directView{small.NewView(), v.epoch}
-	cramped.Add(sst.Member{Table: table, Smallest: live.Smallest, Largest: live.Largest})
+	member := sst.Member{Table: table, Smallest: live.Smallest, Largest: live.Largest}
+	cramped := &directView{small.NewView(member), v.epoch}
 	readAll(cramped, keys/2)
 	require.LessOrEqual(t, small.Bytes(), maxBytes)
 	table.Close()

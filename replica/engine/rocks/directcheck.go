@@ -6,16 +6,18 @@ import "C"
 import (
 	"bytes"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // confirmed counts a direct answer, and compares a sample of them with RocksDB's. If it returns false, RocksDB
 // must answer instead.
 func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	o := d.s.opener
-	if n, every := o.directGets.Add(1), o.cfg.DirectCheckEvery; every == 0 || (n-1)%every != 0 {
+	if !o.sampled(&o.directGets) {
 		return true
 	}
 	want, exists, err := d.s.getByRocksDB(nil, k, nil, true)
@@ -36,6 +38,67 @@ func (d *direct) confirmed(v *directView, k, value []byte, found bool) bool {
 	return false
 }
 
+// sampled counts an answer, and reports whether it is one of those that are compared.
+func (o *Opener) sampled(answers *atomic.Uint64) bool {
+	n, every := answers.Add(1), o.cfg.DirectCheckEvery
+	return every > 0 && (n-1)%every == 0
+}
+
+// confirmed is direct.confirmed for the next page of a walk. Both read one snapshot, so no write explains a difference.
+func (w *walk) confirmed(p *engine.Page) bool {
+	d := &w.sn.s.direct
+	if !d.s.opener.sampled(&d.s.opener.directPages) {
+		return true
+	}
+	k, surplus, err := w.firstDifference(p)
+	if err != nil { // a comparison is not worth a wait for the disk
+		return true
+	}
+	d.s.opener.directChecks.Add(1)
+	if k == nil {
+		return true
+	}
+	if surplus >= 0 {
+		headerCut := w.rest.ValuePrefix > 0 && w.rest.ValuePrefix < record.MaxHeaderLen
+		if headerCut || d.mayBeDropped(k, p.Value(surplus)) {
+			return false
+		}
+	}
+	if d.view.Load() == w.sn.view { // otherwise the clock may have been set back
+		d.distrust(fmt.Errorf("%s: at the stored key %x a direct walk differs from RocksDB's iterator", d.s.dir, k))
+	}
+	return false
+}
+
+// firstDifference returns the first key at which p is not how RocksDB goes on, or nil. surplus is the key's row if only
+// p has it, and otherwise -1.
+func (w *walk) firstDifference(p *engine.Page) (k []byte, surplus int, err error) {
+	o := w.rest
+	o.MemoryOnly = true
+	it := w.sn.s.iterByRocksDB(w.sn.moment.snapshot, o)
+	defer it.Close()
+	var want engine.Page
+	for row := range max(p.Len(), 1) {
+		if err := it.Next(1, 1, &want); err != nil || want.Len()+p.Len() == 0 {
+			return nil, -1, err
+		}
+		if want.Len() == 0 {
+			return p.Key(row), row, nil
+		}
+		if p.Len() == 0 {
+			return want.Key(0), -1, nil
+		}
+		order := bytes.Compare(p.Key(row), want.Key(0))
+		if order != 0 && (order < 0) != o.Reverse {
+			return p.Key(row), row, nil
+		}
+		if order != 0 || !bytes.Equal(p.Value(row), want.Value(0)) {
+			return want.Key(0), -1, nil
+		}
+	}
+	return nil, -1, nil
+}
+
 // mayBeDropped reports whether a merge may have left out a record that an older view still has.
 func (d *direct) mayBeDropped(k, value []byte) bool {
 	state := C.arion_get_state(d.s.c)
@@ -43,7 +106,7 @@ func (d *direct) mayBeDropped(k, value []byte) bool {
 	return engine.FilterDrop(k, value, uint32(max(state.clock, state.durable_clock))) || engine.FilterForeign(k, owned)
 }
 
-// distrust ends direct gets until the database is opened again.
+// distrust ends direct reads until the database is opened again.
 func (d *direct) distrust(difference error) {
 	d.suspend()
 	d.s.opener.directMismatches.Add(1)

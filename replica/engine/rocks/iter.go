@@ -44,6 +44,15 @@ func (s *store) NewIter(o engine.IterOptions) (engine.Iter, error) {
 		return nil, err
 	}
 	defer s.leave()
+	if o.Direct && s.walkable(&o) {
+		if v := s.direct.current(getsPerSnapshot); v != nil {
+			w := s.takeSnapshot(v, engine.SnapshotOptions{}, o.Label).newWalk(&o)
+			w.ownsSnapshot = true
+			return w, nil
+		}
+		s.opener.directWalks.Add(1)
+		s.opener.fellBack(errNoView)
+	}
 	return s.iterByRocksDB(nil, o), nil
 }
 

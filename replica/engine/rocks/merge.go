@@ -10,6 +10,8 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/arionkv/arion/internal/cursor"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/lsm"
 )
 
@@ -21,8 +23,8 @@ const upgradeAge = 24 * time.Hour
 func (s *store) liveTables() (all []*lsm.Table) {
 	var text *C.char
 	r := C.arion_list_tables(s.c, &text) //nolint:gocritic // about the code that cgo generates
-	for d := takeEncoded(text, r); len(d.Rest) > 0; {
-		all = append(all, &lsm.Table{Number: d.Number(), Level: int(d.Number()), Bytes: d.Number(), Smallest: d.Text(), Largest: d.Text()})
+	for d := takeEncoded(text, r); d.Len() > 0; {
+		all = append(all, &lsm.Table{Number: d.Uint(), Level: int(d.Uint()), Bytes: d.Uint(), Smallest: string(d.Field()), Largest: string(d.Field())})
 	}
 	return all
 }
@@ -64,8 +66,8 @@ func (s *store) describe(tables map[uint64]*lsm.Table) {
 	if s.take("properties", r) != nil {
 		return
 	}
-	for d := takeEncoded(text, r); len(d.Rest) > 0; {
-		t, puts, made, summary := tables[d.Number()], d.Number(), d.Number(), d.Text()
+	for d := takeEncoded(text, r); d.Len() > 0; {
+		t, puts, made, summary := tables[d.Uint()], d.Uint(), d.Uint(), string(d.Field())
 		if t == nil {
 			continue
 		}
@@ -78,9 +80,9 @@ func (s *store) describe(tables map[uint64]*lsm.Table) {
 }
 
 // takeEncoded frees what C has handed over, and returns a decoder of its copy.
-func takeEncoded(text *C.char, r C.arion_result) *lsm.Decoder {
+func takeEncoded(text *C.char, r C.arion_result) *cursor.Cursor {
 	defer C.free(unsafe.Pointer(text))
-	return &lsm.Decoder{Rest: C.GoBytes(unsafe.Pointer(text), C.int(r.n))}
+	return new(cursor.New(C.GoBytes(unsafe.Pointer(text), C.int(r.n)), engine.ErrCorruption))
 }
 
 // merge carries out a job on the calling goroutine, and returns the bytes written. It fails with

@@ -1,11 +1,14 @@
 package rocks
 
 import (
+	"errors"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/lsm"
+	"github.com/arionkv/arion/replica/engine/sst"
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -26,15 +29,42 @@ var (
 	stalledDesc   = desc("write_stall_seconds_total", "Time that committed writes waited for flushes or compactions.")
 
 	directDesc     = desc("direct_gets_total", "Keys that were looked up in the table files without RocksDB.")
-	checksDesc     = desc("direct_get_checks_total", "Direct gets that were compared with RocksDB's answer.")
-	mismatchesDesc = desc("direct_get_mismatches_total", "Comparisons that found a wrong answer. Each ends the direct gets of its replica.")
+	checksDesc     = desc("direct_get_checks_total", "Direct gets and pages of direct walks that were compared with RocksDB's answer.")
+	mismatchesDesc = desc("direct_get_mismatches_total", "Comparisons that found a wrong answer. Each ends the direct reads of its replica.")
+
+	walksDesc     = desc("direct_walks_total", "Walks over ranges that were to read the table files without RocksDB.")
+	fallbacksDesc = desc("direct_walk_fallbacks_total", "Direct walks that RocksDB took over, by the reason.", "reason")
 )
+
+// fallbackReasons name the errors with which direct walks end. The first match counts, and the last takes the rest.
+var fallbackReasons = [...]struct {
+	label string
+	err   error
+}{
+	{"no_view", errNoView},
+	{"flush", errFlushed},
+	{"disk", engine.ErrNotInMemory},
+	{"range_delete", sst.ErrDeletedRange},
+	{"large_value", sst.ErrLargeBlock},
+	{"many_runs", sst.ErrManyRuns},
+	{"format", sst.ErrFormat},
+	{"comparison", errDiffers},
+	{"file", sst.ErrUndecided},
+}
+
+func (o *Opener) fellBack(why error) {
+	i := 0
+	for i < len(fallbackReasons)-1 && !errors.Is(why, fallbackReasons[i].err) {
+		i++
+	}
+	o.fallbacks[i].Add(1)
+}
 
 // Describe implements prometheus.Collector.
 func (*Opener) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		infoDesc, hitsDesc, missesDesc, cacheDesc, memtablesDesc, appliedDesc, flushedDesc, compactedDesc, failedDesc, limitDesc, stalledDesc,
-		directDesc, checksDesc, mismatchesDesc,
+		directDesc, checksDesc, mismatchesDesc, walksDesc, fallbacksDesc,
 	} {
 		ch <- d
 	}
@@ -63,6 +93,10 @@ func (o *Opener) Collect(ch chan<- prometheus.Metric) {
 	counter(directDesc, float64(o.directGets.Load()))
 	counter(checksDesc, float64(o.directChecks.Load()))
 	counter(mismatchesDesc, float64(o.directMismatches.Load()))
+	counter(walksDesc, float64(o.directWalks.Load()))
+	for i, reason := range fallbackReasons {
+		counter(fallbacksDesc, float64(o.fallbacks[i].Load()), reason.label)
+	}
 	gauge(limitDesc, o.mergeRate.Load())
 	counter(stalledDesc, (u.Stalled + time.Duration(o.heldBack.Load())).Seconds())
 }

@@ -48,7 +48,8 @@ type Config struct {
 	QuietAfter time.Duration
 	// DirectAfter is the number of gets within a minute from which a database reads its tables directly. With 0 it never does.
 	DirectAfter int
-	// DirectCheckEvery says one in how many direct gets is compared with RocksDB's answer. With 0 none is.
+	// DirectCheckEvery says one in how many direct gets, and pages of direct walks, is compared with RocksDB's answer.
+	// With 0 none is.
 	DirectCheckEvery uint64
 }
 
@@ -120,6 +121,8 @@ type Opener struct {
 	compacted                      map[lsm.Reason]*atomic.Uint64
 
 	directGets, directChecks, directMismatches atomic.Uint64
+	directWalks, directPages                   atomic.Uint64
+	fallbacks                                  [len(fallbackReasons)]atomic.Uint64
 
 	mu     sync.Mutex
 	open   map[*store]struct{}

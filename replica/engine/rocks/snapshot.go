@@ -123,6 +123,9 @@ func (sn *snapshot) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	}
 	defer sn.leave()
 	o.MemoryOnly = o.MemoryOnly || sn.o.MemoryOnly
+	if sn.o.Direct && sn.s.walkable(&o) {
+		return sn.newWalk(&o), nil
+	}
 	return sn.s.iterByRocksDB(sn.moment.snapshot, o), nil
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/pierrec/lz4/v4"
 	"github.com/zeebo/xxh3"
+
+	"github.com/arionkv/arion/internal/cursor"
 )
 
 const (
@@ -27,41 +29,24 @@ const (
 // handle locates a block in its file, without the trailer.
 type handle struct{ offset, size uint64 }
 
-// cursor takes fields off some bytes. After the first malformed field it is bad, and returns zero values.
-type cursor struct {
-	rest []byte
-	bad  bool
-}
+// end is the offset behind the block's trailer.
+func (h handle) end() uint64 { return h.offset + h.size + trailerLen }
 
-func (c *cursor) number() uint64 {
-	v, n := binary.Uvarint(c.rest)
-	if n <= 0 {
-		c.rest, c.bad = nil, true
-		return 0
-	}
-	c.rest = c.rest[n:]
-	return v
-}
+func readHandle(c *cursor.Cursor) handle { return handle{c.Uint(), c.Uint()} }
 
-func (c *cursor) take(n uint64) (b []byte) {
-	if n > uint64(len(c.rest)) {
-		c.rest, c.bad = nil, true
-		return nil
-	}
-	b, c.rest = c.rest[:n], c.rest[n:]
-	return b
-}
-
-func (c *cursor) handle() handle { return handle{c.number(), c.number()} }
-
-// entry takes a key and a value. A key is stored as its difference from the one before, whose memory it reuses.
-func (c *cursor) entry(before []byte) (key, value []byte) {
-	shared, own, valueLen := c.number(), c.number(), c.number()
+// readEntry takes a key and a value. A key is stored as its difference from the one before. It is appended to dst,
+// which may be before[:0].
+func readEntry(c *cursor.Cursor, dst, before []byte) (keys, value []byte) {
+	shared := c.Uint()
+	own := c.Uint()
+	valueLen := c.Uint()
 	if shared > uint64(len(before)) {
-		c.rest, c.bad = nil, true
-		return before[:0], nil
+		c.Fail("shared part of a key")
+		return dst, nil
 	}
-	return append(before[:shared], c.take(own)...), c.take(valueLen)
+	dst = append(dst, before[:shared]...)
+	dst = append(dst, c.Bytes(own)...)
+	return dst, c.Bytes(valueLen)
 }
 
 // scratch is the memory of one lookup.
@@ -80,27 +65,35 @@ var scratches = sync.Pool{New: func() any { return new(scratch) }}
 // read returns the content of a block of at most limit bytes, which is valid until the next call.
 func (s *scratch) read(f File, h handle, limit uint64, memoryOnly bool) ([]byte, error) {
 	if h.size > limit {
-		return nil, ErrFormat
+		return nil, ErrLargeBlock
 	}
 	s.stored, s.table = resize(s.stored, h.size+trailerLen), nil
 	if err := f.Read(s.stored, h.offset, memoryOnly); err != nil {
 		return nil, err
 	}
+	return s.unpack(s.stored, limit)
+}
+
+// unpack checks a block with its trailer, and returns its content.
+func (s *scratch) unpack(raw []byte, limit uint64) ([]byte, error) {
 	s.misses++
-	stored, compression := s.stored[:h.size], s.stored[h.size]
-	if checksum(stored, compression) != binary.LittleEndian.Uint32(s.stored[h.size+1:]) {
+	stored, trailer := raw[:len(raw)-trailerLen], raw[len(raw)-trailerLen:]
+	compression := trailer[0]
+	if checksum(stored, compression) != binary.LittleEndian.Uint32(trailer[1:]) {
 		return nil, ErrFormat
 	}
 	if compression == plain {
 		return stored, nil
 	}
-	c := cursor{rest: stored}
-	size := c.number()
-	if compression != lz4Compressed || c.bad || size > limit {
+	size, sizeLen := binary.Uvarint(stored)
+	if compression != lz4Compressed || sizeLen <= 0 {
 		return nil, ErrFormat
 	}
+	if size > limit {
+		return nil, ErrLargeBlock
+	}
 	s.content = resize(s.content, size)
-	if n, err := lz4.UncompressBlock(c.rest, s.content); err != nil || n != len(s.content) {
+	if n, err := lz4.UncompressBlock(stored[sizeLen:], s.content); err != nil || n != len(s.content) {
 		return nil, ErrFormat
 	}
 	return s.content, nil
@@ -139,10 +132,38 @@ func parseBlock(content []byte) (block, error) {
 
 func (b *block) restartCount() int { return len(b.restarts) / 4 }
 
-func (b *block) restart(i int) cursor {
-	c := cursor{rest: b.entries}
-	c.take(uint64(binary.LittleEndian.Uint32(b.restarts[4*i:])))
-	return c
+// offset returns where a restart lies in the entries. Behind the last restart, and for a damaged one, it is their end.
+func (b *block) offset(restart int) int {
+	if restart == b.restartCount() {
+		return len(b.entries)
+	}
+	return min(int(binary.LittleEndian.Uint32(b.restarts[4*restart:])), len(b.entries))
+}
+
+// from returns a cursor from a restart to the end of the entries.
+func (b *block) from(restart int) cursor.Cursor {
+	return cursor.New(b.entries[b.offset(restart):], ErrFormat)
+}
+
+// restartBefore returns the last restart of a block of records whose key is less than key, or else the first.
+func (s *scratch) restartBefore(b *block, key []byte) (restart int, err error) {
+	restart = sort.Search(b.restartCount()-1, func(i int) bool {
+		c := b.from(i + 1)
+		s.key, _ = readEntry(&c, s.key[:0], nil)
+		if !c.OK() || len(s.key) < suffixLen {
+			err = ErrFormat
+			return true
+		}
+		return bytes.Compare(userKey(s.key), key) >= 0
+	})
+	return restart, err
+}
+
+func userKey(stored []byte) []byte { return stored[:len(stored)-suffixLen] }
+
+// suffixOf returns the sequence number of a key, shifted left by eight, and its kind.
+func suffixOf(stored []byte) uint64 {
+	return binary.LittleEndian.Uint64(stored[len(stored)-suffixLen:])
 }
 
 // outcome is what one table knows of a key.
@@ -156,24 +177,22 @@ const (
 
 // find returns the newest entry of a key in a block of records.
 func (s *scratch) find(b *block, key []byte) (value []byte, o outcome, err error) {
-	compareNext := func(c *cursor, before []byte) int {
-		if s.key, value = c.entry(before); c.bad || len(s.key) < suffixLen {
-			err = ErrFormat
-			return 1
-		}
-		return bytes.Compare(s.key[:len(s.key)-suffixLen], key)
+	restart, err := s.restartBefore(b, key)
+	if err != nil {
+		return nil, absent, err
 	}
-	c := b.restart(sort.Search(b.restartCount()-1, func(i int) bool {
-		next := b.restart(i + 1)
-		return compareNext(&next, s.key[:0]) >= 0
-	}))
-	order := compareNext(&c, s.key[:0])
-	for order < 0 && len(c.rest) > 0 {
-		order = compareNext(&c, s.key)
+	s.key = s.key[:0]
+	order := -1
+	for c := b.from(restart); order < 0 && c.Len() > 0; {
+		s.key, value = readEntry(&c, s.key[:0], s.key)
+		if !c.OK() || len(s.key) < suffixLen {
+			return nil, absent, ErrFormat
+		}
+		order = bytes.Compare(userKey(s.key), key)
 	}
 	switch {
-	case err != nil || order != 0:
-		return nil, absent, err
+	case order != 0:
+		return nil, absent, nil
 	case s.key[len(key)] == kindPut:
 		return value, present, nil
 	case s.key[len(key)] == kindDelete:

@@ -2,8 +2,11 @@ package sst
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 	"sort"
+
+	"github.com/arionkv/arion/internal/cursor"
 )
 
 // index leads from keys to blocks. Each entry is a restart, and has a handle and a key that is not
@@ -11,7 +14,8 @@ import (
 type index struct {
 	block
 	// slots are the first two bytes of the keys. They narrow a search within a few cache lines.
-	slots []uint16
+	slots     []uint16
+	suffixLen int // see Table.indexSuffixLen
 }
 
 func slotOf(key []byte) uint16 {
@@ -21,20 +25,24 @@ func slotOf(key []byte) uint16 {
 }
 
 // parseIndex keeps content.
-func parseIndex(content []byte) (x index, err error) {
+func parseIndex(content []byte, suffixLen int) (x index, err error) {
 	if x.block, err = parseBlock(content); err != nil {
 		return index{}, err
 	}
 	x.slots = make([]uint16, x.restartCount())
-	c := cursor{rest: x.entries}
+	x.suffixLen = suffixLen
+	c := cursor.New(x.entries, ErrFormat)
 	for i := range x.slots {
-		if len(x.restart(i).rest) != len(c.rest) || c.number() != 0 {
+		offset := len(x.entries) - c.Len()
+		shared := c.Byte()
+		key := c.Field()
+		if offset != x.offset(i) || shared != 0 || len(key) < suffixLen {
 			return index{}, ErrFormat
 		}
-		x.slots[i] = slotOf(c.take(c.number()))
-		c.handle()
+		x.slots[i] = slotOf(key[:len(key)-suffixLen])
+		readHandle(&c)
 	}
-	if c.bad || len(c.rest) > 0 {
+	if c.Finish() != nil {
 		return index{}, ErrFormat
 	}
 	return x, nil
@@ -42,20 +50,21 @@ func parseIndex(content []byte) (x index, err error) {
 
 func (x *index) bytes() int { return cap(x.entries) + 2*len(x.slots) }
 
-// entry returns a key, and a cursor at its handle.
-func (x *index) entry(i int) ([]byte, cursor) {
-	c := x.restart(i)
-	c.number()
-	key := c.take(c.number())
-	return key, c
+// entry returns a key, and the bytes from its handle on. parseIndex has checked them.
+func (x *index) entry(i int) (key, rest []byte) {
+	rest = x.entries[x.offset(i)+1:]
+	size, n := binary.Uvarint(rest)
+	end := n + int(size)
+	return rest[n : end-x.suffixLen], rest[end:]
 }
 
 func (x *index) handle(i int) handle {
-	_, c := x.entry(i)
-	return c.handle()
+	_, rest := x.entry(i)
+	c := cursor.New(rest, ErrFormat)
+	return readHandle(&c)
 }
 
-// search returns the only entry whose block may have key. For a key behind all blocks it returns the last.
+// search returns the first entry whose block may have key. For a key behind all blocks it returns the last.
 func (x *index) search(key []byte) int {
 	slot, slots := slotOf(key), x.slots[:len(x.slots)-1]
 	first, _ := slices.BinarySearch(slots, slot)

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"sync/atomic"
+
+	"github.com/arionkv/arion/internal/cursor"
 )
 
 // A table ends with its footer:
@@ -26,12 +28,12 @@ const (
 	dictionaryBlock = "rocksdb.compression_dict"
 )
 
-// wantedProperties are what lookups rely on. An index of user keys means that no key continues in a second block.
+// wantedProperties are what lookups rely on.
 var wantedProperties = map[string]string{
 	"rocksdb.comparator":                            "leveldb.BytewiseComparator",
 	"rocksdb.block.based.table.index.type":          "\x02\x00\x00\x00", // partitioned
 	"rocksdb.block.based.table.whole.key.filtering": "1",
-	"rocksdb.index.key.is.user.key":                 "\x01",
+	"rocksdb.prefix.extractor.name":                 "arion.HashKey.1",
 	"rocksdb.index.value.is.delta.encoded":          "\x01",
 }
 
@@ -60,7 +62,11 @@ func (t *Table) open(size uint64) error {
 		return err
 	}
 	meta := map[string]handle{}
-	if err := t.readEntries(list, func(name, value []byte) { meta[string(name)] = (&cursor{rest: value}).handle() }); err != nil {
+	err = t.readEntries(list, func(name, value []byte) {
+		c := cursor.New(value, ErrFormat)
+		meta[string(name)] = readHandle(&c)
+	})
+	if err != nil {
 		return err
 	}
 	if meta[filterBlock].size == 0 || meta[dictionaryBlock].size > 0 {
@@ -89,21 +95,24 @@ func (t *Table) readFooter(size uint64) (list, indexes handle, err error) {
 	if err := t.file.Read(footer, size-footerLen, false); err != nil {
 		return list, indexes, err
 	}
-	c := cursor{rest: footer[1:versionAt]}
-	list, indexes = c.handle(), c.handle()
-	if c.bad || footer[0] != checksumXXH3 || binary.LittleEndian.Uint32(footer[versionAt:]) != formatVersion || binary.LittleEndian.Uint64(footer[magicAt:]) != magic {
+	c := cursor.New(footer[1:versionAt], ErrFormat)
+	list, indexes = readHandle(&c), readHandle(&c)
+	if !c.OK() || footer[0] != checksumXXH3 || binary.LittleEndian.Uint32(footer[versionAt:]) != formatVersion || binary.LittleEndian.Uint64(footer[magicAt:]) != magic {
 		err = ErrFormat
 	}
 	return list, indexes, err
 }
 
 func (t *Table) checkProperties(h handle) error {
+	t.indexSuffixLen = suffixLen
 	met, compression := 0, ""
 	err := t.readEntries(h, func(name, value []byte) {
 		if wanted, ok := wantedProperties[string(name)]; ok && wanted == string(value) {
 			met++
 		} else if string(name) == "rocksdb.compression" {
 			compression = string(value)
+		} else if string(name) == "rocksdb.index.key.is.user.key" && string(value) == "\x01" {
+			t.indexSuffixLen = 0
 		}
 	})
 	if err == nil && (met != len(wantedProperties) || compression != "LZ4" && compression != "NoCompression") {
@@ -120,8 +129,9 @@ func (t *Table) readEntries(h handle, visit func(key, value []byte)) error {
 	}
 	b, err := parseBlock(content)
 	var key, value []byte
-	for c := (cursor{rest: b.entries}); len(c.rest) > 0; visit(key, value) {
-		if key, value = c.entry(key); c.bad {
+	for c := cursor.New(b.entries, ErrFormat); c.Len() > 0; visit(key, value) {
+		key, value = readEntry(&c, key[:0], key)
+		if !c.OK() {
 			return ErrFormat
 		}
 	}
@@ -133,6 +143,6 @@ func (t *Table) readDirectory(h handle) (directory, error) {
 	if err != nil {
 		return directory{}, err
 	}
-	x, err := parseIndex(bytes.Clone(content))
+	x, err := parseIndex(bytes.Clone(content), t.indexSuffixLen)
 	return directory{x, make([]atomic.Pointer[partition], len(x.slots))}, err
 }

@@ -41,11 +41,11 @@ func TestTheNewestEntryOfAKeyDecides(t *testing.T) {
 }
 
 func TestRangesCoverWhatAnyOfThemCovers(t *testing.T) {
-	r := ranges{{"m", "p"}, {"b", "h"}, {"c", "d"}, {"h", "i"}}
+	r := ranges{{"m", "p", 1}, {"b", "h", 1}, {"c", "d", 1}, {"h", "i", 1}}
 	r.join()
 	var covered []byte
 	for key := byte('a'); key <= 'z'; key++ {
-		if r.cover([]byte{key}) {
+		if r.mayHide([]byte{key}, 0) {
 			covered = append(covered, key)
 		}
 	}
@@ -70,7 +70,7 @@ func FuzzBlock(f *testing.F) {
 		}
 		bloom := parseFilter(content)
 		bloom.passes(uint64(checksum(key, 0)) * probeMix)
-		if x, err := parseIndex(content); err == nil {
+		if x, err := parseIndex(content, len(key)%2*suffixLen); err == nil {
 			x.handle(x.search(key))
 		}
 		if b, err := parseBlock(content); err == nil {

@@ -15,7 +15,10 @@ type Table struct {
 	cache            *Cache
 	filters, indexes directory
 	deletedRanges    ranges
-	closed           bool // cache.mu guards it
+	// indexSuffixLen follows each key of its indexes. It is suffixLen if the versions of a key that a snapshot has
+	// kept lie in two blocks, and otherwise 0.
+	indexSuffixLen int
+	closed         bool // cache.mu guards it
 }
 
 // directory is an index of partitions.
@@ -40,7 +43,7 @@ func (t *Table) bytes() int {
 // With expected, the key is probably here. A partition of the filter is then loaded only after a lookup that it
 // would have saved. So where all gets find their records, the largest filters take no memory.
 func (t *Table) get(s *scratch, key []byte, hash uint64, expected bool) ([]byte, outcome, error) {
-	if t.deletedRanges.cover(key) {
+	if t.deletedRanges.mayHide(key, 0) {
 		return nil, absent, ErrUndecided
 	}
 	at := t.filters.search(key)
@@ -89,7 +92,7 @@ func (t *Table) partition(s *scratch, d *directory, at int) (*partition, error) 
 	p := &partition{home: &d.loaded[at]}
 	if content = bytes.Clone(content); d == &t.filters {
 		p.filter = parseFilter(content)
-	} else if p.index, err = parseIndex(content); err != nil {
+	} else if p.index, err = parseIndex(content, t.indexSuffixLen); err != nil {
 		return nil, err
 	}
 	t.cache.add(t, p)

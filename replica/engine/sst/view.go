@@ -2,14 +2,12 @@ package sst
 
 import "sort"
 
-// View is the tables of a database at one moment. Once they are added, it is safe for concurrent use.
+// View is the tables of a database at one moment. It is safe for concurrent use.
 type View struct {
-	cache *Cache
-	runs  [][]Member // newest first
+	cache         *Cache
+	runs          [][]Member // newest first
+	deletedRanges ranges     // of all tables
 }
-
-// NewView returns a view without tables, for those that c opens.
-func (c *Cache) NewView() View { return View{cache: c} }
 
 // Member is a table in a View.
 type Member struct {
@@ -20,13 +18,22 @@ type Member struct {
 	Smallest, Largest string
 }
 
-// Add takes the tables in RocksDB's order: level 0 from the newest on, and then each level by its keys.
-func (v *View) Add(m Member) {
-	if last := len(v.runs) - 1; last >= 0 && m.Level > 0 && v.runs[last][0].Level == m.Level {
-		v.runs[last] = append(v.runs[last], m)
-	} else {
-		v.runs = append(v.runs, []Member{m})
+// NewView takes tables that c has opened, in RocksDB's order: level 0 from the newest on, and then each level by
+// its keys.
+func (c *Cache) NewView(members ...Member) View {
+	v := View{cache: c}
+	for _, m := range members {
+		if last := len(v.runs) - 1; last >= 0 && m.Level > 0 && v.runs[last][0].Level == m.Level {
+			v.runs[last] = append(v.runs[last], m)
+		} else {
+			v.runs = append(v.runs, []Member{m})
+		}
+		if m.Table != nil {
+			v.deletedRanges = append(v.deletedRanges, m.Table.deletedRanges...)
+		}
 	}
+	v.deletedRanges.join()
+	return v
 }
 
 // Lookup is some gets in a row, by one goroutine. Those that need the same block read it once.

@@ -1,0 +1,89 @@
+package gaps
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+)
+
+type meteredSnapshot struct {
+	engine.Snapshot
+	m *metered
+}
+
+func (m *metered) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
+	s, err := m.Engine.NewSnapshot(o)
+	return meteredSnapshot{s, m}, err
+}
+
+func (s meteredSnapshot) NewIter(o engine.IterOptions) (engine.Iter, error) {
+	s.m.entries.Add(int64(len(o.Skip)))
+	it, err := s.Snapshot.NewIter(o)
+	return meteredIter{it, s.m}, err
+}
+
+func (f *fixture) snapshot() engine.Snapshot {
+	s, err := f.NewSnapshot(engine.SnapshotOptions{Direct: true})
+	require.NoError(f.t, err)
+	return s
+}
+
+func TestASnapshotIgnoresLaterGaps(t *testing.T) {
+	f := newFixture(t)
+	f.put(f, 0, 2000, 0)
+	f.remove(f, 0, 1000)
+	f.Wait()
+	s := f.snapshot()
+	defer s.Close()
+	f.remove(f, 1000, 2000)
+	require.Zero(t, f.cost(false, 1, 0))
+	require.Len(t, live(t, s, kv.SpanOf(hashKey, nil), false, f.sec, 2000), 1000)
+}
+
+func TestTheHeadOfAnIndexStaysCheap(t *testing.T) {
+	const jobs, polls = 20_000, 500
+	entryOf := func(n int) []byte { return fmt.Appendf(bytes.Clone(engine.FieldIndexPrefix), "12345678open%08d", n) }
+	rnd := rand.New(rand.NewPCG(1, 2))
+	for name, placeOf := range map[string]func(int) int{
+		"in order":  func(n int) int { return jobs + n },
+		"scattered": func(int) int { return rnd.IntN(jobs) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			poll := func() []string {
+				defer f.Wait()
+				s := f.snapshot()
+				defer s.Close()
+				return live(t, s, kv.Span{Lower: engine.FieldIndexPrefix, Upper: engine.IndexesEnd}, false, f.sec, 1)
+			}
+			var b engine.Batch
+			for n := range jobs {
+				b.PutHeader(entryOf(n), record.Header{Expire: f.sec - 10}, nil)
+				if n < jobs/2 {
+					b.Delete(entryOf(n))
+				}
+			}
+			require.NoError(t, f.Apply(&b))
+			require.Empty(t, poll())
+			require.GreaterOrEqual(t, int(f.below.entries.Swap(0)), jobs)
+			for n := range polls {
+				entry := entryOf(placeOf(n))
+				b.Reset()
+				b.PutHeader(entry, record.Header{}, nil)
+				require.NoError(t, f.Apply(&b))
+				require.Equal(t, []string{string(entry)}, poll())
+				b.Reset()
+				b.Delete(entry)
+				require.NoError(t, f.Apply(&b))
+			}
+			require.Less(t, int(f.below.entries.Load())/polls, 50)
+		})
+	}
+}

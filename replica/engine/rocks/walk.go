@@ -1,0 +1,263 @@
+package rocks
+
+// #cgo noescape arion_copy_memtable
+// #cgo nocallback arion_copy_memtable
+// #include "native/src/shim.h"
+import "C"
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"math"
+	"sync"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/engine/sst"
+)
+
+// Why RocksDB takes a walk over, beside the errors of package sst.
+var (
+	errNoView  = errors.New("there is no current view")
+	errFlushed = errors.New("a memtable has been flushed")
+	errDiffers = errors.New("a page differs from RocksDB's")
+)
+
+// walk is an engine.Iter that reads the memtables and tables of a snapshot directly. At the first page that it is not
+// certain of, an iterator of RocksDB takes over the rest of the range, in the same snapshot.
+// See docs/design/0070-ranges-and-counts.md.
+type walk struct {
+	sn           *snapshot
+	ownsSnapshot bool
+	fallback     engine.Iter
+	failed       error
+	*walkState   // nil once closed
+}
+
+// walkState is the memory of a walk, which the next one uses again.
+type walkState struct {
+	// rest is what the pages so far have left of the range.
+	rest engine.IterOptions
+	// pieces are the parts of the range that merger has yet to begin; see engine.IterOptions.Skip.
+	pieces []kv.Span
+	merger sst.Walk
+	begun  bool // merger has a piece
+
+	whole     [1]kv.Span // a copy of the bounds
+	resume    []byte     // one of the bounds of rest
+	memtables []*memtableReader
+	sources   []sst.Memtable
+}
+
+var walkStates = sync.Pool{New: func() any { return new(walkState) }}
+
+// walkable reports whether direct reads are on, and a range has only records or only index entries. The memtables
+// do not tell about range deletions elsewhere.
+func (s *store) walkable(o *engine.IterOptions) bool {
+	end := engine.InternalPrefix
+	if bytes.Compare(o.Lower, engine.IndexPrefix) >= 0 {
+		end = engine.IndexesEnd
+	}
+	return s.opener.cfg.DirectAfter > 0 && bytes.Compare(o.Lower, o.Upper) < 0 && bytes.Compare(o.Upper, end) <= 0
+}
+
+func (sn *snapshot) newWalk(o *engine.IterOptions) *walk {
+	sn.s.opener.directWalks.Add(1)
+	w := &walk{sn: sn, walkState: walkStates.Get().(*walkState)}
+	whole := &w.whole[0]
+	whole.Lower = append(whole.Lower[:0], o.Lower...)
+	whole.Upper = append(whole.Upper[:0], o.Upper...)
+	w.rest, w.begun = *o, false
+	w.rest.Lower, w.rest.Upper = whole.Lower, whole.Upper
+	w.pieces = w.whole[:]
+	if len(o.Skip) > 0 {
+		w.pieces = o.Pieces()
+		w.rest.Skip = w.pieces
+		w.rest.Skip = w.rest.Pieces() // what the pieces leave is a copy of o.Skip, which must not be kept
+	}
+	return w
+}
+
+// Next implements engine.Iter.
+func (w *walk) Next(maxRows, maxBytes int, p *engine.Page) error {
+	if w.failed == nil && w.fallback == nil {
+		w.failed = w.tryDirectly(max(maxRows, 1), min(max(maxBytes, 1), maxRoomBytes), p)
+	}
+	if w.failed != nil {
+		p.Reset()
+		return w.failed
+	}
+	if w.fallback != nil {
+		return w.fallback.Next(maxRows, maxBytes, p)
+	}
+	return nil
+}
+
+// tryDirectly fills p, or sets w.fallback.
+func (w *walk) tryDirectly(maxRows, maxBytes int, p *engine.Page) error {
+	if err := w.sn.enter(); err != nil {
+		return err
+	}
+	defer w.sn.leave()
+	err := w.fill(maxRows, maxBytes, p)
+	if err == nil && !w.confirmed(p) {
+		err = errDiffers
+	}
+	switch {
+	case err == nil:
+		w.rest.Lower, w.rest.Upper, w.resume = spanAfter(p, w.rest.Lower, w.rest.Upper, w.rest.Reverse, w.resume)
+		return nil
+	case errors.Is(err, engine.ErrTooMuch):
+		return err
+	case w.rest.MemoryOnly && errors.Is(err, engine.ErrNotInMemory):
+		return engine.ErrNotInMemory
+	}
+	w.sn.s.opener.fellBack(err)
+	w.fallback = w.sn.s.iterByRocksDB(w.sn.moment.snapshot, w.rest)
+	return nil
+}
+
+// spanAfter returns what a page leaves of a range. The bound that changes is built in buf.
+func spanAfter(p *engine.Page, lower, upper []byte, reverse bool, buf []byte) (newLower, newUpper, newBuf []byte) {
+	if p.Len() == 0 {
+		return lower, upper, buf
+	}
+	buf = append(append(buf[:0], p.Key(p.Len()-1)...), 0)
+	if reverse {
+		return lower, buf[:len(buf)-1], buf
+	}
+	return buf, upper, buf
+}
+
+// fill takes a page from the first piece that has rows left.
+func (w *walk) fill(maxRows, maxBytes int, p *engine.Page) error {
+	p.Reset()
+	passed := 0 // in pieces without a row
+	for p.Len() == 0 && (w.begun || len(w.pieces) > 0) {
+		if !w.begun {
+			if err := w.seek(w.pieces[0]); err != nil {
+				return err
+			}
+			w.pieces = w.pieces[1:]
+		}
+		passed += p.Passed.Entries
+		if err := w.merger.Next(maxRows, maxBytes, p); err != nil {
+			return err
+		}
+		w.begun = p.Len() > 0
+	}
+	if passed > p.Passed.Entries {
+		p.Passed = engine.Passed{Entries: passed}
+	}
+	return nil
+}
+
+func (w *walk) seek(piece kv.Span) error {
+	sn := w.sn
+	if sn.view == nil {
+		return errNoView
+	}
+	if sn.moment.ranges != 0 {
+		return sst.ErrDeletedRange
+	}
+	r := sst.Range{
+		Lower: piece.Lower, Upper: piece.Upper, Reverse: w.rest.Reverse,
+		ValueBytes: orUnlimited(w.rest.ValuePrefix), MaxPassed: orUnlimited(w.rest.MaxPassed),
+	}
+	if prefix := hashKeyOf(piece); prefix != nil {
+		r.OneHashKey = true
+		r.PrefixHash, _ = sn.s.direct.probe(sn.view, prefix)
+	}
+	w.sources = w.sources[:0]
+	for age := range int(sn.moment.memtables) {
+		if age == len(w.memtables) {
+			w.memtables = append(w.memtables, new(memtableReader))
+		}
+		w.memtables[age].begin(sn, age, r)
+		w.sources = append(w.sources, w.memtables[age])
+	}
+	return w.merger.Seek(&sn.view.View, r, w.sources)
+}
+
+func orUnlimited(limit int) int {
+	if limit <= 0 {
+		return math.MaxInt
+	}
+	return limit
+}
+
+// hashKeyOf returns the slot, length and hash key that all keys of a span begin with, or nil.
+func hashKeyOf(s kv.Span) []byte {
+	const head = key.SlotLen + 2
+	if len(s.Lower) < head || bytes.HasPrefix(s.Lower, engine.InternalPrefix) {
+		return nil
+	}
+	n := head + int(binary.BigEndian.Uint16(s.Lower[key.SlotLen:]))
+	if n > len(s.Lower) || bytes.Compare(s.Upper, key.Successor(s.Lower[:n])) > 0 {
+		return nil
+	}
+	return s.Lower[:n]
+}
+
+// Close implements engine.Iter.
+func (w *walk) Close() {
+	if w.walkState == nil {
+		return
+	}
+	if w.fallback != nil {
+		w.fallback.Close()
+	}
+	if w.ownsSnapshot {
+		w.sn.Close()
+	}
+	w.merger.End()
+	walkStates.Put(w.walkState)
+	w.walkState, w.failed = nil, engine.ErrClosed
+}
+
+// memtableReader implements sst.Memtable. It copies the rows in pages, since a flush may free the memtable at any time.
+type memtableReader struct {
+	sn       *snapshot
+	memtable C.size_t
+	rest     sst.Range
+	resume   []byte // one of the bounds of rest
+	rows     int    // of the next page; 0 at the end
+	page     engine.Page
+}
+
+// A memtableReader doubles its pages from the first number of rows to the last, within memtableBytes.
+const (
+	firstMemtableRows, lastMemtableRows = 16, 256
+	memtableBytes                       = 32 << 10
+)
+
+func (m *memtableReader) begin(sn *snapshot, age int, r sst.Range) {
+	m.sn, m.memtable = sn, C.size_t(int(sn.moment.memtables)-1-age)
+	m.rest, m.rows = r, firstMemtableRows
+}
+
+func (m *memtableReader) Next() (*engine.Page, error) {
+	buf, rows := m.page.UnsafeReserve(memtableBytes, m.rows)
+	if m.rows == 0 {
+		return &m.page, nil
+	}
+	r := &m.rest
+	copied := C.arion_copy_memtable(m.sn.s.c, m.sn.moment, m.memtable,
+		ptr(r.Lower), C.size_t(len(r.Lower)), ptr(r.Upper), C.size_t(len(r.Upper)), flag(r.Reverse),
+		C.size_t(r.ValueBytes), ptr(buf), C.size_t(len(buf)), rowPtr(rows), C.size_t(m.rows))
+	switch copied.code {
+	case C.ARION_NOT_FOUND:
+		return nil, errFlushed
+	case C.ARION_TOO_SMALL:
+		return nil, sst.ErrLargeBlock
+	}
+	m.page.UnsafeCommit(int(copied.bytes), int(copied.rows))
+	r.Lower, r.Upper, m.resume = spanAfter(&m.page, r.Lower, r.Upper, r.Reverse, m.resume)
+	m.rows = min(2*m.rows, lastMemtableRows)
+	if copied.more == 0 {
+		m.rows = 0
+	}
+	return &m.page, nil
+}

@@ -1,0 +1,199 @@
+package sst
+
+import (
+	"bytes"
+	"sort"
+
+	"github.com/arionkv/arion/internal/cursor"
+)
+
+// A run is a tree of this depth. A group is the entries of a block from one restart to the next; it is decoded at
+// once, since entries can only be read forwards.
+const (
+	amongTables = iota
+	amongPartitions
+	amongBlocks
+	amongGroups
+	amongEntries
+	depths
+)
+
+// maxAheadBytes bounds what a walk reads of one run at once.
+const maxAheadBytes = 64 << 10
+
+// runCursor goes over the entries of one run in the direction of its walk. It keeps its buffers for the next walk.
+type runCursor struct {
+	w      *Walk
+	tables []Member // those that overlap the range
+	// At each depth, the cursor is at one of so many nodes.
+	at, count [depths]int
+
+	table   *Table
+	index   *index
+	entries []entry
+	keys    []byte // of entries
+	scratch
+
+	// scratch.stored has these bytes of table. Each read takes twice as many blocks as the one before.
+	storedFrom, storedTo uint64
+	aheadBlocks          int
+}
+
+// entry is a version of a key.
+type entry struct {
+	key, value []byte
+	suffix     uint64
+}
+
+// first goes to the first entry that is not before the start of the walk. Like next, it returns nil at the end.
+func (r *runCursor) first() (*entry, error) {
+	r.aheadBlocks = 1
+	r.enter(amongTables, len(r.tables))
+	start, _ := r.w.ends()
+	for depth := amongPartitions; depth < depths; depth++ {
+		if err := r.open(depth); err != nil {
+			return nil, err
+		}
+		if err := r.search(depth, start); err != nil {
+			return nil, err
+		}
+	}
+	if !r.w.Reverse {
+		r.at[amongEntries]--
+	}
+	return r.next()
+}
+
+func (r *runCursor) next() (*entry, error) {
+	depth := amongEntries
+	for !r.step(depth) {
+		if depth == amongTables {
+			return nil, nil
+		}
+		depth--
+	}
+	for depth++; depth < depths; depth++ {
+		if err := r.open(depth); err != nil {
+			return nil, err
+		}
+	}
+	return &r.entries[r.at[amongEntries]], nil
+}
+
+// step goes to the next node at a depth, and reports whether there is one.
+func (r *runCursor) step(depth int) bool {
+	if r.w.Reverse {
+		r.at[depth]--
+		return r.at[depth] >= 0
+	}
+	r.at[depth]++
+	return r.at[depth] < r.count[depth]
+}
+
+// enter goes to the first of count nodes, in the direction of the walk.
+func (r *runCursor) enter(depth, count int) {
+	r.at[depth], r.count[depth] = 0, count
+	if r.w.Reverse {
+		r.at[depth] = count - 1
+	}
+}
+
+// open loads the node above a depth, and enters its children. Every node has some.
+func (r *runCursor) open(depth int) error {
+	switch parent := r.at[depth-1]; depth {
+	case amongPartitions:
+		r.table, r.storedTo = r.tables[parent].Table, 0
+		if r.table == nil {
+			return ErrFormat
+		}
+		r.enter(depth, len(r.table.indexes.slots))
+	case amongBlocks:
+		p, err := r.table.partition(r.w.scratch, &r.table.indexes, parent)
+		if err != nil {
+			return err
+		}
+		r.index = &p.index
+		r.enter(depth, len(p.index.slots))
+	case amongGroups:
+		if err := r.readBlock(parent); err != nil {
+			return err
+		}
+		r.enter(depth, r.block.restartCount())
+	case amongEntries:
+		if err := r.decodeGroup(parent); err != nil {
+			return err
+		}
+		r.enter(depth, len(r.entries))
+	}
+	return nil
+}
+
+// search goes to the node where the entries below key end and the others begin.
+func (r *runCursor) search(depth int, key []byte) (err error) {
+	switch depth {
+	case amongPartitions:
+		r.at[depth] = r.table.indexes.search(key)
+	case amongBlocks:
+		r.at[depth] = r.index.search(key)
+	case amongGroups:
+		r.at[depth], err = r.restartBefore(&r.block, key)
+	case amongEntries:
+		r.at[depth] = sort.Search(len(r.entries), func(i int) bool { return bytes.Compare(r.entries[i].key, key) >= 0 })
+	}
+	return err
+}
+
+func (r *runCursor) readBlock(i int) error {
+	h := r.index.handle(i)
+	if h.size > maxBlockBytes || h.end() < h.offset {
+		return ErrLargeBlock
+	}
+	if h.offset < r.storedFrom || h.end() > r.storedTo {
+		r.storedFrom, r.storedTo = r.extent(i, h)
+		r.stored = resize(r.stored, r.storedTo-r.storedFrom)
+		if err := r.table.file.Read(r.stored, r.storedFrom, true); err != nil {
+			return err
+		}
+		r.aheadBlocks = min(2*r.aheadBlocks, maxAheadBytes)
+	}
+	content, err := r.unpack(r.stored[h.offset-r.storedFrom:h.end()-r.storedFrom], maxBlockBytes)
+	if err == nil {
+		r.block, err = parseBlock(content)
+	}
+	return err
+}
+
+// extent returns the bytes to read for block i: its own, and the blocks ahead of it as far as the range goes.
+func (r *runCursor) extent(i int, h handle) (from, to uint64) {
+	if r.aheadBlocks == 1 {
+		return h.offset, h.end()
+	}
+	_, end := r.w.ends()
+	ahead := r.aheadBlocks - 1
+	far := r.index.handle(min(max(r.index.search(end), i-ahead), i+ahead))
+	if r.w.Reverse {
+		return min(h.offset, max(far.offset, h.end()-min(h.end(), maxAheadBytes))), h.end()
+	}
+	return h.offset, max(h.end(), min(far.end(), h.offset+maxAheadBytes))
+}
+
+func (r *runCursor) decodeGroup(restart int) error {
+	const maxEntries = 16 // RocksDB's block_restart_interval; it bounds the memory of the keys
+	from, to := r.block.offset(restart), r.block.offset(restart+1)
+	if from >= to {
+		return ErrFormat
+	}
+	keys, entries := r.keys[:0], r.entries[:0]
+	var key, value []byte
+	for c := cursor.New(r.block.entries[from:to], ErrFormat); c.Len() > 0; {
+		begin := len(keys)
+		keys, value = readEntry(&c, keys, key)
+		key = keys[begin:]
+		if !c.OK() || len(key) < suffixLen || byte(suffixOf(key)) > kindPut || len(entries) == maxEntries {
+			return ErrFormat
+		}
+		entries = append(entries, entry{userKey(key), value, suffixOf(key)})
+	}
+	r.keys, r.entries = keys, entries
+	return nil
+}
