@@ -46,7 +46,7 @@ func (s *session) checkKeyCount(keys int) error {
 }
 
 func (s *session) asClient() route.Client {
-	return route.Client{Who: s.who, Peer: s.peer, Table: s.table(), Riders: &s.riders}
+	return route.Client{Who: s.who, Peer: s.peer, Table: s.table(), OnlyTable: s.pinned, Riders: &s.riders}
 }
 
 // failureOf returns why a transaction is not known to be done, or nil. That is errConflict for a guard, a limitError

@@ -61,9 +61,10 @@ type unit struct {
 
 	key     []byte
 	ops     []byte
-	started bool // by startEarly
-	joins   bool // further writes of the same kind may be added
-	large   bool // see findLarge
+	started bool  // by startEarly
+	joins   bool  // further writes of the same kind may be added
+	large   bool  // see findLarge
+	table   int32 // the id of the table that has answered its call; 0 after a transaction
 	results object.Results
 	err     string // the reply if there are no results
 	limit   error  // the limitError behind err, if there is one
@@ -234,6 +235,7 @@ func (b *batch) newUnit(key []byte, q *request) *unit {
 	u.key, u.ops, u.joins, u.err, u.unknown = key, u.ops[:0], q.joins(), "", false
 	u.call.Op, u.call.Needs, u.started, u.large = q.op, 0, false, false
 	u.call.Stage, u.call.MaxAge, u.limit = q.stage, q.maxAge, nil
+	u.table = 0
 	b.units = append(b.units, u)
 	if b.byKey != nil {
 		b.byKey[string(key)] = u
@@ -258,14 +260,28 @@ func (b *batch) finishUnits() {
 	}
 	if len(b.requests) == 1 {
 		b.run()
-	} else { // the commands of a pipeline each count
-		b.runGroups(b.units, (*batch).runAtOnce)
+	} else {
+		b.runPipelined()
 	}
 	b.answer()
 	b.clear()
 	if len(b.reads) > 0 {
 		b.finishReads()
 	}
+}
+
+// runPipelined runs the units of several commands, each of which counts against limits.
+func (b *batch) runPipelined() {
+	run := func() { b.runGroups(b.units, (*batch).runAtOnce) }
+	if !slices.ContainsFunc(b.requests, func(q *request) bool { return len(q.steps) > 1 }) {
+		run()
+		return
+	}
+	if b.units[0].started { // this read has no pin, so it is sent again
+		b.await()
+		b.units[0].started = false
+	}
+	b.runOnOneTable(run)
 }
 
 func (b *batch) answer() {
@@ -313,8 +329,9 @@ func (b *batch) runAtOnce(units []*unit) (resultBytes int) {
 }
 
 func (b *batch) prepare(u *unit) *route.Call {
-	c, s := &u.call, b.s
-	c.Who, c.Peer, c.Table, c.Done, c.Afford = s.who, s.peer, s.table(), b.onDone, b.onAfford
+	c := &u.call
+	b.s.address(c)
+	c.Done, c.Afford = b.onDone, b.onAfford
 	if c.Op.Write() {
 		u.edit = kv.Edit{HashKey: u.key, Ops: u.ops}
 		c.Write, c.Query = &u.edit, nil
@@ -326,6 +343,9 @@ func (b *batch) prepare(u *unit) *route.Call {
 }
 
 func (b *batch) conclude(u *unit) {
+	if u.call.Err == nil {
+		u.table = u.call.TableID()
+	}
 	switch c := &u.call; {
 	case c.Err != nil && c.Op.Write() && errors.Is(c.Err, kv.ErrTooLarge) && b.s.front.o.Router.Transacts():
 		// The table's limit on a request does not apply to a transaction, so one key takes what several take.

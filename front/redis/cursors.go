@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -15,12 +16,13 @@ import (
 // gives a cursor remembers the name, and the others ask that server for it. If it no longer knows, the scan
 // begins again: fields may be repeated, as Redis allows, but none is missed.
 //
-//	cursor:   43 random bits, not all 0 │ 10 bits of the hash of the server's address
+//	cursor:   tableTag, or 0 │ 29 bits of a serial number, not all 0 │ 10 bits of the hash of the server's address
 //	question: cursor u64 │ hash of the key u64
 //
 // With 53 bits, a cursor is exact as a number of JavaScript.
 const (
 	cursorBits, serverBits = 53, 10
+	tagShift               = cursorBits - tableTagBits
 
 	cursorTopic = "redis find cursor"
 	// askTimeout bounds the wait for the server that has given a cursor.
@@ -31,7 +33,8 @@ const (
 
 // cursors remembers where the scans of large hashes go on.
 type cursors struct {
-	o *Options
+	o      *Options
+	serial atomic.Uint64
 
 	mu            sync.Mutex
 	recent, older map[cursorID][]byte
@@ -41,12 +44,24 @@ type cursors struct {
 // cursorID keeps the cursor of one key from being used with another.
 type cursorID struct{ cursor, keyHash uint64 }
 
+func (c *cursors) init(o *Options) {
+	c.o = o
+	c.serial.Store(uint64(rand.Uint32())) // apart from the cursors of other servers and earlier runs
+}
+
 func serverOf(address string) uint64 { return xxhash.Sum64String(address) % (1 << serverBits) }
 
+// cursorFits reports whether a cursor may be from a table. The table of a scan within MULTI is not known, and is 0.
+func cursorFits(cursor uint64, table int32) bool {
+	tag := cursor >> tagShift
+	return table == 0 || tag == 0 || tag == tableTag(table)
+}
+
 // add returns the cursor for going on at a name.
-func (c *cursors) add(key, name []byte) uint64 {
+func (c *cursors) add(table int32, key, name []byte) uint64 {
 	const overhead = 64
-	cursor := (1+rand.Uint64N(1<<(cursorBits-serverBits)-1))<<serverBits | serverOf(c.o.Self)
+	serial := 1 + c.serial.Add(1)%(1<<(tagShift-serverBits)-1)
+	cursor := tableTag(table)<<tagShift | serial<<serverBits | serverOf(c.o.Self)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.recent == nil || c.bytes > maxCursorBytes {

@@ -83,6 +83,9 @@ func (s *session) errorText(err error) string {
 		}
 		return fmt.Sprintf("ERR no table has the setting %s=%s", setting.RedisDatabase, s.database)
 	}
+	if route.IsReplaced(err) {
+		return string(errReplaced)
+	}
 	//nolint:errorlint // Class returns the sentinel
 	switch kv.Class(err) {
 	case kv.ErrTimeout:

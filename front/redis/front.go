@@ -90,7 +90,8 @@ func New(o Options) *Front {
 	for i, c := range commands {
 		f.calls[i].metric = calls.WithLabelValues(c.name)
 	}
-	f.cursors.o, f.keyspace.Fetch = &f.o, f.estimateKeyspace
+	f.cursors.init(&f.o)
+	f.keyspace.Fetch = f.estimateKeyspace
 	o.Router.Answer(cursorTopic, f.cursors.answer)
 	f.scripts.init(&f.o)
 	f.queues.init()

@@ -173,6 +173,7 @@ func serveExec(s *session, _ [][]byte) {
 	}
 	defer s.endTransaction()
 	defer s.batch.clear()
+	defer s.pin(txn.watches.table)()
 	switch obstacle := txn.watches.check(s.database); {
 	case txn.exceeded != nil:
 		s.out.Error(errAborted + txn.exceeded.Error())
@@ -180,6 +181,8 @@ func serveExec(s *session, _ [][]byte) {
 		s.out.Error("EXECABORT Transaction discarded because of previous errors.")
 	case obstacle != "":
 		s.abort(obstacle)
+	case txn.watches.swapped:
+		s.out.NullArray()
 	case slices.ContainsFunc(txn.queue, func(q queued) bool { return q.cmd.is(scripted) || q.cmd.composes(q.args) }):
 		s.execOnViews(&txn)
 	default:
@@ -210,7 +213,7 @@ func (s *session) execAsBatch(txn *transaction) {
 	s.memory.add(txn.argumentBytes) // their copies in the units
 	defer s.memory.release(txn.argumentBytes)
 	switch err := b.runGuarded(guard); {
-	case errors.Is(err, errConflict):
+	case errors.Is(err, errConflict), txn.watches.endedBy(err):
 		s.out.NullArray()
 	case isLimit(err) && len(guard.steps) == 0 && len(b.units) > 1:
 		s.abort(err.Error() + keyByKeyHint)

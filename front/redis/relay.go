@@ -119,9 +119,14 @@ func (f *Front) runRelayed(question []byte) []byte {
 	if t, err := s.selectedTable(); err != nil || strconv.Itoa(int(t.ID)) != string(words[5]) {
 		return nil
 	}
-	s.serveJob(c, words[head:])
-	if s.withdrawn {
+	defer s.pin(s.selected.ID)()
+	defer s.batch.clear()
+	failure := s.tryJob(c, words[head:])
+	if s.withdrawn || failure == string(errReplaced) {
 		return nil
+	}
+	if failure != "" {
+		s.out.Error(failure)
 	}
 	return s.out.Buf
 }

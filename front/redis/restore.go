@@ -2,7 +2,6 @@ package redis
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -206,11 +205,12 @@ func (h *hashParts) cost(f rdb.Field) int {
 // finish is the reply once the first operation has succeeded.
 func (h *hashParts) finish(w *resp.Writer, q *request, _ result) {
 	s, err := q.session, q.cmd.firstFailure(q.steps[0].unit.results)
+	defer s.pin(q.steps[0].unit.table)()
 	for err == "" && len(h.left) > 0 {
 		// New fields inherit the key's expiry. If it has passed meanwhile, IfEarlier removes them again.
 		edit := &kv.Edit{HashKey: h.key, Ops: h.appendPart(nil, object.IfEarlier)}
-		c := route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: q.op, Stage: gate.Further, Write: edit}
-		if s.front.o.Router.Do(context.Background(), &c) != nil || c.Status != kv.OK {
+		c := route.Call{Op: q.op, Stage: gate.Further, Write: edit}
+		if s.do(&c) != nil || c.Status != kv.OK {
 			err = s.callError(&c)
 		} else {
 			err = q.cmd.firstFailure(c.Outcome.Results)

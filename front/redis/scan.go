@@ -3,7 +3,6 @@ package redis
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
@@ -89,40 +89,73 @@ func stageAt(cursor uint64) gate.Stage {
 	return gate.Resumed
 }
 
-// serveScan serves SCAN. Its cursor is a slot, so it is valid on every server and for ever, also
-// across splits, and no key is returned twice.
+// A cursor of SCAN has a slot, so it is valid on every server and for ever, also across splits, and no key is returned
+// twice. From release.Scans on it also names its table. It fits a signed integer of 32 bits.
+//
+//	taggedCursor │ tableTag │ 16 bits of the slot
+const taggedCursor = key.SlotCount << tableTagBits
+
+// scanCursor returns the cursor for going on at a slot of the pinned table.
+func (s *session) scanCursor(slot uint64) uint64 {
+	return taggedCursor + tableTag(s.pinned)*key.SlotCount + slot
+}
+
 func serveScan(s *session, args [][]byte) {
-	slot, ok := parseCursor(args[1])
+	cursor, ok := parseCursor(args[1])
 	if !ok {
 		s.out.Error(errCursor)
 		return
 	}
 	var o scanOptions
-	var keys [][]byte
-	if err := o.parse(args[2:], false); err != "" {
-		s.out.Error(err)
-		return
+	err := o.parse(args[2:], false)
+	if err == "" {
+		err = s.onOneTable(func() string { return s.scan(cursor, &o) })
 	}
+	if err != "" {
+		s.out.Error(err)
+	}
+}
+
+// scan writes the reply of SCAN, unless it returns an error.
+func (s *session) scan(cursor uint64, o *scanOptions) (err string) {
+	slot, tagged := cursor, cursor/taggedCursor == 1
+	if tagged {
+		slot %= key.SlotCount
+	}
+	keys, next, err := s.matchingKeys(slot, o)
+	switch {
+	case err != "":
+		return err
+	case tagged && cursor != s.scanCursor(slot): // only now has a leader confirmed the pinned table
+		return errReplacedCursor
+	case next >= key.SlotCount:
+		next = 0
+	case release.Scans.In(s.front.o.Gate.ReleaseLevel()):
+		next = s.scanCursor(next)
+	}
+	s.out.Array(2)
+	s.out.String(strconv.FormatUint(next, 10))
+	writeStrings(&s.out, keys)
+	return ""
+}
+
+// matchingKeys returns the keys of one SCAN, and the slot with which to go on.
+func (s *session) matchingKeys(slot uint64, o *scanOptions) (keys [][]byte, next uint64, err string) {
 	seen, pages := int64(0), 0
-	for next, err := range s.pages(slot, func() int { return int(o.count - seen) }, func(k listedKey) {
-		if seen++; (o.pattern == nil || glob.Match(o.pattern, k.name)) && (o.typeName == nil || is(o.typeName, typeNames[k.is])) {
+	visit := func(k listedKey) {
+		seen++
+		if (o.pattern == nil || glob.Match(o.pattern, k.name)) && (o.typeName == nil || is(o.typeName, typeNames[k.is])) {
 			keys = append(keys, bytes.Clone(k.name))
 		}
-	}) {
-		if err != "" {
-			s.out.Error(err)
-			return
-		}
-		if slot, pages = next, pages+1; seen >= o.count || pages == maxPages {
+	}
+	next = slot
+	for next, err = range s.pages(slot, func() int { return int(o.count - seen) }, visit) {
+		pages++
+		if seen >= o.count || pages == maxPages {
 			break
 		}
 	}
-	if slot >= key.SlotCount {
-		slot = 0
-	}
-	s.out.Array(2)
-	s.out.String(strconv.FormatUint(slot, 10))
-	writeStrings(&s.out, keys)
+	return keys, next, err
 }
 
 func writeStrings(w *resp.Writer, all [][]byte) {
@@ -150,7 +183,7 @@ func (s *session) pages(slot uint64, count func() int, visit func(listedKey)) it
 			Span:   kv.Span{Lower: binary.BigEndian.AppendUint16(nil, uint16(slot)), Upper: key.StoredEnd},
 			Firsts: true, MaxExamined: maxPageKeys, Want: kv.Want{NoValues: true, MaxBytes: 1 << 20},
 		}
-		c := route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.Scan, Stage: stageAt(slot), Query: q}
+		c := route.Call{Op: load.Scan, Stage: stageAt(slot), Query: q}
 		for rows, err := range q.Pages(func() (kv.Rows, error) {
 			q.MaxRows = count()
 			return s.readSlots(&c, visit)
@@ -176,7 +209,7 @@ var errNoPage = errors.New("no page")
 
 // readSlots visits the keys of one page. The Next of its result is a slot.
 func (s *session) readSlots(c *route.Call, visit func(listedKey)) (kv.Rows, error) {
-	if s.front.o.Router.Do(context.Background(), c) != nil || c.Status != kv.OK && len(c.Next) < key.SlotLen {
+	if s.do(c) != nil || c.Status != kv.OK && len(c.Next) < key.SlotLen {
 		return kv.Rows{}, errNoPage
 	}
 	for i := range c.Rows {
@@ -226,7 +259,7 @@ func serveKeys(s *session, args [][]byte) {
 	}
 	var found resp.Writer
 	count := 0
-	err := s.eachKey(func(name []byte) string {
+	visit := func(name []byte) string {
 		if glob.Match(args[1], name) {
 			count++
 			found.Bytes(name)
@@ -235,6 +268,10 @@ func serveKeys(s *session, args [][]byte) {
 			return "ERR too many keys match for one reply; use SCAN"
 		}
 		return ""
+	}
+	err := s.onOneTable(func() string {
+		found, count = resp.Writer{}, 0
+		return s.eachKey(visit)
 	})
 	if err != "" {
 		s.out.Error(err)
@@ -246,7 +283,14 @@ func serveKeys(s *session, args [][]byte) {
 
 func serveDBSize(s *session, _ [][]byte) {
 	count := int64(0)
-	if err := s.eachKey(func([]byte) string { count++; return "" }); err != "" {
+	err := s.onOneTable(func() string {
+		count = 0
+		return s.eachKey(func([]byte) string {
+			count++
+			return ""
+		})
+	})
+	if err != "" {
 		s.out.Error(err)
 	} else {
 		s.out.Int(count)
@@ -258,8 +302,8 @@ func serveFlushDB(s *session, args [][]byte) {
 		s.out.Error(errSyntax)
 		return
 	}
-	c := route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.MultiRemove, Write: &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}}
-	switch err := s.front.o.Router.Do(context.Background(), &c); {
+	c := route.Call{Op: load.MultiRemove, Write: &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}}
+	switch err := s.do(&c); {
 	case err != nil:
 		s.out.Error(s.errorText(err))
 	case c.Status != kv.OK:
@@ -292,11 +336,21 @@ func planHScan(q *request, args [][]byte) string {
 		q.flags = object.NoValues
 	}
 	q.stage = stageAt(cursor)
-	q.do(args[1], object.ScanFields, q.flags, max(o.count, minPageFields), q.session.front.cursors.find(args[1], cursor))
+	from := q.session.front.cursors.find(args[1], cursor)
+	if len(from) > 0 && release.Scans.In(q.session.front.o.Gate.ReleaseLevel()) {
+		q.numbers[0] = int64(cursor)
+	}
+	q.do(args[1], object.ScanFields, q.flags, max(o.count, minPageFields), from)
 	return ""
 }
 
+// replyFieldPage answers HSCAN. The request's first number is the cursor whose table is to be checked, or 0.
 func replyFieldPage(w *resp.Writer, q *request, r result) {
+	table := cmp.Or(q.steps[0].unit.table, q.session.pinned)
+	if q.numbers[0] != 0 && !cursorFits(uint64(q.numbers[0]), table) {
+		w.Error(errReplacedCursor)
+		return
+	}
 	var page [][]byte
 	for _, pair := range r.fields(r.Int-1, q.flags) {
 		if q.pattern != nil && !glob.Match(q.pattern, pair[0]) {
@@ -308,7 +362,7 @@ func replyFieldPage(w *resp.Writer, q *request, r result) {
 	}
 	cursor := uint64(0)
 	if next := r.items.Next(); next.Kind == object.Text {
-		cursor = q.session.front.cursors.add(q.steps[0].key, next.Text)
+		cursor = q.session.front.cursors.add(table, q.steps[0].key, next.Text)
 	}
 	w.Array(2)
 	w.String(strconv.FormatUint(cursor, 10))

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +17,6 @@ import (
 	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/internal/socket"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
 )
 
@@ -76,6 +74,7 @@ type session struct {
 	slot       auth.Slot
 	database   string
 	selected   *route.Description // its table, until the next read; nil if not looked up
+	pinned     int32              // the id of the table that the present command stays with, or 0
 	client     struct{ name, library, version string }
 	batch      batch
 	txn        transaction
@@ -323,26 +322,6 @@ func (s *session) refusal(c *command, args [][]byte) string {
 
 func (s *session) unproven() bool {
 	return s.guard.On() && (s.guard.Stranger(s.who) || s.guard.Lapsed(s.who))
-}
-
-func (s *session) table() route.TableRef { return route.WithSetting(setting.RedisDatabase, s.database) }
-
-// findTable returns the table that has a database number.
-func (s *session) findTable(database string) (*route.Description, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), findTimeout)
-	defer cancel()
-	return s.front.o.Router.FindTable(ctx, s.who, route.WithSetting(setting.RedisDatabase, database))
-}
-
-// selectedTable returns the table of the session's database.
-func (s *session) selectedTable() (t *route.Description, err error) {
-	if s.selected == nil {
-		if t, err = s.findTable(s.database); err != nil {
-			return nil, err
-		}
-		s.selected = t
-	}
-	return s.selected, nil
 }
 
 // Resting implements listen.Session.

@@ -14,10 +14,19 @@ func (s *session) limited() bool {
 	return err == nil && t.Settings.Throttling != (setting.Throttling{}) || s.guard.Meter(s.who) != nil
 }
 
-// runWith runs the units of one command or EXEC key by key. Under a limit the first key goes ahead and decides for
-// all, so that the command counts once and is not rejected in part.
+// runWith runs the units of one command or EXEC key by key.
 func (b *batch) runWith(runSome func(*batch, []*unit) (resultBytes int)) {
-	if len(b.units) < 2 || !b.s.limited() {
+	if len(b.units) < 2 {
+		b.runGroups(b.units, runSome)
+		return
+	}
+	b.runOnOneTable(func() { b.runCountingOnce(runSome) })
+}
+
+// runCountingOnce runs several units. Under a limit the first key goes ahead and decides for all, so that the command
+// counts once and is not rejected in part.
+func (b *batch) runCountingOnce(runSome func(*batch, []*unit) (resultBytes int)) {
+	if !b.s.limited() {
 		b.runGroups(b.units, runSome)
 		return
 	}

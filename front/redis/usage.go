@@ -1,8 +1,6 @@
 package redis
 
 import (
-	"context"
-
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/replica/gate"
@@ -31,7 +29,13 @@ func serveMemoryUsage(s *session, args [][]byte) {
 		s.out.Error(errSyntax)
 		return
 	}
-	switch size, found, err := s.sizeOf(args[2], samples); {
+	var size int64
+	var found bool
+	err := s.onOneTable(func() (err string) {
+		size, found, err = s.sizeOf(args[2], samples)
+		return err
+	})
+	switch {
 	case err != "":
 		s.out.Error(err)
 	case found:
@@ -65,8 +69,8 @@ func (s *session) sizeOf(key []byte, samples int64) (size int64, found bool, err
 // inspect runs one operation that reads, outside of a batch.
 func (s *session) inspect(stage gate.Stage, key []byte, code object.Code, flags object.Flags, number int64, args ...[]byte) (r result, err string) {
 	query := &kv.Inspect{Ops: object.AppendOp(nil, code, flags, number, args...), Want: kv.Want{HashKey: key}}
-	c := route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: load.MultiGet, Stage: stage, Query: query}
-	if s.front.o.Router.Do(context.Background(), &c) != nil || c.Status != kv.OK || len(c.Rows) != 1 {
+	c := route.Call{Op: load.MultiGet, Stage: stage, Query: query}
+	if s.do(&c) != nil || c.Status != kv.OK || len(c.Rows) != 1 {
 		return r, s.callError(&c)
 	}
 	r.items = c.Rows[0].Value

@@ -38,13 +38,13 @@ func errorReply(err error) string {
 
 // callKey runs operations at the leader of a key. The error is errConflict if a guard fails.
 func (s *session) callKey(op load.Op, stage gate.Stage, key, ops []byte) (object.Results, error) {
-	c := &route.Call{Who: s.who, Peer: s.peer, Table: s.table(), Op: op, Stage: stage, Afford: s.batch.onAfford}
+	c := &route.Call{Op: op, Stage: stage, Afford: s.batch.onAfford}
 	if op.Write() {
 		c.Write, c.Riders = &kv.Edit{HashKey: key, Ops: ops}, s.riders
 	} else {
 		c.Query = &kv.Inspect{Ops: ops, Want: kv.Want{HashKey: key}}
 	}
-	switch err := s.front.o.Router.Do(context.Background(), c); {
+	switch err := s.do(c); {
 	case errors.Is(err, kv.ErrIDTaken):
 		return nil, errWithdrawn
 	case err != nil || c.Status != kv.OK:

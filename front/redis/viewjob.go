@@ -119,6 +119,13 @@ func (j *job) noteEndedScripts() {
 // serveJob answers a command that runs on views, outside a transaction.
 func (s *session) serveJob(c *command, args [][]byte) {
 	defer s.batch.clear()
+	if err := s.onOneTable(func() string { return s.tryJob(c, args) }); err != "" {
+		s.out.Error(err)
+	}
+}
+
+// tryJob writes the reply of such a command, unless it returns an error.
+func (s *session) tryJob(c *command, args [][]byte) (failure string) {
 	j, err := s.newJob([]queued{{c, args}}, nil)
 	switch {
 	case err != nil:
@@ -131,20 +138,31 @@ func (s *session) serveJob(c *command, args [][]byte) {
 		err = j.err
 	}
 	if err != nil {
-		s.out.Error(errorReply(err))
-	} else {
-		s.out.Buf = append(s.out.Buf, j.steps[0].reply...)
+		return errorReply(err)
 	}
+	s.out.Buf = append(s.out.Buf, j.steps[0].reply...)
+	return ""
 }
 
 // execOnViews answers an EXEC that has such a command.
 func (s *session) execOnViews(txn *transaction) {
-	j, err := s.newJob(txn.queue, txn.watches.keys)
-	if err != nil {
-		s.abort(strings.TrimPrefix(err.Error(), "ERR "))
-		return
-	}
-	switch s.front.queues.run(j); {
+	var j *job
+	failure := s.onOneTable(func() string {
+		var err error
+		if j, err = s.newJob(txn.queue, txn.watches.keys); err != nil {
+			return err.Error()
+		}
+		s.front.queues.run(j)
+		if errors.Is(j.err, errReplaced) {
+			return j.err.Error()
+		}
+		return ""
+	})
+	switch {
+	case txn.watches.endedBy(replyError(failure)):
+		s.out.NullArray()
+	case failure != "":
+		s.abort(strings.TrimPrefix(failure, "ERR "))
 	case isLimit(j.err):
 		s.abort(j.err.Error())
 	case j.err != nil:

@@ -54,7 +54,7 @@ func (j *job) queueName() string {
 	if err != nil || len(j.keys) == 0 || slices.ContainsFunc(j.keys, func(key []byte) bool { return !parts.Has(key) }) {
 		return fmt.Sprint(s.id)
 	}
-	return fmt.Sprintf("%s %q %q", s.database, s.guard.Name(s.who), j.keys)
+	return fmt.Sprintf("%s %d %q %q", s.database, s.pinned, s.guard.Name(s.who), j.keys)
 }
 
 // run returns once j has its outcome.

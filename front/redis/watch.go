@@ -2,6 +2,8 @@ package redis
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/arionkv/arion/kv/object"
@@ -10,6 +12,8 @@ import (
 // watches are the keys as WATCH has seen them. They hold nothing at the leaders, and survive a change of leaders.
 type watches struct {
 	database string
+	table    int32 // the id of the table in which the first key was seen
+	swapped  bool  // a later key was seen in another table
 	keys     []watch
 	names    keySet
 	bytes    int    // taken from the session's memory
@@ -100,6 +104,8 @@ func (s *session) look(keys [][]byte) (err string) {
 		default:
 			w.database, w.keys, w.bytes = s.database, append(w.keys, watch{bytes.Clone(step.key), r.Int}), w.bytes+watchCost(step.key)
 			w.names.add(step.key)
+			w.table = cmp.Or(w.table, step.unit.table)
+			w.swapped = w.swapped || w.table != step.unit.table
 		}
 	}
 	return ""
@@ -112,6 +118,9 @@ func (w *watches) check(database string) string {
 	}
 	return w.obstacle
 }
+
+// endedBy reports whether err says that the table of the watched keys was replaced, which counts as a change of them.
+func (w *watches) endedBy(err error) bool { return len(w.keys) > 0 && errors.Is(err, errReplaced) }
 
 // guard adds the steps that compare watched keys, and returns their request.
 func (b *batch) guard(watched []watch) *request {
