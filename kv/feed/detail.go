@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -54,6 +55,18 @@ func (w *Writer) flushOld() {
 func (w *Writer) bare(k Kind, s []byte) {
 	w.buf = append(w.buf, byte(k))
 	w.string(s)
+}
+
+// afterExpiry corrects a change that follows the expiry of a key, or of nil. Its flags go by whole seconds, and so may
+// say that the record still existed. It returns the argument for the next change.
+func (c *Change) afterExpiry(expired []byte) []byte {
+	if c.Kind == Expired {
+		return c.Key
+	}
+	if expired != nil && c.Old == nil && bytes.Equal(c.Key, expired) {
+		c.Existed = false
+	}
+	return nil
 }
 
 func (c *Change) readGap() bool {

@@ -244,8 +244,9 @@ func readItems(batch []byte, marks bool, visit func(*Change) error) error {
 		return fmt.Errorf("%w: %d bytes", ErrMalformed, len(batch))
 	}
 	stamp, rest := binary.BigEndian.Uint64(batch), batch[stampLen:]
-	var rolled Txn // of the atomic write that is being read
-	var old []byte // for the next change, as are skipped and renews
+	var rolled Txn     // of the atomic write that is being read
+	var old []byte     // for the next change, as are skipped and renews
+	var expired []byte // the key of the last change, if that was an expiry
 	skipped, renews, midWrite := 0, false, false
 	for len(rest) > 0 {
 		c := Change{Txn: rolled, TimeMS: stamp}
@@ -282,6 +283,7 @@ func readItems(batch []byte, marks bool, visit func(*Change) error) error {
 		if !c.Kind.aboutTransaction() {
 			c.Old, c.Skipped, c.Existed = old, skipped, c.Existed || renews
 			old, skipped, renews, midWrite = nil, 0, false, !c.Ends
+			expired = c.afterExpiry(expired)
 		}
 		if err := visit(&c); err != nil {
 			return err

@@ -153,8 +153,10 @@ type op struct {
 
 	details command.Details // that the feed gets
 	old     oldBytes
-	// rolledSec is the lockedSec of the hash key that is being rolled forward, or 0.
+	// rolledSec is when the hash key that is being rolled forward was locked, or 0.
 	rolledSec uint32
+	// judgedMS is the time by which the write at hand has judged exact expiries, or 0 if it goes by seconds.
+	judgedMS uint64
 }
 
 // has reports whether the entry is applied with a feature.

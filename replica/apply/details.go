@@ -4,7 +4,10 @@ import (
 	"errors"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/command"
+	"github.com/arionkv/arion/replica/eval"
 )
 
 // This file adds old values and expiries to the feed of a table that asks for them. timers.go finds the expiries.
@@ -36,11 +39,14 @@ func (o *op) tellInDetail(c *change) {
 	before, stored := o.peek(c.key)
 	switch {
 	case !stored, c.cause != owed && !o.resolve(c.key, &before):
+	case o.foundExpired(c, &before) && o.visible(c.key, &before):
+		o.cancelTimer(c.key, before.Expire)
+		o.tellExpiry(c.key, before.value, before.Expire)
 	case o.foundAlive(c), o.visible(c.key, &before):
 		o.cancelTimer(c.key, before.Expire)
 		o.giveOldValue(before.value)
 	case !o.state.Timers.Run() || !before.ExpiredAt(o.nowSec):
-	case !c.removes && expiresUnderLock(before.Expire, o.rolledSec):
+	case !c.removes && expiresUnderLock(before.Expire, o.rolledSec) && !o.foundExpired(c, &before):
 		if value, alive := o.endTimer(c.key, before.Expire); alive {
 			o.changes.feed.Renews()
 			o.giveOldValue(value)
@@ -64,6 +70,41 @@ func (o *op) tellInDetail(c *change) {
 // records, and the write of another cluster may have moved the clock past the expiry.
 func (o *op) foundAlive(c *change) bool {
 	return c.cause == owed || c.cause == duplicated && c.existed && c.origin.Table != o.Number
+}
+
+// foundExpired reports whether a write has found a record past its exact expiry, which precedes its timer's second.
+func (o *op) foundExpired(c *change, before *found) bool {
+	return c.cause == local && before.Exact.Over(o.judgedMS) && o.state.Timers.Run() && o.has(release.ExactChanges)
+}
+
+// losesOldValues reports whether joined commands may exceed maxOldBytes, which they would not have to share if they
+// ran one by one. It counts their own values too, which later commands may replace.
+func (o *op) losesOldValues(s *kv.KeyStep, parts []eval.Evaluated) bool {
+	if !s.Pipeline || o.details&command.OldValues == 0 || !o.has(release.ExactChanges) {
+		return false
+	}
+	size := 0
+	for i := range parts {
+		for _, e := range parts[i].Effects {
+			stored := key.AppendStored(nil, s.Parts[i].HashKey, e.SortKey)
+			before, ok := o.peek(stored)
+			// An expired record counts only while it has a timer, since compactions may drop it afterwards.
+			if ok && o.resolve(stored, &before) && (o.visible(stored, &before) || o.awaitsTimer(stored, &before)) {
+				size += len(before.value)
+			}
+			size += len(e.Value)
+			if size > maxOldBytes {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// awaitsTimer reports whether the expiry of a record is yet to be reported.
+func (o *op) awaitsTimer(stored []byte, rec *found) bool {
+	_, set := o.peek(timerName(stored, rec.Expire))
+	return set && !o.state.Drops.Wiped(stored, rec.Index, rec.WriteTimeMS)
 }
 
 // giveOldValue sets the old value of the next change.

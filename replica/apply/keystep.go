@@ -144,6 +144,10 @@ func (o *op) carryOutAll(s *kv.KeyStep, parts []eval.Evaluated) error {
 		if _, locked := o.txns.Locks[string(p.HashKey)]; locked {
 			o.unlock(p.HashKey)
 		}
+		o.judgedMS = 0
+		if len(p.Ops) > 0 {
+			o.judgedMS = o.stampMS
+		}
 		if len(parts[i].Effects) > 0 || o.follow && p.Writes() {
 			if err := o.carryOut(p.HashKey, parts[i].Effects, mark); err != nil {
 				return err
@@ -211,7 +215,8 @@ func (o *op) rollKey(s *kv.KeyStep, hashKey []byte) error {
 	if err != nil {
 		return err
 	}
-	o.rolledSec = o.lockedSec(hashKey)
+	o.judgedMS = o.lockedMS(hashKey) // a lock does not say how its effects were made
+	o.rolledSec = record.SecondsAt(o.judgedMS)
 	o.unlock(hashKey)
 	mark.Step = feed.RolledForward
 	err = o.carryOut(hashKey, effects, mark)

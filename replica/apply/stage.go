@@ -27,6 +27,9 @@ func (o *op) stageAll(w kv.Write, parts []kv.Part, maxValue, maxResults uint32) 
 // stageStep is stageAll with a verdict that names a part by its place in the transaction.
 func (o *op) stageStep(s *kv.KeyStep) ([]eval.Evaluated, kv.Verdict, error) {
 	done, v, err := o.stageAll(s, s.Parts, s.MaxValue, s.MaxResults)
+	if o.losesOldValues(s, done) {
+		done, v = nil, kv.Verdict{Status: kv.Invalid, Fault: object.TooMuch}
+	}
 	if v.Status != kv.OK {
 		v.Part = int(s.Places[v.Part])
 	}

@@ -206,7 +206,7 @@ func (o *op) fireDue(t *Timers, step command.Expire) (more bool, _ error) {
 }
 
 // mayBeRenewed reports whether a transaction locked a record before its expiry, and has yet to be rolled. Later locks do
-// not count, so a busy hash key cannot put an expiry off for ever. locks caches lockedSec.
+// not count, so a busy hash key cannot put an expiry off for ever. locks caches their seconds.
 func (o *op) mayBeRenewed(stored []byte, expire uint32, locks map[string]uint32) bool {
 	if slices.ContainsFunc(o.state.Deferred.Near(stored), func(r deferred.Rule) bool { return r.Reserves() && r.Has(stored) }) {
 		return true // see reserveFields
@@ -216,18 +216,18 @@ func (o *op) mayBeRenewed(stored []byte, expire uint32, locks map[string]uint32)
 		return false
 	}
 	if _, known := locks[string(hashKey)]; !known {
-		locks[string(hashKey)] = o.lockedSec(hashKey)
+		locks[string(hashKey)] = record.SecondsAt(o.lockedMS(hashKey))
 	}
 	return expiresUnderLock(expire, locks[string(hashKey)])
 }
 
-// lockedSec returns when an existing lock was taken, or 0 if the shard reports no expiries.
-func (o *op) lockedSec(hashKey []byte) uint32 {
+// lockedMS returns when an existing lock was taken, or 0 if the shard reports no expiries.
+func (o *op) lockedMS(hashKey []byte) uint64 {
 	if !o.state.Timers.Run() {
 		return 0
 	}
 	lock, _ := o.peek(LockRow.Key(txn.LockName(hashKey)))
-	return record.SecondsAt(lock.WriteTimeMS)
+	return lock.WriteTimeMS
 }
 
 func expiresUnderLock(expire, lockedSec uint32) bool { return lockedSec != 0 && lockedSec < expire }

@@ -50,6 +50,7 @@ func (o *op) write(encoded []byte, id kv.WriteID, riders kv.Riders) (out kv.Outc
 	o.roundsUp = (transacts || !id.IsZero()) && o.has(release.WholeDefaultTTL)
 	o.old.write = 0
 	err = w.Dispatch(handler{o})
+	o.judgedMS = 0
 	o.ahead.focus(nil)
 	if !o.out.Waits && !o.out.Postponed && !o.out.Foreign {
 		o.keep(id, riders, w, &o.out)
@@ -93,6 +94,7 @@ func (h handler) Txn(w *kv.Txn) error {
 func (h handler) Edit(w *kv.Edit) error {
 	s, before := h.focus(w.HashKey), h.made
 	s.lazy = w.Lazy
+	h.judgedMS = h.stampMS
 	results, work, err := object.Run(nil, s, w.Ops, h.moment().Env(w.HashKey, int(w.MaxValue), eval.RulesOf(w, h.level)))
 	h.made = max(h.made, before+work)
 	h.out.Results, h.out.Version = results, h.version
