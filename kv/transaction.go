@@ -50,8 +50,8 @@ type Transaction struct {
 	// Parts have different hash keys.
 	Parts []Part
 	// Pipeline marks independent commands that a front has joined, and can run one by one instead. It may have
-	// MaxPipelineKeys. It ends with ErrContended rather than queue for locks, and with object.TooMuch rather than
-	// change the expiry of a large hash key.
+	// MaxPipelineKeys. It ends with object.TooMuch rather than change the expiry of a large hash key, or leave old
+	// values out of the feed.
 	Pipeline bool
 	// Batch raises the limits to MaxBatchKeys and MaxBatchBytes, and needs release.Batches. It is not encoded.
 	Batch bool

@@ -32,6 +32,8 @@ var (
 
 const errTooMuch limitError = "the commands read or change too much to be one transaction"
 
+var errLocked = replyError("ERR " + kv.ErrContended.Error())
+
 // checkKeyCount returns the limitError for a transaction on that many keys, or nil.
 func (s *session) checkKeyCount(keys int) error {
 	switch {
@@ -55,6 +57,8 @@ func (s *session) failureOf(v kv.Verdict, err error) error {
 	switch {
 	case errors.Is(err, kv.ErrIDTaken):
 		return errWithdrawn
+	case errors.Is(err, kv.ErrContended):
+		return errLocked
 	case errors.Is(err, kv.ErrTooLarge):
 		return limitError(err.Error())
 	case err != nil:
@@ -76,8 +80,12 @@ func isUnknown(err error) bool { return strings.HasPrefix(err.Error(), errUnknow
 
 // transact returns the results of a transaction, or an error as failureOf does.
 func (s *session) transact(t *kv.Transaction) ([]kv.PartResult, error) {
+	return s.transactAs(s.asClient(), t)
+}
+
+func (s *session) transactAs(client route.Client, t *kv.Transaction) ([]kv.PartResult, error) {
 	t.Batch = s.front.o.Router.Batches()
-	v, err := s.front.o.Router.Transact(context.Background(), s.asClient(), t)
+	v, err := s.front.o.Router.Transact(context.Background(), client, t)
 	return v.Results, s.failureOf(v, err)
 }
 
@@ -85,9 +93,10 @@ func (s *session) transact(t *kv.Transaction) ([]kv.PartResult, error) {
 type purpose uint8
 
 const (
-	unconditional purpose = iota
-	alone                 // it has guards or a large hash, and so joins no convoy
-	sharedByPipeline
+	unconditional     purpose = iota
+	alone                     // it has guards or a large hash, and so joins no convoy
+	sharedByPipeline          // it fails with errLocked rather than wait
+	contendedPipeline         // it waits for its keys, in a convoy
 )
 
 // transact is run for units that must all be applied at one instant, or not at all. An error leaves them as they were.
@@ -100,7 +109,8 @@ func (b *batch) transact(p purpose) error {
 }
 
 func (b *batch) transactOn(units []*unit, p purpose) (resultBytes int, err error) {
-	if err := b.s.checkKeyCount(len(units)); err != nil && p != sharedByPipeline {
+	pipelined := p == sharedByPipeline || p == contendedPipeline
+	if err := b.s.checkKeyCount(len(units)); err != nil && !pipelined {
 		return 0, err
 	}
 	parts := make([]kv.Part, len(units))
@@ -108,10 +118,13 @@ func (b *batch) transactOn(units []*unit, p purpose) (resultBytes int, err error
 		parts[i] = kv.Part{HashKey: u.key, Ops: u.ops, Blind: u.call.Needs&acl.Read == 0, Large: u.large}
 	}
 	var results []kv.PartResult
-	if p == unconditional {
-		results, err = b.s.front.convoys.transact(b.s, parts)
+	t := &kv.Transaction{Parts: parts, Pipeline: pipelined}
+	if p == unconditional || p == contendedPipeline {
+		results, err = b.s.front.convoys.transact(b.s, t)
 	} else {
-		results, err = b.s.transact(&kv.Transaction{Parts: parts, Pipeline: p == sharedByPipeline})
+		client := b.s.asClient()
+		client.Hasty = pipelined
+		results, err = b.s.transactAs(client, t)
 	}
 	if err != nil {
 		return 0, err

@@ -192,7 +192,14 @@ func (q *request) joins() bool { return q.cmd.is(light) && q.op == q.cmd.op }
 
 // takes reports whether a pipelined command on the unit's key may be added to it.
 func (u *unit) takes(q *request) bool {
-	return u.joins && q.joins() && u.call.Op == q.op && len(u.ops)+len(q.ops) <= maxJoined
+	return u.joins && q.joins() && u.call.Op == q.op && len(u.ops)+len(q.ops) <= maxJoined && !q.session.keepsOldValues()
+}
+
+// keepsOldValues reports whether the table's feed has old values. They are limited for each write, so commands then
+// share only a transaction, which is rejected at that limit.
+func (s *session) keepsOldValues() bool {
+	t, err := s.selectedTable()
+	return err == nil && t.Settings.Changes.Keep > 0 && t.Settings.Changes.OldValues
 }
 
 func (b *batch) unitOf(key []byte) *unit {

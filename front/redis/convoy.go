@@ -3,7 +3,6 @@ package redis
 import (
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/kv"
@@ -16,55 +15,67 @@ import (
 // and all that have waited go on as a single transaction: a convoy. If that is rejected, each runs by itself.
 //
 // Only the transactions of one user without guards travel together, and those that only read not with others.
-type convoys struct {
-	mu    sync.Mutex
-	byKey map[convoyKey]*convoy // those that are under way
-}
+type convoys struct{ queues[*passenger] }
 
-type convoyKey struct{ class, key string }
-
-// convoy is a transaction under way, with those that wait for it. A connection has at most one of either.
+// convoy is the transactions that run as one.
 type convoy struct {
-	class   string
 	parts   []kv.Part
 	places  map[string]int // of the hash keys in parts
 	bytes   int
 	members []*passenger
-	waiting []*passenger // guarded by convoys.mu
 }
 
 // passenger is the transaction of one connection.
 type passenger struct {
 	parts    []kv.Part
 	deadline time.Time // for its turn
-	// wake gets the convoy that the passenger is to run, or nil once another has run it.
-	wake chan *convoy
 
 	results []kv.PartResult
 	err     error
 	alone   bool // it has neither, and has to run by itself
 }
 
-// transact runs parts that have no guards. The error is as that of session.transact.
-func (cs *convoys) transact(s *session, parts []kv.Part) ([]kv.PartResult, error) {
-	if !s.hasRightsFor(parts) {
-		return s.transact(&kv.Transaction{Parts: parts}) // which is refused, and audited, at a leader
+// transact runs a transaction that has no guards. The error is as for session.transact.
+func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, error) {
+	if !s.hasRightsFor(t.Parts) {
+		return s.transact(t) // which is refused, and audited, at a leader
 	}
-	p := &passenger{parts: parts, wake: make(chan *convoy, 1), deadline: s.front.jobDeadline()}
-	class := fmt.Sprintf("%s %q %t", s.database, s.guard.Name(s.who), (&kv.Transaction{Parts: parts}).Writes())
-	c := cs.join(class, p)
-	if c == nil {
-		c = <-p.wake
-	}
-	if c != nil {
-		results, err := s.transact(&kv.Transaction{Parts: c.parts})
-		cs.handOver(c)
-		c.distribute(results, err)
-	}
+	p := &passenger{parts: t.Parts, deadline: s.front.jobDeadline()}
+	class := fmt.Sprintf("%s %q %t", s.database, s.guard.Name(s.who), t.Writes())
+	cs.travel(class, p, func(c *convoy) ([]kv.PartResult, error) {
+		return s.transact(&kv.Transaction{Parts: c.parts, Pipeline: t.Pipeline || len(c.members) > 1})
+	})
 	if p.alone {
-		return s.transact(&kv.Transaction{Parts: parts})
+		return s.transact(t)
 	}
 	return p.results, p.err
+}
+
+// travel returns once p has its outcome. If p comes to lead a convoy, run carries it out.
+func (cs *convoys) travel(class string, p *passenger, run func(*convoy) ([]kv.PartResult, error)) {
+	cs.serve(p, queueNames(class, p.parts), func(q *queue[*passenger]) int {
+		if time.Now().After(p.deadline) {
+			p.err = errContended
+			return 1
+		}
+		c := &convoy{places: map[string]int{}}
+		for _, next := range q.waiting() {
+			if !c.take(next) {
+				break
+			}
+		}
+		q.rename(queueNames(class, c.parts))
+		c.distribute(run(c))
+		return len(c.members)
+	})
+}
+
+func queueNames(class string, parts []kv.Part) []queueName {
+	names := make([]queueName, len(parts))
+	for i := range parts {
+		names[i] = queueName{class, string(parts[i].HashKey)}
+	}
+	return names
 }
 
 // hasRightsFor reports whether the connection may run parts. A convoy runs with the credentials of its first member,
@@ -77,52 +88,6 @@ func (s *session) hasRightsFor(parts []kv.Part) bool {
 	})
 }
 
-// join returns a new convoy with p, or nil if p has to wait.
-func (cs *convoys) join(class string, p *passenger) *convoy {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	for i := range p.parts {
-		if c := cs.byKey[convoyKey{class, string(p.parts[i].HashKey)}]; c != nil {
-			c.waiting = append(c.waiting, p)
-			return nil
-		}
-	}
-	return cs.startLocked(class, []*passenger{p})
-}
-
-// startLocked makes a convoy of the first passengers, as many as fit. The others wait behind it.
-func (cs *convoys) startLocked(class string, passengers []*passenger) *convoy {
-	c := &convoy{class: class, places: map[string]int{}}
-	for len(passengers) > 0 && c.take(passengers[0]) {
-		passengers = passengers[1:]
-	}
-	if c.waiting = passengers; cs.byKey == nil {
-		cs.byKey = map[convoyKey]*convoy{}
-	}
-	for key := range c.places {
-		cs.byKey[convoyKey{class, key}] = c
-	}
-	return c
-}
-
-// handOver ends a convoy, and starts the next for those that wait.
-func (cs *convoys) handOver(c *convoy) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	for key := range c.places {
-		if k := (convoyKey{c.class, key}); cs.byKey[k] == c {
-			delete(cs.byKey, k)
-		}
-	}
-	for now := time.Now(); len(c.waiting) > 0 && now.After(c.waiting[0].deadline); c.waiting = c.waiting[1:] {
-		c.waiting[0].err = errContended
-		c.waiting[0].wake <- nil
-	}
-	if len(c.waiting) > 0 {
-		c.waiting[0].wake <- cs.startLocked(c.class, c.waiting)
-	}
-}
-
 // take adds the operations of a passenger behind those that the convoy has. The first may be of any size.
 func (c *convoy) take(p *passenger) bool {
 	keys, bytes := len(c.parts), c.bytes
@@ -132,7 +97,7 @@ func (c *convoy) take(p *passenger) bool {
 		}
 		bytes += len(part.HashKey) + len(part.Ops)
 	}
-	if len(c.members) > 0 && (keys > kv.MaxTransactionKeys || bytes > maxSharedBytes) {
+	if len(c.members) > 0 && (keys > kv.MaxPipelineKeys || bytes > maxSharedBytes) {
 		return false
 	}
 	for _, part := range p.parts {
@@ -147,17 +112,14 @@ func (c *convoy) take(p *passenger) bool {
 	return true
 }
 
-// distribute gives the members their outcomes, and wakes all but the first, which calls it.
+// distribute gives the members their outcomes.
 func (c *convoy) distribute(results []kv.PartResult, err error) {
-	for i, p := range c.members {
+	for _, p := range c.members {
 		p.err, p.alone = err, err != nil && !isUnknown(err) && len(c.members) > 1
 		for j := 0; j < len(p.parts) && err == nil; j++ {
 			all := &results[c.places[string(p.parts[j].HashKey)]].Results
 			rest := skipResults(*all, p.parts[j].Ops)
 			p.results, *all = append(p.results, kv.PartResult{Results: (*all)[:len(*all)-len(rest)]}), rest
-		}
-		if i > 0 {
-			p.wake <- nil
 		}
 	}
 }

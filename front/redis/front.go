@@ -94,7 +94,7 @@ func New(o Options) *Front {
 	f.keyspace.Fetch = f.estimateKeyspace
 	o.Router.Answer(cursorTopic, f.cursors.answer)
 	f.scripts.init(&f.o)
-	f.queues.init()
+	f.queues.interpreters.init()
 	f.incidents.init(o.Registerer)
 	o.Router.Answer(runScriptTopic, f.runRelayed)
 	return f

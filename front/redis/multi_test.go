@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -186,41 +187,49 @@ func TestTransactionsOnABusyKeyGetTheirOwnReplies(t *testing.T) {
 	s.dialAs("part").script(fmt.Sprint("GET all -> $", clients*each))
 	s.front.convoys.mu.Lock()
 	defer s.front.convoys.mu.Unlock()
-	require.Empty(t, s.front.convoys.byKey)
+	require.Empty(t, s.front.convoys.byName)
 }
 
 func TestTransactionsThatHaveWaitedGoOnTogether(t *testing.T) {
 	t.Parallel()
-	var all convoys
-	get := object.AppendOp(nil, object.GetString, 0, 0)
-	join := func(class, keys string) (p *passenger, c *convoy) {
-		p = &passenger{wake: make(chan *convoy, 1), deadline: time.Now().Add(time.Hour)}
-		for _, key := range strings.Fields(keys) {
-			p.parts = append(p.parts, kv.Part{HashKey: []byte(key), Ops: get})
+	synctest.Test(t, func(t *testing.T) {
+		var all convoys
+		get := object.AppendOp(nil, object.GetString, 0, 0)
+		begun, end := make(chan *convoy, 8), make(chan struct{})
+		defer close(end)
+		join := func(class, keys string, timeout time.Duration) *passenger {
+			p := &passenger{deadline: time.Now().Add(timeout)}
+			for _, key := range strings.Fields(keys) {
+				p.parts = append(p.parts, kv.Part{HashKey: []byte(key), Ops: get})
+			}
+			go all.travel(class, p, func(c *convoy) ([]kv.PartResult, error) {
+				begun <- c
+				<-end
+				return nil, errTooMuch
+			})
+			synctest.Wait()
+			return p
 		}
-		return p, all.join(class, p)
-	}
-	_, first := join("ada", "a b")
-	_, unrelated := join("ada", "c d")
-	_, otherUser := join("bob", "a b")
-	require.NotNil(t, unrelated)
-	require.NotNil(t, otherUser)
-	late, _ := join("ada", "a e")
-	late.deadline = time.Time{}
-	second, _ := join("ada", "b e")
-	third, _ := join("ada", "a e")
-	tooMany, _ := join("ada", "a"+numbered(kv.MaxTransactionKeys-1, " k%d"))
-	all.handOver(first)
-	require.Nil(t, <-late.wake)
-	require.Equal(t, errContended, late.err)
-	next := <-second.wake
-	require.Equal(t, []*passenger{second, third}, next.members)
-	require.Len(t, next.parts, 3)
-	all.handOver(next)
-	next.distribute(nil, errTooMuch)
-	require.Nil(t, <-third.wake)
-	require.True(t, second.alone && third.alone)
-	require.Len(t, (<-tooMany.wake).members, 1)
+		join("ada", "a b", time.Hour)
+		join("ada", "c d", time.Hour)
+		join("bob", "a b", time.Hour)
+		late := join("ada", "a e", -time.Second)
+		second := join("ada", "b e", time.Hour)
+		third := join("ada", "a e", time.Hour)
+		tooMany := join("ada", "a"+numbered(kv.MaxPipelineKeys-1, " k%d"), time.Hour)
+		require.Len(t, begun, 3, "other keys and other users do not wait")
+		for range 3 {
+			<-begun
+			end <- struct{}{}
+		}
+		next := <-begun
+		require.Equal(t, errContended, late.err)
+		require.Equal(t, []*passenger{second, third}, next.members)
+		require.Len(t, next.parts, 3)
+		end <- struct{}{}
+		require.Equal(t, []*passenger{tooMany}, (<-begun).members)
+		require.True(t, second.alone && third.alone)
+	})
 }
 
 // Each client takes one from its own key if the sum allows it, which needs the watch of the others.

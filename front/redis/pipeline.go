@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -18,6 +19,10 @@ const (
 	maxSharedBytes = 256 << 10
 	// maxPause bounds pipeline.pause.
 	maxPause = 63
+	// longPipeline is the number of writes from which waiting for a busy key is faster than running them one by one.
+	longPipeline = 8
+	// contendedRounds is how many long pipelines wait for their keys from the start, after one has met a lock.
+	contendedRounds = 32
 )
 
 // pipeline is the commands that are held back so that they can share a transaction. The first is a write.
@@ -29,6 +34,7 @@ type pipeline struct {
 	// pause is the number of transactions that are not tried after one has failed, and skips those that are left of
 	// it. It grows with each failure, so that connections which contend for a key do not keep locking it.
 	pause, skips int
+	contended    int // what is left of contendedRounds
 }
 
 // submit adds a command outside a transaction. Its arguments must stay unchanged until finish.
@@ -83,7 +89,8 @@ func (p *pipeline) add(q *request) {
 
 // joinsWith reports whether q shares an entry with the request before it even without a transaction; see unit.takes.
 func (q *request) joinsWith(before *request) bool {
-	return q.joins() && before.joins() && q.op == before.op && len(before.steps) == 1 && slices.Equal(q.steps[0].key, before.steps[0].key)
+	return q.joins() && before.joins() && q.op == before.op && len(before.steps) == 1 && slices.Equal(q.steps[0].key, before.steps[0].key) &&
+		!q.session.keepsOldValues()
 }
 
 // mayShare reports whether q may be in the transaction of a pipeline. A read must be brief, since every replica
@@ -136,7 +143,7 @@ func (b *batch) share() bool {
 		b.add(q)
 	}
 	defer b.clear()
-	switch err := b.transact(sharedByPipeline); {
+	switch err := b.transactPipeline(); {
 	case err == nil:
 		p.pause /= 2
 	case isUnknown(err):
@@ -148,6 +155,20 @@ func (b *batch) share() bool {
 	}
 	b.answer()
 	return true
+}
+
+// transactPipeline runs the units of the pipeline. Only a long one waits for keys that others have locked.
+func (b *batch) transactPipeline() error {
+	p := &b.pipeline
+	long := p.writes >= longPipeline
+	if !long || p.contended == 0 {
+		if err := b.transact(sharedByPipeline); !long || !errors.Is(err, errLocked) {
+			return err
+		}
+		p.contended = contendedRounds
+	}
+	p.contended--
+	return b.transact(contendedPipeline)
 }
 
 // runOneByOne writes the replies as they come. If the session ends meanwhile, the remaining commands are rejected.

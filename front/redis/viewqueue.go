@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
@@ -30,20 +29,12 @@ func (f *Front) jobDeadline() time.Time { return time.Now().Add(2 * f.o.Router.P
 // jobQueues are the queues of a server.
 type jobQueues struct {
 	interpreters interpreters
-
-	mu     sync.Mutex
-	queues map[string][]*waitingJob // none is empty; a connection has at most one job
+	queues[*waitingJob]
 }
 
 type waitingJob struct {
 	*job
 	deadline time.Time
-	wake     chan bool // true if the job has become the head, false if it is done
-}
-
-func (q *jobQueues) init() {
-	q.interpreters.init()
-	q.queues = map[string][]*waitingJob{}
 }
 
 // queueName is the same for jobs that may share views. A group reads and writes in the name of its head, so they
@@ -60,30 +51,14 @@ func (j *job) queueName() string {
 // run returns once j has its outcome.
 func (q *jobQueues) run(j *job) {
 	defer j.noteEndedScripts()
-	name, self := j.queueName(), &waitingJob{j, j.s.front.jobDeadline(), make(chan bool, 1)}
-	q.mu.Lock()
-	q.queues[name] = append(q.queues[name], self)
-	head := len(q.queues[name]) == 1
-	q.mu.Unlock()
-	if !head && !<-self.wake {
-		return
-	}
-	done := q.runGroup(name, self)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	queue := q.queues[name]
-	for _, other := range queue[1:done] {
-		other.wake <- false
-	}
-	if q.queues[name] = slices.Delete(queue, 0, done); done == len(queue) {
-		delete(q.queues, name)
-	} else {
-		queue[0].wake <- true
-	}
+	self := &waitingJob{j, j.s.front.jobDeadline()}
+	q.serve(self, []queueName{{class: j.queueName()}}, func(jobs *queue[*waitingJob]) int {
+		return q.runGroup(jobs, self)
+	})
 }
 
 // runGroup gives an outcome to the head of a queue and to some of the jobs behind it, and returns their number.
-func (q *jobQueues) runGroup(name string, head *waitingJob) (done int) {
+func (q *jobQueues) runGroup(jobs *queue[*waitingJob], head *waitingJob) (done int) {
 	s := head.s
 	if time.Now().After(head.deadline) {
 		head.err = errScriptsBusy
@@ -93,9 +68,7 @@ func (q *jobQueues) runGroup(name string, head *waitingJob) (done int) {
 	most := math.MaxInt     // of the jobs in a group
 	plan := func(locked bool) (views, error) {
 		s.batch.clear()
-		q.mu.Lock()
-		group = slices.Clone(q.queues[name]) // before the read, which must not be older than any of them
-		q.mu.Unlock()
+		group = jobs.waiting() // before the read, which must not be older than any of them
 		group = group[:min(most, len(group))]
 		vs, err := head.readViews(locked)
 		if err == nil {

@@ -54,8 +54,8 @@ type attempt struct {
 
 	parts  []kv.Part // those of the coordination, or the planned ones
 	places []uint16
-	// shares are locked, and last is carried out by the commit. It is empty if the home is in another shard, and
-	// when walks are rehearsed.
+	// shares are locked, and last is carried out by the commit. It is empty if the home is in another shard,
+	// when walks are rehearsed, and when the results are too large to be stored.
 	shares  []share
 	last    share
 	results []kv.PartResult
@@ -128,7 +128,7 @@ func (a *attempt) divide() {
 		}
 		a.shares[len(a.shares)-1].to = i + 1
 	}
-	if n := len(a.shares) - 1; slots.Has(a.Home) {
+	if n := len(a.shares) - 1; slots.Has(a.Home) && !a.readsMuch {
 		a.shares, a.last = a.shares[:n], a.shares[n]
 	}
 }
@@ -184,7 +184,7 @@ func (a *attempt) lockAll(ctx context.Context, shares []*share) (kv.Verdict, err
 		return a.lockAtOnce(ctx, shares)
 	}
 	for _, g := range shares {
-		r, err := a.lock(ctx, g, a.pipeline, a.room)
+		r, err := a.lock(ctx, g, a.client.Hasty, a.room)
 		if v, err := a.took(g, r, err); err != nil || v.Status != kv.OK {
 			return v, err
 		}
@@ -245,7 +245,7 @@ func (a *attempt) send(ctx context.Context, s *kv.KeyStep, g *share) (reply, err
 	}
 	as := a.client
 	switch {
-	case a.contended > 0 && a.paidFor(g): // waiting costs nothing
+	case (a.contended > 0 || a.readsMuch) && a.paidFor(g): // repeating costs nothing
 		as.stage = gate.Free
 	case a.admitted.Load():
 		as.stage = gate.Locking
@@ -351,7 +351,7 @@ func (a *attempt) settle(ctx context.Context, v kv.Verdict) (kv.Verdict, error) 
 func (a *attempt) commitStep() *kv.KeyStep {
 	s := a.step(kv.KeyCommit, &a.last)
 	s.Alone, s.Receipt, s.Fingerprint = len(a.shares) == 0 && a.plan == nil, a.receipt, a.fingerprint
-	s.Hasty = a.pipeline && !s.Alone
+	s.Hasty = a.client.Hasty && !s.Alone
 	for _, g := range a.shares {
 		for i := g.from; i < g.to; i++ {
 			if a.parts[i].Writes() {
@@ -365,8 +365,26 @@ func (a *attempt) commitStep() *kv.KeyStep {
 	return s
 }
 
+// maxStoredResults is by how much the results of a commit may exceed its own size. A shard stores them for the retries
+// of the commit, but does not store the results of a lock. So a transaction that reads more locks all its parts.
+const maxStoredResults = 4 << 10
+
+var errReadsMuch = fmt.Errorf("%w: the results are too large to be stored", kv.ErrBusy)
+
+// limitStoredResults applies maxStoredResults to a commit, and reports whether that has lowered its limit.
+func (a *attempt) limitStoredResults(s *kv.KeyStep) bool {
+	limit := uint32(maxStoredResults + s.Size())
+	hasRiders := a.to.riders != nil && len(*a.to.riders) > 0
+	if len(s.Parts) == 0 || settlesItself(s) || a.plan != nil || hasRiders || s.MaxResults <= limit {
+		return false
+	}
+	s.MaxResults = limit
+	return true
+}
+
 func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 	s, sent := a.commitStep(), time.Now()
+	limited := a.limitStoredResults(s)
 	r, err := a.send(ctx, s, &a.last)
 	switch {
 	case !errors.Is(err, kv.ErrTimeout) || !s.Writes():
@@ -388,6 +406,10 @@ func (a *attempt) commit(ctx context.Context) (kv.Verdict, error) {
 		}
 	}
 	v, err := a.took(&a.last, r, err)
+	if limited && v.Fault == object.TooMuch {
+		a.readsMuch = true
+		v, err = kv.Verdict{}, &again{errReadsMuch}
+	}
 	if err != nil || v.Repeated || v.Status != kv.OK {
 		a.release(kv.KeyRollBack)
 		return v, err

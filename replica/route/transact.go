@@ -33,6 +33,8 @@ type Client struct {
 	Riders *kv.Riders
 	// OnlyTable, unless 0, is the id that Table must stand for; see IsReplaced.
 	OnlyTable int32
+	// Hasty makes a transaction end with kv.ErrContended rather than queue for locks.
+	Hasty bool
 
 	stage gate.Stage
 }
@@ -191,6 +193,7 @@ type coordination struct {
 	fingerprint   uint64
 
 	// What the attempts so far have taught.
+	readsMuch bool   // the commit is to have no parts; see maxStoredResults
 	patient   bool   // shards are locked one after the other
 	fenced    int    // attempts that were too slow
 	clockSec  uint32 // of a shard that is ahead of this server
@@ -224,8 +227,8 @@ type again struct{ cause error }
 
 func (e *again) Error() string { return e.cause.Error() }
 
-// pipelineTries is how often a kv.Transaction that is a Pipeline may meet a lock.
-const pipelineTries = 2
+// hastyTries is how often the transaction of a Hasty client may meet a lock.
+const hastyTries = 2
 
 // run makes attempts until one has a verdict.
 func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
@@ -249,9 +252,10 @@ func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 		if errors.Is(retry.cause, kv.ErrContended) {
 			co.contended++
 		}
-		co.patient = !co.pipeline
-		pauses := !first || co.pipeline // which would meet its own locks
-		if co.pipeline && co.contended >= pipelineTries || pauses && !pace.wait(ctx) || ctx.Err() != nil || time.Now().After(pace.Until) {
+		hasty := co.client.Hasty
+		co.patient = !hasty
+		pauses := !first || hasty // which would meet its own locks
+		if hasty && co.contended >= hastyTries || pauses && !pace.wait(ctx) || ctx.Err() != nil || time.Now().After(pace.Until) {
 			err = gaveUp(retry.cause)
 			break
 		}

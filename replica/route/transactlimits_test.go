@@ -16,7 +16,9 @@ import (
 )
 
 func (b bank) pipeline(parts ...kv.Part) (kv.Verdict, error) {
-	return b.Router.Transact(b.context(), b.client(), &kv.Transaction{Parts: parts, Pipeline: true})
+	client := b.client()
+	client.Hasty = true
+	return b.Router.Transact(b.context(), client, &kv.Transaction{Parts: parts, Pipeline: true})
 }
 
 func (b bank) fill(hashKey string, records int) {
