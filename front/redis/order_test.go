@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/test/gatetest"
 )
@@ -129,6 +131,35 @@ func TestLargeRepliesDoNotFailAPipeline(t *testing.T) {
 	for i := range 20 {
 		require.Equal(t, ":"+strconv.Itoa(i+1), c.read().String())
 		require.Len(t, c.read().text, len(value))
+	}
+}
+
+func TestTransactionsDoNotStoreWhatTheyRead(t *testing.T) {
+	t.Parallel()
+	for _, shards := range []int32{1, 4} {
+		s, page := start(t, gatetest.Options{Shards: shards}), strings.Repeat("v", 20<<10)
+		c := s.dial()
+		c.do("SET", "page", page)
+		for i := range 10 {
+			runAhead(s, encode("INCR", "hits")+encode("GET", "page")+encode("EXPIRE", "hits", "99"))
+			c.transaction("INCR hits, GET page", "*[:"+strconv.Itoa(2*i+2)+" $"+page+"]")
+		}
+		stored := 0
+		s.Host.Each(func(_, _ int32, r *host.Replica) {
+			h, err := r.Acquire()
+			require.NoError(t, err)
+			defer h.Release()
+			rows, err := h.NewIter(engine.IterOptions{Lower: engine.TxnPrefix, Upper: key.Successor(engine.TxnPrefix)})
+			require.NoError(t, err)
+			defer rows.Close()
+			var all engine.Page
+			require.NoError(t, rows.Next(1000, 1<<20, &all))
+			for i := range all.Len() {
+				stored += len(all.Value(i))
+			}
+		})
+		require.Positive(t, stored)
+		require.Less(t, stored, len(page))
 	}
 }
 

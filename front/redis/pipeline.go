@@ -9,6 +9,7 @@ import (
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/load"
 )
 
 // Commands that have arrived together must take effect in their order. One by one, each write would wait for the
@@ -21,7 +22,9 @@ const (
 	maxPause = 63
 	// longPipeline is the number of writes from which waiting for a busy key is faster than running them one by one.
 	longPipeline = 8
-	// contendedRounds is how many long pipelines wait for their keys from the start, after one has met a lock.
+	// maxCounting bounds the commands that are taken out of such a pipeline because they are on counters.
+	maxCounting = 4
+	// contendedRounds is how many long pipelines count as contended from the start, after one has met a lock.
 	contendedRounds = 32
 )
 
@@ -60,9 +63,7 @@ func (b *batch) finish() {
 	if len(p.requests) == 0 {
 		return
 	}
-	if !b.worthSharing() || !b.share() {
-		b.runOneByOne(p.requests)
-	}
+	b.runPipeline()
 	p.requests, p.keys, p.bytes, p.writes = emptied(p.requests), 0, 0, 0
 }
 
@@ -136,39 +137,81 @@ func (b *batch) shardsOf(requests []*request) int {
 	return len(shards)
 }
 
-// share runs the pipeline as a transaction, and reports whether it has answered it. If not, nothing was applied.
-func (b *batch) share() bool {
+// runPipeline answers the commands that are held back. Only a long pipeline waits for keys that others have locked.
+func (b *batch) runPipeline() {
 	p := &b.pipeline
-	for _, q := range p.requests {
-		b.add(q)
+	if !b.worthSharing() {
+		b.runOneByOne(p.requests)
+		return
 	}
-	defer b.clear()
-	switch err := b.transactPipeline(); {
-	case err == nil:
-		p.pause /= 2
-	case isUnknown(err):
-		b.fail(err)
-	default:
-		p.pause = min(2*p.pause+1, maxPause)
-		p.skips, b.requests = p.pause, emptied(b.requests) // which are not to be reused yet
-		return false
-	}
-	b.answer()
-	return true
-}
-
-// transactPipeline runs the units of the pipeline. Only a long one waits for keys that others have locked.
-func (b *batch) transactPipeline() error {
-	p := &b.pipeline
 	long := p.writes >= longPipeline
 	if !long || p.contended == 0 {
-		if err := b.transact(sharedByPipeline); !long || !errors.Is(err, errLocked) {
-			return err
+		if err := b.share(p.requests, sharedByPipeline); !long || !errors.Is(err, errLocked) {
+			b.afterSharing(p.requests, err)
+			return
 		}
 		p.contended = contendedRounds
 	}
 	p.contended--
-	return b.transact(contendedPipeline)
+	for _, some := range cutAtCounters(p.requests) {
+		if len(some) <= 2 || b.s.quit {
+			b.runOneByOne(some)
+		} else {
+			b.afterSharing(some, b.share(some, contendedPipeline))
+		}
+	}
+}
+
+// cutAtCounters divides requests so that each command on a key that they increment is alone, if those are few. Counters
+// are the keys that clients most often share, and a single command takes no lock.
+func cutAtCounters(requests []*request) (pieces [][]*request) {
+	var counters keySet
+	for _, q := range requests {
+		if q.op == load.Incr && len(q.steps) == 1 {
+			counters.add(q.steps[0].key)
+		}
+	}
+	from, counting := 0, 0
+	for i, q := range requests {
+		if len(q.steps) == 1 && counters[string(q.steps[0].key)] {
+			pieces = append(pieces, requests[from:i], requests[i:i+1])
+			from, counting = i+1, counting+1
+		}
+	}
+	if counting > maxCounting {
+		return [][]*request{requests}
+	}
+	return append(pieces, requests[from:])
+}
+
+// share runs requests as a transaction, and answers them. After an error it has neither applied nor answered any.
+func (b *batch) share(requests []*request, p purpose) error {
+	for _, q := range requests {
+		b.add(q)
+	}
+	defer b.clear()
+	switch err := b.transact(p); {
+	case err == nil:
+	case isUnknown(err):
+		b.fail(err)
+	default:
+		b.requests = emptied(b.requests) // which are not to be reused yet
+		return err
+	}
+	b.answer()
+	return nil
+}
+
+// afterSharing runs requests one by one if share has failed, and adjusts the pause.
+func (b *batch) afterSharing(requests []*request, failure error) {
+	p := &b.pipeline
+	if failure == nil {
+		p.pause /= 2
+		return
+	}
+	p.pause = min(2*p.pause+1, maxPause)
+	p.skips = p.pause
+	b.runOneByOne(requests)
 }
 
 // runOneByOne writes the replies as they come. If the session ends meanwhile, the remaining commands are rejected.

@@ -18,7 +18,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
 )
 
@@ -201,7 +200,7 @@ func TestPipelinesOnSharedCountersTakeTurns(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		t.Log(trips, key.SlotOf(key.Hash([]byte("hits"), nil)), key.SlotOf(key.Hash([]byte("bytes"), nil)))
+		t.Logf("the slowest pipeline has taken %d round trips", slices.Max(trips))
 		require.Equal(t, strconv.Itoa(len(trips)), dialRedis(t, c, c.Replicas()[0]).do("GET hits"))
 		require.Less(t, slices.Max(trips), 30)
 	})

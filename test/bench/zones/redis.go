@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/kv/setting"
@@ -58,6 +59,33 @@ func (s *site) pipelines(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// counters has two clients in each zone repeat a pipeline on two shared counters and 32 keys of their zone.
+func (s *site) counters(ctx context.Context) error {
+	if err := s.create(ctx, table, 2, forRedis); err != nil {
+		return err
+	}
+	slowest := make([]time.Duration, len(s.replicas))
+	_, err := load.Plan{Callers: len(s.replicas), Records: 1, Length: s.length}.Run(ctx, func(c *load.Caller) error {
+		v := s.replicas[c.Number]
+		commands := [][]string{{"INCR", "hits"}, {"INCR", "bytes"}}
+		for n := range 32 {
+			commands = append(commands, []string{"SET", fmt.Sprint(v.Zone, n), "value"})
+		}
+		return s.withRedis(ctx, v, func(send exchange) error {
+			return c.Repeat(func(int) error {
+				began := time.Now()
+				err := send(commands...)
+				slowest[c.Number] = max(slowest[c.Number], time.Since(began))
+				return err
+			})
+		})
+	})
+	if err == nil {
+		s.row("slowest pipeline on shared counters", "< 30", "%.1f trips", float64(slices.Max(slowest))/float64(s.trip))
+	}
+	return err
 }
 
 // limiter reads its key before it writes it.

@@ -35,6 +35,7 @@ var parts = []part{
 	{"slow-server", near, (*site).slowServer},
 	{"calls", distant, (*site).calls},
 	{"pipelines", distant, (*site).pipelines},
+	{"counters", distant, (*site).counters},
 	{"lease", far, (*site).lease},
 	{"window", far, (*site).window},
 	{"scripts", distant, (*site).scripts},
