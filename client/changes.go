@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -11,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/bins/row"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
@@ -73,6 +76,8 @@ type Change struct {
 	Bins         []Bin
 	Expires      time.Time // zero = never
 	Existed      bool      // there was a record before; not known of a copy
+	// Departed marks a put whose new value fails the filter; see ChangesOptions.Departures.
+	Departed bool
 	// Ends says that an atomic step ends here. It may consist of several changes, of which
 	// Where may have left out some.
 	Ends bool
@@ -98,12 +103,22 @@ type Change struct {
 	// 0 for any other change and for a copied record. The changes of one arrive shard by shard.
 	Transaction uint64
 	copied      []copied
+	allSlots    key.Slots // of a drop or a wipe, if Slots are only a part of them
 }
 
 // ID names the change within its table, in at most 64 bytes. It is the same each time that the change comes to a
-// consumer, also after a failover or a split. A wipe or a drop has one for each range of Slots in which it comes.
+// consumer, also after a failover or a split. A wipe or a drop may come in parts, which share the id and differ in
+// their Slots. Record it as done only for those.
 func (c *Change) ID() string {
-	return feed.ID(feed.Position{History: c.Group, Version: c.Version}, c.Place, c.Key, c.Slots)
+	return feed.ID(feed.Position{History: c.Group, Version: c.Version}, c.Place, c.Key, cmp.Or(c.allSlots, c.Slots))
+}
+
+// confine narrows a drop or a wipe to a part of its slots.
+func (c *Change) confine(part key.Slots) {
+	if c.Slots.Valid() && c.Slots != part {
+		c.allSlots = cmp.Or(c.allSlots, c.Slots)
+		c.Slots = part
+	}
 }
 
 func (c *Change) concerns() key.Slots {
@@ -182,6 +197,9 @@ type ChangesOptions struct {
 	// rule it out. Wipes always come. A cursor does not keep the filter. Older servers end the feed with ErrNotSupported.
 	Filter string
 	Args   []any
+	// Departures adds the puts by which a record stops passing the Filter, with Change.Departed set. Without Details
+	// and the table's changes.old_values, these are all puts that replace a record and fail the filter by their value.
+	Departures bool
 	// Checkpoint, if set, is given the cursor when the feed has gone on without a change to deliver, at most once a second.
 	// Store it, or the cursor of a filtered or idle consumer falls behind changes.keep. It runs within Next, and the cursor
 	// is past all changes that Next has returned. Its error ends the feed.
@@ -200,7 +218,7 @@ const checkpointEvery = time.Second
 type Changes struct {
 	t      *Table
 	o      ChangesOptions
-	filter []byte // encoded
+	filter *expr.Filter
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -257,7 +275,7 @@ type changesCursor struct {
 // Changes begins to follow the table and returns once that has an effect: what is written
 // afterwards is delivered. ctx is that of the follower; Close ends it, too.
 func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error) {
-	filter, err := optionalFilter(o.Filter, o.Args)
+	filter, err := feedFilter(o.Filter, o.Args, o.Departures)
 	if err != nil {
 		return nil, invalid(opChanges.name, t.name, "filter: %w", err)
 	}
@@ -281,6 +299,18 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 	}
 	c.run(ctx, o.Cursor != "")
 	return c, nil
+}
+
+// feedFilter parses the filter of a consumer. It returns nil if there is none.
+func feedFilter(text string, args []any, departures bool) (*expr.Filter, error) {
+	encoded, err := optionalFilter(text, args)
+	if err != nil {
+		return nil, err
+	}
+	if departures && len(encoded) == 0 {
+		return nil, errors.New("departures need one")
+	}
+	return expr.DecodeFilter(encoded)
 }
 
 // run starts the followers; see follower.resumed.

@@ -9,6 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/internal/retry"
+	"github.com/arionkv/arion/internal/wait"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -24,9 +27,11 @@ type ConsumeOptions struct {
 	Start GroupStart
 	// Worker is what operators see of this worker, such as the name of its host. A random suffix makes it unique.
 	Worker string
-	// Filter and Args are as in ChangesOptions. The group passes over what a worker leaves out, so give all the same filter.
-	Filter string
-	Args   []any
+	// Filter, Args and Departures are as in ChangesOptions. The group passes over what a worker leaves out, so
+	// give all the same filter.
+	Filter     string
+	Args       []any
+	Departures bool
 	// OnError, if set, is told each time the function fails, with the number of the attempt from 1 on. If it returns
 	// an error, Consume ends with that, and the change goes to another worker.
 	OnError func(c Change, attempt int, err error) error
@@ -55,7 +60,7 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 	if handle == nil {
 		return invalid(opGroup.name, t.name, "the function is nil")
 	}
-	filter, err := optionalFilter(o.Filter, o.Args)
+	filter, err := feedFilter(o.Filter, o.Args, o.Departures)
 	if err != nil {
 		return invalid(opGroup.name, t.name, "filter: %w", err)
 	}
@@ -64,13 +69,14 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 	for ctx.Err() == nil {
 		err := w.claim(ctx)
 		if transient(err) {
-			outlasts(ctx, changesRetry)
+			wait.Sleep(ctx, changesRetry)
 			continue
 		}
 		if err == nil {
 			err = w.shift(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
+			w.lost = errors.Is(err, ErrChangesLost)
 			return err
 		}
 	}
@@ -80,10 +86,11 @@ func (t *Table) Consume(ctx context.Context, o ConsumeOptions, handle func(conte
 type worker struct {
 	t      *Table
 	o      ConsumeOptions
-	filter []byte // encoded
+	filter *expr.Filter
 	handle func(context.Context, Change) error
 	name   string
 	epoch  uint64 // 0 before the first claim
+	lost   bool   // it ends with ErrChangesLost
 
 	mu       sync.Mutex
 	share    group.Ranges // as handled, up to the page at hand
@@ -99,6 +106,7 @@ func (w *worker) report(ctx context.Context, do group.Action) (group.Reply, erro
 	w.mu.Lock()
 	q := group.Request{Do: do, Group: w.o.Group, Worker: w.name, Epoch: w.epoch, Ranges: w.share.Advance(w.inPage), Failure: w.failure}
 	w.mu.Unlock()
+	q.Lost = w.lost
 	sent := time.Now()
 	r, err := w.t.askGroup(ctx, q)
 	if err == nil && (do == group.Claim || !r.Fenced) {
@@ -159,7 +167,7 @@ func (w *worker) shift(ctx context.Context) error {
 func (w *worker) heartbeat(ctx context.Context, finish, lose func()) error {
 	lease := time.AfterFunc(w.leaseLeft(), lose)
 	defer lease.Stop()
-	for outlasts(ctx, group.Heartbeat) {
+	for wait.Sleep(ctx, group.Heartbeat) {
 		switch r, err := w.report(context.WithoutCancel(ctx), group.Commit); { // it must not overtake the next claim
 		case transient(err):
 		case err != nil || r.Fenced:
@@ -175,7 +183,8 @@ func (w *worker) heartbeat(ctx context.Context, finish, lose func()) error {
 // follow hands over the changes of the share until reading ends. owning is the context of the function.
 func (w *worker) follow(reading, owning context.Context) error {
 	claimed := w.share
-	changes := &Changes{t: w.t, o: ChangesOptions{Details: true}, filter: w.filter, at: w.reads(reading)}
+	o := ChangesOptions{Details: true, Departures: w.o.Departures}
+	changes := &Changes{t: w.t, o: o, filter: w.filter, at: w.reads(reading)}
 	changes.run(reading, true)
 	defer func() { _ = changes.Close() }() // it cannot fail
 	var parts []key.Slots
@@ -190,9 +199,7 @@ func (w *worker) follow(reading, owning context.Context) error {
 		if c.Kind != 0 {
 			parts = claimed.Pending(parts[:0], c.concerns(), c.Version, c.Place)
 			for _, part := range parts {
-				if c.Slots.Valid() {
-					c.Slots = part
-				}
+				c.confine(part)
 				if done, err := w.deliver(reading, owning, &c); !done {
 					return err
 				}
@@ -224,7 +231,7 @@ func (w *worker) advance(to group.Range, c *Change) {
 // deliver calls the function until it succeeds, or the shift ends. It looks at the lease itself, since a process that
 // was paused may get here before any timer fires.
 func (w *worker) deliver(reading, owning context.Context, c *Change) (done bool, _ error) {
-	pause := changesRetry
+	backoff := retry.Backoff{Min: changesRetry, Max: maxHandlerPause}
 	for attempt := 1; w.leaseLeft() > 0; attempt++ {
 		err := w.handle(owning, *c)
 		if err == nil || owning.Err() != nil {
@@ -238,10 +245,9 @@ func (w *worker) deliver(reading, owning context.Context, c *Change) (done bool,
 				return false, err
 			}
 		}
-		if !outlasts(reading, pause) {
+		if !backoff.Wait(reading) {
 			break
 		}
-		pause = min(2*pause, maxHandlerPause)
 	}
 	return false, nil
 }

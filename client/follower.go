@@ -12,8 +12,10 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 )
@@ -33,8 +35,8 @@ type changesCall struct {
 	at   followed
 	wait time.Duration
 
-	details, oldest bool // see the request
-	filter          []byte
+	details, oldest, departures bool // see the request
+	filter                      []byte
 }
 
 type changesReply struct {
@@ -46,6 +48,37 @@ type changesReply struct {
 	model setting.Model
 
 	filtered bool
+	place    *int32 // see the response
+}
+
+// wholeChanges joins the pieces of a version that is too large for one reply, so that no other shard's changes come
+// in the middle of an atomic write.
+func (t *Table) wholeChanges(ctx context.Context, q changesCall) (changesReply, error) {
+	r, err := t.changes(ctx, q)
+	for err == nil && r.place != nil && *r.place > 0 {
+		earlier := r.page
+		q.at.At, q.at.Place = r.at, int(*r.place)
+		r, err = t.nextPiece(ctx, q)
+		r.page = slices.Concat(earlier, r.page)
+		if err == nil && r.place == nil { // an older leader has sent the whole version, so the page is fetched anew
+			err = &Error{Op: opChanges.name, Table: t.name, Partition: -1, Kind: ErrServer, Cause: errNoField}
+		}
+	}
+	return r, err
+}
+
+// nextPiece retries by itself. Under a quota, a follower that began again with the first piece would never finish.
+func (t *Table) nextPiece(ctx context.Context, q changesCall) (changesReply, error) {
+	for {
+		r, err := t.changes(ctx, q)
+		behind := err == nil && r.at == q.at.At && len(r.page) == 0 // a new leader has yet to apply the version
+		if !behind && !transient(err) {
+			return r, err
+		}
+		if !wait.Sleep(ctx, changesRetry) {
+			return r, ctx.Err()
+		}
+	}
 }
 
 func (t *Table) changes(ctx context.Context, q changesCall) (changesReply, error) {
@@ -55,7 +88,7 @@ func (t *Table) changes(ctx context.Context, q changesCall) (changesReply, error
 	request := &arion.ChangesRequest{
 		Slot: int32(slot), History: int64(q.at.At.History), Version: int64(q.at.At.Version), MaxBytes: changesPageBytes,
 		WaitMs: int32(q.wait.Milliseconds()), Copy: q.at.Copying, CopyFrom: append([]byte{}, q.at.From...), Transactions: new(true),
-		Filter: q.filter,
+		Filter: q.filter, Place: new(int32(q.at.Place)), Departures: &q.departures,
 	}
 	if q.details {
 		request.Details, request.EndSlot = new(true), new(int32(q.at.Slots.To))
@@ -67,8 +100,16 @@ func (t *Table) changes(ctx context.Context, q changesCall) (changesReply, error
 	if err == nil && q.filter != nil && !r.filtered {
 		err = &Error{Op: opChanges.name, Table: t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrNotSupported, Cause: errNoExpressions}
 	}
+	if err == nil && q.departures && r.place == nil {
+		err = &Error{
+			Op: opChanges.name, Table: t.name, Partition: -1,
+			Kind: ErrNotSupported, Cause: errNoDepartures, Class: code.ClassPermanent,
+		}
+	}
 	return r, err
 }
+
+var errNoDepartures = errors.New("the shard's leader is of a release that cannot report departures")
 
 func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	resp := arion.NewChangesResponse()
@@ -81,7 +122,7 @@ func decodeChanges(c *pendingCall, body []byte) (changesReply, error) {
 	return changesReply{
 		page: clone(resp.Page), at: feed.Position{History: uint64(resp.History), Version: uint64(resp.Version)},
 		until: time.UnixMilli(resp.UntilMs), end: uint32(resp.EndSlot), next: clone(resp.CopyNext), model: setting.Model(resp.Model),
-		filtered: resp.Filtered != nil && *resp.Filtered,
+		filtered: resp.Filtered != nil && *resp.Filtered, place: resp.Place,
 	}, c.checkShardEnd(resp.EndSlot)
 }
 
@@ -142,12 +183,15 @@ func (c *Changes) start(f *follower) {
 // A reply that covers fewer slots than the follower has reveals a split. The follower keeps the
 // lower part, and a new one continues with the rest from the position before this page.
 func (f *follower) step() error {
-	r, err := f.c.t.changes(f.c.ctx, changesCall{at: f.followed, wait: changesWait, details: f.c.o.Details, filter: f.c.filter})
+	r, err := f.c.t.wholeChanges(f.c.ctx, changesCall{
+		at: f.followed, wait: changesWait, details: f.c.o.Details,
+		filter: f.c.filter.Encoded(), departures: f.c.o.Departures,
+	})
 	if err != nil {
 		if f.c.ctx.Err() != nil || !transient(err) {
 			return err
 		}
-		outlasts(f.c.ctx, changesRetry)
+		wait.Sleep(f.c.ctx, changesRetry)
 		return nil
 	}
 	var split *follower
@@ -217,6 +261,7 @@ func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.
 	out.Kind, out.Key, out.Value, out.Existed, out.Ends = ChangeKind(c.Kind), c.Key, c.Value, c.Existed, c.Ends
 	out.Written, out.Expires, out.Origin = time.UnixMilli(int64(c.TimeMS)), expiresAt(c.Expire), c.Origin.Table
 	out.Transaction, out.OldValue = c.Txn.ID, c.Old
+	out.Departed = f.c.o.Departures && feed.Departs(c, f.c.filter)
 	shown := false
 	if c.Kind == feed.Drop || c.Kind == feed.Wipe {
 		shown = f.describeRule(&out, c)
@@ -241,7 +286,8 @@ func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.
 // are this follower's. One from before a split has more slots than the shard. One from another
 // cluster may have fewer, and spares what was written after its time there.
 func (f *follower) describeRule(out *Change, c *feed.Change) bool {
-	out.Slots = key.Slots{From: max(f.Slots.From, c.Slots.From), To: min(f.Slots.To, c.Slots.To)}
+	out.Slots = c.Slots
+	out.confine(group.Overlap(f.Slots, c.Slots))
 	if c.Kind == feed.Wipe {
 		rule, _ := kv.WipeRuleOf(c) // the server has checked it
 		out.Wipe, out.copied = wipeOf(&rule), f.copied

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/arion"
@@ -34,34 +33,55 @@ var (
 
 // Groups lists the table's consumer groups; see Consume.
 func (t *Table) Groups(ctx context.Context) ([]GroupStatus, error) {
-	r, err := t.askGroup(ctx, group.Request{Do: group.List})
-	return r.Groups, err
+	list := func(oldest group.Ranges) (group.Reply, error) {
+		return t.askGroup(ctx, group.Request{Do: group.List, Ranges: oldest})
+	}
+	return group.ListAll(list, func() (group.Ranges, error) {
+		ctx, cancel := context.WithTimeout(ctx, group.ProbeTimeout)
+		defer cancel()
+		return t.startOfFeed(ctx, StartOldest)
+	})
 }
 
 // CreateGroup creates a consumer group, unless it exists. Consume does so too; call this to fix the group's beginning
 // before any worker runs.
 func (t *Table) CreateGroup(ctx context.Context, name string, start GroupStart) error {
-	return t.placeGroup(ctx, group.Create, name, start)
+	return t.placeGroup(ctx, group.Request{Do: group.Create, Group: name}, start)
 }
 
-// ResetGroup moves a consumer group to a new beginning, from which its workers go on. It needs the right metadata.
+// CreateGroupFor is CreateGroup for a group that only the workers of one user, its owner, may join. To name another
+// user than the caller needs the right metadata. It fails if the group exists without that owner.
+func (t *Table) CreateGroupFor(ctx context.Context, name, owner string, start GroupStart) error {
+	return t.placeGroup(ctx, group.Request{Do: group.CreateOwned, Group: name, Owner: owner}, start)
+}
+
+// SetGroupOwner gives a consumer group to a user, or with "" to nobody. The group keeps its place, and the workers of
+// other users end with ErrDenied. It needs the right metadata.
+func (t *Table) SetGroupOwner(ctx context.Context, name, owner string) error {
+	_, err := t.askGroup(ctx, group.Request{Do: group.SetOwner, Group: name, Owner: owner})
+	return err
+}
+
+// ResetGroup moves a consumer group to a new beginning, from which its workers go on. It needs the right metadata,
+// unless the caller owns the group.
 func (t *Table) ResetGroup(ctx context.Context, name string, start GroupStart) error {
-	return t.placeGroup(ctx, group.Reset, name, start)
+	return t.placeGroup(ctx, group.Request{Do: group.Reset, Group: name}, start)
 }
 
-// DeleteGroup deletes a consumer group, whose workers end with ErrGroupNotFound. It needs the right metadata.
+// DeleteGroup deletes a consumer group, whose workers end with ErrGroupNotFound. Its rights are as for ResetGroup.
 func (t *Table) DeleteGroup(ctx context.Context, name string) error {
 	_, err := t.askGroup(ctx, group.Request{Do: group.Delete, Group: name})
 	return err
 }
 
-func (t *Table) placeGroup(ctx context.Context, do group.Action, name string, start GroupStart) error {
+func (t *Table) placeGroup(ctx context.Context, q group.Request, start GroupStart) error {
 	if err := start.Check(); err != nil {
 		return invalid(opGroup.name, t.name, "%w", err)
 	}
 	at, err := t.startOfFeed(ctx, start)
 	if err == nil {
-		_, err = t.askGroup(ctx, group.Request{Do: do, Group: name, Ranges: at})
+		q.Ranges = at
+		_, err = t.askGroup(ctx, q)
 	}
 	return err
 }
@@ -118,14 +138,4 @@ func followedOf(ranges group.Ranges) (all []followed) {
 		all = append(all, followed{Slots: r.Slots, At: r.At, Place: r.Place, Copying: r.Copying, From: r.From})
 	}
 	return all
-}
-
-// outlasts waits for some time, and reports whether ctx is still alive.
-func outlasts(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 )
 
-// consumerGroups reports the groups that are stuck at a change, or have used up half of changes.keep.
+// consumerGroups reports the groups that do not advance, have lost changes, or have used up half of changes.keep.
 func (d *doctor) consumerGroups() {
 	for _, n := range d.now.Nodes {
 		for _, lag := range n.Metrics.Samples["arion_replica_group_lag_seconds"] {
@@ -16,8 +16,17 @@ func (d *doctor) consumerGroups() {
 			}
 			subject, keep := "table "+table, of("keep_seconds")
 			facts := fmt.Sprintf("it is %.0f s behind with %s, and changes.keep is %.0f s", lag.Value, plural.Count(int(of("workers")), "worker"), keep)
-			if of("failing_workers") > 0 {
+			switch {
+			case of("lost") > 0:
+				d.find(Warning, subject, "the consumer group "+group+" has lost changes, and cannot go on", facts,
+					fmt.Sprintf("group reset %s --to copy --table %s; or group delete %[1]s --table %[2]s", group, table))
+				continue
+			case of("failing_workers") > 0:
 				d.find(Warning, subject, "the consumer group "+group+" is held up by a change that fails", facts, "group list --table "+table+" names the change and the error")
+			case of("stalled") > 0:
+				d.find(Warning, subject, "the consumer group "+group+" has workers, but does not advance", facts,
+					"group list -o wide --table "+table+"; if fenced_commits grows, have the workers renew their leases; "+
+						"otherwise restart the worker that hangs")
 			}
 			switch {
 			case lag.Value > keep:

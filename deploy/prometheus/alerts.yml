@@ -235,6 +235,20 @@ groups:
         annotations:
           summary: "The consumer group {{ $labels.group }} of {{ $labels.table }} lags by {{ $value | humanizePercentage }} of changes.keep"
           runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-falls-behind
+      - alert: ArionConsumerGroupStalled
+        expr: max without (instance) (arion_replica_group_stalled) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The consumer group {{ $labels.group }} of {{ $labels.table }} does not advance"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-falls-behind
+      - alert: ArionConsumerGroupLost
+        expr: max without (instance) (arion_replica_group_lost) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The consumer group {{ $labels.group }} of {{ $labels.table }} has lost changes"
+          runbook_url: https://github.com/arionkv/arion/blob/main/docs/operating/alerts.md#a-consumer-group-falls-behind
       - alert: ArionCertificateEndsSoon
         expr: >-
           arion_certificate_end_timestamp_seconds - time() < 30 * 86400

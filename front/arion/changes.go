@@ -17,6 +17,8 @@ const (
 	// maxPage bounds the changes of one answer, and maxWait how long one is waited for.
 	maxPage = 4 << 20
 	maxWait = 30 * time.Second
+	// maxPiece is the size beyond which an answer ends within a version, so that it fits a frame.
+	maxPiece = 16 << 20
 )
 
 // changes serves a long poll of the change feed. It waits on a goroutine of its own so that the
@@ -25,18 +27,24 @@ func (f *Front) changes(req *rpc.Request, arg *arion.ChangesRequest) {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), min(time.Duration(arg.WaitMs)*time.Millisecond, maxWait))
 		defer cancel()
+		pieceBytes := 0
+		if arg.Place != nil {
+			pieceBytes = maxPiece
+		}
 		got, err := changefeed.Read(ctx, f.gate, changefeed.Follow{
 			Who: req.Who(), Table: req.AppID, Slot: uint16(arg.Slot),
 			After:    feed.Position{History: uint64(arg.History), Version: uint64(arg.Version)},
 			MaxBytes: min(int(arg.MaxBytes), maxPage), Afford: req.Afford, Copy: arg.Copy, From: arg.CopyFrom,
 			Marked:  arg.Transactions != nil && *arg.Transactions,
 			Details: arg.GetDetails(), End: uint32(arg.GetEndSlot()), Oldest: arg.GetOldest(), Filter: arg.Filter,
+			Departures: arg.GetDepartures(), Place: int(arg.GetPlace()), PieceBytes: pieceBytes,
 		})
 		switch c := kvcode.CodeOf(err); {
 		case err == nil:
 			req.Reply(&arion.ChangesResponse{
 				Err: base.ErrorCodeOf(code.OK), Page: got.Page, History: int64(got.At.History), Version: int64(got.At.Version),
 				UntilMs: int64(got.UntilMS), EndSlot: int32(got.Slots.To), CopyNext: got.Next, Model: int32(got.Model), Filtered: &got.Filtered,
+				Place: new(int32(*got.Place)),
 			})
 		case c == code.InvalidVersion || c == code.OperationDisabled || c == code.InvalidParameters && len(arg.Filter) > 0:
 			req.Reply(&arion.ChangesResponse{Err: base.ErrorCodeOf(c), Hint: err.Error(), Page: []byte{}, CopyNext: []byte{}})

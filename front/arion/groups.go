@@ -3,12 +3,14 @@ package arion
 import (
 	"context"
 	"encoding/json"
+	"errors"
 
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/internal/rpc"
+	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/replica/changefeed"
 )
 
@@ -27,7 +29,7 @@ func (f *Front) consumers(req *rpc.Request, arg *arion.ConsumersRequest) {
 		switch c := kvcode.CodeOf(err); {
 		case err == nil:
 			req.Reply(&arion.ConsumersResponse{Err: base.ErrorCodeOf(code.OK), Reply: encoded})
-		case c == code.InvalidParameters || c == code.OperationDisabled:
+		case c == code.InvalidParameters || c == code.OperationDisabled || errors.Is(err, group.ErrNotOwner):
 			req.Reply(&arion.ConsumersResponse{Err: base.ErrorCodeOf(c), Hint: err.Error(), Reply: []byte{}})
 		default:
 			req.Fail(c)

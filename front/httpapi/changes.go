@@ -1,12 +1,14 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/internal/retry"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/feed"
@@ -33,39 +35,59 @@ const (
 // feedRequest is a request about a table's changes.
 type feedRequest struct {
 	*request
-	id      int32 // of the table
-	start   group.Start
-	limit   int
-	waitEnd time.Time
-	base64  bool
-	filter  []byte // encoded
-	failure string
+	id         int32 // of the table
+	start      group.Start
+	limit      int
+	waitEnd    time.Time
+	filter     *expr.Filter
+	departures bool
+	lost       bool // the worker has found changes lost
+	failure    string
 
-	cursor  feedCursor // behind changes
-	changes []changeJSON
-	bytes   int      // of changes
-	silent  []string // servers that have let a call time out
+	cursor   feedCursor // behind changes
+	changes  []changeJSON
+	bytes    int       // of changes
+	silent   []string  // servers that have let a call time out
+	lookedUp time.Time // when the meta servers were last asked for the table
 }
 
+type feedMethod func(*feedRequest, context.Context) error
+
 // onFeed makes an endpoint of a method of feedRequest.
-func onFeed(serve func(*feedRequest, context.Context) error, params ...string) endpoint {
+func onFeed(serve feedMethod, params ...string) endpoint {
 	return endpoint{params: params, serve: func(r *request, ctx context.Context) error {
 		t, err := r.router.FindTable(ctx, r.who, route.Named(r.table))
 		if err != nil {
 			return fromGate(err)
 		}
-		if t.Settings.Model != setting.ModelRecords {
-			return errInvalid.because("HTTP serves the changes of tables of the model records, and %q has another", r.table)
-		}
-		f := &feedRequest{request: r, id: t.ID, start: group.StartNow, changes: []changeJSON{}}
+		f := &feedRequest{request: r, start: group.StartNow, changes: []changeJSON{}}
 		if err := f.parseParams(); err != nil {
 			return err
 		}
 		if err := f.parseBody(); err != nil {
 			return err
 		}
-		return serve(f, ctx)
+		return f.serveOn(ctx, t, serve)
 	}}
+}
+
+// serveOn serves the request from one table. If the name turns out to stand for another, it begins again with that.
+func (r *feedRequest) serveOn(ctx context.Context, t *route.Description, serve feedMethod) error {
+	const tries = 3
+	for range tries {
+		if t.Settings.Model != setting.ModelRecords {
+			return errInvalid.because("HTTP serves the changes of tables of the model records, and %q has another", r.table)
+		}
+		attempt := *r
+		attempt.id = t.ID
+		err := serve(&attempt, ctx)
+		replaced, ok := errors.AsType[replacedError](err)
+		if !ok {
+			return err
+		}
+		t = replaced.by
+	}
+	return errUnavailable.because("%v; try again", replacedError{})
 }
 
 func (r *feedRequest) parseParams() error {
@@ -78,16 +100,28 @@ func (r *feedRequest) parseParams() error {
 		return err
 	}
 	r.limit, r.waitEnd = int(limit), time.Now().Add(time.Duration(waitSec)*time.Second)
-	if r.base64, err = r.params.flag("base64"); err != nil {
-		return err
-	}
-	if r.filter, err = encode(r.params.expression("where", "args"), expr.ParseFilter); err != nil {
+	if err := r.parseFilter(); err != nil {
 		return err
 	}
 	if r.params.has("start") {
 		r.start = group.Start(r.params["start"])
 	}
 	return fromFeed(r.start.Check())
+}
+
+func (r *feedRequest) parseFilter() error {
+	encoded, err := encode(r.params.expression("where", "args"), expr.ParseFilter)
+	if err != nil {
+		return err
+	}
+	if r.filter, err = expr.DecodeFilter(encoded); err != nil {
+		return err
+	}
+	r.departures, err = r.params.flag("departures")
+	if r.departures && r.filter == nil {
+		return errInvalid.because("departures needs where")
+	}
+	return err
 }
 
 // follow serves a consumer that keeps its own cursor.
@@ -120,9 +154,11 @@ func (r *feedRequest) shardAt(ctx context.Context, slot uint32) (group.Range, er
 
 // fetch reads one page. Its slots are those of the range that the first shard has.
 func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Changes, error) {
+	size := min(max(r.limit, defaultChanges)*bytesPerChange, maxChangesBytes)
 	a, err := r.callLeader(ctx, at.Slots.From, &feedCall{Follow: &changefeed.Follow{
-		Table: r.id, Name: r.table, Slot: uint16(at.Slots.From), End: at.Slots.To, After: at.At, Copy: at.Copying, From: at.From, Filter: r.filter,
-		MaxBytes: min(max(r.limit, defaultChanges)*bytesPerChange, maxChangesBytes), Details: true, Oldest: r.start == group.StartOldest,
+		Table: r.id, Name: r.table, Slot: uint16(at.Slots.From), End: at.Slots.To, After: at.At, Place: at.Place,
+		Copy: at.Copying, From: at.From, Filter: r.filter.Encoded(), Departures: r.departures,
+		MaxBytes: size, PieceBytes: maxChangesBytes, Details: true, Oldest: r.start == group.StartOldest,
 	}})
 	a.Changes.Slots = key.Slots{From: at.Slots.From, To: min(at.Slots.To, a.Changes.Slots.To)}
 	if err == nil && !a.Changes.Slots.Valid() {
@@ -131,17 +167,24 @@ func (r *feedRequest) fetch(ctx context.Context, at *group.Range) (changefeed.Ch
 	if err == nil && r.filter != nil && !a.Changes.Filtered {
 		err = errNotSupported.because("the shard's leader is of a release that cannot filter changes")
 	}
+	if err == nil && r.departures && a.Changes.Place == nil {
+		err = errNotSupported.because("the shard's leader is of a release that cannot report departures")
+	}
 	return a.Changes, err
 }
 
 // await goes round until there are changes or the time is over.
 func (r *feedRequest) await(ctx context.Context, end time.Time) error {
-	for rest := firstRoundPause; ; rest = min(2*rest, lastRoundPause) {
+	backoff := retry.Backoff{Min: firstRoundPause, Max: lastRoundPause}
+	for {
 		err := r.round(ctx)
 		switch {
 		case len(r.changes) > 0:
 			return nil // an error that lasts will come again
-		case err != nil && !isUnavailable(err), !time.Now().Before(end), !wait.Sleep(ctx, min(rest, time.Until(end))):
+		case err != nil && !isUnavailable(err), !time.Now().Before(end):
+			return err
+		}
+		if !wait.Sleep(ctx, min(backoff.Next(), time.Until(end))) {
 			return err
 		}
 	}
@@ -208,7 +251,8 @@ func (r *feedRequest) take(at group.Range, page *changefeed.Changes) error {
 	case at.Copying:
 		at.Copying, at.From = len(page.Next) > 0, page.Next
 	default:
-		at.At, at.Place, at.UntilMS = page.At, 0, page.UntilMS
+		at.At, at.UntilMS = page.At, page.UntilMS
+		at.Place = *cmp.Or(page.Place, new(0))
 	}
 	r.cursor.Ranges = r.cursor.Ranges.Advance(at)
 	return err
@@ -221,15 +265,16 @@ func (r *feedRequest) add(c *feed.Change, within key.Slots, at feed.Position, pl
 	}
 	parts := r.cursor.Ranges.Pending(nil, group.Overlap(c.Concerns(), within), at.Version, place)
 	size := len(parts) * (bytesPerChange + len(c.Key) + len(c.Value) + len(c.Old))
-	if !r.afford(2 * size) { // once more as JSON
+	if !r.afford(min(2*size, maxBody)) { // once more as JSON; even the smallest server must be able to send any change
 		return errUnavailable.because("the server's memory for answers is in use; try again")
 	}
 	r.bytes += size
 	for _, slots := range parts {
-		shown, err := changeJSONOf(c, slots, at, place, r.base64)
+		shown, err := changeJSONOf(c, slots, at, place, r.form)
 		if err != nil {
 			return err
 		}
+		shown.Departed = r.departures && feed.Departs(c, r.filter)
 		r.changes = append(r.changes, shown)
 	}
 	return nil

@@ -21,6 +21,7 @@ type feedCursor struct {
 	Worker string       `json:"worker,omitempty"`
 	Epoch  uint64       `json:"epoch,omitempty"`
 	Ranges group.Ranges `json:"ranges"`
+	Pace   workerPace   `json:"pace,omitzero"`
 }
 
 type progressJSON struct {
@@ -79,17 +80,19 @@ type changeJSON struct {
 	ID     string `json:"id"`
 	Change string `json:"change"`
 	recordJSON
-	OldValue       *string    `json:"old_value,omitempty"`
-	OldValueBase64 *[]byte    `json:"old_value_base64,omitempty"`
-	Existed        bool       `json:"existed"`
-	Place          int        `json:"place"`
-	Ends           bool       `json:"ends"`
-	Written        time.Time  `json:"written"`
-	Expires        time.Time  `json:"expires,omitzero"`
-	Transaction    string     `json:"transaction,omitempty"`
-	Slot           *uint16    `json:"slot,omitempty"`
-	Slots          *key.Slots `json:"slots,omitempty"`
-	Wipe           *wipeJSON  `json:"wipe,omitempty"`
+	OldValue       *string         `json:"old_value,omitempty"`
+	OldValueBase64 *[]byte         `json:"old_value_base64,omitempty"`
+	OldDocument    json.RawMessage `json:"old_document,omitempty"`
+	Departed       bool            `json:"departed,omitempty"`
+	Existed        bool            `json:"existed"`
+	Place          int             `json:"place"`
+	Ends           bool            `json:"ends"`
+	Written        time.Time       `json:"written"`
+	Expires        time.Time       `json:"expires,omitzero"`
+	Transaction    string          `json:"transaction,omitempty"`
+	Slot           *uint16         `json:"slot,omitempty"`
+	Slots          *key.Slots      `json:"slots,omitempty"`
+	Wipe           *wipeJSON       `json:"wipe,omitempty"`
 }
 
 type wipeJSON struct {
@@ -106,23 +109,26 @@ type wipeJSON struct {
 var changeNames = map[feed.Kind]string{feed.Put: "put", feed.Remove: "delete", feed.Expired: "expire", feed.Wipe: "wipe"}
 
 // changeJSONOf describes a change. A wipe is confined to slots.
-func changeJSONOf(c *feed.Change, slots key.Slots, at feed.Position, place int, asBytes bool) (out changeJSON, err error) {
+func changeJSONOf(c *feed.Change, slots key.Slots, at feed.Position, place int, f form) (out changeJSON, err error) {
 	out = changeJSON{Change: changeNames[c.Kind], Existed: c.Existed, Place: place, Ends: c.Ends, Written: timeOfMS(c.TimeMS)}
 	out.Version = at.Version
 	if c.Kind == feed.Wipe {
-		out.ID, out.Slots = feed.ID(at, place, c.Key, slots), &slots
-		out.Wipe, err = wipeJSONOf(c, asBytes)
+		out.ID, out.Slots = feed.ID(at, place, c.Key, c.Slots), &slots
+		out.Wipe, err = wipeJSONOf(c, f.base64)
 		return out, err
 	}
 	slot, hashKey, sortKey, err := key.DecodeStored(c.Key)
 	out.ID, out.Slot = feed.ID(at, place, c.Key, key.Slots{}), &slot
-	out.HashKey, out.HashKeyBase64 = textOrBytes(hashKey, asBytes)
-	out.SortKey, out.SortKeyBase64 = textOrBytes(sortKey, asBytes)
+	out.HashKey, out.HashKeyBase64 = textOrBytes(hashKey, f.base64)
+	out.SortKey, out.SortKeyBase64 = textOrBytes(sortKey, f.base64)
 	if c.Kind == feed.Put {
-		out.Value, out.ValueBase64 = textOrBytes(c.Value, asBytes)
+		out.setValue(c.Value, f)
 	}
 	if c.Old != nil {
-		out.OldValue, out.OldValueBase64 = textOrBytes(c.Old, asBytes)
+		var old valueJSON
+		old.setValue(c.Old, f)
+		out.OldValue, out.OldValueBase64 = old.Value, old.ValueBase64
+		out.OldDocument = old.Document
 	}
 	if c.Expire != 0 {
 		out.Expires = time.Unix(key.EpochUnix+int64(c.Expire), 0).UTC()

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,8 +12,10 @@ import (
 	"github.com/arionkv/arion/auth"
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/replica/changefeed"
+	"github.com/arionkv/arion/replica/route"
 )
 
 // The feed is served by the leaders of its shards. Any other server asks them in the name of its client.
@@ -21,6 +24,10 @@ const (
 	feedTopic = "http-feed"
 	// feedCallTimeout bounds the wait for one leader, so that it does not use up a worker's lease.
 	feedCallTimeout = 2 * time.Second
+	// pageTimeout takes its place for a page, which may be large, for as long as the server is known to lead.
+	pageTimeout = 8 * time.Second
+	// lookUpEvery is how often a request that finds no leader asks whether its table has been replaced.
+	lookUpEvery = time.Second
 	// feedRetry is the pause while a shard has no leader.
 	feedRetry = 100 * time.Millisecond
 )
@@ -30,6 +37,8 @@ type feedCall struct {
 	Identity []byte
 	Follow   *changefeed.Follow
 	Group    *changefeed.GroupCall
+	// RawPage asks for the page behind the answer and a newline, rather than within it. Older servers ignore it.
+	RawPage bool
 }
 
 type feedAnswer struct {
@@ -87,13 +96,44 @@ func (h *Handler) answerFeedCall(question []byte) []byte {
 		f := asFailure(err)
 		a = feedAnswer{Status: f.Status, Failure: f}
 	}
+	var page []byte
+	if c.RawPage {
+		page, a.Changes.Page = a.Changes.Page, nil
+	}
 	encoded, _ := json.Marshal(a) // it has only numbers, strings and bytes
-	return encoded
+	return slices.Concat(encoded, []byte("\n"), page)
 }
 
-// callLeader makes one attempt at a call.
-func (r *feedRequest) callLeader(ctx context.Context, slot uint32, c *feedCall) (a feedAnswer, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, feedCallTimeout)
+// replacedError ends an attempt at a request whose table's name has passed to another table.
+type replacedError struct{ by *route.Description }
+
+func (replacedError) Error() string { return "another table has taken the name" }
+
+// callLeader makes one attempt at a call. If that finds no leader, this server may have missed a swap or a drop.
+func (r *feedRequest) callLeader(ctx context.Context, slot uint32, c *feedCall) (feedAnswer, error) {
+	a, err := r.sendCall(ctx, slot, c)
+	if !isUnavailable(err) || time.Since(r.lookedUp) < lookUpEvery {
+		return a, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookUpEvery)
+	defer cancel()
+	t, missing := r.router.RefindTable(ctx, r.who, route.Named(r.table))
+	switch {
+	case errors.Is(missing, route.ErrNoTable):
+		return a, fromGate(missing)
+	case missing == nil && t.ID != r.id:
+		return a, replacedError{t}
+	}
+	r.lookedUp = time.Now()
+	return a, err
+}
+
+func (r *feedRequest) sendCall(ctx context.Context, slot uint32, c *feedCall) (a feedAnswer, _ error) {
+	timeout := feedCallTimeout
+	if c.Follow != nil && c.Follow.After != (feed.Position{}) {
+		timeout = pageTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	leader := r.router.ShardAt(r.id, uint16(slot)).Leader
 	switch {
@@ -102,12 +142,13 @@ func (r *feedRequest) callLeader(ctx context.Context, slot uint32, c *feedCall) 
 	case slices.Contains(r.silent, leader):
 		return a, errUnavailable.because("the server %s does not answer; try again", leader)
 	}
-	c.Identity = r.who.AppendIdentity(nil)
+	c.Identity, c.RawPage = r.who.AppendIdentity(nil), true
 	question, err := json.Marshal(c)
 	if err != nil {
 		return a, err
 	}
-	answer, err := r.router.Ask(ctx, leader, feedTopic, question)
+	stillLeads := func() bool { return r.router.ShardAt(r.id, uint16(slot)).Leader == leader }
+	answer, err := r.router.AskWhile(ctx, leader, feedTopic, question, stillLeads)
 	switch {
 	case errors.Is(err, kv.ErrInvalid):
 		return a, errNotSupported.because("the server %s has a release without the feed over HTTP", leader)
@@ -117,8 +158,12 @@ func (r *feedRequest) callLeader(ctx context.Context, slot uint32, c *feedCall) 
 	if err != nil {
 		return a, fromFeed(err)
 	}
+	answer, page, _ := bytes.Cut(answer, []byte("\n"))
 	if err := json.Unmarshal(answer, &a); err != nil {
 		return a, fmt.Errorf("the answer of %s: %w", leader, err)
+	}
+	if len(page) > 0 {
+		a.Changes.Page = page
 	}
 	if a.Failure.Status = a.Status; a.Status != 0 {
 		return a, a.Failure

@@ -12,6 +12,7 @@ import (
 // coordinate sends the cursor, or other ranges, to the group.
 func (r *feedRequest) coordinate(ctx context.Context, do group.Action, ranges group.Ranges) (group.Reply, error) {
 	q := group.Request{Do: do, Group: r.cursor.Group, Worker: r.cursor.Worker, Epoch: r.cursor.Epoch, Ranges: ranges, Failure: r.failure}
+	q.Owner, q.Lost = r.params["owner"], r.lost
 	a, err := patiently(ctx, func() (feedAnswer, error) {
 		return r.callLeader(ctx, 0, &feedCall{Group: &changefeed.GroupCall{Table: r.id, Name: r.table, Request: q}})
 	})
@@ -25,7 +26,7 @@ func (r *feedRequest) coordinate(ctx context.Context, do group.Action, ranges gr
 func (r *feedRequest) claim(ctx context.Context) (fenced bool, _ error) {
 	reply, err := r.coordinate(ctx, group.Claim, r.cursor.Ranges)
 	if reply.Missing && r.cursor.Epoch == 0 {
-		if err = r.createGroup(ctx); err == nil {
+		if err = r.placeGroup(ctx, group.Create); err == nil {
 			reply, err = r.coordinate(ctx, group.Claim, nil)
 		}
 	}
@@ -33,10 +34,11 @@ func (r *feedRequest) claim(ctx context.Context) (fenced bool, _ error) {
 	return reply.Fenced, err
 }
 
-func (r *feedRequest) createGroup(ctx context.Context) error {
+// placeGroup creates or resets the group.
+func (r *feedRequest) placeGroup(ctx context.Context, do group.Action) error {
 	start, err := r.startOfFeed(ctx)
 	if err == nil {
-		_, err = r.coordinate(ctx, group.Create, start)
+		_, err = r.coordinate(ctx, do, start)
 	}
 	return err
 }
@@ -45,20 +47,40 @@ func (r *feedRequest) createGroup(ctx context.Context) error {
 // neither uses up the lease nor holds up other workers.
 func (r *feedRequest) poll(ctx context.Context) error {
 	fenced, err := r.claim(ctx)
+	r.limit = r.cursor.Pace.adjust(r.limit, fenced, r.now())
+	claimed := time.Now()
 	for err == nil {
 		err = r.await(ctx, time.Now().Add(min(group.Heartbeat, time.Until(r.waitEnd))))
 		if len(r.changes) > 0 || !time.Now().Before(r.waitEnd) || err != nil && !isUnavailable(err) {
 			break
 		}
 		_, err = r.claim(ctx)
+		claimed = time.Now()
+	}
+	if err != nil && asFailure(err).Code == errChangesLost.Code {
+		r.lost = true
+		_, _ = r.coordinate(ctx, group.Leave, nil) // only to tell operators
+	}
+	if err == nil && time.Since(claimed) > group.Lease/4 { // a slow read must not use up the worker's lease
+		err = r.renew(ctx)
 	}
 	if err != nil {
 		return err
 	}
+	r.cursor.Pace.note(len(r.changes), r.now())
 	answer := r.answer()
 	answer.Fenced = fenced
 	writeJSON(r.w, http.StatusOK, answer)
 	return nil
+}
+
+// renew renews the lease, and commits nothing.
+func (r *feedRequest) renew(ctx context.Context) error {
+	reply, err := r.coordinate(ctx, group.Commit, nil)
+	if reply.Fenced {
+		return errUnavailable.because("the worker's share has moved while its changes were read; try again")
+	}
+	return err
 }
 
 func (r *feedRequest) commit(ctx context.Context) error { return r.report(ctx, group.Commit) }
@@ -67,12 +89,45 @@ func (r *feedRequest) leave(ctx context.Context) error { return r.report(ctx, gr
 
 func (r *feedRequest) report(ctx context.Context, do group.Action) error {
 	reply, err := r.coordinate(ctx, do, r.cursor.Ranges)
-	if err != nil {
-		return err
-	}
 	if reply.Fenced {
 		return errFenced
 	}
-	r.w.WriteHeader(http.StatusNoContent)
-	return nil
+	return r.noContent(err)
+}
+
+// noContent answers a request that has no result, unless it has failed.
+func (r *feedRequest) noContent(err error) error {
+	if err == nil {
+		r.w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
+// workerPace shortens the answers of a worker that has lost its share while it was handling one. Two slow workers
+// would otherwise take each other's shares for ever, and neither would commit.
+type workerPace struct {
+	Limit int `json:"limit,omitempty"` // 0 = as the worker asks
+	// Changes and AnsweredMS describe the last answer, if it had any changes.
+	Changes    int   `json:"changes,omitempty"`
+	AnsweredMS int64 `json:"answered,omitempty"`
+}
+
+// adjust returns the limit of the next answer, which is to take a slow worker half a lease.
+func (p *workerPace) adjust(asked int, fenced bool, now time.Time) int {
+	took := max(now.Sub(time.UnixMilli(p.AnsweredMS)), time.Millisecond)
+	if p.Changes > 0 && (fenced || p.Limit > 0) {
+		p.Limit = max(1, int(time.Duration(p.Changes)*group.Lease/2/took))
+	}
+	if p.Limit <= 0 || p.Limit >= asked {
+		p.Limit = 0
+		return asked
+	}
+	return p.Limit
+}
+
+func (p *workerPace) note(changes int, now time.Time) {
+	p.Changes, p.AnsweredMS = changes, 0
+	if changes > 0 {
+		p.AnsweredMS = now.UnixMilli()
+	}
 }

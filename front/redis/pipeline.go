@@ -90,8 +90,8 @@ func (p *pipeline) add(q *request) {
 
 // joinsWith reports whether q shares an entry with the request before it even without a transaction; see unit.takes.
 func (q *request) joinsWith(before *request) bool {
-	return q.joins() && before.joins() && q.op == before.op && len(before.steps) == 1 && slices.Equal(q.steps[0].key, before.steps[0].key) &&
-		!q.session.keepsOldValues()
+	return q.joins() && before.joins() && q.op == before.op && len(before.steps) == 1 &&
+		slices.Equal(q.steps[0].key, before.steps[0].key) && !q.session.keepsOldValues()
 }
 
 // mayShare reports whether q may be in the transaction of a pipeline. A read must be brief, since every replica

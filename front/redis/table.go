@@ -8,7 +8,7 @@ import (
 )
 
 // A swap can give the session's database to another table at any time. A single call follows the database. A command
-// that takes several calls pins the table instead, and begins again if the table is replaced before it has had an effect.
+// that takes several calls pins the table instead, and begins again if the table is replaced before any write.
 
 const (
 	errReplaced       replyError = "ERR another table has taken this database's place; nothing was applied"

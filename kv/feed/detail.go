@@ -120,16 +120,21 @@ func (c *Change) Concerns() key.Slots {
 	return key.Slots{From: slot, To: slot + 1}
 }
 
-// Within is Filter for the changes of some slots. They keep their places; see Change.Skipped.
+// Select is Filter for a reader that knows gaps. The changes keep their places; see Change.Skipped.
+func Select(page []byte, pass func(*Change) bool) ([]byte, error) {
+	return filterPage(page, &Writer{keepsPlaces: true}, pass)
+}
+
+// Within is Select for the changes of some slots.
 func Within(page []byte, slots key.Slots) ([]byte, error) {
-	return filterPage(page, &Writer{keepsPlaces: true}, func(c *Change) bool {
+	return Select(page, func(c *Change) bool {
 		s := c.Concerns()
 		return s.From < slots.To && slots.From < s.To
 	})
 }
 
-// ID names a change, given its stored key and, for a drop or a wipe, its slots. Position and place would not do:
-// the halves of a split count their versions alike, and copied records have no place.
+// ID names a change, given its stored key and, for a drop or a wipe, all its slots. Position and place would not
+// do: the halves of a split count their versions alike, and copied records have no place.
 func ID(at Position, place int, stored []byte, slots key.Slots) string {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", slots.From, slots.To, stored))
 	return fmt.Sprintf("%x-%x-%x-%x", at.History, at.Version, place, digest[:8])

@@ -30,7 +30,7 @@ func TestMatchingKeepsPlaces(t *testing.T) {
 	for _, text := range []string{`$sort_key = "s"`, `a = 1`} { // the second meets the gaps of the first
 		f, err := expr.ParseFilter(text)
 		require.NoError(t, err)
-		page, err = Matching(page, f)
+		page, err = Matching(page, f, false)
 		require.NoError(t, err)
 	}
 	places := []int{0}

@@ -125,14 +125,8 @@ func (w *Writer) filter(batch []byte, pass func(*Change) bool) error {
 	return Read(batch, func(c *Change) error {
 		skipped += uint64(c.Skipped)
 		if pass(c) {
-			if w.keepsPlaces && skipped > 0 {
-				w.bare(gap, binary.AppendUvarint(nil, skipped))
-			}
+			w.addAfter(skipped, c)
 			skipped = 0
-			if w.FromPegasus = c.FromPegasus; c.Txn.ID != 0 {
-				w.Mark(c.Key, c.Txn)
-			}
-			w.add(c)
 		} else {
 			skipped++
 		}
@@ -141,6 +135,18 @@ func (w *Writer) filter(batch []byte, pass func(*Change) bool) error {
 		}
 		return nil
 	})
+}
+
+// addAfter adds a change, with the mark of its transaction, behind some that are left out.
+func (w *Writer) addAfter(skipped uint64, c *Change) {
+	if w.keepsPlaces && skipped > 0 {
+		w.bare(gap, binary.AppendUvarint(nil, skipped))
+	}
+	w.FromPegasus = c.FromPegasus
+	if c.Txn.ID != 0 {
+		w.Mark(c.Key, c.Txn)
+	}
+	w.add(c)
 }
 
 // FilterMarked is FilterBatch for a filter that has to see the marks too, in their order. The result has none.

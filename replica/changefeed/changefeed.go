@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/host"
@@ -50,7 +51,13 @@ type Follow struct {
 	// Name, unless it is empty, is the name that the table must have.
 	Name string
 	// Filter, unless it is empty, is an encoded expr.Filter; see feed.Matching.
-	Filter []byte `json:",omitempty"`
+	Filter     []byte `json:",omitempty"`
+	Departures bool   `json:",omitempty"`
+	// PieceBytes, unless 0, is the size beyond which a page of changes ends even within a version. Place is then the
+	// last change that the consumer has of the version behind After.
+	PieceBytes, Place int
+
+	keepsPlaces bool // places count the changes that the caller may not see
 }
 
 // Changes is one page of the feed. Slots are those that the shard held after the page was read. A
@@ -62,6 +69,9 @@ type Changes struct {
 	Model setting.Model
 	// Filtered confirms Follow.Filter, which a server of an earlier release would overlook.
 	Filtered bool
+	// Place is the page's last change of the version behind At, or 0. It is nil from a server that knows neither
+	// Follow.PieceBytes nor Follow.Departures.
+	Place *int
 }
 
 // clockEvery is how often an empty entry advances the clock of a shard that is followed while nobody
@@ -74,10 +84,20 @@ const clockEvery = time.Second
 // changes.keep can cost a consumer its position.
 var errFeedDenied = fmt.Errorf("%w: the table denies reads, see its "+setting.DenyClients, kv.ErrBusy)
 
+var errCopyTooLate = fmt.Errorf("%w: the changes that must follow the copy are no longer kept", kv.ErrOutdated)
+
 // Read returns the changes after a position. If there are none it waits for some until ctx is
 // done, which is no error. Only the leader answers, because another replica may be behind.
 func Read(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) {
-	out, err := awaitMatching(ctx, g, f)
+	// An older server would take such a place for a later one, and an older client knows no gaps.
+	f.keepsPlaces = (f.Details || f.PieceBytes > 0) && release.ExactChanges.In(g.ReleaseLevel())
+	out, err := awaitChanges(ctx, g, f)
+	if err == nil {
+		err = f.narrow(&out, g.Guard().Meter(f.Who))
+	}
+	if err != nil {
+		out = Changes{}
+	}
 	g.AuditChanges(f.Table, f.Who, func() logrus.Fields {
 		page := logrus.Fields{"slot": f.Slot, "after_version": f.After.Version, "copy": f.Copy}
 		if err == nil {
@@ -117,13 +137,9 @@ func awaitChanges(ctx context.Context, g *gate.Gate, f Follow) (Changes, error) 
 				return Changes{}, kv.ErrBusy
 			}
 		} else if err != nil || f.Copy || out.At != f.After || ctx.Err() != nil {
-			if !f.Afford(len(out.Page)) {
-				return Changes{}, kv.ErrBusy
-			}
 			if f.Details && out.At == f.After && -r.ClockAhead() > clockEvery { // for a consumer that does not wait
 				r.PushClock(func(error) {})
 			}
-			meter.Answered(len(out.Page), time.Now())
 			return Changes{Changes: out, Slots: slots, Model: r.Table().Settings.Model}, err
 		}
 		select {
@@ -149,6 +165,9 @@ type filter func(*feed.Change) bool
 // admit returns the replica that f is to read, and the filter for its caller.
 func (f *Follow) admit(g *gate.Gate) (*host.Replica, filter, error) {
 	r, shows, err := g.AdmitToShard(f.Who, acl.Read, f.Table, f.Slot)
+	if f.After == (feed.Position{}) && !f.Copy && errors.Is(err, kv.ErrForbidden) && manages(g, f.Who, r) {
+		r, err = g.AdmitToWholeShard(f.Who, acl.Metadata, f.Table, f.Slot) // a position shows no record
+	}
 	if err == nil && r.Table().Settings.Deny.Reads {
 		err = errFeedDenied
 	}
@@ -171,6 +190,8 @@ func (f *Follow) readThrottled(r *host.Replica, shows filter, meter *quota.Meter
 		return f.read(tagged{r}, shows)
 	case !f.Copy:
 		return f.read(r, shows)
+	case f.After.Version < r.OldestPosition().Version:
+		return shard.Changes{}, errCopyTooLate
 	}
 	held := r.Throttle.Admit(f.demand(), false, quotaWait, throttle.MaxHold)
 	f.MaxBytes = gate.PageBytes(f.MaxBytes, &held, meter)
@@ -214,7 +235,11 @@ func (f *Follow) read(r source, shows filter) (shard.Changes, error) {
 		return f.copy(r, shows)
 	}
 	out, err := r.ChangesAfter(f.After, f.MaxBytes)
-	if err == nil && shows != nil {
+	switch {
+	case err != nil || shows == nil:
+	case f.keepsPlaces:
+		out.Page, err = feed.Select(out.Page, shows)
+	default:
 		out.Page, err = feed.Filter(out.Page, shows)
 	}
 	return out, err

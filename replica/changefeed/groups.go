@@ -2,6 +2,7 @@ package changefeed
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -28,38 +29,42 @@ type GroupCall struct {
 }
 
 // Coordinate carries out a call at the leader of slot 0. A worker needs only the right to read. Its commits are no writes
-// of the table, and pass its throttles and denials. To reset or delete a group takes the right to change settings.
+// of the table, and pass its throttles and denials. Package group decides who may do what with a group.
 func Coordinate(ctx context.Context, g *gate.Gate, c *GroupCall) (reply group.Reply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, coordinateTimeout)
 	defer cancel()
-	r, user, err := c.admit(g)
+	r, caller, err := c.admit(g)
 	if err == nil {
 		err = c.Check()
 	}
 	if err == nil {
-		reply, err = r.Coordinate(ctx, &c.Request, user)
+		reply, err = r.Coordinate(ctx, &c.Request, caller)
 	}
 	name := fmt.Sprintf("%.100s", c.Group) // it may not have been checked
-	g.AuditChanges(c.Table, c.Who, func() logrus.Fields { return logrus.Fields{"group": name, "action": fmt.Sprintf("%.10s", c.Do)} }, err)
+	g.AuditChanges(c.Table, c.Who, func() logrus.Fields {
+		return logrus.Fields{"group": name, "action": fmt.Sprintf("%.20s", c.Do)}
+	}, err)
 	if c.Do.Administers() && r != nil && r.Leading() {
 		g.Guard().Audit(c.Who, auth.Event{Remote: c.Who.Address(), Call: "group " + string(c.Do) + " " + name, Table: r.Table().Name, Want: acl.Metadata, Err: err})
 	}
 	return reply, err
 }
 
-// admit returns the replica that has the groups, and the group.Env.User of the caller.
-func (c *GroupCall) admit(g *gate.Gate) (r *host.Replica, user string, err error) {
-	var shows filter
-	if c.Do.Administers() {
+// manages reports whether who has the right metadata on the table of a replica, which may be nil.
+func manages(g *gate.Gate, who *auth.Caller, r *host.Replica) bool {
+	return r != nil && g.Guard().May(who, acl.Metadata, r.Table().Name) == nil
+}
+
+// admit returns the replica that has the groups, and the caller's rights.
+func (c *GroupCall) admit(g *gate.Gate) (*host.Replica, group.Caller, error) {
+	r, shows, err := g.AdmitToShard(c.Who, acl.Read, c.Table, 0)
+	caller := group.Caller{Name: g.Guard().Name(c.Who), Partial: shows != nil, Manages: manages(g, c.Who, r)}
+	if errors.Is(err, kv.ErrForbidden) && caller.Manages && !c.Do.OfWorker() {
+		caller.Blind = true
 		r, err = g.AdmitToWholeShard(c.Who, acl.Metadata, c.Table, 0)
-	} else {
-		r, shows, err = g.AdmitToShard(c.Who, acl.Read, c.Table, 0)
 	}
 	if err == nil && c.Name != "" && c.Name != r.Table().Name {
 		err = kv.ErrUnknown
 	}
-	if shows != nil {
-		user = "user " + g.Guard().Name(c.Who)
-	}
-	return r, user, err
+	return r, caller, err
 }

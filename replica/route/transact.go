@@ -255,7 +255,8 @@ func (co *coordination) run(ctx context.Context) (v kv.Verdict, err error) {
 		hasty := co.client.Hasty
 		co.patient = !hasty
 		pauses := !first || hasty // which would meet its own locks
-		if hasty && co.contended >= hastyTries || pauses && !pace.wait(ctx) || ctx.Err() != nil || time.Now().After(pace.Until) {
+		if hasty && co.contended >= hastyTries || pauses && !pace.wait(ctx) ||
+			ctx.Err() != nil || time.Now().After(pace.Until) {
 			err = gaveUp(retry.cause)
 			break
 		}

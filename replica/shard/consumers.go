@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv"
@@ -19,18 +20,24 @@ import (
 // The shard that has slot 0 stores the consumer groups of its table. Its leader reads a group, lets package group
 // decide, and writes the result on the condition that the group is unchanged.
 
-// ConsumerGroups describes the groups as this replica has them. See consumers.Env for user.
-func (p *Shard) ConsumerGroups(user string) ([]consumers.Status, error) {
+// ConsumerGroups describes the groups as this replica has them. oldest may have the earliest positions of other shards.
+func (p *Shard) ConsumerGroups(caller consumers.Caller, oldest []consumers.Range) ([]consumers.Status, error) {
+	own := consumers.Range{At: p.OldestPosition(), Slots: p.Slots()} // before the groups, which only move forwards
+	stored, err := p.storedGroups()
+	if err != nil {
+		return nil, err
+	}
+	return consumers.Describe(stored, append(slices.Clip(oldest), own), consumers.Env{NowMS: p.NowMS(), Caller: caller})
+}
+
+func (p *Shard) storedGroups() (map[string][]byte, error) {
 	stored := map[string][]byte{}
 	first := apply.GroupKey("")
 	err := p.scanGroups(first, key.Successor(first), func(k, value []byte, _ record.Header) error {
 		stored[string(k[len(first):])] = bytes.Clone(value)
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return consumers.Describe(stored, consumers.Env{NowMS: p.NowMS(), User: user})
+	return stored, err
 }
 
 func (p *Shard) scanGroups(lower, upper []byte, visit func(k, value []byte, h record.Header) error) error {
@@ -44,9 +51,15 @@ func (p *Shard) scanGroups(lower, upper []byte, visit func(k, value []byte, h re
 	return err
 }
 
-// Coordinate carries out a checked request about consumer groups. See consumers.Env for user.
-func (p *Shard) Coordinate(ctx context.Context, q *consumers.Request, user string) (r consumers.Reply, err error) {
-	turn, leave := p.turns.Join(q.Group)
+// Coordinate carries out a checked request about consumer groups.
+func (p *Shard) Coordinate(
+	ctx context.Context, q *consumers.Request, c consumers.Caller,
+) (r consumers.Reply, err error) {
+	queue := q.Group
+	if q.Do.Creates() { // each must count the groups that the others have created
+		queue = ""
+	}
+	turn, leave := p.turns.Join(queue)
 	defer leave()
 	select {
 	case <-turn:
@@ -56,9 +69,9 @@ func (p *Shard) Coordinate(ctx context.Context, q *consumers.Request, user strin
 	switch err = wait.Callback(ctx, p.ReadBarrier); {
 	case err != nil:
 	case q.Do == consumers.List:
-		r.Groups, err = p.ConsumerGroups(user)
+		r.Groups, err = p.ConsumerGroups(c, q.Ranges)
 	default:
-		r, err = p.changeGroup(ctx, q, user)
+		r, err = p.changeGroup(ctx, q, c)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = kv.ErrTimeout
@@ -66,9 +79,16 @@ func (p *Shard) Coordinate(ctx context.Context, q *consumers.Request, user strin
 	return r, err
 }
 
-func (p *Shard) changeGroup(ctx context.Context, q *consumers.Request, user string) (r consumers.Reply, err error) {
-	if !release.ConsumerGroups.In(p.releaseLevel.Load()) {
-		return r, fmt.Errorf("%w: consumer groups need release level %d: upgrade all servers, and run `cluster finalize`", kv.ErrDenied, release.ConsumerGroups.Level())
+func (p *Shard) changeGroup(
+	ctx context.Context, q *consumers.Request, c consumers.Caller,
+) (r consumers.Reply, err error) {
+	feature, what := release.ConsumerGroups, "consumer groups"
+	if q.Owner != "" {
+		feature, what = release.GroupOwners, "owners of consumer groups"
+	}
+	if !feature.In(p.releaseLevel.Load()) {
+		return r, fmt.Errorf("%w: %s need release level %d: upgrade all servers, and run `cluster finalize`",
+			kv.ErrDenied, what, feature.Level())
 	}
 	var stored []byte
 	next := command.Group{Name: q.Group}
@@ -76,13 +96,13 @@ func (p *Shard) changeGroup(ctx context.Context, q *consumers.Request, user stri
 		stored, next.Version = bytes.Clone(value), h.Index
 		return nil
 	})
-	if err == nil && stored == nil && q.Do == consumers.Create {
-		err = p.checkRoomForGroup()
+	if err == nil && stored == nil && q.Do.Creates() {
+		err = p.checkRoomForGroup(c)
 	}
 	if err != nil {
 		return r, err
 	}
-	next.State, r, err = consumers.Apply(stored, q, consumers.Env{NowMS: p.NowMS(), User: user})
+	next.State, r, err = consumers.Apply(stored, q, consumers.Env{NowMS: p.NowMS(), Caller: c})
 	if err != nil || bytes.Equal(next.State, stored) {
 		return r, err
 	}
@@ -96,10 +116,10 @@ func (p *Shard) changeGroup(ctx context.Context, q *consumers.Request, user stri
 	})
 }
 
-func (p *Shard) checkRoomForGroup() error {
-	all, err := p.ConsumerGroups("")
-	if len(all) >= consumers.MaxGroups {
-		return fmt.Errorf("%w: the table has %d consumer groups already; delete one", kv.ErrInvalid, len(all))
+func (p *Shard) checkRoomForGroup(c consumers.Caller) error {
+	stored, err := p.storedGroups()
+	if err != nil {
+		return err
 	}
-	return err
+	return consumers.CheckRoom(stored, c)
 }

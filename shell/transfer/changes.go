@@ -23,6 +23,7 @@ type jsonChange struct {
 	Omitted  bool       `json:"omitted,omitempty"` // the value was too large to be sent
 	Expires  time.Time  `json:"expires,omitzero"`
 	Existed  bool       `json:"existed"`
+	Departed bool       `json:"departed,omitempty"`
 	Group    string     `json:"group"` // more digits than some readers of JSON keep
 	Version  uint64     `json:"version"`
 	Place    int        `json:"place"`
@@ -71,6 +72,7 @@ func ChangeLineWithoutValue(c *client.Change) ([]byte, error) {
 func changeOf(c *client.Change) jsonChange {
 	line := jsonChange{Change: c.Kind.String(), HashKey: c.HashKey, SortKey: c.SortKey, Set: string(c.Set), UserKey: c.UserKey, Existed: c.Existed,
 		Group: strconv.FormatUint(c.Group, 16), Version: c.Version, Place: c.Place, Written: c.Written.UTC(), Expires: c.Expires.UTC(), Ends: c.Ends}
+	line.Departed = c.Departed
 	if !c.Stamp.Equal(c.Written) {
 		line.Stamp = c.Stamp.UTC()
 	}

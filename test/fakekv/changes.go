@@ -3,8 +3,10 @@ package fakekv
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"slices"
 
+	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -103,9 +105,10 @@ func (r *request) changes() frame.Message {
 
 // matching applies the request's filter, if it has one.
 func matching(q *arion.ChangesRequest, out *arion.ChangesResponse) frame.Message {
+	out.Place = new(int32(0)) // its pages end with a version
 	f, err := expr.DecodeFilter(q.Filter)
 	if err == nil && f != nil {
-		out.Page, err = feed.Matching(out.Page, f)
+		out.Page, err = feed.Matching(out.Page, f, q.GetDepartures())
 		out.Filtered = new(true)
 	}
 	if err != nil {
@@ -160,7 +163,11 @@ func (r *request) consumers() frame.Message {
 	if !r.into(arg) || json.Unmarshal(arg.Request, &q) != nil || q.Check() != nil {
 		return nil
 	}
-	reply, err := l.coordinate(&q, group.Env{NowMS: uint64(r.t.store.nowMS)})
+	caller := group.Caller{Name: acl.Anonymous, Manages: true} // as in a cluster without logins
+	reply, err := l.coordinate(&q, group.Env{NowMS: uint64(r.t.store.nowMS), Caller: caller})
+	if errors.Is(err, group.ErrNotOwner) {
+		return &arion.ConsumersResponse{Err: errName(code.ACLDeny), Hint: err.Error()}
+	}
 	if err != nil {
 		return &arion.ConsumersResponse{Err: errName(code.InvalidParameters), Hint: err.Error()}
 	}
@@ -170,8 +177,13 @@ func (r *request) consumers() frame.Message {
 
 func (l *changeLog) coordinate(q *group.Request, env group.Env) (reply group.Reply, err error) {
 	if q.Do == group.List {
-		reply.Groups, err = group.Describe(l.groups, env)
+		reply.Groups, err = group.Describe(l.groups, q.Ranges, env)
 		return reply, err
+	}
+	if q.Do.Creates() && l.groups[q.Group] == nil {
+		if err := group.CheckRoom(l.groups, env.Caller); err != nil {
+			return reply, err
+		}
 	}
 	next, reply, err := group.Apply(l.groups[q.Group], q, env)
 	switch {

@@ -122,7 +122,11 @@ func (f *Feed) answer(_ *Node, args []byte) frame.Message {
 func (f *Feed) copyLocked(slots key.Slots, from string) (page, next []byte) {
 	for _, k := range slices.Sorted(maps.Keys(f.records)) {
 		if r := f.records[k]; k >= from && slots.Owns(r.Key) {
-			return r.AppendTo(nil, uint64(len(f.log))), []byte(k + "\x00")
+			version := len(f.log)
+			for string(f.log[version-1].Key) != k {
+				version--
+			}
+			return r.AppendTo(nil, uint64(version)), []byte(k + "\x00")
 		}
 	}
 	return nil, nil

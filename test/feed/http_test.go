@@ -24,10 +24,13 @@ type poller struct {
 	calls  int
 	cursor string
 	ids    []string
+	body   []byte // of the last answer
 }
 
 // post returns the code of the error, if any.
-func (p *poller) post(path string) string {
+func (p *poller) post(path string) string { return p.send(http.MethodPost, path) }
+
+func (p *poller) send(method, path string) string {
 	web := http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return p.c.Dial(ctx, addr) },
@@ -37,7 +40,10 @@ func (p *poller) post(path string) string {
 		body = fmt.Sprintf(`{"cursor":%q}`, p.cursor)
 	}
 	p.calls++
-	resp, err := web.Post("http://"+p.c.Addr(servers[p.calls%len(servers)])+"/api/v1/tables/inbox/"+path, "application/json", strings.NewReader(body))
+	url := "http://" + p.c.Addr(servers[p.calls%len(servers)]) + "/api/v1/tables/inbox/" + path
+	request, err := http.NewRequestWithContext(p.t.Context(), method, url, strings.NewReader(body))
+	require.NoError(p.t, err)
+	resp, err := web.Do(request)
 	require.NoError(p.t, err)
 	defer resp.Body.Close()
 	answer := struct {
@@ -45,7 +51,9 @@ func (p *poller) post(path string) string {
 		Changes      []struct{ ID string }
 	}{Cursor: p.cursor}
 	if resp.StatusCode != http.StatusNoContent {
-		require.NoError(p.t, json.NewDecoder(resp.Body).Decode(&answer))
+		p.body, err = io.ReadAll(resp.Body)
+		require.NoError(p.t, err)
+		require.NoError(p.t, json.Unmarshal(p.body, &answer))
 	}
 	p.cursor = answer.Cursor
 	for _, c := range answer.Changes {

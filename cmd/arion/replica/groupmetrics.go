@@ -3,6 +3,7 @@ package replica
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/arionkv/arion/kv/feed/group"
 	"github.com/arionkv/arion/replica/host"
 )
 
@@ -15,13 +16,15 @@ var (
 	groupKeep    = groupDesc("keep_seconds", "The changes.keep of a consumer group's table. A group with a greater lag loses changes.")
 	groupWorkers = groupDesc("workers", "Workers of a consumer group whose leases run.")
 	groupFailing = groupDesc("failing_workers", "Workers of a consumer group that are retrying a change.")
+	groupStalled = groupDesc("stalled", "1 if a worker has committed none of its waiting changes for a minute.")
+	groupLost    = groupDesc("lost", "1 if a consumer group is known to have lost changes, and needs a reset.")
 )
 
 // groupCollector reports the consumer groups of the tables whose first shard is led here.
 type groupCollector struct{ *Server }
 
 func (groupCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{groupLag, groupKeep, groupWorkers, groupFailing} {
+	for _, d := range []*prometheus.Desc{groupLag, groupKeep, groupWorkers, groupFailing, groupStalled, groupLost} {
 		out <- d
 	}
 }
@@ -33,8 +36,9 @@ func (c groupCollector) Collect(out chan<- prometheus.Metric) {
 			first[t.Name] = r
 		}
 	})
+	oneIf := map[bool]float64{true: 1}
 	for table, r := range first {
-		groups, _ := r.ConsumerGroups("") // the replica is closing, or reports its damage itself
+		groups, _ := r.ConsumerGroups(group.Caller{}, nil) // the replica is closing, or reports its damage itself
 		for _, g := range groups {
 			gauge := func(d *prometheus.Desc, value float64) {
 				out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, table, g.Name)
@@ -43,6 +47,8 @@ func (c groupCollector) Collect(out chan<- prometheus.Metric) {
 			gauge(groupKeep, r.Table().Settings.Changes.Keep.Seconds())
 			gauge(groupWorkers, float64(len(g.Workers)))
 			gauge(groupFailing, float64(len(g.Failures())))
+			gauge(groupStalled, oneIf[g.Stalled])
+			gauge(groupLost, oneIf[g.Lost])
 		}
 	}
 }

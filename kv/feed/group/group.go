@@ -18,13 +18,12 @@ const (
 	Lease = 10 * time.Second
 	// Heartbeat is how often a worker commits. A dead worker's share moves within its lease and a few of these.
 	Heartbeat = time.Second
-	// MaxGroups bounds the groups of a table, since any reader may create them.
-	MaxGroups = 64
 	// MaxWorkers bounds the workers of a group, whose commits take turns.
 	MaxWorkers = 64
 
 	// These bound what each commit writes.
 	maxFailureRunes = 500
+	maxOwnerBytes   = 256
 	maxStateBytes   = 1 << 20
 
 	format = 1
@@ -35,26 +34,31 @@ type state struct {
 	Format int `json:"format"`
 	// Epoch changes with each reset, so that no progress from before it counts.
 	Epoch   uint64            `json:"epoch"`
-	User    string            `json:"user,omitempty"` // see Env
+	User    string            `json:"user,omitempty"` // see Caller.scope
 	Ranges  Ranges            `json:"ranges"`
 	Workers map[string]member `json:"workers,omitempty"`
+	// Owner, unless it is empty, is the only user whose workers may join. It needs release.GroupOwners.
+	Owner string `json:"owner,omitempty"`
+
+	// An earlier release drops the following members, which does no harm.
+	Creator string `json:"creator,omitempty"`
+	Fenced  int    `json:"fenced,omitempty"` // commits that were refused in this epoch
+	Lost    bool   `json:"lost,omitempty"`   // a worker has reported lost changes in this epoch
+	pace
 }
 
 type member struct {
-	SeenMS  uint64 `json:"seen"`
+	pace
 	Failure string `json:"failure,omitempty"`
 }
 
 // Env is what the outcome of a request depends on beside the group.
 type Env struct {
 	NowMS uint64
-	// User names a caller who may read only a part of the table, and is empty for any other. Such a user's groups are
-	// closed to others and theirs to it, since its workers pass over the changes that they may not see.
-	User string
+	Caller
 }
 
-// load decodes a group, and expels the workers whose leases have ended.
-func load(stored []byte, nowMS uint64) (*state, error) {
+func load(stored []byte) (*state, error) {
 	var s state
 	if err := json.Unmarshal(stored, &s); err != nil || s.Format != format || s.Ranges.Check() != nil {
 		return nil, fmt.Errorf("%w: the stored group is damaged or has an unknown format (%d); delete it", kv.ErrInvalid, s.Format)
@@ -62,33 +66,58 @@ func load(stored []byte, nowMS uint64) (*state, error) {
 	if s.Workers == nil {
 		s.Workers = map[string]member{}
 	}
+	return &s, nil
+}
+
+// expelLapsed expels the workers whose leases have ended, except one. A worker that comes back late thus keeps its
+// share, unless another has made a request meanwhile.
+func (s *state) expelLapsed(except string, nowMS uint64) {
 	for name, m := range s.Workers {
-		if max(nowMS, m.SeenMS)-min(nowMS, m.SeenMS) > uint64(Lease.Milliseconds()) { // the clock may have been set back
+		if name != except && m.silentFor(uint64(Lease.Milliseconds()), nowMS) {
 			s.expel(name)
 		}
 	}
-	return &s, nil
+}
+
+// newState returns the group that a request would create.
+func newState(q *Request, env Env) *state {
+	s := &state{Format: format, Creator: env.Name}
+	if env.Partial {
+		s.User = env.scope()
+	}
+	if q.Do == CreateOwned {
+		s.Owner = q.Owner
+	}
+	s.begin(q.Ranges, env.NowMS)
+	return s
 }
 
 // Apply carries out a checked request other than List, and returns what is to be stored. An absent group has no bytes.
 func Apply(stored []byte, q *Request, env Env) (next []byte, r Reply, err error) {
-	s := &state{Format: format, User: env.User}
+	var s *state
 	switch {
-	case len(stored) == 0 && q.Do != Create:
+	case len(stored) == 0 && !q.Do.Creates():
 		return nil, Reply{Missing: true}, nil
-	case q.Do == Delete:
+	case len(stored) == 0:
+		s = newState(q, env)
+	case q.Do == Delete && env.Manages: // also if it is damaged
 		return nil, r, nil
-	case len(stored) > 0:
-		if s, err = load(stored, env.NowMS); err != nil {
+	default:
+		if s, err = load(stored); err != nil {
 			return nil, r, err
 		}
 	}
+	if err := s.authorise(q, env.Caller); err != nil {
+		return nil, r, err
+	}
 	switch {
-	case q.Do == Reset || len(stored) == 0:
+	case q.Do == Delete:
+		return nil, r, nil
+	case q.Do == Reset:
 		s.begin(q.Ranges, env.NowMS)
-	case s.User != env.User:
-		return nil, r, fmt.Errorf("%w: the workers of the group %s read other parts of the table than this user; choose another name", kv.ErrInvalid, q.Group)
-	case q.Do != Create:
+	case q.Do == SetOwner:
+		s.Owner = q.Owner
+	case q.Do.OfWorker():
 		if r, err = s.serve(q, env.NowMS); err != nil {
 			return nil, r, err
 		}
@@ -101,16 +130,26 @@ func Apply(stored []byte, q *Request, env Env) (next []byte, r Reply, err error)
 
 func (s *state) begin(at Ranges, nowMS uint64) {
 	s.Epoch = max(s.Epoch+1, nowMS)
+	s.Fenced, s.Lost = 0, false
+	s.AdvancedMS = nowMS
+	for name, m := range s.Workers {
+		m.AdvancedMS = nowMS
+		s.Workers[name] = m
+	}
 	s.Ranges = at.edit(key.AllSlots, func(r *Range, _ bool) { r.UntilMS = nowMS })
 }
 
 // serve carries out the request of a worker.
 func (s *state) serve(q *Request, nowMS uint64) (r Reply, _ error) {
+	s.expelLapsed(q.Worker, nowMS)
 	_, known := s.Workers[q.Worker]
 	if !known && q.Do == Claim && len(s.Workers) >= MaxWorkers {
 		return r, fmt.Errorf("%w: the group %s has %d workers already", kv.ErrInvalid, q.Group, MaxWorkers)
 	}
+	caughtUp := false
 	if known && q.Epoch == s.Epoch {
+		caughtUp = catchesUp(s.Ranges.Of(q.Worker), q.Ranges, nowMS)
+		s.Lost = s.Lost || q.Lost
 		for _, done := range q.Ranges {
 			done.Owner = q.Worker
 			s.Ranges = s.Ranges.Advance(done)
@@ -119,11 +158,15 @@ func (s *state) serve(q *Request, nowMS uint64) (r Reply, _ error) {
 	} else {
 		r.Fenced = q.Epoch != 0 || !known && q.Do == Commit
 	}
+	if r.Fenced && q.Epoch == s.Epoch && len(q.Ranges) > 0 {
+		s.Fenced++
+	}
+	own := s.notePace(q.Worker, caughtUp, r.Fenced, nowMS)
 	if q.Do == Leave || q.Do == Commit && !known {
 		s.expel(q.Worker)
 		return r, nil
 	}
-	s.Workers[q.Worker] = member{SeenMS: nowMS, Failure: fmt.Sprintf("%.*s", maxFailureRunes, q.Failure)}
+	s.Workers[q.Worker] = member{pace: own, Failure: fmt.Sprintf("%.*s", maxFailureRunes, q.Failure)}
 	if balanced, moved := s.assign(q.Worker, s.due(q.Worker)); q.Do == Claim {
 		s.Ranges = balanced
 	} else {

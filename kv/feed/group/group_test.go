@@ -2,6 +2,7 @@ package group
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 	"time"
 
@@ -25,7 +26,7 @@ type coordinator struct {
 }
 
 func created(t testing.TB) *coordinator {
-	c := &coordinator{t: t, env: Env{NowMS: 1000}}
+	c := &coordinator{t: t, env: Env{NowMS: 1000, Caller: Caller{Manages: true}}}
 	c.ask(Create, "", 0, whole(1))
 	return c
 }
@@ -53,9 +54,12 @@ func TestSlotsMoveOnlyWhenTheirOwnerLetsGo(t *testing.T) {
 	require.Equal(t, b.Share, c.ask(Commit, "b", b.Epoch, Ranges{at(key.SlotCount/2, key.SlotCount, 2)}).Share, "nor does a late commit go back")
 }
 
-func TestNoCommitCountsAfterTheLeaseOrAReset(t *testing.T) {
+func TestNoCommitCountsAfterATakeoverOrAReset(t *testing.T) {
 	for name, interrupt := range map[string]func(*coordinator){
-		"lease": func(c *coordinator) { c.env.NowMS += uint64((Lease + time.Millisecond).Milliseconds()) },
+		"lease": func(c *coordinator) {
+			c.pass(Lease + time.Millisecond)
+			c.ask(Leave, "b", c.ask(Claim, "b", 0, nil).Epoch, nil)
+		},
 		"reset": func(c *coordinator) { c.ask(Reset, "", 0, whole(1)) },
 	} {
 		for _, do := range []Action{Commit, Claim, Leave} {
@@ -66,6 +70,75 @@ func TestNoCommitCountsAfterTheLeaseOrAReset(t *testing.T) {
 			require.EqualValues(t, 1, c.ask(Claim, "a", 0, nil).Share[0].At.Version, name)
 		}
 	}
+}
+
+func (c *coordinator) pass(d time.Duration) { c.env.NowMS += uint64(d.Milliseconds()) }
+
+func (c *coordinator) state(oldest ...Range) string {
+	all, err := Describe(map[string][]byte{"g": c.stored}, oldest, c.env)
+	require.NoError(c.t, err)
+	return all[0].State()
+}
+
+func TestLateCommitCountsIfNobodyHasTakenOver(t *testing.T) {
+	for _, do := range []Action{Commit, Claim, Leave} {
+		c := created(t)
+		a := c.ask(Claim, "a", 0, nil)
+		c.pass(time.Hour)
+		require.Equal(t, "stopped", c.state())
+		require.False(t, c.ask(do, "a", a.Epoch, whole(9)).Fenced)
+		require.EqualValues(t, 9, c.ask(Claim, "a", 0, nil).Share[0].At.Version)
+		require.Equal(t, "running", c.state())
+	}
+}
+
+func TestGroupStallsOnlyIfItsBacklogStands(t *testing.T) {
+	for want, step := range map[string]uint64{"running": 1, "stalled": 0} {
+		c := created(t)
+		a := c.ask(Claim, "a", 0, nil)
+		for i := range uint64(70) {
+			c.pass(time.Second)
+			idle := at(100, key.SlotCount, 1+i)
+			idle.UntilMS = c.env.NowMS
+			c.ask(Commit, "a", a.Epoch, Ranges{at(0, 100, 1+i*step), idle})
+		}
+		require.Equal(t, want, c.state())
+		require.Equal(t, "lost", c.state(at(0, 100, 99)))
+		c.ask(Reset, "", 0, whole(99))
+		require.Equal(t, "running", c.state(at(0, 100, 99)))
+	}
+}
+
+func TestWorkersThatFenceEachOtherStallTheirGroup(t *testing.T) {
+	c := created(t)
+	epoch := c.ask(Claim, "w1", 0, nil).Epoch
+	for i := range 8 {
+		c.pass(Lease + time.Second)
+		require.True(t, c.ask(Claim, fmt.Sprint("w", i%2), epoch, whole(9)).Fenced)
+	}
+	require.Equal(t, "stalled", c.state())
+}
+
+func TestReadersLeaveRoomForOthers(t *testing.T) {
+	stored := map[string][]byte{}
+	var counts []int
+	for _, name := range []string{"a", "b", "c", "d", "root"} {
+		caller, before := Caller{Name: name, Manages: name == "root"}, len(stored)
+		for CheckRoom(stored, caller) == nil {
+			next, _, err := Apply(nil, &Request{Do: Create, Ranges: whole(1)}, Env{Caller: caller})
+			require.NoError(t, err)
+			stored[fmt.Sprint(len(stored))] = next
+		}
+		counts = append(counts, len(stored)-before)
+	}
+	require.Equal(t, []int{64, 64, 64, 32, 32}, counts)
+}
+
+func TestUserKeepsItsGroupWhenItsGrantIsWidened(t *testing.T) {
+	c := &coordinator{t: t, env: Env{NowMS: 1000, Caller: Caller{Name: "ada", Partial: true}}}
+	c.ask(Create, "", 0, whole(1))
+	c.env.Partial = false
+	require.NotEmpty(t, c.ask(Claim, "a", 0, nil).Share)
 }
 
 func TestRangesOfAShardGrowTogether(t *testing.T) {
@@ -81,15 +154,15 @@ func TestRangesOfAShardGrowTogether(t *testing.T) {
 func FuzzRequest(f *testing.F) {
 	f.Add([]byte(`{"do":"claim","group":"g","worker":"a","epoch":1000,"ranges":[{"slots":{"from":3,"to":9},"at":{"History":1,"Version":4}}]}`))
 	f.Fuzz(func(t *testing.T, encoded []byte) {
-		_, _ = Describe(map[string][]byte{"g": encoded}, Env{})
+		_, _ = Describe(map[string][]byte{"g": encoded}, nil, Env{})
 		var q Request
-		if json.Unmarshal(encoded, &q) != nil || q.Check() != nil || q.Do == List || q.Do == Delete {
+		if json.Unmarshal(encoded, &q) != nil || q.Check() != nil || q.Do == List || q.Do == Delete || q.Do == CreateOwned {
 			return
 		}
 		c := created(t)
 		c.ask(Claim, "a", 0, nil)
 		c.ask(q.Do, q.Worker, q.Epoch, q.Ranges)
-		s, err := load(c.stored, c.env.NowMS)
+		s, err := load(c.stored)
 		require.NoError(t, err)
 		require.Equal(t, key.SlotCount, s.Ranges.SlotCount())
 	})

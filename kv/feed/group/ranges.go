@@ -147,12 +147,21 @@ func (rs Ranges) Reads(shardAt func(slot uint32) (Range, error)) (reads Ranges) 
 	return reads
 }
 
-// Pending appends the parts of some slots in which a change has yet to be handled. A copied record has the place 0.
+// awaits reports whether a change has yet to be handled. A copied record has the place 0. It is left out if it was
+// written after the copy began, since its changes follow and would otherwise take it back in time.
+func (r *Range) awaits(version uint64, place int) bool {
+	if place == 0 {
+		return version <= r.At.Version
+	}
+	return cmp.Or(cmp.Compare(version, r.At.Version+1), cmp.Compare(place, r.Place)) > 0
+}
+
+// Pending appends the parts of some slots in which a change has yet to be handled.
 func (rs Ranges) Pending(dst []key.Slots, s key.Slots, version uint64, place int) []key.Slots {
 	first, _ := slices.BinarySearchFunc(rs, s.From+1, func(r Range, end uint32) int { return cmp.Compare(r.Slots.To, end) })
 	for i := first; s.Valid() && i < len(rs) && rs[i].Slots.From < s.To; i++ {
-		if r := &rs[i]; place == 0 || cmp.Or(cmp.Compare(version, r.At.Version+1), cmp.Compare(place, r.Place)) > 0 {
-			dst = append(dst, Overlap(r.Slots, s))
+		if rs[i].awaits(version, place) {
+			dst = append(dst, Overlap(rs[i].Slots, s))
 		}
 	}
 	return dst

@@ -13,10 +13,14 @@ type Action string
 
 // The actions. Each may be repeated.
 const (
-	List   Action = "list"
+	List   Action = "list"   // Ranges, if any, are the oldest positions that the shards keep
 	Create Action = "create" // at Ranges, unless the group exists
 	Reset  Action = "reset"  // to Ranges
 	Delete Action = "delete"
+	// CreateOwned is Create with an Owner. It is an action of its own, so that an older server refuses it.
+	CreateOwned Action = "create_owned"
+	// SetOwner gives the group to Owner, or to nobody.
+	SetOwner Action = "set_owner"
 	// Commit stores a worker's progress and renews its lease. The worker may be handling changes, so its share stays.
 	Commit Action = "commit"
 	// Claim is Commit for a worker that is handling nothing. It joins the group, gives up the slots that are due
@@ -27,7 +31,13 @@ const (
 )
 
 // Administers reports whether the action is for operators.
-func (a Action) Administers() bool { return a == Reset || a == Delete }
+func (a Action) Administers() bool { return a == Reset || a == Delete || a == SetOwner }
+
+// Creates reports whether the action creates a group that is absent.
+func (a Action) Creates() bool { return a == Create || a == CreateOwned }
+
+// OfWorker reports whether the action is a worker's.
+func (a Action) OfWorker() bool { return a == Commit || a == Claim || a == Leave }
 
 // Request goes to the leader of a table's first shard.
 type Request struct {
@@ -39,6 +49,9 @@ type Request struct {
 	Ranges Ranges `json:"ranges,omitempty"`
 	// Failure says why the worker cannot go on.
 	Failure string `json:"failure,omitempty"`
+	// Lost says that the worker has found changes lost.
+	Lost  bool   `json:"lost,omitempty"`
+	Owner string `json:"owner,omitempty"`
 }
 
 // Reply answers a Request.
@@ -65,11 +78,14 @@ func checkName(of, name string) error {
 
 // Check returns an error that wraps kv.ErrInvalid unless the request makes sense.
 func (q *Request) Check() error {
+	if len(q.Owner) > maxOwnerBytes || q.Do == CreateOwned && q.Owner == "" {
+		return fmt.Errorf("%w: the owner must be a user's name of 1 to %d bytes", kv.ErrInvalid, maxOwnerBytes)
+	}
 	switch q.Do {
 	case List:
-		return nil
-	case Delete:
-	case Create, Reset:
+		return q.Ranges.Check()
+	case Delete, SetOwner:
+	case Create, CreateOwned, Reset:
 		if q.Ranges.Of("").SlotCount() != key.SlotCount {
 			return fmt.Errorf("%w: a group needs a position for every slot", kv.ErrInvalid)
 		}

@@ -2,6 +2,8 @@ package group
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -23,6 +25,23 @@ func (s Start) Check() error {
 		return fmt.Errorf("%w: the start must be %s, %s or %s, not %.40q", kv.ErrInvalid, StartNow, StartOldest, StartWithCopy, s)
 	}
 	return nil
+}
+
+// ProbeTimeout bounds the walk of ListAll. A shard that does not answer must not keep operators from the list.
+const ProbeTimeout = 2 * time.Second
+
+// ListAll describes the groups of a table. Only a worker notices changes that another shard than the first has lost.
+// So if a group has none, the groups are listed again with the oldest positions of all shards.
+func ListAll(list func(oldest Ranges) (Reply, error), oldest func() (Ranges, error)) ([]Status, error) {
+	r, err := list(nil)
+	if !slices.ContainsFunc(r.Groups, func(s Status) bool { return len(s.Workers) == 0 && !s.Lost }) {
+		return r.Groups, err
+	}
+	kept, unreachable := oldest()
+	if unreachable == nil {
+		r, err = list(kept)
+	}
+	return r.Groups, err
 }
 
 // RangesFrom walks the shards of a table. shardAt returns the position of the slots from one on, to the end of their shard.

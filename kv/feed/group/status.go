@@ -16,6 +16,31 @@ type Status struct {
 	// Copying says that the group has not finished its copy of the table.
 	Copying bool           `json:"copying,omitempty"`
 	Workers []WorkerStatus `json:"workers,omitempty"`
+	// Owner, unless it is empty, is the only user whose workers may join.
+	Owner string `json:"owner,omitempty"`
+	// Stalled says that a worker has changes waiting, and has committed none of them for a minute.
+	Stalled bool `json:"stalled,omitempty"`
+	// Lost says that the table no longer keeps changes that the group needs. Only a reset ends that.
+	Lost bool `json:"lost,omitempty"`
+	// FencedCommits counts the commits since the last reset that were refused because their share had moved.
+	FencedCommits int `json:"fenced_commits,omitempty"`
+}
+
+// State returns the first of these words that applies: lost, failing, stalled, stopped, copying and running.
+func (s *Status) State() string {
+	switch {
+	case s.Lost:
+		return "lost"
+	case len(s.Failures()) > 0:
+		return "failing"
+	case s.Stalled:
+		return "stalled"
+	case len(s.Workers) == 0:
+		return "stopped"
+	case s.Copying:
+		return "copying"
+	}
+	return "running"
 }
 
 // WorkerStatus describes a worker whose lease runs.
@@ -37,22 +62,30 @@ func (s *Status) Failures() (all []string) {
 	return all
 }
 
-// Describe returns the stored groups that the caller may see, in the order of their names.
-func Describe(stored map[string][]byte, env Env) (all []Status, _ error) {
+// Describe returns the stored groups that the caller may see, in the order of their names. oldest has the
+// earliest positions that shards keep, as far as they are known.
+func Describe(stored map[string][]byte, oldest []Range, env Env) (all []Status, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
-		s, err := load(stored[name], env.NowMS)
+		s, err := load(stored[name])
 		if err != nil {
 			return nil, fmt.Errorf("group %s: %w", name, err)
 		}
-		if env.User != "" && env.User != s.User {
+		mayRead := !env.Blind && (!env.Partial || s.admits(env.Caller))
+		if !mayRead && !env.Manages {
 			continue
 		}
+		s.expelLapsed("", env.NowMS)
 		status := Status{
 			Name: name, Lag: time.Duration(env.NowMS-min(env.NowMS, s.Ranges.UntilMS())) * time.Millisecond,
 			Copying: slices.ContainsFunc(s.Ranges, func(r Range) bool { return r.Copying }),
+			Owner:   s.Owner, Stalled: s.isStalled(env.NowMS), Lost: s.hasLost(oldest), FencedCommits: s.Fenced,
 		}
 		for _, worker := range slices.Sorted(maps.Keys(s.Workers)) {
-			status.Workers = append(status.Workers, WorkerStatus{worker, s.Ranges.Of(worker).SlotCount(), s.Workers[worker].Failure})
+			failure := s.Workers[worker].Failure
+			if failure != "" && !mayRead {
+				failure = "a change fails; a user who may read the table sees which"
+			}
+			status.Workers = append(status.Workers, WorkerStatus{worker, s.Ranges.Of(worker).SlotCount(), failure})
 		}
 		all = append(all, status)
 	}

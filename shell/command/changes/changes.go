@@ -45,6 +45,7 @@ func changesFlags(f *pflag.FlagSet) {
 	f.Bool("details", false, "add old values and expiries, if the table has changes.old_values or changes.expiries")
 	f.IntP("count", "n", 0, "stop after this many changes, or with a cursor file at the end of their page; 0 = never")
 	cli.WhereFlags(f)
+	f.Bool("departures", false, "with --where: add the puts by which a record stops matching; implies --details")
 	natsFlags(f)
 }
 
@@ -76,6 +77,10 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	if mistake != nil {
 		return mistake
 	}
+	departures := c.FlagOn("departures")
+	if departures && where == nil {
+		return cli.Usagef("--departures needs --where")
+	}
 	t, err := c.Session.CurrentTable(ctx)
 	if err != nil {
 		return err
@@ -95,7 +100,10 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	defer out.Close()
 	ctx, stop := c.UntilQuit(ctx)
 	defer stop()
-	follower, err := t.Changes(ctx, client.ChangesOptions{Cursor: from.Cursor, Copy: c.FlagOn("copy"), Details: c.FlagOn("details"), Filter: where.String()})
+	follower, err := t.Changes(ctx, client.ChangesOptions{
+		Cursor: from.Cursor, Copy: c.FlagOn("copy"), Details: c.FlagOn("details") || departures,
+		Filter: where.String(), Departures: departures,
+	})
 	if errors.Is(err, client.ErrDisabled) {
 		return &cli.Refusal{Code: "NOT_FOLLOWED", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(t.Name()) + " keeps no changes",
 			Try: "envs set " + setting.KeepChanges + " 86400, which keeps them for a day"}

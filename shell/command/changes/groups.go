@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,15 @@ func GroupVerbs() []cli.Verb {
 		Use: "group create <name>", Short: "create a consumer group before its workers run, unless it exists",
 		Example: "group create mailer\ngroup create search --start copy",
 		Min:     1, Max: 1, Changes: true, Run: createGroup, Related: []string{"group list"},
-		Flags: func(f *pflag.FlagSet) { addStartFlag(f, "start", client.StartNow, "where it begins") },
+		Flags: func(f *pflag.FlagSet) {
+			addStartFlag(f, "start", client.StartNow, "where it begins")
+			f.String("owner", "", "the only user whose workers may join; default: any reader's may")
+		},
+	}, {
+		Use: "group owner <name> [user]", Short: "give a consumer group to a user, whose workers alone may join it",
+		Example: "group owner mailer mail-service\ngroup owner mailer --none",
+		Min:     1, Max: 2, Changes: true, Run: setGroupOwner, Related: []string{"group list"},
+		Flags: func(f *pflag.FlagSet) { f.Bool("none", false, "remove the owner") },
 	}, {
 		Use: "group reset <name>", Short: "move a consumer group to a new beginning",
 		Example: "group reset mailer --to now --yes\ngroup reset search --to copy --yes",
@@ -60,7 +69,7 @@ func listGroups(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	c.Columns("group", "state", "workers", "lag_seconds", "+shares", "+failure")
+	c.Columns("group", "state", "workers", "lag_seconds", "+shares", "+failure", "+owner", "+fenced_commits")
 	var warnings []string
 	for _, g := range groups {
 		var shares []string
@@ -73,21 +82,18 @@ func listGroups(ctx context.Context, c *cli.Run) error {
 		for _, failure := range g.Failures() {
 			warnings = append(warnings, g.Name+": "+failure)
 		}
-		c.Row(g.Name, stateOf(&g), len(g.Workers), int(g.Lag.Seconds()), strings.Join(shares, ", "), strings.Join(g.Failures(), "; "))
+		if advice, ok := adviceByState[g.State()]; ok {
+			warnings = append(warnings, g.Name+": "+advice)
+		}
+		c.Row(g.Name, g.State(), len(g.Workers), int(g.Lag.Seconds()), strings.Join(shares, ", "),
+			strings.Join(g.Failures(), "; "), g.Owner, g.FencedCommits)
 	}
 	return c.DoneWithWarnings(render.Summary{Text: plural.Count(len(groups), "group"), Local: true}, warnings)
 }
 
-func stateOf(g *client.GroupStatus) string {
-	switch {
-	case len(g.Workers) == 0:
-		return "stopped"
-	case len(g.Failures()) > 0:
-		return "failing"
-	case g.Copying:
-		return "copying"
-	}
-	return "running"
+var adviceByState = map[string]string{
+	"lost":    "changes that it needs are no longer kept; group reset --to copy lets it go on",
+	"stalled": "a worker has not advanced for a minute; it hangs, or outlasts its lease (see -o wide)",
 }
 
 func startFlag(c *cli.Run, flag string) (client.GroupStart, error) {
@@ -109,8 +115,27 @@ func createGroup(ctx context.Context, c *cli.Run) error {
 		if slices.ContainsFunc(groups, func(g client.GroupStatus) bool { return g.Name == c.Text(0) }) {
 			c.PrintWarnings([]string{"the group " + cli.Quoted(c.Text(0)) + " exists already and keeps its place; group reset moves it"})
 		}
+		if c.Flags.Changed("owner") {
+			return t.CreateGroupFor(ctx, c.Text(0), c.FlagText("owner"), start)
+		}
 		return t.CreateGroup(ctx, c.Text(0), start)
 	})
+}
+
+func setGroupOwner(ctx context.Context, c *cli.Run) error {
+	name, owner := c.Text(0), c.Optional(1, "")
+	if (owner == "") != c.FlagOn("none") {
+		return cli.Usagef("give either a user or --none")
+	}
+	plan := cli.Plan{Act: "give the consumer group " + cli.Quoted(name) + " to " + cmp.Or(owner, "nobody")}
+	return carryOut(ctx, c, plan, func(ctx context.Context, t *client.Table) error {
+		return t.SetGroupOwner(ctx, name, owner)
+	})
+}
+
+func noGroup(c *cli.Run) error {
+	what := c.Verb + ": the table has no consumer group " + cli.Quoted(c.Text(0))
+	return &cli.Refusal{Code: "NO_GROUP", Exit: cli.ExitNotFound, What: what, Try: "group list"}
 }
 
 func resetGroup(ctx context.Context, c *cli.Run) error {
@@ -132,10 +157,10 @@ func losePlace(ctx context.Context, c *cli.Run, act string, do func(context.Cont
 	plan := cli.Plan{Act: act, Object: c.Text(0), Lost: true}
 	groups, err := groupsOf(ctx, c)
 	switch i := slices.IndexFunc(groups, func(g client.GroupStatus) bool { return g.Name == plan.Object }); {
-	case err != nil: // the list needs another right than the command
+	case err != nil: // the command reports what is wrong
 		plan.Unchecked = "whether the group exists"
 	case i < 0:
-		return &cli.Refusal{Code: "NO_GROUP", Exit: cli.ExitNotFound, What: c.Verb + ": the table has no consumer group " + cli.Quoted(plan.Object), Try: "group list"}
+		return noGroup(c)
 	default:
 		plan.Radius = fmt.Sprintf("%s, %.0f s behind", plural.Count(len(groups[i].Workers), "worker"), groups[i].Lag.Seconds())
 	}
@@ -147,6 +172,8 @@ func carryOut(ctx context.Context, c *cli.Run, plan cli.Plan, do func(context.Co
 		return err
 	}
 	switch err := c.OnTable(ctx, do); {
+	case errors.Is(err, client.ErrGroupNotFound):
+		return noGroup(c)
 	case errors.Is(err, client.ErrDisabled):
 		return &cli.Refusal{Code: "DISABLED", Exit: cli.ExitRefused, What: err.Error(), Try: "envs get shows what is switched off; envs set changes.keep 86400 turns the feed on"}
 	case err != nil:
