@@ -94,10 +94,8 @@ const (
 	ExactChanges Feature = 10
 	// GroupOwners lets a consumer group have an owner, and report that it does not advance.
 	GroupOwners Feature = 10
-	// ReadyIndexes keeps the indexes of a shard ready when a bulk load brings it no records.
-	ReadyIndexes Feature = 10
-	// DiskReserve has background work wait while the disk of any replica is low.
-	DiskReserve Feature = 10
+	// UnindexedDeletes lets a large delete do without a pass if the prefixes of indexes cover few of its records.
+	UnindexedDeletes Feature = 10
 	// RecordKeys has the Idempotency-Key of a single write belong to its record, instead of its hash key.
 	RecordKeys Feature = 10
 )
