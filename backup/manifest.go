@@ -108,7 +108,9 @@ type Shard struct {
 	Transacts bool `json:",omitempty"`
 	// Indexed says that the files may have an index of records, even if the table's settings no longer name one.
 	Indexed bool `json:",omitempty"`
-	Files   []File
+	// IndexLevel, if Indexed, is a release level that suffices for those indexes. Level 9 did not write it.
+	IndexLevel int32 `json:",omitempty"`
+	Files      []File
 }
 
 // File describes one file of a shard's RocksDB checkpoint. Size and hash are those of the

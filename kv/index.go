@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/kv/bins"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Index is one step in the life of a secondary index in a shard.
@@ -51,7 +51,7 @@ func (x *Index) ID() uint64 { return (&IndexState{Index: x.Def, Fields: x.Fields
 // ReleaseLevel returns the level that a cluster needs for the step.
 func (x *Index) ReleaseLevel() int32 {
 	if x.Fields != nil {
-		return release.Queries.Level()
+		return expr.LevelOf(x.Fields.Paths)
 	}
 	return 0
 }
@@ -139,9 +139,17 @@ func (x *Indexes) Find(id uint64) *IndexState {
 	return nil
 }
 
-// HasFields reports whether one of the indexes is of model records.
-func (x *Indexes) HasFields() bool {
-	return x != nil && slices.ContainsFunc(x.All, func(s IndexState) bool { return s.Fields != nil })
+// ReleaseLevel returns the level that a cluster needs for the indexes of model records, or 0 if there are none.
+func (x *Indexes) ReleaseLevel() (level int32) {
+	if x == nil {
+		return 0
+	}
+	for i := range x.All {
+		if x.All[i].Fields != nil {
+			level = max(level, expr.LevelOf(x.All[i].Fields.Paths))
+		}
+	}
+	return level
 }
 
 // After returns the indexes as a step leaves them, without modifying x. It returns x and false if

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/release"
 )
 
@@ -95,6 +96,9 @@ func CountKind(list []Mutation, kind Kind) (n int) {
 func levelOfMutations(list []Mutation) (level int32) {
 	for i := range list {
 		level = max(level, list[i].kind().feature.Level())
+		if list[i].Kind == KindPatch {
+			level = max(level, expr.EncodedLevel(list[i].Value))
+		}
 		if list[i].KeepExpiry {
 			level = max(level, release.KeptExpiry.Level())
 		}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 // Writes carry the expressions of package expr in two places: a Condition of IfMatch, and a Mutation of KindPatch.
@@ -25,11 +24,13 @@ func HasFilter(list []Condition) bool {
 	return slices.ContainsFunc(list, func(c Condition) bool { return c.Test == IfMatch })
 }
 
-func levelOfConditions(list []Condition) int32 {
-	if HasFilter(list) {
-		return release.Queries.Level()
+func levelOfConditions(list []Condition) (level int32) {
+	for i := range list {
+		if list[i].Test == IfMatch {
+			level = max(level, expr.EncodedLevel(list[i].Operand))
+		}
 	}
-	return 0
+	return level
 }
 
 // LimitValues sets Mutation.MaxValue of the patches; see Edit.LimitValues.

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/arionkv/arion/internal/cursor"
 )
 
 // The first byte of each encoded form. A change of layout or meaning takes a new one. See docs/formats/expressions.md.
@@ -13,6 +15,8 @@ const (
 	formFilter = 1
 	formPaths  = 2
 	formUpdate = 3
+	// formExtended is added if, and only if, the expression needs release.Arrays.
+	formExtended = 3
 )
 
 // The flags in the byte of an operator.
@@ -21,6 +25,9 @@ const (
 	flagOther   = 0x40
 )
 
+// functionShift is where the function lies in the first byte of a path, above the root.
+const functionShift = 2
+
 func checkSize(encoded []byte, limit int) error {
 	if len(encoded) > limit {
 		return fmt.Errorf("the expression takes %d bytes with its parameters; the limit is %d", len(encoded), limit)
@@ -28,12 +35,21 @@ func checkSize(encoded []byte, limit int) error {
 	return nil
 }
 
-func begin(form byte) []byte { return append(make([]byte, 0, 64), form) }
+func firstByte(form byte, extended bool) byte {
+	if extended {
+		return form + formExtended
+	}
+	return form
+}
 
-func encodeFilter(top *node) []byte { return top.appendTo(begin(formFilter)) }
+func begin(form byte, extended bool) []byte {
+	return append(make([]byte, 0, 64), firstByte(form, extended))
+}
+
+func encodeFilter(top *node) []byte { return top.appendTo(begin(formFilter, top.extended())) }
 
 func encodePaths(list []path) []byte {
-	dst := appendCount(begin(formPaths), len(list))
+	dst := appendCount(begin(formPaths, extendedPaths(list)), len(list))
 	for i := range list {
 		dst = list[i].appendTo(dst)
 	}
@@ -41,7 +57,7 @@ func encodePaths(list []path) []byte {
 }
 
 func encodeUpdate(actions []action) []byte {
-	dst := appendCount(begin(formUpdate), len(actions))
+	dst := appendCount(begin(formUpdate, extendedActions(actions)), len(actions))
 	for _, a := range actions {
 		dst = appendBlock(a.path.appendTo(append(dst, byte(a.verb))), a.operand)
 	}
@@ -53,9 +69,10 @@ func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, ui
 func appendBlock(dst, b []byte) []byte { return append(appendCount(dst, len(b)), b...) }
 
 func (p *path) appendTo(dst []byte) []byte {
-	dst = appendCount(append(dst, byte(p.root)), len(p.steps))
+	dst = appendCount(append(dst, byte(p.root)|byte(p.function)<<functionShift), len(p.steps))
 	for _, s := range p.steps {
-		if dst = appendCount(dst, s.index+1); s.index == byName {
+		dst = binary.AppendUvarint(dst, uint64(s.index)+1)
+		if s.index == byName {
 			dst = appendBlock(dst, []byte(s.name))
 		}
 	}
@@ -89,9 +106,9 @@ func DecodeFilter(encoded []byte) (*Filter, error) {
 	if len(encoded) == 0 {
 		return nil, nil
 	}
-	d := newDecoder(encoded, formFilter, MaxBytes)
+	d := newDecoder(encoded, MaxBytes)
 	top := d.node(0)
-	if err := d.finish(); err != nil {
+	if err := d.finish(formFilter, top.extended()); err != nil {
 		return nil, err
 	}
 	return newFilter(top, d.all)
@@ -102,12 +119,12 @@ func DecodePaths(encoded []byte) (*Paths, error) {
 	if len(encoded) == 0 {
 		return nil, nil
 	}
-	d := newDecoder(encoded, formPaths, MaxBytes)
+	d := newDecoder(encoded, MaxBytes)
 	list := make([]path, d.count(1, MaxTerms))
 	for i := range list {
 		list[i] = d.path()
 	}
-	if err := d.finish(); err != nil {
+	if err := d.finish(formPaths, extendedPaths(list)); err != nil {
 		return nil, err
 	}
 	return newPaths(list, d.all), nil
@@ -115,13 +132,13 @@ func DecodePaths(encoded []byte) (*Paths, error) {
 
 // DecodeUpdate reads the result of Update.Encoded, and keeps no reference to it.
 func DecodeUpdate(encoded []byte) (*Update, error) {
-	d := newDecoder(encoded, formUpdate, MaxUpdateBytes)
+	d := newDecoder(encoded, MaxUpdateBytes)
 	actions := make([]action, d.count(1, MaxTerms))
 	for i := range actions {
-		actions[i] = action{verb: verb(d.count(int(verbSet), int(verbAppend))), path: d.path(), operand: d.block()}
+		actions[i] = action{verb: verb(d.count(int(verbSet), int(endOfVerbs-1))), path: d.path(), operand: d.Field()}
 		d.fail(actions[i].check())
 	}
-	if err := d.finish(); err != nil {
+	if err := d.finish(formUpdate, extendedActions(actions)); err != nil {
 		return nil, err
 	}
 	return &Update{actions: actions, encoded: d.all}, nil
@@ -129,25 +146,28 @@ func DecodeUpdate(encoded []byte) (*Update, error) {
 
 var errMalformed = errors.New("it is damaged, or of a later release")
 
-// decoder keeps its first error, and reads only zeros after it.
+// decoder reads a copy of an encoded expression.
 type decoder struct {
-	all, rest []byte
-	tally     tally
-	err       error
+	cursor.Cursor
+	all   []byte
+	form  byte
+	tally tally
 }
 
-func newDecoder(encoded []byte, form byte, limit int) (d decoder) {
-	if d.err = checkSize(encoded, limit); d.err == nil {
+func newDecoder(encoded []byte, limit int) (d decoder) {
+	err := checkSize(encoded, limit)
+	if err == nil {
 		d.all = slices.Clip(bytes.Clone(encoded))
-		d.rest = d.all
 	}
-	d.require(d.u8() == form)
+	d.Cursor = cursor.New(d.all, ErrEncoding)
+	d.fail(err)
+	d.form = d.Byte()
 	return d
 }
 
 func (d *decoder) fail(err error) {
-	if d.err == nil && err != nil {
-		d.err, d.rest = err, nil
+	if err != nil {
+		d.Fail(err.Error())
 	}
 }
 
@@ -155,42 +175,33 @@ func (d *decoder) require(ok bool) bool {
 	if !ok {
 		d.fail(errMalformed)
 	}
-	return d.err == nil
+	return d.OK()
 }
 
-func (d *decoder) finish() error {
-	if d.require(len(d.rest) == 0) {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", ErrEncoding, d.err)
+// finish also checks that the first byte fits the content, since servers tell the release level by that byte.
+func (d *decoder) finish(form byte, extended bool) error {
+	d.require(d.form == firstByte(form, extended))
+	return d.Finish()
 }
-
-func (d *decoder) take(n int) (b []byte) {
-	if d.require(n <= len(d.rest)) {
-		b, d.rest = d.rest[:n:n], d.rest[n:]
-	}
-	return b
-}
-
-func (d *decoder) u8() byte { return at(d.take(1), 0) }
-
-func (d *decoder) block() []byte { return d.take(d.count(0, len(d.rest))) }
 
 func (d *decoder) count(least, most int) int {
-	n, size := binary.Uvarint(d.rest)
-	if !d.require(size > 0 && uint64(least) <= n && n <= uint64(most)) {
+	n := int(d.UpTo(uint64(most)))
+	if !d.require(n >= least) {
 		return 0
 	}
-	d.rest = d.rest[size:]
-	return int(n)
+	return n
 }
 
 func (d *decoder) path() path {
-	p := path{root: root(d.count(0, int(rootSortKey))), steps: make([]step, d.count(0, MaxSteps))}
+	first := d.count(0, int(endOfFunctions)<<functionShift-1)
+	p := path{root: root(first % (1 << functionShift)), function: function(first >> functionShift)}
+	d.require(p.root <= rootSortKey)
+	p.steps = make([]step, d.count(0, MaxSteps))
 	for i := range p.steps {
 		s := &p.steps[i]
-		if s.index = d.count(0, maxIndex+1) - 1; s.index == byName {
-			s.name = string(d.block())
+		s.index = int(d.UpTo(anyIndex+1) - 1)
+		if s.index == byName {
+			s.name = string(d.Field())
 		}
 	}
 	d.fail(p.check())
@@ -198,25 +209,32 @@ func (d *decoder) path() path {
 }
 
 func (d *decoder) node(depth int) node {
-	first := d.u8()
+	first := d.Byte()
 	n := node{op: op(first &^ (flagNegated | flagOther)), negated: first&flagNegated != 0}
 	switch {
 	case !d.require(opAnd <= n.op && n.op < endOfOps && depth < MaxTerms):
 		return n
 	case first&flagOther != 0:
-		d.require(!n.op.joins() && n.op != opIn && n.op != opExists)
+		d.require(!n.op.joins() && n.op != opIn && n.op != opExists && n.op != opBetween)
 		n.path, n.other = d.path(), new(d.path())
+		d.require(n.other.plain())
 	case n.op.joins():
-		for left := d.count(2, MaxTerms); left > 0 && d.err == nil; left-- {
+		for left := d.count(2, MaxTerms); left > 0 && d.OK(); left-- {
 			n.parts = append(n.parts, d.node(depth+1))
 		}
 		return n
 	case n.op == opIn:
 		n.path, n.constants = d.path(), d.constants(0, MaxValues)
+	case n.op == opBetween:
+		n.path, n.constants = d.path(), d.constants(2, 2)
+		d.require(d.OK() && n.path.wildcards() > 0 && n.constants[0].kind == n.constants[1].kind)
 	case n.op == opExists:
 		n.path, n.constants = d.path(), d.constants(0, 0)
 	default:
 		n.path, n.constants = d.path(), d.constants(1, 1)
+	}
+	for _, c := range n.constants {
+		d.require(bytes.Equal(c.source, n.path.operand(c).source))
 	}
 	d.fail(d.tally.admit(&n))
 	return n
@@ -225,7 +243,7 @@ func (d *decoder) node(depth int) node {
 func (d *decoder) constants(least, most int) []constant {
 	list := make([]constant, d.count(least, most))
 	for i := range list {
-		k, source := kind(d.u8()), d.block()
+		k, source := kind(d.Byte()), d.Field()
 		if k == kindText {
 			list[i] = textConstant(source)
 		} else if checkValue(source, 0, 0) == len(source) {

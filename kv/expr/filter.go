@@ -28,10 +28,15 @@ const (
 	opExists
 	opBeginsWith
 	opContains
+	opEndsWith
+	// opBetween is only for paths with [*], where one element has to meet both bounds. Other paths take two tests.
+	opBetween
 	endOfOps
 )
 
-var opNames = [endOfOps]string{"", "and", "or", "=", "<", "<=", ">", ">=", "in", "exists", "begins_with", "contains"}
+var opNames = [endOfOps]string{
+	"", "and", "or", "=", "<", "<=", ">", ">=", "in", "exists", "begins_with", "contains", "ends_with", "between",
+}
 
 func (o op) joins() bool { return o == opAnd || o == opOr }
 
@@ -60,15 +65,21 @@ func (t *tally) admit(n *node) error {
 	if t.values += len(n.constants); t.values > MaxValues {
 		return fmt.Errorf("a filter can have %d values", MaxValues)
 	}
+	if n.other != nil && n.path.wildcards()+n.other.wildcards() > 0 {
+		return errors.New("a path with [*] can be compared with values, but not with another path")
+	}
+	sized := n.path.function == functionSize
 	for _, c := range n.constants {
 		switch {
 		case !c.kind.scalar():
 			return errors.New("arrays and objects cannot be compared; test their elements or members")
-		case c.kind != kindText && n.path.root != rootValue:
+		case c.kind != kindNumber && sized:
+			return errors.New("a size can only be compared with a number")
+		case c.kind != kindText && n.path.root != rootValue && !sized:
 			return errors.New("a key can only be compared with a text")
-		case c.kind != kindText && (n.op == opBeginsWith || n.op == opContains && n.path.whole()):
+		case c.kind != kindText && (n.op == opBeginsWith || n.op == opEndsWith || n.op == opContains && n.path.whole()):
 			return fmt.Errorf("%s needs a text here", opNames[n.op])
-		case n.op.orders() && !c.kind.ordered():
+		case (n.op.orders() || n.op == opBetween) && !c.kind.ordered():
 			return errors.New("only numbers and texts have an order")
 		case c.kind == kindNumber && !c.inRange():
 			return errNumberRange
@@ -111,16 +122,25 @@ func newFilter(top node, encoded []byte) (*Filter, error) {
 	return &Filter{top: top, passes: top.passes(), encoded: slices.Clip(encoded)}, nil
 }
 
-// passes counts the paths that read the value.
+// otherPath returns the path on the right as it is read: nocase on the left applies to both sides.
+func (n *node) otherPath() *path {
+	other := *n.other
+	if n.path.function == functionNoCase {
+		other.function = functionNoCase
+	}
+	return &other
+}
+
+// passes adds up the passes of all paths.
 func (n *node) passes() (count int) {
 	for i := range n.parts {
 		count += n.parts[i].passes()
 	}
-	if !n.op.joins() && n.path.root == rootValue {
-		count++
+	if !n.op.joins() {
+		count += n.path.passes()
 	}
-	if n.other != nil && n.other.root == rootValue {
-		count++
+	if n.other != nil {
+		count += n.otherPath().passes()
 	}
 	return count
 }
@@ -146,10 +166,18 @@ func (f *Filter) String() string {
 	if f == nil {
 		return ""
 	}
-	return string(f.top.appendText(nil, false))
+	return string(f.top.appendText(nil, false, false))
 }
 
-func (n *node) appendText(dst []byte, nested bool) []byte {
+// Shape is String with a ? in place of each value or list of values.
+func (f *Filter) Shape() string {
+	if f == nil {
+		return ""
+	}
+	return string(f.top.appendText(nil, false, true))
+}
+
+func (n *node) appendText(dst []byte, nested, masked bool) []byte {
 	name := opNames[n.op]
 	if n.negated && n.op == opEqual {
 		name = "!="
@@ -159,36 +187,43 @@ func (n *node) appendText(dst []byte, nested bool) []byte {
 	switch n.op {
 	case opAnd, opOr:
 		if nested || n.negated {
-			return append(n.appendParts(append(dst, '(')), ')')
+			return append(n.appendParts(append(dst, '('), masked), ')')
 		}
-		return n.appendParts(dst)
+		return n.appendParts(dst, masked)
 	case opExists:
 		return fmt.Appendf(dst, "exists(%s)", n.path.appendText(nil))
-	case opBeginsWith, opContains:
-		return fmt.Appendf(dst, "%s(%s, %s)", name, n.path.appendText(nil), n.operandText())
+	case opBeginsWith, opContains, opEndsWith:
+		return fmt.Appendf(dst, "%s(%s, %s)", name, n.path.appendText(nil), n.operandText(masked))
 	case opIn:
-		return fmt.Appendf(n.path.appendText(dst), " in (%s)", n.operandText())
+		return fmt.Appendf(n.path.appendText(dst), " in (%s)", n.operandText(masked))
 	}
-	return fmt.Appendf(n.path.appendText(dst), " %s %s", name, n.operandText())
+	return fmt.Appendf(n.path.appendText(dst), " %s %s", name, n.operandText(masked))
 }
 
-func (n *node) appendParts(dst []byte) []byte {
+func (n *node) appendParts(dst []byte, masked bool) []byte {
 	for i := range n.parts {
 		if i > 0 {
 			dst = fmt.Appendf(dst, " %s ", opNames[n.op])
 		}
-		dst = n.parts[i].appendText(dst, true)
+		dst = n.parts[i].appendText(dst, true, masked)
 	}
 	return dst
 }
 
-func (n *node) operandText() (text []byte) {
+func (n *node) operandText(masked bool) (text []byte) {
 	if n.other != nil {
 		return n.other.appendWithRoot(nil)
 	}
+	separator, mask := ", ", "?"
+	if n.op == opBetween {
+		separator, mask = " and ", "? and ?"
+	}
+	if masked {
+		return []byte(mask)
+	}
 	for i := range n.constants {
 		if i > 0 {
-			text = append(text, ", "...)
+			text = append(text, separator...)
 		}
 		text = n.constants[i].appendText(text)
 	}

@@ -43,6 +43,17 @@ func TestMatch(t *testing.T) {
 			`exists(tags.a)`, `exists(address[0])`, `contains(tags, "a")`, `contains(total, 120.5)`, `total not between 1 and 200`,
 			`paid = true and (id = 1 or total > 0)`, `address = $value.items[0]`, `nothing = $value.nothing`,
 		}},
+		{Row{SortKey: []byte("Ab"), Value: []byte(order)}, []string{
+			`tags[*] = 3`, `items[*].sku = "y-2" and items[*].n = 2`, `items[*].n between 2 and 3`, `tags[*] != 4`,
+			`size(tags) = 3`, `size(address) = 2`, `size(address.city) = 4`, `size($sort_key) = 2`, `size(items[*]) = 2`,
+			`nocase(address.city) in ("KÖLN", "b")`, `contains(nocase(tags), "A\n")`, `nocase($sort_key) = $sort_key`,
+			`status like "op%"`, `status like "%en"`, `status ilike "%PE%"`, `status not like "op"`, `status like "%"`,
+			`note is null`, `nothing is null`, `paid is not null`,
+		}, []string{
+			`status[*] = "open"`, `exists(address[*])`, `items[*].n between 1.2 and 1.8`, `items[*].n between 2 and 1`,
+			`tags[*] != 3`, `size(total) >= 0`, `size(nothing) = 0`, `status like "op\\%"`, `ends_with(total, "5")`,
+		}},
+		{Row{Value: []byte(`[[],{ },[[1]]]`)}, []string{`size($value[1]) = 0`, `$value[*][*][*] = 1`, `size($value) = 14`}, nil},
 		{Row{Value: []byte(`42`)}, []string{`$value = 42.0`, `$value = "42"`, `$value > 5`, `$value < "5"`, `$value in (42)`}, []string{`$value = "42.0"`}},
 		{Row{Value: []byte(`042`)}, []string{`$value = "042"`}, []string{`$value = 42`}},
 		{Row{Value: []byte(`true`)}, []string{`$value = true`, `$value in (1, true)`, `$value = "true"`}, []string{`$value > 0`}},
@@ -88,7 +99,13 @@ func TestSyntaxErrors(t *testing.T) {
 		{`a[-1] = 1`, 2, "index", nil},
 		{`$sort_key = 1`, 12, "text", nil},
 		{`$key = 1`, 0, "$hash_key", nil},
-		{`size(a) = 1`, 0, "unknown function", nil},
+		{`abs(a) = 1`, 0, "unknown function", nil},
+		{`lower(a) = "x"`, 0, "nocase(a)", nil},
+		{`size(a) = "1"`, 10, "number", nil},
+		{`a[*] = $value.b`, 7, "another path", nil},
+		{`a like "x%y"`, 7, "only at the ends", nil},
+		{`a like "x_"`, 7, "only at the ends", nil},
+		{`a is true`, 5, `"null"`, nil},
 		{`a = ?`, 4, "parameter 1 is missing", nil},
 		{`a = 1`, 5, "parameter 1 has no ?", []any{1}},
 		{`a = ?`, 4, "NaN", []any{math.NaN()}},
@@ -137,6 +154,10 @@ func TestStoredFormsNeverChange(t *testing.T) {
 		"01 0102 83 0001000161 01 040131 44 0200 0100":  filterOf(t, `a != 1 and $sort_key < $hash_key`).Encoded(),
 		"02 04 0001000161 000200016201 0001000163 0200": p.Encoded(),
 		"03 02 03 0001000161 022d31 02 0001000162 00":   updateOf(t, `a -= 1 remove b`).Encoded(),
+		"04 0d 0402000161 8080808008 02 040131 040132":  filterOf(t, `size(a[*]) between 1 and 2`).Encoded(),
+		"04 0c 0a00 01 050178":                          filterOf(t, `ends_with(nocase($sort_key), "X")`).Encoded(),
+		"06 02 05 0001000161 0131 06 0001000161 0132":   updateOf(t, `add 1 to a remove 2 from a`).Encoded(),
+		"06 01 07 0001000161 0131":                      updateOf(t, `a = if_not_exists(a, 1)`).Encoded(),
 		"0402810d1f00 04007ff4ff 00 0500ff0001":         key,
 	} {
 		require.Equal(t, strings.ReplaceAll(want, " ", ""), hex.EncodeToString(got))
@@ -144,7 +165,8 @@ func TestStoredFormsNeverChange(t *testing.T) {
 }
 
 func TestReadingDoesNotAllocate(t *testing.T) {
-	f := filterOf(t, `address.city in ("Köln", 1) and total > 3 and contains(tags, true) and $value.in = 1`)
+	f := filterOf(t, `address.city in ("Köln", 1) and total > 3 and contains(tags, true) and $value.in = 1`+
+		` and nocase(items[*].sku) = "Y-2" and size(tags) = 3`)
 	p, r, buf := pathsOf(t, "address.city", "total"), Row{Value: []byte(order)}, make([]byte, 0, 100)
 	require.Zero(t, testing.AllocsPerRun(10, func() {
 		f.Match(r)

@@ -13,6 +13,9 @@ import (
 const (
 	seedFilter = `not (total between 1 and 2e3 or items[0]["n"] in (1, 'x\xff')) and contains(tags, $value.id) or exists(note)`
 	seedUpdate = `set total += 0.5, a.b = {"c":[]} remove items[1] append "x" to tags`
+
+	seedArrayFilter = `items[*].n between 1 and 2 and tags[*] ilike "A%" or size(address) > 1 and note is not null`
+	seedArrayUpdate = `add "x" to tags remove 3 from tags set total = total - 1, a = if_not_exists(a, [])`
 )
 
 func exerciseFilter(t *testing.T, f *Filter, doc []byte) {
@@ -22,9 +25,11 @@ func exerciseFilter(t *testing.T, f *Filter, doc []byte) {
 	}
 	require.Equal(t, new(matcher).holds(&f.top, &r, doc), filterOf(t, f.String()).Match(r))
 	p := pathsOf(t, "total", "$value")
-	spans, _ := f.Spans(p)
+	spans := f.Narrow(p, nil).Spans
 	key, _ := p.AppendKey(nil, r)
 	require.True(t, !f.Match(r) || within(spans, key))
+	p = pathsOf(t, "$sort_key", "nocase(tags[*])")
+	require.True(t, !f.Match(r) || anyWithin(f.Narrow(p, nil).Spans, Keys(p, r, 0)))
 }
 
 func exerciseUpdate(t *testing.T, u *Update, doc []byte) {
@@ -34,10 +39,14 @@ func exerciseUpdate(t *testing.T, u *Update, doc []byte) {
 
 func exercisePaths(t *testing.T, p *Paths, doc []byte) {
 	require.True(t, p.chosen.all || json.Valid(pathsOf(t, p.Strings()...).Project(nil, doc)))
+	found := Extract(p, 0, Row{Value: doc})
+	require.True(t, found == nil || json.Valid(found))
 }
 
 func FuzzParse(f *testing.F) {
-	for _, text := range []string{seedFilter, seedUpdate, `items[0].n`} {
+	for _, text := range []string{
+		seedFilter, seedUpdate, seedArrayFilter, seedArrayUpdate, `items[0].n`, `size(items[*])`,
+	} {
 		f.Add(text, []byte(order))
 	}
 	f.Fuzz(func(t *testing.T, text string, doc []byte) {
@@ -58,6 +67,9 @@ func FuzzParse(f *testing.F) {
 func FuzzDecode(f *testing.F) {
 	f.Add(filterOf(f, seedFilter).Encoded())
 	f.Add(updateOf(f, seedUpdate).Encoded())
+	f.Add(filterOf(f, seedArrayFilter).Encoded())
+	f.Add(updateOf(f, seedArrayUpdate).Encoded())
+	f.Add(pathsOf(f, "nocase(items[*].sku)").Encoded())
 	f.Add(pathsOf(f, "items[0].n", "$sort_key").Encoded())
 	f.Fuzz(func(t *testing.T, encoded []byte) {
 		if filter, err := DecodeFilter(encoded); err == nil && filter != nil {
@@ -121,5 +133,8 @@ func FuzzNumbers(f *testing.F) {
 		text, _ := appendSum(nil, a, b)
 		sum, ok := new(big.Rat).SetString(string(text))
 		require.True(t, ok && json.Valid(text) && sum.Cmp(x.Add(x, y)) == 0, "%s", text)
+		var total Sum
+		require.True(t, total.Add(Value{a}) && total.Add(Value{b}))
+		require.Zero(t, compare(numberOf(text), numberOf(total.Value().JSON())))
 	})
 }

@@ -1,6 +1,10 @@
 package expr
 
-import "encoding/binary"
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
 
 // KeyCut is how many bytes of a text, and digits of a number, an index key holds. Values that differ only later get the
 // same key.
@@ -10,7 +14,7 @@ const KeyCut = 256
 // order of types is: missing, null, false, true, numbers, texts, arrays, objects. All arrays have the same key, and so have
 // all objects. $value is a number if it is spelled as one, and otherwise a text.
 //
-// If the first path is missing, the row has no key, and dst is returned.
+// If the first path is missing, the row has no key, and dst is returned. A path with [*] counts as missing; see Keys.
 func (p *Paths) AppendKey(dst []byte, r Row) (key []byte, ok bool) {
 	var buf textBuffer
 	doc, checked := r.Value, false
@@ -27,6 +31,98 @@ func (p *Paths) AppendKey(dst []byte, r Row) (key []byte, ok bool) {
 		dst = v.as(kindNumber).appendKey(dst)
 	}
 	return dst, p != nil
+}
+
+// A write cannot be refused for the size of an array, since builds and duplication have to take what is stored. Beyond
+// these limits a row has one key, with overflowKey in place of the elements, and every query reads such keys.
+const (
+	// MaxElements bounds the elements of one row that an index tells apart.
+	MaxElements = 1000
+	// MaxKeysBytes bounds all keys of one row in one index.
+	MaxKeysBytes = 64 << 10
+
+	overflowKey = 0xfe
+)
+
+// Keys is AppendKey for paths of which one has [*]. It returns a key for each distinct element, in ascending order.
+// Without elements that path is missing. Each key has room for extra bytes, which count towards MaxKeysBytes.
+func Keys(p *Paths, r Row, extra int) [][]byte {
+	var d Document
+	d.Reset(r)
+	var before, after []byte
+	var keys [][]byte
+	for i := range p.list {
+		switch {
+		case p.list[i].wildcards() > 0:
+			keys = d.elementKeys(&p.list[i])
+		case keys == nil:
+			before = d.Value(p, i).AppendKey(before)
+		default:
+			after = d.Value(p, i).AppendKey(after)
+		}
+	}
+	shared := len(before) + len(after) + extra
+	size := 0
+	for _, element := range keys {
+		size += shared + len(element)
+	}
+	if size > MaxKeysBytes && len(keys) > 1 {
+		keys = [][]byte{{overflowKey}}
+	}
+	for i, element := range keys {
+		key := append(make([]byte, 0, shared+len(element)), before...)
+		keys[i] = append(append(key, element...), after...)
+	}
+	if kind(keys[0][0]) == kindMissing {
+		return nil
+	}
+	return keys
+}
+
+// elementKeys returns the sorted, distinct keys of a path with [*]. There is at least one.
+func (d *Document) elementKeys(p *path) (keys [][]byte) {
+	complete := p.each(d.json(), d.buf[:0], func(v value) bool {
+		keys = append(keys, v.appendKey(nil))
+		return len(keys) <= MaxElements
+	})
+	switch {
+	case !complete:
+		return [][]byte{{overflowKey}}
+	case keys == nil:
+		return [][]byte{{byte(kindMissing)}}
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	return slices.CompactFunc(keys, bytes.Equal)
+}
+
+// KeyLen returns how many bytes of an index key belong to its first paths, or all if the key is malformed.
+func KeyLen(key []byte, paths int) (n int) {
+	for range paths {
+		n += firstKeyLen(key[n:])
+	}
+	return n
+}
+
+func firstKeyLen(key []byte) int {
+	start := 1
+	var terminator []byte
+	k, sign := kind(at(key, 0)), int(at(key, 1))-1
+	switch {
+	case k == kindText:
+		terminator = []byte{0, 1}
+	case k == kindNumber && sign == 0:
+		start = 2
+	case k == kindNumber:
+		start, terminator = 3, []byte{0}
+		if at(key, 2) == 0 || at(key, 2) == 0xff {
+			start += 4
+		}
+		if sign < 0 {
+			terminator[0] = 0xff
+		}
+	}
+	_, rest, _ := bytes.Cut(key[min(start, len(key)):], terminator)
+	return len(key) - len(rest)
 }
 
 // appendKey appends the kind, and then:

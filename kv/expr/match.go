@@ -5,7 +5,8 @@ import (
 	"sort"
 )
 
-// Match reports whether a row passes the filter. It allocates only to read a long text that has escapes.
+// Match reports whether a row passes the filter. It allocates only to read a long text that has escapes,
+// or to fold its case.
 func (f *Filter) Match(r Row) bool {
 	if f == nil {
 		return true
@@ -22,7 +23,10 @@ func (f *Filter) Match(r Row) bool {
 // MayMatch reports whether a record with these keys could pass, as far as the tests of the keys alone can tell.
 func (f *Filter) MayMatch(hashKey, sortKey []byte) bool {
 	var m matcher
-	return f == nil || m.mayBe(true, &f.top, &Row{HashKey: hashKey, SortKey: sortKey})
+	r := Row{HashKey: hashKey, SortKey: sortKey}
+	return f == nil || f.top.mayBe(true, func(test *node, result bool) bool {
+		return test.passes() > 0 || m.test(test, &r, nil) == result
+	})
 }
 
 type matcher struct {
@@ -48,15 +52,15 @@ func (m *matcher) holds(n *node, r *Row, doc []byte) bool {
 	return decisive == n.negated
 }
 
-// mayBe reports whether a node can have a result, if each test of the value can have any.
-func (m *matcher) mayBe(result bool, n *node, r *Row) bool {
+// mayBe reports whether a node can have a result, given which results its tests can have before their negation.
+func (n *node) mayBe(result bool, possible func(test *node, result bool) bool) bool {
 	result = result != n.negated
 	if !n.op.joins() {
-		return n.passes() > 0 || m.test(n, r, nil) == result
+		return possible(n, result)
 	}
 	oneSuffices := result == (n.op == opOr)
 	for i := range n.parts {
-		if m.mayBe(result, &n.parts[i], r) == oneSuffices {
+		if n.parts[i].mayBe(result, possible) == oneSuffices {
 			return oneSuffices
 		}
 	}
@@ -65,7 +69,20 @@ func (m *matcher) mayBe(result bool, n *node, r *Row) bool {
 
 // test evaluates a test without its negation.
 func (m *matcher) test(n *node, r *Row, doc []byte) bool {
-	a := n.path.read(r, doc, m.left[:0])
+	switch {
+	case n.other != nil:
+		a := n.path.read(r, doc, m.left[:0])
+		return a.kind != kindMissing && m.relates(n, a, n.otherPath().read(r, doc, m.right[:0]).as(a.kind))
+	case n.path.wildcards() == 0:
+		return m.accepts(n, n.path.read(r, doc, m.left[:0]))
+	}
+	return !r.Absent && !eachStart(doc, skipSpace(doc, 0), n.path.steps, func(i int) bool {
+		return !m.accepts(n, n.path.function.applyAt(doc, i, m.left[:0]))
+	})
+}
+
+// accepts tests one value against the node's constants.
+func (m *matcher) accepts(n *node, a value) bool {
 	switch {
 	case a.kind == kindMissing:
 		return false
@@ -73,22 +90,25 @@ func (m *matcher) test(n *node, r *Row, doc []byte) bool {
 		return true
 	case n.op == opIn:
 		return among(a, n.constants)
-	case n.other != nil:
-		return m.relates(n.op, a, n.other.read(r, doc, m.right[:0]).as(a.kind))
+	case n.op == opBetween:
+		return compare(n.constants[0].value, a) <= 0 && compare(a, n.constants[1].value) <= 0
 	}
-	return m.relates(n.op, a, n.constants[0].value)
+	return m.relates(n, a, n.constants[0].value)
 }
 
-func (m *matcher) relates(o op, a, b value) bool {
-	switch a = a.as(b.kind); {
-	case o == opEqual:
+func (m *matcher) relates(n *node, a, b value) bool {
+	a = a.as(b.kind)
+	switch {
+	case n.op == opEqual:
 		return equal(a, b)
-	case o == opContains && a.kind == kindArray:
-		return m.hasElement(a.data, b)
+	case n.op == opContains && a.kind == kindArray:
+		return m.hasElement(a.data, n.path.function, b)
 	case a.kind != b.kind || !a.kind.ordered():
 		return false
 	}
-	switch o {
+	switch n.op {
+	case opEndsWith:
+		return a.kind == kindText && bytes.HasSuffix(a.data, b.data)
 	case opBeginsWith:
 		return a.kind == kindText && bytes.HasPrefix(a.data, b.data)
 	case opContains:
@@ -103,9 +123,9 @@ func (m *matcher) relates(o op, a, b value) bool {
 	return compare(a, b) >= 0
 }
 
-func (m *matcher) hasElement(array []byte, wanted value) bool {
+func (m *matcher) hasElement(array []byte, f function, wanted value) bool {
 	for i, more := skipSpace(array, 1), true; more; i, more = nextEntry(array, i) {
-		if equal(valueAt(array, i, m.left[:0]), wanted) {
+		if equal(f.applyAt(array, i, m.left[:0]), wanted) {
 			return true
 		}
 	}

@@ -130,17 +130,31 @@ func appendSum(dst []byte, a, b value) ([]byte, bool) {
 	if !a.inRange() || !b.inRange() {
 		return dst, false
 	}
-	start, decimals := len(dst), max(0, -a.lastPlace(), -b.lastPlace())
-	sum := new(big.Int).Add(a.scaled(decimals), b.scaled(decimals))
-	if sum.Sign() < 0 {
+	decimals := max(0, -a.lastPlace(), -b.lastPlace())
+	sum := unscaled(new(big.Int).Add(a.scaled(decimals), b.scaled(decimals)), decimals)
+	return sum.appendDecimal(dst), sum.inRange()
+}
+
+// appendDecimal appends a number without an exponent or needless zeros.
+func (v value) appendDecimal(dst []byte) []byte {
+	if v.sign < 0 {
 		dst = append(dst, '-')
 	}
-	digits := sum.Abs(sum).String()
-	digits = strings.Repeat("0", max(0, decimals+1-len(digits))) + digits
-	point := len(digits) - decimals
-	dst = append(dst, digits[:point]...)
-	if fraction := strings.TrimRight(digits[point:], "0"); fraction != "" {
-		dst = append(append(dst, '.'), fraction...)
+	rest := v.data
+	for place := max(v.exponent, 0); place >= 0 || len(rest) > 0; place-- {
+		if place == -1 {
+			dst = append(dst, '.')
+		}
+		var digit byte
+		if place <= v.exponent {
+			digit, rest = nextDigit(rest)
+		}
+		dst = append(dst, '0'+digit)
 	}
-	return dst, numberOf(dst[start:]).inRange()
+	return dst
+}
+
+// unscaled is the inverse of value.scaled.
+func unscaled(n *big.Int, decimals int) value {
+	return numberOf(fmt.Appendf(nil, "%de%d", n, -decimals))
 }

@@ -4,27 +4,59 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"iter"
 	"reflect"
 	"strconv"
+	"strings"
 )
+
+// Marshalled is a parameter of a program that stores its documents with encoding/json. Where it meets a field, it is
+// what that package makes of Value, so bytes are in base64. Where it meets a key or $value, it is Value itself.
+type Marshalled struct{ Value any }
+
+// unquoted yields the offsets and bytes of a text that lie outside quotes. It ends at a malformed quotation.
+func unquoted(text string) iter.Seq2[int, byte] {
+	return func(yield func(int, byte) bool) {
+		p := newParser(text, nil)
+		for p.pos < len(text) {
+			c := p.peek()
+			if c == '"' || c == '\'' {
+				p.quoted()
+				continue
+			}
+			if !yield(p.pos, c) {
+				return
+			}
+			p.advance(1)
+		}
+	}
+}
 
 // Parameters returns how many a filter or an update takes: its question marks outside quotes.
 func Parameters(text string) (n int) {
-	var quote byte
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case quote != 0 && c == '\\':
-			i++
-		case c == quote:
-			quote = 0
-		case quote != 0:
-		case c == '"' || c == '\'':
-			quote = c
-		case c == '?':
+	for _, c := range unquoted(text) {
+		if c == '?' {
 			n++
 		}
 	}
 	return n
+}
+
+// SplitList splits a text at the commas outside quotes and brackets, and trims the items. Empty items are kept.
+func SplitList(text string) (items []string) {
+	start, depth := 0, 0
+	for i, c := range unquoted(text) {
+		switch {
+		case c == '(' || c == '[' || c == '{':
+			depth++
+		case c == ')' || c == ']' || c == '}':
+			depth--
+		case c == ',' && depth == 0:
+			items = append(items, strings.TrimSpace(text[start:i]))
+			start = i + 1
+		}
+	}
+	return append(items, strings.TrimSpace(text[start:]))
 }
 
 // parameter takes a ? that stands for one value.
@@ -35,7 +67,11 @@ func nextParameter[T any](p *parser, convert func(any) (T, error)) (out T) {
 		p.failAt(p.pos, "parameter %d is missing", p.taken+1)
 		return out
 	}
-	out, err := convert(p.args[p.taken])
+	arg := p.args[p.taken]
+	if m, ok := arg.(Marshalled); ok && !p.inField {
+		arg = m.Value
+	}
+	out, err := convert(arg)
 	if p.taken++; err != nil {
 		p.failAt(p.pos, "parameter %d: %v", p.taken, err)
 		return out
@@ -47,6 +83,8 @@ func nextParameter[T any](p *parser, convert func(any) (T, error)) (out T) {
 // constantOf copies a parameter. Strings and byte slices are texts, and anything else is what encoding/json makes of it.
 func constantOf(arg any) (constant, error) {
 	switch v := arg.(type) {
+	case Marshalled:
+		arg = v.Value
 	case string:
 		return textConstant([]byte(v)), nil
 	case []byte:
@@ -65,11 +103,16 @@ func constantOf(arg any) (constant, error) {
 
 // constantsOf converts the parameter of "in ?", or as much of it as shows that it is too long.
 func constantsOf(arg any) (list []constant, err error) {
+	wrap := func(element any) any { return element }
+	if m, ok := arg.(Marshalled); ok {
+		arg = m.Value
+		wrap = func(element any) any { return Marshalled{element} }
+	}
 	// The elements of a slice are converted one by one, since JSON would not keep their bytes.
 	if v := reflect.ValueOf(arg); v.Kind() == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8 {
 		list = make([]constant, min(v.Len(), MaxValues+1))
 		for i := 0; i < len(list) && err == nil; i++ {
-			list[i], err = constantOf(v.Index(i).Interface())
+			list[i], err = constantOf(wrap(v.Index(i).Interface()))
 		}
 		return list, err
 	}

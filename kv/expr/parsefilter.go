@@ -1,9 +1,6 @@
 package expr
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // ParseFilter parses a filter. Each ? stands for the next of args: a string or []byte is a text, and anything else is what
 // encoding/json makes of it. A mistake at some place is a *SyntaxError. An empty text is a mistake.
@@ -11,11 +8,14 @@ import (
 //	filter  = all { "or" all }
 //	all     = term { "and" term }
 //	term    = { "not" } ( "(" filter ")" | test )
-//	test    = path ( "=" | "!=" | "<" | "<=" | ">" | ">=" ) operand
-//	        | path [ "not" ] "between" operand "and" operand
-//	        | path [ "not" ] "in" ( "(" [ value { "," value } ] ")" | "?" )
-//	        | "exists" "(" path ")"
-//	        | ( "begins_with" | "contains" ) "(" path "," operand ")"
+//	test    = subject ( "=" | "!=" | "<" | "<=" | ">" | ">=" ) operand
+//	        | subject [ "not" ] "between" operand "and" operand
+//	        | subject [ "not" ] "in" ( "(" [ value { "," value } ] ")" | "?" )
+//	        | subject [ "not" ] ( "like" | "ilike" ) value
+//	        | subject "is" [ "not" ] "null"
+//	        | "exists" "(" subject ")"
+//	        | ( "begins_with" | "ends_with" | "contains" ) "(" subject "," operand ")"
+//	subject = path | ( "size" | "nocase" ) "(" path ")"
 //	operand = value | path that starts with "$"
 func ParseFilter(text string, args ...any) (*Filter, error) {
 	p := newParser(text, args)
@@ -51,31 +51,28 @@ func (p *parser) term(depth int) (n node) {
 	for p.keyword("not") {
 		negated = !negated
 	}
-	switch word := p.word(); {
+	called := slices.Index(opNames[:opBetween], p.called())
+	switch {
 	case p.peek() == '(' && depth == MaxTerms:
 		p.failAt(p.pos, "parentheses can be nested %d deep", MaxTerms)
 	case p.symbol("("):
 		n = p.joined(opOr, depth+1)
 		p.need(")")
-	case at(p.src, skipSpace(p.src, p.pos+len(word))) == '(':
-		n = p.function(word)
+	case called >= int(opExists):
+		n = p.call(op(called))
 	default:
-		n = p.comparison(p.path())
+		n = p.comparison(p.subject())
 	}
 	n.negated = n.negated != negated
 	return n
 }
 
-func (p *parser) function(name string) (n node) {
-	i := slices.Index(opNames[:], strings.ToLower(name))
-	if i < int(opExists) {
-		p.failAt(p.pos, "unknown function; there are exists, begins_with and contains")
-		return n
-	}
-	p.advance(len(name))
-	p.need("(")
+// call takes a test that is written as a function.
+func (p *parser) call(o op) node {
+	p.enterCall()
 	start := p.pos
-	if n = (node{op: op(i), path: p.path()}); n.op == opExists {
+	n := node{op: o, path: p.subject()}
+	if o == opExists {
 		p.checkAt(start, p.tally.admit(&n))
 	} else {
 		p.need(",")
@@ -101,22 +98,55 @@ func (p *parser) comparison(left path) node {
 			return p.against(node{op: c.op, negated: c.negated, path: left})
 		}
 	}
-	switch negated := p.keyword("not"); {
+	if p.keyword("is") {
+		return p.isNull(left)
+	}
+	var n node
+	negated := p.keyword("not")
+	switch {
 	case p.keyword("between"):
-		low := p.against(node{op: opGreaterOrEqual, path: left})
-		if !p.keyword("and") {
-			p.expected(`"and"`)
-		}
-		return node{op: opAnd, negated: negated, parts: []node{low, p.against(node{op: opLessOrEqual, path: left})}}
+		n = p.between(left)
 	case p.keyword("in"):
 		start := p.pos
-		n := node{op: opIn, negated: negated, path: left, constants: p.list()}
-		slices.SortStableFunc(n.constants, compareConstants)
-		p.checkAt(start, p.tally.admit(&n))
-		return n
+		n = p.test(start, opIn, left, p.list()...)
+	case p.keyword("like"):
+		n = p.like(left)
+	case left.function != functionSize && p.keyword("ilike"):
+		left.function = functionNoCase
+		n = p.like(left)
+	default:
+		p.expected(`=, !=, <, <=, >, >=, "between" or "in"`)
 	}
-	p.expected(`=, !=, <, <=, >, >=, "between" or "in"`)
-	return node{}
+	n.negated = negated
+	return n
+}
+
+// test returns a test against constants, and reports its mistakes at an offset.
+func (p *parser) test(offset int, o op, left path, constants ...constant) node {
+	for i := range constants {
+		constants[i] = left.operand(constants[i])
+	}
+	slices.SortStableFunc(constants, compareConstants)
+	n := node{op: o, path: left, constants: constants}
+	p.checkAt(offset, p.tally.admit(&n))
+	return n
+}
+
+func (p *parser) between(left path) node {
+	low := p.against(node{op: opGreaterOrEqual, path: left})
+	if !p.keyword("and") {
+		p.expected(`"and"`)
+	}
+	high := p.against(node{op: opLessOrEqual, path: left})
+	if p.err != nil || left.wildcards() == 0 {
+		return node{op: opAnd, parts: []node{low, high}}
+	}
+	p.tally.tests-- // the two become one
+	from, to := low.constants[0], high.constants[0]
+	if from.kind != to.kind || compareConstants(from, to) > 0 {
+		return node{op: opIn, path: left} // nothing lies between them
+	}
+	return node{op: opBetween, path: left, constants: []constant{from, to}}
 }
 
 // against completes a test with its operand. A path there has to name its root, or else a text whose quotes were
@@ -126,10 +156,12 @@ func (p *parser) against(n node) node {
 	switch word := p.word(); {
 	case p.peek() == '$':
 		n.other = new(p.path())
+	case p.called() != "":
+		p.failAt(start, "a function can only be on the left; nocase(a) = b ignores the case of both sides")
 	case word != "" && !isReserved(word):
 		p.failAt(start, "write %.40q for a text, or $value.%.40s for a member", word, word)
 	default:
-		n.constants = []constant{p.constant()}
+		n.constants = []constant{n.path.operand(p.constant())}
 	}
 	p.checkAt(start, p.tally.admit(&n))
 	return n

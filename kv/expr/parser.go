@@ -16,8 +16,10 @@ type parser struct {
 	pos   int    // never at a space
 	args  []any
 	taken int // of args
-	tally tally
-	err   error
+	// inField says that the next value meets a field of a document; see Marshalled.
+	inField bool
+	tally   tally
+	err     error
 }
 
 func newParser(text string, args []any) parser {
@@ -101,7 +103,41 @@ func (p *parser) need(symbol string) {
 	}
 }
 
+// called returns the next word in lower case, if a parenthesis follows it.
+func (p *parser) called() string {
+	word := p.word()
+	if at(p.src, skipSpace(p.src, p.pos+len(word))) != '(' {
+		return ""
+	}
+	return strings.ToLower(word)
+}
+
+// enterCall takes the name of a function and its parenthesis.
+func (p *parser) enterCall() {
+	p.advance(len(p.word()))
+	p.need("(")
+}
+
+// subject takes a path, or a function of a path.
+func (p *parser) subject() path {
+	name := p.called()
+	if name == "" {
+		return p.path()
+	}
+	i := slices.Index(functionNames[:], name)
+	if i < 0 {
+		p.failAt(p.pos, "unknown function; %s", adviceOnFunction(name))
+		return path{}
+	}
+	p.enterCall()
+	out := p.path()
+	out.function = function(i)
+	p.need(")")
+	return out
+}
+
 func (p *parser) path() (out path) {
+	p.inField = false
 	start := p.pos
 	switch word := p.word(); {
 	case p.peek() == '$':
@@ -125,6 +161,7 @@ func (p *parser) path() (out path) {
 		}
 	}
 	p.checkAt(start, out.check())
+	p.inField = len(out.steps) > 0
 	return out
 }
 
@@ -147,6 +184,9 @@ func (p *parser) member() step {
 }
 
 func (p *parser) subscript() step {
+	if p.symbol("*") {
+		return step{index: anyIndex}
+	}
 	start := p.pos
 	switch c := p.constant(); c.kind {
 	case kindText:
@@ -156,7 +196,7 @@ func (p *parser) subscript() step {
 			return step{index: int(n)}
 		}
 	}
-	p.failAt(start, "expected a quoted name, or an index from 0 to %d", maxIndex)
+	p.failAt(start, "expected *, a quoted name, or an index from 0 to %d", maxIndex)
 	return step{}
 }
 

@@ -1,8 +1,8 @@
 package expr
 
 import (
-	"bytes"
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -10,9 +10,11 @@ import (
 //
 //	update = clause { [ "," ] clause }
 //	clause = "set" change { "," change }
-//	       | "remove" path { "," path }
-//	       | "append" value "to" path { "," value "to" path }
+//	       | "remove" [ value "from" ] path { "," [ value "from" ] path }
+//	       | ( "append" | "add" ) value "to" path { "," value "to" path }
 //	change = path ( "=" | "+=" | "-=" ) value
+//	       | path "=" path ( "+" | "-" ) value
+//	       | path "=" "if_not_exists" "(" path "," value ")"
 //
 // A "set" at the start may be left out.
 func ParseUpdate(text string, args ...any) (*Update, error) {
@@ -28,7 +30,7 @@ func ParseUpdate(text string, args ...any) (*Update, error) {
 		p.checkAt(start, a.check())
 		actions = append(actions, a)
 	}
-	if err := p.finish(`a comma, "set", "remove", "append" or the end`); err != nil {
+	if err := p.finish(`a comma, "set", "remove", "append", "add" or the end`); err != nil {
 		return nil, err
 	}
 	encoded := encodeUpdate(actions)
@@ -47,36 +49,93 @@ func (p *parser) clause(v *verb) bool {
 		*v = verbRemove
 	case p.keyword("append"):
 		*v = verbAppend
+	case p.addClause():
+		*v = verbInclude
 	default:
 		return false
 	}
 	return true
 }
 
-func (p *parser) action(clause verb) action {
-	a := action{verb: clause}
-	if clause == verbAppend {
-		if a.operand = p.document(); !p.keyword("to") {
-			p.expected(`"to"`)
-		}
+// addClause takes the word "add" if it starts a clause. The word is not reserved, so it may also start a path.
+func (p *parser) addClause() bool {
+	start := p.pos
+	if p.keyword("add") && p.atValue() {
+		return true
 	}
-	switch a.path = p.path(); {
-	case clause != verbSet:
-	case p.symbol("="):
-		a.operand = p.document()
+	p.pos = start
+	return false
+}
+
+// atValue reports whether a value is next. An array does not count, since it looks like the step of a path.
+func (p *parser) atValue() bool {
+	c := p.peek()
+	if c == '-' {
+		return isDigit(at(p.src, p.pos+1))
+	}
+	word := strings.ToLower(p.word())
+	return isDigit(c) || strings.IndexByte(`"'?{`, c) >= 0 || slices.Contains(words[kindNull:kindTrue+1], word)
+}
+
+func (p *parser) action(clause verb) action {
+	switch {
+	case clause == verbSet:
+		return p.change()
+	case clause != verbRemove:
+		return p.elementAction(clause, "to")
+	case p.atValue():
+		return p.elementAction(verbExclude, "from")
+	}
+	return action{verb: verbRemove, path: p.path()}
+}
+
+// elementAction takes a value, a preposition and the path of an array.
+func (p *parser) elementAction(v verb, preposition string) action {
+	operand := p.document()
+	if !p.keyword(preposition) {
+		p.expected(`"` + preposition + `"`)
+	}
+	return action{verb: v, path: p.path(), operand: operand}
+}
+
+// change takes an action of the clause "set".
+func (p *parser) change() action {
+	a := action{verb: verbAdd, path: p.path()}
+	switch {
 	case p.symbol("+="):
-		a.verb, a.operand = verbAdd, p.document()
+		a.operand = p.amount(1)
 	case p.symbol("-="):
-		a.verb, a.operand = verbAdd, negate(p.document())
-	default:
+		a.operand = p.amount(-1)
+	case !p.symbol("="):
 		p.expected("=, += or -=")
+	case p.called() == "if_not_exists":
+		a.verb, a.operand = verbDefault, p.defaultOf(&a.path)
+	case p.peek() == '$' || p.word() != "" && !isReserved(p.word()):
+		a.operand = p.ownSum(&a.path)
+	default:
+		a.verb, a.operand = verbSet, p.document()
 	}
 	return a
+}
+
+// defaultOf takes a call of if_not_exists, and returns its value.
+func (p *parser) defaultOf(target *path) []byte {
+	p.enterCall()
+	start := p.pos
+	tested := p.path()
+	if !tested.equal(target) {
+		p.failAt(start, "if_not_exists must name the field that is set")
+	}
+	p.need(",")
+	operand := p.document()
+	p.need(")")
+	return operand
 }
 
 // document takes a value, and returns it as JSON.
 func (p *parser) document() []byte {
 	start := p.pos
+	p.inField = true
 	c := p.constant()
 	if !utf8.Valid(c.source) {
 		p.failAt(start, "a text in JSON must be UTF-8")
@@ -84,9 +143,13 @@ func (p *parser) document() []byte {
 	return c.appendText(make([]byte, 0, len(c.source)+2))
 }
 
-func negate(number []byte) []byte {
-	if positive, ok := bytes.CutPrefix(number, []byte{'-'}); ok {
-		return positive
+// amount takes the number of an increment. It is spelled as sums are, since a missing field takes it as it is.
+func (p *parser) amount(sign int8) []byte {
+	operand := p.document()
+	n := numberOf(operand)
+	if n.kind != kindNumber || !n.inRange() {
+		return operand // for action.check to refuse
 	}
-	return append([]byte{'-'}, number...)
+	n.sign *= sign
+	return n.appendDecimal(nil)
 }

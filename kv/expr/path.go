@@ -20,8 +20,9 @@ const (
 var rootNames = []string{"$value", "$hash_key", "$sort_key"}
 
 type path struct {
-	root  root
-	steps []step
+	root     root
+	steps    []step
+	function function
 }
 
 // step leads to an element of an array or, if its index is byName, to a member of an object.
@@ -31,7 +32,9 @@ type step struct {
 }
 
 const (
-	byName   = -1
+	byName = -1
+	// anyIndex is the step [*], which leads to every element.
+	anyIndex = maxIndex + 1
 	maxIndex = math.MaxInt32 - 1
 )
 
@@ -68,11 +71,11 @@ func (p *path) read(r *Row, doc, buf []byte) value {
 	case r.Absent:
 		return value{}
 	case p.root == rootHashKey:
-		return textOf(r.HashKey)
+		return p.function.apply(textOf(r.HashKey), buf)
 	case p.root == rootSortKey:
-		return textOf(r.SortKey)
+		return p.function.apply(textOf(r.SortKey), buf)
 	case len(p.steps) == 0:
-		return value{kind: kindWhole, data: r.Value}
+		return p.function.apply(value{kind: kindWhole, data: r.Value}, buf)
 	case len(doc) == 0:
 		return value{}
 	}
@@ -80,12 +83,68 @@ func (p *path) read(r *Row, doc, buf []byte) value {
 	for _, s := range p.steps {
 		_, i = s.find(doc, i)
 	}
-	return valueAt(doc, i, buf)
+	return p.function.applyAt(doc, i, buf)
 }
 
-func (p *path) whole() bool { return p.root == rootValue && len(p.steps) == 0 }
+// each hands the values of a path with [*] to yield, and reports whether yield has returned true for all.
+func (p *path) each(doc, buf []byte, yield func(value) bool) bool {
+	return eachStart(doc, skipSpace(doc, 0), p.steps, func(i int) bool {
+		v := p.function.applyAt(doc, i, buf)
+		return v.kind == kindMissing || yield(v)
+	})
+}
 
-func (p *path) equal(q *path) bool { return p.root == q.root && slices.Equal(p.steps, q.steps) }
+// eachStart is like path.each for the offsets to which steps lead from the value at i.
+func eachStart(doc []byte, i int, steps []step, yield func(int) bool) bool {
+	for n, s := range steps {
+		if s.index != anyIndex {
+			_, i = s.find(doc, i)
+			continue
+		}
+		for start, more := firstElement(doc, i); more; start, more = nextEntry(doc, start) {
+			if !eachStart(doc, start, steps[n+1:], yield) {
+				return false
+			}
+		}
+		return true
+	}
+	return i < 0 || yield(i)
+}
+
+// wildcards counts the steps [*].
+func (p *path) wildcards() (n int) {
+	for i := range p.steps {
+		if p.steps[i].index == anyIndex {
+			n++
+		}
+	}
+	return n
+}
+
+// plain reports whether the path names one place, and applies no function.
+func (p *path) plain() bool { return p.function == noFunction && p.wildcards() == 0 }
+
+// decodingPasses is the cost of looking at each element or character, where a plain path only skips them.
+const decodingPasses = 4
+
+// passes returns the cost of reading the path, in passes over the value.
+func (p *path) passes() int {
+	switch {
+	case p.root != rootValue:
+		return 0
+	case p.plain():
+		return 1
+	}
+	return decodingPasses + p.wildcards()
+}
+
+func (p *path) whole() bool {
+	return p.root == rootValue && len(p.steps) == 0 && p.function == noFunction
+}
+
+func (p *path) equal(q *path) bool {
+	return p.root == q.root && p.function == q.function && slices.Equal(p.steps, q.steps)
+}
 
 func (p *path) check() error {
 	switch {
@@ -100,6 +159,13 @@ func (p *path) check() error {
 }
 
 func (p *path) appendText(dst []byte) []byte {
+	if p.function == noFunction {
+		return p.appendPlace(dst)
+	}
+	return fmt.Appendf(dst, "%s(%s)", functionNames[p.function], p.appendPlace(nil))
+}
+
+func (p *path) appendPlace(dst []byte) []byte {
 	if len(p.steps) > 0 && isName(p.steps[0].name) && !isReserved(p.steps[0].name) {
 		return appendSteps(append(dst, p.steps[0].name...), p.steps[1:])
 	}
@@ -113,6 +179,8 @@ func (p *path) appendWithRoot(dst []byte) []byte {
 func appendSteps(dst []byte, steps []step) []byte {
 	for _, s := range steps {
 		switch {
+		case s.index == anyIndex:
+			dst = append(dst, "[*]"...)
 		case s.index != byName:
 			dst = fmt.Appendf(dst, "[%d]", s.index)
 		case isName(s.name):

@@ -8,9 +8,10 @@ import (
 
 // Paths is a list of paths: the fields that a read returns, or those of an index. nil is the empty list.
 type Paths struct {
-	list    []path
-	chosen  selection
-	encoded []byte
+	list        []path
+	chosen      selection
+	multivalued int // paths with [*]
+	encoded     []byte
 }
 
 // ParsePaths parses one path from each text. A mistake in one is a *SyntaxError. The result is nil if there are none.
@@ -24,7 +25,7 @@ func ParsePaths(texts ...string) (*Paths, error) {
 	list := make([]path, len(texts))
 	for i, text := range texts {
 		p := newParser(text, nil)
-		list[i] = p.path()
+		list[i] = p.subject()
 		if err := p.finish("the end of the path"); err != nil {
 			return nil, err
 		}
@@ -41,6 +42,9 @@ func newPaths(list []path, encoded []byte) *Paths {
 	for _, one := range list {
 		if one.root == rootValue {
 			p.chosen.add(one.steps)
+		}
+		if one.wildcards() > 0 {
+			p.multivalued++
 		}
 	}
 	return p
@@ -70,8 +74,25 @@ func (p *Paths) Strings() (texts []string) {
 	return texts
 }
 
+// Multivalued returns how many of the paths have the step [*].
+func Multivalued(p *Paths) int {
+	if p == nil {
+		return 0
+	}
+	return p.multivalued
+}
+
+// CostOf returns how many passes over a value it takes to read all paths.
+func CostOf(p *Paths) (passes int) {
+	for i := range p.Len() {
+		passes += p.list[i].passes()
+	}
+	return passes
+}
+
 // Project appends a document with only the chosen fields of a value, nested as they are there. Chosen elements of an array
 // move together. The document is {} if the value has none of the fields. With nil or $value, it appends the whole value.
+// Of a function it appends the field that the function reads.
 func (p *Paths) Project(dst, value []byte) []byte {
 	if p == nil || p.chosen.all {
 		return append(dst, value...)
@@ -109,6 +130,9 @@ func (s *selection) project(dst, doc []byte, i int) (out []byte, found bool) {
 	if s.all {
 		return append(dst, doc[i:skipValue(doc, i)]...), true
 	}
+	if doc[i] == '[' && len(s.parts) > 0 && s.parts[len(s.parts)-1].index == anyIndex {
+		return s.projectElements(dst, doc, i), true
+	}
 	separator := doc[i]
 	for n := range s.parts {
 		part := &s.parts[n]
@@ -125,4 +149,29 @@ func (s *selection) project(dst, doc []byte, i int) (out []byte, found bool) {
 		return append(dst, ']'), true
 	}
 	return append(dst, '}'), true
+}
+
+// projectElements appends what is chosen of each element of the array at i. An element that is also named by its index
+// is appended whole, which satisfies both paths.
+func (s *selection) projectElements(dst, doc []byte, i int) []byte {
+	every := &s.parts[len(s.parts)-1]
+	dst = append(dst, '[')
+	index := 0
+	for start, more := firstElement(doc, i); more; start, more = nextEntry(doc, start) {
+		if slices.ContainsFunc(s.parts, func(part selection) bool { return part.index == index }) {
+			dst = append(append(dst, doc[start:skipValue(doc, start)]...), ',')
+		} else if longer, ok := every.project(dst, doc, start); ok {
+			dst = append(longer, ',')
+		}
+		index++
+	}
+	return closeArray(dst)
+}
+
+// closeArray ends an array in which a comma follows each element.
+func closeArray(dst []byte) []byte {
+	if dst[len(dst)-1] == ',' {
+		dst = dst[:len(dst)-1]
+	}
+	return append(dst, ']')
 }

@@ -30,6 +30,8 @@ func TestProject(t *testing.T) {
 		`total nothing status`:                     `{"total":120.50,"status":"open"}`,
 		`items[1].n address.x items[0].n items[0]`: `{"items":[{"sku":"x-1","n":2},{"n":1}]}`,
 		`$sort_key status.x`:                       `{}`,
+		`items[*].n tags[*].x`:                     `{"items":[{"n":2},{"n":1}],"tags":[]}`,
+		`items[*].n items[0].sku`:                  `{"items":[{"sku":"x-1","n":2},{"n":1}]}`,
 		`$value id`:                                order,
 		``:                                         order,
 	} {
@@ -51,6 +53,7 @@ func TestKeysAreOrderedAndPrefixFree(t *testing.T) {
 	for _, v := range ascending {
 		key, ok := p.AppendKey(nil, Row{Value: []byte(`{"a":` + v + `}`)})
 		require.True(t, ok && bytes.Compare(last, key) < 0 && !bytes.HasPrefix(key, last), v)
+		require.Equal(t, 2*len(key), KeyLen(bytes.Repeat(key, 3), 2), v)
 		last = key
 	}
 	for _, doc := range []string{`{"b":1}`, `{"a":1,`} {
@@ -70,7 +73,8 @@ func TestSpansAreTight(t *testing.T) {
 		`a = 1 and a = 4`: 1, `not (a != true or b != null)`: 2,
 	} {
 		f := filterOf(t, text)
-		spans, used := f.Spans(p)
+		n := f.Narrow(p, nil)
+		spans, used := n.Spans, n.Used
 		require.Equal(t, want, used, text)
 		for _, a := range ascending {
 			for _, b := range ascending {
@@ -91,7 +95,7 @@ func randomFilter(r *rand.Rand, paths, values []string, depth int) string {
 	}
 	for {
 		text := pick(r, "P = V", "P = V", "P != V", "P < V", "P <= V", "P > V", "P >= V", "P in (V, W)", "P between V and W",
-			"exists(P)", "begins_with(P, V)", "contains(P, V)", "P <= $value.b")
+			"exists(P)", "begins_with(P, V)", "contains(P, V)", "ends_with(P, V)", "P <= $value.b")
 		text = strings.NewReplacer("P", pick(r, paths...), "V", pick(r, values...), "W", pick(r, values...)).Replace(text)
 		if _, err := ParseFilter(text); err == nil {
 			return text
@@ -102,11 +106,12 @@ func randomFilter(r *rand.Rand, paths, values []string, depth int) string {
 func TestSpansHoldEveryMatch(t *testing.T) {
 	r, narrowed := seed.Rand(t), 0
 	for range 5000 {
-		paths := []string{pick(r, "a", "$value", "$sort_key"), pick(r, "b", "$value", "$sort_key")}
+		paths := []string{pick(r, "a", "$value", "$sort_key", "nocase(a)"), pick(r, "b", "$value", "$sort_key")}
 		near := r.IntN(len(samples) - 2)
 		values := append([]string{pick(r, samples...), pick(r, samples...)}, samples[near:near+3]...)
 		f, p := filterOf(t, randomFilter(r, paths, values, 2)), pathsOf(t, paths...)
-		spans, used := f.Spans(p)
+		n := f.Narrow(p, nil)
+		spans, used := n.Spans, n.Used
 		for i, s := range spans {
 			require.True(t, s.endsAfter(s.From) && (i == 0 || !spans[i-1].endsAfter(s.From)), f)
 		}
@@ -114,10 +119,11 @@ func TestSpansHoldEveryMatch(t *testing.T) {
 		for range 30 {
 			doc := fmt.Sprintf(`{"%s":%s,"%s":%s}`, pick(r, "a", "a", "x"), pick(r, values...), pick(r, "b", "b", "y"), pick(r, values...))
 			row := Row{SortKey: []byte(bare()), Value: []byte(pick(r, doc, doc, doc+"x", bare()))}
+			key, ok := p.AppendKey(nil, row)
 			if !f.Match(row) {
+				require.False(t, ok && f.DecidedBy(p, &n) && within(spans, key), "%v by %v on %s", f, paths, row.Value)
 				continue
 			}
-			key, ok := p.AppendKey(nil, row)
 			require.True(t, (ok || used == 0) && within(spans, key) && within(spans, append(key, 0xff, 0xff)), "%v by %v on %s", f, paths, row.Value)
 			require.True(t, within([]Span{f.SortKeys()}, row.SortKey) && f.MayMatch(nil, row.SortKey), "%v on %s", f, row.SortKey)
 			narrowed += used / 2

@@ -88,6 +88,12 @@ func skipContainer(doc []byte, i int) int {
 	return len(doc)
 }
 
+// firstElement returns the start of the first element of the value at i, if that is an array and has one.
+func firstElement(doc []byte, i int) (start int, found bool) {
+	start = skipSpace(doc, i+1)
+	return start, at(doc, i) == '[' && at(doc, start) != ']'
+}
+
 // nextEntry skips the value at i. It returns the start of the next member or element, or else the closing bracket.
 func nextEntry(doc []byte, i int) (next int, more bool) {
 	i = skipSpace(doc, skipValue(doc, i))

@@ -5,54 +5,11 @@ import (
 	"slices"
 )
 
-// MaxSpans bounds the result of Spans. One path alone stays below it, with at most two spans for each constant.
+// MaxSpans bounds the spans of a Narrowing. One path alone stays below it, with at most two spans for each constant.
 const MaxSpans = 1024
 
 // Span is a range of keys. From is inclusive and To exclusive; a nil To is no end.
 type Span struct{ From, To []byte }
-
-// Spans returns sorted, disjoint spans that hold the index key of every matching row, with any suffix. They may hold
-// other keys too. There are none if the filter contradicts itself.
-//
-// used is the number of leading paths that narrow the spans. If it is 0, matching rows may lack a key, and the one
-// span holds everything.
-func (f *Filter) Spans(p *Paths) (spans []Span, used int) {
-	spans = []Span{{}}
-	for f != nil && used < p.Len() {
-		set, narrowed := f.top.bounds(&p.list[used], false, indexIntervals)
-		if !narrowed || len(spans)*len(set) > MaxSpans {
-			break
-		}
-		longer := make([]Span, 0, len(spans)*len(set))
-		for _, s := range spans {
-			for _, in := range set {
-				longer = append(longer, Span{slices.Concat(s.From, in.From), slices.Concat(s.From, in.To)})
-			}
-		}
-		spans = longer
-		used++
-		if slices.ContainsFunc(set, func(in interval) bool { return !in.single }) {
-			break
-		}
-	}
-	return spans, used
-}
-
-// SortKeys returns a span that holds the sort key of every matching row. If no sort key can match, its ends are equal
-// and not empty.
-func (f *Filter) SortKeys() Span {
-	if f == nil {
-		return Span{}
-	}
-	set, narrowed := f.top.bounds(&path{root: rootSortKey}, false, rawIntervals)
-	switch {
-	case !narrowed:
-		return Span{}
-	case len(set) == 0:
-		return Span{[]byte{0}, []byte{0}}
-	}
-	return Span{bytes.Clone(set[0].From), bytes.Clone(set[len(set)-1].To)}
-}
 
 // interval is a span of the keys of one path.
 type interval struct {
@@ -77,6 +34,11 @@ func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set
 			return nil, false
 		case ok && (either || !narrowed):
 			set, narrowed = unite(append(set, part...)), true
+		case ok && p.wildcards() > 0:
+			// Two tests may hold for different elements, so only one of them can narrow.
+			if looseness(part) < looseness(set) {
+				set = part
+			}
 		case ok:
 			set = intersect(set, part)
 		}
@@ -84,9 +46,33 @@ func (n *node) bounds(p *path, negated bool, ofTest func(*node) []interval) (set
 	return set, narrowed
 }
 
+// looseness ranks sets of index keys: single keys by their number, then ranges, then all keys.
+func looseness(set []interval) int {
+	switch {
+	case !slices.ContainsFunc(set, func(in interval) bool { return !in.single }):
+		return len(set)
+	case presentKeys.Within(set[0].Span):
+		return loosenessOfAll
+	}
+	return loosenessOfRanges
+}
+
+const (
+	loosenessOfRanges = MaxSpans + iota
+	loosenessOfAll
+)
+
+// presentKeys holds the index keys of all values.
+var presentKeys = Span{keysOf(kindNull).From, keysOf(kindObject).To}
+
+// unbounded reports whether the values that pass a test may lie anywhere in their order.
+func (n *node) unbounded() bool {
+	return n.op == opExists || n.op == opContains || n.op == opEndsWith || n.other != nil
+}
+
 // rawIntervals returns the texts that may pass a test.
 func rawIntervals(n *node) (set []interval) {
-	if n.op == opExists || n.op == opContains || n.other != nil {
+	if n.unbounded() {
 		return []interval{{}}
 	}
 	for _, c := range n.constants {
@@ -102,8 +88,13 @@ func rawIntervals(n *node) (set []interval) {
 
 // indexIntervals returns the index keys of the values that may pass a test.
 func indexIntervals(n *node) (set []interval) {
-	if n.op == opExists || n.op == opContains || n.other != nil {
-		return []interval{{Span: Span{keysOf(kindNull).From, keysOf(kindObject).To}}}
+	if n.unbounded() {
+		return []interval{{Span: presentKeys}}
+	}
+	if n.op == opBetween {
+		from := indexInterval(opGreaterOrEqual, n.constants[0].value)
+		to := indexInterval(opLessOrEqual, n.constants[1].value)
+		return []interval{{Span: from.And(to.Span)}}
 	}
 	for _, c := range n.constants {
 		v := c.value
@@ -177,6 +168,9 @@ func (s Span) And(t Span) Span {
 
 // Within reports whether the bounds of s lie within those of t.
 func (s Span) Within(t Span) bool { return bytes.Compare(s.From, t.From) >= 0 && !s.outlasts(t) }
+
+// Has reports whether a key is in the span.
+func (s Span) Has(key []byte) bool { return bytes.Compare(s.From, key) <= 0 && s.endsAfter(key) }
 
 // Empty reports that no key can be in the span.
 func (s Span) Empty() bool { return !s.endsAfter(s.From) }

@@ -22,7 +22,25 @@ const (
 	verbRemove
 	verbAdd
 	verbAppend
+	verbInclude // appends an element unless the array has it
+	verbExclude // removes the elements with a value
+	verbDefault // sets a field that is missing
+	endOfVerbs
 )
+
+// verbFormats take the path and the operand.
+var verbFormats = [endOfVerbs]string{
+	verbSet:     "set %s = %s",
+	verbRemove:  "remove %s%s",
+	verbAdd:     "set %s += %s",
+	verbAppend:  "append %[2]s to %[1]s",
+	verbInclude: "add %[2]s to %[1]s",
+	verbExclude: "remove %[2]s from %[1]s",
+	verbDefault: "set %[1]s = if_not_exists(%[1]s, %[2]s)",
+}
+
+// searches reports whether the verb compares its operand with the elements of an array.
+func (v verb) searches() bool { return v == verbInclude || v == verbExclude }
 
 type action struct {
 	verb    verb
@@ -42,6 +60,7 @@ const (
 	NotArray
 	OutOfRange
 	Ambiguous
+	NoElements
 )
 
 var faultTexts = [...]string{
@@ -52,6 +71,7 @@ var faultTexts = [...]string{
 	NotArray:   "a field to append to is not an array",
 	OutOfRange: "an increment is out of range: " + errNumberRange.Error(),
 	Ambiguous:  "an object has a member of a path twice",
+	NoElements: "a field to add an element to, or to remove one from, is not an array",
 }
 
 func (f Fault) String() string {
@@ -70,6 +90,12 @@ func (a *action) check() error {
 	switch {
 	case len(a.path.steps) == 0:
 		return errors.New("an update changes members and elements, not keys or the whole value")
+	case !a.path.plain():
+		return errors.New(`an update cannot have [*]; name an index, or write remove "text" from tags`)
+	case a.verb.searches() && !valueAt(a.operand, 0, nil).kind.scalar():
+		return errors.New("arrays and objects cannot be compared; append them, or remove them by their index")
+	case a.verb.searches() && !numberOf(a.operand).inRange():
+		return errNumberRange
 	case a.verb == verbRemove:
 		if len(a.operand) > 0 {
 			return errMalformed
@@ -96,16 +122,45 @@ func (u *Update) Cost() int {
 	passes := 1
 	for i := range u.actions {
 		passes += len(u.actions[i].path.steps)
+		if u.actions[i].verb.searches() {
+			passes += decodingPasses
+		}
 	}
 	return passes
 }
 
+// Idempotent reports whether applying the update twice is certain to have the effect of applying it once.
+func (u *Update) Idempotent() bool {
+	return !slices.ContainsFunc(u.actions, func(a action) bool {
+		byIndex := slices.ContainsFunc(a.path.steps, func(s step) bool { return s.index != byName })
+		return byIndex || a.verb == verbAdd || a.verb == verbAppend
+	})
+}
+
+// ShiftedRemoval reports whether an action names an element by an index that an earlier removal has shifted, as the
+// second action of "remove l[1], l[2]" does.
+func (u *Update) ShiftedRemoval() bool {
+	for i, earlier := range u.actions {
+		last := len(earlier.path.steps) - 1
+		array, removed := earlier.path.steps[:last], earlier.path.steps[last].index
+		if earlier.verb != verbRemove || removed == byName {
+			continue
+		}
+		for _, later := range u.actions[i+1:] {
+			steps := later.path.steps
+			if len(steps) > last && slices.Equal(steps[:last], array) && steps[last].index >= removed {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // String returns a text that parses to an equivalent update, with the parameters filled in.
 func (u *Update) String() string {
-	formats := [...]string{verbSet: "set %s = %s", verbRemove: "remove %s%s", verbAdd: "set %s += %s", verbAppend: "append %[2]s to %[1]s"}
 	texts := make([][]byte, len(u.actions))
 	for i, a := range u.actions {
-		texts[i] = fmt.Appendf(nil, formats[a.verb], a.path.appendText(nil), a.operand)
+		texts[i] = fmt.Appendf(nil, verbFormats[a.verb], a.path.appendText(nil), a.operand)
 	}
 	return string(bytes.Join(texts, []byte(", ")))
 }
@@ -139,7 +194,7 @@ func (a *action) apply(doc []byte) ([]byte, Fault) {
 			if s.repeats(doc, start) {
 				return nil, Ambiguous
 			}
-		case a.verb == verbRemove:
+		case a.verb == verbRemove || a.verb == verbExclude:
 			return doc, NoFault
 		case doc[parent] == 'n':
 			fresh, fault := a.create(nil, a.path.steps[n:])
@@ -176,7 +231,7 @@ func (a *action) create(dst []byte, steps []step) ([]byte, Fault) {
 		}
 		dst = s.appendName(append(dst, '{'))
 	}
-	if a.verb == verbAppend {
+	if a.verb == verbAppend || a.verb == verbInclude {
 		dst = append(append(append(dst, '['), a.operand...), ']')
 	} else {
 		dst = append(dst, a.operand...)
@@ -191,6 +246,8 @@ func (a *action) create(dst []byte, steps []step) ([]byte, Fault) {
 func (a *action) change(doc []byte, start int) ([]byte, Fault) {
 	var buf [64]byte
 	switch {
+	case a.verb == verbExclude && doc[start] == 'n', a.verb == verbDefault && doc[start] != 'n':
+		return doc, NoFault
 	case a.verb == verbSet || doc[start] == 'n':
 		fresh, fault := a.create(buf[:0], nil)
 		return replaceValue(doc, start, fresh), fault
@@ -198,6 +255,12 @@ func (a *action) change(doc []byte, start int) ([]byte, Fault) {
 		return addEntry(doc, skipValue(doc, start)-1, a.operand), NoFault
 	case a.verb == verbAppend:
 		return nil, NotArray
+	case a.verb.searches() && doc[start] != '[':
+		return nil, NoElements
+	case a.verb == verbInclude:
+		return includeElement(doc, start, a.operand), NoFault
+	case a.verb == verbExclude:
+		return excludeElements(doc, start, a.operand), NoFault
 	}
 	old := numberOf(doc[start:skipValue(doc, start)])
 	if old.kind != kindNumber {
@@ -208,6 +271,33 @@ func (a *action) change(doc []byte, start int) ([]byte, Fault) {
 		return nil, OutOfRange
 	}
 	return replaceValue(doc, start, sum), NoFault
+}
+
+// includeElement appends an element to the array at start, unless it has an equal one.
+func includeElement(doc []byte, start int, element []byte) []byte {
+	var m matcher
+	if m.hasElement(doc[start:], noFunction, valueAt(element, 0, nil)) {
+		return doc
+	}
+	return addEntry(doc, skipValue(doc, start)-1, element)
+}
+
+// excludeElements removes all equal elements from the array at start. It writes the array anew, in one pass.
+func excludeElements(doc []byte, start int, element []byte) []byte {
+	var buf textBuffer
+	unwanted := valueAt(element, 0, nil)
+	kept, found := []byte{'['}, false
+	for i, more := firstElement(doc, start); more; i, more = nextEntry(doc, i) {
+		if equal(valueAt(doc, i, buf[:0]), unwanted) {
+			found = true
+		} else {
+			kept = append(append(kept, doc[i:skipValue(doc, i)]...), ',')
+		}
+	}
+	if !found {
+		return doc
+	}
+	return replaceValue(doc, start, closeArray(kept))
 }
 
 func replaceValue(doc []byte, start int, fresh []byte) []byte {

@@ -28,6 +28,12 @@ func TestApply(t *testing.T) {
 		{`{"a":[1,2,3]}`, `remove a[0], a[1] set a[9] = 4`, `{"a":[2,4]}`},
 		{`[1]`, `remove $value[0]`, `[]`},
 		{`{"a":0.1,"b":9223372036854775807,"c":1e2}`, `a += 0.2, b += 1, c -= 100.05`, `{"a":0.3,"b":9223372036854775808,"c":-0.05}`},
+		{`{}`, `z -= 0, y += 1e2, n = n - 0.50, add -= 1`, `{"z":0,"y":100,"n":-0.5,"add":-1}`},
+		{`{"a":[1, "x"]}`, `add 1.0 to a, "1" to a, "1" to a, null to b.c`, `{"a":[1, "x","1"],"b":{"c":[null]}}`},
+		{`{"a":[1,[1],1e0],"b":["x"],"c":null}`, `remove 1 from a, "x" from b, 1 from c, 1 from d`,
+			`{"a":[[1]],"b":[],"c":null}`},
+		{`{"a":0,"b":null}`, `a = if_not_exists(a, 1), b = if_not_exists(b, 2), c = if_not_exists(c, [])`,
+			`{"a":0,"b":2,"c":[]}`},
 		{``, `a += 1`, `{"a":1}`},
 	} {
 		r := Row{Value: []byte(c[0]), Absent: c[0] == ""}
@@ -43,6 +49,7 @@ func TestFaults(t *testing.T) {
 	for text, want := range map[string]Fault{
 		`t += 1`: NotNumber, `append 1 to t`: NotArray, `t.a = 1`: NoParent, `l[0].a = 1`: NoParent, `x[0] = 1`: NoParent,
 		`big += 1`: OutOfRange, `huge += 1`: OutOfRange, `remove d`: Ambiguous,
+		`add 1 to t`: NoElements, `remove "1" from t`: NoElements,
 	} {
 		_, fault := updateOf(t, text).Apply(r)
 		require.Equal(t, want, fault, text)
@@ -55,6 +62,7 @@ func TestInvalidUpdates(t *testing.T) {
 	for text, want := range map[string]string{
 		``: "expected a path", `a = 1,`: "expected a path", `a = 1 b = 2`: "a comma", `a -= "1"`: "need a number",
 		`$value = 1`: "whole value", `a = "\xff"`: "UTF-8", `append 1 a`: `"to"`, strings.Repeat("a = 1,", 70): "64 actions",
+		`a[*] = 1`: "[*]", `add {} to a`: "compared", `a = b + 1`: "n += 1", `a = if_not_exists(b, 1)`: "that is set",
 		"a = " + strings.Repeat("[", MaxNesting) + strings.Repeat("]", MaxNesting): "nested",
 	} {
 		_, err := ParseUpdate(text)
@@ -81,4 +89,21 @@ func TestParametersAreCountedAsTheParserTakesThem(t *testing.T) {
 		_, err := ParseUpdate(text, []any{1, 1, 1}[:want]...)
 		require.NoError(t, err, text)
 	}
+}
+
+func TestShiftedRemovalsAreNoticed(t *testing.T) {
+	for text, want := range map[string]bool{
+		`remove l[1], l[2]`: true, `remove l[0] set l[0].a = 1`: true,
+		`remove l[2], l[1]`: false, `remove l[1], m[2], l`: false, `l[1] = 1 remove l[2]`: false,
+	} {
+		require.Equal(t, want, updateOf(t, text).ShiftedRemoval(), text)
+	}
+}
+
+func TestMarshalledBytesAreBase64OnlyInFields(t *testing.T) {
+	one, list := Marshalled{[]byte("wxyz")}, Marshalled{[][]byte{[]byte("wxyz")}}
+	f := filterOf(t, `a = ? or a in ? or $sort_key = ? or $value in ?`, one, list, one, list)
+	require.Equal(t, `a = "d3h5eg==" or a in ("d3h5eg==") or $sort_key = "wxyz" or $value in ("wxyz")`, f.String())
+	require.Equal(t, `a = ? or a in (?) or $sort_key = ? or $value in (?)`, f.Shape())
+	require.Equal(t, `append "d3h5eg==" to a`, updateOf(t, `append ? to a`, one).String())
 }

@@ -27,7 +27,7 @@ var words = [kindWhole + 1]string{kindNull: "null", kindFalse: "false", kindTrue
 // value is what a path leads to. It aliases the record.
 type value struct {
 	// data is the bytes of a text; the significant digits of a number, which may have a point among them; or, for an
-	// array, the rest of the document.
+	// array or object, the rest of the document.
 	data     []byte
 	exponent int32 // the power of ten of a number's first digit
 	sign     int8  // of a number: -1, 0 or 1
@@ -48,7 +48,7 @@ func valueAt(doc []byte, i int, buf []byte) value {
 	case '[':
 		return value{kind: kindArray, data: doc[i:]}
 	case '{':
-		return value{kind: kindObject}
+		return value{kind: kindObject, data: doc[i:]}
 	case 'n':
 		return value{kind: kindNull}
 	case 'f':

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"iter"
 	"slices"
 
 	"github.com/arionkv/arion/kv/expr"
@@ -42,6 +43,8 @@ func New(paths *expr.Paths, prefix []byte) (*Index, error) {
 	switch {
 	case paths.Len() < 1 || paths.Len() > MaxPaths:
 		return nil, fmt.Errorf("an index has 1 to %d paths, not %d", MaxPaths, paths.Len())
+	case expr.Multivalued(paths) > 1:
+		return nil, errors.New("only one path of an index can have [*]")
 	case len(prefix) > MaxPrefix:
 		return nil, fmt.Errorf("the prefix of sort keys has %d bytes; the limit is %d", len(prefix), MaxPrefix)
 	}
@@ -78,6 +81,7 @@ func (x *Index) Covers(stored []byte) bool {
 }
 
 // AppendPosition appends the position of a record. ok is false if the record is not in the index.
+// An index on the elements of an array needs Positions instead.
 func (x *Index) AppendPosition(dst, stored, value []byte) (_ []byte, ok bool) {
 	_, hashKey, sortKey, err := key.DecodeStored(stored)
 	if err != nil || !bytes.HasPrefix(sortKey, x.Prefix) {
@@ -90,9 +94,41 @@ func (x *Index) AppendPosition(dst, stored, value []byte) (_ []byte, ok bool) {
 	return binary.BigEndian.AppendUint16(append(fields, stored...), uint16(len(fields)-len(dst))), true
 }
 
+// lengthLen is the size of the length that ends a position.
+const lengthLen = 2
+
+// Complete makes a position of the key of a record's fields, by appending to it.
+func Complete(fields, stored []byte) []byte {
+	return binary.BigEndian.AppendUint16(append(fields, stored...), uint16(len(fields)))
+}
+
+// Positions yields the positions of a record in ascending order. The caller may keep them. Only an index on the
+// elements of an array has more than one.
+func (x *Index) Positions(stored, value []byte) iter.Seq[[]byte] {
+	return slices.Values(x.positions(stored, value))
+}
+
+func (x *Index) positions(stored, value []byte) [][]byte {
+	if expr.Multivalued(x.Paths) == 0 {
+		if position, ok := x.AppendPosition(nil, stored, value); ok {
+			return [][]byte{position}
+		}
+		return nil
+	}
+	_, hashKey, sortKey, err := key.DecodeStored(stored)
+	if err != nil || !bytes.HasPrefix(sortKey, x.Prefix) {
+		return nil
+	}
+	all := expr.Keys(x.Paths, expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}, len(stored)+lengthLen)
+	for i, fields := range all {
+		all[i] = Complete(fields, stored)
+	}
+	return all
+}
+
 // RecordAt returns the stored key within a position, or nil if that is malformed.
 func RecordAt(position []byte) []byte {
-	end := len(position) - 2
+	end := len(position) - lengthLen
 	if end < 0 {
 		return nil
 	}

@@ -61,7 +61,7 @@ func (p *Plan) choose(declared []setting.Index) (best *setting.Index) {
 		case x.ID() == p.OlderThan:
 			return best
 		case expr.Span(p.sortKeys).Within(expr.WithPrefix(x.Fields.Prefix)):
-			if _, used := p.Where.Spans(x.Fields.Paths); used > most {
+			if used := p.Where.Narrow(x.Fields.Paths, nil).Used; used > most {
 				best, most = x, used
 			}
 		}
@@ -75,7 +75,7 @@ func (p *Plan) ByIndex() bool { return p.Used != nil && p.Mode != kv.SelectMissi
 func (p *Plan) findSpans() {
 	spans := []expr.Span{spanOfSlots(p.slots)}
 	if p.ByIndex() {
-		spans, _ = p.Where.Spans(p.Used.Paths)
+		spans = p.Where.Narrow(p.Used.Paths, nil).Spans
 	} else if len(p.HashKey) > 0 {
 		all := kv.SpanOf(p.HashKey, nil)
 		s := expr.Span{From: slices.Concat(all.Lower, p.sortKeys.From), To: all.Upper}

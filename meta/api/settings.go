@@ -10,6 +10,7 @@ import (
 
 	"github.com/arionkv/arion/backup"
 	"github.com/arionkv/arion/idl/arion/fault"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/meta/catalog"
@@ -97,11 +98,31 @@ func dropUnreleased(envs map[string]string, level int32) {
 // checkRestorable refuses a saved table whose files some servers may be unable to open. Dropping the setting would leave
 // its indexes in the files, and the shards may have had an index that the setting lacked.
 func checkRestorable(t *backup.Table, level int32) error {
-	indexed := t.Envs[setting.RecordIndexesName] != "" || slices.ContainsFunc(t.Shards, func(s backup.Shard) bool { return s.Indexed })
-	if indexed && !release.Queries.In(level) {
-		return invalid("the saved table has indexes, which need release level %d: upgrade all servers, and run `cluster finalize`", release.Queries.Level())
+	needed := levelOfIndexes(t.Envs[setting.RecordIndexesName])
+	for i := range t.Shards {
+		if t.Shards[i].Indexed {
+			needed = max(needed, release.Queries.Level(), t.Shards[i].IndexLevel)
+		}
+	}
+	if level < needed {
+		return invalid("the saved table has indexes, which need release level %d: "+upgradeAdvice, needed)
 	}
 	return nil
+}
+
+const upgradeAdvice = "upgrade all servers, and run `cluster finalize`"
+
+// levelOfIndexes returns the release level that a value of setting.RecordIndexesName needs.
+func levelOfIndexes(value string) int32 {
+	if value == "" {
+		return 0
+	}
+	level := release.Queries.Level()
+	all, _ := setting.ParseRecordIndexes(value) // package setting refuses an invalid value
+	for _, x := range all {
+		level = max(level, expr.LevelOf(x.Fields.Paths))
+	}
+	return level
 }
 
 // checkForModel returns why a table of a model cannot have a setting. The catalog sees to it that the
@@ -114,7 +135,9 @@ func checkForModel(state *catalog.State, model, k, value string) error {
 	case (k == setting.RedisDatabase || k == setting.RecordIndexesName || detail) && model != "" && model != "records":
 		return fmt.Errorf("%s is for tables of the model records, and this one has the model %s", k, model)
 	case !featureOfSetting[k].In(state.Settings.ReleaseLevel):
-		return fmt.Errorf("%s needs release level %d: upgrade all servers, and run `cluster finalize`", k, featureOfSetting[k].Level())
+		return fmt.Errorf("%s needs release level %d: "+upgradeAdvice, k, featureOfSetting[k].Level())
+	case k == setting.RecordIndexesName && state.Settings.ReleaseLevel < levelOfIndexes(value):
+		return fmt.Errorf("an index with [*] or a function needs release level %d: "+upgradeAdvice, levelOfIndexes(value))
 	case k == setting.LeaderZones:
 		return checkLeaderZones(state, value)
 	case k == setting.DuplicateTo:

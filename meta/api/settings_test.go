@@ -58,3 +58,19 @@ func TestIndexedTablesAreRestoredOnlyAtTheirLevel(t *testing.T) {
 	}
 	require.NoError(t, checkRestorable(&backup.Table{Shards: []backup.Shard{{}}}, 8))
 }
+
+func TestIndexesOnElementsWaitForTheirLevel(t *testing.T) {
+	const declared = `[{"name":"by_tag","paths":["tags[*]"]}]`
+	for _, saved := range []*backup.Table{
+		{Envs: map[string]string{setting.RecordIndexesName: declared}},
+		{Shards: []backup.Shard{{Indexed: true, IndexLevel: 10}}},
+	} {
+		require.ErrorContains(t, checkRestorable(saved, 9), "release level 10")
+		require.NoError(t, checkRestorable(saved, 10))
+	}
+	var state catalog.State
+	state.Settings.ReleaseLevel = 9
+	require.ErrorContains(t, checkForModel(&state, "", setting.RecordIndexesName, declared), "release level 10")
+	state.Settings.ReleaseLevel = 10
+	require.NoError(t, checkForModel(&state, "", setting.RecordIndexesName, declared))
+}

@@ -3,8 +3,10 @@ package apply
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
@@ -21,13 +23,39 @@ func AppendFieldEntry(dst []byte, id uint64, position []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(append(dst, engine.FieldIndexPrefix...), id), position...)
 }
 
-// fieldEntry builds the key of a row's entry in buf. It is empty if the row has none.
-func fieldEntry(buf []byte, x *fieldindex.Index, stored, value []byte) []byte {
-	entry, ok := x.AppendPosition(AppendFieldEntry(buf[:0], x.ID(), nil), stored, value)
-	if !ok {
-		return entry[:0]
+// entrySet is the keys of one row's entries in one index, in ascending order.
+type entrySet [][]byte
+
+// fieldEntries appends the entries of a row to an empty set. It builds their keys in buf.
+func fieldEntries(set entrySet, buf *[]byte, x *fieldindex.Index, stored, value []byte) entrySet {
+	*buf = (*buf)[:0]
+	if expr.Multivalued(x.Paths) == 0 { // the usual index, without allocations
+		entry, ok := x.AppendPosition(AppendFieldEntry(*buf, x.ID(), nil), stored, value)
+		*buf = entry
+		if !ok {
+			return set
+		}
+		return append(set, entry)
 	}
-	return entry
+	for position := range x.Positions(stored, value) {
+		start := len(*buf)
+		*buf = AppendFieldEntry(*buf, x.ID(), position)
+		set = append(set, (*buf)[start:])
+	}
+	return set
+}
+
+func (s entrySet) has(entry []byte) bool {
+	_, found := slices.BinarySearchFunc(s, entry, bytes.Compare)
+	return found
+}
+
+// fanOut is the work for all entries but the first, which the size of their row does not reflect.
+func (s entrySet) fanOut() (work int) {
+	for i := 1; i < len(s); i++ {
+		work += overhead + len(s[i])
+	}
+	return work
 }
 
 // entryBuffers hold the keys of the entries before and after a change.
@@ -46,28 +74,32 @@ func (o *op) reindexFields(c *change) {
 			old, existed = o.peek(c.key)
 			read, existed = true, existed && o.state.Remembers(old.Header)
 		}
-		if e.before = e.before[:0]; existed {
-			e.before = fieldEntry(e.before, x, c.key, old.value)
-			o.made += len(old.value)
+		before, after := make(entrySet, 0, 1), make(entrySet, 0, 1)
+		if existed {
+			before = fieldEntries(before, &e.before, x, c.key, old.value)
+			o.made += len(old.value) + before.fanOut()
 		}
-		if e.after = e.after[:0]; !c.removes || c.tombstone {
-			e.after = fieldEntry(e.after, x, c.key, c.value)
+		if !c.removes || c.tombstone {
+			after = fieldEntries(after, &e.after, x, c.key, c.value)
 		}
-		o.made += len(e.after)
-		moves := !bytes.Equal(e.before, e.after)
-		if moves && len(e.before) > 0 {
-			o.batch.Delete(e.before)
+		if len(after) > 0 {
+			o.made += len(after[0]) + after.fanOut()
 		}
-		if moves || old.Expire != c.header.Expire {
-			o.putFieldEntry(e.after, c.header.Expire)
+		for _, entry := range before {
+			if !after.has(entry) {
+				o.batch.Delete(entry)
+			}
+		}
+		for _, entry := range after {
+			if old.Expire != c.header.Expire || !before.has(entry) {
+				o.putFieldEntry(entry, c.header.Expire)
+			}
 		}
 	}
 }
 
 func (o *op) putFieldEntry(entry []byte, expire uint32) {
-	if len(entry) > 0 {
-		o.batch.PutHeader(entry, record.Header{Expire: expire}, nil)
-	}
+	o.batch.PutHeader(entry, record.Header{Expire: expire}, nil)
 }
 
 // maxBuildBytes ends a step of a build early. The leader plans far shorter steps, but a bulk load may fill their span
@@ -85,9 +117,11 @@ func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 			x.Next, x.Ready = bytes.Clone(stored), false
 			return false, nil
 		}
-		size += overhead + len(stored) + len(rec.value)
-		o.entries.after = fieldEntry(o.entries.after, x.Fields, stored, rec.value)
-		o.putFieldEntry(o.entries.after, rec.Expire)
+		entries := fieldEntries(make(entrySet, 0, 1), &o.entries.after, x.Fields, stored, rec.value)
+		size += overhead + len(stored) + len(rec.value) + entries.fanOut()
+		for _, entry := range entries {
+			o.putFieldEntry(entry, rec.Expire)
+		}
 		return true, nil
 	})
 }

@@ -3,6 +3,7 @@ package apply
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,8 +36,10 @@ func (r *replica) requireMirrored(x *fieldindex.Index) int {
 	eachRow(r.t, r.engine, engine.IterOptions{Upper: engine.InternalPrefix}, func(k, stored []byte) {
 		h, value, err := record.Decode(stored)
 		require.NoError(r.t, err)
-		if entry := fieldEntry(nil, x, k, value); len(entry) > 0 && r.State().Remembers(h) {
-			want[string(entry)] = h.Expire
+		for position := range x.Positions(k, value) {
+			if r.State().Remembers(h) {
+				want[string(AppendFieldEntry(nil, x.ID(), position))] = h.Expire
+			}
 		}
 	})
 	eachRow(r.t, r.engine, engine.IterOptions{Lower: prefix, Upper: key.Successor(prefix)}, func(k, stored []byte) {
@@ -116,8 +119,42 @@ func loadedIndexLog(t *testing.T) (log [][]byte) {
 
 func TestBulkLoadRebuildsFieldIndexes(t *testing.T) { require.NotEmpty(t, loadedIndexLog(t)) }
 
+// arrayLog builds an index on the elements of arrays, and then changes them with each kind of action.
+func arrayLog(t *testing.T) (log [][]byte) {
+	r, x := newReplica(t), fieldIndex(t, "", "nocase(tags[*])", "size(name)")
+	h := command.Header{Kind: command.KindWrites, StampMS: stampAt(now), Level: release.Latest}
+	run := func(entries int, writes ...kv.Write) {
+		e := entry(h, writes...)
+		r.run(e)
+		log = append(log, e)
+		require.Equal(t, entries, r.requireMirrored(x))
+	}
+	update := func(condition, actions string) *kv.Txn {
+		txn := &kv.Txn{HashKey: []byte("h"), Then: []kv.Mutation{patchOf("a", actions, mb)}}
+		txn.If = []kv.Condition{ifMatch("a", condition)}
+		require.Equal(t, release.Arrays.Level(), txn.ReleaseLevel())
+		return txn
+	}
+	require.Equal(t, release.Arrays.Level(), fieldStep(kv.IndexAdd, x).ReleaseLevel())
+	run(2, put("h", "a", `{"tags":["Ä","ä",1]}`, 0), fieldStep(kv.IndexAdd, x), fieldStep(kv.IndexBuild, x))
+	run(3, update(`exists(tags)`, `add "b" to tags, 1.0 to tags set name = if_not_exists(name, "é")`))
+	run(2, update(`tags[*] between 0 and 2 and size(name) = 1`, `remove 1 from tags`))
+	run(2, update(`tags[*] = 1`, `tags = []`))
+	run(0, update(`ends_with(nocase(name), "É")`, `tags = []`))
+	full := `{"tags":[` + strings.Repeat("0,", expr.MaxElements-1) + "1]}"
+	run(2, put("h", "a", full, 0))
+	run(2, put("h", "a", full, now+50))
+	run(1, update(`exists(tags)`, `add 2 to tags`))
+	run(2, update(`exists(tags)`, `remove 0 from tags`))
+	return log
+}
+
+func TestIndexOnElementsFollowsUpdates(t *testing.T) { require.NotEmpty(t, arrayLog(t)) }
+
 func indexLogs(t *testing.T) [][][]byte {
-	return [][][]byte{loadedIndexLog(t), indexedTwins(t, 0).log, indexedTwins(t, 1).log, indexedTwins(t, 2).log}
+	return [][][]byte{
+		loadedIndexLog(t), indexedTwins(t, 0).log, indexedTwins(t, 1).log, indexedTwins(t, 2).log, arrayLog(t),
+	}
 }
 
 func TestBuildStepEndsEarlyInASpanThatHasFilled(t *testing.T) {

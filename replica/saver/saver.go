@@ -195,7 +195,10 @@ func (t *task) run(ctx context.Context) (*backup.Shard, error) {
 		}
 		_ = fsys.Remove(filepath.Join(db.Dir, f.Name)) // to pin it no longer; release tries again
 	}
-	return &backup.Shard{Slots: db.slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Transacts: db.Transacts, Indexed: db.Indexed, Files: files}, nil
+	return &backup.Shard{
+		Slots: db.slots, Node: t.s.o.Node, UntilMS: db.UntilMS, At: db.At, Transacts: db.Transacts,
+		Indexed: db.Indexed, IndexLevel: db.IndexLevel, Files: files,
+	}, nil
 }
 
 func (t *task) release() {

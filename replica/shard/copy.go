@@ -36,7 +36,9 @@ type Copy struct {
 	Transacts bool
 	// Indexed is false only if the copy has no index of records.
 	Indexed bool
-	m       *machine
+	// IndexLevel, if Indexed, is a release level that suffices for those indexes.
+	IndexLevel int32
+	m          *machine
 }
 
 // behind is how long a copy waits for a replica to catch up. Another one may be faster.
@@ -63,12 +65,18 @@ func (p *Shard) Copy(ctx context.Context, index uint64) (*Copy, error) {
 	}
 	at := feed.Position{History: k.history, Version: k.base + applied}
 	m := p.machine
-	return &Copy{Dir: dir, UntilMS: p.ClockMS(), At: at, Transacts: m.locks.used.Load(), Indexed: applied < m.indexedBelow.Load(), m: m}, nil
+	return &Copy{
+		Dir: dir, UntilMS: p.ClockMS(), At: at, Transacts: m.locks.used.Load(),
+		Indexed: applied < m.indexedBelow.Load(), IndexLevel: m.indexLevel.Load(), m: m,
+	}, nil
 }
 
 // noteForCopies notes what a Copy says of its contents. It must be called before a checkpoint can have the state.
 func (m *machine) noteForCopies(st apply.State) {
-	if m.locks.used.Store(st.Transacts); st.Indexes.HasFields() {
+	m.locks.used.Store(st.Transacts)
+	level := st.Indexes.ReleaseLevel()
+	if level > 0 {
+		m.indexLevel.Store(max(level, m.indexLevel.Load()))
 		m.indexedBelow.Store(math.MaxUint64)
 	} else if m.indexedBelow.Load() == math.MaxUint64 {
 		m.indexedBelow.Store(st.AppliedIndex)

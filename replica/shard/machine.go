@@ -104,6 +104,8 @@ type machine struct {
 	digests     atomic.Int32 // under way
 	// indexedBelow is the first entry from which on the shard has had no index of records; see noteForCopies.
 	indexedBelow atomic.Uint64
+	// indexLevel is the highest release level that an index has needed since the replica was opened.
+	indexLevel atomic.Int32
 
 	// The state as of the last stored run. Any goroutine may read it; see publish.
 	applied   atomic.Uint64

@@ -1,0 +1,89 @@
+package expr
+
+import "fmt"
+
+// This file translates habits from SQL into the language's own tests and actions.
+
+func adviceOnFunction(name string) string {
+	switch name {
+	case "lower", "upper":
+		return `nocase(a) = "text" compares without case`
+	case "len", "length", "char_length", "array_length", "cardinality":
+		return "size(a) counts elements, members or characters"
+	case "any":
+		return `a[*] = "text" tests each element of an array`
+	case "count", "sum", "min", "max", "avg":
+		return fmt.Sprintf("%s is an aggregate, and cannot be used here", name)
+	}
+	return "there are exists, begins_with, ends_with, contains, size and nocase"
+}
+
+// isNull takes what follows "is". A missing field counts as null, but the elements of an empty array do not.
+func (p *parser) isNull(left path) node {
+	start := p.pos
+	negated := p.keyword("not")
+	if !p.keyword("null") {
+		p.expected(`"null"; other values are compared with =`)
+	}
+	n := p.test(start, opEqual, left, jsonConstant([]byte(words[kindNull])))
+	if left.wildcards() == 0 {
+		missing := p.test(start, opExists, left)
+		missing.negated = true
+		n = node{op: opOr, parts: []node{missing, n}}
+	}
+	n.negated = negated
+	return n
+}
+
+// like takes a pattern that has % only at its ends.
+func (p *parser) like(left path) node {
+	start := p.pos
+	c := p.constant()
+	if c.kind != kindText {
+		p.failAt(start, "like needs a text")
+	}
+	var text []byte
+	var openStart, openEnd, escaped bool
+	for _, b := range c.data {
+		switch {
+		case !escaped && b == '%':
+			openStart = openStart || len(text) == 0
+			openEnd = len(text) > 0
+		case openEnd, !escaped && b == '_':
+			p.failAt(start, `like takes %% only at the ends, and _ only as \\_; use begins_with, ends_with and contains`)
+			return node{}
+		case !escaped && b == '\\':
+			escaped = true
+		default:
+			text, escaped = append(text, b), false
+		}
+	}
+	if escaped {
+		p.failAt(start, "the pattern ends with a backslash")
+	}
+	o := opEqual
+	switch {
+	case openStart && openEnd:
+		o = opContains
+	case openStart && len(text) > 0:
+		o = opEndsWith
+	case openStart || openEnd:
+		o = opBeginsWith
+	}
+	return p.test(start, o, left, textConstant(text))
+}
+
+// ownSum takes the right side of "n = n + 1", and returns the amount.
+func (p *parser) ownSum(target *path) []byte {
+	start := p.pos
+	source := p.path()
+	own := source.equal(target)
+	switch {
+	case own && p.symbol("+"):
+		return p.amount(1)
+	case own && p.symbol("-"):
+		return p.amount(-1)
+	}
+	p.failAt(start, "expected a value, such as a text in quotes; of calculations there are only n += 1 and n -= 1")
+	return nil
+}
