@@ -53,7 +53,9 @@ func TestMatch(t *testing.T) {
 			`status[*] = "open"`, `exists(address[*])`, `items[*].n between 1.2 and 1.8`, `items[*].n between 2 and 1`,
 			`tags[*] != 3`, `size(total) >= 0`, `size(nothing) = 0`, `status like "op\\%"`, `ends_with(total, "5")`,
 		}},
-		{Row{Value: []byte(`[[],{ },[[1]]]`)}, []string{`size($value[1]) = 0`, `$value[*][*][*] = 1`, `size($value) = 14`}, nil},
+		{Row{Value: []byte(`[[],{ },[[1]]]`)}, []string{
+			`size($value[1]) = 0`, `$value[*][*][*] = 1`, `size($value) = 14`,
+		}, nil},
 		{Row{Value: []byte(`42`)}, []string{`$value = 42.0`, `$value = "42"`, `$value > 5`, `$value < "5"`, `$value in (42)`}, []string{`$value = "42.0"`}},
 		{Row{Value: []byte(`042`)}, []string{`$value = "042"`}, []string{`$value = 42`}},
 		{Row{Value: []byte(`true`)}, []string{`$value = true`, `$value in (1, true)`, `$value = "true"`}, []string{`$value > 0`}},

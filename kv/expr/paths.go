@@ -82,6 +82,14 @@ func Multivalued(p *Paths) int {
 	return p.multivalued
 }
 
+// FirstMultivalued returns the index of the first path with the step [*], or -1.
+func FirstMultivalued(p *Paths) int {
+	if p == nil {
+		return -1
+	}
+	return slices.IndexFunc(p.list, func(one path) bool { return one.wildcards() > 0 })
+}
+
 // CostOf returns how many passes over a value it takes to read all paths.
 func CostOf(p *Paths) (passes int) {
 	for i := range p.Len() {

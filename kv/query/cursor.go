@@ -1,60 +1,198 @@
 package query
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
-	"errors"
+	"fmt"
 	"hash/crc32"
 	"slices"
 
+	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// A cursor is the URL-safe base64 of
-//
-//	checksum u32 BE │ id of the index or 0, uvarint │ bound of the positions that are left
-//
-// The checksum also covers the table's name and the query, and so catches mistakes. It need not stop a forger: a bound only
-// narrows the query, and shards accept only an index that they could have chosen themselves.
+// This file turns the state of a Run into a Token, and back.
 
-var errCursor = errors.New("the cursor is damaged, or belongs to another query")
-
-func (r *Run) checksum(body []byte) uint32 {
-	q := &r.request
-	identity, _ := kv.AppendQuery([]byte(r.table.Name), &kv.Select{ // a Select can always be encoded
-		SortKeys: q.SortKeys, Where: q.Where, Reverse: q.Reverse, Choice: kv.Choice{Index: q.Index}, Want: kv.Want{HashKey: q.HashKey},
-	})
-	return crc32.ChecksumIEEE(append(identity, body...))
-}
-
-func (r *Run) cursorAt(bound []byte) string {
-	body := append(binary.AppendUvarint(nil, r.request.Chosen), bound...)
-	return base64.RawURLEncoding.EncodeToString(append(binary.BigEndian.AppendUint32(nil, r.checksum(body)), body...))
-}
-
-func (r *Run) cursorBehind(position []byte) string {
-	if r.request.Reverse {
-		return r.cursorAt(position)
-	}
-	return r.cursorAt(above(position))
-}
+const (
+	// A cursor keeps the progress of a shard that has examined so many records in vain. Less is cheap to repeat.
+	minProgress = 256
+	// maxProgressBytes keeps a cursor short enough for a URL.
+	maxProgressBytes = 4 << 10
+	// sortedIndex is the Token.Index of a top list, whose bound is a rank. The ids of indexes are odd.
+	sortedIndex = 2
+)
 
 // above returns the lowest position above the given one.
 func above(position []byte) []byte { return append(slices.Clip(position), 0) }
 
-func (r *Run) resume(cursor string) error {
-	b, err := base64.RawURLEncoding.DecodeString(cursor)
-	if err != nil || len(b) < crc32.Size || binary.BigEndian.Uint32(b) != r.checksum(b[crc32.Size:]) {
-		return errCursor
+// fromBound returns the positions that are left at a bound. An empty bound is the beginning.
+func fromBound(bound []byte, reverse bool) expr.Span {
+	if reverse && len(bound) > 0 {
+		return expr.Span{To: bound}
 	}
-	id, n := binary.Uvarint(b[crc32.Size:])
-	if n <= 0 {
-		return errCursor
+	return expr.Span{From: bound}
+}
+
+// boundOf is the inverse of fromBound.
+func boundOf(left expr.Span, reverse bool) []byte {
+	if reverse {
+		return left.To
 	}
-	q, bound := &r.request, b[crc32.Size+n:]
-	if q.Settled, q.Chosen, q.Positions = true, id, (expr.Span{From: bound}); q.Reverse {
-		q.Positions = expr.Span{To: bound}
+	return left.From
+}
+
+// startingAt returns a position and all that follow it.
+func startingAt(position []byte, reverse bool) expr.Span {
+	if reverse {
+		return expr.Span{To: above(position)}
+	}
+	return expr.Span{From: bytes.Clone(position)}
+}
+
+// startingBehind returns the positions that follow one.
+func startingBehind(position []byte, reverse bool) expr.Span {
+	if reverse {
+		return expr.Span{To: bytes.Clone(position)}
+	}
+	return expr.Span{From: above(position)}
+}
+
+// identify returns what has to be the same when a query goes on. Released cursors depend on its bytes.
+func (r *Run) identify() []byte {
+	q := &r.request
+	selection, _ := kv.AppendQuery([]byte(r.table.Name), &kv.Select{ // a Select can always be encoded
+		SortKeys: q.SortKeys, Where: q.Where, Reverse: q.Reverse,
+		Choice: kv.Choice{Index: q.Index}, Want: kv.Want{HashKey: q.HashKey},
+	})
+	if r.options.Parts > 1 {
+		selection = fmt.Appendf(selection, "part %d/%d", r.options.Part, r.options.Parts)
+	}
+	return append(selection, r.order.encode()...)
+}
+
+// cursor returns the text by which the query goes on. paused says that time has ended the page, rather than a record.
+func (r *Run) cursor(paused bool) string {
+	q := &r.request
+	t := Token{Table: TagOf(r.description.Number), Index: q.Chosen, Bound: r.token.Bound}
+	switch {
+	case r.ordering.has(needsSort) && r.order.paths == nil: // ranks are stored keys, so no index is needed
+		t.Index, t.Bound = 0, boundOf(r.order.ranks, q.Reverse)
+	case r.ordering.has(needsSort):
+		t.Index, t.Bound = sortedIndex, boundOf(r.order.ranks, q.Reverse)
+	case r.last != nil:
+		t.Bound = boundOf(startingBehind(r.last, q.Reverse), q.Reverse)
+	}
+	var floor []byte
+	r.Left = fromBound(t.Bound, q.Reverse)
+	if paused {
+		_, floor = r.foremost()
+		r.Left = fromBound(floor, q.Reverse)
+	}
+	if !r.extended() { // the next page may go to a server of the release before
+		return encodeLevel9Cursor(r.selection, t.Index, boundOf(r.Left, q.Reverse))
+	}
+	progress := r.encodeProgress()
+	if paused || progress != nil {
+		t.Sealed = Seal(r.description.Number, append(appendField(nil, floor), progress...))
+	}
+	return t.Encode(r.selection)
+}
+
+// encodeProgress returns the places of the streams whose work is worth keeping.
+func (r *Run) encodeProgress() (progress []byte) {
+	if !r.byIndex() || r.ordering.has(needsSort) {
+		return nil
+	}
+	for _, s := range r.streams {
+		if s.inVain < minProgress {
+			continue
+		}
+		var left expr.Span
+		if len(s.rows) > 0 {
+			left = startingAt(r.placeOf(&s.rows[0]), r.request.Reverse)
+		} else if !s.ended {
+			left = s.left
+		}
+		longer := appendField(appendFlag(progress, s.exhausted()), boundOf(left, r.request.Reverse))
+		longer = binary.AppendUvarint(longer, uint64(len(s.slots)))
+		for _, slots := range s.slots {
+			longer = appendSlots(longer, slots)
+		}
+		if len(longer) <= maxProgressBytes {
+			progress = longer
+		}
+	}
+	return progress
+}
+
+// resume takes all of a cursor that needs no knowledge of the table.
+func (r *Run) resume(text string) (err error) {
+	if r.token, err = DecodeToken(text, r.selection); err != nil {
+		r.token, err = decodeLevel9Cursor(text, r.selection)
+	}
+	q := &r.request
+	left := fromBound(r.token.Bound, q.Reverse)
+	switch {
+	case err != nil:
+		return err
+	case r.token.Index == sortedIndex && r.order != nil:
+		r.order.ranks, r.order.mustSort = left, true
+	case r.options.NoIndex && r.token.Index != 0:
+		return ErrToken
+	default:
+		q.Settled, q.Chosen = true, r.token.Index
+		q.Positions = q.Positions.And(left)
 	}
 	return nil
+}
+
+func (r *Run) checkTable() error {
+	if !r.token.Table.Admits(r.description.Number) {
+		return refuse(ErrTableChanged, "the cursor belongs to another table that had this name; begin anew")
+	}
+	return nil
+}
+
+// resumeProgress takes the rest of the cursor.
+func (r *Run) resumeProgress() error {
+	if len(r.token.Sealed) == 0 {
+		return nil
+	}
+	plain, ok := Unseal(r.description.Number, r.token.Sealed)
+	q, c := &r.request, cursor.New(plain, ErrToken)
+	q.Positions = q.Positions.And(fromBound(c.Field(), q.Reverse))
+	for c.Len() > 0 {
+		s := shardStream{ended: readFlag(&c), left: q.Positions.And(fromBound(c.Field(), q.Reverse)), inVain: minProgress}
+		for range c.Count(2) {
+			slots := readSlots(&c)
+			ok = ok && slots.Valid() && overlap(slots, q.Slots) == slots
+			s.slots = append(s.slots, slots)
+		}
+		r.progress = append(r.progress, s)
+	}
+	if !ok || !c.OK() {
+		return &Refusal{ErrInvalid, ErrToken}
+	}
+	return nil
+}
+
+// encodeLevel9Cursor returns the URL-safe base64 of
+//
+//	checksum u32 BE │ id of the index or 0, uvarint │ bound of the positions that are left
+func encodeLevel9Cursor(selection []byte, index uint64, bound []byte) string {
+	body := append(binary.AppendUvarint(nil, index), bound...)
+	head := binary.BigEndian.AppendUint32(nil, checksum(selection, body))
+	return base64.RawURLEncoding.EncodeToString(append(head, body...))
+}
+
+func decodeLevel9Cursor(text string, selection []byte) (Token, error) {
+	b, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil || len(b) < crc32.Size || binary.BigEndian.Uint32(b) != checksum(selection, b[crc32.Size:]) {
+		return Token{}, ErrToken
+	}
+	c := cursor.New(b[crc32.Size:], ErrToken)
+	t := Token{Index: c.Uint(), Bound: c.Rest()}
+	return t, c.Finish()
 }

@@ -1,8 +1,10 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -12,17 +14,22 @@ import (
 type Layout struct {
 	mu     sync.Mutex
 	bounds []uint32 // ascending
+	// turns counts the queries, which take turns in the shard that they ask first.
+	turns atomic.Uint32
 }
 
-// cut divides slots at the known bounds.
-func (l *Layout) cut(s key.Slots) (pieces []key.Slots) {
+// cut divides ranges of slots at the known bounds.
+func (l *Layout) cut(ranges []key.Slots) (pieces []key.Slots) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, _ := slices.BinarySearch(l.bounds, s.From+1); i < len(l.bounds) && l.bounds[i] < s.To; i++ {
-		pieces = append(pieces, key.Slots{From: s.From, To: l.bounds[i]})
-		s.From = l.bounds[i]
+	for _, s := range ranges {
+		for i, _ := slices.BinarySearch(l.bounds, s.From+1); i < len(l.bounds) && l.bounds[i] < s.To; i++ {
+			pieces = append(pieces, key.Slots{From: s.From, To: l.bounds[i]})
+			s.From = l.bounds[i]
+		}
+		pieces = append(pieces, s)
 	}
-	return append(pieces, s)
+	return pieces
 }
 
 // learn notes the slots of one shard.
@@ -44,3 +51,23 @@ func guessShards(s, neighbour key.Slots) (pieces []key.Slots) {
 }
 
 func widthOf(s key.Slots) uint32 { return s.To - s.From }
+
+// overlap returns the slots that are in both ranges. They are not Valid if there are none.
+func overlap(a, b key.Slots) key.Slots {
+	return key.Slots{From: max(a.From, b.From), To: min(a.To, b.To)}
+}
+
+// without returns the ranges that are left of some slots without others, which it sorts.
+func without(s key.Slots, taken []key.Slots) (left []key.Slots) {
+	slices.SortFunc(taken, func(a, b key.Slots) int { return cmp.Compare(a.From, b.From) })
+	for _, t := range taken {
+		if s.From < t.From {
+			left = append(left, key.Slots{From: s.From, To: t.From})
+		}
+		s.From = max(s.From, t.To)
+	}
+	if s.From < s.To {
+		left = append(left, s)
+	}
+	return left
+}

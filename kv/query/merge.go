@@ -1,13 +1,15 @@
 package query
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"math"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -16,147 +18,171 @@ const defaultPage = 1000
 
 // Page returns the next records in order, and the cursor behind them. The cursor is empty if no more can follow.
 func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err error) {
-	size, limit := 0, cmp.Or(r.limit, defaultPage)
-	records = make([]Record, 0, min(limit, 32))
-	cursor, err = r.merge(ctx, limit, func(rec Record) bool {
-		records, size = append(records, rec), size+len(rec.HashKey)+len(rec.SortKey)+len(rec.Value)
-		return size < maxPageBytes
+	r.limit = cmp.Or(r.limit, defaultPage)
+	if err := r.start(ctx, kv.SelectRecords); err != nil {
+		return nil, "", err
+	}
+	size := 0
+	records = make([]Record, 0, min(r.limit, 32))
+	more, err := r.inOrder(ctx, func(rec Record) bool {
+		records = append(records, rec)
+		size += len(rec.HashKey) + len(rec.SortKey) + len(rec.Value)
+		return size < r.options.MaxBytes
 	})
-	return records, cursor, err
+	if err != nil || !more {
+		return records, "", err
+	}
+	return records, r.cursor(r.wanted > 0), nil
 }
 
-// Each hands records to visit until it returns false. A scan without a limit reads several shards at once, and keeps only
-// the order within each hash key.
+// Each hands records to visit until it returns false. A scan without a limit or an order reads several shards at once,
+// and keeps only the order within each hash key.
 func (r *Run) Each(ctx context.Context, visit func(Record) bool) error {
-	if err := r.open(ctx, cmp.Or(r.limit, defaultPage)); err != nil {
+	r.timeout = 0
+	if err := r.start(ctx, kv.SelectRecords); err != nil {
 		return err
 	}
-	if r.limit == 0 && !r.byIndex() {
+	if r.limit == 0 && r.order == nil && !r.byIndex() {
 		return r.drain(ctx, visit)
 	}
-	r.patience = 0
-	_, err := r.merge(ctx, cmp.Or(r.limit, math.MaxInt), visit)
+	_, err := r.inOrder(ctx, visit)
 	return err
 }
 
 // Count returns the number of records, up to the query's limit.
 func (r *Run) Count(ctx context.Context) (int64, error) {
-	r.request.Mode = kv.SelectCount
+	if r.order != nil && r.turn == kv.TurnResumed {
+		return 0, refuse(ErrInvalid, "a count cannot go on at the cursor of a query with an order")
+	}
+	r.order = nil
+	if err := r.start(ctx, kv.SelectCount); err != nil {
+		return 0, err
+	}
 	err := r.drain(ctx, nil)
-	return min(r.count, int64(cmp.Or(r.limit, math.MaxInt))), err
+	return min(r.count, int64(r.wanted)), err
 }
 
 // Missing hands visit the records that belong into the named index and are not in it.
 func (r *Run) Missing(ctx context.Context, visit func(Record) bool) error {
-	r.request.Mode = kv.SelectMissing
+	if err := r.start(ctx, kv.SelectMissing); err != nil {
+		return err
+	}
 	return r.drain(ctx, visit)
 }
 
 // Progress returns the percentage of slots for which the named index is built. It is 100 only if the index is ready.
 func (r *Run) Progress(ctx context.Context) (int, error) {
-	r.request.Mode = kv.SelectProgress
-	err := r.drain(ctx, nil)
+	err := r.start(ctx, kv.SelectProgress)
 	return int(r.built * 100 / key.SlotCount), err
 }
 
-// drain reads all lanes side by side, without merging them. visit is nil for a mode without records.
+// drain reads all streams side by side, without merging them. visit is nil if no records are wanted.
 func (r *Run) drain(ctx context.Context, visit func(Record) bool) error {
-	err := r.open(ctx, r.limit)
-	for err == nil {
-		for _, l := range r.lanes {
-			for i := 0; i < len(l.rows) && visit != nil; i++ {
-				if rec, err := r.recordOf(&l.rows[i]); err != nil || !visit(rec) {
+	for {
+		for _, s := range r.streams {
+			for i := 0; i < len(s.rows) && visit != nil; i++ {
+				if err := r.deliver(&s.rows[i], visit); err != nil || r.wanted == 0 {
 					return err
 				}
 			}
-			l.rows = nil
+			s.rows = nil
 		}
-		lanes := r.hungryLanes()
-		if len(lanes) == 0 || r.limit > 0 && r.count >= int64(r.limit) {
-			break
+		r.separateShards() // a long read is faster on a processor for each shard
+		if visit == nil {
+			r.divideScans()
 		}
-		_, err = r.fetch(ctx, lanes, r.limit)
+		streams := r.batch(nil, (*shardStream).needsFetch)
+		counted := visit == nil && !r.reduces() && r.count >= int64(r.wanted)
+		if len(streams) == 0 || counted {
+			return nil
+		}
+		if err := r.advance(ctx, streams, nil); err != nil {
+			return err
+		}
 	}
-	return err
 }
 
-// merge hands records to visit in the order of their positions, and returns the cursor behind the last.
-func (r *Run) merge(ctx context.Context, wanted int, visit func(Record) bool) (cursor string, _ error) {
-	began := time.Now()
-	err := r.open(ctx, wanted)
-	for fetched := false; err == nil; {
-		l, at := r.foremost()
+// advance is fetch, and opens the query again if that has restarted it.
+func (r *Run) advance(ctx context.Context, streams []*shardStream, due *shardStream) error {
+	if err := r.fetch(ctx, streams, due); err != nil || r.planned {
+		return err
+	}
+	return r.open(ctx)
+}
+
+// inOrder hands visit the records that are wanted, in the order of the query, and reports whether more may follow.
+func (r *Run) inOrder(ctx context.Context, visit func(Record) bool) (more bool, err error) {
+	more, err = r.merge(ctx, visit)
+	switch {
+	case err != nil:
+		return false, err
+	case r.ordering.has(needsSort):
+	case more || !r.ordering.has(lacksMissing):
+		return more, nil
+	default:
+		var missing expr.Value
+		r.sortRest(expr.WithPrefix(missing.AppendKey(nil)))
+	}
+	return r.sorted(ctx, visit)
+}
+
+// merge hands records to visit in the order of their positions, and reports whether more may follow. It delivers none
+// if the shards have to sort.
+func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, err error) {
+	for fetched := false; err == nil && !r.ordering.has(needsSort); {
+		due, at := r.foremost()
 		switch {
-		case l == nil:
-			return "", nil
-		case len(l.rows) > 0:
-			rec, err := r.recordOf(&l.rows[0])
-			if err != nil {
-				return "", err
-			}
-			if l.rows, wanted = l.rows[1:], wanted-1; visit(rec) && wanted > 0 {
-				continue
-			}
-			if next, _ := r.foremost(); next == nil {
-				return "", nil
-			}
-			return r.cursorBehind(at), nil
-		case fetched && r.mayPauseAt(l) && r.patience > 0 && time.Since(began) > r.patience:
-			return r.cursorAt(at), nil
+		case due == nil || r.wanted == 0:
+			return due != nil, nil
+		case len(due.rows) > 0:
+			r.last = at
+			err = r.deliver(&due.rows[0], visit)
+			due.rows = due.rows[1:]
+			continue
+		case fetched && r.mayPauseAt(due) && r.timeout > 0 && time.Since(r.began) > r.timeout:
+			return true, nil
 		}
-		lanes := []*lane{l} // a scan needs no later shard before this one has ended
+		streams := []*shardStream{due} // a scan needs no later shard before this one has ended
 		if r.byIndex() {
-			lanes = r.hungryLanes()
+			streams = r.batch(streams, func(s *shardStream) bool { return s != due && s.needsFetch() && !s.oversized })
 		}
-		_, err = r.fetch(ctx, lanes, wanted)
+		err = r.advance(ctx, streams, due)
 		fetched = true
 	}
-	return "", err
+	return false, err
 }
 
-// mayPauseAt reports whether a cursor at the foremost lane is further on than the one with which the page began. In a forward
-// scan that also holds between two shards, so that a page need not wait for many small ones.
-func (r *Run) mayPauseAt(l *lane) bool { return l.asked || !r.byIndex() && !r.request.Reverse }
-
-// foremost returns the lane whose next record may come before all others, and the position or bound of that record.
-func (r *Run) foremost() (first *lane, at []byte) {
-	for _, l := range r.lanes {
-		head, ok := r.headOf(l)
-		order := bytes.Compare(head, at)
-		if r.request.Reverse {
-			order = compareEnds(at, head)
-		}
-		// After a split, a lane may have stopped at an entry of its sibling. A cursor at that bound must not repeat the record.
-		if ok && (first == nil || order < 0 || order == 0 && l.hungry() != r.request.Reverse) {
-			first, at = l, head
-		}
-	}
-	return first, at
+// mayPauseAt reports whether a cursor at the foremost stream is further on than the one with which the page began. In a
+// forward scan that also holds between two shards, so that a page need not wait for many small ones.
+func (r *Run) mayPauseAt(s *shardStream) bool {
+	return s.requests > 0 || !r.byIndex() && !r.request.Reverse
 }
 
-func (r *Run) headOf(l *lane) (head []byte, ok bool) {
-	if len(l.rows) > 0 {
-		return l.rows[0].Key, true
+// deliver hands one record to visit. From then on, the query has to stay with its index.
+func (r *Run) deliver(row *kv.Row, visit func(Record) bool) error {
+	rec, err := r.recordOf(row)
+	if err != nil {
+		return err
 	}
-	if !l.asked && !l.ended && !r.byIndex() {
-		l.left = l.left.And(spanOfSlots(l.slots))
-		l.ended = l.left.Empty()
+	r.mayChoose = false
+	r.wanted--
+	if ok := visit(rec); !ok {
+		r.wanted = 0
 	}
-	if r.request.Reverse {
-		return l.left.To, !l.ended
-	}
-	return l.left.From, !l.ended
+	return nil
 }
 
-// compareEnds orders upper bounds, of which nil is the highest.
-func compareEnds(a, b []byte) int {
-	switch {
-	case a == nil && b == nil:
-		return 0
-	case a == nil:
-		return 1
-	case b == nil:
-		return -1
+func (r *Run) recordOf(row *kv.Row) (Record, error) {
+	stored, hasFields := row.Key, r.byIndex()
+	if r.ordering.has(needsSort) {
+		hasFields = r.order.paths != nil
 	}
-	return bytes.Compare(a, b)
+	if hasFields {
+		stored = fieldindex.RecordAt(stored)
+	}
+	_, hashKey, sortKey, err := key.DecodeStored(stored)
+	if err != nil {
+		return Record{}, fmt.Errorf("%w: %w", kv.ErrWire, err)
+	}
+	return Record{slices.Clip(hashKey), slices.Clip(sortKey), row.Record}, nil
 }

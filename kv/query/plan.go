@@ -2,6 +2,7 @@ package query
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 
 	"github.com/arionkv/arion/kv"
@@ -11,108 +12,253 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
-// Plan is how a shard answers a kv.Select. It knows no storage, so that replicas and package fakekv share it.
-// It is not for concurrent use.
+// Shard is what planning needs to know of a shard's storage.
+type Shard interface {
+	// Ready reports whether an index is built.
+	Ready(id uint64) bool
+	// Probe counts the entries of an index within some spans, up to most. The id 0 stands for the stored keys.
+	Probe(id uint64, spans []expr.Span, most int) int
+}
+
+// Stream is a part of a read whose positions, without their first Skip bytes, are in the order of the query. The
+// streams of a plan are merged in that order. Select.Positions and Selected.Next lack those bytes too.
+type Stream struct {
+	Skip int
+	// Spans are in the order of the walk.
+	Spans []expr.Span
+}
+
+// Reducer takes the records of a page in place of the reply, and makes a top list or groups of them.
+type Reducer interface {
+	// Add takes a record that has passed, and copies what it keeps.
+	Add(stored []byte, r *kv.Record)
+	// Full reports that the page should end.
+	Full() bool
+	// Rows hands over the rows of the reply.
+	Rows(emit func(key []byte, r *kv.Record)) error
+}
+
+// Plan is how a shard answers a kv.Select. It knows no storage. Only Concerns and Passes are safe for concurrent use.
 type Plan struct {
 	*kv.Select
 	// Answer is filled in, except for what only the read can tell.
 	Answer kv.Selected
 	// Used is the index of the query, or nil.
 	Used *fieldindex.Index
-	// Spans hold the positions of all records that pass, in the order of the walk.
+	// Streams hold the positions of all records that pass.
+	Streams []Stream
+	// Backward is the direction of the walk.
+	Backward bool
+	// Decided says that each entry in the streams that the query Concerns is another record, and passes the filter.
+	Decided bool
+	// Reducer is nil for a page of plain records.
+	Reducer Reducer
+	// Spans is set by NewPlan.
 	Spans []expr.Span
 
 	slots    key.Slots
+	hashKeys [][]byte // to which the query is confined, if any
 	sortKeys kv.SortKeys
+	order    *order
+	fold     *fold
+	allSpans []expr.Span // ascending, and not narrowed by Positions
 	scratch  []byte
+	ownSlots bool
 }
 
-// NewPlan plans q for a shard that has q's first slot, in a table with the declared indexes. Unless Answer has an
+// PlanFor plans q for a shard that has q's first slot, in a table with the declared indexes. Unless Answer has an
 // obstacle, the caller goes on to check that the index is built.
-func NewPlan(q *kv.Select, shard key.Slots, declared []setting.Index) *Plan {
-	p := &Plan{Select: q, Answer: kv.Selected{Shard: shard}, slots: key.Slots{From: q.Slots.From, To: min(q.Slots.To, shard.To)}}
-	p.sortKeys = kv.SortKeys(expr.Span(q.SortKeys).And(q.Where.SortKeys()))
-	x := p.choose(declared)
-	if x != nil {
-		p.Used, p.Answer.Index, p.Answer.IndexID = x.Fields, x.Name, x.ID()
+func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shard) *Plan {
+	p := &Plan{
+		Select:   q,
+		Answer:   kv.Selected{Shard: slots, Extended: q.Extended()},
+		Backward: q.Reverse,
+		slots:    key.Slots{From: q.Slots.From, To: min(q.Slots.To, slots.To)},
+		hashKeys: hashKeysOf(q),
+		sortKeys: kv.SortKeys(expr.Span(q.SortKeys).And(q.Where.SortKeys())),
 	}
+	if err := p.decode(); err != nil {
+		p.Answer.Obstacle, p.Answer.Reason = kv.Unanswerable, err.Error()
+		return p
+	}
+	c := p.choose(declared, shard)
 	switch {
-	case x == nil && q.Index != "":
+	case c == nil && q.Index != "":
 		p.Answer.Obstacle = kv.NoSuchIndex
-	case q.Settled && q.Chosen != p.Answer.IndexID:
+	case q.Settled && q.Chosen != c.id():
 		p.Answer.Obstacle = kv.IndexChanged
-	case x == nil && len(q.HashKey) == 0 && !q.MayScan:
-		p.Answer.Obstacle = kv.NoIndexFits
-	case q.Mode != kv.SelectProgress:
-		p.findSpans()
+	case c == nil:
+		p.Answer.Obstacle, p.Answer.Reason = kv.NoIndexFits, p.advice(declared)
+	case q.Index != "" && q.Extended() && q.Where.NeedsMissing(c.index.Fields.Paths):
+		p.Answer.Obstacle = kv.Unanswerable
+		p.Answer.Reason = fmt.Sprintf("index %s has only records with %s, which the filter excludes; allow a scan instead",
+			q.Index, c.paths()[0])
+	default:
+		p.adopt(c)
 	}
 	return p
 }
 
-// choose returns the named index, or else the oldest of those that the filter narrows by the most paths. The records of
-// one hash key are read without an index, unless one is named.
-func (p *Plan) choose(declared []setting.Index) (best *setting.Index) {
-	most := 0
-	for i := range declared {
-		switch x := &declared[i]; {
-		case x.Name == p.Index:
-			return x
-		case p.Index != "", len(p.HashKey) > 0, p.Settled && x.ID() != p.Chosen:
-		case x.ID() == p.OlderThan:
-			return best
-		case expr.Span(p.sortKeys).Within(expr.WithPrefix(x.Fields.Prefix)):
-			if used := p.Where.Narrow(x.Fields.Paths, nil).Used; used > most {
-				best, most = x, used
-			}
+func hashKeysOf(q *kv.Select) [][]byte {
+	if len(q.HashKey) > 0 {
+		return [][]byte{q.HashKey}
+	}
+	// The limit on a filter's size keeps its constants below the limit on hash keys.
+	return q.Where.HashKeys()
+}
+
+func (p *Plan) decode() (err error) {
+	switch {
+	case p.Mode == kv.SelectFold, p.Mode == kv.SelectPlan && len(p.Fold) > 0:
+		p.fold, err = decodeFold(p.Fold)
+	case len(p.Order) > 0 && (p.Mode == kv.SelectRecords || p.Mode == kv.SelectPlan):
+		p.order, err = decodeOrder(p.Order)
+	}
+	return err
+}
+
+// adopt completes the plan for the chosen way of reading.
+func (p *Plan) adopt(c *candidate) {
+	if c.index != nil {
+		p.Used = c.index.Fields
+		p.Answer.Index, p.Answer.IndexID = c.index.Name, c.id()
+	}
+	p.Answer.Ordering = c.ordering.encode()
+	p.allSpans = c.Spans
+	switch {
+	case p.Mode == kv.SelectProgress:
+		return
+	case p.Mode == kv.SelectPlan:
+		p.Answer.Reason = p.reasonFor(c)
+		return
+	case p.Mode == kv.SelectMissing:
+		p.allSpans = p.storedSpans()
+	case p.fold != nil:
+		p.Reducer = newGrouping(p.fold)
+	case c.has(needsSort):
+		p.Reducer = newTopReducer(p)
+	}
+	p.Decided = p.ByIndex() && p.Where.DecidedBy(p.Used.Paths, &c.Narrowing)
+	p.findStreams(c.skip)
+}
+
+// findStreams makes one stream for each value that the first skip paths of the index have.
+func (p *Plan) findStreams(skip int) {
+	var last []byte
+	for _, s := range p.allSpans {
+		prefix := s.From[:expr.KeyLen(s.From, skip)]
+		s = s.And(behind(prefix, p.Positions))
+		if s.Empty() {
+			continue
+		}
+		if len(p.Streams) == 0 || !bytes.Equal(prefix, last) {
+			p.Streams, last = append(p.Streams, Stream{Skip: len(prefix)}), prefix
+		}
+		stream := &p.Streams[len(p.Streams)-1]
+		stream.Spans = append(stream.Spans, s)
+	}
+	if p.Backward {
+		for _, stream := range p.Streams {
+			slices.Reverse(stream.Spans)
 		}
 	}
-	return best
+}
+
+// behind returns the keys that consist of a prefix and a key of s.
+func behind(prefix []byte, s expr.Span) expr.Span {
+	if len(prefix) == 0 {
+		return s
+	}
+	if s.To == nil {
+		return expr.Span{From: slices.Concat(prefix, s.From), To: expr.WithPrefix(prefix).To}
+	}
+	return expr.Span{From: slices.Concat(prefix, s.From), To: slices.Concat(prefix, s.To)}
+}
+
+// storedSpans returns the ascending spans of stored keys that a read without an index covers.
+func (p *Plan) storedSpans() (spans []expr.Span) {
+	all := spanOfSlots(p.slots)
+	if p.hashKeys == nil {
+		return []expr.Span{all}
+	}
+	for _, hashKey := range p.hashKeys {
+		s := behind(key.AppendStored(nil, hashKey, nil), expr.Span(p.sortKeys)).And(all)
+		if !s.Empty() {
+			spans = append(spans, s)
+		}
+	}
+	slices.SortFunc(spans, func(a, b expr.Span) int { return bytes.Compare(a.From, b.From) })
+	return spans
+}
+
+func spanOfSlots(s key.Slots) expr.Span {
+	lower, upper := s.Bounds()
+	return expr.Span{From: lower, To: upper}
 }
 
 // ByIndex reports whether positions are those of the chosen index. Otherwise they are stored keys.
 func (p *Plan) ByIndex() bool { return p.Used != nil && p.Mode != kv.SelectMissing }
 
-func (p *Plan) findSpans() {
-	spans := []expr.Span{spanOfSlots(p.slots)}
-	if p.ByIndex() {
-		spans = p.Where.Narrow(p.Used.Paths, nil).Spans
-	} else if len(p.HashKey) > 0 {
-		all := kv.SpanOf(p.HashKey, nil)
-		s := expr.Span{From: slices.Concat(all.Lower, p.sortKeys.From), To: all.Upper}
-		if p.sortKeys.To != nil {
-			s.To = slices.Concat(all.Lower, p.sortKeys.To)
-		}
-		spans[0] = spans[0].And(s)
+// Cost returns how many passes over a value the plan takes at worst.
+func (p *Plan) Cost() int {
+	passes := p.Where.Cost() + expr.CostOf(p.Fields)
+	if p.Used != nil {
+		passes += expr.CostOf(p.Used.Paths)
 	}
-	for _, s := range spans {
-		if s = s.And(p.Positions); !s.Empty() {
-			p.Spans = append(p.Spans, s)
-		}
+	if p.order != nil {
+		passes += expr.CostOf(p.order.paths)
 	}
-	if p.Reverse {
-		slices.Reverse(p.Spans)
+	if p.fold != nil {
+		passes += expr.CostOf(p.fold.groupBy) + expr.CostOf(p.fold.arguments)
 	}
+	return passes
 }
 
-// Concerns reports whether the query is about a stored key.
+// Concerns reports whether the query is about the hash key and the sort key of a stored key.
 func (p *Plan) Concerns(stored []byte) bool {
 	slot, hashKey, sortKey, err := key.DecodeStored(stored)
-	return err == nil && p.slots.Has(slot) && p.sortKeys.Has(sortKey) && (len(p.HashKey) == 0 || bytes.Equal(hashKey, p.HashKey))
-}
-
-// PositionOf returns the position of a record, which is valid until the next call. ok is false if it has none.
-func (p *Plan) PositionOf(stored, value []byte) (position []byte, ok bool) {
-	if !p.ByIndex() {
-		return stored, true
+	if p.ownSlots && !p.slots.Has(slot) {
+		return false
 	}
-	p.scratch, ok = p.Used.AppendPosition(p.scratch[:0], stored, value)
-	return p.scratch, ok
+	_, listed := slices.BinarySearchFunc(p.hashKeys, hashKey, bytes.Compare)
+	return err == nil && p.sortKeys.Has(sortKey) && (listed || p.hashKeys == nil)
 }
 
 // Passes reports whether a record passes the filter.
 func (p *Plan) Passes(stored, value []byte) bool {
+	return p.Where == nil || p.Where.Match(rowOf(stored, value))
+}
+
+func rowOf(stored, value []byte) expr.Row {
 	_, hashKey, sortKey, _ := key.DecodeStored(stored) // Concerns has checked it
-	return p.Where.Match(expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value})
+	return expr.Row{HashKey: hashKey, SortKey: sortKey, Value: value}
+}
+
+// FoundAt reports whether a record is returned at a position. Of several positions within the query's spans that is
+// the lowest, whatever the page, so that no page needs to know what earlier pages have returned.
+func (p *Plan) FoundAt(position, stored, value []byte) bool {
+	if !p.ByIndex() {
+		return true
+	}
+	if expr.Multivalued(p.Used.Paths) > 0 {
+		return bytes.Equal(p.lowestPosition(stored, value), position)
+	}
+	var ok bool
+	p.scratch, ok = p.Used.AppendPosition(p.scratch[:0], stored, value)
+	return ok && bytes.Equal(p.scratch, position)
+}
+
+func (p *Plan) lowestPosition(stored, value []byte) []byte {
+	spans := p.allSpans
+	for position := range p.Used.Positions(stored, value) {
+		for len(spans) > 0 && compareEnds(spans[0].To, position) <= 0 {
+			spans = spans[1:]
+		}
+		if len(spans) > 0 && spans[0].Has(position) {
+			return position
+		}
+	}
+	return nil
 }
 
 // Shown returns what is returned of a value, which is valid until the next call.
@@ -125,9 +271,4 @@ func (p *Plan) Shown(value []byte) []byte {
 	}
 	p.scratch = p.Fields.Project(p.scratch[:0], value)
 	return p.scratch
-}
-
-func spanOfSlots(s key.Slots) expr.Span {
-	lower, upper := s.Bounds()
-	return expr.Span{From: lower, To: upper}
 }

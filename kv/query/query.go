@@ -5,12 +5,9 @@ package query
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/kv/key"
 )
 
 // Query selects records. All of its conditions must hold.
@@ -36,9 +33,16 @@ type Query struct {
 	Limit int
 	// Cursor continues behind an earlier page of the same query. Limit, Fields and NoValue may differ.
 	Cursor string
-	// Patience, unless 0, ends a page after about that time even if it is short or empty. Its cursor may then contain
-	// the keys and indexed fields of a record that did not pass the filter.
+	// Patience, unless 0, ends a page after about that time even if it is short or empty. It does not apply to an order
+	// that no index gives. Before release level 10, the cursor of such a page may contain the keys and indexed fields of
+	// a record that did not pass the filter.
 	Patience time.Duration
+	// OrderBy has paths, each of which may end in " desc". Reverse turns all of them round. Missing fields sort lowest.
+	// Groups are ordered by paths of GroupBy, or by aggregates.
+	OrderBy []string
+	// GroupBy has the paths whose values tell groups apart. Aggregates are computed for each group: count(*), or count,
+	// sum, min, max or avg of a path.
+	GroupBy, Aggregates []string
 }
 
 // The reasons for which a query is refused.
@@ -47,6 +51,9 @@ var (
 	ErrNoIndex       = errors.New("no index for the query")
 	ErrIndexNotReady = errors.New("index not ready")
 	ErrHidden        = errors.New("too many hidden records")
+	ErrNeedsUpgrade  = errors.New("the query needs a later release level")
+	ErrTooLarge      = errors.New("result too large")
+	ErrTableChanged  = errors.New("the cursor is of another table")
 )
 
 // Refusal is an error that matches its Reason.
@@ -61,33 +68,6 @@ func refuse(reason error, format string, args ...any) error {
 	return &Refusal{reason, fmt.Errorf(format, args...)}
 }
 
-// compile returns the request to all shards, which shares no memory with q.
-func compile(q *Query) (s kv.Select, err error) {
-	s = kv.Select{
-		Slots: key.AllSlots, Reverse: q.Reverse, Choice: kv.Choice{Index: q.Index, MayScan: q.Scan},
-		Want: kv.Want{HashKey: slices.Clone(q.HashKey), NoValues: q.NoValue},
-	}
-	switch {
-	case q.Limit < 0:
-		return s, fmt.Errorf("the limit %d is negative", q.Limit)
-	case len(q.HashKey) > key.MaxHashKeyLen:
-		return s, fmt.Errorf("hash key of %d bytes; the limit is %d", len(q.HashKey), key.MaxHashKeyLen)
-	case q.HashKey != nil && len(q.HashKey) == 0: // a missing id must not turn into a query on everybody's records
-		return s, errors.New("the hash key is empty; leave it out to query the whole table")
-	case q.HashKey != nil:
-		s.Slots = kv.SpanOf(q.HashKey, nil).Slots()
-	}
-	bounds := expr.Span{From: slices.Clone(q.SortKeyFrom), To: append([]byte(nil), q.SortKeyBelow...)}
-	s.SortKeys = kv.SortKeys(bounds.And(expr.WithPrefix(slices.Clone(q.SortKeyPrefix))))
-	if q.Where != "" || len(q.Args) > 0 {
-		s.Where, err = expr.ParseFilter(q.Where, q.Args...)
-	}
-	if err == nil && len(q.Fields) > 0 {
-		s.Fields, err = expr.ParsePaths(q.Fields...)
-	}
-	return s, err
-}
-
 // refusalOf explains the obstacle in a shard's answer.
 func refusalOf(q *kv.Select, a *kv.Selected) error {
 	switch a.Obstacle {
@@ -95,7 +75,15 @@ func refusalOf(q *kv.Select, a *kv.Selected) error {
 		return nil
 	case kv.NoSuchIndex:
 		return refuse(ErrNoIndex, "the table has no index %.80q", q.Index)
+	case kv.Unanswerable:
+		if a.Reason == errTooManyGroups.Error() {
+			return &Refusal{ErrTooLarge, errTooManyGroups}
+		}
+		return refuse(ErrInvalid, "%s", a.Reason)
 	case kv.NoIndexFits:
+		if a.Reason != "" {
+			return refuse(ErrNoIndex, "no index fits the filter; %s", a.Reason)
+		}
 		return refuse(ErrNoIndex, "no index fits the filter: name a hash key, create an index, or allow a scan of the whole table")
 	case kv.IndexChanged:
 		return refuse(ErrNoIndex, "the index of the earlier pages has been dropped or replaced; begin the query anew")

@@ -4,23 +4,22 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
-	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 )
 
 const (
 	// maxCalls bounds the shards that are asked at once by an index, and maxScans those that are scanned at once.
 	maxCalls = 64
 	maxScans = 8
-	// maxPageBytes bounds the records of a page, and also those that wait to be merged, beside one record for each shard.
+	// maxPageBytes bounds the records of a page, unless Options.MaxBytes does.
 	maxPageBytes = 16 << 20
 )
 
@@ -30,12 +29,30 @@ type Table struct {
 	Layout *Layout
 	// Ask takes a request to the shard of its first slot. It is called concurrently, and its results must stay valid.
 	Ask func(context.Context, *kv.Select) (Answer, error)
+	// Describe is called before Ask, whose calls must all go to one table. nil stands for level 9 and no number.
+	Describe func(context.Context) (Description, error)
+	// Refresh, unless nil, is called before a query is refused for its Description, which may be stale.
+	Refresh func(context.Context)
+	// ServerOf, unless nil, names the server that is believed to lead the shard of a slot, or returns "".
+	ServerOf func(slot uint16) string
+	// DropsHints says that Ask keeps kv.Hints from servers that do not know them, so it is told the Turn at any level.
+	DropsHints bool
+}
+
+// Description is what a Run has to know before it asks.
+type Description struct {
+	// Number is the table's random number, or 0 if it is not known.
+	Number int64
+	// Level is the cluster's release level.
+	Level int32
 }
 
 // Answer is one shard's page.
 type Answer struct {
 	kv.Selected
 	Rows []kv.Row
+	// Table is the number of the table that has answered, or 0 if that is the described one.
+	Table int64
 }
 
 // Check returns the error of an answer to q that has an obstacle, or comes from the wrong shard.
@@ -74,162 +91,103 @@ type Run struct {
 	Index    string
 	Examined int64
 
-	table    Table
-	request  kv.Select
-	limit    int
-	patience time.Duration
-	lanes    []*lane
+	// Left is the positions behind a Page that has a cursor. They may tell of a record that the filter excludes.
+	Left expr.Span
+
+	// What is asked; see compile.go.
+	table      Table
+	options    Options
+	request    kv.Select
+	where      *expr.Filter // without the options' tests of keys
+	testsKeys  bool         // the servers cannot test those exactly
+	hashSlots  []uint16     // of the hash keys to which the query is confined, if any
+	order      *order
+	fold       *fold
+	aggregates int // of the fold that are returned
+	groupOrder []groupTerm
+	limit      int
+	timeout    time.Duration
+
+	// Where the query goes on; see cursor.go.
+	description Description
+	selection   []byte
+	token       Token
+	progress    []shardStream
+	last        []byte // the place of the last record that was merged
+
+	// The choice of index; see fetch.go.
+	planned   bool // a shard has answered with its plan
+	ordering  ordering
+	reason    string
+	mayChoose bool      // another index would do as well
+	refusals  []uint64  // the indexes that some shard has lacked
+	refusedBy key.Slots // the last of those shards
+	notReady  error     // of an index that was passed over
+
+	// What has been read.
+	began    time.Time
+	turn     kv.Turn // of the next request
+	wanted   int     // records that are still to be delivered
+	streams  []*shardStream
+	top      topList
+	grouping *grouping
 	count    int64
-	built    uint32 // slots
-	notReady error  // of an index that was passed over
+	built    uint32             // slots
+	shards   map[key.Slots]bool // that have answered, for Explain
 }
 
-// lane is some slots that are believed to lie in one shard.
-type lane struct {
-	slots key.Slots
-	rows  []kv.Row  // that have not been delivered
-	left  expr.Span // the positions behind them
-	asked bool
-	ended bool // nothing is left
-}
-
-func (l *lane) hungry() bool { return len(l.rows) == 0 && !l.ended }
-
-// New checks a query, and keeps none of its memory. The error is a Refusal.
-func New(t Table, q Query) (*Run, error) {
-	request, err := compile(&q)
-	r := &Run{table: t, request: request, limit: q.Limit, patience: q.Patience}
-	if err == nil && q.Cursor != "" {
-		err = r.resume(q.Cursor)
+// start completes the request for a mode and for the cluster's level, and opens the query.
+func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
+	q := &r.request
+	q.Mode, r.began = mode, time.Now()
+	r.wanted = cmp.Or(r.limit, math.MaxInt)
+	r.mayChoose = q.Index == "" && !q.Settled
+	if r.fold != nil {
+		if mode != kv.SelectFold && mode != kv.SelectPlan {
+			return refuse(ErrInvalid, "a query with groups or aggregates returns no records")
+		}
+		q.Fold, r.wanted = r.fold.encode(), math.MaxInt
+	}
+	err := r.describe(ctx)
+	if r.table.Refresh != nil && (errors.Is(err, ErrTableChanged) || errors.Is(err, ErrNeedsUpgrade)) {
+		r.table.Refresh(ctx)
+		err = r.describe(ctx)
 	}
 	if err != nil {
-		return nil, &Refusal{ErrInvalid, err}
+		return err
+	}
+	if err := r.resumeProgress(); err != nil {
+		return err
+	}
+	switch {
+	case !r.extended():
+		if err := r.fitLevel9(); err != nil {
+			return err
+		}
+	case len(q.HashKey) > 0 && q.Where != nil && r.mayChoose && r.order == nil && r.fold == nil && mode != kv.SelectCount:
+		r.order = new(order) // lets the shard find a few records by an index, and sort them by their keys
 	}
 	r.restart()
-	return r, nil
+	return r.open(ctx)
 }
 
-func (r *Run) restart() {
-	r.lanes, r.count = nil, 0
-	r.addLanes(r.table.Layout.cut(r.request.Slots), r.request.Positions)
-}
-
-func (r *Run) addLanes(pieces []key.Slots, left expr.Span) {
-	for _, slots := range pieces {
-		r.lanes = append(r.lanes, &lane{slots: slots, left: left})
+// describe learns the table's number and the cluster's level, and checks the query against them.
+func (r *Run) describe(ctx context.Context) (err error) {
+	if r.table.Describe != nil {
+		if r.description, err = r.table.Describe(ctx); err != nil {
+			return err
+		}
 	}
+	return cmp.Or(r.checkTable(), r.checkLevel())
 }
+
+// extended reports whether all servers know the extended form of a kv.Select.
+func (r *Run) extended() bool { return release.Scans.In(r.description.Level) }
 
 // byIndex reports whether positions are known to be those of an index.
 func (r *Run) byIndex() bool {
 	return (r.request.Index != "" || r.request.Chosen != 0) && r.request.Mode != kv.SelectMissing
 }
 
-// hungryLanes returns lanes that can be asked together.
-func (r *Run) hungryLanes() (lanes []*lane) {
-	most := maxScans
-	if r.byIndex() {
-		most = maxCalls
-	}
-	for _, l := range r.lanes {
-		if l.hungry() && len(lanes) < most {
-			lanes = append(lanes, l)
-		}
-	}
-	return lanes
-}
-
-// open lets the first shard choose the index, and has each shard confirm that it is built. An index that nobody has named is
-// passed over while it is being built, so that creating an index fails no query that worked before.
-func (r *Run) open(ctx context.Context, wanted int) error {
-	free := r.request.Index == "" && !r.request.Settled
-	for {
-		var lanes []*lane
-		for _, l := range r.lanes {
-			if !l.asked && (r.byIndex() && len(lanes) < maxCalls || !r.request.Settled && len(lanes) == 0) {
-				lanes = append(lanes, l)
-			}
-		}
-		if len(lanes) == 0 {
-			return nil
-		}
-		refused, err := r.fetch(ctx, lanes, wanted)
-		switch {
-		case err == nil:
-		case free && refused.Obstacle == kv.IndexNotReady && refused.IndexID != r.request.OlderThan:
-			r.request.Choice, r.notReady = kv.Choice{MayScan: r.request.MayScan, OlderThan: refused.IndexID}, err
-			r.restart()
-		case refused.Obstacle == kv.NoIndexFits:
-			return cmp.Or(r.notReady, err)
-		default:
-			return err
-		}
-	}
-}
-
-// fetch asks for the next page of some lanes at once, when so many more records are wanted of all lanes; 0 is no limit.
-// refused is the answer that has caused the error, if any.
-func (r *Run) fetch(ctx context.Context, lanes []*lane, wanted int) (refused kv.Selected, _ error) {
-	answers, errs := make([]Answer, len(lanes)), make([]error, len(lanes))
-	ask := func(i int) {
-		q, l := r.request, lanes[i]
-		q.Slots, q.Positions, q.MaxRows, q.MaxBytes = l.slots, l.left, r.shareOf(l, wanted), maxPageBytes/len(r.lanes)
-		answers[i], errs[i] = r.table.Ask(ctx, &q)
-	}
-	var others sync.WaitGroup
-	for i := 1; i < len(lanes); i++ {
-		others.Go(func() { ask(i) })
-	}
-	ask(0)
-	others.Wait()
-	for i, l := range lanes {
-		if errs[i] != nil {
-			return refused, errs[i]
-		}
-		if err := r.take(l, &answers[i]); err != nil {
-			return answers[i].Selected, err
-		}
-	}
-	return refused, nil
-}
-
-// shareOf returns the number of records to ask of a lane. Hashing spreads the records of an index evenly, so the first
-// request is for the expected number and one standard deviation. Few lanes need a second request.
-func (r *Run) shareOf(l *lane, wanted int) int {
-	if l.asked || !r.byIndex() {
-		return wanted
-	}
-	expected := float64(wanted) * float64(widthOf(l.slots)) / float64(widthOf(r.request.Slots))
-	return min(wanted, int(min(math.Ceil(expected+math.Sqrt(expected)), math.MaxInt32)))
-}
-
-// take moves a lane on by its answer. Slots that the shard does not have become new lanes.
-func (r *Run) take(l *lane, a *Answer) error {
-	q, asked := &r.request, r.request
-	asked.Slots = l.slots
-	if err := a.Check(&asked); err != nil {
-		return err
-	}
-	q.Settled, q.Chosen, r.Index = true, a.IndexID, a.Index
-	r.table.Layout.learn(a.Shard)
-	if a.Shard.To < l.slots.To {
-		r.addLanes(guessShards(key.Slots{From: a.Shard.To, To: l.slots.To}, a.Shard), l.left)
-		l.slots.To = a.Shard.To
-	}
-	r.Examined, r.count = r.Examined+int64(a.Examined), r.count+int64(a.Count)
-	r.built += min(max(a.Built, l.slots.From), l.slots.To) - l.slots.From
-	l.rows, l.asked, l.ended, l.left = a.Rows, true, len(a.Next) == 0, a.Left(l.left, q.Reverse)
-	return nil
-}
-
-func (r *Run) recordOf(row *kv.Row) (Record, error) {
-	stored := row.Key
-	if r.byIndex() {
-		stored = fieldindex.RecordAt(stored)
-	}
-	_, hashKey, sortKey, err := key.DecodeStored(stored)
-	if err != nil {
-		return Record{}, fmt.Errorf("%w: %w", kv.ErrWire, err)
-	}
-	return Record{slices.Clip(hashKey), slices.Clip(sortKey), row.Record}, nil
-}
+// reduces reports whether the shards are known to answer with the rows of a Reducer.
+func (r *Run) reduces() bool { return r.fold != nil || r.ordering.has(needsSort) }

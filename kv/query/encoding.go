@@ -1,0 +1,55 @@
+package query
+
+import (
+	"encoding/binary"
+
+	"github.com/arionkv/arion/internal/cursor"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// These are the parts of encoded orders, folds and tokens. See docs/formats/queries.md.
+
+func appendField(dst, b []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
+}
+
+func appendFlag(dst []byte, flag bool) []byte {
+	if flag {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
+func readFlag(c *cursor.Cursor) bool { return c.UpTo(1) == 1 }
+
+// appendSpan writes an end of no bytes for no end. No position or rank is empty.
+func appendSpan(dst []byte, s expr.Span) []byte { return appendField(appendField(dst, s.From), s.To) }
+
+func readSpan(c *cursor.Cursor) expr.Span {
+	return expr.Span{From: c.Field(), To: append([]byte(nil), c.Field()...)}
+}
+
+func appendSlots(dst []byte, s key.Slots) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(dst, uint64(s.From)), uint64(s.To))
+}
+
+func readSlots(c *cursor.Cursor) key.Slots {
+	return key.Slots{From: uint32(c.UpTo(key.SlotCount)), To: uint32(c.UpTo(key.SlotCount))}
+}
+
+func readPaths(c *cursor.Cursor, most int) *expr.Paths {
+	paths, err := expr.DecodePaths(c.Field())
+	if err != nil || paths.Len() > most {
+		c.Fail("paths")
+	}
+	return paths
+}
+
+func readValue(c *cursor.Cursor) expr.Value {
+	v, ok := expr.DecodeValue(c.Field())
+	if !ok {
+		c.Fail("value")
+	}
+	return v
+}

@@ -1,0 +1,103 @@
+package query
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/setting"
+)
+
+// Explanation says how a query would be read.
+type Explanation struct {
+	// Index is empty for a read without one.
+	Index string
+	// Reason says why, and Order how the records get their order. Both are for people, and their words may change.
+	Reason, Order string
+	// Shards is the number of shards that the query asks.
+	Shards int
+}
+
+// Explain has the shards plan the query. It reads no records.
+func (r *Run) Explain(ctx context.Context) (Explanation, error) {
+	r.shards = map[key.Slots]bool{}
+	if err := r.start(ctx, kv.SelectPlan); err != nil {
+		return Explanation{}, err
+	}
+	if err := r.drain(ctx, nil); err != nil {
+		return Explanation{}, err
+	}
+	return Explanation{Index: r.Index, Reason: r.reason, Order: r.describeOrder(), Shards: len(r.shards)}, nil
+}
+
+func (r *Run) describeOrder() string {
+	switch {
+	case r.fold != nil:
+		return "the shards fold their records, and the groups are sorted at the end"
+	case r.ordering.has(needsSort):
+		return "the shards read every match, and keep the best"
+	case r.ordering.has(lacksMissing):
+		return "from the index; a scan then finds the records that lack its field, if more are wanted"
+	case r.ordering.skip > 0:
+		return "from the index, merged across the values of its leading fields"
+	case r.byIndex():
+		return "from the index"
+	case len(r.hashSlots) == 1:
+		return "by sort key"
+	}
+	return "by sort key within each hash key; hash keys come in no useful order"
+}
+
+// reasonFor tells no numbers of a probe, since those include records that the caller may not see.
+func (p *Plan) reasonFor(c *candidate) string {
+	switch {
+	case c.index == nil && p.hashKeys != nil:
+		return "only the records of the named hash keys are read"
+	case c.index == nil:
+		return "no index that is ready fits, so every record is read"
+	case p.Index != "":
+		return "the query names the index; " + c.describe()
+	case c.displaced == nil:
+		return c.describe()
+	case c.displaced.index == nil:
+		return c.describe() + "; a probe found fewer entries than the hash key has records"
+	}
+	return c.describe() + "; a probe found fewer entries than in " + c.displaced.index.Name
+}
+
+func (c *candidate) describe() string {
+	var parts []string
+	paths := c.paths()
+	for i := range c.Equal {
+		parts = append(parts, "equality on "+paths[i])
+	}
+	if c.Ranged {
+		parts = append(parts, "a range of "+paths[len(c.Equal)])
+	}
+	switch {
+	case parts != nil:
+		return "it is narrowed by " + strings.Join(parts, " and ")
+	case c.Used > 0:
+		return "it is not narrowed: every record that has " + paths[0] + " may be examined"
+	}
+	return "it is not narrowed, and only gives the order"
+}
+
+// advice says how a query that no index fits could use one, or is empty.
+func (p *Plan) advice(declared []setting.Index) string {
+	for i := range declared {
+		x := &declared[i]
+		c := p.indexCandidate(x)
+		first := c.paths()[0]
+		switch {
+		case p.fits(c) && !p.covers(x):
+			return fmt.Sprintf("index %s would fit, if the query had its prefix of sort keys, %q", x.Name, x.Fields.Prefix)
+		case c.has(lacksMissing) && !c.has(needsSort) && p.covers(x):
+			return fmt.Sprintf("index %s has the order, but only the records with %s: add exists(%[2]s) to the filter",
+				x.Name, first)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,225 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/fieldindex"
+)
+
+// open sends the requests that precede all records. The first goes alone: it has a shard choose the index, and a
+// throttle may refuse it. Then each shard confirms that it has built that index.
+func (r *Run) open(ctx context.Context) error {
+	for {
+		streams := r.batch(nil, (*shardStream).unasked)
+		settled := r.request.Settled || r.request.Index != ""
+		switch {
+		case len(streams) == 0:
+			return nil
+		case !r.planned && (!settled || r.order != nil || r.turn == kv.TurnFirst && r.sendsTurns()):
+			streams = []*shardStream{r.firstToAsk(streams)}
+		case !r.byIndex():
+			return nil
+		}
+		if err := r.fetch(ctx, streams, nil); err != nil {
+			return err
+		}
+	}
+}
+
+// firstToAsk picks the stream for the first request. Queries take turns where they can, since each server has its share
+// of a throttle.
+func (r *Run) firstToAsk(unasked []*shardStream) *shardStream {
+	for _, s := range r.streams {
+		if len(r.refusals) > 0 && slices.Contains(s.slots, r.refusedBy) {
+			i := slices.Index(s.slots, r.refusedBy)
+			s.slots[0], s.slots[i] = s.slots[i], s.slots[0]
+			return s
+		}
+	}
+	switch {
+	case r.byIndex() || !r.request.MayScan || r.request.Mode != kv.SelectRecords:
+		return unasked[r.table.Layout.turns.Add(1)%uint32(len(unasked))]
+	case r.request.Reverse: // a scan needs its shards in order
+		return r.streams[len(r.streams)-1]
+	}
+	return unasked[0]
+}
+
+func (r *Run) sendsTurns() bool { return r.extended() || r.table.DropsHints }
+
+// fetch asks for the next page of some streams at once. due, unless nil, is the one whose next record is needed
+// whatever its size. If the query turns to another index, fetch restarts it, and r.planned is false.
+func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStream) error {
+	requests := r.requestsFor(streams, due)
+	answers, errs := make([]Answer, len(streams)), make([]error, len(streams))
+	ask := func(i int) {
+		q := requests[i] // Ask may change its copy
+		answers[i], errs[i] = r.table.Ask(ctx, &q)
+	}
+	var others sync.WaitGroup
+	for i := 1; i < len(streams); i++ {
+		others.Go(func() { ask(i) })
+	}
+	ask(0)
+	others.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return err
+	}
+	for i := range answers {
+		r.Examined += int64(answers[i].Examined)
+	}
+	for i, s := range streams {
+		a := &answers[i]
+		r.description.Number = cmp.Or(a.Table, r.description.Number)
+		if err := r.checkTable(); err != nil {
+			return err
+		}
+		if err := a.Check(&requests[i]); err != nil {
+			return r.chooseAgain(&requests[i], a, err)
+		}
+		if r.planned && a.IndexID != r.request.Chosen {
+			return r.overrule(a)
+		}
+		if !r.planned {
+			r.settle(a)
+		}
+		if err := r.take(s, a); err != nil {
+			return err
+		}
+	}
+	if !r.byIndex() {
+		r.separateShards()
+	}
+	return nil
+}
+
+func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select {
+	var width uint32 // of the streams that hold memory, or may come to
+	for _, s := range r.streams {
+		if !s.exhausted() {
+			width += s.width()
+		}
+	}
+	if r.order != nil {
+		o := *r.order
+		o.keep, o.ranks = r.top.maxRows+1, r.top.ranks // one more shows whether a cursor is needed
+		r.request.Order = o.encode()
+	}
+	requests := make([]kv.Select, len(streams))
+	for i, s := range streams {
+		q := r.request
+		q.Slots, q.Also = s.slots[0], s.slots[1:]
+		q.Positions = s.left
+		q.MaxRows, q.MaxBytes = r.wanted, max(r.options.MaxBytes/len(streams), 1)
+		if (r.byIndex() || !q.Settled) && !r.reduces() && s.width() < width {
+			share := float64(s.width()) / float64(width)
+			q.MaxRows = s.shareOf(r.wanted, share)
+			q.MaxBytes = max(int(share*float64(r.options.MaxBytes)), 1)
+			q.Strict = r.extended() && s != due && q.Mode == kv.SelectRecords
+		}
+		if q.MaxRows > math.MaxInt32/2 {
+			q.MaxRows = 0
+		}
+		if r.ordering.has(tentative) && r.mayChoose && r.byIndex() && s.requests == 0 {
+			q.Settled, q.Chosen = false, 0
+		}
+		if r.sendsTurns() {
+			q.Turn, r.turn = r.turn, kv.TurnFurther
+		}
+		requests[i] = q
+	}
+	return requests
+}
+
+// shareOf returns the number of records to ask for. Hashing spreads the records of an index evenly, so the first
+// request is for the expected number and one standard deviation. Each further one is for twice as many.
+func (s *shardStream) shareOf(wanted int, share float64) int {
+	expected := float64(wanted) * share
+	return min(wanted, int(min(math.Ceil(math.Ldexp(expected+math.Sqrt(expected), s.requests)), math.MaxInt32)))
+}
+
+// settle adopts the plan of the first answer.
+func (r *Run) settle(a *Answer) {
+	if !r.request.Settled || r.reason == "" {
+		r.reason = a.Reason
+	}
+	r.request.Settled, r.request.Chosen = true, a.IndexID
+	r.Index, r.planned = a.Index, true
+	r.ordering = decodeOrdering(a.Ordering)
+	if r.order == nil {
+		r.ordering.flags &= tentative
+	}
+}
+
+// overrule turns from a tentative choice to the choice of a shard that knows better.
+func (r *Run) overrule(a *Answer) error {
+	if !r.mayChoose { // the name stands for two indexes
+		return refusalOf(&r.request, &kv.Selected{Obstacle: kv.IndexChanged})
+	}
+	r.request.Chosen, r.reason = a.IndexID, a.Reason
+	r.restart()
+	return nil
+}
+
+// maxRefusals lets each index be refused twice.
+const maxRefusals = 2 * fieldindex.MaxPerTable
+
+// chooseAgain restarts a query whose index a shard lacks, or else returns err. Creating or dropping an index thus fails
+// no query that has another way. The shard that has refused chooses next. If an index is refused again, only older ones
+// are left.
+func (r *Run) chooseAgain(q *kv.Select, a *Answer, err error) error {
+	if a.Obstacle == kv.NoIndexFits {
+		return cmp.Or(r.notReady, err)
+	}
+	if !r.mayChoose || len(r.refusals) == maxRefusals || a.Obstacle != kv.IndexNotReady && a.Obstacle != kv.IndexChanged {
+		return err
+	}
+	if a.Obstacle == kv.IndexNotReady {
+		r.notReady = err
+	}
+	id := cmp.Or(q.Chosen, a.IndexID)
+	if slices.Contains(r.refusals, id) {
+		r.request.OlderThan = id
+	}
+	r.refusals, r.refusedBy = append(r.refusals, id), q.Slots
+	r.request.Settled, r.request.Chosen = false, 0
+	r.restart()
+	return nil
+}
+
+// take moves a stream on by its answer.
+func (r *Run) take(s *shardStream, a *Answer) error {
+	r.keepServed(s, a)
+	if r.testsKeys {
+		a.Rows = slices.DeleteFunc(a.Rows, r.failsKeyTests)
+		a.Count = len(a.Rows)
+	}
+	r.count += int64(a.Count)
+	r.built += min(max(a.Built, s.slots[0].From), s.slots[0].To) - s.slots[0].From
+	s.requests++
+	s.inVain += max(a.Examined-a.Count, 0)
+	s.ended, s.left = len(a.Next) == 0, a.Left(s.left, r.request.Reverse)
+	s.oversized = len(a.Rows) == 0 && a.Stop == kv.StopAtBytes
+	if !r.reduces() {
+		s.rows = a.Rows
+		return nil
+	}
+	for i := range a.Rows {
+		if r.fold == nil {
+			r.top.add(a.Rows[i])
+		} else if err := r.grouping.mergeRow(&a.Rows[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Run) failsKeyTests(row kv.Row) bool {
+	rec, err := r.recordOf(&row) // deliver reports the error
+	return err == nil && (!r.options.HashKeys.Passes(rec.HashKey) || !r.options.SortKeys.Passes(rec.SortKey))
+}

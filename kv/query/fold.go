@@ -1,0 +1,301 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/arionkv/arion/internal/cursor"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+)
+
+// The limits of a query with aggregates.
+const (
+	MaxGroupPaths = 4
+	MaxAggregates = 16
+	MaxGroups     = 10_000
+	// maxGroupBytes bounds the keys and values of all groups.
+	maxGroupBytes = 16 << 20
+)
+
+var errTooManyGroups = fmt.Errorf("the result exceeds %d groups or %d MiB; narrow the filter, or group by fewer values",
+	MaxGroups, maxGroupBytes>>20)
+
+// The functions of aggregates. The numbers are on the wire.
+const (
+	countRecords = iota // count(*), which has no argument
+	countValues
+	sumOfValues
+	leastValue
+	greatestValue
+	meanOfValues
+)
+
+var functionByName = map[string]byte{
+	"count": countValues, "sum": sumOfValues, "min": leastValue, "max": greatestValue, "avg": meanOfValues,
+}
+
+// fold is the groups and aggregates of a query, as kv.Select.Fold carries them.
+type fold struct {
+	groupBy   *expr.Paths
+	functions []byte
+	arguments *expr.Paths // of the functions that have one
+}
+
+func (f *fold) check() error {
+	switch {
+	case f.groupBy.Len() > MaxGroupPaths:
+		return fmt.Errorf("a query can group by %d paths", MaxGroupPaths)
+	case expr.Multivalued(f.groupBy) > 1:
+		return errors.New("only one of the paths to group by can have [*]")
+	case len(f.functions) > MaxAggregates:
+		return fmt.Errorf("a query can have %d aggregates", MaxAggregates)
+	}
+	return nil
+}
+
+func (f *fold) encode() []byte {
+	return appendField(appendField(appendField(nil, f.groupBy.Encoded()), f.functions), f.arguments.Encoded())
+}
+
+func decodeFold(b []byte) (*fold, error) {
+	c := cursor.New(b, kv.ErrWire)
+	f := &fold{groupBy: readPaths(&c, MaxGroupPaths), functions: c.Field(), arguments: readPaths(&c, MaxAggregates)}
+	unknown := slices.ContainsFunc(f.functions, func(function byte) bool { return function > meanOfValues })
+	if unknown || f.arguments.Len() != len(f.functions)-bytes.Count(f.functions, []byte{countRecords}) {
+		c.Fail("aggregates")
+	}
+	return f, cmp.Or(c.Finish(), f.check())
+}
+
+// accumulator is one aggregate of one group, over some of its records.
+type accumulator struct {
+	function       byte
+	count, skipped int64
+	sum            expr.Sum
+	best           expr.Value
+}
+
+func (a *accumulator) sums() bool { return a.function == sumOfValues || a.function == meanOfValues }
+
+func (a *accumulator) compares() bool { return a.function == leastValue || a.function == greatestValue }
+
+func (a *accumulator) size() int { return a.sum.Len() + a.best.Len() }
+
+// add takes one value. It returns true, for expr.Document.Each.
+func (a *accumulator) add(v expr.Value) bool {
+	switch {
+	case v.IsNull():
+	case a.compares():
+		a.offer(v, 1)
+	case !a.sums():
+		a.count++
+	default:
+		if ok := a.sum.Add(v); ok {
+			a.count++
+		} else {
+			a.skipped++
+		}
+	}
+	return true
+}
+
+// offer takes the best of so many values. Texts count only where there is no number, or else a stray "n/a" would be the
+// greatest of all prices.
+func (a *accumulator) offer(v expr.Value, count int64) {
+	if !v.IsNumber() && (!v.IsText() || a.best.IsNumber()) {
+		a.skipped += count
+		return
+	}
+	if v.IsNumber() && a.best.IsText() {
+		a.skipped += a.count
+		a.count = 0
+	}
+	order := v.Compare(a.best)
+	if a.count == 0 || order < 0 && a.function == leastValue || order > 0 && a.function == greatestValue {
+		a.best = v.Clone()
+	}
+	a.count += count
+}
+
+// merge takes the state of another accumulator, and reports whether it is valid.
+func (a *accumulator) merge(count, skipped int64, partial expr.Value) bool {
+	a.skipped += skipped
+	if a.compares() {
+		a.offer(partial, count)
+		return true
+	}
+	a.count += count
+	return !a.sums() || a.sum.Merge(partial)
+}
+
+func (a *accumulator) partial() expr.Value {
+	if a.sums() {
+		return a.sum.Value()
+	}
+	return a.best
+}
+
+func (a *accumulator) result() expr.Value {
+	switch {
+	case !a.sums() && !a.compares():
+		return expr.Integer(a.count)
+	case a.count <= 0:
+		return expr.Value{}
+	case a.function == meanOfValues:
+		return a.sum.Mean(a.count)
+	}
+	return a.partial()
+}
+
+// grouping folds records at a shard, and the shards' rows in a Run. The key of a group is its encoded values.
+type grouping struct {
+	*fold
+	groups map[string][]accumulator
+	bytes  int
+
+	spread       int // which path of groupBy has [*], or -1
+	document     expr.Document
+	key, scratch []byte
+}
+
+func newGrouping(f *fold) *grouping {
+	return &grouping{fold: f, groups: map[string][]accumulator{}, spread: expr.FirstMultivalued(f.groupBy)}
+}
+
+func (g *grouping) newGroup() []accumulator {
+	group := make([]accumulator, len(g.functions))
+	for i, function := range g.functions {
+		group[i].function = function
+	}
+	return group
+}
+
+// change runs a function on a group, which it creates if need be, and keeps count of the bytes.
+func (g *grouping) change(key []byte, f func(group []accumulator)) {
+	if g.exceeded() {
+		return
+	}
+	group, ok := g.groups[string(key)]
+	if !ok {
+		group = g.newGroup()
+		g.groups[string(key)] = group
+		g.bytes += len(key)
+	}
+	for i := range group {
+		g.bytes -= group[i].size()
+	}
+	f(group)
+	for i := range group {
+		g.bytes += group[i].size()
+	}
+}
+
+func (g *grouping) exceeded() bool { return len(g.groups) > MaxGroups || g.bytes > maxGroupBytes }
+
+func (g *grouping) appendValue(dst []byte, v expr.Value) []byte {
+	g.scratch = v.AppendEncoded(g.scratch[:0])
+	return appendField(dst, g.scratch)
+}
+
+// appendKey appends the current record's values of some paths of groupBy.
+func (g *grouping) appendKey(dst []byte, from, to int) []byte {
+	for i := from; i < to; i++ {
+		dst = g.appendValue(dst, g.document.Value(g.groupBy, i))
+	}
+	return dst
+}
+
+// accumulate adds the current record to a group.
+func (g *grouping) accumulate(group []accumulator) {
+	argument := 0
+	for i := range group {
+		if group[i].function == countRecords {
+			group[i].count++
+			continue
+		}
+		g.document.Each(g.arguments, argument, group[i].add)
+		argument++
+	}
+}
+
+func (g *grouping) Add(stored []byte, r *kv.Record) {
+	g.document.Reset(rowOf(stored, r.Value))
+	if g.spread >= 0 {
+		g.addToElements()
+		return
+	}
+	g.key = g.appendKey(g.key[:0], 0, g.groupBy.Len())
+	g.change(g.key, g.accumulate)
+}
+
+// addToElements adds the current record to one group for each distinct element. It reads the record only once.
+func (g *grouping) addToElements() {
+	elements := map[string]bool{}
+	g.document.Each(g.groupBy, g.spread, func(v expr.Value) bool {
+		elements[string(g.appendValue(nil, v))] = true
+		return len(elements) <= MaxGroups
+	})
+	if len(elements) == 0 {
+		elements[string(g.appendValue(nil, expr.Value{}))] = true
+	}
+	own := g.newGroup()
+	g.accumulate(own)
+	before, after := g.appendKey(nil, 0, g.spread), g.appendKey(nil, g.spread+1, g.groupBy.Len())
+	for element := range elements {
+		g.change(slices.Concat(before, []byte(element), after), func(group []accumulator) {
+			for i := range group {
+				group[i].merge(own[i].count, own[i].skipped, own[i].partial())
+			}
+		})
+		if g.exceeded() {
+			return
+		}
+	}
+}
+
+// accumulatorBytes is about the memory of an accumulator without its values.
+const accumulatorBytes = 128
+
+func (g *grouping) Full() bool {
+	return g.bytes+len(g.groups)*(1+len(g.functions))*accumulatorBytes >= reducedPageBytes
+}
+
+func (g *grouping) Rows(emit func(key []byte, r *kv.Record)) error {
+	if g.exceeded() {
+		return errTooManyGroups
+	}
+	var r kv.Record
+	for groupKey, group := range g.groups {
+		r.Value = r.Value[:0]
+		for i := range group {
+			r.Value = binary.AppendUvarint(r.Value, uint64(group[i].count))
+			r.Value = binary.AppendUvarint(r.Value, uint64(group[i].skipped))
+			r.Value = g.appendValue(r.Value, group[i].partial())
+		}
+		emit([]byte(groupKey), &r)
+	}
+	return nil
+}
+
+// mergeRow takes one of the Rows of a shard.
+func (g *grouping) mergeRow(row *kv.Row) error {
+	c := cursor.New(row.Value, kv.ErrWire)
+	g.change(row.Key, func(group []accumulator) {
+		for i := range group {
+			count, skipped := c.UpTo(math.MaxInt64), c.UpTo(math.MaxInt64)
+			if ok := group[i].merge(int64(count), int64(skipped), readValue(&c)); !ok {
+				c.Fail("sum")
+			}
+		}
+	})
+	if g.exceeded() {
+		return &Refusal{ErrTooLarge, errTooManyGroups}
+	}
+	return c.Finish()
+}

@@ -1,0 +1,195 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// shardStream is the records of one shard, or of several shards that one server merges, in the order of the query.
+type shardStream struct {
+	slots []key.Slots // each is believed to lie in one shard
+	rows  []kv.Row    // that have not been delivered
+	left  expr.Span   // the positions behind them
+	ended bool        // nothing is left
+	// oversized says that the next record exceeds the stream's share of memory, so it is fetched only when it is due.
+	oversized bool
+	requests  int
+	inVain    int // records that were examined, and did not pass
+}
+
+func (s *shardStream) needsFetch() bool { return len(s.rows) == 0 && !s.ended }
+
+func (s *shardStream) exhausted() bool { return len(s.rows) == 0 && s.ended }
+
+func (s *shardStream) unasked() bool { return s.requests == 0 && !s.ended }
+
+func (s *shardStream) width() (slots uint32) {
+	for _, piece := range s.slots {
+		slots += widthOf(piece)
+	}
+	return slots
+}
+
+// restart forgets all that the shards have answered.
+func (r *Run) restart() {
+	r.streams, r.count = nil, 0
+	r.planned, r.ordering = false, ordering{}
+	if r.order != nil {
+		if r.order.mustSort {
+			r.ordering.flags = needsSort
+		}
+		r.top = topList{
+			maxRows: min(r.wanted, MaxSorted), maxBytes: r.options.MaxBytes, reverse: r.request.Reverse, ranks: r.order.ranks,
+		}
+	}
+	if r.fold != nil {
+		r.grouping = newGrouping(r.fold)
+	}
+	var resumed []key.Slots
+	for _, s := range r.progress {
+		r.addStreams(s, r.table.Layout.cut(s.slots), true)
+		resumed = append(resumed, s.slots...)
+	}
+	r.addStreams(shardStream{left: r.request.Positions}, r.table.Layout.cut(without(r.request.Slots, resumed)), true)
+}
+
+// addStreams adds copies of a stream for some shards. With byServer, those of one server may share a stream.
+func (r *Run) addStreams(model shardStream, shards []key.Slots, byServer bool) {
+	byServer = byServer && len(shards) > 1 && r.mayMergeAtServers()
+	ofServer := map[string]*shardStream{}
+	for _, slots := range shards {
+		if r.hashSlots != nil && !slices.ContainsFunc(r.hashSlots, slots.Has) {
+			continue
+		}
+		var server string
+		if byServer {
+			server = r.table.ServerOf(uint16(slots.From))
+		}
+		s := ofServer[server]
+		if server == "" || s == nil || len(s.slots) > kv.MaxAlso {
+			s = new(model)
+			s.slots, s.rows = nil, nil
+			r.streams, ofServer[server] = append(r.streams, s), s
+		}
+		s.slots = append(s.slots, slots)
+	}
+}
+
+func (r *Run) mayMergeAtServers() bool {
+	q := &r.request
+	return r.extended() && r.table.ServerOf != nil && q.Mode != kv.SelectMissing && q.Mode != kv.SelectProgress &&
+		(r.byIndex() || !q.Settled)
+}
+
+// separateShards gives each shard that has records left a stream of its own.
+func (r *Run) separateShards() {
+	for _, s := range r.streams {
+		if len(s.slots) > 1 && !s.ended {
+			r.addStreams(*s, s.slots[1:], false)
+			s.slots = s.slots[:1]
+		}
+	}
+}
+
+// minScans is the number of streams into which a long scan is divided, so that a large shard gets several processors.
+const minScans = 4
+
+// divideScans halves the slots that are left to the streams of a scan, while there are few of them.
+func (r *Run) divideScans() {
+	if r.byIndex() || r.hashSlots != nil {
+		return
+	}
+	streams := r.batch(nil, (*shardStream).needsFetch)
+	for i := 0; i < min(len(streams), minScans-len(streams)); i++ {
+		s := streams[i]
+		left := overlap(s.slots[0], kv.Span{Lower: s.left.From, Upper: s.left.And(spanOfSlots(s.slots[0])).To}.Slots())
+		if s.requests > 1 && left.From+1 < left.To {
+			middle := (left.From + left.To) / 2
+			s.slots = []key.Slots{{From: left.From, To: middle}}
+			r.addStreams(shardStream{left: s.left}, []key.Slots{{From: middle, To: left.To}}, false)
+		}
+	}
+}
+
+// keepServed confines a stream to the slots that an answer covers. The others get new streams.
+func (r *Run) keepServed(s *shardStream, a *Answer) {
+	var served, refused, unknown []key.Slots
+	for i, slots := range s.slots {
+		var shard key.Slots
+		if i == 0 {
+			shard = a.Shard
+		} else if i <= len(a.Also) {
+			shard = a.Also[i-1]
+		}
+		if !shard.Valid() || !shard.Has(uint16(slots.From)) {
+			refused = append(refused, slots)
+			continue
+		}
+		r.table.Layout.learn(shard)
+		if r.shards != nil {
+			r.shards[shard] = true
+		}
+		served = append(served, overlap(slots, shard))
+		if shard.To < slots.To {
+			unknown = append(unknown, guessShards(key.Slots{From: shard.To, To: slots.To}, shard)...)
+		}
+	}
+	s.slots = served
+	r.addStreams(shardStream{left: s.left, inVain: s.inVain}, refused, false)
+	r.addStreams(shardStream{left: s.left, inVain: s.inVain}, unknown, true)
+}
+
+// batch appends streams that pass a test, up to the number that may be asked at once.
+func (r *Run) batch(streams []*shardStream, test func(*shardStream) bool) []*shardStream {
+	most := maxScans
+	if r.byIndex() && !r.reduces() {
+		most = maxCalls
+	}
+	for _, s := range r.streams {
+		if len(streams) < most && test(s) {
+			streams = append(streams, s)
+		}
+	}
+	return streams
+}
+
+// foremost returns the stream whose next record may come before all others, and the place or bound of that record.
+func (r *Run) foremost() (first *shardStream, at []byte) {
+	for _, s := range r.streams {
+		head, ok := r.headOf(s)
+		order := bytes.Compare(head, at)
+		if r.request.Reverse {
+			order = compareEnds(at, head)
+		}
+		// After a split, a stream may have stopped at an entry of its sibling. A cursor at that bound must not repeat
+		// the record.
+		if ok && (first == nil || order < 0 || order == 0 && s.needsFetch() != r.request.Reverse) {
+			first, at = s, head
+		}
+	}
+	return first, at
+}
+
+func (r *Run) headOf(s *shardStream) (head []byte, ok bool) {
+	if len(s.rows) > 0 {
+		return r.placeOf(&s.rows[0]), true
+	}
+	if s.unasked() && r.request.Settled && !r.byIndex() {
+		s.left = s.left.And(spanOfSlots(s.slots[0]))
+		s.ended = s.left.Empty()
+	}
+	return boundOf(s.left, r.request.Reverse), !s.ended
+}
+
+// placeOf returns the part of a row's position that counts for the order.
+func (r *Run) placeOf(row *kv.Row) []byte { return row.Key[expr.KeyLen(row.Key, r.ordering.skip):] }
+
+// compareEnds orders upper bounds, of which nil is the highest.
+func compareEnds(a, b []byte) int {
+	return cmp.Or(trueFirst(a != nil, b != nil), bytes.Compare(a, b))
+}

@@ -1,0 +1,102 @@
+package query
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"math"
+
+	"github.com/arionkv/arion/internal/cursor"
+)
+
+// ErrToken is the error of a token that cannot be read.
+var ErrToken = errors.New("the cursor is damaged, or belongs to another query")
+
+const tokenVersion = 0x10
+
+// Token is where a read of several records goes on. It outlasts splits and failovers, since no server keeps anything
+// for it. See docs/formats/queries.md.
+//
+// Its checksum catches mistakes. It need not stop a forger: a token only narrows a selection, and shards accept only an
+// index that they could have chosen themselves.
+type Token struct {
+	Table TableTag
+	// Index is the id of the index, or 0.
+	Index uint64
+	// Bound is the place behind the last record that was returned. Whoever holds the token can read it.
+	Bound []byte
+	// Sealed, unless empty, is the progress beyond Bound, which may name records that the filter excludes; see Seal.
+	Sealed []byte
+}
+
+// Encode returns the token as URL-safe text. selection is all that has to be the same when the read goes on.
+func (t Token) Encode(selection []byte) string {
+	b := binary.AppendUvarint([]byte{tokenVersion}, uint64(t.Table))
+	b = append(appendField(binary.AppendUvarint(b, t.Index), t.Bound), t.Sealed...)
+	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, checksum(selection, b)))
+}
+
+// DecodeToken reads the result of Encode. The error is ErrToken.
+func DecodeToken(text string, selection []byte) (Token, error) {
+	b, err := base64.RawURLEncoding.DecodeString(text)
+	end := len(b) - crc32.Size
+	if err != nil || end < 1 || b[0] != tokenVersion || binary.BigEndian.Uint32(b[end:]) != checksum(selection, b[:end]) {
+		return Token{}, ErrToken
+	}
+	c := cursor.New(b[1:end], ErrToken)
+	t := Token{Table: TableTag(c.UpTo(math.MaxUint32)), Index: c.Uint(), Bound: c.Field(), Sealed: c.Rest()}
+	return t, c.Finish()
+}
+
+func checksum(selection, body []byte) uint32 {
+	return crc32.Update(crc32.ChecksumIEEE(selection), crc32.IEEETable, body)
+}
+
+// TableTag tells a table from others that have had its name. It does not reveal the table's number, which seals tokens.
+// 0 stands for a table whose number is not known.
+type TableTag uint32
+
+// TagOf returns the tag of the table with a number.
+func TagOf(number int64) TableTag {
+	if number == 0 {
+		return 0
+	}
+	return TableTag(binary.BigEndian.Uint32(derive("tag", number)) | 1<<31)
+}
+
+// Admits reports whether a token with the tag may go on in the table with a number.
+func (t TableTag) Admits(number int64) bool { return t == 0 || number == 0 || t == TagOf(number) }
+
+func derive(purpose string, number int64) []byte {
+	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte("arion token "+purpose), uint64(number)))
+	return sum[:]
+}
+
+// sealPadding blurs the length of what is sealed.
+const sealPadding = 32
+
+// Seal encrypts a part of a token under the table's number. That number is random, and known to the cluster's clients,
+// but not to a browser that is handed the token.
+func Seal(number int64, plain []byte) []byte {
+	padded := appendField(nil, plain)
+	padded = append(padded, make([]byte, sealPadding-len(padded)%sealPadding)...)
+	return cipherOf(number).Seal(nil, nil, padded, nil)
+}
+
+// Unseal is the inverse of Seal.
+func Unseal(number int64, sealed []byte) (plain []byte, ok bool) {
+	padded, err := cipherOf(number).Open(nil, nil, sealed, nil)
+	c := cursor.New(padded, ErrToken)
+	plain = c.Field()
+	return plain, err == nil && c.OK()
+}
+
+func cipherOf(number int64) cipher.AEAD {
+	block, _ := aes.NewCipher(derive("key", number)) // fails only for another length of key
+	aead, _ := cipher.NewGCMWithRandomNonce(block)   // fails only for another cipher
+	return aead
+}

@@ -1,0 +1,141 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+)
+
+const (
+	// MaxSorted bounds the records that one pass over the matches puts in an order that no index gives.
+	MaxSorted = 10_000
+	// reducedPageBytes of a top list or of groups end a shard's page.
+	reducedPageBytes = 1 << 20
+)
+
+// topList keeps the best rows by their keys. It grows to twice its limits before it sorts and drops rows.
+type topList struct {
+	maxRows, maxBytes int
+	reverse           bool
+	// ranks are the keys that can still get into the list.
+	ranks   expr.Span
+	rows    []kv.Row
+	bytes   int
+	dropped bool
+}
+
+func sizeOfRow(row *kv.Row) int { return len(row.Key) + len(row.Value) }
+
+// add copies a row into the list, if it may be among the best.
+func (t *topList) add(row kv.Row) {
+	if !t.ranks.Has(row.Key) {
+		return
+	}
+	row.Key, row.Value = bytes.Clone(row.Key), bytes.Clone(row.Value)
+	t.rows = append(t.rows, row)
+	t.bytes += sizeOfRow(&row)
+	if len(t.rows)/2 >= t.maxRows || t.bytes/2 >= t.maxBytes {
+		t.trim()
+	}
+}
+
+// trim sorts the rows, and drops those behind the row that reaches a limit.
+func (t *topList) trim() {
+	slices.SortFunc(t.rows, func(a, b kv.Row) int { return bytes.Compare(a.Key, b.Key) })
+	if t.reverse {
+		slices.Reverse(t.rows)
+	}
+	kept := 0
+	for t.bytes = 0; kept < min(len(t.rows), t.maxRows) && t.bytes < t.maxBytes; kept++ {
+		t.bytes += sizeOfRow(&t.rows[kept])
+	}
+	if kept < len(t.rows) {
+		t.rows, t.dropped = slices.Delete(t.rows, kept, len(t.rows)), true
+		t.ranks = t.ranks.And(startingAt(t.rows[kept-1].Key, !t.reverse))
+	}
+}
+
+// topReducer is a shard's side of a top list. It drops rows only for their number, and ends the page for their size.
+type topReducer struct {
+	plan     *Plan
+	list     topList
+	document expr.Document
+	rank     []byte
+}
+
+func newTopReducer(p *Plan) *topReducer {
+	list := topList{maxRows: p.order.keep, maxBytes: math.MaxInt, reverse: p.Reverse, ranks: p.order.ranks}
+	return &topReducer{plan: p, list: list}
+}
+
+func (t *topReducer) Add(stored []byte, r *kv.Record) {
+	t.document.Reset(rowOf(stored, r.Value))
+	t.rank = t.plan.order.rank(t.rank, stored, &t.document)
+	if t.list.ranks.Has(t.rank) {
+		row := kv.Row{Key: t.rank, Record: *r}
+		row.Value = t.plan.Shown(r.Value)
+		t.list.add(row)
+	}
+}
+
+func (t *topReducer) Full() bool {
+	return t.list.bytes >= min(cmp.Or(t.plan.MaxBytes, reducedPageBytes), reducedPageBytes)
+}
+
+func (t *topReducer) Rows(emit func(key []byte, r *kv.Record)) error {
+	t.list.trim()
+	for i := range t.list.rows {
+		emit(t.list.rows[i].Key, &t.list.rows[i].Record)
+	}
+	return nil
+}
+
+// sorted is inOrder for an order that no index gives. Each pass over the matches yields one top list.
+func (r *Run) sorted(ctx context.Context, visit func(Record) bool) (more bool, err error) {
+	r.order.mustSort = true // also if the query has to turn to another index
+	for r.wanted > 0 {
+		if err := r.open(ctx); err != nil {
+			return false, err
+		}
+		if err := r.drain(ctx, nil); err != nil {
+			return false, err
+		}
+		if more, err = r.deliverSorted(visit); err != nil || !more {
+			return false, err
+		}
+		r.sortRest(r.order.ranks)
+	}
+	return true, nil
+}
+
+// deliverSorted hands visit the records of a top list that all shards have contributed to.
+func (r *Run) deliverSorted(visit func(Record) bool) (more bool, _ error) {
+	r.top.trim()
+	if r.top.dropped && r.limit == 0 && r.order.paths != nil {
+		return false, refuse(ErrTooLarge, "no index gives this order, and the result exceeds %d records or %d bytes: "+
+			"give a limit, or create an index", MaxSorted, r.top.maxBytes)
+	}
+	for i := range r.top.rows {
+		row := &r.top.rows[i]
+		r.order.ranks = startingBehind(row.Key, r.request.Reverse)
+		if err := r.deliver(row, visit); err != nil || r.wanted == 0 {
+			return r.top.dropped || i+1 < len(r.top.rows), err
+		}
+	}
+	return r.top.dropped, nil
+}
+
+// sortRest prepares another pass over all matches, for the best of those within some ranks.
+func (r *Run) sortRest(ranks expr.Span) {
+	r.order.ranks, r.order.mustSort = ranks, true
+	r.request.Positions, r.progress = expr.Span{}, nil
+	r.request.Settled, r.request.Chosen = r.options.NoIndex, 0
+	r.mayChoose = r.request.Index == "" && !r.options.NoIndex
+	r.refusals = nil
+	r.restart()
+}
