@@ -1569,6 +1569,243 @@ func (p *FollowerLag) String() string {
 }
 
 // Attributes:
+//   - FeedBytes
+//   - BookkeepingBytes
+//   - IndexBytes
+//   - BuildsWait
+type SpaceReport struct {
+	FeedBytes        int64            `thrift:"feed_bytes,1" db:"feed_bytes" json:"feed_bytes"`
+	BookkeepingBytes int64            `thrift:"bookkeeping_bytes,2" db:"bookkeeping_bytes" json:"bookkeeping_bytes"`
+	IndexBytes       map[string]int64 `thrift:"index_bytes,3" db:"index_bytes" json:"index_bytes"`
+	BuildsWait       bool             `thrift:"builds_wait,4" db:"builds_wait" json:"builds_wait"`
+}
+
+func NewSpaceReport() *SpaceReport {
+	return &SpaceReport{}
+}
+
+func (p *SpaceReport) Read(ctx context.Context, iprot thrift.TProtocol) error {
+	if _, err := iprot.ReadStructBegin(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read error: ", p), err)
+	}
+
+	for {
+		_, fieldTypeId, fieldId, err := iprot.ReadFieldBegin(ctx)
+		if err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T field %d read error: ", p, fieldId), err)
+		}
+		if fieldTypeId == thrift.STOP {
+			break
+		}
+		switch fieldId {
+		case 1:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField1(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 2:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField2(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 3:
+			if fieldTypeId == thrift.MAP {
+				if err := p.ReadField3(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 4:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField4(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		default:
+			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+				return err
+			}
+		}
+		if err := iprot.ReadFieldEnd(ctx); err != nil {
+			return err
+		}
+	}
+	if err := iprot.ReadStructEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T read struct end error: ", p), err)
+	}
+	return nil
+}
+
+func (p *SpaceReport) ReadField1(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 1: ", err)
+	} else {
+		p.FeedBytes = v
+	}
+	return nil
+}
+
+func (p *SpaceReport) ReadField2(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 2: ", err)
+	} else {
+		p.BookkeepingBytes = v
+	}
+	return nil
+}
+
+func (p *SpaceReport) ReadField3(ctx context.Context, iprot thrift.TProtocol) error {
+	_, _, size, err := iprot.ReadMapBegin(ctx)
+	if err != nil {
+		return thrift.PrependError("error reading map begin: ", err)
+	}
+	tMap := make(map[string]int64, thrift.PreallocSize(size))
+	p.IndexBytes = tMap
+	for i := 0; i < size; i++ {
+		var _key0 string
+		if v, err := iprot.ReadString(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_key0 = v
+		}
+		var _val1 int64
+		if v, err := iprot.ReadI64(ctx); err != nil {
+			return thrift.PrependError("error reading field 0: ", err)
+		} else {
+			_val1 = v
+		}
+		p.IndexBytes[_key0] = _val1
+	}
+	if err := iprot.ReadMapEnd(ctx); err != nil {
+		return thrift.PrependError("error reading map end: ", err)
+	}
+	return nil
+}
+
+func (p *SpaceReport) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 4: ", err)
+	} else {
+		p.BuildsWait = v
+	}
+	return nil
+}
+
+func (p *SpaceReport) Write(ctx context.Context, oprot thrift.TProtocol) error {
+	if err := oprot.WriteStructBegin(ctx, "space_report"); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
+	}
+	if p != nil {
+		if err := p.writeField1(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField2(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField3(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField4(ctx, oprot); err != nil {
+			return err
+		}
+	}
+	if err := oprot.WriteFieldStop(ctx); err != nil {
+		return thrift.PrependError("write field stop error: ", err)
+	}
+	if err := oprot.WriteStructEnd(ctx); err != nil {
+		return thrift.PrependError("write struct stop error: ", err)
+	}
+	return nil
+}
+
+func (p *SpaceReport) writeField1(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "feed_bytes", thrift.I64, 1); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 1:feed_bytes: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.FeedBytes)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.feed_bytes (1) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 1:feed_bytes: ", p), err)
+	}
+	return err
+}
+
+func (p *SpaceReport) writeField2(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "bookkeeping_bytes", thrift.I64, 2); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 2:bookkeeping_bytes: ", p), err)
+	}
+	if err := oprot.WriteI64(ctx, int64(p.BookkeepingBytes)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.bookkeeping_bytes (2) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 2:bookkeeping_bytes: ", p), err)
+	}
+	return err
+}
+
+func (p *SpaceReport) writeField3(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "index_bytes", thrift.MAP, 3); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 3:index_bytes: ", p), err)
+	}
+	if err := oprot.WriteMapBegin(ctx, thrift.STRING, thrift.I64, len(p.IndexBytes)); err != nil {
+		return thrift.PrependError("error writing map begin: ", err)
+	}
+	for k, v := range p.IndexBytes {
+		if err := oprot.WriteString(ctx, string(k)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(v)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T. (0) field write error: ", p), err)
+		}
+	}
+	if err := oprot.WriteMapEnd(ctx); err != nil {
+		return thrift.PrependError("error writing map end: ", err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 3:index_bytes: ", p), err)
+	}
+	return err
+}
+
+func (p *SpaceReport) writeField4(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "builds_wait", thrift.BOOL, 4); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 4:builds_wait: ", p), err)
+	}
+	if err := oprot.WriteBool(ctx, bool(p.BuildsWait)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.builds_wait (4) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 4:builds_wait: ", p), err)
+	}
+	return err
+}
+
+func (p *SpaceReport) String() string {
+	if p == nil {
+		return "<nil>"
+	}
+	return fmt.Sprintf("SpaceReport(%+v)", *p)
+}
+
+// Attributes:
 //   - TableID
 //   - Shard
 //   - ReplicaID
@@ -1601,6 +1838,7 @@ func (p *FollowerLag) String() string {
 //   - Lagging
 //   - ReadMs
 //   - WriteMs
+//   - Space
 type ReplicaReport struct {
 	TableID          int32            `thrift:"table_id,1" db:"table_id" json:"table_id"`
 	Shard            int32            `thrift:"shard,2" db:"shard" json:"shard"`
@@ -1633,8 +1871,9 @@ type ReplicaReport struct {
 	StalledSec       int32            `thrift:"stalled_sec,29" db:"stalled_sec" json:"stalled_sec"`
 	Lagging          []*FollowerLag   `thrift:"lagging,30" db:"lagging" json:"lagging,omitempty"`
 	// unused fields # 31 to 39
-	ReadMs  int32 `thrift:"read_ms,40" db:"read_ms" json:"read_ms"`
-	WriteMs int32 `thrift:"write_ms,41" db:"write_ms" json:"write_ms"`
+	ReadMs  int32        `thrift:"read_ms,40" db:"read_ms" json:"read_ms"`
+	WriteMs int32        `thrift:"write_ms,41" db:"write_ms" json:"write_ms"`
+	Space   *SpaceReport `thrift:"space,42" db:"space" json:"space,omitempty"`
 }
 
 func NewReplicaReport() *ReplicaReport {
@@ -1681,6 +1920,10 @@ func (p *ReplicaReport) IsSetReadMs() bool {
 
 func (p *ReplicaReport) IsSetWriteMs() bool {
 	return true
+}
+
+func (p *ReplicaReport) IsSetSpace() bool {
+	return p.Space != nil
 }
 
 func (p *ReplicaReport) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -2017,6 +2260,16 @@ func (p *ReplicaReport) Read(ctx context.Context, iprot thrift.TProtocol) error 
 					return err
 				}
 			}
+		case 42:
+			if fieldTypeId == thrift.STRUCT {
+				if err := p.ReadField42(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -2113,11 +2366,11 @@ func (p *ReplicaReport) ReadField9(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.Members = tSlice
 	for i := 0; i < size; i++ {
-		_elem0 := &ReplicaMember{}
-		if err := _elem0.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem0), err)
+		_elem3 := &ReplicaMember{}
+		if err := _elem3.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem3), err)
 		}
-		p.Members = append(p.Members, _elem0)
+		p.Members = append(p.Members, _elem3)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -2314,11 +2567,11 @@ func (p *ReplicaReport) ReadField30(ctx context.Context, iprot thrift.TProtocol)
 	tSlice := make([]*FollowerLag, 0, thrift.PreallocSize(size))
 	p.Lagging = tSlice
 	for i := 0; i < size; i++ {
-		_elem1 := &FollowerLag{}
-		if err := _elem1.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem1), err)
+		_elem4 := &FollowerLag{}
+		if err := _elem4.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem4), err)
 		}
-		p.Lagging = append(p.Lagging, _elem1)
+		p.Lagging = append(p.Lagging, _elem4)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -2340,6 +2593,14 @@ func (p *ReplicaReport) ReadField41(ctx context.Context, iprot thrift.TProtocol)
 		return thrift.PrependError("error reading field 41: ", err)
 	} else {
 		p.WriteMs = v
+	}
+	return nil
+}
+
+func (p *ReplicaReport) ReadField42(ctx context.Context, iprot thrift.TProtocol) error {
+	p.Space = &SpaceReport{}
+	if err := p.Space.Read(ctx, iprot); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", p.Space), err)
 	}
 	return nil
 }
@@ -2443,6 +2704,9 @@ func (p *ReplicaReport) Write(ctx context.Context, oprot thrift.TProtocol) error
 			return err
 		}
 		if err := p.writeField41(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField42(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -2901,6 +3165,21 @@ func (p *ReplicaReport) writeField41(ctx context.Context, oprot thrift.TProtocol
 	return err
 }
 
+func (p *ReplicaReport) writeField42(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetSpace() {
+		if err := oprot.WriteFieldBegin(ctx, "space", thrift.STRUCT, 42); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 42:space: ", p), err)
+		}
+		if err := p.Space.Write(ctx, oprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error writing struct: ", p.Space), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 42:space: ", p), err)
+		}
+	}
+	return err
+}
+
 func (p *ReplicaReport) String() string {
 	if p == nil {
 		return "<nil>"
@@ -3250,19 +3529,19 @@ func (p *TableConfig) ReadField5(ctx context.Context, iprot thrift.TProtocol) er
 	tMap := make(map[string]string, thrift.PreallocSize(size))
 	p.Envs = tMap
 	for i := 0; i < size; i++ {
-		var _key4 string
+		var _key7 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_key4 = v
+			_key7 = v
 		}
-		var _val5 string
+		var _val8 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_val5 = v
+			_val8 = v
 		}
-		p.Envs[_key4] = _val5
+		p.Envs[_key7] = _val8
 	}
 	if err := iprot.ReadMapEnd(ctx); err != nil {
 		return thrift.PrependError("error reading map end: ", err)
@@ -3296,11 +3575,11 @@ func (p *TableConfig) ReadField8(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*TableRoute, 0, thrift.PreallocSize(size))
 	p.Routes = tSlice
 	for i := 0; i < size; i++ {
-		_elem6 := &TableRoute{}
-		if err := _elem6.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem6), err)
+		_elem9 := &TableRoute{}
+		if err := _elem9.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem9), err)
 		}
-		p.Routes = append(p.Routes, _elem6)
+		p.Routes = append(p.Routes, _elem9)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -4042,11 +4321,11 @@ func (p *ReplicaAssignment) ReadField4(ctx context.Context, iprot thrift.TProtoc
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.InitialMembers = tSlice
 	for i := 0; i < size; i++ {
-		_elem9 := &ReplicaMember{}
-		if err := _elem9.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem9), err)
+		_elem12 := &ReplicaMember{}
+		if err := _elem12.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem12), err)
 		}
-		p.InitialMembers = append(p.InitialMembers, _elem9)
+		p.InitialMembers = append(p.InitialMembers, _elem12)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -4178,13 +4457,13 @@ func (p *ReplicaAssignment) ReadField15(ctx context.Context, iprot thrift.TProto
 	tSlice := make([]int64, 0, thrift.PreallocSize(size))
 	p.SkipEntries = tSlice
 	for i := 0; i < size; i++ {
-		var _elem10 int64
+		var _elem13 int64
 		if v, err := iprot.ReadI64(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem10 = v
+			_elem13 = v
 		}
-		p.SkipEntries = append(p.SkipEntries, _elem10)
+		p.SkipEntries = append(p.SkipEntries, _elem13)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -4719,10 +4998,12 @@ func (p *DiskStat) String() string {
 //   - Capacity
 //   - Used
 //   - Unfit
+//   - Confined
 type NodeUsage struct {
 	Capacity float64 `thrift:"capacity,1" db:"capacity" json:"capacity"`
 	Used     float64 `thrift:"used,2" db:"used" json:"used"`
 	Unfit    bool    `thrift:"unfit,3" db:"unfit" json:"unfit"`
+	Confined bool    `thrift:"confined,4" db:"confined" json:"confined"`
 }
 
 func NewNodeUsage() *NodeUsage {
@@ -4773,6 +5054,16 @@ func (p *NodeUsage) Read(ctx context.Context, iprot thrift.TProtocol) error {
 					return err
 				}
 			}
+		case 4:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField4(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
 		default:
 			if err := iprot.Skip(ctx, fieldTypeId); err != nil {
 				return err
@@ -4815,6 +5106,15 @@ func (p *NodeUsage) ReadField3(ctx context.Context, iprot thrift.TProtocol) erro
 	return nil
 }
 
+func (p *NodeUsage) ReadField4(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 4: ", err)
+	} else {
+		p.Confined = v
+	}
+	return nil
+}
+
 func (p *NodeUsage) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "node_usage"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -4827,6 +5127,9 @@ func (p *NodeUsage) Write(ctx context.Context, oprot thrift.TProtocol) error {
 			return err
 		}
 		if err := p.writeField3(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField4(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -4874,6 +5177,19 @@ func (p *NodeUsage) writeField3(ctx context.Context, oprot thrift.TProtocol) (er
 	}
 	if err := oprot.WriteFieldEnd(ctx); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write field end error 3:unfit: ", p), err)
+	}
+	return err
+}
+
+func (p *NodeUsage) writeField4(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if err := oprot.WriteFieldBegin(ctx, "confined", thrift.BOOL, 4); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field begin error 4:confined: ", p), err)
+	}
+	if err := oprot.WriteBool(ctx, bool(p.Confined)); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T.confined (4) field write error: ", p), err)
+	}
+	if err := oprot.WriteFieldEnd(ctx); err != nil {
+		return thrift.PrependError(fmt.Sprintf("%T write field end error 4:confined: ", p), err)
 	}
 	return err
 }
@@ -6258,13 +6574,13 @@ func (p *SyncRequest) ReadField3(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*ReplicaReport, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem13 := &ReplicaReport{
+		_elem16 := &ReplicaReport{
 			CompactionState: 0,
 		}
-		if err := _elem13.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem13), err)
+		if err := _elem16.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem16), err)
 		}
-		p.Replicas = append(p.Replicas, _elem13)
+		p.Replicas = append(p.Replicas, _elem16)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6305,11 +6621,11 @@ func (p *SyncRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*NodeLife, 0, thrift.PreallocSize(size))
 	p.Lives = tSlice
 	for i := 0; i < size; i++ {
-		_elem14 := &NodeLife{}
-		if err := _elem14.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem14), err)
+		_elem17 := &NodeLife{}
+		if err := _elem17.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem17), err)
 		}
-		p.Lives = append(p.Lives, _elem14)
+		p.Lives = append(p.Lives, _elem17)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6378,11 +6694,11 @@ func (p *SyncRequest) ReadField25(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]*NodeEvent, 0, thrift.PreallocSize(size))
 	p.Events = tSlice
 	for i := 0; i < size; i++ {
-		_elem15 := &NodeEvent{}
-		if err := _elem15.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem15), err)
+		_elem18 := &NodeEvent{}
+		if err := _elem18.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem18), err)
 		}
-		p.Events = append(p.Events, _elem15)
+		p.Events = append(p.Events, _elem18)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -6406,11 +6722,11 @@ func (p *SyncRequest) ReadField31(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]*PeerLink, 0, thrift.PreallocSize(size))
 	p.Links = tSlice
 	for i := 0; i < size; i++ {
-		_elem16 := &PeerLink{}
-		if err := _elem16.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem16), err)
+		_elem19 := &PeerLink{}
+		if err := _elem19.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem19), err)
 		}
-		p.Links = append(p.Links, _elem16)
+		p.Links = append(p.Links, _elem19)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7326,11 +7642,11 @@ func (p *SyncResponse) ReadField5(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]*TableConfig, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem21 := &TableConfig{}
-		if err := _elem21.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem21), err)
+		_elem24 := &TableConfig{}
+		if err := _elem24.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem24), err)
 		}
-		p.Tables = append(p.Tables, _elem21)
+		p.Tables = append(p.Tables, _elem24)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7346,11 +7662,11 @@ func (p *SyncResponse) ReadField6(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]*ReplicaAssignment, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem22 := &ReplicaAssignment{}
-		if err := _elem22.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem22), err)
+		_elem25 := &ReplicaAssignment{}
+		if err := _elem25.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem25), err)
 		}
-		p.Replicas = append(p.Replicas, _elem22)
+		p.Replicas = append(p.Replicas, _elem25)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7366,11 +7682,11 @@ func (p *SyncResponse) ReadField7(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]*NodeEndpoint, 0, thrift.PreallocSize(size))
 	p.Nodes = tSlice
 	for i := 0; i < size; i++ {
-		_elem23 := &NodeEndpoint{}
-		if err := _elem23.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem23), err)
+		_elem26 := &NodeEndpoint{}
+		if err := _elem26.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem26), err)
 		}
-		p.Nodes = append(p.Nodes, _elem23)
+		p.Nodes = append(p.Nodes, _elem26)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7411,11 +7727,11 @@ func (p *SyncResponse) ReadField11(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*ReplicaRef, 0, thrift.PreallocSize(size))
 	p.Gone = tSlice
 	for i := 0; i < size; i++ {
-		_elem24 := &ReplicaRef{}
-		if err := _elem24.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem24), err)
+		_elem27 := &ReplicaRef{}
+		if err := _elem27.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem27), err)
 		}
-		p.Gone = append(p.Gone, _elem24)
+		p.Gone = append(p.Gone, _elem27)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7449,13 +7765,13 @@ func (p *SyncResponse) ReadField14(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]int32, 0, thrift.PreallocSize(size))
 	p.Demanded = tSlice
 	for i := 0; i < size; i++ {
-		var _elem25 int32
+		var _elem28 int32
 		if v, err := iprot.ReadI32(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem25 = v
+			_elem28 = v
 		}
-		p.Demanded = append(p.Demanded, _elem25)
+		p.Demanded = append(p.Demanded, _elem28)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7515,19 +7831,19 @@ func (p *SyncResponse) ReadField30(ctx context.Context, iprot thrift.TProtocol) 
 	tMap := make(map[string]string, thrift.PreallocSize(size))
 	p.Modules = tMap
 	for i := 0; i < size; i++ {
-		var _key26 string
+		var _key29 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_key26 = v
+			_key29 = v
 		}
-		var _val27 string
+		var _val30 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_val27 = v
+			_val30 = v
 		}
-		p.Modules[_key26] = _val27
+		p.Modules[_key29] = _val30
 	}
 	if err := iprot.ReadMapEnd(ctx); err != nil {
 		return thrift.PrependError("error reading map end: ", err)
@@ -7543,11 +7859,11 @@ func (p *SyncResponse) ReadField31(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*AuditedTable, 0, thrift.PreallocSize(size))
 	p.Audited = tSlice
 	for i := 0; i < size; i++ {
-		_elem28 := &AuditedTable{}
-		if err := _elem28.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem28), err)
+		_elem31 := &AuditedTable{}
+		if err := _elem31.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem31), err)
 		}
-		p.Audited = append(p.Audited, _elem28)
+		p.Audited = append(p.Audited, _elem31)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -7563,13 +7879,13 @@ func (p *SyncResponse) ReadField32(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		var _elem29 string
+		var _elem32 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem29 = v
+			_elem32 = v
 		}
-		p.Metas = append(p.Metas, _elem29)
+		p.Metas = append(p.Metas, _elem32)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -8634,13 +8950,13 @@ func (p *PokeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		var _elem38 string
+		var _elem41 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem38 = v
+			_elem41 = v
 		}
-		p.Metas = append(p.Metas, _elem38)
+		p.Metas = append(p.Metas, _elem41)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9068,13 +9384,13 @@ func (p *StatusResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol)
 	tSlice := make([]*ReplicaReport, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem40 := &ReplicaReport{
+		_elem43 := &ReplicaReport{
 			CompactionState: 0,
 		}
-		if err := _elem40.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem40), err)
+		if err := _elem43.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem43), err)
 		}
-		p.Replicas = append(p.Replicas, _elem40)
+		p.Replicas = append(p.Replicas, _elem43)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9580,11 +9896,11 @@ func (p *MetaListResponse) ReadField2(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*MetaMember, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		_elem42 := &MetaMember{}
-		if err := _elem42.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem42), err)
+		_elem45 := &MetaMember{}
+		if err := _elem45.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem45), err)
 		}
-		p.Metas = append(p.Metas, _elem42)
+		p.Metas = append(p.Metas, _elem45)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9711,13 +10027,13 @@ func (p *MetasRequest) ReadField1(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]int32, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		var _elem44 int32
+		var _elem47 int32
 		if v, err := iprot.ReadI32(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem44 = v
+			_elem47 = v
 		}
-		p.Tables = append(p.Tables, _elem44)
+		p.Tables = append(p.Tables, _elem47)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -9969,11 +10285,11 @@ func (p *TableName) ReadField6(ctx context.Context, iprot thrift.TProtocol) erro
 	tSlice := make([]*TableRoute, 0, thrift.PreallocSize(size))
 	p.Routes = tSlice
 	for i := 0; i < size; i++ {
-		_elem46 := &TableRoute{}
-		if err := _elem46.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem46), err)
+		_elem49 := &TableRoute{}
+		if err := _elem49.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem49), err)
 		}
-		p.Routes = append(p.Routes, _elem46)
+		p.Routes = append(p.Routes, _elem49)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10275,13 +10591,13 @@ func (p *MetasResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Metas = tSlice
 	for i := 0; i < size; i++ {
-		var _elem48 string
+		var _elem51 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem48 = v
+			_elem51 = v
 		}
-		p.Metas = append(p.Metas, _elem48)
+		p.Metas = append(p.Metas, _elem51)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10297,13 +10613,13 @@ func (p *MetasResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Servers = tSlice
 	for i := 0; i < size; i++ {
-		var _elem49 string
+		var _elem52 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem49 = v
+			_elem52 = v
 		}
-		p.Servers = append(p.Servers, _elem49)
+		p.Servers = append(p.Servers, _elem52)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10319,11 +10635,11 @@ func (p *MetasResponse) ReadField5(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*TableName, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem50 := &TableName{}
-		if err := _elem50.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem50), err)
+		_elem53 := &TableName{}
+		if err := _elem53.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem53), err)
 		}
-		p.Tables = append(p.Tables, _elem50)
+		p.Tables = append(p.Tables, _elem53)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -10562,11 +10878,11 @@ func (p *MetaLifeRequest) ReadField2(ctx context.Context, iprot thrift.TProtocol
 	tSlice := make([]*NodeLife, 0, thrift.PreallocSize(size))
 	p.Lives = tSlice
 	for i := 0; i < size; i++ {
-		_elem54 := &NodeLife{}
-		if err := _elem54.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem54), err)
+		_elem57 := &NodeLife{}
+		if err := _elem57.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem57), err)
 		}
-		p.Lives = append(p.Lives, _elem54)
+		p.Lives = append(p.Lives, _elem57)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -11038,11 +11354,11 @@ func (p *HeldReplica) ReadField7(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*ReplicaMember, 0, thrift.PreallocSize(size))
 	p.Members = tSlice
 	for i := 0; i < size; i++ {
-		_elem56 := &ReplicaMember{}
-		if err := _elem56.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem56), err)
+		_elem59 := &ReplicaMember{}
+		if err := _elem59.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem59), err)
 		}
-		p.Members = append(p.Members, _elem56)
+		p.Members = append(p.Members, _elem59)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -11067,13 +11383,13 @@ func (p *HeldReplica) ReadField9(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]int64, 0, thrift.PreallocSize(size))
 	p.Removed = tSlice
 	for i := 0; i < size; i++ {
-		var _elem57 int64
+		var _elem60 int64
 		if v, err := iprot.ReadI64(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem57 = v
+			_elem60 = v
 		}
-		p.Removed = append(p.Removed, _elem57)
+		p.Removed = append(p.Removed, _elem60)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -11538,11 +11854,11 @@ func (p *HoldingsResponse) ReadField5(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*TableConfig, 0, thrift.PreallocSize(size))
 	p.Tables = tSlice
 	for i := 0; i < size; i++ {
-		_elem60 := &TableConfig{}
-		if err := _elem60.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem60), err)
+		_elem63 := &TableConfig{}
+		if err := _elem63.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem63), err)
 		}
-		p.Tables = append(p.Tables, _elem60)
+		p.Tables = append(p.Tables, _elem63)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -11558,11 +11874,11 @@ func (p *HoldingsResponse) ReadField6(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*ReplicaAssignment, 0, thrift.PreallocSize(size))
 	p.Replicas = tSlice
 	for i := 0; i < size; i++ {
-		_elem61 := &ReplicaAssignment{}
-		if err := _elem61.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem61), err)
+		_elem64 := &ReplicaAssignment{}
+		if err := _elem64.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem64), err)
 		}
-		p.Replicas = append(p.Replicas, _elem61)
+		p.Replicas = append(p.Replicas, _elem64)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -11578,11 +11894,11 @@ func (p *HoldingsResponse) ReadField7(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*NodeEndpoint, 0, thrift.PreallocSize(size))
 	p.Nodes = tSlice
 	for i := 0; i < size; i++ {
-		_elem62 := &NodeEndpoint{}
-		if err := _elem62.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem62), err)
+		_elem65 := &NodeEndpoint{}
+		if err := _elem65.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem65), err)
 		}
-		p.Nodes = append(p.Nodes, _elem62)
+		p.Nodes = append(p.Nodes, _elem65)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -11607,11 +11923,11 @@ func (p *HoldingsResponse) ReadField9(ctx context.Context, iprot thrift.TProtoco
 	tSlice := make([]*HeldReplica, 0, thrift.PreallocSize(size))
 	p.Held = tSlice
 	for i := 0; i < size; i++ {
-		_elem63 := &HeldReplica{}
-		if err := _elem63.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem63), err)
+		_elem66 := &HeldReplica{}
+		if err := _elem66.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem66), err)
 		}
-		p.Held = append(p.Held, _elem63)
+		p.Held = append(p.Held, _elem66)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -13256,11 +13572,11 @@ func (p *TxnResponse) ReadField4(ctx context.Context, iprot thrift.TProtocol) er
 	tSlice := make([]*VersionedRecord, 0, thrift.PreallocSize(size))
 	p.Got = tSlice
 	for i := 0; i < size; i++ {
-		_elem68 := &VersionedRecord{}
-		if err := _elem68.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem68), err)
+		_elem71 := &VersionedRecord{}
+		if err := _elem71.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem71), err)
 		}
-		p.Got = append(p.Got, _elem68)
+		p.Got = append(p.Got, _elem71)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -14148,23 +14464,6 @@ func (p *ChangesRequest) GetOldest() bool {
 	return *p.Oldest
 }
 
-var ChangesRequest_Place_DEFAULT int32
-
-func (p *ChangesRequest) GetPlace() int32 {
-	if !p.IsSetPlace() {
-		return ChangesRequest_Place_DEFAULT
-	}
-	return *p.Place
-}
-
-var ChangesRequest_Departures_DEFAULT bool
-
-func (p *ChangesRequest) GetDepartures() bool {
-	if !p.IsSetDepartures() {
-		return ChangesRequest_Departures_DEFAULT
-	}
-	return *p.Departures
-}
 func (p *ChangesRequest) IsSetTransactions() bool {
 	return p.Transactions != nil
 }
@@ -14803,14 +15102,6 @@ func (p *ChangesResponse) GetModel() int32 {
 	return p.Model
 }
 
-var ChangesResponse_Place_DEFAULT int32
-
-func (p *ChangesResponse) GetPlace() int32 {
-	if !p.IsSetPlace() {
-		return ChangesResponse_Place_DEFAULT
-	}
-	return *p.Place
-}
 func (p *ChangesResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -17019,13 +17310,13 @@ func (p *RangeRequest) ReadField8(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([]string, 0, thrift.PreallocSize(size))
 	p.Within = tSlice
 	for i := 0; i < size; i++ {
-		var _elem70 string
+		var _elem73 string
 		if v, err := iprot.ReadString(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem70 = v
+			_elem73 = v
 		}
-		p.Within = append(p.Within, _elem70)
+		p.Within = append(p.Within, _elem73)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -17041,13 +17332,13 @@ func (p *RangeRequest) ReadField9(ctx context.Context, iprot thrift.TProtocol) e
 	tSlice := make([][]byte, 0, thrift.PreallocSize(size))
 	p.Keys = tSlice
 	for i := 0; i < size; i++ {
-		var _elem71 []byte
+		var _elem74 []byte
 		if v, err := iprot.ReadBinary(ctx); err != nil {
 			return thrift.PrependError("error reading field 0: ", err)
 		} else {
-			_elem71 = v
+			_elem74 = v
 		}
-		p.Keys = append(p.Keys, _elem71)
+		p.Keys = append(p.Keys, _elem74)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)
@@ -17570,11 +17861,11 @@ func (p *RangeResponse) ReadField3(ctx context.Context, iprot thrift.TProtocol) 
 	tSlice := make([]*RangeRow, 0, thrift.PreallocSize(size))
 	p.Rows = tSlice
 	for i := 0; i < size; i++ {
-		_elem74 := &RangeRow{}
-		if err := _elem74.Read(ctx, iprot); err != nil {
-			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem74), err)
+		_elem77 := &RangeRow{}
+		if err := _elem77.Read(ctx, iprot); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T error reading struct: ", _elem77), err)
 		}
-		p.Rows = append(p.Rows, _elem74)
+		p.Rows = append(p.Rows, _elem77)
 	}
 	if err := iprot.ReadListEnd(ctx); err != nil {
 		return thrift.PrependError("error reading list end: ", err)

@@ -83,6 +83,14 @@ struct follower_lag {
   6: string obstacle            // why it cannot catch up, for people; "" = it can
 }
 
+// What a replica's files hold beside records, in bytes.
+struct space_report {
+  1: i64 feed_bytes             // not a part of size_bytes, unlike the next two
+  2: i64 bookkeeping_bytes      // locks, outcomes of writes, timers and the like
+  3: map<string, i64> index_bytes  // by the name of the index
+  4: bool builds_wait           // from the leader: an index is not built further, since a replica's disk is low
+}
+
 // The state of one replica as its node sees it.
 struct replica_report {
   1: i32 table_id
@@ -117,6 +125,7 @@ struct replica_report {
   30: optional list<follower_lag> lagging  // from the leader only
   40: optional i32 read_ms = 0  // estimated processor time of the reads of a second
   41: optional i32 write_ms = 0 // the same of the writes, from the leader only
+  42: optional space_report space
 }
 
 // What clients were told of a table. Each time its partition count changes it gets
@@ -179,6 +188,7 @@ struct node_usage {
   1: double capacity            // processors that the process may use; 0 = not known
   2: double used                // processors that it has kept busy in the last seconds
   3: bool unfit                 // it hands its leaders over, since its disk is full or slow
+  4: bool confined              // a quota keeps it from using all processors of its machine
 }
 
 // What a replica server has measured of the network to another one.
