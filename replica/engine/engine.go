@@ -212,8 +212,8 @@ type IterOptions struct {
 	GoneAtMS uint64
 	// Cached allows a cache to answer. It may show expired and foreign records that compactions have dropped.
 	Cached bool
-	// Direct allows the engine to read its files by a shortcut. Only clients' reads set it: apply, backups and
-	// verification do not. Such an iterator reads a Snapshot, and must be as short-lived.
+	// Direct allows the engine to read its files by a shortcut. It is for clients' reads: apply, backups and
+	// verification never set it. Such an iterator reads a Snapshot, and must be as short-lived.
 	Direct bool
 	// Counts says that the caller only counts the records that are alive at GoneAtMS. A cache may then report them
 	// in Page.Counted instead, except for one with an empty sort key. Skip must hide no such record, and

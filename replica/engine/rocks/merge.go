@@ -24,7 +24,10 @@ func (s *store) liveTables() (all []*lsm.Table) {
 	var text *C.char
 	r := C.arion_list_tables(s.c, &text) //nolint:gocritic // about the code that cgo generates
 	for d := takeEncoded(text, r); d.Len() > 0; {
-		all = append(all, &lsm.Table{Number: d.Uint(), Level: int(d.Uint()), Bytes: d.Uint(), Smallest: string(d.Field()), Largest: string(d.Field())})
+		all = append(all, &lsm.Table{
+			Number: d.Uint(), Level: int(d.Uint()), Bytes: d.Uint(),
+			Smallest: string(d.Field()), Largest: string(d.Field()),
+		})
 	}
 	return all
 }
@@ -67,13 +70,15 @@ func (s *store) describe(tables map[uint64]*lsm.Table) {
 		return
 	}
 	for d := takeEncoded(text, r); d.Len() > 0; {
-		t, puts, made, summary := tables[d.Uint()], d.Uint(), d.Uint(), string(d.Field())
+		t := tables[d.Uint()]
+		puts, made := d.Uint(), d.Uint()
+		summary := d.Field()
 		if t == nil {
 			continue
 		}
 		var err error
 		t.Puts = puts
-		if t.Summary, err = lsm.ParseSummary([]byte(summary)); err != nil {
+		if t.Summary, err = lsm.ParseSummary(summary); err != nil {
 			t.RewriteAt = time.Unix(int64(made), 0).Add(upgradeAge)
 		}
 	}

@@ -100,7 +100,9 @@ func (s *store) getByRocksDB(at *C.arion_snapshot, key, dst []byte, memoryOnly b
 	var fetch C.arion_fetch
 	for {
 		free := dst[len(dst):cap(dst)]
-		r := C.arion_get(s.c, at, ptr(key), C.size_t(len(key)), ptr(free), C.size_t(len(free)), flag(memoryOnly), &fetch) //nolint:gocritic // about the code that cgo generates
+		//nolint:gocritic // about the code that cgo generates
+		r := C.arion_get(s.c, at, ptr(key), C.size_t(len(key)), ptr(free), C.size_t(len(free)),
+			flag(memoryOnly), &fetch)
 		switch r.code {
 		case C.ARION_OK:
 			return dst[:len(dst)+int(r.n)], true, nil

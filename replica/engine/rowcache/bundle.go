@@ -67,7 +67,8 @@ var bundleBuffers = sync.Pool{New: func() any { return new(bundleBuffer) }}
 func (e *cached) fromBundle(k *hashKey, o *engine.IterOptions) engine.Iter {
 	b := bundleBuffers.Get().(*bundleBuffer)
 	var hit bool
-	if b.bundle, hit = k.shard.get(k.hash, k.id+rowsEntry, k.prefix, b.bundle[:0]); !hit && !e.admit(k, b, o) {
+	b.bundle, hit = k.shard.get(k.hash, k.id+rowsEntry, k.prefix, b.bundle[:0])
+	if !hit && !e.admit(k, b, o) {
 		bundleBuffers.Put(b)
 		return nil
 	}

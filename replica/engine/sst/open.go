@@ -97,7 +97,8 @@ func (t *Table) readFooter(size uint64) (list, indexes handle, err error) {
 	}
 	c := cursor.New(footer[1:versionAt], ErrFormat)
 	list, indexes = readHandle(&c), readHandle(&c)
-	if !c.OK() || footer[0] != checksumXXH3 || binary.LittleEndian.Uint32(footer[versionAt:]) != formatVersion || binary.LittleEndian.Uint64(footer[magicAt:]) != magic {
+	if !c.OK() || footer[0] != checksumXXH3 || binary.LittleEndian.Uint32(footer[versionAt:]) != formatVersion ||
+		binary.LittleEndian.Uint64(footer[magicAt:]) != magic {
 		err = ErrFormat
 	}
 	return list, indexes, err
