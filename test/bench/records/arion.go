@@ -158,6 +158,19 @@ func (a arionOrders) newestOpen(ctx context.Context, until int, visit visitor) e
 	return err
 }
 
+func (a arionOrders) countOpen(ctx context.Context, from, before int) (int64, error) {
+	const where = `status = "open" and placed_at >= ? and placed_at < ?`
+	return a.table.QueryCount(ctx, client.Query{Index: byStatus.Name, Where: where, Args: []any{from, before}})
+}
+
+func (a arionOrders) oldestQueued(ctx context.Context, visit visitor) error {
+	page, err := a.table.Query(ctx, client.Query{Index: byStatus.Name, Where: `status = "queued"`, Limit: 1})
+	for _, match := range page.Records {
+		visit(match.SortKey, match.Value)
+	}
+	return err
+}
+
 func (a arionOrders) withTotal(ctx context.Context, total int, visit visitor) error {
 	for match, err := range a.table.QueryAll(ctx, client.Query{Where: "total = ?", Args: []any{total}, Scan: true}) {
 		if err != nil {

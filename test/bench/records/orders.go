@@ -20,9 +20,10 @@ const (
 	// Every fourth order is open. Writes go to the others, so that the answer to each query is known.
 	openEvery = 4
 	// Order n has the total n % totals, so that 1 % have any one of them.
-	totals      = 100
-	queryOrders = 20
-	leastOrders = max(totals, openEvery*queryOrders)
+	totals        = 100
+	queryOrders   = 20
+	countedOrders = 10_000
+	leastOrders   = max(totals, openEvery*queryOrders)
 )
 
 // visitor is given each order of an answer, and must not keep it.
@@ -36,6 +37,10 @@ type ordersClient interface {
 	update(ctx context.Context, hashKey, sortKey []byte, field, text string) error
 	// newestOpen reads the last queryOrders open orders up to a time, by the index.
 	newestOpen(ctx context.Context, until int, visit visitor) error
+	// countOpen counts the open orders from a time on and before another, by the index.
+	countOpen(ctx context.Context, from, before int) (int64, error)
+	// oldestQueued reads the first order with the status "queued", by the index.
+	oldestQueued(ctx context.Context, visit visitor) error
 	// withTotal scans the table.
 	withTotal(ctx context.Context, total int, visit visitor) error
 	// setIndex builds or drops the index on status and placed_at, unless that is done.
@@ -103,6 +108,30 @@ func (o orders) get(ctx context.Context, c ordersClient, n int) error {
 func (orders) query(ctx context.Context, c ordersClient, n int) error {
 	n = max(n, openEvery*queryOrders)
 	return expectOrders(n-n%openEvery, queryOrders, func(visit visitor) error { return c.newestOpen(ctx, n, visit) })
+}
+
+func (o orders) count(ctx context.Context, c ordersClient, n int) error {
+	want := min(countedOrders, int(o)/openEvery)
+	from := min(n, int(o)-want*openEvery)
+	got, err := c.countOpen(ctx, from, from+want*openEvery)
+	if err == nil && got != int64(want) {
+		err = fmt.Errorf("counted %d open orders from %d on, instead of %d", got, from, want)
+	}
+	return err
+}
+
+// poll looks at the head of the queue, which is empty.
+func (orders) poll(ctx context.Context, c ordersClient, _ int) error {
+	return expectOrders(0, 0, func(visit visitor) error { return c.oldestQueued(ctx, visit) })
+}
+
+// passQueue takes the n-th of the orders that are not open through the queue.
+func (o orders) passQueue(ctx context.Context, c ordersClient, n int) error {
+	hashKey, sortKey := o.keys(n + n/(openEvery-1) + 1)
+	if err := c.update(ctx, hashKey, sortKey, "status", "queued"); err != nil {
+		return err
+	}
+	return c.update(ctx, hashKey, sortKey, "status", anyStep())
 }
 
 func (o orders) put(ctx context.Context, c ordersClient, n int) error {

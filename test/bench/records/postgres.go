@@ -208,15 +208,24 @@ func (c postgresOrders) newestOpen(ctx context.Context, until int, visit visitor
 	return c.where(ctx, newestOpenSQL, visit, bigint(until))
 }
 
+func (c postgresOrders) countOpen(ctx context.Context, from, before int) (int64, error) {
+	const where = statusSQL + " = 'open' and " + placedAtSQL + " >= $1 and " + placedAtSQL + " < $2"
+	return c.number(ctx, "select count(*) from bench where "+where, bigint(from), bigint(before))
+}
+
+func (c postgresOrders) oldestQueued(ctx context.Context, visit visitor) error {
+	return c.where(ctx, statusSQL+" = 'queued' order by "+placedAtSQL+" limit 1", visit)
+}
+
 func (c postgresOrders) withTotal(ctx context.Context, total int, visit visitor) error {
 	return c.where(ctx, "(value->'total')::bigint = $1", visit, bigint(total))
 }
 
-// setIndex builds in the fastest way, which blocks writes.
+// setIndex builds without blocking writes, as Arion does.
 func (c postgresOrders) setIndex(ctx context.Context, wanted bool) error {
 	sql := "drop index if exists by_status"
 	if wanted {
-		sql = "create index if not exists by_status on bench (" + statusSQL + ", " + placedAtSQL + ")"
+		sql = "create index concurrently if not exists by_status on bench (" + statusSQL + ", " + placedAtSQL + ")"
 	}
 	return c.conn.Exec(ctx, sql).Close()
 }

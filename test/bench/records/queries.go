@@ -3,6 +3,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,11 +20,12 @@ type ordersRow struct {
 	// call is nil for the scan and the build, which cover the whole table.
 	call            func(orders, context.Context, ordersClient, int) error
 	indexed, writes bool
+	callers         int // at most; 0 is any number
 }
 
 func (r ordersRow) String() string { return r.name }
 
-const buildRow = "build"
+const buildRow, usedQueueRow = "build", "used-queue"
 
 var ordersRows = []ordersRow{
 	{name: "scan", title: "records of a scan whose filter 1 % pass"},
@@ -31,6 +33,9 @@ var ordersRows = []ordersRow{
 	{name: "plain-put", title: "put, without an index", call: orders.put, writes: true},
 	{name: buildRow, title: "records of an index build", writes: true},
 	{name: "query", title: "20 records by the index", call: orders.query, indexed: true},
+	{name: "count", title: "count of 10,000 by the index", call: orders.count, indexed: true, callers: 4},
+	{name: "queue", title: "head of an unused queue", call: orders.poll, indexed: true},
+	{name: usedQueueRow, title: "head of the queue after its jobs", call: orders.poll, indexed: true},
 	{name: "put", title: "put, with the index", call: orders.put, indexed: true, writes: true},
 	{name: "update", title: "update of an indexed field", call: updateOf("status"), indexed: true, writes: true},
 	{name: "plain-update", title: "update of another field", call: updateOf("delivery"), indexed: true, writes: true},
@@ -49,6 +54,7 @@ type ordersStore struct {
 type ordersContest struct {
 	*contest
 	orders orders
+	jobs   int
 }
 
 // Queries declares the comparison of filters, updates and indexes with PostgreSQL's jsonb.
@@ -58,6 +64,7 @@ func Queries(l *rig.Lab) func(context.Context) error {
 	var chosen []string
 	names := []string{"eight", "one", "before", "postgres"}
 	l.IntVar((*int)(&o.orders), "documents", 5_000_000, "JSON documents of 300 bytes")
+	l.IntVar(&o.jobs, "jobs", 200_000, "documents that pass the queue before the row used-queue; at most half of all")
 	rig.List(l, &rows, "rows", "*", fmt.Sprint("patterns among ", ordersRows, "; empty only loads"), rig.Among(ordersRows...))
 	rig.List(l, &chosen, "stores", "*", fmt.Sprint("columns, among ", names, "; the numbers are Arion's shards"), rig.Among(names...))
 	postgres := postgresFlag(l)
@@ -90,6 +97,11 @@ func (o ordersContest) run(ctx context.Context, rows []ordersRow, stores []*orde
 			}
 			if err := s.setIndex(ctx, r.indexed); err != nil {
 				return fmt.Errorf("%s: prepare the index: %w", s.title, err)
+			}
+			if r.name == usedQueueRow {
+				if err := o.runJobs(ctx, s); err != nil {
+					return fmt.Errorf("%s: run the jobs: %w", s.title, err)
+				}
 			}
 			h.entries = append(h.entries, entry{s.title, s.server, func(length time.Duration) (*load.Result, error) { return o.runRow(ctx, r, s, length) }})
 		}
@@ -132,7 +144,17 @@ func (o ordersContest) runRow(ctx context.Context, r ordersRow, s *ordersStore, 
 		return perRecord(ctx, func() (int, error) { return int(o.orders), o.orders.scan(ctx, s.clients[0]) })
 	}
 	calling := context.WithoutCancel(ctx) // the plan watches ctx
-	return load.Plan{Callers: o.callers, Records: int(o.orders), Length: length}.Run(ctx, func(c *load.Caller) error {
+	callers := min(o.callers, cmp.Or(r.callers, o.callers))
+	return load.Plan{Callers: callers, Records: int(o.orders), Length: length}.Run(ctx, func(c *load.Caller) error {
 		return c.Repeat(func(n int) error { return r.call(o.orders, calling, s.clients[c.Number], n) })
 	})
+}
+
+// runJobs leaves a dead entry for each job at the head of the queue.
+func (o ordersContest) runJobs(ctx context.Context, s *ordersStore) error {
+	jobs := min(o.jobs, int(o.orders)/2)
+	_, err := load.Flawless(load.Plan{Callers: o.callers, Records: jobs, Calls: jobs}.Run(ctx, func(c *load.Caller) error {
+		return c.Repeat(func(n int) error { return o.orders.passQueue(ctx, s.clients[c.Number], n) })
+	}))
+	return err
 }
