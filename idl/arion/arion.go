@@ -14464,6 +14464,23 @@ func (p *ChangesRequest) GetOldest() bool {
 	return *p.Oldest
 }
 
+var ChangesRequest_Place_DEFAULT int32
+
+func (p *ChangesRequest) GetPlace() int32 {
+	if !p.IsSetPlace() {
+		return ChangesRequest_Place_DEFAULT
+	}
+	return *p.Place
+}
+
+var ChangesRequest_Departures_DEFAULT bool
+
+func (p *ChangesRequest) GetDepartures() bool {
+	if !p.IsSetDepartures() {
+		return ChangesRequest_Departures_DEFAULT
+	}
+	return *p.Departures
+}
 func (p *ChangesRequest) IsSetTransactions() bool {
 	return p.Transactions != nil
 }
@@ -15102,6 +15119,14 @@ func (p *ChangesResponse) GetModel() int32 {
 	return p.Model
 }
 
+var ChangesResponse_Place_DEFAULT int32
+
+func (p *ChangesResponse) GetPlace() int32 {
+	if !p.IsSetPlace() {
+		return ChangesResponse_Place_DEFAULT
+	}
+	return *p.Place
+}
 func (p *ChangesResponse) IsSetErr() bool {
 	return p.Err != nil
 }
