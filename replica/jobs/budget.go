@@ -89,6 +89,13 @@ func (s *Scheduler) SetOverloaded(overloaded bool) {
 	s.budget.overloaded = overloaded
 }
 
+// Busy reports whether the node has so many clients that the budget applies.
+func (s *Scheduler) Busy() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.budget.applies || s.budget.overloaded
+}
+
 // pace charges a piece of work and pauses. It returns false if stop is closed.
 func (s *Scheduler) pace(k Kind, bytes int, took time.Duration, stop <-chan struct{}) bool {
 	s.mu.Lock()
