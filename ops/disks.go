@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -114,7 +115,9 @@ func (d *doctor) eachDisk(n *Node) {
 			d.find(Warning, subject, "disk "+disk.Tag+" is full", evidence+". It holds no replicas, so no writes are refused",
 				"free space on it, or stop using it; node remove_disk "+n.Addr+" "+disk.Tag)
 		case disk.State == DiskFull:
-			d.find(Critical, subject, "disk "+disk.Tag+" is full", evidence+". Replicas whose data or raft log lies on it take only deletes", roomAdvice(n, &disk))
+			d.find(Critical, subject, "disk "+disk.Tag+" is full",
+				evidence+". Replicas whose data or raft log lies on it take only deletes"+
+					". The node's disks are used by "+describeUses(d.usage(n)), roomAdvice(n, &disk))
 		case percent < diskWarning:
 			d.find(Warning, subject, "disk "+disk.Tag+" is filling up", evidence, roomAdvice(n, &disk))
 		}
@@ -124,20 +127,23 @@ func (d *doctor) eachDisk(n *Node) {
 // disks reports little free space, and what takes the rest. A node refuses writes at a threshold of
 // its own, which is critical whatever the percentage. A capacity of zero means that the disks were not reported.
 func (d *doctor) disks() {
+	d.waitingBuilds()
 	for _, n := range d.now.Nodes {
 		if d.eachDisk(n); n.Capacity == 0 {
 			continue
 		}
 		subject, percent := "node "+n.Addr, 100*n.Free/n.Capacity
-		evidence := fmt.Sprintf("%.1f of %.1f GB free, %d %%; used by %s", float64(n.Free)/(1<<30), float64(n.Capacity)/(1<<30), percent, d.usage(n))
+		uses := d.usage(n)
+		evidence := fmt.Sprintf("%.1f of %.1f GB free, %d %%; used by %s",
+			float64(n.Free)/(1<<30), float64(n.Capacity)/(1<<30), percent, describeUses(uses))
 		switch {
 		case n.Metrics.Sum(refusingMetric) > 0 && !partlyFull(n):
 			d.find(Critical, subject, "it refuses writes for lack of disk space", evidence+"; the limit is replica.disk_low_water. Deletes and drops still work, see docs/operating/alerts.md",
-				"node disk; table stat")
+				spaceAdvice(uses))
 		case percent < diskCritical:
-			d.find(Critical, subject, "the disk is filling up", evidence, "node disk; table stat")
+			d.find(Critical, subject, "the disk is filling up", evidence, spaceAdvice(uses))
 		case percent < diskWarning:
-			d.find(Warning, subject, "the disk is filling up", evidence, "node disk; table stat")
+			d.find(Warning, subject, "the disk is filling up", evidence, spaceAdvice(uses))
 		}
 		if waiting := n.Metrics.Sum("arion_replica_compactions_without_space"); waiting > 0 {
 			d.find(Warning, subject, "compactions lack disk space, so deleted records keep their space", plural.Count(int(waiting), "replica"),
@@ -148,29 +154,76 @@ func (d *doctor) disks() {
 
 // diskUse is one of the things that take space on a node's disk.
 type diskUse struct {
-	name  string
-	bytes int64
+	name   string
+	bytes  int64
+	remedy string // may be empty
+}
+
+// waitingBuilds reports the tables whose indexes are not built for lack of space.
+func (d *doctor) waitingBuilds() {
+	sizes := Sizes(d.now.Nodes)
+	for _, t := range d.now.Tables {
+		if sizes[t.ID].Parts().BuildsWait {
+			d.find(Warning, "table "+t.Name, "the build of an index waits for disk space",
+				"a replica has less than twice replica.disk_low_water free", "node disk; free space, or drop the index")
+		}
+	}
+}
+
+// usesOfTable divides the bytes that a table has on a node.
+func usesOfTable(name string, bytes int64, p *Parts) []diskUse {
+	uses := []diskUse{
+		{name: "table " + name, bytes: max(0, bytes-p.Feed-p.Bookkeeping-p.AllIndexes())},
+		{name: "the locks, receipts and timers of table " + name, bytes: p.Bookkeeping},
+		{"the feed of table " + name, p.Feed, "lower changes.max_bytes or changes.keep of table " + name},
+	}
+	for _, index := range slices.Sorted(maps.Keys(p.Indexes)) {
+		what := "index " + index + " of table " + name
+		uses = append(uses, diskUse{what, p.Indexes[index], "drop " + what + " if no query needs it"})
+	}
+	return uses
 }
 
 // usage lists what takes a node's disk, the largest first.
-func (d *doctor) usage(n *Node) string {
-	byTable := map[int32]int64{}
+func (d *doctor) usage(n *Node) []diskUse {
+	bytes, parts := map[int32]int64{}, map[int32]Parts{}
 	for _, r := range n.Replicas {
-		byTable[r.TableID] += r.SizeBytes
+		bytes[r.TableID] += StoredBytes(r)
+		p := parts[r.TableID]
+		p.add(r.Space)
+		parts[r.TableID] = p
 	}
-	uses := []diskUse{{"the trash", int64(n.Metrics.Sum("arion_replica_trash_bytes"))}, {"the raft log", int64(n.Metrics.Sum("arion_replica_raft_log_bytes"))}}
+	uses := []diskUse{
+		{name: "the trash", bytes: int64(n.Metrics.Sum("arion_replica_trash_bytes"))},
+		{name: "the raft log", bytes: int64(n.Metrics.Sum("arion_replica_raft_log_bytes"))},
+	}
 	for _, t := range d.now.Tables {
-		uses = append(uses, diskUse{"table " + t.Name, byTable[t.ID]})
+		uses = append(uses, usesOfTable(t.Name, bytes[t.ID], new(parts[t.ID]))...)
 	}
 	for id, name := range d.now.DroppedTables {
-		uses = append(uses, diskUse{"the dropped table " + name, byTable[id]})
+		uses = append(uses, diskUse{name: "the dropped table " + name, bytes: bytes[id]})
 	}
 	rest := n.Capacity - n.Free
 	for _, u := range uses {
 		rest -= u.bytes
 	}
-	uses = append(uses, diskUse{"other programs' files or kept changes", rest})
+	uses = append(uses, diskUse{"other files", rest, ""})
 	slices.SortFunc(uses, func(a, b diskUse) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), strings.Compare(a.name, b.name)) })
+	return uses
+}
+
+// spaceAdvice begins with the remedy for the largest feed or index.
+func spaceAdvice(uses []diskUse) string {
+	const look = "node disk; table stat"
+	for _, u := range uses {
+		if u.remedy != "" && u.bytes >= 1<<20 {
+			return u.remedy + "; " + look
+		}
+	}
+	return look
+}
+
+func describeUses(uses []diskUse) string {
 	var texts []string
 	for _, u := range uses {
 		switch {

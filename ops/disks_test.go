@@ -19,8 +19,23 @@ func TestDoctorSaysWhatTakesTheSpace(t *testing.T) {
 	found := Findings(c, c)
 	require.Len(t, found, 2)
 	require.Contains(t, found[0].Evidence,
-		"used by the dropped table old 400 MB, the trash 200 MB, other programs' files or kept changes 150 MB, table temp 100 MB, the raft log 50 MB")
+		"used by the dropped table old 400 MB, the trash 200 MB, other files 150 MB, table temp 100 MB, the raft log 50 MB")
 	require.Contains(t, found[1].What, "compactions lack disk space")
+}
+
+func TestDoctorNamesTheFeedsAndIndexesThatTakeTheSpace(t *testing.T) {
+	c := healthy(t, time.Now())
+	n := c.Nodes[0]
+	n.Capacity, n.Free = 1000<<20, 10<<20
+	space := &arion.SpaceReport{
+		FeedBytes: 600 << 20, BookkeepingBytes: 20 << 20, IndexBytes: map[string]int64{"x": 300 << 20},
+	}
+	n.Replicas = []*arion.ReplicaReport{{TableID: 1, SizeBytes: 390 << 20, Space: space}}
+	found := Findings(c, c)
+	require.Len(t, found, 1)
+	require.Contains(t, found[0].Evidence, "used by the feed of table temp 600 MB, index x of table temp 300 MB, "+
+		"table temp 70 MB, the locks, receipts and timers of table temp 20 MB")
+	require.EqualValues(t, 990<<20, Sizes(c.Nodes[:1])[1].Total().AllBytes)
 }
 
 func TestDoctorReportsSlotsThatNobodyServes(t *testing.T) {

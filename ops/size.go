@@ -18,6 +18,8 @@ type ShardSize struct {
 	lowest   int64     // the same of the last replica
 	term     int64     // of the leader: a former one may not know yet that it is
 	at       time.Time // of the leader's report; zero without a leader
+
+	space *arion.SpaceReport // of the leader; may be nil
 }
 
 // Lag returns how many log entries the slowest reported replica is behind the leader. It is 0
@@ -36,10 +38,12 @@ func (p ShardSize) with(n *Node, r *arion.ReplicaReport) ShardSize {
 	}
 	p.Replicas++
 	p.Records = max(p.Records, r.EstimatedRecords)
-	p.AllBytes += r.SizeBytes
-	p.largest = max(p.largest, r.SizeBytes)
+	p.AllBytes += StoredBytes(r)
+	p.largest = max(p.largest, StoredBytes(r))
 	if leads(r) && r.Term >= p.term {
-		p.Leader, p.Bytes, p.Applied, p.term, p.at = n.Addr, r.SizeBytes, r.AppliedIndex, r.Term, n.At
+		p.Leader, p.at = n.Addr, n.At
+		p.Applied, p.term = r.AppliedIndex, r.Term
+		p.Bytes, p.space = StoredBytes(r), r.Space
 	}
 	return p
 }
@@ -94,4 +98,53 @@ func Sizes(nodes []*Node) map[int32]TableSize {
 		}
 	}
 	return tables
+}
+
+// StoredBytes is the size of a replica with all that it stores. Its SizeBytes, by which shards are split, leaves the
+// feed out.
+func StoredBytes(r *arion.ReplicaReport) int64 {
+	if r.Space == nil {
+		return r.SizeBytes
+	}
+	return r.SizeBytes + r.Space.FeedBytes
+}
+
+// Parts are the bytes of a table that are no records. Servers of earlier releases do not tell them.
+type Parts struct {
+	Feed, Bookkeeping int64
+	Indexes           map[string]int64 // by name
+	// BuildsWait says that a shard does not build its indexes, since the disk of one of its replicas is low.
+	BuildsWait bool
+}
+
+// AllIndexes adds up the indexes.
+func (p *Parts) AllIndexes() (bytes int64) {
+	for _, n := range p.Indexes {
+		bytes += n
+	}
+	return bytes
+}
+
+func (p *Parts) add(s *arion.SpaceReport) {
+	if s == nil {
+		return
+	}
+	p.Feed += s.FeedBytes
+	p.Bookkeeping += s.BookkeepingBytes
+	p.BuildsWait = p.BuildsWait || s.BuildsWait
+	if p.Indexes == nil {
+		p.Indexes = map[string]int64{}
+	}
+	for name, bytes := range s.IndexBytes {
+		p.Indexes[name] += bytes
+	}
+}
+
+// Parts adds up the leaders, like Total.Bytes.
+func (t TableSize) Parts() *Parts {
+	sum := new(Parts)
+	for _, p := range t {
+		sum.add(p.space)
+	}
+	return sum
 }
