@@ -261,12 +261,21 @@ func (b *batch) runGuarded(guard *request) error {
 	return guard.verdict()
 }
 
+// readsValues reports whether a command only reads, and may return much. A kv.Edit would store that with its outcome.
+func readsValues(q *request) bool {
+	switch q.cmd.name {
+	case "get", "mget", "getrange", "substr", "hget", "hmget", "hgetall", "hkeys", "hvals", "hrandfield", "hscan":
+		return true
+	}
+	return false
+}
+
 // runOnOneKey runs a batch of at most one unit. A kv.Edit has wider limits than a transaction, and takes over at those.
 func (b *batch) runOnOneKey() error {
 	if len(b.units) == 0 {
 		return nil
 	}
-	if b.s.mayLockFor(b.units[0].ops) && b.findLarge(b.units) {
+	if b.s.mayLockFor(b.units[0].ops) && (b.findLarge(b.units) || slices.ContainsFunc(b.requests, readsValues)) {
 		if err := b.transact(alone); !isLimit(err) {
 			return err
 		}

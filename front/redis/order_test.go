@@ -143,7 +143,9 @@ func TestTransactionsDoNotStoreWhatTheyRead(t *testing.T) {
 		for i := range 10 {
 			runAhead(s, encode("INCR", "hits")+encode("GET", "page")+encode("EXPIRE", "hits", "99"))
 			c.transaction("INCR hits, GET page", "*[:"+strconv.Itoa(2*i+2)+" $"+page+"]")
+			c.transaction("GET page, EXPIRE page 999", "*[$"+page+" :1]")
 		}
+		c.do("DEL", "page") // it waits for the last lock, whose row has the value
 		stored := 0
 		s.Host.Each(func(_, _ int32, r *host.Replica) {
 			h, err := r.Acquire()
