@@ -19,6 +19,8 @@ const (
 	// longestPiece caps the time that is charged for one piece of work. A longer one has mostly been
 	// waiting for other servers.
 	longestPiece = 100 * time.Millisecond
+	// comparePerByte estimates the processor time that it takes to read and digest small records.
+	comparePerByte = 10 * time.Nanosecond
 	// slack is the shortest pause, and makes up for timers that fire late.
 	slack = time.Millisecond
 )
@@ -31,14 +33,15 @@ const (
 // what is left, while higher ones never wait for them. It does so by three quarters of its cost, so
 // that something is always left.
 type budget struct {
-	bytes, busy float64 // earned per second: bytes (0 = unlimited), and seconds of running time
+	bytes, busy float64        // earned per second: bytes (0 = unlimited), and seconds of running time
+	capacity    func() float64 // see Options; never replaced
 	applies     bool
 	overloaded  bool
 	paidAt      [priorities]time.Time
 }
 
 func newBudget(o Options) budget {
-	b := budget{busy: float64(max(o.Processors, 1)) * processorShare}
+	b := budget{busy: float64(max(o.Processors, 1)) * processorShare, capacity: o.Capacity}
 	if o.Rate > 0 {
 		b.bytes = float64(max(2*o.Rate, leastBytes)) // repairs at their full rate, and as much again
 	}
@@ -77,8 +80,15 @@ func (b *budget) charge(p priority, bytes int, took time.Duration, now time.Time
 // SetClientRate reports how many requests per second the node serves. Without clients there is no
 // reason to hold jobs back, and only the rates of their kinds apply.
 func (s *Scheduler) SetClientRate(requests float64) {
+	processors := 0.0
+	if s.budget.capacity != nil && requests >= busyRequests {
+		processors = s.budget.capacity() // it reads files, so not under the lock
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if processors > 0 {
+		s.budget.busy = processors * processorShare
+	}
 	s.budget.applies = requests >= busyRequests
 }
 
@@ -175,5 +185,9 @@ func (p Pacer) Wait(bytes int, stop <-chan struct{}) bool {
 			return false
 		}
 	}
-	return p.s.pace(p.kind, bytes, 0, stop)
+	var took time.Duration
+	if p.kind == Compare {
+		took = time.Duration(bytes) * comparePerByte
+	}
+	return p.s.pace(p.kind, bytes, took, stop)
 }

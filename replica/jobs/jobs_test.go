@@ -81,6 +81,16 @@ func TestSpeeds(t *testing.T) {
 	}
 }
 
+func TestJobsKeepToTheirShareOfACPUQuota(t *testing.T) {
+	const quota = 0.16 // an eighth of it is 20 ms in each second
+	for _, w := range []worker{{Backup, 0, time.Millisecond}, {Compare, 100_000, 0}} {
+		scheduling(t, Options{Processors: 2, Capacity: func() float64 { return quota }}, func(t *testing.T, s *Scheduler) {
+			s.SetClientRate(busyRequests)
+			require.InEpsilonSlice(t, []float64{20}, piecesPerSecond(t, s, w), 0.05)
+		})
+	}
+}
+
 func TestAllButRepairsYieldToAnOverload(t *testing.T) {
 	for kind, want := range map[Kind]float64{Repair: 250, Backup: 62.5} {
 		scheduling(t, Options{Processors: 2}, func(t *testing.T, s *Scheduler) {

@@ -22,6 +22,8 @@ type Options struct {
 	// Rate limits repairs, backups and moves, each to so many bytes per second; 0 = unlimited.
 	Rate       int64
 	Processors int
+	// Capacity, if set, returns how much of the Processors a CPU quota leaves at present.
+	Capacity func() float64
 }
 
 // Scheduler runs the jobs of one node. It is safe for concurrent use.
