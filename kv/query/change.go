@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,6 +28,8 @@ const (
 type Change struct {
 	// Update is nil to delete.
 	Update *expr.Update
+	// Options confine the query further.
+	Options Options
 	// DryRun only counts the records that match.
 	DryRun bool
 	// Write applies the write of one record at most once, to the table that was read. It is called concurrently.
@@ -88,16 +91,19 @@ func (c *Change) Run(ctx context.Context, t Table, q Query) (Tally, error) {
 	}
 	q.NoValue = true
 	r := &changeRun{Change: c, table: t, query: q, filter: filter, began: time.Now()}
-	if c.DryRun {
+	switch {
+	case c.DryRun:
 		err = r.count(ctx)
-	} else {
+	case strings.HasPrefix(q.Cursor, keyCursorMark):
+		err = r.byKeys(ctx, q.Cursor)
+	default:
 		err = r.byPages(ctx)
 	}
 	return r.tally, err
 }
 
 func (r *changeRun) count(ctx context.Context) error {
-	run, err := New(r.table, r.query)
+	run, err := NewWith(r.table, r.query, r.Options)
 	if err != nil {
 		return err
 	}
@@ -112,7 +118,7 @@ func (r *changeRun) byPages(ctx context.Context) error {
 	q.Patience = r.Timeout
 	for left := cmp.Or(q.Limit, math.MaxInt); ; {
 		q.Limit = min(left, defaultPage)
-		run, err := New(r.table, q)
+		run, err := NewWith(r.table, q, r.Options)
 		if err != nil {
 			return err
 		}
@@ -123,8 +129,8 @@ func (r *changeRun) byPages(ctx context.Context) error {
 		r.tally.Index = run.Index
 		left -= len(records)
 		last := cursor == "" || left == 0
-		if r.Update != nil && run.Index != "" {
-			return r.byKeys(ctx)
+		if r.Update != nil && (run.Index != "" || len(q.OrderBy) > 0) {
+			return r.byKeys(ctx, q.Cursor)
 		}
 		keys := make([]Key, len(records))
 		for i := range records {

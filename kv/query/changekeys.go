@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -20,34 +22,71 @@ const (
 	keyOverhead = 32
 )
 
-// byKeys changes the records of the query in the order of their keys.
-func (r *changeRun) byKeys(ctx context.Context) error {
-	var from []byte
+// keyCursorMark begins the cursor of byKeys, which is a Token whose bound is a stored key. No other cursor has a dot.
+const keyCursorMark = "k."
+
+// byKeys changes the records of the query in the order of their keys, from one of its own cursors on.
+func (r *changeRun) byKeys(ctx context.Context, cursor string) error {
+	r.query.Cursor = ""
 	for {
-		set, err := r.collect(ctx, from)
+		run, from, err := r.resumeKeys(cursor)
 		if err != nil {
 			return err
 		}
-		for batch := range slices.Chunk(set.keys, changeBatch) {
-			if err := r.change(ctx, decodeKeys(batch)); err != nil {
-				return err
-			}
+		set, err := r.collect(ctx, run, from)
+		if err != nil {
+			return err
 		}
-		if set.below == nil {
+		r.began = time.Now() // a slow query must not leave the writes without time
+		next, err := r.changeSet(ctx, set)
+		if err != nil || next == nil {
+			return err
+		}
+		cursor = keyCursorMark + Token{Table: TagOf(run.description.Number), Bound: next}.Encode(run.selection)
+		if r.Timeout > 0 {
+			r.tally.Cursor = cursor
 			return nil
 		}
-		from = set.below
 	}
 }
 
-// collect runs the query, and returns the lowest of its stored keys from a bound on.
-func (r *changeRun) collect(ctx context.Context, from []byte) (*keySet, error) {
-	run, err := New(r.table, r.query)
-	if err != nil {
-		return nil, err
+// resumeKeys returns the whole query, and the stored key at which the cursor stands.
+func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error) {
+	run, err = NewWith(r.table, r.query, r.Options)
+	if err != nil || cursor == "" {
+		return run, nil, err
 	}
+	text, marked := strings.CutPrefix(cursor, keyCursorMark)
+	if !marked {
+		return nil, nil, refuse(ErrInvalid, "an update by an index or in an order cannot begin at the cursor of a query")
+	}
+	token, err := DecodeToken(text, run.selection)
+	if err != nil {
+		return nil, nil, &Refusal{ErrInvalid, err}
+	}
+	run.token.Table = token.Table
+	return run, token.Bound, nil
+}
+
+// changeSet changes records until it is time to pause. It returns the stored key to go on with, or nil at the end.
+func (r *changeRun) changeSet(ctx context.Context, set *keySet) (next []byte, _ error) {
+	for keys := set.keys; len(keys) > 0; {
+		n := min(len(keys), changeBatch)
+		if err := r.change(ctx, decodeKeys(keys[:n])); err != nil {
+			return nil, err
+		}
+		keys = keys[n:]
+		if len(keys) > 0 && r.shouldPause() {
+			return keys[0], nil
+		}
+	}
+	return set.below, nil
+}
+
+// collect runs the query, and returns the lowest of its stored keys from a bound on.
+func (r *changeRun) collect(ctx context.Context, run *Run, from []byte) (*keySet, error) {
 	set := &keySet{from: from, maxBytes: maxKeyBytes}
-	err = run.Each(ctx, func(record Record) bool {
+	err := run.Each(ctx, func(record Record) bool {
 		set.add(key.AppendStored(nil, record.HashKey, record.SortKey))
 		return true
 	})
