@@ -196,13 +196,7 @@ func (g *batchGet) send(indexes []int, by startedBy) {
 // releases one reference to the batch.
 func (g *batchGet) sendWhenRouted(indexes []int) {
 	defer g.end()
-	ctx, cancel := withDefaultTimeout(g.ctx, g.t.c.cfg.timeouts.Read)
-	defer cancel()
-	_, err := g.t.routing(ctx)
-	for IsRetryable(err) && ctx.Err() == nil { // routeGap paces the queries
-		_, err = g.t.routing(ctx)
-	}
-	if err != nil {
+	if _, err := g.t.routingForRead(g.ctx); err != nil {
 		g.deliver(indexes, nil, err)
 		return
 	}

@@ -72,7 +72,9 @@ type cursorData struct {
 	Ended   bool  `json:",omitempty"`
 	Number  int64 `json:",omitempty"` // of the table, see pin
 	// Where is the encoded filter of Scanner.Where. Older clients neither write nor read it.
-	Where []byte `json:",omitempty"`
+	Where    []byte      `json:",omitempty"`
+	WhereSum whereSum    `json:",omitempty"`
+	Token    *tokenTerms `json:",omitempty"` // until a page has confirmed it
 }
 
 // Cursor gives the present place. Records that were fetched and not delivered yet
@@ -86,7 +88,7 @@ func (s *Scanner) Cursor() Cursor {
 func (s *Scanner) cursorLocked() cursorData {
 	return cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
 		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended,
-		Number: s.t.pin.number.Load(), Where: s.where.Encoded()}
+		Number: s.t.pin.number.Load(), Where: s.where.Encoded(), WhereSum: s.whereSum, Token: s.token.Load()}
 }
 
 // ResumeScan makes a scanner that goes on at a cursor of this table, with the cursor's range and filters.
@@ -112,6 +114,9 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 	if !d.moveBounds(&s.bounds) {
 		return nil, invalid("scan", s.t.name, "the cursor comes from a scan with another range, and lies outside this one")
 	}
+	if s.bounds.Filter.Type != NoFilter { // an older client's cursor lacks it
+		d.Bounds.Filter = s.bounds.Filter
+	}
 	d.Options.NoValue, d.Options.Expiry = s.o.NoValue, s.o.Expiry
 	return s.siblingAt(&d), nil
 }
@@ -121,6 +126,7 @@ func (s *Scanner) siblingAt(d *cursorData) *Scanner {
 	other := s.origin.scannerAt(d)
 	if s.where != nil {
 		other.where, other.whereOfCursor = s.where, s.whereOfCursor
+		other.whereSum = s.whereSum
 	}
 	return other
 }
@@ -134,6 +140,7 @@ func (d *cursorData) conflictWith(s *Scanner) string {
 	case s.ordered && (!d.ordered() || !bytes.Equal(s.hashKey, d.HashKey)):
 		return "hash key"
 	case differs(s.o.SortKeys, d.Options.SortKeys), differs(s.o.HashKeys, d.Options.HashKeys),
+		differs(s.bounds.Filter, d.Bounds.Filter) && d.Bounds.Filter.Type != NoFilter,
 		s.where != nil && len(d.Where) > 0 && !bytes.Equal(s.where.Encoded(), d.Where):
 		return "filter"
 	case s.o.Reverse && !d.Options.Reverse:
@@ -165,6 +172,8 @@ func (t *Table) scannerAt(d *cursorData) *Scanner {
 		ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it
 	s.whereOfCursor = s.where != nil
+	s.whereSum = d.WhereSum
+	s.token.Store(d.Token)
 	s.beginAt(d.Place)
 	s.at.over = d.Ended
 	return s

@@ -41,8 +41,12 @@ func (s *Scanner) fetch() {
 		return
 	}
 	s.mu.Unlock()
-	if s.where != nil && !s.at.testsHere {
-		go s.fetchFiltered()
+	if err := s.checkArguments(); err != nil {
+		s.failed(err)
+		return
+	}
+	if s.selects() {
+		go s.fetchSelected()
 		return
 	}
 	if s.o.Reverse {
@@ -177,11 +181,7 @@ func (s *Scanner) decode(c *pendingCall, body []byte) (*arrival, error) {
 // RPC, which can cover several partitions and reports the slot at which it will stop. They fall
 // back to the Pegasus RPC, one partition at a time, if the server lacks it.
 func (s *Scanner) open() {
-	req, err := s.openRequest()
-	if err != nil {
-		s.failed(err)
-		return
-	}
+	req := s.openRequest()
 	o, call := s.newOp(&opOpenScan), frame.RPCGetScanner
 	onward := !s.ordered && !s.t.c.pegasus.Load()
 	if onward {
@@ -237,19 +237,20 @@ func (s *Scanner) fetchNext() {
 
 func (s *Scanner) checkArguments() error {
 	const op = "scan"
-	if !s.o.SortKeys.ok() || !s.o.HashKeys.ok() {
+	if !s.o.SortKeys.ok() || !s.o.HashKeys.ok() || !s.bounds.Filter.ok() {
 		return invalid(op, s.t.name, "filter type")
 	}
 	if s.o.Reverse && !s.ordered {
 		return invalid(op, s.t.name, "only the records of one hash key can be scanned in reverse")
 	}
+	terms := s.token.Load()
+	if terms != nil && terms.Where != anyWhere && terms.Where != s.whereSum {
+		return s.badToken()
+	}
 	return checkKey(op, s.t.name, s.hashKey, s.ordered)
 }
 
-func (s *Scanner) openRequest() (*rrdb.GetScannerRequest, error) {
-	if err := s.checkArguments(); err != nil {
-		return nil, err
-	}
+func (s *Scanner) openRequest() *rrdb.GetScannerRequest {
 	full := !s.ordered
 	req := &rrdb.GetScannerRequest{
 		StartInclusive: true, BatchSize: clamp(s.pageSize()), NoValue: s.asked().NoValue,
@@ -268,18 +269,19 @@ func (s *Scanner) openRequest() (*rrdb.GetScannerRequest, error) {
 	if len(s.at.After) > 0 {
 		req.StartKey, req.StartInclusive = base.BlobOf(s.at.After), false
 	}
-	return req, nil
+	return req
 }
 
 func (s *Scanner) orderedRange(req *rrdb.GetScannerRequest) {
-	req.StartKey = base.BlobOf(key.Append(nil, s.hashKey, s.bounds.Start))
-	req.StartInclusive = !s.bounds.StartExclusive
-	if len(s.bounds.Stop) == 0 {
+	r := s.narrowed()
+	req.StartKey = base.BlobOf(key.Append(nil, s.hashKey, r.Start))
+	req.StartInclusive = !r.StartExclusive
+	if len(r.Stop) == 0 {
 		req.StopKey = base.BlobOf(key.Successor(key.Append(nil, s.hashKey, nil)))
 		return
 	}
-	req.StopKey = base.BlobOf(key.Append(nil, s.hashKey, s.bounds.Stop))
-	req.StopInclusive = s.bounds.StopInclusive
+	req.StopKey = base.BlobOf(key.Append(nil, s.hashKey, r.Stop))
+	req.StopInclusive = r.StopInclusive
 }
 
 func (s *Scanner) pageSize() int {
@@ -315,8 +317,16 @@ func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 
 // deliver ends a fetch with a page, or fetches again if that is empty and not the last.
 func (s *Scanner) deliver(p *page) {
-	if s.at.testsHere {
-		p.rows = s.passing(p.rows)
+	if err := s.checkTokenTable(); err != nil {
+		s.clear(s.at)
+		s.at = position{place: place{Slot: s.slots.From}} // so that each further page is fetched, and fails too
+		s.failed(err)
+		return
+	}
+	p.rows = s.passing(p.rows)
+	if len(p.rows) > 0 && len(p.end.After) > 0 { // no cursor shows the key of a record that has failed a filter
+		last := &p.rows[len(p.rows)-1]
+		p.end.After = key.Append(p.end.After[:0], last.HashKey, last.SortKey)
 	}
 	s.mu.Lock()
 	if s.closed {

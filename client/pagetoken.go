@@ -6,65 +6,161 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"regexp"
+	"slices"
 
+	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
 )
 
-// A page token is, in unpadded URL-safe base64: its kind (1 byte), the table's number (8), the place, and a CRC-32 of
-// these and of the scan (4). The checksum only finds mistakes. What makes a forged token harmless is that the scan comes
-// from the program, and that the place must lie within it.
+// A page token is a query.Token. Its bound is a whereSum (uvarint), a kind (1 byte) and the place. The checksums only
+// find mistakes. A forged token is harmless because the scan comes from the program, and the place must lie within it.
 
 // The kinds of page token, by what stands for the place.
 const (
 	tokenAtSlot   = 1 + iota // the slot, in 4 bytes; for the scan of a hash key, its beginning
 	tokenAfterKey            // the encoded key; for the scan of a hash key, the sort key alone
 	tokenAtEnd               // nothing
-
-	tokenHeadLen = 1 + 8
 )
+
+// tokenTerms are the parts of a page token that only the first page can check. Where may be called after ContinueAt,
+// and only an answer tells which table has the name.
+type tokenTerms struct {
+	Table query.TableTag
+	Where whereSum
+}
+
+// whereSum is the sum of the checksums of a scanner's calls of Where. Its lowest byte counts the calls.
+type whereSum uint32
+
+// anyWhere stands for a filter that has come from an older client's cursor, without a checksum.
+const anyWhere whereSum = 0xff
+
+func (w whereSum) calls() byte { return byte(w) }
+
+// boundParameter finds the question marks that are bounds of a range.
+var boundParameter = regexp.MustCompile(`(?i)(?:(?:<|[^<]>)=?|\bbetween|\band)\s*\?`)
+
+// sumOfWhere returns the checksum of a valid filter. It leaves out the parameters that are bounds, so that a bound such
+// as the present time may move between pages.
+func sumOfWhere(filter string, args []any) whereSum {
+	args = slices.Clone(args)
+	for _, at := range boundParameter.FindAllStringIndex(filter, -1) {
+		i := expr.Parameters(filter[:at[1]-1])
+		if expr.Parameters(filter[:at[1]]) > i { // the question mark is not within quotes
+			args[i] = ""
+		}
+	}
+	summed := []byte(filter)
+	if f, err := expr.ParseFilter(filter, args...); err == nil {
+		summed = f.Encoded()
+	}
+	return whereSum(crc32.ChecksumIEEE(summed))<<8 | 1
+}
 
 // PageToken returns the scanner's place as a short text for ContinueAt. Unlike a Cursor it may be handed to a browser:
 // whatever comes back, the scan delivers only records that the program has asked for. The token is not encrypted, and
-// holds the key of the last record examined.
+// holds the key of the last record delivered.
 func (s *Scanner) PageToken() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := binary.BigEndian.AppendUint64([]byte{tokenAfterKey}, uint64(s.t.pin.number.Load()))
-	switch after := s.delivered.After; {
-	case s.ended:
-		b[0] = tokenAtEnd
-	case len(after) == 0:
-		b[0] = tokenAtSlot
-		b = binary.BigEndian.AppendUint32(b, s.delivered.Slot)
-	case s.ordered:
-		b = append(b, bytes.TrimPrefix(after, key.Append(nil, s.hashKey, nil))...)
-	default:
-		b = append(b, after...)
+	terms := s.token.Load()
+	if terms == nil {
+		terms = &tokenTerms{query.TagOf(s.t.pin.number.Load()), s.whereSum}
+		if s.where != nil && s.whereSum == 0 {
+			terms.Where = anyWhere
+		}
 	}
-	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, s.tokenSum(b)))
+	bound := binary.AppendUvarint(nil, uint64(terms.Where))
+	after := s.delivered.After
+	switch {
+	case s.ended:
+		bound = append(bound, tokenAtEnd)
+	case len(after) == 0:
+		bound = binary.BigEndian.AppendUint32(append(bound, tokenAtSlot), s.delivered.Slot)
+	case s.ordered:
+		bound = append(append(bound, tokenAfterKey), bytes.TrimPrefix(after, key.Append(nil, s.hashKey, nil))...)
+	default:
+		bound = append(append(bound, tokenAfterKey), after...)
+	}
+	token := query.Token{Table: terms.Table, Bound: bound}
+	return token.Encode(s.identity())
 }
 
 // ContinueAt returns a new scanner for the same records as s, which goes on at a PageToken. The empty token stands for
 // the beginning. The error is ErrInvalidArgument if the token is damaged or comes from another scan.
+//
+// The filter of Where must be the same too, except for parameters that are bounds, as in `at > ?`. Where may also be
+// called on the new scanner, whose first Next then reports a mismatch.
 func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
-	d := cursorData{Ordered: s.ordered, HashKey: s.hashKey, Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: place{Slot: s.slots.From}}
-	if token == "" {
-		return s.siblingAt(&d), nil
+	d := cursorData{
+		Ordered: s.ordered, HashKey: s.hashKey, Bounds: s.bounds, Options: s.o,
+		Slots: s.slots, Place: place{Slot: s.slots.From},
 	}
-	b, err := base64.RawURLEncoding.DecodeString(token)
-	end := len(b) - crc32.Size
-	if err != nil || end < tokenHeadLen || binary.BigEndian.Uint32(b[end:]) != s.tokenSum(b[:end]) || !d.moveTo(b[0], b[tokenHeadLen:end]) {
-		return nil, invalid("scan", s.t.name, "the cursor is damaged, or comes from a scan with another table, hash key, range, filter or direction")
+	if token != "" && !s.readToken(token, &d) && !s.readFormerToken(token, &d) {
+		return nil, s.badToken()
 	}
-	d.Number = int64(binary.BigEndian.Uint64(b[1:]))
 	return s.siblingAt(&d), nil
 }
 
-func (s *Scanner) tokenSum(token []byte) uint32 {
+func (s *Scanner) badToken() error {
+	return invalid(opOpenScan.name, s.t.name,
+		"the cursor is damaged, or comes from a scan with another table, hash key, range, filter or direction")
+}
+
+func (s *Scanner) readToken(text string, d *cursorData) bool {
+	token, err := query.DecodeToken(text, s.identity())
+	sum, n := binary.Uvarint(token.Bound)
+	if err != nil || n <= 0 || n == len(token.Bound) {
+		return false
+	}
+	where := whereSum(sum)
+	if where != s.whereSum && where.calls() <= s.whereSum.calls() {
+		return false
+	}
+	d.Token = &tokenTerms{token.Table, where}
+	return d.moveTo(token.Bound[n], token.Bound[n+1:])
+}
+
+// checkTokenTable is called when a page has arrived. It fails if the scanner began at the token of another table.
+func (s *Scanner) checkTokenTable() error {
+	terms := s.token.Load()
+	if terms != nil && !terms.Table.Admits(s.t.pin.number.Load()) {
+		return &Error{
+			Op: opOpenScan.name, Table: s.t.name, Partition: -1,
+			Class: code.ClassPermanent, Kind: ErrTableNotFound, Cause: ErrTableReplaced,
+		}
+	}
+	s.token.Store(nil)
+	return nil
+}
+
+// identity describes the scan for the checksum of its tokens, so it must never change.
+func (s *Scanner) identity() []byte {
+	return fmt.Appendf(s.formerIdentity(), " %d %x", s.bounds.Filter.Type, s.bounds.Filter.Pattern)
+}
+
+func (s *Scanner) formerIdentity() []byte {
 	r, o := &s.bounds, &s.o
-	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x %x %x %t %x %t %d %x %d %x %t %d %d", token, s.t.name, s.hashKey,
+	return fmt.Appendf(nil, "%x %x %x %t %x %t %d %x %d %x %t %d %d", s.t.name, s.hashKey,
 		r.Start, r.StartExclusive, r.Stop, r.StopInclusive,
-		o.SortKeys.Type, o.SortKeys.Pattern, o.HashKeys.Type, o.HashKeys.Pattern, o.Reverse, s.slots.From, s.slots.To))
+		o.SortKeys.Type, o.SortKeys.Pattern, o.HashKeys.Type, o.HashKeys.Pattern, o.Reverse, s.slots.From, s.slots.To)
+}
+
+// readFormerToken reads a token of release 0.11 or earlier. That is, in unpadded URL-safe base64: its kind (1 byte),
+// the table's number (8), the place, and a CRC-32 of these and of the scan (4).
+func (s *Scanner) readFormerToken(text string, d *cursorData) bool {
+	const headLen = 1 + 8
+	b, err := base64.RawURLEncoding.DecodeString(text)
+	end := len(b) - crc32.Size
+	if err != nil || end < headLen {
+		return false
+	}
+	sum := crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %s", b[:end], s.formerIdentity()))
+	d.Number = int64(binary.BigEndian.Uint64(b[1:]))
+	return binary.BigEndian.Uint32(b[end:]) == sum && d.moveTo(b[0], b[headLen:end])
 }
 
 // moveTo takes the place of a token, and reports whether it lies within the scan.

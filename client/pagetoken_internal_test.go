@@ -1,14 +1,13 @@
 package client
 
 import (
-	"encoding/base64"
-	"encoding/binary"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
 )
 
 // Anybody can compute the checksum, so the place itself must not lead out of the scan.
@@ -20,8 +19,8 @@ func FuzzForgedPageToken(f *testing.F) {
 	f.Fuzz(func(t *testing.T, kind byte, at []byte) {
 		table := &Table{name: "temp"}
 		forge := func(s *Scanner) (*Scanner, error) {
-			b := slices.Concat([]byte{kind}, make([]byte, tokenHeadLen-1), at)
-			return s.ContinueAt(base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, s.tokenSum(b))))
+			token := query.Token{Bound: slices.Concat([]byte{0, kind}, at)}
+			return s.ContinueAt(token.Encode(s.identity()))
 		}
 		if s, err := forge(table.Scan([]byte("h"), Range{Start: []byte("k"), Stop: []byte("p")}, ScanOptions{})); err == nil && len(s.at.After) > 0 {
 			require.GreaterOrEqual(t, string(s.at.After), "\x00\x01hk")

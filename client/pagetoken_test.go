@@ -37,3 +37,45 @@ func TestPageTokenAfterEveryRecord(t *testing.T) {
 		}
 	})
 }
+
+// putDigits stores the digits 0 to 5 under the hash key h, each as sort key and value.
+func (s *sim) putDigits() {
+	for _, digit := range "012345" {
+		s.Put("temp", b("h"), b(string(digit)), b(string(digit)))
+	}
+}
+
+func TestPageTokenChecksItsFilter(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putDigits()
+		const filter = `$value <> ? and $value < ? and $sort_key != "< ?"`
+		plain := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
+		first := must(plain.Where(filter, 2, 4))
+		must(first.Next(t.Context()))
+		token := must(s.tab.ResumeScan(first.Cursor())).PageToken()
+		require.Equal(t, []string{"1", "3"}, sortKeysOf(t, must(first.ContinueAt(token))))
+		require.Equal(t, []string{"1", "3"}, sortKeysOf(t, must(must(plain.ContinueAt(token)).Where(filter, 2, 4))))
+		moved := must(plain.Where(filter, 2, 5))
+		require.Equal(t, []string{"1", "3", "4"}, sortKeysOf(t, must(moved.ContinueAt(token))))
+
+		require.ErrorIs(t, errOf(must(plain.Where(filter, 3, 4)).ContinueAt(token)), client.ErrInvalidArgument)
+		require.ErrorIs(t, errOf(must(plain.ContinueAt(token)).Next(t.Context())), client.ErrInvalidArgument)
+
+		const formerTokenAfter1 = "AgAAAAAAAAAAMUb5IB0"
+		require.Equal(t, []string{"3"}, sortKeysOf(t, must(first.ContinueAt(formerTokenAfter1))))
+	})
+}
+
+func TestCursorGoesOnWithinMovedBounds(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putDigits()
+		scan := func(from, below string) *client.Scanner {
+			return s.tab.Scan(b("h"), client.Range{Start: b(from), Stop: b(below)}, client.ScanOptions{})
+		}
+		first := scan("1", "3")
+		must(first.Next(t.Context()))
+		require.Equal(t, []string{"2", "3", "4"}, sortKeysOf(t, must(scan("0", "5").Resume(first.Cursor()))))
+		require.Equal(t, []string{"2"}, sortKeysOf(t, must(scan("", "").Resume(first.Cursor()))))
+		require.ErrorIs(t, errOf(scan("2", "").Resume(first.Cursor())), client.ErrInvalidArgument)
+	})
+}

@@ -6,18 +6,33 @@ import (
 	"iter"
 	"time"
 
-	"github.com/arionkv/arion/client/internal/wire"
-	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/idl/pegasus/frame"
-	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 )
 
 // Query selects the records of one hash key, of an index or of the whole table that pass a filter, which the servers evaluate:
 //
 //	client.Query{Index: "by_status", Where: "status = ? and total > 100", Args: []any{"open"}, Reverse: true, Limit: 20}
+//
+// All of its conditions must hold. Its fields are:
+//
+//	Where         string         // a filter; see docs/reference/expressions.md
+//	Args          []any          // the values of its question marks
+//	HashKey       []byte         // unless nil, the only hash key to read
+//	SortKeyPrefix []byte         // with which the sort keys begin
+//	SortKeyFrom   []byte         // the lowest sort key
+//	SortKeyBelow  []byte         // the sort key above the last
+//	Index         string         // the index to read; by default the servers choose
+//	Scan          bool           // allows reading the whole table if no index fits
+//	OrderBy       []string       // paths, each of which may be followed by "desc"
+//	Reverse       bool           // turns the order round
+//	Fields        []string       // the paths to return in place of the whole value
+//	NoValue       bool           // returns only keys
+//	GroupBy       []string       // for Aggregate: the paths that tell groups apart
+//	Aggregates    []string       // for Aggregate: count(*), or count, sum, min, max or avg of a path
+//	Limit         int            // the most records; 0 is 1,000 for a page, and otherwise no limit
+//	Cursor        string         // continues behind an earlier page of the same query
+//	Patience      time.Duration  // unless 0, ends a page after about that time even if it is short
 //
 // A query sees every write that was acknowledged before it. It is no snapshot: a record whose indexed fields change while
 // the query runs may be missed or come twice. Apache Pegasus and older servers answer ErrNotSupported.
@@ -105,16 +120,13 @@ func queryCall[T any](t *Table, q Query, read func(context.Context, *query.Run) 
 	}
 }
 
-// queryTable returns the table for the requests of one query.
-func (t *Table) queryTable() query.Table {
-	t = t.Pinned()
-	return query.Table{Name: t.name, Layout: t.layout, Ask: func(ctx context.Context, s *kv.Select) (query.Answer, error) {
-		return t.selectPage(&opQuery, s).wait(ctx)
-	}}
-}
-
 var kindOfRefusal = map[error]error{
-	query.ErrInvalid: ErrInvalidArgument, query.ErrNoIndex: ErrNoIndex, query.ErrIndexNotReady: ErrIndexNotReady, query.ErrHidden: ErrIncomplete,
+	query.ErrInvalid:       ErrInvalidArgument,
+	query.ErrNoIndex:       ErrNoIndex,
+	query.ErrIndexNotReady: ErrIndexNotReady,
+	query.ErrHidden:        ErrIncomplete,
+	query.ErrNeedsUpgrade:  ErrNotSupported,
+	query.ErrTooLarge:      ErrTooLarge,
 }
 
 func (t *Table) queryError(spec *opSpec, err error) error {
@@ -122,38 +134,12 @@ func (t *Table) queryError(spec *opSpec, err error) error {
 		return e
 	}
 	e := &Error{Op: spec.name, Table: t.name, Partition: -1, Class: code.ClassPermanent, Kind: ErrProtocol, Cause: err}
-	if refusal, ok := errors.AsType[*query.Refusal](err); ok {
+	if errors.Is(err, query.ErrTableChanged) {
+		e.Kind, e.Cause = ErrTableNotFound, ErrTableReplaced
+	} else if refusal, ok := errors.AsType[*query.Refusal](err); ok {
 		e.Kind, e.Cause = kindOfRefusal[refusal.Reason], refusal.Cause
 	} else if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		e.Kind = kindOfLocal(err)
 	}
 	return e
-}
-
-func (t *Table) selectPage(spec *opSpec, s *kv.Select) prepared[query.Answer] {
-	var buf [256]byte // keeps most requests off the heap
-	request, err := kv.AppendQuery(buf[:0], s)
-	if err != nil {
-		return prepared[query.Answer]{err: err}
-	}
-	o := newOp(t, spec, key.HashIn(uint16(s.Slots.From)), decodeSelected)
-	o.c.frame = wire.AppendBlobRequest(o.into(), frame.RPCArionSelect, request)
-	return prepared[query.Answer]{op: o}
-}
-
-func decodeSelected(c *pendingCall, body []byte) (a query.Answer, _ error) {
-	var reply base.Blob
-	switch err := wire.Decode(c.keep(body), &reply); {
-	case err != nil:
-		return a, c.badDecode(err)
-	case len(reply.Data) == 0:
-		return a, c.badDecode(errNoField)
-	case reply.Data[0] != 0:
-		return a, c.badStatus(int32(reply.Data[0]))
-	}
-	selected, rows, err := kv.CutSelected(reply.Data[1:])
-	if a.Selected = selected; err == nil {
-		a.Rows, err = kv.DecodeRows(make([]kv.Row, 0, min(a.Count, len(rows)/8)), rows)
-	}
-	return a, c.check(0, err)
 }

@@ -16,6 +16,7 @@ type IndexReport struct {
 	// Indexed counts the records that the index finds, and Missing those that it should find and does not.
 	Indexed, Missing int64
 	// Unused counts the entries whose records have expired, were deleted in bulk, or have just changed. Queries skip them.
+	// In an index on the elements of an array, it also counts each entry of a record beyond its first.
 	Unused int64
 	// Examples are the first missing records, without their values.
 	Examples []Match
@@ -53,4 +54,27 @@ func (t *Table) IndexProgressAsync(ctx context.Context, index string) *Deferred[
 // VerifyIndexAsync is VerifyIndex without waiting.
 func (t *Table) VerifyIndexAsync(ctx context.Context, index string) *Deferred[IndexReport] {
 	return inBackground(ctx, t, func(ctx context.Context) (IndexReport, error) { return t.VerifyIndex(ctx, index) })
+}
+
+// Explanation says how a query would run. Reason and Order are for people, and their wording may change.
+type Explanation struct {
+	Index  string // that would be read; empty for none
+	Reason string // for that choice
+	Order  string // in which the records would come
+	Shards int    // that would be asked
+}
+
+// Explain returns how q would run, without running it.
+func (t *Table) Explain(ctx context.Context, q Query) (Explanation, error) {
+	return queryCall(t, q, readExplanation)(ctx)
+}
+
+// ExplainAsync is Explain without waiting.
+func (t *Table) ExplainAsync(ctx context.Context, q Query) *Deferred[Explanation] {
+	return inBackground(ctx, t, queryCall(t, q, readExplanation))
+}
+
+func readExplanation(ctx context.Context, r *query.Run) (Explanation, error) {
+	e, err := r.Explain(ctx)
+	return Explanation{Index: e.Index, Reason: e.Reason, Order: e.Order, Shards: e.Shards}, err
 }

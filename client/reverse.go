@@ -12,8 +12,15 @@ import (
 // This file fetches the pages of a scanner with ScanOptions.Reverse. Servers keep no state for it. Each
 // page is a reverse multi-get below the last record, so it works with every release and with Apache Pegasus.
 //
-// A multi-get tells neither expiry times nor where it has stopped examining records. If those matter, it
-// only finds the keys between which the page lies, and a forward scan reads the records there.
+// A multi-get tells neither expiry times nor where it has stopped examining records. If those matter and the
+// servers lack kv.Select, it only finds the keys between which the page lies, and a forward scan reads them.
+
+// isRange reports whether the keys that pass f lie next to each other.
+func (f Filter) isRange() bool { return f.Type == MatchPrefix || f.matcher().Trivial() }
+
+func (s *Scanner) fitsMultiGet() bool {
+	return !s.o.Expiry && s.o.SortKeys.isRange() && s.bounds.Filter.isRange()
+}
 
 // fetchReverse runs on a goroutine of its own, and owns s.at.
 func (s *Scanner) fetchReverse() {
@@ -33,10 +40,7 @@ func (s *Scanner) fetchReverse() {
 // readReverse returns the next page in ascending order, and the sort key below which the scan goes on.
 // That is empty at the end.
 func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
-	if err := s.checkArguments(); err != nil {
-		return nil, nil, err
-	}
-	rest := s.bounds
+	rest := s.narrowed()
 	if len(s.at.After) > 0 {
 		_, last, err := key.Decode(s.at.After)
 		if err != nil || len(last) == 0 {
@@ -44,15 +48,11 @@ func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
 		}
 		rest.Stop, rest.StopInclusive = clone(last), false
 	}
-	if s.o.SortKeys.Type == MatchPrefix { // servers narrow the range by it, and examine no other records
-		rest.Filter = s.o.SortKeys
-	}
-	filtered := len(s.o.SortKeys.Pattern) > 0 && (s.o.SortKeys.Type == MatchAnywhere || s.o.SortKeys.Type == MatchPostfix)
-	if !filtered && !s.o.Expiry {
+	if s.fitsMultiGet() {
 		return s.lastRows(rest, MultiGetOptions{MaxCount: s.pageSize(), NoValue: s.asked().NoValue})
 	}
 	keys := MultiGetOptions{NoValue: true}
-	if !filtered {
+	if s.o.SortKeys.isRange() {
 		keys.MaxCount = s.pageSize()
 	}
 	if _, below, err = s.lastRows(rest, keys); err != nil {
@@ -70,7 +70,8 @@ func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
 
 // lastRows returns the last records of a range, with results like those of readReverse.
 func (s *Scanner) lastRows(r Range, o MultiGetOptions) (rows []Row, below []byte, err error) {
-	got, err := s.t.multiGetRange(&opOpenScan, s.hashKey, RangeOptions{Range: r, MultiGetOptions: o, Reverse: true}).wait(context.Background())
+	last := RangeOptions{Range: r, MultiGetOptions: o, Reverse: true}
+	got, err := s.t.multiGetRange(&opOpenScan, s.hashKey, last).wait(context.Background())
 	if err != nil {
 		return nil, nil, err
 	}

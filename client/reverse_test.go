@@ -42,7 +42,10 @@ func TestReverseScanIsTheForwardScanBackwards(t *testing.T) {
 		}
 		rnd := rand.New(rand.NewPCG(1, 2))
 		key, flag := func() []byte { return b(keys[rnd.IntN(len(keys))]) }, func() bool { return rnd.IntN(2) == 0 }
-		for range 400 {
+		for i := range 600 {
+			if i == 300 { // as Apache Pegasus does
+				s.refuse("RPC_ARION_SELECT", 0, code.HandlerNotFound)
+			}
 			r := client.Range{StartExclusive: flag(), StopInclusive: flag()}
 			if flag() {
 				r.Start = key()
@@ -86,6 +89,7 @@ func sortKeysOf(t *testing.T, s *client.Scanner) (keys []string) {
 
 func TestReverseScanPassesTheServersLimitOfExaminedRecords(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
+		s.refuse("RPC_ARION_SELECT", 0, code.HandlerNotFound)
 		fillLong(t, s, 1, 2, 3, 5000, 9999)
 		rare := client.ScanOptions{Reverse: true, SortKeys: client.Filter{Type: client.MatchPostfix, Pattern: b("0042")}}
 		require.Equal(t, []string{"00042"}, sortKeysOf(t, s.tab.Scan(b("h"), client.Range{}, rare)))

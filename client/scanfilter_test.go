@@ -82,7 +82,11 @@ func TestFilteredScansFindWhatPlainOnesDo(t *testing.T) {
 func TestFilteredScanPassesOverPagesWithoutAMatch(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		for i := range 7000 {
-			s.Put("temp", b("h"), fmt.Appendf(nil, "%04d", i), fmt.Append(nil, i))
+			value := fmt.Append(nil, i)
+			if i != 5 && i != 6990 { // a page ends by the bytes that it has examined
+				value = make([]byte, 2048)
+			}
+			s.Put("temp", b("h"), fmt.Appendf(nil, "%04d", i), value)
 		}
 		for reverse, want := range map[bool]string{false: "5 6990 ", true: "6990 5 "} {
 			got := ""
@@ -122,5 +126,27 @@ func TestCursorKeepsItsFilter(t *testing.T) {
 		require.Equal(t, cursor, must(must(s.tab.ResumeScan(cursor)).Where("$value > 3")).Cursor(), "a repeated filter does not pile up")
 		replaced := must(must(s.tab.ResumeScan(cursor)).Where("$value < 3"))
 		require.Equal(t, "12", values(must(replaced.Where("$value > 0"))))
+	})
+}
+
+func TestScanHeedsAllFiltersAndReadsOnlyItsPrefix(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		fillLong(t, s)
+		prefix := client.Filter{Type: client.MatchPrefix, Pattern: b("0999")}
+		suffix := client.Filter{Type: client.MatchPostfix, Pattern: b("7")}
+		requests := func() int {
+			return s.Count(frame.RPCGetScanner) + s.Count(frame.RPCScan) + s.Count(frame.RPCMultiGet) +
+				s.Count(frame.RPCArionSelect)
+		}
+		for _, reverse := range []bool{false, true} {
+			for _, f := range [][2]client.Filter{{prefix, suffix}, {suffix, prefix}} {
+				before := requests()
+				scanner := s.tab.Scan(b("h"), client.Range{Filter: f[0]}, client.ScanOptions{SortKeys: f[1], Reverse: reverse})
+				require.Equal(t, []string{"09997"}, sortKeysOf(t, must(s.tab.ResumeScan(scanner.Cursor()))))
+				require.Equal(t, before+1, requests())
+			}
+			otherHashKeys := client.ScanOptions{HashKeys: suffix, Reverse: reverse}
+			require.Empty(t, sortKeysOf(t, s.tab.Scan(b("h"), client.Range{Filter: prefix}, otherHashKeys)))
+		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/client/internal/wire"
@@ -31,9 +32,9 @@ type ScanOptions struct {
 	PageSize   int // records fetched at a time; 0 = 500, or 4,000 for an unordered scanner on Arion
 	NoValue    bool
 	SortKeys   Filter
-	HashKeys   Filter // unordered scanners only
-	Expiry     bool   // fill in Row.Expires
-	NoPrefetch bool   // do not fetch the next page while this one is consumed
+	HashKeys   Filter
+	Expiry     bool // fill in Row.Expires
+	NoPrefetch bool // do not fetch the next page while this one is consumed
 	// Reuse is for long scans: rows and their bytes are the caller's only until the
 	// scanner is asked for more, and serve for later pages then. Such a scanner
 	// belongs to one goroutine.
@@ -81,6 +82,10 @@ type Scanner struct {
 	// whereOfCursor is set if where has come from a cursor. Where then replaces it, so that a program which gives its
 	// filter again for each page does not pile up copies.
 	whereOfCursor bool
+	// whereSum stands for the calls of Where in a page token.
+	whereSum whereSum
+	// token holds the terms of the page token at which the scanner began, until a page has met them.
+	token atomic.Pointer[tokenTerms]
 
 	mu sync.Mutex
 	// delivered is the position after the last row given to a caller. Cursor saves it.
@@ -119,9 +124,9 @@ type position struct {
 	context          int64  // live at the server, or 0
 	over             bool   // nothing is left to fetch
 
-	// With Where, unexamined holds the stored keys that no server has tested yet. testsHere says that the servers cannot filter.
+	// unexamined holds the stored keys that no kv.Select has tested yet. noSelect says that the servers lack that call.
 	unexamined expr.Span
-	testsHere  bool
+	noSelect   bool
 }
 
 // page is records that were fetched, and what follows them.
@@ -140,13 +145,12 @@ type pageRequest struct {
 }
 
 // Scan makes a scanner over the records of a hash key, in order of the sort key.
-// It does no I/O; a bad argument is reported by the first Next.
+// A record must pass the filters of both r and o. It does no I/O; a bad argument is reported by the first Next.
 func (t *Table) Scan(hashKey []byte, r Range, o ScanOptions) *Scanner {
 	if o.SortKeys.Type == NoFilter {
-		o.SortKeys = r.Filter
+		o.SortKeys, r.Filter = r.Filter, Filter{}
 	}
-	return &Scanner{t: t.Pinned(), origin: t, o: o.owned(), ordered: true, hashKey: clone(hashKey),
-		bounds: Range{Start: clone(r.Start), Stop: clone(r.Stop), StartExclusive: r.StartExclusive, StopInclusive: r.StopInclusive}}
+	return &Scanner{t: t.Pinned(), origin: t, o: o.owned(), ordered: true, hashKey: clone(hashKey), bounds: r.owned()}
 }
 
 // UnorderedScanners makes scanners that together deliver the whole table, each record

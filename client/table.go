@@ -69,6 +69,21 @@ func (t *Table) routing(ctx context.Context) (*route.Snapshot, error) {
 	}
 }
 
+// routingForRead is routing that tries for as long as a single read would.
+func (t *Table) routingForRead(ctx context.Context) (*route.Snapshot, error) {
+	s := t.route.Current()
+	if s != nil {
+		return s, nil
+	}
+	ctx, cancel := withDefaultTimeout(ctx, t.c.cfg.timeouts.Read)
+	defer cancel()
+	s, err := t.routing(ctx)
+	for IsRetryable(err) && ctx.Err() == nil { // routeGap paces the queries
+		s, err = t.routing(ctx)
+	}
+	return s, err
+}
+
 // routingError is the error of an operation that could not learn the routing.
 func (t *Table) routingError(op string, err error) error {
 	switch {

@@ -15,7 +15,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/kv/release"
 )
 
 const (
@@ -160,8 +159,8 @@ func (x *Transaction) prepare() prepared[TransactionResult] {
 	p := prepare(x.t, spec, key.HashIn(slot), frame.RPCArionTransact, request, x.decode).living(kv.TTLsOf(&kv.KeyStep{Parts: x.builder.Parts}))
 	p.op.c.transactionID, p.op.c.maybe = id, x.inDoubt.Load()
 	p.op.then = func(r TransactionResult, err error) {
-		if err != nil && release.Queries.In((&kv.KeyStep{Parts: x.builder.Parts}).ReleaseLevel()) {
-			err = p.op.c.blameLevel(err)
+		if err != nil {
+			err = p.op.c.blameLevel(err, (&kv.KeyStep{Parts: x.builder.Parts}).ReleaseLevel())
 		}
 		x.inDoubt.Store(IsUnknownOutcome(err))
 		p.op.d.fire(r, err)

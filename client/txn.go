@@ -159,8 +159,9 @@ func (x *Txn) prepare() prepared[TxnResult] {
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
 	p := prepare(t, spec, key.Hash(txn.HashKey, nil), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
-	if release.Queries.In(txn.ReleaseLevel()) {
-		p.op.then = func(v T, err error) { p.op.d.fire(v, p.op.c.blameLevel(err)) }
+	level := txn.ReleaseLevel()
+	if release.Queries.In(level) {
+		p.op.then = func(v T, err error) { p.op.d.fire(v, p.op.c.blameLevel(err, level)) }
 	}
 	return p
 }

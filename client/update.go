@@ -127,14 +127,20 @@ func (c *pendingCall) faulted(f object.Fault) *Error {
 	return e
 }
 
-var errNoExpressions = fmt.Errorf("expressions need release level %d: upgrade all servers, then run cluster finalize", release.Queries.Level())
+var errNoExpressions = expressionsNeed(release.Queries.Level())
 
-// blameLevel explains the rejection of a write with expressions by a cluster that has none. Its servers call it malformed.
-func (c *pendingCall) blameLevel(err error) error {
+func expressionsNeed(level int32) error {
+	return fmt.Errorf("these expressions need release level %d: upgrade all servers, then run cluster finalize", level)
+}
+
+// blameLevel explains the rejection of a write whose expressions need a later release level than the cluster has.
+// Its servers call such a write malformed.
+func (c *pendingCall) blameLevel(err error, needed int32) error {
 	e, ok := errors.AsType[*Error](err)
-	if ok && e.Code == code.InvalidParameters && c.snap != nil && !release.Queries.In(c.snap.Level) && c.wrongModel() == nil &&
+	tooNew := release.Queries.In(needed) && c.snap != nil && c.snap.Level < needed
+	if ok && e.Code == code.InvalidParameters && tooNew && c.wrongModel() == nil &&
 		(e.Cause == nil || e.Cause.Error() != kv.Detail(kv.ErrIDReused)) {
-		e.Kind, e.Cause = ErrNotSupported, errNoExpressions
+		e.Kind, e.Cause = ErrNotSupported, expressionsNeed(needed)
 	}
 	return err
 }

@@ -90,7 +90,9 @@ func (t *Table) changeWhere(spec *opSpec, q Query, u *Update, o BulkOptions) bul
 		}
 	}
 	return func(ctx context.Context) (BulkResult, error) {
-		tally, err := change.Run(ctx, w.t.queryTable(), q)
+		table := w.t.queryTable()
+		table.Ask = w.read
+		tally, err := change.Run(ctx, table, q)
 		if stopped != nil {
 			return bulkResultOf(&tally), stopped
 		}
@@ -103,6 +105,7 @@ func ownedQuery(q Query) (Query, error) {
 	for _, b := range []*[]byte{&q.HashKey, &q.SortKeyPrefix, &q.SortKeyFrom, &q.SortKeyBelow} {
 		*b = slices.Clone(*b)
 	}
+	q.OrderBy = slices.Clone(q.OrderBy)
 	if len(q.Args) == 0 {
 		return q, nil
 	}
@@ -133,12 +136,18 @@ type guardedWriter struct {
 	spec *opSpec
 }
 
-// bulkWriteTimeout is the least time that the write of one record gets. A long run must outlast a failover or a
+// bulkTimeout is the least time that each request of a run gets. A long run must outlast a failover or a
 // throttle, since it cannot always be repeated.
-const bulkWriteTimeout = 30 * time.Second
+const bulkTimeout = 30 * time.Second
+
+func (w *guardedWriter) read(ctx context.Context, s *kv.Select) (query.Answer, error) {
+	ctx, cancel := withDefaultTimeout(ctx, max(bulkTimeout, w.t.c.cfg.timeouts.Read))
+	defer cancel()
+	return w.t.askShard(ctx, s)
+}
 
 func (w *guardedWriter) write(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(bulkWriteTimeout, w.t.c.cfg.timeouts.Write))
+	ctx, cancel := context.WithTimeout(ctx, max(bulkTimeout, w.t.c.cfg.timeouts.Write))
 	defer cancel()
 	backoff := retry.Conflicts()
 	held, err := w.try(ctx, txn)

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,6 +14,9 @@ import (
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/query"
 )
 
 // putCarts stores n records with one value, under the hash keys "0", "1" and so on.
@@ -36,7 +41,8 @@ func TestDeleteWhereSparesRecordsThatStopMatching(t *testing.T) {
 		require.Equal(t, client.BulkResult{Matched: 300, Changed: 256, Skipped: 44}, r)
 		require.Equal(t, 44, s.Len("temp"))
 
-		r = must(s.tab.DeleteWhere(t.Context(), client.Query{Where: "exists($value)", Scan: true, Limit: 4}, client.BulkOptions{}))
+		four := client.Query{Where: "exists($value)", Scan: true, Limit: 4}
+		r = must(s.tab.DeleteWhere(t.Context(), four, client.BulkOptions{}))
 		require.EqualValues(t, 4, r.Changed)
 		require.Equal(t, 40, s.Len("temp"))
 	})
@@ -47,9 +53,41 @@ func TestUpdateWhereMovesEachRecordOnceWithinItsIndex(t *testing.T) {
 		s.putCarts(1100, `{"n":0}`)
 		index := admin.Index{Name: "by_n", Paths: []string{"n"}}
 		require.NoError(t, admin.New(s.tab.Client()).CreateIndex(t.Context(), "temp", index))
-		r := must(s.tab.UpdateWhere(t.Context(), client.Query{Where: "n >= 0"}, client.Update{Set: "n += 1"}, client.BulkOptions{}))
+		q := client.Query{Where: "n >= 0"}
+		r := must(s.tab.UpdateWhere(t.Context(), q, client.Update{Set: "n += 1"}, client.BulkOptions{}))
 		require.Equal(t, client.BulkResult{Matched: 1100, Changed: 1100, Index: "by_n"}, r)
 		require.EqualValues(t, 1100, must(s.tab.QueryCount(t.Context(), client.Query{Where: "n = 1"})))
+	})
+}
+
+// HTTP pauses a change after each request's time.
+func TestPausedUpdateGoesOnWithTheOtherRecords(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		index := admin.Index{Name: "by_n", Paths: []string{"n"}}
+		require.NoError(t, admin.New(s.tab.Client()).CreateIndex(t.Context(), "temp", index))
+		for _, filter := range []string{"n >= 0", "exists($value)"} {
+			s.putCarts(1100, `{"n":0}`)
+			var written sync.Map
+			write := func(_ context.Context, txn *kv.Txn) (query.Outcome, error) {
+				time.Sleep(time.Second)
+				s.Put("temp", txn.HashKey, b("cart"), b(`{"n":1}`))
+				if _, ok := written.LoadOrStore(string(txn.HashKey), true); ok {
+					return query.Failed, errors.New("written twice")
+				}
+				return query.Changed, nil
+			}
+			change := query.Change{Update: must(expr.ParseUpdate("n += 1")), Write: write, Timeout: time.Second}
+			q := client.Query{Where: filter, Scan: true}
+			tally := must(change.Run(t.Context(), s.tab.QueryTableForTest(), q))
+			require.NotEmpty(t, tally.Cursor)
+			changed := tally.Changed
+			for tally.Cursor != "" {
+				q.Cursor = tally.Cursor
+				tally = must(change.Run(t.Context(), s.tab.QueryTableForTest(), q))
+				changed += tally.Changed
+			}
+			require.EqualValues(t, 1100, changed)
+		}
 	})
 }
 
@@ -58,7 +96,8 @@ func TestUpdateWhereSaysWhichPartItDid(t *testing.T) {
 		s.putCarts(300, `{"n":0}`)
 		q, u := client.Query{Where: "exists(n)", Scan: true}, client.Update{Set: "n += 1"}
 		enough := errors.New("enough")
-		r, err := s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{Progress: func(client.BulkResult) error { return enough }})
+		stop := func(client.BulkResult) error { return enough }
+		r, err := s.tab.UpdateWhere(t.Context(), q, u, client.BulkOptions{Progress: stop})
 		require.Equal(t, enough, err)
 		require.EqualValues(t, 256, r.Changed)
 
@@ -100,7 +139,7 @@ func TestChangesByFilterRefuseWhatTheyWouldIgnore(t *testing.T) {
 			"needs a filter": errOf(s.tab.DeleteWhere(ctx, client.Query{Scan: true}, o)),
 			"negative":       errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Scan: true, Limit: -1}, o)),
 			"no fields":      errOf(s.tab.DeleteWhere(ctx, client.Query{Where: "n = 0", Fields: []string{"n"}}, o)),
-			"only Set":       errOf(s.tab.UpdateWhere(ctx, client.Query{Where: "n = 0"}, client.Update{Set: "n = 1", If: "a = 1"}, o)),
+			"only Set":       errOf(s.tab.UpdateWhere(ctx, client.Query{Where: "n = 0"}, client.Update{If: "a = 1"}, o)),
 			"no checks":      errOf(s.tab.BatchDelIf(ctx, keys)),
 			"has a sort key": errOf(s.tab.BatchDelIf(ctx, keys, client.HasValue(b("other"), nil))),
 			"check of type":  errOf(s.tab.BatchDelIf(ctx, keys, client.IsAtLeast(nil, 1))),

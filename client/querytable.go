@@ -1,0 +1,97 @@
+package client
+
+import (
+	"context"
+
+	"github.com/arionkv/arion/client/internal/route"
+	"github.com/arionkv/arion/client/internal/wire"
+	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
+)
+
+// This file carries the requests of a query.Run.
+
+// queryTable returns the table for the requests of one query.
+func (t *Table) queryTable() query.Table {
+	t = t.Pinned()
+	return query.Table{
+		Name: t.name, Layout: t.layout, Ask: t.askShard,
+		Describe: t.describeForQuery, Refresh: t.refreshRouting, ServerOf: t.leaderOf,
+	}
+}
+
+func (t *Table) askShard(ctx context.Context, s *kv.Select) (query.Answer, error) {
+	return t.selectPage(&opQuery, s).wait(ctx)
+}
+
+func (t *Table) describeForQuery(ctx context.Context) (query.Description, error) {
+	snap, err := t.routingForRead(ctx)
+	if err != nil {
+		return query.Description{}, err
+	}
+	if !release.Scans.In(snap.Level) {
+		t.route.Recheck(snap)
+	}
+	return query.Description{Number: snap.Number, Level: levelOf(snap)}, nil
+}
+
+// levelOf returns the release level whose expressions and queries to try. Apache Pegasus and package fakekv tell
+// neither a level nor a table's number. The former refuses all queries, and the latter takes all.
+func levelOf(snap *route.Snapshot) int32 {
+	if snap.Level == 0 && snap.Number == 0 {
+		return release.Latest
+	}
+	return snap.Level
+}
+
+// refreshRouting asks the meta servers again. If they fail, the cached routing stays.
+func (t *Table) refreshRouting(ctx context.Context) {
+	refreshed := make(routeWaiter, 1)
+	if t.route.Refresh(t.route.Current(), refreshed) {
+		select {
+		case <-refreshed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (t *Table) leaderOf(slot uint16) string {
+	snap := t.route.Current()
+	if snap == nil {
+		return ""
+	}
+	return addrOf(snap.Partitions[snap.Pick(key.HashIn(slot))].Leader)
+}
+
+func (t *Table) selectPage(spec *opSpec, s *kv.Select) prepared[query.Answer] {
+	var buf [256]byte // keeps most requests off the heap
+	request, err := kv.AppendQuery(buf[:0], s)
+	if err != nil {
+		return prepared[query.Answer]{err: err}
+	}
+	o := newOp(t, spec, key.HashIn(uint16(s.Slots.From)), decodeSelected)
+	o.c.frame = wire.AppendBlobRequest(o.into(), frame.RPCArionSelect, request)
+	return prepared[query.Answer]{op: o}
+}
+
+func decodeSelected(c *pendingCall, body []byte) (a query.Answer, _ error) {
+	var reply base.Blob
+	switch err := wire.Decode(c.keep(body), &reply); {
+	case err != nil:
+		return a, c.badDecode(err)
+	case len(reply.Data) == 0:
+		return a, c.badDecode(errNoField)
+	case reply.Data[0] != 0:
+		return a, c.badStatus(int32(reply.Data[0]))
+	}
+	selected, rows, err := kv.CutSelected(reply.Data[1:])
+	a.Selected, a.Table = selected, c.snap.Number
+	if err == nil {
+		a.Rows, err = kv.DecodeRows(make([]kv.Row, 0, min(a.Count, len(rows)/8)), rows)
+	}
+	return a, c.check(0, err)
+}

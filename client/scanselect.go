@@ -1,0 +1,104 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
+)
+
+// A scanner has two sources of pages: kv.Select, in this file, and the calls of Pegasus, in fetch.go and reverse.go.
+// Both return records in the same order, so they have the same cursors, and one can take over from the other.
+
+// selects reports whether the next page comes from a kv.Select. Pegasus's calls are faster where one of them does all
+// that is asked, and are the fallback for servers without kv.Select.
+func (s *Scanner) selects() bool {
+	if s.at.noSelect {
+		return false
+	}
+	return s.where != nil || s.o.Reverse && !s.fitsMultiGet()
+}
+
+// filterIsTooNew reports whether the cluster may have servers that call the filter malformed.
+func (s *Scanner) filterIsTooNew() bool {
+	snap := s.t.route.Current()
+	return s.where != nil && snap != nil && levelOf(snap) < s.where.Level()
+}
+
+// fetchSelected runs on a goroutine of its own, and owns s.at.
+func (s *Scanner) fetchSelected() {
+	rows, err := s.readSelected()
+	switch {
+	case errors.Is(err, ErrNotSupported), errors.Is(err, ErrInvalidArgument) && s.filterIsTooNew():
+		s.at.noSelect = true
+		s.fetch()
+	case err != nil:
+		s.failed(err)
+	default:
+		s.deliver(&page{rows: rows, end: place{After: clone(s.at.After), Slot: s.at.Slot}, last: s.at.over})
+	}
+}
+
+// readSelected returns the next page, which may be empty, and moves s.at behind it.
+func (s *Scanner) readSelected() (rows []Row, _ error) {
+	q := s.selection()
+	a, err := s.t.selectPage(&opOpenScan, q).wait(context.Background())
+	if err == nil {
+		err = a.Check(q)
+	}
+	if err != nil {
+		return nil, s.t.queryError(&opOpenScan, err)
+	}
+	var last Row
+	for i := range a.Rows {
+		if _, last.HashKey, last.SortKey, err = key.DecodeStored(a.Rows[i].Key); err != nil {
+			return nil, s.t.queryError(&opOpenScan, err)
+		}
+		if s.o.Expiry {
+			last.Expires = expiresAt(a.Rows[i].Expire)
+		}
+		value := slices.Clip(a.Rows[i].Value)
+		rows = append(rows, Row{slices.Clip(last.HashKey), slices.Clip(last.SortKey), value, last.Expires})
+	}
+	if len(a.Rows) > 0 {
+		s.at.After = key.Append(s.at.After[:0], last.HashKey, last.SortKey)
+	}
+	s.moveBehind(&a)
+	return rows, nil
+}
+
+func (s *Scanner) moveBehind(a *query.Answer) {
+	switch {
+	case len(a.Next) > 0:
+		s.at.unexamined = a.Left(s.at.unexamined, s.o.Reverse)
+	case s.ordered || a.Shard.To >= s.slots.To:
+		s.at.over = true
+	default: // unexamined stays, since after a split it may begin in the next shard
+		s.at.place = place{Slot: a.Shard.To}
+	}
+}
+
+// selection asks for what follows s.at.
+func (s *Scanner) selection() *kv.Select {
+	q := &kv.Select{
+		Slots: key.Slots{From: uint32(s.at.slot()), To: s.slots.To}, Positions: s.at.unexamined, Reverse: s.o.Reverse,
+		Where:  s.expression(),
+		Choice: kv.Choice{MayScan: true, Settled: true},
+		Want:   kv.Want{HashKey: s.hashKey, NoValues: s.o.NoValue, MaxRows: s.pageSize()},
+	}
+	if s.ordered {
+		q.Slots, q.SortKeys = kv.SpanOf(s.hashKey, nil).Slots(), s.narrowed().sortKeys()
+	}
+	switch {
+	case len(s.at.After) == 0:
+	case s.o.Reverse:
+		q.Positions = q.Positions.And(expr.Span{To: key.AppendPlaced(nil, s.at.After)})
+	default:
+		q.Positions = q.Positions.And(expr.Span{From: append(key.AppendPlaced(nil, s.at.After), 0)})
+	}
+	return q
+}
