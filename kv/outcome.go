@@ -40,6 +40,9 @@ type Outcome struct {
 	Steps []StepOutcome
 	// Results are those of the operations of an Edit; see object.Results. For a Txn, see TxnFault.
 	Results []byte
+	// Surplus is by how many bytes the values that were stored exceed the write itself, as when one field of a large
+	// document is updated. It is for the limits on bytes, and does not leave the server.
+	Surplus int
 }
 
 // Plain reports whether the outcome is a success that tells nothing but its version.

@@ -143,6 +143,7 @@ type op struct {
 	roundsUp   bool   // see eval.Moment
 	slot       uint16 // of the hash key that is open
 	made       int    // bytes written, deleted and returned so far, see maxMade
+	putBytes   int    // of the values that the present write has stored
 	told       toldSlots
 	inherited  inheritedExpiry
 	hash       hashStore

@@ -145,6 +145,7 @@ func (o *op) header(expire uint32) record.Header {
 // overlay keeps key and value without copying, so both must stay unchanged until the run ends.
 func (o *op) putRow(key, value []byte, h record.Header) {
 	o.made += len(value)
+	o.putBytes += len(value)
 	o.fields.note(key)
 	o.batch.PutHeader(key, h, value)
 	o.run.add(pending{key: key, found: found{h, value}})

@@ -49,7 +49,11 @@ func (o *op) write(encoded []byte, id kv.WriteID, riders kv.Riders) (out kv.Outc
 	_, transacts := w.(*kv.KeyStep)
 	o.roundsUp = (transacts || !id.IsZero()) && o.has(release.WholeDefaultTTL)
 	o.old.write = 0
+	o.putBytes = 0
 	err = w.Dispatch(handler{o})
+	if amplifies(w) && o.putBytes > len(encoded)+freeBytes {
+		o.out.Surplus = o.putBytes - len(encoded)
+	}
 	o.judgedMS = 0
 	o.ahead.focus(nil)
 	if !o.out.Waits && !o.out.Postponed && !o.out.Foreign {
@@ -58,6 +62,9 @@ func (o *op) write(encoded []byte, id kv.WriteID, riders kv.Riders) (out kv.Outc
 	o.touched.note(w)
 	return o.out, err
 }
+
+// freeBytes is what a write may store beyond its size without a surplus, for stamps, locks and the like.
+const freeBytes = 128
 
 // handler applies a decoded write. It does not know the table's model; that a write fits it has
 // been checked before it was proposed.

@@ -246,6 +246,9 @@ func (p *Pass) Size(n int) {
 	}
 }
 
+// AddBytes charges bytes that were not known when a write was admitted.
+func (p *Pass) AddBytes(n int) { p.bytes.settle(float64(n), p.share) }
+
 // Refund takes back the charge for a request that was admitted but then found a queue full. Call it
 // at most once, and not after Size.
 func (p *Pass) Refund() {
