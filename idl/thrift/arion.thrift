@@ -1,6 +1,7 @@
 // What Arion's own servers say to each other. Same frames as the client
 // protocol, header table id 0. Ids are never reused; a new field gets a new id
 // and its zero value must mean what its absence meant before.
+// calls.thrift declares the calls of clients.
 
 namespace go arion
 
@@ -279,7 +280,7 @@ struct sync_response {
   14: list<i32> demanded        // tables that clients ask for, in ascending order: open their replicas first
   20: optional clock_answer clock
   27: i32 release_level         // that every server knows
-  21: binary catalog            // a copy of the whole catalog to be kept; empty = the node goes on with what it has
+  21: binary catalog            // a copy of the whole catalog to be kept; empty = the node goes on with what it has; see docs/formats/raft.md
   22: i64 catalog_index         // of that copy
   23: string rules              // who may do what, see auth.ParseRules
   30: optional map<string, string> modules // sources of user-defined functions, by file name
@@ -418,7 +419,7 @@ struct holdings_response {
   5: list<table_config> tables    // and what it said
   6: list<replica_assignment> replicas
   7: list<node_endpoint> nodes
-  8: binary catalog               // a copy of the whole catalog, empty = none
+  8: binary catalog               // a copy of the whole catalog, empty = none; see docs/formats/raft.md
   9: list<held_replica> held
 }
 
@@ -441,7 +442,7 @@ struct backup_response {
   3: i64 done_bytes
   4: i64 total_bytes
   5: i64 sent_bytes             // of those done: the others were there already
-  6: binary manifest            // of the shard, as JSON; empty = not finished
+  6: binary manifest            // of the shard, as JSON; empty = not finished; see docs/formats/backup.md
   7: i64 index                  // of the last entry that was acknowledged before the request
 }
 
@@ -451,7 +452,7 @@ struct backup_response {
 // A record with what Pegasus's clients are not told.
 struct versioned_record {
   1: bool exists
-  2: binary value
+  2: binary value                // the user's bytes
   3: i64 version
   4: i32 expire          // seconds since 2016, unsigned; 0 = never
   5: i64 write_time_ms
@@ -459,7 +460,7 @@ struct versioned_record {
 
 // RPC_ARION_GET, by the encoded key.
 struct get_request {
-  1: binary key
+  1: binary key                  // see docs/formats/record.md
 }
 
 struct get_response {
@@ -470,7 +471,7 @@ struct get_response {
 // RPC_ARION_TXN: several operations on one hash key as one step. It is in the form
 // in which the log has it, see package kv.
 struct txn_request {
-  1: binary txn
+  1: binary txn                  // see docs/formats/calls.md
 }
 
 struct txn_response {
@@ -485,25 +486,25 @@ struct txn_response {
 // coordinates it, also one without a replica of the table, so the table is given by its name.
 struct transact_request {
   1: string table
-  2: binary transaction
+  2: binary transaction          // see docs/formats/calls.md
 }
 
 // RPC_ARION_OUTCOME: how the transaction with an id has ended. It cancels one that has not.
 struct outcome_request {
   1: string table
-  2: binary id
+  2: binary id                   // the user's bytes
 }
 
 // The reply to both. Errors after which a client may retry are in the frame's header instead.
 struct transact_response {
   1: dsn.error_code err          // ERR_NOT_IMPLEMENTED: the release level is too low
   2: string hint
-  3: binary verdict              // see kv.Verdict; empty after an error
+  3: binary verdict              // empty after an error; see docs/formats/calls.md
 }
 
 // RPC_ARION_WIPE: records of the shard vanish by their sort keys, see package kv.
 struct wipe_request {
-  1: binary rule
+  1: binary rule                 // see docs/formats/calls.md
 }
 
 struct wipe_response {
@@ -521,12 +522,12 @@ struct changes_request {
   // Asks for the records as they are, as if each had just been put. The position is that
   // from which their changes are to be followed, and copy_from the stored key to go on with.
   6: bool copy
-  7: binary copy_from
+  7: binary copy_from            // see docs/formats/record.md
   8: optional bool transactions  // the page may have the marks of transactions, see package kv/feed
   9: optional bool details       // and old values and expiries
   10: optional i32 end_slot      // with details: only the slots from slot on and below this one are wanted
   11: optional bool oldest       // the position 0 and 0 asks for the earliest one that is kept
-  12: optional binary filter     // only the changes that pass it are wanted, see package kv/expr
+  12: optional binary filter     // only the changes that pass it are wanted; see docs/formats/expressions.md
   // The last change that the consumer has of the next version. If it is set, a page may end within a version.
   13: optional i32 place
   14: optional bool departures   // with a filter: also the puts by which a record stops passing it
@@ -535,12 +536,12 @@ struct changes_request {
 struct changes_response {
   1: dsn.error_code err          // ERR_INVALID_VERSION: changes behind the position are gone
   2: string hint
-  3: binary page                 // see package kv/feed
+  3: binary page                 // see docs/formats/backup.md
   4: i64 history                 // the position behind the page
   5: i64 version
   6: i64 until_ms                // all is there that was written before
   7: i32 end_slot                // of the shard; what is behind has another one
-  8: binary copy_next            // empty: all records are copied
+  8: binary copy_next            // empty: all records are copied; see docs/formats/record.md
   9: i32 model                   // of the table, as package kv/setting has it: what keys and values are
   10: optional bool filtered     // the filter was applied; earlier releases do not know it
   11: optional i32 place         // the page ends with this change of the next version, or 0; earlier releases do not set it
@@ -548,22 +549,22 @@ struct changes_response {
 
 // RPC_ARION_CONSUMERS: about the consumer groups of a table, to the shard of slot 0.
 struct consumers_request {
-  1: binary request              // JSON, see package kv/feed/group
+  1: binary request              // JSON; see docs/formats/calls.md
 }
 
 struct consumers_response {
   1: dsn.error_code err
   2: string hint
-  3: binary reply                // JSON
+  3: binary reply                // JSON; see docs/formats/calls.md
 }
 
 // RPC_ARION_DUPLICATE: changes of a table in another cluster, or a question who has a slot.
 struct duplicate_request {
   1: i32 slot
   2: i64 table                   // random number of the table that sends
-  3: binary changes              // a duplicate as package kv encodes it; empty: only asks
-  4: optional binary notes_from  // instead of changes: read the notes of transactions with names from here
-  5: optional binary notes_to    // and below this; copy_next of the response says where to go on
+  3: binary changes              // a duplicate; empty: only asks; see docs/formats/calls.md
+  4: optional binary notes_from  // instead of changes: read the notes of transactions with names from here; see docs/formats/record.md
+  5: optional binary notes_to    // and below this; copy_next of the response says where to go on; see docs/formats/record.md
 }
 
 struct duplicate_response {
@@ -574,11 +575,11 @@ struct duplicate_response {
   5: i32 end_slot
   6: i64 history                 // see changes_request
   7: i64 known                   // version up to which the table that sends has what was written here
-  8: binary copy_next            // of a part of a copy: where to go on with it; empty: it is done
+  8: binary copy_next            // of a part of a copy: where to go on with it; empty: it is done; see docs/formats/record.md
   10: optional bool restored     // the table was made from a backup
   11: optional i64 now_ms        // the cluster's time, Unix milliseconds
   12: optional bool tracks       // the cluster keeps notes of the sender's transactions
-  13: optional binary notes      // a page of puts, see package kv/bins/txn
+  13: optional binary notes      // a page of puts with the notes of kv/bins/txn; see docs/formats/backup.md
   14: optional bool exact_expiry // the cluster takes puts with an expiry in milliseconds, see package kv/feed
   15: optional bool tracks_keys  // as tracks, for a table of model records
   16: optional i32 release_level // of the cluster; servers before level 8 do not tell
@@ -589,33 +590,33 @@ struct duplicate_response {
 
 // RPC_ARION_UPDATE: steps that are taken as one, in the form in which the log has them.
 struct update_request {
-  1: binary update
+  1: binary update               // see docs/formats/calls.md
   2: optional string authorized_as // the table name by which a forwarding server has checked rights
 }
 
 struct update_response {
   1: i32 status          // 0, or how the whole update was refused, as package kv has them
-  2: binary steps        // what became of each, see package kv
+  2: binary steps        // what became of each; see docs/formats/calls.md
 }
 
 // RPC_ARION_RANGE: stored rows in the order of their keys.
 struct range_request {
-  1: binary lower
-  2: binary upper        // empty: the row of lower alone
+  1: binary lower                // see docs/formats/record.md
+  2: binary upper        // empty: the row of lower alone; see docs/formats/record.md
   3: bool reverse
   4: bool no_values
   5: i32 max_rows
   6: i32 max_bytes
   7: bool renew          // the row is a session, whose time begins anew
   8: optional list<string> within // patterns of the only keys to be returned; absent: all
-  9: optional list<binary> keys  // instead of a range: the rows that have one of these behind lower
+  9: optional list<binary> keys  // instead of a range: the rows that have one of these behind lower; see docs/formats/record.md
   10: bool wait          // without rows, answer after the next write, or half a second
   11: optional string authorized_as // as in update_request
 }
 
 struct range_row {
-  1: binary key          // without what all rows of a kind have in common
-  2: binary value
+  1: binary key          // without what all rows of a kind have in common; see docs/formats/record.md
+  2: binary value                // see docs/formats/record.md
   3: i64 write_time_ms
 }
 
