@@ -250,7 +250,7 @@ type Find struct {
 	// Wants, if set, leaves out entries before their records are read.
 	Wants func(value, stored []byte) bool
 	// Where is required, and decides whether a record is returned. It must check that the record
-	// still has the entry's value, because the two are not read from one snapshot.
+	// still has the entry's value, because entries may be lossy.
 	Where func(value, stored []byte, r *Record) bool
 	// KeyFrom is where the part of stored keys begins that is returned.
 	KeyFrom int

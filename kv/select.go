@@ -26,8 +26,6 @@ type Select struct {
 
 	// Servers before release.Scans refuse a request with any of the following fields.
 
-	// Tests must all hold, besides Where. There are at most MaxPartTests.
-	Tests []PartTest
 	// Order and Fold are the order and the aggregates, as package query encodes them.
 	Order, Fold []byte
 	Hints
@@ -37,17 +35,15 @@ type Select struct {
 type Hints struct {
 	Turn Turn
 	// Also has the slots of further shards, at most MaxAlso, which the same server is believed to lead. They are read
-	// from the same Positions and merged into the page, if the server can answer for them at once.
+	// from the same Positions and merged into the page, if the server can answer for them at once and reads
+	// by an index.
 	Also []key.Slots
 	// Strict ends the page before a record that would exceed MaxBytes, even if that is the first.
 	Strict bool
 }
 
-// The limits of a Select.
-const (
-	MaxPartTests = 16
-	MaxAlso      = 63
-)
+// MaxAlso bounds Hints.Also.
+const MaxAlso = 63
 
 // Turn says where a request stands in its query, so that a query counts once against a limit on requests. The numbers
 // are on the wire.
@@ -59,22 +55,6 @@ const (
 	TurnFirst               // the first request of a query without a cursor
 	TurnResumed             // the first request of a query with a cursor
 	TurnFurther             // any other request
-)
-
-// PartTest is a Filter on one part of a record.
-type PartTest struct {
-	Of RecordPart
-	Filter
-}
-
-// RecordPart names a part of a record. The numbers are on the wire.
-type RecordPart uint8
-
-// The parts.
-const (
-	OfHashKey RecordPart = iota
-	OfSortKey
-	OfValue
 )
 
 // Choice says by which index a Select may read.
@@ -130,9 +110,6 @@ type Selected struct {
 	Reason string
 	// Ordering tells package query how the rows are ordered.
 	Ordering []byte
-	// Secret is the same in all shards of the table for all its life, and only its readers learn it. It is the key
-	// that seals cursors.
-	Secret []byte
 }
 
 // Obstacle says why a Select has read nothing. The numbers are on the wire.
@@ -151,7 +128,7 @@ const (
 
 // NeedsScans reports whether q asks for something that servers before release.Scans cannot do.
 func (q *Select) NeedsScans() bool {
-	return q.Mode >= SelectPlan || len(q.Tests)+len(q.Order)+len(q.Fold) > 0
+	return q.Mode >= SelectPlan || len(q.Order)+len(q.Fold) > 0
 }
 
 // Extended reports whether q is sent in the form that servers before release.Scans refuse. Unless q.NeedsScans, they

@@ -24,10 +24,6 @@ func (q *Select) appendTo(dst []byte) []byte {
 	}
 	dst = appendBool(append(dst, byte(q.Turn)), q.Strict)
 	dst = appendShards(dst, q.Also)
-	dst = appendCount(dst, len(q.Tests))
-	for _, t := range q.Tests {
-		dst = t.appendTo(append(dst, byte(t.Of)))
-	}
 	return appendText(appendText(dst, q.Order), q.Fold)
 }
 
@@ -56,9 +52,6 @@ func (f *fields) selection() *Select {
 	extended := len(f.rest) > 0
 	if extended {
 		q.Hints = Hints{Turn: Turn(f.u8()), Strict: f.flag(), Also: f.shards()}
-		for range f.atMost(MaxPartTests) {
-			q.Tests = append(q.Tests, PartTest{Of: RecordPart(f.u8()), Filter: f.filter()})
-		}
 		q.Order = f.optional()
 		q.Fold = f.optional()
 	}
@@ -67,11 +60,6 @@ func (f *fields) selection() *Select {
 }
 
 func (q *Select) valid() bool {
-	for _, t := range q.Tests {
-		if t.Of > OfValue || t.Match > MatchSuffix {
-			return false
-		}
-	}
 	for _, slots := range q.Also {
 		if !slots.Valid() {
 			return false
@@ -145,7 +133,7 @@ func (s *Selected) AppendTo(dst []byte) []byte {
 		return dst
 	}
 	dst = appendShards(append(dst, byte(s.Stop)), s.Also)
-	return appendText(appendText(appendText(dst, []byte(s.Reason)), s.Ordering), s.Secret)
+	return appendText(appendText(dst, []byte(s.Reason)), s.Ordering)
 }
 
 // CutSelected takes a Selected off b, and aliases b. Errors wrap ErrWire.
@@ -162,7 +150,6 @@ func CutSelected(b []byte) (s Selected, rest []byte, _ error) {
 		s.Also = f.shards()
 		s.Reason = string(f.text())
 		s.Ordering = f.optional()
-		s.Secret = f.optional()
 	}
 	if f.bad || !s.Shard.Valid() {
 		return s, nil, fmt.Errorf("%w: page of %d bytes", ErrWire, len(b))

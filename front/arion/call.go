@@ -21,11 +21,15 @@ type nativeRequest struct {
 	pass  gate.Pass
 	kv.Decoder
 	wipe kv.Wipe
+
+	selection *kv.Select
+	malformed error // why there is no selection
 }
 
 // End implements gate.Caller.
 func (c *nativeRequest) End() {
 	c.Request = nil
+	c.selection, c.malformed = nil, nil
 	c.front.calls.Put(c)
 }
 

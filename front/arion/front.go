@@ -59,10 +59,6 @@ func (f *Front) Register(m *rpc.Mux) {
 // enter returns the handler that submits requests to the gate as op. load.MultiRemove stands for a
 // wipe, which addresses a range of slots rather than a key.
 func (f *Front) enter(op load.Op) rpc.Handler {
-	stage := gate.Fresh
-	if op == load.Scan { // a query takes many calls, and none knows that it is the first
-		stage = gate.Resumed
-	}
 	return func(req *rpc.Request) {
 		if f.gate.Outdated(req.Who(), req.AppID) && req.FirstOf(req.AppID) {
 			req.Fail(code.ObjectNotFound) // the client asks a meta server, then repeats it
@@ -74,9 +70,13 @@ func (f *Front) enter(op load.Op) rpc.Handler {
 		}
 		c := f.calls.Get().(*nativeRequest)
 		c.Request = req
-		c.pass.Enter(gate.Request{
+		r := gate.Request{
 			Op: op, Table: req.AppID, Partition: req.PartitionIndex, Hash: req.PartitionHash, Keyed: op != load.MultiRemove, Onward: op == load.MultiRemove, Bytes: len(req.Args), Who: req.Who(),
-			Deadline: req.Deadline(), Terms: terms, Stage: stage, Repeatable: true,
-		}, time.Now())
+			Deadline: req.Deadline(), Terms: terms, Repeatable: true,
+		}
+		if op == load.Scan {
+			c.decodeSelect(&r)
+		}
+		c.pass.Enter(r, time.Now())
 	}
 }

@@ -7,32 +7,35 @@ import (
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/gate"
 )
 
-// RPC_ARION_SELECT takes and returns a blob. The request is a kv.Select as kv.AppendQuery writes it. The reply is
-//
-//	storage status u8 │ kv.Selected │ rows of a kv.RowEncoder
+// RPC_ARION_SELECT takes and returns a blob; see docs/formats/select.md.
+
+// decodeSelect reads the request before it enters the gate, since its stage and its rights depend on it.
+func (c *nativeRequest) decodeSelect(r *gate.Request) {
+	var arg base.Blob
+	c.malformed = c.Request.Decode(&arg)
+	if c.malformed == nil {
+		c.selection, c.malformed = kv.DecodeSelect(arg.Data)
+	}
+	if c.malformed == nil {
+		r.Stage, r.StageClaimed = gate.StageOfSelect(c.selection), true
+		r.Describes = c.selection.Mode == kv.SelectProgress
+	}
+}
 
 // Query implements gate.Caller.
 func (c *nativeRequest) Query(key.Slots) (kv.Query, error) {
-	var arg base.Blob
-	if err := c.Request.Decode(&arg); err != nil {
-		return nil, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
+	if c.malformed != nil {
+		return nil, fmt.Errorf("%w: %w", kv.ErrInvalid, c.malformed)
 	}
-	q, err := kv.DecodeSelect(arg.Data)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", kv.ErrInvalid, err)
-	}
-	q.As = kv.RowEncoder{}
-	return q, nil
+	c.selection.As = kv.RowEncoder{}
+	return c.selection, nil
 }
 
 // Rows implements gate.Caller.
 func (c *nativeRequest) Rows(rows kv.Rows) {
 	defer rows.Release()
-	reply := make([]byte, 0, 1+len(rows.Next)+rows.Bytes+min(rows.Count, rows.Bytes)*kv.RowEncoder{}.Overhead())
-	if reply = append(append(reply, byte(kvcode.StatusOf(rows.Status))), rows.Next...); rows.Encoded != nil {
-		reply = rows.Encoded.AppendTo(reply)
-	}
-	c.Reply(base.BlobOf(reply))
+	c.Reply(base.BlobOf(kvcode.SelectReply(&rows)))
 }

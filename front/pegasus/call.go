@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
@@ -29,8 +30,8 @@ type recordRequest struct {
 	key    base.Blob
 	stored []byte // key in its stored form
 	reply  GetReply
-	multi  *MultiGet // of a multi_get
-	end    int32     // exclusive end slot of a scan that spans partitions
+	multi  *reads.MultiGet // of a multi_get
+	end    int32           // exclusive end slot of a scan that spans partitions
 
 	forwarding *route.Call // while the request is forwarded
 }
@@ -73,7 +74,7 @@ func (c *recordRequest) stage() gate.Stage {
 		return gate.Fresh
 	}
 	if req := rrdb.NewGetScannerRequest(); c.kind.op == load.GetScanner && c.Decode(req) == nil {
-		if hashKey, _ := confinedTo(req, req.StartKey.Bytes(), req.StopKey.Bytes()); hashKey != nil {
+		if hashKey, _ := reads.ConfinedTo(req, req.StartKey.Bytes(), req.StopKey.Bytes()); hashKey != nil {
 			return gate.Fresh
 		}
 	}
@@ -145,10 +146,10 @@ func (c *recordRequest) Rows(rows kv.Rows) {
 		return
 	}
 	if c.kind.op == load.SortKeyCount {
-		c.Reply(CountReply(c.origin(), rows))
+		c.Reply(reads.CountReply(c.origin(), rows))
 		return
 	}
-	reply := RowsReply{Origin: c.origin(), Rows: rows, Scan: c.kind.scan, EndSlot: c.end}
+	reply := reads.RowsReply{Origin: c.origin(), Rows: rows, Scan: c.kind.scan, EndSlot: c.end}
 	c.Reply(&reply)
 	reply.Release()
 }

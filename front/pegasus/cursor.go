@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
@@ -29,9 +30,6 @@ const (
 	cursorsAtOnce = 16
 )
 
-// scanEncoders are those that GetScannerQuery chooses from.
-var scanEncoders = []kv.Encoder{nil, keyValues, keyValuesWithExpiry}
-
 func appendCursorID(tableID int32, id kv.Resume) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(nil, uint32(tableID)), uint64(id))
 }
@@ -46,13 +44,14 @@ func cursorID(b []byte) (tableID int32, id kv.Resume) {
 
 func encodeCursor(tableID int32, id kv.Resume, q kv.Range) []byte {
 	q.Open = false
-	b, _ := kv.AppendQuery(append(appendCursorID(tableID, id), byte(slices.Index(scanEncoders, q.As))), &q) // scans have no Where
+	head := append(appendCursorID(tableID, id), byte(slices.Index(reads.ScanEncoders, q.As)))
+	b, _ := kv.AppendQuery(head, &q) // scans have no Where
 	return b
 }
 
 // decodeCursor returns nil for what no server sends. The result aliases b.
 func decodeCursor(b []byte) *kv.Range {
-	if len(b) <= cursorIDLen || int(b[cursorIDLen]) >= len(scanEncoders) {
+	if len(b) <= cursorIDLen || int(b[cursorIDLen]) >= len(reads.ScanEncoders) {
 		return nil
 	}
 	query, _ := new(kv.QueryDecoder).Decode(b[cursorIDLen+1:])
@@ -60,7 +59,7 @@ func decodeCursor(b []byte) *kv.Range {
 	if !ok || len(q.Lower) < key.SlotLen {
 		return nil
 	}
-	q.Open, q.As = true, scanEncoders[b[cursorIDLen]]
+	q.Open, q.As = true, reads.ScanEncoders[b[cursorIDLen]]
 	return q
 }
 

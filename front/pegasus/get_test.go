@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv"
@@ -41,7 +42,7 @@ func TestRecordsExpireInEveryReadAndStayExpired(t *testing.T) {
 
 // A count that was broken off must not pass for the number of records.
 func TestCountThatRanOutOfTimeIsMinusOne(t *testing.T) {
-	reply := CountReply(Origin{}, kv.Rows{Status: kv.Incomplete, Count: 5000})
+	reply := reads.CountReply(Origin{}, kv.Rows{Status: kv.Incomplete, Count: 5000})
 	require.EqualValues(t, -1, reply.Count)
 	require.Zero(t, reply.Error)
 }

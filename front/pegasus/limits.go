@@ -1,55 +1,16 @@
 package pegasus
 
-// Limits bound one read. They are part of the protocol's behaviour: clients learn
-// from the reply that a limit was hit and go on from there.
-type Limits struct {
-	// Rows is the most records a multi_get returns.
-	Rows int
-	// Examined is the most records a multi_get looks at in range mode, filtered
-	// and expired ones included.
-	Examined int
-	// Bytes is where multi_get and batch_get stop. The record that crosses the
-	// line is still returned, so that every call makes progress.
-	Bytes int
-	// ScanRows is the largest scan batch and what get_scanner examines at most.
-	ScanRows int
-	// ScanBytes ends a scan batch early, so that wide records do not make
-	// replies of a size that no client expects.
-	ScanBytes int
-}
-
-// DefaultLimits are those of Pegasus; ScanBytes is our own.
-func DefaultLimits() Limits {
-	return Limits{Rows: 3000, Examined: 3000, Bytes: 30 << 20, ScanRows: 1000, ScanBytes: 4 << 20}
-}
-
-// forLongScan returns the limits of Arion's own scan. Its batches may have more rows than Pegasus allows, so that
-// small records need fewer round trips. Such batches get fewer bytes.
-func (l Limits) forLongScan(batch int32) Limits {
-	const moreRows, fewerBytes = 8, 8
-	if int(batch) > l.ScanRows {
-		l.ScanRows, l.ScanBytes = l.ScanRows*moreRows, l.ScanBytes/fewerBytes
-	}
-	return l
-}
+import "github.com/arionkv/arion/front/pegasus/reads"
 
 // multiGetLimits returns the limits as the table of the request has raised them.
-func (c *recordRequest) multiGetLimits() Limits {
+func (c *recordRequest) multiGetLimits() reads.Limits {
 	l, t := c.records.limits, c.records.inventory.Replicated(c.AppID)
 	if t == nil { // a former leader forwards the request
 		former, _ := c.records.router.Addressed(c.Who(), c.AppID)
 		t = former.Table
 	}
 	if t != nil {
-		l.Rows, l.Examined = t.Settings.MultiGetRows, t.Settings.MultiGetRows
+		l = l.ForTable(&t.Settings)
 	}
 	return l
-}
-
-// lower is a limit that a request may lower.
-func lower(limit int, requested int32) int {
-	if requested > 0 {
-		return min(limit, int(requested))
-	}
-	return limit
 }

@@ -6,11 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/apache/thrift/lib/go/thrift"
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/base"
-	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
@@ -25,11 +24,11 @@ func TestRequestsCanOnlyLowerTheLimits(t *testing.T) {
 		-1: {3000, 31457280, 1000}, 0: {3000, 31457280, 1000}, 1: {1, 1, 1},
 		1001: {1001, 1001, 1000}, 3001: {3000, 3001, 1000}, math.MaxInt32: {3000, 31457280, 1000},
 	} {
-		m := MultiGet{MultiGetRequest: rrdb.MultiGetRequest{HashKey: bytesOf("h"), MaxKvCount: asked, MaxKvSize: asked}}
-		r := m.Query(DefaultLimits(), key.AllSlots).(*kv.Range)
+		m := reads.MultiGet{MultiGetRequest: rrdb.MultiGetRequest{HashKey: bytesOf("h"), MaxKvCount: asked, MaxKvSize: asked}}
+		r := m.Query(reads.DefaultLimits(), key.AllSlots).(*kv.Range)
 		require.Equal(t, []int{want.rows, want.bytes, 3000}, []int{r.MaxRows, r.MaxBytes, r.MaxExamined}, asked)
 
-		q, err := GetScannerQuery(&rrdb.GetScannerRequest{BatchSize: asked}, DefaultLimits(), key.AllSlots)
+		q, err := reads.GetScannerQuery(&rrdb.GetScannerRequest{BatchSize: asked}, reads.DefaultLimits(), key.AllSlots)
 		require.NoError(t, err)
 		require.Equal(t, []int{want.batch, 1000}, []int{q.(*kv.Range).MaxRows, q.(*kv.Range).MaxExamined}, asked)
 	}
@@ -54,19 +53,11 @@ func TestLongestHashKeyWorksInEveryCall(t *testing.T) {
 // Its length would not fit into a stored key, and name the records of another hash key.
 func TestOverlongHashKeyMakesNoQuery(t *testing.T) {
 	long := base.BlobOf(make([]byte, key.MaxHashKeyLen+1))
-	multi := MultiGet{MultiGetRequest: rrdb.MultiGetRequest{HashKey: long}}
-	require.Nil(t, multi.Query(DefaultLimits(), key.AllSlots))
-	require.Nil(t, SortKeyCountQuery(long.Data, key.AllSlots))
-	require.Nil(t, BatchGetQuery(&rrdb.BatchGetRequest{Keys: []*rrdb.FullKey{{HashKey: bytesOf("h")}, {HashKey: long}}}, DefaultLimits(), key.AllSlots))
-}
-
-func TestClaimedSortKeysTakeNoMemory(t *testing.T) {
-	var q MultiGet
-	thousand := append([]byte{thrift.LIST, 0, 2, thrift.STRUCT, 0, 0, 3, 0xe8}, make([]byte, 3999)...)
-	require.ErrorIs(t, frame.Decode(thousand, &q), binproto.ErrSize)
-	require.Zero(t, cap(q.lookup.Keys))
-	require.NoError(t, frame.Decode(append(thousand, 0, thrift.STOP), &q))
-	require.Len(t, q.lookup.Keys, 1000)
+	multi := reads.MultiGet{MultiGetRequest: rrdb.MultiGetRequest{HashKey: long}}
+	require.Nil(t, multi.Query(reads.DefaultLimits(), key.AllSlots))
+	require.Nil(t, reads.SortKeyCountQuery(long.Data, key.AllSlots))
+	batch := &rrdb.BatchGetRequest{Keys: []*rrdb.FullKey{{HashKey: bytesOf("h")}, {HashKey: long}}}
+	require.Nil(t, reads.BatchGetQuery(batch, reads.DefaultLimits(), key.AllSlots))
 }
 
 func TestTableRaisesTheLimitOfMultiGet(t *testing.T) {

@@ -4,8 +4,8 @@
 //
 // [Records] registers a handler for each data call (records.go). The handler wraps the RPC in a
 // recordRequest (call.go) and enters the gate, which calls back to have the arguments decoded:
-// writes by write.go and put.go, reads by get.go, multiget.go and scan.go. Decoded keys and values
-// alias the request's frame. Rows are encoded while they are read (rows.go).
+// writes by write.go and put.go, reads by get.go and package reads. Decoded keys and values
+// alias the request's frame. Rows are encoded while they are read.
 //
 // What the addressed shard cannot answer is passed on (reroute.go): requests to a former leader
 // (forward.go, leave.go), scans whose keys are elsewhere (relay.go, cursor.go), and calls about the
@@ -17,8 +17,7 @@
 // function returns a nil kv.Query to get the status "invalid argument".
 package pegasus
 
+import "github.com/arionkv/arion/front/pegasus/reads"
+
 // Origin is who answers. Every reply says so.
-type Origin struct {
-	TableID, PartitionIndex int32
-	Server                  string // ip:port
-}
+type Origin = reads.Origin

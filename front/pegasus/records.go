@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -34,7 +35,7 @@ type Records struct {
 	inbound   *inbound.Receiver
 	writes    wait.Queues[lane] // keeps forwarded writes in order
 	server    string            // ip:port, for replies
-	limits    Limits
+	limits    reads.Limits
 	calls     sync.Pool // of *recordRequest
 }
 
@@ -51,7 +52,7 @@ type Options struct {
 func NewRecords(o Options) *Records {
 	s := &Records{
 		gate: o.Gate, router: o.Router, inventory: o.Inventory, inbound: o.Inbound, server: o.Server,
-		limits: DefaultLimits(), Peers: func() []string { return nil },
+		limits: reads.DefaultLimits(), Peers: func() []string { return nil },
 	}
 	s.calls.New = func() any {
 		c := &recordRequest{records: s}
@@ -167,7 +168,7 @@ func batchGet(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	if err := c.Decode(req); err != nil {
 		return nil, err
 	}
-	return BatchGetQuery(req, c.records.limits, partition), nil
+	return reads.BatchGetQuery(req, c.records.limits, partition), nil
 }
 
 func multiGet(c *recordRequest, partition key.Slots) (kv.Query, error) {
@@ -179,7 +180,7 @@ func multiGet(c *recordRequest, partition key.Slots) (kv.Query, error) {
 }
 
 func multiGetOf(c *recordRequest, partition key.Slots) (kv.Query, error) {
-	c.multi = NewMultiGet()
+	c.multi = reads.NewMultiGet()
 	if err := c.Decode(c.multi); err != nil {
 		return nil, err
 	}
@@ -190,7 +191,7 @@ func sortKeyCount(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	if err := c.Decode(&c.key); err != nil || len(c.key.Data) == 0 {
 		return nothing(), err
 	}
-	return SortKeyCountQuery(c.key.Data, partition), nil
+	return reads.SortKeyCountQuery(c.key.Data, partition), nil
 }
 
 func getScanner(c *recordRequest, partition key.Slots) (kv.Query, error) {
@@ -201,9 +202,9 @@ func getScanner(c *recordRequest, partition key.Slots) (kv.Query, error) {
 	limits := c.records.limits
 	if c.kind.onward {
 		partition.To = min(partition.To, uint32(max(req.GetEndSlot(), 1)))
-		c.end, limits = int32(partition.To), limits.forLongScan(req.BatchSize)
+		c.end, limits = int32(partition.To), limits.ForLongScan(req.BatchSize)
 	}
-	return GetScannerQuery(req, limits, partition)
+	return reads.GetScannerQuery(req, limits, partition)
 }
 
 func scan(c *recordRequest, _ key.Slots) (kv.Query, error) {

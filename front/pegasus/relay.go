@@ -6,6 +6,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/internal/kvcode"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
@@ -77,7 +78,7 @@ func (c *recordRequest) relay(t *route.Addressed) error {
 			rows = kv.Rows{Status: kv.Invalid}
 		}
 	}
-	c.Reply(&RowsReply{Origin: c.origin(), Rows: rows, Scan: true})
+	c.Reply(&reads.RowsReply{Origin: c.origin(), Rows: rows, Scan: true})
 	return nil
 }
 
@@ -145,5 +146,5 @@ func (c *recordRequest) unrelayed(refusal, err error) {
 }
 
 func (c *recordRequest) replyNoCursor() {
-	c.Reply(&RowsReply{Origin: c.origin(), Rows: kv.Rows{Status: kv.NotFound}, Scan: true})
+	c.Reply(&reads.RowsReply{Origin: c.origin(), Rows: kv.Rows{Status: kv.NotFound}, Scan: true})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
@@ -202,7 +203,7 @@ func TestCursorKeepsAllOptionsOfAScan(t *testing.T) {
 		{StartKey: recordKey("h", "a"), StopKey: recordKey("h", "b"), NoValue: true, ReturnExpireTs: new(true), BatchSize: 7},
 		{OnlyReturnCount: true, HashKeyFilterType: rrdb.FilterType_FT_MATCH_ANYWHERE, HashKeyFilterPattern: bytesOf("x")},
 	} {
-		q, err := GetScannerQuery(req, DefaultLimits(), key.AllSlots)
+		q, err := reads.GetScannerQuery(req, reads.DefaultLimits(), key.AllSlots)
 		require.NoError(t, err)
 		sent := encodeCursor(1, 2, *q.(*kv.Range))
 		require.Equal(t, fmt.Sprintf("%+v", q), fmt.Sprintf("%+v", decodeCursor(sent)))
@@ -212,7 +213,7 @@ func TestCursorKeepsAllOptionsOfAScan(t *testing.T) {
 func TestMalformedCursorsAreIgnored(t *testing.T) {
 	t.Parallel()
 	s := serve(t, "here", gatetest.Options{})
-	whole := encodeCursor(gatetest.Table, 1, kv.Range{Span: spanOf(key.AllSlots)})
+	whole := encodeCursor(gatetest.Table, 1, kv.Range{Span: reads.SpanOf(key.AllSlots)})
 	for n := range whole {
 		s.records.keepCursor(whole[:n])
 		require.Empty(t, s.records.findCursor(whole[:n]))

@@ -25,7 +25,7 @@ func (c *recordRequest) readOn(rows *kv.Rows) bool {
 		return c.relayScan(nil)
 	case rows.Status != kv.OK:
 		return false
-	case c.kind.op == load.SortKeyCount && len(c.key.Data) == 0, c.asksUnhashed() && len(c.multi.lookup.Keys) == 0:
+	case c.kind.op == load.SortKeyCount && len(c.key.Data) == 0, c.asksUnhashed() && !c.multi.NamesKeys():
 		c.gather()
 		return true
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
@@ -85,8 +86,8 @@ func (g *gathering) each(q kv.Range, f func(count int) error) (kv.Status, error)
 }
 
 func (g *gathering) count() error {
-	reply := CountReply(g.origin(), kv.Rows{})
-	status, err := g.each(kv.Range{Span: spanOf(key.AllSlots)}, func(count int) error {
+	reply := reads.CountReply(g.origin(), kv.Rows{})
+	status, err := g.each(kv.Range{Span: reads.SpanOf(key.AllSlots)}, func(count int) error {
 		reply.Count += int64(count)
 		return nil
 	})
@@ -109,7 +110,7 @@ func (g *gathering) multiGet() error {
 	case *kv.Lookup:
 		found.want = q.Want
 		for i := 0; i < len(q.Keys) && err == nil && status == kv.OK && !found.cut; i++ {
-			status, err = read(kv.Span{Lower: q.Keys[i], Upper: upTo(q.Keys[i], true)}, kv.Filter{})
+			status, err = read(kv.Span{Lower: q.Keys[i], Upper: reads.UpTo(q.Keys[i], true)}, kv.Filter{})
 		}
 	case *kv.Range:
 		found.want, found.among, found.reverse = q.Want, q.Unhashed, q.Reverse

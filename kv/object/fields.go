@@ -179,6 +179,12 @@ func (r *run) beforeSet(op *Op) (keyMS uint64, met bool, f Fault) {
 // pageBytes ends a page of ScanFields.
 const pageBytes = 1 << 20
 
+// Counter is a Source that may know the number of its fields without reading them.
+type Counter interface {
+	// Count is a Walk over all live records without their values. It may leave out fields, and returns how many.
+	Count(visit func(name []byte, r Record) bool) (leftOut int, err error)
+}
+
 // listFields carries out AllFields, CountFields and ScanFields, with one walk.
 func (r *run) listFields(op *Op) Fault {
 	var (
@@ -189,7 +195,7 @@ func (r *run) listFields(op *Op) Fault {
 		fields, elements int
 		hasString, more  bool
 	)
-	r.walk(from, values, func(name []byte, rec Record) bool {
+	visit := func(name []byte, rec Record) bool {
 		if len(name) == 0 {
 			hasString = true
 			return true
@@ -203,7 +209,14 @@ func (r *run) listFields(op *Op) Fault {
 			elements++
 		}
 		return !more && !r.out.full()
-	})
+	}
+	if counter, ok := r.src.(Counter); ok && counts && r.err == nil {
+		var leftOut int
+		leftOut, r.err = counter.Count(visit)
+		fields += leftOut
+	} else {
+		r.walk(from, values, visit)
+	}
 	if pages && !more {
 		r.out.null()
 		elements++

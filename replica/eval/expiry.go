@@ -17,6 +17,12 @@ func Visible(nowSec uint32, drops *kv.Drops, stored, value []byte, expire uint32
 	return (expire == 0 || expire > nowSec) && (drops == nil || !row.Dropped(drops, stored, value, version, writtenMS))
 }
 
+// VisibleAtMS is Visible for the clients that count in Unix milliseconds, to whom a record expires within its last
+// second.
+func VisibleAtMS(nowMS uint64, drops *kv.Drops, stored []byte, h *record.Header) bool {
+	return Visible(record.SecondsAt(nowMS), drops, stored, nil, h.Expire, h.Index, h.WriteTimeMS) && !h.Exact.Over(nowMS)
+}
+
 // Moment is all that the expiry of a write depends on beside the records.
 type Moment struct {
 	NowMS uint64

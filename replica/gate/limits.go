@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -116,6 +117,33 @@ func consistsOf(u *kv.Update, act kv.Act) (found bool) {
 }
 
 func (p *Pass) demand() quota.Demand { return p.Stage.Demand(p.Op.Write(), p.requests(), p.Bytes) }
+
+// quotaDemand is demand for the caller's quota. A quota also restrains users who would lie, so it counts each request
+// that only its client says is a further one.
+func (p *Pass) quotaDemand() quota.Demand {
+	if p.StageClaimed && p.Stage == Further {
+		return Resumed.Demand(p.Op.Write(), p.requests(), p.Bytes)
+	}
+	return p.demand()
+}
+
+// chargeRead charges the limits on bytes for a read that returns so many. A select pays for all that it has read, since
+// its filter or its aggregates may return next to nothing.
+func (p *Pass) chargeRead(bytes int, now time.Time) {
+	if _, ok := p.query.(*kv.Select); ok {
+		bytes = max(bytes, p.lastRead.work.Bytes)
+	}
+	p.held.Size(bytes)
+	p.meter.Answered(bytes, now)
+}
+
+// chargeSurplus charges the limits on bytes for what a write has stored beyond its own size.
+func (p *Pass) chargeSurplus(bytes int, now time.Time) {
+	if bytes > 0 && p.Stage != Free {
+		p.held.AddBytes(bytes)
+		cmp.Or(p.meter, p.partsMeter).Answered(bytes, now)
+	}
+}
 
 // askQuota charges a demand to a quota, and notes how long the request has to wait for it.
 func (p *Pass) askQuota(m *quota.Meter, d quota.Demand) error {

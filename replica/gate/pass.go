@@ -72,10 +72,11 @@ type Pass struct {
 	splitState
 	afforded bool // the memory for a large record is reserved
 
-	readSec uint32    // the time by which a query, or a get of a batch, has judged expiry
-	status  kv.Status // of a get of a batch
-	buf     []byte    // stored bytes of a get; before that, scratch space for observe
-	record  kv.Record
+	readSec  uint32 // the time by which a query, or a get of a batch, has judged expiry
+	lastRead readSummary
+	status   kv.Status // of a get of a batch
+	buf      []byte    // stored bytes of a get; before that, scratch space for observe
+	record   kv.Record
 
 	// Callbacks, bound once by Bind because creating a method value per request would allocate.
 	onAccept, onRefuse, onTask func()
@@ -147,6 +148,9 @@ func (p *Pass) find() (err error) {
 	located := p.locate()
 	if p.table == nil || p.table.Dropped {
 		return p.gate.Hidden(p.Who)
+	}
+	if p.Describes && p.gate.guard.May(p.Who, acl.List, p.table.Name) == nil {
+		p.Needs = acl.List
 	}
 	if p.parts, err = p.gate.parts(p.Who, p.needs(), p.table.Name); err != nil {
 		return err
@@ -222,7 +226,7 @@ func (p *Pass) charge() error {
 		return p.gate.refusal(p.parts.Refusal())
 	}
 	meter := p.gate.meter(&p.Request)
-	if err := p.askQuota(meter, p.demand()); err != nil {
+	if err := p.askQuota(meter, p.quotaDemand()); err != nil {
 		return err
 	}
 	p.meter = meter
@@ -266,7 +270,7 @@ func (p *Pass) busy() { p.refuse(kv.ErrBusy) }
 
 // refuse answers with err, refunds any quota that was charged, and ends the Pass.
 func (p *Pass) refuse(err error) {
-	p.meter.Cancel(p.demand()) // it is tried again, here or elsewhere
+	p.meter.Cancel(p.quotaDemand()) // it is tried again, here or elsewhere
 	p.refundParts()
 	if errors.Is(err, kv.ErrBusy) {
 		p.held.Refund()
@@ -374,7 +378,9 @@ func (p *Pass) written(out kv.Outcome, err error) {
 			return
 		}
 	}
-	slow := p.account(p.Bytes, time.Now())
+	now := time.Now()
+	p.chargeSurplus(out.Surplus, now)
+	slow := p.account(p.Bytes, now)
 	p.caller.Written(out)
 	p.conclude(slow)
 }
@@ -411,13 +417,12 @@ func (p *Pass) account(bytes int, now time.Time) *ops.SlowRequest {
 	}
 	p.countWait()
 	l.Heat.Count(p.slot, p.Op.Write())
-	l.Slots.Observe(p.slot, p.Op, bytes)
+	p.observeSlot(bytes)
 	if l.Latency(p.Op).Observe(now.Sub(p.begin)) {
 		l.ObserveClient(p.caller.Peer(), now.Unix())
 	}
 	if !p.Op.Write() {
-		p.held.Size(bytes)
-		p.meter.Answered(bytes, now)
+		p.chargeRead(bytes, now)
 		if p.Stale {
 			l.Backup.Add(1)
 			l.BackupBytes.Add(uint64(bytes))

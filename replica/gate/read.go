@@ -6,6 +6,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/read"
 	"github.com/arionkv/arion/replica/record"
 )
@@ -66,12 +67,27 @@ func (p *Pass) affords() bool {
 // view captures the replica's state for a read. The caller must acquire the engine afterwards and
 // fill it in; read.View explains the order.
 func (p *Pass) view() read.View {
-	nowMS := max(p.replica.NowMS(), p.replica.ClockMS())
-	v := read.View{NowMS: nowMS, NowSec: record.SecondsAt(nowMS), Time: p.table.Settings.IterationTime, Slots: p.replica.Slots(), Drops: p.replica.Drops(), Indexes: p.replica.Indexes()}
+	v := p.viewOf(p.replica)
 	if !p.Op.Point() {
-		v.Afford, v.Recent, v.Declared = p.caller.Afford, p.replica, p.table.Settings.RecordIndexes
+		v.Afford, v.Recent = p.caller.Afford, p.replica
+		v.Declared = p.table.Settings.RecordIndexes
 	}
 	return v
+}
+
+func (p *Pass) viewOf(r *host.Replica) read.View {
+	nowMS := max(r.NowMS(), r.ClockMS())
+	return read.View{
+		NowMS: nowMS, NowSec: record.SecondsAt(nowMS), Time: p.table.Settings.IterationTime,
+		Slots: r.Slots(), Drops: r.Drops(), Indexes: r.Indexes(),
+	}
+}
+
+// wipedSince reports whether a replica has a wipe that a view with these rules did not know. The read may then have
+// seen wiped records beside later ones.
+func wipedSince(r *host.Replica, known *kv.Drops) bool {
+	now := r.Drops()
+	return now != known && now.Newest() > known.Newest()
 }
 
 func (p *Pass) get(v read.View) {
@@ -116,10 +132,16 @@ func (p *Pass) runQuery(v read.View, e engine.Engine) {
 		rows.Release()
 		return
 	}
+	if wipedSince(p.replica, v.Drops) && p.mayRunAgain(&rows) {
+		rows.Release()
+		p.disk.Enqueue()
+		return
+	}
 	if p.Wait && rows.Status == kv.OK && rows.Count == 0 {
 		go p.poll(applied)
 		return
 	}
+	p.noteRead(&rows)
 	slow := p.account(rows.Bytes, time.Now())
 	p.caller.Rows(rows)
 	p.conclude(slow)
@@ -144,20 +166,27 @@ func (p *Pass) takeQuery() bool {
 
 // queryWithin runs the query within the caller's parts of the table.
 func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) {
-	if p.parts.Whole() {
-		v.Paged = p.Paged
+	v.Paged = p.Paged
+	if !p.parts.Whole() {
+		f := p.fence()
+		if !f.admitsQuery(p.query) {
+			return rows, false, nil
+		}
+		v.Shows, v.Conceals = f.shows, p.Routed
+		v.Paged = p.Paged && !p.Routed // a page with a record can end behind it, which reveals nothing
+	}
+	if q, ok := p.query.(*kv.Select); ok {
+		rows, err = p.selectPage(v, q)
+	} else {
 		rows, err = p.replica.Reads.Query(v, p.query)
-		return rows, true, err
 	}
-	f := &pageFence{fence: p.fence()}
-	if !f.admitsQuery(p.query) {
-		return rows, false, nil
-	}
-	if v.Shows, v.Paged = f.fence.shows, p.Paged && !p.Routed; p.Routed { // conceal needs a row to go on from
-		v.Shows = f.shows
-	}
-	rows, err = p.replica.Reads.Query(v, p.query)
-	return rows, !p.Routed || f.conceal(p.query, &rows), err
+	return rows, !errors.Is(err, read.ErrHidden), err
+}
+
+// mayRunAgain reports whether a query that has been answered with rows has left no trace.
+func (p *Pass) mayRunAgain(rows *kv.Rows) bool {
+	_, usedHandle := p.query.(kv.Resume)
+	return p.Repeatable && !usedHandle && rows.Open == 0
 }
 
 // unreadable handles the error of a read and reports whether it has disposed of the request, in

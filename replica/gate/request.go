@@ -47,6 +47,10 @@ type Request struct {
 	Heartbeat bool
 	// Stage decides how throttles and quotas treat the request. The gate may raise it; see StageOf.
 	Stage Stage
+	// StageClaimed says that nothing but the client's word shows the Stage.
+	StageClaimed bool
+	// Describes marks a query that reads no record, for which the right to list the table will do too.
+	Describes bool
 	// Deadline, unless zero, is when the client stops waiting. A request that cannot be answered by
 	// then is rejected as busy, unless it is a heartbeat or ends a transaction or a session.
 	Deadline time.Time

@@ -45,6 +45,21 @@ func (s *failingAt) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	return failingIter{it, s}, err
 }
 
+func (s *failingAt) NewSnapshot(engine.SnapshotOptions) (engine.Snapshot, error) {
+	if s.fails() {
+		return nil, errDisk
+	}
+	s.open++
+	return failingSnapshot{atRest{s}, s}, nil
+}
+
+type failingSnapshot struct {
+	atRest
+	of *failingAt
+}
+
+func (s failingSnapshot) Close() { s.of.open-- }
+
 type failingIter struct {
 	engine.Iter
 	of *failingAt

@@ -2,15 +2,12 @@ package read
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
 )
-
-// findEntries are read at once, and their records looked up together.
-const findEntries = 128
 
 // find answers a kv.Find. Its status is Invalid if there is no such index, and Unmet until it is
 // built.
@@ -24,93 +21,44 @@ func (r *Reader) find(v View, q *kv.Find) (kv.Rows, error) {
 	case !x.Ready:
 		return kv.Rows{Status: kv.Unmet}, nil
 	}
-	f := finding{Find: q, now: v.moment(), timer: r.timer(v.Time), out: newRows(&q.Want, false, v.Afford)}
-	more, err := f.run(v.Engine)
-	if f.out.count > 0 && metDisk(err) { // q.At has moved past these records, so a repetition would lose them
-		more, err = true, nil
+	w := r.newWalk(&v)
+	defer w.release()
+	w.home.slots = q.Slots
+	if err := w.home.freeze(v.Engine, true); err != nil {
+		return kv.Rows{Status: statusOf(err)}, err
 	}
-	return f.out.answer(more, err)
+	w.plan = plan{
+		source: binEntries(&w.home, q), want: q.Want, keyFrom: bins.IndexValueLen + q.KeyFrom, passes: 1,
+		accepts: func(c *candidate, rec *kv.Record) (bool, error) {
+			return q.Where(c.position[:bins.IndexValueLen], c.stored, rec), nil
+		},
+		limits: limits{once: unrepeatable(v.Engine)},
+	}
+	err := w.run(v.Afford)
+	if err == nil && w.walked > 0 {
+		q.At = append(q.At[:0], w.last...)
+	}
+	return w.answer(err)
 }
 
-// finding is a query of a secondary index in progress. Index entries come from an iterator and
-// records from later lookups, so a record may have changed in between. Where is given both the
-// indexed value and the current record.
-type finding struct {
-	*kv.Find
-	now   moment
-	timer timer
-	out   *rows
-
-	// entries and keys hold the indexed values and the stored keys of the chosen entries, in
-	// parallel. They alias the iterator's page.
-	entries [][]byte
-	keys    [][]byte
-}
-
-// run walks the index from just after f.At. It keeps f.At at the last entry dealt with, so that the
-// caller can continue from there if more is true.
-func (f *finding) run(src Source) (more bool, err error) {
-	lower := apply.AppendIndexEntry(nil, f.Index, f.Lower[:], nil)
-	if len(f.At) > 0 {
-		lower = append(apply.AppendIndexEntry(nil, f.Index, nil, f.At), 0)
+// binEntries returns the entries of an index of bins, from just after q.At. A position is the indexed value and the
+// stored key.
+func binEntries(s *shard, q *kv.Find) *entries {
+	span := kv.Span{
+		Lower: apply.AppendIndexEntry(nil, q.Index, q.Lower[:], nil),
+		// Stored keys begin with a slot, and are shorter than the end of all.
+		Upper: apply.AppendIndexEntry(nil, q.Index, q.Upper[:], bytes.Repeat([]byte{0xff}, engine.IndexedLen+1)),
 	}
-	// Stored keys begin with a slot, and are shorter than the end of all.
-	upper := apply.AppendIndexEntry(nil, f.Index, f.Upper[:], bytes.Repeat([]byte{0xff}, engine.IndexedLen+1))
-	it, err := src.NewIter(engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: 1, Label: "find"})
-	if err != nil {
-		return false, fmt.Errorf("find: %w", err)
+	e := &entries{
+		headLen:  len(span.Lower) - bins.IndexValueLen,
+		recordAt: func(position []byte) []byte { return position[min(bins.IndexValueLen, len(position)):] },
+		wants: func(c *candidate) bool {
+			return q.Wants == nil || q.Wants(c.position[:bins.IndexValueLen], c.stored)
+		},
 	}
-	defer it.Close()
-	var page, records engine.Page
-	examine := func(first int) (bool, error) { return f.examine(first, &records) }
-	for {
-		if err := it.Next(findEntries, pageBytes, &page); err != nil || page.Len() == 0 {
-			return false, err
-		}
-		f.choose(&page)
-		if more, err := lookUpInParts(src, f.keys, &records, examine); more || err != nil {
-			return more, err
-		}
-		last, stored, _ := apply.CutIndexEntry(page.Key(page.Len() - 1))
-		f.At = append(append(f.At[:0], last...), stored...)
-		if f.timer.late() {
-			return true, nil
-		}
+	if len(q.At) > 0 {
+		span.Lower = append(apply.AppendIndexEntry(nil, q.Index, nil, q.At), 0)
 	}
-}
-
-// choose collects the entries of a page whose records are to be read. Entries are sorted by value
-// and not by slot, so those of other slots, also ones left behind by a split, are skipped one by
-// one.
-func (f *finding) choose(page *engine.Page) {
-	f.entries, f.keys = f.entries[:0], f.keys[:0]
-	for i := range page.Len() {
-		value, stored, ok := apply.CutIndexEntry(page.Key(i))
-		if !ok || !f.Slots.Owns(stored) || f.Wants != nil && !f.Wants(value, stored) {
-			continue
-		}
-		f.entries, f.keys = append(f.entries, value), append(f.keys, stored)
-	}
-}
-
-// examine adds the records in p that match. They belong to the chosen entries from first on. When the result is
-// full, f.At stays before the record that did not fit.
-func (f *finding) examine(first int, p *engine.Page) (more bool, err error) {
-	values := f.entries[first:]
-	for i, stored := range f.keys[first : first+p.Len()] {
-		if p.Found(i) {
-			status, err := decodeLive(stored, p.Value(i), f.now, &f.out.rec)
-			if err != nil {
-				return false, err
-			}
-			if status == kv.OK && f.Where(values[i], stored, &f.out.rec) {
-				if f.out.full() {
-					return true, nil
-				}
-				f.out.add(stored[f.KeyFrom:])
-			}
-		}
-		f.At = append(append(f.At[:0], values[i]...), stored...)
-	}
-	return false, nil
+	e.add(s, engine.IterOptions{ValuePrefix: 1, Label: "find"}, []kv.Span{span}, 0, unfetched)
+	return e
 }

@@ -37,6 +37,14 @@ func (s narrow) MultiGet(keys [][]byte, p *engine.Page) error {
 	return s.Source.MultiGet(keys, p)
 }
 
+func (s narrow) NewSnapshot(engine.SnapshotOptions) (engine.Snapshot, error) { return atRest{s}, nil }
+
+// atRest is the snapshot of a source that nobody writes to.
+type atRest struct{ engine.Reader }
+
+func (atRest) Verbatim() bool { return true }
+func (atRest) Close()         {}
+
 // indexed has 256 entries for each of the ages 0 to 3, one for each high byte of a slot. Of every four
 // records one is missing, and one has expired.
 func indexed(t *testing.T) View {

@@ -6,7 +6,6 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
-	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -14,72 +13,82 @@ import (
 // stepping over them.
 const seekAfter = 64
 
-// firsts answers a kv.Range with Firsts set.
-func (r *Reader) firsts(v View, q *kv.Range) (kv.Rows, error) {
-	if unrepeatable(v.Engine) { // a page can end only between two slots, and the disk is met anywhere
-		return kv.Rows{}, engine.ErrNotInMemory
-	}
-	f := firsts{Range: q, v: &v, out: newRows(&q.Want, false, v.Afford)}
-	var err error
-	for f.seek = q.Lower; err == nil; {
-		span := kv.Span{Lower: f.seek, Upper: q.Upper}
-		f.seek = nil
-		if err = v.walkRows(span, !q.NoValues, f.examine); f.seek == nil {
-			break
-		}
-	}
-	rows, err := f.out.answer(f.next != nil, err)
-	rows.Next = f.next
-	return rows, err
-}
-
-// firsts is such a read in progress.
+// firsts is the source of a kv.Range with Firsts set. It delivers the rows of each hash key up to the first live one.
 type firsts struct {
-	*kv.Range
-	v   *View
-	out *rows
+	stream
+	view View
 
-	examined int
-	slot     []byte // of the last row
-	taken    []byte // the stored keys of the last hash key that was returned begin with this
-	skipped  int    // rows of that hash key
-	seek     []byte // where a new walk is to begin
-	next     []byte // the slot before which a limit has ended the read
+	rows    int    // of the next page
+	taken   []byte // the stored keys of the last hash key that was delivered begin with this
+	skipped int    // rows of that hash key
 }
 
-func (f *firsts) examine(k, stored []byte) (more bool, err error) {
-	if len(f.taken) > 0 && bytes.HasPrefix(k, f.taken) {
-		if f.skipped++; f.skipped >= seekAfter {
-			f.seek = key.Successor(f.taken)
+// planFirsts turns the plan of a range into a plan for its first records.
+func (w *walk) planFirsts(v *View, q *kv.Range) {
+	records := stream{shard: &w.home, options: v.objectOptions(!q.NoValues), span: q.Span}
+	w.source = &firsts{stream: records, view: *v, rows: firstPageRows}
+	w.accepts = describeHashKey
+	w.reverse = false
+	w.conceals = false // a slot reveals no key
+}
+
+func (f *firsts) fetch(batch []candidate, _, size int) ([]candidate, error) {
+	for len(batch) == 0 {
+		if f.skipped >= seekAfter {
+			f.moveTo(kv.Span{Lower: key.Successor(f.taken), Upper: f.span.Upper})
+			f.rows, f.skipped = firstPageRows, 0
 		}
-		return f.seek == nil, nil
-	}
-	if slot := k[:key.SlotLen]; !bytes.Equal(slot, f.slot) {
-		if f.examined > 0 && (reached(f.MaxExamined, f.examined) || f.out.full()) {
-			f.next = bytes.Clone(slot)
-			return false, nil
+		if err := f.fill(f.rows, size); err != nil || f.page.Len() == 0 {
+			return batch, err
 		}
-		f.slot = append(f.slot[:0], slot...)
+		f.rows = min(pageGrowth*f.rows, pageRows)
+		for i := range f.page.Len() {
+			k, row := f.page.Key(i), f.page.Value(i)
+			if len(f.taken) > 0 && bytes.HasPrefix(k, f.taken) {
+				f.skipped++
+				continue
+			}
+			state, err := f.judge(k, row)
+			if err != nil {
+				return batch, err
+			}
+			batch = append(batch, candidate{position: k, stored: k, row: row, shard: f.shard, state: state})
+		}
 	}
-	f.examined++
-	rec, live, err := f.v.objectRecord(k, stored)
-	if err != nil || !live {
-		return err == nil, err
+	return batch, nil
+}
+
+// judge returns the state of a row whose hash key has had no live record so far.
+func (f *firsts) judge(k, row []byte) (candidateState, error) {
+	f.skipped = 0
+	if _, live, err := f.view.objectRecord(k, row); !live {
+		return rejected, err
 	}
 	_, hashKey, sortKey, err := key.DecodeStored(k)
 	if err != nil {
-		return false, corrupt(k, err)
+		return rejected, corrupt(k, err)
 	}
-	f.taken, f.skipped = append(f.taken[:0], k[:len(k)-len(sortKey)]...), 0
-	f.out.rec = kv.Record{Value: rec.Value, Version: rec.Version}
-	var whole record.Header // Expire is that of the hash key, not of its first field
-	if whole.SetExpiry(object.Expiry{OwnMS: rec.KeyMS}); len(sortKey) == 0 {
-		whole.SetExpiry(rec.Expiry)
+	f.taken = append(f.taken[:0], k[:len(k)-len(sortKey)]...)
+	if len(hashKey) == 0 && len(sortKey) > 0 { // records without a hash key do not belong together
+		return rejected, nil
 	}
-	f.out.rec.Expire = whole.Expire
-	// Records without a hash key do not belong together.
-	if (len(hashKey) > 0 || len(sortKey) == 0) && (f.v.Shows == nil || f.v.Shows(k, &f.out.rec)) {
-		f.out.add(k[f.KeyFrom:])
+	return fetched, nil
+}
+
+// describeHashKey gives a first record the expiry of its whole hash key.
+func describeHashKey(c *candidate, rec *kv.Record) (bool, error) {
+	h, _, err := decodeRecord(c.stored, c.row)
+	if err != nil {
+		return false, err
+	}
+	_, _, sortKey, err := key.DecodeStored(c.stored)
+	if err != nil {
+		return false, corrupt(c.stored, err)
+	}
+	if len(sortKey) > 0 {
+		var whole record.Header
+		whole.SetExpiry(object.Expiry{OwnMS: h.Expiry().KeyMS})
+		rec.Expire = whole.Expire
 	}
 	return true, nil
 }

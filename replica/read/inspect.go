@@ -1,7 +1,6 @@
 package read
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -32,6 +31,7 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	if !v.Slots.Owns(in.prefix) {
 		return kv.Rows{}, kv.ErrForeign
 	}
+	in.shard = shard{reader: r, src: v.Engine}
 	if !traits.Brief {
 		in.timer = r.timer(v.Time)
 	}
@@ -52,31 +52,28 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 		}
 		out.add(nil)
 	}
-	return out.answer(false, err)
+	rows, err := out.answer(false, err)
+	rows.Work = in.shard.work
+	return rows, err
 }
 
 // inspected is the object.Source of an Inspect.
 type inspected struct {
 	v       View
+	shard   shard
 	timer   timer
 	hashKey []byte
 	prefix  []byte // the stored key of the empty sort key
 	key     []byte
 	stored  []byte // what the last Get has read
 	results []byte
-	counts  bool              // the only operation is countFields
 	fetched map[string][]byte // stored bytes by name, nil for none; see Fetch
 }
-
-// countFields is the operation that needs nothing of a field but that it is there. anyField stands for one.
-var (
-	countFields = object.AppendOp(nil, object.CountFields, 0, 0)
-	anyField    = []byte{0}
-)
 
 var inspections = sync.Pool{New: func() any { return new(inspected) }}
 
 func (in *inspected) release() {
+	in.shard.close()
 	if cap(in.key)+cap(in.stored)+cap(in.results) <= maxIdleScratch {
 		*in = inspected{prefix: in.prefix, key: in.key, stored: in.stored, results: in.results}
 		inspections.Put(in)
@@ -85,7 +82,6 @@ func (in *inspected) release() {
 
 func (in *inspected) run(ops []byte, traits object.Traits, env object.Env) (err error) {
 	var src object.Source = in
-	in.counts = bytes.Equal(ops, countFields)
 	if traits.Ops > 1 {
 		if src, err = object.SnapshotFor(in, ops, env); err != nil {
 			return err
@@ -160,74 +156,44 @@ func (in *inspected) Fetch(names object.List) error {
 }
 
 func (in *inspected) Walk(from []byte, values bool, visit func([]byte, object.Record) bool) error {
-	o := in.v.walkOptions(kv.ObjectSpan(in.hashKey, from), values)
-	o.Counts = in.counts && in.v.Drops == nil
-	return in.v.walkPages(o, func(p *engine.Page) (bool, error) {
-		for i := range p.Len() {
-			rec, live, err := in.v.objectRecord(p.Key(i), p.Value(i))
-			if err != nil || live && !visit(p.Key(i)[len(in.prefix):], rec) {
-				return false, err
-			}
-		}
-		for range p.Counted {
-			visit(anyField, object.Record{})
-		}
-		if p.Len() > 0 && in.timer.late() {
-			return false, object.ErrTooMuch
-		}
-		return true, nil
+	_, err := in.walk(from, in.v.objectOptions(values), visit)
+	return err
+}
+
+// Count implements object.Counter. The row cache may know the number, unless a wipe hides some records.
+func (in *inspected) Count(visit func([]byte, object.Record) bool) (int, error) {
+	o := in.v.objectOptions(false)
+	o.Counts = in.v.Drops == nil
+	return in.walk(nil, o, visit)
+}
+
+// walk returns the number of live fields that the engine has counted in place of showing them.
+func (in *inspected) walk(from []byte, o engine.IterOptions, visit func([]byte, object.Record) bool) (int, error) {
+	rows := stream{shard: &in.shard, options: o, span: kv.ObjectSpan(in.hashKey, from)}
+	err := rows.each(in.timer, func(k, row []byte) (bool, error) {
+		rec, live, err := in.v.objectRecord(k, row)
+		return !live || visit(k[len(in.prefix):], rec), err
 	})
+	if errors.Is(err, errLate) {
+		err = object.ErrTooMuch
+	}
+	return rows.counted, err
 }
 
 // objectRecord decodes a row, and reports whether it is alive in this millisecond.
 func (v *View) objectRecord(k, stored []byte) (rec object.Record, live bool, err error) {
 	h, value, err := decodeRecord(k, stored)
-	if err != nil || !eval.Visible(v.NowSec, v.Drops, k, nil, h.Expire, h.Index, h.WriteTimeMS) || h.Exact.Over(v.NowMS) {
+	if err != nil || !eval.VisibleAtMS(v.NowMS, v.Drops, k, &h) {
 		return rec, false, err
 	}
 	return object.Record{Value: value, Expiry: h.Expiry(), Version: h.Index}, true, nil
 }
 
-// walkRows visits the rows of a span until visit returns false. Unless values is set, only the headers are whole.
-func (v *View) walkRows(span kv.Span, values bool, visit func(k, stored []byte) (more bool, err error)) error {
-	return v.walkPages(v.walkOptions(span, values), func(p *engine.Page) (bool, error) {
-		for i := range p.Len() {
-			if more, err := visit(p.Key(i), p.Value(i)); err != nil || !more {
-				return false, err
-			}
-		}
-		return true, nil
-	})
-}
-
-func (v *View) walkOptions(span kv.Span, values bool) engine.IterOptions {
-	o := engine.IterOptions{Lower: span.Lower, Upper: span.Upper, GoneAtMS: v.NowMS, Cached: true, Label: "read"}
+// objectOptions are for walks that judge expiry by the millisecond. Unless values is set, only the headers are whole.
+func (v *View) objectOptions(values bool) engine.IterOptions {
+	o := engine.IterOptions{GoneAtMS: v.NowMS, Cached: true, Direct: true, Label: "read"}
 	if !values {
 		o.ValuePrefix = record.MaxHeaderLen
 	}
 	return o
-}
-
-// walkPages visits pages until visit returns false or has seen the empty one. Most such walks end at once, so the
-// pages begin small.
-func (v *View) walkPages(o engine.IterOptions, visit func(*engine.Page) (more bool, err error)) error {
-	if bytes.Compare(o.Lower, o.Upper) >= 0 {
-		return nil
-	}
-	it, err := v.Engine.NewIter(o)
-	if err != nil {
-		return fmt.Errorf("iterate: %w", err)
-	}
-	defer it.Close()
-	s := getScratch()
-	defer putScratch(s)
-	for rows := 2; ; rows = min(8*rows, pageRows) {
-		if err := it.Next(rows, pageBytes, &s.page); err != nil {
-			return fmt.Errorf("iterate: %w", err)
-		}
-		s.filled()
-		if more, err := visit(&s.page); err != nil || !more || s.page.Len() == 0 {
-			return err
-		}
-	}
 }

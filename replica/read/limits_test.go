@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/front/pegasus"
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
@@ -267,6 +267,10 @@ func (s broken) Next(_, _ int, p *engine.Page) error {
 
 func (broken) Close() {}
 
+func (broken) Verbatim() bool { return true }
+
+func (s broken) NewSnapshot(engine.SnapshotOptions) (engine.Snapshot, error) { return s, nil }
+
 func TestStorageErrors(t *testing.T) {
 	disk := errors.New("disk")
 	tests := []struct {
@@ -282,7 +286,7 @@ func TestStorageErrors(t *testing.T) {
 	n := newNode(t, mem.Opener{}, 1000)
 	p := n.part(1, 0)
 	for _, tt := range tests {
-		v := view{read.View{Engine: tt.source, NowSec: 1000, Slots: key.AllSlots}, pegasus.DefaultLimits()}
+		v := view{read.View{Engine: tt.source, NowSec: 1000, Slots: key.AllSlots}, reads.DefaultLimits()}
 		check := func(status int32, err error) {
 			t.Helper()
 			require.ErrorIs(t, err, tt.err)
@@ -358,7 +362,7 @@ func TestAllocations(t *testing.T) {
 	n := newNode(t, mem.Opener{}, 1000)
 	p := n.part(1, 0)
 	source := &canned{rows: 1000, broken: broken{value: record.Append(nil, record.Header{}, []byte("value"))}}
-	v := view{read.View{Engine: source, NowSec: 1000, Slots: key.AllSlots}, pegasus.DefaultLimits()}
+	v := view{read.View{Engine: source, NowSec: 1000, Slots: key.AllSlots}, reads.DefaultLimits()}
 	k, dst := key.AppendStored(nil, []byte("h"), []byte("s")), make([]byte, 0, 100)
 	if got := testing.AllocsPerRun(100, func() { _, _ = p.Get(v, k, dst) }); got > 1 {
 		t.Errorf("get: %v allocations", got)
@@ -368,7 +372,7 @@ func TestAllocations(t *testing.T) {
 	// would be a hundred or a thousand.
 	const perRequest = 50
 	var out []byte
-	answer := func(reply *pegasus.RowsReply, err error) {
+	answer := func(reply *reads.RowsReply, err error) {
 		if err != nil || reply.Status != kv.OK {
 			t.Error(reply, err)
 		}
@@ -401,29 +405,29 @@ func BenchmarkMultiGetPoints100(b *testing.B) {
 	for i := range req.SortKeys {
 		req.SortKeys[i] = text(fmt.Sprint(i))
 	}
-	q := pegasus.NewMultiGet()
+	q := reads.NewMultiGet()
 	require.NoError(b, frame.Decode(frame.AppendMessage(nil, req), q))
-	benchmarkReply(b, func(p *part, v view) (*pegasus.RowsReply, error) { return p.query(v, q.Query(v.Limits, v.Slots)) })
+	benchmarkReply(b, func(p *part, v view) (*reads.RowsReply, error) { return p.query(v, q.Query(v.Limits, v.Slots)) })
 }
 
 func BenchmarkMultiGet1000(b *testing.B) {
 	req := &rrdb.MultiGetRequest{HashKey: text("h")}
-	q := pegasus.NewMultiGet()
+	q := reads.NewMultiGet()
 	require.NoError(b, frame.Decode(frame.AppendMessage(nil, req), q))
-	benchmarkReply(b, func(p *part, v view) (*pegasus.RowsReply, error) { return p.query(v, q.Query(v.Limits, v.Slots)) })
+	benchmarkReply(b, func(p *part, v view) (*reads.RowsReply, error) { return p.query(v, q.Query(v.Limits, v.Slots)) })
 }
 
 func BenchmarkScan1000(b *testing.B) {
 	yes := true
 	req := &rrdb.GetScannerRequest{StartKey: text("\x00\x00"), FullScan: &yes}
-	benchmarkReply(b, func(p *part, v view) (*pegasus.RowsReply, error) { return p.getScanner(v, req) })
+	benchmarkReply(b, func(p *part, v view) (*reads.RowsReply, error) { return p.getScanner(v, req) })
 }
 
 // benchmarkReply reads and encodes; the engine costs nothing.
-func benchmarkReply(b *testing.B, answer func(*part, view) (*pegasus.RowsReply, error)) {
+func benchmarkReply(b *testing.B, answer func(*part, view) (*reads.RowsReply, error)) {
 	source := &canned{rows: 1000, broken: broken{value: record.Append(nil, record.Header{}, make([]byte, 100))}}
 	p := &part{Reader: &read.Reader{Contexts: read.NewContextTable(read.ContextOptions{}).Shard(1)}}
-	v := view{read.View{Engine: source, NowSec: 1000, Slots: key.AllSlots}, pegasus.DefaultLimits()}
+	v := view{read.View{Engine: source, NowSec: 1000, Slots: key.AllSlots}, reads.DefaultLimits()}
 	var out []byte
 	b.ReportAllocs()
 	for b.Loop() {

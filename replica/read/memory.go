@@ -37,6 +37,20 @@ func (m *Memory) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	return m.Engine.NewIter(o)
 }
 
+// NewSnapshot implements Source.
+func (m *Memory) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
+	o.MemoryOnly = true
+	return m.Engine.NewSnapshot(o)
+}
+
+// SourceLike returns a Source for e that treats the disk as src does.
+func SourceLike(src Source, e engine.Engine) Source {
+	if m, ok := src.(*Memory); ok {
+		return &Memory{Engine: e, Repeatable: m.Repeatable}
+	}
+	return &Disk{e}
+}
+
 // unrepeatable reports whether a read from src may fail for want of the disk, and must not show a
 // record twice.
 func unrepeatable(src Source) bool {
@@ -73,6 +87,11 @@ type Disk struct{ engine.Engine }
 // from memory that fails begins to fetch its block, so trying each key first lets the disk work on all
 // of them at once.
 func (d *Disk) MultiGet(keys [][]byte, p *engine.Page) error {
+	d.prefetch(keys)
+	return d.Engine.MultiGet(keys, p)
+}
+
+func (d *Disk) prefetch(keys [][]byte) {
 	if m, ok := d.Engine.(engine.MemoryReader); ok && len(keys) > 1 {
 		var value []byte
 		for _, k := range keys {
@@ -81,5 +100,24 @@ func (d *Disk) MultiGet(keys [][]byte, p *engine.Page) error {
 			}
 		}
 	}
-	return d.Engine.MultiGet(keys, p)
+}
+
+// NewSnapshot implements Source.
+func (d *Disk) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
+	snapshot, err := d.Engine.NewSnapshot(o)
+	if err != nil {
+		return nil, err
+	}
+	return diskSnapshot{snapshot, d}, nil
+}
+
+// diskSnapshot fetches the blocks of its lookups as a Disk does.
+type diskSnapshot struct {
+	engine.Snapshot
+	disk *Disk
+}
+
+func (s diskSnapshot) MultiGet(keys [][]byte, p *engine.Page) error {
+	s.disk.prefetch(keys)
+	return s.Snapshot.MultiGet(keys, p)
 }

@@ -39,6 +39,10 @@ func (e *partlyCached) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	return partlyCachedIter{it, e}, err
 }
 
+func (e *partlyCached) NewSnapshot(engine.SnapshotOptions) (engine.Snapshot, error) {
+	return atRest{&Memory{Engine: e}}, nil
+}
+
 type partlyCachedIter struct {
 	engine.Iter
 	engine *partlyCached

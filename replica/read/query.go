@@ -1,8 +1,12 @@
 package read
 
 import (
+	"bytes"
+	"errors"
+
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/replica/engine"
 )
 
 // Query answers a read of several records. Release the rows after use.
@@ -34,8 +38,8 @@ func (r *Reader) readRange(v View, q *kv.Range) (kv.Rows, error) {
 	if !v.ownsSpan(q.Span) {
 		return kv.Rows{}, kv.ErrForeign
 	}
-	if q.Firsts {
-		return r.firsts(v, q)
+	if q.Firsts && unrepeatable(v.Engine) { // a page can end only between two slots, and the disk is met anywhere
+		return kv.Rows{}, engine.ErrNotInMemory
 	}
 	if q.Open {
 		return r.scan(v, newScan(q))
@@ -52,21 +56,68 @@ func (v *View) ownsSpan(s kv.Span) bool { return s.Empty() || v.Slots.Holds(s.Sl
 // rows, bytes or memory ended the read. It is nil at the end of the range and also after a timeout,
 // so a scan that runs out of time is not kept open, unless it has met no live record yet.
 func (r *Reader) readRows(v View, q *kv.Range) (rows kv.Rows, left []byte, err error) {
-	w := walk{
-		Range: q, src: v.Engine, now: v.moment(), timer: r.timer(v.Time),
-		keep: keeps(q), shows: v.Shows, paged: v.Paged, out: newRows(&q.Want, q.Reverse, v.Afford),
-		once: !q.Open && unrepeatable(v.Engine), // the encoder of a scan outlives its request, and so has no state
+	w := r.newWalk(&v)
+	defer w.release()
+	w.planRange(&v, q)
+	err = w.run(v.Afford)
+	if w.nextIsHidden {
+		w.next = shortestAbove(q.Lower, w.next)
+		if q.Reverse { // which no prefix continues
+			err = ErrHidden
+		}
 	}
-	s := getScratch()
-	defer putScratch(s)
-	more, err := w.run(s)
-	r.Examined.Add(uint64(w.fetched))
-	if more && (w.atLimit() || !w.metLive) { // a limit takes precedence over running out of time
+	if err == nil && (w.stop != kv.StopAtTime || !w.metLive) {
 		left = w.next
 	}
-	rows, err = w.out.answer(more, err)
-	rows.Next = w.next
+	rows, err = w.answer(err)
 	return rows, left, err
+}
+
+// ErrHidden ends a reverse range whose time has run out among records that its caller may not see.
+var ErrHidden = errors.New("too many hidden records")
+
+// shortestAbove returns the shortest prefix of a key that lies above lower, and so reveals least of the key.
+func shortestAbove(lower, stored []byte) []byte {
+	n := key.SlotLen
+	for n < len(stored) && bytes.Compare(stored[:n], lower) <= 0 {
+		n++
+	}
+	return stored[:n]
+}
+
+func (w *walk) planRange(v *View, q *kv.Range) {
+	w.plan = plan{
+		reverse: q.Reverse, rising: true, keeps: keeps(q), shows: v.Shows, want: q.Want, keyFrom: q.KeyFrom,
+		limits: limits{
+			maxExamined: q.MaxExamined, continues: continuationOf(v, q), conceals: v.Conceals && v.Shows != nil,
+			once: !q.Open && unrepeatable(v.Engine), // the encoder of a scan outlives its request, and so has no state
+		},
+	}
+	if q.Where != nil {
+		w.passes = 1
+		w.accepts = func(c *candidate, rec *kv.Record) (bool, error) { return q.Where(c.stored, rec), nil }
+	}
+	if q.Firsts {
+		w.planFirsts(v, q)
+		return
+	}
+	o := w.home.recordOptions(w.needs(), q.Reverse)
+	if o.Counts {
+		w.want.MaxBytes = 0 // it returns none
+	}
+	w.walkRecords(o, q.Span, nil)
+}
+
+// continuationOf returns how the caller of a range goes on. A scan has its handle, a paged read or one with a Where is
+// told Rows.Next, and a count has no records.
+func continuationOf(v *View, q *kv.Range) continuation {
+	switch {
+	case q.Firsts:
+		return bySlot
+	case q.Open, v.Paged, q.Where != nil, q.As == nil:
+		return byPosition
+	}
+	return byLastRecord
 }
 
 // keeps returns the condition on stored keys, nil if there is none.

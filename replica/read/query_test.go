@@ -1,6 +1,7 @@
 package read
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -132,20 +133,27 @@ func TestPoolsKeepNeitherRequestsNorHugeBuffers(t *testing.T) {
 
 // A page sized by the one record that is wanted would cost a call into the engine for every two rows.
 func TestOnlyFilteredReadsFetchMoreRowsThanTheyWant(t *testing.T) {
-	none := func([]byte, *kv.Record) bool { return false }
-	for name, w := range map[string]walk{
-		"plain": {Range: &kv.Range{}},
-		"keys":  {Range: &kv.Range{}, keep: func([]byte) bool { return false }},
-		"shows": {Range: &kv.Range{}, shows: none},
-		"where": {Range: &kv.Range{Where: none}},
+	const stored = 2000
+	var b engine.Batch
+	for i := range stored {
+		b.PutHeader(key.AppendStored(nil, []byte("h"), fmt.Append(nil, i)), record.Header{}, nil)
+	}
+	e, none := engineWith(t, &b), func([]byte, *kv.Record) bool { return false }
+	for name, c := range map[string]struct {
+		kv.Range
+		shows func([]byte, *kv.Record) bool
+		rows  int
+	}{
+		"plain": {rows: 2},
+		"keys":  {Range: kv.Range{SortKeys: kv.Filter{Match: kv.MatchSuffix, Pattern: []byte("x")}}, rows: stored},
+		"shows": {shows: none, rows: stored},
+		"where": {Range: kv.Range{Where: none}, rows: stored},
 	} {
-		w.MaxRows = 1
-		w.out = &rows{Want: w.Want}
-		n, _ := w.want()
-		require.Equal(t, name != "plain", n == pageRows, name)
-
-		w.out.add(nil)
-		n, _ = w.want()
-		require.Equal(t, 1, n, "%s: one row tells whether there is more", name)
+		c.Upper, c.MaxRows = key.StoredEnd, 1
+		const tooManyCalls = 9
+		v := View{Engine: &failingAt{Source: e, n: tooManyCalls}, Slots: key.AllSlots, Shows: c.shows}
+		rows, err := new(Reader).Query(v, &c.Range)
+		require.NoError(t, err, name)
+		require.Equal(t, c.rows, rows.Work.Rows, name)
 	}
 }

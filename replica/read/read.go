@@ -13,9 +13,10 @@
 //
 // Package gate is the caller. It has established beforehand that the replica may answer, and passes
 // a View with each request; nothing here knows about raft. Reader.Get and Reader.GetMany serve
-// point reads. Reader.Query serves lists of keys (lookup.go), ranges (walk.go), scans that continue
-// over several requests (scan.go, contexts.go), filters and secondary indexes (select.go, find.go) and transactional reads
-// (txn.go). A "crossing" is one call into the engine, which for RocksDB is a cgo call.
+// point reads. Reader.Query serves lists of keys (lookup.go), the objects of Redis (inspect.go) and transactional reads
+// (txn.go). It translates ranges (query.go), selects (select.go) and finds (find.go) into a plan (plan.go), which one
+// loop runs (walk.go). Scans that continue over several requests are kept in scan.go and contexts.go.
+// A "crossing" is one call into the engine, which for RocksDB is a cgo call.
 package read
 
 import (
@@ -35,14 +36,14 @@ import (
 
 // Source is what reads need of an engine.Engine.
 type Source interface {
-	Get(key, dst []byte) (value []byte, found bool, err error)
-	MultiGet(keys [][]byte, p *engine.Page) error
-	NewIter(o engine.IterOptions) (engine.Iter, error)
+	engine.Reader
+	NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error)
 }
 
 // View is the state one request reads.
 //
-// It is not a snapshot: each call into Engine sees what has been applied by then.
+// It is not a snapshot: each call into Engine sees what has been applied by then. A walk that needs more than
+// one iterator, or lookups, takes a snapshot.
 type View struct {
 	Engine Source
 	// NowSec decides expiry, in seconds since 2016. It is the later of the node's clock and the
@@ -74,6 +75,14 @@ type View struct {
 	// Shows, if set, hides records of a range from this caller, whoever has opened it. It may
 	// replace the record's value.
 	Shows func(stored []byte, r *kv.Record) bool
+	// Conceals says that the caller of a range learns kv.Rows.Next, which must then reveal no hidden key. The caller
+	// of a select always does.
+	Conceals bool
+	// MaxRead ends the page of a select after so many kv.Work.Bytes; 0 = no limit.
+	MaxRead int
+	// Neighbour, if set, opens the shard of another slot for a select. The Reader is nil unless this server can answer
+	// for that shard at once.
+	Neighbour func(slot uint16) (*Reader, View)
 }
 
 // moment is what says whether a stored record is there.
@@ -91,8 +100,8 @@ type Reader struct {
 	Contexts *Contexts
 	// Clock measures time limits; nil means time.Now.
 	Clock func() time.Time
-	// Examined counts the rows that ranges and scans have gone through.
-	Examined atomic.Uint64
+	// Examined counts the rows that reads have walked in this shard, and Cost adds up their kv.Work.Cost.
+	Examined, Cost atomic.Uint64
 
 	pace pace
 	// cold counts down the gets until Cold is false.

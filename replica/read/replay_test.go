@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/front/pegasus"
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
@@ -32,21 +33,21 @@ type node struct {
 	contexts *read.ContextTable
 	now      uint32
 	time     time.Duration // limit of a read
-	limits   pegasus.Limits
+	limits   reads.Limits
 	parts    map[[2]int32]*part
 }
 
 type part struct {
 	t testing.TB
 	*read.Reader
-	origin  pegasus.Origin
+	origin  reads.Origin
 	applier *apply.Applier
 	engine  engine.Engine
 }
 
 func newNode(t testing.TB, o engine.Opener, now uint32) *node {
 	return &node{
-		t: t, opener: o, now: now, limits: pegasus.DefaultLimits(),
+		t: t, opener: o, now: now, limits: reads.DefaultLimits(),
 		contexts: read.NewContextTable(read.ContextOptions{}), parts: map[[2]int32]*part{},
 	}
 }
@@ -60,7 +61,7 @@ func (n *node) part(table, index int32) *part {
 		p = &part{
 			t:       n.t,
 			Reader:  &read.Reader{Contexts: n.contexts.Shard(1)},
-			origin:  pegasus.Origin{TableID: table, PartitionIndex: index, Server: "s"},
+			origin:  reads.Origin{TableID: table, PartitionIndex: index, Server: "s"},
 			applier: apply.New(apply.Identity{TableID: table, Shard: index}, apply.State{Slots: key.AllSlots}),
 			engine:  e,
 		}

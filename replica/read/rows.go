@@ -63,6 +63,14 @@ func (p *rows) reserve(page *engine.Page) {
 	}
 }
 
+// bytesWith returns the bytes that the rows would have with the record at hand.
+func (p *rows) bytesWith(key []byte) int {
+	if p.NoValues {
+		return p.bytes + len(key)
+	}
+	return p.bytes + len(key) + len(p.rec.Value)
+}
+
 // add takes the record at hand; key is the part of its key that is returned.
 func (p *rows) add(key []byte) {
 	if p.NoValues {

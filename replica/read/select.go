@@ -1,7 +1,6 @@
 package read
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 
@@ -12,15 +11,13 @@ import (
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
-	"github.com/arionkv/arion/replica/record"
 )
 
-// A page of a kv.Select is bounded by the work that it takes, whatever its filter lets through. The unit is one pass over
-// one byte of a value, and a page takes some milliseconds.
 const (
+	// selectWork bounds the kv.Work.Cost of a page, whatever its filter lets through. It takes some milliseconds.
 	selectWork = 8 << 20
-	rowWork    = 256
-	lookupWork = 4 << 10
+	// maxStreams is the number of open iterators beyond which a page takes in no further shard.
+	maxStreams = 256
 )
 
 // selectRows answers a kv.Select.
@@ -28,227 +25,285 @@ func (r *Reader) selectRows(v View, q *kv.Select) (kv.Rows, error) {
 	if !v.Slots.Has(uint16(q.Slots.From)) {
 		return kv.Rows{}, kv.ErrForeign
 	}
-	want := q.Want
-	if want.MaxBytes = min(cmp.Or(want.MaxBytes, pageBytes), pageBytes); q.Mode == kv.SelectCount {
-		want.As, want.MaxBytes = nil, 0
+	s := selection{view: v, request: q, walk: r.newWalk(&v)}
+	w := s.walk
+	defer w.release()
+	w.home.slots = key.Slots{From: q.Slots.From, To: min(q.Slots.To, v.Slots.To)}
+	if err := s.prepare(); err != nil {
+		return kv.Rows{Status: statusOf(err)}, fmt.Errorf("select: %w", err)
 	}
-	s := selection{
-		Plan: query.NewPlan(q, v.Slots, v.Declared), view: &v, timer: r.timer(v.Time), out: newRows(&want, false, v.Afford),
-		rows: getScratch(), records: getScratch(), passes: max(q.Where.Cost(), 1) + q.Fields.Len(),
+	answer := &s.query.Answer
+	if w.source == nil {
+		return kv.Rows{Selected: answer, Work: w.work()}, nil
 	}
-	defer putScratch(s.rows)
-	defer putScratch(s.records)
-	err := s.run()
-	r.Examined.Add(uint64(s.Answer.Examined))
-	s.Answer.Count = s.out.count
-	rows, err := s.out.answer(false, err)
-	s.Answer.Extended = q.Extended()
-	rows.Next = s.Answer.AppendTo(nil)
+	err := w.run(v.Afford)
+	if err == nil {
+		s.finish()
+	}
+	rows, err := w.answer(err)
+	if err == nil {
+		rows.Status, rows.Selected = kv.OK, answer
+	}
 	return rows, err
 }
 
-// selection is a kv.Select in progress.
+// selection translates a kv.Select, as package query has planned it, into the plan of a walk.
 type selection struct {
-	*query.Plan
-	view          *View
-	timer         timer
-	out           *rows
-	rows, records *scratch // of the walk, and of the lookups for its entries
-	work, passes  int
-	walked        int // rows, also hidden ones
+	view    View
+	request *kv.Select
+	query   *query.Plan
+	walk    *walk
+
+	probeErr error
+	entry    []byte
 }
 
-func (s *selection) run() error {
-	if s.Answer.Obstacle != kv.NoObstacle || s.Used != nil && !s.built() {
+// prepare leaves the walk without a source if there is nothing to read.
+func (s *selection) prepare() error {
+	s.query = query.PlanFor(s.request, s.view.Slots, s.view.Declared, s)
+	p := s.query
+	if s.probeErr != nil || p.Answer.Obstacle != kv.NoObstacle {
+		return s.probeErr
+	}
+	if p.Used != nil {
+		p.Answer.Built = s.view.builtTo(p.Used.ID())
+	}
+	if s.request.Mode == kv.SelectProgress {
 		return nil
 	}
-	for _, span := range s.Spans {
-		if err := s.walk(span); err != nil {
-			return fmt.Errorf("select: %w", err)
-		}
-		if s.stopped() {
-			break
-		}
-	}
-	if s.Used == nil {
-		return nil
-	}
-	ready, err := apply.StillReady(s.view.Engine, s.view.Indexes, s.Used.ID()) // a drop or a bulk load may have come in between
-	if !ready {
-		s.Answer.Obstacle = kv.IndexNotReady
-	}
-	return err
-}
-
-// built notes how far the index is built, and reports whether it is to be read.
-func (s *selection) built() bool {
-	x := s.view.Indexes.Find(s.Used.ID())
-	ready := x != nil && x.Ready
-	if ready {
-		s.Answer.Built = key.SlotCount
-	} else if x != nil {
-		slot, _ := kv.SlotOfKey(x.Next)
-		s.Answer.Built = min(uint32(slot), s.view.Slots.To-1)
-	}
-	if s.Mode == kv.SelectProgress {
-		return false
-	}
-	if !ready {
-		s.Answer.Obstacle = kv.IndexNotReady
-	}
-	return ready
-}
-
-func (s *selection) stopped() bool { return s.Answer.Next != nil || s.Answer.Obstacle != kv.NoObstacle }
-
-func (s *selection) options(span expr.Span) engine.IterOptions {
-	o := engine.IterOptions{Lower: span.From, Upper: span.To, Reverse: s.Reverse, Label: "select"}
-	if !s.ByIndex() {
-		o.GoneAtMS, o.Bulk = record.StartMS(s.view.NowSec), len(s.HashKey) == 0
-		return o
-	}
-	// An entry's own expiry does not count: a deferred rule may keep its record alive.
-	o.Lower, o.Upper = apply.AppendFieldEntry(nil, s.Used.ID(), span.From), apply.AppendFieldEntry(nil, s.Used.ID(), span.To)
-	if o.ValuePrefix = 1; span.To == nil {
-		o.Upper = key.Successor(o.Upper)
-	}
-	return o
-}
-
-func (s *selection) walk(span expr.Span) error {
-	it, err := s.view.Engine.NewIter(s.options(span))
-	if err != nil {
-		return err
-	}
-	defer it.Close()
-	for page := &s.rows.page; err == nil && !s.stopped(); {
-		// As many rows as are still wanted and one to look ahead, or more if many have not passed.
-		n := max(within(s.MaxRows, s.out.count, pageRows), min(s.walked-s.out.count, pageRows)) + 1
-		if err = it.Next(n, pageBytes, page); err != nil || page.Len() == 0 {
-			break
-		}
-		s.rows.filled()
-		spent := s.work >= selectWork // so any row that is not hidden ends the page
-		if s.walked += page.Len(); s.ByIndex() {
-			err = s.examineEntries(page)
-		} else {
-			err = s.examineRecords(page)
-		}
-		if !s.stopped() && s.timer.late() {
-			if spent {
-				s.Answer.Obstacle = kv.TooMuchHidden
-			}
-			s.work = selectWork
-		}
-	}
-	return err
-}
-
-func (s *selection) shows(stored []byte) bool {
-	return s.view.Shows == nil || s.view.Shows(stored, &s.out.rec)
-}
-
-// stopsAt ends the page before a position if the page is full. The caller is told that position, so it must not be hidden.
-func (s *selection) stopsAt(position []byte) bool {
-	if s.work >= selectWork || s.out.full() {
-		s.Answer.Next = bytes.Clone(position)
-	}
-	return s.Answer.Next != nil
-}
-
-func (s *selection) examineRecords(page *engine.Page) error {
-	for i := range page.Len() {
-		stored := page.Key(i)
-		switch slot := stored[:key.SlotLen]; {
-		case !s.shows(stored):
-			// The beginning of a slot reveals nothing.
-			if !s.Reverse && i > 0 && !bytes.HasPrefix(page.Key(i-1), slot) && s.stopsAt(slot) {
-				return nil
-			}
-		case s.stopsAt(stored):
-			return nil
-		case s.Concerns(stored):
-			if err := s.examine(stored, stored, page.Value(i)); err != nil {
-				return err
-			}
-		}
-		s.work += rowWork + len(page.Value(i))
-	}
-	return nil
-}
-
-// examineEntries looks up the records of a page of index entries, in batches of the number that is likely to be needed.
-func (s *selection) examineEntries(page *engine.Page) error {
-	for i := 0; i < page.Len() && !s.stopped(); {
-		positions, keys := s.rows.keys[:0], s.records.keys[:0]
-		batch := max(within(s.MaxRows, s.out.count, findEntries), min((s.Answer.Examined-s.out.count)/2, findEntries), 1)
-		for ; i < page.Len() && len(keys) < batch; i++ {
-			position := page.Key(i)[engine.FieldEntryHeadLen:]
-			switch stored := fieldindex.RecordAt(position); {
-			case !s.shows(stored):
-			case len(keys) == 0 && s.stopsAt(position):
-				return nil
-			case s.Concerns(stored):
-				positions, keys = append(positions, position), append(keys, stored)
-			}
-			s.work += rowWork
-		}
-		s.rows.keys, s.records.keys = positions, keys
-		if err := s.lookUp(positions, keys); err != nil {
+	if p.Used != nil {
+		ready, err := s.openIndex(&s.walk.home, &s.view)
+		if !ready {
+			p.Answer.Obstacle = kv.IndexNotReady
 			return err
 		}
 	}
-	return nil
-}
-
-// lookUp examines the records of some entries.
-func (s *selection) lookUp(positions, keys [][]byte) error {
-	page := &s.records.page
-	_, err := lookUpInParts(s.view.Engine, keys, page, func(first int) (stop bool, err error) {
-		s.records.filled()
-		for i := 0; i < page.Len() && err == nil && !s.stopsAt(positions[first+i]); i++ {
-			if s.work += lookupWork; page.Found(i) {
-				err = s.examine(positions[first+i], keys[first+i], page.Value(i))
-			} else {
-				s.Answer.Examined++
-			}
-		}
-		return s.stopped(), err
-	})
-	return err
-}
-
-// examine adds a record to the page if it is alive, passes, and still has the position at which it was found.
-func (s *selection) examine(position, stored, row []byte) error {
-	s.Answer.Examined++
-	rec := &s.out.rec
-	status, err := decodeLive(stored, row, s.view.moment(), rec)
-	if s.work += s.passes * len(row); status != kv.OK || !s.Passes(stored, rec.Value) {
-		return err
-	}
-	if now, ok := s.PositionOf(stored, rec.Value); !ok || !bytes.Equal(now, position) {
+	if s.request.Mode == kv.SelectPlan {
 		return nil
 	}
-	if s.Mode == kv.SelectMissing {
-		if missing, err := s.lacksEntry(stored, row); !missing {
-			return err
-		}
+	s.planPage()
+	if p.ByIndex() {
+		return s.planEntries()
 	}
-	rec.Value = s.Shown(rec.Value)
-	s.out.add(position)
-	return nil
+	return s.planRecords()
 }
 
-// lacksEntry reports whether the index lacks the record at hand, although that has not changed since the walk began.
-func (s *selection) lacksEntry(stored, row []byte) (bool, error) {
-	entry, ok := s.Used.AppendPosition(apply.AppendFieldEntry(s.rows.buf[:0], s.Used.ID(), nil), stored, s.out.rec.Value)
-	if s.rows.buf = entry; !ok {
+// builtTo returns the slot up to which the shard has built an index.
+func (v *View) builtTo(id uint64) uint32 {
+	x := v.Indexes.Find(id)
+	switch {
+	case x == nil:
+		return 0
+	case x.Ready:
+		return key.SlotCount
+	}
+	slot, _ := kv.SlotOfKey(x.Next)
+	return min(uint32(slot), v.Slots.To-1)
+}
+
+// Ready implements query.Shard.
+func (s *selection) Ready(id uint64) bool { return s.view.builtTo(id) == key.SlotCount }
+
+// Probe implements query.Shard.
+func (s *selection) Probe(id uint64, spans []expr.Span, most int) (count int) {
+	if s.view.Shows != nil { // the choice and its reason would tell of hidden records
+		return most
+	}
+	home := &s.walk.home
+	s.probeErr = cmp.Or(s.probeErr, s.freeze(home, &s.view))
+	if s.probeErr != nil {
+		return 0
+	}
+	rows := stream{shard: home, options: home.entryOptions(false), rest: engineSpans(id, spans)}
+	defer rows.close()
+	for count < most {
+		s.probeErr = rows.fill(most-count, pageBytes)
+		if s.probeErr != nil || rows.page.Len() == 0 {
+			break
+		}
+		count += rows.page.Len()
+	}
+	return count
+}
+
+// engineSpans returns the keys of the positions in an index. The id 0 stands for the records.
+func engineSpans(id uint64, positions []expr.Span) []kv.Span {
+	spans := make([]kv.Span, len(positions))
+	for i, p := range positions {
+		span := kv.Span{Lower: p.From, Upper: p.To}
+		if id != 0 {
+			span = kv.Span{Lower: apply.AppendFieldEntry(nil, id, p.From), Upper: apply.AppendFieldEntry(nil, id, p.To)}
+			if p.To == nil {
+				span.Upper = key.Successor(span.Upper)
+			}
+		}
+		spans[i] = span
+	}
+	return spans
+}
+
+// verifies reports whether the read checks an index, and so must take no shortcut.
+func (s *selection) verifies() bool { return s.request.Mode == kv.SelectMissing }
+
+func (s *selection) freeze(of *shard, v *View) error { return of.freeze(v.Engine, !s.verifies()) }
+
+// openIndex freezes a shard, and reports whether the query's index is ready at that moment. A drop or a bulk load may
+// have come since the view was made.
+func (s *selection) openIndex(of *shard, v *View) (bool, error) {
+	id := s.query.Used.ID()
+	if v.builtTo(id) != key.SlotCount {
 		return false, nil
 	}
-	s.work += lookupWork
-	if _, found, err := s.view.Engine.Get(entry, nil); found || err != nil {
+	if err := s.freeze(of, v); err != nil {
 		return false, err
 	}
-	now, _, err := s.view.Engine.Get(stored, nil)
-	return bytes.Equal(now, row), err
+	return apply.StillReady(of.src, v.Indexes, id)
+}
+
+// planPage fills in all of the walk's plan but the source.
+func (s *selection) planPage() {
+	q, w := s.request, s.walk
+	w.plan = plan{
+		reverse: s.query.Backward, shows: s.view.Shows, passes: s.query.Cost(), want: q.Want,
+		limits: limits{maxCost: selectWork, maxRead: s.view.MaxRead, conceals: s.view.Shows != nil},
+	}
+	if q.Where != nil && !s.query.Decided { // else it is enough that the record is found at its entry
+		w.matches = s.query.Passes
+	}
+	if s.query.Used != nil || q.Fields != nil {
+		w.accepts = s.accepts
+	}
+	switch {
+	case s.query.Reducer != nil: // which has its own limits
+		w.reducer, w.want = s.query.Reducer, kv.Want{As: q.As}
+	case q.Mode == kv.SelectCount:
+		w.want = kv.Want{HashKey: q.HashKey, MaxRows: q.MaxRows}
+	default:
+		w.want.MaxBytes = min(cmp.Or(q.MaxBytes, pageBytes), pageBytes)
+		if q.Strict {
+			w.strictBytes = q.MaxBytes
+		}
+	}
+}
+
+func (s *selection) planRecords() error {
+	q, w := s.request, s.walk
+	var spans []kv.Span
+	for _, stream := range s.query.Streams {
+		spans = append(spans, engineSpans(0, stream.Spans)...)
+	}
+	if len(q.HashKey) == 0 { // the spans of a hash key hold nothing else
+		w.keeps = s.query.Concerns
+	}
+	o := w.home.recordOptions(w.needs(), w.reverse)
+	o.Bulk = len(spans) == 1 && spans[0].Slots().To > spans[0].Slots().From+1
+	o.Cached, o.Direct = !s.verifies(), !s.verifies()
+	w.walkRecords(o, kv.Span{}, spans)
+	if len(spans) > 1 {
+		return s.freeze(&w.home, &s.view)
+	}
+	return nil
+}
+
+// planEntries merges the entries of the home shard with those of the neighbours that can be read at once.
+func (s *selection) planEntries() error {
+	p, w := s.query, s.walk
+	e := &entries{headLen: engine.FieldEntryHeadLen, recordAt: fieldindex.RecordAt, wants: s.wantsEntry}
+	w.source = e
+	shards := []*shard{&w.home}
+	for _, slots := range s.request.Also {
+		if s.view.Neighbour == nil || (len(shards)+1)*len(p.Streams) > maxStreams {
+			break
+		}
+		other, all, err := s.openNeighbour(slots)
+		if err != nil {
+			return err
+		}
+		p.Answer.Also = append(p.Answer.Also, all)
+		if other != nil {
+			shards = append(shards, other)
+		}
+	}
+	for _, stream := range p.Streams {
+		spans := engineSpans(p.Used.ID(), stream.Spans)
+		for _, of := range shards {
+			e.add(of, of.entryOptions(w.reverse), spans, stream.Skip, s.stateOfEntries(of))
+		}
+	}
+	return nil
+}
+
+// openNeighbour returns the shard of some slots and all its slots, or nil if it has to be asked alone.
+func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
+	reader, v := s.view.Neighbour(uint16(slots.From))
+	if reader == nil {
+		return nil, key.Slots{}, nil
+	}
+	other := &shard{reader: reader, now: v.moment(), slots: key.Slots{From: slots.From, To: min(slots.To, v.Slots.To)}}
+	s.walk.shards = append(s.walk.shards, other)
+	ready, err := s.openIndex(other, &v)
+	if !ready {
+		return nil, key.Slots{}, err
+	}
+	return other, v.Slots, nil
+}
+
+// stateOfEntries spares a count the lookups if the entries tell all. They know nothing of wipes and deferred rules.
+func (s *selection) stateOfEntries(of *shard) candidateState {
+	if s.request.Mode == kv.SelectCount && s.query.Decided && of.now.drops == nil && of.snapshot.Verbatim() {
+		return decided
+	}
+	return unfetched
+}
+
+func (s *selection) wantsEntry(c *candidate) bool {
+	return s.query.Concerns(c.stored) && (!s.walk.conceals || !s.walk.hides(c))
+}
+
+// accepts is the last test of a record that passes the filter, and projects its value.
+func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
+	if s.query.ByIndex() && !s.query.FoundAt(c.position, c.stored, rec.Value) {
+		return false, nil
+	}
+	if s.verifies() {
+		if missing, err := s.lacksEntry(c, rec.Value); !missing {
+			return false, err
+		}
+	}
+	if s.query.Reducer == nil {
+		rec.Value = s.query.Shown(rec.Value)
+	}
+	return true, nil
+}
+
+// lacksEntry reports whether the index lacks any entry of a record.
+func (s *selection) lacksEntry(c *candidate, value []byte) (bool, error) {
+	for position := range s.query.Used.Positions(c.stored, value) {
+		s.entry = apply.AppendFieldEntry(s.entry[:0], s.query.Used.ID(), position)
+		c.shard.work.Lookups++
+		if _, found, err := c.shard.src.Get(s.entry, nil); !found {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// finish describes the page that the walk has read, and adds the rows of a reducer.
+func (s *selection) finish() {
+	answer, w := &s.query.Answer, s.walk
+	if w.nextIsHidden {
+		answer.Obstacle, w.next = kv.TooMuchHidden, nil
+	}
+	answer.Count, answer.Examined = w.taken, w.examined-w.hidden
+	answer.Next, answer.Stop = w.next, w.stop
+	if s.query.Reducer == nil {
+		return
+	}
+	err := s.query.Reducer.Rows(func(key []byte, r *kv.Record) {
+		w.out.rec = *r
+		w.out.add(key)
+	})
+	if err != nil {
+		answer.Obstacle, answer.Reason = kv.Unanswerable, err.Error()
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,6 +32,7 @@ type orderTable struct {
 	layout query.Layout
 	// building is the first slot of the shards that have not finished the last index.
 	building uint32
+	lookups  atomic.Int64
 	told     func(*kv.Selected)
 }
 
@@ -67,20 +69,37 @@ func orderEntry(x setting.Index, i int) []byte {
 	return apply.AppendFieldEntry(nil, x.ID(), position)
 }
 
+func (o *orderTable) shardAt(slot uint16) View {
+	v := o.view
+	i, _ := slices.BinarySearch(o.bounds, uint32(slot)+1)
+	v.Slots = key.Slots{From: o.bounds[i-1], To: o.bounds[i]}
+	if v.Slots.From >= o.building {
+		v.Indexes = &kv.Indexes{All: v.Indexes.All[:2]}
+	}
+	return v
+}
+
 func (o *orderTable) ask(_ context.Context, q *kv.Select) (a query.Answer, err error) {
 	sent, _ := kv.AppendQuery(nil, q)
 	if q, err = kv.DecodeSelect(sent); err != nil {
 		return a, err
 	}
-	v := o.view
-	i, _ := slices.BinarySearch(o.bounds, q.Slots.From+1)
-	if q.As, v.Slots = (kv.RowEncoder{}), (key.Slots{From: o.bounds[i-1], To: o.bounds[i]}); v.Slots.From >= o.building {
-		v.Indexes = &kv.Indexes{All: v.Indexes.All[:2]}
+	q.As = kv.RowEncoder{}
+	v := o.shardAt(uint16(q.Slots.From))
+	opened := map[key.Slots]bool{v.Slots: true}
+	v.Neighbour = func(slot uint16) (*Reader, View) {
+		other := o.shardAt(slot)
+		if opened[other.Slots] {
+			return nil, View{}
+		}
+		opened[other.Slots] = true
+		return new(Reader), other
 	}
 	rows, err := new(Reader).Query(v, q)
 	defer rows.Release()
+	o.lookups.Add(int64(rows.Work.Lookups))
 	if err == nil {
-		a.Selected, _, err = kv.CutSelected(rows.Next)
+		a.Selected, _, err = kv.CutSelected(rows.Selected.AppendTo(nil))
 	}
 	if err == nil && rows.Encoded != nil {
 		a.Rows, err = kv.DecodeRows(nil, rows.Encoded.AppendTo(nil))
@@ -216,7 +235,9 @@ func TestQueriesJudgeByTheRecordAndFindMissingEntries(t *testing.T) {
 	b.PutHeader(orderEntry(o.view.Declared[1], 3), record.Header{Expire: 99}, nil)
 	b.Delete(orderEntry(o.view.Declared[1], 4))
 	require.NoError(t, o.engine.Apply(&b))
-	require.Equal(t, []int{3, 5}, o.pages(query.Query{Index: "total"}, func() {}))
+	require.Equal(t, []int{5}, o.pages(query.Query{Index: "total"}, func() {}))
+	o.view.Engine = underRule{atRest{o.engine}}
+	require.Equal(t, []int{3, 5}, o.pages(query.Query{Index: "total"}, func() {}), "a rule may keep a record alive")
 	var missing []string
 	require.NoError(t, o.run(query.Query{Index: "total", Fields: []string{"total"}}).Missing(t.Context(), func(r query.Record) bool {
 		missing = append(missing, string(r.Value))

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/arionkv/arion/front/pegasus"
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv"
@@ -53,7 +53,7 @@ func TestForeignAfterASplit(t *testing.T) {
 		return err
 	}
 	query := func(v read.View, q kv.Query) error { _, err := r.Query(v, q); return err }
-	reads := map[string]func(read.View, string) error{
+	ways := map[string]func(read.View, string) error{
 		"get": func(v read.View, h string) error { return get(v, key.AppendStored(nil, []byte(h), []byte("s"))) },
 		"gets that came together": func(v read.View, h string) (last error) {
 			keys := [][]byte{key.AppendStored(nil, []byte(own[0]), []byte("s")), key.AppendStored(nil, []byte(h), []byte("s"))}
@@ -80,28 +80,28 @@ func TestForeignAfterASplit(t *testing.T) {
 			return query(v, &kv.Lookup{Keys: [][]byte{key.AppendStored(nil, []byte(own[0]), []byte("s")), key.AppendStored(nil, []byte(h), []byte("s"))}})
 		},
 		"multi_get": func(v read.View, h string) error {
-			req := pegasus.NewMultiGet()
+			req := reads.NewMultiGet()
 			req.HashKey = base.BlobOf([]byte(h))
-			return query(v, req.Query(pegasus.DefaultLimits(), v.Slots))
+			return query(v, req.Query(reads.DefaultLimits(), v.Slots))
 		},
-		"sortkey_count": func(v read.View, h string) error { return query(v, pegasus.SortKeyCountQuery([]byte(h), v.Slots)) },
+		"sortkey_count": func(v read.View, h string) error { return query(v, reads.SortKeyCountQuery([]byte(h), v.Slots)) },
 		"scan of a hash key": func(v read.View, h string) error {
 			no := false
-			q, err := pegasus.GetScannerQuery(&rrdb.GetScannerRequest{
+			q, err := reads.GetScannerQuery(&rrdb.GetScannerRequest{
 				StartKey: base.BlobOf(key.Append(nil, []byte(h), nil)), StartInclusive: true, ValidatePartitionHash: &no,
-			}, pegasus.DefaultLimits(), v.Slots)
+			}, reads.DefaultLimits(), v.Slots)
 			require.NoError(t, err)
 			return query(v, q)
 		},
 	}
 	split := v
 	split.Slots = upper
-	for name, ask := range reads {
+	for name, ask := range ways {
 		require.NoError(t, ask(v, gone[0]), "%s before the split", name)
 		require.NoError(t, ask(split, own[1]), name)
 		require.ErrorIs(t, ask(split, gone[0]), kv.ErrForeign, name)
 	}
-	count, err := r.Query(split, pegasus.SortKeyCountQuery(nil, upper))
+	count, err := r.Query(split, reads.SortKeyCountQuery(nil, upper))
 	require.NoError(t, err)
 	require.EqualValues(t, len(own), count.Count, "without a hash key each record has a hash of its own")
 }

@@ -97,27 +97,15 @@ func FindOverdue(v View) (Overdue, error) {
 // bytes read of each row, header included. The slices are valid only during the call of visit.
 func eachTxnRow(v View, kind apply.TxnRow, valuePrefix int, visit func(digest, value []byte) (more bool, err error)) error {
 	lower, upper := kind.Bounds(v.Slots)
-	it, err := v.Engine.NewIter(engine.IterOptions{Lower: lower, Upper: upper, ValuePrefix: valuePrefix, Label: "overdue"})
-	if err != nil {
-		return err
+	rows := stream{
+		shard: &shard{src: v.Engine}, span: kv.Span{Lower: lower, Upper: upper},
+		options: engine.IterOptions{ValuePrefix: valuePrefix, Label: "overdue"},
 	}
-	defer it.Close()
-	s := getScratch()
-	defer putScratch(s)
-	for {
-		if err := it.Next(pageRows, pageBytes, &s.page); err != nil || s.page.Len() == 0 {
-			return err
+	return rows.each(timer{}, func(k, row []byte) (bool, error) {
+		_, value, err := decodeRecord(k, row)
+		if err != nil {
+			return false, err
 		}
-		s.filled()
-		for i := range s.page.Len() {
-			k := s.page.Key(i)
-			_, value, err := decodeRecord(k, s.page.Value(i))
-			if err != nil {
-				return err
-			}
-			if more, err := visit(k[len(k)-kv.DigestLen:], value); err != nil || !more {
-				return err
-			}
-		}
-	}
+		return visit(k[len(k)-kv.DigestLen:], value)
+	})
 }

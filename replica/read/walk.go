@@ -2,7 +2,7 @@ package read
 
 import (
 	"bytes"
-	"fmt"
+	"sync"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
@@ -20,147 +20,231 @@ const (
 	// pageSlack is room for headers, key prefixes and the look-ahead row when
 	// little of a request's byte limit is left.
 	pageSlack = 4 << 10
+	// filteredRows is the least number of records that are fetched for a filter.
+	filteredRows = 64
 )
 
-// walk goes through a range until a limit or the end. It examines one row more
-// than a limit allows only to learn that there is one.
-//
-// A client without a cursor goes on from the last key that it got, so its walk must not end on expired
-// or deleted rows with nothing to show. See goesOnByKey.
+// walk is the loop that answers every range, select and find. It goes through the source of its plan until a limit or
+// the end, and fetches one row more than a limit allows to learn where the next page begins.
 type walk struct {
-	*kv.Range
-	src   Source
-	now   moment
-	timer timer
-	// keep decides on live rows; nil keeps all.
-	keep  func(encoded []byte) bool
-	shows func(stored []byte, r *kv.Record) bool // see View
-	paged bool                                   // see View
-	once  bool                                   // see Memory.Repeatable
+	plan
+	timer  timer
+	shards []*shard // the first is home
+	home   shard    // to which the request has come
+	single stream   // of a walk over records, which thus needs no allocation
 
 	out      *rows
-	examined int  // rows that count towards MaxExamined
-	fetched  int  // rows that the engine has returned
-	dead     int  // rows that have expired, or were deleted and are still stored
-	metLive  bool // whether or not it was wanted
-	late     bool
-	next     []byte // first row not examined, if the walk has ended early
+	batch    []candidate
+	walked   int    // candidates
+	examined int    // those that count; see charge
+	hidden   int    // those of them that the plan conceals
+	taken    int    // records that have passed
+	metLive  bool   // whether or not it was taken
+	last     []byte // the rank of the last candidate that was dealt with; see passOver
+	shown    []byte // the same among those that the caller may see, if the plan conceals
+
+	spent kv.Stop // the work or the time has run out
+	// overdue says that a whole batch has passed since then without a place to end at, and that the time is up.
+	overdue bool
+
+	stop kv.Stop
+	next []byte
+	// nextIsHidden says that the walk has had to end at a position that the caller must not learn.
+	nextIsHidden bool
 }
 
-// run reads the range page by page into s. more reports that a limit or the time has ended the walk
-// while rows were left.
-func (w *walk) run(s *scratch) (more bool, err error) {
-	if w.Empty() {
-		return false, nil
+var walks = sync.Pool{New: func() any { return new(walk) }}
+
+// newWalk returns a walk in the shard of a view. The caller fills in the plan, calls run and answer, and then release.
+func (r *Reader) newWalk(v *View) *walk {
+	w := walks.Get().(*walk)
+	w.timer = r.timer(v.Time)
+	w.home = shard{reader: r, src: v.Engine, now: v.moment(), slots: v.Slots}
+	w.shards = append(w.shards, &w.home)
+	return w
+}
+
+// walkRecords makes the records of the home shard the source: those of a span, and then of further ones.
+func (w *walk) walkRecords(o engine.IterOptions, span kv.Span, rest []kv.Span) {
+	w.single = stream{shard: &w.home, options: o, span: span, rest: rest}
+	w.source = &w.single
+}
+
+func (w *walk) release() {
+	if w.source != nil {
+		w.source.close()
 	}
-	o := w.options()
-	if o.Counts {
-		w.out.MaxBytes = 0 // it returns none
+	for _, s := range w.shards {
+		s.close()
 	}
-	it, err := w.src.NewIter(o)
-	if err != nil {
-		return false, fmt.Errorf("iterate: %w", err)
+	clear(w.shards)
+	clear(w.batch[:min(w.walked+len(w.batch), cap(w.batch))]) // or they would keep pages alive
+	*w = walk{shards: w.shards[:0], batch: w.batch[:0], last: w.last[:0], shown: w.shown[:0]}
+	walks.Put(w)
+}
+
+// run reads one page. See View for afford.
+func (w *walk) run(afford func(bytes int) bool) error {
+	w.out = newRows(&w.want, w.reverse && w.rising, afford)
+	err := w.loop()
+	w.out.count += w.single.counted
+	w.taken += w.single.counted
+	w.examined += w.single.counted
+	if !w.once || !metDisk(err) || !w.hasEffects() {
+		return err
 	}
-	defer it.Close()
-	for {
-		rows, size := w.want()
-		if err := it.Next(rows, size, &s.page); err != nil {
-			if w.once && w.hasEffects() && metDisk(err) {
-				if !w.Reverse {
-					w.next = append(bytes.Clone(s.buf), 0)
-				}
-				return true, nil
-			}
-			return false, fmt.Errorf("iterate: %w", err)
-		}
-		if w.out.count += s.page.Counted; s.page.Len() == 0 {
-			return false, nil
-		}
-		s.filled()
-		w.fetched += s.page.Len()
-		if more, err := w.examine(&s.page); more || err != nil {
-			return more, err
-		}
-		if w.once {
-			s.buf = append(s.buf[:0], s.page.Key(s.page.Len()-1)...)
-		}
-		w.late = w.timer.late() && (w.metLive || !w.goesOnByKey())
+	w.stop = kv.StopAtDisk
+	if !w.reverse {
+		w.next = above(w.last)
 	}
+	return nil
 }
 
 // hasEffects reports whether the caller's encoder or filter may have seen a record.
 func (w *walk) hasEffects() bool {
-	return w.As != nil && w.out.count > 0 || w.Where != nil && w.metLive
+	return w.want.As != nil && w.taken > 0 || w.accepts != nil && w.metLive
 }
 
-// options asks the engine for as little of each value as the walk needs.
-func (w *walk) options() engine.IterOptions {
-	// The longest header, and the beginning of the value up to the end of the longest set name.
-	const headerAndSet = 512
-	o := engine.IterOptions{Lower: w.Lower, Upper: w.Upper, Reverse: w.Reverse, GoneAtMS: record.StartMS(w.now.sec), Cached: true, Label: "read"}
+// answer hands the page over.
+func (w *walk) answer(err error) (kv.Rows, error) {
+	rows, err := w.out.answer(w.stop != kv.StopAtEnd, err)
+	if err == nil {
+		rows.Next = w.next
+		rows.Stop = w.stop
+		rows.Work = w.work()
+	}
+	return rows, err
+}
+
+func (w *walk) loop() (err error) {
+	for {
+		rows, size := w.batchSize()
+		w.batch, err = w.source.fetch(w.batch[:0], rows, size)
+		if err != nil || len(w.batch) == 0 {
+			return err
+		}
+		if w.source == &w.single && !w.filters() {
+			w.out.reserve(&w.single.page)
+		}
+		w.matchAhead()
+		wasSpent := w.spent != kv.StopAtEnd
+		n, err := w.examineBatch()
+		w.passOver(n)
+		if err != nil || w.stop != kv.StopAtEnd {
+			return err
+		}
+		w.checkBudget()
+		w.overdue = wasSpent && w.timer.late()
+	}
+}
+
+// examineBatch returns the number of candidates that it has dealt with.
+func (w *walk) examineBatch() (int, error) {
+	for i := range w.batch {
+		c := &w.batch[i]
+		if c.state == unfetched && w.walked+i > 0 {
+			w.checkBudget() // the records of one batch of entries may be of any size
+		}
+		if w.full() && w.endBefore(i) {
+			return i, nil
+		}
+		if c.state == unfetched {
+			if err := w.lookUp(w.batch[i:]); err != nil {
+				return i, err
+			}
+		}
+		if err := w.examine(c); err != nil || w.stop != kv.StopAtEnd {
+			return i, err
+		}
+	}
+	return len(w.batch), nil
+}
+
+// passOver notes that the first n candidates of the batch are dealt with.
+func (w *walk) passOver(n int) {
+	if n > 0 {
+		w.walked += n
+		w.last = append(w.last[:0], w.batch[n-1].rank()...)
+	}
+}
+
+// examine takes a candidate if its record is alive and passes all tests.
+func (w *walk) examine(c *candidate) error {
+	if w.conceals {
+		if w.hides(c) {
+			w.hidden++
+			w.charge(c, true)
+			return nil
+		}
+		w.shown = append(w.shown[:0], c.rank()...)
+	}
+	switch c.state {
+	case ignored:
+		return nil
+	case rejected:
+		w.examined++
+		return nil
+	case decided:
+		w.examined++
+		w.take(c)
+		return nil
+	}
+	status, err := decodeLive(c.stored, c.row, c.shard.now, &w.out.rec)
+	live := status == kv.OK
+	wanted := live
+	if live && w.filters() {
+		wanted, err = w.test(c, &w.out.rec)
+	}
+	if wanted {
+		w.take(c)
+	}
+	w.charge(c, live)
+	return err
+}
+
+func (w *walk) test(c *candidate, rec *kv.Record) (bool, error) {
+	if w.keeps != nil && !w.keeps(c.stored) || w.shows != nil && !w.shows(c.stored, rec) {
+		return false, nil
+	}
+	if c.state != matched {
+		c.shard.work.Filtered += w.passes * len(rec.Value)
+		if w.matches != nil && !w.matches(c.stored, rec.Value) {
+			return false, nil
+		}
+	}
+	if w.accepts == nil {
+		return true, nil
+	}
+	return w.accepts(c, rec)
+}
+
+// take adds the record at hand to the page, or ends the page if the record does not fit.
+func (w *walk) take(c *candidate) {
 	switch {
-	case w.As != nil && !w.NoValues, w.Where != nil: // all of it
-	case w.now.drops != nil:
-		o.ValuePrefix = headerAndSet
-	case w.onlyCounts():
-		o.Counts, o.ValuePrefix = true, record.MaxHeaderLen
-	default:
-		o.ValuePrefix = record.HeaderLen
-	}
-	return o
-}
-
-// onlyCounts reports whether the walk counts every live record. No limit may end it within a page, since
-// Page.Counted does not tell where its records lie.
-func (w *walk) onlyCounts() bool {
-	return w.As == nil && w.keep == nil && w.shows == nil && w.MaxRows <= 0 && w.MaxExamined <= 0 && len(w.HashKey) > 0
-}
-
-// want sizes the next page: the rows still allowed and one to look ahead.
-//
-// With a filter, the number of rows still wanted says little about how many must be read, so
-// MaxRows does not limit the page.
-func (w *walk) want() (rows, size int) {
-	if w.full() {
-		return 1, pageBytes
-	}
-	rows = within(w.MaxExamined, w.examined, pageRows-1)
-	if w.keep == nil && w.shows == nil && w.Where == nil {
-		rows = within(w.MaxRows, w.out.count, rows)
-	}
-	return max(rows, min(w.dead, pageRows-1)) + 1, within(w.MaxBytes, w.out.bytes-pageSlack, pageBytes)
-}
-
-// within returns what is left of limit after used, capped at most. A limit of 0 or less means none.
-func within(limit, used, most int) int {
-	if limit <= 0 {
-		return most
-	}
-	return min(most, limit-used)
-}
-
-func (w *walk) full() bool { return w.late || w.atLimit() }
-
-func (w *walk) atLimit() bool { return reached(w.MaxExamined, w.examined) || w.out.full() }
-
-// goesOnByKey reports whether the caller can continue only behind a record that it was given. A scan has
-// its handle, a paged read or one with a Where is told Rows.Next, and a count does not continue at all.
-func (w *walk) goesOnByKey() bool { return !w.Open && !w.paged && w.Where == nil && w.As != nil }
-
-// charge counts a row towards MaxExamined. For a caller that goes on by key the count begins anew as long
-// as there is nothing to return, and deleted rows are free: Pegasus's storage never shows those to it.
-func (w *walk) charge(stored []byte, live bool) {
-	if w.metLive = w.metLive || live; !live {
-		w.dead++
-	}
-	if !w.goesOnByKey() {
-		w.examined++
+	case w.reducer != nil:
+		w.reducer.Add(c.stored, &w.out.rec)
+		if w.reducer.Full() {
+			w.spent = kv.StopAtBytes
+		}
+	case w.strictBytes > 0 && w.out.bytesWith(c.position) > w.strictBytes:
+		w.stop = kv.StopAtBytes
+		w.next = bytes.Clone(c.rank())
+		w.examined-- // the next page examines it
 		return
+	default:
+		w.out.add(c.position[min(w.keyFrom, len(c.position)):])
 	}
-	if live || hasExpired(stored, w.now) {
+	w.taken++
+}
+
+// charge counts a record as examined. For a caller that goes on behind the last record the count begins anew as long
+// as there is nothing to return, and deleted rows are free: Pegasus's storage never shows those to it.
+func (w *walk) charge(c *candidate, live bool) {
+	w.metLive = w.metLive || live
+	if live || w.continues != byLastRecord || hasExpired(c.row, c.shard.now) {
 		w.examined++
 	}
-	if w.out.count == 0 && reached(w.MaxExamined, w.examined) {
+	if w.taken == 0 && w.continues == byLastRecord && reached(w.maxExamined, w.examined) {
 		w.examined = 0
 	}
 }
@@ -172,25 +256,32 @@ func hasExpired(stored []byte, now moment) bool {
 	return err == nil && h.ExpiredAt(now.sec) && len(value) > 0
 }
 
-// examine adds the rows of a page that are live and pass all filters. If the walk is full while a
-// row remains, it saves that key in w.next and returns true.
-func (w *walk) examine(p *engine.Page) (more bool, err error) {
-	w.out.reserve(p)
-	for i := range p.Len() {
-		k, stored := p.Key(i), p.Value(i)
-		if w.full() {
-			w.next = bytes.Clone(k)
-			return true, nil
-		}
-		status, err := decodeLive(k, stored, w.now, &w.out.rec)
-		if err != nil {
-			return false, err
-		}
-		if status == kv.OK && (w.keep == nil || w.keep(k)) && (w.shows == nil || w.shows(k, &w.out.rec)) &&
-			(w.Where == nil || w.Where(k, &w.out.rec)) {
-			w.out.add(k[min(w.KeyFrom, len(k)):])
-		}
-		w.charge(stored, status == kv.OK)
+// batchSize returns the rows that are still wanted and one to look ahead, or more if many have not been taken.
+func (w *walk) batchSize() (rows, size int) {
+	if w.full() && !w.conceals && w.continues != bySlot {
+		return 1, pageBytes
 	}
-	return false, nil
+	rows = within(w.want.MaxRows, w.taken, pageRows)
+	if w.filters() && w.source == &w.single {
+		rows = max(rows, filteredRows)
+	}
+	rows = max(rows, 2*(w.walked-w.taken))
+	if w.continues == byPosition || w.walked == w.examined {
+		rows = within(w.maxExamined, w.examined, rows)
+	}
+	size = within(w.want.MaxBytes, w.out.bytes-pageSlack, pageBytes)
+	size = within(w.maxCost/(w.passes+1), 0, size)
+	size = within(w.maxRead, 0, size)
+	return min(max(rows, 0)+1, pageRows), max(size, pageSlack)
 }
+
+// within returns what is left of limit after used, capped at most. A limit of 0 or less means none.
+func within(limit, used, most int) int {
+	if limit <= 0 {
+		return most
+	}
+	return min(most, limit-used)
+}
+
+// above returns the lowest position above the given one.
+func above(position []byte) []byte { return append(bytes.Clone(position), 0) }

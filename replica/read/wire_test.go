@@ -4,6 +4,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/front/pegasus"
+	"github.com/arionkv/arion/front/pegasus/reads"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv"
@@ -18,7 +19,7 @@ import (
 // view is what one request meets.
 type view struct {
 	read.View
-	pegasus.Limits
+	reads.Limits
 }
 
 func (p *part) Get(v view, encoded, dst []byte) (*rrdb.ReadResponse, error) {
@@ -34,8 +35,8 @@ func (p *part) TTL(v view, encoded []byte) (*rrdb.TTLResponse, error) {
 }
 
 func (p *part) SortKeyCount(v view, hashKey []byte) (*rrdb.CountResponse, error) {
-	rows, err := p.Query(v.View, pegasus.SortKeyCountQuery(hashKey, v.Slots))
-	return pegasus.CountReply(p.origin, rows), err
+	rows, err := p.Query(v.View, reads.SortKeyCountQuery(hashKey, v.Slots))
+	return reads.CountReply(p.origin, rows), err
 }
 
 func (p *part) MultiGet(v view, req *rrdb.MultiGetRequest) (*rrdb.MultiGetResponse, error) {
@@ -43,15 +44,15 @@ func (p *part) MultiGet(v view, req *rrdb.MultiGetRequest) (*rrdb.MultiGetRespon
 	return received(p, r, new(rrdb.MultiGetResponse)), err
 }
 
-func (p *part) multiGet(v view, req *rrdb.MultiGetRequest) (*pegasus.RowsReply, error) {
-	q := pegasus.NewMultiGet()
+func (p *part) multiGet(v view, req *rrdb.MultiGetRequest) (*reads.RowsReply, error) {
+	q := reads.NewMultiGet()
 	defer q.Release()
 	require.NoError(p.t, frame.Decode(frame.AppendMessage(nil, req), q))
 	return p.query(v, q.Query(v.Limits, v.Slots))
 }
 
 func (p *part) BatchGet(v view, req *rrdb.BatchGetRequest) (*rrdb.BatchGetResponse, error) {
-	r, err := p.query(v, pegasus.BatchGetQuery(req, v.Limits, v.Slots))
+	r, err := p.query(v, reads.BatchGetQuery(req, v.Limits, v.Slots))
 	return received(p, r, new(rrdb.BatchGetResponse)), err
 }
 
@@ -60,10 +61,10 @@ func (p *part) GetScanner(v view, req *rrdb.GetScannerRequest) (*rrdb.ScanRespon
 	return received(p, r, new(rrdb.ScanResponse)), err
 }
 
-func (p *part) getScanner(v view, req *rrdb.GetScannerRequest) (*pegasus.RowsReply, error) {
-	q, err := pegasus.GetScannerQuery(req, v.Limits, v.Slots)
+func (p *part) getScanner(v view, req *rrdb.GetScannerRequest) (*reads.RowsReply, error) {
+	q, err := reads.GetScannerQuery(req, v.Limits, v.Slots)
 	if err != nil {
-		return &pegasus.RowsReply{Origin: p.origin, Rows: kv.Rows{Status: kv.Invalid}, Scan: true}, nil
+		return &reads.RowsReply{Origin: p.origin, Rows: kv.Rows{Status: kv.Invalid}, Scan: true}, nil
 	}
 	r, err := p.query(v, q)
 	r.Scan = true
@@ -76,12 +77,12 @@ func (p *part) Scan(v view, req *rrdb.ScanRequest) (*rrdb.ScanResponse, error) {
 	return received(p, r, new(rrdb.ScanResponse)), err
 }
 
-func (p *part) query(v view, q kv.Query) (*pegasus.RowsReply, error) {
+func (p *part) query(v view, q kv.Query) (*reads.RowsReply, error) {
 	rows, err := p.Query(v.View, q)
-	return &pegasus.RowsReply{Origin: p.origin, Rows: rows}, err
+	return &reads.RowsReply{Origin: p.origin, Rows: rows}, err
 }
 
-func received[M frame.Message](p *part, r *pegasus.RowsReply, m M) M {
+func received[M frame.Message](p *part, r *reads.RowsReply, m M) M {
 	defer r.Release()
 	encoded := frame.AppendMessage(nil, r)
 	require.NoError(p.t, frame.Decode(encoded, m))

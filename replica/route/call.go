@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/internal/overload"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 )
@@ -108,6 +109,7 @@ type Result struct {
 	// Rows and Count are those of a query. A range that has stopped at a limit or at the end of a shard
 	// is kv.Incomplete, perhaps without any rows. It continues with Next as its lower bound, or in
 	// reverse with Next and a zero byte as its upper bound. Next may be shown to the client.
+	// For a *kv.Select it is the encoded kv.Selected.
 	Rows  []Row
 	Count int
 	Next  []byte
@@ -282,6 +284,10 @@ func (c *Call) prepare() (err error) {
 	default:
 		s.slot = uint16(key.PartitionSlots(r.Partition, 1).From)
 	}
+	if q, ok := o.query.(*kv.Select); ok && err == nil {
+		s.request.Stage = gate.StageOfSelect(q)
+		o.query, err = s.router.selectForAll(q)
+	}
 	if err == nil && o.query != nil {
 		s.query, err = kv.AppendQuery(s.query, o.query)
 	}
@@ -291,6 +297,21 @@ func (c *Call) prepare() (err error) {
 		}
 	}
 	return err
+}
+
+var errScans = fmt.Errorf("%w: orders, aggregates and plans of queries wait until the upgrade is finalized", kv.ErrInvalid)
+
+// selectForAll returns q in a form that every server of the cluster reads.
+func (rt *Router) selectForAll(q *kv.Select) (*kv.Select, error) {
+	if release.Scans.In(rt.gate.ReleaseLevel()) {
+		return q, nil
+	}
+	if q.NeedsScans() {
+		return q, errScans
+	}
+	plain := *q
+	plain.Hints = kv.Hints{}
+	return &plain, nil
 }
 
 func (c *Call) operands() operands {

@@ -55,6 +55,9 @@ func (x *execution) enter(r gate.Request, now time.Time, b *gate.Burst) {
 	brief, ok := x.query.(interface{ Brief() bool })
 	_, movesCursor := x.query.(*kv.Find)
 	r.Brief, r.Repeatable = ok && brief.Brief(), !movesCursor
+	if q, ok := x.query.(*kv.Select); ok {
+		r.Describes = q.Mode == kv.SelectProgress
+	}
 	if b != nil && r.Op.Point() {
 		b.Enter(&x.pass, r)
 	} else {
@@ -135,6 +138,9 @@ func (x *execution) Rows(rows kv.Rows) {
 	}
 	if q, ok := x.query.(*kv.Find); ok {
 		rows.Next = q.At
+	}
+	if rows.Selected != nil { // which has the next position, and is sent in its place
+		rows.Next = rows.Selected.AppendTo(nil)
 	}
 	x.reply = appendReplyHead(x.reply, rows.Status, x.pass.NowSec())
 	x.reply = appendField(binary.AppendUvarint(x.reply, uint64(rows.Count)), rows.Next)

@@ -221,42 +221,10 @@ func (r *request) multiRemove() frame.Message {
 	return out
 }
 
-func (r *request) sortKeyCount() frame.Message {
-	var b base.Blob
-	if !r.into(&b) {
-		return nil
-	}
-	out := &rrdb.CountResponse{AppID: r.h.AppID, PartitionIndex: r.h.PartitionIndex, Server: r.n.addr}
-	lo, hi := r.t.store.bounds(hashSpan(b.Data))
-	for i := lo; i < hi; i++ {
-		if !r.t.store.records[i].dead(r.now) {
-			out.Count++
-		}
-	}
-	return out
-}
-
 // hashSpan is all of a hash key.
 func hashSpan(hashKey []byte) span {
 	k := key.Append(nil, hashKey, nil)
 	return span{start: k, startIncl: true, stop: key.Successor(k)}
-}
-
-func (r *request) batchGet() frame.Message {
-	var q rrdb.BatchGetRequest
-	if !r.into(&q) {
-		return nil
-	}
-	out := &rrdb.BatchGetResponse{AppID: r.h.AppID, PartitionIndex: r.h.PartitionIndex, Server: r.n.addr, Data: []*rrdb.FullData{}}
-	if len(q.Keys) == 0 {
-		out.Error = int32(code.StatusInvalidArgument)
-	}
-	for _, k := range q.Keys {
-		if rec := r.t.store.get(key.Append(nil, k.HashKey.Bytes(), k.SortKey.Bytes()), r.now); rec != nil {
-			out.Data = append(out.Data, &rrdb.FullData{HashKey: k.HashKey, SortKey: k.SortKey, Value: base.BlobOf(rec.value)})
-		}
-	}
-	return out
 }
 
 func (r *request) incr() frame.Message {

@@ -23,8 +23,9 @@
 // an answer that was lost from a call that never ran.
 //
 // The operations on records are implemented as the protocol describes them, with versions,
-// Txn, Transaction, the default TTL and the limit on the size of values. Conditions and increments
-// run the servers' own code, and so do consumer groups. Every table has a change feed, whatever its
+// Txn, Transaction, the default TTL and the limit on the size of values. Conditions, increments, ranges,
+// scans, queries and the checks of settings run the servers' own code, and so do consumer groups.
+// Every table has a change feed, whatever its
 // changes.keep says. It has no Wipe, throttling or backup,
 // and ordered tables only as far as OrderedSteps says. Package onebox starts real servers.
 package fakekv

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/code"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/kv/setting"
 )
 
 func errName(c code.Code) *base.ErrorCode { return &base.ErrorCode{Errno: c.String()} }
@@ -102,10 +103,13 @@ func (c *Cluster) createApp(args []byte) frame.Message {
 	}
 	out := &admin.ConfigurationCreateAppResponse{Err: errName(code.OK)}
 	n := int(q.Options.PartitionCount)
+	badSetting := setting.CheckAll(q.Options.Envs)
 	t := c.tables[q.AppName]
 	switch {
 	case n < 1 || n > 1<<16 || bits.OnesCount(uint(n)) != 1 || q.Options.ReplicaCount < 1 || int(q.Options.ReplicaCount) > len(c.nodes):
 		out.Err = errName(code.InvalidParameters)
+	case badSetting != nil:
+		out.Err, out.HintMessage = errName(code.InvalidParameters), new(badSetting.Error())
 	case t == nil:
 		out.Appid = c.createLocked(q.AppName, n, q.Options.ReplicaCount, q.Options.Envs).id
 	case !q.Options.SuccessIfExist:
@@ -249,6 +253,12 @@ func (c *Cluster) updateEnv(args []byte) frame.Message {
 		if len(q.Keys) == 0 || len(q.Keys) != len(q.Values) {
 			out.Err = errName(code.InvalidParameters)
 			return out
+		}
+		for i, k := range q.Keys {
+			if err := setting.CheckNew(k, q.Values[i]); err != nil {
+				out.Err, out.HintMessage = errName(code.InvalidParameters), err.Error()
+				return out
+			}
 		}
 		for i, k := range q.Keys {
 			t.envs[k] = q.Values[i]

@@ -93,19 +93,6 @@ func (s *store) bounds(p span) (lo, hi int) {
 	return lo, max(lo, hi)
 }
 
-// pass applies one of the protocol's filters.
-func pass(kind int64, pattern, b []byte) bool {
-	switch kind {
-	case 1:
-		return bytes.Contains(b, pattern)
-	case 2:
-		return bytes.HasPrefix(b, pattern)
-	case 3:
-		return bytes.HasSuffix(b, pattern)
-	}
-	return true
-}
-
 // Put stores a record directly, without any call.
 func (c *Cluster) Put(tableName string, hashKey, sortKey, value []byte) {
 	c.mu.Lock()

@@ -15,10 +15,10 @@ import (
 	"github.com/arionkv/arion/test/linear"
 )
 
-// The indexes of a table of records. Each has all records.
+// The indexes of a table of records. Each has all records, and each write moves their entries.
 var (
 	valueIndex = admin.Index{Name: "by_value", Paths: []string{"$value"}}
-	cellIndex  = admin.Index{Name: "by_cell", Paths: []string{"$sort_key", "$hash_key"}} // in which no record moves
+	cellIndex  = admin.Index{Name: "by_cell", Paths: []string{"$sort_key", "$hash_key", "$value"}}
 )
 
 // indexRecords starts the build of an index, which goes on beside the next steps. If the table has all, it drops one.
@@ -137,6 +137,8 @@ func (d queryingDoor) call(ctx context.Context, in linear.Input) (linear.Output,
 	switch {
 	case errors.Is(err, client.ErrNoIndex), errors.Is(err, client.ErrIndexNotReady):
 		return d.door.call(ctx, in)
+	case len(page.Records) > 1:
+		return linear.Output{Value: "found twice"}, nil
 	case len(page.Records) == 0:
 		return linear.Output{}, err
 	}

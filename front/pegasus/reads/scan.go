@@ -1,4 +1,4 @@
-package pegasus
+package reads
 
 import (
 	"bytes"
@@ -21,8 +21,8 @@ func from(k []byte, inclusive bool) []byte {
 	return append(k[:len(k):len(k)], 0)
 }
 
-// upTo returns the upper bound of a range that stops at k.
-func upTo(k []byte, inclusive bool) []byte { return from(k, !inclusive) }
+// UpTo returns the upper bound of a range that stops at k.
+func UpTo(k []byte, inclusive bool) []byte { return from(k, !inclusive) }
 
 // filterOf is false for a type that nobody knows.
 func filterOf(t rrdb.FilterType, pattern *base.Blob) (kv.Filter, bool) {
@@ -39,15 +39,18 @@ var matches = [...]kv.Match{
 	rrdb.FilterType_FT_MATCH_POSTFIX:  kv.MatchSuffix,
 }
 
+// ScanEncoders are those that GetScannerQuery chooses from. Their order is sent between servers.
+var ScanEncoders = []kv.Encoder{nil, keyValues, keyValuesWithExpiry}
+
 // GetScannerQuery is a get_scanner: it opens a scan and returns the first batch. It
 // refuses unknown filters and a start key that claims a hash key it does not hold.
 //
 // The protocol uses this one call both for scans within a hash key and for scans of a partition,
-// and clients mark the difference in different ways. confinedTo decides which is meant.
+// and clients mark the difference in different ways. ConfinedTo decides which is meant.
 func GetScannerQuery(req *rrdb.GetScannerRequest, l Limits, partition key.Slots) (kv.Query, error) {
 	hashKeys, ok1 := filterOf(req.HashKeyFilterType, req.HashKeyFilterPattern)
 	sortKeys, ok2 := filterOf(req.SortKeyFilterType, req.SortKeyFilterPattern)
-	hashKey, ok3 := confinedTo(req, req.StartKey.Bytes(), req.StopKey.Bytes())
+	hashKey, ok3 := ConfinedTo(req, req.StartKey.Bytes(), req.StopKey.Bytes())
 	if !ok1 || !ok2 || !ok3 {
 		return nil, nil
 	}
@@ -81,7 +84,7 @@ func withinHashKey(req *rrdb.GetScannerRequest, hashKey []byte) kv.Span {
 	// prefix. Such a stop says nothing about key order: the hash key ends the scan.
 	stop := req.StopKey.Bytes()
 	if _, _, malformed := key.Decode(stop); malformed == nil {
-		s = s.And(kv.Span{Upper: upTo(stop, req.StopInclusive)})
+		s = s.And(kv.Span{Upper: UpTo(stop, req.StopInclusive)})
 	}
 	slot := binary.BigEndian.AppendUint16(nil, key.SlotOf(key.Hash(hashKey, nil)))
 	return kv.Span{Lower: slices.Concat(slot, s.Lower), Upper: slices.Concat(slot, s.Upper)}
@@ -92,7 +95,7 @@ func withinHashKey(req *rrdb.GetScannerRequest, hashKey []byte) kv.Span {
 // positions in storage order, as when a client resumes a scan. A start key in another partition
 // gives kv.ErrForeign, since the client's partition count must be outdated.
 func overHashKeys(req *rrdb.GetScannerRequest, partition key.Slots) (kv.Span, error) {
-	s := spanOf(partition)
+	s := SpanOf(partition)
 	if start := req.StartKey.Bytes(); len(start) >= 2 {
 		place := key.AppendPlaced(nil, start)
 		switch {
@@ -105,7 +108,7 @@ func overHashKeys(req *rrdb.GetScannerRequest, partition key.Slots) (kv.Span, er
 		}
 	}
 	if stop := key.AppendPlaced(nil, req.StopKey.Bytes()); len(stop) > 0 {
-		s = s.And(kv.Span{Upper: upTo(stop, req.StopInclusive)})
+		s = s.And(kv.Span{Upper: UpTo(stop, req.StopInclusive)})
 	}
 	return s, nil
 }
@@ -113,9 +116,9 @@ func overHashKeys(req *rrdb.GetScannerRequest, partition key.Slots) (kv.Span, er
 // first is the least encoded key.
 var first = []byte{0, 0}
 
-// confinedTo returns the hash key that the scan stays within: that of the start key,
+// ConfinedTo returns the hash key that the scan stays within: that of the start key,
 // whatever the stop key says; nil if the scan goes over hash keys.
-func confinedTo(req *rrdb.GetScannerRequest, start, stop []byte) (hashKey []byte, ok bool) {
+func ConfinedTo(req *rrdb.GetScannerRequest, start, stop []byte) (hashKey []byte, ok bool) {
 	if req.GetFullScan() || len(start) < 2 {
 		return nil, true
 	}

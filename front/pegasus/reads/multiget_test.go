@@ -1,12 +1,14 @@
-package pegasus
+package reads
 
 import (
 	"bytes"
 	"testing"
 
+	"github.com/apache/thrift/lib/go/thrift"
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/idl/pegasus/base"
+	"github.com/arionkv/arion/idl/pegasus/binproto"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/idl/pegasus/rrdb"
 	"github.com/arionkv/arion/kv"
@@ -70,4 +72,13 @@ func TestMultiGetCutAtAnyByteIsRefused(t *testing.T) {
 		require.Error(t, frame.Decode(whole[:n], new(MultiGet)), "%d bytes", n)
 	}
 	require.NoError(t, frame.Decode(whole, new(MultiGet)))
+}
+
+func TestClaimedSortKeysTakeNoMemory(t *testing.T) {
+	var q MultiGet
+	thousand := append([]byte{thrift.LIST, 0, 2, thrift.STRUCT, 0, 0, 3, 0xe8}, make([]byte, 3999)...)
+	require.ErrorIs(t, frame.Decode(thousand, &q), binproto.ErrSize)
+	require.Zero(t, cap(q.lookup.Keys))
+	require.NoError(t, frame.Decode(append(thousand, 0, thrift.STOP), &q))
+	require.Len(t, q.lookup.Keys, 1000)
 }

@@ -1,4 +1,4 @@
-package pegasus
+package reads
 
 import (
 	"context"
@@ -36,6 +36,9 @@ func (q *MultiGet) Release() {
 	q.reset()
 	multiGets.Put(q)
 }
+
+// NamesKeys reports whether the request lists sort keys, rather than a range.
+func (q *MultiGet) NamesKeys() bool { return len(q.lookup.Keys) > 0 }
 
 // reset lets go of the frame that the request points to.
 func (q *MultiGet) reset() {
@@ -80,7 +83,7 @@ func (q *MultiGet) span(hashKey []byte) kv.Span {
 	s := kv.SpanOf(hashKey, nil)
 	s.Lower = from(key.AppendStored(nil, hashKey, q.StartSortkey.Bytes()), q.StartInclusive)
 	if stop := q.StopSortkey.Bytes(); len(stop) > 0 {
-		s.Upper = upTo(key.AppendStored(nil, hashKey, stop), q.StopInclusive)
+		s.Upper = UpTo(key.AppendStored(nil, hashKey, stop), q.StopInclusive)
 	}
 	return s
 }
@@ -98,10 +101,11 @@ func (q *MultiGet) unhashed(l Limits, want kv.Want, sortKeys kv.Filter, partitio
 	}
 	among := &kv.SortKeys{From: from(q.StartSortkey.Bytes(), q.StartInclusive)}
 	if stop := q.StopSortkey.Bytes(); len(stop) > 0 {
-		among.To = upTo(stop, q.StopInclusive)
+		among.To = UpTo(stop, q.StopInclusive)
 	}
 	return &kv.Range{
-		Span: spanOf(partition), Unhashed: among, SortKeys: sortKeys, Reverse: q.Reverse, MaxExamined: l.Examined, KeyFrom: head, Want: want,
+		Span: SpanOf(partition), Unhashed: among, SortKeys: sortKeys, Reverse: q.Reverse, MaxExamined: l.Examined,
+		KeyFrom: head, Want: want,
 	}
 }
 

@@ -1,4 +1,4 @@
-package pegasus
+package reads
 
 import (
 	"testing"
@@ -40,7 +40,7 @@ func TestRowsAreWrittenAsGeneratedCodeWould(t *testing.T) {
 		var plain, expiring []*rrdb.KeyValue
 		var full []*rrdb.FullData
 		for _, size := range sizes {
-			k, v := recordKey("h", "s"), base.BlobOf(make([]byte, size))
+			k, v := bytesOf("\x00\x01hs"), base.BlobOf(make([]byte, size))
 			plain = append(plain, &rrdb.KeyValue{Key: k, Value: v})
 			expiring = append(expiring, &rrdb.KeyValue{Key: k, Value: v, ExpireTsSeconds: new(int32(-size))})
 			full = append(full, &rrdb.FullData{HashKey: bytesOf("h"), SortKey: bytesOf("s"), Value: v})
@@ -53,3 +53,5 @@ func TestRowsAreWrittenAsGeneratedCodeWould(t *testing.T) {
 		RowsReply{Rows: kv.Rows{Open: 1 << 40, Count: 9, CountOnly: true}, Scan: true})
 	check(&rrdb.ScanResponse{Error: 7, AppID: 2, PartitionIndex: 3, Server: "here"}, RowsReply{Rows: kv.Rows{Status: kv.Incomplete}, Scan: true})
 }
+
+func bytesOf(s string) *base.Blob { return base.BlobOf([]byte(s)) }

@@ -1,0 +1,228 @@
+package read
+
+import (
+	"bytes"
+	"container/heap"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
+)
+
+// maxLookups is the most records that are looked up together.
+const maxLookups = 128
+
+// entries is the source of a walk by an index. It merges streams of entries, of one shard or several, and leaves the
+// records to walk.lookUp. The shards must be frozen.
+type entries struct {
+	headLen  int // of an entry's key, before the position
+	recordAt func(position []byte) (stored []byte)
+	// wants leaves out entries before their records are looked up.
+	wants func(c *candidate) bool
+
+	streams   []*entryStream
+	queue     entryQueue // of the streams that have not ended
+	started   bool
+	positions *scratch // of the batch, which outlast the pages of their streams
+	lastRank  []byte
+}
+
+// entryStream is a stream of index entries with a place in its page.
+type entryStream struct {
+	stream
+	skip int // see candidate
+	// state is given to the entries that are wanted.
+	state candidateState
+
+	at   int
+	rank []byte // of the entry there, or nil if the page is used up
+}
+
+// entryOptions returns the options for the entries of a field index. An entry has the expiry of its record, unless a
+// deferred rule has changed that. GoneAtMS is set only if the entries can be believed.
+func (s *shard) entryOptions(reverse bool) engine.IterOptions {
+	o := engine.IterOptions{Reverse: reverse, ValuePrefix: record.MaxHeaderLen, Label: "select"}
+	if s.snapshot.Verbatim() {
+		o.GoneAtMS = record.StartMS(s.now.sec)
+	}
+	return o
+}
+
+func (e *entries) add(s *shard, o engine.IterOptions, spans []kv.Span, skip int, state candidateState) {
+	e.queue.reverse = o.Reverse
+	rows := stream{shard: s, options: o, rest: spans}
+	e.streams = append(e.streams, &entryStream{stream: rows, skip: skip, state: state})
+}
+
+func (e *entries) close() {
+	for _, s := range e.streams {
+		s.close()
+	}
+	if e.positions != nil {
+		putScratch(e.positions)
+	}
+}
+
+func (e *entries) fetch(batch []candidate, rows, size int) ([]candidate, error) {
+	if !e.started {
+		if err := e.start(rows, size); err != nil {
+			return batch, err
+		}
+	}
+	e.positions.buf = e.positions.buf[:0]
+	for len(batch) < rows && len(e.positions.buf) < size && e.queue.Len() > 0 {
+		s := e.queue.streams[0]
+		if s.rank == nil && len(batch) > 0 && e.queue.Len() == 1 { // the batch may be enough
+			break
+		}
+		if s.rank != nil {
+			batch = append(batch, candidate{})
+			e.describe(s, &batch[len(batch)-1])
+			e.moveTo(s, s.at+1)
+		} else if err := e.refill(s, rows-len(batch), size); err != nil {
+			return batch, err
+		}
+		switch {
+		case s.page.Len() == 0:
+			heap.Pop(&e.queue)
+		case s.rank != nil && e.queue.Len() > 1: // one whose page is used up stays in front, and is refilled if needed
+			heap.Fix(&e.queue, 0)
+		}
+	}
+	return batch, nil
+}
+
+// start reads the first page of each stream. Hashing spreads entries evenly, so it asks for the expected share and two
+// standard deviations.
+func (e *entries) start(rows, size int) error {
+	e.started, e.positions = true, getScratch()
+	share := float64(rows) / float64(max(len(e.streams), 1))
+	for _, s := range e.streams {
+		if err := e.refill(s, min(rows, int(share+2*math.Sqrt(share))+1), size); err != nil {
+			return err
+		}
+		if s.rank != nil {
+			e.queue.Push(s)
+		}
+	}
+	heap.Init(&e.queue)
+	return nil
+}
+
+func (e *entries) refill(s *entryStream, rows, size int) error {
+	if s.scratch != nil && e.queue.Len() > 1 { // the other streams will deliver some of the rows
+		rows = min(rows+1, 2*s.page.Len())
+	}
+	if err := s.fill(rows, max(size/len(e.streams), pageSlack)); err != nil {
+		return err
+	}
+	e.moveTo(s, 0)
+	return nil
+}
+
+func (e *entries) moveTo(s *entryStream, at int) {
+	s.at, s.rank = at, nil
+	if at < s.page.Len() {
+		entry := s.page.Key(at)
+		s.rank = entry[min(e.headLen+s.skip, len(entry)):]
+	}
+}
+
+// describe makes a candidate of the entry at hand. Entries are sorted by value and not by slot, so those of other
+// slots, also ones left behind by a split, are passed one by one.
+func (e *entries) describe(s *entryStream, c *candidate) {
+	start := len(e.positions.buf)
+	e.positions.buf = append(e.positions.buf, s.page.Key(s.at)[e.headLen:]...)
+	c.position = e.positions.buf[start:]
+	c.stored = e.recordAt(c.position)
+	c.shard = s.shard
+	c.skip = uint16(len(c.position) - len(s.rank))
+	c.state = s.state
+	expired := object.Expiry{OwnMS: record.LastMSOf(s.page.Value(s.at))}.Over(s.options.GoneAtMS)
+	if expired || !s.shard.slots.Owns(c.stored) || !e.wants(c) {
+		c.state = ignored
+	}
+	if len(e.streams) > 1 {
+		c.tied = bytes.Equal(s.rank, e.lastRank)
+		e.lastRank = append(e.lastRank[:0], s.rank...)
+	}
+}
+
+// entryQueue is a heap of streams, with the next entry of the walk in front.
+type entryQueue struct {
+	streams []*entryStream
+	reverse bool
+}
+
+func (q *entryQueue) Len() int      { return len(q.streams) }
+func (q *entryQueue) Swap(i, j int) { q.streams[i], q.streams[j] = q.streams[j], q.streams[i] }
+func (q *entryQueue) Push(s any)    { q.streams = append(q.streams, s.(*entryStream)) }
+
+func (q *entryQueue) Pop() any {
+	last := q.streams[len(q.streams)-1]
+	q.streams = q.streams[:len(q.streams)-1]
+	return last
+}
+
+func (q *entryQueue) Less(i, j int) bool {
+	if q.reverse {
+		i, j = j, i
+	}
+	return bytes.Compare(q.streams[i].rank, q.streams[j].rank) < 0
+}
+
+// lookUp fetches the record of the first entry, together with those in the same shard that the page is likely to need.
+func (w *walk) lookUp(ahead []candidate) error {
+	s := ahead[0].shard
+	if s.records == nil {
+		s.records = getScratch()
+	}
+	keys, picks := s.records.keys[:0], s.records.picks[:0]
+	for i, left := 0, w.likelyNeeded(); i < len(ahead) && left > 0 && len(keys) < maxLookups; i++ {
+		c := &ahead[i]
+		if c.state != ignored {
+			left--
+		}
+		if c.state == unfetched && c.shard == s {
+			keys, picks = append(keys, c.stored), append(picks, i)
+		}
+	}
+	s.records.keys, s.records.picks = keys, picks
+
+	page := &s.records.page
+	err := s.src.MultiGet(keys, page)
+	for errors.Is(err, engine.ErrTooMuch) && len(keys) > 1 {
+		keys = keys[:len(keys)/2]
+		err = s.src.MultiGet(keys, page)
+	}
+	if err != nil {
+		return fmt.Errorf("get %d records: %w", len(keys), err)
+	}
+	s.records.filled()
+	s.work.Lookups += len(keys)
+	s.work.Bytes += page.Bytes()
+	for i := range keys {
+		c := &ahead[picks[i]]
+		c.row, c.state = page.Value(i), fetched
+		if !page.Found(i) {
+			c.state = rejected
+		}
+	}
+	return nil
+}
+
+// likelyNeeded returns how many more records the page will probably examine, as far as they fit into one batch.
+func (w *walk) likelyNeeded() int {
+	n := max(within(w.want.MaxRows, w.taken, pageRows), (w.examined-w.taken)/2)
+	_, size := w.batchSize()
+	work := w.work()
+	if work.Lookups == 0 { // the size of the records is not known yet
+		const guessedBytes = 4 << 10
+		return max(min(n, size/guessedBytes), 1)
+	}
+	return max(min(n, size/(work.Bytes/work.Lookups+1)), 1)
+}

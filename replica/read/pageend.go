@@ -1,0 +1,93 @@
+package read
+
+import (
+	"bytes"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/key"
+)
+
+// This file decides when a walk's page is full, and at which position it ends.
+
+// work returns what the walk has cost so far, in all its shards.
+func (w *walk) work() (sum kv.Work) {
+	for _, s := range w.shards {
+		sum.Rows += s.work.Rows
+		sum.Lookups += s.work.Lookups
+		sum.Bytes += s.work.Bytes
+		sum.Filtered += s.work.Filtered
+	}
+	return sum
+}
+
+// checkBudget notes whether the work or the time has run out. It is called before the engine is asked for more.
+func (w *walk) checkBudget() {
+	work := w.work()
+	switch {
+	case reached(w.maxCost, work.Cost()), reached(w.maxRead, work.Bytes):
+		w.spent = kv.StopAtWork
+	case w.timer.late() && (w.metLive || w.continues != byLastRecord):
+		w.spent = kv.StopAtTime
+	}
+}
+
+func (w *walk) full() bool {
+	return w.spent != kv.StopAtEnd || reached(w.maxExamined, w.examined) || w.out.full()
+}
+
+// reason says why the page is full. The limits of the request take precedence over the time.
+func (w *walk) reason() kv.Stop {
+	switch {
+	case reached(w.want.MaxRows, w.taken):
+		return kv.StopAtRows
+	case w.out.full():
+		return kv.StopAtBytes
+	case reached(w.maxExamined, w.examined):
+		return kv.StopAtWork
+	}
+	return w.spent
+}
+
+// endBefore ends a full page before a candidate of the batch, and reports false if the caller could not go on there.
+func (w *walk) endBefore(i int) bool {
+	c := &w.batch[i]
+	switch {
+	case c.tied:
+	case w.continues == bySlot:
+		w.next = w.slotBegunBy(i)
+	case !w.conceals || !w.hides(c):
+		w.next = bytes.Clone(c.rank())
+	case len(w.shown) > 0 && !w.reverse:
+		w.next = above(w.shown)
+	default:
+		w.next = w.slotBegunBy(i) // which reveals no key
+		if w.next == nil && w.overdue {
+			w.next = bytes.Clone(c.rank())
+			w.nextIsHidden = true
+		}
+	}
+	if w.next == nil {
+		return false
+	}
+	w.stop = w.reason()
+	return true
+}
+
+// slotBegunBy returns the slot of a candidate if a forward walk over records comes to it from another slot, or nil.
+func (w *walk) slotBegunBy(i int) []byte {
+	c, previous := &w.batch[i], w.last
+	if i > 0 {
+		previous = w.batch[i-1].position
+	}
+	isEntry := len(c.position) != len(c.stored)
+	if w.reverse || isEntry || len(previous) == 0 || bytes.HasPrefix(previous, c.stored[:key.SlotLen]) {
+		return nil
+	}
+	return bytes.Clone(c.stored[:key.SlotLen])
+}
+
+// hides reports whether the caller may not see the key of a candidate.
+func (w *walk) hides(c *candidate) bool {
+	w.out.rec.Value = nil
+	return !w.shows(c.stored, &w.out.rec)
+}
