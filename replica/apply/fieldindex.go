@@ -102,30 +102,6 @@ func (o *op) putFieldEntry(entry []byte, expire uint32) {
 	o.batch.PutHeader(entry, record.Header{Expire: expire}, nil)
 }
 
-// maxBuildBytes ends a step of a build early. The leader plans far shorter steps, but a bulk load may fill their span
-// before they are applied. It must never change.
-const maxBuildBytes = 4 << 20
-
-// buildFields indexes the rows of a span that every replica still has. If it ends early, it sets x back to that place.
-func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
-	size := 0
-	return o.walkRows(engine.IterOptions{Lower: s.Lower, Upper: s.Upper, Bulk: true}, func(stored []byte, rec found) (bool, error) {
-		if !o.state.Remembers(rec.Header) {
-			return true, nil
-		}
-		if size >= maxBuildBytes {
-			x.Next, x.Ready = bytes.Clone(stored), false
-			return false, nil
-		}
-		entries := fieldEntries(make(entrySet, 0, 1), &o.entries.after, x.Fields, stored, rec.value)
-		size += overhead + len(stored) + len(rec.value) + entries.fanOut()
-		for _, entry := range entries {
-			o.putFieldEntry(entry, rec.Expire)
-		}
-		return true, nil
-	})
-}
-
 // StillReady reports whether an index that is ready in known is also ready in r, which may be ahead of it.
 func StillReady(r Reader, known *kv.Indexes, id uint64) (bool, error) {
 	now, err := loadRow(r, indexesKey, func(b []byte) (*kv.Indexes, error) {

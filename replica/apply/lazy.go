@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/deferred"
+	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/record"
 )
 
@@ -71,12 +72,53 @@ func (o *op) removeLazily(s kv.Span) error {
 func (o *op) removeAll(s kv.Span) error {
 	o.inherited = inheritedExpiry{} // a rule need not add to the batch
 	s = kv.Span{Lower: bytes.Clone(s.Lower), Upper: bytes.Clone(s.Upper)}
-	if !o.visitsDeletes() {
+	needsPass := o.visitsDeletes()
+	if needsPass && !o.owes() && o.made <= maxMade && o.has(release.UnindexedDeletes) {
+		indexed, all, err := o.indexedRows(s)
+		if err != nil {
+			return err
+		}
+		for _, k := range indexed {
+			o.purge(k)
+		}
+		needsPass = !all
+	}
+	if !needsPass {
 		o.deleteRange(s)
 		return nil
 	}
 	o.run.hidden = append(o.run.hidden, s)
 	return o.addRule(deferred.Rule{Span: s, Removes: true})
+}
+
+// indexedRows returns the keys of the rows of a span within one hash key that lie under the prefix of some index. If
+// they are too many to be deleted one by one, it returns none, and all is false.
+func (o *op) indexedRows(s kv.Span) (keys [][]byte, all bool, err error) {
+	hashKey := (&deferred.Rule{Span: s}).HashKey()
+	size := 0
+	for _, x := range o.state.Indexes.All {
+		if x.Fields == nil || len(x.Fields.Prefix) == 0 || len(hashKey) == 0 {
+			return nil, false, nil
+		}
+		covered := s.And(kv.SpanOf(hashKey, x.Fields.Prefix))
+		if covered.Empty() {
+			continue
+		}
+		few := true
+		rows := engine.IterOptions{Lower: covered.Lower, Upper: covered.Upper}
+		err := o.walkRows(rows, func(k []byte, rec found) (bool, error) {
+			if o.state.Remembers(rec.Header) {
+				keys = append(keys, o.run.clone(k))
+				size += overhead + len(k) + len(rec.value)
+				few = len(keys) <= o.limits.Expiries && size <= object.EagerRemoveBytes
+			}
+			return few, nil
+		})
+		if err != nil || !few {
+			return nil, false, err
+		}
+	}
+	return keys, true, nil
 }
 
 // deleteRange deletes all rows of a span from the engine, with the rules that have no others. Nobody is told.

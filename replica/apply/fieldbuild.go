@@ -1,0 +1,122 @@
+package apply
+
+import (
+	"bytes"
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/fieldindex"
+	"github.com/arionkv/arion/replica/engine"
+)
+
+// maxBuildBytes ends a step of a build early. The leader plans far shorter steps, but a bulk load may fill their span
+// before they are applied. It must never change.
+const maxBuildBytes = 4 << 20
+
+// buildFields indexes the rows of a span that every replica still has. If it ends early, it sets x back to that place.
+func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
+	multivalued := expr.Multivalued(x.Fields.Paths) != 0
+	parser := rowParser{index: x.Fields}
+	defer parser.finish(o.putFieldEntry)
+	size := 0
+	rows := engine.IterOptions{Lower: s.Lower, Upper: s.Upper, Bulk: true}
+	return o.walkRows(rows, func(stored []byte, rec found) (bool, error) {
+		if !o.state.Remembers(rec.Header) {
+			return true, nil
+		}
+		if size >= maxBuildBytes {
+			x.Next, x.Ready = bytes.Clone(stored), false
+			return false, nil
+		}
+		size += overhead + len(stored) + len(rec.value)
+		if !multivalued {
+			parser.add(stored, rec)
+			return true, nil
+		}
+		// The entries of arrays decide where the step ends, so they are needed at once.
+		entries := fieldEntries(nil, &o.entries.after, x.Fields, stored, rec.value)
+		size += entries.fanOut()
+		for _, entry := range entries {
+			o.putFieldEntry(entry, rec.Expire)
+		}
+		return true, nil
+	})
+}
+
+// rowParser makes the entries of rows that have one at most. Other processors parse chunks of rows while the walk goes
+// on. The result does not depend on who has parsed what.
+type rowParser struct {
+	index   *fieldindex.Index
+	chunks  []*rowChunk
+	open    *rowChunk // the last of chunks while it takes rows, and otherwise nil
+	helpers sync.WaitGroup
+}
+
+// rowChunk is some rows. For each of them, entries has a key, which is empty if the row is not in the index.
+type rowChunk struct {
+	rows, entries engine.Page
+	expiries      []uint32
+}
+
+const chunkBytes = 64 << 10
+
+var (
+	rowChunks = sync.Pool{New: func() any { return new(rowChunk) }}
+	// parsingHelpers counts the goroutines of all builds, which take at most half of the processors.
+	parsingHelpers atomic.Int32
+)
+
+func (p *rowParser) add(stored []byte, rec found) {
+	if p.open == nil {
+		p.open = rowChunks.Get().(*rowChunk)
+		p.chunks = append(p.chunks, p.open)
+	}
+	c := p.open
+	c.rows.Append(stored, rec.value)
+	c.expiries = append(c.expiries, rec.Expire)
+	if c.rows.Bytes() < chunkBytes {
+		return
+	}
+	p.open = nil
+	helpers := int(parsingHelpers.Add(1))
+	if helpers > runtime.GOMAXPROCS(0)/2 {
+		parsingHelpers.Add(-1)
+		c.parse(p.index)
+		return
+	}
+	p.helpers.Go(func() {
+		defer parsingHelpers.Add(-1)
+		c.parse(p.index)
+	})
+}
+
+func (c *rowChunk) parse(x *fieldindex.Index) {
+	var buf []byte
+	for i := range c.rows.Len() {
+		var entry [1][]byte
+		fieldEntries(entry[:0], &buf, x, c.rows.Key(i), c.rows.Value(i))
+		c.entries.Append(entry[0], nil)
+	}
+}
+
+// finish hands over all entries, in the order of their rows.
+func (p *rowParser) finish(put func(entry []byte, expire uint32)) {
+	if p.open != nil {
+		p.open.parse(p.index)
+	}
+	p.helpers.Wait()
+	for _, c := range p.chunks {
+		for i, expire := range c.expiries {
+			if entry := c.entries.Key(i); len(entry) > 0 {
+				put(entry, expire)
+			}
+		}
+		c.rows.Reset()
+		c.entries.Reset()
+		c.expiries = c.expiries[:0]
+		rowChunks.Put(c)
+	}
+}

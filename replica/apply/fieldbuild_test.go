@@ -1,0 +1,54 @@
+package apply
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/kv/release"
+	"github.com/arionkv/arion/replica/command"
+)
+
+func TestABuildOfManyChunksMirrorsTheRows(t *testing.T) {
+	const rows = 2000
+	r, x := newReplica(t), fieldIndex(t, "", "a0")
+	for i := range rows {
+		r.at(now, put(fmt.Sprint("h", i), "", fmt.Sprintf(`{"pad":"%0500d","a%d":%[1]d}`, i, i%2), now+uint32(1+i)))
+	}
+	r.at(now, fieldStep(kv.IndexAdd, x))
+	r.at(now, fieldStep(kv.IndexBuild, x))
+	require.Equal(t, rows/2, r.requireMirrored(x))
+}
+
+func TestALargeDeleteNeedsAPassOnlyForManyIndexedRecords(t *testing.T) {
+	for _, c := range []struct {
+		prefix    string
+		level     int32
+		needsPass bool
+	}{
+		{"other", release.Latest, false},
+		{"f001", release.Latest, false},
+		{"f", release.Latest, true},
+		{"", release.Latest, true},
+		{"other", int32(release.UnindexedDeletes) - 1, true},
+	} {
+		w := newLazyTwins(t, nil, c.level)
+		w.lazy.limits = EagerLimits
+		x := fieldIndex(t, c.prefix, "$value")
+		writes := []kv.Write{fieldStep(kv.IndexAdd, x), fieldStep(kv.IndexBuild, x)}
+		for i := range EagerLimits.Records + 10 {
+			writes = append(writes, put("h", fmt.Sprintf("f%04d", i), "1", 0))
+		}
+		writes = append(writes, &kv.Edit{HashKey: []byte("h"), Ops: object.AppendOp(nil, object.Delete, 0, 0), Lazy: true})
+		for _, write := range writes {
+			w.onLazy(entry(w.header(command.KindWrites), write))
+		}
+		require.Equal(t, c.needsPass, w.lazy.State().Deferred.OwesAny(), c)
+		if entries := w.lazy.requireMirrored(x); !c.needsPass {
+			require.Zero(t, entries, c)
+		}
+	}
+}
