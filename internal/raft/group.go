@@ -29,6 +29,7 @@ type Group struct {
 
 	lease atomic.Pointer[lease] // nil if there is none
 	unfit atomic.Bool
+	space atomic.Uint32 // a Space
 
 	mu      sync.Mutex
 	core    *core.Core // nil until it is started

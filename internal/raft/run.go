@@ -93,7 +93,7 @@ func (g *Group) conditionsAt(now time.Time) core.Conditions {
 	h := g.host
 	return core.Conditions{
 		Time: now, Unfit: g.Unfit(), NoVotes: h.noVotes.Load(), Stalled: h.stalled.Load(),
-		Overloaded: h.saver.refuses(g.table), Cramped: h.room.cramped.Load(),
+		Overloaded: h.saver.refuses(g.table), Cramped: h.room.cramped.Load(), Space: Space(g.space.Load()),
 	}
 }
 

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/replica/storage"
 )
 
@@ -13,6 +14,24 @@ func (r *Replica) DiskFull() bool { return r.disk.Full() || r.logDisk.Full() }
 
 // DiskExhausted reports whether even deletes are to be refused.
 func (r *Replica) DiskExhausted() bool { return r.disk.Exhausted() || r.logDisk.Exhausted() }
+
+// spaceReport says what the replica's files hold beside records.
+func spaceReport(r *Replica) *arion.SpaceReport {
+	c := r.Contents()
+	report := &arion.SpaceReport{FeedBytes: int64(c.Feed), BookkeepingBytes: int64(c.Bookkeeping)}
+	t, indexes := r.Table(), r.Indexes()
+	if t == nil || indexes == nil {
+		return report
+	}
+	report.IndexBytes = map[string]int64{}
+	for _, x := range t.Settings.IndexesInForce() {
+		report.IndexBytes[x.Name] = int64(c.Indexes[x.ID()])
+		if state := indexes.Find(x.ID()); state != nil && !state.Ready {
+			report.BuildsWait = r.Leading() && r.DiskLow()
+		}
+	}
+	return report
+}
 
 // judgeReplicas has the replicas on a full disk leave the lead to others. If another disk has room,
 // they also stop rather than wait when they cannot write: that would hold up the replicas there,

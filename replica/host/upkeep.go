@@ -91,6 +91,7 @@ func (r *Replica) FirstPartition() int32 {
 func (h *Host) describe(r *Replica) *arion.ReplicaReport {
 	report := r.Report()
 	reportLoad(report, r)
+	report.Space = spaceReport(r)
 	if r.Leading() {
 		reportProgress(report, r.Progress())
 	}

@@ -36,6 +36,17 @@ func TestBuildLeavesHalfOfTheTimeToClients(t *testing.T) {
 	})
 }
 
+func TestBuildOfAnIdleShardMakesNoPauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := slowShard{newShard(t, stepRows+1)}, newRunner()
+		defer r.Close()
+		began := time.Now()
+		r.Tick([]Target{{Shard: s, Want: []setting.Index{on("a")}, Idle: func() bool { return true }}})
+		r.jobs.Wait()
+		require.Equal(t, (1+3)*time.Second, time.Since(began))
+	})
+}
+
 // An operator who drops an index because its build hurts must not have to wait for the end of that build.
 func TestBuildEndsWhenItIsNotWantedAnyMore(t *testing.T) {
 	for name, end := range map[string]func(runner, Shard){

@@ -12,9 +12,11 @@ package index
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +57,8 @@ type Target struct {
 	Want []setting.Index
 	// DiskLow, unless it is nil, reports whether the space that is left belongs to the writes of clients. Builds wait then.
 	DiskLow func() bool
+	// Idle, unless it is nil, reports whether nobody would gain by pauses between the steps of a build.
+	Idle func() bool
 }
 
 // Runner proposes the steps for the shards that a node leads. Shards are worked on concurrently,
@@ -94,7 +98,7 @@ func (r *Runner) Tick(targets []Target) {
 		})
 	}
 	if waited := r.waits.Swap(waiting > 0); waiting > 0 && !waited {
-		r.log.WithField("shards", waiting).Warn("builds of indexes wait until twice replica.disk_low_water is free")
+		r.log.WithField("shards", waiting).Warn("builds of indexes wait until twice replica.disk_low_water is free for all replicas")
 	}
 }
 
@@ -111,24 +115,60 @@ func (t *Target) wants(id uint64) bool {
 }
 
 // work proposes steps until the shard's indexes match t.Want, or a step fails or lacks space. After each build step
-// it pauses at least as long as the step took.
+// it pauses at least as long as the step took, unless the shard is idle.
 func (t *Target) work(ctx context.Context) error {
+	var ahead *kv.Index
 	for step := t.next(); step != nil && ctx.Err() == nil && !t.lacksSpace(step); step = t.next() {
-		began := time.Now()
-		if step.Do == kv.IndexBuild {
-			var err error
-			if step.To, err = t.end(step); err != nil {
+		if step.Do != kv.IndexBuild {
+			if err := t.do(ctx, step); err != nil {
 				return err
 			}
+			continue
 		}
-		if err := t.do(ctx, step); err != nil {
+		began := time.Now()
+		var err error
+		if ahead, err = t.build(ctx, step, ahead); err != nil {
 			return err
 		}
-		if step.Do == kv.IndexBuild { // writes of clients get half of the time at least
+		if t.Idle == nil || !t.Idle() { // writes of clients get half of the time at least
 			_ = jobs.Rest(ctx, began) // the loop checks ctx
 		}
 	}
 	return ctx.Err()
+}
+
+// build carries out a build step, and meanwhile plans the one that is likely to follow. planned is what the last call
+// has returned, and may be nil.
+func (t *Target) build(ctx context.Context, step, planned *kv.Index) (ahead *kv.Index, err error) {
+	if planned != nil && planned.ID() == step.ID() && planned.Slots == step.Slots && bytes.Equal(planned.From, step.From) {
+		step.To = planned.To
+	} else if step.To, err = t.end(step); err != nil {
+		return nil, err
+	}
+	if step.To == nil {
+		if err := t.do(ctx, step); err != nil {
+			return nil, err
+		}
+		return nil, t.flush()
+	}
+	next := *step
+	next.From = step.To
+	var planning sync.WaitGroup
+	var planErr error
+	planning.Go(func() { next.To, planErr = t.end(&next) })
+	err = t.do(ctx, step)
+	planning.Wait()
+	return &next, cmp.Or(err, planErr)
+}
+
+// flush writes the last entries of a new index to files, where they show in its size and are quicker to read.
+func (t *Target) flush() error {
+	h, err := t.Acquire()
+	if err != nil {
+		return err
+	}
+	defer h.Release()
+	return h.Flush()
 }
 
 // next returns the step that brings the shard closer to t.Want, or nil. Unwanted indexes are
@@ -174,7 +214,7 @@ func (t *Target) end(step *kv.Index) ([]byte, error) {
 	if step.Fields != nil {
 		source, rows = h.Stored(), fieldStepRows
 	}
-	it, err := source.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Bulk: true, Label: "index"})
+	it, err := source.NewIter(engine.IterOptions{Lower: lower, Upper: upper, Bulk: true, Direct: true, Label: "index"})
 	if err != nil {
 		return nil, err
 	}

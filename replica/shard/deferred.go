@@ -50,7 +50,7 @@ func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 		if !slots.Owns(rule.Lower) {
 			return keeps == nil || keeps.Owns(rule.Lower) // the split may be tried again
 		}
-		return r.awaitsRoll(rules, rule) || r.awaitsLevel(rules, rule)
+		return r.awaitsRoll(rules, rule) || r.awaitsLevel(rules, rule) || r.awaitsSpace(rules, rule)
 	})
 	if len(all) == 0 {
 		return nil
@@ -60,6 +60,16 @@ func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 		all = slices.DeleteFunc(all, func(rule *deferred.Rule) bool { return !rule.Owed })
 	}
 	return all[r.turn/4%len(all)]
+}
+
+// awaitsSpace reports whether some replica lacks the space for a step. Unless the records of the hash key are gone,
+// a pass stores each of them again.
+func (r *rewriter) awaitsSpace(rules *deferred.Rules, rule *deferred.Rule) bool {
+	frees := slices.ContainsFunc(rules.Near(rule.Lower), func(other deferred.Rule) bool {
+		ends := other.Removes || other.KeyMS != 0 && other.KeyMS < r.p.NowMS()
+		return ends && !other.And(rule.Span).Empty()
+	})
+	return !r.p.hasSpaceFor(frees || rule.Reserves())
 }
 
 // awaitsRoll reports whether a lock has reserved the records of a rule's hash key, so that a step would do nothing.

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/replica/apply"
 	"github.com/arionkv/arion/replica/engine"
@@ -21,6 +22,10 @@ type figures struct {
 	stats   engine.Stats
 	slots   key.Slots
 	own     uint64 // see ownBytes
+	// contents were measured with these indexes, and this oldest version of the feed.
+	contents Contents
+	indexes  *kv.Indexes
+	feedFrom uint64
 	// churned is when the files of a large shard last changed much.
 	churned time.Time
 }
@@ -59,6 +64,11 @@ func (f *figures) size(p *Shard, slots key.Slots) int64 {
 	stats := h.Stats()
 	if !same || stats.SizeBytes != f.stats.SizeBytes {
 		f.own = ownBytes(h.Engine, stats.SizeBytes, slots)
+	}
+	indexes, feedFrom := p.Indexes(), p.machine.kept.Load().from
+	if !same || stats.SizeBytes != f.stats.SizeBytes || indexes != f.indexes || feedFrom != f.feedFrom {
+		f.contents = contentsOf(h.Engine, indexes, feedFrom)
+		f.indexes, f.feedFrom = indexes, feedFrom
 	}
 	if was, is := f.stats.SizeBytes, stats.SizeBytes; same && is >= largeBytes && max(was, is)-min(was, is) >= churnBytes {
 		f.churned = now

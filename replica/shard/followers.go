@@ -66,3 +66,13 @@ func appliedByMajority(p raft.Progress) uint64 {
 	slices.Sort(applied)
 	return applied[(len(applied)-1)/2]
 }
+
+// FollowersKeepUp reports whether all followers that answer have applied nearly all entries. Work whose entries are
+// short but take long to apply must ask, since followerPace goes by bytes.
+func (p *Shard) FollowersKeepUp() bool {
+	const entries = 64 // followers tell their progress only with each heartbeat
+	progress := p.group.Progress()
+	return !slices.ContainsFunc(progress.Followers, func(f raft.Follower) bool {
+		return f.Silence < applyAllowance && f.Applied+entries < progress.Committed
+	})
+}

@@ -26,6 +26,8 @@ type group interface {
 	Silence(replicaID uint64) (silence time.Duration, fit bool)
 	SetUnfit(on bool)
 	Unfit() bool
+	SetSpace(s raft.Space)
+	WorstSpace() raft.Space
 
 	Progress() raft.Progress
 	LogShort() bool

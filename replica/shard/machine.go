@@ -134,6 +134,8 @@ type machine struct {
 	done    chan struct{} // closed by Close
 	// closed is told after done was closed. It must not block.
 	closed func()
+
+	growth growth
 }
 
 // answered holds the outcomes of a locally proposed entry until its run is stored. They alias
@@ -399,6 +401,7 @@ func (m *machine) endRun(h *Handle) error {
 		return err
 	}
 	m.recent.note(owned, changed, written, m.recent.now())
+	m.growth.add(h, m.batch.Size())
 	m.pending = false
 	if m.marker != 0 { // before anybody hears that it is applied
 		m.compare(m.marker, m.marked)

@@ -430,7 +430,7 @@ func (r *proposer) send(f *flight) {
 	sequence, writes, now := r.sequence, len(f.writes), time.Now()
 	f.sequence, f.proposed, f.deadline = sequence, now, now.Add(r.p.o.proposalTimeout)
 	traceProposed(f.writes, now)
-	details := r.p.wantedDetails()
+	details := r.p.detailsFor(f.writes[0].kind)
 	if details&command.OldValues != 0 && writes > 1 { // apply may turn back any write but the first
 		f.barrier = true
 	}

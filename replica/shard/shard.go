@@ -146,6 +146,9 @@ type Shard struct {
 	forgetting atomic.Bool // old ones are being deleted
 	cutShort   atomic.Bool // see ChangesCutShort
 
+	diskFull          atomic.Bool  // see Disks.Full
+	warnedOfOldValues atomic.Int64 // see detailsFor
+
 	fresh    freshness
 	details  atomic.Uint32       // see KeepDetails
 	expiring atomic.Bool         // expiries are being reported

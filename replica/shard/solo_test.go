@@ -48,7 +48,10 @@ type stillGroup struct {
 	leased time.Time // when the lease began; zero = there is none
 	rounds chan func(error)
 	read   atomic.Bool
+	space  raft.Space
 }
+
+func (g *stillGroup) WorstSpace() raft.Space { return g.space }
 
 func (g *stillGroup) ReadIndex(done func(error)) { g.rounds <- done }
 func (g *stillGroup) NoteRead()                  { g.read.Store(true) }

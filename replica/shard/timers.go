@@ -65,8 +65,12 @@ func (p *Shard) timersDue() bool {
 	return due
 }
 
-// proposeExpire proposes steps, one at a time, until nothing is left or one fails.
+// proposeExpire proposes steps, one at a time, until nothing is left, or one fails or lacks space.
 func (p *Shard) proposeExpire() {
+	if !p.hasSpaceFor(true) { // compactions keep expired records until they are reported
+		p.expiring.Store(false)
+		return
+	}
 	step := command.Expire{GoneFrom: p.Made().To, Records: expireRecords}
 	if keeps := p.machine.keepsFor.Load(); keeps != nil {
 		step.GoneFrom = keeps.To

@@ -21,7 +21,7 @@ import (
 //   - Below the low water the gate takes only deletes. These free nothing until they are compacted,
 //     and RocksDB's own compactions need much room. So it pauses those, and compacts one
 //     replica after another itself, in small steps.
-//   - No compaction takes Disk.Reserve.
+//   - No compaction takes Disk.Reserve, and no pass of a leader does (shard/space.go).
 
 const (
 	// reliefPause is the least time between two compactions of a replica for a full disk.
@@ -41,6 +41,7 @@ type relief struct {
 	ended   time.Time // of that compaction
 	took    time.Duration
 	waits   error // of that compaction, if it lacked space
+	remains remains
 }
 
 // dueLocked reports whether the disk has been full since the replica was last compacted. It may have room
@@ -75,13 +76,19 @@ type tableOnDisk struct {
 
 // compactor returns r.Compact, adapted to the free space.
 func (w *Work) compactor(r *Replica) compactFunc {
-	return func(ctx context.Context, o engine.CompactOptions) error { return w.compactWithin(ctx, r, r.Compact, o) }
+	return func(ctx context.Context, o engine.CompactOptions) error {
+		err := w.compactRemains(ctx, r)
+		return cmp.Or(w.compactWithin(ctx, r, r.Compact, o), err)
+	}
 }
 
 // compactWithin runs a compaction of r. What that will need cannot be told before, since deleted records
 // need nothing. If a copy of the whole replica would not fit, it goes in small steps and beside no other
 // such compaction.
 func (w *Work) compactWithin(ctx context.Context, r *Replica, run compactFunc, o engine.CompactOptions) error {
+	if o.To == nil {
+		o.To = engine.LogPrefix // index entries and bookkeeping go with their records; a feed has no garbage within
+	}
 	_, available := r.Disk.Space()
 	var err error
 	if o.Gradual = r.storedBytes() > available-w.o.LogDisk.LowWater(); o.Gradual {
@@ -108,17 +115,23 @@ func (r *Replica) storedBytes() int64 {
 	return int64(stats.SizeBytes + stats.MemtableBytes)
 }
 
-// relieve frees space if the disk is short of it. It runs in every round.
+// relieve frees space if the disk is short of it, or if an index or a feed has been removed. It runs in every round.
 func (w *Work) relieve(serving []*Replica, now time.Time) {
 	if engines, ok := w.o.Engines.(engine.Reserver); ok {
 		engines.KeepFree(w.o.LogDisk.Reserve())
 	}
-	w.relieving.Keep(func(_ *Replica, _ struct{}, finished bool) bool { return !finished })
+	// Remains go first: they take seconds, while a whole replica may take many minutes and free nothing.
+	next := nextWithRemains(serving, now)
+	w.relieving.Keep(func(_ *Replica, whole, finished bool) bool { return !finished && (!whole || next == nil) })
 	if len(w.relieving.All()) > 0 {
 		return
 	}
-	if r := w.nextToRelieve(serving, now); r != nil {
-		w.relieving.Start(r, r.name(), struct{}{}, func(ctx context.Context) { w.compactForRelief(ctx, r) })
+	if next != nil {
+		w.relieving.Start(next, next.name(), false, func(ctx context.Context) {
+			_ = w.compactRemains(ctx, next) // it is logged, and tried again
+		})
+	} else if r := w.nextToRelieve(serving, now); r != nil {
+		w.relieving.Start(r, r.name(), true, func(ctx context.Context) { w.compactForRelief(ctx, r) })
 	}
 }
 
@@ -163,20 +176,28 @@ func (w *Work) nextToRelieve(serving []*Replica, now time.Time) *Replica {
 	})
 }
 
-// compactForRelief compacts r's engine directly. Shard.Compact would add an entry to the log, which
+// compactEngine compacts r's engine directly. Shard.Compact would add an entry to the log, which
 // makes every replica of the shard look written to again.
-func (w *Work) compactForRelief(ctx context.Context, r *Replica) {
+func (w *Work) compactEngine(ctx context.Context, r *Replica, o engine.CompactOptions) error {
 	e, err := r.Acquire()
 	if err != nil {
-		return // closed
+		return err
 	}
-	applied, began := r.AppliedIndex(), time.Now()
-	err = w.compactWithin(ctx, r, e.Compact, engine.CompactOptions{})
+	err = w.compactWithin(ctx, r, e.Compact, o)
 	e.Release()
 	r.NoteDamage(err)
+	r.RenewFigures()
 	if err != nil && ctx.Err() == nil && !errors.Is(err, engine.ErrClosed) {
-		w.log.WithError(err).WithField("shard", r.name()).Warn("compaction to free the full disk failed")
+		w.log.WithError(err).WithField("shard", r.name()).Warn("compaction to free disk space failed")
 	}
+	return err
+}
+
+// compactForRelief compacts all of a replica that may hold garbage.
+func (w *Work) compactForRelief(ctx context.Context, r *Replica) {
+	applied, began := r.AppliedIndex(), time.Now()
+	err := w.compactRemains(ctx, r)
+	err = cmp.Or(w.compactEngine(ctx, r, engine.CompactOptions{}), err)
 	f := &r.relief
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -75,8 +75,8 @@ type Work struct {
 	indexes *index.Runner
 	sweeps  *sweep.Runner
 
-	relieving *jobs.Group[*Replica, struct{}] // compactions for a full disk
-	reliefDue map[tableOnDisk]bool            // tables with a replica that awaits one
+	relieving *jobs.Group[*Replica, bool] // compactions for space; true for a whole replica
+	reliefDue map[tableOnDisk]bool        // tables with a replica that awaits one
 }
 
 // New makes the runners.
@@ -92,7 +92,7 @@ func New(o Options) *Work {
 		Duplicates:  duplicate.New(o.Jobs, o.Now, filepath.Join(o.Dir, "certs"), log("duplicate")),
 		indexes:     index.NewRunner(o.Jobs, log("index")),
 		sweeps:      sweep.NewRunner(o.Jobs, log("sweep")),
-		relieving:   jobs.NewGroup[*Replica, struct{}](o.Jobs, jobs.Relieve),
+		relieving:   jobs.NewGroup[*Replica, bool](o.Jobs, jobs.Relieve),
 		o:           o, log: o.Log,
 	}
 	w.Duplicates.Env = o.Env
@@ -125,6 +125,7 @@ func (w *Work) Tick(serving []*Replica, now time.Time) {
 	w.relieve(serving, now)
 	all := targets{compactions: make([]compact.Target, 0, len(serving))}
 	for _, r := range serving {
+		r.WatchDisks(disks{r.Disk, w.o.LogDisk})
 		t := r.Table()
 		if t == nil {
 			continue // heard of with the next answer
@@ -175,12 +176,16 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 	if n := len(t.Settings.Duplicates); n > 0 {
 		all.duplicates = append(all.duplicates, duplicateTargets(r, t)...)
 		r.ForgetChanges(max(changes.Keep, w.Duplicates.Needs(r.Shard, n)), changes.MaxBytes)
-	} else if changes.Keep > 0 {
-		r.ForgetChanges(changes.Keep, changes.MaxBytes)
+	} else {
+		r.PushClockForFeed(changes.Keep)
+		if changes.Keep > 0 {
+			r.ForgetChanges(changes.Keep, changes.MaxBytes)
+		}
 	}
 	if want := t.Settings.IndexesInForce(); t.Settings.Model == setting.ModelBins || len(want) > 0 || r.Indexes() != nil {
-		low := func() bool { return r.Disk.Low() || w.o.LogDisk.Low() }
-		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: want, DiskLow: low})
+		low := func() bool { return r.Disk.Low() || w.o.LogDisk.Low() || r.DiskLow() }
+		idle := func() bool { return !w.o.Jobs.Busy() && r.FollowersKeepUp() }
+		all.indexes = append(all.indexes, index.Target{Shard: r.Shard, Want: want, DiskLow: low, Idle: idle})
 	}
 	rules := t.Settings.RulesAt(int64(r.NowSec()) + key.EpochUnix)
 	if (!rules.None() || r.Drops() != nil) && t.Settings.Model != setting.ModelOrdered {

@@ -14,7 +14,7 @@ import (
 )
 
 // The table of crossings has a row for each kind of state that a shard stores beside its records, and a column for each
-// way in which data travels. Each column runs once, with all kinds of state in the same shards.
+// way in which data travels, and for a full disk. Each column runs once, with all kinds of state in the same shards.
 
 // A fate is what a cell promises.
 type fate bool
@@ -52,26 +52,40 @@ var ways = []way{
 	{"swap", nil, (*crossing).bySwap},
 	{"bulk-load", nil, (*crossing).byBulkLoad},
 	{"feed", []string{"LogPrefix"}, (*crossing).byFeed},
+	{"full-disk", nil, (*crossing).byFullDisk},
 }
 
 // A consumer of the feed gets records, and so nothing that only decides later writes or queries.
 var stateKinds = []stateKind{
-	{"index entries", []string{"indexesKey", "IndexPrefix"}, (*crossing).plantIndex, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
-	{"indexes of records", []string{"FieldIndexPrefix"}, (*crossing).plantRecordIndex, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
-	{"load times", []string{"loadsKey"}, (*crossing).plantLoad, []fate{kept, kept, kept, kept, kept, kept, kept, kept, kept}},
-	{"cached ranges", nil, (*crossing).plantCachedRanges, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
+	{"index entries", []string{"indexesKey", "IndexPrefix"}, (*crossing).plantIndex,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
+	{"indexes of records", []string{"FieldIndexPrefix"}, (*crossing).plantRecordIndex,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
+	{"load times", []string{"loadsKey"}, (*crossing).plantLoad,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
+	{"cached ranges", nil, (*crossing).plantCachedRanges,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
 	// A position means nothing in another table's feed. In a swap, a group stays with its records.
-	{"consumer groups", []string{"GroupKey"}, (*crossing).plantGroup, []fate{kept, kept, left, left, left, left, kept, kept, kept}},
-	{"timers", []string{"timerPrefix", "detailsKey"}, (*crossing).plantTimer, []fate{kept, kept, kept, kept, kept, kept, kept, kept, kept}},
-	{"key expiries", []string{"keysExpireKey"}, (*crossing).plantKeyExpiry, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
-	{"receipts", []string{"ReceiptRow"}, (*crossing).plantReceipts, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
-	{"idempotency keys", nil, (*crossing).plantIdempotencyKey, []fate{kept, kept, kept, kept, kept, kept, kept, kept, left}},
+	{"consumer groups", []string{"GroupKey"}, (*crossing).plantGroup,
+		[]fate{kept, kept, left, left, left, left, kept, kept, kept, kept}},
+	{"timers", []string{"timerPrefix", "detailsKey"}, (*crossing).plantTimer,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
+	{"key expiries", []string{"keysExpireKey"}, (*crossing).plantKeyExpiry,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
+	{"receipts", []string{"ReceiptRow"}, (*crossing).plantReceipts,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
+	{"idempotency keys", nil, (*crossing).plantIdempotencyKey,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
 	// A retry goes to no other table. Its outcome is unknown if its own table no longer takes it.
-	{"outcomes", []string{"OutcomeRow", "idMarksKey"}, (*crossing).plantOutcome, []fate{kept, kept, kept, kept, kept, left, left, kept, kept}},
+	{"outcomes", []string{"OutcomeRow", "idMarksKey"}, (*crossing).plantOutcome,
+		[]fate{kept, kept, kept, kept, kept, left, left, kept, kept, kept}},
 	// A restore to a moment leaves out, whole, a transaction that was still locked then.
-	{"locks", []string{"LockRow", "MonitorRow", "transactsKey"}, (*crossing).plantLocks, []fate{kept, kept, kept, left, kept, kept, kept, kept, kept}},
-	{"rules", []string{"usedKey"}, (*crossing).plantRules, []fate{kept, kept, kept, kept, kept, kept, kept, kept, kept}},
-	{"wipes", []string{"dropsKey", "sweepKey"}, (*crossing).plantWipe, []fate{kept, kept, kept, kept, kept, kept, kept, kept, kept}},
+	{"locks", []string{"LockRow", "MonitorRow", "transactsKey"}, (*crossing).plantLocks,
+		[]fate{kept, kept, kept, left, kept, kept, kept, kept, kept, kept}},
+	{"rules", []string{"usedKey"}, (*crossing).plantRules,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
+	{"wipes", []string{"dropsKey", "sweepKey"}, (*crossing).plantWipe,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
 }
 
 // withoutCrossings is what a shard stores that says nothing about the data, with the reason.

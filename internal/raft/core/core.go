@@ -101,6 +101,7 @@ type peer struct {
 	// heard is when it last replied to this replica as its leader. The rest is what it has last said of itself.
 	heard         time.Time
 	unfit, saving bool
+	space         proto.Space
 	applied       uint64
 	// told is the last commit index that it was sent with an append, and held an append that would
 	// tell it a later one; see holdCommit.
@@ -222,6 +223,16 @@ func (c *Core) Silence(now time.Time, replicaID uint64) (_ time.Duration, fit bo
 	return now.Sub(p.heard), !p.unfit
 }
 
+// FollowersSpace returns the worst Space among the followers that have replied lately.
+func (c *Core) FollowersSpace() (worst proto.Space) {
+	for i := range c.peers {
+		if p := &c.peers[i]; c.heardLately(p) {
+			worst = max(worst, p.space)
+		}
+	}
+	return worst
+}
+
 func (c *Core) peer(id uint64) *peer {
 	for i := range c.peers {
 		if c.peers[i].id == id {
@@ -243,12 +254,14 @@ func (c *Core) noteSender(from proto.Target, m *proto.Message) {
 		fallthrough
 	case m.Kind == proto.MsgAppendReply:
 		p.heard, p.unfit = c.now.Time, m.Unfit
+		p.space = m.Space
 	}
 }
 
 // envelope addresses a message from this replica. It fails if the receiver is unknown.
 func (c *Core) envelope(m proto.Message) (Envelope, bool) {
 	m.ShardID, m.From, m.Unfit = c.cfg.ShardID, c.cfg.ReplicaID, c.unfit()
+	m.Space = c.now.Space
 	switch m.Kind {
 	case proto.MsgAppend, proto.MsgHeartbeat, proto.MsgPulse:
 		m.SetHeartbeatInterval(c.ticks(c.cfg.HeartbeatTicks))

@@ -103,6 +103,8 @@ type Conditions struct {
 	Time time.Time
 	// Unfit says that the replica can hardly write, and should lead only if no other one can.
 	Unfit bool
+	// Space is what the replica tells its leader about its disks.
+	Space proto.Space
 	// NoVotes keeps the replica out of elections.
 	NoVotes bool
 	// Stalled says that the log has not taken a write for a long time. The replica then falls silent,

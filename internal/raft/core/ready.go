@@ -69,7 +69,7 @@ func (c *Core) observe(ready *raft.Ready) {
 	c.termStart, c.asked = math.MaxUint64, 0
 	for i := range c.peers {
 		p := &c.peers[i]
-		*p = peer{id: p.id, target: p.target, heard: p.heard, unfit: p.unfit}
+		*p = peer{id: p.id, target: p.target, heard: p.heard, unfit: p.unfit, space: p.space}
 	}
 	c.led = 0
 	if c.leads() {

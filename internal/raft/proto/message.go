@@ -60,6 +60,8 @@ type Message struct {
 	Transfer bool
 	// Saving says, in the reply to a heartbeat, that the sender has entries which wait for its log.
 	Saving bool
+	// Space is what the sender has left on its disks. Earlier releases send SpaceAmple.
+	Space Space
 
 	ShardID, From, To uint64
 	Term              uint64
@@ -77,6 +79,19 @@ const (
 	flagUnfit
 	flagTransfer
 	flagSaving
+
+	spaceShift, spaceMask = 4, 3
+)
+
+// Space says how short of disk space a replica is. Raft only carries it to the leader.
+type Space uint8
+
+// The degrees of Space, from the best to the worst.
+const (
+	SpaceAmple Space = iota
+	SpaceLow         // what is left belongs to the writes of clients
+	SpaceFull        // what is left is for work that frees space
+	SpaceSpent       // only the reserve is left
 )
 
 // Durations travel as microseconds, in a number that their kind of message has no other use for. Earlier
@@ -120,7 +135,7 @@ var ErrMessage = errors.New("malformed raft message")
 
 // AppendTo appends the encoding of m. The indexes of its entries are left out, since they follow m.Index.
 func (m *Message) AppendTo(dst []byte) []byte {
-	var flags byte
+	flags := byte(m.Space) << spaceShift
 	for i, set := range [...]bool{m.Reject, m.Unfit, m.Transfer, m.Saving} {
 		if set {
 			flags |= 1 << i
@@ -148,6 +163,7 @@ func (m *Message) Decode(b []byte) (rest []byte, err error) {
 	*m = Message{
 		Kind: MessageKind(b[0]), ShardID: binary.BigEndian.Uint64(b[2:]),
 		Reject: b[1]&flagReject != 0, Unfit: b[1]&flagUnfit != 0, Transfer: b[1]&flagTransfer != 0, Saving: b[1]&flagSaving != 0,
+		Space: Space(b[1] >> spaceShift & spaceMask),
 	}
 	var count uint64
 	b, ok := cutNumbers(b[fixed:], &m.From, &m.To, &m.Term, &m.Index, &m.LogTerm, &m.Commit, &m.Hint, &count)

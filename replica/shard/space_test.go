@@ -1,0 +1,44 @@
+package shard
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/object"
+	"github.com/arionkv/arion/replica/command"
+)
+
+func TestPassesGoByTheFullestReplica(t *testing.T) {
+	for waitsFrom, change := range map[raft.Space]kv.Write{
+		raft.SpaceFull:  lazily("h", object.Expire, object.Timed, 20*365*24*3_600_000),
+		raft.SpaceSpent: lazily("h", object.Delete, 0, 0),
+	} {
+		s := newSolo(t)
+		s.KeepChanges(true)
+		s.write(fieldsOf("h"))
+		s.write(change)
+		s.raft.space = waitsFrom
+		require.False(t, s.step())
+		s.raft.space--
+		require.True(t, s.step())
+	}
+}
+
+func TestAFullDiskGetsNoOldValuesOfDeletes(t *testing.T) {
+	const both = command.OldValues | command.Expiries
+	s := newSolo(t)
+	s.details.Store(uint32(both))
+	s.raft.space = raft.SpaceLow
+	require.Equal(t, both, s.detailsFor(command.KindRewrite))
+
+	s.raft.space = raft.SpaceFull
+	require.Equal(t, command.Expiries, s.detailsFor(command.KindRewrite))
+	require.Equal(t, command.Expiries, s.detailsFor(command.KindExpire))
+	require.Equal(t, both, s.detailsFor(command.KindWrites), "only a follower's disk is full")
+
+	s.diskFull.Store(true)
+	require.Equal(t, command.Expiries, s.detailsFor(command.KindWrites))
+}

@@ -1,0 +1,179 @@
+package disks
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/config"
+	"github.com/arionkv/arion/internal/env/fsys"
+	"github.com/arionkv/arion/test/cluster"
+)
+
+// These tests follow "A disk is full" in docs/operating/alerts.md.
+
+const lowWater = 16 << 20
+
+// smallRig is a rig in which server has its data on a small file system.
+type smallRig struct {
+	*rig
+	dir string
+}
+
+func newSmallRig(t *testing.T, replicas int) *smallRig {
+	t.Parallel()
+	dir := volume(t, "a")
+	change := func(name string, cfg *config.Config) {
+		if name == server {
+			cfg.Replica.DataDirs, cfg.Replica.DiskLowWater = config.PathsOf(dir), lowWater
+		}
+	}
+	return &smallRig{newRig(t, cluster.Start(t, cluster.Options{Replicas: replicas, Log: quiet(), Change: change})), dir}
+}
+
+func (r *smallRig) free() int64 {
+	_, available, err := fsys.Space(r.dir)
+	require.NoError(r.t, err)
+	return available
+}
+
+// run runs a command of the shell on the table.
+func (r *smallRig) run(line string) {
+	r.shell(append(strings.Fields(line), "--table", "t", "--yes")...)
+}
+
+// reopen has the engines write their files, and the server begin with the present settings.
+func (r *smallRig) reopen() {
+	r.Stop(server)
+	r.Restart(server)
+	r.await("a=4")
+}
+
+func (r *smallRig) set(hashKey string, n int, value []byte) {
+	r.Eventually("a write", func() error { return r.table.Set(r.t.Context(), []byte(hashKey), fmt.Append(nil, n), value) })
+}
+
+func (r *smallRig) doctorSays(text string) {
+	r.t.Helper()
+	cluster.Eventually(r.t, time.Minute, text, func() error {
+		if out, _, _ := r.Shell(r.t.Context(), "doctor", "-o", "json"); !strings.Contains(out, text) {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
+
+// becomesFull fills the disk up, and expects doctor to name what else takes it.
+func (r *smallRig) becomesFull(cause string) {
+	fill(r.t, r.dir, lowWater*3/4)
+	r.await("a=4,full")
+	require.ErrorIs(r.t, r.table.Set(r.t.Context(), []byte("refused"), nil, nil), client.ErrDiskFull)
+	r.doctorSays(cause)
+}
+
+// regains waits until so many bytes are free. Meanwhile reads go on, and the reserve stays.
+func (r *smallRig) regains(bytes int64) {
+	r.t.Helper()
+	cluster.Eventually(r.t, time.Minute, "the space comes back", func() error {
+		_, err := r.table.Exist(r.t.Context(), []byte("large"), nil)
+		require.NoError(r.t, err)
+		free := r.free()
+		require.GreaterOrEqual(r.t, free, int64(lowWater/4))
+		if free < bytes {
+			return fmt.Errorf("%d of %d bytes are free", free, bytes)
+		}
+		return nil
+	})
+	r.write(4, 10)
+	r.verify()
+}
+
+func (r *smallRig) growFeed() {
+	r.run("envs set changes.keep 86400")
+	r.reopen()
+	for range 40 {
+		r.set("large", 0, noise(500<<10))
+	}
+}
+
+// writeDocuments makes 10 MB of records, and as much for an index.
+func (r *smallRig) writeDocuments() {
+	var rows []client.Row
+	for n := range 5000 {
+		rows = append(rows, client.Row{HashKey: fmt.Append(nil, "doc", n%50), SortKey: noise(2000), Value: []byte(`{"a":1}`)})
+	}
+	r.Eventually("a load", func() error {
+		_, err := r.table.SetRows(r.t.Context(), rows)
+		return err
+	})
+}
+
+var byA = admin.Index{Name: "by_a", Paths: []string{"a"}}
+
+func (r *smallRig) growIndex() {
+	r.writeDocuments()
+	require.NoError(r.t, r.admin.CreateIndex(r.t.Context(), "t", byA))
+}
+
+func TestRemovedStateGivesItsSpaceBack(t *testing.T) {
+	t.Parallel()
+	const feed, index = "the feed of table t", "index by_a of table t"
+	for _, c := range []struct {
+		grow          func(*smallRig)
+		cause, remedy string // without a cause, the disk has room
+	}{
+		{(*smallRig).growFeed, feed, "envs set changes.max_bytes 1048576"},
+		{(*smallRig).growFeed, feed, "envs set changes.keep 1"},
+		{(*smallRig).growFeed, feed, "envs del changes.keep"},
+		{(*smallRig).growFeed, "", "envs set changes.max_bytes 1048576"},
+		{(*smallRig).growIndex, index, "index drop t by_a"},
+	} {
+		t.Run(c.remedy, func(t *testing.T) {
+			r := newSmallRig(t, 1)
+			c.grow(r)
+			r.reopen()
+			r.write(4, 10)
+			before := r.free()
+			if c.cause != "" {
+				r.becomesFull(c.cause)
+				before = lowWater * 3 / 4
+			}
+			r.run(c.remedy)
+			r.regains(before + 8<<20)
+		})
+	}
+}
+
+func TestADeleteWithOldValuesFreesAFullDisk(t *testing.T) {
+	r := newSmallRig(t, 1)
+	for n := range 60 {
+		r.set("large", n, noise(500<<10))
+	}
+	r.run("envs set changes.keep 86400 changes.old_values true changes.expiries true")
+	r.reopen()
+	r.becomesFull("table t")
+	require.NoError(t, r.table.ClearRange(t.Context(), []byte("large"), client.Range{}))
+	r.regains(lowWater * 2)
+}
+
+func TestABuildWaitsForTheDiskOfAFollower(t *testing.T) {
+	r := newSmallRig(t, 3)
+	r.shell("node", "drain", r.Addr(server), "--leaders", "--wait", "--yes")
+	r.writeDocuments()
+	r.reopen()
+	empty := fill(t, r.dir, lowWater*3/4)
+	r.await("a=4,full")
+	r.doctorSays("table t")
+	built := make(chan error, 1)
+	go func() { built <- r.admin.CreateIndex(t.Context(), "t", byA) }()
+	r.doctorSays("the build of an index waits for disk space")
+	require.Empty(t, built)
+	empty()
+	require.NoError(t, <-built)
+}
