@@ -99,7 +99,7 @@ func TestAdviceFitsTheDiskThatIsFull(t *testing.T) {
 	} {
 		n := &Node{Server: Server{Addr: "n1"}, Disks: []Disk{{Tag: "a", State: DiskOK, Capacity: 100, Free: 90}, {Tag: tc.tag, State: DiskFull, Capacity: 100}}}
 		told(t, &n.Server, refusingMetric+" "+tc.refusing)
-		var d doctor
+		d := doctor{now: new(Cluster)}
 		d.eachDisk(n)
 		require.Len(t, d.found, 1)
 		require.Contains(t, d.found[0].Next, tc.advice)
