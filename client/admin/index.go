@@ -148,6 +148,9 @@ func (a *Admin) indexJob(ctx context.Context, object string) (*Job, error) {
 		return nil, misuse(fmt.Sprintf("%q is not TABLE/INDEX", object), "")
 	}
 	percent, err := a.c.Table(table).IndexProgress(ctx, name)
+	if errors.Is(err, client.ErrBusy) { // which must not end a wait
+		return unknownIndexJob(object, err), nil
+	}
 	if errors.Is(err, client.ErrNoIndex) { // a server may not have heard of it yet
 		if all, listErr := a.Indexes(ctx, table); listErr != nil || slices.ContainsFunc(all, func(x Index) bool { return x.Name == name }) {
 			err = listErr
@@ -195,5 +198,10 @@ func (a *Admin) probeIndex(ctx context.Context, object string) *Job {
 	if err == nil || dropped || errors.Is(err, client.ErrDenied) {
 		return j
 	}
-	return &Job{Kind: JobIndex, Object: object, State: "unknown", Percent: ops.Unknown, Left: "a shard does not tell its progress: " + err.Error()}
+	return unknownIndexJob(object, err)
+}
+
+func unknownIndexJob(object string, err error) *Job {
+	why := "a shard does not tell its progress: " + err.Error()
+	return &Job{Kind: JobIndex, Object: object, State: "unknown", Percent: ops.Unknown, Left: why}
 }
