@@ -76,7 +76,8 @@ var (
 		table create, table drop, table recall, table rename, table swap, table double, table replicas, table idempotent, envs set, envs del, envs clear,
 		shard split, shard lead, shard add, shard remove, shard recover, balance, compact start, cluster level, cluster settings,
 		node drain, node resume, node replace, node forget, node add_disk, node remove_disk, node move_to_disk,
-		cluster add_meta, cluster remove_meta, cluster finalize, job cancel, detect_hotkey, group create, group reset, group delete, index create, index drop`)
+		cluster add_meta, cluster remove_meta, cluster finalize, job cancel, detect_hotkey,
+		group create, group reset, group owner, group delete, index create, index drop`)
 	// onRecords are refused while contents are hidden. Writes too: their conditions and answers tell values.
 	onRecords = commands(readVerbs + "," + writeVerbs + ", detect_hotkey")
 	// namingKeys still run then, without the keys: these are often names or tokens.
@@ -85,9 +86,9 @@ var (
 
 const (
 	readVerbs = `get, exist, ttl, multi_get, multi_get_range, multi_get_sortkeys, sortkey_count, batch_get, scan, hash_scan, full_scan, count_data,
-		query, bins get, bins scan`
+		query, select, explain select, explain query, bins get, bins scan`
 	writeVerbs = `set, del, incr, expire, persist, multi_set, multi_del, multi_del_range, check_and_set, check_and_mutate, batch_set, batch_del, compare_exchange,
-		update, transaction, transaction_outcome, bins operate, bins del`
+		update, delete, transaction, transaction_outcome, bins operate, bins del`
 )
 
 func commands(names string) map[string]bool {

@@ -15,6 +15,7 @@ import (
 	"github.com/arionkv/arion/auth/acl"
 	"github.com/arionkv/arion/client/admin"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/profile"
 )
 
@@ -24,6 +25,8 @@ func (s *Session) Complete(words []string, last string) []string {
 	var candidates []string
 	v, used := Find(words)
 	switch {
+	case parse.BeginsStatement(words) && !strings.HasPrefix(last, "-"):
+		candidates = s.completeStatement(last)
 	case v == nil || used < len(words) && isNoun(words) && !v.takesArguments():
 		candidates = nameParts(words, last)
 	default:
@@ -75,9 +78,12 @@ func (s *Session) completeArgument(v *Verb, words []string, last string) []strin
 	if strings.HasPrefix(last, "-") {
 		return flagNames(flags)
 	}
+	if TakesFields(words) {
+		return s.completeField(s.tableOf(v, flags, words), last)
+	}
 	if n := len(words); n > 0 && strings.HasPrefix(words[n-1], "-") {
-		if f := flagOf(flags, words[n-1]); f != nil && f.Name == "index" && placeholder(v, 0) == "table" {
-			return s.completeIndex(flags, words)
+		if f := flagOf(flags, words[n-1]); f != nil && f.Name == "index" {
+			return s.Known().Indexes[s.tableOf(v, flags, words)]
 		} else if f != nil && f.NoOptDefVal == "" {
 			return s.completeValue(f, last)
 		}
@@ -92,7 +98,10 @@ func (s *Session) completeArgument(v *Verb, words []string, last string) []strin
 		return nameParts(words, last)
 	}
 	if placeholder(v, positional(flags, words)) == "index" {
-		return s.completeIndex(flags, words)
+		return s.Known().Indexes[s.tableOf(v, flags, words)]
+	}
+	if placeholder(v, positional(flags, words)) == "path" {
+		return s.completeField(s.tableOf(v, flags, words), last)
 	}
 	if v.Next != nil {
 		return v.Next(positionalWords(flags, words))

@@ -14,7 +14,9 @@ var callOf = map[string]string{
 	"multi-get": frame.RPCMultiGet, "multi-get-range": frame.RPCMultiGet, "get-sort-keys": frame.RPCMultiGet, "batch-get": frame.RPCBatchGet,
 	"scan": frame.RPCScan, "query": frame.RPCArionSelect, "range": frame.RPCArionRange, "changes": frame.RPCArionChanges, "group": frame.RPCArionConsumers, "change-group": frame.RPCUpdateAppEnv,
 	"set": frame.RPCPut, "del": frame.RPCRemove, "multi-set": frame.RPCMultiPut, "multi-del": frame.RPCMultiRemove,
-	"update": frame.RPCArionUpdate, "wipe": frame.RPCArionWipe, "duplicate": frame.RPCArionDuplicate,
+	"wipe": frame.RPCArionWipe, "duplicate": frame.RPCArionDuplicate,
+	"update": frame.RPCArionTxn, "update-where": frame.RPCArionTxn,
+	"delete-where": frame.RPCArionTxn, "batch-del-if": frame.RPCArionTxn,
 	"incr": frame.RPCIncr, "txn": frame.RPCArionTxn, "del-range": frame.RPCArionTxn,
 	"check-and-set": frame.RPCCheckAndSet, "compare-exchange": frame.RPCCheckAndSet, "check-and-mutate": frame.RPCCheckAndMutate,
 	"transaction": frame.RPCArionTransact, "read-transaction": frame.RPCArionGet, "transaction-outcome": frame.RPCArionOutcome,
@@ -30,6 +32,15 @@ var callOf = map[string]string{
 	"get-level": frame.RPCControlMeta, "set-level": frame.RPCControlMeta, "propose": frame.RPCProposeBalancer,
 	"control-bulk-load": frame.RPCControlBulkLoad, "clear-bulk-load": frame.RPCClearBulkLoad,
 	"query-disks": frame.RPCQueryDiskInfo, "detect-hotkey": frame.RPCDetectHotkey, "status": frame.RPCArionStatus,
+}
+
+// deniedOp tells an update of fields, which reads as well, from a write to an ordered table.
+// The client names both alike.
+func deniedOp(op, verb string) string {
+	if op == "update" && verb != "update" {
+		return "set"
+	}
+	return op
 }
 
 // missingRight says why the servers have denied the operation op on a table, which may be unknown.

@@ -13,6 +13,7 @@ import (
 const FilterHelp = `filters (put them in single quotes):
   status = "open" and (total > 100 or not exists(address.city))
   items[0].sku in ("a", "b"), total between 5 and 9, begins_with(name, "A"), contains(tags, "new")
+  tags[*] = "new" (any element), size(tags) > 2, nocase(email) = "a@b.c", name like "A%", note is null
   $hash_key, $sort_key and $value name the keys and the whole value
   each ? stands for the next --arg, or the next element of --args`
 
@@ -30,15 +31,16 @@ func ParameterFlags(f *pflag.FlagSet) {
 
 // Parameters are the values that the expressions of a command have not taken yet. Parse the expressions in the order in
 // which they were typed, and then call Done.
-type Parameters struct{ left []any }
+type Parameters struct {
+	left []any
+	warn func([]string)
+}
 
 // Parameters reads the ParameterFlags. An --arg has no forms such as file:, so that any user's text is safe in it.
 func (c *Run) Parameters() (*Parameters, error) {
-	p := new(Parameters)
-	if c.Flags.Changed("arg") {
-		for _, text := range c.Flags.Lookup("arg").Value.(pflag.SliceValue).GetSlice() {
-			p.left = append(p.left, text)
-		}
+	p := &Parameters{warn: c.PrintWarnings}
+	for _, text := range c.FlagList("arg") {
+		p.left = append(p.left, text)
 	}
 	var values []json.RawMessage
 	switch {
@@ -62,6 +64,14 @@ func (p *Parameters) Filter(place, text string) (*expr.Filter, error) {
 // Update parses the actions of an update.
 func (p *Parameters) Update(place, text string) (*expr.Update, error) {
 	return parseExpression(p, place, text, expr.ParseUpdate)
+}
+
+// WarnOfShifts warns of an update that names a position which an earlier action has moved.
+func (p *Parameters) WarnOfShifts(u *expr.Update) {
+	if u.ShiftedRemoval() {
+		p.warn([]string{"actions run in order, so the positions after a removed element have moved up; " +
+			"to mean the original positions, name the highest position first"})
+	}
 }
 
 func parseExpression[T any](p *Parameters, place, text string, parser func(string, ...any) (*T, error)) (*T, error) {

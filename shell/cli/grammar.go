@@ -44,7 +44,7 @@ var listFlags = []string{"envs", "columns", "node_list"}
 
 // operandFlags say which records are read, tested, written or granted. Whoever repeats one means both values, so going on
 // with one of them would give a wrong result.
-var operandFlags = regexp.MustCompile(`^(check_\w+|set_sort_key|set_value|part|set|where|if|remove|append|args|hash_key)$`)
+var operandFlags = regexp.MustCompile(`^(check_\w+|set_sort_key|set_value|part|set|where|if|remove|append|add|args|hash_key)$`)
 
 // filterFlags choose records. Scripts override their own defaults for them, so only a verb that deletes refuses two.
 var filterFlags = regexp.MustCompile(`^((hash_|value_)?(prefix|suffix|contains|equals)|\w+_filter_(type|pattern)|match)$`)

@@ -21,12 +21,11 @@ func indexNames(tables []admin.Table) map[string][]string {
 	return names
 }
 
-// completeIndex lists the indexes of the table that the words after a verb are about. Verbs that take the name of an index
-// have the table as their first argument.
-func (s *Session) completeIndex(flags *pflag.FlagSet, words []string) []string {
-	table := cmp.Or(tableNamedIn(words), s.Table)
-	if args := positionalWords(flags, words); len(args) > 0 {
-		table = args[0]
+// tableOf returns the table that the words after a verb are about.
+func (s *Session) tableOf(v *Verb, flags *pflag.FlagSet, words []string) string {
+	args := positionalWords(flags, words)
+	if len(args) > 0 && placeholder(v, 0) == "table" || len(args) == 1 && v.Name() == "update" {
+		return args[0]
 	}
-	return s.Known().Indexes[table]
+	return cmp.Or(tableNamedIn(words), s.Table)
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,7 @@ type Invocation struct {
 	// Verb is the canonical name, or the first word if no verb has that name.
 	Verb   string
 	Called string // the name it was called by, which may be another
+	typed  []string
 	begin  time.Time
 	// Result is nil until the verb has declared its columns. There is at most one, so that -o json
 	// prints a single object even if the verb fails after some rows.
@@ -101,6 +103,9 @@ const (
 func (i *Invocation) fail(err error) int {
 	f := failureOf(err, i.Verb)
 	i.Session.Failed = i.Verb != "table drop" // scripts drop what may not be there
+	if IsUsage(err) {
+		f.Try = cmp.Or(adviseOnHabit(i.typed), f.Try)
+	}
 	if errors.Is(err, client.ErrTooLarge) {
 		f.Try = i.Session.adviseOnSize(err)
 	}

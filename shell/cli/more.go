@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/arionkv/arion/shell/render"
 )
@@ -71,6 +72,12 @@ func (c *Run) offer(r *rest) bool {
 		_, _ = fmt.Fprintln(c.Session.Printer.Err, "type more for the next page")
 	}
 	return left
+}
+
+// SetLimit has the effect of --limit, for a verb that finds its limit elsewhere.
+func (c *Run) SetLimit(n int) error {
+	c.Session.Printer.Pager = nil
+	return c.Flags.Set("limit", strconv.Itoa(n))
 }
 
 // PageFull reports whether a verb that has given so many rows should stop and call OfferMore. Sorting needs all rows.

@@ -35,6 +35,8 @@ type Plan struct {
 	Unchecked string
 	// Notes are further consequences, each shown on a line of its own by a dry run and before a confirmation.
 	Notes []string
+	// Fields are further members of a dry run's JSON.
+	Fields []render.Field
 }
 
 // nothingChecked is the Unchecked of a plan that was made without asking the servers.
@@ -69,6 +71,7 @@ func (p Plan) preview() render.Summary {
 		Text: "dry run: would " + p.text(), Local: true,
 		Fields: []render.Field{{Name: "dry_run", Value: true}, {Name: "would", Value: p.Act}, {Name: "radius", Value: p.Radius}, {Name: "confirm", Value: p.Object}},
 	}
+	s.Fields = append(s.Fields, p.Fields...)
 	if p.Removes != "" {
 		s.Fields = append(s.Fields, render.Field{Name: "removes", Value: p.Removes})
 	}

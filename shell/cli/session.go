@@ -133,13 +133,14 @@ func (s *Session) Close() {
 // words must not be empty. Errors are printed, not returned. Run may be re-entered by a verb, as
 // watch does, but must not be called concurrently.
 func (s *Session) Run(ctx context.Context, words []parse.Word) int {
+	words = reorder(words)
 	texts := parse.Texts(words)
 	if s.Printer.Screen != nil {
 		s.Printer.Width, _ = s.Printer.Screen()
 	}
 	s.last.OnCall(client.CallEvent{}) // calls on bins tell no hook: their footer must not show an earlier call
 	s.Failed = false
-	inv := &Invocation{Session: s, begin: time.Now(), Verb: texts[0]}
+	inv := &Invocation{Session: s, begin: time.Now(), Verb: texts[0], typed: texts}
 	v, used := Find(texts)
 	if v == nil && wantsHelp(words[1:]) { // of a noun, as of a verb
 		words, texts = helpOf(words)

@@ -201,7 +201,7 @@ var nouns = map[string]string{
 	"compact": "manual compaction", "cluster": "the cluster", "node": "replica servers", "ctx": "saved connections to clusters", "config": "settings of the shell",
 	"key": "keys as they are stored", "job": "work in the background", "backup": "backups", "debug": "finding faults",
 	"bins": "records of named values", "bulk_load": "loading prepared files", "dup": "duplication to other clusters",
-	"group": "consumer groups of the change feed", "index": "secondary indexes",
+	"group": "consumer groups of the change feed", "index": "secondary indexes", "explain": "plans of queries",
 	"user": "users", "role": "roles", "token": "access tokens", "oidc": "logins through an identity provider", "session": "sessions of an ordered table",
 }
 

@@ -72,5 +72,6 @@ var (
 	Hint           = cli.Hint
 	KeepImportFlag = cli.KeepImportFlag
 	Name           = cli.Name
+	TakesFields    = cli.TakesFields
 	Tree           = cli.Tree
 )

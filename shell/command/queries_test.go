@@ -226,6 +226,13 @@ func (s *testShell) buildsFor(d time.Duration) time.Time {
 	return ready
 }
 
+func TestBusyShardDoesNotEndTheWaitForAnIndex(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.kv.Script(fakekv.Match{RPC: frame.RPCArionSelect}, 500, fakekv.Action{Error: "ERR_BUSY"})
+		require.Contains(t, s.ok("index create temp x a"), "is ready")
+	})
+}
+
 func TestVerifyFailsOnAMissingRecord(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.orders()

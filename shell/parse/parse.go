@@ -119,7 +119,11 @@ func (s *scanner) command() ([]Word, error) {
 		if s.at >= len(s.text) || s.text[s.at] == ';' || s.text[s.at] == '\n' {
 			return words, nil
 		}
-		word, err := s.word()
+		read := s.word
+		if s.atStatement(words) {
+			read = s.statement
+		}
+		word, err := read()
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/arionkv/arion/kv/expr"
 )
 
 // Values that are JSON objects or arrays are shown as such on a terminal, and their members can be columns in any format.
@@ -40,24 +42,44 @@ func (p *Printer) Indented(value any) string {
 
 // memberColumn is a column such as value.items[0].price, which is taken from the JSON in another.
 type memberColumn struct {
-	of   int
-	path []string
+	of    int
+	paths *expr.Paths // the first that the value has counts
 }
 
 // pick returns a result that applies the View, with the member columns that this names.
 func (p *Printer) pick(shape Shape) *pickedResult {
 	r := &pickedResult{p: p, shape: shape}
 	for _, name := range append([]string{strings.TrimPrefix(p.View.Sort, "-")}, p.View.Columns...) {
-		path := strings.FieldsFunc(name, func(c rune) bool { return strings.ContainsRune(".[]", c) })
-		if len(path) < 2 || slices.ContainsFunc(r.shape.Columns, func(c Column) bool { return c.Name == name }) {
+		at := strings.IndexAny(name, ".[")
+		if at < 0 || slices.ContainsFunc(r.shape.Columns, func(c Column) bool { return c.Name == name }) {
 			continue
 		}
-		if of, err := r.column(path[0]); err == nil {
-			r.members = append(r.members, memberColumn{of, path[1:]})
+		of, err := r.column(name[:at])
+		paths := memberPaths(name[at:])
+		if err == nil && paths != nil {
+			r.members = append(r.members, memberColumn{of, paths})
 			r.shape.Columns = append(slices.Clip(r.shape.Columns), Column{Name: name})
 		}
 	}
 	return r
+}
+
+// memberPaths reads the steps after a column's name, or returns nil. Columns also take names without quotes, as in
+// value.first-name, where a number may be a position or a name.
+func memberPaths(steps string) *expr.Paths {
+	if paths, err := expr.ParsePaths("$value" + steps); err == nil {
+		return paths
+	}
+	byPosition, byName := "$value", "$value"
+	for _, step := range strings.FieldsFunc(steps, func(c rune) bool { return strings.ContainsRune(".[]", c) }) {
+		byName += "[" + strconv.Quote(step) + "]"
+		if _, err := strconv.ParseUint(step, 10, 30); err != nil {
+			step = strconv.Quote(step)
+		}
+		byPosition += "[" + step + "]"
+	}
+	paths, _ := expr.ParsePaths(byPosition, byName) // nil makes it an unknown column
+	return paths
 }
 
 func (r *pickedResult) withMembers(row []any) []any {
@@ -67,25 +89,13 @@ func (r *pickedResult) withMembers(row []any) []any {
 		if b, ok := row[m.of].(Bytes); ok {
 			document = json.RawMessage(b)
 		}
-		for _, step := range m.path {
-			document = memberOf(document, step)
+		var member []byte
+		for i := 0; i < m.paths.Len() && member == nil; i++ {
+			member = expr.Extract(m.paths, i, expr.Row{Value: document})
 		}
-		row = append(row, JSONCell(document))
+		row = append(row, JSONCell(member))
 	}
 	return row
-}
-
-// memberOf returns a member of an object or an element of an array, or nil.
-func memberOf(document json.RawMessage, step string) json.RawMessage {
-	var members map[string]json.RawMessage
-	if json.Unmarshal(document, &members) == nil {
-		return members[step]
-	}
-	var elements []json.RawMessage
-	if i, err := strconv.Atoi(step); err == nil && json.Unmarshal(document, &elements) == nil && 0 <= i && i < len(elements) {
-		return elements[i]
-	}
-	return nil
 }
 
 // JSONCell converts valid JSON to the value of a row. Numbers stay exact, and empty input is an absent value.

@@ -73,6 +73,8 @@ func TestWordsBeforeTheCursor(t *testing.T) {
 		{"table ", []string{"table"}, "", false},
 		{"get a b; table sh", []string{"table"}, "sh", false},
 		{"get 'a b' c", []string{"get", "a b"}, "c", false},
+		{"scan --where 'a = 1 or b", []string{"scan", "--where"}, "a = 1 or b", false},
+		{"select a, b", []string{"select"}, "a, b", false},
 		{"get 'a b", nil, "", true},
 	} {
 		words, last, quoted := WordsBefore(tc.text)

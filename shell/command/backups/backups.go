@@ -38,7 +38,8 @@ func BackupVerbs() []cli.Verb {
 		}, {
 			Use: "backup restore <from> <table|all>", Short: "create new tables from a backup",
 			Example: "backup restore file:nightly temp --as temp2 --dry-run\nbackup restore file:nightly all --dry-run",
-			Min:     2, Max: 2, Flags: restoreFlags, Run: runRestore, Writes: true, Changes: true, Related: []string{"backup list", "job list"},
+			Min:     2, Max: 2, Flags: restoreFlags, Run: runRestore, Writes: true, Changes: true,
+			Related: []string{"backup list", "job list"},
 		}, {
 			Use: "backup verify <from>", Short: "read a whole backup and report any damage; this machine must be able to reach the location",
 			Example: "backup verify file:///srv/backups/nightly\nbackup verify s3://bucket/arion --backup 20261217-030000",

@@ -107,7 +107,7 @@ func showNodes(ctx context.Context, c *cli.Run, a *admin.Admin, status string) e
 		}
 		var data int64
 		for _, r := range n.Replicas {
-			data += r.SizeBytes
+			data += ops.StoredBytes(r)
 		}
 		leaders := ops.Leaders(n.Replicas)
 		return []any{len(n.Replicas), leaders, len(n.Replicas) - leaders, render.Size(data), render.Size(n.Free), render.Size(n.Capacity),

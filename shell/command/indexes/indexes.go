@@ -23,7 +23,8 @@ func Verbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "index create <table> <name> <path> [path ...]", Short: "index a table by up to four fields of its JSON values, and wait until that is done",
 		Details: "A query needs equal values of the leading paths, and then takes a range or the order of the next one.\n" +
-			"A record that lacks the first path is not in the index. The path $value is the whole value.",
+			"A record that lacks the first path is not in the index. The path $value is the whole value.\n" +
+			"tags[*] indexes each element of an array, and nocase(email) a text without its case.",
 		Example: "index create orders by_status status placed_at\nindex create orders by_city address.city --prefix profile --no_wait",
 		Min:     3, Max: cli.Unlimited, Changes: true, Writes: true, Flags: createFlags, Run: runCreate,
 		Related: []string{"query", "index list", "job wait"},
@@ -79,6 +80,9 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 	if _, err := setting.ParseRecordIndex(x); err != nil {
 		return &cli.UsageError{Text: err.Error(), Try: "usage: " + cli.Usage(c.Verb)}
 	}
+	if err := doubtDirections(c, x.Paths); err != nil {
+		return err
+	}
 	title := titleOf(table, x.Name)
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		t, all, err := describe(ctx, c, a, table)
@@ -104,6 +108,22 @@ func runCreate(ctx context.Context, c *cli.Run) error {
 		}
 		return c.Done(render.Summary{Text: title + " is ready"})
 	})
+}
+
+// doubtDirections catches the asc and desc of SQL. They are valid names of fields, so a script only gets a warning.
+func doubtDirections(c *cli.Run, paths []string) error {
+	for _, path := range paths[1:] {
+		if !strings.EqualFold(path, "asc") && !strings.EqualFold(path, "desc") {
+			continue
+		}
+		doubt := path + " names a field here, since every index serves both directions; " +
+			"leave it out, or write $value." + path + " for such a field"
+		if c.Session.Interactive {
+			return cli.Usagef(doubt)
+		}
+		c.PrintWarnings([]string{doubt})
+	}
+	return nil
 }
 
 // runList shows the definitions even if no shard tells how far they are built.

@@ -188,6 +188,9 @@ func runSortKeyCount(ctx context.Context, c *cli.Run) error {
 		if err != nil {
 			return err
 		}
+		if n == 0 {
+			c.HintAtTable(ctx, "count_data")
+		}
 		return c.Answered(cli.SummaryWith(strconv.FormatInt(n, 10), "count", n))
 	})
 }

@@ -3,8 +3,9 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"strings"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -18,15 +19,16 @@ import (
 
 // QueryVerbs find records by the fields of their values.
 func QueryVerbs() []cli.Verb {
-	return []cli.Verb{{
+	return append([]cli.Verb{{
 		Use:     "query [table]",
-		Short:   "find records by the fields of their JSON values, in the order of an index",
+		Short:   "find records by the fields of their JSON values, and order, group or add them up",
 		Details: cli.FilterHelp,
 		Example: "query orders --index by_status --where 'status = \"open\" and total > 100' --reverse --limit 20\n" +
 			"query orders --hash_key customer:17 --where 'status = ?' --arg paid --fields total,placed_at\n" +
-			"query orders --scan --where 'total > 100' --count",
-		Max: 1, Flags: queryFlags, Run: runQuery, Related: []string{"index create", "index list", "scan", "update"},
-	}}
+			"query orders --scan --where 'total > 100' --group_by status --aggregate 'count(*), sum(total)'",
+		Max: 1, Flags: queryFlags, Run: onRequest(readRequest, showRequest),
+		Related: []string{"select", "explain query", "index create", "scan", "update"},
+	}, deleteVerb()}, selectVerbs()...)
 }
 
 func queryFlags(f *pflag.FlagSet) {
@@ -38,6 +40,9 @@ func queryFlags(f *pflag.FlagSet) {
 	walk.BoundFlags(f)
 	f.Bool("reverse", false, "highest first")
 	f.StringArray("fields", nil, "show only these paths of each value, separated by commas")
+	f.StringArray("order_by", nil, "paths to order by, as in 'opened desc, id'")
+	f.StringArray("group_by", nil, "show a row for each combination of the values of these paths")
+	f.StringArray("aggregate", nil, "count(*), or count, sum, min, max or avg of a path, separated by commas")
 	f.Int("limit", 0, "stop after so many records; 0 = all")
 	f.BoolP("no_value", "i", false, "show keys only")
 	f.String("cursor", "", "continue from a cursor that the same query has printed; file:PATH reads it from a file")
@@ -45,21 +50,63 @@ func queryFlags(f *pflag.FlagSet) {
 	f.Bool("count", false, "only count the records, up to --limit")
 }
 
-func runQuery(ctx context.Context, c *cli.Run) error {
-	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
-	q, err := readQuery(c)
-	if err != nil {
-		return err
+// request is a query in either spelling.
+type request struct {
+	client.Query
+	table   string
+	columns []column // none for whole records
+}
+
+func (r *request) grouped() bool { return len(r.GroupBy)+len(r.Aggregates) > 0 }
+
+type answerFunc func(context.Context, *cli.Run, *client.Table, *request) error
+
+// onRequest makes the run function of a verb from a spelling and what is done with the query.
+func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(context.Context, *cli.Run) error {
+	return func(ctx context.Context, c *cli.Run) error {
+		r, err := read(c)
+		if err != nil {
+			return err
+		}
+		defer c.Session.UseTable(r.table)()
+		t, err := c.Session.CurrentTable(ctx)
+		if err != nil {
+			return err
+		}
+		err = answer(ctx, c, t, r)
+		if errors.Is(err, client.ErrTooLarge) { // the usual advice is about values
+			return &cli.Refusal{
+				Code: "TOO_LARGE", What: c.Verb + ": the result is too large", Cause: err.Error(), Exit: cli.ExitFailed,
+				Try: "narrow the filter; for an order, give a limit or create an index",
+			}
+		}
+		return c.BlameModel(ctx, cli.ModelRecords, err)
 	}
-	t, err := c.Session.CurrentTable(ctx)
+}
+
+func showRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
 	switch {
-	case err != nil:
+	case r.grouped():
+		return showGroups(ctx, c, t, r)
 	case c.FlagOn("count"):
-		err = countQuery(ctx, c, t, q)
-	default:
-		err = showQuery(ctx, c, t, q)
+		return countQuery(ctx, c, t, r.Query)
 	}
-	return c.BlameModel(ctx, cli.ModelRecords, err)
+	return showQuery(ctx, c, t, r)
+}
+
+func readRequest(c *cli.Run) (*request, error) {
+	q, err := readQuery(c)
+	r := &request{Query: q, table: c.Optional(0, c.Session.Table)}
+	if c.FlagOn("count") && r.grouped() && !slices.Contains(r.Aggregates, "count(*)") {
+		r.Aggregates = append(r.Aggregates, "count(*)")
+	}
+	if len(r.Fields) > 0 && (r.grouped() || r.NoValue || c.FlagOn("count")) {
+		c.PrintWarnings([]string{"--fields has no effect, since no values are shown"})
+	}
+	for _, source := range slices.Concat(r.GroupBy, r.Aggregates) {
+		r.columns = append(r.columns, column{name: source, source: source})
+	}
+	return r, err
 }
 
 func readQuery(c *cli.Run) (client.Query, error) {
@@ -78,19 +125,21 @@ func readQuery(c *cli.Run) (client.Query, error) {
 	return client.Query{
 		HashKey: hashKey, SortKeyPrefix: prefix, SortKeyFrom: bounds.Start, SortKeyBelow: bounds.Stop, Where: where.String(),
 		Index: c.FlagText("index"), Scan: c.FlagOn("scan"), Reverse: c.FlagOn("reverse"),
+		OrderBy: listOf(c, "order_by"), GroupBy: listOf(c, "group_by"), Aggregates: listOf(c, "aggregate"),
 		Fields: fields, NoValue: c.FlagOn("no_value"), Limit: c.FlagInt("limit"), Cursor: cursor,
 	}, nil
 }
 
-// readFields splits each --fields at its commas, unless it is one path with a comma in a quoted name.
-func readFields(c *cli.Run) (paths []string, _ error) {
-	for _, list := range c.Flags.Lookup("fields").Value.(pflag.SliceValue).GetSlice() {
-		if _, err := expr.ParsePaths(list); err == nil {
-			paths = append(paths, list)
-		} else {
-			paths = append(paths, strings.Split(list, ",")...)
-		}
+// listOf joins the lists of a flag that may be repeated. An empty list becomes an empty item, which no parser accepts.
+func listOf(c *cli.Run, flag string) (items []string) {
+	for _, list := range c.FlagList(flag) {
+		items = append(items, expr.SplitList(list)...)
 	}
+	return items
+}
+
+func readFields(c *cli.Run) ([]string, error) {
+	paths := listOf(c, "fields")
 	for _, path := range paths {
 		if _, err := expr.ParsePaths(path); err != nil {
 			return nil, &cli.UsageError{Text: "--fields " + cli.Quoted(path) + ": " + err.Error()}
@@ -115,13 +164,14 @@ const queryPage = 1000
 
 // showQuery prints pages until the end, --limit or a full screen. A cursor exists only between pages, so none is longer
 // than what is to be shown.
-func showQuery(ctx context.Context, c *cli.Run, t *client.Table, q client.Query) error {
-	show, err := scanRows(ctx, c, q.NoValue)
+func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
+	q := r.Query
+	show, err := r.openRows(ctx, c)
 	if err != nil {
 		return err
 	}
 	limit, size := q.Limit, queryPage
-	if pager := c.Session.Printer.Pager; pager != nil {
+	if pager := c.Session.Printer.Pager; pager != nil && c.Session.Printer.View.Sort == "" {
 		size = min(size, pager.Lines()-1)
 	}
 	q.Patience = c.Session.Timeout / 10 // so that a filter which few records pass yields short pages, and does not time out
@@ -152,15 +202,25 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, q client.Query)
 
 // endQuery says how the records were found, and how to go on behind the last page.
 func endQuery(c *cli.Run, last *client.QueryPage, shown int, examined int64) error {
-	how := "without an index"
-	if last.Index != "" {
-		how = "by the index " + last.Index
-	}
-	s := cli.SummaryWith(fmt.Sprintf("%s %s, %d examined", plural.Count(shown, "record"), how, examined), "completed", last.Cursor == "")
-	s.Fields = append(s.Fields, render.Field{Name: "by_index", Value: cli.OrNil(last.Index)}, render.Field{Name: "examined", Value: examined})
+	s := foundBy(plural.Count(shown, "record"), last.Index, examined)
+	s.Fields = slices.Insert(s.Fields, 0, render.Field{Name: "completed", Value: last.Cursor == ""})
 	if last.Cursor != "" {
 		s.Fields = append(s.Fields, render.Field{Name: "cursor", Value: last.Cursor})
 		offerPosition(c, last.Cursor, last.Cursor)
 	}
 	return c.Done(s)
+}
+
+func foundBy(what, index string, examined int64) render.Summary {
+	return render.Summary{
+		Text:   fmt.Sprintf("%s %s, %d examined", what, byIndex(index), examined),
+		Fields: []render.Field{{Name: "by_index", Value: cli.OrNil(index)}, {Name: "examined", Value: examined}},
+	}
+}
+
+func byIndex(index string) string {
+	if index == "" {
+		return "without an index"
+	}
+	return "by the index " + index
 }

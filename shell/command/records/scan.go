@@ -125,6 +125,9 @@ func countScan(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk
 	if err != nil {
 		return err
 	}
+	if n == 0 {
+		c.HintAtTable(ctx, "count_data")
+	}
 	p := c.Properties()
 	p.Add("count", n)
 	return p.Done()

@@ -141,6 +141,9 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 		}
 		return &cli.StoppedScan{Err: err, Cursor: selected.MarkCursor(cursor), Verb: c.Verb, NoFiles: c.Session.Allow != nil}
 	}
+	if shown == 0 {
+		c.HintAtTable(ctx, "scan")
+	}
 	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
 	if !complete {
 		cursor := string(selected.MarkCursor(s.Cursor()))

@@ -10,25 +10,28 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/render"
 )
 
-const updateHelp = `changes (they take effect in their order, all or none; other fields and the expiry stay):
-  --set 'status = "paid", address.city = ?, payments += 1, stock -= 2'
-  --remove 'reminder, items[0]'
-  --append '"gift" to tags'
+const updateHelp = `update <hash_key> <sort_key> changes one record, and update [table] --where each record that matches.
+changes (they take effect in their order, all or none; other fields and the expiry stay):
+  --set 'status = "paid", address.city = ?, payments += 1, stock -= 2, seen = if_not_exists(seen, 0)'
+  --remove 'reminder, items[0], "old" from tags'
+  --append '"gift" to tags', or --add to append it only if it is not there
 `
 
 // UpdateVerbs change fields of a value.
 func UpdateVerbs() []cli.Verb {
 	return []cli.Verb{{
-		Use:     "update <hash_key> <sort_key>",
-		Short:   "set, increment, remove or append to fields of a JSON value, atomically",
+		Use:     "update [hash_key sort_key]",
+		Short:   "change fields of one JSON value atomically, or of each record that passes a filter",
 		Details: updateHelp + cli.FilterHelp,
 		Example: "update customer:17 order/1042 --set 'status = \"paid\"' --if 'status = \"open\"'\n" +
-			"update customer:17 profile --set 'visits += 1' --append '? to tags' --arg new --create --show",
-		Min: 2, Max: 2, Flags: updateFlags, Writes: true, Run: runUpdate, Related: []string{"query", "transaction"},
+			"update customer:17 profile --set 'visits += 1' --append '? to tags' --arg new --create --show\n" +
+			`update --where 'assignee = "bob"' --set 'assignee = "eve"' --dry-run`,
+		Max: 2, Flags: updateFlags, Writes: true, Run: runUpdate, Related: []string{"query", "transaction"},
 		ShowsRows: func(c *cli.Run) bool { return c.FlagOn("show") },
 	}}
 }
@@ -37,48 +40,67 @@ func updateFlags(f *pflag.FlagSet) {
 	f.String("set", "", "fields to replace with =, or to add to with += and -=")
 	f.String("remove", "", "fields to remove")
 	f.String("append", "", "elements to add to arrays, each as VALUE to PATH")
+	f.String("add", "", "like --append, unless the array has the element already")
 	f.String("if", "", "only if the record passes this filter")
-	cli.ParameterFlags(f)
+	cli.WhereFlags(f)
+	changeWhereFlags(f)
+	cli.DryRunFlag(f)
+	f.Bool("yes", false, "accepted as on delete; an update needs no confirmation")
 	f.Bool("create", false, "let a record that does not exist start as {}")
 	f.Bool("show", false, "show the new value")
 }
 
 // readUpdate takes the flags in the order in which they were typed, which is that of the actions and of the parameters.
-func readUpdate(c *cli.Run) (u client.Update, _ error) {
+// It returns the filters by the names of their flags.
+func readUpdate(c *cli.Run) (actions *expr.Update, filters map[string]string, _ error) {
 	p, err := c.Parameters()
-	if err := cmp.Or(err, c.RefuseEmpty("remove", "append")); err != nil {
-		return u, err
+	if err := cmp.Or(err, c.RefuseEmpty("remove", "append", "add")); err != nil {
+		return nil, nil, err
 	}
-	var actions []string
-	c.Flags.Visit(func(f *pflag.Flag) {
-		text := c.FlagText(f.Name)
-		switch f.Name {
-		case "if":
-			condition, mistake := p.Filter("--if", text)
-			u.If, err = condition.String(), cmp.Or(err, mistake)
-		case "remove", "append":
-			text = f.Name + " " + text
-			fallthrough
-		case "set":
-			if clause, mistake := p.Update("--"+f.Name, text); mistake != nil {
-				err = cmp.Or(err, mistake)
-			} else {
-				actions = append(actions, clause.String())
+	var given, clauses []string
+	c.Flags.Visit(func(f *pflag.Flag) { given = append(given, f.Name) })
+	filters = map[string]string{}
+	for _, name := range given {
+		switch name {
+		case "if", "where":
+			filter, err := p.Filter("--"+name, c.FlagText(name))
+			if err != nil {
+				return nil, nil, err
 			}
+			filters[name] = filter.String()
+		case "set", "remove", "append", "add":
+			clause, err := p.Update("--"+name, strings.TrimPrefix(name+" ", "set ")+c.FlagText(name))
+			if err != nil {
+				return nil, nil, err
+			}
+			clauses = append(clauses, clause.String())
 		}
-	})
-	if err == nil && len(actions) == 0 {
-		err = cli.Usagef("there is nothing to change; give --set, --remove or --append")
 	}
-	u.Set, u.Create, u.Return = strings.Join(actions, ", "), c.FlagOn("create"), c.FlagOn("show")
-	return u, cmp.Or(err, p.Done())
+	if len(clauses) == 0 {
+		return nil, nil, cli.Usagef("there is nothing to change; give --set, --remove, --append or --add")
+	}
+	actions, err = p.Update("the update", strings.Join(clauses, ", "))
+	if err != nil {
+		return nil, nil, err
+	}
+	p.WarnOfShifts(actions)
+	return actions, filters, p.Done()
 }
 
 func runUpdate(ctx context.Context, c *cli.Run) error {
-	u, err := readUpdate(c)
-	if err != nil {
+	actions, filters, err := readUpdate(c)
+	switch {
+	case err != nil:
+		return err
+	case c.Flags.Changed("where"):
+		return updateWhere(ctx, c, filters["where"], actions)
+	case len(c.Args) < 2:
+		return cli.Usagef("no record is named; give a hash key and a sort key, or --where")
+	}
+	if err := c.RefuseFlags("needs --where", "dry_run", "index", "hash_key", "prefix", "limit", "rate"); err != nil {
 		return err
 	}
+	u := client.Update{Set: actions.String(), If: filters["if"], Create: c.FlagOn("create"), Return: c.FlagOn("show")}
 	if u.Return { // a usage error promises that nothing was sent
 		if err := c.Session.Printer.CheckView(render.Columns("hash_key", "sort_key", "value")); err != nil {
 			return err

@@ -96,5 +96,6 @@ func updateMutation(p *cli.Parameters, place string, sortKey []byte, arg string)
 	if err != nil {
 		return client.Mutation{}, err
 	}
+	p.WarnOfShifts(changes)
 	return client.UpdateMutation(sortKey, changes.String()), nil
 }

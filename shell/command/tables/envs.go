@@ -33,7 +33,9 @@ func EnvVerbs() []cli.Verb {
 		}, {
 			Use: "envs del <env> [env ...]", Short: "delete settings of the table, which restores their defaults",
 			Example: "envs del default_ttl --dry-run\ndel_app_envs default_ttl business.info --dry-run",
-			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited, Details: tableFirst, Run: runDelEnvs, Changes: true,
+			Aliases: []string{"del_app_envs", "table_env delete", "table_env del"}, Min: 1, Max: cli.Unlimited,
+			Details: "The name of a table may stand before the settings, unless another table is in use.",
+			Run:     runDelEnvs, Changes: true,
 		}, {
 			Use: "envs clear [table]", Short: "delete all settings of the table, or those with a prefix",
 			Example: "envs clear -p replica --dry-run\nclear_app_envs -a --dry-run",
@@ -145,7 +147,7 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 		return "", nil, cli.Usagef(fmt.Sprintf("%q is a table, but %q is in use; say which to change: --table %s or --table %s",
 			first, table, cli.AsWord(first), cli.AsWord(table)))
 	default:
-		c.PrintWarnings([]string{fmt.Sprintf("%q is taken for a setting of table %q, which has no such setting", first, table)})
+		c.PrintWarnings([]string{fmt.Sprintf("%q is taken for a setting of table %q, which lacks it", first, table)})
 	}
 	return table, keys, nil
 }

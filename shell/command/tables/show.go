@@ -52,8 +52,8 @@ func showTable(ctx context.Context, c *cli.Run, a *admin.Admin, name string) err
 // unknown is a fact that could not be found out. Programs get null.
 func unknown(err error) cli.Listing { return cli.Listing{Lines: []string{"unknown: " + err.Error()}} }
 
-// shardsOf returns the number of shards and the size of one replica of each. Like the other facts, they are unknown if the
-// servers do not tell, or the user may not ask.
+// shardsOf returns the number of shards and the size of one replica of each. Like the other facts, they are unknown
+// if the servers do not tell, or the user may not ask.
 func shardsOf(ctx context.Context, a *admin.Admin, t admin.Table) (count, size any) {
 	ctx, cancel := context.WithTimeout(ctx, factTimeout)
 	defer cancel()

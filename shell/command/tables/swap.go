@@ -84,7 +84,7 @@ func buildsOf(ctx context.Context, c *cli.Run, table string) (builds []admin.Job
 		all, err := a.Indexes(ctx, table)
 		for _, x := range all {
 			job, _ := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object)
-			if job != nil {
+			if job != nil && job.State == "building" {
 				builds = append(builds, *job)
 			}
 		}

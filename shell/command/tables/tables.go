@@ -222,6 +222,12 @@ func createFlags(f *pflag.FlagSet) {
 // runCreate creates a table. An existing one that has what the flags ask for is a success unless --fail_if_exist
 // is given, so that a setup script can run again.
 func runCreate(ctx context.Context, c *cli.Run) error {
+	if strings.EqualFold(c.Called+" "+c.Text(0), "create table") {
+		if c.Session.Interactive {
+			return cli.Usagef("the name is missing; create table <name>")
+		}
+		c.PrintWarnings([]string{`the new table is called "table"; create table <name> gives it another name`})
+	}
 	envs, err := parseEnvs(c)
 	if err != nil {
 		return err

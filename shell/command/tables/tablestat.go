@@ -67,10 +67,17 @@ func runTableStat(ctx context.Context, c *cli.Run) error {
 
 func tableStats(c *cli.Run, before, now *ops.Cluster) error {
 	rates, sizes := ops.EntryRates(before, now), ops.Sizes(now.Nodes)
-	c.ColumnsWithFormer([]string{"partitions"}, "table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag")
+	columns := []string{"table", "shards", "led", "writes", "hottest", "bytes", "all_replicas_bytes", "lag"}
+	if c.MayAddColumns() {
+		columns = append(columns, "feed_bytes", "index_bytes")
+	}
+	c.ColumnsWithFormer([]string{"partitions"}, columns...)
 	for _, t := range now.Tables {
 		sum, hottest := sizes[t.ID].Total(), hottestOf(rates[t.ID])
-		c.Row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest, render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag, t.Partitions)
+		parts := sizes[t.ID].Parts()
+		c.Row(t.Name, len(sizes[t.ID]), sum.Led, render.Rate(rates[t.ID].Sum()), hottest,
+			render.Size(sum.Bytes), render.Size(sum.AllBytes), sum.Lag,
+			render.Size(parts.Feed), render.Size(parts.AllIndexes()), t.Partitions)
 	}
 	return c.Done(render.Summary{Text: "writes are log entries per second; an entry holds the writes that came together"})
 }

@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/shell/parse"
+)
+
+// Tables declare no fields, so completion takes their names from a few records.
+
+const (
+	sampledRecords = 20
+	sampledDepth   = 4
+	// sampleWait is how long completion waits for them.
+	sampleWait = 500 * time.Millisecond
+)
+
+// fieldFlags take expressions or lists of paths.
+var fieldFlags = []string{
+	"--where", "--if", "--set", "--remove", "--append", "--add", "--fields", "--order_by", "--group_by", "--aggregate",
+}
+
+var (
+	pathAtEnd   = regexp.MustCompile(`[\w$.\[\]*]*$`)
+	tableAtEnd  = regexp.MustCompile(`(?i)\sfrom\s+(\S*)$`)
+	fromClause  = regexp.MustCompile(`(?i)\sfrom\s+(\S+)`)
+	plainMember = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+)
+
+// TakesFields reports whether the word after these may name fields, so that it is completed also within quotes.
+func TakesFields(words []string) bool {
+	return parse.BeginsStatement(words) || len(words) > 0 && slices.Contains(fieldFlags, words[len(words)-1])
+}
+
+// completeStatement completes the table or the field at the end of a select.
+func (s *Session) completeStatement(text string) []string {
+	if typed := tableAtEnd.FindStringSubmatch(text); typed != nil {
+		lead := strings.TrimSuffix(text, typed[1])
+		return Mapped(s.Known().Tables, func(table string) string { return lead + table })
+	}
+	if from := fromClause.FindStringSubmatch(text); from != nil {
+		return s.completeField(from[1], text)
+	}
+	return s.completeField(s.Table, text)
+}
+
+// completeField completes the path at the end of text, unless that is within a quoted text.
+func (s *Session) completeField(table, text string) []string {
+	if table == "" || strings.Count(text, `"`)%2 == 1 || s.Allow != nil && s.Allow("query") != nil {
+		return nil
+	}
+	lead := strings.TrimSuffix(text, pathAtEnd.FindString(text))
+	return Mapped(s.sampleFields(table), func(path string) string { return lead + path })
+}
+
+func (s *Session) sampleFields(table string) []string {
+	ctx, cancel := context.WithTimeout(context.Background(), sampleWait)
+	defer cancel()
+	conn, err := client.Open(ctx, s.Metas, s.options(s.Proof)...)
+	if err != nil {
+		return nil // completion has nobody to tell
+	}
+	defer func() { _ = conn.Close() }()
+	page, _ := conn.Table(table).Query(ctx, client.Query{Scan: true, Limit: sampledRecords})
+	paths := map[string]bool{"$hash_key": true, "$sort_key": true}
+	for i := range page.Records {
+		var document map[string]any
+		if json.Unmarshal(page.Records[i].Value, &document) == nil {
+			collectPaths(paths, "", document, sampledDepth)
+		}
+	}
+	return slices.Collect(maps.Keys(paths))
+}
+
+func collectPaths(paths map[string]bool, path string, value any, depth int) {
+	if path != "" {
+		paths[path[len("."):]] = true
+	}
+	if depth == 0 {
+		return
+	}
+	switch value := value.(type) {
+	case []any:
+		for _, element := range value {
+			collectPaths(paths, path+"[*]", element, depth-1)
+		}
+	case map[string]any:
+		for name, member := range value {
+			if plainMember.MatchString(name) {
+				collectPaths(paths, path+"."+name, member, depth-1)
+			}
+		}
+	}
+}

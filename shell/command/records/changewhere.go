@@ -1,0 +1,163 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+// This file has the commands that change every record which passes a filter. The client repeats the filter as the
+// condition of each write.
+
+func deleteVerb() cli.Verb {
+	return cli.Verb{
+		Use: "delete [table]", Short: "delete the records that pass a filter, through an index if one fits",
+		Details: cli.FilterHelp,
+		Example: `delete --where 'status = "spam"' --dry-run` + "\n" +
+			"delete temp --where 'total < 5' --rate 1000 --yes",
+		Max: 1, Changes: true, Deletes: true, Run: runDeleteWhere, Related: []string{"del", "clear_data", "update"},
+		Flags: func(f *pflag.FlagSet) {
+			cli.WhereFlags(f)
+			changeWhereFlags(f)
+		},
+	}
+}
+
+func changeWhereFlags(f *pflag.FlagSet) {
+	f.String("index", "", "index to read for --where; default: the one that fits best, or else the whole table")
+	f.String("hash_key", "", "confine --where to this hash key")
+	f.String("prefix", "", "confine --where to sort keys that begin with it")
+	f.Int("limit", 0, "stop after so many matches of --where")
+	f.Float64("rate", 0, "maximum matches of --where per second; 0 = no limit")
+}
+
+// change is an update or a delete by a filter.
+type change struct {
+	verb, done string // such as update and updated
+	run        func(*client.Table, client.Query, client.BulkOptions) (client.BulkResult, error)
+	// repeatable is false if a second run would change the same records further.
+	repeatable bool
+}
+
+func runDeleteWhere(ctx context.Context, c *cli.Run) error {
+	where, err := c.Where()
+	if err := cmp.Or(c.Need("where"), err); err != nil {
+		return err
+	}
+	run := func(t *client.Table, q client.Query, o client.BulkOptions) (client.BulkResult, error) {
+		return t.DeleteWhere(ctx, q, o)
+	}
+	return changeWhere(ctx, c, where.String(), change{verb: "delete", done: "deleted", run: run, repeatable: true})
+}
+
+func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Update) error {
+	if len(c.Args) == 2 {
+		return cli.Usagef("--where chooses the records, so it takes no keys; --if is the condition for one record")
+	}
+	if err := c.RefuseFlags("is for one record, and cannot be combined with --where", "if", "create", "show"); err != nil {
+		return err
+	}
+	run := func(t *client.Table, q client.Query, o client.BulkOptions) (client.BulkResult, error) {
+		return t.UpdateWhere(ctx, q, client.Update{Set: actions.String()}, o)
+	}
+	return changeWhere(ctx, c, where, change{verb: "update", done: "updated", run: run, repeatable: actions.Idempotent()})
+}
+
+// readChangeQuery refuses empty limits, which would widen the change.
+func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
+	hashKey, hashErr := c.FlagBytes("hash_key")
+	prefix, prefixErr := c.FlagBytes("prefix")
+	q := client.Query{
+		Where: where, Scan: true, Index: c.FlagText("index"), HashKey: hashKey, SortKeyPrefix: prefix,
+		Limit: c.FlagInt("limit"),
+	}
+	if q.Limit == 0 && c.Flags.Changed("limit") {
+		return q, cli.Usagef("--limit is 0; to change all matches, leave it out")
+	}
+	if len(c.Args) > 0 && c.Flags.Changed("table") && c.Text(0) != c.TableInUse() {
+		return q, cli.Usagef("--table and the argument name different tables; leave out one of them")
+	}
+	return q, cmp.Or(hashErr, prefixErr, c.RefuseEmpty("index", "hash_key", "prefix"))
+}
+
+func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error {
+	q, err := readChangeQuery(c, where)
+	if err != nil {
+		return err
+	}
+	defer c.Session.UseTable(c.Optional(0, c.Session.Table))()
+	t, err := c.Session.CurrentTable(ctx)
+	if err != nil {
+		return err
+	}
+	if allowed, err := ch.approve(c, t, q); !allowed {
+		return c.BlameModel(ctx, cli.ModelRecords, err)
+	}
+	bar, pace := c.Progress("records"), c.Pace()
+	var before client.BulkResult
+	result, err := ch.run(t, q, client.BulkOptions{Progress: func(now client.BulkResult) error {
+		bar.Add(now.Matched-before.Matched, now.Failed-before.Failed)
+		pace.Wait(int(now.Matched - before.Matched))
+		before = now
+		return cli.Sleep(ctx, pace.Wait(0)) // the batch is done already, so it pays for itself
+	}})
+	bar.End()
+	if err != nil && result.Matched == 0 {
+		return c.BlameModel(ctx, cli.ModelRecords, err)
+	}
+	return ch.report(c, result, err)
+}
+
+// approve ends a dry run, and has a delete confirmed. Counting the matches for a question also pins the table.
+func (ch change) approve(c *cli.Run, t *client.Table, q client.Query) (bool, error) {
+	dry := c.FlagOn("dry_run")
+	if !dry && !c.Deletes {
+		return true, nil
+	}
+	plan := cli.Plan{
+		Act:    fmt.Sprintf("%s the records of table %s where %s", ch.verb, cli.Quoted(t.Name()), q.Where),
+		Object: t.Name(), Lost: true,
+	}
+	if dry || c.Session.Interactive && c.Session.Enabled && !c.FlagOn("yes") {
+		result, err := ch.run(t, q, client.BulkOptions{DryRun: true})
+		if err != nil {
+			return false, err
+		}
+		plan.Radius = plural.Count(result.Matched, "record") + ", found " + byIndex(result.Index)
+		plan.Fields = []render.Field{{Name: "matched", Value: result.Matched}}
+	}
+	return c.Proceed(plan)
+}
+
+// report prints the counts as a row, so that programs get them also after an error.
+func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
+	text := fmt.Sprintf("%s %s, %d skipped as no longer matching", plural.Count(r.Changed, "record"), ch.done, r.Skipped)
+	if err != nil {
+		text += fmt.Sprintf(", %d failed, %d unknown", r.Failed, r.Unknown)
+	}
+	columns := render.Columns("matched", "changed", "skipped", "failed", "unknown", "by_index")
+	c.Open(columns, func(*render.Printer, []any) string { return text + "; found " + byIndex(r.Index) })
+	c.Row(r.Matched, r.Changed, r.Skipped, r.Failed, r.Unknown, cli.OrNil(r.Index))
+	if err == nil {
+		return c.Done(render.Summary{})
+	}
+	partly := &cli.Refusal{
+		Code: "INCOMPLETE", What: c.Verb + ": not all matches were " + ch.done, Cause: err.Error(), Exit: cli.ExitFailed,
+		Try: "mend the cause, and repeat the command",
+	}
+	if !ch.repeatable && r.Changed+r.Unknown > 0 {
+		partly.Try = "repeating it would change records twice, unless the filter excludes those that are done"
+	}
+	if r.Unknown > 0 || cli.ExitHalfDone(err) == cli.ExitInterrupted {
+		partly.Exit = cli.ExitHalfDone(err)
+	}
+	return partly
+}

@@ -1,0 +1,156 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/internal/plural"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/render"
+)
+
+const selectHelp = selectForm + `
+  FIELDS are *, or paths and count(*), count, sum, min, max and avg of a path, each perhaps with "as NAME".
+  It is query with --scan: it uses an index if one fits, and otherwise reads the whole table.
+  There are no joins, subqueries, unions, computed values, having or offset. help query shows the filters.
+  Flags follow the statement. On a command line, put the statement in single quotes.`
+
+func selectVerbs() []cli.Verb {
+	return []cli.Verb{{
+		Use: "select <statement>...", Short: "query one table in the spelling of SQL", Details: selectHelp,
+		Example: `select $sort_key, total from orders where status = "open" order by total desc limit 20` + "\n" +
+			"select status, count(*), sum(total) from orders group by status -o csv",
+		Min: 1, Max: cli.Unlimited, Flags: selectFlags, Run: onRequest(readSelect, showRequest),
+		Related: []string{"query", "explain select"},
+	}, {
+		Use: "explain select <statement>...", Short: "show which index a select would use, why, and how many shards it asks",
+		Example: `explain select * from orders where status = "open" order by total` + "\n" +
+			"explain select count(*) from orders -o json",
+		Min: 1, Max: cli.Unlimited, Flags: selectFlags, Run: onRequest(readSelect, explainRequest),
+		Related: []string{"select", "index create"},
+	}, {
+		Use: "explain query [table]", Short: "show which index a query would use, why, and how many shards it asks",
+		Example: `explain query orders --where 'status = "open"'` + "\nexplain query orders --hash_key customer:17",
+		Max:     1, Flags: queryFlags, Run: onRequest(readRequest, explainRequest),
+		Related: []string{"query", "index create"},
+	}}
+}
+
+func selectFlags(f *pflag.FlagSet) {
+	cli.ParameterFlags(f)
+	f.String("index", "", "index to read; default: the one that fits best")
+	f.Int("limit", 0, "stop after so many rows; 0 = all")
+	f.String("cursor", "", "continue from a cursor that the same statement has printed")
+}
+
+func readSelect(c *cli.Run) (*request, error) {
+	cursor, err := positionOf(c)
+	if err := cmp.Or(err, c.RefuseEmpty("index")); err != nil {
+		return nil, err
+	}
+	r := &request{table: c.TableInUse()}
+	r.Query = client.Query{Scan: true, Index: c.FlagText("index"), Limit: c.FlagInt("limit"), Cursor: cursor}
+	text := strings.Join(c.Texts(0), " ")
+	if err := r.readStatement(c, text); err != nil {
+		return nil, blameSQL(text, err)
+	}
+	// The servers move the chosen elements of an array together, so only plain members are left to them.
+	if !r.grouped() && !strings.ContainsAny(strings.Join(r.sources(), ""), "[(") {
+		r.Fields = r.sources()
+	}
+	return r, nil
+}
+
+// column is a column of a result, whose source is a path or an aggregate.
+type column struct{ name, source string }
+
+func (r *request) sources() []string {
+	return cli.Mapped(r.columns, func(col column) string { return col.source })
+}
+
+func (r *request) openColumns(c *cli.Run) render.Result {
+	var columns []render.Column
+	for _, col := range r.columns {
+		columns = append(columns, render.Column{Name: col.name})
+	}
+	return c.Open(columns, nil)
+}
+
+// openRows starts the result, and returns the function that prints a record.
+func (r *request) openRows(ctx context.Context, c *cli.Run) (func(client.Row) error, error) {
+	if len(r.columns) == 0 {
+		return scanRows(ctx, c, r.NoValue)
+	}
+	paths, err := expr.ParsePaths(r.sources()...)
+	if err != nil {
+		return nil, cli.Usagef(err.Error())
+	}
+	out := r.openColumns(c)
+	return func(row client.Row) error {
+		record := expr.Row{HashKey: row.HashKey, SortKey: row.SortKey, Value: row.Value}
+		whole := map[string]render.Bytes{"$hash_key": row.HashKey, "$sort_key": row.SortKey, "$value": row.Value}
+		cells := make([]any, len(r.columns))
+		for i, col := range r.columns {
+			if b, ok := whole[col.source]; ok { // which need not be text
+				cells[i] = b
+			} else {
+				cells[i] = render.JSONCell(expr.Extract(paths, i, record))
+			}
+		}
+		return out.Row(cells...)
+	}, nil
+}
+
+// showGroups prints a row for each group, and warns of the values that an aggregate could not use.
+func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
+	result, err := t.Aggregate(ctx, r.Query)
+	if err != nil {
+		return err
+	}
+	r.openColumns(c)
+	sources := slices.Concat(r.GroupBy, r.Aggregates)
+	skipped := map[string]int64{}
+	for _, group := range result.Rows {
+		values := slices.Concat(group.Keys, group.Values)
+		var cells []any
+		for _, col := range r.columns {
+			cells = append(cells, render.JSONCell(values[slices.Index(sources, col.source)]))
+		}
+		c.Row(cells...)
+		for i, n := range group.Skipped {
+			skipped[r.Aggregates[i]] += n
+		}
+	}
+	var warnings []string
+	for _, aggregate := range r.Aggregates {
+		if n := skipped[aggregate]; n > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s has skipped %s of another type; import --types stores cells as numbers",
+				aggregate, plural.Count(n, "value")))
+		}
+	}
+	s := foundBy(plural.Count(len(result.Rows), "group"), result.Index, result.Examined)
+	s.Fields = append(s.Fields, render.Field{Name: "skipped", Value: skipped})
+	return c.DoneWithWarnings(s, warnings)
+}
+
+func explainRequest(ctx context.Context, c *cli.Run, t *client.Table, r *request) error {
+	return c.Brief(ctx, func(ctx context.Context) error {
+		plan, err := t.Explain(ctx, r.Query)
+		if err != nil {
+			return err
+		}
+		p := c.Properties()
+		p.Add("by_index", cli.OrNil(plan.Index))
+		p.Add("reason", plan.Reason)
+		p.Add("order", plan.Order)
+		p.Add("shards", plan.Shards)
+		return p.Done()
+	})
+}

@@ -1,0 +1,224 @@
+package records
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// This file translates the text of a select to a query. It only finds the clauses; package expr reads what is in them.
+
+const selectForm = "select FIELDS [from TABLE] [where FILTER] [group by FIELDS] [order by FIELDS] [limit N]"
+
+var (
+	quotedText = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'`)
+	clauses    = regexp.MustCompile(`(?is)^\s*(?P<distinct>distinct\s)?(?P<fields>.+?)(?:\sfrom\s(?P<from>.+?))?` +
+		`(?:\swhere\b(?P<where>.+?))?(?:\sgroup\s+by\s(?P<group>.+?))?(?:\sorder\s+by\s(?P<order>.+?))?` +
+		`(?:\slimit\s+(?P<limit>[-\w?]+))?[\s;]*$`)
+	aliased   = regexp.MustCompile(`(?is)^(.+?)\s+as\s+([\pL\w]+|"[^"]+")$`)
+	direction = regexp.MustCompile(`(?i)\s+(asc|desc)$`)
+	tableName = regexp.MustCompile(`^[^\s,()]*$`)
+)
+
+// masked hides the texts in quotes, and keeps all offsets.
+func masked(text string) string {
+	return quotedText.ReplaceAllStringFunc(text, func(quoted string) string { return strings.Repeat("'", len(quoted)) })
+}
+
+// lacking lists the parts of SQL that select does not have.
+var lacking = []struct{ pattern, what, try string }{
+	{`\(\s*select\b`, "subqueries", "run the inner select first, and pass its values to in"},
+	{`\b(union|intersect|except)\b`, "union, intersect or except", "combine the filters with or, and, or not"},
+	{`\bjoin\b|\bfrom\s+[^\s,]+(\s+\w+)?\s*,`, "joins", "it reads one table; keep related records under one hash key"},
+	{`\bhaving\b`, "having", "order by the aggregate, with a limit"},
+	{`\boffset\b|\blimit\s+\d+\s*,`, "offset", "--cursor continues after a limit"},
+	{`\bover\s*\(`, "window functions", "group by gives a row for each group"},
+	{`\(\s*distinct\b`, "distinct within an aggregate", "select distinct lists the values"},
+	{`\b(case|cast)\b|\|\||[\w)]\s*[-+*/]\s*[\w(]`, "computed values", "it takes fields, count, sum, min, max and avg"},
+	{`\binto\b`, "into", "add -o csv, or use export or copy_data"},
+	{`^\s*\d+\s*$`, "numbered databases", "use <table> goes to another table"},
+}
+
+// blameSQL names the feature for which a statement has failed, if there is one. These words may also be fields, so a
+// statement that parses is never searched for them.
+func blameSQL(text string, err error) error {
+	for _, feature := range lacking {
+		if regexp.MustCompile("(?i)" + feature.pattern).MatchString(masked(text)) {
+			return &cli.UsageError{Text: "Arion has no " + feature.what + " (" + err.Error() + ")", Try: feature.try}
+		}
+	}
+	return err
+}
+
+// splitClauses returns the text of each clause by its name in the pattern.
+func splitClauses(text string) (map[string]string, error) {
+	at := clauses.FindStringSubmatchIndex(masked(text))
+	if at == nil {
+		return nil, cli.Usagef("the statement is empty; " + selectForm)
+	}
+	found := map[string]string{}
+	for i, name := range clauses.SubexpNames() {
+		if at[2*i] < 0 {
+			continue
+		}
+		found[name] = strings.TrimSpace(text[at[2*i]:at[2*i+1]])
+		if found[name] == "" {
+			return nil, cli.Usagef("a clause is empty; " + selectForm)
+		}
+	}
+	return found, nil
+}
+
+// readStatement fills in what the clauses say.
+func (r *request) readStatement(c *cli.Run, text string) error {
+	clause, err := splitClauses(text)
+	if err != nil {
+		return err
+	}
+	if !tableName.MatchString(clause["from"]) {
+		return cli.Usagef("from takes the name of one table, not " + cli.Quoted(clause["from"]) + "; " + selectForm)
+	}
+	if clause["from"] != "" {
+		r.table = strings.Trim(clause["from"], "\"'`")
+		c.NamesTable(r.table)
+	}
+	if err := r.readColumns(clause["fields"]); err != nil {
+		return err
+	}
+	for _, item := range splitList(clause["group"]) {
+		r.GroupBy = append(r.GroupBy, r.resolve(item))
+	}
+	for _, item := range splitList(clause["order"]) {
+		suffix := direction.FindString(item)
+		r.OrderBy = append(r.OrderBy, r.resolve(strings.TrimSuffix(item, suffix))+suffix)
+	}
+	return cmp.Or(r.checkPaths(), r.readGroups(clause["distinct"] != ""), r.readLimit(c, clause["limit"]),
+		r.readFilter(c, clause["where"]))
+}
+
+func splitList(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return expr.SplitList(text)
+}
+
+func (r *request) readColumns(list string) error {
+	if list == "*" {
+		return nil
+	}
+	for _, item := range splitList(list) {
+		name := item
+		if parts := aliased.FindStringSubmatch(item); parts != nil {
+			item, name = parts[1], parts[2]
+		}
+		name = strings.Trim(name, `"`)
+		if slices.ContainsFunc(r.columns, func(other column) bool { return other.name == name }) {
+			return cli.Usagef("two columns are called " + cli.Quoted(name) + "; rename one with as")
+		}
+		r.columns = append(r.columns, column{name: name, source: canonical(item)})
+	}
+	return nil
+}
+
+// canonical spells a path in one way. As in SQL, a name in double quotes is a field.
+func canonical(item string) string {
+	if strings.HasPrefix(item, `"`) {
+		item = "$value[" + item + "]"
+	}
+	if paths, err := expr.ParsePaths(item); err == nil {
+		return paths.Strings()[0]
+	}
+	return item
+}
+
+// resolve replaces the name or number of a column by its source.
+func (r *request) resolve(item string) string {
+	for i, col := range r.columns {
+		if col.name == strings.Trim(item, `"`) || item == strconv.Itoa(i+1) {
+			return col.source
+		}
+	}
+	return canonical(item)
+}
+
+// readGroups finds the aggregates, also those that only decide the order.
+func (r *request) readGroups(distinct bool) error {
+	var plain []string
+	for i, source := range slices.Concat(r.sources(), r.orderSources()) {
+		switch {
+		case slices.Contains(r.Aggregates, source):
+		case query.IsAggregate(source):
+			r.Aggregates = append(r.Aggregates, source)
+		case i < len(r.columns):
+			plain = append(plain, source)
+		}
+	}
+	switch {
+	case distinct && r.grouped():
+		return cli.Usagef("distinct cannot be combined with groups or aggregates; leave it out")
+	case len(r.columns) == 0 && (distinct || r.grouped()):
+		return cli.Usagef("* cannot be grouped; name the fields")
+	case distinct:
+		r.GroupBy = plain
+	}
+	for _, source := range plain {
+		if r.grouped() && !slices.Contains(r.GroupBy, source) {
+			return cli.Usagef(source + " is neither grouped nor an aggregate; add it to group by")
+		}
+	}
+	return nil
+}
+
+func (r *request) orderSources() []string {
+	return cli.Mapped(r.OrderBy, func(item string) string { return direction.ReplaceAllString(item, "") })
+}
+
+func (r *request) checkPaths() error {
+	for _, source := range slices.Concat(r.sources(), r.GroupBy, r.orderSources()) {
+		path := source
+		if query.IsAggregate(source) {
+			_, path, _ = strings.Cut(strings.TrimSuffix(source, ")"), "(")
+			if strings.TrimSpace(path) == "*" {
+				continue
+			}
+		}
+		if _, err := expr.ParsePaths(path); err != nil {
+			return &cli.UsageError{Text: cli.Quoted(source) + ": " + err.Error(), Try: selectForm}
+		}
+	}
+	return nil
+}
+
+func (r *request) readLimit(c *cli.Run, text string) error {
+	if text == "" {
+		return nil
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		return cli.Usagef("the limit is " + cli.Quoted(text) + "; give a number from 1")
+	}
+	r.Limit = n
+	return cmp.Or(c.RefuseFlags("repeats the statement's limit; leave out one of them", "limit"), c.SetLimit(n))
+}
+
+func (r *request) readFilter(c *cli.Run, text string) error {
+	p, err := c.Parameters()
+	if err != nil {
+		return err
+	}
+	if text != "" {
+		where, err := p.Filter("where", text)
+		if err != nil {
+			return err
+		}
+		r.Where = where.String()
+	}
+	return p.Done()
+}

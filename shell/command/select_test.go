@@ -1,0 +1,136 @@
+package command
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func (s *testShell) tickets() {
+	s.ok(`set t1 '' '{"id":1,"status":"open","minutes":0.1,"tags":["printer","ink"],"by":{"name":"bob"},"limit":3}'`)
+	s.ok(`set t2 '' '{"id":2,"status":"open","minutes":0.2,"tags":["printer"],"first name":"a from b -x;"}'`)
+	s.ok(`set t3 '' '{"id":3,"status":"done","minutes":7,"tags":[]}'`)
+	s.ok(`index create temp by_tag 'tags[*]' id`)
+}
+
+// csv gives the header and the rows of a result, with blanks between them.
+func (s *testShell) csv(line string) string {
+	s.t.Helper()
+	return strings.ReplaceAll(s.ok(line+" -o csv"), "\n", " ")
+}
+
+func TestSelectSpellsAQuery(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.tickets()
+		for _, tc := range [][2]string{
+			{`select id, status from temp where tags[*] = "printer" order by id desc limit 20`, "id,status 2,open 1,open"},
+			{`select status, count(*), sum(minutes) as m from temp group by status`, "status,count(*),m done,1,7 open,2,0.3"},
+			{`SELECT COUNT(*) AS n, status FROM temp GROUP BY 2 ORDER BY n DESC LIMIT 1`, "n,status 2,open"},
+			{`select status group by status order by max(minutes)`, "status open done"},
+			{`select distinct status from temp`, "status done open"},
+			{`select $hash_key, tags[1], by.name where limit = 3`, "$hash_key,tags[1],by.name t1,ink,bob"},
+			{`select $hash_key where id = 3`, "$hash_key t3"},
+			{`select "first name" where $value["first name"]='a from b -x;'`, "first name a from b -x;"},
+			{`select id where status in ("done","x") and id > -1`, "id 3"},
+			{`select id where status like "d%" and by is null`, "id 3"},
+			{`select 'id from temp where status = ?' --arg done`, "id 3"},
+			{`select * from other`, "hash_key,sort_key,value"},
+			{`query --scan --order_by 'minutes desc' --limit 1 --columns value.id`, "value.id 3"},
+			{`query --scan --group_by status --count`, "status,count(*) done,1 open,2"},
+			{`query --scan --aggregate 'min(id), max(id)'`, "min(id),max(id) 1,3"},
+			{`explain select id where tags[*] = "ink" --columns by_index`, "by_index by_tag"},
+			{`explain query --hash_key t1 --columns shards`, "shards 1"},
+		} {
+			assert.Equal(t, tc[1], s.csv(tc[0]), tc[0])
+		}
+		const top = "select id order by minutes desc limit 2"
+		require.Equal(t, "id 1", s.csv(top+" --cursor "+s.object(top)["cursor"].(string)))
+		require.Contains(t, s.ok("select sum(status)"), "skipped 3 values")
+	})
+}
+
+func TestHabitsFromSQLGetAdvice(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.rejects(map[string]string{
+			"select * from a join b on a.x = b.x":           "no joins",
+			"select * from a, b":                            "no joins",
+			"select * from a where x in (select x from b)":  "no subqueries",
+			"select x from a group by x having count(*) >1": "no having",
+			"select x from a limit 5 offset 5":              "no offset",
+			"select x * 2 from a":                           "no computed",
+			"select count(distinct x) from a":               "no distinct within",
+			"select x, count(*) from a":                     "add it to group by",
+			"select x from a limit 0":                       "from 1",
+			"select x from a where ":                        "empty",
+			"select 1":                                      "use <table>",
+			"find x":                                        "select",
+			"create index i on t (a)":                       "index create",
+			"update t set a = 1":                            "--set",
+			"delete from t":                                 "--where",
+			"delete k s":                                    "del deletes",
+		})
+		s.Printer.Quiet = false
+		require.Contains(t, s.ok("create table movies"), `"movies" is ready`)
+		require.Contains(t, s.ok("create table"), "warning")
+		require.Contains(t, s.ok("count movies"), "count_data --table movies")
+		require.Contains(t, s.ok("scan movies"), "scan --table movies")
+		require.NotContains(t, s.ok("scan nobody"), "--table")
+		require.Contains(t, s.ok("index create movies i Director desc"), "both directions")
+		s.ok(`set k s '{"l":[1,2,3,4,5,6,7]}'`)
+		require.Contains(t, s.ok("update k s --remove 'l[1], l[2]'"), "highest position first")
+		require.Contains(t, s.ok("transaction update k s 'remove l[1], l[2]'"), "highest position first")
+		require.NotContains(t, s.ok("update k s --remove 'l[2], l[1]'"), "warning")
+	})
+}
+
+func TestUpdateAndDeleteByFilter(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.tickets()
+		const open = ` --where 'status = "open"'`
+		before := s.records("temp")
+		require.EqualValues(t, 2, s.object("update --set 'id = 0' --dry-run" + open)["matched"])
+		require.Contains(t, s.ok("delete --dry-run"+open), "2 records")
+		s.ends(ExitRefused, "delete"+open)
+		s.rejects(map[string]string{
+			"update --set 'id = 0'":                  "--where",
+			"update t1 '' --set 'id = 0'" + open:     "--if",
+			"update t1 '' --set 'id = 0' --dry-run":  "needs --where",
+			"update --set 'id = 0' --create" + open:  "one record",
+			"update --set 'id = 0' --limit 0" + open: "--limit",
+			"delete --yes":                           "--where",
+			"delete --yes --hash_key ''" + open:      "empty",
+			"delete temp --table other --yes" + open: "different tables",
+		})
+		require.Equal(t, before, s.records("temp"))
+
+		updated := s.ok(`update temp --set 'id = id + 10' --add '? to tags' --where 'tags[*] = ?' --arg ink --arg printer`)
+		require.Regexp(t, "2 records updated, 0 skipped.* by_tag", updated)
+		require.Equal(t, "id 11 12", s.csv(`select id where tags[1] = "ink" and size(tags) = 2 order by id`))
+		require.Contains(t, s.ends(ExitFailed, "update --set 'by += 1'"+open), "1 failed")
+		began := time.Now()
+		require.Contains(t, s.ok("delete --yes --rate 1"+open), "2 records deleted")
+		require.GreaterOrEqual(t, time.Since(began), time.Second)
+		require.Equal(t, "id 3", s.csv("select id"))
+	})
+}
+
+func TestFieldsAreCompleted(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.tickets()
+		s.Table = "other"
+		for _, tc := range [][3]string{
+			{"query temp --where", "id = 1 and st", "id = 1 and status"},
+			{"query temp --where", `status = "stat`, ""},
+			{"scan k --table temp --where", "by.", "by.name"},
+			{"query temp --fields", "id,mi", "id,minutes"},
+			{"index create temp x", "ta", "tags|tags[*]"},
+			{"select", "id from te", "id from temp"},
+			{"select", "id from temp order by mi", "id from temp order by minutes"},
+		} {
+			assert.Equal(t, tc[2], strings.Join(s.Complete(strings.Fields(tc[0]), tc[1]), "|"), tc[1])
+		}
+	})
+}
