@@ -4,6 +4,7 @@ import {addressOf, keyFromText, keyToText, remember} from './address.js';
 import {run, runLine} from './api.js';
 import {agree, Loading, Problem, TableChoice, Tabs} from './parts.js';
 import {bytesOf, clock, day, estimate, hex, parseExactly, plural, rawOf, textOf} from './format.js';
+import {Documents, mostlyDocuments} from './documents.js';
 import {Groups, Sequence, Tree} from './listing.js';
 import {models} from './models.js';
 
@@ -69,6 +70,10 @@ function Records({table, model, keyOrder, cluster, query}) {
   const [done, setDone] = useState(() => chosen && model.get(chosen.key)); // the last action, in each language
   const choices = {...model.choices, Index: useIndexChoices(table, model, model.indexOf?.(filter))};
   const byIndex = found && model.indexOf?.(found.filter);
+  const [layout, setLayout] = useState('Columns');
+  const documents = !!found && model === models.records && mostlyDocuments(found.rows);
+  const inColumns = documents && layout === 'Columns';
+  const List = byIndex ? Sequence : model.group ? Groups : Tree;
   const search = before => {
     setProblem('');
     find(table, model, before).then(setFound, e => setProblem(e.message));
@@ -90,16 +95,17 @@ function Records({table, model, keyOrder, cluster, query}) {
       <button type="button" disabled=${cluster.may_change} title=${cluster.may_change} onClick=${() => choose({})}>New record</button>
     </form>
     <${Problem} text=${problem} />
-    ${!found ? !problem && html`<${Loading} />` : html`<div class="split">
+    ${!found ? !problem && html`<${Loading} />` : html`<div class=${inColumns && !chosen && !done ? '' : 'split'}>
       <div>
-        <${byIndex ? Sequence : model.group ? Groups : Tree} rows=${found.rows} model=${model} keyOrder=${keyOrder} chosen=${chosen} choose=${choose} narrow=${narrow} />
+        ${documents && html`<div class="choices"><${Tabs} label="Show documents as" names=${['Columns', 'List']} chosen=${layout} choose=${setLayout} /></div>`}
+        <${inColumns ? Documents : List} rows=${found.rows} model=${model} keyOrder=${keyOrder} chosen=${chosen} choose=${choose} narrow=${narrow} />
         ${found.more && html`<button onClick=${() => search(found)}>More</button> `}
         <span class="quiet">${found.rows.length ? plural(found.rows.length, 'record') : 'No record was found.'}${found.more && (keyOrder === 'hierarchical' ? ' so far; keys with more slashes come later' : ' so far')}${byIndex && found.rows.length > 0 && `, in the order of ${byIndex}`}</span>
       </div>
       <div class="side">
         ${chosen && html`<${Record} key=${chosen} table=${table} model=${model} chosen=${chosen} refusal=${cluster.may_change} written=${written} />`}
         ${done && html`<${Code} action=${done} table=${table} model=${model} cluster=${cluster} />`}
-        ${!chosen && !done && found.rows.length > 0 && html`<p class="hint">Choose a record to see and edit it.</p>`}
+        ${!chosen && !done && !inColumns && found.rows.length > 0 && html`<p class="hint">Choose a record to see and edit it.</p>`}
       </div></div>`}`;
 }
 

@@ -3,9 +3,9 @@
 import {html} from './lib/preact.js';
 import {duration, hex, plural, readable} from './format.js';
 
-const lifeOf = r => (r.expires ? `${duration(Math.max(1, (new Date(r.expires) - Date.now()) / 1000))} left` : 'no TTL');
+export const lifeOf = r => (r.expires ? `${duration(Math.max(1, (new Date(r.expires) - Date.now()) / 1000))} left` : 'no TTL');
 
-const sameKey = (a, b) => !!b && a.every((part, i) => hex(part) === hex(b[i]));
+export const sameKey = (a, b) => !!b && a.every((part, i) => hex(part) === hex(b[i]));
 
 const Row = ({record, name, life, chosen, choose}) => html`<li><button aria-pressed=${sameKey(record.key, chosen?.key)} onClick=${() => choose(record)}>
   ${life && html`<span class="life">${life}</span>`}<b>${name || '(empty)'}</b><small>${record.value ? readable(record.value).slice(0, 200) : ''}</small></button></li>`;

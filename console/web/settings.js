@@ -7,9 +7,9 @@ const common = ['default_ttl', 'changes.keep', 'replica.read_throttling', 'repli
 // withCode sets the commands that a text has between backquotes as code.
 const withCode = text => text.split('`').map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
 
-// Settings lists those that are set first, then those that are most often wanted.
+// Settings lists those that are set first, then those that are most often wanted. Indexes have a section of their own.
 export function Settings({known, set, name, refusal, refresh}) {
-  const rows = known.map(s => ({...s, value: set[s.name], order: (s.name in set ? '0' : common.includes(s.name) ? '1' : '2') + s.name}));
+  const rows = known.filter(s => s.name !== 'records.indexes').map(s => ({...s, value: set[s.name], order: (s.name in set ? '0' : common.includes(s.name) ? '1' : '2') + s.name}));
   return html`<${Grid} caption="Settings" search="name" order="name" fixed first=${rows.filter(s => s.order < '2').length} rows=${rows} columns=${[
     {name: 'name', label: 'Setting', sort: s => s.order, show: s => html`<code>${s.name}</code><span class="quiet block">${withCode(s.meaning)}</span>`},
     {name: 'value', label: 'Value', wide: true, show: s => (refusal || s.input === 'fixed' ? html`<${Shown} setting=${s} />` :

@@ -5,6 +5,7 @@ import {change, Facts, Grid, Loading, Problem} from './parts.js';
 import {bytes, count, estimate, milliseconds, plural} from './format.js';
 import {Latest} from './events.js';
 import {History} from './history.js';
+import {Indexes} from './indexes.js';
 import {Settings} from './settings.js';
 import {Shards} from './heat.js';
 import {Findings, lackOf} from './cluster.js';
@@ -36,6 +37,7 @@ export function Table({cluster, place: [name]}) {
     ${!data ? html`<${Loading} error=${error} />` : html`
       <section><h2>Shards</h2><p class="quiet">A shard holds a share of the table's hash keys, and is replicated, moved and split as one.</p>
         <${Shards} table=${name} shards=${data.shards} wanted=${table.replicas} troubles=${table.troubles} more=${refusal ? [] : [{name: 'act', label: '', show: s => html`<button onClick=${() => change(['shard', 'split', s.shard]).then(refresh)}>Split</button>`}]} /></section>
+      ${table.model === 'records' && html`<section><h2>Indexes</h2><${Indexes} table=${name} refusal=${refusal} /></section>`}
       <section><h2>Settings</h2><${Settings} ...${data} name=${name} refusal=${refusal} refresh=${refresh} /></section>
       <section><h2>Drop the table</h2>${refusal ? html`<p class="quiet">${refusal}</p>` : html`<p><button class="danger" onClick=${drop}>Drop …</button></p>`}</section>`}`;
 }

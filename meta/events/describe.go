@@ -183,16 +183,32 @@ func (d *describer) envs(c *catalog.UpdateEnvs) {
 	}
 	next, _ := d.state.Apply(0, c)
 	before, after := t.Envs, next.TableNamed(c.Name).Envs
+	d.indexes(c.Name, before[setting.RecordIndexesName], after[setting.RecordIndexesName])
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		if after[name] != before[name] {
+		if after[name] != before[name] && name != setting.RecordIndexesName {
 			d.note(kindSetting, c.Name, "%s set to %s (was %s)", name, shown(name, after[name]), shown(name, before[name]))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if _, stays := after[name]; !stays {
+		if _, stays := after[name]; !stays && name != setting.RecordIndexesName {
 			d.note(kindSetting, c.Name, "%s removed (was %s)", name, shown(name, before[name]))
 		}
 	}
+}
+
+// indexes records an event for each index that only one of two lists has.
+func (d *describer) indexes(table, beforeText, afterText string) {
+	before, _ := setting.ParseRecordIndexes(beforeText) // what does not parse is not in force
+	after, _ := setting.ParseRecordIndexes(afterText)
+	noteMissing := func(these, others []setting.Index, what string) {
+		for _, x := range these {
+			if !slices.ContainsFunc(others, x.Same) {
+				d.note(kindSetting, table, "index %s %s (%s)", x.Name, what, strings.Join(setting.DeclarationOf(x).Paths, ", "))
+			}
+		}
+	}
+	noteMissing(before, after, "dropped")
+	noteMissing(after, before, "created")
 }
 
 // shown keeps addresses of other systems out of the timeline, since they may hold credentials.

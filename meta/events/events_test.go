@@ -40,6 +40,8 @@ func TestTimeline(t *testing.T) {
 		{set("default_ttl", "60"), "users default_ttl set to 60 (was not set)"},
 		{set("default_ttl", "60"), ""},
 		{&catalog.UpdateEnvs{Name: "users", Op: catalog.EnvClear}, "users default_ttl removed (was 60)"},
+		{set("records.indexes", `[{"name":"x","paths":["a","b"]}]`), "users index x created (a, b)"},
+		{&catalog.UpdateEnvs{Name: "users", Op: catalog.EnvClear}, "users index x dropped (a, b)"},
 		{set("to", "s3://key:secret@bucket"), "users to set to [hidden] (was not set)"},
 		{set("long", strings.Repeat("€", 99)), "users long set to " + strings.Repeat("€", 33) + "… (was not set)"},
 		{&catalog.NoteAway{NodeID: 1, UnixSec: 700}, "a stopped answering"},

@@ -39,6 +39,10 @@ func TestQueryByFilterAndIndex(t *testing.T) {
 	s.shows("55 records, in the order of by_status")
 	require.Regexp(t, `^customer:6 : order/118 customer:4 : order/116 .* customer:3 : order/10$`, s.listed())
 
+	headings := evaluate[string](s, `document.querySelector('.documents thead').innerText`)
+	require.Regexp(t, `^Key\sstatus\stotal\snote`, headings)
+	s.keep("documents")
+
 	s.filter("Value contains", `\"11`)
 	s.press("Search")
 	s.shows("5 records, in the order")
@@ -49,4 +53,16 @@ func TestQueryByFilterAndIndex(t *testing.T) {
 	s.shows("bytes · written")
 	s.accessible()
 	s.keep("query")
+
+	s.open("table/orders")
+	s.shows("index by_status created (status, total)")
+	s.shows("Drop index")
+	s.do(chromedp.SendKeys(`.new-index label:first-child input`, "by_note"))
+	s.do(chromedp.SendKeys(`.new-index .long input`, "note, total"))
+	s.press("Create index …")
+	s.shows(`"by_note" of table "orders" on note, total`)
+	s.do(chromedp.Click(`dialog button.main`))
+	s.shows("note total")
+	s.accessible()
+	s.keep("indexes")
 }
