@@ -35,7 +35,7 @@ func (p *Peers) Tables() ([]*route.Description, error) {
 // Routes implements route.Peers.
 func (p *Peers) Routes(table string) (route.Routes, error) {
 	q, resp := admin.NewQueryCfgRequest(), admin.NewQueryCfgResponse()
-	q.AppName = table
+	q.AppName, q.WantsNumber = table, new(true)
 	if err := p.askMetas(frame.RPCQueryConfig, q, resp); err != nil {
 		return route.Routes{}, err
 	}
@@ -44,6 +44,9 @@ func (p *Peers) Routes(table string) (route.Routes, error) {
 
 func routesOf(resp *admin.QueryCfgResponse) route.Routes {
 	r := route.Routes{RouteID: resp.AppID, Leaders: make([]string, resp.PartitionCount), Followers: make([][]string, resp.PartitionCount)}
+	if resp.TableNumber != nil {
+		r.Number = *resp.TableNumber
+	}
 	for _, p := range resp.Partitions {
 		if p.Pid == nil || p.Pid.PartitionIndex < 0 || p.Pid.PartitionIndex >= resp.PartitionCount {
 			continue
