@@ -30,7 +30,8 @@ func TestOpenAPI(t *testing.T) {
 	var api struct{ Paths map[string]map[string]call }
 	openapi.Load(t, &api)
 	all := maps.Clone(api.Paths)
-	maps.DeleteFunc(api.Paths, func(path string, _ map[string]call) bool { return strings.HasPrefix(path, "/tables") }) // see front/httpapi
+	// The routes of tables are checked in front/httpapi.
+	maps.DeleteFunc(api.Paths, func(path string, _ map[string]call) bool { return strings.HasPrefix(path, "/tables") })
 	calls := New(nil, "").routes()
 	require.Len(t, api.Paths, len(calls))
 	for _, c := range calls {

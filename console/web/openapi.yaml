@@ -31,13 +31,16 @@ components:
     hashKeyPrefix: &hashKeyPrefix {name: hash_key_prefix, in: query, schema: {type: string}, description: "For a whole table. Give at most one of prefix, suffix and contains."}
     hashKeySuffix: &hashKeySuffix {name: hash_key_suffix, in: query, schema: {type: string}}
     hashKeyContains: &hashKeyContains {name: hash_key_contains, in: query, schema: {type: string}}
-    sortKeyFrom: &sortKeyFrom {name: sort_key_from, in: query, schema: {type: string}, description: "The lowest sort key, included. Needs a hash key."}
-    sortKeyBelow: &sortKeyBelow {name: sort_key_below, in: query, schema: {type: string}, description: "The sort key at which the range ends, excluded. Needs a hash key."}
+    sortKeyFrom: &sortKeyFrom {name: sort_key_from, in: query, schema: {type: string}, description: "The lowest sort key, included."}
+    sortKeyBelow: &sortKeyBelow {name: sort_key_below, in: query, schema: {type: string}, description: "The sort key at which the range ends, excluded."}
     sortKeyPrefix: &sortKeyPrefix {name: sort_key_prefix, in: query, schema: {type: string}, description: "Give at most one of prefix, suffix and contains."}
     sortKeySuffix: &sortKeySuffix {name: sort_key_suffix, in: query, schema: {type: string}}
     sortKeyContains: &sortKeyContains {name: sort_key_contains, in: query, schema: {type: string}}
     limit: &limit {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 100}, description: The most records of the page.}
-    cursor: &cursor {name: cursor, in: query, schema: {type: string}, description: "That of the previous page, with the same filters and direction."}
+    maxBytes: &maxBytes {name: max_bytes, in: query, schema: {type: integer, minimum: 1, maximum: 16777216}, description: The bytes of keys and values after which the page ends.}
+    part: &part {name: part, in: query, schema: {type: integer, minimum: 0}, description: "The share of the table to read, counted from 0."}
+    parts: &parts {name: parts, in: query, schema: {type: integer, minimum: 1, maximum: 65536}, description: The number of shares.}
+    cursor: &cursor {name: cursor, in: query, schema: {type: string}, description: "From the previous page, with the same filters and direction."}
     reverse: &reverse {name: reverse, in: query, schema: {type: boolean}, description: Highest sort key first. Needs a hash key.}
     keysOnly: &keysOnly {name: keys_only, in: query, schema: {type: boolean}, description: Leave out the values.}
     base64: &base64 {name: base64, in: query, schema: {type: boolean}, description: Use the members ending in _base64 for text too.}
@@ -115,6 +118,8 @@ components:
       required: [records]
       properties:
         cursor: {type: string, description: Absent on the last page.}
+        index: {type: string, description: "For a query, the index that was used, if any."}
+        examined: {type: integer, description: "For a query, the records or index entries that were tested."}
         records:
           type: array
           items: {$ref: "#/components/schemas/StoredRecord"}
@@ -238,6 +243,9 @@ components:
         value_base64: {$ref: "#/components/schemas/Base64"}
         old_value: {type: string}
         old_value_base64: {$ref: "#/components/schemas/Base64"}
+        document: {$ref: "#/components/schemas/Document"}
+        old_document: {$ref: "#/components/schemas/Document"}
+        departed: {type: boolean, description: The record has stopped passing the filter.}
         existed: {type: boolean}
         version: {$ref: "#/components/schemas/Version"}
         place: {type: integer}
@@ -452,7 +460,13 @@ components:
         plan:
           type: object
           properties: {would: {type: string}, radius: {type: string}, confirm: {type: string, description: what to repeat}}
-    Count: {type: object, required: [count], properties: {count: {type: integer}}}
+    Count:
+      type: object
+      required: [count]
+      properties:
+        count: {type: integer}
+        index: {type: string, description: "For a query, the index that was used, if any."}
+        examined: {type: integer, description: "For a query, the records or index entries that were tested."}
     TransactionOutcome: {type: object, required: [done], properties: {done: {type: boolean}}}
     Login: {type: object, properties: {user: {type: string}, password: {type: string}, token: {type: string}}}
     PartialLine: {type: object, properties: {line: {type: string}, table: {type: string}}}
@@ -471,6 +485,126 @@ components:
         if_args: {type: array, items: {}, description: The parameters of if.}
         create: {type: boolean, description: A missing record starts as an empty object.}
         return: {type: boolean, description: Answer with the updated value.}
+    Selection:
+      type: object
+      description: Selects records. The members mean what the parameters of the same names do.
+      properties:
+        hash_key: {type: string}
+        hash_key_base64: {$ref: "#/components/schemas/Base64"}
+        hash_key_prefix: {type: string}
+        hash_key_prefix_base64: {$ref: "#/components/schemas/Base64"}
+        hash_key_suffix: {type: string}
+        hash_key_suffix_base64: {$ref: "#/components/schemas/Base64"}
+        hash_key_contains: {type: string}
+        hash_key_contains_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key_from: {type: string}
+        sort_key_from_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key_below: {type: string}
+        sort_key_below_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key_prefix: {type: string}
+        sort_key_prefix_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key_suffix: {type: string}
+        sort_key_suffix_base64: {$ref: "#/components/schemas/Base64"}
+        sort_key_contains: {type: string}
+        sort_key_contains_base64: {$ref: "#/components/schemas/Base64"}
+        where: {type: string, description: "A filter, such as status = ? and total > 100."}
+        args: {type: array, items: {}, description: The parameters of where.}
+        index: {type: string}
+        scan: {type: boolean}
+        part: {type: integer, minimum: 0}
+        parts: {type: integer, minimum: 1, maximum: 65536}
+        limit: {type: integer, minimum: 1}
+    Order:
+      type: object
+      properties:
+        order_by: {type: array, minItems: 1, items: {type: string}, description: "Paths or aggregates, each of which may end in desc."}
+        reverse: {type: boolean}
+    Grouping:
+      type: object
+      properties:
+        group_by: {type: array, minItems: 1, items: {type: string}, description: "Up to four paths."}
+        aggregates: {type: array, minItems: 1, items: {type: string}, description: "count(*), or count, sum, min, max or avg of a path."}
+    Query:
+      allOf:
+        - {$ref: "#/components/schemas/Selection"}
+        - {$ref: "#/components/schemas/Order"}
+        - type: object
+          properties:
+            fields: {type: array, minItems: 1, items: {type: string}, description: "The paths to return."}
+            keys_only: {type: boolean}
+            max_bytes: {type: integer, minimum: 1}
+            cursor: {type: string}
+    AggregateQuery:
+      allOf:
+        - {$ref: "#/components/schemas/Selection"}
+        - {$ref: "#/components/schemas/Order"}
+        - {$ref: "#/components/schemas/Grouping"}
+    ExplainedQuery:
+      allOf:
+        - {$ref: "#/components/schemas/Query"}
+        - {$ref: "#/components/schemas/Grouping"}
+    DeleteQuery:
+      allOf:
+        - {$ref: "#/components/schemas/Selection"}
+        - type: object
+          properties:
+            dry_run: {type: boolean, description: Only count the records that match.}
+            cursor: {type: string}
+    UpdateQuery:
+      allOf:
+        - {$ref: "#/components/schemas/DeleteQuery"}
+        - type: object
+          required: [set]
+          properties:
+            set: {type: string, description: The actions.}
+            set_args: {type: array, items: {}, description: The parameters of set.}
+    AggregateGroup:
+      type: object
+      required: [keys, values, skipped]
+      properties:
+        keys: {type: array, items: {}, description: A value for each path of group_by.}
+        values: {type: array, items: {}, description: A value for each aggregate.}
+        skipped: {type: array, items: {type: integer}, description: "For each aggregate, the fields that had the wrong type."}
+    Aggregates:
+      type: object
+      required: [groups]
+      properties:
+        groups: {type: array, items: {$ref: "#/components/schemas/AggregateGroup"}}
+        index: {type: string, description: "For a query, the index that was used, if any."}
+        examined: {type: integer, description: "For a query, the records or index entries that were tested."}
+    Explanation:
+      type: object
+      required: [reason, order, shards]
+      properties:
+        index: {type: string}
+        reason: {type: string}
+        order: {type: string}
+        shards: {type: integer}
+    Tally:
+      type: object
+      required: [matched, changed, skipped, failed, unknown]
+      properties:
+        matched: {type: integer}
+        changed: {type: integer}
+        skipped: {type: integer, description: Records that had stopped matching.}
+        failed: {type: integer}
+        unknown: {type: integer, description: Records that may or may not have been changed.}
+        index: {type: string}
+        cursor: {type: string, description: Present if the change has to be continued.}
+        stopped: {type: boolean, description: "The error has ended the request early, so further records may match."}
+        code: {$ref: "#/components/schemas/ErrorCode"}
+        error: {type: string}
+    ConsumerGroup:
+      type: object
+      required: [name, state, lag_seconds, fenced_commits, workers]
+      properties:
+        name: {type: string}
+        state: {type: string, description: "running, copying, stopped, failing, stalled or lost"}
+        lag_seconds: {type: integer}
+        owner: {type: string}
+        fenced_commits: {type: integer}
+        workers: {type: array, items: {type: object, properties: {name: {type: string}, slots: {type: integer}, failure: {type: string}}}}
+    ConsumerGroups: {type: object, required: [groups], properties: {groups: {type: array, items: {$ref: "#/components/schemas/ConsumerGroup"}}}}
     Identity:
       type: object
       required: [table_id, time_ms]
@@ -634,8 +768,8 @@ paths:
     get:
       operationId: listRecordsByPath
       summary: List the records of a hash key, in the order of their sort keys.
-      parameters: [*table, *tableID, *maxAge, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *sortKeySuffix, *sortKeyContains,
-        *limit, *cursor, *reverse, *keysOnly, *base64, *documents]
+      parameters: [*table, *tableID, *maxAge, *hashKeyInPath, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts,
+        *limit, *maxBytes, *cursor, *reverse, *keysOnly, *base64, *documents]
       responses: &ofList {"200": *page, default: *error}
     delete:
       operationId: deleteRangeByPath
@@ -648,7 +782,7 @@ paths:
       operationId: listRecords
       summary: Scan the table, or list the records of any hash key.
       parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
-        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *limit, *cursor, *reverse, *keysOnly, *base64, *documents]
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *limit, *maxBytes, *cursor, *reverse, *keysOnly, *base64, *documents]
       responses: *ofList
     delete:
       operationId: deleteRange
@@ -660,7 +794,7 @@ paths:
       operationId: countRecords
       summary: Count the records of a hash key or of the table.
       parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
-        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains]
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts]
       responses: &ofCount
         "200":
           description: The whole count, never a part of it.
@@ -670,19 +804,69 @@ paths:
     get:
       operationId: queryByURL
       summary: Find records by a filter, in one hash key, by an index or by a scan.
-      parameters: [*table, *maxAge, *onlyHashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *limit, *cursor, *reverse, *keysOnly, *base64,
+      parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *limit, *maxBytes, *cursor, *reverse, *keysOnly, *base64, *documents,
+        {name: order_by, in: query, schema: {type: string}, description: "Paths, with commas. Each may end in desc."},
         &where {name: where, in: query, schema: {type: string}, description: "A filter, such as status = ? and total > 100."},
         &args {name: args, in: query, schema: {type: string}, description: A JSON array with a value for each question mark.},
         &index {name: index, in: query, schema: {type: string}, description: The index to read. By default it is chosen by the filter.},
         &scan {name: scan, in: query, schema: {type: boolean}, description: Read the whole table if no index fits.},
         {name: fields, in: query, schema: {type: string}, description: "The paths to return, with commas."}]
       responses: *ofList
+    post:
+      operationId: query
+      summary: Find records by a filter, in one hash key, by an index or by a scan.
+      parameters: [*table, *tableID, *maxAge, *base64, *documents]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Query"}}}}
+      responses: *ofList
   /tables/{table}/query/count:
     get:
       operationId: countQueryByURL
       summary: Count the records that a query finds.
-      parameters: [*table, *maxAge, *onlyHashKey, *sortKeyFrom, *sortKeyBelow, *sortKeyPrefix, *where, *args, *index, *scan]
+      parameters: [*table, *tableID, *maxAge, *onlyHashKey, *hashKeyPrefix, *hashKeySuffix, *hashKeyContains, *sortKeyFrom, *sortKeyBelow,
+        *sortKeyPrefix, *sortKeySuffix, *sortKeyContains, *part, *parts, *where, *args, *index, *scan]
       responses: *ofCount
+    post:
+      operationId: countQuery
+      summary: Count the records that a query finds.
+      parameters: [*table, *tableID, *maxAge]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Selection"}}}}
+      responses: *ofCount
+  /tables/{table}/query/aggregate:
+    post:
+      operationId: aggregate
+      summary: Compute counts, sums, minima, maxima and averages.
+      parameters: [*table, *tableID, *maxAge]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/AggregateQuery"}}}}
+      responses:
+        "200": {description: All groups., content: {application/json: {schema: {$ref: "#/components/schemas/Aggregates"}}}}
+        default: *error
+  /tables/{table}/query/explain:
+    post:
+      operationId: explain
+      summary: Tell how a query would be read.
+      parameters: [*table, *tableID, *maxAge]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ExplainedQuery"}}}}
+      responses:
+        "200": {description: The plan., content: {application/json: {schema: {$ref: "#/components/schemas/Explanation"}}}}
+        default: *error
+  /tables/{table}/query/update:
+    post:
+      operationId: updateWhere
+      summary: Update the records that pass a filter.
+      parameters: [*table, *tableID, *idempotencyKey]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/UpdateQuery"}}}}
+      responses: &ofTally
+        "207": {description: "Some records have failed, or the request has stopped early.", content: {application/json: {schema: {$ref: "#/components/schemas/Tally"}}}}
+        "200": {description: No record has failed., content: {application/json: {schema: {$ref: "#/components/schemas/Tally"}}}}
+        default: *error
+  /tables/{table}/query/delete:
+    post:
+      operationId: deleteWhere
+      summary: Delete the records that pass a filter.
+      parameters: [*table, *tableID, *idempotencyKey]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/DeleteQuery"}}}}
+      responses: *ofTally
   /tables/{table}/records/{hash_key}/{sort_key}/update:
     post:
       operationId: updateRecordByPath
@@ -754,6 +938,8 @@ paths:
         - &wait {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 15, default: 5}, description: Seconds to wait if there is no change.}
         - *limit
         - *base64
+        - *documents
+        - &departures {name: departures, in: query, schema: {type: boolean}, description: Also return the puts by which a record stops passing where.}
       requestBody: &progress
         content:
           application/json:
@@ -779,6 +965,8 @@ paths:
         - *args
         - *limit
         - *base64
+        - *documents
+        - *departures
       requestBody: *progress
       responses: *ofPoll
   /tables/{table}/groups/{group}/commit:
@@ -794,6 +982,42 @@ paths:
       summary: Commit a worker's cursor, and hand its share to the others.
       parameters: [*table, *consumerGroup, *worker]
       requestBody: *progress
+      responses: *ofCommit
+  /tables/{table}/groups:
+    get:
+      operationId: listGroups
+      summary: List the consumer groups.
+      parameters: [*table]
+      responses:
+        "200": {description: The groups., content: {application/json: {schema: {$ref: "#/components/schemas/ConsumerGroups"}}}}
+        default: *error
+  /tables/{table}/groups/{group}:
+    put:
+      operationId: createGroup
+      summary: Create a consumer group, unless it exists.
+      parameters: [*table, *consumerGroup, *start, {name: owner, in: query, schema: {type: string}}]
+      responses: *ofCommit
+    delete:
+      operationId: deleteGroup
+      summary: Delete a consumer group.
+      parameters: [*table, *consumerGroup]
+      responses: *ofCommit
+  /tables/{table}/groups/{group}/reset:
+    post:
+      operationId: resetGroup
+      summary: Move a consumer group to a new beginning.
+      parameters: [*table, *consumerGroup, {name: to, in: query, required: true, schema: {type: string, enum: [now, oldest, copy]}}]
+      responses: *ofCommit
+  /tables/{table}/groups/{group}/owner:
+    put:
+      operationId: setGroupOwner
+      summary: Give a consumer group to a user.
+      parameters: [*table, *consumerGroup, {name: owner, in: query, required: true, schema: {type: string}}]
+      responses: *ofCommit
+    delete:
+      operationId: removeGroupOwner
+      summary: Leave a consumer group without an owner.
+      parameters: [*table, *consumerGroup]
       responses: *ofCommit
   /login:
     post:

@@ -23,23 +23,25 @@ func (r *request) deleteRange(ctx context.Context) error {
 	if err := cmp.Or(r.refuseBody(), r.checkDeletedRange()); err != nil {
 		return err
 	}
-	q, err := r.params.selection()
+	s, err := r.selection()
 	if err != nil {
 		return err
 	}
-	if bytes.Compare(q.Lower, q.Upper) >= 0 {
+	span := s.span()
+	if span.Empty() {
 		return errInvalid.because("no sort key can lie in this range")
 	}
-	head := key.AppendStored(nil, q.HashKey, nil)
-	m := kv.Mutation{Kind: kv.KindRemoveRange, SortKey: q.Lower[len(head):]}
-	if below, within := bytes.CutPrefix(q.Upper, head); within {
+	head := key.AppendStored(nil, s.HashKey, nil)
+	m := kv.Mutation{Kind: kv.KindRemoveRange, SortKey: span.Lower[len(head):]}
+	if below, within := bytes.CutPrefix(span.Upper, head); within {
 		m.Value = below
 	}
-	id, err := r.soleWriteID(ctx, q.HashKey, string(m.SortKey), string(m.Value))
+	id, err := r.soleWriteID(ctx, s.HashKey, string(m.SortKey), string(m.Value))
 	if err != nil {
 		return err
 	}
-	c := route.Call{Op: load.Txn, Needs: acl.Write, Write: &kv.Txn{HashKey: q.HashKey, Then: []kv.Mutation{m}}, ID: id}
+	txn := &kv.Txn{HashKey: s.HashKey, Then: []kv.Mutation{m}}
+	c := route.Call{Op: load.Txn, Needs: acl.Write, Write: txn, ID: id}
 	kv.UseLazy(c.Write, r.gate.ReleaseLevel())
 	if err := r.call(ctx, &c); err != nil {
 		return err
@@ -58,15 +60,10 @@ func (r *request) checkDeletedRange() error {
 		return err
 	case r.params["hash_key"] == "":
 		return errInvalid.because("a range is deleted within one hash_key, which must not be empty; arion clear_data clears a table")
-	case has(r.http, "If-Match") || has(r.http, "If-None-Match") || has(r.http, "If-Unmodified-Since"):
+	case hasPrecondition(r.http):
 		return errInvalid.because("a range has no version, so its deletion cannot have a condition")
 	case all == slices.ContainsFunc(rangeParams, r.params.has):
 		return errInvalid.because("give either all=true, to delete every record of the hash key, or some of %s", strings.Join(rangeParams, ", "))
 	}
-	for _, name := range rangeParams {
-		if r.params.has(name) && r.params[name] == "" {
-			return errInvalid.because("%s is empty; give it a value, or leave it out", name)
-		}
-	}
-	return nil
+	return r.params.refuseEmpty(rangeParams)
 }

@@ -35,6 +35,10 @@ func matches(tags []string, version uint64) bool {
 	return slices.Contains(tags, "*") || slices.Contains(tags, etag(version))
 }
 
+func hasPrecondition(r *http.Request) bool {
+	return has(r, "If-Match") || has(r, "If-None-Match") || has(r, "If-Unmodified-Since")
+}
+
 // addPreconditions turns the headers of a write into conditions. A header that cannot be honoured is
 // an error, since the write would otherwise be unconditional.
 func addPreconditions(o *operation, h http.Header) error {

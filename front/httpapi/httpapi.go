@@ -49,6 +49,8 @@ type Handler struct {
 	memory *semaphore.Weighted
 	admin  http.Handler
 
+	maxBytes int64 // of memory
+
 	layouts   layouts
 	delegates auth.Delegates // the clients for whom other servers ask
 }
@@ -56,7 +58,8 @@ type Handler struct {
 // New returns a Handler.
 func New(o Options) *Handler {
 	maxBytes := max(o.MaxBytes, 2*maxBody) // the largest request must fit
-	h := &Handler{gate: o.Gate, router: o.Router, now: o.Now, admin: o.Admin, memory: semaphore.NewWeighted(maxBytes)}
+	h := &Handler{gate: o.Gate, router: o.Router, now: o.Now, admin: o.Admin, maxBytes: maxBytes}
+	h.memory = semaphore.NewWeighted(maxBytes)
 	o.Router.Answer(feedTopic, h.answerFeedCall)
 	return h
 }

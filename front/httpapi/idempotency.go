@@ -32,8 +32,8 @@ func (r *request) holdsUp(err error) error {
 		return nil
 	}
 	switch asFailure(err).Code {
-	case errNoRecord.Code, errPrecondition.Code, errNotANumber.Code, errNotUpdated.Code: // these are remembered too
-		return nil
+	case errNoRecord.Code, errPrecondition.Code, errNotANumber.Code, errNotUpdated.Code, errResultsLost.Code:
+		return nil // these outcomes are remembered too
 	case errKeyReused.Code, errTableReplaced.Code:
 		return err
 	}
@@ -56,12 +56,17 @@ func (r *request) takeIdempotencyKey() error {
 
 // noteBody completes the fingerprint of a request that has a key.
 func (r *request) noteBody(body []byte) {
-	if r.key == "" {
-		return
+	if r.key != "" {
+		r.fingerprint = r.fingerprintOf(r.params, body)
 	}
+}
+
+// fingerprintOf tells requests apart. Receipts store it, so it must not change between releases.
+func (r *request) fingerprintOf(p params, body []byte) uint64 {
 	h := r.http.Header
-	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q %q %q %x", r.http.Method, r.params, h.Values("If-Match"), h.Values("If-None-Match"), sha256.Sum256(body)))
-	r.fingerprint = binary.BigEndian.Uint64(digest[:])
+	digest := sha256.Sum256(fmt.Appendf(nil, "%s %q %q %q %x",
+		r.http.Method, p, h.Values("If-Match"), h.Values("If-None-Match"), sha256.Sum256(body)))
+	return binary.BigEndian.Uint64(digest[:])
 }
 
 // named reports whether the request's key is heeded. A cluster below release.WriteIDs has always ignored the header.

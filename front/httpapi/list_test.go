@@ -7,8 +7,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/test/gatetest"
 )
+
+// page is what writePage writes.
+type page struct {
+	Records []recordJSON `json:"records"`
+	pageEnd
+}
 
 // keys pages through a listing and returns its keys as "hash/sort".
 func (s *site) keys(listing string) (keys []string) {
@@ -24,7 +31,13 @@ func (s *site) keys(listing string) (keys []string) {
 }
 
 func TestRangesOfAHashKey(t *testing.T) {
-	s := newSite(t, gatetest.Options{Shards: 4})
+	for _, level := range []int32{release.Queries.Level() - 1, release.Latest} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) { testRanges(t, level) })
+	}
+}
+
+func testRanges(t *testing.T, level int32) {
+	s := newSite(t, gatetest.Options{Shards: 4, ReleaseLevel: level})
 	for _, k := range []string{"h/", "h/a", "h/ab", "h/b", "h/ba", "h/c", "hh/a", "/a", "/b", "/c"} {
 		hashKey, sortKey, _ := strings.Cut(k, "/")
 		s.ok("PUT "+inQuery(hashKey, sortKey), "v")
@@ -55,6 +68,12 @@ func TestRangesOfAHashKey(t *testing.T) {
 	require.ElementsMatch(t, []string{"/a", "/b", "/c"}, s.keys("records?hash_key=&limit=1"), "the empty hash key is not the whole table")
 	require.Equal(t, []string{"/b"}, s.keys("records?hash_key=&sort_key_from=b&sort_key_below=c"))
 	require.ElementsMatch(t, []string{"h/a", "h/ab", "hh/a"}, s.keys("records?hash_key_prefix=h&sort_key_prefix=a"))
+	require.Equal(t, 10, decoded[countJSON](t, s.ok("GET count", "")).Count)
+	var divided []string
+	for part := range 3 {
+		divided = append(divided, s.keys(fmt.Sprint("records?limit=2&parts=3&part=", part))...)
+	}
+	require.Equal(t, s.keys("records?"), divided)
 }
 
 func TestScanReturnsEachRecordOnceAcrossASplit(t *testing.T) {
@@ -117,12 +136,63 @@ func TestListingsThatMakeNoSense(t *testing.T) {
 		"records/h?reverse=maybe":                        "true or false",
 		"records/h?sort_key_prefix=a&sort_key_suffix=b":  "only one",
 		"records/h?hash_key_prefix=h":                    "not both",
-		"records/h?sort_key_below=":                      "leave it out",
+		"records?part=1":                                 "together",
 		"records?reverse":                                "hash key",
-		"records?sort_key_from=a":                        "hash_key",
+		"records?part=2&parts=2":                         "from 0 to 1",
 		"count?limit=1":                                  "unknown parameter",
 		"records?hash_key=" + strings.Repeat("h", 65535): "limit is 65534",
 	} {
 		require.Contains(t, s.fails(errInvalid, "GET "+listing, ""), says)
+	}
+}
+
+func TestListingsAndQueriesSelectAlike(t *testing.T) {
+	s := newSite(t, gatetest.Options{Shards: 2})
+	for _, hashKey := range []string{"", "g", "h"} {
+		s.ok("PUT "+inQuery(hashKey, "a"), "")
+		s.ok("PUT "+inQuery(hashKey, "ab"), "")
+	}
+	for filter, want := range map[string]int{
+		"hash_key=": 2, "hash_key=h&sort_key_below=": 2, "sort_key_from=ab": 3, "hash_key_suffix=g&sort_key_contains=b": 1,
+	} {
+		require.Len(t, s.keys("records?"+filter), want, filter)
+		require.Equal(t, s.keys("records?"+filter), s.keys("query?scan&limit=1&"+filter))
+		for _, count := range []string{"GET count?", "GET query/count?scan&"} {
+			a := s.ok(count+filter, "")
+			require.Equal(t, want, decoded[countJSON](t, a).Count, filter)
+			require.Equal(t, strings.Contains(filter, "below"), a.header.Get(warningHeader) != "")
+		}
+	}
+	s.fails(errInvalid, "POST query", `{"hash_key": "h", "sort_key_below": ""}`)
+}
+
+// The cursors are from release 0.11.0.
+func TestReleasedCursorsContinue(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	for _, sortKey := range []string{"a", "b", "c"} {
+		s.ok("PUT records/h/"+sortKey, "")
+	}
+	for listing, cursor := range map[string]string{
+		"records?":                  "pIyoDgzRAAFoYg",
+		"records/h?reverse":         "MSqTNQzRAAFoYg",
+		"records/h?sort_key_from=a": "veA0EgzRAAFoYg",
+		"query?scan":                "CBu9tQAM0QABaGEA",
+		"query?hash_key=h&reverse&sort_key_prefix=": "hNlnAgAM0QABaGM",
+	} {
+		p := decoded[page](t, s.ok("GET "+listing+"&cursor="+cursor, ""))
+		require.Len(t, p.Records, 2, listing)
+		require.Equal(t, "b", *p.Records[0].SortKey)
+	}
+}
+
+func TestPagesHaveTheMembersOfOtherAnswers(t *testing.T) {
+	s := newSite(t, gatetest.Options{})
+	for _, value := range []string{"", "\"\\\n\x00é", "\xff", `{"a":[1]}`, `{"a":1,"a":2}`, "null"} {
+		s.ok("PUT records/a/b", value)
+		for _, form := range []string{"", "base64", "documents", "base64&documents"} {
+			batch := s.ok("POST batch?"+form, `{"operations": [{"op": "get", "hash_key": "a", "sort_key": "b"}]}`)
+			listed := decoded[page](t, s.ok("GET records?"+form, "")).Records[0]
+			require.Equal(t, decoded[resultsJSON](t, batch).Results[0].valueJSON, listed.valueJSON)
+		}
 	}
 }

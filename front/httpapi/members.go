@@ -77,7 +77,7 @@ func parameterOf(member string, value jsontext.Value) (string, error) {
 		return "", errInvalid.because("%s is null; give a value, or leave the member out", member)
 	}
 	switch member {
-	case "args", "if_args", "set_args", "limit", "part", "parts", "max_age_ms",
+	case "args", "if_args", "set_args", "limit", "part", "parts", "max_bytes",
 		"scan", "reverse", "keys_only", "create", "return", "dry_run":
 		return string(value), nil // their parsers refuse other types
 	case "fields", "order_by", "group_by", "aggregates":

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,6 +16,7 @@ import (
 type schema struct {
 	Properties map[string]*schema
 	Items      *schema
+	AllOf      []*schema `yaml:"allOf"`
 }
 
 type content struct {
@@ -38,7 +40,9 @@ func TestOpenAPIHasEveryEndpointParameterAndMember(t *testing.T) {
 	for _, p := range patterns {
 		served[strings.TrimSuffix(table+strings.Join(p.segments, "/"), "/")] = p.resource
 	}
-	maps.DeleteFunc(api.Paths, func(path string, _ map[string]described) bool { return !strings.HasPrefix(path, "/tables") })
+	maps.DeleteFunc(api.Paths, func(path string, _ map[string]described) bool {
+		return !strings.HasPrefix(path, "/tables")
+	})
 	require.ElementsMatch(t, slices.Collect(maps.Keys(served)), slices.Collect(maps.Keys(api.Paths)))
 	for path, methods := range served {
 		require.Len(t, api.Paths[path], len(methods), path)
@@ -69,17 +73,25 @@ func TestOpenAPIHasEveryEndpointParameterAndMember(t *testing.T) {
 		reflect.TypeFor[transactionJSON](): transaction.RequestBody,
 		reflect.TypeFor[committedJSON]():   transaction.Responses["200"],
 		reflect.TypeFor[identityJSON]():    api.Paths[table+"identity"]["get"].Responses["200"],
+		reflect.TypeFor[aggregatesJSON]():  api.Paths[table+"query/aggregate"]["post"].Responses["200"],
+		reflect.TypeFor[explanationJSON](): api.Paths[table+"query/explain"]["post"].Responses["200"],
+		reflect.TypeFor[tallyJSON]():       api.Paths[table+"query/update"]["post"].Responses["200"],
 		reflect.TypeFor[doneJSON]():        api.Paths[table+"transaction/outcome"]["post"].Responses["200"],
 	} {
 		requireMembers(t, of, c.Content["application/json"].Schema)
 	}
+	groups := api.Paths[table+"groups"]["get"].Responses["200"].Content["application/json"].Schema
+	requireMembers(t, reflect.TypeFor[[]groupJSON](), groups.Properties["groups"])
+	changes := api.Paths[table+"changes"]["post"].Responses["200"].Content["application/json"].Schema
+	changes.Properties["changes"].Items.Properties["ttl"] = new(schema) // a change has expires instead
+	requireMembers(t, reflect.TypeFor[changesJSON](), changes)
 }
 
 func requireMembers(t *testing.T, of reflect.Type, s *schema) {
 	if of.Kind() == reflect.Slice && of.Elem().Kind() != reflect.Uint8 {
 		requireMembers(t, of.Elem(), s.Items)
 	}
-	if of.Kind() != reflect.Struct {
+	if of.Kind() != reflect.Struct || of == reflect.TypeFor[time.Time]() {
 		return
 	}
 	members := map[string]reflect.Type{}
@@ -101,7 +113,15 @@ func requireBody(t *testing.T, members []string, body content) {
 			want = append(want, name+"_base64")
 		}
 	}
-	require.ElementsMatch(t, want, slices.Collect(maps.Keys(body.Content["application/json"].Schema.Properties)))
+	require.ElementsMatch(t, want, body.Content["application/json"].Schema.members())
+}
+
+func (s *schema) members() []string {
+	names := slices.Collect(maps.Keys(s.Properties))
+	for _, part := range s.AllOf {
+		names = append(names, part.members()...)
+	}
+	return names
 }
 
 func TestEveryOperationHasAnIDOfItsOwn(t *testing.T) {

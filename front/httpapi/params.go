@@ -62,6 +62,17 @@ func (p params) has(name string) bool {
 	return ok
 }
 
+// isEmpty reports whether a parameter is given and empty.
+func (p params) isEmpty(name string) bool { return p.has(name) && p[name] == "" }
+
+// refuseEmpty is for the filters of a write, which a variable that is not set must not widen.
+func (p params) refuseEmpty(names []string) error {
+	if i := slices.IndexFunc(names, p.isEmpty); i >= 0 {
+		return errInvalid.because("%s is empty; give it a value, or leave it out", names[i])
+	}
+	return nil
+}
+
 // integer returns a parameter that must lie between least and most, or absent if it is not given.
 func (p params) integer(name string, absent, least, most int64) (int64, error) {
 	if !p.has(name) {

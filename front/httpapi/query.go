@@ -1,135 +1,153 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"encoding/json"
 	"net/http"
-	"strings"
-	"sync"
+	"time"
 
-	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
-	"github.com/arionkv/arion/replica/gate"
-	"github.com/arionkv/arion/replica/load"
-	"github.com/arionkv/arion/replica/route"
 )
 
-var queryParams = []string{"where", "args", "index", "scan", "hash_key", "sort_key_from", "sort_key_below", "sort_key_prefix", "max_age_ms"}
+const (
+	// defaultLimit and maxLimit are numbers of records in a page.
+	defaultLimit = 100
+	maxLimit     = 10_000
+	// pageBytes of keys and values end the page of a listing, and any page while memory is short. The record that
+	// crosses the line is still in it.
+	pageBytes = 512 << 10
+	// maxPageBytes end the page of a query on a server with plenty of memory.
+	maxPageBytes = 16 << 20
+	// pageTime ends a page that finds few records, or that a limit slows, well before its request runs out of time.
+	pageTime = 2 * time.Second
+)
 
-// query answers with a page of the records that pass a filter.
-func (r *request) query(ctx context.Context) error {
-	limit, limitErr := r.params.integer("limit", defaultLimit, 1, maxLimit)
-	reverse, reverseErr := r.params.flag("reverse")
-	keysOnly, keysOnlyErr := r.params.flag("keys_only")
-	base64, base64Err := r.params.flag("base64")
-	if err := errors.Join(limitErr, reverseErr, keysOnlyErr, base64Err); err != nil {
-		return errInvalid.because("%v", err)
-	}
-	q := query.Query{Limit: int(limit), Reverse: reverse, NoValue: keysOnly, Cursor: r.params["cursor"], Patience: pageTime}
-	if r.params.has("fields") {
-		q.Fields = strings.Split(r.params["fields"], ",")
-	}
-	run, err := r.prepareQuery(ctx, q)
-	if err != nil {
-		return fromQuery(err)
-	}
-	now := uint32(r.now().Unix() - key.EpochUnix)
-	records, cursor, err := run.Page(ctx)
-	p := page{Records: make([]recordJSON, len(records)), Cursor: cursor}
-	for i := 0; i < len(records) && err == nil; i++ {
-		found := &records[i]
-		p.Records[i], err = recordOf(&route.Row{Key: key.AppendStored(nil, found.HashKey, found.SortKey), Record: found.Record}, now, keysOnly, base64)
-	}
-	if err == nil {
-		writeJSON(r.w, http.StatusOK, p)
-	}
-	return fromQuery(err)
+// selects makes an endpoint of a method that works on a selection.
+func selects(serve func(*request, context.Context, *selection) error, params ...[]string) endpoint {
+	return takes(func(r *request, ctx context.Context) error {
+		s, err := r.selection()
+		if err != nil {
+			return err
+		}
+		return serve(r, ctx, s)
+	}, params...)
 }
 
-// queryCount answers with the whole number of records that pass a filter, or with an error.
-func (r *request) queryCount(ctx context.Context) error {
-	run, err := r.prepareQuery(ctx, query.Query{})
-	if err != nil {
-		return fromQuery(err)
-	}
-	n, err := run.Count(ctx)
-	if err == nil {
-		writeJSON(r.w, http.StatusOK, countJSON{int(n)})
-	} else if ctx.Err() != nil {
-		return errTooLarge.because("the records could not be counted within %v; narrow the filter, or count in the shell", requestTimeout)
-	}
-	return fromQuery(err)
+// workJSON tells how a query was read.
+type workJSON struct {
+	Index    string `json:"index,omitempty"`
+	Examined *int64 `json:"examined,omitempty"`
 }
 
-// prepareQuery completes q by the queryParams.
-func (r *request) prepareQuery(ctx context.Context, q query.Query) (_ *query.Run, err error) {
-	p := r.params
-	if q.Scan, err = p.flag("scan"); err != nil {
-		return nil, err
+// workOf is empty for a listing, whose answers scripts may compare whole.
+func workOf(s *selection, run *query.Run) workJSON {
+	if s.NoIndex {
+		return workJSON{}
 	}
-	if q.Where, q.Args, err = p.expression("where", "args").split(); err != nil {
-		return nil, err
-	}
-	if p.has("hash_key") {
-		q.HashKey = []byte(p["hash_key"])
-	}
-	q.Index, q.SortKeyPrefix, q.SortKeyFrom, q.SortKeyBelow = p["index"], []byte(p["sort_key_prefix"]), []byte(p["sort_key_from"]), []byte(p["sort_key_below"])
-	t, err := r.router.FindTable(ctx, r.who, route.Named(r.table))
-	if err != nil {
-		return nil, fromGate(err)
-	}
-	r.tableID = t.ID
-	ask := func(ctx context.Context, s *kv.Select) (query.Answer, error) { return r.askShard(ctx, t.ID, s) }
-	return query.New(query.Table{Name: r.table, Layout: r.layouts.of(t.ID), Ask: ask}, q)
+	return workJSON{Index: run.Index, Examined: &run.Examined}
 }
 
-// askShard fails if the name has passed to another table, so that no answer mixes the records of two.
-func (r *request) askShard(ctx context.Context, table int32, q *kv.Select) (a query.Answer, err error) {
-	c := route.Call{Op: load.Scan, Stage: gate.Resumed, Query: q}
-	c.OnlyTable(table)
-	if err := r.call(ctx, &c); err != nil {
-		return a, err
+// list answers with a page of records in the order in which they are stored.
+func (r *request) list(ctx context.Context, s *selection) error {
+	if s.Reverse && s.HashKey == nil {
+		return errInvalid.because("reverse needs a hash key that is not empty, since only its records are in order")
 	}
-	size := 0
-	for i := range c.Rows {
-		size += len(c.Rows[i].Key) + len(c.Rows[i].Value)
-	}
-	if !r.afford(2 * size) { // once more as JSON
-		return a, errUnavailable.because("the server's memory for answers is in use; try again")
-	}
-	a.Rows = c.Rows
-	a.Selected, _, err = kv.CutSelected(c.Next)
-	return a, err
+	s.NoIndex, s.MaxBytes = true, cmp.Or(s.MaxBytes, pageBytes)
+	r.takeFormerCursor(s)
+	return r.query(ctx, s)
 }
 
-var failureOfRefusal = map[error]failure{
-	query.ErrInvalid: errInvalid, query.ErrNoIndex: errNoIndex, query.ErrIndexNotReady: errIndexNotReady, query.ErrHidden: errTooLarge,
+// query answers with a page of the selected records.
+func (r *request) query(ctx context.Context, s *selection) error {
+	if s.Limit > maxLimit {
+		return errInvalid.because("the limit of a page must be from 1 to %d, not %d", maxLimit, s.Limit)
+	}
+	s.Limit, s.Patience = cmp.Or(s.Limit, defaultLimit), pageTime
+	return r.read(ctx, s, func(run *query.Run, shards *shardReader) error {
+		records, cursor, err := run.Page(ctx)
+		if err != nil {
+			return err
+		}
+		if cursor != "" && shards.byRanges() {
+			cursor = shards.formerCursor(run.Left)
+		}
+		r.writePage(records, s.NoValue, pageEnd{Cursor: cursor, workJSON: workOf(s, run)})
+		return nil
+	})
 }
 
-func fromQuery(err error) error {
-	if refusal, ok := errors.AsType[*query.Refusal](err); ok {
-		return failureOfRefusal[refusal.Reason].because("%v", refusal)
-	}
-	return err
+type countJSON struct {
+	Count int `json:"count"`
+	workJSON
 }
 
-// layouts remembers the shards of the tables that are queried. It forgets all at maxLayouts, since tables come and go.
-type layouts struct {
-	mu      sync.Mutex
-	byTable map[int32]*query.Layout
+// count answers with the number of records in a listing.
+func (r *request) count(ctx context.Context, s *selection) error {
+	s.NoIndex = true
+	return r.queryCount(ctx, s)
 }
 
-const maxLayouts = 1024
+// queryCount answers with the whole number of selected records, or with an error.
+func (r *request) queryCount(ctx context.Context, s *selection) error {
+	return r.read(ctx, s, func(run *query.Run, _ *shardReader) error {
+		n, err := run.Count(ctx)
+		if err == nil {
+			writeJSON(r.w, http.StatusOK, countJSON{int(n), workOf(s, run)})
+		}
+		return err
+	})
+}
 
-func (l *layouts) of(table int32) *query.Layout {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.byTable == nil || len(l.byTable) > maxLayouts {
-		l.byTable = map[int32]*query.Layout{}
+type aggregatesJSON struct {
+	Groups []aggregateJSON `json:"groups"`
+	workJSON
+}
+
+// aggregateJSON is a query.Group.
+type aggregateJSON struct {
+	Keys    []json.RawMessage `json:"keys"`
+	Values  []json.RawMessage `json:"values"`
+	Skipped []int64           `json:"skipped"`
+}
+
+// aggregate answers with all groups of the selected records, or with an error.
+func (r *request) aggregate(ctx context.Context, s *selection) error {
+	return r.read(ctx, s, func(run *query.Run, _ *shardReader) error {
+		groups, err := run.Groups(ctx)
+		if err != nil {
+			return err
+		}
+		answer := aggregatesJSON{Groups: make([]aggregateJSON, len(groups)), workJSON: workOf(s, run)}
+		for i, g := range groups {
+			answer.Groups[i] = aggregateJSON{neverNull(g.Keys), neverNull(g.Values), neverNull(g.Skipped)}
+		}
+		writeJSON(r.w, http.StatusOK, answer)
+		return nil
+	})
+}
+
+func neverNull[T any](list []T) []T {
+	if list == nil {
+		return []T{}
 	}
-	if l.byTable[table] == nil {
-		l.byTable[table] = new(query.Layout)
-	}
-	return l.byTable[table]
+	return list
+}
+
+type explanationJSON struct {
+	Index  string `json:"index,omitempty"`
+	Reason string `json:"reason"`
+	Order  string `json:"order"`
+	Shards int    `json:"shards"`
+}
+
+// explain tells how a query would be read.
+func (r *request) explain(ctx context.Context, s *selection) error {
+	return r.read(ctx, s, func(run *query.Run, _ *shardReader) error {
+		e, err := run.Explain(ctx)
+		if err == nil {
+			writeJSON(r.w, http.StatusOK, explanationJSON(e))
+		}
+		return err
+	})
 }

@@ -35,6 +35,7 @@ type request struct {
 	params params
 	maxAge time.Duration // of its reads
 	form   form
+	reads  bool // it ends when its client leaves, even if it is a POST
 
 	tableID  int32      // unless 0, the id that table must stand for
 	writeIDs kv.WriteID // unless zero, the client's id for the first operation
@@ -48,6 +49,8 @@ type request struct {
 	ended bool
 }
 
+var errNoMemory = errUnavailable.because("the server's memory for requests is in use; try again")
+
 // reserveMemory waits until there is memory for the body and for a small answer.
 func (r *request) reserveMemory(ctx context.Context) error {
 	size := r.http.ContentLength
@@ -58,7 +61,7 @@ func (r *request) reserveMemory(ctx context.Context) error {
 		size = maxBody
 	}
 	if r.memory.Acquire(ctx, size+answerReserve) != nil {
-		return errUnavailable.because("the server's memory for requests is in use; try again")
+		return errNoMemory
 	}
 	r.held, r.spare = size+answerReserve, answerReserve
 	return nil
@@ -77,6 +80,27 @@ func (r *request) afford(bytes int) bool {
 	}
 	r.spare -= int64(bytes)
 	return true
+}
+
+// refund makes memory that afford has taken available to the rest of the request.
+func (r *request) refund(bytes int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.spare += bytes
+}
+
+// reserveAnew gives back the request's memory, and waits until there is enough for an answer of some size.
+func (r *request) reserveAnew(ctx context.Context, bytes int64) error {
+	r.releaseMemory()
+	bytes = min(bytes, r.maxBytes)
+	if r.memory.Acquire(ctx, bytes) != nil {
+		return errNoMemory
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.held, r.spare = bytes, bytes
+	r.ended = false
+	return nil
 }
 
 func (r *request) releaseMemory() {
@@ -127,10 +151,15 @@ var errOutOfTime = errUnavailable.because("the request ran out of time before th
 
 // call runs c on the request's table in the name of its caller.
 func (r *request) call(ctx context.Context, c *route.Call) error {
-	if ctx.Err() != nil {
+	r.address(ctx, c)
+	return r.do(ctx, c)
+}
+
+// do runs a call that has been addressed.
+func (r *request) do(ctx context.Context, c *route.Call) error {
+	if ctx.Err() != nil || r.reads && r.http.Context().Err() != nil {
 		return errOutOfTime
 	}
-	r.address(ctx, c)
 	_ = r.router.Do(ctx, c) // c has the error too
 	return failureOf(c)
 }

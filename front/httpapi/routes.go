@@ -42,13 +42,18 @@ var (
 	readParams  = []string{"table_id", "max_age_ms"}
 	writeParams = []string{"table_id", "write_id", "retry"}
 	formParams  = []string{"base64", "documents"}
-	pageParams  = []string{"limit", "cursor", "reverse", "keys_only"}
+	pageParams  = []string{"limit", "max_bytes", "cursor", "reverse", "keys_only"}
 
 	updateParams = []string{"hash_key", "sort_key", "set", "args", "if", "if_args", "create", "return"}
 	filterParams = []string{
 		"hash_key", "hash_key_prefix", "hash_key_suffix", "hash_key_contains",
 		"sort_key_from", "sort_key_below", "sort_key_prefix", "sort_key_suffix", "sort_key_contains",
 	}
+	listingParams   = slices.Concat(filterParams, []string{"part", "parts"}) // former cursors depend on this order
+	queryParams     = slices.Concat(listingParams, []string{"where", "args", "index", "scan"})
+	shapeParams     = []string{"fields", "order_by"}
+	aggregateParams = []string{"group_by", "aggregates"}
+	changeParams    = []string{"limit", "cursor", "dry_run"}
 )
 
 var (
@@ -61,7 +66,7 @@ var (
 	oneUpdate   = resource{"POST": takes((*request).update, updateParams, writeParams).withBody(updateParams)}
 	oneCounter  = resource{"POST": takes((*request).increment, keyParams, []string{"by", "ttl", "decimal"}, writeParams)}
 	manyRecords = resource{
-		"GET":    takes((*request).list, filterParams, pageParams, formParams, readParams),
+		"GET":    selects((*request).list, listingParams, pageParams, formParams, readParams),
 		"DELETE": takes((*request).deleteRange, []string{"hash_key", "all"}, rangeParams, writeParams),
 	}
 
@@ -87,9 +92,22 @@ var resources = map[string]resource{
 	"transaction/outcome": {"POST": takes((*request).transactionOutcome, []string{"id"}, tableParams)},
 	"identity":            {"GET": takes((*request).identity)},
 
-	"count":       {"GET": takes((*request).count, filterParams, readParams)},
-	"query":       {"GET": takes((*request).query, queryParams, pageParams, []string{"fields", "base64"})},
-	"query/count": {"GET": takes((*request).queryCount, queryParams)},
+	"count": {"GET": selects((*request).count, listingParams, readParams)},
+	"query": {
+		"GET":  selects((*request).query, queryParams, pageParams, shapeParams, formParams, readParams),
+		"POST": selects((*request).query, formParams, readParams).withBody(queryParams, pageParams, shapeParams),
+	},
+	"query/count": {
+		"GET":  selects((*request).queryCount, queryParams, readParams),
+		"POST": selects((*request).queryCount, readParams).withBody(queryParams, []string{"limit"}),
+	},
+	"query/aggregate": {"POST": selects((*request).aggregate, readParams).
+		withBody(queryParams, aggregateParams, []string{"order_by", "reverse", "limit"})},
+	"query/explain": {"POST": selects((*request).explain, readParams).
+		withBody(queryParams, pageParams, shapeParams, aggregateParams)},
+	"query/update": {"POST": selects((*request).updateWhere, tableParams).
+		withBody(queryParams, changeParams, []string{"set", "set_args"})},
+	"query/delete": {"POST": selects((*request).deleteWhere, tableParams).withBody(queryParams, changeParams)},
 
 	"":        {"GET": administers(acl.List), "PUT": administers(acl.Create), "DELETE": administers(acl.Drop, "confirm")},
 	"indexes": {"GET": administers(acl.List)},

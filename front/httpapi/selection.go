@@ -1,104 +1,138 @@
 package httpapi
 
 import (
-	"encoding/base64"
-	"encoding/binary"
-	"fmt"
-	"hash/crc32"
+	"cmp"
+	"math"
+	"net/http"
+	"slices"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
 )
 
-// selection returns the range that the filter parameters describe: records of one hash key, or of
-// the whole table if no hash key is given.
-func (p params) selection() (*kv.Range, error) {
-	q := &kv.Range{Span: kv.Span{Upper: key.StoredEnd}}
-	var err error
-	if q.HashKeys, err = p.filter("hash_key"); err != nil {
-		return nil, err
-	}
-	if q.SortKeys, err = p.filter("sort_key"); err != nil {
-		return nil, err
-	}
-	if q.Reverse, err = p.flag("reverse"); err != nil {
-		return nil, err
-	}
-	hashKey, from, below := []byte(p["hash_key"]), []byte(p["sort_key_from"]), []byte(p["sort_key_below"])
-	switch {
-	case q.Reverse && len(hashKey) == 0:
-		return nil, errInvalid.because("reverse needs a hash key that is not empty, since only its records are in order")
-	case !p.has("hash_key"):
-		if p.has("sort_key_from") || p.has("sort_key_below") {
-			return nil, errInvalid.because("sort_key_from and sort_key_below need a hash_key")
-		}
-		return q, nil
-	case q.HashKeys.Match != kv.MatchAll:
-		return nil, errInvalid.because("give a hash_key or a filter on hash keys, not both")
-	case p.has("sort_key_below") && len(below) == 0:
-		return nil, errInvalid.because("sort_key_below is empty, and no key is below that; leave it out to read to the end")
-	case len(hashKey) == 0: // such records are spread over the table by their sort keys
-		q.Unhashed = &kv.SortKeys{From: from}
-		if len(below) > 0 {
-			q.Unhashed.To = below
-		}
-		return q, nil
-	}
-	if err := checkHashKey(hashKey); err != nil {
-		return nil, err
-	}
-	q.HashKey, q.Span = hashKey, kv.SpanOf(hashKey, []byte(p["sort_key_prefix"]))
-	bounds := kv.Span{Lower: key.AppendStored(nil, hashKey, from), Upper: q.Upper}
-	if len(below) > 0 {
-		bounds.Upper = key.AppendStored(nil, hashKey, below)
-	}
-	q.Span = q.And(bounds)
-	return q, nil
+// warningHeader tells of a parameter that is accepted only because an earlier release accepted it.
+const warningHeader = "Arion-Warning"
+
+// selection is the records that a request is about.
+type selection struct {
+	query.Query
+	query.Options
 }
 
-var matchOfSuffix = map[string]kv.Match{"_prefix": kv.MatchPrefix, "_suffix": kv.MatchSuffix, "_contains": kv.MatchAnywhere}
+// selection parses the parameters of any request about several records.
+// Its endpoint has refused those that do not apply.
+func (r *request) selection() (*selection, error) {
+	p := r.params
+	if p.isEmpty("sort_key_below") {
+		const problem = "sort_key_below is empty; leave it out to read to the end"
+		if r.http.Method != http.MethodGet && r.http.Method != http.MethodHead {
+			return nil, errInvalid.because(problem)
+		}
+		r.w.Header().Set(warningHeader, problem)
+	}
+	s := new(selection)
+	s.Index, s.Cursor = p["index"], p["cursor"]
+	var err error
+	s.Where, s.Args, err = p.expression("where", "args").split()
+	return s, cmp.Or(err, s.parseKeys(p), s.parseFlags(p), s.parseNumbers(p), s.parseLists(p))
+}
+
+func (s *selection) parseKeys(p params) (err error) {
+	if s.HashKeys, err = p.filter("hash_key"); err != nil {
+		return err
+	}
+	if s.SortKeys, err = p.filter("sort_key"); err != nil {
+		return err
+	}
+	if s.SortKeys.Match == kv.MatchPrefix { // as a bound, it lets an index with that prefix fit
+		s.SortKeyPrefix, s.SortKeys = s.SortKeys.Pattern, kv.Filter{}
+	}
+	s.SortKeyFrom, s.SortKeyBelow = []byte(p["sort_key_from"]), []byte(p["sort_key_below"])
+	switch {
+	case !p.has("hash_key"):
+	case s.HashKeys.Match != kv.MatchAll:
+		return errInvalid.because("give a hash_key or a filter on hash keys, not both")
+	case p.isEmpty("hash_key"):
+		s.EmptyHashKey = true
+	default:
+		s.HashKey = []byte(p["hash_key"])
+	}
+	return checkHashKey(s.HashKey)
+}
+
+func (s *selection) parseFlags(p params) error {
+	var scanErr, reverseErr, keysOnlyErr error
+	s.Scan, scanErr = p.flag("scan")
+	s.Reverse, reverseErr = p.flag("reverse")
+	s.NoValue, keysOnlyErr = p.flag("keys_only")
+	s.Scan = s.Scan || p.isEmpty("hash_key") // such records lie all over the table
+	return cmp.Or(scanErr, reverseErr, keysOnlyErr)
+}
+
+func (s *selection) parseNumbers(p params) error {
+	if p.has("part") != p.has("parts") {
+		return errInvalid.because("give part and parts together")
+	}
+	limit, limitErr := p.integer("limit", 0, 1, math.MaxInt32)
+	maxBytes, maxBytesErr := p.integer("max_bytes", 0, 1, maxPageBytes)
+	parts, partsErr := p.integer("parts", 1, 1, key.SlotCount)
+	part, partErr := p.integer("part", 0, 0, parts-1)
+	s.Limit, s.MaxBytes = int(limit), int(maxBytes)
+	s.Part, s.Parts = int(part), int(parts)
+	return cmp.Or(limitErr, maxBytesErr, partsErr, partErr)
+}
+
+func (s *selection) parseLists(p params) error {
+	var fieldsErr, orderErr, groupErr, aggregatesErr error
+	s.Fields, fieldsErr = p.list("fields")
+	s.OrderBy, orderErr = p.list("order_by")
+	s.GroupBy, groupErr = p.list("group_by")
+	s.Aggregates, aggregatesErr = p.list("aggregates")
+	return cmp.Or(fieldsErr, orderErr, groupErr, aggregatesErr)
+}
+
+// span returns the stored keys of a selection that has a hash key.
+func (s *selection) span() kv.Span {
+	span := kv.SpanOf(s.HashKey, s.SortKeyPrefix)
+	bounds := kv.Span{Lower: key.AppendStored(nil, s.HashKey, s.SortKeyFrom), Upper: span.Upper}
+	if len(s.SortKeyBelow) > 0 {
+		bounds.Upper = key.AppendStored(nil, s.HashKey, s.SortKeyBelow)
+	}
+	return span.And(bounds)
+}
+
+var matchSuffixes = [...]string{kv.MatchPrefix: "_prefix", kv.MatchSuffix: "_suffix", kv.MatchAnywhere: "_contains"}
 
 // filter returns the filter on "hash_key" or on "sort_key".
 func (p params) filter(on string) (f kv.Filter, err error) {
-	for suffix, match := range matchOfSuffix {
-		if !p.has(on + suffix) {
+	for match, suffix := range matchSuffixes {
+		if suffix == "" || !p.has(on+suffix) {
 			continue
 		}
 		if f.Match != kv.MatchAll {
 			return f, errInvalid.because("give only one of %s_prefix, %[1]s_suffix and %[1]s_contains", on)
 		}
-		f = kv.Filter{Match: match, Pattern: []byte(p[on+suffix])}
+		f = kv.Filter{Match: kv.Match(match), Pattern: []byte(p[on+suffix])}
 	}
 	return f, nil
 }
 
-// A cursor is the stored key at which a listing goes on, after a checksum of that key and of the
-// listing. The server keeps nothing for it, so it is valid on every server and across splits. With
-// another listing it would skip records in silence, which the checksum prevents.
+// maxListBytes bounds a list of paths before it is split, which takes many times its size in memory.
+const maxListBytes = 64 << 10
 
-func (r *request) cursorFor(next []byte, reverse bool) string {
-	return base64.RawURLEncoding.EncodeToString(append(binary.BigEndian.AppendUint32(nil, r.checksum(next, reverse)), next...))
-}
-
-// resume narrows q by the request's cursor, if it has one. An empty one stands for the beginning.
-func (r *request) resume(q *kv.Range) error {
-	if r.params["cursor"] == "" {
-		return nil
+// list returns the items of a parameter. A comma within quotes or brackets belongs to its item.
+func (p params) list(name string) ([]string, error) {
+	if !p.has(name) {
+		return nil, nil
 	}
-	b, err := base64.RawURLEncoding.DecodeString(r.params["cursor"])
-	if err != nil || len(b) < crc32.Size || binary.BigEndian.Uint32(b) != r.checksum(b[crc32.Size:], q.Reverse) {
-		return errInvalid.because("the cursor is damaged, or comes from a request with another table, filter or direction")
+	if len(p[name]) > maxListBytes {
+		return nil, errTooLarge.because("%s is longer than %d KiB", name, maxListBytes>>10)
 	}
-	q.ContinueAt(b[crc32.Size:])
-	return nil
-}
-
-func (r *request) checksum(next []byte, reverse bool) uint32 {
-	listing := fmt.Appendf(nil, "%q %q %t", r.table, next, reverse)
-	for _, name := range filterParams {
-		if r.params.has(name) {
-			listing = fmt.Appendf(listing, " %s=%q", name, r.params[name])
-		}
+	items := expr.SplitList(p[name])
+	if len(items) == 0 || slices.Contains(items, "") {
+		return nil, errInvalid.because("%s is empty, or has an empty item", name)
 	}
-	return crc32.ChecksumIEEE(listing)
+	return items, nil
 }

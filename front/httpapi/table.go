@@ -27,11 +27,13 @@ func (r *request) findTable(ctx context.Context) (*route.Description, error) {
 // client has given a table_id.
 func (r *request) onOneTable(ctx context.Context, work func(*route.Description) error) error {
 	given := r.tableID != 0
+	find := r.router.FindTable
 	for attempt := 1; ; attempt++ {
-		t, err := r.findTable(ctx)
+		t, err := find(ctx, r.who, route.Named(r.table))
 		if err != nil {
-			return err
+			return fromGate(err)
 		}
+		find = r.router.RefindTable
 		if !given {
 			r.tableID = t.ID
 		}
@@ -68,7 +70,7 @@ func (r *request) administer(ctx context.Context, needs acl.Rights) error {
 	if r.admin == nil {
 		return errNotSupported.because("this server does not administer tables")
 	}
-	if has(r.http, "If-Match") || has(r.http, "If-None-Match") {
+	if hasPrecondition(r.http) {
 		return errInvalid.because("only records have versions, so this request cannot have a condition")
 	}
 	if r.http.Method != http.MethodPut {

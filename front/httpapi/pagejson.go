@@ -1,0 +1,96 @@
+package httpapi
+
+import (
+	"encoding/base64"
+	"net/http"
+	"strconv"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/arionkv/arion/kv/query"
+)
+
+// Pages are written without reflection, which would cost more than reading their records. Each record has the members
+// of recordJSON.
+
+// pageEnd is the members of a page after its records.
+type pageEnd struct {
+	// Cursor is present unless the selection has reached its end.
+	Cursor string `json:"cursor,omitempty"`
+	workJSON
+}
+
+var pageBuffers = sync.Pool{New: func() any { return new([answerReserve]byte) }}
+
+// writePage sends a large page in pieces, so that it is not in memory a second time.
+func (r *request) writePage(records []query.Record, keysOnly bool, end pageEnd) {
+	buffer := pageBuffers.Get().(*[answerReserve]byte)
+	defer pageBuffers.Put(buffer)
+	b := append(buffer[:0], `{"records":[`...)
+	now, begun := r.nowSec(), false
+	for i := range records {
+		if len(b) > len(buffer)/2 {
+			r.w.Header().Set("Content-Type", "application/json")
+			if _, err := r.w.Write(b); err != nil {
+				return // the client is gone
+			}
+			b, begun = b[:0], true
+		}
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = r.form.appendRecord(b, &records[i], keysOnly, now)
+	}
+	b = append(end.appendTo(append(b, ']')), "}\n"...)
+	if begun {
+		_, _ = r.w.Write(b) // the client may be gone, and nobody else is to be told
+	} else {
+		writeBody(r.w, http.StatusOK, "application/json", b)
+	}
+}
+
+func (e pageEnd) appendTo(b []byte) []byte {
+	if e.Cursor != "" {
+		b = form{}.appendMember(b, `,"cursor`, []byte(e.Cursor))
+	}
+	if e.Index != "" {
+		b = form{}.appendMember(b, `,"index`, []byte(e.Index))
+	}
+	if e.Examined != nil {
+		b = strconv.AppendInt(append(b, `,"examined":`...), *e.Examined, 10)
+	}
+	return b
+}
+
+func (f form) appendRecord(b []byte, record *query.Record, keysOnly bool, now uint32) []byte {
+	b = f.appendMember(b, `{"hash_key`, record.HashKey)
+	b = f.appendMember(b, `,"sort_key`, record.SortKey)
+	switch {
+	case keysOnly:
+	case f.isDocument(record.Value):
+		b = append(append(b, `,"document":`...), record.Value...)
+	default:
+		b = f.appendMember(b, `,"value`, record.Value)
+	}
+	if record.Version != 0 {
+		b = strconv.AppendUint(append(b, `,"version":"`...), record.Version, 10)
+		b = append(b, '"')
+	}
+	if left := secondsLeft(&record.Record, now); left != nil {
+		b = strconv.AppendUint(append(b, `,"ttl":`...), uint64(*left), 10)
+	}
+	return append(b, '}')
+}
+
+// appendMember appends a key or a value as text or in base64. opening is all up to the end of the member's name.
+func (f form) appendMember(b []byte, opening string, content []byte) []byte {
+	b = append(b, opening...)
+	if !f.base64 && utf8.Valid(content) {
+		b, _ = jsontext.AppendQuote(append(b, `":`...), content) // it fails only for invalid UTF-8
+		return b
+	}
+	b = base64.StdEncoding.AppendEncode(append(b, `_base64":"`...), content)
+	return append(b, '"')
+}

@@ -1,0 +1,133 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/replica/gate"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/route"
+)
+
+// changeTime is the time after which a change by filter answers with a cursor.
+const changeTime = 5 * time.Second
+
+// tallyJSON is the answer to a change by filter; see query.Tally.
+type tallyJSON struct {
+	Matched int64  `json:"matched"`
+	Changed int64  `json:"changed"`
+	Skipped int64  `json:"skipped"`
+	Failed  int64  `json:"failed"`
+	Unknown int64  `json:"unknown"`
+	Index   string `json:"index,omitempty"`
+	Cursor  string `json:"cursor,omitempty"`
+	// Stopped says that the error has ended the request early. Otherwise it concerns the first record that has failed.
+	Stopped bool   `json:"stopped,omitempty"`
+	Code    string `json:"code,omitempty"`
+	Error   string `json:"error,omitempty"`
+}
+
+// updateWhere updates the records that pass a filter.
+func (r *request) updateWhere(ctx context.Context, s *selection) error {
+	text, args, err := r.params.expression("set", "set_args").split()
+	if text == "" {
+		return cmp.Or(err, errInvalid.because("an update needs set"))
+	}
+	update, err := expr.ParseUpdate(text, args...)
+	if err != nil {
+		return errInvalid.because("set: %v", err)
+	}
+	return r.changeWhere(ctx, s, update)
+}
+
+// deleteWhere deletes the records that pass a filter.
+func (r *request) deleteWhere(ctx context.Context, s *selection) error {
+	return r.changeWhere(ctx, s, nil)
+}
+
+func (r *request) changeWhere(ctx context.Context, s *selection, update *expr.Update) error {
+	dryRun, err := r.params.flag("dry_run")
+	if err := cmp.Or(err, r.checkChange(s)); err != nil {
+		return err
+	}
+	// A repeated request may end elsewhere than its first attempt, so one key has to serve for all cursors.
+	identifying := maps.Clone(r.params)
+	delete(identifying, "cursor")
+	r.fingerprint = r.fingerprintOf(identifying, nil)
+	s.MaxBytes = maxPageBytes
+	change := query.Change{Update: update, DryRun: dryRun, Write: r.writeMatch, Timeout: changeTime, Options: s.Options}
+	return r.onOneTable(ctx, func(t *route.Description) error {
+		tally, err := change.Run(ctx, r.newShardReader(t, s).queryTable(), s.Query)
+		if errors.Is(err, context.DeadlineExceeded) {
+			err = errOutOfTime
+		}
+		if err != nil && tally.Changed+tally.Unknown == 0 {
+			return fromQuery(err)
+		}
+		r.writeTally(tally, fromQuery(err))
+		return nil
+	})
+}
+
+// checkChange refuses what could change more than was meant.
+func (r *request) checkChange(s *selection) error {
+	switch {
+	case hasPrecondition(r.http):
+		return errInvalid.because("a change by filter takes its condition as where, not as a header")
+	case r.key != "" && s.Limit > 0:
+		return errInvalid.because("give a limit or an %s, not both: a repeated request would find further records",
+			idempotencyHeader)
+	}
+	return r.params.refuseEmpty(filterParams)
+}
+
+// writeMatch applies the write of one record. A throttle slows it, since the work has begun.
+func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
+	if len(txn.HashKey) == 0 {
+		return query.Rejected, errInvalid.because("a record without a hash key cannot be changed on a condition")
+	}
+	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: txn}
+	if r.named() {
+		c.ID = r.recordID(txn.HashKey, string(txn.Then[0].SortKey))
+	}
+	err := r.call(ctx, &c)
+	switch {
+	case err != nil:
+		return outcomeAfter(err), err
+	case c.Status == kv.OK:
+		return query.Changed, nil
+	case c.Status == kv.Unmet:
+		return query.Skipped, nil
+	}
+	return query.Rejected, failureOfUpdate(c.Outcome.TxnFault())
+}
+
+func outcomeAfter(err error) query.Outcome {
+	switch asFailure(err).Code {
+	case errOutcomeUnknown.Code, errInternal.Code:
+		return query.Unknown
+	case errForbidden.Code, errTooLarge.Code:
+		return query.Rejected
+	}
+	return query.Failed
+}
+
+func (r *request) writeTally(t query.Tally, stoppedBy error) {
+	answer := tallyJSON{
+		Matched: t.Matched, Changed: t.Changed, Skipped: t.Skipped, Failed: t.Failed, Unknown: t.Unknown,
+		Index: t.Index, Cursor: t.Cursor, Stopped: stoppedBy != nil,
+	}
+	status := http.StatusOK
+	if err := cmp.Or(stoppedBy, t.FirstFailure); err != nil {
+		status = http.StatusMultiStatus
+		answer.Code, answer.Error = asFailure(err).Code, err.Error()
+	}
+	writeJSON(r.w, status, answer)
+}
