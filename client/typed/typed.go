@@ -4,6 +4,10 @@
 //	err := users.Set(ctx, "ada", "profile", User{Name: "Ada"})
 //	user, err := users.Get(ctx, "ada", "profile")
 //
+// It is the API for JSON documents. [Table.Find] and [Aggregate] run a [Query], [Table.UpdateFields] and
+// [Table.UpdateWhere] change fields at the servers, [Table.Transact] changes several records at once, and
+// [Table.Consume] follows the changes. Store times as [Time], so that they sort.
+//
 // Errors are those of package client, and ErrCodec. client.Async makes any method asynchronous.
 package typed
 
@@ -23,12 +27,15 @@ var ErrCodec = errors.New("the value does not fit the codec")
 // Table is a table of the model records whose values are of type V. It is safe for concurrent use.
 // Several Tables with different types may share one table, each for its own keys.
 type Table[V any] struct {
-	raw   *client.Table
-	codec Codec[V]
+	raw    *client.Table
+	codec  Codec[V]
+	fields fieldKinds
 }
 
 // New returns a handle on t that converts values with codec. It does no I/O.
-func New[V any](t *client.Table, codec Codec[V]) *Table[V] { return &Table[V]{t, codec} }
+func New[V any](t *client.Table, codec Codec[V]) *Table[V] {
+	return &Table[V]{raw: t, codec: codec, fields: fieldKindsOf[V]()}
+}
 
 // Raw returns the table for the operations that this package lacks.
 func (t *Table[V]) Raw() *client.Table { return t.raw }

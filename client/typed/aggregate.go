@@ -1,0 +1,89 @@
+package typed
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/query"
+)
+
+// ErrSkipped means that an aggregate has left out values of another type, such as texts in a sum.
+var ErrSkipped = errors.New("values were skipped")
+
+// Aggregate has the servers fold the records of q, and returns an R for each group. R is a struct whose tags say what
+// to compute. A tag is either a path to group by, or count(*), or one of count, sum, min, max and avg of a path:
+//
+//	type Sales struct {
+//		Status string `select:"status"`
+//		Orders int    `select:"count(*)"`
+//		Total  int64  `select:"sum(total)"`
+//	}
+//	sales, err := typed.Aggregate[Sales](ctx, orders, typed.Query{Scan: true, OrderBy: []string{"sum(total) desc"}})
+//
+// q.OrderBy and q.Limit apply to the groups. A field without a result stays zero, and a result that does not fit its
+// field is ErrCodec. With ErrSkipped, the groups are returned too.
+func Aggregate[R, V any](ctx context.Context, t *Table[V], q Query) ([]R, error) {
+	fail := func(kind, cause error) error { return fmt.Errorf("aggregate %s: %w: %w", t.raw.Name(), kind, cause) }
+	raw := t.rawQuery(q)
+	fields, err := selectFields(reflect.TypeFor[R](), &raw)
+	if err != nil {
+		return nil, fail(client.ErrInvalidArgument, err)
+	}
+	result, err := t.raw.Aggregate(ctx, raw)
+	if err != nil {
+		return nil, err
+	}
+	groups := make([]R, len(result.Rows))
+	for i, row := range result.Rows {
+		group := reflect.ValueOf(&groups[i]).Elem()
+		for j, value := range slices.Concat(row.Keys, row.Values) {
+			if err := json.Unmarshal(value, group.FieldByIndex(fields[j].Index).Addr().Interface()); err != nil {
+				return nil, fail(ErrCodec, fmt.Errorf("field %s: %w", fields[j].Name, err))
+			}
+		}
+	}
+	if err := describeSkipped(raw.Aggregates, result.Rows); err != nil {
+		return groups, fail(ErrSkipped, err)
+	}
+	return groups, nil
+}
+
+// selectFields adds the tags of a struct to q. It returns the fields of q.GroupBy, followed by those of q.Aggregates.
+func selectFields(t reflect.Type, q *client.Query) ([]reflect.StructField, error) {
+	if t.Kind() != reflect.Struct {
+		return nil, fmt.Errorf("%v is no struct", t)
+	}
+	var keys, values []reflect.StructField
+	for field := range t.Fields() {
+		tag := field.Tag.Get("select")
+		switch {
+		case tag == "" || !field.IsExported():
+			return nil, fmt.Errorf(`field %s must be exported, and have a tag such as select:"count(*)"`, field.Name)
+		case query.IsAggregate(tag):
+			q.Aggregates = append(q.Aggregates, tag)
+			values = append(values, field)
+		default:
+			q.GroupBy = append(q.GroupBy, tag)
+			keys = append(keys, field)
+		}
+	}
+	return append(keys, values...), nil
+}
+
+func describeSkipped(aggregates []string, rows []client.AggregateRow) (err error) {
+	for i, name := range aggregates {
+		var skipped int64
+		for _, row := range rows {
+			skipped += row.Skipped[i]
+		}
+		if skipped > 0 {
+			err = errors.Join(err, fmt.Errorf("%d in %s", skipped, name))
+		}
+	}
+	return err
+}

@@ -1,0 +1,161 @@
+package typed_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/client/typed"
+	"github.com/arionkv/arion/test/fakekv"
+)
+
+type ticket struct {
+	Tags    []string   `json:"tags"`
+	Minutes int        `json:"minutes"`
+	Opened  typed.Time `json:"opened"`
+	Sum     []byte     `json:"sum"`
+}
+
+var nine = time.Date(2026, 1, 1, 9, 0, 0, 0, time.UTC)
+
+// withTickets stores three tickets under the hash keys 0, 1 and 2. As time.Time, their times would sort backwards.
+func withTickets(t *testing.T, test func(*testing.T, *typed.Table[ticket])) {
+	withTable(t, func(t *testing.T, _ *fakekv.Cluster, numbers *typed.Table[float64]) {
+		tickets := typed.New(numbers.Raw(), typed.JSON[ticket]())
+		west := time.FixedZone("", -3600)
+		for i, opened := range []time.Time{nine, nine.Add(time.Second / 2), nine.Add(time.Second).In(west)} {
+			v := ticket{Tags: []string{"all", fmt.Sprint("t", i%2)}, Minutes: 10 + i, Opened: typed.Time{Time: opened}}
+			require.NoError(t, tickets.Set(t.Context(), fmt.Sprint(i), "", v))
+		}
+		test(t, tickets)
+	})
+}
+
+func hashKeysOf[V any](t *testing.T, table *typed.Table[V], q typed.Query) (keys string) {
+	for r, err := range table.FindAll(t.Context(), q) {
+		require.NoError(t, err)
+		keys += r.HashKey
+	}
+	return keys
+}
+
+func TestTimesSort(t *testing.T) {
+	withTickets(t, func(t *testing.T, tickets *typed.Table[ticket]) {
+		index := admin.Index{Name: "by_time", Paths: []string{"opened"}}
+		require.NoError(t, admin.New(tickets.Raw().Client()).CreateIndex(t.Context(), "temp", index))
+		for _, arg := range []any{nine, &nine, typed.Time{Time: nine}} {
+			q := typed.Query{Where: "opened > ?", Args: []any{arg}, OrderBy: []string{"opened desc"}}
+			require.Equal(t, "21", hashKeysOf(t, tickets, q))
+		}
+		q := typed.Query{Where: "opened in ?", Args: []any{[]time.Time{nine}}}
+		require.Equal(t, "0", hashKeysOf(t, tickets, q))
+		plan, err := tickets.Explain(t.Context(), q)
+		require.NoError(t, err)
+		require.Equal(t, "by_time", plan.Index)
+		far := ticket{Opened: typed.Time{Time: nine.AddDate(9000, 0, 0)}}
+		require.ErrorIs(t, tickets.Set(t.Context(), "far", "", far), typed.ErrCodec)
+	})
+}
+
+func TestBytesAsParametersFollowTheFields(t *testing.T) {
+	withTickets(t, func(t *testing.T, tickets *typed.Table[ticket]) {
+		ctx, sum := t.Context(), []byte("wxyz")
+		set := client.Update{Set: "sum = ?", Args: []any{sum}}
+		got, err := tickets.UpdateFields(ctx, "0", "", set)
+		require.NoError(t, err)
+		require.Equal(t, sum, got.Sum)
+		require.NoError(t, tickets.Transact(ctx, func(tx typed.Tx[ticket]) error {
+			tx.If("0", "", "sum = ?", sum)
+			tx.UpdateFields("1", "", "sum = ?", sum)
+			return nil
+		}))
+		last := typed.Query{Where: "$hash_key = ?", Args: []any{[]byte("2")}, Scan: true}
+		_, err = tickets.UpdateWhere(ctx, last, set, client.BulkOptions{})
+		require.NoError(t, err)
+		all := typed.Query{Where: "sum in ?", Args: []any{[][]byte{sum}}, Scan: true}
+		require.Len(t, hashKeysOf(t, tickets, all), 3)
+		deleted, err := tickets.DeleteWhere(ctx, all, client.BulkOptions{})
+		require.NoError(t, err)
+		require.EqualValues(t, 3, deleted.Changed)
+
+		set.Create = true
+		texts, err := typed.New(tickets.Raw(), typed.JSON[map[string]string]()).UpdateFields(ctx, "0", "", set)
+		require.NoError(t, err)
+		require.Equal(t, "wxyz", texts["sum"], "a document without bytes takes them as text")
+	})
+}
+
+func TestEmptyHashKeySelectsNobody(t *testing.T) {
+	withTickets(t, func(t *testing.T, tickets *typed.Table[ticket]) {
+		require.Equal(t, "1", hashKeysOf(t, tickets, typed.Query{HashKey: new("1")}))
+		_, err := tickets.Count(t.Context(), typed.Query{HashKey: new(""), Scan: true})
+		require.ErrorIs(t, err, client.ErrInvalidArgument)
+	})
+}
+
+func TestAggregateIntoStructs(t *testing.T) {
+	type effort struct {
+		Minutes int    `select:"sum(minutes)"`
+		Tag     string `select:"tags[*]"`
+		Tickets int    `select:"count(*)"`
+	}
+	withTickets(t, func(t *testing.T, tickets *typed.Table[ticket]) {
+		ctx, q := t.Context(), typed.Query{Scan: true, OrderBy: []string{"count(*)"}, Limit: 2}
+		got, err := typed.Aggregate[effort](ctx, tickets, q)
+		require.NoError(t, err)
+		require.Equal(t, []effort{{11, "t1", 1}, {22, "t0", 2}}, got)
+
+		require.NoError(t, tickets.Raw().Set(ctx, []byte("0"), nil, []byte(`{"tags":["t0","all"],"minutes":"ten"}`)))
+		got, err = typed.Aggregate[effort](ctx, tickets, q)
+		require.ErrorIs(t, err, typed.ErrSkipped)
+		require.ErrorContains(t, err, "1 in sum(minutes)")
+		require.Equal(t, effort{12, "t0", 2}, got[1])
+
+		_, err = typed.Aggregate[struct {
+			Mean int `select:"avg(minutes)"`
+		}](ctx, tickets, typed.Query{Scan: true})
+		require.ErrorIs(t, err, typed.ErrCodec, "11.5 is not rounded")
+		_, err = typed.Aggregate[ticket](ctx, tickets, q)
+		require.ErrorContains(t, err, "field Tags")
+	})
+}
+
+func TestFeedDecodesValues(t *testing.T) {
+	withTable(t, func(t *testing.T, _ *fakekv.Cluster, numbers *typed.Table[float64]) {
+		ctx, c := t.Context(), numbers.Raw().Client()
+		envs := map[string]string{"changes.keep": "600", "changes.old_values": "true"}
+		_, err := admin.New(c).CreateTable(ctx, "items", admin.CreateOptions{Envs: envs})
+		require.NoError(t, err)
+		items := typed.New(c.Table("items"), typed.JSON[item]())
+		changes, err := items.Changes(ctx, client.ChangesOptions{Details: true})
+		require.NoError(t, err)
+		defer func() { require.NoError(t, changes.Close()) }()
+		require.NoError(t, items.Raw().Set(ctx, []byte("h"), nil, []byte("no JSON")))
+		_, err = changes.Next()
+		require.ErrorIs(t, err, typed.ErrCodec)
+		for i, old := range []*item{nil, {1}} {
+			require.NoError(t, items.Set(ctx, "h", "", item{i + 1}))
+			got, err := changes.Next()
+			require.NoError(t, err)
+			want := typed.Change[item]{Kind: client.ChangePut, HashKey: "h", Value: item{i + 1}, Old: old, Raw: got.Raw}
+			require.Equal(t, want, got)
+		}
+
+		working, stop := context.WithTimeout(ctx, time.Minute)
+		defer stop()
+		var copied item
+		o := client.ConsumeOptions{Group: "g", Start: client.StartWithCopy}
+		err = items.Consume(working, o, func(_ context.Context, c typed.Change[item]) error {
+			copied = c.Value
+			stop()
+			return nil
+		})
+		require.ErrorIs(t, err, context.Canceled)
+		require.Equal(t, item{2}, copied)
+	})
+}
