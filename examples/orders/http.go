@@ -39,6 +39,16 @@ func routes(s *store) http.Handler {
 		}
 		return listOf(s.withStatus(r.Context(), cmp.Or(r.FormValue("status"), "open"), minTotal, r.FormValue("page")))
 	}))
+	mux.Handle("PUT /customers/{customer}/orders/{id}/tags/{tag}", endpoint(func(r *http.Request) (any, error) {
+		return s.tag(r.Context(), r.PathValue("customer"), r.PathValue("id"), r.PathValue("tag"))
+	}))
+	mux.Handle("DELETE /customers/{customer}/orders/{id}/tags/{tag}", endpoint(func(r *http.Request) (any, error) {
+		return s.untag(r.Context(), r.PathValue("customer"), r.PathValue("id"), r.PathValue("tag"))
+	}))
+	mux.Handle("GET /tags/{tag}/orders", endpoint(func(r *http.Request) (any, error) {
+		return listOf(s.withTag(r.Context(), r.PathValue("tag"), r.FormValue("page")))
+	}))
+	mux.Handle("GET /totals", endpoint(func(r *http.Request) (any, error) { return s.totals(r.Context()) }))
 	return http.MaxBytesHandler(mux, maxBodyBytes)
 }
 

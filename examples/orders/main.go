@@ -1,5 +1,5 @@
-// Command orders is a small shop on Arion. It shows an index, filters, page tokens, updates of fields, a transaction and a
-// unique value; store.go has all of that. It authenticates nobody. With a onebox running:
+// Command orders is a small shop on Arion. It shows indexes, tags, totals, page tokens, updates of fields, a
+// transaction and a unique value; store.go has all of that. It authenticates nobody. With a onebox running:
 //
 //	go run ./examples/orders
 //	curl -X PUT localhost:8080/customers/ada -d '{"email": "ada@example.com"}'
@@ -7,6 +7,9 @@
 //	curl -X PUT localhost:8080/customers/ada/orders/1 -d '{"tea": 2}'
 //	curl -X POST localhost:8080/customers/ada/orders/1/payment
 //	curl 'localhost:8080/orders?status=paid&min_total=500'
+//	curl -X PUT localhost:8080/customers/ada/orders/1/tags/gift
+//	curl localhost:8080/tags/gift/orders
+//	curl localhost:8080/totals
 package main
 
 import (

@@ -79,7 +79,7 @@ func TestStockIsNeverOversold(t *testing.T) {
 	require.Len(t, s.list("/customers/ada/orders?"), 25)
 	open := s.list("/orders?status=open")
 	require.Len(t, open, 25)
-	require.True(t, slices.IsSortedFunc(open, func(a, b order) int { return strings.Compare(b.PlacedAt, a.PlacedAt) }))
+	require.True(t, slices.IsSortedFunc(open, func(a, b order) int { return b.PlacedAt.Compare(a.PlacedAt.Time) }))
 }
 
 func TestPaymentMovesAnOrderInTheIndex(t *testing.T) {
@@ -93,6 +93,24 @@ func TestPaymentMovesAnOrderInTheIndex(t *testing.T) {
 	paid := s.list("/orders?status=paid&min_total=900")
 	require.Len(t, paid, 1)
 	require.Equal(t, order{ID: "1", Customer: "ada", Status: "paid", PlacedAt: paid[0].PlacedAt, Total: 900}, paid[0])
+}
+
+func TestTagsAndTotals(t *testing.T) {
+	s := openShop(t)
+	for _, id := range []string{"1", "2", "3"} {
+		s.expect(http.StatusOK, "PUT /customers/ada/orders/"+id, `{"tea":`+id+`}`)
+	}
+	for _, tag := range []string{"1/tags/gift", "2/tags/gift", "2/tags/rush", "2/tags/gift"} {
+		s.expect(http.StatusOK, "PUT /customers/ada/orders/"+tag, "")
+	}
+	s.expect(http.StatusOK, "DELETE /customers/ada/orders/1/tags/gift", "")
+	gifts := s.list("/tags/gift/orders?")
+	require.Len(t, gifts, 1)
+	require.Equal(t, []string{"gift", "rush"}, gifts[0].Tags)
+
+	s.expect(http.StatusOK, "POST /customers/ada/orders/2/payment", "")
+	require.JSONEq(t, `[{"status":"open","orders":2,"total":1800},{"status":"paid","orders":1,"total":900}]`,
+		string(s.expect(http.StatusOK, "GET /totals", "")))
 }
 
 func TestBadRequests(t *testing.T) {

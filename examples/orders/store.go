@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
@@ -26,7 +25,10 @@ const (
 	detailsKey     = "details"
 )
 
-var byStatus = admin.Index{Name: "by_status", Paths: []string{"status", "placed_at"}, SortKeyPrefix: orderPrefix}
+var indexes = []admin.Index{
+	{Name: "by_status", Paths: []string{"status", "placed_at"}, SortKeyPrefix: orderPrefix},
+	{Name: "by_tag", Paths: []string{"tags[*]", "placed_at"}, SortKeyPrefix: orderPrefix},
+}
 
 type customer struct {
 	Email  string `json:"email"`
@@ -42,12 +44,13 @@ type product struct {
 type basket map[string]uint16
 
 type order struct {
-	ID       string `json:"id"`
-	Customer string `json:"customer"`
-	Status   string `json:"status"`
-	PlacedAt string `json:"placed_at"` // a typed.TimeKey, since the JSON of a time.Time does not sort
-	Total    int64  `json:"total"`
-	Items    basket `json:"items,omitempty"`
+	ID       string     `json:"id"`
+	Customer string     `json:"customer"`
+	Status   string     `json:"status"`
+	PlacedAt typed.Time `json:"placed_at"`
+	Tags     []string   `json:"tags,omitempty"`
+	Total    int64      `json:"total"`
+	Items    basket     `json:"items,omitempty"`
 }
 
 var errBadRequest = errors.New("bad request")
@@ -59,10 +62,12 @@ type store struct {
 	emails    *typed.Unique
 }
 
-// openStore creates the index unless it exists. The servers keep it from then on, whoever writes.
+// openStore creates the indexes unless they exist. The servers keep them from then on, whoever writes.
 func openStore(ctx context.Context, t *client.Table) (*store, error) {
-	if err := admin.New(t.Client()).CreateIndex(ctx, t.Name(), byStatus); err != nil {
-		return nil, err
+	for _, index := range indexes {
+		if err := admin.New(t.Client()).CreateIndex(ctx, t.Name(), index); err != nil {
+			return nil, err
+		}
 	}
 	return &store{
 		customers: typed.New(t, typed.JSON[customer]()),
@@ -106,7 +111,7 @@ func (s *store) place(ctx context.Context, customerID, id string, items basket) 
 	if err != nil {
 		return order{}, err
 	}
-	o := order{ID: id, Customer: customerID, Status: "open", PlacedAt: typed.TimeKey(time.Now()), Items: items}
+	o := order{ID: id, Customer: customerID, Status: "open", PlacedAt: typed.Now(), Items: items}
 	for sku, quantity := range items {
 		p, offered := products[productKey(sku)]
 		if !offered || quantity == 0 {
@@ -139,22 +144,56 @@ func (s *store) productsOf(ctx context.Context, items basket) (map[typed.Key]pro
 	return s.products.BatchGet(ctx, keys)
 }
 
+func (s *store) update(ctx context.Context, customerID, id string, u client.Update) (order, error) {
+	return s.orders.UpdateFields(ctx, customerPrefix+customerID, orderPrefix+id, u)
+}
+
 // pay succeeds once for each order.
 func (s *store) pay(ctx context.Context, customerID, id string) (order, error) {
-	return s.orders.UpdateFields(ctx, customerPrefix+customerID, orderPrefix+id, client.Update{Set: `status = "paid"`, If: `status = "open"`})
+	return s.update(ctx, customerID, id, client.Update{Set: `status = "paid"`, If: `status = "open"`})
+}
+
+// tag adds a tag unless the order has it.
+func (s *store) tag(ctx context.Context, customerID, id, tag string) (order, error) {
+	return s.update(ctx, customerID, id, client.Update{Set: `add ? to tags`, Args: []any{tag}})
+}
+
+func (s *store) untag(ctx context.Context, customerID, id, tag string) (order, error) {
+	return s.update(ctx, customerID, id, client.Update{Set: `remove ? from tags`, Args: []any{tag}})
 }
 
 const pageSize = 20
 
-// withStatus lists the orders of all customers, newest first and without their items.
-func (s *store) withStatus(ctx context.Context, status string, minTotal int, token string) (typed.Page[order], error) {
-	return s.orders.Query(ctx, client.Query{
-		Index: byStatus.Name, Where: `status = ? and total >= ?`, Args: []any{status, minTotal},
-		Fields: []string{"id", "customer", "status", "placed_at", "total"}, Reverse: true, Limit: pageSize, Cursor: token,
+// newest lists the orders of all customers that pass a filter, without their items. The servers choose the index.
+func (s *store) newest(ctx context.Context, token, filter string, args ...any) (typed.Page[order], error) {
+	return s.orders.Find(ctx, typed.Query{
+		SortKeyPrefix: orderPrefix, Where: filter, Args: args, OrderBy: []string{"placed_at desc"},
+		Fields: []string{"id", "customer", "status", "placed_at", "tags", "total"}, Limit: pageSize, Cursor: token,
 	})
+}
+
+func (s *store) withStatus(ctx context.Context, status string, minTotal int, token string) (typed.Page[order], error) {
+	return s.newest(ctx, token, `status = ? and total >= ?`, status, minTotal)
+}
+
+func (s *store) withTag(ctx context.Context, tag, token string) (typed.Page[order], error) {
+	return s.newest(ctx, token, `tags[*] = ?`, tag)
 }
 
 // ofCustomer lists orders by their ids. They share a hash key, so it needs no index.
 func (s *store) ofCustomer(ctx context.Context, id, token string) (typed.Page[order], error) {
-	return s.orders.Query(ctx, client.Query{HashKey: []byte(customerPrefix + id), SortKeyPrefix: []byte(orderPrefix), Limit: pageSize, Cursor: token})
+	return s.orders.Find(ctx, typed.Query{
+		HashKey: new(customerPrefix + id), SortKeyPrefix: orderPrefix, Limit: pageSize, Cursor: token,
+	})
+}
+
+type statusTotal struct {
+	Status string `json:"status" select:"status"`
+	Orders int    `json:"orders" select:"count(*)"`
+	Total  int64  `json:"total" select:"sum(total)"`
+}
+
+// totals has the servers add up the orders of each status.
+func (s *store) totals(ctx context.Context) ([]statusTotal, error) {
+	return typed.Aggregate[statusTotal](ctx, s.orders, typed.Query{SortKeyPrefix: orderPrefix, Scan: true})
 }
