@@ -53,6 +53,10 @@ func (s *Scanner) fetch() {
 		go s.fetchReverse()
 		return
 	}
+	if len(s.ahead.segments) > 0 {
+		go s.fetchSegment()
+		return
+	}
 	if s.at.context > 0 {
 		s.fetchNext()
 		return
@@ -295,7 +299,7 @@ func (s *Scanner) pageSize() int {
 // server cut short without any row is an error, since reopening at the same key would make no
 // progress.
 func (s *Scanner) arrived(c *pendingCall, got *arrival) {
-	rows := got.rows
+	rows, began := got.rows, s.at.slot()
 	if got.last != nil {
 		s.at.After = append(s.at.After[:0], got.last...)
 	}
@@ -312,6 +316,9 @@ func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 			s.at.place = place{Slot: s.at.to}
 		}
 	}
+	if s.at.context > 0 {
+		s.beginSegments(began)
+	}
 	s.deliver(&page{rows: rows, memory: got.memory, end: place{After: clone(s.at.After), Slot: s.at.Slot}, last: s.at.over})
 }
 
@@ -319,6 +326,7 @@ func (s *Scanner) arrived(c *pendingCall, got *arrival) {
 func (s *Scanner) deliver(p *page) {
 	if err := s.checkTokenTable(); err != nil {
 		s.clear(s.at)
+		s.ahead = readAhead{}
 		s.at = position{place: place{Slot: s.slots.From}} // so that each further page is fetched, and fails too
 		s.failed(err)
 		return

@@ -18,7 +18,7 @@ import (
 
 // This file is the half of Scanner that delivers rows; fetch.go obtains them. A scanner buffers at
 // most two pages, the one being delivered and a prefetched one. Callers that find no rows wait in a
-// FIFO queue.
+// FIFO queue. A long scan requests two more pages; see scanahead.go.
 
 // ErrScannerClosed is given by a scanner after Close.
 var ErrScannerClosed = errors.New("scanner closed")
@@ -93,9 +93,10 @@ type Scanner struct {
 	page      // delivered next
 	next      *page
 	lent      *memory // of the rows delivered last, with Reuse
-	// fetching is set while a fetch runs. That fetch owns at and accesses it without mu.
+	// fetching is set while a fetch runs. That fetch owns at and ahead, and accesses them without mu.
 	fetching bool
 	at       position // of the fetching, which is ahead of the delivery
+	ahead    readAhead
 	queue    []*pageRequest
 	ended    bool
 	closed   bool
