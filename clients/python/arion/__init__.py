@@ -1,0 +1,76 @@
+"""The client of Arion. `connect` returns a blocking client, and `aio.connect` one for asyncio.
+
+orders = arion.connect(["127.0.0.1:34801"]).table("orders")
+orders.set("customer:17", "order/1042", {"status": "open", "total": 250})
+"""
+
+from . import aio
+from ._blocking import Batch, Client, Query, Table, Transaction, connect
+from ._feed import Change, ChangePage
+from ._query import Group, Page, Tally
+from ._values import BYTES, DECIMAL_JSON, JSON, TEXT, Codec, Record
+from .errors import (
+    AlreadyExists,
+    ArionError,
+    ChangesLost,
+    ConditionFailed,
+    Conflict,
+    DecodeError,
+    Denied,
+    DiskFull,
+    GroupNotFound,
+    IndexNotReady,
+    InvalidArgument,
+    NoIndex,
+    NotSupported,
+    PartialError,
+    RecordNotFound,
+    TableNotFound,
+    TableReplaced,
+    TooLarge,
+    Unavailable,
+    UnknownOutcome,
+    WrongType,
+)
+
+__all__ = [
+    "AlreadyExists",
+    "ArionError",
+    "BYTES",
+    "Batch",
+    "Change",
+    "ChangePage",
+    "ChangesLost",
+    "Client",
+    "Codec",
+    "ConditionFailed",
+    "Conflict",
+    "DECIMAL_JSON",
+    "DecodeError",
+    "Denied",
+    "DiskFull",
+    "Group",
+    "GroupNotFound",
+    "IndexNotReady",
+    "InvalidArgument",
+    "JSON",
+    "NoIndex",
+    "NotSupported",
+    "Page",
+    "PartialError",
+    "Query",
+    "Record",
+    "RecordNotFound",
+    "TEXT",
+    "Table",
+    "TableNotFound",
+    "TableReplaced",
+    "Tally",
+    "TooLarge",
+    "Transaction",
+    "Unavailable",
+    "UnknownOutcome",
+    "WrongType",
+    "aio",
+    "connect",
+]

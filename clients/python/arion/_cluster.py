@@ -1,0 +1,275 @@
+"""Failover and retries: which server gets a request, and what a failure says about a write."""
+
+import itertools
+import json
+import math
+import os
+import random
+import secrets
+import ssl
+import time
+from base64 import b64encode
+from collections.abc import Callable, Iterable
+from typing import Any, NamedTuple, TypedDict, Unpack
+from urllib.parse import quote, urlsplit
+
+from . import errors
+from ._transport import NotSent, Response, Send, Server, Steps
+from ._values import Duration, Object, seconds
+
+DEFAULT_PORT = 34801
+DEFAULT_TIMEOUT = 30.0
+# Servers remember a write for ten minutes, so no retry may come later.
+MAX_TIMEOUT = 540
+# The seconds after which a silent server is given up. They double with each attempt that runs out of them.
+QUICK, PAGED, SLOW = 2.0, 8.0, 35.0
+FIRST_PAUSE, LONGEST_PAUSE = 0.01, 1.0
+MAX_URL, MAX_BODY = 60 << 10, 32 << 20
+MAX_OPERATIONS = 1000
+
+# A repeated write gets these errors from its stored outcome, so they settle all earlier attempts.
+VERDICTS = (errors.RecordNotFound, errors.ConditionFailed, errors.WrongType)
+TRANSIENT = (errors.Unavailable, errors.UnknownOutcome)
+# After an error with one of these codes, a write may have been applied.
+DOUBTFUL_CODES = ("outcome_unknown", "internal")
+
+
+class Options(TypedDict, total=False):
+    """The keyword arguments of `connect`."""
+
+    timeout: Duration
+    tls: ssl.SSLContext
+    user: str
+    password: str
+    token: str
+
+
+class Request(NamedTuple):
+    method: str
+    target: str  # below /api/v1/
+    body: bytes = b""
+    headers: str = ""
+    attempt_timeout: float = QUICK
+
+    def with_params(self, params: str) -> "Request":
+        return self._replace(target=self.target + ("&" if "?" in self.target else "?") + params)
+
+
+def segment(name: str) -> str:
+    """Escape the name of a table, an index or a group."""
+    if name in ("", ".", ".."):
+        raise errors.InvalidArgument(f"{name!r} is not a name")
+    return quote(name, safe="")
+
+
+def check_options(given: Iterable[str], known: type) -> None:
+    for name in given:
+        if name not in known.__annotations__:
+            raise TypeError(f"unknown option {name!r}; the options are {', '.join(known.__annotations__)}")
+
+
+def _parse_server(address: str, tls: ssl.SSLContext | None) -> Server:
+    url = urlsplit(address if "://" in address else "//" + address)
+    if not url.hostname or url.scheme not in ("", "http", "https") or url.path.strip("/") or url.username or url.query:
+        raise errors.InvalidArgument("the address of a server is HOST:PORT or https://HOST:PORT")
+    if url.scheme == "https":
+        tls = tls or ssl.create_default_context()
+    return Server(url.hostname, url.port or DEFAULT_PORT, url.netloc, tls)
+
+
+def _authorization(options: Options) -> str:
+    match sorted(options.keys() & {"user", "password", "token"}):
+        case []:
+            return ""
+        case ["token"] if len(options["token"].split()) == 1:
+            return f"Authorization: Bearer {options['token'].strip()}\r\n"
+        case ["password", "user"]:
+            login = b64encode((options["user"] + ":" + options["password"]).encode()).decode()
+            return f"Authorization: Basic {login}\r\n"
+    raise errors.InvalidArgument("give either a user and a password, or a token of one word")
+
+
+class Cluster:
+    """What the calls of one client share. `run` is the method of its transport."""
+
+    def __init__(self, servers: str | Iterable[str], run: Callable[[Steps[Any]], Any], **options: Unpack[Options]):
+        check_options(options, Options)
+        addresses = servers.split(",") if isinstance(servers, str) else servers
+        self.servers = [_parse_server(address.strip(), options.get("tls")) for address in addresses]
+        self.run = run
+        self.timeout = seconds(options.get("timeout", DEFAULT_TIMEOUT))
+        self.authorization = _authorization(options)
+        if not self.servers:
+            raise errors.InvalidArgument("give the address of at least one replica server")
+        if not 0 < self.timeout <= MAX_TIMEOUT:
+            raise errors.InvalidArgument(f"the timeout must be above 0 and at most {MAX_TIMEOUT} seconds")
+        if self.authorization and not all(server.tls for server in self.servers):
+            raise errors.InvalidArgument("passwords and tokens are sent only over TLS: give tls= or https addresses")
+        self.current = secrets.randbelow(len(self.servers))  # so that many clients spread over the servers
+        self.table_ids: dict[str, int] = {}  # by the table's path
+        self.clock_offset = 0.0  # from time.monotonic to the cluster's time
+
+    def read(self, request: Request) -> Steps[Object]:
+        """Return the JSON answer to a request that changes no record."""
+        response = yield from Call(self).complete(request)
+        return json.loads(response.body) if response.body else {}
+
+    def table_id(self, table: str, deadline: float | None = None) -> Steps[int]:
+        table_id = self.table_ids.get(table)
+        if table_id is None:
+            call = Call(self)
+            call.deadline = deadline or call.deadline
+            response = yield from call.complete(Request("GET", table + "/identity"))
+            identity = json.loads(response.body)
+            self.clock_offset = identity["time_ms"] / 1000 - time.monotonic()
+            table_id = self.table_ids[table] = int(identity["table_id"])
+        return table_id
+
+
+def _failure_of(response: Response, server: Server) -> errors.ArionError:
+    try:
+        error = errors._error_of(json.loads(response.body))
+    except (ValueError, KeyError, TypeError):  # It comes from a proxy, which may have passed the request on.
+        kind = errors.Unavailable if response.status >= 500 or response.status == 429 else errors.ArionError
+        error = kind(f"{server.address} has answered {response.status}: {response.body[:200]!r}")
+        error.code = "internal" if response.status >= 500 else ""
+    if error.code in ("invalid", "no_resource", "wrong_method") and b"arion-release" not in response.headers:
+        return errors.NotSupported(f"{server.address} runs Arion 0.11 or earlier, which is too old for this client")
+    return error
+
+
+class Call:
+    """The attempts at one request, within one deadline."""
+
+    def __init__(self, cluster: Cluster, writes: bool = False) -> None:
+        self.cluster = cluster
+        self.writes = writes
+        self.deadline = time.monotonic() + cluster.timeout
+        self.in_doubt = False  # an attempt may have been applied
+        self._failures = 0
+        self._timeouts = 0
+        self._server = 0  # of the last attempt
+        self._unfit: frozenset[int] = frozenset()  # servers that will not take the request, however often it is sent
+
+    def complete(self, request: Request) -> Steps[Response]:
+        while True:
+            try:
+                return (yield from self.attempt(request))
+            except errors.ArionError as error:
+                yield from self.recover(error)
+
+    def attempt(self, request: Request) -> Steps[Response]:
+        method, target, body, headers, timeout = request
+        if len(target) > MAX_URL:
+            raise errors.TooLarge("the keys are too long for a URL; use a batch")
+        if len(body) > MAX_BODY:
+            raise errors.TooLarge(f"the request is larger than {MAX_BODY >> 20} MiB")
+        self._server = self.cluster.current
+        server = self.cluster.servers[self._server]
+        if method != "GET":
+            headers += f"Content-Length: {len(body)}\r\n"
+        if timeout == QUICK:  # A short timeout still leaves time for another server.
+            timeout = min(timeout, self.cluster.timeout / len(self.cluster.servers))
+        headers += self.cluster.authorization
+        head = f"{method} /api/v1/{target} HTTP/1.1\r\nHost: {server.address}\r\n{headers}\r\n"
+        deadline = min(self.deadline, time.monotonic() + timeout * 2**self._timeouts)
+        try:
+            response: Response = yield Send(server, head.encode() + body, deadline)
+        except OSError as cause:
+            if isinstance(cause.__cause__, ssl.SSLCertVerificationError):
+                self._unfit |= {self._server}
+            self._timeouts += isinstance(cause, TimeoutError)
+            self.in_doubt |= self.writes and not isinstance(cause, NotSent)
+            raise errors.Unavailable(f"{server.address}: {cause}") from cause
+        if response.status < 300:
+            return response
+        error = _failure_of(response, server)
+        if error.code == "wrong_server" or isinstance(error, errors.NotSupported):
+            self._unfit |= {self._server}
+        self.in_doubt |= self.writes and error.code in DOUBTFUL_CODES
+        raise error
+
+    def may_retry(self, error: errors.ArionError) -> bool:
+        if self._server in self._unfit:
+            return len(self._unfit) < len(self.cluster.servers)
+        return isinstance(error, TRANSIENT)
+
+    def recover(self, error: errors.ArionError) -> Steps[None]:
+        """Prepare the next attempt, or raise the error with which the call ends."""
+        if isinstance(error, VERDICTS):
+            raise error
+        if self.may_retry(error):
+            if self.cluster.current == self._server:
+                self.cluster.current = (self._server + 1) % len(self.cluster.servers)
+            rounds = min(self._failures // len(self.cluster.servers), 10)
+            self._failures += 1
+            pause = min(FIRST_PAUSE * 2**rounds, LONGEST_PAUSE) * random.uniform(0.5, 1)
+            if time.monotonic() + 2 * pause < self.deadline:  # An attempt without time would only add doubt.
+                yield pause
+                return
+        if self.in_doubt:
+            raise errors.UnknownOutcome(
+                f"the write may or may not have been applied (last attempt: {error})"
+            ) from error
+        raise error
+
+
+class _WriteIDs:
+    """Numbers the writes of this process, without a lock. A batch takes a number for each of its operations."""
+
+    def __init__(self) -> None:
+        self._singles = itertools.count()
+        self._batches = itertools.count(step=1024)
+        self.draw_sender()
+
+    def draw_sender(self) -> None:
+        self._sender = secrets.randbits(63)
+
+    def take(self, batch: bool) -> str:
+        return f"{self._sender + batch}.{next(self._batches if batch else self._singles)}"
+
+
+_write_ids = _WriteIDs()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_write_ids.draw_sender)
+
+
+class Write(Call):
+    """A call that counts once. While an attempt is in doubt, all later ones have its id and go to its table.
+
+    With a `table_id` it stays with that table in any case. A `key` is sent as the Idempotency-Key, in place of an id.
+    """
+
+    def __init__(self, cluster: Cluster, table: str, table_id: int = 0, key: str = "", batch: bool = False) -> None:
+        super().__init__(cluster, writes=True)
+        self.table_id = table_id
+        self.pinned = table_id != 0
+        self._table = table
+        self._key = key
+        self._batch = batch
+        self._id = ""
+
+    def attempt(self, request: Request) -> Steps[Response]:
+        cluster = self.cluster
+        if not self.in_doubt:
+            current = yield from cluster.table_id(self._table, self.deadline)
+            if not self.pinned:
+                self.table_id = current
+            now_ms = int((time.monotonic() + cluster.clock_offset) * 1000)
+            self._id = f"{_write_ids.take(self._batch)}.{now_ms}.{math.ceil(cluster.timeout)}"
+        params = f"table_id={self.table_id}"
+        if self._key:
+            request = request._replace(headers=f"Idempotency-Key: {self._key}\r\n")
+        elif self.writes:
+            params += f"&write_id={self._id}&retry" if self.in_doubt else f"&write_id={self._id}"
+        return (yield from super().attempt(request.with_params(params)))
+
+    def may_retry(self, error: errors.ArionError) -> bool:
+        if isinstance(error, errors.TableReplaced):
+            return not self.pinned and not self.in_doubt
+        return super().may_retry(error)
+
+    def recover(self, error: errors.ArionError) -> Steps[None]:
+        if error.code in ("table_replaced", "untimely"):
+            self.cluster.table_ids.pop(self._table, None)
+        return super().recover(error)

@@ -1,0 +1,203 @@
+"""Ranges, scans and queries, with their counts, aggregates and changes by filter."""
+
+import json
+import secrets
+from collections.abc import Callable, Iterator, Sequence
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple, Self, TypedDict
+
+from ._cluster import PAGED, SLOW, Call, Request, Write, check_options
+from ._records import Handle, OnTable
+from ._transport import Steps
+from ._values import DECIMAL_JSON, JSON, Key, Object, Record, bytes_member, key_member, put_member, to_json
+from .errors import ArionError, InvalidArgument, PartialError, _error_of
+
+PAGE_RECORDS = 1000
+MAX_PAGE_RECORDS = 10_000
+PAGE_BYTES = 1 << 20
+
+
+class Selection(TypedDict, total=False):
+    """The keyword arguments of `Table.query`, `Table.range` and `Table.scan`."""
+
+    hash_key: Key
+    hash_key_prefix: Key
+    hash_key_suffix: Key
+    hash_key_contains: Key
+    sort_key_from: Key
+    sort_key_below: Key
+    sort_key_prefix: Key
+    sort_key_suffix: Key
+    sort_key_contains: Key
+    index: str
+    scan: bool
+    order_by: str | Sequence[str]
+    reverse: bool
+    fields: str | Sequence[str]
+    keys_only: bool
+    limit: int
+
+
+@dataclass
+class Page:
+    """Some records of a query. There may be more as long as `cursor` is set, even after an empty page."""
+
+    records: list[Record]
+    cursor: str | None
+    index: str | None
+    examined: int
+
+    def __iter__(self) -> Iterator[Record]:
+        return iter(self.records)
+
+
+class Group(NamedTuple):
+    """A row of aggregates. For each of `values`, `skipped` counts the fields that had the wrong type."""
+
+    keys: list[Any]
+    values: list[Any]
+    skipped: list[int]
+
+
+@dataclass
+class Tally:
+    """The records of a change by filter. Those that are `skipped` had stopped matching.
+
+    `exact` is false if a request had to be repeated. The counts may then lack records that its first attempt changed.
+    """
+
+    changed: int = 0
+    skipped: int = 0
+    failed: int = 0
+    exact: bool = True
+
+
+def _as_list(items: Any) -> Any:
+    return [items] if isinstance(items, str) else items
+
+
+def members_of(options: Selection, **fixed: Any) -> Object:
+    check_options(options, Selection)
+    members: Object = {}
+    for name, value in dict(**options, **fixed).items():
+        if name.startswith(("hash_key", "sort_key")):
+            put_member(members, name, value)
+        else:
+            members[name] = deepcopy(_as_list(value) if name in ("order_by", "fields") else value)
+    limit = options.get("limit", 1)
+    if not isinstance(limit, int) or limit < 1:
+        raise InvalidArgument(f"the limit must be a positive integer, unlike {limit!r}")
+    return members
+
+
+class QuerySteps(OnTable):
+    def __init__(self, table: Handle, members: Object) -> None:
+        super().__init__(table)
+        self._members = members
+
+    def split(self, parts: int) -> list[Self]:
+        """Divide the query among workers. Each record belongs to exactly one of the returned queries."""
+        if parts < 1 or self._members.keys() & {"parts", "limit"}:
+            raise InvalidArgument("a query without a limit can be split once, into one part or more")
+        return [type(self)(self._table, self._members | {"part": part, "parts": parts}) for part in range(parts)]
+
+    def _request(self, resource: str, members: Object, attempt_timeout: float = SLOW) -> Request:
+        return self._table.aged(Request("POST", self._table.path + resource, to_json(members), "", attempt_timeout))
+
+    def _unordered(self) -> Object:
+        """Return the members without those that only shape a list of records."""
+        shaping = ("order_by", "reverse", "fields", "keys_only")
+        return {name: value for name, value in self._members.items() if name not in shaping}
+
+    def _page(self, cursor: str | None = None) -> Steps[Page]:
+        """Return the first page, or the one after a cursor. It has at most `limit` records, by default 1,000."""
+        return self._next_page(cursor, 0)
+
+    def _next_page(self, cursor: str | None, taken: int) -> Steps[Page]:
+        ordered = "order_by" in self._members  # Without an index, each page reads all records that match.
+        limit = MAX_PAGE_RECORDS if ordered and taken else PAGE_RECORDS
+        if "limit" in self._members:
+            limit = min(self._members["limit"] - taken, MAX_PAGE_RECORDS)
+        members = self._members | {"limit": limit, "cursor": cursor or ""}
+        if not ordered:
+            members["max_bytes"] = PAGE_BYTES
+        answer = yield from self._cluster.read(self._request("/query", members, SLOW if ordered else PAGED))
+        records = [self._record(found) for found in answer["records"]]
+        return Page(records, answer.get("cursor"), answer.get("index"), answer["examined"])
+
+    def _record(self, found: Object) -> Record:
+        keys = key_member(found, "hash_key"), key_member(found, "sort_key")
+        version = int(found.get("version", 0))
+        return Record(*keys, bytes_member(found, "value"), version, found.get("ttl"), self._table.codec)
+
+    def _ends(self, page: Page, taken: int) -> bool:
+        return page.cursor is None or taken == self._members.get("limit")
+
+    def _count(self) -> Steps[int]:
+        """Return the number of records, which the servers count."""
+        answer = yield from self._cluster.read(self._request("/query/count", self._unordered()))
+        return int(answer["count"])
+
+    def _aggregate(self, *aggregates: str, group_by: str | Sequence[str] = ()) -> Steps[list[Group]]:
+        """Return aggregates such as "sum(total)" for each group. `order_by` and `limit` apply to the groups."""
+        given = {"aggregates": aggregates, "group_by": _as_list(group_by)}
+        members = self._members | {name: items for name, items in given.items() if items}
+        response = yield from Call(self._cluster).complete(self._request("/query/aggregate", members))
+        codec = DECIMAL_JSON if self._table.codec is DECIMAL_JSON else JSON
+        return [Group(row["keys"], row["values"], row["skipped"]) for row in codec.decode(response.body)["groups"]]
+
+    def _explain(self) -> Steps[Object]:
+        """Return the `index` that the query would use, the `reason`, the `order` and the number of `shards`."""
+        return self._cluster.read(self._request("/query/explain", self._members, PAGED))
+
+    def _update(self, actions: str, *args: Any, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
+        """Update each record that passes the filter, at most once. The query cannot have a limit."""
+        return self._change("/query/update", {"set": actions, "set_args": args}, progress)
+
+    def _delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
+        """Delete each record that passes the filter. The query cannot have a limit."""
+        return self._change("/query/delete", {}, progress)
+
+    def _change(self, resource: str, members: Object, progress: Callable[[Tally], object] | None) -> Steps[Tally]:
+        if "limit" in self._members:
+            raise InvalidArgument("a change by filter takes no limit, since a repeated request could exceed it")
+        members |= self._unordered()
+        key = secrets.token_hex(16)
+        tally = Tally()
+        table_id = 0
+        failure: ArionError | None = None
+        while True:
+            call = Write(self._cluster, self._table.path, table_id, key)
+            try:
+                answer = yield from _change_page(call, Request("POST", self._table.path + resource, to_json(members)))
+            except ArionError as error:
+                if not table_id:
+                    raise
+                tally.exact &= not call.in_doubt
+                raise PartialError(f"stopped after {tally.changed} changed records: {error}", tally) from error
+            table_id = call.table_id
+            tally.changed += answer["changed"]
+            tally.skipped += answer["skipped"]
+            tally.failed += answer["failed"]
+            tally.exact &= not call.in_doubt
+            if "code" in answer:
+                failure = failure or _error_of(answer)
+            if progress:
+                progress(replace(tally))
+            if "cursor" not in answer:
+                break
+            members["cursor"] = answer["cursor"]
+        if failure:
+            raise PartialError(f"{tally.failed} records were not changed, first {failure}", tally) from failure
+        return tally
+
+
+def _change_page(call: Write, request: Request) -> Steps[Object]:
+    while True:
+        response = yield from call.complete(request._replace(attempt_timeout=SLOW))
+        answer: Object = json.loads(response.body)
+        if not answer.get("stopped"):
+            return answer
+        call.in_doubt = True
+        yield from call.recover(_error_of(answer))

@@ -1,0 +1,143 @@
+"""The calls on single records."""
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+from urllib.parse import quote_from_bytes, unquote
+
+from ._cluster import Call, Cluster, Request, Write
+from ._transport import Response, Steps
+from ._values import Codec, Duration, Key, Object, Record, decode, key_bytes, key_text, to_json, ttl_seconds, with_keys
+from .errors import RecordNotFound
+
+
+class Handle(NamedTuple):
+    """A table as a program has opened it."""
+
+    cluster: Cluster
+    path: str
+    codec: Codec
+    max_age_ms: int = 0
+
+    def target(self, resource: str, hash_key: Key, sort_key: Key) -> str:
+        return f"{self.path}/{resource}?hash_key={_escape(hash_key)}&sort_key={_escape(sort_key)}"
+
+    def aged(self, request: Request) -> Request:
+        return request.with_params(f"max_age_ms={self.max_age_ms}") if self.max_age_ms else request
+
+    def fetch(self, request: Request) -> Steps[Response | None]:
+        try:
+            return (yield from Call(self.cluster).complete(request))
+        except RecordNotFound:
+            return None
+
+    def write(self, request: Request) -> Steps[Response]:
+        return Write(self.cluster, self.path).complete(request)
+
+
+class OnTable:
+    """The base of all that works on a table. The modules _blocking and aio make public methods of the steps."""
+
+    def __init__(self, table: Handle) -> None:
+        self._table = table
+        self._cluster = table.cluster
+
+
+def _escape(key: Key) -> str:
+    return quote_from_bytes(key_bytes(key), ":/")
+
+
+def version_of(response: Response) -> int:
+    return int(response.headers.get(b"etag", b"0").removeprefix(b"W/").strip(b'"'))
+
+
+def _precondition(version: int | None) -> str:
+    if version is None:
+        return ""
+    return "If-None-Match: *\r\n" if version == 0 else f'If-Match: "{version:d}"\r\n'
+
+
+def _ttl_param(ttl: Duration | None) -> str:
+    return "" if ttl is None else f"&ttl={ttl_seconds(ttl)}"
+
+
+def update_members(actions: str, args: Sequence[Any], where: str | None, where_args: Sequence[Any]) -> Object:
+    members = {"set": actions, "args": args}
+    if where is not None or where_args:
+        members |= {"if": where or "", "if_args": where_args}
+    return members
+
+
+class RecordSteps(OnTable):
+    @property
+    def name(self) -> str:
+        """The name of the table."""
+        return unquote(self._table.path.removeprefix("tables/"))
+
+    def _fetch(self, hash_key: Key, sort_key: Key) -> Steps[Response | None]:
+        table = self._table
+        return table.fetch(table.aged(Request("GET", table.target("record", hash_key, sort_key))))
+
+    def _get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
+        """Return a record's value, or `default` if there is no record."""
+        response = yield from self._fetch(hash_key, sort_key)
+        return decode(self._table.codec, response.body) if response else default
+
+    def _get_record(self, hash_key: Key, sort_key: Key) -> Steps[Record | None]:
+        """Return a record with its version and TTL, or None."""
+        response = yield from self._fetch(hash_key, sort_key)
+        if not response:
+            return None
+        ttl = int(response.headers[b"arion-ttl"]) if b"arion-ttl" in response.headers else None
+        return Record(
+            key_text(hash_key), key_text(sort_key), response.body, version_of(response), ttl, self._table.codec
+        )
+
+    def _set(
+        self, hash_key: Key, sort_key: Key, value: Any, *, ttl: Duration | None = None, if_version: int | None = None
+    ) -> Steps[int]:
+        """Store a value, and return its version. With `if_version=0` the record must not exist."""
+        table = self._table
+        target = table.target("record", hash_key, sort_key) + _ttl_param(ttl)
+        response = yield from table.write(Request("PUT", target, table.codec.encode(value), _precondition(if_version)))
+        return version_of(response)
+
+    def _delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Steps[None]:
+        """Delete a record, if there is one."""
+        target = self._table.target("record", hash_key, sort_key)
+        yield from self._table.write(Request("DELETE", target, headers=_precondition(if_version)))
+
+    def _expire(self, hash_key: Key, sort_key: Key, ttl: Duration | None) -> Steps[None]:
+        """Change a record's TTL. With None it gets the table's default, which is usually no TTL."""
+        target = self._table.target("record", hash_key, sort_key) + (_ttl_param(ttl) or "&ttl=none")
+        yield from self._table.write(Request("PATCH", target))
+
+    def _incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
+        """Add to an integer, which starts at 0, and return the sum. Without `ttl` the record keeps its TTL."""
+        target = self._table.target("record/increment", hash_key, sort_key) + f"&by={by:d}&decimal" + _ttl_param(ttl)
+        response = yield from self._table.write(Request("POST", target))
+        return int(response.body)
+
+    def _update(
+        self,
+        hash_key: Key,
+        sort_key: Key,
+        actions: str,
+        *args: Any,
+        where: str | None = None,
+        where_args: Sequence[Any] = (),
+        create: bool = False,
+    ) -> Steps[Any]:
+        """Change fields of a document atomically, if it passes the filter `where`, and return the new value."""
+        members = update_members(actions, args, where, where_args) | {"create": create, "return": True}
+        body = to_json(with_keys(members, hash_key, sort_key))
+        response = yield from self._table.write(Request("POST", self._table.path + "/record/update", body))
+        return decode(self._table.codec, response.body)
+
+    def _delete_range(self, /, hash_key: Key, *, everything: bool = False, **bounds: Key) -> Steps[None]:
+        """Delete within a hash key atomically: by sort_key_from, sort_key_below and sort_key_prefix, or everything."""
+        if everything == bool(bounds):
+            raise TypeError("give either bounds of the sort keys, or everything=True")
+        params = "".join(f"&{_escape(name)}={_escape(bound)}" for name, bound in bounds.items()) or "&all=true"
+        yield from self._table.write(
+            Request("DELETE", f"{self._table.path}/records?hash_key={_escape(hash_key)}{params}")
+        )

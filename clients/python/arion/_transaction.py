@@ -1,0 +1,156 @@
+"""Optimistic transactions: a function reads and writes, and the commit requires that no read has changed."""
+
+import json
+import random
+import secrets
+import time
+from copy import deepcopy
+from typing import Any, Self
+from urllib.parse import quote
+
+from ._batch import Operations, get_of
+from ._cluster import FIRST_PAUSE, PAGED, VERDICTS, Call, Request, Write
+from ._records import Handle, OnTable, version_of
+from ._transport import Steps
+from ._values import Duration, Key, Object, bytes_member, decode, key_bytes, to_json, with_keys
+from .errors import AlreadyExists, ArionError, ConditionFailed, Conflict, InvalidArgument, TableReplaced, UnknownOutcome
+
+# A claim is stored as Go's typed.Unique stores it: the owner's name, under this sort key.
+OWNER_KEY = "owner"
+LONGEST_CONFLICT_PAUSE = 0.25
+
+
+class TransactionSteps(Operations):
+    def __init__(self, table: Handle) -> None:
+        super().__init__(table)
+        self._deadline = time.monotonic() + self._cluster.timeout
+        self._pause = FIRST_PAUSE
+        self._reset()
+
+    def _reset(self) -> None:
+        self._operations = []
+        self._table_id = 0
+        self._reads: list[Object] = []  # a condition on the version of each record that was read
+        self._checks: list[Object] = []
+        self._seen: dict[tuple[bytes, bytes], bytes | None] = {}
+        self._written: dict[tuple[bytes, bytes], Object] = {}  # the last operation on each record
+        self._failed_read: ArionError | None = None
+
+    def _add(
+        self, operation: Object, hash_key: Key, sort_key: Key, ttl: Duration | None = None, version: int | None = None
+    ) -> Self:
+        record = key_bytes(hash_key), key_bytes(sort_key)
+        if operation["op"] == "update" and record in self._written:
+            # The server would test whether the record existed before the transaction.
+            if self._written[record]["op"] == "delete" and not operation["create"]:
+                raise ConditionFailed("the transaction has deleted the record that it updates")
+            operation["create"] = True
+        super()._add(operation, hash_key, sort_key, ttl, version)
+        self._written[record] = operation
+        return self
+
+    def require(self, hash_key: Key, sort_key: Key, where: str, *args: Any) -> None:
+        """Commit only if a record passes a filter before the transaction. Unlike a read, this causes no conflict."""
+        self._checks.append(with_keys({"where": where, "args": deepcopy(args)}, hash_key, sort_key))
+
+    def _read(self, hash_key: Key, sort_key: Key) -> Steps[bytes | None]:
+        record = key_bytes(hash_key), key_bytes(sort_key)
+        if record in self._written:
+            if self._written[record]["op"] not in ("put", "delete"):
+                raise InvalidArgument("a record cannot be read after an increment or an update; read it first")
+            return bytes_member(self._written[record], "value")
+        if record not in self._seen:
+            try:
+                table_id = yield from self._cluster.table_id(self._table.path)
+                self._table_id = self._table_id or table_id
+                target = self._table.target("record", hash_key, sort_key) + f"&table_id={self._table_id}"
+                response = yield from self._table.fetch(Request("GET", target))
+            except ArionError as error:
+                self._failed_read = error  # It ends the run even if the function catches it.
+                raise
+            self._reads.append(with_keys({"version": str(version_of(response) if response else 0)}, hash_key, sort_key))
+            self._seen[record] = response.body if response else None
+        return self._seen[record]
+
+    def _get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
+        """Return a value as the transaction has read or written it, or `default` if there is no record."""
+        raw = yield from self._read(hash_key, sort_key)
+        return default if raw is None else decode(self._table.codec, raw)
+
+    def _claim(self, value: Key, owner: str) -> Steps[None]:
+        """Give a unique value, such as "email:" + address, to an owner. Raise AlreadyExists if another has it."""
+        present = yield from self._read(value, OWNER_KEY)
+        if present is None:
+            self._add({"op": "put", "value": owner}, value, OWNER_KEY)
+        elif present != owner.encode():
+            raise AlreadyExists(f"{value!r} is already taken")
+
+    def _release(self, value: Key, owner: str) -> Steps[None]:
+        """Free a unique value, if this owner has it."""
+        present = yield from self._read(value, OWNER_KEY)
+        if present == owner.encode():
+            self.delete(value, OWNER_KEY)
+
+    def _finish(self, failed: bool) -> Steps[bool]:
+        """End a run of the function. Return whether its result or error stands; otherwise it has to run again."""
+        try:
+            stands = yield from self._conclude(failed)
+        except TableReplaced:
+            self._cluster.table_ids.pop(self._table.path, None)
+            stands = False
+        if stands:
+            return True
+        if time.monotonic() > self._deadline:
+            raise Conflict("others kept changing the records of the transaction until its timeout")
+        yield random.uniform(0, self._pause)
+        self._pause = min(2 * self._pause, LONGEST_CONFLICT_PAUSE)
+        self._reset()
+        return False
+
+    def _conclude(self, failed: bool) -> Steps[bool]:
+        if self._failed_read:
+            raise self._failed_read
+        if failed or not (self._operations or self._checks):
+            return len(self._reads) < 2 or (yield from self._reads_hold())  # A single read is consistent by itself.
+        try:
+            yield from self._send(self._reads + self._checks, self._operations)
+        except VERDICTS as error:
+            if error.at.startswith("/conditions/") and int(error.at.split("/")[2]) < len(self._reads):
+                return False
+            # What has failed may have been chosen by a read that is out of date.
+            current = not self._reads or (yield from self._reads_hold())
+            if current:
+                raise
+            return False
+        return True
+
+    def _reads_hold(self) -> Steps[bool]:
+        try:
+            yield from self._send(self._reads, [])
+        except ConditionFailed:
+            return False
+        return True
+
+    def _send(self, conditions: list[Object], writes: list[Object]) -> Steps[None]:
+        body = {"operations": writes}
+        if conditions:
+            body["conditions"] = conditions
+        if not writes:  # A transaction needs an operation.
+            body["operations"] = [get_of(conditions[0])]
+        key = secrets.token_hex(16)
+        call = Write(self._cluster, self._table.path, self._table_id, key)
+        call.writes = bool(writes)
+        try:
+            yield from call.complete(Request("POST", self._table.path + "/transaction", to_json(body)))
+        except UnknownOutcome as error:
+            error.transaction_id = f"{call.table_id}.{key}"
+            raise
+
+
+class OutcomeSteps(OnTable):
+    def _transaction_done(self, transaction_id: str) -> Steps[bool]:
+        """Settle the UnknownOutcome of a transaction, within ten minutes. If it is not done, it never will be."""
+        table_id, _, key = quote(transaction_id, safe="").partition(".")
+        target = f"{self._table.path}/transaction/outcome?table_id={table_id}&id={key}"
+        response = yield from Call(self._cluster).complete(Request("POST", target, attempt_timeout=PAGED))
+        return bool(json.loads(response.body)["done"])

@@ -1,0 +1,155 @@
+"""Keys, values and TTLs, and their forms in requests."""
+
+import json
+import math
+from base64 import b64decode, b64encode
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal
+from functools import cached_property
+from typing import Any
+
+from .errors import DecodeError, InvalidArgument
+
+Key = str | bytes
+Duration = timedelta | float
+Object = dict[str, Any]
+
+
+class _HasDecimal(Exception):
+    """The json module cannot write a Decimal without rounding it."""
+
+
+def _convert(value: object) -> str:
+    if isinstance(value, Decimal):
+        raise _HasDecimal
+    if isinstance(value, datetime):
+        if value.utcoffset() is None:
+            raise InvalidArgument(f"the time {value} has no zone")
+        # This is the form of Go's typed.TimeKey, which sorts as the times do.
+        return value.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="microseconds") + "000Z"
+    hint = "; to store bytes, use db.table(name, arion.BYTES)" if isinstance(value, bytes) else ""
+    raise TypeError(f"JSON has no {type(value).__name__}{hint}")
+
+
+_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert).encode
+
+
+def _json_text(value: Any) -> str:
+    try:
+        return _encode(value)
+    except _HasDecimal:
+        pass
+    if isinstance(value, dict):
+        names = (name if isinstance(name, str) else _encode(name) for name in value)
+        members = (f"{_encode(name)}:{_json_text(item)}" for name, item in zip(names, value.values(), strict=True))
+        return "{" + ",".join(members) + "}"
+    if not isinstance(value, Decimal):
+        return "[" + ",".join(map(_json_text, value)) + "]"
+    if not value.is_finite():
+        raise InvalidArgument(f"JSON has no {value}")
+    return str(value)
+
+
+def to_json(value: Any) -> bytes:
+    return _json_text(value).encode()
+
+
+@dataclass(frozen=True)
+class Codec:
+    """Converts between a program's values and the stored bytes."""
+
+    encode: Callable[[Any], bytes]
+    decode: Callable[[bytes], Any]
+
+
+JSON = Codec(to_json, lambda raw: json.loads(raw.decode()))
+DECIMAL_JSON = Codec(to_json, lambda raw: json.loads(raw.decode(), parse_float=Decimal))
+TEXT = Codec(str.encode, bytes.decode)
+BYTES = Codec(lambda value: value if type(value) is bytes else memoryview(value).tobytes(), bytes)
+
+
+def decode(codec: Codec, raw: bytes) -> Any:
+    try:
+        return codec.decode(raw)
+    except ValueError as error:
+        message = f"the value does not fit the codec ({error}); db.table(name, arion.BYTES) reads any value"
+        raise DecodeError(message) from error
+
+
+def key_bytes(key: Key) -> bytes:
+    if isinstance(key, str):
+        return key.encode("utf-8", "surrogateescape")
+    if isinstance(key, bytes):
+        return key
+    raise TypeError(f"a key is str or bytes, not {type(key).__name__}")
+
+
+def key_text(key: Key) -> str:
+    return key_bytes(key).decode("utf-8", "surrogateescape")
+
+
+def put_member(into: Object, name: str, data: Key) -> None:
+    """Add a key or a value to a body, in base64 unless it is text."""
+    if isinstance(data, str) and data.isascii():
+        into[name] = data
+        return
+    raw = key_bytes(data)
+    try:
+        into[name] = raw.decode()
+    except UnicodeDecodeError:
+        into[name + "_base64"] = b64encode(raw).decode()
+
+
+def with_keys(body: Object, hash_key: Key, sort_key: Key) -> Object:
+    put_member(body, "hash_key", hash_key)
+    put_member(body, "sort_key", sort_key)
+    return body
+
+
+def bytes_member(answer: Object, name: str) -> bytes | None:
+    text: str | None = answer.get(name)
+    if text is not None:
+        return text.encode()
+    text = answer.get(name + "_base64")
+    return None if text is None else b64decode(text)
+
+
+def key_member(answer: Object, name: str) -> str:
+    return answer.get(name) or key_text(bytes_member(answer, name) or b"")
+
+
+def seconds(duration: Duration) -> float:
+    return duration.total_seconds() if isinstance(duration, timedelta) else duration
+
+
+def ttl_seconds(ttl: Duration) -> int:
+    """Round up, so that a record never expires early."""
+    if seconds(ttl) <= 0:
+        raise InvalidArgument(f"a TTL must be positive, unlike {ttl}")
+    return math.ceil(seconds(ttl))
+
+
+@dataclass
+class Record:
+    """A record that was read. `record["total"]` is short for `record.value["total"]`.
+
+    `raw` has the stored bytes, unless only keys were asked for. `ttl` has the whole seconds that were left, unless
+    the record does not expire.
+    """
+
+    hash_key: str
+    sort_key: str
+    raw: bytes | None
+    version: int
+    ttl: int | None
+    _codec: Codec = field(repr=False, compare=False)
+
+    @cached_property
+    def value(self) -> Any:
+        """The value is decoded on first use, so that a loop can pass over records of another kind."""
+        return None if self.raw is None else decode(self._codec, self.raw)
+
+    def __getitem__(self, name: str) -> Any:
+        return self.value[name]

@@ -1,0 +1,53 @@
+import asyncio
+
+import pytest
+
+import arion
+from arion import Table
+
+
+def test_both_clients_have_the_same_calls() -> None:
+    for name in arion.aio.__all__:
+        blocking, awaited = ({n for n in dir(getattr(module, name)) if n[0] != "_"} for module in (arion, arion.aio))
+        assert blocking == awaited
+
+
+def test_many_tasks_in_one_loop_after_another(arion_table: Table, arion_servers: list[str]) -> None:
+    db = arion.aio.connect(arion_servers)
+    t = db.table(arion_table.name)
+
+    async def reset(tx: arion.aio.Transaction) -> int:
+        total = await tx.get("h", "n")
+        tx.set("h", "n", 0)
+        return total
+
+    async def main() -> None:
+        async with db:
+            assert sorted(await asyncio.gather(*(t.incr("h", "n") for _ in range(300)))) == list(range(1, 301))
+            assert await t.transact(reset) == 300
+            assert [record.value async for record in t.scan()] == [0]
+
+    asyncio.run(main())
+    asyncio.run(main())
+    with pytest.raises(TypeError, match="arion.aio"):
+        arion_table.transact(reset)
+
+
+def test_a_failed_change_comes_again(arion_table: Table, arion_servers: list[str]) -> None:
+    cursor = arion_table.changes().cursor
+    arion_table.create_group("g")
+    arion_table.set("h", "s", 0)
+    [expected] = arion_table.changes(cursor).changes
+    with pytest.raises(ZeroDivisionError):
+        arion_table.consume("g", lambda change: 1 / change.value)
+
+    async def main() -> None:
+        async with arion.aio.connect(arion_servers) as db, asyncio.timeout(60):
+            changes = asyncio.Queue()
+            worker = asyncio.create_task(db.table(arion_table.name).consume("g", changes.put))
+            change = await changes.get()
+            assert (change.id, change.kind, change.hash_key, change.value) == (expected.id, "put", "h", 0)
+            worker.cancel()
+            await asyncio.wait([worker])
+
+    asyncio.run(main())

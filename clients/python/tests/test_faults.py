@@ -1,0 +1,174 @@
+import asyncio
+import json
+import multiprocessing
+import socket
+import threading
+
+import pytest
+from conftest import Proxy, Shell
+
+import arion
+from arion import Client, Table
+
+
+def test_writes_count_once_when_replies_are_lost(arion_table: Table, proxy: Proxy) -> None:
+    t = arion.connect(proxy.address).table(arion_table.name)
+    proxy.lose_first_replies()
+    assert t.incr("h", "n") == 1
+    assert t.batch().incr("h", "n").incr("h", "n").execute() == [2, 3]
+    t.transact(lambda tx: tx.incr("h", "n").incr("other", "n"))
+    t.set("h", "doc", {"n": 0, "text": "x" * 100_000}, if_version=0)
+    assert t.update("h", "doc", "n += 1")["n"] == 1
+    with pytest.raises(arion.ConditionFailed):
+        t.set("h", "doc", {}, if_version=0)
+    assert t.query("n > 0", scan=True).update("n += 1") == arion.Tally(changed=1, exact=False)
+    assert (t.get("h", "n"), t.get("h", "doc")["n"]) == (4, 2)
+
+
+def reply_of(status: int, body: object) -> bytes:
+    text = json.dumps(body)
+    return f"HTTP/1.1 {status} X\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
+
+
+def test_a_batch_settles_an_operation_in_doubt(arion_table: Table, proxy: Proxy) -> None:
+    results = [{"status": 200, "value": "1"}, {"status": 504, "code": "outcome_unknown", "error": ""}]
+    doubt = reply_of(207, {"results": results})
+    proxy.meddle = lambda request, reply: doubt if b"/batch" in request and b"&retry" not in request else reply
+    t = arion.connect(proxy.address).table(arion_table.name)
+    assert t.batch().incr("h", "a").incr("h", "b", 5).execute() == [1, 5]
+    assert arion_table.multi_get("h", ["a", "b"]) == {"a": 1, "b": 5}
+
+
+def test_a_retry_leaves_out_what_was_reported_as_refused(arion_table: Table, proxy: Proxy) -> None:
+    t = arion.connect(proxy.address).table(arion_table.name)
+    t.incr("h", "n")
+    results = [{"code": code, "error": ""} for code in ("no_space", "outcome_unknown")]
+    increments = []
+
+    def meddle(request: bytes, reply: bytes) -> bytes:
+        increments.append(request.count(b"increment"))
+        return reply if b"&retry" in request else reply_of(207, {"results": results})
+
+    proxy.meddle = meddle
+    with pytest.raises(arion.PartialError) as caught:
+        t.batch().incr("h", "a").incr("h", "b", 5).execute()
+    refused, added = caught.value.result
+    assert (type(refused), added, increments[-1]) == (arion.DiskFull, 5, 1)
+
+
+def test_a_refusal_after_a_lost_reply_leaves_the_outcome_unknown(arion_table: Table, proxy: Proxy) -> None:
+    t = arion.connect(proxy.address).table(arion_table.name)
+    t.incr("h", "n")
+    replies = iter([b"", reply_of(507, {"code": "no_space", "error": ""})] * 2)
+    proxy.meddle = lambda request, reply: next(replies, reply)
+    with pytest.raises(arion.UnknownOutcome):
+        t.incr("h", "n")
+    with pytest.raises(arion.UnknownOutcome) as caught:
+        t.transact(lambda tx: tx.incr("h", "n"))
+    assert t.transaction_done(caught.value.transaction_id) and t.get("h", "n") == 3
+
+
+def test_a_throttle_only_slows_a_batch(arion_client: Client) -> None:
+    arion_client.create_table("throttled", replicas=1, settings={"replica.write_throttling": "100*reject*0"})
+    batch = arion_client.table("throttled").batch()
+    for i in range(200):
+        batch.incr(str(i % 100), "n")
+    assert batch.execute() == [1] * 100 + [2] * 100
+
+
+def test_dead_silent_and_old_servers_are_passed_over(
+    arion_table: Table, arion_servers: list[str], proxy: Proxy
+) -> None:
+    proxy.meddle = lambda request, reply: reply_of(404, {"code": "no_resource", "error": ""})
+    with socket.socket() as dead, socket.create_server(("127.0.0.1", 0)) as silent:
+        dead.bind(("127.0.0.1", 0))
+        bad = [f"127.0.0.1:{s.getsockname()[1]}" for s in (dead, silent)]
+        db = arion.connect([*bad, proxy.address, arion_servers[0]])
+        db._cluster.current = 0
+        assert db.table(arion_table.name).incr("h", "n") == 1
+        with pytest.raises(arion.Unavailable):
+            arion.connect(bad, timeout=0.2).table("t").incr("h", "n")
+        with pytest.raises(arion.Unavailable):
+            asyncio.run(arion.aio.connect(bad, timeout=0.2).table("t").get("h", "n"))
+    with pytest.raises(arion.NotSupported, match="too old"):
+        arion.connect(proxy.address).table("t").incr("h", "n")
+
+
+def test_a_wrong_clock_is_corrected(arion_table: Table) -> None:
+    for i, error in enumerate([0, 3600, -3600]):
+        arion_table._cluster.clock_offset += error
+        assert arion_table.incr("h", "n") == i + 1
+
+
+def test_calls_stay_with_one_table_across_a_swap(arion_client: Client, proxy: Proxy, shell: Shell) -> None:
+    for name in "left", "right":
+        arion_client.create_table(name)
+        arion_client.table(name).batch().set("h", "a", name).set("h", "b", name).execute()
+    left = arion.connect(proxy.address).table("left")
+    cursor = left.scan(limit=1).page().cursor
+
+    def copy(tx: arion.Transaction) -> None:
+        tx.set("h", "copy", tx.get("h", "a"))
+        if tx.get("h", "a") == "left":
+            shell("table", "swap", "left", "right", "--yes")
+
+    left.transact(copy)
+    assert left.get("h", "copy") == "right"
+    with pytest.raises(arion.TableReplaced):
+        left.scan().page(cursor)
+    arion_client.table("left").set("h", "a", "a new write follows the name")
+
+    pending = threading.Lock()
+
+    def swap_and_lose(request: bytes, reply: bytes) -> bytes:
+        first = pending.acquire(blocking=False)
+        if first:
+            shell("table", "swap", "left", "right", "--yes")
+        return reply if b"table_replaced" in reply else b""
+
+    proxy.meddle = swap_and_lose
+    with pytest.raises(arion.UnknownOutcome):
+        left.incr("h", "n")
+    assert [arion_client.table(name).get("h", "n") for name in ("left", "right")] == [None, 1]
+
+
+def test_forked_children_have_their_own_connections_and_ids(arion_table: Table, proxy: Proxy) -> None:
+    db = arion.connect(proxy.address)
+    t = db.table(arion_table.name)
+    proxy.lose_first_replies()  # A retry would find the outcome of another process under a shared id.
+    t.incr("h", "parent")
+
+    def count(by: int) -> None:
+        assert [t.incr("h", str(by), by) for _ in range(5)] == list(range(by, 6 * by, by))
+        db.close()
+
+    children = [multiprocessing.get_context("fork").Process(target=count, args=[by]) for by in (2, 3)]
+    for child in children:
+        child.start()
+    count(1)
+    for child in children:
+        child.join()
+        assert child.exitcode == 0
+
+
+def test_a_cancelled_call_leaves_no_reply_behind(arion_table: Table, proxy: Proxy) -> None:
+    arion_table.batch().set("h", "a", "a").set("h", "b", "b").execute()
+    arrived, cancelled = threading.Event(), threading.Event()
+
+    def hold(request: bytes, reply: bytes) -> bytes:
+        arrived.set()
+        cancelled.wait()
+        return reply
+
+    async def main() -> None:
+        async with arion.aio.connect(proxy.address) as db:
+            t = db.table(arion_table.name)
+            call = asyncio.create_task(t.get("h", "a"))
+            await asyncio.to_thread(arrived.wait)
+            call.cancel()
+            await asyncio.wait([call])
+            cancelled.set()
+            assert await t.get("h", "b") == "b"
+
+    proxy.meddle = hold
+    asyncio.run(main())

@@ -1,0 +1,89 @@
+import tracemalloc
+
+import pytest
+
+import arion
+from arion import Table
+
+
+def fill(table: Table, count: int, **more: str) -> Table:
+    batch = table.batch()
+    for n in range(count):
+        batch.set(f"h{n % 10}", f"{n:05}", {"n": n, "odd": n % 2, "tags": [f"t{n % 3}"], **more})
+    batch.execute()
+    return table
+
+
+def numbers(records: arion.Query | arion.Page) -> list[int]:
+    return [record["n"] for record in records]
+
+
+def test_ranges_and_scans(arion_table: Table) -> None:
+    t = fill(arion_table, 1200)
+    assert numbers(t.range("h3", sort_key_below="00040", reverse=True, limit=3)) == [33, 23, 13]
+    assert numbers(t.query("n > ?", 1000, hash_key="h3", sort_key_suffix="13")) == [1013, 1113]
+    assert t.range("h3").count() == 120
+    assert sorted(n for part in t.scan().split(7) for n in numbers(part)) == sorted(numbers(t.scan())) == [*range(1200)]
+    two = t.range("h0", limit=2)
+    assert numbers(two.page(two.page().cursor)) == [20, 30]
+    t.delete_range("h0", sort_key_from="00010")
+    t.delete_range("h1", everything=True)
+    assert t.scan().count() == 961
+
+
+def test_a_missing_argument_never_selects_everything(arion_table: Table) -> None:
+    t = fill(arion_table, 1)
+    for call in [
+        lambda: t.range(None),
+        lambda: t.scan(hashkey="h"),
+        lambda: t.scan(limit=0),
+        lambda: t.scan().delete(),
+        lambda: t.query("", scan=True).count(),
+        lambda: t.query(None, scan=True).count(),
+        lambda: t.range("h0", sort_key_below="").count(),
+        lambda: t.delete_range("h0"),
+        lambda: t.delete_range("h0", sort_key_prefix=""),
+        lambda: t.query("n = 0", scan=True, hash_key_prefix="").delete(),
+    ]:
+        with pytest.raises((TypeError, arion.InvalidArgument)):
+            call()
+    assert t.scan().count() == 1
+
+
+def test_a_scan_holds_only_a_page(arion_table: Table) -> None:
+    t = fill(arion_table, 300, text="x" * 100_000)
+    tracemalloc.start()
+    size = sum(len(record.raw) for record in t.scan())
+    peak = tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
+    assert size > 30e6 and peak < 10e6
+
+
+def test_order_aggregates_and_changes(arion_table: Table) -> None:
+    t = fill(arion_table, 30)
+    tagged = t.query("tags[*] = ?", "t1", order_by="n desc")
+    with pytest.raises(arion.NoIndex):
+        tagged.count()
+    t.create_index("by_tag", "tags[*]", "n")
+    assert numbers(tagged) == list(range(28, 0, -3))
+    assert tagged.explain()["index"] == tagged.page().index == "by_tag"
+    assert t.scan().aggregate("sum(n)", "sum(tags)", group_by="odd") == [
+        ([0], [210, None], [0, 15]),
+        ([1], [225, None], [0, 15]),
+    ]
+    reports = []
+    assert tagged.update("n += ?", 100, progress=reports.append) == reports[-1] == arion.Tally(changed=10)
+    assert numbers(tagged) == list(range(128, 100, -3))
+    with pytest.raises(arion.PartialError) as caught:
+        tagged.update("tags += 1")
+    assert caught.value.result == arion.Tally(failed=10)
+    assert tagged.delete().changed == 10 and t.scan().count() == 20
+
+
+def test_a_cursor_works_on_servers_without_a_replica(arion_client: arion.Client, arion_servers: list[str]) -> None:
+    arion_client.create_table("small", partitions=2, replicas=1)
+    fill(arion_client.table("small"), 1)
+    arion_client.table("small").set("h0", "last", {"n": 1})
+    ranges = [arion.connect(server).table("small").range("h0", limit=1) for server in arion_servers]
+    [cursor] = {query.page().cursor for query in ranges}
+    assert [numbers(query.page(cursor)) for query in ranges] == [[1]] * 3
