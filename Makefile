@@ -57,7 +57,7 @@ test-package: package ## try the tar file, the .deb and docs/start/three-machine
 	test/deploy/machines.sh
 
 .PHONY: test-install
-test-install: setup ## try make run, the engine's tests and go install of the last commit in a fresh Debian 13 tree (as root)
+test-install: setup ## try make run, make test and go install of the last commit in a fresh Debian 13 tree (as root)
 	@scripts/bootstrap.sh mmdebstrap
 	test/deploy/install.sh
 

@@ -21,7 +21,7 @@ serves() {
     kill -0 $!
     sleep 1
   done
-  grep -E '^(installing|fetching)' /root/log || true
+  grep -E '^(installing|fetching|Built)' /root/log || true
   "$arion" version | grep -F "(${commit:0:12})"
   "$arion" table create t
   "$arion" --table t set user1 name Ada
@@ -33,16 +33,20 @@ serves() {
 echo "--- make run on Debian $(cat /etc/debian_version)"
 git clone -q https://github.com/arionkv/arion
 cd arion
+SECONDS=0
 serves bin/arion make run PORT=$port
+echo "make run took $SECONDS s, with its set-up"
 dpkg-query -W g++ librocksdb-dev liblua5.4-dev
 PATH=$PWD/.build/go/bin:$PATH
+
+echo '--- make test'
+SECONDS=0
+env -u ARION_META make test
+echo "make test took $SECONDS s, with its set-up"
 
 echo '--- go install'
 cd /root
 port=31611 ARION_META=127.0.0.1:31611
-GOPRIVATE=github.com/arionkv go install -trimpath github.com/arionkv/arion/cmd/arion@latest
+GOPRIVATE=github.com/arionkv go install -trimpath -gcflags=all=-dwarf=false github.com/arionkv/arion/cmd/arion@latest
 serves go/bin/arion go/bin/arion onebox --dir data --meta-port $port --replica-port $((port + 200))
-
-echo "--- the engine's tests"
-go test -C arion -trimpath -vet=off -count=1 ./replica/engine/rocks ./internal/lua
 echo PASS

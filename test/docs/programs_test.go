@@ -55,15 +55,16 @@ func TestCurlPrintsWhatIsShown(t *testing.T) {
 }
 
 // Each program prints what the comment on its last line says.
-func TestProgramsOfTheREADME(t *testing.T) {
+func TestProgramsInOtherLanguages(t *testing.T) {
 	host, port, err := net.SplitHostPort(startTemp(t))
 	require.NoError(t, err)
+	page := read(t, root+"docs/start/clients.md")
 	for language, interpreter := range map[string][]string{
 		"python": {systemPython(), "-"},
 		"js":     {"node", "--input-type=module"},
 		"sh":     {"bash", "-e"},
 	} {
-		found := regexp.MustCompile("(?s)```" + language + "\n(.*? (?:#|//) ([^\n]*)\n)```").FindStringSubmatch(read(t, root+"README.md"))
+		found := regexp.MustCompile("(?s)```" + language + "\n(.*? (?:#|//) ([^\n]*)\n)```").FindStringSubmatch(page)
 		require.NotNil(t, found, language)
 		program := exec.CommandContext(t.Context(), interpreter[0], interpreter[1:]...)
 		program.Stdin = strings.NewReader(strings.NewReplacer("127.0.0.1", host, "34801", port).Replace(found[1]))

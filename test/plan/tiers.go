@@ -14,6 +14,7 @@ var deepTests = map[string]selection{
 	"test/backup":   only("TestRealS3Server"),
 	"test/console":  allBut(),
 	"test/deploy":   only("TestAlertsAreValid", "TestDashboardAgainstPrometheus"),
+	"test/docs":     only("TestTypeScriptExample"),
 	"test/helm":     allBut(),
 
 	// These are long runs, most of them under faults.
