@@ -2,6 +2,7 @@ package command
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -128,5 +129,34 @@ func TestExportWarnsOfAnEndingThatItDoesNotKnow(t *testing.T) {
 		for _, rest := range []string{"x", "x.JSON.gz", "x.txt --format csv"} {
 			require.NotContains(t, s.ok("export "+rest), "JSON Lines")
 		}
+	})
+}
+
+func TestFailedExportLeavesTheEarlierFile(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.fill("k", 20, "v")
+		for _, file := range []string{"x.csv", "x.xlsx"} {
+			s.write(file, "earlier")
+		}
+		s.ends(ExitFailed, "export x.xlsx --overwrite") // this test program has no library for workbooks
+		require.Equal(t, "earlier", s.read("x.xlsx"))
+
+		require.NoError(t, os.Chmod("x.csv", 0o640))
+		require.NoError(t, os.Symlink("x.csv", "link.csv"))
+		const line = "export link.csv -l 1 --overwrite"
+		resume := s.interrupt(line)
+		require.Equal(t, "earlier", s.read("x.csv"))
+		s.ok(line + resume)
+		require.Equal(t, 21, strings.Count(s.read("x.csv"), "\n"))
+		info, err := os.Stat("x.csv")
+		require.NoError(t, err)
+		require.EqualValues(t, 0o640, info.Mode().Perm())
+
+		require.NoError(t, os.Link("x.csv", "hard.csv"))
+		s.ok("export x.csv --overwrite --hash_prefix none")
+		require.Equal(t, "hash_key,sort_key,value,expires\n", s.read("hard.csv"))
+		left, err := filepath.Glob("*.partial")
+		require.NoError(t, err)
+		require.Empty(t, left)
 	})
 }

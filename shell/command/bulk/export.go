@@ -60,7 +60,7 @@ func fileFormat(c *cli.Run, fallback transfer.Format) (transfer.Format, error) {
 // is also the export's part of the resume file.
 type exporter struct {
 	mu   sync.Mutex
-	file *os.File // nil: to standard output
+	file *output // nil: to standard output
 	out  transfer.Writer
 	// packed is what out writes to. Each page is a compressed stream of its own, so that a resumed
 	// export can append to it.
@@ -71,6 +71,10 @@ type exporter struct {
 	// Form is the format and the compression of the file. Earlier releases did not note it, and wrote
 	// plain JSON under most endings.
 	Form string `json:"form,omitempty"`
+	// Staged is the temporary file of an export that replaces an earlier one. Its length is StagedBytes, and Bytes is
+	// then -1, which keeps earlier releases from truncating the earlier export.
+	Staged      string `json:"staged,omitempty"`
+	StagedBytes int64  `json:"staged_bytes,omitempty"`
 }
 
 // checkForm keeps a resumed export from appending another form to its file.
@@ -91,8 +95,6 @@ func (e *exporter) checkForm(c *cli.Run, format transfer.Format) error {
 	return nil
 }
 
-// runExport prepares the walk before it opens the file, so that a wrong filter or a missing table
-// does not destroy an earlier export under --overwrite.
 func runExport(ctx context.Context, c *cli.Run) error {
 	path := c.Text(0)
 	format, err := fileFormat(c, transfer.FormatOf(path))
@@ -118,31 +120,42 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	if path == cli.StdStream {
 		return exportStream(ctx, c, format, w, e)
 	}
-	if e.file, err = openExport(c, path, e.Bytes); err != nil {
-		return err
-	}
-	defer e.file.Close()
 	if format.HasFooter() {
 		w.Path = "" // nothing to resume from
 	}
-	if err := cmp.Or(e.run(ctx, w, format, e.file), e.file.Sync()); err != nil {
-		if format.HasFooter() {
-			removeFailedExport(path)
-		}
+	if err := e.writeFile(ctx, w, format); err != nil {
 		return err
 	}
-	size, _ := e.file.Seek(0, io.SeekCurrent)
+	var size int64
+	if info, err := os.Stat(path); err == nil {
+		size = info.Size()
+	}
 	return c.DoneWithWarnings(render.Summary{
 		Text:   fmt.Sprintf("%s of %s exported to %s, %s", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table), path, render.HumanBytes(size)),
 		Fields: []render.Field{{Name: "records", Value: w.State.Records}, {Name: "file", Value: path}, {Name: "bytes", Value: size}},
 	}, endingWarnings(c))
 }
 
-// removeFailedExport removes a file, but no device, pipe or link, such as /dev/stdout.
-func removeFailedExport(path string) {
-	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
-		_ = os.Remove(path) // the export's error says more than a failure of this would
+// writeFile keeps the file of a failed export only if the export can be resumed.
+func (e *exporter) writeFile(ctx context.Context, w *walk.Walk, format transfer.Format) (err error) {
+	c := w.Command
+	if e.file, err = e.open(c); err != nil {
+		return err
 	}
+	defer e.file.close()
+	e.Staged = e.file.staged
+	err = e.run(ctx, w, format, e.file)
+	if err == nil {
+		return e.file.commit()
+	}
+	if partial, ok := errors.AsType[*cli.Partial](err); ok && partial.Path != "" {
+		e.file.keep = true
+		_ = e.file.Sync() // a resumed export notices a file that is too short
+	}
+	if e.file.keep && e.Staged != "" {
+		c.PrintWarnings([]string{c.Text(0) + " is unchanged; the records exported so far are in " + e.Staged})
+	}
+	return err
 }
 
 // endingWarnings reports a file such as x.ods, which gets JSON Lines because its ending names no format.
@@ -166,16 +179,25 @@ func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *wa
 	return nil
 }
 
-// openExport creates the output file, or with --resume reopens it at the saved length.
-func openExport(c *cli.Run, path string, saved int64) (file *os.File, err error) {
-	switch {
-	case c.Flags.Changed("resume"):
-		file, err = cli.ReopenAt(path, 0, saved)
-	case c.FlagOn("overwrite"):
-		file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	default:
-		file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+// open creates the output file, or with --resume reopens it at the saved length.
+func (e *exporter) open(c *cli.Run) (*output, error) {
+	overwrite := c.FlagOn("overwrite")
+	if !c.Flags.Changed("resume") {
+		return createExport(c.Text(0), overwrite)
 	}
+	size := e.Bytes
+	if e.Staged != "" {
+		size = e.StagedBytes
+	}
+	file, err := reopenOutput(c.Text(0), e.Staged, size)
+	if err != nil {
+		return nil, cli.Usagef(err.Error())
+	}
+	return file, nil
+}
+
+func createExport(path string, overwrite bool) (*output, error) {
+	file, err := createOutput(path, overwrite)
 	if errors.Is(err, os.ErrExist) {
 		return nil, cli.Usagef(path + " exists; --overwrite replaces it")
 	}
@@ -219,10 +241,15 @@ func (e *exporter) page(_ context.Context, rows []client.Row) error {
 		return err
 	}
 	at, err := e.file.Seek(0, io.SeekCurrent)
-	if err == nil {
+	switch {
+	case err != nil:
+		return err
+	case e.Staged != "":
+		e.StagedBytes = at
+	default:
 		e.Bytes = at
 	}
-	return err
+	return nil
 }
 
 // BinFileVerbs move records between files and tables of the model bins.

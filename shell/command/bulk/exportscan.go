@@ -38,17 +38,16 @@ func exportScan(c *cli.Run, e *scanExport) error {
 		}
 		return err
 	}
-	file, err := openExport(c, path, 0)
+	file, err := createExport(path, c.FlagOn("overwrite"))
 	if err != nil {
 		return err
 	}
+	defer file.close()
 	n, err := writeScan(c, e, file)
-	if !isRegular(path) {
-		err = errors.Join(err, file.Close())
-	} else if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		removeFailedExport(path)
-	}
 	if err != nil {
+		return err
+	}
+	if err := file.commit(); err != nil {
 		return err
 	}
 	return c.DoneWithWarnings(render.Summary{
@@ -83,8 +82,7 @@ func binsExportFlags(f *pflag.FlagSet) {
 	f.Bool("overwrite", false, "replace a file that exists")
 }
 
-// runBinsExport writes all sets as JSON lines. It connects first, so that a missing table does not
-// destroy an earlier export under --overwrite.
+// runBinsExport writes all sets as JSON lines.
 func runBinsExport(ctx context.Context, c *cli.Run) error {
 	b, err := records.ConnectBins(ctx, c)
 	if err != nil {

@@ -1,0 +1,134 @@
+package bulk
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// output is a file that a command writes. If it replaces an earlier file, it is written under a temporary name, and
+// the earlier file is untouched until commit.
+type output struct {
+	*os.File
+	path string // where the result belongs
+	// staged is the temporary name, or empty if path itself is written.
+	staged string
+	// keep stops close from removing the file.
+	keep bool
+}
+
+// createOutput fails with os.ErrExist if the file exists and overwrite is false.
+func createOutput(path string, overwrite bool) (*output, error) {
+	flags := os.O_RDWR | os.O_CREATE
+	if !overwrite {
+		flags |= os.O_EXCL
+	}
+	replaces := isRegular(path) && !isDescriptor(path)
+	if !replaces {
+		flags |= os.O_TRUNC
+	}
+	file, err := os.OpenFile(path, flags, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if !replaces {
+		return &output{File: file, path: path}, nil
+	}
+	_ = file.Close() // it was opened only to see that it may be written
+	target, err := resolve(path)
+	if err != nil {
+		return nil, err
+	}
+	pattern := fmt.Sprintf("%.50s.*.partial", filepath.Base(target))
+	file, err = os.CreateTemp(filepath.Dir(target), pattern)
+	if err != nil { // the user may write the file, but not its directory
+		file, err = os.CreateTemp("", pattern)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &output{File: file, path: path, staged: file.Name()}, nil
+}
+
+// reopenOutput continues an interrupted output behind its first size bytes.
+func reopenOutput(path, staged string, size int64) (*output, error) {
+	o := &output{path: path, staged: staged, keep: true}
+	if staged != "" {
+		path = staged
+	}
+	var err error
+	o.File, err = cli.ReopenAt(path, 0, size)
+	return o, err
+}
+
+// isDescriptor reports whether a path such as /dev/stdout stands for a file that the caller holds open.
+func isDescriptor(path string) bool {
+	return strings.HasPrefix(path, "/dev/std") || strings.HasPrefix(path, "/dev/fd/") || strings.HasPrefix(path, "/proc/")
+}
+
+// resolve returns the absolute path behind any symbolic links.
+func resolve(path string) (string, error) {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Abs(path)
+}
+
+// commit syncs the file and puts it in its place.
+func (o *output) commit() error {
+	if !isRegular(o.Name()) { // pipes and devices cannot be synced
+		return o.Close()
+	}
+	if err := errors.Join(o.Sync(), o.Close()); err != nil {
+		return err
+	}
+	o.keep = true
+	if o.staged == "" || o.rename() {
+		return nil
+	}
+	if err := copyOver(o.path, o.staged); err != nil {
+		return fmt.Errorf("%w; the complete result is in %s", err, o.staged)
+	}
+	return os.Remove(o.staged)
+}
+
+// rename replaces the earlier file at once, and reports whether it could do so without changing who can read it.
+func (o *output) rename() bool {
+	target, err := resolve(o.path)
+	if err != nil {
+		return false
+	}
+	earlier, err := os.Stat(target)
+	if err != nil || !inheritOwner(o.staged, earlier) {
+		return false
+	}
+	return os.Chmod(o.staged, earlier.Mode().Perm()) == nil && os.Rename(o.staged, target) == nil
+}
+
+func copyOver(target, source string) error {
+	from, err := os.Open(source)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	to, err := os.OpenFile(target, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(to, from)
+	return errors.Join(err, to.Sync(), to.Close())
+}
+
+// close removes an unfinished file, which could pass for a whole one. It removes no device, pipe or link.
+func (o *output) close() {
+	_ = o.Close() // commit has reported what matters
+	if info, err := os.Lstat(o.Name()); err == nil && info.Mode().IsRegular() && !o.keep {
+		_ = os.Remove(o.Name()) // the command's error says more than a failure of this would
+	}
+}
