@@ -149,7 +149,7 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 	s := newShell(t)
 	s.write("password", "secret")
 	run := "copy_redis " + address + " --source_password_file password"
-	require.Contains(t, s.ends(ExitFailed, run+" --compare_only"), "nothing was compared")
+	require.Contains(t, s.ok(run+" --compare_only"), "nothing was compared")
 	do("MSET", "session:1", "a", "session:2", "b", "user:1", "c", "", "d")
 	do("HSET", "session:3", "a", 1, "b", 2)
 	s.ok(run + " --cursor_file finished")
@@ -157,9 +157,8 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 	do("RENAME", "session:3", "session:4")
 
 	sessions := run + " --match 'session:*'"
-	for _, flags := range []string{" --cursor_file cursor", " --compare_only"} {
-		out := s.ends(ExitFailed, sessions+flags)
-		for _, want := range []string{"only in the table: 2", `"session:1"`, `"session:3"`, "--remove_surplus"} {
+	for _, out := range []string{s.ok(sessions + " --cursor_file cursor"), s.ends(ExitFailed, sessions+" --compare_only")} {
+		for _, want := range []string{"only in the table: 2", `"session:1"`, `"session:3"`} {
 			require.Contains(t, out, want)
 		}
 		require.NotContains(t, out, "verified")
@@ -174,7 +173,7 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 	require.Contains(t, s.ends(ExitRefused, run+" --remove_surplus --source_database 5"), "now 6 of 6")
 	require.Equal(t, 8, s.kv.Len("temp"))
 
-	require.EqualValues(t, 2, s.object(sessions + " --cursor_file cursor --remove_surplus")["removed"])
+	require.EqualValues(t, 2, s.object(sessions + " --cursor_file another --remove_surplus")["removed"])
 	require.Equal(t, `"c"`, s.ok("get user:1 ''"))
 	do("RPUSH", "user:1", "now a list")
 	require.Contains(t, s.ends(ExitFailed, run+" --remove_surplus"), "2 keys verified, but 1 left")

@@ -36,7 +36,7 @@ func copyRedisFlags(f *pflag.FlagSet) {
 	f.String("match", "", "only the keys that match this pattern of SCAN, such as 'user:*'")
 	f.Bool("compare_only", false, "compare the table with the source, and write nothing")
 	f.Bool("remove_surplus", false, "delete the table's keys that the source lacks; with --match, only those that match")
-	f.Bool("keep_surplus", false, "accept keys that the source lacks, as when several sources share the table")
+	f.Bool("keep_surplus", false, "let --compare_only accept keys that the source lacks, as a copy does")
 	f.String("surplus_file", "", "write the names of all keys that the source lacks to this file")
 	f.Float64("rate", 0, "maximum records per second to read from the source; 0 = no limit")
 	f.String("cursor_file", "", "file that records the progress; if it exists, the copy resumes from it")
@@ -187,15 +187,11 @@ func (r *redisCopy) plan(copies bool) cli.Plan {
 func (r *redisCopy) conclude() error {
 	verified := fmt.Sprintf("%s: %s verified", r.Verb, plural.Count(r.equal, "key"))
 	if r.different.Total() > 0 {
-		again := "copy again with --remove_surplus, which deletes the keys that the source lacks"
-		if r.FlagOn("keep_surplus") { // they may be another source's
-			again = "copy again"
-		}
-		try := "stop the writers of the source, and " + again
+		try := "stop the writers of the source, and copy again"
 		if r.FlagOn("compare_only") {
-			try = "if no client writes the table yet, leave out --compare_only, name a new --cursor_file, and " + again
+			try = "if no client writes the table yet, leave out --compare_only, name a new --cursor_file, and copy again"
 		} else if r.cursor.Verified {
-			try = "the cursor file is of a finished copy, so this run only compared; if no client writes the table yet, name a new --cursor_file, and " + again
+			try = "the cursor file is of a finished copy, so this run only compared; if no client writes the table yet, name a new --cursor_file, and copy again"
 		} else if r.cursor.Copied, r.cursor.Servers = false, nil; r.saveCursor() != nil {
 			try += "; delete the cursor file first"
 		}
@@ -205,7 +201,8 @@ func (r *redisCopy) conclude() error {
 		what := fmt.Sprintf("%s, but %d not", verified, r.different.Total())
 		if r.different.Counts[onlyInTable] > 0 {
 			what = fmt.Sprintf("%s: the table differs from the source in %s", r.Verb, plural.Count(r.different.Total(), "key"))
-			try += "; --surplus_file lists the keys that only the table has, and --keep_surplus accepts them"
+			try += "; --surplus_file lists the keys that only the table has, --keep_surplus accepts them, " +
+				"and a copy with --remove_surplus deletes them"
 		}
 		if r.left.Total() > 0 {
 			r.warnings = append(r.warnings, "left in the source: "+r.left.String())
@@ -213,10 +210,11 @@ func (r *redisCopy) conclude() error {
 		return &cli.Refusal{Code: "COPY_DIFFERS", Exit: cli.ExitFailed, Try: try, What: what, Cause: r.different.String()}
 	}
 	if r.FlagOn("compare_only") && r.equal+r.left.Total() == 0 {
-		return &cli.Refusal{Code: "NO_SOURCE", Exit: cli.ExitFailed, What: r.Verb + ": nothing was compared",
-			Cause: fmt.Sprintf("no key was found in database %d of the source", r.source.Database), Try: "check --source_database and --match"}
+		r.warnings = append(r.warnings, fmt.Sprintf("nothing was compared, because no key was found in database %d of "+
+			"the source; check --source_database and --match", r.source.Database))
 	}
-	if r.cursor.Verified = r.cursor.Copied; !r.FlagOn("compare_only") {
+	r.cursor.Verified = r.cursor.Copied
+	if !r.FlagOn("compare_only") {
 		if err := r.saveCursor(); err != nil {
 			return err
 		}
@@ -236,7 +234,7 @@ func (r *redisCopy) summary() render.Summary {
 	case r.FlagOn("remove_surplus"):
 		verified += fmt.Sprintf(", %d removed", n)
 		fields = append(fields, render.Field{Name: "removed", Value: n})
-	case r.FlagOn("keep_surplus"):
+	case r.FlagOn("keep_surplus") || n > 0:
 		verified = fmt.Sprintf("%s equal to the source, %d more kept", plural.Count(r.equal, "key"), n)
 		fields = append(fields, render.Field{Name: "kept", Value: n})
 	}

@@ -51,19 +51,19 @@ func (r *redisCopy) planRemoval(ctx context.Context, p *cli.Plan) error {
 	return err
 }
 
-// findSurplus counts the surplus keys, and lists or removes them if asked to. Unless a flag says what to do with
-// them, they are a difference.
-func (r *redisCopy) findSurplus(ctx context.Context) (err error) {
-	list, err := os.OpenFile(cmp.Or(r.FlagText("surplus_file"), os.DevNull), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+// findSurplus counts the surplus keys, and lists or removes them if asked to. They are a difference only under
+// --compare_only: a copy may be one of several into the same table.
+func (r *redisCopy) findSurplus(ctx context.Context) error {
+	list, err := createOutput(cmp.Or(r.FlagText("surplus_file"), os.DevNull), true)
 	if err != nil {
 		return fmt.Errorf("--surplus_file: %w", err)
 	}
-	defer func() { err = cmp.Or(err, list.Close()) }()
-	tally := &r.different
-	if r.FlagOn("remove_surplus") || r.FlagOn("keep_surplus") || r.FlagOn("dry_run") {
-		tally = &r.surplus
+	defer list.close()
+	tally := &r.surplus
+	if !r.FlagOn("keep_surplus") && r.FlagOn("compare_only") && !r.FlagOn("dry_run") {
+		tally = &r.different
 	}
-	return r.eachSurplus(ctx, func(names [][]byte, _ int) error {
+	err = r.eachSurplus(ctx, func(names [][]byte, _ int) error {
 		var lines []byte
 		for _, name := range names {
 			tally.Add(onlyInTable, name)
@@ -75,8 +75,13 @@ func (r *redisCopy) findSurplus(ctx context.Context) (err error) {
 		if !r.FlagOn("remove_surplus") || r.FlagOn("dry_run") {
 			return nil
 		}
+		list.keep = true // it names what is deleted, also if the command fails
 		return r.clear(ctx, names)
 	})
+	if err != nil {
+		return err
+	}
+	return list.commit()
 }
 
 // eachSurplus passes the surplus keys to visit, some at a time, with the number of keys among which they were found.
@@ -146,7 +151,7 @@ func (r *redisCopy) lackedBy(servers []*transfer.RedisServer, names [][]byte) (a
 	return all, nil
 }
 
-// surplusWarnings names the keys that a flag has dealt with.
+// surplusWarnings names the surplus keys that do not make the command fail.
 func (r *redisCopy) surplusWarnings() []string {
 	switch {
 	case r.surplus.Total() == 0:
