@@ -48,11 +48,24 @@ func TestCompressedExportCanBeResumed(t *testing.T) {
 	}
 }
 
-func TestResumeFileOfAnEarlierReleaseSkipsNothing(t *testing.T) {
+func TestResumeFileOfAnEarlierReleaseOverwritesNothing(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
-		s.write("x.csv", "hash_key,value\n,\na,1\nb,2\n")
-		s.write("old", `{"format":1,"file":"x.csv","table":"temp","scope":"import x.csv","records":1,"rejected":1}`)
-		require.Contains(t, s.ok("import x.csv --resume old"), "the whole file was imported again")
+		const state = `{"format":%d,"file":"x","table":"temp","scope":"import x%s","records":1,"written":1}`
+		s.write("x", "hash_key,value\na,1\nb,2\n")
+		s.ok("set a '' newer")
+		s.write("old", fmt.Sprintf(state, 1, ""))
+		require.Contains(t, s.ends(ExitUsage, "import x --resume old"), "an earlier release")
+		for _, format := range []int{2, 3, 4} {
+			s.write("old", fmt.Sprintf(state, format, ""))
+			require.EqualValues(t, 2, s.object("import x --resume old")["written"])
+			require.Equal(t, `"newer"`, s.ok("get a ''"))
+		}
+
+		const change = `{"Metadata":{"WriteTimestampMicros":%d},"Keys":{"id":{"S":"c"}},"NewImage":{"id":{"S":"c"}}}`
+		const flags = " --hash_key_column=id --document=true"
+		s.write("x", fmt.Sprintf(change+"\n"+change, 1, 2))
+		s.write("old", fmt.Sprintf(state, 3, flags))
+		require.Contains(t, s.ends(ExitUsage, "import x --resume old"+flags), "an earlier release")
 		require.Equal(t, 2, s.kv.Len("temp"))
 	})
 }

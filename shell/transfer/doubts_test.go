@@ -73,3 +73,17 @@ func TestWrappedRecordsAreNamed(t *testing.T) {
 		{"a record with a list", `{"id":1,"tags":[{"a":1}]}`, bySKU, `line 1: it has no sku; its fields are…`, "--hash_key_column"},
 	})
 }
+
+func TestLinesOfJSONThatBeginWithABrace(t *testing.T) {
+	const a, b = `{"sku":"a","v":1}`, `{"sku":"b","v":2}`
+	const wraps = `line 1: it has no sku, and seems to wrap its records in the field "rows"; ` +
+		`import that array alone, as jq '.["rows"]' prints it`
+	const open = "the object is not closed"
+	runFileCases(t, []fileCase{
+		{"a wrapper", `{"rows":[` + a + ",\n" + b + ",\n" + a + "\n]}", bySKU, wraps, ""},
+		{"a wrapper with other fields", "{\"n\":2,\r\n\"rows\":[\r\n" + a + ",\r\n\r\n" + b + "]}", bySKU, wraps, ""},
+		{"a nested object", "{\"sku\":\"k\",\"v\":\n{}}\n" + a, bySKU, "k/v={} | a/v=1", ""},
+		{"a cut line", "{\"v\":[1,\n" + a + "\n" + b + "\n{", bySKU, "line 1: " + open + " | a/v=1 | b/v=2 | line 4: " + open, ""},
+		{"cut lines before the last", "{\"v\":\n{\"v\":[\n" + a, bySKU, "line 1: " + open + " | line 2: " + open + " | a/v=1", ""},
+	})
+}

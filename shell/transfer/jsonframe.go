@@ -27,6 +27,9 @@ type jsonFramer struct {
 	depth             int
 	inString, escaped bool
 	fault             error
+	// doubtAt is the offset in text of the first further line that begins with a brace, or 0. doubtLine is its number.
+	doubtAt   int
+	doubtLine int64
 }
 
 var errDepth = fmt.Errorf("it is nested deeper than the limit of %d levels", maxDepth)
@@ -37,6 +40,7 @@ func (f *jsonFramer) next() error {
 		return err
 	}
 	f.text, f.line, f.depth, f.inString, f.escaped, f.fault = f.text[:0], f.piece.Line, 0, false, false, nil
+	f.doubtAt = 0
 	wholeLine := f.array == 0 && f.piece.Text[0] != '{' // no object: there is no telling where it ends
 	for {
 		n, done := len(f.piece.Text), false
@@ -57,14 +61,16 @@ func (f *jsonFramer) next() error {
 }
 
 // advanceInDocument reads the next piece of an unfinished document, and reports whether it belongs to
-// it. A line that begins with a brace does not, so a line that was cut off costs only itself. Within an
-// array, where objects need not be indented, that holds only once the document is known to be broken.
+// it. A line that begins with a brace does so only where a value may follow, and is read again if the document then
+// stays open. So a line that was cut off costs only itself. Within an array of documents, such a line ends a document
+// only once that is known to be broken.
 func (f *jsonFramer) advanceInDocument() (bool, error) {
 	if !f.piece.More && f.inString {
 		f.inString, f.escaped, f.fault = false, false, errors.New("a string is not closed at the end of its line")
 	}
 	if err := f.advance(); err != nil {
 		if errors.Is(err, io.EOF) {
+			f.giveBackDoubted()
 			return false, nil // the parser says what is missing
 		}
 		return false, err
@@ -73,10 +79,37 @@ func (f *jsonFramer) advanceInDocument() (bool, error) {
 		return true, nil
 	}
 	if bytes.HasPrefix(f.piece.Text, []byte("{")) && (f.array == 0 || f.fault != nil) {
-		return false, nil //nolint:nilerr // the fault belongs to the document, which the caller rejects
+		if !f.expectsValue() {
+			f.giveBackDoubted()
+			return false, nil
+		}
+		if f.doubtAt == 0 {
+			f.doubtAt, f.doubtLine = len(f.text)+1, f.piece.Line
+		}
 	}
 	f.text = append(f.text, '\n')
 	return true, nil
+}
+
+// expectsValue reports whether the document is sound so far, and ends where a value can begin.
+func (f *jsonFramer) expectsValue() bool {
+	text := bytes.TrimSpace(f.text)
+	return f.fault == nil && bytes.ContainsAny(text[len(text)-1:], ",[:")
+}
+
+// giveBackDoubted ends a broken document before the lines that may be documents of their own.
+func (f *jsonFramer) giveBackDoubted() {
+	if f.doubtAt == 0 {
+		return
+	}
+	if len(f.piece.Text) > 0 {
+		f.piece.Text = bytes.Clone(f.piece.Text)
+		f.in.Unread(f.piece)
+	}
+	f.in.Unread(textfile.Piece{Line: f.doubtLine, Text: bytes.Clone(f.text[f.doubtAt:]), End: "\n"})
+	f.text = f.text[:f.doubtAt-1]
+	f.piece = textfile.Piece{}
+	f.doubtAt, f.fault = 0, nil
 }
 
 func (f *jsonFramer) advance() (err error) {

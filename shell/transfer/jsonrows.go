@@ -40,6 +40,9 @@ func (r *jsonRows) next() (*row, error) {
 	if err := r.jsonFramer.next(); err != nil {
 		return nil, err
 	}
+	if r.doubtAt > 0 {
+		r.typed.m.countedSince(countsUnindentedJSON)
+	}
 	r.row = row{line: r.line, text: r.text, cells: r.row.cells[:0], json: true}
 	err := r.fault
 	if err == nil {

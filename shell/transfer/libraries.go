@@ -45,6 +45,8 @@ type Field struct {
 	JSON []byte
 	// Binary says that JSON is a string that holds bytes in base64.
 	Binary bool
+	// RangeIndex marks the index of pandas, which the file describes but does not store.
+	RangeIndex bool
 }
 
 // Libraries open the files that this package cannot decode. The file stays open until the result is closed.
@@ -209,6 +211,11 @@ func (r *fieldRows) next() (*row, error) {
 		r.chooseFolders(fields)
 	}
 	for i, f := range append(slices.Clip(fields), r.folders...) {
+		if f.RangeIndex && fold(f.Name) != r.m.key.folded {
+			r.m.spreadSince(countsNewestChanges)
+		} else if i >= len(fields) {
+			r.m.spreadSince(countsFolders)
+		}
 		if i == len(r.columns) {
 			r.columns = append(r.columns, newColumn(f.Name))
 		}

@@ -22,6 +22,7 @@ type mapper struct {
 	semicolons bool
 	// keylessAllowed admits one row whose key cells are both empty, as early exports wrote that record.
 	keylessAllowed bool
+	revision       int // see OldestEqualCount
 
 	// A column that does not apply to the model or the options is nil.
 	key, sortKey, value, set, expires, ttl *wanted
@@ -137,6 +138,9 @@ func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
 	}
 	if c != nil && r.json && !isCompoundID(c) && (c.text[0] == 'n' || c.text[0] == '[' || c.text[0] == '{' && (!byteColumns[c.folded] || !isBytesObject(c.text))) {
 		return nil, fmt.Errorf("%s: a key must be a string or a number%s", c.name, adviceOnPath(c))
+	}
+	if c != nil && r.json && isCompoundID(c) {
+		m.spreadSince(countsNewestChanges)
 	}
 	key, err := r.bytes(c)
 	if r.json || !m.named() {

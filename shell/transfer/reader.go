@@ -227,6 +227,7 @@ func (t *textReader) fill() error {
 	t.any = t.any || !errors.Is(err, io.EOF)
 	if bad, ok := errors.AsType[*Malformed](err); ok {
 		if errors.Is(bad, errSuperseded) {
+			t.countedSince(countsNewestChanges)
 			t.warnings.add(bad.Line, errSuperseded.Error())
 			return nil
 		}

@@ -71,11 +71,8 @@ type importState struct {
 	Current   string `json:"current,omitempty"`
 }
 
-// importFormat rises when the records of a file are counted differently. Format 1 counted empty rows,
-// and no record for a column called expires. Format 2 counted each field of a hash that is now rejected whole, and
-// no record for the folders of a partitioned data set. Format 3 counted the superseded changes of DynamoDB, and no record
-// for the index of pandas.
-const importFormat = 4
+// importFormat rises when the records of a file are counted differently.
+const importFormat = transfer.CountRevision
 
 func runImport(ctx context.Context, c *cli.Run) error {
 	return importFile(ctx, c, setting.ModelRecords)

@@ -208,17 +208,19 @@ func (m *importer) skipDone(path string) error {
 	if n := saved.FilesDone; n != 0 && (n < 0 || n >= len(m.files) || m.files[n] != saved.Current) {
 		return cli.Usagef("--resume: the pattern matches other files than it did; the import had reached " + saved.Current)
 	}
-	if m.path = path; saved.Format < importFormat {
-		m.warnings = append(m.warnings, "the resume file is of an earlier release, which counted records differently, so the whole file was imported again")
-		return m.openCurrent()
-	}
-	m.state = saved
+	m.path, m.state = path, saved
+	m.state.Format = importFormat
 	m.bar.Done, m.bar.Resumed = saved.Records, saved.Records
 	if err := m.openCurrent(); err != nil {
 		return err
 	}
 	for range saved.Records - saved.Earlier {
-		if _, err := m.in.Next(); err != nil && !errors.As(err, new(*transfer.Malformed)) {
+		_, err := m.in.Next()
+		if saved.Format < transfer.OldestEqualCount(m.in) {
+			return cli.Usagef("--resume: an earlier release began this import, and counted the records of " + m.current() +
+				" differently; finish it with that release, or leave out --resume to write all records again")
+		}
+		if err != nil && !errors.As(err, new(*transfer.Malformed)) {
 			return cli.Usagef("--resume: " + m.current() + " is shorter than it was")
 		}
 	}

@@ -24,7 +24,7 @@ type rangeIndex struct {
 
 // field returns the index of a row, counted from 0.
 func (x *rangeIndex) field(row int64) transfer.Field {
-	return transfer.Field{Name: fmt.Sprint(x.Name), JSON: strconv.AppendInt(nil, x.Start+row*x.Step, 10)}
+	return transfer.Field{Name: fmt.Sprint(x.Name), JSON: strconv.AppendInt(nil, x.Start+row*x.Step, 10), RangeIndex: true}
 }
 
 func (x *rangeIndex) length() int64 {

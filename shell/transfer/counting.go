@@ -1,0 +1,36 @@
+package transfer
+
+// An import resumes by skipping as many records as it had read. Releases have made different numbers of records of some
+// files, and each such change has a revision.
+const (
+	countsNoEmptyRows    = 2 // and makes a record of a column called expires
+	countsFolders        = 3 // of a partitioned data set, and rejects a hash of an RDB file whole
+	countsNewestChanges  = 4 // of DynamoDB only, and makes records of the index of pandas and under compound ids
+	countsUnindentedJSON = 5 // as one document, although lines within it begin with a brace
+
+	// CountRevision is the revision of this release.
+	CountRevision = countsUnindentedJSON
+)
+
+// OldestEqualCount returns the oldest revision that counts alike all the records which r has read so far.
+func OldestEqualCount(r Reader) int {
+	switch r := r.(type) {
+	case *textReader:
+		return max(r.revision, countsNoEmptyRows)
+	case *libraryReader:
+		return max(r.revision, countsNoEmptyRows)
+	}
+	if IsRDB(r) {
+		return countsFolders
+	}
+	return 1
+}
+
+func (m *mapper) countedSince(revision int) { m.revision = max(m.revision, revision) }
+
+// spreadSince is countedSince for a change that matters only if each cell is a record.
+func (m *mapper) spreadSince(revision int) {
+	if m.Spread {
+		m.countedSince(revision)
+	}
+}
