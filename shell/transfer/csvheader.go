@@ -138,11 +138,15 @@ func readHeader(in *textfile.Reader, line textfile.Piece, s splitter, m *mapper)
 }
 
 func (h *header) has(w *wanted) bool {
-	return slices.ContainsFunc(h.cells, func(c cell) bool { return c.folded == w.folded })
+	lacksPart := slices.ContainsFunc(w.parts, func(part *wanted) bool { return !h.has(part) })
+	return h.cellNamed(w.folded) != nil || len(w.parts) > 0 && !lacksPart
 }
 
 // hasEnough reports whether there is anything to store besides the key.
 func (h *header) hasEnough(m *mapper) bool {
+	if len(m.needed) == 0 { // only its width tells the header from a title
+		return len(h.cells) > 1 || m.Header || len(m.ColumnNames) > 0
+	}
 	return len(h.cells) > 1 || !m.Spread && m.Model != setting.ModelBins
 }
 
@@ -167,6 +171,10 @@ func (h *header) lacks(m *mapper) error {
 			advice += "; " + adviceOnNoHeader
 		}
 		return fmt.Errorf("there is no column %q among %s; %s", w.name, h.names(), advice)
+	}
+	if !h.hasEnough(m) && len(m.needed) == 0 {
+		return fmt.Errorf("there is no other column than %s; --delimiter names what separates the columns, "+
+			"and --header confirms a single one", h.names())
 	}
 	if !h.hasEnough(m) {
 		return fmt.Errorf("there is no other column than %s; --delimiter names what separates the columns", h.names())

@@ -54,6 +54,9 @@ func (r *jsonRows) next() (*row, error) {
 	if err == nil {
 		err = r.makePlain()
 	}
+	if err == nil && r.typed.m.KeyPrefix != "" {
+		err = r.soleWrapper()
+	}
 	if err != nil {
 		return nil, malformed(r.line, r.text, err)
 	}

@@ -224,7 +224,7 @@ func (r *fieldRows) next() (*row, error) {
 	}
 	if r.row.line == 1 { // all rows have the same columns, so a missing one is the fault of the file
 		for _, w := range r.m.needed {
-			if _, err := r.row.need(w); err != nil {
+			if _, err := r.row.need(w); err != nil && len(w.parts) == 0 {
 				return nil, err
 			}
 		}

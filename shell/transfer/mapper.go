@@ -22,7 +22,8 @@ type mapper struct {
 	semicolons bool
 	// keylessAllowed admits one row whose key cells are both empty, as early exports wrote that record.
 	keylessAllowed bool
-	revision       int // see OldestEqualCount
+	revision       int   // see OldestEqualCount
+	generated      int64 // keys
 
 	// A column that does not apply to the model or the options is nil.
 	key, sortKey, value, set, expires, ttl *wanted
@@ -42,13 +43,18 @@ func newMapper(o Options, f Format) *mapper {
 		m.textColumns = append(m.textColumns, m.want(name, "", "--text_columns"))
 	}
 	if o.Model == setting.ModelRecords {
-		m.key = m.want(o.HashKey, "hash_key", "--hash_key_column")
+		m.key = m.wantKey(o.HashKey, "hash_key", "--hash_key_column")
 	} else {
-		m.key = m.want(o.HashKey, "key", "--key_column")
+		m.key = m.wantKey(o.HashKey, "key", "--key_column")
 	}
-	m.needed = append(m.needed, m.key)
+	if o.KeyPrefix == "" {
+		m.needed = append(m.needed, m.key)
+	}
+	for _, name := range o.Types.names {
+		m.want(name, "", "--types")
+	}
 	if o.Model == setting.ModelRecords && !o.Spread {
-		m.sortKey = m.want(o.SortKey, "sort_key", "--sort_key_column")
+		m.sortKey = m.wantKey(o.SortKey, "sort_key", "--sort_key_column")
 	}
 	if !m.takesAll() {
 		m.value = m.want(o.Value, "value", "--value_column")
@@ -176,7 +182,7 @@ func (m *mapper) valueOf(r *row) ([]byte, error) {
 	return r.bytes(c)
 }
 
-// document returns a row as a JSON object. The cells of CSV become strings.
+// document returns a row as a JSON object.
 func (m *mapper) document(r *row) ([]byte, error) {
 	if len(r.text) > maxCell {
 		return nil, errCellSize
@@ -192,26 +198,12 @@ func (m *mapper) document(r *row) ([]byte, error) {
 		}
 		var nameErr, err error
 		out, nameErr = jsontext.AppendQuote(out, c.name)
-		if out = append(out, ':'); r.json {
-			out, err = jsontext.AppendFormat(out, c.text, jsontext.PreserveRawStrings(true))
-		} else if c.null {
-			out = append(out, "null"...)
-		} else {
-			out, err = appendQuotedCell(out, r, c)
-		}
+		out, err = m.appendField(append(out, ':'), r, c)
 		if err := errors.Join(nameErr, err); err != nil {
 			return nil, fmt.Errorf("%s: %w", c.name, plainJSONError(err))
 		}
 	}
 	return append(out, '}'), nil
-}
-
-func appendQuotedCell(out []byte, r *row, c *cell) ([]byte, error) {
-	b, err := r.bytes(c)
-	if err != nil {
-		return nil, err
-	}
-	return jsontext.AppendQuote(out, b)
 }
 
 // expiryOf reads the time, or else the TTL, of a row. A TTL counts from the time of reading.

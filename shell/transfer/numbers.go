@@ -33,7 +33,7 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 		return bins.ParticleString, data, err
 	}
 	if m.semicolons && !m.DecimalComma && pointedThousands.Match(data) {
-		m.warnings.add(r.line, fmt.Sprintf("the point in the column %.60q is read as a decimal point; with --decimal_comma it is not", c.name))
+		m.warnOfPoint(r, c)
 	}
 	wasMixed := c.numbers && c.strings
 	particle, bits := parseNumber(data, m.DecimalComma)
@@ -48,6 +48,11 @@ func (m *mapper) typedCell(r *row, c *cell) (particle byte, data []byte, err err
 		m.warnings.add(r.line, fmt.Sprintf("the column %.60q has both numbers and strings; --text_columns stores all as strings", c.name))
 	}
 	return particle, data, nil
+}
+
+func (m *mapper) warnOfPoint(r *row, c *cell) {
+	m.warnings.add(r.line, fmt.Sprintf("the point in the column %.60q is read as a decimal point; "+
+		"with --decimal_comma it is not", c.name))
 }
 
 // isLocalNumber reports whether a cell that is no number here would be one with other separators.

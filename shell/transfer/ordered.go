@@ -43,15 +43,12 @@ var orderedHeader = []string{"key", "value", "indexes", "partition_key", "partit
 
 // orderedRecord maps a row for the model ordered.
 func (m *mapper) orderedRecord(r *row) (record Record, err error) {
-	key, err := r.need(m.key)
-	if err != nil {
-		return record, err
-	}
-	if record.HashKey, err = m.keyOf(r, key); err != nil {
+	var blank bool
+	if record.HashKey, blank, err = m.readKey(r, m.key); err != nil {
 		return record, err
 	}
 	switch {
-	case len(key.text) == 0 || len(record.HashKey) == 0 && m.named():
+	case blank || len(record.HashKey) == 0 && m.named():
 		return record, errors.New("it has no key")
 	case !utf8.Valid(record.HashKey):
 		return record, errors.New("its key is not UTF-8")

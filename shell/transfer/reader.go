@@ -65,6 +65,11 @@ type Options struct {
 	Spread bool
 	// Document stores the whole row as the value, in the form of a JSON object.
 	Document bool
+	// Types are the types of a document's fields. Survey, unless nil, sees the cells whose type is not given.
+	Types  Types
+	Survey *TypeSurvey
+	// KeyPrefix, unless empty, makes each row's hash key of this text and the row's number.
+	KeyPrefix string
 	// Ignore lists columns that are left out.
 	Ignore []string
 
@@ -87,7 +92,9 @@ type Options struct {
 }
 
 // named reports whether the user has named the columns, so that export's names have no meaning.
-func (o *Options) named() bool { return o.Spread || o.Document || o.HashKey+o.SortKey+o.Value != "" }
+func (o *Options) named() bool {
+	return o.Spread || o.Document || o.HashKey+o.SortKey+o.Value+o.KeyPrefix != ""
+}
 
 func (o *Options) check() error {
 	switch {
@@ -95,6 +102,8 @@ func (o *Options) check() error {
 		return errors.New("--spread makes sort keys and values of all other columns; leave out --sort_key_column, --value_column and --document")
 	case o.Document && o.Value != "":
 		return errors.New("--document makes the value of the whole row; leave out --value_column")
+	case o.KeyPrefix != "" && o.HashKey != "":
+		return errors.New("--generate_keys makes the keys; leave out the flag that names their column")
 	case o.Literal && o.Escapes:
 		return errors.New("--escapes and --no_escapes exclude each other")
 	case o.Set != "" && o.SetColumn != "":

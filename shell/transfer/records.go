@@ -29,25 +29,16 @@ func (m *mapper) plainRecords(out []Record, r *row) ([]Record, error) {
 // keysOf returns a record with the keys of a row. Only export's own forms can make both empty: hex:
 // in CSV, one row below its header, and JSON with its names.
 func (m *mapper) keysOf(r *row) (record Record, err error) {
-	hash, err := r.need(m.key)
-	if err != nil {
+	var blank bool
+	if record.HashKey, blank, err = m.readKey(r, m.key); err != nil {
 		return record, err
 	}
-	take := r.take
-	if m.SortKey != "" {
-		take = r.need
+	if m.SortKey != "" || m.sortKey != nil && r.cellNamed(m.sortKey.folded) != nil {
+		if record.SortKey, _, err = m.readKey(r, m.sortKey); err != nil {
+			return record, err
+		}
 	}
-	sort, err := take(m.sortKey)
-	if err != nil {
-		return record, err
-	}
-	if record.HashKey, err = m.keyOf(r, hash); err != nil {
-		return record, err
-	}
-	if record.SortKey, err = m.keyOf(r, sort); err != nil {
-		return record, err
-	}
-	if len(record.HashKey)+len(record.SortKey) == 0 && (len(hash.text) == 0 || r.json && m.named()) {
+	if len(record.HashKey)+len(record.SortKey) == 0 && (blank || r.json && m.named()) {
 		if !m.keylessAllowed {
 			return record, errNoKey
 		}

@@ -62,6 +62,8 @@ type wanted struct {
 	*column
 	flag string // that names it
 	seen bool
+	// parts are the columns of a joined key.
+	parts []*wanted
 }
 
 // take returns the cell of a column and marks it as used; nil if w is nil or there is no such cell.
@@ -108,13 +110,22 @@ func (r *row) need(w *wanted) (*cell, error) {
 // array of objects that is its only field, or in which w occurs.
 func (r *row) wrapped(w *wanted) error {
 	for _, c := range r.cells {
-		objects := r.json && c.text[0] == '[' && bytes.HasPrefix(bytes.TrimSpace(c.text[1:]), []byte("{"))
+		objects := r.json && isArrayOfObjects(c.text)
 		if objects && (len(r.cells) == 1 || bytes.Contains(c.text, []byte(`"`+w.name+`"`))) {
 			w.seen = true // a warning about its flag would mislead
-			return fmt.Errorf(`it has no %s, and seems to wrap its records in the field %.60q; import that array alone, as jq '.[%.60q]' prints it`, w.name, c.name, c.name)
+			return wrapperError(w.name, c.name)
 		}
 	}
 	return nil
+}
+
+func isArrayOfObjects(value []byte) bool {
+	return value[0] == '[' && bytes.HasPrefix(bytes.TrimSpace(value[1:]), []byte("{"))
+}
+
+func wrapperError(lacked, field string) error {
+	return fmt.Errorf("it has no %s, and seems to wrap its records in the field %.60q; "+
+		"import that array alone, as jq '.[%.60q]' prints it", lacked, field, field)
 }
 
 // names lists the first columns for a message.

@@ -22,9 +22,28 @@ const base64Column = "base64_columns"
 // Column describes a column for a RowWriter.
 type Column struct {
 	Name string
-	// Time says that its cells are empty, or times in RFC 3339.
-	Time bool
+	Type ColumnType
+	// Optional says that a cell may be NullCell.
+	Optional bool
 }
+
+// ColumnType says what the texts of a column's cells stand for.
+type ColumnType int
+
+// The types of columns. Numbers and booleans are written as in JSON.
+const (
+	TextColumn ColumnType = iota
+	TimeColumn            // empty, or in RFC 3339
+	IntegerColumn
+	FloatColumn
+	BoolColumn
+)
+
+// IsNumber reports whether the cells are numbers.
+func (t ColumnType) IsNumber() bool { return t == IntegerColumn || t == FloatColumn }
+
+// NullCell is a cell without a value. No text equals it, since control characters are written in base64.
+const NullCell = "\x00"
 
 // RowWriter writes a workbook or a Parquet file. Close releases it, but does not close the output.
 type RowWriter interface {
@@ -42,7 +61,7 @@ type tabularWriter struct {
 	header []string
 }
 
-func newTabularWriter(f Format, out io.Writer, header []string) (Writer, error) {
+func newRowWriter(f Format, out io.Writer, columns []Column) (RowWriter, error) {
 	create := libraries.NewWorkbook
 	if f == Parquet {
 		create = libraries.NewParquet
@@ -50,11 +69,19 @@ func newTabularWriter(f Format, out io.Writer, header []string) (Writer, error) 
 	if create == nil {
 		return nil, fmt.Errorf("this program cannot write the format %s", f)
 	}
+	return create(out, columns)
+}
+
+func newTabularWriter(f Format, out io.Writer, header []string) (Writer, error) {
 	var columns []Column
 	for _, name := range header {
-		columns = append(columns, Column{Name: name, Time: name == "expires"})
+		c := Column{Name: name}
+		if name == "expires" {
+			c.Type, c.Optional = TimeColumn, true
+		}
+		columns = append(columns, c)
 	}
-	rows, err := create(out, append(columns, Column{Name: base64Column}))
+	rows, err := newRowWriter(f, out, append(columns, Column{Name: base64Column}))
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +95,7 @@ func (w *tabularWriter) Write(r Record) error {
 	}
 	var texts, encoded []string
 	for i, b := range cells {
-		if !isText(b) || !w.Keeps(b) || i == 0 && r.isKeyless() {
+		if needsBase64(w.RowWriter, b) || i == 0 && r.isKeyless() {
 			b = base64.StdEncoding.AppendEncode(nil, b)
 			encoded = append(encoded, w.header[i])
 		}
@@ -81,6 +108,8 @@ func (w *tabularWriter) Write(r Record) error {
 }
 
 func (w *tabularWriter) Flush() error { return nil }
+
+func needsBase64(w RowWriter, b []byte) bool { return !isText(b) || !w.Keeps(b) }
 
 func isText(b []byte) bool {
 	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' })

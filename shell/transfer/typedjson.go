@@ -62,6 +62,9 @@ func (r *jsonRows) makePlain() error {
 // itemOf returns the attributes of the DynamoDB item that a row is or wraps, or nil.
 func (t *typedJSON) itemOf(r *row) ([]byte, error) {
 	key := t.m.key
+	if len(key.parts) > 0 {
+		key = key.parts[0]
+	}
 	if i := slices.IndexFunc(r.cells, func(c cell) bool { return c.folded == key.folded }); i >= 0 {
 		if r.cells[i].text[0] != '{' {
 			return nil, nil

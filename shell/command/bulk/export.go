@@ -16,6 +16,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/internal/textfile"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
@@ -27,18 +28,20 @@ func fileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use: "export <file>", Short: "write the records of the table to a file, - for standard output: jsonl, csv, xlsx, parquet or binary",
-			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv --hash_prefix user\nexport /tmp/temp.bin --rate 10000",
+			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv --hash_prefix user\nexport /tmp/tickets.xlsx --fields '*'",
 			Min:     1, Max: 1, Flags: exportFlags, Run: runExport, Related: []string{"import", "copy_data"},
 		}, {
 			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or RDB",
-			Example: "import /tmp/temp.jsonl\nimport people.csv --hash_key_column id --spread\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
-			Min:     1, Max: cli.Unlimited, Flags: importFlags, Run: runImport, Related: []string{"export"},
+			Example: "import /tmp/temp.jsonl\nimport people.csv --hash_key_column id --spread\n" +
+				"import tickets.csv --document --types auto\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
+			Min: 1, Max: cli.Unlimited, Flags: importFlags, Run: runImport, Related: []string{"export"},
 		},
 	}
 }
 
 func exportFlags(f *pflag.FlagSet) {
 	f.StringP("format", "F", "", "jsonl, csv, tsv, xlsx, parquet or binary; default: by the ending of the file")
+	f.StringArray("fields", nil, "write these fields of JSON documents as columns, such as id,user.name; '*' = all")
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
 	f.Bool("overwrite", false, "replace a file that exists")
@@ -59,9 +62,10 @@ func fileFormat(c *cli.Run, fallback transfer.Format) (transfer.Format, error) {
 // exporter writes the pages of all scanners to one output, in the order in which they arrive. It
 // is also the export's part of the resume file.
 type exporter struct {
-	mu   sync.Mutex
-	file *output // nil: to standard output
-	out  transfer.Writer
+	mu     sync.Mutex
+	file   *output // nil: to standard output
+	out    transfer.Writer
+	fields []string // of --fields
 	// packed is what out writes to. Each page is a compressed stream of its own, so that a resumed
 	// export can append to it.
 	packed *textfile.Compressor
@@ -104,12 +108,16 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	if format.HasFooter() && c.Flags.Changed("resume") {
 		return cli.Usagef("an export in the format " + string(format) + " cannot be resumed; export it anew")
 	}
+	fields, err := exportedFields(c)
+	if err != nil {
+		return err
+	}
 	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
 	if err != nil {
 		return err
 	}
 	selected.Expiry = true
-	e := &exporter{Bytes: -1} // so that a resume file without a length truncates nothing
+	e := &exporter{fields: fields, Bytes: -1} // so that a resume file without a length truncates nothing
 	w, err := walk.New(ctx, c, selected, e)
 	if err != nil {
 		return err
@@ -120,7 +128,7 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	if path == cli.StdStream {
 		return exportStream(ctx, c, format, w, e)
 	}
-	if format.HasFooter() {
+	if format.HasFooter() || len(fields) > 0 {
 		w.Path = "" // nothing to resume from
 	}
 	if err := e.writeFile(ctx, w, format); err != nil {
@@ -133,7 +141,39 @@ func runExport(ctx context.Context, c *cli.Run) error {
 	return c.DoneWithWarnings(render.Summary{
 		Text:   fmt.Sprintf("%s of %s exported to %s, %s", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table), path, render.HumanBytes(size)),
 		Fields: []render.Field{{Name: "records", Value: w.State.Records}, {Name: "file", Value: path}, {Name: "bytes", Value: size}},
-	}, endingWarnings(c))
+	}, append(endingWarnings(c), e.warnings()...))
+}
+
+func exportedFields(c *cli.Run) (fields []string, _ error) {
+	lists, _ := c.Flags.GetStringArray("fields") // pflag has parsed it
+	for _, list := range lists {
+		fields = append(fields, expr.SplitList(list)...)
+	}
+	switch {
+	case len(fields) == 0 && c.Flags.Changed("fields"):
+		return nil, cli.Usagef("--fields is empty: give it a value, or leave it out")
+	case len(fields) > 0 && c.Flags.Changed("resume"):
+		return nil, cli.Usagef("an export with --fields cannot be resumed; export it anew")
+	}
+	return fields, nil
+}
+
+func (e *exporter) newWriter(c *cli.Run, format transfer.Format) (transfer.Writer, error) {
+	if len(e.fields) == 0 {
+		return transfer.NewWriter(format, e.packed, c.Flags.Changed("resume"))
+	}
+	w, err := transfer.NewFieldWriter(format, e.packed, e.fields)
+	if err != nil {
+		return nil, cli.Usagef("--fields: " + err.Error())
+	}
+	return w, nil
+}
+
+func (e *exporter) warnings() []string {
+	if w, ok := e.out.(*transfer.FieldWriter); ok {
+		return w.Warnings()
+	}
+	return nil
 }
 
 // writeFile keeps the file of a failed export only if the export can be resumed.
@@ -176,6 +216,7 @@ func exportStream(ctx context.Context, c *cli.Run, format transfer.Format, w *wa
 		return err
 	}
 	c.Say("%s of %s exported", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table))
+	c.PrintWarnings(e.warnings())
 	return nil
 }
 
@@ -213,7 +254,7 @@ func (e *exporter) run(ctx context.Context, w *walk.Walk, format transfer.Format
 	if e.packed, err = textfile.NewCompressor(to, w.Command.Text(0)); err != nil {
 		return err
 	}
-	if e.out, err = transfer.NewWriter(format, e.packed, w.Command.Flags.Changed("resume")); err != nil {
+	if e.out, err = e.newWriter(w.Command, format); err != nil {
 		return err
 	}
 	defer removeTemporary(e.out)

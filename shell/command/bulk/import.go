@@ -51,6 +51,11 @@ type importer struct {
 	warnings     []string // besides those of the readers
 	fileWarnings []string // of the readers
 	causes       []string // of the first rejects
+
+	generatesKeys bool
+	chosenKey     string            // the column that chooseKey has found
+	whyGenerated  string            // why it has found none
+	spooled       map[string]string // the temporary copies of pipes, by the pipes' names
 }
 
 // importState is the content of an import's resume file. The position is a count of records and not
@@ -69,6 +74,8 @@ type importState struct {
 	FilesDone int    `json:"files_done,omitempty"`
 	Earlier   int64  `json:"earlier,omitempty"`
 	Current   string `json:"current,omitempty"`
+	// KeyPrefix begins the generated keys of that file.
+	KeyPrefix string `json:"key_prefix,omitempty"`
 }
 
 // importFormat rises when the records of a file are counted differently.
@@ -166,6 +173,7 @@ func hasRecords(ctx context.Context, t *client.Table) (bool, error) {
 func newImporter(c *cli.Run, model setting.Model, table string) *importer {
 	m := &importer{c: c, model: model, pace: c.Pace(), bar: c.Progress("records"), path: walk.ResumeFile(c, table)}
 	m.state = importState{Format: importFormat, File: c.Text(0), Table: table, Scope: walk.Scope(c)}
+	m.generatesKeys = c.FlagOn("generate_keys")
 	if ttl := c.FlagText("ttl"); transfer.IsVeryLong(ttl) {
 		m.warnings = append(m.warnings, "--ttl "+ttl+" is taken as a duration of more than 31 years, and not as a Unix time")
 	}
@@ -187,6 +195,10 @@ func (m *importer) finish(s render.Summary) error {
 		}
 		m.warnings = append(m.warnings, text)
 	}
+	if m.options.Survey != nil {
+		m.warnings = append(m.warnings, m.options.Survey.Hint()...)
+	}
+	m.addChoices(&s)
 	return m.c.DoneWithWarnings(s, m.allWarnings())
 }
 

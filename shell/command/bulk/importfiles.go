@@ -62,45 +62,18 @@ func (m *importer) open(ctx context.Context) (err error) {
 	if m.files, err = inputFiles(m.c.Texts(0)); err != nil {
 		return err
 	}
-	m.options.ItemTimes = &transfer.ItemTimes{Survey: func() { m.survey(ctx) }}
 	if m.rejectsPath = m.files[0] + rejectsEnding; m.files[0] == cli.StdStream {
 		m.path, m.rejectsPath = "", "stdin"+rejectsEnding
 	}
 	m.rejectsPath = cmp.Or(m.c.FlagText("rejects"), m.rejectsPath)
+	if err := m.prepareDocuments(ctx); err != nil {
+		return err
+	}
+	m.options.ItemTimes = &transfer.ItemTimes{Survey: func() { m.survey(ctx, m.options, nil) }}
 	if resume := m.c.FlagText("resume"); resume != "" && m.files[0] != cli.StdStream {
 		return m.skipDone(resume)
 	}
 	return m.openCurrent()
-}
-
-// survey reads all files that can be read twice, and discards their records.
-func (m *importer) survey(ctx context.Context) {
-	for _, path := range m.files {
-		if path != cli.StdStream && isRegular(path) {
-			_ = m.readThrough(ctx, path) // the import meets the same error, and reports it in its place
-		}
-	}
-}
-
-func (m *importer) readThrough(ctx context.Context, path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	options := m.options
-	options.FileName = path
-	in, err := transfer.NewReader(m.format, file, options)
-	if err != nil {
-		return err
-	}
-	defer removeTemporary(in)
-	for ctx.Err() == nil {
-		if _, err := in.Next(); err != nil && !errors.As(err, new(*transfer.Malformed)) {
-			return err
-		}
-	}
-	return ctx.Err()
 }
 
 func (m *importer) current() string { return m.files[m.state.FilesDone] }
@@ -113,22 +86,39 @@ func (m *importer) inCurrentFile(text string) string {
 	return m.current() + ": " + text
 }
 
-func (m *importer) openCurrent() (err error) {
-	path, in := m.current(), m.c.Session.Stdin
+// openInput opens a file as m.file, or returns standard input.
+func (m *importer) openInput(path string) (in io.Reader, err error) {
+	in = m.c.Session.Stdin
 	switch {
 	case path != cli.StdStream:
 		if m.file, err = os.Open(path); err != nil {
-			return cli.Usagef(err.Error())
+			return nil, cli.Usagef(err.Error())
 		}
 		in = m.file
 	case in == nil:
-		return cli.Usagef("standard input is the terminal or the script itself; give a file, or say: arion " + m.c.Verb + " - < FILE")
+		return nil, cli.Usagef("standard input is the terminal or the script itself; give a file, or say: arion " +
+			m.c.Verb + " - < FILE")
 	case m.c.Flags.Changed("resume"):
-		return cli.Usagef("an import from standard input cannot be resumed; import a file to resume")
+		return nil, cli.Usagef("an import from standard input cannot be resumed; import a file to resume")
 	}
 	if isFileAt(in, m.rejectsPath) { // each reject would be read and rejected again, until the disk is full
-		return cli.Usagef("the rejects would be appended to the input; name another file with --rejects")
+		return nil, cli.Usagef("the rejects would be appended to the input; name another file with --rejects")
 	}
+	return in, nil
+}
+
+func (m *importer) openCurrent() error {
+	path := m.current()
+	in, err := m.openInput(m.contentOf(path))
+	if err != nil {
+		return err
+	}
+	if m.generatesKeys && m.state.KeyPrefix == "" {
+		if m.state.KeyPrefix, err = keyPrefix(path); err != nil {
+			return err
+		}
+	}
+	m.options.KeyPrefix = m.state.KeyPrefix
 	m.options.FileName = path
 	if m.model == setting.ModelRecords { // whose expiry times lose their fractions of a second
 		m.options.TTLOffset = m.clockAhead + time.Second
@@ -157,7 +147,7 @@ func (m *importer) advance() (more bool, err error) {
 	m.keepWarnings()
 	m.closeCurrent()
 	m.state.FilesDone, m.state.Earlier = m.state.FilesDone+1, m.state.Records
-	m.state.Current = m.current()
+	m.state.Current, m.state.KeyPrefix = m.current(), ""
 	if err := m.openCurrent(); err != nil {
 		return false, errors.New(err.Error()) // no usage error, which would promise that nothing was written
 	}
@@ -249,4 +239,7 @@ func (m *importer) closeCurrent() {
 func (m *importer) close() {
 	m.closeCurrent()
 	m.rejects.Close()
+	for _, path := range m.spooled {
+		_ = os.Remove(path) // no record depends on it
+	}
 }

@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 
 func importFlags(f *pflag.FlagSet) {
 	f.StringP("format", "F", "", "jsonl, json, csv, tsv, binary, postgres, mysql, dynamodb, mongodb, xlsx, parquet or rdb; default: by the ending and the content of the file")
-	f.String("hash_key_column", "", "column, JSON field or path such as user.id of the hash key; default hash_key")
+	f.String("hash_key_column", "", "column, JSON field or path such as user.id of the hash key; a,b joins two; default hash_key")
 	f.String("sort_key_column", "", "column of the sort key; default sort_key, empty when there is none")
 	valueColumnFlags(f)
 	f.Bool("spread", false, "make a record of each other column, with the column's name as sort key")
@@ -39,6 +40,7 @@ func binsImportFlags(f *pflag.FlagSet) {
 func orderedImportFlags(f *pflag.FlagSet) {
 	keyColumnFlags(f)
 	valueColumnFlags(f)
+	timeFlags(f)
 	sharedImportFlags(f)
 }
 
@@ -53,6 +55,9 @@ func keyColumnFlags(f *pflag.FlagSet) {
 func valueColumnFlags(f *pflag.FlagSet) {
 	f.String("value_column", "", "column of the value; default value")
 	f.Bool("document", false, "store the whole row as the value, as a JSON object")
+	f.StringSlice("types", nil, "with --document: auto, or COLUMN=TYPE with text, number, bool, time, list or json")
+	f.Bool("decimal_comma", false, "with --types: numbers are written as 12,5")
+	f.Bool("generate_keys", false, "give each row a key of its own, for files that have none")
 }
 
 func expiryColumnFlags(f *pflag.FlagSet) {
@@ -60,7 +65,11 @@ func expiryColumnFlags(f *pflag.FlagSet) {
 	f.String("ttl_column", "", "column of the time to live; default ttl_seconds, but none once columns are named")
 	f.String("ttl", "", "time to live of the records that have none in the file, such as 3600, 12h or 7d")
 	f.Bool("no_ttl", false, "leave out the expiry times of the file")
-	f.String("time_zone", "", "zone of expiry times that name none, such as Europe/Berlin or Local; default UTC")
+	timeFlags(f)
+}
+
+func timeFlags(f *pflag.FlagSet) {
+	f.String("time_zone", "", "zone of times that name none, such as Europe/Berlin or Local; default UTC")
 	f.String("date_order", "", "dmy or mdy, for dates such as 01/02/2031")
 }
 
@@ -98,6 +107,9 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 	if o.ColumnNames, _ = c.Flags.GetStringSlice("column_names"); c.Flags.Changed("column_names") && len(o.ColumnNames) == 0 {
 		return o, cli.Usagef("--column_names is empty: give it a value, or leave it out")
 	}
+	if o.Types, err = readTypes(c, &o); err != nil {
+		return o, cli.Usagef(err.Error())
+	}
 	if c.Flags.Changed("null") {
 		o.Null = new(c.FlagText("null"))
 	}
@@ -127,6 +139,19 @@ func readOptions(c *cli.Run, model setting.Model) (o transfer.Options, err error
 		}
 	}
 	return o, nil
+}
+
+func readTypes(c *cli.Run, o *transfer.Options) (none transfer.Types, _ error) {
+	items, _ := c.Flags.GetStringSlice("types") // nil for a verb without the flag
+	switch {
+	case len(items) == 0 && c.Flags.Changed("types"):
+		return none, errors.New("--types is empty: give it a value, or leave it out")
+	case len(items) > 0 && !o.Document:
+		return none, errors.New("--types is for the fields of documents; add --document")
+	case len(items) == 0 && o.DecimalComma && o.Model != setting.ModelBins:
+		return none, errors.New("--decimal_comma needs --types, without which all cells are text")
+	}
+	return transfer.ParseTypes(items)
 }
 
 // inputFormat returns the format that --format names, or "" if the file is to decide. To name JSON is to ask for

@@ -1,9 +1,9 @@
 package parquet
 
 import (
-	"fmt"
 	"io"
 	"reflect"
+	"strconv"
 	"time"
 
 	parquetgo "github.com/parquet-go/parquet-go"
@@ -24,19 +24,39 @@ type writer struct {
 	bytes   int // of the current row group
 }
 
-// Create begins a file whose columns are strings or timestamps. It uses the encodings that all readers know.
+// orderedGroup keeps the order of its fields, which a Group sorts by name.
+type orderedGroup struct {
+	parquetgo.Group
+	fields []parquetgo.Field
+}
+
+func (g orderedGroup) Fields() []parquetgo.Field { return g.fields }
+
+// GoType is not needed to write rows, and a Group panics if its names are no identifiers.
+func (orderedGroup) GoType() reflect.Type { return reflect.TypeFor[map[string]any]() }
+
+var columnNodes = map[transfer.ColumnType]parquetgo.Node{
+	transfer.TextColumn:    parquetgo.String(),
+	transfer.TimeColumn:    parquetgo.Timestamp(parquetgo.Millisecond),
+	transfer.IntegerColumn: parquetgo.Int(64),
+	transfer.FloatColumn:   parquetgo.Leaf(parquetgo.DoubleType),
+	transfer.BoolColumn:    parquetgo.Leaf(parquetgo.BooleanType),
+}
+
+// Create begins a file with the encodings that all readers know.
 func Create(out io.Writer, columns []transfer.Column) (transfer.RowWriter, error) {
 	options := []parquetgo.WriterOption{parquetgo.Compression(&parquetgo.Snappy), parquetgo.DataPageVersion(1), parquetgo.DataPageStatistics(false)}
-	var fields []reflect.StructField // the library keeps the order of columns only for a struct
-	for i, c := range columns {
-		kind, tag := reflect.TypeFor[string](), "plain"
-		if c.Time {
-			kind, tag = reflect.TypeFor[int64](), "optional,timestamp(millisecond)"
+	root := orderedGroup{Group: parquetgo.Group{}}
+	for _, c := range columns {
+		node := parquetgo.Encoded(columnNodes[c.Type], &parquetgo.Plain)
+		if c.Optional {
+			node = parquetgo.Optional(node)
 		}
-		fields = append(fields, reflect.StructField{Name: fmt.Sprint("C", i), Type: kind, Tag: reflect.StructTag(`parquet:"` + c.Name + "," + tag + `"`)})
+		root.Group[c.Name] = node
+		root.fields = append(root.fields, parquetgo.Group{c.Name: node}.Fields()...)
 		options = append(options, parquetgo.SkipPageBounds(c.Name)) // they would copy whole values into the footer
 	}
-	options = append(options, parquetgo.NewSchema("records", parquetgo.SchemaOf(reflect.New(reflect.StructOf(fields)).Interface())))
+	options = append(options, parquetgo.NewSchema("records", root))
 	return &writer{out: parquetgo.NewGenericWriter[any](out, options...), columns: columns}, nil
 }
 
@@ -47,24 +67,41 @@ func (w *writer) Write(cells []string) error {
 	row := make(parquetgo.Row, len(cells))
 	for i, text := range cells {
 		w.bytes += lengthBytes + len(text)
-		switch {
-		case !w.columns[i].Time:
-			row[i] = parquetgo.ByteArrayValue([]byte(text)).Level(0, 0, i)
-		case text == "":
-			row[i] = parquetgo.NullValue().Level(0, 0, i)
-		default:
-			t, err := time.Parse(time.RFC3339, text)
-			if err != nil {
-				return err
-			}
-			row[i] = parquetgo.Int64Value(t.UnixMilli()).Level(0, 1, i)
+		value, err := valueOfCell(w.columns[i].Type, text)
+		if err != nil {
+			return err
 		}
+		definition := 0
+		if w.columns[i].Optional && !value.IsNull() {
+			definition = 1
+		}
+		row[i] = value.Level(0, definition, i)
 	}
 	if _, err := w.out.WriteRows([]parquetgo.Row{row}); err != nil || w.bytes < groupBytes {
 		return err
 	}
 	w.bytes = 0
 	return w.out.Flush()
+}
+
+func valueOfCell(kind transfer.ColumnType, text string) (parquetgo.Value, error) {
+	if text == transfer.NullCell || text == "" && kind != transfer.TextColumn {
+		return parquetgo.NullValue(), nil
+	}
+	switch kind {
+	case transfer.TimeColumn:
+		t, err := time.Parse(time.RFC3339, text)
+		return parquetgo.Int64Value(t.UnixMilli()), err
+	case transfer.IntegerColumn:
+		n, err := strconv.ParseInt(text, 10, 64)
+		return parquetgo.Int64Value(n), err
+	case transfer.FloatColumn:
+		f, err := strconv.ParseFloat(text, 64)
+		return parquetgo.DoubleValue(f), err
+	case transfer.BoolColumn:
+		return parquetgo.BooleanValue(text == "true"), nil
+	}
+	return parquetgo.ByteArrayValue([]byte(text)), nil
 }
 
 func (w *writer) End() error { return w.out.Close() }

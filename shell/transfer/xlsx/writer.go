@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
+	"strconv"
 	"unicode/utf16"
 
 	"github.com/xuri/excelize/v2"
@@ -24,15 +26,16 @@ const (
 
 // writer collects the rows in a temporary file of the library, and packs them at the end.
 type writer struct {
-	book   *excelize.File
-	stream *excelize.StreamWriter
-	style  int
-	rows   int
+	book    *excelize.File
+	stream  *excelize.StreamWriter
+	style   int
+	rows    int
+	columns []transfer.Column
 }
 
-// Create begins a workbook with one sheet, all of whose cells are text.
+// Create begins a workbook with one sheet.
 func Create(out io.Writer, columns []transfer.Column) (transfer.RowWriter, error) {
-	w := &writer{book: excelize.NewFile()}
+	w := &writer{book: excelize.NewFile(), columns: columns}
 	w.book.SetZipWriter(func(io.Writer) excelize.ZipWriter { // the library would build the archive in memory
 		z := zip.NewWriter(out)
 		z.RegisterCompressor(zip.Deflate, newPacker)
@@ -83,12 +86,29 @@ func (w *writer) Write(texts []string) error {
 		if isTooLong(text) { // the library would cut it off
 			return fmt.Errorf("a cell of a workbook holds only %d characters; %s", excelize.TotalCellChars, adviceOnSize)
 		}
-		if text != "" {
-			cells[i] = excelize.Cell{StyleID: w.style, Value: text}
+		if text != "" && text != transfer.NullCell {
+			cells[i] = w.cellOf(w.columns[i].Type, text)
 		}
 	}
 	w.rows++
 	return w.stream.SetRow(fmt.Sprint("A", w.rows), cells)
+}
+
+// largestExact bounds the whole numbers that a spreadsheet shows with all their digits.
+const largestExact = 1e15
+
+func (w *writer) cellOf(kind transfer.ColumnType, text string) any {
+	switch {
+	case w.rows == 0: // the header
+	case kind == transfer.BoolColumn:
+		return text == "true"
+	case kind.IsNumber():
+		f, err := strconv.ParseFloat(text, 64)
+		if err == nil && (kind == transfer.FloatColumn || math.Abs(f) < largestExact) {
+			return f
+		}
+	}
+	return excelize.Cell{StyleID: w.style, Value: text}
 }
 
 func isTooLong(text string) bool {

@@ -1,0 +1,209 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// cellType says what JSON a cell becomes in a document.
+type cellType string
+
+const (
+	typeText   cellType = "text"
+	typeNumber cellType = "number"
+	typeBool   cellType = "bool"
+	typeJSON   cellType = "json"
+	typeList   cellType = "list"
+	typeTime   cellType = "time"
+)
+
+// typeNames has the types by their own names, and by those that SQL and pandas use.
+var typeNames = map[string]cellType{
+	"text": typeText, "string": typeText, "str": typeText,
+	"number": typeNumber, "int": typeNumber, "integer": typeNumber, "float": typeNumber, "double": typeNumber,
+	"decimal": typeNumber, "numeric": typeNumber,
+	"bool": typeBool, "boolean": typeBool, "json": typeJSON, "list": typeList, "array": typeList,
+	"time": typeTime, "date": typeTime, "datetime": typeTime, "timestamp": typeTime,
+}
+
+// Types are the types of the columns of documents. With the zero value, every cell of CSV is text.
+type Types struct {
+	// Auto asks for the types of the columns that are not named. They are taken from Inferred.
+	Auto     bool
+	Inferred *TypeSurvey
+	names    []string
+	given    map[string]cellType // by folded name
+}
+
+// ParseTypes reads the items of --types: auto, text, or COLUMN=TYPE.
+func ParseTypes(items []string) (Types, error) {
+	t := Types{given: map[string]cellType{}}
+	allText := false
+	for _, item := range items {
+		at := strings.LastIndexAny(item, "=:")
+		word := strings.ToLower(strings.TrimSpace(item[at+1:]))
+		name, kind := item[:max(at, 0)], typeNames[word]
+		switch {
+		case at < 0 && word == "auto":
+			t.Auto = true
+		case at < 0 && kind == typeText:
+			allText = true
+		case name == "" || kind == "":
+			return t, fmt.Errorf("--types has %q; give auto, or COLUMN=TYPE with text, number, bool, time, list or json", item)
+		case t.given[fold(name)] != "":
+			return t, fmt.Errorf("--types names the column %q twice", name)
+		default:
+			t.names = append(t.names, name)
+			t.given[fold(name)] = kind
+		}
+	}
+	if t.Auto && allText {
+		return t, errors.New("--types has both auto and text; write COLUMN=text for a single column")
+	}
+	return t, nil
+}
+
+// appendField appends the JSON that a cell becomes in a document.
+func (m *mapper) appendField(out []byte, r *row, c *cell) ([]byte, error) {
+	kind := m.Types.given[c.folded]
+	switch {
+	case r.isNull(c):
+		return append(out, "null"...), nil
+	case r.json && (kind == "" || kind == typeNumber && jsontext.Value(c.text).Kind() == '0'):
+		return jsontext.AppendFormat(out, c.text, jsontext.PreserveRawStrings(true))
+	}
+	content, err := r.bytes(c)
+	if err != nil {
+		return nil, err
+	}
+	if kind == "" {
+		m.Survey.observe(m, r, c, content)
+		kind = m.Types.Inferred.typeOf(c.name)
+	}
+	if kind == typeText {
+		return jsontext.AppendQuote(out, content)
+	}
+	content = bytes.TrimSpace(content)
+	switch {
+	case kind == typeList:
+		return appendList(out, content)
+	case len(content) == 0:
+		return append(out, "null"...), nil
+	case kind == typeNumber:
+		return m.appendNumber(out, r, c, string(content))
+	case kind == typeBool:
+		return appendBool(out, string(content))
+	case kind == typeTime:
+		return m.appendTime(out, r, c, string(content))
+	}
+	return jsontext.AppendFormat(out, content, jsontext.PreserveRawStrings(true))
+}
+
+var (
+	// writtenNumber matches the sign, the whole part, the fraction and the exponent of a number as people write it.
+	writtenNumber = regexp.MustCompile(
+		`^([-+\x{2212}]?)(\d*|[1-9]\d{0,2}(?:[, '\x{a0}\x{202f}\x{2019}]\d{3})+)(?:\.(\d*))?([eE][-+]?\d{1,3})?$`)
+	nonDigits = regexp.MustCompile(`\D`)
+	// commaThousands is also a number with a decimal comma.
+	commaThousands = regexp.MustCompile(`^\D?[1-9]\d{0,2},\d{3}$`)
+)
+
+// appendNumber keeps all digits, since queries compare and add numbers exactly.
+func (m *mapper) appendNumber(out []byte, r *row, c *cell, written string) ([]byte, error) {
+	text := written
+	switch {
+	case m.DecimalComma:
+		text = commaToPoint.Replace(text)
+	case m.semicolons && pointedThousands.MatchString(text):
+		m.warnOfPoint(r, c)
+	case strings.Contains(text, ",") && commaThousands.MatchString(text):
+		m.warnings.add(r.line, fmt.Sprintf("the comma in the column %.60q is read as a thousands separator; "+
+			"with --decimal_comma it is not", c.name))
+	}
+	if value := jsontext.Value(text); value.Kind() == '0' && value.IsValid() {
+		return append(out, text...), nil
+	}
+	parts := writtenNumber.FindStringSubmatch(text)
+	if parts == nil || parts[2]+parts[3] == "" {
+		return nil, fmt.Errorf("%.60q is not a number; --null names the text of missing values, "+
+			"and --decimal_comma reads 12,5", written)
+	}
+	if parts[1] != "" && parts[1] != "+" {
+		out = append(out, '-')
+	}
+	whole := strings.TrimLeft(nonDigits.ReplaceAllString(parts[2], ""), "0")
+	out = append(out, cmp.Or(whole, "0")...)
+	if parts[3] != "" {
+		out = append(out, "."+parts[3]...)
+	}
+	return append(out, parts[4]...), nil
+}
+
+func appendBool(out []byte, text string) ([]byte, error) {
+	switch strings.ToLower(text) {
+	case "true", "t", "yes", "y", "on", "1":
+		return strconv.AppendBool(out, true), nil
+	case "false", "f", "no", "n", "off", "0":
+		return strconv.AppendBool(out, false), nil
+	}
+	return nil, fmt.Errorf("%.60q is neither true nor false", text)
+}
+
+// appendList makes an array of texts. It splits at the first of the separators that the cell has, so that
+// "Doe, J.; Roe, R." has two elements.
+func appendList(out, content []byte) (_ []byte, err error) {
+	if bytes.HasPrefix(content, []byte("[")) {
+		return jsontext.AppendFormat(out, content, jsontext.PreserveRawStrings(true))
+	}
+	var elements [][]byte
+	for _, separator := range []string{"|", ";", ","} {
+		if len(elements) < 2 {
+			elements = bytes.Split(content, []byte(separator))
+		}
+	}
+	out = append(out, '[')
+	for _, element := range elements {
+		element = bytes.TrimSpace(element)
+		if len(element) == 0 {
+			continue
+		}
+		if out, err = jsontext.AppendQuote(out, element); err != nil {
+			return nil, err
+		}
+		out = append(out, ',')
+	}
+	return append(bytes.TrimSuffix(out, []byte(",")), ']'), nil
+}
+
+// sortableTime has a fixed width, so that the order of the texts is the order of the times.
+const sortableTime = `"2006-01-02T15:04:05.000000000Z"`
+
+// secondsFraction finds the fraction behind a time of day or behind Unix seconds.
+var secondsFraction = regexp.MustCompile(`(?::\d\d|^\d{10})[.,](\d{1,9})`)
+
+func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, error) {
+	t, zoned, err := parseTime(text, cmp.Or(m.Zone, time.UTC), m.DateOrder)
+	if err != nil {
+		return nil, err
+	}
+	if t.IsZero() {
+		return append(out, "null"...), nil
+	}
+	if !zoned && m.Zone == nil {
+		m.warnings.add(r.line, fmt.Sprintf("the time in the column %.60q names no zone and is taken as UTC; "+
+			"--time_zone names another", c.name))
+	}
+	if found := secondsFraction.FindStringSubmatch(text); found != nil { // parseTime may have dropped it
+		nanoseconds := atoi((found[1] + "00000000")[:9])
+		t = t.Truncate(time.Second).Add(time.Duration(nanoseconds))
+	}
+	return t.UTC().AppendFormat(out, sortableTime), nil
+}
