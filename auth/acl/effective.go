@@ -75,7 +75,7 @@ func (s *Effective) add(g Granted, role Role) {
 
 // on returns the rights that hold on all of a table, and those that hold on at least a part of it.
 // The table "" is the cluster, on which a grant for a part gives nothing. On a table,
-// such a grant gives no more than List and partRights, whatever its role.
+// such a grant gives no more than tableRights and partRights, whatever its role.
 func (s *Effective) on(table string) (whole, some Rights) {
 	for i := range s.grants {
 		switch g := &s.grants[i]; {
@@ -84,14 +84,18 @@ func (s *Effective) on(table string) (whole, some Rights) {
 			whole |= g.rights
 		case table != "":
 			some |= g.rights & partRights
-			whole |= g.rights & List // it concerns no part
+			whole |= g.rights & tableRights
 		}
 	}
 	return whole, whole | some
 }
 
 // partRights are those that make sense on a part. Drop truncates a set.
-const partRights = Read | Write | Drop | Script
+const partRights = Read | Write | Drop
+
+// tableRights concern no part, so a grant on any part gives them on the table. A script still needs Read or Write on
+// each of its keys.
+const tableRights = List | Script
 
 // Parts returns where in the table the wanted rights hold, and false if they are certain to hold
 // nowhere. The rights may come from grants on different parts, so Parts.Has has the last word.
@@ -114,4 +118,4 @@ func (r *Rules) May(user string, want Rights, table, part string) bool {
 func (r *Rules) QuotaOf(user string) Quota { return r.ofUser(user).Quota }
 
 // LostOnPart returns those of the rights that a grant on a part of a table does not give.
-func (r Rights) LostOnPart() Rights { return r &^ (partRights | List) }
+func (r Rights) LostOnPart() Rights { return r &^ (partRights | tableRights) }

@@ -310,7 +310,7 @@ func TestRunningAScriptNeedsARight(t *testing.T) {
 	const incr, get = "return(redis.call('incr',KEYS[1]))", "return(redis.call('get',KEYS[1]))"
 	s.dialAs("plain").script("EVAL return(1) 0 -> -NOPERM the user plain lacks the right script on table ...\n SCRIPT FLUSH -> -NOPERM ...")
 	s.dialAs("part").script("EVAL " + incr + " 1 a -> :1 \n EVAL " + get + " 1 b -> -NOPERM ...")
-	s.dialAs("locker").script("EVAL " + incr + " 1 lock:1 -> :1 \n EVAL " + incr + " 2 lock:1 b -> -NOPERM ...\n INCR b -> :1")
+	s.dialAs("locker").script("EVAL " + incr + " 1 lock:1 -> :1 \n EVAL " + incr + " 2 lock:1 b -> :2")
 	s.dialAs("reader").script("EVAL " + get + " 1 a -> $1 \n EVAL " + incr + " 1 a -> -NOPERM ...")
 }
 
