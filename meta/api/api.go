@@ -73,6 +73,8 @@ type Options struct {
 // Service is safe for concurrent use. It keeps nothing durable.
 type Service struct {
 	Options
+	// Placeholders is nil, or is set before the first call.
+	Placeholders Placeholders
 
 	demand      demand
 	compacted   sync.Map            // by table id, the trigger of the last compaction that was seen to finish

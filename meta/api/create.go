@@ -26,6 +26,9 @@ type TableSpec struct {
 	IfNotExists          bool              // an existing table of this shape is a success
 }
 
+// Placeholders reports whether a table that nobody has asked for gives way to a new one of its name.
+type Placeholders func(ctx context.Context, existing *catalog.Table, wanted TableSpec) bool
+
 // CreateTable creates a table and returns its id once it is available. A timeout does not cancel the
 // creation. The catalog's checks run before placement, so that a repeated or invalid request neither
 // probes the nodes nor fails for lack of them.
@@ -34,6 +37,12 @@ func (s *Service) CreateTable(ctx context.Context, state *catalog.State, spec Ta
 		return 0, fault.Wrap(fault.Invalid, err)
 	}
 	delete(spec.Settings, setting.BulkLoadName) // tools make tables with all settings of another
+	if t := state.TableNamed(spec.Name); t != nil && s.Placeholders != nil && s.Placeholders(ctx, t, spec) {
+		if err := s.DropTable(ctx, t.Name, t.ID, 0, true); err != nil {
+			return 0, err
+		}
+		state = s.Group.State()
+	}
 	c := &catalog.CreateTable{
 		Name: spec.Name, Number: catalog.DrawNumber(), PartitionCount: spec.Partitions, ReplicaCount: spec.Replicas,
 		SuccessIfExist: spec.IfNotExists, Envs: spec.Settings, NowUnixSec: s.Now().Unix(),

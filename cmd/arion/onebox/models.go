@@ -11,7 +11,7 @@ import (
 var wellKnown = []Table{
 	{Name: "test", Model: "bins"},                      // Aerospike's clients
 	{Name: "default", Partitions: 1, Model: "ordered"}, // Oxia's
-	{Name: "user-profile", PrimaryKey: "firstname"},    // IKV's
+	exampleStore, // IKV's
 }
 
 // tables are those that were asked for, and the usual ones.

@@ -91,7 +91,7 @@ func (b *box) start(ctx context.Context) error {
 	defer cancel()
 	begin := time.Now()
 	var err error
-	if b.metas, err = b.open(ctx, b.options.metas(), server.OpenMeta); err != nil {
+	if b.metas, err = b.open(ctx, b.options.metas(), b.openMeta); err != nil {
 		return err
 	}
 	if b.replicas, err = b.open(ctx, b.options.replicas(), b.openReplica); err != nil {
@@ -127,6 +127,10 @@ func (b *box) open(ctx context.Context, nodes []node, open server.Open) ([]serve
 	}
 	err := group.Wait()
 	return slices.DeleteFunc(servers, func(s server.Server) bool { return s == nil }), err
+}
+
+func (b *box) openMeta(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {
+	return server.OpenMetaWith(ctx, cfg, log, b.givesWay)
 }
 
 func (b *box) openReplica(ctx context.Context, cfg *config.Config, log *logrus.Logger) (server.Server, error) {

@@ -139,3 +139,20 @@ func onFreePorts(t *testing.T, o *Options) *Options {
 	o.MetaPort, o.ReplicaPort = ports.Reserve(t, o.Metas), ports.Reserve(t, o.Replicas)
 	return o
 }
+
+func TestExampleStoreGivesWayWhileItIsEmpty(t *testing.T) {
+	ctx := t.Context()
+	box := run(t, onFreePorts(t, &Options{Dir: t.TempDir(), Metas: 1, Replicas: 1}))
+	defer box.end(t)
+	store := box.table(t, exampleStore.Name)
+	create := func(keep string) error {
+		o := admin.CreateOptions{Replicas: 1, Envs: map[string]string{setting.KeepChanges: keep}}
+		_, err := admin.New(store.Client()).CreateTable(ctx, store.Name(), o)
+		return err
+	}
+	require.NoError(t, store.Set(ctx, []byte("h"), nil, nil))
+	require.ErrorIs(t, create("3600"), admin.ErrTableExists)
+	require.NoError(t, store.Del(ctx, []byte("h"), nil))
+	require.NoError(t, create("3600"))
+	require.ErrorIs(t, create("60"), admin.ErrTableExists, "a user's own table stays")
+}

@@ -24,6 +24,7 @@ import (
 	"github.com/arionkv/arion/internal/node"
 	"github.com/arionkv/arion/internal/obs"
 	"github.com/arionkv/arion/meta"
+	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/engine/rocks"
 	"github.com/arionkv/arion/replica/engine/rowcache"
@@ -45,8 +46,14 @@ type Open func(ctx context.Context, cfg *config.Config, log *logrus.Logger) (Ser
 
 // OpenMeta starts a meta server.
 func OpenMeta(ctx context.Context, cfg *config.Config, log *logrus.Logger) (Server, error) {
+	return OpenMetaWith(ctx, cfg, log, nil)
+}
+
+// OpenMetaWith is OpenMeta for a cluster with placeholder tables.
+func OpenMetaWith(ctx context.Context, cfg *config.Config, log *logrus.Logger, p api.Placeholders) (Server, error) {
 	pages := newConsole(cfg)
-	srv, err := wiring.Open(ctx, cfg, meta.Deps{Log: entry(log, "meta", cfg), Registry: obs.NewRegistry(), Console: pages})
+	deps := meta.Deps{Log: entry(log, "meta", cfg), Registry: obs.NewRegistry(), Console: pages}
+	srv, err := wiring.OpenWith(ctx, cfg, deps, p)
 	if err != nil {
 		pages.Close()
 		return nil, err
