@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
+	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -27,7 +28,8 @@ func AerospikeVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "copy_aerospike <address> [namespace]", Short: "copy a namespace of a running Aerospike into the table, which must have the model bins",
 		Example: "copy_aerospike 10.0.0.5:3000\ncopy_aerospike 10.0.0.5:3000 shop --rate 20000 --cursor_file /tmp/shop.cursor",
-		Min:     1, Max: 2, Flags: copyAerospikeFlags, Run: runCopyAerospike, Related: []string{"copy_data"},
+		Min:     1, Max: 2, Flags: copyAerospikeFlags, Run: runCopyAerospike,
+		Writes: true, Related: []string{"copy_data"},
 	}}
 }
 
@@ -45,10 +47,11 @@ func copyAerospikeFlags(f *pflag.FlagSet) {
 
 // AerospikeCursor is the content of a cursor file.
 type AerospikeCursor struct {
-	Copy  string // what is copied where, so that the file is not taken for that of another copy
-	Began time.Time
-	Since time.Time // what --since meant at the first run: it may be an age
-	Done  []uint16
+	Copy    string // what is copied where, so that the file is not taken for that of another copy
+	Began   time.Time
+	Since   time.Time // what --since meant at the first run: it may be an age
+	Done    []uint16
+	TableID walk.TableID `json:",omitempty"`
 }
 
 // maxNamedRefusals are listed; the rest is counted.
@@ -66,6 +69,16 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	cursor, err := ResumeAerospike(a, c.FlagText("since"), c.FlagText("cursor_file"))
 	if err != nil {
 		return err
+	}
+	if err := cursor.TableID.Check(ctx, c, a.To); err != nil {
+		return err
+	}
+	keep := a.Keep
+	a.Keep = func(done []uint16) error { // Aerospike's protocol cannot pin a table
+		if err := cursor.TableID.Check(ctx, c, a.To); err != nil {
+			return err
+		}
+		return keep(done)
 	}
 	warnings := aerospikeWarnings(ctx, c, a)
 	var records, indexes, refused int
@@ -87,6 +100,9 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	p.End()
 	if err != nil || refused > 0 {
 		c.PrintWarnings(warnings)
+	}
+	if errors.Is(err, client.ErrTableReplaced) {
+		return err
 	}
 	if err != nil {
 		// Not wrapped: the shell would explain a failure of Aerospike as one of its own cluster.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -32,7 +33,8 @@ func Verbs() []cli.Verb {
 		{
 			Use: "copy_data", Short: "copy the records of the table to another table, here or in another cluster",
 			Example: "copy_data -a copy\ncopy_data -c 10.0.0.5:34601 -a temp --hash_prefix user --rate 5000\ncopy_data -a copy --no_overwrite",
-			Flags:   copyFlags, Run: runCopyData, Model: cli.ModelRecords, Related: []string{"export", "count_data"},
+			Flags:   copyFlags, Run: runCopyData,
+			Writes: true, Model: cli.ModelRecords, Related: []string{"export", "count_data"},
 		}, {
 			Use: "clear_data", Short: "delete the records of the table, or those that match",
 			Example: "clear_data --dry-run\nclear_data --hash_prefix tmp- --dry-run\nclear_data --before 30d -f",
@@ -55,6 +57,12 @@ func copyFlags(f *pflag.FlagSet) {
 	f.BoolP("no_ttl", "e", false, "copy the records without their TTLs")
 }
 
+// copyState is copy_data's part of the resume file.
+type copyState struct {
+	Kept, Expired int64 // on the pages that are done
+	Target        walk.TableID
+}
+
 // runCopyData scans the table and writes each page to the target. The copy is not a snapshot, and
 // deletes nothing from the target. It keeps expiry times, but not versions or write times.
 func runCopyData(ctx context.Context, c *cli.Run) error {
@@ -66,6 +74,7 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	defer closeTarget()
+	target = target.Pinned()
 	selected, err := walk.ReadSelection(c, walk.PegasusFilter)
 	if err != nil {
 		return err
@@ -73,9 +82,12 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	selected.Expiry, selected.PageSize = !c.FlagOn("no_ttl"), c.FlagInt("max_batch_count")
 	expiry := expiryRules{table: target.Name(), defaultTTL: time.Duration(optionalSettings(ctx, c, target).DefaultTTL) * time.Second}
 	var mu sync.Mutex
-	var skipped struct{ Kept, Expired int64 } // on the pages that are done
-	w, err := walk.New(ctx, c, selected, &skipped)
+	var state copyState
+	w, err := walk.New(ctx, c, selected, &state)
 	if err != nil {
+		return err
+	}
+	if err := state.Target.Check(ctx, c, target); err != nil {
 		return err
 	}
 	var warnings []string
@@ -95,18 +107,18 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 		for _, r := range alive {
 			expiry.apply(&transfer.Record{Expires: r.Expires})
 		}
-		skipped.Kept += kept
-		skipped.Expired += int64(expired)
+		state.Kept += kept
+		state.Expired += int64(expired)
 		return nil
 	})
 	if err != nil {
 		c.PrintWarnings(warnings)
 		return err
 	}
-	n := w.State.Records - skipped.Kept - skipped.Expired
+	n := w.State.Records - state.Kept - state.Expired
 	return c.DoneWithWarnings(render.Summary{
-		Text:   fmt.Sprintf("%s copied from %s to %s, %d left as they were", plural.Count(n, "record"), cli.Quoted(c.Session.Table), cli.Quoted(target.Name()), skipped.Kept),
-		Fields: []render.Field{{Name: "copied", Value: n}, {Name: "kept", Value: skipped.Kept}, {Name: "expired", Value: skipped.Expired}},
+		Text:   fmt.Sprintf("%s copied from %s to %s, %d left as they were", plural.Count(n, "record"), cli.Quoted(c.Session.Table), cli.Quoted(target.Name()), state.Kept),
+		Fields: []render.Field{{Name: "copied", Value: n}, {Name: "kept", Value: state.Kept}, {Name: "expired", Value: state.Expired}},
 	}, append(warnings, expiry.warnings()...))
 }
 
@@ -244,8 +256,7 @@ func clearing(ctx context.Context, c *cli.Run, selected walk.Selection) (what st
 
 // runClearData deletes records in one of two ways. Without filters the servers wipe the table
 // themselves. With filters, or on servers that cannot wipe, the shell scans the keys and deletes
-// them in batches. Those deletes are unconditional, so a record that is rewritten after the scan
-// has matched it is deleted too.
+// them in batches. Each delete repeats the filters on values as its condition.
 //
 // The deletion uses the verb's context and not the one from change, because it may take much longer
 // than one command timeout.
@@ -265,19 +276,28 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	model := ""
+	var previewed walk.TableID
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		t, err := a.GetTable(ctx, table)
 		if err != nil {
 			return cli.Plan{}, err
 		}
+		previewed = walk.TableID(t.ID)
 		if model = t.Envs[setting.ModelName]; model == cli.ModelOrdered || model == cli.ModelBins && !wipe.All {
 			return cli.Plan{}, c.WrongModel(cli.ModelRecords, model, cli.ExitFailed)
 		}
 		return cli.Plan{Act: fmt.Sprintf("delete %s of table %s", what, cli.Quoted(table)), Radius: tables.Radius(ctx, a, t), Object: table, Lost: true, Agreed: c.FlagOn("force")}, nil
 	}
-	return c.Change(ctx, look, func(_ context.Context, a *admin.Admin) error {
+	return c.Change(ctx, look, func(_ context.Context, _ *admin.Admin) error {
+		t, err := c.Session.CurrentTable(ctx)
+		if err != nil {
+			return err
+		}
+		if err := previewed.Check(ctx, c, t); err != nil {
+			return err
+		}
 		if wipe.All {
-			err := wipeAll(ctx, a.Client().Table(table), model, wipe)
+			err := wipeAll(ctx, t, model, wipe)
 			if err == nil {
 				return c.Done(render.Summary{Text: fmt.Sprintf("%s of %s deleted", what, cli.Quoted(table))})
 			}
@@ -315,23 +335,29 @@ func countMatches(ctx context.Context, c *cli.Run, selected walk.Selection) (int
 }
 
 func clearData(ctx context.Context, c *cli.Run, selected walk.Selection) error {
-	w, err := walk.New(ctx, c, selected, nil)
+	var state struct{ Skipped int64 } // on the pages that are done
+	w, err := walk.New(ctx, c, selected, &state)
 	if err != nil {
 		return err
 	}
 	err = w.Run(ctx, func(ctx context.Context, rows []client.Row) error {
-		ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
-		defer cancel()
-		keys := make([]client.Key, len(rows))
-		for i, row := range rows {
-			keys[i] = client.Key{HashKey: row.HashKey, SortKey: row.SortKey}
+		skipped, err := selected.Delete(ctx, c, w.Table, rows)
+		if err == nil {
+			atomic.AddInt64(&state.Skipped, skipped)
 		}
-		return cli.FirstOf(w.Table.BatchDel(ctx, keys))
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	return c.Done(cli.SummaryWith(fmt.Sprintf("%s of %s deleted", plural.Count(w.State.Records, "record"), cli.Quoted(c.Session.Table)), "deleted", w.State.Records))
+	deleted := w.State.Records - state.Skipped
+	text := fmt.Sprintf("%s of %s deleted", plural.Count(deleted, "record"), cli.Quoted(c.Session.Table))
+	summary := cli.SummaryWith(text, "deleted", deleted)
+	if state.Skipped > 0 {
+		summary.Text += fmt.Sprintf(", %d skipped that no longer matched", state.Skipped)
+		summary.Fields = append(summary.Fields, render.Field{Name: "skipped", Value: state.Skipped})
+	}
+	return c.Done(summary)
 }
 
 func dataSizeFlags(f *pflag.FlagSet) {

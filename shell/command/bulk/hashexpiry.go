@@ -18,6 +18,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -30,6 +31,7 @@ import (
 type hashExpiries struct {
 	c     *cli.Run
 	table *client.Table
+	id    walk.TableID
 	pool  *redis.Pool // nil if the table is not served
 	// perField says that fields were given the expiry of their hash.
 	perField bool
@@ -42,8 +44,8 @@ const (
 	expiryAttempts = 3
 )
 
-func newHashExpiries(c *cli.Run, t *client.Table, settings *setting.Values) *hashExpiries {
-	h := &hashExpiries{c: c, table: t}
+func newHashExpiries(c *cli.Run, t *client.Table, id walk.TableID, settings *setting.Values) *hashExpiries {
+	h := &hashExpiries{c: c, table: t, id: id}
 	// A default TTL would become the own expiry of each field that is written without one.
 	if database, err := strconv.Atoi(settings.Redis.Database); err == nil && settings.DefaultTTL == 0 {
 		h.pool = &redis.Pool{MaxIdle: expiryConnections, DialContext: func(ctx context.Context) (redis.Conn, error) { return h.dial(ctx, database) }}
@@ -127,7 +129,10 @@ func (h *hashExpiries) around(write importTarget) importTarget {
 				return err
 			})
 		}
-		return refused, group.Wait()
+		if err := group.Wait(); err != nil {
+			return nil, err
+		}
+		return refused, h.id.Check(ctx, h.c, h.table)
 	}
 }
 

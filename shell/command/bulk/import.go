@@ -62,14 +62,15 @@ type importer struct {
 // a byte offset, so resuming parses the input again from its start. The input must not have changed
 // in between. Only the file that was being read is parsed again.
 type importState struct {
-	Format   int    `json:"format"`
-	File     string `json:"file"`
-	Table    string `json:"table"`
-	Scope    string `json:"scope"`
-	Records  int64  `json:"records"` // read from the file, rejects included
-	Written  int64  `json:"written"`
-	Rejected int64  `json:"rejected"`
-	Expired  int64  `json:"expired"`
+	Format   int          `json:"format"`
+	File     string       `json:"file"`
+	Table    string       `json:"table"`
+	TableID  walk.TableID `json:"table_id,omitempty"`
+	Scope    string       `json:"scope"`
+	Records  int64        `json:"records"` // read from the file, rejects included
+	Written  int64        `json:"written"`
+	Rejected int64        `json:"rejected"`
+	Expired  int64        `json:"expired"`
 	// FilesDone files are complete, and Earlier of the Records were theirs. Current is the name of the next.
 	FilesDone int    `json:"files_done,omitempty"`
 	Earlier   int64  `json:"earlier,omitempty"`
@@ -115,6 +116,9 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if err := m.open(ctx); err != nil {
 		return err
 	}
+	if err := m.state.TableID.Check(ctx, c, t); err != nil {
+		return err
+	}
 	settings := optionalSettings(ctx, c, t)
 	if m.expiry.table = t.Name(); model == setting.ModelRecords {
 		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
@@ -132,7 +136,10 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		return err
 	}
 	defer func() { _ = release() }() // every write has been answered
-	hashes := newHashExpiries(c, t, &settings)
+	if model == setting.ModelBins {
+		m.target = checkingTable(c, t, m.state.TableID, m.target)
+	}
+	hashes := newHashExpiries(c, t, m.state.TableID, &settings)
 	defer hashes.close()
 	m.target = hashes.around(m.target)
 	m.setOldRejectsAside()
@@ -206,6 +213,7 @@ func (m *importer) finish(s render.Summary) error {
 // one may exceed it.
 func (m *importer) run(ctx context.Context) error {
 	defer m.bar.End()
+	most, _ := m.c.Flags.GetInt64("max_errors") // pflag has parsed it
 	for {
 		before := m.state
 		if err := m.step(ctx); err != nil {
@@ -215,7 +223,7 @@ func (m *importer) run(ctx context.Context) error {
 		if more, err := m.advance(); !more {
 			return err
 		}
-		if most, _ := m.c.Flags.GetInt64("max_errors"); most > 0 && m.state.Rejected >= most {
+		if most > 0 && m.state.Rejected >= most {
 			return fmt.Errorf("%s rejected, see %s; --max_errors allows more", plural.Count(m.state.Rejected, "record"), m.rejectsPath)
 		}
 	}

@@ -68,3 +68,5 @@ func (m *importer) showRecord(r transfer.Record, line int64) error {
 	}
 	return m.c.Result.Row(line, shown.Set, key, cli.OptionalTime(r.Expires.UTC()), json.RawMessage(values))
 }
+
+func isDryRun(c *cli.Run) bool { return c.FlagOn("dry_run") }

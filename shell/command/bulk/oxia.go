@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
+	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -20,7 +21,8 @@ func OxiaVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "copy_oxia <address> [namespace]", Short: "copy a namespace of a running Oxia into the table, which must have the model ordered",
 		Example: "copy_oxia 10.0.0.5:6648\ncopy_oxia 10.0.0.5:6648 pulsar --cursor_file /tmp/pulsar.cursor --follow",
-		Min:     1, Max: 2, Flags: copyOxiaFlags, Run: runCopyOxia, Related: []string{"copy_data"},
+		Min:     1, Max: 2, Flags: copyOxiaFlags, Run: runCopyOxia,
+		Writes: true, Related: []string{"copy_data"},
 	}}
 }
 
@@ -34,8 +36,9 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 // OxiaCursor is the content of a cursor file. Copy identifies the work, because with the cursor of
 // another, finished copy a run would copy nothing and succeed.
 type OxiaCursor struct {
-	Copy   string // what is copied where
-	Shards transfer.OxiaState
+	Copy    string // what is copied where
+	Shards  transfer.OxiaState
+	TableID walk.TableID `json:",omitempty"`
 }
 
 func anotherCopy(path, what string) error {
@@ -67,6 +70,9 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	if cursor.Copy != what {
 		return anotherCopy(kept, cursor.Copy)
 	}
+	if err := cursor.TableID.Check(ctx, c, t); err != nil {
+		return err
+	}
 	var warnings []string
 	if len(cursor.Shards) == 0 && hasOrderedRecords(ctx, c, t.Ordered()) { // with a cursor, deletes are copied too
 		warnings = append(warnings, keepsDeleted)
@@ -76,7 +82,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 		From: c.Text(0), Namespace: namespace, Token: c.FlagText("token"), Indexes: indexes,
 		To: t.Ordered(), Natural: settings.KeyOrder == setting.Natural, Count: count, State: cursor.Shards,
 		Copied: func(n int) { total += n; p.Add(int64(n), 0) },
-		Keep:   func(s transfer.OxiaState) error { return cli.WriteCursor(kept, OxiaCursor{what, s}) },
+		Keep:   func(s transfer.OxiaState) error { return cli.WriteCursor(kept, OxiaCursor{what, s, cursor.TableID}) },
 	}
 	ctx, stop := c.UntilQuit(ctx)
 	defer stop()

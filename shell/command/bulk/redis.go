@@ -27,7 +27,8 @@ func RedisVerbs() []cli.Verb {
 	return []cli.Verb{{
 		Use: "copy_redis <address>", Short: "copy the strings and hashes of a running Redis, Valkey or Kvrocks into the table, and verify them",
 		Example: "copy_redis 10.0.0.5:6379\ncopy_redis 10.0.0.5:6379 --match 'session:*' --rate 20000 --cursor_file /tmp/redis.cursor",
-		Min:     1, Max: 1, Flags: copyRedisFlags, Run: runCopyRedis, Changes: true, Model: cli.ModelRecords, Related: []string{"import", "copy_data"},
+		Min:     1, Max: 1, Flags: copyRedisFlags, Run: runCopyRedis,
+		Writes: true, Changes: true, Model: cli.ModelRecords, Related: []string{"import", "copy_data"},
 	}}
 }
 
@@ -72,7 +73,7 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 	}
-	hashes := newHashExpiries(c, r.table, &settings)
+	hashes := newHashExpiries(c, r.table, r.tableID, &settings)
 	defer hashes.close()
 	r.write = hashes.around(func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		return writeRows(ctx, c, r.table, batch)
@@ -116,6 +117,13 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 	if err := r.loadCursor(); err != nil {
 		return settings, err
 	}
+	if len(r.cursor.Servers) > 0 && !r.cursor.Verified && !r.FlagOn("compare_only") { // the copy resumes
+		r.tableID = r.cursor.TableID
+	}
+	if err := r.tableID.Check(ctx, r.Run, r.table); err != nil {
+		return settings, err
+	}
+	r.cursor.TableID = r.tableID
 	if err := r.checkSurplusFlags(); err != nil {
 		return settings, err
 	}

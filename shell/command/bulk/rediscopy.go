@@ -14,6 +14,7 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
+	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -25,6 +26,7 @@ type redisCopy struct {
 	runIDs  []string // of the servers at the start
 	keys    int64    // that the source says it has; 0 if it does not tell
 	table   *client.Table
+	tableID walk.TableID
 	write   importTarget
 	// replaces says that the table had records at the start, so that each key has to be cleared before it is written.
 	replaces bool
@@ -44,7 +46,8 @@ type redisCopy struct {
 // redisCursor is the content of the cursor file. It stays after success, so that repeating the command only compares,
 // and never overwrites what clients have written since.
 type redisCursor struct {
-	Copy string `json:"copy"` // what is copied where
+	Copy    string       `json:"copy"` // what is copied where
+	TableID walk.TableID `json:"table_id,omitempty"`
 	// Servers has the next cursor of SCAN for each server that has been begun, or scanDone. The key changes when the
 	// server restarts or is replaced, and its keys are then copied again.
 	Servers  map[string]string `json:"servers"`

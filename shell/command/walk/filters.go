@@ -13,8 +13,7 @@ import (
 
 // Filters have two spellings. The Pegasus shell gives a type and a pattern, as in
 // "--sort_key_filter_type prefix --sort_key_filter_pattern a", and scan follows pegic with
-// "--prefix a". Servers apply the filters on keys, and a cursor remembers them. Filters on values
-// and --where become one expression, which no cursor has; see where.go.
+// "--prefix a". Filters on values and --where become one expression; see where.go.
 
 // Selection is the set of records that a command has asked for. A pattern may come from standard
 // input, so a command reads its selection only once.
@@ -24,6 +23,8 @@ type Selection struct {
 	value func([]byte) bool // what the shell tests, or nil
 	// valueText describes value, by its type and pattern.
 	valueText string
+	// Checks are the filters on values as the conditions of a write.
+	Checks []client.Check
 	// Within confines a scan to a range of hashKey. It is nil for a scan of the table.
 	Within  *client.Range
 	HashKey []byte
@@ -48,6 +49,9 @@ var filterTypes = map[string]client.FilterType{
 func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind string, pattern []byte, err error)) (s Selection, err error) {
 	if s.where, err = c.Where(); err != nil {
 		return s, err
+	}
+	if s.where != nil {
+		s.Checks = append(s.Checks, client.Matches(nil, s.where.String()))
 	}
 	for _, part := range []string{"hash_key", "sort_key", "value"} {
 		switch kind, pattern, err := spelling(c, part); {

@@ -52,6 +52,7 @@ type State struct {
 	Format  int             `json:"format"`
 	Verb    string          `json:"verb"`
 	Table   string          `json:"table"`
+	TableID TableID         `json:"table_id,omitempty"`
 	Scope   string          `json:"scope"`
 	Cursors []client.Cursor `json:"cursors"`
 	Done    []bool          `json:"done"`
@@ -116,18 +117,24 @@ func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk,
 	if err != nil {
 		return nil, err
 	}
-	w := &Walk{Command: c, Table: t, lanes: max(1, c.FlagInt("lanes")), selected: selected, pace: c.Pace(), bar: c.Progress("records")}
+	w := &Walk{Command: c, Table: t.Pinned(), lanes: max(1, c.FlagInt("lanes")), selected: selected, pace: c.Pace(), bar: c.Progress("records")}
 	w.State = State{Format: walkFormat, Verb: c.Verb, Table: t.Name(), Scope: Scope(c), Extra: extra}
 	path := c.FlagText("resume")
 	switch {
 	case c.Session.Allow != nil && path != "":
 		return nil, cli.Usagef("--resume reads a file, and files are out of reach here")
 	case path != "":
-		return w, w.load(path)
-	case c.Session.Allow == nil:
-		w.Path = ResumeFile(c, t.Name())
+		err = w.load(path)
+	default:
+		if c.Session.Allow == nil {
+			w.Path = ResumeFile(c, t.Name())
+		}
+		err = w.start(ctx, selected.Options())
 	}
-	return w, w.start(ctx, selected.Options())
+	if err != nil {
+		return nil, err
+	}
+	return w, w.State.TableID.Check(ctx, c, t)
 }
 
 // walkScanners bounds the parts into which a table is divided. It is independent of --lanes, so
@@ -167,6 +174,13 @@ func (w *Walk) load(path string) error {
 	if err := CheckScope(w.Command, w.State.Scope); err != nil {
 		return err
 	}
+	for _, cursor := range w.State.Cursors { // those that have advanced pin the table for all
+		s, err := w.Table.ResumeScan(cursor)
+		if err != nil {
+			return cli.Usagef("--resume: " + err.Error())
+		}
+		s.Close()
+	}
 	w.Path = path
 	w.bar.Done, w.bar.Resumed = w.State.Records, w.State.Records
 	return nil
@@ -201,6 +215,9 @@ func Checkpoint(path string, state any, records int64, err error) error {
 	if err == nil {
 		_ = os.Remove(path) // there may be none
 		return nil
+	}
+	if errors.Is(err, client.ErrTableReplaced) {
+		return cli.AfterRecords(records, err)
 	}
 	if cli.IsUsage(err) || path == "" || cli.WriteCursor(path, state) != nil {
 		return err

@@ -11,15 +11,21 @@ import (
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// valueTests are the filters on values as expressions, by their types. The language has no test for a suffix, so the
-// shell tests the values that contain it.
+// valueTests are the filters on values as expressions, by their types. Older servers have no test for a suffix, so
+// the shell tests the values that contain it.
 var valueTests = map[string]string{
 	"exact": "$value = ?", "prefix": "begins_with($value, ?)", "anywhere": "contains($value, ?)", "postfix": "contains($value, ?)",
+}
+
+var valueChecks = map[string]client.CheckType{
+	"exact": client.BytesEqual, "prefix": client.ValueHasPrefix,
+	"anywhere": client.ValueContains, "postfix": client.ValueHasPostfix,
 }
 
 // filterValues adds a filter on values. It stays with the shell if it exceeds the limits of an expression, and under
 // --rate, which has to count the records that fail it.
 func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
+	s.Checks = append(s.Checks, client.Check{Type: valueChecks[kind], Operand: pattern})
 	test, err := expr.ParseFilter(valueTests[kind], pattern)
 	if err == nil {
 		test, err = expr.And(s.where, test)
@@ -30,15 +36,28 @@ func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 		s.where = test
 	}
 	if !atServers || kind == "postfix" {
-		s.value = func(v []byte) bool { return cli.Matchers[kind](v, pattern) }
+		s.value = cli.Matcher(kind, pattern)
 		s.valueText = kind + " " + string(pattern)
 	}
+}
+
+// Delete deletes the rows whose values still pass the filters, and counts the others.
+func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Row) (skipped int64, _ error) {
+	keys := make([]client.Key, len(rows))
+	for i, row := range rows {
+		keys[i] = client.Key{HashKey: row.HashKey, SortKey: row.SortKey}
+	}
+	if len(s.Checks) == 0 {
+		return 0, c.Brief(ctx, func(ctx context.Context) error { return cli.FirstOf(t.BatchDel(ctx, keys)) })
+	}
+	result, err := t.BatchDelIf(ctx, keys, s.Checks...)
+	return result.Skipped, err
 }
 
 // HasWhere reports whether the servers are to test an expression.
 func (s *Selection) HasWhere() bool { return s.where != nil }
 
-// Narrow gives a scanner the expression, which its cursor lacks. It passes on the error of the call that made the scanner.
+// Narrow gives a scanner the expression. It passes on the error of the call that made the scanner.
 func (s *Selection) Narrow(scanner *client.Scanner, err error) (*client.Scanner, error) {
 	if err != nil || s.where == nil {
 		return scanner, err
