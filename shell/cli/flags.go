@@ -194,11 +194,6 @@ func (c *Run) RefuseEmpty(flags ...string) error {
 // JSONFlag adds -j, which the Pegasus shell has for JSON output.
 func JSONFlag(f *pflag.FlagSet) { f.BoolP("json", "j", false, "the same as -o json") }
 
-// Matchers are the tests of the filters that the shell applies itself, by their names in flags.
-var Matchers = map[string]func(b, pattern []byte) bool{
-	"anywhere": bytes.Contains, "prefix": bytes.HasPrefix, "postfix": bytes.HasSuffix, "exact": bytes.Equal,
-}
-
 // Matcher returns the test of a filter that the shell applies itself, by its name in flags, or nil for an unknown name.
 func Matcher(kind string, pattern []byte) func([]byte) bool {
 	if kind == "exact" {

@@ -157,7 +157,8 @@ func TestRepeatedCopyOfRedisFindsDeletedKeys(t *testing.T) {
 	do("RENAME", "session:3", "session:4")
 
 	sessions := run + " --match 'session:*'"
-	for _, out := range []string{s.ok(sessions + " --cursor_file cursor"), s.ends(ExitFailed, sessions+" --compare_only")} {
+	copied := s.ok(sessions + " --cursor_file cursor")
+	for _, out := range []string{copied, s.ends(ExitFailed, sessions+" --compare_only")} {
 		for _, want := range []string{"only in the table: 2", `"session:1"`, `"session:3"`} {
 			require.Contains(t, out, want)
 		}

@@ -83,7 +83,9 @@ func TestLinesOfJSONThatBeginWithABrace(t *testing.T) {
 		{"a wrapper", `{"rows":[` + a + ",\n" + b + ",\n" + a + "\n]}", bySKU, wraps, ""},
 		{"a wrapper with other fields", "{\"n\":2,\r\n\"rows\":[\r\n" + a + ",\r\n\r\n" + b + "]}", bySKU, wraps, ""},
 		{"a nested object", "{\"sku\":\"k\",\"v\":\n{}}\n" + a, bySKU, "k/v={} | a/v=1", ""},
-		{"a cut line", "{\"v\":[1,\n" + a + "\n" + b + "\n{", bySKU, "line 1: " + open + " | a/v=1 | b/v=2 | line 4: " + open, ""},
-		{"cut lines before the last", "{\"v\":\n{\"v\":[\n" + a, bySKU, "line 1: " + open + " | line 2: " + open + " | a/v=1", ""},
+		{"a cut line", "{\"v\":[1,\n" + a + "\n" + b + "\n{", bySKU,
+			"line 1: " + open + " | a/v=1 | b/v=2 | line 4: " + open, ""},
+		{"cut lines before the last", "{\"v\":\n{\"v\":[\n" + a, bySKU,
+			"line 1: " + open + " | line 2: " + open + " | a/v=1", ""},
 	})
 }

@@ -117,8 +117,11 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	}
 	n := w.State.Records - state.Kept - state.Expired
 	return c.DoneWithWarnings(render.Summary{
-		Text:   fmt.Sprintf("%s copied from %s to %s, %d left as they were", plural.Count(n, "record"), cli.Quoted(c.Session.Table), cli.Quoted(target.Name()), state.Kept),
-		Fields: []render.Field{{Name: "copied", Value: n}, {Name: "kept", Value: state.Kept}, {Name: "expired", Value: state.Expired}},
+		Text: fmt.Sprintf("%s copied from %s to %s, %d left as they were",
+			plural.Count(n, "record"), cli.Quoted(c.Session.Table), cli.Quoted(target.Name()), state.Kept),
+		Fields: []render.Field{
+			{Name: "copied", Value: n}, {Name: "kept", Value: state.Kept}, {Name: "expired", Value: state.Expired},
+		},
 	}, append(warnings, expiry.warnings()...))
 }
 

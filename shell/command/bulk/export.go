@@ -147,8 +147,7 @@ func runExport(ctx context.Context, c *cli.Run) error {
 }
 
 func exportedFields(c *cli.Run) (fields []string, _ error) {
-	lists, _ := c.Flags.GetStringArray("fields") // pflag has parsed it
-	for _, list := range lists {
+	for _, list := range c.FlagList("fields") {
 		fields = append(fields, expr.SplitList(list)...)
 	}
 	switch {

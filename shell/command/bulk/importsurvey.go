@@ -51,7 +51,7 @@ func (m *importer) prepareDocuments(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// chooseKey takes the usual column if the files have it, or else an id that tells all rows apart, or else generates keys.
+// chooseKey takes the usual column, or else an id that tells all rows apart. Failing both, it generates keys.
 func (m *importer) chooseKey(ctx context.Context) error {
 	trial := m.options
 	trial.Types = transfer.Types{} // a cell of the wrong type must not change the keys

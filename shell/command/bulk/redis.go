@@ -282,7 +282,7 @@ func redisSource(c *cli.Run) (s transfer.RedisSource, err error) {
 // redisTLS returns nil if no flag asks for TLS.
 func redisTLS(c *cli.Run) (*tls.Config, error) {
 	authority, name, cert, key := c.FlagText("source_ca"), c.FlagText("source_tls_name"), c.FlagText("source_cert"), c.FlagText("source_key")
-	if authority+name+cert+key == "" && !c.FlagOn("source_tls") {
+	if !c.FlagOn("source_tls") && authority+name+cert+key == "" {
 		return nil, nil
 	}
 	config := &tls.Config{ServerName: name}

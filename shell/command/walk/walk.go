@@ -117,7 +117,7 @@ func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk,
 	if err != nil {
 		return nil, err
 	}
-	w := &Walk{Command: c, Table: t.Pinned(), lanes: max(1, c.FlagInt("lanes")), selected: selected, pace: c.Pace(), bar: c.Progress("records")}
+	w := &Walk{Command: c, Table: t, lanes: max(1, c.FlagInt("lanes")), selected: selected, pace: c.Pace(), bar: c.Progress("records")}
 	w.State = State{Format: walkFormat, Verb: c.Verb, Table: t.Name(), Scope: Scope(c), Extra: extra}
 	path := c.FlagText("resume")
 	switch {

@@ -42,7 +42,7 @@ func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 }
 
 // Delete deletes the rows whose values still pass the filters, and counts the others.
-func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Row) (skipped int64, _ error) {
+func (s *Selection) Delete(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Row) (int64, error) {
 	keys := make([]client.Key, len(rows))
 	for i, row := range rows {
 		keys[i] = client.Key{HashKey: row.HashKey, SortKey: row.SortKey}
