@@ -36,7 +36,7 @@ func TestClearResumesAtEveryDelete(t *testing.T) {
 		scenario(t, fmt.Sprint("after ", done), func(t *testing.T, s *testShell) {
 			s.fill("a", matching, "old")
 			s.fill("b", 3, "new")
-			s.failCallAfter("REMOVE", done)
+			s.failCallAfter(frame.RPCArionTxn, done)
 			resume := s.advisedFlags(ExitBusy, line)
 			require.Contains(t, s.errs.String(), plural.Count(done, "record")+" done")
 			s.ok(line + " --dry-run" + resume) // must neither advance nor remove the checkpoint

@@ -1,10 +1,15 @@
 package command
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/test/fakekv"
 )
 
 func TestClearSparesRecordsThatNoLongerMatch(t *testing.T) {
@@ -24,6 +29,20 @@ func TestClearSparesRecordsThatNoLongerMatch(t *testing.T) {
 	}
 }
 
+// numberTemp makes the fake meta servers tell the number of the table temp, as real ones do.
+func (s *testShell) numberTemp(conn *client.Client, number int64) *fakekv.Rule {
+	routing, err := conn.QueryRouting(s.t.Context(), "temp")
+	require.NoError(s.t, err)
+	routing.TableNumber = &number
+	answer := func(_ *fakekv.Node, args []byte) frame.Message {
+		if bytes.Contains(args, []byte("temp")) {
+			return routing
+		}
+		return nil
+	}
+	return s.kv.Script(fakekv.Match{RPC: frame.RPCQueryConfig}, 0, fakekv.Action{Answer: answer})
+}
+
 func TestBulkCommandsStayWithTheirTables(t *testing.T) {
 	for _, line := range []string{
 		"clear_data -f --hash_prefix k -l 1", "clear_data -f --value_equals v -l 1", "count_data -l 1",
@@ -31,6 +50,9 @@ func TestBulkCommandsStayWithTheirTables(t *testing.T) {
 	} {
 		for _, when := range []string{"running", "interrupted"} {
 			scenario(t, line+" "+when, func(t *testing.T, s *testShell) {
+				conn, err := s.Connect(t.Context())
+				require.NoError(t, err)
+				first := s.numberTemp(conn, 1)
 				s.fill("k", 40, "v")
 				s.ok("copy_data -a other")
 				s.ok("export x")
@@ -38,6 +60,8 @@ func TestBulkCommandsStayWithTheirTables(t *testing.T) {
 				replace := func() {
 					s.kv.DropTable("temp")
 					s.kv.CreateTable("temp", 4)
+					first.Remove()
+					s.numberTemp(conn, 2)
 					s.fill("k", 20, "v")
 				}
 				flags := " --rate 1"

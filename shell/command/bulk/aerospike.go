@@ -47,11 +47,11 @@ func copyAerospikeFlags(f *pflag.FlagSet) {
 
 // AerospikeCursor is the content of a cursor file.
 type AerospikeCursor struct {
-	Copy    string // what is copied where, so that the file is not taken for that of another copy
-	Began   time.Time
-	Since   time.Time // what --since meant at the first run: it may be an age
-	Done    []uint16
-	TableID walk.TableID `json:",omitempty"`
+	Copy        string // what is copied where, so that the file is not taken for that of another copy
+	Began       time.Time
+	Since       time.Time // what --since meant at the first run: it may be an age
+	Done        []uint16
+	TableNumber walk.TableNumber `json:",omitempty"`
 }
 
 // maxNamedRefusals are listed; the rest is counted.
@@ -70,12 +70,12 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	if err := cursor.TableID.Check(ctx, c, a.To); err != nil {
+	if err := cursor.TableNumber.Check(ctx, c, a.To); err != nil {
 		return err
 	}
 	keep := a.Keep
 	a.Keep = func(done []uint16) error { // Aerospike's protocol cannot pin a table
-		if err := cursor.TableID.Check(ctx, c, a.To); err != nil {
+		if err := cursor.TableNumber.Check(ctx, c, a.To); err != nil {
 			return err
 		}
 		return keep(done)

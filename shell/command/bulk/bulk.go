@@ -60,7 +60,7 @@ func copyFlags(f *pflag.FlagSet) {
 // copyState is copy_data's part of the resume file.
 type copyState struct {
 	Kept, Expired int64 // on the pages that are done
-	Target        walk.TableID
+	Target        walk.TableNumber
 }
 
 // runCopyData scans the table and writes each page to the target. The copy is not a snapshot, and
@@ -279,13 +279,11 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	model := ""
-	var previewed walk.TableID
 	look := func(ctx context.Context, a *admin.Admin) (cli.Plan, error) {
 		t, err := a.GetTable(ctx, table)
 		if err != nil {
 			return cli.Plan{}, err
 		}
-		previewed = walk.TableID(t.ID)
 		if model = t.Envs[setting.ModelName]; model == cli.ModelOrdered || model == cli.ModelBins && !wipe.All {
 			return cli.Plan{}, c.WrongModel(cli.ModelRecords, model, cli.ExitFailed)
 		}
@@ -294,9 +292,6 @@ func runClearData(ctx context.Context, c *cli.Run) error {
 	return c.Change(ctx, look, func(_ context.Context, _ *admin.Admin) error {
 		t, err := c.Session.CurrentTable(ctx)
 		if err != nil {
-			return err
-		}
-		if err := previewed.Check(ctx, c, t); err != nil {
 			return err
 		}
 		if wipe.All {

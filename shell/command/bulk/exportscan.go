@@ -94,7 +94,7 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	var id walk.TableID
+	var id walk.TableNumber
 	if err := id.Check(ctx, c, t); err != nil {
 		return err
 	}

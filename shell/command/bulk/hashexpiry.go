@@ -31,7 +31,7 @@ import (
 type hashExpiries struct {
 	c     *cli.Run
 	table *client.Table
-	id    walk.TableID
+	id    walk.TableNumber
 	pool  *redis.Pool // nil if the table is not served
 	// perField says that fields were given the expiry of their hash.
 	perField bool
@@ -44,7 +44,7 @@ const (
 	expiryAttempts = 3
 )
 
-func newHashExpiries(c *cli.Run, t *client.Table, id walk.TableID, settings *setting.Values) *hashExpiries {
+func newHashExpiries(c *cli.Run, t *client.Table, id walk.TableNumber, settings *setting.Values) *hashExpiries {
 	h := &hashExpiries{c: c, table: t, id: id}
 	// A default TTL would become the own expiry of each field that is written without one.
 	if database, err := strconv.Atoi(settings.Redis.Database); err == nil && settings.DefaultTTL == 0 {

@@ -62,15 +62,15 @@ type importer struct {
 // a byte offset, so resuming parses the input again from its start. The input must not have changed
 // in between. Only the file that was being read is parsed again.
 type importState struct {
-	Format   int          `json:"format"`
-	File     string       `json:"file"`
-	Table    string       `json:"table"`
-	TableID  walk.TableID `json:"table_id,omitempty"`
-	Scope    string       `json:"scope"`
-	Records  int64        `json:"records"` // read from the file, rejects included
-	Written  int64        `json:"written"`
-	Rejected int64        `json:"rejected"`
-	Expired  int64        `json:"expired"`
+	Format      int              `json:"format"`
+	File        string           `json:"file"`
+	Table       string           `json:"table"`
+	TableNumber walk.TableNumber `json:"table_number,omitempty"`
+	Scope       string           `json:"scope"`
+	Records     int64            `json:"records"` // read from the file, rejects included
+	Written     int64            `json:"written"`
+	Rejected    int64            `json:"rejected"`
+	Expired     int64            `json:"expired"`
 	// FilesDone files are complete, and Earlier of the Records were theirs. Current is the name of the next.
 	FilesDone int    `json:"files_done,omitempty"`
 	Earlier   int64  `json:"earlier,omitempty"`
@@ -116,7 +116,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if err := m.open(ctx); err != nil {
 		return err
 	}
-	if err := m.state.TableID.Check(ctx, c, t); err != nil {
+	if err := m.state.TableNumber.Check(ctx, c, t); err != nil {
 		return err
 	}
 	settings := optionalSettings(ctx, c, t)
@@ -137,9 +137,9 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	}
 	defer func() { _ = release() }() // every write has been answered
 	if model == setting.ModelBins {
-		m.target = checkingTable(c, t, m.state.TableID, m.target)
+		m.target = checkingTable(c, t, m.state.TableNumber, m.target)
 	}
-	hashes := newHashExpiries(c, t, m.state.TableID, &settings)
+	hashes := newHashExpiries(c, t, m.state.TableNumber, &settings)
 	defer hashes.close()
 	m.target = hashes.around(m.target)
 	m.setOldRejectsAside()

@@ -49,7 +49,7 @@ func openTarget(ctx context.Context, c *cli.Run, t *client.Table, model setting.
 }
 
 // checkingTable is for a target that cannot be pinned. It fails if the table was replaced before or during a batch.
-func checkingTable(c *cli.Run, t *client.Table, id walk.TableID, write importTarget) importTarget {
+func checkingTable(c *cli.Run, t *client.Table, id walk.TableNumber, write importTarget) importTarget {
 	return func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		if err := id.Check(ctx, c, t); err != nil {
 			return nil, err

@@ -36,9 +36,9 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 // OxiaCursor is the content of a cursor file. Copy identifies the work, because with the cursor of
 // another, finished copy a run would copy nothing and succeed.
 type OxiaCursor struct {
-	Copy    string // what is copied where
-	Shards  transfer.OxiaState
-	TableID walk.TableID `json:",omitempty"`
+	Copy        string // what is copied where
+	Shards      transfer.OxiaState
+	TableNumber walk.TableNumber `json:",omitempty"`
 }
 
 func anotherCopy(path, what string) error {
@@ -70,7 +70,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	if cursor.Copy != what {
 		return anotherCopy(kept, cursor.Copy)
 	}
-	if err := cursor.TableID.Check(ctx, c, t); err != nil {
+	if err := cursor.TableNumber.Check(ctx, c, t); err != nil {
 		return err
 	}
 	var warnings []string
@@ -82,7 +82,9 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 		From: c.Text(0), Namespace: namespace, Token: c.FlagText("token"), Indexes: indexes,
 		To: t.Ordered(), Natural: settings.KeyOrder == setting.Natural, Count: count, State: cursor.Shards,
 		Copied: func(n int) { total += n; p.Add(int64(n), 0) },
-		Keep:   func(s transfer.OxiaState) error { return cli.WriteCursor(kept, OxiaCursor{what, s, cursor.TableID}) },
+		Keep: func(s transfer.OxiaState) error {
+			return cli.WriteCursor(kept, OxiaCursor{what, s, cursor.TableNumber})
+		},
 	}
 	ctx, stop := c.UntilQuit(ctx)
 	defer stop()

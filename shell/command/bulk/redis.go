@@ -73,7 +73,7 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 	}
-	hashes := newHashExpiries(c, r.table, r.tableID, &settings)
+	hashes := newHashExpiries(c, r.table, r.tableNumber, &settings)
 	defer hashes.close()
 	r.write = hashes.around(func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		return writeRows(ctx, c, r.table, batch)
@@ -118,12 +118,12 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 		return settings, err
 	}
 	if len(r.cursor.Servers) > 0 && !r.cursor.Verified && !r.FlagOn("compare_only") { // the copy resumes
-		r.tableID = r.cursor.TableID
+		r.tableNumber = r.cursor.TableNumber
 	}
-	if err := r.tableID.Check(ctx, r.Run, r.table); err != nil {
+	if err := r.tableNumber.Check(ctx, r.Run, r.table); err != nil {
 		return settings, err
 	}
-	r.cursor.TableID = r.tableID
+	r.cursor.TableNumber = r.tableNumber
 	if err := r.checkSurplusFlags(); err != nil {
 		return settings, err
 	}

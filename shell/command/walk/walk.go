@@ -49,14 +49,14 @@ type Walk struct {
 // Records counts the selected records of all finished pages. Cursors contain keys, so the file is
 // readable only by its owner.
 type State struct {
-	Format  int             `json:"format"`
-	Verb    string          `json:"verb"`
-	Table   string          `json:"table"`
-	TableID TableID         `json:"table_id,omitempty"`
-	Scope   string          `json:"scope"`
-	Cursors []client.Cursor `json:"cursors"`
-	Done    []bool          `json:"done"`
-	Records int64           `json:"records"`
+	Format      int             `json:"format"`
+	Verb        string          `json:"verb"`
+	Table       string          `json:"table"`
+	TableNumber TableNumber     `json:"table_number,omitempty"`
+	Scope       string          `json:"scope"`
+	Cursors     []client.Cursor `json:"cursors"`
+	Done        []bool          `json:"done"`
+	Records     int64           `json:"records"`
 	// Extra points to the verb's own state. Decoding a resume file fills in what it points to.
 	Extra any `json:"extra,omitempty"`
 }
@@ -134,7 +134,7 @@ func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk,
 	if err != nil {
 		return nil, err
 	}
-	return w, w.State.TableID.Check(ctx, c, t)
+	return w, w.State.TableNumber.Check(ctx, c, t)
 }
 
 // walkScanners bounds the parts into which a table is divided. It is independent of --lanes, so
