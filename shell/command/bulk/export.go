@@ -28,7 +28,7 @@ func fileVerbs() []cli.Verb {
 	return []cli.Verb{
 		{
 			Use: "export <file>", Short: "write the records of the table to a file, - for standard output: jsonl, csv, xlsx, parquet or binary",
-			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv --hash_prefix user\nexport /tmp/tickets.xlsx --fields '*'",
+			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv --hash_prefix user\nexport /tmp/tickets.csv --fields '*'",
 			Min:     1, Max: 1, Flags: exportFlags, Run: runExport,
 			Writes: true, Related: []string{"import", "copy_data"},
 		}, {

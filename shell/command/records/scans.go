@@ -148,7 +148,7 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	if !complete {
 		cursor := string(selected.MarkCursor(s.Cursor()))
 		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
-		offerPosition(c, cursor, selected.MarkToken(s.PageToken()))
+		offerPosition(c, cursor, s.PageToken())
 	}
 	return c.Done(summary)
 }

@@ -16,19 +16,22 @@ type TableNumber int64
 
 // Check returns client.ErrTableReplaced if t's name now belongs to another table. A number of 0 is filled in.
 func (n *TableNumber) Check(ctx context.Context, c *cli.Run, t *client.Table) error {
-	return c.Brief(ctx, func(ctx context.Context) error {
-		routing, err := t.Client().QueryRouting(ctx, t.Name())
-		if err != nil || routing.TableNumber == nil {
-			return err
+	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+	defer cancel()
+	routing, err := t.Client().QueryRouting(ctx, t.Name())
+	var now TableNumber
+	if err == nil && routing.TableNumber != nil {
+		now = TableNumber(*routing.TableNumber)
+	}
+	switch {
+	case *n == 0: // a command can begin without the meta servers, if it knows the table's servers
+		*n = now
+	case err != nil:
+		return err
+	case *n != now:
+		return &client.Error{
+			Op: c.Verb, Table: t.Name(), Partition: -1, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced,
 		}
-		if *n == 0 {
-			*n = TableNumber(*routing.TableNumber)
-		}
-		if *n != TableNumber(*routing.TableNumber) {
-			return &client.Error{
-				Op: c.Verb, Table: t.Name(), Partition: -1, Kind: client.ErrTableNotFound, Cause: client.ErrTableReplaced,
-			}
-		}
-		return nil
-	})
+	}
+	return nil
 }

@@ -84,14 +84,6 @@ func (s *Selection) mark() string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", s.where.Encoded(), s.valueText)))
 }
 
-// MarkToken ties a page token to the filters on values, of which it knows nothing.
-func (s *Selection) MarkToken(token string) string {
-	if s.where == nil && s.value == nil {
-		return token
-	}
-	return token + markSign + s.mark()
-}
-
 // MarkCursor ties a cursor to a filter that the shell tests. It keeps the other filters by itself.
 func (s *Selection) MarkCursor(cursor client.Cursor) client.Cursor {
 	if s.value == nil {
@@ -100,7 +92,8 @@ func (s *Selection) MarkCursor(cursor client.Cursor) client.Cursor {
 	return cursor + client.Cursor(markSign+s.mark())
 }
 
-// Unmark returns a cursor or page token without its mark, and refuses one that was marked for other filters.
+// Unmark returns a position without its mark, and refuses one that was marked for other filters. Page tokens check
+// their filters themselves, and have a mark only if release 0.11.0 printed them.
 func (s *Selection) Unmark(position string) (string, error) {
 	position, mark, marked := strings.Cut(position, markSign)
 	if marked && mark != s.mark() {
