@@ -194,7 +194,9 @@ func (s *Server) learn(clusterID int64, nodes []*arion.NodeEndpoint) {
 
 // openHost creates the scheduler of background work and starts the host, which owns it from then on.
 func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.Identity, layout *disks.Layout) error {
-	scheduler := jobs.New(jobs.Options{Rate: int64(s.cfg.Raft.SnapshotRate), Processors: machine.Processors()})
+	scheduler := jobs.New(jobs.Options{
+		Rate: int64(s.cfg.Raft.SnapshotRate), Processors: machine.Processors(), Capacity: machine.Capacity,
+	})
 	open, err := s.opener(deps, scheduler)
 	if err != nil {
 		return err
