@@ -42,20 +42,14 @@ func (s *session) newJob(queue []queued, watches []watch) (*job, error) {
 	}
 	j := &job{s: s, table: table, watches: watches, steps: make([]jobStep, len(queue))}
 	j.scripted = slices.ContainsFunc(queue, func(q queued) bool { return q.cmd.is(scripted) })
-	var scriptable acl.Parts
-	if j.scripted {
-		if scriptable, err = s.guard.Parts(s.who, acl.Script, table.Name); err != nil {
-			return nil, replyError(s.scriptRefusal("table "+table.Name, table.Name))
-		}
+	if j.scripted && s.guard.May(s.who, acl.Script, table.Name) != nil {
+		return nil, replyError(s.scriptRefusal("table "+table.Name, table.Name))
 	}
 	for _, w := range watches {
 		j.keys = append(j.keys, w.key)
 	}
 	for i, q := range queue {
 		if j.steps[i].queued = q; q.cmd.is(scripted) {
-			if slices.ContainsFunc(q.cmd.keys(q.args), func(k []byte) bool { return !scriptable.Has(k) }) {
-				return nil, replyError(s.scriptRefusal("one of these keys of table "+table.Name, table.Name))
-			}
 			j.steps[i].eval = s.newEval(q.cmd, q.args)
 		} else if j.scripted && q.cmd.name == "script" && is(q.args[1], "load") {
 			_, _ = s.front.scripts.add(&s.front.scripts.loaded, q.args[2]) // for the steps behind it; it is answered later
