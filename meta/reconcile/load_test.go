@@ -166,14 +166,17 @@ func (s simulation) measureUse() (u use) {
 }
 
 func TestNodesOnOneMachineAreIdleOnlyWithQuotas(t *testing.T) {
-	for capacity, splits := range map[float64]bool{8: false, 1: true} {
+	for usage, splits := range map[arion.NodeUsage]bool{
+		{Capacity: 8}: false, {Capacity: 1}: true, {Capacity: 8, Confined: true}: true,
+	} {
+		capacity := usage.Capacity
 		f := splittable(t)
 		for i, n := range f.servers {
 			node := *f.w.s.Node(int64(i + 1))
 			node.RPCAddress = fmt.Sprint("127.0.0.1:", 34801+i)
 			f.w.must(&catalog.RegisterNode{Node: node})
 			f.addresses[node.RPCAddress] = n
-			n.sync.Usage = &arion.NodeUsage{Capacity: capacity}
+			n.sync.Usage = new(usage)
 		}
 		f.servers[0].sync.Usage.Used = capacity
 		f.w.must(&catalog.SetLevel{Level: catalog.LevelLively})

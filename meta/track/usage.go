@@ -44,7 +44,8 @@ func (t *Tracker) Usage(id int64) Usage {
 	u := Usage{Processors: float64(n.disk.Processors), Unfit: n.usage.Unfit}
 	if n.usage.Capacity > 0 {
 		u.Processors, u.Utilisation, u.Measured = n.usage.Capacity, n.usage.Used/n.usage.Capacity, true
-		u.Confined = n.usage.Capacity < float64(n.disk.Processors)
+		// Older servers do not say so, and their quota shows only if it has been rounded up.
+		u.Confined = n.usage.Confined || n.usage.Capacity < float64(n.disk.Processors)
 	}
 	if !n.strained.IsZero() {
 		u.Strained = t.now().Sub(n.strained)

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"runtime"
 	"syscall"
 	"time"
 
@@ -26,6 +27,7 @@ func usageMeter(simulated bool) func() arion.NodeUsage {
 			before := used
 			began, used = time.Now(), processorTime()
 			usage = arion.NodeUsage{Capacity: machine.Capacity(), Used: float64(used-before) / float64(passed)}
+			usage.Confined = usage.Capacity < float64(runtime.NumCPU())
 		}
 		return usage
 	}
