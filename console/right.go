@@ -68,7 +68,7 @@ func sameMachine(r *http.Request, from netip.Addr) bool {
 // touches files of the machine, belongs to a terminal, or takes longer than a page waits.
 var (
 	looking = commands(readVerbs + `,
-		cluster events, cluster versions, hot_clients, group list, index list,
+		cluster events, cluster versions, hot_clients, hot_queries, group list, index list,
 		table list, table show, table partitions, table stat, table rates, hot_keys, slow_log, envs get, envs list,
 		shard list, compact status, cluster info, cluster plan, cluster status, cluster metas, node list, node drain_status, node check_stop, node disk,
 		backup plans, bulk_load status, dup ls, job list, job show, doctor, ddd_diagnose, server_info, server_stat, help, use, hash, version, key encode, key decode`)

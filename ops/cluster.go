@@ -38,6 +38,8 @@ type Cluster struct {
 	Progress      []Progress        // of the shards that do not commit or have replicas behind; nil = not known
 	Zones         map[string]string // of the nodes that have one, by address
 	HotKeys       map[string]string // by table, the hash key behind its Overload; only Admin.Doctor asks for them
+	Queries       []QueryCost       // the costliest first; only Admin.Doctor asks for them
+	IndexUses     []IndexUse        // likewise; nil unless all nodes have answered
 	Topology      Topology
 	MetaLeader    string
 	Imbalance     Imbalance

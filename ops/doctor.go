@@ -111,6 +111,7 @@ func Findings(before, now *Cluster) []Finding {
 		d.catchingUp()
 		d.lags()
 		d.hot()
+		d.queries()
 		d.balance()
 	}
 	slices.SortStableFunc(d.found, func(a, b Finding) int { return cmp.Compare(a.Severity, b.Severity) })

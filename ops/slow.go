@@ -12,6 +12,13 @@ type SlowRequest struct {
 	Stages    string  `json:"stages"`
 	Client    string  `json:"client"`
 	Node      string  `json:"-"`
+
+	User string `json:"user,omitempty"`
+	// These describe a read of several records, as in QueryCost.
+	Filter   string `json:"filter,omitempty"`
+	Index    string `json:"index,omitempty"`
+	Examined int64  `json:"examined,omitempty"`
+	Returned int64  `json:"returned,omitempty"`
 }
 
 // HotClient is a machine that sends many of a shard's requests, as its server tells it as JSON.

@@ -78,6 +78,7 @@ func newWorld(cluster *fakekv.Cluster) *world {
 		"event.list":           `[{"unix_ms":1797500000250,"kind":"setting","subject":"temp","text":"default_ttl set to 60 (was not set)","by":"ada@10.0.0.9"},{"unix_ms":1797500000100,"kind":"node","warning":true,"subject":"10.0.0.3:34801","text":"stopped answering"}]`,
 		"upgrade.status":       "address  role  alive  version  knows_level  cluster_level\n10.0.0.3:34801  replica  true  0.2.0  1  0",
 		"upgrade.finalize":     "the release level is now 1",
+		"replica.hot-queries":  `[{"table_id":1,"user":"app","filter":"n < ?","calls":1,"examined":9,"cost_ns":2000000}]`,
 		"replica.hot-clients":  `[{"shard":"1.0","client":"10.0.0.9","share":0.9,"recent_requests":480}]`,
 		"meta.remove":          "127.0.0.1:9000 (replica 4 of the catalog) is leaving; stop it when meta.list shows it removed",
 		"node.drain":           cluster.Node(2).Addr() + " is draining",

@@ -48,6 +48,7 @@ func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Sn
 		return nil, nil, err
 	}
 	a.findHotKeys(ctx, now)
+	a.findQueries(ctx, now)
 	return ops.Findings(before, now), now, nil
 }
 

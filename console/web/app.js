@@ -10,6 +10,7 @@ import {Changes} from './changes.js';
 import {Heat} from './heat.js';
 import {Table, Create} from './table.js';
 import {Data} from './data.js';
+import {Queries} from './queries.js';
 import {Slow} from './slow.js';
 import {Shell} from './shell.js';
 import {Node} from './node.js';
@@ -23,6 +24,7 @@ const pages = {
   heat: {title: 'Heat map', page: Heat},
   data: {title: 'Data', page: Data},
   changes: {title: 'Changes', page: Changes},
+  queries: {title: 'Queries', page: Queries},
   slow: {title: 'Slow requests', page: Slow},
   backups: {title: 'Backups', page: Copies},
   shell: {title: 'Shell', page: Shell},

@@ -23,7 +23,11 @@ type access struct {
 }
 
 func (r *Request) access(peer, table string, o operands) access {
-	return access{r.Who, peer, r.Op.String(), table, r.Model, o, nil}
+	a := access{r.Who, peer, r.Op.String(), table, r.Model, o, nil}
+	if q, ok := o.query.(*kv.Select); ok && q.Index != "" {
+		a.more = logrus.Fields{"index": q.Index[:min(len(q.Index), auditKeyLen)]}
+	}
+	return a
 }
 
 // audit must run before the Caller is answered, because the keys alias its request.
@@ -39,7 +43,11 @@ func (p *Pass) audit(refused error) {
 		if refused != nil {
 			p.decodeRefused(refused)
 		}
-		p.gate.audit(p.access(p.caller.Peer(), t.Name, p.operands), outcomeOf(refused))
+		a := p.access(p.caller.Peer(), t.Name, p.operands)
+		if p.lastRead.index != "" {
+			a.more = logrus.Fields{"index": p.lastRead.index}
+		}
+		p.gate.audit(a, outcomeOf(refused))
 	}
 }
 

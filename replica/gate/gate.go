@@ -37,6 +37,7 @@ import (
 	"github.com/arionkv/arion/internal/tracing"
 	"github.com/arionkv/arion/replica/diskread"
 	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/querystats"
 )
 
 // slowLogInterval is the least time between two slow-request lines of one table; the
@@ -72,6 +73,8 @@ type Gate struct {
 	failures  atomic.Uint64
 	slow      *obs.Throttle
 	slowLog   slowLog
+	queries   querystats.Ranking
+	indexUse  querystats.Indexes
 	strangers *obs.Throttle // of their lines in the audit log
 
 	feedPatience time.Duration

@@ -1,11 +1,117 @@
 package gate
 
-import "github.com/arionkv/arion/kv"
+import (
+	"encoding/json"
+	"strings"
+	"time"
 
-// readSummary is what the statistics keep of a read of several records.
-type readSummary struct{ work kv.Work }
+	"github.com/arionkv/arion/internal/remotecmd"
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/ops"
+	"github.com/arionkv/arion/replica/host"
+	"github.com/arionkv/arion/replica/load"
+	"github.com/arionkv/arion/replica/querystats"
+)
+
+// readSummary is what the logs and the balancer learn of a read of several records.
+type readSummary struct {
+	filter, index      string
+	examined, returned int64
+	work               kv.Work
+	// fansOut says that the read is a part of one that asks every shard.
+	fansOut bool
+}
+
+// rankedModes name the selects that read records for a user.
+var rankedModes = map[kv.SelectMode]string{
+	kv.SelectRecords: "query", kv.SelectCount: "count", kv.SelectFold: "aggregate",
+}
 
 // noteRead is where such a read ends, before it is accounted for and answered.
-func (p *Pass) noteRead(rows *kv.Rows) { p.lastRead = readSummary{work: rows.Work} }
+func (p *Pass) noteRead(rows *kv.Rows) {
+	p.lastRead = readSummary{examined: int64(rows.Work.Rows), returned: int64(rows.Count), work: rows.Work}
+	q, isSelect := p.query.(*kv.Select)
+	switch {
+	case isSelect && rows.Selected != nil:
+		p.noteSelect(q, rows)
+	case p.Op == load.GetScanner || p.Op == load.Scan:
+		cost := p.costOfRead("scan", rows, p.Stage)
+		p.gate.queries.Add(&cost, p.begin)
+	}
+}
 
-func (p *Pass) observeSlot(bytes int) { p.replica.Load.Slots.Observe(p.slot, p.Op, bytes) }
+func (p *Pass) noteSelect(q *kv.Select, rows *kv.Rows) {
+	read := &p.lastRead
+	read.filter = q.Where.Shape()
+	if len(read.filter) > querystats.MaxFilterLen {
+		read.filter = strings.ToValidUTF8(read.filter[:querystats.MaxFilterLen], "") + "..."
+	}
+	read.index = rows.Selected.Index
+	read.returned = int64(rows.Selected.Count)
+	read.fansOut = len(q.HashKey) == 0
+	cost := ops.QueryCost{QueryKind: ops.QueryKind{TableID: p.table.ID}}
+	if name := rankedModes[q.Mode]; name != "" && rows.Selected.Obstacle == kv.NoObstacle {
+		cost = p.costOfRead(name, rows, StageOfSelect(q))
+		cost.OneHashKey = !read.fansOut
+		p.gate.queries.Add(&cost, p.begin)
+	}
+	isNew := p.gate.indexUse.Add(&cost, p.table.Settings.RecordIndexes, p.begin)
+	if isNew {
+		p.gate.indexUses() // which forgets the tables that have gone
+	}
+}
+
+func (p *Pass) costOfRead(request string, rows *kv.Rows, stage Stage) ops.QueryCost {
+	read := &p.lastRead
+	cost := ops.QueryCost{
+		QueryKind: ops.QueryKind{
+			TableID: p.table.ID, User: p.gate.guard.Name(p.Who), Request: request, Filter: read.filter, Index: read.index,
+		},
+		Examined: read.examined, Returned: read.returned, Cost: load.QueryCost(read.work.Cost(), rows.Bytes),
+	}
+	if stage == Fresh {
+		cost.Calls = 1
+	}
+	return cost
+}
+
+// observeSlot tells the balancer where in the shard a request has worked.
+func (p *Pass) observeSlot(bytes int) {
+	if p.lastRead.fansOut {
+		p.replica.Load.CountFanOut(p.Op, bytes)
+	} else {
+		p.replica.Load.Locate(p.slot, p.Op, bytes, p.lastRead.work.Cost())
+	}
+}
+
+func (g *Gate) indexUses() []ops.IndexUse {
+	declared := map[int32][]setting.Index{}
+	g.host.EachOf(setting.ModelRecords, func(tableID, _ int32, r *host.Replica) {
+		if t := r.Table(); t != nil {
+			declared[tableID] = t.Settings.RecordIndexes
+		}
+	})
+	return g.indexUse.Report(declared, time.Now())
+}
+
+// HotQueries returns the remote command that lists the costs of the kinds of query as JSON.
+func (g *Gate) HotQueries() remotecmd.Command {
+	return jsonCommand("replica.hot-queries", "what each kind of query has cost since the start", func() any {
+		return g.queries.Report(time.Now())
+	})
+}
+
+// IndexUse returns the remote command that lists the use of indexes as JSON.
+func (g *Gate) IndexUse() remotecmd.Command {
+	return jsonCommand("replica.index-use", "how often each index of records has been read", func() any {
+		return g.indexUses()
+	})
+}
+
+func jsonCommand(name, help string, reply func() any) remotecmd.Command {
+	return remotecmd.Command{Name: name, Help: help, Run: func([]string) (string, error) {
+		text, err := json.Marshal(reply())
+		return string(text), err
+	}}
+}

@@ -34,6 +34,9 @@ func (p *Pass) describeIfSlow(now time.Time) *ops.SlowRequest {
 	}
 	r := &ops.SlowRequest{UnixMS: now.UnixMilli(), Partition: p.Partition,
 		Request: p.Op.String(), TookMS: milliseconds(took), Client: p.caller.Peer(), HashKey: p.firstKey()}
+	r.User = p.gate.guard.Name(p.Who)
+	r.Filter, r.Index = p.lastRead.filter, p.lastRead.index
+	r.Examined, r.Returned = p.lastRead.examined, p.lastRead.returned
 	var stages []string
 	for _, st := range p.stages(now) {
 		if st.Took > 0 {
@@ -66,7 +69,13 @@ func (p *Pass) logSlow(r *ops.SlowRequest) {
 	if !ok {
 		return
 	}
-	p.gate.log.WithFields(logrus.Fields{
+	log := p.gate.log.WithField("user", r.User)
+	if r.Examined > 0 || r.Filter != "" {
+		log = log.WithFields(logrus.Fields{
+			"filter": r.Filter, "index": r.Index, "examined": r.Examined, "returned": r.Returned,
+		})
+	}
+	log.WithFields(logrus.Fields{
 		"table": p.table.Name, "shard": r.Shard, "partition": p.Partition, "request": r.Request, "hash_key": r.HashKey, "client": r.Client,
 		"took_ms": r.TookMS, "stages_ms": r.Stages, "not_logged": more,
 	}).Warn("slow request")

@@ -50,12 +50,14 @@ func TestSlowRequest(t *testing.T) {
 	begin := time.Unix(1000, 0)
 	c := &Pass{
 		Request: Request{Op: load.Get, Table: 2, Partition: 3}, caller: silent{}, operands: operands{key: key.AppendStored(nil, []byte("user\x01"), nil)},
-		table: &table.Table{}, begin: begin,
+		table: &table.Table{}, begin: begin, gate: &Gate{},
 	}
 	c.table.Settings.SlowQuery = 100 * time.Millisecond
 	require.Nil(t, c.describeIfSlow(begin.Add(99*time.Millisecond)))
-	require.Equal(t, &ops.SlowRequest{UnixMS: 1000_101, Partition: 3, Request: load.Get.String(), HashKey: `user\x01`, Client: "somebody", TookMS: 101, Stages: "engine 101"},
-		c.describeIfSlow(begin.Add(101*time.Millisecond)))
+	require.Equal(t, &ops.SlowRequest{
+		User: acl.Anonymous, UnixMS: 1000_101, Partition: 3, Request: load.Get.String(), HashKey: `user\x01`,
+		Client: "somebody", TookMS: 101, Stages: "engine 101",
+	}, c.describeIfSlow(begin.Add(101*time.Millisecond)))
 	c.key = nil
 	require.Empty(t, c.describeIfSlow(begin.Add(time.Second)).HashKey)
 }
@@ -78,6 +80,13 @@ func TestAudit(t *testing.T) {
 	p.Op, p.table.Settings.Audit = load.Get, setting.AuditAll
 	p.audit(nil)
 	require.Equal(t, "done", written.LastEntry().Data["outcome"])
+
+	p.operands = operands{query: &kv.Select{Slots: key.AllSlots, Choice: kv.Choice{Index: "named"}}}
+	p.audit(kv.ErrForbidden)
+	require.Equal(t, "named", written.LastEntry().Data["index"])
+	p.query, p.lastRead.index = &kv.Select{Slots: key.AllSlots}, "chosen"
+	p.audit(nil)
+	require.Equal(t, "chosen", written.LastEntry().Data["index"])
 }
 
 func TestSlowLog(t *testing.T) {

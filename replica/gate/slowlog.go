@@ -1,7 +1,6 @@
 package gate
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -36,9 +35,6 @@ func (l *slowLog) newestFirst() []ops.SlowRequest {
 
 // SlowLog returns the remote command that lists the slow requests as JSON.
 func (g *Gate) SlowLog() remotecmd.Command {
-	return remotecmd.Command{Name: "replica.slow-log", Help: fmt.Sprintf("the last %d requests over their tables' slow query thresholds", slowKept),
-		Run: func([]string) (string, error) {
-			text, err := json.Marshal(g.slowLog.newestFirst())
-			return string(text), err
-		}}
+	help := fmt.Sprintf("the last %d requests over their tables' slow query thresholds", slowKept)
+	return jsonCommand("replica.slow-log", help, func() any { return g.slowLog.newestFirst() })
 }

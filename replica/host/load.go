@@ -8,6 +8,7 @@ import (
 
 // reportLoad adds the work of a replica to its report. Whole milliseconds keep the report of a shard with
 // few requests from changing every second. A throttled shard names no slot, so its load does not split it.
+// Neither does a shard whose queries would ask both halves.
 func reportLoad(report *arion.ReplicaReport, r *Replica) {
 	rates := r.Load.Rates(time.Now())
 	reads, writes := rates.Work()
@@ -16,7 +17,7 @@ func reportLoad(report *arion.ReplicaReport, r *Replica) {
 		return
 	}
 	report.WritesPerSec, report.WriteMs = int32(rates.Writes()), int32(writes.Milliseconds())
-	if t := r.Table(); t != nil && report.ReadMs+report.WritesPerSec > 0 && !rates.Throttled() {
+	if t := r.Table(); t != nil && report.ReadMs+report.WritesPerSec > 0 && !rates.Throttled() && rates.Divisible() {
 		report.BusySlot = int32(r.Load.Slots.Middle(r.Slots(), t.PartitionCount))
 	}
 }

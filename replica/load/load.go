@@ -82,8 +82,9 @@ type Load struct {
 	Heat Heat
 	// Slots tells where a split would divide them.
 	Slots Slots
-	// Examined is the number of rows that queries have gone through. It is set before each Tick.
-	Examined atomic.Uint64
+	// ReadCost adds up the kv.Work.Cost of all reads, in about nanoseconds. It is set before each Tick.
+	ReadCost                    atomic.Uint64
+	locatedCost, fanOutOverhead atomic.Uint64 // see fanOutCost
 
 	mu      sync.Mutex
 	samples []sample // oldest first, one per Tick, over Window
@@ -96,9 +97,10 @@ type Totals struct {
 }
 
 type sample struct {
-	at       time.Time
-	examined uint64
-	limited  uint64
+	at         time.Time
+	readCost   uint64
+	fanOutCost int64
+	limited    uint64
 	Totals
 }
 
@@ -150,7 +152,7 @@ func (l *Load) Tick(now time.Time) {
 	if n := len(l.samples); n > 0 && now.Sub(l.samples[n-1].at) < minTick {
 		return // many ticks in a row would push the window out
 	}
-	l.samples = append(l.samples, sample{now, l.Examined.Load(), l.limited(), l.Totals()})
+	l.samples = append(l.samples, sample{now, l.ReadCost.Load(), l.fanOutCost(), l.limited(), l.Totals()})
 }
 
 // minTick bounds the samples kept to Window/minTick and one.
@@ -159,7 +161,8 @@ const minTick = time.Second / 2
 // Rates are means per second over the last Window.
 type Rates struct {
 	Requests, Bytes [Ops]float64
-	Examined        float64 // rows
+	ReadCost        float64 // see Load.ReadCost
+	FanOutCost      float64 // nanoseconds, of the queries that ask every shard
 	Limited         float64 // requests that throttles and quotas have delayed or rejected
 	// ShedReads and ShedWrites are the requests that were rejected because of overload.
 	ShedReads, ShedWrites float64
@@ -178,7 +181,8 @@ func (l *Load) Rates(now time.Time) (r Rates) {
 		r.Requests[o] = float64(last.Requests[o]-first.Requests[o]) / sec
 		r.Bytes[o] = float64(last.Bytes[o]-first.Bytes[o]) / sec
 	}
-	r.Examined = float64(l.Examined.Load()-first.examined) / sec
+	r.ReadCost = float64(l.ReadCost.Load()-first.readCost) / sec
+	r.FanOutCost = float64(l.fanOutCost()-first.fanOutCost) / sec
 	r.Limited = float64(l.limited()-first.limited) / sec
 	r.ShedReads = float64(last.Rejected.shed(Read)-first.Rejected.shed(Read)) / sec
 	r.ShedWrites = float64(last.Rejected.shed(Write)-first.Rejected.shed(Write)) / sec

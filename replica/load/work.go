@@ -16,7 +16,6 @@ const (
 	pointPrice = 5 * time.Microsecond
 	queryPrice = 20 * time.Microsecond
 	writePrice = 12 * time.Microsecond
-	rowPrice   = 200 * time.Nanosecond // for each row that a query examines
 	// These are for each byte.
 	readBytePrice  = time.Nanosecond
 	writeBytePrice = 5 * time.Nanosecond
@@ -36,7 +35,7 @@ func (o Op) cost(requests, bytes float64) time.Duration {
 
 // Work estimates the processor time that the reads and the writes of one second take.
 func (r Rates) Work() (reads, writes time.Duration) {
-	reads = time.Duration(r.Examined * float64(rowPrice))
+	reads = time.Duration(r.ReadCost)
 	for o := range Ops {
 		if o.Write() {
 			writes += o.cost(r.Requests[o], r.Bytes[o])
@@ -45,6 +44,35 @@ func (r Rates) Work() (reads, writes time.Duration) {
 		}
 	}
 	return reads, writes
+}
+
+// QueryCost estimates the time of one request for several records. work is its kv.Work.Cost.
+func QueryCost(work, bytes int) time.Duration {
+	return Scan.cost(1, float64(bytes)) + time.Duration(work)
+}
+
+// Divisible reports whether most of the work is for requests that only one half would get after a split. A query
+// without a hash key would ask both.
+func (r Rates) Divisible() bool {
+	reads, writes := r.Work()
+	return 2*time.Duration(r.FanOutCost) < reads+writes
+}
+
+// Locate counts a request that is about one slot. work is its kv.Work.Cost, or 0 if it reads no range.
+func (l *Load) Locate(slot uint16, o Op, bytes, work int) {
+	l.Slots.observe(slot, o.cost(1, float64(bytes))+time.Duration(work))
+	if work > 0 {
+		l.locatedCost.Add(uint64(work))
+	}
+}
+
+// CountFanOut is Locate for a request that is about all slots.
+func (l *Load) CountFanOut(o Op, bytes int) { l.fanOutOverhead.Add(uint64(o.cost(1, float64(bytes)))) }
+
+// fanOutCost is the time of those requests. It is found by subtraction, because one request may read several shards
+// and is counted only at the first.
+func (l *Load) fanOutCost() int64 {
+	return int64(l.ReadCost.Load() - l.locatedCost.Load() + l.fanOutOverhead.Load())
 }
 
 const (
@@ -66,9 +94,8 @@ type Slots struct {
 	samples [slotSamples]atomic.Uint32
 }
 
-// Observe counts a request.
-func (s *Slots) Observe(slot uint16, o Op, bytes int) {
-	if rand.N(samplePer) < o.cost(1, float64(bytes)) {
+func (s *Slots) observe(slot uint16, cost time.Duration) {
+	if rand.N(samplePer) < cost {
 		s.samples[(s.taken.Add(1)-1)%slotSamples].Store(uint32(slot))
 	}
 }

@@ -23,7 +23,7 @@ func TestMiddleDividesTheWorkOrIsUnknown(t *testing.T) {
 	} {
 		var s Slots
 		for i := range 2 * slotSamples {
-			s.Observe(c.slots[i%len(c.slots)], Put, 1<<20) // so costly that each is sampled
+			s.observe(c.slots[i%len(c.slots)], samplePer) // so costly that each is sampled
 		}
 		require.Equal(t, c.want, s.Middle(key.Slots{To: 0x8000}, 256), name)
 	}
@@ -34,9 +34,9 @@ func TestRowsThatAFilterDropsAreWork(t *testing.T) {
 	began := time.Now()
 	l.Tick(began)
 	l.Count(MultiGet, 0)
-	l.Examined.Store(1000)
+	l.ReadCost.Store(1000)
 	reads, writes := l.Rates(began.Add(time.Second)).Work()
-	require.Equal(t, queryPrice+1000*rowPrice, reads)
+	require.Equal(t, queryPrice+time.Microsecond, reads)
 	require.Zero(t, writes)
 }
 
@@ -60,4 +60,21 @@ func TestOnlyLimitsThatHoldUpManyRequestsThrottleAShard(t *testing.T) {
 		c.holdUp(&l)
 		require.Equal(t, c.want, l.Rates(now).Throttled(), name)
 	}
+}
+
+func TestQueriesOfAllSlotsAreNoReasonToSplit(t *testing.T) {
+	var l Load
+	now := time.Now()
+	l.Tick(now)
+	l.Count(Scan, 0)
+	l.CountFanOut(Scan, 0)
+	l.Count(Get, 0)
+	require.False(t, l.Rates(now).Divisible())
+
+	l.ReadCost.Add(1e6)
+	l.Locate(7, Scan, 0, 1e6)
+	require.True(t, l.Rates(now).Divisible(), "a costly query of one hash key")
+
+	l.ReadCost.Add(2e6)
+	require.False(t, l.Rates(now).Divisible(), "a query that was sent to another shard has read this one too")
 }

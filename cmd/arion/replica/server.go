@@ -248,6 +248,8 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	s.local = inventory.New(s.host, deps.Registry)
 	duplicates := inbound.New(s.gate, s.host)
 	commands.Add(s.gate.SlowLog())
+	commands.Add(s.gate.HotQueries())
+	commands.Add(s.gate.IndexUse())
 	s.history = s.startHistory()
 	s.history.Register(commands)
 	mux := rpc.NewMux()

@@ -32,6 +32,10 @@ func LoadVerbs() []cli.Verb {
 			Example: "hot_clients\nhot_clients temp.1",
 			Max:     1, Run: runHotClients, Related: []string{"hot_keys", "slow_log"},
 		}, {
+			Use: "hot_queries [table]", Short: "rank the kinds of query by their total cost",
+			Example: "hot_queries\nhot_queries temp --during 1s",
+			Max:     1, Flags: hotQueriesFlags, Run: runHotQueries, Related: []string{"slow_log", "index list", "doctor"},
+		}, {
 			Use: "slow_log [table[.shard]]", Short: "show the last slow requests, newest first, with their hash keys and where the time went",
 			Example: "slow_log\nslow_log temp --like put\nslow_log temp.1 --sort -took_ms",
 			Max:     1, Run: runSlowLog, Related: []string{"envs set", "hot_keys", "doctor"},
@@ -142,9 +146,11 @@ func runSlowLog(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	slices.SortStableFunc(all, func(x, y ops.SlowRequest) int { return cmp.Compare(y.UnixMS, x.UnixMS) })
-	c.Columns("time", "shard", "partition", "request", "hash_key", "took_ms", "stages_ms", "client", "node")
+	c.Columns("time", "shard", "partition", "request", "hash_key", "took_ms", "stages_ms", "client", "node",
+		"user", "filter", "index", "examined", "returned")
 	for _, s := range all {
-		c.Row(time.UnixMilli(s.UnixMS), s.Shard, s.Partition, s.Request, shownKey(c, s.HashKey), s.TookMS, s.Stages, s.Client, s.Node)
+		c.Row(time.UnixMilli(s.UnixMS), s.Shard, s.Partition, s.Request, shownKey(c, s.HashKey), s.TookMS, s.Stages,
+			s.Client, s.Node, cli.OrNil(s.User), cli.OrNil(s.Filter), cli.OrNil(s.Index), s.Examined, s.Returned)
 	}
 	return c.Done(render.Summary{})
 }

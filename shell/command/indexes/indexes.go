@@ -29,7 +29,7 @@ func Verbs() []cli.Verb {
 		Min:     3, Max: cli.Unlimited, Changes: true, Writes: true, Flags: createFlags, Run: runCreate,
 		Related: []string{"query", "index list", "job wait"},
 	}, {
-		Use: "index list [table]", Short: "list the indexes of a table, and how far they are built",
+		Use: "index list [table]", Short: "list the indexes of a table, with their state, size and use",
 		Example: "index list\nindex list orders -o json",
 		Max:     1, Run: runList, Related: []string{"index create", "index verify"},
 	}, {
@@ -133,22 +133,28 @@ func runList(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
-		_, all, err := describe(ctx, c, a, table)
+		t, all, err := describe(ctx, c, a, table)
 		if err != nil {
 			return err
 		}
+		used := usageOf(ctx, a, t.ID)
 		ctx, cancel := context.WithTimeout(ctx, admin.ProbeTimeout)
 		defer cancel()
-		c.Columns("index", "paths", "prefix", "state", "percent")
+		c.Columns("index", "paths", "prefix", "state", "percent", "bytes", "reads")
 		var warnings []string
 		for _, x := range all {
 			state, percent := "ready", any(100)
 			if j, err := a.Job(ctx, admin.JobIndex, admin.IndexJob(table, x.Name).Object); err != nil {
 				state, percent, warnings = "unknown", nil, []string{"a shard does not tell its progress: " + err.Error()}
 			} else if j != nil {
-				state, percent = j.State, j.Percent
+				state, percent = j.State, cli.PercentCell(j.Percent)
 			}
-			c.Row(x.Name, strings.Join(x.Paths, " "), cli.OrNil(x.SortKeyPrefix), state, percent)
+			c.Row(x.Name, strings.Join(x.Paths, " "), cli.OrNil(x.SortKeyPrefix), state, percent,
+				used.sizes[x.Name], used.reads[x.Name])
+		}
+		if used.buildsWait {
+			warnings = append(warnings, "building waits for disk space, since a replica has less than twice "+
+				"replica.disk_low_water; node disk shows the disks")
 		}
 		return c.DoneWithWarnings(render.Summary{Text: plural.Count(len(all), "index")}, warnings)
 	})

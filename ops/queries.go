@@ -1,0 +1,180 @@
+package ops
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// QueryKind is what the queries that are counted together have in common.
+type QueryKind struct {
+	TableID int32  `json:"table_id"`
+	User    string `json:"user"`
+	// Request is query, count, aggregate, or scan for a scan without a filter on values.
+	Request string `json:"request"`
+	// OneHashKey says that the query reads a single hash key, and so asks a single shard.
+	OneHashKey bool `json:"one_hash_key"`
+	// Filter has a question mark in place of each value.
+	Filter string `json:"filter"`
+	Index  string `json:"index"` // empty if none was used
+}
+
+// QueryCost adds up the queries of one kind.
+type QueryCost struct {
+	QueryKind
+	// Calls counts a query once, however many shards it asks.
+	Calls int64 `json:"calls"`
+	// Examined counts records and index entries. Returned counts those that passed the filter.
+	Examined int64 `json:"examined"`
+	Returned int64 `json:"returned"`
+	// Cost is the processor time as estimated from the work, which does not depend on how busy a server is.
+	Cost time.Duration `json:"cost_ns"`
+	// Idle is the time since the last request.
+	Idle time.Duration `json:"idle_ns"`
+}
+
+// Add adds n times the counts of other.
+func (q *QueryCost) Add(other *QueryCost, n int64) {
+	q.Calls += n * other.Calls
+	q.Examined += n * other.Examined
+	q.Returned += n * other.Returned
+	q.Cost += time.Duration(n) * other.Cost
+}
+
+// RankQueries adds up the reports of several servers, and subtracts earlier ones. The costliest kind comes first.
+func RankQueries(reports, earlier []QueryCost) []QueryCost {
+	sums := map[QueryKind]QueryCost{}
+	for _, q := range reports {
+		if sum, known := sums[q.QueryKind]; known {
+			q.Add(&sum, 1)
+			q.Idle = min(q.Idle, sum.Idle)
+		}
+		sums[q.QueryKind] = q
+	}
+	for _, q := range earlier {
+		sum := sums[q.QueryKind]
+		sum.Add(&q, -1)
+		sums[q.QueryKind] = sum
+	}
+	// Counts fall if a server has restarted in between.
+	maps.DeleteFunc(sums, func(_ QueryKind, q QueryCost) bool {
+		return q.Cost <= 0 || min(q.Calls, q.Examined, q.Returned) < 0
+	})
+	return slices.SortedFunc(maps.Values(sums), func(a, b QueryCost) int {
+		return cmp.Or(cmp.Compare(b.Cost, a.Cost), cmp.Compare(a.Filter, b.Filter), cmp.Compare(a.User, b.User))
+	})
+}
+
+// IndexUse tells how much an index of records has been read while servers have watched it.
+type IndexUse struct {
+	TableID int32  `json:"table_id"`
+	Index   string `json:"index"`
+	// Reads counts the requests to servers that have used it, and OtherQueries the table's queries that have not.
+	Reads        int64         `json:"reads"`
+	OtherQueries int64         `json:"other_queries"`
+	Watched      time.Duration `json:"watched_ns"`
+}
+
+// SumIndexUses adds up the reports of several servers. Watched is the time for which all of them have watched.
+func SumIndexUses(reports []IndexUse) (sums []IndexUse) {
+	order := func(a, b IndexUse) int {
+		return cmp.Or(cmp.Compare(a.TableID, b.TableID), cmp.Compare(a.Index, b.Index))
+	}
+	for _, use := range slices.SortedFunc(slices.Values(reports), order) {
+		if len(sums) == 0 || order(use, sums[len(sums)-1]) != 0 {
+			sums = append(sums, use)
+			continue
+		}
+		sum := &sums[len(sums)-1]
+		sum.Reads += use.Reads
+		sum.OtherQueries += use.OtherQueries
+		sum.Watched = min(sum.Watched, use.Watched)
+	}
+	return sums
+}
+
+// The thresholds of the checks on queries.
+const (
+	// A kind of query is wasteful if it is repeated and recent, and examines so many rows for each call and each result.
+	wastefulCalls     = 5
+	wastefulWithin    = 10 * time.Minute
+	wastefulPerCall   = 1000
+	wastefulPerResult = 100
+	maxWasteful       = 3 // findings for one table
+
+	// An index is unused after this time, or after so many queries that have done without it.
+	unusedAfter        = 24 * time.Hour
+	unusedAfterQueries = 100
+
+	// Shards are too many if they are this small on average, and if the table has manyQueriedShards and is queried, or
+	// has more than the manyShards that a new table gets at most.
+	smallShard        = 8 << 20
+	manyQueriedShards = 16
+	manyShards        = 64
+)
+
+func (d *doctor) queries() {
+	sizes := Sizes(d.now.Nodes)
+	for i := range d.now.Tables {
+		t := &d.now.Tables[i]
+		d.wastefulQueries(t)
+		d.unusedIndexes(t)
+		d.smallShards(t, sizes[t.ID])
+	}
+}
+
+func (q *QueryCost) isWasteful() bool {
+	return q.Filter != "" && q.Calls >= wastefulCalls && q.Idle < wastefulWithin &&
+		q.Examined >= max(wastefulPerCall*q.Calls, wastefulPerResult*q.Returned)
+}
+
+func (d *doctor) wastefulQueries(t *Table) {
+	named := 0
+	for _, q := range d.now.Queries {
+		if q.TableID != t.ID || !q.isWasteful() || named == maxWasteful {
+			continue
+		}
+		named++
+		by := "without an index"
+		if q.Index != "" {
+			by = "by the index " + q.Index
+		}
+		d.find(Note, "table "+t.Name, "a query examines far more records than it returns",
+			fmt.Sprintf("%s: %d calls of user %s examined %d %s, and returned %d",
+				q.Filter, q.Calls, q.User, q.Examined, by, q.Returned),
+			"hot_queries "+t.Name+"; create an index on the filter's fields, or give the user a quota: "+
+				"see docs/operating/costly-queries.md")
+	}
+}
+
+func (d *doctor) unusedIndexes(t *Table) {
+	for _, use := range d.now.IndexUses {
+		if use.TableID != t.ID || use.Reads > 0 || use.Watched < unusedAfter && use.OtherQueries < unusedAfterQueries {
+			continue
+		}
+		evidence := fmt.Sprintf("none of the last %d queries has read it", use.OtherQueries)
+		if use.Watched >= unusedAfter {
+			evidence = fmt.Sprintf("no query has read it for %.0f hours", use.Watched.Hours())
+		}
+		d.find(Note, "table "+t.Name, "the index "+use.Index+" is unused, and slows writes", evidence,
+			fmt.Sprintf("index list %s; if no rare query needs it: index drop %[1]s %s", t.Name, use.Index))
+	}
+}
+
+func (d *doctor) smallShards(t *Table, size TableSize) {
+	shards, bytes := len(size), size.Largest()
+	small := size.Total().Records > 0 && bytes <= int64(shards)*smallShard
+	if t.Model != "records" || shards < manyQueriedShards || !small {
+		return
+	}
+	queried := slices.ContainsFunc(d.now.Queries, func(q QueryCost) bool {
+		return q.TableID == t.ID && q.Request != "scan" && !q.OneHashKey
+	})
+	if queried || shards > manyShards {
+		d.find(Note, "table "+t.Name, "it is small for its number of shards, and a query asks them all",
+			fmt.Sprintf("%d shards hold %.1f MB", shards, float64(bytes)/(1<<20)),
+			"unless it will grow, copy it to a table with fewer shards: see docs/operating/costly-queries.md")
+	}
+}
