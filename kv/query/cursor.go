@@ -93,20 +93,20 @@ func (r *Run) cursor(paused bool) string {
 	if !r.extended() { // the next page may go to a server of the release before
 		return encodeLevel9Cursor(r.selection, t.Index, boundOf(r.Left, q.Reverse))
 	}
-	progress := r.encodeProgress()
+	progress := r.encodeProgress(paused)
 	if paused || progress != nil {
 		t.Sealed = Seal(r.description.Number, append(appendField(nil, floor), progress...))
 	}
 	return t.Encode(r.selection)
 }
 
-// encodeProgress returns the places of the streams whose work is worth keeping.
-func (r *Run) encodeProgress() (progress []byte) {
+// encodeProgress returns the places of the streams whose work is worth keeping. If time has ended the page, any is.
+func (r *Run) encodeProgress(paused bool) (progress []byte) {
 	if !r.byIndex() || r.ordering.has(needsSort) {
 		return nil
 	}
 	for _, s := range r.streams {
-		if s.inVain < minProgress {
+		if s.inVain == 0 || s.inVain < minProgress && !paused {
 			continue
 		}
 		var left expr.Span

@@ -72,6 +72,7 @@ func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStrea
 	}
 	for i := range answers {
 		r.Examined += int64(answers[i].Examined)
+		r.Repeated += int64(decodeOrdering(answers[i].Ordering).repeats)
 	}
 	for i, s := range streams {
 		a := &answers[i]

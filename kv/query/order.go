@@ -142,6 +142,8 @@ type ordering struct {
 	flags uint8
 	// skip is the number of leading paths of the index that do not count for the order; see Stream.
 	skip int
+	// repeats counts the entries that were passed over because their records have a lower one.
+	repeats uint64
 }
 
 // The flags of an ordering. The numbers are on the wire.
@@ -160,12 +162,10 @@ func (o ordering) encode() []byte {
 	if o == (ordering{}) {
 		return nil
 	}
-	return []byte{o.flags, byte(o.skip)}
+	return binary.AppendUvarint([]byte{o.flags, byte(o.skip)}, o.repeats)
 }
 
 func decodeOrdering(b []byte) ordering {
-	if len(b) < 2 {
-		return ordering{}
-	}
-	return ordering{flags: b[0], skip: int(b[1])}
+	c := cursor.New(b, kv.ErrWire) // no bytes stand for zeros
+	return ordering{flags: c.Byte(), skip: int(c.Byte()), repeats: c.Uint()}
 }

@@ -53,17 +53,15 @@ type Plan struct {
 	Decided bool
 	// Reducer is nil for a page of plain records.
 	Reducer Reducer
-	// Spans is set by NewPlan.
-	Spans []expr.Span
 
 	slots    key.Slots
 	hashKeys [][]byte // to which the query is confined, if any
 	sortKeys kv.SortKeys
 	order    *order
+	ordering ordering
 	fold     *fold
 	allSpans []expr.Span // ascending, and not narrowed by Positions
 	scratch  []byte
-	ownSlots bool
 }
 
 // PlanFor plans q for a shard that has q's first slot, in a table with the declared indexes. Unless Answer has an
@@ -123,7 +121,7 @@ func (p *Plan) adopt(c *candidate) {
 		p.Used = c.index.Fields
 		p.Answer.Index, p.Answer.IndexID = c.index.Name, c.id()
 	}
-	p.Answer.Ordering = c.ordering.encode()
+	p.ordering, p.Answer.Ordering = c.ordering, c.encode()
 	p.allSpans = c.Spans
 	switch {
 	case p.Mode == kv.SelectProgress:
@@ -216,10 +214,7 @@ func (p *Plan) Cost() int {
 
 // Concerns reports whether the query is about the hash key and the sort key of a stored key.
 func (p *Plan) Concerns(stored []byte) bool {
-	slot, hashKey, sortKey, err := key.DecodeStored(stored)
-	if p.ownSlots && !p.slots.Has(slot) {
-		return false
-	}
+	_, hashKey, sortKey, err := key.DecodeStored(stored)
 	_, listed := slices.BinarySearchFunc(p.hashKeys, hashKey, bytes.Compare)
 	return err == nil && p.sortKeys.Has(sortKey) && (listed || p.hashKeys == nil)
 }
@@ -241,24 +236,29 @@ func (p *Plan) FoundAt(position, stored, value []byte) bool {
 		return true
 	}
 	if expr.Multivalued(p.Used.Paths) > 0 {
-		return bytes.Equal(p.lowestPosition(stored, value), position)
+		return p.isLowest(position, slices.Collect(p.Used.Positions(stored, value)))
 	}
 	var ok bool
 	p.scratch, ok = p.Used.AppendPosition(p.scratch[:0], stored, value)
 	return ok && bytes.Equal(p.scratch, position)
 }
 
-func (p *Plan) lowestPosition(stored, value []byte) []byte {
-	spans := p.allSpans
-	for position := range p.Used.Positions(stored, value) {
-		for len(spans) > 0 && compareEnds(spans[0].To, position) <= 0 {
-			spans = spans[1:]
-		}
-		if len(spans) > 0 && spans[0].Has(position) {
-			return position
-		}
+// isLowest reports whether a position is among those of a record, and no lower one lies within the query's spans.
+func (p *Plan) isLowest(position []byte, all [][]byte) bool {
+	i, found := slices.BinarySearchFunc(all, position, bytes.Compare)
+	if !found || !slices.ContainsFunc(all[:i], p.withinSpans) {
+		return found
 	}
-	return nil
+	p.ordering.repeats++
+	p.Answer.Ordering = p.ordering.encode()
+	return false
+}
+
+func (p *Plan) withinSpans(position []byte) bool {
+	i, atStart := slices.BinarySearchFunc(p.allSpans, position, func(s expr.Span, position []byte) int {
+		return bytes.Compare(s.From, position)
+	})
+	return atStart || i > 0 && p.allSpans[i-1].Has(position)
 }
 
 // Shown returns what is returned of a value, which is valid until the next call.

@@ -90,7 +90,8 @@ type Run struct {
 	// Index is the name of the index that was used, and Examined the number of records or index entries that were tested.
 	Index    string
 	Examined int64
-
+	// Repeated counts those entries that belong to a further element of an array whose record was found anyway.
+	Repeated int64
 	// Left is the positions behind a Page that has a cursor. They may tell of a record that the filter excludes.
 	Left expr.Span
 

@@ -154,6 +154,7 @@ func TestIndexOnElementsFollowsUpdates(t *testing.T) { require.NotEmpty(t, array
 func indexLogs(t *testing.T) [][][]byte {
 	return [][][]byte{
 		loadedIndexLog(t), indexedTwins(t, 0).log, indexedTwins(t, 1).log, indexedTwins(t, 2).log, arrayLog(t),
+		unindexedDeleteLog(t),
 	}
 }
 
