@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/linear"
 )
@@ -62,7 +65,28 @@ func (x *crossing) plantRecordIndex() func(fate) {
 	return func(f fate) {
 		if f == kept {
 			x.succeeds(x.to.records.site.admin.WaitIndex(x.ctx, x.to.records.name, valueIndex.Name))
+			x.succeeds(x.to.records.site.admin.WaitIndex(x.ctx, x.to.records.name, elementIndex.Name))
 			x.succeeds(x.queriesAgree(x.to.records))
+		}
+	}
+}
+
+// elementIndex has all records, as queriesAgree expects of an index.
+var elementIndex = admin.Index{Name: "by_element", Paths: []string{"$sort_key", "nocase(tags[*])"}}
+
+// plantElements stores short arrays, and one that overflows the index.
+func (x *crossing) plantElements() func(fate) {
+	hashKeys := lowKeys("tagged", 2)
+	for i, tags := range []string{`"A","b"`, `"b"`, `"c"`, strings.Repeat("0,", expr.MaxElements) + `"a"`} {
+		x.redis(x.from.records, x.low, hset(hashKeys[i], 1, `{"tags":[`+tags+`]}`))
+	}
+	q := client.Query{Where: `$sort_key = ? and nocase(tags[*]) in ("a", "b")`, Args: []any{cellName(0)}}
+	return func(f fate) {
+		if f == kept {
+			x.succeeds(x.to.records.site.admin.WaitIndex(x.ctx, x.to.records.name, elementIndex.Name))
+			n, err := x.to.records.table().QueryCount(x.briefly(), q)
+			x.succeeds(err)
+			x.equal("the records with the elements", int64(3), n)
 		}
 	}
 }

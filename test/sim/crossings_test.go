@@ -61,6 +61,8 @@ var stateKinds = []stateKind{
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
 	{"indexes of records", []string{"FieldIndexPrefix"}, (*crossing).plantRecordIndex,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
+	{"indexes on elements", nil, (*crossing).plantElements,
+		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, left, kept}},
 	{"load times", []string{"loadsKey"}, (*crossing).plantLoad,
 		[]fate{kept, kept, kept, kept, kept, kept, kept, kept, kept, kept}},
 	{"cached ranges", nil, (*crossing).plantCachedRanges,

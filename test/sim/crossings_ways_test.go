@@ -52,6 +52,9 @@ func newCrossing(l *lab) *crossing {
 	if release.Queries.In(version.Level) {
 		l.succeeds(s.admin.CreateIndex(l.ctx, x.from.records.name, valueIndex))
 	}
+	if release.Arrays.In(version.Level) {
+		l.succeeds(s.admin.CreateIndex(l.ctx, x.from.records.name, elementIndex))
+	}
 	l.succeeds(l.index(&table{place: x.from.bins, model: bins}, nil))
 	return x
 }
