@@ -104,9 +104,10 @@ func (s *twoSites) requireSwitched() {
 func TestDupAdd(t *testing.T) {
 	onTwoSites(t, "makes a like table without the settings of this site", func(t *testing.T, s *twoSites) {
 		s.sendsTo(setting.Duplication{ID: 1, Metas: []string{"third:1"}, Table: "temp"})
-		for _, name := range []string{"default_ttl", setting.DenyClients, setting.ArchiveChanges, setting.RestoredFrom} {
-			s.set(s.here, name, "60")
-		}
+		s.set(s.here, "default_ttl", "60")
+		s.set(s.here, setting.DenyClients, denyWrites)
+		s.set(s.here, setting.ArchiveChanges, "file:x")
+		s.set(s.here, setting.RestoredFrom, "file:x b1 skip-bad temp")
 		s.ok("dup add temp --certs far --to " + s.to)
 		made := s.temp(s.there)
 		require.Equal(t, map[string]string{"default_ttl": "60"}, made.Envs)
@@ -379,11 +380,13 @@ func TestSwitchRespectsOperators(t *testing.T) {
 // A list from a newer release must not be taken for an empty one and overwritten.
 func TestUnreadableDuplicationsAreLeftAlone(t *testing.T) {
 	onTwoSites(t, "by every verb", func(t *testing.T, s *twoSites) {
-		s.set(s.here, setting.DuplicateTo, "[{")
+		damaged := &wire.AppInfo{AppName: "temp", AppID: 1, Envs: map[string]string{setting.DuplicateTo: "[{"}}
+		listed := &wire.ConfigurationListAppsResponse{Err: codeOK, Infos: []*wire.AppInfo{damaged}}
+		capture(s.testShell, frame.RPCListApps, wire.NewConfigurationListAppsRequest, listed)
 		for _, verb := range []string{"ls", "pause", "resume", "rm", "switch", "add --to " + s.to} {
 			s.ends(ExitFailed, "dup "+verb+" temp")
 		}
-		require.Equal(t, map[string]string{setting.DuplicateTo: "[{"}, s.temp(s.here).Envs)
+		require.Zero(t, s.kv.Count(frame.RPCUpdateAppEnv))
 		require.Zero(t, s.far.Count(frame.RPCCreateApp))
 	})
 }

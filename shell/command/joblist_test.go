@@ -230,7 +230,7 @@ func TestWaitForAJobThatHasEnded(t *testing.T) {
 	scenario(t, "a restored table names its backup", func(t *testing.T, s *testShell) {
 		s.says("backup.restores", "[]")
 		s.ends(ExitNotFound, "job wait restore:temp")
-		restored := map[string]string{setting.RestoredFrom: "file:x b1"}
+		restored := map[string]string{setting.RestoredFrom: "file:x b1 skip-bad temp"}
 		require.NoError(t, admin.New(s.Client).SetEnvs(t.Context(), "temp", restored))
 		require.Equal(t, "restore:temp is done", s.ok("job wait restore:temp"))
 	})
