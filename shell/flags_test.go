@@ -51,7 +51,7 @@ func TestFlagsOfRowsAreHeededRefusedOrWarnedOf(t *testing.T) {
 		}
 		for _, flag := range []string{"--sort", "--columns"} {
 			status, out := run(flag + " no_such_column")
-			if status == cli.ExitOK && v.Name() != "export" {
+			if status == cli.ExitOK {
 				assert.Contains(t, out, flag+" has no effect", v.Name())
 			}
 		}

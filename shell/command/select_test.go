@@ -30,6 +30,7 @@ func TestSelectSpellsAQuery(t *testing.T) {
 			{`select status, count(*), sum(minutes) as m from temp group by status`, "status,count(*),m done,1,7 open,2,0.3"},
 			{`SELECT COUNT(*) AS n, status FROM temp GROUP BY 2 ORDER BY n DESC LIMIT 1`, "n,status 2,open"},
 			{`select status group by status order by max(minutes)`, "status open done"},
+			{`select count(1)`, "count(1) 3"},
 			{`select distinct status from temp`, "status done open"},
 			{`select $hash_key, tags[1], by.name where limit = 3`, "$hash_key,tags[1],by.name t1,ink,bob"},
 			{`select $hash_key where id = 3`, "$hash_key t3"},

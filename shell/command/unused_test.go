@@ -75,6 +75,8 @@ func TestEnvsDelNeverGuessesAnotherTable(t *testing.T) {
 		}
 		s.rejects(map[string]string{"envs del other default_ttl": "--table other"})
 		require.Equal(t, "60", s.cells("value", "envs get other"))
+		s.Table = "other"
+		s.rejects(map[string]string{"envs del temp default_ttl": "--table temp"})
 		s.Table = ""
 		s.ok("envs del other default_ttl")
 		require.Empty(t, s.cells("value", "envs get other"))

@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/pflag"
@@ -155,6 +156,9 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	}
 	if !ch.repeatable && r.Changed+r.Unknown > 0 {
 		partly.Try = "repeating it would change records twice, unless the filter excludes those that are done"
+	}
+	if errors.Is(err, client.ErrTableReplaced) {
+		partly.Try = "cluster events shows the table's new name; the same command would now change another table"
 	}
 	if r.Unknown > 0 || cli.ExitHalfDone(err) == cli.ExitInterrupted {
 		partly.Exit = cli.ExitHalfDone(err)

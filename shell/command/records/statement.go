@@ -129,6 +129,9 @@ func (r *request) readColumns(list string) error {
 
 // canonical spells a path in one way. As in SQL, a name in double quotes is a field.
 func canonical(item string) string {
+	if strings.EqualFold(item, "count(1)") {
+		return "count(*)"
+	}
 	if strings.HasPrefix(item, `"`) {
 		item = "$value[" + item + "]"
 	}
