@@ -38,6 +38,8 @@ const (
 	stepBytes = 1 << 20
 	// fieldStepRows takes the place of stepRows in a table of model records, where a record has one entry at most.
 	fieldStepRows = 4096
+	// planningBytes bounds the pages in which the leader looks for the end of a step.
+	planningBytes = 32 << 10
 	// stepTimeout bounds one step; the next Tick goes on from what was stored.
 	stepTimeout = 30 * time.Second
 )
@@ -222,7 +224,7 @@ func (t *Target) end(step *kv.Index) ([]byte, error) {
 	var page engine.Page
 	var end []byte
 	for size := stepBytes; rows > 0 && size > 0; rows, size = rows-page.Len(), size-page.Bytes() { // the first pages are short
-		if err := it.Next(rows, size, &page); err != nil || page.Len() == 0 {
+		if err := it.Next(rows, min(size, planningBytes), &page); err != nil || page.Len() == 0 {
 			return end, err
 		}
 		end = append(append(end[:0], page.Key(page.Len()-1)...), 0)
