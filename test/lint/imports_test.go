@@ -39,7 +39,7 @@ var rules = []rule{
 		in: []string{"config"}, forbids: []string{ours}, allows: []string{"config", "internal/textfile"},
 		instead: "config holds plain values; let the consumer turn them into its own types",
 	}, {
-		in: []string{"kv"}, forbids: []string{ours}, allows: []string{"kv"},
+		in: []string{"kv"}, forbids: []string{ours}, allows: []string{"kv", "internal/cursor"},
 		instead: "kv is the language that all parts share; hand in what is needed as plain values",
 	}, {
 		in: []string{"auth"}, forbids: []string{ours}, allows: []string{"auth", "idl", "kv/release"},
@@ -79,8 +79,12 @@ var rules = []rule{
 		in: []string{"client/admin"}, except: []string{"client/admin/verify"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/secrets", "backup/plan", "client", "idl", "internal/plural", "kv", "ops"},
 		instead: "client/admin may use what client does, and the plain data of reports and backups",
 	}, {
-		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours}, allows: []string{"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv", "internal/mux", "internal/retry", "internal/socket"},
-		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/mux, internal/retry and internal/socket only, so that users can import it without the servers",
+		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours},
+		allows: []string{
+			"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv",
+			"internal/mux", "internal/retry", "internal/socket", "internal/wait",
+		},
+		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/mux, internal/retry, internal/socket and internal/wait only, so that users can import it without the servers",
 	}, {
 		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
