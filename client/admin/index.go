@@ -14,7 +14,11 @@ import (
 	"github.com/arionkv/arion/ops"
 )
 
-// Index declares a secondary index of a table of model records; see client.Query.
+// Index declares a secondary index of a table of model records; see client.Query. Its fields are:
+//
+//	Name          string
+//	Paths         []string // one to four; a record that lacks the first is not in the index
+//	SortKeyPrefix string   // confines the index to the records whose sort keys begin with it
 type Index = setting.RecordIndex
 
 // ErrIndexExists means that the table has an index of that name with another definition.

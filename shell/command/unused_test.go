@@ -74,8 +74,10 @@ func TestEnvsDelNeverGuessesAnotherTable(t *testing.T) {
 			require.Empty(t, s.cells("value", "envs get temp"), line)
 		}
 		s.rejects(map[string]string{"envs del other default_ttl": "--table other"})
+		s.Origins.Set("table", "flag --table") // before the command
+		s.ok("envs del other default_ttl")
 		require.Equal(t, "60", s.cells("value", "envs get other"))
-		s.Table = "other"
+		s.ok("use other")
 		s.rejects(map[string]string{"envs del temp default_ttl": "--table temp"})
 		s.Table = ""
 		s.ok("envs del other default_ttl")

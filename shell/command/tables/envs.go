@@ -141,10 +141,11 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 		i := slices.IndexFunc(tables, func(t admin.Table) bool { return t.Name == name })
 		return i >= 0 && slices.ContainsFunc(keys, func(key string) bool { return tables[i].Envs[key] != "" })
 	}
+	given := c.Flags.Changed("table") || !c.Session.Interactive && c.Session.Origins["table"] == "flag --table"
 	isTable := slices.ContainsFunc(tables, func(t admin.Table) bool { return t.Name == first })
 	switch {
 	case has(table, keys[:1]):
-	case isTable && (has(first, keys[1:]) || has(table, keys[1:])) && !c.Flags.Changed("table"):
+	case isTable && (has(first, keys[1:]) || has(table, keys[1:])) && !given:
 		return "", nil, cli.Usagef(fmt.Sprintf("%q is a table, but %q is in use; say which to change: --table %s or --table %s",
 			first, table, cli.AsWord(first), cli.AsWord(table)))
 	default:
