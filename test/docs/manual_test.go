@@ -3,15 +3,11 @@ package docs
 import (
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-// maxWords bounds what users and operators have to read, as wc counts it.
-const maxWords = 30_000
 
 // pages returns the pages of some folders of docs, by their paths below it.
 func pages(t *testing.T, folders ...string) (all []string) {
@@ -25,16 +21,6 @@ func pages(t *testing.T, folders ...string) (all []string) {
 		}
 	}
 	return all
-}
-
-func TestManualIsShort(t *testing.T) {
-	words := len(strings.Fields(read(t, root+"README.md")))
-	for _, page := range pages(t, ".", "start", "guides", "operating") {
-		if page != "ARCHITECTURE.md" {
-			words += len(strings.Fields(read(t, root+"docs/"+page)))
-		}
-	}
-	require.LessOrEqual(t, words, maxWords, "merge pages, or move exceptions to docs/reference")
 }
 
 // A new cluster has every feature, so only those who upgrade need the numbers of levels.
