@@ -69,7 +69,7 @@ func (r *request) query(ctx context.Context, s *selection) error {
 		if err != nil {
 			return err
 		}
-		if cursor != "" && shards.byRanges() {
+		if cursor != "" && shards.needsFormerCursor() {
 			cursor = shards.formerCursor(run.Left)
 		}
 		r.writePage(records, s.NoValue, pageEnd{Cursor: cursor, workJSON: workOf(s, run)})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -45,6 +46,7 @@ type shardReader struct {
 	target   *route.Description
 	selected *selection
 	level    int32
+	first    atomic.Pointer[route.Call]
 	starved  atomic.Bool // an answer has found no memory
 
 	answersMu sync.Mutex
@@ -58,6 +60,9 @@ func (r *request) newShardReader(t *route.Description, s *selection) *shardReade
 }
 
 func (r *shardReader) run(use func(*query.Run, *shardReader) error) error {
+	first := firstCalls.Get().(*route.Call)
+	defer firstCalls.Put(first)
+	r.first.Store(first)
 	run, err := query.NewWith(r.queryTable(), r.selected.Query, r.selected.Options)
 	if err == nil {
 		err = use(run, r)
@@ -84,25 +89,28 @@ func (r *shardReader) describeTable(ctx context.Context) (query.Description, err
 	return query.Description{Number: number, Level: r.level}, nil
 }
 
+// firstCalls has calls whose buffers are used again. Most runs make only one call.
+var firstCalls = sync.Pool{New: func() any { return new(route.Call) }}
+
+// newCall returns a call whose results stay valid until the run ends.
+func (r *shardReader) newCall(q *kv.Select) *route.Call {
+	c := r.first.Swap(nil)
+	if c == nil {
+		c = new(route.Call)
+	}
+	c.Op, c.Query = load.Scan, q
+	c.Stage, c.CountOnly = gate.StageOfSelect(q), false
+	return c
+}
+
 func (r *shardReader) ask(ctx context.Context, q *kv.Select) (a query.Answer, err error) {
-	c := &route.Call{Op: r.opOf(q), Query: q}
+	c := r.newCall(q)
 	if err := r.fetch(ctx, c); err != nil {
 		return a, err
 	}
 	a.Rows = c.Rows
 	a.Selected, _, err = kv.CutSelected(c.Next)
 	return a, err
-}
-
-// opOf returns the kind of request that statistics and the scheduler of reads see.
-func (r *shardReader) opOf(q *kv.Select) load.Op {
-	switch {
-	case !r.selected.NoIndex || r.selected.HashKey == nil:
-		return load.Scan
-	case q.Mode == kv.SelectCount:
-		return load.SortKeyCount
-	}
-	return load.MultiGet
 }
 
 // fetch runs a call. The memory that it has needed on its way is given back, and its rows are charged instead.

@@ -1,0 +1,55 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/release"
+)
+
+// needsFormerCursor reports whether the next page may go to a server that knows only the former cursors of listings.
+func (r *shardReader) needsFormerCursor() bool {
+	return r.selected.NoIndex && !release.Scans.In(r.level)
+}
+
+// formerCursor returns the first of the keys that are left, after a checksum of that key and of the listing.
+func (r *shardReader) formerCursor(left expr.Span) string {
+	next := left.From
+	if r.selected.Reverse { // left ends before a key, which this form cannot say
+		next = r.last.Next
+		i := slices.IndexFunc(r.last.Rows, func(row kv.Row) bool { return bytes.Compare(row.Key, left.To) < 0 })
+		if i >= 0 {
+			next = r.last.Rows[i].Key
+		}
+	}
+	head := binary.BigEndian.AppendUint32(nil, r.checksum(next, r.selected.Reverse))
+	return base64.RawURLEncoding.EncodeToString(append(head, next...))
+}
+
+// takeFormerCursor replaces a cursor of that form by the positions that are left.
+func (r *request) takeFormerCursor(s *selection) {
+	b, err := base64.RawURLEncoding.DecodeString(s.Cursor)
+	if err != nil || len(b) < crc32.Size || binary.BigEndian.Uint32(b) != r.checksum(b[crc32.Size:], s.Reverse) {
+		return
+	}
+	s.Cursor, s.Positions = "", expr.Span{From: b[crc32.Size:]}
+	if s.Reverse {
+		s.Positions = expr.Span{To: append(b[crc32.Size:], 0)}
+	}
+}
+
+func (r *request) checksum(next []byte, reverse bool) uint32 {
+	listing := fmt.Appendf(nil, "%q %q %t", r.table, next, reverse)
+	for _, name := range listingParams {
+		if r.params.has(name) {
+			listing = fmt.Appendf(listing, " %s=%q", name, r.params[name])
+		}
+	}
+	return crc32.ChecksumIEEE(listing)
+}
