@@ -52,6 +52,8 @@ func (p *Pass) heldUp() bool {
 		_, hashKey, _, _ = key.DecodeStored(p.key)
 	} else if !p.takeQuery() {
 		return true
+	} else if q, ok := p.query.(*kv.Select); ok && (q.Mode == kv.SelectProgress || q.Mode == kv.SelectPlan) {
+		return false // it reads no record
 	} else if want := kv.WantOf(p.query); want != nil {
 		hashKey = want.HashKey
 	}
