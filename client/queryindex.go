@@ -16,7 +16,6 @@ type IndexReport struct {
 	// Indexed counts the records that the index finds, and Missing those that it should find and does not.
 	Indexed, Missing int64
 	// Unused counts the entries whose records have expired, were deleted in bulk, or have just changed. Queries skip them.
-	// In an index on the elements of an array, it also counts each entry of a record beyond its first.
 	Unused int64
 	// Examples are the first missing records, without their values.
 	Examples []Match
@@ -30,7 +29,7 @@ func (t *Table) VerifyIndex(ctx context.Context, index string) (IndexReport, err
 	q := Query{Index: index, NoValue: true}
 	report, err := queryCall(t, q, func(ctx context.Context, r *query.Run) (IndexReport, error) {
 		n, err := r.Count(ctx)
-		return IndexReport{Indexed: n, Unused: r.Examined - n}, err
+		return IndexReport{Indexed: n, Unused: r.Examined - n - r.Repeated}, err
 	})(ctx)
 	if err != nil {
 		return report, err
