@@ -36,7 +36,7 @@ func (r *csvRows) warnOfSwallowedRows(whole textfile.Piece) {
 // a line of a preamble was taken for the header. Outside the key's column, the name counts only in a row
 // without numbers, because ID is also a state.
 func (r *csvRows) warnOfSecondHeader(whole textfile.Piece) {
-	if r.exportHeader {
+	if r.exportHeader || len(r.m.needed) == 0 {
 		return
 	}
 	for _, w := range r.m.needed {

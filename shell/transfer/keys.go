@@ -45,6 +45,7 @@ var keyEscapes = strings.NewReplacer(`\`, `\\`, ":", `\:`)
 // joinKey joins cells with colons. Colons in all but the last are escaped, so that different cells give different keys.
 func (m *mapper) joinKey(r *row, w *wanted) (key []byte, blank bool, err error) {
 	w.seen = true // each row names a part that it lacks
+	m.warnOfTotal(r, r.firstText())
 	parts := make([][]byte, len(w.parts))
 	for i, column := range w.parts {
 		if parts[i], _, err = m.readKey(r, column); err != nil {
@@ -68,6 +69,7 @@ func (m *mapper) generateKey(r *row) (key []byte, blank bool, err error) {
 	if len(r.cells) == 0 {
 		return nil, false, errors.New("it has no fields")
 	}
+	m.warnOfTotal(r, r.firstText())
 	return fmt.Appendf(nil, "%s-%09d", m.KeyPrefix, m.generated), false, nil
 }
 

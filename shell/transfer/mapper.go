@@ -155,10 +155,16 @@ func (m *mapper) keyOf(r *row, c *cell) ([]byte, error) {
 	if len(bytes.TrimSpace(key)) < len(key) {
 		m.warnings.add(r.line, "a key begins or ends with a blank, and is stored with it")
 	}
-	if c != nil && c.folded == m.key.folded && slices.ContainsFunc(totals, func(t []byte) bool { return bytes.EqualFold(t, key) }) {
-		m.warnings.add(r.line, "the row looks like a total, and is stored like the others")
+	if c != nil && c.folded == m.key.folded {
+		m.warnOfTotal(r, key)
 	}
 	return key, err
+}
+
+func (m *mapper) warnOfTotal(r *row, cell []byte) {
+	if slices.ContainsFunc(totals, func(total []byte) bool { return bytes.EqualFold(total, cell) }) {
+		m.warnings.add(r.line, "the row looks like a total, and is stored like the others")
+	}
 }
 
 // totals are what spreadsheets put in the first cell of a row of sums.

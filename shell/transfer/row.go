@@ -186,3 +186,11 @@ func (r *row) word(c *cell) (string, error) {
 	b, err := r.bytes(c)
 	return strings.TrimSpace(string(b)), err
 }
+
+// firstText returns the first cell as it stands in the file.
+func (r *row) firstText() []byte {
+	if len(r.cells) == 0 {
+		return nil
+	}
+	return r.cells[0].text
+}

@@ -47,3 +47,11 @@ func TestJoinedKeys(t *testing.T) {
 		{"a sort key", `{"a":1,"u":{"n":2},"v":3}`, Options{HashKey: "a", SortKey: "u.n, a", Value: "v"}, "1/2:1=3", ""},
 	})
 }
+
+func TestGeneratedKeys(t *testing.T) {
+	generated := Options{KeyPrefix: "p", Document: true}
+	runFileCases(t, []fileCase{
+		{"a row", "a,b\nx,y\n", generated, `p-000000001/={"a":"x","b":"y"}`, ""},
+		{"a total", "a,b\nx,1\nTotal,1\n", generated, "p-000000001/=…", "line 3: the row looks like a total"},
+	})
+}

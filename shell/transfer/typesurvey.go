@@ -83,6 +83,7 @@ func inferType(content []byte, decimalComma bool) cellType {
 		return typeText
 	}
 	text := string(content)
+	text = strings.Replace(text, "\u2212", "-", 1) // the minus sign of typesetters
 	if strings.EqualFold(text, "true") || strings.EqualFold(text, "false") {
 		return typeBool
 	}

@@ -34,7 +34,7 @@ func fileVerbs() []cli.Verb {
 		}, {
 			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or RDB",
 			Example: "import /tmp/temp.jsonl\nimport people.csv --hash_key_column id --spread\n" +
-				"import tickets.csv --document --types auto\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
+				"import people.csv --document --types auto\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
 			Min: 1, Max: cli.Unlimited, Flags: importFlags, Run: runImport,
 			Writes: true, ShowsRows: isDryRun, Related: []string{"export"},
 		},
