@@ -24,7 +24,7 @@ type QueryKind struct {
 // QueryCost adds up the queries of one kind.
 type QueryCost struct {
 	QueryKind
-	// Calls counts a query once, however many shards it asks.
+	// Calls counts a query once, however many shards it asks. For a scan it counts each page.
 	Calls int64 `json:"calls"`
 	// Examined counts records and index entries. Returned counts those that passed the filter.
 	Examined int64 `json:"examined"`

@@ -36,7 +36,7 @@ func (p *Pass) noteRead(rows *kv.Rows) {
 	case isSelect && rows.Selected != nil:
 		p.noteSelect(q, rows)
 	case p.Op == load.GetScanner || p.Op == load.Scan:
-		cost := p.costOfRead("scan", rows, p.Stage)
+		cost := p.costOfRead("scan", rows, true) // its pages cannot be told from new scans
 		p.gate.queries.Add(&cost, p.begin)
 	}
 }
@@ -52,7 +52,7 @@ func (p *Pass) noteSelect(q *kv.Select, rows *kv.Rows) {
 	read.fansOut = len(q.HashKey) == 0
 	cost := ops.QueryCost{QueryKind: ops.QueryKind{TableID: p.table.ID}}
 	if name := rankedModes[q.Mode]; name != "" && rows.Selected.Obstacle == kv.NoObstacle {
-		cost = p.costOfRead(name, rows, StageOfSelect(q))
+		cost = p.costOfRead(name, rows, beginsQuery(q))
 		cost.OneHashKey = !read.fansOut
 		p.gate.queries.Add(&cost, p.begin)
 	}
@@ -62,7 +62,16 @@ func (p *Pass) noteSelect(q *kv.Select, rows *kv.Rows) {
 	}
 }
 
-func (p *Pass) costOfRead(request string, rows *kv.Rows, stage Stage) ops.QueryCost {
+// beginsQuery reports whether a request is the first of its query. A scanner tells no turn, and begins in the first
+// shard without a position.
+func beginsQuery(q *kv.Select) bool {
+	if q.Turn != kv.TurnUnknown || !q.Settled || q.Chosen != 0 {
+		return StageOfSelect(q) == Fresh
+	}
+	return (len(q.HashKey) > 0 || q.Slots.From == 0) && len(q.Positions.From)+len(q.Positions.To) == 0
+}
+
+func (p *Pass) costOfRead(request string, rows *kv.Rows, isCall bool) ops.QueryCost {
 	read := &p.lastRead
 	cost := ops.QueryCost{
 		QueryKind: ops.QueryKind{
@@ -70,7 +79,7 @@ func (p *Pass) costOfRead(request string, rows *kv.Rows, stage Stage) ops.QueryC
 		},
 		Examined: read.examined, Returned: read.returned, Cost: load.QueryCost(read.work.Cost(), rows.Bytes),
 	}
-	if stage == Fresh {
+	if isCall {
 		cost.Calls = 1
 	}
 	return cost

@@ -100,3 +100,14 @@ func TestSlowLog(t *testing.T) {
 	require.EqualValues(t, slowKept+9, all[0].UnixMS)
 	require.EqualValues(t, 10, all[slowKept-1].UnixMS)
 }
+
+func TestQueryCountsAsOneCall(t *testing.T) {
+	q := &kv.Select{Slots: key.AllSlots, Choice: kv.Choice{MayScan: true, Settled: true}}
+	require.True(t, beginsQuery(q), "a scanner's first page")
+	q.Positions.From = []byte("k")
+	require.False(t, beginsQuery(q))
+	q.Positions.From, q.Slots.From = nil, 0x8000
+	require.False(t, beginsQuery(q))
+	q.Turn = kv.TurnFirst
+	require.True(t, beginsQuery(q))
+}
