@@ -271,9 +271,9 @@ func TestScanCursorKeepsItsFilterOrIsRefused(t *testing.T) {
 			s.Printer.Quiet = true
 			for _, position := range []string{cursor, token} {
 				assert.Equal(t, rest, s.cells("sort_key", "scan k"+filter+position), filter)
-				s.rejects(map[string]string{"scan k --where '$value = 2'" + position: "another filter"})
+				s.rejects(map[string]string{"scan k --where '$value = 2'" + position: "comes from a scan with another"})
 			}
-			s.rejects(map[string]string{"scan k" + token: "another filter"})
+			s.rejects(map[string]string{"scan k" + token: "comes from a scan with another"})
 			if strings.Contains(filter, "suffix") { // the shell tests it, so no cursor can keep it
 				s.rejects(map[string]string{"scan k" + cursor: "another filter"})
 			} else {
