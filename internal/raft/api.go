@@ -133,6 +133,8 @@ type Spec struct {
 	// Check validates the commands that peers send before they enter the log, where an unreadable one
 	// would fail again at every restart. The leader resends what is refused. Nil accepts everything.
 	Check func(cmd []byte) error
+	// HasRoom reports whether the machine's disk can take so many more bytes of a snapshot. Nil means that it can.
+	HasRoom func(bytes int64) bool
 	// AwaitReplay makes Start wait until all that the log knows to be committed is applied.
 	AwaitReplay bool
 	// SnapshotEntries is the number of entries between two truncations of the log, and KeepEntries how

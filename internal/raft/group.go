@@ -25,7 +25,8 @@ type Group struct {
 	log     *logrus.Entry
 	events  Events
 	machine Machine
-	applier func() // applyQueued, bound once
+	hasRoom func(bytes int64) bool // see Spec
+	applier func()                 // applyQueued, bound once
 
 	lease atomic.Pointer[lease] // nil if there is none
 	unfit atomic.Bool

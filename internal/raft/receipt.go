@@ -117,6 +117,9 @@ func (c *outbound) readReplies() error {
 		if err != nil {
 			return err
 		}
+		if kind == replyNoRoom {
+			return errNoRoom
+		}
 		if kind != replyReceipt {
 			select {
 			case c.signals <- struct{}{}:

@@ -17,6 +17,7 @@ import (
 func (h *Host) Start(ctx context.Context, spec Spec, machine Machine) (*Group, error) {
 	g := &Group{
 		host: h, id: proto.ID{ShardID: spec.ShardID, ReplicaID: spec.ReplicaID}, table: spec.Table, events: spec.Events, machine: machine,
+		hasRoom:  spec.HasRoom,
 		log:      h.log.WithFields(logrus.Fields{"group": fmt.Sprintf("%x", spec.ShardID), "replica": spec.ReplicaID}),
 		stopping: make(chan struct{}), done: make(chan struct{}),
 	}

@@ -22,7 +22,7 @@ import (
 //
 //	sender                                          receiver
 //	frame: a MsgSnapshot and a proto.Snapshot  ─►
-//	                                           ◄─   signal: go ahead
+//	                                           ◄─   signal: go ahead, or replyNoRoom
 //	frames: pieceData and what the machine wrote ─► Machine.Receive stages it
 //	frame: pieceEnd                            ─►   the log records it, and Machine.Install switches to it
 //	                                           ◄─   signal: installed
@@ -38,7 +38,11 @@ const (
 	installTimeout = 10 * time.Minute
 	// snapshotRetry is the pause after a failed transfer, each of which costs a checkpoint.
 	snapshotRetry = time.Second
+	// noRoomRetry takes its place while the receiver's disk is full, which may last for hours.
+	noRoomRetry = 10 * time.Second
 )
+
+var errNoRoom = errors.New("the receiver's disk has no room for the snapshot beside its reserve")
 
 // sendSnapshot brings a follower up to date, unless over is closed first.
 func (g *Group) sendSnapshot(e core.Envelope, over <-chan struct{}) {
@@ -48,7 +52,12 @@ func (g *Group) sendSnapshot(e core.Envelope, over <-chan struct{}) {
 	if err != nil && ctx.Err() == nil {
 		log := g.log.WithError(err).WithField("to", e.To)
 		g.host.quiet.Log(log, logrus.WarnLevel, "snapshot", "a snapshot did not reach the replica that needs it, and will be sent again")
-		wait.Sleep(ctx, snapshotRetry)
+		pause := snapshotRetry
+		if errors.Is(err, errNoRoom) {
+			pause = noRoomRetry
+			g.do(func(c *core.Core) { c.SnapshotLacksRoom(&e.Message) })
+		}
+		wait.Sleep(ctx, pause)
 	}
 	g.do(func(c *core.Core) { c.SnapshotSent(&e.Message, err == nil) })
 }
@@ -89,6 +98,7 @@ func (g *Group) transferSnapshot(ctx context.Context, e core.Envelope) error {
 		return err
 	}
 	defer conn.close(nil)
+	e.Hint = progress.totalBytes
 	if err := exchange(conn, state.snapshot.AppendTo(e.AppendTo(nil)), pieceTimeout); err != nil {
 		return fmt.Errorf("the replica has not accepted it: %w", err)
 	}
@@ -146,7 +156,13 @@ type pieceReader struct {
 	in    *admission.Intake
 	piece []byte
 	err   error
+
+	hasRoom func(bytes int64) bool // see Spec
+	left    int64                  // of the size that the sender has stated
 }
+
+// fits reports whether the disk can take the rest. Other writes may use up the room that it had at the start.
+func (r *pieceReader) fits() bool { return r.hasRoom == nil || r.hasRoom(max(r.left, maxPiece)) }
 
 func (r *pieceReader) Read(b []byte) (int, error) {
 	for len(r.piece) == 0 && r.err == nil {
@@ -155,8 +171,11 @@ func (r *pieceReader) Read(b []byte) (int, error) {
 			r.err = io.ErrUnexpectedEOF
 		case err != nil:
 			r.err = err
+		case body[0] == pieceData && !r.fits():
+			r.err = errNoRoom
 		case body[0] == pieceData:
 			r.piece = body[1:]
+			r.left -= int64(len(r.piece))
 		case body[0] == pieceEnd:
 			r.err = io.EOF
 		default:
@@ -199,10 +218,14 @@ func (h *Host) receiveSnapshot(r *receiver, in *admission.Intake, from Target) e
 	defer g.endReceiving()
 	defer context.AfterFunc(ctx, func() { socket.Raw(r.conn).Close() })()
 	in.Proven = true
+	data := &pieceReader{in: in, hasRoom: g.hasRoom, left: int64(m.Hint)}
+	if m.Hint > 0 && !data.fits() { // a sender that states no size would take this reply for a signal
+		return errors.Join(errNoRoom, r.reply([]byte{replyNoRoom}))
+	}
 	if err := r.signal(); err != nil {
 		return err
 	}
-	if err := guarded(func() error { return g.restore(from, &m, s, &pieceReader{in: in}) }); err != nil {
+	if err := guarded(func() error { return g.restore(from, &m, s, data) }); err != nil {
 		if ctx.Err() == nil && !errors.Is(err, core.ErrNotNeeded) {
 			h.quiet.Log(g.log.WithError(err), logrus.WarnLevel, "received", "a snapshot was not received, and its sender will try again")
 		}

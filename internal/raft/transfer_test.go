@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"io"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -297,5 +298,31 @@ func TestSnapshotThatOnlyTheMachineFindsWrongStopsItsReplica(t *testing.T) {
 		_, err := s.node.tryStart(t.Context(), s.replica.spec)
 		require.ErrorIs(t, err, errNoNumber)
 		require.EqualValues(t, 1, s.node.c.found(Spec{ShardID: 1}, s.node)[0].add(1))
+	})
+}
+
+func TestSnapshotWaitsForRoomOnItsReceiver(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		c.padding = 4 * maxPiece
+		a, b, d := c.trio(1)
+		c.leaveBehind(d, a, b)
+		var free atomic.Int64
+		d.spec.HasRoom = func(bytes int64) bool { return bytes <= free.Load() }
+
+		free.Store(8 * maxPiece)
+		held := a.hold(atSend)
+		d = d.restart()
+		c.await("the offer is accepted", held.reached.Load)
+		free.Store(2 * maxPiece)
+		held.open()
+		c.await("the leader knows the cause", func() bool {
+			return strings.Contains(a.Progress().Followers[1].Obstacle, "no room for the snapshot")
+		})
+		require.Empty(t, d.node.staged())
+
+		free.Store(8 * maxPiece)
+		time.Sleep(noRoomRetry)
+		c.awaitRecovery(a, b, d)
+		require.Empty(t, a.Progress().Followers[1].Obstacle)
 	})
 }

@@ -41,6 +41,7 @@ const (
 
 	replySignal  = 1
 	replyReceipt = 2
+	replyNoRoom  = 3
 )
 
 const (

@@ -48,6 +48,8 @@ type Options struct {
 	Known *apply.Known
 	// Limiter bounds snapshots sent; nil = unlimited.
 	Limiter Pacer
+	// HasRoom bounds snapshots received; see raft.Spec.
+	HasRoom func(bytes int64) bool
 	// CompareRate bounds what comparisons read; nil = there are none but those asked for.
 	CompareRate Pacer
 	// Changed, if set, is told after leadership or membership changed. It runs
@@ -333,7 +335,8 @@ func (p *Shard) startRaft(ctx context.Context) error {
 	g, err := p.o.Raft.Start(ctx, raft.Spec{
 		ShardID: p.shardID, ReplicaID: p.replicaID, Table: uint64(p.id.TableID), Members: members, Join: p.machine.dataDir.id.Join, Rooted: p.machine.dataDir.id.Rooted,
 		Check: p.o.check, SnapshotEntries: p.o.SnapshotEntries, KeepEntries: p.o.SnapshotEntries / overheadShare,
-		Events: raft.Events{Leader: p.onLeader, Members: p.onMembers, Removed: p.onRemoved, Failed: p.onFailed},
+		HasRoom: p.o.HasRoom,
+		Events:  raft.Events{Leader: p.onLeader, Members: p.onMembers, Removed: p.onRemoved, Failed: p.onFailed},
 	}, p.machine)
 	if errors.Is(err, raft.ErrDataLost) {
 		return fmt.Errorf("%w: %w", ErrDataLost, err)

@@ -123,6 +123,14 @@ func (c *Core) SnapshotBegun(m *proto.Message, index, bytes uint64) {
 	}
 }
 
+// SnapshotLacksRoom tells why the receiver has refused the snapshot that m announces. SnapshotSent follows.
+func (c *Core) SnapshotLacksRoom(m *proto.Message) {
+	if p := c.peer(m.To); p != nil && c.leads() && m.Term == c.state.Term {
+		p.snapshotEnded(false) // the log need not keep entries for it meanwhile
+		p.failures, p.obstacle = 0, obstacleNoRoom
+	}
+}
+
 // snapshotEnded notes the outcome of a transfer.
 func (b *backlog) snapshotEnded(installed bool) {
 	if b.sending = false; installed {

@@ -16,6 +16,7 @@ const (
 	obstacleOutgrown  = "more is written while it catches up than the leader's log can keep"
 	obstacleDisk      = "the disk of the leader's log has no room for the entries that it lacks"
 	obstacleSnapshots = "its snapshots keep failing"
+	obstacleNoRoom    = "its disk has no room for the snapshot that it needs"
 )
 
 // Progress tells how a replica gets on with its log. Its indexes count all entries, not only commands.

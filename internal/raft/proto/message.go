@@ -70,6 +70,7 @@ type Message struct {
 	Commit         uint64
 	// Hint is, in a rejected append, the last index at which the logs may agree. In a heartbeat
 	// and its reply it numbers the reads that wait for confirmation; 0 means none.
+	// In the offer of a snapshot it is the size in bytes, or 0 if the sender does not say.
 	Hint    uint64
 	Entries []Entry
 }
