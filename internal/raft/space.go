@@ -1,6 +1,9 @@
 package raft
 
-import "github.com/arionkv/arion/internal/raft/proto"
+import (
+	"github.com/arionkv/arion/internal/raft/core"
+	"github.com/arionkv/arion/internal/raft/proto"
+)
 
 // Space says how short of disk space a replica is.
 type Space = proto.Space
@@ -17,12 +20,11 @@ const (
 func (g *Group) SetSpace(s Space) { g.space.Store(uint32(s)) }
 
 // WorstSpace returns the worst Space of this replica and of the followers that answer it.
-func (g *Group) WorstSpace() Space {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	own := Space(g.space.Load())
-	if g.stopped {
-		return own
-	}
-	return max(own, g.core.FollowersSpace())
+func (g *Group) WorstSpace() Space { return g.spaceWith((*core.Core).FollowersSpace) }
+
+// MajoritySpace is WorstSpace without the fullest followers, as long as a majority remains.
+func (g *Group) MajoritySpace() Space { return g.spaceWith((*core.Core).MajoritySpace) }
+
+func (g *Group) spaceWith(followers func(*core.Core) Space) Space {
+	return max(Space(g.space.Load()), inspect(g, followers))
 }

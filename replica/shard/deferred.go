@@ -64,12 +64,19 @@ func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 
 // awaitsSpace reports whether some replica lacks the space for a step. Unless the records of the hash key are gone,
 // a pass stores each of them again.
+//
+// While a write waits for the pass, the steps are a part of that write. A minority with full disks must not stop
+// it, any more than a minority that is down.
 func (r *rewriter) awaitsSpace(rules *deferred.Rules, rule *deferred.Rule) bool {
-	frees := slices.ContainsFunc(rules.Near(rule.Lower), func(other deferred.Rule) bool {
+	frees := rule.Reserves() || slices.ContainsFunc(rules.Near(rule.Lower), func(other deferred.Rule) bool {
 		ends := other.Removes || other.KeyMS != 0 && other.KeyMS < r.p.NowMS()
 		return ends && !other.And(rule.Span).Empty()
 	})
-	return !r.p.hasSpaceFor(frees || rule.Reserves())
+	if r.p.hasSpaceFor(frees) {
+		return false
+	}
+	awaited := rules.OwedOf(rule.HashKey()) != nil && r.p.proposer.waiting.changes(rule.HashKey())
+	return !awaited || !allowsPass(r.p.group.MajoritySpace(), frees)
 }
 
 // awaitsRoll reports whether a lock has reserved the records of a rule's hash key, so that a step would do nothing.

@@ -28,6 +28,7 @@ type group interface {
 	Unfit() bool
 	SetSpace(s raft.Space)
 	WorstSpace() raft.Space
+	MajoritySpace() raft.Space
 
 	Progress() raft.Progress
 	LogShort() bool

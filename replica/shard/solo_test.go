@@ -48,10 +48,12 @@ type stillGroup struct {
 	leased time.Time // when the lease began; zero = there is none
 	rounds chan func(error)
 	read   atomic.Bool
-	space  raft.Space
+
+	space, majoritySpace raft.Space
 }
 
-func (g *stillGroup) WorstSpace() raft.Space { return g.space }
+func (g *stillGroup) WorstSpace() raft.Space    { return g.space }
+func (g *stillGroup) MajoritySpace() raft.Space { return g.majoritySpace }
 
 func (g *stillGroup) ReadIndex(done func(error)) { g.rounds <- done }
 func (g *stillGroup) NoteRead()                  { g.read.Store(true) }

@@ -53,10 +53,11 @@ func (g *growth) add(h *Handle, bytes int) {
 // DiskLow reports whether the space that some replica has left belongs to the writes of clients.
 func (p *Shard) DiskLow() bool { return p.group.WorstSpace() >= raft.SpaceLow }
 
-// hasSpaceFor reports whether all replicas can take a step of a pass. One that frees space in the end may use a
-// full disk, but not its reserve.
-func (p *Shard) hasSpaceFor(frees bool) bool {
-	space := p.group.WorstSpace()
+// hasSpaceFor reports whether all replicas can take a step of a pass.
+func (p *Shard) hasSpaceFor(frees bool) bool { return allowsPass(p.group.WorstSpace(), frees) }
+
+// allowsPass lets a pass that frees space in the end use a full disk, but not its reserve.
+func allowsPass(space raft.Space, frees bool) bool {
 	return space < raft.SpaceFull || frees && space < raft.SpaceSpent
 }
 

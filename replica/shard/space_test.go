@@ -42,3 +42,20 @@ func TestAFullDiskGetsNoOldValuesOfDeletes(t *testing.T) {
 	s.diskFull.Store(true)
 	require.Equal(t, command.Expiries, s.detailsFor(command.KindWrites))
 }
+
+func TestAPassThatAWriteAwaitsGoesByTheMajority(t *testing.T) {
+	s := newSolo(t)
+	s.KeepChanges(true)
+	s.write(fieldsOf("h"))
+	s.write(lazily("h", object.Delete, 0, 0))
+	s.raft.space = raft.SpaceSpent
+	s.proposer.wait(write{op: fieldsOf("other")})
+	require.False(t, s.step())
+
+	s.proposer.wait(write{op: fieldsOf("h")})
+	s.raft.majoritySpace = raft.SpaceSpent
+	require.False(t, s.step())
+	s.raft.majoritySpace = raft.SpaceFull
+	require.True(t, s.step())
+	s.proposer.waiting.take(func(*waiter) bool { return true })
+}

@@ -89,6 +89,14 @@ func (w *waiting) commits() (n int) {
 	return n
 }
 
+// changes reports whether one of the writes would change a hash key.
+func (w *waiting) changes(hashKey []byte) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	same := func(other []byte) bool { return slices.Equal(other, hashKey) }
+	return slices.ContainsFunc(w.writes, func(x waiter) bool { return kv.AnyChangedHashKey(x.op, same) })
+}
+
 // wait keeps a write that apply has turned back.
 func (r *proposer) wait(w write) {
 	giveUp := time.Now().Add(r.p.o.proposalTimeout)

@@ -233,6 +233,22 @@ func (c *Core) FollowersSpace() (worst proto.Space) {
 	return worst
 }
 
+// MajoritySpace returns the best Space that enough followers have to commit an entry together with their leader.
+func (c *Core) MajoritySpace() proto.Space {
+	for space := range proto.SpaceSpent {
+		votes := 1
+		for i := range c.peers {
+			if p := &c.peers[i]; c.members.Voting[p.id] != "" && c.heardLately(p) && p.space <= space {
+				votes++
+			}
+		}
+		if 2*votes > len(c.members.Voting) {
+			return space
+		}
+	}
+	return proto.SpaceSpent
+}
+
 func (c *Core) peer(id uint64) *peer {
 	for i := range c.peers {
 		if c.peers[i].id == id {
