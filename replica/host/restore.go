@@ -3,8 +3,10 @@ package host
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/arionkv/arion/idl/arion"
+	"github.com/arionkv/arion/internal/wait"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/jobs"
@@ -41,6 +43,7 @@ func (h *Host) restore(s *slot) error {
 	err := h.aside(s, func(ctx context.Context) error {
 		return h.restorer.Fetch(ctx, restore.Target{
 			Name: s.id.String(), Dir: dir, Slots: slotsOf(a), From: t.Settings.Source, Progress: func(text string) { s.progress.Store(&text) },
+			AwaitSpace: func() error { return h.awaitSpace(ctx, s) },
 		})
 	})
 	if err == nil {
@@ -60,13 +63,41 @@ func (h *Host) replay(s *slot) shard.Replay {
 	}
 	return h.restorer.Replay(h.ctx, t.Settings.Source, slotsOf(s.assignment), t.Settings.Model, func(text string) error {
 		s.progress.Store(&text)
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if s.gone && !s.wanted { // or hours of replay would hold up the next restore
-			return errors.New("the restore was abandoned")
+		if err := h.checkWanted(s); err != nil {
+			return err
 		}
-		return nil
+		return h.awaitSpace(h.ctx, s)
 	})
+}
+
+// checkWanted ends the restore of a replica that is gone, which would hold up the next restore for hours.
+func (h *Host) checkWanted(s *slot) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if s.gone && !s.wanted {
+		return errors.New("the restore was abandoned")
+	}
+	return nil
+}
+
+// awaitSpace pauses a restore before its disk would refuse the writes of clients.
+func (h *Host) awaitSpace(ctx context.Context, s *slot) error {
+	disk := h.DiskOf(s.assignment)
+	if disk == nil || !disk.NearlyFull() {
+		return nil
+	}
+	note := "waits for disk space: a restore leaves replica.disk_low_water free"
+	defer s.progress.CompareAndSwap(&note, nil)
+	for disk.NearlyFull() {
+		s.progress.Store(&note)
+		if err := h.checkWanted(s); err != nil {
+			return err
+		}
+		if !wait.Sleep(ctx, time.Second) {
+			return ctx.Err()
+		}
+	}
+	return nil
 }
 
 // slotsOf returns the slots that a replica had when it was created, before any later split.

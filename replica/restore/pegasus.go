@@ -39,6 +39,7 @@ func (r *Restorer) convert(ctx context.Context, to Target) error {
 		return err
 	}
 	c := &conversion{ctx: ctx, open: r.OpenForeign, slots: to.Slots, fetched: filepath.Join(dir, "fetched")}
+	c.awaitSpace = to.AwaitSpace
 	tmp := filepath.Join(dir, restoringDir)
 	if err := errors.Join(fsys.RemoveAll(tmp), fsys.MkdirAll(dir, 0o700)); err != nil { // half of it is none
 		return err
@@ -95,6 +96,8 @@ type conversion struct {
 	to      engine.Engine
 	batch   engine.Batch
 	records int
+
+	awaitSpace func() error // see Target
 }
 
 // fetch downloads the files of a partition into c.fetched, replacing those of the previous one.
@@ -111,7 +114,8 @@ func (c *conversion) fetch(t *pegasus.Table, index int32) (*pegasus.Checkpoint, 
 		if err != nil {
 			return nil, err
 		}
-		if err := errors.Join(point.Fetch(c.ctx, f, jobs.Writer(c.ctx, out)), out.Close()); err != nil {
+		w := patientWriter{jobs.Writer(c.ctx, out), c.awaitSpace}
+		if err := errors.Join(point.Fetch(c.ctx, f, w), out.Close()); err != nil {
 			return nil, err
 		}
 	}
@@ -176,7 +180,7 @@ func (c *conversion) record(form pegasus.Form, madeMS uint64, k, stored []byte) 
 }
 
 func (c *conversion) apply() error {
-	err := errors.Join(c.to.Apply(&c.batch), jobs.Pace(c.ctx, c.batch.Size(), c.began))
+	err := errors.Join(c.to.Apply(&c.batch), jobs.Pace(c.ctx, c.batch.Size(), c.began), c.awaitSpace())
 	c.batch.Reset()
 	c.began = time.Now()
 	return err

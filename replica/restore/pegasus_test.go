@@ -78,7 +78,8 @@ func (r *restorer) restoreDir() string { return shard.RestoreDir(r.dir) }
 
 // try restores. The replica begins with whatever is in its restore directory, so a failure must leave none.
 func (r *restorer) try() error {
-	err := r.Fetch(r.ctx, Target{Dir: r.dir, Slots: upperHalf, From: r.source, Progress: func(string) {}})
+	to := Target{Dir: r.dir, Slots: upperHalf, From: r.source, Progress: func(string) {}, AwaitSpace: ampleSpace}
+	err := r.Fetch(r.ctx, to)
 	_, missing := os.Stat(r.restoreDir())
 	require.Equal(r.t, err == nil, missing == nil, err)
 	return err
@@ -226,7 +227,7 @@ func TestConversionWritesAndStopsBatchByBatch(t *testing.T) {
 	e, err := mem.Opener{}.Open(t.TempDir(), engine.Options{})
 	require.NoError(t, err)
 	defer e.Close()
-	c := &conversion{ctx: r.ctx, slots: key.AllSlots, to: e}
+	c := &conversion{ctx: r.ctx, slots: key.AllSlots, to: e, awaitSpace: ampleSpace}
 	convertHalfABatch := func() error { return c.record(0, 1, key.Append(nil, []byte("k"), nil), make([]byte, convertBytes/2)) }
 
 	require.NoError(t, convertHalfABatch())
@@ -250,3 +251,5 @@ func TestInterruptedConversionStartsOver(t *testing.T) {
 	keys, _ := r.converted()
 	require.Empty(t, keys)
 }
+
+func ampleSpace() error { return nil }

@@ -57,6 +57,21 @@ type Target struct {
 	From  setting.Source
 	// Progress is given a text for operators from time to time.
 	Progress func(string)
+	// AwaitSpace precedes each write, and returns once the disk has room. Its error ends the restore.
+	AwaitSpace func() error
+}
+
+// patientWriter waits for space before each write; see Target.AwaitSpace.
+type patientWriter struct {
+	w          io.Writer
+	awaitSpace func() error
+}
+
+func (p patientWriter) Write(b []byte) (int, error) {
+	if err := p.awaitSpace(); err != nil {
+		return 0, err
+	}
+	return p.w.Write(b)
 }
 
 func (t Target) progress(ctx context.Context, done, total int64, of string) {
@@ -137,7 +152,7 @@ func (r *Restorer) copyFiles(ctx context.Context, to Target) error {
 	var mu sync.Mutex
 	done := int64(0)
 	err = store.Each(ctx, filesAtOnce, src.Files, func(_ int, f backup.File) error {
-		if err := r.fetch(ctx, f, src.store, filepath.Join(tmp, f.Name)); err != nil {
+		if err := r.fetch(ctx, f, src.store, filepath.Join(tmp, f.Name), to); err != nil {
 			return err
 		}
 		mu.Lock()
@@ -195,7 +210,7 @@ func (r *Restorer) sourceOf(ctx context.Context, from setting.Source, slots key.
 
 // fetch downloads a file unless path exists with the right size. A file gets its final name only
 // after it was verified and synced, so an existing one need not be checked again.
-func (r *Restorer) fetch(ctx context.Context, f backup.File, from store.Store, path string) error {
+func (r *Restorer) fetch(ctx context.Context, f backup.File, from store.Store, path string, to Target) error {
 	if st, err := fsys.Stat(path); err == nil && st.Size() == f.Size {
 		return nil
 	}
@@ -211,7 +226,7 @@ func (r *Restorer) fetch(ctx context.Context, f backup.File, from store.Store, p
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(jobs.Writer(ctx, store.Steady(out)), in)
+	_, err = io.Copy(patientWriter{jobs.Writer(ctx, store.Steady(out)), to.AwaitSpace}, in)
 	if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
 		return err
 	}

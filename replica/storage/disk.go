@@ -66,6 +66,24 @@ func (d *Disk) Low() bool {
 	return d.available.Load()/2 < d.LowWater()
 }
 
+// Margin is for the writes that are under way when work stops at a threshold.
+func (d *Disk) Margin() int64 { return d.Reserve() / 4 }
+
+// NearlyFull reports whether writes are refused, or are about to be.
+func (d *Disk) NearlyFull() bool { return !leaves(d.dir, 0, d.LowWater()+d.Margin()) }
+
+// KeepsReserve reports whether so many more bytes in dir leave the reserve alone. All disks of a node have the
+// same reserve, so dir may lie on another one.
+func (d *Disk) KeepsReserve(dir string, bytes int64) bool {
+	return leaves(dir, bytes, d.Reserve()+d.Margin())
+}
+
+// leaves reports whether a write leaves so many bytes free. If that is unknown, the write itself will tell.
+func leaves(dir string, write, free int64) bool {
+	_, available, err := fsys.Space(dir)
+	return err != nil || available-write >= free
+}
+
 // Trouble is why the node should not lead, or nil.
 func (d *Disk) Trouble() error {
 	if !d.Full() {

@@ -22,10 +22,9 @@ func (d disks) SpaceAfter(bytes int64) raft.Space {
 func spaceAfter(d *storage.Disk, bytes int64) raft.Space {
 	capacity, available := d.Space()
 	available -= bytes
-	margin := d.Reserve() / 4 // for the steps that are under way
 	switch {
 	case capacity == 0: // unknown
-	case available < d.Reserve()+margin:
+	case available < d.Reserve()+d.Margin():
 		return raft.SpaceSpent
 	case available < d.LowWater() || d.Full():
 		return raft.SpaceFull

@@ -61,8 +61,15 @@ func (r *smallRig) set(hashKey string, n int, value []byte) {
 
 func (r *smallRig) doctorSays(text string) {
 	r.t.Helper()
+	r.says(text, "doctor")
+}
+
+// says waits until the output of a command has a text.
+func (r *smallRig) says(text string, words ...string) {
+	r.t.Helper()
 	cluster.Eventually(r.t, time.Minute, text, func() error {
-		if out, _, _ := r.Shell(r.t.Context(), "doctor", "-o", "json"); !strings.Contains(out, text) {
+		out, _, _ := r.Shell(r.t.Context(), append(words, "-o", "json")...)
+		if !strings.Contains(out, text) {
 			return errors.New(out)
 		}
 		return nil
@@ -176,4 +183,17 @@ func TestABuildWaitsForTheDiskOfAFollower(t *testing.T) {
 	require.Empty(t, built)
 	empty()
 	require.NoError(t, <-built)
+}
+
+func TestARestoreWaitsForSpace(t *testing.T) {
+	r := newSmallRig(t, 1)
+	r.write(40, 500<<10)
+	r.shell("backup", "create", "file:saved", "t", "--wait", "--yes")
+	empty := fill(t, r.dir, lowWater*5/4)
+	r.shell("backup", "restore", "file:saved", "t", "--as", "restored", "--yes")
+	r.says("waits for disk space", "job", "list")
+	require.GreaterOrEqual(t, r.free(), int64(lowWater))
+	empty()
+	r.table = r.Connect().Table("restored")
+	r.verify()
 }
