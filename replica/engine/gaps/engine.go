@@ -28,9 +28,6 @@ import (
 type Engine struct {
 	engine.Layer
 	clockSec atomic.Uint32 // the last of SetClock
-	// cuts counts the changes that made a gap smaller. An iterator that was opened during one may have
-	// a record in its view that the gaps would hide.
-	cuts atomic.Uint64
 
 	// writeMu is held for the whole of a write, and is taken before mu.
 	writeMu sync.Mutex
@@ -70,7 +67,7 @@ func (e *Engine) before(b *engine.Batch) (ranges bool) {
 	b.Each(func(kind engine.Kind, key, value []byte) {
 		switch {
 		case kind == engine.KindPut && bytes.HasPrefix(key, engine.FieldIndexPrefix):
-			e.cutLocked(key)
+			e.index.cut(key)
 			e.fence.put(key)
 		case bytes.HasPrefix(key, engine.InternalPrefix):
 		case kind == engine.KindDeleteRange:
@@ -78,18 +75,12 @@ func (e *Engine) before(b *engine.Batch) (ranges bool) {
 		case kind == engine.KindDelete:
 			e.tally.deleted(key, 0)
 		default:
-			e.cutLocked(key)
+			e.index.cut(key)
 			e.fence.put(key)
 			e.tally.put(key, value)
 		}
 	})
 	return ranges
-}
-
-func (e *Engine) cutLocked(key []byte) {
-	if e.index.cut(key) {
-		e.cuts.Add(1)
-	}
 }
 
 // rangeWeight is the weight of a deleted range, whose records nobody has counted.
@@ -105,7 +96,7 @@ func (e *Engine) addRanges(b *engine.Batch) {
 		case engine.KindDeleteRange:
 			e.index.fill(records.And(kv.Span{Lower: key, Upper: value}), 0, rangeWeight, record.StartMS(e.clockSec.Load()))
 		case engine.KindPut:
-			e.cutLocked(key)
+			e.index.cut(key)
 		}
 	})
 }
@@ -116,7 +107,6 @@ func (e *Engine) Ingest(paths []string) error {
 	defer e.writeMu.Unlock()
 	e.mu.Lock()
 	e.index.clear()
-	e.cuts.Add(1)
 	e.mu.Unlock()
 	e.fence.void()
 	return e.Engine.Ingest(paths)
@@ -156,7 +146,7 @@ const maxTries = 8
 func (e *Engine) open(o engine.IterOptions) (engine.Iter, []kv.Span, error) {
 	for try := 0; try < maxTries && !e.index.empty(); try++ {
 		e.mu.RLock()
-		known, cuts := e.index.within(domainOf(&o), o.Reverse, o.GoneAtMS), e.cuts.Load()
+		known, cuts := e.index.within(domainOf(&o), o.Reverse, o.GoneAtMS), e.index.cuts.Load()
 		e.mu.RUnlock()
 		if len(known) == 0 {
 			break
@@ -164,7 +154,7 @@ func (e *Engine) open(o engine.IterOptions) (engine.Iter, []kv.Span, error) {
 		skipping := o
 		skipping.Skip = slices.Concat(known, o.Skip)
 		it, err := e.Engine.NewIter(skipping)
-		if err != nil || e.cuts.Load() == cuts {
+		if err != nil || e.index.cuts.Load() == cuts {
 			return it, known, err
 		}
 		it.Close()

@@ -59,6 +59,9 @@ type index struct {
 	// survey may have skipped those, and has then not seen their records.
 	lostMS uint64
 	frozen atomic.Pointer[index] // see Engine.frozenIndex; nil after a change
+	// cuts counts the gaps that were cut or forgotten. An iterator that was opened meanwhile may have a record in
+	// its view that they would hide.
+	cuts atomic.Uint64
 }
 
 func (x *index) empty() bool { return x.count.Load() == 0 }
@@ -67,6 +70,7 @@ func (x *index) clear() {
 	x.tree, x.groups, x.bytes, x.wide = nil, nil, 0, 0
 	x.count.Store(0)
 	x.frozen.Store(nil)
+	x.cuts.Add(1)
 }
 
 func groupOf(key []byte) int {
@@ -93,6 +97,7 @@ func (x *index) remove(g *gap) {
 
 func (x *index) lose(g *gap) {
 	x.remove(g)
+	x.cuts.Add(1)
 	x.lostMS = max(x.lostMS, g.lastMS)
 }
 
@@ -153,12 +158,12 @@ func (x *index) within(s kv.Span, reverse bool, goneAtMS uint64) (spans []kv.Spa
 	return spans
 }
 
-// cut takes a key out of the gap that has it, and reports whether there was one. Nobody knows on which
+// cut takes a key out of the gap that has it. Nobody knows on which
 // side the dead entries are, so each gets half of the weight. That also bounds the pieces that a row of
 // puts leaves behind.
-func (x *index) cut(key []byte) bool {
+func (x *index) cut(key []byte) {
 	if x.empty() || x.wide == 0 && x.groups[groupOf(key)] == 0 {
-		return false
+		return
 	}
 	var hit *gap
 	x.pivot.Upper = key
@@ -169,7 +174,7 @@ func (x *index) cut(key []byte) bool {
 		return bytes.Equal(g.Upper, key)
 	})
 	if x.pivot.Upper = nil; hit == nil {
-		return false
+		return
 	}
 	x.lose(hit)
 	behind := after(key)
@@ -179,7 +184,6 @@ func (x *index) cut(key []byte) bool {
 		}
 	}
 	x.trim()
-	return true
 }
 
 // after returns the least key above key, in memory of its own.

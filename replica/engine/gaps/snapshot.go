@@ -19,7 +19,7 @@ var noGaps index
 // NewSnapshot implements engine.Engine.
 func (e *Engine) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
 	for try := 0; ; try++ {
-		cuts, gaps := e.cuts.Load(), &noGaps
+		cuts, gaps := e.index.cuts.Load(), &noGaps
 		if try < maxTries && !e.index.empty() {
 			gaps = e.frozenIndex()
 		}
@@ -27,7 +27,7 @@ func (e *Engine) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) 
 		if err != nil {
 			return nil, err
 		}
-		if gaps.empty() || e.cuts.Load() == cuts {
+		if gaps.empty() || e.index.cuts.Load() == cuts {
 			return &snapshot{s, e, gaps}, nil
 		}
 		s.Close()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -86,4 +87,33 @@ func TestTheHeadOfAnIndexStaysCheap(t *testing.T) {
 			require.Less(t, int(f.below.entries.Load())/polls, 50)
 		})
 	}
+}
+
+// interrupted runs a function just before its first snapshot.
+type interrupted struct {
+	engine.Engine
+	first func()
+}
+
+func (e interrupted) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
+	e.first()
+	return e.Engine.NewSnapshot(o)
+}
+
+func TestAGapThatIsEvictedMeanwhileHidesNothingFromASnapshot(t *testing.T) {
+	f := newFixture(t)
+	f.put(f, 0, 1000, 0)
+	f.remove(f, 0, 1000)
+	f.Wait()
+	all := kv.SpanOf(hashKey, nil)
+	f.below.Engine = interrupted{f.below.Engine, sync.OnceFunc(func() {
+		require.False(t, f.index.empty())
+		for _, g := range f.index.touching(all) {
+			f.index.lose(g)
+		}
+		f.put(f, 500, 501, 0)
+	})}
+	s := f.snapshot()
+	defer s.Close()
+	require.Len(t, live(t, s, all, false, f.sec, 10), 1)
 }
