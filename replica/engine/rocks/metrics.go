@@ -47,6 +47,7 @@ var fallbackReasons = [...]struct {
 	{"range_delete", sst.ErrDeletedRange},
 	{"large_value", sst.ErrLargeBlock},
 	{"many_runs", sst.ErrManyRuns},
+	{"memory", errNoMemory},
 	{"format", sst.ErrFormat},
 	{"comparison", errDiffers},
 	{"file", sst.ErrUndecided},

@@ -56,6 +56,9 @@ type Config struct {
 // partitionBytes is how much of the block cache direct gets may take for filters and indexes.
 func (c Config) partitionBytes() uint64 { return (c.BlockCacheBytes - c.MemtablesBytes) / 4 * 3 }
 
+// maxWalkBytes bounds the buffers of all direct walks. They lie in the Go heap.
+func (c Config) maxWalkBytes() int64 { return int64(max(c.BlockCacheBytes/4, 16<<20)) }
+
 // directFiles is how many files direct gets may keep open: an eighth of the process's limit.
 func directFiles() int {
 	var limit syscall.Rlimit
@@ -113,6 +116,7 @@ type Opener struct {
 	maintainer maintainer
 	workers    workers
 	partitions *sst.Cache
+	walkBytes  atomic.Int64 // see walk.reserve
 
 	// For metrics and the rate of merges.
 	applied, failedJobs, mergeRate atomic.Uint64

@@ -20,9 +20,10 @@ import (
 
 // Why RocksDB takes a walk over, beside the errors of package sst.
 var (
-	errNoView  = errors.New("there is no current view")
-	errFlushed = errors.New("a memtable has been flushed")
-	errDiffers = errors.New("a page differs from RocksDB's")
+	errNoView   = errors.New("there is no current view")
+	errFlushed  = errors.New("a memtable has been flushed")
+	errDiffers  = errors.New("a page differs from RocksDB's")
+	errNoMemory = errors.New("the open walks have used up their memory")
 )
 
 // walk is an engine.Iter that reads the memtables and tables of a snapshot directly. At the first page that it is not
@@ -33,7 +34,8 @@ type walk struct {
 	ownsSnapshot bool
 	fallback     engine.Iter
 	failed       error
-	*walkState   // nil once closed
+	reserved     int64 // of Opener.walkBytes
+	*walkState         // nil once closed
 }
 
 // walkState is the memory of a walk, which the next one uses again.
@@ -162,6 +164,9 @@ func (w *walk) seek(piece kv.Span) error {
 	if sn.moment.ranges != 0 {
 		return sst.ErrDeletedRange
 	}
+	if w.reserved == 0 && !w.reserve() {
+		return errNoMemory
+	}
 	r := sst.Range{
 		Lower: piece.Lower, Upper: piece.Upper, Reverse: w.rest.Reverse,
 		ValueBytes: orUnlimited(w.rest.ValuePrefix), MaxPassed: orUnlimited(w.rest.MaxPassed),
@@ -179,6 +184,20 @@ func (w *walk) seek(piece kv.Span) error {
 		w.sources = append(w.sources, w.memtables[age])
 	}
 	return w.merger.Seek(&sn.view.View, r, w.sources)
+}
+
+// reserve counts the buffers that the walk may come to need, if they fit. One query can have hundreds of walks open,
+// and RocksDB's iterators keep their blocks in the block cache instead.
+func (w *walk) reserve() bool {
+	o := w.sn.s.opener
+	need := int64(w.sn.view.WalkBytes() + int(w.sn.moment.memtables)*memtableBytes)
+	total := o.walkBytes.Add(need)
+	if total > o.cfg.maxWalkBytes() {
+		o.walkBytes.Add(-need)
+		return false
+	}
+	w.reserved = need
+	return true
 }
 
 func orUnlimited(limit int) int {
@@ -213,6 +232,7 @@ func (w *walk) Close() {
 		w.sn.Close()
 	}
 	w.merger.End()
+	w.sn.s.opener.walkBytes.Add(-w.reserved)
 	walkStates.Put(w.walkState)
 	w.walkState, w.failed = nil, engine.ErrClosed
 }

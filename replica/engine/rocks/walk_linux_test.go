@@ -331,6 +331,28 @@ func TestARangeDeletionBeforeAllRowsLeavesWalksDirect(t *testing.T) {
 	require.Empty(t, byReason)
 }
 
+func TestWalksBeyondTheirMemoryAreLeftToRocksDB(t *testing.T) {
+	s := openDirect(t)
+	change(t, s, func(b *engine.Batch) { b.Put(spreadKey(1), nil) })
+	flushForView(t, s, spreadKey(0))
+	var open []engine.Iter
+	for range s.opener.cfg.maxWalkBytes() / memtableBytes {
+		it, err := s.NewIter(engine.IterOptions{Upper: engine.InternalPrefix, Direct: true})
+		require.NoError(t, err)
+		open = append(open, it)
+		var p engine.Page
+		require.NoError(t, it.Next(1, 1, &p))
+		require.Equal(t, 1, p.Len())
+	}
+	byReason, _ := fallbacksOf(s)
+	require.Positive(t, byReason["memory"])
+	require.Less(t, byReason["memory"], uint64(len(open)))
+	for _, it := range open {
+		it.Close()
+	}
+	require.Zero(t, s.opener.walkBytes.Load())
+}
+
 func TestADamagedBlockEndsADirectWalkWithAnError(t *testing.T) {
 	s := openDirect(t)
 	fill(t, s, 20_000, 0)

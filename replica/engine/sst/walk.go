@@ -40,6 +40,9 @@ const (
 	longRun = 32
 )
 
+// WalkBytes returns about the most memory that a Walk of v takes.
+func (v *View) WalkBytes() int { return min(len(v.runs), maxRuns) * (maxAheadBytes + maxBlockBytes) }
+
 // Walk merges memtables and the runs of a View. It never waits for the disk. After an error, only Seek and End may
 // be called. The zero Walk is ready, and one that is used again keeps its buffers.
 type Walk struct {
