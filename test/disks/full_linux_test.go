@@ -26,10 +26,13 @@ type smallRig struct {
 	dir string
 }
 
-func newSmallRig(t *testing.T, replicas int) *smallRig {
+func newSmallRig(t *testing.T, replicas int, settings ...func(*config.Config)) *smallRig {
 	t.Parallel()
 	dir := volume(t, "a")
 	change := func(name string, cfg *config.Config) {
+		for _, set := range settings {
+			set(cfg)
+		}
 		if name == server {
 			cfg.Replica.DataDirs, cfg.Replica.DiskLowWater = config.PathsOf(dir), lowWater
 		}
@@ -196,4 +199,20 @@ func TestARestoreWaitsForSpace(t *testing.T) {
 	empty()
 	r.table = r.Connect().Table("restored")
 	r.verify()
+}
+
+func TestASnapshotLeavesTheReserveAlone(t *testing.T) {
+	r := newSmallRig(t, 3, func(cfg *config.Config) { cfg.Raft.SnapshotEntries = 100 })
+	r.await("a=4")
+	r.Stop(server)
+	for n := range 400 {
+		r.set("large", n, noise(60<<10))
+	}
+	empty := fill(t, r.dir, lowWater*5/4)
+	r.Restart(server)
+	r.doctorSays("its disk has no room for the snapshot")
+	require.GreaterOrEqual(t, r.free(), int64(lowWater))
+	empty()
+	r.Stop("replica2") // the next write needs the replica that was behind
+	r.set("large", 0, nil)
 }

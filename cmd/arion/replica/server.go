@@ -197,13 +197,13 @@ func (s *Server) openHost(deps Deps, endpoint *arion.NodeEndpoint, id identity.I
 	scheduler := jobs.New(jobs.Options{
 		Rate: int64(s.cfg.Raft.SnapshotRate), Processors: machine.Processors(), Capacity: machine.Capacity,
 	})
-	open, err := s.opener(deps, scheduler)
+	log := deps.Log.WithField("component", "host")
+	disk := storage.NewDisk(disks.LogHome(s.cfg.Node.Dir), int64(s.cfg.Replica.DiskLowWater), log)
+	open, err := s.opener(deps, scheduler, disk)
 	if err != nil {
 		return err
 	}
-	log := deps.Log.WithField("component", "host")
 	s.throttle = throttle.NewRegistry()
-	disk := storage.NewDisk(disks.LogHome(s.cfg.Node.Dir), int64(s.cfg.Replica.DiskLowWater), log)
 	s.prober = probe.Start(endpoint.NodeID, s.node.Trust.Pool())
 	s.host, err = host.Open(host.Options{
 		Dir: s.cfg.Node.Dir, Cluster: s.cfg.Node.Cluster, Endpoint: endpoint, Metas: s.cfg.Meta.Servers,

@@ -21,6 +21,7 @@ import (
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/jobs"
 	"github.com/arionkv/arion/replica/shard"
+	"github.com/arionkv/arion/replica/storage"
 )
 
 // knownShare sizes the apply.Known cache as a fraction of replica.block_cache. The memory comes on
@@ -36,7 +37,7 @@ const replayTimeout = 24 * time.Hour
 
 // opener returns the function with which the host opens replicas. The apply.Known cache is
 // created once here, so its limit applies to the node as a whole.
-func (s *Server) opener(deps Deps, scheduler *jobs.Scheduler) (host.OpenFunc, error) {
+func (s *Server) opener(deps Deps, scheduler *jobs.Scheduler, disk *storage.Disk) (host.OpenFunc, error) {
 	metrics, err := shard.NewMetrics(deps.Registry)
 	if err != nil {
 		return nil, err
@@ -54,6 +55,7 @@ func (s *Server) opener(deps Deps, scheduler *jobs.Scheduler) (host.OpenFunc, er
 			Metrics: metrics, Limiter: scheduler.Pacer(jobs.Repair), CompareRate: scheduler.Pacer(jobs.Compare), Known: known,
 			Log:             deps.Log.WithField("component", "shard"),
 			Changed:         func(*shard.Shard) { changed() },
+			HasRoom:         func(bytes int64) bool { return disk.KeepsReserve(dir, bytes) },
 			Replay:          replay,
 			ReadIndexOnly:   s.cfg.Replica.ReadConsistency == config.ReadIndex,
 			SnapshotEntries: uint64(s.cfg.Raft.SnapshotEntries),
