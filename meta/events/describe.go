@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/arionkv/arion/kv/setting"
@@ -203,12 +204,21 @@ func (d *describer) indexes(table, beforeText, afterText string) {
 	noteMissing := func(these, others []setting.Index, what string) {
 		for _, x := range these {
 			if !slices.ContainsFunc(others, x.Same) {
-				d.note(kindSetting, table, "index %s %s (%s)", x.Name, what, strings.Join(setting.DeclarationOf(x).Paths, ", "))
+				d.note(kindSetting, table, "index %s %s (%s)", x.Name, what, definitionOf(x))
 			}
 		}
 	}
 	noteMissing(before, after, "dropped")
 	noteMissing(after, before, "created")
+}
+
+// definitionOf says all that is needed to create an index again.
+func definitionOf(x setting.Index) string {
+	text := strings.Join(x.Fields.Paths.Strings(), ", ")
+	if len(x.Fields.Prefix) > 0 {
+		text += "; prefix " + strconv.Quote(string(x.Fields.Prefix))
+	}
+	return text
 }
 
 // shown keeps addresses of other systems out of the timeline, since they may hold credentials.

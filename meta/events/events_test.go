@@ -42,6 +42,11 @@ func TestTimeline(t *testing.T) {
 		{&catalog.UpdateEnvs{Name: "users", Op: catalog.EnvClear}, "users default_ttl removed (was 60)"},
 		{set("records.indexes", `[{"name":"x","paths":["a","b"]}]`), "users index x created (a, b)"},
 		{&catalog.UpdateEnvs{Name: "users", Op: catalog.EnvClear}, "users index x dropped (a, b)"},
+		{
+			set("records.indexes", `[{"name":"y","paths":["a"],"sort_key_prefix":"o#"}]`),
+			`users index y created (a; prefix "o#")`,
+		},
+		{&catalog.UpdateEnvs{Name: "users", Op: catalog.EnvClear}, `users index y dropped (a; prefix "o#")`},
 		{set("to", "s3://key:secret@bucket"), "users to set to [hidden] (was not set)"},
 		{set("long", strings.Repeat("€", 99)), "users long set to " + strings.Repeat("€", 33) + "… (was not set)"},
 		{&catalog.NoteAway{NodeID: 1, UnixSec: 700}, "a stopped answering"},
