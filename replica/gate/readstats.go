@@ -2,6 +2,7 @@ package gate
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,10 +57,21 @@ func (p *Pass) noteSelect(q *kv.Select, rows *kv.Rows) {
 		cost.OneHashKey = !read.fansOut
 		p.gate.queries.Add(&cost, p.begin)
 	}
+	if p.buildsIndex() { // the query could not have used it, and is no sign that it is unused
+		cost.Calls = 0
+	}
 	isNew := p.gate.indexUse.Add(&cost, p.table.Settings.RecordIndexes, p.begin)
 	if isNew {
 		p.gate.indexUses() // which forgets the tables that have gone
 	}
+}
+
+// buildsIndex reports whether one of the table's indexes is not ready in the shard.
+func (p *Pass) buildsIndex() bool {
+	return slices.ContainsFunc(p.table.Settings.RecordIndexes, func(declared setting.Index) bool {
+		state := p.replica.Indexes().Find(declared.ID())
+		return state == nil || !state.Ready
+	})
 }
 
 // beginsQuery reports whether a request is the first of its query. A scanner tells no turn, and begins in the first
