@@ -20,6 +20,7 @@ func (h *Host) maintain(now time.Time) {
 	replicas, requests := make([]*upkeep.Replica, 0, len(serving)), 0.0
 	overloaded := false
 	for _, r := range serving {
+		r.Load.Examined.Store(r.Reads.Examined.Load())
 		r.Load.ReadCost.Store(r.Reads.Cost.Load())
 		r.Load.Tick(now)
 		rates := r.Load.Rates(now)

@@ -34,7 +34,7 @@ type loads struct {
 	host                                      *host.Host
 	requests, bytes, byOp, bytesByOp, waiting *prometheus.Desc
 	throttled, hot, durations, slow           *prometheus.Desc
-	rejected, queued, shed                    *prometheus.Desc
+	rejected, queued, shed, examined          *prometheus.Desc
 }
 
 func newLoads(h *host.Host) *loads {
@@ -54,6 +54,7 @@ func newLoads(h *host.Host) *loads {
 		rejected:  desc("rejected_total", "Requests rejected as busy, with nothing done. The causes overload and deadline mean that the table is overloaded.", "table", "kind", "cause"),
 		queued:    desc("queue_duration_seconds", "Time that answered requests waited for a read worker or for the log.", "table", "kind"),
 		shed:      desc("shard_overload_rejections_per_second", "Requests that a replica rejected because of overload, over the last ten seconds. Absent while there are none.", "table", "shard", "kind"),
+		examined:  desc("examined_rows_total", "Records and index entries that a table's reads went through.", "table"),
 		waiting:   desc("throttle_waiting", "Requests held back now."),
 	}
 }
@@ -82,6 +83,7 @@ func (l *loads) table(out chan<- prometheus.Metric, name string, sums load.Sums,
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
 	}
 	counter(l.slow, sums.Slow, name)
+	counter(l.examined, sums.Examined, name)
 	for o := range load.Ops {
 		counter(l.byOp, sums.Requests[o], name, o.String())
 		counter(l.bytesByOp, sums.Bytes[o], name, o.String())

@@ -82,6 +82,8 @@ type Load struct {
 	Heat Heat
 	// Slots tells where a split would divide them.
 	Slots Slots
+	// Examined is the number of rows that reads have gone through. It is set before each Tick.
+	Examined atomic.Uint64
 	// ReadCost adds up the kv.Work.Cost of all reads, in about nanoseconds. It is set before each Tick.
 	ReadCost                    atomic.Uint64
 	locatedCost, fanOutOverhead atomic.Uint64 // see fanOutCost

@@ -23,6 +23,7 @@ type Sums struct {
 	Reads, Writes Histogram
 	Queued        [Kinds]Histogram
 	Slow          uint64 // requests over the slow query threshold
+	Examined      uint64 // see Load.Examined
 }
 
 func (s *Sums) add(l *Load) {
@@ -31,6 +32,7 @@ func (s *Sums) add(l *Load) {
 		s.Bytes[o] += l.ops[o].bytes.Load()
 	}
 	s.Slow += l.Slow.Load()
+	s.Examined += l.Examined.Load()
 	s.Reads.Add(&l.ReadLatency)
 	s.Writes.Add(&l.WriteLatency)
 	s.Rejected.add(l)
