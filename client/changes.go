@@ -107,10 +107,19 @@ type Change struct {
 }
 
 // ID names the change within its table, in at most 64 bytes. It is the same each time that the change comes to a
-// consumer, also after a failover or a split. A wipe or a drop may come in parts, which share the id and differ in
-// their Slots. Record it as done only for those.
-func (c *Change) ID() string {
-	return feed.ID(feed.Position{History: c.Group, Version: c.Version}, c.Place, c.Key, cmp.Or(c.allSlots, c.Slots))
+// consumer, also after a failover or a split. A wipe or a drop has one for each range of Slots in which it comes.
+func (c *Change) ID() string { return c.idWithin(c.Slots) }
+
+// WipeID names a wipe or a drop as a whole, however workers and splits divide its Slots. It is empty for other changes.
+func (c *Change) WipeID() string {
+	if !c.Slots.Valid() {
+		return ""
+	}
+	return c.idWithin(cmp.Or(c.allSlots, c.Slots))
+}
+
+func (c *Change) idWithin(slots key.Slots) string {
+	return feed.ID(feed.Position{History: c.Group, Version: c.Version}, c.Place, c.Key, slots)
 }
 
 // confine narrows a drop or a wipe to a part of its slots.

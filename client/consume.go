@@ -206,7 +206,17 @@ func (w *worker) follow(reading, owning context.Context) error {
 			}
 		}
 		w.advance(changes.last.asRange(), &c)
+		if c.Slots.Valid() && !w.commitWipe(reading) {
+			return nil // the next claim commits it
+		}
 	}
+}
+
+// commitWipe reports whether a wipe or a drop has been committed, so that later changes may be handled. Until then it
+// can come again in other parts, under other ids, and would undo changes that the function skips as handled.
+func (w *worker) commitWipe(ctx context.Context) bool {
+	r, err := w.report(context.WithoutCancel(ctx), group.Commit) // it must not overtake the next claim
+	return err == nil && !r.Fenced
 }
 
 // reads returns where to follow the share. It does not wait long for a shard, which would hold up the others.

@@ -256,6 +256,7 @@ components:
         slot: {type: integer}
         slots: {type: object, properties: {from: {type: integer}, to: {type: integer}}}
         wipe: {$ref: "#/components/schemas/Wipe"}
+        wipe_id: {type: string, description: The same for all parts of a wipe. Each part has an id of its own.}
     Changes:
       type: object
       required: [changes, cursor]

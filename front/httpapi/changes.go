@@ -225,17 +225,26 @@ func (r *feedRequest) full() bool { return len(r.changes) >= r.limit || r.bytes 
 var errAnswerFull = errors.New("the answer is full")
 
 // take adds as much of a page as fits, and moves the cursor past that.
+//
+// A worker gets nothing behind a wipe until it has committed the wipe. Until then the wipe can come again in other
+// parts, under other ids, and would undo changes that the worker skips as handled.
 func (r *feedRequest) take(at group.Range, page *changefeed.Changes) error {
 	at.Slots = page.Slots
+	afterWipe := false
 	err := feed.EachBatch(page.Page, func(version uint64, batch []byte) error {
 		place := 0
 		return feed.Read(batch, func(c *feed.Change) error {
+			if afterWipe {
+				return errAnswerFull
+			}
+			taken := len(r.changes)
 			if !at.Copying {
 				place += 1 + c.Skipped
 			}
 			if err := r.add(c, at.Slots, feed.Position{History: at.At.History, Version: version}, place); err != nil {
 				return err
 			}
+			afterWipe = c.Kind == feed.Wipe && r.cursor.Group != "" && len(r.changes) > taken
 			if at.Copying {
 				at.From = append(slices.Clone(c.Key), 0)
 			} else {

@@ -93,6 +93,7 @@ type changeJSON struct {
 	Slot           *uint16         `json:"slot,omitempty"`
 	Slots          *key.Slots      `json:"slots,omitempty"`
 	Wipe           *wipeJSON       `json:"wipe,omitempty"`
+	WipeID         string          `json:"wipe_id,omitempty"`
 }
 
 type wipeJSON struct {
@@ -113,7 +114,8 @@ func changeJSONOf(c *feed.Change, slots key.Slots, at feed.Position, place int, 
 	out = changeJSON{Change: changeNames[c.Kind], Existed: c.Existed, Place: place, Ends: c.Ends, Written: timeOfMS(c.TimeMS)}
 	out.Version = at.Version
 	if c.Kind == feed.Wipe {
-		out.ID, out.Slots = feed.ID(at, place, c.Key, c.Slots), &slots
+		out.ID, out.Slots = feed.ID(at, place, c.Key, slots), &slots
+		out.WipeID = feed.ID(at, place, c.Key, c.Slots)
 		out.Wipe, err = wipeJSONOf(c, f.base64)
 		return out, err
 	}

@@ -133,8 +133,8 @@ func Within(page []byte, slots key.Slots) ([]byte, error) {
 	})
 }
 
-// ID names a change, given its stored key and, for a drop or a wipe, all its slots. Position and place would not
-// do: the halves of a split count their versions alike, and copied records have no place.
+// ID names a change, given its stored key and, for a drop or a wipe, its slots. Position and place would not do:
+// the halves of a split count their versions alike, and copied records have no place.
 func ID(at Position, place int, stored []byte, slots key.Slots) string {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", slots.From, slots.To, stored))
 	return fmt.Sprintf("%x-%x-%x-%x", at.History, at.Version, place, digest[:8])

@@ -92,23 +92,48 @@ func TestFakeClusterKeepsOrderAndReportsDepartures(t *testing.T) {
 	checkCopyAndDepartures(t, conn.Table("inbox"))
 }
 
-func TestWipeHasOneIDInAllSharesAndShards(t *testing.T) {
+func TestPartsOfAWipeHaveOwnIDsAndOneWipeID(t *testing.T) {
 	cluster.Virtual(t, oneServer, func(t *testing.T, c *cluster.Cluster) {
 		shell(t, c, createForRedis+",storage.shards=1")
 		inbox := c.Connect().Table("inbox")
 		changes, err := inbox.Changes(t.Context(), client.ChangesOptions{})
 		require.NoError(t, err)
 		require.NoError(t, changes.Close())
-		dialRedis(t, c, c.Replicas()[0]).do("FLUSHDB")
+		dialRedis(t, c, c.Replicas()[0]).do("FLUSHDB", "SET k 1")
 		const poll = "groups/g/poll?start=oldest&wait=0&worker="
-		id := (&poller{t: t, c: c}).reach(poll+"a", 1)[0]
+		whole := &poller{t: t, c: c}
+		require.Len(t, whole.reach(poll+"a", 1), 1, "the put waits for the commit of the wipe")
 		require.Empty(t, (&poller{t: t, c: c}).reach(poll+"b", 0))
-		for _, worker := range []string{"a", "b"} {
-			require.Equal(t, []string{id}, (&poller{t: t, c: c}).reach(poll+worker, 1))
-		}
+		a, b := &poller{t: t, c: c}, &poller{t: t, c: c}
+		require.NotEqual(t, a.reach(poll+"a", 1), b.reach(poll+"b", 1))
+		require.Equal(t, whole.ids, a.wipeIDs)
+		require.Equal(t, whole.ids, b.wipeIDs)
+		require.Len(t, slices.Concat(a.reach(poll+"a", 1), b.reach(poll+"b", 1)), 3, "now the put has come")
+
 		shell(t, c, "shard split inbox.0")
 		time.Sleep(10 * time.Second)
-		require.Equal(t, []string{id, id}, idsOf(follow(t, inbox, client.ChangesOptions{Cursor: changes.Cursor()})(2)))
+		noRecord := func(_, _ []byte) bool { return false }
+		halves := follow(t, inbox, client.ChangesOptions{Cursor: changes.Cursor(), Where: noRecord})(2)
+		require.NotEqual(t, halves[0].ID(), halves[1].ID())
+		for _, half := range halves {
+			require.Equal(t, whole.ids[0], half.WipeID())
+		}
+	})
+}
+
+func TestWipeIsNotRepeatedOnceALaterChangeHasCome(t *testing.T) {
+	cluster.Virtual(t, oneServer, func(t *testing.T, c *cluster.Cluster) {
+		shell(t, c, createForRedis+",storage.shards=1")
+		dialRedis(t, c, c.Replicas()[0]).do("FLUSHDB", "SET k 1")
+		o := client.ConsumeOptions{Group: "g", Start: client.StartOldest}
+		dying := c.Connect()
+		require.Error(t, dying.Table("inbox").Consume(t.Context(), o, func(_ context.Context, got client.Change) error {
+			if got.Kind == client.ChangePut {
+				return dying.Close()
+			}
+			return nil
+		}))
+		require.Len(t, consumeUntil(t, c.Connect().Table("inbox"), o, "1"), 1)
 	})
 }
 

@@ -19,12 +19,13 @@ import (
 
 // poller asks the servers in turn, and keeps its cursor.
 type poller struct {
-	t      *testing.T
-	c      *cluster.Cluster
-	calls  int
-	cursor string
-	ids    []string
-	body   []byte // of the last answer
+	t       *testing.T
+	c       *cluster.Cluster
+	calls   int
+	cursor  string
+	ids     []string
+	wipeIDs []string
+	body    []byte // of the last answer
 }
 
 // post returns the code of the error, if any.
@@ -48,7 +49,10 @@ func (p *poller) send(method, path string) string {
 	defer resp.Body.Close()
 	answer := struct {
 		Code, Cursor string
-		Changes      []struct{ ID string }
+		Changes      []struct {
+			ID     string
+			WipeID string `json:"wipe_id"`
+		}
 	}{Cursor: p.cursor}
 	if resp.StatusCode != http.StatusNoContent {
 		p.body, err = io.ReadAll(resp.Body)
@@ -58,6 +62,7 @@ func (p *poller) send(method, path string) string {
 	p.cursor = answer.Cursor
 	for _, c := range answer.Changes {
 		p.ids = append(p.ids, c.ID)
+		p.wipeIDs = append(p.wipeIDs, c.WipeID)
 	}
 	return answer.Code
 }
