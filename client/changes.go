@@ -196,6 +196,9 @@ type ChangesOptions struct {
 	// Copy begins, without a cursor, with the records as they are, each as a put. Nothing
 	// is missing between them and the changes that follow.
 	Copy bool
+	// InOrder keeps a copy from taking a record back in time when it is resumed from a cursor. The copy then leaves out
+	// the records that have been written since it began, and all their changes follow. The cursor keeps this option.
+	InOrder bool
 	// Details asks for Change.OldValue and for ChangeExpire, as far as the table's changes.old_values and changes.expiries
 	// provide them. A cursor that was taken with details goes on with them.
 	Details bool
@@ -220,8 +223,8 @@ const checkpointEvery = time.Second
 
 // Changes follows a table whose setting changes.keep says that it keeps changes. Those of
 // one hash key come in their order. After a failure it goes on where it was; a follower
-// that is made from a cursor goes on with the next change. It may be given changes that were made
-// during the initial copy although a copied record has reflected them.
+// that is made from a cursor goes on with the next change. Without InOrder, it may be given changes
+// that were made during the initial copy although a copied record has reflected them.
 //
 // It belongs to one goroutine, but for Close.
 type Changes struct {
@@ -279,6 +282,7 @@ type changesCursor struct {
 	cursorHead
 	At      []followed
 	Details bool `json:",omitempty"` // places count expiries too
+	InOrder bool `json:",omitempty"`
 }
 
 // Changes begins to follow the table and returns once that has an effect: what is written
@@ -295,6 +299,7 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 			return nil, invalid(opChanges.name, t.name, "cursor: %w", err)
 		}
 		c.at, c.o.Details = d.At, o.Details || d.Details
+		c.o.InOrder = o.InOrder || d.InOrder
 	} else {
 		start := StartNow
 		if o.Copy {
@@ -306,7 +311,7 @@ func (t *Table) Changes(ctx context.Context, o ChangesOptions) (*Changes, error)
 		}
 		c.at = followedOf(at)
 	}
-	c.run(ctx, o.Cursor != "")
+	c.run(ctx, o.Cursor != "" || o.InOrder)
 	return c, nil
 }
 
@@ -360,7 +365,7 @@ func (d *changesCursor) check() error {
 // Cursor returns the position from which a later call of Table.Changes can resume: just past the change
 // that Next has returned last. See also ChangesOptions.Checkpoint.
 func (c *Changes) Cursor() ChangesCursor {
-	return ChangesCursor(encodeCursor(changesCursor{cursorHead{cursorFormat, c.t.name}, c.at, c.o.Details}))
+	return ChangesCursor(encodeCursor(changesCursor{cursorHead{cursorFormat, c.t.name}, c.at, c.o.Details, c.o.InOrder}))
 }
 
 // Until is the time up to which all changes have been delivered: everything that was

@@ -265,7 +265,7 @@ func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.
 	shown := false
 	if c.Kind == feed.Drop || c.Kind == feed.Wipe {
 		shown = f.describeRule(&out, c)
-	} else if f.Slots.Owns(c.Key) && (f.Copying || !has(f.copied, c.Key, version)) {
+	} else if f.Slots.Owns(c.Key) && !f.comesOtherwise(c.Key, version) {
 		var err error
 		if shown, err = out.describe(m); err != nil {
 			return err
@@ -280,6 +280,14 @@ func (f *follower) take(page *changesPage, m setting.Model, out Change, c *feed.
 		page.changes[last].Ends = true
 	}
 	return nil
+}
+
+// comesOtherwise reports whether a copied record is left to its changes, or a change was part of the copy.
+func (f *follower) comesOtherwise(stored []byte, version uint64) bool {
+	if f.Copying {
+		return f.c.o.InOrder && version > f.At.Version
+	}
+	return has(f.copied, stored, version)
 }
 
 // describeRule fills in which records a drop or a wipe is about, and reports whether any of them

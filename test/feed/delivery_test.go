@@ -92,6 +92,24 @@ func TestFakeClusterKeepsOrderAndReportsDepartures(t *testing.T) {
 	checkCopyAndDepartures(t, conn.Table("inbox"))
 }
 
+func TestResumedCopyKeepsOrderIfAsked(t *testing.T) {
+	cluster.Virtual(t, oneServer, func(t *testing.T, c *cluster.Cluster) {
+		shell(t, c, createForRedis+",storage.shards=1")
+		inbox := c.Connect().Table("inbox")
+		fill(t, inbox, 2, "copied")
+		changes, err := inbox.Changes(t.Context(), client.ChangesOptions{Copy: true, InOrder: true})
+		require.NoError(t, err)
+		require.NoError(t, changes.Close())
+		fill(t, inbox, 1, "paid")
+		fill(t, inbox, 1, "sent")
+		next := follow(t, inbox, client.ChangesOptions{Cursor: changes.Cursor()})
+		for _, want := range []string{"copied", "paid", "sent"} {
+			require.Equal(t, want, string(next(1)[0].Value))
+		}
+		require.Contains(t, shell(t, c, "changes inbox --copy --in_order -n 2"), "sent")
+	})
+}
+
 func TestPartsOfAWipeHaveOwnIDsAndOneWipeID(t *testing.T) {
 	cluster.Virtual(t, oneServer, func(t *testing.T, c *cluster.Cluster) {
 		shell(t, c, createForRedis+",storage.shards=1")

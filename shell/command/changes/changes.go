@@ -42,6 +42,7 @@ func changesFlags(f *pflag.FlagSet) {
 	f.String("cursor_file", "", "file that records the progress; default: beside the output file")
 	f.Bool("follow", false, "run until you press q or Ctrl-C, which is the default without --count")
 	f.Bool("copy", false, "begin with a copy of all existing records")
+	f.Bool("in_order", false, "with --copy: keep each record's versions in order, even if the copy is resumed")
 	f.Bool("details", false, "add old values and expiries, if the table has changes.old_values or changes.expiries")
 	f.IntP("count", "n", 0, "stop after this many changes, or with a cursor file at the end of their page; 0 = never")
 	cli.WhereFlags(f)
@@ -81,6 +82,9 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	if departures && where == nil {
 		return cli.Usagef("--departures needs --where")
 	}
+	if c.FlagOn("in_order") && !c.FlagOn("copy") {
+		return cli.Usagef("--in_order needs --copy")
+	}
 	t, err := c.Session.CurrentTable(ctx)
 	if err != nil {
 		return err
@@ -102,7 +106,7 @@ func runChanges(ctx context.Context, c *cli.Run) error {
 	defer stop()
 	follower, err := t.Changes(ctx, client.ChangesOptions{
 		Cursor: from.Cursor, Copy: c.FlagOn("copy"), Details: c.FlagOn("details") || departures,
-		Filter: where.String(), Departures: departures,
+		Filter: where.String(), Departures: departures, InOrder: c.FlagOn("in_order"),
 	})
 	if errors.Is(err, client.ErrDisabled) {
 		return &cli.Refusal{Code: "NOT_FOLLOWED", Exit: cli.ExitFailed, What: c.Verb + ": table " + cli.Quoted(t.Name()) + " keeps no changes",
