@@ -14,6 +14,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/fakekv"
 )
@@ -238,6 +239,26 @@ func TestOperatorsSeeGroupsThatStallOrLoseChanges(t *testing.T) {
 		require.Contains(t, shell(t, c, "group list inbox -o json"), `"stopped"`)
 		require.Empty(t, p.send("DELETE", "groups/g"))
 		require.Equal(t, "no_group", p.send("PUT", "groups/g/owner?owner=ada"))
+	})
+}
+
+// With one replica each, the shards are on different servers.
+func TestDoctorFindsChangesLostInAnyShard(t *testing.T) {
+	cluster.Virtual(t, cluster.Options{Metas: 1, Replicas: 2, Log: io.Discard}, func(t *testing.T, c *cluster.Cluster) {
+		shell(t, c, "table create inbox -r 1 -e changes.keep=2,storage.shards=2")
+		shell(t, c, "group create g --table inbox")
+		hashKey := []byte("k")
+		for !(key.Slots{From: key.SlotCount / 2, To: key.SlotCount}).Owns(key.AppendStored(nil, hashKey, nil)) {
+			hashKey = append(hashKey, 'k')
+		}
+		findings, _, _ := c.Shell(t.Context(), "doctor", "-o", "json")
+		require.NotContains(t, findings, "g has lost changes")
+		for range 3 {
+			require.NoError(t, c.Connect().Table("inbox").Set(t.Context(), hashKey, nil, []byte("v")))
+			time.Sleep(5 * time.Second)
+		}
+		findings, _, _ = c.Shell(t.Context(), "doctor", "-o", "json")
+		require.Contains(t, findings, "g has lost changes")
 	})
 }
 

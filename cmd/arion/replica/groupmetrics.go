@@ -36,9 +36,17 @@ func (c groupCollector) Collect(out chan<- prometheus.Metric) {
 			first[t.Name] = r
 		}
 	})
+	unattended := map[int32]bool{}
+	for _, r := range first {
+		groups, _ := r.ConsumerGroups(group.Caller{}, nil) // the replica is closing, or reports its damage itself
+		if group.MayHideLoss(groups) {
+			unattended[r.Table().ID] = true
+		}
+	}
+	starts := c.allFeedStarts(unattended)
 	oneIf := map[bool]float64{true: 1}
 	for table, r := range first {
-		groups, _ := r.ConsumerGroups(group.Caller{}, nil) // the replica is closing, or reports its damage itself
+		groups, _ := r.ConsumerGroups(group.Caller{}, starts[r.Table().ID]) // as above
 		for _, g := range groups {
 			gauge := func(d *prometheus.Desc, value float64) {
 				out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, table, g.Name)

@@ -255,6 +255,7 @@ func (s *Server) serve(deps Deps, endpoint *arion.NodeEndpoint) {
 	mux := rpc.NewMux()
 	mux.CheckNames(func(r *rpc.Request) bool { return s.gate.Renamed(r.Who(), r.AppID, r.NameTag) })
 	peer.Register(mux, s.router)
+	s.router.Answer(feedStartsTopic, s.answerFeedStarts)
 	s.records = pegasus.NewRecords(pegasus.Options{Gate: s.gate, Router: s.router, Inventory: s.local, Inbound: duplicates, Server: endpoint.RPCAddress})
 	s.records.Peers, s.linger = s.peers, deps.Linger
 	s.records.Register(mux)

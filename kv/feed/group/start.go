@@ -30,11 +30,15 @@ func (s Start) Check() error {
 // ProbeTimeout bounds the walk of ListAll. A shard that does not answer must not keep operators from the list.
 const ProbeTimeout = 2 * time.Second
 
-// ListAll describes the groups of a table. Only a worker notices changes that another shard than the first has lost.
-// So if a group has none, the groups are listed again with the oldest positions of all shards.
+// MayHideLoss reports whether a group has no worker to notice changes that another shard than the first has lost.
+func MayHideLoss(groups []Status) bool {
+	return slices.ContainsFunc(groups, func(s Status) bool { return len(s.Workers) == 0 && !s.Lost })
+}
+
+// ListAll describes the groups of a table. If they MayHideLoss, it lists them again with the shards' oldest positions.
 func ListAll(list func(oldest Ranges) (Reply, error), oldest func() (Ranges, error)) ([]Status, error) {
 	r, err := list(nil)
-	if !slices.ContainsFunc(r.Groups, func(s Status) bool { return len(s.Workers) == 0 && !s.Lost }) {
+	if !MayHideLoss(r.Groups) {
 		return r.Groups, err
 	}
 	kept, unreachable := oldest()
