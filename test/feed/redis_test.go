@@ -155,6 +155,10 @@ func TestRedisCommandsStayWithOneTable(t *testing.T) {
 		r.do("SELECT 0", "WATCH absent")
 		keys, _, _ := strings.Cut(r.do("SCAN 0"), " ")
 		fields, _, _ := strings.Cut(r.do("HSCAN h 0"), " ")
+		for cursor, bits := range map[string]int{keys: 31, fields: 53} { // a Java int, and a number of JavaScript
+			_, err := strconv.ParseUint(cursor, 10, bits)
+			require.NoError(t, err)
+		}
 		shell(t, c, "table swap a b")
 		require.Equal(t, "+OK +QUEUED nil", r.do("MULTI", "SET absent 1", "EXEC"))
 		require.Contains(t, r.do("SCAN "+keys), "another table")
