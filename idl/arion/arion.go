@@ -7254,6 +7254,7 @@ func (p *AuditedTable) String() string {
 //   - Audited
 //   - Metas
 //   - CatchingUp
+//   - FinalizedMs
 type SyncResponse struct {
 	Err           *base.ErrorCode      `thrift:"err,1" db:"err" json:"err"`
 	LeaderAddress string               `thrift:"leader_address,2" db:"leader_address" json:"leader_address"`
@@ -7277,10 +7278,11 @@ type SyncResponse struct {
 	// unused fields # 24 to 26
 	ReleaseLevel int32 `thrift:"release_level,27" db:"release_level" json:"release_level"`
 	// unused fields # 28 to 29
-	Modules    map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
-	Audited    []*AuditedTable   `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
-	Metas      []string          `thrift:"metas,32" db:"metas" json:"metas,omitempty"`
-	CatchingUp string            `thrift:"catching_up,33" db:"catching_up" json:"catching_up"`
+	Modules     map[string]string `thrift:"modules,30" db:"modules" json:"modules,omitempty"`
+	Audited     []*AuditedTable   `thrift:"audited,31" db:"audited" json:"audited,omitempty"`
+	Metas       []string          `thrift:"metas,32" db:"metas" json:"metas,omitempty"`
+	CatchingUp  string            `thrift:"catching_up,33" db:"catching_up" json:"catching_up"`
+	FinalizedMs *int64            `thrift:"finalized_ms,34" db:"finalized_ms" json:"finalized_ms,omitempty"`
 }
 
 func NewSyncResponse() *SyncResponse {
@@ -7308,6 +7310,14 @@ func (p *SyncResponse) GetHint() string {
 	return p.Hint
 }
 
+var SyncResponse_FinalizedMs_DEFAULT int64
+
+func (p *SyncResponse) GetFinalizedMs() int64 {
+	if !p.IsSetFinalizedMs() {
+		return SyncResponse_FinalizedMs_DEFAULT
+	}
+	return *p.FinalizedMs
+}
 func (p *SyncResponse) IsSetErr() bool {
 	return p.Err != nil
 }
@@ -7338,6 +7348,10 @@ func (p *SyncResponse) IsSetMetas() bool {
 
 func (p *SyncResponse) IsSetCatchingUp() bool {
 	return true
+}
+
+func (p *SyncResponse) IsSetFinalizedMs() bool {
+	return p.FinalizedMs != nil
 }
 
 func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -7577,6 +7591,16 @@ func (p *SyncResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
 		case 33:
 			if fieldTypeId == thrift.STRING {
 				if err := p.ReadField33(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 34:
+			if fieldTypeId == thrift.I64 {
+				if err := p.ReadField34(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -7902,6 +7926,15 @@ func (p *SyncResponse) ReadField33(ctx context.Context, iprot thrift.TProtocol) 
 	return nil
 }
 
+func (p *SyncResponse) ReadField34(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadI64(ctx); err != nil {
+		return thrift.PrependError("error reading field 34: ", err)
+	} else {
+		p.FinalizedMs = &v
+	}
+	return nil
+}
+
 func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "sync_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -7974,6 +8007,9 @@ func (p *SyncResponse) Write(ctx context.Context, oprot thrift.TProtocol) error 
 			return err
 		}
 		if err := p.writeField33(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField34(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -8361,6 +8397,21 @@ func (p *SyncResponse) writeField33(ctx context.Context, oprot thrift.TProtocol)
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 33:catching_up: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *SyncResponse) writeField34(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetFinalizedMs() {
+		if err := oprot.WriteFieldBegin(ctx, "finalized_ms", thrift.I64, 34); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 34:finalized_ms: ", p), err)
+		}
+		if err := oprot.WriteI64(ctx, int64(*p.FinalizedMs)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.finalized_ms (34) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 34:finalized_ms: ", p), err)
 		}
 	}
 	return err

@@ -287,6 +287,7 @@ struct sync_response {
   31: optional list<audited_table> audited // also those of which the node has nothing
   32: optional list<string> metas // rpc addresses of the present meta servers, also if unchanged
   33: optional string catching_up = "" // why a node that is starting is not ready, for people; also if unchanged
+  34: optional i64 finalized_ms // unix time after which release_level has not risen; 0 if it never has
 }
 
 enum member_op {

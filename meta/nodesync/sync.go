@@ -12,6 +12,7 @@ import (
 	"github.com/arionkv/arion/meta/api"
 	"github.com/arionkv/arion/meta/catalog"
 	"github.com/arionkv/arion/meta/dispatch"
+	"github.com/arionkv/arion/meta/events"
 	"github.com/arionkv/arion/meta/reconcile"
 	"github.com/arionkv/arion/ops"
 )
@@ -128,6 +129,7 @@ func desiredState(state *catalog.State, q *arion.SyncRequest) *arion.SyncRespons
 		r.Audited = append(r.Audited, &arion.AuditedTable{TableID: t.ID, Name: t.Name, Audit: t.Audit})
 	}
 	r.ReleaseLevel = state.Settings.ReleaseLevel
+	r.FinalizedMs = new(events.FinalizedMS(state.Events()))
 	r.Tables, r.Replicas, r.Nodes = reconcile.Desired(state, q.Node.NodeID)
 	return r
 }

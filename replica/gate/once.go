@@ -41,4 +41,7 @@ func (p *Pass) repeated(out *kv.Outcome) {
 }
 
 // MayHaveReceiptsOf reports whether receipts that were named by the rules of a release level may still be kept.
-func (g *Gate) MayHaveReceiptsOf(level int32) bool { return g.host.HadLevel(level, kv.MaxIDLife) }
+// It allows as much time again for a server that has been late to hear of the next level.
+func (g *Gate) MayHaveReceiptsOf(level int32) bool {
+	return g.host.MayHaveHadLevel(level, 2*kv.MaxIDLife)
+}

@@ -514,6 +514,7 @@ func (h *Host) accept(resp *arion.SyncResponse) {
 		h.Poke() // whoever made the change waits to hear that it is known here
 	}
 	h.version = resp.Version
+	h.level.finalizedMS.Store(resp.GetFinalizedMs())
 	h.level.set(resp.ReleaseLevel)
 	h.acceptRules(resp.Rules)
 	h.modules.Store(new(resp.Modules))

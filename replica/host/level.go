@@ -15,16 +15,14 @@ const levelPatience = 2 * time.Second
 type releaseLevel struct {
 	value atomic.Int32
 	known atomic.Bool
-	left  sync.Map // the time.Time at which the node saw the cluster leave a level, by that level
+	// finalizedMS is when the cluster reached that level, or 0. It is stored before value.
+	finalizedMS atomic.Int64
 	// asked is closed once the first round has asked the meta servers, or a request has waited in vain.
 	asked chan struct{}
 	once  sync.Once
 }
 
 func (l *releaseLevel) set(level int32) {
-	if former := l.value.Load(); former != level {
-		l.left.Store(former, time.Now())
-	}
 	l.value.Store(level)
 	l.known.Store(true)
 }
@@ -54,11 +52,10 @@ func (h *Host) LevelForRequests() int32 {
 	return l.value.Load()
 }
 
-// HadLevel reports whether the node has seen the cluster at a release level within some time.
-func (h *Host) HadLevel(level int32, within time.Duration) bool {
-	if h.ReleaseLevel() == level {
+// MayHaveHadLevel reports whether the cluster may have been at a release level within some time.
+func (h *Host) MayHaveHadLevel(level int32, within time.Duration) bool {
+	if !h.level.known.Load() || h.ReleaseLevel() == level {
 		return true
 	}
-	left, ok := h.level.left.Load(level)
-	return ok && time.Since(left.(time.Time)) < within
+	return h.ReleaseLevel() > level && h.o.Clock.Now().Sub(time.UnixMilli(h.level.finalizedMS.Load())) < within
 }

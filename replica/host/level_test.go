@@ -56,3 +56,12 @@ func TestRequestsWaitForTheLevelOnlyOnce(t *testing.T) {
 		require.Equal(t, levelPatience, time.Since(began))
 	})
 }
+
+func TestNodeLearnsOfAFinalizingThatItHasNotSeen(t *testing.T) {
+	n := startNode(t)
+	n.tell(func(r *arion.SyncResponse) { r.ReleaseLevel = 3 })
+	require.False(t, n.MayHaveHadLevel(2, time.Hour))
+	n.tell(func(r *arion.SyncResponse) { r.FinalizedMs = new(n.Clock().Now().Add(-time.Minute).UnixMilli()) })
+	require.True(t, n.MayHaveHadLevel(2, time.Hour))
+	require.False(t, n.MayHaveHadLevel(2, time.Second))
+}

@@ -117,6 +117,8 @@ type Node struct {
 	gone         bool
 	split, child bool // see Split and OpenChild
 	leader       string
+
+	finalizedMS int64
 }
 
 // Start returns a node whose shards are ready. It ends with the test.
@@ -223,6 +225,7 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 	defer n.mu.Unlock()
 	resp := result.(*arion.SyncResponse)
 	resp.Err, resp.Version, resp.ReleaseLevel = base.ErrorCodeOf(code.OK), n.config.Version, cmp.Or(n.o.ReleaseLevel, version.Level)
+	resp.FinalizedMs = new(n.finalizedMS)
 	resp.Position, resp.Judged = &arion.CatalogPosition{}, arg.(*arion.SyncRequest).Obeyed
 	if level, ok := n.config.Envs[setting.AuditName]; ok {
 		resp.Audited = []*arion.AuditedTable{{TableID: Table, Name: n.config.Name, Audit: level}}
@@ -255,7 +258,10 @@ func (n metas) Call(_ context.Context, _, _ string, arg, result frame.Message) e
 
 // Finalize raises the release level to the highest, and returns once that is in force.
 func (n *Node) Finalize() {
-	n.Change(func(*arion.TableConfig) { n.o.ReleaseLevel = version.Level })
+	n.Change(func(*arion.TableConfig) {
+		n.o.ReleaseLevel = version.Level
+		n.finalizedMS = n.Clock.Now().UnixMilli()
+	})
 }
 
 // SplitSlot is the first that Split takes away.
