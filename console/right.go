@@ -50,11 +50,15 @@ func (v *visitor) mayChange(r *http.Request) error {
 		return nil
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	forwarded := r.Header.Get("Forwarded") + r.Header.Get("X-Forwarded-For") + r.Header.Get("X-Real-Ip") + r.Header.Get("Via")
-	if err != nil || !sameMachine(r, from.Addr()) || forwarded != "" {
+	if err != nil || !sameMachine(r, from.Addr()) || isProxied(r) {
 		return errRemote
 	}
 	return nil
+}
+
+func isProxied(r *http.Request) bool {
+	h := r.Header
+	return h.Get("Forwarded")+h.Get("X-Forwarded-For")+h.Get("X-Real-Ip")+h.Get("Via") != ""
 }
 
 // sameMachine reports whether a request came over loopback, or from the very address that it was

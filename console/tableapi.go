@@ -57,6 +57,10 @@ type tableCall struct {
 	table, index string
 }
 
+// errProxied protects a cluster whose records are published through a proxy, to callers who reach no meta server.
+var errProxied = errors.New("this cluster has no logins, so it accepts no changes of tables and indexes " +
+	"through a proxy: call a replica server directly, or use the shell")
+
 func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (any, error) {
 	v, err := c.logins.who(r)
 	if errors.Is(err, errNoLogin) {
@@ -64,6 +68,9 @@ func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (any, error
 	}
 	if err != nil {
 		return nil, err
+	}
+	if !v.named() && isProxied(r) && r.Method != http.MethodGet && r.Method != http.MethodHead {
+		return nil, errProxied
 	}
 	conn, err := v.connect(r.Context())
 	if err != nil {
@@ -103,6 +110,7 @@ var tableFailures = []struct {
 	{client.ErrTableReplaced, http.StatusConflict, "table_replaced"},
 	{client.ErrTableNotFound, http.StatusNotFound, "no_table"},
 	{client.ErrNoIndex, http.StatusNotFound, "no_index"},
+	{errProxied, http.StatusForbidden, "forbidden"},
 	{client.ErrDenied, http.StatusForbidden, "forbidden"},
 	{client.ErrDisabled, http.StatusForbidden, "denied_by_table"},
 	{client.ErrInvalidArgument, http.StatusBadRequest, "invalid"},

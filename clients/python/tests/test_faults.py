@@ -1,8 +1,11 @@
 import asyncio
+import http.client
 import json
 import multiprocessing
 import socket
 import threading
+import time
+from contextlib import closing
 
 import pytest
 from conftest import Proxy, Shell
@@ -172,3 +175,11 @@ def test_a_cancelled_call_leaves_no_reply_behind(arion_table: Table, proxy: Prox
 
     proxy.meddle = hold
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("header", ["Origin", "Sec-Fetch-Site", "X-Forwarded-For"])
+def test_web_pages_and_proxies_drop_no_table(arion_table: Table, arion_servers: list[str], header: str) -> None:
+    with closing(http.client.HTTPConnection(arion_servers[0])) as server:
+        server.request("DELETE", f"/api/v1/tables/{arion_table.name}?confirm={arion_table.name}", headers={header: "x"})
+        assert server.getresponse().status == 403
+    assert arion_table.incr("h", "n") == 1
