@@ -1,6 +1,7 @@
 """The change feed, and the workers of consumer groups."""
 
 import logging
+import math
 import secrets
 import socket
 import time
@@ -19,6 +20,9 @@ from .errors import ArionError, Unavailable
 RENEWAL_SECONDS = 2.0
 # A worker notices that it is to stop when its poll returns.
 POLL_SECONDS = 1
+# A worker commits, stops and hands over slots only between pages. So it asks for what it handles in about this time.
+PAGE_SECONDS = 5.0
+FIRST_LIMIT, DEFAULT_LIMIT = 10, 100
 
 Start = Literal["now", "oldest", "copy"]
 
@@ -104,7 +108,9 @@ class Worker(OnTable):
         super().__init__(table)
         self._path = f"{table.path}/groups/{segment(group)}"
         self._name = urlencode({"worker": f"{socket.gethostname()[:60]}-{secrets.token_hex(6)}"})
-        self._options = options
+        self._max_limit = options.get("limit", DEFAULT_LIMIT)
+        self._options = options.copy()
+        self._options["limit"] = min(self._max_limit, FIRST_LIMIT)
         self._cursor: str | None = None  # behind the last page that was handled whole
         self._page: ChangePage | None = None  # that is being handled
         self._lost: ChangePage | None = None  # the page during which the share went to another worker
@@ -124,13 +130,20 @@ class Worker(OnTable):
 
     def _deliver(self, page: ChangePage) -> Iterator[Change]:
         self._page = page
+        began = time.monotonic()
         for change in page.changes:
             if self._lost is page:
                 break
             yield change
         else:
             self._cursor = page.cursor
+            self._adjust_limit(len(page.changes), time.monotonic() - began)
         self._page = None
+
+    def _adjust_limit(self, handled: int, seconds: float) -> None:
+        if handled:
+            fitting = math.ceil(handled * PAGE_SECONDS / max(seconds, 0.001))
+            self._options["limit"] = min(self._max_limit, fitting)
 
     def renew(self) -> Steps[None]:
         page = self._page

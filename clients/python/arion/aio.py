@@ -3,6 +3,7 @@
 import asyncio
 import functools
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable
+from contextlib import closing
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar, Unpack
 
 from ._admin import AdminSteps, ClientSteps
@@ -136,20 +137,22 @@ class Table(RecordSteps, MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps):
         Each change comes at least once. A task renews the worker's lease, however slow the handler is.
         """
         worker = Worker(self._table, group, options)
+        transport = AsyncTransport()  # The lease must not wait for its turn behind the program's other calls.
 
         async def renew() -> None:
             while True:
                 await asyncio.sleep(RENEWAL_SECONDS)
-                await self._cluster.run(worker.renew())
+                await transport.run(worker.renew())
 
         renewer = asyncio.create_task(renew())
         try:
             while not (stop and stop.is_set()):
-                for change in await self._cluster.run(worker.poll()):
+                for change in await transport.run(worker.poll()):
                     await handler(change)
         finally:
             renewer.cancel()
-            await self._cluster.run(worker.leave())
+            with closing(transport):
+                await transport.run(worker.leave())
 
 
 class Client(ClientSteps):

@@ -183,3 +183,21 @@ def test_web_pages_and_proxies_drop_no_table(arion_table: Table, arion_servers: 
         server.request("DELETE", f"/api/v1/tables/{arion_table.name}?confirm={arion_table.name}", headers={header: "x"})
         assert server.getresponse().status == 403
     assert arion_table.incr("h", "n") == 1
+
+
+def test_a_slow_handler_gets_short_pages(arion_table: Table, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("arion._feed.PAGE_SECONDS", 0.001)
+    arion_table.create_group("g")
+    for n in range(30):
+        arion_table.set("h", "s", n)
+    stop = threading.Event()
+    seen = []
+
+    def handle(change: arion.Change) -> None:
+        time.sleep(0.002)
+        seen.append(change.value)
+        if change.value == 12:
+            stop.set()
+
+    arion_table.consume("g", handle, stop=stop)
+    assert seen == list(range(13))
