@@ -76,6 +76,7 @@ func New(o Options) *Router {
 	}
 	rt.ids = kv.NewIDSource()
 	rt.Answer(appliedTopic, rt.answerApplied)
+	rt.Answer(numberTopic, rt.answerNumber)
 	rt.tables = rt.newCatalog(o.Address)
 	rt.calls.New = func() any {
 		c := new(Call)

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/arionkv/arion/internal/cached"
-	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -39,21 +37,6 @@ func (rt *Router) RoutesByName(ctx context.Context, name string, maxAge time.Dur
 // background. For a table with a replica here it never waits, and may name no servers at first.
 func (rt *Router) RoutesByID(ctx context.Context, id int32) (Routes, error) {
 	return rt.tables.routesByID(ctx, id)
-}
-
-// NumberOf returns the random number of a table. A Description has it only on a server with a replica of the table.
-func (rt *Router) NumberOf(ctx context.Context, t *Description) (int64, error) {
-	if t.Number != 0 {
-		return t.Number, nil
-	}
-	r, err := rt.RoutesByID(ctx, t.ID)
-	if errors.Is(err, ErrNoTable) {
-		return 0, errReplaced
-	}
-	if err != nil {
-		return 0, fmt.Errorf("%w: cannot look up the table: %s", kv.ErrBusy, err.Error())
-	}
-	return cmp.Or(r.Table.Number, r.Number), nil
 }
 
 // AllTables asks the meta servers for all tables, in the order of their ids. While they are down it returns

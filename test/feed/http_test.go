@@ -119,3 +119,21 @@ func TestHTTPDeliversWhatGoDoes(t *testing.T) {
 		within(t, time.Minute, "the swap", func() bool { return alone.post("changes?wait=0") == "changes_lost" })
 	})
 }
+
+// With one replica, some server lacks the table.
+func TestListingsNeedNoMetaServer(t *testing.T) {
+	cluster.Virtual(t, cluster.Options{Metas: 1, Replicas: 2, Log: io.Discard}, func(t *testing.T, c *cluster.Cluster) {
+		shell(t, c, "table create inbox -r 1 -e storage.shards=1")
+		fill(t, c.Connect().Table("inbox"), 1, "listed")
+		time.Sleep(5 * time.Second)
+		p := &poller{t: t, c: c}
+		for range c.Replicas() {
+			require.Empty(t, p.send(http.MethodGet, "identity"))
+		}
+		c.Kill(c.MetaNames()...)
+		for range c.Replicas() {
+			require.Empty(t, p.send(http.MethodGet, "records"), "%s", p.body)
+			require.Contains(t, string(p.body), "listed")
+		}
+	})
+}
