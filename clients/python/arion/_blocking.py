@@ -1,6 +1,5 @@
 """The blocking client. Threads may share a client and its tables, and a forked child may go on using them."""
 
-import functools
 import inspect
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -10,6 +9,7 @@ from ._admin import AdminSteps, ClientSteps
 from ._batch import BatchSteps, MultiGetSteps
 from ._cluster import Cluster, Options
 from ._feed import RENEWAL_SECONDS, Change, FeedOptions, FeedSteps, Worker
+from ._help import describe_as
 from ._query import QuerySteps, Selection, members_of
 from ._records import RecordSteps
 from ._transaction import OutcomeSteps, TransactionSteps
@@ -27,8 +27,7 @@ def _method(steps: Callable[Concatenate[Any, P], Steps[T]]) -> Callable[Concaten
         result: T = self._cluster.run(steps(self, *args, **kwargs))
         return result
 
-    functools.update_wrapper(method, steps)
-    method.__name__ = steps.__name__.removeprefix("_")
+    describe_as(method, steps)
     return method
 
 
@@ -97,15 +96,20 @@ class Table(RecordSteps, MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps):
     delete_group = _method(AdminSteps._delete_group)
 
     def query(self, where: str, /, *args: Any, **options: Unpack[Selection]) -> Query:
-        """Select the records that pass a filter. It needs an index that fits, a `hash_key`, or `scan=True`."""
+        """Select the records that pass a filter. It needs an index that fits, a `hash_key`, or `scan=True`.
+
+        The options are index, scan, order_by, reverse, limit, fields, keys_only, and these tests of keys:
+        hash_key, hash_key_prefix, hash_key_suffix, hash_key_contains,
+        sort_key_from, sort_key_below, sort_key_prefix, sort_key_suffix and sort_key_contains.
+        """
         return Query(self._table, members_of(options, where=where, args=args))
 
     def range(self, key: Key, /, **options: Unpack[Selection]) -> Query:
-        """Select the records of a hash key, in the order of their sort keys."""
+        """Select the records of a hash key, in the order of their sort keys. See `query` for the options."""
         return Query(self._table, members_of(options, hash_key=key))
 
     def scan(self, **options: Unpack[Selection]) -> Query:
-        """Select the records of the whole table."""
+        """Select the records of the whole table. See `query` for the options."""
         return Query(self._table, members_of(options, scan=True))
 
     def batch(self) -> Batch:
@@ -142,6 +146,7 @@ class Table(RecordSteps, MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps):
         """Work in a consumer group until `stop` is set, or the handler raises an exception.
 
         Each change comes at least once. A thread renews the worker's lease, however slow the handler is.
+        See `changes` for the options.
         """
         worker = Worker(self._table, group, options)
         ended = threading.Event()

@@ -97,7 +97,10 @@ class FeedSteps(OnTable):
     def _changes(
         self, cursor: str | None = None, *, wait: int = 5, **options: Unpack[FeedOptions]
     ) -> Steps[ChangePage]:
-        """Return the changes after a cursor, waiting some seconds for one. Without a cursor, begin at `start`."""
+        """Return the changes after a cursor, waiting some seconds for one. Without a cursor, begin at `start`.
+
+        The options are start ("now", "oldest" or "copy"), limit, and for a filter where, args and departures.
+        """
         return _read(self._table, Request("POST", self._table.path + "/changes"), cursor, wait, options)
 
 

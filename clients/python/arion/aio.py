@@ -1,7 +1,6 @@
 """The client for asyncio. Its calls are those of the blocking client, and are awaited."""
 
 import asyncio
-import functools
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable
 from contextlib import closing
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar, Unpack
@@ -10,6 +9,7 @@ from ._admin import AdminSteps, ClientSteps
 from ._batch import BatchSteps, MultiGetSteps
 from ._cluster import Cluster, Options
 from ._feed import RENEWAL_SECONDS, Change, FeedOptions, FeedSteps, Worker
+from ._help import describe_as
 from ._query import QuerySteps, Selection, members_of
 from ._records import RecordSteps
 from ._transaction import OutcomeSteps, TransactionSteps
@@ -27,8 +27,7 @@ def _method(steps: Callable[Concatenate[Any, P], Steps[T]]) -> Callable[Concaten
         result: T = await self._cluster.run(steps(self, *args, **kwargs))
         return result
 
-    functools.update_wrapper(method, steps)
-    method.__name__ = steps.__name__.removeprefix("_")
+    describe_as(method, steps)
     return method
 
 
@@ -90,15 +89,20 @@ class Table(RecordSteps, MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps):
     delete_group = _method(AdminSteps._delete_group)
 
     def query(self, where: str, /, *args: Any, **options: Unpack[Selection]) -> Query:
-        """Select the records that pass a filter. It needs an index that fits, a `hash_key`, or `scan=True`."""
+        """Select the records that pass a filter. It needs an index that fits, a `hash_key`, or `scan=True`.
+
+        The options are index, scan, order_by, reverse, limit, fields, keys_only, and these tests of keys:
+        hash_key, hash_key_prefix, hash_key_suffix, hash_key_contains,
+        sort_key_from, sort_key_below, sort_key_prefix, sort_key_suffix and sort_key_contains.
+        """
         return Query(self._table, members_of(options, where=where, args=args))
 
     def range(self, key: Key, /, **options: Unpack[Selection]) -> Query:
-        """Select the records of a hash key, in the order of their sort keys."""
+        """Select the records of a hash key, in the order of their sort keys. See `query` for the options."""
         return Query(self._table, members_of(options, hash_key=key))
 
     def scan(self, **options: Unpack[Selection]) -> Query:
-        """Select the records of the whole table."""
+        """Select the records of the whole table. See `query` for the options."""
         return Query(self._table, members_of(options, scan=True))
 
     def batch(self) -> Batch:
@@ -135,6 +139,7 @@ class Table(RecordSteps, MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps):
         """Work in a consumer group until `stop` is set, or the handler raises an exception.
 
         Each change comes at least once. A task renews the worker's lease, however slow the handler is.
+        See `changes` for the options.
         """
         worker = Worker(self._table, group, options)
         transport = AsyncTransport()  # The lease must not wait for its turn behind the program's other calls.
