@@ -61,7 +61,7 @@ func Extract(p *Paths, i int, r Row) []byte {
 	var found [][]byte
 	one := &p.list[i]
 	if one.function == noFunction && one.root == rootValue && d.json() != nil {
-		eachStart(d.doc, skipSpace(d.doc, 0), one.steps, func(start int) bool {
+		eachStart(d.doc, skipSpace(d.doc, 0), one.steps, func(start, _ int) bool {
 			found = append(found, d.doc[start:skipValue(d.doc, start)])
 			return true
 		})

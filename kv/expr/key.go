@@ -40,6 +40,9 @@ const (
 	MaxElements = 1000
 	// MaxKeysBytes bounds all keys of one row in one index.
 	MaxKeysBytes = 64 << 10
+	// maxKeysPerByte bounds them by the size of the row's value too. Each key repeats the hash key, so one write of
+	// many small arrays could otherwise fill a server's memory.
+	maxKeysPerByte = 64
 
 	overflowKey = 0xfe
 )
@@ -66,7 +69,7 @@ func Keys(p *Paths, r Row, extra int) [][]byte {
 	for _, element := range keys {
 		size += shared + len(element)
 	}
-	if size > MaxKeysBytes && len(keys) > 1 {
+	if size > min(MaxKeysBytes, maxKeysPerByte*len(r.Value)) && len(keys) > 1 {
 		keys = [][]byte{{overflowKey}}
 	}
 	for i, element := range keys {

@@ -76,8 +76,8 @@ func (m *matcher) test(n *node, r *Row, doc []byte) bool {
 	case n.path.wildcards() == 0:
 		return m.accepts(n, n.path.read(r, doc, m.left[:0]))
 	}
-	return !r.Absent && !eachStart(doc, skipSpace(doc, 0), n.path.steps, func(i int) bool {
-		return !m.accepts(n, n.path.function.applyAt(doc, i, m.left[:0]))
+	return !r.Absent && !eachStart(doc, skipSpace(doc, 0), n.path.steps, func(i, limit int) bool {
+		return !m.accepts(n, n.path.function.applyAt(doc[:limit], i, m.left[:0]))
 	})
 }
 

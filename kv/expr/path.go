@@ -88,27 +88,30 @@ func (p *path) read(r *Row, doc, buf []byte) value {
 
 // each hands the values of a path with [*] to yield, and reports whether yield has returned true for all.
 func (p *path) each(doc, buf []byte, yield func(value) bool) bool {
-	return eachStart(doc, skipSpace(doc, 0), p.steps, func(i int) bool {
-		v := p.function.applyAt(doc, i, buf)
+	return eachStart(doc, skipSpace(doc, 0), p.steps, func(i, limit int) bool {
+		v := p.function.applyAt(doc[:limit], i, buf)
 		return v.kind == kindMissing || yield(v)
 	})
 }
 
-// eachStart is like path.each for the offsets to which steps lead from the value at i.
-func eachStart(doc []byte, i int, steps []step, yield func(int) bool) bool {
+// eachStart is like path.each for the offsets to which steps lead from the value at i. Nothing may be read from
+// limit on. Otherwise, in a value that is not JSON, the search within each element could run through all later ones.
+func eachStart(doc []byte, i int, steps []step, yield func(start, limit int) bool) bool {
 	for n, s := range steps {
 		if s.index != anyIndex {
 			_, i = s.find(doc, i)
 			continue
 		}
-		for start, more := firstElement(doc, i); more; start, more = nextEntry(doc, start) {
-			if !eachStart(doc, start, steps[n+1:], yield) {
+		for start, more := firstElement(doc, i); more; {
+			end := skipValue(doc, start)
+			if !eachStart(doc[:end], start, steps[n+1:], yield) {
 				return false
 			}
+			start, more = entryAfter(doc, end)
 		}
 		return true
 	}
-	return i < 0 || yield(i)
+	return i < 0 || yield(i, len(doc))
 }
 
 // wildcards counts the steps [*].

@@ -95,8 +95,11 @@ func firstElement(doc []byte, i int) (start int, found bool) {
 }
 
 // nextEntry skips the value at i. It returns the start of the next member or element, or else the closing bracket.
-func nextEntry(doc []byte, i int) (next int, more bool) {
-	i = skipSpace(doc, skipValue(doc, i))
+func nextEntry(doc []byte, i int) (next int, more bool) { return entryAfter(doc, skipValue(doc, i)) }
+
+// entryAfter is nextEntry for the value that ends at i.
+func entryAfter(doc []byte, i int) (next int, more bool) {
+	i = skipSpace(doc, i)
 	if at(doc, i) != ',' {
 		return i, false
 	}
