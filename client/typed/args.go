@@ -1,95 +1,108 @@
 package typed
 
 import (
+	"cmp"
+	"encoding"
+	"encoding/base64"
 	"encoding/json"
 	"reflect"
-	"sync"
+	"strings"
 	"time"
 
 	"github.com/arionkv/arion/kv/expr"
 )
 
-// fieldKinds says which fields of a document type are stored in another form than a parameter would have by itself.
-// A parameter must take that form, or a filter would find nothing and an update would garble the field.
-type fieldKinds struct {
-	bytes      bool // some field can hold a []byte, which JSON has in base64
-	sortedTime bool // some field is a Time
-	plainTime  bool // some field is a time.Time
-}
+// A []byte or a Time is stored in another form than a parameter has by itself. A parameter that meets such a field must
+// take the field's form, or a filter would find nothing and an update would garble the field.
 
-// fieldKindsByType caches fieldKindsOf, since programs may call New for each request.
-var fieldKindsByType sync.Map
-
-func fieldKindsOf[V any]() (kinds fieldKinds) {
-	t := reflect.TypeFor[V]()
-	if cached, ok := fieldKindsByType.Load(t); ok {
-		return cached.(fieldKinds)
-	}
-	if !isBytes(t) { // then the program encodes its documents itself
-		kinds.visit(t, map[reflect.Type]bool{})
-	}
-	fieldKindsByType.Store(t, kinds)
-	return kinds
-}
-
-func isBytes(t reflect.Type) bool {
-	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
-}
-
-func (k *fieldKinds) visit(t reflect.Type, seen map[reflect.Type]bool) {
-	if seen[t] {
-		return
-	}
-	seen[t] = true
-	kind := t.Kind()
-	switch {
-	case t == reflect.TypeFor[Time]():
-		k.sortedTime = true
-	case t == reflect.TypeFor[time.Time]():
-		k.plainTime = true
-	case t == reflect.TypeFor[json.RawMessage]():
-	case isBytes(t), kind == reflect.Interface:
-		k.bytes = true
-	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map:
-		k.visit(t.Elem(), seen)
-	case kind == reflect.Struct:
-		for field := range t.Fields() {
-			if field.IsExported() || field.Anonymous {
-				k.visit(field.Type, seen)
-			}
-		}
-	}
-}
-
-// args returns the parameters of an expression in the forms of the fields.
-func (k *fieldKinds) args(given []any) []any {
+// argsFor returns the parameters of an expression on documents of the type V.
+func argsFor[V any](given []any) []any {
+	convert := func(members []string, arg any) any { return inFormOfField(reflect.TypeFor[V](), members, arg) }
 	args := make([]any, len(given))
 	for i, arg := range given {
-		if k.sortedTime && !k.plainTime {
-			arg = withSortedTimes(arg)
-		}
-		if k.bytes {
-			arg = expr.Marshalled{Value: arg}
-		}
-		args[i] = arg
+		args[i] = expr.FieldParameter{Value: arg, Convert: convert}
 	}
 	return args
 }
 
-func withSortedTimes(arg any) any {
+// inFormOfField converts a parameter for the field of a document to which some members lead.
+func inFormOfField(document reflect.Type, members []string, arg any) any {
 	switch v := arg.(type) {
+	case []byte:
+		if isBytes(typeAt(document, members)) {
+			return base64.StdEncoding.EncodeToString(v)
+		}
 	case time.Time:
-		return Time{v}
+		if typeAt(document, members) == reflect.TypeFor[Time]() {
+			return Time{v}
+		}
 	case *time.Time:
 		if v != nil {
-			return Time{*v}
+			return inFormOfField(document, members, *v)
 		}
 	case []time.Time:
-		times := make([]Time, len(v))
-		for i := range v {
-			times[i] = Time{v[i]}
+		if v != nil {
+			times := make([]any, len(v))
+			for i := range v {
+				times[i] = inFormOfField(document, members, v[i])
+			}
+			return times
 		}
-		return times
 	}
 	return arg
+}
+
+// unknownType stands for a field that the document's type lacks.
+var unknownType = reflect.TypeFor[any]()
+
+// typeAt returns the type to which some members lead. An array counts as its elements.
+func typeAt(t reflect.Type, members []string) reflect.Type {
+	for range expr.MaxNesting { // a type can be its own element
+		kind := t.Kind()
+		switch {
+		case kind == reflect.Pointer, kind == reflect.Array, kind == reflect.Slice && !isBytes(t):
+			t = t.Elem()
+		case len(members) == 0:
+			return t
+		case kind == reflect.Map:
+			t, members = t.Elem(), members[1:]
+		case kind == reflect.Struct:
+			t, members = memberType(t, members[0]), members[1:]
+		default:
+			return unknownType
+		}
+	}
+	return unknownType
+}
+
+// isBytes reports whether encoding/json writes a type in base64.
+func isBytes(t reflect.Type) bool {
+	if t.Kind() != reflect.Slice || t.Elem().Kind() != reflect.Uint8 {
+		return false
+	}
+	p := reflect.PointerTo(t)
+	return !p.Implements(reflect.TypeFor[json.Marshaler]()) && !p.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+// memberType returns the type of the field that has a name in JSON. The least deeply embedded field wins.
+func memberType(t reflect.Type, name string) reflect.Type {
+	seen := map[reflect.Type]bool{t: true}
+	for structs := []reflect.Type{t}; len(structs) > 0; structs = structs[1:] {
+		for field := range structs[0].Fields() {
+			tag, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			inner := field.Type
+			if inner.Kind() == reflect.Pointer {
+				inner = inner.Elem()
+			}
+			embeds := field.Anonymous && inner.Kind() == reflect.Struct
+			switch {
+			case embeds && tag == "" && !seen[inner]:
+				seen[inner] = true
+				structs = append(structs, inner)
+			case (embeds || field.IsExported()) && cmp.Or(tag, field.Name) == name:
+				return field.Type
+			}
+		}
+	}
+	return unknownType
 }

@@ -27,7 +27,7 @@ func (t *Table[V]) Consume(
 	if handle == nil {
 		return t.raw.Consume(ctx, o, nil) // which refuses it
 	}
-	o.Args = t.fields.args(o.Args)
+	o.Args = argsFor[V](o.Args)
 	return t.raw.Consume(ctx, o, func(ctx context.Context, raw client.Change) error {
 		c, err := t.changeOf(raw)
 		if err != nil {
@@ -45,7 +45,7 @@ type Changes[V any] struct {
 
 // Changes follows the table for a program that keeps its own cursor; see client.Table.Changes.
 func (t *Table[V]) Changes(ctx context.Context, o client.ChangesOptions) (*Changes[V], error) {
-	o.Args = t.fields.args(o.Args)
+	o.Args = argsFor[V](o.Args)
 	raw, err := t.raw.Changes(ctx, o)
 	if err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func (q *Query) untyped() client.Query {
 }
 
 func (t *Table[V]) rawQuery(q Query) client.Query {
-	q.Args = t.fields.args(q.Args)
+	q.Args = argsFor[V](q.Args)
 	return q.untyped()
 }
 
@@ -83,6 +83,6 @@ func (t *Table[V]) DeleteWhere(ctx context.Context, q Query, o client.BulkOption
 func (t *Table[V]) UpdateWhere(
 	ctx context.Context, q Query, u client.Update, o client.BulkOptions,
 ) (client.BulkResult, error) {
-	u.Args = t.fields.args(u.Args)
+	u.Args = argsFor[V](u.Args)
 	return t.raw.UpdateWhere(ctx, t.rawQuery(q), u, o)
 }

@@ -3,6 +3,7 @@ package typed_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"testing"
 	"time"
 
@@ -82,11 +83,42 @@ func TestBytesAsParametersFollowTheFields(t *testing.T) {
 		deleted, err := tickets.DeleteWhere(ctx, all, client.BulkOptions{})
 		require.NoError(t, err)
 		require.EqualValues(t, 3, deleted.Changed)
+	})
+}
 
-		set.Create = true
-		texts, err := typed.New(tickets.Raw(), typed.JSON[map[string]string]()).UpdateFields(ctx, "0", "", set)
+func TestEachParameterFollowsItsOwnField(t *testing.T) {
+	type file struct {
+		Name string `json:"name"`
+		Data []byte `json:"data,omitempty"`
+	}
+	type mail struct {
+		file
+		Files []*file
+		Sums  map[string][][]byte
+		From  net.IP
+		Extra any
+		Sent  time.Time
+		Read  []typed.Time
+	}
+	withTable(t, func(t *testing.T, _ *fakekv.Cluster, numbers *typed.Table[float64]) {
+		mails, b := typed.New(numbers.Raw(), typed.JSON[mail]()), []byte("wxyz")
+		require.NoError(t, mails.Set(t.Context(), "m", "", mail{Files: []*file{{}}}))
+		_, err := mails.UpdateFields(t.Context(), "m", "", client.Update{
+			Set: `name = ?, data = ?, Files[0].name = ?, Files[0].data = ?, Extra = ?, other = ?, From = ?,
+				Sent = ?, Read = ? append ? to Sums[?]`,
+			Args: []any{b, b, b, b, b, b, []byte("::1"), nine, []time.Time{nine}, b, []byte("md5")},
+		})
 		require.NoError(t, err)
-		require.Equal(t, "wxyz", texts["sum"], "a document without bytes takes them as text")
+		stored, err := numbers.Raw().Get(t.Context(), []byte("m"), nil)
+		require.NoError(t, err)
+		require.JSONEq(t, `{"name":"wxyz", "data":"d3h5eg==", "Files":[{"name":"wxyz", "data":"d3h5eg=="}],
+			"Extra":"wxyz", "other":"wxyz", "From":"::1", "Sums":{"md5":["d3h5eg=="]},
+			"Sent":"2026-01-01T09:00:00Z", "Read":["`+typed.TimeKey(nine)+`"]}`, string(stored))
+		q := typed.Query{
+			Where: `name = ? and Files[*].data = ? and contains(Sums.md5, ?) and name in ? and Sent = ? and Read[*] = ?`,
+			Args:  []any{b, b, b, [][]byte{b}, nine, nine}, Scan: true,
+		}
+		require.Equal(t, "m", hashKeysOf(t, mails, q))
 	})
 }
 

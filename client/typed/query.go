@@ -17,7 +17,7 @@ type Page[V any] struct {
 // Query is Find for a client.Query. With q.Fields, the other fields of V stay zero, and with q.NoValue
 // all do. A record that cannot be decoded fails the page with ErrCodec.
 func (t *Table[V]) Query(ctx context.Context, q client.Query) (Page[V], error) {
-	q.Args = t.fields.args(q.Args)
+	q.Args = argsFor[V](q.Args)
 	raw, err := t.raw.Query(ctx, q)
 	if err != nil {
 		return Page[V]{}, err
@@ -33,7 +33,7 @@ func (t *Table[V]) Query(ctx context.Context, q client.Query) (Page[V], error) {
 
 // QueryAll is FindAll for a client.Query.
 func (t *Table[V]) QueryAll(ctx context.Context, q client.Query) iter.Seq2[Record[V], error] {
-	q.Args = t.fields.args(q.Args)
+	q.Args = argsFor[V](q.Args)
 	return func(yield func(Record[V], error) bool) {
 		for m, err := range t.raw.QueryAll(ctx, q) {
 			var r Record[V]

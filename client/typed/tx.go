@@ -93,7 +93,7 @@ func (tx Tx[V]) Raw() *client.Tx { return tx.raw }
 
 // If makes the transaction end with client.ErrConditionFailed unless a record, as it was before, passes a filter.
 func (tx Tx[V]) If(hashKey, sortKey, filter string, args ...any) {
-	tx.raw.If([]byte(hashKey), client.Matches([]byte(sortKey), filter, tx.t.fields.args(args)...))
+	tx.raw.If([]byte(hashKey), client.Matches([]byte(sortKey), filter, argsFor[V](args)...))
 }
 
 // Create is Set on the condition that the record did not exist; see If.
@@ -109,5 +109,5 @@ func (tx Tx[V]) Incr(hashKey, sortKey string, by int64) {
 
 // UpdateFields changes fields of a JSON value, which starts as {} if there is none; see client.Tx.Update.
 func (tx Tx[V]) UpdateFields(hashKey, sortKey, actions string, args ...any) {
-	tx.raw.Update([]byte(hashKey), []byte(sortKey), actions, tx.t.fields.args(args)...)
+	tx.raw.Update([]byte(hashKey), []byte(sortKey), actions, argsFor[V](args)...)
 }

@@ -27,15 +27,12 @@ var ErrCodec = errors.New("the value does not fit the codec")
 // Table is a table of the model records whose values are of type V. It is safe for concurrent use.
 // Several Tables with different types may share one table, each for its own keys.
 type Table[V any] struct {
-	raw    *client.Table
-	codec  Codec[V]
-	fields fieldKinds
+	raw   *client.Table
+	codec Codec[V]
 }
 
 // New returns a handle on t that converts values with codec. It does no I/O.
-func New[V any](t *client.Table, codec Codec[V]) *Table[V] {
-	return &Table[V]{raw: t, codec: codec, fields: fieldKindsOf[V]()}
-}
+func New[V any](t *client.Table, codec Codec[V]) *Table[V] { return &Table[V]{t, codec} }
 
 // Raw returns the table for the operations that this package lacks.
 func (t *Table[V]) Raw() *client.Table { return t.raw }

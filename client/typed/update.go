@@ -67,7 +67,7 @@ func (t *Table[V]) tryUpdate(ctx context.Context, hashKey, sortKey string, chang
 // round trip, never conflicts, and keeps the members that V lacks. After ErrCodec, the update has been applied.
 func (t *Table[V]) UpdateFields(ctx context.Context, hashKey, sortKey string, u client.Update) (zero V, _ error) {
 	u.Return = true
-	u.Args, u.IfArgs = t.fields.args(u.Args), t.fields.args(u.IfArgs)
+	u.Args, u.IfArgs = argsFor[V](u.Args), argsFor[V](u.IfArgs)
 	r, err := t.raw.Update(ctx, []byte(hashKey), []byte(sortKey), u)
 	if err != nil {
 		return zero, err

@@ -10,9 +10,13 @@ import (
 	"strings"
 )
 
-// Marshalled is a parameter of a program that stores its documents with encoding/json. Where it meets a field, it is
-// what that package makes of Value, so bytes are in base64. Where it meets a key or $value, it is Value itself.
-type Marshalled struct{ Value any }
+// FieldParameter is a parameter whose form depends on the field that it meets. Where it meets a key or $value, or is a
+// step of a path, it is Value itself.
+type FieldParameter struct {
+	Value any
+	// Convert gets Value, or each of its elements after "in". members are the steps of the path that have names.
+	Convert func(members []string, value any) any
+}
 
 // unquoted yields the offsets and bytes of a text that lie outside quotes. It ends at a malformed quotation.
 func unquoted(text string) iter.Seq2[int, byte] {
@@ -60,18 +64,39 @@ func SplitList(text string) (items []string) {
 }
 
 // parameter takes a ? that stands for one value.
-func (p *parser) parameter() constant { return nextParameter(p, constantOf) }
+func (p *parser) parameter() constant {
+	return nextParameter(p, func(arg any, adapt adapter) (constant, error) { return constantOf(adapt(arg)) })
+}
 
-func nextParameter[T any](p *parser, convert func(any) (T, error)) (out T) {
+// adapter gives a value the form of the field that it meets.
+type adapter func(any) any
+
+func unchanged(value any) any { return value }
+
+// unwrap returns the value of a parameter, and its adapter for a field.
+func unwrap(arg any, field []step) (any, adapter) {
+	wrapped, ok := arg.(FieldParameter)
+	if !ok {
+		return arg, unchanged
+	}
+	if len(field) == 0 {
+		return wrapped.Value, unchanged
+	}
+	var members []string
+	for _, s := range field {
+		if s.index == byName {
+			members = append(members, s.name)
+		}
+	}
+	return wrapped.Value, func(value any) any { return wrapped.Convert(members, value) }
+}
+
+func nextParameter[T any](p *parser, convert func(any, adapter) (T, error)) (out T) {
 	if p.taken == len(p.args) {
 		p.failAt(p.pos, "parameter %d is missing", p.taken+1)
 		return out
 	}
-	arg := p.args[p.taken]
-	if m, ok := arg.(Marshalled); ok && !p.inField {
-		arg = m.Value
-	}
-	out, err := convert(arg)
+	out, err := convert(unwrap(p.args[p.taken], p.field))
 	if p.taken++; err != nil {
 		p.failAt(p.pos, "parameter %d: %v", p.taken, err)
 		return out
@@ -83,8 +108,6 @@ func nextParameter[T any](p *parser, convert func(any) (T, error)) (out T) {
 // constantOf copies a parameter. Strings and byte slices are texts, and anything else is what encoding/json makes of it.
 func constantOf(arg any) (constant, error) {
 	switch v := arg.(type) {
-	case Marshalled:
-		arg = v.Value
 	case string:
 		return textConstant([]byte(v)), nil
 	case []byte:
@@ -102,17 +125,12 @@ func constantOf(arg any) (constant, error) {
 }
 
 // constantsOf converts the parameter of "in ?", or as much of it as shows that it is too long.
-func constantsOf(arg any) (list []constant, err error) {
-	wrap := func(element any) any { return element }
-	if m, ok := arg.(Marshalled); ok {
-		arg = m.Value
-		wrap = func(element any) any { return Marshalled{element} }
-	}
+func constantsOf(arg any, adapt adapter) (list []constant, err error) {
 	// The elements of a slice are converted one by one, since JSON would not keep their bytes.
 	if v := reflect.ValueOf(arg); v.Kind() == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8 {
 		list = make([]constant, min(v.Len(), MaxValues+1))
 		for i := 0; i < len(list) && err == nil; i++ {
-			list[i], err = constantOf(wrap(v.Index(i).Interface()))
+			list[i], err = constantOf(adapt(v.Index(i).Interface()))
 		}
 		return list, err
 	}

@@ -16,10 +16,10 @@ type parser struct {
 	pos   int    // never at a space
 	args  []any
 	taken int // of args
-	// inField says that the next value meets a field of a document; see Marshalled.
-	inField bool
-	tally   tally
-	err     error
+	// field leads to the field that the next value meets, if any; see FieldParameter.
+	field []step
+	tally tally
+	err   error
 }
 
 func newParser(text string, args []any) parser {
@@ -137,7 +137,7 @@ func (p *parser) subject() path {
 }
 
 func (p *parser) path() (out path) {
-	p.inField = false
+	p.field = nil
 	start := p.pos
 	switch word := p.word(); {
 	case p.peek() == '$':
@@ -161,7 +161,7 @@ func (p *parser) path() (out path) {
 		}
 	}
 	p.checkAt(start, out.check())
-	p.inField = len(out.steps) > 0
+	p.field = out.steps
 	return out
 }
 

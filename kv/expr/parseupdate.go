@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -91,11 +92,20 @@ func (p *parser) action(clause verb) action {
 
 // elementAction takes a value, a preposition and the path of an array.
 func (p *parser) elementAction(v verb, preposition string) action {
-	operand := p.document()
+	p.field = nil
+	atValue := *p
+	p.constant()
 	if !p.keyword(preposition) {
 		p.expected(`"` + preposition + `"`)
 	}
-	return action{verb: v, path: p.path(), operand: operand}
+	a := action{verb: v, path: p.path()}
+	atValue.field = a.path.steps // the value is read again, since its form may depend on the path
+	a.operand = atValue.document()
+	p.err = cmp.Or(atValue.err, p.err)
+	if p.err != nil {
+		p.pos = len(p.text)
+	}
+	return a
 }
 
 // change takes an action of the clause "set".
@@ -135,7 +145,6 @@ func (p *parser) defaultOf(target *path) []byte {
 // document takes a value, and returns it as JSON.
 func (p *parser) document() []byte {
 	start := p.pos
-	p.inField = true
 	c := p.constant()
 	if !utf8.Valid(c.source) {
 		p.failAt(start, "a text in JSON must be UTF-8")

@@ -100,10 +100,12 @@ func TestShiftedRemovalsAreNoticed(t *testing.T) {
 	}
 }
 
-func TestMarshalledBytesAreBase64OnlyInFields(t *testing.T) {
-	one, list := Marshalled{[]byte("wxyz")}, Marshalled{[][]byte{[]byte("wxyz")}}
-	f := filterOf(t, `a = ? or a in ? or $sort_key = ? or $value in ?`, one, list, one, list)
-	require.Equal(t, `a = "d3h5eg==" or a in ("d3h5eg==") or $sort_key = "wxyz" or $value in ("wxyz")`, f.String())
-	require.Equal(t, `a = ? or a in (?) or $sort_key = ? or $value in (?)`, f.Shape())
-	require.Equal(t, `append "d3h5eg==" to a`, updateOf(t, `append ? to a`, one).String())
+func TestFieldParametersLearnTheirFields(t *testing.T) {
+	convert := func(members []string, _ any) any { return strings.Join(members, "/") }
+	one, list := FieldParameter{"v", convert}, FieldParameter{[]string{"v"}, convert}
+	f := filterOf(t, `a[*].b = ? or c[?] in ? or $sort_key = ? or $value in ?`, one, one, list, one, list)
+	require.Equal(t, `a[*].b = "a/b" or c.v in ("c/v") or $sort_key = "v" or $value in ("v")`, f.String())
+	require.Equal(t, `a[*].b = ? or c.v in (?) or $sort_key = ? or $value in (?)`, f.Shape())
+	u := updateOf(t, `a = ? append ? to b[?] set c = ?`, one, FieldParameter{"\xff", convert}, one, one)
+	require.Equal(t, `set a = "a", append "b/v" to b.v, set c = "c"`, u.String())
 }
