@@ -72,9 +72,8 @@ type cursorData struct {
 	Ended   bool  `json:",omitempty"`
 	Number  int64 `json:",omitempty"` // of the table, see pin
 	// Where is the encoded filter of Scanner.Where. Older clients neither write nor read it.
-	Where    []byte      `json:",omitempty"`
-	WhereSum whereSum    `json:",omitempty"`
-	Token    *tokenTerms `json:",omitempty"` // until a page has confirmed it
+	Where []byte      `json:",omitempty"`
+	Token *tokenTerms `json:",omitempty"` // until a page has confirmed it
 }
 
 // Cursor gives the present place. Records that were fetched and not delivered yet
@@ -88,7 +87,7 @@ func (s *Scanner) Cursor() Cursor {
 func (s *Scanner) cursorLocked() cursorData {
 	return cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
 		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended,
-		Number: s.t.pin.number.Load(), Where: s.where.Encoded(), WhereSum: s.whereSum, Token: s.token.Load()}
+		Number: s.t.pin.number.Load(), Where: s.where.Encoded(), Token: s.token.Load()}
 }
 
 // ResumeScan makes a scanner that goes on at a cursor of this table, with the cursor's range and filters.
@@ -126,7 +125,6 @@ func (s *Scanner) siblingAt(d *cursorData) *Scanner {
 	other := s.origin.scannerAt(d)
 	if s.where != nil {
 		other.where, other.whereOfCursor = s.where, s.whereOfCursor
-		other.whereSum = s.whereSum
 	}
 	return other
 }
@@ -172,7 +170,6 @@ func (t *Table) scannerAt(d *cursorData) *Scanner {
 		ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it
 	s.whereOfCursor = s.where != nil
-	s.whereSum = d.WhereSum
 	s.token.Store(d.Token)
 	s.beginAt(d.Place)
 	s.at.over = d.Ended

@@ -248,7 +248,7 @@ func (s *Scanner) checkArguments() error {
 		return invalid(op, s.t.name, "only the records of one hash key can be scanned in reverse")
 	}
 	terms := s.token.Load()
-	if terms != nil && terms.Where != anyWhere && terms.Where != s.whereSum {
+	if terms != nil && !terms.admits(s.where) {
 		return s.badToken()
 	}
 	return checkKey(op, s.t.name, s.hashKey, s.ordered)

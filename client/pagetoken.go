@@ -6,17 +6,18 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"regexp"
+	"math"
 	"slices"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
+	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 )
 
-// A page token is a query.Token. Its bound is a whereSum (uvarint), a kind (1 byte) and the place. The checksums only
-// find mistakes. A forged token is harmless because the scan comes from the program, and the place must lie within it.
+// A page token is a query.Token; docs/formats/queries.md has the layout of its bound. The checksums only find mistakes.
+// A forged token is harmless because the scan comes from the program, and the place must lie within it.
 
 // The kinds of page token, by what stands for the place.
 const (
@@ -29,35 +30,13 @@ const (
 // and only an answer tells which table has the name.
 type tokenTerms struct {
 	Table query.TableTag
-	Where whereSum
+	Where []uint32 // see expr.Filter.Checksums
 }
 
-// whereSum is the sum of the checksums of a scanner's calls of Where. Its lowest byte counts the calls.
-type whereSum uint32
-
-// anyWhere stands for a filter that has come from an older client's cursor, without a checksum.
-const anyWhere whereSum = 0xff
-
-func (w whereSum) calls() byte { return byte(w) }
-
-// boundParameter finds the question marks that are bounds of a range.
-var boundParameter = regexp.MustCompile(`(?i)(?:(?:<|[^<]>)=?|\bbetween|\band)\s*\?`)
-
-// sumOfWhere returns the checksum of a valid filter. It leaves out the parameters that are bounds, so that a bound such
-// as the present time may move between pages.
-func sumOfWhere(filter string, args []any) whereSum {
-	args = slices.Clone(args)
-	for _, at := range boundParameter.FindAllStringIndex(filter, -1) {
-		i := expr.Parameters(filter[:at[1]-1])
-		if expr.Parameters(filter[:at[1]]) > i { // the question mark is not within quotes
-			args[i] = ""
-		}
-	}
-	summed := []byte(filter)
-	if f, err := expr.ParseFilter(filter, args...); err == nil {
-		summed = f.Encoded()
-	}
-	return whereSum(crc32.ChecksumIEEE(summed))<<8 | 1
+// admits reports whether a filter has all conditions of the token. Otherwise earlier pages have skipped its records.
+func (t *tokenTerms) admits(where *expr.Filter) bool {
+	sums := where.Checksums()
+	return !slices.ContainsFunc(t.Where, func(sum uint32) bool { return !slices.Contains(sums, sum) })
 }
 
 // PageToken returns the scanner's place as a short text for ContinueAt. Unlike a Cursor it may be handed to a browser:
@@ -68,12 +47,12 @@ func (s *Scanner) PageToken() string {
 	defer s.mu.Unlock()
 	terms := s.token.Load()
 	if terms == nil {
-		terms = &tokenTerms{query.TagOf(s.t.pin.number.Load()), s.whereSum}
-		if s.where != nil && s.whereSum == 0 {
-			terms.Where = anyWhere
-		}
+		terms = &tokenTerms{query.TagOf(s.t.pin.number.Load()), s.where.Checksums()}
 	}
-	bound := binary.AppendUvarint(nil, uint64(terms.Where))
+	bound := binary.AppendUvarint(nil, uint64(len(terms.Where)))
+	for _, sum := range terms.Where {
+		bound = binary.AppendUvarint(bound, uint64(sum))
+	}
 	after := s.delivered.After
 	switch {
 	case s.ended:
@@ -92,8 +71,8 @@ func (s *Scanner) PageToken() string {
 // ContinueAt returns a new scanner for the same records as s, which goes on at a PageToken. The empty token stands for
 // the beginning. The error is ErrInvalidArgument if the token is damaged or comes from another scan.
 //
-// The filter of Where must be the same too, except for parameters that are bounds, as in `at > ?`. Where may also be
-// called on the new scanner, whose first Next then reports a mismatch.
+// The filter of Where must keep its conditions. It may gain some, and change the values of bounds and exclusions, as in
+// `at > ?` and `id not in ?`. Where may also be called on the new scanner, whose first Next then reports a mismatch.
 func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 	d := cursorData{
 		Ordered: s.ordered, HashKey: s.hashKey, Bounds: s.bounds, Options: s.o,
@@ -112,16 +91,18 @@ func (s *Scanner) badToken() error {
 
 func (s *Scanner) readToken(text string, d *cursorData) bool {
 	token, err := query.DecodeToken(text, s.identity())
-	sum, n := binary.Uvarint(token.Bound)
-	if err != nil || n <= 0 || n == len(token.Bound) {
+	c := cursor.New(token.Bound, query.ErrToken)
+	terms := &tokenTerms{Table: token.Table}
+	for range c.UpTo(expr.MaxTerms) {
+		terms.Where = append(terms.Where, uint32(c.UpTo(math.MaxUint32)))
+	}
+	kind := c.Byte()
+	awaitsWhere := len(s.where.Checksums()) < len(terms.Where)
+	if err != nil || !c.OK() || !awaitsWhere && !terms.admits(s.where) {
 		return false
 	}
-	where := whereSum(sum)
-	if where != s.whereSum && where.calls() <= s.whereSum.calls() {
-		return false
-	}
-	d.Token = &tokenTerms{token.Table, where}
-	return d.moveTo(token.Bound[n], token.Bound[n+1:])
+	d.Token = terms
+	return d.moveTo(kind, c.Rest())
 }
 
 // checkTokenTable is called when a page has arrived. It fails if the scanner began at the token of another table.

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -60,9 +61,25 @@ func TestPageTokenChecksItsFilter(t *testing.T) {
 
 		require.ErrorIs(t, errOf(must(plain.Where(filter, 3, 4)).ContinueAt(token)), client.ErrInvalidArgument)
 		require.ErrorIs(t, errOf(must(plain.ContinueAt(token)).Next(t.Context())), client.ErrInvalidArgument)
+	})
+}
 
-		const formerTokenAfter1 = "AgAAAAAAAAAAMUb5IB0"
-		require.Equal(t, []string{"3"}, sortKeysOf(t, must(first.ContinueAt(formerTokenAfter1))))
+func TestPageTokenLetsItsFilterMoveAndNarrow(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putDigits()
+		plain := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
+		must(plain.Next(t.Context()))
+		token, got := plain.PageToken(), ""
+		for _, filter := range []string{
+			`$value < 2`,
+			`$value < 4 and $value not in (2)`,
+			`$value not in (2, 4) and $value<9`,
+		} {
+			page := must(must(plain.Where(filter)).ContinueAt(token))
+			got += string(must(page.Next(t.Context())).Value)
+			token = page.PageToken()
+		}
+		require.Equal(t, "135", got)
 	})
 }
 
@@ -77,5 +94,26 @@ func TestCursorGoesOnWithinMovedBounds(t *testing.T) {
 		require.Equal(t, []string{"2", "3", "4"}, sortKeysOf(t, must(scan("0", "5").Resume(first.Cursor()))))
 		require.Equal(t, []string{"2"}, sortKeysOf(t, must(scan("", "").Resume(first.Cursor()))))
 		require.ErrorIs(t, errOf(scan("2", "").Resume(first.Cursor())), client.ErrInvalidArgument)
+	})
+}
+
+// The shell of release 0.11.0 has printed these, each after two records.
+func TestReleasedTokensContinue(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		s.putDigits()
+		rest := func(scanner *client.Scanner, token string) string {
+			return strings.Join(sortKeysOf(t, must(scanner.ContinueAt(token))), "")
+		}
+		forward := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
+		require.Equal(t, "2345", rest(forward, "AlGhgxasJkAAMZDdfOg"))
+		require.Equal(t, "345", rest(must(forward.Where("$value != 2")), "AlGhgxasJkAAMZDdfOg"))
+		reverse := s.tab.Scan(b("h"), client.Range{Stop: b("5"), StopInclusive: true}, client.ScanOptions{Reverse: true})
+		require.Equal(t, "3210", rest(reverse, "AlGhgxasJkAANFppH7Y"))
+		table := must(s.tab.UnorderedScanners(t.Context(), 1, client.ScanOptions{}))[0]
+		require.Equal(t, "2345", rest(table, "AlGhgxasJkAAAAFoMfxg2Ig"))
+
+		page := must(s.tab.Query(t.Context(), client.Query{Scan: true, Cursor: "DheqhgAM0QABaDEA"}))
+		require.Len(t, page.Records, 4)
+		require.Equal(t, "2", string(page.Records[0].SortKey))
 	})
 }

@@ -32,10 +32,6 @@ func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	filtered := s.t.scannerAt(&d)
 	filtered.where, filtered.whereOfCursor = f, false
 	filtered.origin = s.origin
-	if s.whereOfCursor {
-		filtered.whereSum = 0
-	}
-	filtered.whereSum += sumOfWhere(filter, args)
 	return filtered, nil
 }
 

@@ -82,8 +82,6 @@ type Scanner struct {
 	// whereOfCursor is set if where has come from a cursor. Where then replaces it, so that a program which gives its
 	// filter again for each page does not pile up copies.
 	whereOfCursor bool
-	// whereSum stands for the calls of Where in a page token.
-	whereSum whereSum
 	// token holds the terms of the page token at which the scanner began, until a page has met them.
 	token atomic.Pointer[tokenTerms]
 
