@@ -47,6 +47,8 @@ func (t *topList) add(row kv.Row) {
 // trim sorts the rows, and drops those behind the row that reaches a limit.
 func (t *topList) trim() {
 	slices.SortFunc(t.rows, func(a, b kv.Row) int { return bytes.Compare(a.Key, b.Key) })
+	// A record that has moved in the index may have been read twice.
+	t.rows = slices.CompactFunc(t.rows, func(a, b kv.Row) bool { return bytes.Equal(a.Key, b.Key) })
 	if t.reverse {
 		slices.Reverse(t.rows)
 	}
