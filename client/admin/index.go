@@ -10,6 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/ops"
 )
@@ -61,7 +63,7 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 	if err != nil {
 		return failure(client.ErrInvalidArgument, "%v", err)
 	}
-	return a.editIndexes(ctx, table, x.Name, func(all []setting.Index, i int) ([]setting.Index, error) {
+	err = a.editIndexes(ctx, table, x.Name, func(all []setting.Index, i int) ([]setting.Index, error) {
 		switch {
 		case i < 0:
 			return append(all, added), nil
@@ -72,6 +74,19 @@ func (a *Admin) StartIndex(ctx context.Context, table string, x Index) error {
 		return nil, failure(ErrIndexExists, "index %s of %s exists with the paths %s and the sort key prefix %q; drop it, or choose another name",
 			x.Name, table, strings.Join(old.Paths, ", "), old.SortKeyPrefix)
 	})
+	needed := expr.LevelOf(added.Fields.Paths)
+	if errors.Is(err, client.ErrInvalidArgument) && release.Arrays.In(needed) && a.isBelowLevel(ctx, table, needed) {
+		// An older meta server calls such paths malformed.
+		return failure(client.ErrNotSupported,
+			"an index with [*], size or nocase needs release level %d: upgrade all servers, then run cluster finalize", needed)
+	}
+	return err
+}
+
+// isBelowLevel reports whether the cluster is known to be below a release level. It takes only a right on the table.
+func (a *Admin) isBelowLevel(ctx context.Context, table string, level int32) bool {
+	routing, err := a.c.QueryRouting(ctx, table)
+	return err == nil && routing.ReleaseLevel != nil && *routing.ReleaseLevel < level
 }
 
 // WaitIndex waits until an index answers queries. Cancelling ctx stops the waiting but not the build.
