@@ -24,7 +24,7 @@ import (
 
 // Bins connects to a table of model bins. Close it.
 func (t *Table) Bins(ctx context.Context) (*Bins, error) {
-	b := &Bins{table: t.name, timeouts: t.c.cfg.timeouts}
+	b := &Bins{table: t.name, timeouts: t.c.cfg.timeouts, origin: t}
 	b.connect = func(ctx context.Context) error {
 		if err := b.dialLeader(ctx, t.c); err != nil || t.c.cfg.prove == nil {
 			return err
@@ -68,6 +68,9 @@ func (b *Bins) dialLeader(ctx context.Context, c *Client) error {
 	routing, err := c.QueryRouting(ctx, b.table)
 	if err != nil {
 		return c.Table(b.table).routingError("connect", err)
+	}
+	if routing.TableNumber != nil && !b.origin.pin.settle(*routing.TableNumber) {
+		return b.failure("connect", ErrTableNotFound, ErrTableReplaced, false)
 	}
 	if routing.Model != nil {
 		if err := wrongModel(*routing.Model, "bins"); err != nil {
@@ -180,7 +183,10 @@ func (b *Bins) one(ctx context.Context, op string, m aerospike.Message) (answer 
 
 // stream makes a call that has many answers, and gives take all but the one that ends them.
 func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write bool, take func(*aerospike.Message) error) error {
-	return b.exchange(ctx, op, m.Frame(), write, b.timeouts.Scan, func(body []byte) (more bool, err error) {
+	if err := b.checkTable(ctx, op, false); err != nil {
+		return err
+	}
+	err := b.exchange(ctx, op, m.Frame(), write, b.timeouts.Scan, func(body []byte) (more bool, err error) {
 		for len(body) > 0 && err == nil {
 			var answer aerospike.Message
 			if answer, body, err = aerospike.ParseMessage(body); err != nil {
@@ -193,6 +199,19 @@ func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write
 		}
 		return true, err
 	})
+	if err != nil {
+		return err
+	}
+	return b.checkTable(ctx, op, write)
+}
+
+// checkTable fails if the handle is pinned to a table that has lost its name.
+func (b *Bins) checkTable(ctx context.Context, op string, written bool) error {
+	if b.origin == nil || !b.origin.hasLostName(ctx) {
+		return nil
+	}
+	b.hangUp() // so that further calls are refused before they are sent
+	return b.failure(op, ErrTableNotFound, ErrTableReplaced, written)
 }
 
 // exchange sends a frame and gives take the bodies of the answers. Any error ends the connection:

@@ -29,6 +29,7 @@ type Bins struct {
 	table    string
 	timeouts Timeouts
 	connect  func(context.Context) error // sets the fields below; nil once closed
+	origin   *Table                      // nil for an AerospikeNode
 
 	addr string
 	nc   net.Conn // nil: none

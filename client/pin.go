@@ -1,9 +1,11 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/internal/mux/wheel"
@@ -19,7 +21,7 @@ var ErrTableReplaced = errors.New("its name has passed to another table meanwhil
 //
 // Scans, queries, batches and other methods that take several requests pin themselves. Use Pinned for a job of several
 // methods, such as a scan that decides what to delete. It does no I/O, and returns t if that is pinned already.
-// It has no effect on Bins, or with Apache Pegasus.
+// Bins checks the table only when it connects, and around each scan or batch. With Apache Pegasus it has no effect.
 func (t *Table) Pinned() *Table {
 	if t.pin != nil {
 		return t
@@ -41,6 +43,21 @@ func (t *Table) pinnedTo(number int64) *Table {
 		t.pin.settle(noTableNumber)
 	}
 	return t
+}
+
+// nameCheckTimeout bounds the delay that absent meta servers cause in hasLostName.
+const nameCheckTimeout = time.Second
+
+// hasLostName asks the meta servers whether the name of a pinned handle belongs to another table. It is for protocols
+// that address a table only by its name. Without an answer the work goes on, and a later check decides.
+func (t *Table) hasLostName(ctx context.Context) bool {
+	if t.pin == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, nameCheckTimeout)
+	defer cancel()
+	routing, err := t.c.QueryRouting(ctx, t.name)
+	return err == nil && routing.TableNumber != nil && !t.pin.settle(*routing.TableNumber)
 }
 
 // noTableNumber stands for a table that does not exist. Real numbers are random.

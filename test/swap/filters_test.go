@@ -12,6 +12,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/test/cluster"
 	"github.com/arionkv/arion/test/memnet"
 )
 
@@ -132,6 +133,70 @@ func TestLongScanThroughSplitAndFailover(t *testing.T) {
 			}
 		}
 		require.ElementsMatch(t, want, got)
+	})
+}
+
+func TestLongScanKeepsItsOrderAndItsTable(t *testing.T) {
+	run(t, func(t *testing.T, s scene) {
+		s.shell("table create users -r 1 --partitions 8 --shards 2")
+		s.shell("table create other -r 1")
+		users := s.Connect().Table("users")
+		const records = 600
+		for i := range records {
+			hashKey := [...][]byte{nil, fmt.Append(nil, i), fmt.Append(nil, i%7)}[i%3]
+			require.NoError(t, users.Set(t.Context(), hashKey, fmt.Append(nil, i), make([]byte, i*i%(40<<10))))
+		}
+		// read runs a command, unless it is empty, after the first record.
+		read := func(parts int, o client.ScanOptions, command string) (keys []string, _ error) {
+			scanners, err := users.UnorderedScanners(t.Context(), parts, o)
+			require.NoError(t, err)
+			for _, scanner := range scanners {
+				for row, err := range scanner.Rows(t.Context()) {
+					if err != nil {
+						return keys, err
+					}
+					keys = append(keys, string(row.SortKey))
+					if len(keys) == 1 && command != "" {
+						s.shell(command)
+					}
+				}
+			}
+			return keys, nil
+		}
+		want, err := read(1, client.ScanOptions{NoPrefetch: true}, "")
+		require.NoError(t, err)
+		require.Len(t, want, records)
+		for i, command := range []string{"", "", "envs set replica.read_throttling 5*reject*0 --table users"} {
+			got, err := read(3-i, client.ScanOptions{}, command)
+			require.NoError(t, err)
+			require.Equal(t, want, got)
+		}
+		got, err := read(1, client.ScanOptions{}, "table swap users other")
+		require.ErrorIs(t, err, client.ErrTableReplaced)
+		require.Equal(t, want[:len(got)], got)
+	})
+}
+
+func TestQueryByIndexAsksEachServerOnce(t *testing.T) {
+	run(t, func(t *testing.T, s scene) {
+		s.shell("table create users -r 1 --partitions 16 --shards 16")
+		require.NoError(t, s.admin.CreateIndex(t.Context(), "users", admin.Index{Name: "by_n", Paths: []string{"n"}}))
+		tr := &trial{scene: s}
+		users := cluster.Connect(t, s.Metas(), tr.clientOptions()...).Table("users")
+		for i := range 50 {
+			require.NoError(t, users.Set(t.Context(), fmt.Append(nil, i), nil, fmt.Appendf(nil, `{"n":%d}`, i)))
+		}
+		requests := func(q client.Query, records int) int {
+			tr.requests.Store(0)
+			page, err := users.Query(t.Context(), q)
+			require.NoError(t, err)
+			require.Len(t, page.Records, records)
+			return int(tr.requests.Load())
+		}
+		servers := len(s.Replicas())
+		require.Equal(t, servers+1, requests(client.Query{Where: "n = 7"}, 1), "the first learns the size of a shard")
+		require.Equal(t, servers, requests(client.Query{Where: "n = 7"}, 1))
+		require.Equal(t, servers, requests(client.Query{Where: "n > 9", OrderBy: []string{"n desc"}}, 40))
 	})
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/internal/textfile"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
-	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -90,22 +89,10 @@ func runBinsExport(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	defer func() { _ = b.Close() }() // it has only read
-	t, err := c.Session.CurrentTable(ctx)
-	if err != nil {
-		return err
-	}
-	var id walk.TableNumber
-	if err := id.Check(ctx, c, t); err != nil {
-		return err
-	}
 	e := &scanExport{
 		newWriter: func(w io.Writer) (transfer.Writer, error) { return transfer.NewWriter(transfer.JSONL, w, false) },
 		scan: func(write func(transfer.Record) error) error {
-			err := b.Scan(ctx, "", 0, func(r *client.BinRecord) error { return write(transfer.Record{Bins: r}) })
-			if err != nil {
-				return err
-			}
-			return id.Check(ctx, c, t)
+			return b.Scan(ctx, "", 0, func(r *client.BinRecord) error { return write(transfer.Record{Bins: r}) })
 		},
 	}
 	if transfer.FormatOf(c.Text(0)) != transfer.JSONL || transfer.HasUnknownEnding(c.Text(0)) {
