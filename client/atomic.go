@@ -119,7 +119,7 @@ func (t *Table) checkAndSetAt(spec *opSpec, hashKey []byte, c Check, p Put, e ex
 		SetDiffSortKey: !bytes.Equal(c.SortKey, p.SortKey), SetSortKey: base.BlobOf(p.SortKey),
 		SetValue: base.BlobOf(p.Value), SetExpireTsSeconds: e.at, ReturnCheckValue: c.ReturnValue,
 	}
-	return prepare(t, spec, key.Hash(hashKey, nil), frame.RPCCheckAndSet, req, decodeCheck).living(e.addTo(nil))
+	return prepare(t, spec, key.Hash(hashKey, p.SortKey), frame.RPCCheckAndSet, req, decodeCheck).living(e.addTo(nil))
 }
 
 // checkCheck validates the arguments common to conditional writes and converts ttl to an expiry

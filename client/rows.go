@@ -54,7 +54,7 @@ func (t *Table) setGroup(rows []Row, indexes []int) prepared[nothing] {
 }
 
 // SetRowIfAbsent writes a row as SetRows does, unless its record exists; Passed says whether it
-// was written. It is a CheckAndSet, so the hash key must not be empty.
+// was written. It is a CheckAndSet on one record, so the hash key may be empty.
 func (t *Table) SetRowIfAbsent(ctx context.Context, row Row) (CheckResult, error) {
 	return waitOrCancel(ctx, t.SetRowIfAbsentAsync(ctx, row))
 }
@@ -63,7 +63,7 @@ func (t *Table) SetRowIfAbsent(ctx context.Context, row Row) (CheckResult, error
 func (t *Table) SetRowIfAbsentAsync(ctx context.Context, row Row) *Deferred[CheckResult] {
 	at, err := checkExpires(opCheckAndSet.name, t.name, row.Expires)
 	if err == nil {
-		err = checkKey(opCheckAndSet.name, t.name, row.HashKey, true)
+		err = checkKey(opCheckAndSet.name, t.name, row.HashKey, false)
 	}
 	if err != nil {
 		return prepared[CheckResult]{err: err}.async(ctx)

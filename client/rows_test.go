@@ -31,8 +31,11 @@ func TestRowsKeepTheirExpiryTimes(t *testing.T) {
 			row := client.Row{HashKey: b("h"), SortKey: b(sortKey), Value: b("7"), Expires: soon}
 			require.Equal(t, written, must(s.tab.SetRowIfAbsentAsync(t.Context(), row).Wait(t.Context())).Passed)
 		}
-		_, err = s.tab.SetRowIfAbsentAsync(t.Context(), client.Row{SortKey: b("s")}).Wait(t.Context())
-		require.ErrorIs(t, err, client.ErrInvalidArgument)
+		for _, value := range []string{"first", "second"} {
+			unhashed := client.Row{SortKey: b("absent"), Value: b(value)}
+			require.Equal(t, value == "first", must(s.tab.SetRowIfAbsent(t.Context(), unhashed)).Passed)
+			require.Equal(t, b("first"), must(s.tab.Get(t.Context(), nil, unhashed.SortKey)))
+		}
 
 		got := map[string]int64{}
 		for _, row := range must(s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{Expiry: true}).NextPage(t.Context())) {

@@ -53,7 +53,7 @@ func copyFlags(f *pflag.FlagSet) {
 	walk.TableFilterFlags(f)
 	walk.Flags(f)
 	f.IntP("max_batch_count", "b", 500, "records per batch")
-	f.BoolP("no_overwrite", "n", false, "keep records that the target already has (not atomic for an empty hash key)")
+	f.BoolP("no_overwrite", "n", false, "keep records that the target already has")
 	f.BoolP("no_ttl", "e", false, "copy the records without their TTLs")
 }
 
@@ -87,14 +87,14 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
+	// The read also pins the target, whose first write may be long in coming. A user who may only write goes on without.
+	occupied, _ := hasRecords(ctx, target)
 	if err := state.Target.Check(ctx, c, target); err != nil {
 		return err
 	}
 	var warnings []string
-	if !c.Flags.Changed("resume") && !c.FlagOn("no_overwrite") {
-		if found, _ := hasRecords(ctx, target); found { // a user who may only write gets no warning
-			warnings = append(warnings, keepsDeleted)
-		}
+	if !c.FlagOn("no_overwrite") && !c.Flags.Changed("resume") && occupied {
+		warnings = append(warnings, keepsDeleted)
 	}
 	err = w.Run(ctx, func(ctx context.Context, rows []client.Row) error {
 		alive, expired := unexpired(rows, time.Now().Add(clusterAhead(ctx, target)))
@@ -193,32 +193,15 @@ func copyPage(ctx context.Context, c *cli.Run, t *client.Table, rows []client.Ro
 func setMissing(ctx context.Context, t *client.Table, rows []client.Row) (kept int64, err error) {
 	pending := make([]*client.Deferred[client.CheckResult], len(rows))
 	for i, row := range rows {
-		if len(row.HashKey) > 0 {
-			pending[i] = t.SetRowIfAbsentAsync(ctx, row)
-		}
+		pending[i] = t.SetRowIfAbsentAsync(ctx, row)
 	}
-	for i, d := range pending {
-		var r client.CheckResult
-		var e error
-		if d != nil {
-			r, e = d.Wait(ctx)
-		} else if err == nil {
-			r.Passed, e = lookAndSet(ctx, t, rows[i])
-		}
+	for _, d := range pending {
+		r, e := d.Wait(ctx)
 		if err = cmp.Or(err, e); err == nil && !r.Passed {
 			kept++
 		}
 	}
 	return kept, err
-}
-
-// lookAndSet writes a record unless it exists. The protocol has no conditional write for records
-// without a hash key, so a write by somebody else between the two steps is overwritten.
-func lookAndSet(ctx context.Context, t *client.Table, row client.Row) (written bool, err error) {
-	if exists, err := t.Exist(ctx, row.HashKey, row.SortKey); exists || err != nil {
-		return false, err
-	}
-	return true, cli.FirstOf(t.SetRows(ctx, []client.Row{row}))
 }
 
 func clearDataFlags(f *pflag.FlagSet) {
