@@ -13,7 +13,8 @@ func TestImportInfersTypesOfWholeColumns(t *testing.T) {
 		s.write("x.csv", file)
 		require.Contains(t, s.ok("import x.csv --document"), "--types auto")
 		require.JSONEq(t, `{"ID":"1","zip":"10115","n":"2.50","ok":"TRUE","tags":"[]","size":"3"}`, s.ok("get 1 '' -o raw"))
-		require.NotContains(t, s.ok("import x.csv --document --types text"), "warning")
+		require.NotContains(t, s.ok("import x.csv --document --types text --hash_key_column id"), "warning")
+		require.Contains(t, s.ok("import x.csv --document --dry-run"), "each row replaces any record whose key is its id")
 
 		s.Stdin = strings.NewReader(file)
 		for _, input := range []string{"-", "x.csv"} {

@@ -195,6 +195,7 @@ func (m *mapper) appendTime(out []byte, r *row, c *cell, text string) ([]byte, e
 		return nil, err
 	}
 	if t.IsZero() {
+		m.warnings.add(r.line, fmt.Sprintf("%q in the column %.60q is no time, and is stored as null", text, c.name))
 		return append(out, "null"...), nil
 	}
 	if !zoned && m.Zone == nil {

@@ -132,7 +132,12 @@ func (h *hashExpiries) around(write importTarget) importTarget {
 		if err := group.Wait(); err != nil {
 			return nil, err
 		}
-		return refused, h.id.Check(ctx, h.c, h.table)
+		err = h.id.Check(ctx, h.c, h.table)
+		if errors.Is(err, client.ErrTableReplaced) {
+			keys := cli.Mapped(hashes, func(r transfer.Record) string { return string(r.HashKey) })
+			h.c.PrintWarnings([]string{fmt.Sprintf("the other table may have got the expiries of these keys: %q", keys)})
+		}
+		return refused, err
 	}
 }
 

@@ -123,11 +123,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if m.expiry.table = t.Name(); model == setting.ModelRecords {
 		m.expiry.defaultTTL = time.Duration(settings.DefaultTTL) * time.Second
 	}
-	if transfer.IsRDB(m.in) && !c.Flags.Changed("resume") {
-		if found, _ := hasRecords(ctx, t); found { // a user who may only write gets no warning
-			m.warnings = append(m.warnings, "the table is not empty, and a key keeps the fields that the snapshot lacks; copy_redis replaces whole keys")
-		}
-	}
+	m.warnOfEarlierRecords(ctx, t)
 	if c.FlagOn("dry_run") {
 		return m.preview(ctx)
 	}
@@ -161,6 +157,30 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	}
 	return m.finish(render.Summary{Text: text, Fields: []render.Field{
 		{Name: "written", Value: s.Written}, {Name: "expired", Value: s.Expired}, {Name: "rejected", Value: s.Rejected}}})
+}
+
+// warnOfEarlierRecords is for imports that may treat a table's records otherwise than the user expects.
+func (m *importer) warnOfEarlierRecords(ctx context.Context, t *client.Table) {
+	var effect string
+	switch {
+	case m.c.Flags.Changed("resume"):
+		return
+	case transfer.IsRDB(m.in):
+		effect = "a key keeps the fields that the snapshot lacks; copy_redis replaces whole keys"
+	case m.chosenKey != "":
+		effect = "each row replaces any record whose key is its " + m.chosenKey + "; --generate_keys adds the rows instead"
+	default:
+		return
+	}
+	var found bool
+	if m.model == setting.ModelOrdered {
+		found = hasOrderedRecords(ctx, m.c, t.Ordered())
+	} else {
+		found, _ = hasRecords(ctx, t) // a user who may only write gets no warning
+	}
+	if found {
+		m.warnings = append(m.warnings, "the table is not empty, and "+effect)
+	}
 }
 
 // hasRecords reports whether a table has any record.

@@ -59,6 +59,7 @@ func (r *redisCopy) findSurplus(ctx context.Context) error {
 		return fmt.Errorf("--surplus_file: %w", err)
 	}
 	defer list.close()
+	removing := false
 	tally := &r.surplus
 	if !r.FlagOn("keep_surplus") && r.FlagOn("compare_only") && !r.FlagOn("dry_run") {
 		tally = &r.different
@@ -75,13 +76,13 @@ func (r *redisCopy) findSurplus(ctx context.Context) error {
 		if !r.FlagOn("remove_surplus") || r.FlagOn("dry_run") {
 			return nil
 		}
-		list.keep = true // it names what is deleted, also if the command fails
+		removing = removing || len(names) > 0
 		return r.clear(ctx, names)
 	})
-	if err != nil {
+	if err != nil && !removing {
 		return err
 	}
-	return list.commit()
+	return cmp.Or(err, list.commit()) // it names what was deleted, also after a failure
 }
 
 // eachSurplus passes the surplus keys to visit, some at a time, with the number of keys among which they were found.
