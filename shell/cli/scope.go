@@ -71,6 +71,11 @@ func (c *Run) TableInUse() string {
 	return c.Session.Table
 }
 
+// TableIsFromProgramFlag reports whether a script or command line has chosen its table as in "arion --table T COMMAND".
+func (c *Run) TableIsFromProgramFlag() bool {
+	return !c.Session.Interactive && c.Session.Origins["table"] == "flag --table"
+}
+
 // checkTables fails if a table that the plan has looked at has lost its name while the user was asked.
 func (c *Run) checkTables(ctx context.Context, p Plan) error {
 	return c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {

@@ -2,6 +2,8 @@ package command
 
 import (
 	"errors"
+	"fmt"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -29,6 +31,37 @@ func TestWritesRefuseFlagsThatLookLikeFilters(t *testing.T) {
 			"clear_data --yes --prefix a --prefix b": "more than once",
 		})
 		require.Equal(t, before, s.records("temp"))
+	})
+}
+
+func TestChangesByFilterRefuseEmptyKeysInEveryForm(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.write("nothing", "")
+		for _, verb := range []string{"delete --yes", "update --set 'n = 2'"} {
+			for _, flag := range []string{"--prefix hex:", "--prefix file:nothing", "--hash_key hex:", "--hash_key ''"} {
+				s.rejects(map[string]string{verb + " --where 'n = 1' " + flag: "is empty"})
+			}
+		}
+	})
+}
+
+func TestCopiesFromOtherStoresRefuseFlagsOfRows(t *testing.T) {
+	source := httptest.NewServer(nil)
+	defer source.Close()
+	s := newShell(t)
+	for _, verb := range []string{"copy_redis", "copy_oxia", "copy_aerospike"} {
+		for _, flag := range []string{"--like", "--sort", "--columns"} {
+			line := fmt.Sprintf("%s %s %s x", verb, source.Listener.Addr(), flag)
+			s.rejects(map[string]string{line: flag + " works only on printed rows"})
+		}
+	}
+}
+
+func TestGrantWarnsOfTheTableOfItsCommandLine(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.Origins.Set("table", "flag --table")
+		s.run("grant ada reader --dry-run")
+		require.Contains(t, s.errs.String(), "on all tables, in spite of --table")
 	})
 }
 
@@ -68,17 +101,24 @@ func TestWrapperOverridesItsOwnDefaults(t *testing.T) {
 func TestEnvsDelNeverGuessesAnotherTable(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("envs set other default_ttl 60")
-		for _, line := range []string{"other default_ttl --table temp", "old_note default_ttl", "temp default_ttl"} {
+		for _, line := range []string{
+			"other default_ttl", "other default_ttl --table temp", "old_note default_ttl", "temp default_ttl",
+		} {
 			s.ok("envs set default_ttl 70")
 			s.ok("envs del " + line)
 			require.Empty(t, s.cells("value", "envs get temp"), line)
 		}
+		require.Contains(t, s.ok("envs del other default_ttl"), "give --table other")
+		s.Interactive = true
 		s.rejects(map[string]string{"envs del other default_ttl": "--table other"})
+		s.Interactive = false
+
+		s.ok("envs set changes.keep 60")
+		s.rejects(map[string]string{"envs del other changes.keep": "--table other"})
 		s.Origins.Set("table", "flag --table") // before the command
-		s.ok("envs del other default_ttl")
+		s.ok("envs del other changes.keep default_ttl")
+		require.Empty(t, s.cells("value", "envs get temp"))
 		require.Equal(t, "60", s.cells("value", "envs get other"))
-		s.ok("use other")
-		s.rejects(map[string]string{"envs del temp default_ttl": "--table temp"})
 		s.Table = ""
 		s.ok("envs del other default_ttl")
 		require.Empty(t, s.cells("value", "envs get other"))

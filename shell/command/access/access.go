@@ -143,6 +143,9 @@ func runGrant(do, word string) func(context.Context, *cli.Run) error {
 		if do == acl.DoGrant && len(c.Args) < 3 && c.Flags.Changed("table") {
 			return cli.Usagef("--table would leave the grant on all tables; name the table after the role, or '*' for all")
 		}
+		if do == acl.DoGrant && len(c.Args) < 3 && c.TableIsFromProgramFlag() {
+			c.PrintWarnings([]string{"the grant is on all tables, in spite of --table; name a table after the role"})
+		}
 		if g.Part == "" && c.Flags.Changed("part") {
 			return cli.Usagef("--part is empty; for whole tables, leave the flag out")
 		}

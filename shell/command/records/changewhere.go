@@ -74,8 +74,8 @@ func updateWhere(ctx context.Context, c *cli.Run, where string, actions *expr.Up
 
 // readChangeQuery refuses empty limits, which would widen the change.
 func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
-	hashKey, hashErr := c.FlagBytes("hash_key")
-	prefix, prefixErr := c.FlagBytes("prefix")
+	hashKey, hashErr := confiningKey(c, "hash_key")
+	prefix, prefixErr := confiningKey(c, "prefix")
 	q := client.Query{
 		Where: where, Scan: true, Index: c.FlagText("index"), HashKey: hashKey, SortKeyPrefix: prefix,
 		Limit: c.FlagInt("limit"),
@@ -86,7 +86,16 @@ func readChangeQuery(c *cli.Run, where string) (client.Query, error) {
 	if len(c.Args) > 0 && c.Flags.Changed("table") && c.Text(0) != c.TableInUse() {
 		return q, cli.Usagef("--table and the argument name different tables; leave out one of them")
 	}
-	return q, cmp.Or(hashErr, prefixErr, c.RefuseEmpty("index", "hash_key", "prefix"))
+	return q, cmp.Or(hashErr, prefixErr, c.RefuseEmpty("index"))
+}
+
+// confiningKey reads a flag that must not be empty, also if it comes from a file or from hex:.
+func confiningKey(c *cli.Run, flag string) ([]byte, error) {
+	key, err := c.FlagBytes(flag)
+	if err == nil && len(key) == 0 && c.Flags.Changed(flag) {
+		return nil, cli.Usagef("--" + flag + " is empty: give it a value, or leave it out")
+	}
+	return key, err
 }
 
 func changeWhere(ctx context.Context, c *cli.Run, where string, ch change) error {

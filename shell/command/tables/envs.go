@@ -123,7 +123,8 @@ func switchedOff(envs map[string]string) func(key string) bool {
 }
 
 // settingsToDelete decides whether the first argument is a table. Unknown settings can be deleted too, so while a table
-// is in use the word has two readings, and neither table is changed on a guess.
+// is in use the word has two readings. It then counts as a setting. If it also names a table, a person at the prompt has
+// to choose, and so has a script if the table in use would lose what setting it again cannot bring back.
 func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []string, _ error) {
 	table, keys = c.TableInUse(), c.Texts(0)
 	first := keys[0]
@@ -137,21 +138,30 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 	if err != nil {
 		return "", nil, err
 	}
-	has := func(name string, keys []string) bool {
-		i := slices.IndexFunc(tables, func(t admin.Table) bool { return t.Name == name })
-		return i >= 0 && slices.ContainsFunc(keys, func(key string) bool { return tables[i].Envs[key] != "" })
+	envs := map[string]map[string]string{}
+	for _, t := range tables {
+		envs[t.Name] = t.Envs
 	}
-	given := c.Flags.Changed("table") || !c.Session.Interactive && c.Session.Origins["table"] == "flag --table"
-	isTable := slices.ContainsFunc(tables, func(t admin.Table) bool { return t.Name == first })
+	_, isTable := envs[first]
+	given := c.Flags.Changed("table") || c.TableIsFromProgramFlag()
 	switch {
-	case has(table, keys[:1]):
-	case isTable && (has(first, keys[1:]) || has(table, keys[1:])) && !given:
-		return "", nil, cli.Usagef(fmt.Sprintf("%q is a table, but %q is in use; say which to change: --table %s or --table %s",
+	case envs[table][first] != "":
+	case isTable && !given && (c.Session.Interactive || losesForGood(envs[table], keys)):
+		return "", nil, cli.Usagef(fmt.Sprintf("%q is a table, but %q is in use; choose with --table %s or --table %s",
 			first, table, cli.AsWord(first), cli.AsWord(table)))
+	case isTable:
+		c.PrintWarnings([]string{fmt.Sprintf("%q is taken for a setting of table %q; to change the table %[1]q, "+
+			"give --table %[3]s", first, table, cli.AsWord(first))})
 	default:
 		c.PrintWarnings([]string{fmt.Sprintf("%q is taken for a setting of table %q, which lacks it", first, table)})
 	}
 	return table, keys, nil
+}
+
+// losesForGood reports whether deleting settings would remove records, or end a feed, an index or a protection.
+func losesForGood(envs map[string]string, keys []string) bool {
+	named := func(key string) bool { return slices.Contains(keys, key) }
+	return len(endsWith(envs, named))+len(endedIndexes(envs, nil, named)) > 0 || removedBy(envs, nil, named) != ""
 }
 
 func runDelEnvs(ctx context.Context, c *cli.Run) error {

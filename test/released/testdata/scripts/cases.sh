@@ -20,10 +20,10 @@ printf 'hash_key,value\na,1\nb,2\n' >resumed.csv
 echo '{"format":3,"file":"resumed.csv","table":"cases","scope":"import resumed.csv","records":1,"written":1}' >progress
 arion --table cases import resumed.csv --resume progress && arion --table cases get a '' | grep newer
 
-# The words of envs del are settings of the table in use. The second command changed different tables in 0.8.1 and
-# 0.11.0, and is now refused as ambiguous. It has therefore been taken out of the script of 0.8.1.
+# The words of envs del are settings of the table in use.
 arion table create owner -e default_ttl=60
 arion --table cases envs del owner default_ttl && arion --table owner envs get | grep default_ttl
+arion shell -e 'use cases; envs del owner default_ttl' && arion --table owner envs get | grep default_ttl
 arion --table cases envs del old_note default_ttl
 
 # One Idempotency-Key serves two records.
