@@ -73,16 +73,17 @@ func TestLifeOfATable(t *testing.T) {
 func TestEnvs(t *testing.T) {
 	c, a, ctx := setup(t)
 	c.CreateTable("temp", 4)
-	require.NoError(t, a.SetEnvs(ctx, "temp", map[string]string{"a.x": "1", "a.y": "2", "b": "3"}))
-	hint, err := a.DelEnvs(ctx, "temp", "b")
+	envs := map[string]string{"changes.keep": "60", "changes.max_bytes": "64MB", "default_ttl": "3"}
+	require.NoError(t, a.SetEnvs(ctx, "temp", envs))
+	hint, err := a.DelEnvs(ctx, "temp", "default_ttl")
 	require.NoError(t, err)
-	require.Contains(t, hint, "b")
-	_, err = a.ClearEnvs(ctx, "temp", "a")
+	require.Contains(t, hint, "default_ttl")
+	_, err = a.ClearEnvs(ctx, "temp", "changes")
 	require.NoError(t, err)
 	tab, err := a.GetTable(ctx, "temp")
 	require.NoError(t, err)
 	require.Empty(t, tab.Envs)
-	require.ErrorIs(t, a.SetEnvs(ctx, "none", map[string]string{"a": "1"}), client.ErrTableNotFound)
+	require.ErrorIs(t, a.SetEnvs(ctx, "none", envs), client.ErrTableNotFound)
 	require.ErrorIs(t, a.SetEnvs(ctx, "temp", nil), client.ErrInvalidArgument)
 }
 

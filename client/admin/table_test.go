@@ -116,7 +116,7 @@ func TestReplaceEnvNamesTheOldValue(t *testing.T) {
 	simulate(t, func(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
 		for _, tc := range [][3]string{{"", "1", `APP_ENV_OP_SET [""] ["1"]`}, {"1", "", `APP_ENV_OP_DEL ["1"] []`}} {
 			q := exchange[wire.ConfigurationUpdateAppEnvRequest](t, c, frame.RPCUpdateAppEnv, nil, func() error {
-				return a.ReplaceEnv(t.Context(), "temp", "k", tc[0], tc[1])
+				return a.ReplaceEnv(t.Context(), "temp", "default_ttl", tc[0], tc[1])
 			})
 			require.Equal(t, tc[2], fmt.Sprintf("%v %q %q", q.Op, q.Were, q.Values))
 		}
