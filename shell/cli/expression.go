@@ -76,7 +76,7 @@ func (p *Parameters) WarnOfShifts(u *expr.Update) {
 
 func parseExpression[T any](p *Parameters, place, text string, parser func(string, ...any) (*T, error)) (*T, error) {
 	if text == "" { // as from a variable that is not set
-		return nil, Usagef(place + " is empty; give it an expression, or leave it out")
+		return nil, Usagef(place + " is empty; give it an expression")
 	}
 	n := expr.Parameters(text)
 	if n > len(p.left) {

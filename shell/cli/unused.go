@@ -85,6 +85,9 @@ func (c *Run) refuseViewFlags(v *Verb) error {
 		if filters := c.filterNames(); name == "like" && len(filters) > 0 {
 			mistake.Try = "choose the records with " + strings.Join(filters, " or ")
 		}
+		if name == "columns" && c.Flags.Lookup("fields") != nil {
+			mistake.Try = "--fields chooses the columns of the file"
+		}
 		return mistake
 	}
 	return nil

@@ -53,6 +53,19 @@ func TestSelectSpellsAQuery(t *testing.T) {
 	})
 }
 
+func TestMisspeltFieldsGetAWarning(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.tickets()
+		for _, line := range []string{
+			"select id, Minutes", "select id order by Minutes desc limit 2", "select sum(Minutes)",
+			"select count(*) group by Minutes", "query --scan --order_by Minutes --limit 2",
+		} {
+			assert.Regexp(t, `no row has a value for \S*Minutes`, s.ok(line), line)
+			assert.NotContains(t, s.ok(strings.ToLower(line)), "warning", line)
+		}
+	})
+}
+
 func TestHabitsFromSQLGetAdvice(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.rejects(map[string]string{

@@ -170,6 +170,9 @@ func (h *header) lacks(m *mapper) error {
 		if len(m.ColumnNames) == 0 {
 			advice += "; " + adviceOnNoHeader
 		}
+		if w == m.key && !m.named() && m.Model == setting.ModelRecords && len(h.cells) > 1 {
+			advice += "; --document --types auto stores each row as a document"
+		}
 		return fmt.Errorf("there is no column %q among %s; %s", w.name, h.names(), advice)
 	}
 	if !h.hasEnough(m) && len(m.needed) == 0 {

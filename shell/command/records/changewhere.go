@@ -166,7 +166,11 @@ func (ch change) report(c *cli.Run, r client.BulkResult, err error) error {
 	if !ch.repeatable && r.Changed+r.Unknown > 0 {
 		partly.Try = "repeating it would change records twice, unless the filter excludes those that are done"
 	}
+	if _, reachedEnd := errors.AsType[*client.BatchError](err); !reachedEnd {
+		partly.What += "; it stopped early, so further records may match"
+	}
 	if errors.Is(err, client.ErrTableReplaced) {
+		partly.Exit = cli.ExitNotFound
 		partly.Try = "cluster events shows the table's new name; the same command would now change another table"
 	}
 	if r.Unknown > 0 || cli.ExitHalfDone(err) == cli.ExitInterrupted {

@@ -176,6 +176,7 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 	}
 	q.Patience = c.Session.Timeout / 10 // so that a filter which few records pass yields short pages, and does not time out
 	var page client.QueryPage
+	absent := r.checkablePaths()
 	for shown, examined := 0, int64(0); ; q.Cursor = page.Cursor {
 		if q.Limit = size; limit > 0 {
 			q.Limit = min(size, limit-shown)
@@ -194,7 +195,11 @@ func showQuery(ctx context.Context, c *cli.Run, t *client.Table, r *request) err
 			return err
 		}
 		shown, examined = shown+len(page.Records), examined+page.Examined
+		absent = absentFrom(&page, absent)
 		if page.Cursor == "" || limit > 0 && shown == limit || c.PageFull(shown) {
+			if shown > 0 {
+				warnOfAbsent(c, absent)
+			}
 			return endQuery(c, &page, shown, examined)
 		}
 	}

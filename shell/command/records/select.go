@@ -62,8 +62,8 @@ func readSelect(c *cli.Run) (*request, error) {
 		return nil, blameSQL(text, err)
 	}
 	// The servers move the chosen elements of an array together, so only plain members are left to them.
-	if !r.grouped() && !strings.ContainsAny(strings.Join(r.sources(), ""), "[(") {
-		r.Fields = r.sources()
+	if !r.grouped() && len(r.columns) > 0 && !strings.ContainsAny(strings.Join(r.namedPaths(), ""), "[(") {
+		r.Fields = r.namedPaths()
 	}
 	return r, nil
 }
@@ -117,6 +117,7 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 	r.openColumns(c)
 	sources := slices.Concat(r.GroupBy, r.Aggregates)
 	skipped := map[string]int64{}
+	absent := slices.Clone(sources)
 	for _, group := range result.Rows {
 		values := slices.Concat(group.Keys, group.Values)
 		var cells []any
@@ -127,6 +128,13 @@ func showGroups(ctx context.Context, c *cli.Run, t *client.Table, r *request) er
 		for i, n := range group.Skipped {
 			skipped[r.Aggregates[i]] += n
 		}
+		absent = slices.DeleteFunc(absent, func(source string) bool {
+			value := values[slices.Index(sources, source)]
+			return len(value) > 0 && string(value) != "null" || skipped[source] > 0
+		})
+	}
+	if len(result.Rows) > 0 && result.Examined > 0 {
+		warnOfAbsent(c, absent)
 	}
 	var warnings []string
 	for _, aggregate := range r.Aggregates {

@@ -193,7 +193,8 @@ func (r *request) checkPaths() error {
 			}
 		}
 		if _, err := expr.ParsePaths(path); err != nil {
-			return &cli.UsageError{Text: cli.Quoted(source) + ": " + err.Error(), Try: selectForm}
+			try := selectForm + `; write a name with blanks as $value["first name"]`
+			return &cli.UsageError{Text: cli.Quoted(source) + ": " + err.Error(), Try: try}
 		}
 	}
 	return nil

@@ -1,0 +1,48 @@
+package records
+
+import (
+	"slices"
+
+	"github.com/arionkv/arion/client"
+	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/shell/cli"
+)
+
+// Tables declare no fields, so a misspelt one is no error. The shell warns if a result has no value for a field.
+
+// checkablePaths returns the columns and the paths of the order, as far as the servers send their values.
+func (r *request) checkablePaths() []string {
+	return slices.DeleteFunc(r.namedPaths(), func(path string) bool {
+		isRaw := slices.Contains([]string{"$hash_key", "$sort_key", "$value"}, path)
+		return isRaw || r.NoValue || len(r.Fields) > 0 && !slices.Contains(r.Fields, path)
+	})
+}
+
+func (r *request) namedPaths() []string {
+	paths := slices.Concat(r.sources(), r.orderSources())
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// absentFrom removes the paths that a record of the page has.
+func absentFrom(page *client.QueryPage, paths []string) []string {
+	return slices.DeleteFunc(paths, func(path string) bool {
+		parsed, err := expr.ParsePaths(path)
+		if err != nil {
+			return true
+		}
+		for _, r := range page.Records {
+			if len(expr.Extract(parsed, 0, expr.Row{HashKey: r.HashKey, SortKey: r.SortKey, Value: r.Value})) > 0 {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+func warnOfAbsent(c *cli.Run, sources []string) {
+	for _, source := range sources {
+		c.PrintWarnings([]string{"no row has a value for " + source +
+			`; check its spelling and case, and write a name with dots as $value["a.b"]`})
+	}
+}
