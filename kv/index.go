@@ -245,7 +245,7 @@ type Find struct {
 	// Lower and Upper are the first and last value, see bins.IndexValue.
 	Lower, Upper [bins.IndexValueLen]byte
 	// At is the cursor: the indexed value and stored key of the last entry dealt with, or empty at
-	// first. The read updates it in place, so the same Find can be submitted for the next page.
+	// first. Rows.Last has it for the next page.
 	At []byte
 	// Wants, if set, leaves out entries before their records are read.
 	Wants func(value, stored []byte) bool

@@ -127,6 +127,8 @@ type Rows struct {
 	// Next is the first position that a read has not examined, and Stop says why. For a Range it is a stored key.
 	Next []byte
 	Stop Stop
+	// Last is the last position that a Find has examined, which is the Find.At of its next page.
+	Last []byte
 	// Work is what the read has cost.
 	Work Work
 	// Selected describes the page of a Select.

@@ -147,12 +147,12 @@ func (d *QueryDecoder) readRange(f *fields) *Range {
 	return q
 }
 
-// find reads a Find, whose Where the caller has to set. At is copied, because the read overwrites it.
+// find reads a Find, whose Where the caller has to set.
 func (f *fields) find() *Find {
 	q := &Find{Want: f.want(), Slots: f.slots(), Index: f.uvarint()}
 	copy(q.Lower[:], f.take(bins.IndexValueLen))
 	copy(q.Upper[:], f.take(bins.IndexValueLen))
-	q.At, q.KeyFrom = bytes.Clone(f.text()), f.limit()
+	q.At, q.KeyFrom = f.text(), f.limit()
 	return q
 }
 

@@ -61,7 +61,8 @@ func TestEveryFieldOfAQueryIsSent(t *testing.T) {
 
 func TestEveryFieldOfAnOutcomeIsSent(t *testing.T) {
 	var sent, got Outcome
-	fillFields(reflect.ValueOf(&sent).Elem(), new(int), "Status", "Foreign", "Postponed", "Repeated", "Refusal", "Waits", "Next", "Steps")
+	fillFields(reflect.ValueOf(&sent).Elem(), new(int),
+		"Status", "Foreign", "Postponed", "Repeated", "Refusal", "Waits", "Next", "Steps", "Surplus")
 	sent.Steps = []StepOutcome{{Status: Unmet, Key: []byte("k"), Session: 7, Stamps: Stamps{Version: 3, Identity: []byte("id")}}}
 	b := AppendOutcome(nil, &sent)
 	require.NoError(t, DecodeOutcome(&got, b))

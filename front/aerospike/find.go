@@ -145,6 +145,7 @@ func (f *find) sendShard() (all bool, err error) {
 			}
 			return begun, nil
 		}
+		f.from.At = f.rows.Last
 		if f.rows.Status == kv.OK {
 			spans, f.from.At = spans[1:], nil
 		}

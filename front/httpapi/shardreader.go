@@ -108,9 +108,7 @@ func (r *shardReader) ask(ctx context.Context, q *kv.Select) (a query.Answer, er
 	if err := r.fetch(ctx, c); err != nil {
 		return a, err
 	}
-	a.Rows = c.Rows
-	a.Selected, _, err = kv.CutSelected(c.Next)
-	return a, err
+	return query.Answer{Selected: *c.Selected, Rows: c.Rows}, nil
 }
 
 // fetch runs a call. The memory that it has needed on its way is given back, and its rows are charged instead.

@@ -34,11 +34,11 @@ func (r *Reader) find(v View, q *kv.Find) (kv.Rows, error) {
 		},
 		limits: limits{once: unrepeatable(v.Engine)},
 	}
-	err := w.run(v.Afford)
+	rows, err := w.answer(w.run(v.Afford))
 	if err == nil && w.walked > 0 {
-		q.At = append(q.At[:0], w.last...)
+		rows.Last = bytes.Clone(w.last)
 	}
-	return w.answer(err)
+	return rows, err
 }
 
 // binEntries returns the entries of an index of bins, from just after q.At. A position is the indexed value and the

@@ -94,6 +94,7 @@ func TestFindReturnsEachRecordOnceWhateverEndsItsPages(t *testing.T) {
 			if more = rows.Status == kv.Incomplete; rows.Count > 0 {
 				got = rows.Encoded.AppendTo(got)
 			}
+			q.At = rows.Last
 			rows.Release()
 		}
 		require.Equal(t, want, got, name)

@@ -98,7 +98,7 @@ func TestUnrepeatableReadShowsEachRecordOnceWhereverItMeetsTheDisk(t *testing.T)
 		"index": func(l *keyLog) (kv.Query, func(kv.Rows)) {
 			q := findAges(0, 3)
 			q.As = l
-			return q, func(kv.Rows) {}
+			return q, func(rows kv.Rows) { q.At = rows.Last }
 		},
 		"lookup": func(l *keyLog) (kv.Query, func(kv.Rows)) {
 			q := &kv.Lookup{Want: kv.Want{As: l}}

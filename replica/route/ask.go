@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv"
 )
 
@@ -54,9 +55,9 @@ type asking struct {
 
 func (a *asking) Receive(reply []byte, err error) {
 	defer close(a.done)
-	c := cursor{rest: reply}
-	if a.err = cmp.Or(err, c.failure()); a.err == nil {
-		a.answer = bytes.Clone(c.rest)
+	c := cursor.New(reply, kv.ErrWire)
+	if a.err = cmp.Or(err, readFailure(&c)); a.err == nil {
+		a.answer = bytes.Clone(c.Unread())
 	}
 }
 
@@ -65,10 +66,10 @@ func (a *asking) Abandon() bool { return a.ctx.Err() != nil || !a.worthwhile() }
 func isQuestion(request []byte) bool { return len(request) > 0 && request[0] == questionFormat }
 
 func (rt *Router) answer(from Forwarded) {
-	c := cursor{rest: from.Payload()[1:]}
-	topic := string(c.field())
+	c := cursor.New(from.Payload()[1:], kv.ErrWire)
+	topic := string(c.Field())
 	if f, ok := rt.topics.Load(topic); ok {
-		from.Answer(append([]byte{0}, f.(func([]byte) []byte)(c.rest)...), true)
+		from.Answer(append([]byte{0}, f.(func([]byte) []byte)(c.Unread())...), true)
 		return
 	}
 	from.Answer(appendError(nil, fmt.Errorf("%w: nobody answers questions about %q", kv.ErrInvalid, topic)), false)

@@ -109,10 +109,13 @@ type Result struct {
 	// Rows and Count are those of a query. A range that has stopped at a limit or at the end of a shard
 	// is kv.Incomplete, perhaps without any rows. It continues with Next as its lower bound, or in
 	// reverse with Next and a zero byte as its upper bound. Next may be shown to the client.
-	// For a *kv.Select it is the encoded kv.Selected.
 	Rows  []Row
 	Count int
 	Next  []byte
+	// Selected describes the page of a *kv.Select.
+	Selected *kv.Selected
+
+	last []byte // see kv.Rows.Last
 }
 
 // Quiet returns a time for which no transaction had changed the hash key of a kv.Inspect when that was answered.
@@ -424,7 +427,7 @@ func (c *Call) executed() {
 // answered decodes a reply, which must stay valid, and ends the call unless a wipe has to go on.
 func (c *Call) answered(reply []byte) {
 	s := &c.state
-	end, err := c.decode(c.Op, reply)
+	end, err := c.decode(c.Op, c.Query, reply)
 	switch {
 	case err != nil:
 		c.failed(err, true)

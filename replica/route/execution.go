@@ -53,8 +53,7 @@ func (x *execution) enter(r gate.Request, now time.Time, b *gate.Burst) {
 		r.Partition = key.PartitionAt(uint16(r.Slots.From), route.Partitions)
 	}
 	brief, ok := x.query.(interface{ Brief() bool })
-	_, movesCursor := x.query.(*kv.Find)
-	r.Brief, r.Repeatable = ok && brief.Brief(), !movesCursor
+	r.Brief, r.Repeatable = ok && brief.Brief(), true
 	if q, ok := x.query.(*kv.Select); ok {
 		r.Describes = q.Mode == kv.SelectProgress
 	}
@@ -136,14 +135,8 @@ func (x *execution) Rows(rows kv.Rows) {
 	if rows.Status == kv.OK && x.shardEnd != nil {
 		rows.Status, rows.Next = kv.Incomplete, x.shardEnd
 	}
-	if q, ok := x.query.(*kv.Find); ok {
-		rows.Next = q.At
-	}
-	if rows.Selected != nil { // which has the next position, and is sent in its place
-		rows.Next = rows.Selected.AppendTo(nil)
-	}
 	x.reply = appendReplyHead(x.reply, rows.Status, x.pass.NowSec())
-	x.reply = appendField(binary.AppendUvarint(x.reply, uint64(rows.Count)), rows.Next)
+	x.reply = appendField(binary.AppendUvarint(x.reply, uint64(rows.Count)), pageEnd(x.query, &rows))
 	if q, ok := x.query.(*kv.TxnGet); ok {
 		x.reply = appendTxnGet(x.reply, q)
 	} else if rows.Encoded != nil {

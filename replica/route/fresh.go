@@ -8,6 +8,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/arionkv/arion/internal/cursor"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/host"
@@ -84,12 +86,12 @@ func appendView(dst []byte, r *host.Replica) []byte {
 }
 
 func (rt *Router) answerApplied(question []byte) []byte {
-	c := cursor{rest: question}
-	route, slot := rt.host.Route(int32(c.number(math.MaxInt32))), uint16(c.number(math.MaxUint16))
-	if c.bad || route == nil {
+	c := cursor.New(question, kv.ErrWire)
+	route, slot := rt.host.Route(int32(c.UpTo(math.MaxInt32))), uint16(c.UpTo(math.MaxUint16))
+	if !c.OK() || route == nil {
 		return nil
 	}
-	if r := route.At(slot); r != nil && bytes.Equal(c.rest, appendView(nil, r)) {
+	if r := route.At(slot); r != nil && bytes.Equal(c.Unread(), appendView(nil, r)) {
 		if index, ok := confirmedIndex(r); ok {
 			return binary.AppendUvarint(nil, index)
 		}

@@ -69,16 +69,19 @@ func (r *Result) replayRange(q *kv.Range, rows *kv.Rows) {
 
 // replayFind takes rows whose keys are index entries; see entryEncoder.
 func (r *Result) replayFind(q *kv.Find, rows *kv.Rows) {
+	var last []byte
 	left := r.encode(&q.Want, false, rows, func(row *Row) ([]byte, bool) {
-		if q.At = append(q.At[:0], row.Key...); len(row.Key) < bins.IndexValueLen+q.KeyFrom {
+		last = row.Key
+		if len(row.Key) < bins.IndexValueLen+q.KeyFrom {
 			return nil, false
 		}
 		value, stored := row.Key[:bins.IndexValueLen], row.Key[bins.IndexValueLen:]
 		return stored[q.KeyFrom:], (q.Wants == nil || q.Wants(value, stored)) && q.Where(value, stored, &row.Record)
 	})
-	if left == nil && r.Status == kv.Incomplete {
-		q.At = append(q.At[:0], r.Next...)
+	if left == nil {
+		last = r.last
 	}
+	rows.Last = bytes.Clone(last)
 }
 
 // encode passes the rows to want.As in the order in which they were read. filter, if set, selects them and

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth/acl"
+	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
@@ -24,7 +25,7 @@ import (
 //	reply:   0 │ status │ the shard's clock │ and then one of
 //	           get:   the row, if it was found
 //	           write: end slot of a wipe or drop │ outcome
-//	           query: count │ next key, field │ rows
+//	           query: count │ where the page ends, field; see pageEnd │ rows
 //	error:   1 + its place in wireErrors │ text, or the time of a kv.UntimelyError
 //
 // Package kv encodes the operations and their results, and auth the identity.
@@ -58,33 +59,6 @@ func (e *leaderError) Unwrap() error { return e.is }
 
 func appendField[T string | []byte](dst []byte, field T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(field))), field...)
-}
-
-// cursor reads numbers and fields. After the first error it sets bad and returns zero values.
-type cursor struct {
-	rest []byte
-	bad  bool
-}
-
-func (c *cursor) number(most uint64) uint64 {
-	n, width := binary.Uvarint(c.rest)
-	if width <= 0 || n > most {
-		c.rest, c.bad = nil, true
-		return 0
-	}
-	c.rest = c.rest[width:]
-	return n
-}
-
-func (c *cursor) field() []byte {
-	n := c.number(math.MaxInt32)
-	if n > uint64(len(c.rest)) {
-		c.rest, c.bad = nil, true
-		return nil
-	}
-	b := c.rest[:n:n]
-	c.rest = c.rest[n:]
-	return b
 }
 
 // flagsOf lists the flags of a request in the order of their bits, so only append.
@@ -141,20 +115,21 @@ type requestHead struct {
 }
 
 func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err error) {
-	c := cursor{rest: request}
-	if format := c.number(math.MaxUint8); format != requestFormat {
+	c := cursor.New(request, kv.ErrWire)
+	format := c.UpTo(math.MaxUint8)
+	if format != requestFormat {
 		return nil, fmt.Errorf("%w: format %d", kv.ErrWire, format)
 	}
 	*h = requestHead{Request: gate.Request{
-		Table: int32(c.number(math.MaxInt32)), Partition: int32(c.number(math.MaxInt32)),
-		Slots: key.Slots{From: uint32(c.number(key.SlotCount)), To: uint32(c.number(key.SlotCount))},
-		Hash:  c.number(math.MaxUint64), Bytes: int(c.number(math.MaxInt32)), Model: setting.Model(c.number(math.MaxUint8)),
-		Needs: acl.Rights(c.number(math.MaxUint16)),
+		Table: int32(c.UpTo(math.MaxInt32)), Partition: int32(c.UpTo(math.MaxInt32)),
+		Slots: key.Slots{From: uint32(c.UpTo(key.SlotCount)), To: uint32(c.UpTo(key.SlotCount))},
+		Hash:  c.Uint(), Bytes: int(c.UpTo(math.MaxInt32)), Model: setting.Model(c.UpTo(math.MaxUint8)),
+		Needs: acl.Rights(c.UpTo(math.MaxUint16)),
 	}}
-	terms := c.number(math.MaxUint8)
+	terms := c.UpTo(math.MaxUint8)
 	h.Stage, h.retries = gate.Stage(terms>>stageShift), retryPolicy(terms&(1<<stageShift-1))
-	h.Deadline = now.Add(time.Duration(c.number(math.MaxInt32)) * time.Millisecond)
-	flags := c.number(2*hasTerms - 1)
+	h.Deadline = now.Add(time.Duration(c.UpTo(math.MaxInt32)) * time.Millisecond)
+	flags := c.UpTo(2*hasTerms - 1)
 	for i, set := range flagsOf(&h.Request, &h.countOnly) {
 		*set = flags&(1<<i) != 0
 	}
@@ -164,18 +139,21 @@ func (h *requestHead) decode(request []byte, now time.Time) (operand []byte, err
 	case h.retries&retryBusy != 0:
 		h.Stage = max(h.Stage, gate.Patient)
 	}
-	h.Op, h.Set, h.setting, h.value, h.identity, h.peer = opNamed(c.field()), c.field(), c.field(), c.field(), c.field(), c.field()
-	if trace := c.field(); len(trace) == len(h.trace) {
+	h.Op, h.Set = opNamed(c.Field()), c.Field()
+	h.setting, h.value = c.Field(), c.Field()
+	h.identity, h.peer = c.Field(), c.Field()
+	trace := c.Field()
+	if len(trace) == len(h.trace) {
 		h.trace = (*[24]byte)(trace)
 	}
 	if flags&hasTerms != 0 {
-		h.Terms, err = kv.DecodeTerms(c.field())
+		h.Terms, err = kv.DecodeTerms(c.Field())
 	}
-	if err != nil || c.bad || h.Op == load.Ops {
+	if err != nil || !c.OK() || h.Op == load.Ops {
 		*h = requestHead{}
 		return nil, fmt.Errorf("%w: request of %d bytes", kv.ErrWire, len(request))
 	}
-	return c.rest, nil
+	return c.Unread(), nil
 }
 
 // opNamed returns load.Ops for an unknown name. Names are sent because the numbers may change.
@@ -207,44 +185,74 @@ func appendError(dst []byte, err error) []byte {
 	return append(dst, err.Error()...)
 }
 
-// failure reads the beginning of a reply, and returns the error that it carries.
-func (c *cursor) failure() error {
-	switch place := c.number(uint64(len(wireErrors))); {
-	case c.bad:
+// readFailure reads the beginning of a reply, and returns the error that it carries.
+func readFailure(c *cursor.Cursor) error {
+	place := c.UpTo(uint64(len(wireErrors)))
+	switch {
+	case !c.OK():
 		return fmt.Errorf("%w: the reply of the other server cannot be read", kv.ErrTimeout)
 	case place > 0 && errors.Is(wireErrors[place-1], kv.ErrUntimely):
-		return &kv.UntimelyError{NowMS: c.number(math.MaxUint64)}
+		return &kv.UntimelyError{NowMS: c.Uint()}
 	case place > 0:
-		return &leaderError{string(c.rest), wireErrors[place-1]}
+		return &leaderError{string(c.Unread()), wireErrors[place-1]}
 	}
 	return nil
 }
 
 // decode reads the reply to an operation into r, which then aliases it, or returns the error that it
 // carries. wipedTo is the end slot of a wipe. An unreadable reply leaves the outcome unknown.
-func (r *Result) decode(op load.Op, reply []byte) (wipedTo uint32, err error) {
-	c := cursor{rest: reply}
-	if err := c.failure(); err != nil {
+func (r *Result) decode(op load.Op, q kv.Query, reply []byte) (wipedTo uint32, err error) {
+	c := cursor.New(reply, kv.ErrWire)
+	if err := readFailure(&c); err != nil {
 		return 0, err
 	}
-	r.Status, r.NowSec = kv.Status(c.number(math.MaxUint8)), uint32(c.number(math.MaxUint32))
+	r.Status, r.NowSec = kv.Status(c.UpTo(math.MaxUint8)), uint32(c.UpTo(math.MaxUint32))
 	switch {
 	case op.Write():
-		wipedTo = uint32(c.number(key.SlotCount))
-		err = kv.DecodeOutcome(&r.Outcome, c.rest)
+		wipedTo = uint32(c.UpTo(key.SlotCount))
+		err = kv.DecodeOutcome(&r.Outcome, c.Unread())
 		r.Outcome.Status = r.Status
 	case op.Point():
 		var one [1]Row
-		_, err = kv.DecodeRows(one[:0], c.rest)
+		_, err = kv.DecodeRows(one[:0], c.Unread())
 		r.Record = one[0].Record
 	default:
-		if r.Count, r.Next = int(c.number(math.MaxInt)), c.field(); len(r.Next) == 0 {
-			r.Next = nil
+		r.Count = int(c.UpTo(math.MaxInt))
+		if err = r.decodePageEnd(q, c.Field()); err == nil {
+			r.Rows, err = kv.DecodeRows(r.Rows[:0], c.Unread())
 		}
-		r.Rows, err = kv.DecodeRows(r.Rows[:0], c.rest)
 	}
-	if err != nil || c.bad {
+	if err != nil || !c.OK() {
 		return 0, fmt.Errorf("%w: the leader's reply of %d bytes cannot be read", kv.ErrTimeout, len(reply))
 	}
 	return wipedTo, nil
+}
+
+// pageEnd returns the field of a reply that says where a page ends. Each kind of query has its own released form.
+func pageEnd(q kv.Query, rows *kv.Rows) []byte {
+	if _, ok := q.(*kv.Find); ok {
+		return rows.Last
+	}
+	if rows.Selected != nil {
+		return rows.Selected.AppendTo(nil)
+	}
+	return rows.Next
+}
+
+func (r *Result) decodePageEnd(q kv.Query, field []byte) (err error) {
+	if len(field) == 0 {
+		field = nil
+	}
+	switch q.(type) {
+	case *kv.Find:
+		r.last = field
+	case *kv.Select:
+		r.Selected = new(kv.Selected)
+		if r.Status == kv.OK || field != nil {
+			*r.Selected, _, err = kv.CutSelected(field)
+		}
+	default:
+		r.Next = field
+	}
+	return err
 }

@@ -16,7 +16,7 @@ import (
 func TestErrorsSurviveForwarding(t *testing.T) {
 	for _, sent := range append([]error{gate.ErrStandby, gate.ErrQuota, errors.New("no class"), InDoubt(kv.ErrBusy)}, kv.Classes...) {
 		sent = fmt.Errorf("%w: details", sent)
-		_, got := new(Result).decode(load.Put, appendError(nil, sent))
+		_, got := new(Result).decode(load.Put, nil, appendError(nil, sent))
 		require.EqualError(t, got, sent.Error())
 		require.Equal(t, kv.Class(sent), kv.Class(got))
 		for _, special := range []error{gate.ErrStandby, auth.ErrQuota} {
@@ -36,8 +36,10 @@ func FuzzReply(f *testing.F) {
 	f.Add(appendError(nil, kv.ErrBusy))
 	f.Fuzz(func(t *testing.T, reply []byte) {
 		for _, op := range []load.Op{load.Get, load.Scan, load.Put} {
-			if _, err := new(Result).decode(op, reply); err != nil && (len(reply) == 0 || reply[0] == 0) {
-				require.ErrorIs(t, err, kv.ErrTimeout)
+			for _, q := range []kv.Query{new(kv.Range), new(kv.Select), new(kv.Find)} {
+				if _, err := new(Result).decode(op, q, reply); err != nil && (len(reply) == 0 || reply[0] == 0) {
+					require.ErrorIs(t, err, kv.ErrTimeout)
+				}
 			}
 		}
 	})
