@@ -13,6 +13,9 @@ import (
 // dropsKey holds what was dropped, as kv.Drops has it.
 var dropsKey = internalKey("drops")
 
+// LoadDrops returns the drops that are stored in r, or nil.
+func LoadDrops(r Reader) (*kv.Drops, error) { return loadRow(r, dropsKey, kv.DecodeDrops) }
+
 // drop hides records by the time of their last write. If that is to be now, the shard's
 // clock moves on by a millisecond, so that records written so far are older and all that
 // follow are not.

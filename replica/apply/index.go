@@ -33,15 +33,6 @@ func AppendIndexEntry(dst []byte, id uint64, value, stored []byte) []byte {
 	return append(append(dst, value...), stored...)
 }
 
-// CutIndexEntry takes the key of an entry apart.
-func CutIndexEntry(entry []byte) (value, stored []byte, ok bool) {
-	at := len(engine.IndexPrefix) + 8
-	if len(entry) < at+bins.IndexValueLen+key.SlotLen {
-		return nil, nil, false
-	}
-	return entry[at : at+bins.IndexValueLen], entry[at+bins.IndexValueLen:], true
-}
-
 // index applies one step in the life of a secondary index. A build step indexes the existing
 // records of one key range, while reindex covers the writes that happen between steps. A step that
 // does not fit the current state of the index changes nothing and has status Unmet.

@@ -25,8 +25,8 @@ func entriesOf(t *testing.T, e engine.Engine) (out []string) {
 			return out
 		}
 		for i := range page.Len() {
-			value, stored, ok := CutIndexEntry(page.Key(i))
-			require.True(t, ok)
+			position := page.Key(i)[len(AppendIndexEntry(nil, 0, nil, nil)):]
+			value, stored := position[:bins.IndexValueLen], position[bins.IndexValueLen:]
 			out = append(out, fmt.Sprintf("%d %s", value[7], stored[key.SlotLen:]))
 		}
 	}
@@ -118,12 +118,4 @@ func TestBuildStepReadsOnlyItsOwnRange(t *testing.T) {
 	r.do(step)
 	step.From, step.To = step.To, []byte{3, 0}
 	require.Equal(t, 1, r.rowsReadBy(step))
-}
-
-func TestIndexEntryNeedsAValueAndASlot(t *testing.T) {
-	entry := AppendIndexEntry(nil, 1, []byte("8 bytes!"), []byte{0, 1})
-	for n := range len(entry) + 1 {
-		_, _, ok := CutIndexEntry(entry[:n])
-		require.Equal(t, n == len(entry), ok)
-	}
 }

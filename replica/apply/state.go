@@ -112,7 +112,7 @@ func Load(r Reader, made key.Slots) (State, error) {
 	if !st.Slots.Valid() {
 		return State{}, fmt.Errorf("load shard state %x: %w", stored, engine.ErrCorruption)
 	}
-	if st.Drops, err = loadRow(r, dropsKey, kv.DecodeDrops); err == nil {
+	if st.Drops, err = LoadDrops(r); err == nil {
 		st.Indexes, err = loadRow(r, indexesKey, kv.DecodeIndexes)
 	}
 	if err == nil {

@@ -77,17 +77,11 @@ func (p *Pass) view() read.View {
 
 func (p *Pass) viewOf(r *host.Replica) read.View {
 	nowMS := max(r.NowMS(), r.ClockMS())
+	watch := read.DropsWatch{Shard: r, Sequence: r.DropsSequence()}
 	return read.View{
 		NowMS: nowMS, NowSec: record.SecondsAt(nowMS), Time: p.table.Settings.IterationTime,
-		Slots: r.Slots(), Drops: r.Drops(), Indexes: r.Indexes(),
+		Slots: r.Slots(), Drops: r.Drops(), Watch: watch, Indexes: r.Indexes(),
 	}
-}
-
-// wipedSince reports whether a replica has a wipe that a view with these rules did not know. The read may then have
-// seen wiped records beside later ones.
-func wipedSince(r *host.Replica, known *kv.Drops) bool {
-	now := r.Drops()
-	return now != known && now.Newest() > known.Newest()
 }
 
 func (p *Pass) get(v read.View) {
@@ -130,11 +124,6 @@ func (p *Pass) runQuery(v read.View, e engine.Engine) {
 	}
 	if p.unreadable(err) {
 		rows.Release()
-		return
-	}
-	if wipedSince(p.replica, v.Drops) && p.mayRunAgain(&rows) {
-		rows.Release()
-		p.disk.Enqueue()
 		return
 	}
 	if p.Wait && rows.Status == kv.OK && rows.Count == 0 {
@@ -181,12 +170,6 @@ func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) 
 		rows, err = p.replica.Reads.Query(v, p.query)
 	}
 	return rows, !errors.Is(err, read.ErrHidden), err
-}
-
-// mayRunAgain reports whether a query that has been answered with rows has left no trace.
-func (p *Pass) mayRunAgain(rows *kv.Rows) bool {
-	_, usedHandle := p.query.(kv.Resume)
-	return p.Repeatable && !usedHandle && rows.Open == 0
 }
 
 // unreadable handles the error of a read and reports whether it has disposed of the request, in

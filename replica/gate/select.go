@@ -24,10 +24,13 @@ func StageOfSelect(q *kv.Select) Stage {
 		return Fresh
 	}
 	firstShard := len(q.HashKey) > 0 || q.Slots.From == 0
+	continues := len(q.Positions.From)+len(q.Positions.To) > 0
+	// A scanner is settled on no index from the start. A reverse query comes to the first shard last.
+	opensScanner := q.Chosen == 0 && !continues && (len(q.HashKey) > 0 || !q.Reverse)
 	switch {
-	case firstShard && !q.Settled && q.OlderThan == 0 && q.Mode != kv.SelectProgress:
+	case firstShard && (!q.Settled || opensScanner) && q.OlderThan == 0 && q.Mode != kv.SelectProgress:
 		return Fresh
-	case firstShard, q.Chosen == 0 && len(q.Positions.From)+len(q.Positions.To) > 0:
+	case firstShard, q.Chosen == 0 && continues:
 		return Resumed
 	}
 	return Further
@@ -43,7 +46,6 @@ type neighbours struct {
 type neighbour struct {
 	replica *host.Replica
 	engine  *shard.Handle
-	drops   *kv.Drops // of its view
 }
 
 // open is read.View.Neighbour. It passes over a shard that would have to wait for a read barrier or for locks, so that
@@ -67,7 +69,7 @@ func (n *neighbours) open(slot uint16) (*read.Reader, read.View) {
 	if err != nil { // it was closed a moment ago
 		return nil, read.View{}
 	}
-	n.opened = append(n.opened, neighbour{r, eng, v.Drops})
+	n.opened = append(n.opened, neighbour{r, eng})
 	v.Engine = read.SourceLike(n.source, eng.Engine)
 	return r.Reads, v
 }
@@ -76,10 +78,6 @@ func (n *neighbours) release() {
 	for _, o := range n.opened {
 		o.engine.Release()
 	}
-}
-
-func (n *neighbours) wiped() bool {
-	return slices.ContainsFunc(n.opened, func(o neighbour) bool { return wipedSince(o.replica, o.drops) })
 }
 
 // mayReadAtOnce makes the checks of submit and heldUp for another replica, in their order.
@@ -102,7 +100,7 @@ func (p *Pass) selectPage(v read.View, q *kv.Select) (kv.Rows, error) {
 	defer others.release()
 	v.Neighbour = others.open
 	rows, err := p.replica.Reads.Query(v, q)
-	if err == nil && !others.wiped() || errors.Is(err, engine.ErrNotInMemory) {
+	if err == nil || errors.Is(err, engine.ErrNotInMemory) {
 		return rows, err
 	}
 	rows.Release()

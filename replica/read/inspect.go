@@ -41,6 +41,9 @@ func (r *Reader) inspect(v View, q *kv.Inspect) (kv.Rows, error) {
 	} else {
 		err = in.run(ops, traits, env)
 	}
+	if v.Watch.stale() {
+		return kv.Rows{}, errStaleDrops
+	}
 	out := newRows(&q.Want, false, v.Afford)
 	if n := len(in.results); err == nil && n >= affordFrom && v.Afford != nil && !v.Afford(replyCopies*n) {
 		return out.answer(true, nil)

@@ -18,7 +18,7 @@ func (r *Reader) lookup(v View, q *kv.Lookup) (kv.Rows, error) {
 	}
 	l := lookup{
 		Lookup: q, src: v.Engine, pace: &r.pace, now: v.moment(), timer: r.timer(v.Time),
-		out: newRows(&q.Want, false, v.Afford),
+		watch: v.Watch, out: newRows(&q.Want, false, v.Afford),
 	}
 	s := getScratch()
 	defer putScratch(s)
@@ -44,6 +44,7 @@ type lookup struct {
 	src   Source
 	pace  *pace
 	now   moment
+	watch DropsWatch
 	timer timer
 	out   *rows
 }
@@ -67,6 +68,9 @@ func (l *lookup) run(s *scratch) (more bool, err error) {
 			return false, fmt.Errorf("get %d keys: %w", n, err)
 		}
 		s.filled()
+		if len(left) == len(l.Keys) && l.watch.stale() {
+			return false, errStaleDrops
+		}
 		chunk = l.pace.next(n, s.page.Bytes())
 		if more, err := l.examine(left[:n], encoded, &s.page); more || err != nil {
 			return more, err

@@ -25,7 +25,7 @@ func (r *Reader) GetMany(v View, keys [][]byte, rec *kv.Record, answer func(i in
 		s.picks = append(s.picks, i)
 	}
 	left, chunk := s.picks, r.pace.first()
-	for len(left) > 0 && !r.pace.large() && !r.Cold() {
+	for len(left) > 0 && !r.pace.large() && !r.Cold() && !v.Watch.Changing() {
 		n := min(chunk, len(left))
 		if err := r.getChunk(v, s, keys, left[:n], rec, answer); err != nil {
 			if errors.Is(err, engine.ErrTooMuch) {

@@ -54,6 +54,9 @@ func SourceLike(src Source, e engine.Engine) Source {
 // unrepeatable reports whether a read from src may fail for want of the disk, and must not show a
 // record twice.
 func unrepeatable(src Source) bool {
+	if f, ok := src.(*frozen); ok {
+		src = f.of
+	}
 	m, ok := src.(*Memory)
 	return ok && !m.Repeatable
 }
@@ -100,24 +103,4 @@ func (d *Disk) prefetch(keys [][]byte) {
 			}
 		}
 	}
-}
-
-// NewSnapshot implements Source.
-func (d *Disk) NewSnapshot(o engine.SnapshotOptions) (engine.Snapshot, error) {
-	snapshot, err := d.Engine.NewSnapshot(o)
-	if err != nil {
-		return nil, err
-	}
-	return diskSnapshot{snapshot, d}, nil
-}
-
-// diskSnapshot fetches the blocks of its lookups as a Disk does.
-type diskSnapshot struct {
-	engine.Snapshot
-	disk *Disk
-}
-
-func (s diskSnapshot) MultiGet(keys [][]byte, p *engine.Page) error {
-	s.disk.prefetch(keys)
-	return s.Snapshot.MultiGet(keys, p)
 }

@@ -11,6 +11,24 @@ import (
 
 // Query answers a read of several records. Release the rows after use.
 func (r *Reader) Query(v View, q kv.Query) (kv.Rows, error) {
+	rows, err := r.query(v, q)
+	if !errors.Is(err, errStaleDrops) {
+		return rows, err
+	}
+	err = v.onSnapshot(!verifies(q), func(v View) (err error) {
+		rows, err = r.query(v, q)
+		return err
+	})
+	if err != nil {
+		rows.Status = statusOf(err)
+	}
+	return rows, err
+}
+
+func (r *Reader) query(v View, q kv.Query) (kv.Rows, error) {
+	if v.Watch.Changing() {
+		return kv.Rows{}, errStaleDrops
+	}
 	switch q := q.(type) {
 	case *kv.Lookup:
 		return r.lookup(v, q)

@@ -65,6 +65,7 @@ type View struct {
 	// before the engine is read. In the other order, a sweep could delete a record and forget its
 	// rule in between, and the reader would see the record without the rule.
 	Drops *kv.Drops
+	Watch DropsWatch
 	// Indexes are those of the shard, and Declared those that a table of model records is to have.
 	Indexes  *kv.Indexes
 	Declared []setting.Index
@@ -112,6 +113,9 @@ type Reader struct {
 // bytes are appended to dst and returned; the value aliases them, so reuse neither
 // before the other.
 func (r *Reader) Get(v View, stored, dst []byte, rec *kv.Record) ([]byte, kv.Status, error) {
+	if v.Watch.Changing() { // a later wipe does not matter to one record, which was alive when the view was made
+		return r.getOnSnapshot(v, stored, dst, rec)
+	}
 	entered := r.pace.enter()
 	defer r.pace.leave(entered)
 	found, status, err := r.get(v, stored, dst, rec)
@@ -119,6 +123,19 @@ func (r *Reader) Get(v View, stored, dst []byte, rec *kv.Record) ([]byte, kv.Sta
 		r.pace.next(1, n)
 	}
 	return found, status, err
+}
+
+func (r *Reader) getOnSnapshot(v View, stored, dst []byte, rec *kv.Record) ([]byte, kv.Status, error) {
+	*rec = kv.Record{}
+	var status kv.Status
+	err := v.onSnapshot(true, func(v View) (err error) {
+		dst, status, err = r.get(v, stored, dst, rec)
+		return err
+	})
+	if err != nil {
+		status = statusOf(err)
+	}
+	return dst, status, err
 }
 
 func (r *Reader) get(v View, encoded, dst []byte, rec *kv.Record) ([]byte, kv.Status, error) {

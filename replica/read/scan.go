@@ -2,6 +2,7 @@ package read
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
@@ -53,7 +54,7 @@ func (r *Reader) resume(v View, id kv.Resume) (kv.Rows, error) {
 	case v.ownsSpan(span):
 		if s, ok := r.Contexts.take(id); ok {
 			rows, err := r.scan(v, s)
-			if metDisk(err) {
+			if metDisk(err) || errors.Is(err, errStaleDrops) {
 				r.Contexts.putAs(id, s)
 			}
 			return rows, err

@@ -16,6 +16,9 @@ import (
 const (
 	// selectWork bounds the kv.Work.Cost of a page, whatever its filter lets through. It takes some milliseconds.
 	selectWork = 8 << 20
+	// countWork takes its place for a plain count of a whole hash key, and is enough for about two million records.
+	// The row cache learns a count only from a walk that has reached the end.
+	countWork = 64 * selectWork
 	// maxStreams is the number of open iterators beyond which a page takes in no further shard.
 	maxStreams = 256
 )
@@ -142,10 +145,15 @@ func engineSpans(id uint64, positions []expr.Span) []kv.Span {
 	return spans
 }
 
-// verifies reports whether the read checks an index, and so must take no shortcut.
-func (s *selection) verifies() bool { return s.request.Mode == kv.SelectMissing }
+// verifies reports whether a read checks an index, and so must take no shortcut.
+func verifies(q kv.Query) bool {
+	s, ok := q.(*kv.Select)
+	return ok && s.Mode == kv.SelectMissing
+}
 
-func (s *selection) freeze(of *shard, v *View) error { return of.freeze(v.Engine, !s.verifies()) }
+func (s *selection) freeze(of *shard, v *View) error {
+	return of.freeze(v.Engine, !verifies(s.request))
+}
 
 // openIndex freezes a shard, and reports whether the query's index is ready at that moment. A drop or a bulk load may
 // have come since the view was made.
@@ -197,7 +205,10 @@ func (s *selection) planRecords() error {
 	}
 	o := w.home.recordOptions(w.needs(), w.reverse)
 	o.Bulk = len(spans) == 1 && spans[0].Slots().To > spans[0].Slots().From+1
-	o.Cached, o.Direct = !s.verifies(), !s.verifies()
+	o.Cached, o.Direct = !verifies(s.request), !verifies(s.request)
+	if o.Counts && len(q.SortKeys.From)+len(q.SortKeys.To)+len(q.Positions.From)+len(q.Positions.To) == 0 {
+		w.maxCost = countWork
+	}
 	w.walkRecords(o, kv.Span{}, spans)
 	if len(spans) > 1 {
 		return s.freeze(&w.home, &s.view)
@@ -242,7 +253,7 @@ func (s *selection) openNeighbour(slots key.Slots) (*shard, key.Slots, error) {
 	other := &shard{reader: reader, now: v.moment(), slots: key.Slots{From: slots.From, To: min(slots.To, v.Slots.To)}}
 	s.walk.shards = append(s.walk.shards, other)
 	ready, err := s.openIndex(other, &v)
-	if !ready {
+	if !ready || v.Watch.stale() {
 		return nil, key.Slots{}, err
 	}
 	return other, v.Slots, nil
@@ -265,7 +276,7 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 	if s.query.ByIndex() && !s.query.FoundAt(c.position, c.stored, rec.Value) {
 		return false, nil
 	}
-	if s.verifies() {
+	if verifies(s.request) {
 		if missing, err := s.lacksEntry(c, rec.Value); !missing {
 			return false, err
 		}

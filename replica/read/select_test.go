@@ -286,3 +286,18 @@ func TestRecordsOfAnIndexAreLookedUpInParts(t *testing.T) {
 		require.Equal(t, want, o.pages(q, func() {}))
 	}
 }
+
+// The row cache learns the count of a hash key only from a walk over all of it.
+func TestCountOfALargeHashKeyIsOnePage(t *testing.T) {
+	const n = 40_000
+	o := newOrderTable(t, 0)
+	var b engine.Batch
+	for i := range n {
+		b.PutHeader(key.AppendStored(nil, []byte("large"), fmt.Appendf(nil, "%05d", i)), record.Header{}, nil)
+	}
+	require.NoError(t, o.engine.Apply(&b))
+	o.told = func(a *kv.Selected) { require.Empty(t, a.Next) }
+	count, err := o.run(query.Query{HashKey: []byte("large")}).Count(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, n, count)
+}

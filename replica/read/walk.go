@@ -29,6 +29,7 @@ const (
 type walk struct {
 	plan
 	timer  timer
+	watch  DropsWatch
 	shards []*shard // the first is home
 	home   shard    // to which the request has come
 	single stream   // of a walk over records, which thus needs no allocation
@@ -59,6 +60,7 @@ var walks = sync.Pool{New: func() any { return new(walk) }}
 func (r *Reader) newWalk(v *View) *walk {
 	w := walks.Get().(*walk)
 	w.timer = r.timer(v.Time)
+	w.watch = v.Watch
 	w.home = shard{reader: r, src: v.Engine, now: v.moment(), slots: v.Slots}
 	w.shards = append(w.shards, &w.home)
 	return w
@@ -120,6 +122,9 @@ func (w *walk) loop() (err error) {
 	for {
 		rows, size := w.batchSize()
 		w.batch, err = w.source.fetch(w.batch[:0], rows, size)
+		if err == nil && w.walked == 0 && w.watch.stale() {
+			return errStaleDrops
+		}
 		if err != nil || len(w.batch) == 0 {
 			return err
 		}

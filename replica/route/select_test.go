@@ -3,6 +3,7 @@ package route_test
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,7 +16,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/engine/faulty"
 	"github.com/arionkv/arion/replica/load"
-	"github.com/arionkv/arion/replica/route"
 	"github.com/arionkv/arion/test/gatetest"
 )
 
@@ -34,12 +34,6 @@ func TestQueriesStayWithinTheCallersParts(t *testing.T) {
 	}
 }
 
-func describe(t *testing.T, c *route.Call) kv.Selected {
-	page, _, err := kv.CutSelected(c.Next)
-	require.NoError(t, err)
-	return page
-}
-
 func indexOfValues() map[string]string {
 	return map[string]string{setting.RecordIndexesName: `[{"name":"x","paths":["$value"]}]`}
 }
@@ -52,7 +46,7 @@ func TestOneRequestReadsAllShardsOfAServer(t *testing.T) {
 		lower, upper := key.PartitionSlots(0, 2), key.PartitionSlots(1, 2)
 		q := &kv.Select{Slots: lower, Choice: kv.Choice{Index: "x"}, Hints: kv.Hints{Also: []key.Slots{upper, upper, lower}}}
 		n.Await("the index", func() bool { return n.Must(t, gatetest.QueryCall("", q)).Count >= shards })
-		page := describe(t, n.Must(t, gatetest.QueryCall("", q)))
+		page := n.Must(t, gatetest.QueryCall("", q)).Selected
 		require.Equal(t, shards, page.Count, "no shard is read twice")
 		require.Equal(t, release.Scans.In(level), page.Extended, "older servers would refuse the hints")
 	}
@@ -91,7 +85,7 @@ func TestFilteredScanPaysForWhatItReads(t *testing.T) {
 		q := &kv.Select{Slots: key.AllSlots, Where: nothing, Choice: kv.Choice{MayScan: true, Settled: true}}
 		began := time.Now()
 		for more := true; more; more = len(q.Positions.From) > 0 {
-			q.Positions.From = describe(t, n.Must(t, gatetest.QueryCall("", q))).Next
+			q.Positions.From = n.Must(t, gatetest.QueryCall("", q)).Selected.Next
 		}
 		require.InDelta(t, 6, time.Since(began).Seconds(), 2)
 	})
@@ -101,7 +95,7 @@ func TestProgressOfAnIndexNeedsOnlyTheRightToList(t *testing.T) {
 	rules := `{"users": {"op": {"grants": [{"role": "operator", "tables": "t"}]}}}`
 	n := gatetest.Start(t, gatetest.Options{Rules: rules, Envs: indexOfValues()})
 	q := &kv.Select{Mode: kv.SelectProgress, Slots: key.AllSlots, Choice: kv.Choice{Index: "x"}}
-	require.Equal(t, "x", describe(t, n.Must(t, gatetest.QueryCall("op", q))).Index)
+	require.Equal(t, "x", n.Must(t, gatetest.QueryCall("op", q)).Selected.Index)
 	q.Mode = kv.SelectCount
 	require.ErrorIs(t, n.Do(gatetest.QueryCall("op", q)).Err, kv.ErrForbidden)
 }
@@ -144,4 +138,42 @@ func TestUpdatePaysForTheBytesThatItStores(t *testing.T) {
 			require.NoError(t, write(), name)
 		})
 	}
+}
+
+func TestFirstPageOfAFilteredScannerIsNewWork(t *testing.T) {
+	o := gatetest.Options{Envs: map[string]string{"replica.read_throttling": "10*reject*0"}}
+	gatetest.Virtual(t, o, func(t *testing.T, n *gatetest.Node) {
+		q := &kv.Select{Slots: key.AllSlots, Choice: kv.Choice{MayScan: true, Settled: true}}
+		for range 20 {
+			n.Do(gatetest.QueryCall("", q))
+		}
+		require.ErrorIs(t, n.Do(gatetest.QueryCall("", q)).Err, kv.ErrBusy)
+		q.Positions.From = []byte{0, 1}
+		n.Must(t, gatetest.QueryCall("", q))
+	})
+}
+
+func TestReadsGoOnWhileAWipeIsBeingStored(t *testing.T) {
+	var faults faulty.Plan
+	n := gatetest.Start(t, gatetest.Options{Faults: &faults})
+	n.Must(t, gatetest.PutCall("", "a", "v"))
+	replica := n.Host.Route(gatetest.Table).At(0)
+	storing, read := make(chan struct{}), make(chan struct{})
+	var once sync.Once
+	faults.Add(faulty.Fault{Op: faulty.Apply, Hook: func() {
+		if replica.DropsSequence()%2 == 1 {
+			once.Do(func() { close(storing) })
+			<-read
+		}
+	}})
+	wait := n.Begin(gatetest.WriteCall("", load.MultiRemove, &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}))
+	<-storing
+	get := gatetest.GetCall("", "a")
+	get.MaxAge = time.Hour
+	n.Do(get)
+	close(read)
+	require.NoError(t, get.Err)
+	require.Equal(t, "v", string(get.Record.Value))
+	require.NoError(t, wait().Err)
+	require.Equal(t, kv.NotFound, n.Must(t, gatetest.GetCall("", "a")).Status)
 }

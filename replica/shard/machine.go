@@ -121,6 +121,8 @@ type machine struct {
 	rules     atomic.Pointer[deferred.Rules]
 	locks     lockTable
 	recent    recent
+	// dropsSequence lets readers notice that the engine is ahead of drops; see Shard.DropsSequence.
+	dropsSequence atomic.Uint64
 	// splits and changed are told before and after a split is applied. They must not block.
 	splits, changed func()
 	loaded          chan struct{} // see Shard.truncateLoad
@@ -177,6 +179,7 @@ func (m *machine) use(e engine.Engine, name string, st apply.State) error {
 	m.noteForCopies(st)
 	m.setClock(e, st)
 	m.retractChanges(st)
+	m.announceDrops(st.Drops)
 	m.tuneMu.Lock()
 	m.retune(e)
 	m.repurge(e)
@@ -394,6 +397,7 @@ func (m *machine) endRun(h *Handle) error {
 	m.applier.AppendState(m.batch)
 	m.noteForCopies(m.applier.State())
 	m.retractChanges(m.applier.State())
+	m.announceDrops(m.applier.State().Drops)
 	owned, changed := m.applier.State().Slots, m.applier.TakeChangedSlots()
 	written := m.applier.TakeWritten(m.recent.asked.Load())
 	m.recent.note(owned, changed, written, storing)

@@ -67,6 +67,9 @@ func (p *Shard) Slots() key.Slots { return p.machine.owned.Load().slots }
 // them before reading the engine: a rule is forgotten once its records have been swept away.
 func (p *Shard) Drops() *kv.Drops { return p.machine.drops.Load() }
 
+// DropsSequence rises before other Drops are stored, and again when they are published. It is odd in between.
+func (p *Shard) DropsSequence() uint64 { return p.machine.dropsSequence.Load() }
+
 // Indexes are those of the shard, as far as this replica has applied the log.
 func (p *Shard) Indexes() *kv.Indexes { return p.machine.indexes.Load() }
 
@@ -243,10 +246,20 @@ func (m *machine) dropBases(drop func(at uint32, name string) bool) error {
 	return errors.Join(errs...)
 }
 
+// announceDrops warns readers before the engine gets a state with other drops.
+func (m *machine) announceDrops(next *kv.Drops) {
+	if next != m.drops.Load() {
+		m.dropsSequence.Or(1)
+	}
+}
+
 // publishOwned tells readers and reports what is owned, after it has been stored.
 func (m *machine) publishOwned(st apply.State) {
 	if st.Drops != m.drops.Load() {
 		m.drops.Store(st.Drops)
+	}
+	if m.dropsSequence.Load()%2 == 1 {
+		m.dropsSequence.Add(1)
 	}
 	if st.Indexes != m.indexes.Load() {
 		m.indexes.Store(st.Indexes)
