@@ -83,7 +83,7 @@ func appendFlags(dst []byte, lowest, second bool) []byte {
 
 // flags reads what appendFlags has appended.
 func (f *fields) flags() (lowest, second bool) {
-	b := f.u8()
-	f.bad = f.bad || b > 1|secondFlag
+	b := f.Byte()
+	f.failIf(b > 1|secondFlag)
 	return b&1 != 0, b&secondFlag != 0
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv/key"
 )
 
@@ -139,19 +140,22 @@ func Check(b []byte) error {
 // read decodes b into the field of d that belongs to its kind. If keep is false, the elements of
 // lists are validated but not collected.
 func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
-	f, valid := fields{rest: b}, false
-	switch kind = Kind(f.u8()); kind {
+	var f fields
+	f.Reset(b, ErrMalformed)
+	valid := false
+	kind = Kind(f.Byte())
+	switch kind {
 	case KindPut:
-		d.put = Put{Expire: f.u32(), Key: f.block(), Value: f.all()}
+		d.put = Put{Expire: f.u32(), Key: f.block(), Value: f.Rest()}
 		valid = d.put.Valid()
 	case KindRemove:
-		d.remove = Remove{Key: f.all()}
+		d.remove = Remove{Key: f.Rest()}
 		valid = d.remove.Valid()
 	case KindAdd:
 		d.add = Add{Delta: int64(f.u64()), Expire: f.u32()}
-		flags := f.u8()
+		flags := f.Byte()
 		d.add.KeepExpire, d.add.Decimal, d.add.KeepPermanent = flags&1 != 0, flags&secondFlag != 0, flags&keepPermanentFlag != 0
-		d.add.Key = f.all()
+		d.add.Key = f.Rest()
 		valid = d.add.Valid() && flags < 2*keepPermanentFlag
 	case KindMutate:
 		valid = d.readMutate(&f, keep)
@@ -159,14 +163,14 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 		valid = d.readTxn(&f, keep)
 		d.txn.Lazy = kind == KindLazyTxn
 	case KindEdit, KindLazyEdit:
-		d.edit = Edit{MaxValue: f.u32(), HashKey: f.block(), Ops: f.all(), Lazy: kind == KindLazyEdit}
+		d.edit = Edit{MaxValue: f.u32(), HashKey: f.block(), Ops: f.Rest(), Lazy: kind == KindLazyEdit}
 		valid = d.edit.Valid()
 	case KindOperate, KindLargeOperate:
 		d.operate, valid = f.operateOf(kind)
 	case KindUpdate:
 		valid = d.readUpdate(&f, keep)
 	case KindDrop:
-		d.drop = Drop{Slots: f.slots(), BeforeMS: f.u64(), Set: f.all()}
+		d.drop = Drop{Slots: f.slots(), BeforeMS: f.u64(), Set: f.Rest()}
 		valid = d.drop.Valid()
 	case KindTxnStep:
 		d.txnStep, valid = f.txnStep()
@@ -177,12 +181,12 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 		valid = d.index.Valid()
 	case KindWipe:
 		d.wipe = Wipe{Slots: f.slots(), WipeRule: f.wipeRule()}
-		valid = d.wipe.Valid() && len(f.rest) == 0
+		valid = d.wipe.Valid() && f.Len() == 0
 	case KindDuplicate:
 		d.duplicate = f.duplicate()
 		valid = d.duplicate.Valid()
 	}
-	if f.bad || !valid {
+	if !f.OK() || !valid {
 		return kind, fmt.Errorf("%w: %v of %d bytes", ErrMalformed, kind, len(b))
 	}
 	return kind, nil
@@ -191,13 +195,13 @@ func (d *Decoder) read(b []byte, keep bool) (kind Kind, err error) {
 func (d *Decoder) readMutate(f *fields, keep bool) (valid bool) {
 	m := &d.mutate
 	*m = Mutate{HashKey: f.block(), If: f.condition(), Mutations: m.Mutations[:0]}
-	return m.validHead() && len(f.rest) > 0 && f.mutations(&m.Mutations, false, keep)
+	return m.validHead() && f.Len() > 0 && f.mutations(&m.Mutations, false, keep)
 }
 
 // mutations reads the rest of f as the mutations of a Mutate, or as a branch of a Txn, which allows
 // more kinds. See Decoder.read for keep.
 func (f *fields) mutations(into *[]Mutation, inTxn, keep bool) (valid bool) {
-	for len(f.rest) > 0 {
+	for f.Len() > 0 {
 		m := f.mutation()
 		if !m.valid() && !(inTxn && m.validInTxn()) {
 			return false
@@ -206,47 +210,35 @@ func (f *fields) mutations(into *[]Mutation, inTxn, keep bool) (valid bool) {
 			*into = append(*into, m)
 		}
 	}
-	return !f.bad
+	return f.OK()
 }
 
-// fields is a cursor over encoded bytes with a sticky error. After a short read bad is set and all
-// further reads return zero values, so callers check only once, at the end.
+// fields is a cursor that knows the forms of this package.
 //
 // Decoders call its methods inside composite literals. Go evaluates those calls from left to right,
 // so the order of the fields in such a literal is the byte layout and must not be changed.
-type fields struct {
-	rest []byte
-	bad  bool
-}
+type fields struct{ cursor.Cursor }
 
-// take returns the next n bytes without copying. Their capacity is clipped so that an append by the
-// caller cannot overwrite the following field.
-func (f *fields) take(n uint64) []byte {
-	if n > uint64(len(f.rest)) {
-		f.rest, f.bad = nil, true
-		return nil
-	}
-	b := f.rest[:n:n]
-	f.rest = f.rest[n:]
-	return b
-}
+func fieldsOf(b []byte) fields { return fields{cursor.New(b, ErrMalformed)} }
 
-func (f *fields) u8() byte {
-	if b := f.take(1); b != nil {
-		return b[0]
+// failIf rejects values that are readable and make no sense.
+func (f *fields) failIf(invalid bool) {
+	if invalid {
+		f.Fail("invalid value")
 	}
-	return 0
 }
 
 func (f *fields) u32() uint32 {
-	if b := f.take(4); b != nil {
+	b := f.Bytes(4)
+	if b != nil {
 		return binary.BigEndian.Uint32(b)
 	}
 	return 0
 }
 
 func (f *fields) u64() uint64 {
-	if b := f.take(8); b != nil {
+	b := f.Bytes(8)
+	if b != nil {
 		return binary.BigEndian.Uint64(b)
 	}
 	return 0
@@ -254,20 +246,18 @@ func (f *fields) u64() uint64 {
 
 // flag reads a boolean. Bytes other than 0 and 1 are rejected to keep the encoding canonical.
 func (f *fields) flag() bool {
-	b := f.u8()
-	f.bad = f.bad || b > 1
+	b := f.Byte()
+	f.failIf(b > 1)
 	return b == 1
 }
 
 func (f *fields) slots() key.Slots { return key.Slots{From: f.u32(), To: f.u32()} }
 
 // block reads a u32 length and that many bytes.
-func (f *fields) block() []byte { return f.take(uint64(f.u32())) }
-
-func (f *fields) all() []byte { return f.take(uint64(len(f.rest))) }
+func (f *fields) block() []byte { return f.Bytes(uint64(f.u32())) }
 
 func (f *fields) condition() Condition {
-	c := Condition{Test: Test(f.u8())}
+	c := Condition{Test: Test(f.Byte())}
 	if c.Test != NoTest {
 		c.Show, c.Decimal = f.flags()
 		c.SortKey, c.Operand = f.block(), f.block()

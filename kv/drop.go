@@ -192,17 +192,19 @@ func (r *dropRule) appendTo(dst []byte) []byte {
 // DecodeDrops reads the stored form. Errors wrap ErrMalformed.
 func DecodeDrops(b []byte) (*Drops, error) {
 	var d *Drops
-	f := fields{rest: b}
-	for n := f.u32(); n > 0 && !f.bad; n-- {
-		before, version, set := f.u64(), f.u64(), f.take(uint64(f.u8()))
+	f := fieldsOf(b)
+	for n := f.u32(); n > 0 && f.OK(); n-- {
+		before := f.u64()
+		version := f.u64()
+		set := f.Bytes(uint64(f.Byte()))
 		d, _ = d.With(set, before, version)
 	}
-	for n := f.u32(); n > 0 && !f.bad; n-- {
+	for n := f.u32(); n > 0 && f.OK(); n-- {
 		d = d.shallowCopy()
-		rule := dropRule{beforeMS: f.u64(), version: f.u64(), set: string(f.take(uint64(f.u8())))}
+		rule := dropRule{beforeMS: f.u64(), version: f.u64(), set: string(f.Bytes(uint64(f.Byte())))}
 		d.foreign = append(d.foreign, foreignDrop{rule, f.slots()})
 	}
-	for len(f.rest) > 0 {
+	for f.Len() > 0 {
 		w := wiped{version: f.u64(), beforeMS: f.u64(), slots: f.slots()}
 		if w.WipeRule = f.wipeRule(); !w.valid() || !w.slots.Valid() {
 			return nil, ErrMalformed
@@ -211,7 +213,7 @@ func DecodeDrops(b []byte) (*Drops, error) {
 		d = cmp.Or(d, &Drops{})
 		d.wiped = append(d.wiped, w) // also beside a rule that it covers; see KeepingWipes
 	}
-	if f.bad {
+	if !f.OK() {
 		return nil, ErrMalformed
 	}
 	return d, nil

@@ -138,7 +138,7 @@ func (d *Duplicate) AppendTo(dst []byte) []byte {
 }
 
 func (f *fields) duplicate() Duplicate {
-	sender := f.u8()
+	sender := f.Byte()
 	d := Duplicate{
 		Sender: Sender(sender &^ (duplicateTracked | duplicateReceipts | duplicateClosed)), Table: f.u64(), Slots: f.slots(),
 		Copied: Copied{From: f.block(), To: f.block(), BeganMS: f.u64(), Known: f.u64()},
@@ -147,7 +147,7 @@ func (f *fields) duplicate() Duplicate {
 		d.Track = f.track()
 	}
 	d.Track.Receipts, d.Track.Closed = sender&duplicateReceipts != 0, sender&duplicateClosed != 0
-	d.Page = f.all()
+	d.Page = f.Rest()
 	return d
 }
 

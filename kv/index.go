@@ -81,23 +81,23 @@ func appendIndexDef(dst []byte, x *bins.Index, fields *fieldindex.Index) []byte 
 }
 
 func (f *fields) indexDef() (bins.Index, *fieldindex.Index) {
-	first := f.u8()
+	first := f.Byte()
 	if first == ofFields {
 		x, err := fieldindex.Decode(f.block())
-		f.bad = f.bad || err != nil
+		f.failIf(err != nil)
 		return bins.Index{}, x
 	}
-	x := bins.Index{Type: first, Of: bins.Part(f.u8())}
-	x.Set = string(f.take(uint64(f.u8())))
-	x.Bin = string(f.take(uint64(f.u8())))
+	x := bins.Index{Type: first, Of: bins.Part(f.Byte())}
+	x.Set = string(f.Bytes(uint64(f.Byte())))
+	x.Bin = string(f.Bytes(uint64(f.Byte())))
 	x.Context, x.Expression = string(f.block()), string(f.block())
 	return x, nil
 }
 
 func (f *fields) index() Index {
-	x := Index{Slots: f.slots(), Do: IndexStep(f.u8())}
+	x := Index{Slots: f.slots(), Do: IndexStep(f.Byte())}
 	x.Def, x.Fields = f.indexDef()
-	x.From, x.To = f.block(), f.all()
+	x.From, x.To = f.block(), f.Rest()
 	return x
 }
 
@@ -221,15 +221,15 @@ func DecodeIndexes(b []byte) (*Indexes, error) {
 		return nil, nil
 	}
 	x := new(Indexes)
-	for f := (fields{rest: b}); len(f.rest) > 0; {
+	for f := fieldsOf(b); f.Len() > 0; {
 		var s IndexState
 		s.Index, s.Fields = f.indexDef()
 		if s.Ready = f.flag(); s.Fields != nil {
 			s.Next = bytes.Clone(f.block())
 		} else {
-			s.Next = bytes.Clone(f.take(uint64(f.u16())))
+			s.Next = bytes.Clone(f.Bytes(uint64(f.u16())))
 		}
-		if f.bad || s.Fields == nil && !s.Valid() {
+		if !f.OK() || s.Fields == nil && !s.Valid() {
 			return nil, ErrMalformed
 		}
 		x.All = append(x.All, s)

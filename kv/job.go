@@ -53,11 +53,11 @@ func (s *JobStep) AppendTo(dst []byte) []byte {
 
 // DecodeJobStep reads what AppendTo has written. It returns nil if b is anything else.
 func DecodeJobStep(b []byte) *JobStep {
-	f := fields{rest: b}
+	f := fieldsOf(b)
 	if s := f.jobStep(); len(b) == jobStepLen && s.valid() {
 		return s
 	}
 	return nil
 }
 
-func (f *fields) jobStep() *JobStep { return &JobStep{ID: f.u64(), Until: f.u32(), End: f.u8()} }
+func (f *fields) jobStep() *JobStep { return &JobStep{ID: f.u64(), Until: f.u32(), End: f.Byte()} }

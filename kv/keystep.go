@@ -230,7 +230,7 @@ var checkedSteps = sync.Pool{New: func() any { return new(KeyStep) }}
 // readKeyStep reads a KeyStep behind its kind. See Decoder.read for keep.
 func (d *Decoder) readKeyStep(f *fields, keep bool) (valid bool) {
 	const maxPooledBytes = 4 << 10
-	if !keep && len(f.rest) <= maxPooledBytes {
+	if !keep && f.Len() <= maxPooledBytes {
 		s := checkedSteps.Get().(*KeyStep)
 		defer checkedSteps.Put(s)
 		return f.keyStepInto(s)
@@ -243,20 +243,26 @@ func (d *Decoder) readKeyStep(f *fields, keep bool) (valid bool) {
 
 // keyStepInto reuses the lists of s.
 func (f *fields) keyStepInto(s *KeyStep) (valid bool) {
-	*s = KeyStep{Do: KeyAction(f.u8()), Alone: f.flag(), Hasty: f.flag(), Parts: s.Parts, Places: s.Places[:0], Locked: s.Locked[:0]}
+	*s = KeyStep{
+		Do: KeyAction(f.Byte()), Alone: f.flag(), Hasty: f.flag(),
+		Parts: s.Parts, Places: s.Places[:0], Locked: s.Locked[:0],
+	}
 	s.Holds, s.Lazy = f.flags()
 	s.Pipeline, s.Metered = f.flags()
-	s.HoldSec, s.Home, s.ID, s.Deadline = f.u8(), f.u16(), f.u64(), f.u32()
+	s.HoldSec = f.Byte()
+	s.Home = f.u16()
+	s.ID = f.u64()
+	s.Deadline = f.u32()
 	s.MaxValue, s.MaxResults, s.Fingerprint = f.u32(), f.u32(), f.u64()
 	s.Receipt, s.Verdict, s.Monitors, s.Parts = f.block(), f.block(), f.block(), f.parts(s.Parts)
 	s.Places = slices.Grow(s.Places, len(s.Parts))
 	for range s.Parts {
 		s.Places = append(s.Places, f.u16())
 	}
-	for n := f.u32(); n > 0 && !f.bad && len(s.Locked) <= MaxBatchKeys; n-- {
+	for n := f.u32(); n > 0 && f.OK() && len(s.Locked) <= MaxBatchKeys; n-- {
 		s.Locked = append(s.Locked, f.block())
 	}
-	return len(f.rest) == 0 && s.Valid()
+	return f.Len() == 0 && s.Valid()
 }
 
 // AnyHashKey reports whether f is true for one of the hash keys on which a write to a table of model records depends.

@@ -155,7 +155,7 @@ func (m *Mutation) appendTo(dst []byte) []byte {
 }
 
 func (f *fields) mutation() Mutation {
-	first := f.u8()
+	first := f.Byte()
 	m := Mutation{Kind: Kind(first &^ keepExpiryFlag), KeepExpiry: first&keepExpiryFlag != 0, SortKey: f.block()}
 	k := m.kind()
 	if k.expire {

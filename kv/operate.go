@@ -252,10 +252,10 @@ func (o *Operate) AppendTo(dst []byte) []byte {
 
 // operate reads what AppendTo has appended behind the kind.
 func (f *fields) operate() (o Operate, valid bool) {
-	mode := Mode(f.u8())
+	mode := Mode(f.Byte())
 	o.Mode, o.Level2 = mode&^isLevel2, mode&isLevel2 != 0
-	has := f.u8()
-	o.Key = f.take(uint64(f.u8()))
+	has := f.Byte()
+	o.Key = f.Bytes(uint64(f.Byte()))
 	if o.hasGeneration() {
 		o.Generation = f.u16()
 	}
@@ -263,7 +263,7 @@ func (f *fields) operate() (o Operate, valid bool) {
 		o.TTL = f.u32()
 	}
 	if has&hasSet != 0 {
-		o.Set = f.take(uint64(f.u8()))
+		o.Set = f.Bytes(uint64(f.Byte()))
 	}
 	if has&hasUserKey != 0 {
 		o.UserKey = f.block()
@@ -278,12 +278,13 @@ func (f *fields) operate() (o Operate, valid bool) {
 		o.Job = f.jobStep()
 	}
 	o.DropUserKey, o.Level1 = has&dropsUserKey != 0, has&isLevel1 != 0
-	o.Ops = f.all()
+	o.Ops = f.Rest()
 	return o, has == o.fields() && o.Valid()
 }
 
 func (f *fields) u16() uint16 {
-	if b := f.take(2); b != nil {
+	b := f.Bytes(2)
+	if b != nil {
 		return binary.BigEndian.Uint16(b)
 	}
 	return 0

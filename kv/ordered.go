@@ -309,8 +309,8 @@ func (d *Decoder) readUpdate(f *fields, keep bool) (valid bool) {
 	if once {
 		d.update.Once = Once{ID: [2]uint64{f.u64(), f.u64()}, UntilMS: f.u64()}
 	}
-	valid = len(f.rest) > 0 && once == (d.update.Once != (Once{}))
-	for len(f.rest) > 0 {
+	valid = f.Len() > 0 && once == (d.update.Once != (Once{}))
+	for f.Len() > 0 {
 		s := f.step()
 		valid = valid && s.valid()
 		if keep {
@@ -326,15 +326,15 @@ func (f *fields) i64() int64 { return int64(f.u64()) }
 // remaining input cannot hold is rejected, so that it cannot cause a huge allocation.
 func (f *fields) count(each int) int {
 	n := uint64(f.u32())
-	if n*uint64(each) > uint64(len(f.rest)) {
-		f.rest, f.bad = nil, true
+	if n*uint64(each) > uint64(f.Len()) {
+		f.Fail("count beyond the data")
 		return 0
 	}
 	return int(n)
 }
 
 func (f *fields) step() Step {
-	s := Step{Act: Act(f.u8())}
+	s := Step{Act: Act(f.Byte())}
 	switch s.Act {
 	case ActPut, ActAppend:
 		s.Key = f.block()

@@ -36,11 +36,12 @@ func (r Riders) Valid() bool { return r.each(func(id WriteID, _ []byte) bool { r
 func (r Riders) each(visit func(WriteID, []byte) bool) (all bool) {
 	for len(r) > 0 {
 		id, rest, ok := CutWriteID(r)
-		f := fields{rest: rest}
-		if reply := f.text(); !ok || f.bad || !visit(id, reply) {
+		f := fieldsOf(rest)
+		reply := f.Field()
+		if !ok || !f.OK() || !visit(id, reply) {
 			return false
 		}
-		r = f.rest
+		r = f.Unread()
 	}
 	return true
 }

@@ -29,9 +29,9 @@ func (q *Select) appendTo(dst []byte) []byte {
 
 // DecodeSelect reads a Select that AppendQuery wrote, and aliases b. Errors wrap ErrWire.
 func DecodeSelect(b []byte) (*Select, error) {
-	f := fields{rest: b}
-	kind, q := f.u8(), f.selection()
-	if kind != wireSelect || f.bad || len(f.rest) > 0 {
+	f := fieldsOf(b)
+	kind, q := f.Byte(), f.selection()
+	if kind != wireSelect || !f.OK() || f.Len() > 0 {
 		return nil, fmt.Errorf("%w: query of %d bytes", ErrWire, len(b))
 	}
 	return q, nil
@@ -39,23 +39,23 @@ func DecodeSelect(b []byte) (*Select, error) {
 
 func (f *fields) selection() *Select {
 	q := &Select{
-		Want: f.want(), Mode: SelectMode(f.u8()), Slots: f.slots(),
+		Want: f.want(), Mode: SelectMode(f.Byte()), Slots: f.slots(),
 		SortKeys: SortKeys(f.openSpan()), Positions: f.openSpan(),
 	}
 	var badFilter, badPaths error
-	q.Where, badFilter = expr.DecodeFilter(f.text())
-	q.Fields, badPaths = expr.DecodePaths(f.text())
+	q.Where, badFilter = expr.DecodeFilter(f.Field())
+	q.Fields, badPaths = expr.DecodePaths(f.Field())
 	q.Reverse = f.flag()
 	q.Choice = Choice{
-		Index: string(f.text()), MayScan: f.flag(), Settled: f.flag(), OlderThan: f.uvarint(), Chosen: f.uvarint(),
+		Index: string(f.Field()), MayScan: f.flag(), Settled: f.flag(), OlderThan: f.Uint(), Chosen: f.Uint(),
 	}
-	extended := len(f.rest) > 0
+	extended := f.Len() > 0
 	if extended {
-		q.Hints = Hints{Turn: Turn(f.u8()), Strict: f.flag(), Also: f.shards()}
+		q.Hints = Hints{Turn: Turn(f.Byte()), Strict: f.flag(), Also: f.shards()}
 		q.Order = f.optional()
 		q.Fold = f.optional()
 	}
-	f.bad = f.bad || badFilter != nil || badPaths != nil || extended != q.Extended() || !q.valid()
+	f.failIf(badFilter != nil || badPaths != nil || extended != q.Extended() || !q.valid())
 	return q
 }
 
@@ -71,19 +71,9 @@ func (q *Select) valid() bool {
 	return q.Mode < endOfSelectModes && q.Turn <= TurnFurther && q.Slots.Valid() && len(q.HashKey) <= key.MaxHashKeyLen
 }
 
-// atMost reads the length of a list.
-func (f *fields) atMost(most int) int {
-	n := f.limit()
-	if n > most {
-		f.bad = true
-		return 0
-	}
-	return n
-}
-
 // optional reads a byte string, and returns nil for an empty one.
 func (f *fields) optional() []byte {
-	b := f.text()
+	b := f.Field()
 	if len(b) == 0 {
 		return nil
 	}
@@ -99,7 +89,7 @@ func appendShards(dst []byte, shards []key.Slots) []byte {
 }
 
 func (f *fields) shards() (shards []key.Slots) {
-	for range f.atMost(MaxAlso) {
+	for range f.UpTo(MaxAlso) {
 		shards = append(shards, f.slots())
 	}
 	return shards
@@ -110,7 +100,7 @@ func appendOpenSpan(dst []byte, s expr.Span) []byte {
 }
 
 func (f *fields) openSpan() expr.Span {
-	s := expr.Span{From: f.text(), To: f.text()}
+	s := expr.Span{From: f.Field(), To: f.Field()}
 	endless := f.flag()
 	if endless {
 		s.To = nil
@@ -138,21 +128,21 @@ func (s *Selected) AppendTo(dst []byte) []byte {
 
 // CutSelected takes a Selected off b, and aliases b. Errors wrap ErrWire.
 func CutSelected(b []byte) (s Selected, rest []byte, _ error) {
-	f := fields{rest: b}
+	f := fieldsOf(b)
 	s = Selected{
-		Shard: f.slots(), Obstacle: Obstacle(f.u8()), Index: string(f.text()), IndexID: f.uvarint(), Built: f.u32(),
-		Count: f.limit(), Examined: f.limit(), Next: f.text(),
+		Shard: f.slots(), Obstacle: Obstacle(f.Byte()), Index: string(f.Field()), IndexID: f.Uint(), Built: f.u32(),
+		Count: f.limit(), Examined: f.limit(), Next: f.Field(),
 	}
 	if s.Obstacle&extendedPage != 0 {
 		s.Obstacle &^= extendedPage
 		s.Extended = true
-		s.Stop = Stop(f.u8())
+		s.Stop = Stop(f.Byte())
 		s.Also = f.shards()
-		s.Reason = string(f.text())
+		s.Reason = string(f.Field())
 		s.Ordering = f.optional()
 	}
-	if f.bad || !s.Shard.Valid() {
+	if !f.OK() || !s.Shard.Valid() {
 		return s, nil, fmt.Errorf("%w: page of %d bytes", ErrWire, len(b))
 	}
-	return s, f.rest, nil
+	return s, f.Unread(), nil
 }

@@ -34,17 +34,19 @@ func appendText(dst, text []byte) []byte {
 
 // CutStamps splits what is stored for a record. Stamps and value alias stored.
 func CutStamps(stored []byte) (s Stamps, value []byte, err error) {
-	f := fields{rest: stored}
-	s.Version, s.Modifications, s.CreatedMS = int64(f.uvarint()), int64(f.uvarint()), f.uvarint()
-	s.Session = int64(f.uvarint()) - 1
-	s.Identity = f.text()
-	for n := f.uvarint(); n > 0 && !f.bad; n-- {
-		s.Indexes = append(s.Indexes, IndexKey{f.text(), f.text()})
+	f := fieldsOf(stored)
+	s.Version = int64(f.Uint())
+	s.Modifications = int64(f.Uint())
+	s.CreatedMS = f.Uint()
+	s.Session = int64(f.Uint()) - 1
+	s.Identity = f.Field()
+	for n := f.Uint(); n > 0 && f.OK(); n-- {
+		s.Indexes = append(s.Indexes, IndexKey{f.Field(), f.Field()})
 	}
-	if f.bad {
+	if !f.OK() {
 		return Stamps{}, nil, ErrStamps
 	}
-	return s, f.rest, nil
+	return s, f.Unread(), nil
 }
 
 // AppendStepOutcomes appends what became of the steps of an Update:
@@ -69,12 +71,14 @@ func CutStepOutcomes(stored []byte) (steps []StepOutcome, err error) {
 		if s.Stamps, stored, err = CutStamps(stored[1:]); err != nil {
 			return nil, err
 		}
-		f := fields{rest: stored}
-		s.WriteTimeMS, s.Key, s.Session = f.uvarint(), f.text(), int64(f.uvarint())
-		if f.bad {
+		f := fieldsOf(stored)
+		s.WriteTimeMS = f.Uint()
+		s.Key = f.Field()
+		s.Session = int64(f.Uint())
+		if !f.OK() {
 			return nil, ErrStamps
 		}
-		steps, stored = append(steps, s), f.rest
+		steps, stored = append(steps, s), f.Unread()
 	}
 	return steps, nil
 }
@@ -89,26 +93,13 @@ func AppendEvent(dst []byte, e *Event) []byte {
 
 // CutEvent takes an event off stored, which it aliases.
 func CutEvent(stored []byte) (e Event, rest []byte, err error) {
-	f := fields{rest: stored}
-	e = Event{What: What(f.u8()), Version: int64(f.uvarint()), Key: f.text(), End: f.text()}
-	if f.bad {
+	f := fieldsOf(stored)
+	e = Event{What: What(f.Byte()), Version: int64(f.Uint()), Key: f.Field(), End: f.Field()}
+	if !f.OK() {
 		return Event{}, nil, ErrStamps
 	}
-	return e, f.rest, nil
+	return e, f.Unread(), nil
 }
-
-func (f *fields) uvarint() uint64 {
-	n, width := binary.Uvarint(f.rest)
-	if width <= 0 {
-		f.rest, f.bad = nil, true
-		return 0
-	}
-	f.rest = f.rest[width:]
-	return n
-}
-
-// text reads what appendText has written.
-func (f *fields) text() []byte { return f.take(f.uvarint()) }
 
 // AppendCounters appends the value of a partition's key.RowCounters row: the next number for a
 // record version or session id, and the position of the last batch of events.

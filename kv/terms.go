@@ -39,18 +39,21 @@ func DecodeTerms(b []byte) (t Terms, _ error) {
 	if len(b) == 0 {
 		return t, nil
 	}
-	f, ok := fields{rest: b}, true
+	f, ok := fieldsOf(b), true
 	if f.flag() {
-		t.ID, f.rest, ok = CutWriteID(f.rest)
+		var rest []byte
+		t.ID, rest, ok = CutWriteID(f.Unread())
+		f = fieldsOf(rest)
 	}
-	if riders := Riders(f.text()); len(riders) > 0 {
+	riders := Riders(f.Field())
+	if len(riders) > 0 {
 		t.Riders, ok = riders, ok && riders.Valid()
 	}
 	t.MaxAge = time.Duration(f.limit()) * time.Millisecond
-	for t.TTLs = f.rest; len(f.rest) > 0 && !f.bad; {
-		ok = f.uvarint() <= math.MaxUint32 && ok
+	for t.TTLs = f.Unread(); f.Len() > 0 && f.OK(); {
+		ok = f.Uint() <= math.MaxUint32 && ok
 	}
-	if !ok || f.bad {
+	if !ok || !f.OK() {
 		return Terms{}, fmt.Errorf("%w: terms of %d bytes", ErrWire, len(b))
 	}
 	return t, nil

@@ -21,9 +21,9 @@ func (t *Transaction) AppendTo(dst []byte) []byte {
 
 // DecodeTransaction reads what Transaction.AppendTo wrote, and aliases b. It does not call Check. Errors wrap ErrWire.
 func DecodeTransaction(b []byte) (Transaction, error) {
-	f := fields{rest: b}
+	f := fieldsOf(b)
 	t := Transaction{Pipeline: f.flag(), ID: string(f.block()), Parts: f.parts(nil)}
-	if f.bad || len(f.rest) > 0 {
+	if !f.OK() || f.Len() > 0 {
 		return Transaction{}, fmt.Errorf("%w: transaction of %d bytes", ErrWire, len(b))
 	}
 	return t, nil
@@ -67,22 +67,23 @@ func (f *fields) parts(spare []Part) (parts []Part) {
 	count := func() int {
 		n := f.u32()
 		items += int(n)
-		if f.bad = f.bad || items > maxItems || uint64(n) > uint64(len(f.rest)/(1+blockLen)); f.bad {
+		f.failIf(items > maxItems || uint64(n) > uint64(f.Len()/(1+blockLen)))
+		if !f.OK() {
 			return 0
 		}
 		return int(n)
 	}
 	n := count()
-	for parts = slices.Grow(spare[:0], min(n, MaxPipelineKeys)); n > 0 && !f.bad; n-- {
+	for parts = slices.Grow(spare[:0], min(n, MaxPipelineKeys)); n > 0 && f.OK(); n-- {
 		p := Part{HashKey: f.block(), Blind: f.flag()}
 		if i := len(parts); i < len(spare) {
 			p.If, p.Do = spare[i].If[:0], spare[i].Do[:0]
 		}
-		for n := count(); n > 0 && !f.bad; n-- {
+		for n := count(); n > 0 && f.OK(); n-- {
 			p.If = append(p.If, f.condition())
 		}
 		left := count()
-		for p.Do = slices.Grow(p.Do, left); left > 0 && !f.bad; left-- {
+		for p.Do = slices.Grow(p.Do, left); left > 0 && f.OK(); left-- {
 			p.Do = append(p.Do, f.mutation())
 		}
 		p.Ops = f.block()
@@ -118,20 +119,24 @@ func DecodeVerdict(b []byte) (Verdict, error) { return readVerdict(b, true) }
 
 // readVerdict validates the results without collecting them, unless keep is set.
 func readVerdict(b []byte, keep bool) (Verdict, error) {
-	f := fields{rest: b}
-	v := Verdict{Status: Status(f.u8()), Fault: object.Fault(f.u8()), Repeated: f.flag(), Part: f.limit(), Index: f.limit(), Number: f.uvarint()}
-	for n := f.limit(); n > 0 && !f.bad; n-- {
+	f := fieldsOf(b)
+	v := Verdict{
+		Status: Status(f.Byte()), Fault: object.Fault(f.Byte()), Repeated: f.flag(),
+		Part: f.limit(), Index: f.limit(), Number: f.Uint(),
+	}
+	for n := f.limit(); n > 0 && f.OK(); n-- {
 		var r PartResult
-		for n := f.limit(); n > 0 && !f.bad; n-- {
+		for n := f.limit(); n > 0 && f.OK(); n-- {
 			if got := (Got{Exists: f.flag(), Record: f.record()}); keep {
 				r.Got = append(r.Got, got)
 			}
 		}
-		if r.Results = f.text(); keep {
+		r.Results = f.Field()
+		if keep {
 			v.Results = append(slices.Grow(v.Results, min(n, MaxTransactionKeys)), r)
 		}
 	}
-	if f.bad || len(f.rest) > 0 {
+	if !f.OK() || f.Len() > 0 {
 		return Verdict{}, fmt.Errorf("%w: verdict of %d bytes", ErrWire, len(b))
 	}
 	return v, nil

@@ -94,13 +94,13 @@ func (d *Decoder) readTxn(f *fields, keep bool) (valid bool) {
 	t := &d.txn
 	*t = Txn{HashKey: f.block(), If: t.If[:0], Then: t.Then[:0], Else: t.Else[:0]}
 	valid = len(t.HashKey) > 0 && len(t.HashKey) <= key.MaxHashKeyLen
-	for n := f.u32(); n > 0 && !f.bad; n-- {
+	for n := f.u32(); n > 0 && f.OK(); n-- {
 		c := f.condition()
 		valid = valid && c.validInTxn()
 		if keep {
 			t.If = append(t.If, c)
 		}
 	}
-	then := fields{rest: f.block()}
+	then := fieldsOf(f.block())
 	return valid && then.mutations(&t.Then, true, keep) && f.mutations(&t.Else, true, keep)
 }

@@ -122,13 +122,16 @@ func (s *TxnStep) AppendTo(dst []byte) []byte {
 
 // txnStep reads a TxnStep behind its kind. An embedded Operate has its full encoding, kind included.
 func (f *fields) txnStep() (s TxnStep, valid bool) {
-	action := f.u8()
-	s = TxnStep{Do: TxnAction(action &^ txnMarked), Marked: action&txnMarked != 0, Key: f.take(txnKeyLen), ID: f.u64(), Seconds: f.u32(), Seen: f.u64()}
+	action := f.Byte()
+	s = TxnStep{
+		Do: TxnAction(action &^ txnMarked), Marked: action&txnMarked != 0, Key: f.Bytes(txnKeyLen),
+		ID: f.u64(), Seconds: f.u32(), Seen: f.u64(),
+	}
 	if !s.Do.Writes() {
-		s.Digests = f.all()
+		s.Digests = f.Rest()
 		return s, s.Valid()
 	}
-	s.Write, valid = f.operateOf(Kind(f.u8()))
+	s.Write, valid = f.operateOf(Kind(f.Byte()))
 	return s, valid && s.Valid()
 }
 

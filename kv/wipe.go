@@ -81,14 +81,14 @@ func (r *WipeRule) AppendTo(dst []byte) []byte {
 }
 
 func (f *fields) wipeRule() WipeRule {
-	return WipeRule{What: WhatToWipe(f.u8()), BeforeMS: f.u64(), Name: f.block(), Spare: f.block()}
+	return WipeRule{What: WhatToWipe(f.Byte()), BeforeMS: f.u64(), Name: f.block(), Spare: f.block()}
 }
 
 // DecodeWipeRule reads an encoded rule, which aliases b. Errors wrap ErrMalformed.
 func DecodeWipeRule(b []byte) (WipeRule, error) {
-	f := fields{rest: b}
+	f := fieldsOf(b)
 	r := f.wipeRule()
-	if f.bad || len(f.rest) > 0 || !r.valid() {
+	if !f.OK() || f.Len() > 0 || !r.valid() {
 		return r, ErrMalformed
 	}
 	return r, nil

@@ -99,23 +99,23 @@ type QueryDecoder struct {
 // Decode reads what AppendQuery wrote. The result aliases b and the decoder, and is valid until the
 // next Decode. Errors wrap ErrWire.
 func (d *QueryDecoder) Decode(b []byte) (q Query, err error) {
-	f := fields{rest: b}
-	switch f.u8() {
+	f := fieldsOf(b)
+	switch f.Byte() {
 	case wireLookup:
 		q = d.readLookup(&f)
 	case wireRange:
 		q = d.readRange(&f)
 	case wireInspect:
-		d.inspect = Inspect{Want: f.want(), Ops: f.text()}
+		d.inspect = Inspect{Want: f.want(), Ops: f.Field()}
 		q = &d.inspect
 	case wireFind:
 		q = f.find()
 	case wireSelect:
 		q = f.selection()
 	case wireTxnGet:
-		q = &TxnGet{Key: f.text(), ID: f.uvarint()}
+		q = &TxnGet{Key: f.Field(), ID: f.Uint()}
 	}
-	if q == nil || f.bad || len(f.rest) > 0 {
+	if q == nil || !f.OK() || f.Len() > 0 {
 		return nil, fmt.Errorf("%w: query of %d bytes", ErrWire, len(b))
 	}
 	return q, nil
@@ -124,10 +124,11 @@ func (d *QueryDecoder) Decode(b []byte) (q Query, err error) {
 func (d *QueryDecoder) readLookup(f *fields) *Lookup {
 	q := &d.lookup
 	clear(q.Keys)
-	*q = Lookup{Want: f.want(), Prefix: f.text(), KeyFrom: f.limit(), Keys: q.Keys[:0]}
-	for n := f.limit(); n > 0 && !f.bad; n-- {
-		k := f.text()
-		q.Keys, f.bad = append(q.Keys, k), f.bad || len(k) < q.KeyFrom
+	*q = Lookup{Want: f.want(), Prefix: f.Field(), KeyFrom: f.limit(), Keys: q.Keys[:0]}
+	for n := f.limit(); n > 0 && f.OK(); n-- {
+		k := f.Field()
+		q.Keys = append(q.Keys, k)
+		f.failIf(len(k) < q.KeyFrom)
 	}
 	return q
 }
@@ -135,11 +136,11 @@ func (d *QueryDecoder) readLookup(f *fields) *Lookup {
 func (d *QueryDecoder) readRange(f *fields) *Range {
 	q := &d.scan
 	*q = Range{
-		Want: f.want(), Span: Span{Lower: f.text(), Upper: f.text()}, HashKeys: f.filter(), SortKeys: f.filter(),
+		Want: f.want(), Span: Span{Lower: f.Field(), Upper: f.Field()}, HashKeys: f.filter(), SortKeys: f.filter(),
 		Reverse: f.flag(), Firsts: f.flag(), MaxExamined: f.limit(), KeyFrom: f.limit(),
 	}
 	if f.flag() {
-		d.unhashed, q.Unhashed = SortKeys{From: f.text(), To: f.text()}, &d.unhashed
+		d.unhashed, q.Unhashed = SortKeys{From: f.Field(), To: f.Field()}, &d.unhashed
 		if f.flag() {
 			d.unhashed.To = nil
 		}
@@ -149,25 +150,21 @@ func (d *QueryDecoder) readRange(f *fields) *Range {
 
 // find reads a Find, whose Where the caller has to set.
 func (f *fields) find() *Find {
-	q := &Find{Want: f.want(), Slots: f.slots(), Index: f.uvarint()}
-	copy(q.Lower[:], f.take(bins.IndexValueLen))
-	copy(q.Upper[:], f.take(bins.IndexValueLen))
-	q.At, q.KeyFrom = f.text(), f.limit()
+	q := &Find{Want: f.want(), Slots: f.slots(), Index: f.Uint()}
+	copy(q.Lower[:], f.Bytes(bins.IndexValueLen))
+	copy(q.Upper[:], f.Bytes(bins.IndexValueLen))
+	q.At, q.KeyFrom = f.Field(), f.limit()
 	return q
 }
 
 func (f *fields) want() Want {
-	return Want{HashKey: f.text(), NoValues: f.flag(), MaxRows: f.limit(), MaxBytes: f.limit()}
+	return Want{HashKey: f.Field(), NoValues: f.flag(), MaxRows: f.limit(), MaxBytes: f.limit()}
 }
 
-func (f *fields) filter() Filter { return Filter{Match: Match(f.u8()), Pattern: f.text()} }
+func (f *fields) filter() Filter { return Filter{Match: Match(f.Byte()), Pattern: f.Field()} }
 
 // limit reads what appendCount wrote.
-func (f *fields) limit() int {
-	n := f.uvarint()
-	f.bad = f.bad || n > math.MaxInt32
-	return int(min(n, math.MaxInt32))
-}
+func (f *fields) limit() int { return int(f.UpTo(math.MaxInt32)) }
 
 // Row is a record with the part of its key that the query returns.
 type Row struct {
@@ -192,16 +189,16 @@ func appendRecord(dst []byte, r *Record) []byte {
 }
 
 func (f *fields) record() Record {
-	return Record{Value: f.text(), Expire: uint32(f.uvarint()), Version: f.uvarint(), WriteTimeMS: f.uvarint()}
+	return Record{Value: f.Field(), Expire: uint32(f.Uint()), Version: f.Uint(), WriteTimeMS: f.Uint()}
 }
 
 // DecodeRows appends the rows that a RowEncoder wrote to dst. They alias b. Errors wrap ErrWire.
 func DecodeRows(dst []Row, b []byte) ([]Row, error) {
-	f := fields{rest: b}
-	for len(f.rest) > 0 {
-		dst = append(dst, Row{Key: f.text(), Record: f.record()})
+	f := fieldsOf(b)
+	for f.Len() > 0 {
+		dst = append(dst, Row{Key: f.Field(), Record: f.record()})
 	}
-	if f.bad {
+	if !f.OK() {
 		return dst[:0], fmt.Errorf("%w: rows of %d bytes", ErrWire, len(b))
 	}
 	return dst, nil
@@ -233,9 +230,11 @@ func (o *Operated) appendTo(dst []byte) []byte {
 }
 
 func (f *fields) operated() *Operated {
-	o := &Operated{Code: f.u8(), Generation: f.u16(), Expire: f.u32()}
-	for n := f.limit(); n > 0 && !f.bad; n-- {
-		o.Results = append(o.Results, bins.Result{Op: f.limit(), Particle: f.u8(), Name: string(f.text()), Value: f.text()})
+	o := &Operated{Code: f.Byte(), Generation: f.u16(), Expire: f.u32()}
+	for n := f.limit(); n > 0 && f.OK(); n-- {
+		o.Results = append(o.Results, bins.Result{
+			Op: f.limit(), Particle: f.Byte(), Name: string(f.Field()), Value: f.Field(),
+		})
 	}
 	return o
 }
@@ -243,19 +242,20 @@ func (f *fields) operated() *Operated {
 // DecodeOutcome reads what AppendOutcome wrote into o, which then aliases b, except for its Steps. It
 // reuses the memory of o.Got. Errors wrap ErrWire.
 func DecodeOutcome(o *Outcome, b []byte) (err error) {
-	f := fields{rest: b}
+	f := fieldsOf(b)
 	*o = Outcome{
-		Version: f.uvarint(), Sum: int64(f.uvarint()), Shown: Shown{Asked: f.flag(), Exists: f.flag(), Value: f.text()},
-		Results: f.text(), Got: o.Got[:0],
+		Version: f.Uint(), Sum: int64(f.Uint()), Shown: Shown{Asked: f.flag(), Exists: f.flag(), Value: f.Field()},
+		Results: f.Field(), Got: o.Got[:0],
 	}
-	for n := f.limit(); n > 0 && !f.bad; n-- {
+	for n := f.limit(); n > 0 && f.OK(); n-- {
 		o.Got = append(o.Got, Got{Exists: f.flag(), Record: f.record()})
 	}
-	o.Seen = f.uvarint()
-	if o.Steps, err = CutStepOutcomes(bytes.Clone(f.text())); f.flag() {
+	o.Seen = f.Uint()
+	o.Steps, err = CutStepOutcomes(bytes.Clone(f.Field()))
+	if f.flag() {
 		o.Operated = f.operated()
 	}
-	if err != nil || f.bad || len(f.rest) > 0 {
+	if err != nil || !f.OK() || f.Len() > 0 {
 		return fmt.Errorf("%w: outcome of %d bytes", ErrWire, len(b))
 	}
 	return nil

@@ -117,8 +117,8 @@ func (id WriteID) AppendTo(dst []byte) []byte {
 
 // CutWriteID takes an id off b. ok is false if b does not begin with one.
 func CutWriteID(b []byte) (id WriteID, rest []byte, ok bool) {
-	f := fields{rest: b}
-	first := f.u8()
+	f := fieldsOf(b)
+	first := f.Byte()
 	form := first &^ idOwned
 	id = WriteID{Sender: f.u64(), Sequence: f.u64(), Retry: form == idRetry}
 	if last := f.u64(); form == idNamed {
@@ -129,7 +129,7 @@ func CutWriteID(b []byte) (id WriteID, rest []byte, ok bool) {
 	if first != form {
 		id.Owner = f.u32()
 	}
-	return id, f.rest, !f.bad && form >= idFirst && form <= idNamed && !id.IsZero() && id.LifeSec <= maxIDLifeSec
+	return id, f.Unread(), f.OK() && form >= idFirst && form <= idNamed && !id.IsZero() && id.LifeSec <= maxIDLifeSec
 }
 
 // UntimelyError refuses an attempt whose id is too old or too new by the shard's clock. If no earlier attempt can have

@@ -2,10 +2,7 @@
 // trusted, with one check of the error at the end.
 package cursor
 
-import (
-	"encoding/binary"
-	"fmt"
-)
+import "encoding/binary"
 
 // Cursor stands at the next unread byte of a message. The first fault sticks;
 // every later read gives zero.
@@ -14,7 +11,7 @@ import (
 // the values before that.
 type Cursor struct {
 	buf       []byte
-	err       error
+	fault     string // Finish makes the error, which keeps the reads small enough to be inlined
 	malformed error
 }
 
@@ -22,16 +19,22 @@ type Cursor struct {
 // wrap malformed.
 func New(b []byte, malformed error) Cursor { return Cursor{buf: b, malformed: malformed} }
 
+// Reset is New in place, for messages so short that a copy of the cursor would count.
+func (c *Cursor) Reset(b []byte, malformed error) {
+	c.buf, c.malformed = b, malformed
+	c.fault = ""
+}
+
 // OK reports whether everything could be read so far.
-func (c *Cursor) OK() bool { return c.err == nil }
+func (c *Cursor) OK() bool { return c.fault == "" }
 
 // Len is the number of unread bytes, 0 after a fault.
 func (c *Cursor) Len() int { return len(c.buf) }
 
-// Fail records a fault, for values that are readable and make no sense.
+// Fail records a fault, for values that are readable and make no sense. what must not be empty.
 func (c *Cursor) Fail(what string) {
-	if c.err == nil {
-		c.err = fmt.Errorf("%w: %s", c.malformed, what)
+	if c.fault == "" {
+		c.fault = what
 	}
 	c.buf = nil
 }
@@ -41,8 +44,20 @@ func (c *Cursor) Finish() error {
 	if len(c.buf) > 0 {
 		c.Fail("trailing bytes")
 	}
-	return c.err
+	if c.OK() {
+		return nil
+	}
+	return faultError{c.malformed, c.fault}
 }
+
+type faultError struct {
+	malformed error
+	what      string
+}
+
+func (e faultError) Error() string { return e.malformed.Error() + ": " + e.what }
+
+func (e faultError) Unwrap() error { return e.malformed }
 
 // Byte reads one byte.
 func (c *Cursor) Byte() byte {

@@ -56,7 +56,8 @@ type asking struct {
 func (a *asking) Receive(reply []byte, err error) {
 	defer close(a.done)
 	c := cursor.New(reply, kv.ErrWire)
-	if a.err = cmp.Or(err, readFailure(&c)); a.err == nil {
+	a.err = cmp.Or(err, readFailure(&c))
+	if a.err == nil {
 		a.answer = bytes.Clone(c.Unread())
 	}
 }
