@@ -72,7 +72,7 @@ func entry(h command.Header, writes ...kv.Write) []byte {
 	h.Kind = command.KindWrites
 	b := command.AppendHeader(nil, h)
 	for _, w := range writes {
-		b = command.AppendWrite(b, w)
+		b = command.AppendWrite(b, w, nil)
 	}
 	return b
 }

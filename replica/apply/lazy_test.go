@@ -182,7 +182,7 @@ func (w *lazyTwins) onLazy(e []byte) []kv.Outcome {
 func (w *lazyTwins) both(writes ...kv.Write) {
 	eager := make([][]byte, len(writes))
 	for i, x := range writes {
-		eager[i] = command.AppendWrite(nil, x)
+		eager[i] = command.AppendWrite(nil, x, nil)
 		kv.UseLazy(x, release.LazyWrites.Level())
 		if step, ok := x.(*kv.KeyStep); ok {
 			step.Lazy = true

@@ -22,7 +22,7 @@ func idAt(sec uint32, sender, sequence uint64, retry bool) kv.WriteID {
 func attempts(sec uint32, w kv.Write, ids ...kv.WriteID) []byte {
 	b := entry(command.Header{StampMS: stampAt(sec), Level: release.Latest})
 	for _, id := range ids {
-		b = command.AppendIdentified(b, w, id, nil)
+		b = command.AppendWrite(b, w, &kv.Terms{ID: id})
 	}
 	return b
 }
@@ -147,7 +147,7 @@ func (h *history) withIDs(t *testing.T, encoded []byte) []byte {
 		if h.IntN(8) == 0 {
 			riders = riders.Add(kv.WriteID{Sequence: 1000 + h.Uint64N(200), SentMS: e.StampMS, LifeSec: 16}, []byte("reply"))
 		}
-		b = command.AppendIdentified(b, w, id, riders)
+		b = command.AppendWrite(b, w, &kv.Terms{ID: id, Riders: riders})
 	}
 	return b
 }

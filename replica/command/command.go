@@ -91,11 +91,13 @@ func AppendHeader(dst []byte, h Header) []byte {
 }
 
 // AppendWrite appends a write to an entry of KindWrites. Decode refuses one that is
-// not valid.
-func AppendWrite(dst []byte, w kv.Write) []byte { return AppendIdentified(dst, w, kv.WriteID{}, nil) }
-
-// AppendIdentified is AppendWrite with an id and riders. Either needs release.WriteIDs.
-func AppendIdentified(dst []byte, w kv.Write, id kv.WriteID, riders kv.Riders) []byte {
+// not valid. terms may be nil. Their id and their riders need release.WriteIDs.
+func AppendWrite(dst []byte, w kv.Write, terms *kv.Terms) []byte {
+	var id kv.WriteID
+	var riders kv.Riders
+	if terms != nil {
+		id, riders = terms.ID, terms.Riders
+	}
 	at, flag := len(dst), uint32(0)
 	if dst = append(dst, 0, 0, 0, 0); len(riders) > 0 {
 		dst, flag = append(binary.BigEndian.AppendUint32(dst, uint32(len(riders))), riders...), hasRiders

@@ -24,7 +24,7 @@ func some() ([]kv.Write, []byte) {
 	}
 	b := AppendHeader(nil, Header{Kind: KindWrites, StampMS: 1_700_000_000_123, DefaultTTL: 60})
 	for _, w := range writes {
-		b = AppendWrite(b, w)
+		b = AppendWrite(b, w, nil)
 	}
 	return writes, b
 }
@@ -52,7 +52,7 @@ func TestRoundTrip(t *testing.T) {
 // TestGolden pins the bytes: entries are on disk.
 func TestGolden(t *testing.T) {
 	b := AppendHeader(nil, Header{Kind: KindWrites, StampMS: 0x0102030405060708, DefaultTTL: 0x0a0b0c0d, Follow: true})
-	b = AppendWrite(b, &kv.Remove{Key: recordKey("s")})
+	b = AppendWrite(b, &kv.Remove{Key: recordKey("s")}, nil)
 	want := "\x01\x01\x01\x02\x03\x04\x05\x06\x07\x08\x0a\x0b\x0c\x0d\x01" + "\x00\x00\x00\x07\x02\x0c\xd1\x00\x01hs"
 	if string(b) != want {
 		t.Errorf("got  %x\nwant %x", b, want)
@@ -166,7 +166,7 @@ func FuzzDecode(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			again = AppendWrite(again, w)
+			again = AppendWrite(again, w, nil)
 		}
 		if !bytes.Equal(again, b) {
 			t.Fatalf("got %x, want %x", again, b)

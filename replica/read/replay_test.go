@@ -82,7 +82,7 @@ func (n *node) write(p *part, call *pegasus.WriteCall, args []byte) frame.Messag
 		return w.Reply(p.origin, kv.Outcome{Status: kv.Invalid})
 	}
 	h := command.Header{Kind: command.KindWrites, StampMS: (uint64(n.now) + record.EpochUnix) * 1000}
-	e, err := command.Decode(command.AppendWrite(command.AppendHeader(nil, h), w.Op))
+	e, err := command.Decode(command.AppendWrite(command.AppendHeader(nil, h), w.Op, nil))
 	require.NoError(n.t, err)
 	var b engine.Batch
 	out, err := p.applier.Apply(p.engine, e, p.applier.State().AppliedIndex+1, &b, nil)

@@ -489,7 +489,7 @@ func (r *proposer) encode(f *flight, now time.Time, details command.Details) []b
 		w := &f.writes[i]
 		terms := cmp.Or(w.terms, &kv.Terms{})
 		terms.TTLs.Begin(w.op, max(stampMS, r.p.ClockMS())) // however long the write has waited
-		b = command.AppendIdentified(b, w.op, terms.ID, terms.Riders)
+		b = command.AppendWrite(b, w.op, terms)
 	}
 	if cap(b) <= 2*entryBytes {
 		r.buf = b

@@ -123,7 +123,7 @@ func (s *solo) entry(kind command.Kind, body []byte) raft.Command {
 }
 
 func (s *solo) entryOf(w kv.Write) raft.Command {
-	return s.entry(command.KindWrites, command.AppendWrite(nil, w))
+	return s.entry(command.KindWrites, command.AppendWrite(nil, w, nil))
 }
 
 func (s *solo) update(entries ...raft.Command) { s.halted = s.machine.Apply(entries) }

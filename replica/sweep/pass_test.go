@@ -115,7 +115,7 @@ func TestPassResumesAfterAFaultInAnyCall(t *testing.T) {
 func (p *shard) do(writes ...kv.Write) {
 	raw := command.AppendHeader(nil, command.Header{Kind: command.KindWrites, StampMS: (now + record.EpochUnix) * 1000})
 	for _, w := range writes {
-		raw = command.AppendWrite(raw, w)
+		raw = command.AppendWrite(raw, w, nil)
 	}
 	p.write(raw)
 }

@@ -179,7 +179,8 @@ func TestDropsAreForgotten(t *testing.T) {
 	p := newShard(t, 3000)
 	wipe := func(rule kv.WipeRule) {
 		w := &kv.Wipe{Slots: key.AllSlots, WipeRule: rule}
-		p.write(command.AppendWrite(command.AppendHeader(nil, command.Header{Kind: command.KindWrites, StampMS: (now + record.EpochUnix) * 1000}), w))
+		header := command.Header{Kind: command.KindWrites, StampMS: (now + record.EpochUnix) * 1000}
+		p.write(command.AppendWrite(command.AppendHeader(nil, header), w, nil))
 	}
 	p.apply = apply.New(apply.Identity{TableID: 1}, apply.State{Slots: key.AllSlots, Base: 3000})
 	wipe(kv.WipeRule{What: kv.WipeAll, BeforeMS: 6})
@@ -231,7 +232,8 @@ func TestChangedRulesEndThePass(t *testing.T) {
 // stop all replicas.
 func TestSweepOfAVeryLongKey(t *testing.T) {
 	p, long := newShard(t, 0), key.AppendStored(nil, []byte("k"), make([]byte, 3<<20))
-	p.write(command.AppendWrite(command.AppendHeader(nil, command.Header{Kind: command.KindWrites}), &kv.Put{Key: long, Expire: now + 1}))
+	header := command.AppendHeader(nil, command.Header{Kind: command.KindWrites})
+	p.write(command.AppendWrite(header, &kv.Put{Key: long, Expire: now + 1}, nil))
 	_, err := p.run(p.target(longer))
 	require.NoError(t, err)
 	require.True(t, p.stored().Done)
@@ -259,7 +261,7 @@ func TestSilentShardDoesNotHoldUpOthers(t *testing.T) {
 func TestPassForgetsOnlyTheWipesItWentBy(t *testing.T) {
 	p, hidden := newShard(t, 0), key.AppendStored(nil, []byte("k"), []byte("second"))
 	write := func(w kv.Write) {
-		p.write(command.AppendWrite(command.AppendHeader(nil, command.Header{Kind: command.KindWrites}), w))
+		p.write(command.AppendWrite(command.AppendHeader(nil, command.Header{Kind: command.KindWrites}), w, nil))
 	}
 	wipe := func(name string) {
 		write(&kv.Wipe{Slots: key.AllSlots, WipeRule: kv.WipeRule{What: kv.WipeName, Name: []byte(name)}})

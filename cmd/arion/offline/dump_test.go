@@ -61,8 +61,9 @@ func TestEntriesAreDescribedByWhatTheyDo(t *testing.T) {
 		return command.AppendHeader(envelope, command.Header{Kind: kind, StampMS: 77})
 	}
 	stored := key.AppendStored(nil, []byte("h"), nil)
+	put := command.AppendWrite(entry(command.KindWrites), &kv.Put{Key: stored}, nil)
 	for want, payload := range map[string][]byte{
-		`^put \(\d+ bytes\), remove \(\d+ bytes\)$`: command.AppendWrite(command.AppendWrite(entry(command.KindWrites), &kv.Put{Key: stored}), &kv.Remove{Key: stored}),
+		`^put \(\d+ bytes\), remove \(\d+ bytes\)$`: command.AppendWrite(put, &kv.Remove{Key: stored}, nil),
 		`^forget \(\d+ bytes\)$`:                    command.Forget{}.AppendTo(entry(command.KindForget)),
 	} {
 		what, stamp := describe(logread.Entry{Shard: 0x99, Kind: "command", Payload: payload})

@@ -68,7 +68,7 @@ func BenchmarkPuts(b *testing.B) {
 						}
 						n := next()
 						k := key.AppendStored(nil, []byte("user"+strconv.Itoa(n/10)), []byte("field"+strconv.Itoa(n%10)))
-						raw = command.AppendWrite(raw, &kv.Put{Key: k, Value: value})
+						raw = command.AppendWrite(raw, &kv.Put{Key: k, Value: value}, nil)
 					}
 					entry, err := command.Decode(raw)
 					if err != nil {
