@@ -117,7 +117,7 @@ var All = []Setting{
 
 	{RedisDatabase, "a number from 0 to 9999", "", "serve a table of model records to Redis's clients as this database; no two tables may have the same",
 		into(databaseNumber, func(v *Values) *string { return &v.Redis.Database })},
-	{RedisMaxAge, "milliseconds", "0", "after READONLY, the nearest replica that is so fresh answers a connection's reads; 0 keeps them linearizable",
+	{RedisMaxAge, "milliseconds", "0", "after READONLY, the nearest replica answers a connection's reads if its data is at most this old; 0 keeps them linearizable",
 		into(millis(0), func(v *Values) *time.Duration { return &v.Redis.MaxAge })},
 	{RedisPipelines, "strict or key_by_key", "strict", "apply the commands of a connection in their order, or only those on the same key",
 		into(across, func(v *Values) *Across { return &v.Redis.Pipelines })},
