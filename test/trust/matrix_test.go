@@ -130,6 +130,10 @@ func about(name string) frame.Message {
 	case frame.RPCArionTransact:
 		count := kv.Transaction{Parts: []kv.Part{{HashKey: []byte("k"), Do: []kv.Mutation{{Kind: kv.KindAdd, Delta: 1}}}}}
 		return &arion.TransactRequest{Table: "temp", Transaction: count.AppendTo(nil)}
+	case frame.RPCArionChanges: // a mere position is also told to those who manage consumer groups
+		return &arion.ChangesRequest{History: 1, Version: 1}
+	case frame.RPCArionConsumers: // only a worker needs the right to read
+		return &arion.ConsumersRequest{Request: []byte(`{"do":"leave"}`)}
 	case frame.RPCArionOutcome:
 		return &arion.OutcomeRequest{Table: "temp", ID: []byte("id")}
 	}
