@@ -130,10 +130,17 @@ func (q *QueryCost) isWasteful() bool {
 		q.Examined >= max(wastefulPerCall*q.Calls, wastefulPerResult*q.Returned)
 }
 
+// indexIsGone reports whether a kind of query has used an index that the table no longer has.
+func (d *doctor) indexIsGone(q QueryKind) bool {
+	return q.Index != "" && !slices.ContainsFunc(d.now.IndexUses, func(use IndexUse) bool {
+		return use.TableID == q.TableID && use.Index == q.Index
+	})
+}
+
 func (d *doctor) wastefulQueries(t *Table) {
 	named := 0
 	for _, q := range d.now.Queries {
-		if q.TableID != t.ID || !q.isWasteful() || named == maxWasteful {
+		if q.TableID != t.ID || !q.isWasteful() || named == maxWasteful || d.indexIsGone(q.QueryKind) {
 			continue
 		}
 		named++
@@ -142,8 +149,8 @@ func (d *doctor) wastefulQueries(t *Table) {
 			by = "by the index " + q.Index
 		}
 		d.find(Note, "table "+t.Name, "a query examines far more records than it returns",
-			fmt.Sprintf("%s: %d calls of user %s examined %d %s, and returned %d",
-				q.Filter, q.Calls, q.User, q.Examined, by, q.Returned),
+			fmt.Sprintf("%s: %d calls of user %s examined %d %s, and returned %d; the last was %s ago",
+				q.Filter, q.Calls, q.User, q.Examined, by, q.Returned, q.Idle.Round(time.Second)),
 			"hot_queries "+t.Name+"; create an index on the filter's fields, or give the user a quota: "+
 				"see docs/operating/costly-queries.md")
 	}

@@ -40,9 +40,15 @@ func TestFindingsOnQueries(t *testing.T) {
 			{Index: "restarted", Watched: unusedAfter}, {Index: "restarted"},
 		}),
 	}}
+	for _, index := range []string{"dropped", "read"} {
+		q := query("indexed", 10, 5, 0)
+		q.Index = index
+		d.now.Queries = append(d.now.Queries, q)
+	}
 	d.queries()
 	requireFindings(t, []string{
-		"note|table t|examines|wasteful", "note|table t|index old", "note|table t|index passed",
+		"note|table t|examines|wasteful", "note|table t|examines|by the index read",
+		"note|table t|index old", "note|table t|index passed",
 		"note|table t|small|16 shards",
 	}, d.found)
 }
