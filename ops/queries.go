@@ -78,7 +78,8 @@ type IndexUse struct {
 }
 
 // SumIndexUses adds up the reports of several servers. Watched is the time for which all of them have watched.
-func SumIndexUses(reports []IndexUse) (sums []IndexUse) {
+func SumIndexUses(reports []IndexUse) []IndexUse {
+	sums := []IndexUse{} // in a Cluster, nil means that they are unknown
 	order := func(a, b IndexUse) int {
 		return cmp.Or(cmp.Compare(a.TableID, b.TableID), cmp.Compare(a.Index, b.Index))
 	}
@@ -132,7 +133,7 @@ func (q *QueryCost) isWasteful() bool {
 
 // indexIsGone reports whether a kind of query has used an index that the table no longer has.
 func (d *doctor) indexIsGone(q QueryKind) bool {
-	return q.Index != "" && !slices.ContainsFunc(d.now.IndexUses, func(use IndexUse) bool {
+	return q.Index != "" && d.now.IndexUses != nil && !slices.ContainsFunc(d.now.IndexUses, func(use IndexUse) bool {
 		return use.TableID == q.TableID && use.Index == q.Index
 	})
 }
