@@ -71,8 +71,8 @@ func TestPageTokenLetsItsFilterMoveAndNarrow(t *testing.T) {
 		must(plain.Next(t.Context()))
 		token, got := plain.PageToken(), ""
 		for _, filter := range []string{
-			`$value < 2`,
-			`$value < 4 and $value not in (2)`,
+			`$value < 3`,
+			`$value < 6 and $value not in (2)`,
 			`$value not in (2, 4) and $value<9`,
 		} {
 			page := must(must(plain.Where(filter)).ContinueAt(token))
