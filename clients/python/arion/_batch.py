@@ -1,6 +1,7 @@
 """Batches, and the collecting of writes that they share with transactions."""
 
 import json
+import operator
 from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
 from typing import Any, Self
@@ -43,7 +44,7 @@ class Operations(OnTable):
 
     def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Self:
         """Add to an integer, which starts at 0."""
-        return self._add({"op": "increment", "by": by, "decimal": True}, hash_key, sort_key, ttl)
+        return self._add({"op": "increment", "by": operator.index(by), "decimal": True}, hash_key, sort_key, ttl)
 
     def update(
         self,

@@ -49,6 +49,11 @@ class Query(QuerySteps):
     update = _method(QuerySteps._update)
     delete = _method(QuerySteps._delete)
 
+    def split(self, parts: int) -> list[Self]:
+        """Divide the records among queries for several workers. After a swap, these raise TableReplaced."""
+        queries: list[Self] = self._cluster.run(self._split(parts))
+        return queries
+
     def __iter__(self) -> Iterator[Record]:
         cursor, taken = None, 0
         while True:

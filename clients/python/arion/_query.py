@@ -92,17 +92,22 @@ def members_of(options: Selection, **fixed: Any) -> Object:
 
 
 class QuerySteps(OnTable):
-    def __init__(self, table: Handle, members: Object) -> None:
+    def __init__(self, table: Handle, members: Object, table_id: int = 0) -> None:
         super().__init__(table)
         self._members = members
+        self._table_id = table_id  # unless 0, the only table that the query may use
 
-    def split(self, parts: int) -> list[Self]:
-        """Divide the query among workers. Each record belongs to exactly one of the returned queries."""
+    def _split(self, parts: int) -> Steps[list[Self]]:
         if parts < 1 or self._members.keys() & {"parts", "limit"}:
             raise InvalidArgument("a query without a limit can be split once, into one part or more")
-        return [type(self)(self._table, self._members | {"part": part, "parts": parts}) for part in range(parts)]
+        self._cluster.table_ids.pop(self._table.path, None)
+        table_id = yield from self._cluster.table_id(self._table.path)
+        members = (self._members | {"part": part, "parts": parts} for part in range(parts))
+        return [type(self)(self._table, each, table_id) for each in members]
 
     def _request(self, resource: str, members: Object, attempt_timeout: float = SLOW) -> Request:
+        if self._table_id:
+            resource += f"?table_id={self._table_id}"
         return self._table.aged(Request("POST", self._table.path + resource, to_json(members), "", attempt_timeout))
 
     def _unordered(self) -> Object:
@@ -165,14 +170,14 @@ class QuerySteps(OnTable):
         members |= self._unordered()
         key = secrets.token_hex(16)
         tally = Tally()
-        table_id = 0
+        table_id = self._table_id
         failure: ArionError | None = None
         while True:
             call = Write(self._cluster, self._table.path, table_id, key)
             try:
                 answer = yield from _change_page(call, Request("POST", self._table.path + resource, to_json(members)))
             except ArionError as error:
-                if not table_id:
+                if "cursor" not in members:
                     raise
                 tally.exact &= not call.in_doubt
                 raise PartialError(f"stopped after {tally.changed} changed records: {error}", tally) from error

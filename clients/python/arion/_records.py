@@ -1,5 +1,6 @@
 """The calls on single records."""
 
+import operator
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 from urllib.parse import quote_from_bytes, unquote
@@ -113,6 +114,7 @@ class RecordSteps(OnTable):
 
     def _incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
         """Add to an integer, which starts at 0, and return the sum. Without `ttl` the record keeps its TTL."""
+        by = operator.index(by)
         target = self._table.target("record/increment", hash_key, sort_key) + f"&by={by:d}&decimal" + _ttl_param(ttl)
         response = yield from self._table.write(Request("POST", target))
         return int(response.body)

@@ -29,7 +29,8 @@ def _convert(value: object) -> str:
             raise InvalidArgument(f"the time {value} has no zone")
         # This is the form of Go's typed.TimeKey, which sorts as the times do.
         return value.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="microseconds") + "000Z"
-    hint = "; to store bytes, use db.table(name, arion.BYTES)" if isinstance(value, bytes) else ""
+    hints: dict[type, str] = {bytes: "; to store bytes, use db.table(name, arion.BYTES)", set: "; give a list"}
+    hint = hints.get(type(value), "")
     raise TypeError(f"JSON has no {type(value).__name__}{hint}")
 
 

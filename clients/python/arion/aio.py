@@ -41,6 +41,11 @@ class Query(QuerySteps):
     update = _method(QuerySteps._update)
     delete = _method(QuerySteps._delete)
 
+    async def split(self, parts: int) -> list[Self]:
+        """Divide the records among queries for several workers. After a swap, these raise TableReplaced."""
+        queries: list[Self] = await self._cluster.run(self._split(parts))
+        return queries
+
     async def __aiter__(self) -> AsyncIterator[Record]:
         cursor, taken = None, 0
         while True:

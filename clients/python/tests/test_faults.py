@@ -201,3 +201,16 @@ def test_a_slow_handler_gets_short_pages(arion_table: Table, monkeypatch: pytest
 
     arion_table.consume("g", handle, stop=stop)
     assert seen == list(range(13))
+
+
+def test_the_parts_of_a_query_stay_with_one_table(arion_client: Client, arion_table: Table, shell: Shell) -> None:
+    other = arion_table.name + "_other"
+    arion_client.create_table(other)
+    arion_client.table(other).set("h", "s", {"n": 1})
+    query = arion_table.query("n = 1", scan=True)
+    [part] = query.split(1)
+    shell("table", "swap", arion_table.name, other)
+    for use in part.page, part.count, part.delete:
+        with pytest.raises(arion.TableReplaced):
+            use()
+    assert sum(each.count() for each in query.split(2)) == 1
