@@ -95,7 +95,7 @@ func (b *batchRun) startReady(ctx context.Context) {
 func (b *batchRun) collect(c *route.Call) {
 	i := b.inFlight[c]
 	delete(b.inFlight, c)
-	err := failureOf(c)
+	err := b.failureOf(c)
 	if err == nil {
 		b.outcomes[i], err = b.outcomeOf(b.ops[i], c)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/arionkv/arion/auth"
+	"github.com/arionkv/arion/internal/version"
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/route"
 )
@@ -161,7 +162,7 @@ func (r *request) do(ctx context.Context, c *route.Call) error {
 		return errOutOfTime
 	}
 	_ = r.router.Do(ctx, c) // c has the error too
-	return failureOf(c)
+	return r.failureOf(c)
 }
 
 // address fills in what all calls of the request have in common.
@@ -180,12 +181,19 @@ func (r *request) address(ctx context.Context, c *route.Call) {
 }
 
 // failureOf returns what has kept a finished call from being carried out, or nil.
-func failureOf(c *route.Call) error {
+func (r *request) failureOf(c *route.Call) error {
 	switch {
 	case c.Err == nil:
 		return fromStatus(c.Status)
+	case r.refusedAsTooNew(c.Write, c.Err):
+		return errNotSupported.because("%s", kv.Detail(c.Err))
 	case c.FixedID && errors.Is(c.Err, kv.ErrUntimely):
 		return errUntimely.because("the time of write_id is too far from the cluster's; GET identity tells that time")
 	}
 	return fromGate(c.Err)
+}
+
+// refusedAsTooNew reports whether err refuses a write that needs a higher release level than the cluster has.
+func (r *request) refusedAsTooNew(w kv.Write, err error) bool {
+	return errors.Is(err, kv.ErrInvalid) && version.Check(w, r.gate.ReleaseLevel()) != nil
 }

@@ -53,6 +53,9 @@ func (r *request) transaction(ctx context.Context) error {
 	if r.key != "" && errors.Is(err, kv.ErrIDReused) {
 		return errKeyReused
 	}
+	if r.refusedAsTooNew(&kv.KeyStep{Parts: t.Parts}, err) {
+		return errNotSupported.because("%s", kv.Detail(err))
+	}
 	if err != nil {
 		return fromCoordinator(err, &t.Transaction)
 	}
