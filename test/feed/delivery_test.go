@@ -184,14 +184,17 @@ func TestWriteThatExceedsAFrameIsDuplicatedAndArchived(t *testing.T) {
 	cluster.Virtual(t, oneServer, func(t *testing.T, c *cluster.Cluster) {
 		const fields = 1000 // of 60 KB of keys and 10 KB of values
 		const shape = " -r 1 -e storage.shards=1,changes.keep=3600,replica.max_value_size=16MB"
-		shell(t, c, "table create inbox"+shape+",redis.database=0,changes.archive=file:x")
+		shell(t, c, "table create inbox"+shape+",changes.archive=file:x")
 		shell(t, c, "table create copy"+shape)
 		shell(t, c, "dup add inbox --as copy --to "+c.MetaList())
 		shell(t, c, "backup create file:x inbox --wait")
 		time.Sleep(5 * time.Second)
 		hashKey := strings.Repeat("k", 60_000)
-		hset := "HSET " + hashKey + " " + words(fields, "f%d "+strings.Repeat("v", 10_000))
-		require.Equal(t, ":1000", dialRedis(t, c, c.Replicas()[0]).do(hset))
+		var records []client.Record
+		for _, name := range numbered(fields, "f%d") {
+			records = append(records, client.Record{SortKey: []byte(name), Value: make([]byte, 10_000)})
+		}
+		require.NoError(t, c.Connect().Table("inbox").MultiSet(t.Context(), []byte(hashKey), records))
 		time.Sleep(time.Minute)
 		shell(t, c, "backup restore file:x inbox --wait -r 1 --as restored --until latest")
 		for _, name := range []string{"copy", "restored"} {
