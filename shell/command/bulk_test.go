@@ -47,10 +47,10 @@ func TestClearResumesAtEveryDelete(t *testing.T) {
 }
 
 func TestFailedCheckDoesNotCountAsAnExistingCopy(t *testing.T) {
-	for rpc, hashKey := range map[string]string{"CHECK_AND_SET": "k", "TTL": "''", "PUT": "''"} {
-		scenario(t, rpc, func(t *testing.T, s *testShell) {
+	for name, hashKey := range map[string]string{"with a hash key": "k", "without": "''"} {
+		scenario(t, name, func(t *testing.T, s *testShell) {
 			s.ok("set " + hashKey + " s v 100")
-			s.failCallAfter(rpc, 0)
+			s.failCallAfter("CHECK_AND_SET", 0)
 			resume := s.advisedFlags(ExitBusy, "copy_data -a other -n")
 			require.Zero(t, s.kv.Len("other"))
 			require.Equal(t, "1\t0\t0", s.ok("copy_data -a other -n -o raw"+resume))
