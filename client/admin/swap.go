@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,9 +44,10 @@ func (a *Admin) PlanSwap(ctx context.Context, first, second string) (Swap, error
 	if err != nil {
 		return Swap{}, err
 	}
-	for _, name := range plan.Names {
+	for i, name := range plan.Names {
 		plan.Notes = append(plan.Notes, a.incomingNotes(ctx, name)...)
 		plan.Notes = append(plan.Notes, a.indexNotes(ctx, name)...)
+		plan.Notes = append(plan.Notes, a.lostIndexNotes(ctx, name, plan.Names[1-i])...)
 	}
 	return plan, nil
 }
@@ -64,6 +66,26 @@ func (a *Admin) indexNotes(ctx context.Context, table string) (notes []string) {
 	for _, j := range a.indexJobs(ctx, []Table{t}) {
 		state := cmp.Or(j.Left, fmt.Sprintf("%d %% built", j.Percent))
 		notes = append(notes, fmt.Sprintf("queries that need the index %s fail until it is ready (%s)", j.Object, state))
+	}
+	return notes
+}
+
+// lostIndexNotes names the indexes of a table that its successor lacks.
+func (a *Admin) lostIndexNotes(ctx context.Context, table, successor string) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout()/8)
+	defer cancel()
+	before, beforeErr := a.Indexes(ctx, table)
+	after, afterErr := a.Indexes(ctx, successor)
+	if cmp.Or(beforeErr, afterErr) != nil { // indexNotes reports it
+		return nil
+	}
+	for _, x := range before {
+		same := func(y Index) bool {
+			return x.Name == y.Name && x.SortKeyPrefix == y.SortKeyPrefix && slices.Equal(x.Paths, y.Paths)
+		}
+		if !slices.ContainsFunc(after, same) {
+			notes = append(notes, fmt.Sprintf("%s loses the index %s, so queries that need it fail", table, x.Name))
+		}
 	}
 	return notes
 }

@@ -125,6 +125,11 @@ func (c *Run) warnOfUnused(v *Verb, unread []string) {
 	if _, given := commonFlag(c.Flags, "table"); given && !c.usesTable(v) {
 		unread = append(unread, "table")
 	}
+	namesNone := len(c.Args) == 0 && !slices.ContainsFunc([]string{"table", "table_name", "app_name"}, c.Flags.Changed)
+	coversAll := strings.Contains(v.Use, " [table]") && !c.usesTable(v) && c.Verb != "use"
+	if namesNone && coversAll && c.TableIsFromProgramFlag() {
+		c.PrintWarnings([]string{"--table has no effect before this command; name the table after it"})
+	}
 	for _, name := range unread {
 		if !slices.Contains(consentFlags, name) {
 			c.PrintWarnings([]string{"--" + name + " has no effect on this command"})

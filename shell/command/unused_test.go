@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/test/fakekv"
@@ -57,11 +58,14 @@ func TestCopiesFromOtherStoresRefuseFlagsOfRows(t *testing.T) {
 	}
 }
 
-func TestGrantWarnsOfTheTableOfItsCommandLine(t *testing.T) {
+func TestTableBeforeTheCommandIsHeededOrWarnedOf(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.Origins.Set("table", "flag --table")
 		s.run("grant ada reader --dry-run")
 		require.Contains(t, s.errs.String(), "on all tables, in spite of --table")
+		s.reports(func(string) (int64, []*arion.ReplicaReport) { return 1, nil })
+		require.Contains(t, s.ok("table stat"), "--table has no effect")
+		require.NotContains(t, s.ok("envs get"), "warning")
 	})
 }
 

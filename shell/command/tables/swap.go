@@ -38,7 +38,8 @@ func runSwap(ctx context.Context, c *cli.Run) error {
 			swap, err = a.PlanSwap(ctx, c.Text(0), c.Text(1))
 		}
 		radius := "the clients of each get the other's records; token " + swap.Token
-		return cli.Plan{Act: "swap " + both, Radius: radius, Object: c.Text(0), Notes: swap.Notes}, err
+		token := []render.Field{{Name: "token", Value: swap.Token}}
+		return cli.Plan{Act: "swap " + both, Radius: radius, Object: c.Text(0), Notes: swap.Notes, Fields: token}, err
 	}
 	if !c.FlagOn("no_wait") && !c.Previews() && !c.Flags.Changed("token") {
 		if err := awaitBuilds(ctx, c); err != nil {
