@@ -106,6 +106,9 @@ func (s *site) checkFixture(want expected) {
 	if want.HasRecordIndex {
 		s.checkIndex(c)
 	}
+	if want.HasArrays {
+		s.checkArrays(c)
+	}
 	if want.HasGroup {
 		s.checkGroup(c)
 	}

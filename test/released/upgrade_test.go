@@ -39,6 +39,21 @@ func TestRollingUpgrade(t *testing.T) {
 	c := cluster.Connect(t, p.Metas())
 	load := startCounting(t, c.Table("counters"), p)
 
+	shell("create orders -p 8 -e storage.shards=4; index create orders by_total total")
+	for total := range 10 {
+		order := fmt.Appendf(nil, `{"total":%d}`, total)
+		require.NoError(t, c.Table("orders").Set(t.Context(), order, nil, order))
+	}
+	// The shells of both releases query servers of both releases.
+	query := func() {
+		for _, program := range []string{*lastRelease, present} {
+			user := &site{t: t, dir: p.Dir, program: program}
+			found := user.run("--meta", strings.Join(p.Metas(), ","), "--timeout", "1m", "-q",
+				"query", "orders", "--where", "total >= 3")
+			require.Equal(t, 7, strings.Count(found, "=>"), found)
+		}
+	}
+
 	restart := func(name, program string) {
 		p.Use(program)
 		if slices.Contains(p.MetaNames(), name) {
@@ -49,6 +64,7 @@ func TestRollingUpgrade(t *testing.T) {
 			require.NoError(t, admin.New(c).RestartNode(ctx, p.Addr(name), func() error { return p.Restart(name) }))
 		}
 		load.awaitProgress("after the restart of " + name)
+		query()
 	}
 	for _, name := range slices.Concat(p.MetaNames(), p.Replicas()) {
 		restart(name, present)
@@ -62,6 +78,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	shell("cluster finalize")
 	load.awaitProgress("after cluster finalize")
+	query()
 	load.stop()
 	t.Log(shell("cluster versions"))
 }

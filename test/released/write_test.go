@@ -47,6 +47,7 @@ type expected struct {
 	HasLazy        bool     // large hashes that rules have changed
 	HasRenewed     bool     // a large hash whose expiry a transaction has extended
 	HasSwap        bool
+	HasArrays      bool
 	HasGroup       bool
 	HasRecordIndex bool
 	HasRestored    bool // a table that was restored to a moment among transactions
@@ -88,6 +89,7 @@ func (s *site) writeFixture(ending syscall.Signal) {
 	s.writeRound(c, 1)
 	want.HasSwap = s.swapTables()
 	want.HasRecordIndex = s.writeIndex(c)
+	want.HasArrays = s.writeArrays()
 	want.HasGroup = s.writeGroup()
 	if want.HasLedger = s.createLedger(c); want.HasLedger {
 		s.writeLedger(c)
