@@ -20,6 +20,8 @@ func TestLevelsNeverChange(t *testing.T) {
 		7: {LazySteps, ShortRewrites, RepeatedMarks},
 		8: {Swaps, EntryLevel, StampedRules, ReadsDuringPasses, SharedReceipts, RankedWipes, KeptExpiry, TxnIncrements, ConditionsFirst},
 		9: {WriteIDs, WholeDefaultTTL, BoundedReads, Batches, FewerTrips, ConsumerGroups, ChangeDetails, LeaderZones, DuplicationFilters, Queries},
+
+		10: {Scans, Arrays, ExactChanges, GroupOwners, UnindexedDeletes, RecordKeys},
 	}
 	count := 0
 	for level, features := range pinned {
