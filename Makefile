@@ -21,7 +21,9 @@ TEST_TAGS := invariants
 TEST_TIMEOUT ?= 25m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
 # the machine idle; many more starve their elections.
-TEST_JOBS    ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)))
+TEST_JOBS    ?= $(shell echo $$(($$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)))
+# The race detector leaves less idle time.
+RACE_JOBS    ?= $(shell echo $$(($(TEST_JOBS) > 1 ? $(TEST_JOBS) - 1 : 1)))
 FUZZ_TIME    ?= 20s
 # Where `make run` keeps its data, and its first port; empty = 34601, or that of the data.
 DIR  ?= data/onebox
@@ -128,7 +130,7 @@ test-race: setup-test setup-console
 	@scripts/unpack-servers.sh krb5-kdc krb5-admin-server
 	@scripts/tool.sh helm version --short
 	@scripts/tool.sh --path minio >/dev/null || echo "the test with a real S3 server will be skipped"
-	@scripts/test.sh deep $(TEST_FLAGS)
+	@scripts/test.sh deep $(TEST_FLAGS) -p $(RACE_JOBS)
 
 .PHONY: test-all
 test-all: test test-race

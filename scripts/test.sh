@@ -65,23 +65,21 @@ plan() { go run -trimpath ./test/plan "$1"; }
 
 # run_tier LIST FLAG... tests the packages of a list of test/plan.
 run_tier() {
-  local packages
+  local packages skipped
   echo 'Building the program with the checks of its invariants.'
   ARION_BIN=$(build_program)
   export ARION_BIN
   packages=$({ printf '%s\n' "${waiting[@]}" && plan "$1"; } | awk '!seen[$0]++')
+  skipped=$(plan "$1-skip")
   echo "Testing $(wc -l <<<"$packages") packages. Each prints a line when it is done."
   # shellcheck disable=SC2086 # one word for each package
-  run "$@" $packages
+  run "$@" -skip "$skipped" $packages
 }
 
 mode=${1:-}
 shift || true
 case $mode in
-  first)
-    deep_tests=$(plan skip)
-    run_tier first "$@" -skip "$deep_tests"
-    ;;
+  first) run_tier first "$@" ;;
   deep)
     # Without this, each test program would sleep for a second before it exits.
     export GORACE=atexit_sleep_ms=0

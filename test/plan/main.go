@@ -1,10 +1,11 @@
 // Command plan says what `make test` and `make test-deep` run. It derives the lists from the code, so that no test
 // is left out of both.
 //
-//	go run ./test/plan first      the packages of make test
-//	go run ./test/plan skip       a pattern of the tests that make test leaves to make test-deep
-//	go run ./test/plan race       the packages that make test-deep tests whole, with the race detector
-//	go run ./test/plan program    the packages that start the program's servers, as processes or within the test
+//	go run ./test/plan first         the packages of make test
+//	go run ./test/plan first-skip    a pattern of the tests that it leaves to make test-deep
+//	go run ./test/plan race          the packages that make test-deep tests with the race detector
+//	go run ./test/plan race-skip     a pattern of the tests that it does not repeat
+//	go run ./test/plan program       the packages that start the program's servers, as processes or within the test
 package main
 
 import (
@@ -24,14 +25,16 @@ func main() {
 	switch strings.Join(os.Args[1:], " ") {
 	case "first":
 		printPackages(first)
-	case "skip":
+	case "first-skip":
 		fmt.Println(skip)
 	case "race":
 		printPackages(tree.withDetector())
+	case "race-skip":
+		fmt.Println(patternOf(notRepeated))
 	case "program":
 		printPackages(tree.withProgram())
 	default:
-		log.Fatal("usage: plan first|skip|race|program")
+		log.Fatal("usage: plan first|first-skip|race|race-skip|program")
 	}
 }
 

@@ -14,16 +14,28 @@ var deepTests = map[string]selection{
 	"test/backup":   only("TestRealS3Server"),
 	"test/console":  allBut(),
 	"test/deploy":   only("TestAlertsAreValid", "TestDashboardAgainstPrometheus"),
-	"test/docs":     only("TestTypeScriptExample"),
+	"test/docs":     only("TestTypeScriptExample", "TestPythonThroughKills"),
 	"test/helm":     allBut(),
 
 	// These are long runs, most of them under faults.
 	"test/chaos": allBut(
 		"TestDamagedFiles", "TestLinearizableUnderKills", "TestMutantsFit", "TestOneboxKilled", "TestSumsInOrder",
 	),
-	"test/released": only("TestEveryFixtureRestores"),
-	"test/sim":      only("TestTwins", "TestRegressions"),
+	"replica/engine/rocks": only("TestPinnedTablesSlowWritersUntilTheyAreReleased"),
+	"test/duplicate":       only("TestTornBank"),
+	"test/split":           only("TestGrowFromThreeNodesToFive", "TestLinearizableDuringSplit", "TestOldClients"),
+	"test/released":        only("TestEveryFixtureRestores"),
+	"test/sim":             only("TestTwins", "TestRegressions"),
 }
+
+// notRepeated are long tests of `make test` that `make test-deep` does not run again. Their servers and clients are
+// child processes, which the race detector does not watch. TestEveryFixtureRestores includes TestStoredDataOpens.
+var notRepeated = []string{
+	"TestPythonPackage", "TestReleasedGoAPI", "TestScriptsOfReleasesEndAlike", "TestStoredDataOpens",
+}
+
+// patternOf returns a pattern for go test -skip.
+func patternOf(tests []string) string { return "^(" + strings.Join(tests, "|") + ")$" }
 
 // selection is some of the tests of a package.
 type selection struct {
@@ -53,5 +65,5 @@ func (t tree) firstTier() (dirs []string, skip string) {
 			skipped = append(skipped, deep...)
 		}
 	}
-	return dirs, "^(" + strings.Join(skipped, "|") + ")$"
+	return dirs, patternOf(skipped)
 }

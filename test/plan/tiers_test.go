@@ -22,6 +22,7 @@ func TestEveryTestRunsInItsTier(t *testing.T) {
 				continue
 			}
 			require.False(t, runsFirst, test)
+			require.NotContains(t, notRepeated, test, "both targets would skip it")
 			require.Contains(t, race, dir, "make test-deep would not run %s", test)
 			require.NotContains(t, p.raceTaggedTests, test, "the detector's build may lack it")
 		}
