@@ -21,6 +21,9 @@ def members(name: str, owner: object, package: str) -> Iterator[str]:
     """Yields the entries of the functions and classes of a module, or of the methods of a class."""
     for member_name, member in inspect.getmembers(owner):
         private = member_name.startswith("_") and not member_name.endswith("__")
+        exported = getattr(owner, "__all__", [member_name])
+        if member_name not in exported:
+            continue
         if private or member_name == "__class__" or not str(getattr(member, "__module__", "")).startswith(package):
             continue
         if inspect.isclass(member):
@@ -33,11 +36,10 @@ def members(name: str, owner: object, package: str) -> Iterator[str]:
 def main(directory: Path) -> None:
     sys.dont_write_bytecode = True
     sys.path.insert(0, str(directory.parent))
-    for found in pkgutil.iter_modules([str(directory)]):
-        if not found.name.startswith("_"):
-            name = f"{directory.name}.{found.name}"
-            for entry in members(name, importlib.import_module(name), directory.name):
-                print("Python", entry)
+    modules = [found.name for found in pkgutil.iter_modules([str(directory)]) if not found.name.startswith("_")]
+    for name in [directory.name, *(f"{directory.name}.{module}" for module in modules)]:
+        for entry in members(name, importlib.import_module(name), directory.name):
+            print("Python", entry)
 
 
 if __name__ == "__main__":
