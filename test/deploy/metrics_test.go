@@ -86,7 +86,8 @@ func usedCluster(t *testing.T) *cluster.Cluster {
 // measured gives the labels of all that the servers of a cluster in use measure, by name.
 func measured(t *testing.T) map[string]map[string]bool {
 	c := usedCluster(t)
-	// These have series only for shards in trouble, or with zones. The tests of meta/gauges and test/zones hold their names and labels.
+	// These have series only for shards in trouble, or with zones.
+	// The tests of meta/gauges and test/system hold their names and labels.
 	known := map[string]map[string]bool{
 		"arion_meta_shard_commit_stall_seconds": {"table": true, "shard": true},
 		"arion_meta_zone_link_cut":              {"zone": true, "other": true},

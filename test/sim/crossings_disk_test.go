@@ -1,7 +1,7 @@
 package sim
 
 // byFullDisk takes all disks below their low water, so that the replicas are compacted and most passes wait, and then
-// gives them room again. Package test/disks checks on real files that the space of each kind of state comes back.
+// gives them room again. Package test/system checks on real files that the space of each kind of state comes back.
 func (x *crossing) byFullDisk() func() {
 	s := x.from.records.site
 	return func() {

@@ -1,5 +1,6 @@
-// Package redis counts the round trips of Redis's clients in a cluster of three zones, in virtual time.
-package redis
+package system
+
+// This file counts the round trips of Redis's clients in a cluster of three zones, in virtual time.
 
 import (
 	"fmt"
@@ -21,16 +22,16 @@ import (
 	"github.com/arionkv/arion/test/memnet"
 )
 
-// trip is the round trip between two zones. Clients are beside every server.
-const trip = 60 * time.Millisecond
+// redisTrip is the round trip between two zones. Clients are beside every server.
+const redisTrip = 60 * time.Millisecond
 
-type zones struct {
+type redisZones struct {
 	*cluster.Cluster
 	t *testing.T
 }
 
 // inZones runs a test on six servers with a table of four shards.
-func inZones(t *testing.T, test func(*testing.T, zones)) {
+func inZones(t *testing.T, test func(*testing.T, redisZones)) {
 	zoneOf := func(name string) string { return fmt.Sprint("zone", name[len(name)-1]%3) }
 	cluster.Simulate(t, 1, func(t *testing.T, w *cluster.World) {
 		c := w.Start(cluster.Options{Replicas: 6, Change: func(name string, cfg *config.Config) { cfg.Node.Zone = zoneOf(name) }})
@@ -41,16 +42,16 @@ func inZones(t *testing.T, test func(*testing.T, zones)) {
 		for _, from := range c.Replicas() {
 			for _, to := range c.Replicas() {
 				if zoneOf(from) != zoneOf(to) {
-					w.Net.SetLink(c.Host(from), c.Host(to), memnet.Link{Delay: trip / 2})
+					w.Net.SetLink(c.Host(from), c.Host(to), memnet.Link{Delay: redisTrip / 2})
 				}
 			}
 		}
 		time.Sleep(2 * time.Second) // for gossip
-		test(t, zones{c, t})
+		test(t, redisZones{c, t})
 	})
 }
 
-func (z zones) dial(server string) redigo.Conn {
+func (z redisZones) dial(server string) redigo.Conn {
 	nc, err := z.Dial(z.t.Context(), z.Addr(server))
 	require.NoError(z.t, err)
 	z.t.Cleanup(func() { _ = nc.Close() })
@@ -58,14 +59,14 @@ func (z zones) dial(server string) redigo.Conn {
 }
 
 // send queues a command for each of n keys.
-func (z zones) send(c redigo.Conn, n int, name, prefix string, args ...any) {
+func (z redisZones) send(c redigo.Conn, n int, name, prefix string, args ...any) {
 	for i := range n {
 		assert.NoError(z.t, c.Send(name, append([]any{fmt.Sprint(prefix, i)}, args...)...))
 	}
 }
 
 // flush returns the replies to the queued commands, and the round trips that they have taken.
-func (z zones) flush(c redigo.Conn) (replies []any, trips int) {
+func (z redisZones) flush(c redigo.Conn) (replies []any, trips int) {
 	began := time.Now()
 	replies, err := redigo.Values(c.Do(""))
 	assert.NoError(z.t, err)
@@ -73,7 +74,7 @@ func (z zones) flush(c redigo.Conn) (replies []any, trips int) {
 		failure, _ := r.(error)
 		assert.NoError(z.t, failure)
 	}
-	return replies, int(time.Since(began).Round(trip) / trip)
+	return replies, int(time.Since(began).Round(redisTrip) / redisTrip)
 }
 
 // repeat runs a step over and over, until the returned function is called.
@@ -93,7 +94,7 @@ func repeat(step func()) (stop func()) {
 }
 
 func TestAPipelineTakesFourTripsAtMost(t *testing.T) {
-	inZones(t, func(t *testing.T, z zones) {
+	inZones(t, func(t *testing.T, z redisZones) {
 		for _, server := range z.Replicas()[:3] {
 			c := z.dial(server)
 			z.send(c, 100, "SET", "k", server) // which also makes the connections between the servers
@@ -101,7 +102,7 @@ func TestAPipelineTakesFourTripsAtMost(t *testing.T) {
 			z.send(c, 100, "GET", "k")
 			z.flush(c)
 			for _, n := range []int{2, 3, 7, 100} {
-				time.Sleep(5 * trip)
+				time.Sleep(5 * redisTrip)
 				z.send(c, n, "GET", "k")
 				values, reading := z.flush(c)
 				require.Equal(t, slices.Repeat([]any{[]byte(server)}, n), values)
@@ -117,7 +118,7 @@ func TestAPipelineTakesFourTripsAtMost(t *testing.T) {
 
 // Each key is counted up after the one behind it. Whoever reads them in order never finds a later one lower.
 func TestTheReadsOfAPipelineKeepTheirOrder(t *testing.T) {
-	inZones(t, func(t *testing.T, z zones) {
+	inZones(t, func(t *testing.T, z redisZones) {
 		const keys = 6
 		writer := z.dial(z.Replicas()[0])
 		defer repeat(func() {
@@ -141,7 +142,7 @@ func TestTheReadsOfAPipelineKeepTheirOrder(t *testing.T) {
 }
 
 // countUp has 18 callers run a script on one key for a while, and returns the number of runs.
-func (z zones) countUp(servers ...string) int {
+func (z redisZones) countUp(servers ...string) int {
 	const source = `local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('set', KEYS[1], n) return n`
 	var seen sync.Map
 	var runs atomic.Int64
@@ -155,14 +156,14 @@ func (z zones) countUp(servers ...string) int {
 			runs.Add(1)
 		})()
 	}
-	time.Sleep(6 * trip)
+	time.Sleep(6 * redisTrip)
 	runs.Store(0)
-	time.Sleep(18 * trip)
+	time.Sleep(18 * redisTrip)
 	return int(runs.Load())
 }
 
 func TestScriptsOnOneKeyThroughAllServers(t *testing.T) {
-	inZones(t, func(t *testing.T, z zones) {
+	inZones(t, func(t *testing.T, z redisZones) {
 		best := 0
 		for _, server := range z.Replicas() {
 			best = max(best, z.countUp(server))
@@ -174,11 +175,11 @@ func TestScriptsOnOneKeyThroughAllServers(t *testing.T) {
 }
 
 func TestOtherKeysAreServedDuringTheLargestBatch(t *testing.T) {
-	inZones(t, func(t *testing.T, z zones) {
+	inZones(t, func(t *testing.T, z redisZones) {
 		c, other := z.dial(z.Replicas()[0]), z.dial(z.Replicas()[0])
 		z.send(c, 100, "SET", "other", 0)
 		z.flush(c)
-		time.Sleep(5 * trip)
+		time.Sleep(5 * redisTrip)
 		calls := 0
 		defer repeat(func() {
 			calls++

@@ -1,4 +1,4 @@
-package disks
+package system
 
 import (
 	"errors"
@@ -29,8 +29,8 @@ func volume(t *testing.T, name string) string {
 	return dir
 }
 
-// fill leaves so many bytes of a volume free, and returns what undoes that.
-func fill(t *testing.T, dir string, leave int64) (undo func()) {
+// fillVolume leaves so many bytes of a volume free, and returns what undoes that.
+func fillVolume(t *testing.T, dir string, leave int64) (undo func()) {
 	var st syscall.Statfs_t
 	require.NoError(t, syscall.Statfs(dir, &st))
 	path := filepath.Join(dir, "ballast")
@@ -74,7 +74,7 @@ func TestRealVolumes(t *testing.T) {
 	r.verify()
 
 	// b is full, and a has no room for its replica: only that shard refuses writes.
-	emptyA, emptyB := fill(t, a, 14<<20), fill(t, b, 4<<20)
+	emptyA, emptyB := fillVolume(t, a, 14<<20), fillVolume(t, b, 4<<20)
 	r.await("a=3 b=1,full")
 	var refusals []error
 	for i := range 100 {

@@ -1,5 +1,6 @@
-// Package zones tests clusters in three zones, in virtual time and with the default settings.
-package zones
+package system
+
+// This file tests clusters in three zones, in virtual time and with the default settings.
 
 import (
 	"context"
@@ -31,17 +32,17 @@ const (
 
 var zones = []string{"a", "b", "c"}
 
-// scene is a cluster with the table t, and a client in each zone.
-type scene struct {
+// zoned is a cluster with the table t, and a client in each zone.
+type zoned struct {
 	*cluster.Cluster
 	t      *testing.T
 	admin  *admin.Admin
 	tables map[string]*client.Table
 }
 
-func run(t *testing.T, o cluster.Options, test func(*testing.T, scene)) {
+func runZoned(t *testing.T, o cluster.Options, test func(*testing.T, zoned)) {
 	cluster.Virtual(t, o, func(t *testing.T, c *cluster.Cluster) {
-		s := scene{c, t, admin.New(c.Connect()), map[string]*client.Table{}}
+		s := zoned{c, t, admin.New(c.Connect()), map[string]*client.Table{}}
 		s.must("table create t --envs storage.shards=%d", shards)
 		for _, zone := range zones {
 			s.tables[zone] = c.ConnectIn(zone).Table("t")
@@ -52,25 +53,25 @@ func run(t *testing.T, o cluster.Options, test func(*testing.T, scene)) {
 	})
 }
 
-func (s scene) shell(format string, args ...any) (output string, status int) {
+func (s zoned) shell(format string, args ...any) (output string, status int) {
 	out, remarks, status := s.Shell(s.t.Context(), strings.Fields(fmt.Sprintf(format, args...))...)
 	return strings.Join(strings.Fields(out+remarks), " "), status
 }
 
-func (s scene) must(format string, args ...any) string {
+func (s zoned) must(format string, args ...any) string {
 	s.t.Helper()
 	output, status := s.shell(format, args...)
 	require.Zero(s.t, status, output)
 	return output
 }
 
-func (s scene) doctor() string {
+func (s zoned) doctor() string {
 	output, _ := s.shell("doctor")
 	return output
 }
 
 // metrics returns those of all meta servers.
-func (s scene) metrics() (text string) {
+func (s zoned) metrics() (text string) {
 	for _, addr := range s.Metas() {
 		resp, err := s.Connect().HTTPGet(s.t.Context(), addr, "/metrics")
 		require.NoError(s.t, err)
@@ -82,7 +83,7 @@ func (s scene) metrics() (text string) {
 }
 
 // write puts every key from each of some zones, within a second.
-func (s scene) write(from ...string) error {
+func (s zoned) write(from ...string) error {
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
 	defer cancel()
 	var puts errgroup.Group
@@ -95,7 +96,7 @@ func (s scene) write(from ...string) error {
 }
 
 // leaders returns the server that leads each shard of a table.
-func (s scene) leaders(table string) (names []string) {
+func (s zoned) leaders(table string) (names []string) {
 	all, err := s.admin.Shards(s.t.Context(), table)
 	require.NoError(s.t, err)
 	for _, shard := range all {
@@ -105,7 +106,7 @@ func (s scene) leaders(table string) (names []string) {
 }
 
 // await fails unless a condition comes to hold in time.
-func (s scene) await(bound time.Duration, what string, holds func() bool) {
+func (s zoned) await(bound time.Duration, what string, holds func() bool) {
 	s.t.Helper()
 	began := time.Now()
 	for !holds() && time.Since(began) <= bound {
@@ -117,12 +118,12 @@ func (s scene) await(bound time.Duration, what string, holds func() bool) {
 	s.t.Logf("%s after %v", what, time.Since(began))
 }
 
-func (s scene) ledIn(zone string) bool {
+func (s zoned) ledIn(zone string) bool {
 	return !slices.ContainsFunc(s.leaders("t"), func(name string) bool { return !slices.Contains(s.ReplicasIn(zone), name) })
 }
 
 // fromMetaLeader lists the zones, beginning with the meta leader's.
-func (s scene) fromMetaLeader() []string {
+func (s zoned) fromMetaLeader() []string {
 	facts, err := s.admin.ClusterInfo(s.t.Context())
 	require.NoError(s.t, err)
 	at := slices.Index(zones, s.Zone(s.NameAt(facts.Get("primary_meta_server"))))
@@ -132,7 +133,7 @@ func (s scene) fromMetaLeader() []string {
 func TestEveryZoneIsServedWhileALinkIsCut(t *testing.T) {
 	for name, middle := range map[string]int{"the meta leader reaches both": 0, "the meta leader is at one end": 1} {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.ThreeZones(trip), func(t *testing.T, s scene) {
+			runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 				between := s.fromMetaLeader()[middle]
 				ends := slices.DeleteFunc(slices.Clone(zones), func(zone string) bool { return zone == between })
 				s.Net().CutZones(ends[0], ends[1])
@@ -157,7 +158,7 @@ func TestEveryZoneIsServedWhileALinkIsCut(t *testing.T) {
 func TestNoRecoveryIsAdvisedForShardsBeyondACutLink(t *testing.T) {
 	o := cluster.ThreeZones(trip)
 	o.Metas = 1
-	run(t, o, func(t *testing.T, s scene) {
+	runZoned(t, o, func(t *testing.T, s zoned) {
 		s.Net().CutZones("a", "c")
 		time.Sleep(40 * time.Second)
 		require.NoError(t, s.write("b"))
@@ -169,7 +170,7 @@ func TestNoRecoveryIsAdvisedForShardsBeyondACutLink(t *testing.T) {
 }
 
 func TestSlowServerHandsItsLeadersOverOnce(t *testing.T) {
-	run(t, cluster.ThreeZones(trip), func(t *testing.T, s scene) {
+	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		slow := s.leaders("t")[0]
 		delay := func() {
 			for _, other := range s.Names() {
@@ -188,13 +189,13 @@ func TestSlowServerHandsItsLeadersOverOnce(t *testing.T) {
 }
 
 func TestDistantZonesAreHealthy(t *testing.T) {
-	run(t, cluster.ThreeZones(140*time.Millisecond), func(t *testing.T, s scene) {
+	runZoned(t, cluster.ThreeZones(140*time.Millisecond), func(t *testing.T, s zoned) {
 		require.NotRegexp(t, "slow|zone", s.doctor())
 	})
 }
 
 func TestLeadersFollowThePreferredZone(t *testing.T) {
-	run(t, cluster.ThreeZones(trip), func(t *testing.T, s scene) {
+	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		s.must("cluster level steady")
 		s.must("table create near --envs placement.leader_zones=c,storage.shards=4")
 		require.Subset(t, s.ReplicasIn("c"), s.leaders("near"))
@@ -213,7 +214,7 @@ func TestLeadersFollowThePreferredZone(t *testing.T) {
 }
 
 func TestSpreadIsRepairedAndMissedMeanwhile(t *testing.T) {
-	run(t, cluster.ThreeZones(trip), func(t *testing.T, s scene) {
+	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		const warning = "its loss would leave shards without a majority"
 		s.must("cluster level steady")
 		first, last := s.Addr(s.ReplicasIn("c")[0]), s.Addr(s.ReplicasIn("c")[1])
@@ -227,7 +228,7 @@ func TestSpreadIsRepairedAndMissedMeanwhile(t *testing.T) {
 }
 
 func TestLostZoneIsNoCutLink(t *testing.T) {
-	run(t, cluster.ThreeZones(trip), func(t *testing.T, s scene) {
+	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		s.must("cluster level steady")
 		s.Net().CutZones("a", "c")
 		s.Net().CutZones("b", "c")
@@ -243,7 +244,7 @@ func TestLostZoneIsNoCutLink(t *testing.T) {
 
 // These are the steps of docs/operating/zones.md.
 func TestRunbookForTwoLostZones(t *testing.T) {
-	run(t, cluster.ThreeZones(trip), func(t *testing.T, s scene) {
+	runZoned(t, cluster.ThreeZones(trip), func(t *testing.T, s zoned) {
 		const survivor = "meta3"
 		time.Sleep(time.Second) // c has all writes
 		lost := slices.Concat(s.ReplicasIn("a"), s.ReplicasIn("b"))

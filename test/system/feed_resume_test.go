@@ -1,5 +1,6 @@
-// Package feed runs the consumer's loop of docs/guides/changes.md against whole clusters.
-package feed
+package system
+
+// This file runs the consumer's loop of docs/guides/changes.md against whole clusters.
 
 import (
 	"context"

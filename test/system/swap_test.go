@@ -1,5 +1,6 @@
-// Package swap exchanges tables in whole clusters, beneath connected clients of every protocol.
-package swap
+package system
+
+// This file exchanges tables in whole clusters, beneath connected clients of every protocol.
 
 import (
 	"context"

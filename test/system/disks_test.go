@@ -1,5 +1,6 @@
-// Package disks tests replica servers with several disks.
-package disks
+package system
+
+// This file tests replica servers with several disks.
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package disks
+package system
 
 import (
 	"errors"
@@ -81,7 +81,7 @@ func (r *smallRig) says(text string, words ...string) {
 
 // becomesFull fills the disk up, and expects doctor to name what else takes it.
 func (r *smallRig) becomesFull(cause string) {
-	fill(r.t, r.dir, lowWater*3/4)
+	fillVolume(r.t, r.dir, lowWater*3/4)
 	r.await("a=4,full")
 	require.ErrorIs(r.t, r.table.Set(r.t.Context(), []byte("refused"), nil, nil), client.ErrDiskFull)
 	r.doctorSays(cause)
@@ -177,7 +177,7 @@ func TestABuildWaitsForTheDiskOfAFollower(t *testing.T) {
 	r.shell("node", "drain", r.Addr(server), "--leaders", "--wait", "--yes")
 	r.writeDocuments()
 	r.reopen()
-	empty := fill(t, r.dir, lowWater*3/4)
+	empty := fillVolume(t, r.dir, lowWater*3/4)
 	r.await("a=4,full")
 	r.doctorSays("table t")
 	built := make(chan error, 1)
@@ -192,7 +192,7 @@ func TestARestoreWaitsForSpace(t *testing.T) {
 	r := newSmallRig(t, 1)
 	r.write(40, 500<<10)
 	r.shell("backup", "create", "file:saved", "t", "--wait", "--yes")
-	empty := fill(t, r.dir, lowWater*5/4)
+	empty := fillVolume(t, r.dir, lowWater*5/4)
 	r.shell("backup", "restore", "file:saved", "t", "--as", "restored", "--yes")
 	r.says("waits for disk space", "job", "list")
 	require.GreaterOrEqual(t, r.free(), int64(lowWater))
@@ -208,7 +208,7 @@ func TestASnapshotLeavesTheReserveAlone(t *testing.T) {
 	for n := range 400 {
 		r.set("large", n, noise(60<<10))
 	}
-	empty := fill(t, r.dir, lowWater*5/4)
+	empty := fillVolume(t, r.dir, lowWater*5/4)
 	r.Restart(server)
 	r.doctorSays("its disk has no room for the snapshot")
 	require.GreaterOrEqual(t, r.free(), int64(lowWater))

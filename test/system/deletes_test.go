@@ -1,6 +1,7 @@
-// Package deletes tries every call and command that deletes with arguments that are absent, empty, zero
+package system
+
+// This file tries every call and command that deletes with arguments that are absent, empty, zero
 // or misspelt. None of these may mean "all". Those of Aerospike and of backups are tried with them.
-package deletes
 
 import (
 	"context"
@@ -43,7 +44,7 @@ type store struct {
 
 var hashKey = []byte("h")
 
-func fill(t *testing.T) *store {
+func fillStore(t *testing.T) *store {
 	s := &store{Cluster: cluster.Start(t, cluster.Options{Replicas: 1}), t: t, ids: map[string]int32{}}
 	s.client = cluster.Connect(t, s.Metas())
 	s.admin, s.records, s.ordered = admin.New(s.client), s.client.Table("records"), s.client.Table("ordered").Ordered()
@@ -100,7 +101,7 @@ func (s *store) contents() string {
 type attempt func(ctx context.Context) error
 
 func TestNoArgumentMeansAll(t *testing.T) {
-	s := fill(t)
+	s := fillStore(t)
 	before := s.contents()
 	refused, harmless := s.goCalls()
 	for _, line := range refusedCommands {
