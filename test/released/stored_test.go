@@ -25,8 +25,8 @@ import (
 
 var errDifferent = errors.New("the records differ")
 
-// alwaysRestored are the fixtures on which make test runs all checks: the oldest one, and the last release's.
-var alwaysRestored = []string{"0b606ae2/killed", "292bae56/killed"}
+// alwaysRestored are the fixtures on which make test runs all checks: the oldest and the newest.
+var alwaysRestored = []string{"0b606ae2/killed", "d51f9a1a/killed"}
 
 // TestStoredDataOpens gives this build everything that released builds have stored, and compares every record.
 func TestStoredDataOpens(t *testing.T) {
