@@ -103,8 +103,8 @@ func Complete(fields, stored []byte) []byte {
 }
 
 // Positions yields the positions of a record in ascending order. The caller may keep them. Only an index on the
-// elements of an array has more than one.
-func (x *Index) Positions(stored, value []byte) iter.Seq[[]byte] {
+// elements of an array has more than one. It is no method, since those of Index are part of the public API.
+func Positions(x *Index, stored, value []byte) iter.Seq[[]byte] {
 	return slices.Values(x.positions(stored, value))
 }
 

@@ -236,7 +236,7 @@ func (p *Plan) FoundAt(position, stored, value []byte) bool {
 		return true
 	}
 	if expr.Multivalued(p.Used.Paths) > 0 {
-		return p.isLowest(position, slices.Collect(p.Used.Positions(stored, value)))
+		return p.isLowest(position, slices.Collect(fieldindex.Positions(p.Used, stored, value)))
 	}
 	var ok bool
 	p.scratch, ok = p.Used.AppendPosition(p.scratch[:0], stored, value)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/kv/release"
@@ -93,7 +94,7 @@ func (tb *table) fill(n int, nth func(i int) (hashKey, sortKey, value string)) {
 		b := batches[tb.engineOf(slot)]
 		b.PutHeader(stored, record.Header{}, []byte(value))
 		for _, x := range tb.declared {
-			for position := range x.Fields.Positions(stored, []byte(value)) {
+			for position := range fieldindex.Positions(x.Fields, stored, []byte(value)) {
 				b.PutHeader(apply.AppendFieldEntry(nil, x.ID(), position), record.Header{}, nil)
 			}
 		}

@@ -37,7 +37,7 @@ func fieldEntries(set entrySet, buf *[]byte, x *fieldindex.Index, stored, value 
 		}
 		return append(set, entry)
 	}
-	for position := range x.Positions(stored, value) {
+	for position := range fieldindex.Positions(x, stored, value) {
 		start := len(*buf)
 		*buf = AppendFieldEntry(*buf, x.ID(), position)
 		set = append(set, (*buf)[start:])

@@ -36,7 +36,7 @@ func (r *replica) requireMirrored(x *fieldindex.Index) int {
 	eachRow(r.t, r.engine, engine.IterOptions{Upper: engine.InternalPrefix}, func(k, stored []byte) {
 		h, value, err := record.Decode(stored)
 		require.NoError(r.t, err)
-		for position := range x.Positions(k, value) {
+		for position := range fieldindex.Positions(x, k, value) {
 			if r.State().Remembers(h) {
 				want[string(AppendFieldEntry(nil, x.ID(), position))] = h.Expire
 			}

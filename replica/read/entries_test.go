@@ -11,6 +11,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/apply"
@@ -50,11 +51,11 @@ func TestRecordThatMovesDuringARequestComesOnce(t *testing.T) {
 	both, now := o.view.Declared[2], 0
 	move := func() {
 		var b engine.Batch
-		for position := range both.Fields.Positions(orderKey(0), orderValue(now)) {
+		for position := range fieldindex.Positions(both.Fields, orderKey(0), orderValue(now)) {
 			b.Delete(apply.AppendFieldEntry(nil, both.ID(), position))
 		}
 		now++
-		for position := range both.Fields.Positions(orderKey(0), orderValue(now)) {
+		for position := range fieldindex.Positions(both.Fields, orderKey(0), orderValue(now)) {
 			b.PutHeader(apply.AppendFieldEntry(nil, both.ID(), position), record.Header{}, nil)
 		}
 		b.PutHeader(orderKey(0), record.Header{}, orderValue(now))

@@ -289,7 +289,7 @@ func (s *selection) accepts(c *candidate, rec *kv.Record) (bool, error) {
 
 // lacksEntry reports whether the index lacks any entry of a record.
 func (s *selection) lacksEntry(c *candidate, value []byte) (bool, error) {
-	for position := range s.query.Used.Positions(c.stored, value) {
+	for position := range fieldindex.Positions(s.query.Used, c.stored, value) {
 		s.entry = apply.AppendFieldEntry(s.entry[:0], s.query.Used.ID(), position)
 		c.shard.work.Lookups++
 		if _, found, err := c.shard.src.Get(s.entry, nil); !found {

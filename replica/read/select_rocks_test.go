@@ -13,6 +13,7 @@ import (
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
+	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/apply"
@@ -44,7 +45,7 @@ func documentShards(b *testing.B, count int32) (shards []View) {
 		slot, _ := kv.SlotOfKey(stored)
 		batch := &batches[key.PartitionAt(slot, count)]
 		batch.PutHeader(stored, record.Header{}, value)
-		for position := range x.Fields.Positions(stored, value) {
+		for position := range fieldindex.Positions(x.Fields, stored, value) {
 			batch.PutHeader(apply.AppendFieldEntry(nil, x.ID(), position), record.Header{}, nil)
 		}
 	}

@@ -108,7 +108,7 @@ func (s *source) appendEntries(rows []keyedRecord, span kv.Span, k []byte, rec *
 		if !bytes.HasPrefix(span.Lower, head) {
 			continue
 		}
-		for position := range x.Fields.Positions(k, rec.value) {
+		for position := range fieldindex.Positions(x.Fields, k, rec.value) {
 			entry := slices.Concat(head, position)
 			if span.Has(entry) {
 				rows = append(rows, keyedRecord{entry, rec})

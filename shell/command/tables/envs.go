@@ -123,8 +123,8 @@ func switchedOff(envs map[string]string) func(key string) bool {
 }
 
 // settingsToDelete decides whether the first argument is a table. Unknown settings can be deleted too, so while a table
-// is in use the word has two readings. It then counts as a setting. If it also names a table, a person at the prompt has
-// to choose, and so has a script if the table in use would lose what setting it again cannot bring back.
+// is in use the word has two readings. It then counts as a setting. If it also names a table, a person at the prompt
+// has to choose. So does a script, if the table in use would lose something that setting it again cannot bring back.
 func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []string, _ error) {
 	table, keys = c.TableInUse(), c.Texts(0)
 	first := keys[0]
