@@ -28,7 +28,8 @@ var pageBuffers = sync.Pool{New: func() any { return new([answerReserve]byte) }}
 func (r *request) writePage(records []query.Record, keysOnly bool, end pageEnd) {
 	buffer := pageBuffers.Get().(*[answerReserve]byte)
 	defer pageBuffers.Put(buffer)
-	b := append(buffer[:0], `{"records":[`...)
+	b := buffer[:0]
+	b = append(b, `{"records":[`...)
 	now, begun := r.nowSec(), false
 	for i := range records {
 		if len(b) > len(buffer)/2 {

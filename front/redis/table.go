@@ -10,9 +10,10 @@ import (
 // A swap can give the session's database to another table at any time. A single call follows the database. A command
 // that takes several calls pins the table instead, and begins again if the table is replaced before any write.
 
+const errReplaced replyError = "ERR another table has taken this database's place; nothing was applied"
+
 const (
-	errReplaced       replyError = "ERR another table has taken this database's place; nothing was applied"
-	errReplacedCursor            = "ERR invalid cursor: another table has taken this database's place; scan again from 0"
+	errReplacedCursor = "ERR invalid cursor: another table has taken this database's place; scan again from 0"
 
 	// tableTries bounds the tables on which one command is tried.
 	tableTries = 4

@@ -169,7 +169,8 @@ func (s *selection) projectElements(dst, doc []byte, i int) []byte {
 		if slices.ContainsFunc(s.parts, func(part selection) bool { return part.index == index }) {
 			dst = append(append(dst, doc[start:skipValue(doc, start)]...), ',')
 		} else if longer, ok := every.project(dst, doc, start); ok {
-			dst = append(longer, ',')
+			dst = longer
+			dst = append(dst, ',')
 		}
 		index++
 	}

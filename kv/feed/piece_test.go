@@ -13,7 +13,7 @@ func TestPiecesOfEverySizeMakeUpTheirPage(t *testing.T) {
 			place := 0
 			return Read(batch, func(c *Change) error {
 				place += 1 + c.Skipped
-				all = append(all, fmt.Sprint(version, place, c.Key, c.Old, c.Ends))
+				all = append(all, fmt.Sprintf("%v %v %q %v %v", version, place, c.Key, c.Old, c.Ends))
 				return nil
 			})
 		}))

@@ -64,6 +64,7 @@ func (p *part) GetScanner(v view, req *rrdb.GetScannerRequest) (*rrdb.ScanRespon
 func (p *part) getScanner(v view, req *rrdb.GetScannerRequest) (*reads.RowsReply, error) {
 	q, err := reads.GetScannerQuery(req, v.Limits, v.Slots)
 	if err != nil {
+		//nolint:nilerr // Pegasus reports an invalid request by the status of its reply.
 		return &reads.RowsReply{Origin: p.origin, Rows: kv.Rows{Status: kv.Invalid}, Scan: true}, nil
 	}
 	r, err := p.query(v, q)

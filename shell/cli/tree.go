@@ -99,7 +99,7 @@ func (v *Verb) AddFlags(flags *pflag.FlagSet) {
 	}
 }
 
-// underscores normalizes flag names, so that --dry-run and --dry_run are one flag.
+// underscores normalises flag names, so that --dry-run and --dry_run are one flag.
 func underscores(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(strings.ReplaceAll(name, "-", "_"))
 }
