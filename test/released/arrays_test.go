@@ -38,5 +38,5 @@ func (s *site) checkArrays(c *client.Client) {
 	require.Equal(s.t, []string{"b"}, find("by_tag", `tags[*] = "ink"`))
 	require.ElementsMatch(s.t, []string{"a", "b"}, find("by_tag", `tags[*] = "printer"`))
 	require.Equal(s.t, []string{"a"}, find("by_sender", `nocase(sender) = "Zoë"`))
-	require.Contains(s.t, s.shell("use tickets; group list"), "ada")
+	require.Contains(s.t, s.shell("use tickets; group list -o json"), `"owner":"ada"`)
 }
