@@ -133,7 +133,7 @@ func TestSettingForms(t *testing.T) {
 func (s *stage) openRecord(table string) {
 	s.Helper()
 	s.open("data/" + table)
-	s.do(chromedp.Click(`//ul[@aria-label="Records"]//button[@aria-pressed]`))
+	s.do(chromedp.Click(`(//ul[@aria-label="Records"] | //table[caption="Records"])//button[@aria-pressed]`))
 	s.shows(" bytes")
 }
 
