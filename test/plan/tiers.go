@@ -28,10 +28,15 @@ var deepTests = map[string]selection{
 	"test/sim":             only("TestTwins", "TestRegressions"),
 }
 
-// notRepeated are long tests of `make test` that `make test-deep` does not run again. Their servers and clients are
-// child processes, which the race detector does not watch. TestEveryFixtureRestores includes TestStoredDataOpens.
+// notRepeated are long tests of `make test` that `make test-deep` does not run again.
 var notRepeated = []string{
-	"TestPythonPackage", "TestReleasedGoAPI", "TestScriptsOfReleasesEndAlike", "TestStoredDataOpens",
+	// These work in child processes, which the race detector does not watch.
+	"TestPythonPackage", "TestReleasedGoAPI", "TestScriptsOfReleasesEndAlike",
+	// TestEveryFixtureRestores includes this one.
+	"TestStoredDataOpens",
+	// These apply long logs in order. Only index builds are concurrent in apply, and other tests have those.
+	"TestCorpusReplays", "TestCorpusReplaysInLongerRuns", "TestDuplicatesEndEqual",
+	"TestLazyStepsDoWhatEagerOnesDo", "TestLazyWritesDoWhatEagerOnesDo",
 }
 
 // patternOf returns a pattern for go test -skip.
