@@ -6,9 +6,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# These mostly wait for real servers. They start first, so that other packages run
+# These take long, and much of that is waiting. They start first, so that other packages run
 # beside them; at the end of the list they would leave the processors idle.
-waiting=(./test/chaos ./test/split ./test/released)
+waiting=(./test/chaos ./test/split ./test/released ./test/system)
 
 # Password hashes are slow by design, and touch only their own memory. Instrumented, each login takes seconds.
 uninstrumented=(-gcflags=golang.org/x/crypto/argon2=-race=false -gcflags=golang.org/x/crypto/blowfish=-race=false)

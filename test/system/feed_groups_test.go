@@ -49,7 +49,7 @@ func countUnread(counts *client.Table) handler {
 func TestManualHasTheTestedRecipe(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/consumer-groups.md")
 	require.NoError(t, err)
-	source, err := os.ReadFile("groups_test.go")
+	source, err := os.ReadFile("feed_groups_test.go")
 	require.NoError(t, err)
 	recipe := regexp.MustCompile(`(?s)var by int64.*?return err`)
 	require.Equal(t, strings.Fields(string(recipe.Find(source))), strings.Fields(string(recipe.Find(page))))
