@@ -82,9 +82,9 @@ var rules = []rule{
 		in: []string{"client"}, except: []string{"client/admin"}, forbids: []string{ours},
 		allows: []string{
 			"auth/acl", "auth/cert", "auth/secrets", "client", "idl", "kv",
-			"internal/mux", "internal/retry", "internal/socket", "internal/wait",
+			"internal/cursor", "internal/mux", "internal/retry", "internal/socket", "internal/wait",
 		},
-		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/mux, internal/retry, internal/socket and internal/wait only, so that users can import it without the servers",
+		instead: "client may use auth/acl, auth/cert, auth/secrets, idl, kv, internal/cursor, internal/mux, internal/retry, internal/socket and internal/wait only, so that users can import it without the servers",
 	}, {
 		in: []string{"shell"}, forbids: []string{ours}, allows: []string{"auth", "shell", "client", "config", "idl", "kv", "ops", "internal/durable", "internal/plural", "internal/textfile"},
 		instead: "shell speaks to servers through client only",
