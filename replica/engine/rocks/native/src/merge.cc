@@ -23,16 +23,16 @@ static arion_result Hand(const arion::Encoder& e, char** out) {
   return Ok(e.out.size());
 }
 
+// The list must have the table of every memtable that has left Unflushed. GetColumnFamilyMetaData would not do: it
+// reads the super version, which RocksDB replaces only some time after it has marked a memtable as flushed.
 arion_result arion_list_tables(arion_db* d, char** out) {
-  rocksdb::ColumnFamilyMetaData meta;
-  d->db->GetColumnFamilyMetaData(&meta);
+  std::vector<rocksdb::LiveFileMetaData> files;
+  d->db->GetLiveFilesMetaData(&files);
   arion::Encoder e;
-  for (const auto& level : meta.levels) {
-    for (const auto& f : level.files) {
-      for (const uint64_t n : {f.file_number, static_cast<uint64_t>(level.level), uint64_t{f.size}}) e.Number(n);
-      e.Text(f.smallestkey);
-      e.Text(f.largestkey);
-    }
+  for (const auto& f : files) {
+    for (const uint64_t n : {f.file_number, static_cast<uint64_t>(f.level), uint64_t{f.size}}) e.Number(n);
+    e.Text(f.smallestkey);
+    e.Text(f.largestkey);
   }
   return Hand(e, out);
 }
