@@ -9,6 +9,7 @@ import (
 
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
 )
 
 // Cursor is the place of a scanner, behind the last record delivered, with what
@@ -72,8 +73,8 @@ type cursorData struct {
 	Ended   bool  `json:",omitempty"`
 	Number  int64 `json:",omitempty"` // of the table, see pin
 	// Where is the encoded filter of Scanner.Where. Older clients neither write nor read it.
-	Where []byte      `json:",omitempty"`
-	Token *tokenTerms `json:",omitempty"` // until a page has confirmed it
+	Where      []byte         `json:",omitempty"`
+	TokenTable query.TableTag `json:",omitempty"`
 }
 
 // Cursor gives the present place. Records that were fetched and not delivered yet
@@ -87,7 +88,7 @@ func (s *Scanner) Cursor() Cursor {
 func (s *Scanner) cursorLocked() cursorData {
 	return cursorData{cursorHead: cursorHead{cursorFormat, s.t.name}, Ordered: s.ordered && !s.o.Reverse, HashKey: s.hashKey,
 		Bounds: s.bounds, Options: s.o, Slots: s.slots, Place: s.delivered, Ended: s.ended,
-		Number: s.t.pin.number.Load(), Where: s.where.Encoded(), Token: s.token.Load()}
+		Number: s.t.pin.number.Load(), Where: s.where.Encoded(), TokenTable: s.tokenTable}
 }
 
 // ResumeScan makes a scanner that goes on at a cursor of this table, with the cursor's range and filters.
@@ -117,6 +118,7 @@ func (s *Scanner) Resume(c Cursor) (*Scanner, error) {
 		d.Bounds.Filter = s.bounds.Filter
 	}
 	d.Options.NoValue, d.Options.Expiry = s.o.NoValue, s.o.Expiry
+	d.Options.SameWhere = s.o.SameWhere
 	return s.siblingAt(&d), nil
 }
 
@@ -170,7 +172,7 @@ func (t *Table) scannerAt(d *cursorData) *Scanner {
 		ordered: d.ordered(), hashKey: d.HashKey, bounds: d.Bounds, slots: d.Slots, ended: d.Ended}
 	s.where, _ = expr.DecodeFilter(d.Where) // check has tested it
 	s.whereOfCursor = s.where != nil
-	s.token.Store(d.Token)
+	s.tokenTable = d.TokenTable
 	s.beginAt(d.Place)
 	s.at.over = d.Ended
 	return s

@@ -247,10 +247,6 @@ func (s *Scanner) checkArguments() error {
 	if s.o.Reverse && !s.ordered {
 		return invalid(op, s.t.name, "only the records of one hash key can be scanned in reverse")
 	}
-	terms := s.token.Load()
-	if terms != nil && !terms.admits(s.where) {
-		return s.badToken()
-	}
 	return checkKey(op, s.t.name, s.hashKey, s.ordered)
 }
 

@@ -2,21 +2,18 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"math"
-	"slices"
 
 	"github.com/arionkv/arion/idl/pegasus/code"
-	"github.com/arionkv/arion/internal/cursor"
-	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 )
 
-// A page token is a query.Token; docs/formats/queries.md has the layout of its bound. The checksums only find mistakes.
+// A page token is a query.Token; docs/formats/queries.md has the layout of its bound. The checksum only finds mistakes.
 // A forged token is harmless because the scan comes from the program, and the place must lie within it.
 
 // The kinds of page token, by what stands for the place.
@@ -26,101 +23,75 @@ const (
 	tokenAtEnd               // nothing
 )
 
-// tokenTerms are the parts of a page token that only the first page can check. Where may be called after ContinueAt,
-// and only an answer tells which table has the name.
-type tokenTerms struct {
-	Table query.TableTag
-	Where []uint32 // see expr.Filter.Checksums
-}
-
-// admits reports whether a filter has all conditions of the token. Otherwise earlier pages have skipped its records.
-func (t *tokenTerms) admits(where *expr.Filter) bool {
-	sums := where.Checksums()
-	return !slices.ContainsFunc(t.Where, func(sum uint32) bool { return !slices.Contains(sums, sum) })
-}
-
 // PageToken returns the scanner's place as a short text for ContinueAt. Unlike a Cursor it may be handed to a browser:
 // whatever comes back, the scan delivers only records that the program has asked for. The token is not encrypted, and
 // holds the key of the last record delivered.
 func (s *Scanner) PageToken() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	terms := s.token.Load()
-	if terms == nil {
-		terms = &tokenTerms{query.TagOf(s.t.pin.number.Load()), s.where.Checksums()}
-	}
-	bound := binary.AppendUvarint(nil, uint64(len(terms.Where)))
-	for _, sum := range terms.Where {
-		bound = binary.AppendUvarint(bound, uint64(sum))
-	}
+	token := query.Token{Table: cmp.Or(s.tokenTable, query.TagOf(s.t.pin.number.Load()))}
 	after := s.delivered.After
 	switch {
 	case s.ended:
-		bound = append(bound, tokenAtEnd)
+		token.Bound = []byte{tokenAtEnd}
 	case len(after) == 0:
-		bound = binary.BigEndian.AppendUint32(append(bound, tokenAtSlot), s.delivered.Slot)
+		token.Bound = binary.BigEndian.AppendUint32([]byte{tokenAtSlot}, s.delivered.Slot)
 	case s.ordered:
-		bound = append(append(bound, tokenAfterKey), bytes.TrimPrefix(after, key.Append(nil, s.hashKey, nil))...)
+		token.Bound = append([]byte{tokenAfterKey}, bytes.TrimPrefix(after, key.Append(nil, s.hashKey, nil))...)
 	default:
-		bound = append(append(bound, tokenAfterKey), after...)
+		token.Bound = append([]byte{tokenAfterKey}, after...)
 	}
-	token := query.Token{Table: terms.Table, Bound: bound}
-	return token.Encode(s.identity())
+	return token.Encode(s.strictIdentity())
 }
 
 // ContinueAt returns a new scanner for the same records as s, which goes on at a PageToken. The empty token stands for
 // the beginning. The error is ErrInvalidArgument if the token is damaged or comes from another scan.
 //
-// The filter of Where must keep its conditions. It may gain some, and change the values of bounds and exclusions, as in
-// `at > ?` and `id not in ?`. Where may also be called on the new scanner, whose first Next then reports a mismatch.
+// The filter of Where may change between pages, and then applies from the token's place on. ScanOptions.SameWhere
+// forbids that.
 func (s *Scanner) ContinueAt(token string) (*Scanner, error) {
 	d := cursorData{
 		Ordered: s.ordered, HashKey: s.hashKey, Bounds: s.bounds, Options: s.o,
 		Slots: s.slots, Place: place{Slot: s.slots.From},
 	}
 	if token != "" && !s.readToken(token, &d) && !s.readFormerToken(token, &d) {
-		return nil, s.badToken()
+		return nil, invalid(opOpenScan.name, s.t.name,
+			"the cursor is damaged, or comes from a scan with another table, hash key, range, filter or direction")
 	}
 	return s.siblingAt(&d), nil
 }
 
-func (s *Scanner) badToken() error {
-	return invalid(opOpenScan.name, s.t.name,
-		"the cursor is damaged, or comes from a scan with another table, hash key, range, filter or direction")
-}
-
 func (s *Scanner) readToken(text string, d *cursorData) bool {
-	token, err := query.DecodeToken(text, s.identity())
-	c := cursor.New(token.Bound, query.ErrToken)
-	terms := &tokenTerms{Table: token.Table}
-	for range c.UpTo(expr.MaxTerms) {
-		terms.Where = append(terms.Where, uint32(c.UpTo(math.MaxUint32)))
+	token, err := query.DecodeToken(text, s.strictIdentity())
+	if err != nil {
+		token, err = query.DecodeToken(text, s.identity())
 	}
-	kind := c.Byte()
-	awaitsWhere := len(s.where.Checksums()) < len(terms.Where)
-	if err != nil || !c.OK() || !awaitsWhere && !terms.admits(s.where) {
-		return false
-	}
-	d.Token = terms
-	return d.moveTo(kind, c.Rest())
+	d.TokenTable = token.Table
+	return err == nil && len(token.Bound) > 0 && d.moveTo(token.Bound[0], token.Bound[1:])
 }
 
 // checkTokenTable is called when a page has arrived. It fails if the scanner began at the token of another table.
 func (s *Scanner) checkTokenTable() error {
-	terms := s.token.Load()
-	if terms != nil && !terms.Table.Admits(s.t.pin.number.Load()) {
+	if !s.tokenTable.Admits(s.t.pin.number.Load()) {
 		return &Error{
 			Op: opOpenScan.name, Table: s.t.name, Partition: -1,
 			Class: code.ClassPermanent, Kind: ErrTableNotFound, Cause: ErrTableReplaced,
 		}
 	}
-	s.token.Store(nil)
 	return nil
 }
 
 // identity describes the scan for the checksum of its tokens, so it must never change.
 func (s *Scanner) identity() []byte {
 	return fmt.Appendf(s.formerIdentity(), " %d %x", s.bounds.Filter.Type, s.bounds.Filter.Pattern)
+}
+
+// strictIdentity is identity with the filter, if the options tie tokens to it.
+func (s *Scanner) strictIdentity() []byte {
+	if !s.o.SameWhere || s.where == nil {
+		return s.identity()
+	}
+	return fmt.Appendf(s.identity(), " %x", s.where.Encoded())
 }
 
 func (s *Scanner) formerIdentity() []byte {

@@ -19,7 +19,7 @@ func FuzzForgedPageToken(f *testing.F) {
 	f.Fuzz(func(t *testing.T, kind byte, at []byte) {
 		table := &Table{name: "temp"}
 		forge := func(s *Scanner) (*Scanner, error) {
-			token := query.Token{Bound: slices.Concat([]byte{0, kind}, at)}
+			token := query.Token{Bound: slices.Concat([]byte{kind}, at)}
 			return s.ContinueAt(token.Encode(s.identity()))
 		}
 		if s, err := forge(table.Scan([]byte("h"), Range{Start: []byte("k"), Stop: []byte("p")}, ScanOptions{})); err == nil && len(s.at.After) > 0 {

@@ -46,25 +46,26 @@ func (s *sim) putDigits() {
 	}
 }
 
-func TestPageTokenChecksItsFilter(t *testing.T) {
+func TestSameWhereTiesAPageTokenToItsFilter(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.putDigits()
-		const filter = `$value <> ? and $value < ? and $sort_key != "< ?"`
-		plain := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
-		first := must(plain.Where(filter, 2, 4))
+		scan := func(below int) *client.Scanner {
+			o := client.ScanOptions{SameWhere: true}
+			return must(s.tab.Scan(b("h"), client.Range{}, o).Where(`$value < ?`, below))
+		}
+		first := scan(3)
 		must(first.Next(t.Context()))
 		token := must(s.tab.ResumeScan(first.Cursor())).PageToken()
-		require.Equal(t, []string{"1", "3"}, sortKeysOf(t, must(first.ContinueAt(token))))
-		require.Equal(t, []string{"1", "3"}, sortKeysOf(t, must(must(plain.ContinueAt(token)).Where(filter, 2, 4))))
-		moved := must(plain.Where(filter, 2, 5))
-		require.Equal(t, []string{"1", "3", "4"}, sortKeysOf(t, must(moved.ContinueAt(token))))
-
-		require.ErrorIs(t, errOf(must(plain.Where(filter, 3, 4)).ContinueAt(token)), client.ErrInvalidArgument)
-		require.ErrorIs(t, errOf(must(plain.ContinueAt(token)).Next(t.Context())), client.ErrInvalidArgument)
+		require.Equal(t, []string{"1", "2"}, sortKeysOf(t, must(scan(3).ContinueAt(token))))
+		plain := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
+		for _, other := range []*client.Scanner{scan(4), plain} {
+			require.ErrorIs(t, errOf(other.ContinueAt(token)), client.ErrInvalidArgument)
+		}
+		require.NoError(t, errOf(first.ContinueAt(plain.PageToken())), "that scan has skipped nothing")
 	})
 }
 
-func TestPageTokenLetsItsFilterMoveAndNarrow(t *testing.T) {
+func TestPageTokenContinuesUnderAnotherFilter(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.putDigits()
 		plain := s.tab.Scan(b("h"), client.Range{}, client.ScanOptions{})
@@ -72,14 +73,15 @@ func TestPageTokenLetsItsFilterMoveAndNarrow(t *testing.T) {
 		token, got := plain.PageToken(), ""
 		for _, filter := range []string{
 			`$value < 3`,
-			`$value < 6 and $value not in (2)`,
-			`$value not in (2, 4) and $value<9`,
+			`$value = 3 or $value = 4`,
+			`$sort_key != "4"`,
 		} {
 			page := must(must(plain.Where(filter)).ContinueAt(token))
 			got += string(must(page.Next(t.Context())).Value)
 			token = page.PageToken()
 		}
 		require.Equal(t, "135", got)
+		require.Empty(t, sortKeysOf(t, must(plain.ContinueAt(token))))
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 // Where returns a scanner that goes on where s stands, and delivers only the records that also pass a filter; see
 // docs/reference/expressions.md. The servers test it, or the client if they cannot. It uses no index, as a Query may.
 //
-// Next waits until a record passes, however many do not. A Cursor keeps the filter, and a PageToken checks it.
+// Next waits until a record passes, however many do not. A Cursor keeps the filter, and a PageToken does not.
 // On a scanner that has its filter from a Cursor, Where replaces that filter.
 func (s *Scanner) Where(filter string, args ...any) (*Scanner, error) {
 	f, err := expr.ParseFilter(filter, args...)

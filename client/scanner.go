@@ -7,13 +7,13 @@ import (
 	"iter"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/client/internal/wire"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
+	"github.com/arionkv/arion/kv/query"
 )
 
 // This file is the half of Scanner that delivers rows; fetch.go obtains them. A scanner buffers at
@@ -42,6 +42,9 @@ type ScanOptions struct {
 	// Reverse makes Scan begin at the end of its range and deliver the highest sort key first, which
 	// is the newest if sort keys are times. The range keeps its meaning: Start is the lower bound.
 	Reverse bool `json:",omitempty"`
+	// SameWhere makes page tokens continue only under the same filter of Where, with the same parameters.
+	// Call Where before ContinueAt then.
+	SameWhere bool `json:",omitempty"`
 }
 
 // owned copies the patterns, which are needed again whenever a scan is opened.
@@ -82,8 +85,9 @@ type Scanner struct {
 	// whereOfCursor is set if where has come from a cursor. Where then replaces it, so that a program which gives its
 	// filter again for each page does not pile up copies.
 	whereOfCursor bool
-	// token holds the terms of the page token at which the scanner began, until a page has met them.
-	token atomic.Pointer[tokenTerms]
+	// tokenTable is the table of the page token at which the scanner began. Only an answer tells whether it still
+	// has the name.
+	tokenTable query.TableTag
 
 	mu sync.Mutex
 	// delivered is the position after the last row given to a caller. Cursor saves it.
