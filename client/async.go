@@ -14,7 +14,7 @@ func Async[T any](ctx context.Context, f func(context.Context) (T, error)) *Defe
 
 func spawn[T any](ctx context.Context, exec *executor, f func(context.Context) (T, error)) *Deferred[T] {
 	ctx, stop := context.WithCancel(ctx)
-	d := &Deferred[T]{exec: exec, source: stopper(stop)}
+	d := &Deferred[T]{chain: chain{exec: exec, source: stopper(stop)}}
 	go func() {
 		v, err := guard(f, ctx)
 		stop()

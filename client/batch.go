@@ -125,7 +125,7 @@ type batch[T any] struct {
 func newBatch[T any](ctx context.Context, t *Table, op string, out []T, errOf func(*T) error) *batch[T] {
 	b := &batch[T]{t: t, op: op, out: out, errOf: errOf}
 	b.ctx, b.stop = context.WithCancel(ctx)
-	b.d = &Deferred[[]T]{exec: t.c.exec, source: stopper(b.stop)}
+	b.d = &Deferred[[]T]{chain: chain{exec: t.c.exec, source: stopper(b.stop)}}
 	b.open.Add(1)
 	return b
 }

@@ -212,7 +212,7 @@ func TestEachCallbackOnce(t *testing.T) {
 	e := newExecutor(4)
 	defer e.close()
 	for range 2000 {
-		d := &Deferred[int]{exec: e}
+		d := &Deferred[int]{chain: chain{exec: e}}
 		var ran [8]atomic.Int32
 		var order atomic.Int32
 		var wg sync.WaitGroup
@@ -362,12 +362,12 @@ func TestWhichGoroutineRunsACallback(t *testing.T) {
 			f()
 			return time.Since(start) > 0
 		}
-		d := (&Deferred[int]{exec: e}).AddCallback(slow)
+		d := (&Deferred[int]{chain: chain{exec: e}}).AddCallback(slow)
 		require.False(t, blocks(func() { d.fire(1, nil) }), "added before: a worker")
 		require.False(t, blocks(func() { d.AddCallback(slow) }), "added while others run: behind them")
 		<-d.Done()
 		require.True(t, blocks(func() { d.AddCallback(slow) }), "added afterwards: whoever adds it")
-		inline := (&Deferred[int]{exec: newExecutor(0)}).AddCallback(slow)
+		inline := (&Deferred[int]{chain: chain{exec: newExecutor(0)}}).AddCallback(slow)
 		require.True(t, blocks(func() { inline.fire(1, nil) }), "without workers: whoever brings the result")
 	})
 }

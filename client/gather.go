@@ -9,7 +9,7 @@ import (
 // the value of d, or with the error of d. The result of d itself stays as it is.
 // Cancelling the new one cancels d.
 func Then[T, U any](d *Deferred[T], f func(T) (U, error)) *Deferred[U] {
-	u := &Deferred[U]{exec: d.exec, source: d}
+	u := &Deferred[U]{chain: chain{exec: d.chain.exec, source: &d.chain}}
 	d.AddBoth(func(v T, err error) (T, error) {
 		var out U
 		outErr := err
@@ -36,9 +36,8 @@ func ThenAsync[T, U any](d *Deferred[T], f func(T) *Deferred[U]) *Deferred[U] {
 
 // guard calls f and turns a panic into a *PanicError, as for any callback.
 func guard[T, U any](f func(T) (U, error), v T) (out U, err error) {
-	c := callback[U]{both: func(U, error) (U, error) { return f(v) }}
-	out, _, err = c.invoke(out, nil)
-	return out, err
+	defer catchPanic(&err)
+	return f(v)
 }
 
 // Outcome is one result of a Gather.
@@ -103,9 +102,9 @@ func watch[T any](ds []*Deferred[T], each func(i int, v T, err error), last func
 }
 
 func gathered[T, U any](ds []*Deferred[T]) *Deferred[U] {
-	u := &Deferred[U]{source: cancelAll[T](ds)}
+	u := &Deferred[U]{chain: chain{source: cancelAll[T](ds)}}
 	if len(ds) > 0 {
-		u.exec = ds[0].exec
+		u.chain.exec = ds[0].chain.exec
 	}
 	return u
 }
@@ -114,6 +113,6 @@ type cancelAll[T any] []*Deferred[T]
 
 func (c cancelAll[T]) cancel(cause error) {
 	for _, d := range c {
-		d.cancel(cause)
+		d.chain.cancel(cause)
 	}
 }

@@ -42,7 +42,7 @@ func (o *op[T]) finish(body []byte, failed *Error) {
 // newOp prepares a call; the caller fills in o.c.frame.
 func newOp[T any](t *Table, spec *opSpec, hash uint64, decode func(*pendingCall, []byte) (T, error)) *op[T] {
 	o := &op[T]{decode: decode}
-	o.d.exec, o.d.source = t.c.exec, &o.c
+	o.d.chain.exec, o.d.chain.source = t.c.exec, &o.c
 	o.c.t, o.c.op, o.c.fin, o.c.hash, o.c.fixed = t, spec, o, hash, anyPartition
 	o.c.buffer = getFrame()
 	return o

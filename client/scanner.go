@@ -283,8 +283,8 @@ func (s *Scanner) Close() error {
 }
 
 func (s *Scanner) pageAsync(limit int) *Deferred[[]Row] {
-	r := &pageRequest{s: s, max: limit, d: &Deferred[[]Row]{exec: s.t.c.exec}}
-	r.d.source = r
+	r := &pageRequest{s: s, max: limit, d: &Deferred[[]Row]{chain: chain{exec: s.t.c.exec}}}
+	r.d.chain.source = r
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()
