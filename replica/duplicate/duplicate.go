@@ -231,7 +231,7 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt []str
 	l := r.clients[name]
 	r.mu.Unlock()
 	if l != nil {
-		return l.Table(d.Table), nil
+		return l.table(d.Table), nil
 	}
 	options := []client.Option{client.WithTimeouts(client.Timeouts{Write: sendTimeout}), client.WithDialer(r.Env.Dial)}
 	if d.Certs != "" {
@@ -250,12 +250,12 @@ func (r *Runner) table(ctx context.Context, d *setting.Duplication, learnt []str
 	if ctx.Err() != nil || r.clients[name] != nil { // ended, or another shard was faster
 		_ = c.Close()
 	} else {
-		r.clients[name] = r.newLink(c, d.ToPegasus())
+		r.clients[name] = newLink(r, c, d.ToPegasus())
 	}
 	if l = r.clients[name]; l == nil {
 		return nil, context.Cause(ctx)
 	}
-	return l.Table(d.Table), nil
+	return l.table(d.Table), nil
 }
 
 const (

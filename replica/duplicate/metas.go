@@ -18,15 +18,17 @@ const metasEvery = 3 * time.Second
 
 // link is the connection to another cluster.
 type link struct {
-	*client.Client
+	// table hides the client's types. Otherwise every package that can reach a Runner would compile their generic
+	// methods again.
+	table func(name string) remote
 	end   context.CancelFunc // closes it
 	metas []string           // as the cluster has told last; guarded by Runner.mu
 }
 
-// newLink takes over c.
-func (r *Runner) newLink(c *client.Client, pegasus bool) *link {
+// newLink takes over c. It is no method of Runner, for the reason that link.table gives.
+func newLink(r *Runner, c *client.Client, pegasus bool) *link {
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &link{Client: c, end: cancel}
+	l := &link{table: func(name string) remote { return c.Table(name) }, end: cancel}
 	r.done.Go(func() {
 		defer c.Close()
 		for ; !pegasus && ctx.Err() == nil; wait.Sleep(ctx, metasEvery) {
