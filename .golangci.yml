@@ -1,7 +1,6 @@
 # golangci-lint v2. scripts/lint.sh runs it on code added after the first release.
 version: "2"
 run:
-  build-tags: [invariants]
   timeout: 45m
 linters:
   default: none

@@ -15,8 +15,8 @@ export GOFLAGS := $(filter-out $(NO_DWARF),$(or $(GOFLAGS),$(shell go env GOFLAG
 # Tells the program its commit, also where Go is set not to.
 STAMP = -ldflags "$(if $(DEBUG),,-w) $$(scripts/link-flags.sh) -X github.com/arionkv/arion/internal/version.linked=$$(scripts/commit.sh)"
 
-# Tests also check the costly invariants.
-TEST_TAGS := invariants
+# Tests also check the costly invariants. Unlike the tag `invariants`, this flag compiles nothing again.
+INVARIANTS = -ldflags "$$("$(CURDIR)/scripts/link-flags.sh" --test)"
 # Longest time of one package's tests.
 TEST_TIMEOUT ?= 25m
 # Packages tested at once. Tests of clusters wait half of their time, so one per processor leaves
@@ -69,7 +69,7 @@ test-helm: setup ## install, upgrade and roll back the Helm chart on a real API 
 	@scripts/tool.sh helm version --short
 	@scripts/tool.sh --path etcd >/dev/null
 	@scripts/tool.sh kube-apiserver --version
-	go test -trimpath -tags $(TEST_TAGS) -count=1 -exec 'unshare --net' ./test/helm -helm.pods
+	go test -trimpath $(INVARIANTS) -count=1 -exec 'unshare --net' ./test/helm -helm.pods
 
 .PHONY: test-rocksdb
 test-rocksdb: setup ## test the engine with this RocksDB and the newest of conda-forge, shared and static, and exchange their files
@@ -77,7 +77,7 @@ test-rocksdb: setup ## test the engine with this RocksDB and the newest of conda
 
 .PHONY: test-asan
 test-asan: setup ## run the C++ of the engine under the address sanitizer
-	go test -asan -tags $(TEST_TAGS) -count=1 ./replica/engine/rocks
+	go test -asan -tags invariants -count=1 ./replica/engine/rocks
 
 .PHONY: test-clients
 test-clients: build ## test a secured cluster with the real clients of Aerospike and Redis, which it downloads
@@ -95,11 +95,11 @@ setup-console:
 .PHONY: test-console
 test-console: setup-console ## test the console in Chromium, with axe, and the dashboard with Prometheus; screenshots go to bin/screenshots
 	@mkdir -p bin/screenshots
-	go test -trimpath -tags $(TEST_TAGS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
+	go test -trimpath $(INVARIANTS) -count=1 -artifacts -outputdir bin/screenshots ./test/console ./test/deploy
 
 .PHONY: reference
 reference: setup ## generate docs/reference from the code
-	go test -trimpath -tags $(TEST_TAGS) ./test/docs -run TestReference -rewrite
+	go test -trimpath $(INVARIANTS) ./test/docs -run TestReference -rewrite
 
 .PHONY: wheel
 wheel: setup ## make the Python package for IKV's programs in bin/packages
@@ -109,7 +109,7 @@ wheel: setup ## make the Python package for IKV's programs in bin/packages
 run: build ## start a onebox with table `temp` and open the shell on it
 	@PORT=$(PORT) scripts/run.sh $(DIR)
 
-TEST_FLAGS = -p $(TEST_JOBS) -tags $(TEST_TAGS) -timeout $(TEST_TIMEOUT)
+TEST_FLAGS = -p $(TEST_JOBS) -timeout $(TEST_TIMEOUT)
 
 .PHONY: setup-test
 setup-test: setup
@@ -154,24 +154,24 @@ hooks: ## have git check the formatting at each commit
 lint: setup ## formatting, vet, tidy modules, and the linters on code added after the first release
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r gofmt -l); \
 	  test -z "$$bad" || { echo "not formatted, run gofmt -w on:"; echo "$$bad"; exit 1; }
-	scripts/vet.sh -tags $(TEST_TAGS) work
+	scripts/vet.sh work
 	scripts/tidy.sh -diff
 	scripts/lint.sh
 
 .PHONY: released
 released: setup ## record new functions, commands, flags, settings, metrics and routes as promised (test/released/lists)
-	go test -trimpath -tags $(TEST_TAGS) -count=1 ./test/released ./cmd/arion ./shell/command -run TestReleased -released.record
+	go test -trimpath $(INVARIANTS) -count=1 ./test/released ./cmd/arion ./shell/command -run TestReleased -released.record
 
 .PHONY: test-migration
 test-migration: build ## build commit 849759f, and copy a stopped and a killed cluster of it by the steps of docs/reference/retired-builds.md
-	go test -trimpath -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
+	go test -trimpath $(INVARIANTS) -count=1 -v ./test/released -run TestMigration -released.former="$$(scripts/build-commit.sh 849759f)"
 
 # The release from which `make test-upgrade` starts.
 LAST_RELEASE ?= 292bae56
 
 .PHONY: test-upgrade
 test-upgrade: setup ## upgrade a cluster of LAST_RELEASE one server at a time under load, take one server back, and finalize
-	go test -trimpath -tags $(TEST_TAGS) -count=1 -v ./test/released -run TestRollingUpgrade -released.last="$$(scripts/build-commit.sh $(LAST_RELEASE))"
+	go test -trimpath $(INVARIANTS) -count=1 -v ./test/released -run TestRollingUpgrade -released.last="$$(scripts/build-commit.sh $(LAST_RELEASE))"
 
 .PHONY: purego
 purego: ## check that contract, client and shell need no C compiler, and that nothing needs Linux
@@ -182,7 +182,7 @@ fuzz chaos soak mutants: export ARION_SEED ?= random
 
 .PHONY: fuzz
 fuzz: setup ## run the random tests with new seeds, and each fuzz target for FUZZ_TIME (20s)
-	@scripts/fuzz.sh $(TEST_TAGS) $(FUZZ_TIME)
+	@scripts/fuzz.sh invariants $(FUZZ_TIME)
 
 # Length of `make soak`.
 SOAK_TIME ?= 10m
@@ -193,13 +193,13 @@ CHAOS_RUN ?= .
 .PHONY: chaos
 chaos: build ## torment clusters for CHAOS_TIME (10m): kills, pauses, cuts, wrong clocks, lost and full disks, damaged files
 	@scripts/bootstrap.sh iproute2 nftables
-	go test -trimpath -tags $(TEST_TAGS) -count=1 -timeout 600m -v ./test/chaos -run '$(CHAOS_RUN)' \
+	go test -trimpath $(INVARIANTS) -count=1 -timeout 600m -v ./test/chaos -run '$(CHAOS_RUN)' \
 	  -chaos.kills=10 -chaos.increments=1000000 -chaos.time=$(CHAOS_TIME)
-	go test -trimpath -tags $(TEST_TAGS) -count=1 -timeout 60m -v ./test/split -run '$(CHAOS_RUN)' -split.rounds=6
+	go test -trimpath $(INVARIANTS) -count=1 -timeout 60m -v ./test/split -run '$(CHAOS_RUN)' -split.rounds=6
 
 .PHONY: soak
 soak: setup ## send damaged frames to a cluster for SOAK_TIME (10m)
-	ARION_SOAK=$(SOAK_TIME) go test -trimpath -tags $(TEST_TAGS) -count=1 -timeout 60m -v -run TestDamagedFrames ./test/wire
+	ARION_SOAK=$(SOAK_TIME) go test -trimpath $(INVARIANTS) -count=1 -timeout 60m -v -run TestDamagedFrames ./test/wire
 
 .PHONY: simulate
 simulate: setup ## drive the meta server's planner over 1,000 nodes and 100,000 shards in virtual time (minutes)
@@ -216,12 +216,12 @@ SIM_JOBS ?= $(shell nproc)
 
 .PHONY: sim
 sim: setup ## run clusters in virtual time under generated faults and operator actions, for SIM_TIME (10m)
-	cd test/sim && go test -trimpath -tags $(TEST_TAGS) -timeout 0 -v -run TestSearch \
+	cd test/sim && go test -trimpath $(INVARIANTS) -timeout 0 -v -run TestSearch \
 	  -sim.time=$(SIM_TIME) -sim.seed=$(SIM_SEED) -sim.jobs=$(SIM_JOBS)
 
 .PHONY: sim-mutants
 sim-mutants: setup ## check that the simulation finds mistakes that were put in on purpose
-	cd test/sim && go test -trimpath -tags $(TEST_TAGS) -timeout 0 -v -run TestMutantsAreFound -parallel $(SIM_JOBS) -sim.mutant-seeds=300
+	cd test/sim && go test -trimpath $(INVARIANTS) -timeout 0 -v -run TestMutantsAreFound -parallel $(SIM_JOBS) -sim.mutant-seeds=300
 
 # Faults measured of each kind.
 FAILOVERS ?= 20

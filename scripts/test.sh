@@ -24,14 +24,9 @@ PATH=$(tr : '\n' <<<"$PATH" | awk '!seen[$0]++' | while read -r dir; do [[ ! -d 
 # other packages skip their longest generated tests.
 slow='/arion/(test/|cmd/|client/admin/clustercopy$|meta$|replica/(engine/rocks|gate|host|read|shard)$|internal/(raft|gossip|rpc)$|front/(aerospike|httpapi|oxia|pegasus|redis)$|shell(/command)?$)'
 
-# Linking is most of the work for a test program that has RocksDB, so the fastest linker that is installed does it.
-linker="-ldflags=-w $(scripts/link-flags.sh)"
-for name in mold gold; do
-  if "${CC:-cc}" "-fuse-ld=$name" -Wl,--version &>/dev/null; then
-    linker+=" -extldflags=-fuse-ld=$name"
-    break
-  fi
-done
+linker="-ldflags=$(scripts/link-flags.sh --test)"
+# A test of internal/invariant then makes sure that those flags have turned the checks on.
+export ARION_INVARIANTS=expected
 
 # The events of the last runs, and the times of their steps, for scripts/test-times.py.
 events=.build/test/events
@@ -51,7 +46,7 @@ read_by_children=(scripts deploy client clients idl/code 'test/*.cc' 'test/*.py'
 # So the path holds a hash of their contents, modes and names, and the program has no stamp of its commit.
 build_program() {
   local built=.build/test/unstamped/arion files hash dir
-  go build -trimpath -buildvcs=false -tags invariants "$linker" -o "$built" ./cmd/arion || return
+  go build -trimpath -buildvcs=false "$linker" -o "$built" ./cmd/arion || return
   files=$({ git ls-files -co --exclude-standard -- "${read_by_children[@]}" && echo "$built"; } |
     while read -r file; do [[ ! -f $file ]] || echo "$file"; done) || return
   hash=$({ git hash-object --stdin-paths <<<"$files" && tr '\n' '\0' <<<"$files" | xargs -0 ls -ld | cut -c4 && echo "$files"; } | git hash-object --stdin) || return

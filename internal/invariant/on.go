@@ -2,5 +2,4 @@
 
 package invariant
 
-// On is true in builds with the tag "invariants".
-const On = true
+const tagged = true

@@ -1,5 +1,3 @@
-//go:build invariants
-
 package raft
 
 import (
@@ -13,8 +11,8 @@ import (
 	"github.com/arionkv/arion/internal/raft/proto"
 )
 
-// Forger sends malformed and impossible raft messages, to test that a host survives them. It is
-// built only with the invariants tag.
+// Forger sends malformed and impossible raft messages, to test that a host survives them. Only
+// tests refer to it, so the linker leaves it out of the program.
 type Forger struct {
 	Cluster string // of the hosts that it speaks to
 	// What it knows of a group: the members, who leads in which term, and the index

@@ -1,6 +1,10 @@
 package rpc
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/arionkv/arion/internal/invariant"
+)
 
 // frameClasses are the sizes of pooled request buffers. Most requests are gets
 // and small puts (about 100 bytes) and would waste the larger classes. What is
@@ -33,11 +37,20 @@ func newFrameBuf(frame []byte) *frameBuf {
 	return &frameBuf{b: append([]byte(nil), frame...), class: unpooled}
 }
 
-// release gives the memory back. Under the invariants tag it is overwritten
+// release gives the memory back. With invariant.On it is overwritten
 // first, so that a handler that keeps Args too long fails its test.
 func (f *frameBuf) release() {
 	poison(f.b)
 	if f.class != unpooled {
 		framePools[f.class].Put(f)
+	}
+}
+
+// poison overwrites a buffer that is being released, so that tests expose a use after release.
+func poison(b []byte) {
+	if invariant.On {
+		for i := range b {
+			b[i] = 0xdb
+		}
 	}
 }

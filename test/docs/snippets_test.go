@@ -121,7 +121,7 @@ func TestGoExamplesRun(t *testing.T) {
 	).Replace(strings.Replace(snippetProgram, "SNIPPETS", calls.String(), 1))
 	program := filepath.Join(dir, "main.go")
 	require.NoError(t, os.WriteFile(program, []byte(source), 0o600))
-	out, err := exec.CommandContext(t.Context(), "go", "run", "-trimpath", "-tags", "invariants", program).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), "go", "run", "-trimpath", program).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	for _, line := range []string{"Ada lives nowhere", "100 stored", "/jobs/7 runs", "/jobs/7 <nil>", "name is Ada", "Alice city Paris", "Ada has 5, Bob 10", "the address is taken", `{"status":"open","total":250}`} {
 		require.Contains(t, string(out), line)

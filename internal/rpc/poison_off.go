@@ -1,5 +1,0 @@
-//go:build !invariants
-
-package rpc
-
-func poison([]byte) {}
