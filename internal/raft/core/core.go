@@ -175,7 +175,9 @@ func (c *Core) Step(now Conditions, from proto.Target, m *proto.Message) error {
 		c.wakeFor(m)
 		c.noteConfirmation(m)
 		c.acknowledged = m.Kind == proto.MsgAppendReply && !m.Reject
+		c.log.rationed, c.log.diskReads = c.acknowledged, 0
 		_ = c.node.Step(toLibrary(m)) // it refuses only replies of replicas that are no members
+		c.log.rationed = false
 		c.followed(m)
 	}
 	c.advance()

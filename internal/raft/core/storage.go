@@ -35,9 +35,22 @@ type storage struct {
 	recent      []*raftpb.Entry
 	recentBytes uint64
 
+	// rationed is set while the library handles an acknowledgement, and diskReads counts the reads for it.
+	rationed  bool
+	diskReads int
+
 	initial proto.State
 	applied *proto.Snapshot // where the state machine is
 }
+
+// The group is locked while old entries are read, so it renews no lease and delays the server's tick. Each entry may
+// take a read of its own, since those of other groups lie in between. The library would fill a follower's whole
+// window at once, which can be tens of thousands of entries.
+const (
+	maxEntriesPerDiskRead = 128
+	// maxDiskReadsPerAck is more than one, so that the messages in flight double with each round trip.
+	maxDiskReadsPerAck = 2
+)
 
 // entryOverhead is about what an entry takes in memory besides its command.
 const entryOverhead = 128
@@ -82,8 +95,11 @@ func (s *storage) Entries(low, high, maxBytes uint64) ([]*raftpb.Entry, error) {
 		return nil, raft.ErrCompacted
 	case high > s.last+1:
 		return nil, raft.ErrUnavailable
+	case low < first && s.rationed && s.diskReads >= maxDiskReadsPerAck:
+		return nil, nil // the library sends the rest after the next acknowledgement or heartbeat
 	case low < first:
-		entries, err := s.disk.Entries(low, min(high, first), maxBytes)
+		s.diskReads++
+		entries, err := s.disk.Entries(low, min(high, first, low+maxEntriesPerDiskRead), maxBytes)
 		if err == nil && len(entries) == 0 {
 			err = fmt.Errorf("entry %d is missing from the log", low)
 		}
