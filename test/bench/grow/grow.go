@@ -47,6 +47,8 @@ type options struct {
 	processors   float64
 	window, most time.Duration
 	whole        bool
+	shards       int
+	passes       int
 }
 
 // Case prints the course of each workload, and fails unless it reaches its goal in time.
@@ -57,6 +59,8 @@ func Case(l *rig.Lab) func(context.Context) error {
 	l.Float64Var(&o.processors, "processors", 0.15, "that each replica server may use")
 	l.DurationVar(&o.window, "window", 10*time.Second, "length of each measurement")
 	l.DurationVar(&o.most, "duration", 5*time.Minute, "time to reach the goal, from the first call")
+	l.IntVar(&o.shards, "shards", 0, "that the table begins with; 0 = the default")
+	l.IntVar(&o.passes, "passes", 1, "how often each record is written beforehand; more passes leave longer raft logs")
 	l.BoolVar(&o.whole, "whole", false, "go on after the goal is reached")
 	return func(ctx context.Context) (err error) {
 		for _, w := range chosen {
@@ -67,7 +71,8 @@ func Case(l *rig.Lab) func(context.Context) error {
 }
 
 func (o options) run(ctx context.Context, l *rig.Lab, w workload) error {
-	servers := rig.Options{Replicas: fewServers, Spare: manyServers - fewServers, Memory: "1GB", Settings: []string{"GOMAXPROCS=1"}, Tables: []rig.Table{{Name: table}}}
+	servers := rig.Options{Replicas: fewServers, Spare: manyServers - fewServers, Memory: "1GB", Settings: []string{"GOMAXPROCS=1"}}
+	servers.Tables = []rig.Table{{Name: table, Shards: o.shards}}
 	c, err := l.Start(ctx, servers)
 	if err != nil {
 		return err
@@ -79,7 +84,8 @@ func (o options) run(ctx context.Context, l *rig.Lab, w workload) error {
 	}
 	defer conn.Close()
 	t := conn.Table(table)
-	if _, err := (load.Plan{Callers: callersPerServer, Calls: hashKeys * sortKeys}).Repeat(ctx, func(n int) error { return put(ctx, t, n) }); err != nil {
+	fill := load.Plan{Callers: callersPerServer, Calls: max(o.passes, 1) * hashKeys * sortKeys}
+	if _, err := fill.Repeat(ctx, func(n int) error { return put(ctx, t, n%(hashKeys*sortKeys)) }); err != nil {
 		return err
 	}
 	if err := c.ConfineEach(o.processors); err != nil {
