@@ -29,6 +29,7 @@ func (r *rewriter) push() {
 	rule := r.next(rules)
 	if rule == nil {
 		r.stepping.Store(false)
+		r.p.proposer.refuseIfPassesLackSpace()
 		return
 	}
 	r.p.propose(command.KindRewrite, r.stepOf(rule).AppendTo(nil), func(error) {
@@ -65,8 +66,8 @@ func (r *rewriter) next(rules *deferred.Rules) *deferred.Rule {
 // awaitsSpace reports whether some replica lacks the space for a step. Unless the records of the hash key are gone,
 // a pass stores each of them again.
 //
-// While a write waits for the pass, the steps are a part of that write. A minority with full disks must not stop
-// it, any more than a minority that is down.
+// While a write waits for the pass, the steps are a part of that write. Like any write, they may then use the full
+// disks of a minority. They never take a reserve: a replica without one could not apply the entries that free its disk.
 func (r *rewriter) awaitsSpace(rules *deferred.Rules, rule *deferred.Rule) bool {
 	frees := rule.Reserves() || slices.ContainsFunc(rules.Near(rule.Lower), func(other deferred.Rule) bool {
 		ends := other.Removes || other.KeyMS != 0 && other.KeyMS < r.p.NowMS()
@@ -76,7 +77,7 @@ func (r *rewriter) awaitsSpace(rules *deferred.Rules, rule *deferred.Rule) bool 
 		return false
 	}
 	awaited := rules.OwedOf(rule.HashKey()) != nil && r.p.proposer.waiting.changes(rule.HashKey())
-	return !awaited || !allowsPass(r.p.group.MajoritySpace(), frees)
+	return !awaited || r.p.onlyReserveLeft() || !allowsPass(r.p.group.MajoritySpace(), frees)
 }
 
 // awaitsRoll reports whether a lock has reserved the records of a rule's hash key, so that a step would do nothing.

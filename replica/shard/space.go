@@ -1,10 +1,12 @@
 package shard
 
 import (
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/arionkv/arion/internal/raft"
+	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/replica/command"
 )
@@ -55,6 +57,22 @@ func (p *Shard) DiskLow() bool { return p.group.WorstSpace() >= raft.SpaceLow }
 
 // hasSpaceFor reports whether all replicas can take a step of a pass.
 func (p *Shard) hasSpaceFor(frees bool) bool { return allowsPass(p.group.WorstSpace(), frees) }
+
+// onlyReserveLeft reports whether some replica has no space for any pass.
+func (p *Shard) onlyReserveLeft() bool { return p.group.WorstSpace() >= raft.SpaceSpent }
+
+var errPassLacksSpace = fmt.Errorf("%w: a replica has no space to finish a large change to this hash key",
+	kv.ErrNoSpace)
+
+// refuseIfPassesLackSpace tells the cause to the writes that would otherwise wait for a pass until their time is up.
+func (r *proposer) refuseIfPassesLackSpace() {
+	if r.waiting.count.Load() == 0 || !r.p.onlyReserveLeft() {
+		return
+	}
+	for _, w := range r.waiting.take(func(w *waiter) bool { return r.heldUp(w.op) }) {
+		r.p.refuse(w.done, errPassLacksSpace)
+	}
+}
 
 // allowsPass lets a pass that frees space in the end use a full disk, but not its reserve.
 func allowsPass(space raft.Space, frees bool) bool {

@@ -43,19 +43,27 @@ func TestAFullDiskGetsNoOldValuesOfDeletes(t *testing.T) {
 	require.Equal(t, command.Expiries, s.detailsFor(command.KindWrites))
 }
 
-func TestAPassThatAWriteAwaitsGoesByTheMajority(t *testing.T) {
+func TestAPassThatAWriteAwaitsGoesByTheMajorityAndTakesNoReserve(t *testing.T) {
 	s := newSolo(t)
 	s.KeepChanges(true)
 	s.write(fieldsOf("h"))
-	s.write(lazily("h", object.Delete, 0, 0))
-	s.raft.space = raft.SpaceSpent
+	s.write(lazily("h", object.Expire, object.Timed, 20*365*24*3_600_000))
+	s.raft.space = raft.SpaceFull
 	s.proposer.wait(write{op: fieldsOf("other")})
 	require.False(t, s.step())
 
-	s.proposer.wait(write{op: fieldsOf("h")})
-	s.raft.majoritySpace = raft.SpaceSpent
-	require.False(t, s.step())
+	var refusal error
+	s.proposer.wait(write{op: fieldsOf("h"), done: func(_ kv.Outcome, err error) { refusal = err }})
 	s.raft.majoritySpace = raft.SpaceFull
+	require.False(t, s.step())
+	s.raft.majoritySpace = raft.SpaceLow
 	require.True(t, s.step())
-	s.proposer.waiting.take(func(*waiter) bool { return true })
+	s.proposer.refuseIfPassesLackSpace()
+	require.NoError(t, refusal)
+
+	s.raft.space = raft.SpaceSpent
+	require.False(t, s.step())
+	s.proposer.refuseIfPassesLackSpace()
+	require.ErrorIs(t, refusal, kv.ErrNoSpace)
+	require.Len(t, s.proposer.waiting.take(func(*waiter) bool { return true }), 1, "the other hash key is not concerned")
 }

@@ -188,6 +188,33 @@ func TestABuildWaitsForTheDiskOfAFollower(t *testing.T) {
 	require.NoError(t, <-built)
 }
 
+func TestAPassLeavesTheReserveOfAFollowerAlone(t *testing.T) {
+	r := newSmallRig(t, 3)
+	r.shell("node", "drain", r.Addr(server), "--leaders", "--wait", "--yes")
+	r.run("envs set changes.keep 86400")
+	large := []byte("large")
+	rows := make([]client.Row, 5000)
+	for n := range rows {
+		rows[n] = client.Row{HashKey: large, SortKey: fmt.Append(nil, n)}
+	}
+	empty := fillVolume(t, r.dir, lowWater/4)
+	r.await("a=4,full")
+	r.Eventually("the leader hears of the disk, and refuses the write that needs the pass", func() error {
+		_, err := r.table.SetRows(t.Context(), rows)
+		if errors.Is(err, client.ErrDiskFull) {
+			return nil
+		}
+		return errors.Join(errors.New("not refused"), err, r.table.ClearRange(t.Context(), large, client.Range{}))
+	})
+	exists, err := r.table.Exist(t.Context(), large, rows[0].SortKey)
+	require.NoError(t, err)
+	require.False(t, exists)
+	r.write(40, 10)
+	empty()
+	r.set("large", 0, nil)
+	r.verify()
+}
+
 func TestARestoreWaitsForSpace(t *testing.T) {
 	r := newSmallRig(t, 1)
 	r.write(40, 500<<10)
