@@ -261,13 +261,13 @@ func (b *batch) runGuarded(guard *request) error {
 	return guard.verdict()
 }
 
-// readsValues reports whether a command only reads, and may return much. A kv.Edit would store that with its outcome.
+// readsValues reports whether a command may return much. A kv.Edit would store that with its outcome.
 func readsValues(q *request) bool {
 	switch q.cmd.name {
 	case "get", "mget", "getrange", "substr", "hget", "hmget", "hgetall", "hkeys", "hvals", "hrandfield", "hscan":
 		return true
 	}
-	return false
+	return q.op == swaps
 }
 
 // runOnOneKey runs a batch of at most one unit. A kv.Edit has wider limits than a transaction, and takes over at those.

@@ -144,6 +144,11 @@ func TestTransactionsDoNotStoreWhatTheyRead(t *testing.T) {
 			runAhead(s, encode("INCR", "hits")+encode("GET", "page")+encode("EXPIRE", "hits", "99"))
 			c.transaction("INCR hits, GET page", "*[:"+strconv.Itoa(2*i+2)+" $"+page+"]")
 			c.transaction("GET page, EXPIRE page 999", "*[$"+page+" :1]")
+			c.transaction("GETEX page EX 999, SET page v NX GET", "*[$"+page+" $"+page+"]")
+			runAhead(s, encode("GETEX", "page", "EX", "999")+encode("GET", "hits"))
+			runAhead(s, strings.Repeat(encode("GETEX", "page", "EX", "999"), 3))
+			c.do("SET", "taken", page)
+			runAhead(s, encode("GETSET", "taken", "v")+encode("GET", "hits"))
 		}
 		c.do("DEL", "page") // it waits for the last lock, whose row has the value
 		stored := 0

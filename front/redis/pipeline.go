@@ -224,8 +224,20 @@ func (b *batch) runOneByOne(requests []*request) {
 		if b.s.quit {
 			q.err, q.steps = errStopping, q.steps[:0]
 		}
-		b.place(q)
+		b.placeWithoutStoring(q)
 		flushed = b.s.flushIfSlow(flushed)
 	}
 	b.finishUnits()
+}
+
+// placeWithoutStoring is place, except that a write which returns a value runs as a transaction. That takes one log
+// entry too if the value is small, and does not store a large one for retries.
+func (b *batch) placeWithoutStoring(q *request) {
+	if q.writes() && readsValues(q) && b.s.mayLockFor(q.ops) {
+		b.finishUnits()
+		if err := b.share([]*request{q}, alone); err == nil {
+			return
+		}
+	}
+	b.place(q)
 }
