@@ -40,6 +40,8 @@ type Hints struct {
 	Also []key.Slots
 	// Strict ends the page before a record that would exceed MaxBytes, even if that is the first.
 	Strict bool
+	// Scan says that the caller would use no index even if one fitted. It only names the read in statistics.
+	Scan bool
 }
 
 // MaxAlso bounds Hints.Also.
@@ -134,7 +136,7 @@ func (q *Select) NeedsScans() bool {
 // Extended reports whether q is sent in the form that servers before release.Scans refuse. Unless q.NeedsScans, they
 // accept it without its Hints.
 func (q *Select) Extended() bool {
-	return q.NeedsScans() || q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict
+	return q.NeedsScans() || q.Turn != TurnUnknown || len(q.Also) > 0 || q.Strict || q.Scan
 }
 
 func (*Select) query() {}

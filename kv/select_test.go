@@ -19,7 +19,7 @@ func FuzzSelect(f *testing.F) {
 	require.NoError(f, err)
 	f.Add((&Select{Slots: key.AllSlots, Where: where, Fields: paths, Positions: expr.Span{To: []byte{}}, Choice: Choice{Index: "x"}}).appendTo([]byte{wireSelect}))
 	f.Add((&Selected{Shard: key.AllSlots, Index: "x", Count: 3, Next: []byte("next")}).AppendTo(nil))
-	hints := Hints{Turn: TurnFirst, Also: []key.Slots{key.AllSlots}, Strict: true}
+	hints := Hints{Turn: TurnFirst, Also: []key.Slots{key.AllSlots}, Strict: true, Scan: true}
 	extended := Select{Mode: SelectFold, Slots: key.AllSlots, Order: []byte("o"), Fold: []byte("f"), Hints: hints}
 	f.Add(extended.appendTo([]byte{wireSelect}))
 	f.Add((&Selected{Shard: key.AllSlots, Extended: true, Stop: StopAtWork, Also: hints.Also, Reason: "r"}).AppendTo(nil))

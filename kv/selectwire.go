@@ -23,6 +23,7 @@ func (q *Select) appendTo(dst []byte) []byte {
 		return dst
 	}
 	dst = appendBool(append(dst, byte(q.Turn)), q.Strict)
+	dst = appendBool(dst, q.Scan)
 	dst = appendShards(dst, q.Also)
 	return appendText(appendText(dst, q.Order), q.Fold)
 }
@@ -51,7 +52,7 @@ func (f *fields) selection() *Select {
 	}
 	extended := f.Len() > 0
 	if extended {
-		q.Hints = Hints{Turn: Turn(f.Byte()), Strict: f.flag(), Also: f.shards()}
+		q.Hints = Hints{Turn: Turn(f.Byte()), Strict: f.flag(), Scan: f.flag(), Also: f.shards()}
 		q.Order = f.optional()
 		q.Fold = f.optional()
 	}

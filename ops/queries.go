@@ -8,11 +8,14 @@ import (
 	"time"
 )
 
+// RequestScan is the QueryKind.Request of the reads that never use an index.
+const RequestScan = "scan"
+
 // QueryKind is what the queries that are counted together have in common.
 type QueryKind struct {
 	TableID int32  `json:"table_id"`
 	User    string `json:"user"`
-	// Request is query, count, aggregate, or scan for a scan without a filter on values.
+	// Request is query, count, aggregate or RequestScan.
 	Request string `json:"request"`
 	// OneHashKey says that the query reads a single hash key, and so asks a single shard.
 	OneHashKey bool `json:"one_hash_key"`
@@ -24,7 +27,7 @@ type QueryKind struct {
 // QueryCost adds up the queries of one kind.
 type QueryCost struct {
 	QueryKind
-	// Calls counts a query once, however many shards it asks. For a scan it counts each page.
+	// Calls counts a query once, however many shards it asks. For a scan by the calls of Pegasus it counts each page.
 	Calls int64 `json:"calls"`
 	// Examined counts records and index entries. Returned counts those that passed the filter.
 	Examined int64 `json:"examined"`
@@ -149,11 +152,14 @@ func (d *doctor) wastefulQueries(t *Table) {
 		if q.Index != "" {
 			by = "by the index " + q.Index
 		}
+		remedy := "create an index on the filter's fields"
+		if q.Request == RequestScan {
+			by, remedy = "in a scan", "scans use no index, so replace it by a query on indexed fields"
+		}
 		d.find(Note, "table "+t.Name, "a query examines far more records than it returns",
 			fmt.Sprintf("%s: %d calls of user %s examined %d %s, and returned %d; the last was %s ago",
 				q.Filter, q.Calls, q.User, q.Examined, by, q.Returned, q.Idle.Round(time.Second)),
-			"hot_queries "+t.Name+"; create an index on the filter's fields, or give the user a quota: "+
-				"see docs/operating/costly-queries.md")
+			"hot_queries "+t.Name+"; "+remedy+", or give the user a quota: see docs/operating/costly-queries.md")
 	}
 }
 
@@ -178,7 +184,7 @@ func (d *doctor) smallShards(t *Table, size TableSize) {
 		return
 	}
 	queried := slices.ContainsFunc(d.now.Queries, func(q QueryCost) bool {
-		return q.TableID == t.ID && q.Request != "scan" && !q.OneHashKey
+		return q.TableID == t.ID && q.Request != RequestScan && !q.OneHashKey
 	})
 	if queried || shards > manyShards {
 		d.find(Note, "table "+t.Name, "it is small for its number of shards, and a query asks them all",

@@ -45,9 +45,12 @@ func TestFindingsOnQueries(t *testing.T) {
 		q.Index = index
 		d.now.Queries = append(d.now.Queries, q)
 	}
+	scan := query("scanned", 10, 5, 0)
+	scan.Request = RequestScan
+	d.now.Queries = append(d.now.Queries, scan)
 	d.queries()
 	requireFindings(t, []string{
-		"note|table t|examines|wasteful", "note|table t|examines|by the index read",
+		"note|table t|examines|wasteful", "note|table t|examines|by the index read", "note|table t|examines|in a scan",
 		"note|table t|index old", "note|table t|index passed",
 		"note|table t|small|16 shards",
 	}, d.found)

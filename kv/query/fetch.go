@@ -131,6 +131,7 @@ func (r *Run) requestsFor(streams []*shardStream, due *shardStream) []kv.Select 
 		}
 		if r.sendsTurns() {
 			q.Turn, r.turn = r.turn, kv.TurnFurther
+			q.Scan = r.options.NoIndex
 		}
 		requests[i] = q
 	}

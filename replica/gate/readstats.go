@@ -29,6 +29,17 @@ var rankedModes = map[kv.SelectMode]string{
 	kv.SelectRecords: "query", kv.SelectCount: "count", kv.SelectFold: "aggregate",
 }
 
+// rankedAs returns the ops.QueryKind.Request of a select, or "" if it is not ranked.
+func rankedAs(q *kv.Select) string {
+	name := rankedModes[q.Mode]
+	// Without hints, a scan cannot be told from the later pages of a query that no index fits.
+	seemsScan := q.Turn == kv.TurnUnknown && q.Mode == kv.SelectRecords && q.Settled && q.Chosen == 0
+	if name != "" && (q.Scan || seemsScan) {
+		return ops.RequestScan
+	}
+	return name
+}
+
 // noteRead is where such a read ends, before it is accounted for and answered.
 func (p *Pass) noteRead(rows *kv.Rows) {
 	p.lastRead = readSummary{examined: int64(rows.Work.Rows), returned: int64(rows.Count), work: rows.Work}
@@ -37,7 +48,7 @@ func (p *Pass) noteRead(rows *kv.Rows) {
 	case isSelect && rows.Selected != nil:
 		p.noteSelect(q, rows)
 	case p.Op == load.GetScanner || p.Op == load.Scan:
-		cost := p.costOfRead("scan", rows, true) // its pages cannot be told from new scans
+		cost := p.costOfRead(ops.RequestScan, rows, true) // its pages cannot be told from new scans
 		p.gate.queries.Add(&cost, p.begin)
 	}
 }
@@ -52,7 +63,7 @@ func (p *Pass) noteSelect(q *kv.Select, rows *kv.Rows) {
 	read.returned = int64(rows.Selected.Count)
 	read.fansOut = len(q.HashKey) == 0
 	cost := ops.QueryCost{QueryKind: ops.QueryKind{TableID: p.table.ID}}
-	if name := rankedModes[q.Mode]; name != "" && rows.Selected.Obstacle == kv.NoObstacle {
+	if name := rankedAs(q); name != "" && rows.Selected.Obstacle == kv.NoObstacle {
 		cost = p.costOfRead(name, rows, beginsQuery(q))
 		cost.OneHashKey = !read.fansOut
 		p.gate.queries.Add(&cost, p.begin)
