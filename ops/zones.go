@@ -125,7 +125,7 @@ func (d *doctor) hampered() {
 		}
 		if n.Utilisation > 0 {
 			d.find(Note, "node "+n.Addr, "it has been short of processors for over a minute", fmt.Sprintf("%.0f %% are in use", 100*n.Utilisation),
-				"cluster plan; if nothing is left to move, look for a hot key, or add nodes")
+				"cluster plan; if nothing is left to move, run hot_queries and hot_keys, or add nodes")
 		}
 	}
 }
