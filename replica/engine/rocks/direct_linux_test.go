@@ -304,7 +304,17 @@ func TestDirectGetsKeepTheirLimitsAndLetGo(t *testing.T) {
 	}, time.Minute, time.Millisecond)
 }
 
-// Each batch gives a pair of keys its number, while flushes and merges follow each other.
+// numberIn returns the value of a key among the rows of walkRows, or 0.
+func numberIn(rows []string, k []byte) (n uint64) {
+	for _, row := range rows {
+		if value, ok := strings.CutPrefix(row, string(k)+"="); ok {
+			n, _ = binary.Uvarint([]byte(value))
+		}
+	}
+	return n
+}
+
+// Each batch gives a pair of keys its number, while flushes and merges follow each other. Walks read beside the gets.
 func TestGetsFromMemoryNeverGoBackInTime(t *testing.T) {
 	const pairs, batches = 40, 1500
 	c := tiny()
@@ -345,6 +355,18 @@ func TestGetsFromMemoryNeverGoBackInTime(t *testing.T) {
 			}
 		})
 	}
+	readers.Go(func() {
+		for pair := 0; !stop.Load() && !t.Failed(); pair = (pair + 1) % pairs {
+			least := seen[pair].Load()
+			all := engine.IterOptions{Upper: engine.InternalPrefix, Reverse: pair%2 == 0, Direct: true}
+			rows, err := walkRows(s, all)
+			assert.NoError(t, err)
+			n := numberIn(rows, spreadKey(pair))
+			assert.Equal(t, n, numberIn(rows, spreadKey(pairs+pair)), "a walk sees one moment")
+			assert.GreaterOrEqual(t, n, least)
+			note(pair, n)
+		}
+	})
 	for n := range batches {
 		if write(n); n%15 == 0 {
 			require.NoError(t, s.Flush())
