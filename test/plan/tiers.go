@@ -32,6 +32,8 @@ var deepTests = map[string]selection{
 var notRepeated = []string{
 	// These work in child processes, which the race detector does not watch.
 	"TestPythonPackage", "TestReleasedGoAPI", "TestScriptsOfReleasesEndAlike",
+	// These are about sizes, and the detector takes minutes over their bytes. Smaller writes take the same paths.
+	"TestWriteThatExceedsAFrameIsConsumed", "TestWriteThatExceedsAFrameIsDuplicatedAndArchived",
 	// TestEveryFixtureRestores includes this one.
 	"TestStoredDataOpens",
 	// These apply long logs in order. Only index builds are concurrent in apply, and other tests have those.
