@@ -8,6 +8,7 @@ import (
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/client/admin"
+	"github.com/arionkv/arion/shell/command/tables"
 )
 
 type tableDefinition struct {
@@ -30,9 +31,9 @@ func tableJSONOf(t admin.Table) tableJSON {
 }
 
 func (c *tableCall) listTables(ctx context.Context) (any, error) {
-	tables, err := c.admin.ListTables(ctx, admin.StatusAvailable)
+	available, err := c.admin.ListTables(ctx, admin.StatusAvailable)
 	list := []tableJSON{}
-	for _, t := range tables {
+	for _, t := range available {
 		list = append(list, tableJSONOf(t))
 	}
 	return map[string]any{"tables": list}, err
@@ -47,6 +48,9 @@ func (c *tableCall) createTable(ctx context.Context) (any, error) {
 	var d tableDefinition
 	if err := c.decode(&d); err != nil {
 		return nil, err
+	}
+	for name, value := range d.Settings {
+		d.Settings[name] = tables.NormaliseEnv(name, value)
 	}
 	options := admin.CreateOptions{Partitions: d.Partitions, Replicas: d.Replicas, Envs: d.Settings}
 	_, err := c.admin.CreateTable(ctx, c.table, options)

@@ -45,22 +45,31 @@ func unknownEnv(name string) error {
 	return &cli.UsageError{Text: "there is no env " + cli.Quoted(name), Try: advice}
 }
 
-// checkEnvs validates table settings before they are sent. It also modifies envs: a duration
-// with a unit, such as 7d, is converted to the number that the servers expect.
+// NormaliseEnv converts a duration with a unit, such as 7d, to the number that the servers expect for a table's
+// setting. Any other value is returned as it is.
+func NormaliseEnv(name, value string) string {
+	s := setting.Find(name)
+	switch {
+	case s == nil:
+	case name == setting.DefaultTTLName:
+		if ttl, err := cli.Seconds(name, value); err == nil {
+			return strconv.Itoa(int(ttl.Seconds()))
+		}
+	case strings.HasPrefix(s.Form, "seconds,"):
+		return cli.InUnits(value, time.Second)
+	case strings.HasPrefix(s.Form, "milliseconds"):
+		return cli.InUnits(value, time.Millisecond)
+	}
+	return value
+}
+
+// checkEnvs validates table settings before they are sent. It also modifies envs; see NormaliseEnv.
 func checkEnvs(envs map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(envs)) {
-		switch s := setting.Find(name); {
-		case s == nil:
+		if setting.Find(name) == nil {
 			return unknownEnv(name)
-		case name == setting.DefaultTTLName:
-			if ttl, err := cli.Seconds(name, envs[name]); err == nil {
-				envs[name] = strconv.Itoa(int(ttl.Seconds()))
-			}
-		case strings.HasPrefix(s.Form, "seconds,"):
-			envs[name] = cli.InUnits(envs[name], time.Second)
-		case strings.HasPrefix(s.Form, "milliseconds"):
-			envs[name] = cli.InUnits(envs[name], time.Millisecond)
 		}
+		envs[name] = NormaliseEnv(name, envs[name])
 		if err := setting.Check(name, envs[name]); err != nil {
 			return &cli.UsageError{Text: err.Error(), Try: "envs list " + name + " explains it"}
 		}
