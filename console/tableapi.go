@@ -57,9 +57,10 @@ type tableCall struct {
 	table, index string
 }
 
-// errProxied protects a cluster whose records are published through a proxy, to callers who reach no meta server.
-var errProxied = errors.New("this cluster has no logins, so it accepts no changes of tables and indexes " +
-	"through a proxy: call a replica server directly, or use the shell")
+// errRemoteChange applies the console's rule to programs. It protects a cluster whose records are open to callers
+// who reach no meta server.
+var errRemoteChange = errors.New("this cluster has no logins, so HTTP changes tables and indexes only for callers " +
+	"on the server's own machine, and not through a proxy: use the shell, or secure the cluster and log in")
 
 func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (any, error) {
 	v, err := c.logins.who(r)
@@ -69,8 +70,8 @@ func (c *Console) callTableAPI(r *http.Request, serve tableEndpoint) (any, error
 	if err != nil {
 		return nil, err
 	}
-	if !v.named() && isProxied(r) && r.Method != http.MethodGet && r.Method != http.MethodHead {
-		return nil, errProxied
+	if r.Method != http.MethodGet && r.Method != http.MethodHead && v.mayChange(r) != nil {
+		return nil, errRemoteChange
 	}
 	conn, err := v.connect(r.Context())
 	if err != nil {
@@ -110,7 +111,7 @@ var tableFailures = []struct {
 	{client.ErrTableReplaced, http.StatusConflict, "table_replaced"},
 	{client.ErrTableNotFound, http.StatusNotFound, "no_table"},
 	{client.ErrNoIndex, http.StatusNotFound, "no_index"},
-	{errProxied, http.StatusForbidden, "forbidden"},
+	{errRemoteChange, http.StatusForbidden, "forbidden"},
 	{client.ErrDenied, http.StatusForbidden, "forbidden"},
 	{client.ErrDisabled, http.StatusForbidden, "denied_by_table"},
 	{client.ErrInvalidArgument, http.StatusBadRequest, "invalid"},
