@@ -1,12 +1,14 @@
 package listen
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"io"
 	"log"
 	"net"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 
@@ -34,6 +36,8 @@ type HTTP struct {
 	conns  *Handed
 	served chan struct{}
 	begin  sync.Once
+
+	spinners socket.Spinners
 }
 
 // NewHTTP makes the front.
@@ -45,7 +49,7 @@ func NewHTTP(h http.Handler) *HTTP {
 		WriteTimeout:      httpWriteTimeout,
 		MaxHeaderBytes:    httpMaxHeader,
 		ConnContext: func(ctx context.Context, nc net.Conn) context.Context {
-			return context.WithValue(ctx, connKey{}, nc.(*httpConn).Conn)
+			return context.WithValue(ctx, connKey{}, nc)
 		},
 		ConnState: func(nc net.Conn, state http.ConnState) { nc.(*httpConn).turned(state) },
 		// net/http reports every half-closed connection; nobody wants to know.
@@ -58,8 +62,32 @@ type connKey struct{}
 // ConnOf returns the connection of a request, or nil if the request did not come through an HTTP
 // front. Use it instead of r.TLS: TLS is terminated before net/http gets the connection.
 func ConnOf(r *http.Request) net.Conn {
-	nc, _ := r.Context().Value(connKey{}).(net.Conn)
-	return nc
+	if c, ok := r.Context().Value(connKey{}).(*httpConn); ok {
+		return c.Conn
+	}
+	return nil
+}
+
+var gatherBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// SendWhole calls write, which answers r, and sends the answer with one system call. Otherwise net/http sends the first
+// 4 KiB separately. The answer is copied, so it should not be large.
+func SendWhole(w http.ResponseWriter, r *http.Request, write func()) {
+	c, ok := r.Context().Value(connKey{}).(*httpConn)
+	if !ok {
+		write()
+		return
+	}
+	answer := gatherBuffers.Get().(*bytes.Buffer)
+	defer gatherBuffers.Put(answer)
+	answer.Reset()
+	c.gather(answer, func() {
+		write()
+		_ = http.NewResponseController(w).Flush() // a buffer takes everything
+	})
+	if _, err := c.Write(answer.Bytes()); err != nil {
+		_ = socket.Raw(c).Close() // net/http believes that the answer was sent
+	}
 }
 
 // Scheme is http or https, as the request came.
@@ -87,7 +115,10 @@ func (f *HTTP) Open(nc net.Conn, first []byte) Session {
 			_ = f.server.Serve(f.conns) // ends with Close only
 		}()
 	})
-	return &httpConn{Peeked: Peeked{Conn: nc, First: first}, front: f, busy: true, since: time.Now(), closed: make(chan struct{})}
+	return &httpConn{
+		Peeked: Peeked{Conn: nc, First: first}, front: f, busy: true, since: time.Now(), closed: make(chan struct{}),
+		reader: f.spinners.New(nc), writer: socket.NewWriter(nc),
+	}
 }
 
 // Close implements Front. Idle connections are closed at once, and the others when their request
@@ -111,6 +142,10 @@ type httpConn struct {
 	until  time.Time // the last write deadline of net/http
 	once   sync.Once
 	closed chan struct{}
+
+	reader   *socket.Spinner
+	writer   *socket.Direct
+	gathered *bytes.Buffer // unless nil, it takes the writes
 
 	mu    sync.Mutex
 	busy  bool // with a request
@@ -151,23 +186,53 @@ func (c *httpConn) turned(state http.ConnState) {
 	c.busy, c.since = state != http.StateIdle, time.Now()
 }
 
-// SetWriteDeadline keeps the time at which net/http gives up.
+// Read polls for a moment between requests, since a lone caller is likely to send the next one at once.
+func (c *httpConn) Read(b []byte) (int, error) {
+	if len(c.First) > 0 {
+		return c.Peeked.Read(b)
+	}
+	c.mu.Lock()
+	idle := !c.busy
+	c.mu.Unlock()
+	return c.reader.Read(b, idle)
+}
+
+// gather diverts what is written during a call of write.
+func (c *httpConn) gather(into *bytes.Buffer, write func()) {
+	c.gathered = into
+	defer func() { c.gathered = nil }()
+	write()
+}
+
+// SetWriteDeadline keeps the time at which net/http gives up. Only a write that has to wait needs a timer for it.
 func (c *httpConn) SetWriteDeadline(t time.Time) error {
 	c.until = t
-	return c.Conn.SetWriteDeadline(t)
+	return nil
 }
 
 // Write gives each write at most httpMoveTimeout, so that a client that stops reading does not
 // occupy a turn for all of httpWriteTimeout.
 func (c *httpConn) Write(b []byte) (int, error) {
+	if c.gathered != nil {
+		return c.gathered.Write(b)
+	}
+	if !c.until.IsZero() && time.Until(c.until) <= 0 {
+		return 0, os.ErrDeadlineExceeded
+	}
+	sent := c.writer.Do(b)
+	if sent == len(b) {
+		return sent, nil
+	}
 	deadline := time.Now().Add(httpMoveTimeout)
 	if !c.until.IsZero() && c.until.Before(deadline) {
 		deadline = c.until
 	}
 	if err := c.Conn.SetWriteDeadline(deadline); err != nil {
-		return 0, err
+		return sent, err
 	}
-	return c.Conn.Write(b)
+	n, err := c.Conn.Write(b[sent:])
+	_ = c.Conn.SetWriteDeadline(time.Time{}) // fails only if the connection is closed
+	return sent + n, err
 }
 
 func (c *httpConn) Close() error {

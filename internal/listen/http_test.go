@@ -1,6 +1,8 @@
 package listen
 
 import (
+	"bufio"
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -8,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -101,4 +104,36 @@ func TestConnectionForAClosedFrontIsClosed(t *testing.T) {
 	f.Open(far, []byte("GET ")).Run()
 	_, err := near.Read(make([]byte, 1))
 	require.Equal(t, io.EOF, err)
+}
+
+// The largest answer does not fit into the socket, so it begins with a direct write and goes on with one that waits.
+func TestAnswersArriveWholeOnARealSocket(t *testing.T) {
+	content := make([]byte, 8<<20)
+	for i := range content {
+		content[i] = byte(i % 251)
+	}
+	front := NewHTTP(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		size, _ := strconv.Atoi(r.URL.RawQuery)
+		SendWhole(w, r, func() { _, _ = w.Write(content[:size]) })
+	}))
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer func() { _ = listener.Close() }()
+	caller, err := net.Dial("tcp", listener.Addr().String())
+	require.NoError(t, err)
+	accepted, err := listener.Accept()
+	require.NoError(t, err)
+	go front.Open(accepted, nil).Run()
+
+	answers := bufio.NewReader(caller)
+	for _, size := range []int{1, 4096, len(content), 5000} {
+		_, err := fmt.Fprintf(caller, "GET /?%d HTTP/1.1\r\nHost: x\r\n\r\n", size)
+		require.NoError(t, err)
+		answer, err := http.ReadResponse(answers, nil)
+		require.NoError(t, err)
+		body, err := io.ReadAll(answer.Body)
+		require.NoError(t, errors.Join(err, answer.Body.Close()))
+		require.True(t, bytes.Equal(content[:size], body), size)
+	}
+	require.NoError(t, errors.Join(caller.Close(), front.Close(t.Context())))
 }
