@@ -38,9 +38,16 @@ func (r *request) onOneTable(ctx context.Context, work func(*route.Description) 
 			r.tableID = t.ID
 		}
 		err = work(t)
-		if given || attempt == tableAttempts || !errors.Is(err, errTableReplaced) {
+		if given || !errors.Is(err, errTableReplaced) {
 			return err
 		}
+		if attempt < tableAttempts {
+			continue
+		}
+		if r.params["cursor"] != "" { // it belongs to the former table
+			return err
+		}
+		return errUnavailable.because("the table keeps being replaced; try again")
 	}
 }
 
