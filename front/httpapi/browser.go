@@ -37,14 +37,22 @@ func mayBeBrowser(r *http.Request) bool {
 	return has(r, "Accept-Language") || has(r, "Referer") || strings.HasPrefix(r.UserAgent(), "Mozilla/")
 }
 
-// has also counts a header that is empty.
-func has(r *http.Request, header string) bool { return len(r.Header.Values(header)) > 0 }
+// has also counts a header that is empty. The name must be canonical.
+func has(r *http.Request, header string) bool { return len(r.Header[header]) > 0 }
 
 // forbidInterpretation tells browsers and proxies not to run, embed or keep an answer. A stored value
 // may be anybody's HTML or script, and is served from the same origin as the console.
 func forbidInterpretation(h http.Header) {
-	h.Set("Cache-Control", "no-store")
-	h.Set("Content-Security-Policy", "sandbox; default-src 'none'; frame-ancestors 'none'")
-	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	h.Set("X-Content-Type-Options", "nosniff")
+	h["Cache-Control"] = noStore
+	h["Content-Security-Policy"] = sandbox
+	h["Cross-Origin-Resource-Policy"] = sameOrigin
+	h["X-Content-Type-Options"] = noSniff
 }
+
+// All answers share these values of headers.
+var (
+	noStore    = []string{"no-store"}
+	sandbox    = []string{"sandbox; default-src 'none'; frame-ancestors 'none'"}
+	sameOrigin = []string{"same-origin"}
+	noSniff    = []string{"nosniff"}
+)

@@ -82,11 +82,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead { // a client may send a write and leave
 		ctx = context.WithoutCancel(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
+	limited := &lazyDeadline{parent: ctx, end: time.Now().Add(requestTimeout)}
+	defer limited.cancel()
 	req := &request{Handler: h, w: w, http: r}
 	defer req.releaseMemory()
-	if err := req.serve(ctx); err != nil {
+	if err := req.serve(limited); err != nil {
 		writeError(w, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/arionkv/arion/internal/listen"
 	"github.com/arionkv/arion/kv/query"
 )
 
@@ -48,7 +49,7 @@ func (r *request) writePage(records []query.Record, keysOnly bool, end pageEnd) 
 	if begun {
 		_, _ = r.w.Write(b) // the client may be gone, and nobody else is to be told
 	} else {
-		writeBody(r.w, http.StatusOK, "application/json", b)
+		listen.SendWhole(r.w, r.http, func() { writeBody(r.w, http.StatusOK, "application/json", b) })
 	}
 }
 

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -48,13 +47,17 @@ func (p params) addFromPath(pattern, segments []string) (err error) {
 // allowOnly refuses unknown parameters. To ignore a misspelt filter or TTL would be to do something
 // other than what was asked.
 func (p params) allowOnly(known []string) error {
-	for _, name := range slices.Sorted(maps.Keys(p)) {
+	var unknown []string
+	for name := range p {
 		if !slices.Contains(known, name) {
-			return errInvalid.because("unknown parameter %q; this request takes %s",
-				name, cmp.Or(strings.Join(known, ", "), "none"))
+			unknown = append(unknown, name)
 		}
 	}
-	return nil
+	if unknown == nil {
+		return nil
+	}
+	return errInvalid.because("unknown parameter %q; this request takes %s",
+		slices.Min(unknown), cmp.Or(strings.Join(known, ", "), "none"))
 }
 
 func (p params) has(name string) bool {

@@ -61,10 +61,11 @@ func (r *request) reserveMemory(ctx context.Context) error {
 	if size < 0 { // chunked
 		size = maxBody
 	}
-	if r.memory.Acquire(ctx, size+answerReserve) != nil {
+	size += answerReserve
+	if !r.memory.TryAcquire(size) && r.memory.Acquire(ctx, size) != nil { // Acquire alone would start ctx's timer
 		return errNoMemory
 	}
-	r.held, r.spare = size+answerReserve, answerReserve
+	r.held, r.spare = size, answerReserve
 	return nil
 }
 
