@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
 from typing import Any, Self
 
+from ._calls import public
 from ._cluster import DOUBTFUL_CODES, MAX_BODY, MAX_OPERATIONS, PAGED, TRANSIENT, VERDICTS, Request, Write
 from ._records import Handle, OnTable, update_members
 from ._transport import Steps
@@ -81,12 +82,14 @@ def _requests(operations: list[Object]) -> Iterator[tuple[list[Object], bytes]]:
 
 class BatchSteps(Operations):
     _missing: Any = None  # the result of a get that finds no record
+    _table_id = 0  # unless 0, the only table that the batch may use
 
     def get(self, hash_key: Key, sort_key: Key) -> Self:
         """Read a value. The result is None if there is no record."""
         return self._add({"op": "get"}, hash_key, sort_key)
 
-    def _execute(self) -> Steps[list[Any]]:
+    @public
+    def execute(self) -> Steps[list[Any]]:
         """Run the operations, empty the batch, and return a result for each: a value, a sum, or None.
 
         If only some have failed, the error is PartialError. Its `result` tells which.
@@ -95,7 +98,7 @@ class BatchSteps(Operations):
         total = len(self._operations)
         self._operations = []
         results: list[Any] = []
-        table_id = 0
+        table_id = self._table_id
         for operations, body in requests:
             call = Write(self._cluster, self._table.path, table_id, batch=True)
             call.writes = any(operation["op"] != "get" for operation in operations)
@@ -161,7 +164,8 @@ class BatchSteps(Operations):
 
 
 class MultiGetSteps(OnTable):
-    def _multi_get(self, hash_key: Key, sort_keys: Iterable[Key]) -> Steps[dict[Key, Any]]:
+    @public
+    def multi_get(self, hash_key: Key, sort_keys: Iterable[Key]) -> Steps[dict[Key, Any]]:
         """Return the values of those sort keys that exist. The reads are independent, as in a batch."""
         if isinstance(sort_keys, str | bytes):
             raise TypeError("sort_keys is a list of keys")
@@ -170,5 +174,5 @@ class MultiGetSteps(OnTable):
         keys = list(sort_keys)
         for key in keys:
             batch.get(hash_key, key)
-        values = yield from batch._execute()
+        values = yield from BatchSteps.execute.steps(batch)
         return {key: value for key, value in zip(keys, values, strict=True) if value is not missing}

@@ -38,10 +38,10 @@ class Options(TypedDict, total=False):
     """The keyword arguments of `connect`."""
 
     timeout: Duration
-    tls: ssl.SSLContext
-    user: str
-    password: str
-    token: str
+    tls: ssl.SSLContext | None
+    user: str | None
+    password: str | None
+    token: str | None
 
 
 class Request(NamedTuple):
@@ -78,13 +78,13 @@ def _parse_server(address: str, tls: ssl.SSLContext | None) -> Server:
 
 
 def _authorization(options: Options) -> str:
-    match sorted(options.keys() & {"user", "password", "token"}):
-        case []:
+    match options.get("user"), options.get("password"), options.get("token"):
+        case None, None, None:
             return ""
-        case ["token"] if len(options["token"].split()) == 1:
-            return f"Authorization: Bearer {options['token'].strip()}\r\n"
-        case ["password", "user"]:
-            login = b64encode((options["user"] + ":" + options["password"]).encode()).decode()
+        case None, None, str(token) if len(token.split()) == 1:
+            return f"Authorization: Bearer {token.strip()}\r\n"
+        case str(user), str(password), None:
+            login = b64encode(f"{user}:{password}".encode()).decode()
             return f"Authorization: Basic {login}\r\n"
     raise errors.InvalidArgument("give either a user and a password, or a token of one word")
 
@@ -105,9 +105,14 @@ class Cluster:
             raise errors.InvalidArgument(f"the timeout must be above 0 and at most {MAX_TIMEOUT} seconds")
         if self.authorization and not all(server.tls for server in self.servers):
             raise errors.InvalidArgument("passwords and tokens are sent only over TLS: give tls= or https addresses")
+        # A short timeout still leaves time for another server, after a wait and a probe.
+        self.patience = min(QUICK, self.timeout / (3 if len(self.servers) > 1 else 1))
         self.current = secrets.randbelow(len(self.servers))  # so that many clients spread over the servers
         self.table_ids: dict[str, int] = {}  # by the table's path
         self.clock_offset = 0.0  # from time.monotonic to the cluster's time
+
+    def __getstate__(self) -> Object:
+        return self.__dict__ | {"table_ids": {}}  # The receiver has to ask for the cluster's time too.
 
     def read(self, request: Request) -> Steps[Object]:
         """Return the JSON answer to a request that changes no record."""
@@ -133,7 +138,7 @@ def _failure_of(response: Response, server: Server) -> errors.ArionError:
         kind = errors.Unavailable if response.status >= 500 or response.status == 429 else errors.ArionError
         error = kind(f"{server.address} has answered {response.status}: {response.body[:200]!r}")
         error.code = "internal" if response.status >= 500 else ""
-    if error.code in ("invalid", "no_resource", "wrong_method") and b"arion-release" not in response.headers:
+    if error.code in ("invalid", "no_resource", "wrong_method") and not response.header(b"arion-release"):
         return errors.NotSupported(f"{server.address} runs Arion 0.11 or earlier, which is too old for this client")
     return error
 
@@ -168,13 +173,16 @@ class Call:
         server = self.cluster.servers[self._server]
         if method != "GET":
             headers += f"Content-Length: {len(body)}\r\n"
-        if timeout == QUICK:  # A short timeout still leaves time for another server.
-            timeout = min(timeout, self.cluster.timeout / len(self.cluster.servers))
+        patience = math.inf
+        if timeout == QUICK:
+            timeout = self.cluster.patience
+        elif len(self.cluster.servers) > 1:  # The request may be slow, so only a probe tells that the server hangs.
+            patience = self.cluster.patience * 2**self._timeouts
         headers += self.cluster.authorization
         head = f"{method} /api/v1/{target} HTTP/1.1\r\nHost: {server.address}\r\n{headers}\r\n"
         deadline = min(self.deadline, time.monotonic() + timeout * 2**self._timeouts)
         try:
-            response: Response = yield Send(server, head.encode() + body, deadline)
+            response: Response = yield Send(server, head.encode() + body, deadline, patience)
         except OSError as cause:
             if isinstance(cause.__cause__, ssl.SSLCertVerificationError):
                 self._unfit |= {self._server}
@@ -226,7 +234,8 @@ class _WriteIDs:
         self._sender = secrets.randbits(63)
 
     def take(self, batch: bool) -> str:
-        return f"{self._sender + batch}.{next(self._batches if batch else self._singles)}"
+        sender = self._sender + 2 * os.getpid() + batch  # A server written in C may fork without Python's hooks.
+        return f"{sender}.{next(self._batches if batch else self._singles)}"
 
 
 _write_ids = _WriteIDs()

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple, TypedDict, Unpack
 from urllib.parse import urlencode
 
+from ._calls import public
 from ._cluster import PAGED, QUICK, Call, Request, check_options, segment
 from ._records import Handle, OnTable
 from ._transport import Steps
@@ -94,9 +95,8 @@ def _read(table: Handle, request: Request, cursor: str | None, wait: int, option
 
 
 class FeedSteps(OnTable):
-    def _changes(
-        self, cursor: str | None = None, *, wait: int = 5, **options: Unpack[FeedOptions]
-    ) -> Steps[ChangePage]:
+    @public
+    def changes(self, cursor: str | None = None, *, wait: int = 5, **options: Unpack[FeedOptions]) -> Steps[ChangePage]:
         """Return the changes after a cursor, waiting some seconds for one. Without a cursor, begin at `start`.
 
         The options are start ("now", "oldest" or "copy"), limit, and for a filter where, args and departures.

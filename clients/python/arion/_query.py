@@ -7,11 +7,21 @@ from copy import deepcopy
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple, Self, TypedDict
 
+from ._batch import BatchSteps
+from ._calls import public
 from ._cluster import PAGED, SLOW, Call, Request, Write, check_options
 from ._records import Handle, OnTable
 from ._transport import Steps
 from ._values import DECIMAL_JSON, JSON, Key, Object, Record, bytes_member, key_member, put_member, to_json
-from .errors import ArionError, InvalidArgument, PartialError, _error_of
+from .errors import (
+    ArionError,
+    ConditionFailed,
+    InvalidArgument,
+    PartialError,
+    RecordNotFound,
+    UnknownOutcome,
+    _error_of,
+)
 
 PAGE_RECORDS = 1000
 MAX_PAGE_RECORDS = 10_000
@@ -100,10 +110,13 @@ class QuerySteps(OnTable):
     def _split(self, parts: int) -> Steps[list[Self]]:
         if parts < 1 or self._members.keys() & {"parts", "limit"}:
             raise InvalidArgument("a query without a limit can be split once, into one part or more")
-        self._cluster.table_ids.pop(self._table.path, None)
-        table_id = yield from self._cluster.table_id(self._table.path)
+        table_id = yield from self._current_table_id()
         members = (self._members | {"part": part, "parts": parts} for part in range(parts))
         return [type(self)(self._table, each, table_id) for each in members]
+
+    def _current_table_id(self) -> Steps[int]:
+        self._cluster.table_ids.pop(self._table.path, None)
+        return self._cluster.table_id(self._table.path)
 
     def _request(self, resource: str, members: Object, attempt_timeout: float = SLOW) -> Request:
         if self._table_id:
@@ -115,7 +128,8 @@ class QuerySteps(OnTable):
         shaping = ("order_by", "reverse", "fields", "keys_only")
         return {name: value for name, value in self._members.items() if name not in shaping}
 
-    def _page(self, cursor: str | None = None) -> Steps[Page]:
+    @public
+    def page(self, cursor: str | None = None) -> Steps[Page]:
         """Return the first page, or the one after a cursor. It has at most `limit` records, by default 1,000."""
         return self._next_page(cursor, 0)
 
@@ -139,34 +153,80 @@ class QuerySteps(OnTable):
     def _ends(self, page: Page, taken: int) -> bool:
         return page.cursor is None or taken == self._members.get("limit")
 
-    def _count(self) -> Steps[int]:
+    @public
+    def count(self) -> Steps[int]:
         """Return the number of records, which the servers count."""
         answer = yield from self._cluster.read(self._request("/query/count", self._unordered()))
         return int(answer["count"])
 
-    def _aggregate(self, *aggregates: str, group_by: str | Sequence[str] = ()) -> Steps[list[Group]]:
+    @public
+    def aggregate(self, *aggregates: str, group_by: str | Sequence[str] = ()) -> Steps[list[Group]]:
         """Return aggregates such as "sum(total)" for each group. `order_by` and `limit` apply to the groups."""
         given = {"aggregates": aggregates, "group_by": _as_list(group_by)}
         members = self._members | {name: items for name, items in given.items() if items}
         response = yield from Call(self._cluster).complete(self._request("/query/aggregate", members))
-        codec = DECIMAL_JSON if self._table.codec is DECIMAL_JSON else JSON
+        codec = DECIMAL_JSON if self._table.codec == DECIMAL_JSON else JSON
         return [Group(row["keys"], row["values"], row["skipped"]) for row in codec.decode(response.body)["groups"]]
 
-    def _explain(self) -> Steps[Object]:
+    @public
+    def explain(self) -> Steps[Object]:
         """Return the `index` that the query would use, the `reason`, the `order` and the number of `shards`."""
         return self._cluster.read(self._request("/query/explain", self._members, PAGED))
 
-    def _update(self, actions: str, *args: Any, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
-        """Update each record that passes the filter, at most once. The query cannot have a limit."""
+    @public
+    def update(self, actions: str, *args: Any, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
+        """Update each record that passes the filter, at most once."""
+        if "limit" in self._members:
+            return self._change_first({"op": "update", "set": actions, "args": args}, progress)
         return self._change("/query/update", {"set": actions, "set_args": args}, progress)
 
-    def _delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
-        """Delete each record that passes the filter. The query cannot have a limit."""
+    @public
+    def delete(self, *, progress: Callable[[Tally], object] | None = None) -> Steps[Tally]:
+        """Delete each record that passes the filter."""
+        if "limit" in self._members:
+            return self._change_first({"op": "delete"}, progress)
         return self._change("/query/delete", {}, progress)
 
+    def _first_keys(self, table_id: int) -> Steps[list[tuple[str, str]]]:
+        members = {name: value for name, value in self._members.items() if name != "fields"}
+        query = QuerySteps(self._table._replace(max_age_ms=0), members | {"keys_only": True}, table_id)
+        keys: dict[tuple[str, str], None] = {}  # A record that moves within an index can be found twice.
+        cursor = None
+        while True:
+            page = yield from query._next_page(cursor, len(keys))
+            keys |= {(record.hash_key, record.sort_key): None for record in page}
+            if query._ends(page, len(keys)):
+                return list(keys)
+            cursor = page.cursor
+
+    def _change_first(self, operation: Object, progress: Callable[[Tally], object] | None) -> Steps[Tally]:
+        """The client chooses the records of a limit, since a server would find further ones for a repeated request."""
+        if "where" not in self._members:
+            raise InvalidArgument("a change by filter needs a filter; exists($value) matches every record")
+        for name, value in self._members.items():
+            if name.startswith(("hash_key", "sort_key")) and not value:
+                raise InvalidArgument(f"{name} is empty; give it a value, or leave it out")
+        operation |= {"if": self._members["where"], "if_args": self._members["args"]}
+        batch = BatchSteps(self._table)
+        batch._table_id = self._table_id or (yield from self._current_table_id())
+        keys = yield from self._first_keys(batch._table_id)
+        for key in keys:
+            batch._add(operation.copy(), *key)
+        try:
+            results = yield from BatchSteps.execute.steps(batch)
+        except PartialError as error:
+            results = error.result
+        failures = [result for result in results if result and not isinstance(result, ConditionFailed | RecordNotFound)]
+        tally = Tally(changed=results.count(None), failed=len(failures))
+        tally.skipped = len(results) - tally.changed - tally.failed
+        tally.exact = not any(isinstance(failure, UnknownOutcome) for failure in failures)
+        if progress:
+            progress(replace(tally))
+        if failures:
+            raise PartialError(f"{tally.failed} records have failed, first: {failures[0]}", tally) from failures[0]
+        return tally
+
     def _change(self, resource: str, members: Object, progress: Callable[[Tally], object] | None) -> Steps[Tally]:
-        if "limit" in self._members:
-            raise InvalidArgument("a change by filter takes no limit, since a repeated request could exceed it")
         members |= self._unordered()
         key = secrets.token_hex(16)
         tally = Tally()

@@ -1,10 +1,12 @@
 """The calls on single records."""
 
 import operator
+import re
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 from urllib.parse import quote_from_bytes, unquote
 
+from ._calls import public
 from ._cluster import Call, Cluster, Request, Write
 from ._transport import Response, Steps
 from ._values import Codec, Duration, Key, Object, Record, decode, key_bytes, key_text, to_json, ttl_seconds, with_keys
@@ -36,19 +38,24 @@ class Handle(NamedTuple):
 
 
 class OnTable:
-    """The base of all that works on a table. The modules _blocking and aio make public methods of the steps."""
+    """The base of all that works on a table."""
 
     def __init__(self, table: Handle) -> None:
         self._table = table
         self._cluster = table.cluster
 
 
+_needs_escape = re.compile(r"[^A-Za-z0-9_.:/-]").search
+
+
 def _escape(key: Key) -> str:
+    if type(key) is str and not _needs_escape(key):
+        return key
     return quote_from_bytes(key_bytes(key), ":/")
 
 
 def version_of(response: Response) -> int:
-    return int(response.headers.get(b"etag", b"0").removeprefix(b"W/").strip(b'"'))
+    return int((response.header(b"etag") or b"0").removeprefix(b"W/").strip(b'"'))
 
 
 def _precondition(version: int | None) -> str:
@@ -78,22 +85,26 @@ class RecordSteps(OnTable):
         table = self._table
         return table.fetch(table.aged(Request("GET", table.target("record", hash_key, sort_key))))
 
-    def _get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
+    @public
+    def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
         """Return a record's value, or `default` if there is no record."""
         response = yield from self._fetch(hash_key, sort_key)
         return decode(self._table.codec, response.body) if response else default
 
-    def _get_record(self, hash_key: Key, sort_key: Key) -> Steps[Record | None]:
+    @public
+    def get_record(self, hash_key: Key, sort_key: Key) -> Steps[Record | None]:
         """Return a record with its version and TTL, or None."""
         response = yield from self._fetch(hash_key, sort_key)
         if not response:
             return None
-        ttl = int(response.headers[b"arion-ttl"]) if b"arion-ttl" in response.headers else None
+        left = response.header(b"arion-ttl")
+        ttl = int(left) if left else None
         return Record(
             key_text(hash_key), key_text(sort_key), response.body, version_of(response), ttl, self._table.codec
         )
 
-    def _set(
+    @public
+    def set(
         self, hash_key: Key, sort_key: Key, value: Any, *, ttl: Duration | None = None, if_version: int | None = None
     ) -> Steps[int]:
         """Store a value, and return its version. With `if_version=0` the record must not exist."""
@@ -102,24 +113,28 @@ class RecordSteps(OnTable):
         response = yield from table.write(Request("PUT", target, table.codec.encode(value), _precondition(if_version)))
         return version_of(response)
 
-    def _delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Steps[None]:
+    @public
+    def delete(self, hash_key: Key, sort_key: Key, *, if_version: int | None = None) -> Steps[None]:
         """Delete a record, if there is one."""
         target = self._table.target("record", hash_key, sort_key)
         yield from self._table.write(Request("DELETE", target, headers=_precondition(if_version)))
 
-    def _expire(self, hash_key: Key, sort_key: Key, ttl: Duration | None) -> Steps[None]:
+    @public
+    def expire(self, hash_key: Key, sort_key: Key, ttl: Duration | None) -> Steps[None]:
         """Change a record's TTL. With None it gets the table's default, which is usually no TTL."""
         target = self._table.target("record", hash_key, sort_key) + (_ttl_param(ttl) or "&ttl=none")
         yield from self._table.write(Request("PATCH", target))
 
-    def _incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
+    @public
+    def incr(self, hash_key: Key, sort_key: Key, by: int = 1, *, ttl: Duration | None = None) -> Steps[int]:
         """Add to an integer, which starts at 0, and return the sum. Without `ttl` the record keeps its TTL."""
         by = operator.index(by)
         target = self._table.target("record/increment", hash_key, sort_key) + f"&by={by:d}&decimal" + _ttl_param(ttl)
         response = yield from self._table.write(Request("POST", target))
         return int(response.body)
 
-    def _update(
+    @public
+    def update(
         self,
         hash_key: Key,
         sort_key: Key,
@@ -135,7 +150,8 @@ class RecordSteps(OnTable):
         response = yield from self._table.write(Request("POST", self._table.path + "/record/update", body))
         return decode(self._table.codec, response.body)
 
-    def _delete_range(self, /, hash_key: Key, *, everything: bool = False, **bounds: Key) -> Steps[None]:
+    @public
+    def delete_range(self, /, hash_key: Key, *, everything: bool = False, **bounds: Key) -> Steps[None]:
         """Delete within a hash key atomically: by sort_key_from, sort_key_below and sort_key_prefix, or everything."""
         if everything == bool(bounds):
             raise TypeError("give either bounds of the sort keys, or everything=True")

@@ -9,6 +9,7 @@ from typing import Any, Self
 from urllib.parse import quote
 
 from ._batch import Operations, get_of
+from ._calls import public
 from ._cluster import FIRST_PAUSE, PAGED, VERDICTS, Call, Request, Write
 from ._records import Handle, OnTable, version_of
 from ._transport import Steps
@@ -72,12 +73,14 @@ class TransactionSteps(Operations):
             self._seen[record] = response.body if response else None
         return self._seen[record]
 
-    def _get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
+    @public
+    def get(self, hash_key: Key, sort_key: Key, default: Any = None) -> Steps[Any]:
         """Return a value as the transaction has read or written it, or `default` if there is no record."""
         raw = yield from self._read(hash_key, sort_key)
         return default if raw is None else decode(self._table.codec, raw)
 
-    def _claim(self, value: Key, owner: str) -> Steps[None]:
+    @public
+    def claim(self, value: Key, owner: str) -> Steps[None]:
         """Give a unique value, such as "email:" + address, to an owner. Raise AlreadyExists if another has it."""
         present = yield from self._read(value, OWNER_KEY)
         if present is None:
@@ -85,7 +88,8 @@ class TransactionSteps(Operations):
         elif present != owner.encode():
             raise AlreadyExists(f"{value!r} is already taken")
 
-    def _release(self, value: Key, owner: str) -> Steps[None]:
+    @public
+    def release(self, value: Key, owner: str) -> Steps[None]:
         """Free a unique value, if this owner has it."""
         present = yield from self._read(value, OWNER_KEY)
         if present == owner.encode():
@@ -148,7 +152,8 @@ class TransactionSteps(Operations):
 
 
 class OutcomeSteps(OnTable):
-    def _transaction_done(self, transaction_id: str) -> Steps[bool]:
+    @public
+    def transaction_done(self, transaction_id: str) -> Steps[bool]:
         """Settle the UnknownOutcome of a transaction, within ten minutes. If it is not done, it never will be."""
         table_id, _, key = quote(transaction_id, safe="").partition(".")
         target = f"{self._table.path}/transaction/outcome?table_id={table_id}&id={key}"

@@ -65,10 +65,23 @@ class Codec:
     decode: Callable[[bytes], Any]
 
 
-JSON = Codec(to_json, lambda raw: json.loads(raw.decode()))
-DECIMAL_JSON = Codec(to_json, lambda raw: json.loads(raw.decode(), parse_float=Decimal))
+def _from_json(raw: bytes) -> Any:
+    return json.loads(raw.decode())
+
+
+def _from_decimal_json(raw: bytes) -> Any:
+    return json.loads(raw.decode(), parse_float=Decimal)
+
+
+def _to_bytes(value: Any) -> bytes:
+    return value if type(value) is bytes else memoryview(value).tobytes()
+
+
+# Lambdas would keep tables and records from being pickled.
+JSON = Codec(to_json, _from_json)
+DECIMAL_JSON = Codec(to_json, _from_decimal_json)
 TEXT = Codec(str.encode, bytes.decode)
-BYTES = Codec(lambda value: value if type(value) is bytes else memoryview(value).tobytes(), bytes)
+BYTES = Codec(_to_bytes, bytes)
 
 
 def decode(codec: Codec, raw: bytes) -> Any:
@@ -154,3 +167,6 @@ class Record:
 
     def __getitem__(self, name: str) -> Any:
         return self.value[name]
+
+    def __contains__(self, name: str) -> bool:
+        return name in self.value

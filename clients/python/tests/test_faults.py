@@ -5,7 +5,10 @@ import multiprocessing
 import socket
 import threading
 import time
+from collections.abc import Callable
 from contextlib import closing
+from types import ModuleType
+from typing import Any
 
 import pytest
 from conftest import Proxy, Shell
@@ -214,3 +217,70 @@ def test_the_parts_of_a_query_stay_with_one_table(arion_client: Client, arion_ta
         with pytest.raises(arion.TableReplaced):
             use()
     assert sum(each.count() for each in query.split(2)) == 1
+
+
+def test_a_limit_holds_through_lost_replies_and_other_writers(arion_table: Table, proxy: Proxy) -> None:
+    for key in "abcde":
+        arion_table.set("h", key, {"n": 0})
+
+    def meddle(request: bytes, reply: bytes) -> bytes:
+        if b"/query" in request:
+            arion_table.set("h", "b", {"n": 7})
+        return b"" if b"/batch" in request and b"&retry" not in request else reply
+
+    proxy.meddle = meddle
+    query = arion.connect(proxy.address).table(arion_table.name).query("n < 5", hash_key="h", limit=3)
+    assert query.update("n += 1") == arion.Tally(changed=2, skipped=1)
+    assert [record["n"] for record in arion_table.range("h")] == [1, 7, 1, 0, 0]
+
+
+Run = Callable[[Any], Any]
+with_both_clients = pytest.mark.parametrize(("module", "run"), [(arion, lambda done: done), (arion.aio, asyncio.run)])
+
+
+@with_both_clients
+def test_a_long_call_leaves_a_server_that_hangs(
+    module: ModuleType, run: Run, arion_table: Table, arion_servers: list[str]
+) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        db = module.connect([f"127.0.0.1:{silent.getsockname()[1]}", arion_servers[0]])
+        db._cluster.current, db._cluster.patience = 0, 0.05
+        assert run(db.table(arion_table.name).scan().count()) == 0
+
+
+@with_both_clients
+def test_a_long_call_waits_while_probes_are_answered(
+    module: ModuleType, run: Run, arion_table: Table, proxy: Proxy
+) -> None:
+    probes: list[bytes] = []
+    probed = threading.Condition()
+
+    def hold_for_two_probes(request: bytes, reply: bytes) -> bytes:
+        with probed:
+            if b"/healthz" in request:
+                probes.append(request)
+                probed.notify_all()
+            else:
+                before = len(probes)
+                probed.wait_for(lambda: len(probes) >= before + 2, timeout=60)
+        return reply
+
+    proxy.meddle = hold_for_two_probes
+    db = module.connect([proxy.address] * 2)
+    db._cluster.patience = 0.05
+    assert run(db.table(arion_table.name).scan().count()) == 0
+
+
+@with_both_clients
+def test_a_large_write_gets_its_early_refusal(
+    module: ModuleType, run: Run, arion_table: Table, arion_servers: list[str]
+) -> None:
+    t = module.connect(arion_servers).table(arion_table.name, arion.BYTES)
+    with pytest.raises(arion.InvalidArgument, match="ttl"):
+        run(t.set("h", "s", bytes(15 << 20), ttl=10**12))
+
+
+def test_an_interim_response_is_no_answer(arion_table: Table, proxy: Proxy) -> None:
+    proxy.meddle = lambda request, reply: b"HTTP/1.1 102 Processing\r\n\r\n"
+    with pytest.raises(arion.Unavailable):
+        arion.connect(proxy.address, timeout=0.2).table(arion_table.name, arion.BYTES).get("h", "s")

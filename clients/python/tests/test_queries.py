@@ -1,3 +1,4 @@
+import multiprocessing
 import tracemalloc
 
 import pytest
@@ -38,6 +39,9 @@ def test_a_missing_argument_never_selects_everything(arion_table: Table) -> None
         lambda: t.scan(hashkey="h"),
         lambda: t.scan(limit=0),
         lambda: t.scan().delete(),
+        lambda: t.scan(limit=1).delete(),
+        lambda: t.query("", scan=True, limit=1).delete(),
+        lambda: t.query("n = 0", scan=True, hash_key_prefix="", limit=1).delete(),
         lambda: t.query("", scan=True).count(),
         lambda: t.query(None, scan=True).count(),
         lambda: t.range("h0", sort_key_below="").count(),
@@ -87,3 +91,22 @@ def test_a_cursor_works_on_servers_without_a_replica(arion_client: arion.Client,
     ranges = [arion.connect(server).table("small").range("h0", limit=1) for server in arion_servers]
     [cursor] = {query.page().cursor for query in ranges}
     assert [numbers(query.page(cursor)) for query in ranges] == [[1]] * 3
+
+
+def test_parts_and_records_travel_between_processes(arion_table: Table) -> None:
+    parts = fill(arion_table, 30).scan().split(3)
+    with multiprocessing.get_context("fork").Pool(2) as pool:
+        records = sum(pool.map(list, parts), [])
+    assert sorted(numbers(records)) == [*range(30)]
+    assert "n" in records[0] and "m" not in records[0]
+
+
+def test_a_change_with_a_limit_follows_the_order(arion_table: Table) -> None:
+    t = fill(arion_table, 10)
+    top = t.query("odd = ?", 1, scan=True, order_by="n desc", fields="n", limit=2)
+    assert top.update("n -= ?", 10) == top.delete() == arion.Tally(changed=2)
+    assert sorted(numbers(t.query("odd = 1", scan=True))) == [-3, -1, 1]
+    assert t.query("odd = 2", scan=True, limit=2).delete() == arion.Tally()
+    with pytest.raises(arion.PartialError) as caught:
+        top.update("tags += 1")
+    assert caught.value.result == arion.Tally(failed=2)

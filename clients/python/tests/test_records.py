@@ -122,3 +122,13 @@ def test_tables_indexes_and_groups(arion_client: Client, arion_table: Table) -> 
     t.drop_index("i")
     t.delete_group("g")
     assert t.indexes() == t.groups() == []
+
+
+def test_settings_take_durations(arion_servers: list[str]) -> None:
+    db = arion.connect(arion_servers, tls=None, token=None)
+    for day in "1d", timedelta(days=1), 86400:
+        db.create_table("daily", replicas=1, settings={"default_ttl": day, "changes.keep": day})
+    [settings] = [table["settings"] for table in db.tables() if table["name"] == "daily"]
+    assert settings["default_ttl"] == settings["changes.keep"] == "86400"
+    with pytest.raises(arion.InvalidArgument, match="default_ttl"):
+        db.create_table("never", settings={"default_ttl": "soon"})

@@ -1,0 +1,171 @@
+"""Runs steps on the connections of an event loop."""
+
+import asyncio
+from collections import defaultdict
+from typing import cast
+
+from ._transport import (
+    CONNECT_TIMEOUT,
+    READ_BYTES,
+    NotSent,
+    Reader,
+    Response,
+    Send,
+    Server,
+    Steps,
+    T,
+    Transport,
+    probing,
+)
+
+# Further asyncio calls wait for their turn, so that a large gather does not use up the process's files.
+MAX_ASYNC_CALLS = 128
+
+
+class _AsyncConnection(asyncio.BufferedProtocol):
+    transport: asyncio.Transport
+
+    def __init__(self) -> None:
+        self.reader = Reader()
+        self._loop = asyncio.get_running_loop()
+        self._buffer = memoryview(bytearray(READ_BYTES))
+        self._expecting = False
+        self._error: Exception | None = None
+        self._waiter: asyncio.Future[None] | None = None
+        self._wake_at = 0.0
+        self._timer: asyncio.TimerHandle | None = None  # It serves many requests, since a timer is costly.
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._error = self._error or exc or ConnectionError("the server has closed the connection")
+        if self._timer:
+            self._timer.cancel()
+        self._wake()
+
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self._buffer
+
+    def buffer_updated(self, nbytes: int) -> None:
+        if not self._expecting:
+            self.transport.abort()
+            return
+        try:
+            self.reader.feed(self._buffer[:nbytes])
+        except OSError as error:
+            self._error = error
+            self.transport.abort()
+        if self.reader.response:
+            self._expecting = False
+            self._wake()
+
+    def _wake(self) -> None:
+        if self._waiter and not self._waiter.done():
+            self._waiter.set_result(None)
+
+    def _check_time(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+        self._timer = None
+        if self._loop.time() < self._wake_at:
+            self._timer = self._loop.call_at(self._wake_at, self._check_time)
+        else:
+            self._wake()
+
+    def send(self, step: Send) -> None:
+        self._expecting = True
+        self.transport.write(step.request)
+
+    async def receive(self, step: Send) -> Response | None:
+        """Return None if the response is not complete within the step's patience."""
+        if not self.reader.response and not self._error:
+            self._wake_at = self._loop.time() + step.next_wait()
+            self._waiter = self._loop.create_future()
+            if not self._timer or self._timer.when() > self._wake_at:
+                self._check_time()
+            await self._waiter
+        if self._error and not self.reader.response:
+            raise self._error
+        return self.reader.take()
+
+
+class _LoopPool:
+    """The connections of one event loop."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self.turns = asyncio.Semaphore(MAX_ASYNC_CALLS)
+        self.idle: dict[Server, list[_AsyncConnection]] = defaultdict(list)
+
+    async def perform(self, step: Send | float) -> Response | None:
+        if not isinstance(step, Send):
+            await asyncio.sleep(step)
+            return None
+        idle = self.idle[step.server]
+        while idle and idle[-1].transport.is_closing():
+            idle.pop()
+        connection = idle.pop() if idle else await self._connect(step)
+        try:
+            connection.send(step)
+            response = await connection.receive(step)
+            while not response:
+                probe = step.probe()
+                with probing():
+                    await self.perform(probe)
+                response = await connection.receive(step)
+        except BaseException:
+            connection.transport.abort()
+            raise
+        if connection.reader.keep_alive:
+            idle.append(connection)
+        else:
+            connection.transport.abort()
+        return response
+
+    async def _connect(self, step: Send) -> _AsyncConnection:
+        host, port, _, tls = step.server
+        try:
+            async with asyncio.timeout(min(CONNECT_TIMEOUT, step.next_wait())):
+                _, connection = await self.loop.create_connection(_AsyncConnection, host, port, ssl=tls)
+        except OSError as error:
+            raise NotSent(str(error) or "timed out") from error
+        return connection
+
+
+class AsyncTransport(Transport):
+    """Each event loop has its own connections, and so has each thread and each forked child."""
+
+    def __init__(self) -> None:
+        self._pools: dict[asyncio.AbstractEventLoop, _LoopPool] = {}
+
+    def _pool(self) -> _LoopPool:
+        loop = asyncio.get_running_loop()
+        if loop not in self._pools:
+            for other in list(self._pools):
+                if other.is_closed():
+                    self._pools.pop(other, None)
+            self._pools[loop] = _LoopPool(loop)
+        return self._pools[loop]
+
+    async def run(self, steps: Steps[T]) -> T:
+        pool = self._pool()
+        await pool.turns.acquire()
+        try:
+            step = next(steps)
+            while True:
+                try:
+                    response = await pool.perform(step)
+                except OSError as error:
+                    step = steps.throw(error)
+                else:
+                    step = steps.send(response)
+        except StopIteration as end:
+            return cast(T, end.value)
+        finally:
+            pool.turns.release()
+
+    def close(self) -> None:
+        for idle in self._pool().idle.values():
+            while idle:
+                idle.pop().transport.abort()

@@ -1,0 +1,40 @@
+"""What the tables of the blocking client and of the client for asyncio have in common."""
+
+from typing import Any, Generic, TypeVar, Unpack
+
+from ._admin import AdminSteps
+from ._batch import BatchSteps, MultiGetSteps
+from ._feed import FeedSteps
+from ._query import QuerySteps, Selection, members_of
+from ._records import RecordSteps
+from ._transaction import OutcomeSteps
+from ._values import Key
+
+Q = TypeVar("Q", bound=QuerySteps)
+B = TypeVar("B", bound=BatchSteps)
+
+
+class TableSteps(RecordSteps, MultiGetSteps, OutcomeSteps, FeedSteps, AdminSteps, Generic[Q, B]):
+    _query_type: type[Q]
+    _batch_type: type[B]
+
+    def query(self, where: str, /, *args: Any, **options: Unpack[Selection]) -> Q:
+        """Select the records that pass a filter. It needs an index that fits, a `hash_key`, or `scan=True`.
+
+        The options are index, scan, order_by, reverse, limit, fields, keys_only, and these tests of keys:
+        hash_key, hash_key_prefix, hash_key_suffix, hash_key_contains,
+        sort_key_from, sort_key_below, sort_key_prefix, sort_key_suffix and sort_key_contains.
+        """
+        return self._query_type(self._table, members_of(options, where=where, args=args))
+
+    def range(self, key: Key, /, **options: Unpack[Selection]) -> Q:
+        """Select the records of a hash key, in the order of their sort keys. See `query` for the options."""
+        return self._query_type(self._table, members_of(options, hash_key=key))
+
+    def scan(self, **options: Unpack[Selection]) -> Q:
+        """Select the records of the whole table. See `query` for the options."""
+        return self._query_type(self._table, members_of(options, scan=True))
+
+    def batch(self) -> B:
+        """Return an empty batch, which its `execute` sends."""
+        return self._batch_type(self._table)
