@@ -17,7 +17,7 @@ func (s *Scanner) Resting() bool {
 
 // DecodeForTest decodes a page and frees its memory.
 func (s *Scanner) DecodeForTest(body []byte) (rows int, err error) {
-	a, err := s.decode(new(pendingCall), body)
+	a, err := (&pegasusSource{Scanner: s}).decode(new(pendingCall), body)
 	if err != nil {
 		return 0, err
 	}

@@ -15,13 +15,10 @@ import (
 	"github.com/arionkv/arion/kv/key"
 )
 
-// This file is the half of Scanner that talks to servers. Opening a scan returns the first page
+// This file fetches the pages of a Scanner with the calls of Pegasus. Opening a scan returns the first page
 // and, if more remains, a context: the ID of the scan's state on that server. Further pages are
 // requested by context. A context is only an optimization. The scanner remembers the last key it
 // fetched, and when continuing fails it opens a new scan after that key.
-//
-// A fetch is a chain of callbacks that ends in arrived or failed. It does not use any caller's
-// context.Context, so a cancelled Next leaves the page for the next call.
 
 var (
 	// Opening reads and may be repeated.
@@ -31,24 +28,28 @@ var (
 	opNextScan = opSpec{name: "scan", class: classScan, single: true}
 )
 
-// fetch gets the next page. One fetch runs at a time; it owns s.at.
-func (s *Scanner) fetch() {
-	s.mu.Lock()
-	if s.closed { // Close has left the context to the fetch
-		s.fetching = false
-		s.mu.Unlock()
-		s.clear(s.at)
-		return
-	}
-	s.mu.Unlock()
-	if err := s.checkArguments(); err != nil {
-		s.failed(err)
-		return
-	}
-	if s.selects() {
-		go s.fetchSelected()
-		return
-	}
+// pegasusSource is the pageSource that uses the calls of Pegasus; see also reverse.go and scanahead.go.
+type pegasusSource struct {
+	*Scanner
+	handle scanHandle
+	ahead  readAhead
+}
+
+// scanHandle says where a server holds the state of a scan.
+type scanHandle struct {
+	partition, count int32  // count is 0 for ordered scanners
+	to               uint32 // first slot behind the partition
+	context          int64  // live at the server, or 0
+}
+
+func (*pegasusSource) testsWhere() bool { return false }
+
+func (s *pegasusSource) release() {
+	s.clear(s.handle)
+	s.handle.context = 0
+}
+
+func (s *pegasusSource) requestPage() {
 	if s.o.Reverse {
 		go s.fetchReverse()
 		return
@@ -57,13 +58,13 @@ func (s *Scanner) fetch() {
 		go s.fetchSegment()
 		return
 	}
-	if s.at.context > 0 {
+	if s.handle.context > 0 {
 		s.fetchNext()
 		return
 	}
 	if !s.ordered {
 		snap := s.t.route.Current()
-		if snap == nil && s.t.route.Refresh(nil, routed{s}) {
+		if snap == nil && s.t.route.Refresh(nil, routed{s.Scanner}) {
 			return
 		} else if snap == nil { // known since a moment ago
 			s.fetch()
@@ -74,9 +75,9 @@ func (s *Scanner) fetch() {
 				Cause: fmt.Errorf("the table has %d partitions; to be scanned it needs a power of two", snap.Count)})
 			return
 		}
-		s.at.count = snap.Count
-		s.at.partition = key.PartitionAt(s.at.slot(), snap.Count)
-		s.at.to = key.PartitionSlots(s.at.partition, snap.Count).To
+		s.handle.count = snap.Count
+		s.handle.partition = key.PartitionAt(s.at.slot(), snap.Count)
+		s.handle.to = key.PartitionSlots(s.handle.partition, snap.Count).To
 	}
 	s.open()
 }
@@ -94,10 +95,11 @@ func (r routed) OnRoute(err error) {
 
 // newOp prepares a scan request. An ordered scan is routed by its hash key. An unordered one
 // addresses a partition by index, which is valid only for the current partition count.
-func (s *Scanner) newOp(spec *opSpec) *op[*arrival] {
+func (s *pegasusSource) newOp(spec *opSpec) *op[*arrival] {
 	o := newOp(s.t, spec, key.Hash(s.hashKey, nil), s.decode)
 	if !s.ordered {
-		o.c.fixed, o.c.hash, o.c.sameCount = s.at.partition, uint64(s.at.partition), s.at.count
+		o.c.fixed, o.c.sameCount = s.handle.partition, s.handle.count
+		o.c.hash = uint64(s.handle.partition)
 	}
 	return o
 }
@@ -138,7 +140,7 @@ func (m *memory) free() {
 
 // keep returns memory that holds body beyond the decoder's return. It takes over the connection's
 // buffer if possible and copies otherwise. Only scanners with Reuse use the pool.
-func (s *Scanner) keep(c *pendingCall, body []byte) *memory {
+func (s *pegasusSource) keep(c *pendingCall, body []byte) *memory {
 	switch {
 	case !s.o.Reuse:
 		return &memory{bytes: c.keep(body)}
@@ -153,7 +155,7 @@ func (s *Scanner) keep(c *pendingCall, body []byte) *memory {
 }
 
 // decode reads a page in one pass.
-func (s *Scanner) decode(c *pendingCall, body []byte) (*arrival, error) {
+func (s *pegasusSource) decode(c *pendingCall, body []byte) (*arrival, error) {
 	m := s.keep(c, body)
 	in := wire.ReadRows(m.bytes)
 	m.rows = slices.Grow(m.rows[:0], in.Len())
@@ -184,7 +186,7 @@ func (s *Scanner) decode(c *pendingCall, body []byte) (*arrival, error) {
 // open starts a server-side scan after the last key fetched. Unordered scans prefer Arion's own
 // RPC, which can cover several partitions and reports the slot at which it will stop. They fall
 // back to the Pegasus RPC, one partition at a time, if the server lacks it.
-func (s *Scanner) open() {
+func (s *pegasusSource) open() {
 	req := s.openRequest()
 	o, call := s.newOp(&opOpenScan), frame.RPCGetScanner
 	onward := !s.ordered && !s.t.c.pegasus.Load()
@@ -215,17 +217,17 @@ func (s *Scanner) open() {
 				s.failed(o.c.badDecode(fmt.Errorf("the scan from slot %d ends at %d", slot, got.EndSlot)))
 				return
 			}
-			s.at.to = uint32(got.EndSlot)
+			s.handle.to = uint32(got.EndSlot)
 		}
 		s.arrived(&o.c, got)
 	})
 }
 
-func (s *Scanner) fetchNext() {
+func (s *pegasusSource) fetchNext() {
 	o := s.newOp(&opNextScan)
-	o.c.frame = wire.AppendScan(o.into(), s.at.context)
+	o.c.frame = wire.AppendScan(o.into(), s.handle.context)
 	prepared[*arrival]{op: o}.startPart(context.Background(), byClient, func(got *arrival, err error) {
-		s.at.context = 0
+		s.handle.context = 0
 		switch {
 		case err == nil:
 			s.arrived(&o.c, got)
@@ -239,18 +241,7 @@ func (s *Scanner) fetchNext() {
 	})
 }
 
-func (s *Scanner) checkArguments() error {
-	const op = "scan"
-	if !s.o.SortKeys.ok() || !s.o.HashKeys.ok() || !s.bounds.Filter.ok() {
-		return invalid(op, s.t.name, "filter type")
-	}
-	if s.o.Reverse && !s.ordered {
-		return invalid(op, s.t.name, "only the records of one hash key can be scanned in reverse")
-	}
-	return checkKey(op, s.t.name, s.hashKey, s.ordered)
-}
-
-func (s *Scanner) openRequest() *rrdb.GetScannerRequest {
+func (s *pegasusSource) openRequest() *rrdb.GetScannerRequest {
 	full := !s.ordered
 	req := &rrdb.GetScannerRequest{
 		StartInclusive: true, BatchSize: clamp(s.pageSize()), NoValue: s.asked().NoValue,
@@ -272,7 +263,7 @@ func (s *Scanner) openRequest() *rrdb.GetScannerRequest {
 	return req
 }
 
-func (s *Scanner) orderedRange(req *rrdb.GetScannerRequest) {
+func (s *pegasusSource) orderedRange(req *rrdb.GetScannerRequest) {
 	r := s.narrowed()
 	req.StartKey = base.BlobOf(key.Append(nil, s.hashKey, r.Start))
 	req.StartInclusive = !r.StartExclusive
@@ -284,84 +275,55 @@ func (s *Scanner) orderedRange(req *rrdb.GetScannerRequest) {
 	req.StopInclusive = r.StopInclusive
 }
 
-func (s *Scanner) pageSize() int {
-	if s.o.PageSize > 0 {
-		return s.o.PageSize
-	}
-	return defaultPage
-}
-
 // arrived advances the fetch position and hands the page to the waiting callers. A page that the
 // server cut short without any row is an error, since reopening at the same key would make no
 // progress.
-func (s *Scanner) arrived(c *pendingCall, got *arrival) {
+func (s *pegasusSource) arrived(c *pendingCall, got *arrival) {
 	rows, began := got.rows, s.at.slot()
 	if got.last != nil {
 		s.at.After = append(s.at.After[:0], got.last...)
 	}
-	s.at.context = max(got.Context, 0)
+	s.handle.context = max(got.Context, 0)
 	// Out of time, the server gives what it has and no context.
 	cut := got.Status == statusIncomplete
 	if cut && got.last == nil {
+		s.release()
 		s.failed(c.badStatus(got.Status))
 		return
 	}
-	if !cut && s.at.context == 0 { // the partition ends
-		s.at.over = s.ordered || s.at.to >= s.slots.To
+	if !cut && s.handle.context == 0 { // the partition ends
+		s.at.over = s.ordered || s.handle.to >= s.slots.To
 		if !s.ordered {
-			s.at.place = place{Slot: s.at.to}
+			s.at.place = place{Slot: s.handle.to}
 		}
 	}
-	if s.at.context > 0 {
+	if s.handle.context > 0 {
 		s.beginSegments(began)
 	}
 	s.deliver(&page{rows: rows, memory: got.memory, end: place{After: clone(s.at.After), Slot: s.at.Slot}, last: s.at.over})
 }
 
-// deliver ends a fetch with a page, or fetches again if that is empty and not the last.
-func (s *Scanner) deliver(p *page) {
-	if err := s.checkTokenTable(); err != nil {
-		s.clear(s.at)
-		s.ahead = readAhead{}
-		s.at = position{place: place{Slot: s.slots.From}} // so that each further page is fetched, and fails too
-		s.failed(err)
+// clear asks the leader to release a scan context. The request is one-way and best effort; a
+// context that is not released expires on the server.
+func (s *pegasusSource) clear(at scanHandle) {
+	snap := s.t.route.Current()
+	if at.context <= 0 || snap == nil {
 		return
 	}
-	p.rows = s.passing(p.rows)
-	if len(p.rows) > 0 && len(p.end.After) > 0 { // no cursor shows the key of a record that has failed a filter
-		last := &p.rows[len(p.rows)-1]
-		p.end.After = key.Append(p.end.After[:0], last.HashKey, last.SortKey)
+	r := frame.Route{TableID: snap.TableID, Partition: at.partition, Hash: uint64(at.partition)}
+	if s.ordered {
+		r.Hash = key.Hash(s.hashKey, nil)
+		r.Partition = snap.Pick(r.Hash)
+	} else if at.count != snap.Count {
+		return // the server forgets it by itself
 	}
-	s.mu.Lock()
-	if s.closed {
-		s.fetching = false
-		at := s.at
-		s.mu.Unlock()
-		s.clear(at)
+	leader := snap.Partitions[r.Partition].Leader
+	if leader == nil {
 		return
 	}
-	if len(p.rows) == 0 && !p.last {
-		s.mu.Unlock()
-		s.fetch() // everything was filtered away
-		return
-	}
-	s.next, s.fetching = p, false
-	if len(s.rows) == 0 {
-		s.turnLocked()
-	}
-	s.serveAndUnlock()
-}
-
-// failed ends a fetch and fails all waiting requests. The position is unchanged, so the next
-// request retries. The error of a prefetch that nobody waits for is dropped.
-func (s *Scanner) failed(err error) {
-	s.mu.Lock()
-	s.fetching = false
-	s.at.context = 0
-	queue := s.queue
-	s.queue = nil
-	s.mu.Unlock()
-	for _, r := range queue {
-		r.d.fire(nil, err)
+	if c, err := leader.Conn(r.Hash); err == nil {
+		request := wire.AppendClearScanner(nil, at.context)
+		frame.SetRoute(request, r)
+		c.SendOneway(request)
 	}
 }

@@ -23,7 +23,7 @@ func (s *Scanner) fitsMultiGet() bool {
 }
 
 // fetchReverse runs on a goroutine of its own, and owns s.at.
-func (s *Scanner) fetchReverse() {
+func (s *pegasusSource) fetchReverse() {
 	rows, below, err := s.readReverse()
 	if err != nil {
 		s.failed(err)
@@ -39,7 +39,7 @@ func (s *Scanner) fetchReverse() {
 
 // readReverse returns the next page in ascending order, and the sort key below which the scan goes on.
 // That is empty at the end.
-func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
+func (s *pegasusSource) readReverse() (rows []Row, below []byte, err error) {
 	rest := s.narrowed()
 	if len(s.at.After) > 0 {
 		_, last, err := key.Decode(s.at.After)
@@ -69,7 +69,7 @@ func (s *Scanner) readReverse() (rows []Row, below []byte, err error) {
 }
 
 // lastRows returns the last records of a range, with results like those of readReverse.
-func (s *Scanner) lastRows(r Range, o MultiGetOptions) (rows []Row, below []byte, err error) {
+func (s *pegasusSource) lastRows(r Range, o MultiGetOptions) (rows []Row, below []byte, err error) {
 	last := RangeOptions{Range: r, MultiGetOptions: o, Reverse: true}
 	got, err := s.t.multiGetRange(&opOpenScan, s.hashKey, last).wait(context.Background())
 	if err != nil {
@@ -89,7 +89,7 @@ func (s *Scanner) lastRows(r Range, o MultiGetOptions) (rows []Row, below []byte
 }
 
 // scanForLast scans a range forwards and keeps a page of its last records. more says that others precede them.
-func (s *Scanner) scanForLast(r Range, o ScanOptions) (rows []Row, more bool, err error) {
+func (s *pegasusSource) scanForLast(r Range, o ScanOptions) (rows []Row, more bool, err error) {
 	forward := s.t.Scan(s.hashKey, r, ScanOptions{NoValue: o.NoValue, SortKeys: o.SortKeys, Expiry: o.Expiry})
 	defer forward.Close()
 	for !s.isClosed() {
@@ -105,10 +105,4 @@ func (s *Scanner) scanForLast(r Range, o ScanOptions) (rows []Row, more bool, er
 		}
 	}
 	return nil, false, ErrScannerClosed
-}
-
-func (s *Scanner) isClosed() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.closed
 }

@@ -46,7 +46,7 @@ var hashKeyOfSlot = sync.OnceValue(func() *[key.SlotCount][4]byte {
 
 // beginSegments is called after a page that began at a slot and left more of its shard. It divides that rest if the
 // scan is a plain one whose pages the caller has left to the client.
-func (s *Scanner) beginSegments(began uint16) {
+func (s *pegasusSource) beginSegments(began uint16) {
 	unfiltered := s.o.HashKeys.matcher().Trivial() && s.o.SortKeys.matcher().Trivial()
 	if s.ordered || s.o.NoPrefetch || s.o.PageSize > 0 || !unfiltered || s.t.c.pegasus.Load() {
 		return
@@ -54,13 +54,12 @@ func (s *Scanner) beginSegments(began uint16) {
 	s.ahead.width = uint32(s.at.slot()-began) * 3 / 4
 	s.addSegments()
 	if len(s.ahead.segments) > 0 {
-		s.clear(s.at)
-		s.at.context = 0
+		s.release()
 	}
 }
 
 // addSegments requests further segments. The end of the shard is left to a plain request.
-func (s *Scanner) addSegments() {
+func (s *pegasusSource) addSegments() {
 	a := &s.ahead
 	for a.width > 0 && len(a.segments) < segmentsAhead {
 		from := s.at.place
@@ -68,19 +67,19 @@ func (s *Scanner) addSegments() {
 			from.After = a.segments[len(a.segments)-1].stop
 		}
 		slot := uint32(from.slot()) + a.width
-		if slot >= s.at.to {
+		if slot >= s.handle.to {
 			return
 		}
 		a.segments = append(a.segments, s.requestSegment(from, key.Append(nil, hashKeyOfSlot()[slot][:], nil)))
 	}
 }
 
-func (s *Scanner) requestSegment(from place, stop []byte) *segment {
+func (s *pegasusSource) requestSegment(from place, stop []byte) *segment {
 	request := s.openRequest()
 	request.StartKey, request.StartInclusive = base.BlobOf(from.After), false
 	request.StopKey, request.StopInclusive = base.BlobOf(stop), true
-	request.EndSlot, request.BatchSize = new(int32(s.at.to)), longPage
-	at := position{partition: key.PartitionAt(from.slot(), s.at.count), count: s.at.count}
+	request.EndSlot, request.BatchSize = new(int32(s.handle.to)), longPage
+	at := scanHandle{partition: key.PartitionAt(from.slot(), s.handle.count), count: s.handle.count}
 	call := prepare(s.t, &opNextScan, uint64(at.partition), frame.RPCArionScan, request, s.decode)
 	call.op.c.fixed, call.op.c.sameCount = at.partition, at.count
 
@@ -96,7 +95,7 @@ func (s *Scanner) requestSegment(from place, stop []byte) *segment {
 }
 
 // fetchSegment runs on a goroutine of its own, and owns s.at.
-func (s *Scanner) fetchSegment() {
+func (s *pegasusSource) fetchSegment() {
 	a := &s.ahead
 	stop := a.segments[0].stop
 	got := <-a.segments[0].result

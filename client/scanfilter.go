@@ -105,7 +105,7 @@ func (s *Scanner) passing(rows []Row) []Row {
 			return !hashKeys.Passes(r.HashKey) || !sortKeys.Passes(r.SortKey) || !ofRange.Passes(r.SortKey)
 		})
 	}
-	if s.where == nil || s.selects() {
+	if s.where == nil || s.source.testsWhere() {
 		return rows
 	}
 	rows = slices.DeleteFunc(rows, func(r Row) bool {

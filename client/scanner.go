@@ -9,14 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/arionkv/arion/client/internal/wire"
-	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/query"
 )
 
-// This file is the half of Scanner that delivers rows; fetch.go obtains them. A scanner buffers at
+// This file is the half of Scanner that delivers rows; scansource.go obtains them. A scanner buffers at
 // most two pages, the one being delivered and a prefetched one. Callers that find no rows wait in a
 // FIFO queue. A long scan requests two more pages; see scanahead.go.
 
@@ -95,10 +93,10 @@ type Scanner struct {
 	page      // delivered next
 	next      *page
 	lent      *memory // of the rows delivered last, with Reuse
-	// fetching is set while a fetch runs. That fetch owns at and ahead, and accesses them without mu.
+	// fetching is set while a fetch runs. That fetch owns at and source, and accesses them without mu.
 	fetching bool
-	at       position // of the fetching, which is ahead of the delivery
-	ahead    readAhead
+	at       position   // of the fetching, which is ahead of the delivery
+	source   pageSource // nil before the first fetch
 	queue    []*pageRequest
 	ended    bool
 	closed   bool
@@ -119,17 +117,10 @@ func (p place) slot() uint16 {
 	return key.SlotOf(hash)
 }
 
-// position is a place with what a server holds there.
+// position is how far a scanner has fetched.
 type position struct {
 	place
-	partition, count int32  // of which it is a place; count is 0 for ordered scanners
-	to               uint32 // first slot behind the partition
-	context          int64  // live at the server, or 0
-	over             bool   // nothing is left to fetch
-
-	// unexamined holds the stored keys that no kv.Select has tested yet. noSelect says that the servers lack that call.
-	unexamined expr.Span
-	noSelect   bool
+	over bool // nothing is left to fetch
 }
 
 // page is records that were fetched, and what follows them.
@@ -270,12 +261,11 @@ func (s *Scanner) Close() error {
 	queue := s.queue
 	s.queue, s.rows, s.next = nil, nil, nil
 	// A page on its way brings a new context, freed when it arrives.
-	var at position
-	if !s.fetching {
-		at = s.at
-	}
+	idle := !s.fetching
 	s.mu.Unlock()
-	s.clear(at)
+	if idle {
+		s.dropSource()
+	}
 	for _, r := range queue {
 		r.d.fire(nil, ErrScannerClosed)
 	}
@@ -385,29 +375,4 @@ func (s *Scanner) takeBackLocked(m *memory) {
 	}
 	s.lent.free()
 	s.lent = m
-}
-
-// clear asks the leader to release a scan context. The request is one-way and best effort; a
-// context that is not released expires on the server.
-func (s *Scanner) clear(at position) {
-	snap := s.t.route.Current()
-	if at.context <= 0 || snap == nil {
-		return
-	}
-	r := frame.Route{TableID: snap.TableID, Partition: at.partition, Hash: uint64(at.partition)}
-	if s.ordered {
-		r.Hash = key.Hash(s.hashKey, nil)
-		r.Partition = snap.Pick(r.Hash)
-	} else if at.count != snap.Count {
-		return // the server forgets it by itself
-	}
-	leader := snap.Partitions[r.Partition].Leader
-	if leader == nil {
-		return
-	}
-	if c, err := leader.Conn(r.Hash); err == nil {
-		request := wire.AppendClearScanner(nil, at.context)
-		frame.SetRoute(request, r)
-		c.SendOneway(request)
-	}
 }

@@ -11,30 +11,31 @@ import (
 	"github.com/arionkv/arion/kv/query"
 )
 
-// A scanner has two sources of pages: kv.Select, in this file, and the calls of Pegasus, in fetch.go and reverse.go.
-// Both return records in the same order, so they have the same cursors, and one can take over from the other.
-
-// selects reports whether the next page comes from a kv.Select. Pegasus's calls are faster where one of them does all
-// that is asked, and are the fallback for servers without kv.Select.
-func (s *Scanner) selects() bool {
-	if s.at.noSelect {
-		return false
-	}
-	return s.where != nil || s.o.Reverse && !s.fitsMultiGet()
+// selectSource is the pageSource that asks for each page with a kv.Select. Servers keep nothing for it.
+type selectSource struct {
+	*Scanner
+	// unexamined holds the stored keys that no request has tested yet.
+	unexamined expr.Span
 }
 
+func (s *selectSource) requestPage() { go s.fetchSelected() }
+
+func (*selectSource) testsWhere() bool { return true }
+
+func (*selectSource) release() {}
+
 // filterIsTooNew reports whether the cluster may have servers that call the filter malformed.
-func (s *Scanner) filterIsTooNew() bool {
+func (s *selectSource) filterIsTooNew() bool {
 	snap := s.t.route.Current()
 	return s.where != nil && snap != nil && levelOf(snap) < s.where.Level()
 }
 
 // fetchSelected runs on a goroutine of its own, and owns s.at.
-func (s *Scanner) fetchSelected() {
+func (s *selectSource) fetchSelected() {
 	rows, err := s.readSelected()
 	switch {
 	case errors.Is(err, ErrNotSupported), errors.Is(err, ErrInvalidArgument) && s.filterIsTooNew():
-		s.at.noSelect = true
+		s.source = &pegasusSource{Scanner: s.Scanner}
 		s.fetch()
 	case err != nil:
 		s.failed(err)
@@ -44,7 +45,7 @@ func (s *Scanner) fetchSelected() {
 }
 
 // readSelected returns the next page, which may be empty, and moves s.at behind it.
-func (s *Scanner) readSelected() (rows []Row, _ error) {
+func (s *selectSource) readSelected() (rows []Row, _ error) {
 	q := s.selection()
 	a, err := s.t.selectPage(&opOpenScan, q).wait(context.Background())
 	if err == nil {
@@ -71,10 +72,10 @@ func (s *Scanner) readSelected() (rows []Row, _ error) {
 	return rows, nil
 }
 
-func (s *Scanner) moveBehind(a *query.Answer) {
+func (s *selectSource) moveBehind(a *query.Answer) {
 	switch {
 	case len(a.Next) > 0:
-		s.at.unexamined = a.Left(s.at.unexamined, s.o.Reverse)
+		s.unexamined = a.Left(s.unexamined, s.o.Reverse)
 	case s.ordered || a.Shard.To >= s.slots.To:
 		s.at.over = true
 	default: // unexamined stays, since after a split it may begin in the next shard
@@ -83,9 +84,9 @@ func (s *Scanner) moveBehind(a *query.Answer) {
 }
 
 // selection asks for what follows s.at.
-func (s *Scanner) selection() *kv.Select {
+func (s *selectSource) selection() *kv.Select {
 	q := &kv.Select{
-		Slots: key.Slots{From: uint32(s.at.slot()), To: s.slots.To}, Positions: s.at.unexamined, Reverse: s.o.Reverse,
+		Slots: key.Slots{From: uint32(s.at.slot()), To: s.slots.To}, Positions: s.unexamined, Reverse: s.o.Reverse,
 		Where:  s.expression(),
 		Choice: kv.Choice{MayScan: true, Settled: true},
 		Want:   kv.Want{HashKey: s.hashKey, NoValues: s.o.NoValue, MaxRows: s.pageSize()},
