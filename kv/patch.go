@@ -24,6 +24,17 @@ func HasFilter(list []Condition) bool {
 	return slices.ContainsFunc(list, func(c Condition) bool { return c.Test == IfMatch })
 }
 
+// HasPatch reports whether a write may update fields of a document.
+func HasPatch(w Write) bool {
+	switch w := w.(type) {
+	case *Txn:
+		return CountKind(w.Then, KindPatch)+CountKind(w.Else, KindPatch) > 0
+	case *KeyStep:
+		return slices.ContainsFunc(w.Parts, func(p Part) bool { return CountKind(p.Do, KindPatch) > 0 })
+	}
+	return false
+}
+
 func levelOfConditions(list []Condition) (level int32) {
 	for i := range list {
 		if list[i].Test == IfMatch {

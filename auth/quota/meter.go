@@ -34,6 +34,7 @@ const noLimit = math.MaxInt64
 type Meter struct {
 	refused              *atomic.Uint64
 	reads, writes, bytes allowance
+	further              allowance // see Demand.Further
 	// retired is set once the guard has forgotten the meter. Callers then look up their user's next
 	// one, or old and new connections would have a quota each.
 	retired atomic.Bool
@@ -41,12 +42,23 @@ type Meter struct {
 
 // NewMeter returns a Meter with full buckets, which counts the requests that it rejects in refused.
 func NewMeter(q acl.Quota, refused *atomic.Uint64) *Meter {
-	return &Meter{refused: refused, reads: allowance{perSecond: q.Reads}, writes: allowance{perSecond: q.Writes}, bytes: allowance{perSecond: q.Bytes}}
+	m := &Meter{refused: refused}
+	m.reads.perSecond = q.Reads
+	m.writes.perSecond = q.Writes
+	m.bytes.perSecond = q.Bytes
+	m.further.perSecond = uint32(min(uint64(q.Reads)*furtherPerRead, math.MaxUint32))
+	return m
 }
 
-func (m *Meter) requests(write bool) *allowance {
-	if write {
+// furtherPerRead lets each read of a quota be a query that asks as many shards as a table has partitions by default.
+const furtherPerRead = 256
+
+func (m *Meter) requests(d Demand) *allowance {
+	switch {
+	case d.Write:
 		return &m.writes
+	case d.Further:
+		return &m.further
 	}
 	return &m.reads
 }
@@ -54,6 +66,8 @@ func (m *Meter) requests(write bool) *allowance {
 // Demand is what a request asks of a limit.
 type Demand struct {
 	Write bool
+	// Further marks a read that its client calls a later step of a query. A Meter counts those apart from the reads.
+	Further bool
 	// Requests and Bytes are what it counts as. With no Requests, a limit on their number does not concern it.
 	Requests, Bytes int
 	// Credit is the debt beyond the limit's burst up to which the request waits instead of being refused.
@@ -82,13 +96,13 @@ func (m *Meter) Admit(d Demand, now time.Time) (wait time.Duration, ok bool) {
 	}
 	debt, ok := time.Duration(0), true
 	if d.Requests > 0 {
-		debt, ok = m.requests(d.Write).take(d.Requests, now, burst+d.Credit)
+		debt, ok = m.requests(d).take(d.Requests, now, burst+d.Credit)
 	}
 	if ok {
 		if ofBytes, ok := m.bytes.take(d.Bytes, now, burst+d.Credit); ok {
 			return d.Wait(max(debt, ofBytes), burst), true
 		}
-		m.Cancel(Demand{Write: d.Write, Requests: d.Requests})
+		m.Cancel(Demand{Write: d.Write, Further: d.Further, Requests: d.Requests})
 	}
 	m.refused.Add(1)
 	return 0, false
@@ -102,7 +116,7 @@ func (m *Meter) Refund(write bool, bytes int) {
 // Cancel undoes an Admit.
 func (m *Meter) Cancel(d Demand) {
 	if m != nil {
-		m.requests(d.Write).take(-d.Requests, time.Time{}, noLimit)
+		m.requests(d).take(-d.Requests, time.Time{}, noLimit)
 		m.bytes.take(-d.Bytes, time.Time{}, noLimit)
 	}
 }
@@ -125,7 +139,7 @@ func (m *Meter) Answered(bytes int, now time.Time) {
 // RetireIfIdle retires a meter that has had no debt since a time, and reports whether it did. A new
 // meter allows exactly as much as such a one.
 func (m *Meter) RetireIfIdle(since time.Time) bool {
-	idle := m.reads.IdleSince(since) && m.writes.IdleSince(since) && m.bytes.IdleSince(since)
+	idle := m.reads.IdleSince(since) && m.writes.IdleSince(since) && m.bytes.IdleSince(since) && m.further.IdleSince(since)
 	m.retired.Store(idle)
 	return idle
 }

@@ -98,6 +98,10 @@ const (
 	UnindexedDeletes Feature = 10
 	// RecordKeys has the Idempotency-Key of a single write belong to its record, instead of its hash key.
 	RecordKeys Feature = 10
+	// ChargedWork lets a table have the limits on bytes count what its requests examine and store.
+	ChargedWork Feature = 10
+	// UnhashedUpdates lets a Txn update or delete one record with an empty hash key.
+	UnhashedUpdates Feature = 10
 )
 
 // Latest is the highest level of this build.

@@ -49,6 +49,7 @@ const (
 	PythonShardsName  = "storage.python_shards"
 	ArchiveChanges    = "changes.archive"
 	BulkLoadName      = "storage.bulk_load"
+	ChargeWork        = "replica.charge_work"
 	DenyClients       = "replica.deny_client_request"
 	DuplicateTo       = "duplicate.to"
 	IndexesName       = "bins.indexes"
@@ -126,6 +127,8 @@ var All = []Setting{
 
 	{"replica.backup_request_throttling", throttleForm, "", "limit of hedged reads per second, which go to a follower and may be stale",
 		into(throttle, func(v *Values) *Throttle { return &v.Throttling.Backup })},
+	{ChargeWork, boolForm, "false", "let limits on bytes count all that queries examine and that writes store",
+		into(boolean, func(v *Values) *bool { return &v.ChargeWork })},
 	{DenyClients, "timeout, reconfig or standby, then *, then all, read or write", "", "refuse requests: timeout gives no answer, reconfig makes clients look for another leader, standby gives an error",
 		into(deny, func(v *Values) *Deny { return &v.Deny })},
 	{MaxValueSize, "bytes or a size, 1KB to 16MB", "1048576", "largest value, or sum of the values of one request; for ordered tables the default is 16MB",

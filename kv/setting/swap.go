@@ -30,6 +30,7 @@ var swapRules = map[string]SwapRule{
 	RedisPipelines:                      WithName,
 	RedisTransactions:                   WithName,
 	LeaderZones:                         WithName,
+	ChargeWork:                          WithName,
 	DenyClients:                         WithName,
 	PartitioningKey:                     WithName,
 	MultiGetRows:                        WithName,

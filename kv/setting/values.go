@@ -29,6 +29,7 @@ type Values struct {
 	Source        Source // of the backup that it began with
 	Changes       Changes
 	Throttling    Throttling
+	ChargeWork    bool
 	Compaction    Compaction
 	Tuning        Tuning
 	Redis         Redis

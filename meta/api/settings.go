@@ -88,6 +88,7 @@ var featureOfSetting = map[string]release.Feature{
 	setting.ReportExpiries:    release.ChangeDetails,
 	setting.RecordIndexesName: release.Queries,
 	setting.LeaderZones:       release.LeaderZones,
+	setting.ChargeWork:        release.ChargedWork,
 }
 
 // dropUnreleased deletes the settings that wait for a higher release level.

@@ -118,28 +118,31 @@ func consistsOf(u *kv.Update, act kv.Act) (found bool) {
 
 func (p *Pass) demand() quota.Demand { return p.Stage.Demand(p.Op.Write(), p.requests(), p.Bytes) }
 
-// quotaDemand is demand for the caller's quota. A quota also restrains users who would lie, so it counts each request
-// that only its client says is a further one.
+// quotaDemand is demand for the caller's quota. A quota also restrains users who would lie, so it bounds the requests
+// that only their client says are further ones.
 func (p *Pass) quotaDemand() quota.Demand {
-	if p.StageClaimed && p.Stage == Further {
-		return Resumed.Demand(p.Op.Write(), p.requests(), p.Bytes)
+	if !p.StageClaimed || p.Stage != Further {
+		return p.demand()
 	}
-	return p.demand()
+	d := Resumed.Demand(p.Op.Write(), p.requests(), p.Bytes)
+	d.Further = true
+	return d
 }
 
-// chargeRead charges the limits on bytes for a read that returns so many. A select pays for all that it has read, since
-// its filter or its aggregates may return next to nothing.
+// chargeRead charges the limits on bytes for a read that returns so many. If the table charges work, a select pays for
+// all that it has read, since its filter or its aggregates may return next to nothing.
 func (p *Pass) chargeRead(bytes int, now time.Time) {
-	if _, ok := p.query.(*kv.Select); ok {
+	if _, ok := p.query.(*kv.Select); ok && p.table.Settings.ChargeWork {
 		bytes = max(bytes, p.lastRead.work.Bytes)
 	}
 	p.held.Size(bytes)
 	p.meter.Answered(bytes, now)
 }
 
-// chargeSurplus charges the limits on bytes for what a write has stored beyond its own size.
+// chargeSurplus charges the limits on bytes for what an update of fields has stored beyond its own size. If the table
+// charges work, other writes pay for that too.
 func (p *Pass) chargeSurplus(bytes int, now time.Time) {
-	if bytes > 0 && p.Stage != Free {
+	if bytes > 0 && p.Stage != Free && (p.table.Settings.ChargeWork || kv.HasPatch(p.write)) {
 		p.held.AddBytes(bytes)
 		cmp.Or(p.meter, p.partsMeter).Answered(bytes, now)
 	}

@@ -92,7 +92,9 @@ func (p *Pass) mayReadAtOnce(r *host.Replica) bool {
 
 // selectPage runs a kv.Select within the limits on bytes, together with the further shards that it names.
 func (p *Pass) selectPage(v read.View, q *kv.Select) (kv.Rows, error) {
-	v.MaxRead = PageBytes(math.MaxInt32, &p.held, p.meter)
+	if p.table.Settings.ChargeWork {
+		v.MaxRead = PageBytes(math.MaxInt32, &p.held, p.meter)
+	}
 	if len(q.Also) == 0 {
 		return p.replica.Reads.Query(v, q)
 	}

@@ -74,7 +74,7 @@ func TestQueryCountsOnceAgainstAThrottle(t *testing.T) {
 	})
 }
 
-func TestFilteredScanPaysForWhatItReads(t *testing.T) {
+func TestFilteredScanPaysForWhatItReadsOnlyIfWorkIsCharged(t *testing.T) {
 	o := gatetest.Options{Envs: map[string]string{"replica.read_throttling_by_size": "100K*reject*0"}}
 	gatetest.Virtual(t, o, func(t *testing.T, n *gatetest.Node) {
 		for i := range 100 {
@@ -83,11 +83,16 @@ func TestFilteredScanPaysForWhatItReads(t *testing.T) {
 		nothing, err := expr.ParseFilter("a = 1")
 		require.NoError(t, err)
 		q := &kv.Select{Slots: key.AllSlots, Where: nothing, Choice: kv.Choice{MayScan: true, Settled: true}}
-		began := time.Now()
-		for more := true; more; more = len(q.Positions.From) > 0 {
-			q.Positions.From = n.Must(t, gatetest.QueryCall("", q)).Selected.Next
+		seconds := func() float64 {
+			began := time.Now()
+			for more := true; more; more = len(q.Positions.From) > 0 {
+				q.Positions.From = n.Must(t, gatetest.QueryCall("", q)).Selected.Next
+			}
+			return time.Since(began).Seconds()
 		}
-		require.InDelta(t, 6, time.Since(began).Seconds(), 2)
+		require.Zero(t, seconds()+seconds())
+		n.Set(setting.ChargeWork, "true")
+		require.InDelta(t, 6, seconds(), 2)
 	})
 }
 
@@ -131,6 +136,10 @@ func TestUpdatePaysForTheBytesThatItStores(t *testing.T) {
 			n.Set("replica.write_throttling_by_size", "100K*reject*0")
 			write := func() error {
 				return n.Do(gatetest.WriteCall("", load.Txn, &kv.Txn{HashKey: []byte("a"), Then: []kv.Mutation{m}})).Err
+			}
+			if m.Kind != kv.KindPatch {
+				require.NoError(t, write(), "other writes pay only for their own size")
+				n.Set(setting.ChargeWork, "true")
 			}
 			require.NoError(t, write(), name)
 			require.ErrorIs(t, write(), kv.ErrBusy, name)
