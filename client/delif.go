@@ -97,7 +97,7 @@ func passesAll(conditions []kv.Condition, row expr.Row) bool {
 	return true
 }
 
-// deleteByValue is for an empty hash key, and for servers that lack txn's conditions. It tests them on the present
+// deleteByValue is for servers that refuse txn's conditions or its empty hash key. It tests them on the present
 // value, and deletes the record if it still has that value.
 func (w *guardedWriter) deleteByValue(ctx context.Context, txn *kv.Txn) (deleted bool, err error) {
 	row := expr.Row{HashKey: txn.HashKey, SortKey: txn.Then[0].SortKey}

@@ -10,7 +10,6 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv"
-	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 	"github.com/arionkv/arion/kv/release"
 )
@@ -158,7 +157,7 @@ func (x *Txn) prepare() prepared[TxnResult] {
 
 func prepareTxn[T any](t *Table, spec *opSpec, txn *kv.Txn, decode func(*pendingCall, []byte) (T, error)) prepared[T] {
 	request := &arion.TxnRequest{Txn: txn.AppendTo(make([]byte, 0, txn.Size()))}
-	p := prepare(t, spec, key.Hash(txn.HashKey, nil), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
+	p := prepare(t, spec, txn.Hash(), frame.RPCArionTxn, request, decode).living(kv.TTLsOf(txn))
 	level := txn.ReleaseLevel()
 	if release.Queries.In(level) {
 		p.op.then = func(v T, err error) { p.op.d.fire(v, p.op.c.blameLevel(err, level)) }

@@ -10,6 +10,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 )
 
 // BulkOptions adjust DeleteWhere and UpdateWhere.
@@ -170,16 +171,14 @@ func (w *guardedWriter) write(ctx context.Context, txn *kv.Txn) (query.Outcome, 
 
 func (w *guardedWriter) try(ctx context.Context, txn *kv.Txn) (held bool, _ error) {
 	deletes := txn.Then[0].Kind == kv.KindRemove
+	r, err := prepareTxn(w.t, w.spec, txn, decodeTxn).wait(ctx)
 	switch {
-	case len(txn.HashKey) > 0:
+	case !errors.Is(err, ErrNotSupported):
 	case deletes:
 		return w.deleteByValue(ctx, txn)
-	default:
-		return false, invalid(w.spec.name, w.t.name, "a record with an empty hash key takes no updates of fields")
-	}
-	r, err := prepareTxn(w.t, w.spec, txn, decodeTxn).wait(ctx)
-	if deletes && errors.Is(err, ErrNotSupported) {
-		return w.deleteByValue(ctx, txn)
+	case len(txn.HashKey) == 0: // the other records can be updated
+		err = invalid(w.spec.name, w.t.name, "an update of a record with an empty hash key needs release level %d",
+			release.UnhashedUpdates.Level())
 	}
 	return r.Held, err
 }

@@ -56,6 +56,8 @@ func (m *Mutate) ReleaseLevel() int32 { return levelOfDecimal(m.If.Decimal) }
 func (t *Txn) ReleaseLevel() int32 {
 	level := levelOfDecimal(slices.ContainsFunc(t.If, func(c Condition) bool { return c.Decimal }))
 	switch {
+	case len(t.HashKey) == 0:
+		level = release.UnhashedUpdates.Level()
 	case MayFail(t.Then) || MayFail(t.Else):
 		level = release.TxnIncrements.Level()
 	case t.Lazy:

@@ -1,7 +1,9 @@
 package kv
 
 import (
+	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"github.com/arionkv/arion/kv/key"
 )
@@ -12,6 +14,7 @@ import (
 // A Txn is a single write to one shard. It is unrelated to TxnStep and KeyStep, which implement
 // transactions across shards.
 type Txn struct {
+	// HashKey may be empty only if Then updates or deletes one record, and the Txn concerns no other.
 	HashKey []byte
 	// If is evaluated in order, up to the first condition that does not hold. Condition.Show is
 	// ignored; use a KindGet instead.
@@ -31,7 +34,7 @@ type Got struct {
 
 // Valid implements Write.
 func (t *Txn) Valid() bool {
-	if len(t.HashKey) == 0 || len(t.HashKey) > key.MaxHashKeyLen {
+	if len(t.HashKey) == 0 && !t.changesOneRecord() || len(t.HashKey) > key.MaxHashKeyLen {
 		return false
 	}
 	for i := range t.If {
@@ -47,6 +50,23 @@ func (t *Txn) Valid() bool {
 		}
 	}
 	return true
+}
+
+func (t *Txn) changesOneRecord() bool {
+	if len(t.Then) != 1 || len(t.Else) > 0 {
+		return false
+	}
+	m := &t.Then[0]
+	testsOthers := slices.ContainsFunc(t.If, func(c Condition) bool { return !bytes.Equal(c.SortKey, m.SortKey) })
+	return !testsOthers && (m.Kind == KindPatch || m.Kind == KindRemove)
+}
+
+// Hash returns the hash by which t is routed. A record with an empty hash key is placed by its sort key.
+func (t *Txn) Hash() uint64 {
+	if len(t.Then) == 0 {
+		return key.Hash(t.HashKey, nil)
+	}
+	return key.Hash(t.HashKey, t.Then[0].SortKey)
 }
 
 // Changes reports whether either branch may change a record.
@@ -93,7 +113,9 @@ func (t *Txn) AppendTo(dst []byte) []byte {
 func (d *Decoder) readTxn(f *fields, keep bool) (valid bool) {
 	t := &d.txn
 	*t = Txn{HashKey: f.block(), If: t.If[:0], Then: t.Then[:0], Else: t.Else[:0]}
-	valid = len(t.HashKey) > 0 && len(t.HashKey) <= key.MaxHashKeyLen
+	unhashed := len(t.HashKey) == 0
+	keep = keep || unhashed
+	valid = len(t.HashKey) <= key.MaxHashKeyLen
 	for n := f.u32(); n > 0 && f.OK(); n-- {
 		c := f.condition()
 		valid = valid && c.validInTxn()
@@ -102,5 +124,6 @@ func (d *Decoder) readTxn(f *fields, keep bool) (valid bool) {
 		}
 	}
 	then := fieldsOf(f.block())
-	return valid && then.mutations(&t.Then, true, keep) && f.mutations(&t.Else, true, keep)
+	valid = valid && then.mutations(&t.Then, true, keep) && f.mutations(&t.Else, true, keep)
+	return valid && (!unhashed || t.changesOneRecord())
 }

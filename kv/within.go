@@ -26,7 +26,7 @@ func (o *Operate) Within(slots key.Slots) bool { return slots.Owns(o.Key) }
 func (s *TxnStep) Within(slots key.Slots) bool { return slots.Owns(s.Key) }
 
 // Within implements Write.
-func (t *Txn) Within(slots key.Slots) bool { return ownsRecord(slots, t.HashKey, nil) }
+func (t *Txn) Within(slots key.Slots) bool { return slots.Has(key.SlotOf(t.Hash())) }
 
 // Within implements Write.
 func (e *Edit) Within(slots key.Slots) bool { return ownsRecord(slots, e.HashKey, nil) }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/arionkv/arion/kv/bins"
 	"github.com/arionkv/arion/kv/feed"
+	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/object"
 )
 
@@ -52,7 +53,12 @@ func (m *Mutate) Visit(v Visitor) { v.Key(AsHashKey, m.HashKey) }
 func (m *Mutate) Space() Space { return spaceOf(m.Mutations) }
 
 // Place implements Operation.
-func (t *Txn) Place() Place { return placeOfHashKey(t.HashKey) }
+func (t *Txn) Place() Place {
+	if len(t.HashKey) == 0 {
+		return Place{Scope: OneHashKey, routing: bySlot, slot: key.SlotOf(t.Hash())}
+	}
+	return placeOfHashKey(t.HashKey)
+}
 
 // Visit implements Operation.
 func (t *Txn) Visit(v Visitor) { v.Key(AsHashKey, t.HashKey) }

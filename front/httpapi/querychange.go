@@ -11,6 +11,7 @@ import (
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/kv/release"
 	"github.com/arionkv/arion/replica/gate"
 	"github.com/arionkv/arion/replica/load"
 	"github.com/arionkv/arion/replica/route"
@@ -90,8 +91,9 @@ func (r *request) checkChange(s *selection) error {
 
 // writeMatch applies the write of one record. A throttle slows it, since the work has begun.
 func (r *request) writeMatch(ctx context.Context, txn *kv.Txn) (query.Outcome, error) {
-	if len(txn.HashKey) == 0 {
-		return query.Rejected, errInvalid.because("a record without a hash key cannot be changed on a condition")
+	if len(txn.HashKey) == 0 && !release.UnhashedUpdates.In(r.gate.ReleaseLevel()) {
+		return query.Rejected, errNotSupported.because("a record without a hash key needs release level %d",
+			release.UnhashedUpdates.Level())
 	}
 	c := route.Call{Op: load.Txn, Stage: gate.Resumed, Write: txn}
 	if r.named() {
