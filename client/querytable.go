@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 
 	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/client/internal/wire"
@@ -21,6 +22,7 @@ func (t *Table) queryTable() query.Table {
 	return query.Table{
 		Name: t.name, Layout: t.layout, Ask: t.askShard,
 		Describe: t.describeForQuery, Refresh: t.refreshRouting, ServerOf: t.leaderOf,
+		SealKey: t.sealKey, OwnCursors: true,
 	}
 }
 
@@ -57,6 +59,17 @@ func (t *Table) refreshRouting(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+func (t *Table) sealKey(ctx context.Context, fresh bool) []byte {
+	if fresh {
+		t.refreshRouting(ctx)
+	}
+	snap := t.route.Current()
+	if snap == nil { // the table is gone, so nobody needs to open the token
+		return []byte(rand.Text())
+	}
+	return snap.SealKey
 }
 
 func (t *Table) leaderOf(slot uint16) string {

@@ -71,7 +71,7 @@ func (r *shardReader) run(use func(*query.Run, *shardReader) error) error {
 }
 
 func (r *shardReader) queryTable() query.Table {
-	t := query.Table{Name: r.table, Describe: r.describeTable, DropsHints: true}
+	t := query.Table{Name: r.table, Describe: r.describeTable, SealKey: r.sealKey, DropsHints: true}
 	if r.byRanges() {
 		t.Ask, t.Layout = r.askRange, new(query.Layout)
 		return t
@@ -87,6 +87,10 @@ func (r *shardReader) describeTable(ctx context.Context) (query.Description, err
 		return query.Description{}, fromGate(err)
 	}
 	return query.Description{Number: number, Level: r.level}, nil
+}
+
+func (r *shardReader) sealKey(ctx context.Context, fresh bool) []byte {
+	return r.router.SealKey(ctx, r.target.ID, fresh)
 }
 
 // firstCalls has calls whose buffers are used again. Most runs make only one call.

@@ -37,6 +37,7 @@ struct query_cfg_request {
   2: list<i32> partition_indices  // empty = all
   100: optional bool wants_number  // Arion's own: asks for table_number
   101: optional bool wants_shards  // Arion's own: asks for one entry per shard, and for entry_of
+  102: optional bool wants_seal_key  // Arion's own: asks for seal_key
 }
 
 // One entry per wanted partition. A meta server that does not lead answers
@@ -52,6 +53,7 @@ struct query_cfg_response {
   102: optional list<i32> entry_of  // Arion's own: for each partition, the index of its shard's entry in partitions
   103: optional i32 release_level   // Arion's own, sent with table_number: the level at which the cluster is finalized
   104: optional i64 now_unix_ms     // Arion's own, sent with table_number: the cluster's time
+  105: optional binary seal_key     // Arion's own: encrypts the caller's page tokens; see docs/formats/queries.md
 }
 
 // A table as the tools see it.

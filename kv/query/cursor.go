@@ -2,11 +2,13 @@ package query
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"time"
 
 	"github.com/arionkv/arion/internal/cursor"
 	"github.com/arionkv/arion/kv"
@@ -22,6 +24,8 @@ const (
 	maxProgressBytes = 4 << 10
 	// sortedIndex is the Token.Index of a top list, whose bound is a rank. The ids of indexes are odd.
 	sortedIndex = 2
+	// sealKeyTimeout bounds the delay that absent meta servers cause to a page.
+	sealKeyTimeout = 500 * time.Millisecond
 )
 
 // above returns the lowest position above the given one.
@@ -73,7 +77,7 @@ func (r *Run) identify() []byte {
 }
 
 // cursor returns the text by which the query goes on. paused says that time has ended the page, rather than a record.
-func (r *Run) cursor(paused bool) string {
+func (r *Run) cursor(ctx context.Context, paused bool) string {
 	q := &r.request
 	t := Token{Table: TagOf(r.description.Number), Index: q.Chosen, Bound: r.token.Bound}
 	switch {
@@ -90,12 +94,12 @@ func (r *Run) cursor(paused bool) string {
 		_, floor = r.foremost()
 		r.Left = fromBound(floor, q.Reverse)
 	}
-	if !r.extended() { // the next page may go to a server of the release before
+	if !r.extended() && !r.table.OwnCursors { // the next page may go to a server of the release before
 		return encodeLevel9Cursor(r.selection, t.Index, boundOf(r.Left, q.Reverse))
 	}
 	progress := r.encodeProgress(paused)
 	if paused || progress != nil {
-		t.Sealed = Seal(r.description.Number, append(appendField(nil, floor), progress...))
+		t.Sealed = seal(r.sealKey(ctx, false), append(appendField(nil, floor), progress...))
 	}
 	return t.Encode(r.selection)
 }
@@ -155,12 +159,29 @@ func (r *Run) checkTable() error {
 	return nil
 }
 
-// resumeProgress takes the rest of the cursor.
-func (r *Run) resumeProgress() error {
+func (r *Run) sealKey(ctx context.Context, fresh bool) []byte {
+	key := binary.BigEndian.AppendUint64(nil, uint64(r.description.Number))
+	if r.table.SealKey == nil {
+		return key
+	}
+	ctx, cancel := context.WithTimeout(ctx, sealKeyTimeout)
+	defer cancel()
+	return append(key, r.table.SealKey(ctx, fresh)...)
+}
+
+// resumeProgress takes the rest of the cursor. If that was sealed with another key, the query goes on behind its last
+// record, and repeats the work beyond it.
+func (r *Run) resumeProgress(ctx context.Context) error {
 	if len(r.token.Sealed) == 0 {
 		return nil
 	}
-	plain, ok := Unseal(r.description.Number, r.token.Sealed)
+	plain, ok := unseal(r.sealKey(ctx, false), r.token.Sealed)
+	if !ok {
+		plain, ok = unseal(r.sealKey(ctx, true), r.token.Sealed)
+	}
+	if !ok {
+		return nil
+	}
 	q, c := &r.request, cursor.New(plain, ErrToken)
 	q.Positions = q.Positions.And(fromBound(c.Field(), q.Reverse))
 	for c.Len() > 0 {

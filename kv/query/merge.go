@@ -32,7 +32,7 @@ func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err er
 	if err != nil || !more {
 		return records, "", err
 	}
-	return records, r.cursor(r.wanted > 0), nil
+	return records, r.cursor(ctx, r.wanted > 0), nil
 }
 
 // Each hands records to visit until it returns false. A scan without a limit or an order reads several shards at once,

@@ -35,6 +35,11 @@ type Table struct {
 	Refresh func(context.Context)
 	// ServerOf, unless nil, names the server that is believed to lead the shard of a slot, or returns "".
 	ServerOf func(slot uint16) string
+	// SealKey, unless nil, returns the secret that seals tokens, or nil if the meta servers are too old to have one.
+	// fresh asks it to pass over its cache.
+	SealKey func(ctx context.Context, fresh bool) []byte
+	// OwnCursors says that no server reads the cursors, so they have the newest form at any level.
+	OwnCursors bool
 	// DropsHints says that Ask keeps kv.Hints from servers that do not know them, so it is told the Turn at any level.
 	DropsHints bool
 }
@@ -157,7 +162,7 @@ func (r *Run) start(ctx context.Context, mode kv.SelectMode) error {
 	if err != nil {
 		return err
 	}
-	if err := r.resumeProgress(); err != nil {
+	if err := r.resumeProgress(ctx); err != nil {
 		return err
 	}
 	switch {

@@ -29,7 +29,7 @@ type Token struct {
 	Index uint64
 	// Bound is the place behind the last record that was returned. Whoever holds the token can read it.
 	Bound []byte
-	// Sealed, unless empty, is the progress beyond Bound, which may name records that the filter excludes; see Seal.
+	// Sealed, unless empty, is the progress beyond Bound, which may name records that the filter excludes; see seal.
 	Sealed []byte
 }
 
@@ -56,7 +56,7 @@ func checksum(selection, body []byte) uint32 {
 	return crc32.Update(crc32.ChecksumIEEE(selection), crc32.IEEETable, body)
 }
 
-// TableTag tells a table from others that have had its name. It does not reveal the table's number, which seals tokens.
+// TableTag tells a table from others that have had its name.
 // 0 stands for a table whose number is not known.
 type TableTag uint32
 
@@ -65,38 +65,38 @@ func TagOf(number int64) TableTag {
 	if number == 0 {
 		return 0
 	}
-	return TableTag(binary.BigEndian.Uint32(derive("tag", number)) | 1<<31)
+	sum := derive("tag", binary.BigEndian.AppendUint64(nil, uint64(number)))
+	return TableTag(binary.BigEndian.Uint32(sum) | 1<<31)
 }
 
 // Admits reports whether a token with the tag may go on in the table with a number.
 func (t TableTag) Admits(number int64) bool { return t == 0 || number == 0 || t == TagOf(number) }
 
-func derive(purpose string, number int64) []byte {
-	sum := sha256.Sum256(binary.BigEndian.AppendUint64([]byte("arion token "+purpose), uint64(number)))
+func derive(purpose string, source []byte) []byte {
+	sum := sha256.Sum256(append([]byte("arion token "+purpose), source...))
 	return sum[:]
 }
 
 // sealPadding blurs the length of what is sealed.
 const sealPadding = 32
 
-// Seal encrypts a part of a token under the table's number. That number is random, and known to the cluster's clients,
-// but not to a browser that is handed the token.
-func Seal(number int64, plain []byte) []byte {
+// seal encrypts a part of a token.
+func seal(key, plain []byte) []byte {
 	padded := appendField(nil, plain)
 	padded = append(padded, make([]byte, sealPadding-len(padded)%sealPadding)...)
-	return cipherOf(number).Seal(nil, nil, padded, nil)
+	return cipherOf(key).Seal(nil, nil, padded, nil)
 }
 
-// Unseal is the inverse of Seal.
-func Unseal(number int64, sealed []byte) (plain []byte, ok bool) {
-	padded, err := cipherOf(number).Open(nil, nil, sealed, nil)
+// unseal is the inverse of seal.
+func unseal(key, sealed []byte) (plain []byte, ok bool) {
+	padded, err := cipherOf(key).Open(nil, nil, sealed, nil)
 	c := cursor.New(padded, ErrToken)
 	plain = c.Field()
 	return plain, err == nil && c.OK()
 }
 
-func cipherOf(number int64) cipher.AEAD {
-	block, _ := aes.NewCipher(derive("key", number)) // fails only for another length of key
-	aead, _ := cipher.NewGCMWithRandomNonce(block)   // fails only for another cipher
+func cipherOf(key []byte) cipher.AEAD {
+	block, _ := aes.NewCipher(derive("key", key))  // fails only for another length of key
+	aead, _ := cipher.NewGCMWithRandomNonce(block) // fails only for another cipher
 	return aead
 }

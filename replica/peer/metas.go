@@ -36,6 +36,7 @@ func (p *Peers) Tables() ([]*route.Description, error) {
 func (p *Peers) Routes(table string) (route.Routes, error) {
 	q, resp := admin.NewQueryCfgRequest(), admin.NewQueryCfgResponse()
 	q.AppName, q.WantsNumber = table, new(true)
+	q.WantsSealKey = new(true)
 	if err := p.askMetas(frame.RPCQueryConfig, q, resp); err != nil {
 		return route.Routes{}, err
 	}
@@ -44,6 +45,7 @@ func (p *Peers) Routes(table string) (route.Routes, error) {
 
 func routesOf(resp *admin.QueryCfgResponse) route.Routes {
 	r := route.Routes{RouteID: resp.AppID, Leaders: make([]string, resp.PartitionCount), Followers: make([][]string, resp.PartitionCount)}
+	r.SealKey = resp.SealKey
 	if resp.TableNumber != nil {
 		r.Number = *resp.TableNumber
 	}

@@ -18,6 +18,8 @@ type Routes struct {
 	RouteID int32
 	// Number is the table's number in that answer; see NumberOf.
 	Number int64
+	// SealKey is the key in that answer; see Router.SealKey.
+	SealKey []byte
 	// Leaders has the address of each partition's leader, or "" if none is known.
 	Leaders []string
 	// Followers has the addresses of each partition's other replicas that are alive.

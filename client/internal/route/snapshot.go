@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -33,6 +34,8 @@ type Snapshot struct {
 	Model string
 	// Level is the cluster's release level; 0 if the meta server does not tell it.
 	Level int32
+	// SealKey encrypts page tokens; nil if the meta server does not tell it.
+	SealKey []byte
 }
 
 // Pick places a partition hash.
@@ -45,6 +48,7 @@ func (t *Table) snapshot(q *admin.QueryCfgResponse) (*Snapshot, error) {
 		return nil, fmt.Errorf("%w: routing with %d partitions", wire.ErrMalformed, q.PartitionCount)
 	}
 	s := &Snapshot{TableID: q.AppID, Count: q.PartitionCount, Partitions: make([]Partition, q.PartitionCount), Model: q.GetModel()}
+	s.SealKey = bytes.Clone(q.SealKey)
 	if q.TableNumber != nil {
 		s.Number, s.NameTag = *q.TableNumber, frame.TagOf(t.name)
 	}

@@ -198,7 +198,10 @@ func (t *Table) verified(ctx context.Context) bool {
 
 // query asks for the given partitions, or else for all.
 func (t *Table) query(ctx context.Context, partitions []int32) (*Snapshot, error) {
-	q, err := t.o.Metas.query(ctx, &admin.QueryCfgRequest{AppName: t.name, PartitionIndices: partitions, WantsNumber: new(true), WantsShards: new(true)})
+	q, err := t.o.Metas.query(ctx, &admin.QueryCfgRequest{
+		AppName: t.name, PartitionIndices: partitions,
+		WantsNumber: new(true), WantsShards: new(true), WantsSealKey: new(true),
+	})
 	if err != nil {
 		return nil, err
 	}

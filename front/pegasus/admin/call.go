@@ -85,6 +85,7 @@ func (s *front) accept(m *method, req *rpc.Request) {
 	send := func(r reply) {
 		s.audit(req, m.name, q, r.GetErr().Code())
 		s.hideTables(req.Who(), r)
+		s.narrowSealKey(req.Who(), q, r)
 		shiftRoutes(r, req.PortOffset())
 		if !req.Reroutes {
 			showRouteIDs(s.Group.State, r)

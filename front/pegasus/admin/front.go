@@ -7,6 +7,7 @@
 package admin
 
 import (
+	"crypto/rand"
 	"net"
 	"time"
 
@@ -26,13 +27,15 @@ const longTimeout = 20 * time.Second
 type front struct {
 	*dispatch.Dispatcher
 	resolver resolver
+	// secret is the source of the keys that seal page tokens; see sealkey.go.
+	secret []byte
 }
 
 // Serve adds the front to the RPCs and the HTTP pages of a meta server.
 func Serve(d *dispatch.Dispatcher, mux *rpc.Mux, pages *obs.HTTP) { newFront(d).serve(mux, pages) }
 
 func newFront(d *dispatch.Dispatcher) *front {
-	return &front{Dispatcher: d, resolver: resolver{dns: net.DefaultResolver.LookupNetIP}}
+	return &front{Dispatcher: d, resolver: resolver{dns: net.DefaultResolver.LookupNetIP}, secret: []byte(rand.Text())}
 }
 
 // serve enters the RPCs and the HTTP pages.

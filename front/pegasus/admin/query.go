@@ -50,6 +50,9 @@ func (s *front) config(state *catalog.State, t *catalog.Table, q *admin.QueryCfg
 		r.TableNumber, r.Model = new(t.Number), new(cmp.Or(t.Envs[setting.ModelName], "records"))
 		r.ReleaseLevel, r.NowUnixMs = new(state.Settings.ReleaseLevel), new(s.Now().UnixMilli())
 	}
+	if q.GetWantsSealKey() {
+		r.SealKey = s.sealKeyOf(t)
+	}
 	if q.GetWantsShards() && len(q.PartitionIndices) == 0 {
 		for shard := range t.Shards {
 			r.Partitions = append(r.Partitions, s.shardConfig(state, t, int32(shard)))

@@ -660,12 +660,14 @@ func (p *PartitionConfiguration) String() string {
 //   - PartitionIndices
 //   - WantsNumber
 //   - WantsShards
+//   - WantsSealKey
 type QueryCfgRequest struct {
 	AppName          string  `thrift:"app_name,1" db:"app_name" json:"app_name"`
 	PartitionIndices []int32 `thrift:"partition_indices,2" db:"partition_indices" json:"partition_indices"`
 	// unused fields # 3 to 99
-	WantsNumber *bool `thrift:"wants_number,100" db:"wants_number" json:"wants_number,omitempty"`
-	WantsShards *bool `thrift:"wants_shards,101" db:"wants_shards" json:"wants_shards,omitempty"`
+	WantsNumber  *bool `thrift:"wants_number,100" db:"wants_number" json:"wants_number,omitempty"`
+	WantsShards  *bool `thrift:"wants_shards,101" db:"wants_shards" json:"wants_shards,omitempty"`
+	WantsSealKey *bool `thrift:"wants_seal_key,102" db:"wants_seal_key" json:"wants_seal_key,omitempty"`
 }
 
 func NewQueryCfgRequest() *QueryCfgRequest {
@@ -684,12 +686,25 @@ func (p *QueryCfgRequest) GetWantsShards() bool {
 	}
 	return *p.WantsShards
 }
+
+var QueryCfgRequest_WantsSealKey_DEFAULT bool
+
+func (p *QueryCfgRequest) GetWantsSealKey() bool {
+	if !p.IsSetWantsSealKey() {
+		return QueryCfgRequest_WantsSealKey_DEFAULT
+	}
+	return *p.WantsSealKey
+}
 func (p *QueryCfgRequest) IsSetWantsNumber() bool {
 	return p.WantsNumber != nil
 }
 
 func (p *QueryCfgRequest) IsSetWantsShards() bool {
 	return p.WantsShards != nil
+}
+
+func (p *QueryCfgRequest) IsSetWantsSealKey() bool {
+	return p.WantsSealKey != nil
 }
 
 func (p *QueryCfgRequest) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -739,6 +754,16 @@ func (p *QueryCfgRequest) Read(ctx context.Context, iprot thrift.TProtocol) erro
 		case 101:
 			if fieldTypeId == thrift.BOOL {
 				if err := p.ReadField101(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 102:
+			if fieldTypeId == thrift.BOOL {
+				if err := p.ReadField102(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -810,6 +835,15 @@ func (p *QueryCfgRequest) ReadField101(ctx context.Context, iprot thrift.TProtoc
 	return nil
 }
 
+func (p *QueryCfgRequest) ReadField102(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBool(ctx); err != nil {
+		return thrift.PrependError("error reading field 102: ", err)
+	} else {
+		p.WantsSealKey = &v
+	}
+	return nil
+}
+
 func (p *QueryCfgRequest) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "query_cfg_request"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -825,6 +859,9 @@ func (p *QueryCfgRequest) Write(ctx context.Context, oprot thrift.TProtocol) err
 			return err
 		}
 		if err := p.writeField101(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField102(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -901,6 +938,21 @@ func (p *QueryCfgRequest) writeField101(ctx context.Context, oprot thrift.TProto
 	return err
 }
 
+func (p *QueryCfgRequest) writeField102(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetWantsSealKey() {
+		if err := oprot.WriteFieldBegin(ctx, "wants_seal_key", thrift.BOOL, 102); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 102:wants_seal_key: ", p), err)
+		}
+		if err := oprot.WriteBool(ctx, bool(*p.WantsSealKey)); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.wants_seal_key (102) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 102:wants_seal_key: ", p), err)
+		}
+	}
+	return err
+}
+
 func (p *QueryCfgRequest) String() string {
 	if p == nil {
 		return "<nil>"
@@ -919,6 +971,7 @@ func (p *QueryCfgRequest) String() string {
 //   - EntryOf
 //   - ReleaseLevel
 //   - NowUnixMs
+//   - SealKey
 type QueryCfgResponse struct {
 	Err            *base.ErrorCode           `thrift:"err,1" db:"err" json:"err"`
 	AppID          int32                     `thrift:"app_id,2" db:"app_id" json:"app_id"`
@@ -931,6 +984,7 @@ type QueryCfgResponse struct {
 	EntryOf      []int32 `thrift:"entry_of,102" db:"entry_of" json:"entry_of,omitempty"`
 	ReleaseLevel *int32  `thrift:"release_level,103" db:"release_level" json:"release_level,omitempty"`
 	NowUnixMs    *int64  `thrift:"now_unix_ms,104" db:"now_unix_ms" json:"now_unix_ms,omitempty"`
+	SealKey      []byte  `thrift:"seal_key,105" db:"seal_key" json:"seal_key,omitempty"`
 }
 
 func NewQueryCfgResponse() *QueryCfgResponse {
@@ -977,6 +1031,10 @@ func (p *QueryCfgResponse) IsSetReleaseLevel() bool {
 
 func (p *QueryCfgResponse) IsSetNowUnixMs() bool {
 	return p.NowUnixMs != nil
+}
+
+func (p *QueryCfgResponse) IsSetSealKey() bool {
+	return p.SealKey != nil
 }
 
 func (p *QueryCfgResponse) Read(ctx context.Context, iprot thrift.TProtocol) error {
@@ -1086,6 +1144,16 @@ func (p *QueryCfgResponse) Read(ctx context.Context, iprot thrift.TProtocol) err
 		case 104:
 			if fieldTypeId == thrift.I64 {
 				if err := p.ReadField104(ctx, iprot); err != nil {
+					return err
+				}
+			} else {
+				if err := iprot.Skip(ctx, fieldTypeId); err != nil {
+					return err
+				}
+			}
+		case 105:
+			if fieldTypeId == thrift.STRING {
+				if err := p.ReadField105(ctx, iprot); err != nil {
 					return err
 				}
 			} else {
@@ -1221,6 +1289,15 @@ func (p *QueryCfgResponse) ReadField104(ctx context.Context, iprot thrift.TProto
 	return nil
 }
 
+func (p *QueryCfgResponse) ReadField105(ctx context.Context, iprot thrift.TProtocol) error {
+	if v, err := iprot.ReadBinary(ctx); err != nil {
+		return thrift.PrependError("error reading field 105: ", err)
+	} else {
+		p.SealKey = v
+	}
+	return nil
+}
+
 func (p *QueryCfgResponse) Write(ctx context.Context, oprot thrift.TProtocol) error {
 	if err := oprot.WriteStructBegin(ctx, "query_cfg_response"); err != nil {
 		return thrift.PrependError(fmt.Sprintf("%T write struct begin error: ", p), err)
@@ -1254,6 +1331,9 @@ func (p *QueryCfgResponse) Write(ctx context.Context, oprot thrift.TProtocol) er
 			return err
 		}
 		if err := p.writeField104(ctx, oprot); err != nil {
+			return err
+		}
+		if err := p.writeField105(ctx, oprot); err != nil {
 			return err
 		}
 	}
@@ -1417,6 +1497,21 @@ func (p *QueryCfgResponse) writeField104(ctx context.Context, oprot thrift.TProt
 		}
 		if err := oprot.WriteFieldEnd(ctx); err != nil {
 			return thrift.PrependError(fmt.Sprintf("%T write field end error 104:now_unix_ms: ", p), err)
+		}
+	}
+	return err
+}
+
+func (p *QueryCfgResponse) writeField105(ctx context.Context, oprot thrift.TProtocol) (err error) {
+	if p.IsSetSealKey() {
+		if err := oprot.WriteFieldBegin(ctx, "seal_key", thrift.STRING, 105); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field begin error 105:seal_key: ", p), err)
+		}
+		if err := oprot.WriteBinary(ctx, p.SealKey); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T.seal_key (105) field write error: ", p), err)
+		}
+		if err := oprot.WriteFieldEnd(ctx); err != nil {
+			return thrift.PrependError(fmt.Sprintf("%T write field end error 105:seal_key: ", p), err)
 		}
 	}
 	return err
