@@ -2,7 +2,7 @@
 
     ARION_BIN=bin/arion python3 clients/python/benchmark.py
 
-Each cell is the median of three alternating runs: operations a second, and the client's processor time for each.
+Each cell is the median of 15 alternating runs: operations a second, and the client's processor time for each.
 """
 
 import argparse
@@ -75,7 +75,7 @@ def compare(server: str, seconds: float, runner: asyncio.Runner) -> None:
     theirs = workloads(peer, lambda: peer.pipeline(transaction=False), async_peer, "h", runner)
     print("| workload | arion | µs | redis-py | µs | ratio |\n|---|--:|--:|--:|--:|--:|")
     for name in ours:
-        runs = [measure(ours[name], seconds) + measure(theirs[name], seconds) for _ in range(3)]
+        runs = [measure(ours[name], seconds) + measure(theirs[name], seconds) for _ in range(15)]
         cells = [statistics.median(column) for column in zip(*runs, strict=True)]
         print("|", name, "|", " | ".join(f"{cell:,.0f}" for cell in cells), f"| ×{cells[0] / cells[2]:.2f} |")
     runner.run(async_peer.connection_pool.disconnect())
@@ -83,7 +83,7 @@ def compare(server: str, seconds: float, runner: asyncio.Runner) -> None:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
-    parser.add_argument("--seconds", type=float, default=2, help="the length of each run")
+    parser.add_argument("--seconds", type=float, default=0.4, help="the length of each run")
     flags = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory, onebox(Path(directory)) as servers, asyncio.Runner() as loop:
         compare(servers[0], flags.seconds, loop)

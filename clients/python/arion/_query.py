@@ -210,8 +210,10 @@ class QuerySteps(OnTable):
         batch = BatchSteps(self._table)
         batch._table_id = self._table_id or (yield from self._current_table_id())
         keys = yield from self._first_keys(batch._table_id)
-        for key in keys:
-            batch._add(operation.copy(), *key)
+        for hash_key, sort_key in keys:
+            if not hash_key:
+                raise InvalidArgument("records with an empty hash key can be changed by filter only without a limit")
+            batch._add(operation.copy(), hash_key, sort_key)
         try:
             results = yield from BatchSteps.execute.steps(batch)
         except PartialError as error:

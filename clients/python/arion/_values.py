@@ -106,10 +106,7 @@ def key_text(key: Key) -> str:
 
 def put_member(into: Object, name: str, data: Key) -> None:
     """Add a key or a value to a body, in base64 unless it is text."""
-    if isinstance(data, str) and data.isascii():
-        into[name] = data
-        return
-    raw = key_bytes(data)
+    raw = data if type(data) is bytes else key_bytes(data)
     try:
         into[name] = raw.decode()
     except UnicodeDecodeError:
@@ -117,8 +114,12 @@ def put_member(into: Object, name: str, data: Key) -> None:
 
 
 def with_keys(body: Object, hash_key: Key, sort_key: Key) -> Object:
-    put_member(body, "hash_key", hash_key)
-    put_member(body, "sort_key", sort_key)
+    if type(hash_key) is str and type(sort_key) is str and hash_key.isascii() and sort_key.isascii():
+        body["hash_key"] = hash_key
+        body["sort_key"] = sort_key
+    else:
+        put_member(body, "hash_key", hash_key)
+        put_member(body, "sort_key", sort_key)
     return body
 
 

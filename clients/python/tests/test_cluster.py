@@ -96,6 +96,20 @@ def test_logins(cluster: Cluster, token: str) -> None:
         arion.connect(cluster.servers, token=token)
 
 
+def test_large_values_over_tls(cluster: Cluster, token: str) -> None:
+    db = cluster.connect(token=token)
+    db.create_table("shop_large")
+    blocking = db.table("shop_large", arion.BYTES)
+    awaited = arion.aio.connect(cluster.servers, tls=cluster.tls(), token=token).table("shop_large", arion.BYTES)
+    value = os.urandom(900_000)
+    asyncio.run(awaited.set("h", "s", value))
+    assert blocking.get("h", "s") == asyncio.run(awaited.get("h", "s")) == value
+    with pytest.raises(arion.InvalidArgument, match="ttl"):
+        blocking.set("h", "s", value * 16, ttl=10**12)
+    with pytest.raises(arion.InvalidArgument, match="ttl"):
+        asyncio.run(awaited.set("h", "s", value * 16, ttl=10**12))
+
+
 def test_counters_and_workers_stay_exact_through_kills(cluster: Cluster, token: str) -> None:
     db = cluster.connect(token=token)
     db.create_table("shop_counters", settings={"changes.keep": 3600})

@@ -110,3 +110,7 @@ def test_a_change_with_a_limit_follows_the_order(arion_table: Table) -> None:
     with pytest.raises(arion.PartialError) as caught:
         top.update("tags += 1")
     assert caught.value.result == arion.Tally(failed=2)
+    t.set("", "s", {"n": 100, "odd": 1})
+    with pytest.raises(arion.InvalidArgument, match="without a limit"):
+        top.delete()
+    assert t.scan().count() == 9
