@@ -94,6 +94,10 @@ func (p *Plan) choose(declared []setting.Index, shard Shard) *candidate {
 	if p.Index != "" {
 		return nil
 	}
+	if p.Reverse && p.showsWalkOrder() && len(ready) > 0 {
+		// The caller relies on the order of an index, so the choice must depend neither on the data nor on the release.
+		return slices.MaxFunc(ready, func(a, b *candidate) int { return a.Used - b.Used }) // the oldest of equals
+	}
 	slices.SortStableFunc(ready, compareRanks) // the oldest of equals stays first
 	ready = p.withStoredKeys(ready)
 	if len(ready) == 0 {

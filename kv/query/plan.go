@@ -87,7 +87,7 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.Answer.Obstacle = kv.IndexChanged
 	case c == nil:
 		p.Answer.Obstacle, p.Answer.Reason = kv.NoIndexFits, p.advice(declared)
-	case q.Index != "" && q.Extended() && q.Where.NeedsMissing(c.index.Fields.Paths):
+	case q.Index != "" && !p.isPlain() && q.Where.NeedsMissing(c.index.Fields.Paths):
 		p.Answer.Obstacle = kv.Unanswerable
 		p.Answer.Reason = fmt.Sprintf("index %s has only records with %s, which the filter excludes; allow a scan instead",
 			q.Index, c.paths()[0])
@@ -96,6 +96,10 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 	}
 	return p
 }
+
+// isPlain reports whether the query lists or counts records without an order. Released programs send such queries, and
+// rely on an empty answer from an index that cannot have a match.
+func (p *Plan) isPlain() bool { return p.order == nil && p.fold == nil && p.Mode != kv.SelectPlan }
 
 func hashKeysOf(q *kv.Select) [][]byte {
 	if len(q.HashKey) > 0 {

@@ -228,6 +228,23 @@ func TestLargeResultsAreWholeOrRefused(t *testing.T) {
 	require.Less(t, tb.bytes, 5000, "the shards send only their best")
 }
 
+func TestNamedIndexThatCannotMatchIsEmpty(t *testing.T) {
+	tb := newTable(t, 2, "email")
+	tb.fill(10, ticket)
+	q := query.Query{Index: "email", Where: "not exists(email)"}
+	require.Empty(t, tb.page(q).keys)
+	require.Zero(t, tb.count(q))
+}
+
+func TestReverseKeepsTheOrderOfTheOldestIndex(t *testing.T) {
+	tb := newTable(t, 1, "at", "owner")
+	tb.fill(200, func(i int) (string, string, string) {
+		return fmt.Sprint(i), fmt.Sprint(i), fmt.Sprintf(`{"at":%d,"owner":%d}`, i, i%40)
+	})
+	newest := tb.page(query.Query{Where: "at > 0 and owner = 7", Reverse: true})
+	require.Equal(t, []string{"167", "127", "87", "47", "7"}, newest.keys)
+}
+
 func TestRefusalsSayWhatToDo(t *testing.T) {
 	tb := newTable(t, 2, "email")
 	x, err := setting.ParseRecordIndex(setting.RecordIndex{Name: "by_at", Paths: []string{"at"}, SortKeyPrefix: "t/"})
@@ -236,7 +253,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 	email := []string{"email"}
 	for says, q := range map[string]query.Query{
 		`prefix of sort keys, "t/"`: {Where: "at = 1"},
-		"only records with email":   {Index: "email", Where: "not exists(email) and at = 1"},
+		"only records with email":   {Index: "email", Where: "not exists(email) and at = 1", OrderBy: []string{"at"}},
 		"add exists(email)":         {OrderBy: email},
 		"no single value":           {OrderBy: []string{"tags[*]"}},
 		"is no aggregate":           {Aggregates: []string{"median(at)"}},

@@ -1,7 +1,10 @@
 package records
 
 import (
+	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
@@ -44,5 +47,22 @@ func warnOfAbsent(c *cli.Run, sources []string) {
 	for _, source := range sources {
 		c.PrintWarnings([]string{"no row has a value for " + source +
 			`; check its spelling and case, and write a name with dots as $value["a.b"]`})
+	}
+}
+
+// warnOfUselessIndex explains the empty result of a query whose named index cannot have a record that passes.
+func warnOfUselessIndex(ctx context.Context, c *cli.Run, r *request) {
+	where, err := expr.ParseFilter(r.Where, r.Args...)
+	if err != nil || r.Index == "" || !strings.Contains(where.String(), "not") { // most queries need no lookup
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
+	defer cancel()
+	values, _ := c.Session.SettingsOf(ctx, r.table) // without them, there is no warning
+	for _, x := range values.RecordIndexes {
+		if x.Name == r.Index && where.NeedsMissing(x.Fields.Paths) {
+			c.PrintWarnings([]string{fmt.Sprintf("index %s has only records with %s, which the filter excludes; "+
+				"give --scan instead of --index", x.Name, x.Fields.Paths.Strings()[0])})
+		}
 	}
 }

@@ -74,6 +74,9 @@ func onRequest(read func(*cli.Run) (*request, error), answer answerFunc) func(co
 			return err
 		}
 		err = answer(ctx, c, t, r)
+		if err == nil {
+			warnOfUselessIndex(ctx, c, r)
+		}
 		if errors.Is(err, client.ErrTooLarge) { // the usual advice is about values
 			return &cli.Refusal{
 				Code: "TOO_LARGE", What: c.Verb + ": the result is too large", Cause: err.Error(), Exit: cli.ExitFailed,
