@@ -295,7 +295,8 @@ func (c *command) writes() bool { return c.request.Info2&aerospike.Info2Write !=
 func (c *command) gateRequest() gate.Request {
 	partition, namespace := aerospike.PartitionOf(c.digest), c.request.Fields.Get(aerospike.FieldNamespace)
 	r := gate.Request{
-		Op: load.Get, Table: c.session.front.table(namespace), Partition: int32(partition), Model: setting.ModelBins, Slots: slotsOf(partition),
+		Op: load.Get, Table: c.session.localTable(namespace), Partition: int32(partition),
+		Model: setting.ModelBins, Slots: slotsOf(partition),
 		Bytes: len(c.request.Fields) + len(c.request.Ops), Who: c.session.who, Set: c.set, Named: namespace, Deadline: c.deadline,
 	}
 	switch {

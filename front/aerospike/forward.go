@@ -61,6 +61,7 @@ func (s *session) hop(r gate.Request, until time.Time, c gate.Caller) error {
 	r.Table = 0
 	call := s.front.o.Router.CallFor(r, c)
 	defer call.Release()
+	call.OnlyTable(s.pinned)
 	call.Until, call.Stopped = until, s.stopping.Load
 	return s.front.forward(context.Background(), call)
 }

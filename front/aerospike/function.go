@@ -153,7 +153,9 @@ func (s *session) inOrder(queue []*command, began time.Time, timeout time.Durati
 // worker returns a session without a connection, for another goroutine that acts for the same
 // caller. It has its own wait group and memory balance. Its user must settle that balance or take
 // it over.
-func (s *session) worker() *session { return &session{front: s.front, who: s.who, remote: s.remote} }
+func (s *session) worker() *session {
+	return &session{front: s.front, who: s.who, remote: s.remote, pinned: s.pinned}
+}
 
 // call applies a function and leaves the command with an answer or a refusal. It needs the rights
 // to read and to write, since a script may do either. If other writes keep changing the record

@@ -125,6 +125,7 @@ func init() { // not a literal, since some lead back here
 	answers = map[string]answer{
 		"node":                    node,
 		"name":                    node,
+		aerospike.InfoPinTable:    (*session).pinTable,
 		"build":                   fixed(build),
 		"build_os":                fixed(runtime.GOOS),
 		"build_arch":              fixed(runtime.GOARCH),

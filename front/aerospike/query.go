@@ -281,7 +281,8 @@ func (q *query) tryPage() error {
 	s := q.session
 	q.refusal, q.rows, q.began = nil, kv.Rows{}, time.Now()
 	r := gate.Request{
-		Op: load.Scan, Table: s.front.table(q.namespace), Partition: int32(q.part.From / slotsPerPartition), Model: setting.ModelBins, Slots: q.part,
+		Op: load.Scan, Table: s.localTable(q.namespace), Partition: int32(q.part.From / slotsPerPartition),
+		Model: setting.ModelBins, Slots: q.part,
 		Who: s.who, Set: q.set, Named: q.namespace, Stage: q.stage,
 	}
 	last := bytes.Clone(q.last)

@@ -45,6 +45,9 @@ func codeOf(err error) uint8 {
 	if errors.Is(err, auth.ErrQuota) {
 		return aerospike.QuotaExceeded
 	}
+	if route.IsReplaced(err) {
+		return aerospike.TableReplaced
+	}
 	if errors.Is(err, route.ErrNoReply) {
 		return aerospike.Timeout
 	}

@@ -53,6 +53,8 @@ type session struct {
 	agent  string    // what the client has said that it is
 	until  time.Time // write deadline
 
+	pinned int32 // the id of the only table that the connection uses, or 0; see pin.go
+
 	ofJob    bool // the session carries out the writes of a job
 	compress bool // the request wants its answers compressed
 	// sink takes the answers of a session without a connection, see walk.

@@ -95,7 +95,8 @@ func (s *session) truncateSlots(r gate.Request, slots key.Slots, before uint64, 
 			slots.From = d.write.Slots.To
 			return true
 		}
-		return errors.Is(err, route.ErrNoTable) || errors.Is(err, kv.ErrDenied) || errors.Is(err, kv.ErrNoSpace) || errors.Is(err, kv.ErrForbidden)
+		return errors.Is(err, route.ErrNoTable) || route.IsReplaced(err) ||
+			errors.Is(err, kv.ErrDenied) || errors.Is(err, kv.ErrNoSpace) || errors.Is(err, kv.ErrForbidden)
 	}
 	for slots.Valid() && err == nil {
 		if !s.repeat(until, truncateFirst) {

@@ -50,7 +50,7 @@ func serveQuit(s *session, _ [][]byte) {
 func serveReset(s *session, _ [][]byte) {
 	s.endTransaction()
 	s.who, s.database, s.selected, s.client.name, s.out.V3 = s.front.o.Gate.Who(s.nc), "0", nil, "", false
-	s.anyReplica = false
+	s.anyReplica, s.pinned = false, 0
 	s.out.Status("RESET")
 }
 
@@ -95,6 +95,7 @@ func serveSelect(s *session, args [][]byte) {
 		s.out.Error(s.errorText(err))
 	default:
 		s.database, s.selected = string(args[1]), nil
+		s.pinned = 0
 		s.out.OK()
 	}
 }
@@ -224,6 +225,8 @@ var clientCommands = subcommands{
 	"setname": {3, serveSetName},
 	"setinfo": {4, serveSetInfo},
 	"info":    {2, serveClientInfo},
+
+	"pin-table": {3, servePinTable},
 }
 
 func serveGetName(s *session, _ [][]byte) {

@@ -41,7 +41,7 @@ func (cs *convoys) transact(s *session, t *kv.Transaction) ([]kv.PartResult, err
 		return s.transact(t) // which is refused, and audited, at a leader
 	}
 	p := &passenger{parts: t.Parts, deadline: s.front.jobDeadline()}
-	class := fmt.Sprintf("%s %q %t", s.database, s.guard.Name(s.who), t.Writes())
+	class := fmt.Sprintf("%s %d %q %t", s.database, s.pinned, s.guard.Name(s.who), t.Writes())
 	cs.travel(class, p, func(c *convoy) ([]kv.PartResult, error) {
 		return s.transact(&kv.Transaction{Parts: c.parts, Pipeline: t.Pipeline || len(c.members) > 1})
 	})

@@ -40,7 +40,7 @@ type relay struct {
 // leaderOf returns the address of the server that leads a key, or "" if that is this server or is not known.
 func (s *session) leaderOf(k []byte) string {
 	t, err := s.selectedTable()
-	if err != nil {
+	if err != nil || s.pinned != 0 && t.ID != s.pinned {
 		return ""
 	}
 	return s.front.shardOf(t.ID, k).Leader

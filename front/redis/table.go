@@ -1,7 +1,9 @@
 package redis
 
 import (
+	"cmp"
 	"context"
+	"strconv"
 
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/replica/route"
@@ -52,14 +54,37 @@ func (s *session) do(c *route.Call) error {
 	return s.front.o.Router.Do(context.Background(), c)
 }
 
-// pin makes the session's calls fail with errReplaced rather than reach another table. The id 0 pins none.
+// pin makes the session's calls fail with errReplaced rather than reach another table. The id 0 changes nothing.
 func (s *session) pin(table int32) (unpin func()) {
 	former := s.pinned
-	s.pinned = table
+	s.pinned = cmp.Or(table, former)
 	if table != 0 && s.selected != nil && s.selected.ID != table {
 		s.selected = nil
 	}
 	return func() { s.pinned = former }
+}
+
+// servePinTable serves CLIENT PIN-TABLE, by which Arion's shell keeps a job with the table that has a number. The pin
+// lasts until SELECT or RESET.
+func servePinTable(s *session, args [][]byte) {
+	number, err := strconv.ParseInt(string(args[2]), 10, 64)
+	switch {
+	case err != nil:
+		s.out.Error(errInteger)
+		return
+	case s.txn.open || len(s.txn.watches.keys) > 0:
+		s.out.Error("ERR CLIENT PIN-TABLE is not allowed after WATCH or MULTI")
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), findTimeout)
+	defer cancel()
+	t, err := s.front.o.Router.FindNumbered(ctx, s.who, s.table(), number)
+	if err != nil {
+		s.out.Error(s.errorText(err))
+		return
+	}
+	s.pinned, s.selected = t.ID, t
+	s.out.OK()
 }
 
 // onOneTable runs a command with its table pinned, and returns its error reply or "". After errReplaced it runs the

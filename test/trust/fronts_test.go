@@ -42,7 +42,7 @@ var frontCalls = map[needs.Need]map[string]string{
 		peers-clear-alt peers-clear-std peers-generation peers-tls-alt peers-tls-std query-abort query-abort-all query-show rack-ids racks release replicas
 		roster service service-clear-alt service-clear-std service-tls-alt service-tls-std sindex sindex-exists sindex-list sindex-stat
 		statistics udf-get udf-list user-agent-set version
-		arion-udf-hash cluster-stable feature-key get-config rebalance-generation services sets
+		arion-pin-table arion-udf-hash cluster-stable feature-key get-config rebalance-generation services sets
 		alumni-clear-alt alumni-clear-std alumni-tls-alt alumni-tls-std best-practices build_arch build_ee_sha build_os build_sha build_time
 		config-get connection endpoints get-stats health-outliers help histogram latencies log logs name objects partition-info replicas-all
 		replicas-master services-alternate services-alumni truncate-namespace-undo truncate-undo udf-clear-cache user-agents xdr-get-filter
