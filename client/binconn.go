@@ -26,16 +26,48 @@ import (
 func (t *Table) Bins(ctx context.Context) (*Bins, error) {
 	b := &Bins{table: t.name, timeouts: t.c.cfg.timeouts, origin: t}
 	b.connect = func(ctx context.Context) error {
-		if err := b.dialLeader(ctx, t.c); err != nil || t.c.cfg.prove == nil {
+		if err := b.dialLeader(ctx, t.c); err != nil {
 			return err
 		}
-		header, err := t.c.cfg.prove(ctx)
-		if err != nil {
-			return b.failure("login", ErrDenied, err, false)
+		if err := b.loginAs(ctx, t.c); err != nil {
+			return err
 		}
-		return b.login(ctx, aerospike.AppendField(nil, aerospike.AdminClear, []byte(header)))
+		return b.pinConnection(ctx, t.pin)
 	}
 	return b, b.connected(ctx)
+}
+
+func (b *Bins) loginAs(ctx context.Context, c *Client) error {
+	if c.cfg.prove == nil {
+		return nil
+	}
+	header, err := c.cfg.prove(ctx)
+	if err != nil {
+		return b.failure("login", ErrDenied, err, false)
+	}
+	return b.login(ctx, aerospike.AppendField(nil, aerospike.AdminClear, []byte(header)))
+}
+
+// pinConnection has the server refuse requests that would reach another table than the pinned one.
+func (b *Bins) pinConnection(ctx context.Context, p *pin) error {
+	b.checksTable = false
+	if p == nil || p.number.Load() == 0 {
+		return nil
+	}
+	command := fmt.Sprintf("%s:namespace=%s;number=%d", aerospike.InfoPinTable, b.table, p.number.Load())
+	answer, err := b.info(ctx, "connect", command, false)
+	if err != nil || answer == "ok" {
+		return err
+	}
+	var result uint8
+	if _, err := fmt.Sscanf(answer, "ERROR:%d:", &result); err != nil {
+		return b.failure("connect", ErrProtocol, errors.New(answer), false)
+	}
+	if result == aerospike.Parameter { // the server is too old
+		b.checksTable = true
+		return nil
+	}
+	return b.refusal("connect", result, false)
 }
 
 // AerospikeNode is a server of Aerospike itself, and how to get in.
@@ -205,13 +237,20 @@ func (b *Bins) stream(ctx context.Context, op string, m aerospike.Message, write
 	return b.checkTable(ctx, op, write)
 }
 
-// checkTable fails if the handle is pinned to a table that has lost its name.
+// checkTable stands in for a server that cannot pin a connection. It fails unless the table is known to have its name.
 func (b *Bins) checkTable(ctx context.Context, op string, written bool) error {
-	if b.origin == nil || !b.origin.hasLostName(ctx) {
+	if !b.checksTable {
 		return nil
 	}
-	b.hangUp() // so that further calls are refused before they are sent
-	return b.failure(op, ErrTableNotFound, ErrTableReplaced, written)
+	_, err := b.origin.Identify(ctx, 0)
+	if err == nil {
+		return nil
+	}
+	b.hangUp() // so that further calls check the table before they are sent
+	if errors.Is(err, ErrTableReplaced) {
+		return b.failure(op, ErrTableNotFound, ErrTableReplaced, written)
+	}
+	return b.broken(ctx, op, err, written)
 }
 
 // exchange sends a frame and gives take the bodies of the answers. Any error ends the connection:

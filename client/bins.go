@@ -34,6 +34,8 @@ type Bins struct {
 	addr string
 	nc   net.Conn // nil: none
 	in   *bufio.Reader
+
+	checksTable bool // see checkTable
 }
 
 // BinRecord is a record of such a table. Digest names it; BinDigest makes one.
@@ -326,6 +328,8 @@ func (b *Bins) Truncate(ctx context.Context, set string, before time.Time) error
 		return err
 	case strings.HasPrefix(answer, fmt.Sprintf("ERROR:%d:", aerospike.Timeout)): // some shards may be done
 		return b.failure("truncate", ErrTimeout, errors.New(answer), true)
+	case strings.HasPrefix(answer, fmt.Sprintf("ERROR:%d:", aerospike.TableReplaced)): // perhaps half way
+		return b.failure("truncate", ErrTableNotFound, ErrTableReplaced, true)
 	case strings.HasPrefix(answer, fmt.Sprintf("ERROR:%d:", aerospike.OutOfSpace)): // on one server, and the others went ahead
 		return b.failure("truncate", ErrServer, errors.New(answer), true)
 	}
@@ -389,6 +393,9 @@ var binKinds = map[uint8]error{
 func (b *Bins) refusal(op string, result uint8, write bool) error {
 	if result == aerospike.OK {
 		return nil
+	}
+	if result == aerospike.TableReplaced {
+		return b.failure(op, ErrTableNotFound, ErrTableReplaced, false)
 	}
 	kind := binKinds[result]
 	if kind == nil {

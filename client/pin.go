@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/arionkv/arion/client/internal/route"
 	"github.com/arionkv/arion/internal/mux/wheel"
@@ -21,7 +20,7 @@ var ErrTableReplaced = errors.New("its name has passed to another table meanwhil
 //
 // Scans, queries, batches and other methods that take several requests pin themselves. Use Pinned for a job of several
 // methods, such as a scan that decides what to delete. It does no I/O, and returns t if that is pinned already.
-// Bins checks the table only when it connects, and around each scan or batch. With Apache Pegasus it has no effect.
+// With Apache Pegasus it has no effect.
 func (t *Table) Pinned() *Table {
 	if t.pin != nil {
 		return t
@@ -45,19 +44,22 @@ func (t *Table) pinnedTo(number int64) *Table {
 	return t
 }
 
-// nameCheckTimeout bounds the delay that absent meta servers cause in hasLostName.
-const nameCheckTimeout = time.Second
-
-// hasLostName asks the meta servers whether the name of a pinned handle belongs to another table. It is for protocols
-// that address a table only by its name. Without an answer the work goes on, and a later check decides.
-func (t *Table) hasLostName(ctx context.Context) bool {
-	if t.pin == nil {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, nameCheckTimeout)
-	defer cancel()
+// Identify asks the meta servers for the number of the table, which no other table ever has, and ties a pinned handle
+// to that table. A job that can be resumed keeps the number with its progress, and passes it as earlier; a new job
+// passes 0. The error is ErrTableReplaced if the name has passed from the earlier or the pinned table to another one.
+// With Apache Pegasus the number is 0.
+func (t *Table) Identify(ctx context.Context, earlier int64) (number int64, _ error) {
 	routing, err := t.c.QueryRouting(ctx, t.name)
-	return err == nil && routing.TableNumber != nil && !t.pin.settle(*routing.TableNumber)
+	if err != nil {
+		return 0, err
+	}
+	if routing.TableNumber != nil {
+		number = *routing.TableNumber
+	}
+	if earlier != 0 && number != earlier || !t.pin.settle(number) {
+		return 0, &Error{Op: "identify", Table: t.name, Partition: -1, Kind: ErrTableNotFound, Cause: ErrTableReplaced}
+	}
+	return number, nil
 }
 
 // noTableNumber stands for a table that does not exist. Real numbers are random.
