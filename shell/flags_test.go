@@ -16,6 +16,9 @@ import (
 
 // eachExample calls f with every verb, and a function that runs its first example with more flags on a new cluster.
 func eachExample(t *testing.T, f func(t *testing.T, v *cli.Verb, run func(flags string) (int, string))) {
+	// The copies from Oxia and Aerospike stop at the table's model, and package command walks their own flags.
+	redis := startEmptyRedis(t)
+	sources := strings.NewReplacer("10.0.0.5:6379", redis, "10.0.0.5:6648", redis, "10.0.0.5:3000", redis)
 	memnet.Run(t, func(t *testing.T, network *memnet.Network) {
 		for _, g := range cli.Groups() {
 			for _, v := range g.Verbs {
@@ -26,7 +29,7 @@ func eachExample(t *testing.T, f func(t *testing.T, v *cli.Verb, run func(flags 
 					newWorld(st.cluster)
 					st.run(t, st.here(scenery[v.Name()]))
 					line := strings.ReplaceAll(exampleOf(t, v), " --dry-run", " --yes")
-					status := st.run(t, st.here(line)+" "+flags)
+					status := st.run(t, st.here(sources.Replace(line))+" "+flags)
 					return status, st.out.String()
 				})
 			}
@@ -41,12 +44,9 @@ func exampleOf(t *testing.T, v *cli.Verb) string {
 	return lines[i]
 }
 
-// otherStores are the verbs that open connections outside the simulated network.
-var otherStores = []string{"copy_redis", "copy_oxia", "copy_aerospike"}
-
 func TestFlagsOfRowsAreHeededRefusedOrWarnedOf(t *testing.T) {
 	eachExample(t, func(t *testing.T, v *cli.Verb, run func(string) (int, string)) {
-		if slices.Contains(otherStores, v.Name()) || v.Name() == "watch" { // which passes its flags on
+		if v.Name() == "watch" { // which passes its flags on
 			return
 		}
 		for _, flag := range []string{"--sort", "--columns"} {
@@ -55,7 +55,7 @@ func TestFlagsOfRowsAreHeededRefusedOrWarnedOf(t *testing.T) {
 				assert.Contains(t, out, flag+" has no effect", v.Name())
 			}
 		}
-		if (v.Writes || v.Deletes || v.Changes) && v.ShowsRows == nil {
+		if (v.Writes || v.Copies || v.Deletes || v.Changes) && v.ShowsRows == nil {
 			status, out := run("--like junk")
 			assert.Equal(t, cli.ExitUsage, status, v.Name())
 			assert.Contains(t, out, "--like works only on printed rows", v.Name())
@@ -67,7 +67,7 @@ func TestFlagsOfRowsAreHeededRefusedOrWarnedOf(t *testing.T) {
 func TestChangesReadOrRefuseEachOfTheirFlags(t *testing.T) {
 	samples := map[string]string{"bool": "true", "duration": "1h"}
 	eachExample(t, func(t *testing.T, v *cli.Verb, run func(string) (int, string)) {
-		if !v.Writes && !v.Deletes && !v.Changes || v.Flags == nil || slices.Contains(otherStores, v.Name()) {
+		if !v.Writes && !v.Copies && !v.Deletes && !v.Changes || v.Flags == nil {
 			return
 		}
 		flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)

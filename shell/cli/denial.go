@@ -15,7 +15,7 @@ var callOf = map[string]string{
 	"scan": frame.RPCScan, "query": frame.RPCArionSelect, "range": frame.RPCArionRange, "changes": frame.RPCArionChanges, "group": frame.RPCArionConsumers, "change-group": frame.RPCUpdateAppEnv,
 	"set": frame.RPCPut, "del": frame.RPCRemove, "multi-set": frame.RPCMultiPut, "multi-del": frame.RPCMultiRemove,
 	"wipe": frame.RPCArionWipe, "duplicate": frame.RPCArionDuplicate,
-	"update": frame.RPCArionTxn, "update-where": frame.RPCArionTxn,
+	"update": frame.RPCArionUpdate, "update-where": frame.RPCArionTxn,
 	"delete-where": frame.RPCArionTxn, "batch-del-if": frame.RPCArionTxn,
 	"incr": frame.RPCIncr, "txn": frame.RPCArionTxn, "del-range": frame.RPCArionTxn,
 	"check-and-set": frame.RPCCheckAndSet, "compare-exchange": frame.RPCCheckAndSet, "check-and-mutate": frame.RPCCheckAndMutate,
@@ -34,15 +34,6 @@ var callOf = map[string]string{
 	"query-disks": frame.RPCQueryDiskInfo, "detect-hotkey": frame.RPCDetectHotkey, "status": frame.RPCArionStatus,
 }
 
-// deniedOp tells an update of fields, which reads as well, from a write to an ordered table.
-// The client names both alike.
-func deniedOp(op, verb string) string {
-	if op == "update" && verb != "update" {
-		return "set"
-	}
-	return op
-}
-
 // missingRight says why the servers have denied the operation op on a table, which may be unknown.
 func missingRight(op, table string) string {
 	need, where := needs.Calls[callOf[op]], strings.TrimSpace("the table "+table)
@@ -52,6 +43,8 @@ func missingRight(op, table string) string {
 	switch rights := strings.Split(need.Want.String(), ","); {
 	case need.Want == 0:
 		return "you lack a right that this command needs"
+	case op == "update": // of an ordered table's records, or of fields
+		return "this needs the right write on " + where + ", and an update of fields needs read as well"
 	case len(rights) == 1:
 		return "you lack the right " + rights[0] + " on " + where
 	default:

@@ -104,7 +104,7 @@ func failureOf(err error, verb string) render.Failure {
 	case errors.As(err, &refused):
 		return FailureOfAdmin(refused, verb)
 	case errors.As(err, &typed):
-		return failureOfCall(typed, verb)
+		return failureOfCall(typed)
 	}
 	return other(err, verb)
 }
@@ -122,14 +122,14 @@ func interrupted(err error, verb string) render.Failure {
 
 // failureOfCall describes a failed record operation. An unknown outcome overrides every other exit
 // status, so that a script does not take the write for one that is safe to repeat.
-func failureOfCall(e *client.Error, verb string) render.Failure {
+func failureOfCall(e *client.Error) render.Failure {
 	f := render.Failure{What: place(e), Code: codeName(e.Code, e.Kind), Cause: e.Kind.Error()}
 	f.Exit, f.Try = remedy(e)
 	if e.Cause != nil {
 		f.Cause += ": " + e.Cause.Error()
 	}
 	if e.Code == code.ACLDeny && e.Cause == nil {
-		f.Cause += ": " + missingRight(deniedOp(e.Op, verb), e.Table)
+		f.Cause += ": " + missingRight(e.Op, e.Table)
 	}
 	if e.Code == code.HandlerNotFound && e.Node == "" {
 		f.Try = NotMeta

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/parse"
 	"github.com/arionkv/arion/shell/render"
 )
@@ -46,7 +47,7 @@ var listFlags = []string{"envs", "columns", "node_list"}
 // with one of them would give a wrong result.
 var operandFlags = regexp.MustCompile(`^(check_\w+|set_sort_key|set_value|part|set|where|if|remove|append|add|args|hash_key)$`)
 
-// filterFlags choose records. Scripts override their own defaults for them, so only a verb that deletes refuses two.
+// filterFlags choose records. Scripts override their own defaults for them, so the last counts; but see widens.
 var filterFlags = regexp.MustCompile(`^((hash_|value_)?(prefix|suffix|contains|equals)|\w+_filter_(type|pattern)|match)$`)
 
 // outranked lists flags that have no effect beside another, which is named first.
@@ -116,8 +117,7 @@ func (g *givenFlag) yieldFormat(flags *pflag.FlagSet) error {
 // override their own defaults in that way.
 func (g *givenFlag) merge(deletes bool) (warning string, err error) {
 	texts := slices.Compact(Mapped(g.args, parse.Text))
-	overridesValue := strings.Join(texts[:len(texts)-1], "") != ""
-	isOperand := operandFlags.MatchString(g.Name) || deletes && overridesValue && filterFlags.MatchString(g.Name)
+	isOperand := operandFlags.MatchString(g.Name) || deletes && filterFlags.MatchString(g.Name) && widens(g.Name, texts)
 	switch _, collects := g.Value.(pflag.SliceValue); {
 	case collects || len(texts) == 1:
 	case g.Name == "columns" && repeatsItem(texts):
@@ -132,9 +132,26 @@ func (g *givenFlag) merge(deletes bool) (warning string, err error) {
 	return warning, nil
 }
 
+// widens reports whether the values of a repeated filter can be meant to hold together, while the last one alone selects
+// more. A verb that deletes refuses that.
+func widens(flag string, values []string) bool {
+	last := values[len(values)-1]
+	return slices.ContainsFunc(values, func(earlier string) bool {
+		switch {
+		case earlier == last, strings.HasSuffix(flag, "equals"):
+			return false
+		case strings.HasSuffix(flag, "prefix"):
+			return strings.HasPrefix(earlier, last)
+		case strings.HasSuffix(flag, "suffix"):
+			return strings.HasSuffix(earlier, last)
+		}
+		return !strings.Contains(last, earlier)
+	})
+}
+
 // repeatsItem reports whether lists with commas have an item in common, and so were not meant to be joined.
 func repeatsItem(lists []string) bool {
-	items := strings.Split(strings.Join(lists, ","), ",")
+	items := expr.SplitList(strings.Join(lists, ","))
 	slices.Sort(items)
 	return len(slices.Compact(items)) < len(items)
 }

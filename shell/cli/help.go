@@ -120,7 +120,7 @@ func (i *Invocation) explain(v *Verb) {
 	var common []string
 	flags.VisitAll(func(f *pflag.Flag) {
 		switch _, isCommon := f.Annotations[commonMark]; {
-		case isCommon && v.refuses(f.Name) && v.ShowsRows == nil:
+		case isCommon && v.printsNoRowsFor(f.Name):
 		case isCommon:
 			common = append(common, flagName(f))
 		case f.Name != "help":

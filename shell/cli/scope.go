@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 
 	"github.com/arionkv/arion/client"
@@ -60,6 +61,19 @@ func (s *Session) TableNamed(ctx context.Context, name string) (t *client.Table,
 	return t, err
 }
 
+// KeepTable extends the pin of t to a run that is resumed. number is part of the run's saved progress, and 0 for a new
+// run. A new run can begin without the meta servers, and its number then stays 0.
+func (c *Run) KeepTable(ctx context.Context, t *client.Table, number *int64) error {
+	return c.Brief(ctx, func(ctx context.Context) error {
+		now, err := t.Identify(ctx, *number)
+		if err != nil && (*number != 0 || errors.Is(err, client.ErrTableReplaced)) {
+			return err
+		}
+		*number = now
+		return nil
+	})
+}
+
 func (s *Session) pinnedAdmin(ctx context.Context) (a *admin.Admin, _ error) {
 	err := s.inScope(ctx, func(current *scope) { a = current.admin })
 	return a, err
@@ -74,6 +88,12 @@ func (c *Run) TableInUse() string {
 // TableIsFromProgramFlag reports whether a script or command line has chosen its table as in "arion --table T COMMAND".
 func (c *Run) TableIsFromProgramFlag() bool {
 	return !c.Session.Interactive && c.Session.Origins["table"] == "flag --table"
+}
+
+// TableIsDefault reports whether the table in use comes from a profile or the environment.
+func (c *Run) TableIsDefault() bool {
+	source, _, _ := strings.Cut(c.Session.Origins["table"], " ")
+	return !c.Flags.Changed("table") && (source == "profile" || source == "environment")
 }
 
 // checkTables fails if a table that the plan has looked at has lost its name while the user was asked.

@@ -12,7 +12,7 @@ import (
 )
 
 // No command ignores a flag in silence. The framework notes which flags a verb reads, and warns of the others when the
-// verb has succeeded. That is too late for a verb that changes data, so such a verb refuses them before it acts.
+// verb has succeeded. That is too late for a flag that seems to limit a change, so such a flag is refused beforehand.
 
 // watchedValue is the value of a given flag. All getters of pflag go through String.
 type watchedValue struct {
@@ -67,15 +67,42 @@ var consentFlags = []string{"yes", "force", "overwrite"}
 // Always is the Verb.ShowsRows of a verb whose result always has rows.
 func Always(*Run) bool { return true }
 
-// refuses reports whether a user could take a common flag for a limit on what the verb changes.
-func (v *Verb) refuses(flag string) bool {
-	return (v.Writes || v.Deletes) && slices.Contains(viewFlags, flag) || v.Changes && flag == "like"
+func (v *Verb) changesData() bool { return v.Writes || v.Copies || v.Deletes || v.Changes }
+
+// printsNoRowsFor reports whether the help of a verb that changes data leaves out a common flag.
+func (v *Verb) printsNoRowsFor(flag string) bool {
+	ofRecords := v.Writes || v.Copies || v.Deletes
+	return v.ShowsRows == nil && (ofRecords && slices.Contains(viewFlags, flag) || v.Changes && flag == "like")
+}
+
+// recordColumns are the columns of a whole record.
+var recordColumns = []string{"hash_key", "sort_key", "value"}
+
+// seemsToLimit reports whether a given flag of viewFlags reads as a limit on what the verb changes. Otherwise it is
+// harmless, as when a wrapper passes it to every command.
+func (c *Run) seemsToLimit(v *Verb, flag string) bool {
+	columns := c.Session.Printer.View.Columns
+	switch {
+	case flag == "like":
+		return v.changesData()
+	case flag == "sort":
+		return v.changesData() && c.Flags.Changed("limit")
+	case v.Copies: // which would copy the other columns too
+		return !containsAll(columns, recordColumns)
+	case v.Deletes: // which would delete more than the named fields
+		return !containsAll(append([]string{"key", "version", "deleted"}, recordColumns...), columns)
+	}
+	return false
+}
+
+func containsAll(list, items []string) bool {
+	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
 }
 
 func (c *Run) refuseViewFlags(v *Verb) error {
 	for _, name := range viewFlags {
 		_, given := commonFlag(c.Flags, name)
-		if !given || !v.refuses(name) || v.ShowsRows != nil && v.ShowsRows(c) {
+		if !given || !c.seemsToLimit(v, name) || v.ShowsRows != nil && v.ShowsRows(c) {
 			continue
 		}
 		mistake := &UsageError{

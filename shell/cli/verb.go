@@ -34,9 +34,10 @@ type Verb struct {
 	AnyReplica bool
 	// Deletes marks a verb that deletes what its filters select. See pegasusFilter.
 	Deletes bool
-	// Writes marks a verb that writes records, to a table or a file. Like one that Deletes, it refuses the flags that
-	// work on printed rows, unless ShowsRows says that this run prints some.
+	// Writes marks a verb that writes records, and Copies one that takes them from a table, a file or another store.
+	// They refuse a flag for printed rows that seems to limit the change, unless ShowsRows says that the run prints some.
 	Writes    bool
+	Copies    bool
 	ShowsRows func(*Run) bool
 	// Model is that of the tables it works on; empty = any, or it checks by itself.
 	Model string

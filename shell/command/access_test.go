@@ -48,6 +48,14 @@ func TestGrants(t *testing.T) {
 			require.Equal(t, "no", s.ends(ExitNotFound, "can "+question))
 		}
 	})
+	scenario(t, "take their table from --table", func(t *testing.T, s *testShell) {
+		s.administers("grant ada reader --table a", "grant bob reader")
+		s.ok("can ada read a")
+		s.ends(ExitNotFound, "can ada read b")
+		s.administers("revoke ada reader --table a", "revoke bob reader --table a")
+		s.ends(ExitNotFound, "can ada read a")
+		s.ends(ExitNotFound, "can bob read a")
+	})
 	scenario(t, "are revoked one by one", func(t *testing.T, s *testShell) {
 		s.administers("grant ada reader a", "grant ada reader b", "revoke ada reader a")
 		s.ends(ExitNotFound, "can ada read a")

@@ -79,7 +79,8 @@ func TestValuesAreFetchedOnlyIfNeeded(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		selects := capture(s, frame.RPCArionSelect, func() *base.Blob { return new(base.Blob) }, nil)
 		for line, fetched := range map[string]bool{
-			"scan --value_prefix v": true, "scan -i --value_prefix v": false, "scan -i --value_suffix v": true, "count_data --where a=1": false, "clear_data -f -v exact -z v": false,
+			"scan --value_prefix v": true, "scan -i --value_prefix v": false, "scan -i --value_suffix v": false,
+			"count_data --where a=1": false, "clear_data -f -v exact -z v": false,
 		} {
 			s.ok(line + " -p 0")
 			require.Len(t, selects, 1, line)

@@ -129,7 +129,7 @@ func TestNothingTypedIsDropped(t *testing.T) {
 			"scan d --below a" + cursor:                               "another range",
 			"scan d --prefix c" + cursor:                              "another filter",
 			"scan d --reverse" + cursor:                               "another direction",
-			"clear_data --prefix a --prefix b":                        "more than once",
+			"clear_data --prefix ab --prefix a":                       "more than once",
 			"scan --limt 3":                                           "did you mean: --limit",
 			"check_and_set d -c a -t exist -s x -v 1 -s y -v 2":       "more than once",
 			"check_and_set d -c a -t bytes_equal -o 1 -o 2 -s x -v 1": "more than once",

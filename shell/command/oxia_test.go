@@ -73,6 +73,8 @@ func TestOxiaCopyFromTheShell(t *testing.T) {
 	}
 	require.Equal(t, []kv.Act{kv.ActSkipVersions, kv.ActPut, kv.ActSkipVersions}, acts, "the second run writes no record")
 
+	s.readsEachFlag(line+" --table o", map[string]string{"follow": "false"})
+
 	s.ok("create natural -p 1 --model ordered --envs storage.key_order=natural")
 	require.Contains(t, s.ends(ExitFailed, line+" --table natural"), "hierarchical order")
 	s.kv.OrderedPartitions("two", 2)

@@ -274,12 +274,31 @@ func TestScanCursorKeepsItsFilterOrIsRefused(t *testing.T) {
 				s.rejects(map[string]string{"scan k --where '$value = 2'" + position: "comes from a scan with another"})
 			}
 			s.rejects(map[string]string{"scan k" + token: "comes from a scan with another"})
-			if strings.Contains(filter, "suffix") { // the shell tests it, so no cursor can keep it
-				s.rejects(map[string]string{"scan k" + cursor: "another filter"})
-			} else {
-				assert.Equal(t, rest, s.cells("sort_key", "scan k"+cursor), filter)
-			}
+			assert.Equal(t, rest, s.cells("sort_key", "scan k"+cursor), filter)
 		}
+	})
+}
+
+// Release 0.11.0 asked the servers for the values that contain a suffix, and marked such a cursor.
+func TestMarkedCursorContinues(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a 1x b x2 c 3x d x4 e 5x")
+		marked := s.object("scan k --limit 1 --value_contains x")["cursor"].(string) + ".0badcafe"
+		const scan = "scan k --value_suffix x --cursor "
+		require.Equal(t, "c e", s.cells("sort_key", scan+marked))
+		next := s.object(scan + marked + " --limit 1")["cursor"].(string)
+		require.Equal(t, "e", s.cells("sort_key", scan+next))
+		s.rejects(map[string]string{"scan k --cursor " + marked: "repeat that scan's"})
+	})
+}
+
+func TestIndexThatCannotMatchAnswersWithAWarning(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.orders()
+		const query = "query --index by_status --where "
+		require.Contains(t, s.ok(query+"'not exists(status)'"), "only records with status")
+		require.Contains(t, s.ok(query+"'not exists(status)' --count"), "only records with status")
+		require.NotContains(t, s.ok(query+"'not exists(note)'"), "warning")
 	})
 }
 

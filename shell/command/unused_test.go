@@ -1,11 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
-	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/arionkv/arion/idl/arion"
 	"github.com/arionkv/arion/idl/pegasus/frame"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/test/fakekv"
 )
 
@@ -21,15 +24,17 @@ func TestWritesRefuseFlagsThatLookLikeFilters(t *testing.T) {
 		s.ok("multi_set g a keep b junk")
 		before := s.records("temp")
 		s.rejects(map[string]string{
-			"multi_del_range g '' '' --like junk":    "--contains",
-			"clear_data --yes --like junk":           "--value_contains",
-			"multi_del g a b --like junk":            "--like",
-			"del g a --columns value.x":              "--columns",
-			"transaction del g a --like junk":        "--like",
-			"transaction incr g n 1 --sort nothing":  "no column",
-			"envs clear --all --like ttl":            "--like",
-			"grant ada reader --table temp":          "all tables",
-			"clear_data --yes --prefix a --prefix b": "more than once",
+			"multi_del_range g '' '' --like junk":             "--contains",
+			"clear_data --yes --like junk":                    "--value_contains",
+			"multi_del g a b --like junk":                     "--like",
+			"clear_data --yes --columns value.x":              "--columns",
+			"transaction del g a --like junk":                 "--like",
+			"transaction incr g n 1 --sort nothing":           "no column",
+			"envs clear --all --like ttl":                     "--like",
+			"export x --columns value":                        "--fields",
+			"delete --yes --where 'n = 1' --sort n --limit 1": "--sort",
+			"clear_data --yes --contains a --contains b":      "more than once",
+			"clear_data --yes --prefix ab --prefix a":         "more than once",
 		})
 		require.Equal(t, before, s.records("temp"))
 	})
@@ -46,16 +51,37 @@ func TestChangesByFilterRefuseEmptyKeysInEveryForm(t *testing.T) {
 	})
 }
 
-func TestCopiesFromOtherStoresRefuseFlagsOfRows(t *testing.T) {
-	source := httptest.NewServer(nil)
-	defer source.Close()
-	s := newShell(t)
-	for _, verb := range []string{"copy_redis", "copy_oxia", "copy_aerospike"} {
-		for _, flag := range []string{"--like", "--sort", "--columns"} {
-			line := fmt.Sprintf("%s %s %s x", verb, source.Listener.Addr(), flag)
-			s.rejects(map[string]string{line: flag + " works only on printed rows"})
+func TestWritesWarnOfHarmlessFlagsOfRows(t *testing.T) {
+	simulate(t, func(t *testing.T, s *testShell) {
+		for _, line := range []string{
+			"set g a 1", "incr g a", "multi_set g b 2 c 3", "export x", "del g a", "multi_del_range g b c", "import x",
+			"copy_data -a other", "clear_data --yes --prefix a --prefix b",
+		} {
+			out := s.ok(line + " --sort value --columns hash_key,sort_key,value")
+			assert.Contains(t, out, "--sort has no effect", line)
+			assert.Contains(t, out, "--columns has no effect", line)
 		}
-	}
+		require.Equal(t, "a c", s.cells("sort_key", "scan g"))
+	})
+}
+
+// readsEachFlag runs a command that succeeds with each flag of its verb. The flags in failing must make it fail.
+func (s *testShell) readsEachFlag(line string, values map[string]string, failing ...string) {
+	v, _ := cli.Find(strings.Fields(line))
+	flags := pflag.NewFlagSet(v.Name(), pflag.ContinueOnError)
+	v.Flags(flags)
+	flags.VisitAll(func(f *pflag.Flag) {
+		status := s.run(line + " --" + f.Name + "=" + cmp.Or(values[f.Name], "1"))
+		assert.Equal(s.t, slices.Contains(failing, f.Name), status != ExitOK, "--%s: %s", f.Name, s.errs.String())
+		assert.NotContains(s.t, s.errs.String(), "has no effect on this command", f.Name)
+	})
+}
+
+func TestAerospikeCopyReadsEachFlag(t *testing.T) {
+	s := newShell(t)
+	line := "copy_aerospike " + emptyAerospike().replaceNodes(s)
+	values := map[string]string{"since": "1h", "cursor_file": "cursor"}
+	s.readsEachFlag(line, values, "source_password_file", "source_ca", "source_tls_name")
 }
 
 func TestTableBeforeTheCommandIsHeededOrWarnedOf(t *testing.T) {
@@ -123,6 +149,10 @@ func TestEnvsDelNeverGuessesAnotherTable(t *testing.T) {
 		s.ok("envs del other changes.keep default_ttl")
 		require.Empty(t, s.cells("value", "envs get temp"))
 		require.Equal(t, "60", s.cells("value", "envs get other"))
+		s.Origins.Set("table", "environment ARION_TABLE")
+		s.ok("envs del other default_ttl")
+		require.Empty(t, s.cells("value", "envs get other"))
+		s.ok("envs set other default_ttl 60")
 		s.Table = ""
 		s.ok("envs del other default_ttl")
 		require.Empty(t, s.cells("value", "envs get other"))

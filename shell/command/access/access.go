@@ -140,10 +140,14 @@ func partFlag(f *pflag.FlagSet) {
 func runGrant(do, word string) func(context.Context, *cli.Run) error {
 	return func(ctx context.Context, c *cli.Run) error {
 		g := acl.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}
-		if do == acl.DoGrant && len(c.Args) < 3 && c.Flags.Changed("table") {
-			return cli.Usagef("--table would leave the grant on all tables; name the table after the role, or '*' for all")
-		}
-		if do == acl.DoGrant && len(c.Args) < 3 && c.TableIsFromProgramFlag() {
+		switch {
+		case len(c.Args) == 3:
+		case c.Flags.Changed("table") && do == acl.DoRevoke && isGranted(ctx, c, g):
+			// Earlier releases made such a grant for the same flag, and it covers the table.
+			c.PrintWarnings([]string{"the grant is on all tables, so it ends for more than " + cli.Quoted(c.TableInUse())})
+		case c.Flags.Changed("table"):
+			g.Tables = c.TableInUse()
+		case do == acl.DoGrant && c.TableIsFromProgramFlag():
 			c.PrintWarnings([]string{"the grant is on all tables, in spite of --table; name a table after the role"})
 		}
 		if g.Part == "" && c.Flags.Changed("part") {
@@ -152,6 +156,20 @@ func runGrant(do, word string) func(context.Context, *cli.Run) error {
 		return changeRules(ctx, c, fmt.Sprintf("%s %s the role %s", word, c.Text(0), g),
 			acl.Change{Do: do, User: c.Text(0), Role: g.Role, Tables: g.Tables, Part: g.Part})
 	}
+}
+
+// isGranted reports whether the user in the first argument is known to have a grant.
+func isGranted(ctx context.Context, c *cli.Run, g acl.Granted) (found bool) {
+	err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+		rules, err := a.Rules(ctx)
+		if err != nil {
+			return err
+		}
+		user, known := rules.Users[c.Text(0)]
+		found = known && slices.Contains(user.Grants, g)
+		return nil
+	})
+	return err == nil && found
 }
 
 func runDropUser(ctx context.Context, c *cli.Run) error {

@@ -38,7 +38,7 @@ func BackupVerbs() []cli.Verb {
 		}, {
 			Use: "backup restore <from> <table|all>", Short: "create new tables from a backup",
 			Example: "backup restore file:nightly temp --as temp2 --dry-run\nbackup restore file:nightly all --dry-run",
-			Min:     2, Max: 2, Flags: restoreFlags, Run: runRestore, Writes: true, Changes: true,
+			Min:     2, Max: 2, Flags: restoreFlags, Run: runRestore, Copies: true, Changes: true,
 			Related: []string{"backup list", "job list"},
 		}, {
 			Use: "backup verify <from>", Short: "read a whole backup and report any damage; this machine must be able to reach the location",

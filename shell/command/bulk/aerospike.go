@@ -18,7 +18,6 @@ import (
 	"github.com/arionkv/arion/internal/plural"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
-	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/render"
 	"github.com/arionkv/arion/shell/transfer"
 )
@@ -29,7 +28,7 @@ func AerospikeVerbs() []cli.Verb {
 		Use: "copy_aerospike <address> [namespace]", Short: "copy a namespace of a running Aerospike into the table, which must have the model bins",
 		Example: "copy_aerospike 10.0.0.5:3000\ncopy_aerospike 10.0.0.5:3000 shop --rate 20000 --cursor_file /tmp/shop.cursor",
 		Min:     1, Max: 2, Flags: copyAerospikeFlags, Run: runCopyAerospike,
-		Writes: true, Related: []string{"copy_data"},
+		Copies: true, Related: []string{"copy_data"},
 	}}
 }
 
@@ -51,7 +50,7 @@ type AerospikeCursor struct {
 	Began       time.Time
 	Since       time.Time // what --since meant at the first run: it may be an age
 	Done        []uint16
-	TableNumber walk.TableNumber `json:",omitempty"`
+	TableNumber int64 `json:",omitempty"`
 }
 
 // maxNamedRefusals are listed; the rest is counted.
@@ -70,15 +69,8 @@ func runCopyAerospike(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	if err := cursor.TableNumber.Check(ctx, c, a.To); err != nil {
+	if err := c.KeepTable(ctx, a.To, &cursor.TableNumber); err != nil {
 		return err
-	}
-	keep := a.Keep
-	a.Keep = func(done []uint16) error { // Aerospike's protocol cannot pin a table
-		if err := cursor.TableNumber.Check(ctx, c, a.To); err != nil {
-			return err
-		}
-		return keep(done)
 	}
 	warnings := aerospikeWarnings(ctx, c, a)
 	var records, indexes, refused int

@@ -34,7 +34,7 @@ func Verbs() []cli.Verb {
 			Use: "copy_data", Short: "copy the records of the table to another table, here or in another cluster",
 			Example: "copy_data -a copy\ncopy_data -c 10.0.0.5:34601 -a temp --hash_prefix user --rate 5000\ncopy_data -a copy --no_overwrite",
 			Flags:   copyFlags, Run: runCopyData,
-			Writes: true, Model: cli.ModelRecords, Related: []string{"export", "count_data"},
+			Copies: true, Model: cli.ModelRecords, Related: []string{"export", "count_data"},
 		}, {
 			Use: "clear_data", Short: "delete the records of the table, or those that match",
 			Example: "clear_data --dry-run\nclear_data --hash_prefix tmp- --dry-run\nclear_data --before 30d -f",
@@ -60,7 +60,7 @@ func copyFlags(f *pflag.FlagSet) {
 // copyState is copy_data's part of the resume file.
 type copyState struct {
 	Kept, Expired int64 // on the pages that are done
-	Target        walk.TableNumber
+	Target        int64
 }
 
 // runCopyData scans the table and writes each page to the target. The copy is not a snapshot, and
@@ -87,9 +87,8 @@ func runCopyData(ctx context.Context, c *cli.Run) error {
 	if err != nil {
 		return err
 	}
-	// The read also pins the target, whose first write may be long in coming. A user who may only write goes on without.
-	occupied, _ := hasRecords(ctx, target)
-	if err := state.Target.Check(ctx, c, target); err != nil {
+	occupied, _ := hasRecords(ctx, target) // a user who may only write gets no warning
+	if err := c.KeepTable(ctx, target, &state.Target); err != nil {
 		return err
 	}
 	var warnings []string

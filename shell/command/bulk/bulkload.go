@@ -19,7 +19,7 @@ func LoadVerbs() []cli.Verb {
 			Use: "bulk_load start <table> <from>", Short: "load a folder that pegasus-spark has written, while the table serves",
 			Example: "bulk_load start temp file:loads/onebox/temp --dry-run\nbulk_load start temp s3://bucket/loads/onebox/temp --wait --dry-run",
 			Aliases: []string{"start_bulk_load"}, Min: 2, Max: 2, Flags: bulkLoadFlags, Run: runStartLoad,
-			Writes: true, Changes: true, Related: []string{"bulk_load status", "import"},
+			Copies: true, Changes: true, Related: []string{"bulk_load status", "import"},
 		}, {
 			Use: "bulk_load status [table]", Short: "show the progress of bulk loads, or the results of the last ones",
 			Example: "bulk_load status\nbulk_load status temp -o json",

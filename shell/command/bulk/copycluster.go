@@ -22,7 +22,7 @@ func CopyClusterVerbs() []cli.Verb {
 		Use: "copy_cluster <source> [table...]", Short: "copy all tables of a running Pegasus or earlier Arion into this cluster, and verify them",
 		Example: "copy_cluster 127.0.0.1:35601 --dry-run\ncopy_cluster 127.0.0.1:35601 users orders --rate 50000 --cursor_file /tmp/move.cursor",
 		Min:     1, Max: cli.Unlimited, Flags: copyClusterFlags, Run: runCopyCluster,
-		Writes: true, ShowsRows: func(c *cli.Run) bool { return !c.Flags.Changed("like") },
+		Copies: true, ShowsRows: func(c *cli.Run) bool { return !c.Flags.Changed("like") },
 		Changes: true, Related: []string{"copy_data"},
 	}}
 }

@@ -30,13 +30,13 @@ func fileVerbs() []cli.Verb {
 			Use: "export <file>", Short: "write the records of the table to a file, - for standard output: jsonl, csv, xlsx, parquet or binary",
 			Example: "export /tmp/temp.jsonl\nexport /tmp/users.csv --hash_prefix user\nexport /tmp/tickets.csv --fields '*'",
 			Min:     1, Max: 1, Flags: exportFlags, Run: runExport,
-			Writes: true, Related: []string{"import", "copy_data"},
+			Copies: true, Related: []string{"import", "copy_data"},
 		}, {
 			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or RDB",
 			Example: "import /tmp/temp.jsonl\nimport people.csv --hash_key_column id --spread\n" +
 				"import people.csv --document --types auto\nimport /tmp/temp.bin --rate 5000 --rejects /tmp/bad.jsonl",
 			Min: 1, Max: cli.Unlimited, Flags: importFlags, Run: runImport,
-			Writes: true, ShowsRows: isDryRun, Related: []string{"export"},
+			Copies: true, ShowsRows: isDryRun, Related: []string{"export"},
 		},
 	}
 }
@@ -302,13 +302,13 @@ func BinFileVerbs() []cli.Verb {
 			Short:   "write the records of the table to a file as JSON Lines, - for standard output",
 			Example: "bins export /tmp/users.jsonl\nbins export - -q",
 			Min:     1, Max: 1, Flags: binsExportFlags, Run: runBinsExport,
-			Writes: true, Related: []string{"bins import"},
+			Copies: true, Related: []string{"bins import"},
 		}, {
 			Use:     "bins import <file> [file...]",
 			Short:   "write the records of files, - for standard input, into the table: CSV, JSON, xlsx, Parquet or a bins export",
 			Example: "bins import /tmp/users.jsonl\nbins import people.csv --set users --key_column id",
 			Min:     1, Max: cli.Unlimited, Flags: binsImportFlags, Run: runBinsImport,
-			Writes: true, ShowsRows: isDryRun, Related: []string{"bins export"},
+			Copies: true, ShowsRows: isDryRun, Related: []string{"bins export"},
 		},
 	}
 }
@@ -319,11 +319,11 @@ func OrderedFileVerbs() []cli.Verb {
 		{
 			Use: "export <file>", Short: "write the records and their index entries to a file, - for standard output: jsonl, csv, xlsx or parquet",
 			Example: "export /tmp/jobs.jsonl\nexport /tmp/jobs.csv.gz --overwrite", Min: 1, Max: 1, Flags: orderedExportFlags, Run: runOrderedExport,
-			Writes: true,
+			Copies: true,
 		}, {
 			Use: "import <file> [file...]", Short: "write the records of files, - for standard input, into the table: CSV, JSON, xlsx or Parquet",
 			Example: "import /tmp/jobs.jsonl\nimport people.csv --key_column id --document", Min: 1, Max: cli.Unlimited, Flags: orderedImportFlags, Run: runOrderedImport,
-			Writes: true, ShowsRows: isDryRun,
+			Copies: true, ShowsRows: isDryRun,
 		},
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -18,7 +20,6 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
-	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -31,10 +32,11 @@ import (
 type hashExpiries struct {
 	c     *cli.Run
 	table *client.Table
-	id    walk.TableNumber
 	pool  *redis.Pool // nil if the table is not served
 	// perField says that fields were given the expiry of their hash.
 	perField bool
+	// unpinned says that a server was too old to pin a connection, so that the table is checked after each batch.
+	unpinned atomic.Bool
 }
 
 const (
@@ -44,8 +46,8 @@ const (
 	expiryAttempts = 3
 )
 
-func newHashExpiries(c *cli.Run, t *client.Table, id walk.TableNumber, settings *setting.Values) *hashExpiries {
-	h := &hashExpiries{c: c, table: t, id: id}
+func newHashExpiries(c *cli.Run, t *client.Table, settings *setting.Values) *hashExpiries {
+	h := &hashExpiries{c: c, table: t}
 	// A default TTL would become the own expiry of each field that is written without one.
 	if database, err := strconv.Atoi(settings.Redis.Database); err == nil && settings.DefaultTTL == 0 {
 		h.pool = &redis.Pool{MaxIdle: expiryConnections, DialContext: func(ctx context.Context) (redis.Conn, error) { return h.dial(ctx, database) }}
@@ -78,7 +80,28 @@ func (h *hashExpiries) dial(ctx context.Context, database int) (redis.Conn, erro
 	if s.Token == "" {
 		options = append(options, redis.DialUsername(s.User))
 	}
-	return redis.DialContext(ctx, "tcp", leaders[rand.N(len(leaders))], options...)
+	conn, err := redis.DialContext(ctx, "tcp", leaders[rand.N(len(leaders))], options...)
+	if err != nil {
+		return nil, err
+	}
+	if err := h.pin(ctx, conn); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return conn, nil
+}
+
+// pin keeps a connection with the table of h.table, also if its database passes to another table.
+func (h *hashExpiries) pin(ctx context.Context, conn redis.Conn) error {
+	number, err := h.table.Identify(ctx, 0)
+	if err != nil || number == 0 {
+		return err
+	}
+	_, err = redis.DoContext(conn, ctx, "CLIENT", "PIN-TABLE", number)
+	if reply, ok := errors.AsType[redis.Error](err); ok && strings.HasPrefix(string(reply), "ERR unknown subcommand") {
+		h.unpinned.Store(true)
+		return nil
+	}
+	return err
 }
 
 func (h *hashExpiries) do(ctx context.Context, command string, args ...any) (n int64, err error) {
@@ -95,6 +118,9 @@ func (h *hashExpiries) do(ctx context.Context, command string, args ...any) (n i
 		if err == nil || ctx.Err() != nil {
 			return n, ctx.Err()
 		}
+	}
+	if cause := h.checkTable(ctx); errors.Is(cause, client.ErrTableReplaced) {
+		return 0, cause
 	}
 	return 0, fmt.Errorf("the expiry of the hash %.60q cannot be set: %w", args[0], err)
 }
@@ -129,16 +155,31 @@ func (h *hashExpiries) around(write importTarget) importTarget {
 				return err
 			})
 		}
-		if err := group.Wait(); err != nil {
-			return nil, err
+		err = group.Wait()
+		if err == nil && h.unpinned.Load() {
+			err = h.checkTable(ctx)
 		}
-		err = h.id.Check(ctx, h.c, h.table)
 		if errors.Is(err, client.ErrTableReplaced) {
-			keys := cli.Mapped(hashes, func(r transfer.Record) string { return string(r.HashKey) })
-			h.c.PrintWarnings([]string{fmt.Sprintf("the other table may have got the expiries of these keys: %q", keys)})
+			h.warnOfSwap(hashes)
 		}
 		return refused, err
 	}
+}
+
+func (h *hashExpiries) checkTable(ctx context.Context) error {
+	return h.c.Brief(ctx, func(ctx context.Context) error {
+		_, err := h.table.Identify(ctx, 0)
+		return err
+	})
+}
+
+func (h *hashExpiries) warnOfSwap(hashes []transfer.Record) {
+	keys := cli.Mapped(hashes, func(r transfer.Record) string { return string(r.HashKey) })
+	text := fmt.Sprintf("the former table may lack the expiries of these keys: %q", keys)
+	if h.unpinned.Load() {
+		text += "; older servers may have set them in the other table"
+	}
+	h.c.PrintWarnings([]string{text})
 }
 
 // withoutHashExpiries returns a copy of a batch in which fields have only their own expiries, and one record of each

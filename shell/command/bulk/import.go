@@ -62,15 +62,15 @@ type importer struct {
 // a byte offset, so resuming parses the input again from its start. The input must not have changed
 // in between. Only the file that was being read is parsed again.
 type importState struct {
-	Format      int              `json:"format"`
-	File        string           `json:"file"`
-	Table       string           `json:"table"`
-	TableNumber walk.TableNumber `json:"table_number,omitempty"`
-	Scope       string           `json:"scope"`
-	Records     int64            `json:"records"` // read from the file, rejects included
-	Written     int64            `json:"written"`
-	Rejected    int64            `json:"rejected"`
-	Expired     int64            `json:"expired"`
+	Format      int    `json:"format"`
+	File        string `json:"file"`
+	Table       string `json:"table"`
+	TableNumber int64  `json:"table_number,omitempty"`
+	Scope       string `json:"scope"`
+	Records     int64  `json:"records"` // read from the file, rejects included
+	Written     int64  `json:"written"`
+	Rejected    int64  `json:"rejected"`
+	Expired     int64  `json:"expired"`
 	// FilesDone files are complete, and Earlier of the Records were theirs. Current is the name of the next.
 	FilesDone int    `json:"files_done,omitempty"`
 	Earlier   int64  `json:"earlier,omitempty"`
@@ -116,7 +116,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 	if err := m.open(ctx); err != nil {
 		return err
 	}
-	if err := m.state.TableNumber.Check(ctx, c, t); err != nil {
+	if err := c.KeepTable(ctx, t, &m.state.TableNumber); err != nil {
 		return err
 	}
 	settings := optionalSettings(ctx, c, t)
@@ -132,10 +132,7 @@ func importFile(ctx context.Context, c *cli.Run, model setting.Model) error {
 		return err
 	}
 	defer func() { _ = release() }() // every write has been answered
-	if model == setting.ModelBins {
-		m.target = checkingTable(c, t, m.state.TableNumber, m.target)
-	}
-	hashes := newHashExpiries(c, t, m.state.TableNumber, &settings)
+	hashes := newHashExpiries(c, t, &settings)
 	defer hashes.close()
 	m.target = hashes.around(m.target)
 	m.setOldRejectsAside()

@@ -13,7 +13,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
-	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -46,20 +45,6 @@ func openTarget(ctx context.Context, c *cli.Run, t *client.Table, model setting.
 	return func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		return writeRows(ctx, c, t, batch)
 	}, func() error { return nil }, nil
-}
-
-// checkingTable is for a target that cannot be pinned. It fails if the table was replaced before or during a batch.
-func checkingTable(c *cli.Run, t *client.Table, id walk.TableNumber, write importTarget) importTarget {
-	return func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
-		if err := id.Check(ctx, c, t); err != nil {
-			return nil, err
-		}
-		refused, err := write(ctx, batch)
-		if err != nil {
-			return nil, err
-		}
-		return refused, id.Check(ctx, c, t)
-	}
 }
 
 func writeRows(ctx context.Context, c *cli.Run, t *client.Table, batch []transfer.Record) (map[int]error, error) {

@@ -12,7 +12,6 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
 	"github.com/arionkv/arion/shell/command/records"
-	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
@@ -22,7 +21,7 @@ func OxiaVerbs() []cli.Verb {
 		Use: "copy_oxia <address> [namespace]", Short: "copy a namespace of a running Oxia into the table, which must have the model ordered",
 		Example: "copy_oxia 10.0.0.5:6648\ncopy_oxia 10.0.0.5:6648 pulsar --cursor_file /tmp/pulsar.cursor --follow",
 		Min:     1, Max: 2, Flags: copyOxiaFlags, Run: runCopyOxia,
-		Writes: true, Related: []string{"copy_data"},
+		Copies: true, Related: []string{"copy_data"},
 	}}
 }
 
@@ -38,7 +37,7 @@ func copyOxiaFlags(f *pflag.FlagSet) {
 type OxiaCursor struct {
 	Copy        string // what is copied where
 	Shards      transfer.OxiaState
-	TableNumber walk.TableNumber `json:",omitempty"`
+	TableNumber int64 `json:",omitempty"`
 }
 
 func anotherCopy(path, what string) error {
@@ -70,7 +69,7 @@ func runCopyOxia(ctx context.Context, c *cli.Run) error {
 	if cursor.Copy != what {
 		return anotherCopy(kept, cursor.Copy)
 	}
-	if err := cursor.TableNumber.Check(ctx, c, t); err != nil {
+	if err := c.KeepTable(ctx, t, &cursor.TableNumber); err != nil {
 		return err
 	}
 	var warnings []string

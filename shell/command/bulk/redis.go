@@ -28,7 +28,7 @@ func RedisVerbs() []cli.Verb {
 		Use: "copy_redis <address>", Short: "copy the strings and hashes of a running Redis, Valkey or Kvrocks into the table, and verify them",
 		Example: "copy_redis 10.0.0.5:6379\ncopy_redis 10.0.0.5:6379 --match 'session:*' --rate 20000 --cursor_file /tmp/redis.cursor",
 		Min:     1, Max: 1, Flags: copyRedisFlags, Run: runCopyRedis,
-		Writes: true, Changes: true, Model: cli.ModelRecords, Related: []string{"import", "copy_data"},
+		Copies: true, Changes: true, Model: cli.ModelRecords, Related: []string{"import", "copy_data"},
 	}}
 }
 
@@ -73,7 +73,7 @@ func runCopyRedis(ctx context.Context, c *cli.Run) error {
 			return err
 		}
 	}
-	hashes := newHashExpiries(c, r.table, r.tableNumber, &settings)
+	hashes := newHashExpiries(c, r.table, &settings)
 	defer hashes.close()
 	r.write = hashes.around(func(ctx context.Context, batch []transfer.Record) (map[int]error, error) {
 		return writeRows(ctx, c, r.table, batch)
@@ -117,13 +117,12 @@ func (r *redisCopy) prepare(ctx context.Context) (settings setting.Values, err e
 	if err := r.loadCursor(); err != nil {
 		return settings, err
 	}
-	if len(r.cursor.Servers) > 0 && !r.cursor.Verified && !r.FlagOn("compare_only") { // the copy resumes
-		r.tableNumber = r.cursor.TableNumber
+	if len(r.cursor.Servers) == 0 || r.cursor.Verified || r.FlagOn("compare_only") { // no copy resumes
+		r.cursor.TableNumber = 0
 	}
-	if err := r.tableNumber.Check(ctx, r.Run, r.table); err != nil {
+	if err := r.KeepTable(ctx, r.table, &r.cursor.TableNumber); err != nil {
 		return settings, err
 	}
-	r.cursor.TableNumber = r.tableNumber
 	if err := r.checkSurplusFlags(); err != nil {
 		return settings, err
 	}

@@ -14,20 +14,18 @@ import (
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/setting"
 	"github.com/arionkv/arion/shell/cli"
-	"github.com/arionkv/arion/shell/command/walk"
 	"github.com/arionkv/arion/shell/transfer"
 )
 
 // redisCopy is one run of copy_redis.
 type redisCopy struct {
 	*cli.Run
-	source      transfer.RedisSource
-	servers     []string
-	runIDs      []string // of the servers at the start
-	keys        int64    // that the source says it has; 0 if it does not tell
-	table       *client.Table
-	tableNumber walk.TableNumber
-	write       importTarget
+	source  transfer.RedisSource
+	servers []string
+	runIDs  []string // of the servers at the start
+	keys    int64    // that the source says it has; 0 if it does not tell
+	table   *client.Table
+	write   importTarget
 	// replaces says that the table had records at the start, so that each key has to be cleared before it is written.
 	replaces bool
 	cursor   redisCursor
@@ -46,8 +44,8 @@ type redisCopy struct {
 // redisCursor is the content of the cursor file. It stays after success, so that repeating the command only compares,
 // and never overwrites what clients have written since.
 type redisCursor struct {
-	Copy        string           `json:"copy"` // what is copied where
-	TableNumber walk.TableNumber `json:"table_number,omitempty"`
+	Copy        string `json:"copy"` // what is copied where
+	TableNumber int64  `json:"table_number,omitempty"`
 	// Servers has the next cursor of SCAN for each server that has been begun, or scanDone. The key changes when the
 	// server restarts or is replaced, and its keys are then copied again.
 	Servers  map[string]string `json:"servers"`

@@ -119,7 +119,7 @@ func runOrderedSet(ctx context.Context, c *cli.Run) error {
 		return err
 	}
 	if c.Flags.Changed("identity") && !c.Flags.Changed("ephemeral") {
-		return cli.Usagef("--identity names the session of --ephemeral; give both, or neither")
+		c.PrintWarnings([]string{"--identity " + cli.AsWord(c.FlagText("identity")) + " has no effect without --ephemeral"})
 	}
 	options := writeOptions(c)
 	if c.FlagOn("new") {

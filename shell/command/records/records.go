@@ -46,7 +46,6 @@ func RecordVerbs() []cli.Verb {
 			Short:   "add to a record that holds a decimal number",
 			Example: "incr user1 visits\nincr user1 visits -5",
 			Min:     2, Max: 3, Flags: ttlFlag, Writes: true, Run: runIncr,
-			ShowsRows: func(c *cli.Run) bool { return c.FlagText("columns") == "value" }, // which is all that it prints
 		},
 	}
 }

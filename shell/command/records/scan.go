@@ -79,20 +79,34 @@ func positionOf(c *cli.Run) (string, error) {
 // supplies the range and the filters that the command leaves out.
 func openScanner(ctx context.Context, c *cli.Run, selected walk.Selection) (*client.Scanner, error) {
 	position, err := positionOf(c)
-	if err == nil {
-		position, err = selected.Unmark(position)
-	}
 	if err != nil {
 		return nil, err
 	}
-	switch s, err := selected.Narrow(newScanner(ctx, c, selected)); {
-	case err != nil:
+	s, err := newScanner(ctx, c, selected)
+	if err != nil {
 		return nil, err
-	case strings.HasPrefix(position, cursorStart):
-		return s.Resume(client.Cursor(position))
-	default:
-		return s.ContinueAt(position)
 	}
+	// Release 0.11.0 added a dot and a checksum to a position that did not have the whole filter on values.
+	position, _, lacksFilter := strings.Cut(position, ".")
+	switch {
+	case lacksFilter && len(selected.Checks) == 0:
+		return nil, cli.Usagef("the cursor is damaged, or comes from a scan with a filter on values; " +
+			"repeat that scan's --where and --value flags")
+	case lacksFilter:
+		return selected.Narrow(continueAt(s, position))
+	}
+	s, err = selected.Narrow(s, nil)
+	if err != nil {
+		return nil, err
+	}
+	return continueAt(s, position)
+}
+
+func continueAt(s *client.Scanner, position string) (*client.Scanner, error) {
+	if strings.HasPrefix(position, cursorStart) {
+		return s.Resume(client.Cursor(position))
+	}
+	return s.ContinueAt(position)
 }
 
 func newScanner(ctx context.Context, c *cli.Run, s walk.Selection) (*client.Scanner, error) {

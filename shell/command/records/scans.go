@@ -139,14 +139,14 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 		if cut, ok := errors.AsType[*midPage](err); ok {
 			cursor = cut.begin
 		}
-		return &cli.StoppedScan{Err: err, Cursor: selected.MarkCursor(cursor), Verb: c.Verb, NoFiles: c.Session.Allow != nil}
+		return &cli.StoppedScan{Err: err, Cursor: cursor, Verb: c.Verb, NoFiles: c.Session.Allow != nil}
 	}
 	if shown == 0 {
 		c.HintAtTable(ctx, "scan")
 	}
 	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
 	if !complete {
-		cursor := string(selected.MarkCursor(s.Cursor()))
+		cursor := string(s.Cursor())
 		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
 		offerPosition(c, cursor, s.PageToken())
 	}

@@ -125,6 +125,7 @@ func switchedOff(envs map[string]string) func(key string) bool {
 // settingsToDelete decides whether the first argument is a table. Unknown settings can be deleted too, so while a table
 // is in use the word has two readings. It then counts as a setting. If it also names a table, a person at the prompt
 // has to choose. So does a script, if the table in use would lose something that setting it again cannot bring back.
+// A table that is in use only by default gives way to the named one, unless it has one of the settings.
 func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []string, _ error) {
 	table, keys = c.TableInUse(), c.Texts(0)
 	first := keys[0]
@@ -144,8 +145,11 @@ func settingsToDelete(ctx context.Context, c *cli.Run) (table string, keys []str
 	}
 	_, isTable := envs[first]
 	given := c.Flags.Changed("table") || c.TableIsFromProgramFlag()
+	hasAny := slices.ContainsFunc(keys, func(key string) bool { return envs[table][key] != "" })
 	switch {
 	case envs[table][first] != "":
+	case isTable && !hasAny && c.TableIsDefault():
+		return first, keys[1:], nil
 	case isTable && !given && (c.Session.Interactive || losesForGood(envs[table], keys)):
 		return "", nil, cli.Usagef(fmt.Sprintf("%q is a table, but %q is in use; choose with --table %s or --table %s",
 			first, table, cli.AsWord(first), cli.AsWord(table)))

@@ -21,8 +21,6 @@ type Selection struct {
 	client.ScanOptions
 	where *expr.Filter      // what the servers test, or nil
 	value func([]byte) bool // what the shell tests, or nil
-	// valueText describes value, by its type and pattern.
-	valueText string
 	// Checks are the filters on values as the conditions of a write.
 	Checks []client.Check
 	// Within confines a scan to a range of hashKey. It is nil for a scan of the table.

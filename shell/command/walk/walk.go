@@ -52,7 +52,7 @@ type State struct {
 	Format      int             `json:"format"`
 	Verb        string          `json:"verb"`
 	Table       string          `json:"table"`
-	TableNumber TableNumber     `json:"table_number,omitempty"`
+	TableNumber int64           `json:"table_number,omitempty"`
 	Scope       string          `json:"scope"`
 	Cursors     []client.Cursor `json:"cursors"`
 	Done        []bool          `json:"done"`
@@ -134,7 +134,7 @@ func New(ctx context.Context, c *cli.Run, selected Selection, extra any) (*Walk,
 	if err != nil {
 		return nil, err
 	}
-	return w, w.State.TableNumber.Check(ctx, c, t)
+	return w, c.KeepTable(ctx, t, &w.State.TableNumber)
 }
 
 // walkScanners bounds the parts into which a table is divided. It is independent of --lanes, so

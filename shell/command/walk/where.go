@@ -2,19 +2,16 @@ package walk
 
 import (
 	"context"
-	"fmt"
-	"hash/crc32"
-	"strings"
 
 	"github.com/arionkv/arion/client"
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/shell/cli"
 )
 
-// valueTests are the filters on values as expressions, by their types. Older servers have no test for a suffix, so
-// the shell tests the values that contain it.
+// valueTests are the filters on values as expressions, by their types.
 var valueTests = map[string]string{
-	"exact": "$value = ?", "prefix": "begins_with($value, ?)", "anywhere": "contains($value, ?)", "postfix": "contains($value, ?)",
+	"exact": "$value = ?", "prefix": "begins_with($value, ?)",
+	"anywhere": "contains($value, ?)", "postfix": "ends_with($value, ?)",
 }
 
 var valueChecks = map[string]client.CheckType{
@@ -31,13 +28,10 @@ func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 		test, err = expr.And(s.where, test)
 	}
 	rate, _ := c.Flags.GetFloat64("rate") // 0 for a verb without the flag
-	atServers := err == nil && rate == 0
-	if atServers {
+	if err == nil && rate == 0 {
 		s.where = test
-	}
-	if !atServers || kind == "postfix" {
+	} else {
 		s.value = cli.Matcher(kind, pattern)
-		s.valueText = kind + " " + string(pattern)
 	}
 }
 
@@ -74,30 +68,4 @@ func (s *Selection) NextPage(ctx context.Context, c *cli.Run, scanner *client.Sc
 	ctx, cancel := context.WithTimeout(ctx, c.Session.Timeout)
 	defer cancel()
 	return scanner.NextPageOf(ctx, limit)
-}
-
-// markSign divides a position from the mark of its filters. It is not in the alphabet of cursors and page tokens.
-const markSign = "."
-
-// mark is a checksum of the filters on values.
-func (s *Selection) mark() string {
-	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Appendf(nil, "%x %x", s.where.Encoded(), s.valueText)))
-}
-
-// MarkCursor ties a cursor to a filter that the shell tests. It keeps the other filters by itself.
-func (s *Selection) MarkCursor(cursor client.Cursor) client.Cursor {
-	if s.value == nil {
-		return cursor
-	}
-	return cursor + client.Cursor(markSign+s.mark())
-}
-
-// Unmark returns a position without its mark, and refuses one that was marked for other filters. Page tokens check
-// their filters themselves, and have a mark only if release 0.11.0 printed them.
-func (s *Selection) Unmark(position string) (string, error) {
-	position, mark, marked := strings.Cut(position, markSign)
-	if marked && mark != s.mark() {
-		return "", cli.Usagef("the cursor is damaged, or comes from a scan with another filter on values; repeat that scan's --where and --value flags")
-	}
-	return position, nil
 }
