@@ -253,7 +253,7 @@ func TestRefusalsSayWhatToDo(t *testing.T) {
 	email := []string{"email"}
 	for says, q := range map[string]query.Query{
 		`prefix of sort keys, "t/"`: {Where: "at = 1"},
-		"only records with email":   {Index: "email", Where: "not exists(email) and at = 1", OrderBy: []string{"at"}},
+		"only records with email":   {Index: "email", Where: "not exists(email) and at = 1", OrderBy: email},
 		"add exists(email)":         {OrderBy: email},
 		"no single value":           {OrderBy: []string{"tags[*]"}},
 		"is no aggregate":           {Aggregates: []string{"median(at)"}},

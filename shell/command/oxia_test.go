@@ -73,7 +73,7 @@ func TestOxiaCopyFromTheShell(t *testing.T) {
 	}
 	require.Equal(t, []kv.Act{kv.ActSkipVersions, kv.ActPut, kv.ActSkipVersions}, acts, "the second run writes no record")
 
-	s.readsEachFlag(line+" --table o", map[string]string{"follow": "false"})
+	s.readsEachFlag(line+" --table o", map[string]string{"follow": "false"}, "index") // which the source cannot read
 
 	s.ok("create natural -p 1 --model ordered --envs storage.key_order=natural")
 	require.Contains(t, s.ends(ExitFailed, line+" --table natural"), "hierarchical order")

@@ -114,7 +114,7 @@ func TestPinnedRedisConnectionNeverReachesTheOtherTable(t *testing.T) {
 		for _, server := range s.Replicas() {
 			number, err := c.Table("users").Identify(t.Context(), 0)
 			require.NoError(t, err)
-			nc, err := c.Dial(t.Context(), server)
+			nc, err := c.Dial(t.Context(), s.Addr(server))
 			require.NoError(t, err)
 			replies := bufio.NewReader(nc)
 			do := func(line string) string {

@@ -176,8 +176,12 @@ func aerospikeCopy(ctx context.Context, c *cli.Run) (a *transfer.Aerospike, err 
 // keeps it out of the history and the process list.
 func aerospikeSource(c *cli.Run, table string) (transfer.AerospikeCluster, error) {
 	from := transfer.AerospikeCluster{Seed: c.Text(0), Namespace: c.Optional(1, table), User: c.FlagText("source_user"), Alternate: c.FlagOn("alternate")}
+	passwordFile := c.FlagText("source_password_file")
+	if from.User == "" && passwordFile != "" {
+		c.PrintWarnings([]string{"--source_password_file has no effect without --source_user"})
+	}
 	if from.User != "" {
-		password, err := os.ReadFile(c.FlagText("source_password_file"))
+		password, err := os.ReadFile(passwordFile)
 		if err != nil {
 			return from, fmt.Errorf("--source_user needs --source_password_file: %w", err)
 		}

@@ -35,6 +35,7 @@ func (s *Selection) Passes(row client.Row) bool { return s.value == nil || s.val
 func (s *Selection) Options() client.ScanOptions {
 	o := s.ScanOptions
 	o.NoValue = o.NoValue && s.value == nil
+	o.SameWhere = true
 	return o
 }
 
