@@ -30,7 +30,7 @@ func (s *session) pinTable(_ *view, q *question) string {
 	return "ok"
 }
 
-// localTable is Front.table, but hides all tables other than the pinned one. Their requests go on to hop, and fail there.
+// localTable is Front.table, but hides all tables other than the pinned one. Their requests fail in hop.
 func (s *session) localTable(namespace []byte) int32 {
 	id := s.front.table(namespace)
 	if s.pinned != 0 && id != s.pinned {

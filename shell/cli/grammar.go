@@ -132,8 +132,8 @@ func (g *givenFlag) merge(deletes bool) (warning string, err error) {
 	return warning, nil
 }
 
-// widens reports whether the values of a repeated filter can be meant to hold together, while the last one alone selects
-// more. A verb that deletes refuses that.
+// widens reports whether the values of a repeated filter can be meant to hold together, while the last one alone
+// selects more. A verb that deletes refuses that.
 func widens(flag string, values []string) bool {
 	last := values[len(values)-1]
 	return slices.ContainsFunc(values, func(earlier string) bool {

@@ -28,6 +28,7 @@ func Verbs() []cli.Verb {
 			Use: "cluster level [level]", Short: "show or change what the meta servers may do by themselves",
 			Example: "cluster level\nset_meta_level lively --dry-run\nget_meta_level",
 			Aliases: []string{"get_meta_level", "set_meta_level", "meta_level", "meta_level set"}, Max: 1, Run: runLevel, Changes: true,
+			ShowsRows: func(c *cli.Run) bool { return len(c.Args) == 0 },
 		}, {
 			Use: "cluster plan", Short: "show the moves that balancing would make, without making them",
 			Example: "cluster plan\ncluster plan -o json",

@@ -40,6 +40,30 @@ arion --table cases scan ev --columns hash_key --columns sort_key
 arion table stat --table cases
 arion --table cases table stat
 
+# A wrapper passes its flags for printed rows to every command.
+arion table create wrapped && arion --table wrapped multi_set k a 1 b 2 c 3 --sort value --columns value
+arion --table wrapped incr k a --columns hash_key,value && arion --table wrapped del k a --columns value
+arion --table wrapped transaction set k d 4 --columns value
+arion --table wrapped export wrapped.jsonl --sort hash_key --columns hash_key,sort_key,value
+arion --table wrapped import wrapped.jsonl --sort hash_key
+arion --table wrapped multi_del_range k d e --sort sort_key --columns sort_key
+arion --table wrapped clear_data --yes --prefix b --prefix c && arion --table wrapped get k b
+arion table create sorted --model ordered && arion --table sorted set /a 1 --identity host-1
+arion cluster level --like .
+arion grant wrapper reader --table wrapped && arion can wrapper read wrapped
+arion revoke wrapper reader --table wrapped && ! arion can wrapper read wrapped
+arion grant wrapper reader && arion revoke wrapper reader --table wrapped && ! arion can wrapper read wrapped
+
+# A table from the environment gives way to a named one.
+arion table create named -e default_ttl=60
+ARION_TABLE=wrapped arion envs del named default_ttl && ! arion --table named envs get | grep default_ttl
+
+# Queries keep their results and their order.
+arion --table named batch_set a '' '{"at":3,"by":1}' b '' '{"at":9,"by":1}' c '' '{"at":2,"by":1}' d '' '{"at":1,"by":1}'
+arion index create named by_at at --yes && arion index create named by_by by --yes
+arion query named --where 'at > 0 and by = 1' --reverse --limit 1 | grep '"utf8":"b"'
+arion query named --index by_at --where 'not exists(at)'
+
 # Scripts tell failures apart.
 arion --table cases get no such # fails
 arion --table missing get a b # fails
