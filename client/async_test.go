@@ -23,7 +23,7 @@ func TestEveryOperationOnRecordsHasBothForms(t *testing.T) {
 	// These return handles or iterators, concern sessions or consumer groups, or serve servers and tools.
 	others := []string{"Bins", "Changes", "ChangesClock", "Duplicate", "DuplicateNotes", "DuplicateToPegasus", "Partitions",
 		"PartitionScanner", "UnorderedScanners", "Scan", "ScanPlaced", "QueryAll", "EndSession", "Sessions", "SkipVersions",
-		"Consume", "Groups", "CreateGroup", "CreateGroupFor", "SetGroupOwner", "ResetGroup", "DeleteGroup"}
+		"Consume", "Groups", "CreateGroup", "CreateGroupFor", "SetGroupOwner", "ResetGroup", "DeleteGroup", "Identify"}
 	for _, handle := range []reflect.Type{reflect.TypeFor[*client.Table](), reflect.TypeFor[*client.Ordered](), reflect.TypeFor[*client.Txn]()} {
 		for m := range handle.Methods() {
 			if m.Type.NumIn() < 2 || m.Type.In(1) != reflect.TypeFor[context.Context]() || slices.Contains(others, m.Name) {
