@@ -147,6 +147,7 @@ func TestTransactionsDoNotStoreWhatTheyRead(t *testing.T) {
 			c.transaction("GETEX page EX 999, SET page v NX GET", "*[$"+page+" $"+page+"]")
 			runAhead(s, encode("GETEX", "page", "EX", "999")+encode("GET", "hits"))
 			runAhead(s, strings.Repeat(encode("GETEX", "page", "EX", "999"), 3))
+			runAhead(s, encode("GET", "hits")+encode("GETEX", "page", "EX", "999"))
 			c.do("SET", "taken", page)
 			runAhead(s, encode("GETSET", "taken", "v")+encode("GET", "hits"))
 		}

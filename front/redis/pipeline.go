@@ -31,8 +31,9 @@ const (
 // pipeline is the commands that are held back so that they can share a transaction. The first is a write.
 type pipeline struct {
 	requests    []*request
-	keys, bytes int // a key counts each time that it is named
-	writes      int // the log entries that the requests would take one by one
+	keys, bytes int  // a key counts each time that it is named
+	writes      int  // the log entries that the requests would take one by one
+	continues   bool // the last command had another behind it
 
 	// pause is the number of transactions that are not tried after one has failed, and skips those that are left of
 	// it. It grows with each failure, so that connections which contend for a key do not keep locking it.
@@ -46,7 +47,9 @@ func (b *batch) submit(c *command, args [][]byte, pipelined bool) {
 	if len(p.requests) > 0 && (!p.hasRoom(q) || !b.mayShare(q)) {
 		b.finish()
 	}
-	if len(p.requests) > 0 || pipelined && q.writes() && p.hasRoom(q) && b.mayShare(q) {
+	mayBegin := pipelined || p.continues && readsValues(q) // see placeWithoutStoring
+	p.continues = pipelined
+	if len(p.requests) > 0 || mayBegin && q.writes() && p.hasRoom(q) && b.mayShare(q) {
 		p.add(q)
 	} else {
 		b.place(q)
