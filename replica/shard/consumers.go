@@ -27,7 +27,14 @@ func (p *Shard) ConsumerGroups(caller consumers.Caller, oldest []consumers.Range
 	if err != nil {
 		return nil, err
 	}
-	return consumers.Describe(stored, append(slices.Clip(oldest), own), consumers.Env{NowMS: p.NowMS(), Caller: caller})
+	env := consumers.Env{NowMS: p.NowMS(), Caller: caller}
+	groups, err := consumers.Describe(stored, append(slices.Clip(oldest), own), env)
+	if !p.follow.Load() && p.machine.kept.Load().from == 0 { // the feed has been turned off
+		for i := range groups {
+			groups[i].Lost = true
+		}
+	}
+	return groups, err
 }
 
 func (p *Shard) storedGroups() (map[string][]byte, error) {

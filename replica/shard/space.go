@@ -106,11 +106,11 @@ func (p *Shard) PushClockForFeed(keep time.Duration) {
 		pause      = 2 * time.Second
 	)
 	k := p.machine.kept.Load()
-	if k.from == 0 || k.bytes < worthBytes || p.ClockAhead().Abs() < pause {
+	if k.from == 0 || p.ClockAhead().Abs() < pause {
 		return
 	}
 	due := !p.follow.Load()
-	if !due && keep > 0 {
+	if !due && keep > 0 && k.bytes >= worthBytes {
 		// ForgetChanges meets a failed read too.
 		_ = p.eachChange(k.from, k.base+p.AppliedIndex(), func(_ uint64, batch []byte) bool {
 			end := feed.Stamp(batch) + uint64((keep + keep/slack).Milliseconds())

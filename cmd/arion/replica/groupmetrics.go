@@ -32,13 +32,16 @@ func (groupCollector) Describe(out chan<- *prometheus.Desc) {
 func (c groupCollector) Collect(out chan<- prometheus.Metric) {
 	first := map[string]*host.Replica{}
 	c.host.Each(func(_, _ int32, r *host.Replica) {
-		if t := r.Table(); t != nil && !t.Dropped && t.Settings.Changes.Keep > 0 && r.Slots().From == 0 && r.Leading() {
+		if t := r.Table(); t != nil && !t.Dropped && r.Slots().From == 0 && r.Leading() {
 			first[t.Name] = r
 		}
 	})
 	unattended := map[int32]bool{}
-	for _, r := range first {
+	for table, r := range first {
 		groups, _ := r.ConsumerGroups(group.Caller{}, nil) // the replica is closing, or reports its damage itself
+		if len(groups) == 0 {
+			delete(first, table)
+		}
 		if group.MayHideLoss(groups) {
 			unattended[r.Table().ID] = true
 		}
@@ -48,6 +51,9 @@ func (c groupCollector) Collect(out chan<- prometheus.Metric) {
 	for table, r := range first {
 		groups, _ := r.ConsumerGroups(group.Caller{}, starts[r.Table().ID]) // as above
 		for _, g := range groups {
+			if r.Table().Settings.Changes.Keep == 0 && !g.Lost { // there is no time to compare its lag with
+				continue
+			}
 			gauge := func(d *prometheus.Desc, value float64) {
 				out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, table, g.Name)
 			}
