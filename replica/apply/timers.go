@@ -50,6 +50,9 @@ func (t *Timers) Due(nowSec uint32) kv.Span {
 
 func nextSecond(sec uint32) uint32 { return min(sec, math.MaxUint32-1) + 1 }
 
+// AllTimers returns the rows of all timers.
+func AllTimers() kv.Span { return kv.Span{Lower: timerPrefix, Upper: key.Successor(timerPrefix)} }
+
 // IsTimer reports whether a row is a timer.
 func IsTimer(row []byte) bool { return bytes.HasPrefix(row, timerPrefix) }
 
@@ -84,7 +87,7 @@ func (o *op) switchDetails(e command.Entry) {
 	}
 	wanted := o.details&command.Expiries != 0
 	if st.Timers.Run() && (!wanted || st.ChangesFrom == 0) {
-		all := kv.Span{Lower: timerPrefix, Upper: key.Successor(timerPrefix)}
+		all := AllTimers()
 		o.batch.DeleteRange(all.Lower, all.Upper)
 		o.run.removeRange(all)
 		o.storeTimers(Timers{})

@@ -18,7 +18,7 @@ type Contents struct {
 	Feed, Bookkeeping uint64
 	// Indexes has the entries of each index, by its id.
 	Indexes map[uint64]uint64
-	// Forgotten is the changes that have left the feed, and Dropped the entries of indexes that are gone.
+	// Forgotten is the changes that have left the feed, and Dropped the indexes and timers that are gone.
 	Forgotten, Dropped Remains
 }
 
@@ -36,12 +36,16 @@ func (r *Remains) add(s engine.Sizer, lower, upper []byte) {
 }
 
 // contentsOf measures an engine that has these indexes, and a feed from a version on, or with 0 none.
-func contentsOf(e engine.Engine, indexes *kv.Indexes, feedFrom uint64) (c Contents) {
+func contentsOf(e engine.Engine, indexes *kv.Indexes, feedFrom uint64, hasTimers bool) (c Contents) {
 	s, ok := e.(engine.Sizer)
 	if !ok {
 		return c
 	}
 	c.Bookkeeping = s.SizeOf(engine.InternalPrefix, engine.IndexPrefix)
+	if !hasTimers {
+		timers := apply.AllTimers()
+		c.Dropped.add(s, timers.Lower, timers.Upper)
+	}
 	lower, upper := apply.ChangesRange(1, math.MaxUint64)
 	c.Feed = s.SizeOf(lower, upper)
 	if feedFrom != 0 {

@@ -22,10 +22,11 @@ type figures struct {
 	stats   engine.Stats
 	slots   key.Slots
 	own     uint64 // see ownBytes
-	// contents were measured with these indexes, and this oldest version of the feed.
-	contents Contents
-	indexes  *kv.Indexes
-	feedFrom uint64
+	// contents were measured with these indexes, this oldest version of the feed, and with or without timers.
+	contents  Contents
+	indexes   *kv.Indexes
+	feedFrom  uint64
+	hasTimers bool
 	// churned is when the files of a large shard last changed much.
 	churned time.Time
 }
@@ -66,8 +67,11 @@ func (f *figures) size(p *Shard, slots key.Slots) int64 {
 		f.own = ownBytes(h.Engine, stats.SizeBytes, slots)
 	}
 	indexes, feedFrom := p.Indexes(), p.machine.kept.Load().from
-	if !same || stats.SizeBytes != f.stats.SizeBytes || indexes != f.indexes || feedFrom != f.feedFrom {
-		f.contents = contentsOf(h.Engine, indexes, feedFrom)
+	hasTimers := p.machine.timers.Load().Run()
+	sameState := indexes == f.indexes && feedFrom == f.feedFrom && hasTimers == f.hasTimers
+	if !same || stats.SizeBytes != f.stats.SizeBytes || !sameState {
+		f.contents = contentsOf(h.Engine, indexes, feedFrom, hasTimers)
+		f.hasTimers = hasTimers
 		f.indexes, f.feedFrom = indexes, feedFrom
 	}
 	if was, is := f.stats.SizeBytes, stats.SizeBytes; same && is >= largeBytes && max(was, is)-min(was, is) >= churnBytes {

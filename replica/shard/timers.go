@@ -43,6 +43,14 @@ func (p *Shard) ReportExpiries() {
 	}
 }
 
+// DropTimers is ReportExpiries for a table that asks for no reports. Any entry deletes the timers that are left, but
+// an idle shard or a full disk has no entries.
+func (p *Shard) DropTimers() {
+	if p.machine.timers.Load().Run() && p.expiring.CompareAndSwap(false, true) {
+		p.PushClock(func(error) { p.expiring.Store(false) }) // the next call tries again
+	}
+}
+
 func (p *Shard) timersDue() bool {
 	t := p.machine.timers.Load()
 	if !t.Run() || p.machine.kept.Load().from == 0 || len(t.Search) > 0 || t.Sec+timersLagSec < record.SecondsAt(p.ClockMS()) {

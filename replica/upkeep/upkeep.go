@@ -170,7 +170,11 @@ func (w *Work) maintainLeader(r *Replica, t *table.Table, all *targets) {
 		return
 	}
 	r.PushClockForExpiry()
-	r.ReportExpiries()
+	if changes.Expiries && changes.Keep > 0 {
+		r.ReportExpiries()
+	} else {
+		r.DropTimers()
+	}
 	// A duplication that is behind extends the time for which changes are kept, and an archive does
 	// not. The size limit holds in any case.
 	if n := len(t.Settings.Duplicates); n > 0 {

@@ -112,11 +112,12 @@ func (r *smallRig) growFeed() {
 	}
 }
 
-// writeDocuments makes 10 MB of records, and as much for an index.
+// writeDocuments makes 10 MB of records, and as much for an index or for timers.
 func (r *smallRig) writeDocuments() {
 	var rows []client.Row
 	for n := range 5000 {
 		rows = append(rows, client.Row{HashKey: fmt.Append(nil, "doc", n%50), SortKey: noise(2000), Value: []byte(`{"a":1}`)})
+		rows[n].Expires = time.Now().Add(time.Hour)
 	}
 	r.Eventually("a load", func() error {
 		_, err := r.table.SetRows(r.t.Context(), rows)
@@ -131,6 +132,12 @@ func (r *smallRig) growIndex() {
 	require.NoError(r.t, r.admin.CreateIndex(r.t.Context(), "t", byA))
 }
 
+func (r *smallRig) growTimers() {
+	r.run("envs set changes.keep 86400 changes.expiries true")
+	r.reopen()
+	r.writeDocuments()
+}
+
 func TestRemovedStateGivesItsSpaceBack(t *testing.T) {
 	t.Parallel()
 	const feed, index = "the feed of table t", "index by_a of table t"
@@ -143,6 +150,8 @@ func TestRemovedStateGivesItsSpaceBack(t *testing.T) {
 		{(*smallRig).growFeed, feed, "envs del changes.keep"},
 		{(*smallRig).growFeed, "", "envs set changes.max_bytes 1048576"},
 		{(*smallRig).growIndex, index, "index drop t by_a"},
+		{(*smallRig).growTimers, "timers of table t", "envs del changes.expiries"},
+		{(*smallRig).growTimers, "", "envs del changes.expiries"},
 	} {
 		t.Run(c.remedy, func(t *testing.T) {
 			r := newSmallRig(t, 1)
