@@ -139,7 +139,8 @@ func (m *Meter) Answered(bytes int, now time.Time) {
 // RetireIfIdle retires a meter that has had no debt since a time, and reports whether it did. A new
 // meter allows exactly as much as such a one.
 func (m *Meter) RetireIfIdle(since time.Time) bool {
-	idle := m.reads.IdleSince(since) && m.writes.IdleSince(since) && m.bytes.IdleSince(since) && m.further.IdleSince(since)
+	idle := m.reads.IdleSince(since) && m.writes.IdleSince(since) &&
+		m.bytes.IdleSince(since) && m.further.IdleSince(since)
 	m.retired.Store(idle)
 	return idle
 }

@@ -50,7 +50,8 @@ func TestCursorKeepsItsProgressUnderTheMetaServersKey(t *testing.T) {
 	metas := &keyedMetas{Links: gatetest.NewLinks(t)}
 	s := siteOfEmails(t, metas, 600)
 	read := func(cursor string) answer {
-		return s.ok(withParams("GET query", "index", "email", "where", "n in (300, 599)", "limit", "1", "cursor", cursor), "")
+		line := withParams("GET query", "index", "email", "where", "n in (300, 599)", "limit", "1", "cursor", cursor)
+		return s.ok(line, "")
 	}
 	cursor := decoded[page](t, read("")).Cursor
 	plain, err := base64.RawURLEncoding.DecodeString(cursor)
