@@ -56,6 +56,9 @@ func (s *store) Ingest(paths []string) error {
 	}
 	defer s.compactor.pause()() // RocksDB chooses the levels of the files, perhaps one that a job is about to fill
 	defer s.direct.suspend()()
+	// Unless a snapshot is open, RocksDB gives the sequence number 0 to files that overlap nothing. Their records would
+	// then appear in a snapshot that is taken while it writes its manifest.
+	defer s.takeSnapshot(nil, engine.SnapshotOptions{}, "ingest").Close()
 	list := []byte(strings.Join(paths, "\x00") + "\x00")
 	return s.take("ingest", C.arion_ingest(s.c, ptr(list), C.size_t(len(list))))
 }
