@@ -120,3 +120,26 @@ func TestMemtableTakesBatches(t *testing.T) {
 		require.Equal(t, slices.Sorted(maps.Keys(model)), keysOf(t, e, engine.IterOptions{}))
 	}
 }
+
+// Keys that are searched together may be equal or neighbours, and may differ in any byte of a word.
+func TestMemtableTakesBatchesOfSimilarKeys(t *testing.T) {
+	e := open(t, newOpener(t, DefaultConfig()), t.TempDir())
+	r := rand.New(rand.NewPCG(5, 6))
+	model := map[string]byte{}
+	for range 200 {
+		var b engine.Batch
+		stem := append(bytes.Repeat([]byte{0x7f}, 2+r.IntN(24)), byte(r.Uint32()))
+		for version := range byte(50) {
+			k := append(slices.Clone(stem), bytes.Repeat([]byte{byte(r.IntN(4) << 6)}, r.IntN(10))...)
+			b.Put(k, []byte{version})
+			model[string(k)] = version
+		}
+		require.NoError(t, e.Apply(&b))
+	}
+	require.Equal(t, slices.Sorted(maps.Keys(model)), keysOf(t, e, engine.IterOptions{}))
+	for k, version := range model {
+		value, _, err := e.Get([]byte(k), nil)
+		require.NoError(t, err)
+		require.Equal(t, []byte{version}, value)
+	}
+}

@@ -43,6 +43,18 @@ Slice FieldAt(const char* at) {
   }
 }
 
+// Slice::compare by words. Most keys differ early, where a call of memcmp would cost more than the comparison.
+inline int Compare(const Slice& a, const Slice& b) {
+  const size_t common = std::min(a.size(), b.size());
+  size_t at = 0;
+  for (uint64_t x, y; at + sizeof x <= common; at += sizeof x) {
+    memcpy(&x, a.data() + at, sizeof x);
+    memcpy(&y, b.data() + at, sizeof y);
+    if (x != y) return __builtin_bswap64(x) < __builtin_bswap64(y) ? -1 : 1;
+  }
+  return Slice(a.data() + at, a.size() - at).compare(Slice(b.data() + at, b.size() - at));
+}
+
 // RocksDB's internal key: ours, and eight bytes of sequence number and kind.
 struct Key {
   Slice user;
@@ -144,6 +156,12 @@ void PrefetchWithValue(Node n) {
   Prefetch(n + 128);
 }
 
+// The last node before a key on each level, as a search has found them. Later inserts may lie between those and the key.
+struct Trail {
+  Node head;  // of the list, or null if there is no trail
+  Node before[kMaxHeight];
+};
+
 // Where a key belongs in a list, on each level. before may be the head, after null.
 struct Gap {
   Node before[kMaxHeight], after[kMaxHeight];
@@ -159,7 +177,7 @@ struct Gap {
       for (; next != bound; next = NextOf(at, level)) {
         Prefetch(next);
         if (level > 0) Prefetch(NextOf(at, level - 1));  // in case next is too far
-        const int order = key != nullptr ? Key::Of(next).user.compare(*key) : -1;
+        const int order = key != nullptr ? Compare(Key::Of(next).user, *key) : -1;
         if (order == 0 && until == kAnchor) anchor = next;
         if (order >= 0) break;
         at = next;
@@ -168,12 +186,28 @@ struct Gap {
       after[level] = bound = next;
     }
   }
+
+  // Goes on from a trail, and sets only the levels of a node of this height.
+  Gap(const Trail& trail, const Slice& key, int height) {
+    for (int level = 0; level < height; level++) {
+      Node at = trail.before[level], next = NextOf(at, level);
+      for (; next != nullptr; next = NextOf(at, level)) {
+        const int order = Compare(Key::Of(next).user, key);
+        if (order == 0) anchor = next;
+        if (order >= 0) break;
+        at = next;
+      }
+      before[level] = at;
+      after[level] = next;
+    }
+  }
 };
 
 constexpr int kAhead = 16;  // searches side by side: about the cache misses that a core can have open
 
 // Of the batch that this thread is writing, if any.
 thread_local Lookahead* lookahead = nullptr;
+thread_local Trail trails[kAhead];
 
 // The iterator that this thread is creating sees all writes up to this sequence number; see NewForwardIterator.
 thread_local uint64_t visible = 0;
@@ -249,15 +283,11 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
   }
 
   void Insert(rocksdb::KeyHandle handle) override {
-    if (lookahead != nullptr) {
-      const size_t at = lookahead->inserted++, all = lookahead->keys.size();
-      if (at % kAhead == 0 && at < all) Warm(&lookahead->keys[at], std::min<size_t>(kAhead, all - at));
-    }
     const auto node = static_cast<Node>(handle);
     const Key key = Key::Of(node);
     const Node head = MakeHead(key.List());
     ListFilter::Of(head).Add(key.user);
-    const Gap gap(head, &key.user, Gap::kAnchor);
+    const Gap gap = PlaceOf(head, key.user);
     if (const Node anchor = gap.anchor; anchor != nullptr) {
       const Node former = NewestOf(anchor);
       Count(key, former);
@@ -311,7 +341,7 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     return nullptr;
   }
 
-  // Brings the nodes of kAhead lists into the cache. Like Warm, it walks them side by side.
+  // Brings the nodes of kAhead lists into the cache. Like SearchAhead, it walks them side by side.
   void WarmLists(int first) const {
     constexpr int kMostSteps = 64;  // longer lists would push each other out of the cache
     Node walks[kAhead];
@@ -361,40 +391,58 @@ class SlotTable final : public MemTableRep, public Unflushed::Member {
     unflushed_->records.fetch_add(change, std::memory_order_relaxed);
   }
 
-  // Brings the nodes on the way to some keys into the cache, and changes nothing. A search
-  // waits for memory at each step; these take their steps in turn, and wait together.
-  void Warm(const Slice* keys, int n) const {
+  // Finds the trails of some keys, and changes no list. A search waits for memory at each step; these take their steps
+  // in turn, and wait together.
+  void SearchAhead(const Slice* keys, int n) const {
     struct Search {
       Slice key;
+      Trail* trail;
       Node at, next;
       int level;
     } searches[kAhead];
     int open = 0;
     for (int i = 0; i < n; i++) {
       const Node head = Head(Key(keys[i], 0).List());
+      trails[i].head = head;
       if (head == nullptr) continue;
       __builtin_prefetch(head + sizeof(ListFilter) - 1);
       __builtin_prefetch(&LinkOf(head, 0));
       __builtin_prefetch(&LinkOf(head, kMaxHeight - 1));
-      searches[open++] = {keys[i], head, nullptr, kMaxHeight - 1};
+      searches[open++] = {keys[i], &trails[i], head, nullptr, kMaxHeight - 1};
     }
     while (open > 0) {
       for (int i = open - 1; i >= 0; i--) {
         Search& s = searches[i];
-        const int order = s.next != nullptr ? Key::Of(s.next).user.compare(s.key) : 1;
+        const int order = s.next != nullptr ? Compare(Key::Of(s.next).user, s.key) : 1;
         if (order < 0) s.at = s.next;
         if (order == 0) {
           Prefetch(NextOf(s.next, kNewest));
+          s.trail->head = nullptr;  // it lacks the lower levels
           s.level = -1;
         }
-        while (s.level >= 0 && (NextOf(s.at, s.level) == nullptr || NextOf(s.at, s.level) == s.next)) s.level--;
+        for (; s.level >= 0 && (NextOf(s.at, s.level) == nullptr || NextOf(s.at, s.level) == s.next); s.level--) {
+          s.trail->before[s.level] = s.at;
+        }
         if (s.level < 0) {
           s = searches[--open];
         } else {
-          Prefetch(s.next = NextOf(s.at, s.level));
+          s.next = NextOf(s.at, s.level);
+          __builtin_prefetch(&LinkOf(s.next, s.level));
+          Prefetch(s.next);
         }
       }
     }
+  }
+
+  // Finds the place of the key that is being inserted, by its trail if it has one.
+  Gap PlaceOf(Node head, const Slice& key) const {
+    if (lookahead != nullptr && lookahead->inserted < lookahead->keys.size()) {
+      const size_t at = lookahead->inserted++, left = lookahead->keys.size() - at;
+      if (at % kAhead == 0) SearchAhead(&lookahead->keys[at], std::min<size_t>(kAhead, left));
+      const Trail& trail = trails[at % kAhead];
+      if (trail.head == head && lookahead->keys[at] == key) return Gap(trail, key, height_);
+    }
+    return Gap(head, &key, Gap::kAnchor);
   }
 
   Link* Page(int list) const { return pages_[list / kFanout].load(std::memory_order_acquire); }

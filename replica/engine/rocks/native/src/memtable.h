@@ -15,8 +15,8 @@ namespace arion {
 // Each is a member of unflushed until it is flushed.
 std::shared_ptr<rocksdb::MemTableRepFactory> SlotMemtables(std::shared_ptr<Unflushed> unflushed);
 
-// While one lives, these memtables know which keys its thread is about to insert, and fetch
-// their surroundings ahead. It is a hint only. The batch must outlive it.
+// While one lives, these memtables know which keys its thread is about to insert, and search
+// for their places ahead. It is a hint only. The batch must outlive it.
 struct Lookahead final : rocksdb::WriteBatch::Handler {
   explicit Lookahead(const rocksdb::WriteBatch& batch);
   ~Lookahead() override;
