@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/arionkv/arion/kv"
 	"github.com/arionkv/arion/replica/engine"
@@ -45,8 +46,15 @@ func (o *op) openCursor(options engine.IterOptions) cursor {
 func (c *cursor) close() {
 	if c.below.iter != nil {
 		c.below.iter.Close()
+		c.below.iter = nil
+		if c.below.options.Bulk {
+			bulkPages.Put(c.below.page)
+		}
 	}
 }
+
+// bulkPages spares each step of a build the growth of a new page.
+var bulkPages = sync.Pool{New: func() any { return new(engine.Page) }}
 
 // next steps to the next row. It returns false at the end, and after an error.
 func (c *cursor) next() bool {
@@ -113,7 +121,11 @@ func (s *stored) fill() (err error) {
 		if s.iter, err = s.storage.NewIter(s.options); err != nil {
 			return err
 		}
-		s.page = new(engine.Page)
+		if s.options.Bulk {
+			s.page = bulkPages.Get().(*engine.Page)
+		} else {
+			s.page = new(engine.Page)
+		}
 	}
 	err = s.iter.Next(s.rows, walkBytes, s.page)
 	if s.row, s.end, s.rows = 0, s.page.Len(), min(2*s.rows, walkRows); s.end == 0 {

@@ -10,19 +10,23 @@ import (
 	"github.com/arionkv/arion/kv/expr"
 	"github.com/arionkv/arion/kv/fieldindex"
 	"github.com/arionkv/arion/replica/engine"
+	"github.com/arionkv/arion/replica/record"
 )
 
 // maxBuildBytes ends a step of a build early. The leader plans far shorter steps, but a bulk load may fill their span
 // before they are applied. It must never change.
 const maxBuildBytes = 4 << 20
 
+// buildReadAhead is small, since all runs of files together have only about a megabyte for a step.
+const buildReadAhead = 64 << 10
+
 // buildFields indexes the rows of a span that every replica still has. If it ends early, it sets x back to that place.
 func (o *op) buildFields(x *kv.IndexState, s kv.Span) error {
 	multivalued := expr.Multivalued(x.Fields.Paths) != 0
 	parser := rowParser{index: x.Fields}
-	defer parser.finish(o.putFieldEntry)
+	defer parser.finish(o)
 	size := 0
-	rows := engine.IterOptions{Lower: s.Lower, Upper: s.Upper, Bulk: true}
+	rows := engine.IterOptions{Lower: s.Lower, Upper: s.Upper, Bulk: true, ReadAhead: buildReadAhead}
 	return o.walkRows(rows, func(stored []byte, rec found) (bool, error) {
 		if !o.state.Remembers(rec.Header) {
 			return true, nil
@@ -102,16 +106,21 @@ func (c *rowChunk) parse(x *fieldindex.Index) {
 	}
 }
 
-// finish hands over all entries, in the order of their rows.
-func (p *rowParser) finish(put func(entry []byte, expire uint32)) {
+// finish adds all entries to the batch, in the order of their rows.
+func (p *rowParser) finish(o *op) {
 	if p.open != nil {
 		p.open.parse(p.index)
 	}
 	p.helpers.Wait()
+	size := 0
+	for _, c := range p.chunks {
+		size += c.entries.Bytes() + c.entries.Len()*record.MaxHeaderLen
+	}
+	o.batch.Grow(size)
 	for _, c := range p.chunks {
 		for i, expire := range c.expiries {
 			if entry := c.entries.Key(i); len(entry) > 0 {
-				put(entry, expire)
+				o.putFieldEntry(entry, expire)
 			}
 		}
 		c.rows.Reset()

@@ -37,6 +37,11 @@ func fieldEntries(set entrySet, buf *[]byte, x *fieldindex.Index, stored, value 
 		}
 		return append(set, entry)
 	}
+	return append(set, elementEntries(buf, x, stored, value)...)
+}
+
+// elementEntries is a function of its own, since its loop would move the set of every caller to the heap.
+func elementEntries(buf *[]byte, x *fieldindex.Index, stored, value []byte) (set entrySet) {
 	for position := range fieldindex.Positions(x, stored, value) {
 		start := len(*buf)
 		*buf = AppendFieldEntry(*buf, x.ID(), position)

@@ -67,6 +67,9 @@ func (b *Batch) PutHeader(key []byte, h record.Header, value []byte) {
 	b.repr = record.Append(b.repr, h, value)
 }
 
+// Grow makes room for records of so many bytes.
+func (b *Batch) Grow(bytes int) { b.repr = slices.Grow(b.repr, bytes) }
+
 // Delete removes key; absent keys are fine.
 func (b *Batch) Delete(key []byte) { b.record(KindDelete, key) }
 

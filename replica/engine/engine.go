@@ -201,6 +201,9 @@ type IterOptions struct {
 	// Bulk marks a walk over much data that is not read again soon: it reads
 	// ahead and leaves the block cache alone.
 	Bulk bool
+	// ReadAhead, if positive, is how many bytes of a file a Bulk walk reads at once. The default suits walks over many
+	// megabytes.
+	ReadAhead int
 	// MemoryOnly makes Next fail with ErrNotInMemory, then and ever after, instead of waiting for
 	// the disk. See MemoryReader.
 	MemoryOnly bool

@@ -45,7 +45,7 @@ func (s *store) NewIter(o engine.IterOptions) (engine.Iter, error) {
 	}
 	defer s.leave()
 	if o.Direct && s.walkable(&o) {
-		if v := s.direct.current(getsPerSnapshot); v != nil {
+		if v := s.direct.current(getsPerWalk(&o)); v != nil {
 			w := s.takeSnapshot(v, engine.SnapshotOptions{}, o.Label).newWalk(&o)
 			w.ownsSnapshot = true
 			return w, nil
@@ -54,6 +54,15 @@ func (s *store) NewIter(o engine.IterOptions) (engine.Iter, error) {
 		s.opener.fellBack(errNoView)
 	}
 	return s.iterByRocksDB(nil, o), nil
+}
+
+// getsPerWalk returns how much a walk counts towards opening a view. A scan has few walks, but long ones.
+func getsPerWalk(o *engine.IterOptions) int {
+	const getsPerBulkWalk = 512
+	if o.Bulk {
+		return getsPerBulkWalk
+	}
+	return getsPerSnapshot
 }
 
 func (s *store) iterByRocksDB(at *C.arion_snapshot, o engine.IterOptions) engine.Iter {
@@ -67,7 +76,7 @@ func (s *store) iterByRocksDB(at *C.arion_snapshot, o engine.IterOptions) engine
 	}
 	it.c = C.arion_iter_new(s.c, at, ptr(o.Lower), C.size_t(len(o.Lower)), ptr(o.Upper), C.size_t(len(o.Upper)),
 		flag(o.Upper != nil), flag(o.Reverse), flag(o.Bulk), flag(o.MemoryOnly), C.uint32_t(max(o.ValuePrefix, 0)),
-		C.size_t(max(o.MaxPassed, 0)))
+		C.size_t(max(o.MaxPassed, 0)), C.size_t(max(o.ReadAhead, 0)))
 	if skips {
 		it.nextPiece()
 	}

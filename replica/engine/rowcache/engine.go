@@ -86,16 +86,27 @@ func (e *cached) get(read func(e engine.Engine, key, dst []byte) ([]byte, bool, 
 }
 
 // keep offers the cache a value that was read from the engine. state is e.state from before that
-// read. The value is discarded if a write was in progress then or has begun since. So is a row of a
-// transaction, which is mostly read once, just before it is deleted.
+// read. The value is discarded if a write was in progress then or has begun since.
 func (e *cached) keep(s *shard, h uint64, id uint32, key, value []byte, state uint64) {
-	if len(key)+len(value) > maxRecord || state&writers != 0 || bytes.HasPrefix(key, engine.TxnPrefix) {
+	if len(key)+len(value) > maxRecord || state&writers != 0 || uncachedPrefix(key) != nil {
 		return
 	}
 	if !e.used.Load() {
 		e.used.Store(true)
 	}
 	s.put(h, id, key, value, func() bool { return e.state.Load() == state })
+}
+
+// uncachedPrefix returns the prefix by which a key is never cached, or nil. A row of a transaction is mostly read once,
+// just before it is deleted. Index entries are read by walks.
+func uncachedPrefix(key []byte) []byte {
+	switch {
+	case bytes.HasPrefix(key, engine.TxnPrefix):
+		return engine.TxnPrefix
+	case bytes.HasPrefix(key, engine.FieldIndexPrefix):
+		return engine.FieldIndexPrefix
+	}
+	return nil
 }
 
 // mostKeys is the largest MultiGet that uses the cache. Larger ones tend to ask for adjacent keys,
@@ -262,8 +273,9 @@ func (e *cached) Ingest(paths []string) error {
 func (e *cached) takeOut(b *engine.Batch) {
 	id := e.id.Load()
 	b.Each(func(kind engine.Kind, key, end []byte) {
-		if bytes.HasPrefix(key, engine.TxnPrefix) && (kind != engine.KindDeleteRange || bytes.HasPrefix(end, engine.TxnPrefix)) {
-			return // such rows are never cached
+		prefix := uncachedPrefix(key)
+		if prefix != nil && (kind != engine.KindDeleteRange || bytes.HasPrefix(end, prefix)) {
+			return
 		}
 		if kind == engine.KindDeleteRange {
 			e.newID()

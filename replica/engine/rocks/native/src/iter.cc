@@ -89,7 +89,7 @@ struct arion_iter {
 
 arion_iter* arion_iter_new(arion_db* d, const arion_snapshot* at, const char* lower, size_t lower_len,
                            const char* upper, size_t upper_len, int has_upper, int reverse, int bulk, int memory_only,
-                           uint32_t value_prefix, size_t max_passed) {
+                           uint32_t value_prefix, size_t max_passed, size_t readahead) {
   auto* i = new arion_iter;
   i->lower = View(lower, lower_len).ToString();
   i->upper = View(upper, upper_len).ToString();
@@ -113,7 +113,7 @@ arion_iter* arion_iter_new(arion_db* d, const arion_snapshot* at, const char* lo
   o.background_purge_on_iterator_cleanup = true;
   if (bulk) {
     o.fill_cache = false;
-    o.readahead_size = kBulkReadahead;
+    o.readahead_size = readahead > 0 ? readahead : kBulkReadahead;
   }
   const arion::ReadWatch watch(&i->failed);
   arion::MemoryOnly memory(i->memory_only);

@@ -212,7 +212,7 @@ arion_result arion_tune(arion_db* d, const char* options, size_t len, int fill_c
 
 arion_iter* arion_iter_new(arion_db* d, const arion_snapshot* at, const char* lower, size_t lower_len,
                            const char* upper, size_t upper_len, int has_upper, int reverse, int bulk, int memory_only,
-                           uint32_t value_prefix, size_t max_passed);
+                           uint32_t value_prefix, size_t max_passed, size_t readahead);
 // Walks one table file that another program has written. ARION_CORRUPTION if it has more than puts.
 arion_result arion_iter_of_table(const char* path, size_t len, arion_iter** out);
 void arion_iter_free(arion_iter* it);
