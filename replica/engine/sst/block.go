@@ -37,9 +37,7 @@ func readHandle(c *cursor.Cursor) handle { return handle{c.Uint(), c.Uint()} }
 // readEntry takes a key and a value. A key is stored as its difference from the one before. It is appended to dst,
 // which may be before[:0].
 func readEntry(c *cursor.Cursor, dst, before []byte) (keys, value []byte) {
-	shared := c.Uint()
-	own := c.Uint()
-	valueLen := c.Uint()
+	shared, own, valueLen := readLengths(c)
 	if shared > uint64(len(before)) {
 		c.Fail("shared part of a key")
 		return dst, nil
@@ -47,6 +45,22 @@ func readEntry(c *cursor.Cursor, dst, before []byte) (keys, value []byte) {
 	dst = append(dst, before[:shared]...)
 	dst = append(dst, c.Bytes(own)...)
 	return dst, c.Bytes(valueLen)
+}
+
+// readLengths takes the three varints that begin an entry. Nearly always the key's have one byte each, and the value's
+// has one or two.
+func readLengths(c *cursor.Cursor) (shared, own, valueLen uint64) {
+	const more = 0x80
+	switch b := c.Unread(); {
+	case len(b) < 4 || b[0]|b[1] >= more || b[2]&b[3] >= more:
+		return c.Uint(), c.Uint(), c.Uint()
+	case b[2] < more:
+		c.Bytes(3)
+		return uint64(b[0]), uint64(b[1]), uint64(b[2])
+	default:
+		c.Bytes(4)
+		return uint64(b[0]), uint64(b[1]), uint64(b[2]-more) | uint64(b[3])<<7
+	}
 }
 
 // scratch is the memory of one lookup.
