@@ -6,9 +6,9 @@
 // indexes on fields count as records here, since an index may serve as a queue too.
 //
 // A background survey finds a gap (survey.go). It is asked for by an iterator that has met a long run of
-// dead entries (iter.go), and by writes that delete or expire many records of one hash key (tally.go). The
-// writes reach every replica, so a new leader knows the gaps already. A put cuts its key out of a gap before
-// it is stored.
+// dead entries (iter.go), and by writes that delete or expire many records of one hash key (tally.go), or delete
+// many index entries (sampler.go). The writes reach every replica, so a new leader knows the gaps already.
+// A put cuts its key out of a gap before it is stored.
 //
 // The index is a bounded cache in memory, and changes no result. See docs/design/0047-large-keys.md.
 package gaps
@@ -32,6 +32,7 @@ type Engine struct {
 	// writeMu is held for the whole of a write, and is taken before mu.
 	writeMu sync.Mutex
 	tally   tally
+	sampler sampler
 	fence   *fence // of the survey that is running, or nil
 
 	// mu guards index, which is changed only with both locks held.
@@ -56,6 +57,7 @@ func (e *Engine) Apply(b *engine.Batch) error {
 		e.addRanges(b)
 	}
 	e.tally.drain(record.StartMS(e.clockSec.Load()), e.ask)
+	e.sampler.drain(e.ask)
 	return nil
 }
 
@@ -69,6 +71,8 @@ func (e *Engine) before(b *engine.Batch) (ranges bool) {
 		case kind == engine.KindPut && bytes.HasPrefix(key, engine.FieldIndexPrefix):
 			e.index.cut(key)
 			e.fence.put(key)
+		case kind == engine.KindDelete && bytes.HasPrefix(key, engine.FieldIndexPrefix):
+			e.sampler.deleted(key)
 		case bytes.HasPrefix(key, engine.InternalPrefix):
 		case kind == engine.KindDeleteRange:
 			ranges = true

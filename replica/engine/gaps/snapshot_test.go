@@ -89,6 +89,31 @@ func TestTheHeadOfAnIndexStaysCheap(t *testing.T) {
 	}
 }
 
+func TestTheFirstPollOfAnIndexIsCheap(t *testing.T) {
+	const jobs, waiting = 20_000, 10
+	entryOf := func(state string, n int) []byte {
+		return fmt.Appendf(bytes.Clone(engine.FieldIndexPrefix), "12345678%s%08d", state, n)
+	}
+	f := newFixture(t)
+	var b engine.Batch
+	for n := range jobs {
+		b.Reset()
+		b.Delete(entryOf("draft", n))
+		b.PutHeader(entryOf("queued", n), record.Header{}, nil)
+		if n >= waiting {
+			b.Delete(entryOf("queued", n-waiting))
+			b.PutHeader(entryOf("finished", n-waiting), record.Header{}, nil)
+		}
+		require.NoError(t, f.Apply(&b))
+		f.Wait()
+	}
+	s := f.snapshot()
+	defer s.Close()
+	queued := live(t, s, kv.Span{Lower: entryOf("queued", 0), Upper: entryOf("queued", jobs)}, false, f.sec, jobs)
+	require.Len(t, queued, waiting)
+	require.Less(t, int(f.below.entries.Load()), jobs/10)
+}
+
 // interrupted runs a function just before its first snapshot.
 type interrupted struct {
 	engine.Engine

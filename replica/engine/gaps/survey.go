@@ -17,6 +17,8 @@ type request struct {
 	bounds kv.Span
 	at     []byte
 	nowMS  uint64
+	// maxPassed is as in engine.IterOptions.
+	maxPassed int
 }
 
 // maxRequests bounds the surveys that wait. Others are dropped, and are asked for again if they matter.
@@ -147,6 +149,7 @@ func (e *Engine) reach(r *request, side kv.Span, reverse bool, found *findings) 
 	}
 	it, _, err := e.open(engine.IterOptions{
 		Lower: side.Lower, Upper: side.Upper, Reverse: reverse, ValuePrefix: record.MaxHeaderLen, GoneAtMS: r.nowMS, Label: "survey",
+		MaxPassed: r.maxPassed,
 	})
 	if err != nil {
 		return nil, err

@@ -104,15 +104,16 @@ func (t *tally) drain(clockMS uint64, ask func(request)) {
 	for _, c := range t.due {
 		bounds, nowMS := kv.Span{Lower: bytes.Clone(c.prefix), Upper: key.Successor(c.prefix)}, max(clockMS, c.nowMS)
 		if bytes.Compare(c.firstDeleted, c.lastDeleted) < 0 { // a walk forwards costs far less than the next survey's backwards
-			ask(request{kv.Span{Lower: bounds.Lower, Upper: after(c.lastDeleted)}, after(c.firstDeleted), nowMS})
+			upToLast := kv.Span{Lower: bounds.Lower, Upper: after(c.lastDeleted)}
+			ask(request{bounds: upToLast, at: after(c.firstDeleted), nowMS: nowMS})
 		}
 		if c.lastDeleted != nil {
-			ask(request{bounds, after(c.lastDeleted), nowMS})
+			ask(request{bounds: bounds, at: after(c.lastDeleted), nowMS: nowMS})
 			c.deletes = 0
 		}
 		if c.expiring >= expiringPerSurvey {
-			ask(request{bounds, bounds.Lower, nowMS})
-			ask(request{bounds, bounds.Upper, nowMS})
+			ask(request{bounds: bounds, at: bounds.Lower, nowMS: nowMS})
+			ask(request{bounds: bounds, at: bounds.Upper, nowMS: nowMS})
 			c.expiring = 0
 		}
 		c.prefix, c.firstDeleted, c.lastDeleted, c.nowMS = nil, nil, nil, 0
