@@ -1,17 +1,47 @@
 package kvcode
 
-import "github.com/arionkv/arion/kv"
+import (
+	"context"
+	"encoding/binary"
+	"errors"
 
-// SelectReply returns the reply to RPC_ARION_SELECT, for rows that a kv.RowEncoder has written.
-func SelectReply(rows *kv.Rows) []byte {
+	"github.com/apache/thrift/lib/go/thrift"
+
+	"github.com/arionkv/arion/idl/pegasus/binproto"
+	"github.com/arionkv/arion/kv"
+)
+
+// SelectReply is the reply to RPC_ARION_SELECT, for rows that a kv.RowEncoder has written. It travels as a blob, and is
+// written straight into the connection's buffer.
+type SelectReply struct{ kv.Rows }
+
+var errSelectCodec = errors.New("the reply to a select is written by a binproto.Writer, and read as a blob")
+
+// EncodedSize implements frame.Sized.
+func (r *SelectReply) EncodedSize() int {
 	const usualHead = 128
-	size := usualHead + len(rows.Next) + rows.Bytes + min(rows.Count, rows.Bytes)*kv.RowEncoder{}.Overhead()
-	reply := append(make([]byte, 0, size), byte(StatusOf(rows.Status)))
-	if rows.Selected != nil {
-		reply = rows.Selected.AppendTo(reply)
+	return usualHead + len(r.Next) + r.Bytes + min(r.Count, r.Bytes)*kv.RowEncoder{}.Overhead()
+}
+
+// Read implements frame.Message.
+func (*SelectReply) Read(context.Context, thrift.TProtocol) error { return errSelectCodec }
+
+// Write implements frame.Message.
+func (r *SelectReply) Write(_ context.Context, to thrift.TProtocol) error {
+	w, ok := to.(*binproto.Writer)
+	if !ok {
+		return errSelectCodec
 	}
-	if rows.Encoded != nil {
-		reply = rows.Encoded.AppendTo(reply)
+	lengthAt := len(w.Buf)
+	w.Buf = binary.BigEndian.AppendUint32(w.Buf, 0)
+	start := len(w.Buf)
+	w.Buf = append(w.Buf, byte(StatusOf(r.Status)))
+	if r.Selected != nil {
+		w.Buf = r.Selected.AppendTo(w.Buf)
 	}
-	return reply
+	if r.Encoded != nil {
+		w.Buf = r.Encoded.AppendTo(w.Buf)
+	}
+	binary.BigEndian.PutUint32(w.Buf[lengthAt:], uint32(len(w.Buf)-start))
+	return nil
 }

@@ -32,5 +32,5 @@ func (r *request) selectPage() frame.Message {
 		opened[partition] = true
 		return new(read.Reader), r.view(&r.t.store, key.PartitionSlots(partition, count))
 	}
-	return r.answer(v, q, func(rows kv.Rows) frame.Message { return base.BlobOf(kvcode.SelectReply(&rows)) })
+	return r.answer(v, q, func(rows kv.Rows) frame.Message { return &kvcode.SelectReply{Rows: rows} })
 }
