@@ -10,6 +10,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
@@ -29,6 +30,7 @@ type contest struct {
 	callers, rounds int
 	memoryMB        int
 	duration        time.Duration
+	warmUp          time.Duration
 
 	servers []*server
 	rates   *report.Table
@@ -43,6 +45,7 @@ func newContest(l *rig.Lab) *contest {
 	l.IntVar(&c.rounds, "rounds", 3, "runs for each cell, of which the median counts")
 	l.IntVar(&c.memoryMB, "memory", 1024, "node.memory in MB; the peers' caches get the two fifths of it that Arion's gets")
 	l.DurationVar(&c.duration, "duration", time.Second, "length of a run")
+	l.DurationVar(&c.warmUp, "warm-up", 0, "calls before the runs of a cell, which fill caches; 0 = a quarter of a run")
 	return c
 }
 
@@ -126,7 +129,7 @@ func (c *contest) runEntry(ctx context.Context, h heat, e entry, warmUp bool) (*
 		s.CacheTables()
 	}
 	if warmUp {
-		if _, err := e.run(c.duration / 4); err != nil {
+		if _, err := e.run(cmp.Or(c.warmUp, c.duration/4)); err != nil {
 			return nil, err
 		}
 	}
