@@ -35,8 +35,8 @@ func (r *Run) Page(ctx context.Context) (records []Record, cursor string, err er
 	return records, r.cursor(ctx, r.wanted > 0), nil
 }
 
-// Each hands records to visit until it returns false. A scan without a limit or an order reads several shards at once,
-// and keeps only the order within each hash key.
+// Each hands records to visit until it returns false. A scan without a limit or an order reads several shards, or parts
+// of one, at once. It keeps only the order within each hash key.
 func (r *Run) Each(ctx context.Context, visit func(Record) bool) error {
 	r.timeout = 0
 	if err := r.start(ctx, kv.SelectRecords); err != nil {
@@ -88,9 +88,7 @@ func (r *Run) drain(ctx context.Context, visit func(Record) bool) error {
 			s.rows = nil
 		}
 		r.separateShards() // a long read is faster on a processor for each shard
-		if visit == nil {
-			r.divideScans()
-		}
+		r.divideScans()
 		streams := r.batch(nil, (*shardStream).needsFetch)
 		counted := visit == nil && !r.reduces() && r.count >= int64(r.wanted)
 		if len(streams) == 0 || counted {
