@@ -16,9 +16,9 @@ type chain struct {
 	err   error
 	fired bool // the value and err are set
 	busy  bool // callbacks are queued to run, running, or wait for another Deferred
-	// canceled is set while a Cancel has not yet shown up as ErrCanceled in the chain. It may have
+	// cancelled is set while a Cancel has not yet shown up as ErrCanceled in the chain. It may have
 	// come between two asynchronous steps, and is then passed on to the next one.
-	canceled bool
+	cancelled bool
 
 	// first and more form the queue of callbacks. The head is stored inline so that a single
 	// callback needs no slice.
@@ -149,7 +149,7 @@ func (ch *chain) next() callback {
 		ch.more[0] = callback{}
 		ch.more = ch.more[1:]
 	}
-	ch.canceled = ch.canceled && !errors.Is(ch.err, ErrCanceled)
+	ch.cancelled = ch.cancelled && !errors.Is(ch.err, ErrCanceled)
 	return c
 }
 
@@ -170,9 +170,9 @@ func catchPanic(err *error) {
 func (ch *chain) follow(inner *chain, back callback) {
 	ch.mu.Lock()
 	ch.source = inner
-	canceled := ch.canceled
+	cancelled := ch.cancelled
 	ch.mu.Unlock()
-	if canceled {
+	if cancelled {
 		inner.cancel(nil)
 	}
 	inner.add(back)
@@ -194,7 +194,7 @@ func (ch *chain) settleLocked() {
 		w.wake <- struct{}{} // has room: one token per enlisting
 		w = next
 	}
-	ch.waiters, ch.canceled = nil, false
+	ch.waiters, ch.cancelled = nil, false
 	if ch.done != nil {
 		close(ch.done)
 		ch.done = nil
@@ -280,7 +280,7 @@ func (ch *chain) cancel(cause error) {
 	ch.mu.Lock()
 	source := ch.source
 	idle := ch.settledLocked()
-	ch.canceled = !idle
+	ch.cancelled = !idle
 	ch.mu.Unlock()
 	if idle {
 		return
