@@ -71,7 +71,9 @@ func Case(l *rig.Lab) func(context.Context) error {
 }
 
 func (o options) run(ctx context.Context, l *rig.Lab, w workload) error {
-	servers := rig.Options{Replicas: fewServers, Spare: manyServers - fewServers, Memory: "1GB", Settings: []string{"GOMAXPROCS=1"}}
+	servers := rig.Options{
+		Replicas: fewServers, Spare: manyServers - fewServers, Memory: "1GB", Settings: []string{"GOMAXPROCS=1"},
+	}
 	servers.Tables = []rig.Table{{Name: table, Shards: o.shards}}
 	c, err := l.Start(ctx, servers)
 	if err != nil {
