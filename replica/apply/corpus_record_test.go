@@ -36,7 +36,7 @@ func TestRecordCorpus(t *testing.T) {
 	}
 	for name, write := range map[string]func(*history) kv.Write{
 		"records": (*history).ofAllRecords, "transactions": (*history).ofTransactions, "bins": (*history).ofBins, "ordered": (*history).ofOrdered,
-		"expressions": (*history).ofExpressions,
+		"expressions": (*history).ofExpressions, "unhashed": (*history).ofUnhashed,
 	} {
 		record("random-"+name, false, func(t *testing.T) [][][]byte { return randomLogs(t, write) })
 	}
@@ -153,7 +153,9 @@ func (h *history) withFlags(w kv.Write) kv.Write {
 	case *kv.Add:
 		w.KeepPermanent = h.coin()
 	case *kv.Txn:
-		w.Then = h.withMore(w.Then)
+		if len(w.HashKey) > 0 {
+			w.Then = h.withMore(w.Then)
+		}
 	case *kv.KeyStep:
 		for i := range w.Parts {
 			if p := &w.Parts[i]; len(p.Do) > 0 {

@@ -186,7 +186,7 @@ func (r *replica) restart() {
 func TestReplicasAgreeWhateverTheyHaveCached(t *testing.T) {
 	for model, write := range map[string]func(*history) kv.Write{
 		"records": (*history).ofRecords, "transactions": (*history).ofTransactions, "bins": (*history).ofBins, "ordered": (*history).ofOrdered,
-		"expressions": (*history).ofExpressions,
+		"expressions": (*history).ofExpressions, "unhashed": (*history).ofUnhashed,
 	} {
 		t.Run(model, func(t *testing.T) {
 			for seed := range uint64(histories) {

@@ -46,9 +46,20 @@ func (h *history) ofExpressions() kv.Write {
 	return oneOf[kv.Write](h, other, other, txn, txn, put("h", sortKey, document, h.expiry()))
 }
 
+// ofUnhashed puts, updates and deletes documents whose hash key is empty.
+func (h *history) ofUnhashed() kv.Write {
+	sortKey := oneOf(h, "a", "doc")
+	change := &kv.Txn{
+		If:   oneOf(h, nil, []kv.Condition{ifMatch(sortKey, `n < 3`)}),
+		Then: []kv.Mutation{oneOf(h, patchOf(sortKey, `n += 1`, 100), drop(sortKey))},
+	}
+	return oneOf[kv.Write](h, change, put("", sortKey, oneOf(h, `{"n":1}`, `{"n":3}`, `text`), h.expiry()))
+}
+
 func TestExpressionsNeedTheirLevel(t *testing.T) {
 	for _, p := range []kv.Part{{If: []kv.Condition{ifMatch("s", `a = 1`)}}, {Do: []kv.Mutation{patchOf("s", `a = 1`, 0)}}} {
-		require.Equal(t, release.Queries.Level(), (&kv.Txn{If: p.If, Else: p.Do}).ReleaseLevel())
+		txn := &kv.Txn{HashKey: []byte("h"), If: p.If, Else: p.Do}
+		require.Equal(t, release.Queries.Level(), txn.ReleaseLevel())
 		require.Equal(t, release.Queries.Level(), (&kv.KeyStep{Parts: []kv.Part{p}}).ReleaseLevel())
 		require.True(t, p.Reads(), "and the right to read")
 	}
