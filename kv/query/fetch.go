@@ -42,7 +42,7 @@ func (r *Run) firstToAsk(unasked []*shardStream) *shardStream {
 		}
 	}
 	switch {
-	case r.byIndex() || !r.request.MayScan || r.request.Mode != kv.SelectRecords:
+	case r.byIndex() || !r.request.MayScan || r.request.Mode != kv.SelectRecords || r.order != nil:
 		return unasked[r.table.Layout.turns.Add(1)%uint32(len(unasked))]
 	case r.request.Reverse: // a scan needs its shards in order
 		return r.streams[len(r.streams)-1]

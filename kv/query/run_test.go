@@ -154,6 +154,20 @@ func TestQueryCountsOnceAndAsksEachServerOnce(t *testing.T) {
 	require.Equal(t, map[kv.Turn]int{kv.TurnResumed: 1}, turns())
 }
 
+func TestTopListsTakeTurnsAtTheThrottles(t *testing.T) {
+	const shards = 4
+	tb := newTable(t, shards)
+	tb.fill(40, ticket)
+	q := query.Query{Scan: true, OrderBy: []string{"at"}, Limit: 3}
+	want := tb.page(q).keys
+	first := map[uint32]bool{}
+	for range shards {
+		require.Equal(t, want, tb.page(q).keys)
+		first[tb.requests[0].Slots.From] = true
+	}
+	require.Len(t, first, shards)
+}
+
 func TestPageOfLargeValuesGetsShorter(t *testing.T) {
 	const size = 10_000
 	tb := newTable(t, 16, "$sort_key")
