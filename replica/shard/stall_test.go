@@ -44,6 +44,8 @@ func TestStalledEnginePushesBack(t *testing.T) {
 	c.openAll(0)
 	_, p := c.leader(0)
 	c.put(0, "a", "1")
+	// After a slow first write, the window would be the larger one for distant followers.
+	p.proposer.roundTrip.Store(int64(longWay))
 
 	mu.Lock()
 	answers := make(chan error, 1000)
