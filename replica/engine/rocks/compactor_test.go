@@ -165,9 +165,9 @@ func TestNoRecordExpiresByATimeThatIsNotDurable(t *testing.T) {
 	commit(t, s, &b)
 	b.PutHeader(spreadKey(0), record.Header{}, []byte("extended"))
 	require.NoError(t, s.Apply(&b))
+	defer s.compactor.pause()() // first, or a worker may flush for the new time
 	s.SetClock(20)
 
-	defer s.compactor.pause()()
 	rewrite := func() {
 		_, err := s.merge(t.Context(), &lsm.Job{Inputs: s.listTables(nil, 0), Level: lsm.LastLevel})
 		require.NoError(t, err)
