@@ -51,7 +51,11 @@ func TestPingTellsAFrozenServerFromADeadOne(t *testing.T) {
 	require.NoError(t, err)
 	_, port, err := net.SplitHostPort(frozen.Addr().String())
 	require.NoError(t, err)
-	require.Equal(t, silent, n.service.ping(t.Context(), "localhost:"+port))
+	address := "localhost:" + port
+	if _, err := net.DefaultResolver.LookupHost(t.Context(), "localhost"); err != nil {
+		address = frozen.Addr().String() // a minimal system has no /etc/hosts
+	}
+	require.Equal(t, silent, n.service.ping(t.Context(), address))
 	require.NoError(t, frozen.Close())
 	require.Equal(t, gone, n.service.ping(t.Context(), frozen.Addr().String()))
 }
