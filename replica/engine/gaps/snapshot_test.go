@@ -71,7 +71,7 @@ func TestTheHeadOfAnIndexStaysCheap(t *testing.T) {
 					b.Delete(entryOf(n))
 				}
 			}
-			require.NoError(t, f.Apply(&b))
+			require.NoError(t, f.below.Apply(&b)) // as before a restart, so that only the poll starts a survey
 			require.Empty(t, poll())
 			require.GreaterOrEqual(t, int(f.below.entries.Swap(0)), jobs)
 			for n := range polls {
