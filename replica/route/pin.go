@@ -10,11 +10,24 @@ import (
 // table, the error satisfies IsReplaced.
 func (rt *Router) FindNumbered(ctx context.Context, who *auth.Caller, ref TableRef, n int64) (*Description, error) {
 	t, err := rt.FindTable(ctx, who, ref)
-	if err == nil && t.Number != n { // the client may know of a swap before this server
-		t, err = rt.RefindTable(ctx, who, ref)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil && t.Number != n {
-		return nil, errReplaced
+	if err := rt.checkNumber(ctx, t, n); !IsReplaced(err) {
+		return t, err
 	}
-	return t, err
+	t, err = rt.RefindTable(ctx, who, ref) // the client may know of a swap before this server
+	if err != nil {
+		return nil, err
+	}
+	return t, rt.checkNumber(ctx, t, n)
+}
+
+// checkNumber returns errReplaced if a table has another number, or is gone.
+func (rt *Router) checkNumber(ctx context.Context, t *Description, want int64) error {
+	number, err := rt.NumberOf(ctx, t)
+	if err == nil && number != want {
+		return errReplaced
+	}
+	return err
 }
