@@ -160,8 +160,8 @@ func (p *Plan) indexCandidate(x *setting.Index) *candidate {
 	c := &candidate{index: x, Narrowing: p.Where.Narrow(x.Fields.Paths, hashKey)}
 	switch {
 	case hashKey == nil:
-	case len(c.Equal) == x.Fields.Paths.Len(): // the stored key follows the fields
-		c.ofHashKey = true
+	case len(c.Equal) == x.Fields.Paths.Len() && len(c.Spans)*len(hashKey) <= maxNarrowingBytes:
+		c.ofHashKey = true // the stored key follows the fields
 		for i, s := range c.Spans {
 			c.Spans[i] = expr.WithPrefix(key.AppendStored(slices.Clip(s.From), hashKey, nil))
 		}

@@ -12,6 +12,14 @@ import (
 	"github.com/arionkv/arion/kv/setting"
 )
 
+// A plan can have a thousand spans, and each has its own copy of the keys that bound it. These limit all such copies.
+const (
+	// maxNarrowingBytes is for hash keys and sort keys. Beyond it the spans stay wider, and Plan.Concerns tests the keys.
+	maxNarrowingBytes = 1 << 20
+	// maxCursorBytes is for Select.Positions. Beyond it the query is refused.
+	maxCursorBytes = 16 << 20
+)
+
 // Shard is what planning needs to know of a shard's storage.
 type Shard interface {
 	// Ready reports whether an index is built.
@@ -91,6 +99,10 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.Answer.Obstacle = kv.Unanswerable
 		p.Answer.Reason = fmt.Sprintf("index %s has only records with %s, which the filter excludes; allow a scan instead",
 			q.Index, c.paths()[0])
+	case c.skip > 0 && len(c.Spans)*sizeOfSpan(q.Positions) > maxCursorBytes:
+		p.Answer.Obstacle = kv.Unanswerable
+		p.Answer.Reason = fmt.Sprintf("keys of %d bytes are too long to go on in %d ranges of index %s; list fewer values",
+			sizeOfSpan(q.Positions), len(c.Spans), c.index.Name)
 	default:
 		p.adopt(c)
 	}
@@ -183,8 +195,12 @@ func (p *Plan) storedSpans() (spans []expr.Span) {
 	if p.hashKeys == nil {
 		return []expr.Span{all}
 	}
+	sortKeys := expr.Span(p.sortKeys)
+	if len(p.hashKeys) > 1 && len(p.hashKeys)*sizeOfSpan(sortKeys) > maxNarrowingBytes {
+		sortKeys = expr.Span{}
+	}
 	for _, hashKey := range p.hashKeys {
-		s := behind(key.AppendStored(nil, hashKey, nil), expr.Span(p.sortKeys)).And(all)
+		s := behind(key.AppendStored(nil, hashKey, nil), sortKeys).And(all)
 		if !s.Empty() {
 			spans = append(spans, s)
 		}
@@ -192,6 +208,8 @@ func (p *Plan) storedSpans() (spans []expr.Span) {
 	slices.SortFunc(spans, func(a, b expr.Span) int { return bytes.Compare(a.From, b.From) })
 	return spans
 }
+
+func sizeOfSpan(s expr.Span) int { return len(s.From) + len(s.To) }
 
 func spanOfSlots(s key.Slots) expr.Span {
 	lower, upper := s.Bounds()

@@ -21,6 +21,8 @@ const (
 	countWork = 64 * selectWork
 	// maxStreams is the number of open iterators beyond which a page takes in no further shard.
 	maxStreams = 256
+	// maxSharedPositions is the same for the bytes of Select.Positions, which each iterator copies.
+	maxSharedPositions = 16 << 10
 )
 
 // selectRows answers a kv.Select.
@@ -222,8 +224,9 @@ func (s *selection) planEntries() error {
 	e := &entries{headLen: engine.FieldEntryHeadLen, recordAt: fieldindex.RecordAt, wants: s.wantsEntry}
 	w.source = e
 	shards := []*shard{&w.home}
+	alone := s.view.Neighbour == nil || len(p.Positions.From)+len(p.Positions.To) > maxSharedPositions
 	for _, slots := range s.request.Also {
-		if s.view.Neighbour == nil || (len(shards)+1)*len(p.Streams) > maxStreams {
+		if alone || (len(shards)+1)*len(p.Streams) > maxStreams {
 			break
 		}
 		other, all, err := s.openNeighbour(slots)
