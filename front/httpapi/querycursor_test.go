@@ -28,10 +28,10 @@ func (m *keyedMetas) Routes(string) (route.Routes, error) {
 	return route.Routes{RouteID: gatetest.Table, SealKey: fmt.Append(nil, m.key.Load())}, nil
 }
 
-// siteOfEmails has four shards, and records whose index is in the order of their field n.
+// siteOfEmails has four shards that one request reads, and records whose index is in the order of their field n.
 func siteOfEmails(t *testing.T, peers route.Peers, records int) *site {
 	envs := map[string]string{setting.RecordIndexesName: `[{"name":"email","paths":["email"]}]`}
-	s := newSite(t, gatetest.Options{Shards: 4, Peers: peers, Envs: envs})
+	s := newSite(t, gatetest.Options{Shards: 4, Peers: peers, Envs: envs, KeepsLeases: true})
 	var waits []func() *route.Call
 	for i := range records {
 		value := fmt.Sprintf(`{"email":"secret%04d","n":%[1]d}`, i)

@@ -2,6 +2,7 @@ package route_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -40,7 +41,7 @@ func indexOfValues() map[string]string {
 
 func TestOneRequestReadsAllShardsOfAServer(t *testing.T) {
 	for level, shards := range map[int32]int{release.Latest: 2, release.Scans.Level() - 1: 1} {
-		n := gatetest.Start(t, gatetest.Options{Shards: 2, Envs: indexOfValues(), ReleaseLevel: level})
+		n := gatetest.Start(t, gatetest.Options{Shards: 2, Envs: indexOfValues(), ReleaseLevel: level, KeepsLeases: true})
 		n.Must(t, gatetest.PutCall("", "a", "v"))
 		n.Must(t, gatetest.PutCall("", "abc", "v")) // in the other shard
 		lower, upper := key.PartitionSlots(0, 2), key.PartitionSlots(1, 2)
@@ -50,6 +51,20 @@ func TestOneRequestReadsAllShardsOfAServer(t *testing.T) {
 		require.Equal(t, shards, page.Count, "no shard is read twice")
 		require.Equal(t, release.Scans.In(level), page.Extended, "older servers would refuse the hints")
 	}
+}
+
+func TestOneRequestPassesOverAShardUntilItHasALeaseAgain(t *testing.T) {
+	gatetest.Virtual(t, gatetest.Options{Shards: 2, Envs: indexOfValues()}, func(t *testing.T, n *gatetest.Node) {
+		lower, upper := key.PartitionSlots(0, 2), key.PartitionSlots(1, 2)
+		q := &kv.Select{Slots: lower, Choice: kv.Choice{Index: "x"}, Hints: kv.Hints{Also: []key.Slots{upper}}}
+		readsBoth := func() bool { return slices.Contains(n.Must(t, gatetest.QueryCall("", q)).Selected.Also, upper) }
+		n.Await("the index", readsBoth)
+		n.Await("the idle shard loses its lease", func() bool {
+			return !n.Host.Route(gatetest.Table).At(uint16(upper.From)).LeaseValid()
+		})
+		require.False(t, readsBoth())
+		n.Await("the queries renew the lease", readsBoth)
+	})
 }
 
 func TestQueryCountsOnceAgainstAThrottle(t *testing.T) {
@@ -164,7 +179,7 @@ func TestFirstPageOfAFilteredScannerIsNewWork(t *testing.T) {
 
 func TestReadsGoOnWhileAWipeIsBeingStored(t *testing.T) {
 	var faults faulty.Plan
-	n := gatetest.Start(t, gatetest.Options{Faults: &faults})
+	n := gatetest.Start(t, gatetest.Options{Faults: &faults, KeepsLeases: true})
 	n.Must(t, gatetest.PutCall("", "a", "v"))
 	replica := n.Host.Route(gatetest.Table).At(0)
 	storing, read := make(chan struct{}), make(chan struct{})
@@ -177,9 +192,7 @@ func TestReadsGoOnWhileAWipeIsBeingStored(t *testing.T) {
 	}})
 	wait := n.Begin(gatetest.WriteCall("", load.MultiRemove, &kv.Wipe{WipeRule: kv.WipeRule{What: kv.WipeAll}}))
 	<-storing
-	get := gatetest.GetCall("", "a")
-	get.MaxAge = time.Hour
-	n.Do(get)
+	get := n.Do(gatetest.GetCall("", "a"))
 	close(read)
 	require.NoError(t, get.Err)
 	require.Equal(t, "v", string(get.Record.Value))

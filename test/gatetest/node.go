@@ -91,6 +91,9 @@ type Options struct {
 	Patience time.Duration
 	// ReleaseLevel, if set, is the cluster's level instead of the highest.
 	ReleaseLevel int32
+	// KeepsLeases starts each shard with a lease that outlasts any pause. Otherwise a lease lasts 20 ms. Without one, a
+	// read waits for apply, and a query asks that shard separately. It excludes Follows and DiskFull.
+	KeepsLeases bool
 
 	env env.Env // see Virtual
 }
@@ -150,7 +153,7 @@ func Start(t testing.TB, o Options) *Node {
 	for p := range o.Shards {
 		n.Await("a shard", func() bool {
 			r, ok := n.Host.Partition(Table, p)
-			return ok && (o.Follows || takesWrites(r))
+			return ok && (o.Follows || takesWrites(r)) && (!o.KeepsLeases || r.TryRead())
 		})
 	}
 	return n
@@ -173,9 +176,15 @@ func takesWrites(r *host.Replica) bool {
 }
 
 func (n *Node) openRaft(dir string) *raft.Host {
+	const tick = 10 * time.Millisecond
+	electionTicks := 5
+	if n.o.KeepsLeases { // a new group of one elects its leader at once
+		electionTicks = int(Patience / tick)
+	}
 	h, err := raft.Open(raft.Options{
 		Dir: filepath.Join(dir, "raft"), Cluster: "test", NodeID: self, Address: ports.Address(n.t), Env: n.o.env,
-		Tick: 10 * time.Millisecond, ElectionTicks: 5, HeartbeatTicks: 1, MaxInMemLogBytes: 64 << 20, SyncInterval: time.Second, Log: obs.Discard(),
+		Tick: tick, ElectionTicks: electionTicks, HeartbeatTicks: 1,
+		MaxInMemLogBytes: 64 << 20, SyncInterval: time.Second, Log: obs.Discard(),
 	})
 	require.NoError(n.t, err)
 	n.t.Cleanup(func() { require.NoError(n.t, h.Close()) })
