@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -19,17 +20,20 @@ import (
 
 	"github.com/arionkv/arion/idl/pegasus/base"
 	"github.com/arionkv/arion/idl/pegasus/frame"
+	"github.com/arionkv/arion/internal/env"
 	"github.com/arionkv/arion/internal/listen"
+	"github.com/arionkv/arion/test/memnet"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const patience = 20 * time.Second
 
-// rig is a server on a loopback port with handlers for tests.
+// rig is a server on a loopback port, or on a simulated network, with handlers for tests.
 type rig struct {
 	*Server
 	port     *listen.Server
+	network  env.Env
 	addr     string
 	registry *prometheus.Registry
 
@@ -47,7 +51,21 @@ const (
 
 func newRig(t testing.TB, change func(*Options)) *rig {
 	t.Helper()
-	r := &rig{registry: prometheus.NewRegistry()}
+	return newRigOn(t, env.Env{}, change)
+}
+
+// simulate runs a test in simulated time, where a busy machine cannot make a short timeout pass.
+func simulate(t *testing.T, change func(*Options), test func(*testing.T, *rig)) {
+	memnet.Run(t, func(t *testing.T, n *memnet.Network) {
+		r := newRigOn(t, env.Env{Network: n.Host(netip.MustParseAddr("127.0.0.1"))}, change)
+		time.Sleep(time.Second) // the server takes its time 0 for "never"
+		test(t, r)
+	})
+}
+
+func newRigOn(t testing.TB, network env.Env, change func(*Options)) *rig {
+	t.Helper()
+	r := &rig{network: network, registry: prometheus.NewRegistry()}
 	mux := NewMux()
 	mux.Handle(rpcEcho, echo)
 	mux.Handle(rpcHold, r.hold)
@@ -62,7 +80,7 @@ func newRig(t testing.TB, change func(*Options)) *rig {
 	}
 	r.Server = NewServer(o)
 	r.port = r.listen()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := network.Listen("127.0.0.1:0")
 	require.NoError(t, err)
 	r.addr = l.Addr().String()
 	served := make(chan error, 1)
@@ -162,7 +180,7 @@ type peer struct {
 
 func (r *rig) dial(t testing.TB) *peer {
 	t.Helper()
-	nc, err := net.Dial("tcp", r.addr)
+	nc, err := r.network.Dial(t.Context(), "tcp", r.addr)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = nc.Close() })
 	return &peer{Conn: patientConn{nc}, t: t}

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -109,39 +110,43 @@ func TestHostileArguments(t *testing.T) {
 	}
 }
 
+func shortFrameTimeout(o *Options) { o.frameTimeout = 30 * time.Millisecond }
+
 func TestHalfFrameTimesOut(t *testing.T) {
 	valid := request(rpcEcho, 1, text("x"))
 	for _, length := range []int{1, 3, 4, 20, 48, len(valid) - 1} {
-		r := newRig(t, func(o *Options) { o.frameTimeout = 30 * time.Millisecond })
-		p := r.dial(t)
-		p.send(append(append([]byte(nil), valid...), valid[:length]...))
-		p.reply()
-		p.expectClosed()
-		require.Equal(t, 1.0, r.closed(t, closeTimeout))
+		simulate(t, shortFrameTimeout, func(t *testing.T, r *rig) {
+			p := r.dial(t)
+			p.send(append(append([]byte(nil), valid...), valid[:length]...))
+			p.reply()
+			p.expectClosed()
+			require.Equal(t, 1.0, r.closed(t, closeTimeout))
+		})
 	}
 }
 
 // Between frames, and before the first, a connection may rest as long as it
 // likes, whatever deadlines half frames have left behind.
 func TestIdleConnectionLives(t *testing.T) {
-	const timeout = 20 * time.Millisecond
-	r := newRig(t, func(o *Options) { o.frameTimeout = timeout })
-	p := r.dial(t)
-	valid := request(rpcEcho, 1, text("x"))
-	rest := func() {
-		// A second connection's timeout proves that the time has passed.
-		other := r.dial(t)
-		other.send(valid[:5])
-		other.expectClosed()
-	}
-	rest()
-	for range 3 {
-		p.send(valid[:10])
-		p.send(valid[10:])
-		p.reply()
+	simulate(t, shortFrameTimeout, func(t *testing.T, r *rig) {
+		p := r.dial(t)
+		valid := request(rpcEcho, 1, text("x"))
+		rest := func() {
+			// A second connection's timeout proves that the time has passed.
+			other := r.dial(t)
+			other.send(valid[:5])
+			other.expectClosed()
+		}
 		rest()
-		rest()
-	}
+		for range 3 {
+			p.send(valid[:10])
+			synctest.Wait() // the server waits for the rest
+			p.send(valid[10:])
+			p.reply()
+			rest()
+			rest()
+		}
+	})
 }
 
 // A length alone must not cost memory.
@@ -187,11 +192,13 @@ func TestLargeFrameWaitsForMemory(t *testing.T) {
 }
 
 func TestLargeFrameWithoutMemory(t *testing.T) {
-	r := newRig(t, func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 1<<20, 50*time.Millisecond })
-	p := r.dial(t)
-	go func() { _, _ = p.Write(request(rpcEcho, 2, text(strings.Repeat("y", 8<<20)))) }()
-	p.expectClosed()
-	require.Equal(t, 1.0, r.closed(t, closeMemory))
+	tight := func(o *Options) { o.MaxInFlightBytes, o.frameTimeout = 1<<20, 50*time.Millisecond }
+	simulate(t, tight, func(t *testing.T, r *rig) {
+		p := r.dial(t)
+		go func() { _, _ = p.Write(request(rpcEcho, 2, text(strings.Repeat("y", 8<<20)))) }()
+		p.expectClosed()
+		require.Equal(t, 1.0, r.closed(t, closeMemory))
+	})
 }
 
 // The recorded bad frames of a real server: what it closes, we close.
