@@ -137,9 +137,10 @@ func TestUnknownOutcome(t *testing.T) {
 
 // A change that may be repeated may have been made all the same when time runs out; what
 // only reads has no outcome.
-func TestUnknownOutcomeOfRepeatable(t *testing.T) {
-	c, a, ctx := setup(t)
-	c.CreateTable("temp", 4)
+func TestUnknownOutcomeOfRepeatable(t *testing.T) { simulate(t, testUnknownOutcomeOfRepeatable) }
+
+func testUnknownOutcomeOfRepeatable(t *testing.T, c *fakekv.Cluster, a *admin.Admin) {
+	ctx := t.Context()
 	for _, tc := range []struct {
 		rpc     string
 		unknown bool
@@ -163,6 +164,7 @@ func TestUnknownOutcomeOfRepeatable(t *testing.T) {
 	for i := range c.Metas() {
 		c.Meta(i).Stop()
 	}
+	c.Node(0).Stop() // which is listed among them
 	short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 	defer cancel()
 	_, err := a.ListNodes(short) // finds the connections broken
