@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -252,26 +253,21 @@ func (c *cluster) torment(d time.Duration) {
 }
 
 // A lease read asks nobody and allocates nothing.
-func TestLeaseReadIsFree(t *testing.T) {
+func TestLeaseReadIsFree(t *testing.T) { virtual(t, testLeaseReadIsFree) }
+
+func testLeaseReadIsFree(t *testing.T) {
 	c := newCluster(t, mem.Opener{}, 3)
 	c.openAll(0)
 	c.put(0, "k", "v")
 	_, p := c.leader(0)
 	name := key.AppendStored(nil, []byte("k"), nil)
 	eventually(t, "lease", func() bool { _, _ = get(p, "k"); return p.LeaseValid() })
+	synctest.Wait()
 	calls := 0
 	done := func(err error) { calls++ }
-	inline := 0
-	allocs := testing.AllocsPerRun(200, func() {
-		if !p.LeaseValid() {
-			return
-		}
-		before := calls
-		p.ReadBarrier(done)
-		inline += calls - before
-	})
-	require.LessOrEqual(t, allocs, 0.5) // a renewal may run beside
-	require.Positive(t, inline)
+	const runs = 200
+	require.Zero(t, testing.AllocsPerRun(runs, func() { p.ReadBarrier(done) }))
+	require.Equal(t, 1+runs, calls, "each is answered at once, also the one that warms up")
 	h, err := p.Acquire()
 	require.NoError(t, err)
 	defer h.Release()
