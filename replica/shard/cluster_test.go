@@ -229,6 +229,9 @@ func (n *node) tryOpen(index int32, join bool) (*Shard, error) {
 		Assignment: a, Dir: DirOf(filepath.Join(n.dir, "shards"), table, index, a.ReplicaID, a.Group),
 		Raft: n.host, Opener: n.c.opener, Metrics: metrics, Log: quiet(),
 	}
+	if n.c.realClock() {
+		o.queueWait = patience // or one slow sync would have writes refused
+	}
 	n.c.tune(&o)
 	p, err := Open(context.Background(), o)
 	if err == nil {
@@ -308,12 +311,17 @@ func (c *cluster) put(index int32, name, value string) {
 	})
 }
 
+// realClock reports whether the cluster's engines keep it from running in virtual time.
+func (c *cluster) realClock() bool {
+	_, ok := c.opener.(*rocks.Opener)
+	return ok
+}
+
 // deposed reports whether err comes from an election that the test has not caused. That happens only with
 // RocksDB: on the real clock, a machine that stalls for five ticks makes a leader step down. A new leader
 // also refuses writes until its proposer has run.
 func (c *cluster) deposed(err error) bool {
-	_, realClock := c.opener.(*rocks.Opener)
-	return realClock && (errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrTimeout))
+	return c.realClock() && (errors.Is(err, kv.ErrNotLeader) || errors.Is(err, kv.ErrTimeout))
 }
 
 // atLeader makes a call at the leader, and repeats it at the next one if that leader is deposed.
