@@ -237,7 +237,7 @@ func (s *session) execAsBatch(txn *transaction) {
 // runGuarded runs the batch of a transaction. Unless it returns an error, the commands have replies of their own.
 func (b *batch) runGuarded(guard *request) error {
 	if len(b.units) <= 1 {
-		if err := b.runOnOneKey(); err != nil {
+		if err := b.runOnOneKey(len(guard.steps) > 0); err != nil {
 			return err
 		}
 		return guard.verdict()
@@ -270,13 +270,26 @@ func readsValues(q *request) bool {
 	return q.op == swaps
 }
 
+// purposeOnOneKey is for a transaction that takes the place of a kv.Edit. Large results make it lock its key, so it
+// joins a convoy, unless a throttle or a quota has to count it by itself.
+func (s *session) purposeOnOneKey() purpose {
+	if s.limited() {
+		return alone
+	}
+	return unconditional
+}
+
 // runOnOneKey runs a batch of at most one unit. A kv.Edit has wider limits than a transaction, and takes over at those.
-func (b *batch) runOnOneKey() error {
+func (b *batch) runOnOneKey(guarded bool) error {
 	if len(b.units) == 0 {
 		return nil
 	}
 	if b.s.mayLockFor(b.units[0].ops) && (b.findLarge(b.units) || slices.ContainsFunc(b.requests, readsValues)) {
-		if err := b.transact(alone); !isLimit(err) {
+		p := alone
+		if !guarded && !b.units[0].large {
+			p = b.s.purposeOnOneKey()
+		}
+		if err := b.transact(p); !isLimit(err) {
 			return err
 		}
 	}

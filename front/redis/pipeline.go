@@ -238,7 +238,7 @@ func (b *batch) runOneByOne(requests []*request) {
 func (b *batch) placeWithoutStoring(q *request) {
 	if q.writes() && readsValues(q) && b.s.mayLockFor(q.ops) {
 		b.finishUnits()
-		if err := b.share([]*request{q}, alone); err == nil {
+		if err := b.share([]*request{q}, b.s.purposeOnOneKey()); err == nil {
 			return
 		}
 	}
