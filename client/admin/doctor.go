@@ -33,7 +33,7 @@ const (
 //
 // Servers that do not answer are findings, as long as one meta server does. Each snapshot may wait
 // ProbeTimeout for a silent meta server and again for a silent node. A meta server that has just begun to
-// lead is given some seconds to learn which nodes are alive.
+// lead is given some seconds to learn which nodes are alive, and so is the new shard of a split to elect its leader.
 func (a *Admin) Doctor(ctx context.Context, watch time.Duration) ([]Finding, *Snapshot, error) {
 	began := time.Now()
 	before, err := a.snapshotWithMetas(ctx, Detail{Metrics: watch > 0})
@@ -89,13 +89,23 @@ func (a *Admin) reportedSnapshot(ctx context.Context) (*Snapshot, error) {
 	}
 	for {
 		now, err := a.fullSnapshot(ctx)
-		if err != nil || now.Unreported == "" || time.Until(last) < pause {
+		tooEarly := now.Unreported != "" || lacksLeaderDuringSplit(now)
+		if err != nil || !tooEarly || time.Until(last) < pause {
 			return now, err
 		}
 		if err := sleep(ctx, pause); err != nil {
 			return now, err
 		}
 	}
+}
+
+// lacksLeaderDuringSplit reports whether a shard without a leader may only be the new shard of a split.
+// Stuck is read after Shards, so either may be the only one to show that shard.
+func lacksLeaderDuringSplit(now *Snapshot) bool {
+	return slices.ContainsFunc(now.Shards, func(s ops.Shard) bool {
+		inSameTable := func(stuck ops.Stuck) bool { return s.Of(stuck.Table) }
+		return s.Splitting() && (s.Leader == "" || slices.ContainsFunc(now.Stuck, inSameTable))
+	})
 }
 
 // Overview takes a snapshot of all that the caller may see, as the console shows it. It records failures

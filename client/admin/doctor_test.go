@@ -141,6 +141,27 @@ func TestDoctorWaitsUntilANewLeaderCanJudge(t *testing.T) {
 	}
 }
 
+func TestDoctorWaitsForTheNewShardOfASplit(t *testing.T) {
+	for takes, reported := range map[time.Duration]bool{3 * time.Second: false, time.Hour: true} {
+		onFake(t, takes.String(), func(t *testing.T, fake *fakekv.Cluster, c *Admin) {
+			begin := time.Now()
+			answer := func(_ *fakekv.Node, args []byte) frame.Message {
+				switch {
+				case !bytes.Contains(args, []byte("shard.list")):
+					return &base.String{V: "[]"}
+				case time.Since(begin) < takes:
+					return &base.String{V: "header\n1.0 0000-7fff 2 0 a:1 - splits\n1.1 8000-ffff 2 0 - - begins"}
+				}
+				return &base.String{V: "header\n1.0 0000-7fff 2 0 a:1 - serves\n1.1 8000-ffff 2 0 a:1 - serves"}
+			}
+			fake.Script(fakekv.Match{RPC: frame.RPCCLICall}, 0, fakekv.Action{Answer: answer})
+			findings, _, err := c.Doctor(t.Context(), 0)
+			require.NoError(t, err)
+			require.Equal(t, reported, strings.Contains(fmt.Sprint(findings), "no leader"), findings)
+		})
+	}
+}
+
 func TestOnlyPausedDuplicationsAreFindings(t *testing.T) {
 	table := Table{Name: "t", Envs: map[string]string{setting.DuplicateTo: setting.DuplicationsText([]setting.Duplication{
 		{ID: 1, Metas: []string{"runs:1"}, Table: "t"}, {ID: 2, Metas: []string{"a:1", "b:1"}, Table: "t", Paused: true},
