@@ -225,10 +225,15 @@ func (c *Core) Silence(now time.Time, replicaID uint64) (_ time.Duration, fit bo
 	return now.Sub(p.heard), !p.unfit
 }
 
-// FollowersSpace returns the worst Space among the followers that have replied lately.
+// spaceElections is for how many election timeouts the Space of a silent follower still counts. A pause of either
+// server frees no space, but a dead follower must not hold work up for ever.
+const spaceElections = 10
+
+// FollowersSpace returns the worst Space among the followers that have replied within spaceElections.
 func (c *Core) FollowersSpace() (worst proto.Space) {
+	since := c.now.Time.Add(-c.ticks(spaceElections * c.cfg.ElectionTicks))
 	for i := range c.peers {
-		if p := &c.peers[i]; c.heardLately(p) {
+		if p := &c.peers[i]; p.heard.After(since) {
 			worst = max(worst, p.space)
 		}
 	}
