@@ -91,6 +91,27 @@ func TestPausedUpdateGoesOnWithTheOtherRecords(t *testing.T) {
 	})
 }
 
+func TestThrottledUpdatePausesInTime(t *testing.T) {
+	simulate(t, func(t *testing.T, s *sim) {
+		index := admin.Index{Name: "by_n", Paths: []string{"n"}}
+		require.NoError(t, admin.New(s.tab.Client()).CreateIndex(t.Context(), "temp", index))
+		s.putCarts(300, `{"n":0}`)
+		throttle := time.NewTicker(time.Second / 5)
+		defer throttle.Stop()
+		write := func(context.Context, *kv.Txn) (query.Outcome, error) {
+			<-throttle.C
+			return query.Changed, nil
+		}
+		change := query.Change{Update: must(expr.ParseUpdate("n += 1")), Write: write, Timeout: 5 * time.Second}
+		for _, filter := range []string{"n >= 0", "exists($value)"} {
+			began := time.Now()
+			tally := must(change.Run(t.Context(), s.tab.QueryTableForTest(), client.Query{Where: filter, Scan: true}))
+			require.Less(t, time.Since(began), 3*change.Timeout, filter)
+			require.NotEmpty(t, tally.Cursor, filter)
+		}
+	})
+}
+
 func TestUpdateWhereSaysWhichPartItDid(t *testing.T) {
 	simulate(t, func(t *testing.T, s *sim) {
 		s.putCarts(300, `{"n":0}`)

@@ -17,6 +17,8 @@ import (
 const (
 	// changeBatch is the number of records between two reports of progress.
 	changeBatch = 256
+	// firstStep is the number of records after which a run with a Timeout first looks at the time.
+	firstStep = 16
 	// maxWrites bounds the writes of a Change that are in flight.
 	maxWrites = 64
 	// writeGrace is the time that writes in flight get after their context has ended, so that their outcomes are known.
@@ -117,7 +119,7 @@ func (r *changeRun) byPages(ctx context.Context) error {
 	q := r.query
 	q.Patience = r.Timeout
 	for left := cmp.Or(q.Limit, math.MaxInt); ; {
-		q.Limit = min(left, defaultPage)
+		q.Limit = min(left, r.step(defaultPage))
 		run, err := NewWith(r.table, q, r.Options)
 		if err != nil {
 			return err
@@ -147,8 +149,17 @@ func (r *changeRun) byPages(ctx context.Context) error {
 	}
 }
 
-func (r *changeRun) shouldPause() bool {
-	return r.Timeout > 0 && r.query.Limit == 0 && time.Since(r.began) >= r.Timeout
+func (r *changeRun) mayPause() bool { return r.Timeout > 0 && r.query.Limit == 0 }
+
+func (r *changeRun) shouldPause() bool { return r.mayPause() && time.Since(r.began) >= r.Timeout }
+
+// step returns how many records to change before the next chance to pause. Under a throttle, a full step could outlast
+// the request. So steps double, and none takes much longer than all those before it.
+func (r *changeRun) step(full int) int {
+	if !r.mayPause() {
+		return full
+	}
+	return min(full, firstStep+int(r.tally.Matched))
 }
 
 func (r *changeRun) change(ctx context.Context, keys []Key) error {

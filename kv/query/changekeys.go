@@ -71,7 +71,7 @@ func (r *changeRun) resumeKeys(cursor string) (run *Run, from []byte, err error)
 // changeSet changes records until it is time to pause. It returns the stored key to go on with, or nil at the end.
 func (r *changeRun) changeSet(ctx context.Context, set *keySet) (next []byte, _ error) {
 	for keys := set.keys; len(keys) > 0; {
-		n := min(len(keys), changeBatch)
+		n := min(len(keys), r.step(changeBatch))
 		if err := r.change(ctx, decodeKeys(keys[:n])); err != nil {
 			return nil, err
 		}
