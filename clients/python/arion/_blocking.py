@@ -83,6 +83,7 @@ class Table(TableSteps[Query, Batch], Blocking):
                 stands = self._cluster.run(tx._finish(failed=False))
                 if stands:
                     return result
+            tx = tx._next_run()
 
     def consume(
         self,

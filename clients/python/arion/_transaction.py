@@ -26,10 +26,6 @@ class TransactionSteps(Operations):
         super().__init__(table)
         self._deadline = time.monotonic() + self._cluster.timeout
         self._pause = FIRST_PAUSE
-        self._reset()
-
-    def _reset(self) -> None:
-        self._operations = []
         self._table_id = 0
         self._reads: list[Object] = []  # a condition on the version of each record that was read
         self._checks: list[Object] = []
@@ -107,9 +103,14 @@ class TransactionSteps(Operations):
         if time.monotonic() > self._deadline:
             raise Conflict("others kept changing the records of the transaction until its timeout")
         yield random.uniform(0, self._pause)
-        self._pause = min(2 * self._pause, LONGEST_CONFLICT_PAUSE)
-        self._reset()
         return False
+
+    def _next_run(self) -> Self:
+        """Return a new transaction, since tasks or threads of the function may still write to this one."""
+        tx = type(self)(self._table)
+        tx._deadline = self._deadline
+        tx._pause = min(2 * self._pause, LONGEST_CONFLICT_PAUSE)
+        return tx
 
     def _conclude(self, failed: bool) -> Steps[bool]:
         if self._failed_read:

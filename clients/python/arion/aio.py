@@ -72,6 +72,7 @@ class Table(TableSteps[Query, Batch], Awaited):
                 stands = await self._cluster.run(tx._finish(failed=False))
                 if stands:
                     return result
+            tx = tx._next_run()
 
     async def consume(
         self,

@@ -51,3 +51,27 @@ def test_a_failed_change_comes_again(arion_table: Table, arion_servers: list[str
             await asyncio.wait([worker])
 
     asyncio.run(main())
+
+
+def test_a_task_of_an_abandoned_run_writes_nothing(arion_table: Table, arion_servers: list[str]) -> None:
+    db = arion.aio.connect(arion_servers)
+    t = db.table(arion_table.name)
+    funded = asyncio.Event()
+
+    async def debit(tx: arion.aio.Transaction) -> None:
+        balances = [await tx.get("payer", account) for account in ("cash", "savings")]
+        if not any(balances):
+            await t.set("payer", "cash", 1)  # as another writer would
+            raise ValueError("no funds")
+        funded.set()
+
+    async def credit(tx: arion.aio.Transaction) -> None:
+        await funded.wait()
+        tx.incr("payee", "cash")
+
+    async def main() -> None:
+        async with db:
+            await t.transact(lambda tx: asyncio.gather(debit(tx), credit(tx)))
+
+    asyncio.run(main())
+    assert arion_table.get("payee", "cash") == 1
