@@ -5,7 +5,6 @@ from collections import defaultdict
 from typing import cast
 
 from ._transport import (
-    CONNECT_TIMEOUT,
     READ_BYTES,
     NotSent,
     Reader,
@@ -126,7 +125,7 @@ class _LoopPool:
     async def _connect(self, step: Send) -> _AsyncConnection:
         host, port, _, tls = step.server
         try:
-            async with asyncio.timeout(min(CONNECT_TIMEOUT, step.next_wait())):
+            async with asyncio.timeout(min(step.connect_timeout, step.next_wait())):
                 _, connection = await self.loop.create_connection(_AsyncConnection, host, port, ssl=tls)
         except OSError as error:
             raise NotSent(str(error) or "timed out") from error

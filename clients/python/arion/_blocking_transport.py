@@ -9,7 +9,6 @@ from contextlib import suppress
 from typing import cast
 
 from ._transport import (
-    CONNECT_TIMEOUT,
     READ_BYTES,
     NotSent,
     Reader,
@@ -33,7 +32,7 @@ class _Connection:
     def __init__(self, step: Send) -> None:
         host, port, _, tls = step.server
         try:
-            plain = socket.create_connection((host, port), min(CONNECT_TIMEOUT, step.next_wait()))
+            plain = socket.create_connection((host, port), min(step.connect_timeout, step.next_wait()))
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.socket = tls.wrap_socket(plain, server_hostname=host) if tls else plain
         except OSError as error:

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, TypedDict, Unpack
 from urllib.parse import quote, urlsplit
 
 from . import errors
-from ._transport import NotSent, Response, Send, Server, Steps
+from ._transport import CONNECT_TIMEOUT, NotSent, Response, Send, Server, Steps
 from ._values import Duration, Object, seconds
 
 DEFAULT_PORT = 34801
@@ -153,6 +153,7 @@ class Call:
         self.in_doubt = False  # an attempt may have been applied
         self._failures = 0
         self._timeouts = 0
+        self._slow_connects = 0
         self._server = 0  # of the last attempt
         self._unfit: frozenset[int] = frozenset()  # servers that will not take the request, however often it is sent
 
@@ -181,12 +182,16 @@ class Call:
         headers += self.cluster.authorization
         head = f"{method} /api/v1/{target} HTTP/1.1\r\nHost: {server.address}\r\n{headers}\r\n"
         deadline = min(self.deadline, time.monotonic() + timeout * 2**self._timeouts)
+        connect_timeout = CONNECT_TIMEOUT * 2**self._timeouts
         try:
-            response: Response = yield Send(server, head.encode() + body, deadline, patience)
+            response: Response = yield Send(server, head.encode() + body, deadline, patience, connect_timeout)
         except OSError as cause:
             if isinstance(cause.__cause__, ssl.SSLCertVerificationError):
                 self._unfit |= {self._server}
             self._timeouts += isinstance(cause, TimeoutError)
+            if isinstance(cause, NotSent) and isinstance(cause.__cause__, TimeoutError):
+                self._slow_connects += 1  # Each server is tried before any gets more time.
+                self._timeouts += self._slow_connects % len(self.cluster.servers) == 0
             self.in_doubt |= self.writes and not isinstance(cause, NotSent)
             raise errors.Unavailable(f"{server.address}: {cause}") from cause
         if response.status < 300:

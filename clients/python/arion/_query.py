@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, Self, TypedDict
 
 from ._batch import BatchSteps
 from ._calls import public
-from ._cluster import PAGED, SLOW, Call, Request, Write, check_options
+from ._cluster import PAGED, SLOW, TRANSIENT, Call, Request, Write, check_options
 from ._records import Handle, OnTable
 from ._transport import Steps
 from ._values import DECIMAL_JSON, JSON, Key, Object, Record, bytes_member, key_member, put_member, to_json
@@ -247,7 +247,10 @@ class QuerySteps(OnTable):
             tally.changed += answer["changed"]
             tally.skipped += answer["skipped"]
             tally.failed += answer["failed"]
-            tally.exact &= not call.in_doubt
+            tally.exact &= not call.in_doubt and not answer["unknown"]
+            if answer.get("stopped"):
+                failure = _error_of(answer)
+                raise PartialError(f"stopped after {tally.changed} changed records: {failure}", tally) from failure
             if "code" in answer:
                 failure = failure or _error_of(answer)
             if progress:
@@ -264,7 +267,7 @@ def _change_page(call: Write, request: Request) -> Steps[Object]:
     while True:
         response = yield from call.complete(request._replace(attempt_timeout=SLOW))
         answer: Object = json.loads(response.body)
-        if not answer.get("stopped"):
+        if not answer.get("stopped") or not isinstance(_error_of(answer), TRANSIENT):
             return answer
         call.in_doubt = True
         yield from call.recover(_error_of(answer))

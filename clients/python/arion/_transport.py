@@ -34,10 +34,11 @@ class Send(NamedTuple):
     request: bytes
     deadline: float  # on the clock of time.monotonic
     patience: float = math.inf  # After so many seconds of silence, the server has as long again to answer a probe.
+    connect_timeout: float = CONNECT_TIMEOUT
 
     def probe(self) -> "Send":
         request = f"GET /healthz HTTP/1.1\r\nHost: {self.server.address}\r\n\r\n"
-        return Send(self.server, request.encode(), time.monotonic() + self.next_wait())
+        return self._replace(request=request.encode(), deadline=time.monotonic() + self.next_wait(), patience=math.inf)
 
     def next_wait(self) -> float:
         return min(self.patience, time_left(self.deadline))

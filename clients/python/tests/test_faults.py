@@ -284,3 +284,28 @@ def test_an_interim_response_is_no_answer(arion_table: Table, proxy: Proxy) -> N
     proxy.meddle = lambda request, reply: b"HTTP/1.1 102 Processing\r\n\r\n"
     with pytest.raises(arion.Unavailable):
         arion.connect(proxy.address, timeout=0.2).table(arion_table.name, arion.BYTES).get("h", "s")
+
+
+def test_a_slow_connection_gets_more_time(
+    arion_table: Table, arion_servers: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    connect = socket.create_connection
+
+    def connect_in_three_seconds(address: tuple[str, int], timeout: float) -> socket.socket:
+        if timeout < 3:
+            raise TimeoutError("timed out")
+        return connect(address, timeout)
+
+    monkeypatch.setattr(socket, "create_connection", connect_in_three_seconds)
+    with arion.connect(arion_servers) as db:
+        assert db.table(arion_table.name).incr("h", "n") == 1
+
+
+def test_a_change_that_a_full_disk_stops_tells_its_counts(arion_table: Table, proxy: Proxy) -> None:
+    counts = {"changed": 7, "skipped": 1, "failed": 2, "unknown": 0}
+    stopped = reply_of(207, counts | {"stopped": True, "code": "no_space", "error": ""})
+    proxy.meddle = lambda request, reply: stopped if b"/query/update" in request else reply
+    with pytest.raises(arion.PartialError, match="stopped after 7") as caught:
+        arion.connect(proxy.address).table(arion_table.name).query("n = 0", scan=True).update("n += 1")
+    assert caught.value.result == arion.Tally(changed=7, skipped=1, failed=2)
+    assert isinstance(caught.value.__cause__, arion.DiskFull)
