@@ -56,6 +56,12 @@ func TestGrants(t *testing.T) {
 		s.ends(ExitNotFound, "can ada read a")
 		s.ends(ExitNotFound, "can bob read a")
 	})
+	scenario(t, "are not revoked by --table while the rules are unreadable", func(t *testing.T, s *testShell) {
+		s.administers("grant ada reader a", "grant ada reader")
+		s.says("access.show", `{"denials":{}}`)
+		require.Contains(t, s.ends(ExitFailed, "revoke ada reader --table a"), "older than the servers")
+		s.ok("revoke ada reader a")
+	})
 	scenario(t, "are revoked one by one", func(t *testing.T, s *testShell) {
 		s.administers("grant ada reader a", "grant ada reader b", "revoke ada reader a")
 		s.ends(ExitNotFound, "can ada read a")

@@ -142,9 +142,16 @@ func runGrant(do, word string) func(context.Context, *cli.Run) error {
 		g := acl.Granted{Role: c.Text(1), Tables: c.Optional(2, "*"), Part: c.FlagText("part")}
 		switch {
 		case len(c.Args) == 3:
-		case c.Flags.Changed("table") && do == acl.DoRevoke && isGranted(ctx, c, g):
-			// Earlier releases made such a grant for the same flag, and it covers the table.
-			c.PrintWarnings([]string{"the grant is on all tables, so it ends for more than " + cli.Quoted(c.TableInUse())})
+		case c.Flags.Changed("table") && do == acl.DoRevoke:
+			onAll, err := isGranted(ctx, c, g)
+			if err != nil {
+				return err
+			}
+			if onAll { // earlier releases made such a grant for the same flag, and it covers the table
+				c.PrintWarnings([]string{"the grant is on all tables, so it ends for more than " + cli.Quoted(c.TableInUse())})
+			} else {
+				g.Tables = c.TableInUse()
+			}
 		case c.Flags.Changed("table"):
 			g.Tables = c.TableInUse()
 		case do == acl.DoGrant && c.TableIsFromProgramFlag():
@@ -158,9 +165,9 @@ func runGrant(do, word string) func(context.Context, *cli.Run) error {
 	}
 }
 
-// isGranted reports whether the user in the first argument is known to have a grant.
-func isGranted(ctx context.Context, c *cli.Run, g acl.Granted) (found bool) {
-	err := c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
+// isGranted reports whether the user in the first argument has a grant.
+func isGranted(ctx context.Context, c *cli.Run, g acl.Granted) (found bool, err error) {
+	err = c.Administer(ctx, func(ctx context.Context, a *admin.Admin) error {
 		rules, err := a.Rules(ctx)
 		if err != nil {
 			return err
@@ -169,7 +176,7 @@ func isGranted(ctx context.Context, c *cli.Run, g acl.Granted) (found bool) {
 		found = known && slices.Contains(user.Grants, g)
 		return nil
 	})
-	return err == nil && found
+	return found, err
 }
 
 func runDropUser(ctx context.Context, c *cli.Run) error {
