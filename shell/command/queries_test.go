@@ -264,11 +264,7 @@ func TestScanCursorKeepsItsFilterOrIsRefused(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("multi_set k a 1x b 2 c 3x d x4 e 5x")
 		for filter, rest := range map[string]string{` --where 'contains($value, "x")'`: "c d e", " --value_contains x": "c d e", " --value_suffix x": "c e"} {
-			first := "scan k --limit 1" + filter
-			cursor := " --cursor " + s.object(first)["cursor"].(string)
-			s.Printer.Quiet = false
-			token := " --cursor " + regexp.MustCompile(`cursor: (\S+)`).FindStringSubmatch(s.ok(first))[1]
-			s.Printer.Quiet = true
+			cursor, token := s.positionsAfter("scan k --limit 1" + filter)
 			for _, position := range []string{cursor, token} {
 				assert.Equal(t, rest, s.cells("sort_key", "scan k"+filter+position), filter)
 				s.rejects(map[string]string{"scan k --where '$value = 2'" + position: "comes from a scan with another"})
@@ -283,12 +279,61 @@ func TestScanCursorKeepsItsFilterOrIsRefused(t *testing.T) {
 func TestMarkedCursorContinues(t *testing.T) {
 	simulate(t, func(t *testing.T, s *testShell) {
 		s.ok("multi_set k a 1x b x2 c 3x d x4 e 5x")
-		marked := s.object("scan k --limit 1 --value_contains x")["cursor"].(string) + ".0badcafe"
+		marked := s.object("scan k --limit 1 --value_contains x")["cursor"].(string) + ".dd644899"
 		const scan = "scan k --value_suffix x --cursor "
 		require.Equal(t, "c e", s.cells("sort_key", scan+marked))
 		next := s.object(scan + marked + " --limit 1")["cursor"].(string)
 		require.Equal(t, "e", s.cells("sort_key", scan+next))
 		s.rejects(map[string]string{"scan k --cursor " + marked: "repeat that scan's"})
+	})
+}
+
+// positionsAfter returns the flags that continue a scan: by its cursor, and by its page token.
+func (s *testShell) positionsAfter(scan string) (cursor, token string) {
+	cursor = s.object(scan)["cursor"].(string)
+	s.Printer.Quiet = false
+	token = regexp.MustCompile(`cursor: (\S+)`).FindStringSubmatch(s.ok(scan))[1]
+	s.Printer.Quiet = true
+	return " --cursor " + cursor, " --cursor " + token
+}
+
+func TestReleasedMarkAdmitsOnlyItsFilter(t *testing.T) {
+	released := []struct{ filter, mark, rest string }{ // as release 0.11.0 prints them
+		{`--value_suffix x`, ".dd644899", "c e"},
+		{`--value_contains x`, ".22519e0b", "b c d e"},
+		{`--where '$sort_key != "c"'`, ".59d15504", "b d e"},
+		{`--where '$sort_key != "c"' --value_suffix x`, ".4b8c408b", "e"},
+	}
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a 1x b x2 c 3x d x4 e 5x")
+		cursor, token := s.positionsAfter("scan k --limit 1")
+		for _, position := range []string{cursor, token} {
+			for _, first := range released {
+				for _, next := range released {
+					line := "scan k " + next.filter + position + first.mark
+					if next == first {
+						require.Equal(t, first.rest, s.cells("sort_key", line))
+					} else {
+						s.rejects(map[string]string{line: "another filter on values"})
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestCursorStaysWithAPatternTooLongForAnExpression(t *testing.T) {
+	long := strings.Repeat("x", 65<<10)
+	simulate(t, func(t *testing.T, s *testShell) {
+		s.ok("multi_set k a " + long + " b short c " + long)
+		for _, scan := range []string{"scan k --no_value", "scan k --no_value --where 'exists($value)'"} {
+			filtered := scan + " --value_prefix " + long
+			cursor, token := s.positionsAfter(filtered + " --limit 1")
+			for _, position := range []string{cursor, token} {
+				require.Equal(t, "c", s.cells("sort_key", filtered+position))
+				s.rejects(map[string]string{scan + position: "another filter", filtered + "y" + position: "another filter"})
+			}
+		}
 	})
 }
 

@@ -82,28 +82,23 @@ func openScanner(ctx context.Context, c *cli.Run, selected walk.Selection) (*cli
 	if err != nil {
 		return nil, err
 	}
+	position, marked, err := selected.Unmark(position)
+	if err != nil {
+		return nil, err
+	}
 	s, err := newScanner(ctx, c, selected)
 	if err != nil {
 		return nil, err
 	}
-	// Release 0.11.0 added a dot and a checksum to a position that did not have the whole filter on values.
-	position, _, lacksFilter := strings.Cut(position, ".")
-	switch {
-	case lacksFilter && len(selected.Checks) == 0:
-		return nil, cli.Usagef("the cursor is damaged, or comes from a scan with a filter on values; " +
-			"repeat that scan's --where and --value flags")
-	case lacksFilter:
-		return selected.Narrow(continueAt(s, position))
+	isCursor := strings.HasPrefix(position, cursorStart)
+	if isCursor && marked { // it has only a part of the filter, which the whole filter replaces
+		return selected.Narrow(s.Resume(client.Cursor(position)))
 	}
 	s, err = selected.Narrow(s, nil)
 	if err != nil {
 		return nil, err
 	}
-	return continueAt(s, position)
-}
-
-func continueAt(s *client.Scanner, position string) (*client.Scanner, error) {
-	if strings.HasPrefix(position, cursorStart) {
+	if isCursor {
 		return s.Resume(client.Cursor(position))
 	}
 	return s.ContinueAt(position)

@@ -139,6 +139,7 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 		if cut, ok := errors.AsType[*midPage](err); ok {
 			cursor = cut.begin
 		}
+		cursor = client.Cursor(selected.Mark(string(cursor)))
 		return &cli.StoppedScan{Err: err, Cursor: cursor, Verb: c.Verb, NoFiles: c.Session.Allow != nil}
 	}
 	if shown == 0 {
@@ -146,9 +147,9 @@ func showRows(ctx context.Context, c *cli.Run, s *client.Scanner, selected walk.
 	}
 	summary := cli.SummaryWith(c.Wording(plural.Count(shown, "record"), fmt.Sprintf("%d key-value pairs got.", shown)), "completed", complete)
 	if !complete {
-		cursor := string(s.Cursor())
+		cursor := selected.Mark(string(s.Cursor()))
 		summary.Fields = append(summary.Fields, render.Field{Name: "cursor", Value: cursor})
-		offerPosition(c, cursor, s.PageToken())
+		offerPosition(c, cursor, selected.Mark(s.PageToken()))
 	}
 	return c.Done(summary)
 }

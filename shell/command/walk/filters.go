@@ -21,6 +21,7 @@ type Selection struct {
 	client.ScanOptions
 	where *expr.Filter      // what the servers test, or nil
 	value func([]byte) bool // what the shell tests, or nil
+	mark  string            // see markOf
 	// Checks are the filters on values as the conditions of a write.
 	Checks []client.Check
 	// Within confines a scan to a range of hashKey. It is nil for a scan of the table.
@@ -50,6 +51,7 @@ func ReadSelection(c *cli.Run, spelling func(c *cli.Run, part string) (kind stri
 		return s, err
 	}
 	if s.where != nil {
+		s.mark = markOf(s.where, "")
 		s.Checks = append(s.Checks, client.Matches(nil, s.where.String()))
 	}
 	for _, part := range []string{"hash_key", "sort_key", "value"} {

@@ -23,16 +23,23 @@ var valueChecks = map[string]client.CheckType{
 // --rate, which has to count the records that fail it.
 func (s *Selection) filterValues(c *cli.Run, kind string, pattern []byte) {
 	s.Checks = append(s.Checks, client.Check{Type: valueChecks[kind], Operand: pattern})
-	test, err := expr.ParseFilter(valueTests[kind], pattern)
-	if err == nil {
-		test, err = expr.And(s.where, test)
-	}
+	s.mark = markOfValueTest(s.where, kind, pattern)
+	test, err := withValueTest(s.where, kind, pattern)
 	rate, _ := c.Flags.GetFloat64("rate") // 0 for a verb without the flag
 	if err == nil && rate == 0 {
 		s.where = test
 	} else {
 		s.value = cli.Matcher(kind, pattern)
 	}
+}
+
+// withValueTest adds a filter on values to an expression, which may be nil. It fails if the result is too large.
+func withValueTest(where *expr.Filter, kind string, pattern []byte) (*expr.Filter, error) {
+	test, err := expr.ParseFilter(valueTests[kind], pattern)
+	if err != nil {
+		return nil, err
+	}
+	return expr.And(where, test)
 }
 
 // Delete deletes the rows whose values still pass the filters, and counts the others.
