@@ -430,3 +430,12 @@ func (e *OpenItersError) Error() string {
 
 // maxNamedIters keeps the error readable; the count is always complete.
 const maxNamedIters = 8
+
+// CommonPrefix returns the part of key a with which key b begins too. Appending to it does not change a.
+func CommonPrefix(a, b []byte) []byte {
+	n := 0
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return a[:n:n]
+}

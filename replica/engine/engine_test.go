@@ -44,3 +44,11 @@ func TestWhatCompactionsMayDrop(t *testing.T) {
 		require.False(t, FilterForeign(withoutSlot, owned), "%x", withoutSlot)
 	}
 }
+
+func TestCommonPrefix(t *testing.T) {
+	for other, want := range map[string]string{"": "", "x": "", "ab": "ab", "axc": "a", "abc": "abc", "abcd": "abc"} {
+		prefix := CommonPrefix([]byte("abc"), []byte(other))
+		require.Equal(t, want, string(prefix))
+		require.Equal(t, len(prefix), cap(prefix))
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/arionkv/arion/kv/feed"
 	"github.com/arionkv/arion/kv/key"
 	"github.com/arionkv/arion/kv/setting"
+	"github.com/arionkv/arion/replica/engine"
 )
 
 // fence confines a caller to the parts of a table on which it has been granted rights. A part is
@@ -99,11 +100,7 @@ func (f fence) admitsStep(s *kv.Step) bool {
 // sharedPrefix returns the decoded prefix that all keys between two order-encoded keys have in
 // common. It is empty if the two are at different levels of the hierarchy.
 func sharedPrefix(from, to []byte) []byte {
-	n := 0
-	for n < min(len(from), len(to)) && from[n] == to[n] {
-		n++
-	}
-	return key.AppendUnordered(nil, from[:n])
+	return key.AppendUnordered(nil, engine.CommonPrefix(from, to))
 }
 
 // admitsQuery checks the keys that a query names. Ranges without a hash key and resumed scans are

@@ -34,7 +34,8 @@ func (s *sampler) deleted(entry []byte) {
 	}
 	var nearest, prefix []byte
 	for _, earlier := range s.samples {
-		if shared := commonPrefix(earlier, entry); len(shared) > len(prefix) {
+		shared := engine.CommonPrefix(earlier, entry)
+		if len(shared) > len(prefix) {
 			nearest, prefix = earlier, shared
 		}
 	}
@@ -43,15 +44,6 @@ func (s *sampler) deleted(entry []byte) {
 		s.due = append(s.due, request{bounds: bounds, at: nearest, maxPassed: maxSampledRun})
 	}
 	s.samples[s.deletes/entriesPerSample%keptSamples] = bytes.Clone(entry)
-}
-
-// commonPrefix returns the part of a with which b begins too.
-func commonPrefix(a, b []byte) []byte {
-	n := 0
-	for n < min(len(a), len(b)) && a[n] == b[n] {
-		n++
-	}
-	return a[:n:n]
 }
 
 // drain asks for the surveys that are due.
