@@ -48,6 +48,9 @@ func (b *Bins) loginAs(ctx context.Context, c *Client) error {
 	return b.login(ctx, aerospike.AppendField(nil, aerospike.AdminClear, []byte(header)))
 }
 
+// unknownInfoCommand is what every release answers to an info command that it lacks.
+const unknownInfoCommand = "ERROR:4:unrecognized command" //nolint:misspell // the protocol's text
+
 // pinConnection has the server refuse requests that would reach another table than the pinned one.
 func (b *Bins) pinConnection(ctx context.Context, p *pin) error {
 	b.checksTable = false
@@ -59,13 +62,13 @@ func (b *Bins) pinConnection(ctx context.Context, p *pin) error {
 	if err != nil || answer == "ok" {
 		return err
 	}
+	if answer == unknownInfoCommand { // the server is too old; other refusals have the same code
+		b.checksTable = true
+		return nil
+	}
 	var result uint8
 	if _, err := fmt.Sscanf(answer, "ERROR:%d:", &result); err != nil {
 		return b.failure("connect", ErrProtocol, errors.New(answer), false)
-	}
-	if result == aerospike.Parameter { // the server is too old
-		b.checksTable = true
-		return nil
 	}
 	return b.refusal("connect", result, false)
 }
