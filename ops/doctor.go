@@ -287,11 +287,28 @@ func (d *doctor) changes() {
 			d.find(Warning, "node "+n.Addr, "a duplication is behind: the other cluster lacks recent writes", fmt.Sprintf("the oldest change has waited for %.0f s", behind),
 				"dup ls; usually the other cluster cannot be reached, or a write was stamped by a clock that was ahead")
 		}
-		if cut := n.Metrics.Sum("arion_replica_changes_cut_short"); cut > 0 {
-			d.find(Warning, "node "+n.Addr, "changes are deleted before their time, so a consumer that is behind has to copy the table again", plural.Count(int(cut), "shard"),
-				"raise changes.max_bytes of the tables, or lower changes.keep")
-		}
+		d.changesCutShort(n.Addr, n.Metrics)
 	}
+}
+
+// changesCutShort reports the feeds that their size limit has trimmed on one node.
+func (d *doctor) changesCutShort(node string, m metrics.Set) {
+	shards := int(m.Sum("arion_replica_changes_cut_short"))
+	if shards == 0 {
+		return
+	}
+	var names []string
+	for _, x := range m.Samples["arion_replica_table_changes_cut_short"] {
+		names = append(names, "table "+x.Labels["table"])
+	}
+	slices.Sort(names)
+	evidence, tables := plural.Count(shards, "shard"), "the tables"
+	if len(names) > 0 { // servers of release 0.11.0 name none
+		tables = strings.Join(names, ", ")
+		evidence += " of " + tables
+	}
+	const problem = "changes are deleted before their time, so a consumer that is behind has to copy the table again"
+	d.find(Warning, "node "+node, problem, evidence, "raise changes.max_bytes of "+tables+", or lower changes.keep")
 }
 
 // pausedDuplications are named at once, before any lag shows.

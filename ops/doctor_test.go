@@ -77,6 +77,12 @@ func TestFindings(t *testing.T) {
 			tell(c, 0, "arion_replica_archive_behind_seconds 90\n")
 			tell(c, 1, "arion_replica_changes_cut_short 2\n")
 		}, []string{"warning|node n1|changes are not archived|has waited for 90 s", "warning|node n2|changes are deleted before their time|2 shards"}},
+		{"changes of named tables", func(c *Cluster) {
+			tell(c, 1, `arion_replica_changes_cut_short 3
+arion_replica_table_changes_cut_short{table="users"} 2
+arion_replica_table_changes_cut_short{table="orders"} 1
+`)
+		}, []string{"warning|node n2|changes are deleted before their time|3 shards of table orders, table users"}},
 		{"level", func(c *Cluster) { c.NoRepair = "freezed" }, []string{"warning|cluster|the meta level forbids repair|level freezed"}},
 		{"refused", func(c *Cluster) {
 			c.Refusals = []Refusal{{"n2", "refused, keeps 8 replicas", "an older copy"}}

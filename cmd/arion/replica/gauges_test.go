@@ -59,6 +59,7 @@ func TestGaugeCountsShardsWhoseChangesGoEarly(t *testing.T) {
 		n.Host.Poke()
 		return gauge("changes_cut_short") == 1
 	})
+	require.EqualValues(t, 1, gauge("table_changes_cut_short"))
 }
 
 func write(t *testing.T, n *gatetest.Node, shard int32, w kv.Write) {
