@@ -22,6 +22,9 @@ func (r *Run) open(ctx context.Context) error {
 			return nil
 		case !r.planned && (!settled || r.order != nil || r.turn == kv.TurnFirst && r.sendsTurns()):
 			streams = []*shardStream{r.firstToAsk(streams)}
+			if err := r.admitScan(ctx, streams[0]); err != nil {
+				return err
+			}
 		case !r.byIndex():
 			return nil
 		}
@@ -42,12 +45,17 @@ func (r *Run) firstToAsk(unasked []*shardStream) *shardStream {
 		}
 	}
 	switch {
-	case r.byIndex() || !r.request.MayScan || r.request.Mode != kv.SelectRecords || r.order != nil:
+	case !r.mayScanInOrder():
 		return unasked[r.table.Layout.turns.Add(1)%uint32(len(unasked))]
-	case r.request.Reverse: // a scan needs its shards in order
+	case r.request.Reverse:
 		return r.streams[len(r.streams)-1]
 	}
 	return unasked[0]
+}
+
+// mayScanInOrder reports whether the query may turn out to be a scan that needs its shards in order.
+func (r *Run) mayScanInOrder() bool {
+	return !r.byIndex() && r.request.MayScan && r.request.Mode == kv.SelectRecords && r.order == nil
 }
 
 func (r *Run) sendsTurns() bool { return r.extended() || r.table.DropsHints }
@@ -73,6 +81,7 @@ func (r *Run) fetch(ctx context.Context, streams []*shardStream, due *shardStrea
 	for i := range answers {
 		r.Examined += int64(answers[i].Examined)
 		r.Repeated += int64(decodeOrdering(answers[i].Ordering).repeats)
+		r.noteThrottle(&requests[i], &answers[i])
 	}
 	for i, s := range streams {
 		a := &answers[i]

@@ -16,6 +16,8 @@ type Layout struct {
 	bounds []uint32 // ascending
 	// turns counts the queries, which take turns in the shard that they ask first.
 	turns atomic.Uint32
+	// throttled says that the latest query has counted against a throttle.
+	throttled atomic.Bool
 }
 
 // cut divides ranges of slots at the known bounds.

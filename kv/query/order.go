@@ -154,6 +154,8 @@ const (
 	lacksMissing
 	// tentative says that the shard has too few entries to judge the other indexes that fit.
 	tentative
+	// throttled says that the request has counted against a throttle; see MarkThrottled.
+	throttled
 )
 
 func (o ordering) has(flag uint8) bool { return o.flags&flag != 0 }

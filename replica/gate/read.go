@@ -166,6 +166,7 @@ func (p *Pass) queryWithin(v read.View) (rows kv.Rows, allowed bool, err error) 
 	}
 	if q, ok := p.query.(*kv.Select); ok {
 		rows, err = p.selectPage(v, q)
+		p.tellThrottle(q, rows.Selected)
 	} else {
 		rows, err = p.replica.Reads.Query(v, p.query)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/arionkv/arion/kv"
+	"github.com/arionkv/arion/kv/query"
 	"github.com/arionkv/arion/replica/engine"
 	"github.com/arionkv/arion/replica/host"
 	"github.com/arionkv/arion/replica/read"
@@ -34,6 +35,14 @@ func StageOfSelect(q *kv.Select) Stage {
 		return Resumed
 	}
 	return Further
+}
+
+// tellThrottle invites the caller to have its next scans counted by other servers. It does not under a limit on bytes,
+// which only the server that reads the bytes can enforce. answer is nil if the read has failed.
+func (p *Pass) tellThrottle(q *kv.Select, answer *kv.Selected) {
+	if answer != nil && q.Turn == kv.TurnFirst && p.held.CountsOnlyRequests() {
+		query.MarkThrottled(answer)
+	}
 }
 
 // neighbours are the other shards of this server that one kv.Select reads; see kv.Hints.

@@ -230,6 +230,9 @@ func (p *Pass) through(g *limiter, d quota.Demand, n float64, now time.Time) boo
 	return true
 }
 
+// CountsOnlyRequests reports whether the request has counted against a limit on requests, and against none on bytes.
+func (p *Pass) CountsOnlyRequests() bool { return p.requests != nil && p.bytes == nil }
+
 // BytesPerSecond returns this node's share of the limit on the request's bytes, which may be infinite.
 func (p *Pass) BytesPerSecond() float64 {
 	if p.bytes == nil {
