@@ -26,6 +26,9 @@ const (
 	sortedIndex = 2
 	// sealKeyTimeout bounds the delay that absent meta servers cause to a page.
 	sealKeyTimeout = 500 * time.Millisecond
+	// maxSetbacks is how often a query may lose its progress at one bound, and still end a page without a record. An
+	// election of a meta leader can change the key twice.
+	maxSetbacks = 2
 )
 
 // above returns the lowest position above the given one.
@@ -87,6 +90,9 @@ func (r *Run) cursor(ctx context.Context, paused bool) string {
 		t.Index, t.Bound = sortedIndex, boundOf(r.order.ranks, q.Reverse)
 	case r.last != nil:
 		t.Bound = boundOf(startingBehind(r.last, q.Reverse), q.Reverse)
+	}
+	if bytes.Equal(t.Bound, r.token.Bound) {
+		t.Setbacks = r.token.Setbacks
 	}
 	var floor []byte
 	r.Left = fromBound(t.Bound, q.Reverse)
@@ -180,6 +186,7 @@ func (r *Run) resumeProgress(ctx context.Context) error {
 		plain, ok = unseal(r.sealKey(ctx, true), r.token.Sealed)
 	}
 	if !ok {
+		r.token.Setbacks++
 		return nil
 	}
 	q, c := &r.request, cursor.New(plain, ErrToken)
@@ -198,6 +205,10 @@ func (r *Run) resumeProgress(ctx context.Context) error {
 	}
 	return nil
 }
+
+// needsRecord reports whether the page has to go on until it finds a record. Otherwise askers with different keys could
+// discard each other's progress for ever.
+func (r *Run) needsRecord() bool { return r.token.Setbacks > maxSetbacks && r.last == nil }
 
 // encodeLevel9Cursor returns the URL-safe base64 of
 //

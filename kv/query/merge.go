@@ -137,7 +137,7 @@ func (r *Run) merge(ctx context.Context, visit func(Record) bool) (more bool, er
 			err = r.deliver(&due.rows[0], visit)
 			due.rows = due.rows[1:]
 			continue
-		case fetched && r.mayPauseAt(due) && r.timeout > 0 && time.Since(r.began) > r.timeout:
+		case fetched && r.mayPauseAt(due) && !r.needsRecord() && r.timeout > 0 && time.Since(r.began) > r.timeout:
 			return true, nil
 		}
 		streams := []*shardStream{due} // a scan needs no later shard before this one has ended

@@ -31,12 +31,17 @@ type Token struct {
 	Bound []byte
 	// Sealed, unless empty, is the progress beyond Bound, which may name records that the filter excludes; see seal.
 	Sealed []byte
+	// Setbacks counts the pages since Bound that could not open their progress. It is kept only with Sealed.
+	Setbacks uint8
 }
 
 // Encode returns the token as URL-safe text. selection is all that has to be the same when the read goes on.
 func (t Token) Encode(selection []byte) string {
 	b := binary.AppendUvarint([]byte{tokenVersion}, uint64(t.Table))
-	b = append(appendField(binary.AppendUvarint(b, t.Index), t.Bound), t.Sealed...)
+	b = appendField(binary.AppendUvarint(b, t.Index), t.Bound)
+	if len(t.Sealed) > 0 {
+		b = append(append(b, t.Setbacks), t.Sealed...)
+	}
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, checksum(selection, b)))
 }
 
@@ -48,7 +53,11 @@ func DecodeToken(text string, selection []byte) (Token, error) {
 		return Token{}, ErrToken
 	}
 	c := cursor.New(b[1:end], ErrToken)
-	t := Token{Table: TableTag(c.UpTo(math.MaxUint32)), Index: c.Uint(), Bound: c.Field(), Sealed: c.Rest()}
+	t := Token{Table: TableTag(c.UpTo(math.MaxUint32)), Index: c.Uint(), Bound: c.Field()}
+	if c.Len() > 0 {
+		t.Setbacks = c.Byte()
+		t.Sealed = c.Rest()
+	}
 	return t, c.Finish()
 }
 

@@ -2,11 +2,13 @@ package query_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/arionkv/arion/kv/query"
+	"github.com/arionkv/arion/replica/read"
 )
 
 func TestProgressOpensOnlyWithItsKey(t *testing.T) {
@@ -28,6 +30,29 @@ func TestProgressOpensOnlyWithItsKey(t *testing.T) {
 	require.Equal(t, same.keys, other.keys)
 	require.Greater(t, other.examined, 2*same.examined)
 	require.Equal(t, same.examined, page("b", "a").examined)
+}
+
+func TestPagesEndAlthoughTheirKeysDiffer(t *testing.T) {
+	tb := newTable(t, 2, "email")
+	tb.fill(3000, ticket)
+	tb.adjust = func(v *read.View) { v.MaxRead = 500 }
+	// list seals each page with the next of some keys, and returns the number of pages.
+	list := func(q query.Query, keys string) (pages int) {
+		tb.SealKey = func(context.Context, bool) []byte { return []byte{keys[pages%len(keys)]} }
+		all := tb.pages(q, func(result) {
+			pages++
+			require.Less(t, pages, 1000, "the keys %.9s make no progress", keys)
+		})
+		require.ElementsMatch(t, []string{"2000", "999"}, all.keys)
+		return pages
+	}
+	for _, q := range []query.Query{{Index: "email"}, {Index: "email", Reverse: true}, {Scan: true}} {
+		q.Where, q.Patience = "at in (2000, 999)", 1
+		list(q, "ab")
+		list(q, "aabb")
+		election := "ab" + strings.Repeat("c", 1000)
+		require.GreaterOrEqual(t, list(q, election), list(q, "a"), "pages stay short after one election")
+	}
 }
 
 func TestOwnCursorsNoticeASwapAtAnyLevel(t *testing.T) {
