@@ -51,12 +51,12 @@ func (r *Run) describeOrder() string {
 }
 
 // reasonFor tells no numbers of a probe, since those include records that the caller may not see.
-func (p *Plan) reasonFor(c *candidate) string {
+func (p *Plan) reasonFor(c *candidate, declared []setting.Index) string {
 	switch {
 	case c.index == nil && p.hashKeys != nil:
 		return "only the records of the named hash keys are read"
 	case c.index == nil:
-		return "no index that is ready fits, so every record is read"
+		return strings.TrimSuffix("no index that is ready fits, so every record is read; "+p.advice(declared), "; ")
 	case p.Index != "":
 		return "the query names the index; " + c.describe()
 	case c.displaced == nil:
@@ -94,7 +94,7 @@ func (p *Plan) advice(declared []setting.Index) string {
 		switch {
 		case p.fits(c) && !p.covers(x):
 			return fmt.Sprintf("index %s would fit, if the query had its prefix of sort keys, %q", x.Name, x.Fields.Prefix)
-		case c.has(lacksMissing) && !c.has(needsSort) && p.covers(x):
+		case !p.fits(c) && c.has(lacksMissing) && !c.has(needsSort) && p.covers(x):
 			return fmt.Sprintf("index %s has the order, but only the records with %s: add exists(%[2]s) to the filter",
 				x.Name, first)
 		}

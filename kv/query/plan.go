@@ -104,7 +104,7 @@ func PlanFor(q *kv.Select, slots key.Slots, declared []setting.Index, shard Shar
 		p.Answer.Reason = fmt.Sprintf("keys of %d bytes are too long to go on in %d ranges of index %s; list fewer values",
 			sizeOfSpan(q.Positions), len(c.Spans), c.index.Name)
 	default:
-		p.adopt(c)
+		p.adopt(c, declared)
 	}
 	return p
 }
@@ -132,7 +132,7 @@ func (p *Plan) decode() (err error) {
 }
 
 // adopt completes the plan for the chosen way of reading.
-func (p *Plan) adopt(c *candidate) {
+func (p *Plan) adopt(c *candidate, declared []setting.Index) {
 	if c.index != nil {
 		p.Used = c.index.Fields
 		p.Answer.Index, p.Answer.IndexID = c.index.Name, c.id()
@@ -143,7 +143,7 @@ func (p *Plan) adopt(c *candidate) {
 	case p.Mode == kv.SelectProgress:
 		return
 	case p.Mode == kv.SelectPlan:
-		p.Answer.Reason = p.reasonFor(c)
+		p.Answer.Reason = p.reasonFor(c, declared)
 		return
 	case p.Mode == kv.SelectMissing:
 		p.allSpans = p.storedSpans()

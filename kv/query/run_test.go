@@ -46,6 +46,8 @@ func TestQueriesFindTheNarrowIndex(t *testing.T) {
 		{query.Query{Where: `status in ("open", "paid")`, OrderBy: newest, Limit: 3}, "status at", "1498 1497 1495",
 			"merged", 20},
 		{query.Query{OrderBy: newest, Limit: 2, Scan: true}, "at", "1499 1498", "only gives the order", 12},
+		{query.Query{OrderBy: []string{"at"}, Limit: 2, Scan: true}, "", "0 1", "add exists(at)", 1500},
+		{query.Query{Where: "exists(at)", OrderBy: []string{"at"}, Limit: 2}, "at", "0 1", "from the index", 12},
 	} {
 		p := tb.page(c.Query)
 		require.Equal(t, c.index, p.index, c.Where)
